@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/certs"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
@@ -161,7 +162,7 @@ func (n *Node) noted() (list []control.Condition) {
 		path := filepath.Join(n.hooks.Dir, name)
 		list = append(list, control.Condition{
 			Code: "hook.idle", Subject: path, Level: control.Note, Text: path + " never runs: the name of a hook begins with that of its moment, such as before-snapshot.",
-			Hints: []string{fmt.Sprintf("sudo mv %s %s", control.Quote(path), control.Quote(filepath.Join(n.hooks.Dir, "before-snapshot-"+name)))},
+			Hints: []string{shell.Command("sudo mv %s %s", path, filepath.Join(n.hooks.Dir, "before-snapshot-"+name))},
 		})
 	}
 	return list

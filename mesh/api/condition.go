@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
@@ -75,7 +76,7 @@ func (a *API) storeConditions() (list []control.Condition) {
 		a.Log.Error("damaged files of the state not found", "err", err)
 	}
 	for _, path := range aside {
-		list = append(list, condition("state.damaged", path, control.Degraded, []string{"when nobody needs them any more: sudo rm -r " + control.Quote(path)},
+		list = append(list, condition("state.damaged", path, control.Degraded, []string{shell.Command("when nobody needs them any more: sudo rm -r %s", path)},
 			"the state of %s was damaged. Tasks and grants were restored, a part of the history is lost. The damaged files are in %s.", a.Name(), path))
 	}
 	return list
@@ -96,11 +97,11 @@ func (a *API) rejections() (list []control.Condition) {
 		switch {
 		case v.Rejected.IsZero():
 		case v.Rejection != "":
-			cure := fmt.Sprintf("on %s: sudo btrmesh appliance keep %s", m.Name, a.Me.Short()) // another one may have its name now
+			cure := shell.Command("on %s: sudo btrmesh appliance keep %s", m.Name, a.Me.Short()) // another one may have its name now
 			list = append(list, condition("appliance.rejects", m.Name, control.Critical, []string{cure},
 				"%s does not count %s as a member any more: %.500q.", m.Name, a.Name(), v.Rejection))
 		case time.Since(v.Rejected) > unknownFor:
-			cures := []string{"sudo btrmesh pair invite", "on " + m.Name + ": sudo btrmesh pair join CODE"}
+			cures := []string{"sudo btrmesh pair invite", shell.Command("on %s: sudo btrmesh pair join CODE", m.Name)}
 			list = append(list, condition("appliance.rejects", m.Name, control.Critical, cures,
 				"%s does not know %s as a member: it may have lost its state.", m.Name, a.Name()))
 		}
@@ -137,7 +138,7 @@ func (a *API) damageFound() []control.Condition {
 	list := drillOverdue(all, a.Now())
 	for _, r := range all {
 		if name := r.Share + "@" + a.Peers.NameOf(r.Source); r.Damaged {
-			list = append(list, condition("replica.damaged", name, control.Critical, []string{"btrmesh replica verify " + control.Quote(name) + " --deep"},
+			list = append(list, condition("replica.damaged", name, control.Critical, []string{shell.Command("btrmesh replica verify %s --deep", name)},
 				"%s is not as its source.", name))
 		}
 	}
@@ -151,12 +152,12 @@ const clocksDiffer = time.Minute
 // applianceConditions tells that one was removed, is away, or has another time.
 func applianceConditions(p control.Appliance) (list []control.Condition) {
 	if p.Self && p.Removal != nil && !p.Removal.Kept {
-		list = append(list, condition("appliance.removed", p.Name, control.Critical, []string{"on " + p.Removal.By + ": sudo btrmesh pair invite"},
+		list = append(list, condition("appliance.removed", p.Name, control.Critical, []string{shell.Command("on %s: sudo btrmesh pair invite", p.Removal.By)},
 			"%s was removed from the mesh by %s on %s. To come back it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
 			p.Name, p.Removal.By, p.Removal.At.Format(time.DateOnly)))
 	}
 	if p.State == control.Offline {
-		away := condition(codeOffline, p.Name, control.Degraded, []string{"btrmesh ping " + p.Name}, "%s is offline and was never seen.", p.Name)
+		away := condition(codeOffline, p.Name, control.Degraded, []string{shell.Command("btrmesh ping %s", p.Name)}, "%s is offline and was never seen.", p.Name)
 		if !p.LastSeenAt.IsZero() {
 			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, control.Duration(time.Since(p.LastSeenAt).Round(time.Second)))
 		}
@@ -232,7 +233,7 @@ func stops(c control.Condition, t control.Task) bool {
 func taskCondition(t control.Task) (control.Condition, bool) {
 	c := control.Condition{Code: codeTaskLate, Subject: t.Name, Level: control.Degraded, Hints: t.Hints}
 	if len(c.Hints) == 0 {
-		c.Hints = []string{"btrmesh task history " + t.Name}
+		c.Hints = []string{shell.Command("btrmesh task history %s", t.Name)}
 	}
 	every := patience(t.EverySeconds, plan.HoursOf(t.TaskSettings))
 	late := t.LagSeconds != nil && plan.Late(control.Seconds(*t.LagSeconds), every)
@@ -269,8 +270,7 @@ func leftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 			continue
 		}
 		t := all[at]
-		add := fmt.Sprintf("sudo btrmesh task add %s --to %s --pool %s --every %d",
-			control.Quote(s.Pool+":"+s.Name+"/"+inside[0]), t.Target, control.Quote(t.TargetPool), t.EverySeconds)
+		add := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", s.Pool+":"+s.Name+"/"+inside[0], t.Target, t.TargetPool, fmt.Sprint(t.EverySeconds))
 		list = append(list, condition("share.left_out", s.Name, control.Note, []string{add}, "%s: %s.", s.Name, btrfs.NestedWarning(inside)))
 	}
 	return list
@@ -282,7 +282,7 @@ func folders(pool, path string) []control.Condition {
 	if len(names) == 0 {
 		return nil
 	}
-	first := control.Quote(filepath.Join(path, names[0]))
-	share := fmt.Sprintf("sudo mv %s %[1]s.old && sudo btrfs subvolume create %[1]s && sudo cp -a --reflink=always %[1]s.old/. %[1]s/", first)
+	first := filepath.Join(path, names[0])
+	share := shell.Command("sudo mv %s %[1]s.old && sudo btrfs subvolume create %[1]s && sudo cp -a --reflink=always %[1]s.old/. %[1]s/", first)
 	return []control.Condition{condition("pool.folders", pool, control.Note, []string{share}, "not replicated, as only subvolumes can be: the folders %s in pool %s.", btrfs.Some(names), pool)}
 }

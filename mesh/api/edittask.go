@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -174,7 +175,7 @@ func (a *API) DisableTask(ctx context.Context, req control.DisableTask) (control
 // that is left of its share.
 func (a *API) mayRelease(ctx context.Context, pool *pools.Pool, t state.Task) error {
 	if _, isLive := a.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); isLive {
-		return control.Usage("the run of %s that goes on needs its snapshots.", t.Name).Hint("btrmesh task cancel " + t.Name)
+		return control.Usage("the run of %s that goes on needs its snapshots.", t.Name).Hint(shell.Command("btrmesh task cancel %s", t.Name))
 	}
 	_, isGone := a.Members.Removed(t.Target)
 	shares, err := pool.Shares.Shares(ctx)
@@ -186,7 +187,7 @@ func (a *API) mayRelease(ctx context.Context, pool *pools.Pool, t state.Task) er
 	for _, snap := range all {
 		if snap.HeldBy(t.Name) {
 			return control.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
-				Hint("sudo btrmesh task restore " + t.Name + " --snapshot " + snap.Name + " --as " + control.Quote(t.Share))
+				Hint(shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snap.Name, t.Share))
 		}
 	}
 	return err

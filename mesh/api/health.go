@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -39,14 +40,14 @@ func (a *API) wrongWith(v pools.View, inUse bool, h btrfs.Health, unread error) 
 	case v.Problem != "" && v.State != control.PoolReadOnly && isMissed: // of a read-only one, health knows the cause
 		list = append(list, condition(codePoolGone, v.Name, control.Degraded, v.Hints, "%s.", v.Problem))
 	}
-	return append(list, healthConditions(v.Name, control.Quote(v.Path), v.Mount, inUse, h)...)
+	return append(list, healthConditions(v.Name, v.Path, v.Mount, inUse, h)...)
 }
 
 // healthConditions puts into words what btrfs knows to be wrong with a pool, and what
 // helps; mount is the command that mounts it. That it was mounted read-only is wrong if it
 // is in use.
 func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []control.Condition {
-	mountAgain := fmt.Sprintf("sudo umount %s && %s", path, mount)
+	mountAgain := shell.Command("sudo umount %s && ", path) + mount
 	var list []control.Condition
 	switch {
 	case h.Aborted:
@@ -55,23 +56,23 @@ func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []co
 	case h.Rescue():
 		list = append(list, condition("pool.rescue", pool, control.Degraded, []string{mountAgain}, "pool %s is mounted to rescue data: nothing can be written to it, and damage is not noticed.", pool))
 	case h.ReadOnly && inUse:
-		list = append(list, condition("pool.read_only", pool, control.Degraded, []string{"sudo mount -o remount,rw " + path}, "pool %s is mounted read-only: nothing can be received into it or sent from it.", pool))
+		list = append(list, condition("pool.read_only", pool, control.Degraded, []string{shell.Command("sudo mount -o remount,rw %s", path)}, "pool %s is mounted read-only: nothing can be received into it or sent from it.", pool))
 	}
 	for _, d := range h.Devices {
 		disk := fmt.Sprintf("%s disk %d", pool, d.ID)
 		if d.Missing {
 			list = append(list, condition("pool.device_missing", disk, control.Critical, []string{
-				"when it is connected again: " + mountAgain + " && sudo btrfs scrub start " + path, fmt.Sprintf("when it is lost: sudo btrfs replace start %d /dev/NEW-DISK %s", d.ID, path),
+				"when it is connected again: " + mountAgain + shell.Command(" && sudo btrfs scrub start %s", path), shell.Command("when it is lost: sudo btrfs replace start %s /dev/NEW-DISK %s", fmt.Sprint(d.ID), path),
 			}, "disk %d of pool %s is missing: if another one fails, data is lost.", d.ID, pool))
 		}
 		if d.Errors() {
 			list = append(list, condition(codeDeviceError, disk, control.Degraded, []string{
-				"sudo btrfs scrub start " + path, "once it is repaired: sudo btrfs device stats -z " + path,
+				shell.Command("sudo btrfs scrub start %s", path), shell.Command("once it is repaired: sudo btrfs device stats -z %s", path),
 			}, "disk %d of pool %s (%s) counted errors: %s.", d.ID, pool, d.Path, counted(d)))
 		}
 	}
 	if slices.Contains(h.Options, "nobarrier") {
-		list = append(list, condition("pool.nobarrier", pool, control.Degraded, []string{"sudo mount -o remount,barrier " + path}, "pool %s is mounted with nobarrier: a power cut can destroy it.", pool))
+		list = append(list, condition("pool.nobarrier", pool, control.Degraded, []string{shell.Command("sudo mount -o remount,barrier %s", path)}, "pool %s is mounted with nobarrier: a power cut can destroy it.", pool))
 	}
 	return append(list, spaceConditions(pool, path, h)...)
 }
@@ -85,22 +86,22 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 	switch least := pools.Reserve(h.Space); {
 	case h.Free == 0 && h.Data > least:
 		list = append(list, condition(codeLowSpace, pool, control.Critical, []string{
-			"delete some files or snapshots, wait for a minute, then: sudo btrfs balance start -dusage=60 " + path,
-			"if that finds no space, add any disk until it is done, and remove it again: sudo btrfs device add DEVICE " + path,
+			shell.Command("delete some files or snapshots, wait for a minute, then: sudo btrfs balance start -dusage=60 %s", path),
+			shell.Command("if that finds no space, add any disk until it is done, and remove it again: sudo btrfs device add DEVICE %s", path),
 		},
 			"pool %s has no room for metadata any more, though %s are free for data.", pool, control.Size(h.Data)))
 	case h.Free < least:
-		list = append(list, condition(codeLowSpace, pool, control.Degraded, []string{"sudo btrfs filesystem usage " + path},
+		list = append(list, condition(codeLowSpace, pool, control.Degraded, []string{shell.Command("sudo btrfs filesystem usage %s", path)},
 			"pool %s has %s free; nothing is received into its last %d%%.", pool, control.Size(h.Free), pools.ReservePercent))
 	}
 	if h.BalancePaused {
-		return append(list, condition("pool.balance_paused", pool, control.Degraded, []string{"sudo btrfs balance resume " + path}, "a balance of pool %s is paused.", pool))
+		return append(list, condition("pool.balance_paused", pool, control.Degraded, []string{shell.Command("sudo btrfs balance resume %s", path)}, "a balance of pool %s is paused.", pool))
 	}
 	if slices.ContainsFunc(h.Devices, func(d btrfs.Device) bool { return d.Missing }) {
 		return list // first it needs all its disks
 	}
 	for _, w := range h.Weak {
-		list = append(list, condition("pool.mixed_profiles", pool+" "+w.Kind, control.Degraded, []string{fmt.Sprintf("sudo btrfs balance start -%cconvert=%s,soft %s", w.Kind[0], w.Rest, path)},
+		list = append(list, condition("pool.mixed_profiles", pool+" "+w.Kind, control.Degraded, []string{shell.Command("sudo btrfs balance start -%sconvert=%s,soft %s", w.Kind[:1], w.Rest, path)},
 			"part of the %s of pool %s is stored as %s, which survives less than the rest, %s.", w.Kind, pool, w.Profile, w.Rest))
 	}
 	return list

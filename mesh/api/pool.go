@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -346,8 +347,7 @@ func (a *API) mean(tx *state.Tx, name string, id btrfs.UUID) (moved []control.Fa
 		if t.PoolName == name && t.Pool != id {
 			t.Pool = id
 			err = errors.Join(err, tx.PutTask(t))
-			moved = append(moved, control.Fact{Name: "task", Text: t.Name + " would send from it; what " + a.Peers.NameOf(t.Target) + " has of " + t.Share +
-				" comes back with: sudo btrmesh task restore " + t.Name + " --as " + control.Quote(t.Share)})
+			moved = append(moved, control.Fact{Name: "task", Text: shell.Command("%s would send from it; what %s has of %s comes back with: sudo btrmesh task restore %s --as %s", t.Name, a.Peers.NameOf(t.Target), t.Share, t.Name, t.Share)})
 		}
 	}
 	grants, grantsErr := tx.Grants()

@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -148,7 +149,7 @@ func (a *API) shownReplica(r foundReplica) control.Replica {
 		shown.State, shown.Reason = control.StateDisabled, r.source+" was "+how
 	}
 	if r.index.Damaged && shown.State == control.StateOK {
-		shown.State, shown.Reason = control.StateFailed, "it is not as its source: btrmesh replica verify "+control.Quote(shown.Name)+" --deep"
+		shown.State, shown.Reason = control.StateFailed, shell.Command("it is not as its source: btrmesh replica verify %s --deep", shown.Name)
 	}
 	if r.Promoted != nil {
 		shown.PromotedAs = r.Promoted.Share

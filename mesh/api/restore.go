@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -170,5 +171,5 @@ func (a *API) poolOfSource(ctx context.Context, r foundReplica) (string, error) 
 			return t.Pool, nil
 		}
 	}
-	return "", control.Usage("%s does not tell in which of its pools %s is: give --pool.", r.source, r.Share).Hint("btrmesh pool list --on " + r.source)
+	return "", control.Usage("%s does not tell in which of its pools %s is: give --pool.", r.source, r.Share).Hint(shell.Command("btrmesh pool list --on %s", r.source))
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
@@ -73,7 +74,7 @@ func (a *API) RunTask(_ context.Context, req control.RunTask) (control.RunStarte
 	switch {
 	case started.Already:
 	case !allowed.Run:
-		started.Waiting, started.Cure = allowed.Reason, "btrmesh task edit "+started.Task+" --window off"
+		started.Waiting, started.Cure = allowed.Reason, shell.Command("btrmesh task edit %s --window off", started.Task)
 	case step.Until.IsZero() && !isLive:
 		started.Waiting = step.Reason
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
@@ -94,8 +95,8 @@ func (a *API) shownTask(t state.Task) control.Task {
 		shown.LagSeconds, shown.NextAt = nil, time.Time{}
 		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, control.CodePeerRemoved
 		shown.Hints = []string{
-			fmt.Sprintf("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every %d", control.Quote(t.Share), t.EverySeconds),
-			"then: sudo btrmesh task disable " + t.Name + " --release",
+			shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every %s", t.Share, fmt.Sprint(t.EverySeconds)),
+			shell.Command("then: sudo btrmesh task disable %s --release", t.Name),
 		}
 	}
 	return shown

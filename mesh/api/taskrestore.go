@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -153,7 +154,7 @@ func (a *API) awaitSnapshot(ctx context.Context, pool *pools.Pool, t state.Task,
 			since = time.Now()
 		} else if time.Since(since) > mostSilence {
 			there := a.Peers.NameOf(t.Target)
-			return in, got, control.Errorf(control.CodeRunFailed, "%s sends nothing back.", there).Hint("on " + there + ": btrmesh task history " + coming.Task)
+			return in, got, control.Errorf(control.CodeRunFailed, "%s sends nothing back.", there).Hint(shell.Command("on %s: btrmesh task history %s", there, coming.Task))
 		}
 		select {
 		case <-ctx.Done():

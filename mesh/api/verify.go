@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -74,7 +75,7 @@ func (r foundReplica) intact() (*control.Verification, error) {
 			continue
 		}
 		v.Spoilt = append(v.Spoilt, condition("replica.snapshot_spoilt", s.Dir, control.Note,
-			[]string{"when nobody needs it any more: sudo btrfs subvolume delete " + control.Quote(r.Path+"/"+s.Dir+"/data")},
+			[]string{shell.Command("when nobody needs it any more: sudo btrfs subvolume delete %s", r.Path+"/"+s.Dir+"/data")},
 			"the older snapshot %s is not as it was received: %s. The newest is.", s.Dir, s.Problem))
 	}
 	if newest := r.newest(); newest.Problem != "" {
@@ -86,7 +87,7 @@ func (r foundReplica) intact() (*control.Verification, error) {
 // again is the command that makes the replica anew.
 func (r foundReplica) again() string {
 	newest := r.newest()
-	return fmt.Sprintf("on %s: sudo btrmesh task run %s --full", newest.SourceName, control.Quote(newest.Task))
+	return shell.Command("on %s: sudo btrmesh task run %s --full", newest.SourceName, newest.Task)
 }
 
 func (a *API) compare(ctx context.Context, r foundReplica, o *operation, restored bool) (*control.Verification, error) {
@@ -170,7 +171,7 @@ func (c *comparison) damage(r foundReplica, newest receive.Received) *control.Er
 	}
 	if at[digest.DamagedHere] {
 		fault = append(fault, fmt.Sprintf("what cannot be read here was spoilt by the disks of pool %s on this appliance", r.pool.Name))
-		cures = append(cures, "sudo btrfs scrub start "+control.Quote(r.pool.Path))
+		cures = append(cures, shell.Command("sudo btrfs scrub start %s", r.pool.Path))
 	}
 	if at[digest.DamagedThere] {
 		fault = append(fault, "what cannot be read there was spoilt by the disks of "+newest.SourceName)

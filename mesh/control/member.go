@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"btrmesh/internal/shell"
 )
 
 // Reason says why an appliance was removed.
@@ -87,9 +89,9 @@ func (h HeldRemoval) Condition() Condition {
 		"%s removes %d of %s at once: %s. That is held here until you decide.",
 		h.By, len(h.Subjects), Count(h.Members, "appliance"), strings.Join(h.Subjects, ", "))}
 	for _, name := range h.Subjects[:min(len(h.Subjects), 4)] { // of a big one, the first have to do
-		w.Hints = append(w.Hints, "sudo btrmesh appliance keep "+name+"  # it stays", "sudo btrmesh appliance remove "+name+"  # it goes")
+		w.Hints = append(w.Hints, shell.Command("sudo btrmesh appliance keep %s  # it stays", name), shell.Command("sudo btrmesh appliance remove %s  # it goes", name))
 	}
-	w.Hints = append(w.Hints, "sudo btrmesh appliance remove "+h.By+"  # it is "+h.By+" that is not to be trusted")
+	w.Hints = append(w.Hints, shell.Command("sudo btrmesh appliance remove %s  # it is %s that is not to be trusted", h.By, h.By))
 	return w
 }
 
@@ -113,6 +115,6 @@ func (d Duplicate) Condition() Condition {
 		text += " (" + strings.Join(d.Addresses, ", ") + ")"
 	}
 	return Condition{
-		Code: "appliance.duplicate", Subject: d.Appliance, Level: Degraded, Text: text + ".", Hints: []string{"on " + d.Appliance + ": btrmesh status"},
+		Code: "appliance.duplicate", Subject: d.Appliance, Level: Degraded, Text: text + ".", Hints: []string{shell.Command("on %s: btrmesh status", d.Appliance)},
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/shell"
+
 	"github.com/xrash/smetrics"
 )
 
@@ -68,21 +70,8 @@ func Nearest(given string, names []string) string {
 	return nearest
 }
 
-// Quote returns a name for a command to paste. One that begins with a dash would be a flag.
-func Quote(name string) string {
-	if strings.HasPrefix(name, "-") {
-		name = "./" + name
-	}
-	return QuoteWord(name)
-}
+// Quote quotes a name for a shell command. It prefixes "./" to a name that begins with a dash.
+func Quote(name string) string { return shell.Operand(name) }
 
-// QuoteWord returns word as a shell takes it.
-func QuoteWord(word string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./=@:,+", r)
-	}
-	if word != "" && strings.IndexFunc(word, func(r rune) bool { return !plain(r) }) < 0 {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
+// QuoteWord quotes word so that a shell reads it as one literal argument.
+func QuoteWord(word string) string { return shell.Quote(word) }

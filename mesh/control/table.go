@@ -71,7 +71,7 @@ var table = []row{
 
 	// What is not there.
 	{CodeShareNotFound, ExitNotFound, "no share \"{share}\" on {appliance}. Did you mean {near}?\n{unread}\nhint: btrmesh share list"},
-	{CodeShareNotFound, ExitNotFound, "no share \"{share}\" on {appliance}.\n{unread}\nhint: sudo btrmesh task restore {restorable} --as {share}\nif it was deleted on purpose: sudo btrmesh task disable {restorable} --release\nhint: btrmesh share list"},
+	{CodeShareNotFound, ExitNotFound, "no share \"{share}\" on {appliance}.\n{unread}\nhint: sudo btrmesh task restore {restorable} --as {share}\nif it was deleted on purpose: sudo btrmesh task disable {'restorable'} --release\nhint: btrmesh share list"},
 	{CodeShareNotFound, ExitNotFound, "the share {namesake} is gone; what is found by that name is another subvolume.\nhint: btrmesh share list"},
 	{CodeApplianceNotFound, ExitNotFound, "{appliance} is not a known appliance.\nknown: {known}\nhint: sudo btrmesh pair invite"},
 	{CodePoolNotFound, ExitNotFound, "{target} has no pool \"{pool}\".\n{pools}\nhint: btrmesh pool list --on {target}"},
@@ -109,7 +109,7 @@ var table = []row{
 	{CodeServiceOff, ExitConflict, "the replication service is off on {here}.\nhint: sudo btrmesh service on"},
 	{CodeServiceOff, ExitConflict, "the replication service is off on {target}.\nhint: on {target}: sudo btrmesh service on"},
 	{CodeShareHandedOver, ExitConflict, "{share} was handed over to {target} on {since} and is read-only here.\nhint: btrmesh task takeback {task}\n" +
-		"if it came back and was promoted here: btrmesh replica reverse {share}@{target} --every 300"},
+		"if it came back and was promoted here: btrmesh replica reverse {'share'}@{'target'} --every 300"},
 	{CodeNotHandedOver, ExitConflict, "the share of {task} was not handed over.\nhint: btrmesh task show {task}"},
 	{CodeShareInUse, ExitConflict, "files of {share} are open for writing by {by}, so it cannot be handed over yet.\nend these programs; it goes on by itself\nhint: btrmesh task takeback {task}"},
 	{CodeHookFailed, ExitFailure, "{hook} failed: {why}. No snapshot was taken.\nit said: {said}\nhint: {cures}"},
@@ -120,7 +120,7 @@ var table = []row{
 	// Pairing and the other appliances.
 	{CodeInviteExpired, ExitNotAllowed, "this invite expired {ago} ago.\nhint: on {inviter}: sudo btrmesh pair invite"},
 	{CodeInviteExpired, ExitNotAllowed, "invite {invite} expired without being used.\nhint: sudo btrmesh pair invite"},
-	{CodeInviteUsed, ExitNotAllowed, "this invite was used by {by} at {at} from {place}. If that was not you: btrmesh appliance remove {by}"},
+	{CodeInviteUsed, ExitNotAllowed, "this invite was used by {by} at {at} from {place}. If that was not you: btrmesh appliance remove {'by'}"},
 	{CodeInviteMismatch, ExitNotAllowed, "{address} is not the appliance that made this invite: it shows {shown}, the code says {want}. Nothing was stored."},
 	{CodeInviteMismatch, ExitNotAllowed, "{address} is {here} itself, not the appliance that made this invite. Nothing was stored.\n" +
 		"give --at an address of the other appliance\nhint: btrmesh pair discover"},

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -107,7 +108,7 @@ func (f Facts) discover() []View {
 		case m.UUID.IsZero():
 			v.Problem = control.Plain(m.Err.Error())
 		case name == "":
-			v.Problem = "the btrfs at " + m.Path + " is no pool, for it has no label; to make it one: sudo btrfs filesystem label " + control.Quote(m.Path) + " NAME"
+			v.Problem = shell.Command("the btrfs at %s is no pool, for it has no label; to make it one: sudo btrfs filesystem label %s NAME", m.Path, m.Path)
 		case !m.Top && !m.Used && !meant && m.Path != "/":
 			v.Problem = fmt.Sprintf("%s is no pool, for only a part of the btrfs %s is mounted there, such as a share; to make it one: %s", m.Path, name, mountTop(m.UUID, "DIRECTORY"))
 		default:
@@ -179,16 +180,16 @@ func (f Facts) judge(at Place, m btrfs.Mount) View {
 		v.UUID = f.before[i].UUID
 	}
 	v.Mount = f.mountCommand(v)
-	path := control.Quote(v.Path)
+	path := v.Path
 	switch {
 	case m.UUID.IsZero():
 		return v.unmounted(m.Err)
 	case stranger:
 		return v.Absent(fmt.Sprintf("another file system is at %s (its file system is %s, the one there is %s)", v.Path, v.UUID, m.UUID),
-			"sudo umount "+path+" && "+v.Mount, "if the disk that is there takes its place: "+adoptCommand(v))
+			shell.Command("sudo umount %s && ", path)+v.Mount, "if the disk that is there takes its place: "+adoptCommand(v))
 	case errors.Is(m.Err, fs.ErrPermission): // others may read what replicas hold
-		private := control.Quote(v.Path + "/" + btrfs.DirName)
-		return v.Failed(m.Err.Error(), "sudo chown root "+private+" && sudo chmod 700 "+private)
+		private := v.Path + "/" + btrfs.DirName
+		return v.Failed(m.Err.Error(), shell.Command("sudo chown root %s && sudo chmod 700 %s", private, private))
 	case m.Err != nil:
 		return v.Failed(m.Err.Error())
 	case !m.Used && isMeant(m.UUID, f.meant):
@@ -196,11 +197,11 @@ func (f Facts) judge(at Place, m btrfs.Mount) View {
 			f.mountWhole(v), "if what is there is to be the pool from now on: "+adoptCommand(v))
 	case m.Owner != "" && m.Owner != f.Me: // perhaps this one, before it lost its key
 		return v.Failed("it was last used by another appliance, so nothing is written to it",
-			fmt.Sprintf("if the disk that holds %s is not mounted: sudo mount -a && sudo systemctl restart btrmesh", f.stateDir),
+			shell.Command("if the disk that holds %s is not mounted: sudo mount -a && sudo systemctl restart btrmesh", f.stateDir),
 			"if this is a new appliance, or the pool came from another one: "+adoptCommand(v))
 	case m.ReadOnly:
 		v.State, v.Problem = control.PoolReadOnly, fmt.Sprintf("pool %s is read-only: it can neither receive nor take snapshots", v.Name)
-		v.Hints = []string{"sudo mount -o remount,rw " + path, "if that is refused, an error came before: sudo umount " + path + " && " + v.Mount}
+		v.Hints = []string{shell.Command("sudo mount -o remount,rw %s", path), shell.Command("if that is refused, an error came before: sudo umount %s && ", path) + v.Mount}
 	}
 	return v
 }
@@ -228,13 +229,13 @@ func (v View) unmounted(err error) View {
 			v.Hints = append(v.Hints, v.degraded())
 		}
 		if plain.Type == "btrfs" {
-			v.Hints = append(v.Hints, fmt.Sprintf("if the file system at %s is meant, start the daemon with --pool %s=%s", plain.On, v.Name, plain.On))
+			v.Hints = append(v.Hints, shell.Command("if the file system at %s is meant, start the daemon with --pool %s=%s", plain.On, v.Name, plain.On))
 		}
 		return v
 	case errors.As(err, &foreign):
-		return v.Absent(fmt.Sprintf("%s is mounted at %s, not btrfs", foreign.Type, v.Path), "sudo umount "+control.Quote(v.Path)+" && "+v.Mount)
+		return v.Absent(fmt.Sprintf("%s is mounted at %s, not btrfs", foreign.Type, v.Path), shell.Command("sudo umount %s && ", v.Path)+v.Mount)
 	case errors.Is(err, fs.ErrNotExist):
-		return v.Absent("there is no directory "+v.Path, "sudo mkdir -p "+control.Quote(v.Path)+" && "+v.Mount)
+		return v.Absent("there is no directory "+v.Path, shell.Command("sudo mkdir -p %s && ", v.Path)+v.Mount)
 	}
 	return v.Failed(err.Error())
 }
@@ -260,35 +261,35 @@ func (v View) degraded() string {
 	return "if that fails as a disk of it is lost: " + strings.Replace(v.Mount, "mount ", "mount -o degraded ", 1)
 }
 
-func adoptCommand(v View) string { return "sudo btrmesh pool adopt " + control.Quote(v.Name) }
+func adoptCommand(v View) string { return shell.Command("sudo btrmesh pool adopt %s", v.Name) }
 
 // mountCommand mounts the pool as the system would at boot, if it knows how.
 func (f Facts) mountCommand(v View) string {
 	device, path := "DEVICE", "DIRECTORY"
 	if v.Path != "" {
-		path = control.Quote(v.Path)
+		path = v.Path
 	}
 	if !v.UUID.IsZero() {
 		device = "UUID=" + v.UUID.String()
 	}
 	if slices.Contains(f.Fstab, v.Path) {
-		return "sudo mount " + path
+		return shell.Command("sudo mount %s", path)
 	}
-	return "sudo mount " + device + " " + path
+	return shell.Command("sudo mount %s %s", device, path)
 }
 
 // mountWhole mounts what there is besides the part of a pool that is mounted.
 func (f Facts) mountWhole(v View) string {
-	path, before := control.Quote(v.Path), "mount what was mounted before, such as the top: "
+	path, before := v.Path, "mount what was mounted before, such as the top: "
 	switch {
 	case len(f.Want) == 0:
 		return before + mountTop(v.UUID, "DIRECTORY")
 	case slices.Contains(f.Fstab, v.Path):
-		return "sudo umount " + path + " && " + v.Mount
+		return shell.Command("sudo umount %s && ", path) + v.Mount
 	}
-	return before + "sudo umount " + path + " && " + mountTop(v.UUID, path)
+	return before + shell.Command("sudo umount %s && ", path) + mountTop(v.UUID, path)
 }
 
 func mountTop(id btrfs.UUID, path string) string {
-	return fmt.Sprintf("sudo mount -o subvolid=5 UUID=%s %s", id, path)
+	return shell.Command("sudo mount -o subvolid=5 UUID=%s %s", id.String(), path)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -12,7 +13,7 @@ func (s Style) Promotion(r control.RestoredShare, now time.Time) []string {
 	seen := r.Source + " was last seen " + control.Ago(now.Sub(r.SourceSeenAt)) + "."
 	switch {
 	case r.SourceOnline:
-		seen = r.Source + " is online: btrmesh task handover " + control.Quote(r.Task) + " on it would move the share without a lost write."
+		seen = shell.Command("%s is online: btrmesh task handover %s on it would move the share without a lost write.", r.Source, r.Task)
 	case r.SourceSeenAt.IsZero():
 		seen = r.Source + " was not seen since btrmesh started here."
 	}

@@ -1,0 +1,68 @@
+// Package shell builds the command lines that btrmesh prints for users to paste.
+package shell
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// template is unexported so that callers can pass only constants. A name
+// therefore cannot reach a command line without being quoted.
+type template string
+
+// Command returns a command line in which each %s (or %[n]s) of format is
+// replaced by the corresponding argument, quoted as by [Operand]:
+//
+//	Command("btrmesh pool deny %s %s", "WD Elements", "nas-b")
+func Command(format template, args ...string) string {
+	quoted := make([]any, len(args))
+	for i, arg := range args {
+		quoted[i] = Operand(arg)
+	}
+	return fmt.Sprintf(string(format), quoted...)
+}
+
+// Operand quotes a name or path. It prefixes "./" to one that begins with a
+// dash, which would otherwise be parsed as a flag.
+func Operand(name string) string {
+	if strings.HasPrefix(name, "-") {
+		name = "./" + name
+	}
+	return Quote(name)
+}
+
+// Quote returns word in a form that a shell reads as one literal argument.
+// The result is a single line without control characters.
+func Quote(word string) string {
+	switch {
+	case word != "" && !strings.ContainsFunc(word, isSpecial):
+		return word
+	case strings.ContainsFunc(word, unicode.IsControl) || !utf8.ValidString(word):
+		return escape(word)
+	default:
+		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+}
+
+func isSpecial(r rune) bool {
+	alphanumeric := r <= unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r))
+	return !alphanumeric && !strings.ContainsRune("-_./=@:,+", r)
+}
+
+// escape uses the $'...' form. It escapes every special byte, so the result is
+// harmless in a shell that does not know that form.
+func escape(word string) string {
+	var b strings.Builder
+	b.WriteString("$'")
+	for _, c := range []byte(word) {
+		if isSpecial(rune(c)) {
+			fmt.Fprintf(&b, `\%03o`, c)
+		} else {
+			b.WriteByte(c)
+		}
+	}
+	b.WriteString("'")
+	return b.String()
+}
