@@ -69,6 +69,9 @@ func HandleStream[Req, Item any](s *Server, r Route[Req, Item], fn func(ctx cont
 		if err == nil {
 			err = decode(&req, hw, hr)
 		}
+		if p, ok := any(req).(privileged); ok && err == nil {
+			err = s.check(hr.Context(), p.access())
+		}
 		if err == nil {
 			ctx, silent := WithSilences(hr.Context())
 			err = fn(ctx, req, func(item Item) error {
@@ -76,6 +79,9 @@ func HandleStream[Req, Item any](s *Server, r Route[Req, Item], fn func(ctx cont
 				h.Silent = silent()
 				if d, ok := any(req).(interface{ IsDry() bool }); ok {
 					h.DryRun = d.IsDry()
+				}
+				if r, ok := any(&item).(redacter); ok && s.check(ctx, Change) != nil {
+					r.redact()
 				}
 				line, err := Encode(h, item)
 				if err != nil {

@@ -54,7 +54,7 @@ var (
 	RouteTaskRestore  = Route[RestoreTask, Operation]{"POST", "/v1/tasks/{task}/restore", Change, "task.restore"}
 	RouteTaskHistory  = Route[HistoryRequest, []Run]{"GET", "/v1/tasks/{task}/history", Read, "task.history"}
 	RouteRunFollow    = Route[FollowRun, Run]{"GET", "/v1/tasks/{task}/runs/{run}/follow", Read, "task.progress"}
-	RouteConflicts    = Route[TaskRequest, Conflicts]{"GET", "/v1/tasks/{task}/conflicts", Read, "task.conflicts"}
+	RouteConflicts    = Route[TaskRequest, Conflicts]{"GET", "/v1/tasks/{task}/conflicts", Change, "task.conflicts"}
 
 	RouteReplicas       = Route[Where, []Replica]{"GET", "/v1/receive", Read, "receive.list"}
 	RouteReceiveHistory = Route[HistoryRequest, []Run]{"GET", "/v1/receive/{replica}/history", Read, "receive.history"}
