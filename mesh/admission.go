@@ -43,8 +43,11 @@ func (a admission) decide() *wire.Refusal {
 		return &wire.Refusal{Code: wire.PoolAbsent, Text: a.poolErr.Error() + "; nothing was written"}
 	case !a.granted:
 		return &wire.Refusal{Code: wire.NotGranted, Text: fmt.Sprintf("%s does not let %s write into pool %s", a.here, a.source, a.offer.Pool)}
-	case len(a.grant.Shares) > 0 && !slices.Contains(a.grant.Shares, a.offer.Share):
-		return &wire.Refusal{Code: wire.NotGranted, Text: fmt.Sprintf("%s lets %s write into pool %s, but not the share %s", a.here, a.source, a.offer.Pool, a.offer.Share)}
+	case !a.grant.Allows(a.offer.Share):
+		return &wire.Refusal{
+			Code: wire.NotGranted, Args: map[string]string{"unlisted": a.offer.Share},
+			Text: fmt.Sprintf("%s lets %s write into pool %s, but not the share %s", a.here, a.source, a.offer.Pool, a.offer.Share),
+		}
 	}
 	return nil
 }

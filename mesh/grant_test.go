@@ -65,7 +65,7 @@ func TestAGrantForSomeSharesRefusesTheOthers(t *testing.T) {
 		a.write("photos", map[string]string{"two": "changed"})
 		a.write("music", map[string]string{"song": "lala"})
 		time.Sleep(time.Minute)
-		a.wantFailure(task, control.CodeNotGranted, "nas-b does not let nas-a write into pool tank.")
+		a.wantFailure(task, control.CodeNotGranted, "nas-b does not let nas-a write the share photos into pool tank.")
 		b.holds(a, "music")
 		a.wantState(music, control.StateOK, "")
 	})
@@ -137,6 +137,7 @@ func TestAQuotaThatARunWouldExceedRefusesIt(t *testing.T) {
 func TestATaskIntoAPoolNobodyHasIsRefused(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, _ *member, _ string) {
 		t := f.t
+		time.Sleep(5 * time.Second) // the first run
 		for pool, code := range map[string]string{"tonk": control.CodePoolNotFound, "tank": control.CodeTaskExists} {
 			_, err := a.AddTask(a.ctx(), control.AddTask{Share: "photos", To: "nas-b", Pool: pool, TaskSettings: control.TaskSettings{EverySeconds: 60}})
 			wantCode(t, err, code)

@@ -19,15 +19,20 @@ import (
 // its stream is made once for all targets that need the same one. Safe for concurrent use.
 type group struct {
 	node  *Node
-	turn  chan struct{}  // held by who takes the snapshot
-	taken btrfs.Snapshot // zero: none yet; guarded by turn, as asOf
-	asOf  time.Time      // when it was asked for
+	turn  chan struct{}                // held by who takes the snapshot
+	taken map[btrfs.UUID]groupSnapshot // by share; guarded by turn
 	sends sync.WaitGroup
 
 	mu        sync.Mutex
 	awaited   map[*sending]bool // runs that may still follow a transfer
 	all       chan struct{}     // closed when there is none
 	transfers map[streamKey]*multicast
+}
+
+// groupSnapshot is a snapshot that the runs of a group share.
+type groupSnapshot struct {
+	btrfs.Snapshot
+	asOf time.Time // it contains everything written before this time
 }
 
 // streamKey tells send streams of one share apart: equal ones are made of the same bytes.
@@ -39,7 +44,8 @@ type streamKey struct {
 
 func newGroup(n *Node) *group {
 	return &group{
-		node: n, turn: make(chan struct{}, 1), awaited: map[*sending]bool{}, all: make(chan struct{}), transfers: map[streamKey]*multicast{},
+		node: n, turn: make(chan struct{}, 1), taken: map[btrfs.UUID]groupSnapshot{},
+		awaited: map[*sending]bool{}, all: make(chan struct{}), transfers: map[streamKey]*multicast{},
 	}
 }
 
@@ -52,19 +58,19 @@ func (g *group) snapshot(ctx context.Context, s *sending) (btrfs.Snapshot, error
 	case <-ctx.Done():
 		return btrfs.Snapshot{}, context.Cause(ctx)
 	}
-	if g.taken.ID != 0 {
-		err := s.pool.HoldSnapshot(ctx, g.taken, s.task.Name)
+	if taken, ok := g.taken[s.share.UUID]; ok {
+		err := s.pool.HoldSnapshot(ctx, taken.Snapshot, s.task.Name)
 		if err == nil {
-			s.asOf = g.asOf
-			held := g.taken
+			s.asOf = taken.asOf
+			held := taken.Snapshot
 			held.Tasks = append(slices.Clone(held.Tasks), s.task.Name)
 			return held, nil
 		}
-		g.node.log.Info("another snapshot is taken, as that of the group cannot be held", "task", s.task.Name, "snapshot", g.taken.Name, "err", err)
+		g.node.log.Info("another snapshot is taken, as that of the group cannot be held", "task", s.task.Name, "snapshot", taken.Name, "err", err)
 	}
 	snap, err := s.take(ctx)
 	if err == nil {
-		g.taken, g.asOf = snap, s.asOf
+		g.taken[s.share.UUID] = groupSnapshot{snap, s.asOf}
 	}
 	return snap, err
 }

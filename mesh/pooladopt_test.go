@@ -99,7 +99,7 @@ func TestASourceWhoseDiskWasReplacedSendsFromTheNewOne(t *testing.T) {
 			t.Error(err)
 		}
 		time.Sleep(2 * time.Minute)
-		a.wantState(task, control.StateRefused, "no snapshot in common with nas-b any more")
+		a.wantState(task, control.StateRefused, "photos is a new subvolume")
 		a.trigger(task, true)
 		time.Sleep(time.Minute)
 		a.wantState(task, control.StateOK, "")

@@ -160,7 +160,7 @@ func (r *receiving) confirm(ctx context.Context) error {
 		known, _, err = tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
 		return err
 	})
-	if o := r.offer; err == nil && (known.EverySeconds != o.Every || known.VerifyEverySeconds != o.VerifySeconds || known.Called != o.Called) {
+	if o := r.offer; err == nil && (known.EverySeconds != o.Every || known.VerifyEverySeconds != o.VerifySeconds || known.Called != o.Called || known.Keep != o.Keep) {
 		err = r.node.store.Update(func(tx *state.Tx) error { return r.index(tx, newest, now) })
 	}
 	if err != nil {

@@ -1,7 +1,6 @@
 package mesh
 
 import (
-	"errors"
 	"slices"
 	"syscall"
 	"testing"
@@ -46,10 +45,9 @@ func TestASnapshotDeletedByHandIsRefusedInWordsAndMendedByAFullSend(t *testing.T
 // A share from a backup may be older than the last snapshot of the one whose place it takes.
 func TestAShareThatTakesThePlaceOfAnotherIsSentThoughNothingWasWrittenSince(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
-		if err := errors.Join(a.fake.CreateShare("new"), a.fake.WriteFile("new", "only-here", []byte("x"))); err != nil {
-			f.t.Fatal(err)
-		}
 		time.Sleep(5 * time.Second)
+		a.check(a.back(control.RestoreTask{Task: task, As: "new"}))
+		a.write("new", map[string]string{"only-here": "x"})
 		a.write("photos", map[string]string{"two": "changed"})
 		a.trigger(task, false)
 		a.fake.HideShare("photos")

@@ -168,7 +168,7 @@ func (n *Node) plannedTask(tx *state.Tx, t state.Task) (plan.Task, error) {
 	}
 	return plan.Task{
 		PeerRemoved: removed,
-		Name:        t.Name, Share: t.Share, PoolName: t.PoolName, Peer: t.Target, PeerName: target,
+		Name:        t.Name, Share: t.Share, ShareUUID: t.ShareUUID, PoolName: t.PoolName, Peer: t.Target, PeerName: target,
 		Every: time.Duration(t.EverySeconds) * time.Second, Enabled: t.Enabled, Running: running,
 		Requested: !t.RunRequested.IsZero(), PoolProblem: obstacle, Created: t.Created,
 		LastStart: n.fresh.Latest(runs.FreshKey{Task: t.Name}, last.Started), FreshAt: n.fresh.Task(t), Failures: int(t.Failures), NextTry: t.NextTry, LastError: runs.ToldOf(last).Msg,

@@ -31,20 +31,21 @@ type sending struct {
 	run   *runs.Run
 	task  state.Task
 
-	pool     *pools.Pool
-	share    btrfs.Share
-	received receive.Received // that share is, of a replica that is sent on; zero: it is a share
-	here     []btrfs.Snapshot // on its pool
-	offered  []btrfs.UUID     // snapshots that the target may know from before this task
-	foreign  []btrfs.Snapshot // of the share, that other tools keep; looked for before the first success
-	sound    []btrfs.Snapshot // of them, what is as it was taken, as far as the target knows it
-	out      *stream.Outbound
-	leave    func() // ends what out goes over
-	have     wire.Have
-	frozen   bool           // nothing is written to the share any more, as it is handed over
-	changed  uint64         // the transaction of the last change of the share that this run knows of
-	asOf     time.Time      // all that the share held then is part of the run; zero: nothing was looked at
-	snap     btrfs.Snapshot // that is sent; zero before it is known
+	pool      *pools.Pool
+	share     btrfs.Share
+	received  receive.Received // that share is, of a replica that is sent on; zero: it is a share
+	here      []btrfs.Snapshot // on its pool
+	offered   []btrfs.UUID     // snapshots that the target may know from before this task
+	foreign   []btrfs.Snapshot // of the share, that other tools keep; looked for before the first success
+	sound     []btrfs.Snapshot // of them, what is as it was taken, as far as the target knows it
+	out       *stream.Outbound
+	leave     func() // ends what out goes over
+	have      wire.Have
+	hasParent bool           // an incremental run is possible
+	frozen    bool           // nothing is written to the share any more, as it is handed over
+	changed   uint64         // the transaction of the last change of the share that this run knows of
+	asOf      time.Time      // all that the share held then is part of the run; zero: nothing was looked at
+	snap      btrfs.Snapshot // that is sent; zero before it is known
 }
 
 // newSending prepares a run of a task, or returns nil when one is under way. cancel
@@ -213,8 +214,11 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	}
 	s.useForeign(&now)
 	for _, p := range s.have.Partial {
-		now.Partial = append(now.Partial, plan.Partial(p))
+		if s.task.Returns.IsZero() || p.Snapshot == s.task.Returns { // not that of an abandoned restore
+			now.Partial = append(now.Partial, plan.Partial(p))
+		}
 	}
+	s.hasParent = now.HasParent()
 	return plan.Next(now), nil
 }
 
@@ -288,11 +292,19 @@ func (s *sending) snapshot(ctx context.Context, d plan.Decision) (err error) {
 	return err
 }
 
-// known returns the snapshot here that the target knows by that UUID: one that the task
-// holds, if there are several, and the zero one if there is none.
+// known returns the local snapshot that the target knows by origin, or the zero
+// snapshot. A restore can leave several copies of one snapshot. The copy that
+// shares its extents with the share is the best parent, then one that the task holds.
 func (s *sending) known(origin btrfs.UUID) (found btrfs.Snapshot) {
 	for _, snap := range s.sound {
-		if snap.Origin == origin && !found.HeldBy(s.task.Name) {
+		if snap.Origin != origin {
+			continue
+		}
+		sharesExtents := snap.ShareUUID == s.share.UUID || snap.ShareUUID == s.share.MadeFrom
+		if sharesExtents && snap.HeldBy(s.task.Name) {
+			return snap
+		}
+		if !found.HeldBy(s.task.Name) {
 			found = snap
 		}
 	}

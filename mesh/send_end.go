@@ -198,6 +198,9 @@ func (s *sending) finish(ctx context.Context, err error) error {
 		rec.Code, rec.Args = told.Code, told.Args
 		return s.change(tx, func(t *state.Task) {
 			t.Stalled = resumes
+			if s.task.FullRequested && s.hasParent && next == state.Failed && !lost(*rec) {
+				t.FullRequested = false // retrying it would block incremental runs
+			}
 			s.node.reschedule(t, next)
 			if isOver {
 				t.Enabled, t.Changed = false, time.Now().UTC()

@@ -149,26 +149,3 @@ func TestASnapshotThatCannotBeHeldIsReplacedByAnOwnOne(t *testing.T) {
 		}
 	})
 }
-
-func TestAShareIsNotTakenForOneOfItsName(t *testing.T) {
-	snapshot := btrfs.UUID{9}
-	for name, c := range map[string]struct {
-		task       state.Task
-		named      btrfs.Share
-		oldIsThere bool
-		want       bool
-	}{
-		"rolled back, the old one beside it":         {state.Task{}, btrfs.Share{MadeFrom: snapshot}, true, true},
-		"rolled back, the old one gone":              {state.Task{}, btrfs.Share{MadeFrom: snapshot}, false, true},
-		"rolled back elsewhere":                      {state.Task{Elsewhere: true}, btrfs.Share{Elsewhere: true, MadeFrom: snapshot}, true, true},
-		"made anew from a backup":                    {state.Task{}, btrfs.Share{}, false, true},
-		"renamed, and a new one made":                {state.Task{}, btrfs.Share{}, true, false},
-		"gone, and another one is elsewhere":         {state.Task{}, btrfs.Share{Elsewhere: true}, false, false},
-		"elsewhere, and a new one is in the pool":    {state.Task{Elsewhere: true}, btrfs.Share{}, false, false},
-		"renamed, and a snapshot of it is elsewhere": {state.Task{}, btrfs.Share{Elsewhere: true, MadeFrom: snapshot}, true, false},
-	} {
-		if got := tookItsPlace(c.task, c.named, c.oldIsThere); got != c.want {
-			t.Errorf("%s: %v, want %v", name, got, c.want)
-		}
-	}
-}

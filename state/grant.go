@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
@@ -17,6 +18,11 @@ type Grant struct {
 	Shares     []string      `cbor:"5,keyasint,omitzero"` // empty: all
 	MinKeep    time.Duration `cbor:"6,keyasint,omitzero"` // how long each snapshot stays at least, 0: no promise
 	Given      time.Time     `cbor:"7,keyasint,omitzero"`
+}
+
+// Allows reports whether the grant covers the named share.
+func (g Grant) Allows(share string) bool {
+	return len(g.Shares) == 0 || slices.Contains(g.Shares, share)
 }
 
 // Grant returns what peer may do in pool, false if nothing.

@@ -52,6 +52,13 @@ type Task struct {
 	Returns btrfs.UUID `cbor:"35,keyasint,omitzero"` // the one snapshot of a replica that its source asked back; it ends the task
 
 	ReceivedFrom certs.ID `cbor:"33,keyasint,omitzero"` // Share is a replica, SHARE@SOURCE, that is sent on; zero: it is a share
+
+	// Lineage is the subvolume that the share descends from through rollbacks and
+	// failbacks. Zero means ShareUUID. The target prunes only within one lineage.
+	Lineage btrfs.UUID `cbor:"42,keyasint,omitzero"`
+	// Restored is the local snapshot from which the share was last restored. It
+	// identifies the restored share as a descendant after that snapshot is deleted.
+	Restored btrfs.UUID `cbor:"43,keyasint,omitzero"`
 }
 
 // Received returns the share at its source of the replica that t sends on.

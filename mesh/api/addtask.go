@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -27,13 +26,14 @@ const estimateTime = 5 * time.Second
 
 // newTask is a task that is asked for, with everything found out about it.
 type newTask struct {
-	Task   state.Task
-	pool   *pools.Pool
-	share  btrfs.Share
-	target state.Peer
-	remote wire.PoolInfo
-	others map[string]bool // replicas in that pool, of other shares of this appliance
-	beside []btrfs.Share   // all shares in the pool of the task
+	Task     state.Task
+	pool     *pools.Pool
+	share    btrfs.Share
+	target   state.Peer
+	remote   wire.PoolInfo
+	given    control.TaskSettings // as in the request
+	replicas []control.Replica    // of this appliance in the target pool
+	beside   []btrfs.Share        // all shares in the pool of the task
 }
 
 // AddTask adds a task after checking that it could run: the share is a
@@ -63,7 +63,7 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, of sendable, mus
 			return err
 		}
 		if only := nt.remote.Grant.Shares; len(only) > 0 && !slices.Contains(only, nt.Task.Replica()) {
-			return control.Fail(control.CodeNotGranted, "target", nt.target.Name, "source", a.Name(), "pool", nt.Task.TargetPool)
+			return control.Fail(control.CodeNotGranted, "target", nt.target.Name, "source", a.Name(), "pool", nt.Task.TargetPool, "unlisted", nt.Task.Replica())
 		}
 		return tx.PutTask(nt.Task)
 	}
@@ -103,13 +103,11 @@ func (a *API) addTask(ctx context.Context, req control.AddTask, of sendable, mus
 
 // prepareTask checks a request word by word. Nothing is changed.
 func (a *API) prepareTask(ctx context.Context, req control.AddTask, of sendable) (newTask, error) {
-	settings := req.TaskSettings
-	settings.KeepSource = cmp.Or(settings.KeepSource, defaultKeepSource)
-	settings.KeepTarget = cmp.Or(settings.KeepTarget, plan.DefaultKeep().String())
+	settings := withDefaults(req.TaskSettings, of.settings)
 	if err := checkSettings(&settings); err != nil {
 		return newTask{}, err
 	}
-	nt := newTask{share: of.share, Task: state.Task{
+	nt := newTask{share: of.share, given: req.TaskSettings, Task: state.Task{
 		Settings: settings, Name: req.Name, Share: of.share.Name, ShareUUID: of.origin, Elsewhere: of.share.Elsewhere, Pool: of.pool.UUID, PoolName: of.pool.Name, TargetPool: req.Pool,
 		ReceivedFrom: of.from, Enabled: true, Created: time.Now().UTC(), NextRun: 1,
 	}}
@@ -155,32 +153,35 @@ func (a *API) aimTask(ctx context.Context, nt *newTask, req control.AddTask) (er
 	case !nt.remote.Grant.Granted:
 		return control.Fail(control.CodeNotGranted, "target", nt.target.Name, "source", a.Name(), "pool", req.Pool)
 	}
-	nt.others, err = a.othersThere(ctx, nt)
+	nt.replicas, err = a.replicasOn(ctx, nt.target, req.Pool)
 	return err
 }
 
-// othersThere asks the target which replicas it has of other shares than that of the task.
-// The task that made one may have been to an appliance that is no more, or be forgotten.
-func (a *API) othersThere(ctx context.Context, nt *newTask) (map[string]bool, error) {
-	var there []control.Replica
-	ask := func(ctx context.Context) (err error) {
-		there, err = fresh[control.Replica](ctx, a, nt.target.ID, SectionRequest{Section: sectionReplicas})
+// replicasOn asks a target for the replicas that it holds of this appliance in one pool.
+func (a *API) replicasOn(ctx context.Context, target state.Peer, pool string) ([]control.Replica, error) {
+	var all []control.Replica
+	err := a.askPeer(ctx, target, func(ctx context.Context) (err error) {
+		if target.ID == a.Me {
+			all, err = a.localReplicas(ctx)
+		} else {
+			all, err = fetch[control.Replica](ctx, a, target.ID, SectionRequest{Section: sectionReplicas})
+		}
 		return err
+	})
+	return keep(all, func(r control.Replica) bool { return r.SourceID == a.Me && r.Pool == pool }), err
+}
+
+// withDefaults fills the settings that were not given.
+func withDefaults(given, defaults control.TaskSettings) control.TaskSettings {
+	given.EverySeconds = cmp.Or(given.EverySeconds, defaults.EverySeconds)
+	given.KeepSource = cmp.Or(given.KeepSource, defaults.KeepSource, defaultKeepSource)
+	given.KeepTarget = cmp.Or(given.KeepTarget, defaults.KeepTarget, plan.DefaultKeep().String())
+	given.LimitBytesPerSecond = cmp.Or(given.LimitBytesPerSecond, defaults.LimitBytesPerSecond)
+	given.VerifyEverySeconds = cmp.Or(given.VerifyEverySeconds, defaults.VerifyEverySeconds)
+	if given.Window == "" && given.OutsideBytesPerSecond == 0 {
+		given.Window, given.OutsideBytesPerSecond = defaults.Window, defaults.OutsideBytesPerSecond
 	}
-	if nt.target.ID == a.Me {
-		ask = func(ctx context.Context) (err error) {
-			there, err = a.localReplicas(ctx)
-			return err
-		}
-	}
-	others := map[string]bool{}
-	err := a.askPeer(ctx, nt.target, ask)
-	for _, r := range there {
-		if r.SourceID == a.Me && r.Pool == nt.remote.Name && r.ShareUUID != nt.Task.ShareUUID {
-			others[r.Share] = true
-		}
-	}
-	return others, err
+	return given
 }
 
 // nameTask names the task, unless a person did, and its replica, which is no other share's
@@ -191,7 +192,10 @@ func (a *API) nameTask(tx *state.Tx, nt *newTask) error {
 	if err != nil {
 		return err
 	}
-	taken := maps.Clone(nt.others)
+	taken := map[string]bool{}
+	for _, r := range nt.replicas {
+		taken[r.Share] = r.ShareUUID != nt.Task.ShareUUID
+	}
 	for _, t := range all {
 		there := t.Target == nt.Task.Target && t.TargetPool == nt.Task.TargetPool
 		same := t.ShareUUID == nt.Task.ShareUUID || !t.ReceivedFrom.IsZero()
@@ -199,7 +203,9 @@ func (a *API) nameTask(tx *state.Tx, nt *newTask) error {
 		case there && nt.Task.Name == "" && a.follows(nt.Task, nt.share, t):
 			nt.Task.Name, nt.Task.ReplicaName, nt.Task.Created, nt.Task.NextRun = t.Name, t.ReplicaName, t.Created, t.NextRun
 			nt.Task.RunRequested = time.Now().UTC() // whenever the last run was
-			return nil
+			nt.Task.Lineage = cmp.Or(t.Lineage, t.ShareUUID)
+			nt.Task.Settings = withDefaults(nt.given, t.Settings)
+			return checkSettings(&nt.Task.Settings)
 		case t.Name == nt.Task.Name, there && sendsSame(t, nt.Task) && (same || t.Enabled && nowCalled(t.Share, t.ShareUUID, nt.beside) == t.Share):
 			since := t.Changed
 			if t.Enabled {
@@ -220,7 +226,12 @@ func (a *API) nameTask(tx *state.Tx, nt *newTask) error {
 	for n := 2; taken[nt.Task.Replica()]; n++ { // the first one has the plain name
 		nt.Task.ReplicaName, plain = plain, fmt.Sprintf("%s:%s-%d", nt.Task.PoolName, nt.Task.Share, n)
 	}
-	return nil
+	for _, r := range nt.replicas {
+		if r.Share == nt.Task.Replica() { // the default must not prune an existing history
+			nt.Task.KeepTarget = cmp.Or(nt.given.KeepTarget, r.KeepTarget, nt.Task.KeepTarget)
+		}
+	}
+	return checkSettings(&nt.Task.Settings)
 }
 
 // sendsSame reports whether two tasks are about the same share or replica, by its name. That

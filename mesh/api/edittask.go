@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
+	"io/fs"
 	"time"
 
 	"btrmesh/btrfs"
@@ -171,26 +171,36 @@ func (a *API) DisableTask(ctx context.Context, req control.DisableTask) (control
 	return change, nil
 }
 
-// mayRelease refuses to let go of the snapshots of a task that a run needs, or that may be all
-// that is left of its share.
+// mayRelease refuses to delete the snapshots of a task while a run needs them or
+// while they may be the only copy of its share.
 func (a *API) mayRelease(ctx context.Context, pool *pools.Pool, t state.Task) error {
-	if _, isLive := a.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); isLive {
-		return control.Usage("the run of %s that goes on needs its snapshots.", t.Name).Hint(shell.Command("btrmesh task cancel %s", t.Name))
+	if _, running := a.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); running {
+		return control.Usage("%s is running and needs its snapshots.", t.Name).Hint(shell.Command("btrmesh task cancel %s", t.Name))
 	}
-	_, isGone := a.Members.Removed(t.Target)
-	shares, err := pool.Shares.Shares(ctx)
-	isThere := slices.ContainsFunc(shares, func(s btrfs.Share) bool { return s.UUID == t.ShareUUID })
-	if err != nil || isThere || !isGone && t.LastCommitted != "" || !t.ReceivedFrom.IsZero() {
+	_, err := pool.ShareByUUID(ctx, t.ShareUUID)
+	if !t.ReceivedFrom.IsZero() {
+		_, _, err = pool.Received(ctx, t.ReceivedFrom.String(), t.Received(), pools.Any)
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	all, err := pool.Snapshots.Snapshots(ctx)
-	for _, snap := range all {
-		if snap.HeldBy(t.Name) {
-			return control.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
-				Hint(shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snap.Name, t.Share))
+	held := keep(all, func(s btrfs.Snapshot) bool { return s.HeldBy(t.Name) })
+	if err != nil || len(held) == 0 {
+		return err
+	}
+	replicas, err := a.replicasOn(ctx, state.Peer{ID: t.Target, Name: a.Peers.NameOf(t.Target)}, t.TargetPool)
+	for _, r := range replicas {
+		if r.ShareUUID == t.ShareUUID && r.State != control.StateRefused && r.State != control.StateFailed {
+			return nil
 		}
 	}
-	return err
+	refusal := control.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
+		Hint(shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, held[len(held)-1].Name, t.Share))
+	if err != nil {
+		return refusal.Fact("%v", err)
+	}
+	return refusal
 }
 
 func (a *API) setEnabled(given string, on bool, dry control.Dry) (control.TaskChange, error) {
@@ -200,7 +210,7 @@ func (a *API) setEnabled(given string, on bool, dry control.Dry) (control.TaskCh
 			return true, nil
 		}
 		t.Enabled, t.Changed = on, a.Now()
-		t.Failures, t.NextTry = 0, time.Time{}
+		t.Failures, t.NextTry, t.FullRequested = 0, time.Time{}, false
 		return false, a.handedOver(*t)
 	})
 	if err == nil && !dry.DryRun && !change.Unchanged {

@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -64,7 +66,10 @@ func (a *API) thaw(ctx context.Context, t state.Task) error {
 		return err
 	}
 	defer leave()
-	share, err := pool.Share(ctx, t.Share)
+	share, err := pool.ShareByUUID(ctx, t.ShareUUID)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // nothing to thaw; the next run reports the missing share
+	}
 	if err != nil {
 		return err
 	}
@@ -79,6 +84,9 @@ func (a *API) handedOver(t state.Task) error {
 	return control.Fail(control.CodeShareHandedOver, "share", t.Share, "target", a.Peers.NameOf(t.Target), "since", t.HandedOver, "task", t.Name)
 }
 
+// maxConflictFiles limits the files that Conflicts names. It counts all of them.
+const maxConflictFiles = 1000
+
 // Conflicts tells what changed in the share of a task since the newest snapshot that its
 // target is known to have: after a promotion there, what the promoted share never had.
 func (a *API) Conflicts(ctx context.Context, req control.TaskRequest) (control.Conflicts, error) {
@@ -91,13 +99,12 @@ func (a *API) Conflicts(ctx context.Context, req control.TaskRequest) (control.C
 		return control.Conflicts{}, err
 	}
 	defer leave()
-	shares, err := pool.Shares.Shares(ctx)
+	share, err := pool.ShareByUUID(ctx, t.ShareUUID)
+	if errors.Is(err, fs.ErrNotExist) {
+		return control.Conflicts{}, control.Fail(control.CodeShareNotFound, "share", t.Share, "appliance", a.Name())
+	}
 	if err != nil {
 		return control.Conflicts{}, err
-	}
-	s := slices.IndexFunc(shares, func(s btrfs.Share) bool { return s.UUID == t.ShareUUID })
-	if s < 0 {
-		return control.Conflicts{}, control.Fail(control.CodeShareNotFound, "share", t.Share, "appliance", a.Name())
 	}
 	snapshots, err := pool.Snapshots.Snapshots(ctx)
 	if err != nil {
@@ -107,8 +114,8 @@ func (a *API) Conflicts(ctx context.Context, req control.TaskRequest) (control.C
 	if base < 0 {
 		return control.Conflicts{}, control.Fail(control.CodeSnapshotNotFound, "task", t.Name, "snapshot", t.LastCommitted)
 	}
-	files, count, err := pool.Changed(ctx, shares[s], snapshots[base], 1000) // of more, the first are named
-	found := control.Conflicts{Task: t.Name, Share: shares[s].Name, Path: shares[s].Path, Base: snapshots[base].Name, Count: int64(count), Files: []control.ConflictFile{}}
+	files, count, err := pool.Changed(ctx, share, snapshots[base], maxConflictFiles)
+	found := control.Conflicts{Task: t.Name, Share: share.Name, Path: share.Path, Base: snapshots[base].Name, Count: int64(count), Files: []control.ConflictFile{}}
 	for _, f := range files {
 		found.Files = append(found.Files, control.ConflictFile{Path: f.Path, New: f.New, Bytes: f.Size, ModifiedAt: f.Modified})
 	}

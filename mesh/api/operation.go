@@ -19,8 +19,16 @@ type operations struct {
 	known map[string]*operation // by subject: the one that goes on, or the last
 }
 
-// operation is one of them.
+// job identifies the work of an operation. Equal jobs have the same result.
+type job struct {
+	kind, subject string
+	description   string // for users; includes every parameter
+	cancelHint    string
+}
+
+// operation is one execution of a job.
 type operation struct {
+	job    job
 	cancel context.CancelCauseFunc
 	done   chan struct{} // closed at its end
 
@@ -44,22 +52,25 @@ func (a *API) RunOperations(ctx context.Context) error {
 	}
 }
 
-// operate begins an operation, unless one about the same subject goes on, and follows it. What
-// do returns is its end.
+// operate starts a job and follows it. If the same job is running, it follows that
+// one. A different job on the same subject is an error.
 func (a *API) operate(
-	ctx context.Context, kind, subject string, send func(control.Operation) error, do func(context.Context, *operation) (*control.Verification, error),
+	ctx context.Context, j job, send func(control.Operation) error, do func(context.Context, *operation) (*control.Verification, error),
 ) error {
 	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
-	o := &operation{cancel: cancel, done: make(chan struct{}), shown: control.Operation{Kind: kind, Subject: subject, StartedAt: a.Now()}}
+	o := &operation{job: j, cancel: cancel, done: make(chan struct{}), shown: control.Operation{Kind: j.kind, Subject: j.subject, StartedAt: a.Now()}}
 	a.operations.mu.Lock()
-	other := a.operations.known[subject]
-	goesOn := other != nil && other.now(a.Now()).EndedAt.IsZero()
+	other := a.operations.known[j.subject]
+	goesOn := other.running()
 	if !goesOn {
-		a.operations.known[subject] = o
+		a.operations.known[j.subject] = o
 	}
 	a.operations.mu.Unlock()
 	if goesOn {
 		cancel(nil)
+		if other.job != j {
+			return control.Fail(control.CodeOperationRunning, "running", other.job.description, "cures", other.job.cancelHint)
+		}
 		return a.follow(ctx, other, send)
 	}
 	work := func(ctx context.Context) {
@@ -135,4 +146,14 @@ func (os *operations) get(subject string) *operation {
 	os.mu.Lock()
 	defer os.mu.Unlock()
 	return os.known[subject]
+}
+
+// running reports whether o, which may be nil, has not ended.
+func (o *operation) running() bool {
+	if o == nil {
+		return false
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.shown.EndedAt.IsZero()
 }

@@ -13,7 +13,6 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
-	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -113,13 +112,6 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 	return list, err
 }
 
-func (a *API) grant(g state.Grant, used uint64) control.Grant {
-	return control.Grant{
-		Appliance: a.Peers.NameOf(g.Peer), QuotaBytes: unlessZero(g.QuotaBytes), UsedBytes: bytesOf(used), Shares: g.Shares, GivenAt: g.Given,
-		MinKeepSeconds: unlessZero(uint64(g.MinKeep / time.Second)),
-	}
-}
-
 func bytesOf(n uint64) *int64 { return new(int64(min(n, 1<<62))) }
 
 // unlessZero is nil for 0, which is none.
@@ -130,16 +122,6 @@ func unlessZero(n uint64) *int64 {
 	return bytesOf(n)
 }
 
-// GrantPool returns the pool here that is meant, for a grant into it. It need not be
-// mounted if there is another grant already, or a task.
-func (a *API) GrantPool(ctx context.Context, given string, dry bool) (pools.View, error) {
-	v, err := a.findPool(ctx, given)
-	if err != nil {
-		return v, err
-	}
-	return a.Engine.Pools.Claim(ctx, v, dry)
-}
-
 // findPool returns the pool of this appliance that a name or a unique prefix of one
 // means.
 func (a *API) findPool(ctx context.Context, given string) (pools.View, error) {
@@ -148,73 +130,6 @@ func (a *API) findPool(ctx context.Context, given string) (pools.View, error) {
 		return pools.View{}, control.Fail(control.CodePoolNotFound, "target", a.Name(), "pool", given, "pools", a.Engine.Pools.Names(ctx))
 	}
 	return v, err
-}
-
-// AllowPool lets an appliance write into a pool here.
-func (a *API) AllowPool(ctx context.Context, req control.AllowPool) (control.GrantChange, error) {
-	pool, err := a.GrantPool(ctx, req.Pool, req.DryRun)
-	if err != nil {
-		return control.GrantChange{}, err
-	}
-	if req.QuotaBytes < 0 || req.MinKeepSeconds < 0 {
-		return control.GrantChange{}, control.Usage("quota and keep cannot be negative.")
-	}
-	change := control.GrantChange{Pool: pool.Name}
-	err = a.change(req.DryRun, func(tx *state.Tx) error {
-		peer, err := a.otherPeer(tx, req.Appliance)
-		if err != nil {
-			return err
-		}
-		g := state.Grant{
-			Peer: peer.ID, Pool: pool.UUID, PoolName: pool.Name, QuotaBytes: uint64(req.QuotaBytes), Shares: req.Shares,
-			MinKeep: time.Duration(req.MinKeepSeconds) * time.Second, Given: time.Now().UTC(),
-		}
-		shown := a.grant(g, 0)
-		shown.UsedBytes = nil
-		change.Appliance, change.Grant = peer.Name, &shown
-		return tx.PutGrant(g)
-	})
-	change.Plan = req.Would("let %s write into %s", change.Appliance, pool.Name)
-	if err != nil || req.DryRun {
-		return change, err
-	}
-	a.Log.Info("grant given", "event", "grant.given", "peer", change.Appliance, "pool", pool.Name, "quota", req.QuotaBytes)
-	return change, nil
-}
-
-// DenyPool withdraws a grant and ends what is being received under it at once.
-func (a *API) DenyPool(ctx context.Context, req control.DenyPool) (control.GrantChange, error) {
-	pool, err := a.findPool(ctx, req.Pool)
-	if err != nil {
-		return control.GrantChange{}, err
-	}
-	change := control.GrantChange{Pool: pool.Name}
-	var peer state.Peer
-	err = a.change(req.DryRun, func(tx *state.Tx) error {
-		if peer, err = a.otherPeer(tx, req.Appliance); err != nil {
-			return err
-		}
-		_, had, err := tx.Grant(peer.ID, pool.UUID)
-		change.Appliance, change.Unchanged = peer.Name, !had
-		if err != nil {
-			return err
-		}
-		return tx.DeleteGrant(peer.ID, pool.UUID)
-	})
-	if err != nil {
-		return change, err
-	}
-	if !req.DryRun {
-		change.StoppedRuns = int64(a.Runs.CancelWhere(func(r state.Run) bool {
-			return r.Side == state.Receive && r.Peer == peer.ID && r.Pool == pool.Name
-		}, runs.ErrDenied))
-	}
-	replicas, err := a.replicas(ctx)
-	change.Replicas = int64(len(keep(replicas, func(r foundReplica) bool { return r.from == peer.ID && r.pool.UUID == pool.UUID })))
-	if change.Plan = req.Would("no longer let %s write into %s", peer.Name, pool.Name); !req.DryRun {
-		a.Log.Info("grant withdrawn", "event", "grant.withdrawn", "peer", peer.Name, "pool", pool.Name)
-	}
-	return change, err
 }
 
 // Shares lists the shares of this appliance, of another, or of all.

@@ -85,6 +85,8 @@ type sendable struct {
 	share  btrfs.Share // of a replica: its newest snapshot
 	origin btrfs.UUID  // of the share, at its source
 	from   certs.ID    // the source of the replica; zero: it is a share
+
+	settings control.TaskSettings // defaults for its task
 }
 
 func (a *API) findSendable(ctx context.Context, given string) (sendable, error) {
@@ -103,7 +105,7 @@ func (a *API) findSendable(ctx context.Context, given string) (sendable, error) 
 	defer leave()
 	share, got, err := pool.Received(ctx, r.Source, r.Share, pools.Any)
 	share.Name = r.name
-	return sendable{pool, share, got.ShareUUID, r.from}, err
+	return sendable{pool: pool, share: share, origin: got.ShareUUID, from: r.from}, err
 }
 
 // Replicas lists the replicas of this appliance, of another, or of all.
@@ -129,6 +131,7 @@ func (a *API) shownReplica(r foundReplica) control.Replica {
 	fresh := a.Peers.ByOurClock(r.from, newest.Taken)
 	if !r.index.Source.IsZero() {
 		shown.EverySeconds, shown.Task = int64(r.index.EverySeconds), r.index.Task
+		shown.KeepTarget = r.index.Keep
 		shown.VerifiedAt, shown.RestoredAt = r.index.VerifiedAt, r.index.RestoredAt
 		if r.index.Snapshot == newest.Snapshot {
 			fresh = a.Fresh.Replica(r.index)

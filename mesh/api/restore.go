@@ -127,10 +127,14 @@ func (a *API) ReverseReplica(ctx context.Context, req control.ReverseReplica) (c
 	if err != nil {
 		return control.ReversedReplica{}, err
 	}
+	original, err := a.originalTask(ctx, r)
+	if err != nil {
+		return control.ReversedReplica{}, err
+	}
+	share.settings, add.Pool = original.TaskSettings, cmp.Or(add.Pool, original.Pool)
 	if add.Pool == "" {
-		if add.Pool, err = a.poolOfSource(ctx, r); err != nil {
-			return control.ReversedReplica{}, err
-		}
+		return control.ReversedReplica{}, control.Usage("%s no longer has a task for %s: choose a pool with --pool.", r.source, r.Share).
+			Hint(shell.Command("btrmesh pool list --on %s", r.source))
 	}
 	change, first, err := a.addTask(ctx, add, share, true)
 	if err != nil {
@@ -159,17 +163,24 @@ func (a *API) promotedShare(ctx context.Context, r foundReplica) (sendable, erro
 	return sendable{}, errors.Join(err, control.Fail(control.CodeShareNotFound, "share", r.Promoted.Share, "appliance", a.Name()))
 }
 
-// poolOfSource is the pool there that the old share is in.
-func (a *API) poolOfSource(ctx context.Context, r foundReplica) (string, error) {
-	// It may have come back this moment, and still be taken for offline.
-	tasks, err := fresh[control.MeshTask](ctx, a, r.from, SectionRequest{Section: sectionTasks})
+// originalTask asks the source of a replica for the task that wrote it. If the
+// source has lost the task, the result holds the settings recorded with the replica.
+func (a *API) originalTask(ctx context.Context, r foundReplica) (control.Task, error) {
+	source, err := a.peerMeant(r.source)
 	if err != nil {
-		return "", a.Explainer(r.from, state.Task{}).Explain(err)
+		return control.Task{}, err
+	}
+	r.from = source.ID // a reinstalled source has a new identity
+	tasks, err := a.tasksOf(ctx, r)
+	if err != nil {
+		return control.Task{}, a.Explainer(r.from, state.Task{}).Explain(err)
 	}
 	for _, t := range tasks {
-		if t.Name == r.newest().Task {
-			return t.Pool, nil
+		if t.Name == cmp.Or(r.index.Task, r.newest().Task) {
+			return t, nil
 		}
 	}
-	return "", control.Usage("%s does not tell in which of its pools %s is: give --pool.", r.source, r.Share).Hint(shell.Command("btrmesh pool list --on %s", r.source))
+	return control.Task{TaskSettings: control.TaskSettings{
+		EverySeconds: int64(r.index.EverySeconds), KeepTarget: r.index.Keep, VerifyEverySeconds: int64(r.index.VerifyEverySeconds),
+	}}, nil
 }

@@ -82,19 +82,30 @@ func (a *API) RunTask(_ context.Context, req control.RunTask) (control.RunStarte
 	return started, nil
 }
 
-// CancelTask ends the running transfer of a task.
-func (a *API) CancelTask(_ context.Context, req control.CancelTask) (control.TaskChange, error) {
+// CancelTask cancels the restore of a task if one is running. Otherwise it
+// cancels the running transfer, or withdraws a pending request for a full run.
+func (a *API) CancelTask(ctx context.Context, req control.CancelTask) (control.TaskChange, error) {
 	t, err := a.taskMeant(req.Task)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	live, ok := a.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
-	if !ok {
+	change := control.TaskChange{Task: new(a.shownTask(t)), Cancelled: true}
+	if restore := a.operations.get(restoreSubject(t)); restore.running() {
+		restore.cancel(runs.ErrCancelled)
+		return change, a.follow(ctx, restore, func(control.Operation) error { return nil })
+	}
+	if live, ok := a.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); ok {
+		change.Run = live.Record().Number
+		live.Cancel(runs.ErrCancelled)
+		return change, nil
+	}
+	if !t.FullRequested {
 		return control.TaskChange{}, control.Fail(control.CodeNotRunning, "task", t.Name)
 	}
-	change := control.TaskChange{Task: new(a.shownTask(t)), Run: live.Record().Number, Cancelled: true}
-	live.Cancel(runs.ErrCancelled)
-	return change, nil
+	change.Run = max(t.NextRun, 1)
+	return change, a.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(t.Name, func(t *state.Task) { t.FullRequested, t.RunRequested = false, time.Time{} })
+	})
 }
 
 // RunAt is how one run of a task stands now.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/shell"
@@ -32,10 +33,17 @@ func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send fun
 	if req.As == "" {
 		return control.Usage("--as has to say what the restored share is called.")
 	}
-	return a.operate(ctx, "restore", "task "+t.Name, send, func(ctx context.Context, o *operation) (*control.Verification, error) {
+	j := job{
+		kind: "restore", subject: restoreSubject(t),
+		description: fmt.Sprintf("the restore of %s as %q", cmp.Or(req.Snapshot, "the newest snapshot"), req.As),
+		cancelHint:  shell.Command("sudo btrmesh task cancel %s", t.Name),
+	}
+	return a.operate(ctx, j, send, func(ctx context.Context, o *operation) (*control.Verification, error) {
 		return nil, a.restoreTask(ctx, t, req, o)
 	})
 }
+
+func restoreSubject(t state.Task) string { return "task " + t.Name }
 
 func (a *API) restoreTask(ctx context.Context, t state.Task, req control.RestoreTask, o *operation) error {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -54,11 +62,73 @@ func (a *API) restoreTask(ctx context.Context, t state.Task, req control.Restore
 		return err
 	}
 	own = slices.DeleteFunc(own, func(s btrfs.Snapshot) bool { return !s.HeldBy(t.Name) })
-	if i := slices.IndexFunc(own, func(s btrfs.Snapshot) bool { return s.Name == wanted }); i >= 0 {
-		snap := receive.Received{ID: own[i].ID, UUID: own[i].UUID, Dir: own[i].Name}
-		return makeShare(ctx, pool, req.As, func() error { return pool.Restore(ctx, snap, req.As) })
+	needsBase := len(own) == 0
+	for _, snap := range own {
+		if snap.Name != wanted {
+			continue
+		}
+		reader := fmt.Sprint(pools.Reader, a.readers.Add(1))
+		if err := pool.HoldSnapshot(ctx, snap, reader); err != nil { // against retention, while it is read
+			return err
+		}
+		defer func() {
+			if err := pool.ReleaseSnapshot(context.WithoutCancel(ctx), snap, reader); err != nil {
+				a.Log.Warn("snapshot not released", "snapshot", snap.Name, "err", err)
+			}
+		}()
+		intact, err := isIntact(ctx, pool, snap, o)
+		if err != nil {
+			return fmt.Errorf("check local snapshot %s: %w", snap.Name, err)
+		}
+		if intact {
+			return a.restoreFrom(ctx, pool, t, receive.Received{ID: snap.ID, UUID: snap.UUID, Dir: snap.Name}, req.As)
+		}
+		a.Log.Warn("the local snapshot is damaged or modified; restoring from the target",
+			"event", "snapshot.damaged", "task", t.Name, "snapshot", snap.Name)
+		needsBase = true
 	}
-	return a.fetchBack(ctx, pool, t, req, len(own) == 0, o)
+	return a.fetchBack(ctx, pool, t, req, needsBase, o)
+}
+
+// isIntact reads a local snapshot and reports whether it is unmodified and readable.
+// It shares its extents with the share, so damage to one usually affects both.
+func isIntact(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, o *operation) (bool, error) {
+	unmodified, err := pool.IsAsTaken(ctx, snap)
+	if err != nil || !unmodified || !snap.ReadOnly {
+		return false, err
+	}
+	root, err := pool.OpenUUID(snap.UUID)
+	if err != nil {
+		return false, err
+	}
+	defer root.Close() //nolint:errcheck // opened for reading
+	tree := digest.New(root, 0)
+	o.reads(tree.Read)
+	for dir, err := range tree.Directories(ctx, ".") {
+		if err != nil || dir.Damaged {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// restoreFrom creates a share from snap. It first records snap with the tasks of
+// the original share, so that they recognise the new share if it replaces the original.
+func (a *API) restoreFrom(ctx context.Context, pool *pools.Pool, t state.Task, snap receive.Received, as string) error {
+	err := a.Store.Update(func(tx *state.Tx) error {
+		tasks, err := tx.Tasks()
+		for _, other := range tasks {
+			if other.Pool == t.Pool && other.ShareUUID == t.ShareUUID {
+				other.Restored = snap.UUID
+				err = errors.Join(err, tx.PutTask(other))
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return makeShare(ctx, pool, as, func() error { return pool.Restore(ctx, snap, as) })
 }
 
 // fetchBack has the target send a snapshot back, makes a share of it, and removes what it
@@ -68,7 +138,7 @@ func (a *API) fetchBack(ctx context.Context, pool *pools.Pool, t state.Task, req
 	back := awaited{t.Target, pool.UUID, t.Replica() + "@" + a.Name()}
 	a.awaited.Store(back, true)
 	defer a.awaited.Delete(back)
-	wanted, err := wire.BodyOf(wire.Return{Share: t.Replica(), Snapshot: req.Snapshot, Pool: pool.Name})
+	wanted, err := wire.BodyOf(wire.Return{Share: t.Replica(), Snapshot: req.Snapshot, Pool: pool.Name, From: t.TargetPool})
 	if err != nil {
 		return err
 	}
@@ -102,7 +172,7 @@ func (a *API) fetchBack(ctx context.Context, pool *pools.Pool, t state.Task, req
 		err = a.holdBase(ctx, pool, t, got)
 	}
 	if err == nil {
-		err = makeShare(ctx, pool, req.As, func() error { return pool.Restore(ctx, got, req.As) })
+		err = a.restoreFrom(ctx, pool, t, got, req.As)
 	}
 	return errors.Join(err, pool.DeleteAll(ctx, replica)) // the share has its own copy
 }
@@ -177,6 +247,17 @@ func (a *API) giveBack(ctx context.Context, source certs.ID, q wire.Query) (wire
 	if err != nil {
 		return wire.Answer{}, err
 	}
+	// The run of an abandoned restore would end the new task when it finishes.
+	err = poll(ctx, a.Runs.Turned, func() (bool, error) {
+		live, running := a.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
+		if running {
+			live.Cancel(runs.ErrCancelled)
+		}
+		return !running, nil
+	})
+	if err != nil {
+		return wire.Answer{}, err
+	}
 	if err := a.Store.Update(func(tx *state.Tx) error {
 		last, _, err := tx.LastRun(t.Name) // when it was asked for something earlier
 		t.NextRun = last.Number + 1
@@ -201,6 +282,9 @@ func (a *API) returning(ctx context.Context, source certs.ID, r wire.Return) (st
 		return r.Snapshot == "" || got.Dir == r.Snapshot
 	}
 	for _, p := range a.Engine.Pools.All(ctx) {
+		if r.From != "" && r.From != p.Name {
+			continue
+		}
 		share, got, err := p.Received(ctx, source.String(), r.Share, wanted)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

@@ -46,7 +46,14 @@ func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send
 
 // verify compares a replica with its source, or with restored a restored copy of it.
 func (a *API) verify(ctx context.Context, r foundReplica, restored bool, send func(control.Operation) error) error {
-	return a.operate(ctx, "verify", r.name, send, func(ctx context.Context, o *operation) (*control.Verification, error) {
+	j := job{
+		kind: "verify", subject: r.name, description: "the verification of " + r.name,
+		cancelHint: shell.Command("sudo btrmesh replica verify %s --cancel", r.name),
+	}
+	if restored {
+		j.description = "the test restore of " + r.name
+	}
+	return a.operate(ctx, j, send, func(ctx context.Context, o *operation) (*control.Verification, error) {
 		result, err := a.compare(ctx, r, o, restored)
 		damaged, found := errors.AsType[*control.Error](err)
 		found = found && damaged.Code == control.CodeReplicaDamaged
@@ -55,7 +62,9 @@ func (a *API) verify(ctx context.Context, r foundReplica, restored bool, send fu
 		}
 		switch {
 		case found:
-			a.Log.Warn("replica is not as its source", EventKey, "replica.damaged", "replica", r.name, "pool", r.pool.Name, "err", damaged.Msg, "found", damaged.Facts)
+			a.Log.Warn("replica is not as its source", EventKey, "replica.damaged", "replica", r.name, "pool", r.pool.Name, "err", damaged.Msg)
+			// Not part of the event, which read-only users can see.
+			a.Log.Warn("files that differ", "replica", r.name, "found", damaged.Facts)
 		case err == nil:
 			a.Log.Info("replica is as its source", EventKey, "replica.verified", "replica", r.name, "pool", r.pool.Name, "snapshot", result.Compared, "bytes", result.ReadBytes)
 		case ctx.Err() == nil:
@@ -175,13 +184,16 @@ func (c *comparison) damage(r foundReplica, newest receive.Received) *control.Er
 	}
 	if at[digest.DamagedThere] {
 		fault = append(fault, "what cannot be read there was spoilt by the disks of "+newest.SourceName)
+		cures = append(cures, shell.Command("on %s: sudo btrmesh task restore %s --as %s-restored", r.source, newest.Task, r.Share))
+	} else { // a full run cannot read a damaged source
+		cures = append(cures, r.again())
 	}
 	count := control.Count(int64(len(c.found)), "difference")
 	if len(c.found) == mostFound {
 		count = "at least " + count
 	}
 	return control.Fail(control.CodeReplicaDamaged, "replica", r.name, "source", newest.SourceName, "snapshot", newest.Dir, "count", count,
-		"found", found, "fault", fault, "cures", append(cures, r.again()))
+		"found", found, "fault", fault, "cures", cures)
 }
 
 func (a *API) noteVerified(r foundReplica, damaged, restored bool) error {

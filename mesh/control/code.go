@@ -38,6 +38,7 @@ const (
 	CodeShareExists      = "share_exists"
 	CodeTaskExists       = "task_exists"
 	CodeTaskDisabled     = "task_disabled"
+	CodeOperationRunning = "operation_running"
 	CodeNotRunning       = "not_running"
 	CodeServiceOff       = "service_off"
 	CodeProtocolMismatch = "protocol_mismatch"

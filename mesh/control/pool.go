@@ -41,17 +41,6 @@ type Grant struct {
 	GivenAt        time.Time `json:"given_at,omitzero"`
 }
 
-// AllowPool asks to let an appliance write into a pool here, in place of the
-// grant it may have.
-type AllowPool struct {
-	Pool           string   `json:"-" query:"pool"`
-	Appliance      string   `json:"appliance"`
-	QuotaBytes     int64    `json:"quota_bytes,omitempty"` // 0: none
-	Shares         []string `json:"shares,omitempty"`      // empty: all
-	MinKeepSeconds int64    `json:"min_keep_seconds,omitempty"`
-	Dry
-}
-
 // DenyPool asks to withdraw an appliance's grant; what it is sending into the
 // pool ends at once, its replicas stay.
 type DenyPool struct {

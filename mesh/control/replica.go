@@ -15,6 +15,7 @@ type Replica struct {
 	Share          string    `json:"share"`
 	Pool           string    `json:"pool"`
 	EverySeconds   int64     `json:"every_seconds,omitempty"`
+	KeepTarget     string    `json:"keep_target,omitempty"` // the retention policy that the source set
 	LastReceivedAt time.Time `json:"last_received_at,omitzero"`
 	VerifiedAt     time.Time `json:"verified_at,omitzero"` // when it was last compared with its source
 	RestoredAt     time.Time `json:"restored_at,omitzero"` // when a restore was last tried

@@ -105,6 +105,7 @@ var table = []row{
 	{CodeReplicaNeeded, ExitConflict, "{replica} is sent on to {onward} by {task}.\nhint: sudo btrmesh task disable {task}"},
 	{CodeReplicaNeeded, ExitConflict, "{replica} was promoted: without it, {promoted} has to go home to {home} in full.\nhint: sudo btrmesh replica reverse {replica} --every {every}"},
 	{CodeReplicaNeeded, ExitConflict, "{silent} does not answer, and may still send into {replica}.\nhint: if it is gone for good: sudo btrmesh appliance remove {silent} --lost"},
+	{CodeOperationRunning, ExitConflict, "{running} is still running.\nwait until it ends, or cancel it\nhint: {cures}"},
 	{CodeNotRunning, ExitConflict, "{task} is not running.\nhint: btrmesh task list"},
 	{CodeServiceOff, ExitConflict, "the replication service is off on {here}.\nhint: sudo btrmesh service on"},
 	{CodeServiceOff, ExitConflict, "the replication service is off on {target}.\nhint: on {target}: sudo btrmesh service on"},
@@ -151,6 +152,8 @@ var table = []row{
 	{CodeDiscoverFailed, ExitFailure, "cannot look for appliances on this network: {why}.\npairing needs no discovery: btrmesh pair join CODE --at HOST"},
 
 	// What ends a run.
+	{CodeNotGranted, ExitNotAllowed, "{target} does not let {source} write the share {unlisted} into pool {pool}.\n" +
+		"hint: on {target}: sudo btrmesh pool allow {pool} {source} --add-share {unlisted}"},
 	{CodeNotGranted, ExitNotAllowed, "{target} does not let {source} write into pool {pool}.\nhint: on {target}: sudo btrmesh pool allow {pool} {source}"},
 	{CodeQuotaExceeded, ExitTransfer, "{source} has used {used} granted in {target}:{pool}; this run needs ~{need}.\n" +
 		"hint: on {target}: sudo btrmesh pool allow {pool} {source} --quota {enough}"},
@@ -159,6 +162,10 @@ var table = []row{
 	{CodeNoSpace, ExitTransfer, "{target}:{pool} has {free} free, the run needs ~{need} and the reserve is {reserve}. Nothing was sent.\n" + lessThere},
 	{CodeNoSpace, ExitTransfer, "pool {full} on {source} is full: there is no room for a snapshot of {share}.\n" + lessHere},
 	{CodeNoSpace, ExitTransfer, "{target}:{pool}: {why}.\n" + lessThere},
+	{CodeNoCommonSnapshot, ExitTransfer, "{replaced} is a new subvolume, unrelated to the share that {task} replicated. The replica was not changed.\n" +
+		"hint: sudo btrmesh task restore {task} --as {replaced}-restored\n" +
+		"hint: then put the restored share in place: sudo mv -T {path} {path}-new && sudo mv -T {path}-restored {path}\n" +
+		"hint: or replicate the new share instead: sudo btrmesh task run {task} --full"},
 	{CodeNoCommonSnapshot, ExitTransfer, "{task} has no snapshot in common with {target} any more; a full send of ~{need} is needed.\n" +
 		"hint: btrmesh task run {task} --full"},
 	{CodeReplicaModified, ExitConflict, "{replica} on {target} was made writable by hand; it was left untouched.\n" +

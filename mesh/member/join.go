@@ -1,9 +1,11 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"btrmesh/certs"
@@ -100,13 +102,30 @@ func (s *Snapshot) replace(me certs.ID, raw [][]byte, rulings certs.Rulings) err
 	return nil
 }
 
-// remember stores how an appliance that was paired is reached, and what it may do here.
+// remember stores the address and grant of a paired appliance. Pairing again
+// keeps the settings and limits that the pairing does not name.
 func remember(tx *state.Tx, peer state.Peer, grant state.Grant) error {
+	known, _, err := tx.Peer(peer.ID)
+	if err != nil {
+		return err
+	}
 	now := time.Now().UTC()
 	peer.Paired, peer.LastSeen = now, now
+	peer.Lanes, peer.LimitBytes = known.Lanes, known.LimitBytes
+	for _, address := range known.SetByHand {
+		if !slices.Contains(peer.SetByHand, address) {
+			peer.SetByHand = append(peer.SetByHand, address)
+		}
+	}
 	if err := tx.PutPeer(peer); err != nil || grant.Pool.IsZero() {
 		return err
 	}
+	previous, _, err := tx.Grant(peer.ID, grant.Pool)
+	if err != nil {
+		return err
+	}
 	grant.Peer, grant.Given = peer.ID, now
+	grant.QuotaBytes = cmp.Or(grant.QuotaBytes, previous.QuotaBytes)
+	grant.Shares, grant.MinKeep = previous.Shares, previous.MinKeep
 	return tx.PutGrant(grant)
 }

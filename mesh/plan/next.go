@@ -78,7 +78,10 @@ func (s Situation) resumable() (Partial, bool) {
 	for _, p := range s.Partial {
 		same := func(h Snapshot) bool { return h.UUID == p.Snapshot && h.CTransID == p.CTransID && h.usable() }
 		isParent := func(c Snapshot) bool { return c.UUID == p.Parent }
-		based := p.Parent.IsZero() || !s.Full && slices.ContainsFunc(s.common(), isParent)
+		based := !s.Full && slices.ContainsFunc(s.common(), isParent)
+		if p.Parent.IsZero() { // a withdrawn full run must not hold up incremental ones
+			based = s.Full || !s.HasParent()
+		}
 		if s.Stalled < mostStalled && based && slices.ContainsFunc(s.Here, same) {
 			return p, true
 		}
@@ -109,3 +112,6 @@ func (s Situation) parent() (Snapshot, bool) {
 	}
 	return common[len(common)-1], true
 }
+
+// HasParent reports whether an incremental run is possible.
+func (s Situation) HasParent() bool { return len(s.common()) > 0 }

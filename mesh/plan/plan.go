@@ -10,6 +10,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"btrmesh/btrfs"
 )
 
 // StepKind is what a Step asks for.
@@ -37,12 +39,13 @@ func (v View) zone() *time.Location { return cmp.Or(v.Zone, time.UTC) }
 
 // Step is what one task does now, and why.
 type Step struct {
-	Kind   StepKind
-	Task   string
-	Share  string    // of a Start: with its pool
-	Until  time.Time // of a Wait or Pause: when to plan again; zero when only an event ends it
-	Limit  int64     // of a run that starts or is under way: bytes per second on the wire; 0: none
-	Reason string    // for a person: "next in 2m56s"
+	Kind      StepKind
+	Task      string
+	Share     string     // of a Start: with its pool
+	ShareUUID btrfs.UUID // of a Start
+	Until     time.Time  // of a Wait or Pause: when to plan again; zero when only an event ends it
+	Limit     int64      // of a run that starts or is under way: bytes per second on the wire; 0: none
+	Reason    string     // for a person: "next in 2m56s"
 }
 
 // Plan returns one Step for each task of v. The starts come first, in the order
@@ -70,7 +73,7 @@ func Plan(v View, now time.Time) []Step {
 		}
 	}
 	for _, t := range soon { // its share is read once for both
-		if slices.ContainsFunc(due, func(d Task) bool { return d.Share == t.Share && d.PoolName == t.PoolName }) {
+		if slices.ContainsFunc(due, t.sameShare) {
 			due = append(due, t)
 		} else {
 			step, _ := t.idle(v, now)
@@ -86,7 +89,8 @@ func Plan(v View, now time.Time) []Step {
 		}
 		slots.take(t)
 		starts = append(starts, Step{
-			Kind: Start, Task: t.Name, Share: t.PoolName + ":" + t.Share, Limit: t.Hours.At(now, v.zone()).Limit, Reason: "runs now: " + t.due(now).cause(now),
+			Kind: Start, Task: t.Name, Share: t.PoolName + ":" + t.Share, ShareUUID: t.ShareUUID,
+			Limit: t.Hours.At(now, v.zone()).Limit, Reason: "runs now: " + t.due(now).cause(now),
 		})
 	}
 	return append(starts, rest...)
@@ -106,7 +110,7 @@ func Groups(steps []Step) [][]Step {
 		if s.Kind != Start {
 			continue
 		}
-		i := slices.IndexFunc(groups, func(g []Step) bool { return g[0].Share == s.Share })
+		i := slices.IndexFunc(groups, func(g []Step) bool { return g[0].Share == s.Share && g[0].ShareUUID == s.ShareUUID })
 		if i < 0 {
 			i, groups = len(groups), append(groups, nil)
 		}

@@ -3,6 +3,7 @@ package plan
 import (
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 )
@@ -15,6 +16,7 @@ const LeastEvery = time.Minute
 // when the thing never happened.
 type Task struct {
 	Name, Share, PoolName string
+	ShareUUID             btrfs.UUID
 	Peer                  certs.ID
 	PeerName              string
 	Every                 time.Duration
@@ -104,3 +106,9 @@ func (t Task) overdue(now time.Time) float64 {
 }
 
 func (t Task) every() time.Duration { return max(t.Every, LeastEvery) }
+
+// sameShare reports whether two tasks can send the same snapshot. A relay has the
+// UUID of the share at its origin, so the UUID alone is not enough.
+func (t Task) sameShare(other Task) bool {
+	return t.ShareUUID == other.ShareUUID && t.Share == other.Share && t.PoolName == other.PoolName
+}

@@ -206,6 +206,9 @@ func (e Explainer) Refusal(no *wire.Refusal, from string) *control.Error {
 	if since, err := time.Parse(time.DateOnly, no.Args["since"]); err == nil {
 		args = append(args, "since", since)
 	}
+	if no.Args["unlisted"] != "" {
+		args = append(args, "unlisted", e.Task.Replica())
+	}
 	return e.say(no.Code.String(), args...)
 }
 

@@ -1,0 +1,74 @@
+package mesh
+
+import (
+	"cmp"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"btrmesh/mesh/control"
+)
+
+// request sends a request to the local API with the given role.
+func (m *member) request(role control.Access, method, path, body string) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
+	ctx := control.WithAccess(m.ctx(), role)
+	m.control.ServeHTTP(w, httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body)))
+	return w
+}
+
+func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
+	source, err := os.ReadFile("control/routes.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	routes := regexp.MustCompile(`"(GET|POST)", "([^"]+)"`).FindAllStringSubmatch(string(source), -1)
+	if declared := strings.Count(string(source), "= Route["); len(routes) != declared || declared == 0 {
+		t.Fatalf("found %d of %d routes", len(routes), declared)
+	}
+	byMethod := map[string]control.Access{"GET": control.Read, "POST": control.Change}
+	exceptions := map[string]control.Access{
+		"/v1/debug/goroutines":          control.Change,
+		"/v1/tasks/{task}/conflicts":    control.Change,
+		"/v1/replicas/{replica}/verify": control.Read,
+	}
+	voyage(t, 1, func(f *fleet) {
+		for _, route := range routes {
+			method, path := route[1], route[2]
+			for _, role := range []control.Access{control.NoAccess, control.Read, control.Change} {
+				// The unknown parameter stops an authorized request before it has any effect.
+				want := http.StatusBadRequest
+				if role < cmp.Or(exceptions[path], byMethod[method]) {
+					want = http.StatusForbidden
+				}
+				if got := f.nodes[0].request(role, method, path+"?unknown=1", "").Code; got != want {
+					f.t.Errorf("%s %s with role %d: status %d, want %d", method, path, role, got, want)
+				}
+			}
+		}
+	})
+}
+
+func TestAccess_ReadOnlyVerify(t *testing.T) {
+	pairWithTask(t, 3600, func(f *fleet, _, b *member, _ string) {
+		const verify = "/v1/replicas/photos@nas-a/verify"
+		for _, body := range []string{`{"cancel":true}`, `{"deep":true,"restored":true}`} {
+			if got := b.request(control.Read, "POST", verify, body).Code; got != http.StatusForbidden {
+				f.t.Errorf("%s: status %d", body, got)
+			}
+		}
+		b.volume.spoils(overwrite("secret"))
+		for role, wantName := range map[control.Access]bool{control.Read: false, control.Change: true} {
+			out := b.request(role, "POST", verify, `{"deep":true}`).Body.String()
+			if !strings.Contains(out, control.CodeReplicaDamaged) || strings.Contains(out, "secret") != wantName {
+				f.t.Errorf("role %d got %s", role, out)
+			}
+		}
+		if out := b.request(control.Read, "GET", "/v1/events", "").Body.String(); strings.Contains(out, "secret") {
+			f.t.Errorf("an event names the file: %s", out)
+		}
+	})
+}

@@ -1,0 +1,55 @@
+package control
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+)
+
+// GrantLimit names one limit of a grant.
+type GrantLimit string
+
+// The limits of a grant.
+const (
+	GrantQuota   GrantLimit = "quota"
+	GrantShares  GrantLimit = "shares"
+	GrantMinKeep GrantLimit = "min_keep"
+)
+
+// AllowPool asks to let an appliance write into a local pool. If the appliance
+// already has a grant, limits that are not given keep their values.
+type AllowPool struct {
+	Pool           string   `json:"-" query:"pool"`
+	Appliance      string   `json:"appliance"`
+	QuotaBytes     int64    `json:"quota_bytes,omitempty"`
+	Shares         []string `json:"shares,omitempty"` // replaces the list of allowed shares
+	MinKeepSeconds int64    `json:"min_keep_seconds,omitempty"`
+	Dry
+
+	AddShares []string     `json:"add_shares,omitempty"` // extends the list of allowed shares, if there is one
+	Clear     []GrantLimit `json:"clear,omitempty"`      // limits to remove
+}
+
+// UnmarshalJSON decodes a request. An explicit 0 or empty list clears a limit.
+func (r *AllowPool) UnmarshalJSON(data []byte) error {
+	type fields AllowPool
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	var given struct {
+		Quota   *int64 `json:"quota_bytes"`
+		MinKeep *int64 `json:"min_keep_seconds"`
+	}
+	if err := cmp.Or(d.Decode((*fields)(r)), json.Unmarshal(data, &given)); err != nil {
+		return err
+	}
+	if given.Quota != nil && r.QuotaBytes == 0 {
+		r.Clear = append(r.Clear, GrantQuota)
+	}
+	if given.MinKeep != nil && r.MinKeepSeconds == 0 {
+		r.Clear = append(r.Clear, GrantMinKeep)
+	}
+	if r.Shares != nil && len(r.Shares) == 0 {
+		r.Clear = append(r.Clear, GrantShares)
+	}
+	return nil
+}

@@ -1,0 +1,126 @@
+// Package binding decides which subvolume a task replicates.
+//
+// A task is bound to a subvolume by UUID and follows it through renames. A
+// rollback puts a different subvolume under the share's name, and so does
+// deleting and recreating the share. The ancestry of the new subvolume tells
+// the two apart.
+package binding
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// Relation says how a subvolume relates to the one that a task is bound to.
+type Relation uint8
+
+// The relations.
+const (
+	// Same is the bound subvolume itself, possibly renamed.
+	Same Relation = iota
+	// Descendant was made from the bound subvolume or one of its snapshots.
+	Descendant
+	// Untraceable was made from a snapshot that is deleted or was received.
+	// That is usually a rollback, but the disk cannot prove it.
+	Untraceable
+	// Unrelated has only the name in common with the bound subvolume.
+	Unrelated
+)
+
+// Result is the subvolume that a task refers to now.
+type Result struct {
+	Share    btrfs.Share
+	Relation Relation
+}
+
+// Resolve finds the share of t. It returns an Unrelated subvolume only if the
+// bound one is gone. If no subvolume qualifies, the error is a
+// *runs.ShareGoneError.
+func Resolve(ctx context.Context, pool *pools.Pool, store *state.Store, t state.Task) (Result, error) {
+	named, nameErr := pool.Share(ctx, t.Share)
+	if nameErr == nil && (named.UUID == t.ShareUUID || t.ShareUUID.IsZero()) {
+		return Result{Share: named}, nil
+	}
+	if nameErr != nil && !errors.Is(nameErr, fs.ErrNotExist) {
+		return Result{}, &runs.ShareGoneError{Share: t.Share, Err: nameErr}
+	}
+	if nameErr == nil && named.Elsewhere != t.Elsewhere {
+		nameErr = runs.ErrNamesake
+	}
+
+	bound, err := pool.ShareByUUID(ctx, t.ShareUUID)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Result{}, err
+	}
+	exists := err == nil
+	switch {
+	case nameErr != nil && exists:
+		return Result{Share: bound}, nil
+	case nameErr != nil:
+		return Result{}, &runs.ShareGoneError{Share: t.Share, Err: nameErr}
+	}
+
+	relation, err := relate(ctx, pool, store, t, named)
+	if err != nil {
+		return Result{}, fmt.Errorf("trace the origin of %s: %w", named.Name, err)
+	}
+	frozenByHandover := !t.HandedOver.IsZero() && bound.ReadOnly
+	if exists && (relation == Unrelated || frozenByHandover) {
+		return Result{Share: bound}, nil
+	}
+	return Result{Share: named, Relation: relation}, nil
+}
+
+// Apply binds t to the result. The replica keeps its name.
+func (r Result) Apply(t *state.Task) {
+	switch r.Relation {
+	case Same:
+	case Descendant:
+		t.Lineage = cmp.Or(t.Lineage, t.ShareUUID)
+	case Untraceable, Unrelated:
+		t.Lineage, t.Restored = btrfs.UUID{}, btrfs.UUID{}
+	}
+	if t.Share != r.Share.Name {
+		t.ReplicaName, t.Share = t.Replica(), r.Share.Name
+	}
+	t.ShareUUID, t.Elsewhere = r.Share.UUID, r.Share.Elsewhere
+}
+
+// relate follows the chain of snapshots that share was made from.
+func relate(ctx context.Context, pool *pools.Pool, store *state.Store, t state.Task, share btrfs.Share) (Relation, error) {
+	tasks, err := state.Read(store, (*state.Tx).Tasks)
+	if err != nil {
+		return 0, err
+	}
+	for _, other := range tasks {
+		if other.ShareUUID == share.UUID && other.Target == t.Target && other.TargetPool == t.TargetPool {
+			return Unrelated, nil // it has its own replica there
+		}
+	}
+	family := map[btrfs.UUID]bool{t.ShareUUID: true, t.Lineage: true, t.Restored: true}
+	for uuid := share.UUID; !uuid.IsZero(); {
+		if family[uuid] {
+			return Descendant, nil
+		}
+		if err := ctx.Err(); err != nil {
+			return 0, err
+		}
+		subvolume, err := pool.Subvolume(uuid)
+		if errors.Is(err, fs.ErrNotExist) || !subvolume.ReceivedUUID.IsZero() {
+			return Untraceable, nil
+		}
+		if err != nil {
+			return 0, err
+		}
+		uuid = subvolume.ParentUUID
+	}
+	return Unrelated, nil
+}

@@ -1,0 +1,35 @@
+package pools
+
+import (
+	"context"
+	"errors"
+
+	"btrmesh/btrfs"
+)
+
+// finder looks up subvolumes by identity. It extends [Shares], which is a
+// released interface and cannot gain methods.
+type finder interface {
+	Subvolume(uuid btrfs.UUID) (btrfs.Subvolume, error)
+	ShareByUUID(ctx context.Context, uuid btrfs.UUID) (btrfs.Share, error)
+}
+
+var _ finder = (*btrfs.Pool)(nil)
+
+// Subvolume calls [btrfs.Pool.Subvolume].
+func (p *Pool) Subvolume(uuid btrfs.UUID) (btrfs.Subvolume, error) {
+	f, ok := p.Shares.(finder)
+	if !ok {
+		return btrfs.Subvolume{}, errors.ErrUnsupported
+	}
+	return f.Subvolume(uuid)
+}
+
+// ShareByUUID calls [btrfs.Pool.ShareByUUID].
+func (p *Pool) ShareByUUID(ctx context.Context, uuid btrfs.UUID) (btrfs.Share, error) {
+	f, ok := p.Shares.(finder)
+	if !ok {
+		return btrfs.Share{}, errors.ErrUnsupported
+	}
+	return f.ShareByUUID(ctx, uuid)
+}
