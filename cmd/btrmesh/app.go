@@ -9,16 +9,19 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// lineOf returns the line as it was typed, which newApp keeps.
+// lineKey is the context key of the command line as typed, before reorder changes it.
+type lineKey struct{}
+
+// lineOf returns the command line as typed.
 func lineOf(c *cli.Context) []string {
-	line, _ := c.App.Metadata["line"].([]string)
+	line, _ := c.Context.Value(lineKey{}).([]string)
 	return line
 }
 
 // newApp returns the command tree for one line. It is cured of what
 // urfave/cli v2 does by itself: exit, print help to stdout, take `help` and `h`
 // for commands, split values at commas.
-func newApp(line []string) *cli.App {
+func newApp() *cli.App {
 	return &cli.App{
 		Name:                      "btrmesh",
 		HelpName:                  "btrmesh",
@@ -32,7 +35,6 @@ func newApp(line []string) *cli.App {
 		EnableBashCompletion:      true,
 		DisableSliceFlagSeparator: true,
 		Compiled:                  time.Unix(0, 1), // else the library reads the binary's
-		Metadata:                  map[string]any{"line": line},
 	}
 }
 
@@ -87,9 +89,9 @@ type leaf struct {
 	usage string
 	args  []string // names of its arguments; the last may be "[OPTIONAL]"
 	flags []cli.Flag
-	needs []string // flags that must be given
-	dry   bool     // it has --dry-run
-	slow  bool     // the daemon asks other appliances before it answers
+	needs []namedFlag // flags that must be given
+	dry   bool        // it has --dry-run
+	slow  bool        // the daemon asks other appliances before it answers
 	run   func(*session) error
 }
 
@@ -97,7 +99,7 @@ type leaf struct {
 func (l leaf) command() *cli.Command {
 	flags := l.flags
 	if l.dry {
-		flags = append(flags, &cli.BoolFlag{Name: "dry-run", Aliases: []string{"n"}, Usage: "say what would be done, change nothing"})
+		flags = append(flags, flagDryRun.define("say what would be done, change nothing", "n"))
 	}
 	var aliases []string
 	if l.name == "list" {
@@ -151,11 +153,11 @@ func (l leaf) checkArgs(c *cli.Context) error {
 }
 
 // checkNeeds returns a usage error that names all flags that are missing.
-func checkNeeds(c *cli.Context, flags ...string) error {
+func checkNeeds(c *cli.Context, flags ...namedFlag) error {
 	var missing []string
 	for _, flag := range flags {
-		if c.String(flag) == "" {
-			missing = append(missing, "--"+flag)
+		if c.String(flag.name()) == "" {
+			missing = append(missing, "--"+flag.name())
 		}
 	}
 	if len(missing) == 0 {
@@ -180,18 +182,16 @@ const (
 
 // commonFlags returns the flags that every leaf has, made afresh.
 func commonFlags() []cli.Flag {
-	timeout := flagOf("timeout", "wait at most `DURATION` for the daemon (default: 10s)", readDuration)
-	timeout.EnvVars = []string{"BTRMESH_TIMEOUT"}
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "json", Usage: "print JSON"},
-		&cli.StringFlag{Name: "socket", EnvVars: []string{"BTRMESH_SOCKET"}, Value: defaultSocket, Usage: "the daemon's socket `PATH`"},
-		timeout,
-		&cli.BoolFlag{Name: "no-color", Usage: "print without colours"},
-		&cli.BoolFlag{Name: "no-header", Usage: "print lists without their header"},
-		flagOf("units", "print sizes in `iec|si|bytes` (default: iec)", readUnits),
-		&cli.BoolFlag{Name: "utc", Usage: "print times in UTC"},
-		&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "print results only"},
-		&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask"},
+		flagJSON.define("print JSON"),
+		withEnv("BTRMESH_SOCKET", withDefault(defaultSocket, flagSocket.define("the daemon's socket `PATH`"))),
+		withEnv("BTRMESH_TIMEOUT", flagTimeout.define("wait at most `DURATION` for the daemon (default: 10s)")),
+		flagNoColor.define("print without colours"),
+		flagNoHeader.define("print lists without their header"),
+		flagUnits.define("print sizes in `iec|si|bytes` (default: iec)"),
+		flagUTC.define("print times in UTC"),
+		flagQuiet.define("print results only", "q"),
+		flagYes.define("do not ask", "y"),
 	}
 }
 

@@ -16,7 +16,7 @@ func applianceCommand() *cli.Command {
 	return group("appliance", "the appliances of the mesh",
 		leaf{
 			name: "list", usage: "list the appliances of the mesh",
-			flags: []cli.Flag{&cli.BoolFlag{Name: "all", Usage: "also those that were removed, with who removed them"}},
+			flags: []cli.Flag{flagAll.define("also those that were removed, with who removed them")},
 			run:   runApplianceList,
 		},
 		leaf{name: "show", usage: "show one appliance in full", args: one, run: runApplianceShow},
@@ -36,8 +36,8 @@ func applianceCommand() *cli.Command {
 		leaf{
 			name: "remove", usage: "remove an appliance from the mesh for good", args: one, dry: true, run: runApplianceRemove,
 			flags: []cli.Flag{
-				&cli.BoolFlag{Name: "lost", Usage: "it may be in foreign hands"},
-				&cli.StringSliceFlag{Name: "also", Usage: "also remove `NAME`, which it admitted; may be repeated"},
+				flagLost.define("it may be in foreign hands"),
+				flagAlso.define("also remove `NAME`, which it admitted; may be repeated"),
 			},
 		},
 		leaf{name: "keep", usage: "keep an appliance here, whatever others decide", args: one, dry: true, run: runApplianceKeep})
@@ -45,10 +45,10 @@ func applianceCommand() *cli.Command {
 
 func runApplianceList(s *session) error {
 	titles := []string{"NAME", "=STATE", "ADDRESS", "=ID", "=VERSION", "=CLOCK", "=PAIRED", ">SENDS", ">RECEIVES", "REMOVED"}
-	if !s.has("all") {
+	if !s.has(flagAll) {
 		titles = titles[:9]
 	}
-	return list(s, control.RouteAppliances, control.AppliancesRequest{All: s.has("all")},
+	return list(s, control.RouteAppliances, control.AppliancesRequest{All: s.has(flagAll)},
 		"No appliance is known. Pair one: sudo btrmesh pair invite", titles,
 		func(a control.Appliance) row {
 			return row{a.Self, []cell{
@@ -169,7 +169,7 @@ func runApplianceLimit(s *session) error {
 
 func runApplianceRemove(s *session) error {
 	req := func(dry control.Dry) control.RemoveAppliance {
-		return control.RemoveAppliance{Appliance: s.arg(0), Lost: s.has("lost"), Also: s.many("also"), Dry: dry}
+		return control.RemoveAppliance{Appliance: s.arg(0), Lost: s.has(flagLost), Also: s.many(flagAlso), Dry: dry}
 	}
 	return askFirst(s, control.RouteApplianceRemove, req, func(c control.MemberChange) error {
 		switch p := c.Plan; {

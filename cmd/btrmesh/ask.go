@@ -44,7 +44,7 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 // askFirst is ask for a command that can lose data. Unless it is a dry run, or --yes was given,
 // it finds out what the request would bring, and confirm has a person agree to that.
 func askFirst[Req, Resp any](s *session, r control.Route[Req, Resp], req func(control.Dry) Req, confirm func(Resp) error, lines func(Resp) []string) error {
-	if !s.dry.DryRun && !s.has("yes") {
+	if !s.dry.DryRun && !s.has(flagYes) {
 		a, err := call(s, r, req(control.Dry{DryRun: true}))
 		if err == nil {
 			err = confirm(a.Value)
@@ -129,9 +129,9 @@ func (s *session) list(h control.Head, raw []byte, t *table, none string, notes 
 	case err != nil, len(t.rows) == 0 && s.out.terminal:
 		return err
 	case s.out.terminal:
-		return s.print(t.text(s.out, !s.has("no-header")))
+		return s.print(t.text(s.out, !s.has(flagNoHeader)))
 	}
-	return s.print(t.tsv(!s.has("no-header")))
+	return s.print(t.tsv(!s.has(flagNoHeader)))
 }
 
 // tell prints an answer that no daemon gave: v as JSON, or lines of it.

@@ -95,7 +95,7 @@ func wantPart(t *testing.T, name, text, part string) {
 }
 
 func TestEveryCommandOfTheTreeIsCured(t *testing.T) {
-	walk(t, nil, newApp(nil).Commands)
+	walk(t, nil, newApp().Commands)
 }
 
 // walk tries each command with an unknown child, an unknown flag, and help.

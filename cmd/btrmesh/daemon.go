@@ -26,19 +26,19 @@ func daemonCommand() *cli.Command {
 	return leaf{
 		name: "daemon", usage: "run this appliance", run: runDaemon,
 		flags: append(nodeFlags(),
-			&cli.StringFlag{Name: "listen", EnvVars: []string{"BTRMESH_LISTEN"}, Usage: "UDP `ADDR:PORT` (default: :7945)"},
-			&cli.StringSliceFlag{Name: "pool", Usage: "a pool as `NAME=PATH`; may be repeated (default: mounted btrfs file systems with a label)"},
-			&cli.StringFlag{Name: "discover", EnvVars: []string{"BTRMESH_DISCOVER"}, Usage: "announce this appliance on the local network, `on|off` (default: on)"},
-			&cli.BoolFlag{Name: "check", Usage: "find out whether it could start, and end"}),
+			withEnv("BTRMESH_LISTEN", flagListen.define("UDP `ADDR:PORT` (default: :7945)")),
+			flagPools.define("a pool as `NAME=PATH`; may be repeated (default: mounted btrfs file systems with a label)"),
+			withEnv("BTRMESH_DISCOVER", flagDiscover.define("announce this appliance on the local network, `on|off` (default: on)")),
+			flagCheck.define("find out whether it could start, and end")),
 	}.command()
 }
 
 // nodeFlags say whose files are meant.
 func nodeFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "config", EnvVars: []string{"BTRMESH_CONFIG"}, Value: defaultConfig, Usage: "configuration `FILE`"},
-		&cli.StringFlag{Name: "state", EnvVars: []string{"BTRMESH_STATE"}, Usage: "state `DIR` (default: " + defaultState + ")"},
-		&cli.StringFlag{Name: "name", EnvVars: []string{"BTRMESH_NAME"}, Usage: "`NAME` of this appliance (default: the host's)"},
+		withEnv("BTRMESH_CONFIG", withDefault(defaultConfig, flagConfig.define("configuration `FILE`"))),
+		withEnv("BTRMESH_STATE", flagState.define("state `DIR` (default: "+defaultState+")")),
+		withEnv("BTRMESH_NAME", flagName.define("`NAME` of this appliance (default: the host's)")),
 	}
 }
 
@@ -53,7 +53,7 @@ func runDaemon(s *session) error {
 	}
 	log := newLogger(s.err.w, c["log.format"], level)
 	s.warnOfStrays(log)
-	path := s.text("config")
+	path := s.text(flagConfig)
 	if info, err := os.Stat(path); err == nil && c["alerts.server"] != "" && info.Mode()&0o004 != 0 {
 		log.Warn("everybody here can read the password of the mail server", "hint", "sudo chmod o= "+path)
 	}
@@ -69,7 +69,7 @@ func runDaemon(s *session) error {
 		Noted: told.Load, Alerts: c.alerts(), Metrics: c["metrics.listen"], Hooks: filepath.Join(filepath.Dir(path), "hooks"),
 		Alive: func(status string) { notify(log, daemon.SdNotifyReady+"\n"+daemon.SdNotifyWatchdog+"\nSTATUS="+status) },
 	}
-	if s.has("check") {
+	if s.has(flagCheck) {
 		if err := mesh.Check(cfg); err != nil {
 			return err
 		}

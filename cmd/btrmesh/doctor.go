@@ -23,14 +23,14 @@ import (
 func doctorCommand() *cli.Command {
 	return leaf{
 		name: "doctor", usage: "look whether all is well here and with the others, and say what helps", args: []string{"[APPLIANCE]"}, slow: true, run: runDoctor,
-		flags: []cli.Flag{&cli.StringFlag{Name: "only", Usage: "these `CHECKS` alone, separated by commas"}},
+		flags: []cli.Flag{flagOnly.define("these `CHECKS` alone, separated by commas")},
 	}.command()
 }
 
 // runDoctor ends with 12 if something failed.
 func runDoctor(s *session) error {
 	var results []string
-	err := ask(s, control.RouteDoctor, control.DoctorRequest{Appliance: s.arg(0), Only: s.text("only")}, func(checks []control.Check) []string {
+	err := ask(s, control.RouteDoctor, control.DoctorRequest{Appliance: s.arg(0), Only: s.text(flagOnly)}, func(checks []control.Check) []string {
 		var lines []string
 		side := ""
 		for _, c := range checks {
@@ -54,8 +54,8 @@ func pingCommand() *cli.Command {
 	return leaf{
 		name: "ping", usage: "measure the way to an appliance", args: []string{"APPLIANCE"}, run: runPing,
 		flags: []cli.Flag{
-			flagOf("count", "ask `N` times (default: 5)", readCount, "c"),
-			&cli.BoolFlag{Name: "data", Usage: "measure what lanes carry, for 2 s each"},
+			flagCount.define("ask `N` times (default: 5)", "c"),
+			flagData.define("measure what lanes carry, for 2 s each"),
 		},
 	}.command()
 }
@@ -64,10 +64,10 @@ func pingCommand() *cli.Command {
 // the command fails in the end; any other error ends it.
 func runPing(s *session) error {
 	req := control.ApplianceRequest{Appliance: s.arg(0)}
-	if s.has("data") {
+	if s.has(flagData) {
 		return ask(s, control.RouteThroughput, req, s.laneLines)
 	}
-	total, lost := cmp.Or(s.number("count"), 5), int64(0)
+	total, lost := cmp.Or(s.number(flagCount), 5), int64(0)
 	for i := range total {
 		if i > 0 && !s.pause(time.Second) {
 			return exitError(control.ExitInterrupted)
@@ -118,7 +118,7 @@ func debugCommand() *cli.Command {
 		leaf{
 			name: "bundle", usage: "put into one file what a report of a fault needs: no secrets, but names of shares and appliances", slow: true, run: runBundle,
 			flags: []cli.Flag{
-				&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "`FILE` to write (default: btrmesh-DATE.tar.gz)"},
+				flagOutput.define("`FILE` to write (default: btrmesh-DATE.tar.gz)", "o"),
 				nodeFlags()[0],
 			},
 		})
@@ -127,7 +127,7 @@ func debugCommand() *cli.Command {
 // runBundle writes each part that there is. Why another is missing stands in its place: who is in
 // need of a bundle has a daemon that may not answer.
 func runBundle(s *session) error {
-	path := cmp.Or(s.text("output"), "btrmesh-"+time.Now().Format("20060102-150405")+".tar.gz")
+	path := cmp.Or(s.text(flagOutput), "btrmesh-"+time.Now().Format("20060102-150405")+".tar.gz")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func runBundle(s *session) error {
 	}{
 		{"version.json", answerOf(s, control.RouteVersion, control.None{})},
 		{"system.txt", exec.CommandContext(s.ctx, "uname", "-a").Output},
-		{"config.toml", func() ([]byte, error) { return tellableConfig(s.text("config")) }},
+		{"config.toml", func() ([]byte, error) { return tellableConfig(s.text(flagConfig)) }},
 		{"status.json", answerOf(s, control.RouteStatus, control.StatusRequest{})},
 		{"doctor.json", answerOf(s, control.RouteDoctor, control.DoctorRequest{})},
 		{"history.json", answerOf(s, control.RouteHistory, control.HistoryRequest{Limit: 200})},

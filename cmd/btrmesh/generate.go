@@ -52,7 +52,7 @@ func runCompletion(s *session) error {
 // runManual prints the help of all commands as a manual page. The flags that each command has
 // stand in it once.
 func runManual(s *session) error {
-	app := newApp(nil)
+	app := newApp()
 	app.Flags = commonFlags()
 	common := len(app.Flags)
 	for _, c := range app.Commands {
@@ -117,7 +117,7 @@ func known(c *cli.Context, kind string) []string {
 		return nil
 	}
 	route := control.Route[struct{}, []map[string]any]{Method: "GET", Path: list.path}
-	client := control.NewClient(c.String("socket"), 300*time.Millisecond) // a person waits who types
+	client := control.NewClient(flagSocket.value(c), 300*time.Millisecond) // a person waits who types
 	a, err := control.Call(c.Context, client, route, struct{}{})
 	if err != nil {
 		return nil

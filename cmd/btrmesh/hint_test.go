@@ -34,7 +34,7 @@ func TestEveryHintIsACommandThatExists(t *testing.T) {
 
 // unknownWord returns the first command or flag of a line that does not exist.
 func unknownWord(line []string) string {
-	at := &cli.Command{Subcommands: newApp(nil).Commands}
+	at := &cli.Command{Subcommands: newApp().Commands}
 	for _, word := range line {
 		flag, isFlag := strings.CutPrefix(word, "--")
 		switch {

@@ -15,24 +15,24 @@ func historyCommand() *cli.Command {
 	return leaf{
 		name: "history", usage: "list the runs of every task, sent and received", slow: true, run: runHistory,
 		flags: append([]cli.Flag{
-			&cli.BoolFlag{Name: "all", Usage: "those of every appliance"},
-			&cli.BoolFlag{Name: "send", Usage: "only what was sent"},
-			&cli.BoolFlag{Name: "receive", Usage: "only what was received"},
-			&cli.StringFlag{Name: "task", Usage: "only those of `TASK`"},
+			flagAll.define("those of every appliance"),
+			flagSend.define("only what was sent"),
+			flagReceive.define("only what was received"),
+			flagTask.define("only those of `TASK`"),
 		}, historyFlags()...),
 	}.command()
 }
 
 func historyFlags() []cli.Flag {
 	return []cli.Flag{
-		flagOf("limit", "show the newest `N` runs (default: 20)", readCount, "n"),
-		&cli.BoolFlag{Name: "failed", Usage: "only those that failed"},
-		flagOf("since", "only those of the last `DURATION` (30m, 24h, 7d)", readDuration),
+		flagLimit.define("show the newest `N` runs (default: 20)", "n"),
+		flagFailed.define("only those that failed"),
+		flagSince.define("only those of the last `DURATION` (30m, 24h, 7d)"),
 	}
 }
 
 func runHistory(s *session) error {
-	req := control.HistoryRequest{All: s.has("all"), Send: s.has("send"), Receive: s.has("receive"), Task: s.text("task")}
+	req := control.HistoryRequest{All: s.has(flagAll), Send: s.has(flagSend), Receive: s.has(flagReceive), Task: s.text(flagTask)}
 	if req.Send && req.Receive {
 		return control.Usage("--send and --receive exclude each other.")
 	}
@@ -52,7 +52,7 @@ func runReceiveHistory(s *session) error {
 
 // history prints the columns of runs that a command wants.
 func (s *session) history(from control.Route[control.HistoryRequest, []control.Run], req control.HistoryRequest, none string, titles []string) error {
-	req.Failed, req.SinceSeconds, req.Limit = s.has("failed"), s.seconds("since"), cmp.Or(s.number("limit"), 20)
+	req.Failed, req.SinceSeconds, req.Limit = s.has(flagFailed), s.seconds(flagSince), cmp.Or(s.number(flagLimit), 20)
 	return list(s, from, req, none, titles, func(r control.Run) row {
 		took := cell{text: string(control.ResultRunning), raw: say.Unknown}
 		if r.Result.Final() {
@@ -77,15 +77,15 @@ func eventsCommand() *cli.Command {
 	return leaf{
 		name: "events", usage: "list what has happened since the daemon started", run: runEvents,
 		flags: []cli.Flag{
-			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "go on with what happens"},
-			flagOf("since", "only those of the last `DURATION` (30m, 24h, 7d)", readDuration),
-			&cli.StringFlag{Name: "type", Usage: "only those of `TYPES`, such as run or pool.gone,appliance"},
+			flagFollow.define("go on with what happens", "f"),
+			flagSince.define("only those of the last `DURATION` (30m, 24h, 7d)"),
+			flagType.define("only those of `TYPES`, such as run or pool.gone,appliance"),
 		},
 	}.command()
 }
 
 func runEvents(s *session) error {
-	req := control.EventsRequest{Follow: s.has("follow"), SinceSeconds: s.seconds("since"), Types: strings.ReplaceAll(s.text("type"), " ", "")}
+	req := control.EventsRequest{Follow: s.has(flagFollow), SinceSeconds: s.seconds(flagSince), Types: strings.ReplaceAll(s.text(flagType), " ", "")}
 	var events []control.Event
 	err := control.Follow(s.ctx, s.client, control.RouteEvents, req, func(a control.Answer[control.Event]) error {
 		one := a.Value

@@ -36,7 +36,7 @@ func TestFlagsComeBeforeArguments(t *testing.T) {
 		{"nothing", "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := reorder(newApp(nil), append([]string{"btrmesh"}, strings.Fields(c.in)...))
+			got, err := reorder(newApp(), append([]string{"btrmesh"}, strings.Fields(c.in)...))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -55,7 +55,7 @@ func TestFlagWithoutItsValueIsRefused(t *testing.T) {
 		"common flag before the group": "--socket --json task list",
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := reorder(newApp(nil), append([]string{"btrmesh"}, strings.Fields(line)...))
+			_, err := reorder(newApp(), append([]string{"btrmesh"}, strings.Fields(line)...))
 			if err == nil || !strings.HasSuffix(err.Error(), "needs a value.") {
 				t.Errorf("error is %v", err)
 			}
@@ -77,7 +77,7 @@ func TestAnyOrderOfFlagsAndArgumentsParsesAlike(t *testing.T) {
 			line = append(line, flag...)
 		}
 		line = append(line, left...)
-		got, err := reorder(newApp(nil), line)
+		got, err := reorder(newApp(), line)
 		if err != nil {
 			rt.Fatal(err)
 		}

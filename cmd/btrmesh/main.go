@@ -54,13 +54,13 @@ func withSudo(args []string) string {
 
 // execute parses the line and runs its command.
 func execute(args []string, stdin io.Reader, stdout, stderr io.Writer) error {
-	app := newApp(args)
+	app := newApp()
 	app.Reader, app.Writer, app.ErrWriter = stdin, stdout, stderr
 	ordered, err := reorder(app, args)
 	if err != nil {
 		return err
 	}
-	return app.RunContext(context.Background(), ordered)
+	return app.RunContext(context.WithValue(context.Background(), lineKey{}, args), ordered)
 }
 
 // exitError ends the program with a code and without another word: what there
@@ -81,13 +81,13 @@ func wantsJSON(args []string) bool {
 func versionCommand() *cli.Command {
 	return leaf{
 		name: "version", usage: "show the version of this program", run: runVersion,
-		flags: []cli.Flag{&cli.BoolFlag{Name: "all", Usage: "ask every appliance for its version"}},
+		flags: []cli.Flag{flagAll.define("ask every appliance for its version")},
 	}.command()
 }
 
 // runVersion asks nobody, unless told to: it is about this program.
 func runVersion(s *session) error {
-	if s.has("all") {
+	if s.has(flagAll) {
 		return s.versions()
 	}
 	v := control.Version{Version: version, Go: runtime.Version(), Protocol: int64(wire.Protocol().Max)}

@@ -17,13 +17,13 @@ func pairCommand() *cli.Command {
 		leaf{
 			name: "invite", usage: "make an invite and wait until it is used", run: runPairInvite,
 			flags: append(grantFlags("let the joining appliance write into `POOL` here"),
-				flagOf("ttl", "how long the invite is good (default: 15m)", readDuration),
-				&cli.BoolFlag{Name: "no-wait", Usage: "do not wait until it is used"}),
+				flagTTL.define("how long the invite is good (default: 15m)"),
+				flagNoWait.define("do not wait until it is used")),
 		},
 		leaf{
 			name: "join", usage: "join the mesh of the appliance that made an invite; CODE - reads it from stdin",
-			args: []string{"CODE"}, slow: true, run: runPairJoin, needs: []string{"at"},
-			flags: append([]cli.Flag{&cli.StringFlag{Name: "at", Usage: "`HOST[:PORT]` of the inviting appliance"}},
+			args: []string{"CODE"}, slow: true, run: runPairJoin, needs: []namedFlag{flagAt},
+			flags: append([]cli.Flag{flagAt.define("`HOST[:PORT]` of the inviting appliance")},
 				grantFlags("let the inviting appliance write into `POOL` here")...),
 		},
 		leaf{
@@ -37,14 +37,14 @@ func pairCommand() *cli.Command {
 // grantFlags are the grant that goes along with a pairing.
 func grantFlags(text string) []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "receive-into", Usage: text},
-		flagOf("quota", "at most `SIZE` (500G, 2T)", readSize),
+		flagReceiveInto.define(text),
+		flagQuota.define("at most `SIZE` (500G, 2T)"),
 	}
 }
 
 // checkGrant refuses a quota of nothing.
 func (s *session) checkGrant() error {
-	if s.given("quota") && s.text("receive-into") == "" {
+	if s.given(flagQuota) && s.text(flagReceiveInto) == "" {
 		return control.Usage("--quota needs --receive-into.")
 	}
 	return nil
@@ -56,7 +56,7 @@ func runPairInvite(s *session) error {
 	if err := s.checkGrant(); err != nil {
 		return err
 	}
-	req := control.CreateInvite{ReceiveInto: s.text("receive-into"), QuotaBytes: s.number("quota"), TTLSeconds: s.seconds("ttl")}
+	req := control.CreateInvite{ReceiveInto: s.text(flagReceiveInto), QuotaBytes: s.number(flagQuota), TTLSeconds: s.seconds(flagTTL)}
 	var number uint64
 	err := ask(s, control.RouteInvite, req, func(i control.Invite) []string {
 		number = i.Number
@@ -73,7 +73,7 @@ func runPairInvite(s *session) error {
 			grants, where, "", "    sudo btrmesh pair join " + i.Code + " --at " + at, "",
 		}
 	})
-	if err != nil || s.has("no-wait") {
+	if err != nil || s.has(flagNoWait) {
 		return err
 	}
 	if err := s.note(fmt.Sprintf("Waiting. Ctrl-C stops waiting, the invite stays open; close it with: btrmesh pair revoke %d", number)); err != nil {
@@ -117,7 +117,7 @@ func runPairJoin(s *session) error {
 		}
 	}
 	return ask(s, control.RouteJoin, control.JoinMesh{
-		Code: code, Address: s.text("at"), ReceiveInto: s.text("receive-into"), QuotaBytes: s.number("quota"),
+		Code: code, Address: s.text(flagAt), ReceiveInto: s.text(flagReceiveInto), QuotaBytes: s.number(flagQuota),
 	}, joinedLines)
 }
 
@@ -146,8 +146,8 @@ func joinedLines(j control.Joined) []string {
 // runPairDiscover takes --timeout for the time of the search, from a second to half a minute;
 // the daemon has as long as ever on top.
 func runPairDiscover(s *session) error {
-	search := min(max(cmp.Or(valueOf[time.Duration](s.line, "timeout"), 3*time.Second), time.Second), 30*time.Second)
-	s.client = control.NewClient(s.text("socket"), search+defaultTimeout)
+	search := min(max(cmp.Or(flagTimeout.value(s.line), 3*time.Second), time.Second), 30*time.Second)
+	s.client = control.NewClient(s.text(flagSocket), search+defaultTimeout)
 	a, err := call(s, control.RouteDiscover, control.DiscoverRequest{TimeoutSeconds: int64(search / time.Second)})
 	if err != nil {
 		return err

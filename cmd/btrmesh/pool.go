@@ -16,9 +16,9 @@ func poolCommand() *cli.Command {
 		leaf{
 			name: "allow", usage: "let an appliance write into a pool here", args: grant, dry: true, run: runPoolAllow,
 			flags: []cli.Flag{
-				flagOf("quota", "at most `SIZE` (500G, 2T)", readSize),
-				&cli.StringSliceFlag{Name: "share", Usage: "this `SHARE` only; may be repeated"},
-				flagOf("min-keep", "keep its snapshots at least `DURATION` (30d)", readDuration),
+				flagQuota.define("at most `SIZE` (500G, 2T)"),
+				flagShares.define("this `SHARE` only; may be repeated"),
+				flagMinKeep.define("keep its snapshots at least `DURATION` (30d)"),
 			},
 		},
 		leaf{name: "deny", usage: "no longer let an appliance write into a pool here", args: grant, dry: true, run: runPoolDeny},
@@ -37,14 +37,14 @@ func shareCommand() *cli.Command {
 // whereFlags choose whose things are listed.
 func whereFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "on", Usage: "those of `APPLIANCE`"},
-		&cli.BoolFlag{Name: "all", Usage: "those of every appliance"},
+		flagOn.define("those of `APPLIANCE`"),
+		flagAll.define("those of every appliance"),
 	}
 }
 
 // where checks that not both of whereFlags are given.
 func (s *session) where() error {
-	if s.has("all") && s.given("on") {
+	if s.has(flagAll) && s.given(flagOn) {
 		return control.Usage("--on and --all exclude each other.")
 	}
 	return nil
@@ -54,7 +54,7 @@ func runPoolList(s *session) error {
 	if err := s.where(); err != nil {
 		return err
 	}
-	a, err := call(s, control.RoutePools, control.Where{On: s.text("on"), All: s.has("all")})
+	a, err := call(s, control.RoutePools, control.Where{On: s.text(flagOn), All: s.has(flagAll)})
 	if err != nil {
 		return err
 	}
@@ -80,14 +80,14 @@ func runShareList(s *session) error {
 		return err
 	}
 	titles, first := []string{"APPLIANCE", "SHARE", "POOL", ">REFERENCED", ">SNAPSHOTS", "REPLICATES TO", ">WORST LAG"}, 0
-	if !s.has("all") {
+	if !s.has(flagAll) {
 		first = 1
 	}
-	return list(s, control.RouteShares, control.Where{On: s.text("on"), All: s.has("all")},
+	return list(s, control.RouteShares, control.Where{On: s.text(flagOn), All: s.has(flagAll)},
 		"No share is here. Make one: btrfs subvolume create POOLPATH/NAME", titles[first:],
 		func(share control.Share) row {
 			targets := each(share.ReplicatesTo, func(t control.ShareTarget) string { return t.Appliance + " " + string(t.State) })
-			return row{share.Self && s.has("all"), []cell{
+			return row{share.Self && s.has(flagAll), []cell{
 				word(share.Appliance), word(share.Name), word(share.Pool), s.bytes(share.ReferencedBytes), whole(share.Snapshots),
 				word(strings.Join(targets, ", ")), lasting(share.WorstLagSeconds),
 			}[first:]}
@@ -96,7 +96,7 @@ func runShareList(s *session) error {
 
 func runPoolAllow(s *session) error {
 	req := control.AllowPool{
-		Pool: s.arg(0), Appliance: s.arg(1), QuotaBytes: s.number("quota"), Shares: s.many("share"), MinKeepSeconds: s.seconds("min-keep"), Dry: s.dry,
+		Pool: s.arg(0), Appliance: s.arg(1), QuotaBytes: s.number(flagQuota), Shares: s.many(flagShares), MinKeepSeconds: s.seconds(flagMinKeep), Dry: s.dry,
 	}
 	return ask(s, control.RoutePoolAllow, req, func(c control.GrantChange) []string {
 		return []string{fmt.Sprintf("✓ %s may write into %s, %s. Undo: btrmesh pool deny %s %s", c.Appliance, c.Pool, s.Terms(c.Grant), c.Pool, c.Appliance)}

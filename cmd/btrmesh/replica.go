@@ -13,38 +13,38 @@ import (
 
 func replicaCommand() *cli.Command {
 	replica := []string{"REPLICA"}
-	which := &cli.StringFlag{Name: "snapshot", Usage: "this `SNAPSHOT` instead of the newest"}
-	as := &cli.StringFlag{Name: "as", Usage: "`NAME` of the share"}
+	which := flagSnapshot.define("this `SNAPSHOT` instead of the newest")
+	as := flagAs.define("`NAME` of the share")
 	return group("replica", "what was received: look at it, and get it back",
 		leaf{
 			name: "list", usage: "list the replicas here", run: runReplicaList, slow: true,
-			flags: []cli.Flag{&cli.StringFlag{Name: "on", Usage: "those of `APPLIANCE`"}},
+			flags: []cli.Flag{flagOn.define("those of `APPLIANCE`")},
 		},
 		leaf{name: "snapshots", usage: "list the snapshots of a replica", args: replica, run: runReplicaSnapshots},
 		leaf{name: "path", usage: "print the directory to copy files from", args: replica, flags: []cli.Flag{which}, run: runReplicaPath},
 		leaf{name: "restore", usage: "make a writable share of a snapshot, beside the replica", args: replica, dry: true, run: runReplicaRestore, flags: []cli.Flag{
-			as, which, &cli.BoolFlag{Name: "test", Usage: "only try it: restore where nobody sees it, compare with the source, remove it"},
+			as, which, flagTest.define("only try it: restore where nobody sees it, compare with the source, remove it"),
 		}},
 		leaf{name: "promote", usage: "make a replica the live share, here", args: replica, dry: true, slow: true, run: runReplicaPromote, flags: []cli.Flag{
-			as, flagOf("reverse-every", "and send it back every `SECONDS`, as replica reverse does", readEvery),
+			as, flagReverseEvery.define("and send it back every `SECONDS`, as replica reverse does"),
 		}},
 		leaf{
 			name: "reverse", usage: "send a promoted share back to where it came from", args: replica, dry: true, slow: true, run: runReplicaReverse,
-			needs: []string{"every"},
+			needs: []namedFlag{flagEvery},
 			flags: []cli.Flag{
-				flagOf("every", "replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60", readEvery),
-				&cli.StringFlag{Name: "pool", Usage: "the `POOL` there (default: that of the old share)"},
+				flagEvery.define("replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60"),
+				flagPool.define("the `POOL` there (default: that of the old share)"),
 			},
 		},
 		leaf{
 			name: "delete", usage: "delete a replica that nobody needs any more, for good", args: replica, dry: true, slow: true, run: runReplicaDelete,
-			flags: []cli.Flag{&cli.StringFlag{Name: "pool", Usage: "the one in this `POOL`, where several have it"}},
+			flags: []cli.Flag{flagPool.define("the one in this `POOL`, where several have it")},
 		},
 		leaf{
 			name: "verify", usage: "look whether a replica is as it was received", args: replica, run: runReplicaVerify,
 			flags: []cli.Flag{
-				&cli.BoolFlag{Name: "deep", Usage: "read all of the newest snapshot and compare it with the source's"},
-				&cli.BoolFlag{Name: "cancel", Usage: "end the comparison that goes on"},
+				flagDeep.define("read all of the newest snapshot and compare it with the source's"),
+				flagCancel.define("end the comparison that goes on"),
 			},
 		})
 }
@@ -69,7 +69,7 @@ func runReceiveList(s *session) error {
 }
 
 func runReplicaList(s *session) error {
-	return list(s, control.RouteReplicaList, control.Where{On: s.text("on")}, noReplica,
+	return list(s, control.RouteReplicaList, control.Where{On: s.text(flagOn)}, noReplica,
 		[]string{"REPLICA", "FROM", "POOL", ">SNAPSHOTS", "=LAST RECEIVE", "=LAG", "STATE"}, func(r control.Replica) row {
 			snapshots := word("")
 			if r.Snapshots != nil {
@@ -93,20 +93,20 @@ func runReplicaSnapshots(s *session) error {
 }
 
 func runReplicaPath(s *session) error {
-	req := control.SnapshotsRequest{Replica: s.arg(0), Snapshot: s.text("snapshot")}
+	req := control.SnapshotsRequest{Replica: s.arg(0), Snapshot: s.text(flagSnapshot)}
 	return ask(s, control.RouteReplicaSnapshots, req, func(all []control.ReplicaSnapshot) []string {
 		return []string{all[0].Path}
 	})
 }
 
 func runReplicaRestore(s *session) error {
-	if s.has("test") {
+	if s.has(flagTest) {
 		return testRestore(s)
 	}
-	if err := checkNeeds(s.line, "as"); err != nil {
+	if err := checkNeeds(s.line, flagAs); err != nil {
 		return err
 	}
-	req := control.RestoreReplica{Replica: s.arg(0), Snapshot: s.text("snapshot"), As: s.text("as"), Dry: s.dry}
+	req := control.RestoreReplica{Replica: s.arg(0), Snapshot: s.text(flagSnapshot), As: s.text(flagAs), Dry: s.dry}
 	return ask(s, control.RouteReplicaRestore, req, func(r control.RestoredShare) []string {
 		return []string{"✓ " + say.Restored(r)}
 	})
@@ -125,9 +125,9 @@ func testRestore(s *session) error {
 }
 
 func runReplicaPromote(s *session) error {
-	back := s.number("reverse-every")
+	back := s.number(flagReverseEvery)
 	req := func(dry control.Dry) control.PromoteReplica {
-		return control.PromoteReplica{Replica: s.arg(0), As: s.text("as"), Dry: dry}
+		return control.PromoteReplica{Replica: s.arg(0), As: s.text(flagAs), Dry: dry}
 	}
 	err := askFirst(s, control.RouteReplicaPromote, req, func(r control.RestoredShare) error {
 		return s.confirm("share", r.Share, s.Promotion(r, s.now)...)
@@ -146,7 +146,7 @@ func runReplicaPromote(s *session) error {
 
 func runReplicaDelete(s *session) error {
 	req := func(dry control.Dry) control.DeleteReplica {
-		return control.DeleteReplica{Replica: s.arg(0), Pool: s.text("pool"), Dry: dry}
+		return control.DeleteReplica{Replica: s.arg(0), Pool: s.text(flagPool), Dry: dry}
 	}
 	return askFirst(s, control.RouteReplicaDelete, req, func(r control.DeletedReplica) error {
 		return s.confirm("replica", r.Replica, fmt.Sprintf("Deleting %s ends %s in pool %s for good, the newest as of %s. If %s has lost the share, there may be no other copy.",
@@ -157,7 +157,7 @@ func runReplicaDelete(s *session) error {
 }
 
 func runReplicaReverse(s *session) error {
-	return s.reverse(control.ReverseReplica{Replica: s.arg(0), Pool: s.text("pool"), EverySeconds: s.number("every"), Dry: s.dry})
+	return s.reverse(control.ReverseReplica{Replica: s.arg(0), Pool: s.text(flagPool), EverySeconds: s.number(flagEvery), Dry: s.dry})
 }
 
 // reverse has a promoted share sent back, and says how.
@@ -177,11 +177,11 @@ func (s *session) reverse(req control.ReverseReplica) error {
 
 // runReplicaVerify shows a verification until it ends. Ctrl-C leaves it alone.
 func runReplicaVerify(s *session) error {
-	req := control.VerifyReplica{Replica: s.arg(0), Deep: s.has("deep"), Cancel: s.has("cancel")}
+	req := control.VerifyReplica{Replica: s.arg(0), Deep: s.has(flagDeep), Cancel: s.has(flagCancel)}
 	done, err := await(s, control.RouteReplicaVerify, req, func(name string) string {
 		return fmt.Sprintf("the comparison goes on. Follow it: btrmesh replica verify %s --deep; stop it: btrmesh replica verify %s --cancel", name, name)
 	})
-	if ended, ok := errors.AsType[*control.Error](err); ok && s.has("cancel") && ended.Code == control.CodeRunCancelled {
+	if ended, ok := errors.AsType[*control.Error](err); ok && s.has(flagCancel) && ended.Code == control.CodeRunCancelled {
 		return s.note("✓ the comparison of " + done.Subject + " was ended.")
 	}
 	if err != nil || s.json || done.Verified == nil {

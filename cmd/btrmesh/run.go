@@ -10,7 +10,7 @@ import (
 )
 
 func runTaskRun(s *session) error {
-	req := control.RunTask{Task: s.arg(0), Full: s.has("full")}
+	req := control.RunTask{Task: s.arg(0), Full: s.has(flagFull)}
 	waiting := func(r control.RunStarted) []string { // and what helps against that
 		lines := []string{fmt.Sprintf("✓ %s run %d is asked for: %s.", r.Task, r.Run, r.Waiting)}
 		if r.Cure != "" {
@@ -18,7 +18,7 @@ func runTaskRun(s *session) error {
 		}
 		return lines
 	}
-	if !s.has("wait") {
+	if !s.has(flagWait) {
 		return ask(s, control.RouteTaskRun, req, func(r control.RunStarted) []string {
 			lines := []string{fmt.Sprintf("✓ %s run %d starts.", r.Task, r.Run)}
 			switch {
@@ -142,7 +142,7 @@ func runTaskHandOver(s *session) error {
 }
 
 func runTaskRestore(s *session) error {
-	req := control.RestoreTask{Task: s.arg(0), As: s.text("as"), Snapshot: s.text("snapshot")}
+	req := control.RestoreTask{Task: s.arg(0), As: s.text(flagAs), Snapshot: s.text(flagSnapshot)}
 	_, err := await(s, control.RouteTaskRestore, req, func(string) string {
 		return "the snapshot still comes back; the same command follows it"
 	})

@@ -15,12 +15,12 @@ func serviceCommand() *cli.Command {
 		leaf{name: "on", usage: "switch the replication service on", dry: true, run: runService},
 		leaf{
 			name: "off", usage: "start no more runs and refuse incoming ones", dry: true, run: runService,
-			flags: []cli.Flag{&cli.BoolFlag{Name: "now", Usage: "also cancel running transfers at a checkpoint"}},
+			flags: []cli.Flag{flagNow.define("also cancel running transfers at a checkpoint")},
 		})
 }
 
 func runService(s *session) error {
-	req := control.SetService{On: s.line.Command.Name == "on", Now: s.has("now"), Dry: s.dry}
+	req := control.SetService{On: s.line.Command.Name == "on", Now: s.has(flagNow), Dry: s.dry}
 	return ask(s, control.RouteService, req, func(c control.ServiceChange) []string {
 		runs := "No run starts, incoming runs are refused."
 		switch {
@@ -124,7 +124,7 @@ func runAlertTest(s *session) error {
 func metricsCommand() *cli.Command {
 	return leaf{
 		name: "metrics", usage: "print metrics for Prometheus; [metrics] of the configuration serves them", slow: true, run: runMetrics,
-		flags: []cli.Flag{&cli.StringFlag{Name: "write", Usage: "put them into `FILE`, whole at any moment, as the textfile collector wants it"}},
+		flags: []cli.Flag{flagWrite.define("put them into `FILE`, whole at any moment, as the textfile collector wants it")},
 	}.command()
 }
 
@@ -133,8 +133,8 @@ func runMetrics(s *session) error {
 	switch {
 	case err != nil:
 		return err
-	case s.text("write") != "":
-		return replace(s.text("write"), []byte(a.Value), 0o644)
+	case s.text(flagWrite) != "":
+		return replace(s.text(flagWrite), []byte(a.Value), 0o644)
 	case s.json:
 		return s.raw(a.Raw)
 	}

@@ -41,39 +41,27 @@ func newSession(c *cli.Context, slow bool) (s *session, stop func(), err error) 
 	if slow {
 		timeout = slowTimeout
 	}
-	if d := valueOf[time.Duration](c, "timeout"); d > 0 {
+	if d := flagTimeout.value(c); d > 0 {
 		timeout = d
 	}
-	if c.String("socket") == "" {
+	if flagSocket.value(c) == "" {
 		return nil, nil, control.Usage("--socket is empty.")
 	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
-	plain := c.Bool("no-color")
+	plain := flagNoColor.value(c)
 	s = &session{
-		ctx: ctx, line: c, client: control.NewClient(c.String("socket"), timeout),
+		ctx: ctx, line: c, client: control.NewClient(flagSocket.value(c), timeout),
 		in: c.App.Reader, out: newScreen(c.App.Writer, plain), err: newScreen(c.App.ErrWriter, plain),
-		json: c.Bool("json"), dry: control.Dry{DryRun: c.Bool("dry-run")},
-		Style: say.Style{Units: valueOf[control.Units](c, "units"), Zone: time.Local},
+		json: flagJSON.value(c), dry: control.Dry{DryRun: flagDryRun.value(c)},
+		Style: say.Style{Units: flagUnits.value(c), Zone: time.Local},
 	}
-	if c.Bool("utc") {
+	if flagUTC.value(c) {
 		s.Zone = time.UTC
 	}
 	return s, stop, nil
 }
 
-func (s *session) arg(i int) string          { return s.line.Args().Get(i) }
-func (s *session) text(flag string) string   { return s.line.String(flag) }
-func (s *session) has(flag string) bool      { return s.line.Bool(flag) }
-func (s *session) many(flag string) []string { return s.line.StringSlice(flag) }
-func (s *session) given(flag string) bool    { return s.line.IsSet(flag) }
-
-// number returns the value of a flag for a count, a size or a rate, 0 if it was not given.
-func (s *session) number(flag string) int64 { return valueOf[int64](s.line, flag) }
-
-// seconds returns the value of a duration flag, 0 if it was not given.
-func (s *session) seconds(flag string) int64 {
-	return int64(valueOf[time.Duration](s.line, flag) / time.Second)
-}
+func (s *session) arg(i int) string { return s.line.Args().Get(i) }
 
 // each returns a text for each item.
 func each[Item any](items []Item, text func(Item) string) []string {
@@ -109,7 +97,7 @@ func (s *session) block(lines ...string) error { return s.print(plain(lines...))
 
 // note prints lines that are no part of the answer, unless --quiet.
 func (s *session) note(lines ...string) error {
-	if s.has("quiet") {
+	if s.has(flagQuiet) {
 		return nil
 	}
 	_, err := io.WriteString(s.err.w, plain(lines...))

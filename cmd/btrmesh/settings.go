@@ -155,7 +155,7 @@ func (c settings) take(path toml.Key, values map[string]any) string {
 
 // settings puts the file, the environment and the flags over the defaults.
 func (s *session) settings() (settings, error) {
-	file, err := readSettings(s.text("config"), s.given("config"))
+	file, err := readSettings(s.text(flagConfig), s.given(flagConfig))
 	if err != nil {
 		return nil, err
 	}
@@ -171,12 +171,12 @@ func (s *session) over(file settings) (settings, error) {
 	}
 	maps.Copy(c, file)
 	for _, key := range []string{"name", "state", "socket", "listen", "discover"} {
-		if !s.given(key) {
+		if !s.given(textFlag(key)) {
 			continue
 		}
-		if err := c.set(key, s.text(key)); err != nil {
+		if err := c.set(key, s.text(textFlag(key))); err != nil {
 			e := control.Usage("--%s %v.", key, err)
-			if variable := "BTRMESH_" + strings.ToUpper(key); os.Getenv(variable) == s.text(key) {
+			if variable := "BTRMESH_" + strings.ToUpper(key); os.Getenv(variable) == s.text(textFlag(key)) {
 				e = e.Fact("it is set by %s", variable)
 			}
 			return nil, e
@@ -201,7 +201,7 @@ const poolsVariable = "BTRMESH_POOLS"
 // overridePools puts pools of the flags, or else of the environment, in place
 // of the file's.
 func (s *session) overridePools(c settings) error {
-	given := s.many("pool")
+	given := s.many(flagPools)
 	if text, ok := os.LookupEnv(poolsVariable); ok && len(given) == 0 {
 		given = strings.Split(text, ",")
 	}

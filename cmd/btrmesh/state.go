@@ -21,7 +21,7 @@ func initCommand() *cli.Command {
 
 // runInit makes what is not there yet; repeating it changes nothing.
 func runInit(s *session) error {
-	path := s.text("config")
+	path := s.text(flagConfig)
 	file, err := readSettings(path, false)
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func runInit(s *session) error {
 	if err != nil {
 		return err
 	}
-	if _, missing := os.Stat(path); missing != nil || s.given("name") && file["name"] == "" {
+	if _, missing := os.Stat(path); missing != nil || s.given(flagName) && file["name"] == "" {
 		if err := nameInConfig(path, name); err != nil {
 			return fmt.Errorf("init: %w", err)
 		}
@@ -76,7 +76,7 @@ func stateCommand() *cli.Command {
 		leaf{
 			name: "backup", usage: "write members, grants, tasks and settings into one file, - for stdout; not the history",
 			args: []string{"[FILE]"}, run: runStateBackup,
-			flags: []cli.Flag{&cli.BoolFlag{Name: "with-key", Usage: "with the key of this appliance: whoever has it can pass for this appliance"}},
+			flags: []cli.Flag{flagWithKey.define("with the key of this appliance: whoever has it can pass for this appliance")},
 		},
 		leaf{
 			name: "restore", usage: "put a backup into an empty state directory, for a daemon that is not started yet", args: []string{"FILE"}, run: runStateRestore,
@@ -91,7 +91,7 @@ func runStateCheck(s *session) error {
 }
 
 func runStateBackup(s *session) error {
-	key := s.has("with-key")
+	key := s.has(flagWithKey)
 	a, err := call(s, control.RouteStateBackup, control.BackUpState{WithKey: key})
 	if err != nil {
 		return err

@@ -16,8 +16,8 @@ func statusCommand() *cli.Command {
 	return leaf{
 		name: "status", usage: "show appliances, what is sent and received, and warnings", args: []string{"[APPLIANCE]"},
 		flags: []cli.Flag{
-			&cli.BoolFlag{Name: "watch", Aliases: []string{"w"}, Usage: "show it again every 2 seconds"},
-			&cli.BoolFlag{Name: "check", Usage: "print warnings only; exit 10 when degraded, 11 when critical"},
+			flagWatch.define("show it again every 2 seconds", "w"),
+			flagCheck.define("print warnings only; exit 10 when degraded, 11 when critical"),
 		},
 		run: runStatus,
 	}.command()
@@ -26,7 +26,7 @@ func statusCommand() *cli.Command {
 // runStatus shows the status once, or again and again until Ctrl-C: in place on a terminal,
 // else as blocks with the time above.
 func runStatus(s *session) error {
-	for s.has("watch") {
+	for s.has(flagWatch) {
 		var err error
 		switch {
 		case s.json:
@@ -57,12 +57,12 @@ func (s *session) status() error {
 		return err
 	case s.json:
 		err = s.raw(a.Raw)
-	case s.has("check"):
+	case s.has(flagCheck):
 		err = s.block(warningLines(a.Value.Warnings, "")...)
 	default:
 		err = s.print(s.overview(a.Value, a.Silent))
 	}
-	if code := a.Value.Exit(); err == nil && s.has("check") && code != control.ExitOK {
+	if code := a.Value.Exit(); err == nil && s.has(flagCheck) && code != control.ExitOK {
 		return exitError(code)
 	}
 	return err

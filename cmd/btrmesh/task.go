@@ -19,19 +19,19 @@ func taskCommand() *cli.Command {
 	return group("task", "replication tasks: what this appliance sends",
 		leaf{
 			name: "add", usage: "replicate a share to another appliance", args: []string{"SHARE"}, dry: true, slow: true, run: runTaskAdd,
-			needs: []string{"to", "pool", "every"},
+			needs: []namedFlag{flagTo, flagPool, flagEvery},
 			flags: append([]cli.Flag{
-				&cli.StringFlag{Name: "to", Usage: "the target `APPLIANCE`"},
-				&cli.StringFlag{Name: "pool", Usage: "the `POOL` there"},
-				&cli.StringFlag{Name: "name", Usage: "`NAME` of the task (default: SHARE-APPLIANCE)"},
+				flagTo.define("the target `APPLIANCE`"),
+				flagPool.define("the `POOL` there"),
+				flagName.define("`NAME` of the task (default: SHARE-APPLIANCE)"),
 			}, settingFlags()...),
 		},
 		leaf{
 			name: "list", usage: "list tasks", run: runTaskList,
 			flags: []cli.Flag{
-				&cli.BoolFlag{Name: "enabled", Usage: "only enabled ones"},
-				&cli.BoolFlag{Name: "disabled", Usage: "only disabled ones"},
-				&cli.BoolFlag{Name: "late", Usage: "only those behind their frequency"},
+				flagEnabled.define("only enabled ones"),
+				flagDisabled.define("only disabled ones"),
+				flagLate.define("only those behind their frequency"),
 			},
 		},
 		leaf{name: "show", usage: "show one task in full", args: task, run: runTaskShow},
@@ -40,25 +40,25 @@ func taskCommand() *cli.Command {
 		leaf{
 			name: "disable", usage: "let a task run no more", args: task, dry: true, run: runTaskDisable,
 			flags: []cli.Flag{
-				&cli.BoolFlag{Name: "now", Usage: "also cancel its running transfer"},
-				&cli.BoolFlag{Name: "release", Usage: "also delete its snapshots here, which keep the space of what was deleted since"},
+				flagNow.define("also cancel its running transfer"),
+				flagRelease.define("also delete its snapshots here, which keep the space of what was deleted since"),
 			},
 		},
 		leaf{
 			name: "run", usage: "run a task now", args: task, run: runTaskRun,
 			flags: []cli.Flag{
-				&cli.BoolFlag{Name: "wait", Usage: "show the progress and wait for the end"},
-				&cli.BoolFlag{Name: "full", Usage: "allow a full send when no snapshot is common any more"},
+				flagWait.define("show the progress and wait for the end"),
+				flagFull.define("allow a full send when no snapshot is common any more"),
 			},
 		},
 		leaf{name: "handover", usage: "send the last state of a share and end its task: the target is to go on with it", args: task, dry: true, run: runTaskHandOver},
 		leaf{name: "takeback", usage: "undo handover, as long as nobody promoted the replica", args: task, dry: true, run: runTaskTakeBack},
 		leaf{
 			name: "restore", usage: "bring an earlier state of a share back beside it, from the target if need be", args: task,
-			run: runTaskRestore, needs: []string{"as"},
+			run: runTaskRestore, needs: []namedFlag{flagAs},
 			flags: []cli.Flag{
-				&cli.StringFlag{Name: "as", Usage: "`NAME` of the new share"},
-				&cli.StringFlag{Name: "snapshot", Usage: "the `SNAPSHOT` to bring back (default: the newest that the target has)"},
+				flagAs.define("`NAME` of the new share"),
+				flagSnapshot.define("the `SNAPSHOT` to bring back (default: the newest that the target has)"),
 			},
 		},
 		leaf{name: "cancel", usage: "stop the running transfer of a task at a checkpoint", args: task, run: runTaskCancel},
@@ -67,7 +67,7 @@ func taskCommand() *cli.Command {
 }
 
 func runTaskList(s *session) error {
-	req := control.TasksRequest{Enabled: s.has("enabled"), Disabled: s.has("disabled"), Late: s.has("late")}
+	req := control.TasksRequest{Enabled: s.has(flagEnabled), Disabled: s.has(flagDisabled), Late: s.has(flagLate)}
 	if req.Enabled && req.Disabled {
 		return control.Usage("--enabled and --disabled exclude each other.")
 	}
@@ -146,42 +146,52 @@ func (s *session) nowLines(t control.Task) []string {
 // settingFlags are what a task is told when it is added, and can be told anew.
 func settingFlags() []cli.Flag {
 	return []cli.Flag{
-		flagOf("every", "replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60", readEvery),
-		flagOf("keep-source", "keep the newest `N` snapshots here (default: 2)", readCount),
-		flagOf("keep-target", "keep snapshots there by `SPEC` (default: last=24,daily=7,weekly=4)", readKeep),
-		flagOf("bwlimit", "send at most `RATE` bytes per second (500K, 5M, off), counted on the wire (default: off)", readRate),
-		flagOf("window", "send at `HOURS` only (22:00-06:00), or slower outside of them (22:00-06:00,outside=2M); off: any time (default: off)", readHours),
-		flagOf("verify-every", "have the replica compared with this side every so often (`TIME`: 30d), at least 1h; off: never (default: off)", readSecondsOrOff),
+		flagEvery.define("replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60"),
+		flagKeepSource.define("keep the newest `N` snapshots here (default: 2)"),
+		flagKeepTarget.define("keep snapshots there by `SPEC` (default: last=24,daily=7,weekly=4)"),
+		flagBwlimit.define("send at most `RATE` bytes per second (500K, 5M, off), counted on the wire (default: off)"),
+		flagWindow.define("send at `HOURS` only (22:00-06:00), or slower outside of them (22:00-06:00,outside=2M); off: any time (default: off)"),
+		flagVerifyEvery.define("have the replica compared with this side every so often (`TIME`: 30d), at least 1h; off: never (default: off)"),
 	}
 }
 
-// taskSettings are those of settingFlags that were given on the line, by their names in
-// control.TaskSettings.
-func (s *session) taskSettings() (json.RawMessage, error) {
-	set := map[string]any{}
-	for flag, name := range map[string]string{
-		"every": "every_seconds", "verify-every": "verify_every_seconds", "keep-source": "keep_source", "keep-target": "keep_target",
-		"bwlimit": "limit_bytes_per_second",
-	} {
-		if s.given(flag) {
-			set[name] = s.line.App.Metadata[flag] // as flagOf left it
-		}
+// settingsPatch is the part of control.TaskSettings that the command line sets. Nil fields stay unchanged.
+type settingsPatch struct {
+	EverySeconds          *int64  `json:"every_seconds,omitempty"`
+	VerifyEverySeconds    *int64  `json:"verify_every_seconds,omitempty"`
+	KeepSource            *int64  `json:"keep_source,omitempty"`
+	KeepTarget            *string `json:"keep_target,omitempty"`
+	LimitBytesPerSecond   *int64  `json:"limit_bytes_per_second,omitempty"`
+	Window                *string `json:"window,omitempty"`
+	OutsideBytesPerSecond *int64  `json:"outside_bytes_per_second,omitempty"`
+}
+
+// settingsPatch collects the settingFlags that were given.
+func (s *session) settingsPatch() settingsPatch {
+	patch := settingsPatch{
+		EverySeconds:        flagEvery.optional(s.line),
+		VerifyEverySeconds:  flagVerifyEvery.optional(s.line),
+		KeepSource:          flagKeepSource.optional(s.line),
+		KeepTarget:          flagKeepTarget.optional(s.line),
+		LimitBytesPerSecond: flagBwlimit.optional(s.line),
 	}
-	if s.given("window") {
-		h := valueOf[hours](s.line, "window")
-		set["window"], set["outside_bytes_per_second"] = h.window, h.outside
+	if h := flagWindow.optional(s.line); h != nil {
+		patch.Window, patch.OutsideBytesPerSecond = &h.window, &h.outside
 	}
-	return json.Marshal(set)
+	return patch
 }
 
 func runTaskAdd(s *session) error {
-	req := control.AddTask{Share: s.arg(0), To: s.text("to"), Pool: s.text("pool"), Name: s.text("name"), Dry: s.dry}
-	set, err := s.taskSettings()
-	if err == nil {
-		err = json.Unmarshal(set, &req.TaskSettings)
-	}
-	if err != nil {
-		return err
+	window := flagWindow.value(s.line)
+	req := control.AddTask{Share: s.arg(0), To: s.text(flagTo), Pool: s.text(flagPool), Name: s.text(flagName), Dry: s.dry}
+	req.TaskSettings = control.TaskSettings{
+		EverySeconds:          s.number(flagEvery),
+		VerifyEverySeconds:    s.number(flagVerifyEvery),
+		KeepSource:            s.number(flagKeepSource),
+		KeepTarget:            flagKeepTarget.value(s.line),
+		LimitBytesPerSecond:   s.number(flagBwlimit),
+		Window:                window.window,
+		OutsideBytesPerSecond: window.outside,
 	}
 	return ask(s, control.RouteTaskAdd, req, func(c control.TaskChange) []string {
 		t, first := c.Task, "Its first run starts at once."
@@ -201,11 +211,12 @@ func runTaskAdd(s *session) error {
 }
 
 func runTaskEdit(s *session) error {
-	set, err := s.taskSettings()
+	patch := s.settingsPatch()
+	set, err := json.Marshal(patch)
 	if err != nil {
 		return err
 	}
-	if string(set) == "{}" {
+	if patch == (settingsPatch{}) {
 		return withUsage(s.line, control.Usage("nothing to change: give --every, --keep-source, --keep-target, --bwlimit, --window or --verify-every."))
 	}
 	return ask(s, control.RouteTaskEdit, control.EditTask{Task: s.arg(0), Set: set, Dry: s.dry}, func(c control.TaskChange) []string {
@@ -234,7 +245,7 @@ func runTaskEnable(s *session) error {
 }
 
 func runTaskDisable(s *session) error {
-	req := control.DisableTask{Task: s.arg(0), Now: s.has("now"), Release: s.has("release"), Dry: s.dry}
+	req := control.DisableTask{Task: s.arg(0), Now: s.has(flagNow), Release: s.has(flagRelease), Dry: s.dry}
 	return ask(s, control.RouteTaskDisable, req, func(c control.TaskChange) []string {
 		name := c.Task.Name
 		text := "✓ " + name + " disabled."

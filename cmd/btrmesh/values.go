@@ -7,25 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/urfave/cli/v2"
-
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
 )
-
-// flagOf returns a flag whose text is read by a rule of ours. valueOf has what it read.
-func flagOf[T any](name, usage string, read func(flag, text string) (T, error), aliases ...string) *cli.StringFlag {
-	return &cli.StringFlag{Name: name, Usage: usage, Aliases: aliases, Action: func(c *cli.Context, text string) (err error) {
-		c.App.Metadata[name], err = read("--"+name, text)
-		return err
-	}}
-}
-
-// valueOf returns the value of a flag of ours, the zero one if it was not given.
-func valueOf[T any](c *cli.Context, name string) T {
-	is, _ := c.App.Metadata[name].(T)
-	return is
-}
 
 // unreadable says that the text of a flag has not its form.
 func unreadable(flag, text, form string) error {
