@@ -22,14 +22,15 @@ import (
 //	05 ‖ 01 ‖ task ‖ 00 ‖ number            Run, sent; number is uint64
 //	05 ‖ 02 ‖ peer ‖ task ‖ 00 ‖ number     Run, received
 //	06 ‖ source ‖ pool ‖ share              Replica
-//	07                                      was in use
+//	07                                      retired: an invite of schema 1
 //	08 ‖ key of a Run without its 05        empty value: that run is not final
 //	09 ‖ hash                               Record
-//	0a                                      was in use
+//	0a                                      retired: a decision of schema 1
 //	0b ‖ hash or ID                         Ruling
 //	0c ‖ ID                                 Invite
 //	0d                                      how often what is mirrored changed, uint64, as it is
 //	0e                                      the appliance's key, as it is: in backups alone
+//	0f                                      source schema of an unfinished migration, uint32
 const (
 	kindSchema    = 0x00
 	kindAppliance = 0x01
@@ -44,6 +45,7 @@ const (
 	kindInvite    = 0x0c
 	kindChanges   = 0x0d
 	kindIdentity  = 0x0e
+	kindMigration = 0x0f
 )
 
 const (

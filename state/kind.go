@@ -28,6 +28,7 @@ var formats = map[byte]struct {
 	kindInvite:    {"invite", func() any { return &Invite{} }, false},
 	kindChanges:   {"changes", nil, true},
 	kindIdentity:  {"key", nil, false},
+	kindMigration: {"migration", nil, false},
 }
 
 // keyName writes a key for a person: its kind, then the rest in hex.

@@ -62,6 +62,20 @@ type Run struct {
 	// words are made of.
 	Code string            `cbor:"20,keyasint,omitzero"`
 	Args map[string]string `cbor:"40,keyasint,omitzero"`
+
+	// Only runs recorded by release 999400e have the remaining fields.
+	Message    string   `cbor:"21,keyasint,omitzero"` // failure text, in place of Args
+	Hints      []string `cbor:"22,keyasint,omitzero"` // commands that accompany Message
+	ApartBytes int64    `cbor:"25,keyasint,omitzero"` // stream offset at which the run left a shared send
+	WireBytes  int64    `cbor:"42,keyasint,omitzero"` // lane traffic, including overhead and retransmissions
+	Chunks     Chunks   `cbor:"31,keyasint,omitzero"`
+}
+
+// Chunks counts the chunks of a stream by compression level.
+type Chunks struct {
+	Raw     int64 `cbor:"1,keyasint,omitzero"`
+	Fastest int64 `cbor:"2,keyasint,omitzero"`
+	Default int64 `cbor:"3,keyasint,omitzero"`
 }
 
 // Texts of a run that are longer are cut: a failure must be storable, whatever

@@ -5,79 +5,163 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/dgraph-io/badger/v4"
 )
 
-// schema is the number of the layout described in keys.go and value.go. It
-// grows when a program that knows only the old one would misread the new one;
-// new fields and new kinds do not make it grow.
-const schema = 1
+// schema is the version of the layout described in keys.go and value.go. Increase it, and add
+// a migration, when an older release would misread the new layout. New fields do not need one.
+const schema = 2
 
-// migrate turns the layout of an older schema into that of this program. It runs in one
-// transaction with the new number, so it happens wholly or not at all.
-func migrate(*badger.Txn, uint32) error { return errors.New("schema 1 is the first") }
+// A migration converts a store to the next schema. It reads from tx and writes to batch, which
+// commits in several transactions because a long history does not fit into one. An interrupted
+// migration runs again at the next start, so it must accept its own partial output.
+type migration func(s *Store, tx *Tx, batch *badger.WriteBatch) error
 
-// upgrade brings the store to the schema known, writing the number into an
-// empty one. It fails with a *SchemaError if the store is of a newer schema, and with a
-// *DamagedError if it holds something but no number. After an error the store is closed.
-func upgrade(db *badger.DB, known uint32, migrate func(*badger.Txn, uint32) error) (*badger.DB, error) {
-	found, err := storedSchema(db)
-	if err == nil && found > 0 && found < known && !db.Opts().InMemory {
-		if db, err = keepOld(db, found); err != nil {
-			return nil, fmt.Errorf("keep a copy of the older state: %w", err)
+// migrations[n-1] converts schema n to schema n+1.
+var migrations = [schema - 1]migration{migrateSchema1}
+
+// upgrade initializes an empty store or applies the steps that an older one lacks. It returns a
+// *SchemaError for a newer schema and a *DamagedError for data without a schema number.
+func (s *Store) upgrade(steps []migration) error {
+	known := uint32(len(steps) + 1)
+	found, err := s.schemaAt(kindSchema)
+	switch {
+	case err != nil:
+		return err
+	case found == 0:
+		return s.initialize(known)
+	case found > known:
+		return &SchemaError{Found: found, Known: known}
+	}
+	unfinished, err := s.schemaAt(kindMigration)
+	switch {
+	case err != nil:
+		return err
+	case unfinished != 0:
+		found = unfinished // the first attempt made the copy, before anything changed
+	case found < known:
+		if err := s.keepCopy(found); err != nil {
+			return fmt.Errorf("copy the state before migrating it: %w", err)
 		}
 	}
-	if err == nil && found != known {
-		err = db.Update(func(txn *badger.Txn) error {
-			if found > known {
-				return &SchemaError{Found: found, Known: known}
-			}
-			if found == 0 && !isEmpty(txn) { // its tables are not named any more, and Badger has deleted them
-				return &DamagedError{Dir: db.Opts().Dir, Files: map[string]error{badger.ManifestFilename: errCut}}
-			}
-			if found > 0 {
-				if err := migrate(txn, found); err != nil {
-					return fmt.Errorf("migrate from schema %d to %d: %w", found, known, err)
-				}
-			}
-			return txn.Set(keyOf(kindSchema), binary.BigEndian.AppendUint32(nil, known))
-		})
+	for from := found; from < known; from++ {
+		if err := s.migrate(from, steps[from-1]); err != nil {
+			return fmt.Errorf("migrate from schema %d to %d: %w", from, from+1, err)
+		}
+		s.log.Info("state migrated", "from_schema", from, "to_schema", from+1)
 	}
+	return nil
+}
+
+// initialize writes the schema number into an empty store.
+func (s *Store) initialize(number uint32) error {
+	return s.db.Update(func(txn *badger.Txn) error {
+		if !isEmpty(txn) { // the manifest was truncated, and Badger deleted the tables it no longer lists
+			return &DamagedError{Dir: s.db.Opts().Dir, Files: map[string]error{badger.ManifestFilename: errCut}}
+		}
+		return setSchema(txn, kindSchema, number)
+	})
+}
+
+// migrate applies one step. It raises the schema number first, so that an older release
+// refuses a partly converted store.
+func (s *Store) migrate(from uint32, step migration) error {
+	err := s.db.Update(func(txn *badger.Txn) error {
+		return errors.Join(setSchema(txn, kindSchema, from+1), setSchema(txn, kindMigration, from))
+	})
 	if err != nil {
-		return nil, errors.Join(err, db.Close())
+		return err
 	}
-	return db, nil
+	batch := s.db.NewWriteBatch()
+	defer batch.Cancel()
+	if err := s.View(func(tx *Tx) error { return step(s, tx, batch) }); err != nil {
+		return err
+	}
+	if err := batch.Flush(); err != nil {
+		return err
+	}
+	return s.db.Update(func(txn *badger.Txn) error { return txn.Delete(keyOf(kindMigration)) })
 }
 
-// keepOld copies a store that is going to be migrated to DIR.bak-SCHEMA, where an older
-// program can go on with it, and returns it opened again. What a crash left of a copy is
-// made anew: the store is still the old one then.
-func keepOld(db *badger.DB, found uint32) (*badger.DB, error) {
-	o := db.Opts()
-	kept := fmt.Sprintf("%s.bak-%d", o.Dir, found)
-	if err := errors.Join(db.Close(), os.RemoveAll(kept), os.Mkdir(kept, 0o700), os.CopyFS(kept, os.DirFS(o.Dir))); err != nil {
-		return nil, err
+// keepCopy closes the store, copies it to DIR.bak-SCHEMA and opens it again.
+func (s *Store) keepCopy(number uint32) error {
+	options := s.db.Opts()
+	if err := s.db.Close(); err != nil {
+		return err
 	}
-	return badger.Open(o)
+	path := fmt.Sprintf("%s.bak-%d", options.Dir, number)
+	if err := copyStore(path, options.Dir); err != nil {
+		return err
+	}
+	s.log.Info("state copied before its migration", "copy", path)
+	if err := s.room.check(); err != nil { // the copy may have filled the disk
+		return err
+	}
+	db, err := badger.Open(options)
+	if err != nil {
+		return err
+	}
+	s.db = db
+	return nil
 }
 
-// storedSchema returns the number in the store, 0 if there is none.
-func storedSchema(db *badger.DB) (found uint32, err error) {
-	err = db.View(func(txn *badger.Txn) error {
-		value, err := (&Tx{txn: txn}).value(keyOf(kindSchema))
-		if value == nil || err != nil {
+// copyStore replaces dst with a durable copy of the closed store in src. An incomplete copy
+// never has the name dst.
+func copyStore(dst, src string) error {
+	lock, err := lockDir(src)
+	if err != nil {
+		return err
+	}
+	defer lock.Close() //nolint:errcheck // opened for reading
+	partial := dst + ".partial"
+	if err := errors.Join(os.RemoveAll(partial), os.Mkdir(partial, 0o700)); err != nil {
+		return err
+	}
+	if err := copyStoreFiles(partial, src); err != nil {
+		return errors.Join(err, os.RemoveAll(partial))
+	}
+	return errors.Join(os.RemoveAll(dst), os.Rename(partial, dst), syncDir(filepath.Dir(dst)))
+}
+
+func copyStoreFiles(dst, src string) error {
+	files, err := os.ReadDir(src)
+	if err != nil {
+		return err
+	}
+	for _, file := range files {
+		if file.IsDir() || file.Name() == ballastName {
+			continue
+		}
+		content, err := os.ReadFile(filepath.Join(src, file.Name())) // a table is a few MiB
+		if err != nil {
 			return err
 		}
-		if len(value) == 4 {
-			found = binary.BigEndian.Uint32(value)
+		if err := replaceFile(filepath.Join(dst, file.Name()), content); err != nil {
+			return err
 		}
-		if found == 0 {
-			return &CorruptError{Key: keyName(keyOf(kindSchema)), Err: fmt.Errorf("%x is no schema number", value)}
+	}
+	return nil
+}
+
+// schemaAt returns the schema number stored under kindSchema or kindMigration, or 0 if the key
+// is absent.
+func (s *Store) schemaAt(kind byte) (uint32, error) {
+	return Read(s, func(tx *Tx) (uint32, error) {
+		value, err := tx.value(keyOf(kind))
+		if value == nil || err != nil {
+			return 0, err
 		}
-		return nil
+		if len(value) != 4 || binary.BigEndian.Uint32(value) == 0 {
+			return 0, &CorruptError{Key: keyName(keyOf(kind)), Err: fmt.Errorf("%x is not a schema number", value)}
+		}
+		return binary.BigEndian.Uint32(value), nil
 	})
-	return found, err
+}
+
+func setSchema(txn *badger.Txn, kind byte, number uint32) error {
+	return txn.Set(keyOf(kind), binary.BigEndian.AppendUint32(nil, number))
 }
 
 func isEmpty(txn *badger.Txn) bool {

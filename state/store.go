@@ -48,6 +48,8 @@ func (m *Mended) setAside(d *DamagedError) error {
 // aside, and what they held is restored from the mirror. So is a store that is new, or older
 // than its mirror.
 //
+// A store with an older schema is copied to dir.bak-SCHEMA and then migrated.
+//
 // The error wraps a *LockedError if another process has it open, a *SchemaError if a newer
 // program wrote it, and a *FullError if the disk is too full to open it. One process at a
 // time has it; no privileges are needed but those of the directory.
@@ -96,8 +98,10 @@ func open(o badger.Options, log *slog.Logger) (*Store, error) {
 	if s.db, err = badger.Open(o.WithLogger(logger{log})); err != nil {
 		return nil, err
 	}
-	s.db, err = upgrade(s.db, schema, migrate)
-	return s, err
+	if err := s.upgrade(migrations[:]); err != nil {
+		return nil, errors.Join(err, s.db.Close())
+	}
+	return s, nil
 }
 
 // Close waits for what is under way in the store itself and closes it. No

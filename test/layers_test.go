@@ -70,7 +70,7 @@ var identifiers = map[string]map[string][]string{
 	"stream/wire": {"btrfs": {"UUID", "ParseUUID"}},
 	"state": {
 		"btrfs": {"UUID", "ParseUUID", "SyncFS"},
-		"certs": {"ID", "ParseID", "ProofKey", "ParseProofKey", "ParseRecord", "Ruling"},
+		"certs": {"ID", "ParseID", "ProofKey", "ParseProofKey", "ParseRecord", "Ruling", "Approved", "Kept"},
 	},
 }
 

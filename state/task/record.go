@@ -12,7 +12,7 @@ type Record struct {
 	Snapshot string    `cbor:"9,keyasint,omitzero" json:"snapshot,omitempty"` // its UTC name; empty when none was needed
 	Started  time.Time `cbor:"12,keyasint,omitzero" json:"started_at,omitzero"`
 	Ended    time.Time `cbor:"13,keyasint,omitzero" json:"ended_at,omitzero"` // zero while it runs
-	AsOf     time.Time `cbor:"30,keyasint,omitzero" json:"as_of,omitzero"`    // on the source: the target has all that the share held then
+	AsOf     time.Time `cbor:"41,keyasint,omitzero" json:"as_of,omitzero"`    // on the source: the target has all that the share held then
 
 	// Of the send stream, before compression.
 	EstimateBytes int64 `cbor:"14,keyasint,omitzero" json:"estimate_bytes,omitempty"` // 0: not known
