@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -155,11 +154,7 @@ func (r runV1) splitField30() (wireBytes int64, asOf time.Time, err error) {
 	if cbor.Unmarshal(r.Field30, &wireBytes) == nil {
 		return wireBytes, time.Time{}, nil
 	}
-	var text string
-	if err := cbor.Unmarshal(r.Field30, &text); err != nil {
-		return 0, time.Time{}, err
-	}
-	if asOf, err = parseTimeAnyYear(text); err != nil {
+	if err := cbor.Unmarshal(r.Field30, &asOf); err != nil {
 		return 0, time.Time{}, err
 	}
 	const year = 365 * 24 * time.Hour
@@ -170,20 +165,6 @@ func (r runV1) splitField30() (wireBytes int64, asOf time.Time, err error) {
 		return 0, asOf, nil
 	}
 	return asOf.Unix(), time.Time{}, nil
-}
-
-// parseTimeAnyYear parses an RFC 3339 time whose year may have more than four digits.
-func parseTimeAnyYear(text string) (time.Time, error) {
-	digits, rest, _ := strings.Cut(text, "-")
-	year, err := strconv.Atoi(digits)
-	if err != nil {
-		return time.Time{}, err
-	}
-	t, err := time.Parse(time.RFC3339Nano, "2000-"+rest) // a leap year accepts every date
-	if err != nil {
-		return time.Time{}, err
-	}
-	return t.AddDate(year-2000, 0, 0), nil
 }
 
 func (m *schema1Migrator) convertInvite(key []byte) error {
@@ -201,7 +182,7 @@ func (m *schema1Migrator) convertInvite(key []byte) error {
 		Grant:  Grant{Pool: old.Pool, PoolName: old.PoolName, QuotaBytes: old.QuotaBytes},
 		UsedBy: old.UsedBy, UsedAt: old.UsedAt, UsedFrom: old.UsedFrom, Admission: old.Admission,
 	}
-	// 07e4518 numbered its invites from 1 again, and "invite revoke" needs unique numbers.
+	// 07e4518 numbered its invites from 1 again, and an invite is revoked by its number.
 	others := slices.Concat(stored, m.invites)
 	conflicts := func(other Invite) bool { return other.Number == invite.Number && other.ID != invite.ID }
 	for slices.ContainsFunc(others, conflicts) {

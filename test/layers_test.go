@@ -53,6 +53,8 @@ var layers = map[string][]string{
 	"test/journal":          {},
 	"test/shaper":           {},
 	"test":                  {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "test/journal", "test/shaper"},
+
+	"test/internal/formats": {},
 }
 
 // identifiers lists, for packages that may know another one by its identifiers
