@@ -20,14 +20,18 @@ import (
 // appliance that restarts is no news.
 const patience = 5 * time.Minute
 
-// Config says how the owner is told. The zero Config: not at all.
+// codeFailed is the code of the condition that alerts cannot be delivered.
+const codeFailed = "alert.failed"
+
+// Config selects how alerts are delivered. The zero Config sends none.
 type Config struct {
-	Command   string      // is run with the message on its standard input
-	Webhook   string      // URL that gets the message as JSON
-	Mail      string      // address that gets it as a mail
-	Server    string      // of the mail: smtp://USER:PASSWORD@HOST:PORT
-	Heartbeat string      // URL that is asked for while all is well, so that somebody notices silence
-	Quiet     plan.Window // hours in which only what is critical is told
+	Command   string      // program that receives each message on its standard input
+	Webhook   string      // URL that receives each message as JSON
+	Mail      string      // address that receives each message by mail
+	Server    string      // mail server: smtp://[USER[:PASSWORD]@]HOST[:PORT]
+	Heartbeat string      // URL that is requested regularly while nothing is critical
+	Quiet     plan.Window // hours in which only critical alerts are sent
+	Password  string      // for the user in Server; taken literally
 }
 
 // Message is what the owner is told.
@@ -72,6 +76,9 @@ func Due(told []state.Alert, now []control.Condition, at time.Time, quiet bool) 
 	}
 	for _, t := range told {
 		isOver := !slices.ContainsFunc(now, func(c control.Condition) bool { return c.Code == t.Code && c.Subject == t.Subject })
+		if t.Code == codeFailed {
+			t.Text = "alerts cannot be delivered." // the text stored by an earlier release may quote a password
+		}
 		if isOver && !quiet {
 			due = append(due, Message{Over: true, Code: t.Code, Subject: t.Subject, Text: t.Text, Time: at})
 		}
@@ -95,17 +102,28 @@ type Teller struct {
 	failed atomic.Pointer[control.Condition]
 }
 
-// Failed says that nobody took the last message; nil: somebody did, or there was none.
-func (t *Teller) Failed() *control.Condition { return t.failed.Load() }
+// Failed returns a condition if the configuration is invalid or the last message was not delivered, else nil.
+func (t *Teller) Failed() *control.Condition {
+	if err := t.Check(); err != nil {
+		return deliveryFailure(err)
+	}
+	return t.failed.Load()
+}
 
+// note records the outcome of a delivery.
 func (t *Teller) note(err error) {
 	if err == nil {
 		t.failed.Store(nil)
 		return
 	}
-	t.failed.Store(&control.Condition{
-		Code: "alert.failed", Level: control.Degraded, Text: fmt.Sprintf("nobody can be told when something is wrong: %v.", err), Hints: []string{"sudo btrmesh alert test"},
-	})
+	t.failed.Store(deliveryFailure(err))
+}
+
+func deliveryFailure(err error) *control.Condition {
+	return &control.Condition{
+		Code: codeFailed, Level: control.Degraded, Text: fmt.Sprintf("alerts cannot be delivered: %v.", err),
+		Hints: []string{"sudo btrmesh alert test"},
+	}
 }
 
 // Tell tells what is due. What nobody took is tried again with the next call.
@@ -113,7 +131,7 @@ func (t *Teller) Tell(ctx context.Context) error {
 	ways := t.ways()
 	now := t.Conditions()
 	if t.Heartbeat != "" && !slices.ContainsFunc(now, func(c control.Condition) bool { return c.Level == control.Critical }) {
-		if err := get(ctx, t.Heartbeat); err != nil {
+		if err := t.heartbeat(ctx); err != nil {
 			t.Log.Warn("heartbeat not sent", "err", err)
 		}
 	}

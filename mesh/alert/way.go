@@ -1,19 +1,13 @@
 package alert
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"os/exec"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/wneessen/go-mail"
 )
 
 // sendTime is what one way may take.
@@ -53,63 +47,36 @@ func (c Config) command(ctx context.Context, m Message) error {
 	return nil
 }
 
-func (c Config) webhook(ctx context.Context, m Message) error {
-	body, err := json.Marshal(m)
-	if err != nil {
-		return err
+// Check returns an error for the first setting that cannot work. It contacts no server and quotes no value.
+func (c Config) Check() error {
+	if c.Mail != "" {
+		if _, err := c.mailServer(); err != nil {
+			return err
+		}
+		if _, err := c.newMail(); err != nil {
+			return err
+		}
 	}
-	return ask(ctx, http.MethodPost, c.Webhook, body)
-}
-
-func get(ctx context.Context, to string) error { return ask(ctx, http.MethodGet, to, nil) }
-
-func ask(ctx context.Context, method, to string, body []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, sendTime)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, method, to, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	r.Header.Set("Content-Type", "application/json")
-	answer, err := http.DefaultClient.Do(r)
-	if told, ok := errors.AsType[*url.Error](err); ok {
-		return told.Err // without the URL, which is often a secret
-	}
-	if err != nil {
-		return err
-	}
-	answer.Body.Close() //nolint:errcheck,gosec // it was not read
-	if answer.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("the answer is %s", answer.Status)
+	for _, e := range []endpoint{c.webhookEndpoint(), c.heartbeatEndpoint()} {
+		if err := e.check(); err != nil && e.url != "" {
+			return err
+		}
 	}
 	return nil
 }
 
-func (c Config) mail(ctx context.Context, m Message) error {
-	server, err := url.Parse(c.Server)
-	if err != nil {
-		return err
+// redact returns the text of err without the secrets, which a server may have repeated in its reply.
+// The result does not wrap err, so callers cannot recover them.
+func redact(err error, secrets ...string) error {
+	if err == nil {
+		return nil
 	}
-	message := mail.NewMsg()
-	if err := message.From(c.Mail); err != nil {
-		return err
+	var pairs []string
+	for _, secret := range secrets {
+		if secret != "" {
+			quoted := strconv.Quote(secret)
+			pairs = append(pairs, secret, "***", quoted[1:len(quoted)-1], "***")
+		}
 	}
-	if err := message.To(c.Mail); err != nil {
-		return err
-	}
-	message.Subject(m.Title())
-	message.SetBodyString(mail.TypeTextPlain, m.Body())
-	options := []mail.Option{mail.WithTLSPolicy(mail.TLSOpportunistic), mail.WithTimeout(sendTime)}
-	if port, err := strconv.Atoi(server.Port()); err == nil {
-		options = append(options, mail.WithPort(port))
-	}
-	if server.User != nil {
-		password, _ := server.User.Password()
-		options = append(options, mail.WithTLSPolicy(mail.TLSMandatory), mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover), mail.WithUsername(server.User.Username()), mail.WithPassword(password))
-	}
-	client, err := mail.NewClient(server.Hostname(), options...)
-	if err != nil {
-		return err
-	}
-	return client.DialAndSendWithContext(ctx, message)
+	return errors.New(strings.NewReplacer(pairs...).Replace(err.Error()))
 }
