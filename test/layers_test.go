@@ -19,7 +19,7 @@ import (
 // not listed fails the test: a new one has to state its place first.
 var layers = map[string][]string{
 	"cmd/btrmesh/demo":      {"btrfs", "btrfs/image", "mesh/control", "mesh/say"},
-	"cmd/btrmesh":           {"cmd/btrmesh/demo", "btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/say", "stream", "stream/transfer", "stream/wire"},
+	"cmd/btrmesh":           {"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/say", "stream", "stream/transfer", "stream/wire"},
 	"mesh":                  {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/hook", "mesh/internal/binding", "mesh/member", "mesh/metrics", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/web", "state", "state/task", "stream", "stream/transfer", "stream/wire"},
 	"mesh/alert":            {"mesh/control", "mesh/plan", "state"},
 	"mesh/api":              {"btrfs", "btrfs/digest", "btrfs/receive", "certs", "mesh/control", "mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state", "stream", "stream/transfer", "stream/wire"},
@@ -55,6 +55,9 @@ var layers = map[string][]string{
 	"test":                  {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "test/journal", "test/shaper"},
 
 	"test/internal/formats": {},
+
+	"cmd/btrmesh/internal/conf":   {"mesh/alert", "mesh/plan"},
+	"cmd/btrmesh/internal/unpack": {"btrfs", "btrfs/receive", "btrfs/sendstream"},
 }
 
 // identifiers lists, for packages that may know another one by its identifiers
@@ -84,7 +87,7 @@ var owners = map[string][]string{
 	"github.com/hashicorp/memberlist": {"mesh/gossip"},
 	"github.com/dgraph-io/badger/v4":  {"state"},
 	"github.com/urfave/cli/v2":        {"cmd/btrmesh"},
-	"golang.org/x/sys/unix":           {"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "cmd/btrmesh", "cmd/btrmesh/demo", "stream", "test/shaper"},
+	"golang.org/x/sys/unix":           {"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/shaper"},
 }
 
 type listed struct {

@@ -92,6 +92,7 @@ type leaf struct {
 	needs []namedFlag // flags that must be given
 	dry   bool        // it has --dry-run
 	slow  bool        // the daemon asks other appliances before it answers
+	local bool        // it works without a running daemon
 	run   func(*session) error
 }
 
@@ -123,7 +124,7 @@ func (l leaf) action(c *cli.Context) error {
 	if err := l.checkArgs(c); err != nil {
 		return err
 	}
-	s, stop, err := newSession(c, l.slow)
+	s, stop, err := newSession(c, l)
 	if err != nil {
 		return err
 	}

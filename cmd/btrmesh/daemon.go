@@ -3,11 +3,9 @@ package main
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +15,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/mesh"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -24,7 +23,7 @@ import (
 
 func daemonCommand() *cli.Command {
 	return leaf{
-		name: "daemon", usage: "run this appliance", run: runDaemon,
+		name: "daemon", usage: "run this appliance", local: true, run: runDaemon,
 		flags: append(nodeFlags(),
 			withEnv("BTRMESH_LISTEN", flagListen.define("UDP `ADDR:PORT` (default: :7945)")),
 			flagPools.define("a pool as `NAME=PATH`; may be repeated (default: mounted btrfs file systems with a label)"),
@@ -48,13 +47,11 @@ func runDaemon(s *session) error {
 		return err
 	}
 	level := new(slog.LevelVar)
-	if err := level.UnmarshalText([]byte(c["log.level"])); err != nil {
-		return err
-	}
-	log := newLogger(s.err.w, c["log.format"], level)
+	level.Set(c.Log.Level)
+	log := newLogger(s.err.w, c.Log.JSON, level)
 	s.warnOfStrays(log)
 	path := s.text(flagConfig)
-	if info, err := os.Stat(path); err == nil && c["alerts.server"] != "" && info.Mode()&0o004 != 0 {
+	if info, err := os.Stat(path); err == nil && c.Alerts.Server != "" && info.Mode()&0o004 != 0 {
 		log.Warn("everybody here can read the password of the mail server", "hint", "sudo chmod o= "+path)
 	}
 	if tz := strings.TrimPrefix(os.Getenv("TZ"), ":"); !filepath.IsAbs(tz) {
@@ -64,27 +61,37 @@ func runDaemon(s *session) error {
 	}
 	told := new(atomic.Pointer[control.Condition])
 	cfg := mesh.Config{
-		Name: c["name"], StateDir: c["state"], Socket: c["socket"], Listen: c["listen"], Pools: c.pools(),
-		Discover: c["discover"] == "on", Version: version, Log: log, Zone: func() *time.Location { return localZone("/etc/localtime") },
-		Noted: told.Load, Alerts: c.alerts(), Metrics: c["metrics.listen"], Hooks: filepath.Join(filepath.Dir(path), "hooks"),
+		Name: c.Name, StateDir: c.State, Socket: c.Socket, Listen: c.Listen, Pools: poolPlaces(c),
+		Discover: !c.NoDiscovery, Version: buildVersion(), Log: log, Zone: func() *time.Location { return localZone("/etc/localtime") },
+		Noted: told.Load, Alerts: c.Alerts, Metrics: c.MetricsListen, Hooks: filepath.Join(filepath.Dir(path), "hooks"),
 		Alive: func(status string) { notify(log, daemon.SdNotifyReady+"\n"+daemon.SdNotifyWatchdog+"\nSTATUS="+status) },
 	}
+	// Invalid alert settings must not stop replication. They do not fail --check either, because the systemd
+	// unit runs it before every start.
+	if err := c.Alerts.Check(); err != nil {
+		log.Error("alerts cannot be delivered", "config", path, "err", err)
+	}
 	if s.has(flagCheck) {
-		if err := mesh.Check(cfg); err != nil {
-			return err
-		}
-		limitations, err := mesh.Limitations()
-		if err != nil {
-			return err
-		}
-		if err := s.note(warningLines(limitations, "")...); err != nil {
-			return err
-		}
-		return s.say("✓ %s could start: state %s, udp %s, socket %s", c["name"], c["state"], c["listen"], c["socket"])
+		return s.checkDaemon(cfg)
 	}
 	reload := func() { s.reload(log, level, c, told) }
-	status := func(ctx context.Context) { logStatus(ctx, log, c["socket"]) }
+	status := func(ctx context.Context) { logStatus(ctx, log, c.Socket) }
 	return untilSignal(s.line.Context, log, reload, status, func(ctx context.Context) error { return mesh.Run(ctx, cfg) })
+}
+
+// checkDaemon reports whether a daemon could start with cfg.
+func (s *session) checkDaemon(cfg mesh.Config) error {
+	if err := mesh.Check(cfg); err != nil {
+		return err
+	}
+	limitations, err := mesh.Limitations()
+	if err != nil {
+		return err
+	}
+	if err := s.note(warningLines(limitations, "")...); err != nil {
+		return err
+	}
+	return s.say("✓ %s could start: state %s, udp %s, socket %s", cfg.Name, cfg.StateDir, cfg.Listen, cfg.Socket)
 }
 
 // localZone returns the time zone that the file at path says, for this machine as it is now:
@@ -98,14 +105,10 @@ func localZone(path string) *time.Location {
 	return zone
 }
 
-// reload reads the configuration again and applies what a running daemon can
-// change: how much it logs. Other changes are named and wait for a restart. A
-// configuration that cannot be used changes nothing. told is what status says of it.
-func (s *session) reload(log *slog.Logger, level *slog.LevelVar, running settings, told *atomic.Pointer[control.Condition]) {
+// reload rereads the configuration and applies the log level. Other changes need a restart, and an invalid
+// file changes nothing. Either case is stored in told, which status displays.
+func (s *session) reload(log *slog.Logger, level *slog.LevelVar, running conf.Config, told *atomic.Pointer[control.Condition]) {
 	c, err := s.settings()
-	if err == nil {
-		err = level.UnmarshalText([]byte(c["log.level"]))
-	}
 	if err != nil {
 		told.Store(&control.Condition{
 			Code: "config.not_read", Level: control.Degraded, Text: "the configuration was not read again, and the next start will fail: " + err.Error(),
@@ -115,11 +118,10 @@ func (s *session) reload(log *slog.Logger, level *slog.LevelVar, running setting
 		return
 	}
 	told.Store(nil)
-	log.Info("configuration read again", "log_level", c["log.level"])
-	all := maps.Clone(running)
-	maps.Copy(all, c)
-	maps.DeleteFunc(all, func(key, _ string) bool { return running[key] == c[key] || key == "log.level" })
-	if changed := slices.Sorted(maps.Keys(all)); len(changed) > 0 {
+	level.Set(c.Log.Level)
+	running.Log.Level = c.Log.Level
+	log.Info("configuration read again", "log_level", strings.ToLower(c.Log.Level.String()))
+	if changed := conf.Changed(running, c); len(changed) > 0 {
 		told.Store(&control.Condition{
 			Code: "config.changed", Level: control.Note, Text: "changes of the configuration wait for the next start: " + strings.Join(changed, ", ") + ".",
 			Hints: []string{"sudo systemctl restart btrmesh"},

@@ -1,19 +1,13 @@
 package main
 
 import (
-	"archive/tar"
-	"bytes"
 	"cmp"
-	"compress/gzip"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/pelletier/go-toml/v2"
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/mesh/control"
@@ -122,77 +116,4 @@ func debugCommand() *cli.Command {
 				nodeFlags()[0],
 			},
 		})
-}
-
-// runBundle writes each part that there is. Why another is missing stands in its place: who is in
-// need of a bundle has a daemon that may not answer.
-func runBundle(s *session) error {
-	path := cmp.Or(s.text(flagOutput), "btrmesh-"+time.Now().Format("20060102-150405")+".tar.gz")
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	zip := gzip.NewWriter(f)
-	archive := tar.NewWriter(zip)
-	for _, part := range []struct {
-		name string
-		make func() ([]byte, error)
-	}{
-		{"version.json", answerOf(s, control.RouteVersion, control.None{})},
-		{"system.txt", exec.CommandContext(s.ctx, "uname", "-a").Output},
-		{"config.toml", func() ([]byte, error) { return tellableConfig(s.text(flagConfig)) }},
-		{"status.json", answerOf(s, control.RouteStatus, control.StatusRequest{})},
-		{"doctor.json", answerOf(s, control.RouteDoctor, control.DoctorRequest{})},
-		{"history.json", answerOf(s, control.RouteHistory, control.HistoryRequest{Limit: 200})},
-		{"events.json", func() ([]byte, error) {
-			var all bytes.Buffer
-			err := control.Follow(s.ctx, s.client, control.RouteEvents, control.EventsRequest{}, func(a control.Answer[control.Event]) error {
-				_, err := all.Write(append(a.Raw, '\n'))
-				return err
-			})
-			return all.Bytes(), err
-		}},
-		{"metrics.json", answerOf(s, control.RouteMetrics, control.None{})},
-		{"goroutines.json", answerOf(s, control.RouteGoroutines, control.None{})},
-		{"log.txt", exec.CommandContext(s.ctx, "journalctl", "--unit=btrmesh", "--lines=1000", "--no-pager").CombinedOutput},
-	} {
-		text, failed := part.make()
-		if failed != nil {
-			text = fmt.Appendf(text, "\nmissing: %v\n", failed)
-		}
-		err = errors.Join(err, archive.WriteHeader(&tar.Header{Name: part.name, Mode: 0o600, Size: int64(len(text)), ModTime: time.Now()}))
-		if err == nil {
-			_, err = archive.Write(text)
-		}
-	}
-	if err := errors.Join(err, archive.Close(), zip.Close(), f.Close()); err != nil {
-		return err
-	}
-	return s.say("✓ %s: look through it before you pass it on, it names your shares and appliances.", path)
-}
-
-func answerOf[Req, Resp any](s *session, r control.Route[Req, Resp], req Req) func() ([]byte, error) {
-	return func() ([]byte, error) {
-		a, err := call(s, r, req)
-		return a.Raw, err
-	}
-}
-
-// tellableConfig returns the configuration without the values of [alerts]: passwords, and URLs
-// that are as good as one.
-func tellableConfig(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	all := map[string]any{}
-	if err := toml.Unmarshal(text, &all); err != nil {
-		return nil, errors.New("it is no TOML") // what it says may be secret
-	}
-	if alerts, ok := all["alerts"].(map[string]any); ok {
-		for name := range alerts {
-			alerts[name] = "(left out)"
-		}
-	}
-	return toml.Marshal(all)
 }

@@ -10,9 +10,9 @@ import (
 )
 
 // newLogger returns the daemon's log on w, which is the standard error.
-func newLogger(w io.Writer, format string, level slog.Leveler) *slog.Logger {
+func newLogger(w io.Writer, asJSON bool, level slog.Leveler) *slog.Logger {
 	opts := &slog.HandlerOptions{Level: level}
-	if format == "json" {
+	if asJSON {
 		return slog.New(slog.NewJSONHandler(w, opts))
 	}
 	if journald, _ := journal.StderrIsJournalStream(); journald { // an error means that it is none

@@ -5,21 +5,13 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 
-	"github.com/urfave/cli/v2"
-
 	"btrmesh/mesh/control"
-	"btrmesh/stream/wire"
 )
-
-// version is set by the linker when a release is built.
-var version = "0.1.0-dev"
 
 func main() { os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr)) }
 
@@ -76,35 +68,4 @@ func wantsJSON(args []string) bool {
 		args = args[:end]
 	}
 	return slices.Contains(args, "--json") || slices.Contains(args, "--json=true")
-}
-
-func versionCommand() *cli.Command {
-	return leaf{
-		name: "version", usage: "show the version of this program", run: runVersion,
-		flags: []cli.Flag{flagAll.define("ask every appliance for its version")},
-	}.command()
-}
-
-// runVersion asks nobody, unless told to: it is about this program.
-func runVersion(s *session) error {
-	if s.has(flagAll) {
-		return s.versions()
-	}
-	v := control.Version{Version: version, Go: runtime.Version(), Protocol: int64(wire.Protocol().Max)}
-	return s.tell("version", v, fmt.Sprintf("btrmesh %s, %s, protocol %d", v.Version, v.Go, v.Protocol))
-}
-
-// versions lists what every appliance runs.
-func (s *session) versions() error {
-	return list(s, control.RouteVersions, control.None{}, "No appliance is known.",
-		[]string{"APPLIANCE", "=STATE", "=VERSION", "=PROTOCOL", "=AS OF"}, func(v control.ApplianceVersion) row {
-			protocol := whole(v.Protocol)
-			switch {
-			case v.Protocol == 0:
-				protocol = word("")
-			case v.LeastProtocol != 0 && v.LeastProtocol != v.Protocol:
-				protocol = word(fmt.Sprintf("%d-%d", v.LeastProtocol, v.Protocol))
-			}
-			return row{v.Self, []cell{word(v.Appliance), coloured(v.State, v.State), word(v.Version), protocol, s.asOf(v.AsOf)}}
-		})
 }

@@ -36,15 +36,16 @@ type session struct {
 }
 
 // newSession reads the common flags. stop gives back what it holds.
-func newSession(c *cli.Context, slow bool) (s *session, stop func(), err error) {
+func newSession(c *cli.Context, l leaf) (s *session, stop func(), err error) {
 	timeout := defaultTimeout
-	if slow {
+	if l.slow {
 		timeout = slowTimeout
 	}
 	if d := flagTimeout.value(c); d > 0 {
 		timeout = d
 	}
-	if flagSocket.value(c) == "" {
+	// An empty path must not send a command to the default daemon, which may be the wrong one.
+	if flagSocket.value(c) == "" && !l.local {
 		return nil, nil, control.Usage("--socket is empty.")
 	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)

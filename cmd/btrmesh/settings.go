@@ -1,192 +1,88 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"maps"
-	"net"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/pelletier/go-toml/v2"
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/mesh/alert"
+	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/peers"
-	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 )
 
-// settings is what the daemon goes by: defaults, over them the configuration file, then the
-// environment, then the flags. The keys are those of the file; pools.tank is the path of
-// the pool tank.
-type settings map[string]string
+// poolsVariable holds NAME=PATH,NAME=PATH. Unlike --pool, it is split at commas.
+const poolsVariable = "BTRMESH_POOLS"
 
-// settable is what can be set beside pools, each with what its text has to be; nil: any text.
-var settable = map[string]func(text string) error{
-	"name": nil, "state": nil, "socket": nil, "listen": checkListen, "discover": oneOf("on", "off"),
-	"port":      checkPort, // short for listen = ":PORT"
-	"log.level": oneOf("debug", "info", "warn", "error"), "log.format": oneOf("text", "json"),
-	"metrics.listen": checkListen, // nowhere unless set
-	"alerts.command": nil, "alerts.webhook": nil, "alerts.mail": nil, "alerts.server": nil, "alerts.heartbeat": nil, "alerts.quiet": checkWindow,
+// readSettings reads a configuration file. A missing file is an error only if it is required.
+func readSettings(path string, required bool) (conf.Config, error) {
+	c, err := conf.Load(path)
+	if err == nil || errors.Is(err, fs.ErrNotExist) && !required {
+		return c, nil
+	}
+	if invalid, ok := errors.AsType[*conf.InvalidError](err); ok {
+		e := control.Usage("%s.", invalid.Problems[0])
+		e.Facts = invalid.Problems[1:]
+		return c, e
+	}
+	return c, control.Usage("cannot read the configuration: %v.", err)
 }
 
-func oneOf(words ...string) func(string) error {
-	return func(text string) error {
-		if !slices.Contains(words, text) {
-			return fmt.Errorf("is %s, not %q", enumerate(words, "or"), text)
-		}
-		return nil
-	}
-}
-
-func checkListen(text string) error {
-	if _, port, err := net.SplitHostPort(text); err != nil || port == "" {
-		return fmt.Errorf("is ADDR:PORT, such as :%d, not %q", peers.DefaultPort, text)
-	}
-	return nil
-}
-
-func checkPort(text string) error {
-	if n, err := strconv.ParseUint(text, 10, 16); err != nil || n == 0 {
-		return fmt.Errorf("is a number from 1 to 65535, not %s", text)
-	}
-	return nil
-}
-
-func checkWindow(text string) error {
-	if _, err := plan.ParseWindow(text); err != nil {
-		return fmt.Errorf("is hours such as 22:00-07:00, not %q", text)
-	}
-	return nil
-}
-
-// set refuses what cannot be used, whoever sets it: it never becomes another value.
-func (c settings) set(key, text string) error {
-	if text == "" {
-		return errors.New("is empty")
-	}
-	if check := settable[key]; check != nil {
-		if err := check(text); err != nil {
-			return err
-		}
-	}
-	c[key] = text
-	return nil
-}
-
-// readSettings returns what the file at path sets, or an error with the place of each
-// mistake. A file that is not there is an error only when it was asked for.
-func readSettings(path string, asked bool) (settings, error) {
-	content, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) && !asked {
-		return nil, nil
-	}
+// settings returns the effective configuration. Flags override the environment, which overrides the file.
+func (s *session) settings() (conf.Config, error) {
+	file, err := readSettings(s.text(flagConfig), s.given(flagConfig))
 	if err != nil {
-		return nil, control.Errorf(control.CodeUsage, "cannot read the configuration: %v.", err)
+		return file, err
 	}
-	// To a decoder that knows tables alone each key is an unknown one, which it says the place of.
-	var tables struct{ Log, Pools, Metrics, Alerts struct{} }
-	err = toml.NewDecoder(bytes.NewReader(content)).DisallowUnknownFields().Decode(&tables)
-	set, values := new(toml.StrictMissingError), map[string]any{}
-	if errors.As(err, &set) {
-		err = toml.Unmarshal(content, &values)
+	return s.override(file)
+}
+
+// override applies flags and environment variables to c and fills in the defaults. An empty flag or
+// variable selects the default, even if the file has a value.
+func (s *session) override(c conf.Config) (conf.Config, error) {
+	for flag, field := range map[textFlag]*string{flagName: &c.Name, flagState: &c.State, flagSocket: &c.Socket} {
+		if s.given(flag) {
+			*field = s.text(flag)
+		}
 	}
+	err := cmp.Or(s.applyFlag(flagListen, c.SetListen), s.applyFlag(flagDiscover, c.SetDiscover), s.overridePools(&c))
 	if err != nil {
-		place := path
-		if at, ok := errors.AsType[*toml.DecodeError](err); ok {
-			line, col := at.Position()
-			place = fmt.Sprintf("%s:%d:%d", path, line, col)
-		}
-		return nil, control.Usage("%s: %s.", place, strings.TrimPrefix(err.Error(), "toml: "))
+		return conf.Config{}, err
 	}
-	c, mistakes := settings{}, []string{}
-	for _, e := range set.Errors {
-		if why := c.take(e.Key(), values); why != "" {
-			line, col := e.Position()
-			mistakes = append(mistakes, fmt.Sprintf("%s:%d:%d: %s", path, line, col, why))
-		}
-	}
-	switch {
-	case len(mistakes) > 0:
-		e := control.Usage("%s.", mistakes[0])
-		e.Facts = mistakes[1:]
-		return nil, e
-	case c["port"] != "" && c["listen"] != "":
-		return nil, control.Usage("%s: port and listen exclude each other.", path)
-	case c["alerts.mail"] != "" && c["alerts.server"] == "":
-		return nil, control.Usage("%s: alerts.mail needs alerts.server: smtp://USER:PASSWORD@HOST:587.", path)
-	case c["port"] != "":
-		c["listen"] = ":" + c["port"]
-		delete(c, "port")
-	}
+	host, _ := os.Hostname() // the daemon can start without a name
+	c.Name = cmp.Or(c.Name, firstLabel(host))
+	c.State = cmp.Or(c.State, defaultState)
+	c.Socket = cmp.Or(c.Socket, defaultSocket)
+	c.Listen = cmp.Or(c.Listen, fmt.Sprintf(":%d", cmp.Or(c.Port, peers.DefaultPort)))
+	c.Port = 0 // now part of Listen
 	return c, nil
 }
 
-// take sets what values has at a path of keys, or says why not.
-func (c settings) take(path toml.Key, values map[string]any) string {
-	key, value := strings.Join(path, "."), any(values)
-	for _, name := range path {
-		table, _ := value.(map[string]any)
-		value = table[name]
+// applyFlag passes the value of a flag to set, if the flag or its environment variable was given.
+func (s *session) applyFlag(flag textFlag, set func(string) error) error {
+	if !s.given(flag) {
+		return nil
 	}
-	if _, ok := settable[key]; !ok && (len(path) != 2 || path[0] != "pools") {
-		return fmt.Sprintf("unknown key %q", key)
+	err := set(s.text(flag))
+	if err == nil {
+		return nil
 	}
-	switch value.(type) {
-	case string, int64:
-	default:
-		return key + " is neither a text nor a number"
+	e := control.Usage("--%s %v.", flag, err)
+	if variable := "BTRMESH_" + strings.ToUpper(flag.name()); os.Getenv(variable) == s.text(flag) {
+		return e.Fact("it is set by %s", variable)
 	}
-	if value == "" && path[0] == "alerts" { // as if it was not there
-		return ""
-	}
-	if err := c.set(key, fmt.Sprint(value)); err != nil {
-		return key + " " + err.Error()
-	}
-	return ""
+	return e
 }
 
-// settings puts the file, the environment and the flags over the defaults.
-func (s *session) settings() (settings, error) {
-	file, err := readSettings(s.text(flagConfig), s.given(flagConfig))
-	if err != nil {
-		return nil, err
-	}
-	return s.over(file)
-}
-
-// over puts the environment and the flags over what a file says, and that over the defaults.
-func (s *session) over(file settings) (settings, error) {
-	host, _ := os.Hostname() // none is no error: the name may come later
-	c := settings{
-		"name": firstLabel(host), "state": defaultState, "socket": defaultSocket, "listen": fmt.Sprintf(":%d", peers.DefaultPort),
-		"discover": "on", "log.level": "info", "log.format": "text",
-	}
-	maps.Copy(c, file)
-	for _, key := range []string{"name", "state", "socket", "listen", "discover"} {
-		if !s.given(textFlag(key)) {
-			continue
-		}
-		if err := c.set(key, s.text(textFlag(key))); err != nil {
-			e := control.Usage("--%s %v.", key, err)
-			if variable := "BTRMESH_" + strings.ToUpper(key); os.Getenv(variable) == s.text(textFlag(key)) {
-				e = e.Fact("it is set by %s", variable)
-			}
-			return nil, e
-		}
-	}
-	return c, s.overridePools(c)
-}
-
-// firstLabel is empty for what every host is called until it is told its name,
-// perhaps by a network that comes later.
+// firstLabel returns the first label of a host name, or "" for the placeholder of an unnamed host.
 func firstLabel(host string) string {
 	name, _, _ := strings.Cut(strings.ToLower(host), ".")
 	if name == "localhost" || name == "(none)" {
@@ -195,54 +91,44 @@ func firstLabel(host string) string {
 	return name
 }
 
-// poolsVariable holds NAME=PATH,NAME=PATH; unlike a flag's values it is split.
-const poolsVariable = "BTRMESH_POOLS"
-
-// overridePools puts pools of the flags, or else of the environment, in place
-// of the file's.
-func (s *session) overridePools(c settings) error {
+// overridePools replaces the pools of c with those of --pool or, failing that, of the environment.
+func (s *session) overridePools(c *conf.Config) error {
 	given := s.many(flagPools)
-	if text, ok := os.LookupEnv(poolsVariable); ok && len(given) == 0 {
+	if text := os.Getenv(poolsVariable); text != "" && len(given) == 0 {
 		given = strings.Split(text, ",")
 	}
 	if len(given) == 0 {
 		return nil
 	}
-	maps.DeleteFunc(c, func(key, _ string) bool { return strings.HasPrefix(key, "pools.") })
+	c.Pools = map[string]string{}
+	var warnings []string
 	for _, pair := range given {
 		name, path, ok := strings.Cut(pair, "=")
 		if !ok || name == "" || path == "" {
 			return control.Usage("cannot read --pool %q.", pair).Fact("give NAME=PATH, such as tank=/mnt2/tank")
 		}
-		if before := c["pools."+name]; before != "" {
-			return control.Usage("pool %s is both %s and %s.", name, before, path)
+		if before, ok := c.Pools[name]; ok && before != path {
+			warnings = append(warnings, fmt.Sprintf("warning: pool %s is both %s and %s; using the latter.", name, before, path))
 		}
-		c["pools."+name] = path
+		c.Pools[name] = path
 	}
-	return nil
+	if len(warnings) == 0 {
+		return nil
+	}
+	return s.note(warnings...)
 }
 
-func (c settings) pools() []pools.Place {
+// poolPlaces returns the configured pools, sorted by name.
+func poolPlaces(c conf.Config) []pools.Place {
 	var list []pools.Place
-	for _, key := range slices.Sorted(maps.Keys(c)) {
-		if name, ok := strings.CutPrefix(key, "pools."); ok {
-			list = append(list, pools.Place{Name: name, Path: c[key]})
-		}
+	for _, name := range slices.Sorted(maps.Keys(c.Pools)) {
+		list = append(list, pools.Place{Name: name, Path: c.Pools[name]})
 	}
 	return list
 }
 
-func (c settings) alerts() alert.Config {
-	quiet, _ := plan.ParseWindow(c["alerts.quiet"]) // it was checked when it was set
-	return alert.Config{
-		Command: c["alerts.command"], Webhook: c["alerts.webhook"], Mail: c["alerts.mail"], Server: c["alerts.server"],
-		Heartbeat: c["alerts.heartbeat"], Quiet: quiet,
-	}
-}
-
-// warnOfStrays names the environment variables that are called like settings, and are none that
-// the command knows. They may be a mistake of typing, or somebody else's: container managers
-// make variables of a service's name.
+// warnOfStrays logs unknown BTRMESH_* variables. They are not errors, because container managers derive
+// such variables from the name of a service.
 func (s *session) warnOfStrays(log *slog.Logger) {
 	known := []string{poolsVariable}
 	for _, f := range s.line.Command.Flags {

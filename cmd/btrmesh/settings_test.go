@@ -61,11 +61,7 @@ func TestPoolsOfFlagsReplaceThoseOfTheFile(t *testing.T) {
 
 func TestWhatIsSetAndCannotBeUsedIsSaid(t *testing.T) {
 	for _, c := range []struct{ variable, value, flag, want string }{
-		{"BTRMESH_NAME", "", "", "error: --name is empty.\n  it is set by BTRMESH_NAME\n"},
-		{"BTRMESH_POOLS", "", "", `cannot read --pool ""`},
 		{"BTRMESH_LISTEN", "7945", "", `--listen is ADDR:PORT, such as :7945, not "7945"`},
-		{"BTRMESH_SOCKET", "", "", "--socket is empty"},
-		{"BTRMESH_NAME", "a", "--state=", "--state is empty"},
 		{"BTRMESH_POOLS", "tank=/a,tank=/b", "", "pool tank is both /a and /b"},
 		{"BTRMESH_LISTN", ":1", "--name=a", "BTRMESH_LISTN is no setting. Did you mean BTRMESH_LISTEN?"},
 	} {
@@ -99,12 +95,9 @@ func TestConfigurationIsReadStrictly(t *testing.T) {
 		"\n  port = 1\n  prot = 2\n":            `config.toml:3:3: unknown key "prot"`,
 		"port = \"x\"":                          "config.toml:1:",
 		"port = 70000":                          "config.toml:1:1: port is a number from 1 to 65535, not 70000",
-		"port = 0":                              "config.toml:1:1: port is a number from 1 to 65535, not 0",
 		"\nport = -1":                           "config.toml:2:1: port is a number from 1 to 65535, not -1",
 		"log = \"x\"":                           "config.toml:1:",
 		"port = [1]":                            "config.toml:1:",
-		"name = \"\"":                           "config.toml:1:1: name is empty",
-		"state = \"\"":                          "config.toml:1:1: state is empty",
 		"listen = \"7945\"":                     `config.toml:1:1: listen is ADDR:PORT, such as :7945, not "7945"`,
 		"[pools]\ntank = \"\"":                  "config.toml:2:1: pools.tank is empty",
 		"name":                                  "config.toml:1:",
@@ -157,8 +150,8 @@ func TestInitNamesAnApplianceThatWasInstalledByAPackage(t *testing.T) {
 		wantPart(t, "init", out+errs, "nas-x")
 	}
 	c, err := readSettings(path, true)
-	if err != nil || c["name"] != "nas-x" || c["log.level"] != "warn" {
-		t.Errorf("the configuration is %q, %v", c, err)
+	if err != nil || c.Name != "nas-x" || c.Log.Level.String() != "WARN" {
+		t.Errorf("the configuration is %+v, %v", c, err)
 	}
 }
 
@@ -195,7 +188,46 @@ func TestAlertsThatCannotWorkAreRefusedAtOnce(t *testing.T) {
 		}
 	}
 	c, err := readSettings(config(t, "[alerts]\nwebhook = \"https://example.org\"\nquiet = \"22:00-07:00\"\nmail = \"\""), true)
-	if a := c.alerts(); err != nil || a.Webhook != "https://example.org" || a.Quiet.Always() {
+	if a := c.Alerts; err != nil || a.Webhook != "https://example.org" || a.Quiet.Always() {
 		t.Errorf("alerts are %+v, %v", a, err)
+	}
+}
+
+func TestSettings_EmptyVariableSelectsDefault(t *testing.T) {
+	args := []string{"--config", config(t, "")}
+	for _, name := range []string{"NAME", "STATE", "SOCKET", "LISTEN", "DISCOVER", "POOLS", "TIMEOUT"} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("BTRMESH_"+name, "")
+			_, stdout, stderr := check(t, args...)
+			wantPart(t, "output", stdout+stderr, "udp :7945, socket "+defaultSocket)
+		})
+	}
+}
+
+func TestDaemonCheck_ValidatesAlerts(t *testing.T) {
+	for text, invalid := range map[string]bool{
+		"mail='a@example.org'\nserver='smtp://me:canary/# x@127.0.0.1:1'":       false,
+		"mail='a@example.org'\nserver='smtp://me@127.0.0.1'\npassword='canary'": false,
+		"mail='a@example.org'\nserver='smtp://127.0.0.1'\npassword='canary'":    true,
+		"mail='a@example.org'\nserver='smtp://me:canary'":                       true,
+		"webhook='127.0.0.1/canary'":                                            true,
+		"heartbeat='http://127.0.0.1/%canary%'":                                 true,
+	} {
+		code, stdout, stderr := check(t, "--name", "a", "--config", config(t, "[alerts]\n"+text))
+		reported := strings.Contains(stderr, "alerts cannot be delivered")
+		if code != 0 || reported != invalid || strings.Contains(stdout+stderr, "canary") {
+			t.Errorf("%q: exit %d, invalid %v\n%s%s", text, code, invalid, stdout, stderr)
+		}
+	}
+}
+
+func TestInit_KeepsEmptyNameKey(t *testing.T) {
+	path := config(t, "name = ''\n")
+	code, _, stderr := runArgs(t, "init", "--state", t.TempDir()+"/state", "--config", path, "--name", "nas-a")
+	if code != control.ExitUsage || !strings.Contains(stderr, "empty name") {
+		t.Errorf("init: exit %d, %s", code, stderr)
+	}
+	if code, _, stderr := check(t, "--config", path); code != 0 {
+		t.Errorf("init damaged the file: %s", stderr)
 	}
 }

@@ -11,12 +11,22 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/certs"
+	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/mesh"
 	"btrmesh/mesh/control"
 )
 
 func initCommand() *cli.Command {
-	return leaf{name: "init", usage: "make the identity and the configuration of this appliance", flags: nodeFlags(), run: runInit}.command()
+	return leaf{name: "init", usage: "make the identity and the configuration of this appliance", flags: nodeFlags(), local: true, run: runInit}.command()
+}
+
+// initResult is the JSON output of init.
+type initResult struct {
+	Name    string `json:"name"`
+	ID      string `json:"id"`
+	State   string `json:"state"`
+	Config  string `json:"config"`
+	Created bool   `json:"created"`
 }
 
 // runInit makes what is not there yet; repeating it changes nothing.
@@ -26,21 +36,21 @@ func runInit(s *session) error {
 	if err != nil {
 		return err
 	}
-	c, err := s.over(file)
-	name := c["name"]
+	c, err := s.override(file)
+	name := c.Name
 	switch {
 	case err != nil:
 		return err
-	case file["name"] != "" && file["name"] != name:
-		return control.Fail(control.CodeConfigured, "path", path, "name", file["name"])
+	case file.Name != "" && file.Name != name:
+		return control.Fail(control.CodeConfigured, "path", path, "name", file.Name)
 	case certs.CheckName(name) != nil:
 		return control.Fail(control.CodeBadName, "kind", "an appliance", "name", name, "cures", "btrmesh init --name NAME")
 	}
-	identity, created, err := mesh.Init(c["state"])
+	identity, created, err := mesh.Init(c.State)
 	if err != nil {
 		return err
 	}
-	if _, missing := os.Stat(path); missing != nil || s.given(flagName) && file["name"] == "" {
+	if _, missing := os.Stat(path); missing != nil || s.given(flagName) && file.Name == "" {
 		if err := nameInConfig(path, name); err != nil {
 			return fmt.Errorf("init: %w", err)
 		}
@@ -50,8 +60,8 @@ func runInit(s *session) error {
 	if created {
 		first = fmt.Sprintf("✓ %s is initialised. Its ID is %s", name, identity.ID())
 	}
-	return s.tell("init", map[string]any{"name": name, "id": identity.ID().String(), "state": c["state"], "config": path, "created": created},
-		first, "  state   "+c["state"], "  config  "+path, "  next: sudo systemctl enable --now btrmesh")
+	return s.tell("init", initResult{Name: name, ID: identity.ID().String(), State: c.State, Config: path, Created: created},
+		first, "  state   "+c.State, "  config  "+path, "  next: sudo systemctl enable --now btrmesh")
 }
 
 // nameInConfig has the configuration at path say what this appliance is called. One that is
@@ -67,7 +77,11 @@ func nameInConfig(path, name string) error {
 	if err != nil {
 		return err
 	}
-	return replace(path, fmt.Appendf(nil, "name = %q\n\n%s", name, content), 0o600)
+	content = fmt.Appendf(nil, "name = %q\n\n%s", name, content)
+	if c, err := conf.Parse(path, content); err != nil || c.Name != name {
+		return control.Usage("%s sets an empty name. Fill it in or remove that line.", path)
+	}
+	return replace(path, content, 0o600)
 }
 
 func stateCommand() *cli.Command {
@@ -79,7 +93,7 @@ func stateCommand() *cli.Command {
 			flags: []cli.Flag{flagWithKey.define("with the key of this appliance: whoever has it can pass for this appliance")},
 		},
 		leaf{
-			name: "restore", usage: "put a backup into an empty state directory, for a daemon that is not started yet", args: []string{"FILE"}, run: runStateRestore,
+			name: "restore", usage: "put a backup into an empty state directory, for a daemon that is not started yet", args: []string{"FILE"}, local: true, run: runStateRestore,
 			flags: nodeFlags()[:2], // where the state is
 		})
 }
@@ -88,6 +102,13 @@ func runStateCheck(s *session) error {
 	return ask(s, control.RouteStateCheck, control.None{}, func(c control.StateCheck) []string {
 		return []string{fmt.Sprintf("✓ the state is sound: %s of %s read.", control.Count(c.Entries, "value"), s.Units.Size(c.Bytes))}
 	})
+}
+
+// backupResult is the JSON output of state backup.
+type backupResult struct {
+	File    string `json:"file"`
+	Bytes   int    `json:"bytes"`
+	WithKey bool   `json:"with_key"`
 }
 
 func runStateBackup(s *session) error {
@@ -113,7 +134,7 @@ func runStateBackup(s *session) error {
 		lines = append(lines, "  The key of this appliance is not in it: whoever has that can pass for the appliance.",
 			"  To restore on another disk, keep a copy of identity.key, too, or use --with-key.")
 	}
-	return s.tell("state.backup", map[string]any{"file": file, "bytes": len(content), "with_key": key}, lines...)
+	return s.tell("state.backup", backupResult{File: file, Bytes: len(content), WithKey: key}, lines...)
 }
 
 // replace writes a file with that mode, wholly or not at all.
@@ -132,18 +153,27 @@ func replace(path string, content []byte, mode os.FileMode) error {
 	return err
 }
 
+// restoreResult is the JSON output of state restore.
+type restoreResult struct {
+	Name   string `json:"name"`
+	ID     string `json:"id"`
+	State  string `json:"state"`
+	Tasks  int64  `json:"tasks"`
+	Grants int64  `json:"grants"`
+}
+
 // runStateRestore needs no daemon: there must be none yet on that state.
 func runStateRestore(s *session) error {
 	c, err := s.settings()
 	if err != nil {
 		return err
 	}
-	b, err := mesh.Restore(c["state"], s.arg(0))
+	b, err := mesh.Restore(c.State, s.arg(0))
 	if err != nil {
 		return err
 	}
 	name, id, tasks, grants := b.Appliance.Name, b.Appliance.ID.String(), int64(b.Holds.Tasks), int64(b.Holds.Grants)
-	return s.tell("state.restore", map[string]any{"name": name, "id": id, "state": c["state"], "tasks": tasks, "grants": grants},
-		fmt.Sprintf("✓ the state of %s (%s) is in %s: %s, %s.", name, shortID(id).text, c["state"], control.Count(tasks, "task"), control.Count(grants, "grant")),
+	return s.tell("state.restore", restoreResult{Name: name, ID: id, State: c.State, Tasks: tasks, Grants: grants},
+		fmt.Sprintf("✓ the state of %s (%s) is in %s: %s, %s.", name, shortID(id).text, c.State, control.Count(tasks, "task"), control.Count(grants, "grant")),
 		"  next: sudo systemctl start btrmesh")
 }

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"time"
+
+	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/mesh/control"
+)
+
+// urlParseError matches an error of url.Parse inside a quoted log or JSON value, up to the end of that value.
+// Earlier releases logged such errors with the mail password in them, and the journal outlives an upgrade.
+var urlParseError = regexp.MustCompile(`parse \\"(?:[^"\\\n]|\\.)*`)
+
+// runBundle writes an archive for a bug report. A part that cannot be collected contains the error instead,
+// because the bundle is most useful when the daemon does not answer.
+func runBundle(s *session) error {
+	path := cmp.Or(s.text(flagOutput), "btrmesh-"+time.Now().Format("20060102-150405")+".tar.gz")
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	zip := gzip.NewWriter(f)
+	archive := tar.NewWriter(zip)
+	for _, part := range []struct {
+		name string
+		make func() ([]byte, error)
+	}{
+		{"version.json", answerOf(s, control.RouteVersion, control.None{})},
+		{"system.txt", exec.CommandContext(s.ctx, "uname", "-a").Output},
+		{"config.toml", func() ([]byte, error) { return redactedConfig(s.text(flagConfig)) }},
+		{"status.json", answerOf(s, control.RouteStatus, control.StatusRequest{})},
+		{"doctor.json", answerOf(s, control.RouteDoctor, control.DoctorRequest{})},
+		{"history.json", answerOf(s, control.RouteHistory, control.HistoryRequest{Limit: 200})},
+		{"events.json", func() ([]byte, error) {
+			var all bytes.Buffer
+			err := control.Follow(s.ctx, s.client, control.RouteEvents, control.EventsRequest{}, func(a control.Answer[control.Event]) error {
+				_, err := all.Write(append(a.Raw, '\n'))
+				return err
+			})
+			return all.Bytes(), err
+		}},
+		{"metrics.json", answerOf(s, control.RouteMetrics, control.None{})},
+		{"goroutines.json", answerOf(s, control.RouteGoroutines, control.None{})},
+		{"log.txt", exec.CommandContext(s.ctx, "journalctl", "--unit=btrmesh", "--lines=1000", "--no-pager").CombinedOutput},
+	} {
+		text, failed := part.make()
+		if failed != nil {
+			text = fmt.Appendf(text, "\nmissing: %v\n", failed)
+		}
+		text = urlParseError.ReplaceAll(text, []byte("parse (left out)"))
+		err = errors.Join(err, archive.WriteHeader(&tar.Header{Name: part.name, Mode: 0o600, Size: int64(len(text)), ModTime: time.Now()}))
+		if err == nil {
+			_, err = archive.Write(text)
+		}
+	}
+	if err := errors.Join(err, archive.Close(), zip.Close(), f.Close()); err != nil {
+		return err
+	}
+	return s.say("✓ %s: look through it before you pass it on, it names your shares and appliances.", path)
+}
+
+func answerOf[Req, Resp any](s *session, r control.Route[Req, Resp], req Req) func() ([]byte, error) {
+	return func() ([]byte, error) {
+		a, err := call(s, r, req)
+		return a.Raw, err
+	}
+}
+
+// redactedConfig returns the settings of a configuration file without its secrets.
+func redactedConfig(path string) ([]byte, error) {
+	c, err := conf.Load(path)
+	if err != nil {
+		return nil, err
+	}
+	return c.Redacted(), nil
+}

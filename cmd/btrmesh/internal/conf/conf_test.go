@@ -1,0 +1,142 @@
+package conf_test
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/mesh/alert"
+	"btrmesh/mesh/plan"
+)
+
+func wantConfig(t *testing.T, text string, want conf.Config) {
+	t.Helper()
+	got, err := conf.Parse("config.toml", []byte(text))
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Errorf("Parse(%q): %v (-want +got)\n%s", text, err, diff)
+	}
+}
+
+// Each fixture was written by "btrmesh init --name nas-a" of the release that it is named after.
+func TestParse_ReleaseFixtures(t *testing.T) {
+	pools := map[string]string{"tank": "/mnt2/tank"}
+	example := regexp.MustCompile(`(?m)^# (\[\w+\]|\w+ = )`)
+	for release, withExamples := range map[string]conf.Config{
+		"999400e": {Name: "nas-a", Port: 7945, NoDiscovery: true, Pools: pools},
+		"07e4518": {Name: "nas-a", Port: 7945, Pools: pools, MetricsListen: "127.0.0.1:9745", Alerts: alert.Config{
+			Mail: "me@example.org", Server: "smtp://me:password@mail.example.org:587",
+			Webhook: "https://...", Heartbeat: "https://...", Command: "/usr/local/bin/tell-me",
+			Quiet: plan.Window{Begin: 22 * 60, End: 7 * 60},
+		}},
+	} {
+		content, err := os.ReadFile("testdata/" + release + ".toml")
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantConfig(t, string(content), conf.Config{Name: "nas-a"})
+		text := strings.Replace(string(content), `# name = "nas-a"`, "", 1)
+		wantConfig(t, example.ReplaceAllString(text, "$1"), withExamples)
+	}
+}
+
+func TestParse_FormsAcceptedByReleases(t *testing.T) {
+	for text, want := range map[string]conf.Config{
+		`pools = { tank = "/x" }`:      {Pools: map[string]string{"tank": "/x"}},
+		"[POOLS]\n'WD.Disk' = '/x'":    {Pools: map[string]string{"WD.Disk": "/x"}},
+		`log = { Format = "json" }`:    {Log: conf.Log{JSON: true}},
+		`log.level = "WARN"`:           {Log: conf.Log{Level: slog.LevelWarn}},
+		`log.level = "info+2"`:         {Log: conf.Log{Level: slog.LevelInfo + 2}},
+		`"log.level" = "debug"`:        {Log: conf.Log{Level: slog.LevelDebug}},
+		`Port = 7_000`:                 {Port: 7000},
+		`port = "7000"`:                {Port: 7000},
+		`port = 0x1b58`:                {Port: 7000},
+		"port = 0\nlisten = ':1'":      {Listen: ":1"},
+		"port = 1\nlisten = ''":        {Port: 1},
+		`listen = "127.0.0.1:"`:        {Listen: "127.0.0.1:"},
+		`name = 42`:                    {Name: "42"},
+		"state = '/a'\nsocket = '/b'":  {State: "/a", Socket: "/b"},
+		"name=''\nstate=''\nsocket=''": {},
+		"discover=''\nlog.level=''":    {},
+		"log.format=''\n[pools]":       {},
+		"[alerts]\nquiet=''\nmail=''":  {},
+		`alerts.server = "no URL"`:     {Alerts: alert.Config{Server: "no URL"}},
+	} {
+		wantConfig(t, text, want)
+	}
+}
+
+func TestParse_StopsEarly(t *testing.T) {
+	for _, c := range []struct {
+		head, item, tail, want string
+		problems               int
+	}{
+		{"", "k%d = 1\n", "", `unknown key "k0"`, 10},
+		{"", "[t%d]\n", "", `unknown key "t0"`, 10},
+		{"log = {", "k%d = 1,", "z = 1}", `unknown key "log.k0"`, 10},
+		{"name = {", "k%d = 1,", "z = 1}", "must be a string", 1},
+		{"[pools]\n", "p%d = '/'\n", "", "more than 4096 keys", 1},
+	} {
+		content := []byte(c.head)
+		for i := range 60_000 {
+			content = fmt.Appendf(content, c.item, i)
+		}
+		_, err := conf.Parse("config.toml", append(content, c.tail...))
+		invalid, ok := errors.AsType[*conf.InvalidError](err)
+		if !ok || len(invalid.Problems) != c.problems || !strings.Contains(invalid.Problems[0], c.want) {
+			t.Errorf("%q: got %.300v, want %d problems starting with %q", c.head+c.item, err, c.problems, c.want)
+		}
+	}
+}
+
+func TestParse_RejectsDuplicateKeys(t *testing.T) {
+	for _, text := range []string{"port=1\nport=2", "[pools]\na='/a'\na='/b'", "pools={a='/a',a='/b'}", "[log]\n[log]"} {
+		if _, err := conf.Parse("config.toml", []byte(text)); err == nil {
+			t.Errorf("Parse(%q) succeeded", text)
+		}
+	}
+}
+
+func TestParse_ErrorsOmitSecrets(t *testing.T) {
+	for _, value := range []string{`ZZZ`, `"a"ZZZ"`, `"a\ZZZ"`, `"ZZZ`, `["ZZZ"]`, `1ZZZ`, `{ZZZ = 1}`} {
+		_, err := conf.Parse("config.toml", []byte("[alerts]\npassword = "+value))
+		if err == nil || strings.ContainsAny(err.Error(), "Z+") || !strings.HasPrefix(err.Error(), "config.toml:2:") {
+			t.Errorf("password = %s: %v", value, err)
+		}
+	}
+}
+
+func TestLoad_SizeLimit(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "config.toml")
+	if err := os.WriteFile(path, []byte(strings.Repeat("#", 1<<20)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := conf.Load(path); err != nil {
+		t.Errorf("1 MiB: %v", err)
+	}
+	for _, size := range []int64{1<<20 + 1, 4 << 30} {
+		if err := os.Truncate(path, size); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := conf.Load(path); err == nil || !strings.Contains(err.Error(), "larger than 1 MiB") {
+			t.Errorf("%d bytes: %v", size, err)
+		}
+	}
+}
+
+func TestChanged(t *testing.T) {
+	a := conf.Config{Name: "a", Pools: map[string]string{"kept": "/k", "gone": "/g", "moved": "/1"}}
+	b := conf.Config{Name: "a", Pools: map[string]string{"kept": "/k", "new": "/n", "moved": "/2"}}
+	b.Alerts.Password = "secret"
+	want := []string{"alerts.password", "pools.gone", "pools.moved", "pools.new"}
+	if diff := cmp.Diff(want, conf.Changed(a, b)); diff != "" {
+		t.Error(diff)
+	}
+}

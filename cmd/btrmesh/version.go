@@ -1,0 +1,83 @@
+package main
+
+import (
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/mesh/control"
+	"btrmesh/stream/wire"
+)
+
+// version is the release number. package/build sets it through the linker.
+var version = "0.1.0-dev"
+
+const (
+	// maxVersionLength is the longest version, in bytes, that peers accept in a membership record.
+	maxVersionLength = 64
+	revisionLength   = 12
+)
+
+// buildVersion identifies this build to users and peers, for example "0.1.0-dev+07e451812345.dirty".
+// A build without version control information has only the release number.
+func buildVersion() string {
+	var settings []debug.BuildSetting
+	if info, ok := debug.ReadBuildInfo(); ok {
+		settings = info.Settings
+	}
+	return formatVersion(version, settings)
+}
+
+// formatVersion appends the revision as semantic-version build metadata. It shortens the release number if
+// the result would exceed maxVersionLength.
+func formatVersion(release string, settings []debug.BuildSetting) string {
+	separator := "+"
+	if strings.Contains(release, "+") {
+		separator = "."
+	}
+	var revision, dirty string
+	for _, s := range settings {
+		switch {
+		case s.Key == "vcs.revision":
+			revision = separator + s.Value[:min(len(s.Value), revisionLength)]
+		case s.Key == "vcs.modified" && s.Value == "true":
+			dirty = ".dirty"
+		}
+	}
+	suffix := revision + dirty
+	return release[:min(len(release), maxVersionLength-len(suffix))] + suffix
+}
+
+func versionCommand() *cli.Command {
+	return leaf{
+		name: "version", usage: "show the version of this program", local: true, run: runVersion,
+		flags: []cli.Flag{flagAll.define("ask every appliance for its version")},
+	}.command()
+}
+
+// runVersion contacts the daemon only for --all.
+func runVersion(s *session) error {
+	if s.has(flagAll) {
+		return s.versions()
+	}
+	v := control.Version{Version: buildVersion(), Go: runtime.Version(), Protocol: int64(wire.Protocol().Max)}
+	return s.tell("version", v, fmt.Sprintf("btrmesh %s, %s, protocol %d", v.Version, v.Go, v.Protocol))
+}
+
+// versions lists what every appliance runs.
+func (s *session) versions() error {
+	return list(s, control.RouteVersions, control.None{}, "No appliance is known.",
+		[]string{"APPLIANCE", "=STATE", "=VERSION", "=PROTOCOL", "=AS OF"}, func(v control.ApplianceVersion) row {
+			protocol := whole(v.Protocol)
+			switch {
+			case v.Protocol == 0:
+				protocol = word("")
+			case v.LeastProtocol != 0 && v.LeastProtocol != v.Protocol:
+				protocol = word(fmt.Sprintf("%d-%d", v.LeastProtocol, v.Protocol))
+			}
+			return row{v.Self, []cell{word(v.Appliance), coloured(v.State, v.State), word(v.Version), protocol, s.asOf(v.AsOf)}}
+		})
+}
