@@ -56,9 +56,10 @@ const (
 
 // Flags that may be repeated.
 const (
-	flagAlso   listFlag = "also"
-	flagPools  listFlag = "pool"
-	flagShares listFlag = "share"
+	flagAddShares listFlag = "add-share"
+	flagAlso      listFlag = "also"
+	flagPools     listFlag = "pool"
+	flagShares    listFlag = "share"
 )
 
 // Flags whose value is parsed.
@@ -69,7 +70,8 @@ var (
 	flagKeepSource   = newParsedFlag("keep-source", readCount)
 	flagKeepTarget   = newParsedFlag("keep-target", readKeep)
 	flagLimit        = newParsedFlag("limit", readCount)
-	flagMinKeep      = newParsedFlag("min-keep", readDuration)
+	flagMinKeep      = newParsedFlag("min-keep", readSecondsOrOff)
+	flagGrantQuota   = newParsedFlag("quota", readSizeOrOff)
 	flagQuota        = newParsedFlag("quota", readSize)
 	flagReverseEvery = newParsedFlag("reverse-every", readEvery)
 	flagSince        = newParsedFlag("since", readDuration)

@@ -1,11 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -14,11 +17,12 @@ func poolCommand() *cli.Command {
 	return group("pool", "btrfs file systems and who may write into them",
 		leaf{name: "list", usage: "list pools", flags: whereFlags(), slow: true, run: runPoolList},
 		leaf{
-			name: "allow", usage: "let an appliance write into a pool here", args: grant, dry: true, run: runPoolAllow,
+			name: "allow", usage: "let an appliance write into a pool; omitted limits are kept", args: grant, dry: true, run: runPoolAllow,
 			flags: []cli.Flag{
-				flagQuota.define("at most `SIZE` (500G, 2T)"),
-				flagShares.define("this `SHARE` only; may be repeated"),
-				flagMinKeep.define("keep its snapshots at least `DURATION` (30d)"),
+				flagGrantQuota.define("limit its replicas to `SIZE` (500G, 2T), or off"),
+				flagShares.define("allow only this `SHARE` (repeatable), or off for all shares"),
+				flagAddShares.define("add `SHARE` to the allowed shares (repeatable)"),
+				flagMinKeep.define("keep its snapshots for at least `DURATION` (30d), or off"),
 			},
 		},
 		leaf{name: "deny", usage: "no longer let an appliance write into a pool here", args: grant, dry: true, run: runPoolDeny},
@@ -96,11 +100,55 @@ func runShareList(s *session) error {
 
 func runPoolAllow(s *session) error {
 	req := control.AllowPool{
-		Pool: s.arg(0), Appliance: s.arg(1), QuotaBytes: s.number(flagQuota), Shares: s.many(flagShares), MinKeepSeconds: s.seconds(flagMinKeep), Dry: s.dry,
+		Pool: s.arg(0), Appliance: s.arg(1), Dry: s.dry,
+		QuotaBytes: s.number(flagGrantQuota), MinKeepSeconds: s.number(flagMinKeep),
+		Shares: s.many(flagShares), AddShares: s.many(flagAddShares),
+	}
+	if s.given(flagGrantQuota) && req.QuotaBytes == 0 {
+		req.Clear = append(req.Clear, control.GrantQuota)
+	}
+	if s.given(flagMinKeep) && req.MinKeepSeconds == 0 {
+		req.Clear = append(req.Clear, control.GrantMinKeep)
+	}
+	if slices.Equal(req.Shares, []string{off}) {
+		req.Shares, req.Clear = nil, append(req.Clear, control.GrantShares)
+	}
+	for _, names := range [][]string{req.Shares, req.AddShares} {
+		for i, name := range names {
+			names[i] = strings.TrimPrefix(name, "./") // ./off is the share named off
+		}
 	}
 	return ask(s, control.RoutePoolAllow, req, func(c control.GrantChange) []string {
-		return []string{fmt.Sprintf("✓ %s may write into %s, %s. Undo: btrmesh pool deny %s %s", c.Appliance, c.Pool, s.Terms(c.Grant), c.Pool, c.Appliance)}
+		undo := shell.Command("btrmesh pool deny %s %s", c.Pool, c.Appliance)
+		return []string{fmt.Sprintf("✓ %s may write into %s, %s. Undo: %s", c.Appliance, c.Pool, s.Terms(c.Grant), undo)}
 	})
+}
+
+// readSizeOrOff reads a size, or off, which is 0.
+func readSizeOrOff(flag, text string) (int64, error) {
+	if text == off {
+		return 0, nil
+	}
+	return readSize(flag, text)
+}
+
+// allowCommand returns the command that restores a withdrawn grant with its limits.
+func allowCommand(c control.GrantChange) string {
+	parts := []string{shell.Command("btrmesh pool allow %s %s", c.Pool, c.Appliance)}
+	g := cmp.Or(c.Withdrawn, &control.Grant{})
+	if g.QuotaBytes != nil {
+		parts = append(parts, fmt.Sprintf("--quota %dB", *g.QuotaBytes))
+	}
+	if g.MinKeepSeconds != nil {
+		parts = append(parts, fmt.Sprintf("--min-keep %ds", *g.MinKeepSeconds))
+	}
+	for _, share := range g.Shares {
+		if share == off {
+			share = "./" + off
+		}
+		parts = append(parts, shell.Command("--share %s", share))
+	}
+	return strings.Join(parts, " ")
 }
 
 func runPoolDeny(s *session) error {
@@ -115,7 +163,7 @@ func runPoolDeny(s *session) error {
 		if c.Replicas > 0 {
 			text += " " + control.Count(c.Replicas, "replica") + " of it stay."
 		}
-		return []string{text + " Undo: btrmesh pool allow " + c.Pool + " " + c.Appliance}
+		return []string{text + " Undo: " + allowCommand(c)}
 	})
 }
 

@@ -78,11 +78,13 @@ func (a *API) DenyPool(ctx context.Context, req control.DenyPool) (control.Grant
 		if peer, err = a.otherPeer(tx, req.Appliance); err != nil {
 			return err
 		}
-		_, had, err := tx.Grant(peer.ID, pool.UUID)
+		g, had, err := tx.Grant(peer.ID, pool.UUID)
 		change.Appliance, change.Unchanged = peer.Name, !had
-		if err != nil {
+		if err != nil || !had {
 			return err
 		}
+		change.Withdrawn = new(a.grant(g, 0))
+		change.Withdrawn.UsedBytes = nil
 		return tx.DeleteGrant(peer.ID, pool.UUID)
 	})
 	if err != nil {

@@ -67,7 +67,8 @@ type PoolAdoption struct {
 type GrantChange struct {
 	Pool        string `json:"pool,omitempty"`
 	Appliance   string `json:"appliance,omitempty"`
-	Grant       *Grant `json:"grant,omitempty"` // nil after DenyPool
+	Grant       *Grant `json:"grant,omitempty"`     // nil after DenyPool
+	Withdrawn   *Grant `json:"withdrawn,omitempty"` // the grant that DenyPool removed
 	StoppedRuns int64  `json:"stopped_runs,omitempty"`
 	Replicas    int64  `json:"replicas,omitempty"` // of that appliance in the pool
 	Unchanged   bool   `json:"unchanged,omitempty"`
