@@ -106,14 +106,3 @@ func (s *session) laneLines(t control.Throughput) []string {
 	}
 	return append(lines, "lanes  "+cmp.Or(t.Reason, t.Use))
 }
-
-func debugCommand() *cli.Command {
-	return group("debug", "find out what is wrong with btrmesh itself",
-		leaf{
-			name: "bundle", usage: "put into one file what a report of a fault needs: no secrets, but names of shares and appliances", slow: true, run: runBundle,
-			flags: []cli.Flag{
-				flagOutput.define("`FILE` to write (default: btrmesh-DATE.tar.gz)", "o"),
-				nodeFlags()[0],
-			},
-		})
-}

@@ -2,34 +2,35 @@ package main
 
 // Flags without a value.
 const (
-	flagAll      boolFlag = "all"
-	flagCancel   boolFlag = "cancel"
-	flagCheck    boolFlag = "check"
-	flagData     boolFlag = "data"
-	flagDeep     boolFlag = "deep"
-	flagDisabled boolFlag = "disabled"
-	flagDryRun   boolFlag = "dry-run"
-	flagEnabled  boolFlag = "enabled"
-	flagFailed   boolFlag = "failed"
-	flagFollow   boolFlag = "follow"
-	flagFull     boolFlag = "full"
-	flagJSON     boolFlag = "json"
-	flagLate     boolFlag = "late"
-	flagLost     boolFlag = "lost"
-	flagNoColor  boolFlag = "no-color"
-	flagNoHeader boolFlag = "no-header"
-	flagNoWait   boolFlag = "no-wait"
-	flagNow      boolFlag = "now"
-	flagQuiet    boolFlag = "quiet"
-	flagReceive  boolFlag = "receive"
-	flagRelease  boolFlag = "release"
-	flagSend     boolFlag = "send"
-	flagTest     boolFlag = "test"
-	flagUTC      boolFlag = "utc"
-	flagWait     boolFlag = "wait"
-	flagWatch    boolFlag = "watch"
-	flagWithKey  boolFlag = "with-key"
-	flagYes      boolFlag = "yes"
+	flagAll            boolFlag = "all"
+	flagCancel         boolFlag = "cancel"
+	flagCheck          boolFlag = "check"
+	flagCompressedData boolFlag = "compressed-data"
+	flagData           boolFlag = "data"
+	flagDeep           boolFlag = "deep"
+	flagDisabled       boolFlag = "disabled"
+	flagDryRun         boolFlag = "dry-run"
+	flagEnabled        boolFlag = "enabled"
+	flagFailed         boolFlag = "failed"
+	flagFollow         boolFlag = "follow"
+	flagFull           boolFlag = "full"
+	flagJSON           boolFlag = "json"
+	flagLate           boolFlag = "late"
+	flagLost           boolFlag = "lost"
+	flagNoColor        boolFlag = "no-color"
+	flagNoHeader       boolFlag = "no-header"
+	flagNoWait         boolFlag = "no-wait"
+	flagNow            boolFlag = "now"
+	flagQuiet          boolFlag = "quiet"
+	flagReceive        boolFlag = "receive"
+	flagRelease        boolFlag = "release"
+	flagSend           boolFlag = "send"
+	flagTest           boolFlag = "test"
+	flagUTC            boolFlag = "utc"
+	flagWait           boolFlag = "wait"
+	flagWatch          boolFlag = "watch"
+	flagWithKey        boolFlag = "with-key"
+	flagYes            boolFlag = "yes"
 )
 
 // Flags whose value is used as typed.
@@ -38,11 +39,13 @@ const (
 	flagAt          textFlag = "at"
 	flagConfig      textFlag = "config"
 	flagDiscover    textFlag = "discover"
+	flagFile        textFlag = "file"
 	flagListen      textFlag = "listen"
 	flagName        textFlag = "name"
 	flagOn          textFlag = "on"
 	flagOnly        textFlag = "only"
 	flagOutput      textFlag = "output"
+	flagParent      textFlag = "parent"
 	flagPool        textFlag = "pool"
 	flagReceiveInto textFlag = "receive-into"
 	flagSnapshot    textFlag = "snapshot"
@@ -58,6 +61,7 @@ const (
 const (
 	flagAddShares listFlag = "add-share"
 	flagAlso      listFlag = "also"
+	flagClones    listFlag = "clone"
 	flagPools     listFlag = "pool"
 	flagShares    listFlag = "share"
 )
@@ -72,6 +76,7 @@ var (
 	flagLimit        = newParsedFlag("limit", readCount)
 	flagMinKeep      = newParsedFlag("min-keep", readSecondsOrOff)
 	flagGrantQuota   = newParsedFlag("quota", readSizeOrOff)
+	flagProto        = newParsedFlag("proto", readCount)
 	flagQuota        = newParsedFlag("quota", readSize)
 	flagReverseEvery = newParsedFlag("reverse-every", readEvery)
 	flagSince        = newParsedFlag("since", readDuration)

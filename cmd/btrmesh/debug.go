@@ -1,0 +1,103 @@
+package main
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/control"
+)
+
+func debugCommand() *cli.Command {
+	return group("debug", "collect diagnostics, or send and receive without the daemon",
+		debugSendCommand(),
+		debugReceiveCommand(),
+		leaf{
+			name: "bundle", usage: "put into one file what a report of a fault needs: no secrets, but names of shares and appliances", slow: true, run: runBundle,
+			flags: []cli.Flag{
+				flagOutput.define("`FILE` to write (default: btrmesh-DATE.tar.gz)", "o"),
+				nodeFlags()[0],
+			},
+		})
+}
+
+// debugCode is an error code that only debug send and debug receive return.
+type debugCode string
+
+const (
+	codeNeedsRoot       debugCode = "needs_root"
+	codePathNotFound    debugCode = "path_not_found"
+	codePathExists      debugCode = "path_exists"
+	codeNotReadOnly     debugCode = "not_read_only"
+	codeNoParent        debugCode = "no_parent"
+	codeBadStream       debugCode = "bad_stream"
+	codeOldKernel       debugCode = "old_kernel"
+	codeSubvolumeExists debugCode = "subvolume_exists"
+)
+
+var debugExits = map[debugCode]int{
+	codeNeedsRoot:       control.ExitNotAllowed,
+	codePathNotFound:    control.ExitNotFound,
+	codePathExists:      control.ExitConflict,
+	codeNotReadOnly:     control.ExitConflict,
+	codeNoParent:        control.ExitConflict,
+	codeBadStream:       control.ExitTransfer,
+	codeOldKernel:       control.ExitConflict,
+	codeSubvolumeExists: control.ExitConflict,
+}
+
+func (c debugCode) errorf(format string, args ...any) *control.Error {
+	e := control.Errorf(string(c), format, args...)
+	e.Exit = debugExits[c]
+	return e
+}
+
+// needRoot returns an error unless the process runs as root, as the kernel requires for send and receive.
+func (s *session) needRoot() error {
+	if os.Geteuid() == 0 {
+		return nil
+	}
+	return codeNeedsRoot.errorf("%s needs root.", groupName(s.line)).Hint(withSudo(lineOf(s.line)))
+}
+
+// streamSummary describes a transferred stream, for example "full, 1.2 GiB in 8s".
+func (s *session) streamSummary(kind string, bytes, milliseconds int64) string {
+	return kind + ", " + s.Units.Size(bytes) + " in " + control.Duration(time.Duration(milliseconds)*time.Millisecond)
+}
+
+// subvolumeAt describes the subvolume whose top directory is at path.
+func subvolumeAt(path string) (btrfs.Subvolume, error) {
+	dir, err := os.Open(path)
+	if err != nil {
+		return btrfs.Subvolume{}, pathError(path, err)
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	sub, err := btrfs.Info(dir)
+	return sub, pathError(path, err)
+}
+
+// poolAt opens the file system that path is on.
+func poolAt(path string) (*btrfs.Pool, error) {
+	pool, err := btrfs.OpenPool(path)
+	return pool, pathError(path, err)
+}
+
+// pathError gives an error about a path from the command line its code and exit status.
+func pathError(path string, err error) error {
+	if foreign, ok := errors.AsType[*btrfs.ForeignError](err); ok {
+		return control.Errorf(control.CodeNotBtrfs, "%s is on %s, not on btrfs.", path, foreign.Type)
+	}
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return codePathNotFound.errorf("%s does not exist.", path)
+	case errors.Is(err, btrfs.ErrNotBtrfs):
+		return control.Errorf(control.CodeNotBtrfs, "%s is not on btrfs.", path)
+	case errors.Is(err, btrfs.ErrNotSubvolume):
+		return control.Errorf(control.CodeNotASubvolume, "%s is not the top of a subvolume.", path)
+	}
+	return err
+}
