@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -138,7 +139,7 @@ func runApplianceLanes(s *session) error {
 		}
 		return []string{
 			"✓ data to " + c.Appliance + " goes over " + c.Lanes + " alone, from the next run on.",
-			"  Undo: btrmesh appliance lanes " + c.Appliance + " auto",
+			shell.Command("  Undo: btrmesh appliance lanes %s auto", c.Appliance),
 		}
 	})
 }
@@ -162,7 +163,7 @@ func runApplianceLimit(s *session) error {
 		}
 		return []string{
 			"✓ all that goes from here to " + c.Appliance + " takes at most " + limit + " together" + acts,
-			"  Undo: btrmesh appliance limit " + c.Appliance + " off",
+			shell.Command("  Undo: btrmesh appliance limit %s off", c.Appliance),
 		}
 	})
 }
@@ -207,7 +208,7 @@ func runApplianceRemove(s *session) error {
 		if c.Self {
 			return lines
 		}
-		return append(lines, "  Elsewhere it is final; to keep it on this appliance alone: btrmesh appliance keep "+c.Appliance)
+		return append(lines, shell.Command("  Elsewhere it is final; to keep it on this appliance alone: btrmesh appliance keep %s", c.Appliance))
 	})
 }
 
@@ -227,7 +228,7 @@ func runApplianceKeep(s *session) error {
 			lines = append(lines, "  The removal by "+strings.Join(c.Decided, ", ")+" is refused here.")
 		}
 		return append(lines,
-			"  Other appliances decide for themselves; there too: btrmesh appliance keep "+c.Appliance,
-			"  Undo: btrmesh appliance remove "+c.Appliance)
+			shell.Command("  Other appliances decide for themselves; there too: btrmesh appliance keep %s", c.Appliance),
+			shell.Command("  Undo: btrmesh appliance remove %s", c.Appliance))
 	})
 }

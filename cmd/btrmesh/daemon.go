@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -52,7 +53,7 @@ func runDaemon(s *session) error {
 	s.warnOfStrays(log)
 	path := s.text(flagConfig)
 	if info, err := os.Stat(path); err == nil && c.Alerts.Server != "" && info.Mode()&0o004 != 0 {
-		log.Warn("everybody here can read the password of the mail server", "hint", "sudo chmod o= "+path)
+		log.Warn("everybody here can read the password of the mail server", "hint", shell.Command("sudo chmod o= %s", path))
 	}
 	if tz := strings.TrimPrefix(os.Getenv("TZ"), ":"); !filepath.IsAbs(tz) {
 		if _, err := time.LoadLocation(tz); err != nil {

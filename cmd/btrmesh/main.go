@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -41,7 +42,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 
 // withSudo returns the line as it may be pasted to run as root.
 func withSudo(args []string) string {
-	return strings.Join(append([]string{"sudo btrmesh"}, each(args[1:], control.QuoteWord)...), " ")
+	return strings.Join(append([]string{"sudo btrmesh"}, each(args[1:], shell.Quote)...), " ")
 }
 
 // execute parses the line and runs its command.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -64,13 +65,13 @@ func runPairInvite(s *session) error {
 		if i.ReceiveInto != "" {
 			grants = "It lets the joining appliance write into pool " + i.ReceiveInto + " here" + s.Size(", at most %s", i.QuotaBytes) + "."
 		}
-		where, at := "On the other appliance run:", control.Quote(i.Address)
+		where, at := "On the other appliance run:", i.Address
 		if i.Address == "" {
 			where, at = i.Appliance+" has no address on a network yet. On the other appliance run, with its address for HOST:", "HOST"
 		}
 		return []string{
 			fmt.Sprintf("Invite %d of %s (%s), valid %s, one use.", number, i.Appliance, shortID(i.ApplianceID).text, control.InWords(i.ExpiresAt.Sub(i.CreatedAt))),
-			grants, where, "", "    sudo btrmesh pair join " + i.Code + " --at " + at, "",
+			grants, where, "", shell.Command("    sudo btrmesh pair join %s --at %s", i.Code, at), "",
 		}
 	})
 	if err != nil || s.has(flagNoWait) {
@@ -98,7 +99,7 @@ func runPairInvite(s *session) error {
 	default:
 		from := shortID(who.ID).text + say.Prefixed(", ", who.Address)
 		return s.block("✓ "+who.Name+" ("+from+") is paired"+say.Prefixed(" and may write into ", i.ReceiveInto)+".",
-			"  next: btrmesh task add SHARE --to "+who.Name+" --pool POOL --every 300")
+			shell.Command("  next: btrmesh task add SHARE --to %s --pool POOL --every 300", who.Name))
 	}
 }
 
@@ -140,7 +141,7 @@ func joinedLines(j control.Joined) []string {
 		return append(lines, mine+" It may write into pool "+j.MayReceiveInto+" of "+j.Self+".")
 	}
 	pool := append(j.Pools, "POOL")[0]
-	return append(lines, mine+" Nobody may write into a pool of "+j.Self+" yet:", "    btrmesh pool allow "+pool+" "+j.Inviter)
+	return append(lines, mine+" Nobody may write into a pool of "+j.Self+" yet:", shell.Command("    btrmesh pool allow %s %s", pool, j.Inviter))
 }
 
 // runPairDiscover takes --timeout for the time of the search, from a second to half a minute;

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -115,7 +116,7 @@ func runReplicaRestore(s *session) error {
 // testRestore is the drill: it touches nothing that anybody uses.
 func testRestore(s *session) error {
 	done, err := await(s, control.RouteReplicaVerify, control.VerifyReplica{Replica: s.arg(0), Deep: true, Restored: true}, func(name string) string {
-		return "the test goes on; stop it: btrmesh replica verify " + name + " --cancel"
+		return shell.Command("the test goes on; stop it: btrmesh replica verify %s --cancel", name)
 	})
 	if err != nil || s.json || done.Verified == nil {
 		return err
@@ -134,7 +135,8 @@ func runReplicaPromote(s *session) error {
 	}, func(r control.RestoredShare) []string {
 		live := "✓ " + say.Promoted(r)
 		if back == 0 {
-			live += fmt.Sprintf(" When %s is back: btrmesh replica reverse %s --every %d", r.Source, control.Quote(r.Replica), r.EverySeconds)
+			live += fmt.Sprintf(" When %s is back: %s", r.Source,
+				shell.Command("btrmesh replica reverse %s --every %s", r.Replica, fmt.Sprint(r.EverySeconds)))
 		}
 		return []string{live}
 	})
@@ -179,7 +181,7 @@ func (s *session) reverse(req control.ReverseReplica) error {
 func runReplicaVerify(s *session) error {
 	req := control.VerifyReplica{Replica: s.arg(0), Deep: s.has(flagDeep), Cancel: s.has(flagCancel)}
 	done, err := await(s, control.RouteReplicaVerify, req, func(name string) string {
-		return fmt.Sprintf("the comparison goes on. Follow it: btrmesh replica verify %s --deep; stop it: btrmesh replica verify %s --cancel", name, name)
+		return shell.Command("the comparison goes on. Follow it: btrmesh replica verify %s --deep; stop it: btrmesh replica verify %s --cancel", name, name)
 	})
 	if ended, ok := errors.AsType[*control.Error](err); ok && s.has(flagCancel) && ended.Code == control.CodeRunCancelled {
 		return s.note("✓ the comparison of " + done.Subject + " was ended.")

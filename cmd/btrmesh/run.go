@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -27,7 +28,7 @@ func runTaskRun(s *session) error {
 			case r.Waiting != "":
 				lines = waiting(r)
 			}
-			return append(lines, "  follow it: btrmesh task run "+r.Task+" --wait")
+			return append(lines, shell.Command("  follow it: btrmesh task run %s --wait", r.Task))
 		})
 	}
 	a, err := call(s, control.RouteTaskRun, req)
@@ -44,7 +45,8 @@ func runTaskRun(s *session) error {
 func (s *session) awaitRun(started control.RunStarted) error {
 	task, run := started.Task, started.Run
 	r, err := follow(s, control.RouteRunFollow, control.FollowRun{Task: task, Run: run}, func(r control.Run) control.Run { return r }, func(control.Run) string {
-		return fmt.Sprintf("%s run %d goes on. Follow it: btrmesh task run %[1]s --wait; stop it: btrmesh task cancel %[1]s", task, run)
+		return fmt.Sprintf("%s run %d goes on. ", task, run) +
+			shell.Command("Follow it: btrmesh task run %[1]s --wait; stop it: btrmesh task cancel %[1]s", task)
 	})
 	switch {
 	case err != nil:
@@ -95,7 +97,7 @@ func await[Req any](s *session, route control.Route[Req, control.Operation], req
 			r.Result = control.ResultOK
 		}
 		return r
-	}, func(o control.Operation) string { return left(control.Quote(o.Subject)) })
+	}, func(o control.Operation) string { return left(o.Subject) })
 	if err == nil && last.Error != nil {
 		err = last.Error
 	}
@@ -123,7 +125,7 @@ func runTaskHandOver(s *session) error {
 	t, waits := *change.Value.Task, ""
 	for t.Enabled { // until all of it is sent
 		if !s.pause(time.Second / 2) {
-			return s.interrupted("the handover goes on. Undo it: sudo btrmesh task takeback " + t.Name)
+			return s.interrupted(shell.Command("the handover goes on. Undo it: sudo btrmesh task takeback %s", t.Name))
 		}
 		now, err := call(s, control.RouteTask, control.TaskRequest{Task: t.Name})
 		if t = now.Value; err == nil && t.Reason != "" && t.Reason != waits {
@@ -136,8 +138,9 @@ func runTaskHandOver(s *session) error {
 	}
 	return s.block(
 		fmt.Sprintf("✓ %s has all of %s, which is read-only here now. %s is disabled.", t.Target, t.Share, t.Name),
-		fmt.Sprintf("  next, on %s: sudo btrmesh replica promote %s --reverse-every %d", t.Target, t.Replica, t.EverySeconds),
-		"  or undo it, here: sudo btrmesh task takeback "+t.Name,
+		shell.Command("  next, on %s: sudo btrmesh replica promote %s --reverse-every %s",
+			t.Target, t.Replica, fmt.Sprint(t.EverySeconds)),
+		shell.Command("  or undo it, here: sudo btrmesh task takeback %s", t.Name),
 	)
 }
 

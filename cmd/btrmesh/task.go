@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -206,7 +207,7 @@ func runTaskAdd(s *session) error {
 			lines = append(lines, fmt.Sprintf("  On %s its replica is called %s, as another share has the plain name.", t.Target, t.Replica))
 		}
 		lines = append(lines, each(c.Warnings, func(w string) string { return "  warning: " + w })...)
-		return append(lines, "  follow it: btrmesh task run "+t.Name+" --wait")
+		return append(lines, shell.Command("  follow it: btrmesh task run %s --wait", t.Name))
 	})
 }
 
@@ -256,12 +257,13 @@ func runTaskDisable(s *session) error {
 		case c.Cancelled:
 			text += fmt.Sprintf(" Run %d stops at its next checkpoint.", c.Run)
 		case c.Run > 0:
-			text += fmt.Sprintf(" Run %d goes on to its end; to stop it too: btrmesh task cancel %s", c.Run, name)
+			text += fmt.Sprintf(" Run %d goes on to its end; to stop it too: %s",
+				c.Run, shell.Command("btrmesh task cancel %s", name))
 		}
 		if c.Released != nil {
 			return []string{text, "  It let go of " + control.Count(*c.Released, "snapshot") + " here. The replica stays; if the task is to go on, all is sent again."}
 		}
-		return []string{text, "  Replica and snapshots stay; lag will grow. Enable again: btrmesh task enable " + name}
+		return []string{text, shell.Command("  Replica and snapshots stay; lag will grow. Enable again: btrmesh task enable %s", name)}
 	})
 }
 
