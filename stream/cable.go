@@ -158,6 +158,8 @@ func answerOf(peer certs.ID, code uint64) error {
 		return &wire.Refusal{Code: wire.Busy, Text: "too many connections of this appliance"}
 	case wire.CodeGoodbye:
 		return ErrGoodbye
+	case wire.CodeProtocol:
+		return errHeaderRejected
 	default:
 		return fmt.Errorf("refused with code %d", code)
 	}

@@ -106,6 +106,7 @@ func (e *Endpoint) fly(ctx context.Context, peer certs.ID) (l *link, err error) 
 		<-landed
 	}
 	e.hearRefusal(err)
+	e.mismatches.record(peer, err)
 	return l, err
 }
 
@@ -152,7 +153,7 @@ func (e *Endpoint) dialLink(ctx context.Context, over *quic.Transport, peer cert
 	}
 	if err != nil {
 		l.close(wire.CodeCancelled, "no greeting")
-		return nil, err
+		return nil, identifyProtocol1(err)
 	}
 	l.greet(mine, h)
 	return l, nil

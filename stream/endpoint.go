@@ -36,6 +36,8 @@ type Endpoint struct {
 	tasks     tasks
 	stopOnce  sync.Once
 	stopped   chan struct{}
+
+	mismatches mismatches
 }
 
 // Listen binds an Endpoint to its socket. It serves once Run is called, which

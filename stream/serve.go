@@ -251,6 +251,7 @@ const quiet = 5 * time.Second
 // superseded, or l itself. Only the side that dialled one closes it, so that
 // crossing dials cannot end with both closed.
 func (e *Endpoint) connected(l *link) {
+	e.mismatches.record(l.peer, nil)
 	e.c.Log.Info("connected", "peer", l.peer, "addr", l.conn.RemoteAddr().String(), "dialled", l.dialled, "tunnel", l.tunnelled())
 	for _, old := range e.conns.of(l.peer) {
 		if old.dialled && old.greeted.Load() != nil && e.conns.best(l.peer) != old {

@@ -48,7 +48,7 @@ func (e *Endpoint) tryTunnel(ctx context.Context, peer certs.ID, addr netip.Addr
 		err = e.admitCable(c)
 	}
 	if err != nil {
-		return nil, err
+		return nil, identifyProtocol1(err)
 	}
 	t := newTunnel(c)
 	l, err := e.dialLink(ctx, t.transport, peer, c.RemoteAddr())

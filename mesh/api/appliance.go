@@ -97,7 +97,7 @@ func (a *API) appliance(m certs.Member, u uses) control.Appliance {
 			shown.ClockOffsetSeconds = new(view.Offset.Seconds())
 		}
 	}
-	return shown
+	return a.withProtocol(shown)
 }
 
 // removedAppliances lists those that are no members any more, by name.
@@ -227,6 +227,9 @@ func (a *API) Versions(ctx context.Context, _ control.None) ([]control.Appliance
 		}
 		if !view.Online {
 			v.State, v.AsOf = control.Offline, view.Seen.UTC()
+		}
+		if theirs, ok := a.Net.Incompatible(m.ID); ok {
+			v.State, v.Protocol, v.LeastProtocol = stateIncompatible, int64(theirs.Max), int64(theirs.Min)
 		}
 		list = append(list, v)
 	}

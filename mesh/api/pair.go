@@ -211,7 +211,11 @@ func (a *API) explainJoin(err error, address string) *control.Error {
 	if half, ok := errors.AsType[*membership.UnconfirmedError](err); ok {
 		return control.Fail(control.CodeInviteRefused, "unconfirmed", half.Inviter, "why", half.Err)
 	}
-	return runs.Explainer{Here: a.Name(), There: host}.Explain(err)
+	failure := runs.Explainer{Here: a.Name(), There: host}.Explain(err)
+	if errors.Is(err, stream.ErrLost) { // a protocol 1 inviter hangs up without giving a reason
+		return failure.Fact("if \"btrmesh version\" on %s shows protocol 1, upgrade btrmesh there first", host)
+	}
+	return failure
 }
 
 // explainRefusedJoin says why the inviter refused. Like explainer, it takes no more

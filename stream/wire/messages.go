@@ -37,7 +37,7 @@ import (
 //
 // What begins a control connection is told in stream/sync.go.
 
-// StreamMark is the same in every version.
+// StreamMark is the first byte of a stream in every protocol after 1.
 const StreamMark = 2
 
 // StreamKind is the second byte of a stream.

@@ -1,0 +1,63 @@
+package stream
+
+import (
+	"errors"
+	"sync"
+	"testing"
+
+	"github.com/quic-go/quic-go"
+
+	"btrmesh/certs"
+	"btrmesh/stream/wire"
+)
+
+// serveProtocol1 accepts one connection and resets its greeting, as release 999400e does.
+func serveProtocol1(t *testing.T, listener *quic.Listener) {
+	t.Helper()
+	conn, err := listener.Accept(t.Context())
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	greeting, err := conn.AcceptStream(t.Context())
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	newTalk(greeting).abandon(wire.CodeProtocol)
+}
+
+func TestEndpoint_IdentifiesProtocol1(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+		t.Helper()
+		self, peer := f.nodes[0], f.nodes[1]
+		old := &quic.Transport{Conn: f.spare}
+		t.Cleanup(func() { _ = old.Close() })
+		policy := certs.Policy{Member: f.member, Pairing: peer.c.Pairing}
+		listener, err := old.Listen(peer.c.Identity.Server(policy), acceptConfig())
+		if err != nil {
+			t.Fatal(err)
+		}
+		var server sync.WaitGroup
+		server.Go(func() { serveProtocol1(t, listener) })
+		self.peers = func(certs.ID) []string { return []string{f.spare.LocalAddr().String()} }
+
+		_, err = self.Ping(t.Context(), peer.id)
+		server.Wait()
+		want := wire.Range{Min: 1, Max: 1}
+		if mismatch, ok := errors.AsType[*wire.ProtocolError](err); !ok || mismatch.Theirs != want {
+			t.Errorf("Ping = %v, want a mismatch with protocol 1", err)
+		}
+		if got, ok := self.Incompatible(peer.id); !ok || got != want {
+			t.Errorf("Incompatible = %v, %t; want %v", got, ok, want)
+		}
+
+		// The upgraded peer connects by itself.
+		if _, err := peer.Ping(t.Context(), self.id); err != nil {
+			t.Fatal(err)
+		}
+		if _, ok := self.Incompatible(peer.id); ok {
+			t.Error("the peer is still incompatible after its upgrade")
+		}
+	})
+}
