@@ -156,6 +156,9 @@ func applianceConditions(p control.Appliance) (list []control.Condition) {
 			"%s was removed from the mesh by %s on %s. To come back it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
 			p.Name, p.Removal.By, p.Removal.At.Format(time.DateOnly)))
 	}
+	if !isCompatible(p) {
+		list = append(list, incompatibleCondition(p))
+	}
 	if p.State == control.Offline {
 		away := condition(codeOffline, p.Name, control.Degraded, []string{shell.Command("btrmesh ping %s", p.Name)}, "%s is offline and was never seen.", p.Name)
 		if !p.LastSeenAt.IsZero() {
@@ -226,7 +229,8 @@ func stops(c control.Condition, t control.Task) bool {
 	if t.State == control.StateRefused || t.Progress != nil {
 		return false // it waits for something else, or for nothing
 	}
-	return c.Code == codeServiceOff || c.Code == codeOffline && c.Subject == t.Target || c.Code == codePoolGone && c.Subject == t.Pool
+	targetUnavailable := (c.Code == codeOffline || c.Code == codeIncompatible) && c.Subject == t.Target
+	return c.Code == codeServiceOff || targetUnavailable || c.Code == codePoolGone && c.Subject == t.Pool
 }
 
 // taskCondition says what is wrong with a task, without the reason and the full stop.

@@ -148,7 +148,11 @@ var table = []row{
 	{CodePeerRemoved, ExitNotAllowed, "{joiner} was {gone}.\n" +
 		"a removed appliance comes back with a new identity only: stop btrmesh, remove its state directory, start it, and use a new invite\n" +
 		"hint: on {inviter}: sudo btrmesh pair invite"},
+	{CodeProtocolMismatch, ExitConflict, "{appliance} speaks protocol {theirs}, this daemon needs {ours}: " +
+		"upgrade btrmesh on {outdated}.\nhint: btrmesh version --all"},
 	{CodeProtocolMismatch, ExitConflict, "{appliance} speaks protocol {theirs}, this daemon needs {ours}.\nupgrade targets first"},
+	{CodeProtocolMismatch, ExitConflict, "{appliance} did not understand a request of protocol {ours}.\n" +
+		"hint: btrmesh version --all"},
 	{CodeDiscoverFailed, ExitFailure, "cannot look for appliances on this network: {why}.\npairing needs no discovery: btrmesh pair join CODE --at HOST"},
 
 	// What ends a run.

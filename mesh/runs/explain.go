@@ -98,7 +98,7 @@ func AbortOf(ctx context.Context, err error) (wire.RefusalCode, string) {
 		return no.Code, no.Text
 	case next == state.Cancelled:
 		return wire.Cancelled, "cancelled on the source"
-	case next == state.Paused:
+	case next == state.Paused, errors.Is(why, sendstream.ErrDiverged): // the source restarts a diverged run
 		return wire.Paused, why.Error()
 	case errors.As(why, new(*NoCommonError)):
 		return wire.NoParent, why.Error()
@@ -142,7 +142,7 @@ func (e Explainer) Explain(err error) *control.Error {
 	case errors.As(err, &other):
 		return control.Fail(control.CodePeerUnreachable, "replaced", e.There, "other", other.Shown.Short())
 	case errors.As(err, &version):
-		return control.Fail(control.CodeProtocolMismatch, "appliance", e.There, "theirs", version.Theirs.Max, "ours", version.Ours.Max)
+		return e.protocolMismatch(version)
 	case errors.As(err, &outside):
 		return e.say(control.CodePeerRemoved, "from", e.There, "why", outside.Why)
 	case errors.As(err, &noTCP):
@@ -193,6 +193,19 @@ func (e Explainer) Explain(err error) *control.Error {
 		return control.Errorf(control.CodeRunCancelled, "%v.", err)
 	}
 	return control.AsError(err)
+}
+
+// protocolMismatch names the appliance that needs an upgrade.
+func (e Explainer) protocolMismatch(err *wire.ProtocolError) *control.Error {
+	if err.Theirs == (wire.Range{}) {
+		return control.Fail(control.CodeProtocolMismatch, "appliance", e.There, "ours", err.Ours.Max)
+	}
+	outdated, needed := e.There, err.Ours.Min
+	if err.Theirs.Min > err.Ours.Max {
+		outdated, needed = e.Here, err.Ours.Max
+	}
+	return control.Fail(control.CodeProtocolMismatch,
+		"appliance", e.There, "theirs", err.Theirs.Max, "ours", needed, "outdated", outdated)
 }
 
 // Refusal says why the target refused; from is its name where the source reads it, and
@@ -273,12 +286,16 @@ func RefusalOf(ctx context.Context, err error) *wire.Refusal {
 	return &wire.Refusal{Code: wire.IO, Text: err.Error()}
 }
 
-// ToldOf puts into words why a run did not succeed; without a reason there are none.
+// ToldOf explains why a run did not succeed. The result is empty if the run has no error code.
 func ToldOf(rec state.Run) *control.Error {
 	if rec.Code == "" {
 		return new(control.Error)
 	}
-	return control.Explain(rec.Code, rec.Args)
+	told := control.Explain(rec.Code, rec.Args)
+	if rec.Message != "" && len(rec.Args) == 0 { // release 999400e stored the finished text
+		told.Msg, told.Facts, told.Hints = rec.Message, nil, rec.Hints
+	}
+	return told
 }
 
 // ReasonOf is why a run did not succeed, without the full stop.
