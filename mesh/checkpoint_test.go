@@ -165,8 +165,8 @@ func TestRunsWhoseCheckpointIsOfAnotherStreamStartOver(t *testing.T) {
 		time.Sleep(time.Minute)
 		for i, m := range to {
 			m.holds(a, "photos")
-			if second, third := a.run(state.Send, tasks[i], 2), a.run(state.Send, tasks[i], 3); second.State != state.Failed || third.State != state.Done || third.ResumedBytes != 0 {
-				a.t.Errorf("the runs of %s: %+v, %+v", tasks[i], second, third)
+			if second := a.run(state.Send, tasks[i], 2); second.State != state.Done || second.ResumedBytes != 0 {
+				a.t.Errorf("run 2 of %s = %+v, want a success from the beginning", tasks[i], second)
 			}
 		}
 		if got := a.sends(); got < 3 {

@@ -46,6 +46,8 @@ type sending struct {
 	changed   uint64         // the transaction of the last change of the share that this run knows of
 	asOf      time.Time      // all that the share held then is part of the run; zero: nothing was looked at
 	snap      btrfs.Snapshot // that is sent; zero before it is known
+
+	ignoreCheckpoints bool // the target's checkpoint did not match the send stream
 }
 
 // newSending prepares a run of a task, or returns nil when one is under way. cancel
@@ -87,7 +89,23 @@ func (s *sending) execute(ctx context.Context) error {
 	defer s.node.wakeUp()
 	defer s.node.ended(ctx, s.run)
 	defer s.group.ready(s)
-	return s.finish(ctx, s.converse(ctx))
+	err := s.converse(ctx)
+	if errors.Is(err, sendstream.ErrDiverged) && ctx.Err() == nil {
+		err = s.restart(ctx)
+	}
+	return s.finish(ctx, err)
+}
+
+// restart repeats the run without the target's checkpoint, which belongs to a different send
+// stream. An upgrade or a deduplication can cause that. The target deletes the checkpoint when
+// the new stream begins.
+func (s *sending) restart(ctx context.Context) error {
+	s.node.log.Warn("checkpoint discarded because the send stream has changed; sending from the beginning",
+		"event", "run.restarted", "task", s.task.Name, "run", s.run.Stored().Number, "snapshot", s.snap.Name)
+	s.ignoreCheckpoints = true
+	s.run.Progress(nil)
+	s.run.Quiet.Store(false) // the first attempt may have left a record to close
+	return s.converse(ctx)
 }
 
 // converse returns nil only when the target said that it has the share.
@@ -157,6 +175,9 @@ func (s *sending) ask(ctx context.Context) error {
 	s.out, s.have, s.leave, err = s.node.offer(context.WithoutCancel(ctx), s.task.Target, offer)
 	if err != nil {
 		return err
+	}
+	if s.ignoreCheckpoints {
+		s.have.Partial = nil
 	}
 	if err := s.settle(open); err != nil {
 		s.hangUp(ctx, err)

@@ -46,10 +46,11 @@ func (s *sending) send(ctx context.Context, d plan.Decision) error {
 		defer beside.Wait()
 		defer stop()
 	}
+	out := s.out // other goroutines read the progress, and restart replaces s.out
 	s.run.Progress(func(rec *state.Run) {
-		s.count(rec)
+		countSent(out, rec)
 		rec.EstimateBytes = t.estimate.Load()
-		rec.Together = t.others(s.task.Name)
+		rec.Together = t.others(rec.Task)
 	})
 	if _, err := s.out.End(ctx); err != nil {
 		return err
@@ -117,11 +118,11 @@ func kindOf(parent btrfs.UUID) state.Kind {
 	return state.Incremental
 }
 
-// count notes how far the run has come.
-func (s *sending) count(rec *state.Run) {
-	count(s.out.Stats(), rec)
-	rec.AppliedBytes = s.out.Applied()
-	if s.out.AllSent() {
+// countSent copies the progress of out into rec.
+func countSent(out *stream.Outbound, rec *state.Run) {
+	count(out.Stats(), rec)
+	rec.AppliedBytes = out.Applied()
+	if out.AllSent() {
 		rec.State = state.Committing
 	}
 }
