@@ -240,6 +240,7 @@ func (a *API) shownRun(rec state.Run) control.Run {
 	}
 	shown := control.Run{
 		Record: rec.Record, Appliance: a.Name(), Self: true, Side: rec.Side.String(), Peer: a.Peers.NameOf(rec.Peer), Result: ResultOf(rec),
+		ApartBytes: rec.ApartBytes, WireBytes: rec.WireBytes, Chunks: control.Chunks(rec.Chunks),
 	}
 	if rec.Kind != state.Unchanged {
 		shown.Kind = rec.Kind.String()

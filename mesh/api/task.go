@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -39,6 +40,9 @@ func (a *API) Task(ctx context.Context, req control.TaskRequest) (control.Task, 
 	}
 	shown := a.shownTask(t)
 	shown.CreatedAt, shown.Base, shown.ReplicaPath = t.Created, t.LastCommitted, t.ReplicaPath
+	if run := cmp.Or(shown.Progress, shown.Last); run != nil {
+		shown.Streams = run.Streams()
+	}
 	all, err := a.Tasks(ctx, control.TasksRequest{})
 	its := keep(a.sharesWith(ctx, nil), func(s control.Share) bool { return s.Pool == shown.Pool && s.Name == shown.Share })
 	shown.Warnings = leftOut(its, append([]control.Task{shown}, all...))

@@ -74,6 +74,7 @@ const (
 	CodePeerUnreachable = "peer_unreachable"
 	CodePeerRemoved     = "peer_removed"
 	CodeClonedIdentity  = "cloned_identity"
+	CodeRemovalHeld     = "removal_held" // reserved; held removals are reported in Status.Held
 	CodeNotAdmitted     = "not_admitted"
 	CodeAddressNotFound = "address_not_found"
 

@@ -49,6 +49,11 @@ type Run struct {
 	Reason              string   `json:"reason,omitempty"`     // why it did not succeed, or what it waits for, in a few words
 	Error               *Error   `json:"error,omitempty"`      // why it did not succeed, in full, with its cure
 	MadeUpBy            uint64   `json:"made_up_by,omitempty"` // later run that brought the replica up to date
+
+	// Only runs recorded by release 999400e have these figures.
+	ApartBytes int64  `json:"apart_bytes,omitempty"` // stream offset at which the run left a shared send
+	WireBytes  int64  `json:"-"`                     // encoded as part of Streams
+	Chunks     Chunks `json:"-"`                     // encoded as part of Streams
 }
 
 // SourceMetaBytes is what the source said on the meta stream.

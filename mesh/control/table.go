@@ -114,6 +114,7 @@ var table = []row{
 	{CodeNotHandedOver, ExitConflict, "the share of {task} was not handed over.\nhint: btrmesh task show {task}"},
 	{CodeShareInUse, ExitConflict, "files of {share} are open for writing by {by}, so it cannot be handed over yet.\nend these programs; it goes on by itself\nhint: btrmesh task takeback {task}"},
 	{CodeHookFailed, ExitFailure, "{hook} failed: {why}. No snapshot was taken.\nit said: {said}\nhint: {cures}"},
+	{CodeRemovalHeld, ExitConflict, "{text}"},
 	{CodeClonedIdentity, ExitConflict, "this key is also used by another machine ({addresses}); nothing is received until that is settled.\n" + settleClone},
 	{CodeClonedIdentity, ExitConflict, "this key is also used by another machine; nothing is received until that is settled.\n" + settleClone},
 	{CodeNotAdmitted, ExitConflict, "{appliance} was not admitted by {by}.\nadmitted by it: {admitted}\nhint: sudo btrmesh appliance remove {appliance}"},

@@ -61,6 +61,7 @@ type Task struct {
 	Replica     string      `json:"replica,omitempty"`      // SHARE@SOURCE
 	ReplicaPath string      `json:"replica_path,omitempty"` // on the target
 	Warnings    []Condition `json:"warnings,omitempty"`     // what of the share is not replicated
+	Streams     *Streams    `json:"streams,omitempty"`      // of the current run, or else the last one
 }
 
 // MeshTask is a task of another appliance, as that one told it.
