@@ -45,7 +45,11 @@ func serveName(t *testing.T, name string) (socket string) {
 	}
 	done := make(chan error)
 	go func() { done <- s.Serve(t.Context(), listener) }()
-	t.Cleanup(func() { <-done })
+	t.Cleanup(func() {
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+	})
 	return socket
 }
 
