@@ -22,6 +22,7 @@ type Share struct {
 	Name       string // path relative to the pool's path, "home/ann", or else from the top of the file system, "@home"
 	Path       string // where it can be seen; empty: nowhere
 	Elsewhere  bool   // not under the pool's path
+	Mounted    bool   // it is the root of a mount; only [Pool.Shares] sets this
 	ID         uint64
 	UUID       UUID
 	MadeFrom   UUID     // the subvolume that it is a snapshot of, as after a rollback; zero: none

@@ -18,6 +18,7 @@ type RunFilter struct {
 	Peer   certs.ID
 	Task   string
 	Share  string
+	Pool   string    // on the target
 	Failed bool      // only those
 	Since  time.Time // started then or later
 	Limit  int       // the newest so many
@@ -29,6 +30,7 @@ func (f RunFilter) matches(r Run) bool {
 		(f.Peer.IsZero() || r.Peer == f.Peer) &&
 		(f.Task == "" || r.Task == f.Task) &&
 		(f.Share == "" || r.Share == f.Share) &&
+		(f.Pool == "" || r.Pool == f.Pool) &&
 		(!f.Failed || r.State == Failed) &&
 		!r.Started.Before(f.Since)
 }

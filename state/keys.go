@@ -31,6 +31,7 @@ import (
 //	0d                                      how often what is mirrored changed, uint64, as it is
 //	0e                                      the appliance's key, as it is: in backups alone
 //	0f                                      source schema of an unfinished migration, uint32
+//	10 ‖ appliance ‖ part                   a part of a Report; part is uint32, from 1
 const (
 	kindSchema    = 0x00
 	kindAppliance = 0x01
@@ -46,6 +47,7 @@ const (
 	kindChanges   = 0x0d
 	kindIdentity  = 0x0e
 	kindMigration = 0x0f
+	kindReport    = 0x10
 )
 
 const (

@@ -28,6 +28,7 @@ var formats = map[byte]struct {
 	kindInvite:    {"invite", func() any { return &Invite{} }, false},
 	kindChanges:   {"changes", nil, true},
 	kindIdentity:  {"key", nil, false},
+	kindReport:    {"report", func() any { return &Report{} }, false},
 	kindMigration: {"migration", nil, false},
 }
 

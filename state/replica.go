@@ -31,6 +31,9 @@ type Replica struct {
 	Keep               string    `cbor:"16,keyasint,omitzero"` // what the source asks to keep
 	Called             string    `cbor:"18,keyasint,omitzero"` // what the share is called on the source now; empty: as here
 	RestoredAt         time.Time `cbor:"17,keyasint,omitzero"` // when a restore of it was last tried, and compared with its source
+
+	// DamagedSource is the share that the last verification could not read on the source.
+	DamagedSource btrfs.UUID `cbor:"19,keyasint,omitzero"`
 }
 
 // Replica returns the entry, false if there is none.

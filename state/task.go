@@ -59,6 +59,12 @@ type Task struct {
 	// Restored is the local snapshot from which the share was last restored. It
 	// identifies the restored share as a descendant after that snapshot is deleted.
 	Restored btrfs.UUID `cbor:"43,keyasint,omitzero"`
+	// Phase is empty until the first transition. Enabled and HandedOver are kept in step with it.
+	Phase task.Phase `cbor:"44,keyasint,omitzero"`
+	// CommittedAt is when the target last acknowledged Base in a recorded run.
+	CommittedAt time.Time `cbor:"45,keyasint,omitzero"`
+	// PreviousName is the name that the share had before its last rename.
+	PreviousName string `cbor:"46,keyasint,omitzero"`
 }
 
 // Received returns the share at its source of the replica that t sends on.

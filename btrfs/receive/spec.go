@@ -28,6 +28,10 @@ type Subject struct {
 	CTransID   uint64     `json:"ctransid"` // likewise
 	Parent     btrfs.UUID `json:"parent"`   // at the source, of the snapshot the stream builds on; zero: it is a full one
 	Taken      time.Time  `json:"taken"`    // by the source's clock
+
+	// Lineage is the subvolume that the share descends from through rollbacks and
+	// failbacks. Zero means ShareUUID.
+	Lineage btrfs.UUID `json:"lineage,omitzero"`
 }
 
 func (s *Subject) identity() Identity {

@@ -17,10 +17,11 @@ type Query struct {
 
 // The kinds of query.
 const (
-	QueryInfo   uint8 = 1 // asks for an Info; no body
-	QueryStatus uint8 = 2 // bodies are the engine's; a long answer is asked for page by page
-	QueryPing   uint8 = 3 // answered by the Endpoint itself; no bodies
-	QueryReturn uint8 = 4 // asks for a snapshot that the asker sent; a Return, answered by a Returned
+	QueryInfo      uint8 = 1 // asks for an Info; no body
+	QueryStatus    uint8 = 2 // bodies are the engine's; a long answer is asked for page by page
+	QueryPing      uint8 = 3 // answered by the Endpoint itself; no bodies
+	QueryReturn    uint8 = 4 // asks for a snapshot that the asker sent; a Return, answered by a Returned
+	QueryInventory uint8 = 5 // an InventoryRequest, answered by an InventoryPage; older daemons refuse it as unknown
 )
 
 // Answer is the reply to a Query: asked → asker.

@@ -42,6 +42,9 @@ type Offer struct {
 	VerifySeconds uint32 `cbor:"15,keyasint,omitempty"` // how often the target should compare the replica; 0: never
 	Called        string `cbor:"17,keyasint,omitempty"` // the share now, where Share is not its name
 
+	// Lineage is the subvolume that the share descends from; zero: ShareUUID.
+	Lineage btrfs.UUID `cbor:"18,keyasint,omitzero"`
+
 	Token Bytes16 `cbor:"16,keyasint"` // random, names the session on its data connections; Endpoint.Offer makes it
 }
 

@@ -1,0 +1,159 @@
+// Package lifecycle is the state machine of a task. Only Apply changes a task's phase.
+package lifecycle
+
+import (
+	"errors"
+	"time"
+
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Kind says what a task sends. It never changes.
+type Kind string
+
+// The kinds of task.
+const (
+	Replicate Kind = "replicate" // a share
+	Relay     Kind = "relay"     // a replica, to a further target
+	Restore   Kind = "restore"   // one snapshot of a replica, back to its source
+)
+
+// Event is something that may change the phase of a task.
+type Event uint8
+
+// Commands of the operator, then results of runs.
+const (
+	Enable Event = iota
+	Disable
+	HandOver
+	TakeBack
+
+	Committed      // the target committed a snapshot
+	CommittedFinal // the target has everything in the read-only share
+	Promoted       // the target refused the run because the replica was promoted
+	Superseded     // the target replicates the share back, or no longer awaits the restore
+)
+
+// Errors for commands that the phase or kind does not allow.
+var (
+	ErrDisabled      = errors.New("the task is disabled")
+	ErrHandedOver    = errors.New("the share was handed over")
+	ErrNotHandedOver = errors.New("the share was not handed over")
+	ErrNotAShare     = errors.New("the task sends a replica")
+)
+
+// Transition returns the phase that follows an event. The result of a run is
+// never an error, because the operator may change the phase during the run.
+func Transition(kind Kind, from task.Phase, event Event) (task.Phase, error) {
+	switch event {
+	case Enable:
+		switch from {
+		case task.HandedOver:
+			return from, ErrHandedOver
+		case task.Disabled, task.Retired:
+			return task.Active, nil
+		default:
+		}
+	case Disable:
+		switch from {
+		case task.HandingOver:
+			return from, ErrHandedOver
+		case task.Active:
+			return task.Disabled, nil
+		case task.TargetPromoted:
+			return task.Retired, nil
+		default:
+		}
+	case HandOver:
+		switch {
+		case from.InHandover():
+		case !from.Runs():
+			return from, ErrDisabled
+		case kind != Replicate:
+			return from, ErrNotAShare
+		default:
+			return task.HandingOver, nil
+		}
+	case TakeBack:
+		if !from.InHandover() {
+			return from, ErrNotHandedOver
+		}
+		return task.Active, nil
+	case Committed:
+		if kind == Restore {
+			return task.Retired, nil
+		}
+		if from == task.TargetPromoted {
+			return task.Active, nil
+		}
+	case CommittedFinal:
+		if from == task.HandingOver {
+			return task.HandedOver, nil
+		}
+	case Promoted:
+		if from == task.Active {
+			return task.TargetPromoted, nil
+		}
+	case Superseded:
+		if from.InHandover() {
+			return task.HandedOver, nil
+		}
+		return task.Retired, nil
+	}
+	return from, nil
+}
+
+// KindOf returns the kind of t.
+func KindOf(t state.Task) Kind {
+	switch {
+	case !t.Returns.IsZero():
+		return Restore
+	case !t.ReceivedFrom.IsZero():
+		return Relay
+	default:
+		return Replicate
+	}
+}
+
+// PhaseOf returns the phase of t. For a record written without one, it derives
+// the phase from the flags.
+func PhaseOf(t state.Task) task.Phase {
+	handover := !t.HandedOver.IsZero()
+	switch {
+	case t.Phase != "" && t.Phase.Runs() == t.Enabled && t.Phase.InHandover() == handover:
+		return t.Phase
+	case handover && t.Enabled:
+		return task.HandingOver
+	case handover:
+		return task.HandedOver
+	case t.Enabled:
+		return task.Active
+	default:
+		return task.Disabled
+	}
+}
+
+// Apply moves t to the phase that follows event and reports whether that is a change.
+func Apply(t *state.Task, event Event, now time.Time) (changed bool, err error) {
+	from := PhaseOf(*t)
+	to, err := Transition(KindOf(*t), from, event)
+	if err != nil || to == from {
+		return false, err
+	}
+	if to.Runs() != from.Runs() {
+		t.Changed = now
+	}
+	if !to.InHandover() {
+		t.HandedOver = time.Time{}
+	} else if !from.InHandover() {
+		t.HandedOver = now
+	}
+	t.Phase, t.Enabled = to, to.Runs()
+	return true, nil
+}
+
+// Record applies the result of a run to t.
+func Record(t *state.Task, result Event, now time.Time) {
+	_, _ = Apply(t, result, now) // only commands can fail
+}

@@ -1,0 +1,19 @@
+package wire
+
+// InventoryRequest asks a member for one page of the report on its disks and tasks.
+type InventoryRequest struct {
+	Token  uint64 `cbor:"1,keyasint"` // from the previous page; 0 asks for a new report
+	Offset uint64 `cbor:"2,keyasint"` // bytes already received
+}
+
+// InventoryPage is a part of an encoded report.
+type InventoryPage struct {
+	Data  []byte `cbor:"1,keyasint"`
+	Token uint64 `cbor:"2,keyasint"` // requests the next page; 0 on the last
+}
+
+// Check accepts every request.
+func (InventoryRequest) Check() error { return nil }
+
+// Check accepts every page; the size of an answer limits it.
+func (InventoryPage) Check() error { return nil }
