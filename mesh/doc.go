@@ -1,17 +1,10 @@
-// Package mesh is the engine of an appliance: it schedules, sends, receives, prunes
-// and recovers.
+// Package mesh assembles an appliance and owns the lifetimes of its parts.
+// Calls run in one direction, from the top of this list to the bottom:
 //
-//	mesh/api      what people and members ask          mesh/control: its routes and types
-//	   │
-//	mesh          Node starts it all, and ends it      mesh/plan: what is decided
-//	   │
-//	mesh/runs     the runs under way
-//	mesh/pools    the disks                            btrfs, btrfs/receive
-//	mesh/peers    the other appliances                 stream, mesh/gossip
-//	mesh/member   who belongs to the mesh              certs
-//
-// A Node owns lifetimes and nothing else. What decides is pure: [plan.Plan] says which
-// tasks run, [plan.Next] what a run does, [plan.Retain] what is kept, and admission
-// whether an offer may go on. What acts is one type per side of a run: sending and
-// receiving, each carrying a run through its states.
+//	api, web, metrics, alert                   resolve names and format answers
+//	internal/tasks, recovery, verify, monitor  services, one job each
+//	internal/source, target                    the two sides of a run
+//	internal/health, plan                      pure decisions
+//	internal/inventory                         which copies exist where, and who reported them
+//	runs, pools, peers, member                 live runs, disks, other appliances, membership
 package mesh

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/source"
 	"btrmesh/state"
 )
 
@@ -156,7 +157,7 @@ func TestATargetThatDiesLeavesTheOthers(t *testing.T) {
 
 func TestATargetThatBreaksOffLeavesTheOthers(t *testing.T) {
 	fanned(t, 2, 60, slowly(256<<10), func(f *fleet, a *member, to []*member, tasks []string) {
-		to[0].fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: errDeserted, Bytes: 1 << 20})
+		to[0].fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: source.ErrDeserted, Bytes: 1 << 20})
 		time.Sleep(5 * time.Second)
 		othersUnharmed(f, a, to, tasks)
 		mended(f.t, a, to[0])

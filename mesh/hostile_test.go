@@ -15,8 +15,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
@@ -182,7 +182,7 @@ func (m *member) endures(b *member, digest [32]byte) {
 		return err
 	})
 	pools, err := m.API.Pools(m.ctx(), control.Where{All: true})
-	if err != nil || len(pools) > 2+api.MostPages { // an endless list is cut
+	if err != nil || len(pools) > 2+remote.MaxPages { // an endless list is cut
 		m.t.Errorf("%d pools listed, %v", len(pools), err)
 	}
 }

@@ -8,11 +8,14 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/discover"
-	membership "btrmesh/mesh/member" // the tests here have a type called member
+	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
+
+// the tests here have a type called member
 
 // description is what this appliance tells the mesh about itself.
 func (n *Node) description() certs.Description {
@@ -27,6 +30,9 @@ func (n *Node) description() certs.Description {
 func (n *Node) Redeem(ctx context.Context, r wire.JoinRequest) (wire.JoinAnswer, error) {
 	return n.members.Redeem(ctx, r)
 }
+
+// Receive implements stream.Handler.
+func (n *Node) Receive(ctx context.Context, in *stream.Inbound) { n.target.Receive(ctx, in) }
 
 // Packet implements stream.Handler.
 func (n *Node) Packet(peer certs.ID, from netip.AddrPort, b []byte) {
@@ -45,7 +51,7 @@ func (n *Node) Answer(ctx context.Context, peer certs.ID, q wire.Query) (wire.An
 
 // TellDigests implements stream.Handler.
 func (n *Node) TellDigests(ctx context.Context, peer certs.ID, q wire.DigestQuery, send func(wire.Digests) error) error {
-	return n.api.TellDigests(ctx, peer, q, send)
+	return n.services.Verify.TellDigests(ctx, peer, q, send)
 }
 
 // Confirm implements stream.Handler.

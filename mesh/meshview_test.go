@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/remote"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
@@ -132,11 +132,11 @@ func TestASectionThatDoesNotFitIntoOneAnswerIsToldInPages(t *testing.T) {
 // liar is a member that answers questions about itself as it likes.
 type liar struct {
 	*Node
-	answer func(api.SectionRequest) ([]byte, error)
+	answer func(remote.Request) ([]byte, error)
 }
 
 func (l liar) Answer(_ context.Context, _ certs.ID, q wire.Query) (wire.Answer, error) {
-	var req api.SectionRequest
+	var req remote.Request
 	if err := json.Unmarshal(q.Body, &req); err != nil {
 		return wire.Answer{}, err
 	}
@@ -153,14 +153,14 @@ func TestHostileAnswersAboutTheMeshAreBounded(t *testing.T) {
 		}
 		return fmt.Appendf(nil, `{"items":[%s],"more":%t}`, strings.Join(items, ","), more)
 	}
-	answers := map[string]func(api.SectionRequest) ([]byte, error){
-		"garbage":          func(api.SectionRequest) ([]byte, error) { return []byte(blob(1, body)), nil },
-		"nothing":          func(api.SectionRequest) ([]byte, error) { return nil, nil },
-		"null":             func(api.SectionRequest) ([]byte, error) { return []byte("null"), nil },
-		"deep":             func(api.SectionRequest) ([]byte, error) { return []byte(strings.Repeat("[", body)), nil },
-		"items of no sort": func(api.SectionRequest) ([]byte, error) { return page(`7`, false), nil },
-		"empty pages":      func(api.SectionRequest) ([]byte, error) { return []byte(`{"items":[],"more":true}`), nil },
-		"endless pages":    func(api.SectionRequest) ([]byte, error) { return page(`{}`, true), nil },
+	answers := map[string]func(remote.Request) ([]byte, error){
+		"garbage":          func(remote.Request) ([]byte, error) { return []byte(blob(1, body)), nil },
+		"nothing":          func(remote.Request) ([]byte, error) { return nil, nil },
+		"null":             func(remote.Request) ([]byte, error) { return []byte("null"), nil },
+		"deep":             func(remote.Request) ([]byte, error) { return []byte(strings.Repeat("[", body)), nil },
+		"items of no sort": func(remote.Request) ([]byte, error) { return page(`7`, false), nil },
+		"empty pages":      func(remote.Request) ([]byte, error) { return []byte(`{"items":[],"more":true}`), nil },
+		"endless pages":    func(remote.Request) ([]byte, error) { return page(`{}`, true), nil },
 	}
 	for name, answer := range answers {
 		t.Run(name, func(t *testing.T) {
@@ -174,7 +174,7 @@ func TestHostileAnswersAboutTheMeshAreBounded(t *testing.T) {
 				if took := time.Since(asked); took > 2*time.Second {
 					t.Errorf("status took %s", took)
 				}
-				if len(st.Pools) > 2+api.MostItems || len(st.MeshTasks) > api.MostItems {
+				if len(st.Pools) > 2+remote.MaxItems || len(st.MeshTasks) > remote.MaxItems {
 					t.Errorf("%d pools and %d tasks of one appliance", len(st.Pools), len(st.MeshTasks))
 				}
 				if !slices.ContainsFunc(st.Pools, func(p control.Pool) bool { return p.Appliance == c.name }) {
@@ -186,7 +186,7 @@ func TestHostileAnswersAboutTheMeshAreBounded(t *testing.T) {
 }
 
 // lie puts a liar in the place of m, which the function that it returns ends.
-func (f *fleet) lie(m *member, answer func(api.SectionRequest) ([]byte, error)) func() {
+func (f *fleet) lie(m *member, answer func(remote.Request) ([]byte, error)) func() {
 	f.t.Helper()
 	m.halt()
 	f.silence(m, false)

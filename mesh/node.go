@@ -21,7 +21,11 @@ import (
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
-	membership "btrmesh/mesh/member" // the tests here have a type called member
+	"btrmesh/mesh/internal/monitor"
+	"btrmesh/mesh/internal/services"
+	"btrmesh/mesh/internal/source"
+	"btrmesh/mesh/internal/target"
+	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/metrics"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -30,6 +34,8 @@ import (
 	"btrmesh/state"
 	"btrmesh/stream"
 )
+
+// the tests here have a type called member
 
 // Config is what an appliance is started with.
 type Config struct {
@@ -77,6 +83,9 @@ type Node struct {
 	members  *membership.Registry
 	peers    *peers.Set
 	api      *api.API
+	services *services.Set
+	source   *source.Service
+	target   *target.Service
 	web      *web.Server
 	alerts   *alert.Teller
 	hooks    hook.Set
@@ -101,6 +110,10 @@ func newNode(cfg Config, p parts) (*Node, error) {
 		parts: p, cfg: cfg, log: cfg.Log, me: p.identity.ID(), events: events, started: time.Now(),
 		runs: runs.NewSet(), limits: new(runs.Limits), hooks: hook.Set{Dir: cfg.Hooks, Log: cfg.Log}, wake: make(chan struct{}, 1),
 	}
+	n.source = &source.Service{
+		Hooks: n.hooks, Offer: n.offer, Ended: n.ended, Wake: n.wake, Planned: func() { n.wentRound(&n.rounds.schedule) },
+	}
+	n.target = &target.Service{Ended: n.ended}
 	rand.Read(n.instance[:])
 	at, err := netip.ParseAddrPort(p.conn.LocalAddr().String())
 	if err != nil {
@@ -108,7 +121,7 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	}
 	n.peers = peers.New(peers.Config{
 		Me: n.me, Name: n.name, Store: n.store, Log: n.log, Port: at.Port(), ListenHost: hostOf(cfg.Listen),
-		Interfaces: p.interfaces, Came: n.wakeUp, Heard: n.hearDisks, Looked: func() { n.wentRound(&n.rounds.peers) },
+		Interfaces: p.interfaces, Came: n.wakeUp, Heard: n.source.NoticeDisks, Looked: func() { n.wentRound(&n.rounds.peers) },
 	})
 	if err := n.load(); err != nil {
 		return nil, err
@@ -124,16 +137,20 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.net = endpoint
 	n.peers.Connect(endpoint)
 	n.pools.Me, n.pools.StateDir = n.me.String(), cfg.StateDir
-	n.pools.Ready, n.pools.Meant, n.pools.Moved = n.settlePool, n.poolsMeant, n.wakeUp
+	n.pools.Ready, n.pools.Meant, n.pools.Moved = n.target.SettlePool, n.poolsMeant, n.wakeUp
 	n.control = control.NewServer(control.Options{Appliance: n.name, Now: time.Now, Log: cfg.Log})
 	n.api = api.New(api.Engine{
 		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Rename: func(name string) { n.title.Store(&name) }, Store: n.store, Pools: n.pools, Wanted: cfg.Pools,
 		Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits, Members: n.members, Peers: n.peers, Net: n.net, Events: n.events,
-		Log: n.log, WakeUp: n.wakeUp, MayTakeBack: n.mayTakeBack, Preview: n.preview, Now: n.now, Zone: cfg.Zone, Noted: n.noted, Limitations: n.limitations,
+		Log: n.log, WakeUp: n.wakeUp, MayTakeBack: n.source.MayTakeBack, Preview: n.source.Preview, Now: n.now, Zone: cfg.Zone, Noted: n.noted, Limitations: n.limitations,
 		StreamVersion: n.streamVersion, Build: cfg.Version, Started: n.started,
 	})
+	n.services = n.api.Services()
+	n.source.Env, n.source.Inventory = n.services.Env, n.services.Inventory
+	n.target.Env, n.target.Expected = n.services.Env, n.services.Recovery.Expected
+	n.services.Inventory.Load()
 	n.api.Routes(n.control)
-	n.alerts = &alert.Teller{Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Conditions: n.api.Conditions, Store: n.store, Log: cfg.Log}
+	n.alerts = &alert.Teller{Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Conditions: n.services.Monitor.Conditions, Store: n.store, Log: cfg.Log}
 	control.Handle(n.control, control.RouteAlertTest, func(ctx context.Context, _ control.None) ([]string, error) { return n.alerts.Test(ctx) })
 	n.metrics = metrics.New(n.api.Status)
 	control.Handle(n.control, control.RouteMetrics, func(ctx context.Context, _ control.None) (string, error) { return n.metrics.Text(ctx) })
@@ -187,7 +204,7 @@ func (n *Node) load() error {
 
 // run serves until ctx is done. It ends when everything it started has ended.
 func (n *Node) run(ctx context.Context) error {
-	if err := n.recover(); err != nil {
+	if err := n.source.Recover(); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
 	n.pools.Scan(ctx)
@@ -208,12 +225,12 @@ func (n *Node) run(ctx context.Context) error {
 func (n *Node) work(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
-		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.schedule, n.keepWritten, n.api.RunOperations,
-		n.regularly(time.Minute, "conditions", n.api.CheckConditions),
+		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.source.Schedule, n.keepWritten, n.services.Operations.Run,
+		n.regularly(monitor.Interval, "conditions", n.services.Monitor.Poll),
 		n.regularly(time.Minute, "state", n.store.Compact),
-		n.regularly(api.LagInterval, "lags", n.api.NoteLags),
+		n.regularly(api.LagInterval, "lags", n.services.Monitor.NoteLags),
 		n.regularly(time.Minute, "alerts", n.alerts.Tell),
-		n.regularly(time.Minute, "verification", n.api.VerifyDue),
+		n.regularly(time.Minute, "verification", n.services.Verify.StartDue),
 		n.regularly(time.Hour, "history", func(context.Context) error { return n.store.TrimRuns(runsKept) }),
 	} {
 		g.Go(func() error { return part(ctx) })
@@ -293,4 +310,23 @@ func (n *Node) wentRound(loop *atomic.Bool) {
 		}
 	}
 	n.cfg.Alive(fmt.Sprintf("%s: %d runs, %d of %d other appliances online", n.name(), len(n.runs.All()), online, len(others)))
+}
+
+// poolsMeant lists the file systems that tasks and grants are about.
+func (n *Node) poolsMeant() (meant []pools.Meant) {
+	err := n.store.View(func(tx *state.Tx) error {
+		tasks, err := tx.Tasks()
+		for _, t := range tasks {
+			meant = append(meant, pools.Meant{Name: t.PoolName, ID: t.Pool})
+		}
+		grants, grantsErr := tx.Grants()
+		for _, g := range grants {
+			meant = append(meant, pools.Meant{Name: g.PoolName, ID: g.Pool})
+		}
+		return errors.Join(err, grantsErr)
+	})
+	if err != nil {
+		n.log.Error("tasks and grants not read", "err", err)
+	}
+	return meant
 }

@@ -38,7 +38,7 @@ func TestAWindowPausesARunThatGoesOnWhenItOpens(t *testing.T) {
 		a.wantState(task, control.StateSending, "")
 		time.Sleep(40 * time.Second)
 		a.wantState(task, control.StatePaused, "until 00:03")
-		if w := a.overview().Warnings; len(w) != 0 {
+		if w := a.overview().Warnings; !onlyPending(w) {
 			t.Errorf("warnings: %+v", w)
 		}
 		for _, m := range f.nodes {
@@ -179,7 +179,7 @@ func TestABusyTargetIsAskedAgainSoon(t *testing.T) {
 		if got := len(last.snapshots()); got > 1 {
 			t.Errorf("%d source snapshots", got)
 		}
-		if w := last.overview().Warnings; len(w) != 0 {
+		if w := last.overview().Warnings; !onlyPending(w) {
 			t.Errorf("warnings: %+v", w)
 		}
 		time.Sleep(3 * time.Minute)

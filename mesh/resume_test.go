@@ -1,14 +1,10 @@
 package mesh
 
 import (
-	"errors"
 	"testing"
 	"time"
 
-	"btrmesh/btrfs/sendstream"
 	"btrmesh/state"
-	"btrmesh/state/task"
-	"btrmesh/stream"
 )
 
 func TestTheSnapshotOfACutRunOutlivesTriesThatFail(t *testing.T) {
@@ -27,23 +23,4 @@ func TestTheSnapshotOfACutRunOutlivesTriesThatFail(t *testing.T) {
 			a.t.Errorf("snapshot %s was sent, %s had been begun", newest.Snapshot, begun)
 		}
 	})
-}
-
-func TestOnlyResumesThatBroughtNothingCountAsStalled(t *testing.T) {
-	broken := errors.New("input/output error")
-	for name, c := range map[string]struct {
-		rec  state.Run
-		err  error
-		want uint32
-	}{
-		"the target is off":             {state.Run{State: state.Planned}, &stream.UnreachableError{}, 3},
-		"the line was cut":              {state.Run{Record: task.Record{ResumedBytes: 5, AppliedBytes: 5}, State: state.Sending}, stream.ErrLost, 3},
-		"it came further":               {state.Run{Record: task.Record{ResumedBytes: 5, AppliedBytes: 6}, State: state.Sending}, broken, 0},
-		"it did not":                    {state.Run{Record: task.Record{ResumedBytes: 5, AppliedBytes: 5}, State: state.Sending}, broken, 4},
-		"it is not the one that it was": {state.Run{Record: task.Record{ResumedBytes: 5}, State: state.Sending}, sendstream.ErrDiverged, 255},
-	} {
-		if got := stalled(3, c.rec, c.err); got != c.want {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
-		}
-	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/source"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -64,8 +65,8 @@ func TestAtMostTwoRunsGoToOneTargetAtOnce(t *testing.T) {
 			t.Errorf("%s is %s: %q", tasks[3], got.State, got.Reason)
 		}
 		time.Sleep(20 * time.Second)
-		if got := a.volume.atOnce(); got != maxPerPeer {
-			t.Errorf("%d runs at once, want %d", got, maxPerPeer)
+		if got := a.volume.atOnce(); got != source.MaxPerPeer {
+			t.Errorf("%d runs at once, want %d", got, source.MaxPerPeer)
 		}
 		for i := range tasks {
 			b.holds(a, fmt.Sprintf("share%d", i))
@@ -87,8 +88,8 @@ func TestAtMostThreeRunsComeFromOnePoolAtOnce(t *testing.T) {
 			}
 		}
 		time.Sleep(20 * time.Second)
-		if got := a.volume.atOnce(); got != maxPerPool {
-			t.Errorf("%d runs at once, want %d", got, maxPerPool)
+		if got := a.volume.atOnce(); got != source.MaxPerPool {
+			t.Errorf("%d runs at once, want %d", got, source.MaxPerPool)
 		}
 		for i, to := range f.nodes[1:] {
 			for j := range 2 {

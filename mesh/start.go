@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -253,4 +254,27 @@ func tellMended(log *slog.Logger, m state.Mended) {
 		log.Warn("the state is repaired; bases of tasks are found on the disks", api.EventKey, "state.repaired",
 			"tasks", m.Restored.Tasks, "grants", m.Restored.Grants, "records", m.Restored.Records)
 	}
+}
+
+// identify makes or checks the record of whose state there is in dir.
+func identify(store *state.Store, dir string, id certs.ID, name string) error {
+	return store.Update(func(tx *state.Tx) error {
+		rec, err := tx.Appliance()
+		if err != nil {
+			return err
+		}
+		if rec.ID.IsZero() {
+			rec = state.Appliance{ID: id, Created: time.Now().UTC()}
+		}
+		if rec.ID != id {
+			return control.Fail(control.CodeForeignState, "dir", dir, "owner", rec.ID.Short(), "here", id.Short())
+		}
+		if name == "" && rec.Name == "" {
+			rec.Name = "nas-" + strings.ToLower(id.Short()) // until the host has a name
+		}
+		if name != "" && name != rec.Given {
+			rec.Name, rec.Given = name, name // else a name given by command since would not last
+		}
+		return tx.PutAppliance(rec)
+	})
 }

@@ -35,17 +35,24 @@ func TestRestoreTask_InterruptedRestoreDoesNotAnswerAnother(t *testing.T) {
 
 func TestRestoreTask_ReadsFromThePoolOfTheTask(t *testing.T) {
 	pairWithTask(t, 3600, func(_ *fleet, a, b *member, _ string) {
-		b.halt()
-		b.usb = newVolume(btrfstest.NewFake("usb"))
-		b.start()
-		time.Sleep(20 * time.Second)
-		_, err := b.AllowPool(b.ctx(), control.AllowPool{Pool: "usb", Appliance: a.name})
-		b.check(err)
 		a.write("photos", map[string]string{"one": "newer"})
-		task := a.addWith(control.AddTask{Share: "photos", To: b.name, Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600}})
-		time.Sleep(5 * time.Second)
+		task := a.addToSecondPool(b)
 		a.replaceDisk()
 		a.check(a.back(control.RestoreTask{Task: task, As: "photos"}))
 		a.wantFile("photos", "one", "newer")
 	})
+}
+
+// addToSecondPool gives b the pool "usb" and replicates photos to it.
+func (m *member) addToSecondPool(b *member) string {
+	m.t.Helper()
+	b.halt()
+	b.usb = newVolume(btrfstest.NewFake("usb"))
+	b.start()
+	time.Sleep(20 * time.Second)
+	_, err := b.AllowPool(b.ctx(), control.AllowPool{Pool: "usb", Appliance: m.name})
+	b.check(err)
+	task := m.addWith(control.AddTask{Share: "photos", To: b.name, Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600}})
+	time.Sleep(5 * time.Second)
+	return task
 }

@@ -20,7 +20,7 @@ const writeDownEvery = 6 * time.Hour
 // more.
 func (n *Node) keepWritten(ctx context.Context) error {
 	write := func() {
-		if err := n.store.Update(n.writeDown); err != nil {
+		if err := errors.Join(n.store.Update(n.writeDown), n.services.Inventory.Save()); err != nil {
 			n.log.Warn("what was seen last is not written down", "err", err)
 		}
 	}

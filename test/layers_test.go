@@ -18,46 +18,74 @@ import (
 // layers says which of our packages each package may import. A package that is
 // not listed fails the test: a new one has to state its place first.
 var layers = map[string][]string{
-	"cmd/btrmesh/demo":      {"btrfs", "btrfs/image", "mesh/control", "mesh/say"},
-	"cmd/btrmesh":           {"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/say", "stream", "stream/transfer", "stream/wire"},
-	"mesh":                  {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/hook", "mesh/internal/binding", "mesh/member", "mesh/metrics", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/web", "state", "state/task", "stream", "stream/transfer", "stream/wire"},
-	"mesh/alert":            {"mesh/control", "mesh/plan", "state"},
-	"mesh/api":              {"btrfs", "btrfs/digest", "btrfs/receive", "certs", "mesh/control", "mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/control":          {"btrfs", "certs", "state/task"},
-	"mesh/discover":         {"certs"},
-	"mesh/gossip":           {"certs"},
-	"mesh/internal/binding": {"btrfs", "mesh/pools", "mesh/runs", "state"},
-	"mesh/hook":             {},
-	"mesh/metrics":          {"mesh/api", "mesh/control", "state", "state/task", "stream/wire"},
-	"mesh/member":           {"certs", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/peers":            {"certs", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/member", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/plan":             {"btrfs", "certs", "mesh/control"},
-	"mesh/pools":            {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "stream", "stream/transfer", "stream/wire"},
-	"mesh/runs":             {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "mesh/hook", "mesh/plan", "mesh/pools", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/say":              {"mesh/control"},
-	"mesh/web":              {"mesh/api", "mesh/control", "mesh/say", "state"},
-	"stream":                {"btrfs", "certs", "stream/transfer", "stream/wire"},
-	"stream/transfer":       {"stream/wire"},
-	"stream/wire":           {"btrfs", "certs"},
-	"state":                 {"btrfs", "certs", "state/task"},
-	"state/task":            {},
-	"certs":                 {},
-	"internal/shell":        {},
-	"btrfs":                 {"btrfs/sendstream"},
-	"btrfs/sendstream":      {},
-	"btrfs/digest":          {"btrfs"},
-	"btrfs/image":           {},
-	"btrfs/receive":         {"btrfs", "btrfs/sendstream"},
-	"btrfs/btrfstest":       {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream"},
-	"test/bench":            {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/shaper"},
-	"test/journal":          {},
-	"test/shaper":           {},
-	"test":                  {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "test/journal", "test/shaper"},
+	"cmd/btrmesh/demo": {"btrfs", "btrfs/image", "mesh/control", "mesh/say"},
+	"cmd/btrmesh":      {"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/say", "stream", "stream/transfer", "stream/wire"},
+	"mesh":             {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/hook", "mesh/member", "mesh/metrics", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/web", "state", "state/task", "stream", "stream/transfer", "stream/wire"},
+	"mesh/alert":       {"mesh/control", "mesh/plan", "state"},
+	"mesh/api":         {"btrfs", "btrfs/digest", "btrfs/receive", "certs", "mesh/control", "mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state", "stream", "stream/transfer", "stream/wire"},
+	"mesh/control":     {"btrfs", "certs", "state/task"},
+	"mesh/discover":    {"certs"},
+	"mesh/gossip":      {"certs"},
+	"mesh/hook":        {},
+	"mesh/metrics":     {"mesh/api", "mesh/control", "state", "state/task", "stream/wire"},
+	"mesh/member":      {"certs", "state", "stream", "stream/transfer", "stream/wire"},
+	"mesh/peers":       {"certs", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/member", "state", "stream", "stream/transfer", "stream/wire"},
+	"mesh/plan":        {"btrfs", "certs", "mesh/control"},
+	"mesh/pools":       {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "stream", "stream/transfer", "stream/wire"},
+	"mesh/runs":        {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "mesh/hook", "mesh/plan", "mesh/pools", "state", "stream", "stream/transfer", "stream/wire"},
+	"mesh/say":         {"mesh/control"},
+	"mesh/web":         {"mesh/api", "mesh/control", "mesh/say", "state"},
+	"stream":           {"btrfs", "certs", "stream/transfer", "stream/wire"},
+	"stream/transfer":  {"stream/wire"},
+	"stream/wire":      {"btrfs", "certs"},
+	"state":            {"btrfs", "certs", "state/task"},
+	"state/task":       {},
+	"certs":            {},
+	"internal/shell":   {},
+	"btrfs":            {"btrfs/sendstream"},
+	"btrfs/sendstream": {},
+	"btrfs/digest":     {"btrfs"},
+	"btrfs/image":      {},
+	"btrfs/receive":    {"btrfs", "btrfs/sendstream"},
+	"btrfs/btrfstest":  {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream"},
+	"test/bench":       {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/shaper"},
+	"test/journal":     {},
+	"test/shaper":      {},
+	"test":             {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "test/journal", "test/shaper"},
 
 	"test/internal/formats": {},
 
 	"cmd/btrmesh/internal/conf":   {"mesh/alert", "mesh/plan"},
 	"cmd/btrmesh/internal/unpack": {"btrfs", "btrfs/receive", "btrfs/sendstream"},
+}
+
+// serviceOrder lists the packages in mesh/internal from the bottom up. Each may import
+// those before it and the foundation. None may import mesh/api.
+var serviceOrder = []string{
+	"seq", "lifecycle", "protocol", "binding", "operation", "env", "remote", "inventory", "health",
+	"source", "target", "view", "verify", "tasks", "recovery", "monitor", "services",
+}
+
+var foundation = []string{
+	"btrfs", "btrfs/digest", "btrfs/receive", "btrfs/sendstream", "certs", "state", "state/task",
+	"stream", "stream/transfer", "stream/wire",
+	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say",
+}
+
+// allowedImports returns the packages that a package may import, or false if it has no place.
+func allowedImports(name string) (allowed []string, known bool) {
+	allowed, known = layers[name]
+	var below []string
+	if i := slices.Index(serviceOrder, strings.TrimPrefix(name, "mesh/internal/")); i >= 0 {
+		allowed, known, below = foundation, true, serviceOrder[:i]
+	} else if slices.Contains([]string{"mesh", "mesh/api", "mesh/metrics", "mesh/web"}, name) {
+		below = serviceOrder
+	}
+	allowed = slices.Clone(allowed)
+	for _, service := range below {
+		allowed = append(allowed, "mesh/internal/"+service)
+	}
+	return allowed, known
 }
 
 // identifiers lists, for packages that may know another one by its identifiers
@@ -123,7 +151,7 @@ func packages(t *testing.T) []listed {
 
 func TestLayers(t *testing.T) {
 	for _, p := range packages(t) {
-		allowed, known := layers[p.name()]
+		allowed, known := allowedImports(p.name())
 		if !known {
 			t.Errorf("package %s has no line in the layer table", p.name())
 			continue

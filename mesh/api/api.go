@@ -2,17 +2,17 @@ package api
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"runtime"
 	"runtime/pprof"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/monitor"
+	"btrmesh/mesh/internal/services"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -54,26 +54,29 @@ type Engine struct {
 	Preview func(context.Context, state.Task) (runs.Preview, error) // of the first run of a new task
 }
 
-// API answers the local API, with one method per route, and what members ask of each
-// other. Safe for concurrent use.
+// API has one method per route of the local API. Each resolves names, calls a
+// service and formats the answer. It is safe for concurrent use.
 type API struct {
 	Engine
-	Memory     memory
-	watched    watched
-	told       watched // of watched, and the late tasks: what events were told about
-	operations *operations
-	awaited    sync.Map // keys of type awaited
-	lags       lags
-	readers    atomic.Uint64 // of snapshots so far
-	reading    atomic.Int64  // now
+	Memory memory
+
+	svc *services.Set
 }
 
-func New(of Engine) *API {
-	return &API{
-		Engine: of, lags: lags{of: map[string][]float64{}},
-		operations: &operations{begun: make(chan func(context.Context)), known: map[string]*operation{}},
+// New returns the API of an appliance.
+func New(e Engine) *API {
+	shared := &env.Env{
+		Me: e.Me, Name: e.Name, Build: e.Build, Started: e.Started, StreamVersion: e.StreamVersion,
+		Store: e.Store, Pools: e.Pools, Runs: e.Runs, Steps: e.Steps, Fresh: e.Fresh, Limits: e.Limits,
+		Members: e.Members, Peers: e.Peers, Net: e.Net, Log: e.Log, WakeUp: e.WakeUp, Now: e.Now, Zone: e.Zone,
 	}
+	sender := services.Sender{Preview: e.Preview, MayTakeBack: e.MayTakeBack}
+	machine := monitor.Config{StateDir: e.StateDir, Wanted: e.Wanted, Limitations: e.Limitations, Noted: e.Noted}
+	return &API{Engine: e, svc: services.New(shared, sender, machine)}
 }
+
+// Services returns the services behind a, for package mesh to run.
+func (a *API) Services() *services.Set { return a.svc }
 
 // Routes registers the whole API in one table.
 func (a *API) Routes(s *control.Server) {
@@ -152,7 +155,7 @@ func goroutines(context.Context, control.None) (string, error) {
 // Service switches the replication service, which is kept in the state.
 func (a *API) Service(_ context.Context, req control.SetService) (control.ServiceChange, error) {
 	change := control.ServiceChange{On: req.On}
-	err := a.change(req.DryRun, func(tx *state.Tx) error {
+	err := a.svc.Change(req.DryRun, func(tx *state.Tx) error {
 		return tx.ChangeAppliance(func(me *state.Appliance) {
 			change.Unchanged = me.ServiceOff == !req.On
 			me.ServiceOff = !req.On
@@ -172,43 +175,4 @@ func (a *API) Service(_ context.Context, req control.SetService) (control.Servic
 	return change, nil
 }
 
-// change runs fn in a transaction that a dry run gives up.
-func (a *API) change(dry bool, fn func(*state.Tx) error) error {
-	givenUp := errors.New("dry run")
-	err := a.Store.Update(func(tx *state.Tx) error {
-		if err := fn(tx); err != nil || !dry {
-			return err
-		}
-		return givenUp
-	})
-	if errors.Is(err, givenUp) {
-		return nil
-	}
-	return err
-}
-
 var onOff = map[bool]string{true: "on", false: "off"}
-
-// duplicates tells of a copied key of this appliance that nobody has settled, and of
-// others' that are in use now.
-func (a *API) duplicates() []control.Duplicate {
-	var list []control.Duplicate
-	if d, open := a.Members.Duplicate(); open {
-		list = append(list, control.Duplicate{Appliance: a.Name(), Self: true, Addresses: []string{d.Address}, HeardAt: d.Heard})
-	}
-	for _, m := range a.Peers.Others() {
-		if machines := a.Members.Duplicates(m.ID); len(machines) > 0 {
-			duplicate := control.Duplicate{Appliance: m.Name, HeardAt: a.Peers.Get(m.ID).Seen}
-			for _, one := range machines {
-				duplicate.Addresses = append(duplicate.Addresses, one.Address)
-			}
-			list = append(list, duplicate)
-		}
-	}
-	return list
-}
-
-func (a *API) serviceOn() (bool, error) {
-	me, err := state.Read(a.Store, (*state.Tx).Appliance)
-	return !me.ServiceOff, err
-}

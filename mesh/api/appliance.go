@@ -3,18 +3,14 @@ package api
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/peers"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -23,81 +19,11 @@ import (
 // Appliances lists the mesh as this appliance sees it, itself first; with All
 // also those that were removed.
 func (a *API) Appliances(_ context.Context, req control.AppliancesRequest) ([]control.Appliance, error) {
-	u, err := state.Read(a.Store, usesOf)
-	list := []control.Appliance{a.self(u)}
-	for _, m := range a.Peers.Others() {
-		list = append(list, a.appliance(m, u))
-	}
+	list, err := a.svc.View.Appliances()
 	if req.All {
 		list = append(list, a.removedAppliances()...)
 	}
 	return list, err
-}
-
-// uses are what the state has about appliances.
-type uses struct {
-	peers    []state.Peer
-	tasks    []state.Task
-	replicas []state.Replica
-	grants   []state.Grant
-}
-
-func usesOf(tx *state.Tx) (u uses, err error) {
-	var errs [4]error
-	u.peers, errs[0] = tx.Peers()
-	u.tasks, errs[1] = tx.Tasks()
-	u.replicas, errs[2] = tx.Replicas()
-	u.grants, errs[3] = tx.Grants()
-	return u, errors.Join(errs[:]...)
-}
-
-// ofPool tells whether a task sends from a pool, or somebody may write into it.
-func (u uses) ofPool(id btrfs.UUID) bool {
-	return slices.ContainsFunc(u.grants, func(g state.Grant) bool { return g.Pool == id }) ||
-		slices.ContainsFunc(u.tasks, func(t state.Task) bool { return t.Enabled && t.Pool == id })
-}
-
-// Address is where others find this appliance, without the port if it is the default one;
-// empty: on no network.
-func (a *API) Address() string {
-	if own := a.Peers.ListenAddresses(); len(own) > 0 {
-		return WithoutPort(own[0])
-	}
-	return ""
-}
-
-func (a *API) self(u uses) control.Appliance {
-	return control.Appliance{
-		Name: a.Name(), ID: a.Me.String(), Self: true, State: control.Online, Version: a.Build, Protocol: int64(wire.Protocol().Max), Address: a.Address(),
-		LastSeenAt: time.Now().UTC(), Sends: int64(len(u.tasks)), Receives: int64(len(u.replicas)), Removal: a.removal(a.Me),
-	}
-}
-
-func (a *API) appliance(m certs.Member, u uses) control.Appliance {
-	var p state.Peer
-	if i := slices.IndexFunc(u.peers, func(p state.Peer) bool { return p.ID == m.ID }); i >= 0 {
-		p = u.peers[i]
-	}
-	view := a.Peers.Get(m.ID)
-	shown := control.Appliance{
-		Name: m.Name, ID: m.ID.String(), State: control.Offline, Address: WithoutPort(cmp.Or(view.Address, p.LastAddress)),
-		Version: cmp.Or(m.Description.Version, p.Version), Protocol: int64(m.Description.ProtocolMax), LastSeenAt: p.LastSeen, PairedAt: m.Admitted, Removal: a.removal(m.ID),
-		Sends:    int64(len(keep(u.replicas, func(r state.Replica) bool { return r.Source == m.ID }))),
-		Receives: int64(len(keep(u.tasks, func(t state.Task) bool { return t.Target == m.ID }))),
-	}
-	if m.AdmittedBy.IsZero() { // the founder was never admitted: since this appliance was
-		shown.PairedAt = a.Members.Snapshot().Members[a.Me].Admitted
-	}
-	if view.Seen.After(p.LastSeen) {
-		shown.LastSeenAt = view.Seen.UTC()
-	}
-	if view.Online {
-		shown.State, shown.RTTSeconds, shown.Transport = control.Online, new(view.RTT.Seconds()), transport[view.TCP]
-		if !view.Info.Time.IsZero() {
-			shown.ClockOffsetSeconds = new(view.Offset.Seconds())
-		}
-	}
-	return a.withProtocol(shown)
 }
 
 // removedAppliances lists those that are no members any more, by name.
@@ -106,28 +32,11 @@ func (a *API) removedAppliances() []control.Appliance {
 	var list []control.Appliance
 	for id := range now.Removed {
 		if !now.Has(id) {
-			list = append(list, control.Appliance{Name: now.Name(id), ID: id.String(), State: control.Removed, Removal: a.removal(id)})
+			list = append(list, control.Appliance{Name: now.Name(id), ID: id.String(), State: control.Removed, Removal: a.svc.View.Removal(id)})
 		}
 	}
 	slices.SortFunc(list, func(a, b control.Appliance) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	return list
-}
-
-// removal is how an appliance was removed; nil: nobody removed it.
-func (a *API) removal(id certs.ID) *control.Removal {
-	now := a.Members.Snapshot()
-	r, ok := now.Removed[id]
-	if !ok {
-		return nil
-	}
-	shown := &control.Removal{At: r.At, Reason: control.Reason(r.Reason.String()), Kept: r.Kept}
-	if r.Reason == 0 {
-		shown.Reason = control.ReasonRemoved
-	}
-	if len(r.By) > 0 {
-		shown.By = now.Name(r.By[0])
-	}
-	return shown
 }
 
 // ShowAppliance shows one appliance in full.
@@ -141,15 +50,15 @@ func (a *API) ShowAppliance(ctx context.Context, req control.ApplianceRequest) (
 	}
 	m := a.Members.Snapshot().Members[p.ID]
 	a.Peers.AskMembers(ctx, []certs.Member{m})
-	u, err := state.Read(a.Store, usesOf)
+	u, err := state.Read(a.Store, env.ReadUsage)
 	if !isRemoved {
-		shown = a.self(u)
+		shown = a.svc.View.Self(u)
 		if p.ID != a.Me {
-			shown = a.appliance(m, u)
+			shown = a.svc.View.Appliance(m, u)
 		}
 		a.fillAppliance(&shown, m, u)
 	}
-	shown.AddTasks = a.lostTasks(shown, u.replicas)
+	shown.AddTasks = a.lostTasks(shown, u.Replicas)
 	return shown, err
 }
 
@@ -179,14 +88,14 @@ func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (command
 }
 
 // fillAppliance adds what only appliance show tells.
-func (a *API) fillAppliance(shown *control.Appliance, m certs.Member, u uses) {
+func (a *API) fillAppliance(shown *control.Appliance, m certs.Member, u env.Usage) {
 	now := a.Members.Snapshot()
 	shown.Admitted = NamesOf(now.AdmittedBy(m.ID))
 	if !m.AdmittedBy.IsZero() {
 		shown.AdmittedBy = now.Name(m.AdmittedBy)
 	}
 	if shown.Self {
-		if on, err := a.serviceOn(); err == nil {
+		if on, err := a.svc.ServiceOn(); err == nil {
 			shown.ServiceOn = &on
 		}
 		for _, own := range a.Peers.ListenAddresses() {
@@ -194,19 +103,19 @@ func (a *API) fillAppliance(shown *control.Appliance, m certs.Member, u uses) {
 		}
 		return
 	}
-	for _, g := range u.grants {
+	for _, g := range u.Grants {
 		if g.Peer == m.ID {
-			shown.MayWrite = append(shown.MayWrite, control.PoolUse{Pool: g.PoolName, QuotaBytes: unlessZero(g.QuotaBytes)})
+			shown.MayWrite = append(shown.MayWrite, control.PoolUse{Pool: g.PoolName, QuotaBytes: view.UnlessZero(g.QuotaBytes)})
 		}
 	}
 	shown.Addresses = a.Peers.KnownAddresses(m.ID)
 	shown.Lanes = a.Peers.LanePolicy(m.ID).String()
-	shown.LimitBytesPerSecond = unlessZero(uint64(runs.BytesOf(a.Limits.Peer(m.ID).Limit())))
+	shown.LimitBytesPerSecond = view.UnlessZero(uint64(runs.BytesOf(a.Limits.Peer(m.ID).Limit())))
 	if info := a.Peers.Get(m.ID).Info; !info.Time.IsZero() {
 		shown.ServiceOn = &info.ServiceOn
 		for _, p := range info.Pools {
 			if p.Grant.Granted {
-				shown.MayReceive = append(shown.MayReceive, control.PoolUse{Pool: p.Name, QuotaBytes: unlessZero(p.Grant.Quota)})
+				shown.MayReceive = append(shown.MayReceive, control.PoolUse{Pool: p.Name, QuotaBytes: view.UnlessZero(p.Grant.Quota)})
 			}
 		}
 	}
@@ -229,7 +138,7 @@ func (a *API) Versions(ctx context.Context, _ control.None) ([]control.Appliance
 			v.State, v.AsOf = control.Offline, view.Seen.UTC()
 		}
 		if theirs, ok := a.Net.Incompatible(m.ID); ok {
-			v.State, v.Protocol, v.LeastProtocol = stateIncompatible, int64(theirs.Max), int64(theirs.Min)
+			v.State, v.Protocol, v.LeastProtocol = control.Incompatible, int64(theirs.Max), int64(theirs.Min)
 		}
 		list = append(list, v)
 	}
@@ -245,15 +154,6 @@ func (a *API) removedMeant(given string) (gone control.Appliance, id certs.ID, i
 		}
 	}
 	return gone, id, false
-}
-
-// WithoutPort leaves the default port out of an address for people.
-func WithoutPort(address string) string {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || port != strconv.Itoa(peers.DefaultPort) {
-		return address
-	}
-	return host
 }
 
 // findPeer returns what is remembered of the member, or of this appliance, that is meant by

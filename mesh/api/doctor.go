@@ -6,6 +6,9 @@ import (
 	"strings"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/monitor"
+	"btrmesh/mesh/internal/remote"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/peers"
 )
 
@@ -28,15 +31,16 @@ var checks = []check{
 	{name: "udp-buffers", look: lookAtBuffers},
 	{name: "clock", codes: []string{"clock."}, look: lookAtClock},
 	{name: "port", codes: []string{"address."}},
-	{name: "service", codes: []string{codeServiceOff}},
+	{name: "service", codes: []string{monitor.CodeServiceOff}},
 	{name: "members", codes: []string{"appliance.removed", "appliance.rejects", "appliance.duplicate", "removal."}},
 	{name: "reach", look: (*API).checkReach},
 	{name: "data", look: (*API).lookForData},
 	{name: "version", look: (*API).checkVersions},
-	{name: "grants", codes: []string{codeOf(control.CodeNotGranted), codeOf(control.CodePoolNotFound), codeOf(control.CodeQuotaExceeded)}},
-	{name: "base", codes: []string{codeOf(control.CodeNoCommonSnapshot), codeOf(control.CodeReplicaModified), codeOf(control.CodeReplicaPromoted)}},
+	{name: "grants", codes: []string{monitor.CodeOf(control.CodeNotGranted), monitor.CodeOf(control.CodePoolNotFound), monitor.CodeOf(control.CodeQuotaExceeded)}},
+	{name: "base", codes: []string{monitor.CodeOf(control.CodeNoCommonSnapshot), monitor.CodeOf(control.CodeReplicaModified), monitor.CodeOf(control.CodeReplicaPromoted)}},
 	{name: "late", codes: []string{"task."}},
 	{name: "replicas", codes: []string{"replica.", "restore."}},
+	{name: "protection"}, // see examine
 }
 
 // Doctor looks whether all is well, and says of each thing what it found. An appliance that is
@@ -52,7 +56,7 @@ func (a *API) Doctor(ctx context.Context, req control.DoctorRequest) ([]control.
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
-	theirs, err := fetch[control.Check](ctx, a, p.ID, SectionRequest{Section: sectionChecks})
+	theirs, err := remote.Fetch[control.Check](ctx, a.svc.Env, p.ID, remote.Request{Section: remote.Checks})
 	if err != nil {
 		return append(found, control.Check{Appliance: p.Name, Name: "all", Result: control.CheckSkip, Text: "it could not be asked."}), nil
 	}
@@ -89,14 +93,17 @@ func (a *API) examine(ctx context.Context, req control.DoctorRequest) ([]control
 	if err != nil {
 		return nil, err
 	}
-	others := keep(st.Appliances, func(p control.Appliance) bool { return !p.Self })
+	others := seq.Filter(st.Appliances, func(p control.Appliance) bool { return !p.Self })
 	found := []control.Check{}
 	for _, c := range checks {
 		belongs := func(k control.Condition) bool {
 			return slices.ContainsFunc(c.codes, func(code string) bool { return strings.HasPrefix(k.Code, code) })
 		}
-		own := keep(st.Warnings, belongs)
+		own := seq.Filter(st.Warnings, belongs)
 		st.Warnings = slices.DeleteFunc(st.Warnings, belongs)
+		if c.name == "protection" {
+			own = protectionFindings(st)
+		}
 		if asked(req, c.name) {
 			found = append(found, c.make(ctx, a, own, others)...)
 		}
@@ -117,4 +124,15 @@ func (c check) make(ctx context.Context, a *API, list []control.Condition, other
 		found = append(found, control.Check{Name: c.name, Result: result, Text: one.Text, Fixes: one.Hints})
 	}
 	return found
+}
+
+// protectionFindings returns the headline, unless all shares are safe, and the warnings about single shares.
+func protectionFindings(st control.Status) []control.Condition {
+	if st.Verdict.Level != control.Degraded && st.Verdict.Level != control.Critical {
+		return nil
+	}
+	headline := control.Condition{Level: st.Verdict.Level, Text: st.Verdict.Text + ".", Hints: []string{"btrmesh status"}}
+	return append([]control.Condition{headline}, seq.Filter(st.Warnings, func(c control.Condition) bool {
+		return strings.HasPrefix(c.Code, "share.") && c.Level != control.Note
+	})...)
 }

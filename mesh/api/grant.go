@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -15,8 +18,8 @@ import (
 
 func (a *API) grant(g state.Grant, used uint64) control.Grant {
 	return control.Grant{
-		Appliance: a.Peers.NameOf(g.Peer), QuotaBytes: unlessZero(g.QuotaBytes), UsedBytes: bytesOf(used), Shares: g.Shares, GivenAt: g.Given,
-		MinKeepSeconds: unlessZero(uint64(g.MinKeep / time.Second)),
+		Appliance: a.Peers.NameOf(g.Peer), QuotaBytes: view.UnlessZero(g.QuotaBytes), UsedBytes: view.Bytes(used), Shares: g.Shares, GivenAt: g.Given,
+		MinKeepSeconds: view.UnlessZero(uint64(g.MinKeep / time.Second)),
 	}
 }
 
@@ -40,7 +43,7 @@ func (a *API) AllowPool(ctx context.Context, req control.AllowPool) (control.Gra
 		return control.GrantChange{}, control.Usage("quota and keep cannot be negative.")
 	}
 	change := control.GrantChange{Pool: pool.Name}
-	err = a.change(req.DryRun, func(tx *state.Tx) error {
+	err = a.svc.Change(req.DryRun, func(tx *state.Tx) error {
 		peer, err := a.otherPeer(tx, req.Appliance)
 		if err != nil {
 			return err
@@ -74,7 +77,7 @@ func (a *API) DenyPool(ctx context.Context, req control.DenyPool) (control.Grant
 	}
 	change := control.GrantChange{Pool: pool.Name}
 	var peer state.Peer
-	err = a.change(req.DryRun, func(tx *state.Tx) error {
+	err = a.svc.Change(req.DryRun, func(tx *state.Tx) error {
 		if peer, err = a.otherPeer(tx, req.Appliance); err != nil {
 			return err
 		}
@@ -95,8 +98,8 @@ func (a *API) DenyPool(ctx context.Context, req control.DenyPool) (control.Grant
 			return r.Side == state.Receive && r.Peer == peer.ID && r.Pool == pool.Name
 		}, runs.ErrDenied))
 	}
-	replicas, err := a.replicas(ctx)
-	change.Replicas = int64(len(keep(replicas, func(r foundReplica) bool { return r.from == peer.ID && r.pool.UUID == pool.UUID })))
+	replicas, err := a.svc.Inventory.Replicas(ctx)
+	change.Replicas = int64(len(seq.Filter(replicas, func(r inventory.Replica) bool { return r.ID.Source == peer.ID && r.Pool.UUID == pool.UUID })))
 	if change.Plan = req.Would("no longer let %s write into %s", peer.Name, pool.Name); !req.DryRun {
 		a.Log.Info("grant withdrawn", "event", "grant.withdrawn", "peer", peer.Name, "pool", pool.Name)
 	}

@@ -8,6 +8,8 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -25,7 +27,7 @@ func (a *API) RenameAppliance(_ context.Context, req control.RenameAppliance) (c
 		return change, control.Fail(control.CodeNameTaken, "name", req.Name)
 	}
 	change.Plan = req.Would("rename %s to %s", change.Old, req.Name)
-	err := a.change(req.DryRun, func(tx *state.Tx) error {
+	err := a.svc.Change(req.DryRun, func(tx *state.Tx) error {
 		return tx.ChangeAppliance(func(me *state.Appliance) { me.Name = req.Name })
 	})
 	if err != nil || req.DryRun {
@@ -44,7 +46,7 @@ func (a *API) ChangeAddress(_ context.Context, req control.ChangeAddress) (contr
 	}
 	change := control.AddressChange{Address: address, Removed: req.Remove}
 	var peer state.Peer
-	err = a.change(req.DryRun, func(tx *state.Tx) (err error) {
+	err = a.svc.Change(req.DryRun, func(tx *state.Tx) (err error) {
 		if peer, err = a.otherPeer(tx, req.Appliance); err != nil {
 			return err
 		}
@@ -89,7 +91,7 @@ func (a *API) SetLanes(_ context.Context, req control.SetLanes) (control.LineCha
 
 // SetLimit bounds what goes to an appliance, runs under way included.
 func (a *API) SetLimit(_ context.Context, req control.SetLimit) (control.LineChange, error) {
-	if err := checkRate("limit", req.LimitBytesPerSecond); err != nil {
+	if err := tasks.CheckRate("limit", req.LimitBytesPerSecond); err != nil {
 		return control.LineChange{}, err
 	}
 	return a.changeLine(req.Appliance, req.Dry, func(p *state.Peer) string {
@@ -102,7 +104,7 @@ func (a *API) SetLimit(_ context.Context, req control.SetLimit) (control.LineCha
 // changeLine changes how data goes to an appliance; fn says in words what it did.
 func (a *API) changeLine(given string, dry control.Dry, fn func(*state.Peer) string) (change control.LineChange, err error) {
 	var p state.Peer
-	err = a.change(dry.DryRun, func(tx *state.Tx) (err error) {
+	err = a.svc.Change(dry.DryRun, func(tx *state.Tx) (err error) {
 		if p, err = a.otherPeer(tx, given); err != nil {
 			return err
 		}
@@ -116,28 +118,9 @@ func (a *API) changeLine(given string, dry control.Dry, fn func(*state.Peer) str
 	}
 	runs.SetRate(a.Limits.Peer(p.ID), p.LimitBytes)
 	going := slices.DeleteFunc(a.Runs.All(), func(r *runs.Run) bool { return r.Stored().Side != state.Send || r.Stored().Peer != p.ID })
-	change.Appliance, change.Lanes, change.LimitBytesPerSecond, change.Runs = p.Name, peers.LanesOf(p), unlessZero(uint64(p.LimitBytes)), int64(len(going))
+	change.Appliance, change.Lanes, change.LimitBytesPerSecond, change.Runs = p.Name, peers.LanesOf(p), view.UnlessZero(uint64(p.LimitBytes)), int64(len(going))
 	a.Log.Info("line changed", "peer", p.Name, "lanes", change.Lanes, "bytes_per_second", p.LimitBytes)
 	return change, nil
-}
-
-// askPeer calls do, which asks an appliance, for as long as a person waits for an answer. The
-// error is in an operator's words.
-func (a *API) askPeer(ctx context.Context, p state.Peer, do func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
-	defer cancel()
-	err := do(ctx)
-	if err == nil {
-		return nil
-	}
-	if ctx.Err() != nil {
-		gone := &stream.UnreachableError{Peer: p.ID}
-		for _, at := range a.Peers.Addresses(p.ID) {
-			gone.Tried = append(gone.Tried, stream.Attempt{Addr: at, Why: "timeout " + control.Duration(peers.AskTimeout)})
-		}
-		err = gone
-	}
-	return runs.Explainer{Here: a.Name(), There: p.Name}.Explain(err)
 }
 
 // Ping asks an appliance once and measures the way.
@@ -147,12 +130,12 @@ func (a *API) Ping(ctx context.Context, req control.ApplianceRequest) (control.P
 		return control.Ping{}, err
 	}
 	var pong stream.Pong
-	err = a.askPeer(ctx, p, func(ctx context.Context) (err error) {
+	err = a.svc.AskPeer(ctx, p, func(ctx context.Context) (err error) {
 		pong, err = a.Net.Ping(ctx, p.ID)
 		return err
 	})
 	return control.Ping{
-		Appliance: p.Name, ID: p.ID.String(), Address: pong.Addr, Transport: transport[pong.TCP], RTTSeconds: pong.RTT.Seconds(),
+		Appliance: p.Name, ID: p.ID.String(), Address: pong.Addr, Transport: view.Transport(pong.TCP), RTTSeconds: pong.RTT.Seconds(),
 	}, err
 }
 
@@ -187,9 +170,6 @@ func (a *API) Throughput(ctx context.Context, req control.ApplianceRequest) (con
 	result.Use, result.Reason = kind.String(), why
 	return result, err
 }
-
-// transport names what a connection goes over, by whether that is TCP.
-var transport = map[bool]string{true: control.TCP, false: control.UDP}
 
 func CheckName(name string) error {
 	if err := certs.CheckName(name); err != nil {

@@ -13,13 +13,17 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/discover"
-	membership "btrmesh/mesh/member" // the tests here have a type called member
+	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/view"
+	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
+
+// the tests here have a type called member
 
 // The life of an invite, unless a person says another, and its bounds.
 const (
@@ -67,7 +71,7 @@ func (a *API) pairingGrant(ctx context.Context, pool string, quota int64) (state
 func (a *API) shownInvite(rec state.Invite) control.Invite {
 	shown := control.Invite{
 		Number: rec.Number, Appliance: a.Name(), ApplianceID: a.Me.String(), Address: a.Address(), CreatedAt: rec.Created, ExpiresAt: rec.Expires,
-		ReceiveInto: rec.Grant.PoolName, QuotaBytes: unlessZero(rec.Grant.QuotaBytes), State: inviteState(rec, a.Now()),
+		ReceiveInto: rec.Grant.PoolName, QuotaBytes: view.UnlessZero(rec.Grant.QuotaBytes), State: inviteState(rec, a.Now()),
 	}
 	if !rec.UsedBy.IsZero() {
 		shown.UsedBy = &control.Joiner{Name: a.Peers.NameOf(rec.UsedBy), ID: rec.UsedBy.String(), Address: rec.UsedFrom, At: rec.UsedAt}
@@ -103,7 +107,7 @@ func (a *API) Invites(context.Context, control.None) ([]control.Invite, error) {
 // FollowInvite tells of an invite each time its state changes, until it is over.
 func (a *API) FollowInvite(ctx context.Context, req control.InviteRequest, send func(control.Invite) error) error {
 	last := ""
-	return poll(ctx, a.Runs.Turned, func() (bool, error) {
+	return operation.Poll(ctx, a.Runs.Turned, func() (bool, error) {
 		shown, err := a.InviteNumber(req.Number)
 		if err != nil {
 			return false, err
@@ -259,7 +263,7 @@ func (a *API) Discover(ctx context.Context, req control.DiscoverRequest) ([]cont
 	own := a.Members.Snapshot().Mesh
 	list := []control.Discovered{}
 	for _, f := range found {
-		one := control.Discovered{Name: f.Name, ID: f.ID.String(), Address: WithoutPort(f.Addr.String()), Mesh: control.AnotherMesh}
+		one := control.Discovered{Name: f.Name, ID: f.ID.String(), Address: view.WithoutPort(f.Addr.String()), Mesh: control.AnotherMesh}
 		if f.Mesh == "" {
 			one.Mesh = control.NoMesh
 		} else if !own.IsZero() && f.Mesh == own.Short() {

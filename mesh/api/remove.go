@@ -6,6 +6,8 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
@@ -39,7 +41,7 @@ func (a *API) RemoveAppliance(_ context.Context, req control.RemoveAppliance) (c
 		change.Plan.Removal, err = a.removalPreview(gone, change)
 		return change, err
 	}
-	change.StoppedRuns = int64(len(keep(a.Runs.All(), func(r *runs.Run) bool { return slices.Contains(gone, r.Record().Peer) })))
+	change.StoppedRuns = int64(len(seq.Filter(a.Runs.All(), func(r *runs.Run) bool { return slices.Contains(gone, r.Record().Peer) })))
 	a.Log.Warn("appliance removed", "event", "appliance.removed", "peer", p.Name, "id", p.ID.Short(), "lost", req.Lost, "also", change.Also)
 	return change, a.Members.Remove(req.Lost, gone...)
 }
@@ -75,13 +77,13 @@ func (a *API) removalPreview(gone []certs.ID, change control.MemberChange) (*con
 		}
 	}
 	slices.Sort(p.Members)
-	u, err := state.Read(a.Store, usesOf)
-	for _, t := range u.tasks {
+	u, err := state.Read(a.Store, env.ReadUsage)
+	for _, t := range u.Tasks {
 		if slices.Contains(gone, t.Target) {
 			p.Tasks = append(p.Tasks, t.Name)
 		}
 	}
-	for _, r := range u.replicas {
+	for _, r := range u.Replicas {
 		if slices.Contains(gone, r.Source) {
 			p.Replicas = append(p.Replicas, r.Share+"@"+now.Name(r.Source))
 		}
@@ -115,23 +117,4 @@ func (a *API) KeepAppliance(_ context.Context, req control.KeepAppliance) (contr
 	}
 	a.Log.Warn("appliance kept", "event", "appliance.kept", "peer", p.Name, "id", p.ID.Short())
 	return change, a.Members.Keep(p.ID)
-}
-
-// HeldRemovals lists what waits for a person here, by who signed it.
-func (a *API) HeldRemovals() []control.HeldRemoval {
-	now := a.Members.Snapshot()
-	var list []control.HeldRemoval
-	for _, r := range now.Held() {
-		revoke, _ := r.Revoke()
-		by, subject := now.Name(r.Issuer()), now.Name(revoke.Subject)
-		i := slices.IndexFunc(list, func(h control.HeldRemoval) bool { return h.By == by })
-		if i < 0 {
-			i, list = len(list), append(list, control.HeldRemoval{By: by, Members: int64(len(now.Members)), Since: r.At()})
-		}
-		if !slices.Contains(list[i].Subjects, subject) {
-			list[i].Subjects = append(list[i].Subjects, subject)
-			slices.Sort(list[i].Subjects)
-		}
-	}
-	return list
 }

@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 )
@@ -27,7 +28,7 @@ type memory struct {
 
 type memoryKey struct {
 	peer    certs.ID
-	section section
+	section remote.Section
 }
 
 type told struct {
@@ -54,7 +55,7 @@ func (m *memory) Forget(peer certs.ID) {
 // overMesh lists something of this appliance, as here does, of another, or of all. mark notes
 // in an item whose it is, and as of when.
 func overMesh[T any](
-	ctx context.Context, a *API, whose control.Where, s section, here func(context.Context) ([]T, error), mark func(item *T, of string, at time.Time),
+	ctx context.Context, a *API, whose control.Where, s remote.Section, here func(context.Context) ([]T, error), mark func(item *T, of string, at time.Time),
 ) ([]T, error) {
 	p := state.Peer{ID: a.Me}
 	if whose.On != "" && !whose.All {
@@ -66,25 +67,25 @@ func overMesh[T any](
 	if p.ID == a.Me {
 		list, err := here(ctx)
 		if whose.All && err == nil {
-			list = append(list, survey(ctx, a, a.Peers.Others(), SectionRequest{Section: s}, mark)...)
+			list = append(list, survey(ctx, a, a.Peers.Others(), remote.Request{Section: s}, mark)...)
 		}
 		return list, err
 	}
 	if !a.Peers.Get(p.ID).Online { // it is tried before that is believed
-		_, err := a.infoOf(ctx, p)
+		_, err := a.svc.InfoOf(ctx, p)
 		if err == nil {
 			a.Peers.Change(p.ID, func(v *peers.View) { v.Online, v.Seen = true, time.Now() })
 		} else if a.Memory.get(memoryKey{p.ID, s}).at.IsZero() {
 			return nil, err // nothing is known of it at all
 		}
 	}
-	return survey(ctx, a, []certs.Member{a.Members.Snapshot().Members[p.ID]}, SectionRequest{Section: s}, mark), nil
+	return survey(ctx, a, []certs.Member{a.Members.Snapshot().Members[p.ID]}, remote.Request{Section: s}, mark), nil
 }
 
 // survey asks members for a section, all at once, and returns in their order what they
 // say, or said last; mark notes in each item whose it is, and as of when. Those who are
 // silent are noted in the answer made under ctx.
-func survey[T any](ctx context.Context, a *API, asked []certs.Member, req SectionRequest, mark func(item *T, of string, at time.Time)) []T {
+func survey[T any](ctx context.Context, a *API, asked []certs.Member, req remote.Request, mark func(item *T, of string, at time.Time)) []T {
 	ctx, cancel := context.WithTimeout(ctx, peers.SurveyTime)
 	defer cancel()
 	all := make([][]T, len(asked))
@@ -106,8 +107,11 @@ func survey[T any](ctx context.Context, a *API, asked []certs.Member, req Sectio
 
 // hear asks one member, unless it was asked a moment ago. Who is known to be offline is
 // not waited for: what it said earlier, at that time, has to do.
-func hear[T any](ctx context.Context, a *API, m certs.Member, req SectionRequest) (items []T, at time.Time) {
+func hear[T any](ctx context.Context, a *API, m certs.Member, req remote.Request) (items []T, at time.Time) {
 	why := control.Offline
+	if _, incompatible := a.Net.Incompatible(m.ID); incompatible {
+		why = "no common protocol"
+	}
 	if a.Peers.Get(m.ID).Online {
 		items, err := fresh[T](ctx, a, m.ID, req)
 		if err == nil {
@@ -126,9 +130,9 @@ func hear[T any](ctx context.Context, a *API, m certs.Member, req SectionRequest
 
 // fresh is what a member tells now, or told within viewAge. Runs are asked for with a
 // filter, so they are not remembered.
-func fresh[T any](ctx context.Context, a *API, peer certs.ID, req SectionRequest) ([]T, error) {
-	if req.Section == sectionHistory {
-		return fetch[T](ctx, a, peer, req)
+func fresh[T any](ctx context.Context, a *API, peer certs.ID, req remote.Request) ([]T, error) {
+	if req.Section == remote.History {
+		return remote.Fetch[T](ctx, a.svc.Env, peer, req)
 	}
 	key := memoryKey{peer, req.Section}
 	held, _ := a.Memory.turn.LoadOrStore(key, make(chan struct{}, 1))
@@ -142,7 +146,7 @@ func fresh[T any](ctx context.Context, a *API, peer certs.ID, req SectionRequest
 	last := a.Memory.get(key)
 	if time.Since(last.at) >= viewAge {
 		asked, silent := control.WithSilences(ctx)
-		items, err := fetch[T](asked, a, peer, req)
+		items, err := remote.Fetch[T](asked, a.svc.Env, peer, req)
 		if err != nil {
 			return nil, err
 		}

@@ -190,3 +190,6 @@ type ApplianceVersion struct {
 	LeastProtocol int64     `json:"least_protocol,omitempty"` // oldest it speaks
 	AsOf          time.Time `json:"as_of,omitzero"`           // when it was so; zero: now
 }
+
+// Incompatible is the state of an appliance that is reachable but shares no protocol with this one.
+const Incompatible = "incompatible"

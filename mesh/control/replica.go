@@ -9,7 +9,8 @@ import (
 
 // Replica is one replica on this appliance, the Receive side's row.
 type Replica struct {
-	Name           string    `json:"replica"` // SHARE@SOURCE
+	Name           string    `json:"replica"`           // SHARE@SOURCE
+	Address        string    `json:"address,omitempty"` // Name, or a longer form if several replicas have that name
 	Task           string    `json:"task,omitempty"`
 	Source         string    `json:"source"`
 	Share          string    `json:"share"`
@@ -81,7 +82,8 @@ type DeletedReplica struct {
 	Source    string    `json:"source"`
 	Pool      string    `json:"pool"`
 	Snapshots int64     `json:"snapshots"`
-	TakenAt   time.Time `json:"taken_at"` // the newest of them
+	TakenAt   time.Time `json:"taken_at"`            // the newest of them
+	LastCopy  bool      `json:"last_copy,omitempty"` // neither the share nor another copy is known to exist
 	Plan      *Plan     `json:"plan,omitempty"`
 }
 
@@ -117,6 +119,7 @@ type RestoredShare struct {
 	EverySeconds int64     `json:"every_seconds,omitempty"` // of the task of the source
 	SourceOnline bool      `json:"source_online,omitempty"`
 	SourceSeenAt time.Time `json:"source_seen_at,omitzero"` // if it is not online
+	Warning      string    `json:"warning,omitempty"`       // known defects of the snapshot
 	Plan         *Plan     `json:"plan,omitempty"`
 }
 

@@ -4,12 +4,13 @@ import "time"
 
 // Status is the overview of an appliance and of its mesh.
 type Status struct {
-	Node       Node        `json:"node"`
-	Appliances []Appliance `json:"appliances"`
-	Send       []Task      `json:"send"`
-	Receive    []Replica   `json:"receive"`
-	Verdict    Verdict     `json:"verdict"`
-	Warnings   []Condition `json:"warnings"` // about this appliance, the worst first
+	Node       Node         `json:"node"`
+	Appliances []Appliance  `json:"appliances"`
+	Send       []Task       `json:"send"`
+	Receive    []Replica    `json:"receive"`
+	Verdict    Verdict      `json:"verdict"`
+	Protection []Protection `json:"protection,omitempty"` // the shares behind Verdict
+	Warnings   []Condition  `json:"warnings"`             // about this appliance, the worst first
 
 	Pools      []Pool        `json:"pools,omitempty"`      // of the whole mesh, those here first
 	MeshTasks  []MeshTask    `json:"mesh_tasks,omitempty"` // of other appliances

@@ -44,6 +44,7 @@ type Task struct {
 	TargetPool string `json:"target_pool"`
 	TaskSettings
 	Enabled      bool       `json:"enabled"`
+	Phase        task.Phase `json:"phase,omitempty"`
 	HandedOverAt time.Time  `json:"handed_over_at,omitzero"` // to the target; the share is read-only
 	ChangedAt    time.Time  `json:"changed_at,omitzero"`     // when it was last enabled or disabled
 	LagSeconds   *float64   `json:"lag_seconds,omitempty"`

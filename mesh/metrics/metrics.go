@@ -24,8 +24,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/prometheus/common/expfmt"
 
-	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/view"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -90,7 +90,7 @@ func (m *Metrics) Ended(rec state.Run, source string) {
 		return
 	}
 	m.sent.add(rec, rec.Task)
-	m.ended.WithLabelValues(rec.Task, string(api.ResultOf(rec))).Inc()
+	m.ended.WithLabelValues(rec.Task, string(view.ResultOf(rec))).Inc()
 	if rec.ResumedBytes > 0 {
 		m.resumed.WithLabelValues(rec.Task).Inc()
 	}

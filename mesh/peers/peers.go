@@ -12,13 +12,12 @@ import (
 	"sync"
 	"time"
 
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/gossip"
-	membership "btrmesh/mesh/member" // the tests here have a type called member
-
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/certs"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/gossip"
+	membership "btrmesh/mesh/member" // the tests here have a type called member
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/transfer"
@@ -147,7 +146,7 @@ func (s *Set) lookAll(ctx context.Context, asking *errgroup.Group) {
 		links[l.Peer] = l
 	}
 	members, now := s.Others(), time.Now()
-	near, answering := s.near(), s.Gossip.Answering()
+	near, answering := s.Near(), s.Gossip.Answering()
 	for _, m := range members {
 		l, linked := links[m.ID]
 		before, view := s.Change(m.ID, func(v *View) {
@@ -224,11 +223,11 @@ func (s *Set) Connected(id certs.ID) bool {
 }
 
 // Hold says whether an idle connection to a peer is kept alive.
-func (s *Set) Hold(id certs.ID) bool { return s.near()(id) }
+func (s *Set) Hold(id certs.ID) bool { return s.Near()(id) }
 
-// near tells whose connections are kept alive, and who is asked how it is: in a large mesh
+// Near tells whose connections are kept alive, and who is asked how it is: in a large mesh
 // only those with a task or a replica between them and us.
-func (s *Set) near() func(certs.ID) bool {
+func (s *Set) Near() func(certs.ID) bool {
 	if len(s.Members.Snapshot().Members) <= closeMesh {
 		return func(certs.ID) bool { return true }
 	}

@@ -14,6 +14,7 @@ import (
 	"io/fs"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -72,7 +73,7 @@ func Resolve(ctx context.Context, pool *pools.Pool, store *state.Store, t state.
 	if err != nil {
 		return Result{}, fmt.Errorf("trace the origin of %s: %w", named.Name, err)
 	}
-	frozenByHandover := !t.HandedOver.IsZero() && bound.ReadOnly
+	frozenByHandover := lifecycle.PhaseOf(t).InHandover() && bound.ReadOnly
 	if exists && (relation == Unrelated || frozenByHandover) {
 		return Result{Share: bound}, nil
 	}
@@ -89,7 +90,7 @@ func (r Result) Apply(t *state.Task) {
 		t.Lineage, t.Restored = btrfs.UUID{}, btrfs.UUID{}
 	}
 	if t.Share != r.Share.Name {
-		t.ReplicaName, t.Share = t.Replica(), r.Share.Name
+		t.ReplicaName, t.PreviousName, t.Share = t.Replica(), t.Share, r.Share.Name
 	}
 	t.ShareUUID, t.Elsewhere = r.Share.UUID, r.Share.Elsewhere
 }
@@ -123,4 +124,23 @@ func relate(ctx context.Context, pool *pools.Pool, store *state.Store, t state.T
 		uuid = subvolume.ParentUUID
 	}
 	return Unrelated, nil
+}
+
+// Related reports whether two shares have a common ancestor, as far as the
+// subvolumes between them still exist.
+func Related(pool *pools.Pool, a, b btrfs.Share) bool {
+	return oldestAncestor(pool, a) == oldestAncestor(pool, b)
+}
+
+func oldestAncestor(pool *pools.Pool, share btrfs.Share) btrfs.UUID {
+	oldest := share.UUID
+	for parent := share.MadeFrom; !parent.IsZero(); {
+		oldest = parent
+		subvolume, err := pool.Subvolume(parent)
+		if err != nil {
+			break
+		}
+		parent = subvolume.ParentUUID
+	}
+	return oldest
 }

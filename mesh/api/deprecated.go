@@ -1,0 +1,113 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/certs"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/remote"
+	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+type section string
+
+// SectionRequest is the JSON body of a wire.QueryStatus.
+//
+// Deprecated: only daemons exchange it.
+type SectionRequest struct {
+	Section section                `json:"section"`
+	From    int                    `json:"from"`             // items already known
+	History control.HistoryRequest `json:"history,omitzero"` // which runs
+}
+
+// Limits of the lists that members read from each other.
+//
+// Deprecated: only daemons exchange these lists.
+const (
+	MostPages = remote.MaxPages
+	MostItems = remote.MaxItems
+)
+
+// RunOperations executes verifications and restores until ctx is done.
+//
+// Deprecated: the daemon calls its internal services directly.
+func (a *API) RunOperations(ctx context.Context) error { return a.svc.Operations.Run(ctx) }
+
+// CheckConditions updates the result of Conditions.
+//
+// Deprecated: the daemon calls its internal services directly.
+func (a *API) CheckConditions(ctx context.Context) error { return a.svc.Monitor.Poll(ctx) }
+
+// NoteLags samples the lag of each task.
+//
+// Deprecated: the daemon calls its internal services directly.
+func (a *API) NoteLags(ctx context.Context) error { return a.svc.Monitor.NoteLags(ctx) }
+
+// VerifyDue starts a scheduled verification.
+//
+// Deprecated: the daemon calls its internal services directly.
+func (a *API) VerifyDue(ctx context.Context) error { return a.svc.Verify.StartDue(ctx) }
+
+// TellDigests sends the digests of a snapshot to its target.
+//
+// Deprecated: the daemon calls its internal services directly.
+func (a *API) TellDigests(ctx context.Context, peer certs.ID, q wire.DigestQuery, send func(wire.Digests) error) error {
+	return a.svc.Verify.TellDigests(ctx, peer, q, send)
+}
+
+// Awaits reports whether a restore is waiting for a replica.
+//
+// Deprecated: the daemon calls its internal services directly.
+func (a *API) Awaits(from certs.ID, pool btrfs.UUID, share string) bool {
+	return a.svc.Recovery.Expected.Has(inventory.ReplicaID{Source: from, Holder: a.Me, Pool: pool, Key: inventory.ReplicaKey(share)})
+}
+
+// Explainer returns the explainer for errors of a task.
+//
+// Deprecated: the daemon calls its internal services directly.
+func (a *API) Explainer(other certs.ID, t state.Task) runs.Explainer {
+	return a.svc.Explainer(other, t)
+}
+
+// ResultOf returns how a run ended.
+//
+// Deprecated: read the result from the local API.
+func ResultOf(rec state.Run) control.Result { return view.ResultOf(rec) }
+
+// WithoutPort omits the default port from an address.
+//
+// Deprecated: read the result from the local API.
+func WithoutPort(address string) string { return view.WithoutPort(address) }
+
+// TaskState returns the state of a task and its reason.
+//
+// Deprecated: read the result from the local API.
+func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *state.Run, step plan.Step) (control.State, string) {
+	return view.TaskState(t, running, lag, known, last, step)
+}
+
+// ReplicaState returns the state of a replica on an appliance with the uptime up.
+//
+// Deprecated: it ignores windows and disabled tasks. Use the State of control.Replica.
+func ReplicaState(r control.Replica, newest receive.Received, lag, up time.Duration) (control.State, string) {
+	every := time.Duration(r.EverySeconds) * time.Second
+	switch {
+	case newest.Modified:
+		return control.StateRefused, "made writable by hand: " + newest.Problem
+	case r.Progress != nil:
+		return control.StateReceiving, ""
+	case every > 0 && plan.Late(lag, every) && !plan.Late(up, every):
+		return control.StateWaiting, "for " + r.Source + ", since the start of btrmesh here"
+	case every > 0 && plan.Late(lag, every):
+		return control.StateLate, "nothing came from " + r.Source
+	}
+	return control.StateOK, ""
+}

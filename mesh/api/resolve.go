@@ -1,0 +1,157 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// findTask returns the task that a name or a unique prefix of one means.
+func (a *API) findTask(tx *state.Tx, given string) (state.Task, error) {
+	all, err := tx.Tasks()
+	if err != nil {
+		return state.Task{}, err
+	}
+	return control.Find("task", given, all, func(t state.Task) string { return t.Name })
+}
+
+// taskMeant is findTask for who has no transaction.
+func (a *API) taskMeant(given string) (state.Task, error) {
+	return state.Read(a.Store, func(tx *state.Tx) (state.Task, error) { return a.findTask(tx, given) })
+}
+
+// findReplica resolves an address of a local replica, or a unique prefix of its name.
+func (a *API) findReplica(ctx context.Context, given string) (inventory.Replica, error) {
+	all, err := a.svc.Inventory.Replicas(ctx)
+	if err != nil {
+		return inventory.Replica{}, err
+	}
+	matches := seq.Filter(all, func(r inventory.Replica) bool { return hasAddress(r, given) })
+	if len(matches) == 0 {
+		first, err := control.Find("replica", given, all, func(r inventory.Replica) string { return r.Name })
+		if err != nil {
+			return inventory.Replica{}, a.awayWith(given, err)
+		}
+		matches = seq.Filter(all, func(r inventory.Replica) bool { return r.Name == first.Name })
+	}
+	if len(matches) == 1 {
+		return matches[0], nil
+	}
+	var choices []string
+	for _, r := range matches {
+		choices = append(choices, r.Address)
+	}
+	return inventory.Replica{}, control.Fail(control.CodeAmbiguous, "name", given, "kind", "replica", "found", choices)
+}
+
+func hasAddress(r inventory.Replica, given string) bool {
+	return slices.Contains(r.Addresses(), strings.TrimPrefix(given, "./"))
+}
+
+// awayWith says why the pool of a replica that was not found cannot be used, if that is why.
+func (a *API) awayWith(replica string, notFound error) error {
+	index, err := state.Read(a.Store, (*state.Tx).Replicas)
+	for _, r := range index {
+		v := a.Engine.Pools.Of(r.Pool, r.PoolName)
+		if r.Share+"@"+a.Peers.NameOf(r.Source) == replica && !v.Usable(false) {
+			return &pools.Error{View: v}
+		}
+	}
+	return errors.Join(err, notFound)
+}
+
+// findSnapshot finds one of the replica by its name or a unique part of its beginning; "" is
+// the newest.
+func findSnapshot(r inventory.Replica, given string) (receive.Received, error) {
+	if given == "" {
+		return r.Newest(), nil
+	}
+	return control.Find("snapshot", given, r.Snapshots, func(s receive.Received) string { return s.Dir })
+}
+
+func (a *API) findSendable(ctx context.Context, given string) (tasks.Ends, error) {
+	pool, share, err := a.FindShare(ctx, given)
+	if err == nil || !strings.Contains(given, "@") {
+		return tasks.Ends{Pool: pool, Share: share, Origin: share.UUID}, err
+	}
+	r, notFound := a.findReplica(ctx, given)
+	if notFound != nil && control.AsError(notFound).Code == control.CodeAmbiguous {
+		return tasks.Ends{}, notFound
+	}
+	if notFound != nil || r.ID.Source.IsZero() {
+		return tasks.Ends{}, err
+	}
+	pool, leave, err := a.svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
+	if err != nil {
+		return tasks.Ends{}, err
+	}
+	defer leave()
+	share, got, err := pool.Received(ctx, r.Source, r.Share, pools.Any)
+	share.Name = r.Name
+	return tasks.Ends{Pool: pool, Share: share, Origin: got.ShareUUID, From: r.ID.Source}, err
+}
+
+// FindShare finds a share by its name or path, or by POOL:NAME where several pools
+// have one of that name. The pool is not open any more.
+func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.Share, error) {
+	var found []*pools.Pool
+	var share btrfs.Share
+	var unread, names []string
+	plain := ""
+	if given != "" {
+		given = path.Clean(given) // "photos/", as a shell completes it
+	}
+	if strings.ContainsRune(given, utf8.RuneError) { // JSON puts it in place of other bytes
+		return nil, share, control.Usage("%q is not UTF-8, as names of shares have to be.", given).
+			Fact("rename the share first: sudo mv, in the directory that it lies in")
+	}
+	for _, p := range a.Engine.Pools.All(ctx) {
+		for _, name := range slices.Compact([]string{given, strings.TrimPrefix(given, p.Name+":")}) { // a name may have a colon
+			s, err := p.Share(ctx, name)
+			switch {
+			case err == nil && p.Name+":"+name == given:
+				found, share, names = append(found, p), s, append(names, s.Path)
+			case err == nil:
+				found, share, names = append(found, p), s, append(names, p.Name+":"+name)
+			case errors.Is(err, btrfs.ErrNotSubvolume) && path.IsAbs(name):
+				plain = name
+			case errors.Is(err, btrfs.ErrNotSubvolume):
+				plain = path.Join(p.Path, name)
+			case errors.Is(err, fs.ErrInvalid):
+				return nil, share, control.Usage("%q cannot be a share: %v.", given, errors.Unwrap(err))
+			case !errors.Is(err, fs.ErrNotExist):
+				unread = append(unread, pools.Unreadable(p.Name, err))
+			}
+		}
+	}
+	switch {
+	case len(found) == 1:
+		return found[0], share, nil
+	case len(found) > 1:
+		return nil, share, control.Fail(control.CodeAmbiguous, "share", given, "found", names)
+	case plain != "":
+		return nil, share, control.Fail(control.CodeNotASubvolume, "path", plain)
+	}
+	for _, v := range a.Engine.Pools.List() {
+		if v.Problem != "" {
+			unread = append(unread, v.Problem)
+		}
+	}
+	for _, s := range a.sharesWith(ctx, nil) {
+		names = append(names, s.Name)
+	}
+	return nil, share, control.Fail(control.CodeShareNotFound, "share", given, "appliance", a.Name(), "near", control.Nearest(given, names), "unread", unread)
+}

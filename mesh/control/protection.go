@@ -1,0 +1,34 @@
+package control
+
+import (
+	"time"
+
+	"btrmesh/btrfs"
+)
+
+// Protection says how well one share of the mesh is protected.
+type Protection struct {
+	Appliance    string     `json:"appliance"` // the source
+	Pool         string     `json:"pool,omitempty"`
+	Share        string     `json:"share"`
+	ShareUUID    btrfs.UUID `json:"share_uuid,omitzero"`
+	State        string     `json:"state"`            // "safe", or a word for the problem, such as "late" or "no_copy"
+	Level        string     `json:"level,omitempty"`  // Degraded or Critical; empty if the share is safe
+	Reason       string     `json:"reason,omitempty"` // a sentence
+	IntactCopies int64      `json:"intact_copies"`
+	Copies       []Copy     `json:"copies"`
+	Omits        []string   `json:"omits,omitempty"` // nested subvolumes that no copy contains, at most 100
+}
+
+// Copy is a copy of a share as its holder last reported it.
+type Copy struct {
+	Appliance  string    `json:"appliance"` // the holder
+	Pool       string    `json:"pool"`
+	Replica    string    `json:"replica"` // selects it in commands on the holder
+	State      string    `json:"state"`   // intact, damaged, modified or promoted
+	AgeSeconds *float64  `json:"age_seconds,omitempty"`
+	Late       bool      `json:"late,omitempty"`
+	Offline    bool      `json:"offline,omitempty"` // the holder or its disk is unavailable
+	SeenAt     time.Time `json:"seen_at"`
+	VerifiedAt time.Time `json:"verified_at,omitzero"`
+}

@@ -1,0 +1,230 @@
+// Package health decides how well each share is protected and which snapshots
+// may be deleted. Its functions are pure. Every status display, exit code, alert
+// and metric about protection renders the result of Assess.
+package health
+
+import (
+	"slices"
+	"time"
+
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/plan"
+	"btrmesh/state/task"
+)
+
+// MaxReportAge is how long a report confirms a copy. After that the copy is offline.
+const MaxReportAge = 90 * time.Second
+
+// Status summarises the protection of a share.
+type Status string
+
+// The statuses. All but Safe have a Severity.
+const (
+	Safe          Status = "safe"           // an intact, current copy on another disk is confirmed
+	Pending       Status = "pending"        // the first copy of this subvolume is not confirmed yet
+	NoCopy        Status = "no_copy"        // no intact copy exists
+	Late          Status = "late"           // every intact copy is too old
+	Offline       Status = "offline"        // the current copies cannot be confirmed
+	Incomplete    Status = "incomplete"     // the copies omit nested subvolumes
+	Displaced     Status = "displaced"      // the data in use is in another subvolume
+	Diverged      Status = "diverged"       // the share has unreplicated changes after a failover
+	Split         Status = "split"          // several replicas of one share were promoted
+	SourceOffline Status = "source_offline" // the source pool cannot be read
+	SourceDamaged Status = "source_damaged" // verification could not read the share
+	Deleted       Status = "deleted"        // the share is gone
+	Orphaned      Status = "orphaned"       // the source left the mesh, and at most one copy remains
+)
+
+// Severity orders statuses by urgency.
+type Severity uint8
+
+// The severities.
+const (
+	OK Severity = iota
+	Degraded
+	Critical
+)
+
+// Protection is the assessment of one share.
+type Protection struct {
+	Share          inventory.ShareID
+	Name, PoolName string // for display only
+	Status         Status
+	Severity       Severity
+	Copies         []Copy
+	Omits          []string
+	Tasks          []inventory.Task // that are meant to protect it
+	PromotedFrom   *inventory.Copy  // the replica that it was made from, if any
+	Rivals         []inventory.Copy // other promotions of the same share
+}
+
+// Copy is a reported copy with its age. Offline also covers an unreachable holder.
+type Copy struct {
+	inventory.Copy
+	Age      time.Duration
+	Lateness Severity
+}
+
+// IntactCopies counts the intact copies, whatever their age.
+func (p Protection) IntactCopies() int {
+	return len(seq.Filter(p.Copies, func(c Copy) bool { return c.State == inventory.Intact }))
+}
+
+// Interval returns the longest time between two runs of a working task.
+func Interval(s task.Settings) time.Duration {
+	every := time.Duration(s.EverySeconds) * time.Second
+	hours := plan.HoursOf(s)
+	if hours.Outside > 0 {
+		return every
+	}
+	return every + hours.Window.Shut()
+}
+
+// Lateness judges the age of a copy by the settings of its task.
+func Lateness(age time.Duration, s task.Settings) Severity {
+	switch interval := Interval(s); {
+	case !plan.Late(age, interval):
+		return OK
+	case plan.Critical(age, interval):
+		return Critical
+	default:
+		return Degraded
+	}
+}
+
+// Assess returns the protection of every share that is meant to have a copy.
+// A share whose tasks are all disabled is not.
+func Assess(inv *inventory.Inventory, now time.Time) []Protection {
+	var result []Protection
+	for _, p := range subjects(inv) {
+		p.Copies = copiesOf(inv, p, now)
+		for _, t := range p.Tasks {
+			p.Omits = t.Omits
+		}
+		_, sourceIsMember := inv.Member(p.Share.Appliance)
+		switch {
+		case sourceIsMember:
+			p.Status, p.Severity = judge(inv, p)
+		case p.IntactCopies() > 1:
+			continue // an archive with redundancy; there is no share left to be current with
+		default:
+			p.Status, p.Severity = Orphaned, Degraded
+		}
+		result = append(result, p)
+	}
+	return result
+}
+
+// copiesOf lists the copies of a share on other disks.
+func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
+	all := inv.CopiesOf(p.Share.Subvolume)
+	var copies []Copy
+	for _, reported := range all {
+		if len(p.Tasks) > 0 && reported.ID.Holder == p.Share.Appliance && reported.ID.Pool == p.Tasks[0].Pool {
+			continue
+		}
+		c := Copy{Copy: reported}
+		holder, _ := inv.Member(c.ID.Holder)
+		c.Offline = c.Offline || !holder.Online || now.Sub(c.ObservedAt) > MaxReportAge
+		c.AsOf = currentAsOf(inv, p.Share, reported, all)
+		c.Age = max(now.Sub(c.AsOf), 0)
+
+		settings := c.Settings
+		if writer, ok := inv.Writer(c.Route()); ok && writer.Phase.Runs() {
+			settings = writer.Settings
+		} else if len(p.Tasks) > 0 {
+			settings = p.Tasks[0].Settings
+		}
+		c.Lateness = Lateness(c.Age, settings)
+		copies = append(copies, c)
+	}
+	return copies
+}
+
+// currentAsOf returns when c last equalled the share. A relay vouches only for
+// its own replica, so a relayed copy is as current as a direct copy of the same snapshot.
+func currentAsOf(inv *inventory.Inventory, share inventory.ShareID, c inventory.Copy, all []inventory.Copy) time.Time {
+	if c.ID.Source == share.Appliance {
+		return inv.AsOf(c)
+	}
+	asOf := c.TakenAt
+	for _, direct := range all {
+		same := direct.ID.Source == share.Appliance && direct.Snapshot == c.Snapshot && !c.Snapshot.IsZero()
+		if same && inv.AsOf(direct).After(asOf) {
+			asOf = inv.AsOf(direct)
+		}
+	}
+	return asOf
+}
+
+// judge returns the most urgent finding about a share.
+func judge(inv *inventory.Inventory, p Protection) (Status, Severity) {
+	drifts := func(d inventory.Drift) bool {
+		return slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Drift == d })
+	}
+	status, severity := judgeCopies(inv, p)
+	switch {
+	case drifts(inventory.Deleted), drifts(inventory.Replaced):
+		return Deleted, Critical
+	case slices.ContainsFunc(p.Copies, func(c Copy) bool { return c.SourceDamaged }):
+		return SourceDamaged, Critical
+	case len(p.Rivals) > 0:
+		return Split, Critical
+	case drifts(inventory.Diverged):
+		return Diverged, Degraded
+	case severity == Critical:
+		return status, severity
+	case drifts(inventory.RolledBack):
+		return Pending, Degraded
+	case drifts(inventory.Displaced):
+		return Displaced, Degraded
+	case drifts(inventory.Unreadable):
+		return SourceOffline, Degraded
+	case status == Safe && len(p.Omits) > 0:
+		return Incomplete, Degraded
+	default:
+		return status, severity
+	}
+}
+
+// judgeCopies judges a share by its best copy.
+func judgeCopies(inv *inventory.Inventory, p Protection) (Status, Severity) {
+	intact := seq.Filter(p.Copies, func(c Copy) bool { return c.State == inventory.Intact })
+	switch {
+	case slices.ContainsFunc(intact, func(c Copy) bool { return c.Lateness == OK && !c.Offline }):
+		return Safe, OK
+	case slices.ContainsFunc(intact, func(c Copy) bool { return c.Lateness == OK }):
+		return Offline, Degraded
+	case slices.ContainsFunc(intact, func(c Copy) bool { return c.Lateness == Degraded }):
+		return Late, Degraded
+	case len(intact) > 0:
+		return Late, Critical
+	case slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return awaitsCopy(inv, t) }):
+		return Pending, Degraded
+	default:
+		return NoCopy, Critical
+	}
+}
+
+// awaitsCopy reports whether t is working normally towards a first confirmed copy.
+func awaitsCopy(inv *inventory.Inventory, t inventory.Task) bool {
+	_, targetIsMember := inv.Member(t.Target)
+	c, exists := inv.Copy(t.Route())
+	unusable := exists && c.Share == t.Share.Subvolume
+	return targetIsMember && !t.Failing && !unusable && !inv.Missing(t)
+}
+
+// NeedsRun reports whether the disks no longer match the last run of t, so that
+// the next run should not wait for the schedule.
+func NeedsRun(inv *inventory.Inventory, t inventory.Task) bool {
+	if t.Phase != task.Active || t.Failing {
+		return false
+	}
+	if t.Drift == inventory.RolledBack {
+		return true
+	}
+	c, exists := inv.Copy(t.Route())
+	lostNewest := !c.Snapshot.IsZero() && c.Snapshot != t.Base
+	return inv.Checked(t) && (!exists || lostNewest || c.State == inventory.Modified || c.State == inventory.Promoted)
+}

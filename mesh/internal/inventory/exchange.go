@@ -1,0 +1,145 @@
+package inventory
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+
+	"btrmesh/certs"
+	"btrmesh/mesh/runs"
+	"btrmesh/stream/wire"
+)
+
+// Limits of one report.
+const (
+	maxEntries     = 16 << 10 // pools, tasks or copies
+	maxReportBytes = 16 << 20 // as JSON
+	pageBytes      = 48 << 10
+	maxOutgoing    = 4 // concurrent reads by one member
+)
+
+var errTooLarge = errors.New("the report is too large")
+
+// encode returns a report as JSON, compressed with S2.
+func encode(r Report) ([]byte, error) {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return nil, fmt.Errorf("encode report: %w", err)
+	}
+	return s2.Encode(nil, text), nil
+}
+
+func decode(data []byte) (Report, error) {
+	if size, err := s2.DecodedLen(data); err == nil && size > maxReportBytes {
+		return Report{}, errTooLarge
+	}
+	text, err := s2.Decode(nil, data)
+	if err != nil {
+		return Report{}, fmt.Errorf("decode report: %w", err)
+	}
+	// An empty entry takes far more memory than text, so count before allocating.
+	var count struct{ Pools, Tasks, Copies []struct{} }
+	if err := json.Unmarshal(text, &count); err != nil {
+		return Report{}, fmt.Errorf("decode report: %w", err)
+	}
+	if max(len(count.Pools), len(count.Tasks), len(count.Copies)) > maxEntries {
+		return Report{}, errTooLarge
+	}
+	var r Report
+	if err := json.Unmarshal(text, &r); err != nil {
+		return Report{}, fmt.Errorf("decode report: %w", err)
+	}
+	return r, nil
+}
+
+// encodedReport is kept while a member reads it, so that all pages describe one moment.
+type encodedReport struct {
+	token uint64
+	data  []byte
+}
+
+// Answer serves wire.QueryInventory.
+func (svc *Service) Answer(ctx context.Context, peer certs.ID, body []byte) (wire.Answer, error) {
+	req, err := wire.ParseBody[wire.InventoryRequest](body)
+	if err != nil {
+		return wire.Answer{}, err
+	}
+	report, err := svc.reportFor(ctx, peer, req.Token)
+	if err != nil {
+		return wire.Answer{}, err
+	}
+	page := wire.InventoryPage{Data: report.data[min(req.Offset, uint64(len(report.data))):]}
+	if len(page.Data) > pageBytes {
+		page.Data, page.Token = page.Data[:pageBytes], report.token
+		svc.mu.Lock()
+		svc.outgoing[peer] = append(svc.outgoing[peer], report)
+		if len(svc.outgoing[peer]) > maxOutgoing {
+			svc.outgoing[peer] = slices.Delete(svc.outgoing[peer], 0, 1)
+		}
+		svc.mu.Unlock()
+	}
+	answer, err := wire.BodyOf(page)
+	return wire.Answer{Body: answer}, err
+}
+
+// reportFor takes the report with the given token, or makes a new one for token 0.
+func (svc *Service) reportFor(ctx context.Context, peer certs.ID, token uint64) (encodedReport, error) {
+	if token == 0 {
+		report, err := svc.Ask(ctx, svc.Me)
+		if err != nil {
+			return encodedReport{}, err
+		}
+		data, err := encode(report)
+		return encodedReport{token: rand.Uint64() | 1, data: data}, err
+	}
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	for i, report := range svc.outgoing[peer] {
+		if report.token == token {
+			svc.outgoing[peer] = slices.Delete(svc.outgoing[peer], i, i+1)
+			return report, nil
+		}
+	}
+	return encodedReport{}, &wire.Refusal{Code: wire.Busy, Text: "the report has expired"}
+}
+
+// fetch asks a member for its report.
+func (svc *Service) fetch(ctx context.Context, peer certs.ID) (Report, error) {
+	asked := time.Now().UTC()
+	report, err := readPages(func(q wire.Query) (wire.Answer, error) { return svc.Net.Query(ctx, peer, q) })
+	if runs.Refused(err, wire.UnknownQuery) {
+		report, err = svc.fetchLegacy(ctx, peer)
+	}
+	report.attribute(peer, asked)
+	return report, err
+}
+
+func readPages(query func(wire.Query) (wire.Answer, error)) (Report, error) {
+	var data []byte
+	var token uint64
+	for range maxReportBytes / pageBytes {
+		body, err := wire.BodyOf(wire.InventoryRequest{Token: token, Offset: uint64(len(data))})
+		if err != nil {
+			return Report{}, err
+		}
+		answer, err := query(wire.Query{Kind: wire.QueryInventory, Body: body})
+		if err != nil {
+			return Report{}, err
+		}
+		page, err := wire.ParseBody[wire.InventoryPage](answer.Body)
+		if err != nil {
+			return Report{}, err
+		}
+		data, token = append(data, page.Data...), page.Token
+		if token == 0 {
+			return decode(data)
+		}
+	}
+	return Report{}, errTooLarge
+}

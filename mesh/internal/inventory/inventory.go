@@ -1,0 +1,102 @@
+package inventory
+
+import (
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+)
+
+// Member is a member of the mesh with its last report.
+type Member struct {
+	ID     certs.ID
+	Online bool
+	Report // zero if it has never reported
+}
+
+// Inventory is an indexed set of reports. It is immutable.
+type Inventory struct {
+	members map[certs.ID]Member
+	tasks   []Task
+	copies  []Copy
+	writers map[Route]Task
+	routed  map[Route]Copy
+	byShare map[btrfs.UUID][]Copy
+}
+
+// Of indexes the reports of members. Lists keep the order of members.
+func Of(members ...Member) *Inventory {
+	inv := &Inventory{
+		members: map[certs.ID]Member{}, writers: map[Route]Task{}, routed: map[Route]Copy{}, byShare: map[btrfs.UUID][]Copy{},
+	}
+	for _, m := range members {
+		inv.members[m.ID] = m
+		for _, c := range m.Copies {
+			inv.copies = append(inv.copies, c)
+			inv.routed[c.Route()] = c
+			if !c.Share.IsZero() {
+				inv.byShare[c.Share] = append(inv.byShare[c.Share], c)
+			}
+		}
+	}
+	for _, m := range members {
+		for _, t := range m.Tasks {
+			if t.Share.Subvolume.IsZero() { // a legacy source does not report it, but its target does
+				t.Share.Subvolume = inv.routed[t.Route()].Share
+			}
+			inv.tasks = append(inv.tasks, t)
+			inv.writers[t.Route()] = t
+		}
+	}
+	return inv
+}
+
+// Member returns a member, or false if the appliance is not in the mesh.
+func (inv *Inventory) Member(id certs.ID) (Member, bool) {
+	m, ok := inv.members[id]
+	return m, ok
+}
+
+// Tasks returns all tasks.
+func (inv *Inventory) Tasks() []Task { return inv.tasks }
+
+// Copies returns all copies.
+func (inv *Inventory) Copies() []Copy { return inv.copies }
+
+// CopiesOf returns the copies whose newest snapshot was taken of a subvolume.
+func (inv *Inventory) CopiesOf(share btrfs.UUID) []Copy { return inv.byShare[share] }
+
+// Copy returns the copy at the end of a route.
+func (inv *Inventory) Copy(r Route) (Copy, bool) {
+	c, ok := inv.routed[r]
+	return c, ok
+}
+
+// Writer returns the task at the start of a route.
+func (inv *Inventory) Writer(r Route) (Task, bool) {
+	t, ok := inv.writers[r]
+	return t, ok
+}
+
+// Checked reports whether the target of t has read its pool since the last
+// commit. Only then can its report contradict t.
+func (inv *Inventory) Checked(t Task) bool {
+	target := inv.members[t.Target]
+	return !t.CommittedAt.IsZero() && target.At.After(t.CommittedAt) && target.Covers(t.TargetPool)
+}
+
+// Missing reports whether the target of t has lost a replica that it once committed.
+func (inv *Inventory) Missing(t Task) bool {
+	_, exists := inv.routed[t.Route()]
+	return !exists && inv.Checked(t)
+}
+
+// AsOf returns the last time at which c is known to have matched its sender. The
+// sender may know a later time than the holder, which forgets checks in a crash.
+func (inv *Inventory) AsOf(c Copy) time.Time {
+	t := inv.writers[c.Route()]
+	if !t.Base.IsZero() && t.Base == c.Snapshot && t.AsOf.After(c.AsOf) {
+		return t.AsOf
+	}
+	return c.AsOf
+}

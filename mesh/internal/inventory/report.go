@@ -1,0 +1,201 @@
+// Package inventory records which copies of which share exist where, who
+// reported them, and when.
+//
+// Each appliance reads its own disks into a Report and asks the other members
+// for theirs. A copy is in the inventory only if its holder reported it. Reports
+// are exchanged and stored as JSON, so their fields may only be added to.
+package inventory
+
+import (
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/state/task"
+)
+
+// ShareID identifies a share regardless of its name.
+type ShareID struct {
+	Appliance certs.ID   `json:"appliance"`
+	Subvolume btrfs.UUID `json:"subvolume,omitzero"` // zero in the tasks of a legacy report
+}
+
+// ReplicaKey is the name under which a target stores a replica. It starts as
+// the name of the share and does not follow renames.
+type ReplicaKey string
+
+// ReplicaID identifies a replica in the mesh.
+type ReplicaID struct {
+	Source certs.ID   `json:"source"`
+	Holder certs.ID   `json:"holder"`
+	Pool   btrfs.UUID `json:"pool"`
+	Key    ReplicaKey `json:"key"`
+}
+
+// Report is one appliance's account of its own disks and tasks. All times are
+// on the clock of the appliance that keeps the report.
+type Report struct {
+	At     time.Time `json:"at"` // the disks were read no earlier than this
+	Pools  []Pool    `json:"pools,omitempty"`
+	Tasks  []Task    `json:"tasks,omitempty"`
+	Copies []Copy    `json:"copies,omitempty"`
+}
+
+// Pool is a pool of the reporting appliance.
+type Pool struct {
+	UUID     btrfs.UUID `json:"uuid,omitzero"` // zero if it was not mounted since the start
+	Name     string     `json:"name"`
+	Complete bool       `json:"complete,omitempty"` // all of its replicas were read
+}
+
+// CopyState is the condition of the newest snapshot of a replica.
+type CopyState string
+
+// The states of a copy. Only Intact counts as protection.
+const (
+	Intact   CopyState = "intact"
+	Damaged  CopyState = "damaged"  // unreadable, or verification found a difference
+	Modified CopyState = "modified" // made writable or changed after it was received
+	Promoted CopyState = "promoted" // a live share took over from it
+)
+
+// Copy is a replica as its holder found it on disk.
+type Copy struct {
+	ID       ReplicaID  `json:"id"`
+	Address  string     `json:"address"` // selects it in commands on the holder
+	PoolName string     `json:"pool_name"`
+	State    CopyState  `json:"state"`
+	Share    btrfs.UUID `json:"share,omitzero"`    // the subvolume that the newest snapshot was taken of
+	Snapshot btrfs.UUID `json:"snapshot,omitzero"` // the newest; zero in a legacy report
+
+	TakenAt    time.Time `json:"taken_at,omitzero"`
+	AsOf       time.Time `json:"as_of,omitzero"` // when the sender last had nothing newer
+	VerifiedAt time.Time `json:"verified_at,omitzero"`
+	ObservedAt time.Time `json:"observed_at"`
+	Offline    bool      `json:"offline,omitempty"` // its pool is unavailable; the rest is as of ObservedAt
+
+	EarlierShares []btrfs.UUID  `json:"earlier_shares,omitempty"` // other subvolumes of which it has an intact snapshot
+	SourceDamaged bool          `json:"source_damaged,omitempty"` // verification could not read the source
+	Promotion     Promotion     `json:"promotion,omitzero"`
+	Settings      task.Settings `json:"settings,omitzero"` // as far as runs convey them
+}
+
+// Promotion is the live share that was made from a replica.
+type Promotion struct {
+	Subvolume btrfs.UUID `json:"subvolume,omitzero"` // zero in a legacy report
+	Name      string     `json:"name"`
+}
+
+// Drift says how the data in use differs from the subvolume that a task is
+// bound to. The zero value means that it does not.
+type Drift string
+
+// The kinds of drift.
+const (
+	Unreadable Drift = "unreadable"  // the source pool cannot be read
+	Deleted    Drift = "deleted"     // the share is gone
+	Replaced   Drift = "replaced"    // the share is gone, and an unrelated one has its name
+	RolledBack Drift = "rolled_back" // the next run binds the task to a new subvolume
+	Displaced  Drift = "displaced"   // a share without a task has its former name or is mounted instead
+	Diverged   Drift = "diverged"    // the share has changes that its promoted replica lacks
+)
+
+// Task is a task of the reporting appliance, with the state of its share.
+type Task struct {
+	Name     string         `json:"name"`
+	Kind     lifecycle.Kind `json:"kind"`
+	Phase    task.Phase     `json:"phase"`
+	Settings task.Settings  `json:"settings"`
+
+	Share     ShareID    `json:"share"`
+	ShareName string     `json:"share_name"`
+	Pool      btrfs.UUID `json:"pool,omitzero"`
+	PoolName  string     `json:"pool_name"`
+
+	Target     certs.ID   `json:"target,omitzero"`
+	TargetPool string     `json:"target_pool"`
+	Key        ReplicaKey `json:"key"`
+
+	Base        btrfs.UUID `json:"base,omitzero"`         // the newest snapshot that the target acknowledged
+	CommittedAt time.Time  `json:"committed_at,omitzero"` // when it did; zero: never
+	AsOf        time.Time  `json:"as_of,omitzero"`        // when the share last equalled Base
+	Failing     bool       `json:"failing,omitempty"`
+	Failure     string     `json:"failure,omitempty"` // why, unless the connection was lost
+
+	Drift       Drift    `json:"drift,omitempty"`
+	DisplacedBy string   `json:"displaced_by,omitempty"` // the name of the other share
+	Omits       []string `json:"omits,omitempty"`        // nested subvolumes without a task, relative to the share
+}
+
+// Route is the way in which a task addresses its replica. Unlike a ReplicaID,
+// it names the pool, so it stays the same when the target's disk is replaced.
+type Route struct {
+	Source, Target certs.ID
+	Pool           string
+	Key            ReplicaKey
+}
+
+// Route returns the route of the replica that t writes.
+func (t Task) Route() Route { return Route{t.Share.Appliance, t.Target, t.TargetPool, t.Key} }
+
+// Route returns the route by which tasks reach c.
+func (c Copy) Route() Route { return Route{c.ID.Source, c.ID.Holder, c.PoolName, c.ID.Key} }
+
+// Covers reports whether a replica that r does not list is certainly not in the named pool.
+func (r Report) Covers(pool string) bool {
+	return !r.At.IsZero() && !slices.ContainsFunc(r.Pools, func(p Pool) bool { return p.Name == pool && !p.Complete })
+}
+
+// attribute makes r a report by the appliance from, requested at the local time
+// asked. An appliance cannot speak for another one or report the future.
+func (r *Report) attribute(from certs.ID, asked time.Time) {
+	toLocal := func(times ...*time.Time) {
+		for _, t := range times {
+			if !t.IsZero() {
+				*t = asked.Add(min(t.Sub(r.At), 0))
+			}
+		}
+	}
+	for i := range r.Tasks {
+		t := &r.Tasks[i]
+		t.Share.Appliance = from
+		toLocal(&t.CommittedAt, &t.AsOf)
+	}
+	for i := range r.Copies {
+		c := &r.Copies[i]
+		c.ID.Holder = from
+		toLocal(&c.TakenAt, &c.AsOf, &c.VerifiedAt, &c.ObservedAt)
+	}
+	r.At = asked
+}
+
+// carryOver adds the copies from an earlier report whose pools cannot be read
+// now. They keep the time at which they were last seen.
+func (r *Report) carryOver(earlier Report) {
+	listed := make(map[ReplicaID]bool, len(r.Copies))
+	for _, c := range r.Copies {
+		listed[c.ID] = true
+	}
+	for _, c := range earlier.Copies {
+		unavailable := slices.ContainsFunc(r.Pools, func(p Pool) bool {
+			same := p.UUID == c.ID.Pool || (p.UUID.IsZero() && p.Name == c.PoolName)
+			return same && !p.Complete
+		})
+		if unavailable && !listed[c.ID] && len(r.Copies) < maxEntries {
+			c.Offline = true
+			r.Copies = append(r.Copies, c)
+		}
+	}
+}
+
+// sameShape reports whether two reports differ only by the progress of runs.
+// Such a change is not worth waking the disk that holds the state.
+func sameShape(a, b Report) bool {
+	sameTask := func(a, b Task) bool { return a.Share == b.Share && a.Phase == b.Phase && a.Settings == b.Settings }
+	sameCopy := func(a, b Copy) bool {
+		return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline
+	}
+	return slices.EqualFunc(a.Tasks, b.Tasks, sameTask) && slices.EqualFunc(a.Copies, b.Copies, sameCopy)
+}

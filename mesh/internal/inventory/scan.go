@@ -1,0 +1,84 @@
+package inventory
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/protocol"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// scan makes the report of this appliance.
+func (svc *Service) scan(ctx context.Context) (Report, error) {
+	report := Report{At: time.Now().UTC()}
+	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return Report{}, err
+	}
+	ctx, unread := control.WithSilences(ctx)
+	replicas, err := svc.Replicas(ctx)
+	if err != nil {
+		return Report{}, err
+	}
+	for _, v := range svc.Pools.List() {
+		failed := slices.ContainsFunc(unread(), func(s control.Silence) bool { return s.Pool == v.Name })
+		report.Pools = append(report.Pools, Pool{UUID: v.UUID, Name: v.Name, Complete: !failed})
+	}
+	for _, r := range replicas {
+		report.Copies = append(report.Copies, svc.Describe(r, report.At))
+	}
+	for _, t := range tasks {
+		entry := svc.Task(t)
+		if entry.Failing {
+			entry.Failure = svc.failure(t)
+		}
+		report.Tasks = append(report.Tasks, entry)
+	}
+	inspected := map[btrfs.UUID]bool{}
+	svc.EachPool(ctx, func(p *pools.Pool) error {
+		inspected[p.UUID] = true
+		svc.inspectShares(ctx, p, tasks, &report)
+		return nil
+	})
+	for i, t := range tasks {
+		if !inspected[t.Pool] {
+			report.Tasks[i].Drift = Unreadable
+		}
+	}
+	return report, context.Cause(ctx)
+}
+
+// Task returns the entry for a local task, without the state of its share.
+func (svc *Service) Task(t state.Task) Task {
+	entry := Task{
+		Name: t.Name, Kind: lifecycle.KindOf(t), Phase: lifecycle.PhaseOf(t), Settings: t.Settings,
+		Share: ShareID{svc.Me, t.ShareUUID}, ShareName: t.Share, Pool: t.Pool, PoolName: t.PoolName,
+		Target: t.Target, TargetPool: t.TargetPool, Key: ReplicaKey(t.Replica()),
+		Base: t.Base, CommittedAt: t.CommittedAt, AsOf: svc.Fresh.Task(t), Failing: t.Failures > 0,
+	}
+	if entry.CommittedAt.IsZero() { // a record from before the field existed
+		entry.CommittedAt = t.FreshAt
+	}
+	return entry
+}
+
+// failure returns the reason why the last run of t failed, unless it lost its connection.
+func (svc *Service) failure(t state.Task) string {
+	last, err := state.Read(svc.Store, func(tx *state.Tx) (state.Run, error) {
+		last, _, err := tx.LastRun(t.Name)
+		return last, err
+	})
+	if err != nil {
+		return err.Error()
+	}
+	if protocol.Lost(last) {
+		return ""
+	}
+	return runs.ReasonOf(last)
+}

@@ -1,0 +1,203 @@
+package inventory
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/singleflight"
+
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/peers"
+	"btrmesh/state"
+)
+
+// reuseFor is how long a member's report answers further refreshes, so that many
+// open pages cost the mesh no more than one.
+const reuseFor = time.Second
+
+// Service keeps the inventory of one appliance. It is safe for concurrent use.
+type Service struct {
+	*env.Env
+	requests singleflight.Group
+
+	mu       sync.Mutex
+	reports  map[certs.ID]Report
+	expired  time.Time                    // reports requested before this time are not reused
+	outgoing map[certs.ID][]encodedReport // long reports that members are reading page by page
+	changes  map[string]changeCheck       // by task
+}
+
+// New returns an empty inventory.
+func New(e *env.Env) *Service {
+	return &Service{
+		Env: e, reports: map[certs.ID]Report{}, outgoing: map[certs.ID][]encodedReport{}, changes: map[string]changeCheck{},
+	}
+}
+
+// Current returns the last report of every member without any I/O on pools or
+// the network. In a large mesh it covers only the partners of this appliance.
+func (svc *Service) Current() *Inventory {
+	near := svc.Peers.Near()
+	distant := func(id certs.ID) bool { return id != svc.Me && !near(id) && svc.Members.Has(id) }
+	members := []Member{{ID: svc.Me, Online: true, Report: svc.last(svc.Me)}}
+	for _, m := range svc.Peers.Others() {
+		member := Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online}
+		if near(m.ID) {
+			member.Report = svc.last(m.ID)
+			member.Tasks = seq.Filter(member.Tasks, func(t Task) bool { return !distant(t.Target) })
+			member.Copies = seq.Filter(member.Copies, func(c Copy) bool { return !distant(c.ID.Source) })
+		}
+		members = append(members, member)
+	}
+	return Of(members...)
+}
+
+func (svc *Service) last(id certs.ID) Report {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return svc.reports[id]
+}
+
+// Expire makes the next Refresh ask every member again.
+func (svc *Service) Expire() {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.expired = time.Now()
+}
+
+// Refresh reads the local pools and asks the online members for their reports.
+// A member that does not answer within the timeout keeps its last report.
+func (svc *Service) Refresh(ctx context.Context, timeout time.Duration) (*Inventory, error) {
+	asking, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if _, err := svc.Ask(ctx, svc.Me); err != nil {
+		return nil, err
+	}
+	svc.mu.Lock()
+	expired := svc.expired
+	svc.mu.Unlock()
+
+	var g errgroup.Group
+	g.SetLimit(peers.SurveyWidth)
+	near := svc.Peers.Near()
+	for _, m := range svc.Peers.Others() {
+		at := svc.last(m.ID).At
+		recent := at.After(expired) && time.Since(at).Abs() < reuseFor
+		reachable := svc.Peers.Get(m.ID).Online || svc.Peers.Connected(m.ID)
+		if recent || !reachable || !near(m.ID) {
+			continue
+		}
+		g.Go(func() error {
+			// Callers with different timeouts do not share a request: a page must not wait for the monitor.
+			_, err, _ := svc.requests.Do(fmt.Sprint(m.ID, timeout, expired), func() (any, error) { return svc.Ask(asking, m.ID) })
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		svc.Log.Debug("a member did not report", "err", err)
+	}
+	return svc.Current(), nil
+}
+
+// Ask has an appliance, which may be this one, read its pools now. It records and
+// returns the report.
+func (svc *Service) Ask(ctx context.Context, id certs.ID) (report Report, err error) {
+	if id == svc.Me {
+		report, err = svc.scan(ctx)
+	} else {
+		report, err = svc.fetch(ctx, id)
+	}
+	if err != nil {
+		return Report{}, err
+	}
+
+	svc.mu.Lock()
+	previous := svc.reports[id]
+	report.carryOver(previous)
+	overtaken := previous.At.After(report.At) && !previous.At.After(time.Now())
+	if !overtaken {
+		svc.reports[id] = report
+	}
+	svc.mu.Unlock()
+
+	if !overtaken {
+		svc.saveIfChanged(id, previous, report)
+	}
+	return report, nil
+}
+
+// NoteCommit records the acknowledgement of a run in the report of its target. It
+// is the holder's own statement, and the last one if the holder goes offline now.
+func (svc *Service) NoteCommit(t state.Task) {
+	id := ReplicaID{Source: svc.Me, Holder: t.Target, Pool: t.TargetDisk, Key: ReplicaKey(t.Replica())}
+	svc.mu.Lock()
+	previous := svc.reports[t.Target]
+	report := previous
+	report.Copies = slices.Clone(report.Copies)
+	i := slices.IndexFunc(report.Copies, func(c Copy) bool { return c.ID == id })
+	if i < 0 {
+		i = len(report.Copies)
+		report.Copies = append(report.Copies, Copy{ID: id, Address: t.Replica() + "@" + svc.Name(), PoolName: t.TargetPool, State: Intact})
+	}
+	c := &report.Copies[i]
+	c.Share, c.Snapshot, c.AsOf, c.ObservedAt, c.Offline = t.ShareUUID, t.Base, t.FreshAt, t.CommittedAt, false
+	svc.reports[t.Target] = report
+	svc.mu.Unlock()
+	svc.saveIfChanged(t.Target, previous, report)
+}
+
+func (svc *Service) saveIfChanged(id certs.ID, previous, report Report) {
+	if sameShape(previous, report) {
+		return
+	}
+	if err := svc.Store.Update(func(tx *state.Tx) error { return svc.save(tx, id) }); err != nil {
+		svc.Log.Warn("report not stored", "peer", id.Short(), "err", err)
+	}
+}
+
+// Load reads the stored reports. One that cannot be read is treated as unknown.
+func (svc *Service) Load() {
+	stored, err := state.Read(svc.Store, (*state.Tx).Reports)
+	reports := map[certs.ID]Report{}
+	for _, s := range stored {
+		report, decodeErr := decode(s.Data)
+		if decodeErr == nil {
+			reports[s.Appliance] = report
+		}
+		err = errors.Join(err, decodeErr)
+	}
+	if err != nil {
+		svc.Log.Warn("stored reports not read", "err", err)
+	}
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.reports = reports
+}
+
+// Save stores the current reports, including the times that Ask does not write.
+func (svc *Service) Save() error {
+	svc.mu.Lock()
+	ids := slices.Collect(maps.Keys(svc.reports))
+	svc.mu.Unlock()
+	var err error
+	for _, id := range ids {
+		err = errors.Join(err, svc.Store.Update(func(tx *state.Tx) error { return svc.save(tx, id) }))
+	}
+	return err
+}
+
+func (svc *Service) save(tx *state.Tx, id certs.ID) error {
+	data, err := encode(svc.last(id))
+	if err != nil {
+		return err
+	}
+	return tx.PutReport(state.Report{Appliance: id, Data: data})
+}

@@ -1,0 +1,189 @@
+package inventory
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// maxOmits limits the nested subvolumes that a report names for one share.
+const maxOmits = 100
+
+// inspectShares adds to a report the state of the shares in one pool. The
+// entries of report.Tasks correspond to tasks.
+func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks []state.Task, report *Report) {
+	list := sync.OnceValue(func() map[string]btrfs.Share {
+		all, err := pool.Shares.Shares(ctx)
+		if err != nil { // the shares of tasks are then resolved one by one
+			svc.Log.Debug("shares not listed", "pool", pool.Name, "err", err)
+		}
+		byName := make(map[string]btrfs.Share, len(all))
+		for _, share := range all {
+			byName[share.Name] = share
+		}
+		return byName
+	})
+
+	resolved := map[int]btrfs.Share{}
+	hasTask := map[btrfs.UUID]bool{}
+	for i, t := range tasks {
+		entry := &report.Tasks[i]
+		if t.Pool != pool.UUID || entry.Kind != lifecycle.Replicate {
+			continue
+		}
+		share, ok := list()[t.Share]
+		if !ok || share.UUID != t.ShareUUID {
+			share, entry.Drift = svc.resolve(ctx, pool, t)
+		}
+		hasTask[share.UUID] = true
+		if entry.Drift == "" {
+			entry.ShareName, resolved[i] = share.Name, share
+		}
+	}
+
+	if len(resolved) > 0 {
+		others := maps.Clone(list())
+		for _, share := range resolved {
+			if share.Elsewhere { // the pool lists subvolumes outside its path only if they are mounted
+				addNested(ctx, pool, share, others)
+			}
+		}
+		maps.DeleteFunc(others, func(_ string, share btrfs.Share) bool { return hasTask[share.UUID] })
+		for i, share := range resolved {
+			svc.inspect(ctx, pool, tasks[i], share, others, &report.Tasks[i])
+		}
+	}
+
+	for i, c := range report.Copies {
+		if c.State != Promoted || c.ID.Pool != pool.UUID {
+			continue
+		}
+		for name, share := range list() {
+			if share.UUID == c.Promotion.Subvolume {
+				report.Copies[i].Promotion.Name = name
+			}
+		}
+	}
+}
+
+func (svc *Service) resolve(ctx context.Context, pool *pools.Pool, t state.Task) (btrfs.Share, Drift) {
+	found, err := binding.Resolve(ctx, pool, svc.Store, t)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, runs.ErrNamesake), errors.Is(err, btrfs.ErrNotSubvolume):
+		return btrfs.Share{}, Deleted
+	case err != nil:
+		return btrfs.Share{}, Unreadable
+	case found.Relation == binding.Same:
+		return found.Share, ""
+	case found.Relation == binding.Unrelated:
+		return found.Share, Replaced
+	default:
+		return found.Share, RolledBack
+	}
+}
+
+// inspect looks for data that the owner may expect t to replicate and that it
+// does not. others are the writable shares without a task, by name.
+func (svc *Service) inspect(
+	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, others map[string]btrfs.Share, entry *Task,
+) {
+	for _, nested := range share.Nested {
+		_, omitted := others[share.Name+"/"+nested]
+		if omitted && !isSnapperPath(nested) && len(entry.Omits) < maxOmits {
+			entry.Omits = append(entry.Omits, nested)
+		}
+	}
+	if entry.Phase == task.Retired || entry.Phase == task.HandedOver {
+		entry.Drift = svc.divergence(ctx, pool, t, share)
+	} else if name := displacer(pool, t, share, others); name != "" {
+		entry.Drift, entry.DisplacedBy = Displaced, name
+	}
+}
+
+// displacer returns the name of a share that appears to be in use instead of the
+// task's: it has a former name of that share, or it is a relative that is mounted
+// while the task's share is not.
+func displacer(pool *pools.Pool, t state.Task, share btrfs.Share, others map[string]btrfs.Share) (name string) {
+	for _, former := range []string{t.Share, t.PreviousName, t.Replica()} {
+		if _, reused := others[former]; reused {
+			return former
+		}
+	}
+	if share.Mounted {
+		return ""
+	}
+	for _, other := range others {
+		if other.Mounted && binding.Related(pool, share, other) {
+			name = max(name, other.Name)
+		}
+	}
+	return name
+}
+
+// changeCheck caches the comparison of a share with a snapshot.
+type changeCheck struct {
+	base       btrfs.UUID
+	generation uint64
+	drift      Drift
+}
+
+// divergence compares a share that is no longer replicated with the last snapshot that was.
+func (svc *Service) divergence(ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share) Drift {
+	generation, err := pool.Generation(ctx, share)
+	if err != nil {
+		return Unreadable
+	}
+	svc.mu.Lock()
+	check := svc.changes[t.Name]
+	svc.mu.Unlock()
+	if check.base == t.Base && check.generation == generation {
+		return check.drift
+	}
+
+	check = changeCheck{base: t.Base, generation: generation}
+	snapshots, err := pool.Snapshots.Snapshots(ctx)
+	if err != nil {
+		return Unreadable
+	}
+	if i := slices.IndexFunc(snapshots, func(s btrfs.Snapshot) bool { return s.Origin == t.Base }); i >= 0 {
+		_, count, err := pool.Changed(ctx, share, snapshots[i], 1)
+		if err != nil {
+			return Unreadable
+		}
+		if count > 0 {
+			check.drift = Diverged
+		}
+	}
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.changes[t.Name] = check
+	return check.drift
+}
+
+// addNested adds the subvolumes in share to byName, except those known to be read-only.
+func addNested(ctx context.Context, pool *pools.Pool, share btrfs.Share, byName map[string]btrfs.Share) {
+	for _, nested := range share.Nested {
+		if isSnapperPath(nested) {
+			continue
+		}
+		name := share.Name + "/" + nested
+		if found, err := pool.Share(ctx, name); err != nil || !found.ReadOnly {
+			byName[name] = found
+		}
+	}
+}
+
+// isSnapperPath reports whether a nested subvolume holds snapper's snapshots rather than data.
+func isSnapperPath(path string) bool { return slices.Contains(strings.Split(path, "/"), ".snapshots") }

@@ -1,0 +1,161 @@
+package monitor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// The codes of conditions that others follow from.
+const (
+	CodeServiceOff = "service.off"
+	codeOffline    = "appliance.offline"
+	codePoolGone   = "pool.gone"
+	codeTaskLate   = "task.late"
+)
+
+// conditions says what is not as it should be on this appliance, apart from its tasks. It
+// looks at no disk.
+func (svc *Service) conditions(ctx context.Context, appliances []control.Appliance) ([]control.Condition, error) {
+	list := slices.Concat(svc.storeConditions(), svc.Peers.ListenConditions(), svc.Limitations, svc.rejections(), svc.restoreTests())
+	on, err := svc.ServiceOn()
+	if !on {
+		list = append(list, view.Condition(CodeServiceOff, "", control.Degraded, []string{"sudo btrmesh service on"},
+			"the replication service is off on %s.", svc.Name()))
+	}
+	disks, more := svc.poolConditions(ctx)
+	list = append(list, disks...)
+	for _, d := range svc.View.Duplicates() {
+		list = append(list, d.Condition())
+	}
+	for _, h := range svc.View.HeldRemovals() {
+		list = append(list, h.Condition())
+	}
+	for _, p := range appliances {
+		list = append(list, applianceConditions(p)...)
+	}
+	list = append(list, svc.Noted()...)
+	return list, errors.Join(err, more)
+}
+
+// WorstFirst sorts conditions by level, in place.
+func WorstFirst(list []control.Condition) []control.Condition {
+	levels := []string{control.Critical, control.Degraded, control.Note}
+	slices.SortStableFunc(list, func(a, b control.Condition) int { return slices.Index(levels, a.Level) - slices.Index(levels, b.Level) })
+	return list
+}
+
+// storeConditions tells that nothing can be recorded, and of damaged files that were moved
+// aside, until a person deletes them.
+func (svc *Service) storeConditions() (list []control.Condition) {
+	if full, ok := errors.AsType[*state.FullError](svc.Store.Writable()); ok {
+		e := runs.StateFull(full)
+		list = append(list, view.Condition("state.full", "", control.Critical, e.Hints, "%s", e.Msg))
+	}
+	if svc.StateDir == "" {
+		return list
+	}
+	aside, err := state.Aside(svc.StateDir)
+	if err != nil {
+		svc.Log.Error("damaged files of the state not found", "err", err)
+	}
+	for _, path := range aside {
+		list = append(list, view.Condition("state.damaged", path, control.Degraded, []string{shell.Command("when nobody needs them any more: sudo rm -r %s", path)},
+			"the state of %s was damaged. Tasks and grants were restored, a part of the history is lost. The damaged files are in %s.", svc.Name(), path))
+	}
+	return list
+}
+
+// unknownFor is how long a member may not know this one: news of who joined take
+// a few seconds.
+const unknownFor = time.Minute
+
+// rejections names the members that do not count this appliance as one, unless
+// this appliance knows why.
+func (svc *Service) rejections() (list []control.Condition) {
+	if !svc.Members.Has(svc.Me) {
+		return nil
+	}
+	for _, m := range svc.Peers.Others() {
+		v := svc.Peers.Get(m.ID)
+		switch {
+		case v.Rejected.IsZero():
+		case v.Rejection != "":
+			cure := shell.Command("on %s: sudo btrmesh appliance keep %s", m.Name, svc.Me.Short()) // another one may have its name now
+			list = append(list, view.Condition("appliance.rejects", m.Name, control.Critical, []string{cure},
+				"%s does not count %s as a member any more: %.500q.", m.Name, svc.Name(), v.Rejection))
+		case time.Since(v.Rejected) > unknownFor:
+			cures := []string{"sudo btrmesh pair invite", shell.Command("on %s: sudo btrmesh pair join CODE", m.Name)}
+			list = append(list, view.Condition("appliance.rejects", m.Name, control.Critical, cures,
+				"%s does not know %s as a member: it may have lost its state.", m.Name, svc.Name()))
+		}
+	}
+	return list
+}
+
+// drillCounts is how long the last test of a restore counts. Who has never made one is not
+// reminded: status says so.
+const drillCounts = 90 * 24 * time.Hour
+
+// drillOverdue reminds of the next test of a restore, of whichever replica.
+func drillOverdue(all []state.Replica, now time.Time) (list []control.Condition) {
+	var last time.Time
+	for _, r := range all {
+		if r.RestoredAt.After(last) {
+			last = r.RestoredAt
+		}
+	}
+	if !last.IsZero() && now.Sub(last) >= drillCounts {
+		list = append(list, view.Condition("restore.untested", "", control.Degraded, []string{"btrmesh replica list", "sudo btrmesh replica restore REPLICA --test"},
+			"The last test of a restore was %s.", control.Ago(now.Sub(last))))
+	}
+	return list
+}
+
+// restoreTests reminds the operator to test a restore.
+func (svc *Service) restoreTests() []control.Condition {
+	all, err := state.Read(svc.Store, (*state.Tx).Replicas)
+	if err != nil {
+		svc.Log.Error("replicas not read", "err", err)
+	}
+	return drillOverdue(all, svc.Now())
+}
+
+// clocksDiffer is from which difference on two clocks are worth a warning: a person
+// compares their times, and windows open at other moments.
+const clocksDiffer = time.Minute
+
+// applianceConditions tells that one was removed, is away, or has another time.
+func applianceConditions(p control.Appliance) (list []control.Condition) {
+	if p.Self && p.Removal != nil && !p.Removal.Kept {
+		list = append(list, view.Condition("appliance.removed", p.Name, control.Critical, []string{shell.Command("on %s: sudo btrmesh pair invite", p.Removal.By)},
+			"%s was removed from the mesh by %s on %s. To come back it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
+			p.Name, p.Removal.By, p.Removal.At.Format(time.DateOnly)))
+	}
+	if !view.IsCompatible(p) {
+		list = append(list, view.IncompatibleCondition(p))
+	}
+	if p.State == control.Offline {
+		away := view.Condition(codeOffline, p.Name, control.Degraded, []string{shell.Command("btrmesh ping %s", p.Name)}, "%s is offline and was never seen.", p.Name)
+		if !p.LastSeenAt.IsZero() {
+			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, control.Duration(time.Since(p.LastSeenAt).Round(time.Second)))
+		}
+		list = append(list, away)
+	}
+	if p.ClockOffsetSeconds != nil && math.Abs(*p.ClockOffsetSeconds) >= clocksDiffer.Seconds() {
+		how := map[bool]string{true: "ahead of", false: "behind"}[*p.ClockOffsetSeconds > 0]
+		by := control.Duration(control.Seconds(math.Abs(*p.ClockOffsetSeconds)).Round(time.Second))
+		list = append(list, view.Condition("clock.differs", p.Name, control.Degraded, []string{"timedatectl", "on " + p.Name + ": timedatectl"},
+			"The clock of %s is %s %s the one here: one of them is wrong.", p.Name, by, how))
+	}
+	return list
+}

@@ -1,0 +1,127 @@
+// Package monitor turns the state of an appliance and the assessment of its mesh
+// into conditions. Status, exit codes, alerts, metrics and doctor all read those.
+package monitor
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// Interval is the time between background checks. With the time allowed for
+// answers, a lost replica is noticed within a minute.
+const (
+	Interval          = 30 * time.Second
+	backgroundTimeout = 15 * time.Second
+)
+
+// Config describes the machine and its configuration.
+type Config struct {
+	StateDir    string
+	Wanted      []pools.Place              // the configured pools; empty: all that are found
+	Limitations []control.Condition        // of the kernel and the process
+	Noted       func() []control.Condition // about the configuration
+}
+
+// Service watches one appliance. It is safe for concurrent use.
+type Service struct {
+	*env.Env
+	Config
+	View *view.Service
+
+	watched watched // all conditions
+	told    watched // those that are also events
+	lags    lags
+
+	mu        sync.Mutex
+	requested map[string]time.Time // by task: the commit for which an extra run was requested
+}
+
+// New returns a monitor that has not checked anything yet.
+func New(v *view.Service, c Config) *Service {
+	return &Service{Env: v.Env, Config: c, View: v, lags: lags{of: map[string][]float64{}}, requested: map[string]time.Time{}}
+}
+
+// Result is the outcome of one check. No share is in a worse state than the worst condition.
+type Result struct {
+	Appliances []control.Appliance
+	Tasks      []control.Task
+	Shares     []health.Protection
+	Conditions []control.Condition // worst first
+}
+
+// Poll is the background check.
+func (svc *Service) Poll(ctx context.Context) error {
+	_, err := svc.Check(ctx, backgroundTimeout)
+	return err
+}
+
+// Check refreshes the inventory, waiting at most timeout for other members, and
+// updates the conditions. It requests a run of each task whose replica needs one.
+func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, error) {
+	inv, err := svc.View.Inventory.Refresh(ctx, timeout)
+	if err != nil {
+		return Result{}, err
+	}
+	r := Result{Shares: health.Assess(inv, time.Now())}
+	if r.Appliances, err = svc.View.Appliances(); err != nil {
+		return r, err
+	}
+	if r.Tasks, err = svc.View.Tasks(); err != nil {
+		return r, err
+	}
+	list, err := svc.conditions(ctx, r.Appliances)
+	if err != nil {
+		return r, err
+	}
+	safe := map[btrfs.UUID]bool{}
+	for _, p := range r.Shares {
+		safe[p.Share.Subvolume] = p.Status == health.Safe
+	}
+	list = withTasks(slices.Concat(list, svc.unreachable(inv), svc.copyConditions(inv)), r.Tasks, safe)
+	r.Conditions = WorstFirst(svc.withShares(list, r.Shares))
+	svc.publish(r.Conditions, r.Tasks)
+
+	for _, t := range inv.Tasks() {
+		if t.Share.Appliance == svc.Me && health.NeedsRun(inv, t) {
+			svc.requestRun(t)
+		}
+	}
+	return r, nil
+}
+
+// requestRun requests a run once per commit, so that the operator can cancel it.
+func (svc *Service) requestRun(t inventory.Task) {
+	if _, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); running {
+		return
+	}
+	svc.mu.Lock()
+	repeated := svc.requested[t.Name].Equal(t.CommittedAt)
+	svc.requested[t.Name] = t.CommittedAt
+	svc.mu.Unlock()
+	if repeated {
+		return
+	}
+	err := svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(t.Name, func(stored *state.Task) {
+			if stored.Base == t.Base { // no run has ended since the report
+				stored.RunRequested = time.Now().UTC()
+			}
+		})
+	})
+	if err != nil {
+		svc.Log.Warn("run not requested", "task", t.Name, "err", err)
+	}
+	svc.WakeUp()
+}

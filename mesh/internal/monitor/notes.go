@@ -1,0 +1,41 @@
+package monitor
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/view"
+)
+
+// LeftOut tells of the subvolumes inside the shares of tasks that none of all tasks
+// replicates.
+func LeftOut(shares []control.Share, all []control.Task) (list []control.Condition) {
+	for _, s := range shares {
+		at := slices.IndexFunc(all, func(t control.Task) bool { return t.Pool == s.Pool && t.Share == s.Name })
+		inside := slices.DeleteFunc(slices.Clone(s.Nested), func(path string) bool {
+			return slices.ContainsFunc(all, func(t control.Task) bool { return t.Enabled && t.Pool == s.Pool && t.Share == s.Name+"/"+path })
+		})
+		if at < 0 || len(inside) == 0 {
+			continue
+		}
+		t := all[at]
+		add := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", s.Pool+":"+s.Name+"/"+inside[0], t.Target, t.TargetPool, fmt.Sprint(t.EverySeconds))
+		list = append(list, view.Condition("share.left_out", s.Name, control.Note, []string{add}, "%s: %s.", s.Name, btrfs.NestedWarning(inside)))
+	}
+	return list
+}
+
+// Folders tells of the ones that lie beside the shares of a pool, which can have no task.
+func Folders(pool, path string) []control.Condition {
+	names := btrfs.Folders(path)
+	if len(names) == 0 {
+		return nil
+	}
+	first := filepath.Join(path, names[0])
+	share := shell.Command("sudo mv %s %[1]s.old && sudo btrfs subvolume create %[1]s && sudo cp -a --reflink=always %[1]s.old/. %[1]s/", first)
+	return []control.Condition{view.Condition("pool.folders", pool, control.Note, []string{share}, "not replicated, as only subvolumes can be: the folders %s in pool %s.", btrfs.Some(names), pool)}
+}

@@ -1,0 +1,124 @@
+package monitor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// The codes of the conditions of pools that are told as events.
+const (
+	codeLowSpace    = "pool.low_space"
+	codeDeviceError = "pool.device_error"
+)
+
+// poolConditions says what is wrong with the pools here, as far as the kernel knows it
+// without reading from a disk, which may sleep.
+func (svc *Service) poolConditions(ctx context.Context) (list []control.Condition, err error) {
+	u, err := state.Read(svc.Store, env.ReadUsage)
+	for _, v := range svc.Pools.List() {
+		v, health, unread := svc.InspectPool(ctx, v, func(*pools.Pool) error { return nil })
+		list = append(list, svc.PoolConditions(v, u.UsesPool(v.UUID), health, unread)...)
+	}
+	return list, err
+}
+
+// PoolConditions says what is wrong with one pool; unread is why something in it cannot be read.
+func (svc *Service) PoolConditions(v pools.View, inUse bool, h btrfs.Health, unread error) []control.Condition {
+	var list []control.Condition
+	isMissed := !v.There.UUID.IsZero() || len(svc.Wanted) > 0 || inUse // else only disabled tasks are about it, and it may be gone for good
+	switch {
+	case unread != nil:
+		list = append(list, view.Condition("pool.unreadable", v.Name, control.Degraded, []string{pools.KernelLog}, "%s.", pools.Unreadable(v.Name, unread)))
+	case v.Problem != "" && v.State != control.PoolReadOnly && isMissed: // of a read-only one, health knows the cause
+		list = append(list, view.Condition(codePoolGone, v.Name, control.Degraded, v.Hints, "%s.", v.Problem))
+	}
+	return append(list, healthConditions(v.Name, v.Path, v.Mount, inUse, h)...)
+}
+
+// healthConditions puts into words what btrfs knows to be wrong with a pool, and what
+// helps; mount is the command that mounts it. That it was mounted read-only is wrong if it
+// is in use.
+func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []control.Condition {
+	mountAgain := shell.Command("sudo umount %s && ", path) + mount
+	var list []control.Condition
+	switch {
+	case h.Aborted:
+		list = append(list, view.Condition("pool.aborted", pool, control.Critical, []string{"sudo dmesg | grep BTRFS", mountAgain},
+			"the kernel made pool %s read-only after an error; nothing can be written to it until it is mounted anew.", pool))
+	case h.Rescue():
+		list = append(list, view.Condition("pool.rescue", pool, control.Degraded, []string{mountAgain}, "pool %s is mounted to rescue data: nothing can be written to it, and damage is not noticed.", pool))
+	case h.ReadOnly && inUse:
+		list = append(list, view.Condition("pool.read_only", pool, control.Degraded, []string{shell.Command("sudo mount -o remount,rw %s", path)}, "pool %s is mounted read-only: nothing can be received into it or sent from it.", pool))
+	}
+	for _, d := range h.Devices {
+		disk := fmt.Sprintf("%s disk %d", pool, d.ID)
+		if d.Missing {
+			list = append(list, view.Condition("pool.device_missing", disk, control.Critical, []string{
+				"when it is connected again: " + mountAgain + shell.Command(" && sudo btrfs scrub start %s", path), shell.Command("when it is lost: sudo btrfs replace start %s /dev/NEW-DISK %s", fmt.Sprint(d.ID), path),
+			}, "disk %d of pool %s is missing: if another one fails, data is lost.", d.ID, pool))
+		}
+		if d.Errors() {
+			list = append(list, view.Condition(codeDeviceError, disk, control.Degraded, []string{
+				shell.Command("sudo btrfs scrub start %s", path), shell.Command("once it is repaired: sudo btrfs device stats -z %s", path),
+			}, "disk %d of pool %s (%s) counted errors: %s.", d.ID, pool, d.Path, counted(d)))
+		}
+	}
+	if slices.Contains(h.Options, "nobarrier") {
+		list = append(list, view.Condition("pool.nobarrier", pool, control.Degraded, []string{shell.Command("sudo mount -o remount,barrier %s", path)}, "pool %s is mounted with nobarrier: a power cut can destroy it.", pool))
+	}
+	return append(list, spaceConditions(pool, path, h)...)
+}
+
+// spaceConditions tells what can be mended in a pool that is written to.
+func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
+	if h.ReadOnly {
+		return nil
+	}
+	var list []control.Condition
+	switch least := pools.Reserve(h.Space); {
+	case h.Free == 0 && h.Data > least:
+		list = append(list, view.Condition(codeLowSpace, pool, control.Critical, []string{
+			shell.Command("delete some files or snapshots, wait for a minute, then: sudo btrfs balance start -dusage=60 %s", path),
+			shell.Command("if that finds no space, add any disk until it is done, and remove it again: sudo btrfs device add DEVICE %s", path),
+		},
+			"pool %s has no room for metadata any more, though %s are free for data.", pool, control.Size(h.Data)))
+	case h.Free < least:
+		list = append(list, view.Condition(codeLowSpace, pool, control.Degraded, []string{shell.Command("sudo btrfs filesystem usage %s", path)},
+			"pool %s has %s free; nothing is received into its last %d%%.", pool, control.Size(h.Free), pools.ReservePercent))
+	}
+	if h.BalancePaused {
+		return append(list, view.Condition("pool.balance_paused", pool, control.Degraded, []string{shell.Command("sudo btrfs balance resume %s", path)}, "a balance of pool %s is paused.", pool))
+	}
+	if slices.ContainsFunc(h.Devices, func(d btrfs.Device) bool { return d.Missing }) {
+		return list // first it needs all its disks
+	}
+	for _, w := range h.Weak {
+		list = append(list, view.Condition("pool.mixed_profiles", pool+" "+w.Kind, control.Degraded, []string{shell.Command("sudo btrfs balance start -%sconvert=%s,soft %s", w.Kind[:1], w.Rest, path)},
+			"part of the %s of pool %s is stored as %s, which survives less than the rest, %s.", w.Kind, pool, w.Profile, w.Rest))
+	}
+	return list
+}
+
+// counted names the counters as "btrfs device stats" does.
+func counted(d btrfs.Device) string {
+	var parts []string
+	for _, c := range []struct {
+		count uint64
+		of    string
+	}{{d.Write, "write"}, {d.Read, "read"}, {d.Flush, "flush"}, {d.Corruption, "corruption"}, {d.Generation, "generation"}} {
+		if c.count > 0 {
+			parts = append(parts, fmt.Sprintf("%s %d", c.of, c.count))
+		}
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,117 @@
+package monitor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/view"
+)
+
+// unreachableAfter is how long a member that others can reach may stay unconnected without a warning.
+const unreachableAfter = 40 * time.Second
+
+// unreachable reports the members that are online only according to third members.
+func (svc *Service) unreachable(inv *inventory.Inventory) (list []control.Condition) {
+	near := svc.Peers.Near()
+	for _, m := range svc.Peers.Others() {
+		member, _ := inv.Member(m.ID)
+		seen := svc.Peers.Get(m.ID)
+		silentFor := min(time.Since(member.At), time.Since(seen.Back))
+		if seen.Online && near(m.ID) && silentFor > unreachableAfter && !svc.Peers.Connected(m.ID) {
+			list = append(list, view.Condition("appliance.unreachable", m.Name, control.Degraded,
+				[]string{shell.Command("btrmesh ping %s", m.Name)},
+				"%s answers other members but cannot be reached from %s.", m.Name, svc.Name()))
+		}
+	}
+	return list
+}
+
+// copyConditions reports the missing and unusable replicas that this appliance sends or holds.
+func (svc *Service) copyConditions(inv *inventory.Inventory) (list []control.Condition) {
+	for _, t := range inv.Tasks() {
+		source := t.Share.Appliance
+		if (source == svc.Me || t.Target == svc.Me) && t.Phase.Runs() && inv.Missing(t) {
+			hint := svc.View.On(source, shell.Command("sudo btrmesh task run %s --wait", t.Name))
+			list = append(list, view.Condition("replica.missing", svc.replicaSubject(t.Route()), control.Degraded, []string{hint},
+				"the replica of %s is missing from %s:%s.", t.ShareName, svc.Peers.NameOf(t.Target), t.TargetPool))
+		}
+	}
+	for _, c := range inv.Copies() {
+		involved := c.ID.Source == svc.Me || c.ID.Holder == svc.Me
+		if !involved || (c.State != inventory.Damaged && c.State != inventory.Modified) {
+			continue
+		}
+		var hints []string
+		if t, ok := inv.Writer(c.Route()); ok && t.Phase.Runs() && t.Drift == "" && !c.SourceDamaged {
+			hints = append(hints, svc.View.On(c.ID.Source, shell.Command("sudo btrmesh task run %s --full", t.Name)))
+		}
+		hints = append(hints, svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", c.Address)))
+		list = append(list, view.Condition("replica."+string(c.State), svc.copySubject(c), control.Critical, hints,
+			"%s on %s is %s and does not count as a copy.", c.Address, svc.View.Place(c), c.State))
+	}
+	return list
+}
+
+func (svc *Service) replicaSubject(r inventory.Route) string {
+	return fmt.Sprintf("%s@%s on %s:%s", r.Key, svc.Peers.NameOf(r.Source), svc.Peers.NameOf(r.Target), r.Pool)
+}
+
+func (svc *Service) copySubject(c inventory.Copy) string {
+	if c.ID.Holder == svc.Me {
+		return c.Address
+	}
+	return svc.replicaSubject(c.Route())
+}
+
+// withShares adds a condition for each share that is not safe. If the list already
+// has the cause, it raises that condition to the level of the share instead, so
+// that one offline appliance does not raise an alert for every share.
+func (svc *Service) withShares(list []control.Condition, shares []health.Protection) []control.Condition {
+	causes := len(list)
+	for _, p := range shares {
+		if p.Status == health.Safe {
+			continue
+		}
+		i := slices.IndexFunc(list[:causes], func(c control.Condition) bool { return svc.explains(c, p) })
+		if i < 0 {
+			c := svc.View.ShareCondition(p)
+			c.CanWait = p.Severity != health.Critical
+			list = append(list, c)
+		} else if p.Severity == health.Critical {
+			list[i].Level, list[i].CanWait = control.Critical, false
+		}
+	}
+	return list
+}
+
+// explains reports whether c is a reason for the status of p.
+func (svc *Service) explains(c control.Condition, p health.Protection) bool {
+	symptoms := []health.Status{health.Pending, health.NoCopy, health.Late, health.Offline, health.SourceOffline}
+	if c.Level == control.Note || !slices.Contains(symptoms, p.Status) {
+		return false
+	}
+	local := p.Share.Appliance == svc.Me
+	return slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool {
+		switch kind, _, _ := strings.Cut(c.Code, "."); {
+		case c.Code == CodeServiceOff:
+			return (local || t.Target == svc.Me) && (p.Status == health.Late || p.Status == health.Pending)
+		case c.Code == codePoolGone:
+			return (local && c.Subject == t.PoolName) || (t.Target == svc.Me && c.Subject == t.TargetPool)
+		case kind == "appliance":
+			return c.Subject == svc.Peers.NameOf(t.Target) || c.Subject == svc.Peers.NameOf(p.Share.Appliance)
+		case kind == "task":
+			return local && c.Subject == t.Name
+		case kind == "replica":
+			return c.Subject == svc.replicaSubject(t.Route()) ||
+				slices.ContainsFunc(p.Copies, func(held health.Copy) bool { return c.Subject == svc.copySubject(held.Copy) })
+		default:
+			return false
+		}
+	})
+}

@@ -1,0 +1,101 @@
+package monitor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/internal/view"
+)
+
+// withTasks adds the tasks that do not do what they should: to what keeps them from it, if
+// that is in the list already, and otherwise by themselves.
+func withTasks(list []control.Condition, tasks []control.Task, safe map[btrfs.UUID]bool) []control.Condition {
+	for i := range list {
+		list[i].CanWait = list[i].Level != control.Critical
+	}
+	effects := map[int][]control.Condition{}
+	for _, t := range tasks {
+		own, ok := taskCondition(t)
+		if !ok {
+			continue
+		}
+		own.CanWait = safe[t.ShareUUID]
+		cause := slices.IndexFunc(list, func(c control.Condition) bool { return stops(c, t) })
+		if cause < 0 {
+			own.Text += ": " + cmp.Or(t.Reason, "a run is under way") + "."
+			list = append(list, own)
+			continue
+		}
+		effects[cause] = append(effects[cause], own)
+	}
+	for cause, of := range effects {
+		list[cause] = followed(list[cause], of)
+	}
+	return list
+}
+
+// mostEffects is how many tasks a condition names.
+const mostEffects = 3
+
+// followed is a condition with what follows from it.
+func followed(c control.Condition, effects []control.Condition) control.Condition {
+	text := []string{strings.TrimSuffix(c.Text, ".")}
+	for i, e := range effects {
+		c.CanWait = c.CanWait && e.CanWait
+		if e.Level == control.Critical {
+			c.Level = control.Critical
+		}
+		if i < mostEffects {
+			text = append(text, e.Text)
+		}
+	}
+	if more := len(effects) - mostEffects; more > 0 {
+		text = append(text, control.Count(int64(more), "more task")+" likewise")
+	}
+	c.Text = strings.Join(text, "; ") + "."
+	return c
+}
+
+// stops tells whether a task cannot run as long as a condition lasts.
+func stops(c control.Condition, t control.Task) bool {
+	if t.State == control.StateRefused || t.Progress != nil {
+		return false // it waits for something else, or for nothing
+	}
+	targetUnavailable := (c.Code == codeOffline || c.Code == view.CodeIncompatible) && c.Subject == t.Target
+	return c.Code == CodeServiceOff || targetUnavailable || c.Code == codePoolGone && c.Subject == t.Pool
+}
+
+// taskCondition says what is wrong with a task, without the reason and the full stop.
+func taskCondition(t control.Task) (control.Condition, bool) {
+	c := control.Condition{Code: codeTaskLate, Subject: t.Name, Level: control.Degraded, Hints: t.Hints}
+	if len(c.Hints) == 0 {
+		c.Hints = []string{shell.Command("btrmesh task history %s", t.Name)}
+	}
+	lateness := view.Lateness(t)
+	if lateness != health.OK {
+		c.Text = fmt.Sprintf("%s is late (lag %s, frequency %ds)", t.Name, control.Duration(control.Seconds(*t.LagSeconds).Round(time.Second)), t.EverySeconds)
+	}
+	switch {
+	case !t.Enabled:
+		return c, false
+	case t.State == control.StateRefused:
+		c.Code, c.Level, c.Text = CodeOf(t.Code), control.Critical, t.Name+" is refused"
+	case lateness == health.Critical:
+		c.Level = control.Critical
+	case t.State == control.StateFailed:
+		c.Code, c.Text = "task.failed", t.Name+" failed"
+	case t.State != control.StateLate:
+		return c, false
+	}
+	return c, true
+}
+
+// CodeOf is the code of a condition: a task is refused with that code of an error.
+func CodeOf(refusal string) string { return "task." + refusal }

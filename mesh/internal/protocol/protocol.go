@@ -1,0 +1,39 @@
+// Package protocol holds the conventions that the source and the target of a run share.
+package protocol
+
+import (
+	"btrmesh/btrfs"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// EndStates are the ends of a run in the words of the wire.
+func EndStates() map[wire.Outcome]state.RunState {
+	return map[wire.Outcome]state.RunState{
+		wire.EndedOK: state.Done, wire.EndedFailed: state.Failed, wire.EndedCancelled: state.Cancelled, wire.EndedPaused: state.Paused,
+	}
+}
+
+// KindOf returns the kind of a run with the given parent snapshot.
+func KindOf(parent btrfs.UUID) state.Kind {
+	if parent.IsZero() {
+		return state.Full
+	}
+	return state.Incremental
+}
+
+// ArgReverseTask is the argument of a wire.ReplicaPromoted refusal that names the task
+// replicating the promoted share back. It tells the source to retire its own task.
+const ArgReverseTask = "homeward"
+
+// Lost tells a run that failed because the target was not reached or was lost, or
+// whose end only the target knows.
+func Lost(rec state.Run) bool {
+	switch rec.Code {
+	case control.CodePeerUnreachable, runs.CodeConnectionLost, wire.ShuttingDown.String():
+		return true
+	}
+	return rec.State != 0 && !rec.State.Final()
+}

@@ -1,0 +1,193 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// Restore makes a writable share of a snapshot of a replica.
+func (svc *Service) Restore(ctx context.Context, r inventory.Replica, snap receive.Received, req control.RestoreReplica) (control.RestoredShare, error) {
+	done := svc.restored(r, snap, req.As)
+	if done.Plan = req.Would("restore %s of %s", snap.Dir, r.Address); req.DryRun {
+		done.Plan.Facts = warningFacts(done.Warning)
+		done.Plan.Actions = []control.Action{{Do: control.ActionCreate, Kind: "share", Subject: done.Share + " in pool " + done.Pool, Note: "writable"}}
+	}
+	return done, svc.becomeShare(ctx, r, done, req.DryRun, "replica.restored", func(pool *pools.Pool) error { return pool.Restore(ctx, snap, done.Share) })
+}
+
+// Promote makes the newest snapshot of a replica the live share here.
+func (svc *Service) Promote(ctx context.Context, r inventory.Replica, req control.PromoteReplica) (control.RestoredShare, error) {
+	if r.Promoted != nil {
+		return control.RestoredShare{}, svc.alreadyPromoted(r, *r.Promoted)
+	}
+	if _, err := svc.Inventory.Refresh(ctx, peers.SurveyTime); err != nil { // to warn of other promotions
+		return control.RestoredShare{}, err
+	}
+	snap := r.Newest()
+	done := svc.restored(r, snap, cmp.Or(req.As, r.Share))
+	if done.Plan = req.Would("promote %s", r.Address); req.DryRun {
+		done.Plan.Facts = warningFacts(done.Warning)
+		done.Plan.Actions = []control.Action{
+			{Do: control.ActionCreate, Kind: "share", Subject: done.Share + " in pool " + done.Pool, Note: "live, as of " + snap.Dir},
+			{Do: control.ActionRefuse, Kind: "refused", Subject: "runs of " + done.Task + " on " + done.Source, Note: "from then on"},
+		}
+	}
+	err := svc.becomeShare(ctx, r, done, req.DryRun, "replica.promoted", func(pool *pools.Pool) error {
+		mark, err := pool.Promote(ctx, r.Replica, snap, done.Share)
+		if errors.Is(err, receive.ErrPromoted) {
+			return svc.alreadyPromoted(r, mark)
+		}
+		return err
+	})
+	return done, err
+}
+
+func (svc *Service) alreadyPromoted(r inventory.Replica, mark receive.Promotion) error {
+	return control.Fail(control.CodeReplicaPromoted, "replica", r.Address, "since", mark.At, "share", mark.Share, "every", cmp.Or(r.Record.EverySeconds, 300))
+}
+
+func (svc *Service) restored(r inventory.Replica, snap receive.Received, as string) control.RestoredShare {
+	done := control.RestoredShare{
+		Appliance: svc.Name(), Replica: r.Address, Source: r.From, Task: snap.Task, Snapshot: snap.Dir, TakenAt: snap.Taken,
+		Share: as, Pool: r.Pool.Name, Path: r.Pool.Path + "/" + as, EverySeconds: int64(cmp.Or(r.Record.EverySeconds, 300)),
+	}
+	done.Warning = svc.defects(r, snap)
+	peer := svc.Peers.Get(r.ID.Source)
+	done.SourceOnline, done.SourceSeenAt = peer.Online, peer.Seen
+	return done
+}
+
+// becomeShare makes a share of a replica unless this is a dry run. event is told of then.
+func (svc *Service) becomeShare(ctx context.Context, r inventory.Replica, done control.RestoredShare, dry bool, event string, do func(*pools.Pool) error) error {
+	pool, leave, err := svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	err = makeShare(ctx, pool, done.Share, func() error {
+		if dry {
+			return nil
+		}
+		return do(pool)
+	})
+	if err == nil && !dry {
+		svc.Log.Info("share made of a replica", "event", event, "replica", r.Address, "share", done.Share, "pool", pool.Name, "snapshot", done.Snapshot)
+	}
+	return err
+}
+
+// makeShare has do make a share if its name is free, and says what is wrong with the name.
+func makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error) error {
+	_, err := pool.Share(ctx, as)
+	inside, _ := os.ReadDir(path.Join(pool.Path, as)) // an empty directory gives way
+	if err == nil || errors.Is(err, btrfs.ErrNotSubvolume) && len(inside) > 0 {
+		err = fs.ErrExist
+	} else if errors.Is(err, fs.ErrNotExist) || errors.Is(err, btrfs.ErrNotSubvolume) {
+		err = do()
+	}
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		return control.Fail(control.CodeShareExists, "pool", pool.Name, "share", as, "path", pool.Path+"/"+as)
+	case errors.Is(err, fs.ErrInvalid):
+		return control.Usage("%q cannot be a share.", as)
+	case errors.Is(err, fs.ErrNotExist):
+		return control.Usage("there is no directory for a share called %q in pool %s.", as, pool.Name)
+	}
+	return err
+}
+
+// promotedShare is the share that a replica became. It may have another name by now.
+func (svc *Service) promotedShare(ctx context.Context, r inventory.Replica) (tasks.Ends, error) {
+	pool, leave, err := svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
+	if err != nil {
+		return tasks.Ends{}, err
+	}
+	defer leave()
+	all, err := pool.Shares.Shares(ctx)
+	for _, share := range all {
+		if share.UUID == r.Promoted.UUID {
+			return tasks.Ends{Pool: pool, Share: share, Origin: share.UUID}, nil
+		}
+	}
+	return tasks.Ends{}, errors.Join(err, control.Fail(control.CodeShareNotFound, "share", r.Promoted.Share, "appliance", svc.Name()))
+}
+
+// defects describes what is known to be wrong with a share made from snap.
+func (svc *Service) defects(r inventory.Replica, snap receive.Received) string {
+	var found []string
+	if snap.Problem != "" {
+		found = append(found, "the snapshot changed after it was received: "+snap.Problem)
+	}
+	if r.Record.Damaged {
+		found = append(found, "verification found damaged files in this replica")
+	}
+	inv := svc.Inventory.Current()
+	if t, _ := inv.Writer(r.Route()); len(t.Omits) > 0 {
+		found = append(found, "the replica omits the nested subvolumes "+btrfs.Some(t.Omits))
+	}
+	for _, c := range inv.CopiesOf(snap.ShareUUID) {
+		if c.State == inventory.Promoted && c.ID != r.ID {
+			found = append(found, "the share was already promoted on "+svc.Peers.NameOf(c.ID.Holder))
+		}
+	}
+	return strings.Join(found, "; ")
+}
+
+func warningFacts(warning string) []control.Fact {
+	if warning == "" {
+		return nil
+	}
+	return []control.Fact{{Name: "warning", Text: warning}}
+}
+
+// Reverse adds a task that replicates a promoted share back to source, with the
+// settings of the task that wrote the replica.
+func (svc *Service) Reverse(
+	ctx context.Context, r inventory.Replica, source state.Peer, req control.ReverseReplica,
+) (control.ReversedReplica, error) {
+	ends, err := svc.promotedShare(ctx, r)
+	if err != nil {
+		return control.ReversedReplica{}, err
+	}
+	report, err := svc.Inventory.Ask(ctx, source.ID)
+	if err != nil {
+		return control.ReversedReplica{}, svc.Explainer(source.ID, state.Task{}).Explain(err)
+	}
+	add := control.AddTask{Pool: req.Pool, TaskSettings: control.TaskSettings{EverySeconds: req.EverySeconds}, Dry: req.Dry}
+	ends.Target, ends.Settings = source, r.Settings()
+	for _, t := range report.Tasks {
+		if t.Route() == r.Route() {
+			ends.Settings, add.Pool = t.Settings, cmp.Or(add.Pool, t.PoolName)
+		}
+	}
+	if add.Pool == "" {
+		return control.ReversedReplica{}, control.Usage("%s no longer has a task for %s: choose a pool with --pool.", r.From, r.Share).
+			Hint(shell.Command("btrmesh pool list --on %s", r.From))
+	}
+	change, first, err := svc.Tasks.Add(ctx, add, ends, true)
+	if err != nil {
+		return control.ReversedReplica{}, err
+	}
+	if !req.DryRun {
+		svc.Log.Info("replication reversed", "event", "replica.reversed", "replica", r.Address, "task", change.Task.Name)
+	}
+	return control.ReversedReplica{
+		Task: change.Task, Base: first.Base, Plan: change.Plan, EstimateBytes: view.UnlessZero(uint64(first.Bytes)),
+	}, nil
+}

@@ -1,0 +1,47 @@
+// Package services assembles the services that the API calls.
+package services
+
+import (
+	"context"
+
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/monitor"
+	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/recovery"
+	"btrmesh/mesh/internal/target"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/internal/verify"
+	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// Set is the services behind the API of one appliance.
+type Set struct {
+	*env.Env
+	Inventory  *inventory.Service
+	Operations *operation.Set
+	View       *view.Service
+	Monitor    *monitor.Service
+	Tasks      *tasks.Service
+	Verify     *verify.Service
+	Recovery   *recovery.Service
+}
+
+// Sender is what the services need of the sending side.
+type Sender struct {
+	Preview     func(context.Context, state.Task) (runs.Preview, error)
+	MayTakeBack func(context.Context, state.Task) error
+}
+
+// New connects the services. It does no I/O.
+func New(e *env.Env, sender Sender, c monitor.Config) *Set {
+	s := &Set{Env: e, Inventory: inventory.New(e), Operations: operation.NewSet(e.Now)}
+	s.View = &view.Service{Env: e, Inventory: s.Inventory}
+	s.Monitor = monitor.New(s.View, c)
+	s.Tasks = &tasks.Service{Env: e, Inventory: s.Inventory, View: s.View, Preview: sender.Preview, MayTakeBack: sender.MayTakeBack}
+	s.Verify = &verify.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations}
+	s.Recovery = &recovery.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations, Tasks: s.Tasks, Expected: new(target.Expected)}
+	return s
+}

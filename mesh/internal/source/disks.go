@@ -1,0 +1,43 @@
+package source
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// NoticeDisks notices when a pool of a target is another disk than before. The replicas
+// that were on the old one are gone, so their tasks run now, and tell what that means.
+func (svc *Service) NoticeDisks(peer certs.ID, pools []wire.PoolInfo) {
+	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	for _, t := range tasks {
+		i := slices.IndexFunc(pools, func(p wire.PoolInfo) bool { return p.Name == t.TargetPool && p.Problem == "" && !p.UUID.IsZero() })
+		if t.Target != peer || i < 0 {
+			continue
+		}
+		if pools[i].UUID == t.TargetDisk {
+			continue
+		}
+		err = errors.Join(err, svc.Store.Update(func(tx *state.Tx) error {
+			return tx.ChangeTask(t.Name, func(t *state.Task) {
+				if !t.TargetDisk.IsZero() {
+					t.FreshAt, t.RunRequested = time.Time{}, time.Now().UTC()
+				}
+				t.TargetDisk = pools[i].UUID
+			})
+		}))
+		if !t.TargetDisk.IsZero() {
+			svc.Log.Warn("the target's pool is another disk now", "event", "pool.replaced", "task", t.Name, "pool", t.TargetPool, "was", t.TargetDisk, "is", pools[i].UUID)
+			svc.Fresh.Note(runs.FreshKey{Task: t.Name}, time.Time{})
+			svc.WakeUp()
+		}
+	}
+	if err != nil {
+		svc.Log.Error("disks of a target not compared", "peer", peer.Short(), "err", err)
+	}
+}

@@ -1,0 +1,273 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/hook"
+	"btrmesh/mesh/pools"
+	"btrmesh/stream/transfer"
+)
+
+// group is the runs of one share that start together. They share one snapshot, and
+// its stream is made once for all targets that need the same one. Safe for concurrent use.
+type group struct {
+	svc   *Service
+	turn  chan struct{}                // held by who takes the snapshot
+	taken map[btrfs.UUID]groupSnapshot // by share; guarded by turn
+	sends sync.WaitGroup
+
+	mu        sync.Mutex
+	awaited   map[*sending]bool // runs that may still follow a transfer
+	all       chan struct{}     // closed when there is none
+	transfers map[streamKey]*multicast
+}
+
+// groupSnapshot is a snapshot that the runs of a group share.
+type groupSnapshot struct {
+	btrfs.Snapshot
+	asOf time.Time // it contains everything written before this time
+}
+
+// streamKey tells send streams of one share apart: equal ones are made of the same bytes.
+type streamKey struct {
+	snapshot, parent btrfs.UUID
+	version          uint32
+	from             string
+}
+
+func newGroup(svc *Service) *group {
+	return &group{
+		svc: svc, turn: make(chan struct{}, 1), taken: map[btrfs.UUID]groupSnapshot{},
+		awaited: map[*sending]bool{}, all: make(chan struct{}), transfers: map[streamKey]*multicast{},
+	}
+}
+
+// snapshot returns the group's snapshot, held by the task of s. It has all that was
+// written before the runs began.
+func (g *group) snapshot(ctx context.Context, s *sending) (btrfs.Snapshot, error) {
+	select {
+	case g.turn <- struct{}{}:
+		defer func() { <-g.turn }()
+	case <-ctx.Done():
+		return btrfs.Snapshot{}, context.Cause(ctx)
+	}
+	if taken, ok := g.taken[s.share.UUID]; ok {
+		err := s.pool.HoldSnapshot(ctx, taken.Snapshot, s.task.Name)
+		if err == nil {
+			s.asOf = taken.asOf
+			held := taken.Snapshot
+			held.Tasks = append(slices.Clone(held.Tasks), s.task.Name)
+			return held, nil
+		}
+		g.svc.Log.Info("another snapshot is taken, as that of the group cannot be held", "task", s.task.Name, "snapshot", taken.Name, "err", err)
+	}
+	snap, err := s.take(ctx)
+	if err == nil {
+		g.taken[s.share.UUID] = groupSnapshot{snap, s.asOf}
+	}
+	return snap, err
+}
+
+// take takes a snapshot between the hooks of the owner. Those after it undo what those before
+// it did, whether they succeeded or not.
+func (s *sending) take(ctx context.Context) (btrfs.Snapshot, error) {
+	hooks, facts := s.svc.Hooks, map[string]string{"share": s.task.Share, "pool": s.task.PoolName, "path": s.share.Path, "task": s.task.Name}
+	defer func() {
+		if err := hooks.Run(context.WithoutCancel(ctx), hook.AfterSnapshot, facts); err != nil {
+			s.svc.Log.Error("what a snapshot needed may not be undone", "event", "hook.failed", "task", s.task.Name, "err", err)
+		}
+	}()
+	if err := hooks.Run(ctx, hook.BeforeSnapshot, facts); err != nil {
+		return btrfs.Snapshot{}, err
+	}
+	s.asOf = time.Now().UTC()
+	return s.pool.Snapshot(ctx, s.share, s.task.Name, s.takenAt())
+}
+
+// ready says that s follows a transfer, or never will. Saying it again does nothing.
+func (g *group) ready(s *sending) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.awaited[s] {
+		return
+	}
+	delete(g.awaited, s)
+	if len(g.awaited) == 0 {
+		close(g.all)
+	}
+}
+
+// join returns the transfer of the stream of r, which begins to be made: what the target
+// has to be asked first is asked meanwhile. The caller leaves the transfer in the end. The
+// values of ctx serve the sending, its end does not end it.
+func (g *group) join(ctx context.Context, s *sending, r btrfs.SendRequest) *multicast {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	key := streamKey{snapshot: r.Snapshot, parent: r.Parent, version: r.Version, from: r.From.String()}
+	t := g.transfers[key]
+	if t == nil || t.flowing {
+		ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+		t = &multicast{group: g, request: r, feed: transfer.NewFeed(g.svc.Log), cancel: cancel, measured: make(chan struct{}), followed: make(chan struct{}), over: make(chan struct{})}
+		g.transfers[key] = t
+		from := g.svc.Pools.Of(s.task.Pool, s.task.PoolName)
+		g.sends.Go(func() { t.run(ctx, from) })
+	}
+	t.members++
+	return t
+}
+
+// follow has the target of s, which has said go, get the stream of t, or of another one if
+// that flows already.
+func (g *group) follow(ctx context.Context, s *sending, t *multicast) (*multicast, error) {
+	defer g.ready(s)
+	for {
+		g.mu.Lock()
+		late, err := t.flowing && t.err == nil, t.err
+		if !late && err == nil {
+			if t.tasks = append(t.tasks, s.task.Name); len(t.tasks) == 1 {
+				close(t.followed)
+			}
+			err = s.out.Follow(t.feed)
+		}
+		g.mu.Unlock()
+		if !late {
+			return t, err
+		}
+		t.leave()
+		t = g.join(ctx, s, t.request)
+	}
+}
+
+// multicast is one send stream on its way to the targets of one or several runs. One
+// that leaves does the others no harm; with the last one it ends.
+type multicast struct {
+	group    *group
+	request  btrfs.SendRequest
+	feed     *transfer.Feed
+	cancel   context.CancelCauseFunc
+	estimate atomic.Int64  // bytes of the stream; 0: not known
+	measured chan struct{} // closed when the estimate is known, or will not be
+	followed chan struct{} // closed when the first run follows
+	over     chan struct{} // closed when nothing is sent any more
+
+	// Under the lock of the group.
+	members int      // runs that joined and have not left
+	tasks   []string // that follow, or did
+	flowing bool     // nobody can follow it any more
+	err     error    // why it could not be made
+}
+
+// companionTime is how long a stream waits for the other runs of its group: one whose
+// target does not answer is not waited for any longer.
+const companionTime = 2 * time.Second
+
+// ErrDeserted ends a transfer that nobody follows any more.
+var ErrDeserted = errors.New("no run follows the stream any more")
+
+func (t *multicast) run(ctx context.Context, from pools.View) {
+	defer close(t.over)
+	defer t.cancel(nil)
+	if err := t.send(ctx, from); err != nil {
+		t.group.mu.Lock()
+		t.flowing, t.err = true, err
+		t.group.mu.Unlock()
+		t.feed.Abort(err)
+	}
+}
+
+// send makes the stream. It uses the pool by itself: the runs may be gone before it has
+// ended.
+func (t *multicast) send(ctx context.Context, from pools.View) error {
+	pool, leave, err := t.group.svc.Pools.Use(ctx, from, t.cancel)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	p, err := pool.Plan(ctx, t.request)
+	if err != nil {
+		return err
+	}
+	defer p.Close() //nolint:errcheck // opened for reading
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	measuring, stop := context.WithCancel(ctx)
+	defer stop()
+	beside.Go(func() { t.measure(measuring, p) })
+	if _, err := p.WriteTo(ctx, &heldWriter{Writer: t.feed, wait: func() { t.gather(ctx) }}); err != nil {
+		return err
+	}
+	return t.feed.End()
+}
+
+// measure estimates the stream, as long as it is made.
+func (t *multicast) measure(ctx context.Context, p btrfs.Plan) {
+	defer close(t.measured)
+	n, err := p.Bytes(ctx)
+	if err != nil && ctx.Err() == nil {
+		t.group.svc.Log.Warn("stream not estimated", "err", err)
+	}
+	t.estimate.Store(n)
+}
+
+// gather waits for the runs of the group, before the first byte goes out.
+func (t *multicast) gather(ctx context.Context) {
+	select {
+	case <-t.followed:
+	case <-ctx.Done():
+	}
+	select {
+	case <-t.group.all:
+	case <-ctx.Done():
+	case <-time.After(companionTime):
+	}
+	t.group.mu.Lock()
+	defer t.group.mu.Unlock()
+	t.flowing = true
+}
+
+// heldWriter passes on what is written, once it has waited.
+type heldWriter struct {
+	io.Writer
+	wait func()
+}
+
+func (g *heldWriter) Write(p []byte) (int, error) {
+	if g.wait != nil {
+		g.wait()
+		g.wait = nil
+	}
+	return g.Writer.Write(p)
+}
+
+// others are the tasks whose runs get the same stream as this one; none before it flows.
+func (t *multicast) others(than string) []string {
+	t.group.mu.Lock()
+	defer t.group.mu.Unlock()
+	if !t.flowing {
+		return nil
+	}
+	others := slices.DeleteFunc(slices.Clone(t.tasks), func(task string) bool { return task == than })
+	slices.Sort(others)
+	return others
+}
+
+// leave is called once by each run that joined, when it has no use for the transfer any
+// more. With the last one it ends, and is over when leave returns: the snapshot is free.
+func (t *multicast) leave() {
+	t.group.mu.Lock()
+	t.members--
+	last := t.members == 0
+	t.flowing = t.flowing || last // a run that comes later makes its own
+	t.group.mu.Unlock()
+	if last {
+		t.cancel(ErrDeserted)
+		<-t.over
+	}
+}

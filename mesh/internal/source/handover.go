@@ -1,0 +1,48 @@
+package source
+
+import (
+	"context"
+	"time"
+
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/state"
+	"btrmesh/state/task"
+	"btrmesh/stream/wire"
+)
+
+// freeze makes a share read-only that is handed over to the target. What this run sends
+// of it is then the last state, and the task is over.
+func (s *sending) freeze(ctx context.Context) error {
+	if !lifecycle.PhaseOf(s.task).InHandover() {
+		return nil
+	}
+	s.frozen = true
+	return s.pool.Freeze(ctx, s.share)
+}
+
+// handOver completes a handover if the target has all of the frozen share. Otherwise
+// it requests another run, as after a resumed run or one that began before the handover.
+func (s *sending) handOver(t *state.Task, all bool) {
+	switch now := time.Now().UTC(); {
+	case lifecycle.PhaseOf(*t) != task.HandingOver:
+	case s.frozen && all:
+		lifecycle.Record(t, lifecycle.CommittedFinal, now)
+	default:
+		t.RunRequested = now
+	}
+}
+
+// MayTakeBack asks the target of a task whether it still takes runs of it, which it does
+// not once the replica was promoted.
+func (svc *Service) MayTakeBack(ctx context.Context, t state.Task) error {
+	out, _, leave, err := svc.Offer(ctx, t.Target, wire.Offer{
+		Task: t.Name, Run: max(t.NextRun, 1), Every: uint32(t.EverySeconds), Keep: t.KeepTarget, Share: t.Replica(), ShareUUID: t.ShareUUID, Pool: t.TargetPool,
+	})
+	if err != nil {
+		return svc.Explainer(t.Target, t).Explain(err)
+	}
+	out.Abort(wire.Cancelled, "this was a question only")
+	out.Close()
+	leave()
+	return nil
+}

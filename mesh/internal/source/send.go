@@ -1,0 +1,335 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/btrfs/sendstream"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+	"btrmesh/stream"
+	"btrmesh/stream/wire"
+)
+
+// sending is the source's side of one run. It asks the target what it holds, lets
+// plan.Next decide, and does that:
+//
+//	execute → converse → ask → decide → confirm              nothing is new
+//	                                  → snapshot → send      all else
+//	        → finish
+type sending struct {
+	svc   *Service
+	group *group
+	run   *runs.Run
+	task  state.Task
+
+	pool      *pools.Pool
+	share     btrfs.Share
+	received  receive.Received // that share is, of a replica that is sent on; zero: it is a share
+	here      []btrfs.Snapshot // on its pool
+	offered   []btrfs.UUID     // snapshots that the target may know from before this task
+	foreign   []btrfs.Snapshot // of the share, that other tools keep; looked for before the first success
+	sound     []btrfs.Snapshot // of them, what is as it was taken, as far as the target knows it
+	out       *stream.Outbound
+	leave     func() // ends what out goes over
+	have      wire.Have
+	hasParent bool           // an incremental run is possible
+	frozen    bool           // nothing is written to the share any more, as it is handed over
+	changed   uint64         // the transaction of the last change of the share that this run knows of
+	asOf      time.Time      // all that the share held then is part of the run; zero: nothing was looked at
+	snap      btrfs.Snapshot // that is sent; zero before it is known
+
+	ignoreCheckpoints bool // the target's checkpoint did not match the send stream
+}
+
+// newSending prepares a run of a task, or returns nil when one is under way. cancel
+// ends the context that it will be executed in.
+func (svc *Service) newSending(name string, g *group, cancel context.CancelCauseFunc) (*sending, error) {
+	s := &sending{svc: svc, group: g}
+	rec := state.Run{Record: task.Record{Task: name, Started: time.Now().UTC()}, Side: state.Send, State: state.Planned}
+	s.run = runs.New(svc.Store, svc.Log, rec, cancel)
+	if !svc.Runs.Add(s.run) {
+		return nil, nil
+	}
+	if err := svc.Store.View(s.load); err != nil {
+		svc.Runs.Remove(s.run)
+		return nil, fmt.Errorf("start a run of %s: %w", name, err)
+	}
+	return s, nil
+}
+
+// load reads the task.
+func (s *sending) load(tx *state.Tx) error {
+	rec := s.run.Stored()
+	task, err := tx.NamedTask(rec.Task)
+	if err != nil {
+		return err
+	}
+	last, _, err := tx.LastRun(task.Name)
+	ahead := last.Started.After(rec.Started) || task.FreshAt.After(rec.Started)                 // by a clock that was wrong: a record mends it
+	ends := lifecycle.PhaseOf(task).InHandover() || lifecycle.KindOf(task) == lifecycle.Restore // with this run
+	s.task = task
+	s.run.Quiet.Store(last.State == state.Done && task.RunRequested.IsZero() && !task.FullRequested && !ends && !ahead)
+	rec.Peer, rec.Number, rec.Share, rec.Pool = task.Target, max(task.NextRun, 1), task.Share, task.TargetPool
+	s.run.Set(rec)
+	return err
+}
+
+// execute carries the run to its end and records how it ended. Its error is one
+// of the machinery (the store); the run's own failure is in its record.
+func (s *sending) execute(ctx context.Context) error {
+	defer s.svc.WakeUp()
+	defer s.svc.Ended(ctx, s.run)
+	defer s.group.ready(s)
+	err := s.converse(ctx)
+	if errors.Is(err, sendstream.ErrDiverged) && ctx.Err() == nil {
+		err = s.restart(ctx)
+	}
+	return s.finish(ctx, err)
+}
+
+// restart repeats the run without the target's checkpoint, which belongs to a different send
+// stream. An upgrade or a deduplication can cause that. The target deletes the checkpoint when
+// the new stream begins.
+func (s *sending) restart(ctx context.Context) error {
+	s.svc.Log.Warn("checkpoint discarded because the send stream has changed; sending from the beginning",
+		"event", "run.restarted", "task", s.task.Name, "run", s.run.Stored().Number, "snapshot", s.snap.Name)
+	s.ignoreCheckpoints = true
+	s.run.Progress(nil)
+	s.run.Quiet.Store(false) // the first attempt may have left a record to close
+	return s.converse(ctx)
+}
+
+// converse returns nil only when the target said that it has the share.
+func (s *sending) converse(ctx context.Context) (err error) {
+	pool, leave, err := s.svc.Pools.Use(ctx, s.svc.Pools.Of(s.task.Pool, s.task.PoolName), s.run.Cancel)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	s.pool = pool
+	defer func() {
+		if s.isReturned(err) {
+			s.releaseAll(context.WithoutCancel(ctx))
+		}
+	}()
+	if err := s.locate(ctx); err != nil {
+		return err
+	}
+	if err := s.freeze(ctx); err != nil {
+		return err
+	}
+	if err := s.ask(ctx); err != nil {
+		return err
+	}
+	defer func() { s.hangUp(ctx, err) }()
+	s.asOf = time.Now().UTC()
+	d, err := s.decide(ctx)
+	if err != nil {
+		return err
+	}
+	s.svc.Log.Debug("run decided", "task", s.task.Name, "action", string(d.Action), "reason", d.Reason)
+	switch d.Action {
+	case plan.Nothing:
+		return s.confirm(ctx, d)
+	case plan.Refuse:
+		return s.refuse(ctx, d)
+	default: // there is something to send
+	}
+	s.prune(ctx, d)
+	if err := s.snapshot(ctx, d); err != nil {
+		return err
+	}
+	return s.send(ctx, d)
+}
+
+// ask opens the conversation: the target says what it holds, and how the runs ended
+// whose end is not known here.
+func (s *sending) ask(ctx context.Context) error {
+	open, err := s.svc.OpenRuns(state.Send, s.task.Name)
+	if err != nil {
+		return err
+	}
+	offer := wire.Offer{
+		Task: s.task.Name, Run: s.run.Stored().Number, Every: uint32(s.task.EverySeconds), Keep: s.task.KeepTarget,
+		Share: s.task.Replica(), ShareUUID: s.shareUUID(), Pool: s.task.TargetPool, Full: s.task.FullRequested,
+		VerifySeconds: uint32(s.task.VerifyEverySeconds), Lineage: cmp.Or(s.received.Lineage, s.task.Lineage),
+	}
+	if s.task.Share != offer.Share {
+		offer.Called = s.task.Share
+	}
+	for _, rec := range open[:min(len(open), wire.MaxOpen)] {
+		offer.Open = append(offer.Open, rec.Number)
+	}
+	offer.Known = s.findForeign(ctx)
+	s.offered = offer.Known
+	// The conversation does not end with ctx: the last word is said after a cancel.
+	s.out, s.have, s.leave, err = s.svc.Offer(context.WithoutCancel(ctx), s.task.Target, offer)
+	if err != nil {
+		return err
+	}
+	if s.ignoreCheckpoints {
+		s.have.Partial = nil
+	}
+	if err := s.settle(open); err != nil {
+		s.hangUp(ctx, err)
+		return err
+	}
+	return nil
+}
+
+// hangUp ends a conversation. After an error the target hears the reason, so that both
+// histories agree.
+func (s *sending) hangUp(ctx context.Context, err error) {
+	if err != nil {
+		s.out.Abort(runs.AbortOf(ctx, err))
+	}
+	s.out.Close()
+	s.leave()
+}
+
+// decide compares what is on both disks.
+func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
+	var err error
+	if s.changed, err = s.generation(ctx); err != nil {
+		return plan.Decision{}, err
+	}
+	if s.here, err = s.pool.Snapshots.Snapshots(ctx); err != nil {
+		return plan.Decision{}, fmt.Errorf("snapshots of %s: %w", s.share.Name, err)
+	}
+	now := plan.Situation{Generation: s.changed, There: held(s.have), Stalled: int(s.task.Stalled), Full: s.task.FullRequested}
+	if now.Own, err = s.comesHome(ctx); err != nil {
+		return plan.Decision{}, err
+	}
+	for _, origin := range s.offered {
+		if slices.Contains(s.have.Own, origin) {
+			now.Own = append(now.Own, origin)
+		}
+	}
+	s.sound = nil
+	for _, snap := range s.here {
+		one := planned(snap)
+		one.Former = snap.ShareUUID != s.share.UUID
+		if slices.Contains(now.Own, snap.Origin) || slices.ContainsFunc(now.There, func(there plan.Snapshot) bool { return there.UUID == snap.Origin }) {
+			same, err := s.pool.IsAsTaken(ctx, snap)
+			if err != nil {
+				return plan.Decision{}, err
+			}
+			one.Modified = !same
+		}
+		if !one.Modified {
+			s.sound = append(s.sound, snap)
+		}
+		if s.share.MadeFrom == snap.UUID || s.share.MadeFrom == snap.ShareUUID && snap.Origin != snap.UUID {
+			now.MadeFrom = snap.Origin
+		}
+		now.Here = append(now.Here, one)
+	}
+	s.useForeign(&now)
+	for _, p := range s.have.Partial {
+		if !s.isRestore() || p.Snapshot == s.task.Returns { // not that of an abandoned restore
+			now.Partial = append(now.Partial, plan.Partial(p))
+		}
+	}
+	s.hasParent = now.HasParent()
+	return plan.Next(now), nil
+}
+
+func held(have wire.Have) []plan.Snapshot {
+	list := make([]plan.Snapshot, 0, len(have.Snapshots))
+	for _, h := range have.Snapshots {
+		list = append(list, plan.Snapshot{UUID: h.UUID, CTransID: h.CTransID, Taken: h.Taken, Received: h.Received, ReadOnly: true})
+	}
+	return list
+}
+
+func planned(snap btrfs.Snapshot) plan.Snapshot {
+	return plan.Snapshot{
+		UUID: snap.Origin, CTransID: snap.CTransID, OTransID: snap.OTransID, Taken: snap.Time, Name: snap.Name, ReadOnly: snap.ReadOnly,
+	}
+}
+
+// confirm tells the target that it has the share as it is.
+func (s *sending) confirm(ctx context.Context, d plan.Decision) error {
+	if err := s.out.Begin(ctx, wire.Begin{Snapshot: d.Snapshot, Unchanged: true}); err != nil {
+		return err
+	}
+	if _, err := s.out.End(ctx); err != nil {
+		return err
+	}
+	if s.run.Quiet.Load() && s.task.Base == d.Snapshot {
+		s.svc.Fresh.Note(runs.FreshKey{Task: s.task.Name}, s.asOf)
+		return nil
+	}
+	return s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
+		rec.Kind = state.Unchanged
+		count(s.out.Stats(), rec)
+		return errors.Join(s.markFresh(tx, d.Snapshot, s.known(d.Snapshot).Name, s.asOf), s.change(tx, func(t *state.Task) { s.handOver(t, true) }))
+	})
+}
+
+// refuse says what a person has to decide about.
+func (s *sending) refuse(ctx context.Context, d plan.Decision) error {
+	if err := s.snapshot(ctx, plan.Decision{Action: plan.Full}); err != nil { // what there is to send is counted in a snapshot
+		return err
+	}
+	defer s.drop(ctx, s.snap)
+	estimate, err := s.estimate(ctx, plan.Decision{})
+	return errors.Join(&runs.NoCommonError{Reason: d.Reason, Estimate: estimate}, err)
+}
+
+// estimate tells how much there is to send.
+func (s *sending) estimate(ctx context.Context, d plan.Decision) (bytes int64, err error) {
+	p, err := s.pool.Plan(ctx, s.request(d, sendstream.Position{}))
+	if err != nil {
+		return 0, err
+	}
+	defer p.Close() //nolint:errcheck // opened for reading
+	return p.Bytes(ctx)
+}
+
+// snapshot finds or takes what is sent, and has the task hold it and its parent.
+func (s *sending) snapshot(ctx context.Context, d plan.Decision) (err error) {
+	for _, snap := range []btrfs.Snapshot{s.known(d.Parent), s.known(d.Snapshot)} {
+		if snap.ID != 0 && !snap.Foreign && !snap.HeldBy(s.task.Name) { // but by one of another name, from before a database was lost
+			err = errors.Join(err, s.pool.HoldSnapshot(ctx, snap, s.task.Name))
+		}
+		s.snap = snap
+	}
+	if s.snap.ID != 0 { // what came since its first run is left to the next one
+		s.asOf = s.snap.Time
+	}
+	if err == nil && d.Snapshot.IsZero() {
+		s.snap, err = s.group.snapshot(ctx, s)
+	}
+	return err
+}
+
+// known returns the local snapshot that the target knows by origin, or the zero
+// snapshot. A restore can leave several copies of one snapshot. The copy that
+// shares its extents with the share is the best parent, then one that the task holds.
+func (s *sending) known(origin btrfs.UUID) (found btrfs.Snapshot) {
+	for _, snap := range s.sound {
+		if snap.Origin != origin {
+			continue
+		}
+		sharesExtents := snap.ShareUUID == s.share.UUID || snap.ShareUUID == s.share.MadeFrom
+		if sharesExtents && snap.HeldBy(s.task.Name) {
+			return snap
+		}
+		if !found.HeldBy(s.task.Name) {
+			found = snap
+		}
+	}
+	return found
+}

@@ -1,0 +1,278 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/sendstream"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/protocol"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream"
+	"btrmesh/stream/wire"
+)
+
+// become records the run. With its first record the task's next run has another
+// number, and the wish for a run is fulfilled unless it is younger than what is sent.
+func (s *sending) become(next state.RunState, change func(*state.Tx, *state.Run) error) error {
+	first := s.run.Stored().State == state.Planned
+	return s.run.Become(next, func(tx *state.Tx, rec *state.Run) error {
+		if first {
+			err := s.change(tx, func(t *state.Task) {
+				t.NextRun, t.Busy = rec.Number+1, ""
+				s.fulfil(t, rec)
+			})
+			if err != nil {
+				return err
+			}
+		}
+		if err := change(tx, rec); err != nil || !next.Final() || !s.isRestore() || s.task.Enabled {
+			return err
+		}
+		return tx.DeleteTask(s.task.Name)
+	})
+}
+
+// fulfil ends the wish for a run that was there before the state that is sent.
+func (s *sending) fulfil(t *state.Task, rec *state.Run) {
+	if rec.AsOf = s.asOf; s.asOf.IsZero() || !t.RunRequested.After(s.asOf) {
+		t.RunRequested = time.Time{}
+	}
+}
+
+// lookAgain looks whether the share is still as it was sent. Then whoever asked for another run
+// meanwhile has what that would bring.
+func (s *sending) lookAgain(ctx context.Context) {
+	t, err := state.Read(s.svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(s.task.Name) })
+	if err != nil || !t.RunRequested.After(s.asOf) {
+		return
+	}
+	now, same := time.Now().UTC(), false
+	if share, received := s.share, s.received; received.ID != 0 {
+		err = s.locateReplica(ctx)
+		same = s.received.ID == received.ID
+		s.share, s.received = share, received
+	} else {
+		var changed uint64
+		changed, err = s.generation(ctx)
+		same = s.snap.ShareUUID == s.share.UUID && s.snap.OTransID >= changed
+	}
+	if err == nil && same {
+		s.asOf = now
+	}
+}
+
+// isReturned tells whether a task that sends one snapshot back is over: who asked for that has
+// it or waits for it no more, or it is gone.
+func (s *sending) isReturned(err error) bool {
+	isRefused := s.run.Stored().State == state.Planned && (runs.Refused(err, wire.NotGranted) || errors.As(err, new(*runs.ShareGoneError)))
+	return s.isRestore() && (err == nil || isRefused)
+}
+
+// change changes the task, here and in the store.
+func (s *sending) change(tx *state.Tx, change func(*state.Task)) error {
+	return tx.ChangeTask(s.task.Name, func(t *state.Task) {
+		change(t)
+		s.task = *t
+	})
+}
+
+// committed records the target's verdict: from here the snapshot is the base.
+func (s *sending) committed(ctx context.Context) error {
+	s.lookAgain(ctx)
+	err := s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
+		rec.AppliedBytes = rec.StreamBytes
+		return errors.Join(s.markFresh(tx, s.snap.Origin, s.snap.Name, s.asOf), s.change(tx, func(t *state.Task) {
+			t.FullRequested, t.ReplicaPath, t.Took = false, s.have.ReplicaPath, 0
+			if rec.Kind == state.Incremental { // a full one does not tell how long the next will take
+				t.Took = rec.Ended.Sub(rec.Started)
+			}
+			s.fulfil(t, rec)
+			s.handOver(t, s.snap.OTransID >= s.changed)
+		}))
+	})
+	if err != nil {
+		return err
+	}
+	if !s.isRestore() {
+		s.svc.Inventory.NoteCommit(s.task)
+	}
+	s.have.Snapshots = append(s.have.Snapshots, wire.Held{UUID: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time})
+	s.here = append(s.here, s.snap)
+	s.prune(ctx, plan.Decision{})
+	return nil
+}
+
+// markFresh notes on the task what the target holds and since when.
+func (s *sending) markFresh(tx *state.Tx, base btrfs.UUID, name string, at time.Time) error {
+	return s.change(tx, func(t *state.Task) {
+		t.Base, t.LastCommitted, t.CommittedAt = base, name, time.Now().UTC()
+		t.ShareUUID, t.Elsewhere = s.shareUUID(), s.share.Elsewhere
+		if at.After(t.FreshAt) || t.FreshAt.After(time.Now()) { // a clock that was ahead
+			t.FreshAt = at
+		}
+		t.Failures, t.NextTry, t.Stalled = 0, time.Time{}, 0
+		lifecycle.Record(t, lifecycle.Committed, t.CommittedAt)
+	})
+}
+
+// settle closes earlier runs whose end is not known here: the target says how they
+// ended, by its history or else by what it holds.
+func (s *sending) settle(open []state.Run) error {
+	for _, rec := range open {
+		r, ended := runs.New(s.svc.Store, s.svc.Log, rec, nil), toldEnd(rec, s.have)
+		next := protocol.EndStates()[ended.Outcome]
+		err := r.Become(next, func(tx *state.Tx, rec *state.Run) error {
+			if next == state.Done {
+				return s.settled(tx, rec, ended)
+			}
+			if rec.Code == "" { // the target had not said why
+				code := map[state.RunState]string{state.Cancelled: control.CodeRunCancelled, state.Paused: control.CodeRunPaused}[next]
+				why := control.Errorf(cmp.Or(code, runs.CodeConnectionLost), "it was cut off, and the target did not commit it.")
+				rec.Code, rec.Args = why.Code, why.Args
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func toldEnd(rec state.Run, have wire.Have) wire.Ended {
+	for _, e := range have.Ended {
+		if _, known := protocol.EndStates()[e.Outcome]; known && e.Run == rec.Number {
+			return e
+		}
+	}
+	for _, h := range have.Snapshots {
+		if h.UUID == rec.SnapshotUUID {
+			return wire.Ended{Run: rec.Number, Outcome: wire.EndedOK, DataBytes: rec.DataBytes}
+		}
+	}
+	return wire.Ended{Run: rec.Number, Outcome: wire.EndedFailed}
+}
+
+// settled records a run that turned out to have succeeded.
+func (s *sending) settled(tx *state.Tx, rec *state.Run, ended wire.Ended) error {
+	fresh := rec.Started
+	for _, h := range s.have.Snapshots {
+		if h.UUID == rec.SnapshotUUID {
+			fresh, rec.StreamBytes = h.Taken, max(rec.StreamBytes, h.Bytes)
+		}
+	}
+	rec.DataBytes = ended.DataBytes // what a crash or the line took was counted there alone
+	rec.AppliedBytes, rec.Code, rec.Args = rec.StreamBytes, "", nil
+	return errors.Join(s.markFresh(tx, rec.SnapshotUUID, rec.Snapshot, fresh), s.change(tx, func(t *state.Task) {
+		t.FullRequested = t.FullRequested && rec.Kind != state.Full
+	}))
+}
+
+// finish records how a run ended that did not succeed.
+func (s *sending) finish(ctx context.Context, err error) error {
+	if err == nil || s.run.Stored().State.Final() {
+		return nil
+	}
+	next, why := runs.Verdict(ctx, err)
+	told := s.svc.Explainer(s.task.Target, s.task).Explain(why)
+	rec := s.run.Record()
+	resumes := stalled(s.task.Stalled, rec, err)
+	isOver := s.isReturned(err)
+	if no, ok := errors.AsType[*wire.Refusal](err); ok && no.Code == wire.ReplicaPromoted && no.Args[protocol.ArgReverseTask] != "" {
+		isOver = true
+		s.svc.Log.Info("the share comes from the target now, its task here is over", "event", "task.disabled", "task", s.task.Name)
+	}
+	end := func(tx *state.Tx, rec *state.Run) error {
+		rec.Code, rec.Args = told.Code, told.Args
+		return s.change(tx, func(t *state.Task) {
+			t.Stalled = resumes
+			if s.task.FullRequested && s.hasParent && next == state.Failed && !protocol.Lost(*rec) {
+				t.FullRequested = false // retrying it would block incremental runs
+			}
+			s.svc.reschedule(t, next)
+			if isOver {
+				lifecycle.Record(t, lifecycle.Superseded, time.Now().UTC())
+			} else if runs.Refused(err, wire.ReplicaPromoted) {
+				lifecycle.Record(t, lifecycle.Promoted, time.Now().UTC())
+			}
+		})
+	}
+	switch {
+	case runs.Refused(err, wire.Busy) && rec.State == state.Planned:
+		return s.waitTurn(strings.TrimSuffix(told.Msg, "."))
+	case rec.State != state.Committing || settles(err):
+		return s.become(next, end)
+	case errors.As(err, new(*wire.Refusal)):
+		s.svc.Log.Warn("the target failed when all was sent, the next run asks what it holds", "task", s.task.Name, "run", rec.Number, "err", err)
+		return s.run.Become(state.Committing, end)
+	default:
+		s.svc.Log.Warn("answer lost, the next run asks the target", "task", s.task.Name, "run", rec.Number, "err", err)
+		return s.svc.Store.Update(func(tx *state.Tx) error {
+			return s.change(tx, func(t *state.Task) { s.svc.reschedule(t, next) })
+		})
+	}
+}
+
+// settles tells whether an error says that nothing was committed. A target that
+// failed while it committed may hold the snapshot all the same.
+func settles(err error) bool {
+	no, ok := errors.AsType[*wire.Refusal](err)
+	if !ok {
+		return false
+	}
+	switch no.Code {
+	case wire.Internal, wire.IO, wire.ShuttingDown, wire.NotGranted, wire.PoolAbsent:
+		return false
+	default:
+		return true
+	}
+}
+
+// stalled counts the resumes in a row that brought nothing, though the line was there.
+// A stream that is not the one that was begun can never be gone on with.
+func stalled(before uint32, rec state.Run, err error) uint32 {
+	switch {
+	case errors.Is(err, sendstream.ErrDiverged):
+		return math.MaxUint8
+	case rec.State == state.Planned || errors.Is(err, stream.ErrLost) || errors.Is(err, stream.ErrGoodbye) || errors.Is(err, stream.ErrStalled):
+		return before
+	case rec.AppliedBytes > rec.ResumedBytes:
+		return 0
+	}
+	return min(before+1, math.MaxUint8)
+}
+
+// waitTurn leaves the task until the target has room for it. That is no failure:
+// nobody did anything wrong, and no history tells of it.
+func (s *sending) waitTurn(busy string) error {
+	return s.svc.Store.Update(func(tx *state.Tx) error {
+		return s.change(tx, func(t *state.Task) {
+			t.Busy, t.NextTry = busy, time.Now().UTC().Add(plan.BusyRetry(rand.Float64()))
+		})
+	})
+}
+
+// reschedule sets when a task is tried again after a run that ended so: later after each
+// failure, and by its schedule if somebody wanted the run to end.
+func (svc *Service) reschedule(t *state.Task, end state.RunState) {
+	switch end {
+	case state.Cancelled:
+		t.RunRequested, t.FullRequested, t.Failures, t.NextTry = time.Time{}, false, 0, time.Time{}
+	case state.Paused:
+		t.Failures, t.NextTry = 0, time.Time{}
+	default:
+		t.Failures++
+		every := time.Duration(t.EverySeconds) * time.Second
+		t.NextTry = time.Now().UTC().Add(plan.Backoff(int(t.Failures), every, rand.Float64()))
+	}
+}

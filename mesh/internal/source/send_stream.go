@@ -1,0 +1,132 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/sendstream"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/protocol"
+	"btrmesh/mesh/plan"
+	"btrmesh/state"
+	"btrmesh/stream"
+	"btrmesh/stream/wire"
+)
+
+// send sends the snapshot and waits for the target's verdict.
+func (s *sending) send(ctx context.Context, d plan.Decision) error {
+	var from sendstream.Position
+	if d.Action == plan.Resume {
+		at, err := sendstream.ParsePosition(d.At)
+		if err != nil {
+			return fmt.Errorf("where to go on: %w", err)
+		}
+		from = at
+	}
+	t := s.group.join(ctx, s, s.request(d, from))
+	told, err := s.begin(ctx, d, t)
+	if err != nil {
+		t.leave()
+		if d.Action != plan.Resume {
+			s.drop(ctx, s.snap)
+		}
+		return fmt.Errorf("send %s: %w", s.snap.Name, err)
+	}
+	t, err = s.group.follow(ctx, s, t)
+	defer t.leave()
+	if err != nil {
+		return fmt.Errorf("send %s: %w", s.snap.Name, err)
+	}
+	if told == 0 {
+		watching, stop := context.WithCancel(ctx)
+		var beside sync.WaitGroup
+		beside.Go(func() { s.watchRoom(watching, t) })
+		defer beside.Wait()
+		defer stop()
+	}
+	out := s.out // other goroutines read the progress, and restart replaces s.out
+	s.run.Progress(func(rec *state.Run) {
+		countSent(out, rec)
+		rec.EstimateBytes = t.estimate.Load()
+		rec.Together = t.others(rec.Task)
+	})
+	if _, err := s.out.End(ctx); err != nil {
+		return err
+	}
+	return s.committed(ctx)
+}
+
+func (s *sending) request(d plan.Decision, from sendstream.Position) btrfs.SendRequest {
+	version := max(min(s.svc.StreamVersion, s.have.StreamVersion), 1) // the newest that both kernels speak
+	return btrfs.SendRequest{Snapshot: s.snap.UUID, Parent: s.known(d.Parent).UUID, Version: version, Compressed: version >= 2, From: from, Nested: true}
+}
+
+// soon is how long a run waits for its estimate. That of a first run looks at all of
+// the share, for minutes where there are many files, and no byte waits for that.
+const soon = time.Second
+
+// watchRoom ends a run that has gone on without an estimate, if that comes and the target
+// has no room for so much.
+func (s *sending) watchRoom(ctx context.Context, t *multicast) {
+	select {
+	case <-t.measured:
+	case <-ctx.Done():
+		return
+	}
+	free := s.have.FreeBytes - min(s.have.ReserveBytes, s.have.FreeBytes)
+	if need := uint64(max(t.estimate.Load()-t.request.From.Bytes, 0)); need > free && !s.out.AllSent() { // then the target decides
+		s.run.Cancel(&wire.Refusal{Code: wire.NoSpace, Text: fmt.Sprintf("%s are free above the reserve, the run needs ~%s", control.Size(free), control.Size(need))})
+	}
+}
+
+// begin tells the target what comes, and returns the estimate that it told, 0 if there was
+// none yet. The run is recorded here when it is there, and before the first byte.
+func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (estimate int64, err error) {
+	select {
+	case <-t.measured:
+	case <-t.over: // nobody follows yet: it could not be made
+		return 0, t.err
+	case <-time.After(soon):
+	}
+	r := t.request
+	estimate = t.estimate.Load()
+	s.out.Limit(s.svc.Limits.Task(s.task.Name), s.svc.Limits.Peer(s.task.Target))
+	begin := wire.Begin{
+		Snapshot: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time,
+		Parent: d.Parent, From: d.At, EstimateBytes: estimate, StreamVersion: r.Version, Compressed: r.Compressed,
+	}
+	if s.received.ID != 0 && d.Action != plan.Resume {
+		begin.AsOf = s.svc.Now()
+	}
+	err = s.out.Begin(ctx, begin)
+	if err != nil {
+		return 0, err
+	}
+	return estimate, s.become(state.Sending, func(_ *state.Tx, rec *state.Run) error {
+		rec.Kind, rec.Snapshot, rec.SnapshotUUID, rec.Parent = protocol.KindOf(d.Parent), s.snap.Name, s.snap.Origin, d.Parent
+		rec.EstimateBytes, rec.ResumedBytes = estimate, r.From.Bytes
+		return nil
+	})
+}
+
+// countSent copies the progress of out into rec.
+func countSent(out *stream.Outbound, rec *state.Run) {
+	count(out.Stats(), rec)
+	rec.AppliedBytes = out.Applied()
+	if out.AllSent() {
+		rec.State = state.Committing
+	}
+}
+
+// count notes what a conversation has moved so far.
+func count(stats stream.Stats, rec *state.Run) {
+	rec.StreamBytes, rec.DataBytes = stats.RawBytes, stats.DataBytes
+	rec.MetaOutBytes, rec.MetaInBytes = stats.MetaOutBytes, stats.MetaInBytes
+	rec.Lanes, rec.LanesReplaced, rec.LanesWhy = uint32(max(stats.Conns, 0)), uint32(max(stats.Replaced, 0)), stats.Why
+	if stats.Kind != 0 { // none is open in the end
+		rec.LaneKind = stats.Kind.String()
+	}
+}

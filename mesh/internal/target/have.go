@@ -1,0 +1,102 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/mesh/internal/protocol"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// have tells the source what this replica holds, newest first, and what is free.
+func (r *receiving) have(ctx context.Context) (wire.Have, error) {
+	space, err := r.pool.Space()
+	if err != nil {
+		return wire.Have{}, fmt.Errorf("space of pool %s: %w", r.pool.Name, err)
+	}
+	ended, err := r.ended()
+	if err != nil {
+		return wire.Have{}, err
+	}
+	partial, err := r.pool.Checkpoints.Checkpoints(ctx, r.in.Peer().String(), r.offer.Share)
+	if err != nil {
+		return wire.Have{}, err
+	}
+	if err := errors.Join(r.findOwn(ctx), r.findForeign(ctx)); err != nil {
+		return wire.Have{}, err
+	}
+	have := wire.Have{
+		Ended: ended, Snapshots: heldOf(r.replica.Snapshots), FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
+		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path,
+	}
+	for _, own := range r.own {
+		have.Own = append(have.Own, own.Origin)
+	}
+	for _, c := range partial[:min(len(partial), wire.MaxPartial)] {
+		have.Partial = append(have.Partial, wire.Partial{Snapshot: c.Snapshot, CTransID: c.CTransID, Parent: c.Parent, At: c.At.String()})
+	}
+	return have, nil
+}
+
+// ended tells how the runs the source lost track of ended here.
+func (r *receiving) ended() ([]wire.Ended, error) {
+	var list []wire.Ended
+	err := r.svc.Store.View(func(tx *state.Tx) error {
+		for _, number := range r.offer.Open {
+			rec, ok, err := tx.Run(state.Receive, r.in.Peer(), r.offer.Task, number)
+			if err != nil {
+				return err
+			}
+			for outcome, end := range protocol.EndStates() {
+				if ok && rec.State == end {
+					list = append(list, wire.Ended{Run: number, Outcome: outcome, DataBytes: rec.DataBytes})
+				}
+			}
+		}
+		return nil
+	})
+	return list, err
+}
+
+// heldOf lists what is sound, newest first; what was changed by hand can be
+// nobody's base.
+func heldOf(snaps []receive.Received) []wire.Held {
+	var held []wire.Held
+	for _, s := range slices.Backward(snaps) {
+		if s.Modified || s.Problem != "" || len(held) == wire.MaxHeld {
+			continue
+		}
+		held = append(held, wire.Held{
+			UUID: s.Snapshot, CTransID: s.CTransID, Taken: s.Taken, Run: s.Run, Received: s.Received, Bytes: s.StreamBytes,
+		})
+	}
+	return held
+}
+
+// findOwn finds the snapshots that this appliance sends to the source from the pool it
+// receives into, newest first.
+func (r *receiving) findOwn(ctx context.Context) error {
+	tasks, err := state.Read(r.svc.Store, (*state.Tx).Tasks)
+	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Target != r.in.Peer() || t.Pool != r.pool.UUID })
+	if err != nil || len(tasks) == 0 {
+		return err
+	}
+	all, err := r.pool.Snapshots.Snapshots(ctx)
+	for _, snap := range slices.Backward(all) {
+		if len(r.own) < wire.MaxOwn && slices.ContainsFunc(tasks, func(t state.Task) bool { return snap.HeldBy(t.Name) }) {
+			r.own = append(r.own, snap)
+		}
+	}
+	return err
+}
+
+func (r *receiving) holds(snapshot btrfs.UUID) bool {
+	return slices.ContainsFunc(r.own, func(own btrfs.Snapshot) bool { return own.Origin == snapshot }) ||
+		slices.ContainsFunc(r.replica.Snapshots, func(s receive.Received) bool { return s.Snapshot == snapshot && !s.Modified })
+}

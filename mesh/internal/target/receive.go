@@ -1,0 +1,330 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/btrfs/sendstream"
+	"btrmesh/mesh/internal/protocol"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+	"btrmesh/stream"
+	"btrmesh/stream/wire"
+)
+
+// receiving is the target's side of one run:
+//
+//	admit → converse → have → confirm              nothing is new
+//	                        → accept → receive     the source sends
+//	      → fail
+type receiving struct {
+	svc     *Service
+	in      *stream.Inbound
+	offer   wire.Offer
+	run     *runs.Run
+	pool    *pools.Pool
+	leave   func() // the pool
+	grant   state.Grant
+	replica receive.Replica
+	own     []btrfs.Snapshot    // that this appliance sends to the source
+	begin   wire.Begin          // zero before it is known
+	from    sendstream.Position // where the source begins its stream
+	room    pools.Room          // as the source was told to go
+}
+
+// Receive serves one run that a source leads. It implements stream.Handler.
+func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	r := &receiving{svc: svc, in: in, offer: in.Offer(), leave: func() {}}
+	rec := state.Run{Side: state.Receive, Peer: in.Peer(), State: state.Planned}
+	rec.Record = task.Record{Task: r.offer.Task, Number: r.offer.Run, Share: r.offer.Share, Pool: r.offer.Pool, Started: time.Now().UTC()}
+	r.run = runs.New(svc.Store, svc.Log, rec, cancel)
+	no := r.admit(ctx, cancel)
+	defer r.leave()
+	if no == nil {
+		no = svc.Runs.Replace(ctx, r.run) // what the run before this one commits is part of the answer
+	}
+	if no != nil {
+		r.refuse(ctx, no)
+		return
+	}
+	full, err := false, r.converse(ctx)
+	if err != nil {
+		full = r.fail(ctx, err)
+	}
+	svc.Ended(ctx, r.run)
+	if full || err == nil && !r.begin.Unchanged {
+		if err := r.prune(ctx); err != nil { // the next run need not wait for it
+			svc.Log.Warn("replica not pruned", "task", r.offer.Task, "share", r.offer.Share, "err", err)
+		}
+	}
+}
+
+// admit gathers what is known about the offer and lets admission decide. The pool
+// stays open until the run is over; cancel is called if it goes.
+func (r *receiving) admit(ctx context.Context, cancel context.CancelCauseFunc) *wire.Refusal {
+	r.svc.hearOthers(ctx, r.in.Peer())
+	q := admission{offer: r.offer, source: r.in.PeerName(), here: r.svc.Name()}
+	v, ok := r.svc.Pools.Named(r.offer.Pool)
+	if q.poolFound = ok; !ok {
+		q.pools = r.svc.Pools.Names(ctx)
+	} else if pool, leave, err := r.svc.Pools.Use(ctx, v, cancel); err != nil {
+		q.poolErr = err
+	} else {
+		r.pool, r.leave = pool, leave
+	}
+	err := r.svc.Store.View(func(tx *state.Tx) error {
+		me, err := tx.Appliance()
+		q.serviceOff, q.cloned = me.ServiceOff, me.Duplicate.Open()
+		if err != nil || r.pool == nil {
+			return err
+		}
+		q.grant, q.granted, err = tx.Grant(r.in.Peer(), r.pool.UUID)
+		if r.in.Peer() == r.svc.Me || r.isExpected() { // who wants it is root here
+			q.grant, q.granted = state.Grant{}, true
+		}
+		return err
+	})
+	if err != nil {
+		return &wire.Refusal{Code: wire.Internal, Text: "state not readable"}
+	}
+	r.grant = q.grant
+	return q.decide()
+}
+
+// converse tells the source what is here, and does what it decides.
+func (r *receiving) converse(ctx context.Context) (err error) {
+	if r.replica, _, err = r.pool.Find(ctx, r.in.Peer().String(), r.offer.Share); err != nil {
+		return &wire.Refusal{Code: wire.IO, Text: "replica not readable: " + err.Error()}
+	}
+	if no := (admission{offer: r.offer, source: r.in.PeerName(), here: r.svc.Name(), homeward: r.homeward()}).judge(r.replica); no != nil {
+		return no
+	}
+	have, err := r.have(ctx)
+	if err != nil {
+		return err
+	}
+	if err := r.in.Have(ctx, have); err != nil {
+		return err
+	}
+	if r.begin, err = r.in.Begin(ctx); err != nil {
+		return err
+	}
+	if r.begin.Unchanged {
+		return r.confirm(ctx)
+	}
+	if err := r.accept(ctx); err != nil {
+		return err
+	}
+	return r.receive(ctx)
+}
+
+func (r *receiving) homeward() string {
+	if r.replica.Promoted == nil {
+		return ""
+	}
+	tasks, err := state.Read(r.svc.Store, (*state.Tx).Tasks)
+	if err != nil { // then its owner has to end the task
+		r.svc.Log.Warn("tasks not read", "err", err)
+	}
+	for _, t := range tasks {
+		if t.Enabled && t.Target == r.in.Peer() && t.ShareUUID == r.replica.Promoted.UUID {
+			return t.Name
+		}
+	}
+	return ""
+}
+
+// confirm answers a source that has found its replica to be as its share is. Nothing is
+// written for it, unless what the source wants of the replica has changed.
+func (r *receiving) confirm(ctx context.Context) error {
+	n := len(r.replica.Snapshots)
+	if n == 0 || r.replica.Snapshots[n-1].Snapshot != r.begin.Snapshot || r.replica.Snapshots[n-1].Modified {
+		return &wire.Refusal{Code: wire.NoParent, Text: "the replica does not hold that snapshot as its newest"}
+	}
+	newest, now := r.replica.Snapshots[n-1], time.Now().UTC()
+	var known state.Replica
+	err := r.svc.Store.View(func(tx *state.Tx) (err error) {
+		known, _, err = tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
+		return err
+	})
+	if o := r.offer; err == nil && (known.EverySeconds != o.Every || known.VerifyEverySeconds != o.VerifySeconds || known.Called != o.Called || known.Keep != o.Keep) {
+		err = r.svc.Store.Update(func(tx *state.Tx) error { return r.index(tx, newest, now) })
+	}
+	if err != nil {
+		return err
+	}
+	r.svc.Fresh.Note(runs.FreshKey{Source: r.in.Peer(), Pool: r.pool.UUID, Share: r.offer.Share}, now)
+	return r.in.Commit(ctx, wire.Committed{Snapshot: newest.Snapshot, Received: newest.Received})
+}
+
+// accept checks what the source announced against what is here, records it, and
+// says go. What is refused leaves no record: else a source that is refused for ever would
+// fill the history.
+func (r *receiving) accept(ctx context.Context) error {
+	b := r.begin
+	if !b.Parent.IsZero() && !r.holds(b.Parent) {
+		return &wire.Refusal{Code: wire.NoParent, Text: fmt.Sprintf("snapshot %s is not in the replica", b.Parent)}
+	}
+	if err := r.svc.Store.Writable(); err != nil {
+		return notRecorded(err)
+	}
+	if b.From != "" {
+		at, err := sendstream.ParsePosition(b.From)
+		if err != nil {
+			return &wire.Refusal{Code: wire.BadStream, Text: err.Error()}
+		}
+		r.from = at
+	}
+	if err := r.measure(ctx); err != nil {
+		return err
+	}
+	if no := r.room.Refuse(b.EstimateBytes); no != nil {
+		return no
+	}
+	rec := r.run.Stored()
+	rec.State, rec.Kind, rec.Parent, rec.EstimateBytes = state.Sending, protocol.KindOf(b.Parent), b.Parent, b.EstimateBytes
+	rec.Snapshot, rec.SnapshotUUID = btrfs.SnapshotName(b.Taken), b.Snapshot
+	if no := r.svc.Runs.Admit(r.run, rec, r.turn); no != nil {
+		return no
+	}
+	if err := r.svc.Store.Update(func(tx *state.Tx) error { return tx.PutRun(rec) }); err != nil {
+		r.svc.Log.Error("run not recorded", "task", rec.Task, "run", rec.Number, "err", err)
+		return notRecorded(err)
+	}
+	r.run.Progress(r.count)
+	return r.in.Go(ctx)
+}
+
+func notRecorded(err error) *wire.Refusal {
+	if errors.As(err, new(*state.FullError)) {
+		return &wire.Refusal{Code: wire.NoSpace, Text: "the disk of its state is full; it records nothing and receives nothing until there is room"}
+	}
+	return &wire.Refusal{Code: wire.Internal, Text: "state not writable"}
+}
+
+// maxIncoming is how many runs a pool receives at once, but for one more: see
+// plan.Admit.
+const maxIncoming = 4
+
+// turn refuses a run that has to wait: the pool receives enough others.
+func (r *receiving) turn(others []state.Run) *wire.Refusal {
+	var here []plan.Incoming
+	now := time.Now()
+	for _, o := range others {
+		if o.Side == state.Receive && o.Pool == r.pool.Name {
+			here = append(here, plan.Incoming{Name: o.Task, Full: o.Kind == state.Full, For: now.Sub(o.Started)})
+		}
+	}
+	why := plan.Admit(here, len(r.replica.Snapshots) == 0, maxIncoming)
+	if why == "" {
+		return nil
+	}
+	return &wire.Refusal{Code: wire.Busy, Text: fmt.Sprintf("pool %s receives %s", r.pool.Name, why)}
+}
+
+// measure finds out what room there is for the run. What the source has put into the pool
+// is the bytes of the streams: without quota groups the exact share is unknown.
+func (r *receiving) measure(ctx context.Context) error {
+	space, err := r.pool.Space()
+	if err != nil {
+		return fmt.Errorf("space of pool %s: %w", r.pool.Name, err)
+	}
+	replicas, err := r.pool.Replicas.Replicas(ctx)
+	if err != nil {
+		return fmt.Errorf("replicas of pool %s: %w", r.pool.Name, err)
+	}
+	r.room = pools.Room{Space: space, Quota: r.grant.QuotaBytes, Used: pools.UsedBy(replicas, r.in.Peer().String()), All: pools.UsedBy(replicas, ""), Here: r.from.Bytes}
+	return nil
+}
+
+// receive applies the stream, makes it durable and visible, records it, and only
+// then tells the source.
+func (r *receiving) receive(ctx context.Context) error {
+	defer context.AfterFunc(ctx, func() { r.interrupt(ctx) })()
+	b := r.begin
+	data := io.MultiReader(r.in, atEnd(r.run.AllSent)) // which is the moment before the commit begins
+	about := receive.Subject{
+		Source: r.in.Peer().String(), SourceName: r.in.PeerName(), Share: r.offer.Share, ShareUUID: r.offer.ShareUUID,
+		Task: r.offer.Task, Run: r.offer.Run, Snapshot: b.Snapshot, CTransID: b.CTransID, Taken: b.Taken, Parent: b.Parent,
+		Lineage: r.offer.Lineage,
+	}
+	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
+	got, err := r.pool.Receive(ctx, spec, data)
+	if errors.Is(err, receive.ErrExists) { // the source hears so when it has said all
+		_, err = io.Copy(io.Discard, data)
+		got.StreamBytes, got.ResumedBytes = r.in.Stats().RawBytes, 0
+	}
+	if errors.Is(err, sendstream.ErrTooMuch) {
+		return errors.Join(r.room.Exceeded(err), err)
+	}
+	if err != nil {
+		return err
+	}
+	err = r.run.Become(state.Done, func(tx *state.Tx, rec *state.Run) error {
+		rec.AppliedBytes, rec.ResumedBytes = got.StreamBytes, got.ResumedBytes
+		asOf := got.Taken
+		if r.begin.AsOf.After(asOf) {
+			asOf = r.begin.AsOf
+		}
+		return r.index(tx, got, r.svc.Peers.ByOurClock(r.in.Peer(), asOf))
+	})
+	if err != nil {
+		return err
+	}
+	if err := r.in.Commit(ctx, wire.Committed{Snapshot: got.Snapshot, Received: got.Received, Bytes: got.StreamBytes}); err != nil {
+		r.svc.Log.Warn("answer not delivered, the source asks again", "task", r.offer.Task, "run", r.offer.Run, "err", err)
+	}
+	return nil
+}
+
+// atEnd is read where a stream has ended, and says so.
+type atEnd func()
+
+func (say atEnd) Read([]byte) (int, error) {
+	say()
+	return 0, io.EOF
+}
+
+// index updates what is known of the replica as a whole.
+func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) error {
+	if r.isExpected() { // it is deleted when there is a share of it
+		return nil
+	}
+	known, _, err := tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
+	if err != nil {
+		return err
+	}
+	return tx.PutReplica(state.Replica{
+		Source: r.in.Peer(), Share: r.offer.Share, Pool: r.pool.UUID, PoolName: r.pool.Name, Task: r.offer.Task,
+		EverySeconds: r.offer.Every, Path: r.replica.Path, FreshAt: fresh, LastReceived: got.Received,
+		LastRun: got.Run, Snapshot: got.Snapshot, VerifyEverySeconds: r.offer.VerifySeconds, VerifiedAt: known.VerifiedAt, RestoredAt: known.RestoredAt,
+		Damaged: known.Damaged && !got.Parent.IsZero(), // a copy that was made anew has yet to be compared
+		Keep:    r.offer.Keep, Called: r.offer.Called, DamagedSource: known.DamagedSource,
+	})
+}
+
+func (r *receiving) count(rec *state.Run) {
+	stats := r.in.Stats()
+	rec.StreamBytes, rec.DataBytes = stats.RawBytes, stats.DataBytes
+	rec.MetaOutBytes, rec.MetaInBytes = stats.MetaOutBytes, stats.MetaInBytes
+	rec.AppliedBytes = r.in.Applied()
+}
+
+// base is the newest snapshot in common: what was sent, or after a failure what it
+// was sent from, which need not be the newest here.
+func (r *receiving) base() btrfs.UUID {
+	if r.run.Stored().State == state.Done {
+		return r.begin.Snapshot
+	}
+	return r.begin.Parent
+}

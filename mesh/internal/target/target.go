@@ -1,0 +1,45 @@
+// Package target is the receiving side of replication. It checks an offer against
+// the grants, commits the stream, and prunes the replica.
+package target
+
+import (
+	"context"
+	"sync"
+
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/runs"
+)
+
+// Service receives the runs of other appliances. It is safe for concurrent use.
+type Service struct {
+	*env.Env
+	Expected *Expected
+	// Ended is called when a run is over, whatever its result.
+	Ended func(context.Context, *runs.Run)
+}
+
+// Expected is the set of replicas that restores are waiting for. Their sources
+// may write them without a grant. The zero value is empty.
+type Expected struct{ ids sync.Map }
+
+// Add adds a replica and reports whether it was not in the set.
+func (e *Expected) Add(id inventory.ReplicaID) bool {
+	_, present := e.ids.LoadOrStore(id, true)
+	return !present
+}
+
+// Remove removes a replica.
+func (e *Expected) Remove(id inventory.ReplicaID) { e.ids.Delete(id) }
+
+// Has reports whether a restore is waiting for a replica.
+func (e *Expected) Has(id inventory.ReplicaID) bool {
+	_, ok := e.ids.Load(id)
+	return ok
+}
+
+func (r *receiving) isExpected() bool {
+	return r.svc.Expected.Has(inventory.ReplicaID{
+		Source: r.in.Peer(), Holder: r.svc.Me, Pool: r.pool.UUID, Key: inventory.ReplicaKey(r.offer.Share),
+	})
+}

@@ -1,0 +1,75 @@
+package tasks
+
+import (
+	"time"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// Run asks for a run as soon as possible.
+func (svc *Service) Run(name string, full bool) (control.RunStarted, error) {
+	var started control.RunStarted
+	var hours plan.Hours
+	var isLive bool
+	err := svc.Store.Update(func(tx *state.Tx) error {
+		t, err := tx.NamedTask(name)
+		if err != nil {
+			return err
+		}
+		if !t.Enabled {
+			return svc.notRunnable(t)
+		}
+		if how, gone := svc.Members.Removed(t.Target); gone { // for good: nothing to wait for
+			return control.Fail(control.CodePeerRemoved, "appliance", svc.Peers.NameOf(t.Target), "gone", how, "task", t.Name)
+		}
+		me, err := tx.Appliance()
+		if err != nil {
+			return err
+		}
+		if me.ServiceOff {
+			return control.Fail(control.CodeServiceOff, "here", svc.Name())
+		}
+		started.Task, started.Run, started.AskedAt, hours = t.Name, max(t.NextRun, 1), time.Now().UTC(), plan.HoursOf(t.Settings)
+		var live *runs.Run
+		live, isLive = svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
+		if isLive && !live.Stored().State.Final() && (live.Recorded() || !live.Quiet.Load()) { // one that is over may still delete old snapshots
+			started.Run, started.Already = live.Record().Number, true // and another one after it, for what has changed since
+		}
+		t.RunRequested, t.FullRequested = started.AskedAt, t.FullRequested || full
+		return tx.PutTask(t)
+	})
+	if err != nil {
+		return started, err
+	}
+	step, allowed := svc.Steps.Get(started.Task), hours.At(time.Now(), svc.Zone())
+	switch {
+	case started.Already:
+	case !allowed.Run:
+		started.Waiting, started.Cure = allowed.Reason, shell.Command("btrmesh task edit %s --window off", started.Task)
+	case step.Until.IsZero() && !isLive:
+		started.Waiting = step.Reason
+	}
+	svc.WakeUp()
+	return started, nil
+}
+
+// Cancel cancels the running transfer, or withdraws a pending request for a full run.
+func (svc *Service) Cancel(t state.Task) (control.TaskChange, error) {
+	change := control.TaskChange{Task: new(svc.View.Task(t)), Cancelled: true}
+	if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); ok {
+		change.Run = live.Record().Number
+		live.Cancel(runs.ErrCancelled)
+		return change, nil
+	}
+	if !t.FullRequested {
+		return control.TaskChange{}, control.Fail(control.CodeNotRunning, "task", t.Name)
+	}
+	change.Run = max(t.NextRun, 1)
+	return change, svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(t.Name, func(t *state.Task) { t.FullRequested, t.RunRequested = false, time.Time{} })
+	})
+}

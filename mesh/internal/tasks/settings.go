@@ -1,0 +1,84 @@
+package tasks
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/verify"
+	"btrmesh/mesh/plan"
+)
+
+// MaxEverySeconds is the longest interval of a task.
+const MaxEverySeconds = 366 * 24 * 3600
+
+const (
+	minVerifySeconds  = int64(verify.MinInterval / time.Second)
+	defaultKeepSource = 2
+	maxKeepSource     = 1000
+	maxRate           = 1 << 50 // bytes per second
+)
+
+// checkSettings refuses settings that cannot be, and puts texts into their usual form.
+func checkSettings(s *control.TaskSettings) error {
+	switch {
+	case s.EverySeconds < control.LeastEverySeconds:
+		return control.Fail(control.CodeFrequencyTooSmall, "every", s.EverySeconds)
+	case s.EverySeconds > MaxEverySeconds:
+		return control.Usage("frequency is %d s; the most is %d s (a year).", s.EverySeconds, MaxEverySeconds)
+	case s.KeepSource < 1 || s.KeepSource > maxKeepSource:
+		return control.Usage("--keep-source is between 1 and %d.", maxKeepSource)
+	case s.VerifyEverySeconds != 0 && s.VerifyEverySeconds < minVerifySeconds || s.VerifyEverySeconds > MaxEverySeconds:
+		return control.Usage("--verify-every is between 1h and 366d, or off.")
+	case s.Window == "" && s.OutsideBytesPerSecond != 0:
+		return control.Errorf(control.CodeBadWindow, "there is no time outside of a window without a window.")
+	}
+	keep, err := plan.ParseKeep(s.KeepTarget)
+	if err != nil {
+		return control.Usage("%v.", err)
+	}
+	s.KeepTarget = keep.String()
+	if s.Window != "" {
+		w, err := plan.ParseWindow(s.Window)
+		if err != nil {
+			return control.Fail(control.CodeBadWindow, "window", s.Window, "why", err)
+		}
+		s.Window = w.String()
+	}
+	return errors.Join(CheckRate("--bwlimit", s.LimitBytesPerSecond), CheckRate("outside", s.OutsideBytesPerSecond))
+}
+
+// CheckRate accepts 0, which is none.
+func CheckRate(what string, bytesPerSecond int64) error {
+	if bytesPerSecond != 0 && (bytesPerSecond < control.LeastRate || bytesPerSecond > maxRate) {
+		return control.Fail(control.CodeBadRate, "what", what, "text", fmt.Sprint(bytesPerSecond))
+	}
+	return nil
+}
+
+// withDefaults fills the settings that were not given.
+func withDefaults(given, defaults control.TaskSettings) control.TaskSettings {
+	given.EverySeconds = cmp.Or(given.EverySeconds, defaults.EverySeconds)
+	given.KeepSource = cmp.Or(given.KeepSource, defaults.KeepSource, defaultKeepSource)
+	given.KeepTarget = cmp.Or(given.KeepTarget, defaults.KeepTarget, plan.DefaultKeep().String())
+	given.LimitBytesPerSecond = cmp.Or(given.LimitBytesPerSecond, defaults.LimitBytesPerSecond)
+	given.VerifyEverySeconds = cmp.Or(given.VerifyEverySeconds, defaults.VerifyEverySeconds)
+	if given.Window == "" && given.OutsideBytesPerSecond == 0 {
+		given.Window, given.OutsideBytesPerSecond = defaults.Window, defaults.OutsideBytesPerSecond
+	}
+	return given
+}
+
+// merge applies a JSON merge patch to settings, or says what is wrong with it.
+func merge(s *control.TaskSettings, patch []byte) error {
+	d := json.NewDecoder(bytes.NewReader(patch))
+	d.DisallowUnknownFields()
+	if err := d.Decode(s); err != nil {
+		return control.Usage("cannot read what is to be set: %v.", err)
+	}
+	return checkSettings(s)
+}

@@ -1,0 +1,140 @@
+// Package tasks adds, edits, starts, stops and hands over tasks.
+package tasks
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/runs"
+	"btrmesh/mesh/say"
+	"btrmesh/state"
+)
+
+// Service manages the tasks of an appliance. Its methods take exact task names.
+// It is safe for concurrent use.
+type Service struct {
+	*env.Env
+	Inventory *inventory.Service
+	View      *view.Service
+	// Preview returns what the first run of a task that is not stored would send.
+	Preview func(context.Context, state.Task) (runs.Preview, error)
+	// MayTakeBack asks the target of a task whether it still accepts runs.
+	MayTakeBack func(context.Context, state.Task) error
+}
+
+// modify changes one task and renders it. verb describes the change in a dry run.
+func (svc *Service) modify(
+	name string, dry control.Dry, verb string, change func(*state.Tx, *state.Task) (unchanged bool, err error),
+) (done control.TaskChange, err error) {
+	var t state.Task
+	err = svc.Change(dry.DryRun, func(tx *state.Tx) (err error) {
+		if t, err = tx.NamedTask(name); err != nil {
+			return err
+		}
+		if done.Unchanged, err = change(tx, &t); err != nil {
+			return err
+		}
+		return tx.PutTask(t)
+	})
+	if err != nil || dry.DryRun {
+		return control.TaskChange{Plan: dry.Would("%s task %s", verb, name)}, err
+	}
+	done.Task = new(svc.View.Task(t))
+	svc.WakeUp()
+	return done, nil
+}
+
+// command applies an operator's command to t. A change ends any backoff.
+func (svc *Service) command(t *state.Task, event lifecycle.Event) (unchanged bool, err error) {
+	changed, err := lifecycle.Apply(t, event, svc.Now())
+	switch {
+	case errors.Is(err, lifecycle.ErrHandedOver), errors.Is(err, lifecycle.ErrDisabled):
+		return false, svc.notRunnable(*t)
+	case errors.Is(err, lifecycle.ErrNotHandedOver):
+		return false, control.Fail(control.CodeNotHandedOver, "task", t.Name)
+	case errors.Is(err, lifecycle.ErrNotAShare):
+		return false, control.Usage("%s is a replica here, and not a share that can be handed over.", t.Share)
+	case changed:
+		t.Failures, t.NextTry = 0, time.Time{}
+		t.FullRequested = t.FullRequested && t.Enabled
+	}
+	return !changed, err
+}
+
+// notRunnable returns the error for a task that is disabled or handed over.
+func (svc *Service) notRunnable(t state.Task) error {
+	if !lifecycle.PhaseOf(t).InHandover() {
+		return control.Fail(control.CodeTaskDisabled, "task", t.Name)
+	}
+	return control.Fail(control.CodeShareHandedOver, "share", t.Share, "target", svc.Peers.NameOf(t.Target), "since", t.HandedOver, "task", t.Name)
+}
+
+// Edit changes what a task was given when it was added, but its two ends. The
+// limit and the window act on a run under way at once.
+func (svc *Service) Edit(name string, req control.EditTask) (control.TaskChange, error) {
+	if len(req.Set) == 0 || string(req.Set) == "{}" {
+		return control.TaskChange{}, control.Usage("nothing to change is given.").Hint("btrmesh task edit --help")
+	}
+	var changes []control.Fact
+	change, err := svc.modify(name, req.Dry, "edit", func(_ *state.Tx, t *state.Task) (unchanged bool, err error) {
+		before := new(say.Style).Settings(t.Settings)
+		err = merge(&t.Settings, req.Set)
+		changes = nil // it may be called again
+		for i, is := range new(say.Style).Settings(t.Settings) {
+			if was := before[i].Text; was != is.Text {
+				changes = append(changes, control.Fact{Name: is.Name, Text: was + " → " + is.Text})
+			}
+		}
+		return len(changes) == 0, err
+	})
+	if err != nil {
+		return change, err
+	}
+	if req.DryRun {
+		change.Plan.Facts = changes
+		return change, nil
+	}
+	change.Changes = changes
+	if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: change.Task.Name}); ok {
+		change.Run = live.Stored().Number
+	}
+	svc.Log.Info("task edited", "event", "task.edited", "task", change.Task.Name, "changes", len(changes))
+	return change, nil
+}
+
+// Enable enables a task.
+func (svc *Service) Enable(name string, dry control.Dry) (control.TaskChange, error) {
+	return svc.setEnabled(name, dry, "enable", lifecycle.Enable)
+}
+
+// Disable disables a task. A running transfer continues unless req.Now is set.
+func (svc *Service) Disable(ctx context.Context, t state.Task, req control.DisableTask) (control.TaskChange, error) {
+	if req.Release {
+		return svc.release(ctx, t, req.Dry)
+	}
+	change, err := svc.setEnabled(t.Name, req.Dry, "disable", lifecycle.Disable)
+	if err != nil || req.DryRun {
+		return change, err
+	}
+	if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); ok {
+		change.Run, change.Cancelled = live.Record().Number, req.Now
+		if req.Now {
+			live.Cancel(runs.ErrCancelled)
+		}
+	}
+	return change, nil
+}
+
+func (svc *Service) setEnabled(name string, dry control.Dry, verb string, event lifecycle.Event) (control.TaskChange, error) {
+	change, err := svc.modify(name, dry, verb, func(_ *state.Tx, t *state.Task) (bool, error) { return svc.command(t, event) })
+	if err == nil && !dry.DryRun && !change.Unchanged {
+		svc.Log.Info("task switched", "event", "task."+verb+"d", "task", name, "enabled", change.Task.Enabled)
+	}
+	return change, err
+}

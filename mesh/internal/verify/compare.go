@@ -1,0 +1,164 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"btrmesh/btrfs/digest"
+	"btrmesh/stream/wire"
+)
+
+const (
+	mostEntries = 4096    // of a directory that differs, asked for at a time
+	mostFound   = 100     // differences that are named
+	mostPassed  = 1 << 20 // directories that the source alone has: a liar could go on for ever
+)
+
+// comparison compares a tree here with what its source tells of the same snapshot.
+type comparison struct {
+	tree *digest.Tree
+	ask  func(ctx context.Context, q wire.DigestQuery, hear func(wire.Digests) error) error
+	of   wire.DigestQuery // share and snapshot
+
+	next  string              // directory to go on from
+	gone  string              // last directory that the source does not have, or cannot read: all in it is missing there, too
+	found []digest.Difference // when there are mostFound of them, it is over
+}
+
+// run compares what is left. After an error it can be called again.
+func (c *comparison) run(ctx context.Context) error {
+	theirs := make(chan wire.Digest, wire.MaxDigests)
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		q := c.of
+		q.From = []byte(c.next)
+		err := c.ask(ctx, q, func(d wire.Digests) error {
+			for _, one := range d.All {
+				select {
+				case theirs <- one:
+				case <-ctx.Done():
+					return context.Cause(ctx)
+				}
+			}
+			return nil
+		})
+		if err == nil { // else there may be more
+			close(theirs)
+		}
+		return err
+	})
+	g.Go(func() error { return c.merge(ctx, theirs) })
+	if err := g.Wait(); !errors.Is(err, errEnough) {
+		return err
+	}
+	return nil
+}
+
+// errEnough ends a comparison when the rest of what the source tells does not matter.
+var errEnough = errors.New("all is known")
+
+// merge goes through the directories of both sides, which come in one order. That the
+// source has one more is known of the entries of the directory it lies in.
+func (c *comparison) merge(ctx context.Context, theirs <-chan wire.Digest) error {
+	other, err := next(ctx, theirs)
+	passed := 0
+	for mine, failed := range c.tree.Directories(ctx, c.next) {
+		for err == nil && failed == nil && len(other.Name) > 0 && digest.Order(string(other.Name), mine.Path) < 0 {
+			if passed++; passed > mostPassed {
+				return fmt.Errorf("%d directories are not here: %w", passed, wire.ErrBadStream)
+			}
+			other, err = next(ctx, theirs)
+		}
+		switch {
+		case err != nil || failed != nil:
+			return errors.Join(err, failed)
+		case string(other.Name) != mine.Path:
+			err = c.missing(mine.Path)
+		case mine.Damaged || other.Damaged || !slices.Equal(other.Sums, []uint64{mine.Sum}):
+			err = c.look(ctx, mine.Path)
+		}
+		if err != nil {
+			return err
+		}
+		c.next = mine.Path
+	}
+	return errEnough
+}
+
+// next returns the next digest, one without a name at the end.
+func next(ctx context.Context, theirs <-chan wire.Digest) (wire.Digest, error) {
+	select {
+	case d := <-theirs:
+		return d, nil
+	case <-ctx.Done():
+		return wire.Digest{}, context.Cause(ctx)
+	}
+}
+
+// missing notes a directory that the source does not have, unless that is known of what it
+// lies in.
+func (c *comparison) missing(at string) error {
+	if c.gone == "." || c.gone != "" && strings.HasPrefix(at, c.gone+"/") {
+		return nil
+	}
+	c.gone = at
+	return c.note(digest.Difference{Path: at, What: digest.MissingThere})
+}
+
+// note takes a difference down once: a directory that is missing is also found missing
+// among the entries of the one above.
+func (c *comparison) note(d digest.Difference) error {
+	if !slices.Contains(c.found, d) {
+		c.found = append(c.found, d)
+	}
+	if len(c.found) >= mostFound {
+		return errEnough
+	}
+	return nil
+}
+
+func (c *comparison) look(ctx context.Context, at string) error {
+	for from, more := "", true; more; more = from != "" {
+		ours, err := c.tree.Entries(ctx, at, from, mostEntries)
+		if err != nil {
+			return err
+		}
+		theirs, err := c.entries(ctx, at, from)
+		if err != nil {
+			return err
+		}
+		ours, theirs, from = digest.Common(ours, theirs, mostEntries)
+		for _, d := range digest.Compare(at, ours, theirs) {
+			if d.Path == at && (d.What == digest.DamagedHere || d.What == digest.DamagedThere) {
+				c.gone = at // what lies in it is known to one side alone
+			}
+			if err := c.note(d); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (c *comparison) entries(ctx context.Context, at, from string) ([]digest.Entry, error) {
+	q := c.of
+	q.Dir, q.From, q.Most = []byte(at), []byte(from), mostEntries
+	var all []digest.Entry
+	err := c.ask(ctx, q, func(d wire.Digests) error {
+		for _, one := range d.All {
+			e := digest.Entry{Name: string(one.Name), Damaged: one.Damaged}
+			if len(one.Sums) != len(e.Aspects) || len(all) == mostEntries {
+				return fmt.Errorf("%d sums of an entry, after %d: %w", len(one.Sums), len(all), wire.ErrBadStream)
+			}
+			copy(e.Aspects[:], one.Sums)
+			all = append(all, e)
+		}
+		return nil
+	})
+	return all, err
+}

@@ -1,0 +1,144 @@
+package view
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/peers"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// Appliances renders the members of the mesh, this appliance first.
+func (svc *Service) Appliances() ([]control.Appliance, error) {
+	u, err := state.Read(svc.Store, env.ReadUsage)
+	list := []control.Appliance{svc.Self(u)}
+	for _, m := range svc.Peers.Others() {
+		list = append(list, svc.Appliance(m, u))
+	}
+	return list, err
+}
+
+// Transport names the transport of a connection.
+func Transport(tcp bool) string {
+	if tcp {
+		return control.TCP
+	}
+	return control.UDP
+}
+
+// Address is where others find this appliance, without the port if it is the default one;
+// empty: on no network.
+func (svc *Service) Address() string {
+	if own := svc.Peers.ListenAddresses(); len(own) > 0 {
+		return WithoutPort(own[0])
+	}
+	return ""
+}
+
+// Self renders this appliance.
+func (svc *Service) Self(u env.Usage) control.Appliance {
+	return control.Appliance{
+		Name: svc.Name(), ID: svc.Me.String(), Self: true, State: control.Online, Version: svc.Build, Protocol: int64(wire.Protocol().Max), Address: svc.Address(),
+		LastSeenAt: time.Now().UTC(), Sends: int64(len(u.Tasks)), Receives: int64(len(u.Replicas)), Removal: svc.Removal(svc.Me),
+	}
+}
+
+// Appliance renders another member.
+func (svc *Service) Appliance(m certs.Member, u env.Usage) control.Appliance {
+	var p state.Peer
+	if i := slices.IndexFunc(u.Peers, func(p state.Peer) bool { return p.ID == m.ID }); i >= 0 {
+		p = u.Peers[i]
+	}
+	seen := svc.Peers.Get(m.ID)
+	shown := control.Appliance{
+		Name: m.Name, ID: m.ID.String(), State: control.Offline, Address: WithoutPort(cmp.Or(seen.Address, p.LastAddress)),
+		Version: cmp.Or(m.Description.Version, p.Version), Protocol: int64(m.Description.ProtocolMax), LastSeenAt: p.LastSeen, PairedAt: m.Admitted, Removal: svc.Removal(m.ID),
+		Sends:    int64(len(seq.Filter(u.Replicas, func(r state.Replica) bool { return r.Source == m.ID }))),
+		Receives: int64(len(seq.Filter(u.Tasks, func(t state.Task) bool { return t.Target == m.ID }))),
+	}
+	if m.AdmittedBy.IsZero() { // the founder was never admitted: since this appliance was
+		shown.PairedAt = svc.Members.Snapshot().Members[svc.Me].Admitted
+	}
+	if seen.Seen.After(p.LastSeen) {
+		shown.LastSeenAt = seen.Seen.UTC()
+	}
+	if seen.Online {
+		shown.State, shown.RTTSeconds, shown.Transport = control.Online, new(seen.RTT.Seconds()), Transport(seen.TCP)
+		if !seen.Info.Time.IsZero() {
+			shown.ClockOffsetSeconds = new(seen.Offset.Seconds())
+		}
+	}
+	return svc.WithProtocol(shown)
+}
+
+// Removal is how an appliance was removed; nil: nobody removed it.
+func (svc *Service) Removal(id certs.ID) *control.Removal {
+	now := svc.Members.Snapshot()
+	r, ok := now.Removed[id]
+	if !ok {
+		return nil
+	}
+	shown := &control.Removal{At: r.At, Reason: control.Reason(r.Reason.String()), Kept: r.Kept}
+	if r.Reason == 0 {
+		shown.Reason = control.ReasonRemoved
+	}
+	if len(r.By) > 0 {
+		shown.By = now.Name(r.By[0])
+	}
+	return shown
+}
+
+// WithoutPort leaves the default port out of an address for people.
+func WithoutPort(address string) string {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil || port != strconv.Itoa(peers.DefaultPort) {
+		return address
+	}
+	return host
+}
+
+// Duplicates tells of a copied key of this appliance that nobody has settled, and of
+// others' that are in use now.
+func (svc *Service) Duplicates() []control.Duplicate {
+	var list []control.Duplicate
+	if d, open := svc.Members.Duplicate(); open {
+		list = append(list, control.Duplicate{Appliance: svc.Name(), Self: true, Addresses: []string{d.Address}, HeardAt: d.Heard})
+	}
+	for _, m := range svc.Peers.Others() {
+		if machines := svc.Members.Duplicates(m.ID); len(machines) > 0 {
+			duplicate := control.Duplicate{Appliance: m.Name, HeardAt: svc.Peers.Get(m.ID).Seen}
+			for _, one := range machines {
+				duplicate.Addresses = append(duplicate.Addresses, one.Address)
+			}
+			list = append(list, duplicate)
+		}
+	}
+	return list
+}
+
+// HeldRemovals lists what waits for a person here, by who signed it.
+func (svc *Service) HeldRemovals() []control.HeldRemoval {
+	now := svc.Members.Snapshot()
+	var list []control.HeldRemoval
+	for _, r := range now.Held() {
+		revoke, _ := r.Revoke()
+		by, subject := now.Name(r.Issuer()), now.Name(revoke.Subject)
+		i := slices.IndexFunc(list, func(h control.HeldRemoval) bool { return h.By == by })
+		if i < 0 {
+			i, list = len(list), append(list, control.HeldRemoval{By: by, Members: int64(len(now.Members)), Since: r.At()})
+		}
+		if !slices.Contains(list[i].Subjects, subject) {
+			list[i].Subjects = append(list[i].Subjects, subject)
+			slices.Sort(list[i].Subjects)
+		}
+	}
+	return list
+}

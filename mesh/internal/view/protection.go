@@ -1,0 +1,220 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/internal/inventory"
+)
+
+// Level returns the condition level of a severity; it is empty for health.OK.
+func Level(s health.Severity) string {
+	return [...]string{health.OK: "", health.Degraded: control.Degraded, health.Critical: control.Critical}[s]
+}
+
+// maxNamed limits the shares that the headline names.
+const maxNamed = 10
+
+// Verdict returns the headline for the assessed shares.
+func Verdict(shares []health.Protection) control.Verdict {
+	var names []string
+	worst, problem := health.OK, "without an up-to-date copy"
+	for _, p := range shares {
+		if p.Status == health.Safe {
+			continue
+		}
+		names, worst = append(names, p.Name), max(worst, p.Severity)
+		if p.Status != health.Pending && p.Status != health.NoCopy && p.Status != health.Late {
+			problem = "at risk"
+		}
+	}
+	total := control.Count(int64(len(shares)), "replicated share")
+	switch {
+	case len(shares) == 0:
+		return control.Verdict{Level: control.Note, Text: "nothing is replicated yet"}
+	case len(names) > 0:
+		count := len(names)
+		slices.Sort(names)
+		names = slices.Compact(names)
+		if len(names) > maxNamed {
+			names = append(names[:maxNamed], "…")
+		}
+		return control.Verdict{Level: Level(worst), Text: fmt.Sprintf("%d of %s %s: %s", count, total, problem, strings.Join(names, ", "))}
+	case len(shares) == 1:
+		return control.Verdict{Text: "the replicated share is safe"}
+	case len(shares) == 2:
+		return control.Verdict{Text: "both replicated shares are safe"}
+	default:
+		return control.Verdict{Text: "all " + total + " are safe"}
+	}
+}
+
+// Protection renders the assessment of a share.
+func (svc *Service) Protection(p health.Protection) control.Protection {
+	shown := control.Protection{
+		Appliance: svc.Peers.NameOf(p.Share.Appliance), Pool: p.PoolName, Share: p.Name, ShareUUID: p.Share.Subvolume,
+		State: string(p.Status), Level: Level(p.Severity), Reason: svc.ShareCondition(p).Text,
+		IntactCopies: int64(p.IntactCopies()), Copies: []control.Copy{}, Omits: p.Omits,
+	}
+	for _, c := range p.Copies {
+		one := control.Copy{
+			Appliance: svc.Peers.NameOf(c.ID.Holder), Pool: c.PoolName, Replica: c.Address, State: string(c.State),
+			Late: c.Lateness != health.OK, Offline: c.Offline, SeenAt: c.ObservedAt, VerifiedAt: c.VerifiedAt,
+		}
+		if !c.AsOf.IsZero() {
+			one.AgeSeconds = new(c.Age.Seconds())
+		}
+		shown.Copies = append(shown.Copies, one)
+	}
+	return shown
+}
+
+// On prefixes a hint with the appliance to run it on, unless that is this one.
+func (svc *Service) On(id certs.ID, command string) string {
+	if id == svc.Me {
+		return command
+	}
+	return "on " + svc.Peers.NameOf(id) + ": " + command
+}
+
+// Place names the appliance and pool of a copy.
+func (svc *Service) Place(c inventory.Copy) string {
+	return svc.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName
+}
+
+// ShareCondition explains why a share is not safe. It is zero for a safe share.
+func (svc *Service) ShareCondition(p health.Protection) control.Condition {
+	if p.Status == health.Safe {
+		return control.Condition{}
+	}
+	source, name := svc.Peers.NameOf(p.Share.Appliance), p.Name
+	if p.Share.Appliance != svc.Me {
+		name += " on " + source
+	}
+	return Condition("share."+string(p.Status), source+":"+p.PoolName+":"+p.Name, Level(p.Severity), svc.shareHints(p),
+		"%s %s.", name, svc.shareProblem(p))
+}
+
+// bestCopy returns the newest intact copy, or else any copy, or else the zero Copy.
+func bestCopy(p health.Protection) (best health.Copy) {
+	for _, c := range p.Copies {
+		if best.State != inventory.Intact || (c.State == inventory.Intact && c.Age < best.Age) {
+			best = c
+		}
+	}
+	return best
+}
+
+// mainTask returns the task that hints should name: the one that writes the best
+// copy, or else the first.
+func mainTask(p health.Protection) inventory.Task {
+	if len(p.Tasks) == 0 {
+		return inventory.Task{}
+	}
+	route := bestCopy(p).Route()
+	return p.Tasks[max(0, slices.IndexFunc(p.Tasks, func(t inventory.Task) bool { return t.Route() == route }))]
+}
+
+func displacedBy(p health.Protection) (name string) {
+	for _, t := range p.Tasks {
+		name = cmp.Or(name, t.DisplacedBy)
+	}
+	return name
+}
+
+func (svc *Service) shareProblem(p health.Protection) string {
+	best := bestCopy(p)
+	offline := "offline, last seen " + control.Ago(time.Since(best.ObservedAt))
+	switch p.Status {
+	case health.Pending:
+		return "is waiting for " + svc.Peers.NameOf(mainTask(p).Target) + " to confirm its first copy"
+	case health.Late:
+		text := "has no current copy: the newest is on " + svc.Place(best.Copy)
+		if !best.AsOf.IsZero() {
+			text += " and " + control.Duration(best.Age.Round(time.Second)) + " old"
+		}
+		if best.Offline {
+			text += " (" + offline + ")"
+		}
+		return text
+	case health.Offline:
+		return "has its copy on " + svc.Place(best.Copy) + ", which is " + offline
+	case health.Incomplete:
+		return "is only partly replicated: no task copies the nested subvolumes " + btrfs.Some(p.Omits)
+	case health.Displaced:
+		return "is replicated, but " + displacedBy(p) + " has taken its place and has no copy"
+	case health.Diverged:
+		return "has changes that were never replicated to " + svc.Peers.NameOf(mainTask(p).Target) + ", which took over from it"
+	case health.Split:
+		return "was also promoted on " + svc.Place(p.Rivals[0]) + ", so two live versions exist; keep one and delete the other"
+	case health.SourceOffline:
+		return "cannot be read in pool " + p.PoolName
+	case health.SourceDamaged:
+		return "has files that verification could not read"
+	case health.Deleted:
+		return "was deleted or replaced by an unrelated subvolume"
+	case health.Orphaned:
+		return "was lost with its appliance; the only copy is on " + svc.Place(best.Copy)
+	default:
+		return "has no intact copy"
+	}
+}
+
+// defaultEvery is the interval, in seconds, that a hint suggests if none is known.
+const defaultEvery = 300
+
+func (svc *Service) shareHints(p health.Protection) []string {
+	t, best := mainTask(p), bestCopy(p)
+	on := func(id certs.ID, commands ...string) []string {
+		for i, command := range commands {
+			commands[i] = svc.On(id, command)
+		}
+		return commands
+	}
+	addTask := func(share string) string {
+		return shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
+			t.PoolName+":"+share, svc.Peers.NameOf(t.Target), t.TargetPool, fmt.Sprint(t.Settings.EverySeconds))
+	}
+	source := p.Share.Appliance
+	switch {
+	case p.Status == health.Orphaned:
+		return on(best.ID.Holder,
+			shell.Command("sudo btrmesh replica promote %s", best.Address),
+			shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every 3600", best.Address))
+	case p.Status == health.Split:
+		return []string{"btrmesh share list --all"}
+	case len(p.Tasks) == 0 && p.PromotedFrom != nil && svc.Members.Has(p.PromotedFrom.ID.Source):
+		every := cmp.Or(p.PromotedFrom.Settings.EverySeconds, defaultEvery)
+		return on(source, shell.Command("sudo btrmesh replica reverse %s --every %s", p.PromotedFrom.Address, fmt.Sprint(every)))
+	case len(p.Tasks) == 0:
+		return on(source, shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every %s", p.Name, fmt.Sprint(defaultEvery)))
+	}
+	switch p.Status {
+	case health.Incomplete:
+		return on(source, addTask(p.Name+"/"+p.Omits[0]))
+	case health.Displaced:
+		return on(source, addTask(displacedBy(p)))
+	case health.Diverged:
+		return on(source,
+			shell.Command("sudo btrmesh task conflicts %s", t.Name),
+			shell.Command("sudo btrmesh task disable %s --release  # once you have saved the changes", t.Name))
+	case health.Deleted, health.SourceDamaged:
+		as := p.Name
+		if t.Drift != inventory.Deleted {
+			as += "-restored"
+		}
+		return on(source, shell.Command("sudo btrmesh task restore %s --as %s", t.Name, as))
+	case health.Offline, health.SourceOffline:
+		return []string{"btrmesh pool list --all"}
+	default:
+		return on(source, shell.Command("btrmesh task show %s", t.Name))
+	}
+}

@@ -1,0 +1,67 @@
+package view
+
+import (
+	"cmp"
+	"time"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// Replica renders a local replica.
+func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) control.Replica {
+	newest, now := r.Newest(), time.Now()
+	c := svc.Inventory.Describe(r, now)
+	writer, reported := inv.Writer(r.Route())
+	if reported {
+		c.Settings = writer.Settings
+	}
+	shown := control.Replica{
+		Name: r.Name, Address: r.Address, Task: cmp.Or(r.Record.Task, newest.Task),
+		Source: r.From, SourceID: r.ID.Source, Share: r.Share, ShareUUID: newest.ShareUUID,
+		Pool: r.Pool.Name, Path: r.Path, Snapshots: new(int64(len(r.Snapshots))), PromotedAs: c.Promotion.Name,
+		EverySeconds: c.Settings.EverySeconds, KeepTarget: c.Settings.KeepTarget,
+		LastReceivedAt: newest.Received, VerifiedAt: r.Record.VerifiedAt, RestoredAt: r.Record.RestoredAt,
+	}
+	if live, running := svc.Runs.Get(runs.Key{Side: state.Receive, Peer: r.ID.Source, Task: shown.Task}); running {
+		shown.Progress = new(svc.Run(live.Record()))
+	}
+	lag, known := plan.Lag(inv.AsOf(c), now)
+	if known {
+		shown.LagSeconds = new(lag.Seconds())
+	}
+	late := c.Settings.EverySeconds > 0 && health.Lateness(lag, c.Settings) != health.OK
+	source, _ := inv.Member(r.ID.Source)
+	removal, removed := svc.Members.Removed(r.ID.Source)
+
+	switch {
+	case c.State == inventory.Promoted:
+		shown.State, shown.Reason = control.StatePromoted, "is the share "+r.Promoted.Share+" here since "+r.Promoted.At.Format(time.DateOnly)
+	case c.State == inventory.Modified:
+		shown.State, shown.Reason = control.StateRefused, "made writable by hand: "+newest.Problem
+	case shown.Progress != nil:
+		shown.State = control.StateReceiving
+	case c.State == inventory.Damaged:
+		shown.State, shown.Reason = control.StateFailed, shell.Command("it is damaged: btrmesh replica verify %s --deep", r.Address)
+	case removed:
+		shown.State, shown.Reason = control.StateDisabled, r.From+" was "+removal
+	case reported && !writer.Phase.Runs():
+		shown.State, shown.Reason = control.StateDisabled, "its task is disabled on "+r.From
+	case late && source.At.Before(svc.Started) && health.Lateness(now.Sub(svc.Started), c.Settings) == health.OK:
+		// After a crash, only the source knows about recent checks.
+		shown.State, shown.Reason = control.StateWaiting, "for "+r.From+", since the start of btrmesh here"
+	case late:
+		shown.State, shown.Reason = control.StateLate, "nothing came from "+r.From
+	default:
+		shown.State = control.StateOK
+	}
+	if shown.Reason == "" && r.Record.Called != "" {
+		shown.Reason = "the share is called " + r.Record.Called + " there now"
+	}
+	return shown
+}

@@ -1,0 +1,76 @@
+package view
+
+import (
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// Run is a run as it is recorded, with its live figures while it lasts here.
+func (svc *Service) Run(rec state.Run) control.Run {
+	live, ok := svc.Runs.Live(rec)
+	if ok {
+		rec = live.Record()
+	}
+	shown := control.Run{
+		Record: rec.Record, Appliance: svc.Name(), Self: true, Side: rec.Side.String(), Peer: svc.Peers.NameOf(rec.Peer), Result: ResultOf(rec),
+		ApartBytes: rec.ApartBytes, WireBytes: rec.WireBytes, Chunks: control.Chunks(rec.Chunks),
+	}
+	if rec.Kind != state.Unchanged {
+		shown.Kind = rec.Kind.String()
+	}
+	switch {
+	case rec.State.Final():
+		lasted := rec.Ended.Sub(rec.Started)
+		shown.TookSeconds = new(lasted.Seconds())
+		if rec.StreamBytes > 0 && lasted > 0 {
+			shown.BytesPerSecond = new(float64(rec.StreamBytes) / lasted.Seconds())
+		}
+		if rec.Code != "" {
+			shown.Reason, shown.Error = runs.ReasonOf(rec), runs.ToldOf(rec)
+			shown.Error.Exit = control.ExitTransfer
+		}
+	case !ok && rec.Side == state.Send && rec.Code != "": // the target failed while committing; the next run settles it
+		shown.Result, shown.Reason, shown.Error = control.ResultFailed, runs.ReasonOf(rec), runs.ToldOf(rec)
+		shown.Error.Exit = control.ExitTransfer
+	case !ok:
+		shown.Result, shown.Reason = svc.cutOff(rec, shown.Peer)
+	default:
+		if rate := live.Applied.Rate(time.Now(), rec.AppliedBytes); rate > 0 {
+			shown.BytesPerSecond = &rate
+		}
+		if limit := svc.Limits.Lowest(rec); limit > 0 && rec.Side == state.Send {
+			shown.LimitBytesPerSecond = &limit
+			shown.AtLimit = live.Line.Rate(time.Now(), rec.DataBytes) >= 0.8*float64(limit) // from there on it is what holds the run back
+		}
+	}
+	return shown
+}
+
+// cutOff says how a run stands whose end is not known here, as a crash or the line cut it
+// off. The next run asks the target; without a next one it has failed as far as can be told.
+func (svc *Service) cutOff(rec state.Run, peer string) (control.Result, string) {
+	if rec.Side == state.Receive {
+		return control.ResultRunning, "it was cut off; what pool " + rec.Pool + " holds decides, once it is there"
+	}
+	task, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(rec.Task) })
+	if err == nil && !task.Enabled || !svc.Members.Has(rec.Peer) {
+		return control.ResultFailed, "it was cut off, and no run asks " + peer + " how it ended"
+	}
+	return control.ResultRunning, "the answer of " + peer + " was lost; the next run asks for it"
+}
+
+// ResultOf returns how a run ended, in a history's words.
+func ResultOf(rec state.Run) control.Result {
+	switch {
+	case !rec.State.Final():
+		return control.ResultRunning
+	case rec.State == state.Done && rec.Kind == state.Unchanged:
+		return control.ResultUnchanged
+	case rec.State == state.Done:
+		return control.ResultOK
+	}
+	return control.Result(rec.State.String()) // failed, cancelled, paused
+}

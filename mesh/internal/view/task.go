@@ -1,0 +1,148 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// Tasks renders all tasks.
+func (svc *Service) Tasks() ([]control.Task, error) {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	inv := svc.Inventory.Current()
+	list := make([]control.Task, len(all))
+	for i, t := range all {
+		list[i] = svc.task(t, inv)
+	}
+	return list, err
+}
+
+// Task renders one task.
+func (svc *Service) Task(t state.Task) control.Task { return svc.task(t, svc.Inventory.Current()) }
+
+// Lateness judges the lag of a task. One without a lag is not late.
+func Lateness(t control.Task) health.Severity {
+	if t.LagSeconds == nil {
+		return health.OK
+	}
+	return health.Lateness(control.Seconds(*t.LagSeconds), t.TaskSettings)
+}
+
+// task is the row of a task.
+func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
+	shown := control.Task{
+		Name: t.Name, Share: t.Share, Pool: t.PoolName, Target: svc.Peers.NameOf(t.Target), TargetPool: t.TargetPool,
+		TaskSettings: t.Settings, Phase: lifecycle.PhaseOf(t),
+		Enabled: t.Enabled, HandedOverAt: t.HandedOver, Replica: t.Replica() + "@" + svc.Name(), ChangedAt: t.Changed, ShareUUID: t.ShareUUID,
+	}
+	entry := svc.Inventory.Task(t)
+	if scanned, ok := inv.Writer(entry.Route()); ok && scanned.Share == entry.Share && scanned.ShareName != t.PreviousName {
+		shown.Share = scanned.ShareName // the stored name changes only with the next run
+	}
+	missing := inv.Missing(entry)
+	lag, known := plan.Lag(svc.Fresh.Task(t), time.Now())
+	known = known && !missing
+	if known {
+		shown.LagSeconds = new(lag.Seconds())
+	}
+	last := svc.lastEnded(t)
+	if last != nil {
+		shown.Last = new(svc.Run(*last))
+		if t.Failures > 0 && shown.Last.Error != nil {
+			shown.Code, shown.Hints = shown.Last.Error.Code, shown.Last.Error.Hints
+		}
+		shown.Last.Error = nil // the reason says enough of it here, and there may be many tasks
+		if at := svc.Fresh.Latest(runs.FreshKey{Task: t.Name}, last.Ended); at.After(last.Ended) {
+			shown.Last.Result, shown.Last.Ended = control.ResultUnchanged, at
+		}
+	}
+	step := svc.Steps.Get(t.Name)
+	live, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
+	if running && !live.Recorded() { // it only looks for changes
+		running, step = false, plan.Step{}
+	}
+	if running {
+		shown.Progress = new(svc.Run(live.Record()))
+	} else {
+		shown.NextAt = step.Until
+	}
+	shown.State, shown.Reason = TaskState(t, running, lag, known, last, step)
+	if missing && t.Failures == 0 && !running {
+		shown.Reason = "the replica is missing on " + shown.Target
+	}
+	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // what is there is nobody's copy any more
+		shown.LagSeconds, shown.NextAt = nil, time.Time{}
+		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, control.CodePeerRemoved
+		shown.Hints = []string{
+			shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every %s", t.Share, fmt.Sprint(t.EverySeconds)),
+			shell.Command("then: sudo btrmesh task disable %s --release", t.Name),
+		}
+	}
+	return shown
+}
+
+// lastEnded returns the newest run of a task that is over; nil if there is none.
+func (svc *Service) lastEnded(t state.Task) *state.Run {
+	newest, err := state.Read(svc.Store, func(tx *state.Tx) ([]state.Run, error) {
+		return tx.Runs(state.RunFilter{Side: state.Send, Task: t.Name, Limit: 3}) // the newest ones may go on
+	})
+	if err != nil {
+		svc.Log.Error("last run not read", "task", t.Name, "err", err)
+	}
+	i := slices.IndexFunc(newest, func(r state.Run) bool { return r.State.Final() })
+	if i < 0 {
+		return nil
+	}
+	return &newest[i]
+}
+
+// TaskState says where a task stands and why. What it waits for now counts more
+// than what failed before.
+func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *state.Run, step plan.Step) (control.State, string) {
+	held := step.Kind == plan.Wait && (step.Until.IsZero() || t.Busy != "") // by an event, not by time
+	failed := t.Failures > 0 && last != nil && !held
+	why := step.Reason
+	switch {
+	case t.Busy != "":
+		why = t.Busy
+	case failed:
+		why = runs.ReasonOf(*last)
+	}
+	switch every := health.Interval(t.Settings); {
+	case running:
+		return control.StateSending, ""
+	case !t.Enabled:
+		return control.StateDisabled, ""
+	case failed && refusedCode(last.Code):
+		return control.StateRefused, why
+	case step.Kind == plan.Pause && (!known || !plan.Late(lag, every)):
+		return control.StatePaused, strings.TrimPrefix(step.Reason, "paused ")
+	case known && plan.Late(lag, every):
+		return control.StateLate, why
+	case failed:
+		return control.StateFailed, why
+	case !known || held:
+		return control.StateWaiting, why
+	}
+	return control.StateOK, ""
+}
+
+// refusedCode tells the failures that time alone does not mend.
+func refusedCode(code string) bool {
+	switch code {
+	case control.CodeNotGranted, control.CodePoolNotFound, control.CodeNoSpace, control.CodeQuotaExceeded,
+		control.CodeReplicaModified, control.CodeReplicaPromoted, control.CodeNoCommonSnapshot, control.CodePeerRemoved:
+		return true
+	}
+	return false
+}

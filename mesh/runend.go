@@ -1,0 +1,36 @@
+package mesh
+
+import (
+	"context"
+	"strconv"
+
+	"btrmesh/mesh/hook"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// ended is called once a run is over, however it ended.
+func (n *Node) ended(ctx context.Context, run *runs.Run) {
+	n.runs.Remove(run)
+	rec := run.Stored()
+	if !rec.State.Final() {
+		return
+	}
+	n.services.Inventory.Expire()
+	peer := n.peers.NameOf(rec.Peer)
+	n.metrics.Ended(rec, peer)
+	at := map[state.RunState]hook.Moment{state.Done: hook.AfterSuccess, state.Failed: hook.AfterFailure}[rec.State]
+	if rec.Side == state.Receive || rec.Kind == state.Unchanged || at == "" {
+		return
+	}
+	facts := map[string]string{
+		"task": rec.Task, "share": rec.Share, "target": peer, "pool": rec.Pool, "run": strconv.FormatUint(rec.Number, 10),
+		"snapshot": rec.Snapshot, "bytes": strconv.FormatInt(rec.StreamBytes, 10),
+	}
+	if at == hook.AfterFailure {
+		facts["error"] = runs.ReasonOf(rec)
+	}
+	if err := n.hooks.Run(context.WithoutCancel(ctx), at, facts); err != nil {
+		n.log.Error("a hook failed", "event", "hook.failed", "task", rec.Task, "err", err)
+	}
+}
