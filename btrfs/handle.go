@@ -96,11 +96,16 @@ func (p *Pool) OpenUUID(uuid UUID) (*os.File, error) {
 // FindUUID returns the ids of the subvolumes of fs whose UUID is u: none, or
 // one unless the file system is damaged. It reads the UUID tree: the key is the UUID as
 // two little-endian halves, the data a list of subvolume ids.
-func FindUUID(fs *os.File, u UUID) ([]uint64, error) {
+func FindUUID(fs *os.File, u UUID) ([]uint64, error) { return searchUUIDs(fs, u, typeUUID) }
+
+// FindReceived returns the IDs of the subvolumes of fs that were received from the snapshot u.
+func FindReceived(fs *os.File, u UUID) ([]uint64, error) { return searchUUIDs(fs, u, typeReceived) }
+
+func searchUUIDs(fs *os.File, u UUID, kind uint32) ([]uint64, error) {
 	if u.IsZero() {
 		return nil, nil
 	}
-	k := key{id: binary.LittleEndian.Uint64(u[:8]), kind: typeUUID, offset: binary.LittleEndian.Uint64(u[8:])}
+	k := key{id: binary.LittleEndian.Uint64(u[:8]), kind: kind, offset: binary.LittleEndian.Uint64(u[8:])}
 	var ids []uint64
 	for it, err := range search(fs, treeUUIDs, k, k) {
 		if errors.Is(err, unix.ENOENT) {

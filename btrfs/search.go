@@ -28,6 +28,7 @@ const (
 	typeRootRef     = 156
 	typeQgroupInfo  = 242
 	typeUUID        = 251
+	typeReceived    = 252
 
 	lastFreeID = math.MaxUint64 - 255 // BTRFS_LAST_FREE_OBJECTID
 	orphanID   = math.MaxUint64 - 4   // BTRFS_ORPHAN_OBJECTID

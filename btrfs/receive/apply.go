@@ -27,6 +27,10 @@ type Options struct {
 	Stubs    uint64              // Applied.Stubs of the parent: what these are about is removed first
 	Progress func(applied int64) // stream bytes applied, told after every command; nil: to nobody
 
+	// OpenClone opens a clone source other than the snapshot and its parent; Apply closes it.
+	// It must be nil for streams from peers, which may not read other subvolumes.
+	OpenClone func(btrfs.UUID) (*os.File, error)
+
 	// Base is a read-only subvolume in which the stream was applied up to From in
 	// an earlier attempt, and the stream read is its continuation. Nothing in that
 	// says what it carries: Want does. Nil: the stream begins at its beginning.

@@ -65,10 +65,12 @@ func (t *Target) openSound(name string, uuid btrfs.UUID, judge func(*os.File, bt
 }
 
 // sources opens the files that clones come from: those of the snapshot itself and
-// of its parent. No other subvolume can be reached, whatever UUID a stream names.
+// of its parent. No other subvolume can be reached unless Options.OpenClone allows it.
 type sources struct {
 	root, parent *os.File // parent is nil for a full stream
 	id           Identity // what the stream calls them
+
+	other func(btrfs.UUID) (*os.File, error) // Options.OpenClone
 
 	of   btrfs.UUID // which of them file belongs to
 	path string     // of file in there
@@ -81,11 +83,20 @@ func (s *sources) at(u btrfs.UUID, path string) (*os.File, error) {
 	if s.file != nil && u == s.of && path == s.path {
 		return s.file, nil
 	}
-	dir := s.root
-	if u != s.id.Snapshot {
+	var dir *os.File
+	switch {
+	case u == s.id.Snapshot:
+		dir = s.root
+	case u == s.id.Parent && s.parent != nil:
 		dir = s.parent
-	}
-	if dir == nil || u != s.id.Snapshot && u != s.id.Parent {
+	case s.other != nil:
+		other, err := s.other(u)
+		if err != nil {
+			return nil, err
+		}
+		defer release(other)
+		dir = other
+	default:
 		return nil, breach(ruleSource, fmt.Errorf("%v is neither the snapshot nor its parent", u))
 	}
 	s.leaveFile()

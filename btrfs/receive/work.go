@@ -44,6 +44,7 @@ func (w *work) begin(ctx context.Context, dir *os.File) error {
 		return err
 	}
 	w.a = newApplier(w.root, w.o.Parent, w.id, w.rd.Charge)
+	w.a.sources.other = w.o.OpenClone
 	w.a.compressed.since = made.Generation
 	if w.o.Base == nil && w.o.Stubs != 0 {
 		if err := w.a.removeStubs(w.o.Stubs); err != nil {

@@ -239,10 +239,22 @@ func TestDebugSend_CloneSource(t *testing.T) {
 	must(t, btrfstest.Fill(big, 1, 1<<20, 1<<20, 1))
 	other := o.snapshot(t)
 	snap := o.snapshot(t)
-	dir := newPoolDir(t)
-	receiveWith(t, ourReceive, streamOf(t, ourSend, other), dir)
-	receiveWith(t, ourReceive, streamOf(t, ourSend, "-c", other, snap), dir)
-	wantCopy(t, snap, filepath.Join(dir, filepath.Base(snap)), true)
+	from, err := btrfs.Info(openDir(t, other))
+	must(t, err)
+	stream := streamOf(t, ourSend, "-c", other, snap)
+	if !holds(t, stream, func(c *sendstream.Command) bool { return c.Type == sendstream.CmdClone && c.CloneUUID == from.UUID }) {
+		t.Error("nothing is cloned")
+	}
+	for _, receive := range [][]string{ourReceive, btrfsRecv} {
+		dir := newPoolDir(t)
+		if code, out := give(t, ourReceive, stream, dir); code != control.ExitConflict || !strings.Contains(out, "is not here") {
+			t.Errorf("without the source: exit is %d\n%s", code, out)
+		}
+		wantEntries(t, dir)
+		receiveWith(t, ourReceive, streamOf(t, ourSend, other), dir)
+		receiveWith(t, receive, stream, dir)
+		wantCopy(t, snap, filepath.Join(dir, filepath.Base(snap)), false)
+	}
 }
 
 func TestDebugSend_ToFile(t *testing.T) {

@@ -23,7 +23,7 @@ func debugSendCommand() leaf {
 		args: []string{"SNAPSHOT"}, local: true, run: runDebugSend,
 		flags: []cli.Flag{
 			flagParent.define("send only the changes since the snapshot `PARENT`, which the receiver has", "p"),
-			flagClones.define("another snapshot `CLONE` that the receiver has; may be repeated", "c"),
+			flagClones.define("share extents with the snapshot `CLONE`, which the receiver has; may be repeated", "c"),
 			flagProto.define("use stream version `N`, 1 or 2 (default: 1, or 2 with --compressed-data)"),
 			flagCompressedData.define("send compressed extents without decompressing them"),
 			flagFile.define("write to the new file `FILE`, which is removed on failure", "f"),
@@ -125,17 +125,17 @@ func snapshotAt(path string) (btrfs.UUID, error) {
 	return sub.UUID, nil
 }
 
-// planSend prepares the send. Clone sources are checked, but the stream does not refer to them.
+// planSend prepares the send with the clone sources from the command line.
 func (s *session) planSend(pool *btrfs.Pool, r btrfs.SendRequest) (btrfs.Plan, error) {
+	var clones []btrfs.UUID
 	for _, path := range s.many(flagClones) {
-		if _, err := snapshotAt(path); err != nil {
+		clone, err := snapshotAt(path)
+		if err != nil {
 			return nil, err
 		}
-		if err := s.note("warning: data shared with " + path + " is sent in full unless it is also in the parent."); err != nil {
-			return nil, err
-		}
+		clones = append(clones, clone)
 	}
-	return pool.Plan(s.ctx, r)
+	return pool.PlanWithClones(s.ctx, r, clones)
 }
 
 // sendTo writes the stream to stdout, or to the new file path.

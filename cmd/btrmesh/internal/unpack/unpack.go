@@ -48,9 +48,12 @@ func Receive(ctx context.Context, pool *btrfs.Pool, stream io.Reader) (Snapshot,
 	if _, err := os.Lstat(path); err == nil { // fail early; the final rename is the real check
 		return Snapshot{}, &ExistsError{path}
 	}
-	options := receive.Options{Name: stagedName}
+	options := receive.Options{
+		Name:      stagedName,
+		OpenClone: func(u btrfs.UUID) (*os.File, error) { return openSnapshot(pool.Path(), u) },
+	}
 	if first.Type == sendstream.CmdSnapshot {
-		parent, err := openSnapshot(ctx, pool, first.CloneUUID)
+		parent, err := openSnapshot(pool.Path(), first.CloneUUID)
 		if err != nil {
 			return Snapshot{}, err
 		}
@@ -91,13 +94,46 @@ func apply(ctx context.Context, dir, name string, r *sendstream.Reader, o receiv
 }
 
 // openSnapshot opens an unmodified, read-only copy of the snapshot that a stream calls origin.
-func openSnapshot(ctx context.Context, pool *btrfs.Pool, origin btrfs.UUID) (*os.File, error) {
-	found, err := pool.Foreign(ctx, func(s btrfs.Snapshot) bool { return s.Origin == origin || s.UUID == origin })
-	if len(found) > 0 {
-		return pool.OpenUUID(found[0].UUID)
-	}
+// It searches the whole file system that contains dir.
+func openSnapshot(dir string, origin btrfs.UUID) (*os.File, error) {
+	fs, err := os.Open(dir)
 	if err != nil {
 		return nil, err
 	}
-	return nil, fmt.Errorf("%v: %w", origin, receive.ErrNoParent)
+	defer fs.Close() //nolint:errcheck // opened for reading
+	received, err := btrfs.FindReceived(fs, origin)
+	if err != nil {
+		return nil, err
+	}
+	original, err := btrfs.FindUUID(fs, origin)
+	if err != nil {
+		return nil, err
+	}
+	failure := fmt.Errorf("%v: %w", origin, receive.ErrNoParent)
+	for _, id := range append(received, original...) {
+		snapshot, err := btrfs.OpenByID(fs, id)
+		if err == nil {
+			if err = checkUnmodified(snapshot); err == nil {
+				return snapshot, nil
+			}
+			_ = snapshot.Close() // opened for reading
+		}
+		failure = fmt.Errorf("%w; subvolume %d: %w", failure, id, err)
+	}
+	return nil, failure
+}
+
+func checkUnmodified(snapshot *os.File) error {
+	info, err := btrfs.Info(snapshot)
+	if err != nil {
+		return err
+	}
+	if !info.ReadOnly {
+		return btrfs.ErrNotReadOnly
+	}
+	unmodified, err := btrfs.IsAsMade(snapshot, info)
+	if err == nil && !unmodified {
+		return receive.ErrModified
+	}
+	return err
 }
