@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/image"
 )
 
@@ -191,7 +192,7 @@ func TestPrivateDirectoryIsMadeForRootAlone(t *testing.T) {
 
 func TestPrivateDirectoryIsRefusedWhenItIsNotPrivate(t *testing.T) {
 	for name, spoil := range map[string]func(path string) error{
-		"link":     func(path string) error { return os.Symlink("/tmp", path) },
+		"link":     func(path string) error { return os.Symlink(btrfstest.Canary(t), path) },
 		"file":     func(path string) error { return os.WriteFile(path, nil, 0o600) },
 		"open":     func(path string) error { return os.Mkdir(path, 0o755) },
 		"stranger": func(path string) error { return errors.Join(os.Mkdir(path, 0o700), os.Chown(path, 1000, 0)) },
@@ -212,7 +213,7 @@ func TestPrivateDirectoryRefusesPartsThatLeadAway(t *testing.T) {
 	dir, err := p.Dir("send")
 	must(t, err)
 	must(t, dir.Close())
-	must(t, os.Symlink("/tmp", filepath.Join(p.Path(), ".btrmesh/send/link")))
+	must(t, os.Symlink(btrfstest.Canary(t), filepath.Join(p.Path(), ".btrmesh/send/link")))
 	for _, part := range []string{"", ".", "..", "a/b", "a\x00", strings.Repeat("x", 256), "link"} {
 		if dir, err := p.Dir("send", part); err == nil {
 			_ = dir.Close()

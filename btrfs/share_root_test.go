@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/btrfstest"
 )
 
 func TestSharesAreTheWritableSubvolumesOutsideThePrivateDirectory(t *testing.T) {
@@ -171,6 +172,7 @@ func TestShareRefusesWhatIsNone(t *testing.T) {
 	newShare(t, p, "real")
 	snapshot(t, p, newShare(t, p, "other"), "task")
 	must(t, os.Mkdir(filepath.Join(p.Path(), "plain"), 0o755))
+	outside := btrfstest.Canary(t)
 	must(t, os.Symlink("real", filepath.Join(p.Path(), "link")))
 	for name, want := range map[string]error{
 		"plain":     btrfs.ErrNotSubvolume,
@@ -178,7 +180,7 @@ func TestShareRefusesWhatIsNone(t *testing.T) {
 		"link":      nil,
 		"":          fs.ErrInvalid,
 		".":         fs.ErrInvalid,
-		"/etc":      fs.ErrNotExist,
+		outside:     fs.ErrNotExist,
 		"..":        fs.ErrInvalid,
 		"../real":   fs.ErrInvalid,
 		"a/../real": fs.ErrInvalid,

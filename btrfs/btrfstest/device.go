@@ -18,9 +18,12 @@ func (m *mutator) fifo() error { return m.mknod(unix.S_IFIFO, fs.ModeNamedPipe, 
 
 func (m *mutator) socket() error { return m.mknod(unix.S_IFSOCK, fs.ModeSocket, 0) }
 
-// device draws from all of the kernel's device numbers: 12 bits major, 20 minor.
+// device returns a random device number that cannot belong to a real device. A major number
+// has 12 bits, but Linux registers drivers only below 512.
 func (m *mutator) device() uint64 {
-	return unix.Mkdev(m.rng.Uint32N(1<<12), m.rng.Uint32N(1<<20))
+	const firstUnusedMajor = 512
+	major := firstUnusedMajor + m.rng.Uint32N(1<<12-firstUnusedMajor)
+	return unix.Mkdev(major, m.rng.Uint32N(1<<20))
 }
 
 func (m *mutator) mknod(format uint32, kind fs.FileMode, device uint64) error {

@@ -20,8 +20,8 @@ var privileged = []change{
 	{"capability", func(dir string) error {
 		return unix.Setxattr(dir+"/file", "security.capability", append([]byte{1, 0, 0, 2, 0, 0x20}, make([]byte, 14)...), 0)
 	}},
-	{"device number", func(dir string) error { return replant(dir+"/fifo", device(unix.S_IFCHR, 1, 3)) }},
-	{"kind of device", func(dir string) error { return replant(dir+"/fifo", device(unix.S_IFBLK, 1, 3)) }},
+	{"device number", func(dir string) error { return replant(dir+"/fifo", device(unix.S_IFCHR, 601, 603)) }},
+	{"kind of device", func(dir string) error { return replant(dir+"/fifo", device(unix.S_IFBLK, 601, 603)) }},
 	{"access acl", func(dir string) error { return setACL(dir+"/file", "system.posix_acl_access") }},
 	{"default acl", func(dir string) error { return setACL(dir+"/sub", "system.posix_acl_default") }},
 }
@@ -44,10 +44,10 @@ func TestDigestNoticesEachPrivilegedChange(t *testing.T) { noticesEach(t, privil
 func TestDigestTellsDevicesApart(t *testing.T) {
 	sums := map[string]string{}
 	for name, makeNode := range map[string]func(string) error{
-		"c 1:3": device(unix.S_IFCHR, 1, 3),
-		"b 1:3": device(unix.S_IFBLK, 1, 3),
-		"c 3:1": device(unix.S_IFCHR, 3, 1),
-		"high":  device(unix.S_IFCHR, 4095, 1<<20-1),
+		"c 601:603": device(unix.S_IFCHR, 601, 603),
+		"b 601:603": device(unix.S_IFBLK, 601, 603),
+		"c 603:601": device(unix.S_IFCHR, 603, 601),
+		"high":      device(unix.S_IFCHR, 4095, 1<<20-1),
 	} {
 		dir := plant(t)
 		for _, err := range []error{replant(dir+"/fifo", makeNode), flatten(dir)} {

@@ -72,11 +72,11 @@ func TestDirectoriesComeInOrderAndGoOnFromAnyOfThem(t *testing.T) {
 
 func TestALinkLeadsNowhere(t *testing.T) {
 	dir := t.TempDir()
-	must(t, os.Symlink("/etc", dir+"/link"))
+	must(t, os.Symlink(btrfstest.Canary(t), dir+"/link"))
 	if _, err := open(t, dir, 0).Entries(t.Context(), "link", "", 10); !errors.Is(err, unix.ELOOP) {
 		t.Errorf("error is %v", err)
 	}
-	if _, err := open(t, dir, 0).Entries(t.Context(), "../..", "", 10); !errors.Is(err, unix.EXDEV) {
+	if _, err := open(t, dir, 0).Entries(t.Context(), "..", "", 10); !errors.Is(err, unix.EXDEV) {
 		t.Errorf("error is %v", err)
 	}
 }

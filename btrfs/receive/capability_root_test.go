@@ -40,7 +40,7 @@ func TestNothingIsReceivedWithoutACapabilityThatKeepsSetgid(t *testing.T) {
 
 func TestADeviceThatMayNotBeMadeIsTold(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
-	must(t, unix.Mknod(filepath.Join(s.dir(), "tty"), unix.S_IFCHR|0o600, int(unix.Mkdev(5, 0))))
+	must(t, unix.Mknod(filepath.Join(s.dir(), "tty"), unix.S_IFCHR|0o600, int(unix.Mkdev(4095, 0))))
 	snap := s.snapshot(t)
 	stream := s.send(t, formatV1, snap, btrfs.Snapshot{})
 

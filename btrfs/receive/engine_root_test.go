@@ -121,7 +121,7 @@ func TestSetuidOutlivesAChangeOfOwner(t *testing.T) {
 }
 
 func TestErrorOfAHeldCommandIsAboutThatCommand(t *testing.T) {
-	link := []command{symlink("out", "/tmp"), mkfile("file"), on(sendstream.CmdMkdir, "dir")}
+	link := []command{symlink("out", btrfstest.Canary(t)), mkfile("file"), on(sendstream.CmdMkdir, "dir")}
 	temporary := append(slices.Clip(link), mkfile("o300-5-0"))
 	renamed := func(to string) command {
 		return command{Type: sendstream.CmdRename, Path: []byte("o300-5-0"), To: []byte(to)}

@@ -200,17 +200,17 @@ const (
 func hostileStreams(v victim) map[string]hostile {
 	all := map[string]hostile{}
 	for _, group := range []map[string]hostile{
-		malformed(), throughSymlinks(v), intoSpecialFiles(), clones(v), misfits(),
+		malformed(v), throughSymlinks(v), intoSpecialFiles(), clones(v), misfits(),
 	} {
 		maps.Copy(all, group)
 	}
 	return all
 }
 
-func malformed() map[string]hostile {
+func malformed(v victim) map[string]hostile {
 	return map[string]hostile{
 		"mkfile above":        {rule: unsafe, culprit: mkfile("../../out")},
-		"mkfile absolute":     {rule: unsafe, culprit: mkfile("/out")},
+		"mkfile absolute":     {rule: unsafe, culprit: mkfile(v.host + "/out")},
 		"mkfile with NUL":     {rule: unsafe, culprit: mkfile("a\x00b")},
 		"rename above":        {rule: unsafe, honest: []command{mkfile("a")}, culprit: command{Type: sendstream.CmdRename, Path: []byte("a"), To: []byte("../a")}},
 		"link from above":     {rule: unsafe, culprit: command{Type: sendstream.CmdLink, Path: []byte("a"), Target: []byte("../../secret/file")}},

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/sendstream"
 )
 
@@ -22,6 +23,7 @@ type scribe struct {
 	encoder *encoder
 	entries []scribed // the root is not among them
 	serial  uint64
+	canary  string // the target of every symlink
 }
 
 // scribed is an entry of the tree so far.
@@ -42,6 +44,7 @@ func below(path, dir string) bool { return path == dir || strings.HasPrefix(path
 func randomStream(t *testing.T, seed uint64, changes int) []byte {
 	t.Helper()
 	s := &scribe{t: t, rng: rand.New(rand.NewPCG(seed, 1)), encoder: sendstream.NewEncoder(2)}
+	s.canary = btrfstest.Canary(t) + "/file"
 	s.write(command{Type: sendstream.CmdSubvol, Path: []byte("random"), UUID: claimed, CTransID: claimedCTransID})
 	for range changes {
 		s.change()
@@ -116,7 +119,7 @@ func (s *scribe) make() {
 	c := command{Type: kinds[s.rng.IntN(len(kinds))], Path: fmt.Appendf(nil, "o%d-7-0", s.serial), Ino: s.serial}
 	switch c.Type { //nolint:exhaustive // the others have nothing more
 	case sendstream.CmdSymlink:
-		c.Target = []byte("/etc/passwd")
+		c.Target = []byte(s.canary)
 	case sendstream.CmdMknod:
 		c.Mode, c.Rdev = unix.S_IFCHR|s.rng.Uint64N(0o1000), 0x103
 	case sendstream.CmdMkfifo:

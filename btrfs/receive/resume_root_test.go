@@ -262,7 +262,7 @@ func TestBadContinuationIsRefusedAndTakesTheCheckpointAlong(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 			must(t, os.WriteFile(filepath.Join(s.dir(), "file"), make([]byte, 5000), 0o644))
-			must(t, os.Symlink("/", filepath.Join(s.dir(), "link")))
+			must(t, os.Symlink(btrfstest.Canary(t), filepath.Join(s.dir(), "link")))
 			snap := s.snapshot(t)
 			stream := s.send(t, formatV1, snap, btrfs.Snapshot{})
 			spec := s.spec(snap, btrfs.Snapshot{})

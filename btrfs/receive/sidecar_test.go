@@ -85,8 +85,12 @@ func TestSidecarThatCannotBeTrustedIsRefused(t *testing.T) {
 }
 
 func TestSidecarIsNotReadThroughASymbolicLink(t *testing.T) {
-	dir := openTemp(t)
-	if err := os.Symlink("/etc/passwd", filepath.Join(dir.Name(), sidecarName)); err != nil {
+	dir, outside, spec := openTemp(t), openTemp(t), goodSpec()
+	valid := spec.sidecar(12345, time.Unix(2e9, 42))
+	if err := writeSidecar(outside, &valid); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(filepath.Join(outside.Name(), sidecarName), filepath.Join(dir.Name(), sidecarName)); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := readSidecar(dir); err == nil {

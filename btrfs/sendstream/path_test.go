@@ -20,7 +20,7 @@ func TestCheckPath(t *testing.T) {
 		deep:                      "",
 		"":                        "is empty",
 		"/":                       "an empty component",
-		"/etc/passwd":             "an empty component",
+		"/canary/one":             "an empty component",
 		"a/":                      "an empty component",
 		"a//b":                    "an empty component",
 		".":                       "a dot component",

@@ -62,7 +62,7 @@ func TestForgedLivesAreNotBelieved(t *testing.T) {
 	host := []byte(anywhereIP())
 	for name, b := range map[string][]byte{
 		"of no member":            alive(stranger.String(), 7, host, nil),
-		"of a name that is no ID": alive("../../etc/passwd\n", 7, host, nil),
+		"of a name that is no ID": alive("../../canary\n", 7, host, nil),
 		"of a lower-case ID":      alive(string(bytes.ToLower([]byte(quiet.String()))), 7, host, nil),
 		"with an own address":     alive(quiet.String(), 7, []byte{10, 0, 0, 1}, nil),
 		"with too large meta":     alive(quiet.String(), 7, host, make([]byte, 513)),
