@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -78,12 +79,22 @@ func (p *Pool) nameOf(f forest, id uint64) (name string, elsewhere bool, err err
 	return name, elsewhere, err
 }
 
-// checkFree refuses the name of a subvolume elsewhere that means one under the pool's
-// path.
+// isNoSubvolume reports whether an error from openSubvolume proves that the path names no
+// subvolume of the pool, as opposed to a failure to find out.
+func isNoSubvolume(err error) bool {
+	proofs := []error{ErrNotSubvolume, ErrNotBtrfs, unix.ENOENT, unix.ENOTDIR, unix.ELOOP, unix.EXDEV}
+	return slices.ContainsFunc(proofs, func(proof error) bool { return errors.Is(err, proof) })
+}
+
+// checkFree fails if name, which belongs to a subvolume outside the pool's path, also names a
+// subvolume below it.
 func (p *Pool) checkFree(name string) error {
 	dir, err := openSubvolume(p.dir, name)
+	if isNoSubvolume(err) {
+		return nil
+	}
 	if err != nil {
-		return nil //nolint:nilerr // there is none
+		return fmt.Errorf("check whether the name %s is taken: %w", name, err)
 	}
 	return errors.Join(fmt.Errorf("by its name, %s, the one at %s is found; rename one of them: %w", name, path.Join(p.path, name), fs.ErrInvalid), dir.Close())
 }

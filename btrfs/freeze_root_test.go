@@ -11,9 +11,13 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/btrfstest"
 )
 
 func TestAShareIsFrozenWhenNobodyWritesToIt(t *testing.T) {
+	if !btrfstest.InPIDNamespace(t) {
+		return
+	}
 	p := newPool(t, "")
 	share := newShare(t, p, "photos")
 	path := filepath.Join(p.Path(), share.Name, "file")
@@ -49,5 +53,39 @@ func TestAShareIsFrozenWhenNobodyWritesToIt(t *testing.T) {
 	}
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestFreeze_RefusesWritableMapping(t *testing.T) {
+	if !btrfstest.InPIDNamespace(t) {
+		return
+	}
+	p := newPool(t, "")
+	share := newShare(t, p, "photos")
+	file, err := os.Create(filepath.Join(p.Path(), share.Name, "file"))
+	must(t, err)
+	must(t, file.Truncate(4096))
+	mapping, err := syscall.Mmap(int(file.Fd()), 0, 4096, syscall.PROT_WRITE, syscall.MAP_SHARED)
+	must(t, err)
+	must(t, file.Close())
+
+	if err := p.Freeze(t.Context(), share); !errors.As(err, new(*btrfs.InUseError)) {
+		t.Errorf("Freeze() = %v, want an InUseError", err)
+	}
+	must(t, syscall.Munmap(mapping))
+	must(t, p.Freeze(t.Context(), share))
+}
+
+func TestFreeze_FailsWhenProcessesCannotBeInspected(t *testing.T) {
+	if !btrfstest.InPIDNamespace(t) || !btrfstest.WithoutCapability(t, "sys_ptrace") {
+		return
+	}
+	p := newPool(t, "")
+	share := newShare(t, p, "photos")
+	if err := p.Freeze(t.Context(), share); err == nil || !strings.Contains(err.Error(), "CAP_SYS_PTRACE") {
+		t.Errorf("Freeze() = %v, want an error that names CAP_SYS_PTRACE", err)
+	}
+	if err := os.WriteFile(filepath.Join(p.Path(), share.Name, "file"), nil, 0o600); err != nil {
+		t.Errorf("share did not stay writable: %v", err)
 	}
 }

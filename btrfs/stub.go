@@ -38,17 +38,25 @@ func Stubs(ctx context.Context, snapshot *os.File) ([]string, error) {
 	})
 	var paths []string
 	for _, at := range inside {
-		if isStub(snapshot, at.path) {
+		stub, statErr := isStub(snapshot, at.path)
+		if statErr != nil {
+			return nil, errors.Join(err, statErr)
+		}
+		if stub {
 			paths = append(paths, at.path)
 		}
 	}
 	return paths, err
 }
 
-func isStub(snapshot *os.File, at string) bool {
+// isStub reports whether a path in a snapshot is the placeholder of a nested subvolume.
+func isStub(snapshot *os.File, at string) (bool, error) {
 	var st unix.Stat_t
 	err := unix.Fstatat(int(snapshot.Fd()), at, &st, unix.AT_SYMLINK_NOFOLLOW)
-	return err == nil && st.Ino == StubInode
+	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR) {
+		return false, nil // the subvolume is newer than the snapshot
+	}
+	return st.Ino == StubInode, fail("inspect nested subvolume", at, err)
 }
 
 // OwnStubs returns the paths of all such directories in a snapshot that was taken here,

@@ -5,33 +5,74 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/control"
 )
 
-// Limitations tells what this process could not do as a daemon though it would
-// start: receive, where it lacks a capability, and be relied on with an old kernel.
+// Limitations returns a warning for each problem that restricts the daemon without preventing
+// its start: an unsupported kernel or a missing capability.
 func Limitations() ([]control.Condition, error) {
 	release, err := os.ReadFile("/proc/sys/kernel/osrelease")
 	if err != nil {
 		return nil, err
 	}
-	warnings := oldKernel(string(bytes.TrimSpace(release)))
-	err = receive.CheckCapabilities()
-	lacks, ok := errors.AsType[*receive.CapabilityError](err)
-	if !ok {
-		return warnings, err
+	effective, err := effectiveCapabilities()
+	if err != nil {
+		return nil, fmt.Errorf("read capabilities: %w", err)
 	}
-	list := strings.Join(lacks.Missing, " ")
+	var missing, problems []string
+	err = receive.CheckCapabilities()
+	if lacks, ok := errors.AsType[*receive.CapabilityError](err); ok {
+		missing = lacks.Missing
+		problems = append(problems, lacks.Error()+": it receives nothing.")
+	} else if err != nil {
+		return nil, err
+	}
+	for _, c := range sourceCapabilities {
+		if effective&(1<<c.bit) == 0 {
+			missing = append(missing, c.name)
+			problems = append(problems, fmt.Sprintf("btrmesh runs without %s and cannot %s.", c.name, c.purpose))
+		}
+	}
+
+	warnings := oldKernel(string(bytes.TrimSpace(release)))
+	if len(missing) == 0 {
+		return warnings, nil
+	}
 	return append(warnings, control.Condition{
-		Code: "daemon.capability", Level: control.Degraded, Text: lacks.Error() + ": it receives nothing.",
+		Code: "daemon.capability", Level: control.Degraded, Text: strings.Join(problems, " "),
 		Hints: []string{
-			"sudo systemctl edit btrmesh, [Service], CapabilityBoundingSet=" + list,
-			"in a container: --cap-add " + strings.Join(lacks.Missing, " --cap-add "),
+			"sudo systemctl edit btrmesh, [Service], CapabilityBoundingSet=" + strings.Join(missing, " "),
+			"in a container: --cap-add " + strings.Join(missing, " --cap-add "),
 		},
 	}), nil
+}
+
+// sourceCapabilities are the capabilities that a source needs in addition to those of a target.
+var sourceCapabilities = []struct {
+	name    string
+	bit     uint // from linux/capability.h
+	purpose string
+}{
+	{"CAP_KILL", 5, "stop hooks that run as another user"},
+	{"CAP_SYS_PTRACE", 19, "hand over a share"},
+}
+
+// effectiveCapabilities returns the effective capability set of this process as a bit mask.
+func effectiveCapabilities() (uint64, error) {
+	status, err := os.ReadFile("/proc/self/status")
+	if err != nil {
+		return 0, err
+	}
+	for line := range strings.Lines(string(status)) {
+		if mask, ok := strings.CutPrefix(line, "CapEff:"); ok {
+			return strconv.ParseUint(strings.TrimSpace(mask), 16, 64)
+		}
+	}
+	return 0, errors.New("/proc/self/status has no CapEff line")
 }
 
 // oldKernel warns of a kernel that btrmesh is not tested on. 6.1 is the oldest in

@@ -17,6 +17,9 @@ import (
 // Of a share that btrfs receive made, and somebody made writable, all read-only
 // snapshots have one received UUID; here two such shares have the same.
 func TestSharesThatWereReceivedOnceAreReplicated(t *testing.T) {
+	if !btrfstest.InPIDNamespace(t) {
+		return
+	}
 	a := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	dir, err := os.Open(a.source.Path())
 	must(t, err)
