@@ -3,6 +3,7 @@
 package hook
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -104,23 +105,52 @@ func (s Set) run(ctx context.Context, path string, environment []string) error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("it was ended after %v", timeLimit))
 	defer cancel()
-	cmd := exec.CommandContext(ctx, path)
-	cmd.Env, cmd.Dir = environment, "/"
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // with what it started
-	cmd.WaitDelay = time.Second
-	said, err := cmd.CombinedOutput()
+	output, err := execute(ctx, path, environment)
 	if err == nil {
 		return nil
 	}
-	if ctx.Err() != nil {
-		err = context.Cause(ctx)
+	if errors.Is(err, errNotKilled) {
+		return &Error{Hook: path, Err: err, Cure: "sudo btrmesh doctor --only privileges"}
 	}
 	cure := "sudo " + path
 	if errors.Is(err, fs.ErrPermission) {
 		cure = "sudo chmod +x " + path
 	}
-	return &Error{Hook: path, Err: err, Said: lastLine(string(said)), Cure: cure}
+	return &Error{Hook: path, Err: err, Said: lastLine(string(output)), Cure: cure}
+}
+
+var errNotKilled = errors.New("the hook is still running, because killing it requires CAP_KILL")
+
+// execute runs a program and returns its combined output. When ctx ends, it kills the program's
+// process group. If that is not permitted, it returns errNotKilled instead of blocking the run,
+// and a goroutine stays behind to reap the program.
+func execute(ctx context.Context, path string, environment []string) ([]byte, error) {
+	var output bytes.Buffer
+	cmd := exec.CommandContext(ctx, path)
+	cmd.Env, cmd.Dir = environment, "/"
+	cmd.Stdout, cmd.Stderr = &output, &output
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.WaitDelay = time.Second
+	denied := make(chan struct{})
+	cmd.Cancel = func() error {
+		// Signalling a group succeeds if it reaches any member, so check the leader separately.
+		err := syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		if errors.Is(cmd.Process.Kill(), syscall.EPERM) {
+			close(denied)
+		}
+		return err
+	}
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Run() }()
+	select {
+	case <-denied:
+		return nil, fmt.Errorf("%w; %w", context.Cause(ctx), errNotKilled)
+	case err := <-exited:
+		if err != nil && ctx.Err() != nil {
+			err = context.Cause(ctx)
+		}
+		return output.Bytes(), err
+	}
 }
 
 // onlyRootChanges refuses what somebody else could have written: the hook runs as root.

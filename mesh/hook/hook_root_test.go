@@ -3,14 +3,17 @@
 package hook_test
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
+	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/hook"
 )
 
@@ -103,5 +106,34 @@ func TestWithoutHooksNothingHappens(t *testing.T) {
 		if err := (hook.Set{Dir: dir}).Run(t.Context(), hook.AfterFailure, nil); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+func TestRun_ReturnsWhenHookCannotBeKilled(t *testing.T) {
+	if !btrfstest.WithoutCapability(t, "kill") {
+		return
+	}
+	s, fifo := hooks(t)
+	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	// The hook writes to the FIFO as another user until the test closes the other end.
+	write(t, s.Dir, "before-snapshot", "exec setpriv --reuid 65534 yes >"+fifo, 0o755)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	result := make(chan error, 1)
+	go func() { result <- s.Run(ctx, hook.BeforeSnapshot, nil) }()
+	output, err := os.Open(fifo)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer output.Close() //nolint:errcheck // opened for reading
+	if _, err := output.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+
+	cancel()
+	if err := <-result; !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "CAP_KILL") {
+		t.Errorf("Run() = %v, want a cancellation that names CAP_KILL", err)
 	}
 }
