@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,6 +17,13 @@ import (
 	"btrmesh/stream/transfer"
 	"btrmesh/stream/wire"
 )
+
+// notChecked is the warning for a check that could not be made. Such a check never passes.
+func notChecked(subject, reason, hint string) control.Condition {
+	return control.Condition{
+		Level: control.Degraded, Text: fmt.Sprintf("cannot check %s: %s.", subject, reason), Hints: []string{hint},
+	}
+}
 
 // lookForOthers asks each appliance for an answer.
 func (a *API) lookForOthers(ctx context.Context, others []control.Appliance) []control.Condition {
@@ -61,18 +69,28 @@ func (a *API) lookForData(ctx context.Context, others []control.Appliance) []con
 	ctx, cancel := context.WithTimeout(ctx, trialMost)
 	defer cancel()
 	return ofEach(others, func(p control.Appliance) *control.Condition {
+		untested := func(reason string) *control.Condition {
+			return new(notChecked("data transfer to "+p.Name, reason, "btrmesh ping "+p.Name+" --data"))
+		}
+		if p.State != control.Online {
+			return untested("it is not online")
+		}
 		id, err := certs.ParseID(p.ID)
-		if err != nil || p.State != control.Online {
-			return nil // the check before this one says so
+		if err != nil {
+			return untested(err.Error())
 		}
 		if _, err := a.Net.Ping(ctx, id); err != nil {
-			return nil // likewise
+			return untested("it does not answer")
 		}
 		kind, _ := a.Net.LanesTo(id)
 		limit := transfer.NewLimit()
 		limit.SetLimit(trialRate)
-		if _, err = a.Net.Measure(ctx, id, kind, trialTime, limit, a.Limits.Peer(id)); err == nil || errors.Is(err, &wire.Refusal{Code: wire.Busy}) {
+		_, err = a.Net.Measure(ctx, id, kind, trialTime, limit, a.Limits.Peer(id))
+		if err == nil {
 			return nil
+		}
+		if errors.Is(err, &wire.Refusal{Code: wire.Busy}) {
+			return untested("it is busy")
 		}
 		return &control.Condition{
 			Level: control.Critical, Text: fmt.Sprintf("%s answers, but data does not get there over %s: large packets may be dropped on the way.", p.Name, kind),
@@ -107,10 +125,17 @@ func lookAtSupervision(*API, context.Context, []control.Appliance) []control.Con
 // buffer is what QUIC asks the kernel for, see quic-go's wiki on UDP buffer sizes.
 const buffer = 7 << 20
 
-func lookAtBuffers(*API, context.Context, []control.Appliance) (list []control.Condition) {
+func lookAtBuffers(*API, context.Context, []control.Appliance) []control.Condition {
+	return bufferConditions("/proc/sys/net/core")
+}
+
+// bufferConditions checks the socket buffer limits in a sysctl directory.
+func bufferConditions(dir string) (list []control.Condition) {
 	for _, name := range []string{"rmem_max", "wmem_max"} {
-		text, err := os.ReadFile("/proc/sys/net/core/" + name)
-		if n, _ := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && n < buffer {
+		n, err := readSysctl(filepath.Join(dir, name))
+		if err != nil {
+			list = append(list, notChecked("net.core."+name, err.Error(), "sysctl net.core."+name))
+		} else if n < buffer {
 			list = append(list, control.Condition{
 				Level: control.Degraded, Text: fmt.Sprintf("net.core.%s is %d, below %d: slow above 1 Gbit/s.", name, n, buffer),
 				Hints: []string{"btrmesh generate sysctl | sudo tee /etc/sysctl.d/60-btrmesh.conf && sudo sysctl --system"},
@@ -120,18 +145,40 @@ func lookAtBuffers(*API, context.Context, []control.Appliance) (list []control.C
 	return list
 }
 
-// lookAtClock asks the kernel whether something sets the clock (adjtimex(2)).
-func lookAtClock(*API, context.Context, []control.Appliance) []control.Condition {
-	const unsynchronised = 5 // TIME_ERROR
-	if state, err := syscall.Adjtimex(new(syscall.Timex)); err != nil || state != unsynchronised {
-		return nil
+func readSysctl(path string) (int, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return 0, err
 	}
-	return []control.Condition{{Level: control.Degraded, Text: "the clock is not synchronised.", Hints: []string{"sudo timedatectl set-ntp true"}}}
+	return strconv.Atoi(strings.TrimSpace(string(text)))
+}
+
+// lookAtClock asks the kernel whether the clock is synchronised.
+func lookAtClock(*API, context.Context, []control.Appliance) []control.Condition {
+	return clockConditions(syscall.Adjtimex(new(syscall.Timex)))
+}
+
+// clockUnsynchronised is TIME_ERROR in adjtimex(2).
+const clockUnsynchronised = 5
+
+// clockConditions interprets the result of adjtimex(2).
+func clockConditions(state int, err error) []control.Condition {
+	switch {
+	case err != nil:
+		return []control.Condition{notChecked("the clock", "adjtimex: "+err.Error(), "timedatectl status")}
+	case state == clockUnsynchronised:
+		return []control.Condition{{
+			Level: control.Degraded, Text: "the clock is not synchronised.", Hints: []string{"sudo timedatectl set-ntp true"},
+		}}
+	}
+	return nil
 }
 
 func lookAtVersions(a *API, _ context.Context, others []control.Appliance) (list []control.Condition) {
 	for _, p := range others {
-		if p.Protocol != 0 && p.Protocol < int64(wire.Protocol().Max) {
+		if p.Protocol == 0 {
+			list = append(list, notChecked("the version of "+p.Name, "it has not reported one", "btrmesh ping "+p.Name))
+		} else if p.Protocol < int64(wire.Protocol().Max) {
 			list = append(list, control.Condition{Level: control.Degraded, Text: p.Name + " has " + p.Version + ", which is older than " + a.Build + " here.", Hints: []string{"upgrade " + p.Name}})
 		}
 	}
