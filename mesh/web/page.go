@@ -166,6 +166,11 @@ func (p page) Chosen(field, value string) template.HTMLAttr {
 
 // show answers with a view; fault is why what its form asked for is not done.
 func (s *Server) show(w http.ResponseWriter, r *http.Request, v view, fault *control.Error) {
+	// Links preselect form fields through the query string.
+	if err := r.ParseForm(); err != nil {
+		s.fail(w, r, control.Usage("invalid request: %v.", err))
+		return
+	}
 	data, err := v.data(s, r)
 	if err != nil {
 		s.fail(w, r, control.AsError(err))

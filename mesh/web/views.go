@@ -73,6 +73,11 @@ type newTask struct {
 	Refused    *control.Error
 }
 
+// HasShare reports whether the form offers a share, given as "pool:name".
+func (n newTask) HasShare(name string) bool {
+	return slices.ContainsFunc(n.Shares, func(s control.Share) bool { return s.Pool+":"+s.Name == name })
+}
+
 func (s *Server) newTask(r *http.Request) (any, error) {
 	ctx := r.Context()
 	shares, err := s.API.Shares(ctx, control.Where{})
@@ -164,6 +169,11 @@ type shownReplica struct {
 	Refused    *control.Error         // why not, if that was not done yet
 	Operations []control.Operation
 	Pools      []control.Pool // of the source, for the way back
+}
+
+// HasSnapshot reports whether the replica has a snapshot with the given name.
+func (r shownReplica) HasSnapshot(name string) bool {
+	return slices.ContainsFunc(r.All, func(s control.ReplicaSnapshot) bool { return s.Name == name })
 }
 
 func (s *Server) replica(r *http.Request) (any, error) {

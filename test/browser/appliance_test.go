@@ -87,7 +87,9 @@ func start(t *testing.T, name string) *appliance {
 	command(t, "mkdir", a.pool)
 	command(t, "mount", "-o", "loop", image, a.pool)
 	t.Cleanup(func() { command(t, "umount", a.pool) })
-	daemon := exec.Command(program, "daemon", "--config", os.DevNull, "--state", filepath.Join(dir, "state"), "--socket", a.socket, "--listen", a.address, "--discover", "off", "--name", name, "--pool", "tank="+a.pool)
+	daemon := exec.Command("../as-service", program, "daemon", "--config", os.DevNull,
+		"--state", filepath.Join(dir, "state"), "--socket", a.socket, "--listen", a.address,
+		"--discover", "off", "--name", name, "--pool", "tank="+a.pool)
 	log, err := os.Create(filepath.Join(dir, "log"))
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +28,20 @@ type tab struct {
 	at  string // address of the page, without a path
 }
 
-func newTab(t *testing.T, browser context.Context, of *appliance) *tab {
+// newBrowser returns a context for Chromium, which exits when the test ends.
+func newBrowser(t *testing.T) context.Context {
+	t.Helper()
+	options := []chromedp.ExecAllocatorOption{chromedp.WindowSize(1280, 900)}
+	if os.Geteuid() == 0 {
+		options = append(options, chromedp.NoSandbox)
+	}
+	browser, cancel := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
+	t.Cleanup(cancel)
+	return browser
+}
+
+// newTab opens a tab and logs in. A console message fails the test unless it contains an expected text.
+func newTab(t *testing.T, browser context.Context, of *appliance, expected ...string) *tab {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(browser)
 	t.Cleanup(cancel)
@@ -37,7 +51,9 @@ func newTab(t *testing.T, browser context.Context, of *appliance) *tab {
 			if err != nil {
 				return
 			}
-			t.Errorf("%s: the console says %v", of.name, m)
+			if !slices.ContainsFunc(expected, func(text string) bool { return strings.Contains(fmt.Sprint(m), text) }) {
+				t.Errorf("%s: the console says %v", of.name, m)
+			}
 		}
 	}()
 	if _, err := chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true}); err != nil { // two tabs are used in turn
@@ -78,13 +94,19 @@ func (b *tab) open(path string) {
 // sees waits until the page says something, without loading it again.
 func (b *tab) sees(text string) {
 	b.Helper()
+	b.waitFor(fmt.Sprintf("document.body.innerText.includes(%q)", text))
+}
+
+// waitFor waits until a JavaScript expression is true.
+func (b *tab) waitFor(condition string) {
+	b.Helper()
 	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		// While the page changes to another one there is nothing to ask.
-		if there, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](fmt.Sprintf("document.body.innerText.includes(%q)", text))); err == nil && there {
+		// Evaluation fails while the browser navigates.
+		if met, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](condition)); err == nil && met {
 			return
 		}
 	}
-	b.Fatalf("%q is not to be seen on %s", text, ask[string](b, "location.href + document.body?.innerText"))
+	b.Fatalf("%s is still false on %s", condition, ask[string](b, "location.href + document.body?.innerText"))
 }
 
 // label is what a screen reader says of the element that has the focus.
@@ -124,13 +146,7 @@ func (b *tab) types(field, text string) {
 func TestAPersonPairsReplicatesAndRepairsOnThePage(t *testing.T) {
 	a, b := start(t, "nas-a"), start(t, "nas-b")
 	a.share(t, "photos")
-	options := []chromedp.ExecAllocatorOption{chromedp.WindowSize(1280, 900)}
-	if os.Geteuid() == 0 {
-		options = append(options, chromedp.NoSandbox)
-	}
-	browser, cancel := chromedp.NewContext(t.Context(), chromedp.WithAllocatorOptions(options...))
-	t.Cleanup(cancel)
-
+	browser := newBrowser(t)
 	left, right := newTab(t, browser, a), newTab(t, browser, b)
 	left.sees("Your data is on this appliance only")
 	left.press("Pair")
