@@ -306,7 +306,7 @@ func stopAndContinue(t *testing.T, env string) string {
 		t.Errorf("the child says %q (%v)", line, err)
 	}
 	must(t, child.Process.Signal(unix.SIGSTOP))
-	time.Sleep(100 * time.Millisecond)
+	must(t, unix.Waitid(unix.P_PID, child.Process.Pid, new(unix.Siginfo), unix.WSTOPPED, nil))
 	must(t, child.Process.Signal(unix.SIGCONT))
 	time.Sleep(100 * time.Millisecond)
 	_, err = stdin.Write([]byte{0})

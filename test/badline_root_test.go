@@ -143,10 +143,7 @@ func killed(t *testing.T, victim func(s *stretch) *appliance, pause time.Duratio
 	s := newStretch(t)
 	s.shape(shaper.Profile{Delay: 10 * time.Millisecond, Rate: 160 * megabit})
 	run := s.begin(192 << 20)
-	s.a.eventually(2*patience, "the target has a checkpoint", func() bool {
-		found, err := filepath.Glob(filepath.Join(s.b.pool.Path(), ".btrmesh/incoming/*/ck-*"))
-		return err == nil && len(found) > 0
-	})
+	s.b.waitForCheckpoint()
 	v := victim(s)
 	v.kill(syscall.SIGKILL)
 	time.Sleep(pause)

@@ -23,7 +23,7 @@ func TestAMeshGoesOnWhereUDPIsBlocked(t *testing.T) {
 	for _, n := range l.nodes {
 		n.rules("table inet cut {\nchain in { type filter hook input priority 0; meta l4proto udp drop; }\n}")
 	}
-	over := l.soon(15*time.Second, "they are online through TCP", func() string { return l.notOver(control.TCP) })
+	over := l.waitFor("they are online through TCP", func() string { return l.notOver(control.TCP) })
 	t.Logf("through TCP %v after UDP was blocked", over.Round(time.Millisecond))
 	a.wantTransport(b, control.TCP)
 	if out := a.must("ping", b.name, "--count", "1"); !strings.Contains(out, "over tcp") {
@@ -32,7 +32,7 @@ func TestAMeshGoesOnWhereUDPIsBlocked(t *testing.T) {
 	l.wantOnlineFor(lasting(10*time.Second, time.Minute))
 	b.kill(syscall.SIGTERM)
 	b.start()
-	again := l.soon(20*time.Second, "it is online again", func() string { return l.notOver(control.TCP) })
+	again := l.waitFor("it is online again", func() string { return l.notOver(control.TCP) })
 	t.Logf("through TCP %v after a restart", again.Round(time.Millisecond))
 	fill(t, share, "big", 64<<20)
 	a.must("task", "run", task, "--wait")
@@ -45,7 +45,7 @@ func TestAMeshGoesOnWhereUDPIsBlocked(t *testing.T) {
 	for _, n := range l.nodes {
 		n.rules("delete table inet cut")
 	}
-	back := l.soon(2*time.Minute, "they are back on UDP", func() string { return l.notOver(control.UDP) })
+	back := l.waitFor("they are back on UDP", func() string { return l.notOver(control.UDP) })
 	t.Logf("back on UDP %v after it was let through", back.Round(time.Millisecond))
 	a.wantTransport(b, control.UDP)
 }

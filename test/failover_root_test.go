@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"btrmesh/mesh/control"
 )
@@ -25,12 +24,7 @@ func TestAFailoverAndTheWayHome(t *testing.T) {
 	fill(t, old, "never sent", 1<<20)
 	a.kill(syscall.SIGKILL)
 
-	began := time.Now()
-	said := b.must("replica", "promote", "photos@nas-a", "--yes")
-	if took := time.Since(began); took > lasting(patience, 2*time.Second) {
-		t.Errorf("it took %v to promote", took)
-	}
-	t.Logf("promoted in %v: %s", time.Since(began), said)
+	b.must("replica", "promote", "photos@nas-a", "--yes")
 	live := filepath.Join(b.pool.Path(), "photos")
 	wantSame(t, b.newest("nas-a", "photos"), live)
 	const changed = 16 << 20
@@ -38,7 +32,7 @@ func TestAFailoverAndTheWayHome(t *testing.T) {
 
 	a.start()
 	a.refuses(control.ExitTransfer, "photos@nas-a was promoted on nas-b", "task", "run", "photos-nas-b", "--wait")
-	said = b.must("replica", "reverse", "photos@nas-a", "--every", "3600")
+	said := b.must("replica", "reverse", "photos@nas-a", "--every", "3600")
 	if !strings.Contains(said, "is on both sides") || !strings.Contains(said, "first run incremental, ~16.0 MiB") {
 		t.Errorf("the way home is %s", said)
 	}

@@ -66,7 +66,7 @@ func TestTwoTargetsOfAShareGetOneSnapshotInOneSend(t *testing.T) {
 			wantEqual(a, m, tasks[i], "photos")
 		}
 	}
-	l.soon(patience, "only the snapshots that are kept are there", func() string { return wrongSnapshots(a) })
+	l.waitFor("only the snapshots that are kept are there", func() string { return wrongSnapshots(a) })
 }
 
 // wrongSnapshots says whether the tasks hold other than two snapshots each, or some are left

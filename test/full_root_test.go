@@ -114,7 +114,9 @@ func TestASourceWhoseStateIsFullWaitsForRoom(t *testing.T) {
 	second := a.fillUp("more") // what the ballast left
 	b.start()
 	a.eventually(2*patience, "the task says what it waits for", func() bool { return strings.Contains(a.must("task", "list"), "until there is room") })
-	time.Sleep(15 * time.Second)
+	for range 3 {
+		a.refuses(control.ExitFailure, "until there is room", "task", "run", "photos-nas-b", "--wait")
+	}
 	if tries := strings.Count(readText(t, a.log.Name()), "run not recorded"); tries > 1 {
 		t.Errorf("%d runs that could not be recorded", tries)
 	}

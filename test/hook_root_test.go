@@ -48,7 +48,7 @@ func TestHooksRunAroundASnapshotAndARun(t *testing.T) {
 	}
 	a.hook("before-snapshot", "#!/bin/sh\necho the server is down >&2\nexit 1\n")
 	a.refuses(control.ExitTransfer, "before-snapshot failed: exit status 1. No snapshot was taken.", "task", "run", "photos-nas-b", "--wait")
-	l.soon(patience, "the hooks after the runs have told of them", func() string { // they run once a run is over
+	l.waitFor("the hooks after the runs have told of them", func() string { // they run once a run is over
 		told, err := os.ReadFile(heard)
 		lines := strings.Split(string(told), "\n") // the first run, perhaps one for what its hook had written, and the failed one
 		if err != nil || len(lines) < 3 || !strings.HasPrefix(lines[0], "photos-nas-b nas-b 20") || !strings.HasPrefix(lines[len(lines)-2], "photos-nas-b "+a.dir) {

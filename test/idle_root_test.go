@@ -14,9 +14,8 @@ import (
 
 // usage is what a daemon has used since it started.
 type usage struct {
-	processor         time.Duration
-	sent, received    int64 // bytes of IP: of the frames but their Ethernet headers
-	packets, ethernet int64 // sent packets; all bytes of both directions
+	processor time.Duration
+	sent      int64 // IP bytes
 }
 
 // etherHeader is counted by the counters of a veth, and no part of IP.
@@ -26,12 +25,7 @@ const etherHeader = 14
 // appliance sends as received, and proc_pid_stat(5).
 func (a *appliance) usage() usage {
 	a.t.Helper()
-	sentPackets, gotPackets := a.counter("rx_packets"), a.counter("tx_packets")
-	sent, got := a.counter("rx_bytes"), a.counter("tx_bytes")
-	return usage{
-		processor: a.processorTime(), sent: sent - etherHeader*sentPackets, received: got - etherHeader*gotPackets,
-		packets: sentPackets, ethernet: sent + got,
-	}
+	return usage{processor: a.processorTime(), sent: a.counter("rx_bytes") - etherHeader*a.counter("rx_packets")}
 }
 
 func (a *appliance) counter(name string) int64 {
@@ -56,48 +50,49 @@ func (a *appliance) resident() int64 {
 	return number(a.t, fields[1]) * int64(os.Getpagesize())
 }
 
-func readText(t *testing.T, path string) string {
-	t.Helper()
+func readText(tb testing.TB, path string) string {
+	tb.Helper()
 	text, err := os.ReadFile(path)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	return string(text)
 }
 
-func number(t *testing.T, text string) int64 {
-	t.Helper()
+func number(tb testing.TB, text string) int64 {
+	tb.Helper()
 	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	return n
 }
 
-// wantCheapIdle leaves a mesh alone for a while and reads the bill. The long form
-// asks what is promised, of a machine that does nothing else; the short one, soon
-// after everybody joined and beside other tests, leaves a margin.
-func wantCheapIdle(t *testing.T, l *lab) {
-	t.Helper()
-	time.Sleep(2 * time.Second) // what the runs before left behind
-	mostBytes, mostProcessor := float64(inLongForm(650, 500)), float64(inLongForm(10, 3))/1000
-	before := map[string]usage{}
-	for _, a := range l.nodes {
-		before[a.name] = a.usage()
+// BenchmarkIdleMesh measures the traffic and CPU time of the busiest of five idle appliances.
+// It needs an idle machine.
+func BenchmarkIdleMesh(b *testing.B) {
+	const maxBytesPerSecond, maxCPUPercent = 500, 0.3
+	l := newMesh(b, 5)
+	for i, a := range l.nodes[:4] {
+		a.replicates("share-"+a.name, l.nodes[i+1])
 	}
-	d := lasting(20*time.Second, time.Minute)
-	time.Sleep(d)
+	time.Sleep(2 * time.Second) // exclude the cleanup after the first runs
+	var before []usage
 	for _, a := range l.nodes {
-		was, is := before[a.name], a.usage()
-		perSecond := func(n int64) float64 { return float64(n) / d.Seconds() }
-		sent, share := perSecond(is.sent-was.sent), float64(is.processor-was.processor)/float64(d)
-		t.Logf("%s: sends %.0f B/s of IP in %.1f packets/s, receives %.0f B/s (both with Ethernet: %.0f B/s); %.2f %% of a core; %d MiB resident",
-			a.name, sent, perSecond(is.packets-was.packets), perSecond(is.received-was.received), perSecond(is.ethernet-was.ethernet), 100*share, a.resident()>>20)
-		if sent > mostBytes {
-			t.Errorf("%s sends %.0f B/s of IP, at most %.0f", a.name, sent, mostBytes)
-		}
-		if share > mostProcessor {
-			t.Errorf("%s takes %.2f %% of a core, at most %.1f %%", a.name, 100*share, 100*mostProcessor)
-		}
+		before = append(before, a.usage())
+	}
+	for b.Loop() {
+		time.Sleep(time.Minute)
+	}
+	var sent, cpu float64
+	for i, a := range l.nodes {
+		after := a.usage()
+		sent = max(sent, float64(after.sent-before[i].sent)/b.Elapsed().Seconds())
+		cpu = max(cpu, 100*float64(after.processor-before[i].processor)/float64(b.Elapsed()))
+	}
+	b.ReportMetric(sent, "B/s")
+	b.ReportMetric(cpu, "%-CPU")
+	if sent > maxBytesPerSecond || cpu > maxCPUPercent {
+		b.Errorf("idle: %.0f B/s and %.2f%% CPU, want at most %d and %.2f%%", sent, cpu, maxBytesPerSecond, maxCPUPercent)
 	}
 }

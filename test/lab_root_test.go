@@ -9,11 +9,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -50,13 +50,9 @@ func buildAndRun(m *testing.M) int {
 	return m.Run()
 }
 
-// labs counts the labs, whose devices need names of their own: some tests run
-// side by side.
-var labs atomic.Int32
-
 // lab is a bridge with one network namespace per appliance on it.
 type lab struct {
-	t      *testing.T
+	t      testing.TB
 	tag    string // in the names of its devices and namespaces
 	bridge string
 	nodes  []*appliance
@@ -65,8 +61,9 @@ type lab struct {
 // appliance is one real daemon: own namespace, own pool on a loop device, own
 // state directory.
 type appliance struct {
-	t      *testing.T
+	t      testing.TB
 	name   string
+	binary string // the daemon and its client
 	ns     string
 	addr   string
 	listen string // "": addr and the default port
@@ -88,27 +85,28 @@ const poolSize = 6 << 30
 
 // newLab makes one appliance for each name, paired with nobody, daemons not
 // started yet.
-func newLab(t *testing.T, names ...string) *lab {
-	t.Helper()
-	return newLabOf(t, poolSize, names...)
+func newLab(tb testing.TB, names ...string) *lab {
+	tb.Helper()
+	return newLabOf(tb, poolSize, names...)
 }
 
 // newLabOf is newLab with pools of a size.
-func newLabOf(t *testing.T, size int64, names ...string) *lab {
-	t.Helper()
-	l := &lab{t: t, tag: nextTag()}
+func newLabOf(tb testing.TB, size int64, names ...string) *lab {
+	tb.Helper()
+	l := &lab{t: tb, tag: nextTag()}
 	l.bridge = "bmb" + l.tag
-	mustRun(t, "ip", "link", "add", l.bridge, "type", "bridge")
-	t.Cleanup(func() { mustRun(t, "ip", "link", "del", l.bridge) })
-	mustRun(t, "ip", "link", "set", l.bridge, "up")
+	mustRun(tb, "ip", "link", "add", l.bridge, "type", "bridge")
+	tb.Cleanup(func() { mustRun(tb, "ip", "link", "del", l.bridge) })
+	mustRun(tb, "ip", "link", "set", l.bridge, "up")
 	for i, name := range names {
 		l.nodes = append(l.nodes, l.add(name, i, size))
 	}
 	return l
 }
 
-// nextTag tells the devices of a lab from those of others.
-func nextTag() string { return fmt.Sprintf("%d-%d", os.Getpid()%1000000, labs.Add(1)) }
+// nextTag returns a unique suffix for a lab's devices. It is random because process IDs repeat
+// across PID namespaces.
+func nextTag() string { return fmt.Sprintf("%08x", rand.Uint32()) }
 
 func (l *lab) add(name string, i int, size int64) *appliance {
 	l.t.Helper()
@@ -120,7 +118,7 @@ func (l *lab) add(name string, i int, size int64) *appliance {
 // prepare makes an appliance that is on no network yet.
 func (l *lab) prepare(name, addr string, size int64) *appliance {
 	l.t.Helper()
-	a := &appliance{t: l.t, name: name, addr: addr, dir: l.t.TempDir()}
+	a := &appliance{t: l.t, name: name, binary: program, addr: addr, dir: l.t.TempDir()}
 	a.client = control.NewClient(a.socket(), 10*time.Second)
 	a.pool = btrfstest.NewPool(l.t, btrfstest.PoolOptions{Size: size})
 	a.config = filepath.Join(a.dir, "config.toml")
@@ -185,10 +183,10 @@ func (a *appliance) daemon() []string {
 	return append(args, "--pool", "tank="+cmp.Or(a.mount, a.pool.Path()))
 }
 
-// start starts the daemon and waits until it answers.
+// start starts the daemon with the privileges of the shipped unit and waits until it answers.
 func (a *appliance) start() {
 	a.t.Helper()
-	a.cmd = a.inside(program, a.daemon()...)
+	a.cmd = a.service(a.daemon()...)
 	a.cmd.Stdout, a.cmd.Stderr = a.log, a.log
 	if err := a.cmd.Start(); err != nil {
 		a.t.Fatal(err)
@@ -211,6 +209,12 @@ func (a *appliance) inside(name string, args ...string) *exec.Cmd {
 	return exec.Command("nsenter", append([]string{"--net=/run/netns/" + a.ns, name}, args...)...)
 }
 
+// service returns a btrmesh command that runs in the appliance's network namespace with the
+// privileges of the shipped unit.
+func (a *appliance) service(args ...string) *exec.Cmd {
+	return a.inside("./as-service", append([]string{a.binary}, args...)...)
+}
+
 // kill ends the daemon by a signal and waits for it.
 func (a *appliance) kill(sig syscall.Signal) {
 	if a.cmd == nil {
@@ -225,7 +229,7 @@ func (a *appliance) kill(sig syscall.Signal) {
 func (a *appliance) run(args ...string) (stdout, stderr string, code int) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, program, append([]string{"--socket", a.socket()}, args...)...)
+	cmd := exec.CommandContext(ctx, a.binary, append([]string{"--socket", a.socket()}, args...)...)
 	var out, diag bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &diag
 	err := cmd.Run()
@@ -341,9 +345,18 @@ func (a *appliance) staged() []string {
 	return names
 }
 
-func mustRun(t *testing.T, name string, args ...string) {
-	t.Helper()
+// waitForCheckpoint waits until the run that the appliance is receiving can be resumed.
+func (a *appliance) waitForCheckpoint() {
+	a.t.Helper()
+	a.eventually(2*patience, "the target has a checkpoint", func() bool {
+		found, err := filepath.Glob(filepath.Join(a.pool.Path(), ".btrmesh/incoming/*/ck-*"))
+		return err == nil && len(found) > 0
+	})
+}
+
+func mustRun(tb testing.TB, name string, args ...string) {
+	tb.Helper()
 	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-		t.Errorf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
+		tb.Errorf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
 	}
 }

@@ -14,7 +14,7 @@ import (
 // on the first and a task that sends it to the second.
 type stretch struct {
 	*shaper.Line
-	t     *testing.T
+	t     testing.TB
 	a, b  *appliance
 	share string
 	task  string
@@ -22,26 +22,26 @@ type stretch struct {
 
 // newStretch makes the line without faults, and waits for the first run, which
 // finds an empty share.
-func newStretch(t *testing.T) *stretch {
-	t.Helper()
-	l := &lab{t: t, tag: nextTag()}
-	s := &stretch{t: t}
+func newStretch(tb testing.TB) *stretch {
+	tb.Helper()
+	l := &lab{t: tb, tag: nextTag()}
+	s := &stretch{t: tb}
 	s.a, s.b = l.prepare("nas-a", "10.78.0.1", poolSize), l.prepare("nas-b", "10.78.0.2", poolSize)
 	for _, x := range []*appliance{s.a, s.b} {
 		x.ns, x.listen = l.namespace(x.name), ":7945" // also at an address it gets later
 	}
-	line, err := shaper.Open(t.Context(), shaper.Config{
+	line, err := shaper.Open(tb.Context(), shaper.Config{
 		A:    shaper.End{Namespace: s.a.ns, Address: s.a.addr + "/24"},
 		B:    shaper.End{Namespace: s.b.ns, Address: s.b.addr + "/24"},
 		Seed: 1,
 	})
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	s.Line = line
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		if err := line.Close(); err != nil {
-			t.Error(err)
+			tb.Error(err)
 		}
 	})
 	s.a.start()

@@ -5,9 +5,7 @@ package test
 import (
 	"fmt"
 	"os"
-	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -28,53 +26,39 @@ func lasting(short, long time.Duration) time.Duration {
 // newMesh makes a lab of n appliances that are up, and paired one after the
 // other, each through the one before. An appliance may write into the pool of
 // the next.
-func newMesh(t *testing.T, n int) *lab {
-	t.Helper()
-	l := newLab(t, []string{"nas-a", "nas-b", "nas-c", "nas-d", "nas-e"}[:n]...)
+func newMesh(tb testing.TB, n int) *lab {
+	tb.Helper()
+	l := newLab(tb, []string{"nas-a", "nas-b", "nas-c", "nas-d", "nas-e"}[:n]...)
 	for _, a := range l.nodes {
 		a.start()
 	}
 	for i := range n - 1 {
 		pair(l.nodes[i], l.nodes[i+1])
 	}
-	joined := time.Now()
-	l.soon(2*time.Second, "all are online everywhere", func() string { return l.missing(l.nodes, control.Online) })
-	t.Logf("%d appliances see each other %v after the last joined", n, time.Since(joined).Round(time.Millisecond))
+	l.waitUntilOnline()
 	return l
 }
 
-// soon waits until wrong has nothing to say. The long form allows what is promised,
-// twice that where more wants to run than there are processors. The short one, on a
-// machine of any speed beside other tests, asks that it comes true at all: how soon
-// is asked where time is simulated.
-func (l *lab) soon(promised time.Duration, what string, wrong func() string) time.Duration {
+// waitUntilOnline waits until every appliance sees all others online.
+func (l *lab) waitUntilOnline() {
 	l.t.Helper()
-	start, last, limit := time.Now(), "", lasting(2*patience, promised)
-	if load := loadOfMachine(l.t); load > float64(runtime.NumCPU()) {
-		limit *= 2
-		l.t.Logf("the load of the machine is %.1f: %v for: %s", load, limit, what)
-	}
-	for time.Since(start) < limit {
-		if last = wrong(); last == "" {
-			return time.Since(start)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	l.t.Fatalf("not within %v: %s; %s", limit, what, last)
-	return 0
+	l.waitFor("all are online everywhere", func() string { return l.missing(l.nodes, control.Online) })
 }
 
-func loadOfMachine(t *testing.T) float64 {
-	t.Helper()
-	text, err := os.ReadFile("/proc/loadavg")
-	if err != nil {
-		t.Fatal(err)
+// waitFor polls until problem returns "" and reports how long that took. Its timeout only
+// catches hangs; deadlines are tested in virtual time, in packages mesh and gossip.
+func (l *lab) waitFor(what string, problem func() string) time.Duration {
+	l.t.Helper()
+	const timeout = 4 * patience
+	for start := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+		last := problem()
+		if last == "" {
+			return time.Since(start)
+		}
+		if time.Since(start) > timeout {
+			l.t.Fatalf("not within %v: %s; %s", timeout, what, last)
+		}
 	}
-	load, err := strconv.ParseFloat(strings.Fields(string(text))[0], 64)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return load
 }
 
 // sees returns the state of every appliance that a has ever known, by name.

@@ -112,7 +112,7 @@ func daemonMistakes(t *testing.T, a, b *appliance) {
 
 func wantFailure(t *testing.T, a *appliance, code int, text string, args ...string) {
 	t.Helper()
-	cmd := a.inside(program, args...)
+	cmd := a.service(args...)
 	done := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
 	defer done.Stop()
 	out, err := cmd.CombinedOutput()

@@ -47,7 +47,7 @@ func TestAnApplianceBehindARouterSendsAndReceives(t *testing.T) {
 	a.must("pool", "allow", "tank", hidden.name)
 	hidden.must("pool", "allow", "tank", b.name)
 	l.nodes = append(l.nodes, hidden)
-	seen := l.soon(10*time.Second, "all are online everywhere", func() string { return l.missing(l.nodes, control.Online) })
+	seen := l.waitFor("all are online everywhere", func() string { return l.missing(l.nodes, control.Online) })
 	t.Logf("the appliance behind a router is online for all %v after it joined", seen.Round(time.Millisecond))
 
 	for _, way := range []struct{ from, to *appliance }{{hidden, a}, {a, hidden}, {b, hidden}} {

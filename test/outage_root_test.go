@@ -23,12 +23,12 @@ func TestAMeshHeals(t *testing.T) {
 func wantKilledSeen(t *testing.T, l *lab, b *appliance) {
 	t.Helper()
 	b.kill(syscall.SIGKILL)
-	gone := l.soon(10*time.Second, b.name+" is offline for all", func() string {
+	gone := l.waitFor(b.name+" is offline for all", func() string {
 		return l.missing([]*appliance{b}, control.Offline, l.without(b)...)
 	})
 	start := time.Now()
 	b.start()
-	l.soon(20*time.Second, b.name+" is back", func() string { return l.missing(l.nodes, control.Online) })
+	l.waitFor(b.name+" is back", func() string { return l.missing(l.nodes, control.Online) })
 	t.Logf("offline for all %v after kill -9, online again %v after its start", gone.Round(time.Millisecond), time.Since(start).Round(time.Millisecond))
 }
 
@@ -36,22 +36,21 @@ func wantKilledSeen(t *testing.T, l *lab, b *appliance) {
 func wantPartitionHeals(t *testing.T, l *lab) {
 	t.Helper()
 	near, far := l.nodes[:2], l.nodes[2:]
-	start := time.Now()
 	for _, a := range near {
 		a.rules(fmt.Sprintf("table ip cut {\nchain in { type filter hook input priority 0; ip saddr { %[1]s } drop; }\n"+
 			"chain out { type filter hook output priority 0; ip daddr { %[1]s } drop; }\n}", addressesOf(far)))
 	}
-	apart := l.soon(20*time.Second, "each side sees the other offline", func() string {
+	apart := l.waitFor("each side sees the other offline", func() string {
 		return l.missing(far, control.Offline, near...) + l.missing(near, control.Offline, far...)
 	})
-	time.Sleep(lasting(15*time.Second, 90*time.Second) - time.Since(start))
-	l.soon(5*time.Second, "all are online within one side", func() string {
+	time.Sleep(lasting(0, 90*time.Second)) // the long form also outlasts every connection
+	l.waitFor("all are online within one side", func() string {
 		return l.missing(near, control.Online, near...) + l.missing(far, control.Online, far...)
 	})
 	for _, a := range near {
 		a.rules("delete table ip cut")
 	}
-	healed := l.soon(time.Minute, "all are online again", func() string { return l.missing(l.nodes, control.Online) })
+	healed := l.waitFor("all are online again", func() string { return l.missing(l.nodes, control.Online) })
 	t.Logf("apart after %v, healed within %v", apart.Round(time.Millisecond), healed.Round(time.Millisecond))
 }
 
@@ -76,7 +75,7 @@ func wantMovedFound(t *testing.T, l *lab, d *appliance) {
 	mustRun(t, "ip", "-n", d.ns, "addr", "del", old+"/24", "dev", "eth0")
 	mustRun(t, "ip", "-n", d.ns, "addr", "add", d.addr+"/24", "dev", "eth0")
 	d.start()
-	healed := l.soon(time.Minute, d.name+" is online", func() string { return l.missing(l.nodes, control.Online) })
+	healed := l.waitFor(d.name+" is online", func() string { return l.missing(l.nodes, control.Online) })
 	c.must("task", "run", to, "--wait")
 	d.must("task", "run", from, "--wait")
 	t.Logf("found at its new address within %v", healed.Round(time.Millisecond))

@@ -58,18 +58,18 @@ func wantEqual(a, b *appliance, task, share string) {
 
 // wantSame compares a replica with the snapshot it was sent from, by code that shares
 // nothing with the receiver.
-func wantSame(t *testing.T, snapshot, replica string) {
-	t.Helper()
+func wantSame(tb testing.TB, snapshot, replica string) {
+	tb.Helper()
 	want, err := btrfstest.Digest(snapshot)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	got, err := btrfstest.Digest(replica)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	if want.Sum() != got.Sum() {
-		t.Errorf("replica differs from the snapshot:\n%s", btrfstest.Diff(want, got))
+		tb.Errorf("replica differs from the snapshot:\n%s", btrfstest.Diff(want, got))
 	}
 }
 
@@ -215,10 +215,7 @@ func cutAfterCheckpoint(t *testing.T, victim func(a, b *appliance) *appliance) {
 	const size = 512 << 20
 	fill(t, share, "big", size)
 	a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600", "--bwlimit", "50M")
-	a.eventually(2*patience, "the target has a checkpoint", func() bool {
-		found, err := filepath.Glob(filepath.Join(b.pool.Path(), ".btrmesh/incoming/*/ck-*"))
-		return err == nil && len(found) > 0
-	})
+	b.waitForCheckpoint()
 	v := victim(a, b)
 	v.kill(syscall.SIGKILL)
 	v.start()
@@ -252,36 +249,36 @@ func progress(a *appliance, task string) *control.Run {
 }
 
 // fill writes a file that does not compress.
-func fill(t *testing.T, dir, name string, size int) {
-	t.Helper()
+func fill(tb testing.TB, dir, name string, size int) {
+	tb.Helper()
 	random, err := os.Open("/dev/urandom")
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	defer func() { _ = random.Close() }() // opened for reading
 	f, err := os.Create(filepath.Join(dir, name))
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	block := make([]byte, 1<<20)
 	for range max(1, size>>20) {
 		if _, err := random.Read(block); err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
 		if _, err := f.Write(block); err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
 	}
 	if err := f.Close(); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 }
 
-func jsonOf[T any](t *testing.T, text string) T {
-	t.Helper()
+func jsonOf[T any](tb testing.TB, text string) T {
+	tb.Helper()
 	var answer struct{ Item T }
 	if err := json.Unmarshal([]byte(text), &answer); err != nil {
-		t.Fatalf("%v in %s", err, text)
+		tb.Fatalf("%v in %s", err, text)
 	}
 	return answer.Item
 }

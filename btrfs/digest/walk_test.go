@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -81,34 +82,36 @@ func TestALinkLeadsNowhere(t *testing.T) {
 	}
 }
 
-func TestTheLimitCanChangeAndTheEndComesAtOnce(t *testing.T) {
-	dir := t.TempDir()
-	must(t, btrfstest.Fill(dir, 10, 4<<20, 4<<20, 1))
-	tree := open(t, dir, 0)
-	const limit, whole = 4 << 20, 10 * time.Second // that the tree takes at the limit
-	tree.SetLimit(limit)
-	ctx, stop := context.WithTimeout(t.Context(), time.Hour)
-	defer stop()
-	began := time.Now()
-	time.AfterFunc(2*time.Second, stop)
-	for _, err := range tree.Directories(ctx, ".") {
-		if err != nil && !errors.Is(err, context.Canceled) {
-			t.Error(err)
+func TestTree_LimitAndCancellation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		must(t, btrfstest.Fill(dir, 10, 4<<20, 4<<20, 1))
+		tree := open(t, dir, 0)
+		const limit = 4 << 20 // reading the whole tree would take 10 s
+		tree.SetLimit(limit)
+		ctx, stop := context.WithTimeout(t.Context(), time.Hour)
+		defer stop()
+		began := time.Now()
+		time.AfterFunc(2*time.Second, stop)
+		for _, err := range tree.Directories(ctx, ".") {
+			if err != nil && !errors.Is(err, context.Canceled) {
+				t.Error(err)
+			}
 		}
-	}
-	took := time.Since(began)
-	if took < 1900*time.Millisecond || took > whole*3/4 {
-		t.Errorf("it ended after %v", took)
-	}
-	if read := tree.Read(); float64(read) > limit*(took.Seconds()+2) {
-		t.Errorf("%d bytes were read in %v at 4 MiB/s", read, took)
-	}
-	tree.SetLimit(0)
-	began = time.Now()
-	all(t, tree, ".")
-	if took := time.Since(began); took > whole*3/4 {
-		t.Errorf("without a limit it took %v", took)
-	}
+		took := time.Since(began)
+		if took != 2*time.Second {
+			t.Errorf("it ended after %v", took)
+		}
+		if read := tree.Read(); float64(read) > limit*(took.Seconds()+2) {
+			t.Errorf("%d bytes were read in %v at 4 MiB/s", read, took)
+		}
+		tree.SetLimit(0)
+		began = time.Now()
+		all(t, tree, ".")
+		if took := time.Since(began); took != 0 {
+			t.Errorf("without a limit it took %v", took)
+		}
+	})
 }
 
 func TestNothingIsKeptOfTheFilesInAHugeDirectory(t *testing.T) {

@@ -53,7 +53,8 @@ type node struct {
 func newNode(t *testing.T, dir, socket string, port int) *node {
 	t.Helper()
 	n := &node{dir: dir, log: new(daemonLog)}
-	n.cmd = exec.Command("btrmesh", "daemon", "--state", filepath.Join(dir, "state"), "--config", config(t, "name = \"nas-t\"\n"),
+	n.cmd = exec.Command("../../test/as-service", "btrmesh", "daemon",
+		"--state", filepath.Join(dir, "state"), "--config", config(t, "name = \"nas-t\"\n"),
 		"--socket", filepath.Join(dir, socket), "--listen", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 	n.cmd.Stderr = n.log
 	return n
@@ -245,20 +246,31 @@ func TestWideModesAreRefused(t *testing.T) {
 	}
 }
 
-func TestDaemonWithoutACapabilityStartsAndNamesIt(t *testing.T) {
-	dir := t.TempDir()
-	n := newNode(t, dir, "s.sock", 0)
-	n.cmd.Args = append([]string{"setpriv", "--bounding-set", "-fsetid", n.cmd.Path}, n.cmd.Args[1:]...)
-	n.cmd.Path, n.cmd.Err = exec.LookPath("setpriv")
-	check := exec.Command(n.cmd.Path, append(slices.Clone(n.cmd.Args[1:]), "--check")...)
-	out, err := check.CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "without CAP_FSETID") || !strings.Contains(string(out), "CapabilityBoundingSet=CAP_FSETID") {
-		t.Errorf("daemon --check prints %q, %v", out, err)
+func TestDaemon_ReportsMissingCapability(t *testing.T) {
+	for _, name := range []string{"fsetid", "sys_ptrace", "kill"} {
+		t.Run(name, func(t *testing.T) {
+			dir, capability := t.TempDir(), "CAP_"+strings.ToUpper(name)
+			n := newNode(t, dir, "s.sock", 0)
+			n.cmd.Args = append([]string{"setpriv", "--bounding-set", "-" + name}, n.cmd.Args[1:]...)
+			n.cmd.Path, n.cmd.Err = exec.LookPath("setpriv")
+			out, err := exec.Command(n.cmd.Path, append(slices.Clone(n.cmd.Args[1:]), "--check")...).CombinedOutput()
+			if err != nil || !strings.Contains(string(out), "CapabilityBoundingSet="+capability) {
+				t.Errorf("daemon --check prints %q, %v", out, err)
+			}
+			n.start(t)
+			_, status, errs := runArgs(t, "status", "--socket", filepath.Join(dir, "s.sock"))
+			if !strings.Contains(status, "btrmesh runs without "+capability) {
+				t.Errorf("status prints %q and %q", status, errs)
+			}
+		})
 	}
-	n.start(t)
-	_, status, errs := runArgs(t, "status", "--socket", filepath.Join(dir, "s.sock"))
-	if !strings.Contains(status, "btrmesh runs without CAP_FSETID") {
-		t.Errorf("status prints %q and %q", status, errs)
+}
+
+func TestDaemon_UnitGrantsAllRequiredCapabilities(t *testing.T) {
+	n := newNode(t, t.TempDir(), "s.sock", 0)
+	out, err := exec.Command(n.cmd.Path, append(n.cmd.Args[1:], "--check")...).CombinedOutput()
+	if err != nil || strings.Contains(string(out), "CAP_") {
+		t.Errorf("daemon --check prints %q, %v", out, err)
 	}
 }
 

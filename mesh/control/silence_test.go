@@ -39,8 +39,21 @@ func TestSilencesAreInTheHeadByName(t *testing.T) {
 	}
 }
 
-func TestSilenceOutsideAnAnswerIsNothing(t *testing.T) {
-	control.NoteSilence(t.Context(), control.Silence{Appliance: "nas-b"})
+func TestNoteSilence_IgnoredOutsideRequest(t *testing.T) {
+	c := serve(t, control.Read, func(s *control.Server) {
+		control.Handle(s, control.RoutePools, func(ctx context.Context, _ control.Where) ([]control.Pool, error) {
+			control.NoteSilence(t.Context(), control.Silence{Appliance: "outside"})
+			control.NoteSilence(ctx, control.Silence{Appliance: "inside"})
+			return nil, nil
+		})
+	})
+	answer, err := control.Call(t.Context(), c, control.RoutePools, control.Where{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff([]control.Silence{{Appliance: "inside"}}, answer.Silent); diff != "" {
+		t.Error(diff)
+	}
 }
 
 func TestMeshTaskIsATaskWithItsAppliance(t *testing.T) {

@@ -1,0 +1,117 @@
+//go:build root
+
+package test
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"testing"
+
+	"btrmesh/mesh/control"
+)
+
+// buildRelease builds the previous release from git history and returns the path of its binary.
+var buildRelease = sync.OnceValues(func() (string, error) {
+	dir := filepath.Join(filepath.Dir(program), "release")
+	for _, step := range []*exec.Cmd{
+		exec.Command("./unpack-release", dir),
+		exec.Command("go", "-C", dir, "build", "-buildvcs=false", "./cmd/btrmesh"),
+	} {
+		if out, err := step.CombinedOutput(); err != nil {
+			return "", fmt.Errorf("%s: %w\n%s", step, err, out)
+		}
+	}
+	return filepath.Join(dir, "btrmesh"), nil
+})
+
+// startRelease starts the appliance with the daemon and the client of the previous release.
+func (a *appliance) startRelease() {
+	a.t.Helper()
+	binary, err := buildRelease()
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	a.binary = binary
+	a.start()
+}
+
+// upgrade restarts the appliance with the current binary, as a package upgrade does.
+func (a *appliance) upgrade() {
+	a.t.Helper()
+	a.kill(syscall.SIGTERM)
+	a.binary = program
+	a.start()
+}
+
+// wantIncrement changes a share, runs its task, and expects an identical incremental copy.
+func wantIncrement(t *testing.T, source, target *appliance, task, share string) {
+	t.Helper()
+	mutate(t, share, 2, 50)
+	source.must("task", "run", task, "--wait")
+	wantEqual(source, target, task, filepath.Base(share))
+	if run := source.sends(task)[0]; run.Kind != "incremental" {
+		t.Errorf("run of %s = %+v, want an incremental run", task, run)
+	}
+}
+
+func TestRelease_ReplicatesInBothDirections(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, "old", "new")
+	old, current := l.nodes[0], l.nodes[1]
+	old.startRelease()
+	current.start()
+	pair(old, current)
+	old.must("pool", "allow", "tank", current.name)
+
+	for _, direction := range []struct{ source, target *appliance }{{old, current}, {current, old}} {
+		source, target := direction.source, direction.target
+		task, share := "photos-"+target.name, source.share("photos")
+		mutate(t, share, 1, 200)
+		source.must("task", "add", "photos", "--to", target.name, "--pool", "tank", "--every", "3600")
+		source.must("task", "run", task, "--wait")
+		wantEqual(source, target, task, "photos")
+		wantIncrement(t, source, target, task, share)
+		outcomes(source, target, task, "photos@"+source.name)
+	}
+}
+
+func TestUpgrade_ResumesInterruptedRun(t *testing.T) {
+	t.Parallel()
+	sides := []string{"source", "target"}
+	for first, side := range sides {
+		t.Run(side, func(t *testing.T) {
+			t.Parallel()
+			l := newLab(t, sides...)
+			source, target := l.nodes[0], l.nodes[1]
+			source.startRelease()
+			target.startRelease()
+			pair(source, target)
+
+			// The limit keeps the run going well beyond its first checkpoint.
+			const task = "photos-target"
+			share := source.share("photos")
+			fill(t, share, "big", 256<<20)
+			source.must("task", "add", "photos", "--to", "target", "--pool", "tank", "--every", "3600", "--bwlimit", "16M")
+			target.waitForCheckpoint()
+			l.nodes[first].upgrade()
+
+			var run control.Run
+			source.eventually(4*patience, "a run succeeds after the upgrade", func() bool {
+				run = source.sends(task)[0]
+				return run.Result == control.ResultOK
+			})
+			if run.ResumedBytes == 0 {
+				t.Errorf("run after the upgrade did not resume: %+v", run)
+			}
+			wantSame(t, share, target.newest("source", "photos"))
+
+			l.nodes[1-first].upgrade()
+			l.waitUntilOnline()
+			wantIncrement(t, source, target, task, share)
+			outcomes(source, target, task, "photos@source")
+		})
+	}
+}
