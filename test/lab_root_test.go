@@ -237,6 +237,8 @@ func (a *appliance) run(args ...string) (stdout, stderr string, code int) {
 	switch {
 	case err == nil:
 		return out.String(), diag.String(), 0
+	case ctx.Err() != nil:
+		err = ctx.Err() // a hung command must not pass for a refusal
 	case errors.As(err, &exit):
 		return out.String(), diag.String(), exit.ExitCode()
 	}

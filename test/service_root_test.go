@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -28,19 +29,20 @@ func TestService_HandoverWaitsForWriter(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, diag, code := a.run("task", "handover", task)
+	handover := exec.CommandContext(t.Context(), program, "--socket", a.socket(), "task", "handover", task)
+	if err := handover.Start(); err != nil {
+		t.Fatal(err)
+	}
+	a.eventually(patience, "the handover reports the writer", func() bool {
+		return strings.Contains(a.must("task", "history", task, "--json"), control.CodeShareInUse)
+	})
 	_, err = file.WriteString("last write")
 	if err := errors.Join(err, file.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if code == 0 || !strings.Contains(diag, "open for writing") {
-		t.Fatalf("handover with an open file: exit %d, want a refusal\n%s%s", code, out, diag)
+	if err := handover.Wait(); err != nil {
+		t.Fatalf("handover: %v", err)
 	}
-
-	a.eventually(4*patience, "the handover completes", func() bool {
-		a.run("task", "run", task, "--wait") // refused if an automatic retry completed first
-		return !jsonOf[control.Task](t, a.must("task", "show", task, "--json")).Enabled
-	})
 	if got := readText(t, filepath.Join(b.newest("nas-a", "photos"), "journal")); got != "last write" {
 		t.Errorf("replica contains %q, want the last write", got)
 	}

@@ -36,7 +36,7 @@ func reads(t *testing.T, c *http.Client, at string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
+	defer answer.Body.Close() //nolint:errcheck // only read
 	text, err := io.ReadAll(answer.Body)
 	if err != nil {
 		t.Fatal(err)
@@ -77,19 +77,20 @@ func TestWhoMaySeeThePage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer.Body.Close()
+	check(t, answer.Body.Close())
 	print := strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(answer.TLS.PeerCertificates[0].Raw)), " ", ":")
 	if !strings.Contains(said, print) {
 		t.Errorf("it shows certificate %s, and said %s", print, said)
 	}
-	for password, want := range map[string]string{"wrong": loginPage, "correct horse": inside} {
-		time.Sleep(2 * time.Second) // after the wrong one
-		answer, err := stranger.PostForm(at+"login", url.Values{"password": {password}})
+	// The wrong password comes last, because it delays the next attempt.
+	for _, attempt := range []struct{ password, want string }{{"correct horse", inside}, {"wrong", loginPage}} {
+		password, want := attempt.password, attempt.want
+		answer, err := visitor(t).PostForm(at+"login", url.Values{"password": {password}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		text, _ := io.ReadAll(answer.Body)
-		answer.Body.Close()
+		check(t, answer.Body.Close())
 		if !strings.Contains(string(text), want) {
 			t.Errorf("with password %q it shows %s", password, text)
 		}
@@ -106,11 +107,11 @@ func TestAHundredTabsStayFresh(t *testing.T) {
 	fresh := make(chan error, 100)
 	var tab io.Reader
 	for range cap(fresh) {
-		answer, err := owner.Get(link[:strings.Index(link, "/login")] + "/events?page=/send")
+		answer, err := owner.Get(link[:strings.Index(link, "/login")] + "/events?page=/send") //nolint:bodyclose // deferred below
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer answer.Body.Close()
+		defer answer.Body.Close() //nolint:errcheck // only read
 		tab = answer.Body
 		go func() {
 			lines := bufio.NewScanner(answer.Body)

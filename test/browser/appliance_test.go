@@ -33,13 +33,21 @@ func buildAndRun(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	defer os.RemoveAll(dir)
+	defer os.RemoveAll(dir) //nolint:errcheck // a temporary directory
 	program = filepath.Join(dir, "btrmesh")
 	if out, err := exec.Command("go", "-C", "../..", "build", "-o", program, "./cmd/btrmesh").CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "build: %v\n%s", err, out)
 		return 1
 	}
 	return m.Run()
+}
+
+// check reports an unexpected error and lets the test continue.
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Error(err)
+	}
 }
 
 func command(t *testing.T, name string, args ...string) string {
@@ -62,9 +70,9 @@ func free(t *testing.T) string {
 			continue
 		}
 		udp, err := net.ListenPacket("udp", at)
-		tcp.Close()
+		check(t, tcp.Close())
 		if err == nil {
-			udp.Close()
+			check(t, udp.Close())
 			return at
 		}
 	}
@@ -75,11 +83,11 @@ func free(t *testing.T) string {
 // start runs an appliance until the test ends.
 func start(t *testing.T, name string) *appliance {
 	t.Helper()
-	dir, err := os.MkdirTemp("/var/tmp", "btrmesh-browser-")
+	dir, err := os.MkdirTemp("/var/tmp", "btrmesh-browser-") //nolint:usetesting // a socket path must be short
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
 	a := &appliance{name: name, address: free(t), socket: filepath.Join(dir, "socket"), pool: filepath.Join(dir, "tank")}
 	image := filepath.Join(dir, "image")
 	command(t, "truncate", "-s", "1G", image)
@@ -99,15 +107,15 @@ func start(t *testing.T, name string) *appliance {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		daemon.Process.Signal(syscall.SIGTERM)
-		daemon.Wait()
+		check(t, daemon.Process.Signal(syscall.SIGTERM))
+		check(t, daemon.Wait())
 		if text, _ := os.ReadFile(log.Name()); t.Failed() {
 			t.Logf("log of %s:\n%s", name, text)
 		}
 	})
 	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		if c, err := net.Dial("unix", a.socket); err == nil {
-			c.Close()
+			check(t, c.Close())
 			break
 		}
 	}

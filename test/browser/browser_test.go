@@ -24,8 +24,8 @@ const patience = 2 * time.Minute // for what takes seconds at most, on a machine
 // tab is a page of one appliance in the browser.
 type tab struct {
 	*testing.T
-	ctx context.Context
-	at  string // address of the page, without a path
+	ctx context.Context //nolint:containedctx // chromedp identifies a tab by its context
+	at  string          // address of the page, without a path
 }
 
 // newBrowser returns a context for Chromium, which exits when the test ends.
