@@ -94,6 +94,7 @@ func TestATargetWhoseStateIsOnItsFullPoolAnswersAndGoesOn(t *testing.T) {
 
 // A source that can record nothing sends nothing, and says why.
 func TestASourceWhoseStateIsFullWaitsForRoom(t *testing.T) {
+	t.Parallel()
 	l := newLabOf(t, 1<<30, "nas-a", "nas-b")
 	a, b := l.nodes[0], l.nodes[1]
 	a.dir = filepath.Join(a.pool.Path(), "system")
