@@ -2,13 +2,10 @@ package mesh
 
 import (
 	"context"
-	"log/slog"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 )
 
@@ -67,24 +64,4 @@ func TestALateTaskIsToldOnce(t *testing.T) {
 			f.t.Errorf("told were %q", got)
 		}
 	})
-}
-
-func TestAThousandEventsAreKeptWhateverTheLevelOfTheLog(t *testing.T) {
-	var text strings.Builder
-	e := api.NewEvents()
-	log := e.Listen(slog.New(slog.NewTextHandler(&text, &slog.HandlerOptions{Level: slog.LevelError}))).With("task", "photos")
-	for range api.MostEvents + 5 {
-		log.Info("run done", api.EventKey, "run.succeeded", "run", 7)
-		log.Info("something else")
-	}
-	kept, _ := e.After(0)
-	if len(kept) != api.MostEvents || kept[0].ID != 6 || text.Len() > 0 {
-		t.Errorf("%d are kept, from %d on, and the log says %q", len(kept), kept[0].ID, text.String())
-	}
-	if got := kept[0]; got.Text != "run done, task photos, run 7" || got.Fields["run"] != "7" {
-		t.Errorf("an event is %+v", got)
-	}
-	if rest, _ := e.After(api.MostEvents + 3); len(rest) != 2 {
-		t.Errorf("%d come after the third from last", len(rest))
-	}
 }

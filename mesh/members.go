@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/discover"
+	"btrmesh/mesh/internal/event"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -82,7 +83,7 @@ func (n *Node) membersChanged(c membership.Change) {
 
 // expel cuts everything with an appliance that is no member any more.
 func (n *Node) expel(id certs.ID, name, why string) {
-	n.log.Warn("appliance is no member any more", "event", "appliance.removed", "peer", name, "id", id.Short(), "why", why)
+	event.ApplianceExpelled(name, id.Short(), why).Publish(n.log)
 	if id == n.me {
 		return // the others cut us
 	}

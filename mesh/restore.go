@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/fail"
 	"btrmesh/state"
 )
 
@@ -17,10 +17,10 @@ import (
 func Restore(stateDir, file string) (b state.Backup, err error) {
 	content, err := os.ReadFile(file)
 	if err != nil {
-		return b, control.Fail(control.CodeBadBackup, "file", file, "why", err)
+		return b, fail.UnreadableBackup(file, err)
 	}
 	if b, err = state.ReadBackup(content); err != nil {
-		return b, control.Fail(control.CodeBadBackup, "file", file, "why", err)
+		return b, fail.UnreadableBackup(file, err)
 	}
 	if err := os.MkdirAll(stateDir, 0o700); err != nil {
 		return b, fmt.Errorf("restore: %w", err)
@@ -30,7 +30,7 @@ func Restore(stateDir, file string) (b state.Backup, err error) {
 	}
 	for _, name := range []string{stateName, mirrorName} {
 		if _, err := os.Lstat(filepath.Join(stateDir, name)); !errors.Is(err, fs.ErrNotExist) {
-			return b, control.Fail(control.CodeStateExists, "dir", stateDir, "aside", oldName(stateDir))
+			return b, fail.StateExists(stateDir, oldName(stateDir))
 		}
 	}
 	if err := restoreKey(stateDir, file, b); err != nil {
@@ -48,7 +48,7 @@ func restoreKey(stateDir, file string, b state.Backup) error {
 	path := filepath.Join(stateDir, keyName)
 	identity, err := certs.LoadIdentity(path)
 	if errors.Is(err, fs.ErrNotExist) && len(b.Identity) == 0 {
-		return control.Fail(control.CodeBadBackup, "file", file, "appliance", b.Appliance.Name, "dir", stateDir)
+		return fail.BackupWithoutKey(file, b.Appliance.Name, stateDir)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		identity, err = certs.RestoreIdentity(path, b.Identity)
@@ -57,7 +57,7 @@ func restoreKey(stateDir, file string, b state.Backup) error {
 		return explainIdentity(path, err)
 	}
 	if identity.ID() != b.Appliance.ID {
-		return control.Fail(control.CodeBadBackup, "file", file, "appliance", b.Appliance.Name, "dir", stateDir, "other", identity.ID().Short(), "aside", oldName(stateDir))
+		return fail.BackupOfOtherAppliance(file, b.Appliance.Name, stateDir, identity.ID().Short(), oldName(stateDir))
 	}
 	return nil
 }

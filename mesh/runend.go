@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"btrmesh/mesh/hook"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
@@ -31,6 +32,6 @@ func (n *Node) ended(ctx context.Context, run *runs.Run) {
 		facts["error"] = runs.ReasonOf(rec)
 	}
 	if err := n.hooks.Run(context.WithoutCancel(ctx), at, facts); err != nil {
-		n.log.Error("a hook failed", "event", "hook.failed", "task", rec.Task, "err", err)
+		event.HookFailed(rec.Task, err).Publish(n.log)
 	}
 }

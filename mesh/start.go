@@ -16,8 +16,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -62,7 +64,7 @@ func checkPrivate(dir string) error {
 		return control.Errorf(control.CodeInternal, "the state directory %s cannot be written to: %v.", dir, err)
 	}
 	if mode := info.Mode().Perm(); mode&0o077 != 0 {
-		return control.Fail(control.CodeWideModes, "path", dir, "mode", fmt.Sprintf("%04o", mode), "want", "0700")
+		return fail.WideMode(dir, fmt.Sprintf("%04o", mode), "0700")
 	}
 	return nil
 }
@@ -75,7 +77,7 @@ func explainIdentity(key string, err error) error {
 	if statErr != nil {
 		return errors.Join(err, statErr)
 	}
-	return control.Fail(control.CodeWideModes, "path", key, "mode", fmt.Sprintf("%04o", info.Mode().Perm()), "want", "0600")
+	return fail.WideMode(key, fmt.Sprintf("%04o", info.Mode().Perm()), "0600")
 }
 
 // Check tells what would keep Run from starting, as far as it can be told
@@ -110,7 +112,7 @@ func checkPool(at pools.Place) error {
 		for _, m := range pools.OnePerFileSystem(mounts) {
 			places = append(places, m.Path)
 		}
-		return control.Fail(control.CodeNotBtrfs, "path", at.Path, "type", foreign.Type, "mounts", places)
+		return fail.NotBtrfs(at.Path, foreign.Type, places)
 	}
 	v := pools.Decide(pools.Facts{Me: m.Owner, Want: []pools.Place{at}, Mounts: []btrfs.Mount{m}, Fstab: pools.Fstab()})[0]
 	if !v.Usable(false) {
@@ -180,9 +182,9 @@ func (p *parts) openStore(cfg Config) error {
 	store, mended, err := state.Open(filepath.Join(cfg.StateDir, stateName), filepath.Join(cfg.StateDir, mirrorName), cfg.Log)
 	if locked, ok := errors.AsType[*state.LockedError](err); ok {
 		if locked.PID == 0 {
-			return control.Fail(control.CodeSecondDaemon, "dir", cfg.StateDir)
+			return fail.StateLocked(cfg.StateDir)
 		}
-		return control.Fail(control.CodeSecondDaemon, "dir", cfg.StateDir, "pid", locked.PID)
+		return fail.StateLockedBy(cfg.StateDir, locked.PID)
 	}
 	if full, ok := errors.AsType[*state.FullError](err); ok {
 		return runs.StateFull(full)
@@ -203,7 +205,7 @@ func (p *parts) listen(ctx context.Context, cfg Config) error {
 	open := net.ListenConfig{Control: beforehand}
 	conn, err := open.ListenPacket(ctx, "udp", addr.String())
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return control.Fail(control.CodePortTaken, "port", addr.Port)
+		return fail.PortTaken(addr.Port)
 	}
 	if err != nil {
 		return fmt.Errorf("listen on udp %s: %w", cfg.Listen, err)
@@ -216,7 +218,7 @@ func (p *parts) listen(ctx context.Context, cfg Config) error {
 	}
 	socket, err := control.Listen(ctx, cfg.Socket)
 	if errors.Is(err, control.ErrSocketInUse) {
-		return control.Fail(control.CodeSecondDaemon, "socket", cfg.Socket)
+		return fail.SocketInUse(cfg.Socket)
 	}
 	if err != nil {
 		return err
@@ -248,11 +250,10 @@ func (p *parts) close() (err error) {
 // tellMended says what was found damaged at the start, and what became of it.
 func tellMended(log *slog.Logger, m state.Mended) {
 	for _, d := range m.Damage {
-		log.Error("the state was damaged", api.EventKey, "state.damaged", "err", d, "moved_to", d.Aside)
+		event.StateDamaged(d, d.Aside).Publish(log)
 	}
 	if len(m.Damage) > 0 || m.Restored != (state.Restored{}) {
-		log.Warn("the state is repaired; bases of tasks are found on the disks", api.EventKey, "state.repaired",
-			"tasks", m.Restored.Tasks, "grants", m.Restored.Grants, "records", m.Restored.Records)
+		event.StateRepaired(m.Restored.Tasks, m.Restored.Grants, m.Restored.Records).Publish(log)
 	}
 }
 
@@ -267,7 +268,7 @@ func identify(store *state.Store, dir string, id certs.ID, name string) error {
 			rec = state.Appliance{ID: id, Created: time.Now().UTC()}
 		}
 		if rec.ID != id {
-			return control.Fail(control.CodeForeignState, "dir", dir, "owner", rec.ID.Short(), "here", id.Short())
+			return fail.ForeignState(dir, rec.ID.Short(), id.Short())
 		}
 		if name == "" && rec.Name == "" {
 			rec.Name = "nas-" + strings.ToLower(id.Short()) // until the host has a name

@@ -18,40 +18,42 @@ import (
 // layers says which of our packages each package may import. A package that is
 // not listed fails the test: a new one has to state its place first.
 var layers = map[string][]string{
-	"cmd/btrmesh/demo": {"btrfs", "btrfs/image", "mesh/control", "mesh/say"},
-	"cmd/btrmesh":      {"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/say", "stream", "stream/transfer", "stream/wire"},
-	"mesh":             {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/hook", "mesh/member", "mesh/metrics", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/web", "state", "state/task", "stream", "stream/transfer", "stream/wire"},
-	"mesh/alert":       {"mesh/control", "mesh/plan", "state"},
-	"mesh/api":         {"btrfs", "btrfs/digest", "btrfs/receive", "certs", "mesh/control", "mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/control":     {"btrfs", "certs", "state/task"},
-	"mesh/discover":    {"certs"},
-	"mesh/gossip":      {"certs"},
-	"mesh/hook":        {},
-	"mesh/metrics":     {"mesh/api", "mesh/control", "state", "state/task", "stream/wire"},
-	"mesh/member":      {"certs", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/peers":       {"certs", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/member", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/plan":        {"btrfs", "certs", "mesh/control"},
-	"mesh/pools":       {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "stream", "stream/transfer", "stream/wire"},
-	"mesh/runs":        {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "mesh/hook", "mesh/plan", "mesh/pools", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/say":         {"mesh/control"},
-	"mesh/web":         {"mesh/api", "mesh/control", "mesh/say", "state"},
-	"stream":           {"btrfs", "certs", "stream/transfer", "stream/wire"},
-	"stream/transfer":  {"stream/wire"},
-	"stream/wire":      {"btrfs", "certs"},
-	"state":            {"btrfs", "certs", "state/task"},
-	"state/task":       {},
-	"certs":            {},
-	"internal/shell":   {},
-	"btrfs":            {"btrfs/sendstream"},
-	"btrfs/sendstream": {},
-	"btrfs/digest":     {"btrfs"},
-	"btrfs/image":      {},
-	"btrfs/receive":    {"btrfs", "btrfs/sendstream"},
-	"btrfs/btrfstest":  {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream"},
-	"test/bench":       {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/shaper"},
-	"test/journal":     {},
-	"test/shaper":      {},
-	"test":             {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "test/journal", "test/shaper"},
+	"cmd/btrmesh/demo":    {"btrfs", "btrfs/image", "mesh/control", "mesh/say"},
+	"cmd/btrmesh":         {"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/say", "stream", "stream/transfer", "stream/wire"},
+	"mesh":                {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/hook", "mesh/member", "mesh/metrics", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/web", "state", "state/task", "stream", "stream/transfer", "stream/wire"},
+	"mesh/alert":          {"mesh/control", "mesh/plan", "state"},
+	"mesh/api":            {"btrfs", "btrfs/digest", "btrfs/receive", "certs", "mesh/control", "mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state", "stream", "stream/transfer", "stream/wire"},
+	"mesh/control":        {"btrfs", "certs", "state/task"},
+	"mesh/discover":       {"certs"},
+	"mesh/gossip":         {"certs"},
+	"mesh/hook":           {},
+	"mesh/metrics":        {"mesh/api", "mesh/control", "state", "state/task", "stream/wire"},
+	"mesh/member":         {"certs", "state", "stream", "stream/transfer", "stream/wire"},
+	"mesh/peers":          {"certs", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/member", "state", "stream", "stream/transfer", "stream/wire"},
+	"mesh/plan":           {"btrfs", "certs", "mesh/control"},
+	"mesh/pools":          {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "stream", "stream/transfer", "stream/wire"},
+	"mesh/runs":           {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "mesh/hook", "mesh/plan", "mesh/pools", "state", "stream", "stream/transfer", "stream/wire"},
+	"mesh/say":            {"mesh/control"},
+	"mesh/web":            {"mesh/api", "mesh/control", "mesh/say", "state"},
+	"stream":              {"btrfs", "certs", "stream/transfer", "stream/wire"},
+	"stream/transfer":     {"stream/wire"},
+	"stream/wire":         {"btrfs", "certs"},
+	"state":               {"btrfs", "certs", "state/task"},
+	"state/task":          {},
+	"certs":               {},
+	"internal/fail":       {"mesh/control"},
+	"mesh/internal/event": {"btrfs", "state"},
+	"internal/shell":      {},
+	"btrfs":               {"btrfs/sendstream"},
+	"btrfs/sendstream":    {},
+	"btrfs/digest":        {"btrfs"},
+	"btrfs/image":         {},
+	"btrfs/receive":       {"btrfs", "btrfs/sendstream"},
+	"btrfs/btrfstest":     {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream"},
+	"test/bench":          {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/shaper"},
+	"test/journal":        {},
+	"test/shaper":         {},
+	"test":                {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "test/journal", "test/shaper"},
 
 	"test/internal/formats": {},
 
@@ -157,6 +159,12 @@ func TestLayers(t *testing.T) {
 			continue
 		}
 		allowed = append(allowed, "internal/shell") // any package may print a hint
+		if slices.Contains(allowed, "mesh/control") {
+			allowed = append(allowed, "internal/fail")
+		}
+		if strings.HasPrefix(p.name(), "mesh") {
+			allowed = append(allowed, "mesh/internal/event")
+		}
 		for _, imp := range p.Imports {
 			if ours, ok := strings.CutPrefix(imp, "btrmesh/"); ok && !slices.Contains(allowed, ours) {
 				t.Errorf("%s imports %s, which is not below it", p.name(), ours)

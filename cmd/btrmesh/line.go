@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -107,14 +108,14 @@ func needsCommand(c *cli.Context) error {
 		return e.Hint(cure)
 	}
 	if groupName(c) == "task" && slices.Contains([]string{"remove", "rm", "delete"}, name) {
-		return control.Fail(control.CodeNoTaskDelete, "task", cmp.Or(c.Args().Get(1), "TASK"))
+		return fail.NoTaskDelete(cmp.Or(c.Args().Get(1), "TASK"))
 	}
 	var names []string
 	for _, child := range c.Command.Subcommands {
 		names = append(names, child.Names()...)
 	}
 	full := strings.TrimSpace(groupName(c) + " " + name)
-	return control.Fail(control.CodeUnknownCommand, "command", full, "near", control.Nearest(name, names), "cures", cure)
+	return fail.UnknownCommand(full, control.Nearest(name, names), cure)
 }
 
 // groupName is the path of the command without the program, "" for the root.
@@ -138,5 +139,5 @@ func usage(c *cli.Context, err error, _ bool) error {
 	}
 	names := each(c.Command.Flags, func(f cli.Flag) string { return f.Names()[0] })
 	near := say.Prefixed("--", control.Nearest(name, names))
-	return control.Fail(control.CodeUnknownFlag, "command", cmp.Or(groupName(c), "btrmesh"), "flag", typed, "near", near, "cures", cure)
+	return fail.UnknownFlag(cmp.Or(groupName(c), "btrmesh"), typed, near, cure)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -91,9 +92,9 @@ func runPairInvite(s *session) error {
 	case err != nil:
 		return err
 	case i.State == control.ExpiredInvite:
-		return control.Fail(control.CodeInviteExpired, "invite", number)
+		return fail.InviteExpired(number)
 	case i.State != control.UsedInvite || who == nil:
-		return control.Fail(control.CodeInviteRefused, "invite", number, "state", i.State)
+		return fail.InviteClosed(number, i.State)
 	case s.json:
 		return s.raw(last.Raw)
 	default:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
@@ -52,7 +53,7 @@ func (s *session) awaitRun(started control.RunStarted) error {
 	case err != nil:
 		return err
 	case !r.Result.Final():
-		return control.Fail(control.CodeRunFailed, "task", task, "run", run, "why", "the daemon told of no end")
+		return fail.RunFailed(task, run, "the daemon told of no end")
 	case (r.Result == control.ResultOK || r.Result == control.ResultUnchanged) && r.AsOf.Before(started.AskedAt):
 		started.Run++
 		return errors.Join(s.note(fmt.Sprintf("%s run %d had begun before; run %d sends what has changed since.", task, run, started.Run)), s.awaitRun(started))
@@ -62,13 +63,13 @@ func (s *session) awaitRun(started control.RunStarted) error {
 		}
 		return s.say("✓ %s run %d: %s", task, run, s.Done(r))
 	case r.Result == control.ResultCancelled:
-		return control.Fail(control.CodeRunCancelled, "task", task, "run", run)
+		return fail.RunCancelled(task, run)
 	case r.Result == control.ResultPaused && (r.Error == nil || r.Error.Code != control.CodeInterrupted): // else the daemon stops
-		return control.Fail(control.CodeRunPaused, "task", task, "run", run, "until", r.Reason)
+		return fail.RunPaused(task, run, r.Reason)
 	case r.Error != nil:
 		return r.Error
 	}
-	return control.Fail(control.CodeRunFailed, "task", task, "run", run, "why", cmp.Or(r.Reason, string(r.Result)))
+	return fail.RunFailed(task, run, cmp.Or(r.Reason, string(r.Result)))
 }
 
 // follow shows something until it ends, as a run shows its progress. Ctrl-C leaves it alone,

@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -145,14 +146,14 @@ func (s *session) typed() (string, error) {
 // terminal to ask it is an error. noun is what the subject is: "appliance".
 func (s *session) confirm(noun, name string, lines ...string) error {
 	if _, terminal := s.terminal(); !terminal || !s.err.terminal {
-		return control.Fail(control.CodeNeedsYes, "command", s.line.Command.Name)
+		return fail.NeedsYes(s.line.Command.Name)
 	}
 	if _, err := fmt.Fprintf(s.err.w, "%sType the %s name to go on: ", plain(lines...), noun); err != nil {
 		return err
 	}
 	typed, err := s.typed()
 	if err == nil && strings.TrimSpace(typed) != name {
-		err = control.Fail(control.CodeNotConfirmed, "want", name)
+		err = fail.NotConfirmed(name)
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh"
 	"btrmesh/mesh/control"
 )
@@ -42,9 +43,9 @@ func runInit(s *session) error {
 	case err != nil:
 		return err
 	case file.Name != "" && file.Name != name:
-		return control.Fail(control.CodeConfigured, "path", path, "name", file.Name)
+		return fail.AlreadyConfigured(path, file.Name)
 	case certs.CheckName(name) != nil:
-		return control.Fail(control.CodeBadName, "kind", "an appliance", "name", name, "cures", "btrmesh init --name NAME")
+		return fail.BadName("an appliance", name, nil, "btrmesh init --name NAME")
 	}
 	identity, created, err := mesh.Init(c.State)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
 )
@@ -22,9 +23,9 @@ func readEvery(_, text string) (int64, error) {
 	seconds := int64(d / time.Second)
 	switch {
 	case !ok || d%time.Second != 0:
-		return 0, control.Fail(control.CodeBadFrequency, "text", text)
+		return 0, fail.BadInterval(text)
 	case seconds < control.LeastEverySeconds:
-		return 0, control.Fail(control.CodeFrequencyTooSmall, "every", seconds)
+		return 0, fail.IntervalTooShort(seconds)
 	}
 	return seconds, nil
 }
@@ -99,7 +100,7 @@ func readRate(what, text string) (int64, error) {
 	}
 	n, ok := parseSize(strings.TrimSuffix(text, "/s"))
 	if !ok || n < control.LeastRate {
-		return 0, control.Fail(control.CodeBadRate, "what", what, "text", text)
+		return 0, fail.BadRate(what, text)
 	}
 	return n, nil
 }
@@ -119,11 +120,11 @@ func readHours(_, text string) (h hours, err error) {
 	w, wrong := plan.ParseWindow(window)
 	if wrong != nil {
 		why := wrong.Error()
-		return h, control.Fail(control.CodeBadWindow, "window", text, "why", why[strings.LastIndex(why, `": `)+len(`": `):])
+		return h, fail.BadWindow(text, why[strings.LastIndex(why, `": `)+len(`": `):])
 	}
 	h.window = w.String()
 	if slower && outside == off {
-		return h, control.Fail(control.CodeBadRate, "what", "outside", "text", outside)
+		return h, fail.BadRate("outside", outside)
 	}
 	if slower {
 		h.outside, err = readRate("outside", outside)

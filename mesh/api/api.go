@@ -11,6 +11,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/services"
 	membership "btrmesh/mesh/member"
@@ -170,7 +171,7 @@ func (a *API) Service(_ context.Context, req control.SetService) (control.Servic
 	} else if !req.On {
 		change.RunningRuns = int64(len(a.Runs.All()))
 	}
-	a.Log.Info("replication service", "event", "service."+onOff[req.On], "on", req.On)
+	event.ServiceSwitched(req.On).Publish(a.Log)
 	a.WakeUp()
 	return change, nil
 }

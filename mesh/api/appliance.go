@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/view"
@@ -173,7 +174,7 @@ func (a *API) findPeer(tx *state.Tx, given string) (state.Peer, error) {
 			}
 		}
 		if len(ids) > 1 {
-			return state.Peer{}, control.Fail(control.CodeAmbiguous, "name", given, "kind", "appliance", "found", strings.Join(ids, ", "))
+			return state.Peer{}, fail.AmbiguousName(given, "appliance", ids)
 		}
 	}
 	p, _, err := tx.Peer(all[i].ID)
@@ -195,7 +196,7 @@ func namedByID(id, given string) bool {
 func (a *API) otherPeer(tx *state.Tx, given string) (state.Peer, error) {
 	p, err := a.findPeer(tx, given)
 	if err == nil && p.ID == a.Me {
-		return p, control.Fail(control.CodeSelfTarget, "appliance", a.Name())
+		return p, fail.SelfTarget(a.Name())
 	}
 	return p, err
 }

@@ -2,12 +2,15 @@ package api
 
 import (
 	"context"
+	"log/slog"
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/internal/view"
@@ -110,4 +113,28 @@ func ReplicaState(r control.Replica, newest receive.Received, lag, up time.Durat
 		return control.StateLate, "nothing came from " + r.Source
 	}
 	return control.StateOK, ""
+}
+
+// EventKey is the attribute that turns a record logged through Events.Listen into an event.
+//
+// Deprecated: the daemon publishes typed events instead.
+const EventKey = event.Key
+
+// Enabled implements slog.Handler. A record with EventKey is an event at any log level.
+func (l eventLog) Enabled(ctx context.Context, level slog.Level) bool {
+	return level >= slog.LevelInfo || l.Handler.Enabled(ctx, level)
+}
+
+// Handle implements slog.Handler for programs that publish events with EventKey.
+func (l eventLog) Handle(ctx context.Context, r slog.Record) error {
+	fields := slices.AppendSeq(slices.Clone(l.attrs), r.Attrs)
+	if i := slices.IndexFunc(fields, func(a slog.Attr) bool { return a.Key == EventKey }); i >= 0 {
+		e := event.Event{Type: fields[i].Value.String(), Message: r.Message}
+		e.Fields = slices.Delete(fields, i, i+1)
+		eventLog{events: l.events}.Collect(e)
+	}
+	if !l.Handler.Enabled(ctx, r.Level) {
+		return nil
+	}
+	return l.Handler.Handle(ctx, r)
 }

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,5 +34,25 @@ func TestReplicaStateSaysWhereAReplicaStandsAndWhy(t *testing.T) {
 		if got, why := ReplicaState(shown, c.newest, c.lag, time.Hour); got != c.want || (why == "") != (got == control.StateOK || got == control.StateReceiving) {
 			t.Errorf("%s: %s %q, want %s", name, got, why, c.want)
 		}
+	}
+}
+
+func TestAThousandEventsAreKeptWhateverTheLevelOfTheLog(t *testing.T) {
+	var text strings.Builder
+	e := NewEvents()
+	log := e.Listen(slog.New(slog.NewTextHandler(&text, &slog.HandlerOptions{Level: slog.LevelError}))).With("task", "photos")
+	for range MostEvents + 5 {
+		log.Info("run done", EventKey, "run.succeeded", "run", 7)
+		log.Info("something else")
+	}
+	kept, _ := e.After(0)
+	if len(kept) != MostEvents || kept[0].ID != 6 || text.Len() > 0 {
+		t.Errorf("%d are kept, from %d on, and the log says %q", len(kept), kept[0].ID, text.String())
+	}
+	if got := kept[0]; got.Text != "run done, task photos, run 7" || got.Fields["run"] != "7" {
+		t.Errorf("an event is %+v", got)
+	}
+	if rest, _ := e.After(MostEvents + 3); len(rest) != 2 {
+		t.Errorf("%d come after the third from last", len(rest))
 	}
 }

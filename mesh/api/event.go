@@ -9,13 +9,11 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 )
 
 // MostEvents is how many events are kept.
 const MostEvents = 1000
-
-// EventKey is the attribute that makes a line of the log an event, and names its type.
-const EventKey = "event"
 
 // Events keeps the newest events, and tells those who follow of others. Safe for
 // concurrent use.
@@ -49,12 +47,11 @@ func (e *Events) add(one control.Event) {
 	e.news = make(chan struct{})
 }
 
-// eventLog is a log whose lines are events if they have a type: what is told twice may
-// differ, and what is told once cannot.
+// eventLog is the event.Sink of an appliance.
 type eventLog struct {
-	slog.Handler // of the log
-	events       *Events
-	attrs        []slog.Attr // that all lines have
+	slog.Handler
+	events *Events
+	attrs  []slog.Attr // of the logger
 }
 
 // Listen returns a logger like log from which events are taken.
@@ -62,36 +59,19 @@ func (e *Events) Listen(log *slog.Logger) *slog.Logger {
 	return slog.New(eventLog{Handler: log.Handler(), events: e})
 }
 
-// Enabled implements slog.Handler: an event is one whatever the level of the log.
-func (l eventLog) Enabled(ctx context.Context, level slog.Level) bool {
-	return level >= slog.LevelInfo || l.Handler.Enabled(ctx, level)
-}
-
-// Handle implements slog.Handler.
-func (l eventLog) Handle(ctx context.Context, r slog.Record) error {
-	one, text := control.Event{Time: r.Time.UTC(), Fields: map[string]string{}}, r.Message
-	take := func(a slog.Attr) bool {
-		switch value := a.Value.String(); {
-		case a.Key == EventKey:
-			one.Type = value
-		case value != "":
-			one.Fields[a.Key] = value
-			text += ", " + a.Key + " " + value
+// Collect implements event.Sink.
+func (l eventLog) Collect(e event.Event) slog.Handler {
+	one := control.Event{Type: e.Type, Time: time.Now().UTC(), Fields: map[string]string{}}
+	text := []string{e.Message}
+	for _, field := range slices.Concat(l.attrs, e.Fields) {
+		if value := field.Value.String(); value != "" {
+			one.Fields[field.Key] = value
+			text = append(text, field.Key+" "+value)
 		}
-		return true
 	}
-	for _, a := range l.attrs {
-		take(a)
-	}
-	r.Attrs(take)
-	if one.Type != "" {
-		one.Text = text
-		l.events.add(one)
-	}
-	if !l.Handler.Enabled(ctx, r.Level) {
-		return nil
-	}
-	return l.Handler.Handle(ctx, r)
+	one.Text = strings.Join(text, ", ")
+	l.events.add(one)
+	return l.Handler
 }
 
 // WithAttrs implements slog.Handler.

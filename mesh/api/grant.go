@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
@@ -65,7 +66,7 @@ func (a *API) AllowPool(ctx context.Context, req control.AllowPool) (control.Gra
 	if err != nil || req.DryRun {
 		return change, err
 	}
-	a.Log.Info("grant given", "event", "grant.given", "peer", change.Appliance, "pool", pool.Name, "quota", req.QuotaBytes)
+	event.GrantGiven(change.Appliance, pool.Name, req.QuotaBytes).Publish(a.Log)
 	return change, nil
 }
 
@@ -101,7 +102,7 @@ func (a *API) DenyPool(ctx context.Context, req control.DenyPool) (control.Grant
 	replicas, err := a.svc.Inventory.Replicas(ctx)
 	change.Replicas = int64(len(seq.Filter(replicas, func(r inventory.Replica) bool { return r.ID.Source == peer.ID && r.Pool.UUID == pool.UUID })))
 	if change.Plan = req.Would("no longer let %s write into %s", peer.Name, pool.Name); !req.DryRun {
-		a.Log.Info("grant withdrawn", "event", "grant.withdrawn", "peer", peer.Name, "pool", pool.Name)
+		event.GrantWithdrawn(peer.Name, pool.Name).Publish(a.Log)
 	}
 	return change, err
 }

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
@@ -24,7 +26,7 @@ func (a *API) RenameAppliance(_ context.Context, req control.RenameAppliance) (c
 	}
 	change := control.Renamed{Old: a.Name(), Name: req.Name, Unchanged: req.Name == a.Name()}
 	if slices.ContainsFunc(a.Peers.Others(), func(m certs.Member) bool { return m.Name == req.Name }) {
-		return change, control.Fail(control.CodeNameTaken, "name", req.Name)
+		return change, fail.NameTaken(req.Name)
 	}
 	change.Plan = req.Would("rename %s to %s", change.Old, req.Name)
 	err := a.svc.Change(req.DryRun, func(tx *state.Tx) error {
@@ -34,7 +36,7 @@ func (a *API) RenameAppliance(_ context.Context, req control.RenameAppliance) (c
 		return change, err
 	}
 	a.Rename(req.Name)
-	a.Log.Info("appliance renamed", "event", "appliance.renamed", "from", change.Old, "to", req.Name)
+	event.ApplianceRenamed(change.Old, req.Name).Publish(a.Log)
 	return change, a.Members.Describe()
 }
 
@@ -54,7 +56,7 @@ func (a *API) ChangeAddress(_ context.Context, req control.ChangeAddress) (contr
 		change.Appliance, change.Unchanged = peer.Name, at >= 0 && !req.Remove
 		switch {
 		case req.Remove && at < 0:
-			return control.Fail(control.CodeAddressNotFound, "appliance", peer.Name, "address", address, "added", peer.SetByHand)
+			return fail.AddressNotFound(peer.Name, address, peer.SetByHand)
 		case req.Remove:
 			peer.SetByHand = slices.Delete(peer.SetByHand, at, at+1)
 		case at < 0 && len(peer.SetByHand) >= peers.MostAddresses:
@@ -80,7 +82,7 @@ func (a *API) ChangeAddress(_ context.Context, req control.ChangeAddress) (contr
 func (a *API) SetLanes(_ context.Context, req control.SetLanes) (control.LineChange, error) {
 	policy, err := transfer.ParseKind(req.Lanes)
 	if err != nil {
-		return control.LineChange{}, control.Fail(control.CodeBadLanes, "lanes", req.Lanes)
+		return control.LineChange{}, fail.BadLanes(req.Lanes)
 	}
 	return a.changeLine(req.Appliance, req.Dry, func(p *state.Peer) string {
 		was := peers.LanesOf(*p)
@@ -173,7 +175,7 @@ func (a *API) Throughput(ctx context.Context, req control.ApplianceRequest) (con
 
 func CheckName(name string) error {
 	if err := certs.CheckName(name); err != nil {
-		return control.Fail(control.CodeBadName, "kind", "an appliance", "name", name, "why", err, "cures", "--name NAME")
+		return fail.BadName("an appliance", name, err, "--name NAME")
 	}
 	return nil
 }

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/discover"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/view"
 	membership "btrmesh/mesh/member"
@@ -49,7 +51,7 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 	if err != nil {
 		return control.Invite{}, err
 	}
-	a.Log.Info("invite opened", "event", "invite.opened", "invite", rec.Number, "expires", rec.Expires)
+	event.InviteOpened(rec.Number, rec.Expires).Publish(a.Log)
 	shown := a.shownInvite(rec)
 	shown.Code = inv.Code()
 	return shown, nil
@@ -132,7 +134,7 @@ func numberedInvite(tx *state.Tx, number uint64) (state.Invite, error) {
 	if i := slices.IndexFunc(all, func(rec state.Invite) bool { return rec.Number == number }); i >= 0 {
 		return all[i], nil
 	}
-	return state.Invite{}, cmp.Or(err, error(control.Fail(control.CodeInviteNotFound, "invite", number)))
+	return state.Invite{}, cmp.Or(err, error(fail.InviteNotFound(number)))
 }
 
 // RevokeInvite closes an open invite.
@@ -144,7 +146,7 @@ func (a *API) RevokeInvite(_ context.Context, req control.InviteRequest) (contro
 			return err
 		}
 		if inviteState(rec, a.Now()) != control.OpenInvite {
-			return control.Fail(control.CodeInviteNotFound, "invite", req.Number)
+			return fail.InviteNotFound(req.Number)
 		}
 		rec.TriesLeft = 0
 		shown = a.shownInvite(rec)
@@ -198,22 +200,22 @@ func (a *API) explainJoin(err error, address string) *control.Error {
 	}
 	wrong, other := errors.AsType[*certs.MismatchError](err)
 	if other && wrong.Shown == a.Me || a.Peers.ListensAt(address) {
-		return control.Fail(control.CodeInviteMismatch, "address", host, "here", a.Name())
+		return fail.InviterIsSelf(host, a.Name())
 	}
 	if other {
-		return control.Fail(control.CodeInviteMismatch, "address", host, "shown", wrong.Shown.Short(), "want", wrong.Want)
+		return fail.WrongInviter(host, wrong.Shown.Short(), wrong.Want)
 	}
 	if gone, ok := errors.AsType[*stream.UnreachableError](err); ok {
 		if slices.ContainsFunc(gone.Tried, func(a stream.Attempt) bool { return strings.Contains(a.Why, "not open") }) {
-			return control.Fail(control.CodeInviteRefused, "silent", host) // it is there, and without an open invite talks to no stranger
+			return fail.NoOpenInvite(host) // it is there, and without an open invite talks to no stranger
 		}
-		return control.Fail(control.CodePeerUnreachable, "address", host, "tried", runs.TriedOf(gone))
+		return fail.AddressUnreachable(host, runs.TriedOf(gone))
 	}
 	if no, ok := errors.AsType[*wire.Refusal](err); ok {
 		return a.explainRefusedJoin(no, host)
 	}
 	if half, ok := errors.AsType[*membership.UnconfirmedError](err); ok {
-		return control.Fail(control.CodeInviteRefused, "unconfirmed", half.Inviter, "why", half.Err)
+		return fail.JoinUnconfirmed(half.Inviter, half.Err)
 	}
 	failure := runs.Explainer{Here: a.Name(), There: host}.Explain(err)
 	if errors.Is(err, stream.ErrLost) { // a protocol 1 inviter hangs up without giving a reason
@@ -258,7 +260,7 @@ func (a *API) Discover(ctx context.Context, req control.DiscoverRequest) ([]cont
 	}
 	found, err := discover.Find(ctx, a.Me, time.Duration(req.TimeoutSeconds)*time.Second, a.Log)
 	if err != nil {
-		return nil, control.Fail(control.CodeDiscoverFailed, "why", err)
+		return nil, fail.DiscoverFailed(err)
 	}
 	own := a.Members.Snapshot().Mesh
 	list := []control.Discovered{}

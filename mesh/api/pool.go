@@ -9,9 +9,11 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
@@ -71,7 +73,7 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 func (a *API) findPool(ctx context.Context, given string) (pools.View, error) {
 	v, err := control.Find("pool", given, a.Engine.Pools.List(), func(v pools.View) string { return v.Name })
 	if no, ok := errors.AsType[*control.Error](err); ok && no.Code == control.CodePoolNotFound {
-		return pools.View{}, control.Fail(control.CodePoolNotFound, "target", a.Name(), "pool", given, "pools", a.Engine.Pools.Names(ctx))
+		return pools.View{}, fail.PoolNotFound(a.Name(), given, a.Engine.Pools.Names(ctx))
 	}
 	return v, err
 }
@@ -168,7 +170,7 @@ func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.Poo
 		done.Plan = plan
 		return done, nil
 	}
-	a.Log.Info("pool adopted", "event", "pool.adopted", "pool", v.Name, "uuid", disk.UUID)
+	event.PoolAdopted(v.Name, disk.UUID).Publish(a.Log)
 	a.Engine.Pools.Scan(ctx)
 	return done, nil
 }

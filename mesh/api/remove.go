@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -27,7 +29,7 @@ func (a *API) RemoveAppliance(_ context.Context, req control.RemoveAppliance) (c
 	for _, name := range req.Also {
 		i := slices.IndexFunc(stay, func(m certs.Member) bool { return m.Name == name || m.ID.String() == name })
 		if i < 0 {
-			return change, control.Fail(control.CodeNotAdmitted, "appliance", name, "by", p.Name, "admitted", NamesOf(now.AdmittedBy(p.ID)))
+			return change, fail.NotAdmitted(name, p.Name, NamesOf(now.AdmittedBy(p.ID)))
 		}
 		if stay[i].ID == a.Me {
 			return change, control.Usage("%s cannot remove itself along with another.", a.Name())
@@ -42,7 +44,7 @@ func (a *API) RemoveAppliance(_ context.Context, req control.RemoveAppliance) (c
 		return change, err
 	}
 	change.StoppedRuns = int64(len(seq.Filter(a.Runs.All(), func(r *runs.Run) bool { return slices.Contains(gone, r.Record().Peer) })))
-	a.Log.Warn("appliance removed", "event", "appliance.removed", "peer", p.Name, "id", p.ID.Short(), "lost", req.Lost, "also", change.Also)
+	event.ApplianceRemoved(p.Name, p.ID.Short(), req.Lost, change.Also).Publish(a.Log)
 	return change, a.Members.Remove(req.Lost, gone...)
 }
 
@@ -115,6 +117,6 @@ func (a *API) KeepAppliance(_ context.Context, req control.KeepAppliance) (contr
 	if change.Plan = req.Would("keep %s a member on this appliance", p.Name); req.DryRun {
 		return change, nil
 	}
-	a.Log.Warn("appliance kept", "event", "appliance.kept", "peer", p.Name, "id", p.ID.Short())
+	event.ApplianceKept(p.Name, p.ID.Short()).Publish(a.Log)
 	return change, a.Members.Keep(p.ID)
 }

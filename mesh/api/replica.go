@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/remote"
@@ -96,7 +97,7 @@ func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send
 	case req.Cancel:
 		o := a.svc.Operations.Latest(r.Address)
 		if !o.Running() {
-			return control.Fail(control.CodeNotRunning, "task", "the verification of "+r.Address)
+			return fail.NotRunning("the verification of " + r.Address)
 		}
 		o.Cancel()
 		return o.Follow(ctx, send)
@@ -146,7 +147,7 @@ func (a *API) ReverseReplica(ctx context.Context, req control.ReverseReplica) (c
 		return control.ReversedReplica{}, err
 	}
 	if r.Promoted == nil {
-		return control.ReversedReplica{}, control.Fail(control.CodeNotPromoted, "replica", r.Address)
+		return control.ReversedReplica{}, fail.NotPromoted(r.Address)
 	}
 	source, err := a.peerMeant(r.From) // by name, because a reinstalled source has a new ID
 	if err != nil {
@@ -165,7 +166,7 @@ func (a *API) DeleteReplica(ctx context.Context, req control.DeleteReplica) (con
 		return control.DeletedReplica{}, err
 	}
 	if !hasAddress(r, req.Replica) {
-		return control.DeletedReplica{}, control.Fail(control.CodeReplicaNotFound, "replica", req.Replica, "near", r.Address)
+		return control.DeletedReplica{}, fail.ReplicaNotFound(req.Replica, r.Address)
 	}
 	return a.svc.Recovery.Delete(ctx, r, req.Dry)
 }

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
@@ -54,7 +55,7 @@ func (a *API) findReplica(ctx context.Context, given string) (inventory.Replica,
 	for _, r := range matches {
 		choices = append(choices, r.Address)
 	}
-	return inventory.Replica{}, control.Fail(control.CodeAmbiguous, "name", given, "kind", "replica", "found", choices)
+	return inventory.Replica{}, fail.AmbiguousName(given, "replica", choices)
 }
 
 func hasAddress(r inventory.Replica, given string) bool {
@@ -141,9 +142,9 @@ func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.S
 	case len(found) == 1:
 		return found[0], share, nil
 	case len(found) > 1:
-		return nil, share, control.Fail(control.CodeAmbiguous, "share", given, "found", names)
+		return nil, share, fail.AmbiguousShare(given, names)
 	case plain != "":
-		return nil, share, control.Fail(control.CodeNotASubvolume, "path", plain)
+		return nil, share, fail.NotASubvolume(plain)
 	}
 	for _, v := range a.Engine.Pools.List() {
 		if v.Problem != "" {
@@ -153,5 +154,5 @@ func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.S
 	for _, s := range a.sharesWith(ctx, nil) {
 		names = append(names, s.Name)
 	}
-	return nil, share, control.Fail(control.CodeShareNotFound, "share", given, "appliance", a.Name(), "near", control.Nearest(given, names), "unread", unread)
+	return nil, share, fail.ShareNotFound(given, a.Name(), control.Nearest(given, names), unread)
 }

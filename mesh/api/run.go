@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/remote"
@@ -34,7 +35,7 @@ func (a *API) FollowRun(ctx context.Context, req control.FollowRun, send func(co
 		return err
 	}
 	if req.Run == 0 || req.Run > max(task.NextRun, 1) {
-		return control.Fail(control.CodeRunNotFound, "task", task.Name, "run", req.Run)
+		return fail.RunNotFound(task.Name, req.Run)
 	}
 	return operation.Poll(ctx, a.Runs.Turned, func() (bool, error) {
 		run, err := a.RunAt(task.Name, req.Run)

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/monitor"
@@ -126,7 +127,7 @@ func (a *API) HeldRemovals() []control.HeldRemoval { return a.svc.View.HeldRemov
 func (a *API) CheckState(context.Context, control.None) (control.StateCheck, error) {
 	done, err := a.Store.Check()
 	if err != nil {
-		return control.StateCheck{}, control.Fail(control.CodeStateDamaged, "appliance", a.Name(), "found", err)
+		return control.StateCheck{}, fail.StateDamaged(a.Name(), err)
 	}
 	return control.StateCheck{Entries: int64(done.Entries), Bytes: done.Bytes}, nil
 }

@@ -72,6 +72,7 @@ const (
 	CodeOtherMesh       = "other_mesh"
 	CodeNameTaken       = "name_taken"
 	CodePeerUnreachable = "peer_unreachable"
+	CodeConnectionLost  = "connection_lost"
 	CodePeerRemoved     = "peer_removed"
 	CodeClonedIdentity  = "cloned_identity"
 	CodeRemovalHeld     = "removal_held" // reserved; held removals are reported in Status.Held

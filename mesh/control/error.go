@@ -40,6 +40,8 @@ func Fail(code string, args ...any) *Error {
 
 func argument(v any) string {
 	switch v := v.(type) {
+	case nil:
+		return ""
 	case []string:
 		return strings.Join(v, "\n")
 	case time.Time:

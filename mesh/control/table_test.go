@@ -95,7 +95,7 @@ func TestEveryErrorIsGivenWhatItNeeds(t *testing.T) {
 		codes[c[1]] = c[2]
 	}
 	calls := 0
-	for _, dir := range []string{"../../mesh", "../../cmd"} {
+	for _, dir := range []string{"../../mesh", "../../cmd", "../../internal"} {
 		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") {
 				return err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
@@ -44,7 +45,7 @@ func (r *Registry) Join(ctx context.Context, net *stream.Endpoint, inv certs.Inv
 	if err := confirm(ctx, consent[:]); err != nil {
 		return answer, &UnconfirmedError{Inviter: answer.Name, Err: err}
 	}
-	r.cfg.Log.Info("paired", "event", "appliance.paired", "peer", answer.Name, "id", answer.Peer.Short(), "address", addr)
+	event.MeshJoined(answer.Name, answer.Peer.Short(), addr).Publish(r.cfg.Log)
 	return answer, r.Describe()
 }
 

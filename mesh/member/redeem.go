@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -26,10 +27,10 @@ func (r *Registry) Redeem(_ context.Context, q wire.JoinRequest) (answer wire.Jo
 		log.Error("invite not redeemed", "err", err)
 		return answer, &wire.Refusal{Code: wire.Internal, Text: "state not writable"}
 	case no != nil:
-		log.Warn("invite refused", "event", "invite.refused", "code", no.Code)
+		event.InviteRefused(no.Code).Publish(log)
 		return answer, no
 	}
-	log.Info("appliance paired", "event", "appliance.paired", "name", q.Name)
+	event.ApplianceAdmitted(q.Name).Publish(log)
 	return answer, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/discover"
 )
@@ -127,7 +128,7 @@ func FullAddress(given string) (string, error) {
 	_, noIP := netip.ParseAddr(host)
 	noName := host == "" || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || strings.ContainsRune(":/[]%@", r) })
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || noIP != nil && noName || len(given) > 255 {
-		return "", control.Fail(control.CodeBadAddress, "address", given)
+		return "", fail.BadAddress(given)
 	}
 	return net.JoinHostPort(host, port), nil
 }

@@ -17,12 +17,15 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/gossip"
-	membership "btrmesh/mesh/member" // the tests here have a type called member
+	"btrmesh/mesh/internal/event"
+	membership "btrmesh/mesh/member"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/transfer"
 	"btrmesh/stream/wire"
 )
+
+// the tests here have a type called member
 
 const (
 	// lookInterval is how often it is looked who is there.
@@ -253,11 +256,11 @@ func (s *Set) Near() func(certs.ID) bool {
 func (s *Set) reportPeer(m certs.Member, before, now View) {
 	switch {
 	case now.Online && !before.Online:
-		s.Log.Info("appliance online", "event", "appliance.online", "peer", m.Name, "address", now.Address)
+		event.ApplianceOnline(m.Name, now.Address).Publish(s.Log)
 		s.rememberPeer(m, now)
 		s.Came() // tasks that failed against it come back to it
 	case !now.Online && before.Online:
-		s.Log.Warn("appliance offline", "event", "appliance.offline", "peer", m.Name)
+		event.ApplianceOffline(m.Name).Publish(s.Log)
 		s.rememberPeer(m, before)
 	case now.Online && now.Address != before.Address && now.Address != "":
 		s.Log.Info("appliance at another address", "peer", m.Name, "address", now.Address)

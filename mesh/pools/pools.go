@@ -21,6 +21,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 )
 
 // Place names a pool by the place where it is mounted.
@@ -116,9 +117,9 @@ func (p *Set) tell(before, now []View) {
 		}
 		changed = true
 		if v.State == control.PoolOpen {
-			p.Log.Info("pool is there", "event", "pool.mounted", "pool", v.Name, "path", v.Path)
+			event.PoolMounted(v.Name, v.Path).Publish(p.Log)
 		} else {
-			p.Log.Warn("pool not usable", "event", "pool.gone", "pool", v.Name, "path", v.Path, "state", string(v.State), "err", v.Problem, "hints", v.Hints)
+			event.PoolGone(v.Name, v.Path, string(v.State), v.Problem, v.Hints).Publish(p.Log)
 		}
 	}
 	if changed {

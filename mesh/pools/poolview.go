@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
@@ -49,7 +50,7 @@ func (e *Error) Error() string { return e.Problem }
 func (e *Error) As(target any) bool {
 	told, ok := target.(**control.Error)
 	if ok {
-		*told = control.Fail(control.CodePoolAbsent, "why", e.Problem, "cures", e.Hints)
+		*told = fail.PoolAbsent(e.Problem, e.Hints)
 	}
 	return ok
 }

@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
 	"btrmesh/mesh/pools"
@@ -33,7 +34,7 @@ var (
 )
 
 // CodeConnectionLost is the code of a run whose connection was lost.
-const CodeConnectionLost = "connection_lost"
+const CodeConnectionLost = control.CodeConnectionLost
 
 // PausedError ends a run because the window of its task ended.
 type PausedError struct{ Until string } // "until 22:00"
@@ -138,17 +139,17 @@ func (e Explainer) Explain(err error) *control.Error {
 	case errors.As(err, &refused):
 		return e.Refusal(refused, e.There)
 	case errors.As(err, &silent):
-		return control.Fail(control.CodePeerUnreachable, "appliance", e.There, "tried", TriedOf(silent))
+		return fail.PeerUnreachable(e.There, TriedOf(silent))
 	case errors.As(err, &other):
-		return control.Fail(control.CodePeerUnreachable, "replaced", e.There, "other", other.Shown.Short())
+		return fail.PeerReplaced(e.There, other.Shown.Short())
 	case errors.As(err, &version):
 		return e.protocolMismatch(version)
 	case errors.As(err, &outside):
 		return e.say(control.CodePeerRemoved, "from", e.There, "why", outside.Why)
 	case errors.As(err, &noTCP):
-		return control.Fail(control.CodePeerUnreachable, "appliance", e.There, "tcp", noTCP.Addr, "why", noTCP.Why)
+		return fail.TCPBlocked(e.There, noTCP.Addr, noTCP.Why)
 	case errors.As(err, new(*stream.NoUDPError)):
-		return control.Fail(control.CodePeerUnreachable, "appliance", e.There, "only", "TCP")
+		return fail.UDPBlocked(e.There, "TCP")
 	case errors.As(err, &none):
 		return e.say(control.CodeNoCommonSnapshot, "need", control.IEC.Size(none.Estimate))
 	case errors.As(err, &full):
@@ -158,15 +159,15 @@ func (e Explainer) Explain(err error) *control.Error {
 		if known, ok := errors.AsType[*btrfs.Error](err); ok {
 			at = known.Path
 		}
-		return control.Fail(control.CodeNotASubvolume, "path", at)
+		return fail.NotASubvolume(at)
 	case errors.Is(err, ErrNamesake):
-		return control.Fail(control.CodeShareNotFound, "namesake", e.Task.Share)
+		return fail.ShareShadowed(e.Task.Share)
 	case errors.As(err, new(*ShareGoneError)) && errors.Is(err, fs.ErrNotExist):
 		restorable := ""
 		if e.Task.LastCommitted != "" && e.Task.ReceivedFrom.IsZero() {
 			restorable = e.Task.Name
 		}
-		return control.Fail(control.CodeShareNotFound, "share", e.Task.Share, "appliance", e.Here, "restorable", restorable)
+		return fail.ShareLost(e.Task.Share, e.Here, restorable)
 	case errors.Is(err, syscall.ENOSPC):
 		return e.say(control.CodeNoSpace, "full", e.Task.PoolName)
 	case errors.Is(err, syscall.EDQUOT):
@@ -174,19 +175,19 @@ func (e Explainer) Explain(err error) *control.Error {
 	case errors.As(err, &busy):
 		return e.say(control.CodeShareInUse, "by", strings.Join(busy.By, ", "))
 	case errors.As(err, &hooked):
-		return control.Fail(control.CodeHookFailed, "hook", hooked.Hook, "why", hooked.Err, "said", hooked.Said, "cures", hooked.Cure)
+		return fail.HookFailed(hooked.Hook, hooked.Err, hooked.Said, hooked.Cure)
 	case errors.Is(err, syscall.ETXTBSY):
 		return e.say(control.CodeSwapFile)
 	case errors.Is(err, syscall.ENAMETOOLONG):
 		return e.say(control.CodePathTooLong, "why", err)
 	case lostBy(err) != nil:
-		return control.Fail(CodeConnectionLost, "from", e.There, "why", lostBy(err))
+		return fail.ConnectionLost(e.There, lostBy(err))
 	case errors.Is(err, errStopping):
 		return control.Errorf(control.CodeInterrupted, "%v.", err)
 	case errors.Is(err, sendstream.ErrInvalid): // the kernel began it anew in the middle
 		return control.Errorf(control.CodeInterrupted, "the send was interrupted, as when this machine sleeps; the next run goes on.")
 	case errors.Is(err, ErrRemoved), errors.Is(err, certs.ErrNotMember):
-		return control.Fail(control.CodePeerRemoved, "appliance", e.There)
+		return fail.PeerRemoved(e.There)
 	case errors.As(err, new(*PausedError)), errors.Is(err, transfer.ErrBehind):
 		return control.Errorf(control.CodeRunPaused, "%v.", err)
 	case errors.Is(err, ErrCancelled):
@@ -198,14 +199,13 @@ func (e Explainer) Explain(err error) *control.Error {
 // protocolMismatch names the appliance that needs an upgrade.
 func (e Explainer) protocolMismatch(err *wire.ProtocolError) *control.Error {
 	if err.Theirs == (wire.Range{}) {
-		return control.Fail(control.CodeProtocolMismatch, "appliance", e.There, "ours", err.Ours.Max)
+		return fail.UnknownProtocol(e.There, err.Ours.Max)
 	}
 	outdated, needed := e.There, err.Ours.Min
 	if err.Theirs.Min > err.Ours.Max {
 		outdated, needed = e.Here, err.Ours.Max
 	}
-	return control.Fail(control.CodeProtocolMismatch,
-		"appliance", e.There, "theirs", err.Theirs.Max, "ours", needed, "outdated", outdated)
+	return fail.ProtocolMismatch(e.There, err.Theirs.Max, needed, outdated)
 }
 
 // Refusal says why the target refused; from is its name where the source reads it, and
@@ -235,7 +235,7 @@ func TriedOf(gone *stream.UnreachableError) string {
 }
 
 func StateFull(full *state.FullError) *control.Error {
-	return control.Fail(control.CodeStateFull, "dir", full.Dir, "free", control.Size(full.FreeBytes))
+	return fail.StateFull(full.Dir, control.Size(full.FreeBytes))
 }
 
 // lostBy says how the connection was lost; nil: err is another one.

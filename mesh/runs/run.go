@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -119,13 +120,13 @@ func (r *Run) report(from state.RunState, rec state.Run) {
 	log := r.log.With("task", rec.Task, "run", rec.Number)
 	switch {
 	case rec.State == state.Failed:
-		log.Warn("run failed", "event", "run.failed", "from", from, "code", rec.Code, "err", ReasonOf(rec), "took", rec.Ended.Sub(rec.Started))
+		event.RunFailed(from, rec.Code, ReasonOf(rec), rec.Ended.Sub(rec.Started)).Publish(log)
 	case rec.State == state.Done && rec.Kind != state.Unchanged:
-		log.Info("run done", "event", "run.succeeded", "kind", rec.Kind, "snapshot", rec.Snapshot, "bytes", rec.StreamBytes, "took", rec.Ended.Sub(rec.Started))
+		event.RunSucceeded(rec.Kind, rec.Snapshot, rec.StreamBytes, rec.Ended.Sub(rec.Started)).Publish(log)
 	case rec.State == state.Sending:
-		log.Info("run begins", "event", "run.started", "kind", rec.Kind, "snapshot", rec.Snapshot)
+		event.RunStarted(rec.Kind, rec.Snapshot).Publish(log)
 	case rec.State == state.Cancelled, rec.State == state.Paused:
-		log.Info("run ended early", "event", "run."+rec.State.String(), "why", ReasonOf(rec))
+		event.RunStopped(rec.State, ReasonOf(rec)).Publish(log)
 	default:
 		log.Debug("run", "from", from, "to", rec.State)
 	}

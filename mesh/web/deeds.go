@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -100,7 +101,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view) {
 // typed tells whether the name that a deed cannot undo for was typed.
 func typed(r *http.Request, name string) error {
 	if name == "" || strings.TrimSpace(r.PostFormValue("typed")) != name {
-		return control.Fail(control.CodeNotConfirmed, "want", name)
+		return fail.NotConfirmed(name)
 	}
 	return nil
 }

@@ -9,7 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 )
 
 //go:embed files
@@ -61,7 +63,7 @@ func (s *Server) routes() http.Handler {
 	closed.HandleFunc("GET /events", s.events)
 	closed.HandleFunc("POST /logout", s.logout)
 	closed.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		s.fail(w, r, control.Fail(control.CodeNoSuchRequest, "request", r.Method+" "+control.Plain(r.URL.Path)))
+		s.fail(w, r, fail.NoSuchRequest(r.Method+" "+control.Plain(r.URL.Path)))
 	})
 	return http.NewCrossOriginProtection().Handler(open)
 }
@@ -119,14 +121,14 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 		how = "password"
 		if err != nil {
 			how, fault = "", control.AsError(err)
-			s.Log.Warn("login refused", "event", "login.refused", "from", r.RemoteAddr)
+			event.LoginRefused(r.RemoteAddr).Publish(s.Log)
 		}
 	}
 	if how == "" {
 		s.write(w, r, "login", http.StatusOK, page{Fault: fault})
 		return
 	}
-	s.Log.Info("logged in", "event", "login", "by", how, "from", r.RemoteAddr)
+	event.Login(how, r.RemoteAddr).Publish(s.Log)
 	http.SetCookie(w, &http.Cookie{
 		Name: s.cookie(), Value: s.sessions.begin(how + " from " + r.RemoteAddr), Path: "/", HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode,
 	})

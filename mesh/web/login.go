@@ -13,6 +13,7 @@ import (
 	"golang.org/x/crypto/argon2"
 	"golang.org/x/sync/singleflight"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
@@ -57,7 +58,7 @@ func (s *Server) Link(context.Context, control.None) (control.WebLink, error) {
 		return control.WebLink{}, err
 	}
 	if at.URL == "" {
-		return control.WebLink{}, control.Fail(control.CodeWebOff, "why", "it is switched off")
+		return control.WebLink{}, fail.WebOff("it is switched off")
 	}
 	s.sessions.mu.Lock()
 	defer s.sessions.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 )
 
@@ -185,7 +186,7 @@ func (s *Server) replica(r *http.Request) (any, error) {
 	}
 	i := slices.IndexFunc(all, func(one control.Replica) bool { return one.Name == name })
 	if i < 0 {
-		return nil, control.Fail(control.CodeReplicaNotFound, "replica", name)
+		return nil, fail.ReplicaNotFound(name, "")
 	}
 	shown := shownReplica{Replica: all[i], All: snapshots}
 	shown.Operations = slices.DeleteFunc(s.API.Operations(), func(o control.Operation) bool { return o.Subject != name })

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/net/netutil"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
@@ -155,13 +156,13 @@ func (s *Server) SetListen(ctx context.Context, req control.SetWebListen) (contr
 		return control.WebAccess{}, err
 	}
 	if _, _, err := net.SplitHostPort(req.Listen); req.Listen != off && err != nil {
-		return control.WebAccess{}, control.Fail(control.CodeBadAddress, "address", req.Listen)
+		return control.WebAccess{}, fail.BadAddress(req.Listen)
 	}
 	if req.Listen != off && !isLocal(req.Listen) && set.Password.Hash == nil {
-		return control.WebAccess{}, control.Fail(control.CodeWebPassword, "address", req.Listen)
+		return control.WebAccess{}, fail.WebPasswordNeeded(req.Listen)
 	}
 	if err := s.move(ctx, req.Listen); err != nil {
-		return control.WebAccess{}, control.Fail(control.CodeWebOff, "why", errors.Join(err, s.move(ctx, set.Listen)))
+		return control.WebAccess{}, fail.WebOff(errors.Join(err, s.move(ctx, set.Listen)).Error())
 	}
 	s.Log.Info("the page is served elsewhere", "listen", req.Listen)
 	return s.access()
@@ -188,7 +189,7 @@ func (s *Server) access() (control.WebAccess, error) {
 	s.mu.Unlock()
 	switch {
 	case problem != nil:
-		return control.WebAccess{}, control.Fail(control.CodeWebOff, "why", problem)
+		return control.WebAccess{}, fail.WebOff(problem.Error())
 	case at == "":
 		return control.WebAccess{Listen: off}, nil
 	case isLocal(at):

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/seq"
 )
 
@@ -59,10 +60,10 @@ func (svc *Service) publish(found []control.Condition, tasks []control.Task) {
 	svc.watched.update(found, svc.Now())
 	begun, over := svc.told.update(worthAnEvent(found, tasks), svc.Now())
 	for _, c := range begun {
-		svc.Log.Warn("not as it should be", "event", c.Code, "subject", c.Subject, "what", strings.TrimSuffix(c.Text, "."))
+		event.ConditionBegan(c.Code, c.Subject, strings.TrimSuffix(c.Text, ".")).Publish(svc.Log)
 	}
 	for _, c := range over {
-		svc.Log.Info("it is well again", "event", ends[c.Code], "subject", c.Subject)
+		event.ConditionEnded(ends[c.Code], c.Subject).Publish(svc.Log)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/runs"
 )
@@ -70,7 +71,7 @@ func (s *Set) Start(ctx context.Context, job Job, work Work) (*Operation, error)
 	if other := s.latest[job.Subject]; other.Running() {
 		s.mu.Unlock()
 		if other.job != job {
-			return nil, control.Fail(control.CodeOperationRunning, "running", other.job.Description, "cures", other.job.CancelHint)
+			return nil, fail.OperationRunning(other.job.Description, other.job.CancelHint)
 		}
 		return other, nil
 	}

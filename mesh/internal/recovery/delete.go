@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/peers"
@@ -64,7 +66,7 @@ func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry control
 	if err := pool.DeleteAll(ctx, r.Replica); err != nil {
 		return done, err
 	}
-	svc.Log.Info("replica deleted", "event", "replica.deleted", "replica", r.Name, "pool", r.Pool.Name, "snapshots", done.Snapshots)
+	event.ReplicaDeleted(r.Name, r.Pool.Name, done.Snapshots).Publish(svc.Log)
 	return done, svc.Store.Update(func(tx *state.Tx) error { return tx.DeleteReplica(r.ID.Source, r.ID.Pool, r.Share) })
 }
 
@@ -78,7 +80,7 @@ func (svc *Service) neededBy(r inventory.Replica, inv *inventory.Inventory, aske
 	}
 	for _, t := range own {
 		if t.Enabled && t.ReceivedFrom == r.ID.Source && t.Received() == r.Share && t.Pool == r.ID.Pool {
-			return control.Fail(control.CodeReplicaNeeded, "replica", r.Address, "onward", svc.Peers.NameOf(t.Target), "task", t.Name)
+			return fail.ReplicaRelayed(r.Address, svc.Peers.NameOf(t.Target), t.Name)
 		}
 	}
 	source, isMember := inv.Member(r.ID.Source)
@@ -88,12 +90,11 @@ func (svc *Service) neededBy(r inventory.Replica, inv *inventory.Inventory, aske
 	replicated := func(t state.Task) bool { return t.ShareUUID == r.Promoted.UUID && t.LastCommitted != "" }
 	switch {
 	case isMember && source.At.Before(asked):
-		return control.Fail(control.CodeReplicaNeeded, "replica", r.Address, "silent", r.From)
+		return fail.SourceUnreachable(r.Address, r.From)
 	case receiving || writer.Phase.Runs():
-		return control.Fail(control.CodeReplicaNeeded, "replica", r.Address, "source", r.From, "task", name)
+		return fail.ReplicaInUse(r.Address, r.From, name)
 	case isMember && r.Promoted != nil && !slices.ContainsFunc(own, replicated):
-		return control.Fail(control.CodeReplicaNeeded, "replica", r.Address, "promoted", r.Promoted.Share, "home", r.From,
-			"every", cmp.Or(r.Record.EverySeconds, 300))
+		return fail.ReplicaIsParent(r.Address, r.Promoted.Share, r.From, cmp.Or(r.Record.EverySeconds, 300))
 	}
 	return nil
 }

@@ -11,8 +11,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/view"
@@ -28,7 +30,7 @@ func (svc *Service) Restore(ctx context.Context, r inventory.Replica, snap recei
 		done.Plan.Facts = warningFacts(done.Warning)
 		done.Plan.Actions = []control.Action{{Do: control.ActionCreate, Kind: "share", Subject: done.Share + " in pool " + done.Pool, Note: "writable"}}
 	}
-	return done, svc.becomeShare(ctx, r, done, req.DryRun, "replica.restored", func(pool *pools.Pool) error { return pool.Restore(ctx, snap, done.Share) })
+	return done, svc.becomeShare(ctx, r, done, req.DryRun, event.ReplicaRestored, func(pool *pools.Pool) error { return pool.Restore(ctx, snap, done.Share) })
 }
 
 // Promote makes the newest snapshot of a replica the live share here.
@@ -48,7 +50,7 @@ func (svc *Service) Promote(ctx context.Context, r inventory.Replica, req contro
 			{Do: control.ActionRefuse, Kind: "refused", Subject: "runs of " + done.Task + " on " + done.Source, Note: "from then on"},
 		}
 	}
-	err := svc.becomeShare(ctx, r, done, req.DryRun, "replica.promoted", func(pool *pools.Pool) error {
+	err := svc.becomeShare(ctx, r, done, req.DryRun, event.ReplicaPromoted, func(pool *pools.Pool) error {
 		mark, err := pool.Promote(ctx, r.Replica, snap, done.Share)
 		if errors.Is(err, receive.ErrPromoted) {
 			return svc.alreadyPromoted(r, mark)
@@ -59,7 +61,7 @@ func (svc *Service) Promote(ctx context.Context, r inventory.Replica, req contro
 }
 
 func (svc *Service) alreadyPromoted(r inventory.Replica, mark receive.Promotion) error {
-	return control.Fail(control.CodeReplicaPromoted, "replica", r.Address, "since", mark.At, "share", mark.Share, "every", cmp.Or(r.Record.EverySeconds, 300))
+	return fail.AlreadyPromoted(r.Address, mark.At, mark.Share, cmp.Or(r.Record.EverySeconds, 300))
 }
 
 func (svc *Service) restored(r inventory.Replica, snap receive.Received, as string) control.RestoredShare {
@@ -73,8 +75,10 @@ func (svc *Service) restored(r inventory.Replica, snap receive.Received, as stri
 	return done
 }
 
-// becomeShare makes a share of a replica unless this is a dry run. event is told of then.
-func (svc *Service) becomeShare(ctx context.Context, r inventory.Replica, done control.RestoredShare, dry bool, event string, do func(*pools.Pool) error) error {
+// becomeShare makes a share of a replica unless this is a dry run.
+func (svc *Service) becomeShare(ctx context.Context, r inventory.Replica, done control.RestoredShare, dry bool,
+	announce func(replica, share, pool, snapshot string) event.Event, do func(*pools.Pool) error,
+) error {
 	pool, leave, err := svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
 	if err != nil {
 		return err
@@ -87,7 +91,7 @@ func (svc *Service) becomeShare(ctx context.Context, r inventory.Replica, done c
 		return do(pool)
 	})
 	if err == nil && !dry {
-		svc.Log.Info("share made of a replica", "event", event, "replica", r.Address, "share", done.Share, "pool", pool.Name, "snapshot", done.Snapshot)
+		announce(r.Address, done.Share, pool.Name, done.Snapshot).Publish(svc.Log)
 	}
 	return err
 }
@@ -103,7 +107,7 @@ func makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error
 	}
 	switch {
 	case errors.Is(err, fs.ErrExist):
-		return control.Fail(control.CodeShareExists, "pool", pool.Name, "share", as, "path", pool.Path+"/"+as)
+		return fail.ShareExists(pool.Name, as, pool.Path+"/"+as)
 	case errors.Is(err, fs.ErrInvalid):
 		return control.Usage("%q cannot be a share.", as)
 	case errors.Is(err, fs.ErrNotExist):
@@ -125,7 +129,7 @@ func (svc *Service) promotedShare(ctx context.Context, r inventory.Replica) (tas
 			return tasks.Ends{Pool: pool, Share: share, Origin: share.UUID}, nil
 		}
 	}
-	return tasks.Ends{}, errors.Join(err, control.Fail(control.CodeShareNotFound, "share", r.Promoted.Share, "appliance", svc.Name()))
+	return tasks.Ends{}, errors.Join(err, fail.ShareGone(r.Promoted.Share, svc.Name()))
 }
 
 // defects describes what is known to be wrong with a share made from snap.
@@ -185,7 +189,7 @@ func (svc *Service) Reverse(
 		return control.ReversedReplica{}, err
 	}
 	if !req.DryRun {
-		svc.Log.Info("replication reversed", "event", "replica.reversed", "replica", r.Address, "task", change.Task.Name)
+		event.ReplicaReversed(r.Address, change.Task.Name).Publish(svc.Log)
 	}
 	return control.ReversedReplica{
 		Task: change.Task, Base: first.Base, Plan: change.Plan, EstimateBytes: view.UnlessZero(uint64(first.Bytes)),

@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/plan"
@@ -55,7 +56,7 @@ func (svc *Service) Return(ctx context.Context, source certs.ID, q wire.Query) (
 	}); err != nil {
 		return wire.Answer{}, err
 	}
-	svc.Log.Info("a snapshot is asked back", "event", "task.added", "task", t.Name, "snapshot", t.Returns)
+	event.RestoreRequested(t.Name, t.Returns).Publish(svc.Log)
 	svc.WakeUp()
 	body, err := wire.BodyOf(wire.Returned{Snapshot: t.Returns, Share: t.Replica(), Task: t.Name})
 	return wire.Answer{Body: body}, err

@@ -13,8 +13,10 @@ import (
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/seq"
@@ -84,8 +86,7 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req control.R
 		if intact {
 			return svc.restoreFrom(ctx, pool, t, receive.Received{ID: snap.ID, UUID: snap.UUID, Dir: snap.Name}, req.As)
 		}
-		svc.Log.Warn("the local snapshot is damaged or modified; restoring from the target",
-			"event", "snapshot.damaged", "task", t.Name, "snapshot", snap.Name)
+		event.SnapshotDamaged(t.Name, snap.Name).Publish(svc.Log)
 		needsBase = true
 	}
 	return svc.fetchBack(ctx, pool, t, req, needsBase, o)
@@ -138,7 +139,7 @@ func (svc *Service) fetchBack(ctx context.Context, pool *pools.Pool, t state.Tas
 	explain := svc.Explainer(t.Target, t)
 	back := inventory.ReplicaID{Source: t.Target, Holder: svc.Me, Pool: pool.UUID, Key: inventory.ReplicaKey(t.Replica() + "@" + svc.Name())}
 	if !svc.Expected.Add(back) {
-		return control.Fail(control.CodeOperationRunning, "running", "another restore of "+t.Share)
+		return fail.OperationRunning("another restore of "+t.Share, "")
 	}
 	defer svc.Expected.Remove(back)
 	wanted, err := wire.BodyOf(wire.Return{Share: t.Replica(), Snapshot: req.Snapshot, Pool: pool.Name, From: t.TargetPool})
@@ -152,7 +153,7 @@ func (svc *Service) fetchBack(ctx context.Context, pool *pools.Pool, t state.Tas
 	answer, err := ask(ctx, t.Target, wire.Query{Kind: wire.QueryReturn, Body: wanted})
 	if no, ok := errors.AsType[*wire.Refusal](err); ok && no.Code == wire.SnapshotUnknown {
 		known := seq.Filter(strings.Fields(no.Args["known"]), func(name string) bool { return strings.Trim(name, "0123456789TZ.") == "" })
-		return control.Fail(control.CodeSnapshotNotFound, "task", t.Name, "snapshot", req.Snapshot, "known", known)
+		return fail.SnapshotNotFound(t.Name, req.Snapshot, known)
 	}
 	if err != nil {
 		return explain.Explain(err)

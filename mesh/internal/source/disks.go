@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -32,7 +33,7 @@ func (svc *Service) NoticeDisks(peer certs.ID, pools []wire.PoolInfo) {
 			})
 		}))
 		if !t.TargetDisk.IsZero() {
-			svc.Log.Warn("the target's pool is another disk now", "event", "pool.replaced", "task", t.Name, "pool", t.TargetPool, "was", t.TargetDisk, "is", pools[i].UUID)
+			event.PoolReplaced(t.Name, t.TargetPool, t.TargetDisk, pools[i].UUID).Publish(svc.Log)
 			svc.Fresh.Note(runs.FreshKey{Task: t.Name}, time.Time{})
 			svc.WakeUp()
 		}

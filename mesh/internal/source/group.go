@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/hook"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/pools"
 	"btrmesh/stream/transfer"
 )
@@ -81,7 +82,7 @@ func (s *sending) take(ctx context.Context) (btrfs.Snapshot, error) {
 	hooks, facts := s.svc.Hooks, map[string]string{"share": s.task.Share, "pool": s.task.PoolName, "path": s.share.Path, "task": s.task.Name}
 	defer func() {
 		if err := hooks.Run(context.WithoutCancel(ctx), hook.AfterSnapshot, facts); err != nil {
-			s.svc.Log.Error("what a snapshot needed may not be undone", "event", "hook.failed", "task", s.task.Name, "err", err)
+			event.HookFailed(s.task.Name, err).Publish(s.svc.Log)
 		}
 	}()
 	if err := hooks.Run(ctx, hook.BeforeSnapshot, facts); err != nil {

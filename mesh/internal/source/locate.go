@@ -8,8 +8,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -31,13 +32,11 @@ func (s *sending) locate(ctx context.Context) error {
 	hasHistory := s.task.LastCommitted != ""
 	switch {
 	case found.Relation == binding.Unrelated && hasHistory && !s.task.FullRequested:
-		return control.Fail(control.CodeNoCommonSnapshot, "replaced", s.task.Share, "task", s.task.Name, "path", s.share.Path)
+		return fail.ShareReplaced(s.task.Share, s.task.Name, s.share.Path)
 	case s.share.UUID != s.task.ShareUUID:
-		s.svc.Log.Info("the share is a different subvolume now", "event", "task.rebound",
-			"task", s.task.Name, "was", s.task.ShareUUID, "is", s.share.UUID)
+		event.TaskRebound(s.task.Name, s.task.ShareUUID, s.share.UUID).Publish(s.svc.Log)
 	case s.share.Name != s.task.Share:
-		s.svc.Log.Info("the share was renamed, its task follows", "event", "task.edited",
-			"task", s.task.Name, "was", s.task.Share, "is", s.share.Name)
+		event.ShareRenamed(s.task.Name, s.task.Share, s.share.Name).Publish(s.svc.Log)
 	default:
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
@@ -69,5 +70,5 @@ func (s *sending) drop(ctx context.Context, snap btrfs.Snapshot) {
 		return
 	}
 	s.here = slices.DeleteFunc(s.here, func(other btrfs.Snapshot) bool { return other.UUID == snap.UUID })
-	s.svc.Log.Info("snapshot released", "event", "snapshot.pruned", "task", s.task.Name, "snapshot", snap.Name)
+	event.SnapshotReleased(s.task.Name, snap.Name).Publish(s.svc.Log)
 }

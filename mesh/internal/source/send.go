@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -102,8 +103,7 @@ func (s *sending) execute(ctx context.Context) error {
 // stream. An upgrade or a deduplication can cause that. The target deletes the checkpoint when
 // the new stream begins.
 func (s *sending) restart(ctx context.Context) error {
-	s.svc.Log.Warn("checkpoint discarded because the send stream has changed; sending from the beginning",
-		"event", "run.restarted", "task", s.task.Name, "run", s.run.Stored().Number, "snapshot", s.snap.Name)
+	event.RunRestarted(s.task.Name, s.run.Stored().Number, s.snap.Name).Publish(s.svc.Log)
 	s.ignoreCheckpoints = true
 	s.run.Progress(nil)
 	s.run.Quiet.Store(false) // the first attempt may have left a record to close

@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/plan"
@@ -190,7 +191,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	isOver := s.isReturned(err)
 	if no, ok := errors.AsType[*wire.Refusal](err); ok && no.Code == wire.ReplicaPromoted && no.Args[protocol.ArgReverseTask] != "" {
 		isOver = true
-		s.svc.Log.Info("the share comes from the target now, its task here is over", "event", "task.disabled", "task", s.task.Name)
+		event.TaskRetired(s.task.Name).Publish(s.svc.Log)
 	}
 	end := func(tx *state.Tx, rec *state.Run) error {
 		rec.Code, rec.Args = told.Code, told.Args

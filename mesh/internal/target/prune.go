@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
@@ -74,7 +75,7 @@ func (r *receiving) prune(ctx context.Context) error {
 			errs = append(errs, fmt.Errorf("delete %s: %w", snap.Dir, err))
 			continue
 		}
-		r.svc.Log.Info("snapshot pruned", "event", "snapshot.pruned", "task", r.offer.Task, "share", r.offer.Share, "snapshot", snap.Dir)
+		event.SnapshotPruned(r.offer.Task, r.offer.Share, snap.Dir).Publish(r.svc.Log)
 	}
 	return errors.Join(errs...)
 }

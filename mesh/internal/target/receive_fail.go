@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -46,7 +47,7 @@ func (r *receiving) fail(ctx context.Context, err error) (full bool) {
 		})
 	case no.Code == wire.Cancelled: // it was a question only
 	default:
-		log.Info("nothing is received", "event", "run.refused", "code", no.Code, "text", no.Text)
+		event.RunRefused(no.Code, no.Text).Publish(log)
 	}
 	if unrecorded != nil {
 		log.Error("run not recorded", "err", unrecorded)

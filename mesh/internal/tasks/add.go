@@ -10,8 +10,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
@@ -66,7 +68,7 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 			return err
 		}
 		if only := nt.remote.Grant.Shares; len(only) > 0 && !slices.Contains(only, nt.Task.Replica()) {
-			return control.Fail(control.CodeNotGranted, "target", nt.target.Name, "source", svc.Name(), "pool", nt.Task.TargetPool, "unlisted", nt.Task.Replica())
+			return fail.ShareNotGranted(nt.target.Name, svc.Name(), nt.Task.TargetPool, nt.Task.Replica())
 		}
 		return tx.PutTask(nt.Task)
 	}
@@ -94,8 +96,7 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 	if err := svc.Change(false, put); err != nil {
 		return change, first, err
 	}
-	svc.Log.Info("task added", "event", "task.added", "task", nt.Task.Name, "share", nt.share.Name, "target", nt.target.Name,
-		"pool", nt.Task.TargetPool, "every", nt.Task.EverySeconds)
+	event.TaskAdded(nt.Task.Name, nt.share.Name, nt.target.Name, nt.Task.TargetPool, nt.Task.EverySeconds).Publish(svc.Log)
 	change.Task = new(svc.View.Task(nt.Task))
 	if change.Warnings, err = nt.pool.Warnings(ctx, nt.share); err != nil {
 		svc.Log.Warn("share not looked through", "share", nt.share.Name, "err", err)
@@ -130,7 +131,7 @@ func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of End
 // aimTask finds the target and asks it whether the task could run there.
 func (svc *Service) aimTask(ctx context.Context, nt *newTask, req control.AddTask) (err error) {
 	if req.Name != "" && state.CheckTask(req.Name) != nil {
-		return control.Fail(control.CodeBadName, "kind", "a task", "name", req.Name, "cures", "--name NAME")
+		return fail.BadName("a task", req.Name, nil, "--name NAME")
 	}
 	info, err := svc.InfoOf(ctx, nt.target)
 	if err != nil {
@@ -145,13 +146,13 @@ func (svc *Service) aimTask(ctx context.Context, nt *newTask, req control.AddTas
 	nt.Task.Target, nt.Task.TargetDisk = nt.target.ID, nt.remote.UUID
 	switch {
 	case nt.remote.Name == "":
-		return control.Fail(control.CodePoolNotFound, "target", nt.target.Name, "pool", req.Pool, "pools", named)
+		return fail.PoolNotFound(nt.target.Name, req.Pool, named)
 	case nt.target.ID == svc.Me && nt.remote.UUID == nt.Task.Pool:
-		return control.Fail(control.CodeSelfTarget, "share", nt.share.Name, "pool", req.Pool, "pools", named)
+		return fail.SamePool(nt.share.Name, req.Pool, named)
 	case nt.remote.Problem != "":
-		return control.Fail(control.CodePoolAbsent, "from", nt.target.Name, "why", nt.remote.Problem)
+		return fail.RemotePoolAbsent(nt.target.Name, nt.remote.Problem)
 	case !nt.remote.Grant.Granted:
-		return control.Fail(control.CodeNotGranted, "target", nt.target.Name, "source", svc.Name(), "pool", req.Pool)
+		return fail.NotGranted(nt.target.Name, svc.Name(), req.Pool)
 	}
 	return svc.AskPeer(ctx, nt.target, func(ctx context.Context) error {
 		report, err := svc.Inventory.Ask(ctx, nt.target.ID)
@@ -188,8 +189,7 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 			if t.Enabled {
 				since = time.Time{}
 			}
-			return control.Fail(control.CodeTaskExists,
-				"share", t.Share, "target", svc.Peers.NameOf(t.Target), "pool", t.TargetPool, "task", t.Name, "since", since)
+			return fail.TaskExists(t.Share, svc.Peers.NameOf(t.Target), t.TargetPool, t.Name, since)
 		case there:
 			taken[t.Replica()] = true
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/state"
@@ -89,7 +90,7 @@ func (svc *Service) Conflicts(ctx context.Context, t state.Task) (control.Confli
 	defer leave()
 	share, err := pool.ShareByUUID(ctx, t.ShareUUID)
 	if errors.Is(err, fs.ErrNotExist) {
-		return control.Conflicts{}, control.Fail(control.CodeShareNotFound, "share", t.Share, "appliance", svc.Name())
+		return control.Conflicts{}, fail.ShareGone(t.Share, svc.Name())
 	}
 	if err != nil {
 		return control.Conflicts{}, err
@@ -100,7 +101,7 @@ func (svc *Service) Conflicts(ctx context.Context, t state.Task) (control.Confli
 	}
 	base := slices.IndexFunc(snapshots, func(s btrfs.Snapshot) bool { return s.Origin == t.Base })
 	if base < 0 {
-		return control.Conflicts{}, control.Fail(control.CodeSnapshotNotFound, "task", t.Name, "snapshot", t.LastCommitted)
+		return control.Conflicts{}, fail.SnapshotNotFound(t.Name, t.LastCommitted, nil)
 	}
 	files, count, err := pool.Changed(ctx, share, snapshots[base], maxConflictFiles)
 	found := control.Conflicts{Task: t.Name, Share: share.Name, Path: share.Path, Base: snapshots[base].Name, Count: int64(count), Files: []control.ConflictFile{}}

@@ -3,6 +3,7 @@ package tasks
 import (
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
@@ -24,14 +25,14 @@ func (svc *Service) Run(name string, full bool) (control.RunStarted, error) {
 			return svc.notRunnable(t)
 		}
 		if how, gone := svc.Members.Removed(t.Target); gone { // for good: nothing to wait for
-			return control.Fail(control.CodePeerRemoved, "appliance", svc.Peers.NameOf(t.Target), "gone", how, "task", t.Name)
+			return fail.TargetRemoved(svc.Peers.NameOf(t.Target), how, t.Name)
 		}
 		me, err := tx.Appliance()
 		if err != nil {
 			return err
 		}
 		if me.ServiceOff {
-			return control.Fail(control.CodeServiceOff, "here", svc.Name())
+			return fail.ServiceOff(svc.Name())
 		}
 		started.Task, started.Run, started.AskedAt, hours = t.Name, max(t.NextRun, 1), time.Now().UTC(), plan.HoursOf(t.Settings)
 		var live *runs.Run
@@ -66,7 +67,7 @@ func (svc *Service) Cancel(t state.Task) (control.TaskChange, error) {
 		return change, nil
 	}
 	if !t.FullRequested {
-		return control.TaskChange{}, control.Fail(control.CodeNotRunning, "task", t.Name)
+		return control.TaskChange{}, fail.NotRunning(t.Name)
 	}
 	change.Run = max(t.NextRun, 1)
 	return change, svc.Store.Update(func(tx *state.Tx) error {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/verify"
 	"btrmesh/mesh/plan"
@@ -27,7 +28,7 @@ const (
 func checkSettings(s *control.TaskSettings) error {
 	switch {
 	case s.EverySeconds < control.LeastEverySeconds:
-		return control.Fail(control.CodeFrequencyTooSmall, "every", s.EverySeconds)
+		return fail.IntervalTooShort(s.EverySeconds)
 	case s.EverySeconds > MaxEverySeconds:
 		return control.Usage("frequency is %d s; the most is %d s (a year).", s.EverySeconds, MaxEverySeconds)
 	case s.KeepSource < 1 || s.KeepSource > maxKeepSource:
@@ -45,7 +46,7 @@ func checkSettings(s *control.TaskSettings) error {
 	if s.Window != "" {
 		w, err := plan.ParseWindow(s.Window)
 		if err != nil {
-			return control.Fail(control.CodeBadWindow, "window", s.Window, "why", err)
+			return fail.BadWindow(s.Window, err.Error())
 		}
 		s.Window = w.String()
 	}
@@ -55,7 +56,7 @@ func checkSettings(s *control.TaskSettings) error {
 // CheckRate accepts 0, which is none.
 func CheckRate(what string, bytesPerSecond int64) error {
 	if bytesPerSecond != 0 && (bytesPerSecond < control.LeastRate || bytesPerSecond > maxRate) {
-		return control.Fail(control.CodeBadRate, "what", what, "text", fmt.Sprint(bytesPerSecond))
+		return fail.BadRate(what, fmt.Sprint(bytesPerSecond))
 	}
 	return nil
 }

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"time"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/view"
@@ -57,7 +59,7 @@ func (svc *Service) command(t *state.Task, event lifecycle.Event) (unchanged boo
 	case errors.Is(err, lifecycle.ErrHandedOver), errors.Is(err, lifecycle.ErrDisabled):
 		return false, svc.notRunnable(*t)
 	case errors.Is(err, lifecycle.ErrNotHandedOver):
-		return false, control.Fail(control.CodeNotHandedOver, "task", t.Name)
+		return false, fail.NotHandedOver(t.Name)
 	case errors.Is(err, lifecycle.ErrNotAShare):
 		return false, control.Usage("%s is a replica here, and not a share that can be handed over.", t.Share)
 	case changed:
@@ -70,9 +72,9 @@ func (svc *Service) command(t *state.Task, event lifecycle.Event) (unchanged boo
 // notRunnable returns the error for a task that is disabled or handed over.
 func (svc *Service) notRunnable(t state.Task) error {
 	if !lifecycle.PhaseOf(t).InHandover() {
-		return control.Fail(control.CodeTaskDisabled, "task", t.Name)
+		return fail.TaskDisabled(t.Name)
 	}
-	return control.Fail(control.CodeShareHandedOver, "share", t.Share, "target", svc.Peers.NameOf(t.Target), "since", t.HandedOver, "task", t.Name)
+	return fail.ShareHandedOver(t.Share, svc.Peers.NameOf(t.Target), t.HandedOver, t.Name)
 }
 
 // Edit changes what a task was given when it was added, but its two ends. The
@@ -104,7 +106,7 @@ func (svc *Service) Edit(name string, req control.EditTask) (control.TaskChange,
 	if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: change.Task.Name}); ok {
 		change.Run = live.Stored().Number
 	}
-	svc.Log.Info("task edited", "event", "task.edited", "task", change.Task.Name, "changes", len(changes))
+	event.TaskEdited(change.Task.Name, len(changes)).Publish(svc.Log)
 	return change, nil
 }
 
@@ -131,10 +133,10 @@ func (svc *Service) Disable(ctx context.Context, t state.Task, req control.Disab
 	return change, nil
 }
 
-func (svc *Service) setEnabled(name string, dry control.Dry, verb string, event lifecycle.Event) (control.TaskChange, error) {
-	change, err := svc.modify(name, dry, verb, func(_ *state.Tx, t *state.Task) (bool, error) { return svc.command(t, event) })
+func (svc *Service) setEnabled(name string, dry control.Dry, verb string, cmd lifecycle.Event) (control.TaskChange, error) {
+	change, err := svc.modify(name, dry, verb, func(_ *state.Tx, t *state.Task) (bool, error) { return svc.command(t, cmd) })
 	if err == nil && !dry.DryRun && !change.Unchanged {
-		svc.Log.Info("task switched", "event", "task."+verb+"d", "task", name, "enabled", change.Task.Enabled)
+		event.TaskSwitched(name, change.Task.Enabled).Publish(svc.Log)
 	}
 	return change, err
 }

@@ -14,9 +14,11 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/seq"
@@ -53,11 +55,11 @@ func (svc *Service) Start(ctx context.Context, r inventory.Replica, restored boo
 		found = found && damaged.Code == control.CodeReplicaDamaged
 		switch {
 		case found:
-			svc.Log.Warn("replica is not as its source", "event", "replica.damaged", "replica", r.Address, "pool", r.Pool.Name, "err", damaged.Msg)
+			event.ReplicaDamaged(r.Address, r.Pool.Name, damaged.Msg).Publish(svc.Log)
 			// Not part of the event, which read-only users can see.
 			svc.Log.Warn("files that differ", "replica", r.Address, "found", damaged.Facts)
 		case err == nil:
-			svc.Log.Info("replica is as its source", "event", "replica.verified", "replica", r.Address, "pool", r.Pool.Name, "snapshot", result.Compared, "bytes", result.ReadBytes)
+			event.ReplicaVerified(r.Address, r.Pool.Name, result.Compared, result.ReadBytes).Publish(svc.Log)
 		case ctx.Err() == nil:
 			svc.Log.Warn("replica not verified", "replica", r.Address, "pool", r.Pool.Name, "err", err)
 		}
@@ -79,7 +81,7 @@ func Quick(r inventory.Replica) (*control.Verification, error) {
 			"the older snapshot %s is not as it was received: %s. The newest is.", s.Dir, s.Problem))
 	}
 	if newest := r.Newest(); newest.Problem != "" {
-		return nil, control.Fail(control.CodeReplicaDamaged, "replica", r.Address, "snapshot", newest.Dir, "why", newest.Problem, "cures", fullRunHint(r))
+		return nil, fail.SnapshotModified(r.Address, newest.Dir, newest.Problem, fullRunHint(r))
 	}
 	return v, nil
 }
@@ -184,8 +186,7 @@ func (c *comparison) damage(r inventory.Replica, newest receive.Received) *contr
 	if len(c.found) == mostFound {
 		count = "at least " + count
 	}
-	return control.Fail(control.CodeReplicaDamaged, "replica", r.Address, "source", newest.SourceName, "snapshot", newest.Dir, "count", count,
-		"found", found, "fault", fault, "cures", cures)
+	return fail.ReplicaDiffers(r.Address, newest.SourceName, newest.Dir, count, found, fault, cures)
 }
 
 // record stores the result of a comparison. A file that only the source cannot

@@ -1,0 +1,69 @@
+package fail
+
+import "btrmesh/mesh/control"
+
+// NotASubvolume reports a plain directory given as a share.
+func NotASubvolume(path string) *control.Error {
+	return control.Fail(control.CodeNotASubvolume, "path", path)
+}
+
+// NotBtrfs reports a pool path on another file system. mounts lists the btrfs mounts.
+func NotBtrfs(path, fsType string, mounts []string) *control.Error {
+	return control.Fail(control.CodeNotBtrfs, "path", path, "type", fsType, "mounts", mounts)
+}
+
+// NotGranted reports that a target does not let a source write into a pool.
+func NotGranted(target, source, pool string) *control.Error {
+	return control.Fail(control.CodeNotGranted, "target", target, "source", source, "pool", pool)
+}
+
+// ShareNotGranted reports that a grant does not cover a share.
+func ShareNotGranted(target, source, pool, share string) *control.Error {
+	return control.Fail(control.CodeNotGranted, "target", target, "source", source, "pool", pool, "unlisted", share)
+}
+
+// RemotePoolAbsent reports that a pool of a peer is unavailable.
+func RemotePoolAbsent(from, reason string) *control.Error {
+	return control.Fail(control.CodePoolAbsent, "from", from, "why", reason)
+}
+
+// PoolAbsent reports that a local pool is unavailable.
+func PoolAbsent(reason string, hints []string) *control.Error {
+	return control.Fail(control.CodePoolAbsent, "why", reason, "cures", hints)
+}
+
+// PoolNotFound reports an unknown pool and lists the known ones.
+func PoolNotFound(target, pool string, pools []string) *control.Error {
+	return control.Fail(control.CodePoolNotFound, "target", target, "pool", pool, "pools", pools)
+}
+
+// SamePool reports that a share would be replicated into its own pool.
+func SamePool(share, pool string, pools []string) *control.Error {
+	return control.Fail(control.CodeSelfTarget, "share", share, "pool", pool, "pools", pools)
+}
+
+// ShareExists reports that the name for a new share is taken.
+func ShareExists(pool, share, path string) *control.Error {
+	return control.Fail(control.CodeShareExists, "pool", pool, "share", share, "path", path)
+}
+
+// ShareGone reports that a share no longer exists.
+func ShareGone(share, appliance string) *control.Error {
+	return control.Fail(control.CodeShareNotFound, "share", share, "appliance", appliance)
+}
+
+// ShareLost reports that a share no longer exists. task, if not empty, can restore it.
+func ShareLost(share, appliance, task string) *control.Error {
+	return control.Fail(control.CodeShareNotFound, "share", share, "appliance", appliance, "restorable", task)
+}
+
+// ShareNotFound reports an unknown share name. unread describes the pools that were not searched.
+func ShareNotFound(share, appliance, near string, unread []string) *control.Error {
+	return control.Fail(control.CodeShareNotFound,
+		"share", share, "appliance", appliance, "near", near, "unread", unread)
+}
+
+// ShareShadowed reports that a share is gone and its name now resolves to a subvolume elsewhere.
+func ShareShadowed(share string) *control.Error {
+	return control.Fail(control.CodeShareNotFound, "namesake", share)
+}

@@ -1,0 +1,73 @@
+package fail
+
+import (
+	"time"
+
+	"btrmesh/mesh/control"
+)
+
+// HookFailed reports that a hook prevented a snapshot.
+func HookFailed(hook string, cause error, output, hint string) *control.Error {
+	return control.Fail(control.CodeHookFailed, "hook", hook, "why", cause, "said", output, "cures", hint)
+}
+
+// ShareReplaced reports that an unrelated subvolume has the name of a task's share.
+func ShareReplaced(share, task, path string) *control.Error {
+	return control.Fail(control.CodeNoCommonSnapshot, "replaced", share, "task", task, "path", path)
+}
+
+// NotHandedOver reports a takeback without a handover.
+func NotHandedOver(task string) *control.Error {
+	return control.Fail(control.CodeNotHandedOver, "task", task)
+}
+
+// NotRunning reports that there is nothing to cancel.
+func NotRunning(what string) *control.Error {
+	return control.Fail(control.CodeNotRunning, "task", what)
+}
+
+// OperationRunning reports that a conflicting restore or verification is running.
+func OperationRunning(running, hint string) *control.Error {
+	return control.Fail(control.CodeOperationRunning, "running", running, "cures", hint)
+}
+
+// RunCancelled reports that an awaited run was cancelled.
+func RunCancelled(task string, run uint64) *control.Error {
+	return control.Fail(control.CodeRunCancelled, "task", task, "run", run)
+}
+
+// RunFailed reports that an awaited run failed.
+func RunFailed(task string, run uint64, reason string) *control.Error {
+	return control.Fail(control.CodeRunFailed, "task", task, "run", run, "why", reason)
+}
+
+// RunNotFound reports an unknown run number.
+func RunNotFound(task string, run uint64) *control.Error {
+	return control.Fail(control.CodeRunNotFound, "task", task, "run", run)
+}
+
+// RunPaused reports that the window of an awaited run closed.
+func RunPaused(task string, run uint64, until string) *control.Error {
+	return control.Fail(control.CodeRunPaused, "task", task, "run", run, "until", until)
+}
+
+// ShareHandedOver reports that a share is read-only because of a handover.
+func ShareHandedOver(share, target string, since time.Time, task string) *control.Error {
+	return control.Fail(control.CodeShareHandedOver, "share", share, "target", target, "since", since, "task", task)
+}
+
+// SnapshotNotFound reports an unknown snapshot or, if snapshot is empty, that the task has none.
+func SnapshotNotFound(task, snapshot string, known []string) *control.Error {
+	return control.Fail(control.CodeSnapshotNotFound, "task", task, "snapshot", snapshot, "known", known)
+}
+
+// TaskDisabled reports that a command needs an enabled task.
+func TaskDisabled(task string) *control.Error {
+	return control.Fail(control.CodeTaskDisabled, "task", task)
+}
+
+// TaskExists reports a duplicate task. disabledAt is zero if the existing one is enabled.
+func TaskExists(share, target, pool, task string, disabledAt time.Time) *control.Error {
+	return control.Fail(control.CodeTaskExists,
+		"share", share, "target", target, "pool", pool, "task", task, "since", disabledAt)
+}
