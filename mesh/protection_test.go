@@ -3,6 +3,7 @@ package mesh
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -30,6 +31,9 @@ func wantProtection(want string, members ...*member) {
 		}
 		atRisk := slices.ContainsFunc(states, func(s string) bool { return s != "safe" })
 		minExit := map[string]int{control.Degraded: control.ExitDegraded, control.Critical: control.ExitCritical}[st.Verdict.Level]
+		if text, err := m.metrics.Text(m.ctx()); err != nil || atRisk != regexp.MustCompile(`btrmesh_share_safe\{.*\} 0`).MatchString(text) {
+			m.t.Errorf("%s: the metrics disagree with %q: %v", m.name, states, err)
+		}
 		alerts := control.Status{Warnings: m.Conditions()}
 		if atRisk != (minExit != 0) || st.Exit() < minExit || alerts.Exit() < minExit || atRisk != (len(m.ills("protection")) > 0) {
 			m.t.Errorf("%s: %q disagrees with %+v, doctor or %+v", m.name, states, st.Verdict, st.Warnings)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -63,7 +64,7 @@ func runReceiveList(s *session) error {
 	return list(s, control.RouteReplicas, control.Where{}, noReplica,
 		[]string{"REPLICA", "TASK", "FROM", "SHARE", "POOL", "=LAST RECEIVE", "=LAG", "STATE"}, func(r control.Replica) row {
 			return row{false, []cell{
-				word(r.Name), word(r.Task), word(r.Source), word(r.Share), word(r.Pool), s.ago(r.LastReceivedAt),
+				word(cmp.Or(r.Address, r.Name)), word(r.Task), word(r.Source), word(r.Share), word(r.Pool), s.ago(r.LastReceivedAt),
 				lasting(r.LagSeconds), coloured(say.Replica(r), r.State),
 			}}
 		})
@@ -77,7 +78,7 @@ func runReplicaList(s *session) error {
 				snapshots = whole(*r.Snapshots)
 			}
 			return row{false, []cell{
-				word(r.Name), word(r.Source), word(r.Pool), snapshots, s.ago(r.LastReceivedAt), lasting(r.LagSeconds), coloured(say.Replica(r), r.State),
+				word(cmp.Or(r.Address, r.Name)), word(r.Source), word(r.Pool), snapshots, s.ago(r.LastReceivedAt), lasting(r.LagSeconds), coloured(say.Replica(r), r.State),
 			}}
 		})
 }
@@ -151,11 +152,19 @@ func runReplicaDelete(s *session) error {
 		return control.DeleteReplica{Replica: s.arg(0), Pool: s.text(flagPool), Dry: dry}
 	}
 	return askFirst(s, control.RouteReplicaDelete, req, func(r control.DeletedReplica) error {
-		return s.confirm("replica", r.Replica, fmt.Sprintf("Deleting %s ends %s in pool %s for good, the newest as of %s. If %s has lost the share, there may be no other copy.",
-			r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, s.Moment(r.TakenAt), r.Source))
+		return s.confirm("replica", r.Replica, fmt.Sprintf("This permanently deletes %s with %s from pool %s. The newest is from %s.%s",
+			r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, s.Moment(r.TakenAt), lastCopyWarning(r)))
 	}, func(r control.DeletedReplica) []string {
-		return []string{fmt.Sprintf("✓ %s is deleted, with %s. Its space in pool %s is free within a minute or so.", r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool)}
+		return []string{fmt.Sprintf("✓ %s is deleted, with %s. Its space in pool %s is free within a minute or so.%s",
+			r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, lastCopyWarning(r))}
 	})
+}
+
+func lastCopyWarning(r control.DeletedReplica) string {
+	if !r.LastCopy {
+		return ""
+	}
+	return " Warning: neither the share nor another copy of it was found."
 }
 
 func runReplicaReverse(s *session) error {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"btrmesh/internal/fail"
@@ -137,8 +138,12 @@ func runTaskHandOver(s *session) error {
 			return err
 		}
 	}
+	summary := fmt.Sprintf("✓ %s has all of %s, which is read-only here now. %s is disabled.", t.Target, t.Share, t.Name)
+	if warnings := change.Value.Warnings; len(warnings) > 0 {
+		summary = fmt.Sprintf("%s is read-only here now, and %s is disabled. Warning: %s.", t.Share, t.Name, strings.Join(warnings, "; "))
+	}
 	return s.block(
-		fmt.Sprintf("✓ %s has all of %s, which is read-only here now. %s is disabled.", t.Target, t.Share, t.Name),
+		summary,
 		shell.Command("  next, on %s: sudo btrmesh replica promote %s --reverse-every %s",
 			t.Target, t.Replica, fmt.Sprint(t.EverySeconds)),
 		shell.Command("  or undo it, here: sudo btrmesh task takeback %s", t.Name),

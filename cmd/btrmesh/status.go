@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -87,6 +88,9 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 	online = slices.DeleteFunc(online, func(state string) bool { return state != control.Online })
 	sent := each(st.Send, func(t control.Task) string { return string(t.State) })
 	elsewhere := each(st.MeshTasks, func(t control.MeshTask) string { return string(t.State) })
+	if len(st.Protection) > 0 {
+		section("SHARES  "+say.Tally(len(st.Protection), "share", nil), s.protectionTable(st), "")
+	}
 	section(fmt.Sprintf("APPLIANCES  %d known", len(st.Appliances))+say.Prefixed(", ", say.Counts(online)),
 		newTable([]string{"NAME", "=STATE", "ADDRESS", "=RTT", "=VERSION", "=LAST SEEN"}, st.Appliances, func(a control.Appliance) row {
 			return row{a.Self, []cell{
@@ -106,7 +110,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 		}), first)
 	section("RECEIVE  "+say.Tally(len(st.Receive), "replica", nil),
 		newTable([]string{"REPLICA", "FROM", "POOL", ">LAG", "STATE"}, st.Receive, func(r control.Replica) row {
-			return row{false, []cell{word(r.Name), word(r.Source), word(r.Pool), lasting(r.LagSeconds), coloured(say.Replica(r), r.State)}}
+			return row{false, []cell{word(cmp.Or(r.Address, r.Name)), word(r.Source), word(r.Pool), lasting(r.LagSeconds), coloured(say.Replica(r), r.State)}}
 		}), "let somebody write: btrmesh pool allow POOL APPLIANCE")
 	if len(st.Pools) > 0 && len(st.Appliances) > 1 {
 		section("POOLS  "+say.Tally(len(st.Pools), "pool", nil),
@@ -160,4 +164,12 @@ func warningLines(list []control.Condition, prefix string) []string {
 		}
 	}
 	return lines
+}
+
+func (s *session) protectionTable(st control.Status) *table {
+	colours := map[string]control.State{"": control.StateOK, control.Degraded: control.StateLate, control.Critical: control.StateFailed}
+	return newTable([]string{"SHARE", "SOURCE", "=STATE", ">INTACT", "COPIES (AGE)"}, st.Protection, func(p control.Protection) row {
+		state := coloured(strings.ReplaceAll(p.State, "_", " "), colours[p.Level])
+		return row{false, []cell{word(p.Share), word(p.Appliance), state, whole(p.IntactCopies), word(say.Copies(p, s.now))}}
+	})
 }

@@ -96,6 +96,7 @@ func (s surface) addMetrics(t *testing.T) {
 	seconds, count := new(1.0), new(int64(1))
 	m := metrics.New(func(context.Context, control.StatusRequest) (control.Status, error) {
 		return control.Status{
+			Protection: []control.Protection{{}},
 			Warnings:   []control.Condition{{}},
 			Appliances: []control.Appliance{{RTTSeconds: seconds, ClockOffsetSeconds: seconds}},
 			Send:       []control.Task{{LagSeconds: seconds, Last: &control.Run{Result: control.ResultOK}}},

@@ -261,7 +261,7 @@ func runTaskDisable(s *session) error {
 				c.Run, shell.Command("btrmesh task cancel %s", name))
 		}
 		if c.Released != nil {
-			return []string{text, "  It let go of " + control.Count(*c.Released, "snapshot") + " here. The replica stays; if the task is to go on, all is sent again."}
+			return []string{text, "  Released " + control.Count(*c.Released, "local snapshot") + ". The target was not changed. Enabling the task again requires a full run."}
 		}
 		return []string{text, shell.Command("  Replica and snapshots stay; lag will grow. Enable again: btrmesh task enable %s", name)}
 	})
@@ -269,6 +269,12 @@ func runTaskDisable(s *session) error {
 
 func runTaskCancel(s *session) error {
 	return ask(s, control.RouteTaskCancel, control.CancelTask{Task: s.arg(0)}, func(c control.TaskChange) []string {
+		switch {
+		case c.Run == 0:
+			return []string{"✓ Cancelled the restore of " + c.Task.Name + "."}
+		case c.Task.Progress == nil:
+			return []string{fmt.Sprintf("✓ Cancelled %s run %d before it sent anything.", c.Task.Name, c.Run)}
+		}
 		return []string{fmt.Sprintf("✓ %s run %d stops at its next checkpoint, where the next run goes on.", c.Task.Name, c.Run)}
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/view"
@@ -75,10 +76,10 @@ func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (command
 		if r.EverySeconds == 0 || isOwn && of.State == control.Online || !isOwn && (isAgain || removed[r.Source].Name != of.Name) {
 			continue
 		}
-		command := fmt.Sprintf("sudo btrmesh task add %s --to %s --pool %s --every %d",
-			control.Quote(cmp.Or(r.Called, r.Share)), a.Name(), control.Quote(r.PoolName), r.EverySeconds)
+		command := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
+			cmp.Or(r.Called, r.Share), a.Name(), r.PoolName, fmt.Sprint(r.EverySeconds))
 		if r.Keep != "" {
-			command += " --keep-target " + r.Keep
+			command += shell.Command(" --keep-target %s", r.Keep)
 		}
 		if r.VerifyEverySeconds > 0 {
 			command += fmt.Sprintf(" --verify-every %ds", r.VerifyEverySeconds)

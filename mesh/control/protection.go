@@ -32,3 +32,6 @@ type Copy struct {
 	SeenAt     time.Time `json:"seen_at"`
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
 }
+
+// CopyIntact is the state of a Copy that protects its share.
+const CopyIntact = "intact"

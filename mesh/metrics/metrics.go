@@ -25,6 +25,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -212,6 +213,7 @@ func gauges(st control.Status, now time.Time) *prometheus.Registry {
 		known(rtt, a.RTTSeconds, a.Name)
 		known(clock, a.ClockOffsetSeconds, a.Name)
 	}
+	gaugeShares(gauge, st.Protection)
 	gaugeTasks(gauge, st.Send, now)
 	gaugeReplicas(gauge, st.Receive, now)
 	gaugePools(gauge, st.Pools)
@@ -220,15 +222,27 @@ func gauges(st control.Status, now time.Time) *prometheus.Registry {
 
 type maker = func(name, help string, labels ...string) func(value float64, of ...string)
 
+func gaugeShares(gauge maker, shares []control.Protection) {
+	labels := []string{"source", "pool", "share", "uuid"} // two subvolumes may have had the same name
+	safe := gauge("share_safe", "Whether a share has a confirmed, intact and current copy.", labels...)
+	copies := gauge("share_intact_copies", "Intact copies of a share, whatever their age.", labels...)
+	for _, p := range shares {
+		safe(truth(p.Level == ""), p.Appliance, p.Pool, p.Share, p.ShareUUID.String())
+		copies(float64(p.IntactCopies), p.Appliance, p.Pool, p.Share, p.ShareUUID.String())
+	}
+}
+
 func gaugeTasks(gauge maker, tasks []control.Task, now time.Time) {
 	labels := []string{"task", "share", "target"}
 	enabled := gauge("task_enabled", "Whether a task is enabled.", labels...)
+	late := gauge("task_late", "Whether an enabled task is behind its interval, allowing for its window.", labels...)
 	running := gauge("task_running", "Whether a run of it goes on.", labels...)
 	every := gauge("task_frequency_seconds", "How old its replica may become.", labels...)
 	fresh := gauge("task_fresh_timestamp_seconds", "When the share was as its replica is: now minus this is the lag.", "task")
 	success := gauge("task_last_success_timestamp_seconds", "When its last run ended, if that succeeded.", "task")
 	for _, t := range tasks {
 		enabled(truth(t.Enabled), t.Name, t.Share, t.Target)
+		late(truth(t.Enabled && view.Lateness(t) != health.OK), t.Name, t.Share, t.Target)
 		running(truth(t.Progress != nil), t.Name, t.Share, t.Target)
 		every(float64(t.EverySeconds), t.Name, t.Share, t.Target)
 		since(fresh, t.LagSeconds, now, t.Name)

@@ -25,9 +25,10 @@ func status(context.Context, control.StatusRequest) (control.Status, error) {
 			Name: "photos-nas-b", Share: "photos", Target: "nas-b", Enabled: true, LagSeconds: &lag, TaskSettings: control.TaskSettings{EverySeconds: 300},
 			Last: &control.Run{Result: control.ResultOK, Record: control.Record{Ended: time.Unix(1000, 0)}},
 		}},
-		Receive:  []control.Replica{{Name: "music@nas-b", Source: "nas-b", Share: "music", Pool: "tank", LagSeconds: &lag, Snapshots: &snapshots}},
-		Warnings: []control.Condition{{Code: "clock.jumped", Level: control.Degraded, Subject: "nas-b"}},
-		Pools:    []control.Pool{{Name: "tank", Self: true, SizeBytes: &size, FreeBytes: &free, ReceivesFrom: []control.Grant{{Appliance: "nas-b", QuotaBytes: &quota, UsedBytes: &free}}}, {Name: "far"}},
+		Receive:    []control.Replica{{Name: "music@nas-b", Source: "nas-b", Share: "music", Pool: "tank", LagSeconds: &lag, Snapshots: &snapshots}},
+		Protection: []control.Protection{{Appliance: "nas-a", Pool: "tank", Share: "photos", IntactCopies: 1}},
+		Warnings:   []control.Condition{{Code: "clock.jumped", Level: control.Degraded, Subject: "nas-b"}},
+		Pools:      []control.Pool{{Name: "tank", Self: true, SizeBytes: &size, FreeBytes: &free, ReceivesFrom: []control.Grant{{Appliance: "nas-b", QuotaBytes: &quota, UsedBytes: &free}}}, {Name: "far"}},
 	}, nil
 }
 

@@ -19,18 +19,18 @@ func (s Style) Promotion(r control.RestoredShare, now time.Time) []string {
 	}
 	return []string{
 		seen + " Promoting makes " + r.Share + " a live share in pool " + r.Pool + " here, as of " + s.Moment(r.TakenAt) + ".",
-		"Later changes on " + r.Source + " will not be in it, and its task " + r.Task + " will be refused.",
+		"Later changes on " + r.Source + " will not be in it, and its task " + r.Task + " will be refused." + warning(r),
 	}
 }
 
 // Restored says what restoring a snapshot has made.
 func Restored(r control.RestoredShare) string {
-	return r.Share + " in pool " + r.Pool + " is a writable copy of " + r.Snapshot + at(r) + ". Replication is not affected."
+	return r.Share + " in pool " + r.Pool + " is a writable copy of " + r.Snapshot + at(r) + ". Replication is not affected." + warning(r)
 }
 
 // Promoted says what promoting a replica has made.
 func Promoted(r control.RestoredShare) string {
-	return r.Share + " is live on " + r.Appliance + at(r) + "."
+	return r.Share + " is live on " + r.Appliance + at(r) + "." + warning(r)
 }
 
 func at(r control.RestoredShare) string {
@@ -48,4 +48,11 @@ func (s Style) Verified(o control.Operation) string {
 		text += fmt.Sprintf("; tree of %s equals the source (%s read in %s)", v.Compared, s.Units.Size(v.ReadBytes), control.Duration(o.EndedAt.Sub(o.StartedAt)))
 	}
 	return text
+}
+
+func warning(r control.RestoredShare) string {
+	if r.Warning == "" {
+		return ""
+	}
+	return " Warning: " + r.Warning + "."
 }

@@ -2,11 +2,18 @@
 groups:
   - name: btrmesh
     rules:
+      - alert: BtrmeshShareAtRisk
+        expr: min by (source, pool, share) (btrmesh_share_safe) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.share }} on {{ $labels.source }} is at risk"
+          action: "btrmesh status"
       - alert: BtrmeshReplicaLate
         expr: >-
           time() - btrmesh_task_fresh_timestamp_seconds
           > on (instance, task) 3 * btrmesh_task_frequency_seconds
-          and on (instance, task) btrmesh_task_enabled == 1
+          and on (instance, task) btrmesh_task_late == 1
         for: 5m
         labels: {severity: warning}
         annotations:
