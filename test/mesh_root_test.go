@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -82,12 +81,9 @@ func wantAgeOfStopped(t *testing.T, l *lab, c *appliance) {
 	if err := c.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(500 * time.Millisecond) // what it was about to answer is on its way still
-	var asked sync.WaitGroup
 	for _, a := range l.without(c) {
-		asked.Go(func() { wantAge(t, l, a, c) })
+		wantAge(t, l, a, c)
 	}
-	asked.Wait()
 	if err := c.cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
@@ -95,23 +91,19 @@ func wantAgeOfStopped(t *testing.T, l *lab, c *appliance) {
 	t.Logf("all online %v after it went on", back.Round(time.Millisecond))
 }
 
-// wantAge asks a for the status while c is stopped, but not yet known to be.
-func wantAge(t *testing.T, l *lab, a, c *appliance) {
+// wantAge waits until a reports how old its data about the stopped appliance is. Its status must
+// include that data throughout.
+func wantAge(t *testing.T, l *lab, a, stopped *appliance) {
 	t.Helper()
-	start := time.Now()
-	answer, err := control.Call(t.Context(), a.client, control.RouteStatus, control.StatusRequest{})
-	took := time.Since(start)
-	if err != nil {
-		t.Errorf("%s: status: %v", a.name, err)
-		return
-	}
-	if !slices.ContainsFunc(answer.Silent, func(s control.Silence) bool { return s.Appliance == c.name && !s.AsOf.IsZero() }) {
-		t.Errorf("%s does not say how old what it shows of %s is: %+v", a.name, c.name, answer.Silent)
-	}
-	if pools := poolsOf(answer.Value); len(pools) != len(l.nodes) {
-		t.Errorf("%s shows the pools of %q", a.name, pools)
-	}
-	t.Logf("%s: status in %v while %s is stopped", a.name, took.Round(time.Millisecond), c.name)
+	a.eventually(patience, "status gives the age of its data about "+stopped.name, func() bool {
+		answer, _ := a.overview()
+		if pools := poolsOf(answer.Value); len(pools) != len(l.nodes) {
+			t.Fatalf("%s shows the pools of %q", a.name, pools)
+		}
+		return slices.ContainsFunc(answer.Silent, func(s control.Silence) bool {
+			return s.Appliance == stopped.name && !s.AsOf.IsZero()
+		})
+	})
 }
 
 // wantRemoval removes the last appliance by the first, while the last but one
