@@ -5,37 +5,40 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
-// copies says which share of the mesh has a copy on which appliance.
+// copies is the table of shares by appliance on the status page.
 type copies struct {
 	On   []place // this appliance first
 	Rows []copyRow
 }
 
-// place is an appliance, with the room that its pools have.
+// place is an appliance with the free space of its pools.
 type place struct {
 	control.Appliance
 	FreeBytes int64
 }
 
+// copyRow is a share. Its State is empty if it has no enabled task.
 type copyRow struct {
-	ID, Source, Pool, Share string
-	Cells                   []copyCell // one for each place
+	control.Protection
+	ID    string
+	Cells [][]copyCell // for each place, the copies in its pools
 }
 
-// copyCell is a copy, or that there is none.
 type copyCell struct {
-	State      control.State // empty: no copy
-	LagSeconds *float64
+	State      control.State
+	AgeSeconds *float64
 	Note, Link string
 }
 
-// copiesIn puts the tasks of the whole mesh into a table, those first that are not well.
+// copiesIn lays out the protection of each share, problems first.
 func copiesIn(st control.Status) copies {
-	var all copies
+	var table copies
 	for _, a := range st.Appliances {
 		p := place{Appliance: a}
 		for _, pool := range st.Pools {
@@ -43,61 +46,68 @@ func copiesIn(st control.Status) copies {
 				p.FreeBytes += *pool.FreeBytes
 			}
 		}
-		all.On = append(all.On, p)
+		table.On = append(table.On, p)
 	}
-	for _, t := range st.Send {
-		all.add(st.Node.Appliance, t.Pool, t.Share, t.Target, copyCell{State: t.State, LagSeconds: t.LagSeconds, Note: t.Reason, Link: "/tasks/" + url.PathEscape(t.Name)})
-	}
-	for _, t := range st.MeshTasks {
-		all.add(t.Appliance, t.Pool, t.Share, t.Target, copyCell{State: t.State, LagSeconds: t.LagSeconds, Note: t.Reason, Link: linkTo(st, t)})
-	}
-	for _, r := range st.Receive {
-		if !slices.ContainsFunc(st.MeshTasks, func(t control.MeshTask) bool { return t.Appliance == r.Source }) { // it was away since we started
-			all.add(r.Source, "", r.Share, st.Node.Appliance, copyCell{State: r.State, LagSeconds: r.LagSeconds, Note: r.Reason, Link: "/receive/" + url.PathEscape(r.Name)})
-		}
-	}
+
+	shares := slices.Clone(st.Protection)
+	levels := []string{control.Critical, control.Degraded, ""}
+	slices.SortStableFunc(shares, func(a, b control.Protection) int {
+		return cmp.Compare(slices.Index(levels, a.Level), slices.Index(levels, b.Level))
+	})
 	for _, share := range st.Verdict.WithoutTask {
 		pool, name, _ := strings.Cut(share, ":")
-		all.row(st.Node.Appliance, pool, name)
+		p := control.Protection{Appliance: st.Node.Appliance, Pool: pool, Share: name}
+		if !slices.ContainsFunc(st.Protection, func(listed control.Protection) bool { return rowID(listed) == rowID(p) }) {
+			shares = append(shares, p)
+		}
 	}
-	slices.SortStableFunc(all.Rows, func(a, b copyRow) int { return cmp.Compare(b.worst(), a.worst()) })
-	return all
+
+	for _, p := range shares {
+		row := copyRow{Protection: p, ID: rowID(p), Cells: make([][]copyCell, len(table.On))}
+		for _, c := range p.Copies {
+			if i := slices.IndexFunc(table.On, func(on place) bool { return on.Name == c.Appliance }); i >= 0 {
+				cell := copyCell{State: copyState(c), AgeSeconds: c.AgeSeconds, Note: say.CopyNote(c, time.Now()), Link: copyLink(st, p, c)}
+				row.Cells[i] = append(row.Cells[i], cell)
+			}
+		}
+		table.Rows = append(table.Rows, row)
+	}
+	return table
 }
 
-// linkTo leads to the replica here, or else to the appliance that has it.
-func linkTo(st control.Status, t control.MeshTask) string {
-	if t.Target == st.Node.Appliance {
-		return "/receive/" + url.PathEscape(t.Replica)
+func rowID(p control.Protection) string { return p.Appliance + "-" + p.Pool + "-" + p.Share }
+
+// Problem returns the state of a share that is not safe, in words.
+func (r copyRow) Problem() string {
+	if r.Level == "" {
+		return ""
 	}
-	return "/appliances#appliance-" + url.PathEscape(t.Appliance)
+	return strings.ReplaceAll(r.State, "_", " ")
 }
 
-func (c *copies) row(source, pool, share string) *copyRow {
-	id := source + "-" + pool + "-" + share
-	i := slices.IndexFunc(c.Rows, func(r copyRow) bool { return r.ID == id })
-	if i >= 0 {
-		return &c.Rows[i]
-	}
-	c.Rows = append(c.Rows, copyRow{ID: id, Source: source, Pool: pool, Share: share, Cells: make([]copyCell, len(c.On))})
-	return &c.Rows[len(c.Rows)-1]
-}
-
-func (c *copies) add(source, pool, share, on string, cell copyCell) {
-	if i := slices.IndexFunc(c.On, func(p place) bool { return p.Name == on }); i >= 0 {
-		c.row(source, pool, share).Cells[i] = cell
+// copyState selects the style of a cell.
+func copyState(c control.Copy) control.State {
+	switch {
+	case c.State != control.CopyIntact:
+		return control.StateFailed
+	case c.Late:
+		return control.StateLate
+	case c.Offline:
+		return control.Offline
+	default:
+		return control.StateOK
 	}
 }
 
-// HasCopy tells whether somebody replicates the share.
-func (r copyRow) HasCopy() bool {
-	return slices.ContainsFunc(r.Cells, func(c copyCell) bool { return c.State != "" })
-}
-
-// worst is how badly a share needs to be looked at.
-func (r copyRow) worst() (worst int) {
-	order := []control.State{control.StateDisabled, control.StateOK, control.StateReceiving, control.StateSending, control.StatePaused, control.StateWaiting, control.StateLate, control.StateFailed, control.StateRefused}
-	for _, c := range r.Cells {
-		worst = max(worst, slices.Index(order, c.State)+1)
+// copyLink leads to the local task that writes a copy, to the local replica, or to its holder.
+func copyLink(st control.Status, p control.Protection, c control.Copy) string {
+	for _, t := range st.Send {
+		if t.ShareUUID == p.ShareUUID && t.Target == c.Appliance && t.TargetPool == c.Pool {
+			return "/tasks/" + url.PathEscape(t.Name)
+		}
 	}
-	return worst
+	if c.Appliance == st.Node.Appliance {
+		return "/receive/" + url.PathEscape(c.Replica)
+	}
+	return "/appliances#appliance-" + url.PathEscape(c.Appliance)
 }

@@ -207,3 +207,6 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 	w.WriteHeader(status)
 	w.Write(body.Bytes()) //nolint:errcheck,gosec // nobody is there to be told
 }
+
+// PathEscape makes a name, which may contain slashes, one segment of a URL.
+func (page) PathEscape(name string) string { return url.PathEscape(name) }

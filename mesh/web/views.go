@@ -59,7 +59,7 @@ func (s *Server) overview(r *http.Request) (any, error) {
 	}
 	for _, r := range st.Receive {
 		if r.Progress != nil {
-			shown.Runs = append(shown.Runs, shownRun{Name: r.Name, What: r.Name, Progress: r.Progress})
+			shown.Runs = append(shown.Runs, shownRun{Name: r.Address, What: r.Address, Progress: r.Progress})
 		}
 	}
 	return shown, err
@@ -184,7 +184,7 @@ func (s *Server) replica(r *http.Request) (any, error) {
 	if err := errors.Join(err, err2); err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(all, func(one control.Replica) bool { return one.Name == name })
+	i := slices.IndexFunc(all, func(one control.Replica) bool { return one.Address == name })
 	if i < 0 {
 		return nil, fail.ReplicaNotFound(name, "")
 	}
