@@ -20,8 +20,7 @@ func (e *InUseError) Error() string {
 
 // Freeze makes a share read-only. A process that already has a file open or mapped for writing
 // could still modify it, so Freeze then leaves the share writable and returns an [*InUseError].
-// It also fails if it cannot inspect every process. It needs CAP_SYS_ADMIN and CAP_SYS_PTRACE,
-// and sees only the processes of its own PID namespace.
+// It also fails if it cannot rule that out. It needs CAP_SYS_ADMIN, and CAP_SYS_PTRACE or CAP_LEASE.
 func (p *Pool) Freeze(ctx context.Context, share Share) error {
 	return p.setFrozen(ctx, share, true)
 }
@@ -44,13 +43,22 @@ func (p *Pool) setFrozen(ctx context.Context, share Share, frozen bool) error {
 	return nil
 }
 
+// checkNoWriters looks at the processes first, which is fast and gives their names. If a
+// container or a security policy hides some of them, it checks every file of the share instead.
 func checkNoWriters(ctx context.Context, subvolume *os.File, share string) error {
-	writers, err := writersOf(ctx, subvolume)
-	if err != nil {
-		return fmt.Errorf("check %s for open files: %w", share, err)
-	}
+	writers, incomplete := writersOf(ctx, subvolume)
 	if len(writers) > 0 {
 		return &InUseError{Share: share, By: writers}
+	}
+	if incomplete == nil {
+		return nil
+	}
+	found, err := hasWriter(ctx, subvolume)
+	if err != nil {
+		return fmt.Errorf("check %s for open files: %w; %w", share, incomplete, err)
+	}
+	if found {
+		return &InUseError{Share: share, By: []string{"a process that btrmesh cannot inspect"}}
 	}
 	return nil
 }

@@ -15,9 +15,6 @@ import (
 )
 
 func TestAShareIsFrozenWhenNobodyWritesToIt(t *testing.T) {
-	if !btrfstest.InPIDNamespace(t) {
-		return
-	}
 	p := newPool(t, "")
 	share := newShare(t, p, "photos")
 	path := filepath.Join(p.Path(), share.Name, "file")
@@ -57,9 +54,6 @@ func TestAShareIsFrozenWhenNobodyWritesToIt(t *testing.T) {
 }
 
 func TestFreeze_RefusesWritableMapping(t *testing.T) {
-	if !btrfstest.InPIDNamespace(t) {
-		return
-	}
 	p := newPool(t, "")
 	share := newShare(t, p, "photos")
 	file, err := os.Create(filepath.Join(p.Path(), share.Name, "file"))
@@ -76,16 +70,42 @@ func TestFreeze_RefusesWritableMapping(t *testing.T) {
 	must(t, p.Freeze(t.Context(), share))
 }
 
-func TestFreeze_FailsWhenProcessesCannotBeInspected(t *testing.T) {
-	if !btrfstest.InPIDNamespace(t) || !btrfstest.WithoutCapability(t, "sys_ptrace") {
+func TestFreeze_FailsWhenWritersCannotBeRuledOut(t *testing.T) {
+	if !btrfstest.InPIDNamespace(t) || !btrfstest.WithoutCapability(t, "lease") {
 		return
 	}
 	p := newPool(t, "")
 	share := newShare(t, p, "photos")
-	if err := p.Freeze(t.Context(), share); err == nil || !strings.Contains(err.Error(), "CAP_SYS_PTRACE") {
-		t.Errorf("Freeze() = %v, want an error that names CAP_SYS_PTRACE", err)
+	foreign := filepath.Join(p.Path(), share.Name, "foreign")
+	must(t, os.WriteFile(foreign, nil, 0o600))
+	must(t, os.Chown(foreign, 65534, 65534))
+	if err := p.Freeze(t.Context(), share); err == nil || !strings.Contains(err.Error(), "CAP_LEASE") {
+		t.Errorf("Freeze() = %v, want an error that names CAP_LEASE", err)
 	}
 	if err := os.WriteFile(filepath.Join(p.Path(), share.Name, "file"), nil, 0o600); err != nil {
 		t.Errorf("share did not stay writable: %v", err)
 	}
+}
+
+func TestFreeze_FindsWriterThatIsNotInProc(t *testing.T) {
+	if !btrfstest.InPIDNamespace(t) {
+		return
+	}
+	p := newPool(t, "")
+	share := newShare(t, p, "photos")
+	dir := filepath.Join(p.Path(), share.Name, "dir")
+	must(t, os.Mkdir(dir, 0o700))
+	file, err := os.Create(filepath.Join(dir, "file"))
+	must(t, err)
+	// A descriptor that is queued on a socket is open, but no process lists it.
+	sockets, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	must(t, err)
+	must(t, syscall.Sendmsg(sockets[0], []byte{0}, syscall.UnixRights(int(file.Fd())), nil, 0))
+	must(t, file.Close())
+
+	if err := p.Freeze(t.Context(), share); !errors.As(err, new(*btrfs.InUseError)) {
+		t.Errorf("Freeze() = %v, want an InUseError", err)
+	}
+	must(t, errors.Join(syscall.Close(sockets[0]), syscall.Close(sockets[1])))
+	must(t, p.Freeze(t.Context(), share))
 }

@@ -15,16 +15,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// initialPIDNamespace is the inode of the PID namespace that contains every process.
+const initialPIDNamespace = 0xEFFFFFFC
+
 // writersOf lists the processes that have a file of the subvolume open or mapped for writing,
-// as "name (PID)". It fails if a running process cannot be inspected.
+// as "name (PID)". An error means that the list may be incomplete.
 func writersOf(ctx context.Context, subvolume *os.File) ([]string, error) {
 	var root unix.Stat_t
 	if err := unix.Fstat(int(subvolume.Fd()), &root); err != nil {
 		return nil, err
 	}
 	// An unmounted /proc would look like a machine without processes.
-	if _, err := os.Stat("/proc/self/fd"); err != nil {
-		return nil, err
+	var namespace unix.Stat_t
+	if err := unix.Stat("/proc/self/ns/pid", &namespace); err != nil {
+		return nil, fmt.Errorf("read /proc: %w", err)
+	}
+	var incomplete error
+	if namespace.Ino != initialPIDNamespace {
+		incomplete = errors.New("processes outside this PID namespace are not visible")
 	}
 	entries, err := os.ReadDir("/proc")
 	if err != nil {
@@ -41,17 +49,16 @@ func writersOf(ctx context.Context, subvolume *os.File) ([]string, error) {
 		}
 		writes, err := process(pid).writesTo(root.Dev)
 		if errors.Is(err, fs.ErrPermission) {
-			return nil, fmt.Errorf("inspect %s, which requires CAP_SYS_PTRACE: %w", process(pid), err)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("inspect %s: %w", process(pid), err)
+			incomplete = fmt.Errorf("inspect %s, which requires CAP_SYS_PTRACE: %w", process(pid), err)
+		} else if err != nil {
+			incomplete = fmt.Errorf("inspect %s: %w", process(pid), err)
 		}
 		if writes {
 			writers = append(writers, process(pid).String())
 		}
 	}
 	slices.Sort(writers)
-	return writers, nil
+	return writers, incomplete
 }
 
 // process is a process ID in /proc.

@@ -58,7 +58,7 @@ var sourceCapabilities = []struct {
 	purpose string
 }{
 	{"CAP_KILL", 5, "stop hooks that run as another user"},
-	{"CAP_SYS_PTRACE", 19, "hand over a share"},
+	{"CAP_SYS_PTRACE", 19, "name the processes that block a handover"},
 }
 
 // effectiveCapabilities returns the effective capability set of this process as a bit mask.

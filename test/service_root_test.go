@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
 )
 
@@ -19,9 +18,6 @@ import (
 // to see its open files.
 func TestService_HandoverWaitsForWriter(t *testing.T) {
 	t.Parallel()
-	if !btrfstest.InPIDNamespace(t) {
-		return
-	}
 	l := newMesh(t, 2)
 	a, b := l.nodes[0], l.nodes[1]
 	task, share := a.replicates("photos", b)
