@@ -7,11 +7,11 @@ import (
 	"strconv"
 )
 
-// checkAddress says what is wrong with the address of an appliance: host:port,
-// where host is an IP address without zone or a DNS name.
+// checkAddress validates an appliance address. It must be host:port, where host is a
+// DNS name or an IP address without a zone.
 func checkAddress(address string) error {
-	if len(address) > addressSize {
-		return fmt.Errorf("address of %d bytes, the most is %d", len(address), addressSize)
+	if len(address) > maxAddressSize {
+		return fmt.Errorf("address of %d bytes, the maximum is %d", len(address), maxAddressSize)
 	}
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -21,24 +21,24 @@ func checkAddress(address string) error {
 		return fmt.Errorf("address %q: neither an IP address nor a host name", address)
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return fmt.Errorf("address %q: port is not 1 to 65535", address)
+		return fmt.Errorf("address %q: port must be between 1 and 65535", address)
 	}
 	return nil
 }
 
 func isHost(host string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
-		return ip.Zone() == "" // a zone means something on one machine alone
+		return ip.Zone() == "" // a zone is meaningful only on the local machine
 	}
 	for i := range len(host) {
-		if !hostByte(host[i], i == 0) {
+		if !isHostByte(host[i], i == 0) {
 			return false
 		}
 	}
 	return host != ""
 }
 
-func hostByte(c byte, first bool) bool {
+func isHostByte(c byte, first bool) bool {
 	switch {
 	case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9':
 		return true

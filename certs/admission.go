@@ -6,15 +6,16 @@ import (
 	"time"
 )
 
-// Admission is an admit record that its issuer signed and its subject did not
-// yet. It is an immutable value; the zero Admission is none.
+// Admission is an admit record that its issuer has signed but its subject, the joining
+// appliance, has not yet countersigned. It is immutable. The zero value is not a valid
+// admission.
 type Admission struct {
-	record Record // its bytes lack the consent
+	record Record // without the subject's consent signature
 	body   AdmitBody
 }
 
-// ParseAdmission verifies raw as [Admission.Bytes]: all that [ParseRecord]
-// checks but the consent, which must be absent.
+// ParseAdmission parses and verifies the output of [Admission.Bytes]. It applies the
+// same checks as [ParseRecord], except that the consent signature must be absent.
 func ParseAdmission(raw []byte) (Admission, error) {
 	r, e, err := parseSigned(raw)
 	if err != nil {
@@ -23,15 +24,16 @@ func ParseAdmission(raw []byte) (Admission, error) {
 	body, ok := r.body.(AdmitBody)
 	switch {
 	case !ok:
-		return Admission{}, fmt.Errorf("parse admission: it is a %s", r.Kind())
+		return Admission{}, fmt.Errorf("parse admission: unexpected %s record", r.Kind())
 	case e.consent != nil:
-		return Admission{}, errors.New("parse admission: it has its consent already")
+		return Admission{}, errors.New("parse admission: consent is already present")
 	}
 	return Admission{record: r, body: body}, nil
 }
 
-// With returns the record, complete with the subject's consent. The error wraps
-// [ErrSignature] if that is of another key or for another admission.
+// With adds the subject's consent signature and returns the complete record. The error
+// wraps [ErrSignature] if the consent was signed by another key or for another
+// admission.
 func (a Admission) With(consent [64]byte) (Record, error) {
 	e, err := openEnvelope(a.record.raw)
 	if err != nil {
@@ -49,20 +51,20 @@ func (a Admission) With(consent [64]byte) (Record, error) {
 	return r, nil
 }
 
-// Bytes returns the admission as it is stored and sent; the caller owns it.
+// Bytes returns a copy of the encoded admission, for storage or transmission.
 func (a Admission) Bytes() []byte { return a.record.Bytes() }
 
-// Hash is what the subject consents to, and the hash of the record to come.
+// Hash returns the hash that the subject signs. The completed record has the same hash.
 func (a Admission) Hash() RecordHash { return a.record.Hash() }
 
-// Mesh is the mesh the subject is let into.
+// Mesh returns the mesh that the subject is joining.
 func (a Admission) Mesh() MeshID { return a.record.Mesh() }
 
-// Issuer is who lets it in.
+// Issuer returns the appliance that signed the admission.
 func (a Admission) Issuer() ID { return a.record.Issuer() }
 
-// At is the issuer's wall clock, as in [Record.At].
+// At returns the signing time by the issuer's clock. See [Record.At].
 func (a Admission) At() time.Time { return a.record.At() }
 
-// Admit returns what is stated.
+// Admit returns the body of the admission.
 func (a Admission) Admit() AdmitBody { return a.body.clone() }

@@ -1,7 +1,7 @@
 package certs
 
-// Admitted returns the admit records of s that id signed, by hash ascending:
-// what is lost with id unless its revocation keeps it.
+// Admitted returns the admit records in s that id signed, sorted by hash. Revoking id
+// invalidates these admissions unless they are listed in [RevokeBody.Keeps].
 func Admitted(s *RecordSet, id ID) []Record {
 	var admits []Record
 	for _, h := range s.sorted {

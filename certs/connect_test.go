@@ -9,15 +9,15 @@ import (
 	"time"
 )
 
-// end is what one side of a connection came to.
-type end struct {
+// connResult is the outcome of a handshake on one side of a connection.
+type connResult struct {
 	state tls.ConnectionState
 	err   error
 }
 
-// connect runs a handshake and carries one byte from server to client: only
-// that tells a client that it was let in.
-func connect(t *testing.T, client, server *tls.Config) (c, s end) {
+// connect runs a handshake and sends one byte from the server to the client, because a
+// client learns whether it was accepted only by reading.
+func connect(t *testing.T, client, server *tls.Config) (c, s connResult) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -38,7 +38,7 @@ func connect(t *testing.T, client, server *tls.Config) (c, s end) {
 	return c, s
 }
 
-// loopback is used, not net.Pipe, because both ends may write at once.
+// loopback returns a TCP connection pair. A net.Pipe would block when both ends write.
 func loopback(t *testing.T) (near, far net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -56,7 +56,7 @@ func loopback(t *testing.T) (near, far net.Conn) {
 	return near, far
 }
 
-func finish(ctx context.Context, raw net.Conn, conn *tls.Conn, talk func(*tls.Conn) error) end {
+func finish(ctx context.Context, raw net.Conn, conn *tls.Conn, talk func(*tls.Conn) error) connResult {
 	defer func() { _ = raw.Close() }()
 	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	defer stop()
@@ -64,7 +64,7 @@ func finish(ctx context.Context, raw net.Conn, conn *tls.Conn, talk func(*tls.Co
 	if err == nil {
 		err = talk(conn)
 	}
-	return end{conn.ConnectionState(), err}
+	return connResult{conn.ConnectionState(), err}
 }
 
 func members(list ...*Identity) func(ID) bool {
@@ -80,13 +80,13 @@ func members(list ...*Identity) func(ID) bool {
 
 func open(isOpen bool) func() bool { return func() bool { return isOpen } }
 
-func wantOpen(t *testing.T, c, s end, client, server *Identity, alpn string) {
+func wantOpen(t *testing.T, c, s connResult, client, server *Identity, alpn string) {
 	t.Helper()
 	if c.err != nil || s.err != nil {
 		t.Fatalf("client: %v; server: %v", c.err, s.err)
 	}
 	for _, e := range []struct {
-		end
+		connResult
 		peer *Identity
 	}{{c, server}, {s, client}} {
 		id, err := PeerID(e.state)
@@ -96,13 +96,13 @@ func wantOpen(t *testing.T, c, s end, client, server *Identity, alpn string) {
 	}
 }
 
-// wantRefused wants both ends to fail, and the one that refused to say why.
-func wantRefused(t *testing.T, refuser, refused end, why string) {
+// wantRefused checks that both ends failed and that the refuser's error contains why.
+func wantRefused(t *testing.T, refuser, refused connResult, why string) {
 	t.Helper()
 	if refuser.err == nil || !strings.Contains(refuser.err.Error(), why) {
 		t.Errorf("refused with %v, want %q", refuser.err, why)
 	}
 	if refused.err == nil {
-		t.Error("the refused end noticed nothing")
+		t.Error("the rejected side got no error")
 	}
 }

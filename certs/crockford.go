@@ -7,18 +7,17 @@ import (
 	"strings"
 )
 
-// alphabet is Crockford's base32: no I, L, O or U, so that nothing read aloud
-// or from paper is mistaken. https://www.crockford.com/base32.html
+// alphabet is Crockford's base32. It omits I, L, O and U to avoid mistakes when a code
+// is dictated or copied from paper. See https://www.crockford.com/base32.html.
 const alphabet = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 
 var crockford = base32.NewEncoding(alphabet).WithPadding(base32.NoPadding)
 
-var errMistyped = errors.New("mistyped: the check digits do not agree")
+var errMistyped = errors.New("mistyped: the check digits do not match")
 
-// normalize returns text in the alphabet, upper case, with O read as 0 and I
-// and L as 1, and without any character of skip. It fails on another character
-// and unless size characters are left; it never repeats more of a possibly
-// secret text than one foreign character.
+// normalize converts text to upper case, maps O to 0 and I and L to 1, and drops the
+// characters in skip. It fails unless exactly size characters remain, all from the
+// alphabet. Because text may be secret, an error quotes at most one invalid character.
 func normalize(text string, size int, skip string) (string, error) {
 	b := make([]byte, 0, size)
 	n := 0
@@ -28,9 +27,10 @@ func normalize(text string, size int, skip string) (string, error) {
 		}
 		c, ok := digit(r)
 		if !ok {
-			return "", fmt.Errorf("character %d is %q, which is not used", i+1, r)
+			return "", fmt.Errorf("character %d is %q, which is not allowed", i+1, r)
 		}
-		if n++; n <= size {
+		n++
+		if n <= size {
 			b = append(b, c)
 		}
 	}
@@ -59,11 +59,11 @@ func digit(r rune) (byte, bool) {
 	return byte(r), strings.ContainsRune(alphabet, r)
 }
 
-// checksum returns the c in [0, prime) that makes b, read as one big-endian
-// number and shifted left by shift bits, leave 1 when c is added and the sum
-// divided by prime (the way of ISO/IEC 7064). A base32 text of that sum with any
-// one character changed, or any two different ones swapped, leaves something
-// else, as long as the powers of 32 differ modulo prime over its whole length.
+// checksum returns the c in [0, prime) for which (b<<shift + c) mod prime is 1, reading
+// b as a big-endian integer, in the manner of ISO/IEC 7064. This detects any single
+// changed character and any swap of two different characters in the base32 text of the
+// sum, provided that the powers of 32 are distinct modulo prime over the length of the
+// text.
 func checksum(b []byte, shift uint, prime uint32) uint32 {
 	var r uint64
 	for _, x := range b {

@@ -2,14 +2,14 @@ package certs
 
 import "testing"
 
-// checkEveryTypo wants accepted to be false for every text that differs from
-// text in one character or has two different ones swapped, from index from on.
+// checkEveryTypo checks that accepted rejects every single-character change and every
+// swap of two different characters in text[from:].
 func checkEveryTypo(t *testing.T, text string, from int, accepted func(string) bool) {
 	t.Helper()
 	try := func(b []byte) {
 		t.Helper()
 		if accepted(string(b)) {
-			t.Errorf("%s was taken for %s", b, text)
+			t.Errorf("%s was accepted as %s", b, text)
 		}
 	}
 	for i := from; i < len(text); i++ {
@@ -28,8 +28,8 @@ func checkEveryTypo(t *testing.T, text string, from int, accepted func(string) b
 	}
 }
 
-func TestPowersOf32DifferOverTheWholeText(t *testing.T) {
-	for _, c := range []struct{ prime, digits int }{{idPrime, idText}, {codePrime, codeText}} {
+func TestChecksum_PowersOf32AreDistinct(t *testing.T) {
+	for _, c := range []struct{ prime, digits int }{{idPrime, idTextLen}, {codePrime, codeTextLen}} {
 		seen := map[int]bool{}
 		for i, power := 0, 1; i < c.digits; i, power = i+1, power*32%c.prime {
 			seen[power] = true
@@ -40,7 +40,7 @@ func TestPowersOf32DifferOverTheWholeText(t *testing.T) {
 	}
 }
 
-func TestLettersThatLookLikeDigitsAreReadAsThose(t *testing.T) {
+func TestNormalize_LookalikeLetters(t *testing.T) {
 	got, err := normalize("oOiIlL0Zz-9", 10, "-")
 	if want := "0011110ZZ9"; got != want || err != nil {
 		t.Errorf("normalize = %q, %v; want %q", got, err, want)

@@ -2,42 +2,45 @@ package certs
 
 import "slices"
 
-// Fold decides who belongs to the mesh, from the records and the rulings made
-// here alone: equal records and equal rulings give equal members, in whatever
-// order they came. It looks at no clock and counts nothing.
+// Fold computes the membership of the mesh from the records and the local overrides.
+// The result does not depend on arrival order, clocks or vote counts.
 //
-//  1. Every key is out that a known key revoked, whether that is out itself or
-//     not. Held revocations do not count, nor those of a key kept here.
-//  2. The founder is reached, and the keys kept here. So is, in turn, whom a
-//     reached key admitted that is not out, and whom an out one admitted by a
-//     record that is kept: listed in a revocation of that key by another one
-//     that is reached, by a member when it came, or approved here. Whoever left
-//     keeps by its own word, unless another revoked it.
-//  3. Members are the reached that are not out.
+//  1. A key is revoked if any known key signed a revocation of it, even if the signer
+//     is itself revoked. [Held] revocations and revocations of a [Kept] key are
+//     ignored.
+//  2. The founder and all [Kept] keys are reachable. A key admitted by a reachable
+//     sponsor is also reachable if the sponsor is not revoked or the admission is
+//     preserved.
+//  3. The members are the keys that are reachable and not revoked.
 //
-// What is reached is a least fixed point, so that no key vouches for itself.
+// An admission is preserved if a revocation of its sponsor lists it in
+// [RevokeBody.Keeps], and that revocation is signed by a reachable key or is marked
+// [Vouched] or [Approved]. The list in a self-revocation applies only if no other key
+// has revoked the sponsor.
+//
+// The reachable set is a least fixed point, so a key cannot make itself reachable.
 func Fold(s *RecordSet, r Rulings) Membership {
 	f := newFold(s, r)
-	f.judge()
-	f.reach()
+	f.markRevoked()
+	f.markReachable()
 	return f.membership()
 }
 
-// fold is one run of Fold.
+// fold holds the state of one call to Fold.
 type fold struct {
 	set      *RecordSet
 	rulings  Rulings
-	admits   map[ID][]Record // by issuer
-	admitted map[ID][]Record // the same by subject
-	revoked  map[ID][]Record // revocations that count, by subject
-	signed   map[ID][]Record // the same by issuer
+	admits   map[ID][]Record // admissions by issuer
+	admitted map[ID][]Record // admissions by subject
+	revoked  map[ID][]Record // revocations that are not held, by subject
+	signed   map[ID][]Record // revocations that are not held, by issuer
 	out      map[ID]bool
 	kept     map[RecordHash]bool
 	reached  map[ID]bool
-	next     []ID // reached, but not followed yet
+	next     []ID // reachable keys that have not been visited yet
 }
 
-// newFold sorts the records. Whoever signed one in the set is known.
+// newFold indexes the records of s. Every issuer in a set is a known key.
 func newFold(s *RecordSet, rulings Rulings) *fold {
 	f := &fold{
 		set: s, rulings: rulings,
@@ -61,15 +64,16 @@ func newFold(s *RecordSet, rulings Rulings) *fold {
 	return f
 }
 
-// judge fills out.
-func (f *fold) judge() {
+// markRevoked records the revoked keys in f.out.
+func (f *fold) markRevoked() {
 	for id := range f.revoked {
 		f.out[id] = !f.rulings.keeps(id)
 	}
 }
 
-// reach fills reached and kept. Either only grows, so the order is of no matter.
-func (f *fold) reach() {
+// markReachable records the reachable keys in f.reached and the preserved admissions in
+// f.kept. Both sets only grow, so the order of traversal does not matter.
+func (f *fold) markReachable() {
 	f.keepVouched()
 	f.add(f.set.founder)
 	for id := range f.set.known {
@@ -80,11 +84,12 @@ func (f *fold) reach() {
 	for len(f.next) > 0 {
 		id := f.next[len(f.next)-1]
 		f.next = f.next[:len(f.next)-1]
-		f.follow(id)
+		f.visit(id)
 	}
 }
 
-// keepVouched keeps what revocations list that count without their signer.
+// keepVouched preserves the admissions listed in vouched and approved revocations,
+// which apply even if their issuer is unreachable.
 func (f *fold) keepVouched() {
 	for _, rs := range f.revoked {
 		for _, r := range rs {
@@ -95,7 +100,7 @@ func (f *fold) keepVouched() {
 	}
 }
 
-// add marks id as reached, to be followed.
+// add marks id as reachable and queues it for a visit.
 func (f *fold) add(id ID) {
 	if !id.IsZero() && !f.reached[id] {
 		f.reached[id] = true
@@ -103,43 +108,47 @@ func (f *fold) add(id ID) {
 	}
 }
 
-// follow draws what follows from id being reached.
-func (f *fold) follow(id ID) {
+// visit applies the admissions and the Keeps lists signed by the reachable key id.
+func (f *fold) visit(id ID) {
 	for _, r := range f.admits[id] {
-		f.consider(r)
+		f.applyAdmission(r)
 	}
 	for _, r := range f.signed[id] {
 		f.keep(r)
 	}
 }
 
-// consider adds the subject of an admission if that is good.
-func (f *fold) consider(r Record) {
-	if b, ok := r.body.(AdmitBody); ok && f.good(r) {
+// applyAdmission marks the subject of r as reachable if the admission is effective.
+func (f *fold) applyAdmission(r Record) {
+	if b, ok := r.body.(AdmitBody); ok && f.isEffective(r) {
 		f.add(b.Subject)
 	}
 }
 
-// good reports whether the subject of an admission is reached through it.
-func (f *fold) good(r Record) bool {
+// isEffective reports whether the admission r makes its subject reachable.
+func (f *fold) isEffective(r Record) bool {
 	return f.reached[r.id] && (!f.out[r.id] || f.kept[r.hash])
 }
 
-// keep marks the admissions by its subject that a revocation lists.
+// keep preserves the admissions that revoke lists, if the revoked key signed them.
 func (f *fold) keep(revoke Record) {
 	b, ok := revoke.body.(RevokeBody)
-	if !ok || b.Subject == revoke.id && f.removedByOthers(b.Subject) {
+	if !ok {
+		return
+	}
+	selfRevocation := b.Subject == revoke.id
+	if selfRevocation && f.removedByOthers(b.Subject) {
 		return
 	}
 	for _, h := range b.Keeps {
 		if r := f.set.records[h]; r.Kind() == Admit && r.id == b.Subject {
 			f.kept[h] = true
-			f.consider(r)
+			f.applyAdmission(r)
 		}
 	}
 }
 
-// removedByOthers reports whether somebody else than id itself put it out.
+// removedByOthers reports whether a key other than id has revoked id.
 func (f *fold) removedByOthers(id ID) bool {
 	return slices.ContainsFunc(f.revoked[id], func(r Record) bool { return r.id != id })
 }

@@ -5,27 +5,27 @@ import (
 	"testing"
 )
 
-// crowd is a mesh of 1000 that ten of its members let in, each described, and
-// one in twenty removed.
-func crowd(b *testing.B) (*world, *RecordSet) {
+// largeMesh builds a mesh of 1000 appliances admitted by ten sponsors. Each admitted
+// appliance has a description, and one in twenty is revoked.
+func largeMesh(b *testing.B) (*fixture, *RecordSet) {
 	b.Helper()
-	w := newWorld(b)
+	fx := newFixture(b)
 	var records []Record
 	for n := range 999 {
 		name, sponsor := "m"+strconv.Itoa(n), "a"
 		if n >= 10 {
 			sponsor = "m" + strconv.Itoa(n%10)
 		}
-		records = append(records, w.admit(sponsor, name), w.describe(name, 1, name))
+		records = append(records, fx.admit(sponsor, name), fx.describe(name, 1, name))
 		if n%20 == 19 {
-			records = append(records, w.revoke("a", name))
+			records = append(records, fx.revoke("a", name))
 		}
 	}
-	return w, w.set(records...)
+	return fx, fx.set(records...)
 }
 
 func BenchmarkFold(b *testing.B) {
-	_, s := crowd(b)
+	_, s := largeMesh(b)
 	for b.Loop() {
 		Fold(s, nil)
 	}
@@ -33,23 +33,23 @@ func BenchmarkFold(b *testing.B) {
 }
 
 func BenchmarkBrake(b *testing.B) {
-	w, s := crowd(b)
-	batch := w.tell("a-m1 m2-m3")
+	fx, s := largeMesh(b)
+	batch := fx.parseHistory("a-m1 m2-m3")
 	for b.Loop() {
 		Brake(s, batch, nil)
 	}
 }
 
 func BenchmarkDigest(b *testing.B) {
-	_, s := crowd(b)
+	_, s := largeMesh(b)
 	for b.Loop() {
 		s.Digest()
 	}
 }
 
 func BenchmarkParseRecord(b *testing.B) {
-	w := newWorld(b)
-	raw := w.admit("a", "b").Bytes()
+	fx := newFixture(b)
+	raw := fx.admit("a", "b").Bytes()
 	for b.Loop() {
 		if _, err := ParseRecord(raw); err != nil {
 			b.Fatal(err)

@@ -9,31 +9,31 @@ import (
 	"pgregory.net/rapid"
 )
 
-var people = []string{"a", "b", "c", "d", "e", "f"}
+var applianceNames = []string{"a", "b", "c", "d", "e", "f"}
 
-// pool has the records that random sets are drawn from: every admission among
-// people, and of every revocation four that keep different things.
-func (w *world) pool() []Record {
-	w.tb.Helper()
-	pool := []Record{w.genesis}
-	for i, issuer := range people {
-		pool = append(pool, w.describe(issuer, 1, "one"), w.describe(issuer, 2, "two"))
-		for j, subject := range people {
+// pool returns the records that random sets are drawn from: every possible admission,
+// and four variants of every revocation with different Keeps lists.
+func (fx *fixture) pool() []Record {
+	fx.tb.Helper()
+	pool := []Record{fx.genesis}
+	for i, issuer := range applianceNames {
+		pool = append(pool, fx.describe(issuer, 1, "one"), fx.describe(issuer, 2, "two"))
+		for j, subject := range applianceNames {
 			if i != j {
-				pool = append(pool, w.admit(issuer, subject))
+				pool = append(pool, fx.admit(issuer, subject))
 			}
 			for keeps := range 4 {
-				pool = append(pool, w.revoke(issuer, subject, keepSome(subject, keeps, i+j)...))
+				pool = append(pool, fx.revoke(issuer, subject, keepSome(subject, keeps, i+j)...))
 			}
 		}
 	}
 	return pool
 }
 
-// keepSome are none, all, or some whom subject may have admitted.
+// keepSome returns none, all or some of the appliances that subject could have admitted.
 func keepSome(subject string, which, salt int) []string {
 	var some []string
-	for k, kept := range people {
+	for k, kept := range applianceNames {
 		if kept != subject && (which == 1 || which > 1 && (k+salt)%which == 0) {
 			some = append(some, kept)
 		}
@@ -41,43 +41,44 @@ func keepSome(subject string, which, salt int) []string {
 	return some
 }
 
-func drawRecords(t *rapid.T, w *world, pool []Record) []Record {
+func drawRecords(t *rapid.T, fx *fixture, pool []Record) []Record {
 	admits := rapid.SliceOfN(rapid.SampledFrom(pool), 0, 40).Draw(t, "records")
-	return append(admits, w.genesis)
+	return append(admits, fx.genesis)
 }
 
-// drawRulings rules on some people and some of the revocations.
-func drawRulings(t *rapid.T, w *world, records []Record) Rulings {
+// drawRulings draws local overrides for some appliances and revocations.
+func drawRulings(t *rapid.T, fx *fixture, records []Record) Rulings {
 	rulings := Rulings{}
-	for _, p := range people {
+	for _, p := range applianceNames {
 		if rapid.IntRange(0, 11).Draw(t, p) == 0 {
-			rulings[w.id(p)] = Kept
+			rulings[fx.id(p)] = Kept
 		}
 	}
 	for _, r := range records {
-		if n := Ruling(rapid.IntRange(0, 11).Draw(t, "about "+r.String())); n >= Held && n <= Vouched && r.Kind() == Revoke {
+		if n := Ruling(rapid.IntRange(0, 11).Draw(t, "about "+r.String())); n >= Held && n <= Vouched &&
+			r.Kind() == Revoke {
 			rulings[r.Hash()] = n
 		}
 	}
 	return rulings
 }
 
-func (w *world) union(t *rapid.T, records []Record) *RecordSet {
-	s := NewRecordSet(w.mesh())
+func (fx *fixture) union(t *rapid.T, records []Record) *RecordSet {
+	s := NewRecordSet(fx.mesh())
 	if _, err := s.Add(records...); err != nil {
 		t.Fatal(err)
 	}
 	return s
 }
 
-func TestOrderGroupingAndRepetitionOfRecordsDoNotMatter(t *testing.T) {
-	w := newWorld(t)
-	pool := w.pool()
+func TestFold_IgnoresOrderBatchingAndDuplicates(t *testing.T) {
+	fx := newFixture(t)
+	pool := fx.pool()
 	rapid.Check(t, func(t *rapid.T) {
-		records := drawRecords(t, w, pool)
-		d := drawRulings(t, w, records)
-		want := w.union(t, records)
-		got := NewRecordSet(w.mesh())
+		records := drawRecords(t, fx, pool)
+		d := drawRulings(t, fx, records)
+		want := fx.union(t, records)
+		got := NewRecordSet(fx.mesh())
 		for rest := rapid.Permutation(append(records, records...)).Draw(t, "order"); len(rest) > 0; {
 			n := rapid.IntRange(1, len(rest)).Draw(t, "group")
 			if _, err := got.Add(rest[:n]...); err != nil {
@@ -94,24 +95,24 @@ func TestOrderGroupingAndRepetitionOfRecordsDoNotMatter(t *testing.T) {
 	})
 }
 
-func TestFoldIsWhatItsRulesSayWordForWord(t *testing.T) {
-	w := newWorld(t)
-	pool := w.pool()
+func TestFold_MatchesReference(t *testing.T) {
+	fx := newFixture(t)
+	pool := fx.pool()
 	rapid.Check(t, func(t *rapid.T) {
-		records := drawRecords(t, w, pool)
-		d := drawRulings(t, w, records)
-		got := slices.Collect(maps.Keys(Fold(w.union(t, records), d).Members))
-		want := slices.Collect(maps.Keys(naive(w, records, d)))
-		if w.called(got) != w.called(want) {
-			t.Fatalf("members %q, want %q", w.called(got), w.called(want))
+		records := drawRecords(t, fx, pool)
+		d := drawRulings(t, fx, records)
+		got := slices.Collect(maps.Keys(Fold(fx.union(t, records), d).Members))
+		want := slices.Collect(maps.Keys(referenceFold(fx, records, d)))
+		if fx.sortedNames(got) != fx.sortedNames(want) {
+			t.Fatalf("members %q, want %q", fx.sortedNames(got), fx.sortedNames(want))
 		}
 	})
 }
 
-// naive decides about members in the slowest way: each rule is a loop over all
-// records, again and again until nothing changes.
-func naive(w *world, records []Record, d Rulings) map[ID]bool {
-	ever, out, reached := map[ID]bool{w.id("a"): true}, map[ID]bool{}, map[ID]bool{w.id("a"): true}
+// referenceFold is a naive implementation of Fold. It applies each rule to all records
+// repeatedly until the result is stable.
+func referenceFold(fx *fixture, records []Record, d Rulings) map[ID]bool {
+	ever, out, reached := map[ID]bool{fx.id("a"): true}, map[ID]bool{}, map[ID]bool{fx.id("a"): true}
 	for range records {
 		for _, r := range records {
 			if b, ok := r.Admit(); ok && ever[r.Issuer()] {
@@ -156,88 +157,88 @@ func naive(w *world, records []Record, d Rulings) map[ID]bool {
 	return reached
 }
 
-func TestOutOnlyGrowsWhileRulingsStay(t *testing.T) {
-	w := newWorld(t)
-	pool := w.pool()
+func TestFold_RevocationIsPermanent(t *testing.T) {
+	fx := newFixture(t)
+	pool := fx.pool()
 	rapid.Check(t, func(t *rapid.T) {
-		records := drawRecords(t, w, pool)
-		d := drawRulings(t, w, records)
-		s := w.union(t, records)
+		records := drawRecords(t, fx, pool)
+		d := drawRulings(t, fx, records)
+		s := fx.union(t, records)
 		before := revoked(Fold(s, d))
-		if _, err := s.Add(drawRecords(t, w, pool)...); err != nil {
+		if _, err := s.Add(drawRecords(t, fx, pool)...); err != nil {
 			t.Fatal(err)
 		}
 		after := Fold(s, d)
 		for id := range before {
 			if _, still := after.Removed[id]; !still || after.Has(id) && !after.Removed[id].Kept {
-				t.Fatalf("%s is back", w.called([]ID{id}))
+				t.Fatalf("%s is no longer revoked", fx.sortedNames([]ID{id}))
 			}
 		}
 	})
 }
 
-// revoked are the keys that are out by name, not by fall.
+// revoked returns the keys that were revoked directly, not removed with their sponsor.
 func revoked(m Membership) map[ID]Removal {
 	out := maps.Clone(m.Removed)
 	maps.DeleteFunc(out, func(_ ID, r Removal) bool { return r.Fallen })
 	return out
 }
 
-func TestNobodyIsAMemberThatWasNeverAdmitted(t *testing.T) {
-	w := newWorld(t)
-	pool := w.pool()
+func TestFold_MembersWereAdmitted(t *testing.T) {
+	fx := newFixture(t)
+	pool := fx.pool()
 	rapid.Check(t, func(t *rapid.T) {
-		records := drawRecords(t, w, pool)
-		s := w.union(t, records)
-		m := Fold(s, drawRulings(t, w, records))
+		records := drawRecords(t, fx, pool)
+		s := fx.union(t, records)
+		m := Fold(s, drawRulings(t, fx, records))
 		for id := range m.Members {
 			if !m.Ever[id] || !s.Knows(id) || m.Members[id].ID != id || IDOf(m.Members[id].Key) != id {
-				t.Fatalf("%s is a member: %+v", w.called([]ID{id}), m.Members[id])
+				t.Fatalf("%s is a member: %+v", fx.sortedNames([]ID{id}), m.Members[id])
 			}
 		}
 		for id := range m.Ever {
 			if _, removed := m.Removed[id]; !removed && !m.Has(id) {
-				t.Fatalf("%s is neither member nor removed", w.called([]ID{id}))
+				t.Fatalf("%s is neither member nor removed", fx.sortedNames([]ID{id}))
 			}
 		}
 	})
 }
 
-func TestNoKeepSupportsItself(t *testing.T) {
-	w := newWorld(t)
-	pool := w.pool()
+func TestFold_KeyCannotPreserveItself(t *testing.T) {
+	fx := newFixture(t)
+	pool := fx.pool()
 	rapid.Check(t, func(t *rapid.T) {
-		records := drawRecords(t, w, pool)
-		with := Fold(w.union(t, records), Rulings{})
+		records := drawRecords(t, fx, pool)
+		with := Fold(fx.union(t, records), Rulings{})
 		for _, r := range records {
 			if r.Kind() != Revoke || with.Has(r.Issuer()) {
 				continue
 			}
-			// What a key that is no member says makes it none, whatever it keeps.
+			// A non-member cannot become a member through its own Keeps lists.
 			own := slices.DeleteFunc(slices.Clone(pool), func(o Record) bool {
 				return o.Kind() != Revoke || o.Issuer() != r.Issuer()
 			})
-			more := Fold(w.union(t, append(slices.Clone(records), own...)), Rulings{})
+			more := Fold(fx.union(t, append(slices.Clone(records), own...)), Rulings{})
 			if more.Has(r.Issuer()) {
-				t.Fatalf("%s made itself a member", w.called([]ID{r.Issuer()}))
+				t.Fatalf("%s made itself a member", fx.sortedNames([]ID{r.Issuer()}))
 			}
 		}
 	})
 }
 
-func TestBrakeRulesOnlyOnUnapprovedRevocationsOfTheBatch(t *testing.T) {
-	w := newWorld(t)
-	pool := w.pool()
+func TestBrake_OnlyNewUnapprovedRevocations(t *testing.T) {
+	fx := newFixture(t)
+	pool := fx.pool()
 	rapid.Check(t, func(t *rapid.T) {
-		records, batch := drawRecords(t, w, pool), drawRecords(t, w, pool)
-		d := drawRulings(t, w, append(slices.Clone(records), batch...))
-		before := w.union(t, records)
+		records, batch := drawRecords(t, fx, pool), drawRecords(t, fx, pool)
+		d := drawRulings(t, fx, append(slices.Clone(records), batch...))
+		before := fx.union(t, records)
 		digest := before.Digest()
 		v := Brake(before, batch, d)
 		for h := range v {
-			r, ok := w.union(t, append(slices.Clone(records), batch...)).Get(h)
+			r, ok := fx.union(t, append(slices.Clone(records), batch...)).Get(h)
 			if !ok || r.Kind() != Revoke || before.Has(h) || d[h] == Approved {
-				t.Fatalf("decided about %v", r)
+				t.Fatalf("unexpected override for %v", r)
 			}
 		}
 		if before.Digest() != digest {
@@ -249,15 +250,16 @@ func TestBrakeRulesOnlyOnUnapprovedRevocationsOfTheBatch(t *testing.T) {
 	})
 }
 
-func TestOneIssuerNeverPutsOutMoreThanHalfInAnyNumberOfBatches(t *testing.T) {
-	w := newWorld(t)
-	pool := w.pool()
+func TestBrake_LimitHoldsAcrossBatches(t *testing.T) {
+	fx := newFixture(t)
+	pool := fx.pool()
 	rapid.Check(t, func(t *rapid.T) {
-		admits := slices.DeleteFunc(drawRecords(t, w, pool), func(r Record) bool { return r.Kind() == Revoke })
-		s, d := w.union(t, admits), Rulings{}
+		admits := slices.DeleteFunc(drawRecords(t, fx, pool), func(r Record) bool { return r.Kind() == Revoke })
+		s, d := fx.union(t, admits), Rulings{}
 		members := len(Fold(s, d).Members)
-		issuer := w.id(rapid.SampledFrom(people).Draw(t, "issuer"))
-		own := slices.DeleteFunc(slices.Clone(pool), func(r Record) bool { return r.Kind() != Revoke || r.Issuer() != issuer })
+		issuer := fx.id(rapid.SampledFrom(applianceNames).Draw(t, "issuer"))
+		own := slices.DeleteFunc(slices.Clone(pool),
+			func(r Record) bool { return r.Kind() != Revoke || r.Issuer() != issuer })
 		for range rapid.IntRange(1, 8).Draw(t, "batches") {
 			batch := rapid.SliceOfN(rapid.SampledFrom(own), 1, 3).Draw(t, "batch")
 			d = d.With(Brake(s, batch, d))
@@ -266,7 +268,8 @@ func TestOneIssuerNeverPutsOutMoreThanHalfInAnyNumberOfBatches(t *testing.T) {
 			}
 		}
 		left := Fold(s, d)
-		if leaves := left.Ever[issuer] && !left.Has(issuer); !leaves && 2*len(left.Members) < members {
+		leaves := left.Ever[issuer] && !left.Has(issuer)
+		if !leaves && 2*len(left.Members) < members {
 			t.Fatalf("%d of %d members are left", len(left.Members), members)
 		}
 	})

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// membership tells what the fold found.
+// membership returns the result of the fold.
 func (f *fold) membership() Membership {
 	m := Membership{
 		Mesh: f.set.mesh, Founder: f.set.founder,
@@ -24,42 +24,44 @@ func (f *fold) membership() Membership {
 	return m
 }
 
-// member describes a known key. Where several admissions are good, the
-// earliest by its clock is shown.
+// member describes a known key. If it has several effective admissions, the one with
+// the earliest timestamp is used.
 func (f *fold) member(id ID) Member {
 	if id == f.set.founder {
-		return f.described(f.foundation())
+		return f.withDescription(f.founderMember())
 	}
-	admits := slices.SortedFunc(slices.Values(f.admitted[id]), earlier)
+	admits := slices.SortedFunc(slices.Values(f.admitted[id]), compareByTime)
 	r := admits[0]
-	if i := slices.IndexFunc(admits, f.good); i >= 0 {
+	if i := slices.IndexFunc(admits, f.isEffective); i >= 0 {
 		r = admits[i]
 	}
 	b, _ := r.Admit()
-	return f.described(Member{ID: id, Key: b.Key, Name: b.Name, AdmittedBy: r.id, Admitted: r.At()})
+	return f.withDescription(Member{ID: id, Key: b.Key, Name: b.Name, AdmittedBy: r.id, Admitted: r.At()})
 }
 
-func (f *fold) foundation() Member {
+func (f *fold) founderMember() Member {
 	r := f.set.records[RecordHash(f.set.mesh)]
 	b, _ := r.Genesis()
 	return Member{ID: b.Founder, Key: b.Key, Name: b.Name, Admitted: r.At()}
 }
 
-// described adds the member's own words.
-func (f *fold) described(m Member) Member {
+// withDescription returns m with its latest self-description, if there is one.
+func (f *fold) withDescription(m Member) Member {
 	r := f.set.records[f.set.newest[m.ID]]
-	if m.Description, m.HasDescription = r.Describe(); m.HasDescription {
+	m.Description, m.HasDescription = r.Describe()
+	if m.HasDescription {
 		m.Name = m.Description.Name
 	}
 	return m
 }
 
-// removal describes how a known key came to be out, or would but for a decision.
+// removal describes why a known key is not a member, or would not be one without a
+// local override.
 func (f *fold) removal(id ID) Removal {
 	r := Removal{Name: f.member(id).Name, Kept: f.rulings.keeps(id)}
-	revokes := slices.SortedFunc(slices.Values(f.revoked[id]), earlier)
+	revokes := slices.SortedFunc(slices.Values(f.revoked[id]), compareByTime)
 	for _, revoke := range revokes {
-		r.By = appendNew(r.By, revoke.id)
+		r.By = appendUnique(r.By, revoke.id)
 	}
 	if len(revokes) > 0 {
 		b, _ := revokes[0].Revoke()
@@ -70,23 +72,23 @@ func (f *fold) removal(id ID) Removal {
 	return r
 }
 
-// sponsors are who admitted id, earliest first.
+// sponsors returns the keys that admitted id, earliest first.
 func (f *fold) sponsors(id ID) []ID {
 	var ids []ID
-	for _, r := range slices.SortedFunc(slices.Values(f.admitted[id]), earlier) {
-		ids = appendNew(ids, r.id)
+	for _, r := range slices.SortedFunc(slices.Values(f.admitted[id]), compareByTime) {
+		ids = appendUnique(ids, r.id)
 	}
 	return ids
 }
 
-func appendNew(ids []ID, id ID) []ID {
+func appendUnique(ids []ID, id ID) []ID {
 	if slices.Contains(ids, id) {
 		return ids
 	}
 	return append(ids, id)
 }
 
-// earlier orders records by their issuers' clocks, for people.
-func earlier(a, b Record) int {
+// compareByTime orders records by timestamp. The order is used only for display.
+func compareByTime(a, b Record) int {
 	return cmp.Or(cmp.Compare(a.head.At, b.head.At), a.hash.Compare(b.hash))
 }

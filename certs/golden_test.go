@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-var updateGolden = flag.Bool("update", false, "write the golden files anew")
+var updateGolden = flag.Bool("update", false, "rewrite the golden files")
 
 // goldenSigner is the identity that signed the golden records.
 func goldenSigner(t *testing.T, seed byte) *Identity {
@@ -23,9 +23,9 @@ func goldenSigner(t *testing.T, seed byte) *Identity {
 	return i
 }
 
-// TestRecordsSignedOnceAreReadForEver holds the format: what is signed once has to be
-// read, and to mean the same, for ever.
-func TestRecordsSignedOnceAreReadForEver(t *testing.T) {
+// TestRecord_Golden pins the record format. A signed record must remain readable, with
+// the same meaning, in every later version.
+func TestRecord_Golden(t *testing.T) {
 	const path = "testdata/records.hex"
 	if *updateGolden {
 		writeGolden(t, path)
@@ -42,14 +42,14 @@ func TestRecordsSignedOnceAreReadForEver(t *testing.T) {
 			t.Fatal(err)
 		}
 		r, err := ParseRecord(b)
-		if err != nil || saysGolden(r) != want {
-			t.Errorf("reads as %q, %v; want %q", saysGolden(r), err, want)
+		if err != nil || goldenSummary(r) != want {
+			t.Errorf("reads as %q, %v; want %q", goldenSummary(r), err, want)
 		}
 		records = append(records, r)
 	}
 	s := NewRecordSet(MeshID{})
 	if added, err := s.Add(records...); err != nil || len(added) != 4 {
-		t.Errorf("%d of 4 taken, %v", len(added), err)
+		t.Errorf("added %d of 4 records, %v", len(added), err)
 	}
 	fold := Fold(s, nil)
 	if len(fold.Members) != 1 || fold.Removed[goldenSigner(t, 1).ID()].Reason != Lost {
@@ -57,8 +57,8 @@ func TestRecordsSignedOnceAreReadForEver(t *testing.T) {
 	}
 }
 
-// saysGolden is what a golden record states.
-func saysGolden(r Record) string {
+// goldenSummary formats the contents of a record for the golden file.
+func goldenSummary(r Record) string {
 	what := ""
 	switch r.Kind() {
 	case Genesis:
@@ -110,7 +110,7 @@ func writeGolden(t *testing.T, path string) {
 	}
 	var text strings.Builder
 	for _, r := range append([]Record{genesis, admit, describe}, revoke...) {
-		fmt.Fprintf(&text, "%s = %x\n", saysGolden(r), r.Bytes())
+		fmt.Fprintf(&text, "%s = %x\n", goldenSummary(r), r.Bytes())
 	}
 	if err := os.WriteFile(path, []byte(text.String()), 0o600); err != nil {
 		t.Fatal(err)

@@ -7,19 +7,20 @@ import (
 	"fmt"
 )
 
-// ID names an appliance for ever: SHA-256("btrmesh/appliance/v1\0" ‖ Ed25519
-// public key). The zero ID names none; no key hashes to it. It compares with ==.
+// ID permanently identifies an appliance. It is
+// SHA-256("btrmesh/appliance/v1\0" ‖ Ed25519 public key).
+// The zero ID means no appliance; no key hashes to it. IDs can be compared with ==.
 type ID [32]byte
 
 const (
-	idDigits  = 52 // 256 bits in base32, the last four bits zero
-	idText    = idDigits + 2
-	idShift   = 14   // those four bits and two check digits
-	idPrime   = 1021 // the largest below 32*32
-	shortText = 7
+	idDigits     = 52 // 256 bits in base32, padded with four zero bits
+	idTextLen    = idDigits + 2
+	idShift      = 14   // bits taken by the padding and two check digits
+	idPrime      = 1021 // the largest prime below 32*32
+	shortTextLen = 7
 )
 
-// IDOf returns the ID of the appliance that holds the private half of key.
+// IDOf returns the ID of the appliance with the given public key.
 func IDOf(key ed25519.PublicKey) ID {
 	h := sha256.New()
 	h.Write([]byte("btrmesh/appliance/v1\x00"))
@@ -27,11 +28,11 @@ func IDOf(key ed25519.PublicKey) ID {
 	return ID(h.Sum(nil))
 }
 
-// ParseID reads the text of [ID.String] in either case, with O for 0 and I or L
-// for 1. It fails on anything else; any one mistyped and any two swapped
-// characters are noticed.
+// ParseID parses the output of [ID.String]. It ignores case and accepts O for 0 and I
+// or L for 1, but no other variation. It detects any single mistyped character and any
+// swap of two characters.
 func ParseID(text string) (ID, error) {
-	digits, err := normalize(text, idText, "")
+	digits, err := normalize(text, idTextLen, "")
 	if err != nil {
 		return ID{}, fmt.Errorf("parse appliance ID: %w", err)
 	}
@@ -45,22 +46,21 @@ func ParseID(text string) (ID, error) {
 	return id, nil
 }
 
-// String returns 54 characters: the ID in Crockford's base32 and two check
-// digits, chosen so that the whole text, read as one number in base 32, leaves
-// 1 when divided by 1021.
+// String returns 54 characters: the ID in Crockford's base32 and two check digits. The
+// check digits make the whole text, read as a base-32 number, equal 1 modulo 1021.
 func (id ID) String() string {
 	c := checksum(id[:], idShift, idPrime)
 	return crockford.EncodeToString(id[:]) + string([]byte{alphabet[c>>5], alphabet[c&31]})
 }
 
-// Short returns the first 7 characters of the text, enough for a person to tell
-// appliances apart (35 bits) and too few to trust.
-func (id ID) Short() string { return id.String()[:shortText] }
+// Short returns the first 7 characters (35 bits) of [ID.String]. This is enough to tell
+// appliances apart on screen, but not to authenticate them.
+func (id ID) Short() string { return id.String()[:shortTextLen] }
 
-// IsZero reports whether id names no appliance.
+// IsZero reports whether id is the zero ID.
 func (id ID) IsZero() bool { return id == ID{} }
 
-// Compare orders IDs by their bytes, which is the order of their texts.
+// Compare orders IDs bytewise. Their string forms sort in the same order.
 func (id ID) Compare(other ID) int { return bytes.Compare(id[:], other[:]) }
 
 // Prefix returns the part of the ID an invite carries.
@@ -79,10 +79,10 @@ func (id *ID) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// MarshalBinary implements [encoding.BinaryMarshaler]: the 32 bytes.
+// MarshalBinary implements [encoding.BinaryMarshaler]. It returns the 32 bytes.
 func (id ID) MarshalBinary() ([]byte, error) { return bytes.Clone(id[:]), nil }
 
-// UnmarshalBinary implements [encoding.BinaryUnmarshaler]: exactly 32 bytes.
+// UnmarshalBinary implements [encoding.BinaryUnmarshaler]. It requires exactly 32 bytes.
 func (id *ID) UnmarshalBinary(b []byte) error {
 	if len(b) != len(id) {
 		return fmt.Errorf("unmarshal appliance ID: %d bytes instead of %d", len(b), len(id))

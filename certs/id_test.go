@@ -13,8 +13,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The key of RFC 8032 section 7.1, test 1; all that follows from it in these
-// tests was worked out with another program.
+// The key from RFC 8032 section 7.1, test 1. The values derived from it in these tests
+// were computed with an independent program.
 const (
 	rfcSeed   = "9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60"
 	rfcIDHex  = "533329ec3bbb768d55653397b54329872ab38b8f99eb054df60e250afacac443"
@@ -41,7 +41,7 @@ func genID() *rapid.Generator[ID] {
 	})
 }
 
-func TestIDIsAHashOfThePublicKey(t *testing.T) {
+func TestIDOf_KnownVector(t *testing.T) {
 	id := IDOf(publicKey(rfcKey(t)))
 	if got := hex.EncodeToString(id[:]); got != rfcIDHex {
 		t.Errorf("IDOf = %s, want %s", got, rfcIDHex)
@@ -51,7 +51,7 @@ func TestIDIsAHashOfThePublicKey(t *testing.T) {
 	}
 }
 
-func TestIDTextKeepsItsPadding(t *testing.T) {
+func TestID_StringKeepsPadding(t *testing.T) {
 	for id, want := range map[ID]string{
 		{}:                                strings.Repeat("0", 53) + "1",
 		ID(bytes.Repeat([]byte{255}, 32)): strings.Repeat("Z", 51) + "GW5",
@@ -61,11 +61,11 @@ func TestIDTextKeepsItsPadding(t *testing.T) {
 		}
 	}
 	if !(ID{}).IsZero() || (ID{31: 1}).IsZero() {
-		t.Error("only the zero ID is zero")
+		t.Error("IsZero must be true only for the zero ID")
 	}
 }
 
-func TestIDIsReadHoweverItIsWritten(t *testing.T) {
+func TestParseID_AcceptsVariants(t *testing.T) {
 	want := ID(unhex(t, rfcIDHex))
 	letters := strings.NewReplacer("0", "o", "1", "l")
 	for _, text := range []string{
@@ -77,7 +77,7 @@ func TestIDIsReadHoweverItIsWritten(t *testing.T) {
 	}
 }
 
-func TestWrongIDIsRefusedWithTheReason(t *testing.T) {
+func TestParseID_Errors(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                   "too short: 0 of 54",
 		rfcIDText[:53]:                       "too short: 53 of 54",
@@ -88,8 +88,8 @@ func TestWrongIDIsRefusedWithTheReason(t *testing.T) {
 		"\xff":                               "character 1 is",
 		rfcIDText[:53] + "C":                 "mistyped",
 		strings.Repeat("0", 54):              "mistyped",
-		strings.Repeat("0", 52) + "ZY":       "mistyped", // 1022: leaves 1, yet not the least
-		strings.Repeat("0", 51) + "1" + "ZZ": "mistyped", // a bit past the 256th
+		strings.Repeat("0", 52) + "ZY":       "mistyped", // 1022 is also 1 modulo 1021, but is not canonical
+		strings.Repeat("0", 51) + "1" + "ZZ": "mistyped", // a padding bit is set
 	} {
 		_, err := ParseID(text)
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -98,7 +98,7 @@ func TestWrongIDIsRefusedWithTheReason(t *testing.T) {
 	}
 }
 
-func TestAnyIDSurvivesItsForms(t *testing.T) {
+func TestID_RoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		id := genID().Draw(t, "id")
 		if got, err := ParseID(id.String()); got != id || err != nil {
@@ -124,12 +124,12 @@ func TestAnyIDSurvivesItsForms(t *testing.T) {
 	})
 }
 
-func TestIDOfWrongLengthIsRefused(t *testing.T) {
+func TestID_UnmarshalWrongLength(t *testing.T) {
 	before := ID{1}
 	id := before
 	for _, size := range []int{0, 31, 33} {
 		if id.UnmarshalBinary(make([]byte, size)) == nil {
-			t.Errorf("%d bytes were taken", size)
+			t.Errorf("%d bytes were accepted", size)
 		}
 	}
 	if id.UnmarshalText([]byte("x")) == nil || id != before {
@@ -137,14 +137,14 @@ func TestIDOfWrongLengthIsRefused(t *testing.T) {
 	}
 }
 
-func TestAnyOneTypoAndAnySwapInAnIDIsNoticed(t *testing.T) {
+func TestParseID_DetectsTypos(t *testing.T) {
 	accepted := func(text string) bool { _, err := ParseID(text); return err == nil }
 	for _, id := range []ID{{}, {31: 1}, ID(unhex(t, rfcIDHex)), ID(bytes.Repeat([]byte{255}, 32))} {
 		checkEveryTypo(t, id.String(), 0, accepted)
 	}
 }
 
-func TestIDsSortLikeTheirTexts(t *testing.T) {
+func TestID_CompareMatchesStringOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		ids := rapid.SliceOf(genID()).Draw(t, "ids")
 		slices.SortFunc(ids, ID.Compare)
@@ -163,7 +163,7 @@ func FuzzParseID(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := ParseID(id.String()); again != id || err != nil || len(text) != idText {
+		if again, err := ParseID(id.String()); again != id || err != nil || len(text) != idTextLen {
 			t.Errorf("%q gives %s, which gives %s, %v", text, id, again, err)
 		}
 	})

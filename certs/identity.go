@@ -13,15 +13,15 @@ import (
 	"time"
 )
 
-// Identity is the key of this appliance and what follows from it. Printing it
-// shows the short ID and no secret.
+// Identity holds this appliance's private key and the values derived from it. Printing
+// an Identity shows only the short ID.
 type Identity struct {
-	id   ID
-	held *held
+	id      ID
+	secrets *keyMaterial
 }
 
-// held is what never leaves the process.
-type held struct {
+// keyMaterial holds the secrets that must not leave the process.
+type keyMaterial struct {
 	key         ed25519.PrivateKey
 	certificate tls.Certificate
 	reset       [32]byte
@@ -29,40 +29,40 @@ type held struct {
 }
 
 func newIdentity(key ed25519.PrivateKey) (*Identity, error) {
-	h := &held{key: key}
+	secrets := &keyMaterial{key: key}
 	var err error
-	if h.certificate, err = selfSigned(key); err != nil {
+	if secrets.certificate, err = selfSigned(key); err != nil {
 		return nil, err
 	}
-	if h.reset, err = derive(key, "btrmesh/quic/stateless-reset/v1"); err != nil {
+	if secrets.reset, err = derive(key, "btrmesh/quic/stateless-reset/v1"); err != nil {
 		return nil, err
 	}
-	if h.token, err = derive(key, "btrmesh/quic/token/v1"); err != nil {
+	if secrets.token, err = derive(key, "btrmesh/quic/token/v1"); err != nil {
 		return nil, err
 	}
-	return &Identity{id: IDOf(publicKey(key)), held: h}, nil
+	return &Identity{id: IDOf(publicKey(key)), secrets: secrets}, nil
 }
 
 // ID returns the appliance's ID.
 func (i *Identity) ID() ID { return i.id }
 
-// PublicKey returns the key others know the appliance by; the caller owns it.
+// PublicKey returns a copy of the appliance's public key.
 func (i *Identity) PublicKey() ed25519.PublicKey {
-	return append(ed25519.PublicKey(nil), publicKey(i.held.key)...)
+	return append(ed25519.PublicKey(nil), publicKey(i.secrets.key)...)
 }
 
-// Sign returns the Ed25519 signature of message. TLS signs with the same key,
-// so message begins with a prefix of its own purpose.
-func (i *Identity) Sign(message []byte) []byte { return ed25519.Sign(i.held.key, message) }
+// Sign returns the Ed25519 signature of message. TLS signs with the same key, so
+// message must start with a domain separation prefix.
+func (i *Identity) Sign(message []byte) []byte { return ed25519.Sign(i.secrets.key, message) }
 
-// ResetKey is for QUIC's stateless resets. It is the same after every start, so
-// that peers of a restarted appliance notice at once.
-func (i *Identity) ResetKey() [32]byte { return i.held.reset }
+// ResetKey returns the key for QUIC stateless resets. It is stable across restarts, so
+// peers detect a restart immediately.
+func (i *Identity) ResetKey() [32]byte { return i.secrets.reset }
 
-// TokenKey is for QUIC's address tokens; the same after every start.
-func (i *Identity) TokenKey() [32]byte { return i.held.token }
+// TokenKey returns the key for QUIC address tokens. It is stable across restarts.
+func (i *Identity) TokenKey() [32]byte { return i.secrets.token }
 
-// Format implements [fmt.Formatter]. Without it %s would print all that is held.
+// Format implements [fmt.Formatter]. Without it, %s would print the key material.
 func (i Identity) Format(s fmt.State, _ rune) { _, _ = io.WriteString(s, "identity of "+i.id.Short()) }
 
 // LogValue implements [slog.LogValuer] with the ID.
@@ -80,8 +80,8 @@ func derive(key ed25519.PrivateKey, purpose string) ([32]byte, error) {
 	return [32]byte(b), nil
 }
 
-// selfSigned wraps key in the certificate TLS insists on. It outlives every
-// clock, since nothing in it but the key is ever read.
+// selfSigned wraps key in the certificate that TLS requires. The certificate never
+// expires, because peers use only its public key.
 func selfSigned(key ed25519.PrivateKey) (tls.Certificate, error) {
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1),
@@ -91,11 +91,11 @@ func selfSigned(key ed25519.PrivateKey) (tls.Certificate, error) {
 	}
 	der, err := x509.CreateCertificate(nil, template, template, key.Public(), key)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("make own certificate: %w", err)
+		return tls.Certificate{}, fmt.Errorf("create identity certificate: %w", err)
 	}
 	leaf, err := x509.ParseCertificate(der)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("make own certificate: %w", err)
+		return tls.Certificate{}, fmt.Errorf("create identity certificate: %w", err)
 	}
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, nil
 }

@@ -21,8 +21,8 @@ func testIdentity(t *testing.T, key ed25519.PrivateKey) *Identity {
 	return i
 }
 
-// stranger returns an identity nobody has heard of; tests make members of some.
-func stranger(t *testing.T) *Identity {
+// randomIdentity returns an identity with a newly generated key.
+func randomIdentity(t *testing.T) *Identity {
 	t.Helper()
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
@@ -31,8 +31,8 @@ func stranger(t *testing.T) *Identity {
 	return testIdentity(t, key)
 }
 
-// shown is all that printing, logging and JSON make of v, in many ways.
-func shown(t *testing.T, v any) string {
+// renderAll returns v as formatted by many fmt verbs, both slog handlers and JSON.
+func renderAll(t *testing.T, v any) string {
 	t.Helper()
 	var b strings.Builder
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q", "%x", "%X", "%d", "%o", "%b"} {
@@ -49,7 +49,7 @@ func shown(t *testing.T, v any) string {
 	return b.String()
 }
 
-// wantHidden fails if text holds secret in a form print or an encoder makes.
+// wantHidden fails the test if text contains secret in a common encoding.
 func wantHidden(t *testing.T, text string, secret []byte) {
 	t.Helper()
 	for _, verb := range []string{"%d", "%x", "%o", "%b", "%#v"} {
@@ -68,55 +68,59 @@ func wantHidden(t *testing.T, text string, secret []byte) {
 	}
 }
 
-func TestSecretsAreFoundWhereTheyAreShown(t *testing.T) {
+func TestWantHidden_DetectsLeaks(t *testing.T) {
 	secret := []byte("\xfe\xdc\xba\x98\x76\x54\x32\x10")
 	for _, text := range []string{
-		fmt.Sprintf("%v", secret), fmt.Sprintf("%X", secret), fmt.Sprintf("%#v", secret), `{"a":[254,220,186,152,118,84,50,16]}`,
+		fmt.Sprintf("%v", secret), fmt.Sprintf("%X", secret), fmt.Sprintf("%#v", secret),
+		`{"a":[254,220,186,152,118,84,50,16]}`,
 	} {
 		inner := &testing.T{}
-		if wantHidden(inner, text, secret); !inner.Failed() {
-			t.Errorf("the check above would miss %s", text)
+		wantHidden(inner, text, secret)
+		if !inner.Failed() {
+			t.Errorf("wantHidden missed %s", text)
 		}
 	}
 }
 
-func TestIdentityNeverShowsItsKey(t *testing.T) {
+func TestIdentity_RedactsKeys(t *testing.T) {
 	i := testIdentity(t, rfcKey(t))
-	text := shown(t, i) + shown(t, *i)
+	text := renderAll(t, i) + renderAll(t, *i)
 	reset, token := i.ResetKey(), i.TokenKey()
 	for _, secret := range [][]byte{unhex(t, rfcSeed), reset[:], token[:]} {
 		wantHidden(t, text, secret)
 	}
 	if !strings.Contains(text, rfcIDText) {
-		t.Error("the log does not say whose identity it is")
+		t.Error("the log does not contain the ID")
 	}
 }
 
-func TestQUICKeysAreTheSameAfterEveryStart(t *testing.T) {
+func TestIdentity_QUICKeysAreStable(t *testing.T) {
 	i := testIdentity(t, rfcKey(t))
 	reset, token := i.ResetKey(), i.TokenKey()
-	if got, want := hex.EncodeToString(reset[:]), "7e91c102e443a7e73d2c28775e299a2d83686aabcbb238452f3a94214b4fd46c"; got != want {
+	if got, want := hex.EncodeToString(reset[:]),
+		"7e91c102e443a7e73d2c28775e299a2d83686aabcbb238452f3a94214b4fd46c"; got != want {
 		t.Errorf("ResetKey = %s, want %s", got, want)
 	}
-	if got, want := hex.EncodeToString(token[:]), "53d14a0e06c58b424b6822d72c60b519492cb8b290ee05e05cdbbb0c66891607"; got != want {
+	if got, want := hex.EncodeToString(token[:]),
+		"53d14a0e06c58b424b6822d72c60b519492cb8b290ee05e05cdbbb0c66891607"; got != want {
 		t.Errorf("TokenKey = %s, want %s", got, want)
 	}
 }
 
-func TestSignatureIsVerifiedByThePublicKey(t *testing.T) {
-	i := stranger(t)
+func TestIdentity_Sign(t *testing.T) {
+	i := randomIdentity(t)
 	key := i.PublicKey()
 	if !ed25519.Verify(key, []byte("hello"), i.Sign([]byte("hello"))) {
 		t.Error("own signature does not verify")
 	}
 	key[0] ^= 1
 	if bytes.Equal(key, i.PublicKey()) || IDOf(i.PublicKey()) != i.ID() {
-		t.Error("a caller changed the identity by its copy of the key")
+		t.Error("modifying the result of PublicKey changed the identity")
 	}
 }
 
-func TestCertificateIsValidUnderAnyClock(t *testing.T) {
-	leaf := stranger(t).held.certificate.Leaf
+func TestIdentity_CertificateNeverExpires(t *testing.T) {
+	leaf := randomIdentity(t).secrets.certificate.Leaf
 	if leaf.NotBefore.Unix() != 0 || leaf.NotAfter.Year() != 9999 {
 		t.Errorf("valid from %s to %s", leaf.NotBefore, leaf.NotAfter)
 	}

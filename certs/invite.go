@@ -9,24 +9,24 @@ import (
 	"strings"
 )
 
-// Invite lets one appliance join: the inviter hands its code to a person, who
-// gives it to the joiner. How long and how often it is good is the inviter's to
-// hold. Printed, it shows no secret.
+// Invite allows one appliance to join a mesh. An operator copies its code from the
+// inviter to the joiner. The inviter must enforce expiry and limit reuse. Printing an
+// Invite does not reveal the secret.
 type Invite struct {
 	Inviter [16]byte // the first bytes of the inviter's ID
-	ID      [5]byte  // which of the inviter's invites; no secret
+	ID      [5]byte  // distinguishes the inviter's invites; not secret
 	Secret  Secret
 }
 
 const (
-	codePrefix = "bm1-" // the 1 is the version
-	codeSize   = 39     // bytes: inviter 16, id 5, secret 16, checksum 2
-	codeBody   = codeSize - 2
-	codeText   = 63    // characters after the prefix; the last three bits are zero
-	codePrime  = 65521 // the largest below 1<<16
-	// codeLimit bounds what is looked at, in bytes: a code, spaced out generously.
-	codeLimit = 1024
-	codeSkip  = " \t\r\n-"
+	codePrefix  = "bm1-" // the 1 is the version
+	codeSize    = 39     // bytes: inviter 16, id 5, secret 16, checksum 2
+	codeBody    = codeSize - 2
+	codeTextLen = 63    // characters after the prefix; the last three bits are zero
+	codePrime   = 65521 // the largest prime below 1<<16
+	// maxCodeInput is the longest accepted input in bytes. It leaves ample room for spaces.
+	maxCodeInput = 1024
+	codeSkip     = " \t\r\n-"
 )
 
 // NewInvite makes an invite with a fresh ID and secret.
@@ -41,11 +41,10 @@ func NewInvite(inviter ID) (Invite, error) {
 	return i, nil
 }
 
-// Code returns the line a person carries to the joiner: "bm1-" and 63
-// characters of Crockford's base32, which begin with the inviter's short ID.
-// They hold inviter, id, secret and a checksum (2 bytes, big-endian) for which
-// all 39 bytes, read as one number, leave 1 when divided by 65521. Whoever
-// reads it can join.
+// Code returns the invite code: "bm1-" followed by 63 characters of Crockford's base32
+// that start with the inviter's short ID. They encode Inviter, ID, Secret and a 2-byte
+// big-endian checksum that makes all 39 bytes, read as one number, equal 1 modulo
+// 65521. Anyone who has the code can join.
 func (i Invite) Code() string {
 	b := make([]byte, 0, codeSize)
 	b = append(b, i.Inviter[:]...)
@@ -56,10 +55,10 @@ func (i Invite) Code() string {
 	return codePrefix + crockford.EncodeToString(b)
 }
 
-// ParseInvite reads the code of [Invite.Code] in either case, broken by spaces,
-// line ends or dashes anywhere after the prefix, with O for 0 and I or L for 1.
-// The error says what is wrong without repeating the code; any one mistyped and
-// any two swapped characters are noticed.
+// ParseInvite parses the output of [Invite.Code]. It ignores case, skips white space
+// and dashes after the prefix, and accepts O for 0 and I or L for 1. It detects any
+// single mistyped character and any swap of two characters. Errors never quote the
+// code.
 func ParseInvite(code string) (Invite, error) {
 	digits, err := codeDigits(strings.TrimSpace(code))
 	if err != nil {
@@ -78,25 +77,25 @@ func ParseInvite(code string) (Invite, error) {
 
 // codeDigits returns the 63 characters after the prefix, normalized.
 func codeDigits(code string) (string, error) {
-	n := len(codePrefix) - len("-") // the dash may get lost like any other
+	n := len(codePrefix) - len("-") // the prefix's dash is optional too
 	switch {
 	case code == "":
 		return "", errors.New("no code")
-	case len(code) > codeLimit:
+	case len(code) > maxCodeInput:
 		return "", fmt.Errorf("too long: %d bytes", len(code))
 	case len(code) < n || !strings.EqualFold(code[:n-1], codePrefix[:n-1]):
 		return "", errors.New("not an invite: a code begins with " + codePrefix)
 	case code[n-1] != codePrefix[n-1]:
 		return "", fmt.Errorf("unknown version %q: this btrmesh reads version %q", code[n-1], codePrefix[n-1])
 	}
-	return normalize(code[n:], codeText, codeSkip)
+	return normalize(code[n:], codeTextLen, codeSkip)
 }
 
-// Matches reports whether id may be the inviter's. It is certain of it but for
-// 128 bits of the hash, which nobody can look for a second key to.
+// Matches reports whether id is the inviter's ID. It compares only the first 128 bits,
+// which is enough to make finding a second matching key infeasible.
 func (i Invite) Matches(id ID) bool { return id.Prefix() == i.Inviter }
 
-// Key returns what both ends prove the secret with:
+// Key returns the key that both sides use to prove that they know the secret:
 // SHA-256("btrmesh/invite/v1\0" ‖ secret).
 func (i Invite) Key() ProofKey {
 	h := sha256.New()
@@ -105,7 +104,7 @@ func (i Invite) Key() ProofKey {
 	return ProofKey(h.Sum(nil))
 }
 
-// String names the invite by its id and inviter.
+// String identifies the invite by its ID and inviter.
 func (i Invite) String() string {
 	return "invite " + crockford.EncodeToString(i.ID[:]) + " of " + shortPrefix(i.Inviter)
 }

@@ -23,7 +23,7 @@ func goldenInvite(t *testing.T) Invite {
 	return i
 }
 
-func TestCodeBeginsWithTheInvitersShortID(t *testing.T) {
+func TestInvite_CodeStartsWithShortID(t *testing.T) {
 	i := goldenInvite(t)
 	if i.Code() != goldenCode {
 		t.Errorf("Code = %s, want %s", i.Code(), goldenCode)
@@ -38,7 +38,7 @@ func TestCodeBeginsWithTheInvitersShortID(t *testing.T) {
 	}
 }
 
-func TestCodeIsReadHoweverItIsWritten(t *testing.T) {
+func TestParseInvite_AcceptsVariants(t *testing.T) {
 	broken := strings.Join(strings.SplitAfter(goldenCode, "G"), "-\r\n\t ")
 	for _, code := range []string{
 		goldenCode, strings.ToLower(goldenCode), "  " + goldenCode + "\n", broken,
@@ -51,7 +51,7 @@ func TestCodeIsReadHoweverItIsWritten(t *testing.T) {
 	}
 }
 
-func TestWrongCodeIsRefusedWithTheReason(t *testing.T) {
+func TestParseInvite_Errors(t *testing.T) {
 	for code, want := range map[string]string{
 		"":                               "no code",
 		" \n":                            "no code",
@@ -73,8 +73,10 @@ func TestWrongCodeIsRefusedWithTheReason(t *testing.T) {
 	}
 }
 
-func TestRefusalDoesNotRepeatTheCode(t *testing.T) {
-	for _, code := range []string{goldenCode[:66], goldenCode + "0", goldenCode[:66] + "0", goldenCode[:60] + "!" + goldenCode[61:]} {
+func TestParseInvite_ErrorOmitsCode(t *testing.T) {
+	for _, code := range []string{
+		goldenCode[:66], goldenCode + "0", goldenCode[:66] + "0", goldenCode[:60] + "!" + goldenCode[61:],
+	} {
 		_, err := ParseInvite(code)
 		for n := 0; n+6 <= len(code); n++ {
 			if strings.Contains(err.Error(), code[n:n+6]) {
@@ -84,13 +86,13 @@ func TestRefusalDoesNotRepeatTheCode(t *testing.T) {
 	}
 }
 
-func TestAnyOneTypoAndAnySwapInACodeIsNoticed(t *testing.T) {
+func TestParseInvite_DetectsTypos(t *testing.T) {
 	accepted := func(text string) bool { _, err := ParseInvite(text); return err == nil }
 	checkEveryTypo(t, goldenCode, len(codePrefix), accepted)
 	checkEveryTypo(t, Invite{}.Code(), len(codePrefix), accepted)
 }
 
-func TestEveryInviteIsAnotherAndSurvivesItsCode(t *testing.T) {
+func TestNewInvite_UniqueAndRoundTrips(t *testing.T) {
 	seen := map[[5]byte]bool{}
 	rapid.Check(t, func(t *rapid.T) {
 		id := genID().Draw(t, "id")
@@ -103,17 +105,17 @@ func TestEveryInviteIsAnotherAndSurvivesItsCode(t *testing.T) {
 			t.Fatalf("ParseInvite = %v, %v, want %v", got, err, i)
 		}
 		if seen[i.ID] || i.Secret == (Secret{}) {
-			t.Fatalf("%v comes twice or has no secret", i)
+			t.Fatalf("%v is a duplicate or has no secret", i)
 		}
 		seen[i.ID] = true
 	})
 }
 
-func TestInviteNeverShowsItsSecret(t *testing.T) {
+func TestInvite_RedactsSecret(t *testing.T) {
 	i := goldenInvite(t)
 	key := i.Key()
 	for _, v := range []any{i, &i, i.Secret, key, &key, []Invite{i}, map[string]ProofKey{"k": key}} {
-		text := shown(t, v)
+		text := renderAll(t, v)
 		wantHidden(t, text, i.Secret[:])
 		wantHidden(t, text, key[:])
 		if strings.Contains(text, goldenCode[44:52]) {
@@ -125,7 +127,7 @@ func TestInviteNeverShowsItsSecret(t *testing.T) {
 	}
 }
 
-func TestProofKeyIsStoredAsItsBytes(t *testing.T) {
+func TestProofKey_CBORRoundTrip(t *testing.T) {
 	key := goldenInvite(t).Key()
 	if got := hex.EncodeToString(key[:]); got != goldenKey {
 		t.Errorf("Key = %s, want %s", got, goldenKey)

@@ -14,26 +14,27 @@ import (
 	"syscall"
 )
 
-// What LoadIdentity refuses. The text around them says what to do.
+// Errors returned by [LoadIdentity], wrapped with details or a suggested fix.
 var (
-	// ErrMode: others than the owner may read or write the key file.
-	ErrMode = errors.New("key file is open to others")
-	// ErrOwner: the key file belongs to another user.
+	// ErrMode means that users other than the owner have access to the key file.
+	ErrMode = errors.New("key file is accessible to other users")
+	// ErrOwner means that the key file belongs to another user.
 	ErrOwner = errors.New("key file belongs to another user")
-	// ErrKeyFile: the file is not a whole identity key, or not the one it says.
+	// ErrKeyFile means that the file is malformed or its key does not match its ID header.
 	ErrKeyFile = errors.New("not a valid identity key")
 )
 
 const (
-	pemType     = "PRIVATE KEY" // PKCS #8, RFC 7468 section 10
-	pemID       = "Appliance"   // header: the ID, so that a damaged key is noticed
-	keyFileSize = 4096          // bytes; ours has about 200
+	pemType        = "PRIVATE KEY" // PKCS #8, RFC 7468 section 10
+	pemID          = "Appliance"   // PEM header that holds the ID, to detect a corrupt key
+	maxKeyFileSize = 4096          // bytes; a valid file has about 200
 )
 
-// CreateIdentity makes a key and stores it in the new file path, mode 0600, as
-// PEM of PKCS #8 with a header that repeats the appliance's ID. When it returns,
-// file and directory are on disk; a crash before leaves no file of that name. The
-// error wraps [fs.ErrExist] if there is one already, which is never replaced.
+// CreateIdentity generates a key and stores it in a new file at path with mode 0600.
+// The format is PEM-encoded PKCS #8 with the appliance ID in a header. The file and its
+// directory are synced before CreateIdentity returns, and a crash never leaves a
+// partial file at path. An existing file is never replaced; the error then wraps
+// [fs.ErrExist].
 func CreateIdentity(path string) (*Identity, error) {
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
@@ -53,9 +54,9 @@ func CreateIdentity(path string) (*Identity, error) {
 	return i, nil
 }
 
-// LoadIdentity reads the key [CreateIdentity] stored. The error wraps
-// [fs.ErrNotExist], [ErrMode], [ErrOwner] or [ErrKeyFile]. The file belongs to
-// the effective user of the process.
+// LoadIdentity reads a key stored by [CreateIdentity]. The file must belong to the
+// effective user of the process. The error wraps [fs.ErrNotExist], [ErrMode],
+// [ErrOwner] or [ErrKeyFile].
 func LoadIdentity(path string) (*Identity, error) {
 	text, err := readPrivate(path)
 	if err != nil {
@@ -68,8 +69,9 @@ func LoadIdentity(path string) (*Identity, error) {
 	return i, nil
 }
 
-// RestoreIdentity stores text, the content of a file that [CreateIdentity] made, in the new
-// file path. Errors are those of both functions.
+// RestoreIdentity writes text, the contents of a file made by [CreateIdentity], to a
+// new file at path. The error wraps [ErrKeyFile] if text is invalid and [fs.ErrExist]
+// if path exists.
 func RestoreIdentity(path string, text []byte) (*Identity, error) {
 	i, err := decodeKey(text)
 	if err == nil {
@@ -82,7 +84,7 @@ func RestoreIdentity(path string, text []byte) (*Identity, error) {
 }
 
 func encodeKey(i *Identity) ([]byte, error) {
-	der, err := x509.MarshalPKCS8PrivateKey(i.held.key)
+	der, err := x509.MarshalPKCS8PrivateKey(i.secrets.key)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +98,7 @@ func encodeKey(i *Identity) ([]byte, error) {
 func decodeKey(text []byte) (*Identity, error) {
 	block, rest := pem.Decode(text)
 	if block == nil || block.Type != pemType || len(bytes.TrimSpace(rest)) != 0 {
-		return nil, fmt.Errorf("%w: not one PEM block %q", ErrKeyFile, pemType)
+		return nil, fmt.Errorf("%w: expected exactly one %q PEM block", ErrKeyFile, pemType)
 	}
 	parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	key, ok := parsed.(ed25519.PrivateKey)
@@ -107,13 +109,13 @@ func decodeKey(text []byte) (*Identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	if said, err := ParseID(block.Headers[pemID]); err != nil || said != i.id {
-		return nil, fmt.Errorf("%w: its key is of %s, its header is not", ErrKeyFile, i.id.Short())
+	if headerID, err := ParseID(block.Headers[pemID]); err != nil || headerID != i.id {
+		return nil, fmt.Errorf("%w: the header does not match the key's ID %s", ErrKeyFile, i.id.Short())
 	}
 	return i, nil
 }
 
-// readPrivate returns the content of a small file only its owner may touch.
+// readPrivate reads a small file that must be accessible only to its owner.
 func readPrivate(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -127,9 +129,9 @@ func readPrivate(path string) ([]byte, error) {
 	if err := checkPrivate(path, info); err != nil {
 		return nil, err
 	}
-	text, err := io.ReadAll(io.LimitReader(f, keyFileSize+1))
-	if err == nil && len(text) > keyFileSize {
-		err = fmt.Errorf("%s: %w: longer than %d bytes", path, ErrKeyFile, keyFileSize)
+	text, err := io.ReadAll(io.LimitReader(f, maxKeyFileSize+1))
+	if err == nil && len(text) > maxKeyFileSize {
+		err = fmt.Errorf("%s: %w: longer than %d bytes", path, ErrKeyFile, maxKeyFileSize)
 	}
 	return text, err
 }
@@ -148,8 +150,8 @@ func checkPrivate(path string, info fs.FileInfo) error {
 	return nil
 }
 
-// storeNew writes a file that appears under path complete or not at all, and
-// never in place of another: it is linked there once its content is on disk.
+// storeNew atomically creates a file at path without replacing an existing one. It
+// writes and syncs a temporary file, then hard-links it into place.
 func storeNew(path string, text []byte) error {
 	dir := filepath.Dir(path)
 	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*") // mode 0600

@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-func TestStoredIdentityIsLoadedAgain(t *testing.T) {
+func TestLoadIdentity_RoundTrip(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "identity.key")
 	made, err := CreateIdentity(path)
 	if err != nil {
@@ -41,11 +41,11 @@ func TestStoredIdentityIsLoadedAgain(t *testing.T) {
 func wantFiles(t *testing.T, dir string, n int) {
 	t.Helper()
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != n {
-		t.Errorf("%d files are there, want %d: %v, %v", len(entries), n, entries, err)
+		t.Errorf("found %d files, want %d: %v, %v", len(entries), n, entries, err)
 	}
 }
 
-func TestIdentityIsNeverReplaced(t *testing.T) {
+func TestCreateIdentity_NeverOverwrites(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "identity.key")
 	if err := os.WriteFile(path, []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
@@ -59,7 +59,7 @@ func TestIdentityIsNeverReplaced(t *testing.T) {
 	wantFiles(t, filepath.Dir(path), 1)
 }
 
-func TestOneOfManyCreatorsWins(t *testing.T) {
+func TestCreateIdentity_Concurrent(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "identity.key")
 	made := make([]*Identity, 8)
 	var wg sync.WaitGroup
@@ -76,7 +76,7 @@ func TestOneOfManyCreatorsWins(t *testing.T) {
 		if i != nil && i.ID() == loaded.ID() {
 			winners++
 		} else if i != nil {
-			t.Errorf("%s believes it is stored, %s is", i.ID(), loaded.ID())
+			t.Errorf("CreateIdentity returned %s, but the file holds %s", i.ID(), loaded.ID())
 		}
 	}
 	if winners != 1 {
@@ -85,7 +85,7 @@ func TestOneOfManyCreatorsWins(t *testing.T) {
 	wantFiles(t, filepath.Dir(path), 1)
 }
 
-func TestMissingIdentityAndDirectoryAreNamed(t *testing.T) {
+func TestIdentity_MissingPath(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "none", "identity.key")
 	if _, err := LoadIdentity(path); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), path) {
 		t.Errorf("LoadIdentity = %v", err)
@@ -95,7 +95,7 @@ func TestMissingIdentityAndDirectoryAreNamed(t *testing.T) {
 	}
 }
 
-func TestKeyOpenToOthersIsRefused(t *testing.T) {
+func TestLoadIdentity_InsecureMode(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "identity.key")
 	if _, err := CreateIdentity(path); err != nil {
 		t.Fatal(err)
@@ -110,40 +110,43 @@ func TestKeyOpenToOthersIsRefused(t *testing.T) {
 		}
 	}
 	for _, mode := range []os.FileMode{0o600, 0o400} {
-		if err := errors.Join(os.Chmod(path, mode), func() error { _, err := LoadIdentity(path); return err }()); err != nil {
+		if err := os.Chmod(path, mode); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := LoadIdentity(path); err != nil {
 			t.Errorf("mode %o: %v", mode, err)
 		}
 	}
 }
 
-// owned is a private regular file of some user.
-type owned struct{ uid int }
+// fakeFileInfo describes a regular file with mode 0600 that belongs to uid.
+type fakeFileInfo struct{ uid int }
 
-func (owned) Name() string       { return "identity.key" }
-func (owned) Size() int64        { return 200 }
-func (owned) Mode() fs.FileMode  { return 0o600 }
-func (owned) ModTime() time.Time { return time.Time{} }
-func (owned) IsDir() bool        { return false }
-func (o owned) Sys() any         { return &syscall.Stat_t{Uid: uint32(o.uid)} }
+func (fakeFileInfo) Name() string       { return "identity.key" }
+func (fakeFileInfo) Size() int64        { return 200 }
+func (fakeFileInfo) Mode() fs.FileMode  { return 0o600 }
+func (fakeFileInfo) ModTime() time.Time { return time.Time{} }
+func (fakeFileInfo) IsDir() bool        { return false }
+func (o fakeFileInfo) Sys() any         { return &syscall.Stat_t{Uid: uint32(o.uid)} }
 
-func TestKeyOfAnotherUserIsRefused(t *testing.T) {
-	if err := checkPrivate("key", owned{os.Geteuid()}); err != nil {
+func TestCheckPrivate_WrongOwner(t *testing.T) {
+	if err := checkPrivate("key", fakeFileInfo{os.Geteuid()}); err != nil {
 		t.Error(err)
 	}
-	err := checkPrivate("key", owned{os.Geteuid() + 1})
+	err := checkPrivate("key", fakeFileInfo{os.Geteuid() + 1})
 	if !errors.Is(err, ErrOwner) || !strings.Contains(err.Error(), "chown") {
 		t.Errorf("another user's key: %v", err)
 	}
 }
 
-func TestDirectoryIsNoKey(t *testing.T) {
+func TestLoadIdentity_Directory(t *testing.T) {
 	if _, err := LoadIdentity(t.TempDir()); !errors.Is(err, ErrKeyFile) {
 		t.Errorf("LoadIdentity = %v", err)
 	}
 }
 
-func TestEveryDamagedByteOfAKeyIsNoticed(t *testing.T) {
-	i := stranger(t)
+func TestDecodeKey_DetectsCorruption(t *testing.T) {
+	i := randomIdentity(t)
 	text, err := encodeKey(i)
 	if err != nil {
 		t.Fatal(err)
@@ -168,13 +171,13 @@ func TestEveryDamagedByteOfAKeyIsNoticed(t *testing.T) {
 	}
 }
 
-func TestOtherKeysAreRefused(t *testing.T) {
-	mine, theirs := stranger(t), stranger(t)
+func TestLoadIdentity_InvalidFiles(t *testing.T) {
+	mine, theirs := randomIdentity(t), randomIdentity(t)
 	for name, text := range map[string][]byte{
 		"empty":           nil,
 		"zeros":           make([]byte, 200),
 		"two keys":        append(mustEncode(t, mine), mustEncode(t, theirs)...),
-		"too long":        append(mustEncode(t, mine), bytes.Repeat([]byte("\n"), keyFileSize)...),
+		"too long":        append(mustEncode(t, mine), bytes.Repeat([]byte("\n"), maxKeyFileSize)...),
 		"ECDSA":           ecdsaPEM(t, mine.ID()),
 		"without ID":      bytes.Replace(mustEncode(t, mine), []byte(pemID), []byte("Owner"), 1),
 		"ID of another":   bytes.Replace(mustEncode(t, mine), []byte(mine.ID().String()), []byte(theirs.ID().String()), 1),

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// Membership is who belongs to a mesh, as one appliance sees it. It is made by
-// [Fold] and read only, by anyone at the same time.
+// Membership is one appliance's view of the members of a mesh, as computed by [Fold].
+// It must not be modified and is safe for concurrent reads.
 type Membership struct {
 	Mesh    MeshID
 	Founder ID
 	Members map[ID]Member
-	// Removed has every key that was ever admitted and is no member, and the
-	// members a ruling here keeps in spite of a revocation.
+	// Removed holds every admitted key that is no longer a member, and every revoked key
+	// that remains a member through a local override.
 	Removed map[ID]Removal
-	// Ever has every key that was ever admitted, the founder's included.
+	// Ever holds every key that was ever admitted, including the founder's.
 	Ever map[ID]bool
 }
 
@@ -28,20 +28,20 @@ func (m Membership) Has(id ID) bool {
 type Member struct {
 	ID         ID
 	Key        ed25519.PublicKey
-	Name       string    // as it calls itself; before it did, as it was admitted
-	AdmittedBy ID        // zero: the founder
-	Admitted   time.Time // by the clock of who admitted it, UTC
-	// Description is the newest word of the member about itself.
+	Name       string    // from the latest description, or else from the admission
+	AdmittedBy ID        // zero for the founder
+	Admitted   time.Time // by the sponsor's clock, in UTC
+	// Description is the member's latest self-description, if HasDescription is true.
 	Description    Description
 	HasDescription bool
 }
 
-// Removal is how a key came to be out.
+// Removal describes why a key lost its membership.
 type Removal struct {
-	Name   string    // as it last called itself, or was admitted
-	By     []ID      // who signed revocations, earliest first; of Fallen, who admitted it
-	Reason Reason    // of the first; 0: none was given
-	At     time.Time // of the first, by its issuer's clock; zero: none
-	Fallen bool      // not revoked: it was let in by a removed key alone
-	Kept   bool      // a ruling of this appliance keeps it a member
+	Name   string    // from the latest description, or else from the admission
+	By     []ID      // issuers of the revocations, earliest first; the sponsors if Fallen
+	Reason Reason    // from the earliest revocation; 0 if there is none
+	At     time.Time // time of the earliest revocation by its issuer's clock; zero if there is none
+	Fallen bool      // the key is not revoked, but all of its sponsors were removed
+	Kept   bool      // the key remains a member through a local override
 }

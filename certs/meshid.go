@@ -5,11 +5,11 @@ import (
 	"fmt"
 )
 
-// MeshID names a mesh for ever: the hash of its genesis record. The zero MeshID
-// names none. It compares with ==.
+// MeshID permanently identifies a mesh. It is the hash of the genesis record. The zero
+// MeshID means no mesh. MeshIDs can be compared with ==.
 type MeshID [32]byte
 
-// ParseMeshID reads the text of [MeshID.String] in either case.
+// ParseMeshID parses the output of [MeshID.String], ignoring case.
 func ParseMeshID(text string) (MeshID, error) {
 	b, err := parseDigest(text)
 	if err != nil {
@@ -21,10 +21,10 @@ func ParseMeshID(text string) (MeshID, error) {
 // String returns the ID as 52 characters of Crockford's base32.
 func (m MeshID) String() string { return crockford.EncodeToString(m[:]) }
 
-// Short returns the first 7 characters of the text, for people.
-func (m MeshID) Short() string { return m.String()[:shortText] }
+// Short returns the first 7 characters of [MeshID.String], for display.
+func (m MeshID) Short() string { return m.String()[:shortTextLen] }
 
-// IsZero reports whether m names no mesh.
+// IsZero reports whether m is the zero MeshID.
 func (m MeshID) IsZero() bool { return m == MeshID{} }
 
 // MarshalText implements [encoding.TextMarshaler] with the text of [MeshID.String].
@@ -40,13 +40,13 @@ func (m *MeshID) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// MarshalBinary implements [encoding.BinaryMarshaler]: the 32 bytes.
+// MarshalBinary implements [encoding.BinaryMarshaler]. It returns the 32 bytes.
 func (m MeshID) MarshalBinary() ([]byte, error) { return bytes.Clone(m[:]), nil }
 
-// UnmarshalBinary implements [encoding.BinaryUnmarshaler]: exactly 32 bytes.
+// UnmarshalBinary implements [encoding.BinaryUnmarshaler]. It requires exactly 32 bytes.
 func (m *MeshID) UnmarshalBinary(b []byte) error { return fillBytes("mesh ID", m[:], b) }
 
-// parseDigest reads 32 bytes as 52 characters of Crockford's base32.
+// parseDigest decodes 52 characters of Crockford's base32 into 32 bytes.
 func parseDigest(text string) ([32]byte, error) {
 	digits, err := normalize(text, idDigits, "")
 	if err != nil {

@@ -5,27 +5,27 @@ import (
 	"fmt"
 )
 
-// nameLimit is the longest name, in bytes: one DNS label.
-const nameLimit = 63
+// maxNameLen is the maximum length of a name in bytes, the same as for a DNS label.
+const maxNameLen = 63
 
-// CheckName says what is wrong with the name of an appliance, which is a label
-// for people: [a-z0-9][a-z0-9._-]{0,62}.
+// CheckName validates an appliance's display name, which must match [a-z0-9][a-z0-9._-]{0,62}.
 func CheckName(name string) error {
 	if name == "" {
-		return errors.New("check name: it is empty")
+		return errors.New("check name: the name is empty")
 	}
-	if len(name) > nameLimit {
-		return fmt.Errorf("check name: %d bytes, the most is %d", len(name), nameLimit)
+	if len(name) > maxNameLen {
+		return fmt.Errorf("check name: %d bytes, the maximum is %d", len(name), maxNameLen)
 	}
 	for i, r := range name {
-		if !nameRune(r, i == 0) {
-			return fmt.Errorf("check name %q: %q at position %d; use a-z, 0-9 and, but first, . _ -", name, r, i+1)
+		if !isNameRune(r, i == 0) {
+			return fmt.Errorf("check name %q: %q at position %d; "+
+				`use lowercase letters, digits, ".", "_" or "-", and start with a letter or digit`, name, r, i+1)
 		}
 	}
 	return nil
 }
 
-func nameRune(r rune, first bool) bool {
+func isNameRune(r rune, first bool) bool {
 	switch {
 	case r >= 'a' && r <= 'z', r >= '0' && r <= '9':
 		return true

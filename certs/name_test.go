@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestNamesAreThoseOfThePattern(t *testing.T) {
+func TestCheckName_MatchesPattern(t *testing.T) {
 	pattern := regexp.MustCompile(`\A[a-z0-9][a-z0-9._-]{0,62}\z`)
 	name := rapid.OneOf(
 		rapid.String(),
@@ -23,16 +23,17 @@ func TestNamesAreThoseOfThePattern(t *testing.T) {
 	})
 }
 
-func TestWrongNameIsRefusedWithTheReason(t *testing.T) {
+func TestCheckName_Errors(t *testing.T) {
 	for name, want := range map[string]string{
 		"":                      "empty",
 		"-nas":                  `'-' at position 1`,
 		"Nas":                   `'N' at position 1`,
 		"nas a":                 `' ' at position 4`,
 		"nas\x1b[2J":            `'\x1b' at position 4`,
-		strings.Repeat("a", 64): "64 bytes, the most is 63",
+		strings.Repeat("a", 64): "64 bytes, the maximum is 63",
 	} {
-		if err := CheckName(name); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\x1b") {
+		if err := CheckName(name); err == nil || !strings.Contains(err.Error(), want) ||
+			strings.Contains(err.Error(), "\x1b") {
 			t.Errorf("CheckName(%q) = %v, want %q", name, err, want)
 		}
 	}

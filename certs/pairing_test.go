@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-func TestStrangerPairsWhileAnInviteIsOpen(t *testing.T) {
-	joiner, inviter := stranger(t), stranger(t)
+func TestPairing_RequiresOpenInvite(t *testing.T) {
+	joiner, inviter := randomIdentity(t), randomIdentity(t)
 	var isOpen atomic.Bool
 	server := inviter.Server(Policy{Member: members(), Pairing: isOpen.Load})
 	client := joiner.PairClient(inviter.ID().Prefix())
@@ -23,8 +23,8 @@ func TestStrangerPairsWhileAnInviteIsOpen(t *testing.T) {
 	wantRefused(t, s, c, "unsupported application protocols")
 }
 
-func TestPairingAndMeshOfferedTogetherIsMesh(t *testing.T) {
-	a, b := stranger(t), stranger(t)
+func TestPairing_MustBeOnlyProtocolOffered(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
 	for _, offered := range [][]string{{ALPNPair, ALPNMesh}, {ALPNMesh, ALPNPair}, {ALPNPair, ALPNPair}} {
 		client := a.Client(b.ID(), members(b))
 		client.NextProtos = offered
@@ -37,8 +37,8 @@ func TestPairingAndMeshOfferedTogetherIsMesh(t *testing.T) {
 	wantOpen(t, c, s, a, b, ALPNMesh)
 }
 
-func TestJoinerRefusesAnotherThanTheInviter(t *testing.T) {
-	joiner, inviter, other := stranger(t), stranger(t), stranger(t)
+func TestPairClient_RejectsWrongInviter(t *testing.T) {
+	joiner, inviter, other := randomIdentity(t), randomIdentity(t), randomIdentity(t)
 	invite, err := NewInvite(inviter.ID())
 	if err != nil {
 		t.Fatal(err)
@@ -51,12 +51,12 @@ func TestJoinerRefusesAnotherThanTheInviter(t *testing.T) {
 	}
 }
 
-func TestPairingClientIsNotServedByMesh(t *testing.T) {
-	a, b := stranger(t), stranger(t)
+func TestPairClient_RejectsMeshProtocol(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
 	client := a.PairClient(b.ID().Prefix())
 	client.NextProtos = []string{ALPNMesh}
 	c, _ := connect(t, client, b.Server(Policy{Member: members(a), Pairing: open(true)}))
 	if c.err == nil || !strings.Contains(c.err.Error(), "protocol") {
-		t.Errorf("joiner took a mesh connection: %v", c.err)
+		t.Errorf("joiner accepted a mesh connection: %v", c.err)
 	}
 }

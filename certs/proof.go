@@ -14,9 +14,9 @@ const (
 	exporterSize  = 32
 )
 
-// ExportPairing returns the 32 bytes that only the two ends of this very
-// connection know, for the invite of that id. Proofs over them are worthless on
-// any other connection, so nobody in the middle can pass them on.
+// ExportPairing returns 32 bytes of keying material for the given invite, known only to
+// the two ends of the TLS connection. Proofs computed over it are invalid on any other
+// connection, so a man in the middle cannot relay them.
 func ExportPairing(cs tls.ConnectionState, inviteID [5]byte) ([]byte, error) {
 	b, err := cs.ExportKeyingMaterial(exporterLabel, inviteID[:], exporterSize)
 	if err != nil {

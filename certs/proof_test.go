@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestProofsAreThoseOfTheDescription(t *testing.T) {
+func TestProofKey_KnownVectors(t *testing.T) {
 	exporter := make([]byte, exporterSize)
 	for n := range exporter {
 		exporter[n] = byte(n)
@@ -17,15 +17,17 @@ func TestProofsAreThoseOfTheDescription(t *testing.T) {
 	joiner, inviter := ID(bytes.Repeat([]byte{0xaa}, 32)), ID(bytes.Repeat([]byte{0xbb}, 32))
 	key := ProofKey(unhex(t, goldenKey))
 	j, i := key.Joiner(exporter, joiner, inviter), key.Inviter(exporter, inviter, joiner)
-	if got, want := hex.EncodeToString(j[:]), "d93837c72be1e62788ee728372e08bff2c34b04ca869c05d4593388b22ae5d71"; got != want {
+	if got, want := hex.EncodeToString(j[:]),
+		"d93837c72be1e62788ee728372e08bff2c34b04ca869c05d4593388b22ae5d71"; got != want {
 		t.Errorf("Joiner = %s, want %s", got, want)
 	}
-	if got, want := hex.EncodeToString(i[:]), "93e069389027795b16339ee9c730e50359b83be2fef0c06a5a5796525fbb91fe"; got != want {
+	if got, want := hex.EncodeToString(i[:]),
+		"93e069389027795b16339ee9c730e50359b83be2fef0c06a5a5796525fbb91fe"; got != want {
 		t.Errorf("Inviter = %s, want %s", got, want)
 	}
 }
 
-func TestProofHoldsForOneKeyRoleConnectionAndPair(t *testing.T) {
+func TestProofKey_BindsAllInputs(t *testing.T) {
 	bytes32 := rapid.SliceOfN(rapid.Byte(), 32, 32)
 	rapid.Check(t, func(t *rapid.T) {
 		key := ProofKey(bytes32.Draw(t, "key"))
@@ -44,7 +46,7 @@ func TestProofHoldsForOneKeyRoleConnectionAndPair(t *testing.T) {
 			key.Joiner(exporter, j, otherInviter), key.Inviter(exporter, j, i), key.Inviter(exporter, i, j),
 		} {
 			if Equal(proof, other) {
-				t.Fatalf("proof is good for something else (%d)", n)
+				t.Fatalf("proof also matches altered input %d", n)
 			}
 		}
 		if !Equal(proof, key.Joiner(exporter, j, i)) {
@@ -62,8 +64,8 @@ func export(t *testing.T, cs tls.ConnectionState, inviteID [5]byte) []byte {
 	return b
 }
 
-func TestBothEndsExportTheSameAndNoOtherConnectionDoes(t *testing.T) {
-	joiner, inviter := stranger(t), stranger(t)
+func TestExportPairing_UniquePerConnection(t *testing.T) {
+	joiner, inviter := randomIdentity(t), randomIdentity(t)
 	client, server := joiner.PairClient(inviter.ID().Prefix()), inviter.Server(Policy{Pairing: open(true)})
 	c, s := connect(t, client, server)
 	wantOpen(t, c, s, joiner, inviter, ALPNPair)
@@ -74,22 +76,22 @@ func TestBothEndsExportTheSameAndNoOtherConnectionDoes(t *testing.T) {
 		t.Error("the ends of one connection differ")
 	}
 	if bytes.Equal(near, export(t, again.state, [5]byte{1})) {
-		t.Error("two connections export the same")
+		t.Error("two connections export the same key")
 	}
 	if bytes.Equal(near, export(t, c.state, [5]byte{2})) {
 		t.Error("two invites share one export")
 	}
 }
 
-// The one in the middle has the code's public half, both ends' trust in
-// nothing else, and passes every proof on.
-func TestProofPassedOnByAMiddlemanIsWorthless(t *testing.T) {
-	joiner, middle, inviter := stranger(t), stranger(t), stranger(t)
+// The man in the middle knows only the public part of the invite code, is not otherwise
+// trusted by either side, and relays every proof.
+func TestProofKey_RelayedProofFails(t *testing.T) {
+	joiner, middle, inviter := randomIdentity(t), randomIdentity(t), randomIdentity(t)
 	invite, err := NewInvite(inviter.ID())
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A joiner that skipped the check of the inviter's key:
+	// Simulate a joiner that does not check the inviter's key.
 	near, _ := connect(t, joiner.PairClient(middle.ID().Prefix()), middle.Server(Policy{Pairing: open(true)}))
 	_, far := connect(t, middle.PairClient(invite.Inviter), inviter.Server(Policy{Pairing: open(true)}))
 

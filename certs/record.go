@@ -8,24 +8,24 @@ import (
 	"time"
 )
 
-// Record is one verified, signed statement about who belongs to a mesh. It is
-// an immutable value, kept and passed on as the very bytes it came in. The zero
-// Record is none.
+// Record is a signed and verified statement about the membership of a mesh. It is
+// immutable, and is stored and forwarded byte for byte as received. The zero value is
+// not a valid record.
 type Record struct {
 	raw  []byte
 	hash RecordHash
 	head header
-	id   ID  // of the issuer
-	body any // GenesisBody, AdmitBody, RevokeBody, Description; nil if of an unknown kind
+	id   ID  // the issuer's ID
+	body any // GenesisBody, AdmitBody, RevokeBody or Description; nil for an unknown kind
 }
 
-// ErrSignature says that a record is not signed by whom it names.
+// ErrSignature means that a signature does not match the key named in the record.
 var ErrSignature = errors.New("signature does not verify")
 
-// ParseRecord verifies raw as one record: at most 1 KiB, in canonical form,
-// signed by its issuer and, where a second key has to agree, by that; names,
-// addresses and sizes in bounds. It copies raw. Unknown fields and kinds pass. The error wraps
-// [ErrSignature] where a signature is wrong.
+// ParseRecord parses and verifies a copy of raw. The record must be at most 1 KiB,
+// canonically encoded, and signed by its issuer and by its cosigner, if it has one.
+// Names, addresses and sizes must be valid. Unknown fields and kinds are accepted. The
+// error wraps [ErrSignature] if a signature is invalid.
 func ParseRecord(raw []byte) (Record, error) {
 	r, e, err := parseSigned(raw)
 	if err == nil {
@@ -37,7 +37,7 @@ func ParseRecord(raw []byte) (Record, error) {
 	return r, nil
 }
 
-// parseSigned checks all of a record but its consent.
+// parseSigned parses a record and verifies everything except the consent signature.
 func parseSigned(raw []byte) (Record, envelope, error) {
 	e, err := openEnvelope(raw)
 	if err != nil {
@@ -58,34 +58,34 @@ func parseSigned(raw []byte) (Record, envelope, error) {
 }
 
 func (r Record) verifyConsent(e envelope) error {
-	second := r.head.Cosigner
+	cosigner := r.head.Cosigner
 	switch {
-	case second == nil && e.consent == nil:
+	case cosigner == nil && e.consent == nil:
 		return nil
-	case second == nil:
-		return fmt.Errorf("%s by %s: a consent nobody is asked for", r.head.Kind, r.id.Short())
+	case cosigner == nil:
+		return fmt.Errorf("%s by %s: unexpected consent signature", r.head.Kind, r.id.Short())
 	case e.consent == nil:
 		return fmt.Errorf("%s by %s: no consent", r.head.Kind, r.id.Short())
 	}
-	if !ed25519.Verify(second[:], consentMessage(r.head.Mesh, r.hash), e.consent) {
+	if !ed25519.Verify(cosigner[:], consentMessage(r.head.Mesh, r.hash), e.consent) {
 		return fmt.Errorf("%s by %s: consent: %w", r.head.Kind, r.id.Short(), ErrSignature)
 	}
 	return nil
 }
 
-// Bytes returns the record as it is stored and sent; the caller owns it.
+// Bytes returns a copy of the encoded record, for storage or transmission.
 func (r Record) Bytes() []byte { return bytes.Clone(r.raw) }
 
-// Size is the length of the bytes.
+// Size returns the length of the encoded record in bytes.
 func (r Record) Size() int { return len(r.raw) }
 
-// Hash names the record.
+// Hash returns the hash that identifies the record.
 func (r Record) Hash() RecordHash { return r.hash }
 
-// Kind says what the record states.
+// Kind returns the kind of the record.
 func (r Record) Kind() RecordKind { return r.head.Kind }
 
-// Mesh is the mesh the record is about; of a genesis, its own hash.
+// Mesh returns the ID of the record's mesh. For a genesis record, this is its own hash.
 func (r Record) Mesh() MeshID {
 	if r.head.Kind == Genesis {
 		return MeshID(r.hash)
@@ -93,44 +93,44 @@ func (r Record) Mesh() MeshID {
 	return r.head.Mesh
 }
 
-// Issuer is who signed the record.
+// Issuer returns the appliance that signed the record.
 func (r Record) Issuer() ID { return r.id }
 
-// IssuerKey is the key it was signed with; the caller owns it.
+// IssuerKey returns a copy of the issuer's public key.
 func (r Record) IssuerKey() ed25519.PublicKey { return bytes.Clone(r.head.Issuer[:]) }
 
-// At is the issuer's wall clock when it signed, in UTC to the millisecond, from
-// 1970 to 9999. Clocks are wrong and may lie: for people only.
+// At returns the signing time by the issuer's clock, in UTC with millisecond precision,
+// between 1970 and 9999. It may be wrong or forged, so use it only for display.
 func (r Record) At() time.Time { return time.UnixMilli(r.head.At).UTC() }
 
-// Genesis returns what a genesis record states; false if r is none.
+// Genesis returns the body of a genesis record, or false for any other kind.
 func (r Record) Genesis() (GenesisBody, bool) {
 	b, ok := r.body.(GenesisBody)
 	return b.clone(), ok
 }
 
-// Admit returns what an admit record states; false if r is none.
+// Admit returns the body of an admit record, or false for any other kind.
 func (r Record) Admit() (AdmitBody, bool) {
 	b, ok := r.body.(AdmitBody)
 	return b.clone(), ok
 }
 
-// Revoke returns what a revoke record states; false if r is none.
+// Revoke returns the body of a revoke record, or false for any other kind.
 func (r Record) Revoke() (RevokeBody, bool) {
 	b, ok := r.body.(RevokeBody)
 	return b.clone(), ok
 }
 
-// Describe returns what a describe record states; false if r is none.
+// Describe returns the body of a describe record, or false for any other kind.
 func (r Record) Describe() (Description, bool) {
 	b, ok := r.body.(Description)
 	return b.clone(), ok
 }
 
-// Equal reports whether both are the same bytes.
+// Equal reports whether r and other have the same encoding.
 func (r Record) Equal(other Record) bool { return bytes.Equal(r.raw, other.raw) }
 
-// String names the record for people.
+// String returns the record's kind, short hash and issuer, for display.
 func (r Record) String() string {
 	return fmt.Sprintf("%s %s by %s", r.head.Kind, r.hash.Short(), r.id.Short())
 }

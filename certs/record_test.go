@@ -11,55 +11,56 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var described = Description{
+var sampleDescription = Description{
 	Seq: 7, Name: "nas-b", Addresses: []string{"192.168.1.11:4848", "[fd00::1]:4848", "nas-b.example.org:4848"},
 	Version: "1.2.3", ProtocolMin: 1, ProtocolMax: 2, Instance: [16]byte{9},
 }
 
-func TestRecordsSayWhatWasSigned(t *testing.T) {
-	w := newWorld(t)
-	g, ok := w.genesis.Genesis()
-	if diff := cmp.Diff(GenesisBody{Founder: w.id("a"), Key: w.key("a").PublicKey(), Name: "a"}, g); diff != "" || !ok {
+func TestRecord_Bodies(t *testing.T) {
+	fx := newFixture(t)
+	g, ok := fx.genesis.Genesis()
+	if diff := cmp.Diff(GenesisBody{Founder: fx.id("a"), Key: fx.key("a").PublicKey(), Name: "a"}, g); diff != "" || !ok {
 		t.Error(diff)
 	}
-	a, ok := w.admit("a", "b").Admit()
-	want := AdmitBody{Subject: w.id("b"), Key: w.key("b").PublicKey(), Name: "b"}
+	a, ok := fx.admit("a", "b").Admit()
+	want := AdmitBody{Subject: fx.id("b"), Key: fx.key("b").PublicKey(), Name: "b"}
 	if diff := cmp.Diff(want, a); diff != "" || !ok {
 		t.Error(diff)
 	}
-	r, ok := w.revoke("a", "b", "c").Revoke()
-	if diff := cmp.Diff(RevokeBody{Subject: w.id("b"), Reason: Removed, Keeps: []RecordHash{w.admit("b", "c").Hash()}}, r); diff != "" || !ok {
+	r, ok := fx.revoke("a", "b", "c").Revoke()
+	wantRevoke := RevokeBody{Subject: fx.id("b"), Reason: Removed, Keeps: []RecordHash{fx.admit("b", "c").Hash()}}
+	if diff := cmp.Diff(wantRevoke, r); diff != "" || !ok {
 		t.Error(diff)
 	}
-	d, ok := w.must(w.key("b").Describe(w.mesh(), described, noon)).Describe()
-	if diff := cmp.Diff(described, d); diff != "" || !ok {
+	d, ok := fx.must(fx.key("b").Describe(fx.mesh(), sampleDescription, noon)).Describe()
+	if diff := cmp.Diff(sampleDescription, d); diff != "" || !ok {
 		t.Error(diff)
 	}
 }
 
-func TestRecordsNameMeshIssuerAndTime(t *testing.T) {
-	w := newWorld(t)
-	for _, r := range w.samples() {
-		if r.Mesh() != w.mesh() || r.Issuer() != w.id("a") || !r.At().Equal(noon) || r.Hash() == (RecordHash{}) {
+func TestRecord_Header(t *testing.T) {
+	fx := newFixture(t)
+	for _, r := range fx.samples() {
+		if r.Mesh() != fx.mesh() || r.Issuer() != fx.id("a") || !r.At().Equal(noon) || r.Hash() == (RecordHash{}) {
 			t.Errorf("%v is of mesh %s at %v", r, r.Mesh().Short(), r.At())
 		}
-		if !bytes.Equal(r.IssuerKey(), w.key("a").PublicKey()) {
-			t.Errorf("%v is of another key", r)
+		if !bytes.Equal(r.IssuerKey(), fx.key("a").PublicKey()) {
+			t.Errorf("%v has the wrong issuer key", r)
 		}
 	}
 }
 
-// samples is a record of each kind, signed by a.
-func (w *world) samples() []Record {
-	w.tb.Helper()
+// samples returns one record of each kind, signed by appliance a.
+func (fx *fixture) samples() []Record {
+	fx.tb.Helper()
 	return []Record{
-		w.genesis, w.admit("a", "b"), w.revoke("a", "b", "c"),
-		w.must(w.key("a").Describe(w.mesh(), described, noon)),
+		fx.genesis, fx.admit("a", "b"), fx.revoke("a", "b", "c"),
+		fx.must(fx.key("a").Describe(fx.mesh(), sampleDescription, noon)),
 	}
 }
 
-func TestBytesStayTheSameOverTenHops(t *testing.T) {
-	for _, r := range newWorld(t).samples() {
+func TestRecord_EncodingIsStable(t *testing.T) {
+	for _, r := range newFixture(t).samples() {
 		hop := r
 		for range 10 {
 			var err error
@@ -73,38 +74,38 @@ func TestBytesStayTheSameOverTenHops(t *testing.T) {
 	}
 }
 
-func TestBytesOfARecordAreTheCallers(t *testing.T) {
-	r := newWorld(t).genesis
+func TestRecord_BytesReturnsCopy(t *testing.T) {
+	r := newFixture(t).genesis
 	r.Bytes()[0] ^= 0xff
 	if _, err := ParseRecord(r.Bytes()); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestTimesOutOfRangeAreMovedIntoIt(t *testing.T) {
-	w := newWorld(t)
+func TestRecord_ClampsTime(t *testing.T) {
+	fx := newFixture(t)
 	for _, c := range []struct{ at, want time.Time }{
 		{time.Time{}, time.Unix(0, 0)},
-		{time.Date(12026, 1, 1, 0, 0, 0, 0, time.UTC), time.UnixMilli(timeMax)},
+		{time.Date(12026, 1, 1, 0, 0, 0, 0, time.UTC), time.UnixMilli(maxTime)},
 	} {
-		r := w.must(w.key("a").Describe(w.mesh(), described, c.at))
+		r := fx.must(fx.key("a").Describe(fx.mesh(), sampleDescription, c.at))
 		if !r.At().Equal(c.want) {
 			t.Errorf("%v became %v", c.at, r.At())
 		}
 	}
 }
 
-func TestAdmissionNeedsTheSubjectsConsent(t *testing.T) {
-	w := newWorld(t)
-	a, err := w.key("a").Admit(w.mesh(), w.key("b").PublicKey(), "b", noon)
+func TestAdmission_RequiresConsent(t *testing.T) {
+	fx := newFixture(t)
+	a, err := fx.key("a").Admit(fx.mesh(), fx.key("b").PublicKey(), "b", noon)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := ParseRecord(a.Bytes()); err == nil || !strings.Contains(err.Error(), "no consent") {
 		t.Errorf("parsed without consent: %v", err)
 	}
-	if _, err := w.key("c").Consent(a); err == nil {
-		t.Error("another than the subject consented")
+	if _, err := fx.key("c").Consent(a); err == nil {
+		t.Error("Consent accepted an admission for another appliance")
 	}
 	if _, err := a.With([64]byte{1}); !errors.Is(err, ErrSignature) {
 		t.Errorf("forged consent: %v", err)
@@ -113,31 +114,32 @@ func TestAdmissionNeedsTheSubjectsConsent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	consent, err := w.key("b").Consent(again)
+	consent, err := fx.key("b").Consent(again)
 	if err != nil {
 		t.Fatal(err)
 	}
 	r, err := a.With(consent)
-	if err != nil || r.Hash() != a.Hash() || a.Admit().Subject != w.id("b") || a.Issuer() != w.id("a") || a.Mesh() != w.mesh() {
+	if err != nil || r.Hash() != a.Hash() || a.Admit().Subject != fx.id("b") || a.Issuer() != fx.id("a") ||
+		a.Mesh() != fx.mesh() {
 		t.Errorf("%v of %s: %v", r, a.Admit().Subject.Short(), err)
 	}
 }
 
-func TestAdmissionIsNoOtherRecord(t *testing.T) {
-	for _, r := range newWorld(t).samples() {
+func TestParseAdmission_RejectsCompleteRecords(t *testing.T) {
+	for _, r := range newFixture(t).samples() {
 		if _, err := ParseAdmission(r.Bytes()); err == nil {
 			t.Errorf("%v passed as admission", r)
 		}
 	}
 }
 
-func TestManyKeepsTakeSeveralRecords(t *testing.T) {
-	w := newWorld(t)
+func TestRevoke_SplitsLongKeepList(t *testing.T) {
+	fx := newFixture(t)
 	keeps := make([]RecordHash, 0, 60)
 	for n := range byte(60) {
-		keeps = append(keeps, sha256.Sum256([]byte{n % 55})) // some twice
+		keeps = append(keeps, sha256.Sum256([]byte{n % 55})) // includes duplicates
 	}
-	records, err := w.key("a").Revoke(w.mesh(), w.id("b"), Compromised, keeps, time.UnixMilli(timeMax))
+	records, err := fx.key("a").Revoke(fx.mesh(), fx.id("b"), Compromised, keeps, time.UnixMilli(maxTime))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +149,7 @@ func TestManyKeepsTakeSeveralRecords(t *testing.T) {
 		for _, h := range b.Keeps {
 			got[h] = true
 		}
-		if r.Size() > recordSize || b.Subject != w.id("b") || b.Reason != Compromised {
+		if r.Size() > maxRecordSize || b.Subject != fx.id("b") || b.Reason != Compromised {
 			t.Errorf("%v of %d bytes, %s", r, r.Size(), b.Reason)
 		}
 	}
@@ -156,12 +158,12 @@ func TestManyKeepsTakeSeveralRecords(t *testing.T) {
 	}
 }
 
-func TestNothingOutOfBoundsIsSigned(t *testing.T) {
-	w := newWorld(t)
+func TestIdentity_RefusesToSignInvalidRecords(t *testing.T) {
+	fx := newFixture(t)
 	bad := func(change func(*Description)) error {
-		d := described
+		d := sampleDescription
 		change(&d)
-		_, err := w.key("a").Describe(w.mesh(), d, noon)
+		_, err := fx.key("a").Describe(fx.mesh(), d, noon)
 		return err
 	}
 	long := strings.Repeat("x", 200) + ".example:1"
@@ -180,40 +182,40 @@ func TestNothingOutOfBoundsIsSigned(t *testing.T) {
 		"version":    bad(func(d *Description) { d.Version = "1\n2" }),
 		"long":       bad(func(d *Description) { d.Version = strings.Repeat("1", 65) }),
 		"protocols":  bad(func(d *Description) { d.ProtocolMin = 3 }),
-		"zero mesh":  func() error { _, err := w.key("a").Describe(MeshID{}, described, noon); return err }(),
-		"left":       func() error { _, err := w.key("a").Revoke(w.mesh(), w.id("b"), Left, nil, noon); return err }(),
-		"no reason":  func() error { _, err := w.key("a").Revoke(w.mesh(), w.id("b"), 0, nil, noon); return err }(),
-		"nobody":     func() error { _, err := w.key("a").Revoke(w.mesh(), ID{}, Lost, nil, noon); return err }(),
-		"founder":    func() error { _, err := w.key("a").Genesis("", noon); return err }(),
+		"zero mesh":  func() error { _, err := fx.key("a").Describe(MeshID{}, sampleDescription, noon); return err }(),
+		"left":       func() error { _, err := fx.key("a").Revoke(fx.mesh(), fx.id("b"), Left, nil, noon); return err }(),
+		"no reason":  func() error { _, err := fx.key("a").Revoke(fx.mesh(), fx.id("b"), 0, nil, noon); return err }(),
+		"no subject": func() error { _, err := fx.key("a").Revoke(fx.mesh(), ID{}, Lost, nil, noon); return err }(),
+		"founder":    func() error { _, err := fx.key("a").Genesis("", noon); return err }(),
 		"itself": func() error {
-			_, err := w.key("a").Admit(w.mesh(), w.key("a").PublicKey(), "a", noon)
+			_, err := fx.key("a").Admit(fx.mesh(), fx.key("a").PublicKey(), "a", noon)
 			return err
 		}(),
 		"short key": func() error {
-			_, err := w.key("a").Admit(w.mesh(), make([]byte, 31), "b", noon)
+			_, err := fx.key("a").Admit(fx.mesh(), make([]byte, 31), "b", noon)
 			return err
 		}(),
 	} {
 		if err == nil {
-			t.Errorf("%s: signed", what)
+			t.Errorf("%s: signed an invalid record", what)
 		}
 	}
 }
 
-func TestHashesAndMeshesHaveATextBothWays(t *testing.T) {
-	w := newWorld(t)
-	m, err := ParseMeshID(strings.ToLower(w.mesh().String()))
-	if err != nil || m != w.mesh() {
+func TestDigest_TextRoundTrip(t *testing.T) {
+	fx := newFixture(t)
+	m, err := ParseMeshID(strings.ToLower(fx.mesh().String()))
+	if err != nil || m != fx.mesh() {
 		t.Error(m, err)
 	}
-	h, err := ParseRecordHash(w.genesis.Hash().String())
-	if err != nil || h != w.genesis.Hash() {
+	h, err := ParseRecordHash(fx.genesis.Hash().String())
+	if err != nil || h != fx.genesis.Hash() {
 		t.Error(h, err)
 	}
 	if _, err := ParseMeshID(strings.Repeat("Z", 52)); err == nil {
-		t.Error("read a text of 260 bits")
+		t.Error("accepted a text of 260 bits")
 	}
 	if _, err := ParseRecordHash("7QK4D2M"); err == nil {
-		t.Error("read a short text")
+		t.Error("accepted a short text")
 	}
 }

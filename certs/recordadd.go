@@ -5,54 +5,55 @@ import (
 	"slices"
 )
 
-// Add takes records in and returns those that are in the set now and were not
-// before, in an order good to send. They are some of the given ones and some that
-// had waited for their issuer to be known. The order of the given plays no part.
+// Add inserts records, which may be in any order. It returns the newly added records in
+// an order suitable for sending. These may include records from earlier calls that were
+// waiting for their issuer to become known.
 //
-// Refused records do not stop the others. The error joins an *[IntakeError] for
-// each limit of an issuer that was hit and a *[MeshError] for each other mesh.
+// A rejected record does not affect the others. The error joins an *[IntakeError] for
+// each limit that an issuer reached and a *[MeshError] for each foreign mesh.
 func (s *RecordSet) Add(records ...Record) (added []Record, err error) {
-	in := intake{set: s, byIssuer: map[ID][]Record{}, refused: map[string]error{}}
+	in := insertion{set: s, byIssuer: map[ID][]Record{}, refused: map[string]error{}}
 	for _, r := range records {
-		in.found(r)
+		in.adoptMesh(r)
 	}
 	for _, r := range slices.Concat(s.waiting, records) {
-		in.sort(r)
+		in.classify(r)
 	}
-	in.settle()
-	s.waiting = in.left(slices.Concat(s.waiting, records))
-	return in.kept(), in.err()
+	in.insertKnown()
+	s.waiting = in.stillWaiting(slices.Concat(s.waiting, records))
+	return in.stillPresent(), in.err()
 }
 
-// intake is one call of Add.
-type intake struct {
+// insertion holds the state of one call to Add.
+type insertion struct {
 	set      *RecordSet
-	byIssuer map[ID][]Record // not looked at yet
+	byIssuer map[ID][]Record // records not yet processed
 	added    []Record
 	refused  map[string]error
-	order    []string // of refused
+	order    []string // keys of refused, in order of occurrence
 }
 
-// found gives a set without mesh that of the genesis r.
-func (in *intake) found(r Record) {
+// adoptMesh sets the mesh ID from r if r is a genesis record and the set has no mesh yet.
+func (in *insertion) adoptMesh(r Record) {
 	if r.Kind() == Genesis && in.set.mesh.IsZero() {
 		in.set.mesh = r.Mesh()
 	}
 }
 
-func (in *intake) sort(r Record) {
+func (in *insertion) classify(r Record) {
 	switch {
 	case r.Mesh() != in.set.mesh || r.Kind() == 0:
 		in.refuse(&MeshError{Got: r.Mesh(), Want: in.set.mesh})
 	case r.Kind() == Genesis:
-		in.take(r)
+		in.insert(r)
 	default:
 		in.byIssuer[r.id] = append(in.byIssuer[r.id], r)
 	}
 }
 
-// settle takes in all records of known issuers, and of those they make known.
-func (in *intake) settle() {
+// insertKnown inserts the records of all known issuers, including issuers that become
+// known along the way.
+func (in *insertion) insertKnown() {
 	var ready []ID
 	for id := range in.byIssuer {
 		if in.set.known[id] {
@@ -64,7 +65,7 @@ func (in *intake) settle() {
 		id := ready[0]
 		ready = ready[1:]
 		for _, r := range in.byIssuer[id] {
-			if subject, fresh := in.take(r); fresh && len(in.byIssuer[subject]) > 0 {
+			if subject, fresh := in.insert(r); fresh && len(in.byIssuer[subject]) > 0 {
 				ready = append(ready, subject)
 			}
 		}
@@ -72,9 +73,9 @@ func (in *intake) settle() {
 	}
 }
 
-// take puts r into the set, unless it has it, a newer one, or no room. It
-// returns the key that r makes known.
-func (in *intake) take(r Record) (subject ID, fresh bool) {
+// insert adds r unless the set already has it, has a newer description or is full. If r
+// makes a new key known, insert returns that key and true.
+func (in *insertion) insert(r Record) (subject ID, fresh bool) {
 	if in.set.Has(r.hash) || in.set.stale(r) {
 		return ID{}, false
 	}
@@ -83,10 +84,10 @@ func (in *intake) take(r Record) (subject ID, fresh bool) {
 		return ID{}, false
 	}
 	in.added = append(in.added, r)
-	return in.set.learn(r)
+	return in.set.markKnown(r)
 }
 
-func (in *intake) refuse(err error) {
+func (in *insertion) refuse(err error) {
 	text := err.Error()
 	if in.refused[text] == nil {
 		in.refused[text] = err
@@ -94,7 +95,7 @@ func (in *intake) refuse(err error) {
 	}
 }
 
-func (in *intake) err() error {
+func (in *insertion) err() error {
 	errs := make([]error, 0, len(in.order))
 	for _, text := range in.order {
 		errs = append(errs, in.refused[text])
@@ -102,23 +103,24 @@ func (in *intake) err() error {
 	return errors.Join(errs...)
 }
 
-// kept returns what was added and not replaced right after.
-func (in *intake) kept() []Record {
+// stillPresent returns the added records, except those superseded in the same call.
+func (in *insertion) stillPresent() []Record {
 	in.added = slices.DeleteFunc(in.added, func(r Record) bool { return !in.set.Has(r.hash) })
 	return in.added
 }
 
-// left returns what waits on: the youngest of all that nobody known issued, as
-// many as there is room for, each once.
-func (in *intake) left(all []Record) []Record {
+// stillWaiting returns the records whose issuer remains unknown, without duplicates. It
+// keeps the most recent ones that fit in maxWaitingBytes.
+func (in *insertion) stillWaiting(all []Record) []Record {
 	seen := map[RecordHash]bool{}
 	var rest []Record
-	room := waitingBytes
+	room := maxWaitingBytes
 	for _, r := range slices.Backward(all) {
 		if len(in.byIssuer[r.id]) == 0 || r.Mesh() != in.set.mesh || seen[r.hash] {
 			continue
 		}
-		if room -= r.Size(); room < 0 {
+		room -= r.Size()
+		if room < 0 {
 			break
 		}
 		seen[r.hash] = true
@@ -128,7 +130,7 @@ func (in *intake) left(all []Record) []Record {
 	return rest
 }
 
-// stale reports whether r describes an appliance the set has newer words of.
+// stale reports whether r is a description that one in the set supersedes.
 func (s *RecordSet) stale(r Record) bool {
 	d, ok := r.body.(Description)
 	old, has := s.records[s.newest[r.id]]
@@ -136,7 +138,8 @@ func (s *RecordSet) stale(r Record) bool {
 		return false
 	}
 	o, ok := old.body.(Description)
-	return ok && (o.Seq > d.Seq || o.Seq == d.Seq && old.hash.Compare(r.hash) > 0)
+	oldWinsTie := o.Seq == d.Seq && old.hash.Compare(r.hash) > 0
+	return ok && (o.Seq > d.Seq || oldWinsTie)
 }
 
 // put inserts r in place of the description it supersedes, if any. The error is
@@ -146,9 +149,9 @@ func (s *RecordSet) put(r Record) error {
 	if r.Kind() == Describe {
 		old = s.records[s.newest[r.id]]
 	}
-	after, limit, most := s.usage[r.id].admit(r.Kind(), r.Size(), old.Size(), s.bytes)
+	after, limit, maximum := s.usage[r.id].charge(r.Kind(), r.Size(), old.Size(), s.bytes)
 	if limit != "" {
-		return &IntakeError{Issuer: r.id, Limit: limit, Max: most}
+		return &IntakeError{Issuer: r.id, Limit: limit, Max: maximum}
 	}
 	if old.Size() > 0 {
 		s.drop(old.hash)
@@ -171,8 +174,9 @@ func (s *RecordSet) drop(hash RecordHash) {
 	}
 }
 
-// learn returns the key that r, just put, makes known, if it was not.
-func (s *RecordSet) learn(r Record) (ID, bool) {
+// markKnown marks the key that the newly inserted record r introduces as known. It
+// returns that key and true if the key was unknown before.
+func (s *RecordSet) markKnown(r Record) (ID, bool) {
 	var id ID
 	switch b := r.body.(type) {
 	case GenesisBody:
@@ -187,8 +191,8 @@ func (s *RecordSet) learn(r Record) (ID, bool) {
 	return id, true
 }
 
-// inOrder returns the records, each after those that make its issuer known,
-// descriptions last. The order is the same for equal sets.
+// inOrder returns all records in the order documented for [RecordSet.All]. Equal sets
+// produce the same order.
 func (s *RecordSet) inOrder() []Record {
 	byIssuer := map[ID][]Record{}
 	var last []Record
@@ -206,13 +210,13 @@ func (s *RecordSet) inOrder() []Record {
 	return append(walk(s.founder, byIssuer, len(s.sorted)), last...)
 }
 
-// walk lists records by breadth from the founder along admissions, each once.
+// walk lists each record once, following admissions breadth-first from the founder.
 func walk(founder ID, byIssuer map[ID][]Record, size int) []Record {
 	all := make([]Record, 0, size)
 	for queue := []ID{founder}; len(queue) > 0; queue = queue[1:] {
 		for i, r := range byIssuer[queue[0]] {
 			if i > 0 && r.Kind() == Genesis {
-				continue // it came first
+				continue // already listed first
 			}
 			if b, ok := r.body.(AdmitBody); ok {
 				queue = append(queue, b.Subject)

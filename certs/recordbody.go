@@ -8,45 +8,45 @@ import (
 	"slices"
 )
 
-// GenesisBody is what a genesis record states: who founded the mesh.
+// GenesisBody is the body of a genesis record. It identifies the founder of the mesh.
 type GenesisBody struct {
 	Founder ID
 	Key     ed25519.PublicKey
-	Name    string // of the founder then
+	Name    string // the founder's name at the time
 }
 
-// AdmitBody is what an admit record states: the issuer lets the subject in.
+// AdmitBody is the body of an admit record, which adds the subject to the mesh.
 type AdmitBody struct {
 	Subject ID
-	Key     ed25519.PublicKey // of the subject
-	Name    string            // of the subject then
+	Key     ed25519.PublicKey // the subject's public key
+	Name    string            // the subject's name at the time
 }
 
-// RevokeBody is what a revoke record states: the subject is out for ever.
+// RevokeBody is the body of a revoke record, which removes the subject permanently.
 type RevokeBody struct {
 	Subject ID
 	Reason  Reason
-	Keeps   []RecordHash // admissions by the subject that stay good, ascending
+	Keeps   []RecordHash // admissions signed by the subject that remain valid, sorted
 }
 
-// Description is what an appliance says about itself. Of all its descriptions
-// the one with the highest Seq counts. It authorises nothing.
+// Description is the information that an appliance publishes about itself. The
+// description with the highest Seq supersedes the others. It grants no permissions.
 type Description struct {
 	Seq         uint64
 	Name        string
 	Addresses   []string // host:port, at most 16 of at most 255 bytes each
-	Version     string   // of btrmesh, printable ASCII, at most 64 bytes
+	Version     string   // btrmesh version; printable ASCII, at most 64 bytes
 	ProtocolMin uint16
-	ProtocolMax uint16   // not below ProtocolMin
-	Instance    [16]byte // random, of this start: it tells two machines with one key apart
+	ProtocolMax uint16   // at least ProtocolMin
+	Instance    [16]byte // random for each daemon start; distinguishes two machines that share a key
 }
 
-// Limits of what a description lists.
+// Limits on record bodies.
 const (
-	addressesMax   = 16
-	addressSize    = 255 // bytes
-	versionSize    = 64  // bytes
-	keepsPerRecord = 24  // as many as fit into recordSize
+	maxAddresses   = 16
+	maxAddressSize = 255 // bytes
+	maxVersionSize = 64  // bytes
+	keepsPerRecord = 24  // as many as fit into maxRecordSize
 )
 
 // clone returns a body that shares no memory with b.
@@ -77,9 +77,9 @@ func (b RevokeBody) check(issuer ID) error {
 	case b.Reason == 0:
 		return errors.New("no reason")
 	case b.Reason == Left && b.Subject != issuer:
-		return fmt.Errorf("%s cannot leave in place of %s", issuer.Short(), b.Subject.Short())
+		return fmt.Errorf("%s cannot leave on behalf of %s", issuer.Short(), b.Subject.Short())
 	case !slices.IsSortedFunc(b.Keeps, RecordHash.Compare):
-		return errors.New("keeps are not in order")
+		return errors.New("preserved admissions are not sorted")
 	}
 	return nil
 }
@@ -88,8 +88,8 @@ func (d Description) check() error {
 	if err := CheckName(d.Name); err != nil {
 		return err
 	}
-	if len(d.Addresses) > addressesMax {
-		return fmt.Errorf("%d addresses, the most is %d", len(d.Addresses), addressesMax)
+	if len(d.Addresses) > maxAddresses {
+		return fmt.Errorf("%d addresses, the maximum is %d", len(d.Addresses), maxAddresses)
 	}
 	for _, a := range d.Addresses {
 		if err := checkAddress(a); err != nil {
@@ -97,14 +97,14 @@ func (d Description) check() error {
 		}
 	}
 	if d.ProtocolMin > d.ProtocolMax {
-		return fmt.Errorf("protocols from %d to %d", d.ProtocolMin, d.ProtocolMax)
+		return fmt.Errorf("invalid protocol range %d to %d", d.ProtocolMin, d.ProtocolMax)
 	}
 	return checkVersion(d.Version)
 }
 
 func checkVersion(version string) error {
-	if len(version) > versionSize {
-		return fmt.Errorf("version of %d bytes, the most is %d", len(version), versionSize)
+	if len(version) > maxVersionSize {
+		return fmt.Errorf("version of %d bytes, the maximum is %d", len(version), maxVersionSize)
 	}
 	for i := range len(version) {
 		if c := version[i]; c < ' ' || c > '~' {

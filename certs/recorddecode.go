@@ -6,11 +6,14 @@ import (
 	"errors"
 )
 
-// decodeBody returns the checked body of a payload, nil if its kind is unknown.
-// Fields that are unknown are passed over.
+// decodeBody decodes and validates the body of a payload, ignoring unknown fields. It
+// returns nil for an unknown kind.
 func decodeBody(h header, issuer ID, payload []byte) (any, error) {
-	if known := h.Kind <= Describe; known && (h.Kind == Admit) != (h.Cosigner != nil) {
-		return nil, errors.New("second key where none belongs, or none where one does")
+	knownKind := h.Kind <= Describe
+	needsCosigner := h.Kind == Admit
+	hasCosigner := h.Cosigner != nil
+	if knownKind && needsCosigner != hasCosigner {
+		return nil, errors.New("missing or unexpected cosigner")
 	}
 	switch h.Kind {
 	case Genesis:
@@ -41,7 +44,7 @@ func decodeAdmit(h header, issuer ID, payload []byte) (any, error) {
 	}
 	b := AdmitBody{Subject: IDOf(h.Cosigner[:]), Key: h.Cosigner.public(), Name: p.Name}
 	if b.Subject == issuer {
-		return nil, errors.New("it admits itself")
+		return nil, errors.New("an appliance cannot admit itself")
 	}
 	return b, CheckName(b.Name)
 }

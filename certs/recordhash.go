@@ -5,11 +5,11 @@ import (
 	"fmt"
 )
 
-// RecordHash names a record by its content: SHA-256 of the signed payload. The
-// zero RecordHash names none. It compares with ==.
+// RecordHash identifies a record by the SHA-256 hash of its signed payload. The zero
+// RecordHash means no record. RecordHashes can be compared with ==.
 type RecordHash [32]byte
 
-// ParseRecordHash reads the text of [RecordHash.String] in either case.
+// ParseRecordHash parses the output of [RecordHash.String], ignoring case.
 func ParseRecordHash(text string) (RecordHash, error) {
 	b, err := parseDigest(text)
 	if err != nil {
@@ -21,8 +21,8 @@ func ParseRecordHash(text string) (RecordHash, error) {
 // String returns the hash as 52 characters of Crockford's base32.
 func (h RecordHash) String() string { return crockford.EncodeToString(h[:]) }
 
-// Short returns the first 7 characters of the text, for people.
-func (h RecordHash) Short() string { return h.String()[:shortText] }
+// Short returns the first 7 characters of [RecordHash.String], for display.
+func (h RecordHash) Short() string { return h.String()[:shortTextLen] }
 
 // Compare orders hashes by their bytes.
 func (h RecordHash) Compare(other RecordHash) int { return bytes.Compare(h[:], other[:]) }
@@ -40,8 +40,8 @@ func (h *RecordHash) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// MarshalBinary implements [encoding.BinaryMarshaler]: the 32 bytes.
+// MarshalBinary implements [encoding.BinaryMarshaler]. It returns the 32 bytes.
 func (h RecordHash) MarshalBinary() ([]byte, error) { return bytes.Clone(h[:]), nil }
 
-// UnmarshalBinary implements [encoding.BinaryUnmarshaler]: exactly 32 bytes.
+// UnmarshalBinary implements [encoding.BinaryUnmarshaler]. It requires exactly 32 bytes.
 func (h *RecordHash) UnmarshalBinary(b []byte) error { return fillBytes("record hash", h[:], b) }

@@ -2,19 +2,20 @@ package certs
 
 import "strconv"
 
-// RecordKind says what a record states. The numbers are signed and final. Kinds
-// not listed are of a later version: kept and passed on, never applied.
+// RecordKind is the type of a record. The values appear in signed records and must
+// never change. Records of unknown kinds come from later versions; they are stored and
+// forwarded but never applied.
 type RecordKind uint8
 
 // The kinds of records.
 const (
-	Genesis  RecordKind = 1 // the founder makes the mesh
-	Admit    RecordKind = 2 // a member lets a key in, which consents
-	Revoke   RecordKind = 3 // a key is out, for ever
-	Describe RecordKind = 4 // an appliance about itself; the newest counts
+	Genesis  RecordKind = 1 // creates the mesh
+	Admit    RecordKind = 2 // adds a key, which must countersign
+	Revoke   RecordKind = 3 // removes a key permanently
+	Describe RecordKind = 4 // describes the issuer; the latest one applies
 )
 
-// String names the kind in one lower-case word, or by its number.
+// String returns the lowercase name of the kind, or "kind-N" if it is unknown.
 func (k RecordKind) String() string {
 	switch k {
 	case Genesis:
@@ -30,19 +31,19 @@ func (k RecordKind) String() string {
 	}
 }
 
-// Reason is why an appliance was taken out: information for people, no rule
-// looks at it. The numbers are signed and final.
+// Reason explains why an appliance was removed. It is informational and does not affect
+// membership. The values appear in signed records and must never change.
 type Reason uint8
 
-// The reasons of a removal.
+// The reasons for a removal.
 const (
-	Left        Reason = 1 // by its own word
+	Left        Reason = 1 // the appliance revoked itself
 	Removed     Reason = 2 // no longer wanted
-	Lost        Reason = 3 // stolen or gone
-	Compromised Reason = 4 // somebody else may hold its key
+	Lost        Reason = 3 // stolen or missing
+	Compromised Reason = 4 // its key may have leaked
 )
 
-// String names the reason in one lower-case word, or by its number.
+// String returns the lowercase name of the reason, or "reason-N" if it is unknown.
 func (r Reason) String() string {
 	switch r {
 	case Left:

@@ -7,17 +7,16 @@ import (
 	"slices"
 )
 
-// RecordSet is a union of verified records of one mesh. The order in which they
-// came leaves no trace, unless a limit was hit. Of the descriptions of one
-// appliance it holds the newest alone.
+// RecordSet is a set of verified records of one mesh. Its contents do not depend on
+// arrival order unless a size limit is reached. It holds only the latest description of
+// each appliance.
 //
-// A key is known once it is the founder's or the subject of an admission by a
-// known key, removed or not. Records by unknown keys wait outside of the set,
-// where they are neither counted, found, nor passed on, until an admission makes
-// their issuer known. There is little room for them, and the oldest give way:
-// what is lost so comes again from whoever has it in its set.
+// A key is known if it is the founder's or was admitted by a known key, even a revoked
+// one. Records from unknown issuers wait in a small buffer until an admission makes the
+// issuer known. Until then they are not counted, returned or forwarded. When the buffer
+// is full the oldest records are dropped; peers that hold them will send them again.
 //
-// Methods that only read may run at the same time, Add not beside any other.
+// Read-only methods may be called concurrently. Add and AddBytes need exclusive access.
 type RecordSet struct {
 	mesh    MeshID
 	founder ID
@@ -27,11 +26,11 @@ type RecordSet struct {
 	known   map[ID]bool
 	usage   map[ID]usage
 	bytes   int
-	waiting []Record // by unknown keys, oldest first
+	waiting []Record // records from unknown issuers, oldest first
 }
 
-// NewRecordSet returns an empty set for one mesh. With the zero MeshID it
-// becomes the set of the first genesis added to it.
+// NewRecordSet returns an empty set for mesh. If mesh is zero, the set adopts the mesh
+// of the first genesis record added to it.
 func NewRecordSet(mesh MeshID) *RecordSet {
 	return &RecordSet{
 		mesh:    mesh,
@@ -42,7 +41,7 @@ func NewRecordSet(mesh MeshID) *RecordSet {
 	}
 }
 
-// Clone returns a set of its own with the same records.
+// Clone returns an independent copy of the set.
 func (s *RecordSet) Clone() *RecordSet {
 	c := *s
 	c.records, c.newest = maps.Clone(s.records), maps.Clone(s.newest)
@@ -51,20 +50,20 @@ func (s *RecordSet) Clone() *RecordSet {
 	return &c
 }
 
-// Mesh is the mesh of the set; zero before it has one.
+// Mesh returns the ID of the set's mesh, or zero if it has none yet.
 func (s *RecordSet) Mesh() MeshID { return s.mesh }
 
-// Founder is the founder of the mesh; zero before the genesis is in the set.
+// Founder returns the founder of the mesh, or zero if the set has no genesis record.
 func (s *RecordSet) Founder() ID { return s.founder }
 
-// Len is the number of records in the set.
+// Len returns the number of records in the set.
 func (s *RecordSet) Len() int { return len(s.sorted) }
 
-// Size is the sum of their bytes.
+// Size returns the total size of the records in bytes.
 func (s *RecordSet) Size() int { return s.bytes }
 
-// Knows reports whether id is the founder or was ever admitted by a known key.
-// It may be removed since.
+// Knows reports whether id is the founder or was ever admitted by a known key, even if
+// it has since been removed.
 func (s *RecordSet) Knows(id ID) bool { return s.known[id] }
 
 // Has reports whether the record is in the set.
@@ -73,20 +72,20 @@ func (s *RecordSet) Has(hash RecordHash) bool {
 	return ok
 }
 
-// HasBytes reports whether raw is, but for its signatures, a record of the set. It
-// verifies nothing.
+// HasBytes reports whether the set has a record with the same payload as raw. It does
+// not compare or verify signatures.
 func (s *RecordSet) HasBytes(raw []byte) bool {
 	e, err := openEnvelope(raw)
 	return err == nil && s.Has(e.hash())
 }
 
-// Get returns a record of the set.
+// Get returns the record with the given hash and reports whether it is in the set.
 func (s *RecordSet) Get(hash RecordHash) (Record, bool) {
 	r, ok := s.records[hash]
 	return r, ok
 }
 
-// Hashes returns the names of all records, ascending; the caller owns them.
+// Hashes returns the hashes of all records in a new, sorted slice.
 func (s *RecordSet) Hashes() []RecordHash { return slices.Clone(s.sorted) }
 
 // Digest is the same for two sets exactly if they hold the same records:
@@ -100,7 +99,7 @@ func (s *RecordSet) Digest() [32]byte {
 	return [32]byte(h.Sum(nil))
 }
 
-// Missing returns those of theirs that are not in the set, in their order.
+// Missing returns the hashes in theirs that are not in the set, preserving their order.
 func (s *RecordSet) Missing(theirs []RecordHash) []RecordHash {
 	var missing []RecordHash
 	for _, h := range theirs {
@@ -111,11 +110,11 @@ func (s *RecordSet) Missing(theirs []RecordHash) []RecordHash {
 	return missing
 }
 
-// All returns the records in an order good to send: each after the records that
-// make its issuer known, and descriptions last.
+// All returns the records in an order suitable for sending: each record follows those
+// that make its issuer known, and descriptions come last.
 func (s *RecordSet) All() []Record { return s.Without(nil) }
 
-// Without returns the records that are not among theirs, in the order of All.
+// Without returns the records whose hashes are not in theirs, in the same order as All.
 func (s *RecordSet) Without(theirs []RecordHash) []Record {
 	skip := make(map[RecordHash]bool, len(theirs))
 	for _, h := range theirs {
@@ -130,9 +129,9 @@ func (s *RecordSet) Without(theirs []RecordHash) []Record {
 	return all
 }
 
-// AddBytes verifies and adds records as they were received. Those in the set
-// already cost no verification. Added and error are as of [RecordSet.Add]; bad
-// records are left out and named in the error, which may join several.
+// AddBytes is like [RecordSet.Add] but first parses and verifies encoded records.
+// Records already in the set are not verified again. Invalid records are skipped, and
+// their errors are joined into err.
 func (s *RecordSet) AddBytes(raws ...[]byte) (added []Record, err error) {
 	records := make([]Record, 0, len(raws))
 	var bad []error

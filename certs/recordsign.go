@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Genesis founds a mesh with this appliance, called name, as its first member.
-// No two are of the same mesh.
+// Genesis signs the record that founds a mesh, with this appliance as its first member
+// under the given name. Every call creates a different mesh.
 func (i *Identity) Genesis(name string, at time.Time) (Record, error) {
 	p := genesisPayload{header: i.header(Genesis, MeshID{}, at), Name: name}
 	if _, err := rand.Read(p.Nonce[:]); err != nil {
@@ -18,10 +18,10 @@ func (i *Identity) Genesis(name string, at time.Time) (Record, error) {
 	return i.sign(p.header, p)
 }
 
-// Revoke takes subject out of the mesh for ever. Of what the subject admitted,
-// the records in keeps stay good; as about two dozen fit into one record, there
-// may be several, which belong together. Reason is [Left] exactly if the subject
-// is this appliance.
+// Revoke signs the permanent removal of subject from the mesh. keeps lists the
+// admissions signed by subject that remain valid. One record holds 24 of them, so
+// Revoke may return several records, which should be applied together. The reason
+// should be [Left] if and only if subject is this appliance.
 func (i *Identity) Revoke(mesh MeshID, subject ID, reason Reason, keeps []RecordHash, at time.Time) ([]Record, error) {
 	keeps = slices.Clone(keeps)
 	slices.SortFunc(keeps, RecordHash.Compare)
@@ -39,8 +39,8 @@ func (i *Identity) Revoke(mesh MeshID, subject ID, reason Reason, keeps []Record
 	return records, nil
 }
 
-// Describe states what this appliance says about itself. It fails if d is out
-// of bounds or does not fit into a record (1 KiB): fewer addresses help.
+// Describe signs a description of this appliance. It fails if d is invalid or exceeds
+// the 1 KiB record limit, in which case the caller can retry with fewer addresses.
 func (i *Identity) Describe(mesh MeshID, d Description, at time.Time) (Record, error) {
 	p := describePayload{
 		header: i.header(Describe, mesh, at),
@@ -52,13 +52,13 @@ func (i *Identity) Describe(mesh MeshID, d Description, at time.Time) (Record, e
 
 func (i *Identity) header(kind RecordKind, mesh MeshID, at time.Time) header {
 	return header{
-		Version: recordVersion, Kind: kind, Mesh: mesh, Issuer: key32(publicKey(i.held.key)),
-		At: min(max(at.UnixMilli(), 0), timeMax),
+		Version: recordVersion, Kind: kind, Mesh: mesh, Issuer: key32(publicKey(i.secrets.key)),
+		At: min(max(at.UnixMilli(), 0), maxTime),
 	}
 }
 
-// sign makes a record of a payload that nobody else has to sign. It goes
-// through the same checks as a foreign one.
+// sign creates a record from a payload that needs no cosigner. It validates the record
+// in the same way as one received from a peer.
 func (i *Identity) sign(h header, payload any) (Record, error) {
 	raw, err := i.seal(h, payload)
 	if err != nil {
@@ -79,10 +79,11 @@ func (i *Identity) seal(h header, payload any) ([]byte, error) {
 	return envelope{payload: b, signature: i.Sign(signedMessage(h.Mesh, b))}.seal()
 }
 
-// Admit lets subject into the mesh under a name, once it consents.
+// Admit signs an admission of subject under the given name. The subject must
+// countersign it with [Identity.Consent] before it takes effect.
 func (i *Identity) Admit(mesh MeshID, subject ed25519.PublicKey, name string, at time.Time) (Admission, error) {
 	if len(subject) != ed25519.PublicKeySize {
-		return Admission{}, fmt.Errorf("sign admit: key of %d bytes", len(subject))
+		return Admission{}, fmt.Errorf("sign admit: invalid key of %d bytes", len(subject))
 	}
 	p := admitPayload{header: i.header(Admit, mesh, at), Name: name}
 	key := key32(subject)
@@ -98,11 +99,11 @@ func (i *Identity) Admit(mesh MeshID, subject ed25519.PublicKey, name string, at
 	return a, nil
 }
 
-// Consent returns this appliance's signature under an admission of itself. It
-// fails if the admission is of another.
+// Consent countersigns an admission of this appliance and returns the signature. It
+// fails if the admission is for another appliance.
 func (i *Identity) Consent(a Admission) ([64]byte, error) {
 	if a.body.Subject != i.id {
-		return [64]byte{}, fmt.Errorf("consent: the admission is of %s", a.body.Subject.Short())
+		return [64]byte{}, fmt.Errorf("consent: the admission is for appliance %s", a.body.Subject.Short())
 	}
 	return [64]byte(i.Sign(consentMessage(a.record.head.Mesh, a.record.hash))), nil
 }

@@ -12,27 +12,28 @@ import (
 
 const (
 	recordVersion = 1
-	recordSize    = 1024 // bytes of a record, signatures included
-	// timeMax is 9999-12-31T23:59:59.999Z in milliseconds since 1970, the last
-	// moment that has a text (RFC 3339).
-	timeMax = 253402300799999
+	maxRecordSize = 1024 // bytes, including signatures
+	// maxTime is 9999-12-31T23:59:59.999Z in Unix milliseconds, the latest time that RFC
+	// 3339 can represent.
+	maxTime = 253402300799999
 )
 
-// A record is the CBOR array [payload, signature] or, where a second key has to
-// agree, [payload, signature, consent]: byte strings, the last two of 64 bytes.
-// The payload is a map of header and body. All of it is in the one canonical
-// form of CTAP 2.1 section 6 (definite and shortest lengths, sorted keys).
+// envelope is the outer encoding of a record: the CBOR array [payload, signature], or
+// [payload, signature, consent] if there is a cosigner. All elements are byte strings,
+// and the signatures are 64 bytes long. The payload is a map of the header and body
+// fields. Everything uses the canonical form of CTAP 2.1 section 6 (definite, shortest
+// lengths and sorted keys).
 type envelope struct {
 	payload   []byte
 	signature []byte
 	consent   []byte // nil if there is none
 }
 
-// header begins every payload. Keys 7 to 15 are reserved; a body has 16 to 31.
+// header begins every payload. Keys 7 to 15 are reserved; bodies use keys 16 to 31.
 type header struct {
 	Version  uint8      `cbor:"1,keyasint"`
 	Kind     RecordKind `cbor:"2,keyasint"`
-	Mesh     MeshID     `cbor:"3,keyasint"` // zero in a genesis, whose hash it is
+	Mesh     MeshID     `cbor:"3,keyasint"` // zero in a genesis record, whose hash becomes the mesh ID
 	Issuer   key32      `cbor:"4,keyasint"`
 	At       int64      `cbor:"5,keyasint"` // milliseconds since 1970
 	Cosigner *key32     `cbor:"6,keyasint,omitempty"`
@@ -44,7 +45,7 @@ type genesisPayload struct {
 	Nonce bytes32 `cbor:"17,keyasint"`
 }
 
-// admitPayload has the subject's key as cosigner.
+// admitPayload carries the subject's key in the header's Cosigner field.
 type admitPayload struct {
 	header
 	Name string `cbor:"16,keyasint"`
@@ -68,10 +69,10 @@ type describePayload struct {
 	Instance    bytes16  `cbor:"23,keyasint"`
 }
 
-// openEnvelope reads the outer array without a look at payload or signatures.
+// openEnvelope decodes the outer array without verifying the payload or signatures.
 func openEnvelope(raw []byte) (envelope, error) {
-	if len(raw) > recordSize {
-		return envelope{}, fmt.Errorf("%d bytes, the most is %d", len(raw), recordSize)
+	if len(raw) > maxRecordSize {
+		return envelope{}, fmt.Errorf("%d bytes, the maximum is %d", len(raw), maxRecordSize)
 	}
 	var parts [][]byte
 	if err := decodeCanonical(raw, &parts); err != nil {
@@ -82,7 +83,7 @@ func openEnvelope(raw []byte) (envelope, error) {
 	}
 	for _, sig := range parts[1:] {
 		if len(sig) != ed25519.SignatureSize {
-			return envelope{}, fmt.Errorf("signature of %d bytes", len(sig))
+			return envelope{}, fmt.Errorf("invalid signature of %d bytes", len(sig))
 		}
 	}
 	e := envelope{payload: parts[0], signature: parts[1]}
@@ -102,7 +103,7 @@ func (e envelope) seal() ([]byte, error) {
 
 func (e envelope) hash() RecordHash { return sha256.Sum256(e.payload) }
 
-// decodeHeader reads the header of a payload whose canonical form is checked.
+// decodeHeader checks that the payload is canonical and returns its validated header.
 func (e envelope) decodeHeader() (header, error) {
 	var all map[uint64]any
 	if err := decodeCanonical(e.payload, &all); err != nil {
@@ -122,28 +123,28 @@ func (h header) check() error {
 	case h.Kind == 0:
 		return errors.New("no kind")
 	case (h.Kind == Genesis) != h.Mesh.IsZero():
-		return fmt.Errorf("%s of mesh %s", h.Kind, h.Mesh.Short())
+		return fmt.Errorf("%s record has invalid mesh ID %s", h.Kind, h.Mesh.Short())
 	case h.Issuer == key32{}:
 		return errors.New("no issuer")
-	case h.At < 0 || h.At > timeMax:
+	case h.At < 0 || h.At > maxTime:
 		return fmt.Errorf("time %d is out of range", h.At)
 	case h.Cosigner != nil && *h.Cosigner == key32{}:
-		return errors.New("empty second key")
+		return errors.New("empty cosigner key")
 	}
 	return nil
 }
 
-// signedMessage is what the issuer signs; a genesis is signed for the zero mesh.
+// signedMessage returns the bytes that the issuer signs. For a genesis record, mesh is zero.
 func signedMessage(mesh MeshID, payload []byte) []byte {
 	return bytes.Join([][]byte{[]byte("btrmesh/record/v1\x00"), mesh[:], payload}, nil)
 }
 
-// consentMessage is what the second key signs.
+// consentMessage returns the bytes that the cosigner signs.
 func consentMessage(mesh MeshID, hash RecordHash) []byte {
 	return bytes.Join([][]byte{[]byte("btrmesh/consent/v1\x00"), mesh[:], hash[:]}, nil)
 }
 
-// decodeCanonical reads b into v and fails unless v encodes to b again.
+// decodeCanonical decodes b into v and fails unless re-encoding v reproduces b.
 func decodeCanonical(b []byte, v any) error {
 	if err := decodeRecord(b, v); err != nil {
 		return err

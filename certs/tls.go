@@ -7,25 +7,25 @@ import (
 	"fmt"
 )
 
-// What a connection is for, as agreed in the handshake (RFC 7301).
+// ALPN protocol names (RFC 7301), which identify the purpose of a connection.
 const (
 	ALPNMesh = "btrmesh/1"      // between members
-	ALPNPair = "btrmesh-pair/1" // from a joiner, whose key nobody knows yet
-	ALPNLane = "btrmesh-lane/1" // between members, over TCP: the data of one run, or a mesh connection in a tunnel
+	ALPNPair = "btrmesh-pair/1" // from a joiner, whose key is not yet known
+	ALPNLane = "btrmesh-lane/1" // between members over TCP: a data connection or a tunnelled mesh connection
 )
 
 var (
-	// ErrNotMember: the peer proved who it is, and is no member of the mesh.
+	// ErrNotMember means that the peer authenticated but is not a member of the mesh.
 	ErrNotMember = errors.New("not a member of the mesh")
-	// ErrCertificate: the peer showed something else than one Ed25519 key.
-	ErrCertificate = errors.New("peer did not show exactly one Ed25519 certificate")
+	// ErrCertificate means that the peer did not present exactly one Ed25519 certificate.
+	ErrCertificate = errors.New("peer did not present exactly one Ed25519 certificate")
 )
 
-// MismatchError says that another appliance answered than the one dialled, or
-// than the one that made the invite.
+// MismatchError reports that the peer is not the appliance that was dialled or that
+// issued the invite.
 type MismatchError struct {
-	Shown ID     // who answered, proven
-	Want  string // who was meant, short form
+	Shown ID     // the peer's authenticated ID
+	Want  string // the expected ID, in short form
 }
 
 // Error implements error.
@@ -33,20 +33,19 @@ func (e *MismatchError) Error() string {
 	return "appliance " + e.Shown.Short() + " answered instead of " + e.Want
 }
 
-// Policy decides whom a server talks to. Both functions are called on every
-// handshake they matter to, from many goroutines; a nil one refuses.
+// Policy decides which clients a server accepts. Its functions are called concurrently,
+// on every handshake that needs them. A nil function rejects all clients.
 type Policy struct {
-	Member  func(ID) bool // the live set of members
-	Pairing func() bool   // whether an invite is unexpired, a used one included
+	Member  func(ID) bool // reports whether the ID is currently a member
+	Pairing func() bool   // reports whether an unexpired invite exists, even a used one
 }
 
-// Server returns the configuration for accepted connections. Members are served
-// under [ALPNMesh]. A client that offers [ALPNPair] and nothing else is served
-// under that while an invite is open, whatever its key; the caller hands such
-// a connection to pairing alone.
+// Server returns the configuration for incoming connections. Members negotiate
+// [ALPNMesh]. While an invite is open, a client that offers only [ALPNPair] is accepted
+// with any key. The caller must use such a connection only for pairing.
 //
-// As TLS 1.3 lets the client finish first, the client learns of a refusal only
-// when it reads.
+// In TLS 1.3 the client finishes the handshake first, so it sees a rejection only on
+// its first read.
 func (i *Identity) Server(p Policy) *tls.Config {
 	mesh := i.config(ALPNMesh, func(id ID) error { return checkMember(id, p.Member) })
 	pair := i.config(ALPNPair, func(ID) error { return nil })
@@ -54,18 +53,19 @@ func (i *Identity) Server(p Policy) *tls.Config {
 		if wantsPairing(hello.SupportedProtos) && p.Pairing != nil && p.Pairing() {
 			return pair, nil
 		}
-		return nil, nil // the configuration itself
+		return nil, nil // use the mesh configuration
 	}
 	return mesh
 }
 
-// Client returns the configuration to dial the member want. The handshake fails
-// with *[MismatchError] if another answers, with [ErrNotMember] if member denies it.
+// Client returns the configuration for dialling the member want. The handshake fails
+// with *[MismatchError] if another appliance answers, and with [ErrNotMember] if member
+// returns false.
 func (i *Identity) Client(want ID, member func(ID) bool) *tls.Config {
 	return i.config(ALPNMesh, pinned(want, member))
 }
 
-// pinned allows want alone, and it only while it is a member.
+// pinned returns a check that accepts only want, and only while it is a member.
 func pinned(want ID, member func(ID) bool) func(ID) error {
 	return func(id ID) error {
 		if id != want {
@@ -75,21 +75,21 @@ func pinned(want ID, member func(ID) bool) func(ID) error {
 	}
 }
 
-// LaneServer returns the configuration for TCP connections that carry data of
-// runs, or a tunnel, accepted from members only.
+// LaneServer returns the configuration for incoming TCP data connections and tunnels.
+// It accepts only members.
 func (i *Identity) LaneServer(member func(ID) bool) *tls.Config {
-	return i.laneConfig(func(id ID) error { return checkMember(id, member) })
+	return i.dataConfig(func(id ID) error { return checkMember(id, member) })
 }
 
-// LaneClient returns the configuration to dial such a connection to the member
-// want. The errors of the handshake are those of Client.
+// LaneClient returns the configuration for dialling a TCP data connection or tunnel to
+// the member want. Handshake errors are the same as for [Identity.Client].
 func (i *Identity) LaneClient(want ID, member func(ID) bool) *tls.Config {
-	return i.laneConfig(pinned(want, member))
+	return i.dataConfig(pinned(want, member))
 }
 
-// laneConfig makes records as large as they get from the first: what follows is
-// bulk data.
-func (i *Identity) laneConfig(allow func(ID) error) *tls.Config {
+// dataConfig returns a configuration for bulk data, which uses full-size TLS records
+// from the start.
+func (i *Identity) dataConfig(allow func(ID) error) *tls.Config {
 	c := i.config(ALPNLane, allow)
 	c.DynamicRecordSizingDisabled = true
 	return c
@@ -97,7 +97,7 @@ func (i *Identity) laneConfig(allow func(ID) error) *tls.Config {
 
 // PairClient returns the configuration of a joiner that dials the appliance
 // whose ID begins with prefix, as in [Invite]. The handshake fails with
-// *[MismatchError] if another answers.
+// *[MismatchError] if another appliance answers.
 func (i *Identity) PairClient(prefix [16]byte) *tls.Config {
 	return i.config(ALPNPair, func(id ID) error {
 		if id.Prefix() != prefix {
@@ -107,8 +107,8 @@ func (i *Identity) PairClient(prefix [16]byte) *tls.Config {
 	})
 }
 
-// PeerID returns who is at the other end of a connection: the ID of the one
-// Ed25519 key it showed. The error wraps [ErrCertificate].
+// PeerID returns the ID of the Ed25519 key that the peer presented. The error wraps
+// [ErrCertificate].
 func PeerID(cs tls.ConnectionState) (ID, error) {
 	if n := len(cs.PeerCertificates); n != 1 {
 		return ID{}, fmt.Errorf("identify peer: %w: %d certificates", ErrCertificate, n)
@@ -120,11 +120,12 @@ func PeerID(cs tls.ConnectionState) (ID, error) {
 	return IDOf(key), nil
 }
 
-// config serves both ends. There is no chain to verify: TLS proves that the
-// peer holds its key, and allow decides about the key.
+// config returns a configuration for a client or server. There is no certificate chain
+// to verify: TLS proves that the peer holds its key, and allow decides whether to
+// accept that key.
 func (i *Identity) config(alpn string, allow func(ID) error) *tls.Config {
 	return &tls.Config{
-		Certificates:           []tls.Certificate{i.held.certificate},
+		Certificates:           []tls.Certificate{i.secrets.certificate},
 		MinVersion:             tls.VersionTLS13,
 		NextProtos:             []string{alpn},
 		ClientAuth:             tls.RequireAnyClientCert,
@@ -135,7 +136,8 @@ func (i *Identity) config(alpn string, allow func(ID) error) *tls.Config {
 	}
 }
 
-// verify also insists on the protocol: crypto/tls lets a peer without any pass.
+// verify checks the peer's identity and the negotiated protocol. On its own, crypto/tls
+// accepts a peer that does not use ALPN.
 func verify(cs tls.ConnectionState, alpn string, allow func(ID) error) error {
 	if cs.NegotiatedProtocol != alpn {
 		return fmt.Errorf("verify peer: protocol %q instead of %q", cs.NegotiatedProtocol, alpn)
@@ -162,5 +164,5 @@ func wantsPairing(offered []string) bool {
 }
 
 func shortPrefix(prefix [16]byte) string {
-	return crockford.EncodeToString(prefix[:])[:shortText]
+	return crockford.EncodeToString(prefix[:])[:shortTextLen]
 }

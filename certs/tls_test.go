@@ -13,14 +13,14 @@ import (
 	"time"
 )
 
-func TestMembersMeet(t *testing.T) {
-	a, b := stranger(t), stranger(t)
+func TestTLS_MembersConnect(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
 	c, s := connect(t, a.Client(b.ID(), members(b)), b.Server(Policy{Member: members(a)}))
 	wantOpen(t, c, s, a, b, ALPNMesh)
 }
 
-func TestServerRefusesNonMember(t *testing.T) {
-	a, b := stranger(t), stranger(t)
+func TestServer_RejectsNonMember(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
 	for _, p := range []Policy{{Member: members(b)}, {}, {Pairing: open(true)}} {
 		c, s := connect(t, a.Client(b.ID(), members(b)), b.Server(p))
 		wantRefused(t, s, c, "appliance "+a.ID().Short()+": not a member")
@@ -30,8 +30,8 @@ func TestServerRefusesNonMember(t *testing.T) {
 	}
 }
 
-func TestClientRefusesNonMember(t *testing.T) {
-	a, b := stranger(t), stranger(t)
+func TestClient_RejectsNonMember(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
 	for _, member := range []func(ID) bool{members(a), nil} {
 		c, s := connect(t, a.Client(b.ID(), member), b.Server(Policy{Member: members(a)}))
 		wantRefused(t, c, s, "appliance "+b.ID().Short()+": not a member")
@@ -41,8 +41,8 @@ func TestClientRefusesNonMember(t *testing.T) {
 	}
 }
 
-func TestClientRefusesAnotherMemberThanDialled(t *testing.T) {
-	a, b, other := stranger(t), stranger(t), stranger(t)
+func TestClient_RejectsWrongMember(t *testing.T) {
+	a, b, other := randomIdentity(t), randomIdentity(t), randomIdentity(t)
 	c, s := connect(t, a.Client(other.ID(), members(b, other)), b.Server(Policy{Member: members(a)}))
 	wantRefused(t, c, s, b.ID().Short()+" answered instead of "+other.ID().Short())
 	m, ok := errors.AsType[*MismatchError](c.err)
@@ -51,8 +51,8 @@ func TestClientRefusesAnotherMemberThanDialled(t *testing.T) {
 	}
 }
 
-func TestRevokedMemberIsOutAtTheNextHandshake(t *testing.T) {
-	a, b := stranger(t), stranger(t)
+func TestServer_RejectsRevokedMember(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
 	var asked, revoked atomic.Int32
 	server := b.Server(Policy{Member: func(id ID) bool {
 		asked.Add(1)
@@ -69,8 +69,8 @@ func TestRevokedMemberIsOutAtTheNextHandshake(t *testing.T) {
 	}
 }
 
-func TestSessionsAreNotResumed(t *testing.T) {
-	a, b := stranger(t), stranger(t)
+func TestTLS_NoResumption(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
 	client, server := a.Client(b.ID(), members(b)), b.Server(Policy{Member: members(a)})
 	client.ClientSessionCache = tls.NewLRUClientSessionCache(4)
 	client.ServerName, client.SessionTicketsDisabled = "b", false
@@ -83,9 +83,10 @@ func TestSessionsAreNotResumed(t *testing.T) {
 	}
 }
 
-// Tickets are off; should they ever be on, a resumption must not spare the check.
-func TestRevokedMemberCannotEvenResume(t *testing.T) {
-	a, b := stranger(t), stranger(t)
+// Session tickets are disabled. If they are ever enabled, resumption must still check
+// membership.
+func TestServer_ChecksMembershipOnResumption(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
 	var revoked atomic.Bool
 	server := b.Server(Policy{Member: func(ID) bool { return !revoked.Load() }})
 	client := a.Client(b.ID(), members(b))
@@ -103,8 +104,8 @@ func TestRevokedMemberCannotEvenResume(t *testing.T) {
 	wantRefused(t, s, c, "not a member")
 }
 
-func TestOldTLSIsRefused(t *testing.T) {
-	a, b := stranger(t), stranger(t)
+func TestTLS_RejectsOldVersions(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
 	old := func(c *tls.Config) *tls.Config {
 		c.MinVersion, c.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 		return c
@@ -129,10 +130,10 @@ func ecdsaCertificate(t *testing.T) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
-func TestOnlyOneEd25519CertificateIsAccepted(t *testing.T) {
-	a, b := stranger(t), stranger(t)
-	two := a.held.certificate
-	two.Certificate = [][]byte{two.Certificate[0], b.held.certificate.Certificate[0]}
+func TestTLS_RequiresOneEd25519Certificate(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
+	two := a.secrets.certificate
+	two.Certificate = [][]byte{two.Certificate[0], b.secrets.certificate.Certificate[0]}
 	for name, c := range map[string]struct {
 		chain []tls.Certificate
 		why   string
@@ -153,7 +154,7 @@ func TestOnlyOneEd25519CertificateIsAccepted(t *testing.T) {
 			near, far = connect(t, client, b.Server(Policy{Pairing: open(true)}))
 			wantRefused(t, far, near, c.why)
 			if c.chain == nil {
-				return // a TLS server has one
+				return // a TLS server always has a certificate
 			}
 			server := a.Server(Policy{Member: everybody})
 			server.Certificates = c.chain
@@ -166,8 +167,8 @@ func TestOnlyOneEd25519CertificateIsAccepted(t *testing.T) {
 	}
 }
 
-func TestProtocolMustBeAgreed(t *testing.T) {
-	a, b := stranger(t), stranger(t)
+func TestTLS_RequiresALPN(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
 	for _, offered := range [][]string{nil, {"h2"}, {"btrmesh/2"}} {
 		client := a.Client(b.ID(), members(b))
 		client.NextProtos = offered
@@ -177,14 +178,14 @@ func TestProtocolMustBeAgreed(t *testing.T) {
 		server.NextProtos = offered
 		c, s = connect(t, a.Client(b.ID(), members(b)), server)
 		if c.err == nil {
-			t.Errorf("client accepted a server of %q", offered)
+			t.Errorf("client accepted a server offering %q", offered)
 		}
 		_ = s
 	}
 }
 
-func TestLanesAreForMembersAlone(t *testing.T) {
-	a, b, other := stranger(t), stranger(t), stranger(t)
+func TestTLS_DataConnectionsRequireMembership(t *testing.T) {
+	a, b, other := randomIdentity(t), randomIdentity(t), randomIdentity(t)
 	c, s := connect(t, a.LaneClient(b.ID(), members(b)), b.LaneServer(members(a)))
 	wantOpen(t, c, s, a, b, ALPNLane)
 	c, s = connect(t, a.LaneClient(b.ID(), members(b)), b.LaneServer(members(b)))
@@ -195,8 +196,8 @@ func TestLanesAreForMembersAlone(t *testing.T) {
 	wantRefused(t, c, s, "not a member")
 }
 
-func TestLanesAndMeshDoNotMix(t *testing.T) {
-	a, b := stranger(t), stranger(t)
+func TestTLS_RejectsMismatchedProtocols(t *testing.T) {
+	a, b := randomIdentity(t), randomIdentity(t)
 	c, s := connect(t, a.Client(b.ID(), members(b)), b.LaneServer(members(a)))
 	wantRefused(t, s, c, "")
 	c, s = connect(t, a.LaneClient(b.ID(), members(b)), b.Server(Policy{Member: members(a), Pairing: open(true)}))
