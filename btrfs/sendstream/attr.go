@@ -10,7 +10,7 @@ import (
 // Attr is the type of an attribute, BTRFS_SEND_A_* of fs/btrfs/send.h.
 type Attr uint16
 
-// The attributes of version 1, and from AttrFallocateMode on those of version 2.
+// The attribute types. AttrFallocateMode and later require stream version 2.
 const (
 	AttrUUID             Attr = 1
 	AttrCTransID         Attr = 2
@@ -45,8 +45,9 @@ const (
 	AttrEncryption       Attr = 31
 )
 
-// attrs names each attribute and gives the field of a Command that holds it, a *[]byte,
-// *uint32, *uint64, *Time or *[16]byte, so that reading and writing cannot disagree.
+// attrs maps each attribute to its name and its Command field, which is a *[]byte,
+// *uint32, *uint64, *Time or *[16]byte. The decoder and encoder share this table so
+// that they cannot disagree.
 var attrs = [...]struct {
 	name  string
 	field func(*Command) any
@@ -64,7 +65,7 @@ var attrs = [...]struct {
 	AttrATime:            {"atime", func(c *Command) any { return &c.ATime }},
 	AttrOTime:            {"otime", func(c *Command) any { return &c.OTime }},
 	AttrXattrName:        {"xattr_name", func(c *Command) any { return &c.Name }},
-	AttrXattrData:        {"xattr_data", func(c *Command) any { return &c.Data }}, // never in one command with AttrData
+	AttrXattrData:        {"xattr_data", func(c *Command) any { return &c.Data }}, // no command also has AttrData
 	AttrPath:             {"path", func(c *Command) any { return &c.Path }},
 	AttrPathTo:           {"path_to", func(c *Command) any { return &c.To }},
 	AttrPathLink:         {"path_link", func(c *Command) any { return &c.Target }},
@@ -84,8 +85,8 @@ var attrs = [...]struct {
 	AttrEncryption:       {"encryption", func(c *Command) any { return &c.Encryption }},
 }
 
-// String returns the kernel's name in lower case, "file_offset", or
-// "attribute 77" of an unknown one.
+// String returns the kernel's name in lower case, such as "file_offset", or "attribute
+// N" for an unknown attribute.
 func (a Attr) String() string {
 	if !a.known() {
 		return fmt.Sprintf("attribute %d", uint16(a))
@@ -95,7 +96,7 @@ func (a Attr) String() string {
 
 func (a Attr) known() bool { return a >= AttrUUID && a <= AttrEncryption }
 
-// setField stores the value of a known attribute. It is false if the length is wrong.
+// setField stores the value of a known attribute and reports whether its length is valid.
 func (c *Command) setField(a Attr, value []byte) bool {
 	size := len(value)
 	switch f := attrs[a].field(c).(type) {
@@ -152,5 +153,5 @@ func setOf(list ...Attr) attrSet {
 
 func (s attrSet) has(a Attr) bool { return s&(1<<a) != 0 }
 
-// first is the lowest member. The set must not be empty.
+// first returns the lowest attribute in the set, which must not be empty.
 func (s attrSet) first() Attr { return Attr(bits.TrailingZeros32(uint32(s))) }

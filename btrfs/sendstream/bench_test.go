@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// BenchmarkCopy relays streams like those of many small files and of large ones.
+// BenchmarkCopy measures one stream that models many small files and one with large writes.
 func BenchmarkCopy(b *testing.B) {
 	small, large := []Command{subvol()}, []Command{subvol()}
 	for range 1000 {

@@ -5,17 +5,17 @@ import (
 	"math"
 )
 
-// The rules about values; the words after them say which value broke them.
+// Rules for attribute values. Error.Err identifies the offending value.
 const (
 	ruleRange       = "range beyond the largest file offset"
-	ruleMode        = "mode not possible for this command"
-	ruleDevice      = "device number of more than 32 bits"
+	ruleMode        = "invalid mode for this command"
+	ruleDevice      = "device number exceeds 32 bits"
 	ruleOwner       = "owner or group out of range"
-	ruleTime        = "nanoseconds not below 1e9"
-	ruleXattrName   = "malformed name of an extended attribute"
-	ruleSymlink     = "malformed symlink text"
-	ruleFallocate   = "fallocate mode not known"
-	ruleEncoding    = "compression or encryption not known"
+	ruleTime        = "nanoseconds out of range"
+	ruleXattrName   = "malformed extended attribute name"
+	ruleSymlink     = "malformed symlink target"
+	ruleFallocate   = "unknown fallocate mode"
+	ruleEncoding    = "unknown compression or encryption"
 	ruleEncodedSize = "encoded extent out of bounds"
 	ruleZeroLength  = "length is zero"
 )
@@ -45,10 +45,12 @@ const (
 
 func checkSubvol(c *Command) error { return checkName(AttrPath, c.Path) }
 
-// checkEntry is for commands about a directory entry: the root has none.
+// checkEntry validates the path of a command that acts on a directory entry. The
+// subvolume root has no entry, so the path must not be empty.
 func checkEntry(c *Command) error { return checkPath(AttrPath, c.Path) }
 
-// checkInode is for commands about an inode; the empty path is the root.
+// checkInode validates the path of a command that acts on an inode. An empty path means
+// the subvolume root.
 func checkInode(c *Command) error {
 	if len(c.Path) == 0 {
 		return nil
@@ -56,7 +58,7 @@ func checkInode(c *Command) error {
 	return checkPath(AttrPath, c.Path)
 }
 
-// checkNode is for commands that make a device, a fifo or a socket.
+// checkNode validates a command that creates a device, FIFO or socket.
 func checkNode(c *Command) error {
 	kind, want := c.Mode&modeType, uint64(modeSock)
 	switch c.Type { //nolint:exhaustive // the rest is mksock
@@ -68,23 +70,25 @@ func checkNode(c *Command) error {
 	case CmdMkfifo:
 		want = modeFifo
 	}
+	modeOmitted := c.Mode == 0 && c.Type != CmdMknod // optional for FIFOs and sockets
 	switch {
-	case kind != want && (c.Mode != 0 || c.Type == CmdMknod):
-		return breachf(ruleMode, "%#o is of another type", c.Mode)
+	case kind != want && !modeOmitted:
+		return ruleErrorf(ruleMode, "%#o has the wrong file type", c.Mode)
 	case c.Mode&^(modeType|modePerm) != 0:
-		return breachf(ruleMode, "%#o has unknown bits", c.Mode)
+		return ruleErrorf(ruleMode, "%#o has unknown bits", c.Mode)
 	case c.Rdev > math.MaxUint32:
-		return breach(ruleDevice)
+		return ruleError(ruleDevice)
 	}
 	return checkEntry(c)
 }
 
-// checkSymlink cuts the text where the kernel does that reads it: btrfs-convert
-// stores a zero behind that of each link, and SEND sends all there is.
+// checkSymlink validates a symlink command. It truncates the target at the first NUL,
+// as the kernel does when it reads a link: btrfs-convert stores a trailing NUL in every
+// target, and the send ioctl includes it.
 func checkSymlink(c *Command) error {
 	c.Target, _, _ = bytes.Cut(c.Target, []byte{0})
 	if n := len(c.Target); n == 0 || n > maxPathLen {
-		return breachf(ruleSymlink, "%d bytes", n)
+		return ruleErrorf(ruleSymlink, "%d bytes", n)
 	}
 	return checkEntry(c)
 }
@@ -103,13 +107,14 @@ func checkLink(c *Command) error {
 	return checkEntry(c)
 }
 
-// checkXattr wants "namespace.name", both parts present. A name with a NUL would
-// reach the kernel shortened. The value needs no bound: a length of 16 bits
-// cannot exceed XATTR_SIZE_MAX.
+// checkXattr requires a name of the form "namespace.name" without a NUL, at which the
+// kernel would truncate it. The value needs no check, because its 16-bit length cannot
+// exceed XATTR_SIZE_MAX.
 func checkXattr(c *Command) error {
 	dot := bytes.IndexByte(c.Name, '.')
-	if dot < 1 || dot == len(c.Name)-1 || len(c.Name) > maxNameLen || bytes.IndexByte(c.Name, 0) >= 0 {
-		return breachf(ruleXattrName, "%.80q", c.Name)
+	hasBothParts := dot > 0 && dot < len(c.Name)-1
+	if !hasBothParts || len(c.Name) > maxNameLen || bytes.IndexByte(c.Name, 0) >= 0 {
+		return ruleErrorf(ruleXattrName, "%.80q", c.Name)
 	}
 	return checkInode(c)
 }
@@ -122,19 +127,19 @@ func checkData(c *Command) error {
 	return checkEntry(c)
 }
 
-// checkRange keeps offset+length within loff_t.
+// checkRange checks that offset+length fits in loff_t.
 func checkRange(a Attr, offset, length uint64) error {
 	if offset > math.MaxInt64 || length > math.MaxInt64-offset {
-		return breachf(ruleRange, "%v %d, length %d", a, offset, length)
+		return ruleErrorf(ruleRange, "%v %d, length %d", a, offset, length)
 	}
 	return nil
 }
 
-// checkClone refuses a length of zero, which FICLONERANGE takes as "to the end
-// of the source".
+// checkClone validates a clone command. It rejects a zero length, which FICLONERANGE
+// interprets as "to the end of the source".
 func checkClone(c *Command) error {
 	if c.CloneLen == 0 {
-		return breachf(ruleZeroLength, "%v", AttrCloneLen)
+		return ruleErrorf(ruleZeroLength, "%v", AttrCloneLen)
 	}
 	if err := checkRange(AttrCloneOffset, c.CloneOffset, c.CloneLen); err != nil {
 		return err
@@ -154,47 +159,46 @@ func checkTruncate(c *Command) error {
 
 func checkChmod(c *Command) error {
 	if c.Mode&^modePerm != 0 {
-		return breachf(ruleMode, "%#o", c.Mode)
+		return ruleErrorf(ruleMode, "%#o", c.Mode)
 	}
 	return checkInode(c)
 }
 
-// checkChown refuses 2^32-1 as well, which chown takes as "leave as it is".
+// checkChown requires IDs below 2^32-1, the value that chown interprets as "unchanged".
 func checkChown(c *Command) error {
 	if c.UID >= math.MaxUint32 || c.GID >= math.MaxUint32 {
-		return breachf(ruleOwner, "uid %d, gid %d", c.UID, c.GID)
+		return ruleErrorf(ruleOwner, "uid %d, gid %d", c.UID, c.GID)
 	}
 	return checkInode(c)
 }
 
-// checkUtimes judges the times that can be set. The others are never applied, and
-// file systems of some age have times of birth that no clock ever told.
+// checkUtimes validates only atime and mtime. The other times are never applied, and
+// old file systems can contain invalid creation times.
 func checkUtimes(c *Command) error {
 	for _, t := range [...]Time{c.ATime, c.MTime} {
 		if t.Nsec >= 1e9 {
-			return breachf(ruleTime, "%d", t.Nsec)
+			return ruleErrorf(ruleTime, "%d", t.Nsec)
 		}
 	}
 	return checkInode(c)
 }
 
-// checkFallocate accepts the modes btrfs knows, FALLOC_FL_* of linux/falloc.h:
-// 1 keep size, 2 punch hole (only with keep size), 0x10 zero range.
+// checkFallocate accepts only the fallocate modes that btrfs supports.
 func checkFallocate(c *Command) error {
 	switch c.FallocateMode {
-	case 0, 1, 1 | 2, 0x10, 1 | 0x10:
+	case 0, fallocKeepSize, fallocKeepSize | fallocPunchHole, fallocZeroRange, fallocKeepSize | fallocZeroRange:
 	default:
-		return breachf(ruleFallocate, "%#x", c.FallocateMode)
+		return ruleErrorf(ruleFallocate, "%#x", c.FallocateMode)
 	}
 	if c.Length == 0 {
-		return breachf(ruleZeroLength, "%v", AttrSize)
+		return ruleErrorf(ruleZeroLength, "%v", AttrSize)
 	}
 	return checkData(c)
 }
 
 func checkEncodedWrite(c *Command) error {
 	if c.Compression < compressionZlib || c.Compression > compressionLZO64K || c.Encryption != 0 {
-		return breachf(ruleEncoding, "compression %d, encryption %d", c.Compression, c.Encryption)
+		return ruleErrorf(ruleEncoding, "compression %d, encryption %d", c.Compression, c.Encryption)
 	}
 	if err := checkEncodedSize(c); err != nil {
 		return err
@@ -202,16 +206,17 @@ func checkEncodedWrite(c *Command) error {
 	return checkData(c)
 }
 
-// checkEncodedSize has the conditions of btrfs_do_encoded_write in
-// fs/btrfs/inode.c that need no file.
+// checkEncodedSize applies the checks from btrfs_do_encoded_write in fs/btrfs/inode.c
+// that do not depend on the destination file.
 func checkEncodedSize(c *Command) error {
 	switch {
 	case len(c.Data) == 0, len(c.Data) > maxEncodedLen:
-		return breachf(ruleEncodedSize, "%d bytes of data", len(c.Data))
+		return ruleErrorf(ruleEncodedSize, "%d bytes of data", len(c.Data))
 	case c.UnencodedLen == 0, c.UnencodedLen > maxUnencodedLen:
-		return breachf(ruleEncodedSize, "%v %d", AttrUnencodedLen, c.UnencodedLen)
+		return ruleErrorf(ruleEncodedSize, "%v %d", AttrUnencodedLen, c.UnencodedLen)
 	case c.UnencodedOffset >= c.UnencodedLen, c.UnencodedFileLen > c.UnencodedLen-c.UnencodedOffset:
-		return breachf(ruleEncodedSize, "%d bytes of file at %d of %d", c.UnencodedFileLen, c.UnencodedOffset, c.UnencodedLen)
+		return ruleErrorf(ruleEncodedSize, "%d bytes of file at %d of %d", c.UnencodedFileLen, c.UnencodedOffset,
+			c.UnencodedLen)
 	}
 	return nil
 }

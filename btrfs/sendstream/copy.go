@@ -8,11 +8,11 @@ import (
 	"io"
 )
 
-// Stats sums a stream.
+// Stats holds the totals for a stream.
 type Stats struct {
-	Bytes    int64 // of the whole stream, its header included
+	Bytes    int64 // size of the whole stream, including its header
 	Skipped  int64 // the part of Bytes that CopyFrom left out
-	Commands int   // end included
+	Commands int   // number of commands, including the end command
 }
 
 func (s *Stats) add(c *Command) {
@@ -20,54 +20,54 @@ func (s *Stats) add(c *Command) {
 	s.Bytes += int64(c.Size)
 }
 
-// CopyFrom relays one stream from src to dst, for a receiver that has applied it up to a
-// position before, and judges all of it on the way. dst is given the header and what
-// follows the position, which is what [NewContinuation] reads: whole, accepted commands
-// only, and unchanged. The end command is written only once src has ended. So what dst
-// holds is at any time the beginning of a valid stream, and a complete one exactly if err
-// is nil. Nothing is written before the fingerprint was compared: ErrDiverged says that src
-// is not the stream that was begun.
+// CopyFrom validates the whole stream in src and copies it to dst, skipping the part up
+// to from that the receiver has already applied. It writes the stream header and the
+// remaining commands unchanged, in the form that [NewContinuation] reads.
 //
-// The sums are valid even when err is not nil, and then count every command that was
-// accepted, whether it reached dst or not. An *Error tells of a bad stream; the errors of
-// src and dst are wrapped. CopyFrom reads src until it ends or fails: to stop it, make src
-// fail.
+// Only complete, valid commands are written, and the end command is withheld until src
+// reaches EOF. So dst always holds a prefix of a valid stream, which is complete if and
+// only if the error is nil. Nothing is written until the skipped part has matched
+// from's fingerprint; on a mismatch CopyFrom returns [ErrDiverged].
+//
+// Even after an error, the Stats count every accepted command, whether or not it
+// reached dst. An invalid stream yields an *[Error]; errors from src and dst are
+// wrapped. To cancel CopyFrom, make src return an error.
 func CopyFrom(dst io.Writer, src io.Reader, l Limits, from Position) (Stats, error) {
 	out := bufio.NewWriterSize(dst, maxCommandV2)
-	r := NewReader(flushing{src, out}, l)
+	r := NewReader(flushingReader{src, out}, l)
 	var s Stats
 	err := r.copy(out, from, &s)
-	if failed := out.Flush(); failed != nil { // or before
-		err = fmt.Errorf("write send stream: %w", failed)
+	if flushErr := out.Flush(); flushErr != nil { // also reports an earlier write error
+		err = fmt.Errorf("write send stream: %w", flushErr)
 	}
 	if r.Version() != 0 {
-		s.Bytes += headerSize // which is no command
+		s.Bytes += headerSize // so far only commands were counted
 	}
 	return s, err
 }
 
-// flushing passes on what was accepted before it reads, so that this does not wait for a
-// slow source.
-type flushing struct {
+// flushingReader flushes out before each read, so that accepted commands do not sit in
+// the buffer while the source is slow.
+type flushingReader struct {
 	io.Reader
 	out *bufio.Writer
 }
 
-func (f flushing) Read(b []byte) (int, error) {
+func (f flushingReader) Read(b []byte) (int, error) {
 	if err := f.out.Flush(); err != nil {
 		return 0, err
 	}
 	return f.Reader.Read(b)
 }
 
-// copy writes what follows a position to out, each command in one piece.
+// copy writes the commands after from to out, never splitting a command across writes.
 func (r *Reader) copy(out *bufio.Writer, from Position, s *Stats) error {
 	var c Command
-	var end []byte // stays back until the input has ended as well: it may be wrong
-	over, dropping, begun := skipTo(from), !from.IsZero(), false
+	var end []byte // the end command, withheld until EOF confirms that the stream is complete
+	skip, skipping, begun := newSkipper(from), !from.IsZero(), false
 	for {
 		err := r.Next(&c)
-		if err == io.EOF { //nolint:errorlint // only the bare one means a whole stream
+		if err == io.EOF { //nolint:errorlint // only an unwrapped io.EOF means that the stream is complete
 			_, err = out.Write(end)
 			return err
 		}
@@ -75,12 +75,12 @@ func (r *Reader) copy(out *bufio.Writer, from Position, s *Stats) error {
 			return err
 		}
 		s.add(&c)
-		if dropping {
-			if dropping, err = over.drops(&c); err != nil {
+		if skipping {
+			if skipping, err = skip.shouldSkip(&c); err != nil {
 				return err
 			}
 		}
-		if dropping {
+		if skipping {
 			s.Skipped += int64(c.Size)
 			continue
 		}
@@ -94,7 +94,7 @@ func (r *Reader) copy(out *bufio.Writer, from Position, s *Stats) error {
 			continue
 		}
 		if len(raw) > out.Available() {
-			_ = out.Flush() // the write fails, too
+			_ = out.Flush() // the Write below reports any error
 		}
 		if _, err := out.Write(raw); err != nil {
 			return err
@@ -102,39 +102,43 @@ func (r *Reader) copy(out *bufio.Writer, from Position, s *Stats) error {
 	}
 }
 
-// skip decides which commands of a stream that is sent anew a receiver has
-// applied already.
-type skip struct {
+// skipper identifies the commands of a resent stream that the receiver has already applied.
+type skipper struct {
 	from Position
 	at   Tracker
-	end  uint64 // of the last data dropped after the metadata
+	end  uint64 // end offset of the last data command skipped after the metadata
 }
 
-func skipTo(from Position) skip { return skip{from: from, at: TrackFrom(Position{})} }
+func newSkipper(from Position) skipper { return skipper{from: from, at: TrackFrom(Position{})} }
 
-// drops reports whether the receiver has c. It fails with ErrDiverged if the
-// metadata up to the position is not what the receiver has.
-func (s *skip) drops(c *Command) (bool, error) {
+// shouldSkip reports whether the receiver has already applied c. It returns ErrDiverged
+// if the metadata before the resume position differs from the receiver's.
+func (s *skipper) shouldSkip(c *Command) (bool, error) {
 	if s.at.at.Meta == s.from.Meta {
-		return s.dropsData(c), nil
+		return s.shouldSkipData(c), nil
 	}
 	s.at.Add(c)
 	reached := s.at.at.Meta == s.from.Meta
-	if c.Type == CmdEnd || reached && s.at.at.Fingerprint != s.from.Fingerprint {
+	mismatch := reached && s.at.at.Fingerprint != s.from.Fingerprint
+	if c.Type == CmdEnd || mismatch {
 		return false, ErrDiverged
 	}
 	return true, nil
 }
 
-// dropsData is for what follows the last metadata command. Data that reaches
-// past the position goes out whole, though its beginning was applied: a write,
-// an encoded write and a hole put the same bytes into the same place, and so does
-// a clone, for its source is either another, read-only snapshot, or a part of
-// this one that the kernel had sent before and so is not written to between.
-// Data that steps back is not what the position was counted by, and goes out too.
-func (s *skip) dropsData(c *Command) bool {
+// shouldSkipData handles the commands after the last applied metadata command.
+//
+// A command that straddles the resume position is sent whole. Reapplying its start is
+// safe, because writes, encoded writes and holes are idempotent. So are clones: the
+// source is either a read-only snapshot or a part of this snapshot that was already
+// sent and no longer changes. A command that moves backwards in the file is also sent,
+// because the position assumes increasing offsets.
+func (s *skipper) shouldSkipData(c *Command) bool {
 	_, end, ok := c.DataRange()
-	if !ok || fileOf(c.Path) != s.from.File || uint64(end) > s.from.DataEnd || uint64(end) <= s.end {
+	sameFile := ok && pathHash(c.Path) == s.from.File
+	applied := uint64(end) <= s.from.DataEnd
+	advances := uint64(end) > s.end
+	if !sameFile || !applied || !advances {
 		return false
 	}
 	s.end = uint64(end)

@@ -10,7 +10,7 @@ import (
 	"testing/iotest"
 )
 
-func TestCopyPassesTheStreamOnUnchanged(t *testing.T) {
+func TestCopy_PreservesStream(t *testing.T) {
 	for _, stream := range [][]byte{encode(t, 1, samples()...), encode(t, 2, samplesV2()...), mixedStream(t)} {
 		for _, src := range []io.Reader{
 			bytes.NewReader(stream),
@@ -32,8 +32,8 @@ func TestCopyPassesTheStreamOnUnchanged(t *testing.T) {
 	}
 }
 
-// mixedStream has commands of all sizes, some MB in all, so that the window has
-// to move in every way.
+// mixedStream returns a few megabytes of commands of varied sizes, to exercise buffer
+// refills at many alignments.
 func mixedStream(t *testing.T) []byte {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(3, 4))
@@ -55,7 +55,7 @@ func (r *pieceReader) Read(b []byte) (int, error) {
 	return r.src.Read(b[:min(len(b), 1+r.rng.IntN(1<<r.rng.IntN(18)))])
 }
 
-// boundaries are the offsets at which a command ends.
+// boundaries returns the offsets at which commands end.
 func boundaries(t *testing.T, stream []byte) map[int]bool {
 	t.Helper()
 	cmds, err := readAll(bytes.NewReader(stream), Limits{})
@@ -69,7 +69,7 @@ func boundaries(t *testing.T, stream []byte) map[int]bool {
 	return ends
 }
 
-func TestCopyWritesWholeCommandsOnly(t *testing.T) {
+func TestCopy_WritesWholeCommands(t *testing.T) {
 	stream := encode(t, 2, samplesV2()...)
 	ends := boundaries(t, stream)
 	for n := range stream {
@@ -77,7 +77,7 @@ func TestCopyWritesWholeCommandsOnly(t *testing.T) {
 		stats, err := Copy(&dst, iotest.OneByteReader(bytes.NewReader(stream[:n])), Limits{})
 		wantRule(t, err, ruleTruncated)
 		if !bytes.HasPrefix(stream, dst.Bytes()) || !ends[dst.Len()] {
-			t.Fatalf("cut at %d: wrote %d bytes, which is no whole number of commands", n, dst.Len())
+			t.Fatalf("cut at %d: wrote %d bytes, which is not a whole number of commands", n, dst.Len())
 		}
 		if dst.Len() > 0 && stats.Bytes != int64(dst.Len()) {
 			t.Fatalf("cut at %d: wrote %d bytes, counted %d", n, dst.Len(), stats.Bytes)
@@ -85,7 +85,7 @@ func TestCopyWritesWholeCommandsOnly(t *testing.T) {
 	}
 }
 
-func TestCopyKeepsTheEndBackUntilTheInputEnds(t *testing.T) {
+func TestCopy_WithholdsEndUntilEOF(t *testing.T) {
 	stream := encode(t, 1, samples()...)
 	for name, tail := range map[string]io.Reader{
 		"restart": bytes.NewReader(stream),
@@ -105,7 +105,7 @@ func TestCopyKeepsTheEndBackUntilTheInputEnds(t *testing.T) {
 	}
 }
 
-func TestCopyWritesNothingOfABrokenCommand(t *testing.T) {
+func TestCopy_OmitsInvalidCommand(t *testing.T) {
 	good := encode(t, 1, subvol())
 	good = good[:len(good)-commandHeaderSize]
 	bad := encode(t, 1, subvol(), alter(CmdMkfile, func(c *Command) { c.Path = []byte("../x") }))
@@ -117,7 +117,7 @@ func TestCopyWritesNothingOfABrokenCommand(t *testing.T) {
 	}
 }
 
-func TestCopyReportsWhatTheWriterSays(t *testing.T) {
+func TestCopy_WriteError(t *testing.T) {
 	full := errors.New("no space left")
 	for name, stream := range map[string][]byte{"midway": mixedStream(t), "at the end": encode(t, 1, subvol())} {
 		for _, failure := range []error{full, fmt.Errorf("%w: %w", full, io.EOF)} {
@@ -143,7 +143,7 @@ func (w *failingWriter) Write([]byte) (int, error) {
 	return 0, w.err
 }
 
-func TestCopyDoesNotSitOnAcceptedCommands(t *testing.T) {
+func TestCopy_FlushesBeforeBlocking(t *testing.T) {
 	stream := encode(t, 1, samples()...)
 	r, w := io.Pipe()
 	got, dst := io.Pipe()
@@ -154,7 +154,7 @@ func TestCopyDoesNotSitOnAcceptedCommands(t *testing.T) {
 	}()
 	first := stream[:len(stream)-commandHeaderSize]
 	go func() {
-		_, _ = w.Write(first) // and then nothing: the source is slow
+		_, _ = w.Write(first) // then stall, like a slow source
 	}()
 	buf := make([]byte, len(first))
 	if _, err := io.ReadFull(got, buf); err != nil || !bytes.Equal(buf, first) {
@@ -166,7 +166,7 @@ func TestCopyDoesNotSitOnAcceptedCommands(t *testing.T) {
 	}
 }
 
-func TestWatcherSeesEveryCommandThatCounts(t *testing.T) {
+func TestLimits_Watch(t *testing.T) {
 	stream := mixedStream(t)
 	var watched Stats
 	stats, err := Copy(io.Discard, bytes.NewReader(stream), Limits{Watch: watched.add})
@@ -178,7 +178,7 @@ func TestWatcherSeesEveryCommandThatCounts(t *testing.T) {
 	}
 }
 
-func TestCommandsBeforeTheEndAreReadLikeAllOthers(t *testing.T) {
+func TestLimits_BeforeEnd(t *testing.T) {
 	all := samples()
 	whole, begin := encode(t, 1, all...), encode(t, 1, all[:4:4]...)
 	left := all[4:]

@@ -1,12 +1,11 @@
 // Package sendstream reads, checks, relays and writes btrfs send streams.
 //
-// It does no I/O but through the io.Reader and io.Writer it is given, and trusts
-// nothing it reads: a command is handed out only when its checksum, its set of
-// attributes and every value in it are what a kernel could have sent. What needs
-// a file system to be judged (does the parent exist, is this path a regular
-// file) is left to the receiver.
+// It performs I/O only through the caller's io.Reader and io.Writer, and treats all
+// input as untrusted. A command is returned only if a kernel could have produced its
+// checksum, attributes and values. Checks that need a file system, such as whether
+// the parent exists or a path is a regular file, are left to the receiver.
 //
-// The format is that of fs/btrfs/send.h and send.c of Linux, versions 1 and 2:
+// The format is defined by fs/btrfs/send.h and send.c in Linux, versions 1 and 2:
 //
 //	stream    magic "btrfs-stream\0", u32 version, commands
 //	command   u32 payload length, u16 type, u32 CRC32C, attributes

@@ -7,16 +7,15 @@ import (
 	"math"
 )
 
-// Encoder builds a stream in memory. It follows the layout of the format but
-// judges no value, so that streams a Reader must refuse can be made too. It is
-// not safe for concurrent use.
+// Encoder builds a stream in memory. It does not validate values, so it can produce
+// streams that a Reader rejects. It is not safe for concurrent use.
 type Encoder struct {
 	version uint32
 	buf     []byte
 }
 
-// NewEncoder returns an Encoder that holds the header of a stream. The version
-// goes into it as it is, and versions from 2 on have the layout of 2.
+// NewEncoder returns an Encoder whose buffer holds a stream header. The version is not
+// validated; versions above 2 use the layout of version 2.
 func NewEncoder(version uint32) *Encoder {
 	buf := append([]byte(nil), magic...)
 	return &Encoder{version: version, buf: binary.LittleEndian.AppendUint32(buf, version)}
@@ -26,8 +25,8 @@ func NewEncoder(version uint32) *Encoder {
 // of another method.
 func (e *Encoder) Bytes() []byte { return e.buf }
 
-// Reset empties the Encoder and keeps its memory: what follows continues the
-// stream, without a header.
+// Reset empties the buffer but keeps its storage. Later commands continue the same
+// stream, without a new header.
 func (e *Encoder) Reset() { e.buf = e.buf[:0] }
 
 // Append adds c with the attributes of its type, as the kernel would; Offset, Size
@@ -78,8 +77,8 @@ func (e *Encoder) appendAttr(c *Command, a Attr) error {
 
 func (e *Encoder) withoutLength(a Attr) bool { return a == AttrData && e.version >= 2 }
 
-// begin adds the header of a command, its length and checksum still open, and
-// returns where it stands.
+// begin appends a command header and returns its offset. The length and checksum are
+// left for finish to fill in.
 func (e *Encoder) begin(t Type) (start int) {
 	start = len(e.buf)
 	e.buf = binary.LittleEndian.AppendUint32(e.buf, 0)
@@ -96,14 +95,14 @@ func (e *Encoder) finish(start int) {
 
 var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
-	openCRC    [4]byte // the checksum's own field while it is computed; a local array would be allocated
+	zeroCRC    [4]byte // stands in for the checksum field; a local array would escape to the heap
 )
 
-// commandCRC is the checksum of a whole command, its own field taken as zero.
-// The kernel starts at 0 and does not invert, unlike hash/crc32, hence the two
-// complements.
+// commandCRC returns the checksum of an encoded command, treating its checksum field as
+// zero. Unlike hash/crc32, the kernel starts at 0 and does not invert the result, hence
+// the two complements.
 func commandCRC(raw []byte) uint32 {
 	sum := crc32.Update(^uint32(0), castagnoli, raw[:6])
-	sum = crc32.Update(sum, castagnoli, openCRC[:])
+	sum = crc32.Update(sum, castagnoli, zeroCRC[:])
 	return ^crc32.Update(sum, castagnoli, raw[commandHeaderSize:])
 }

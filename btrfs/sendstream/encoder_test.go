@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// The bytes are the end of every stream of a kernel.
-func TestEncoderWritesWhatTheKernelWrites(t *testing.T) {
+// The expected bytes are the end command of every kernel-generated stream.
+func TestEncoder_MatchesKernel(t *testing.T) {
 	e := NewEncoder(1)
 	e.Reset()
 	if err := e.Append(&Command{Type: CmdEnd}); err != nil {
@@ -20,7 +20,7 @@ func TestEncoderWritesWhatTheKernelWrites(t *testing.T) {
 	}
 }
 
-func TestEncoderRefusesWhatDoesNotFit(t *testing.T) {
+func TestEncoder_Errors(t *testing.T) {
 	long := make([]byte, math.MaxUint16+1)
 	for _, tt := range []struct {
 		version uint32
@@ -43,7 +43,7 @@ func TestEncoderRefusesWhatDoesNotFit(t *testing.T) {
 	}
 }
 
-func TestResetContinuesTheStream(t *testing.T) {
+func TestEncoder_ResetContinuesStream(t *testing.T) {
 	var stream bytes.Buffer
 	e := NewEncoder(2)
 	for _, c := range append(samplesV2(), Command{Type: CmdEnd}) {
@@ -58,7 +58,7 @@ func TestResetContinuesTheStream(t *testing.T) {
 	}
 }
 
-func TestNamesOfTypesAndAttributes(t *testing.T) {
+func TestString_TypesAndAttributes(t *testing.T) {
 	for got, want := range map[string]string{
 		CmdEncodedWrite.String(): "encoded_write",
 		CmdSubvol.String():       "subvol",

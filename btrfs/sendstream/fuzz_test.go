@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// FuzzReader holds whatever comes out to the promises of Reader and Copy.
+// FuzzReader checks the invariants of Reader and Copy on arbitrary input.
 func FuzzReader(f *testing.F) {
 	f.Add(encode(f, 1, samples()...))
 	f.Add(encode(f, 2, samplesV2()...))
@@ -18,16 +18,15 @@ func FuzzReader(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		checkStream(t, stream)
-		checkStream(t, mend(stream))
+		checkStream(t, fixChecksums(stream))
 	})
 }
 
-// shortened is a stream that does not slow the fuzzer down: the first commands of
-// a long one.
+// shortened cuts a stream down to its first commands to keep fuzzing fast.
 func shortened(tb testing.TB, stream []byte) []byte {
 	tb.Helper()
 	short := bytes.Clone(stream[:headerSize])
-	for _, c := range cutCommands(stream) {
+	for _, c := range splitCommands(stream) {
 		if len(short)+len(c) > 32<<10 {
 			return append(short, encode(tb, 1)[headerSize:]...)
 		}
@@ -36,8 +35,8 @@ func shortened(tb testing.TB, stream []byte) []byte {
 	return short
 }
 
-// cutCommands are the commands of a well-formed stream as they are encoded.
-func cutCommands(stream []byte) (commands [][]byte) {
+// splitCommands returns the encoded commands of a well-formed stream.
+func splitCommands(stream []byte) (commands [][]byte) {
 	for rest := stream[headerSize:]; len(rest) > 0; {
 		size := commandHeaderSize + binary.LittleEndian.Uint32(rest)
 		commands, rest = append(commands, rest[:size:size]), rest[size:]
@@ -45,10 +44,10 @@ func cutCommands(stream []byte) (commands [][]byte) {
 	return commands
 }
 
-// mend makes all checksums right, so that the fuzzer gets to what they cover.
-func mend(stream []byte) []byte {
-	mended := bytes.Clone(stream)
-	rest := mended[min(headerSize, len(mended)):]
+// fixChecksums recomputes all checksums, so that fuzzed payloads reach the decoder.
+func fixChecksums(stream []byte) []byte {
+	fixed := bytes.Clone(stream)
+	rest := fixed[min(headerSize, len(fixed)):]
 	for len(rest) >= commandHeaderSize {
 		size := commandHeaderSize + uint64(binary.LittleEndian.Uint32(rest))
 		if size > uint64(len(rest)) {
@@ -57,7 +56,7 @@ func mend(stream []byte) []byte {
 		binary.LittleEndian.PutUint32(rest[6:], commandCRC(rest[:size]))
 		rest = rest[size:]
 	}
-	return mended
+	return fixed
 }
 
 func checkStream(t *testing.T, stream []byte) {
@@ -67,14 +66,14 @@ func checkStream(t *testing.T, stream []byte) {
 	var err error
 	for err == nil {
 		if err = r.Next(&c); err == nil {
-			checkPromises(t, stream, r, &c)
+			checkInvariants(t, stream, r, &c)
 		}
 	}
 	checkCopy(t, stream, err)
 }
 
-// checkPromises checks one accepted command.
-func checkPromises(t *testing.T, stream []byte, r *Reader, c *Command) {
+// checkInvariants checks one accepted command.
+func checkInvariants(t *testing.T, stream []byte, r *Reader, c *Command) {
 	t.Helper()
 	if c.Offset+int64(c.Size) != r.Offset() || r.Offset() > int64(len(stream)) {
 		t.Fatalf("%v at %d of %d bytes, reader at %d", c.Type, c.Offset, c.Size, r.Offset())
@@ -93,7 +92,7 @@ func checkPromises(t *testing.T, stream []byte, r *Reader, c *Command) {
 	}
 }
 
-// checkCopy checks that Copy sees the stream as Reader did.
+// checkCopy checks that Copy and Reader agree on the stream's validity.
 func checkCopy(t *testing.T, stream []byte, readErr error) {
 	t.Helper()
 	var dst bytes.Buffer
@@ -108,6 +107,6 @@ func checkCopy(t *testing.T, stream []byte, readErr error) {
 		return
 	}
 	if err == nil || err.Error() != readErr.Error() || !errors.Is(err, ErrInvalid) {
-		t.Fatalf("Reader says %v, Copy %v", readErr, err)
+		t.Fatalf("Reader returned %v, Copy returned %v", readErr, err)
 	}
 }

@@ -32,7 +32,7 @@ func kernelStreams(tb testing.TB) map[string][]byte {
 	return streams
 }
 
-func TestKernelStreamsAreAcceptedWhole(t *testing.T) {
+func TestKernelStreams_Accepted(t *testing.T) {
 	for name, stream := range kernelStreams(t) {
 		var dst bytes.Buffer
 		s, err := Copy(&dst, bytes.NewReader(stream), Limits{})
@@ -45,7 +45,7 @@ func TestKernelStreamsAreAcceptedWhole(t *testing.T) {
 	}
 }
 
-func TestKernelStreamsAreEncodedToTheSameBytes(t *testing.T) {
+func TestKernelStreams_RoundTrip(t *testing.T) {
 	for name, stream := range kernelStreams(t) {
 		r := NewReader(bytes.NewReader(stream), Limits{})
 		var c Command
@@ -69,7 +69,7 @@ func TestKernelStreamsAreEncodedToTheSameBytes(t *testing.T) {
 	}
 }
 
-func TestKernelStreamsReadAsBtrfsProgsReadsThem(t *testing.T) {
+func TestKernelStreams_MatchBtrfsProgs(t *testing.T) {
 	for name, stream := range kernelStreams(t) {
 		want, err := os.ReadFile("testdata/" + name + ".dump")
 		if strings.HasSuffix(name, "-nodata") {
@@ -83,7 +83,7 @@ func TestKernelStreamsReadAsBtrfsProgsReadsThem(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got strings.Builder
-		for _, c := range cmds[:len(cmds)-1] { // end is not shown
+		for _, c := range cmds[:len(cmds)-1] { // the dump omits the end command
 			got.WriteString(dumpLine(string(cmds[0].Path), &c) + "\n")
 		}
 		if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(got.String(), "\n")); diff != "" {
@@ -92,7 +92,7 @@ func TestKernelStreamsReadAsBtrfsProgsReadsThem(t *testing.T) {
 	}
 }
 
-// dumpLine is the line "btrfs receive --dump" has for c.
+// dumpLine formats c as "btrfs receive --dump" does.
 func dumpLine(subvol string, c *Command) string {
 	path := "./" + subvol
 	if c.Type != CmdSubvol && c.Type != CmdSnapshot {

@@ -9,30 +9,30 @@ import (
 	"testing"
 )
 
-// TestMutatedKernelStreamsKeepThePromises holds whole streams of the kernel, the
-// long ones too, with a few commands damaged, lost, doubled, swapped or taken
-// from another stream, to what FuzzReader does.
-func TestMutatedKernelStreamsKeepThePromises(t *testing.T) {
+// TestKernelStreams_Mutated applies the checks of FuzzReader to full-length kernel
+// streams in which a few commands are corrupted, dropped, duplicated, swapped or taken
+// from another stream.
+func TestKernelStreams_Mutated(t *testing.T) {
 	streams := kernelStreams(t)
 	names := slices.Sorted(maps.Keys(streams))
 	for _, name := range names {
 		for seed := range uint64(12) {
 			t.Run(fmt.Sprint(name, " seed ", seed), func(t *testing.T) {
 				rng := rand.New(rand.NewPCG(seed, 5))
-				other := cutCommands(streams[names[rng.IntN(len(names))]])
-				commands := cutCommands(streams[name])
+				other := splitCommands(streams[names[rng.IntN(len(names))]])
+				commands := splitCommands(streams[name])
 				for range 1 + rng.IntN(3) {
 					commands = mutated(rng, commands, other)
 				}
 				stream := slices.Concat(streams[name][:headerSize], bytes.Join(commands, nil))
 				checkStream(t, stream)
-				checkStream(t, mend(stream))
+				checkStream(t, fixChecksums(stream))
 			})
 		}
 	}
 }
 
-// mutated is a stream's commands with one change.
+// mutated returns a copy of commands with one random change.
 func mutated(rng *rand.Rand, commands, other [][]byte) [][]byte {
 	commands = slices.Clone(commands)
 	i, j := rng.IntN(len(commands)), rng.IntN(len(commands))
@@ -53,8 +53,8 @@ func mutated(rng *rand.Rand, commands, other [][]byte) [][]byte {
 	return commands
 }
 
-// damaged is a command with one byte changed: often one of its header or of that
-// of its first attribute.
+// damaged returns a copy of command with one bit flipped, often in the header of the
+// command or of its first attribute.
 func damaged(rng *rand.Rand, command []byte) []byte {
 	command = bytes.Clone(command)
 	at := rng.IntN(len(command))

@@ -2,7 +2,7 @@ package sendstream
 
 import "bytes"
 
-// Lengths in bytes, as Linux has them (NAME_MAX, PATH_MAX without its NUL).
+// Linux limits in bytes: NAME_MAX, and PATH_MAX without the terminating NUL.
 const (
 	maxNameLen = 255
 	maxPathLen = 4095
@@ -10,29 +10,28 @@ const (
 
 const rulePath = "unsafe path"
 
-// checkPath accepts only a relative path of plain components: nothing that
-// could name a place outside the subvolume by its text alone.
+// checkPath accepts only relative paths that cannot lexically escape the subvolume.
 func checkPath(a Attr, path []byte) error {
 	switch {
 	case len(path) == 0:
-		return breachf(rulePath, "%v is empty", a)
+		return ruleErrorf(rulePath, "%v is empty", a)
 	case len(path) > maxPathLen:
-		return breachf(rulePath, "%v has %d bytes, more than %d", a, len(path), maxPathLen)
+		return ruleErrorf(rulePath, "%v has %d bytes, more than %d", a, len(path), maxPathLen)
 	case bytes.IndexByte(path, 0) >= 0:
-		return breachf(rulePath, "%v %q has a NUL byte", a, path)
+		return ruleErrorf(rulePath, "%v %q has a NUL byte", a, path)
 	}
 	for rest, more := path, true; more; {
 		var name []byte
 		name, rest, more = bytes.Cut(rest, []byte{'/'})
 		if reason := badName(name); reason != "" {
-			return breachf(rulePath, "%v %q has %s", a, path, reason)
+			return ruleErrorf(rulePath, "%v %q has %s", a, path, reason)
 		}
 	}
 	return nil
 }
 
-// badName says what is wrong with one component, "" if nothing is. An absolute
-// path shows as an empty first component, a trailing slash as an empty last one.
+// badName returns the reason why a path component is invalid, or "" if it is valid. A
+// leading or trailing slash in a path produces an empty component.
 func badName(name []byte) string {
 	switch {
 	case len(name) == 0:
@@ -48,14 +47,13 @@ func badName(name []byte) string {
 // checkName accepts a single component.
 func checkName(a Attr, name []byte) error {
 	if bytes.IndexByte(name, '/') >= 0 {
-		return breachf(rulePath, "%v %q is not a single component", a, name)
+		return ruleErrorf(rulePath, "%v %q is not a single component", a, name)
 	}
 	return checkPath(a, name)
 }
 
-// IsTemporary reports whether path is one that gen_unique_name of
-// fs/btrfs/send.c makes: "o", then inode, generation and a counter, with dashes
-// between.
+// IsTemporary reports whether path is a temporary name of the form
+// o<inode>-<generation>-<counter>, as made by gen_unique_name in fs/btrfs/send.c.
 func IsTemporary(path []byte) bool {
 	if len(path) < len("o0-0-0") || path[0] != 'o' {
 		return false

@@ -46,13 +46,12 @@ func TestCheckPath(t *testing.T) {
 	}
 }
 
-// rootTypes are the commands that may be about the root of the subvolume, whose
-// path is empty.
+// rootTypes are the commands that may act on the subvolume root, whose path is empty.
 var rootTypes = map[Type]bool{
 	CmdSetXattr: true, CmdRemoveXattr: true, CmdChmod: true, CmdChown: true, CmdUtimes: true, CmdFileattr: true,
 }
 
-func TestEveryPathOfEveryCommandIsChecked(t *testing.T) {
+func TestReader_ChecksEveryPath(t *testing.T) {
 	for _, sample := range append(samplesV2(), subvol()) {
 		for _, a := range layouts[sample.Type].attrs {
 			if a == AttrPath || a == AttrPathTo || a == AttrClonePath || a == AttrPathLink && sample.Type != CmdSymlink {
@@ -82,7 +81,7 @@ func testPathOf(t *testing.T, sample Command, a Attr) {
 	}
 }
 
-func TestSubvolumeNameIsOneComponent(t *testing.T) {
+func TestReader_SubvolumeNameIsOneComponent(t *testing.T) {
 	c := subvol()
 	c.Path = []byte("a/b")
 	_, err := readAll(bytes.NewReader(encode(t, 1, c)), Limits{})

@@ -5,20 +5,20 @@ import (
 	"io"
 )
 
-// RawAttr is an attribute with its value as it goes into the stream.
+// RawAttr is an attribute with an already encoded value.
 type RawAttr struct {
 	Attr  Attr
-	Value []byte // its length is cut to 16 bits, but for AttrData in version 2, which has none
+	Value []byte // the length field is truncated to 16 bits; AttrData has none in version 2
 }
 
-// RawCommand is a command that need not be legal, to test readers with.
+// RawCommand is a possibly invalid command for testing readers.
 type RawCommand struct {
 	Type   Type
 	Attrs  []RawAttr
-	CRCXor uint32 // not zero: the checksum is wrong by these bits
+	CRCXor uint32 // bits to flip in the checksum
 }
 
-// AppendRaw adds c as it stands.
+// AppendRaw appends c without validating it.
 func (e *Encoder) AppendRaw(c RawCommand) {
 	start := e.begin(c.Type)
 	for _, a := range c.Attrs {
@@ -33,7 +33,7 @@ func (e *Encoder) AppendRaw(c RawCommand) {
 	binary.LittleEndian.PutUint32(crc, binary.LittleEndian.Uint32(crc)^c.CRCXor)
 }
 
-// Copy is CopyFrom for a receiver that has nothing yet.
+// Copy calls CopyFrom with the zero Position.
 func Copy(dst io.Writer, src io.Reader, l Limits) (Stats, error) {
 	return CopyFrom(dst, src, l, Position{})
 }

@@ -11,7 +11,7 @@ import (
 // magic begins every stream.
 const magic = "btrfs-stream\x00"
 
-// maxVersion is the newest version whose commands are all known here.
+// maxVersion is the newest stream version that this package fully supports.
 const maxVersion = 2
 
 // Sizes in bytes.
@@ -19,18 +19,18 @@ const (
 	headerSize        = 17 // magic and version
 	commandHeaderSize = 10
 
-	// maxCommandV1 is BTRFS_SEND_BUF_SIZE_V1. Version 2 promises no bound; kernels
-	// use 144 KiB, or 192 KiB with pages of 64 KiB.
+	// maxCommandV1 is BTRFS_SEND_BUF_SIZE_V1. Version 2 specifies no limit; kernels use
+	// 144 KiB, or 192 KiB with 64 KiB pages.
 	maxCommandV1 = 64 << 10
 	maxCommandV2 = 256 << 10
 
-	bufferSize = 2 * maxCommandV2 // so that little has to be moved
+	bufferSize = 2 * maxCommandV2 // reduces copying when the buffer is refilled
 )
 
-// The rules about the frame of the stream.
+// Rules for stream framing and command order.
 const (
 	ruleMagic     = "not a btrfs send stream"
-	ruleVersion   = "stream version not accepted"
+	ruleVersion   = "unsupported stream version"
 	ruleLength    = "command too long"
 	ruleSpace     = "stream takes more space than agreed"
 	ruleCRC       = "checksum mismatch"
@@ -40,47 +40,46 @@ const (
 	ruleAfterEnd  = "bytes after the end command"
 )
 
-// Limits bounds what a Reader accepts, and lets others watch. The zero value has
-// the bounds of the format alone.
+// Limits holds the limits and hooks of a Reader. The zero value enforces only the
+// limits of the format.
 type Limits struct {
-	MaxSpace int64 // of what this Reader hands out: bytes of commands that take space; 0: no limit
+	MaxSpace int64 // maximum estimated disk space for the commands read, in bytes; 0 means no limit
 
-	// Watch is called with every command that was accepted, before Next returns it;
-	// nil: nobody is.
+	// Watch, if not nil, is called with each valid command before Next returns it.
 	Watch func(*Command)
 
-	// BeforeEnd returns commands that are read as if they stood before the end
-	// command, one after the other, and nil when there are no more. It may be nil.
+	// BeforeEnd, if not nil, supplies commands to insert before the end command. It is
+	// called repeatedly until it returns nil.
 	BeforeEnd func() (*Command, error)
 }
 
-// Reader takes a send stream apart. It needs a fixed 512 KiB whatever the input
-// claims, and allocates nothing per command. It is not safe for concurrent use.
+// Reader decodes and validates a send stream. It uses a fixed 512 KiB buffer regardless
+// of the input and does not allocate per command. It is not safe for concurrent use.
 type Reader struct {
-	in      *bufio.Reader
-	more    []byte // what BeforeEnd gave, to be read first
-	raw     []byte // the last command, as it came
-	limits  Limits
-	version uint32
-	start   int64 // where the first command begins
-	offset  int64
-	space   int64 // of Limits.MaxSpace that is used up
-	begun   bool  // subvol or snapshot was read
-	ended   bool  // end was read
-	err     error
+	in       *bufio.Reader
+	injected []byte // encoded command from BeforeEnd, read before further input
+	raw      []byte // encoding of the last command
+	limits   Limits
+	version  uint32
+	start    int64 // where the first command begins
+	offset   int64
+	space    int64 // bytes charged against Limits.MaxSpace
+	begun    bool  // subvol or snapshot was read
+	ended    bool  // end was read
+	err      error
 }
 
-// NewReader returns a Reader of r, which is read in large pieces and possibly
-// ahead of what Next hands out.
+// NewReader returns a Reader that reads from r. It buffers its input and may read
+// beyond the last command returned by Next.
 func NewReader(r io.Reader, l Limits) *Reader {
 	return &Reader{in: bufio.NewReaderSize(r, bufferSize), limits: l, start: headerSize}
 }
 
-// NewContinuation returns a Reader of the rest of a stream that was applied up
-// to a position before: a header and, instead of a subvol or snapshot command,
-// what follows there, as CopyFrom writes it. All other rules hold. Offsets, and
-// count from the beginning of the whole stream, Limits.MaxSpace from there on. At the
-// zero position it is NewReader.
+// NewContinuation returns a Reader for a resumed stream, as written by [CopyFrom]: a
+// header followed by the commands after from, with no subvol or snapshot command. All
+// other rules apply. Offsets are relative to the start of the original stream, but
+// Limits.MaxSpace covers only the continuation. If from is zero, NewContinuation is
+// equivalent to [NewReader].
 func NewContinuation(r io.Reader, l Limits, from Position) *Reader {
 	rd := NewReader(r, l)
 	rd.begun = !from.IsZero()
@@ -88,19 +87,18 @@ func NewContinuation(r io.Reader, l Limits, from Position) *Reader {
 	return rd
 }
 
-// Version is the version of the stream, 0 before the first call of Next.
+// Version returns the stream version, or 0 before the first call to Next.
 func (r *Reader) Version() uint32 { return r.version }
 
-// Offset is the number of bytes of the stream that were handed out: the end of
-// the last command.
+// Offset returns the stream offset of the end of the last command returned by Next.
 func (r *Reader) Offset() int64 { return r.offset }
 
-// Next fills c with the next command; the slices of the previous one are void
-// then. The end command is handed out like any other. Only the call after it
-// returns io.EOF, once the input too has ended; an input that ends elsewhere is
-// an error. A bad stream gives an *Error, which matches ErrInvalid; a failing
-// input gives the wrapped error of the input, which does not. Every error is
-// final: Next returns it again.
+// Next reads the next command into c, invalidating the slices of the previous command.
+// It returns the end command like any other. The following call returns io.EOF if the
+// input ends there; EOF at any other point is an error.
+//
+// An invalid stream yields an *[Error], which matches [ErrInvalid]. Read errors are
+// wrapped and do not match it. After an error, every call returns the same error.
 func (r *Reader) Next(c *Command) error {
 	if r.err == nil {
 		*c = Command{Offset: r.offset}
@@ -121,7 +119,7 @@ func (r *Reader) next(c *Command) error {
 		}
 		c.Offset = r.offset
 	}
-	if err := r.frame(c); err != nil {
+	if err := r.readFrame(c); err != nil {
 		return err
 	}
 	if c.Type == CmdEnd && r.limits.BeforeEnd != nil {
@@ -134,11 +132,11 @@ func (r *Reader) next(c *Command) error {
 			if err := e.Append(extra); err != nil {
 				return err
 			}
-			r.more = e.Bytes()
+			r.injected = e.Bytes()
 			return r.next(c)
 		}
 	}
-	if err := r.inOrder(c.Type); err != nil {
+	if err := r.checkOrder(c.Type); err != nil {
 		return err
 	}
 	if err := c.decode(r.raw[commandHeaderSize:], r.version); err != nil {
@@ -149,14 +147,14 @@ func (r *Reader) next(c *Command) error {
 	}
 	r.begun, r.ended = true, c.Type == CmdEnd
 	r.offset += int64(c.Size)
-	r.take(c.Size)
+	r.discard(c.Size)
 	if r.limits.Watch != nil {
 		r.limits.Watch(c)
 	}
 	return nil
 }
 
-// locate adds the place to the error of a broken rule.
+// locate adds the offset and type of c to err if it is an *Error.
 func locate(err error, c *Command) error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		e.Offset, e.Command = c.Offset, c.Type
@@ -166,26 +164,26 @@ func locate(err error, c *Command) error {
 
 // readHeader consumes the header of the stream.
 func (r *Reader) readHeader() error {
-	h, err := r.need(headerSize)
+	h, err := r.peekFull(headerSize)
 	if err != nil {
 		return err
 	}
 	if string(h[:len(magic)]) != magic {
-		return breach(ruleMagic)
+		return ruleError(ruleMagic)
 	}
 	version := binary.LittleEndian.Uint32(h[len(magic):])
 	if version < 1 || version > maxVersion {
-		return breachf(ruleVersion, "version %d, expected 1 to %d", version, maxVersion)
+		return ruleErrorf(ruleVersion, "version %d, expected 1 to %d", version, maxVersion)
 	}
 	r.version = version
 	r.offset = r.start
-	r.take(headerSize)
+	r.discard(headerSize)
 	return nil
 }
 
-// frame reads one whole command into memory, unjudged but for its checksum.
-func (r *Reader) frame(c *Command) error {
-	h, err := r.need(commandHeaderSize)
+// readFrame reads one command into r.raw, checking only its length and checksum.
+func (r *Reader) readFrame(c *Command) error {
+	h, err := r.peekFull(commandHeaderSize)
 	if err != nil {
 		return err
 	}
@@ -196,16 +194,16 @@ func (r *Reader) frame(c *Command) error {
 		return err
 	}
 	c.Size = commandHeaderSize + int(length)
-	if r.raw, err = r.need(c.Size); err != nil {
+	if r.raw, err = r.peekFull(c.Size); err != nil {
 		return err
 	}
 	if commandCRC(r.raw) != c.CRC {
-		return breach(ruleCRC)
+		return ruleError(ruleCRC)
 	}
 	return nil
 }
 
-// checkLength bounds a command before anything is read for it.
+// checkLength rejects an oversized command before its payload is read.
 func (r *Reader) checkLength(length uint32) error {
 	limit := maxCommandV2
 	if r.version == 1 {
@@ -213,14 +211,14 @@ func (r *Reader) checkLength(length uint32) error {
 	}
 	size := int64(commandHeaderSize) + int64(length)
 	if size > int64(limit) {
-		return breach(ruleLength)
+		return ruleError(ruleLength)
 	}
 	return nil
 }
 
-// Charge adds bytes to what the stream has taken of Limits.MaxSpace, and gives
-// ErrTooMuch when that is more: for what a command turns out to take besides its own
-// length.
+// Charge counts bytes against Limits.MaxSpace. The error wraps [ErrTooMuch] if they
+// would exceed the limit. Call it when applying a command takes more space than the
+// command's encoded size.
 func (r *Reader) Charge(bytes uint64) error {
 	if r.limits.MaxSpace <= 0 {
 		return nil
@@ -232,46 +230,46 @@ func (r *Reader) Charge(bytes uint64) error {
 	return nil
 }
 
-// inOrder checks that the stream makes one subvolume, first of all.
-func (r *Reader) inOrder(t Type) error {
+// checkOrder checks that the first command, and no other, is subvol or snapshot.
+func (r *Reader) checkOrder(t Type) error {
 	begins := t == CmdSubvol || t == CmdSnapshot
 	switch {
 	case !begins && !r.begun:
-		return breach(ruleFirst)
+		return ruleError(ruleFirst)
 	case begins && r.begun:
-		return breach(ruleSecond)
+		return ruleError(ruleSecond)
 	}
 	return nil
 }
 
-// finish checks that nothing follows the end.
+// finish checks that nothing follows the end command.
 func (r *Reader) finish() error {
 	raw, err := r.peek(1)
 	if len(raw) > 0 {
-		return breach(ruleAfterEnd)
+		return ruleError(ruleAfterEnd)
 	}
 	return err
 }
 
-// need is peek for bytes the stream must have.
-func (r *Reader) need(n int) ([]byte, error) {
+// peekFull is like peek but reports EOF as a truncated stream.
+func (r *Reader) peekFull(n int) ([]byte, error) {
 	raw, err := r.peek(n)
-	if err == io.EOF { //nolint:errorlint // peek returns it bare
+	if err == io.EOF { //nolint:errorlint // peek returns io.EOF unwrapped
 		return nil, &Error{Rule: ruleTruncated, Err: io.ErrUnexpectedEOF}
 	}
 	return raw, err
 }
 
-// peek returns the next n bytes without consuming them. When the input ends or fails
-// before, it returns what there is with the error: a bare io.EOF means that the input
-// ended, and nothing else does. An error that merely wraps io.EOF is a failure and must
-// not be taken for the end later: it is kept as text.
+// peek returns the next n bytes without consuming them. If the input ends or fails
+// first, it returns the available bytes and an error. Only an unwrapped io.EOF means
+// the end of the input. A read error that wraps io.EOF is flattened to text, so that
+// callers cannot mistake it for a clean end.
 func (r *Reader) peek(n int) ([]byte, error) {
-	if len(r.more) > 0 {
-		if n > len(r.more) {
-			return r.more, io.EOF
+	if len(r.injected) > 0 {
+		if n > len(r.injected) {
+			return r.injected, io.EOF
 		}
-		return r.more[:n], nil
+		return r.injected[:n], nil
 	}
 	raw, err := r.in.Peek(n)
 	switch {
@@ -283,11 +281,11 @@ func (r *Reader) peek(n int) ([]byte, error) {
 	return raw, fmt.Errorf("read send stream: %w", err)
 }
 
-// take consumes n bytes that peek returned.
-func (r *Reader) take(n int) {
-	if len(r.more) > 0 {
-		r.more = r.more[n:]
+// discard consumes n bytes that peek returned.
+func (r *Reader) discard(n int) {
+	if len(r.injected) > 0 {
+		r.injected = r.injected[n:]
 		return
 	}
-	_, _ = r.in.Discard(n) // they are there
+	_, _ = r.in.Discard(n) // cannot fail: the bytes are buffered
 }

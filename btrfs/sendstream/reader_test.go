@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-func TestReaderReturnsWhatTheEncoderWrote(t *testing.T) {
+func TestReader_RoundTrip(t *testing.T) {
 	for version, cmds := range map[uint32][]Command{1: samples(), 2: samplesV2()} {
 		stream := encode(t, version, cmds...)
 		want := append(cmds, Command{Type: CmdEnd})
@@ -39,7 +39,7 @@ func TestReaderReturnsWhatTheEncoderWrote(t *testing.T) {
 	}
 }
 
-func TestReaderSaysWhereEachCommandStands(t *testing.T) {
+func TestReader_CommandOffsets(t *testing.T) {
 	stream := encode(t, 2, samplesV2()...)
 	cmds, err := readAll(bytes.NewReader(stream), Limits{})
 	if err != nil {
@@ -60,7 +60,7 @@ func TestReaderSaysWhereEachCommandStands(t *testing.T) {
 	}
 }
 
-func TestReaderReportsVersionAndOffset(t *testing.T) {
+func TestReader_VersionAndOffset(t *testing.T) {
 	stream := encode(t, 2, subvol())
 	r := NewReader(bytes.NewReader(stream), Limits{})
 	if r.Version() != 0 || r.Offset() != 0 {
@@ -75,7 +75,7 @@ func TestReaderReportsVersionAndOffset(t *testing.T) {
 	}
 }
 
-func TestReaderEndsOnlyAfterEndAndEOF(t *testing.T) {
+func TestReader_Truncated(t *testing.T) {
 	whole := encode(t, 1, samples()...)
 	for n := range whole {
 		_, err := readAll(bytes.NewReader(whole[:n]), Limits{})
@@ -86,18 +86,18 @@ func TestReaderEndsOnlyAfterEndAndEOF(t *testing.T) {
 	}
 }
 
-func TestReaderRepeatsItsError(t *testing.T) {
+func TestReader_ErrorIsSticky(t *testing.T) {
 	r := NewReader(strings.NewReader("no stream at all, but long enough"), Limits{})
 	var c Command
 	first := r.Next(&c)
 	wantRule(t, first, ruleMagic)
 	if second := r.Next(&c); !errors.Is(second, first) {
-		t.Errorf("then %v", second)
+		t.Errorf("second call returned a different error: %v", second)
 	}
 }
 
-func TestReaderKeepsInputErrorsApartFromBadStreams(t *testing.T) {
-	broken := errors.New("line cut")
+func TestReader_ReadErrorIsNotErrInvalid(t *testing.T) {
+	broken := errors.New("connection lost")
 	for _, failure := range []error{broken, fmt.Errorf("%w: %w", broken, io.EOF), io.ErrUnexpectedEOF} {
 		whole := encode(t, 1, samples()...)
 		for _, n := range []int{0, 5, headerSize, headerSize + 3, len(whole) - 4, len(whole)} {
@@ -107,13 +107,13 @@ func TestReaderKeepsInputErrorsApartFromBadStreams(t *testing.T) {
 				t.Errorf("%v after %d bytes: got %v", failure, n, err)
 			}
 			if !strings.Contains(fmt.Sprint(err), failure.Error()) {
-				t.Errorf("%v does not say %v", err, failure)
+				t.Errorf("%v does not contain %v", err, failure)
 			}
 		}
 	}
 }
 
-func TestReaderGivesUpOnAnInputThatReturnsNothing(t *testing.T) {
+func TestReader_NoProgress(t *testing.T) {
 	_, err := readAll(stuckReader{}, Limits{})
 	if !errors.Is(err, io.ErrNoProgress) {
 		t.Errorf("got %v", err)
@@ -124,7 +124,7 @@ type stuckReader struct{}
 
 func (stuckReader) Read([]byte) (int, error) { return 0, nil }
 
-func TestReaderChecksTheHeader(t *testing.T) {
+func TestReader_InvalidHeader(t *testing.T) {
 	header := func(version uint32) []byte { return NewEncoder(version).Bytes() }
 	tests := []struct {
 		name   string
@@ -146,7 +146,7 @@ func TestReaderChecksTheHeader(t *testing.T) {
 	}
 }
 
-func TestReaderStopsAtTheAgreedSpace(t *testing.T) {
+func TestReader_MaxSpace(t *testing.T) {
 	write := data("a", 0, 5)
 	content := int64(len(encode(t, 2, subvol(), write)) - len(encode(t, 2, subvol())))
 	unlink := Command{Type: CmdUnlink, Path: []byte("b")}
@@ -159,11 +159,11 @@ func TestReaderStopsAtTheAgreedSpace(t *testing.T) {
 		"content":              {[]Command{write, write}, 2 * content},
 		"content and removals": {[]Command{unlink, unlink, unlink, write, unlink, unlink}, content},
 		"a hole":               {[]Command{write, punch}, content},
-		"space set aside":      {[]Command{reserve, write}, content + 1000},
+		"preallocation":        {[]Command{reserve, write}, content + 1000},
 	} {
 		stream := encode(t, 2, append([]Command{subvol()}, c.commands...)...)
 		if _, err := readAll(bytes.NewReader(stream), Limits{MaxSpace: c.takes}); err != nil {
-			t.Errorf("%s, of exactly the limit: %v", name, err)
+			t.Errorf("%s, exactly at the limit: %v", name, err)
 		}
 		_, err := readAll(bytes.NewReader(stream), Limits{MaxSpace: c.takes - 1})
 		wantRule(t, err, ruleSpace)
@@ -173,13 +173,13 @@ func TestReaderStopsAtTheAgreedSpace(t *testing.T) {
 	}
 }
 
-// commandOf returns the header of a command that claims length bytes.
-func commandOf(t Type, length uint32) []byte {
+// commandHeader returns the header of a command that claims length bytes.
+func commandHeader(t Type, length uint32) []byte {
 	b := binary.LittleEndian.AppendUint32(nil, length)
 	return append(binary.LittleEndian.AppendUint16(b, uint16(t)), 0, 0, 0, 0)
 }
 
-func TestReaderBoundsTheLengthOfCommands(t *testing.T) {
+func TestReader_CommandLengthLimit(t *testing.T) {
 	for _, tt := range []struct {
 		version uint32
 		limit   int
@@ -189,23 +189,23 @@ func TestReaderBoundsTheLengthOfCommands(t *testing.T) {
 			uint32(tt.limit) - commandHeaderSize + 1: ruleLength,
 			math.MaxUint32:                           ruleLength,
 		} {
-			stream := append(NewEncoder(tt.version).Bytes(), commandOf(CmdSubvol, length)...)
+			stream := append(NewEncoder(tt.version).Bytes(), commandHeader(CmdSubvol, length)...)
 			_, err := readAll(bytes.NewReader(stream), Limits{})
 			wantRule(t, err, rule)
 		}
 	}
 }
 
-func TestReaderTakesTheLargestFirstCommand(t *testing.T) {
+func TestReader_LargestFirstCommand(t *testing.T) {
 	e := NewEncoder(2)
 	payload := make([]byte, maxCommandV2-commandHeaderSize-2)
 	e.AppendRaw(RawCommand{Type: CmdSubvol, Attrs: []RawAttr{{Attr: AttrData, Value: payload}}})
 	_, err := readAll(bytes.NewReader(e.Bytes()), Limits{})
-	wantRule(t, err, ruleForeignAttr) // it was read whole before it was judged
+	wantRule(t, err, ruleUnexpectedAttr) // not ruleLength: the whole command was read
 }
 
-func TestReaderNeedsBoundedMemoryWhateverIsClaimed(t *testing.T) {
-	hostile := append(NewEncoder(2).Bytes(), commandOf(CmdWrite, 0x7fffffff)...)
+func TestReader_BoundedMemory(t *testing.T) {
+	hostile := append(NewEncoder(2).Bytes(), commandHeader(CmdWrite, 0x7fffffff)...)
 	zeros := io.LimitReader(zeroReader{}, 1<<30)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -224,14 +224,14 @@ func (zeroReader) Read(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// restarted is a send that began anew after the first cut bytes.
+// restarted simulates a send that starts over after the first cut bytes.
 func restarted(stream []byte, cut int) []byte {
 	return append(bytes.Clone(stream[:cut]), stream...)
 }
 
-// The kernel begins a send anew, wherever its pipe was full, when the process is stopped or
-// frozen.
-func TestReaderRefusesARestartedSend(t *testing.T) {
+// When the sending process is stopped or frozen while the pipe is full, the kernel
+// restarts the send from the beginning. This can happen at any offset.
+func TestReader_RejectsRestartedSend(t *testing.T) {
 	body := Command{Type: CmdWrite, Path: []byte("f"), Data: make([]byte, 300)}
 	file := Command{Type: CmdMkfile, Path: []byte("f"), Ino: 257}
 	for _, version := range []uint32{1, 2} {
@@ -245,7 +245,7 @@ func TestReaderRefusesARestartedSend(t *testing.T) {
 	}
 }
 
-func TestNextDoesNotAllocate(t *testing.T) {
+func TestReader_NextDoesNotAllocate(t *testing.T) {
 	e := NewEncoder(2)
 	if err := e.Append(&samplesV2()[0]); err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// alter returns a legal command of the given type, changed.
+// alter returns the sample command of type t after applying change to it.
 func alter(t Type, change func(*Command)) Command {
 	for _, c := range append(samplesV2(), subvol()) {
 		if c.Type == t {
@@ -18,7 +18,7 @@ func alter(t Type, change func(*Command)) Command {
 	return Command{Type: t}
 }
 
-func TestReaderRefusesImpossibleValues(t *testing.T) {
+func TestReader_InvalidValues(t *testing.T) {
 	tests := []struct {
 		name string
 		cmd  Command
@@ -31,21 +31,39 @@ func TestReaderRefusesImpossibleValues(t *testing.T) {
 		{"mksock of a fifo", alter(CmdMksock, func(c *Command) { c.Mode = 0o10644 }), ruleMode},
 		{"symlink to nothing", alter(CmdSymlink, func(c *Command) { c.Target = nil }), ruleSymlink},
 		{"symlink to a NUL", alter(CmdSymlink, func(c *Command) { c.Target = []byte("\x00b") }), ruleSymlink},
-		{"symlink too long", alter(CmdSymlink, func(c *Command) { c.Target = bytes.Repeat([]byte("x"), 4096) }), ruleSymlink},
+		{
+			"symlink too long", alter(CmdSymlink, func(c *Command) { c.Target = bytes.Repeat([]byte("x"), 4096) }),
+			ruleSymlink,
+		},
 		{"xattr without a name", alter(CmdSetXattr, func(c *Command) { c.Name = nil }), ruleXattrName},
 		{"xattr without a namespace", alter(CmdSetXattr, func(c *Command) { c.Name = []byte("name") }), ruleXattrName},
 		{"xattr with an empty namespace", alter(CmdSetXattr, func(c *Command) { c.Name = []byte(".name") }), ruleXattrName},
-		{"xattr with a namespace alone", alter(CmdRemoveXattr, func(c *Command) { c.Name = []byte("user.") }), ruleXattrName},
+		{
+			"xattr with a namespace alone", alter(CmdRemoveXattr, func(c *Command) { c.Name = []byte("user.") }),
+			ruleXattrName,
+		},
 		{"xattr with a NUL", alter(CmdSetXattr, func(c *Command) { c.Name = []byte("user.a\x00") }), ruleXattrName},
 		{"xattr name too long", alter(CmdSetXattr, func(c *Command) { c.Name = longName("user.", 256) }), ruleXattrName},
-		{"write past the largest offset", alter(CmdWrite, func(c *Command) { c.FileOffset = math.MaxInt64 - 1 }), ruleRange},
+		{
+			"write past the largest offset", alter(CmdWrite, func(c *Command) { c.FileOffset = math.MaxInt64 - 1 }),
+			ruleRange,
+		},
 		{"write at a negative offset", alter(CmdWrite, func(c *Command) { c.FileOffset = 1 << 63 }), ruleRange},
-		{"clone to past the largest offset", alter(CmdClone, func(c *Command) { c.FileOffset = math.MaxInt64 - 4095 }), ruleRange},
-		{"clone from past the largest offset", alter(CmdClone, func(c *Command) { c.CloneOffset = math.MaxInt64 - 4095 }), ruleRange},
+		{
+			"clone to past the largest offset",
+			alter(CmdClone, func(c *Command) { c.FileOffset = math.MaxInt64 - 4095 }), ruleRange,
+		},
+		{
+			"clone from past the largest offset",
+			alter(CmdClone, func(c *Command) { c.CloneOffset = math.MaxInt64 - 4095 }), ruleRange,
+		},
 		{"clone whose end wraps", alter(CmdClone, func(c *Command) { c.CloneLen = math.MaxUint64 }), ruleRange},
-		{"clone of nothing", alter(CmdClone, func(c *Command) { c.CloneLen = 0 }), ruleZeroLength},
+		{"clone of zero length", alter(CmdClone, func(c *Command) { c.CloneLen = 0 }), ruleZeroLength},
 		{"truncate to a negative size", alter(CmdTruncate, func(c *Command) { c.Length = 1 << 63 }), ruleRange},
-		{"update_extent whose end wraps", alter(CmdUpdateExtent, func(c *Command) { c.Length = math.MaxUint64 }), ruleRange},
+		{
+			"update_extent whose end wraps", alter(CmdUpdateExtent, func(c *Command) { c.Length = math.MaxUint64 }),
+			ruleRange,
+		},
 		{"chmod with a file type", alter(CmdChmod, func(c *Command) { c.Mode = 0o100644 }), ruleMode},
 		{"chown to uid -1", alter(CmdChown, func(c *Command) { c.UID = math.MaxUint32 }), ruleOwner},
 		{"chown to a wide gid", alter(CmdChown, func(c *Command) { c.GID = 1 << 32 }), ruleOwner},
@@ -53,32 +71,56 @@ func TestReaderRefusesImpossibleValues(t *testing.T) {
 		{"mtime of too many nanoseconds", alter(CmdUtimes, func(c *Command) { c.MTime.Nsec = 1e9 }), ruleTime},
 		{"fallocate that collapses", alter(CmdFallocate, func(c *Command) { c.FallocateMode = 8 }), ruleFallocate},
 		{"fallocate that punches and grows", alter(CmdFallocate, func(c *Command) { c.FallocateMode = 2 }), ruleFallocate},
-		{"fallocate of nothing", alter(CmdFallocate, func(c *Command) { c.Length = 0 }), ruleZeroLength},
-		{"fallocate past the largest offset", alter(CmdFallocate, func(c *Command) { c.FileOffset = math.MaxInt64 }), ruleRange},
+		{"fallocate of zero length", alter(CmdFallocate, func(c *Command) { c.Length = 0 }), ruleZeroLength},
+		{
+			"fallocate past the largest offset", alter(CmdFallocate, func(c *Command) { c.FileOffset = math.MaxInt64 }),
+			ruleRange,
+		},
 		{"encoded_write uncompressed", alter(CmdEncodedWrite, func(c *Command) { c.Compression = 0 }), ruleEncoding},
-		{"encoded_write of unknown compression", alter(CmdEncodedWrite, func(c *Command) { c.Compression = 8 }), ruleEncoding},
+		{
+			"encoded_write of unknown compression", alter(CmdEncodedWrite, func(c *Command) { c.Compression = 8 }),
+			ruleEncoding,
+		},
 		{"encoded_write encrypted", alter(CmdEncodedWrite, func(c *Command) { c.Encryption = 1 }), ruleEncoding},
 		{"encoded_write without data", alter(CmdEncodedWrite, func(c *Command) { c.Data = nil }), ruleEncodedSize},
-		{"encoded_write of too much data", alter(CmdEncodedWrite, func(c *Command) { c.Data = make([]byte, 128<<10+1) }), ruleEncodedSize},
-		{"encoded_write of nothing", alter(CmdEncodedWrite, func(c *Command) { c.UnencodedLen = 0 }), ruleEncodedSize},
-		{"encoded_write that expands too far", alter(CmdEncodedWrite, func(c *Command) { c.UnencodedLen = 128<<10 + 1 }), ruleEncodedSize},
-		{"encoded_write that begins behind its data", alter(CmdEncodedWrite, func(c *Command) { c.UnencodedOffset = 8192 }), ruleEncodedSize},
-		{"encoded_write that ends behind its data", alter(CmdEncodedWrite, func(c *Command) { c.UnencodedFileLen = 8093 }), ruleEncodedSize},
-		{"encoded_write whose end wraps", alter(CmdEncodedWrite, func(c *Command) { c.UnencodedFileLen = math.MaxUint64 }), ruleEncodedSize},
-		{"encoded_write past the largest offset", alter(CmdEncodedWrite, func(c *Command) { c.FileOffset = math.MaxInt64 }), ruleRange},
+		{
+			"encoded_write of too much data",
+			alter(CmdEncodedWrite, func(c *Command) { c.Data = make([]byte, 128<<10+1) }), ruleEncodedSize,
+		},
+		{"encoded_write of zero length", alter(CmdEncodedWrite, func(c *Command) { c.UnencodedLen = 0 }), ruleEncodedSize},
+		{
+			"encoded_write that expands too far",
+			alter(CmdEncodedWrite, func(c *Command) { c.UnencodedLen = 128<<10 + 1 }), ruleEncodedSize,
+		},
+		{
+			"encoded_write that begins past its data",
+			alter(CmdEncodedWrite, func(c *Command) { c.UnencodedOffset = 8192 }), ruleEncodedSize,
+		},
+		{
+			"encoded_write that ends past its data",
+			alter(CmdEncodedWrite, func(c *Command) { c.UnencodedFileLen = 8093 }), ruleEncodedSize,
+		},
+		{
+			"encoded_write whose end wraps",
+			alter(CmdEncodedWrite, func(c *Command) { c.UnencodedFileLen = math.MaxUint64 }), ruleEncodedSize,
+		},
+		{
+			"encoded_write past the largest offset",
+			alter(CmdEncodedWrite, func(c *Command) { c.FileOffset = math.MaxInt64 }), ruleRange,
+		},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := readAll(bytes.NewReader(encode(t, 2, subvol(), tt.cmd)), Limits{})
 			wantRule(t, err, tt.rule)
 			if !strings.Contains(err.Error(), "send stream at byte 65: "+tt.cmd.Type.String()) {
-				t.Errorf("%q does not say where and which", err)
+				t.Errorf("%q lacks the offset or command type", err)
 			}
 		})
 	}
 }
 
-func TestReaderAcceptsTheLimitsThemselves(t *testing.T) {
+func TestReader_BoundaryValues(t *testing.T) {
 	cmds := []Command{
 		subvol(),
 		alter(CmdMknod, func(c *Command) { c.Rdev, c.Mode = math.MaxUint32, 0o67777 }),
@@ -100,8 +142,8 @@ func TestReaderAcceptsTheLimitsThemselves(t *testing.T) {
 	}
 }
 
-// What kernels send of file systems of some age, and stock tools copy.
-func TestReaderTakesWhatOldFileSystemsHave(t *testing.T) {
+// Kernels send these values for old file systems, and the standard tools accept them.
+func TestReader_LegacyValues(t *testing.T) {
 	cmds := []Command{
 		subvol(),
 		alter(CmdSymlink, func(c *Command) { c.Target = []byte("some/target\x00") }),
@@ -116,7 +158,7 @@ func TestReaderTakesWhatOldFileSystemsHave(t *testing.T) {
 	}
 }
 
-func TestReaderWantsOneSubvolumeFirst(t *testing.T) {
+func TestReader_CommandOrder(t *testing.T) {
 	file := alter(CmdMkfile, func(*Command) {})
 	snapshot := alter(CmdSnapshot, func(*Command) {})
 	tests := []struct {
@@ -138,7 +180,7 @@ func TestReaderWantsOneSubvolumeFirst(t *testing.T) {
 	}
 }
 
-func TestReaderWantsExactlyTheAttributesOfACommand(t *testing.T) {
+func TestReader_InvalidAttributes(t *testing.T) {
 	path := RawAttr{AttrPath, []byte("f")}
 	ino := RawAttr{AttrIno, make([]byte, 8)}
 	tests := []struct {
@@ -149,19 +191,22 @@ func TestReaderWantsExactlyTheAttributesOfACommand(t *testing.T) {
 	}{
 		{"missing", 1, RawCommand{Type: CmdMkfile, Attrs: []RawAttr{path}}, ruleMissing},
 		{"none at all", 1, RawCommand{Type: CmdWrite}, ruleMissing},
-		{"twice", 1, RawCommand{Type: CmdMkfile, Attrs: []RawAttr{path, ino, path}}, ruleTwice},
-		{"of another command", 1, RawCommand{Type: CmdUnlink, Attrs: []RawAttr{path, ino}}, ruleForeignAttr},
-		{"unknown", 1, RawCommand{Type: CmdUnlink, Attrs: []RawAttr{path, {32, nil}}}, ruleForeignAttr},
-		{"number 0", 1, RawCommand{Type: CmdUnlink, Attrs: []RawAttr{path, {0, nil}}}, ruleForeignAttr},
-		{"number 65535", 1, RawCommand{Type: CmdUnlink, Attrs: []RawAttr{path, {65535, nil}}}, ruleForeignAttr},
+		{"twice", 1, RawCommand{Type: CmdMkfile, Attrs: []RawAttr{path, ino, path}}, ruleDuplicateAttr},
+		{"of another command", 1, RawCommand{Type: CmdUnlink, Attrs: []RawAttr{path, ino}}, ruleUnexpectedAttr},
+		{"unknown", 1, RawCommand{Type: CmdUnlink, Attrs: []RawAttr{path, {32, nil}}}, ruleUnexpectedAttr},
+		{"number 0", 1, RawCommand{Type: CmdUnlink, Attrs: []RawAttr{path, {0, nil}}}, ruleUnexpectedAttr},
+		{"number 65535", 1, RawCommand{Type: CmdUnlink, Attrs: []RawAttr{path, {65535, nil}}}, ruleUnexpectedAttr},
 		{"too short", 1, RawCommand{Type: CmdMkfile, Attrs: []RawAttr{path, {AttrIno, make([]byte, 7)}}}, ruleAttrSize},
 		{"too long", 1, RawCommand{Type: CmdMkfile, Attrs: []RawAttr{path, {AttrIno, make([]byte, 9)}}}, ruleAttrSize},
 		{"empty number", 1, RawCommand{Type: CmdMkfile, Attrs: []RawAttr{path, {AttrIno, nil}}}, ruleAttrSize},
-		{"otime in version 1", 1, RawCommand{Type: CmdUtimes, Attrs: []RawAttr{path, {AttrOTime, make([]byte, 12)}}}, ruleForeignAttr},
+		{
+			"otime in version 1", 1, RawCommand{Type: CmdUtimes, Attrs: []RawAttr{path, {AttrOTime, make([]byte, 12)}}},
+			ruleUnexpectedAttr,
+		},
 		{"data before the rest in version 2", 2, RawCommand{Type: CmdWrite, Attrs: []RawAttr{
 			path, {AttrData, []byte("x")}, {AttrFileOffset, make([]byte, 8)},
 		}}, ruleMissing},
-		{"end with a path", 1, RawCommand{Type: CmdEnd, Attrs: []RawAttr{path}}, ruleForeignAttr},
+		{"end with a path", 1, RawCommand{Type: CmdEnd, Attrs: []RawAttr{path}}, ruleUnexpectedAttr},
 		{"wrong checksum", 1, RawCommand{Type: CmdUnlink, Attrs: []RawAttr{path}, CRCXor: 1 << 31}, ruleCRC},
 		{"command 0", 1, RawCommand{Type: 0, Attrs: []RawAttr{path}}, ruleUnknownCommand},
 		{"command 26", 2, RawCommand{Type: 26, Attrs: []RawAttr{path}}, ruleUnknownCommand},
@@ -177,7 +222,7 @@ func TestReaderWantsExactlyTheAttributesOfACommand(t *testing.T) {
 	}
 }
 
-// encodeRaw makes a stream of a subvolume, cmd and the end.
+// encodeRaw returns a stream of a subvol command, cmd and an end command.
 func encodeRaw(t *testing.T, version uint32, cmd RawCommand) []byte {
 	t.Helper()
 	e := NewEncoder(version)
@@ -190,7 +235,7 @@ func encodeRaw(t *testing.T, version uint32, cmd RawCommand) []byte {
 	return e.Bytes()
 }
 
-func TestReaderRefusesAnAttributeThatLeavesItsCommand(t *testing.T) {
+func TestDecode_TruncatedAttribute(t *testing.T) {
 	for name, payload := range map[string][]byte{
 		"half a type":         {15},
 		"type alone":          {15, 0},
@@ -201,12 +246,12 @@ func TestReaderRefusesAnAttributeThatLeavesItsCommand(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := Command{Type: CmdUnlink}
-			wantRule(t, c.decode(payload, 1), ruleCutAttr)
+			wantRule(t, c.decode(payload, 1), ruleTruncatedAttr)
 		})
 	}
 }
 
-func TestAttributesMayComeInAnyOrder(t *testing.T) {
+func TestReader_AttributesInAnyOrder(t *testing.T) {
 	cmd := RawCommand{Type: CmdMkfile, Attrs: []RawAttr{{AttrIno, []byte{1, 1, 0, 0, 0, 0, 0, 0}}, {AttrPath, []byte("f")}}}
 	cmds, err := readAll(bytes.NewReader(encodeRaw(t, 1, cmd)), Limits{})
 	if err != nil {

@@ -8,12 +8,15 @@ import (
 	"testing"
 )
 
-// samples has one legal command of each type, in an order a stream may have.
+// samples returns one valid command of each type, in a valid stream order.
 func samples() []Command {
 	now := Time{Sec: 1_795_408_640, Nsec: 999_999_999}
 	path := []byte("dir/file")
 	return []Command{
-		{Type: CmdSnapshot, Path: []byte("s2"), UUID: [16]byte{1, 2}, CTransID: 9, CloneUUID: [16]byte{3}, CloneCTransID: 7},
+		{
+			Type: CmdSnapshot, Path: []byte("s2"), UUID: [16]byte{1, 2}, CTransID: 9, CloneUUID: [16]byte{3},
+			CloneCTransID: 7,
+		},
 		{Type: CmdMkdir, Path: []byte("o258-7-0"), Ino: 258},
 		{Type: CmdRename, Path: []byte("o258-7-0"), To: []byte("dir")},
 		{Type: CmdMkfile, Path: path, Ino: 257},
@@ -39,7 +42,7 @@ func samples() []Command {
 	}
 }
 
-// samplesV2 has the commands and attributes of version 2 as well.
+// samplesV2 extends samples with the commands and attributes of version 2.
 func samplesV2() []Command {
 	path := []byte("dir/file")
 	return append(
@@ -54,7 +57,7 @@ func samplesV2() []Command {
 	)
 }
 
-// encode makes a whole stream of cmds; it adds the end.
+// encode returns a complete stream of cmds followed by an end command.
 func encode(tb testing.TB, version uint32, cmds ...Command) []byte {
 	tb.Helper()
 	e := NewEncoder(version)
@@ -66,13 +69,12 @@ func encode(tb testing.TB, version uint32, cmds ...Command) []byte {
 	return e.Bytes()
 }
 
-// subvol is the beginning of most streams made here.
+// subvol returns the first command of most test streams.
 func subvol() Command {
 	return Command{Type: CmdSubvol, Path: []byte("s1"), UUID: [16]byte{1}, CTransID: 9}
 }
 
-// readAll returns the commands of a stream, their slices copied, and the error
-// that ended it; nil stands for io.EOF.
+// readAll returns deep copies of a stream's commands and the first error other than io.EOF.
 func readAll(stream io.Reader, l Limits) ([]Command, error) {
 	r := NewReader(stream, l)
 	var all []Command
@@ -92,7 +94,7 @@ func readAll(stream io.Reader, l Limits) ([]Command, error) {
 	}
 }
 
-// wantRule checks that err is about the given rule and says so.
+// wantRule checks that err is an *Error for rule and that its message names the rule.
 func wantRule(t *testing.T, err error, rule string) {
 	t.Helper()
 	e, ok := errors.AsType[*Error](err)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// commandsOf are the commands of a good stream.
+// commandsOf returns the commands of a valid stream.
 func commandsOf(tb testing.TB, stream []byte) []Command {
 	tb.Helper()
 	all, err := readAll(bytes.NewReader(stream), Limits{})
@@ -18,7 +18,7 @@ func commandsOf(tb testing.TB, stream []byte) []Command {
 	return all
 }
 
-// positions are those after each command but the end, the beginning first.
+// positions returns the zero Position and the position after each command except the last.
 func positions(all []Command) []Position {
 	tracker := TrackFrom(Position{})
 	list := []Position{{}}
@@ -30,7 +30,7 @@ func positions(all []Command) []Position {
 	return list
 }
 
-func TestRestOfAStreamBeginsAfterThePosition(t *testing.T) {
+func TestCopyFrom_ResumesAfterPosition(t *testing.T) {
 	for name, stream := range map[string][]byte{"1": encode(t, 1, samples()...), "2": encode(t, 2, samplesV2()...)} {
 		all := commandsOf(t, stream)
 		for i, at := range positions(all) {
@@ -41,7 +41,7 @@ func TestRestOfAStreamBeginsAfterThePosition(t *testing.T) {
 			}
 			want := slices.Concat(stream[:headerSize], stream[max(at.Bytes, headerSize):])
 			if !bytes.Equal(rest.Bytes(), want) {
-				t.Errorf("version %s: after command %d come %d bytes, want %d", name, i, rest.Len(), len(want))
+				t.Errorf("version %s: after command %d got %d bytes, want %d", name, i, rest.Len(), len(want))
 			}
 			if stats.Bytes != int64(len(stream)) || stats.Bytes-stats.Skipped != int64(rest.Len()) {
 				t.Errorf("%d bytes and %d skipped do not make %d", stats.Bytes, stats.Skipped, rest.Len())
@@ -51,7 +51,7 @@ func TestRestOfAStreamBeginsAfterThePosition(t *testing.T) {
 	}
 }
 
-// wantContinued reads the rest of a stream and compares it with its commands.
+// wantContinued checks that the resumed stream rest contains the commands in want.
 func wantContinued(t *testing.T, rest []byte, at Position, want []Command) {
 	t.Helper()
 	if at.IsZero() {
@@ -67,13 +67,13 @@ func wantContinued(t *testing.T, rest []byte, at Position, want []Command) {
 			t.Errorf("%v at %d, want %v at %d", c.Type, c.Offset, w.Type, w.Offset)
 		}
 	}
-	if err := r.Next(&c); err != io.EOF { //nolint:errorlint // bare
+	if err := r.Next(&c); err != io.EOF { //nolint:errorlint // io.EOF must not be wrapped
 		t.Errorf("after the end: %v", err)
 	}
 }
 
-// cutAnew are the same two files in other pieces.
-func cutAnew(pieces ...[2]uint64) []Command {
+// withExtents returns commands for two files, writing file "a" in the given [start, end) ranges.
+func withExtents(pieces ...[2]uint64) []Command {
 	path := []byte("a")
 	cmds := []Command{subvol(), {Type: CmdMkfile, Path: path, Ino: 257}}
 	for _, p := range pieces {
@@ -82,30 +82,30 @@ func cutAnew(pieces ...[2]uint64) []Command {
 	return append(cmds, Command{Type: CmdTruncate, Path: path, Length: 100}, data("b", 0, 20))
 }
 
-func TestDataCutAnewIsSentFromThePieceThatReachesBeyondThePosition(t *testing.T) {
-	at := positions(commandsOf(t, encode(t, 2, cutAnew([2]uint64{0, 40}, [2]uint64{40, 60})...)))[4]
+func TestCopyFrom_ChangedExtents(t *testing.T) {
+	at := positions(commandsOf(t, encode(t, 2, withExtents([2]uint64{0, 40}, [2]uint64{40, 60})...)))[4]
 	if at.DataEnd != 60 || at.Meta != 2 {
 		t.Fatalf("position is %+v", at)
 	}
 	for what, c := range map[string]struct {
 		pieces [][2]uint64
-		want   []uint64 // offsets in a
+		want   []uint64 // offsets of the writes to file "a"
 	}{
-		"the same":           {[][2]uint64{{0, 40}, {40, 60}, {60, 100}}, []uint64{60}},
-		"one piece":          {[][2]uint64{{0, 100}}, []uint64{0}},
-		"a piece across":     {[][2]uint64{{0, 10}, {10, 59}, {59, 61}, {61, 100}}, []uint64{59, 61}},
-		"no more data":       {nil, nil},
-		"less than was":      {[][2]uint64{{0, 10}}, nil},
-		"a step back beyond": {[][2]uint64{{0, 70}, {70, 80}, {0, 10}}, []uint64{0, 70, 0}},
-		"a step back before": {[][2]uint64{{0, 50}, {0, 10}, {10, 70}}, []uint64{0, 10}},
+		"the same":                      {[][2]uint64{{0, 40}, {40, 60}, {60, 100}}, []uint64{60}},
+		"one piece":                     {[][2]uint64{{0, 100}}, []uint64{0}},
+		"straddling write":              {[][2]uint64{{0, 10}, {10, 59}, {59, 61}, {61, 100}}, []uint64{59, 61}},
+		"no more data":                  {nil, nil},
+		"less data":                     {[][2]uint64{{0, 10}}, nil},
+		"backwards after the position":  {[][2]uint64{{0, 70}, {70, 80}, {0, 10}}, []uint64{0, 70, 0}},
+		"backwards before the position": {[][2]uint64{{0, 50}, {0, 10}, {10, 70}}, []uint64{0, 10}},
 	} {
 		t.Run(what, func(t *testing.T) {
 			var rest bytes.Buffer
-			_, err := CopyFrom(&rest, bytes.NewReader(encode(t, 2, cutAnew(c.pieces...)...)), Limits{}, at)
+			_, err := CopyFrom(&rest, bytes.NewReader(encode(t, 2, withExtents(c.pieces...)...)), Limits{}, at)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if have := offsetsOf(t, rest.Bytes(), at); !slices.Equal(have, append(c.want, 0)) { // 0: of b
+			if have := offsetsOf(t, rest.Bytes(), at); !slices.Equal(have, append(c.want, 0)) { // the final 0 is file "b"
 				t.Errorf("data at %v, want %v and b", have, c.want)
 			}
 		})
@@ -130,8 +130,8 @@ func offsetsOf(t *testing.T, rest []byte, at Position) (offsets []uint64) {
 	}
 }
 
-func TestDataOfAnotherFileIsNotSkipped(t *testing.T) {
-	at := Position{Meta: 1, DataEnd: 60, File: fileOf([]byte("z"))}
+func TestCopyFrom_KeepsDataOfOtherFile(t *testing.T) {
+	at := Position{Meta: 1, DataEnd: 60, File: pathHash([]byte("z"))}
 	at.Fingerprint = positions(commandsOf(t, encode(t, 2, subvol())))[1].Fingerprint
 	var rest bytes.Buffer
 	if _, err := CopyFrom(&rest, bytes.NewReader(encode(t, 2, subvol(), data("a", 0, 50))), Limits{}, at); err != nil {
@@ -142,7 +142,7 @@ func TestDataOfAnotherFileIsNotSkipped(t *testing.T) {
 	}
 }
 
-func TestChangedStreamDiverges(t *testing.T) {
+func TestCopyFrom_Diverged(t *testing.T) {
 	mkfile := func(name string) Command { return Command{Type: CmdMkfile, Path: []byte(name), Ino: 257} }
 	at := positions(commandsOf(t, encode(t, 1, subvol(), mkfile("a"), mkfile("b"), mkfile("c"))))[3]
 	other := subvol()
@@ -151,8 +151,8 @@ func TestChangedStreamDiverges(t *testing.T) {
 		"another snapshot":   encode(t, 1, other, mkfile("a"), mkfile("b"), mkfile("c")),
 		"another command":    encode(t, 1, subvol(), mkfile("a"), mkfile("x"), mkfile("c")),
 		"another order":      encode(t, 1, subvol(), mkfile("b"), mkfile("a"), mkfile("c")),
-		"a command more":     encode(t, 1, subvol(), mkfile("0"), mkfile("a"), mkfile("b")),
-		"a command less":     encode(t, 1, subvol(), mkfile("a")),
+		"extra command":      encode(t, 1, subvol(), mkfile("0"), mkfile("a"), mkfile("b")),
+		"missing command":    encode(t, 1, subvol(), mkfile("a")),
 		"data for a command": encode(t, 1, subvol(), mkfile("a"), data("a", 0, 5)),
 	} {
 		var dst bytes.Buffer
@@ -163,7 +163,7 @@ func TestChangedStreamDiverges(t *testing.T) {
 	}
 }
 
-func TestSkippedPartIsJudgedToo(t *testing.T) {
+func TestCopyFrom_ValidatesSkippedCommands(t *testing.T) {
 	stream := encode(t, 2, samplesV2()...)
 	at := positions(commandsOf(t, stream))[20]
 	for i := range stream[:at.Bytes] {
@@ -176,7 +176,7 @@ func TestSkippedPartIsJudgedToo(t *testing.T) {
 	}
 }
 
-func TestContinuationObeysTheRules(t *testing.T) {
+func TestNewContinuation_Validates(t *testing.T) {
 	at := Position{Meta: 1, Bytes: 1000}
 	good := encode(t, 1, data("a", 0, 5))
 	for rule, c := range map[string]struct {
@@ -210,7 +210,7 @@ func TestContinuationObeysTheRules(t *testing.T) {
 	}
 }
 
-func TestFailedWriteOfTheRestIsTold(t *testing.T) {
+func TestCopyFrom_WriteError(t *testing.T) {
 	stream := encode(t, 2, samplesV2()...)
 	at := positions(commandsOf(t, stream))[5]
 	dst := &failingWriter{err: errors.New("full")}
@@ -219,17 +219,16 @@ func TestFailedWriteOfTheRestIsTold(t *testing.T) {
 	}
 }
 
-// FuzzSkip holds the rest of any stream after any of its positions to what the
-// stream itself has there.
+// FuzzSkip checks that resuming any stream at any position yields its remaining commands.
 func FuzzSkip(f *testing.F) {
 	f.Add(encode(f, 1, samples()...), uint(3))
 	f.Add(encode(f, 2, samplesV2()...), uint(14))
-	f.Add(encode(f, 2, cutAnew([2]uint64{0, 40}, [2]uint64{40, 60})...), uint(4))
+	f.Add(encode(f, 2, withExtents([2]uint64{0, 40}, [2]uint64{40, 60})...), uint(4))
 	for _, stream := range kernelStreams(f) {
 		f.Add(shortened(f, stream), uint(50))
 	}
 	f.Fuzz(func(t *testing.T, stream []byte, n uint) {
-		stream = mend(stream)
+		stream = fixChecksums(stream)
 		all, err := readAll(bytes.NewReader(stream), Limits{})
 		if err != nil || len(all) < 2 {
 			return
@@ -251,8 +250,8 @@ func FuzzSkip(f *testing.F) {
 	})
 }
 
-// wantRest checks that nothing is missing. Data that the position covers may
-// come again.
+// wantRest checks that rest includes everything after the position. It may also repeat
+// earlier data.
 func wantRest(t *testing.T, stream, rest []byte, at Position) {
 	t.Helper()
 	body, whole := bytes.CutPrefix(rest, stream[:headerSize])

@@ -6,29 +6,29 @@ import (
 	"testing"
 )
 
-// data is a write of n bytes.
+// data returns a command that writes n bytes.
 func data(path string, offset uint64, n int) Command {
 	return Command{Type: CmdWrite, Path: []byte(path), FileOffset: offset, Data: make([]byte, n)}
 }
 
-func TestPositionIsKnownOnlyWhileDataGrowsInOneFile(t *testing.T) {
+func TestTracker_RequiresOrderedData(t *testing.T) {
 	meta := Command{Type: CmdTruncate, Path: []byte("a")}
 	for what, c := range map[string]struct {
 		commands []Command
 		ok       bool
 		end      uint64
 	}{
-		"nothing":              {nil, true, 0},
-		"metadata":             {[]Command{meta}, true, 0},
-		"data":                 {[]Command{data("a", 0, 5), data("a", 5, 3)}, true, 8},
-		"a gap":                {[]Command{data("a", 0, 5), data("a", 50, 3)}, true, 53},
-		"an overlap that ends": {[]Command{data("a", 0, 5), data("a", 2, 9)}, true, 11},
-		"a step back":          {[]Command{data("a", 0, 5), data("a", 0, 4)}, false, 0},
-		"forth after back":     {[]Command{data("a", 0, 5), data("a", 0, 4), data("a", 0, 9)}, false, 0},
-		"another file":         {[]Command{data("a", 0, 5), data("b", 5, 5)}, false, 0},
-		"metadata after back":  {[]Command{data("a", 0, 5), data("a", 0, 4), meta}, true, 0},
-		"data after metadata":  {[]Command{data("a", 0, 50), meta, data("b", 0, 4)}, true, 4},
-		"the end":              {[]Command{meta, {Type: CmdEnd}}, true, 0},
+		"nothing":                  {nil, true, 0},
+		"metadata":                 {[]Command{meta}, true, 0},
+		"data":                     {[]Command{data("a", 0, 5), data("a", 5, 3)}, true, 8},
+		"a gap":                    {[]Command{data("a", 0, 5), data("a", 50, 3)}, true, 53},
+		"an overlap that advances": {[]Command{data("a", 0, 5), data("a", 2, 9)}, true, 11},
+		"a step back":              {[]Command{data("a", 0, 5), data("a", 0, 4)}, false, 0},
+		"backwards, then forwards": {[]Command{data("a", 0, 5), data("a", 0, 4), data("a", 0, 9)}, false, 0},
+		"another file":             {[]Command{data("a", 0, 5), data("b", 5, 5)}, false, 0},
+		"metadata after back":      {[]Command{data("a", 0, 5), data("a", 0, 4), meta}, true, 0},
+		"data after metadata":      {[]Command{data("a", 0, 50), meta, data("b", 0, 4)}, true, 4},
+		"the end":                  {[]Command{meta, {Type: CmdEnd}}, true, 0},
 	} {
 		t.Run(what, func(t *testing.T) {
 			tracker := TrackFrom(Position{Meta: 1})
@@ -42,7 +42,7 @@ func TestPositionIsKnownOnlyWhileDataGrowsInOneFile(t *testing.T) {
 	}
 }
 
-func TestTrackerGoesOnFromAnyOfItsPositions(t *testing.T) {
+func TestTracker_ResumesFromAnyPosition(t *testing.T) {
 	all := commandsOf(t, encode(t, 2, samplesV2()...))
 	for n := range all {
 		whole := TrackFrom(Position{})
@@ -54,7 +54,7 @@ func TestTrackerGoesOnFromAnyOfItsPositions(t *testing.T) {
 			whole.Add(&all[i])
 		}
 		if at, ok := whole.Position(); !ok || at != lastPosition(all) {
-			t.Errorf("interrupted before command %d it comes to %v", n, at)
+			t.Errorf("interrupted before command %d: final position is %v", n, at)
 		}
 	}
 }
@@ -67,7 +67,7 @@ func lastPosition(all []Command) Position {
 	return tracker.at
 }
 
-func TestTrackerAllocatesNothing(t *testing.T) {
+func TestTracker_DoesNotAllocate(t *testing.T) {
 	var tracker Tracker
 	meta, write := Command{Type: CmdChmod, Path: []byte("a")}, data("a", 0, 5)
 	if n := testing.AllocsPerRun(100, func() { tracker.Add(&meta); tracker.Add(&write) }); n != 0 {
@@ -75,7 +75,7 @@ func TestTrackerAllocatesNothing(t *testing.T) {
 	}
 }
 
-func TestFingerprintIsTheHashOfTheHeaders(t *testing.T) {
+func TestFingerprint_MatchesFNV(t *testing.T) {
 	stream := encode(t, 2, samplesV2()...)
 	want := fnv.New128a()
 	have := TrackFrom(Position{}).at.Fingerprint

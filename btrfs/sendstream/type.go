@@ -5,7 +5,7 @@ import "fmt"
 // Type is the kind of a command, enum btrfs_send_cmd of fs/btrfs/send.h.
 type Type uint16
 
-// The commands of version 1, and from CmdFallocate on those of version 2.
+// The command types. CmdFallocate and later require stream version 2.
 const (
 	CmdSubvol       Type = 1
 	CmdSnapshot     Type = 2
@@ -47,8 +47,8 @@ var typeNames = [typeCount]string{
 	CmdFallocate: "fallocate", CmdFileattr: "fileattr", CmdEncodedWrite: "encoded_write",
 }
 
-// String returns the name btrfs-progs uses, "encoded_write", or "command 77" of
-// an unknown one.
+// String returns the name that btrfs-progs uses, such as "encoded_write", or "command
+// N" for an unknown type.
 func (t Type) String() string {
 	if t.known() {
 		return typeNames[t]
@@ -58,27 +58,35 @@ func (t Type) String() string {
 
 func (t Type) known() bool { return t >= CmdSubvol && t <= CmdEncodedWrite }
 
-// layout is what the commands of one type carry.
+// layout describes the attributes of one command type.
 type layout struct {
-	attrs    []Attr // in the order of the kernel
+	attrs    []Attr // in the order that the kernel writes them
 	optional attrSet
 	version  uint32               // first version with this command
-	check    func(*Command) error // judges the values
+	check    func(*Command) error // validates the attribute values
 }
 
-// layouts follows the TLV_PUT calls of fs/btrfs/send.c. What no kernel is known
-// to leave out is required.
+// layouts follows the TLV_PUT calls in fs/btrfs/send.c. An attribute is required unless
+// some kernel is known to omit it.
 var layouts = [typeCount]layout{
 	CmdSubvol: {attrs: []Attr{AttrPath, AttrUUID, AttrCTransID}, check: checkSubvol},
 	CmdSnapshot: {
 		attrs: []Attr{AttrPath, AttrUUID, AttrCTransID, AttrCloneUUID, AttrCloneCTransID},
 		check: checkSubvol,
 	},
-	CmdMkfile:  {attrs: []Attr{AttrPath, AttrIno}, check: checkEntry},
-	CmdMkdir:   {attrs: []Attr{AttrPath, AttrIno}, check: checkEntry},
-	CmdMknod:   {attrs: []Attr{AttrPath, AttrIno, AttrRdev, AttrMode}, check: checkNode},
-	CmdMkfifo:  {attrs: []Attr{AttrPath, AttrIno, AttrRdev, AttrMode}, optional: setOf(AttrRdev, AttrMode), check: checkNode},
-	CmdMksock:  {attrs: []Attr{AttrPath, AttrIno, AttrRdev, AttrMode}, optional: setOf(AttrRdev, AttrMode), check: checkNode},
+	CmdMkfile: {attrs: []Attr{AttrPath, AttrIno}, check: checkEntry},
+	CmdMkdir:  {attrs: []Attr{AttrPath, AttrIno}, check: checkEntry},
+	CmdMknod:  {attrs: []Attr{AttrPath, AttrIno, AttrRdev, AttrMode}, check: checkNode},
+	CmdMkfifo: {
+		attrs:    []Attr{AttrPath, AttrIno, AttrRdev, AttrMode},
+		optional: setOf(AttrRdev, AttrMode),
+		check:    checkNode,
+	},
+	CmdMksock: {
+		attrs:    []Attr{AttrPath, AttrIno, AttrRdev, AttrMode},
+		optional: setOf(AttrRdev, AttrMode),
+		check:    checkNode,
+	},
 	CmdSymlink: {attrs: []Attr{AttrPath, AttrIno, AttrPathLink}, check: checkSymlink},
 	CmdRename:  {attrs: []Attr{AttrPath, AttrPathTo}, check: checkRename},
 	CmdLink:    {attrs: []Attr{AttrPath, AttrPathLink}, check: checkLink},
@@ -122,7 +130,7 @@ var layouts = [typeCount]layout{
 	},
 }
 
-// allowed is what the command may carry in a stream of the given version.
+// allowed returns the attributes that the command may have in the given stream version.
 func (l *layout) allowed(version uint32) attrSet {
 	set := setOf(l.attrs...)
 	if version < 2 {
@@ -131,5 +139,5 @@ func (l *layout) allowed(version uint32) attrSet {
 	return set
 }
 
-// required is what the command must carry.
+// required returns the attributes that the command must have.
 func (l *layout) required() attrSet { return setOf(l.attrs...) &^ l.optional }
