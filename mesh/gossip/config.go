@@ -10,46 +10,48 @@ import (
 
 // Network reaches members by ID. All methods are called concurrently.
 type Network interface {
-	// SendPacket sends b, at most MaxPacket bytes, and copies it first. It never
-	// blocks; the packet may be lost, doubled or late.
+	// SendPacket sends a copy of b, which is at most MaxPacket bytes. It never blocks. The
+	// packet may be lost, duplicated or delayed.
 	SendPacket(to certs.ID, b []byte)
-	// OpenGossip opens a stream, dialling if needed; the other end gets it as
-	// Gossip.Stream. ctx governs the opening only. The caller closes it.
+	// OpenGossip opens a stream, dialling if needed. The peer passes its end to
+	// [Gossip.Stream]. ctx applies only to opening the stream, and the caller must close
+	// it.
 	OpenGossip(ctx context.Context, to certs.ID) (net.Conn, error)
-	// SyncRecords exchanges all records with a member, whose digest was another one.
+	// SyncRecords exchanges all records with a member whose digest differs from ours.
 	SyncRecords(ctx context.Context, with certs.ID) error
 }
 
 // Records is the set of signed membership records of this appliance. All
 // methods are called concurrently, and with no lock of this package held.
 type Records interface {
-	// Digest names the set: equal sets have equal digests. It is called for
-	// every packet of some kinds, so it must neither block nor compute much.
+	// Digest returns a hash of the set; equal sets have equal digests. It is called for
+	// every probe acknowledgement, so it must be cheap and must not block.
 	Digest() [32]byte
-	// Merge verifies raw, stores what is new durably and applies it, and passes
-	// that to Gossip.Broadcast, so that it travels on. The same record comes
-	// many times. from is the zero ID: they may have come by way of others.
+	// Merge verifies the records in raw, durably stores and applies the new ones, and
+	// passes those to [Gossip.Broadcast]. The same record arrives many times. from is the
+	// zero ID, because other members may have relayed the records.
 	Merge(ctx context.Context, from certs.ID, raw [][]byte) error
 }
 
-// Config is what a Gossip is made of. Without a comment that says otherwise a
-// field is required. All functions are called concurrently; Members and Network
-// with no lock held, the others under memberlist's.
+// Config configures a Gossip. All fields are required, and all functions are called
+// concurrently. Members and the Network methods are called with no lock held; the other
+// functions may be called while memberlist holds a lock.
 type Config struct {
 	Self certs.ID
-	// Mesh names the mesh that Self is in now. Its first bytes tell the packets of one
-	// mesh from those of another.
+	// Mesh returns the mesh that Self currently belongs to. A prefix of this ID separates
+	// the traffic of different meshes.
 	Mesh func() certs.MeshID
-	// Members lists all members but this appliance, whether they answer or not.
+	// Members returns all other members, whether or not they are reachable.
 	Members func() []certs.Member
-	// IsMember must not block, nor call the Gossip.
+	// IsMember reports whether an ID belongs to the mesh. It must not block or call
+	// methods of the Gossip.
 	IsMember func(certs.ID) bool
 	Network  Network
 	Records  Records
-	// Changed is told that a member answers now, or no longer does. It must not
-	// block, nor call the Gossip.
+	// Changed is called when a member becomes reachable or unreachable. It must not block
+	// or call methods of the Gossip.
 	Changed func(id certs.ID, answers bool)
 	Log     *slog.Logger
-	// Random returns numbers in [0,1) that spread retries over time.
+	// Random returns a number in [0,1), used to add jitter to retries.
 	Random func() float64
 }

@@ -1,14 +1,14 @@
-// Package gossip tells which members of the mesh answer, and carries signed
-// membership records to all of them. It runs memberlist (SWIM with Lifeguard's
-// suspicion) over packets and streams that the network has authenticated:
-// members are addressed by ID, never by IP address.
+// Package gossip detects which members of the mesh are reachable and distributes signed
+// membership records to them. It runs memberlist (SWIM with Lifeguard's suspicion
+// mechanism) over packets and streams that the network layer has authenticated. Members
+// are addressed by ID, never by IP address.
 //
-// What it says is a hint. Any member can lie about another, so nothing is
-// authorised, deleted or trusted because of it. Records are spread here and
-// judged elsewhere.
+// Reachability is only a hint. Any member can lie about another, so it must not be used
+// to authorise, delete or trust anything. This package carries records but leaves their
+// verification to [Records].
 //
-// Broadcast hands a record to all that answer within a second or two; it may be
-// lost. Every answer to a probe carries the digest of the records, and members
-// that differ synchronise. So a record that everyone missed but one still reaches
-// all.
+// [Gossip.Broadcast] usually delivers a record to all reachable members within a second
+// or two, but delivery is not guaranteed. Every probe acknowledgement therefore carries
+// a digest of the sender's records, and members whose digests differ synchronise. A
+// record held by a single member eventually reaches all of them.
 package gossip

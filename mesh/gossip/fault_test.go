@@ -9,20 +9,20 @@ import (
 	"btrmesh/certs"
 )
 
-func TestGoodbyeIsHeardAtOnce(t *testing.T) {
+func TestGossip_ShutdownIsAnnounced(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
 		s := newConverged(t, 5)
 		begin := time.Now()
 		s.leave(4)
 		s.until(time.Second, s.converged)
-		if took := time.Since(begin); took > leaveTime+time.Second {
+		if took := time.Since(begin); took > leaveTimeout+time.Second {
 			t.Errorf("leaving took %s", took)
 		}
 	})
 }
 
-func TestRestartedMemberIsAliveWithinSeconds(t *testing.T) {
+func TestGossip_RestartedMemberRejoins(t *testing.T) {
 	for _, down := range []time.Duration{100 * time.Millisecond, 15 * time.Second, 5 * time.Minute} {
 		t.Run(down.String(), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
@@ -32,15 +32,15 @@ func TestRestartedMemberIsAliveWithinSeconds(t *testing.T) {
 				time.Sleep(down)
 				s.start(4)
 				took := s.until(10*time.Second, s.converged)
-				time.Sleep(deadline)
+				time.Sleep(medianDetection)
 				s.until(0, s.converged)
-				t.Logf("down for %s: back for all after %s", down, took)
+				t.Logf("down for %s: seen by all members after %s", down, took)
 			})
 		})
 	}
 }
 
-func TestPartitionHealsWithinAMinute(t *testing.T) {
+func TestGossip_PartitionHeals(t *testing.T) {
 	for _, size := range []int{2, 4, 5, 16} {
 		for _, cut := range []time.Duration{12 * time.Second, 90 * time.Second, 10 * time.Minute} {
 			t.Run(fmt.Sprint(size, cut), func(t *testing.T) {
@@ -64,25 +64,26 @@ func partition(t *testing.T, size int, cut time.Duration) {
 	begin := time.Now()
 	found := s.until(time.Minute, apart)
 	time.Sleep(cut - time.Since(begin))
-	s.give(0, "of one side")
+	s.addRecord(0, "added during the partition")
 	s.setCut(nil)
 	healed := s.until(time.Minute, s.converged)
-	known := s.until(time.Minute, func(n *node) bool { return n.records.has("of one side") })
-	t.Logf("%d members: other half dead after %s, healed after %s, record known after another %s", size, found, healed, known)
+	known := s.until(time.Minute, func(n *node) bool { return n.records.has("added during the partition") })
+	t.Logf("%d members: other half dead after %s, healed after %s, record known after another %s", size, found,
+		healed, known)
 }
 
-func TestOneWayCutBetweenTwoMembersLosesNobody(t *testing.T) {
+func TestGossip_ToleratesOneWayPartition(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
 		s := newConverged(t, 4)
 		s.setCut(func(from, to certs.ID) bool { return from == s.ids[0] && to == s.ids[1] })
 		time.Sleep(5 * time.Minute)
-		s.wantNobodyDied()
+		s.wantNoFalseDeaths()
 		s.spread(0, "around the cut", 5*time.Second)
 	})
 }
 
-func TestSlowMemberIsNeverDead(t *testing.T) {
+func TestGossip_ToleratesSlowMember(t *testing.T) {
 	for _, size := range []int{2, 3, 8} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
@@ -95,14 +96,15 @@ func TestSlowMemberIsNeverDead(t *testing.T) {
 					return 0
 				})
 				time.Sleep(10 * time.Minute)
-				s.wantNobodyDied()
+				s.wantNoFalseDeaths()
 			})
 		})
 	}
 }
 
-// A second before the first suspicion can be over, all can still be told.
-func TestMemberThatStallsForShortIsNeverDead(t *testing.T) {
+// Each stall ends a second before the earliest suspicion can expire, which leaves time
+// for the refutation to reach every member.
+func TestGossip_ToleratesShortStalls(t *testing.T) {
 	for _, size := range []int{5, 8} {
 		inBubble(t, func(t *testing.T) {
 			t.Helper()
@@ -117,12 +119,12 @@ func TestMemberThatStallsForShortIsNeverDead(t *testing.T) {
 				})
 				time.Sleep(15 * time.Second)
 			}
-			s.wantNobodyDied()
+			s.wantNoFalseDeaths()
 		})
 	}
 }
 
-func TestLossyNetworkLosesNeitherMembersNorRecords(t *testing.T) {
+func TestGossip_ToleratesPacketLoss(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
 		s := newConverged(t, 8)
@@ -131,17 +133,17 @@ func TestLossyNetworkLosesNeitherMembersNorRecords(t *testing.T) {
 			s.spread(i%8, fmt.Sprint("record ", i), 10*time.Second)
 			time.Sleep(10 * time.Second)
 		}
-		s.wantNobodyDied()
+		s.wantNoFalseDeaths()
 	})
 }
 
-// wantNobodyDied fails if any node was ever told that a running one is dead.
-func (s *sim) wantNobodyDied() {
+// wantNoFalseDeaths fails the test if any node ever reported a running member as dead.
+func (s *sim) wantNoFalseDeaths() {
 	s.t.Helper()
 	for _, n := range s.all() {
 		for _, other := range s.all() {
-			if slices.Contains(n.heardOf(other.id), false) {
-				s.t.Errorf("for %s, %s was dead", n.id.Short(), other.id.Short())
+			if slices.Contains(n.changesFor(other.id), false) {
+				s.t.Errorf("%s reported %s as dead", n.id.Short(), other.id.Short())
 			}
 		}
 	}

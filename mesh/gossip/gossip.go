@@ -13,44 +13,50 @@ import (
 )
 
 const (
-	// Linger is how long goroutines of memberlist may outlive Run: it ends no probe
-	// early, and one takes 2 × probeInterval at most. A process need not wait for them; a
-	// test in a synctest bubble must.
+	// Linger is how long memberlist's goroutines may outlive Run. memberlist does not
+	// cancel a running probe, which takes up to 2 × probeInterval. A process need not wait
+	// for them, but a test in a synctest bubble must.
 	Linger = 4 * time.Second
 
-	leaveTime = 2 * time.Second // to say goodbye at the end of Run
+	leaveTimeout = 2 * time.Second // time allowed for announcing the shutdown
 )
 
-// Gossip is this appliance's part in the gossip of the mesh. All methods may be
-// called concurrently, before, during and after Run.
+// Gossip runs the gossip protocol for this appliance. All methods may be called
+// concurrently, before, during and after Run.
 type Gossip struct {
-	c     Config
-	list  atomic.Pointer[memberlist.Memberlist] // nil before Run
-	line  *transport
-	news  memberlist.TransmitLimitedQueue // records to spread
-	came  chan []byte                     // records to merge
-	heal  healer
-	wakes chan struct{} // see Wake
+	c         Config
+	list      atomic.Pointer[memberlist.Memberlist] // nil before Run
+	transport *transport
+	outgoing  memberlist.TransmitLimitedQueue // records to broadcast
+	incoming  chan []byte                     // records to merge
+	detector  driftDetector
+	wakes     chan struct{} // see Wake
 }
 
-// New returns a Gossip that is silent until Run.
+// New returns a Gossip. It sends nothing until Run is called.
 func New(c Config) *Gossip {
-	g := &Gossip{c: c, line: newTransport(c), came: make(chan []byte, maxNews), wakes: make(chan struct{}, 1)}
-	g.news.RetransmitMult = recordSends
-	g.news.NumNodes = func() int { return len(c.Members()) + 1 }
-	g.heal = healer{digest: c.Records.Digest, queue: make(chan certs.ID, healQueue), next: map[certs.ID]time.Time{}}
+	g := &Gossip{
+		c: c, transport: newTransport(c), incoming: make(chan []byte, maxQueuedRecords),
+		wakes: make(chan struct{}, 1),
+	}
+	g.outgoing.RetransmitMult = recordRetransmitMult
+	g.outgoing.NumNodes = func() int { return len(c.Members()) + 1 }
+	g.detector = driftDetector{
+		digest: c.Records.Digest, queue: make(chan certs.ID, syncQueueSize),
+		next: map[certs.ID]time.Time{},
+	}
 	return g
 }
 
-// Run gossips until ctx is done, then says goodbye, which takes leaveTime at
-// most and needs the Network for as long, and returns nil. It may be called
-// once. Members that do not answer are tried for ever.
+// Run gossips until ctx is done, retrying unreachable members indefinitely. It then
+// announces its shutdown and returns nil. The announcement takes up to two seconds,
+// during which the Network must remain usable. Run may be called only once.
 //
-// When it returns nothing is sent any more, but goroutines of memberlist may
-// live on and call functions of the Config for as long as Linger.
+// Nothing is sent after Run returns, but memberlist's goroutines may still call the
+// Config functions for up to [Linger].
 func (g *Gossip) Run(ctx context.Context) error {
-	g.line.serve(ctx)
-	list, err := memberlist.Create(settings(g.line, &delegate{g}, g.c.Log))
+	g.transport.serve(ctx)
+	list, err := memberlist.Create(settings(g.transport, &delegate{g}, g.c.Log))
 	if err != nil {
 		return fmt.Errorf("gossip: %w", err)
 	}
@@ -58,20 +64,20 @@ func (g *Gossip) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
 	work.Go(func() error { return g.mergeRecords(ctx) })
 	work.Go(func() error { return g.reconnect(ctx, list) })
-	for range healWorkers {
+	for range syncWorkers {
 		work.Go(func() error { return g.syncRecords(ctx) })
 	}
 	work.Go(func() error {
 		<-ctx.Done()
-		return g.end(list)
+		return g.shutdown(list)
 	})
 	return work.Wait()
 }
 
-// end leaves the mesh.
-func (g *Gossip) end(list *memberlist.Memberlist) error {
-	if err := list.Leave(leaveTime); err != nil {
-		g.c.Log.Debug("goodbye not sent", "err", err)
+// shutdown announces that this appliance is going offline and stops memberlist.
+func (g *Gossip) shutdown(list *memberlist.Memberlist) error {
+	if err := list.Leave(leaveTimeout); err != nil {
+		g.c.Log.Debug("failed to announce shutdown", "err", err)
 	}
 	if err := list.Shutdown(); err != nil {
 		return fmt.Errorf("gossip: %w", err)
@@ -79,7 +85,7 @@ func (g *Gossip) end(list *memberlist.Memberlist) error {
 	return nil
 }
 
-// Answering returns the other members that answer, as the mesh thinks.
+// Answering returns the other members that are currently considered reachable.
 func (g *Gossip) Answering() map[certs.ID]bool {
 	answering := make(map[certs.ID]bool)
 	list := g.list.Load()
@@ -87,21 +93,21 @@ func (g *Gossip) Answering() map[certs.ID]bool {
 		return answering
 	}
 	for _, n := range list.Members() {
-		if id, ok := idOf(n.Name); ok && g.other(id) {
+		if id, ok := idOf(n.Name); ok && g.isPeer(id) {
 			answering[id] = true
 		}
 	}
 	return answering
 }
 
-// other reports whether id is a member, and not this appliance.
-func (g *Gossip) other(id certs.ID) bool { return id != g.c.Self && g.c.IsMember(id) }
+// isPeer reports whether id is a member other than this appliance.
+func (g *Gossip) isPeer(id certs.ID) bool { return id != g.c.Self && g.c.IsMember(id) }
 
-// Wake says that Members changed or an address was learned: silent members are
-// tried now. It never blocks.
+// Wake triggers an early retry of unreachable members. Call it when the membership
+// changes or a new address becomes known. It never blocks.
 func (g *Gossip) Wake() {
 	select {
 	case g.wakes <- struct{}{}:
-	default: // they are going to be
+	default: // a wake-up is already pending
 	}
 }

@@ -16,10 +16,10 @@ import (
 	"btrmesh/certs"
 )
 
-var somewhere = netip.MustParseAddrPort("203.0.113.9:7945")
+var senderAddr = netip.MustParseAddrPort("203.0.113.9:7945")
 
-// say encodes a message of memberlist about a member, as MessagePack.
-func say(kind message, fields ...any) []byte {
+// encodeMessage encodes a memberlist message as MessagePack from alternating keys and values.
+func encodeMessage(kind message, fields ...any) []byte {
 	b := []byte{byte(kind), 0x80 | byte(len(fields)/2)}
 	for _, f := range fields {
 		switch f := f.(type) {
@@ -35,18 +35,18 @@ func say(kind message, fields ...any) []byte {
 }
 
 func alive(name string, incarnation int, host, meta []byte) []byte {
-	return say(msgAlive, "Incarnation", incarnation, "Node", name, "Addr", host, "Port", anywherePort,
+	return encodeMessage(msgAlive, "Incarnation", incarnation, "Node", name, "Addr", host, "Port", placeholderPort,
 		"Meta", meta, "Vsn", []byte{1, 5, 2, delegateVersion, delegateVersion, delegateVersion})
 }
 
-// inject gives node 0 a packet of member from, as its network would.
+// inject delivers a packet to node 0 as if the member from had sent it.
 func (s *sim) inject(from certs.ID, b []byte) {
-	s.node(0).g.Packet(from, somewhere, append([]byte{1, 2, 3, 0, 0, 0, 0, 0}, b...))
+	s.node(0).g.Packet(from, senderAddr, append([]byte{1, 2, 3, 0, 0, 0, 0, 0}, b...))
 	synctest.Wait()
 }
 
-// forged returns a mesh of three of four members; the fourth never runs.
-func forged(t *testing.T) *sim {
+// newPartialMesh returns a mesh of four members, of which only the first three run.
+func newPartialMesh(t *testing.T) *sim {
 	t.Helper()
 	s := newSim(t, 4)
 	t.Cleanup(s.stopAll)
@@ -57,20 +57,20 @@ func forged(t *testing.T) *sim {
 	return s
 }
 
-func TestForgedLivesAreNotBelieved(t *testing.T) {
+func TestGossip_RejectsMalformedAlive(t *testing.T) {
 	stranger, quiet := testID(99), testID(3)
-	host := []byte(anywhereIP())
+	host := []byte(placeholderIP())
 	for name, b := range map[string][]byte{
-		"of no member":            alive(stranger.String(), 7, host, nil),
-		"of a name that is no ID": alive("../../canary\n", 7, host, nil),
-		"of a lower-case ID":      alive(string(bytes.ToLower([]byte(quiet.String()))), 7, host, nil),
-		"with an own address":     alive(quiet.String(), 7, []byte{10, 0, 0, 1}, nil),
-		"with too large meta":     alive(quiet.String(), 7, host, make([]byte, 513)),
+		"non-member":         alive(stranger.String(), 7, host, nil),
+		"name is not an ID":  alive("../../canary\n", 7, host, nil),
+		"lowercase ID":       alive(string(bytes.ToLower([]byte(quiet.String()))), 7, host, nil),
+		"real address":       alive(quiet.String(), 7, []byte{10, 0, 0, 1}, nil),
+		"oversized metadata": alive(quiet.String(), 7, host, make([]byte, 513)),
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				t.Helper()
-				s := forged(t)
+				s := newPartialMesh(t)
 				s.inject(s.ids[1], b)
 				time.Sleep(time.Second)
 				for _, n := range s.all() {
@@ -80,53 +80,54 @@ func TestForgedLivesAreNotBelieved(t *testing.T) {
 						}
 					}
 				}
-				s.wantNobodyDied()
+				s.wantNoFalseDeaths()
 			})
 		})
 	}
 }
 
-func TestAliveOfASilentMemberIsBelievedUntilItIsProbed(t *testing.T) {
+func TestGossip_ProbeCorrectsForgedAlive(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
-		s := forged(t)
-		s.inject(s.ids[1], alive(s.ids[3].String(), 7, anywhereIP(), nil))
+		s := newPartialMesh(t)
+		s.inject(s.ids[1], alive(s.ids[3].String(), 7, placeholderIP(), nil))
 		if !s.node(0).g.Answering()[s.ids[3]] {
-			t.Error("a well-formed alive is not believed: the other forgeries prove nothing")
+			t.Error("a well-formed alive message was ignored, so the rejection tests prove nothing")
 		}
-		s.until(2*deadline, s.converged)
+		s.until(2*medianDetection, s.converged)
 	})
 }
 
-func TestForgedDeathIsRefuted(t *testing.T) {
+func TestGossip_RefutesForgedDeath(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
-		s := forged(t)
-		s.inject(s.ids[1], say(msgDead, "Incarnation", 1, "Node", s.ids[2].String(), "From", s.ids[1].String()))
+		s := newPartialMesh(t)
+		s.inject(s.ids[1], encodeMessage(msgDead, "Incarnation", 1, "Node", s.ids[2].String(), "From", s.ids[1].String()))
 		if s.node(0).g.Answering()[s.ids[2]] {
-			t.Error("a well-formed dead is not believed")
+			t.Error("a well-formed dead message was ignored")
 		}
 		s.until(5*time.Second, s.converged)
 	})
 }
 
-func TestPacketsOfStrangersAreNotParsed(t *testing.T) {
+func TestPacket_IgnoresNonMembersAndOtherMeshes(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
-		s := forged(t)
-		s.inject(testID(99), alive(s.ids[3].String(), 7, anywhereIP(), nil))
-		s.node(0).g.Packet(s.ids[1], somewhere, alive(s.ids[3].String(), 7, anywhereIP(), nil)) // of another mesh
+		s := newPartialMesh(t)
+		s.inject(testID(99), alive(s.ids[3].String(), 7, placeholderIP(), nil))
+		// This packet is from a member but lacks the mesh prefix.
+		s.node(0).g.Packet(s.ids[1], senderAddr, alive(s.ids[3].String(), 7, placeholderIP(), nil))
 		synctest.Wait()
 		if s.node(0).g.Answering()[s.ids[3]] {
-			t.Error("it was believed")
+			t.Error("the alive message was accepted")
 		}
 	})
 }
 
-func TestGarbageHurtsNobody(t *testing.T) {
+func TestPacket_ToleratesGarbage(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
-		s := forged(t)
+		s := newPartialMesh(t)
 		for i := range 2000 {
 			b := make([]byte, i%300)
 			for j := range b {
@@ -139,43 +140,43 @@ func TestGarbageHurtsNobody(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		s.until(time.Second, s.converged)
-		s.wantNobodyDied()
+		s.wantNoFalseDeaths()
 	})
 }
 
-func TestFloodOfRecordsIsDroppedAndHealed(t *testing.T) {
+func TestGossip_RecoversFromRecordFlood(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
-		s := forged(t)
+		s := newPartialMesh(t)
 		n := s.node(0)
 		n.records.block(time.Second)
 		for i := range 3000 {
 			s.inject(s.ids[1], []byte{byte(msgUser), 1, byte(i), byte(i >> 8)})
 		}
-		s.spread(2, "in spite of all", time.Minute)
-		if taken := len(n.records.list()); taken > 2*maxNews {
-			t.Errorf("%d records waited", taken)
+		s.spread(2, "sent during the flood", time.Minute)
+		if taken := len(n.records.list()); taken > 2*maxQueuedRecords {
+			t.Errorf("%d records were queued", taken)
 		}
-		s.wantNobodyDied()
+		s.wantNoFalseDeaths()
 	})
 }
 
-func TestForgottenMemberIsOutAtOnce(t *testing.T) {
+func TestAnswering_ExcludesRemovedMember(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
 		s := newConverged(t, 4)
 		s.remove(3)
-		told := len(s.node(0).heardOf(s.ids[3]))
+		changes := len(s.node(0).changesFor(s.ids[3]))
 		for range 60 {
 			for _, n := range s.all()[:3] {
 				if n.g.Answering()[s.ids[3]] {
-					t.Fatal("one that was forgotten answers")
+					t.Fatal("a removed member is reported as reachable")
 				}
 			}
 			time.Sleep(time.Second)
 		}
-		if got := len(s.node(0).heardOf(s.ids[3])); got != told {
-			t.Error("told of one that was forgotten")
+		if got := len(s.node(0).changesFor(s.ids[3])); got != changes {
+			t.Error("Changed was called for a removed member")
 		}
 		s.readmit(3)
 		took := s.until(time.Minute, s.converged)
@@ -183,29 +184,30 @@ func TestForgottenMemberIsOutAtOnce(t *testing.T) {
 	})
 }
 
-func TestTransportNeverFailsToSend(t *testing.T) {
+func TestTransport_UnknownDestinations(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
-		s := forged(t)
-		line := s.node(0).g.line
+		s := newPartialMesh(t)
+		tr := s.node(0).g.transport
 		for _, name := range []string{"", "nobody", testID(99).String(), s.ids[3].String()} {
-			if _, err := line.WriteToAddress([]byte{0}, memberlist.Address{Name: name}); err != nil {
+			if _, err := tr.WriteToAddress([]byte{0}, memberlist.Address{Name: name}); err != nil {
 				t.Errorf("to %q: %v", name, err)
 			}
 		}
 		begin := time.Now()
 		for _, name := range []string{"", testID(99).String()} {
-			if _, err := line.DialAddressTimeout(memberlist.Address{Name: name}, time.Hour); err == nil || time.Since(begin) > 0 {
+			if _, err := tr.DialAddressTimeout(memberlist.Address{Name: name}, time.Hour); err == nil ||
+				time.Since(begin) > 0 {
 				t.Errorf("dialled %q in %s: %v", name, time.Since(begin), err)
 			}
 		}
 	})
 }
 
-func TestStreamsAtOnceAreBounded(t *testing.T) {
+func TestStream_ConcurrencyLimit(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
-		s := forged(t)
+		s := newPartialMesh(t)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		refused := 0
@@ -220,9 +222,9 @@ func TestStreamsAtOnceAreBounded(t *testing.T) {
 			}
 		}
 		if refused != 5 {
-			t.Errorf("%d refused", refused)
+			t.Errorf("%d streams refused, want 5", refused)
 		}
-		time.Sleep(dialTime)
-		s.wantNobodyDied()
+		time.Sleep(streamTimeout)
+		s.wantNoFalseDeaths()
 	})
 }

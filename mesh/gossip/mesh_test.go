@@ -12,38 +12,39 @@ import (
 
 var large = flag.Bool("mesh.large", false, "simulate meshes of 256 and 1000 members as well, and loss for an hour")
 
-// row is what was measured of a mesh.
-type row struct {
+// measurement holds the results for one mesh size.
+type measurement struct {
 	members          int
 	converged, known time.Duration
 	packetBytes      float64 // per second and node, idle
 	packets          float64
 	streamBytes      float64
-	wall, processor  time.Duration
+	wall, cpuTime    time.Duration
 }
 
-func TestCostPerMemberGrowsNoFasterThanTheLogarithm(t *testing.T) {
+func TestGossip_CostScalesLogarithmically(t *testing.T) {
 	sizes := []int{4, 16, 64}
-	if testing.Short() || raced {
+	if testing.Short() || raceEnabled {
 		sizes = sizes[:2]
 	}
 	if *large {
 		sizes = append(sizes, 256, 1000)
 	}
 	var table strings.Builder
-	fmt.Fprintln(&table, "members | converged | record known to all | idle per node: packet B/s | packets/s | stream B/s | wall | processor")
-	measured := make(map[int]row)
+	fmt.Fprintln(&table, "members | converged | record known to all | "+
+		"idle per node: packet B/s | packets/s | stream B/s | wall | processor")
+	measured := make(map[int]measurement)
 	for _, size := range sizes {
-		begin, used := time.Now(), processor(t)
-		var r row
+		begin, used := time.Now(), cpuTime(t)
+		var r measurement
 		inBubble(t, func(t *testing.T) {
 			t.Helper()
 			r = measure(t, size)
 		})
-		r.wall, r.processor = time.Since(begin), processor(t)-used
+		r.wall, r.cpuTime = time.Since(begin), cpuTime(t)-used
 		measured[size] = r
 		fmt.Fprintf(&table, "%7d | %9s | %19s | %25.0f | %9.2f | %10.0f | %s | %s\n", r.members, r.converged, r.known,
-			r.packetBytes, r.packets, r.streamBytes, r.wall.Round(time.Millisecond), r.processor.Round(time.Millisecond))
+			r.packetBytes, r.packets, r.streamBytes, r.wall.Round(time.Millisecond), r.cpuTime.Round(time.Millisecond))
 	}
 	t.Logf("\n%s", table.String())
 	for size, r := range measured {
@@ -51,14 +52,15 @@ func TestCostPerMemberGrowsNoFasterThanTheLogarithm(t *testing.T) {
 			t.Errorf("%d members: a record took %s to reach all", size, r.known)
 		}
 		base := measured[16]
-		if limit := base.packetBytes * math.Log2(float64(size)) / math.Log2(16) * 1.25; size > 16 && r.packetBytes > limit {
+		limit := base.packetBytes * math.Log2(float64(size)) / math.Log2(16) * 1.25
+		if size > 16 && r.packetBytes > limit {
 			t.Errorf("%d members: %.0f packet bytes/s per node, 16 members: %.0f", size, r.packetBytes, base.packetBytes)
 		}
 	}
 }
 
-// processor returns the time this process has computed.
-func processor(t *testing.T) time.Duration {
+// cpuTime returns the CPU time that this process has used.
+func cpuTime(t *testing.T) time.Duration {
 	t.Helper()
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -67,13 +69,13 @@ func processor(t *testing.T) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-func measure(t *testing.T, size int) row {
+func measure(t *testing.T, size int) measurement {
 	t.Helper()
-	const idle = 2 * time.Minute // as long as an interval between exchanges of state at 256
+	const idle = 2 * time.Minute // the state exchange interval with 256 members
 	s := newMesh(t, size)
-	r := row{members: size}
+	r := measurement{members: size}
 	r.converged = s.until(2*time.Minute, s.converged)
-	// The news of who lives takes precedence, and of all at once there is much.
+	// Let the initial burst of liveness messages drain; they take priority over records.
 	time.Sleep(max(20*time.Second, time.Duration(size)*time.Second/4))
 	r.known = s.spread(size/2, "a record", time.Minute)
 	time.Sleep(10 * time.Second)

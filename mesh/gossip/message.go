@@ -10,11 +10,11 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
-// message is the first byte of what memberlist sends (its net.go).
+// message is the type byte that starts a memberlist message (see memberlist's net.go).
 type message byte
 
-// The messages of memberlist this package knows. Others it drops: compressed
-// ones (9) may unpack to 40 MiB, encrypted ones (10) need a key nobody has.
+// The accepted message types. All others are dropped: a compressed message (9) can
+// expand to 40 MiB, and an encrypted one (10) needs a key that is never configured.
 const (
 	msgPing         message = 0
 	msgIndirectPing message = 1
@@ -30,15 +30,14 @@ const (
 	msgError        message = 13
 )
 
-// errMessage: memberlist will not get this to parse.
+// errMessage means that a message was rejected before memberlist could parse it.
 var errMessage = errors.New("message refused")
 
-// maxPacketIn is more than any version sends, in bytes.
+// maxPacketIn limits incoming packets, in bytes. No version sends packets this large.
 const maxPacketIn = 2048
 
-// packetAllowed reports whether a packet, behind the prefix, is made of messages
-// that members send in packets: one, or a compound of them, with or without a
-// checksum around.
+// packetAllowed reports whether b, a packet without its mesh prefix, holds an allowed
+// message or a compound of allowed messages, optionally wrapped in a checksum.
 func packetAllowed(b []byte) bool {
 	if len(b) > maxPacketIn {
 		return false
@@ -52,8 +51,8 @@ func packetAllowed(b []byte) bool {
 	return singleAllowed(b)
 }
 
-// partsAllowed checks n parts: their u16 lengths, then all of them. memberlist
-// takes what there is of a truncated compound, we do not.
+// partsAllowed checks the body of a compound message: n u16 lengths followed by n
+// parts. Unlike memberlist, it rejects a truncated compound.
 func partsAllowed(n byte, b []byte) bool {
 	if len(b) < 2*int(n) {
 		return false
@@ -69,21 +68,23 @@ func partsAllowed(n byte, b []byte) bool {
 	return true
 }
 
-func singleAllowed(b []byte) bool { return len(b) > 0 && slices.Contains(single, message(b[0])) }
+func singleAllowed(b []byte) bool {
+	return len(b) > 0 && slices.Contains(packetMessages, message(b[0]))
+}
 
 const (
-	maxNodes    = 4096    // members in one exchange of state
-	maxNodeText = 1 << 10 // bytes of one; memberlist's names, meta and field names take 800
-	maxNote     = 256     // bytes of the note with a state, see LocalState, also of later versions
-	noteVersion = 1
-	maxSmall    = 1 << 10 // bytes of any other message on a stream
-	maxHeader   = 44      // bytes of the longest stateHeader; a state is longer, as its sender is in it
+	maxNodes         = 4096    // members per state exchange
+	maxNodeSize      = 1 << 10 // bytes per member; name, metadata and field names take 800
+	maxUserState     = 256     // bytes from LocalState, with room for later versions
+	userStateVersion = 1
+	maxStreamMessage = 1 << 10 // bytes of any other message on a stream
+	maxHeader        = 44      // bytes in the longest stateHeader; any state is longer, as it lists its sender
 )
 
 var (
-	single   = []message{msgPing, msgIndirectPing, msgAck, msgSuspect, msgAlive, msgDead, msgUser, msgNack} // in packets
-	requests = []message{msgPing, msgPushPull}
-	replies  = []message{msgAck, msgPushPull, msgError}
+	packetMessages = []message{msgPing, msgIndirectPing, msgAck, msgSuspect, msgAlive, msgDead, msgUser, msgNack}
+	requests       = []message{msgPing, msgPushPull}
+	replies        = []message{msgAck, msgPushPull, msgError}
 )
 
 // stateHeader is memberlist's pushPullHeader.
@@ -92,10 +93,10 @@ type stateHeader struct {
 	Join                bool
 }
 
-// streamHead looks at the beginning of what came on a stream and returns how many
-// bytes of it memberlist may read in all. It refuses a state that announces
-// more than a mesh has; memberlist would allocate 150 MB for it at once.
-func streamHead(r *bufio.Reader, allowed []message) (int64, error) {
+// streamLimit peeks at the first message of a stream and returns the total number of
+// bytes that memberlist may read. It rejects a state that claims to be larger than any
+// real mesh, for which memberlist could allocate 150 MB up front.
+func streamLimit(r *bufio.Reader, allowed []message) (int64, error) {
 	kind, err := r.Peek(1)
 	if err != nil {
 		return 0, err
@@ -104,7 +105,7 @@ func streamHead(r *bufio.Reader, allowed []message) (int64, error) {
 		return 0, fmt.Errorf("%w: kind %d", errMessage, kind[0])
 	}
 	if message(kind[0]) != msgPushPull {
-		return maxSmall, nil
+		return maxStreamMessage, nil
 	}
 	head, err := r.Peek(1 + maxHeader)
 	if err != nil {
@@ -112,10 +113,10 @@ func streamHead(r *bufio.Reader, allowed []message) (int64, error) {
 	}
 	var h stateHeader
 	if err := codec.NewDecoderBytes(head[1:], &codec.MsgpackHandle{}).Decode(&h); err != nil {
-		return 0, fmt.Errorf("%w: header of a state: %w", errMessage, err)
+		return 0, fmt.Errorf("%w: decode state header: %w", errMessage, err)
 	}
-	if h.Nodes < 0 || h.Nodes > maxNodes || h.UserStateLen < 0 || h.UserStateLen > maxNote {
-		return 0, fmt.Errorf("%w: a state of %d members and %d bytes", errMessage, h.Nodes, h.UserStateLen)
+	if h.Nodes < 0 || h.Nodes > maxNodes || h.UserStateLen < 0 || h.UserStateLen > maxUserState {
+		return 0, fmt.Errorf("%w: state claims %d members and %d bytes", errMessage, h.Nodes, h.UserStateLen)
 	}
-	return int64(maxSmall + h.Nodes*maxNodeText + h.UserStateLen), nil
+	return int64(maxStreamMessage + h.Nodes*maxNodeSize + h.UserStateLen), nil
 }

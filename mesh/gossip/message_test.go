@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-func TestPacketsAreRefusedBeforeMemberlist(t *testing.T) {
-	ping := say(msgPing, "SeqNo", 1)
+func TestPacketAllowed(t *testing.T) {
+	ping := encodeMessage(msgPing, "SeqNo", 1)
 	compound := func(parts ...[]byte) []byte {
 		b := []byte{byte(msgCompound), byte(len(parts))}
 		for _, p := range parts {
@@ -45,11 +45,11 @@ func TestPacketsAreRefusedBeforeMemberlist(t *testing.T) {
 	}
 }
 
-func TestStreamHeadsAreBounded(t *testing.T) {
-	state := func(nodes, note int) []byte {
+func TestStreamLimit(t *testing.T) {
+	state := func(nodes, userState int) []byte {
 		b := []byte{byte(msgPushPull), 0x83}
 		b = append(binary.BigEndian.AppendUint32(append(b, "\xa5Nodes\xd2"...), uint32(nodes)), "\xacUserStateLen\xd1"...)
-		return append(binary.BigEndian.AppendUint16(b, uint16(note)), "\xa4Join\xc3 and the rest"...)
+		return append(binary.BigEndian.AppendUint16(b, uint16(userState)), "\xa4Join\xc3 and the rest"...)
 	}
 	for name, c := range map[string]struct {
 		head    []byte
@@ -57,24 +57,27 @@ func TestStreamHeadsAreBounded(t *testing.T) {
 		want    int64
 		err     error
 	}{
-		"state":                {state(4, 65), requests, maxSmall + 4*maxNodeText + 65, nil},
-		"ping":                 {[]byte{byte(msgPing)}, requests, maxSmall, nil},
-		"error to a request":   {[]byte{byte(msgError)}, replies, maxSmall, nil},
+		"state":                {state(4, 65), requests, maxStreamMessage + 4*maxNodeSize + 65, nil},
+		"ping":                 {[]byte{byte(msgPing)}, requests, maxStreamMessage, nil},
+		"error to a request":   {[]byte{byte(msgError)}, replies, maxStreamMessage, nil},
 		"error as a request":   {[]byte{byte(msgError)}, requests, 0, errMessage},
 		"user message":         {[]byte{byte(msgUser)}, requests, 0, errMessage},
 		"compressed":           {[]byte{9}, replies, 0, errMessage},
 		"too many members":     {state(maxNodes+1, 65), requests, 0, errMessage},
 		"minus one member":     {state(-1, 65), requests, 0, errMessage},
-		"too long a note":      {state(4, maxNote+1), requests, 0, errMessage},
+		"oversized user state": {state(4, maxUserState+1), requests, 0, errMessage},
 		"large map":            {[]byte{byte(msgPushPull), 0x84}, requests, 0, errMessage},
 		"array of too many":    {[]byte{byte(msgPushPull), 0x93, 0xcd, 0xff, 0xff}, requests, 0, errMessage},
 		"number as key":        {[]byte{byte(msgPushPull), 0x81, 0x01, 0x01}, requests, 0, errMessage},
 		"text as value":        {[]byte("\x06\x81\xa5Nodes\xa1x"), requests, 0, errMessage},
 		"repeated key":         {[]byte("\x06\x82\xa5Nodes\x01\xa5Nodes\xcd\xff\xff"), requests, 0, errMessage},
-		"small numbers":        {[]byte("\x06\x82\xa5Nodes\x05\xacUserStateLen\xcc\x41"), requests, maxSmall + 5*maxNodeText + 65, nil},
+		"small numbers": {
+			[]byte("\x06\x82\xa5Nodes\x05\xacUserStateLen\xcc\x41"), requests,
+			maxStreamMessage + 5*maxNodeSize + 65, nil,
+		},
 		"sixty-four bit count": {[]byte("\x06\x81\xa5Nodes\xcf\xff\xff\xff\xff\xff\xff\xff\xff"), requests, 0, errMessage},
 	} {
-		got, err := streamHead(bufio.NewReader(bytes.NewReader(append(c.head, make([]byte, maxHeader)...))), c.allowed)
+		got, err := streamLimit(bufio.NewReader(bytes.NewReader(append(c.head, make([]byte, maxHeader)...))), c.allowed)
 		if got != c.want || !errors.Is(err, c.err) {
 			t.Errorf("%s: %d, %v", name, got, err)
 		}
@@ -86,7 +89,8 @@ func FuzzPacketAndStreamHead(f *testing.F) {
 	f.Add([]byte("\x06\x82\xa5Nodes\x05\xacUserStateLen\xcc\x41"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		packetAllowed(b)
-		if n, err := streamHead(bufio.NewReader(bytes.NewReader(b)), requests); err == nil && n > maxSmall+maxNodes*maxNodeText+maxNote {
+		if n, err := streamLimit(bufio.NewReader(bytes.NewReader(b)), requests); err == nil &&
+			n > maxStreamMessage+maxNodes*maxNodeSize+maxUserState {
 			t.Errorf("%d bytes of a stream allowed", n)
 		}
 	})

@@ -7,22 +7,22 @@ import (
 	"btrmesh/certs"
 )
 
-// The one address all members have for memberlist, which would call a change of
-// a real one a conflict and keep the old. The transport goes by name alone. It
-// is of TEST-NET-1 (RFC 5737).
+// Every member has the same placeholder address in memberlist, from TEST-NET-1 (RFC
+// 5737). With real addresses, memberlist would treat an address change as a conflict
+// and keep the old one. The transport routes by name only.
 const (
-	anywhereHost = "192.0.2.1"
-	anywherePort = 1
+	placeholderHost = "192.0.2.1"
+	placeholderPort = 1
 )
 
-func anywhereIP() net.IP { return net.ParseIP(anywhereHost).To4() }
+func placeholderIP() net.IP { return net.ParseIP(placeholderHost).To4() }
 
-// idOf returns the member called name. Only the one text of an ID counts, or a
-// member could be known twice.
+// idOf parses a memberlist node name as an ID. It accepts only the canonical spelling,
+// so that a member cannot appear under two names.
 func idOf(name string) (id certs.ID, ok bool) {
 	id, err := certs.ParseID(name)
 	return id, err == nil && id.String() == name
 }
 
-// errForeign: members of this mesh do not say so.
-var errForeign = errors.New("not of this mesh")
+// errForeign means that a node name or address does not belong to a member of this mesh.
+var errForeign = errors.New("not a member of this mesh")

@@ -22,13 +22,13 @@ type node struct {
 	records *records
 	stop    context.CancelFunc
 	ended   chan struct{}
-	ctx     context.Context //nolint:containedctx // that its streams are served under
+	ctx     context.Context //nolint:containedctx // the context for incoming streams
 
 	packets, packetBytes, streamBytes atomic.Int64 // sent
-	syncs                             atomic.Int64 // begun
+	syncs                             atomic.Int64 // calls to SyncRecords
 
-	mu   sync.Mutex
-	told map[certs.ID][]bool // by Changed
+	mu      sync.Mutex
+	changes map[certs.ID][]bool // values passed to Config.Changed
 }
 
 func (n *node) others() []certs.Member {
@@ -46,16 +46,17 @@ func (n *node) others() []certs.Member {
 func (n *node) changed(id certs.ID, answers bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.told[id] = append(n.told[id], answers)
+	n.changes[id] = append(n.changes[id], answers)
 }
 
-func (n *node) heardOf(id certs.ID) []bool {
+func (n *node) changesFor(id certs.ID) []bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.Clone(n.told[id])
+	return slices.Clone(n.changes[id])
 }
 
-// answering reports whether those answer for n, of all but itself, that should.
+// answering reports whether n considers exactly those peers reachable for which should
+// returns true.
 func (n *node) answering(should func(certs.ID) bool) bool {
 	answering := n.g.Answering()
 	return !slices.ContainsFunc(n.sim.ids, func(id certs.ID) bool {
@@ -70,7 +71,7 @@ func (n *node) SendPacket(to certs.ID, b []byte) {
 	if len(b) > MaxPacket {
 		n.sim.t.Errorf("packet of %d bytes", len(b))
 	}
-	d, ok := n.sim.way(n.id, to)
+	d, ok := n.sim.route(n.id, to)
 	if !ok || n.sim.lost() {
 		return
 	}
@@ -84,11 +85,11 @@ func (n *node) SendPacket(to certs.ID, b []byte) {
 
 // OpenGossip implements Network.
 func (n *node) OpenGossip(ctx context.Context, to certs.ID) (net.Conn, error) {
-	d, ok := n.sim.way(n.id, to)
-	_, back := n.sim.way(to, n.id)
+	d, ok := n.sim.route(n.id, to)
+	_, back := n.sim.route(to, n.id)
 	peer := n.sim.at(to)
 	if !ok || !back || peer == nil {
-		<-ctx.Done() // as a dial of what does not answer
+		<-ctx.Done() // dialling an unreachable peer blocks until the timeout
 		return nil, context.Cause(ctx)
 	}
 	time.Sleep(2 * d)
@@ -97,10 +98,10 @@ func (n *node) OpenGossip(ctx context.Context, to certs.ID) (net.Conn, error) {
 	return &pipe{Conn: ours, from: n, to: to}, nil
 }
 
-// SyncRecords implements Network: both have the union afterwards.
+// SyncRecords implements Network. Both nodes end up with the union of their records.
 func (n *node) SyncRecords(ctx context.Context, with certs.ID) error {
 	n.syncs.Add(1)
-	d, ok := n.sim.way(n.id, with)
+	d, ok := n.sim.route(n.id, with)
 	peer := n.sim.at(with)
 	if !ok || peer == nil {
 		return errCut
@@ -110,7 +111,7 @@ func (n *node) SyncRecords(ctx context.Context, with certs.ID) error {
 	return errors.Join(n.records.Merge(ctx, with, theirs), peer.records.Merge(ctx, n.id, ours))
 }
 
-// pipe is a stream that takes time and can be cut.
+// pipe is a stream that is subject to simulated latency and partitions.
 type pipe struct {
 	net.Conn
 	from *node
@@ -121,7 +122,7 @@ var errCut = errors.New("cut")
 
 func (p *pipe) Write(b []byte) (int, error) {
 	p.from.streamBytes.Add(int64(len(b)))
-	d, ok := p.from.sim.way(p.from.id, p.to)
+	d, ok := p.from.sim.route(p.from.id, p.to)
 	if !ok {
 		return 0, errCut
 	}

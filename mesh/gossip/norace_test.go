@@ -2,4 +2,4 @@
 
 package gossip
 
-const raced = false
+const raceEnabled = false

@@ -2,5 +2,5 @@
 
 package gossip
 
-// raced: the race detector makes all ten times slower.
-const raced = true
+// raceEnabled lets tests use smaller meshes, as the race detector is ten times slower.
+const raceEnabled = true

@@ -9,38 +9,38 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-const joinsAtOnce = 8
+const maxConcurrentJoins = 8
 
-// The bound of the wait before silent members are tried again: at first, and when it
-// has doubled as often as it may.
+// Bounds of the exponential backoff between attempts to contact unreachable members.
 const (
-	firstWait = time.Second
-	mostWait  = 30 * time.Second
+	initialBackoff = time.Second
+	maxBackoff     = 30 * time.Second
 )
 
-// reconnect tries silent members until ctx is done. memberlist has no such
-// loop: it probes and tells only those it holds alive, so without one a
-// partition longer than GossipToTheDeadTime would last for ever. Each wait is any time
-// up to its bound, so that members which lost each other together do not come back together;
-// who has just come into a mesh does not wait.
+// reconnect retries unreachable members until ctx is done. memberlist contacts only
+// nodes that it considers alive, so without this loop a partition longer than
+// GossipToTheDeadTime would never heal. Each delay is random, up to the current
+// backoff, so that members do not all reconnect at once. An appliance that has just
+// joined a mesh does not wait.
 func (g *Gossip) reconnect(ctx context.Context, list *memberlist.Memberlist) error {
-	within := func(bound time.Duration) time.Time {
-		return time.Now().Add(time.Duration(g.c.Random() * float64(bound)))
+	within := func(backoff time.Duration) time.Time {
+		return time.Now().Add(time.Duration(g.c.Random() * float64(backoff)))
 	}
-	bound, next, alone := firstWait, time.Now(), true
+	backoff, next, alone := initialBackoff, time.Now(), true
 	for {
 		select {
 		case <-time.After(time.Until(next)):
-			g.joinSilent(list)
-			bound = min(2*bound, mostWait)
-			next = within(bound)
+			g.joinUnreachable(list)
+			backoff = min(2*backoff, maxBackoff)
+			next = within(backoff)
 		case <-g.wakes:
-			bound = firstWait
-			soon := within(bound)
+			backoff = initialBackoff
+			soon := within(backoff)
 			if alone {
 				soon = time.Now()
 			}
-			if alone = len(g.c.Members()) == 0; soon.Before(next) {
+			alone = len(g.c.Members()) == 0
+			if soon.Before(next) {
 				next = soon
 			}
 		case <-ctx.Done():
@@ -49,18 +49,19 @@ func (g *Gossip) reconnect(ctx context.Context, list *memberlist.Memberlist) err
 	}
 }
 
-// joinSilent exchanges state with the members that do not answer, as far as they do now.
-// It ends with the transport, and for each after twice dialTime.
-func (g *Gossip) joinSilent(list *memberlist.Memberlist) {
+// joinUnreachable attempts a state exchange with each unreachable member. An attempt
+// ends after twice streamTimeout, or when the transport stops.
+func (g *Gossip) joinUnreachable(list *memberlist.Memberlist) {
 	answering := g.Answering()
 	var work errgroup.Group
-	work.SetLimit(joinsAtOnce)
+	work.SetLimit(maxConcurrentJoins)
 	for _, m := range g.c.Members() {
 		if answering[m.ID] {
 			continue
 		}
 		work.Go(func() error {
-			_, _ = list.Join([]string{fmt.Sprintf("%s/%s:%d", m.ID, anywhereHost, anywherePort)}) // Answering tells
+			// Failures are expected, and Answering reflects the outcome.
+			_, _ = list.Join([]string{fmt.Sprintf("%s/%s:%d", m.ID, placeholderHost, placeholderPort)})
 			return nil
 		})
 	}

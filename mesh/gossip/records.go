@@ -11,32 +11,32 @@ import (
 )
 
 const (
-	// MaxRecord is the size of the largest record that is broadcast, in bytes. It fits into
-	// a packet of memberlist, beside nothing else if need be.
+	// MaxRecord is the size in bytes of the largest record that is broadcast. A record of
+	// this size fits in a memberlist packet by itself.
 	MaxRecord = 1024
 
-	maxNews = 1024 // records that wait to be sent, or to be merged
+	maxQueuedRecords = 1024 // capacity of the outgoing and incoming queues
 
-	// News is sent so often × log10 of the members. Records that are missed are found by
-	// their digests; a suspicion that the accused misses, or an objection that others do,
-	// kills.
-	recordSends = 6
-	livesSends  = 12
+	// A broadcast is sent this many times, multiplied by log10 of the mesh size. Liveness
+	// messages are repeated more often: digest comparison recovers a lost record, but a
+	// lost suspicion or refutation gets a healthy member declared dead.
+	recordRetransmitMult   = 6
+	livenessRetransmitMult = 12
 )
 
-// Broadcast spreads records at once to all members that answer. It keeps them, and
-// never blocks. A record above MaxRecord, and the most sent ones when too many wait,
-// are found by their digest.
+// Broadcast queues records for all reachable members. It retains the slices and never
+// blocks. It skips records larger than MaxRecord and, if the queue is full, drops those
+// sent most often. Such records spread through digest comparison instead.
 func (g *Gossip) Broadcast(records [][]byte) {
 	for _, r := range records {
 		if len(r) <= MaxRecord {
-			g.news.QueueBroadcast(broadcast(r))
-			g.news.Prune(maxNews)
+			g.outgoing.QueueBroadcast(broadcast(r))
+			g.outgoing.Prune(maxQueuedRecords)
 		}
 	}
 }
 
-// broadcast is one record. None makes another obsolete.
+// broadcast is a queued record. Records never invalidate each other.
 type broadcast []byte
 
 var _ memberlist.UniqueBroadcast = broadcast(nil)
@@ -46,17 +46,17 @@ func (b broadcast) Message() []byte                       { return b }
 func (b broadcast) Finished()                             {}
 func (b broadcast) UniqueBroadcast()                      {}
 
-// mergeRecords merges what comes, all that waits at a time, until ctx is done.
+// mergeRecords merges incoming records in batches until ctx is done.
 func (g *Gossip) mergeRecords(ctx context.Context) error {
 	for {
 		select {
-		case b := <-g.came:
-			came := [][]byte{b}
-			for len(g.came) > 0 {
-				came = append(came, <-g.came)
+		case b := <-g.incoming:
+			incoming := [][]byte{b}
+			for len(g.incoming) > 0 {
+				incoming = append(incoming, <-g.incoming)
 			}
-			if err := g.c.Records.Merge(ctx, certs.ID{}, came); err != nil { // who passed them on does not matter
-				g.c.Log.Debug("records not merged", "records", len(came), "err", err)
+			if err := g.c.Records.Merge(ctx, certs.ID{}, incoming); err != nil { // the relaying member is irrelevant
+				g.c.Log.Debug("failed to merge records", "records", len(incoming), "err", err)
 			}
 		case <-ctx.Done():
 			return nil
@@ -65,60 +65,63 @@ func (g *Gossip) mergeRecords(ctx context.Context) error {
 }
 
 const (
-	healWorkers = 4   // synchronise at once
-	healQueue   = 256 // members that wait for one; more are seen again
+	syncWorkers   = 4   // concurrent synchronisations
+	syncQueueSize = 256 // members awaiting synchronisation; any excess is detected again later
 
-	settleTime = 3 * time.Second  // a younger difference of digests is news on its way
-	resyncTime = 30 * time.Second // least time between two exchanges with a member, and the most for one
+	settleTime = 3 * time.Second  // time for a broadcast to spread before digests are compared
+	resyncTime = 30 * time.Second // minimum interval between syncs with one member, and timeout of each
 )
 
-// mark is the beginning of a digest of records, enough to see a difference. It goes with
-// each answer to a probe, and with each exchange of state.
-type mark [8]byte
+// shortDigest is a prefix of the record digest, long enough to detect a difference. It
+// is compared on every probe acknowledgement and state exchange.
+type shortDigest [8]byte
 
-// healer finds members whose records differ. Safe for concurrent use.
-type healer struct {
-	digest func() [32]byte // of our records
+// driftDetector finds members whose records differ from ours. It is safe for concurrent use.
+type driftDetector struct {
+	digest func() [32]byte // returns the digest of the local records
 	queue  chan certs.ID
 
 	mu    sync.Mutex
-	own   mark
-	since time.Time // own is so
+	own   shortDigest
+	since time.Time // when own last changed
 	next  map[certs.ID]time.Time
 }
 
-func (h *healer) mark() mark {
-	digest := h.digest()
-	return mark(digest[:])
+func (d *driftDetector) shortDigest() shortDigest {
+	digest := d.digest()
+	return shortDigest(digest[:])
 }
 
-// heard compares the mark of a member with ours, if that has been the same for a while:
-// in answers to probes, news on their way would make all synchronise with all.
-func (h *healer) heard(id certs.ID, theirs mark, settled time.Duration) {
-	own, now := h.mark(), time.Now()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if own != h.own {
-		h.own, h.since = own, now
+// observe queues a synchronisation with id if its digest differs from ours and ours has
+// been unchanged for at least settled. Without that delay, probes during a broadcast
+// would make every member synchronise with every other.
+func (d *driftDetector) observe(id certs.ID, theirs shortDigest, settled time.Duration) {
+	own, now := d.shortDigest(), time.Now()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if own != d.own {
+		d.own, d.since = own, now
 	}
-	if own == theirs || now.Sub(h.since) < settled || now.Before(h.next[id]) {
+	changedRecently := now.Sub(d.since) < settled
+	syncedRecently := now.Before(d.next[id])
+	if own == theirs || changedRecently || syncedRecently {
 		return
 	}
 	select {
-	case h.queue <- id:
-		h.next[id] = now.Add(resyncTime)
+	case d.queue <- id:
+		d.next[id] = now.Add(resyncTime)
 	default:
 	}
 }
 
-// syncRecords synchronises with those members until ctx is done.
+// syncRecords synchronises with the members that the detector queues, until ctx is done.
 func (g *Gossip) syncRecords(ctx context.Context) error {
 	for {
 		select {
-		case id := <-g.heal.queue:
+		case id := <-g.detector.queue:
 			ctx, cancel := context.WithTimeout(ctx, resyncTime)
 			if err := g.c.Network.SyncRecords(ctx, id); err != nil {
-				g.c.Log.Debug("records not synchronised", "peer", id.Short(), "err", err)
+				g.c.Log.Debug("failed to synchronise records", "peer", id.Short(), "err", err)
 			}
 			cancel()
 		case <-ctx.Done():

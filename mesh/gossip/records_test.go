@@ -9,14 +9,14 @@ import (
 	"btrmesh/certs"
 )
 
-// records is a plain union.
+// records implements Records as an in-memory set without verification.
 type records struct {
 	node *node
 
 	mu      sync.Mutex
-	raw     map[string]time.Time // since when
+	raw     map[string]time.Time // arrival time of each record
 	digest  [32]byte
-	slow    time.Duration // the next Merge
+	slow    time.Duration // delay for the next Merge
 	refused string
 }
 
@@ -71,14 +71,14 @@ func (r *records) has(b string) bool {
 	return ok
 }
 
-// refuse makes b one that is never taken.
+// refuse makes the set reject the record b.
 func (r *records) refuse(b string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.refused = b
 }
 
-// block makes Merge wait, once.
+// block delays the next Merge by d.
 func (r *records) block(d time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

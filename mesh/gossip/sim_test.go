@@ -20,14 +20,14 @@ import (
 type sim struct {
 	t       *testing.T
 	latency time.Duration
-	ids     []certs.ID // of all that may take part; members unless removed
+	ids     []certs.ID // all appliances; each is a member unless removed
 
 	mu     sync.Mutex
-	nodes  map[certs.ID]*node // that run
+	nodes  map[certs.ID]*node // running nodes
 	member map[certs.ID]bool
-	cut    func(from, to certs.ID) bool          // packets and streams get lost
+	cut    func(from, to certs.ID) bool          // reports whether the link drops all traffic
 	delay  func(from, to certs.ID) time.Duration // added to latency
-	loss   float64                               // of packets, 0..1
+	loss   float64                               // packet loss probability, 0 to 1
 	random *rand.Rand
 }
 
@@ -61,7 +61,7 @@ func newMesh(t *testing.T, size int) *sim {
 	return s
 }
 
-// newConverged is a mesh in which all know each other.
+// newConverged starts a mesh and waits until all members see each other.
 func newConverged(t *testing.T, size int) *sim {
 	t.Helper()
 	s := newMesh(t, size)
@@ -74,11 +74,12 @@ func (s *sim) start(i int) *node {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	n := &node{
 		sim: s, id: s.ids[i], stop: cancel, ended: make(chan struct{}), ctx: ctx,
-		told: make(map[certs.ID][]bool),
+		changes: make(map[certs.ID][]bool),
 	}
 	n.records = &records{node: n, raw: make(map[string]time.Time)}
 	g := New(Config{
-		Self: n.id, Mesh: func() certs.MeshID { return certs.MeshID{1, 2, 3} }, Members: n.others, IsMember: s.isMember, Network: n, Records: n.records,
+		Self: n.id, Mesh: func() certs.MeshID { return certs.MeshID{1, 2, 3} }, Members: n.others,
+		IsMember: s.isMember, Network: n, Records: n.records,
 		Changed: n.changed, Log: slog.New(slog.DiscardHandler), Random: s.float,
 	})
 	n.g = g
@@ -114,8 +115,8 @@ func (s *sim) all() []*node {
 	return out
 }
 
-// kill takes nodes from the network at once and ends them unheard, which takes
-// leaveTime.
+// kill disconnects nodes and then stops them, so that their shutdown announcements are
+// lost. It takes leaveTimeout.
 func (s *sim) kill(which ...int) {
 	var gone []*node
 	for _, i := range which {
@@ -134,7 +135,7 @@ func (s *sim) kill(which ...int) {
 	}
 }
 
-// leave ends a node in order.
+// leave shuts a node down gracefully.
 func (s *sim) leave(i int) {
 	n := s.node(i)
 	n.stop()
@@ -194,8 +195,8 @@ func (s *sim) float() float64 {
 	return s.random.Float64()
 }
 
-// way says how long a packet takes, and whether it arrives.
-func (s *sim) way(from, to certs.ID) (time.Duration, bool) {
+// route returns the latency between two nodes and reports whether they are connected.
+func (s *sim) route(from, to certs.ID) (time.Duration, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.nodes[from] == nil || s.nodes[to] == nil || s.cut != nil && s.cut(from, to) {
@@ -215,38 +216,38 @@ func (s *sim) lost() bool {
 }
 
 // until waits until cond holds for all running nodes, and returns how long that took.
-func (s *sim) until(most time.Duration, cond func(*node) bool) time.Duration {
+func (s *sim) until(limit time.Duration, cond func(*node) bool) time.Duration {
 	s.t.Helper()
-	return s.wait(most, func() bool {
+	return s.wait(limit, func() bool {
 		return !slices.ContainsFunc(s.all(), func(n *node) bool { return !cond(n) })
 	})
 }
 
-func (s *sim) wait(most time.Duration, cond func() bool) time.Duration {
+func (s *sim) wait(limit time.Duration, cond func() bool) time.Duration {
 	s.t.Helper()
 	begin := time.Now()
 	for !cond() {
-		if time.Since(begin) > most {
-			s.t.Fatalf("not so after %s", most)
+		if time.Since(begin) > limit {
+			s.t.Fatalf("condition not met after %s", limit)
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
 	return time.Since(begin)
 }
 
-// converged: n knows that all others that run answer, and the rest does not.
+// converged reports whether n considers exactly the running peers reachable.
 func (s *sim) converged(n *node) bool {
 	return n.answering(func(id certs.ID) bool { return s.at(id) != nil })
 }
 
-// spread hands a new record to node i and returns when all have it.
-func (s *sim) spread(i int, record string, most time.Duration) time.Duration {
+// spread adds a record to node i and returns how long it took to reach all nodes.
+func (s *sim) spread(i int, record string, limit time.Duration) time.Duration {
 	s.t.Helper()
-	s.give(i, record)
-	return s.until(most, func(n *node) bool { return n.records.has(record) })
+	s.addRecord(i, record)
+	return s.until(limit, func(n *node) bool { return n.records.has(record) })
 }
 
-// syncs returns how many were begun by all nodes.
+// syncs returns the total number of synchronisations that the running nodes started.
 func (s *sim) syncs() (n int) {
 	for _, node := range s.all() {
 		n += int(node.syncs.Load())
@@ -254,8 +255,8 @@ func (s *sim) syncs() (n int) {
 	return n
 }
 
-// give hands a new record to node i.
-func (s *sim) give(i int, record string) {
+// addRecord adds a record to node i, which broadcasts it.
+func (s *sim) addRecord(i int, record string) {
 	s.t.Helper()
 	if err := s.node(i).records.Merge(s.t.Context(), s.ids[i], [][]byte{[]byte(record)}); err != nil {
 		s.t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"btrmesh/certs"
 )
 
-func TestRecordNobodyBroadcastIsFoundByItsDigest(t *testing.T) {
+func TestSync_RecoversUnbroadcastRecord(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
 		s := newConverged(t, 5)
@@ -19,19 +19,19 @@ func TestRecordNobodyBroadcastIsFoundByItsDigest(t *testing.T) {
 	})
 }
 
-func TestWhoJoinsHasAllRecordsAtOnce(t *testing.T) {
+func TestSync_RunsOnJoin(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
 		s := newConverged(t, 5)
 		s.kill(4)
-		s.spread(0, "told while it was away", 5*time.Second)
+		s.spread(0, "sent during the outage", 5*time.Second)
 		time.Sleep(time.Minute)
 		s.start(4)
-		s.until(time.Second, func(n *node) bool { return n.records.has("told while it was away") })
+		s.until(time.Second, func(n *node) bool { return n.records.has("sent during the outage") })
 	})
 }
 
-func TestBroadcastCausesHardlyASync(t *testing.T) {
+func TestBroadcast_RarelyTriggersSync(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
 		s := newConverged(t, 16)
@@ -41,53 +41,53 @@ func TestBroadcastCausesHardlyASync(t *testing.T) {
 			s.spread(i, fmt.Sprint("record ", i), 5*time.Second)
 			time.Sleep(20 * time.Second)
 		}
-		// Exchanges of state may fall into the second it takes. If every member
-		// synchronised for every record there were 160.
+		// A periodic state exchange during a broadcast can trigger a sync. If every member
+		// synchronised for every record, there would be 160.
 		if n := s.syncs() - before; n > 16 {
 			t.Errorf("%d syncs for 10 records", n)
 		}
 	})
 }
 
-func TestDifferenceThatStaysCausesFewSyncs(t *testing.T) {
+func TestSync_IsRateLimited(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		t.Helper()
 		s := newConverged(t, 5)
 		s.node(2).records.refuse("held back by node 2")
-		s.give(0, "held back by node 2")
+		s.addRecord(0, "held back by node 2")
 		before := s.syncs()
 		time.Sleep(10 * time.Minute)
 		perPair := resyncTime
-		if n, most := s.syncs()-before, 8*int(10*time.Minute/perPair)+8; n > most || n == 0 {
-			t.Errorf("%d syncs in 10 minutes, want 1 to %d", n, most)
+		if n, limit := s.syncs()-before, 8*int(10*time.Minute/perPair)+8; n > limit || n == 0 {
+			t.Errorf("%d syncs in 10 minutes, want 1 to %d", n, limit)
 		}
 	})
 }
 
-// quiet returns a Gossip with one other member, which does not run.
-func quiet() *Gossip {
+// newIdleGossip returns a Gossip that has one peer and is not running.
+func newIdleGossip() *Gossip {
 	return New(Config{Members: func() []certs.Member { return make([]certs.Member, 1) }, Records: &records{}})
 }
 
-func TestOutboxIsBoundedAndLeavesLargeRecordsToSync(t *testing.T) {
-	g := quiet()
+func TestBroadcast_QueueLimits(t *testing.T) {
+	g := newIdleGossip()
 	g.Broadcast([][]byte{make([]byte, MaxRecord+1)})
-	if got := g.news.NumQueued(); got != 0 {
+	if got := g.outgoing.NumQueued(); got != 0 {
 		t.Errorf("%d queued", got)
 	}
-	for range 3 * maxNews {
+	for range 3 * maxQueuedRecords {
 		g.Broadcast([][]byte{make([]byte, MaxRecord)})
 	}
-	if got := g.news.NumQueued(); got != maxNews {
+	if got := g.outgoing.NumQueued(); got != maxQueuedRecords {
 		t.Errorf("%d queued", got)
 	}
 }
 
-func TestLargestRecordFitsAGossipPacket(t *testing.T) {
-	g := quiet()
+func TestBroadcast_LargestRecordFitsPacket(t *testing.T) {
+	g := newIdleGossip()
 	g.Broadcast([][]byte{make([]byte, MaxRecord)})
-	const compound, part, kind = 2, 2, 1 // what memberlist takes off first
+	const compound, part, kind = 2, 2, 1 // memberlist's framing overhead in bytes
 	if got := (&delegate{g}).GetBroadcasts(part+kind, packetBuffer-compound); len(got) != 1 {
-		t.Error("it is never sent")
+		t.Error("a record of MaxRecord bytes does not fit in a packet")
 	}
 }

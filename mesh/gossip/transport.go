@@ -18,25 +18,25 @@ import (
 )
 
 const (
-	packetQueue = 256 // packets that wait for memberlist
-	maxStreams  = 64  // served at once; memberlist would take 128 of 20 MiB each
+	packetQueue = 256 // incoming packets buffered for memberlist
+	maxStreams  = 64  // concurrent incoming streams; memberlist would allow 128 of 20 MiB each
 
-	// prefixSize is how much of the mesh's name goes before all packets, and all
-	// that is sent on a stream by who opened it, in bytes. It keeps two meshes with
-	// common members apart.
+	// prefixSize is the number of mesh ID bytes sent at the start of every packet and by
+	// the side that opens a stream. The prefix separates meshes that have members in
+	// common.
 	prefixSize = 8
 )
 
-// transport carries memberlist's packets and streams over the Network, by name,
-// and lets none in that is not from a member, for this mesh and well formed on
-// the outside. memberlist parses the rest. Safe for concurrent use.
+// transport carries memberlist's packets and streams over the Network, addressed by
+// node name. It accepts only input that comes from a member, is for this mesh and has
+// valid framing; memberlist parses the contents. It is safe for concurrent use.
 type transport struct {
-	c       Config
-	dial    func(to certs.ID, timeout time.Duration) (net.Conn, error) // set by serve
-	packets chan *memberlist.Packet
-	streams chan net.Conn
-	places  chan struct{} // taken by the streams that are served
-	ended   atomic.Bool
+	c           Config
+	dial        func(to certs.ID, timeout time.Duration) (net.Conn, error) // set by serve
+	packets     chan *memberlist.Packet
+	streams     chan net.Conn
+	streamSlots chan struct{} // semaphore that limits incoming streams
+	ended       atomic.Bool
 }
 
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
@@ -44,11 +44,12 @@ var _ memberlist.NodeAwareTransport = (*transport)(nil)
 func newTransport(c Config) *transport {
 	return &transport{
 		c: c, packets: make(chan *memberlist.Packet, packetQueue), streams: make(chan net.Conn),
-		places: make(chan struct{}, maxStreams),
+		streamSlots: make(chan struct{}, maxStreams),
 	}
 }
 
-// serve has what is dialled end with ctx. It is called once, before memberlist is made.
+// serve ties the lifetime of outgoing streams to ctx. It must be called once, before
+// the memberlist is created.
 func (t *transport) serve(ctx context.Context) {
 	t.dial = func(to certs.ID, timeout time.Duration) (net.Conn, error) {
 		opening, cancel := context.WithTimeout(ctx, timeout)
@@ -57,9 +58,9 @@ func (t *transport) serve(ctx context.Context) {
 		if err != nil {
 			return nil, err
 		}
-		_ = raw.SetWriteDeadline(time.Now().Add(timeout)) // the write would fail, too
+		_ = raw.SetWriteDeadline(time.Now().Add(timeout)) // if this fails, so does the write
 		if _, err := raw.Write(t.prefix()); err != nil {
-			_ = raw.Close() // broken already
+			_ = raw.Close() // the write error takes precedence
 			return nil, err
 		}
 		return newConn(ctx, raw, replies), nil
@@ -71,33 +72,33 @@ func (t *transport) prefix() []byte {
 	return mesh[:prefixSize]
 }
 
-// Packet takes a packet the network got from a member, and owns b. It never
-// blocks. addr is for the log.
+// Packet delivers a packet received from a member and takes ownership of b. It never
+// blocks. addr is used only for logging.
 func (g *Gossip) Packet(from certs.ID, addr netip.AddrPort, b []byte) {
-	body, ok := bytes.CutPrefix(b, g.line.prefix())
+	body, ok := bytes.CutPrefix(b, g.transport.prefix())
 	if !ok || !g.c.IsMember(from) || !packetAllowed(body) {
 		return
 	}
 	select {
-	case g.line.packets <- &memberlist.Packet{Buf: body, From: net.UDPAddrFromAddrPort(addr), Timestamp: time.Now()}:
-	default: // lost, like others on their way
+	case g.transport.packets <- &memberlist.Packet{Buf: body, From: net.UDPAddrFromAddrPort(addr), Timestamp: time.Now()}:
+	default: // the queue is full; the protocol tolerates packet loss
 	}
 }
 
-// Stream serves a stream a member opened, until it is done or ctx is, and
-// closes conn.
+// Stream serves a stream that a member opened, until the exchange ends or ctx is done.
+// It then closes raw.
 func (g *Gossip) Stream(ctx context.Context, from certs.ID, raw net.Conn) {
 	c := newConn(ctx, raw, requests)
-	defer func() { _ = c.Close() }() // closed by memberlist already, or not worth a word
-	t := g.line
+	defer func() { _ = c.Close() }() // safe even if memberlist has closed it
+	t := g.transport
 	select {
-	case t.places <- struct{}{}:
-		defer func() { <-t.places }()
+	case t.streamSlots <- struct{}{}:
+		defer func() { <-t.streamSlots }()
 	default:
 		return
 	}
 	prefix := make([]byte, prefixSize)
-	_ = raw.SetReadDeadline(time.Now().Add(dialTime)) // the read would fail, too
+	_ = raw.SetReadDeadline(time.Now().Add(streamTimeout)) // if this fails, so does the read
 	if _, err := io.ReadFull(raw, prefix); err != nil || !t.c.IsMember(from) || !bytes.Equal(prefix, t.prefix()) {
 		return
 	}
@@ -108,28 +109,28 @@ func (g *Gossip) Stream(ctx context.Context, from certs.ID, raw net.Conn) {
 	}
 }
 
-// conn is a stream as memberlist gets it: what comes in has been looked at first, see
-// streamHead. Reads are one goroutine's.
+// conn wraps a stream for memberlist and checks its input with streamLimit. Only one
+// goroutine may read from it.
 type conn struct {
 	net.Conn
 	in      *bufio.Reader
-	allowed []message // that may come in
-	checked io.Reader // nil until the head was looked at
+	allowed []message // accepted message types
+	checked io.Reader // nil until the first message has been checked
 	end     context.CancelFunc
 	ended   <-chan struct{}
 }
 
-// newConn returns raw to be read and written until it is closed or ctx is done.
+// newConn wraps raw, which is closed when the conn is closed or ctx is done.
 func newConn(ctx context.Context, raw net.Conn, allowed []message) *conn {
 	ctx, end := context.WithCancel(ctx)
-	context.AfterFunc(ctx, func() { _ = raw.Close() }) // what memberlist still does with it ends
+	context.AfterFunc(ctx, func() { _ = raw.Close() }) // interrupts memberlist's pending I/O
 	return &conn{Conn: raw, in: bufio.NewReader(raw), allowed: allowed, end: end, ended: ctx.Done()}
 }
 
-// Read reads no more than the head of the stream allows.
+// Read reads from the stream, up to the total that streamLimit allows.
 func (c *conn) Read(b []byte) (int, error) {
 	if c.checked == nil {
-		limit, err := streamHead(c.in, c.allowed)
+		limit, err := streamLimit(c.in, c.allowed)
 		if err != nil {
 			return 0, err
 		}
@@ -138,15 +139,14 @@ func (c *conn) Read(b []byte) (int, error) {
 	return c.checked.Read(b)
 }
 
-// Close closes the stream; again is no error.
+// Close closes the stream. It may be called more than once.
 func (c *conn) Close() error {
 	c.end()
 	return nil
 }
 
-// WriteToAddress implements memberlist.NodeAwareTransport. It never fails: of
-// an error memberlist would conclude that its own side is broken, and the dead
-// would live for ever.
+// WriteToAddress implements memberlist.NodeAwareTransport. It never returns an error,
+// because memberlist would treat that as a local fault and never declare the peer dead.
 func (t *transport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
 	if id, ok := idOf(to.Name); ok && !t.ended.Load() && t.c.IsMember(id) {
 		t.c.Network.SendPacket(id, slices.Concat(t.prefix(), b))
@@ -162,8 +162,8 @@ func (t *transport) DialAddressTimeout(to memberlist.Address, timeout time.Durat
 	return nil, fmt.Errorf("dial %q: %w", to.Name, errForeign)
 }
 
-// WriteTo and DialTimeout implement memberlist.Transport. They do nothing: addresses mean
-// nothing.
+// WriteTo and DialTimeout implement memberlist.Transport. They send nothing, because
+// members can be reached only by name.
 func (t *transport) WriteTo([]byte, string) (time.Time, error) { return time.Now(), nil }
 
 func (t *transport) DialTimeout(string, time.Duration) (net.Conn, error) {
@@ -174,7 +174,7 @@ func (t *transport) DialTimeout(string, time.Duration) (net.Conn, error) {
 func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 func (t *transport) StreamCh() <-chan net.Conn           { return t.streams }
 func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	return anywhereIP(), anywherePort, nil
+	return placeholderIP(), placeholderPort, nil
 }
 
 func (t *transport) Shutdown() error {
