@@ -11,41 +11,40 @@ import (
 	"github.com/hashicorp/mdns"
 )
 
-// rescan is how often interfaces, addresses and the presence are looked at
-// again.
-const rescan = 30 * time.Second
+// rescanInterval is how often Announce checks for changed interfaces, addresses or presence.
+const rescanInterval = 30 * time.Second
 
-// Announce answers on every interface of this machine whoever looks for
-// appliances, until ctx is done. presence is asked at once and about every 30
-// seconds, from this goroutine, so that a new name or mesh shows up. A network
-// without multicast is tried again and again; it is a warning, as is a presence
-// that is not valid.
+// Announce answers mDNS queries for appliances on every interface until ctx is done. It
+// calls presence from the calling goroutine, immediately and then about every 30
+// seconds, to pick up a new name or mesh. If multicast is unavailable or the presence
+// is invalid, it logs a warning and keeps retrying.
 func Announce(ctx context.Context, presence func() Presence, log *slog.Logger) {
 	var servers []*mdns.Server
 	stop := func() {
 		for _, s := range servers {
 			if err := s.Shutdown(); err != nil {
-				log.Warn("announcement not ended", "err", err)
+				log.Warn("failed to stop mDNS server", "err", err)
 			}
 		}
 	}
 	defer stop()
-	tick := time.NewTicker(rescan)
+	tick := time.NewTicker(rescanInterval)
 	defer tick.Stop()
-	for shown, warned := "", ""; ; {
+	for announced, warned := "", ""; ; {
 		p := presence()
-		list, err := places()
-		if now := fmt.Sprint(p, list); now != shown {
+		list, err := multicastLinks()
+		if current := fmt.Sprint(p, list); current != announced {
 			stop()
-			shown = now
-			if servers = nil; err == nil {
+			announced = current
+			servers = nil
+			if err == nil {
 				servers, err = serve(p, list, log)
 			}
 		}
 		if err != nil {
-			shown = "" // which has it tried again
+			announced = "" // retry on the next tick
 			if err.Error() != warned {
-				log.Warn("not announced on the local network", "err", err)
+				log.Warn("cannot announce this appliance on the local network", "err", err)
 			}
 			warned = err.Error()
 		}
@@ -57,10 +56,10 @@ func Announce(ctx context.Context, presence func() Presence, log *slog.Logger) {
 	}
 }
 
-// serve answers for p on each interface.
-func serve(p Presence, list []place, log *slog.Logger) (servers []*mdns.Server, err error) {
+// serve starts an mDNS server for p on each interface.
+func serve(p Presence, list []link, log *slog.Logger) (servers []*mdns.Server, err error) {
 	if !p.valid() {
-		return nil, fmt.Errorf("announce %s: this presence is not valid", p.ID.Short())
+		return nil, fmt.Errorf("announce %s: invalid ID, name, port or mesh", p.ID.Short())
 	}
 	addrs := addresses(list)
 	addrs = addrs[:min(len(addrs), maxAddrs)]
@@ -68,15 +67,19 @@ func serve(p Presence, list []place, log *slog.Logger) (servers []*mdns.Server, 
 	for _, a := range addrs {
 		ips = append(ips, a.AsSlice())
 	}
-	host := "btrmesh-" + p.ID.Short() + "." + domain // nobody else's
+	host := "btrmesh-" + p.ID.Short() + "." + domain // unique to this appliance
 	zone, err := mdns.NewMDNSService(p.ID.String(), service, domain, host, p.Port, ips, p.fields(addrs))
 	if err != nil {
 		return nil, fmt.Errorf("announce: %w", err)
 	}
-	for _, at := range list {
-		s, failed := mdns.NewServer(&mdns.Config{Zone: zone, Iface: &at.iface, Logger: slog.NewLogLogger(log.Handler(), slog.LevelDebug)})
-		if failed != nil {
-			err = errors.Join(err, fmt.Errorf("announce on %s: %w", at.iface.Name, failed))
+	for _, l := range list {
+		s, startErr := mdns.NewServer(&mdns.Config{
+			Zone:   zone,
+			Iface:  &l.iface,
+			Logger: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+		})
+		if startErr != nil {
+			err = errors.Join(err, fmt.Errorf("announce on %s: %w", l.iface.Name, startErr))
 			continue
 		}
 		servers = append(servers, s)

@@ -1,12 +1,12 @@
-// Package discover announces an appliance on the local network, and finds
-// others, by multicast DNS (RFC 6762, RFC 6763). It is presence only: whoever
-// is on the network can claim anything, so nobody is trusted because of it, and
-// what is found is of use to a person who pairs, who then proves the rest.
+// Package discover announces this appliance on the local network and finds others,
+// using multicast DNS (RFC 6762, RFC 6763). Announcements are unauthenticated, so they
+// establish no trust. They only help an operator find an appliance; pairing then
+// verifies its identity.
 //
-//	Announce ──► one mdns server per interface, the same zone on each
-//	Find     ──► rounds of one question per interface and IP version
-//	parse        the only way in: an entry of the network becomes a Found or nothing
+// [Announce] runs one mDNS server per interface, each serving the same zone. [Find]
+// sends rounds of queries, one per interface and IP version. Every response passes
+// through parse, which discards anything malformed.
 //
-// The mdns library ends its goroutines soon after, not before, its sockets are
-// closed; nothing of them is left a moment later.
+// The mdns library's goroutines exit shortly after its sockets are closed, so they may
+// briefly outlive a call.
 package discover

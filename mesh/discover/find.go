@@ -17,39 +17,37 @@ import (
 	"btrmesh/certs"
 )
 
-// Bounds of a search. The library waits out a question whatever ctx says, so
-// that a search is many short ones; asking again also makes up for what the
-// network lost.
+// Search limits. The mdns library waits for a query's full timeout even if ctx is
+// cancelled, so a search consists of many short queries. Repeating the query also
+// compensates for packet loss.
 const (
-	question   = 900 * time.Millisecond
-	maxEntries = 256
+	queryTimeout = 900 * time.Millisecond
+	maxEntries   = 256
 )
 
-// Found is an appliance that announces itself, with the address at which it
-// probably can be reached from here.
+// Found is a discovered appliance and the address most likely to reach it from this machine.
 type Found struct {
 	Presence
 	Addr netip.AddrPort
 }
 
-// Find asks the local network for appliances other than self until timeout is
-// over or ctx is done, and returns those that answered, by name. They are
-// claims of strangers, well-formed and bounded in number. The error says that
-// nobody could be asked at all; with ctx done what was found so far is
-// returned without one.
+// Find searches the local network for appliances other than self until timeout expires
+// or ctx is done, and returns them sorted by name. The results are well-formed and
+// limited in number, but unauthenticated. Find fails only if no query could be sent. If
+// ctx is done, it returns the results so far.
 //
-// The library joins the group of IPv4 by the default route: a machine without
-// one finds others by IPv6 alone, if with link-local addresses.
+// The mdns library joins the IPv4 multicast group through the default route. A machine
+// without one discovers others only over IPv6, for which link-local addresses suffice.
 func Find(ctx context.Context, self certs.ID, timeout time.Duration, log *slog.Logger) ([]Found, error) {
-	list, err := places()
+	list, err := multicastLinks()
 	if err != nil {
 		return nil, fmt.Errorf("find: %w", err)
 	}
-	s := search{self: self, ours: list, found: map[Found]bool{}}
+	s := search{self: self, local: list, found: map[Found]bool{}}
 	asked := false
 	for end := time.Now().Add(timeout); ctx.Err() == nil && time.Until(end) > 0; {
-		round := min(question, time.Until(end))
-		if err = s.ask(ctx, round, log); err == nil {
+		round := min(queryTimeout, time.Until(end))
+		if err = s.query(ctx, round, log); err == nil {
 			asked = true
 			continue
 		}
@@ -64,45 +62,46 @@ func Find(ctx context.Context, self certs.ID, timeout time.Duration, log *slog.L
 	return s.all(), nil
 }
 
-// search is what was found so far.
+// search collects the results of one call to Find.
 type search struct {
 	self  certs.ID
-	ours  []place
+	local []link
 	found map[Found]bool
 }
 
-// add takes an entry that is an appliance's and not our own.
+// add records e if it is a valid announcement from another appliance.
 func (s *search) add(e *mdns.ServiceEntry) {
 	c, ok := parse(e.Name, e.Port, e.InfoFields)
 	if !ok || c.ID == s.self || len(s.found) >= maxEntries {
 		return
 	}
-	s.found[Found{c.Presence, netip.AddrPortFrom(nearest(c.addrs, s.ours), uint16(c.Port))}] = true
+	s.found[Found{c.Presence, netip.AddrPortFrom(nearest(c.addrs, s.local), uint16(c.Port))}] = true
 }
 
-// all lists what was found, by name, then ID, then address.
+// all returns the results sorted by name, then ID, then address.
 func (s *search) all() []Found {
 	return slices.SortedFunc(maps.Keys(s.found), func(a, b Found) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), a.ID.Compare(b.ID), a.Addr.Compare(b.Addr))
 	})
 }
 
-// ask puts one question on each interface in each IP version, since the library
-// gives up all when it cannot send on one. It fails when all of them do.
-func (s *search) ask(ctx context.Context, wait time.Duration, log *slog.Logger) error {
+// query sends a separate query for each interface and IP version, because the library
+// aborts a combined query if any send fails. It returns an error only if all queries
+// fail.
+func (s *search) query(ctx context.Context, wait time.Duration, log *slog.Logger) error {
 	entries := make(chan *mdns.ServiceEntry, maxEntries)
-	failures := make([]error, 2*len(s.ours))
+	failures := make([]error, 2*len(s.local))
 	var g sync.WaitGroup
 	for i := range failures {
 		g.Go(func() {
 			failures[i] = mdns.QueryContext(ctx, &mdns.QueryParam{
-				Service: service, Domain: domain, Timeout: wait, Interface: &s.ours[i/2].iface, Entries: entries,
+				Service: service, Domain: domain, Timeout: wait, Interface: &s.local[i/2].iface, Entries: entries,
 				WantUnicastResponse: true, DisableIPv4: i%2 == 1, DisableIPv6: i%2 == 0,
 				Logger: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 			})
 		})
 	}
-	g.Wait() // before the end of a question the library still writes to entries that it has sent
+	g.Wait() // the library modifies delivered entries until the query ends
 	for len(entries) > 0 {
 		s.add(<-entries)
 	}

@@ -18,9 +18,9 @@ import (
 	"btrmesh/certs"
 )
 
-// The test binary plays the appliances in their network namespaces:
-// `discover.test announce-as NAME` until stdin ends, `discover.test
-// find-without NAME TIMEOUT` once.
+// TestMain lets the test binary act as an appliance in a network namespace. With the
+// arguments "announce-as NAME" it announces itself until stdin is closed. With
+// "find-without NAME TIMEOUT" it runs one search.
 func TestMain(m *testing.M) {
 	if len(os.Args) < 3 {
 		os.Exit(m.Run())
@@ -28,9 +28,9 @@ func TestMain(m *testing.M) {
 	var err error
 	switch os.Args[1] {
 	case "announce-as":
-		err = playAnnounce(os.Args[2])
+		err = runAnnounce(os.Args[2])
 	case "find-without":
-		err = playFind(os.Args[2], os.Args[3])
+		err = runFind(os.Args[2], os.Args[3])
 	default:
 		os.Exit(m.Run())
 	}
@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 
 func idOf(name string) certs.ID { return certs.ID([]byte(fmt.Sprintf("%-32s", name))) }
 
-func playAnnounce(name string) error {
+func runAnnounce(name string) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -57,7 +57,7 @@ func playAnnounce(name string) error {
 	return err
 }
 
-func playFind(self, timeout string) error {
+func runFind(self, timeout string) error {
 	wait, err := time.ParseDuration(timeout)
 	if err != nil {
 		return err
@@ -69,8 +69,8 @@ func playFind(self, timeout string) error {
 	return json.NewEncoder(os.Stdout).Encode(found)
 }
 
-// lanNamespaces makes namespaces with a cable between the first two, and
-// returns their names.
+// lanNamespaces creates one network namespace per address, connects the first two with
+// a veth pair and returns their names.
 func lanNamespaces(t *testing.T, addresses ...string) []string {
 	t.Helper()
 	var names []string
@@ -99,18 +99,18 @@ func mustRun(t *testing.T, name string, args ...string) {
 	}
 }
 
-// play runs this binary in a namespace.
-func play(ns string, args ...string) (*exec.Cmd, *bytes.Buffer) {
+// helperCommand returns a command that runs this binary in ns, and its stderr buffer.
+func helperCommand(ns string, args ...string) (*exec.Cmd, *bytes.Buffer) {
 	cmd := exec.Command("ip", append([]string{"netns", "exec", ns, os.Args[0]}, args...)...)
 	messages := new(bytes.Buffer)
 	cmd.Stderr = messages
 	return cmd, messages
 }
 
-// announce lets an appliance announce itself until the test ends.
+// announce runs an announcing appliance in ns until the test ends.
 func announce(t *testing.T, ns, name string) {
 	t.Helper()
-	cmd, messages := play(ns, "announce-as", name)
+	cmd, messages := helperCommand(ns, "announce-as", name)
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -131,25 +131,28 @@ func announce(t *testing.T, ns, name string) {
 // find looks for appliances in a namespace.
 func find(t *testing.T, ns, self string, timeout time.Duration) []Found {
 	t.Helper()
-	cmd, messages := play(ns, "find-without", self, timeout.String())
+	cmd, messages := helperCommand(ns, "find-without", self, timeout.String())
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("finding: %v: %s", err, messages)
 	}
 	var found []Found
 	if err := json.Unmarshal(out, &found); err != nil {
-		t.Fatalf("finding says %s: %v", out, err)
+		t.Fatalf("decode search result %s: %v", out, err)
 	}
 	return found
 }
 
-func TestAppliancesOnOneCableFindEachOther(t *testing.T) {
+func TestFind_SameLAN(t *testing.T) {
 	for name, c := range map[string]struct {
 		addresses [2]string
-		gateway   string // of the searching side; empty: it has none
+		gateway   string // the searcher's default gateway; empty for none
 		want      string
 	}{
-		"IPv4 with a default route":    {[2]string{"192.168.77.1/24", "192.168.77.2/24"}, "192.168.77.2", "192.168.77.2:7945"},
+		"IPv4 with a default route": {
+			[2]string{"192.168.77.1/24", "192.168.77.2/24"}, "192.168.77.2",
+			"192.168.77.2:7945",
+		},
 		"IPv4 without a default route": {[2]string{"192.168.78.1/24", "192.168.78.2/24"}, "", "192.168.78.2:7945"},
 		"IPv6 alone":                   {[2]string{"fd77::1/64", "fd77::2/64"}, "", "[fd77::2]:7945"},
 	} {
@@ -158,24 +161,25 @@ func TestAppliancesOnOneCableFindEachOther(t *testing.T) {
 			if c.gateway != "" {
 				mustRun(t, "ip", "-n", ns[0], "route", "add", "default", "via", c.gateway)
 			}
-			announce(t, ns[0], "nas-a") // our own, which is left out
+			announce(t, ns[0], "nas-a") // the searcher itself, which Find must omit
 			announce(t, ns[1], "nas-b")
 			var found []Found
-			for tries := 0; len(found) == 0 && tries < 10; tries++ { // nas-b may not have begun yet
+			for tries := 0; len(found) == 0 && tries < 10; tries++ { // nas-b may not have started yet
 				found = find(t, ns[0], "nas-a", 4*time.Second)
 			}
-			if len(found) != 1 || found[0].Name != "nas-b" || found[0].ID != idOf("nas-b") || found[0].Addr.String() != c.want || found[0].Mesh != "QH3T6YP" {
+			if len(found) != 1 || found[0].Name != "nas-b" || found[0].ID != idOf("nas-b") ||
+				found[0].Addr.String() != c.want || found[0].Mesh != "QH3T6YP" {
 				t.Errorf("found %+v, want nas-b at %s", found, c.want)
 			}
 		})
 	}
 }
 
-func TestWithoutANetworkFindingFailsAndAnnouncingGoesOn(t *testing.T) {
+func TestDiscover_NoNetwork(t *testing.T) {
 	ns := lanNamespaces(t, "")
 	announce(t, ns[0], "nas-a")
-	cmd, messages := play(ns[0], "find-without", "nas-b", "1s")
-	if err := cmd.Run(); err == nil || !strings.Contains(messages.String(), errNoPlace.Error()) {
-		t.Errorf("finding ends with %v: %s", err, messages)
+	cmd, messages := helperCommand(ns[0], "find-without", "nas-b", "1s")
+	if err := cmd.Run(); err == nil || !strings.Contains(messages.String(), errNoInterface.Error()) {
+		t.Errorf("search exited with %v: %s", err, messages)
 	}
 }

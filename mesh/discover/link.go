@@ -13,88 +13,87 @@ import (
 	"strings"
 )
 
-// maxPlaces bounds the interfaces that take part.
-const maxPlaces = 16
+// maxLinks limits the number of interfaces used for discovery.
+const maxLinks = 16
 
-// place is an interface with the prefixes it has addresses in.
-type place struct {
+// link is a network interface with its usable addresses and their prefix lengths.
+type link struct {
 	iface    net.Interface
 	prefixes []netip.Prefix
-	worth    worth
+	priority priority
 }
 
-// worth is how likely other appliances are found behind an interface, the
-// likeliest first.
-type worth int
+// priority ranks interfaces by how likely they are to reach other appliances. Lower is better.
+type priority int
 
 const (
-	routed   worth = iota // the default route begins here
-	wired                 // a network card is beneath it
-	virtual               // a tunnel, or another interface made of software
-	enclosed              // a bridge between containers, or a card without a cable
+	routed   priority = iota // carries the default route
+	physical                 // backed by a network card
+	virtual                  // a tunnel or other software interface
+	isolated                 // a container bridge, or an interface with no carrier
 )
 
-// errNoPlace says that no interface can be used.
-var errNoPlace = errors.New("no network interface is up that has an address and multicast")
+// errNoInterface means that no interface is usable for discovery.
+var errNoInterface = errors.New("no active network interface has an address and supports multicast")
 
-// Addresses lists where other machines may reach this one, the likeliest
-// address first. Without a network there is none.
+// Addresses returns the addresses at which other machines may reach this one, most
+// likely first. The result is empty if there is no network.
 func Addresses() ([]netip.Addr, error) {
 	list, err := interfaces()
 	return addresses(list), err
 }
 
-// places lists the interfaces where appliances may be found.
-func places() ([]place, error) {
+// multicastLinks returns the interfaces to use for discovery.
+func multicastLinks() ([]link, error) {
 	list, err := interfaces()
 	if err != nil {
 		return nil, err
 	}
-	list = slices.DeleteFunc(list, func(p place) bool { return p.iface.Flags&net.FlagMulticast == 0 })
+	list = slices.DeleteFunc(list, func(l link) bool { return l.iface.Flags&net.FlagMulticast == 0 })
 	if len(list) == 0 {
-		return nil, errNoPlace
+		return nil, errNoInterface
 	}
-	return list[:min(len(list), maxPlaces)], nil
+	return list[:min(len(list), maxLinks)], nil
 }
 
-// interfaces lists those that lead to other machines, the likeliest first.
-func interfaces() ([]place, error) {
+// interfaces returns the interfaces that may reach other machines, in priority order.
+func interfaces() ([]link, error) {
 	all, err := net.Interfaces()
 	if err != nil {
 		return nil, fmt.Errorf("list interfaces: %w", err)
 	}
-	var list []place
-	from, cards := departures(), os.DirFS("/sys/class/net")
+	var list []link
+	from, sysNet := defaultRouteAddrs(), os.DirFS("/sys/class/net")
 	for _, iface := range all {
 		if iface.Flags&(net.FlagUp|net.FlagLoopback) != net.FlagUp {
 			continue
 		}
 		addrs, err := iface.Addrs()
 		if err != nil {
-			continue // it has gone since
+			continue // the interface has been removed
 		}
-		if p := (place{iface: iface, prefixes: prefixes(addrs)}); len(p.prefixes) > 0 {
-			p.worth = p.judge(from, cards)
-			list = append(list, p)
+		if l := (link{iface: iface, prefixes: prefixes(addrs)}); len(l.prefixes) > 0 {
+			l.priority = l.classify(from, sysNet)
+			list = append(list, l)
 		}
 	}
 	rank(list)
 	return list, nil
 }
 
-func rank(list []place) {
-	slices.SortStableFunc(list, func(a, b place) int { return cmp.Compare(a.worth, b.worth) })
+func rank(list []link) {
+	slices.SortStableFunc(list, func(a, b link) int { return cmp.Compare(a.priority, b.priority) })
 }
 
-// departures are the addresses from which packets to far away leave. Nothing is
-// sent: a connected UDP socket only asks for the route. The two far addresses are
-// reserved for documentation.
-func departures() []netip.Addr {
+// defaultRouteAddrs returns the source addresses of the IPv4 and IPv6 default routes.
+// It connects UDP sockets to addresses reserved for documentation, which looks up the
+// route without sending anything.
+func defaultRouteAddrs() []netip.Addr {
 	var from []netip.Addr
-	for _, far := range []string{"192.0.2.1", "2001:db8::1"} {
-		conn, err := net.DialUDP("udp", nil, &net.UDPAddr{IP: net.ParseIP(far), Port: 9})
+	for _, remote := range []string{"192.0.2.1", "2001:db8::1"} {
+		conn, err := net.DialUDP("udp", nil, &net.UDPAddr{IP: net.ParseIP(remote), Port: 9})
 		if err != nil {
-			continue // no route in this version of IP
+			continue // no route for this IP version
 		}
 		if at, ok := conn.LocalAddr().(*net.UDPAddr); ok {
 			from = append(from, at.AddrPort().Addr().Unmap())
@@ -104,61 +103,61 @@ func departures() []netip.Addr {
 	return from
 }
 
-// judge says what an interface is worth. cards is /sys/class/net.
-func (p place) judge(from []netip.Addr, cards fs.FS) worth {
-	bridge, err := fs.Stat(cards, p.iface.Name+"/bridge")
+// classify returns the priority of the interface. from holds the source addresses of
+// the default routes, and sysNet is /sys/class/net.
+func (l link) classify(from []netip.Addr, sysNet fs.FS) priority {
+	bridge, err := fs.Stat(sysNet, l.iface.Name+"/bridge")
 	switch {
-	case p.iface.Flags&net.FlagRunning == 0:
-		return enclosed
-	case p.iface.Flags&net.FlagPointToPoint != 0:
-		return virtual // also when all traffic goes through it: the LAN is the better way
-	case slices.ContainsFunc(p.prefixes, func(own netip.Prefix) bool { return slices.Contains(from, own.Addr()) }):
+	case l.iface.Flags&net.FlagRunning == 0:
+		return isolated
+	case l.iface.Flags&net.FlagPointToPoint != 0:
+		return virtual // prefer the LAN even if a tunnel carries the default route
+	case slices.ContainsFunc(l.prefixes, func(own netip.Prefix) bool { return slices.Contains(from, own.Addr()) }):
 		return routed
-	case hasCard(cards, p.iface.Name):
-		return wired
+	case hasDevice(sysNet, l.iface.Name):
+		return physical
 	case err == nil && bridge.IsDir():
-		return enclosed
+		return isolated
 	}
 	return virtual
 }
 
-// hasCard tells whether a network card is beneath an interface, be it through a
-// bond, a bridge or a VLAN.
-func hasCard(cards fs.FS, name string) bool {
-	if _, err := fs.Stat(cards, name+"/device"); err == nil {
+// hasDevice reports whether an interface is backed by a network card, directly or
+// through a bond, bridge or VLAN.
+func hasDevice(sysNet fs.FS, name string) bool {
+	if _, err := fs.Stat(sysNet, name+"/device"); err == nil {
 		return true
 	}
-	beneath, err := fs.Glob(cards, name+"/lower_*")
-	return err == nil && slices.ContainsFunc(beneath, func(lower string) bool {
-		return hasCard(cards, strings.TrimPrefix(path.Base(lower), "lower_"))
+	lowers, err := fs.Glob(sysNet, name+"/lower_*")
+	return err == nil && slices.ContainsFunc(lowers, func(lower string) bool {
+		return hasDevice(sysNet, strings.TrimPrefix(path.Base(lower), "lower_"))
 	})
 }
 
-// prefixes returns the usable ones of an interface's addresses.
+// prefixes returns the usable addresses in addrs as prefixes.
 func prefixes(addrs []net.Addr) []netip.Prefix {
 	var list []netip.Prefix
 	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && usable(p.Addr()) {
-			list = append(list, p)
+		if prefix, err := netip.ParsePrefix(a.String()); err == nil && usable(prefix.Addr()) {
+			list = append(list, prefix)
 		}
 	}
 	return list
 }
 
-// addresses returns those of all places, in turns so that each place has one
-// before any has two. What hardly anybody can reach comes after all others:
-// enclosed places, and addresses that a machine gave itself for want of a better
-// one.
-func addresses(list []place) []netip.Addr {
+// addresses returns the addresses of all links in round-robin order, so that each link
+// contributes one before any contributes two. Addresses of isolated links and
+// self-assigned link-local addresses come last, because they are rarely reachable.
+func addresses(list []link) []netip.Addr {
 	var first, last []netip.Addr
 	for turn, left := 0, len(list); left > 0; turn++ {
 		left = 0
-		for _, p := range list {
-			if turn >= len(p.prefixes) {
+		for _, l := range list {
+			if turn >= len(l.prefixes) {
 				continue
 			}
 			left++
-			if a := p.prefixes[turn].Addr(); p.worth == enclosed || a.IsLinkLocalUnicast() {
+			if a := l.prefixes[turn].Addr(); l.priority == isolated || a.IsLinkLocalUnicast() {
 				last = append(last, a)
 			} else {
 				first = append(first, a)
@@ -168,11 +167,11 @@ func addresses(list []place) []netip.Addr {
 	return append(first, last...)
 }
 
-// nearest returns the address that shares a network with one of ours, or else
-// the first. addrs must not be empty.
-func nearest(addrs []netip.Addr, ours []place) netip.Addr {
-	for _, p := range ours {
-		for _, prefix := range p.prefixes {
+// nearest returns an address from addrs that is on a local subnet, or else the first
+// one. addrs must not be empty.
+func nearest(addrs []netip.Addr, local []link) netip.Addr {
+	for _, l := range local {
+		for _, prefix := range l.prefixes {
 			for _, a := range addrs {
 				if prefix.Contains(a) {
 					return a

@@ -7,14 +7,14 @@ import (
 	"btrmesh/certs"
 )
 
-// service is the DNS-SD type of an appliance, and domain where it is asked for.
+// The DNS-SD service type and domain under which appliances announce themselves.
 const (
 	service = "_btrmesh._udp"
 	domain  = "local."
 )
 
-// The keys of the TXT record (RFC 6763, 6.3). version comes first; a higher
-// number than ours may mean anything.
+// TXT record keys (RFC 6763, section 6.3). The version comes first. Records of any
+// other version are ignored, because their keys may have different meanings.
 const (
 	versionKey = "txtvers"
 	version    = "1"
@@ -24,22 +24,22 @@ const (
 	addrKey    = "addr" // one for each address
 )
 
-// Bounds of what is announced and what is believed to be one.
+// Limits on sent and received announcements.
 const (
 	maxAddrs  = 8
 	maxFields = 5 + maxAddrs + 8 // some room for keys of later versions
 	maxMesh   = 16
 )
 
-// Presence is what an appliance says of itself.
+// Presence is the information that an appliance announces about itself.
 type Presence struct {
 	ID   certs.ID
-	Name string // as certs.CheckName has it
+	Name string // must pass certs.CheckName
 	Port int    // UDP, 1 to 65535
-	Mesh string // beginning of the mesh's hash, up to 16 letters and digits; empty: in none
+	Mesh string // prefix of the mesh ID, up to 16 letters and digits; empty if not in a mesh
 }
 
-// valid tells whether p may be announced, or believed to have been.
+// valid reports whether p is well-formed.
 func (p Presence) valid() bool {
 	return !p.ID.IsZero() && certs.CheckName(p.Name) == nil && p.Port > 0 && p.Port < 1<<16 && validMesh(p.Mesh)
 }
@@ -50,7 +50,7 @@ func validMesh(text string) bool {
 	}) < 0
 }
 
-// fields is the TXT record of p at its addresses.
+// fields returns the TXT record that announces p at addrs.
 func (p Presence) fields(addrs []netip.Addr) []string {
 	list := []string{versionKey + "=" + version, idKey + "=" + p.ID.String(), nameKey + "=" + p.Name}
 	if p.Mesh != "" {
@@ -62,50 +62,52 @@ func (p Presence) fields(addrs []netip.Addr) []string {
 	return list
 }
 
-// claim is a parsed announcement: a presence and where it says to be.
-type claim struct {
+// announcement is a parsed Presence with its advertised addresses.
+type announcement struct {
 	Presence
 	addrs []netip.Addr // 1 to maxAddrs
 }
 
-// parse reads an announcement by its instance name, SRV port and TXT record.
-// ok is false for anything that this package would not have announced.
-func parse(instance string, port int, txt []string) (c claim, ok bool) {
+// parse decodes an announcement from its instance name, SRV port and TXT record. ok is
+// false for anything that this package would not have announced.
+func parse(instance string, port int, txt []string) (ann announcement, ok bool) {
 	if len(txt) == 0 || len(txt) > maxFields || txt[0] != versionKey+"="+version {
-		return c, false
+		return ann, false
 	}
-	c.Port = port
+	ann.Port = port
 	for _, field := range txt[1:] {
 		key, value, _ := strings.Cut(field, "=")
-		if !c.take(key, value) {
-			return c, false
+		if !ann.setField(key, value) {
+			return ann, false
 		}
 	}
-	mine := c.ID.String() + "." + service + "." + domain
-	return c, c.valid() && len(c.addrs) > 0 && strings.EqualFold(instance, mine)
+	wantInstance := ann.ID.String() + "." + service + "." + domain
+	return ann, ann.valid() && len(ann.addrs) > 0 && strings.EqualFold(instance, wantInstance)
 }
 
-// take reads one field; a key it does not know means nothing.
-func (c *claim) take(key, value string) (ok bool) {
+// setField stores one TXT field and reports whether it could be parsed. It ignores unknown keys.
+func (ann *announcement) setField(key, value string) (ok bool) {
 	var err error
 	switch key {
 	case idKey:
-		c.ID, err = certs.ParseID(value)
+		ann.ID, err = certs.ParseID(value)
 	case nameKey:
-		c.Name = value
+		ann.Name = value
 	case meshKey:
-		c.Mesh = value
+		ann.Mesh = value
 	case addrKey:
 		var a netip.Addr
 		a, err = netip.ParseAddr(value)
-		c.addrs = append(c.addrs, a)
-		return err == nil && usable(a) && len(c.addrs) <= maxAddrs
+		ann.addrs = append(ann.addrs, a)
+		return err == nil && usable(a) && len(ann.addrs) <= maxAddrs
 	}
 	return err == nil
 }
 
-// usable tells whether an appliance can be reached at a from another machine
-// without more than the address.
+// usable reports whether another machine could connect to a without extra information,
+// such as an IPv6 zone.
 func usable(a netip.Addr) bool {
-	return a.IsValid() && a.Zone() == "" && !a.Is4In6() && (a.IsGlobalUnicast() || a.Is4() && a.IsLinkLocalUnicast())
+	plain := a.IsValid() && a.Zone() == "" && !a.Is4In6()
+	linkLocal4 := a.Is4() && a.IsLinkLocalUnicast()
+	return plain && (a.IsGlobalUnicast() || linkLocal4)
 }
