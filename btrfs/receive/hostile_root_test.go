@@ -217,7 +217,7 @@ func malformed(v victim) map[string]hostile {
 		"clone from above":    {rule: unsafe, honest: []command{mkfile("mine")}, culprit: clone(claimed, "../../secret/file")},
 		"bad checksum":        {rule: "checksum mismatch", raw: []byte{0, 0, 0, 0, byte(sendstream.CmdUnlink), 0, 0, 0, 0, 0}},
 		"unknown command":     {rule: "command not part of this stream version", raw: raw(77)},
-		"foreign attribute":   {rule: "attribute does not belong here", raw: raw(sendstream.CmdMkfile, 200, 0, 1, 0, 'x')},
+		"foreign attribute":   {rule: "unexpected attribute", raw: raw(sendstream.CmdMkfile, 200, 0, 1, 0, 'x')},
 		"huge command":        {rule: "command too long", raw: []byte{0xf0, 0xff, 0xff, 0x7f, 0, 0, 0, 0, 0, 0}},
 		"second subvolume":    {rule: "second subvolume in one stream", culprit: command{Type: sendstream.CmdSubvol, Path: []byte("y"), UUID: claimed}},
 		"second header":       {rule: "command too long", raw: sendstream.NewEncoder(1).Bytes()},
