@@ -8,22 +8,22 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// On a data connection come chunks until it ends:
+// A data connection carries a sequence of chunks:
 //
-//	u64 number, from 0; what was lost with a connection comes again on another
+//	u64 number, from 0; chunks lost with a connection are resent on another
 //	u8  encoding: 0 raw, 1 zstd
 //	u32 raw length, 1..maxChunk
-//	u32 encoded length, 1..raw length, equal to it if raw
+//	u32 encoded length, 1..raw length; equal to the raw length for encoding 0
 //	u32 CRC32C of the raw bytes
 //	payload
 //
-// All numbers are big endian.
+// All integers are big endian.
 const (
 	headBytes = 8 + 1 + 4 + 4 + 4
 	maxChunk  = 1 << 20
 )
 
-// encoding says how a chunk's payload is packed.
+// encoding identifies the compression of a chunk's payload.
 type encoding uint8
 
 const (
@@ -70,19 +70,18 @@ func parseHeader(b []byte) (header, error) {
 	}, nil
 }
 
-// check compares a chunk with its header. The error wraps wire.ErrBadStream.
+// check verifies the length and checksum of raw. The error wraps wire.ErrBadStream.
 func (h header) check(raw []byte) error {
 	if len(raw) != h.raw {
 		return fmt.Errorf("chunk %d of %d bytes decodes to %d: %w", h.number, h.raw, len(raw), wire.ErrBadStream)
 	}
 	if castagnoli(raw) != h.sum {
-		return fmt.Errorf("chunk %d: checksum differs: %w", h.number, wire.ErrBadStream)
+		return fmt.Errorf("chunk %d: checksum mismatch: %w", h.number, wire.ErrBadStream)
 	}
 	return nil
 }
 
-// castagnoli is CRC32C, computed by the processor where it can. MakeTable
-// builds the table once and returns the same one ever after.
+// castagnoli returns the CRC32C of b, using hardware support if available. MakeTable caches the table.
 func castagnoli(b []byte) uint32 {
 	return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))
 }

@@ -15,7 +15,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestChunkHeaderRoundTrip(t *testing.T) {
+func TestHeader_RoundTrip(t *testing.T) {
 	h := header{number: 1 << 40, encoding: encodingZstd, raw: maxChunk, encoded: 12345, sum: 0xdeadbeef}
 	got, err := parseHeader(appendHeader(nil, h))
 	if err != nil || got != h {
@@ -23,7 +23,7 @@ func TestChunkHeaderRoundTrip(t *testing.T) {
 	}
 }
 
-func TestChunkHeaderOutOfRangeIsRefused(t *testing.T) {
+func TestParseHeader_RejectsOutOfRange(t *testing.T) {
 	for name, h := range map[string]header{
 		"encoding":        {encoding: 2, raw: 1, encoded: 1},
 		"no bytes":        {},
@@ -41,7 +41,7 @@ func TestChunkHeaderOutOfRangeIsRefused(t *testing.T) {
 	}
 }
 
-func TestPackedChunksUnpack(t *testing.T) {
+func TestChunk_RoundTrip(t *testing.T) {
 	f := NewFeed(slog.New(slog.DiscardHandler))
 	target := NewTarget(new(sync.Pool))
 	defer target.Close()
@@ -67,7 +67,7 @@ func TestPackedChunksUnpack(t *testing.T) {
 	}
 	for _, raw := range [][]byte{make([]byte, maxChunk), randomBytes(maxChunk), bytes.Repeat([]byte("abc"), 1000)} {
 		if !roundTrip(raw) {
-			t.Errorf("%d bytes starting %x do not survive", len(raw), raw[:4])
+			t.Errorf("round trip failed for %d bytes starting with %x", len(raw), raw[:4])
 		}
 	}
 	random, _ := pack(randomBytes(maxChunk))
@@ -77,14 +77,14 @@ func TestPackedChunksUnpack(t *testing.T) {
 	}
 }
 
-func TestHeadersKeepTheirBytes(t *testing.T) {
+func TestHeader_StableEncoding(t *testing.T) {
 	got := appendHeader(nil, header{number: 7, encoding: encodingZstd, raw: maxChunk, encoded: 1000, sum: 0xcafe})
 	if want := "000000000000000701001000000000" + "03e80000cafe"; hex.EncodeToString(got) != want {
 		t.Errorf("%x, want %s", got, want)
 	}
 }
 
-func TestChunksAreCompressedWhereThatSavesTime(t *testing.T) {
+func TestFeed_ShouldCompress(t *testing.T) {
 	f := NewFeed(slog.New(slog.DiscardHandler))
 	s := &Source{feed: f}
 	if err := f.follow(s); err != nil {
@@ -96,13 +96,13 @@ func TestChunksAreCompressedWhereThatSavesTime(t *testing.T) {
 		want       bool
 	}{{1, 0, 0, true}, {1, 10, 80, true}, {1, 10, 1, false}, {probeEvery, 10, 1, true}} {
 		f.cost, s.pace = c.cost, c.pace
-		if got := f.pays(c.number); got != c.want {
+		if got := f.shouldCompress(c.number); got != c.want {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
 }
 
-func TestBombsAndLiesAreRefused(t *testing.T) {
+func TestTarget_RejectsInvalidPayload(t *testing.T) {
 	target := NewTarget(new(sync.Pool))
 	defer target.Close()
 	big, err := zstd.NewWriter(nil, zstd.WithWindowSize(64<<20), zstd.WithSingleSegment(false))
@@ -117,7 +117,7 @@ func TestBombsAndLiesAreRefused(t *testing.T) {
 		payload []byte
 	}{
 		"bomb":           {header{encoding: encodingZstd, raw: maxChunk}, zeros},
-		"longer than it": {header{encoding: encodingZstd, raw: 999, sum: sum}, small},
+		"longer":         {header{encoding: encodingZstd, raw: 999, sum: sum}, small},
 		"shorter":        {header{encoding: encodingZstd, raw: 1001, sum: sum}, small},
 		"twice":          {header{encoding: encodingZstd, raw: 1000, sum: sum}, append(bytes.Clone(small), small...)},
 		"garbage":        {header{encoding: encodingZstd, raw: 1000, sum: sum}, []byte("garbage")},
@@ -146,7 +146,7 @@ func FuzzChunk(f *testing.F) {
 			return
 		}
 		if !bytes.Equal(appendHeader(nil, h), b[:headBytes]) {
-			t.Errorf("%+v does not encode to what it was parsed from", h)
+			t.Errorf("%+v does not encode back to its input", h)
 		}
 		payload := b[headBytes:]
 		if len(payload) < h.encoded {

@@ -6,23 +6,23 @@ import (
 )
 
 const (
-	estimated    = 64 << 10 // bytes of a chunk that are looked at before compressing
-	compressible = 0.02     // compress.Estimate below this: not worth the CPU
+	sampleBytes        = 64 << 10 // prefix of a chunk used to estimate compressibility
+	minCompressibility = 0.02     // lowest compress.Estimate that justifies the CPU time
 )
 
-// newEncoder makes a compressor that several goroutines may use at a time. It allocates little
-// before the first chunk, and starts no goroutine.
+// newEncoder returns a compressor that is safe for concurrent use. It allocates little before the
+// first chunk and starts no goroutines.
 func newEncoder() *zstd.Encoder {
 	e, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(maxChunk),
 		zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false))
 	if err != nil {
-		panic(err) //nolint:forbidigo // there are no such options: the first test would see it
+		panic(err) //nolint:forbidigo // the options are constant, so any test would catch this
 	}
 	return e
 }
 
-// newDecoder makes the decompressor of one run. It never yields more than the capacity of its
-// destination, and starts no goroutine.
+// newDecoder returns a decompressor for one run. Its output is limited to the capacity of the
+// destination, and it starts no goroutines.
 func newDecoder() *zstd.Decoder {
 	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
 		zstd.WithDecoderMaxWindow(maxChunk), zstd.WithDecodeAllCapLimit(true))
@@ -32,9 +32,9 @@ func newDecoder() *zstd.Decoder {
 	return d
 }
 
-// worthwhile guesses from its first part whether raw can be compressed. Streams
-// of extents that are compressed on disk pass: what pads them to sectors, and
-// the commands between them, still give 3 to 20 percent, if there is time.
-func worthwhile(raw []byte) bool {
-	return compress.Estimate(raw[:min(len(raw), estimated)]) >= compressible
+// looksCompressible estimates from a prefix whether raw is compressible. Streams of extents that
+// are already compressed on disk qualify: their sector padding and send commands still save 3 to 20
+// percent.
+func looksCompressible(raw []byte) bool {
+	return compress.Estimate(raw[:min(len(raw), sampleBytes)]) >= minCompressibility
 }

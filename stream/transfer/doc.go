@@ -1,10 +1,10 @@
-// Package transfer moves the bytes of one run. The raw stream is cut into numbered chunks, which
-// take any of several data connections and are put back in order at the target.
+// Package transfer moves the data of one run. It splits the raw stream into numbered chunks, sends
+// them over several data connections and reorders them on the target.
 //
 //	source   Feed.Write → submit ─→ Source.take → Feed.packed → Paced ─→ connection
-//	target   connection ─→ Target.Receive → bring ─→ Target.Next
+//	target   connection ─→ Target.Receive → insert ─→ Target.Next
 //
-// A chunk is taken by the target, which says so once (Source.Acknowledge → Feed.trim), or it is sent
-// again when the connection that had it has ended. Whatever else is said between the two, and how a
-// connection is made, is not known here.
+// The source keeps a chunk until the target acknowledges it (Source.Acknowledge → Feed.trim), and
+// resends it if its connection ends first. The caller opens the connections and carries all control
+// messages.
 package transfer

@@ -15,57 +15,57 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Bounds of what a feed keeps. With one target these are at most 21 chunks: those on
-// their way, those that wait, and the one that is being filled.
+// Buffering limits. A feed with one target holds at most 21 chunks: windowSize in flight, readAhead
+// queued and one being filled.
 const (
-	windowSize = 16               // chunks that a source is ahead of what its target has taken
-	readAhead  = 4                // chunks that wait for a connection
-	spoolBytes = 32 << 20         // kept for targets that are slower than the fastest one
-	leaveAfter = 10 * time.Second // that the fastest waits for the slowest, before the feed goes on without it
-	enough     = 128 << 10        // bytes of a chunk that goes before it is full, if a connection has nothing to do
-	probeEvery = 32               // chunks, one of which is compressed to see what that takes
+	windowSize      = 16               // maximum unacknowledged chunks per target
+	readAhead       = 4                // maximum chunks waiting for a connection
+	spoolBytes      = 32 << 20         // buffer for targets that lag behind the fastest
+	maxBlockedTime  = 10 * time.Second // how long the slowest target may block the fastest
+	minPartialChunk = 128 << 10        // size at which a partial chunk is sent if a connection is idle
+	probeEvery      = 32               // compress one in this many chunks to measure the cost
 )
 
-// Feed is one raw stream on its way to several targets, read and compressed once:
+// Feed sends one raw stream to several targets, reading and compressing it only once:
 //
 //	       ┌→ Source → data connections → target
 //	Write ─┼→ Source → data connections → target
-//	       └→ Source → data connections → target     too slow: ends with ErrBehind
+//	       └→ Source → data connections → target      too slow: fails with ErrBehind
 //
-// A chunk is kept until every target has taken it. The feed moves at the pace of the
-// slowest target as long as that costs the others nothing.
+// A chunk is kept until every target has acknowledged it. A slow target is dropped only if it
+// delays the others.
 //
-// Write and End belong to one goroutine; either End or Abort must be called.
+// Write and End must be called from one goroutine. The caller must call either End or Abort.
 type Feed struct {
 	log     *slog.Logger
 	encoder *zstd.Encoder
-	blocks  sync.Pool     // of *[]byte, with room for a raw chunk and its header
-	filling []byte        // the chunk that Write fills; nil: none
-	spool   int           // bytes
-	held    time.Duration // that the fastest has waited for the slowest
+	blocks  sync.Pool     // *[]byte buffers for a header and a raw chunk
+	filling []byte        // chunk that Write is filling, or nil
+	spool   int           // spoolBytes, except in tests
+	held    time.Duration // how long the slowest target has blocked the fastest
 
 	mu      sync.Mutex
-	changed *sync.Cond // anything below, or of a source
-	chunks  []*chunk   // that a target has yet to take
-	first   uint64     // number of the first of them
-	bytes   int64      // of the raw stream, handed over in chunks
+	changed *sync.Cond // signals changes to the fields below or to a Source
+	chunks  []*chunk   // not yet acknowledged by every target
+	first   uint64     // number of chunks[0]
+	bytes   int64      // raw bytes submitted
 	sources []*Source
-	idle    int     // connections that wait for a chunk to be written
-	cost    float64 // of compressing: ns for each byte that it saves
-	ended   bool    // all was written
-	err     error   // why it was given up
+	idle    int     // number of connections waiting for a new chunk
+	cost    float64 // compression time in ns per byte saved
+	ended   bool    // End was called
+	err     error   // error passed to Abort
 }
 
-// chunk is a piece of the stream, numbered by its place in it.
+// chunk is a sequentially numbered piece of the stream.
 type chunk struct {
 	number uint64
-	pack   sync.Once // makes data what is sent
+	pack   sync.Once // encodes data for sending
 	data   []byte    // header and payload
-	users  int       // connections that send it
-	taken  bool      // by all targets
+	users  int       // number of connections sending the chunk
+	taken  bool      // acknowledged by all targets
 }
 
-// NewFeed makes a feed without targets: see Follow.
+// NewFeed returns a feed without targets. Use Follow to add them.
 func NewFeed(log *slog.Logger) *Feed {
 	f := &Feed{log: log, encoder: newEncoder(), spool: spoolBytes}
 	f.changed = sync.NewCond(&f.mu)
@@ -83,14 +83,14 @@ func (f *Feed) follow(s *Source) error {
 	return nil
 }
 
-// leave takes a target out: its session has ended.
+// leave removes a target whose session has ended.
 func (f *Feed) leave(s *Source) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.drop(s)
 }
 
-// The following are called with mu held.
+// The methods from drop to kept require f.mu to be held.
 
 func (f *Feed) drop(s *Source) {
 	s.over = true
@@ -99,10 +99,10 @@ func (f *Feed) drop(s *Source) {
 	f.changed.Broadcast()
 }
 
-// next is the number of the chunk that will be handed over next.
+// next returns the number of the next chunk to be submitted.
 func (f *Feed) next() uint64 { return f.first + uint64(len(f.chunks)) }
 
-// trim gives up the chunks that every target has taken.
+// trim discards the chunks that every target has acknowledged.
 func (f *Feed) trim() {
 	needed := f.next()
 	for _, s := range f.sources {
@@ -116,7 +116,7 @@ func (f *Feed) trim() {
 	}
 }
 
-// release lets the memory of c serve again once nobody needs it.
+// release recycles the buffer of c if c is acknowledged and no connection is sending it.
 func (f *Feed) release(c *chunk) {
 	if c.taken && c.users == 0 {
 		f.recycle(c.data)
@@ -124,12 +124,12 @@ func (f *Feed) release(c *chunk) {
 }
 
 var (
-	// ErrBehind means that a feed goes on without a target that was too slow for the others.
-	ErrBehind = errors.New("slower than the other targets: it goes on by itself")
-	errAlone  = errors.New("no target is left")
+	// ErrBehind means that a feed dropped a target because it was delaying the others.
+	ErrBehind    = errors.New("slower than the other targets: continuing in a separate run")
+	errNoTargets = errors.New("no target is left")
 )
 
-// state says why nothing may be written any more.
+// state returns the error that prevents further writes, or nil.
 func (f *Feed) state() error {
 	switch {
 	case f.err != nil:
@@ -137,19 +137,19 @@ func (f *Feed) state() error {
 	case f.ended:
 		return wire.ErrMisuse
 	case len(f.sources) == 0:
-		return errAlone
+		return errNoTargets
 	default:
 		return nil
 	}
 }
 
-// ends returns which target has taken most, and which least.
-func (f *Feed) ends() (fastest, slowest *Source) {
+// fastestAndSlowest returns the targets that have acknowledged the most and the fewest chunks.
+func (f *Feed) fastestAndSlowest() (fastest, slowest *Source) {
 	order := func(a, b *Source) int { return cmp.Or(cmp.Compare(a.taken, b.taken), cmp.Compare(a.next, b.next)) }
 	return slices.MaxFunc(f.sources, order), slices.MinFunc(f.sources, order)
 }
 
-// kept is how many bytes are kept that lie before chunk n.
+// kept returns the number of buffered bytes that precede chunk n.
 func (f *Feed) kept(n uint64) (bytes int) {
 	for _, c := range f.chunks[:n-f.first] {
 		bytes += len(c.data)
@@ -157,8 +157,8 @@ func (f *Feed) kept(n uint64) (bytes int) {
 	return bytes
 }
 
-// Write takes a part of the raw stream. It blocks while the targets have enough, and does
-// not keep p. It fails when no target is left, or after Abort.
+// Write appends p to the raw stream. It blocks while the buffers are full and does not retain p. It
+// fails if no target is left, or after Abort.
 func (f *Feed) Write(p []byte) (int, error) {
 	taken := 0
 	for taken < len(p) {
@@ -168,7 +168,8 @@ func (f *Feed) Write(p []byte) (int, error) {
 		n := min(cap(f.filling)-len(f.filling), len(p)-taken)
 		f.filling = append(f.filling, p[taken:taken+n]...)
 		taken += n
-		if len(f.filling) == cap(f.filling) || len(f.filling) >= enough && f.isIdle() {
+		full := len(f.filling) == cap(f.filling)
+		if full || (len(f.filling) >= minPartialChunk && f.isIdle()) {
 			f.submit()
 		}
 	}
@@ -189,10 +190,10 @@ func (f *Feed) makeRoom() error {
 		if err := f.state(); err != nil || f.filling != nil {
 			return err
 		}
-		fastest, slowest := f.ends()
+		fastest, slowest := f.fastestAndSlowest()
 		waiting, kept := f.next()-fastest.next, f.kept(fastest.taken)
 		if kept < f.spool/2 {
-			f.held = 0 // it has caught up
+			f.held = 0 // the slowest target has caught up
 		}
 		switch {
 		case waiting < readAhead && kept < f.spool:
@@ -205,30 +206,31 @@ func (f *Feed) makeRoom() error {
 	}
 }
 
-// holdFor waits for the slowest target, or has its session end: its next run goes on alone.
+// holdFor waits for the slowest target. After maxBlockedTime in total, it fails that target's
+// session, and the target resumes in a separate run. f.mu must be held.
 func (f *Feed) holdFor(slowest *Source) {
-	if f.held >= leaveAfter {
+	if f.held >= maxBlockedTime {
 		f.held = 0
-		f.log.Info("target left behind by its feed", "chunks", slowest.taken)
+		f.log.Info("dropped slow target from shared transfer", "chunks", slowest.taken)
 		f.drop(slowest)
 		slowest.Fail(ErrBehind)
 		return
 	}
 	begun := time.Now()
-	late := time.AfterFunc(leaveAfter-f.held, f.wake)
+	late := time.AfterFunc(maxBlockedTime-f.held, f.wake)
 	f.changed.Wait()
 	late.Stop()
 	f.held += time.Since(begun)
 }
 
-// wake lets all look again who wait.
+// wake wakes all goroutines waiting on f.changed.
 func (f *Feed) wake() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.changed.Broadcast()
 }
 
-// submit hands the current chunk over.
+// submit queues the current chunk for sending.
 func (f *Feed) submit() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -238,8 +240,7 @@ func (f *Feed) submit() {
 	f.changed.Broadcast()
 }
 
-// End says that all has been written. The sessions then finish, each in its own time. The
-// error is that of Write.
+// End marks the end of the stream. The sessions then finish independently. The errors are those of Write.
 func (f *Feed) End() error {
 	if len(f.filling) > headBytes {
 		f.submit()
@@ -254,8 +255,8 @@ func (f *Feed) End() error {
 	return nil
 }
 
-// Abort gives the stream up: every session that follows it fails with err, which must not
-// be nil. It does nothing after End. Any goroutine may call it.
+// Abort fails every session that follows the feed with err, which must not be nil. It does nothing
+// after End and may be called from any goroutine.
 func (f *Feed) Abort(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -269,14 +270,14 @@ func (f *Feed) Abort(err error) {
 	f.changed.Broadcast()
 }
 
-// packed returns c as it is sent. Who comes first compresses it, if the slowest line then
-// gains more time than that takes.
+// packed returns the wire encoding of c. The first call encodes the chunk, compressing it if that
+// saves time on the slowest path.
 func (f *Feed) packed(c *chunk) []byte {
 	c.pack.Do(func() {
 		data := c.data
 		raw := data[headBytes:]
 		h := header{number: c.number, raw: len(raw), encoded: len(raw), sum: castagnoli(raw)}
-		if f.pays(c.number) && worthwhile(raw) {
+		if f.shouldCompress(c.number) && looksCompressible(raw) {
 			if small := f.compress(raw); len(small) < len(data) {
 				h.encoding, h.encoded = encodingZstd, len(small)-headBytes
 				f.recycle(data)
@@ -291,8 +292,9 @@ func (f *Feed) packed(c *chunk) []byte {
 	return c.data
 }
 
-// pays says whether to compress chunk n: where a byte takes longer to send than to save.
-func (f *Feed) pays(n uint64) bool {
+// shouldCompress reports whether compressing chunk n saves more transfer time than it costs, or is
+// needed to measure the cost again.
+func (f *Feed) shouldCompress(n uint64) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	slowest := 0.0
@@ -302,7 +304,7 @@ func (f *Feed) pays(n uint64) bool {
 	return slowest >= f.cost || n%probeEvery == 0
 }
 
-// compress returns raw behind room for a header, and notes what it took.
+// compress returns raw in compressed form, preceded by space for a header. It updates f.cost.
 func (f *Feed) compress(raw []byte) []byte {
 	begun, room := time.Now(), f.block()
 	small := bytes.Clone(f.encoder.EncodeAll(raw, room))
@@ -314,7 +316,7 @@ func (f *Feed) compress(raw []byte) []byte {
 	return small
 }
 
-// smooth follows what is measured now at a quarter of the distance.
+// smooth updates the moving average known with the sample now, which has a weight of 1/4.
 func smooth(known, now float64) float64 {
 	if known == 0 {
 		return now
@@ -322,7 +324,7 @@ func smooth(known, now float64) float64 {
 	return known + (now-known)/4
 }
 
-// block returns memory for a raw chunk behind its header.
+// block returns a buffer for a raw chunk, with space for the header already reserved.
 func (f *Feed) block() []byte {
 	if b, ok := f.blocks.Get().(*[]byte); ok {
 		return *b

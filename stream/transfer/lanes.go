@@ -8,33 +8,33 @@ import (
 	"time"
 )
 
-// Pauses before a data connection is replaced.
+// Delays before a data connection is redialled.
 const (
-	redialSoonest = 100 * time.Millisecond // doubles
-	redialRarest  = 2 * time.Second
-	givesUp       = 4 * redialSoonest // the third time in a row
+	minRedialDelay = 100 * time.Millisecond // doubles after each failure
+	maxRedialDelay = 2 * time.Second
+	giveUpDelay    = 4 * minRedialDelay // reached on the third consecutive failure
 )
 
 var errBroke = errors.New("the connection broke")
 
-// want has at least n data connections of a kind.
-func (s *Source) want(kind Kind, n int) {
+// ensureConns starts goroutines so that at least n data connections of the given kind are maintained.
+func (s *Source) ensureConns(kind Kind, n int) {
 	if s.Shared {
 		n = 1
 	}
 	for ; s.count[kind] < n; s.count[kind]++ {
-		s.tasks.Go(func() { s.keep(kind) })
+		s.tasks.Go(func() { s.maintainConn(kind) })
 	}
 }
 
-// keep has one data connection until the run is over, or does without.
-func (s *Source) keep(kind Kind) {
-	for pause := redialSoonest; ; pause = min(2*pause, redialRarest) {
-		opened, err := s.carry(s.ctx, kind)
+// maintainConn keeps one data connection open until the run ends or falls back to QUIC.
+func (s *Source) maintainConn(kind Kind) {
+	for pause := minRedialDelay; ; pause = min(2*pause, maxRedialDelay) {
+		opened, err := s.dialAndSend(s.ctx, kind)
 		if opened {
-			pause = redialSoonest
+			pause = minRedialDelay
 		}
-		if s.ctx.Err() != nil || !opened && s.without(kind, pause, err) {
+		if s.ctx.Err() != nil || !opened && s.handleDialError(kind, pause, err) {
 			return
 		}
 		s.feed.log.Debug("data connection lost", "kind", kind.String(), "err", err)
@@ -46,16 +46,17 @@ func (s *Source) keep(kind Kind) {
 	}
 }
 
-// without says whether the run does without a connection that could not be opened: QUIC ones wait
-// beside the first of TCP.
-func (s *Source) without(kind Kind, pause time.Duration, err error) bool {
+// handleDialError reports whether to stop redialling. That is the case when an optional switch to
+// TCP fails and the run can stay on its QUIC connections. If the policy requires TCP, repeated
+// failures end the run.
+func (s *Source) handleDialError(kind Kind, pause time.Duration, err error) bool {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
 	switch {
 	case kind == QUIC || s.kind() == TCP || s.Blocked:
 		return false
 	case s.Wish == TCP:
-		if pause >= givesUp {
+		if pause >= giveUpDelay {
 			s.Fail(err)
 		}
 		return false
@@ -65,8 +66,8 @@ func (s *Source) without(kind Kind, pause time.Duration, err error) bool {
 	}
 }
 
-// carry opens one data connection and sends chunks on it until that ends, or the run.
-func (s *Source) carry(ctx context.Context, kind Kind) (opened bool, err error) {
+// dialAndSend opens a data connection and sends chunks until the connection or the run ends.
+func (s *Source) dialAndSend(ctx context.Context, kind Kind) (opened bool, err error) {
 	on, err := s.Dial(ctx, kind)
 	if err != nil {
 		return false, err
@@ -92,21 +93,22 @@ func (s *Source) carry(ctx context.Context, kind Kind) (opened bool, err error) 
 			return true, errBroke
 		}
 		data, begun := s.feed.packed(c), time.Now()
-		_, err := Paced(ctx, counted{on, s}, s.Limits, data)
-		s.giveBack(c, time.Since(begun))
+		_, err := Paced(ctx, countingConn{on, s}, s.Limits, data)
+		s.finishSend(c, time.Since(begun))
 		if err != nil {
 			return true, err
 		}
 	}
 }
 
-// counted counts what is sent as it is: under a low limit one chunk takes long.
-type counted struct {
+// countingConn counts bytes as they are written, because a whole chunk can take a long time under a
+// low bandwidth limit.
+type countingConn struct {
 	Conn
 	of *Source
 }
 
-func (c counted) Write(p []byte) (int, error) {
+func (c countingConn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
 	c.of.feed.mu.Lock()
 	defer c.of.feed.mu.Unlock()
@@ -119,15 +121,16 @@ func (s *Source) join(on Conn) *lane {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
 	la := &lane{Conn: on}
-	if s.lanes = append(s.lanes, la); s.begun.IsZero() {
+	s.lanes = append(s.lanes, la)
+	if s.begun.IsZero() {
 		s.begun = time.Now()
 	}
-	s.most = max(s.most, len(s.carrying()))
+	s.peakConns = max(s.peakConns, len(s.activeLanes()))
 	s.feed.changed.Broadcast()
 	return la
 }
 
-// leave takes a connection out. What it had goes to others.
+// leave removes a connection and queues its unacknowledged chunks for resending.
 func (s *Source) leave(la *lane, broke bool) {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
@@ -144,7 +147,7 @@ func (s *Source) leave(la *lane, broke bool) {
 	s.feed.changed.Broadcast()
 }
 
-// end lets la send no more: its connection has ended.
+// end stops la from taking more chunks after its connection has ended.
 func (s *Source) end(la *lane) {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
@@ -152,8 +155,8 @@ func (s *Source) end(la *lane) {
 	s.feed.changed.Broadcast()
 }
 
-// kind is what carries the run: TCP where there is such a connection, as it is not dialled
-// without a reason. QUIC ones then wait beside it. It is called with the lock held.
+// kind returns the active transport. TCP is dialled only when it is preferred, so it is active
+// whenever a TCP connection is open; QUIC connections then stay on standby. s.feed.mu must be held.
 func (s *Source) kind() Kind {
 	if slices.ContainsFunc(s.lanes, func(la *lane) bool { return la.Kind() == TCP }) {
 		return TCP
@@ -161,8 +164,8 @@ func (s *Source) kind() Kind {
 	return QUIC
 }
 
-// carrying returns the connections of that kind. It is called with the lock held.
-func (s *Source) carrying() (list []*lane) {
+// activeLanes returns the connections of the active transport. s.feed.mu must be held.
+func (s *Source) activeLanes() (list []*lane) {
 	for _, la := range s.lanes {
 		if la.Kind() == s.kind() {
 			list = append(list, la)
@@ -171,38 +174,40 @@ func (s *Source) carrying() (list []*lane) {
 	return list
 }
 
-// look decides once in a run that TCP is faster, and has more connections where packets are lost.
-func (s *Source) look() {
+// adapt switches to TCP, at most once per run, if that would be faster. It also adds connections on
+// a lossy path.
+func (s *Source) adapt() {
 	if s.Shared || s.Blocked {
 		return
 	}
 	kind, all := s.line()
-	lately := all.since(s.judged)
-	if lately.Packets < 0 || lately.Packets >= enoughPackets {
-		begins := s.judged.Packets == 0
-		if s.judged = all; begins {
-			return // what a connection loses while it finds out its speed, the line does not
+	recent := all.since(s.baseline)
+	if recent.Packets < 0 || recent.Packets >= minSamplePackets {
+		firstSample := s.baseline.Packets == 0
+		s.baseline = all
+		if firstSample {
+			return // losses during slow start do not reflect the quality of the path
 		}
 	}
-	if why := lately.slow(); why != "" && kind == QUIC && s.Wish == Any && s.decide(why) {
-		s.want(TCP, Line{}.wanted())
+	if why := recent.reasonForTCP(); why != "" && kind == QUIC && s.Wish == Any && s.decide(why) {
+		s.ensureConns(TCP, Line{}.wanted())
 		return
 	}
-	s.want(kind, lately.wanted())
+	s.ensureConns(kind, recent.wanted())
 }
 
-// line sums up what the connections that carry the run have seen.
+// line returns the active transport and the combined statistics of its connections.
 func (s *Source) line() (kind Kind, sum Line) {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
-	for _, la := range s.carrying() {
+	for _, la := range s.activeLanes() {
 		sum = sum.plus(la.Line())
 	}
 	sum.Took = time.Since(s.begun)
 	return s.kind(), sum
 }
 
-// decide notes why the run goes over to TCP; false if that was decided before.
+// decide records the reason for switching to TCP. It returns false if the transport was already chosen.
 func (s *Source) decide(why string) bool {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()

@@ -8,17 +8,17 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// What is written at once: small pieces under a limit, so that all that share it get their turn.
+// Write sizes. Rate-limited writes are small so that runs share a limit fairly.
 const (
 	pieceBytes   = 128 << 10
 	limitedBytes = 16 << 10 // one TLS record
-	overhead     = 25       // bytes of data that take one more on the wire, for headers
+	overhead     = 25       // packet headers add about one byte per this many payload bytes
 )
 
-// NewLimit returns a limit for runs, in bytes of IP a second: none until it is set.
+// NewLimit returns a bandwidth limiter in bytes per second at the IP level. It is initially unlimited.
 func NewLimit() *rate.Limiter { return rate.NewLimiter(rate.Inf, pieceBytes+pieceBytes/overhead) }
 
-// Paced writes b to w as fast as the limits allow, all of them.
+// Paced writes b to w without exceeding any of the limits.
 func Paced(ctx context.Context, w io.Writer, limits []*rate.Limiter, b []byte) (sent int, err error) {
 	for sent < len(b) && err == nil {
 		piece := b[sent:min(sent+pieceBytes, len(b))]

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-func TestRunsShareALimitOnWhatIsOnTheWire(t *testing.T) {
+func TestPaced_SharesLimitFairly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shared, own := NewLimit(), NewLimit()
 		shared.SetLimit(1e6)
@@ -40,7 +40,7 @@ func TestRunsShareALimitOnWhatIsOnTheWire(t *testing.T) {
 	})
 }
 
-func TestLimitThatIsLiftedHoldsNobodyBack(t *testing.T) {
+func TestPaced_SpeedsUpWhenLimitIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := NewLimit()
 		l.SetLimit(1e6)

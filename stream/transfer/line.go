@@ -6,27 +6,27 @@ import (
 	"time"
 )
 
-// Kind says what data connections run on.
+// Kind is the transport of a data connection.
 type Kind uint8
 
-// The kinds. As a wish, Any leaves the choice to the rules below; the other two allow nothing else.
+// Transports. As a policy, Any selects the transport automatically; QUIC and TCP force one.
 const (
 	Any  Kind = 0
 	QUIC Kind = 1
 	TCP  Kind = 2 // TLS over TCP
 )
 
-// ParseKind reads auto, quic or tcp.
+// ParseKind parses "auto", "quic" or "tcp".
 func ParseKind(text string) (Kind, error) {
 	for _, k := range []Kind{Any, QUIC, TCP} {
 		if text == k.String() {
 			return k, nil
 		}
 	}
-	return Any, fmt.Errorf("lanes %q: say auto, quic or tcp", text)
+	return Any, fmt.Errorf("lanes %q: must be auto, quic or tcp", text)
 }
 
-// String is the text that ParseKind reads.
+// String returns the name of k in the form that ParseKind accepts.
 func (k Kind) String() string {
 	switch k {
 	case QUIC:
@@ -38,8 +38,8 @@ func (k Kind) String() string {
 	}
 }
 
-// BeginsOn returns what a run begins on that may use k, and why, for people; why is empty where there
-// is no special reason. blocked: the peer does not answer over UDP.
+// BeginsOn returns the initial transport of a run with policy k, and a human-readable reason that
+// is empty for the default choice. blocked is true if the peer is unreachable over UDP.
 func (k Kind) BeginsOn(blocked bool) (first Kind, why string) {
 	switch {
 	case k != Any:
@@ -51,26 +51,26 @@ func (k Kind) BeginsOn(blocked bool) (first Kind, why string) {
 	}
 }
 
-// Conn is the source's end of an open data connection. One goroutine writes; the rest may be
-// called from any.
+// Conn is the source's side of an open data connection. Write must be called from one goroutine;
+// the other methods may be called from any.
 type Conn interface {
 	io.Writer              // blocks; an error means that the connection has ended
-	Cut()                  // gives up at once what was not delivered, unblocks Write; needed in the end
+	Cut()                  // discards undelivered data and unblocks Write; must always be called
 	Gone() <-chan struct{} // closed when the connection has ended
-	Line() Line            // since it was opened
+	Line() Line            // statistics since the connection was opened
 	Kind() Kind
 }
 
-// Line is what open data connections have seen of the way to their target.
+// Line holds network path statistics for one or more data connections.
 type Line struct {
-	Took          time.Duration // since the first was opened
-	Bytes         int64         // of packets that were sent, with repeats
+	Took          time.Duration // time since the first connection was opened
+	Bytes         int64         // bytes sent, including retransmissions
 	Packets, Lost int64
-	RTT, LeastRTT time.Duration // smoothed, and the shortest; 0: not measured yet
-	Congestion    string        // the algorithm: reno, bbr, …
+	RTT, LeastRTT time.Duration // smoothed and minimum round-trip time; 0 if not yet measured
+	Congestion    string        // congestion control algorithm, such as "reno" or "bbr"
 }
 
-// plus adds what another connection has seen.
+// plus combines l with the statistics of another connection.
 func (l Line) plus(o Line) Line {
 	l.Bytes, l.Packets, l.Lost = l.Bytes+o.Bytes, l.Packets+o.Packets, l.Lost+o.Lost
 	if o.RTT > 0 {
@@ -79,7 +79,7 @@ func (l Line) plus(o Line) Line {
 	return l
 }
 
-// since is what was seen after before.
+// since returns the change in l since the earlier sample before.
 func (l Line) since(before Line) Line {
 	l.Took -= before.Took
 	l.Bytes, l.Packets, l.Lost = l.Bytes-before.Bytes, l.Packets-before.Packets, l.Lost-before.Lost
@@ -87,43 +87,45 @@ func (l Line) since(before Line) Line {
 }
 
 const (
-	enoughPackets = 4096                  // to judge a line by
-	lossy         = 0.0005                // of the packets
-	farAway       = 10 * time.Millisecond // round trip
-	quickSpeed    = 20 << 20              // bytes a second, for which QUIC takes a good part of a processor and TCP a third of that
+	minSamplePackets = 4096                  // packets needed to assess a path
+	lossThreshold    = 0.0005                // fraction of lost packets that makes a path lossy
+	highRTT          = 10 * time.Millisecond // round-trip time above which more connections are used
 
-	// MaxConns is the most data connections of one run.
+	// highThroughput is the rate, in bytes per second, at which QUIC uses much of a CPU core.
+	// TCP needs a third as much.
+	highThroughput = 20 << 20
+
+	// MaxConns is the maximum number of data connections per run.
 	MaxConns = 16
 )
 
-// Loss is the part of the packets that was lost, 0..1.
+// Loss returns the fraction of packets lost, from 0 to 1.
 func (l Line) Loss() float64 { return float64(l.Lost) / float64(max(l.Packets, 1)) }
 
-// wanted is how many data connections there should be. One that takes every loss for
-// congestion gets less of a line that loses packets without being full: then many are
-// needed to fill it.
+// wanted returns the number of data connections to use. Loss-based congestion control underuses a
+// path that drops packets without being saturated, so such a path needs many connections.
 func (l Line) wanted() int {
-	full := l.RTT > l.LeastRTT+l.LeastRTT/4+farAway/2 // what waits in a queue
+	full := l.RTT > l.LeastRTT+l.LeastRTT/4+highRTT/2 // queueing delay indicates saturation
 	switch {
 	case l.Congestion == "bbr":
 		return 2
-	case l.Packets >= enoughPackets && l.Loss() >= lossy && !full:
+	case l.Packets >= minSamplePackets && l.Loss() >= lossThreshold && !full:
 		return MaxConns
-	case l.RTT > farAway:
+	case l.RTT > highRTT:
 		return 4
 	default:
 		return 2
 	}
 }
 
-// slow says why TCP would carry more than these QUIC connections; empty: it would not.
-func (l Line) slow() (why string) {
+// reasonForTCP explains why TCP would outperform these QUIC connections, or returns "" if it would not.
+func (l Line) reasonForTCP() (why string) {
 	switch {
-	case l.Packets < enoughPackets:
+	case l.Packets < minSamplePackets:
 		return ""
-	case l.Loss() >= lossy:
+	case l.Loss() >= lossThreshold:
 		return fmt.Sprintf("tcp: quic lost %.2g %% of its packets", 100*l.Loss())
-	case float64(l.Bytes) >= quickSpeed*l.Took.Seconds():
+	case float64(l.Bytes) >= highThroughput*l.Took.Seconds():
 		return "tcp: takes less processor time than quic"
 	default:
 		return ""

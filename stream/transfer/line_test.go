@@ -6,10 +6,13 @@ import (
 	"time"
 )
 
-func TestLineDecidesAboutItsConnections(t *testing.T) {
+func TestLine_ChoosesConnections(t *testing.T) {
 	const far, near = 50 * time.Millisecond, time.Millisecond
 	at := func(rtt time.Duration, lost int64) Line {
-		return Line{Packets: 10_000, Lost: lost, RTT: rtt, LeastRTT: rtt, Congestion: "reno", Bytes: 12_000_000, Took: time.Second}
+		return Line{
+			Packets: 10_000, Lost: lost, RTT: rtt, LeastRTT: rtt,
+			Congestion: "reno", Bytes: 12_000_000, Took: time.Second,
+		}
 	}
 	with := func(l Line, change func(*Line)) Line {
 		change(&l)
@@ -18,31 +21,31 @@ func TestLineDecidesAboutItsConnections(t *testing.T) {
 	for name, c := range map[string]struct {
 		Line
 		wanted int
-		tcp    string // a part of the reason to go over; empty: none
+		tcp    string // substring of the reason to switch to TCP; empty for no switch
 	}{
-		"nothing is known":                {Line{}, 2, ""},
-		"near and clean":                  {at(near, 0), 2, ""},
-		"far and clean":                   {at(far, 0), 4, ""},
-		"far, one packet of ten thousand": {at(far, 1), 4, ""},
-		"far, 0.1 % lost":                 {at(far, 10), MaxConns, "lost 0.1 %"},
-		"far, 1 % lost":                   {at(far, 100), MaxConns, "lost 1 %"},
-		"near, 1 % lost":                  {at(near, 100), MaxConns, "lost 1 %"},
-		"too little was sent to judge":    {with(at(far, 100), func(l *Line) { l.Packets = 1000 }), 4, ""},
-		"it is full":                      {with(at(far, 100), func(l *Line) { l.RTT = 2 * far }), 4, "lost 1 %"},
-		"bbr does not mind":               {with(at(far, 100), func(l *Line) { l.Congestion = "bbr" }), 2, "lost 1 %"},
-		"fast":                            {with(at(near, 0), func(l *Line) { l.Took = time.Second / 2 }), 2, "processor"},
-		"fast, but soon over":             {with(at(near, 0), func(l *Line) { l.Packets, l.Took = 1000, time.Second/100 }), 2, ""},
+		"nothing is known": {Line{}, 2, ""},
+		"near and clean":   {at(near, 0), 2, ""},
+		"far and clean":    {at(far, 0), 4, ""},
+		"far, 0.01 % lost": {at(far, 1), 4, ""},
+		"far, 0.1 % lost":  {at(far, 10), MaxConns, "lost 0.1 %"},
+		"far, 1 % lost":    {at(far, 100), MaxConns, "lost 1 %"},
+		"near, 1 % lost":   {at(near, 100), MaxConns, "lost 1 %"},
+		"sample too small": {with(at(far, 100), func(l *Line) { l.Packets = 1000 }), 4, ""},
+		"saturated":        {with(at(far, 100), func(l *Line) { l.RTT = 2 * far }), 4, "lost 1 %"},
+		"bbr ignores loss": {with(at(far, 100), func(l *Line) { l.Congestion = "bbr" }), 2, "lost 1 %"},
+		"fast":             {with(at(near, 0), func(l *Line) { l.Took = time.Second / 2 }), 2, "processor"},
+		"fast but short":   {with(at(near, 0), func(l *Line) { l.Packets, l.Took = 1000, time.Second/100 }), 2, ""},
 	} {
 		if got := c.Line.wanted(); got != c.wanted {
 			t.Errorf("%s: %d connections, want %d", name, got, c.wanted)
 		}
-		if why := c.slow(); (why == "") != (c.tcp == "") || !strings.Contains(why, c.tcp) {
-			t.Errorf("%s: goes over to TCP for %q, want %q", name, why, c.tcp)
+		if why := c.reasonForTCP(); (why == "") != (c.tcp == "") || !strings.Contains(why, c.tcp) {
+			t.Errorf("%s: reasonForTCP() = %q, want %q", name, why, c.tcp)
 		}
 	}
 }
 
-func TestPolicyAndLineDecideWhatARunBeginsOn(t *testing.T) {
+func TestKind_BeginsOn(t *testing.T) {
 	for _, c := range []struct {
 		policy  Kind
 		blocked bool

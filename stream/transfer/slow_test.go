@@ -20,7 +20,7 @@ func (pipe) Gone() <-chan struct{} { return nil }
 func (pipe) Line() Line            { return Line{} }
 func (pipe) Kind() Kind            { return QUIC }
 
-// run is one run from a feed to a target, which takes its time for each chunk.
+// run is a transfer from a feed to a target that pauses after each chunk.
 type run struct {
 	*Source
 	ended chan error
@@ -42,7 +42,7 @@ func follow(t *testing.T, f *Feed, pause time.Duration) *run {
 	}
 	go func() {
 		if n, chunks, ok := r.All(); ok {
-			_ = target.End(n, chunks) // the reader hears of it
+			_ = target.End(n, chunks) // the reader checks the outcome
 		}
 	}()
 	go func() {
@@ -66,7 +66,7 @@ func follow(t *testing.T, f *Feed, pause time.Duration) *run {
 	return r
 }
 
-func TestSlowTargetIsLeftBehindAndTheOthersGoOn(t *testing.T) {
+func TestFeed_DropsSlowTarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, data := NewFeed(slog.New(slog.DiscardHandler)), randomBytes(40<<20+1)
 		f.spool = 4 << 20
@@ -78,18 +78,18 @@ func TestSlowTargetIsLeftBehindAndTheOthersGoOn(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := <-fast.ended; !errors.Is(err, io.EOF) || !bytes.Equal(fast.got.Bytes(), data) {
-			t.Errorf("the fast one has %d bytes of %d, %v", fast.got.Len(), len(data), err)
+			t.Errorf("fast target received %d of %d bytes, %v", fast.got.Len(), len(data), err)
 		}
-		if took := time.Since(begun); took < leaveAfter || took > 3*leaveAfter {
+		if took := time.Since(begun); took < maxBlockedTime || took > 3*maxBlockedTime {
 			t.Errorf("took %v", took)
 		}
 		if err := <-slow.ended; !errors.Is(err, ErrBehind) {
-			t.Errorf("the slow one ended with %v", err)
+			t.Errorf("slow target ended with %v, want ErrBehind", err)
 		}
 	})
 }
 
-func TestTargetThatIsAloneIsNeverLeftBehind(t *testing.T) {
+func TestFeed_KeepsOnlyTarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, data := NewFeed(slog.New(slog.DiscardHandler)), randomBytes(8<<20)
 		f.spool = 1

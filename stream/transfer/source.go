@@ -12,57 +12,57 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Source is what one target has yet to get of a feed, and the data connections that take it there.
-// One that breaks is replaced for as long as the run lasts.
+// Source sends a feed to one target. It tracks the target's position and replaces broken data
+// connections until the run ends. It maintains this invariant:
 //
 //	taken ≤ next ≤ taken+windowSize
 type Source struct {
 	Config
 	feed  *Feed
-	ctx   context.Context //nolint:containedctx // of the run: all connections share its fate
+	ctx   context.Context //nolint:containedctx // the run's context, shared by all connections
 	tasks sync.WaitGroup
 
-	// Of one goroutine: that of Follow, and then the one that calls Acknowledge.
-	count  map[Kind]int // connections that are kept
-	judged Line         // all that the line was judged by so far
+	// Used by Follow, and afterwards only by the goroutine that calls Acknowledge.
+	count    map[Kind]int // number of connections being maintained
+	baseline Line         // statistics at the start of the current sample
 
-	// Guarded by the lock of the feed.
-	taken    uint64    // chunks that the target has, in order
-	next     uint64    // the first that no connection has had
-	lost     []uint64  // ascending; they go first
-	sending  int       // chunks
-	pace     float64   // ns for each byte on one connection
-	lanes    []*lane   // that are open
-	over     bool      // nothing is sent any more
-	begun    time.Time // the first connection was opened
-	most     int       // connections at a time
-	replaced int       // connections that broke
-	bytes    int64     // that were sent, headers of chunks and repeats included
-	why      string    // the run is on what it is on, for people; empty: nothing speaks against QUIC
+	// Guarded by feed.mu.
+	taken     uint64    // number of chunks acknowledged
+	next      uint64    // first chunk not yet assigned to a connection
+	lost      []uint64  // chunks to resend before any others, ascending
+	sending   int       // number of chunks being written
+	pace      float64   // send time in ns per byte on one connection
+	lanes     []*lane   // open connections
+	over      bool      // the source has left the feed
+	begun     time.Time // when the first connection was opened
+	peakConns int       // peak number of active connections
+	replaced  int       // number of connections that broke
+	bytes     int64     // bytes sent, including chunk headers and resends
+	why       string    // human-readable reason for the transport; empty for the default, QUIC
 }
 
-// Config is how a run gets to its target.
+// Config describes how a Source reaches its target.
 type Config struct {
-	// Dial opens a data connection of a kind.
+	// Dial opens a data connection of the given kind.
 	Dial func(context.Context, Kind) (Conn, error)
 	// Fail ends the run.
 	Fail    context.CancelCauseFunc
-	Limits  []*rate.Limiter // that it keeps to, all of them: see NewLimit
-	Wish    Kind            // what it may run on
+	Limits  []*rate.Limiter // bandwidth limits, all of which apply; see NewLimit
+	Wish    Kind            // transport policy
 	Blocked bool            // the target does not answer over UDP
-	Shared  bool            // all goes over a connection that is there: one is enough, and no other comes
-	RTT     time.Duration   // round trip; 0: not known
+	Shared  bool            // use a single stream on an existing connection
+	RTT     time.Duration   // round-trip time, or 0 if unknown
 }
 
 // lane is one open data connection.
 type lane struct {
 	Conn
-	sent  []uint64 // chunks that the target may not have yet
-	ended bool     // the connection has
+	sent  []uint64 // chunks sent that may still be unacknowledged
+	ended bool     // the connection has ended
 }
 
-// Follow sends what is written into f, from its beginning, until ctx ends, that of the run. The
-// error is wire.ErrMisuse if something was written already.
+// Follow sends everything written to f to one target until ctx, the run's context, ends. It returns
+// wire.ErrMisuse if the feed has already started.
 func Follow(ctx context.Context, f *Feed, c Config) (*Source, error) {
 	s := &Source{Config: c, feed: f, ctx: ctx, count: make(map[Kind]int)}
 	if err := f.follow(s); err != nil {
@@ -74,15 +74,15 @@ func Follow(ctx context.Context, f *Feed, c Config) (*Source, error) {
 		kind, why = QUIC, "quic: a small run shares the control connection"
 	}
 	s.why = why
-	s.want(kind, Line{RTT: c.RTT, LeastRTT: c.RTT}.wanted())
+	s.ensureConns(kind, Line{RTT: c.RTT, LeastRTT: c.RTT}.wanted())
 	return s, nil
 }
 
-// Wait returns when all connections have ended: ctx has to before.
+// Wait blocks until all connections have ended. The context passed to Follow must be cancelled first.
 func (s *Source) Wait() { s.tasks.Wait() }
 
-// take returns the next chunk for la to send, waiting for one; nil when there will be none.
-// The caller gives it back.
+// take waits for the next chunk for la to send. It returns nil once the connection or the run has
+// ended. The caller must pass the chunk to finishSend.
 func (s *Source) take(la *lane) *chunk {
 	f := s.feed
 	f.mu.Lock()
@@ -108,7 +108,7 @@ func (s *Source) take(la *lane) *chunk {
 	return nil
 }
 
-// pick is called with the lock held.
+// pick returns the next chunk number to send, preferring lost chunks. s.feed.mu must be held.
 func (s *Source) pick() (n uint64, ok bool) {
 	if len(s.lost) > 0 {
 		n, s.lost = s.lost[0], s.lost[1:]
@@ -121,26 +121,27 @@ func (s *Source) pick() (n uint64, ok bool) {
 	return s.next - 1, true
 }
 
-// giveBack ends the use of c, which took so long.
-func (s *Source) giveBack(c *chunk, took time.Duration) {
+// finishSend releases c and records how long it took to send.
+func (s *Source) finishSend(c *chunk, took time.Duration) {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
 	s.pace = smooth(s.pace, float64(took)/float64(len(c.data)))
 	c.users--
 	s.feed.release(c)
-	if s.sending--; s.sending == 0 {
-		s.feed.changed.Broadcast() // that may have been all
+	s.sending--
+	if s.sending == 0 {
+		s.feed.changed.Broadcast() // All may be waiting for this chunk
 	}
 }
 
-// Acknowledge takes in how many chunks the target has taken, and judges the line by what its
-// connections have seen. The error wraps wire.ErrBadStream: a sound target has only what was sent, and does
-// not forget.
+// Acknowledge records how many chunks the target has consumed and adapts the connections to the
+// path statistics. The error wraps wire.ErrBadStream if the count decreases or exceeds the number
+// of chunks sent.
 func (s *Source) Acknowledge(taken uint64) error {
 	if err := s.ack(taken); err != nil {
 		return err
 	}
-	s.look()
+	s.adapt()
 	return nil
 }
 
@@ -148,7 +149,7 @@ func (s *Source) ack(taken uint64) error {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
 	if taken < s.taken || taken > s.next {
-		return fmt.Errorf("%d chunks taken, after %d, of %d sent: %w", taken, s.taken, s.next, wire.ErrBadStream)
+		return fmt.Errorf("target acknowledged %d chunks, want %d to %d: %w", taken, s.taken, s.next, wire.ErrBadStream)
 	}
 	if taken > s.taken {
 		s.taken = taken
@@ -159,15 +160,15 @@ func (s *Source) ack(taken uint64) error {
 	return nil
 }
 
-// Waits says whether the target has yet to take something that was written.
+// Waits reports whether any submitted chunk is still unacknowledged.
 func (s *Source) Waits() bool {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
 	return s.taken < s.feed.next()
 }
 
-// All waits until the feed has ended and all of it was sent, and returns what it was; false: the run
-// is over.
+// All waits until the feed has ended and every chunk has been sent, and returns the totals. ok is
+// false if the run ended first.
 func (s *Source) All() (bytes int64, chunks uint64, ok bool) {
 	f := s.feed
 	f.mu.Lock()
@@ -178,22 +179,22 @@ func (s *Source) All() (bytes int64, chunks uint64, ok bool) {
 	return f.bytes, f.next(), !s.over
 }
 
-// Stats are what a source has sent so far.
+// Stats holds the transfer statistics of a Source.
 type Stats struct {
-	RawBytes  int64 // of the raw stream, in whole chunks until it ends
-	DataBytes int64 // on data connections, repeats and headers included, QUIC, TLS and below not
+	RawBytes  int64 // raw stream bytes, counted in whole chunks until the stream ends
+	DataBytes int64 // bytes on data connections, with resends and chunk headers but no transport overhead
 
-	Kind     Kind   // of the connections that carry it now; zero: there is none
-	Conns    int    // the most at a time
-	Replaced int    // connections that broke
-	Why      string // there are these, for people; empty: for no special reason
+	Kind     Kind   // active transport, or zero if no connection is open
+	Conns    int    // peak number of active connections
+	Replaced int    // number of connections that broke
+	Why      string // human-readable reason for the transport; empty for the default
 }
 
-// Stats may be called at any time.
+// Stats returns the current statistics. It is safe for concurrent use.
 func (s *Source) Stats() Stats {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
-	t := Stats{RawBytes: s.feed.bytes, DataBytes: s.bytes, Conns: s.most, Replaced: s.replaced, Why: s.why}
+	t := Stats{RawBytes: s.feed.bytes, DataBytes: s.bytes, Conns: s.peakConns, Replaced: s.replaced, Why: s.why}
 	if len(s.lanes) > 0 {
 		t.Kind = s.kind()
 	}

@@ -10,7 +10,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// idle is a connection on which nothing goes.
+// idle is a stub connection that carries no data.
 type idle struct {
 	Conn
 	on Kind
@@ -19,7 +19,7 @@ type idle struct {
 func (i idle) Kind() Kind { return i.on }
 func (idle) Line() Line   { return Line{} }
 
-// sentTo returns a source of 8 chunks, of which a connection has taken the first 4.
+// sentTo returns a source with 8 chunks, and a connection that has sent the first 4.
 func sentTo(t *testing.T) (*Source, *lane) {
 	t.Helper()
 	f := NewFeed(slog.New(slog.DiscardHandler))
@@ -33,21 +33,21 @@ func sentTo(t *testing.T) (*Source, *lane) {
 	}
 	la := s.join(idle{on: QUIC})
 	for range 4 {
-		s.giveBack(s.take(la), 0)
+		s.finishSend(s.take(la), 0)
 	}
 	return s, la
 }
 
-func TestATargetAcknowledgesOnlyWhatWasSent(t *testing.T) {
+func TestSource_ValidatesAcknowledgements(t *testing.T) {
 	cases := map[string]struct {
 		reports []uint64
 		fails   bool
 	}{
-		"nothing, and again":   {[]uint64{0, 0}, false},
-		"one after the other":  {[]uint64{1, 2, 2, 4}, false},
-		"more than was sent":   {[]uint64{5}, true},
-		"backwards":            {[]uint64{2, 1}, true},
-		"as many as there are": {[]uint64{math.MaxUint64}, true},
+		"repeated zero":      {[]uint64{0, 0}, false},
+		"increasing":         {[]uint64{1, 2, 2, 4}, false},
+		"more than was sent": {[]uint64{5}, true},
+		"backwards":          {[]uint64{2, 1}, true},
+		"maximum value":      {[]uint64{math.MaxUint64}, true},
 	}
 	for name, c := range cases {
 		s, _ := sentTo(t)
@@ -61,7 +61,7 @@ func TestATargetAcknowledgesOnlyWhatWasSent(t *testing.T) {
 	}
 }
 
-func TestWhatAConnectionTakesDownGoesAgainAndFirst(t *testing.T) {
+func TestSource_ResendsLostChunksFirst(t *testing.T) {
 	s, la := sentTo(t)
 	if err := s.ack(2); err != nil {
 		t.Fatal(err)
@@ -72,14 +72,14 @@ func TestWhatAConnectionTakesDownGoesAgainAndFirst(t *testing.T) {
 	for range 4 {
 		c := s.take(next)
 		got = append(got, c.number)
-		s.giveBack(c, 0)
+		s.finishSend(c, 0)
 	}
 	if want := []uint64{2, 3, 4, 5}; !slices.Equal(got, want) || s.replaced != 1 {
 		t.Errorf("sent %v, want %v; %d replaced", got, want, s.replaced)
 	}
 }
 
-func TestQUICWaitsBesideTCPAndGoesOnWithoutIt(t *testing.T) {
+func TestSource_FallsBackToStandbyQUIC(t *testing.T) {
 	s, quic := sentTo(t)
 	tcp := s.join(idle{on: TCP})
 	taken := make(chan *chunk)

@@ -12,62 +12,61 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// ackChunks is how many chunks are taken before the source hears of it at once.
+// ackChunks is the number of chunks consumed between immediate acknowledgements.
 const ackChunks = 4
 
 // errOver means that the run has ended.
 var errOver = errors.New("the run is over")
 
-// Target puts the chunks of all data connections of a run back in order. They bring, one reader
-// takes; of a chunk that comes twice the first one counts. Next belongs to the reader, all else is
-// safe for concurrent use.
+// Target reorders the chunks that arrive on a run's data connections and ignores duplicates. Next
+// must be called from one goroutine; the other methods are safe for concurrent use. Every buffered
+// chunk n satisfies
 //
-//	next ≤ n < next+windowSize  holds for every chunk n that is held
+//	next ≤ n < next+windowSize
 //
-// What is held at most are the chunks of the window, one on each connection, and the one that is
-// read: 36 MiB.
+// A Target holds at most 36 MiB: the window, one chunk per connection and the chunk being read.
 type Target struct {
-	// Taken has a token when the source should hear what was taken.
+	// Taken receives a value when an acknowledgement should be sent to the source.
 	Taken chan struct{}
 
-	blocks  *sync.Pool // of *[]byte, each maxChunk long
-	decoder *zstd.Decoder
-	last    []byte // block of the chunk that the reader has
-	plain   []byte // where it is decompressed
-	came    atomic.Int64
-	read    atomic.Int64
+	blocks   *sync.Pool // *[]byte buffers of length maxChunk
+	decoder  *zstd.Decoder
+	last     []byte // buffer of the chunk that Next last returned
+	plain    []byte // decompression buffer
+	received atomic.Int64
+	read     atomic.Int64
 
 	mu      sync.Mutex
-	news    chan struct{} // a token when the reader may go on
+	wakeup  chan struct{} // wakes Next
 	next    uint64        // the chunk that the reader gets next
 	slots   [windowSize]*packet
-	bytes   int64  // of the raw stream, once ended
-	chunks  uint64 // in all, once ended
+	bytes   int64  // total raw bytes, set by End
+	chunks  uint64 // total chunks, set by End
 	ended   bool
-	starved bool // the reader waits for a chunk
+	starved bool // Next is waiting for a chunk
 }
 
-// packet is a chunk as it came.
+// packet is a received chunk that has not been decoded yet.
 type packet struct {
 	header
 	payload []byte
 }
 
-// NewTarget makes the target's end of a run. blocks are shared by as many as use them. The caller
-// closes it when nobody reads any more.
+// NewTarget returns the receiving side of a run. Several targets may share the buffer pool blocks.
+// The caller must call Close after the last call to Next.
 func NewTarget(blocks *sync.Pool) *Target {
-	return &Target{Taken: make(chan struct{}, 1), blocks: blocks, decoder: newDecoder(), news: make(chan struct{}, 1)}
+	return &Target{Taken: make(chan struct{}, 1), blocks: blocks, decoder: newDecoder(), wakeup: make(chan struct{}, 1)}
 }
 
-// Close releases what the reader has used.
+// Close releases the decompressor.
 func (t *Target) Close() { t.decoder.Close() }
 
-// Receive takes what comes on one data connection until that ends, which is no error. An error wraps
-// wire.ErrBadStream if it is the source's doing. It never waits for the reader: the source keeps to
-// the window.
+// Receive reads chunks from a data connection until it ends. It returns nil on EOF between chunks.
+// The error wraps wire.ErrBadStream if the source violated the protocol. Receive never waits for
+// Next, because the source must stay within the window.
 func (t *Target) Receive(conn io.Reader) error {
 	var head [headBytes]byte
-	r := counter{conn, &t.came}
+	r := counter{conn, &t.received}
 	for {
 		if _, err := io.ReadFull(r, head[:]); err == io.EOF {
 			return nil
@@ -81,7 +80,7 @@ func (t *Target) Receive(conn io.Reader) error {
 		p := &packet{header: h, payload: t.block()[:h.encoded]}
 		kept := false
 		if _, err = io.ReadFull(r, p.payload); err == nil {
-			kept, err = t.bring(p)
+			kept, err = t.insert(p)
 		}
 		if !kept {
 			t.recycle(p.payload)
@@ -95,7 +94,7 @@ func (t *Target) Receive(conn io.Reader) error {
 	}
 }
 
-// counter counts what is read.
+// counter counts the bytes read.
 type counter struct {
 	io.Reader
 	n *atomic.Int64
@@ -107,30 +106,30 @@ func (c counter) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// bring enters a chunk; kept is false if it came before. The error wraps wire.ErrBadStream: a sound
-// source knows how far it may go.
-func (t *Target) bring(p *packet) (kept bool, err error) {
+// insert adds a chunk to the window. kept is false for a duplicate. The error wraps
+// wire.ErrBadStream if the chunk lies beyond the window or the end of the stream.
+func (t *Target) insert(p *packet) (kept bool, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ended && p.number >= t.chunks {
-		return false, fmt.Errorf("there are %d: %w", t.chunks, wire.ErrBadStream)
+		return false, fmt.Errorf("stream has only %d chunks: %w", t.chunks, wire.ErrBadStream)
 	}
 	if p.number < t.next {
 		return false, nil
 	}
 	if p.number-t.next >= windowSize {
-		return false, fmt.Errorf("%d were taken: %w", t.next, wire.ErrBadStream)
+		return false, fmt.Errorf("beyond the window starting at chunk %d: %w", t.next, wire.ErrBadStream)
 	}
 	s := &t.slots[p.number%windowSize]
 	if *s != nil {
 		return false, nil
 	}
 	*s = p
-	token(t.news)
+	notify(t.wakeup)
 	return true, nil
 }
 
-// End tells how much there is in all. It fails if that has been told before or more have come.
+// End records the totals of the stream. It fails if it was already called or if more chunks have arrived.
 func (t *Target) End(bytes int64, chunks uint64) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -143,13 +142,13 @@ func (t *Target) End(bytes int64, chunks uint64) error {
 		}
 	}
 	t.bytes, t.chunks, t.ended = bytes, chunks, true
-	token(t.news)
+	notify(t.wakeup)
 	return nil
 }
 
-// Next returns what the next chunk holds, until it is called again. It waits until done is closed.
-// io.EOF comes after the last one, if all agrees with what End was told; else the error wraps
-// wire.ErrBadStream.
+// Next returns the contents of the next chunk, which are valid until the next call. It blocks until
+// the chunk arrives or done is closed. After the last chunk it returns io.EOF if the totals match
+// those passed to End, and otherwise an error that wraps wire.ErrBadStream.
 func (t *Target) Next(done <-chan struct{}) ([]byte, error) {
 	t.recycle(t.last)
 	t.last = nil
@@ -161,7 +160,7 @@ func (t *Target) Next(done <-chan struct{}) ([]byte, error) {
 	raw, err := t.unpack(p)
 	t.read.Add(int64(len(raw)))
 	if p.number%ackChunks == 0 {
-		token(t.Taken)
+		notify(t.Taken)
 	}
 	return raw, err
 }
@@ -173,14 +172,14 @@ func (t *Target) take(done <-chan struct{}) (*packet, error) {
 			return p, err
 		}
 		select {
-		case <-t.news:
+		case <-t.wakeup:
 		case <-done:
 			return nil, errOver
 		}
 	}
 }
 
-// tryTake returns neither if the reader has to wait.
+// tryTake returns the next chunk, or nil, nil if it has not arrived yet.
 func (t *Target) tryTake() (p *packet, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -200,7 +199,7 @@ func (t *Target) tryTake() (p *packet, err error) {
 	return nil, io.EOF
 }
 
-// unpack returns what p holds. The error wraps wire.ErrBadStream.
+// unpack decodes and verifies p. The error wraps wire.ErrBadStream.
 func (t *Target) unpack(p *packet) ([]byte, error) {
 	if p.encoding == encodingRaw {
 		return p.payload, p.check(p.payload)
@@ -215,18 +214,18 @@ func (t *Target) unpack(p *packet) ([]byte, error) {
 	return raw, p.check(raw)
 }
 
-// State is what the source may know: the chunks taken, whether the reader waits for more, and how many
-// bytes have come on all connections, headers of chunks included.
-func (t *Target) State() (taken uint64, starved bool, came int64) {
+// State returns the values for a progress report: the number of chunks consumed, whether Next is
+// waiting for a chunk, and the bytes received on all connections, including chunk headers.
+func (t *Target) State() (taken uint64, starved bool, received int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.next, t.starved, t.came.Load()
+	return t.next, t.starved, t.received.Load()
 }
 
-// RawBytes is how much of the raw stream was read.
+// RawBytes returns the number of raw stream bytes read.
 func (t *Target) RawBytes() int64 { return t.read.Load() }
 
-// block returns memory for a chunk.
+// block returns a buffer for a chunk.
 func (t *Target) block() []byte {
 	if b, ok := t.blocks.Get().(*[]byte); ok {
 		return *b
@@ -241,7 +240,7 @@ func (t *Target) recycle(b []byte) {
 	}
 }
 
-func token(c chan<- struct{}) {
+func notify(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:

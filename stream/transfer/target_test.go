@@ -23,7 +23,7 @@ func chunks(numbers ...uint64) []byte {
 	return b
 }
 
-// drain takes everything that t yields.
+// drain calls Next until it fails and returns the data read.
 func (t *Target) drain() (got []byte, err error) {
 	for {
 		raw, err := t.Next(nil)
@@ -34,9 +34,10 @@ func (t *Target) drain() (got []byte, err error) {
 	}
 }
 
-func TestWindowOrdersWhatConnectionsBring(t *testing.T) {
+func TestTarget_ReordersChunks(t *testing.T) {
 	in := NewTarget(new(sync.Pool))
-	for _, lane := range [][]byte{chunks(2, 3, 15), chunks(4, 5, 14, 2), chunks(1, 0), chunks(6, 7, 8, 9, 10, 11, 12, 13)} {
+	lanes := [][]byte{chunks(2, 3, 15), chunks(4, 5, 14, 2), chunks(1, 0), chunks(6, 7, 8, 9, 10, 11, 12, 13)}
+	for _, lane := range lanes {
 		if err := in.Receive(bytes.NewReader(lane)); err != nil {
 			t.Fatal(err)
 		}
@@ -49,11 +50,11 @@ func TestWindowOrdersWhatConnectionsBring(t *testing.T) {
 		t.Fatalf("%d chunks, %v: %v", len(got), err, got)
 	}
 	if err := in.Receive(bytes.NewReader(chunks(0, 15))); err != nil {
-		t.Errorf("what comes again once it was taken: %v", err)
+		t.Errorf("duplicates of consumed chunks: %v", err)
 	}
 }
 
-func TestWindowRefusesChunksThatNoSoundSourceSends(t *testing.T) {
+func TestTarget_RejectsOutOfRangeChunks(t *testing.T) {
 	cases := map[string]struct {
 		lane  []byte
 		total uint64
@@ -76,16 +77,17 @@ func TestWindowRefusesChunksThatNoSoundSourceSends(t *testing.T) {
 	}
 }
 
-func TestConnectionThatEndsInAChunkIsNoFault(t *testing.T) {
+func TestTarget_TruncatedChunkIsNotProtocolError(t *testing.T) {
 	whole := chunks(0)
 	for n := 1; n < len(whole); n++ {
-		if err := NewTarget(new(sync.Pool)).Receive(bytes.NewReader(whole[:n])); errors.Is(err, wire.ErrBadStream) || err == nil {
+		err := NewTarget(new(sync.Pool)).Receive(bytes.NewReader(whole[:n]))
+		if errors.Is(err, wire.ErrBadStream) || err == nil {
 			t.Errorf("after %d bytes: %v", n, err)
 		}
 	}
 }
 
-// FuzzLane reads what a source may send on a data connection.
+// FuzzLane passes arbitrary data connection input to Receive.
 func FuzzLane(f *testing.F) {
 	f.Add(chunks(0, 1, 1, 5))
 	f.Add(chunks(windowSize))
@@ -93,13 +95,13 @@ func FuzzLane(f *testing.F) {
 		in := NewTarget(new(sync.Pool))
 		_ = in.Receive(bytes.NewReader(lane))
 		if taken, _, _ := in.State(); taken != 0 {
-			t.Errorf("%d chunks are taken, which nobody did", taken)
+			t.Errorf("%d chunks consumed without a call to Next", taken)
 		}
 	})
 }
 
-// A source may leave out the first chunk for ever, and end no chunk that it begins.
-func TestFaultySourceFillsLittleMemory(t *testing.T) {
+// A faulty source may withhold the first chunk forever and leave a partial chunk on every connection.
+func TestTarget_MemoryIsBounded(t *testing.T) {
 	in, before := NewTarget(new(sync.Pool)), heap()
 	for n := uint64(1); n < windowSize; n++ {
 		h := appendHeader(nil, header{number: n, raw: maxChunk, encoded: maxChunk})
