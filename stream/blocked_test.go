@@ -12,8 +12,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// block lets no UDP through, or all.
-func (f *fabric) block(blocked bool) {
+// block blocks or unblocks all UDP traffic.
+func (f *testNet) block(blocked bool) {
 	f.set(func() {
 		f.drop = nil
 		if blocked {
@@ -22,10 +22,10 @@ func (f *fabric) block(blocked bool) {
 	})
 }
 
-// onBlocked runs test with two members that have a tunnel, as UDP is blocked.
-func onBlocked(t *testing.T, test func(t *testing.T, f *fabric, a, b *node)) {
+// onBlocked blocks UDP and runs test with two members connected by a tunnel.
+func onBlocked(t *testing.T, test func(t *testing.T, f *testNet, a, b *node)) {
 	t.Helper()
-	onBothNets(t, 2, latency, func(t *testing.T, f *fabric) {
+	onBothNets(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		f.block(true)
 		a, b := f.nodes[0], f.nodes[1]
@@ -36,8 +36,8 @@ func onBlocked(t *testing.T, test func(t *testing.T, f *fabric, a, b *node)) {
 	})
 }
 
-// wantWay wants the mesh connection between the two to be a tunnel, or not.
-func wantWay(t *testing.T, a, b *node, tunnel bool) {
+// wantTunnelled checks on both sides whether the control connection is tunnelled.
+func wantTunnelled(t *testing.T, a, b *node, tunnel bool) {
 	t.Helper()
 	for _, way := range []struct{ from, to *node }{{a, b}, {b, a}} {
 		p, err := way.from.Ping(t.Context(), way.to.id)
@@ -51,8 +51,8 @@ func wantWay(t *testing.T, a, b *node, tunnel bool) {
 	}
 }
 
-func TestDialFallsOverToATunnelWhereUDPIsBlocked(t *testing.T) {
-	onBothNets(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestDial_FallsBackToTunnel(t *testing.T) {
+	onBothNets(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		f.block(true)
 		a, b := f.nodes[0], f.nodes[1]
@@ -60,59 +60,59 @@ func TestDialFallsOverToATunnelWhereUDPIsBlocked(t *testing.T) {
 		if err := query(t, a, b); err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(begun); took < handshakeTime || took > handshakeTime+time.Second {
+		if took := time.Since(begun); took < handshakeTimeout || took > handshakeTimeout+time.Second {
 			t.Errorf("took %v", took)
 		}
-		wantWay(t, a, b, true)
+		wantTunnelled(t, a, b, true)
 		if links := a.Links(); links[0].Addr != b.addr {
 			t.Errorf("%+v", links)
 		}
 	})
 }
 
-func TestTCPIsNotTriedWhileUDPAnswers(t *testing.T) {
-	onBothNets(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestDial_PrefersUDP(t *testing.T) {
+	onBothNets(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		if err := query(t, a, b); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Hour)
-		wantWay(t, a, b, false)
+		wantTunnelled(t, a, b, false)
 		if len(f.tcp.conns) != 0 {
 			t.Error("TCP was dialled")
 		}
 	})
 }
 
-func TestConnectionThatUDPDoesNotCarryAnyMoreIsReplacedByATunnel(t *testing.T) {
-	onBothNets(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestTunnel_ReplacesBlockedConnection(t *testing.T) {
+	onBothNets(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		if err := query(t, a, b); err != nil {
 			t.Fatal(err)
 		}
 		f.block(true)
-		for range int((meshIdle + 2*handshakeTime).Seconds()) { // as the gossip does
+		for range int((meshIdle + 2*handshakeTimeout).Seconds()) { // simulate gossip probes
 			b.SendPacket(a.id, []byte("probe"))
 			a.SendPacket(b.id, []byte("probe"))
 			time.Sleep(time.Second)
 		}
-		wantWay(t, a, b, true)
+		wantTunnelled(t, a, b, true)
 	})
 }
 
-func TestTunnelGoesBackToUDP(t *testing.T) {
-	onBlocked(t, func(t *testing.T, f *fabric, a, b *node) {
+func TestTunnel_ReturnsToUDP(t *testing.T) {
+	onBlocked(t, func(t *testing.T, f *testNet, a, b *node) {
 		t.Helper()
 		time.Sleep(10 * time.Minute)
-		wantWay(t, a, b, true)
+		wantTunnelled(t, a, b, true)
 		f.block(false)
-		time.Sleep(2*backEvery + quiet)
-		wantWay(t, a, b, false)
+		time.Sleep(2*udpRetryInterval + drainIdleTime)
+		wantTunnelled(t, a, b, false)
 		for _, n := range f.nodes {
-			if left := len(n.cables.all()); left != 0 {
-				t.Errorf("%d cables are left", left)
+			if left := len(n.tcpConns.all()); left != 0 {
+				t.Errorf("%d TCP connections are left", left)
 			}
 			if all := n.AllLinks(); len(all) != 1 {
 				t.Errorf("%+v", all)
@@ -121,19 +121,19 @@ func TestTunnelGoesBackToUDP(t *testing.T) {
 	})
 }
 
-func TestRunOnATunnelEndsWellWhenUDPAnswersAgain(t *testing.T) {
-	onBlocked(t, func(t *testing.T, f *fabric, a, b *node) {
+func TestTunnel_RunSurvivesReturnToUDP(t *testing.T) {
+	onBlocked(t, func(t *testing.T, f *testNet, a, b *node) {
 		t.Helper()
 		var got bytes.Buffer
-		result, want := b.keep(&got), randomBytes(16<<20)
+		result, want := b.receiveInto(&got), randomBytes(16<<20)
 		out, _ := begin(t, a, b)
 		defer out.Close()
 		if _, err := out.Write(want[:8<<20]); err != nil {
 			t.Fatal(err)
 		}
 		f.block(false)
-		time.Sleep(2 * backEvery)
-		wantWay(t, a, b, false)
+		time.Sleep(2 * udpRetryInterval)
+		wantTunnelled(t, a, b, false)
 		if all := a.AllLinks(); len(all) != 2 {
 			t.Errorf("the run has lost its connection: %+v", all)
 		}
@@ -147,19 +147,19 @@ func TestRunOnATunnelEndsWellWhenUDPAnswersAgain(t *testing.T) {
 			t.Errorf("%d bytes of %d, %v", got.Len(), len(want), err)
 		}
 		out.Close()
-		time.Sleep(2 * quiet)
+		time.Sleep(2 * drainIdleTime)
 		if all := a.AllLinks(); len(all) != 1 {
 			t.Errorf("%+v", all)
 		}
 	})
 }
 
-func TestLanesBesideATunnelAreTCPAtOnce(t *testing.T) {
-	onBlocked(t, func(t *testing.T, _ *fabric, a, b *node) {
+func TestTunnel_RunStartsOnTCP(t *testing.T) {
+	onBlocked(t, func(t *testing.T, _ *testNet, a, b *node) {
 		t.Helper()
 		for _, way := range []struct{ from, to *node }{{a, b}, {b, a}} {
 			var got bytes.Buffer
-			result, begun := way.to.keep(&got), time.Now()
+			result, begun := way.to.receiveInto(&got), time.Now()
 			out, _ := begin(t, way.from, way.to)
 			want := randomBytes(8 << 20)
 			if _, err := out.Write(want[:4<<20]); err != nil {
@@ -189,12 +189,12 @@ func TestLanesBesideATunnelAreTCPAtOnce(t *testing.T) {
 	})
 }
 
-func TestRunGoesThroughTheTunnelWhereNoOtherTCPIsToBeHad(t *testing.T) {
-	onBlocked(t, func(t *testing.T, f *fabric, a, b *node) {
+func TestTunnel_CarriesDataBehindNAT(t *testing.T) {
+	onBlocked(t, func(t *testing.T, f *testNet, a, b *node) {
 		t.Helper()
-		f.tcp.refuse(a.addr) // as behind a NAT: it has dialled the tunnel
+		f.tcp.refuse(a.addr) // a dialled the tunnel from behind a NAT
 		var got bytes.Buffer
-		result := a.keep(&got)
+		result := a.receiveInto(&got)
 		want := randomBytes(8 << 20)
 		if _, err := b.sendAll(t.Context(), a, want, wire.Begin{}); err != nil {
 			t.Fatal(err)
@@ -205,54 +205,55 @@ func TestRunGoesThroughTheTunnelWhereNoOtherTCPIsToBeHad(t *testing.T) {
 	})
 }
 
-// What several connections share used to be charged to the limit once for each of them.
-func TestLimitIsNotDividedWhereConnectionsAreShared(t *testing.T) {
-	onBlocked(t, func(t *testing.T, f *fabric, a, b *node) {
+// Lanes that share a connection must count its traffic against the limit only once.
+func TestTunnel_RunGetsFullBandwidthLimit(t *testing.T) {
+	onBlocked(t, func(t *testing.T, f *testNet, a, b *node) {
 		t.Helper()
 		f.tcp.refuse(a.addr)
-		result := a.keep(new(bytes.Buffer))
+		result := a.receiveInto(new(bytes.Buffer))
 		out, _ := begin(t, b, a)
 		defer out.Close()
 		limit := transfer.NewLimit()
 		limit.SetLimit(1e6)
 		out.Limit(limit)
 		begun := time.Now()
-		out.arrives(t, randomBytes(8e6), nil, nil)
+		out.mustDeliver(t, randomBytes(8e6), nil, nil)
 		if took := time.Since(begun); <-result != nil || took < 7*time.Second || took > 9*time.Second {
 			t.Errorf("8 MB at 1 MB/s took %v", took)
 		}
 	})
 }
 
-func TestRunThatMayUseQUICAloneFailsBesideATunnel(t *testing.T) {
-	onBlocked(t, func(t *testing.T, _ *fabric, a, b *node) {
+func TestTunnel_QUICOnlyRunFails(t *testing.T) {
+	onBlocked(t, func(t *testing.T, _ *testNet, a, b *node) {
 		t.Helper()
 		a.c.LanePolicy = policy(transfer.QUIC)
-		b.keep(new(bytes.Buffer))
+		b.receiveInto(new(bytes.Buffer))
 		_, err := a.sendAll(t.Context(), b, randomBytes(1), wire.Begin{})
 		if no, ok := errors.AsType[*NoUDPError](err); !ok || no.Peer != b.id {
 			t.Error(err)
 		}
-		result := b.keep(new(bytes.Buffer))
-		if _, err := a.sendAll(t.Context(), b, randomBytes(1), wire.Begin{EstimateBytes: 1}); err != nil || <-result != nil {
+		result := b.receiveInto(new(bytes.Buffer))
+		_, err = a.sendAll(t.Context(), b, randomBytes(1), wire.Begin{EstimateBytes: 1})
+		if err != nil || <-result != nil {
 			t.Errorf("a small run: %v", err)
 		}
 	})
 }
 
-func TestTunnelAndItsConnectionDieTogether(t *testing.T) {
-	for name, end := range map[string]func(f *fabric, a, b *node){
-		"the cable":      func(f *fabric, _, _ *node) { f.tcp.kill() },
-		"the connection": func(_ *fabric, a, b *node) { a.conns.best(b.id).close(wire.CodeNone, "test") },
+func TestTunnel_ClosesWithConnection(t *testing.T) {
+	for name, end := range map[string]func(f *testNet, a, b *node){
+		"the TCP connection": func(f *testNet, _, _ *node) { f.tcp.kill() },
+		"the connection":     func(_ *testNet, a, b *node) { a.conns.best(b.id).close(wire.CodeNone, "test") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			onBlocked(t, func(t *testing.T, f *fabric, a, b *node) {
+			onBlocked(t, func(t *testing.T, f *testNet, a, b *node) {
 				t.Helper()
 				end(f, a, b)
-				time.Sleep(4 * lastWords)
+				time.Sleep(4 * closeGrace)
 				for _, n := range f.nodes {
-					if links, cables := len(n.AllLinks()), len(n.cables.all()); links != 0 || cables != 0 {
-						t.Errorf("%d links and %d cables are left", links, cables)
+					if links, tcpConns := len(n.AllLinks()), len(n.tcpConns.all()); links != 0 || tcpConns != 0 {
+						t.Errorf("%d links and %d TCP connections are left", links, tcpConns)
 					}
 				}
 				if err := query(t, b, a); err != nil {
@@ -263,36 +264,36 @@ func TestTunnelAndItsConnectionDieTogether(t *testing.T) {
 	}
 }
 
-func TestRemovalCutsATunnelAtOnceAndTellsWhy(t *testing.T) {
-	onBlocked(t, func(t *testing.T, f *fabric, a, b *node) {
+func TestTunnel_DeliversRemovalReason(t *testing.T) {
+	onBlocked(t, func(t *testing.T, f *testNet, a, b *node) {
 		t.Helper()
 		l := a.conns.best(b.id)
 		f.remove(a, "lost")
 		b.Disconnect(a.id, wire.CodeRemoved, "lost")
 		if l := b.conns.best(a.id); l != nil {
-			t.Error("the connection lives")
+			t.Error("the connection is still open")
 		}
 		<-l.done()
-		if gone, ok := errors.AsType[*RemovedError](lost(b.id, l.cause())); !ok || gone.Why != "lost" {
+		if gone, ok := errors.AsType[*RemovedError](classify(b.id, l.cause())); !ok || gone.Why != "lost" {
 			t.Error(l.cause())
 		}
-		time.Sleep(4 * lastWords) // for those of both
-		if left := len(b.cables.all()); left != 0 {
-			t.Errorf("%d cables", left)
+		time.Sleep(4 * closeGrace) // both sides have a grace period
+		if left := len(b.tcpConns.all()); left != 0 {
+			t.Errorf("%d TCP connections", left)
 		}
 		if err := query(t, a, b); err == nil {
-			t.Error("a removed member is let in")
+			t.Error("a removed member was accepted")
 		}
 	})
 }
 
-func TestGoodbyeIsHeardThroughATunnel(t *testing.T) {
-	onBlocked(t, func(t *testing.T, _ *fabric, a, b *node) {
+func TestTunnel_DeliversGoodbye(t *testing.T) {
+	onBlocked(t, func(t *testing.T, _ *testNet, a, b *node) {
 		t.Helper()
 		l := a.conns.best(b.id)
 		b.stop()
 		<-l.done()
-		if err := lost(b.id, l.cause()); !errors.Is(err, ErrGoodbye) {
+		if err := classify(b.id, l.cause()); !errors.Is(err, ErrGoodbye) {
 			t.Error(err)
 		}
 	})

@@ -15,90 +15,87 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Config is what an Endpoint needs. All but Removed, Refused, Hold, TCP, DialTCP and LanePolicy
-// is required.
-// The functions are called from many goroutines and must not block.
+// Config configures an Endpoint. Removed, Refused, Hold, TCP, DialTCP and LanePolicy are optional;
+// the other fields are required. The functions are called concurrently and must not block.
 type Config struct {
 	Identity *certs.Identity
-	Name     func() string // this appliance's name, told to peers
-	Version  string        // of this software, told to peers
-	Instance [16]byte      // random, of this start of the daemon; told to peers
-	// Conn is the one socket of the daemon. The Endpoint reads and writes it
-	// until Run returns; the caller closes it afterwards, and does not read it,
-	// for one read may yield many packets. A *net.UDPConn keeps its control
-	// messages: offload, ECN and path MTU discovery depend on them.
+	Name     func() string // this appliance's name, sent to peers
+	Version  string        // software version, sent to peers
+	Instance [16]byte      // random ID of this daemon process, sent to peers
+	// Conn is the daemon's only UDP socket. The Endpoint uses it until Run returns. The caller then
+	// closes it and must not read from it, because one read may return several packets. Pass a
+	// *net.UDPConn unwrapped: offload, ECN and path MTU discovery need its control messages.
 	Conn   net.PacketConn
-	Member func(certs.ID) bool // the live member set; asked on every handshake and every stream
-	// Removed says whether a peer that is no member was one, and why it is not
-	// any more, in at most 500 bytes. It may shake hands to be told so; nothing
-	// else of it is read, and it is never dialled. nil: nobody is told.
+	Member func(certs.ID) bool // reports current membership; called for every handshake and stream
+	// Removed reports whether a non-member is a former member, and gives the reason for its removal
+	// in at most 500 bytes. A former member may complete a handshake to learn the reason, but it is
+	// never read from or dialled. If Removed is nil, no reason is sent.
 	Removed func(certs.ID) (why string, removed bool)
-	// Refused hears that a peer does not count this appliance as a member, and why
-	// in its words; empty: it does not know it. nil: nobody hears.
+	// Refused, if not nil, is called when a peer rejects this appliance as a non-member. why is the
+	// peer's reason, or empty if the peer does not know this appliance.
 	Refused   func(peer certs.ID, why string)
 	Records   Records
-	Pairing   func() bool             // an unexpired invite exists, a used one included
+	Pairing   func() bool             // reports whether an unexpired invite exists, even a used one
 	Addresses func(certs.ID) []string // host:port of a peer, in the order to try
-	// Hold says whether an idle mesh connection to a peer is kept alive; asked
-	// when dialling. One that is not closes after 15 s without traffic, also in
-	// the middle of a question, and is dialled again when needed. nil: always.
+	// Hold reports whether to keep an idle control connection to a peer alive. It is called when
+	// dialling. Without keep-alives, the connection closes after 15 s of silence, even during a
+	// query, and is redialled on demand. If Hold is nil, all connections are kept alive.
 	Hold func(certs.ID) bool
-	// TCP is where lanes over TCP are accepted, and mesh connections where UDP is
-	// blocked: the port of Conn. The Endpoint accepts from it until Run returns, and
-	// closes it. nil: neither is accepted or dialled.
+	// TCP listens on the same port as Conn. It accepts data connections and, where UDP is blocked,
+	// tunnelled control connections. The Endpoint closes it before Run returns. If TCP is nil, the
+	// Endpoint neither accepts nor dials TCP connections.
 	TCP net.Listener
-	// DialTCP makes such connections, to host:port. nil: the kernel's.
+	// DialTCP opens a TCP connection to host:port. If it is nil, net.Dialer is used.
 	DialTCP func(ctx context.Context, addr string) (net.Conn, error)
-	// LanePolicy says which lanes the runs towards a peer may use; asked when
-	// one begins. nil: transfer.Any for all.
+	// LanePolicy returns the transport that data connections to a peer may use. It is called when a
+	// run starts. If it is nil, the policy is transfer.Any.
 	LanePolicy func(certs.ID) transfer.Kind
 	Handler    Handler
 	Log        *slog.Logger
 }
 
-// Handler is the engine behind an Endpoint. Its methods run concurrently, on
-// goroutines of the Endpoint; their contexts end with the connection, with a
-// cause. An error becomes a refusal on the peer's side: a *Refusal as it is,
-// any other as Internal.
+// Handler serves the requests that an Endpoint receives. The Endpoint calls its methods
+// concurrently and cancels their contexts, with a cause, when the connection ends. The peer
+// receives a returned *wire.Refusal unchanged, and any other error as a wire.Internal refusal.
 type Handler interface {
 	// Answer answers a member's query.
 	Answer(ctx context.Context, peer certs.ID, q wire.Query) (wire.Answer, error)
-	// TellDigests tells a target what a snapshot holds, by send, which fails when the target
-	// does not listen any more.
+	// TellDigests passes the digests of a snapshot's contents to send, which fails once the target
+	// has stopped reading.
 	TellDigests(ctx context.Context, peer certs.ID, q wire.DigestQuery, send func(wire.Digests) error) error
-	// Receive serves one run as its target. The session ends when it returns;
-	// without Commit or Refuse, the source gets an abort.
+	// Receive serves one run as its target. The session ends when Receive returns. If it has called
+	// neither Commit nor Refuse, the source receives an abort.
 	Receive(ctx context.Context, in *Inbound)
-	// Redeem decides about a joiner. It must compare r.Proof. The same joiner
-	// may come again after a crash and must then get the same answer.
+	// Redeem accepts or refuses a join request. It must verify r.Proof. A joiner that retries after
+	// a crash must get the same answer.
 	Redeem(ctx context.Context, r wire.JoinRequest) (wire.JoinAnswer, error)
-	// Packet takes a packet of a member. It must not block and owns b. Packets
-	// may be lost, doubled or out of order.
+	// Packet handles a packet from a member. It takes ownership of b and must not block. Packets
+	// may be lost, duplicated or reordered.
 	Packet(peer certs.ID, from netip.AddrPort, b []byte)
-	// Gossip talks with a member's gossip, which opened conn, and may close it.
-	// It is closed when Gossip returns.
+	// Gossip serves a gossip stream that a member opened. It may close conn; the Endpoint closes
+	// conn in any case when Gossip returns.
 	Gossip(ctx context.Context, peer certs.ID, conn net.Conn)
-	// Confirm makes the joiner's membership final: it has stored ours. consent is
-	// its signature over the admission, or empty if there was none to sign.
+	// Confirm makes the joiner's membership final after the joiner has stored ours. consent is the
+	// joiner's signature over the admission, or empty if there was no admission to sign.
 	Confirm(ctx context.Context, joiner certs.ID, consent []byte) error
 }
 
-// Link is a live mesh connection.
+// Link describes an open control connection.
 type Link struct {
 	Peer    certs.ID
-	Name    string // the peer's, as it says
-	Version string // of the peer's software, as it says
-	// Instance is that of this start of the peer's daemon, as it says. Two live links
-	// of one peer that differ in it are two machines with one key.
+	Name    string // name reported by the peer
+	Version string // software version reported by the peer
+	// Instance identifies the peer's daemon process, as reported by the peer. Two open links to one
+	// peer with different instances indicate that two machines share a key.
 	Instance [16]byte
-	Addr     string        // host:port; of no use to dial if TCP and not Dialled
-	TCP      bool          // through a tunnel: UDP gets no answer
+	Addr     string        // host:port; cannot be dialled if TCP is set and Dialled is not
+	TCP      bool          // tunnelled over TCP because UDP is blocked
 	RTT      time.Duration // smoothed
 	Since    time.Time
-	Dialled  bool // by us
-	Settled  bool // the membership records of both ends have been compared on it
-	// Received counts the bytes that came. While it grows the peer is there; an
-	// idle connection is taken for lost only some time after the last.
+	Dialled  bool // this side dialled
+	Settled  bool // membership records have been synchronized on this link
+	// Received is the number of bytes received. An increase shows that the peer is alive. An open
+	// link alone does not, because a dead connection takes time to expire.
 	Received uint64
 }
 
@@ -112,59 +109,59 @@ func (c Config) check() error {
 	return nil
 }
 
-// Limits and times of connections.
+// Connection timeouts and limits.
 const (
-	handshakeTime = 5 * time.Second  // to shake hands, and again to greet
-	firstWords    = 10 * time.Second // for a peer to say what a stream is for
-	meshIdle      = 15 * time.Second // longer than the 7 s a 4 s outage costs
-	meshKeepAlive = 7 * time.Second  // where gossip has not kept it alive by its probes
-	dataIdle      = 30 * time.Second
-	dataKeepAlive = 10 * time.Second
-	pairTime      = time.Minute // for a pairing connection in all
+	handshakeTimeout = 5 * time.Second  // applies to the handshake, and again to the greeting
+	headerTimeout    = 10 * time.Second // for a peer to send the header of a stream
+	meshIdle         = 15 * time.Second // exceeds the 7 s stall that a 4 s outage causes
+	meshKeepAlive    = 7 * time.Second  // needed only when there are no gossip probes
+	dataIdle         = 30 * time.Second
+	dataKeepAlive    = 10 * time.Second
+	pairTimeout      = time.Minute // lifetime of a pairing connection
 
-	streamWindow  = 6 << 20  // bytes
-	connWindow    = 16 << 20 // bytes
-	streamsAtOnce = 32       // of each direction, per connection
+	streamWindow = 6 << 20  // bytes
+	connWindow   = 16 << 20 // bytes
+	maxStreams   = 32       // per direction and connection
 
-	smallestPacket = 1200 // bytes of UDP
+	minPacketSize = 1200 // bytes of UDP payload
 )
 
-// baseConfig begins with the smallest packets that QUIC allows: with headers they
-// pass any path that IPv6 may take (RFC 9000, 14; RFC 8200, 5), and are what is
-// left to a connection without path MTU discovery.
+// baseConfig returns the settings common to all connections. It uses the smallest packet size that
+// QUIC allows, which fits any IPv6 path (RFC 9000 section 14, RFC 8200 section 5). Without path MTU
+// discovery, a connection keeps that size.
 func baseConfig() *quic.Config {
 	return &quic.Config{
-		InitialPacketSize:          smallestPacket,
-		HandshakeIdleTimeout:       handshakeTime,
+		InitialPacketSize:          minPacketSize,
+		HandshakeIdleTimeout:       handshakeTimeout,
 		MaxStreamReceiveWindow:     streamWindow,
 		MaxConnectionReceiveWindow: connWindow,
-		MaxIncomingStreams:         streamsAtOnce,
-		MaxIncomingUniStreams:      streamsAtOnce,
+		MaxIncomingStreams:         maxStreams,
+		MaxIncomingUniStreams:      maxStreams,
 	}
 }
 
-// acceptConfig serves every accepted connection. The shorter idle time of the
-// two ends counts, and only the dialler keeps alive: it decides.
+// acceptConfig returns the settings for accepted connections. The dialler controls their lifetime:
+// only it sends keep-alives, and the shorter of the two idle timeouts applies.
 func acceptConfig() *quic.Config {
 	c := baseConfig()
 	c.MaxIdleTimeout, c.EnableDatagrams = dataIdle, true
-	c.DisablePathMTUDiscovery = true // no bulk goes this way
+	c.DisablePathMTUDiscovery = true // the acceptor sends no bulk data
 	return c
 }
 
-// meshConfig is for mesh connections; those that are not held may idle out.
+// meshConfig returns the settings for control connections. hold enables keep-alives.
 func meshConfig(hold bool) *quic.Config {
 	c := baseConfig()
 	c.MaxIdleTimeout, c.EnableDatagrams = meshIdle, true
-	c.DisablePathMTUDiscovery = true // control must not fall into a black hole
+	c.DisablePathMTUDiscovery = true // avoid MTU black holes
 	if hold {
 		c.KeepAlivePeriod = meshKeepAlive
 	}
 	return c
 }
 
-// dataConfig is for connections on which only we open streams. Without path MTU discovery
-// no path can swallow what they send, whatever becomes of it.
+// dataConfig returns the settings for data connections, on which only the dialler opens streams.
+// Path MTU discovery is off so that packets still fit if the path MTU shrinks.
 func dataConfig() *quic.Config {
 	c := baseConfig()
 	c.DisablePathMTUDiscovery = true
@@ -173,7 +170,7 @@ func dataConfig() *quic.Config {
 	return c
 }
 
-// pairConfig has no keep-alive: a forgotten pairing connection dies.
+// pairConfig disables keep-alives so that an abandoned pairing connection times out.
 func pairConfig() *quic.Config {
 	c := dataConfig()
 	c.KeepAlivePeriod = 0

@@ -16,83 +16,83 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// dials are under way, one to each peer at most, which all who want the connection share. The zero
-// value is ready.
+// dials lets concurrent callers share one pending dial per peer. The zero value is ready to use.
 type dials struct {
 	flights singleflight.Group
 
-	mu   sync.Mutex
-	news chan struct{} // closed when who waits for a dial should look again
+	mu      sync.Mutex
+	changed chan struct{} // closed to make waiting callers check again
 }
 
-// watch returns what tells of the next news.
+// watch returns a channel that the next call to notify closes.
 func (d *dials) watch() <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.news == nil {
-		d.news = make(chan struct{})
+	if d.changed == nil {
+		d.changed = make(chan struct{})
 	}
-	return d.news
+	return d.changed
 }
 
-// tell lets all look again: a peer has connected by itself, or addresses have changed.
-func (d *dials) tell() {
+// notify wakes all waiting callers after a peer has connected to us or its addresses have changed.
+func (d *dials) notify() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.news != nil {
-		close(d.news)
-		d.news = nil
+	if d.changed != nil {
+		close(d.changed)
+		d.changed = nil
 	}
 }
 
-// Redial has a dial to peer that is under way begin again, because Addresses
-// changed. Who waits for it waits for the new one.
+// Redial restarts a pending dial to peer. Call it when Config.Addresses has changed. Callers that
+// were waiting for the old dial wait for the new one.
 func (e *Endpoint) Redial(peer certs.ID) {
 	e.dials.flights.Forget(peer.String())
-	e.dials.tell()
+	e.dials.notify()
 }
 
-// link returns the mesh connection to peer, dialling if there is none; fresh
-// says that there was none. Who joined a dial under way that nobody answered
-// sees one more, which is shared as well. The error is *UnreachableError, *RemovedError,
-// *ProtocolError, certs.ErrNotMember or ErrClosed, or the end of ctx.
+// link returns the control connection to peer, dialling if necessary. fresh is true if no
+// connection existed. A caller that joins a pending dial retries once, again with a shared dial, if
+// the peer does not answer. The error is *UnreachableError, *RemovedError, *wire.ProtocolError,
+// certs.ErrNotMember, ErrClosed or the cause of ctx.
 func (e *Endpoint) link(ctx context.Context, peer certs.ID) (l *link, fresh bool, err error) {
 	if !e.c.Member(peer) {
 		return nil, false, certs.ErrNotMember
 	}
 	began, again := new(atomic.Bool), true
 	for ; ; fresh = true {
-		news := e.dials.watch()
+		changed := e.dials.watch()
 		if l := e.conns.best(peer); l != nil {
 			return l, fresh, nil
 		}
 		result := e.dials.flights.DoChan(peer.String(), func() (any, error) {
 			began.Store(true)
-			return e.fly(context.WithoutCancel(ctx), peer)
+			return e.dialShared(context.WithoutCancel(ctx), peer)
 		})
 		select {
 		case r := <-result:
 			if again && !began.Load() && unanswered(r.Err) {
-				again = false // it may have begun, and tried in vain, before the peer was there
+				again = false // the shared dial may have started before the peer came online
 				continue
 			}
 			l, _ := r.Val.(*link)
 			return l, true, r.Err
-		case <-news:
+		case <-changed:
 		case <-ctx.Done():
 			return nil, false, context.Cause(ctx)
 		}
 	}
 }
 
-// fly dials peer for whoever waits. It outlives the caller that began it.
-func (e *Endpoint) fly(ctx context.Context, peer certs.ID) (l *link, err error) {
+// dialShared dials peer on behalf of all waiting callers. It may outlive the caller that started it.
+func (e *Endpoint) dialShared(ctx context.Context, peer certs.ID) (l *link, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	landed := make(chan struct{})
+	finished := make(chan struct{})
 	if !e.tasks.start(func() {
-		defer close(landed)
-		if l, err = e.dialMesh(ctx, peer); err == nil && !e.tasks.start(func() { e.serve(context.WithoutCancel(ctx), l) }) {
+		defer close(finished)
+		l, err = e.dialMesh(ctx, peer)
+		if err == nil && !e.tasks.start(func() { e.serve(context.WithoutCancel(ctx), l) }) {
 			e.conns.remove(l)
 			l, err = nil, ErrClosed
 		}
@@ -100,25 +100,24 @@ func (e *Endpoint) fly(ctx context.Context, peer certs.ID) (l *link, err error) 
 		return nil, ErrClosed
 	}
 	select {
-	case <-landed:
+	case <-finished:
 	case <-e.stopped:
 		cancel(ErrClosed)
-		<-landed
+		<-finished
 	}
-	e.hearRefusal(err)
+	e.reportRefusal(err)
 	e.mismatches.record(peer, err)
 	return l, err
 }
 
-// hearRefusal tells who listens if err is a peer's word that we are no member.
-func (e *Endpoint) hearRefusal(err error) {
+// reportRefusal calls Config.Refused if err shows that a peer rejected us as a non-member.
+func (e *Endpoint) reportRefusal(err error) {
 	if gone, ok := errors.AsType[*RemovedError](err); ok && e.c.Refused != nil {
 		e.c.Refused(gone.Peer, gone.Why)
 	}
 }
 
-// dialMesh tries the addresses of peer and enters the connection that greets
-// first.
+// dialMesh tries the addresses of peer and registers the first connection to complete its greeting.
 func (e *Endpoint) dialMesh(ctx context.Context, peer certs.ID) (*link, error) {
 	l, err := e.dialEither(ctx, peer)
 	if err != nil {
@@ -138,8 +137,8 @@ func (e *Endpoint) dialUDP(ctx context.Context, peer certs.ID) (*link, error) {
 	}, func(l *link) { l.close(wire.CodeSuperseded, "another address was faster") })
 }
 
-// dialLink connects and greets: only the peer's answer proves that it takes
-// us for a member, as the client of TLS 1.3 finishes first.
+// dialLink connects and exchanges greetings. A TLS 1.3 client finishes its handshake before the
+// server does, so only the peer's greeting proves that it accepts us as a member.
 func (e *Endpoint) dialLink(ctx context.Context, over *quic.Transport, peer certs.ID, addr net.Addr) (*link, error) {
 	conn, err := over.Dial(ctx, addr, e.c.Identity.Client(peer, e.c.Member), meshConfig(e.holds(peer)))
 	if err != nil {
@@ -168,7 +167,7 @@ func (e *Endpoint) greeting() wire.Hello {
 	}
 }
 
-// greet makes l a mesh connection. Equal digests need no exchange of records.
+// greet marks l as a control connection. If the digests match, no records need to be exchanged.
 func (l *link) greet(mine, theirs wire.Hello) {
 	if mine.Digest == theirs.Digest {
 		l.settled.open()
@@ -176,13 +175,13 @@ func (l *link) greet(mine, theirs wire.Hello) {
 	l.greeted.Store(&theirs)
 }
 
-// dialData makes one more connection to where l goes, for data: through a
-// NAT that is the one address known to work. There is none beside a tunnel.
+// dialData opens a QUIC data connection to the remote address of l, the only address known to work
+// through a NAT. It returns errNoUDP if l is tunnelled.
 func (e *Endpoint) dialData(ctx context.Context, l *link) (*link, error) {
 	if l.tunnelled() {
 		return nil, errNoUDP
 	}
-	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	conn, err := e.transport.Dial(ctx, l.conn.RemoteAddr(), e.c.Identity.Client(l.peer, e.c.Member), dataConfig())
 	if err != nil {
@@ -196,7 +195,7 @@ func (e *Endpoint) dialData(ctx context.Context, l *link) (*link, error) {
 	return data, nil
 }
 
-// lanePolicy is what the engine says about data connections to peer.
+// lanePolicy returns the transport that data connections to peer may use.
 func (e *Endpoint) lanePolicy(peer certs.ID) transfer.Kind {
 	if e.c.LanePolicy == nil {
 		return transfer.Any
@@ -204,8 +203,8 @@ func (e *Endpoint) lanePolicy(peer certs.ID) transfer.Kind {
 	return e.c.LanePolicy(peer)
 }
 
-// LanesTo says what the next run to peer begins on, and why, for people; why is empty where
-// there is no special reason.
+// LanesTo returns the transport on which the next run to peer will start, and a human-readable
+// reason. The reason is empty for the default choice.
 func (e *Endpoint) LanesTo(peer certs.ID) (kind transfer.Kind, why string) {
 	l := e.conns.best(peer)
 	return e.lanePolicy(peer).BeginsOn(l != nil && l.tunnelled())

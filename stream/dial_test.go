@@ -11,8 +11,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestUnreachablePeerNamesEveryAddressTried(t *testing.T) {
-	onNet(t, 3, latency, func(t *testing.T, f *fabric) {
+func TestDial_ErrorListsAllAddresses(t *testing.T) {
+	onNet(t, 3, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
 		a.peers = func(certs.ID) []string { return []string{"10.9.9.9:7945", c.addr, "nonsense"} }
@@ -23,23 +23,25 @@ func TestUnreachablePeerNamesEveryAddressTried(t *testing.T) {
 			t.Fatalf("got %v", err)
 		}
 		text := err.Error()
-		for _, want := range []string{"10.9.9.9:7945 (timeout 5s)", c.addr + " (it is " + c.id.Short() + ")", "nonsense (", "missing port"} {
+		wrongPeer := c.addr + " (answered by appliance " + c.id.Short() + ")"
+		for _, want := range []string{"10.9.9.9:7945 (timeout 5s)", wrongPeer, "nonsense (", "missing port"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%q lacks %q", text, want)
 			}
 		}
-		if took := time.Since(start); took > handshakeTime+time.Second {
+		if took := time.Since(start); took > handshakeTimeout+time.Second {
 			t.Errorf("took %v", took)
 		}
 		a.peers = func(certs.ID) []string { return nil }
-		if _, err := a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo}); err == nil || !strings.Contains(err.Error(), "no known address") {
+		_, err = a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo})
+		if err == nil || !strings.Contains(err.Error(), "no known address") {
 			t.Errorf("got %v", err)
 		}
 	})
 }
 
-func TestDialPrefersAnAddressThatAnswers(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestDial_SkipsUnresponsiveAddress(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		a.peers = func(certs.ID) []string { return []string{"10.9.9.9:7945", b.addr, b.addr} }
@@ -57,11 +59,11 @@ func TestDialPrefersAnAddressThatAnswers(t *testing.T) {
 	})
 }
 
-func TestOneWhoDialsInVainTakesTheConnectionOfThePeer(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestDial_UsesIncomingConnection(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		a.peers = func(certs.ID) []string { return []string{"10.9.9.9:7945"} } // where b was
+		a.peers = func(certs.ID) []string { return []string{"10.9.9.9:7945"} } // stale address
 		start := time.Now()
 		asked := make(chan error, 1)
 		go func() { asked <- query(t, a, b) }()
@@ -72,15 +74,15 @@ func TestOneWhoDialsInVainTakesTheConnectionOfThePeer(t *testing.T) {
 		if err := <-asked; err != nil || time.Since(start) > 2*time.Second {
 			t.Errorf("%v after %v", err, time.Since(start))
 		}
-		time.Sleep(2 * handshakeTime)
+		time.Sleep(2 * handshakeTimeout)
 		if err := query(t, a, b); err != nil {
 			t.Errorf("once the dial has failed: %v", err)
 		}
 	})
 }
 
-func TestOneWhoJoinedAFailedDialSeesOneMore(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestDial_RetriesAfterSharedFailure(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		var there atomic.Bool
@@ -90,18 +92,18 @@ func TestOneWhoJoinedAFailedDialSeesOneMore(t *testing.T) {
 			if there.Load() {
 				return []string{b.addr}
 			}
-			return []string{"10.9.9.9:7945"} // nobody answers
+			return []string{"10.9.9.9:7945"} // unreachable
 		}
 		first := make(chan error, 1)
 		go func() { first <- query(t, a, b) }()
-		time.Sleep(handshakeTime - time.Second)
+		time.Sleep(handshakeTimeout - time.Second)
 		joined := make(chan error, 100)
 		for range cap(joined) {
 			go func() { joined <- query(t, a, b) }()
 		}
 		there.Store(true)
 		if _, ok := errors.AsType[*UnreachableError](<-first); !ok {
-			t.Error("who began the dial did not hear how it ended")
+			t.Error("the first caller did not get an UnreachableError")
 		}
 		for range cap(joined) {
 			if err := <-joined; err != nil {
@@ -114,8 +116,8 @@ func TestOneWhoJoinedAFailedDialSeesOneMore(t *testing.T) {
 	})
 }
 
-func TestOneWhoJoinedDialsOnlyOnceMore(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestDial_RetriesOnlyOnce(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		a.peers = func(certs.ID) []string { return []string{"10.9.9.9:7945"} }
@@ -123,7 +125,7 @@ func TestOneWhoJoinedDialsOnlyOnceMore(t *testing.T) {
 		took := make(chan time.Duration, 3)
 		ask := func() {
 			if err := query(t, a, b); err == nil {
-				t.Error("somebody answered")
+				t.Error("query to an unreachable peer succeeded")
 			}
 			took <- time.Since(start)
 		}
@@ -132,7 +134,7 @@ func TestOneWhoJoinedDialsOnlyOnceMore(t *testing.T) {
 			time.Sleep(time.Second)
 			go ask()
 		}
-		for _, want := range []time.Duration{handshakeTime, 2 * handshakeTime, 2 * handshakeTime} {
+		for _, want := range []time.Duration{handshakeTimeout, 2 * handshakeTimeout, 2 * handshakeTimeout} {
 			if got := <-took; got.Round(time.Second) != want {
 				t.Errorf("ended after %v, want %v", got, want)
 			}
@@ -140,8 +142,8 @@ func TestOneWhoJoinedDialsOnlyOnceMore(t *testing.T) {
 	})
 }
 
-func TestRedialTriesTheAddressesThatAreKnownNow(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRedial_UsesNewAddresses(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		var known atomic.Value

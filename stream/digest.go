@@ -10,8 +10,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// serveDigests lets the engine tell a target what a snapshot holds.
-func (e *Endpoint) serveDigests(ctx context.Context, l *link, w *talk) error {
+// serveDigests answers a target's request for the digests of a snapshot.
+func (e *Endpoint) serveDigests(ctx context.Context, l *link, w *frameStream) error {
 	q, err := wire.Expect[wire.DigestQuery](w.stream)
 	if err != nil {
 		return err
@@ -23,20 +23,20 @@ func (e *Endpoint) serveDigests(ctx context.Context, l *link, w *talk) error {
 	return nil
 }
 
-// Digests asks peer what a snapshot holds, and hands each answer to hear until all is
-// told. Where a connection was lost at once, the same may be told twice. The errors are those
-// of Query, and hear's.
-func (e *Endpoint) Digests(ctx context.Context, peer certs.ID, q wire.DigestQuery, hear func(wire.Digests) error) error {
+// Digests requests the digests of a snapshot's contents from peer and calls handle for each batch.
+// A batch may be delivered twice if the request is retried on a new connection. Digests returns the
+// errors of Query and any error from handle.
+func (e *Endpoint) Digests(ctx context.Context, peer certs.ID, q wire.DigestQuery, handle func(wire.Digests) error) error {
 	err := e.onSettled(ctx, peer, func(l *link) error {
 		defer l.hold()()
-		w, err := openTalk(ctx, l, wire.KindDigest)
+		w, err := openFrameStream(ctx, l, wire.KindDigest)
 		if err != nil {
 			return err
 		}
 		defer w.bind(ctx)()
-		defer w.abandon(wire.CodeCancelled) // no more than what was said is wanted
+		defer w.abandon(wire.CodeCancelled) // stop the peer from sending more
 		if err := w.send(q); err != nil {
-			return fault(ctx, l.peer, err)
+			return requestError(ctx, l.peer, err)
 		}
 		for {
 			f, err := w.receive()
@@ -48,9 +48,9 @@ func (e *Endpoint) Digests(ctx context.Context, peer certs.ID, q wire.DigestQuer
 				d, err = wire.Parse[wire.Digests](f)
 			}
 			if err != nil {
-				return fault(ctx, l.peer, err)
+				return requestError(ctx, l.peer, err)
 			}
-			if err := hear(d); err != nil {
+			if err := handle(d); err != nil {
 				return err
 			}
 		}

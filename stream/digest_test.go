@@ -11,11 +11,11 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestDigestsAreToldUntilTheEndOrARefusalOrNobodyListens(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestDigests_StopsOnEndRefusalOrCancel(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		told := func(names ...string) (all []wire.Digests) {
+		batches := func(names ...string) (all []wire.Digests) {
 			for _, name := range names {
 				all = append(all, wire.Digests{All: []wire.Digest{{Name: []byte(name), Sums: []uint64{1}}}})
 			}
@@ -23,7 +23,7 @@ func TestDigestsAreToldUntilTheEndOrARefusalOrNobodyListens(t *testing.T) {
 		}
 		var ended error
 		b.digest = func(ctx context.Context, q wire.DigestQuery, send func(wire.Digests) error) error {
-			for _, d := range told("a", "b", "c") {
+			for _, d := range batches("a", "b", "c") {
 				if err := send(d); err != nil {
 					return err
 				}
@@ -40,27 +40,29 @@ func TestDigestsAreToldUntilTheEndOrARefusalOrNobodyListens(t *testing.T) {
 			}
 			return nil
 		}
-		var heard []string
-		hear := func(d wire.Digests) error {
+		var received []string
+		handle := func(d wire.Digests) error {
 			for _, one := range d.All {
-				heard = append(heard, string(one.Name))
+				received = append(received, string(one.Name))
 			}
 			return nil
 		}
-		if err := a.Digests(t.Context(), b.id, wire.DigestQuery{Share: "photos"}, hear); err != nil || !slices.Equal(heard, []string{"a", "b", "c"}) {
-			t.Errorf("heard %q, %v", heard, err)
+		err := a.Digests(t.Context(), b.id, wire.DigestQuery{Share: "photos"}, handle)
+		if err != nil || !slices.Equal(received, []string{"a", "b", "c"}) {
+			t.Errorf("received %q, %v", received, err)
 		}
-		if err := a.Digests(t.Context(), b.id, wire.DigestQuery{Share: "refused"}, hear); !isRefusal(err) {
+		if err := a.Digests(t.Context(), b.id, wire.DigestQuery{Share: "refused"}, handle); !isRefusal(err) {
 			t.Errorf("error is %v, want the refusal", err)
 		}
 		enough := errors.New("enough")
-		if err := a.Digests(t.Context(), b.id, wire.DigestQuery{Share: "endless"}, func(wire.Digests) error { return enough }); !errors.Is(err, enough) {
+		err = a.Digests(t.Context(), b.id, wire.DigestQuery{Share: "endless"}, func(wire.Digests) error { return enough })
+		if !errors.Is(err, enough) {
 			t.Errorf("error is %v", err)
 		}
 		time.Sleep(3 * time.Second)
 		synctest.Wait()
 		if ended == nil {
-			t.Error("it is still told, to nobody")
+			t.Error("the peer is still sending digests after cancellation")
 		}
 	})
 }

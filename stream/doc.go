@@ -1,36 +1,37 @@
-// Package stream carries every byte that leaves the appliance. It proves who the peer is, moves
-// bytes, bounds memory, and hands facts to a Handler. It decides nothing about tasks, grants or
-// storage.
+// Package stream implements the network transport between appliances. It authenticates peers, moves
+// data in bounded memory and passes requests to a [Handler]. It makes no decisions about tasks,
+// grants or storage.
 //
-// Two members have one control connection (QUIC). It carries greetings, membership records, questions, the
-// packets of the gossip, and one stream for each run. Either may have dialled it; in a run the
-// source leads. Beside it the source dials data connections, several for each run, so that control
-// never waits behind data: over QUIC, or over TLS on TCP where that is faster. Where UDP gets no
-// answer, a tunnel carries the control connection inside TCP.
+// Two members share one QUIC control connection, which either may have dialled. It carries
+// greetings, membership records, queries, gossip packets and one control stream per run. The source
+// drives a run and dials several data connections for it, so that control messages never queue
+// behind data. The API and the command line call these connections lanes. They use QUIC, or TLS
+// over TCP where that is faster. If UDP is blocked, a tunnel carries the control connection over
+// TCP.
 //
-// # Who is there
+// # Connections
 //
-//	endpoint, config   what a daemon starts, and its limits
-//	dial, race         finding a peer at one of its addresses
-//	link, registry     connections, and which of several counts
-//	serve              what a peer may open on one
-//	guard, pair        strangers
-//	sync, records      membership, compared before anything else
-//	packet, gossip     for the gossip
-//	cable, tunnel      the same over TCP
+//	endpoint, config    lifecycle, settings and limits
+//	dial, race          reaching a peer at one of its addresses
+//	link, registry      open connections and the choice between duplicates
+//	serve               dispatch of incoming streams
+//	guard, pair         rate limits and pairing for non-members
+//	sync, records       exchange of membership records, before any request
+//	packet, gossip      transport for the gossip protocol
+//	tcpconn, tunnel     TCP connections and QUIC over TCP
 //
-// # One run
+// # Runs
 //
-//	outbound           the source's end: Offer, Begin, Write or Follow, End
-//	feed               the stream, cut into chunks for one or several targets
-//	sender, lanes      what a target has yet to get, and the connections that take it there
-//	lanerule           how many, and which
-//	inbound, window    the target's end, and its chunks in order
+//	outbound, inbound       the source's and the target's side of a session
+//	session                 state common to both sides
+//	lane_dial, lane_serve   data connections
+//	watchdog                stall detection
 //
-// A chunk goes this way:
+// Package transfer splits the data into chunks and reassembles them. A chunk takes this path:
 //
-//	Feed.Write → submit ─→ sender.take → Feed.packed → paced ─connection→ Inbound.takeChunks → window.bring ─→ Inbound.Read
+//	Outbound.Write → transfer.Feed → data connection → transfer.Target → Inbound.Read
 //
-// and is acknowledged once, when the target has read it: Inbound.report → Outbound.acknowledged →
-// sender.ack → Feed.trim.
+// The target acknowledges it after reading it:
+//
+//	Inbound.report → Outbound.acknowledged → transfer.Source.Acknowledge
 package stream

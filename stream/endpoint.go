@@ -21,17 +21,17 @@ import (
 type Endpoint struct {
 	c         Config
 	self      certs.ID
-	protocol  wire.Range // that it speaks
+	protocol  wire.Range // supported protocol versions
 	transport *quic.Transport
 	listener  *quic.Listener
 	conns     *links
 	dials     dials
-	cables    registry[*cable]
-	sessions  sync.Map // by sessionKey: *Inbound
-	sinks     *places
+	tcpConns  registry[*tcpConn]
+	sessions  sync.Map // sessionKey to *Inbound
+	sinks     *peerSlots
 	outbox    outbox
-	syncs     *places
-	blocks    sync.Pool // of the chunks of all sessions that come in
+	syncs     *peerSlots
+	blocks    sync.Pool // chunk buffers, shared by all inbound sessions
 	joiners   joiners
 	tasks     tasks
 	stopOnce  sync.Once
@@ -40,22 +40,23 @@ type Endpoint struct {
 	mismatches mismatches
 }
 
-// Listen binds an Endpoint to its socket. It serves once Run is called, which
-// must happen: Run releases what Listen takes. quic-go raises the socket's
-// buffers to 7 MiB, by force where the process may, and else warns.
+// Listen creates an Endpoint on c.Conn. The caller must call Run, which serves connections and
+// releases the Endpoint's resources. quic-go raises the socket buffers to 7 MiB, overriding the
+// system limit if the process is privileged, and prints a warning if it cannot.
 func Listen(c Config) (*Endpoint, error) {
 	if err := c.check(); err != nil {
 		return nil, fmt.Errorf("listen: %w", err)
 	}
 	e := &Endpoint{
 		c: c, self: c.Identity.ID(), protocol: wire.Protocol(), conns: &links{self: c.Identity.ID()},
-		sinks:   newPlaces(maxSinks),
-		syncs:   newPlaces(maxSyncs),
+		sinks:   newPeerSlots(maxSinks),
+		syncs:   newPeerSlots(maxSyncs),
 		stopped: make(chan struct{}),
 	}
 	e.transport = newTransport(c, e.conns)
 	var err error
-	e.listener, err = e.transport.Listen(c.Identity.Server(certs.Policy{Member: e.admissible, Pairing: c.Pairing}), acceptConfig())
+	tlsConfig := c.Identity.Server(certs.Policy{Member: e.admissible, Pairing: c.Pairing})
+	e.listener, err = e.transport.Listen(tlsConfig, acceptConfig())
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", c.Conn.LocalAddr(), err)
 	}
@@ -68,7 +69,7 @@ func newTransport(c Config, conns *links) *quic.Transport {
 	return &quic.Transport{
 		Conn: c.Conn, StatelessResetKey: &reset, TokenGeneratorKey: &token,
 		VerifySourceAddress: func(a net.Addr) bool {
-			return g.validates(conns.knows(hostOf(a)), time.Now())
+			return g.needsValidation(conns.knows(hostOf(a)), time.Now())
 		},
 		ConnContext: func(ctx context.Context, i *quic.ClientInfo) (context.Context, error) {
 			from := hostOf(i.RemoteAddr)
@@ -108,9 +109,9 @@ func (e *Endpoint) stop() {
 			_ = e.c.TCP.Close()
 		}
 		e.conns.closeAll(wire.CodeGoodbye, "goodbye")
-		e.cables.closeAll(wire.CodeGoodbye, "goodbye")
+		e.tcpConns.closeAll(wire.CodeGoodbye, "goodbye")
 		if err := e.transport.Close(); err != nil {
-			e.c.Log.Warn("transport did not close", "err", err)
+			e.c.Log.Warn("failed to close transport", "err", err)
 		}
 	})
 }
@@ -121,14 +122,14 @@ func (e *Endpoint) accept(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// Not ctx: handlers see the connection close first, with its cause.
-		e.tasks.start(func() { e.welcome(context.WithoutCancel(ctx), conn) })
+		// Detach from ctx so that handlers are cancelled with the connection's close reason.
+		e.tasks.start(func() { e.handleConn(context.WithoutCancel(ctx), conn) })
 	}
 }
 
-// welcome finds out who dialled and what for. Nothing of the peer has been
-// parsed before this but the handshake.
-func (e *Endpoint) welcome(ctx context.Context, conn *quic.Conn) {
+// handleConn identifies the peer of an accepted connection and serves it as a member or a joiner.
+// At this point only the handshake has been parsed.
+func (e *Endpoint) handleConn(ctx context.Context, conn *quic.Conn) {
 	state := conn.ConnectionState().TLS
 	peer, err := certs.PeerID(state)
 	if err != nil {
@@ -147,8 +148,8 @@ func (e *Endpoint) welcome(ctx context.Context, conn *quic.Conn) {
 	e.serve(ctx, l)
 }
 
-// admissible says whose handshake succeeds: a member's, and a removed one's, so
-// that it can be told.
+// admissible reports whether id may complete a handshake. Members may, and so may removed members,
+// so that they can learn of their removal.
 func (e *Endpoint) admissible(id certs.ID) bool {
 	if e.c.Member(id) {
 		return true
@@ -164,8 +165,8 @@ func (e *Endpoint) removed(id certs.ID) (why string, removed bool) {
 	return e.c.Removed(id)
 }
 
-// admit enters l into the registry and then asks for membership again, so that
-// a Disconnect in between cannot miss it. On error l is closed.
+// admit registers l and then rechecks membership, so that a concurrent Disconnect cannot miss l. It
+// closes l on error.
 func (e *Endpoint) admit(l *link) error {
 	if err := e.stillMember(l); err != nil {
 		return err
@@ -185,7 +186,7 @@ func (e *Endpoint) admit(l *link) error {
 	return nil
 }
 
-// stillMember closes l, saying why, if its peer is no member.
+// stillMember returns nil if the peer of l is a member. Otherwise it closes l with the removal reason.
 func (e *Endpoint) stillMember(l *link) error {
 	if e.c.Member(l.peer) {
 		return nil
@@ -195,25 +196,24 @@ func (e *Endpoint) stillMember(l *link) error {
 	return certs.ErrNotMember
 }
 
-// Disconnect closes all connections of peer at once with an application error
-// code of this package and a reason the peer sees, cut to 500 bytes. Every run
-// with it fails. With CodeRemoved the peer's callers get *RemovedError.
+// Disconnect immediately closes all connections to peer, which fails every run with it. The peer
+// receives code, one of the codes in package wire, and why, truncated to 500 bytes. With
+// wire.CodeRemoved, calls on the peer's side fail with *RemovedError.
 func (e *Endpoint) Disconnect(peer certs.ID, code uint64, why string) {
 	for _, l := range e.conns.of(peer) {
 		l.close(code, why)
 	}
-	for _, c := range e.cables.of(peer) {
+	for _, c := range e.tcpConns.of(peer) {
 		c.close(code, why)
 	}
 }
 
-// Links lists the live mesh connections, the one in use per peer, by peer.
+// Links returns the control connection in use for each connected peer, sorted by peer.
 func (e *Endpoint) Links() []Link {
 	return e.list(func(l *link) bool { return e.conns.best(l.peer) == l })
 }
 
-// AllLinks lists every live mesh connection, those that another has superseded
-// included, by peer.
+// AllLinks returns all open control connections, including superseded ones, sorted by peer.
 func (e *Endpoint) AllLinks() []Link {
 	return e.list(func(l *link) bool { return l.greeted.Load() != nil && l.live() })
 }

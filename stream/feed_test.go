@@ -13,23 +13,22 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// fan is a feed with one session to each node but the first.
-type fan struct {
+// fanOut is a feed with a session from the first node to every other node.
+type fanOut struct {
 	*transfer.Feed
 	outs    []*Outbound
-	got     []*bytes.Buffer // at the targets
-	results []<-chan error  // of them
+	got     []*bytes.Buffer // data received by each target
+	results []<-chan error  // result of each target
 	cancels []context.CancelFunc
 }
 
-// newFan begins a session from the first node of f to each other one, all of one
-// feed. change may give a target another receiver.
-func newFan(t *testing.T, f *fabric, change func()) *fan {
+// newFanOut starts the sessions of a fanOut. It first calls change, which may replace a target's receiver.
+func newFanOut(t *testing.T, f *testNet, change func()) *fanOut {
 	t.Helper()
-	n := &fan{Feed: transfer.NewFeed(slog.New(slog.DiscardHandler))}
+	n := &fanOut{Feed: transfer.NewFeed(slog.New(slog.DiscardHandler))}
 	for _, b := range f.nodes[1:] {
 		got := new(bytes.Buffer)
-		n.got, n.results = append(n.got, got), append(n.results, b.keep(got))
+		n.got, n.results = append(n.got, got), append(n.results, b.receiveInto(got))
 	}
 	change()
 	for _, b := range f.nodes[1:] {
@@ -46,8 +45,8 @@ func newFan(t *testing.T, f *fabric, change func()) *fan {
 	return n
 }
 
-// close closes all sessions, as every caller does in the end.
-func (n *fan) close() {
+// close closes all sessions and aborts the feed.
+func (n *fanOut) close() {
 	for i, out := range n.outs {
 		out.Close()
 		n.cancels[i]()
@@ -56,7 +55,7 @@ func (n *fan) close() {
 }
 
 // write writes all of data and ends the feed. Before each MiB it calls step.
-func (n *fan) write(t *testing.T, data []byte, step func(mib int)) {
+func (n *fanOut) write(t *testing.T, data []byte, step func(mib int)) {
 	t.Helper()
 	for i := 0; i < len(data); i += mib {
 		step(i / mib)
@@ -69,8 +68,8 @@ func (n *fan) write(t *testing.T, data []byte, step func(mib int)) {
 	}
 }
 
-// committed checks that target i has got want.
-func (n *fan) committed(t *testing.T, i int, want []byte) {
+// committed checks that target i committed want.
+func (n *fanOut) committed(t *testing.T, i int, want []byte) {
 	t.Helper()
 	if c, err := n.outs[i].End(t.Context()); err != nil || c.Bytes != int64(len(want)) {
 		t.Errorf("target %d: committed %+v, %v", i, c, err)
@@ -83,12 +82,12 @@ func (n *fan) committed(t *testing.T, i int, want []byte) {
 func nothing()   {}
 func noStep(int) {}
 
-func TestFeedTakesTheSameStreamToAllItsSessions(t *testing.T) {
+func TestFeed_DeliversToAllSessions(t *testing.T) {
 	for name, data := range map[string][]byte{"empty": nil, "some": append(randomBytes(2<<20), make([]byte, 1<<20+1)...)} {
 		t.Run(name, func(t *testing.T) {
-			onNet(t, 4, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 4, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
-				n := newFan(t, f, nothing)
+				n := newFanOut(t, f, nothing)
 				defer n.close()
 				n.write(t, data, noStep)
 				for i := range n.outs {
@@ -99,21 +98,23 @@ func TestFeedTakesTheSameStreamToAllItsSessions(t *testing.T) {
 	}
 }
 
-func TestSessionThatEndsDoesItsFeedNoHarm(t *testing.T) {
+func TestFeed_SurvivesFailedSession(t *testing.T) {
 	data := randomBytes(4 << 20)
-	ends := map[string]func(f *fabric, n *fan){
-		"target dies":       func(f *fabric, _ *fan) { f.nodes[2].stop() },
-		"source cancels":    func(_ *fabric, n *fan) { n.cancels[1]() },
-		"source closes":     func(_ *fabric, n *fan) { n.outs[1].Close() },
-		"source aborts":     func(_ *fabric, n *fan) { n.outs[1].Abort(wire.IO, "enough") },
-		"target refuses":    func(*fabric, *fan) {},
-		"connection is cut": func(f *fabric, _ *fan) { f.nodes[2].Disconnect(f.nodes[0].id, wire.CodeRemoved, "removed") },
+	ends := map[string]func(f *testNet, n *fanOut){
+		"target dies":    func(f *testNet, _ *fanOut) { f.nodes[2].stop() },
+		"source cancels": func(_ *testNet, n *fanOut) { n.cancels[1]() },
+		"source closes":  func(_ *testNet, n *fanOut) { n.outs[1].Close() },
+		"source aborts":  func(_ *testNet, n *fanOut) { n.outs[1].Abort(wire.IO, "enough") },
+		"target refuses": func(*testNet, *fanOut) {},
+		"connection is cut": func(f *testNet, _ *fanOut) {
+			f.nodes[2].Disconnect(f.nodes[0].id, wire.CodeRemoved, "removed")
+		},
 	}
 	for name, end := range ends {
 		t.Run(name, func(t *testing.T) {
-			onNet(t, 4, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 4, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
-				n := newFan(t, f, func() {
+				n := newFanOut(t, f, func() {
 					if name == "target refuses" {
 						f.nodes[2].receive = refuseAfter(1 << 20)
 					}
@@ -134,7 +135,7 @@ func TestSessionThatEndsDoesItsFeedNoHarm(t *testing.T) {
 	}
 }
 
-// refuseAfter returns a receiver that refuses after so many bytes.
+// refuseAfter returns a receiver that refuses the run after reading the given number of bytes.
 func refuseAfter(bytes int64) func(context.Context, *Inbound) {
 	return func(ctx context.Context, in *Inbound) {
 		_ = in.Have(ctx, wire.Have{})
@@ -144,10 +145,10 @@ func refuseAfter(bytes int64) func(context.Context, *Inbound) {
 	}
 }
 
-func TestFeedEndsWithItsLastSession(t *testing.T) {
-	onNet(t, 3, latency, func(t *testing.T, f *fabric) {
+func TestFeed_FailsWithoutSessions(t *testing.T) {
+	onNet(t, 3, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
-		n := newFan(t, f, nothing)
+		n := newFanOut(t, f, nothing)
 		defer n.close()
 		n.outs[0].Close()
 		n.cancels[1]()
@@ -161,10 +162,10 @@ func TestFeedEndsWithItsLastSession(t *testing.T) {
 	})
 }
 
-func TestAbortOfAFeedEndsItsSessions(t *testing.T) {
-	onNet(t, 3, latency, func(t *testing.T, f *fabric) {
+func TestFeed_AbortEndsSessions(t *testing.T) {
+	onNet(t, 3, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
-		n := newFan(t, f, nothing)
+		n := newFanOut(t, f, nothing)
 		defer n.close()
 		if _, err := n.Write(make([]byte, 3<<20+1)); err != nil {
 			t.Fatal(err)
@@ -185,11 +186,11 @@ func TestAbortOfAFeedEndsItsSessions(t *testing.T) {
 	})
 }
 
-func TestEndedFeedTakesNoMoreAndCannotBeAborted(t *testing.T) {
-	onNet(t, 3, latency, func(t *testing.T, f *fabric) {
+func TestFeed_EndIsFinal(t *testing.T) {
+	onNet(t, 3, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		data := randomBytes(3 << 20)
-		n := newFan(t, f, nothing)
+		n := newFanOut(t, f, nothing)
 		defer n.close()
 		n.write(t, data, noStep)
 		n.Abort(errors.New("too late"))

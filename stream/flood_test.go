@@ -18,8 +18,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// initial is the first packet of a handshake that nobody means to go on with
-// (RFC 9000 section 17.2.2): a header, and noise for the rest.
+// initial returns a QUIC Initial packet (RFC 9000 section 17.2.2) with a valid header and a random payload.
 func initial() []byte {
 	b := make([]byte, 1200)
 	_, _ = rand.Read(b) // never fails
@@ -32,7 +31,7 @@ func initial() []byte {
 }
 
 // flood sends n forged Initials in each millisecond until done.
-func (f *fabric) flood(done <-chan struct{}, to *node, n int) {
+func (f *testNet) flood(done <-chan struct{}, to *node, n int) {
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	target, template := to.c.Conn.LocalAddr(), initial()
@@ -45,15 +44,15 @@ func (f *fabric) flood(done <-chan struct{}, to *node, n int) {
 		for range n {
 			from, data := make(net.IP, 4), bytes.Clone(template)
 			_, _ = rand.Read(from)       // never fails
-			_, _ = rand.Read(data[6:14]) // another connection
-			from[0] |= 0x80              // not one of ours
+			_, _ = rand.Read(data[6:14]) // new connection ID
+			from[0] |= 0x80              // avoid the addresses of the nodes
 			_ = f.SendPacket(simnet.Packet{To: target, From: &net.UDPAddr{IP: from, Port: 1024}, Data: data})
 		}
 	}
 }
 
-// pester dials to from one proven address, again and again, 32 at a time.
-func (f *fabric) pester(ctx context.Context, to *node, stranger *tls.Config) {
+// dialRepeatedly runs 32 concurrent dial loops from one valid address until ctx ends.
+func (f *testNet) dialRepeatedly(ctx context.Context, to *node, stranger *tls.Config) {
 	transport := &quic.Transport{Conn: f.spare}
 	defer func() { _ = transport.Close() }()
 	var all sync.WaitGroup
@@ -70,10 +69,10 @@ func (f *fabric) pester(ctx context.Context, to *node, stranger *tls.Config) {
 	all.Wait()
 }
 
-func TestMembersConnectUnderAFloodOfHandshakes(t *testing.T) {
-	unraced(t)
+func TestGuard_MembersConnectDuringFlood(t *testing.T) {
+	skipUnderRace(t)
 	stranger := identity(t)
-	onNet(t, 3, latency, func(t *testing.T, f *fabric) {
+	onNet(t, 3, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, near, far := f.nodes[0], f.nodes[1], f.nodes[2]
 		if err := query(t, near, a); err != nil {
@@ -83,12 +82,12 @@ func TestMembersConnectUnderAFloodOfHandshakes(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var attack sync.WaitGroup
 		attack.Go(func() { f.flood(ctx.Done(), a, 10) })
-		attack.Go(func() { f.pester(ctx, a, stranger.Client(a.id, f.member)) })
+		attack.Go(func() { f.dialRepeatedly(ctx, a, stranger.Client(a.id, f.member)) })
 		time.Sleep(time.Second)
 
 		start := time.Now()
-		insist(t, "a member that was not connected", func() error { return query(t, far, a) })
-		insist(t, "one more connection of a member", func() error {
+		mustSucceedWithRetries(t, "a member that was not connected", func() error { return query(t, far, a) })
+		mustSucceedWithRetries(t, "one more connection of a member", func() error {
 			data, err := near.dialData(t.Context(), near.conns.best(a.id))
 			if err == nil {
 				data.close(wire.CodeNone, "")
@@ -105,9 +104,9 @@ func TestMembersConnectUnderAFloodOfHandshakes(t *testing.T) {
 	})
 }
 
-// insist tries a few times, as a daemon does for ever: the flood loses some of
-// the packets of everybody.
-func insist(t *testing.T, what string, try func() error) {
+// mustSucceedWithRetries calls try up to four times. The flood also causes legitimate packets to be
+// dropped, and a daemon would keep retrying.
+func mustSucceedWithRetries(t *testing.T, what string, try func() error) {
 	t.Helper()
 	var err error
 	for range 4 {
@@ -118,15 +117,15 @@ func insist(t *testing.T, what string, try func() error) {
 	t.Errorf("%s: %v", what, err)
 }
 
-func TestOneNetworkCannotLockTheOthersOut(t *testing.T) {
-	unraced(t)
+func TestGuard_OneNetworkCannotBlockOthers(t *testing.T) {
+	skipUnderRace(t)
 	stranger := identity(t)
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		ctx, cancel := context.WithCancel(t.Context())
 		var attack sync.WaitGroup
-		attack.Go(func() { f.pester(ctx, a, stranger.Client(a.id, f.member)) })
+		attack.Go(func() { f.dialRepeatedly(ctx, a, stranger.Client(a.id, f.member)) })
 		for range 2 {
 			time.Sleep(time.Second)
 			if err := query(t, b, a); err != nil {

@@ -13,12 +13,11 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// gossipConn is a stream of kind gossip as a net.Conn: after the two bytes
-// every stream begins with, all of it is the caller's.
+// gossipConn adapts a gossip stream to net.Conn. Everything after the two-byte stream header is payload.
 type gossipConn struct {
 	*quic.Stream
 	link *link
-	free func() // the link, once
+	free func() // releases the link; idempotent
 }
 
 func newGossipConn(l *link, s *quic.Stream) *gossipConn {
@@ -31,8 +30,8 @@ func (c *gossipConn) LocalAddr() net.Addr { return c.link.conn.LocalAddr() }
 // RemoteAddr returns the peer's address on the connection.
 func (c *gossipConn) RemoteAddr() net.Addr { return c.link.conn.RemoteAddr() }
 
-// Close ends both directions. What was written will be delivered. Without the
-// end of reading the peer's stream would count as open for ever.
+// Close closes both directions. Data already written is still delivered. The read side must be
+// cancelled too, or the stream would count as open forever.
 func (c *gossipConn) Close() error {
 	c.CancelRead(quic.StreamErrorCode(wire.CodeNone))
 	err := c.Stream.Close()
@@ -40,20 +39,20 @@ func (c *gossipConn) Close() error {
 	return err
 }
 
-// OpenGossip opens a stream to the gossip of a member, dialling if there is no
-// connection. The peer's Handler gets the other end. The caller closes it; ctx
-// governs this call only. The errors are those of Query, but *Refusal.
+// OpenGossip opens a gossip stream to a member, dialling if necessary. The peer's Handler.Gossip
+// receives the other end. The caller must close the stream; ctx applies only to opening it. The
+// errors are those of Query, except *wire.Refusal.
 func (e *Endpoint) OpenGossip(ctx context.Context, to certs.ID) (net.Conn, error) {
 	var conn *gossipConn
 	err := e.onLink(ctx, to, func(l *link) error {
 		s, err := l.conn.OpenStreamSync(ctx)
 		if err != nil {
-			return fault(ctx, to, err)
+			return requestError(ctx, to, err)
 		}
 		conn = newGossipConn(l, s)
 		if _, err := s.Write([]byte{wire.StreamMark, byte(wire.KindGossip)}); err != nil {
-			_ = conn.Close() // broken already
-			return fault(ctx, to, err)
+			_ = conn.Close() // already broken
+			return requestError(ctx, to, err)
 		}
 		return nil
 	})

@@ -13,15 +13,15 @@ import (
 	"btrmesh/certs"
 )
 
-func TestGossipIsAPlainConnectionBothWays(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestGossip_Bidirectional(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		b.gossip = func(peer certs.ID, conn net.Conn) {
 			if peer != a.id || conn.RemoteAddr().String() != a.addr || conn.LocalAddr().String() != b.addr {
 				t.Errorf("peer %s at %s", peer.Short(), conn.RemoteAddr())
 			}
-			time.Sleep(time.Minute) // longer than the first words may take
+			time.Sleep(time.Minute) // longer than headerTimeout
 			if _, err := io.CopyN(conn, conn, 1<<20); err != nil {
 				t.Error(err)
 			}
@@ -43,16 +43,16 @@ func TestGossipIsAPlainConnectionBothWays(t *testing.T) {
 	})
 }
 
-func TestClosedGossipFreesItsStream(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestGossip_CloseReleasesStream(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		var heard atomic.Int64
+		var received atomic.Int64
 		b.gossip = func(_ certs.ID, conn net.Conn) {
-			heard.Add(1)
+			received.Add(1)
 			_, _ = conn.Write([]byte("never read"))
 		}
-		for range 3 * streamsAtOnce {
+		for range 3 * maxStreams {
 			conn, err := a.OpenGossip(t.Context(), b.id)
 			if err != nil {
 				t.Fatal(err)
@@ -62,14 +62,14 @@ func TestClosedGossipFreesItsStream(t *testing.T) {
 			}
 		}
 		time.Sleep(time.Second)
-		if l := a.conns.best(b.id); heard.Load() != 3*streamsAtOnce || l.busy.Load() != 0 {
-			t.Errorf("%d conversations, %d still count", heard.Load(), l.busy.Load())
+		if l := a.conns.best(b.id); received.Load() != 3*maxStreams || l.busy.Load() != 0 {
+			t.Errorf("%d streams served, %d still in use", received.Load(), l.busy.Load())
 		}
 	})
 }
 
-func TestGossipKeepsItsDeadlines(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestGossip_RespectsDeadline(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		ended := make(chan error, 1)
@@ -85,7 +85,8 @@ func TestGossipKeepsItsDeadlines(t *testing.T) {
 			t.Fatal(err)
 		}
 		start := time.Now()
-		if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(start) != 3*time.Second {
+		_, err = conn.Read(make([]byte, 1))
+		if !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(start) != 3*time.Second {
 			t.Errorf("%v after %v", err, time.Since(start))
 		}
 		if err := conn.Close(); err != nil {
@@ -97,8 +98,8 @@ func TestGossipKeepsItsDeadlines(t *testing.T) {
 	})
 }
 
-func TestStrangersGetNoGossip(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestGossip_RejectsNonMember(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		f.set(func() { delete(f.members, b.id) })

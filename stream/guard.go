@@ -10,28 +10,27 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Handshakes that others begin, per second, with a burst of as many.
+// Limits on incoming handshakes. Rates are per second, and the burst size equals the rate.
 const (
-	validateAbove      = 20 // of all strangers: beyond, an address must prove itself (Retry, RFC 9000 8.1.2)
-	refuseAbove        = 64 // of all strangers
-	refuseNetworkAbove = 16 // of one network, so that no network locks the others out
+	validateAbove      = 20 // total rate above which addresses must be validated (Retry, RFC 9000 section 8.1.2)
+	refuseAbove        = 64 // total rate above which handshakes are refused
+	refuseNetworkAbove = 16 // rate per network, so that one network cannot lock out the others
 
-	networks = 1024 // budgets that they share, by chance
-	atOnce   = 128  // handshakes of strangers over TCP under way: each holds a descriptor
+	networks         = 1024 // number of limiters to which networks are hashed
+	maxTCPHandshakes = 128  // concurrent handshakes from unknown hosts; each holds a file descriptor
 )
 
-// guard decides by rate how a handshake is met, before anything of it is parsed but its header.
-// Addresses from which a member is connected share a budget with no stranger. Safe for concurrent
-// use.
+// guard rate-limits handshakes before anything but their header is parsed. Hosts from which a
+// member is connected have a separate budget from unknown hosts. It is safe for concurrent use.
 type guard struct {
-	seed      maphash.Seed
-	members   budget
-	strangers budget
-	networks  [networks]*rate.Limiter // of strangers, begun
-	tcp       atomic.Int64            // strangers over TCP
+	seed         maphash.Seed
+	members      budget
+	unknownHosts budget
+	networks     [networks]*rate.Limiter // per-network limits for unknown hosts
+	tcp          atomic.Int64            // pending TCP handshakes from unknown hosts
 }
 
-// budget is what is left of two rates.
+// budget limits the rate of handshakes from unvalidated addresses, and of all handshakes.
 type budget struct{ unproven, begun *rate.Limiter }
 
 func perSecond(n int) *rate.Limiter { return rate.NewLimiter(rate.Limit(n), n) }
@@ -39,7 +38,7 @@ func perSecond(n int) *rate.Limiter { return rate.NewLimiter(rate.Limit(n), n) }
 func newGuard() *guard {
 	g := &guard{
 		seed: maphash.MakeSeed(), members: budget{perSecond(validateAbove), perSecond(refuseAbove)},
-		strangers: budget{perSecond(validateAbove), perSecond(refuseAbove)},
+		unknownHosts: budget{perSecond(validateAbove), perSecond(refuseAbove)},
 	}
 	for i := range g.networks {
 		g.networks[i] = perSecond(refuseNetworkAbove)
@@ -51,21 +50,24 @@ func (g *guard) budget(member bool) budget {
 	if member {
 		return g.members
 	}
-	return g.strangers
+	return g.unknownHosts
 }
 
-// validates says whether a handshake, whose address may be forged, has to wait until that is proven.
-// member: one is connected from there.
-func (g *guard) validates(member bool, now time.Time) bool {
+// needsValidation reports whether a handshake must wait until its source address, which may be
+// spoofed, is validated. member is true if a member is connected from that address.
+func (g *guard) needsValidation(member bool, now time.Time) bool {
 	return !g.budget(member).unproven.AllowN(now, 1)
 }
 
-// refuses says whether a handshake from from is turned away.
+// refuses reports whether a handshake from the given address exceeds the rate limits.
 func (g *guard) refuses(from netip.Addr, member bool, now time.Time) bool {
-	return !member && !g.network(from).AllowN(now, 1) || !g.budget(member).begun.AllowN(now, 1)
+	if !member && !g.network(from).AllowN(now, 1) {
+		return true
+	}
+	return !g.budget(member).begun.AllowN(now, 1)
 }
 
-// enter lets a handshake over TCP begin, or not. leave must be called when it is over.
+// enter reports whether a TCP handshake may start. If so, the caller must call leave when it ends.
 func (g *guard) enter(from netip.Addr, member bool, now time.Time) (leave func(), ok bool) {
 	if g.refuses(from, member, now) {
 		return nil, false
@@ -74,7 +76,7 @@ func (g *guard) enter(from netip.Addr, member bool, now time.Time) (leave func()
 		return func() {}, true
 	}
 	leave = func() { g.tcp.Add(-1) }
-	if g.tcp.Add(1) > atOnce {
+	if g.tcp.Add(1) > maxTCPHandshakes {
 		leave()
 		return nil, false
 	}
@@ -94,10 +96,10 @@ func networkOf(a netip.Addr) netip.Prefix {
 	}
 	p, err := a.Prefix(bits)
 	if err != nil {
-		return netip.Prefix{} // no address: a network of its own
+		return netip.Prefix{} // invalid addresses count as one network
 	}
 	return p
 }
 
-// hostOf is zero for an address that is neither UDP nor TCP.
+// hostOf returns the IP address of a, or the zero value if a is neither UDP nor TCP.
 func hostOf(a net.Addr) netip.Addr { return addrPort(a).Addr() }

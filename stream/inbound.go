@@ -13,37 +13,36 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Inbound is the target's end of a session, in the hands of Handler.Receive:
+// Inbound is the target's side of a session. Handler.Receive calls its methods in this order:
 //
 //	Have → Begin → Go → Read… → Commit
-//	Have → Begin → Commit                if begin says unchanged
+//	Have → Begin → Commit                 if the share is unchanged
 //
-// with Refuse in the place of any step. Methods belong to one goroutine, but
-// Progress, Refuse and Stats, which any may call. After any error the session
-// is over; errors are those of Outbound, wire.ErrBadStream being the source's doing.
+// Refuse may replace any step. Progress, Refuse and Stats may be called concurrently; the other
+// methods must be called from one goroutine. Any error ends the session. The errors are those of
+// Outbound, but wire.ErrBadStream means that the source violated the protocol.
 type Inbound struct {
 	*session
-	name    string
-	offer   wire.Offer
-	chunks  *transfer.Target
-	open    atomic.Bool  // go was said: chunks may come
-	lanes   atomic.Int64 // data connections
-	begun   chan wire.Begin
-	what    wire.Begin    // as Begin returned it
-	ready   bool          // Begin has
-	heard   chan struct{} // closed when the source has said all
-	rest    []byte        // of the chunk being read
-	readErr error         // sticky; io.EOF once everything agrees
-	applied atomic.Int64
-	refused atomic.Bool // nothing more is worth reading
+	name       string
+	offer      wire.Offer
+	chunks     *transfer.Target
+	open       atomic.Bool  // Go was called, so data connections are accepted
+	lanes      atomic.Int64 // number of open data connections
+	begun      chan wire.Begin
+	announced  wire.Begin    // the result of Begin
+	ready      bool          // Begin has returned
+	listenDone chan struct{} // closed when listen returns
+	rest       []byte        // unread part of the current chunk
+	readErr    error         // sticky; io.EOF once the totals are verified
+	applied    atomic.Int64
+	refused    atomic.Bool // Refuse was called, so further data is useless
 }
 
-// farewellTime is how long the target waits for the source to take note of
-// its last word.
-const farewellTime = 5 * time.Second
+// finalAckTimeout is how long to wait for the peer to close its side after our final message.
+const finalAckTimeout = 5 * time.Second
 
 // serveSession serves one run as its target.
-func (e *Endpoint) serveSession(ctx context.Context, l *link, w *talk) error {
+func (e *Endpoint) serveSession(ctx context.Context, l *link, w *frameStream) error {
 	o, err := next[wire.Offer](w)
 	if err != nil {
 		return err
@@ -51,7 +50,7 @@ func (e *Endpoint) serveSession(ctx context.Context, l *link, w *talk) error {
 	_ = w.stream.SetReadDeadline(time.Time{}) // cannot fail
 	in := &Inbound{
 		session: newSession(ctx, l.peer, w), name: l.greeted.Load().Name, offer: o, chunks: transfer.NewTarget(&e.blocks),
-		begun: make(chan wire.Begin, 1), heard: make(chan struct{}),
+		begun: make(chan wire.Begin, 1), listenDone: make(chan struct{}),
 	}
 	defer in.chunks.Close()
 	key := sessionKey{l.peer, o.Token}
@@ -61,13 +60,13 @@ func (e *Endpoint) serveSession(ctx context.Context, l *link, w *talk) error {
 	}
 	defer e.sessions.Delete(key)
 	in.tasks.Go(in.listen)
-	e.c.Handler.Receive(in.ctx, in) //nolint:contextcheck // it is made of ctx
+	e.c.Handler.Receive(in.ctx, in) //nolint:contextcheck // in.ctx derives from ctx
 	in.settle()
 	return nil
 }
 
-// next receives the frame that must carry a T.
-func next[T wire.Message](w *talk) (T, error) {
+// next reads the next frame and parses it as a T.
+func next[T wire.Message](w *frameStream) (T, error) {
 	f, err := w.receive()
 	if err != nil {
 		var none T
@@ -76,18 +75,19 @@ func next[T wire.Message](w *talk) (T, error) {
 	return wire.Parse[T](f)
 }
 
-// listen reads the meta stream until the source has said all.
+// listen reads the control stream until the source closes it or the session ends.
 func (in *Inbound) listen() {
-	defer close(in.heard)
+	defer close(in.listenDone)
 	for {
 		f, err := in.wire.receive()
 		if err != nil {
-			if err != io.EOF || !in.said.Load() || in.refused.Load() { //nolint:errorlint // receive returns io.EOF itself
+			cleanEnd := err == io.EOF && in.finalSent.Load() //nolint:errorlint // receive returns io.EOF itself
+			if !cleanEnd || in.refused.Load() {
 				in.broken(err)
 			}
 			return
 		}
-		if err := in.hear(f); err != nil {
+		if err := in.handleFrame(f); err != nil {
 			in.reject(err)
 		}
 		if in.cause() != nil {
@@ -96,8 +96,8 @@ func (in *Inbound) listen() {
 	}
 }
 
-// hear takes in one frame of the source.
-func (in *Inbound) hear(f wire.Frame) error {
+// handleFrame processes one frame from the source.
+func (in *Inbound) handleFrame(f wire.Frame) error {
 	//exhaustive:ignore
 	switch f.Kind {
 	case wire.TypeBegin:
@@ -126,10 +126,10 @@ func (in *Inbound) hear(f wire.Frame) error {
 // Peer returns the source.
 func (in *Inbound) Peer() certs.ID { return in.peer }
 
-// PeerName returns the source's name as it says itself: foreign text.
+// PeerName returns the name that the source reported. The name is untrusted.
 func (in *Inbound) PeerName() string { return in.name }
 
-// Offer returns what the source would send: foreign, bounded in length only.
+// Offer returns the source's offer. It is untrusted: only its lengths have been checked.
 func (in *Inbound) Offer() wire.Offer { return in.offer }
 
 // Have answers the offer.
@@ -148,14 +148,14 @@ func (in *Inbound) Begin(ctx context.Context) (wire.Begin, error) {
 	defer in.during(ctx)()
 	select {
 	case b := <-in.begun:
-		in.what, in.ready = b, true
+		in.announced, in.ready = b, true
 		return b, nil
 	case <-in.ctx.Done():
 		return wire.Begin{}, fmt.Errorf("wait for begin: %w", in.cause())
 	}
 }
 
-// Go lets the source send. From now on it hears about progress.
+// Go allows the source to send data and starts reporting progress to it.
 func (in *Inbound) Go(ctx context.Context) error {
 	if !in.ready || in.open.Swap(true) {
 		return fmt.Errorf("go: %w", wire.ErrMisuse)
@@ -167,29 +167,30 @@ func (in *Inbound) Go(ctx context.Context) error {
 	return nil
 }
 
-// feed takes chunks from a data connection that was let in until it ends. Only nonsense ends
-// the session with it: what a connection that breaks has lost comes on another one.
+// feed reads chunks from an admitted data connection until it ends. Invalid data ends the session.
+// A broken connection does not, because the source resends the lost chunks on another one.
 func (in *Inbound) feed(r io.Reader, cut func()) {
 	defer in.lanes.Add(-1)
 	defer context.AfterFunc(in.ctx, cut)()
 	err := in.chunks.Receive(r)
-	cut() // does nothing to one that has ended
+	cut() // no effect if the connection has ended
 	switch {
 	case errors.Is(err, wire.ErrBadStream):
 		in.reject(err)
 	case in.refused.Load():
-		in.strayed(io.ErrUnexpectedEOF) // the source has taken note
+		in.failAfterGrace(io.ErrUnexpectedEOF) // the source has seen the refusal
 	}
 }
 
-// reject refuses the run at once because of what the source sent.
+// reject immediately refuses the run because the source sent invalid data.
 func (in *Inbound) reject(err error) {
-	_ = in.lastWord(wire.Refusal{Code: wire.BadStream, Text: wire.Clip(err.Error(), wire.MaxText)}) // the source may be gone
+	refusal := wire.Refusal{Code: wire.BadStream, Text: wire.Clip(err.Error(), wire.MaxText)}
+	_ = in.sendFinal(refusal) // the source may be gone
 	in.fail(err)
 }
 
-// Read yields the raw stream. It returns io.EOF only when the source has said
-// that this is all, and bytes and chunks agree.
+// Read reads the raw stream. It returns io.EOF only after the source has ended the stream and its
+// byte and chunk totals match the data received.
 func (in *Inbound) Read(p []byte) (int, error) {
 	for len(in.rest) == 0 && in.readErr == nil {
 		in.readErr = in.refill()
@@ -215,81 +216,80 @@ func (in *Inbound) refill() (err error) {
 	return fmt.Errorf("read stream: %w", err)
 }
 
-// Progress tells how many bytes of the raw stream have been applied. It is
-// cheap; the source hears of it within a second.
+// Progress records how many bytes of the raw stream have been applied. It is cheap to call. The
+// value is sent to the source within a second.
 func (in *Inbound) Progress(applied int64) { in.applied.Store(applied) }
 
-// Applied returns what Progress was last told.
+// Applied returns the value last passed to Progress.
 func (in *Inbound) Applied() int64 { return in.applied.Load() }
 
-// Commit tells the source that the snapshot is durable and visible. It must
-// follow the io.EOF of Read, or Begin if that says unchanged. A zero
-// c.Snapshot is that of Begin. An error leaves open whether the source
-// knows: its next offer settles it.
+// Commit tells the source that the snapshot is durable and visible. Call it after Read has returned
+// io.EOF, or after Begin if the share is unchanged. A zero c.Snapshot defaults to the snapshot from
+// Begin. After an error, the source may have missed the commit; it finds out with its next offer.
 func (in *Inbound) Commit(ctx context.Context, c wire.Committed) error {
-	if in.readErr != io.EOF && !in.what.Unchanged { //nolint:errorlint // refill sets io.EOF itself
+	if in.readErr != io.EOF && !in.announced.Unchanged { //nolint:errorlint // refill sets io.EOF itself
 		return fmt.Errorf("commit: %w", wire.ErrMisuse)
 	}
 	defer in.during(ctx)()
-	c.Unchanged = in.what.Unchanged
+	c.Unchanged = in.announced.Unchanged
 	if c.Snapshot.IsZero() {
-		c.Snapshot = in.what.Snapshot
+		c.Snapshot = in.announced.Snapshot
 	}
-	if err := in.lastWord(in.progress(), c); err != nil {
+	if err := in.sendFinal(in.progress(), c); err != nil {
 		return fmt.Errorf("commit: %w", err)
 	}
 	return nil
 }
 
-// Refuse ends the session with a reason. It works also after ctx or the
-// session has failed on this side, and fails if either side has ended it.
+// Refuse ends the session with a reason. It works even after the context or the session has failed
+// locally. It fails if either side has already sent its final message.
 func (in *Inbound) Refuse(_ context.Context, no wire.Refusal) error {
 	in.refused.Store(true)
-	if err := in.lastWord(no.Bounded()); err != nil {
+	if err := in.sendFinal(no.Bounded()); err != nil {
 		return fmt.Errorf("refuse: %w", err)
 	}
 	return nil
 }
 
-// settle ends the session after Receive: an unspoken last word is an abort.
-// It waits a while for the source to take note.
+// settle ends the session after Handler.Receive returns. It sends an abort if no final message was
+// sent, then waits up to finalAckTimeout for the source to close the stream.
 func (in *Inbound) settle() {
-	_ = in.lastWord(farewell(in.cause())) // usually spoken before
+	_ = in.sendFinal(abortFor(in.cause())) // usually fails because a final message was already sent
 	select {
-	case <-in.heard:
+	case <-in.listenDone:
 	case <-in.ctx.Done():
-	case <-time.After(farewellTime):
+	case <-time.After(finalAckTimeout):
 	}
 	in.fail(ErrClosed)
 	in.tasks.Wait()
 }
 
-// Stats returns what was moved so far.
+// Stats returns the transfer statistics so far.
 func (in *Inbound) Stats() Stats {
-	return in.moved(transfer.Stats{RawBytes: in.chunks.RawBytes(), DataBytes: in.progress().Bytes})
+	return in.withControlBytes(transfer.Stats{RawBytes: in.chunks.RawBytes(), DataBytes: in.progress().Bytes})
 }
 
-// reportEvery is how often the source hears of progress, or of none.
+// reportEvery is the interval between progress reports, which are sent even if nothing has changed.
 const reportEvery = time.Second
 
-// report tells the source how far this side is, until the session is over.
+// report sends progress reports to the source until the session ends.
 func (in *Inbound) report() {
 	tick := time.NewTicker(reportEvery)
 	defer tick.Stop()
-	for !in.said.Load() {
+	for !in.finalSent.Load() {
 		select {
 		case <-in.ctx.Done():
 			return
 		case <-tick.C:
 		case <-in.chunks.Taken:
 		}
-		if err := in.wire.send(in.progress()); err != nil && !in.said.Load() {
-			in.strayed(err)
+		if err := in.wire.send(in.progress()); err != nil && !in.finalSent.Load() {
+			in.failAfterGrace(err)
 		}
 	}
 }
 
 func (in *Inbound) progress() wire.Progress {
-	taken, starved, came := in.chunks.State()
-	return wire.Progress{Applied: in.applied.Load(), Chunks: taken, Starved: starved, Bytes: came}
+	taken, starved, received := in.chunks.State()
+	return wire.Progress{Applied: in.applied.Load(), Chunks: taken, Starved: starved, Bytes: received}
 }

@@ -11,9 +11,9 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// dial opens a data connection: its header is written, and the peer is proven to be a member.
+// dial opens a data connection, authenticates the peer and writes the lane header.
 func (o *Outbound) dial(ctx context.Context, kind transfer.Kind) (transfer.Conn, error) {
-	if small(o.what) {
+	if isSmallRun(o.announced) {
 		return shareLink(ctx, o.link, o.offer.Token)
 	}
 	if kind == transfer.TCP {
@@ -22,7 +22,7 @@ func (o *Outbound) dial(ctx context.Context, kind transfer.Kind) (transfer.Conn,
 			return t, nil
 		}
 		if o.link.tunnelled() && !o.link.dialled {
-			return shareLink(ctx, o.link, o.offer.Token) // the peer is where nothing else gets through
+			return shareLink(ctx, o.link, o.offer.Token) // the peer is reachable only through its own tunnel
 		}
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (o *Outbound) dial(ctx context.Context, kind transfer.Kind) (transfer.Conn,
 	return c, nil
 }
 
-// shareLink sends chunks over the control connection.
+// shareLink opens a lane as a stream on the control connection.
 func shareLink(ctx context.Context, l *link, token wire.Bytes16) (transfer.Conn, error) {
 	c, err := openQUICLane(ctx, l, wire.LaneHeader(token))
 	if err != nil {
@@ -48,14 +48,14 @@ func shareLink(ctx context.Context, l *link, token wire.Bytes16) (transfer.Conn,
 	return c, nil
 }
 
-// quicLane is a data connection over QUIC, or a stream of one.
+// quicLane sends chunks on a QUIC stream, over a dedicated connection or the control connection.
 type quicLane struct {
 	sendStream
 	link *link
-	own  bool // link serves this lane alone
+	own  bool // link is dedicated to this lane
 }
 
-// sendStream is what a source needs of a stream.
+// sendStream is the write side of a QUIC stream.
 type sendStream interface {
 	io.WriteCloser
 	CancelWrite(code quic.StreamErrorCode)
@@ -78,7 +78,7 @@ func (c *quicLane) Kind() transfer.Kind   { return transfer.QUIC }
 func (c *quicLane) Gone() <-chan struct{} { return c.link.done() }
 
 func (c *quicLane) Cut() {
-	c.CancelWrite(quic.StreamErrorCode(wire.CodeFailed)) // does nothing to one that was finished
+	c.CancelWrite(quic.StreamErrorCode(wire.CodeFailed)) // no effect on a finished stream
 	if c.own {
 		c.link.close(wire.CodeNone, "session over")
 	}
@@ -94,14 +94,14 @@ func (c *quicLane) Line() transfer.Line {
 
 // tcpLane is a data connection over TCP.
 type tcpLane struct {
-	*cable
-	leave func() // the registry
+	*tcpConn
+	leave func() // unregisters the connection
 	ended chan struct{}
 }
 
-// openTCPLane dials a cable to the peer of l and makes it a lane.
+// openTCPLane opens a TCP data connection to the peer of l.
 func (e *Endpoint) openTCPLane(ctx context.Context, l *link, token wire.Bytes16) (*tcpLane, error) {
-	c, err := e.dialCable(ctx, l, wire.LaneHeader(token))
+	c, err := e.dialTCPConn(ctx, l, wire.LaneHeader(token))
 	if u, ok := errors.AsType[*UnreachableError](err); ok && len(u.Tried) > 0 {
 		return nil, &NoTCPError{Peer: l.peer, Addr: u.Tried[0].Addr, Why: u.Tried[0].Why}
 	}
@@ -109,16 +109,16 @@ func (e *Endpoint) openTCPLane(ctx context.Context, l *link, token wire.Bytes16)
 		return nil, err
 	}
 	t := e.newTCPLane(c)
-	e.tasks.start(t.listen) // else the end is at hand
+	e.tasks.start(t.listen) // fails only during shutdown
 	return t, nil
 }
 
-func (e *Endpoint) newTCPLane(c *cable) *tcpLane {
-	return &tcpLane{cable: c, leave: func() { e.cables.remove(c) }, ended: make(chan struct{})}
+func (e *Endpoint) newTCPLane(c *tcpConn) *tcpLane {
+	return &tcpLane{tcpConn: c, leave: func() { e.tcpConns.remove(c) }, ended: make(chan struct{})}
 }
 
-// listen waits for the end of the connection: the target says nothing on it. An
-// idle lane would not notice.
+// listen detects the end of the connection, which an idle lane would otherwise miss. The target
+// never writes to a lane, so Read blocks until then.
 func (t *tcpLane) listen() {
 	_, _ = t.Read(make([]byte, 1))
 	close(t.ended)

@@ -12,16 +12,15 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// errNoSession means that a data connection belongs to no session, or that the session will
-// not have it.
-var errNoSession = errors.New("no session for this lane")
+// errNoSession means that a data connection names an unknown session, or one that cannot accept it.
+var errNoSession = errors.New("no session for this data connection")
 
-// spareLanes are those that a source has given up and replaced while the target still takes
-// them for open.
+// spareLanes is the allowance for data connections that the source has replaced but the target
+// still considers open.
 const spareLanes = 2
 
-// serveLane reads the rest of a lane's header and takes its chunks to the session it names. An
-// error means that there is none.
+// serveLane reads the rest of a lane header and delivers the chunks that follow to the session it
+// names. It returns an error only if no session accepts the lane.
 func (e *Endpoint) serveLane(l *link, s *quic.ReceiveStream) error {
 	in, err := e.admitLane(l.peer, s)
 	if err != nil {
@@ -32,8 +31,8 @@ func (e *Endpoint) serveLane(l *link, s *quic.ReceiveStream) error {
 	return nil
 }
 
-// serveCableLane does so for one over TCP.
-func (e *Endpoint) serveCableLane(c *cable) error {
+// serveTCPLane is like serveLane for a TCP connection.
+func (e *Endpoint) serveTCPLane(c *tcpConn) error {
 	in, err := e.admitLane(c.peer, c)
 	if errors.Is(err, errNoSession) {
 		return errors.Join(err, c.answer(wire.CodeUnknown))
@@ -49,8 +48,8 @@ func (e *Endpoint) serveCableLane(c *cable) error {
 	return nil
 }
 
-// admitLane reads what follows the kind, and finds the session. The error wraps errNoSession if
-// there is none, or if it takes no more.
+// admitLane reads the session token and returns the session. It returns errNoSession if the session
+// does not exist or cannot accept another lane.
 func (e *Endpoint) admitLane(peer certs.ID, r io.Reader) (*Inbound, error) {
 	var token wire.Bytes16
 	if _, err := io.ReadFull(r, token[:]); err != nil {

@@ -36,8 +36,8 @@ func refusedWith(t *testing.T, l *link, b []byte) int {
 	return int(refused.ErrorCode)
 }
 
-func TestLaneMustBelongToASessionThatWaitsForIt(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestLane_RequiresReadySession(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		proceed, begun := make(chan struct{}), make(chan struct{})
@@ -69,13 +69,14 @@ func TestLaneMustBelongToASessionThatWaitsForIt(t *testing.T) {
 		<-out.granted
 		check("unknown token", wire.LaneHeader(wire.Bytes16{1}), int(wire.CodeUnknown))
 		check("other protocol", slices.Concat([]byte{9}, wire.LaneHeader(out.offer.Token)[1:]), int(wire.CodeProtocol))
-		check("other kind", slices.Concat([]byte{1, byte(wire.KindQuery)}, wire.LaneHeader(out.offer.Token)[2:]), int(wire.CodeProtocol))
-		check("one that is waited for", wire.LaneHeader(out.offer.Token), -1)
+		otherKind := slices.Concat([]byte{1, byte(wire.KindQuery)}, wire.LaneHeader(out.offer.Token)[2:])
+		check("other kind", otherKind, int(wire.CodeProtocol))
+		check("valid header", wire.LaneHeader(out.offer.Token), -1)
 	})
 }
 
-func TestStreamOfAnotherProtocolIsRefused(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestServe_RejectsUnexpectedStreamKind(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		if _, err := a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo}); err != nil {
@@ -94,14 +95,14 @@ func TestStreamOfAnotherProtocolIsRefused(t *testing.T) {
 	})
 }
 
-func TestSilentStreamIsGivenUp(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestServe_IncompleteHeaderTimesOut(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		if _, err := a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo}); err != nil {
 			t.Fatal(err)
 		}
-		w, err := openTalk(t.Context(), a.conns.best(b.id), wire.KindQuery)
+		w, err := openFrameStream(t.Context(), a.conns.best(b.id), wire.KindQuery)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -110,7 +111,7 @@ func TestSilentStreamIsGivenUp(t *testing.T) {
 		}
 		start := time.Now()
 		_, err = w.receive()
-		if took := time.Since(start); err == nil || took > firstWords+time.Second {
+		if took := time.Since(start); err == nil || took > headerTimeout+time.Second {
 			t.Errorf("%v after %v", err, took)
 		}
 		w.abandon(wire.CodeCancelled)

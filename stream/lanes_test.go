@@ -15,13 +15,13 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// brittle is a carrier that breaks in the middle of a Write.
-type brittle struct {
+// failingConn is a data connection that breaks in the middle of a Write.
+type failingConn struct {
 	transfer.Conn
-	left int // bytes that it takes
+	left int // bytes remaining before the failure
 }
 
-func (b *brittle) Write(p []byte) (int, error) {
+func (b *failingConn) Write(p []byte) (int, error) {
 	if len(p) <= b.left {
 		b.left -= len(p)
 		return b.Conn.Write(p)
@@ -31,7 +31,7 @@ func (b *brittle) Write(p []byte) (int, error) {
 	return n, fmt.Errorf("cut after %d bytes: %w", n, ErrLost)
 }
 
-// beginOn is begin with connections that went through change; serial counts them.
+// beginOn is like begin, but wraps each data connection with change. serial numbers the connections from 0.
 func beginOn(t *testing.T, a, b *node, change func(serial int, c transfer.Conn) transfer.Conn) *Outbound {
 	t.Helper()
 	out, _ := begin(t, a, b)
@@ -46,23 +46,23 @@ func beginOn(t *testing.T, a, b *node, change func(serial int, c transfer.Conn) 
 	return out
 }
 
-func TestRunSurvivesLanesThatBreakAnywhereInAChunk(t *testing.T) {
+func TestRun_SurvivesBreakWithinChunk(t *testing.T) {
 	const whole = chunkHead + mib
 	data := randomBytes(3 << 20)
 	for _, at := range []int{0, 1, chunkHead - 1, chunkHead, chunkHead + 1, mib / 2, whole - 1, whole, whole + 1} {
 		t.Run(fmt.Sprint(at), func(t *testing.T) {
-			onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
 				var got bytes.Buffer
-				result := f.nodes[1].keep(&got)
+				result := f.nodes[1].receiveInto(&got)
 				out := beginOn(t, f.nodes[0], f.nodes[1], func(serial int, c transfer.Conn) transfer.Conn {
 					if serial < 3 {
-						return &brittle{c, at}
+						return &failingConn{c, at}
 					}
 					return c
 				})
 				defer out.Close()
-				out.arrives(t, data, result, &got)
+				out.mustDeliver(t, data, result, &got)
 				if s := out.Stats(); s.Replaced == 0 {
 					t.Errorf("%+v", s)
 				}
@@ -71,8 +71,9 @@ func TestRunSurvivesLanesThatBreakAnywhereInAChunk(t *testing.T) {
 	}
 }
 
-// arrives writes data and checks that the target has committed it, by its result if there is one.
-func (o *Outbound) arrives(t *testing.T, data []byte, result <-chan error, got *bytes.Buffer) {
+// mustDeliver writes data and checks that the target commits. If result is not nil, it also checks
+// the target's result and that got contains data.
+func (o *Outbound) mustDeliver(t *testing.T, data []byte, result <-chan error, got *bytes.Buffer) {
 	t.Helper()
 	if _, err := o.Write(data); err != nil {
 		t.Fatal(err)
@@ -88,7 +89,7 @@ func (o *Outbound) arrives(t *testing.T, data []byte, result <-chan error, got *
 	}
 }
 
-func TestRunSurvivesTheEndOfAllItsConnectionsAgainAndAgain(t *testing.T) {
+func TestRun_SurvivesRepeatedConnectionLoss(t *testing.T) {
 	const rounds = 5
 	kill := map[string]func(*laneSet, *node, certs.ID){
 		"by the source": func(s *laneSet, _ *node, _ certs.ID) { s.cut() },
@@ -102,11 +103,11 @@ func TestRunSurvivesTheEndOfAllItsConnectionsAgainAndAgain(t *testing.T) {
 	}
 	for name, kill := range kill {
 		t.Run(name, func(t *testing.T) {
-			onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
 				var got bytes.Buffer
 				a, b := f.nodes[0], f.nodes[1]
-				result, set := b.keep(&got), new(laneSet)
+				result, set := b.receiveInto(&got), new(laneSet)
 				out := beginOn(t, a, b, set.add)
 				defer out.Close()
 				data := randomBytes((rounds + 1) << 20)
@@ -117,7 +118,7 @@ func TestRunSurvivesTheEndOfAllItsConnectionsAgainAndAgain(t *testing.T) {
 					time.Sleep(3 * time.Second / 2)
 					kill(set, b, a.id)
 				}
-				out.arrives(t, data[rounds<<20:], nil, nil)
+				out.mustDeliver(t, data[rounds<<20:], nil, nil)
 				if err := <-result; err != nil || !bytes.Equal(got.Bytes(), data) {
 					t.Errorf("%d bytes of %d, %v", got.Len(), len(data), err)
 				}
@@ -129,7 +130,7 @@ func TestRunSurvivesTheEndOfAllItsConnectionsAgainAndAgain(t *testing.T) {
 	}
 }
 
-// laneSet is all lanes that were opened.
+// laneSet records every data connection opened.
 type laneSet struct {
 	mu   sync.Mutex
 	open []transfer.Conn
@@ -150,11 +151,11 @@ func (s *laneSet) cut() {
 	}
 }
 
-func TestFloodOfLanesIsKeptOut(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestInbound_LimitsLanes(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		var got bytes.Buffer
-		result := f.nodes[1].keep(&got)
+		result := f.nodes[1].receiveInto(&got)
 		out, _ := begin(t, f.nodes[0], f.nodes[1])
 		defer out.Close()
 		data := randomBytes(3 << 20)
@@ -180,22 +181,22 @@ func TestFloodOfLanesIsKeptOut(t *testing.T) {
 		if refused != out.Stats().Conns {
 			t.Errorf("%d refused", refused)
 		}
-		out.arrives(t, data[1:], nil, nil)
+		out.mustDeliver(t, data[1:], nil, nil)
 		if err := <-result; err != nil || !bytes.Equal(got.Bytes(), data) {
 			t.Errorf("%d bytes, %v", got.Len(), err)
 		}
 	})
 }
 
-func TestTargetThatReportsNonsenseLosesItsSession(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestOutbound_RejectsInvalidProgress(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		ended := make(chan error, 1)
 		f.nodes[1].receive = func(ctx context.Context, in *Inbound) {
 			_ = in.Have(ctx, wire.Have{})
 			_, _ = in.Begin(ctx)
 			_ = in.Go(ctx)
-			time.Sleep(time.Second) // the source has begun
+			time.Sleep(time.Second) // let the source start
 			_ = in.wire.send(wire.Progress{Chunks: 1 << 40})
 			<-ctx.Done()
 			ended <- in.cause()

@@ -13,19 +13,19 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// link is one connection to a proven member. Once greeted it is a mesh
-// connection; otherwise it carries lanes only.
+// link is a QUIC connection to an authenticated member. A greeting makes it a control connection;
+// without one it carries only data.
 type link struct {
 	conn    *quic.Conn
-	life    context.Context //nolint:containedctx // of the connection, with whose end it ends
-	host    netip.Addr      // where the peer was at first
+	life    context.Context //nolint:containedctx // cancelled when the connection closes
+	host    netip.Addr      // the peer's initial address
 	peer    certs.ID
-	dialled bool // by us
+	dialled bool // this side dialled
 	since   time.Time
 	busy    atomic.Int64 // streams in use, opened by either side
 	greeted atomic.Pointer[wire.Hello]
-	syncing chan struct{} // full while we lead an exchange of records
-	settled *gate         // opens when the records of both ends have been compared
+	syncing chan struct{} // semaphore held during a record exchange that we initiated
+	settled *gate         // opens once membership records are synchronized
 }
 
 func newLink(conn *quic.Conn, peer certs.ID, dialled bool) *link {
@@ -35,15 +35,15 @@ func newLink(conn *quic.Conn, peer certs.ID, dialled bool) *link {
 	}
 }
 
-func (l *link) with() (peer certs.ID, dialled bool) { return l.peer, l.dialled }
+func (l *link) peerAndDirection() (peer certs.ID, dialled bool) { return l.peer, l.dialled }
 
-// done is closed with the connection.
+// done returns a channel that is closed when the connection closes.
 func (l *link) done() <-chan struct{} { return l.life.Done() }
 
-// cause is why the connection has closed, nil while it has not.
+// cause returns the reason the connection closed, or nil if it is open.
 func (l *link) cause() error { return context.Cause(l.life) }
 
-// whenClosed runs f then.
+// whenClosed arranges for f to run when the connection closes.
 func (l *link) whenClosed(f func()) (stop func() bool) { return context.AfterFunc(l.life, f) }
 
 func (l *link) live() bool { return l.cause() == nil }
@@ -52,7 +52,7 @@ func (l *link) close(code uint64, why string) {
 	_ = l.conn.CloseWithError(quic.ApplicationErrorCode(code), wire.Clip(why, wire.MaxWhy)) // always nil
 }
 
-// tunnelled says whether the packets of l go through TCP.
+// tunnelled reports whether l runs through a TCP tunnel.
 func (l *link) tunnelled() bool {
 	_, tcp := l.conn.RemoteAddr().(*net.TCPAddr)
 	return tcp
@@ -74,28 +74,28 @@ func (l *link) describe() Link {
 	}
 }
 
-// crossing is how far apart two connections may be established that both
-// sides dialled at the same time, each ignorant of the other's.
-const crossing = 2 * handshakeTime
+// simultaneousDialWindow is the maximum time between two connections that result from both sides
+// dialling at once.
+const simultaneousDialWindow = 2 * handshakeTimeout
 
-// claim is what the choice between two mesh connections to one peer rests on.
-type claim struct {
+// linkRank holds the properties that decide between two control connections to the same peer.
+type linkRank struct {
 	dialler certs.ID
 	since   time.Time
 }
 
-func (l *link) claim(self certs.ID) claim {
+func (l *link) linkRank(self certs.ID) linkRank {
 	if l.dialled {
-		return claim{dialler: self, since: l.since}
+		return linkRank{dialler: self, since: l.since}
 	}
-	return claim{dialler: l.peer, since: l.since}
+	return linkRank{dialler: l.peer, since: l.since}
 }
 
-// beats says whether both ends choose a over b. The newer one wins, as its
-// dialler had lost the older; but of two that crossed on the wire the one
-// dialled by the smaller ID does, as both ends can tell alike.
-func (a claim) beats(b claim) bool {
-	if a.dialler != b.dialler && a.since.Sub(b.since).Abs() <= crossing {
+// beats reports whether a is preferred to b. Normally the newer connection wins, because its
+// dialler must have lost the older one. After simultaneous dials, the dialler with the smaller ID
+// wins, so that both sides make the same choice.
+func (a linkRank) beats(b linkRank) bool {
+	if a.dialler != b.dialler && a.since.Sub(b.since).Abs() <= simultaneousDialWindow {
 		return a.dialler.Compare(b.dialler) < 0
 	}
 	return a.since.After(b.since)

@@ -15,17 +15,17 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestBothEndsChooseTheSameOfTwoConnections(t *testing.T) {
+func TestLinkRank_Beats(t *testing.T) {
 	small, large := certs.ID{1}, certs.ID{2}
-	at := func(dialler certs.ID, after time.Duration) claim {
-		return claim{dialler: dialler, since: time.Unix(1000, 0).Add(after)}
+	at := func(dialler certs.ID, after time.Duration) linkRank {
+		return linkRank{dialler: dialler, since: time.Unix(1000, 0).Add(after)}
 	}
-	cases := map[string]struct{ wins, loses claim }{
-		"a newer dial of the same side":       {at(large, time.Second), at(large, 0)},
-		"crossing, smaller ID later":          {at(small, time.Second), at(large, 0)},
-		"crossing, smaller ID earlier":        {at(small, 0), at(large, time.Second)},
-		"long after, the dialler lost ours":   {at(large, time.Minute), at(small, 0)},
-		"long after, the smaller had lost it": {at(small, time.Minute), at(large, 0)},
+	cases := map[string]struct{ wins, loses linkRank }{
+		"a newer dial of the same side": {at(large, time.Second), at(large, 0)},
+		"crossing, smaller ID later":    {at(small, time.Second), at(large, 0)},
+		"crossing, smaller ID earlier":  {at(small, 0), at(large, time.Second)},
+		"larger ID redials much later":  {at(large, time.Minute), at(small, 0)},
+		"smaller ID redials much later": {at(small, time.Minute), at(large, 0)},
 	}
 	for name, c := range cases {
 		if !c.wins.beats(c.loses) || c.loses.beats(c.wins) {
@@ -34,8 +34,8 @@ func TestBothEndsChooseTheSameOfTwoConnections(t *testing.T) {
 	}
 }
 
-func TestCrossingDialsSettleOnOneConnection(t *testing.T) {
-	onNet(t, 2, 50*time.Millisecond, func(t *testing.T, f *fabric) {
+func TestLink_SimultaneousDialsConverge(t *testing.T) {
+	onNet(t, 2, 50*time.Millisecond, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		var both sync.WaitGroup
@@ -60,8 +60,8 @@ func TestCrossingDialsSettleOnOneConnection(t *testing.T) {
 	})
 }
 
-func TestSupersededConnectionCarriesItsRunToTheEnd(t *testing.T) {
-	onNet(t, 2, 50*time.Millisecond, func(t *testing.T, f *fabric) {
+func TestLink_SupersededFinishesRun(t *testing.T) {
+	onNet(t, 2, 50*time.Millisecond, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1] // the larger ID's dial loses
 		release := make(chan struct{})
@@ -97,8 +97,8 @@ func TestSupersededConnectionCarriesItsRunToTheEnd(t *testing.T) {
 	})
 }
 
-func TestQueriesShareOneConnection(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestQuery_SharesConnection(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		var all sync.WaitGroup
@@ -119,14 +119,15 @@ func TestQueriesShareOneConnection(t *testing.T) {
 		if len(links) != 1 || len(b.conns.of(a.id)) != 1 {
 			t.Fatalf("links %+v", links)
 		}
-		if l := links[0]; l.Peer != b.id || l.Name != "nas-1" || l.Version != "1.0" || l.Addr != b.addr || l.RTT < 2*latency {
+		l := links[0]
+		if l.Peer != b.id || l.Name != "nas-1" || l.Version != "1.0" || l.Addr != b.addr || l.RTT < 2*latency {
 			t.Errorf("link %+v", l)
 		}
 	})
 }
 
-func TestQueryThatIsRefusedSaysWhy(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestQuery_ReturnsRefusal(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		b.answer = func(context.Context, certs.ID, wire.Query) (wire.Answer, error) {
@@ -139,14 +140,15 @@ func TestQueryThatIsRefusedSaysWhy(t *testing.T) {
 		b.answer = func(context.Context, certs.ID, wire.Query) (wire.Answer, error) {
 			return wire.Answer{}, errors.New("disk on fire")
 		}
-		if _, err := a.Query(t.Context(), b.id, wire.Query{}); !errors.Is(err, &wire.Refusal{Code: wire.Internal}) || !strings.Contains(err.Error(), "disk on fire") {
+		_, err = a.Query(t.Context(), b.id, wire.Query{})
+		if !errors.Is(err, &wire.Refusal{Code: wire.Internal}) || !strings.Contains(err.Error(), "disk on fire") {
 			t.Errorf("got %v", err)
 		}
 	})
 }
 
-func TestStrangersAreRefusedInBothDirections(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestEndpoint_RejectsNonMembers(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		f.set(func() { delete(f.members, a.id) })
@@ -169,8 +171,8 @@ func TestStrangersAreRefusedInBothDirections(t *testing.T) {
 	})
 }
 
-func TestStoppedPeerSaysGoodbye(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestEndpoint_SendsGoodbyeOnStop(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		b.answer = func(ctx context.Context, _ certs.ID, _ wire.Query) (wire.Answer, error) {
@@ -194,13 +196,13 @@ func TestStoppedPeerSaysGoodbye(t *testing.T) {
 	})
 }
 
-func TestQueryOnAConnectionThatDiesIsAskedAgain(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestQuery_RetriesOnDeadConnection(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		info := b.answer
-		for range 300 { // who hears of the end first, the query or the link, is chance
-			time.Sleep(time.Minute) // below the rate of strangers
+		for range 300 { // the query and the link race to notice the close
+			time.Sleep(time.Minute) // stay below the handshake rate limit
 			if _, err := a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo}); err != nil {
 				t.Fatal(err)
 			}
@@ -216,8 +218,8 @@ func TestQueryOnAConnectionThatDiesIsAskedAgain(t *testing.T) {
 	})
 }
 
-func TestSilentPeerLosesItsLink(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestLink_SilentPeerTimesOut(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		if _, err := a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo}); err != nil {
@@ -239,21 +241,21 @@ func TestSilentPeerLosesItsLink(t *testing.T) {
 	})
 }
 
-func TestPeerCannotOpenTooManyConnections(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestLink_LimitsConnectionsPerPeer(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		if _, err := a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo}); err != nil {
 			t.Fatal(err)
 		}
 		mesh := a.conns.best(b.id)
-		a.conns.remove(mesh) // so that a's own count does not stop it first
+		a.conns.remove(mesh) // bypass the dialler's own limit
 		for range 3 * maxConns {
 			data, err := a.dialData(t.Context(), mesh)
 			if err == nil {
 				a.conns.remove(data)
 			}
-			time.Sleep(time.Second / 10) // below the rate of strangers
+			time.Sleep(time.Second / 10) // stay below the handshake rate limit
 		}
 		if n := len(b.conns.of(a.id)); n > maxConns {
 			t.Errorf("%d connections", n)
@@ -263,18 +265,18 @@ func TestPeerCannotOpenTooManyConnections(t *testing.T) {
 	})
 }
 
-func TestLinkThatIsNotHeldIdlesOutAndIsDialledAgain(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestLink_RedialsAfterIdleTimeout(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		a.loose = true
+		a.noKeepAlive = true
 		for range 2 {
 			if _, err := a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(meshIdle - time.Second)
 			if len(a.Links()) != 1 {
-				t.Error("lost before its time")
+				t.Error("the link closed before the idle timeout")
 			}
 			time.Sleep(3 * time.Second)
 			if len(a.Links()) != 0 || len(b.Links()) != 0 {
@@ -284,14 +286,14 @@ func TestLinkThatIsNotHeldIdlesOutAndIsDialledAgain(t *testing.T) {
 	})
 }
 
-func TestTwoMachinesWithOneKeyShowAsTwoLinks(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestAllLinks_ShowsDuplicateKey(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		if _, err := a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo}); err != nil {
 			t.Fatal(err)
 		}
-		copied := f.copied(a)
+		copied := f.cloneNode(a)
 		copied.c.Instance = [16]byte{77}
 		if _, err := copied.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo}); err != nil {
 			t.Fatal(err)

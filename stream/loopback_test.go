@@ -18,14 +18,14 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// tcpDoor is a listener of the kernel that remembers whom it let in.
-type tcpDoor struct {
+// trackingListener is a real TCP listener that records the connections it accepts.
+type trackingListener struct {
 	net.Listener
 	mu    sync.Mutex
 	conns []net.Conn
 }
 
-func (d *tcpDoor) Accept() (net.Conn, error) {
+func (d *trackingListener) Accept() (net.Conn, error) {
 	conn, err := d.Listener.Accept()
 	if err == nil {
 		d.mu.Lock()
@@ -35,8 +35,8 @@ func (d *tcpDoor) Accept() (net.Conn, error) {
 	return conn, err
 }
 
-// slam closes what is open and returns how many there were.
-func (d *tcpDoor) slam() int {
+// closeAccepted closes the accepted connections and returns their number.
+func (d *trackingListener) closeAccepted() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	n := len(d.conns)
@@ -48,7 +48,7 @@ func (d *tcpDoor) slam() int {
 }
 
 // bothPorts listens on a port of 127.0.0.1 that is free for UDP and for TCP.
-func bothPorts(tb testing.TB) (net.PacketConn, *tcpDoor) {
+func bothPorts(tb testing.TB) (net.PacketConn, *trackingListener) {
 	tb.Helper()
 	for range 100 {
 		tcp, err := net.Listen("tcp", "127.0.0.1:0")
@@ -61,38 +61,37 @@ func bothPorts(tb testing.TB) (net.PacketConn, *tcpDoor) {
 			continue
 		}
 		tb.Cleanup(func() { _, _ = udp.Close(), tcp.Close() })
-		return udp, &tcpDoor{Listener: tcp}
+		return udp, &trackingListener{Listener: tcp}
 	}
 	tb.Fatal("no port is free for both")
 	return nil, nil
 }
 
-// onSockets runs two members on UDP and TCP sockets of the kernel; door is the
-// second one's.
-func onSockets(tb testing.TB) (a, b *node, door *tcpDoor) {
+// onSockets runs two members on real UDP and TCP sockets. It also returns the listener of b.
+func onSockets(tb testing.TB) (a, b *node, listener *trackingListener) {
 	tb.Helper()
-	f := &fabric{t: tb, members: make(map[certs.ID]bool), removed: make(map[certs.ID]string)}
+	f := &testNet{t: tb, members: make(map[certs.ID]bool), removed: make(map[certs.ID]string)}
 	for range 2 {
 		id, udp := identity(tb), net.PacketConn(nil)
-		udp, door = bothPorts(tb)
+		udp, listener = bothPorts(tb)
 		f.members[id.ID()] = true
 		f.attach(id, udp)
-		f.nodes[len(f.nodes)-1].c.TCP = door
+		f.nodes[len(f.nodes)-1].c.TCP = listener
 	}
 	for _, n := range f.nodes {
 		n.run()
 		tb.Cleanup(n.halt)
 	}
-	return f.nodes[0], f.nodes[1], door
+	return f.nodes[0], f.nodes[1], listener
 }
 
 func policy(p transfer.Kind) func(certs.ID) transfer.Kind {
 	return func(certs.ID) transfer.Kind { return p }
 }
 
-func TestRunOverSocketsOfTheKernel(t *testing.T) {
+func TestLoopback_Run(t *testing.T) {
 	size := 64 << 20
-	if raced {
+	if raceEnabled {
 		size = 8 << 20
 	}
 	for _, p := range []transfer.Kind{transfer.Any, transfer.TCP} {
@@ -101,14 +100,14 @@ func TestRunOverSocketsOfTheKernel(t *testing.T) {
 			a, b, _ := onSockets(t)
 			a.c.LanePolicy = policy(p)
 			var got bytes.Buffer
-			result, want := b.keep(&got), randomBytes(size)
+			result, want := b.receiveInto(&got), randomBytes(size)
 			out, _ := begin(t, a, b)
 			defer out.Close()
 			if _, err := out.Write(want); err != nil {
 				t.Fatal(err)
 			}
-			// Nothing of it may have left yet: Write returns when it is in the queue.
-			eventually(t, "lanes that carry it", func() bool { return out.Stats().DataBytes >= int64(size) })
+			// Write returns once the data is queued, possibly before any is sent.
+			eventually(t, "all data to be sent", func() bool { return out.Stats().DataBytes >= int64(size) })
 			stats := out.Stats()
 			if _, err := out.End(t.Context()); err != nil {
 				t.Fatal(err)
@@ -124,7 +123,7 @@ func TestRunOverSocketsOfTheKernel(t *testing.T) {
 	}
 }
 
-func TestMeasureOverSocketsOfTheKernel(t *testing.T) {
+func TestLoopback_Measure(t *testing.T) {
 	for _, kind := range []transfer.Kind{transfer.QUIC, transfer.TCP} {
 		t.Run(kind.String(), func(t *testing.T) {
 			noLeaks(t)
@@ -137,8 +136,8 @@ func TestMeasureOverSocketsOfTheKernel(t *testing.T) {
 	}
 }
 
-// measured is the first measurement that carried a piece. On a machine that is
-// busy one may pass in which nobody sends, or the records are compared too late.
+// measured retries Measure until it transfers at least one buffer. On a busy machine, a measurement
+// may end before anything is sent, or the record exchange may time out.
 func (n *node) measured(t *testing.T, to *node, kind transfer.Kind) Throughput {
 	t.Helper()
 	for range 20 {
@@ -151,11 +150,11 @@ func (n *node) measured(t *testing.T, to *node, kind transfer.Kind) Throughput {
 			return m
 		}
 	}
-	t.Fatal("nothing is carried")
+	t.Fatal("no measurement transferred any data")
 	return Throughput{}
 }
 
-// noLeaks fails the test if a goroutine of it is there a minute after its end.
+// noLeaks fails the test if any of its goroutines is still running a minute after it ends.
 func noLeaks(t *testing.T) {
 	t.Helper()
 	t.Cleanup(func() {
@@ -169,9 +168,9 @@ func noLeaks(t *testing.T) {
 	})
 }
 
-func TestStatsOfATCPLaneAreThoseOfTheKernel(t *testing.T) {
+func TestTCPLane_ReportsKernelStats(t *testing.T) {
 	a, b, _ := onSockets(t)
-	c, err := a.dialCable(t.Context(), meshLink(t, a, b), sinkHeader())
+	c, err := a.dialTCPConn(t.Context(), meshLink(t, a, b), sinkHeader())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -187,16 +186,17 @@ func TestStatsOfATCPLaneAreThoseOfTheKernel(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := la.Line()
-	if s.Bytes < 1<<20 || s.Bytes > 2<<20 || s.RTT <= 0 || s.LeastRTT <= 0 || s.Packets < 2 || s.Lost > s.Packets || s.Congestion == "" {
+	countsOK := s.Bytes >= 1<<20 && s.Bytes <= 2<<20 && s.Packets >= 2 && s.Lost <= s.Packets
+	if !countsOK || s.RTT <= 0 || s.LeastRTT <= 0 || s.Congestion == "" {
 		t.Errorf("%+v", s)
 	}
 }
 
-func TestRunGoesOnWhenTheKernelClosesItsLanes(t *testing.T) {
-	a, b, door := onSockets(t)
+func TestTCPLane_ReplacedAfterClose(t *testing.T) {
+	a, b, listener := onSockets(t)
 	a.c.LanePolicy = overTCP
 	var got bytes.Buffer
-	result, want := b.keep(&got), randomBytes(16<<20)
+	result, want := b.receiveInto(&got), randomBytes(16<<20)
 	out, _ := begin(t, a, b)
 	defer out.Close()
 	cut := 0
@@ -204,9 +204,9 @@ func TestRunGoesOnWhenTheKernelClosesItsLanes(t *testing.T) {
 		if _, err := out.Write(part); err != nil {
 			t.Fatal(err)
 		}
-		cut += door.slam()
+		cut += listener.closeAccepted()
 	}
-	cut += door.slam()
+	cut += listener.closeAccepted()
 	if _, err := out.End(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -219,26 +219,26 @@ func TestRunGoesOnWhenTheKernelClosesItsLanes(t *testing.T) {
 	}
 }
 
-func TestIdleLaneOverTCPKnowsWhenItsConnectionEnds(t *testing.T) {
-	a, b, door := onSockets(t)
+func TestTCPLane_DetectsCloseWhileIdle(t *testing.T) {
+	a, b, listener := onSockets(t)
 	a.c.LanePolicy = overTCP
-	b.keep(new(bytes.Buffer))
+	b.receiveInto(new(bytes.Buffer))
 	out, _ := begin(t, a, b)
 	defer out.Close()
 	if _, err := out.Write([]byte{1}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "lanes", func() bool { return out.Stats().Conns >= 2 }) // more where this machine answers late
-	door.slam()
+	eventually(t, "lanes", func() bool { return out.Stats().Conns >= 2 }) // a high RTT opens more
+	listener.closeAccepted()
 	eventually(t, "replacement", func() bool { return out.Stats().Replaced >= 2 })
 	if _, err := out.End(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestRemovalCutsARunOverTCPAtOnce(t *testing.T) {
-	for _, who := range []string{"source", "target"} {
-		t.Run("by the "+who, func(t *testing.T) {
+func TestTCPLane_RemovalEndsRun(t *testing.T) {
+	for _, side := range []string{"source", "target"} {
+		t.Run("by the "+side, func(t *testing.T) {
 			a, b, _ := onSockets(t)
 			a.c.LanePolicy = overTCP
 			ended := make(chan error, 1)
@@ -249,30 +249,30 @@ func TestRemovalCutsARunOverTCPAtOnce(t *testing.T) {
 				t.Fatal(err)
 			}
 			at, gone := a, b
-			if who == "target" {
+			if side == "target" {
 				at, gone = b, a
 			}
 			a.net.set(func() { delete(a.net.members, gone.id) })
 			at.Disconnect(gone.id, wire.CodeRemoved, "lost")
 			if _, err := out.End(t.Context()); err == nil {
-				t.Error("the run ended well")
+				t.Error("the source succeeded after the removal")
 			}
 			if err := <-ended; err == nil {
-				t.Error("the target has all of it")
+				t.Error("the target succeeded after the removal")
 			}
 			for _, n := range a.net.nodes {
-				eventually(t, "no cables", func() bool { return len(n.cables.all()) == 0 })
+				eventually(t, "no TCP connections", func() bool { return len(n.tcpConns.all()) == 0 })
 			}
 		})
 	}
 }
 
-// eventually waits at most a minute for what the kernel and other goroutines take their time for.
+// eventually polls a condition and fails the test if it is still false after a minute.
 func eventually(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); !is(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatal(what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }

@@ -14,22 +14,21 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Throughput is what one data connection carried.
+// Throughput is the result of measuring one data connection.
 type Throughput struct {
 	transfer.Line
 	Kind  transfer.Kind
-	Bytes int64         // of data
-	Took  time.Duration // until the target had them
+	Bytes int64         // payload sent
+	Took  time.Duration // time until the peer confirmed receipt
 }
 
 // PerSecond returns bytes per second.
 func (t Throughput) PerSecond() int64 { return int64(float64(t.Bytes) / t.Took.Seconds()) }
 
-// Measure sends random data to peer for d, at most 10 s, on one lane of the
-// given kind beside whatever else runs, and keeps to limits. The peer throws it
-// away; it serves one measurement of ours at a time and refuses others as Busy.
-// The error wraps *UnreachableError if a TCP lane cannot be had, else see
-// Query.
+// Measure sends random data to peer for d, at most 10 s, on one data connection of the given kind.
+// It obeys limits and does not pause other traffic. The peer discards the data and refuses a second
+// concurrent measurement with wire.Busy. The error wraps *UnreachableError if a TCP connection
+// cannot be opened; for other errors see Query.
 func (e *Endpoint) Measure(
 	ctx context.Context, peer certs.ID, kind transfer.Kind, d time.Duration, limits ...*rate.Limiter,
 ) (Throughput, error) {
@@ -46,29 +45,31 @@ func (e *Endpoint) Measure(
 	return t, nil
 }
 
-func (e *Endpoint) measure(ctx context.Context, l *link, kind transfer.Kind, d time.Duration, limits []*rate.Limiter) (Throughput, error) {
+func (e *Endpoint) measure(
+	ctx context.Context, l *link, kind transfer.Kind, d time.Duration, limits []*rate.Limiter,
+) (Throughput, error) {
 	c, finish, answer, err := e.dialSink(ctx, l, kind)
 	if err != nil {
-		return Throughput{}, fault(ctx, l.peer, err)
+		return Throughput{}, requestError(ctx, l.peer, err)
 	}
 	defer c.Cut()
 	defer context.AfterFunc(ctx, c.Cut)()
 	begun := time.Now()
-	sent, wrong := pour(ctx, c, limits, d)
-	if wrong == nil {
-		wrong = finish()
+	sent, sendErr := writeRandom(ctx, c, limits, d)
+	if sendErr == nil {
+		sendErr = finish()
 	}
-	if _, err := wire.Expect[wire.Answer](answer); isRefusal(err) || wrong == nil {
-		wrong = err // it says why
+	if _, err := wire.Expect[wire.Answer](answer); isRefusal(err) || sendErr == nil {
+		sendErr = err // a refusal explains a failed write
 	}
-	if wrong != nil {
-		return Throughput{}, fault(ctx, l.peer, wrong)
+	if sendErr != nil {
+		return Throughput{}, requestError(ctx, l.peer, sendErr)
 	}
 	return Throughput{Line: c.Line(), Kind: kind, Bytes: sent, Took: time.Since(begun)}, nil
 }
 
-// pour writes random data to w for d.
-func pour(ctx context.Context, w io.Writer, limits []*rate.Limiter, d time.Duration) (sent int64, err error) {
+// writeRandom writes random data to w for d.
+func writeRandom(ctx context.Context, w io.Writer, limits []*rate.Limiter, d time.Duration) (sent int64, err error) {
 	data := make([]byte, sinkBuffer)
 	_, _ = rand.Read(data) // never fails
 	for begun := time.Now(); err == nil && time.Since(begun) < d; {
@@ -79,12 +80,14 @@ func pour(ctx context.Context, w io.Writer, limits []*rate.Limiter, d time.Durat
 	return sent, err
 }
 
-// dialSink opens a sink at the peer of l, and returns what ends our direction, and where the answer
-// comes.
-func (e *Endpoint) dialSink(ctx context.Context, l *link, kind transfer.Kind) (c transfer.Conn, finish func() error, answer io.Reader, err error) {
+// dialSink opens a sink on the peer of l. It returns the connection, a function that closes its
+// write side, and a reader for the peer's answer.
+func (e *Endpoint) dialSink(
+	ctx context.Context, l *link, kind transfer.Kind,
+) (c transfer.Conn, finish func() error, answer io.Reader, err error) {
 	header := sinkHeader()
 	if kind == transfer.TCP {
-		c, err := e.dialCable(ctx, l, header)
+		c, err := e.dialTCPConn(ctx, l, header)
 		if err != nil {
 			return nil, nil, nil, err
 		}

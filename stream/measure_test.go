@@ -11,8 +11,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestMeasureCountsWhatTheTargetTook(t *testing.T) {
-	onBothNets(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestMeasure_CountsDeliveredBytes(t *testing.T) {
+	onBothNets(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		for _, kind := range []transfer.Kind{transfer.QUIC, transfer.TCP} {
@@ -30,15 +30,15 @@ func TestMeasureCountsWhatTheTargetTook(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		if len(a.cables.open)+len(b.cables.open) != 0 || len(b.sinks.taken) != 0 {
-			t.Error("something is left behind")
+		if len(a.tcpConns.open)+len(b.tcpConns.open) != 0 || len(b.sinks.taken) != 0 {
+			t.Error("a connection or sink slot leaked")
 		}
 	})
 }
 
-func TestMeasurementsOfOnePeerDoNotOverlap(t *testing.T) {
+func TestMeasure_OnePerPeer(t *testing.T) {
 	for _, kind := range []transfer.Kind{transfer.QUIC, transfer.TCP} {
-		onBothNets(t, 2, latency, func(t *testing.T, f *fabric) {
+		onBothNets(t, 2, latency, func(t *testing.T, f *testNet) {
 			t.Helper()
 			a, b := f.nodes[0], f.nodes[1]
 			var first sync.WaitGroup
@@ -58,12 +58,12 @@ func TestMeasurementsOfOnePeerDoNotOverlap(t *testing.T) {
 	}
 }
 
-func TestMeasureEndsWithItsContext(t *testing.T) {
+func TestMeasure_RespectsContext(t *testing.T) {
 	for _, kind := range []transfer.Kind{transfer.QUIC, transfer.TCP} {
-		onBothNets(t, 2, latency, func(t *testing.T, f *fabric) {
+		onBothNets(t, 2, latency, func(t *testing.T, f *testNet) {
 			t.Helper()
 			if _, err := f.nodes[0].Measure(cancelled(t), f.nodes[1].id, kind, time.Second); err == nil {
-				t.Error("measured although nobody waits")
+				t.Error("Measure succeeded with a cancelled context")
 			}
 		})
 	}

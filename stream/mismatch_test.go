@@ -24,11 +24,11 @@ func serveProtocol1(t *testing.T, listener *quic.Listener) {
 		t.Error(err)
 		return
 	}
-	newTalk(greeting).abandon(wire.CodeProtocol)
+	newFrameStream(greeting).abandon(wire.CodeProtocol)
 }
 
 func TestEndpoint_IdentifiesProtocol1(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		self, peer := f.nodes[0], f.nodes[1]
 		old := &quic.Transport{Conn: f.spare}

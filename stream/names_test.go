@@ -26,7 +26,8 @@ func TestRace_DoesNotWaitForPendingLookup(t *testing.T) {
 		return addr, ctx.Err()
 	}
 	want := netip.MustParseAddrPort("192.0.2.7:7945")
-	got, err := race(t.Context(), certs.ID{}, []string{"nas.example.org:7945", want.String()}, dial, func(netip.AddrPort) {})
+	addrs := []string{"nas.example.org:7945", want.String()}
+	got, err := race(t.Context(), certs.ID{}, addrs, dial, func(netip.AddrPort) {})
 	if err != nil || got != want {
 		t.Errorf("race() = %v, %v; want %v", got, err, want)
 	}

@@ -22,33 +22,33 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// fabric is a simulated network of endpoints. All of it lives in one synctest
-// bubble, which fails the test if a goroutine is left behind.
-type fabric struct {
+// testNet is a simulated network of endpoints. It runs in a synctest bubble, which fails the test
+// if a goroutine leaks.
+type testNet struct {
 	simnet.PerfectRouter
 	t     testing.TB
 	nodes []*node
 
-	spare net.PacketConn // one more socket, in another network
-	tcp   *tcpNet        // nil: there is none
+	spare net.PacketConn // extra socket on a different subnet
+	tcp   *tcpNet        // nil if TCP is disabled
 
 	mu      sync.Mutex
 	members map[certs.ID]bool
-	removed map[certs.ID]string      // why
-	drop    func(simnet.Packet) bool // nil: none
+	removed map[certs.ID]string      // removal reasons
+	drop    func(simnet.Packet) bool // selects packets to drop; may be nil
 }
 
-// node is one appliance on the fabric.
+// node is one appliance on a testNet.
 type node struct {
 	*Endpoint
-	net     *fabric
-	id      certs.ID
-	addr    string
-	pairing bool
-	loose   bool                    // does not hold idle connections
-	peers   func(certs.ID) []string // nil: those of the fabric
-	stop    context.CancelFunc
-	ran     chan error
+	net         *testNet
+	id          certs.ID
+	addr        string
+	pairing     bool
+	noKeepAlive bool                    // lets idle connections time out
+	peers       func(certs.ID) []string // overrides peer addresses if not nil
+	stop        context.CancelFunc
+	ran         chan error
 
 	answer  func(context.Context, certs.ID, wire.Query) (wire.Answer, error)
 	digest  func(context.Context, wire.DigestQuery, func(wire.Digests) error) error
@@ -57,7 +57,7 @@ type node struct {
 	gossip  func(certs.ID, net.Conn)
 	redeem  func(wire.JoinRequest) (wire.JoinAnswer, error)
 	confirm func(certs.ID, []byte) error
-	records *blobs
+	records *fakeRecords
 }
 
 func (n *node) Answer(ctx context.Context, peer certs.ID, q wire.Query) (wire.Answer, error) {
@@ -81,44 +81,44 @@ func (n *node) Confirm(_ context.Context, joiner certs.ID, consent []byte) error
 	return n.confirm(joiner, consent)
 }
 
-func (f *fabric) SendPacket(p simnet.Packet) error {
+func (f *testNet) SendPacket(p simnet.Packet) error {
 	f.mu.Lock()
 	drop := f.drop
 	f.mu.Unlock()
 	if drop != nil && drop(p) {
 		return nil
 	}
-	_ = f.PerfectRouter.SendPacket(p) // to nobody: lost
+	_ = f.PerfectRouter.SendPacket(p) // packets to unknown addresses are dropped
 	return nil
 }
 
-// counts says whether who counts peer as a member: one that was removed has not
-// heard of it, and counts all.
-func (f *fabric) counts(who, peer certs.ID) bool {
-	_, gone := f.whyRemoved(who)
+// seesAsMember reports whether observer considers peer a member. A removed node is unaware of its
+// removal and accepts every peer.
+func (f *testNet) seesAsMember(observer, peer certs.ID) bool {
+	_, gone := f.whyRemoved(observer)
 	return gone || f.member(peer)
 }
 
-func (f *fabric) member(id certs.ID) bool {
+func (f *testNet) member(id certs.ID) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.members[id]
 }
 
-func (f *fabric) whyRemoved(id certs.ID) (string, bool) {
+func (f *testNet) whyRemoved(id certs.ID) (string, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	why, ok := f.removed[id]
 	return why, ok
 }
 
-func (f *fabric) set(change func()) {
+func (f *testNet) set(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	change()
 }
 
-func (f *fabric) addresses(id certs.ID) []string {
+func (f *testNet) addresses(id certs.ID) []string {
 	for _, n := range f.nodes {
 		if n.id == id {
 			return []string{n.addr}
@@ -127,41 +127,41 @@ func (f *fabric) addresses(id certs.ID) []string {
 	return nil
 }
 
-// onNet runs test on a fabric of n mutual members, one-way latency apart.
-func onNet(t *testing.T, n int, latency time.Duration, test func(*testing.T, *fabric)) {
+// onNet runs test on a network of n members with the given one-way latency.
+func onNet(t *testing.T, n int, latency time.Duration, test func(*testing.T, *testNet)) {
 	t.Helper()
 	simulate(t, n, latency, nil, test)
 }
 
-// onBothNets is onNet with TCP beside it.
-func onBothNets(t *testing.T, n int, latency time.Duration, test func(*testing.T, *fabric)) {
+// onBothNets is like onNet, but also simulates TCP.
+func onBothNets(t *testing.T, n int, latency time.Duration, test func(*testing.T, *testNet)) {
 	t.Helper()
 	simulate(t, n, latency, &tcpNet{ports: make(map[string]*tcpPort)}, test)
 }
 
-func simulate(t *testing.T, n int, latency time.Duration, tcp *tcpNet, test func(*testing.T, *fabric)) {
+func simulate(t *testing.T, n int, latency time.Duration, tcp *tcpNet, test func(*testing.T, *testNet)) {
 	t.Helper()
 	ids := make([]*certs.Identity, n)
 	for i := range ids {
 		ids[i] = identity(t)
 	}
-	// The smaller ID first, so that tests know who wins crossing dials.
+	// Sort by ID so that tests can predict the winner of simultaneous dials.
 	slices.SortFunc(ids, func(a, b *certs.Identity) int { return a.ID().Compare(b.ID()) })
 	synctest.Test(t, func(t *testing.T) {
-		f := &fabric{t: t, tcp: tcp, members: make(map[certs.ID]bool), removed: make(map[certs.ID]string)}
+		f := &testNet{t: t, tcp: tcp, members: make(map[certs.ID]bool), removed: make(map[certs.ID]string)}
 		sim := &simnet.Simnet{Router: f}
 		for i, id := range ids {
 			f.members[id.ID()] = true
-			f.attach(id, plug(sim, net.IPv4(10, 0, 0, byte(i+1)), latency))
+			f.attach(id, addSocket(sim, net.IPv4(10, 0, 0, byte(i+1)), latency))
 		}
-		f.spare = plug(sim, net.IPv4(10, 7, 0, 1), latency)
+		f.spare = addSocket(sim, net.IPv4(10, 7, 0, 1), latency)
 		if err := sim.Start(); err != nil {
 			t.Fatal(err)
 		}
 		for _, n := range f.nodes {
 			n.run()
 		}
-		synctest.Wait() // until all serve
+		synctest.Wait() // wait until every node is serving
 		test(t, f)
 		for _, n := range f.nodes {
 			n.halt()
@@ -170,21 +170,21 @@ func simulate(t *testing.T, n int, latency time.Duration, tcp *tcpNet, test func
 			_ = n.c.Conn.Close()
 		}
 		_ = f.spare.Close()
-		time.Sleep(time.Minute) // let packets and timers under way run out
+		time.Sleep(time.Minute) // let pending packets and timers expire
 		if err := sim.Close(); err != nil {
 			t.Fatal(err)
 		}
 	})
 }
 
-// plug attaches a socket to the network.
-func plug(sim *simnet.Simnet, ip net.IP, latency time.Duration) net.PacketConn {
+// addSocket attaches a socket to the network.
+func addSocket(sim *simnet.Simnet, ip net.IP, latency time.Duration) net.PacketConn {
 	addr := &net.UDPAddr{IP: ip.To4(), Port: 7945}
 	return sim.NewEndpoint(addr, simnet.NodeBiDiLinkSettings{Latency: latency})
 }
 
-// copied starts another machine with the key of n, once per fabric.
-func (f *fabric) copied(n *node) *node {
+// cloneNode starts another node with the key of n. It may be called once per network.
+func (f *testNet) cloneNode(n *node) *node {
 	f.t.Helper()
 	f.attach(n.c.Identity, f.spare)
 	twin := f.nodes[len(f.nodes)-1]
@@ -201,9 +201,9 @@ func identity(tb testing.TB) *certs.Identity {
 	return id
 }
 
-func (f *fabric) attach(id *certs.Identity, conn net.PacketConn) {
+func (f *testNet) attach(id *certs.Identity, conn net.PacketConn) {
 	f.t.Helper()
-	n := &node{net: f, id: id.ID(), addr: conn.LocalAddr().String(), ran: make(chan error, 1), records: newBlobs()}
+	n := &node{net: f, id: id.ID(), addr: conn.LocalAddr().String(), ran: make(chan error, 1), records: newFakeRecords()}
 	name := fmt.Sprintf("nas-%d", len(f.nodes))
 	n.answer = func(context.Context, certs.ID, wire.Query) (wire.Answer, error) {
 		body, err := wire.BodyOf(wire.Info{Name: name})
@@ -214,14 +214,17 @@ func (f *fabric) attach(id *certs.Identity, conn net.PacketConn) {
 	n.gossip = func(certs.ID, net.Conn) {}
 	c := Config{
 		Identity: id, Name: func() string { return name }, Version: "1.0", Conn: conn,
-		Member: func(peer certs.ID) bool { return f.counts(id.ID(), peer) }, Removed: f.whyRemoved, Records: n.records, Pairing: func() bool { return n.pairing },
+		Member:  func(peer certs.ID) bool { return f.seesAsMember(id.ID(), peer) },
+		Removed: f.whyRemoved,
+		Records: n.records,
+		Pairing: func() bool { return n.pairing },
 		Addresses: func(id certs.ID) []string {
 			if n.peers != nil {
 				return n.peers(id)
 			}
 			return f.addresses(id)
 		},
-		Instance: [16]byte{byte(len(f.nodes) + 1)}, Hold: func(certs.ID) bool { return !n.loose },
+		Instance: [16]byte{byte(len(f.nodes) + 1)}, Hold: func(certs.ID) bool { return !n.noKeepAlive },
 		Handler: n, Log: slog.New(slog.DiscardHandler),
 	}
 	if f.tcp != nil {
@@ -249,9 +252,9 @@ func (n *node) halt() {
 	n.ran <- nil
 }
 
-// keep returns a receiver that stores the stream in buf and commits, and where
-// its error goes.
-func (n *node) keep(buf *bytes.Buffer) <-chan error {
+// receiveInto makes n store each incoming stream in buf and commit it. The returned channel
+// delivers the result of each run.
+func (n *node) receiveInto(buf *bytes.Buffer) <-chan error {
 	result := make(chan error, 16)
 	n.receive = func(ctx context.Context, in *Inbound) { result <- receiveAll(ctx, in, buf) }
 	return result

@@ -4,6 +4,6 @@ package stream
 
 import "testing"
 
-const raced = false
+const raceEnabled = false
 
-func unraced(*testing.T) {}
+func skipUnderRace(*testing.T) {}

@@ -15,43 +15,46 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// smallRun is up to how many estimated bytes go over the control connection: dialling for
-// less costs more than it brings.
+// smallRun is the largest estimated size, in bytes, of a run that uses the control connection.
+// Smaller runs do not justify the cost of dialling.
 const smallRun = 4 << 20
 
-// Outbound is the source's end of a session: Begin, Write… or Follow, End, and
-// Close in any case. The caller uses it from one goroutine; Abort, Applied and
-// Stats may be called from others.
+// Outbound is the source's side of a session. Call Begin, then Write or Follow, then End, and
+// always call Close. Abort, Applied and Stats may be called concurrently; the other methods must be
+// called from one goroutine.
 //
-// After any error the session is over. The error wraps *Refusal
-// if the target said no or aborted, ErrLost if the control connection broke,
-// ErrStalled, ErrHung, transfer.ErrBehind, *NoTCPError, *NoUDPError, ErrGoodbye, *RemovedError, wire.ErrBadStream if the target
-// does not keep to the protocol, or is the end of a context. Data connections that break are
-// replaced; no error comes of it.
+// Any error ends the session. The error wraps one of the following:
+//   - *wire.Refusal if the target refused or aborted the run
+//   - ErrLost if the control connection broke
+//   - wire.ErrBadStream if the target violated the protocol
+//   - ErrStalled, ErrHung, ErrGoodbye or transfer.ErrBehind
+//   - *NoTCPError, *NoUDPError or *RemovedError
+//   - the cause of a cancelled context
+//
+// A broken data connection is replaced and causes no error.
 type Outbound struct {
 	*session
-	endpoint *Endpoint
-	link     *link
-	release  func() // of link
-	offer    wire.Offer
-	limits   []*rate.Limiter
-	open     func(context.Context, transfer.Kind) (transfer.Conn, error) // dial, but for tests
-	what     wire.Begin                                                  // as announced
-	begun    bool                                                        // it is
-	own      *transfer.Feed                                              // that Write writes into; nil: none
-	replies  chan wire.Frame                                             // have and committed, for whoever waits
-	granted  chan struct{}
-	source   atomic.Pointer[transfer.Source] // nil before the first byte
-	moves    movement
-	ending   atomic.Bool
-	closing  sync.Once
+	endpoint  *Endpoint
+	link      *link
+	release   func() // releases link
+	offer     wire.Offer
+	limits    []*rate.Limiter
+	open      func(context.Context, transfer.Kind) (transfer.Conn, error) // dial, unless a test replaces it
+	announced wire.Begin                                                  // the argument of Begin
+	begun     bool                                                        // Begin was sent
+	own       *transfer.Feed                                              // feed used by Write, or nil
+	replies   chan wire.Frame                                             // Have and Committed frames
+	granted   chan struct{}
+	source    atomic.Pointer[transfer.Source] // nil before the first byte
+	monitor   watchdog
+	ending    atomic.Bool
+	closing   sync.Once
 }
 
-// Offer opens a session with peer as its source and returns the target's
-// answer. It dials if there is no connection. ctx governs the whole session,
-// not only this call. The error wraps *Refusal when the target refuses,
-// *UnreachableError, *RemovedError, *ProtocolError, certs.ErrNotMember or
-// ErrClosed when there is no connection, else see Outbound.
+// Offer opens a session to the target peer, dialling if necessary, and returns the target's answer.
+// ctx applies to the whole session. The error wraps *wire.Refusal if the target refuses. If no
+// connection can be made, it wraps *UnreachableError, *RemovedError, *wire.ProtocolError,
+// certs.ErrNotMember or ErrClosed. For other errors see Outbound.
 func (e *Endpoint) Offer(ctx context.Context, peer certs.ID, o wire.Offer) (*Outbound, wire.Have, error) {
 	var out *Outbound
 	var have wire.Have
@@ -70,7 +73,7 @@ func (e *Endpoint) Offer(ctx context.Context, peer certs.ID, o wire.Offer) (*Out
 }
 
 func (e *Endpoint) offer(ctx context.Context, l *link, o wire.Offer) (*Outbound, wire.Have, error) {
-	w, err := openTalk(ctx, l, wire.KindSession)
+	w, err := openFrameStream(ctx, l, wire.KindSession)
 	if err != nil {
 		return nil, wire.Have{}, err
 	}
@@ -86,14 +89,14 @@ func (e *Endpoint) offer(ctx context.Context, l *link, o wire.Offer) (*Outbound,
 		have, err = reply[wire.Have](ctx, out)
 	}
 	if err != nil {
-		out.fail(lost(l.peer, err))
+		out.fail(classify(l.peer, err))
 		defer out.Close()
 		return nil, wire.Have{}, out.cause()
 	}
 	return out, have, nil
 }
 
-// listen reads the meta stream until the target's last word.
+// listen reads the control stream until the target's final message.
 func (o *Outbound) listen() {
 	for {
 		f, err := o.wire.receive()
@@ -129,21 +132,21 @@ func (o *Outbound) progress(f wire.Frame) {
 	}
 }
 
-// acknowledged takes in how far the target is. Its first report is its go.
+// acknowledged processes a progress report. The target's first report is the permission to send.
 func (o *Outbound) acknowledged(p wire.Progress) error {
 	select {
 	case <-o.granted:
 	default:
-		close(o.granted) // only listen does
+		close(o.granted) // safe: only the listen goroutine closes it
 	}
 	s := o.source.Load()
 	if s == nil {
-		return nil // it reports nothing but that it is there
+		return nil // nothing was sent yet, so the report is only a heartbeat
 	}
 	if err := s.Acknowledge(p.Chunks); err != nil {
 		return err
 	}
-	if why := o.moves.stuck(time.Now(), p, s.Waits() || o.ending.Load()); why != nil {
+	if why := o.monitor.stuck(time.Now(), p, s.Waits() || o.ending.Load()); why != nil {
 		o.fail(why)
 	}
 	return nil
@@ -166,12 +169,12 @@ func reply[T wire.Message](ctx context.Context, o *Outbound) (T, error) {
 	}
 }
 
-// Limit makes the session keep to limits, all of them: see transfer.NewLimit. It must be called before
-// the first byte.
+// Limit applies all the given bandwidth limits to the session; see transfer.NewLimit. It must be
+// called before any data is sent.
 func (o *Outbound) Limit(limits ...*rate.Limiter) { o.limits = limits }
 
-// Begin announces the raw stream and waits for the target's go. If b says unchanged, End
-// comes next.
+// Begin announces the raw stream and waits until the target is ready for it. If b.Unchanged is set,
+// Begin does not wait, and the next call must be End.
 func (o *Outbound) Begin(ctx context.Context, b wire.Begin) error {
 	if err := o.begin(ctx, b); err != nil {
 		return fmt.Errorf("begin %s: %w", o.offer.Share, err)
@@ -186,13 +189,14 @@ func (o *Outbound) begin(ctx context.Context, b wire.Begin) error {
 	if err := b.Check(); err != nil {
 		return err
 	}
-	if o.link.tunnelled() && !small(b) && o.endpoint.lanePolicy(o.peer) == transfer.QUIC {
+	if o.link.tunnelled() && !isSmallRun(b) && o.endpoint.lanePolicy(o.peer) == transfer.QUIC {
 		o.fail(&NoUDPError{Peer: o.peer})
 	}
 	if err := o.send(ctx, b); err != nil {
 		return err
 	}
-	if o.what, o.begun = b, true; b.Unchanged {
+	o.announced, o.begun = b, true
+	if b.Unchanged {
 		return nil
 	}
 	defer o.during(ctx)()
@@ -204,11 +208,10 @@ func (o *Outbound) begin(ctx context.Context, b wire.Begin) error {
 	}
 }
 
-// small says whether the stream shares the control connection.
-func small(b wire.Begin) bool { return b.EstimateBytes > 0 && b.EstimateBytes <= smallRun }
+// isSmallRun reports whether the run's data should use the control connection.
+func isSmallRun(b wire.Begin) bool { return b.EstimateBytes > 0 && b.EstimateBytes <= smallRun }
 
-// Write sends a part of the raw stream. It blocks while the target is behind
-// and does not keep p.
+// Write sends part of the raw stream. It blocks while the target is behind. It does not retain p.
 func (o *Outbound) Write(p []byte) (int, error) {
 	n, err := 0, o.ownFeed()
 	if err == nil {
@@ -220,7 +223,8 @@ func (o *Outbound) Write(p []byte) (int, error) {
 	return n, nil
 }
 
-// reason prefers why the session is over to what came of that.
+// reason returns the cause that ended the session, if any, because err is then only a symptom.
+// Otherwise it returns err.
 func (o *Outbound) reason(err error) error {
 	if cause := o.cause(); cause != nil {
 		return cause
@@ -228,7 +232,7 @@ func (o *Outbound) reason(err error) error {
 	return err
 }
 
-// ownFeed makes the feed of a session that follows no other.
+// ownFeed creates a private feed, on first use, for a session that does not follow a shared one.
 func (o *Outbound) ownFeed() error {
 	if o.own != nil {
 		return nil
@@ -241,8 +245,8 @@ func (o *Outbound) ownFeed() error {
 	return nil
 }
 
-// Follow makes the session send what is written into f. Begin must have
-// returned, and nothing may have been written into f or this session.
+// Follow makes the session send the data written to f. Call it after Begin and before writing to f
+// or to the session.
 func (o *Outbound) Follow(f *transfer.Feed) error {
 	if err := o.follow(f); err != nil {
 		return fmt.Errorf("follow a feed with %s: %w", o.offer.Share, err)
@@ -261,7 +265,7 @@ func (o *Outbound) follow(f *transfer.Feed) error {
 	}
 	s, err := transfer.Follow(o.ctx, f, transfer.Config{
 		Dial: o.open, Fail: o.fail, Limits: o.limits, Wish: o.endpoint.lanePolicy(o.peer),
-		Blocked: o.link.tunnelled(), Shared: small(o.what), RTT: o.link.conn.ConnectionStats().SmoothedRTT,
+		Blocked: o.link.tunnelled(), Shared: isSmallRun(o.announced), RTT: o.link.conn.ConnectionStats().SmoothedRTT,
 	})
 	if err == nil {
 		o.source.Store(s)
@@ -269,10 +273,9 @@ func (o *Outbound) follow(f *transfer.Feed) error {
 	return err
 }
 
-// End closes the raw stream, or waits until the feed that the session follows
-// has ended, and then for the target's verdict: the one proof of success. It
-// returns transfer.ErrBehind as soon as the feed goes on without the session. If nothing was
-// to be sent it only waits.
+// End ends the raw stream, or waits for the followed feed to end, and then waits for the target's
+// commit, which is the only proof of success. It returns transfer.ErrBehind as soon as the feed
+// drops the session. For an unchanged share it only waits for the commit.
 func (o *Outbound) End(ctx context.Context) (wire.Committed, error) {
 	c, err := o.finish(ctx)
 	if err != nil {
@@ -286,7 +289,7 @@ func (o *Outbound) finish(ctx context.Context) (wire.Committed, error) {
 		return wire.Committed{}, wire.ErrMisuse
 	}
 	defer o.during(ctx)()
-	if !o.what.Unchanged {
+	if !o.announced.Unchanged {
 		if err := o.flush(ctx); err != nil {
 			return wire.Committed{}, err
 		}
@@ -295,16 +298,16 @@ func (o *Outbound) finish(ctx context.Context) (wire.Committed, error) {
 	if err != nil {
 		return wire.Committed{}, err
 	}
-	if c.Snapshot != o.what.Snapshot {
-		o.fail(fmt.Errorf("committed %s instead of %s: %w", c.Snapshot, o.what.Snapshot, wire.ErrBadStream))
+	if c.Snapshot != o.announced.Snapshot {
+		o.fail(fmt.Errorf("committed %s instead of %s: %w", c.Snapshot, o.announced.Snapshot, wire.ErrBadStream))
 		return wire.Committed{}, o.cause()
 	}
-	o.said.Store(true)
+	o.finalSent.Store(true)
 	o.wire.finish()
 	return c, nil
 }
 
-// flush waits until all has been written, then sends the totals.
+// flush waits until all data has been sent, then sends the totals.
 func (o *Outbound) flush(ctx context.Context) error {
 	if o.source.Load() == nil {
 		if err := o.ownFeed(); err != nil {
@@ -324,18 +327,18 @@ func (o *Outbound) flush(ctx context.Context) error {
 	return o.send(ctx, wire.End{Bytes: bytes, Chunks: chunks})
 }
 
-// Abort tells the target to give the run up, and why. It does nothing once
-// the session has ended or the target has committed.
+// Abort tells the target to abandon the run for the given reason. It does nothing once the session
+// has ended or the target has committed.
 func (o *Outbound) Abort(code wire.RefusalCode, text string) {
-	_ = o.lastWord(wire.Abort{Code: code, Text: wire.Clip(text, wire.MaxText)}) // the target may be gone
+	_ = o.sendFinal(wire.Abort{Code: code, Text: wire.Clip(text, wire.MaxText)}) // the target may be gone
 	o.fail(ErrClosed)
 }
 
-// Close releases the session and waits for its goroutines. If neither side has
-// ended it, the target is told to give up. Calling it again does nothing.
+// Close releases the session and waits for its goroutines. It aborts the run if neither side has
+// ended it. Further calls do nothing.
 func (o *Outbound) Close() {
 	o.closing.Do(func() {
-		a := farewell(o.cause())
+		a := abortFor(o.cause())
 		o.Abort(a.Code, a.Text)
 		o.wire.finish()
 		o.tasks.Wait()
@@ -346,25 +349,25 @@ func (o *Outbound) Close() {
 	})
 }
 
-// AllSent reports whether the target was told that all has been sent: from then on
-// it alone knows how the run ends.
+// AllSent reports whether the end of the stream has been announced to the target. From then on,
+// only the target knows the outcome of the run.
 func (o *Outbound) AllSent() bool { return o.ending.Load() }
 
-// Applied returns how many bytes of the raw stream the target has applied, as
-// it last said.
-func (o *Outbound) Applied() int64 { return o.moves.applied.Load() }
+// Applied returns the number of raw bytes that the target last reported as applied.
+func (o *Outbound) Applied() int64 { return o.monitor.applied.Load() }
 
-// Stats are what one end of a session has moved so far. A target knows nothing of the connections.
+// Stats holds the transfer statistics of one side of a session. The Meta fields count bytes on the
+// control stream. On a target, the fields that describe connections are zero.
 type Stats struct {
 	transfer.Stats
 	MetaOutBytes int64
 	MetaInBytes  int64
 }
 
-// Stats returns what was moved so far.
+// Stats returns the transfer statistics so far.
 func (o *Outbound) Stats() Stats {
 	if s := o.source.Load(); s != nil {
-		return o.moved(s.Stats())
+		return o.withControlBytes(s.Stats())
 	}
-	return o.moved(transfer.Stats{})
+	return o.withControlBytes(transfer.Stats{})
 }

@@ -16,36 +16,36 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// A packet is a datagram (RFC 9221) on a mesh connection, all of it the
-// caller's. One that does not fit goes on a unidirectional stream:
+// maxPacket is the size limit for a gossip packet. A packet is sent without a header as a datagram
+// (RFC 9221) on the control connection. If it does not fit, it is sent on a unidirectional stream:
 //
-//	u8 protocol version, u8 kind = packet, then the packet until the end
+//	u8 wire.StreamMark, u8 wire.KindPacket, then the packet until the end of the stream
 const maxPacket = 64 << 10 // bytes
 
 const (
-	packetQueue = 16              // packets on their way to one peer
-	packetTime  = 5 * time.Second // to send one on a stream
-	redialAfter = time.Second     // on average, after a dial for packets failed
+	packetQueue   = 16              // maximum queued packets per peer
+	packetTimeout = 5 * time.Second // for sending a packet on a stream
+	redialAfter   = time.Second     // average delay after a failed dial
 )
 
-// outbox holds the packets on their way, by peer. Safe for concurrent use.
+// outbox queues outgoing packets per peer. It is safe for concurrent use.
 type outbox struct {
 	mu     sync.Mutex
 	queues map[certs.ID]chan []byte
-	start  func(certs.ID, <-chan []byte) bool // begins to empty a queue; nil while nothing is served
+	start  func(certs.ID, <-chan []byte) bool // starts the sender for a queue; nil before Run
 }
 
-// serve lets packets in, for start to empty their queues.
+// serve enables the outbox. start is called for each new queue and must arrange to drain it.
 func (o *outbox) serve(start func(certs.ID, <-chan []byte) bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.queues, o.start = make(map[certs.ID]chan []byte), start
 }
 
-// SendPacket sends b to a member, unreliably and out of order. It dials if
-// there is no connection. It never blocks, keeps nothing of b and does not
-// tell what became of it: a packet is dropped if it is larger than 64 KiB, if
-// 16 others wait for the same peer, if the peer is not reached, or before Run.
+// SendPacket sends b to a member, dialling if necessary. Delivery is unreliable and unordered.
+// SendPacket never blocks and does not retain b. It silently drops the packet if b exceeds 64 KiB,
+// if 16 packets are already queued for the peer, if the peer is unreachable, or if Run has not
+// started.
 func (e *Endpoint) SendPacket(to certs.ID, b []byte) {
 	o := &e.outbox
 	o.mu.Lock()
@@ -67,22 +67,22 @@ func (e *Endpoint) SendPacket(to certs.ID, b []byte) {
 	}
 }
 
-// sendPackets sends what is queued for one peer: one that is slow or gone so delays its own packets
-// only. It does not dial again soon after a failure, so that probing a dead peer costs next to nothing.
+// sendPackets drains the queue of one peer, so a slow or dead peer delays only its own packets. It
+// backs off after a failed dial to keep probing a dead peer cheap.
 func (e *Endpoint) sendPackets(ctx context.Context, to certs.ID, queue <-chan []byte) {
-	var rest time.Time
+	var nextDial time.Time
 	for {
 		select {
 		case b := <-queue:
-			if e.conns.best(to) == nil && time.Now().Before(rest) {
+			if e.conns.best(to) == nil && time.Now().Before(nextDial) {
 				continue
 			}
 			l, _, err := e.link(ctx, to)
 			if err != nil {
-				rest = time.Now().Add(redialAfter/2 + rand.N(redialAfter))
+				nextDial = time.Now().Add(redialAfter/2 + rand.N(redialAfter))
 				continue
 			}
-			_ = l.sendPacket(b) // it may be lost
+			_ = l.sendPacket(b) // delivery is best effort
 		case <-e.stopped:
 			return
 		}
@@ -102,7 +102,7 @@ func (l *link) sendLargePacket(b []byte) error {
 	if err != nil {
 		return err
 	}
-	_ = s.SetWriteDeadline(time.Now().Add(packetTime)) // cannot fail
+	_ = s.SetWriteDeadline(time.Now().Add(packetTimeout)) // cannot fail
 	if _, err := s.Write(append([]byte{wire.StreamMark, byte(wire.KindPacket)}, b...)); err != nil {
 		s.CancelWrite(quic.StreamErrorCode(wire.CodeCancelled))
 		return err
@@ -110,7 +110,7 @@ func (l *link) sendLargePacket(b []byte) error {
 	return s.Close()
 }
 
-// acceptPackets takes the datagrams of l until it closes.
+// acceptPackets receives datagrams until l closes.
 func (e *Endpoint) acceptPackets(ctx context.Context, l *link) {
 	for {
 		b, err := l.conn.ReceiveDatagram(ctx)
@@ -120,8 +120,8 @@ func (e *Endpoint) acceptPackets(ctx context.Context, l *link) {
 	}
 }
 
-// takePacket hands on a packet of a member; one that comes before the greeting
-// is lost like any other. An error means that l is closed.
+// takePacket passes a member's packet to the Handler. It drops packets that arrive before the
+// greeting. An error means that l has been closed.
 func (e *Endpoint) takePacket(l *link, b []byte) error {
 	if l.greeted.Load() == nil {
 		return nil

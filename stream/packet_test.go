@@ -14,29 +14,29 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// arrival is a packet as a node's handler got it.
+// arrival is a packet delivered to a node's handler.
 type arrival struct {
 	peer certs.ID
 	from string
 	body []byte
 }
 
-// hear collects the packets n gets.
-func (n *node) hear() <-chan arrival {
+// collectPackets returns a channel of the packets that n receives.
+func (n *node) collectPackets() <-chan arrival {
 	got := make(chan arrival, 1000)
 	n.packet = func(peer certs.ID, from netip.AddrPort, b []byte) { got <- arrival{peer, from.String(), b} }
 	return got
 }
 
-func TestPacketsOfEverySizeArriveUnchanged(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestSendPacket_AllSizes(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		got := b.hear()
+		got := b.collectPackets()
 		for _, size := range []int{0, 1, 1000, 1150, 3000, maxPacket} {
 			body := bytes.Repeat([]byte{7}, size)
 			a.SendPacket(b.id, body)
-			clear(body) // the endpoint has its copy
+			clear(body) // SendPacket must have copied it
 			p := <-got
 			if p.peer != a.id || p.from != a.addr || !bytes.Equal(p.body, bytes.Repeat([]byte{7}, size)) {
 				t.Errorf("size %d: %d bytes from %s at %s", size, len(p.body), p.peer.Short(), p.from)
@@ -45,16 +45,16 @@ func TestPacketsOfEverySizeArriveUnchanged(t *testing.T) {
 		a.SendPacket(b.id, make([]byte, maxPacket+1))
 		time.Sleep(time.Second)
 		if len(got) != 0 {
-			t.Errorf("%d more", len(got))
+			t.Errorf("%d unexpected packets", len(got))
 		}
 	})
 }
 
-func TestPacketsShareTheConnectionWithQueries(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestSendPacket_SharesConnection(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		got := a.hear()
+		got := a.collectPackets()
 		if _, err := a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo}); err != nil {
 			t.Fatal(err)
 		}
@@ -66,8 +66,8 @@ func TestPacketsShareTheConnectionWithQueries(t *testing.T) {
 	})
 }
 
-func TestProbingADeadPeerDialsAboutOncePerSecond(t *testing.T) {
-	onNet(t, 3, latency, func(t *testing.T, f *fabric) {
+func TestSendPacket_BacksOffFromDeadPeer(t *testing.T) {
+	onNet(t, 3, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, dead, c := f.nodes[0], f.nodes[1], f.nodes[2]
 		var dials atomic.Int64
@@ -78,7 +78,7 @@ func TestProbingADeadPeerDialsAboutOncePerSecond(t *testing.T) {
 			}
 			return f.addresses(id)
 		}
-		got := c.hear()
+		got := c.collectPackets()
 		start := time.Now()
 		for range 300 {
 			a.SendPacket(dead.id, []byte("?"))
@@ -94,11 +94,11 @@ func TestProbingADeadPeerDialsAboutOncePerSecond(t *testing.T) {
 	})
 }
 
-func TestSendPacketNeverWaitsForASilentPeer(t *testing.T) {
-	onNet(t, 3, latency, func(t *testing.T, f *fabric) {
+func TestSendPacket_NeverBlocks(t *testing.T) {
+	onNet(t, 3, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, silent, c := f.nodes[0], f.nodes[1], f.nodes[2]
-		got := c.hear()
+		got := c.collectPackets()
 		a.SendPacket(silent.id, nil)
 		a.SendPacket(c.id, nil)
 		<-got
@@ -118,11 +118,11 @@ func TestSendPacketNeverWaitsForASilentPeer(t *testing.T) {
 	})
 }
 
-func TestPacketsOfStrangersAreNotHeard(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestPacket_DroppedFromNonMember(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		got := b.hear()
+		got := b.collectPackets()
 		a.c.Member = func(certs.ID) bool { return true }
 		a.SendPacket(b.id, nil)
 		<-got
@@ -138,13 +138,14 @@ func TestPacketsOfStrangersAreNotHeard(t *testing.T) {
 	})
 }
 
-func TestPacketsBeforeTheGreetingAreLost(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestPacket_DroppedBeforeGreeting(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		got := b.hear()
+		got := b.collectPackets()
 		addr := netip.MustParseAddrPort(b.addr)
-		conn, err := a.transport.Dial(t.Context(), net.UDPAddrFromAddrPort(addr), a.c.Identity.Client(b.id, f.member), meshConfig(true))
+		tlsConfig := a.c.Identity.Client(b.id, f.member)
+		conn, err := a.transport.Dial(t.Context(), net.UDPAddrFromAddrPort(addr), tlsConfig, meshConfig(true))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -163,11 +164,11 @@ func TestPacketsBeforeTheGreetingAreLost(t *testing.T) {
 	})
 }
 
-func TestTooLongAPacketIsCutOffAtItsBound(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestPacket_DroppedWhenOversized(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		got := b.hear()
+		got := b.collectPackets()
 		a.SendPacket(b.id, nil)
 		<-got
 		if err := a.conns.best(b.id).sendLargePacket(make([]byte, maxPacket+1)); err != nil {

@@ -20,61 +20,62 @@ import (
 // ErrProof means that the inviter did not prove that it made the invite.
 var ErrProof = errors.New("the inviter does not know the secret of the invite")
 
-// maxJoining bounds the pairing connections that have proven nothing: strangers.
+// maxJoining limits the number of pairing connections that have not yet presented a valid invite.
 const maxJoining = 64
 
-// joiners are those connections. Safe for concurrent use; the zero value is ready.
+// joiners tracks pairing connections that have not yet presented a valid invite. It is safe for
+// concurrent use, and the zero value is ready to use.
 type joiners struct {
 	mu    sync.Mutex
-	links []*link // in the order they came
+	links []*link // oldest first
 }
 
-// enter takes l in. Where there are too many the first one goes: who has an invite says so at
-// once, so nobody can keep others out by holding places.
+// enter adds l and evicts the oldest connection if there are too many. A real joiner presents its
+// invite immediately, so idle connections cannot lock it out.
 func (j *joiners) enter(l *link) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.links = append(j.links, l); len(j.links) > maxJoining {
+	j.links = append(j.links, l)
+	if len(j.links) > maxJoining {
 		j.links[0].close(wire.CodeCrowded, "try again later")
 		j.links = j.links[1:]
 	}
 }
 
-// leave takes l out, if it is there.
+// leave removes l if it is present.
 func (j *joiners) leave(l *link) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.links = slices.DeleteFunc(j.links, func(o *link) bool { return o == l })
 }
 
-// servePairing serves one joiner: a stranger who holds, perhaps, an invite.
-// Nothing else is reachable on such a connection.
+// servePairing serves a non-member that claims to have an invite. The connection offers no other service.
 func (e *Endpoint) servePairing(ctx context.Context, l *link) {
 	e.joiners.enter(l)
 	defer e.joiners.leave(l)
-	ctx, cancel := context.WithTimeout(ctx, pairTime)
+	ctx, cancel := context.WithTimeout(ctx, pairTimeout)
 	defer cancel()
 	defer l.whenClosed(cancel)()
 	err := e.redeem(ctx, l)
 	if err == nil {
-		select { // the joiner closes, so that it has read our last word
+		select { // let the joiner close first, so that it reads our final message
 		case <-ctx.Done():
-		case <-time.After(farewellTime):
+		case <-time.After(finalAckTimeout):
 		}
 	}
-	e.c.Log.Info("pairing connection over", "peer", l.peer, "addr", l.conn.RemoteAddr().String(), "err", err)
+	e.c.Log.Info("pairing connection closed", "peer", l.peer, "addr", l.conn.RemoteAddr().String(), "err", err)
 	l.close(wire.CodeNone, "pairing over")
 }
 
-// redeem hears one joiner. An error means that it got no answer.
+// redeem handles one join request. An error means that the joiner received no answer.
 func (e *Endpoint) redeem(ctx context.Context, l *link) error {
 	s, err := l.conn.AcceptStream(ctx)
 	if err != nil {
 		return err
 	}
-	w := newTalk(s)
+	w := newFrameStream(s)
 	defer w.bind(ctx)()
-	_ = s.SetReadDeadline(time.Now().Add(firstWords)) // cannot fail
+	_ = s.SetReadDeadline(time.Now().Add(headerTimeout)) // cannot fail
 	r, err := readJoin(w, l.conn, l.peer)
 	if isRefusal(err) {
 		return decline(w, err)
@@ -105,13 +106,13 @@ func (e *Endpoint) redeem(ctx context.Context, l *link) error {
 	return w.send(wire.Confirmed{})
 }
 
-// decline answers a joiner with the reason it is not let in.
-func decline(w *talk, err error) error {
+// decline sends the joiner the reason for its refusal.
+func decline(w *frameStream, err error) error {
 	defer w.finish()
 	return w.send(wire.RefusalOf(err))
 }
 
-func readJoin(w *talk, conn *quic.Conn, peer certs.ID) (wire.JoinRequest, error) {
+func readJoin(w *frameStream, conn *quic.Conn, peer certs.ID) (wire.JoinRequest, error) {
 	kind, err := readKind(w.stream)
 	if err != nil {
 		return wire.JoinRequest{}, err
@@ -124,10 +125,11 @@ func readJoin(w *talk, conn *quic.Conn, peer certs.ID) (wire.JoinRequest, error)
 		return wire.JoinRequest{}, err
 	}
 	if !j.Protocol.Meets(wire.Protocol()) {
-		return wire.JoinRequest{}, &wire.Refusal{Code: wire.ProtocolMismatch, Text: (&wire.ProtocolError{Ours: wire.Protocol(), Theirs: j.Protocol}).Error()}
+		mismatch := &wire.ProtocolError{Ours: wire.Protocol(), Theirs: j.Protocol}
+		return wire.JoinRequest{}, &wire.Refusal{Code: wire.ProtocolMismatch, Text: mismatch.Error()}
 	}
 	state := conn.ConnectionState().TLS
-	key, ok := state.PeerCertificates[0].PublicKey.(ed25519.PublicKey) // peer is its hash
+	key, ok := state.PeerCertificates[0].PublicKey.(ed25519.PublicKey) // the peer ID is the hash of this key
 	if !ok {
 		return wire.JoinRequest{}, certs.ErrCertificate
 	}
@@ -141,7 +143,7 @@ func readJoin(w *talk, conn *quic.Conn, peer certs.ID) (wire.JoinRequest, error)
 	}, nil
 }
 
-// addrPort is zero for an address that is neither UDP nor TCP.
+// addrPort converts a to a netip.AddrPort. It returns the zero value if a is neither UDP nor TCP.
 func addrPort(a net.Addr) netip.AddrPort {
 	u, ok := a.(interface{ AddrPort() netip.AddrPort })
 	if !ok {
@@ -154,16 +156,18 @@ func addrPort(a net.Addr) netip.AddrPort {
 // Confirm tells the inviter that the joiner's membership is durable.
 type Confirm func(ctx context.Context, consent []byte) error
 
-// Join redeems inv with the appliance at addr, host:port, and returns its
-// answer, with the records of the mesh, once the inviter has proven that it made
-// the invite. The caller makes its membership durable and then calls confirm
-// with its consent, 64 bytes or none, which tells the inviter to do the same; a
-// lost confirmation is settled by joining again. ctx governs all of it: the
-// connection is closed when confirm returns or ctx ends.
+// Join redeems inv with the appliance at addr (host:port). Once the inviter has proven that it
+// issued the invite, Join returns its answer, including the membership records.
 //
-// The error wraps *certs.MismatchError if another appliance answered,
-// *Refusal, ErrProof or *UnreachableError.
-func (e *Endpoint) Join(ctx context.Context, addr string, inv certs.Invite, me wire.JoinHello) (wire.JoinAnswer, Confirm, error) {
+// The caller must store its membership durably and then call the returned Confirm with its consent
+// (64 bytes or empty), which tells the inviter to do the same. If the confirmation is lost, join
+// again. The connection closes when Confirm returns or ctx ends.
+//
+// The error wraps *wire.Refusal, ErrProof, *UnreachableError or, if a different appliance answered,
+// *certs.MismatchError.
+func (e *Endpoint) Join(
+	ctx context.Context, addr string, inv certs.Invite, me wire.JoinHello,
+) (wire.JoinAnswer, Confirm, error) {
 	conn, err := race(ctx, certs.ID{}, []string{addr}, func(ctx context.Context, to netip.AddrPort) (*quic.Conn, error) {
 		return e.transport.Dial(ctx, net.UDPAddrFromAddrPort(to), e.c.Identity.PairClient(inv.Inviter), pairConfig())
 	}, closePairing)
@@ -171,7 +175,7 @@ func (e *Endpoint) Join(ctx context.Context, addr string, inv certs.Invite, me w
 		return wire.JoinAnswer{}, nil, fmt.Errorf("join at %s: %w", addr, err)
 	}
 	stop := context.AfterFunc(ctx, func() { closePairing(conn) })
-	a, w, err := e.ask(ctx, conn, inv, me)
+	a, w, err := e.requestJoin(ctx, conn, inv, me)
 	if err != nil {
 		stop()
 		closePairing(conn)
@@ -183,7 +187,7 @@ func (e *Endpoint) Join(ctx context.Context, addr string, inv certs.Invite, me w
 		last := wire.Stored{Consent: consent}
 		err := last.Check()
 		if err == nil {
-			err = fault(ctx, certs.ID{}, confirmJoin(ctx, w, last))
+			err = requestError(ctx, certs.ID{}, confirmJoin(ctx, w, last))
 		}
 		if err != nil {
 			return fmt.Errorf("confirm join at %s: %w", addr, err)
@@ -197,8 +201,10 @@ func closePairing(conn *quic.Conn) {
 	_ = conn.CloseWithError(quic.ApplicationErrorCode(wire.CodeNone), "pairing over")
 }
 
-// ask sends the proof, checks the inviter's, and only then reads the records.
-func (e *Endpoint) ask(ctx context.Context, conn *quic.Conn, inv certs.Invite, me wire.JoinHello) (wire.JoinAnswer, *talk, error) {
+// requestJoin sends the joiner's proof. It verifies the inviter's proof before reading any records.
+func (e *Endpoint) requestJoin(
+	ctx context.Context, conn *quic.Conn, inv certs.Invite, me wire.JoinHello,
+) (wire.JoinAnswer, *frameStream, error) {
 	state := conn.ConnectionState().TLS
 	inviter, err := certs.PeerID(state)
 	if err != nil {
@@ -208,28 +214,29 @@ func (e *Endpoint) ask(ctx context.Context, conn *quic.Conn, inv certs.Invite, m
 	if err != nil {
 		return wire.JoinAnswer{}, nil, err
 	}
-	w, err := openTalk(ctx, newLink(conn, inviter, true), wire.KindPair)
+	w, err := openFrameStream(ctx, newLink(conn, inviter, true), wire.KindPair)
 	if err != nil {
 		return wire.JoinAnswer{}, nil, err
 	}
 	defer w.bind(ctx)()
-	j := wire.Join{Protocol: wire.Protocol(), InviteID: inv.ID, Hello: me, Proof: inv.Key().Joiner(exporter, e.self, inviter)}
-	a, err := converse[wire.JoinAnswer](w, j)
+	proof := inv.Key().Joiner(exporter, e.self, inviter)
+	j := wire.Join{Protocol: wire.Protocol(), InviteID: inv.ID, Hello: me, Proof: proof}
+	a, err := roundTrip[wire.JoinAnswer](w, j)
 	if err != nil {
-		return wire.JoinAnswer{}, nil, fault(ctx, inviter, err)
+		return wire.JoinAnswer{}, nil, requestError(ctx, inviter, err)
 	}
 	if !certs.Equal(a.Proof, inv.Key().Inviter(exporter, inviter, e.self)) {
 		return wire.JoinAnswer{}, nil, ErrProof
 	}
 	if a.Records, err = receiveRecords(w); err != nil {
-		return wire.JoinAnswer{}, nil, fault(ctx, inviter, err)
+		return wire.JoinAnswer{}, nil, requestError(ctx, inviter, err)
 	}
 	a.Peer = inviter
 	return a, w, nil
 }
 
-// converse sends m and receives the answer on the same stream.
-func converse[A wire.Message](w *talk, m wire.Message) (A, error) {
+// roundTrip sends m and receives the answer on the same stream.
+func roundTrip[A wire.Message](w *frameStream, m wire.Message) (A, error) {
 	if err := w.send(m); err != nil {
 		var none A
 		return none, err
@@ -237,8 +244,8 @@ func converse[A wire.Message](w *talk, m wire.Message) (A, error) {
 	return next[A](w)
 }
 
-func confirmJoin(ctx context.Context, w *talk, last wire.Stored) error {
+func confirmJoin(ctx context.Context, w *frameStream, last wire.Stored) error {
 	defer w.bind(ctx)()
-	_, err := converse[wire.Confirmed](w, last)
+	_, err := roundTrip[wire.Confirmed](w, last)
 	return err
 }

@@ -15,7 +15,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// inviter lets n redeem inv once, as the engine does.
+// inviter creates an invite and makes n verify join requests against it, as the engine does.
 func (n *node) inviter(t *testing.T) certs.Invite {
 	t.Helper()
 	inv, err := certs.NewInvite(n.id)
@@ -36,35 +36,34 @@ func (n *node) inviter(t *testing.T) certs.Invite {
 	return inv
 }
 
-// meeting is an appliance with an open invite and one that is to join it, in a
-// fabric of strangers.
-type meeting struct {
-	*fabric
+// pairFixture is an inviter with an open invite and a joiner, on a network without members.
+type pairFixture struct {
+	*testNet
 	a, j *node // inviter and joiner
 	inv  certs.Invite
 }
 
-func (f *fabric) meet(t *testing.T) *meeting {
+func (f *testNet) newPairFixture(t *testing.T) *pairFixture {
 	t.Helper()
 	f.set(func() { clear(f.members) })
-	return &meeting{fabric: f, a: f.nodes[0], j: f.nodes[1], inv: f.nodes[0].inviter(t)}
+	return &pairFixture{testNet: f, a: f.nodes[0], j: f.nodes[1], inv: f.nodes[0].inviter(t)}
 }
 
-// onMeeting runs test on a meeting of two.
-func onMeeting(t *testing.T, test func(t *testing.T, m *meeting)) {
+// withPairFixture runs test with a new two-node pairFixture.
+func withPairFixture(t *testing.T, test func(t *testing.T, m *pairFixture)) {
 	t.Helper()
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
-		test(t, f.meet(t))
+		test(t, f.newPairFixture(t))
 	})
 }
 
-func (m *meeting) join(ctx context.Context) (wire.JoinAnswer, Confirm, error) {
+func (m *pairFixture) join(ctx context.Context) (wire.JoinAnswer, Confirm, error) {
 	return m.j.Join(ctx, m.a.addr, m.inv, wire.JoinHello{Name: "nas-b"})
 }
 
-// mustJoin returns what the inviter answered, and how to confirm it.
-func (m *meeting) mustJoin(ctx context.Context, t *testing.T) (wire.JoinAnswer, Confirm) {
+// mustJoin is like join, but fails the test on error.
+func (m *pairFixture) mustJoin(ctx context.Context, t *testing.T) (wire.JoinAnswer, Confirm) {
 	t.Helper()
 	answer, confirm, err := m.join(ctx)
 	if err != nil {
@@ -73,8 +72,8 @@ func (m *meeting) mustJoin(ctx context.Context, t *testing.T) (wire.JoinAnswer, 
 	return answer, confirm
 }
 
-func TestJoinWithTheRightInvite(t *testing.T) {
-	onMeeting(t, func(t *testing.T, m *meeting) {
+func TestJoin_ValidInvite(t *testing.T) {
+	withPairFixture(t, func(t *testing.T, m *pairFixture) {
 		t.Helper()
 		var seen wire.JoinRequest
 		check := m.a.redeem
@@ -104,8 +103,8 @@ func TestJoinWithTheRightInvite(t *testing.T) {
 	})
 }
 
-func TestJoinBringsTheRecordsAndTheConsent(t *testing.T) {
-	onMeeting(t, func(t *testing.T, m *meeting) {
+func TestJoin_TransfersRecordsAndConsent(t *testing.T) {
+	withPairFixture(t, func(t *testing.T, m *pairFixture) {
 		t.Helper()
 		m.a.records.fill(1, 3000, 800)
 		admission, consent := bytes.Repeat([]byte{7}, wire.MaxRecord), bytes.Repeat([]byte{8}, 64)
@@ -123,9 +122,10 @@ func TestJoinBringsTheRecordsAndTheConsent(t *testing.T) {
 			got = b
 			return nil
 		}
-		for range 2 { // as after a crash
+		for range 2 { // the second join simulates a retry after a crash
 			answer, confirm := m.mustJoin(t.Context(), t)
-			if !bytes.Equal(answer.Admission, admission) || len(answer.Records) != 3000 || len(answer.Records[2999]) != 800 {
+			if !bytes.Equal(answer.Admission, admission) ||
+				len(answer.Records) != 3000 || len(answer.Records[2999]) != 800 {
 				t.Errorf("admission of %d bytes, %d records", len(answer.Admission), len(answer.Records))
 			}
 			if err := confirm(t.Context(), consent); err != nil || !bytes.Equal(got, consent) {
@@ -139,8 +139,8 @@ func TestJoinBringsTheRecordsAndTheConsent(t *testing.T) {
 	})
 }
 
-func TestJoinFailsWithoutTheSecret(t *testing.T) {
-	onMeeting(t, func(t *testing.T, m *meeting) {
+func TestJoin_RejectsWrongSecret(t *testing.T) {
+	withPairFixture(t, func(t *testing.T, m *pairFixture) {
 		t.Helper()
 		m.inv.Secret[0] ^= 1
 		if _, _, err := m.join(t.Context()); !errors.Is(err, &wire.Refusal{Code: wire.BadProof}) {
@@ -149,8 +149,8 @@ func TestJoinFailsWithoutTheSecret(t *testing.T) {
 	})
 }
 
-func TestInviterWithoutTheSecretIsNotBelieved(t *testing.T) {
-	onMeeting(t, func(t *testing.T, m *meeting) {
+func TestJoin_RejectsInviterWithoutSecret(t *testing.T) {
+	withPairFixture(t, func(t *testing.T, m *pairFixture) {
 		t.Helper()
 		m.a.redeem = func(wire.JoinRequest) (wire.JoinAnswer, error) { return wire.JoinAnswer{Name: "nas-a"}, nil }
 		if _, _, err := m.join(t.Context()); !errors.Is(err, ErrProof) {
@@ -159,10 +159,10 @@ func TestInviterWithoutTheSecretIsNotBelieved(t *testing.T) {
 	})
 }
 
-func TestAnotherApplianceThanTheInviterIsNamed(t *testing.T) {
-	onNet(t, 3, latency, func(t *testing.T, f *fabric) {
+func TestJoin_ReportsWrongAppliance(t *testing.T) {
+	onNet(t, 3, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
-		m, other := f.meet(t), f.nodes[2]
+		m, other := f.newPairFixture(t), f.nodes[2]
 		other.inviter(t)
 		other.redeem = func(wire.JoinRequest) (wire.JoinAnswer, error) {
 			t.Error("another appliance was told about the invite")
@@ -175,10 +175,10 @@ func TestAnotherApplianceThanTheInviterIsNamed(t *testing.T) {
 	})
 }
 
-// A relay in the middle holds two connections with two exporters: a proof made
-// for one does not hold on the other.
-func TestProofHoldsOnOneConnectionOnly(t *testing.T) {
-	onMeeting(t, func(t *testing.T, m *meeting) {
+// A man in the middle has two connections with different TLS exporter values, so a proof made for
+// one is invalid on the other.
+func TestJoin_ProofIsBoundToConnection(t *testing.T) {
+	withPairFixture(t, func(t *testing.T, m *pairFixture) {
 		t.Helper()
 		check := m.a.redeem
 		var first *wire.JoinRequest
@@ -190,7 +190,7 @@ func TestProofHoldsOnOneConnectionOnly(t *testing.T) {
 			if bytes.Equal(first.Exporter, r.Exporter) {
 				t.Error("two connections export the same key")
 			}
-			r.Proof = first.Proof // as relayed
+			r.Proof = first.Proof // replay the first proof
 			return check(r)
 		}
 		if _, _, err := m.join(t.Context()); !errors.Is(err, &wire.Refusal{Code: wire.Busy}) {
@@ -202,8 +202,8 @@ func TestProofHoldsOnOneConnectionOnly(t *testing.T) {
 	})
 }
 
-func TestLostConfirmationIsSettledByJoiningAgain(t *testing.T) {
-	onMeeting(t, func(t *testing.T, m *meeting) {
+func TestJoin_RetriesAfterLostConfirmation(t *testing.T) {
+	withPairFixture(t, func(t *testing.T, m *pairFixture) {
 		t.Helper()
 		confirmed := 0
 		m.a.confirm = func(certs.ID, []byte) error {
@@ -225,8 +225,8 @@ func TestLostConfirmationIsSettledByJoiningAgain(t *testing.T) {
 	})
 }
 
-func TestForgottenConfirmationEndsWithItsContext(t *testing.T) {
-	onMeeting(t, func(t *testing.T, m *meeting) {
+func TestJoin_CancelClosesConnection(t *testing.T) {
+	withPairFixture(t, func(t *testing.T, m *pairFixture) {
 		t.Helper()
 		ctx, cancel := context.WithCancel(t.Context())
 		_, confirm := m.mustJoin(ctx, t)
@@ -243,8 +243,8 @@ func TestForgottenConfirmationEndsWithItsContext(t *testing.T) {
 	})
 }
 
-func TestNobodyJoinsWithoutAnOpenInvite(t *testing.T) {
-	onMeeting(t, func(t *testing.T, m *meeting) {
+func TestJoin_RequiresOpenInvite(t *testing.T) {
+	withPairFixture(t, func(t *testing.T, m *pairFixture) {
 		t.Helper()
 		m.a.pairing = false
 		_, _, err := m.join(t.Context())
@@ -254,10 +254,10 @@ func TestNobodyJoinsWithoutAnOpenInvite(t *testing.T) {
 	})
 }
 
-// Whoever reached the port used to be able to keep everybody else from pairing.
-func TestWhoHoldsPairingConnectionsKeepsNobodyOut(t *testing.T) {
+// A host without an invite must not be able to block pairing by holding connections open.
+func TestJoin_NotBlockedByIdleConnections(t *testing.T) {
 	stranger := identity(t)
-	onMeeting(t, func(t *testing.T, m *meeting) {
+	withPairFixture(t, func(t *testing.T, m *pairFixture) {
 		t.Helper()
 		m.a.confirm = func(certs.ID, []byte) error { return nil }
 		other := &quic.Transport{Conn: m.spare}
@@ -266,7 +266,8 @@ func TestWhoHoldsPairingConnectionsKeepsNobodyOut(t *testing.T) {
 		for second := range 8 {
 			for range refuseNetworkAbove {
 				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-				if _, err := other.Dial(ctx, m.a.c.Conn.LocalAddr(), stranger.PairClient(m.inv.Inviter), pairConfig()); err == nil {
+				_, err := other.Dial(ctx, m.a.c.Conn.LocalAddr(), stranger.PairClient(m.inv.Inviter), pairConfig())
+				if err == nil {
 					held++
 				}
 				cancel()
@@ -274,7 +275,7 @@ func TestWhoHoldsPairingConnectionsKeepsNobodyOut(t *testing.T) {
 			time.Sleep(time.Second)
 			_, confirm, err := m.join(t.Context())
 			if err != nil {
-				t.Fatalf("in second %d, beside %d that say nothing: %v", second, held, err)
+				t.Fatalf("second %d, with %d idle connections: %v", second, held, err)
 			}
 			if err := confirm(t.Context(), nil); err != nil {
 				t.Error(err)

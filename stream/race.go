@@ -12,33 +12,32 @@ import (
 	"btrmesh/certs"
 )
 
-// stagger is how long one address is tried alone before the next joins in
-// (RFC 8305 section 5).
+// stagger is the delay between connection attempts to successive addresses (RFC 8305 section 5).
 const stagger = 250 * time.Millisecond
 
-// candidate is one way to try: addr as it was given, and what it resolves to.
+// candidate is an address to dial, both as given and as resolved.
 type candidate struct {
 	text string
 	addr netip.AddrPort
 }
 
 type outcome[T any] struct {
-	way candidate
-	got T
-	err error
-}
-
-// resolved is what a name turned out to stand for.
-type resolved struct {
-	text string
-	ways []candidate
+	dest candidate
+	got  T
 	err  error
 }
 
-// race tries all addresses of peer, each a little after the one before, within
-// handshakeTime each; a name joins in once it is resolved. It returns the first success and
-// cancels the others; one that succeeds all the same goes to drop. If all fail, the error is the
-// peer's own word, or *UnreachableError.
+// resolved is the result of a host name lookup.
+type resolved struct {
+	text       string
+	candidates []candidate
+	err        error
+}
+
+// race calls try concurrently for all addresses of peer, with staggered starts and a limit of
+// handshakeTimeout each. A host name is tried as soon as it resolves. race returns the first
+// success, cancels the other attempts and passes any later success to drop. If all attempts fail,
+// it returns the peer's rejection if there was one, and otherwise *UnreachableError.
 func race[T any](
 	ctx context.Context, peer certs.ID, addrs []string,
 	try func(context.Context, netip.AddrPort) (T, error), drop func(T),
@@ -47,18 +46,18 @@ func race[T any](
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	finish, names, running := make(chan outcome[T]), make(chan resolved), 0
-	begin := func(ways []candidate) {
-		running += len(ways)
-		for i, way := range ways {
-			go func() { finish <- run(ctx, time.Duration(i)*stagger, way, try) }()
+	begin := func(candidates []candidate) {
+		running += len(candidates)
+		for i, dest := range candidates {
+			go func() { finish <- run(ctx, time.Duration(i)*stagger, dest, try) }()
 		}
 	}
-	ways, texts := numeric(addrs)
-	begin(ways)
+	candidates, texts := splitAddrs(addrs)
+	begin(candidates)
 	for _, text := range texts {
 		go func() {
 			found, err := lookup(ctx, text)
-			names <- resolved{text: text, ways: found, err: err}
+			names <- resolved{text: text, candidates: found, err: err}
 		}()
 	}
 	won := false
@@ -71,13 +70,13 @@ func race[T any](
 			if r.err != nil {
 				failed = append(failed, Attempt{Addr: r.text, Why: r.err.Error()})
 			}
-			begin(r.ways)
+			begin(r.candidates)
 		case o := <-finish:
 			running--
 			switch {
 			case o.err != nil:
 				errs = append(errs, o.err)
-				failed = append(failed, Attempt{Addr: o.way.text, Why: why(o.err)})
+				failed = append(failed, Attempt{Addr: o.dest.text, Why: dialFailure(o.err)})
 			case won:
 				drop(o.got)
 			default:
@@ -92,14 +91,14 @@ func race[T any](
 	if outer.Err() != nil {
 		return winner, context.Cause(outer)
 	}
-	return winner, verdict(&UnreachableError{Peer: peer, Tried: failed}, errs)
+	return winner, bestDialError(&UnreachableError{Peer: peer, Tried: failed}, errs)
 }
 
 // run makes one attempt after a wait.
 func run[T any](
-	ctx context.Context, wait time.Duration, way candidate, try func(context.Context, netip.AddrPort) (T, error),
+	ctx context.Context, wait time.Duration, dest candidate, try func(context.Context, netip.AddrPort) (T, error),
 ) outcome[T] {
-	o := outcome[T]{way: way}
+	o := outcome[T]{dest: dest}
 	if wait > 0 {
 		select {
 		case <-time.After(wait):
@@ -108,14 +107,14 @@ func run[T any](
 			return o
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	o.got, o.err = try(ctx, way.addr)
+	o.got, o.err = try(ctx, dest.addr)
 	return o
 }
 
-// verdict prefers what the peer itself said over "did not answer".
-func verdict(unreachable *UnreachableError, errs []error) error {
+// bestDialError prefers an explicit rejection in errs to the less informative unreachable.
+func bestDialError(unreachable *UnreachableError, errs []error) error {
 	for _, err := range errs {
 		if why, removed := removal(err); removed {
 			return &RemovedError{Peer: unreachable.Peer, Why: why}
@@ -130,26 +129,25 @@ func verdict(unreachable *UnreachableError, errs []error) error {
 	return unreachable
 }
 
-// unanswered tells a dial that did not hear the peer, perhaps another at its
-// address.
+// unanswered reports whether a dial got no answer, or reached a different appliance.
 func unanswered(err error) bool {
 	return errors.As(err, new(*UnreachableError)) || errors.As(err, new(*certs.MismatchError))
 }
 
-// numeric returns the addresses among texts, in order, and the others, which are names.
-func numeric(texts []string) (ways []candidate, names []string) {
+// splitAddrs separates IP addresses from host names, preserving their order.
+func splitAddrs(texts []string) (candidates []candidate, names []string) {
 	for _, text := range texts {
 		if a, err := netip.ParseAddrPort(text); err == nil {
-			ways = append(ways, candidate{text: text, addr: netip.AddrPortFrom(a.Addr().Unmap(), a.Port())})
+			candidates = append(candidates, candidate{text: text, addr: netip.AddrPortFrom(a.Addr().Unmap(), a.Port())})
 		} else {
 			names = append(names, text)
 		}
 	}
-	return ways, names
+	return candidates, names
 }
 
 // lookup resolves host:port.
-func lookup(ctx context.Context, text string) (ways []candidate, err error) {
+func lookup(ctx context.Context, text string) (candidates []candidate, err error) {
 	host, service, err := net.SplitHostPort(text)
 	if err != nil {
 		return nil, err
@@ -158,11 +156,11 @@ func lookup(ctx context.Context, text string) (ways []candidate, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("port %q is not a number", service)
 	}
-	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	for _, ip := range ips {
-		ways = append(ways, candidate{text: text, addr: netip.AddrPortFrom(ip.Unmap(), uint16(port))})
+		candidates = append(candidates, candidate{text: text, addr: netip.AddrPortFrom(ip.Unmap(), uint16(port))})
 	}
-	return ways, err
+	return candidates, err
 }

@@ -4,12 +4,11 @@ package stream
 
 import "testing"
 
-// raced: the race detector makes all eight times slower.
-const raced = true
+// raceEnabled reports whether the race detector is on. It makes the tests about eight times slower.
+const raceEnabled = true
 
-// unraced leaves out a test that moves much or floods: test/run has all of them
-// without the race detector.
-func unraced(t *testing.T) {
+// skipUnderRace skips a high-volume test. test/run runs these tests without the race detector.
+func skipUnderRace(t *testing.T) {
 	t.Helper()
-	t.Skip("moves much: it runs without the race detector, see test/run")
+	t.Skip("too slow with the race detector; test/run runs it without")
 }

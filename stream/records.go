@@ -8,20 +8,20 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Records is the set of membership records of this appliance. Here a record is
-// opaque, at most 1 KiB. Implementations are safe for concurrent use.
+// Records is this appliance's set of membership records. This package treats a record as opaque
+// data of at most 1 KiB. Implementations must be safe for concurrent use.
 type Records interface {
-	// Digest is equal for equal sets.
+	// Digest returns a hash that is equal for equal sets.
 	Digest() [32]byte
 	// All returns the records, at most 4 MiB.
 	All() [][]byte
-	// Merge verifies what from sent, foreign but for its lengths, and has stored
-	// what it took when it returns. A record that it will not have is no error:
-	// after an error two appliances exchange nothing but gossip.
+	// Merge verifies records from a peer and stores the valid ones before it returns. The records
+	// are untrusted: only their lengths have been checked. Rejecting a record must not cause an
+	// error, because after an error the two appliances exchange only gossip.
 	Merge(ctx context.Context, from certs.ID, raw [][]byte) error
 }
 
-func sendRecords(w *talk, records [][]byte) error {
+func sendRecords(w *frameStream, records [][]byte) error {
 	for page := range wire.RecordPages(records) {
 		if err := w.send(page); err != nil {
 			return err
@@ -30,8 +30,8 @@ func sendRecords(w *talk, records [][]byte) error {
 	return nil
 }
 
-// receiveRecords returns what sendRecords sent.
-func receiveRecords(w *talk) ([][]byte, error) {
+// receiveRecords reads the records written by sendRecords.
+func receiveRecords(w *frameStream) ([][]byte, error) {
 	var all [][]byte
 	total := 0
 	for {

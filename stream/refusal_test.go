@@ -13,9 +13,10 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestRefusalReachesTheSourceAtEveryStep(t *testing.T) {
+func TestInbound_RefuseAtEveryStep(t *testing.T) {
 	refuse := func(ctx context.Context, in *Inbound) error {
-		return in.Refuse(ctx, wire.Refusal{Code: wire.NoSpace, Text: "40 GiB free", Args: map[string]string{"reserve": "5%"}})
+		args := map[string]string{"reserve": "5%"}
+		return in.Refuse(ctx, wire.Refusal{Code: wire.NoSpace, Text: "40 GiB free", Args: args})
 	}
 	steps := map[string]func(context.Context, *Inbound) error{
 		"offer": refuse,
@@ -39,7 +40,7 @@ func TestRefusalReachesTheSourceAtEveryStep(t *testing.T) {
 	}
 	for name, step := range steps {
 		t.Run(name, func(t *testing.T) {
-			onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
 				a, b := f.nodes[0], f.nodes[1]
 				done := make(chan error, 1)
@@ -49,7 +50,8 @@ func TestRefusalReachesTheSourceAtEveryStep(t *testing.T) {
 				if !ok || r.Code != wire.NoSpace || r.Text != "40 GiB free" || r.Args["reserve"] != "5%" {
 					t.Errorf("source got %v", err)
 				}
-				if err == nil || !strings.Contains(err.Error(), "(remote)") || !errors.Is(err, &wire.Refusal{Code: wire.NoSpace}) {
+				noSpace := errors.Is(err, &wire.Refusal{Code: wire.NoSpace})
+				if !noSpace || !strings.Contains(err.Error(), "(remote)") {
 					t.Errorf("source got %v", err)
 				}
 				if err := <-done; err != nil {
@@ -68,17 +70,17 @@ func goAhead(ctx context.Context, in *Inbound) io.Reader {
 	return in
 }
 
-func TestSourceThatLiesAboutItsTotalsIsRefused(t *testing.T) {
+func TestInbound_RejectsWrongTotals(t *testing.T) {
 	lies := map[string]func(*wire.End){
-		"bytes":  func(e *wire.End) { e.Bytes++ },
-		"fewer":  func(e *wire.End) { e.Chunks-- },
-		"backed": func(e *wire.End) { e.Chunks = 0 },
+		"extra byte":    func(e *wire.End) { e.Bytes++ },
+		"missing chunk": func(e *wire.End) { e.Chunks-- },
+		"no chunks":     func(e *wire.End) { e.Chunks = 0 },
 	}
 	for name, lie := range lies {
 		t.Run(name, func(t *testing.T) {
-			onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
-				result := f.nodes[1].keep(new(bytes.Buffer))
+				result := f.nodes[1].receiveInto(new(bytes.Buffer))
 				out, _ := begin(t, f.nodes[0], f.nodes[1])
 				defer out.Close()
 				if _, err := out.Write(make([]byte, 5*mib)); err != nil {
@@ -93,7 +95,8 @@ func TestSourceThatLiesAboutItsTotalsIsRefused(t *testing.T) {
 				if err := out.send(t.Context(), e); err != nil {
 					t.Fatal(err)
 				}
-				if _, err := reply[wire.Committed](t.Context(), out); !errors.Is(err, &wire.Refusal{Code: wire.BadStream}) {
+				_, err := reply[wire.Committed](t.Context(), out)
+				if !errors.Is(err, &wire.Refusal{Code: wire.BadStream}) {
 					t.Errorf("source got %v", err)
 				}
 				if err := <-result; !errors.Is(err, wire.ErrBadStream) {
@@ -104,20 +107,20 @@ func TestSourceThatLiesAboutItsTotalsIsRefused(t *testing.T) {
 	}
 }
 
-// flipper flips a bit, as bad memory does after the checksum was taken.
-type flipper struct{ transfer.Conn }
+// corruptingConn flips a bit in each write, simulating memory corruption after checksumming.
+type corruptingConn struct{ transfer.Conn }
 
-func (f flipper) Write(p []byte) (int, error) {
+func (f corruptingConn) Write(p []byte) (int, error) {
 	p = bytes.Clone(p)
 	p[len(p)-1] ^= 1
 	return f.Conn.Write(p)
 }
 
-func TestCorruptChunkFailsTheRun(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestInbound_RejectsCorruptChunk(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
-		result := f.nodes[1].keep(new(bytes.Buffer))
-		out := beginOn(t, f.nodes[0], f.nodes[1], func(_ int, c transfer.Conn) transfer.Conn { return flipper{c} })
+		result := f.nodes[1].receiveInto(new(bytes.Buffer))
+		out := beginOn(t, f.nodes[0], f.nodes[1], func(_ int, c transfer.Conn) transfer.Conn { return corruptingConn{c} })
 		defer out.Close()
 		if _, err := out.Write([]byte("data")); err != nil {
 			t.Fatal(err)
@@ -131,8 +134,8 @@ func TestCorruptChunkFailsTheRun(t *testing.T) {
 	})
 }
 
-func TestSessionRefusesStepsOutOfOrder(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestSession_RejectsCallsOutOfOrder(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		result := make(chan error, 1)

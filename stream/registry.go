@@ -9,12 +9,11 @@ import (
 	"btrmesh/certs"
 )
 
-// maxConns bounds the connections accepted from one peer, and those dialled
-// to it, over QUIC and over TCP.
+// maxConns limits the connections per peer, separately for each direction and transport.
 const maxConns = 20
 
-// registry knows every live connection to a member over one of them. Safe for concurrent use; the
-// zero value is ready.
+// registry tracks the open connections to members over one transport. It is safe for concurrent
+// use, and the zero value is ready to use.
 type registry[C registered] struct {
 	mu     sync.Mutex
 	open   map[certs.ID][]C
@@ -23,22 +22,25 @@ type registry[C registered] struct {
 
 type registered interface {
 	comparable
-	with() (peer certs.ID, dialled bool)
+	peerAndDirection() (peer certs.ID, dialled bool)
 	close(code uint64, why string)
 }
 
-// add enters c. It fails with ErrClosed after closeAll, and if the peer has
-// too many connections of that direction; the caller then closes c.
+// add registers c. It fails if the peer has too many connections in that direction, and returns
+// ErrClosed after closeAll. On error the caller must close c.
 func (r *registry[C]) add(c C) error {
-	peer, dialled := c.with()
+	peer, dialled := c.peerAndDirection()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed {
 		return ErrClosed
 	}
-	there := slices.DeleteFunc(slices.Clone(r.open[peer]), func(c C) bool { _, same := c.with(); return same != dialled })
-	if len(there) >= maxConns {
-		return fmt.Errorf("%d connections", len(there))
+	sameDirection := slices.DeleteFunc(slices.Clone(r.open[peer]), func(other C) bool {
+		_, otherDialled := other.peerAndDirection()
+		return otherDialled != dialled
+	})
+	if len(sameDirection) >= maxConns {
+		return fmt.Errorf("too many connections (%d)", len(sameDirection))
 	}
 	if r.open == nil {
 		r.open = make(map[certs.ID][]C)
@@ -47,9 +49,9 @@ func (r *registry[C]) add(c C) error {
 	return nil
 }
 
-// remove does nothing to one that was removed before.
+// remove unregisters c. It does nothing if c is not registered.
 func (r *registry[C]) remove(c C) {
-	peer, _ := c.with()
+	peer, _ := c.peerAndDirection()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.open[peer] = slices.DeleteFunc(r.open[peer], func(o C) bool { return o == c })
@@ -76,7 +78,7 @@ func (r *registry[C]) all() []C {
 	return all
 }
 
-// closeAll lets nothing in any more and closes what is there.
+// closeAll closes all connections and rejects new ones.
 func (r *registry[C]) closeAll(code uint64, why string) {
 	r.mu.Lock()
 	r.closed = true
@@ -86,25 +88,25 @@ func (r *registry[C]) closeAll(code uint64, why string) {
 	}
 }
 
-// links are the connections over QUIC.
+// links is the registry of QUIC connections.
 type links struct {
 	registry[*link]
 	self certs.ID
 }
 
-// knows says whether a member is connected from host.
+// knows reports whether a member is connected from host.
 func (r *links) knows(host netip.Addr) bool {
 	return slices.ContainsFunc(r.all(), func(l *link) bool { return l.host == host })
 }
 
-// best returns the mesh connection to use for peer, or nil.
+// best returns the control connection to use for peer, or nil.
 func (r *links) best(peer certs.ID) *link {
 	var best *link
 	for _, l := range r.of(peer) {
 		if l.greeted.Load() == nil || !l.live() {
 			continue
 		}
-		if best == nil || l.claim(r.self).beats(best.claim(r.self)) {
+		if best == nil || l.linkRank(r.self).beats(best.linkRank(r.self)) {
 			best = l
 		}
 	}

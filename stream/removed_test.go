@@ -14,35 +14,35 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// remove takes id out of the mesh, as every node but itself sees it.
-func (f *fabric) remove(gone *node, why string) {
+// remove makes every other node treat gone as removed from the mesh.
+func (f *testNet) remove(gone *node, why string) {
 	f.set(func() {
 		delete(f.members, gone.id)
 		f.removed[gone.id] = why
 	})
 }
 
-// mute fails the test if anything reaches n's handler.
-func (n *node) mute(t *testing.T) {
+// forbidRequests fails the test if anything reaches n's handler.
+func (n *node) forbidRequests(t *testing.T) {
 	t.Helper()
 	n.answer = func(context.Context, certs.ID, wire.Query) (wire.Answer, error) {
-		t.Error("asked")
+		t.Error("unexpected query")
 		return wire.Answer{}, nil
 	}
-	n.receive = func(context.Context, *Inbound) { t.Error("offered") }
-	n.packet = func(certs.ID, netip.AddrPort, []byte) { t.Error("sent a packet") }
-	n.gossip = func(certs.ID, net.Conn) { t.Error("gossiped with") }
+	n.receive = func(context.Context, *Inbound) { t.Error("unexpected offer") }
+	n.packet = func(certs.ID, netip.AddrPort, []byte) { t.Error("unexpected packet") }
+	n.gossip = func(certs.ID, net.Conn) { t.Error("unexpected gossip stream") }
 	n.records.merge = func(context.Context, [][]byte) error {
-		t.Error("given records")
+		t.Error("unexpected records")
 		return nil
 	}
 }
 
-func TestRemovedPeerIsToldWhyOnEveryWayIn(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRemoval_ReasonReturnedByEveryCall(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		gone, b := f.nodes[0], f.nodes[1]
-		b.mute(t)
+		b.forbidRequests(t)
 		f.remove(gone, "removed by nas-c: sold")
 		for name, use := range map[string]func() error{
 			"query":   func() error { return query(t, gone, b) },
@@ -62,34 +62,35 @@ func TestRemovedPeerIsToldWhyOnEveryWayIn(t *testing.T) {
 	})
 }
 
-func TestNothingOfARemovedPeerIsRead(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRemoval_PeerDataIsNotRead(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		gone, b := f.nodes[0], f.nodes[1]
-		b.mute(t)
+		b.forbidRequests(t)
 		f.remove(gone, "lost")
 		addr := net.UDPAddrFromAddrPort(netip.MustParseAddrPort(b.addr))
 		conn, err := gone.transport.Dial(t.Context(), addr, gone.c.Identity.Client(b.id, gone.c.Member), meshConfig(true))
 		if err != nil {
 			t.Fatal(err)
 		}
-		l := newLink(conn, b.id, true) // it does not wait for an answer
+		l := newLink(conn, b.id, true) // send without waiting for a greeting
 		_ = l.sendPacket([]byte("datagram"))
 		_ = l.sendLargePacket(make([]byte, 3000))
-		for _, kind := range []wire.StreamKind{wire.KindGreet, wire.KindQuery, wire.KindSession, wire.KindGossip, wire.KindRecords} {
-			if w, err := openTalk(t.Context(), l, kind); err == nil {
+		kinds := []wire.StreamKind{wire.KindGreet, wire.KindQuery, wire.KindSession, wire.KindGossip, wire.KindRecords}
+		for _, kind := range kinds {
+			if w, err := openFrameStream(t.Context(), l, kind); err == nil {
 				_ = w.send(gone.greeting())
 			}
 		}
 		time.Sleep(time.Second)
-		if r, ok := errors.AsType[*RemovedError](lost(b.id, l.cause())); !ok || r.Why != "lost" {
+		if r, ok := errors.AsType[*RemovedError](classify(b.id, l.cause())); !ok || r.Why != "lost" {
 			t.Errorf("closed with %v", l.cause())
 		}
 	})
 }
 
-func TestForeignReasonIsBoundedAndQuoted(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRemoval_ReasonIsTruncatedAndQuoted(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		gone, b := f.nodes[0], f.nodes[1]
 		f.remove(gone, "\x1b[31m"+strings.Repeat("ä", 1000)+"\xff")
@@ -101,11 +102,10 @@ func TestForeignReasonIsBoundedAndQuoted(t *testing.T) {
 	})
 }
 
-// cutDuring begins a run from a to b, has it cut, and returns what the source and
-// the target are told.
+// cutDuring starts a run from a to b, calls cut and returns the errors of both sides.
 func cutDuring(t *testing.T, a, b *node, cut func()) (source, target error) {
 	t.Helper()
-	result := b.keep(new(bytes.Buffer))
+	result := b.receiveInto(new(bytes.Buffer))
 	out, _ := begin(t, a, b)
 	defer out.Close()
 	cut()
@@ -115,8 +115,8 @@ func cutDuring(t *testing.T, a, b *node, cut func()) (source, target error) {
 	return source, <-result
 }
 
-func TestRemovalReachesLiveRuns(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRemoval_EndsActiveRun(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		gone, b := f.nodes[0], f.nodes[1]
 		source, target := cutDuring(t, gone, b, func() {
@@ -132,8 +132,8 @@ func TestRemovalReachesLiveRuns(t *testing.T) {
 	})
 }
 
-func TestRevokedPeerIsOutInTheMiddleOfARun(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestDisconnect_EndsRunOfNonMember(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		source, target := cutDuring(t, a, b, func() {
@@ -149,8 +149,8 @@ func TestRevokedPeerIsOutInTheMiddleOfARun(t *testing.T) {
 	})
 }
 
-func TestMembershipIsAskedAgainForEveryStream(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestServe_ChecksMembershipPerStream(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		if _, err := a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo}); err != nil {
@@ -161,7 +161,7 @@ func TestMembershipIsAskedAgainForEveryStream(t *testing.T) {
 			asked = true
 			return wire.Answer{}, nil
 		}
-		// Only b has heard of it.
+		// Only b knows about the removal.
 		b.c.Member = func(id certs.ID) bool { return id != a.id }
 		_, err := a.Query(t.Context(), b.id, wire.Query{Kind: wire.QueryInfo})
 		if _, ok := errors.AsType[*RemovedError](err); !ok || asked {

@@ -16,9 +16,9 @@ import (
 
 const (
 	latency = 5 * time.Millisecond
-	mib     = 1 << 20 // bytes, of a chunk
+	mib     = 1 << 20 // also the size of a full chunk
 
-	chunkHead = 21 // bytes of its header
+	chunkHead = 21 // size of a chunk header in bytes
 )
 
 func randomBytes(n int) []byte {
@@ -27,7 +27,7 @@ func randomBytes(n int) []byte {
 	return b
 }
 
-func TestRunDeliversTheStreamAndItsCommit(t *testing.T) {
+func TestRun_DeliversAndCommits(t *testing.T) {
 	data := map[string][]byte{
 		"empty":          nil,
 		"one byte":       {1},
@@ -37,10 +37,10 @@ func TestRunDeliversTheStreamAndItsCommit(t *testing.T) {
 	}
 	for name, want := range data {
 		t.Run(name, func(t *testing.T) {
-			onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
 				var got bytes.Buffer
-				result := f.nodes[1].keep(&got)
+				result := f.nodes[1].receiveInto(&got)
 				c, err := f.nodes[0].sendAll(t.Context(), f.nodes[1], want, wire.Begin{Snapshot: testSnapshot()})
 				if err != nil {
 					t.Fatal(err)
@@ -56,8 +56,8 @@ func TestRunDeliversTheStreamAndItsCommit(t *testing.T) {
 	}
 }
 
-func TestBothEndsCountTheSameBytes(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRun_StatsMatchOnBothSides(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		stats := make(chan Stats, 1)
@@ -101,8 +101,8 @@ func begin(t *testing.T, a, b *node) (*Outbound, wire.Have) {
 	return out, have
 }
 
-func TestAnUnchangedShareEndsWithoutData(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRun_UnchangedSendsNoData(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		held := []wire.Held{{UUID: testSnapshot(), CTransID: 99, Run: 6, Taken: time.Now().UTC()}}
@@ -112,7 +112,8 @@ func TestAnUnchangedShareEndsWithoutData(t *testing.T) {
 			}
 			err := in.Have(ctx, wire.Have{Snapshots: held})
 			b, more := in.Begin(ctx)
-			if err = errors.Join(err, more, in.Commit(ctx, wire.Committed{Received: time.Now()})); err != nil || !b.Unchanged {
+			err = errors.Join(err, more, in.Commit(ctx, wire.Committed{Received: time.Now()}))
+			if err != nil || !b.Unchanged {
 				t.Errorf("begin is %+v, %v", b, err)
 			}
 		}
@@ -134,11 +135,11 @@ func TestAnUnchangedShareEndsWithoutData(t *testing.T) {
 	})
 }
 
-func TestSmallRunUsesTheMeshConnection(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRun_SmallUsesControlConnection(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		result := b.keep(new(bytes.Buffer))
+		result := b.receiveInto(new(bytes.Buffer))
 		if _, err := a.sendAll(t.Context(), b, randomBytes(1000), wire.Begin{EstimateBytes: 1000}); err != nil {
 			t.Fatal(err)
 		}
@@ -151,12 +152,12 @@ func TestSmallRunUsesTheMeshConnection(t *testing.T) {
 	})
 }
 
-func TestDataWaitsForAConnectionOfItsOwn(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRun_LargeWaitsForDataConnection(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		var got bytes.Buffer
-		result := b.keep(&got)
+		result := b.receiveInto(&got)
 		out, _ := begin(t, a, b)
 		defer out.Close()
 		for a.conns.add(newTestLink(b.id, true)) == nil { //nolint:revive // fills the registry up
@@ -174,14 +175,14 @@ func TestDataWaitsForAConnectionOfItsOwn(t *testing.T) {
 				a.conns.remove(l)
 			}
 		}
-		out.arrives(t, nil, nil, nil)
+		out.mustDeliver(t, nil, nil, nil)
 		if err := <-result; err != nil || !bytes.Equal(got.Bytes(), want) {
 			t.Errorf("%d bytes, %v", got.Len(), err)
 		}
 	})
 }
 
-// newTestLink is an entry of a registry without a connection.
+// newTestLink returns a registry entry without a connection.
 func newTestLink(peer certs.ID, dialled bool) *link {
 	return &link{peer: peer, dialled: dialled, since: time.Now()}
 }

@@ -14,15 +14,15 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// serve accepts what the peer opens on l until l closes, and returns when all
-// of it has been dealt with. ctx carries values only.
+// serve handles incoming streams and packets until l closes, then waits for their handlers. ctx is
+// used only for its values.
 func (e *Endpoint) serve(ctx context.Context, l *link) {
 	defer e.conns.remove(l)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer l.whenClosed(func() {
-		e.hearRefusal(lost(l.peer, l.cause()))
-		cancel(lost(l.peer, l.cause()))
+		e.reportRefusal(classify(l.peer, l.cause()))
+		cancel(classify(l.peer, l.cause()))
 	})()
 	var streams sync.WaitGroup
 	streams.Go(func() { e.acceptOneWay(ctx, l, &streams) })
@@ -63,9 +63,9 @@ func (e *Endpoint) acceptOneWay(ctx context.Context, l *link, streams *sync.Wait
 	}
 }
 
-// serveOneWay reads what a unidirectional stream is for and serves it.
+// serveOneWay reads the header of a unidirectional stream and serves the stream.
 func (e *Endpoint) serveOneWay(l *link, s *quic.ReceiveStream) {
-	_ = s.SetReadDeadline(time.Now().Add(firstWords)) // cannot fail
+	_ = s.SetReadDeadline(time.Now().Add(headerTimeout)) // cannot fail
 	kind, err := readKind(s)
 	switch {
 	case err == nil && kind == wire.KindLane:
@@ -85,10 +85,10 @@ func (e *Endpoint) serveOneWay(l *link, s *quic.ReceiveStream) {
 	}
 }
 
-// serveStream reads what a stream is for and serves it.
+// serveStream reads the header of a bidirectional stream and serves the stream.
 func (e *Endpoint) serveStream(ctx context.Context, l *link, s *quic.Stream) {
-	w := newTalk(s)
-	if err := s.SetReadDeadline(time.Now().Add(firstWords)); err != nil {
+	w := newFrameStream(s)
+	if err := s.SetReadDeadline(time.Now().Add(headerTimeout)); err != nil {
 		return
 	}
 	kind, err := readKind(s)
@@ -104,7 +104,7 @@ func (e *Endpoint) serveStream(ctx context.Context, l *link, s *quic.Stream) {
 	e.c.Log.Debug("stream refused", "peer", l.peer, "kind", int(kind), "err", err)
 }
 
-func (e *Endpoint) dispatch(ctx context.Context, l *link, w *talk, kind wire.StreamKind) error {
+func (e *Endpoint) dispatch(ctx context.Context, l *link, w *frameStream, kind wire.StreamKind) error {
 	greeted := l.greeted.Load() != nil
 	switch {
 	case kind == wire.KindGreet && !l.dialled && !greeted:
@@ -126,10 +126,10 @@ func (e *Endpoint) dispatch(ctx context.Context, l *link, w *talk, kind wire.Str
 	}
 }
 
-// serveSettled serves a stream once the records of both ends are compared.
-// Until then nothing of it but its kind is read.
+// serveSettled serves a stream once membership records are synchronized. Until then, only the
+// stream header is read.
 func (e *Endpoint) serveSettled(
-	ctx context.Context, l *link, w *talk, serve func(context.Context, *link, *talk) error,
+	ctx context.Context, l *link, w *frameStream, serve func(context.Context, *link, *frameStream) error,
 ) error {
 	err := e.awaitRecords(ctx, l)
 	if isRefusal(err) {
@@ -141,28 +141,28 @@ func (e *Endpoint) serveSettled(
 	return serve(ctx, l, w)
 }
 
-// serveGreet turns an accepted connection into a mesh connection.
-func (e *Endpoint) serveGreet(l *link, w *talk) error {
+// serveGreet turns an accepted connection into a control connection.
+func (e *Endpoint) serveGreet(l *link, w *frameStream) error {
 	h, err := wire.Expect[wire.Hello](w.stream)
 	if err != nil {
 		return err
 	}
 	meets, mine := h.Protocol.Meets(e.protocol), e.greeting()
 	if meets {
-		l.greet(mine, h) // before the dialler can ask its first question
+		l.greet(mine, h) // must precede the reply, which lets the dialler send requests
 	}
 	if err := w.send(mine); err != nil {
 		return err
 	}
-	if meets { // else the dialler reads our range and draws the same conclusion
+	if meets { // otherwise the dialler detects the mismatch from our reply
 		e.connected(l)
-		e.dials.tell()
+		e.dials.notify()
 	}
 	return nil
 }
 
-// serveQuery answers one question.
-func (e *Endpoint) serveQuery(ctx context.Context, l *link, w *talk) error {
+// serveQuery answers one query.
+func (e *Endpoint) serveQuery(ctx context.Context, l *link, w *frameStream) error {
 	q, err := wire.Expect[wire.Query](w.stream)
 	if err != nil {
 		return err
@@ -181,9 +181,9 @@ func (e *Endpoint) serveQuery(ctx context.Context, l *link, w *talk) error {
 	return w.send(a)
 }
 
-// Query asks peer and returns its answer. It dials if there is no connection,
-// and once more if the one at hand proves dead. The error wraps *Refusal if
-// the peer would not answer, else see Offer.
+// Query sends q to peer and returns the answer. It dials if there is no connection or the existing
+// one turns out to be dead. The error wraps *wire.Refusal if the peer refuses; for other errors see
+// Offer.
 func (e *Endpoint) Query(ctx context.Context, peer certs.ID, q wire.Query) (wire.Answer, error) {
 	if err := q.Check(); err != nil {
 		return wire.Answer{}, fmt.Errorf("query %s: %w", peer.Short(), err)
@@ -204,12 +204,12 @@ func (e *Endpoint) Query(ctx context.Context, peer certs.ID, q wire.Query) (wire
 // Pong is the answer to a Ping.
 type Pong struct {
 	RTT  time.Duration
-	Addr string // where it came from
+	Addr string // address that replied
 	TCP  bool   // through a tunnel, as in Link
 }
 
-// Ping asks peer for an empty answer, which its Endpoint gives, and returns
-// how long that took, a dial not included. The errors are those of Query.
+// Ping measures the round-trip time to peer, excluding any dial. The peer's Endpoint replies
+// without calling its Handler. The errors are those of Query.
 func (e *Endpoint) Ping(ctx context.Context, peer certs.ID) (Pong, error) {
 	var p Pong
 	err := e.onSettled(ctx, peer, func(l *link) error {
@@ -225,7 +225,8 @@ func (e *Endpoint) Ping(ctx context.Context, peer certs.ID) (Pong, error) {
 	return p, nil
 }
 
-// onLink runs use on a mesh connection to peer, and again on a new one if an old one was dead.
+// onLink calls use with the control connection to peer. If an existing connection turns out to be
+// dead, it retries on a new one.
 func (e *Endpoint) onLink(ctx context.Context, peer certs.ID, use func(*link) error) error {
 	for {
 		l, fresh, err := e.link(ctx, peer)
@@ -237,22 +238,23 @@ func (e *Endpoint) onLink(ctx context.Context, peer certs.ID, use func(*link) er
 			return err
 		}
 		select {
-		case <-l.done(): // a stream hears of it first
+		case <-l.done(): // a stream can fail before its connection is marked closed
 		case <-ctx.Done():
 			return err
 		}
 	}
 }
 
-// quiet is how long a superseded connection must be unused before it closes.
-const quiet = 5 * time.Second
+// drainIdleTime is how long a superseded connection must be unused before it is closed.
+const drainIdleTime = 5 * time.Second
 
-// connected lets the connections drain that the new mesh connection l has
-// superseded, or l itself. Only the side that dialled one closes it, so that
-// crossing dials cannot end with both closed.
+// connected starts draining the control connections that are superseded now that l exists, possibly
+// including l. Only the dialler closes a connection, so simultaneous dials cannot leave both
+// closed.
 func (e *Endpoint) connected(l *link) {
 	e.mismatches.record(l.peer, nil)
-	e.c.Log.Info("connected", "peer", l.peer, "addr", l.conn.RemoteAddr().String(), "dialled", l.dialled, "tunnel", l.tunnelled())
+	e.c.Log.Info("connected",
+		"peer", l.peer, "addr", l.conn.RemoteAddr().String(), "dialled", l.dialled, "tunnel", l.tunnelled())
 	for _, old := range e.conns.of(l.peer) {
 		if old.dialled && old.greeted.Load() != nil && e.conns.best(l.peer) != old {
 			e.tasks.start(func() { e.drain(old) })
@@ -265,7 +267,7 @@ func (e *Endpoint) connected(l *link) {
 func (e *Endpoint) drain(l *link) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for idle := time.Duration(0); idle < quiet; idle += time.Second {
+	for idle := time.Duration(0); idle < drainIdleTime; idle += time.Second {
 		select {
 		case <-tick.C:
 		case <-l.done():

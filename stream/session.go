@@ -15,37 +15,37 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// session is what both ends of a run have in common: the meta stream and one
-// fate. Whatever goes wrong first ends it; every later call gets that cause.
+// session holds the control stream and the error state of a run, for either side. The first failure
+// ends the session, and all later calls return it.
 type session struct {
-	ctx  context.Context //nolint:containedctx // ends with the session, whoever notices that first
-	fail context.CancelCauseFunc
-	wire *talk
-	peer certs.ID
-	said atomic.Bool // one side has spoken its last word
+	ctx       context.Context //nolint:containedctx // cancelled when the session ends
+	fail      context.CancelCauseFunc
+	wire      *frameStream
+	peer      certs.ID
+	finalSent atomic.Bool // either side has sent its final message
 
 	tasks sync.WaitGroup
 }
 
 // newSession binds a session to ctx.
-func newSession(ctx context.Context, peer certs.ID, w *talk) *session {
+func newSession(ctx context.Context, peer certs.ID, w *frameStream) *session {
 	ctx, cancel := context.WithCancelCause(ctx)
 	context.AfterFunc(ctx, func() {
 		w.stream.CancelRead(quic.StreamErrorCode(wire.CodeFailed))
-		_ = w.stream.SetWriteDeadline(time.Now().Add(lastWords)) // cannot fail
+		_ = w.stream.SetWriteDeadline(time.Now().Add(closeGrace)) // cannot fail
 	})
 	return &session{ctx: ctx, fail: cancel, wire: w, peer: peer}
 }
 
-// cause is why the session is over, nil while it is not.
+// cause returns the reason the session ended, or nil if it is active.
 func (s *session) cause() error { return context.Cause(s.ctx) }
 
-// moved adds what went over the meta stream.
-func (s *session) moved(data transfer.Stats) Stats {
+// withControlBytes combines data with the byte counts of the control stream.
+func (s *session) withControlBytes(data transfer.Stats) Stats {
 	return Stats{Stats: data, MetaOutBytes: s.wire.out.Load(), MetaInBytes: s.wire.in.Load()}
 }
 
-// during ends the session if ctx does before release is called.
+// during ends the session if ctx is cancelled before release is called.
 func (s *session) during(ctx context.Context) (release func() bool) {
 	return context.AfterFunc(ctx, func() { s.fail(context.Cause(ctx)) })
 }
@@ -57,28 +57,28 @@ func (s *session) send(ctx context.Context, m wire.Message) error {
 		return err
 	}
 	if err := s.wire.send(m); err != nil {
-		s.fail(lost(s.peer, err))
+		s.fail(classify(s.peer, err))
 		return s.cause()
 	}
 	return nil
 }
 
-// broken ends the session with what reading its meta stream failed with.
-func (s *session) broken(err error) { s.fail(lost(s.peer, wire.NoEOF(err))) }
+// broken ends the session with an error from reading the control stream.
+func (s *session) broken(err error) { s.fail(classify(s.peer, wire.NoEOF(err))) }
 
-// strayed ends the session because the peer does not listen any more. Its word
-// about why may still be on its way.
-func (s *session) strayed(err error) {
+// failAfterGrace ends the session because the peer has stopped reading. It first waits briefly for
+// the peer's final message, which would give a better reason than err.
+func (s *session) failAfterGrace(err error) {
 	select {
 	case <-s.ctx.Done():
-	case <-time.After(lastWords):
-		s.fail(lost(s.peer, err))
+	case <-time.After(closeGrace):
+		s.fail(classify(s.peer, err))
 	}
 }
 
-// aborted ends the session with the peer's last word, an abort or a refusal.
+// aborted ends the session with the abort or refusal in f. Any other frame is a protocol violation.
 func (s *session) aborted(f wire.Frame) {
-	err := fmt.Errorf("frame type %d out of turn: %w", f.Kind, wire.ErrBadStream)
+	err := fmt.Errorf("unexpected frame type %d: %w", f.Kind, wire.ErrBadStream)
 	//exhaustive:ignore
 	switch f.Kind {
 	case wire.TypeAbort:
@@ -93,31 +93,31 @@ func (s *session) aborted(f wire.Frame) {
 		}
 	}
 	if isRefusal(err) {
-		s.said.Store(true)
+		s.finalSent.Store(true)
 	}
 	s.broken(err)
 }
 
-// lastWord sends m as the session's end, unless either side has ended it
-// before; it says whether m went out.
-func (s *session) lastWord(messages ...wire.Message) error {
-	if s.said.Swap(true) {
+// sendFinal sends messages and closes the write side of the control stream. It fails without
+// sending if either side has already sent its final message.
+func (s *session) sendFinal(messages ...wire.Message) error {
+	if s.finalSent.Swap(true) {
 		if err := s.cause(); err != nil {
 			return err
 		}
 		return wire.ErrMisuse
 	}
 	defer s.wire.finish()
-	_ = s.wire.stream.SetWriteDeadline(time.Now().Add(lastWords)) // cannot fail
+	_ = s.wire.stream.SetWriteDeadline(time.Now().Add(closeGrace)) // cannot fail
 	if err := s.wire.send(messages...); err != nil {
-		s.fail(lost(s.peer, err))
+		s.fail(classify(s.peer, err))
 		return s.cause()
 	}
 	return nil
 }
 
-// farewell is the abort that tells the peer why this side gives up.
-func farewell(cause error) wire.Abort {
+// abortFor returns the abort message that reports cause to the peer.
+func abortFor(cause error) wire.Abort {
 	code := wire.Internal
 	switch {
 	case errors.Is(cause, wire.ErrBadStream):

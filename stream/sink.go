@@ -7,35 +7,36 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// A sink throws away what a member sends. On a stream of kind sink, or a cable of that kind:
+// A sink discards the data that a member sends to measure throughput. It runs on a QUIC stream or a
+// TCP connection:
 //
-//	asker   bytes, until it closes its direction
-//	asked   answer, without a body                 or refused: one at a time
+//	sender    data, until it closes its write side
+//	receiver  an empty answer, or a refusal if it is busy
 const (
-	maxMeasure = 10 * time.Second
-	sinkTime   = 2*maxMeasure + 10*time.Second // what was sent in time may come late
-	maxSinks   = 4                             // served at a time
-	sinkBuffer = 128 << 10                     // bytes
+	maxMeasure  = 10 * time.Second
+	sinkTimeout = 2*maxMeasure + 10*time.Second // allows for data still in transit
+	maxSinks    = 4                             // concurrent sinks
+	sinkBuffer  = 128 << 10                     // bytes
 )
 
-// sinkHeader is what a sink begins with.
+// sinkHeader returns the header that opens a sink.
 func sinkHeader() []byte { return []byte{wire.StreamMark, byte(wire.KindSink)} }
 
-// serveSink serves a stream of kind sink.
-func (e *Endpoint) serveSink(l *link, w *talk) error {
+// serveSink serves a sink on a QUIC stream.
+func (e *Endpoint) serveSink(l *link, w *frameStream) error {
 	if !e.sinks.enter(l.peer) {
-		return w.send(wire.Refusal{Code: wire.Busy, Text: "another measurement is under way"})
+		return w.send(wire.Refusal{Code: wire.Busy, Text: "another measurement is in progress"})
 	}
 	defer e.sinks.leave(l.peer)
-	_ = w.stream.SetReadDeadline(time.Now().Add(sinkTime)) // cannot fail
+	_ = w.stream.SetReadDeadline(time.Now().Add(sinkTimeout)) // cannot fail
 	if err := sink(w.stream); err != nil {
 		return err
 	}
 	return w.send(wire.Answer{})
 }
 
-// serveCableSink serves a cable of kind sink.
-func (e *Endpoint) serveCableSink(c *cable) error {
+// serveTCPSink serves a sink on a TCP connection.
+func (e *Endpoint) serveTCPSink(c *tcpConn) error {
 	if !e.sinks.enter(c.peer) {
 		return c.answer(wire.CodeCrowded)
 	}
@@ -43,7 +44,7 @@ func (e *Endpoint) serveCableSink(c *cable) error {
 	if err := c.answer(wire.CodeNone); err != nil {
 		return err
 	}
-	if err := c.raw.SetDeadline(time.Now().Add(sinkTime)); err != nil {
+	if err := c.raw.SetDeadline(time.Now().Add(sinkTimeout)); err != nil {
 		return err
 	}
 	if err := sink(c); err != nil {
@@ -53,10 +54,10 @@ func (e *Endpoint) serveCableSink(c *cable) error {
 	if err != nil {
 		return err
 	}
-	return c.sayLast(b)
+	return c.writeFinal(b)
 }
 
-// sink reads r to its end, by large pieces.
+// sink discards r until EOF, using large reads.
 func sink(r io.Reader) error {
 	_, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{r}, make([]byte, sinkBuffer))
 	return err

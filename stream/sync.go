@@ -13,29 +13,27 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Records are compared before anything else on a new mesh connection, so that
-// who was removed elsewhere is out before its first stream is read:
+// A new control connection first synchronizes membership records, so that a peer removed by another
+// member is rejected before any of its requests are read:
 //
-//	dialler   hello with its digest  (greet)
-//	acceptor  hello with its digest  equal: that is all
+//	dialler    Hello with its digest
+//	acceptor   Hello with its digest
 //
-// and otherwise, on a stream of kind records that the dialler opens, or either
-// side at any later time:
+// If the digests differ, the dialler opens a records stream. Either side may also open one later:
 //
-//	opener    records…               all it has
-//	other     records…               all it has, once it has stored the opener's; or refused
+//	initiator  all its records
+//	responder  all its records, after storing the initiator's; or a refusal
 const (
-	settleTime = 5 * time.Second  // that runs and queries wait for the records
-	syncTime   = 30 * time.Second // for one exchange in all
-	syncAgain  = time.Second      // after a failed exchange; doubles
-	syncRarest = 30 * time.Second
-	maxSyncs   = 4 // exchanges answered at a time: each holds up to 4 MiB
+	settleTimeout  = 5 * time.Second  // how long runs and queries wait for the first exchange
+	syncTimeout    = 30 * time.Second // for a whole exchange
+	minSyncBackoff = time.Second      // doubles after each failed exchange
+	maxSyncBackoff = 30 * time.Second
+	maxSyncs       = 4 // exchanges served concurrently; each holds up to 4 MiB
 )
 
-// SyncRecords exchanges membership records with peer, dialling if there is no
-// connection. Afterwards both have stored what the other had and they would
-// take. The error wraps *Refusal if the peer is busy with other exchanges,
-// else see Offer.
+// SyncRecords exchanges membership records with peer, dialling if necessary. On success, each side
+// has stored the other's valid records. The error wraps *wire.Refusal if the peer is busy with
+// other exchanges; for other errors see Offer.
 func (e *Endpoint) SyncRecords(ctx context.Context, peer certs.ID) error {
 	err := e.onLink(ctx, peer, func(l *link) error { return e.syncRecords(ctx, l) })
 	if err != nil {
@@ -44,15 +42,14 @@ func (e *Endpoint) SyncRecords(ctx context.Context, peer certs.ID) error {
 	return nil
 }
 
-// settle exchanges records on a connection we dialled until that has worked
-// once.
+// settle retries the record exchange on a dialled connection until it succeeds.
 func (e *Endpoint) settle(ctx context.Context, l *link) {
-	for pause := syncAgain; !l.settled.isOpen(); pause = min(2*pause, syncRarest) {
+	for pause := minSyncBackoff; !l.settled.isOpen(); pause = min(2*pause, maxSyncBackoff) {
 		err := e.syncRecords(ctx, l)
 		if err == nil || !l.live() {
 			return
 		}
-		e.c.Log.Info("records not exchanged", "peer", l.peer, "err", err)
+		e.c.Log.Info("failed to exchange membership records", "peer", l.peer, "err", err)
 		select {
 		case <-time.After(pause/2 + rand.N(pause)):
 		case <-l.settled.opened:
@@ -62,10 +59,10 @@ func (e *Endpoint) settle(ctx context.Context, l *link) {
 	}
 }
 
-// syncRecords leads one exchange on l, after any other that we lead there.
+// syncRecords initiates an exchange on l. Concurrent calls for the same link run one at a time.
 func (e *Endpoint) syncRecords(ctx context.Context, l *link) error {
 	defer l.hold()()
-	ctx, cancel := context.WithTimeout(ctx, syncTime)
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	select {
 	case l.syncing <- struct{}{}:
@@ -73,25 +70,25 @@ func (e *Endpoint) syncRecords(ctx context.Context, l *link) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	w, err := openTalk(ctx, l, wire.KindRecords)
+	w, err := openFrameStream(ctx, l, wire.KindRecords)
 	if err != nil {
 		return err
 	}
 	defer w.bind(ctx)()
 	if err := e.leadSync(ctx, l.peer, w); err != nil {
 		w.abandon(wire.CodeFailed)
-		return fault(ctx, l.peer, err)
+		return requestError(ctx, l.peer, err)
 	}
 	w.finish()
 	w.stream.CancelRead(quic.StreamErrorCode(wire.CodeNone))
 	return e.synced(l)
 }
 
-func (e *Endpoint) leadSync(ctx context.Context, peer certs.ID, w *talk) error {
-	wrong := sendRecords(w, e.c.Records.All())
-	raw, err := receiveRecords(w) // also after an error: it may say why
-	if wrong != nil && !isRefusal(err) {
-		err = wrong
+func (e *Endpoint) leadSync(ctx context.Context, peer certs.ID, w *frameStream) error {
+	sendErr := sendRecords(w, e.c.Records.All())
+	raw, err := receiveRecords(w) // read even if sending failed: a refusal may explain why
+	if sendErr != nil && !isRefusal(err) {
+		err = sendErr
 	}
 	if err != nil {
 		return err
@@ -100,11 +97,11 @@ func (e *Endpoint) leadSync(ctx context.Context, peer certs.ID, w *talk) error {
 }
 
 // serveRecords answers one exchange.
-func (e *Endpoint) serveRecords(ctx context.Context, l *link, w *talk) error {
-	ctx, cancel := context.WithTimeout(ctx, syncTime)
+func (e *Endpoint) serveRecords(ctx context.Context, l *link, w *frameStream) error {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	defer w.bind(ctx)()
-	err := e.hearRecords(ctx, l.peer, w)
+	err := e.mergePeerRecords(ctx, l.peer, w)
 	if isRefusal(err) {
 		return w.send(wire.RefusalOf(err))
 	}
@@ -117,10 +114,11 @@ func (e *Endpoint) serveRecords(ctx context.Context, l *link, w *talk) error {
 	return e.synced(l)
 }
 
-// hearRecords stores what the peer has. The error is *Refusal if the peer is to be told.
-func (e *Endpoint) hearRecords(ctx context.Context, peer certs.ID, w *talk) error {
+// mergePeerRecords receives and stores the peer's records. The caller should send a *wire.Refusal
+// error to the peer.
+func (e *Endpoint) mergePeerRecords(ctx context.Context, peer certs.ID, w *frameStream) error {
 	if !e.syncs.enter(peer) {
-		return &wire.Refusal{Code: wire.Busy, Text: "comparing records with others"}
+		return &wire.Refusal{Code: wire.Busy, Text: "busy exchanging membership records"}
 	}
 	defer e.syncs.leave(peer)
 	_ = w.stream.SetReadDeadline(time.Time{}) // cannot fail; ctx bounds it
@@ -129,42 +127,41 @@ func (e *Endpoint) hearRecords(ctx context.Context, peer certs.ID, w *talk) erro
 		return err
 	}
 	if err := e.c.Records.Merge(ctx, peer, raw); err != nil {
-		e.c.Log.Error("records not taken", "peer", peer, "err", err)
-		return &wire.Refusal{Code: wire.Internal, Text: "records not stored"}
+		e.c.Log.Error("failed to store membership records", "peer", peer, "err", err)
+		return &wire.Refusal{Code: wire.Internal, Text: "failed to store membership records"}
 	}
 	return nil
 }
 
-// synced lets runs and queries pass on l, if its peer still is a member.
+// synced unblocks runs and queries on l. It first closes l if the peer is no longer a member.
 func (e *Endpoint) synced(l *link) error {
 	err := e.stillMember(l)
 	l.settled.open()
 	return err
 }
 
-// awaitRecords waits until the records of both ends of l have been compared,
-// and then asks for membership, which may have changed. The error is *Refusal
-// with Busy if it takes too long, certs.ErrNotMember, why l closed, or the end
-// of ctx.
+// awaitRecords waits until records are synchronized on l, then rechecks membership, which the
+// exchange may have changed. The error is a wire.Busy refusal on timeout, certs.ErrNotMember, the
+// reason l closed, or the cause of ctx.
 func (e *Endpoint) awaitRecords(ctx context.Context, l *link) error {
 	if l.settled.isOpen() {
-		return nil // asked already
+		return nil // membership was already checked
 	}
-	late := time.NewTimer(settleTime)
+	late := time.NewTimer(settleTimeout)
 	defer late.Stop()
 	select {
 	case <-l.settled.opened:
 		return e.stillMember(l)
 	case <-late.C:
-		return &wire.Refusal{Code: wire.Busy, Text: "membership records are not compared yet"}
+		return &wire.Refusal{Code: wire.Busy, Text: "membership records are not synchronized yet"}
 	case <-l.done():
-		return lost(l.peer, l.cause())
+		return classify(l.peer, l.cause())
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-// onSettled is onLink for what has to wait until records are compared.
+// onSettled is like onLink, but waits until records are synchronized before calling use.
 func (e *Endpoint) onSettled(ctx context.Context, peer certs.ID, use func(*link) error) error {
 	return e.onLink(ctx, peer, func(l *link) error {
 		if err := e.awaitRecords(ctx, l); err != nil {
@@ -174,10 +171,10 @@ func (e *Endpoint) onSettled(ctx context.Context, peer certs.ID, use func(*link)
 	})
 }
 
-// gate opens once. Safe for concurrent use.
+// gate is a one-time event. It is safe for concurrent use.
 type gate struct {
 	once   sync.Once
-	opened chan struct{} // closed then
+	opened chan struct{} // closed by open
 }
 
 func newGate() *gate { return &gate{opened: make(chan struct{})} }
@@ -193,27 +190,29 @@ func (g *gate) isOpen() bool {
 	}
 }
 
-// places bound what is served at a time: one of each peer, so that none takes all. Safe for
-// concurrent use.
-type places struct {
-	most  int
-	mu    sync.Mutex
-	taken map[certs.ID]bool
+// peerSlots limits concurrent requests. Each peer may hold one slot, so no peer can take them all.
+// It is safe for concurrent use.
+type peerSlots struct {
+	capacity int
+	mu       sync.Mutex
+	taken    map[certs.ID]bool
 }
 
-func newPlaces(most int) *places { return &places{most: most, taken: make(map[certs.ID]bool)} }
+func newPeerSlots(capacity int) *peerSlots {
+	return &peerSlots{capacity: capacity, taken: make(map[certs.ID]bool)}
+}
 
-func (s *places) enter(peer certs.ID) bool {
+func (s *peerSlots) enter(peer certs.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.taken[peer] || len(s.taken) >= s.most {
+	if s.taken[peer] || len(s.taken) >= s.capacity {
 		return false
 	}
 	s.taken[peer] = true
 	return true
 }
 
-func (s *places) leave(peer certs.ID) {
+func (s *peerSlots) leave(peer certs.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.taken, peer)

@@ -18,8 +18,8 @@ func query(t *testing.T, from, to *node) error {
 	return err
 }
 
-func TestRecordsAreExchangedBeforeTheFirstQuestion(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestSync_PrecedesFirstQuery(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		a.records.fill(1, 700, 300)
@@ -41,8 +41,8 @@ func TestRecordsAreExchangedBeforeTheFirstQuestion(t *testing.T) {
 	})
 }
 
-func TestEqualDigestsCostNoExchange(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestSync_SkippedForEqualDigests(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		a.records.fill(1, 10, 300)
@@ -57,14 +57,14 @@ func TestEqualDigestsCostNoExchange(t *testing.T) {
 	})
 }
 
-func TestPeerRemovedByTheExchangedRecordsIsNotAnswered(t *testing.T) {
-	for name, asker := range map[string]int{"it asks": 1, "it is asked": 0} {
+func TestSync_RemovalBlocksQuery(t *testing.T) {
+	for name, asker := range map[string]int{"from removed peer": 1, "to removed peer": 0} {
 		t.Run(name, func(t *testing.T) {
-			onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
 				a, gone := f.nodes[0], f.nodes[1]
 				gone.c.Member = func(certs.ID) bool { return true }
-				gone.records.fill(1, 1, 100) // which tells a of its removal
+				gone.records.fill(1, 1, 100) // stands for the removal record
 				a.records.merge = func(context.Context, [][]byte) error {
 					f.set(func() {
 						delete(f.members, gone.id)
@@ -74,13 +74,13 @@ func TestPeerRemovedByTheExchangedRecordsIsNotAnswered(t *testing.T) {
 				}
 				for _, n := range f.nodes {
 					n.answer = func(context.Context, certs.ID, wire.Query) (wire.Answer, error) {
-						t.Error("asked")
+						t.Error("the query reached the handler")
 						return wire.Answer{}, nil
 					}
 				}
 				err := query(t, f.nodes[asker], f.nodes[1-asker])
 				if err == nil {
-					t.Error("answered")
+					t.Error("the query succeeded")
 				}
 				if removed, ok := errors.AsType[*RemovedError](err); asker == 1 && (!ok || removed.Why != "lost") {
 					t.Errorf("got %v", err)
@@ -94,10 +94,10 @@ func TestPeerRemovedByTheExchangedRecordsIsNotAnswered(t *testing.T) {
 	}
 }
 
-func TestQuestionsWaitForTheRecordsOfEitherSide(t *testing.T) {
+func TestSync_RequestsWaitOnBothSides(t *testing.T) {
 	for name, dialler := range map[string]int{"asked by the dialler": 0, "asked by the other": 1} {
 		t.Run(name, func(t *testing.T) {
-			onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
 				a, b := f.nodes[0], f.nodes[1]
 				b.records.fill(1, 1, 100)
@@ -114,7 +114,9 @@ func TestQuestionsWaitForTheRecordsOfEitherSide(t *testing.T) {
 				for _, pair := range [][2]*node{{a, b}, {b, a}} {
 					start := time.Now()
 					err := query(t, pair[0], pair[1])
-					if took := time.Since(start); !errors.Is(err, &wire.Refusal{Code: wire.Busy}) || took < settleTime || took > settleTime+time.Second {
+					took := time.Since(start)
+					busy := errors.Is(err, &wire.Refusal{Code: wire.Busy})
+					if !busy || took < settleTimeout || took > settleTimeout+time.Second {
 						t.Errorf("%v after %v", err, took)
 					}
 				}
@@ -134,10 +136,10 @@ func TestQuestionsWaitForTheRecordsOfEitherSide(t *testing.T) {
 	}
 }
 
-func TestFailedExchangeIsTriedAgain(t *testing.T) {
+func TestSync_RetriesAfterFailure(t *testing.T) {
 	for name, failing := range map[string]int{"at the dialler": 0, "at the other": 1} {
 		t.Run(name, func(t *testing.T) {
-			onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
 				a, b := f.nodes[0], f.nodes[1]
 				a.records.fill(1, 1, 100)
@@ -160,8 +162,8 @@ func TestFailedExchangeIsTriedAgain(t *testing.T) {
 	}
 }
 
-func TestSyncRecordsBringsWhatIsNewAtAnyTime(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestSyncRecords_ExchangesNewRecords(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		for seed, pair := range [][2]*node{{a, b}, {b, a}} {
@@ -181,13 +183,13 @@ func TestSyncRecordsBringsWhatIsNewAtAnyTime(t *testing.T) {
 		}
 		b.records.fill(31, 1, 100)
 		if err := a.SyncRecords(t.Context(), b.id); err == nil {
-			t.Error("not stored, and no error")
+			t.Error("SyncRecords succeeded although Merge failed")
 		}
 	})
 }
 
-func TestOneExchangePerPeerIsAnsweredAtATime(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestSync_OneExchangePerPeer(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		if err := query(t, a, b); err != nil {
@@ -202,7 +204,7 @@ func TestOneExchangePerPeerIsAnsweredAtATime(t *testing.T) {
 		results := make(chan error)
 		for range 10 {
 			go func() {
-				l := newLink(a.conns.best(b.id).conn, b.id, true) // a link of its own waits for no other
+				l := newLink(a.conns.best(b.id).conn, b.id, true) // a separate link bypasses the syncing semaphore
 				results <- a.syncRecords(t.Context(), l)
 			}()
 		}
@@ -217,25 +219,27 @@ func TestOneExchangePerPeerIsAnsweredAtATime(t *testing.T) {
 			}
 		}
 		if fine != 1 || busy != 9 {
-			t.Errorf("%d fine, %d busy", fine, busy)
+			t.Errorf("%d succeeded and %d were busy, want 1 and 9", fine, busy)
 		}
 	})
 }
 
-func TestHostileExchangesAreCutOff(t *testing.T) {
+func TestSync_RejectsInvalidExchange(t *testing.T) {
 	for name, lines := range map[string][]wire.Message{
-		"something else":      {wire.Hello{}},
-		"more than it may":    slices.Repeat([]wire.Message{wire.RecordPage{Records: slices.Repeat([][]byte{make([]byte, 120)}, 500), More: true}}, 71),
+		"wrong message type": {wire.Hello{}},
+		"too much data": slices.Repeat([]wire.Message{
+			wire.RecordPage{Records: slices.Repeat([][]byte{make([]byte, 120)}, 500), More: true},
+		}, 71),
 		"a record over 1 KiB": {wire.RecordPage{Records: [][]byte{make([]byte, 1025)}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
 				a, b := f.nodes[0], f.nodes[1]
 				if err := query(t, a, b); err != nil {
 					t.Fatal(err)
 				}
-				w, err := openTalk(t.Context(), a.conns.best(b.id), wire.KindRecords)
+				w, err := openFrameStream(t.Context(), a.conns.best(b.id), wire.KindRecords)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -247,7 +251,7 @@ func TestHostileExchangesAreCutOff(t *testing.T) {
 				for err == nil {
 					_, err = w.receive()
 				}
-				if _, ok := errors.AsType[*wire.ProtocolError](lost(b.id, err)); !ok || b.records.merges != 0 {
+				if _, ok := errors.AsType[*wire.ProtocolError](classify(b.id, err)); !ok || b.records.merges != 0 {
 					t.Errorf("got %v, %d batches taken", err, b.records.merges)
 				}
 				w.abandon(wire.CodeCancelled)
@@ -259,8 +263,8 @@ func TestHostileExchangesAreCutOff(t *testing.T) {
 	}
 }
 
-func TestPingIsAnsweredWithoutTheHandler(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestPing_BypassesHandler(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		b.answer = func(context.Context, certs.ID, wire.Query) (wire.Answer, error) {

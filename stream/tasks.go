@@ -2,15 +2,15 @@ package stream
 
 import "sync"
 
-// tasks are the goroutines that Run waits for. The zero value is ready. Safe
-// for concurrent use.
+// tasks tracks the goroutines that Run waits for. It is safe for concurrent use, and the zero value
+// is ready to use.
 type tasks struct {
 	group  sync.WaitGroup
 	mu     sync.Mutex
 	closed bool
 }
 
-// start runs f on its own goroutine, unless wait has begun.
+// start runs f in a new goroutine. Once wait has been called, it returns false instead.
 func (t *tasks) start(f func()) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -21,7 +21,7 @@ func (t *tasks) start(f func()) bool {
 	return true
 }
 
-// wait lets nothing start any more and returns when all have ended.
+// wait rejects new goroutines and waits for the running ones.
 func (t *tasks) wait() {
 	t.mu.Lock()
 	t.closed = true

@@ -8,12 +8,11 @@ import (
 	"syscall"
 )
 
-// tcpNet is TCP between the nodes of a fabric, without latency: pipes, whose
-// deadlines know the time of the bubble.
+// tcpNet simulates TCP without latency. It uses net.Pipe, whose deadlines follow synctest's virtual clock.
 type tcpNet struct {
 	mu    sync.Mutex
 	ports map[string]*tcpPort
-	conns []net.Conn // both ends of all
+	conns []net.Conn // both ends of every connection
 }
 
 // tcpPort is a listener.
@@ -57,7 +56,7 @@ func (n *tcpNet) listen(addr string) *tcpPort {
 	return p
 }
 
-// dialler connects from the host of addr.
+// dialler returns a dial function whose connections originate from addr.
 func (n *tcpNet) dialler(addr string) func(context.Context, string) (net.Conn, error) {
 	from := netip.MustParseAddrPort(addr)
 	return func(ctx context.Context, to string) (net.Conn, error) { return n.dial(ctx, from, to) }

@@ -13,13 +13,13 @@ import (
 
 func overTCP(certs.ID) transfer.Kind { return transfer.TCP }
 
-func TestRunOverTCPSurvivesItsLanes(t *testing.T) {
-	onBothNets(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRun_SurvivesTCPConnectionLoss(t *testing.T) {
+	onBothNets(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		a.c.LanePolicy = overTCP
 		var got bytes.Buffer
-		result := b.keep(&got)
+		result := b.receiveInto(&got)
 		want := randomBytes(24 << 20)
 		out, _ := begin(t, a, b)
 		defer out.Close()
@@ -41,14 +41,14 @@ func TestRunOverTCPSurvivesItsLanes(t *testing.T) {
 	})
 }
 
-// One broken connection used to send the run, and those after it, back to QUIC.
-func TestRunStaysOnTCPWhenOneConnectionBreaks(t *testing.T) {
-	onBothNets(t, 2, latency, func(t *testing.T, f *fabric) {
+// One broken connection must not make the run fall back to QUIC.
+func TestRun_StaysOnTCPAfterOneFailure(t *testing.T) {
+	onBothNets(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		a.c.LanePolicy = overTCP
 		var got bytes.Buffer
-		result, set := b.keep(&got), new(laneSet)
+		result, set := b.receiveInto(&got), new(laneSet)
 		out := beginOn(t, a, b, set.add)
 		defer out.Close()
 		data := randomBytes(8 << 20)
@@ -60,24 +60,24 @@ func TestRunStaysOnTCPWhenOneConnectionBreaks(t *testing.T) {
 		first := set.open[0]
 		set.mu.Unlock()
 		first.Cut()
-		time.Sleep(50 * time.Millisecond) // before it is replaced
+		time.Sleep(50 * time.Millisecond) // shorter than the redial delay
 		if s := out.Stats(); s.Kind != transfer.TCP || s.Replaced != 1 {
 			t.Errorf("%+v", s)
 		}
-		out.arrives(t, data[4<<20:], nil, nil)
+		out.mustDeliver(t, data[4<<20:], nil, nil)
 		if err := <-result; err != nil || !bytes.Equal(got.Bytes(), data) {
 			t.Errorf("%d bytes, %v", got.Len(), err)
 		}
 	})
 }
 
-func TestRunThatMayUseTCPAloneFailsWithoutIt(t *testing.T) {
-	onBothNets(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRun_TCPOnlyFailsWithoutTCP(t *testing.T) {
+	onBothNets(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		a.c.LanePolicy = overTCP
 		f.tcp.refuse(b.addr)
-		b.keep(new(bytes.Buffer))
+		b.receiveInto(new(bytes.Buffer))
 		begun := time.Now()
 		_, err := a.sendAll(t.Context(), b, randomBytes(24<<20), wire.Begin{})
 		no, ok := errors.AsType[*NoTCPError](err)

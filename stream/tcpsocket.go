@@ -10,22 +10,27 @@ import (
 	"btrmesh/stream/transfer"
 )
 
-// Settings of a cable's TCP socket, tcp(7).
+// TCP socket options; see tcp(7).
 const (
-	userTimeout   = meshIdle  // without an acknowledgement, then the connection is dead
-	notSent       = 256 << 10 // bytes in the socket that are not under way: more would outrun a limit
-	notSentTunnel = 16 << 10  // more would keep the gossip waiting behind data
-	congestion    = "bbr"     // does not take every loss for congestion
+	userTimeout   = meshIdle  // how long data may stay unacknowledged before the connection fails
+	notSent       = 256 << 10 // unsent bytes in the socket; more would defeat bandwidth limits
+	notSentTunnel = 16 << 10  // more would queue gossip behind data
+	congestion    = "bbr"     // does not treat every loss as congestion
+
+	keepAliveInterval = 5 * time.Second
+	keepAliveProbes   = 4
 )
 
-// tune sets a socket up for bulk data that must stop when it is told to. What
-// the kernel does not offer stays as it is.
+// tune configures a socket for bulk transfers that can be stopped promptly. Options that the kernel
+// does not support are ignored.
 func tune(conn net.Conn) {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return
 	}
-	_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: dataKeepAlive, Interval: 5 * time.Second, Count: 4})
+	_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{
+		Enable: true, Idle: dataKeepAlive, Interval: keepAliveInterval, Count: keepAliveProbes,
+	})
 	onSocket(tcp, func(fd int) error {
 		_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(userTimeout.Milliseconds()))
 		_ = unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, notSent)
@@ -33,14 +38,14 @@ func tune(conn net.Conn) {
 	})
 }
 
-// hasten keeps what waits in a tunnel's socket short.
-func hasten(conn net.Conn) {
+// tuneForTunnel shortens the socket's send queue to reduce latency.
+func tuneForTunnel(conn net.Conn) {
 	onSocket(conn, func(fd int) error {
 		return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, notSentTunnel)
 	})
 }
 
-// tcpLine asks the kernel; it is zero if that does not say.
+// tcpLine returns the kernel's statistics for conn, or the zero value if they are unavailable.
 func tcpLine(conn net.Conn) (l transfer.Line) {
 	onSocket(conn, func(fd int) error {
 		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
@@ -57,7 +62,7 @@ func tcpLine(conn net.Conn) (l transfer.Line) {
 	return l
 }
 
-// onSocket runs do on the descriptor of conn, if there is one. What fails stays as it is.
+// onSocket calls do with the file descriptor of conn, if it has one. Errors are ignored.
 func onSocket(conn net.Conn, do func(fd int) error) {
 	c, ok := conn.(syscall.Conn)
 	if !ok {

@@ -17,44 +17,44 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// A tunnel carries the packets of one mesh connection inside a cable, for
-// networks that let no UDP through. After the cable's header and its answer each
-// side sends, until the connection ends:
+// A tunnel carries one QUIC control connection over TCP, for networks that block UDP. After the
+// header and the status (see tcpConn), each side sends frames until the connection ends:
 //
 //	u16 length, 1 to 1452, big endian
-//	    that many bytes: one packet of QUIC
+//	one QUIC packet of that length
 //
-// It loses packets like a network: those for which the queue has no room.
+// Like a router, a tunnel drops packets when its queue is full.
 const (
-	maxTunnelled = 1452 // bytes of a packet, as quic-go reads; mesh connections keep to 1200
-	tunnelQueue  = 32   // packets that wait until TCP takes them
+	maxTunnelled = 1452 // largest packet that quic-go reads; control connections use at most 1200 bytes
+	tunnelQueue  = 32   // maximum packets waiting to be written
 )
 
 func tunnelHeader() []byte { return []byte{wire.StreamMark, byte(wire.KindTunnel)} }
 
-// tunnel is the net.PacketConn below a quic.Transport of its own. One goroutine
-// reads; everything else may be called from any.
+// tunnel is the net.PacketConn of a dedicated quic.Transport. ReadFrom must be called from one
+// goroutine; the other methods may be called from any.
 type tunnel struct {
-	cable     *cable
+	tcpConn   *tcpConn
 	transport *quic.Transport
 	queue     chan []byte   // whole frames
 	over      chan struct{} // closed when nothing more will be queued
-	unread    chan struct{} // closed when nobody reads any more
+	unread    chan struct{} // closed when the transport stops reading
 	stop      sync.Once     // closes unread
 	written   sync.WaitGroup
 }
 
-// newTunnel lays a tunnel through c, which ends with it from now on.
-func newTunnel(c *cable) *tunnel {
+// newTunnel starts a tunnel over c and takes ownership of c.
+func newTunnel(c *tcpConn) *tunnel {
 	c.tunnel.Store(true)
-	hasten(c.raw)
-	t := &tunnel{cable: c, queue: make(chan []byte, tunnelQueue), over: make(chan struct{}), unread: make(chan struct{})}
+	tuneForTunnel(c.raw)
+	t := &tunnel{tcpConn: c, queue: make(chan []byte, tunnelQueue), over: make(chan struct{}), unread: make(chan struct{})}
 	t.transport = &quic.Transport{Conn: t, ConnContext: onlyOnce()}
 	t.written.Go(t.write)
 	return t
 }
 
-// onlyOnce lets one connection in: more would be free of the limits of others.
+// onlyOnce returns a ConnContext function that admits a single connection. Further connections
+// would bypass the endpoint's handshake limits.
 func onlyOnce() func(context.Context, *quic.ClientInfo) (context.Context, error) {
 	var taken atomic.Bool
 	return func(ctx context.Context, _ *quic.ClientInfo) (context.Context, error) {
@@ -65,29 +65,29 @@ func onlyOnce() func(context.Context, *quic.ClientInfo) (context.Context, error)
 	}
 }
 
-// listen lets the one at the other end, and nobody else, connect through t.
-func (t *tunnel) listen(who *certs.Identity, admissible func(certs.ID) bool) (*quic.Listener, error) {
-	member := func(id certs.ID) bool { return id == t.cable.peer && admissible(id) }
-	return t.transport.Listen(who.Server(certs.Policy{Member: member}), acceptConfig())
+// listen returns a listener that accepts only the peer of the underlying TCP connection.
+func (t *tunnel) listen(self *certs.Identity, admissible func(certs.ID) bool) (*quic.Listener, error) {
+	member := func(id certs.ID) bool { return id == t.tcpConn.peer && admissible(id) }
+	return t.transport.Listen(self.Server(certs.Policy{Member: member}), acceptConfig())
 }
 
-// end closes t and the connection in it, whose last word may still leave.
+// end closes t and the QUIC connection inside it, allowing closeGrace for queued packets to be sent.
 func (t *tunnel) end() {
-	_ = t.transport.Close()                                     // always nil
-	_ = t.cable.raw.SetWriteDeadline(time.Now().Add(lastWords)) // fails only on a closed one
+	_ = t.transport.Close()                                        // always nil
+	_ = t.tcpConn.raw.SetWriteDeadline(time.Now().Add(closeGrace)) // fails only if already closed
 	close(t.over)
 	t.written.Wait()
-	t.cable.part()
-	t.cable.cut()
+	t.tcpConn.shutdown()
+	t.tcpConn.cut()
 }
 
-// write sends what is queued, until the tunnel is over and nothing is left.
+// write sends queued packets until the tunnel has ended and the queue is empty.
 func (t *tunnel) write() {
 	for {
 		select {
 		case frame := <-t.queue:
-			if _, err := t.cable.Write(frame); err != nil {
-				return // the reader hears of it, or the connection dies of the silence
+			if _, err := t.tcpConn.Write(frame); err != nil {
+				return // ReadFrom fails too, or the connection times out
 			}
 		case <-t.over:
 			if len(t.queue) == 0 {
@@ -110,30 +110,29 @@ func (t *tunnel) WriteTo(p []byte, _ net.Addr) (int, error) {
 	return len(p), nil
 }
 
-// ReadFrom reads one packet. After any error the tunnel is of no use.
+// ReadFrom reads one packet. Any error leaves the tunnel unusable.
 func (t *tunnel) ReadFrom(p []byte) (int, net.Addr, error) {
-	n, err := readPacket(t.cable, p)
+	n, err := readPacket(t.tcpConn, p)
 	if errors.Is(err, io.EOF) {
-		t.digest()
+		t.awaitClose()
 	}
 	if err != nil {
-		// %w of a text hides from quic-go that a time limit of TCP passed: it would go on.
+		// Wrap the error so that quic-go does not treat a TCP timeout as temporary and retry.
 		return 0, nil, fmt.Errorf("tunnel: %w", err)
 	}
-	return n, t.cable.RemoteAddr(), nil
+	return n, t.tcpConn.RemoteAddr(), nil
 }
 
-// digest waits a moment until the connection has understood the packets that came
-// before the end, and closed: the last one says why.
-func (t *tunnel) digest() {
+// awaitClose waits briefly for the QUIC connection to process the remaining packets and close. The
+// last packet carries the close reason.
+func (t *tunnel) awaitClose() {
 	select {
 	case <-t.unread:
-	case <-time.After(lastWords):
+	case <-time.After(closeGrace):
 	}
 }
 
-// readPacket reads one frame into p. The error wraps wire.ErrBadStream if its length is
-// none that a packet has.
+// readPacket reads one frame into p. The error wraps wire.ErrBadStream if the length is invalid.
 func readPacket(r io.Reader, p []byte) (int, error) {
 	var head [2]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -147,22 +146,22 @@ func readPacket(r io.Reader, p []byte) (int, error) {
 	return n, wire.NoEOF(err)
 }
 
-// LocalAddr is that of the TCP connection.
-func (t *tunnel) LocalAddr() net.Addr { return t.cable.LocalAddr() }
+// LocalAddr returns the local address of the TCP connection.
+func (t *tunnel) LocalAddr() net.Addr { return t.tcpConn.LocalAddr() }
 
 // Close does nothing: see end.
 func (t *tunnel) Close() error { return nil }
 
-// SetReadDeadline ends reading: quic-go has no other use for it.
+// SetReadDeadline also marks reading as stopped, because quic-go calls it only for that purpose.
 func (t *tunnel) SetReadDeadline(at time.Time) error {
 	t.stop.Do(func() { close(t.unread) })
-	return t.cable.raw.SetReadDeadline(at)
+	return t.tcpConn.raw.SetReadDeadline(at)
 }
 
 // SetWriteDeadline does nothing, as WriteTo does not block.
 func (t *tunnel) SetWriteDeadline(time.Time) error { return nil }
 
-// SetDeadline is SetReadDeadline.
+// SetDeadline is equivalent to SetReadDeadline.
 func (t *tunnel) SetDeadline(at time.Time) error { return t.SetReadDeadline(at) }
 
 // SetReadBuffer does nothing: without it quic-go would print a warning.

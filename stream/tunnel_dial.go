@@ -12,30 +12,30 @@ import (
 )
 
 const (
-	tunnelTime = 3 * time.Second // to dial one
-	backEvery  = time.Minute     // UDP is tried from a tunnel
+	tunnelTimeout    = 3 * time.Second // for dialling a tunnel
+	udpRetryInterval = time.Minute     // average time between attempts to leave a tunnel
 )
 
 // errNoUDP means that the peer is reached through a tunnel.
 var errNoUDP = errors.New("no answer over udp")
 
-// dialEither dials over UDP, and through a tunnel where that is silent. If both fail, the error is
-// that of UDP unless the peer has spoken in the tunnel.
+// dialEither dials over UDP and falls back to a tunnel if there is no answer. If both fail, it
+// returns the UDP error unless the peer replied through the tunnel.
 func (e *Endpoint) dialEither(ctx context.Context, peer certs.ID) (*link, error) {
 	l, err := e.dialUDP(ctx, peer)
 	if e.c.TCP == nil || !unanswered(err) {
 		return l, err
 	}
-	l, wrong := e.dialTunnel(ctx, peer)
-	if wrong == nil || isAnswer(wrong) {
-		return l, wrong
+	l, tunnelErr := e.dialTunnel(ctx, peer)
+	if tunnelErr == nil || isAnswer(tunnelErr) {
+		return l, tunnelErr
 	}
 	return nil, err
 }
 
 // dialTunnel tries the addresses of peer over TCP.
 func (e *Endpoint) dialTunnel(ctx context.Context, peer certs.ID) (*link, error) {
-	ctx, cancel := context.WithTimeout(ctx, tunnelTime)
+	ctx, cancel := context.WithTimeout(ctx, tunnelTimeout)
 	defer cancel()
 	return race(ctx, peer, e.c.Addresses(peer), func(ctx context.Context, addr netip.AddrPort) (*link, error) {
 		return e.tryTunnel(ctx, peer, addr)
@@ -43,9 +43,9 @@ func (e *Endpoint) dialTunnel(ctx context.Context, peer certs.ID) (*link, error)
 }
 
 func (e *Endpoint) tryTunnel(ctx context.Context, peer certs.ID, addr netip.AddrPort) (*link, error) {
-	c, err := e.tryCable(ctx, peer, addr, tunnelHeader())
+	c, err := e.tryTCPConn(ctx, peer, addr, tunnelHeader())
 	if err == nil {
-		err = e.admitCable(c)
+		err = e.admitTCPConn(c)
 	}
 	if err != nil {
 		return nil, identifyProtocol1(err)
@@ -69,11 +69,11 @@ func (e *Endpoint) tryTunnel(ctx context.Context, peer certs.ID, addr netip.Addr
 
 func (e *Endpoint) closeTunnel(t *tunnel) {
 	t.end()
-	e.cables.remove(t.cable)
+	e.tcpConns.remove(t.tcpConn)
 }
 
-// serveTunnel serves the connection that comes through c.
-func (e *Endpoint) serveTunnel(ctx context.Context, c *cable) error {
+// serveTunnel serves the QUIC connection tunnelled through c.
+func (e *Endpoint) serveTunnel(ctx context.Context, c *tcpConn) error {
 	if err := c.answer(wire.CodeNone); err != nil {
 		return err
 	}
@@ -83,23 +83,24 @@ func (e *Endpoint) serveTunnel(ctx context.Context, c *cable) error {
 	if err != nil {
 		return err
 	}
-	waiting, cancel := context.WithTimeout(ctx, handshakeTime)
+	waiting, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	conn, err := listener.Accept(waiting)
 	if err != nil {
 		return err
 	}
-	e.welcome(context.WithoutCancel(ctx), conn)
-	<-conn.Context().Done() // it may have been refused, and has its last word
+	e.handleConn(context.WithoutCancel(ctx), conn)
+	<-conn.Context().Done() // let a refused connection send its close reason
 	return nil
 }
 
-// leaveTunnel tries UDP now and then, until it answers or l closes, a tunnel that we dialled.
-// Runs that are under way end on the connection they began on: see drain.
+// leaveTunnel periodically tries to replace l, a tunnel that we dialled, with a UDP connection. It
+// returns once l is superseded or closed. Active runs finish on their original connection; see
+// drain.
 func (e *Endpoint) leaveTunnel(ctx context.Context, l *link) {
 	for e.conns.best(l.peer) == l {
 		select {
-		case <-time.After(backEvery*3/4 + rand.N(backEvery/2)):
+		case <-time.After(udpRetryInterval*3/4 + rand.N(udpRetryInterval/2)):
 		case <-ctx.Done():
 			return
 		}

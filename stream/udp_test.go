@@ -10,7 +10,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// loopback listens as the daemon does: on IPv4 and IPv6 unless addr says where.
+// loopback opens a UDP socket as the daemon does: on both IPv4 and IPv6, unless addr specifies a host.
 func loopback(tb testing.TB, addr string) *net.UDPConn {
 	tb.Helper()
 	to, err := net.ResolveUDPAddr("udp", addr)
@@ -28,7 +28,7 @@ func loopback(tb testing.TB, addr string) *net.UDPConn {
 // onUDP runs two members on the kernel's sockets instead of simulated ones.
 func onUDP(tb testing.TB, conns ...net.PacketConn) (a, b *node) {
 	tb.Helper()
-	f := &fabric{t: tb, members: make(map[certs.ID]bool)}
+	f := &testNet{t: tb, members: make(map[certs.ID]bool)}
 	for _, conn := range conns {
 		id := identity(tb)
 		f.members[id.ID()] = true
@@ -44,13 +44,13 @@ func onUDP(tb testing.TB, conns ...net.PacketConn) (a, b *node) {
 	return f.nodes[0], f.nodes[1]
 }
 
-func TestRunOverUDP(t *testing.T) {
+func TestRun_OverUDP(t *testing.T) {
 	for _, listen := range []string{":0", "127.0.0.1:0", "[::1]:0"} {
 		t.Run(listen, func(t *testing.T) {
 			noLeaks(t)
 			a, b := onUDP(t, loopback(t, listen), loopback(t, listen))
 			var got bytes.Buffer
-			result := b.keep(&got)
+			result := b.receiveInto(&got)
 			want := randomBytes(16<<20 + 17)
 			if _, err := a.sendAll(t.Context(), b, want, wire.Begin{}); err != nil {
 				t.Fatal(err)

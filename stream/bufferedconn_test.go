@@ -10,15 +10,15 @@ import (
 	"time"
 )
 
-// pieces is a connection that notes how it is written to.
-type pieces struct {
+// recordingConn records the size and contents of each write.
+type recordingConn struct {
 	net.Conn
 	sizes []int
 	all   bytes.Buffer
 	err   error
 }
 
-func (p *pieces) Write(b []byte) (int, error) {
+func (p *recordingConn) Write(b []byte) (int, error) {
 	if p.err != nil {
 		return 0, p.err
 	}
@@ -26,9 +26,9 @@ func (p *pieces) Write(b []byte) (int, error) {
 	return p.all.Write(b)
 }
 
-func TestRecordsReachTheKernelInLargePieces(t *testing.T) {
-	under := new(pieces)
-	b, want := newBulk(under), randomBytes(1<<20)
+func TestBufferedConn_BatchesWrites(t *testing.T) {
+	under := new(recordingConn)
+	b, want := newBufferedConn(under), randomBytes(1<<20)
 	write := func(part []byte) {
 		t.Helper()
 		if n, err := b.Write(part); n != len(part) || err != nil {
@@ -50,9 +50,9 @@ func TestRecordsReachTheKernelInLargePieces(t *testing.T) {
 	}
 }
 
-func TestErrorOfAPieceReachesTheWriter(t *testing.T) {
+func TestBufferedConn_FlushReturnsWriteError(t *testing.T) {
 	broken := errors.New("broken")
-	b := newBulk(&pieces{err: broken})
+	b := newBufferedConn(&recordingConn{err: broken})
 	b.hold()
 	if _, err := b.Write([]byte{1}); err != nil {
 		t.Fatal(err)
@@ -62,7 +62,7 @@ func TestErrorOfAPieceReachesTheWriter(t *testing.T) {
 	}
 }
 
-func TestLastWordOfTLSWaitsForASlowLine(t *testing.T) {
+func TestBufferedConn_IgnoresWriteDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		go func() {
@@ -70,7 +70,7 @@ func TestLastWordOfTLSWaitsForASlowLine(t *testing.T) {
 			_, _ = io.ReadFull(far, make([]byte, 1))
 			_ = far.Close()
 		}()
-		b := newBulk(near)
+		b := newBufferedConn(near)
 		if err := b.SetWriteDeadline(time.Now().Add(5 * time.Second)); err != nil {
 			t.Fatal(err)
 		}

@@ -12,17 +12,17 @@ import (
 	"btrmesh/certs"
 )
 
-// blobs is a set of records that takes everything.
-type blobs struct {
+// fakeRecords is an in-memory Records that accepts every record.
+type fakeRecords struct {
 	mu     sync.Mutex
 	set    map[[32]byte][]byte
 	merges int
-	merge  func(ctx context.Context, raw [][]byte) error // before it takes them; nil: nothing
+	merge  func(ctx context.Context, raw [][]byte) error // optional hook, called before records are stored
 }
 
-func newBlobs() *blobs { return &blobs{set: make(map[[32]byte][]byte)} }
+func newFakeRecords() *fakeRecords { return &fakeRecords{set: make(map[[32]byte][]byte)} }
 
-func (b *blobs) add(raw ...[]byte) {
+func (b *fakeRecords) add(raw ...[]byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, r := range raw {
@@ -30,15 +30,15 @@ func (b *blobs) add(raw ...[]byte) {
 	}
 }
 
-func (b *blobs) Digest() [32]byte { return sha256.Sum256(bytes.Join(b.All(), nil)) }
+func (b *fakeRecords) Digest() [32]byte { return sha256.Sum256(bytes.Join(b.All(), nil)) }
 
-func (b *blobs) All() [][]byte {
+func (b *fakeRecords) All() [][]byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.SortedFunc(maps.Values(b.set), bytes.Compare)
 }
 
-func (b *blobs) Merge(ctx context.Context, _ certs.ID, raw [][]byte) error {
+func (b *fakeRecords) Merge(ctx context.Context, _ certs.ID, raw [][]byte) error {
 	if b.merge != nil {
 		if err := b.merge(ctx, raw); err != nil {
 			return err
@@ -52,7 +52,7 @@ func (b *blobs) Merge(ctx context.Context, _ certs.ID, raw [][]byte) error {
 }
 
 // fill adds n records of size bytes each, different from those of other seeds.
-func (b *blobs) fill(seed, n, size int) {
+func (b *fakeRecords) fill(seed, n, size int) {
 	for i := range n {
 		r := make([]byte, size)
 		binary.BigEndian.PutUint32(r, uint32(seed))

@@ -14,13 +14,14 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// A cut at any step must reach both ends as an error and leave no goroutine,
-// which the bubble checks.
-func TestCutFailsBothEndsAtEveryStep(t *testing.T) {
+// An interruption at any step must fail both sides. synctest checks that no goroutine leaks.
+func TestRun_InterruptionFailsBothSides(t *testing.T) {
 	for _, step := range []string{"have", "begin", "data", "end"} {
-		for _, how := range []string{"disconnect by source", "disconnect by target", "silence", "source stops", "target stops"} {
+		for _, how := range []string{
+			"disconnect by source", "disconnect by target", "silence", "source stops", "target stops",
+		} {
 			t.Run(step+" "+how, func(t *testing.T) {
-				onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+				onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 					t.Helper()
 					cutAt(t, f, step, how)
 				})
@@ -29,7 +30,7 @@ func TestCutFailsBothEndsAtEveryStep(t *testing.T) {
 	}
 }
 
-func cutAt(t *testing.T, f *fabric, step, how string) {
+func cutAt(t *testing.T, f *testNet, step, how string) {
 	t.Helper()
 	a, b := f.nodes[0], f.nodes[1]
 	cut := func() {
@@ -76,7 +77,7 @@ func cutAt(t *testing.T, f *fabric, step, how string) {
 	}
 	start := time.Now()
 	if c, err := a.sendAll(t.Context(), b, randomBytes(12<<20), wire.Begin{}); err == nil {
-		t.Errorf("source took %+v for success", c)
+		t.Errorf("source committed %+v, want an error", c)
 	} else if how == "disconnect by target" && !errors.As(err, new(*RemovedError)) {
 		t.Errorf("source got %v", err)
 	}
@@ -88,11 +89,11 @@ func cutAt(t *testing.T, f *fabric, step, how string) {
 	}
 }
 
-func TestCancelledSourceAbortsTheTarget(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestOutbound_CancelAbortsTarget(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		result := b.keep(new(bytes.Buffer))
+		result := b.receiveInto(new(bytes.Buffer))
 		ctx, cancel := context.WithCancel(t.Context())
 		out, _, err := a.Offer(ctx, b.id, testOffer())
 		if err != nil {
@@ -117,10 +118,10 @@ func TestCancelledSourceAbortsTheTarget(t *testing.T) {
 	})
 }
 
-func TestAbortByTheSourceCarriesItsReason(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestOutbound_AbortDeliversReason(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
-		result := f.nodes[1].keep(new(bytes.Buffer))
+		result := f.nodes[1].receiveInto(new(bytes.Buffer))
 		out, _ := begin(t, f.nodes[0], f.nodes[1])
 		defer out.Close()
 		out.Abort(wire.IO, "cannot read the share")
@@ -134,16 +135,17 @@ func TestAbortByTheSourceCarriesItsReason(t *testing.T) {
 	})
 }
 
-func TestHandlerThatJustReturnsAbortsTheSource(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestInbound_EarlyReturnAbortsSource(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
-		if _, err := f.nodes[0].sendAll(t.Context(), f.nodes[1], nil, wire.Begin{}); !errors.Is(err, &wire.Refusal{Code: wire.Internal}) {
+		_, err := f.nodes[0].sendAll(t.Context(), f.nodes[1], nil, wire.Begin{})
+		if !errors.Is(err, &wire.Refusal{Code: wire.Internal}) {
 			t.Errorf("source got %v", err)
 		}
 	})
 }
 
-func TestEveryWaitEndsWithItsContext(t *testing.T) {
+func TestEndpoint_CallsRespectContext(t *testing.T) {
 	hang := func(ctx context.Context, _ *Inbound) { <-ctx.Done() }
 	steps := map[string]struct {
 		receive func(context.Context, *Inbound)
@@ -192,7 +194,7 @@ func TestEveryWaitEndsWithItsContext(t *testing.T) {
 	}
 	for name, step := range steps {
 		t.Run(name, func(t *testing.T) {
-			onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+			onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 				t.Helper()
 				f.nodes[1].receive = step.receive
 				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
@@ -202,7 +204,7 @@ func TestEveryWaitEndsWithItsContext(t *testing.T) {
 				if took := time.Since(start); !errors.Is(err, context.DeadlineExceeded) || took > 4*time.Second {
 					t.Errorf("%v after %v", err, took)
 				}
-				f.nodes[0].stop() // an asked peer learns of it when the connection ends
+				f.nodes[0].stop() // the peer's query handler is cancelled only when the connection ends
 			})
 		})
 	}

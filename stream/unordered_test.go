@@ -12,8 +12,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// babble returns a message that a sound peer might send, but at another time.
-func babble(random *rand.Rand) wire.Message {
+// randomMessage returns a well-formed message, regardless of the protocol state.
+func randomMessage(random *rand.Rand) wire.Message {
 	snapshot := testSnapshot()
 	all := []wire.Message{
 		wire.Hello{Protocol: wire.Protocol()},
@@ -41,12 +41,12 @@ func babble(random *rand.Rand) wire.Message {
 	return all[random.IntN(len(all))]
 }
 
-// babbleOn sends a few messages in any order and hangs up, or not.
-func babbleOn(seed uint64, w *talk) {
+// sendRandomMessages sends a few random messages and may then close the stream.
+func sendRandomMessages(seed uint64, w *frameStream) {
 	random := rand.New(rand.NewPCG(seed, 1))
 	for range random.IntN(6) {
-		if w.send(babble(random)) != nil {
-			return // the other side has had enough
+		if w.send(randomMessage(random)) != nil {
+			return // the peer cancelled the stream
 		}
 	}
 	if random.IntN(2) == 0 {
@@ -54,8 +54,8 @@ func babbleOn(seed uint64, w *talk) {
 	}
 }
 
-// betray serves a run properly up to some step, and then babbles.
-func betray(ctx context.Context, seed uint64, in *Inbound) {
+// runFaultyTarget serves a run correctly up to a step chosen by seed, then sends random messages.
+func runFaultyTarget(ctx context.Context, seed uint64, in *Inbound) {
 	if seed%4 > 0 && in.Have(ctx, wire.Have{StreamVersion: 2}) != nil {
 		return
 	}
@@ -67,11 +67,11 @@ func betray(ctx context.Context, seed uint64, in *Inbound) {
 	if seed%4 > 2 && in.Go(ctx) != nil {
 		return
 	}
-	babbleOn(seed, in.wire)
+	sendRandomMessages(seed, in.wire)
 }
 
-// mislead leads a run properly up to some step, and then babbles.
-func mislead(ctx context.Context, seed uint64, from, to *node) {
+// runFaultySource drives a run correctly up to a step chosen by seed, then sends random messages.
+func runFaultySource(ctx context.Context, seed uint64, from, to *node) {
 	out, _, err := from.Offer(ctx, to.id, testOffer())
 	if err != nil {
 		return
@@ -81,27 +81,27 @@ func mislead(ctx context.Context, seed uint64, from, to *node) {
 		return
 	}
 	if seed%3 > 1 {
-		_, _ = out.Write([]byte("hello")) // it need not arrive
+		_, _ = out.Write([]byte("hello")) // delivery does not matter
 	}
-	babbleOn(seed, out.wire)
+	sendRandomMessages(seed, out.wire)
 }
 
-func TestMessagesInAnyOrderEndNothingButTheirOwnStream(t *testing.T) {
-	onNet(t, 2, time.Millisecond, func(t *testing.T, f *fabric) {
+func TestEndpoint_SurvivesMessagesInAnyOrder(t *testing.T) {
+	onNet(t, 2, time.Millisecond, func(t *testing.T, f *testNet) {
 		t.Helper()
 		var turn atomic.Uint64
 		bad, good := f.nodes[0], f.nodes[1]
 		good.receive = func(ctx context.Context, in *Inbound) { _ = receiveAll(ctx, in, io.Discard) }
-		bad.receive = func(ctx context.Context, in *Inbound) { betray(ctx, turn.Add(1), in) }
+		bad.receive = func(ctx context.Context, in *Inbound) { runFaultyTarget(ctx, turn.Add(1), in) }
 		for seed := range uint64(300) {
 			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 			if l, _, err := bad.link(ctx, good.id); err == nil {
-				if w, err := openTalk(ctx, l, wire.StreamKind(seed%11)); err == nil {
-					babbleOn(seed, w)
+				if w, err := openFrameStream(ctx, l, wire.StreamKind(seed%11)); err == nil {
+					sendRandomMessages(seed, w)
 				}
 			}
-			mislead(ctx, seed, bad, good)
-			_, _ = good.sendAll(ctx, bad, []byte("hello"), wire.Begin{EstimateBytes: 5}) // fails or not
+			runFaultySource(ctx, seed, bad, good)
+			_, _ = good.sendAll(ctx, bad, []byte("hello"), wire.Begin{EstimateBytes: 5}) // may fail
 			cancel()
 		}
 		if err := query(t, good, bad); err != nil {

@@ -18,25 +18,26 @@ const (
 	noProtocol     quic.TransportErrorCode = 0x100 + 120
 )
 
-// fault says in the words of this package why talking to peer failed. The
-// end of ctx comes first: it is why the stream was cancelled.
-func fault(ctx context.Context, peer certs.ID, err error) error {
+// requestError converts the failure of a request to one of this package's errors. If ctx has ended,
+// its cause takes precedence because it explains why the stream was cancelled.
+func requestError(ctx context.Context, peer certs.ID, err error) error {
 	if err == nil {
 		return nil
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return lost(peer, err)
+	return classify(peer, err)
 }
 
-// lost classifies an error of a connection or of a stream on it. Errors that
-// are not quic-go's mean that the other side spoke nonsense or ended early.
-func lost(peer certs.ID, err error) error {
+// classify converts a connection or stream error to one of this package's errors. An error that
+// does not come from quic-go means that the peer sent invalid data or ended the stream early.
+func classify(peer certs.ID, err error) error {
 	if why, removed := removal(err); removed {
 		return &RemovedError{Peer: peer, Why: why}
 	}
-	if app, ok := errors.AsType[*quic.ApplicationError](err); ok && app.Remote && uint64(app.ErrorCode) == wire.CodeGoodbye {
+	app, ok := errors.AsType[*quic.ApplicationError](err)
+	if ok && app.Remote && uint64(app.ErrorCode) == wire.CodeGoodbye {
 		return ErrGoodbye
 	}
 	if s, ok := errors.AsType[*quic.StreamError](err); ok && s.Remote && uint64(s.ErrorCode) == wire.CodeProtocol {
@@ -48,7 +49,7 @@ func lost(peer certs.ID, err error) error {
 	return fmt.Errorf("%w: %w", ErrLost, err)
 }
 
-// removal tells whether the peer refused us as no member, and its reason.
+// removal reports whether the peer rejected us as a non-member, and returns its reason.
 func removal(err error) (why string, removed bool) {
 	if app, ok := errors.AsType[*quic.ApplicationError](err); ok {
 		return wire.Clip(app.ErrorMessage, wire.MaxWhy), app.Remote && uint64(app.ErrorCode) == wire.CodeRemoved
@@ -57,7 +58,7 @@ func removal(err error) (why string, removed bool) {
 	return "", ok && t.Remote && t.ErrorCode == badCertificate
 }
 
-// isAnswer reports errors that a sound connection brought.
+// isAnswer reports whether err results from the peer's reply rather than from a broken connection.
 func isAnswer(err error) bool {
 	_, foreign := errors.AsType[*wire.ProtocolError](err)
 	return foreign || isRefusal(err) || errors.Is(err, wire.ErrBadStream)
@@ -68,15 +69,15 @@ func isRefusal(err error) bool {
 	return ok
 }
 
-// why puts the failure of a dial into a few words.
-func why(err error) string {
+// dialFailure returns a short description of a dial error.
+func dialFailure(err error) string {
 	var transport *quic.TransportError
 	var mismatch *certs.MismatchError
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), isTimeout(err):
-		return "timeout " + handshakeTime.String()
+		return "timeout " + handshakeTimeout.String()
 	case errors.As(err, &mismatch):
-		return "it is " + mismatch.Shown.Short()
+		return "answered by appliance " + mismatch.Shown.Short()
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "refused"
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
@@ -86,14 +87,14 @@ func why(err error) string {
 	case transport.ErrorCode == quic.ConnectionRefused:
 		return "refused"
 	case transport.Remote && transport.ErrorCode == noProtocol:
-		return "refused: not open for this"
+		return "refused: not open for this" // mesh/api matches "not open" to detect a closed invite
 	default:
 		return err.Error()
 	}
 }
 
 func isTimeout(err error) bool {
-	_, shake := errors.AsType[*quic.HandshakeTimeoutError](err)
+	_, handshake := errors.AsType[*quic.HandshakeTimeoutError](err)
 	_, idle := errors.AsType[*quic.IdleTimeoutError](err)
-	return shake || idle
+	return handshake || idle
 }

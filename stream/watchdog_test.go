@@ -15,7 +15,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestRunThatStandsStillIsGivenUp(t *testing.T) {
+func TestWatchdog_Stuck(t *testing.T) {
 	moving := wire.Progress{Applied: 1 << 20, Chunks: 3, Bytes: 4 << 20}
 	starved, header, slow := moving, moving, moving
 	starved.Starved, header.Starved = true, true
@@ -24,19 +24,19 @@ func TestRunThatStandsStillIsGivenUp(t *testing.T) {
 	for name, c := range map[string]struct {
 		then  wire.Progress
 		after time.Duration
-		done  bool // nothing waits for the target
+		done  bool // no data is pending
 		want  error
 	}{
-		"nothing comes":                    {starved, stallAfter, false, ErrStalled},
-		"nothing comes yet":                {starved, stallAfter - 1, false, nil},
-		"headers alone come":               {header, stallAfter, false, ErrStalled},
-		"a chunk is on its way":            {slow, stallAfter, false, nil},
-		"nothing was sent":                 {starved, time.Hour, true, nil},
-		"a target takes its time":          {moving, hangAfter - 1, false, nil},
-		"its disk hangs":                   {moving, hangAfter, false, ErrHung},
-		"it has written something, though": {wire.Progress{Applied: 2 << 20, Chunks: 3, Bytes: 4 << 20}, hangAfter, false, nil},
+		"no data":                 {starved, stallAfter, false, ErrStalled},
+		"no data, before timeout": {starved, stallAfter - 1, false, nil},
+		"only headers":            {header, stallAfter, false, ErrStalled},
+		"partial chunk":           {slow, stallAfter, false, nil},
+		"nothing was sent":        {starved, time.Hour, true, nil},
+		"slow target":             {moving, hangAfter - 1, false, nil},
+		"hung target":             {moving, hangAfter, false, ErrHung},
+		"target advances":         {wire.Progress{Applied: 2 << 20, Chunks: 3, Bytes: 4 << 20}, hangAfter, false, nil},
 	} {
-		var m movement
+		var m watchdog
 		begun := time.Unix(1e9, 0)
 		if err := m.stuck(begun, moving, true); err != nil {
 			t.Errorf("%s: %v at once", name, err)
@@ -47,8 +47,8 @@ func TestRunThatStandsStillIsGivenUp(t *testing.T) {
 	}
 }
 
-func TestSlowReaderHoldsTheSourceBack(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRun_SlowTargetAppliesBackpressure(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		resume := make(chan struct{})
@@ -76,10 +76,10 @@ func TestSlowReaderHoldsTheSourceBack(t *testing.T) {
 			}
 			sent <- err
 		}()
-		time.Sleep(5 * time.Minute) // far beyond a minute: slow is not stuck
+		time.Sleep(5 * time.Minute) // a slow target must not trigger stallAfter
 		synctest.Wait()
 		if taken := out.Stats().RawBytes; taken > 32<<20 {
-			t.Errorf("%d MiB taken although nobody reads", taken>>20)
+			t.Errorf("buffered %d MiB while the target was not reading", taken>>20)
 		}
 		var m runtime.MemStats
 		runtime.GC()
@@ -100,13 +100,13 @@ func TestSlowReaderHoldsTheSourceBack(t *testing.T) {
 	})
 }
 
-// Packets beyond 1300 bytes vanish, as behind a path whose MTU has shrunk: the
-// small ones of the mesh connection still pass, and no connection times out.
-func TestWatchdogEndsARunThatStarves(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+// Large packets are dropped, as on a path whose MTU has shrunk. Small control packets still pass,
+// so no connection times out.
+func TestWatchdog_AbortsStalledRun(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
-		result := b.keep(new(bytes.Buffer))
+		result := b.receiveInto(new(bytes.Buffer))
 		out, _ := begin(t, a, b)
 		if _, err := out.Write(randomBytes(10 << 20)); err != nil {
 			t.Fatal(err)
@@ -128,12 +128,12 @@ func TestWatchdogEndsARunThatStarves(t *testing.T) {
 	})
 }
 
-func TestRunSurvivesAnOutageOfFourSeconds(t *testing.T) {
-	onNet(t, 2, latency, func(t *testing.T, f *fabric) {
+func TestRun_SurvivesShortOutage(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		var got bytes.Buffer
-		result := b.keep(&got)
+		result := b.receiveInto(&got)
 		out, _ := begin(t, a, b)
 		defer out.Close()
 		for i := range 20 {

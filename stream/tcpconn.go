@@ -1,0 +1,181 @@
+package stream
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"sync/atomic"
+
+	"btrmesh/certs"
+	"btrmesh/stream/wire"
+)
+
+// tcpConn is a TLS connection to a member over TCP. It carries a lane, a sink or a tunnel:
+//
+//	dialler   handshake, then wire.LaneHeader, sinkHeader or tunnelHeader
+//	acceptor  u8 status: wire.CodeNone, or the reason for refusing
+//	dialler   chunks (lane) or data to discard (sink)
+//	acceptor  one frame (sink only)
+//	both      packets (tunnel only, see tunnel.go)
+//
+// No application data is read until the handshake has shown that the peer is a member.
+type tcpConn struct {
+	*tls.Conn
+	buffered *bufferedConn // underlies Conn
+	raw      net.Conn      // the socket
+	peer     certs.ID
+	dialled  bool        // this side dialled
+	tunnel   atomic.Bool // carries a tunnel; see close
+}
+
+// Write sends p, batching TLS records to save system calls.
+func (c *tcpConn) Write(p []byte) (int, error) {
+	c.buffered.hold()
+	n, err := c.Conn.Write(p)
+	return n, cmp.Or(err, c.buffered.flush())
+}
+
+func (c *tcpConn) peerAndDirection() (peer certs.ID, dialled bool) { return c.peer, c.dialled }
+
+// close aborts c unless it carries a tunnel. A tunnel ends with the QUIC connection inside it,
+// which must first deliver its close reason.
+func (c *tcpConn) close(uint64, string) {
+	if !c.tunnel.Load() {
+		c.cut()
+	}
+}
+
+// cut aborts the connection, discarding undelivered data and unblocking pending calls. It may be
+// called from any goroutine.
+func (c *tcpConn) cut() { abandon(c.raw) }
+
+// abandon closes conn and discards unsent data.
+func abandon(conn net.Conn) {
+	if tcp, ok := conn.(interface{ SetLinger(int) error }); ok {
+		_ = tcp.SetLinger(0) // fails only if already closed
+	}
+	_ = conn.Close() // the caller cannot act on an error
+}
+
+// errNoTCP means that this appliance neither accepts nor dials TCP connections.
+var errNoTCP = errors.New("tcp is disabled on this appliance")
+
+// dialTCPConn connects to the peer of l, sends header and waits for the peer to accept it. The
+// error is *UnreachableError, *RemovedError, *certs.MismatchError, errNoSession or the cause of
+// ctx.
+func (e *Endpoint) dialTCPConn(ctx context.Context, l *link, header []byte) (*tcpConn, error) {
+	if e.c.TCP == nil {
+		return nil, errNoTCP
+	}
+	c, err := race(ctx, l.peer, e.tcpAddrs(l), func(ctx context.Context, addr netip.AddrPort) (*tcpConn, error) {
+		return e.tryTCPConn(ctx, l.peer, addr, header)
+	}, (*tcpConn).cut)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.admitTCPConn(c); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// tcpAddrs returns the TCP addresses to try for the peer of l. The first is the remote address of
+// l, which is the listening address unless a NAT intervenes. Known addresses on the same host
+// follow. An accepted tunnel comes from an ephemeral port, so in that case only the known addresses
+// are used.
+func (e *Endpoint) tcpAddrs(l *link) []string {
+	if l.tunnelled() && !l.dialled {
+		return e.c.Addresses(l.peer)
+	}
+	at := addrPort(l.conn.RemoteAddr())
+	tcpAddrs := []string{at.String()}
+	for _, text := range e.c.Addresses(l.peer) {
+		if a, err := netip.ParseAddrPort(text); err == nil && a.Addr().Unmap() == at.Addr() && a.Port() != at.Port() {
+			tcpAddrs = append(tcpAddrs, text)
+		}
+	}
+	return tcpAddrs
+}
+
+func (e *Endpoint) tryTCPConn(ctx context.Context, peer certs.ID, addr netip.AddrPort, header []byte) (*tcpConn, error) {
+	raw, err := e.dialTCP(ctx, addr.String())
+	if err != nil {
+		return nil, err
+	}
+	c := newTCPConn(raw, peer, true)
+	defer context.AfterFunc(ctx, c.cut)()
+	c.Conn = tls.Client(c.buffered, e.c.Identity.LaneClient(peer, e.c.Member))
+	err = c.HandshakeContext(ctx)
+	if err == nil {
+		err = c.sendHeader(header)
+	}
+	if err != nil {
+		c.cut()
+		return nil, err
+	}
+	return c, nil
+}
+
+func (e *Endpoint) dialTCP(ctx context.Context, addr string) (net.Conn, error) {
+	if e.c.DialTCP != nil {
+		return e.c.DialTCP(ctx, addr)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
+func newTCPConn(raw net.Conn, peer certs.ID, dialled bool) *tcpConn {
+	tune(raw)
+	return &tcpConn{buffered: newBufferedConn(raw), raw: raw, peer: peer, dialled: dialled}
+}
+
+// sendHeader sends header and reads the status. A TLS 1.3 client finishes its handshake before the
+// server does, so only the status proves that the peer accepts us as a member.
+func (c *tcpConn) sendHeader(header []byte) error {
+	if _, err := c.Write(header); err != nil {
+		return err
+	}
+	var code [1]byte
+	if _, err := io.ReadFull(c, code[:]); err != nil {
+		return wire.NoEOF(err)
+	}
+	return statusError(c.peer, uint64(code[0]))
+}
+
+// statusError converts the acceptor's status code to an error.
+func statusError(peer certs.ID, code uint64) error {
+	switch code {
+	case wire.CodeNone:
+		return nil
+	case wire.CodeRemoved:
+		return &RemovedError{Peer: peer}
+	case wire.CodeUnknown:
+		return errNoSession
+	case wire.CodeCrowded:
+		return &wire.Refusal{Code: wire.Busy, Text: "too many connections from this appliance"}
+	case wire.CodeGoodbye:
+		return ErrGoodbye
+	case wire.CodeProtocol:
+		return errHeaderRejected
+	default:
+		return fmt.Errorf("refused with code %d", code)
+	}
+}
+
+// admitTCPConn registers c and then rechecks membership, so that a concurrent Disconnect cannot miss c.
+func (e *Endpoint) admitTCPConn(c *tcpConn) error {
+	if err := e.tcpConns.add(c); err != nil {
+		c.cut()
+		return err
+	}
+	if !e.c.Member(c.peer) {
+		e.tcpConns.remove(c)
+		c.cut()
+		return certs.ErrNotMember
+	}
+	return nil
+}

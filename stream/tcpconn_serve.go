@@ -1,0 +1,124 @@
+package stream
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/stream/wire"
+)
+
+// acceptPause is the delay after Accept fails, typically for lack of file descriptors or memory.
+const acceptPause = 100 * time.Millisecond
+
+// acceptTCP accepts connections until the endpoint stops. Connections that exceed the rate or
+// concurrency limits are closed without being read.
+func (e *Endpoint) acceptTCP(ctx context.Context) {
+	g := newGuard()
+	for {
+		raw, err := e.c.TCP.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil {
+			e.c.Log.Warn("failed to accept tcp connection", "err", err)
+			select {
+			case <-time.After(acceptPause):
+				continue
+			case <-e.stopped:
+				return
+			}
+		}
+		from := hostOf(raw.RemoteAddr())
+		leave, ok := g.enter(from, e.conns.knows(from), time.Now())
+		if !ok || !e.tasks.start(func() { e.handleTCPConn(ctx, raw, leave) }) {
+			abandon(raw)
+		}
+	}
+}
+
+// handleTCPConn authenticates and serves an accepted connection. It calls leave when the handshake ends.
+func (e *Endpoint) handleTCPConn(ctx context.Context, raw net.Conn, leave func()) {
+	c, err := e.serverHandshake(ctx, raw)
+	leave()
+	if err == nil {
+		err = e.serveTCPConn(ctx, c)
+	}
+	if err != nil {
+		e.c.Log.Debug("tcp connection refused", "addr", raw.RemoteAddr().String(), "err", err)
+	}
+	abandon(raw)
+}
+
+// serverHandshake performs the TLS handshake within handshakeTimeout.
+func (e *Endpoint) serverHandshake(ctx context.Context, raw net.Conn) (*tcpConn, error) {
+	if err := raw.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
+		return nil, err
+	}
+	c := newTCPConn(raw, certs.ID{}, false)
+	c.Conn = tls.Server(c.buffered, e.c.Identity.LaneServer(e.c.Member))
+	if err := c.HandshakeContext(ctx); err != nil {
+		return nil, err
+	}
+	var err error
+	c.peer, err = certs.PeerID(c.ConnectionState())
+	return c, err
+}
+
+// serveTCPConn reads the header of c and serves the connection until it ends.
+func (e *Endpoint) serveTCPConn(ctx context.Context, c *tcpConn) error {
+	if err := e.admitTCPConn(c); err != nil {
+		return err
+	}
+	defer e.tcpConns.remove(c)
+	if err := c.raw.SetDeadline(time.Now().Add(headerTimeout)); err != nil {
+		return err
+	}
+	kind, err := readKind(c)
+	switch {
+	case err == nil && kind == wire.KindLane:
+		return e.serveTCPLane(c)
+	case err == nil && kind == wire.KindSink:
+		return e.serveTCPSink(c)
+	case err == nil && kind == wire.KindTunnel:
+		return e.serveTunnel(ctx, c)
+	case err == nil:
+		err = fmt.Errorf("tcp connection of kind %d: %w", kind, wire.ErrBadStream)
+	}
+	if errors.Is(err, wire.ErrBadStream) {
+		err = errors.Join(err, c.answer(wire.CodeProtocol))
+	}
+	return err
+}
+
+// answer sends the status code to the dialler. If the code accepts the connection, answer also
+// clears the header deadline.
+func (c *tcpConn) answer(code uint64) error {
+	if code != wire.CodeNone {
+		return c.writeFinal([]byte{byte(code)})
+	}
+	_, err := c.Write([]byte{byte(code)})
+	return errors.Join(err, c.raw.SetDeadline(time.Time{}))
+}
+
+// writeFinal writes b and waits briefly for the dialler to close. Closing a socket with unread data
+// resets the connection, which could discard b.
+func (c *tcpConn) writeFinal(b []byte) error {
+	if _, err := c.Write(b); err != nil {
+		return err
+	}
+	c.shutdown()
+	return nil
+}
+
+// shutdown closes the write side and waits briefly for the peer to close too.
+func (c *tcpConn) shutdown() {
+	_ = c.CloseWrite()                                    // best effort: all data has been written
+	_ = c.raw.SetReadDeadline(time.Now().Add(closeGrace)) // fails only if already closed
+	_, _ = io.CopyN(io.Discard, c, tcpBufferSize)         // returns when the peer closes
+}
