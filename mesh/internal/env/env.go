@@ -68,7 +68,7 @@ func (u Usage) UsesPool(id btrfs.UUID) bool {
 		slices.ContainsFunc(u.Tasks, func(t state.Task) bool { return t.Enabled && t.Pool == id })
 }
 
-// Change runs fn in a transaction that a dry run gives up.
+// Change runs fn in a write transaction, which is rolled back if dry is set.
 func (e *Env) Change(dry bool, fn func(*state.Tx) error) error {
 	givenUp := errors.New("dry run")
 	err := e.Store.Update(func(tx *state.Tx) error {
@@ -89,8 +89,8 @@ func (e *Env) ServiceOn() (bool, error) {
 	return !me.ServiceOff, err
 }
 
-// OpenRuns lists the recorded runs of a task, or of all, whose end is not recorded and
-// that are not under way.
+// OpenRuns lists the runs that are neither running nor recorded as finished. An empty task
+// selects all tasks.
 func (e *Env) OpenRuns(side state.Side, task string) ([]state.Run, error) {
 	var open []state.Run
 	err := e.Store.View(func(tx *state.Tx) error {

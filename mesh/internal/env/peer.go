@@ -16,8 +16,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// AskPeer calls do, which asks an appliance, for as long as a person waits for an answer. The
-// error is in an operator's words.
+// AskPeer calls do, which sends a request to p, with the timeout for interactive commands. It
+// converts the error to one for users.
 func (e *Env) AskPeer(ctx context.Context, p state.Peer, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
@@ -35,13 +35,13 @@ func (e *Env) AskPeer(ctx context.Context, p state.Peer, do func(context.Context
 	return runs.Explainer{Here: e.Name(), There: p.Name}.Explain(err)
 }
 
-// Explainer puts into words what went wrong between this appliance and another one, with
-// a task if it was about one.
+// Explainer returns the converter from internal errors to user errors for requests to other. t
+// may be zero.
 func (e *Env) Explainer(other certs.ID, t state.Task) runs.Explainer {
 	return runs.Explainer{Here: e.Name(), There: e.Peers.NameOf(other), Task: t}
 }
 
-// InfoOf asks a peer how it is, with an error in an operator's words.
+// InfoOf returns the version, clock and pools of an appliance, which may be this one.
 func (e *Env) InfoOf(ctx context.Context, p state.Peer) (info wire.Info, err error) {
 	if p.ID == e.Me {
 		return e.InfoFor(ctx, e.Me)
@@ -53,7 +53,7 @@ func (e *Env) InfoOf(ctx context.Context, p state.Peer) (info wire.Info, err err
 	return info, err
 }
 
-// InfoFor describes this appliance to a member. Nothing secret is in it.
+// InfoFor describes this appliance to a member. The result contains no secrets.
 func (e *Env) InfoFor(ctx context.Context, peer certs.ID) (wire.Info, error) {
 	on, err := e.ServiceOn()
 	grants, more := state.Read(e.Store, func(tx *state.Tx) ([]state.Grant, error) { return tx.GrantsTo(peer) })
@@ -64,8 +64,8 @@ func (e *Env) InfoFor(ctx context.Context, peer certs.ID) (wire.Info, error) {
 	return info, errors.Join(err, more)
 }
 
-// poolFor describes one pool to a member with these grants. That it cannot be read is in
-// the description.
+// poolFor describes a pool to a member with the given grants. A read error becomes the Problem
+// of the result.
 func (e *Env) poolFor(ctx context.Context, v pools.View, peer certs.ID, grants []state.Grant) wire.PoolInfo {
 	info := wire.PoolInfo{Name: v.Name, UUID: v.UUID, ReadOnly: v.State == control.PoolReadOnly, Problem: v.Problem}
 	info.Grant.Granted = peer == e.Me
@@ -75,7 +75,7 @@ func (e *Env) poolFor(ctx context.Context, v pools.View, peer certs.ID, grants [
 	}
 	p, leave, err := e.Pools.Look(ctx, v)
 	if err != nil {
-		return info // its problem is described
+		return info // info.Problem has the reason
 	}
 	defer leave()
 	space, err := p.Space()

@@ -15,8 +15,8 @@ func (e *Env) UsePool(ctx context.Context, id btrfs.UUID, name string) (*pools.P
 	return e.Pools.Use(ctx, e.Pools.Of(id, name), func(error) {})
 }
 
-// EachPool calls do for every pool here. One that cannot be used, or with which do
-// fails, hides no other: the answer made under ctx names it.
+// EachPool calls do for every local pool. If a pool is unavailable or do fails, it notes that
+// with control.NoteSilence and continues.
 func (e *Env) EachPool(ctx context.Context, do func(*pools.Pool) error) {
 	for _, v := range e.Pools.List() {
 		p, leave, err := e.Pools.Look(ctx, v)
@@ -32,8 +32,8 @@ func (e *Env) EachPool(ctx context.Context, do func(*pools.Pool) error) {
 	}
 }
 
-// InspectPool returns where a pool stands now, what btrfs knows of it, and why something in it
-// cannot be read. If it can be used, also may look for more.
+// InspectPool returns the current state and btrfs health of a pool, and any read error. It
+// calls also if the pool can be opened.
 func (e *Env) InspectPool(ctx context.Context, v pools.View, also func(*pools.Pool) error) (pools.View, btrfs.Health, error) {
 	p, leave, absent := e.Pools.Look(ctx, v)
 	if now, ok := errors.AsType[*pools.Error](absent); ok {

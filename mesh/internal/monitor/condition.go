@@ -15,7 +15,7 @@ import (
 	"btrmesh/state"
 )
 
-// The codes of conditions that others follow from.
+// Codes of conditions that other code refers to.
 const (
 	CodeServiceOff = "service.off"
 	codeOffline    = "appliance.offline"
@@ -54,8 +54,8 @@ func WorstFirst(list []control.Condition) []control.Condition {
 	return list
 }
 
-// storeConditions tells that nothing can be recorded, and of damaged files that were moved
-// aside, until a person deletes them.
+// storeConditions reports a full state disk, and damaged database files that were moved aside
+// and not yet deleted.
 func (svc *Service) storeConditions() (list []control.Condition) {
 	if full, ok := errors.AsType[*state.FullError](svc.Store.Writable()); ok {
 		e := runs.StateFull(full)
@@ -75,12 +75,12 @@ func (svc *Service) storeConditions() (list []control.Condition) {
 	return list
 }
 
-// unknownFor is how long a member may not know this one: news of who joined take
-// a few seconds.
-const unknownFor = time.Minute
+// rejectionGrace is how long a member may fail to recognise this appliance. News of a join takes a
+// few seconds to spread.
+const rejectionGrace = time.Minute
 
-// rejections names the members that do not count this appliance as one, unless
-// this appliance knows why.
+// rejections reports the members that reject this appliance, unless it knows that it was
+// removed.
 func (svc *Service) rejections() (list []control.Condition) {
 	if !svc.Members.Has(svc.Me) {
 		return nil
@@ -90,31 +90,31 @@ func (svc *Service) rejections() (list []control.Condition) {
 		switch {
 		case v.Rejected.IsZero():
 		case v.Rejection != "":
-			cure := shell.Command("on %s: sudo btrmesh appliance keep %s", m.Name, svc.Me.Short()) // another one may have its name now
-			list = append(list, view.Condition("appliance.rejects", m.Name, control.Critical, []string{cure},
+			hint := shell.Command("on %s: sudo btrmesh appliance keep %s", m.Name, svc.Me.Short()) // by ID, as the name may have been reused
+			list = append(list, view.Condition("appliance.rejects", m.Name, control.Critical, []string{hint},
 				"%s does not count %s as a member any more: %.500q.", m.Name, svc.Name(), v.Rejection))
-		case time.Since(v.Rejected) > unknownFor:
-			cures := []string{"sudo btrmesh pair invite", shell.Command("on %s: sudo btrmesh pair join CODE", m.Name)}
-			list = append(list, view.Condition("appliance.rejects", m.Name, control.Critical, cures,
+		case time.Since(v.Rejected) > rejectionGrace:
+			hints := []string{"sudo btrmesh pair invite", shell.Command("on %s: sudo btrmesh pair join CODE", m.Name)}
+			list = append(list, view.Condition("appliance.rejects", m.Name, control.Critical, hints,
 				"%s does not know %s as a member: it may have lost its state.", m.Name, svc.Name()))
 		}
 	}
 	return list
 }
 
-// drillCounts is how long the last test of a restore counts. Who has never made one is not
-// reminded: status says so.
-const drillCounts = 90 * 24 * time.Hour
+// restoreTestInterval is the time after a test restore at which the next one is due.
+const restoreTestInterval = 90 * 24 * time.Hour
 
-// drillOverdue reminds of the next test of a restore, of whichever replica.
-func drillOverdue(all []state.Replica, now time.Time) (list []control.Condition) {
+// restoreTestOverdue warns if the last test restore of any replica is too old. It does not warn if
+// there never was one.
+func restoreTestOverdue(all []state.Replica, now time.Time) (list []control.Condition) {
 	var last time.Time
 	for _, r := range all {
 		if r.RestoredAt.After(last) {
 			last = r.RestoredAt
 		}
 	}
-	if !last.IsZero() && now.Sub(last) >= drillCounts {
+	if !last.IsZero() && now.Sub(last) >= restoreTestInterval {
 		list = append(list, view.Condition("restore.untested", "", control.Degraded, []string{"btrmesh replica list", "sudo btrmesh replica restore REPLICA --test"},
 			"The last test of a restore was %s.", control.Ago(now.Sub(last))))
 	}
@@ -127,14 +127,15 @@ func (svc *Service) restoreTests() []control.Condition {
 	if err != nil {
 		svc.Log.Error("replicas not read", "err", err)
 	}
-	return drillOverdue(all, svc.Now())
+	return restoreTestOverdue(all, svc.Now())
 }
 
-// clocksDiffer is from which difference on two clocks are worth a warning: a person
-// compares their times, and windows open at other moments.
-const clocksDiffer = time.Minute
+// maxClockOffset is the clock difference that causes a warning, because it shifts task windows
+// and confuses histories.
+const maxClockOffset = time.Minute
 
-// applianceConditions tells that one was removed, is away, or has another time.
+// applianceConditions reports that an appliance is removed, incompatible or offline, or that
+// its clock differs.
 func applianceConditions(p control.Appliance) (list []control.Condition) {
 	if p.Self && p.Removal != nil && !p.Removal.Kept {
 		list = append(list, view.Condition("appliance.removed", p.Name, control.Critical, []string{shell.Command("on %s: sudo btrmesh pair invite", p.Removal.By)},
@@ -151,7 +152,7 @@ func applianceConditions(p control.Appliance) (list []control.Condition) {
 		}
 		list = append(list, away)
 	}
-	if p.ClockOffsetSeconds != nil && math.Abs(*p.ClockOffsetSeconds) >= clocksDiffer.Seconds() {
+	if p.ClockOffsetSeconds != nil && math.Abs(*p.ClockOffsetSeconds) >= maxClockOffset.Seconds() {
 		how := map[bool]string{true: "ahead of", false: "behind"}[*p.ClockOffsetSeconds > 0]
 		by := control.Duration(control.Seconds(math.Abs(*p.ClockOffsetSeconds)).Round(time.Second))
 		list = append(list, view.Condition("clock.differs", p.Name, control.Degraded, []string{"timedatectl", "on " + p.Name + ": timedatectl"},

@@ -13,32 +13,32 @@ import (
 	"btrmesh/state"
 )
 
-// stuck is a task that is late for a reason.
-func stuck(share, target string, lag float64, reason string) control.Task {
-	t := brought(share, target, lag)
+// lateTask returns a task that is late for the given reason.
+func lateTask(share, target string, lag float64, reason string) control.Task {
+	t := taskWithLag(share, target, lag)
 	t.State, t.Reason = control.StateLate, reason
 	return t
 }
 
-func TestThereIsOneConditionForEachCause(t *testing.T) {
+func TestWithTasks_OneConditionPerCause(t *testing.T) {
 	away := control.Condition{Code: codeOffline, Subject: "b", Level: control.Degraded, Text: "b has been offline for 9m."}
 	for name, c := range map[string]struct {
 		tasks []control.Task
 		want  []string
 	}{
-		"nothing follows": {[]control.Task{brought("photos", "c", 60)}, []string{"degraded, can wait: b has been offline for 9m."}},
-		"a late task":     {[]control.Task{stuck("photos", "b", 700, "b did not answer")}, []string{"degraded: b has been offline for 9m; photos-b is late (lag 11m40s, frequency 300s)."}},
+		"nothing follows": {[]control.Task{taskWithLag("photos", "c", 60)}, []string{"degraded, can wait: b has been offline for 9m."}},
+		"a late task":     {[]control.Task{lateTask("photos", "b", 700, "b did not answer")}, []string{"degraded: b has been offline for 9m; photos-b is late (lag 11m40s, frequency 300s)."}},
 		"with another copy": {
-			[]control.Task{stuck("photos", "b", 700, "b did not answer"), brought("photos", "c", 60)},
+			[]control.Task{lateTask("photos", "b", 700, "b did not answer"), taskWithLag("photos", "c", 60)},
 			[]string{"degraded, can wait: b has been offline for 9m; photos-b is late (lag 11m40s, frequency 300s)."},
 		},
-		"a very late one": {[]control.Task{stuck("photos", "b", 4000, "b did not answer")}, []string{"critical: b has been offline for 9m; photos-b is late (lag 1h06m, frequency 300s)."}},
+		"a very late one": {[]control.Task{lateTask("photos", "b", 4000, "b did not answer")}, []string{"critical: b has been offline for 9m; photos-b is late (lag 1h06m, frequency 300s)."}},
 		"for another reason": {
-			[]control.Task{stuck("photos", "c", 700, "it is slow")},
+			[]control.Task{lateTask("photos", "c", 700, "it is slow")},
 			[]string{"degraded, can wait: b has been offline for 9m.", "degraded: photos-c is late (lag 11m40s, frequency 300s): it is slow."},
 		},
 		"many": {
-			[]control.Task{stuck("a", "b", 700, ""), stuck("b", "b", 700, ""), stuck("c", "b", 700, ""), stuck("d", "b", 700, ""), stuck("e", "b", 700, "")},
+			[]control.Task{lateTask("a", "b", 700, ""), lateTask("b", "b", 700, ""), lateTask("c", "b", 700, ""), lateTask("d", "b", 700, ""), lateTask("e", "b", 700, "")},
 			[]string{"degraded: b has been offline for 9m; a-b is late (lag 11m40s, frequency 300s); b-b is late (lag 11m40s, frequency 300s); c-b is late (lag 11m40s, frequency 300s); 2 more tasks likewise."},
 		},
 	} {
@@ -56,7 +56,7 @@ func TestThereIsOneConditionForEachCause(t *testing.T) {
 	}
 }
 
-func TestAConditionHasABeginningAndAnEnd(t *testing.T) {
+func TestWatched_ReportsBeginAndEnd(t *testing.T) {
 	one, two := control.Condition{Code: "a", Subject: "x"}, control.Condition{Code: "a", Subject: "y"}
 	first, later := time.Unix(100, 0), time.Unix(200, 0)
 	var w watched
@@ -72,7 +72,7 @@ func TestAConditionHasABeginningAndAnEnd(t *testing.T) {
 	}
 }
 
-func TestARestoreIsToBeTestedEachQuarterByWhoDoesAtAll(t *testing.T) {
+func TestRestoreTestOverdue(t *testing.T) {
 	now := time.Date(2026, 12, 24, 0, 0, 0, 0, time.UTC)
 	tested := func(days ...int) (all []state.Replica) {
 		for _, d := range days {
@@ -81,17 +81,17 @@ func TestARestoreIsToBeTestedEachQuarterByWhoDoesAtAll(t *testing.T) {
 		return append(all, state.Replica{})
 	}
 	for _, c := range []struct {
-		all  []state.Replica
-		told bool
+		all       []state.Replica
+		published bool
 	}{{tested(), false}, {tested(100, 10), false}, {tested(100, 200), true}} {
-		if got := drillOverdue(c.all, now); (len(got) == 1) != c.told {
+		if got := restoreTestOverdue(c.all, now); (len(got) == 1) != c.published {
 			t.Errorf("%+v: %+v", c.all, got)
 		}
 	}
 }
 
-// brought is an enabled task with that lag, in seconds; 0: nothing was committed yet.
-func brought(share, target string, lag float64) control.Task {
+// taskWithLag returns an enabled task with a lag in seconds; 0 means that it has never succeeded.
+func taskWithLag(share, target string, lag float64) control.Task {
 	t := control.Task{
 		Name: share + "-" + target, Share: share, Pool: "tank", Target: target, TargetPool: "usb", Enabled: true, State: control.StateOK,
 		TaskSettings: control.TaskSettings{EverySeconds: 300},
@@ -102,7 +102,7 @@ func brought(share, target string, lag float64) control.Task {
 	return t
 }
 
-func TestFoldersBesideSharesAreNamed(t *testing.T) {
+func TestFolders_NamesPlainDirectories(t *testing.T) {
 	pool := t.TempDir()
 	for _, dir := range []string{"Scans/2026", ".btrmesh/replicas"} {
 		if err := os.MkdirAll(filepath.Join(pool, dir), 0o700); err != nil {

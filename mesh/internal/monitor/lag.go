@@ -7,17 +7,16 @@ import (
 	"time"
 )
 
-// LagInterval is how far the samples of a task's lag are apart.
+// LagInterval is the time between two samples of a task's lag.
 const LagInterval = 5 * time.Minute
 
-// lags are samples of the last day for each task, since the daemon has started. Safe for
-// concurrent use.
+// lags holds up to a day of lag samples per task, in memory. It is safe for concurrent use.
 type lags struct {
 	mu sync.Mutex
 	of map[string][]float64 // seconds, the newest last
 }
 
-// NoteLags takes a sample of each task.
+// NoteLags samples the lag of each enabled task.
 func (svc *Service) NoteLags(context.Context) error {
 	tasks, err := svc.View.Tasks()
 	if err != nil {

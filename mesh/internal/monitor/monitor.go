@@ -40,9 +40,9 @@ type Service struct {
 	Config
 	View *view.Service
 
-	watched watched // all conditions
-	told    watched // those that are also events
-	lags    lags
+	watched   watched // all conditions
+	published watched // those that are also events
+	lags      lags
 
 	mu        sync.Mutex
 	requested map[string]time.Time // by task: the commit for which an extra run was requested

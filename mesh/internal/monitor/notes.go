@@ -11,8 +11,8 @@ import (
 	"btrmesh/mesh/internal/view"
 )
 
-// LeftOut tells of the subvolumes inside the shares of tasks that none of all tasks
-// replicates.
+// LeftOut returns a note for each replicated share with nested subvolumes that have no enabled
+// task.
 func LeftOut(shares []control.Share, all []control.Task) (list []control.Condition) {
 	for _, s := range shares {
 		at := slices.IndexFunc(all, func(t control.Task) bool { return t.Pool == s.Pool && t.Share == s.Name })
@@ -29,7 +29,8 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 	return list
 }
 
-// Folders tells of the ones that lie beside the shares of a pool, which can have no task.
+// Folders returns a note about the plain directories at the top of a pool, which cannot be
+// replicated.
 func Folders(pool, path string) []control.Condition {
 	names := btrfs.Folders(path)
 	if len(names) == 0 {

@@ -15,14 +15,14 @@ import (
 	"btrmesh/state"
 )
 
-// The codes of the conditions of pools that are told as events.
+// Codes of the pool conditions that are also published as events.
 const (
 	codeLowSpace    = "pool.low_space"
 	codeDeviceError = "pool.device_error"
 )
 
-// poolConditions says what is wrong with the pools here, as far as the kernel knows it
-// without reading from a disk, which may sleep.
+// poolConditions reports the problems of the local pools that the kernel knows without waking
+// a disk.
 func (svc *Service) poolConditions(ctx context.Context) (list []control.Condition, err error) {
 	u, err := state.Read(svc.Store, env.ReadUsage)
 	for _, v := range svc.Pools.List() {
@@ -32,22 +32,21 @@ func (svc *Service) poolConditions(ctx context.Context) (list []control.Conditio
 	return list, err
 }
 
-// PoolConditions says what is wrong with one pool; unread is why something in it cannot be read.
+// PoolConditions reports the problems of one pool. unread is an error from reading it, or nil.
 func (svc *Service) PoolConditions(v pools.View, inUse bool, h btrfs.Health, unread error) []control.Condition {
 	var list []control.Condition
-	isMissed := !v.There.UUID.IsZero() || len(svc.Wanted) > 0 || inUse // else only disabled tasks are about it, and it may be gone for good
+	isMissed := !v.There.UUID.IsZero() || len(svc.Wanted) > 0 || inUse // otherwise the pool may have been retired
 	switch {
 	case unread != nil:
 		list = append(list, view.Condition("pool.unreadable", v.Name, control.Degraded, []string{pools.KernelLog}, "%s.", pools.Unreadable(v.Name, unread)))
-	case v.Problem != "" && v.State != control.PoolReadOnly && isMissed: // of a read-only one, health knows the cause
+	case v.Problem != "" && v.State != control.PoolReadOnly && isMissed: // healthConditions explains read-only pools
 		list = append(list, view.Condition(codePoolGone, v.Name, control.Degraded, v.Hints, "%s.", v.Problem))
 	}
 	return append(list, healthConditions(v.Name, v.Path, v.Mount, inUse, h)...)
 }
 
-// healthConditions puts into words what btrfs knows to be wrong with a pool, and what
-// helps; mount is the command that mounts it. That it was mounted read-only is wrong if it
-// is in use.
+// healthConditions converts the btrfs health of a pool to conditions. mount is the command
+// that mounts it. A read-only mount is a problem only if the pool is in use.
 func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []control.Condition {
 	mountAgain := shell.Command("sudo umount %s && ", path) + mount
 	var list []control.Condition
@@ -79,7 +78,8 @@ func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []co
 	return append(list, spaceConditions(pool, path, h)...)
 }
 
-// spaceConditions tells what can be mended in a pool that is written to.
+// spaceConditions reports low space, a paused balance and mixed RAID profiles in a writable
+// pool.
 func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 	if h.ReadOnly {
 		return nil
@@ -100,7 +100,7 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 		return append(list, view.Condition("pool.balance_paused", pool, control.Degraded, []string{shell.Command("sudo btrfs balance resume %s", path)}, "a balance of pool %s is paused.", pool))
 	}
 	if slices.ContainsFunc(h.Devices, func(d btrfs.Device) bool { return d.Missing }) {
-		return list // first it needs all its disks
+		return list // a balance needs all disks
 	}
 	for _, w := range h.Weak {
 		list = append(list, view.Condition("pool.mixed_profiles", pool+" "+w.Kind, control.Degraded, []string{shell.Command("sudo btrfs balance start -%sconvert=%s,soft %s", w.Kind[:1], w.Rest, path)},
@@ -109,7 +109,7 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 	return list
 }
 
-// counted names the counters as "btrfs device stats" does.
+// counted formats the non-zero error counters of a device.
 func counted(d btrfs.Device) string {
 	var parts []string
 	for _, c := range []struct {

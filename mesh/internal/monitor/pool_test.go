@@ -9,7 +9,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-func TestWhatIsWrongWithAPoolIsSaidWithItsCure(t *testing.T) {
+func TestHealthConditions(t *testing.T) {
 	const tib = 1 << 40
 	roomy := btrfs.Space{Total: 4 * tib, Free: tib, Data: tib}
 	for name, c := range map[string]struct {

@@ -14,8 +14,8 @@ import (
 	"btrmesh/mesh/internal/view"
 )
 
-// withTasks adds the tasks that do not do what they should: to what keeps them from it, if
-// that is in the list already, and otherwise by themselves.
+// withTasks adds the late, failed and refused tasks to list. A task whose cause is already
+// listed is mentioned in that condition.
 func withTasks(list []control.Condition, tasks []control.Task, safe map[btrfs.UUID]bool) []control.Condition {
 	for i := range list {
 		list[i].CanWait = list[i].Level != control.Critical
@@ -36,43 +36,45 @@ func withTasks(list []control.Condition, tasks []control.Task, safe map[btrfs.UU
 		effects[cause] = append(effects[cause], own)
 	}
 	for cause, of := range effects {
-		list[cause] = followed(list[cause], of)
+		list[cause] = withEffects(list[cause], of)
 	}
 	return list
 }
 
-// mostEffects is how many tasks a condition names.
-const mostEffects = 3
+// maxEffects limits the tasks that one condition names.
+const maxEffects = 3
 
-// followed is a condition with what follows from it.
-func followed(c control.Condition, effects []control.Condition) control.Condition {
+// withEffects returns c with the texts of the task conditions that it causes, at the worst of
+// their levels.
+func withEffects(c control.Condition, effects []control.Condition) control.Condition {
 	text := []string{strings.TrimSuffix(c.Text, ".")}
 	for i, e := range effects {
 		c.CanWait = c.CanWait && e.CanWait
 		if e.Level == control.Critical {
 			c.Level = control.Critical
 		}
-		if i < mostEffects {
+		if i < maxEffects {
 			text = append(text, e.Text)
 		}
 	}
-	if more := len(effects) - mostEffects; more > 0 {
+	if more := len(effects) - maxEffects; more > 0 {
 		text = append(text, control.Count(int64(more), "more task")+" likewise")
 	}
 	c.Text = strings.Join(text, "; ") + "."
 	return c
 }
 
-// stops tells whether a task cannot run as long as a condition lasts.
+// stops reports whether c prevents t from running.
 func stops(c control.Condition, t control.Task) bool {
 	if t.State == control.StateRefused || t.Progress != nil {
-		return false // it waits for something else, or for nothing
+		return false // it has a different problem, or is running
 	}
 	targetUnavailable := (c.Code == codeOffline || c.Code == view.CodeIncompatible) && c.Subject == t.Target
 	return c.Code == CodeServiceOff || targetUnavailable || c.Code == codePoolGone && c.Subject == t.Pool
 }
 
-// taskCondition says what is wrong with a task, without the reason and the full stop.
+// taskCondition returns the condition of a task, if it has one. The text lacks the reason and
+// the full stop.
 func taskCondition(t control.Task) (control.Condition, bool) {
 	c := control.Condition{Code: codeTaskLate, Subject: t.Name, Level: control.Degraded, Hints: t.Hints}
 	if len(c.Hints) == 0 {
@@ -97,5 +99,5 @@ func taskCondition(t control.Task) (control.Condition, bool) {
 	return c, true
 }
 
-// CodeOf is the code of a condition: a task is refused with that code of an error.
+// CodeOf returns the condition code for a task that is refused with the given error code.
 func CodeOf(refusal string) string { return "task." + refusal }

@@ -11,20 +11,20 @@ import (
 	"btrmesh/mesh/internal/seq"
 )
 
-// ends maps what is told as an event when it begins, by its code, to the type of the event
-// when it ends. Of all else, somebody tells who notices it earlier.
+// ends maps the code of each condition that is published as an event to the type of the event
+// for its end. Other changes are published where they happen.
 var ends = map[string]string{
 	codeTaskLate: "task.on_time", codeLowSpace: "pool.enough_space", codeDeviceError: "pool.no_device_error",
 }
 
-// watched are the conditions that last now. Safe for concurrent use.
+// watched is a set of current conditions. It is safe for concurrent use.
 type watched struct {
 	mu  sync.Mutex
 	now []control.Condition
 }
 
-// update replaces the conditions by those found now, and returns which of them began, and
-// which are over. The others keep the time when they were noticed.
+// update replaces the set with found and returns the conditions that began and ended. It sets
+// Since in found to the time at which each was first seen.
 func (w *watched) update(found []control.Condition, at time.Time) (begun, over []control.Condition) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -45,7 +45,7 @@ func (w *watched) update(found []control.Condition, at time.Time) (begun, over [
 	return begun, over
 }
 
-// Conditions are what was not as it should be when it was looked at last.
+// Conditions returns the conditions of the last check.
 func (svc *Service) Conditions() []control.Condition {
 	svc.watched.mu.Lock()
 	defer svc.watched.mu.Unlock()
@@ -58,7 +58,7 @@ func SameCondition(a, b control.Condition) bool { return a.Code == b.Code && a.S
 // publish records the current conditions and logs an event for each that began or ended.
 func (svc *Service) publish(found []control.Condition, tasks []control.Task) {
 	svc.watched.update(found, svc.Now())
-	begun, over := svc.told.update(worthAnEvent(found, tasks), svc.Now())
+	begun, over := svc.published.update(eventConditions(found, tasks), svc.Now())
 	for _, c := range begun {
 		event.ConditionBegan(c.Code, c.Subject, strings.TrimSuffix(c.Text, ".")).Publish(svc.Log)
 	}
@@ -67,9 +67,9 @@ func (svc *Service) publish(found []control.Condition, tasks []control.Task) {
 	}
 }
 
-// worthAnEvent are the conditions that are told as events, and each task that is late,
-// whether or not that follows from something else.
-func worthAnEvent(found []control.Condition, tasks []control.Task) []control.Condition {
+// eventConditions returns the conditions that are published as events. It lists each late task
+// separately, whatever the cause.
+func eventConditions(found []control.Condition, tasks []control.Task) []control.Condition {
 	list := seq.Filter(found, func(c control.Condition) bool { return c.Code != codeTaskLate && ends[c.Code] != "" })
 	for _, t := range tasks {
 		if c, ok := taskCondition(t); ok && c.Code == codeTaskLate {

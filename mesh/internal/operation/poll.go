@@ -8,13 +8,13 @@ import (
 // pollInterval is how often a follower is updated.
 const pollInterval = 500 * time.Millisecond
 
-// Poll calls look at once and then twice a second until it says done, and as soon
-// as what turned returns is closed.
+// Poll calls look until it is done or fails: at once, twice a second, and whenever the channel
+// from turned is closed.
 func Poll(ctx context.Context, turned func() <-chan struct{}, look func() (done bool, err error)) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
-		news := turned() // before the look, or something could happen between
+		news := turned() // before look, so that no change is missed
 		if done, err := look(); done || err != nil {
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// EndStates are the ends of a run in the words of the wire.
+// EndStates maps the outcomes in wire messages to final run states.
 func EndStates() map[wire.Outcome]state.RunState {
 	return map[wire.Outcome]state.RunState{
 		wire.EndedOK: state.Done, wire.EndedFailed: state.Failed, wire.EndedCancelled: state.Cancelled, wire.EndedPaused: state.Paused,
@@ -28,8 +28,8 @@ func KindOf(parent btrfs.UUID) state.Kind {
 // replicating the promoted share back. It tells the source to retire its own task.
 const ArgReverseTask = "homeward"
 
-// Lost tells a run that failed because the target was not reached or was lost, or
-// whose end only the target knows.
+// Lost reports whether a run failed to reach or lost its target, or ended with an outcome that
+// only the target knows.
 func Lost(rec state.Run) bool {
 	switch rec.Code {
 	case control.CodePeerUnreachable, runs.CodeConnectionLost, wire.ShuttingDown.String():

@@ -96,10 +96,11 @@ func (svc *Service) becomeShare(ctx context.Context, r inventory.Replica, done c
 	return err
 }
 
-// makeShare has do make a share if its name is free, and says what is wrong with the name.
+// makeShare calls do to create a share if its name is free. It converts errors about the name
+// to user errors.
 func makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error) error {
 	_, err := pool.Share(ctx, as)
-	inside, _ := os.ReadDir(path.Join(pool.Path, as)) // an empty directory gives way
+	inside, _ := os.ReadDir(path.Join(pool.Path, as)) // an empty directory may be replaced
 	if err == nil || errors.Is(err, btrfs.ErrNotSubvolume) && len(inside) > 0 {
 		err = fs.ErrExist
 	} else if errors.Is(err, fs.ErrNotExist) || errors.Is(err, btrfs.ErrNotSubvolume) {
@@ -116,7 +117,7 @@ func makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error
 	return err
 }
 
-// promotedShare is the share that a replica became. It may have another name by now.
+// promotedShare finds the share that was made from a replica, even if it was renamed.
 func (svc *Service) promotedShare(ctx context.Context, r inventory.Replica) (tasks.Ends, error) {
 	pool, leave, err := svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
 	if err != nil {

@@ -20,9 +20,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Return makes the task that sends a snapshot back to the source of its replica, which
-// asked for it. It is a task like any other, and is gone when the source has the snapshot.
-// Nobody is given anything but what came from it.
+// Return serves wire.QueryReturn. It creates a temporary task that sends one snapshot back to
+// the source of its replica. A source can request only its own replicas.
 func (svc *Service) Return(ctx context.Context, source certs.ID, q wire.Query) (wire.Answer, error) {
 	r, err := wire.ParseBody[wire.Return](q.Body)
 	if err != nil {
@@ -34,7 +33,7 @@ func (svc *Service) Return(ctx context.Context, source certs.ID, q wire.Query) (
 	if v, ok := svc.Pools.Named(r.From); ok && !v.Usable(true) {
 		return wire.Answer{}, &wire.Refusal{Code: wire.PoolAbsent, Text: v.Problem}
 	}
-	t, err := svc.returning(ctx, source, r)
+	t, err := svc.returnTask(ctx, source, r)
 	if err != nil {
 		return wire.Answer{}, err
 	}
@@ -50,7 +49,7 @@ func (svc *Service) Return(ctx context.Context, source certs.ID, q wire.Query) (
 		return wire.Answer{}, err
 	}
 	if err := svc.Store.Update(func(tx *state.Tx) error {
-		last, _, err := tx.LastRun(t.Name) // when it was asked for something earlier
+		last, _, err := tx.LastRun(t.Name) // continue the numbering of earlier restores
 		t.NextRun = last.Number + 1
 		return errors.Join(err, tx.PutTask(t))
 	}); err != nil {
@@ -62,11 +61,11 @@ func (svc *Service) Return(ctx context.Context, source certs.ID, q wire.Query) (
 	return wire.Answer{Body: body}, err
 }
 
-// mostNamed is how many snapshots, the newest, a refusal names.
-const mostNamed = 40
+// maxListedSnapshots limits the snapshot names in a refusal, which lists the newest.
+const maxListedSnapshots = 40
 
-// returning is the task that sends back what is asked for.
-func (svc *Service) returning(ctx context.Context, source certs.ID, r wire.Return) (state.Task, error) {
+// returnTask builds the task that sends the requested snapshot back.
+func (svc *Service) returnTask(ctx context.Context, source certs.ID, r wire.Return) (state.Task, error) {
 	var known []string
 	wanted := func(got receive.Received) bool {
 		known = append(known, got.Dir)
@@ -96,6 +95,6 @@ func (svc *Service) returning(ctx context.Context, source certs.ID, r wire.Retur
 	}
 	return state.Task{}, &wire.Refusal{
 		Code: wire.SnapshotUnknown, Text: fmt.Sprintf("%s has no such snapshot of %s", svc.Name(), r.Share),
-		Args: map[string]string{"known": strings.Join(known[:min(len(known), mostNamed)], " ")},
+		Args: map[string]string{"known": strings.Join(known[:min(len(known), maxListedSnapshots)], " ")},
 	}
 }

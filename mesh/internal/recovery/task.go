@@ -26,8 +26,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// RestoreTask makes a writable share of an earlier state of the share of a task. If only
-// the target still has it, the target sends it back first.
+// RestoreTask starts to create a writable share from a snapshot of a task. Without an intact
+// local snapshot, it fetches one from the target.
 func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req control.RestoreTask) (*operation.Operation, error) {
 	if req.As == "" {
 		return nil, control.Usage("--as has to say what the restored share is called.")
@@ -60,7 +60,7 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req control.R
 		return err
 	}
 	defer leave()
-	if err := makeShare(ctx, pool, req.As, func() error { return nil }); err != nil { // before much is sent for nothing
+	if err := makeShare(ctx, pool, req.As, func() error { return nil }); err != nil { // check the name before the transfer
 		return err
 	}
 	wanted := cmp.Or(req.Snapshot, t.LastCommitted)
@@ -133,9 +133,9 @@ func (svc *Service) restoreFrom(ctx context.Context, pool *pools.Pool, t state.T
 	return makeShare(ctx, pool, as, func() error { return pool.Restore(ctx, snap, as) })
 }
 
-// fetchBack has the target send a snapshot back, makes a share of it, and removes what it
-// came in. The snapshot stays if the task has none that its next run could build on.
-func (svc *Service) fetchBack(ctx context.Context, pool *pools.Pool, t state.Task, req control.RestoreTask, stays bool, o *operation.Operation) error {
+// fetchBack receives a snapshot from the target into a temporary replica and creates a share
+// from it. If keepAsBase is set, it keeps the snapshot as the parent of the next run.
+func (svc *Service) fetchBack(ctx context.Context, pool *pools.Pool, t state.Task, req control.RestoreTask, keepAsBase bool, o *operation.Operation) error {
 	explain := svc.Explainer(t.Target, t)
 	back := inventory.ReplicaID{Source: t.Target, Holder: svc.Me, Pool: pool.UUID, Key: inventory.ReplicaKey(t.Replica() + "@" + svc.Name())}
 	if !svc.Expected.Add(back) {
@@ -147,7 +147,7 @@ func (svc *Service) fetchBack(ctx context.Context, pool *pools.Pool, t state.Tas
 		return err
 	}
 	ask := svc.Net.Query
-	if t.Target == svc.Me { // it is on another disk
+	if t.Target == svc.Me { // the replica is in another local pool
 		ask = svc.Return
 	}
 	answer, err := ask(ctx, t.Target, wire.Query{Kind: wire.QueryReturn, Body: wanted})
@@ -172,7 +172,7 @@ func (svc *Service) fetchBack(ctx context.Context, pool *pools.Pool, t state.Tas
 	if err != nil {
 		return err
 	}
-	if stays { // before there is a share, which would be sent at once
+	if keepAsBase { // before the share exists, or a run could start without a parent
 		err = svc.holdBase(ctx, pool, t, got)
 	}
 	if err == nil {
@@ -181,8 +181,8 @@ func (svc *Service) fetchBack(ctx context.Context, pool *pools.Pool, t state.Tas
 	return errors.Join(err, pool.DeleteAll(ctx, replica)) // the share has its own copy
 }
 
-// holdBase has all tasks of the share of t hold what came back of it: other targets may have
-// it, too.
+// holdBase makes every enabled task of the share hold the fetched snapshot, because their
+// targets may have it too.
 func (svc *Service) holdBase(ctx context.Context, pool *pools.Pool, t state.Task, got receive.Received) error {
 	snap, err := pool.Snapshot(ctx, btrfs.Share{Name: got.Share, ID: got.ID, UUID: got.UUID, Received: true}, t.Name, got.Taken)
 	if err != nil {

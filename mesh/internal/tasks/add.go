@@ -26,7 +26,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// estimateTime bounds how long it is looked at what a first run would send.
+// estimateTime limits the time spent estimating a first run.
 const estimateTime = 5 * time.Second
 
 // Ends are the resolved source and target of a new task.
@@ -39,7 +39,7 @@ type Ends struct {
 	Settings control.TaskSettings // defaults for those that the request omits
 }
 
-// newTask is a task that is asked for, with everything found out about it.
+// newTask is a requested task with the facts gathered to validate it.
 type newTask struct {
 	Task     state.Task
 	pool     *pools.Pool
@@ -54,7 +54,8 @@ type newTask struct {
 // Add adds a task after checking that the target answers and grants the pool. If must
 // is set, it also previews the first run and fails if it cannot.
 func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must bool) (change control.TaskChange, first runs.Preview, err error) {
-	// Not that of the caller, who may go: its end closes the pool. All here is short.
+	// Ending ctx closes the pool, so a disconnecting caller must not end it. Every step has a
+	// timeout.
 	ctx, done := context.WithCancel(context.WithoutCancel(ctx))
 	defer done()
 	nt, err := svc.prepareTask(ctx, req, of)
@@ -63,7 +64,7 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 	}
 	asked := nt.Task
 	put := func(tx *state.Tx) error {
-		nt.Task = asked // it may be called again
+		nt.Task = asked // the transaction may be retried
 		if err := svc.nameTask(tx, &nt); err != nil {
 			return err
 		}
@@ -72,7 +73,7 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 		}
 		return tx.PutTask(nt.Task)
 	}
-	if err := svc.Change(true, put); err != nil { // before the first run is looked at, which may take a while
+	if err := svc.Change(true, put); err != nil { // fail before the slow preview
 		return change, first, err
 	}
 	foreign, err := nt.pool.ForeignOf(ctx, nt.share.UUID)
@@ -105,7 +106,7 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 	return change, first, nil
 }
 
-// prepareTask checks a request word by word. Nothing is changed.
+// prepareTask validates a request and claims the source pool. It does not store the task.
 func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of Ends) (newTask, error) {
 	settings := withDefaults(req.TaskSettings, of.Settings)
 	if err := checkSettings(&settings); err != nil {
@@ -115,7 +116,7 @@ func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of End
 		Settings: settings, Name: req.Name, Share: of.Share.Name, ShareUUID: of.Origin, Elsewhere: of.Share.Elsewhere, Pool: of.Pool.UUID, PoolName: of.Pool.Name, TargetPool: req.Pool,
 		ReceivedFrom: of.From, Enabled: true, Created: time.Now().UTC(), NextRun: 1,
 	}}
-	if err := svc.aimTask(ctx, &nt, req); err != nil {
+	if err := svc.checkTarget(ctx, &nt, req); err != nil {
 		return nt, err
 	}
 	pool, leave, err := svc.UsePool(ctx, of.Pool.UUID, of.Pool.Name)
@@ -128,8 +129,9 @@ func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of End
 	return nt, errors.Join(err, pool.Claim(svc.Me.String()))
 }
 
-// aimTask finds the target and asks it whether the task could run there.
-func (svc *Service) aimTask(ctx context.Context, nt *newTask, req control.AddTask) (err error) {
+// checkTarget asks the target whether it has and grants the pool, and which replicas it holds
+// there.
+func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req control.AddTask) (err error) {
 	if req.Name != "" && state.CheckTask(req.Name) != nil {
 		return fail.BadName("a task", req.Name, nil, "--name NAME")
 	}
@@ -137,7 +139,7 @@ func (svc *Service) aimTask(ctx context.Context, nt *newTask, req control.AddTas
 	if err != nil {
 		return err
 	}
-	var named []string // its pools, as an error lists them
+	var named []string // the target's pools, for error messages
 	for _, p := range info.Pools {
 		if named = append(named, fmt.Sprintf("%s, %s free", p.Name, control.Size(p.Free))); p.Name == req.Pool {
 			nt.remote = p
@@ -161,9 +163,8 @@ func (svc *Service) aimTask(ctx context.Context, nt *newTask, req control.AddTas
 	})
 }
 
-// nameTask names the task, unless a person did, and its replica, which is no other share's
-// and which no other task may write to. It refuses a task that is there already: by name, or
-// because the share goes to that pool.
+// nameTask chooses a name for the task, unless one was given, and an unused name for its
+// replica. It fails if the task name is taken or the share already has a task to that pool.
 func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 	all, err := tx.Tasks()
 	if err != nil {
@@ -178,7 +179,7 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 		switch {
 		case there && nt.Task.Name == "" && continues(nt.Task, nt.share, t):
 			nt.Task.Name, nt.Task.ReplicaName, nt.Task.Created, nt.Task.NextRun = t.Name, t.ReplicaName, t.Created, t.NextRun
-			nt.Task.RunRequested = time.Now().UTC()    // whenever the last run was
+			nt.Task.RunRequested = time.Now().UTC()    // do not wait for the old task's schedule
 			if lifecycle.PhaseOf(t) != task.Disabled { // a failback, so the history is that of the same share
 				nt.Task.Lineage = cmp.Or(t.Lineage, t.ShareUUID)
 			}
@@ -200,7 +201,7 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 		})
 	}
 	plain := nt.Task.PoolName + ":" + nt.Task.Share
-	for n := 2; taken[nt.Task.Replica()]; n++ { // the first one has the plain name
+	for n := 2; taken[nt.Task.Replica()]; n++ { // on a collision, try POOL:SHARE and then a number
 		nt.Task.ReplicaName, plain = plain, fmt.Sprintf("%s:%s-%d", nt.Task.PoolName, nt.Task.Share, n)
 	}
 	for _, r := range nt.replicas {
@@ -240,8 +241,8 @@ func continues(added state.Task, share btrfs.Share, old state.Task) bool {
 	return stopped && samePlace && isCopy
 }
 
-// previewTask says what adding the task would do. base is a snapshot of another tool that the
-// first run builds on.
+// previewTask returns the plan of a dry run. base names another tool's snapshot that serves as
+// the first parent, if any.
 func (svc *Service) previewTask(nt newTask, first runs.Preview, base string) *control.Plan {
 	t := nt.Task
 	preview := control.TaskPreview{

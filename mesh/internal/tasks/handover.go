@@ -80,8 +80,8 @@ func (svc *Service) thaw(ctx context.Context, t state.Task) error {
 // maxConflictFiles limits the files that Conflicts names. It counts all of them.
 const maxConflictFiles = 1000
 
-// Conflicts tells what changed in the share of a task since the newest snapshot that its
-// target is known to have: after a promotion there, what the promoted share never had.
+// Conflicts lists the files of a task's share that changed after the last replicated snapshot.
+// After a failover, the promoted share lacks these changes.
 func (svc *Service) Conflicts(ctx context.Context, t state.Task) (control.Conflicts, error) {
 	pool, leave, err := svc.UsePool(ctx, t.Pool, t.PoolName)
 	if err != nil {

@@ -24,7 +24,7 @@ func (svc *Service) Run(name string, full bool) (control.RunStarted, error) {
 		if !t.Enabled {
 			return svc.notRunnable(t)
 		}
-		if how, gone := svc.Members.Removed(t.Target); gone { // for good: nothing to wait for
+		if how, gone := svc.Members.Removed(t.Target); gone { // the run would never start
 			return fail.TargetRemoved(svc.Peers.NameOf(t.Target), how, t.Name)
 		}
 		me, err := tx.Appliance()
@@ -37,8 +37,8 @@ func (svc *Service) Run(name string, full bool) (control.RunStarted, error) {
 		started.Task, started.Run, started.AskedAt, hours = t.Name, max(t.NextRun, 1), time.Now().UTC(), plan.HoursOf(t.Settings)
 		var live *runs.Run
 		live, isLive = svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
-		if isLive && !live.Stored().State.Final() && (live.Recorded() || !live.Quiet.Load()) { // one that is over may still delete old snapshots
-			started.Run, started.Already = live.Record().Number, true // and another one after it, for what has changed since
+		if isLive && !live.Stored().State.Final() && (live.Recorded() || !live.Quiet.Load()) { // a finished run stays live while it prunes
+			started.Run, started.Already = live.Record().Number, true // another run follows if the share has changed
 		}
 		t.RunRequested, t.FullRequested = started.AskedAt, t.FullRequested || full
 		return tx.PutTask(t)

@@ -24,7 +24,7 @@ const (
 	maxRate           = 1 << 50 // bytes per second
 )
 
-// checkSettings refuses settings that cannot be, and puts texts into their usual form.
+// checkSettings validates settings and normalises their text fields.
 func checkSettings(s *control.TaskSettings) error {
 	switch {
 	case s.EverySeconds < control.LeastEverySeconds:
@@ -53,7 +53,7 @@ func checkSettings(s *control.TaskSettings) error {
 	return errors.Join(CheckRate("--bwlimit", s.LimitBytesPerSecond), CheckRate("outside", s.OutsideBytesPerSecond))
 }
 
-// CheckRate accepts 0, which is none.
+// CheckRate validates a rate limit; 0 means no limit.
 func CheckRate(what string, bytesPerSecond int64) error {
 	if bytesPerSecond != 0 && (bytesPerSecond < control.LeastRate || bytesPerSecond > maxRate) {
 		return fail.BadRate(what, fmt.Sprint(bytesPerSecond))
@@ -74,7 +74,7 @@ func withDefaults(given, defaults control.TaskSettings) control.TaskSettings {
 	return given
 }
 
-// merge applies a JSON merge patch to settings, or says what is wrong with it.
+// merge applies a JSON merge patch to settings and validates the result.
 func merge(s *control.TaskSettings, patch []byte) error {
 	d := json.NewDecoder(bytes.NewReader(patch))
 	d.DisallowUnknownFields()

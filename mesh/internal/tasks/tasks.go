@@ -77,8 +77,8 @@ func (svc *Service) notRunnable(t state.Task) error {
 	return fail.ShareHandedOver(t.Share, svc.Peers.NameOf(t.Target), t.HandedOver, t.Name)
 }
 
-// Edit changes what a task was given when it was added, but its two ends. The
-// limit and the window act on a run under way at once.
+// Edit changes the settings of a task. A new limit or window also applies to a running
+// transfer.
 func (svc *Service) Edit(name string, req control.EditTask) (control.TaskChange, error) {
 	if len(req.Set) == 0 || string(req.Set) == "{}" {
 		return control.TaskChange{}, control.Usage("nothing to change is given.").Hint("btrmesh task edit --help")
@@ -87,7 +87,7 @@ func (svc *Service) Edit(name string, req control.EditTask) (control.TaskChange,
 	change, err := svc.modify(name, req.Dry, "edit", func(_ *state.Tx, t *state.Task) (unchanged bool, err error) {
 		before := new(say.Style).Settings(t.Settings)
 		err = merge(&t.Settings, req.Set)
-		changes = nil // it may be called again
+		changes = nil // the transaction may be retried
 		for i, is := range new(say.Style).Settings(t.Settings) {
 			if was := before[i].Text; was != is.Text {
 				changes = append(changes, control.Fact{Name: is.Name, Text: was + " → " + is.Text})

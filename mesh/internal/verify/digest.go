@@ -11,14 +11,15 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// mostReading is how many snapshots are read for others at once, each with 4 MiB of memory.
-const mostReading = 12
+// maxReaders limits the snapshots that are read for targets at once. Each takes 4 MiB of
+// memory.
+const maxReaders = 12
 
-// TellDigests tells a member what a snapshot holds here. Only the target of a task hears it,
-// and only of what the task holds.
+// TellDigests sends the digests of a local snapshot to peer. The snapshot must be held by a
+// task whose target is peer.
 func (svc *Service) TellDigests(ctx context.Context, peer certs.ID, q wire.DigestQuery, send func(wire.Digests) error) error {
 	defer svc.reading.Add(-1)
-	if svc.reading.Add(1) > mostReading {
+	if svc.reading.Add(1) > maxReaders {
 		return &wire.Refusal{Code: wire.Busy, Text: "it reads enough snapshots for others now"}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -54,19 +55,19 @@ func (svc *Service) TellDigests(ctx context.Context, peer certs.ID, q wire.Diges
 				return err
 			}
 			defer root.Close() //nolint:errcheck // opened for reading
-			return svc.tell(ctx, digest.New(root, 0), q, send)
+			return svc.sendDigests(ctx, digest.New(root, 0), q, send)
 		}
 	}
 	return &wire.Refusal{Code: wire.NoParent, Text: "it has no task any more that sends this share, or has deleted the snapshot that is the newest there"}
 }
 
-func (svc *Service) tell(ctx context.Context, tree *digest.Tree, q wire.DigestQuery, send func(wire.Digests) error) error {
+func (svc *Service) sendDigests(ctx context.Context, tree *digest.Tree, q wire.DigestQuery, send func(wire.Digests) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	t := teller{send: send}
-	defer svc.giveWay(ctx, tree, func() {
+	t := digestBatcher{send: send}
+	defer svc.throttle(ctx, tree, func() {
 		if err := t.flush(); err != nil {
-			cancel(err) // nobody listens
+			cancel(err) // the peer is gone
 		}
 	})()
 	if len(q.Dir) > 0 {
@@ -92,8 +93,8 @@ func (svc *Service) tell(ctx context.Context, tree *digest.Tree, q wire.DigestQu
 	return t.flush()
 }
 
-// teller sends digests in messages of a good size. Safe for concurrent use.
-type teller struct {
+// digestBatcher batches digests into messages. It is safe for concurrent use.
+type digestBatcher struct {
 	send func(wire.Digests) error
 
 	mu    sync.Mutex
@@ -101,7 +102,7 @@ type teller struct {
 	bytes int
 }
 
-func (t *teller) add(d wire.Digest) error {
+func (t *digestBatcher) add(d wire.Digest) error {
 	t.mu.Lock()
 	t.held.All = append(t.held.All, d)
 	t.bytes += len(d.Name) + 10*len(d.Sums) + 10
@@ -113,8 +114,8 @@ func (t *teller) add(d wire.Digest) error {
 	return nil
 }
 
-// flush sends what is held, or a sign of life.
-func (t *teller) flush() error {
+// flush sends the pending digests. An empty message serves as a keep-alive.
+func (t *digestBatcher) flush() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	held := t.held
@@ -123,21 +124,21 @@ func (t *teller) flush() error {
 }
 
 const (
-	lookInterval = time.Second // at what else goes on, while a tree is read
-	spareRate    = 4 << 20     // bytes per second that are read beside a run
+	throttleInterval = time.Second // between checks for running transfers
+	throttledRate    = 4 << 20     // bytes per second that a verification may read during a run
 )
 
-// giveWay leaves the disks to runs while a tree is digested, until stop is called, and
-// calls also as often as it looks.
-func (svc *Service) giveWay(ctx context.Context, tree *digest.Tree, also func()) (stop func()) {
+// throttle throttles the reading of tree while any run is active, until stop is called. It
+// calls also once per throttleInterval.
+func (svc *Service) throttle(ctx context.Context, tree *digest.Tree, also func()) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var looking sync.WaitGroup
 	looking.Go(func() {
-		tick := time.NewTicker(lookInterval)
+		tick := time.NewTicker(throttleInterval)
 		defer tick.Stop()
 		for {
 			if len(svc.Runs.All()) > 0 {
-				tree.SetLimit(spareRate)
+				tree.SetLimit(throttledRate)
 			} else {
 				tree.SetLimit(0)
 			}

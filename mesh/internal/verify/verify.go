@@ -40,7 +40,8 @@ type Service struct {
 	reading atomic.Int64 // snapshots being read for targets
 }
 
-// Start compares a replica with its source, or with restored a restored copy of it.
+// Start starts to compare a replica with its source. If restored is set, it compares a
+// temporary restore instead.
 func (svc *Service) Start(ctx context.Context, r inventory.Replica, restored bool) (*operation.Operation, error) {
 	j := operation.Job{
 		Kind: "verify", Subject: r.Address, Description: "the verification of " + r.Address,
@@ -67,8 +68,8 @@ func (svc *Service) Start(ctx context.Context, r inventory.Replica, restored boo
 	})
 }
 
-// Quick tells whether each snapshot is read-only, and the one that was received. Only the
-// newest has to be: a later run does not mend an older one, nor need it.
+// Quick checks that each snapshot is read-only and unchanged since it was received. Only a
+// fault in the newest is an error, because later runs neither repair nor need older ones.
 func Quick(r inventory.Replica) (*control.Verification, error) {
 	v := new(control.Verification)
 	for _, s := range r.Snapshots {
@@ -86,7 +87,7 @@ func Quick(r inventory.Replica) (*control.Verification, error) {
 	return v, nil
 }
 
-// fullRunHint is the command that makes the replica anew.
+// fullRunHint returns the command that sends the replica again in full.
 func fullRunHint(r inventory.Replica) string {
 	newest := r.Newest()
 	return shell.Command("on %s: sudo btrmesh task run %s --full", newest.SourceName, newest.Task)
@@ -115,12 +116,12 @@ func (svc *Service) compare(ctx context.Context, r inventory.Replica, o *operati
 	return result, svc.compareTree(ctx, r, newest, root, result, restored, o)
 }
 
-// compareTree compares what is below root with a snapshot of the source, and adds to the
-// result what it found to be right.
+// compareTree compares the tree at root with the source's snapshot and records the outcome. If
+// they match, it completes result.
 func (svc *Service) compareTree(ctx context.Context, r inventory.Replica, newest receive.Received, root *os.File, result *control.Verification, restored bool, o *operation.Operation) error {
 	tree := digest.New(root, newest.Stubs)
 	o.CountWith(tree.Read)
-	defer svc.giveWay(ctx, tree, func() {})()
+	defer svc.throttle(ctx, tree, func() {})()
 	c := &comparison{tree: tree, of: wire.DigestQuery{Share: r.Share, Snapshot: newest.Snapshot}}
 	c.ask = func(ctx context.Context, q wire.DigestQuery, hear func(wire.Digests) error) error {
 		if r.ID.Source == svc.Me { // a copy on another disk
@@ -129,10 +130,10 @@ func (svc *Service) compareTree(ctx context.Context, r inventory.Replica, newest
 		return svc.Net.Digests(ctx, r.ID.Source, q, hear)
 	}
 	tries := 0
-	if svc.Peers.Connected(r.ID.Source) { // it is worth while to wait for it
+	if svc.Peers.Connected(r.ID.Source) { // retry only if the source was reachable at the start
 		tries = 15
 	}
-	if err := c.runOn(ctx, tries); err != nil {
+	if err := c.runWithRetries(ctx, tries); err != nil {
 		return svc.Explainer(r.ID.Source, state.Task{}).Explain(err)
 	}
 	err := svc.record(r, c.found, restored)
@@ -143,9 +144,9 @@ func (svc *Service) compareTree(ctx context.Context, r inventory.Replica, newest
 	return err
 }
 
-// runOn runs the comparison, and goes on with it when a lost connection is there again.
-// That many tries in a row may bring nothing.
-func (c *comparison) runOn(ctx context.Context, most int) error {
+// runWithRetries runs the comparison and resumes it after a lost connection. It gives up after
+// maxRetries attempts in a row without progress.
+func (c *comparison) runWithRetries(ctx context.Context, maxRetries int) error {
 	for tries := 0; ; tries++ {
 		before := c.next
 		err := c.run(ctx)
@@ -153,7 +154,7 @@ func (c *comparison) runOn(ctx context.Context, most int) error {
 			tries = 0
 		}
 		isLost := errors.Is(err, stream.ErrLost) || errors.Is(err, stream.ErrGoodbye) || errors.As(err, new(*stream.UnreachableError))
-		if !isLost || tries == most {
+		if !isLost || tries == maxRetries {
 			return err
 		}
 		select {
@@ -164,9 +165,9 @@ func (c *comparison) runOn(ctx context.Context, most int) error {
 	}
 }
 
-// damage says what is different, and whose disks are at fault.
+// damage returns an error that lists the differences and the side whose disks are at fault.
 func (c *comparison) damage(r inventory.Replica, newest receive.Received) *control.Error {
-	var found, fault, cures []string
+	var found, fault, hints []string
 	at := map[digest.What]bool{}
 	for _, d := range c.found {
 		at[d.What] = true
@@ -174,19 +175,19 @@ func (c *comparison) damage(r inventory.Replica, newest receive.Received) *contr
 	}
 	if at[digest.DamagedHere] {
 		fault = append(fault, fmt.Sprintf("what cannot be read here was spoilt by the disks of pool %s on this appliance", r.Pool.Name))
-		cures = append(cures, shell.Command("sudo btrfs scrub start %s", r.Pool.Path))
+		hints = append(hints, shell.Command("sudo btrfs scrub start %s", r.Pool.Path))
 	}
 	if at[digest.DamagedThere] {
 		fault = append(fault, "what cannot be read there was spoilt by the disks of "+newest.SourceName)
-		cures = append(cures, shell.Command("on %s: sudo btrmesh task restore %s --as %s-restored", r.From, newest.Task, r.Share))
+		hints = append(hints, shell.Command("on %s: sudo btrmesh task restore %s --as %s-restored", r.From, newest.Task, r.Share))
 	} else { // a full run cannot read a damaged source
-		cures = append(cures, fullRunHint(r))
+		hints = append(hints, fullRunHint(r))
 	}
 	count := control.Count(int64(len(c.found)), "difference")
 	if len(c.found) == mostFound {
 		count = "at least " + count
 	}
-	return fail.ReplicaDiffers(r.Address, newest.SourceName, newest.Dir, count, found, fault, cures)
+	return fail.ReplicaDiffers(r.Address, newest.SourceName, newest.Dir, count, found, fault, hints)
 }
 
 // record stores the result of a comparison. A file that only the source cannot

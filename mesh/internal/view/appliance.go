@@ -34,8 +34,8 @@ func Transport(tcp bool) string {
 	return control.UDP
 }
 
-// Address is where others find this appliance, without the port if it is the default one;
-// empty: on no network.
+// Address returns the address of this appliance, without a default port. It is empty if there
+// is no network.
 func (svc *Service) Address() string {
 	if own := svc.Peers.ListenAddresses(); len(own) > 0 {
 		return WithoutPort(own[0])
@@ -64,7 +64,7 @@ func (svc *Service) Appliance(m certs.Member, u env.Usage) control.Appliance {
 		Sends:    int64(len(seq.Filter(u.Replicas, func(r state.Replica) bool { return r.Source == m.ID }))),
 		Receives: int64(len(seq.Filter(u.Tasks, func(t state.Task) bool { return t.Target == m.ID }))),
 	}
-	if m.AdmittedBy.IsZero() { // the founder was never admitted: since this appliance was
+	if m.AdmittedBy.IsZero() { // the founder has no admission time, so use ours
 		shown.PairedAt = svc.Members.Snapshot().Members[svc.Me].Admitted
 	}
 	if seen.Seen.After(p.LastSeen) {
@@ -79,7 +79,7 @@ func (svc *Service) Appliance(m certs.Member, u env.Usage) control.Appliance {
 	return svc.WithProtocol(shown)
 }
 
-// Removal is how an appliance was removed; nil: nobody removed it.
+// Removal returns who removed an appliance and why, or nil if it was not removed.
 func (svc *Service) Removal(id certs.ID) *control.Removal {
 	now := svc.Members.Snapshot()
 	r, ok := now.Removed[id]
@@ -96,7 +96,7 @@ func (svc *Service) Removal(id certs.ID) *control.Removal {
 	return shown
 }
 
-// WithoutPort leaves the default port out of an address for people.
+// WithoutPort omits the default port from an address.
 func WithoutPort(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || port != strconv.Itoa(peers.DefaultPort) {
@@ -105,8 +105,8 @@ func WithoutPort(address string) string {
 	return host
 }
 
-// Duplicates tells of a copied key of this appliance that nobody has settled, and of
-// others' that are in use now.
+// Duplicates lists the keys that several machines use: this appliance's until an operator
+// settles it, and other members' while both are connected.
 func (svc *Service) Duplicates() []control.Duplicate {
 	var list []control.Duplicate
 	if d, open := svc.Members.Duplicate(); open {
@@ -124,7 +124,7 @@ func (svc *Service) Duplicates() []control.Duplicate {
 	return list
 }
 
-// HeldRemovals lists what waits for a person here, by who signed it.
+// HeldRemovals lists the removals that await the operator's decision, grouped by their issuer.
 func (svc *Service) HeldRemovals() []control.HeldRemoval {
 	now := svc.Members.Snapshot()
 	var list []control.HeldRemoval

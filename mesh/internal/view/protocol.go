@@ -15,7 +15,7 @@ const CodeIncompatible = "appliance.incompatible"
 // IsCompatible reports whether p may share a protocol with this daemon, as far as is known.
 func IsCompatible(p control.Appliance) bool {
 	tooOld := p.Protocol != 0 && p.Protocol < int64(wire.Protocol().Min)
-	return p.State == control.Online || p.State != control.Incompatible && !tooOld
+	return p.State == control.Online || (p.State != control.Incompatible && !tooOld)
 }
 
 // IncompatibleCondition says which appliance to upgrade so that p and this one can replicate.

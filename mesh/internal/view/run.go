@@ -8,7 +8,7 @@ import (
 	"btrmesh/state"
 )
 
-// Run is a run as it is recorded, with its live figures while it lasts here.
+// Run renders a run, with live progress if it is running.
 func (svc *Service) Run(rec state.Run) control.Run {
 	live, ok := svc.Runs.Live(rec)
 	if ok {
@@ -36,22 +36,22 @@ func (svc *Service) Run(rec state.Run) control.Run {
 		shown.Result, shown.Reason, shown.Error = control.ResultFailed, runs.ReasonOf(rec), runs.ToldOf(rec)
 		shown.Error.Exit = control.ExitTransfer
 	case !ok:
-		shown.Result, shown.Reason = svc.cutOff(rec, shown.Peer)
+		shown.Result, shown.Reason = svc.unsettledResult(rec, shown.Peer)
 	default:
 		if rate := live.Applied.Rate(time.Now(), rec.AppliedBytes); rate > 0 {
 			shown.BytesPerSecond = &rate
 		}
 		if limit := svc.Limits.Lowest(rec); limit > 0 && rec.Side == state.Send {
 			shown.LimitBytesPerSecond = &limit
-			shown.AtLimit = live.Line.Rate(time.Now(), rec.DataBytes) >= 0.8*float64(limit) // from there on it is what holds the run back
+			shown.AtLimit = live.Line.Rate(time.Now(), rec.DataBytes) >= 0.8*float64(limit) // at this rate the limit is the bottleneck
 		}
 	}
 	return shown
 }
 
-// cutOff says how a run stands whose end is not known here, as a crash or the line cut it
-// off. The next run asks the target; without a next one it has failed as far as can be told.
-func (svc *Service) cutOff(rec state.Run, peer string) (control.Result, string) {
+// unsettledResult returns the result to show for a run whose outcome was lost in a crash or outage. The
+// next run asks the target; if there will be none, the run counts as failed.
+func (svc *Service) unsettledResult(rec state.Run, peer string) (control.Result, string) {
 	if rec.Side == state.Receive {
 		return control.ResultRunning, "it was cut off; what pool " + rec.Pool + " holds decides, once it is there"
 	}
@@ -62,7 +62,7 @@ func (svc *Service) cutOff(rec state.Run, peer string) (control.Result, string) 
 	return control.ResultRunning, "the answer of " + peer + " was lost; the next run asks for it"
 }
 
-// ResultOf returns how a run ended, in a history's words.
+// ResultOf returns the result of a run as the history shows it.
 func ResultOf(rec state.Run) control.Result {
 	switch {
 	case !rec.State.Final():

@@ -38,7 +38,7 @@ func Lateness(t control.Task) health.Severity {
 	return health.Lateness(control.Seconds(*t.LagSeconds), t.TaskSettings)
 }
 
-// task is the row of a task.
+// task renders a task for a list.
 func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	shown := control.Task{
 		Name: t.Name, Share: t.Share, Pool: t.PoolName, Target: svc.Peers.NameOf(t.Target), TargetPool: t.TargetPool,
@@ -61,14 +61,14 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		if t.Failures > 0 && shown.Last.Error != nil {
 			shown.Code, shown.Hints = shown.Last.Error.Code, shown.Last.Error.Hints
 		}
-		shown.Last.Error = nil // the reason says enough of it here, and there may be many tasks
+		shown.Last.Error = nil // keeps lists small; Reason summarises it
 		if at := svc.Fresh.Latest(runs.FreshKey{Task: t.Name}, last.Ended); at.After(last.Ended) {
 			shown.Last.Result, shown.Last.Ended = control.ResultUnchanged, at
 		}
 	}
 	step := svc.Steps.Get(t.Name)
 	live, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
-	if running && !live.Recorded() { // it only looks for changes
+	if running && !live.Recorded() { // it is still checking for changes
 		running, step = false, plan.Step{}
 	}
 	if running {
@@ -80,7 +80,7 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	if missing && t.Failures == 0 && !running {
 		shown.Reason = "the replica is missing on " + shown.Target
 	}
-	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // what is there is nobody's copy any more
+	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // a replica on a removed appliance does not count
 		shown.LagSeconds, shown.NextAt = nil, time.Time{}
 		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, control.CodePeerRemoved
 		shown.Hints = []string{
@@ -91,10 +91,10 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	return shown
 }
 
-// lastEnded returns the newest run of a task that is over; nil if there is none.
+// lastEnded returns the newest finished run of a task, or nil.
 func (svc *Service) lastEnded(t state.Task) *state.Run {
 	newest, err := state.Read(svc.Store, func(tx *state.Tx) ([]state.Run, error) {
-		return tx.Runs(state.RunFilter{Side: state.Send, Task: t.Name, Limit: 3}) // the newest ones may go on
+		return tx.Runs(state.RunFilter{Side: state.Send, Task: t.Name, Limit: 3}) // the newest two may be unfinished
 	})
 	if err != nil {
 		svc.Log.Error("last run not read", "task", t.Name, "err", err)
@@ -106,10 +106,10 @@ func (svc *Service) lastEnded(t state.Task) *state.Run {
 	return &newest[i]
 }
 
-// TaskState says where a task stands and why. What it waits for now counts more
-// than what failed before.
+// TaskState returns the state of a task and its reason. A current obstacle takes precedence
+// over an earlier failure.
 func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *state.Run, step plan.Step) (control.State, string) {
-	held := step.Kind == plan.Wait && (step.Until.IsZero() || t.Busy != "") // by an event, not by time
+	held := step.Kind == plan.Wait && (step.Until.IsZero() || t.Busy != "") // it waits for an event, not for a time
 	failed := t.Failures > 0 && last != nil && !held
 	why := step.Reason
 	switch {
@@ -123,7 +123,7 @@ func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *
 		return control.StateSending, ""
 	case !t.Enabled:
 		return control.StateDisabled, ""
-	case failed && refusedCode(last.Code):
+	case failed && isPermanent(last.Code):
 		return control.StateRefused, why
 	case step.Kind == plan.Pause && (!known || !plan.Late(lag, every)):
 		return control.StatePaused, strings.TrimPrefix(step.Reason, "paused ")
@@ -137,8 +137,8 @@ func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *
 	return control.StateOK, ""
 }
 
-// refusedCode tells the failures that time alone does not mend.
-func refusedCode(code string) bool {
+// isPermanent reports whether a failure needs action by an operator.
+func isPermanent(code string) bool {
 	switch code {
 	case control.CodeNotGranted, control.CodePoolNotFound, control.CodeNoSpace, control.CodeQuotaExceeded,
 		control.CodeReplicaModified, control.CodeReplicaPromoted, control.CodeNoCommonSnapshot, control.CodePeerRemoved:

@@ -9,7 +9,7 @@ import (
 	"btrmesh/state"
 )
 
-func TestTaskStateSaysWhereATaskStandsAndWhy(t *testing.T) {
+func TestTaskState(t *testing.T) {
 	next := plan.Step{Kind: plan.Wait, Until: time.Now(), Reason: "next in 5m"}
 	held := plan.Step{Kind: plan.Wait, Reason: "service is off"}
 	refused := &state.Run{State: state.Failed, Code: control.CodeNotGranted, Args: map[string]string{"text": "nas-b says no."}}

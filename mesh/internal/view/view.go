@@ -23,7 +23,7 @@ func Condition(code, subject, level string, hints []string, text string, args ..
 // Bytes converts a size for JSON.
 func Bytes(n uint64) *int64 { return new(int64(min(n, 1<<62))) }
 
-// UnlessZero is nil for 0, which is none.
+// UnlessZero converts a limit for JSON; 0 becomes nil.
 func UnlessZero(n uint64) *int64 {
 	if n == 0 {
 		return nil
