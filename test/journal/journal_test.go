@@ -2,7 +2,7 @@ package journal
 
 import "testing"
 
-func TestTailIsTheLastLines(t *testing.T) {
+func TestTail_ReturnsLastLines(t *testing.T) {
 	tests := map[string]struct {
 		text string
 		n    int

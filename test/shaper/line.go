@@ -1,7 +1,6 @@
-// Package shaper is a line between two network namespaces that delays, limits,
-// loses, reorders, doubles and cuts, for tests and benchmarks: two TUN devices,
-// one in each namespace, and what lies between them in this process. It stands
-// in for tc-netem(8), which many kernels lack. It needs root.
+// Package shaper emulates a network link between two namespaces for tests and benchmarks. It forwards
+// packets between two TUN devices and can delay, rate-limit, drop, reorder and duplicate them. It
+// replaces tc-netem(8), which many kernels lack, and requires root.
 package shaper
 
 import (
@@ -12,31 +11,30 @@ import (
 	"sync"
 )
 
-// Config says between whom the line is. Both namespaces exist already.
+// Config describes the two ends of a link. Both namespaces must exist.
 type Config struct {
 	A, B End
-	Seed uint64 // of all chance; the same seed is unlucky in the same way
+	Seed uint64 // seeds the random faults, making them reproducible
 }
 
-// End is one end of a line: a device eth0 with that address.
+// End is one end of a link. It appears as eth0 in its namespace.
 type End struct {
 	Namespace string // as in ip-netns(8)
-	Address   string // with the length of the network: 10.78.0.1/24
+	Address   string // in CIDR notation, such as 10.78.0.1/24
 }
 
-// Line is a line that is up. All methods but those that move are safe for
-// concurrent use.
+// Line is an emulated link. Its methods are safe for concurrent use, except for MoveA and MoveB.
 type Line struct {
-	ends   [2]End
-	tuns   [2]io.Closer
-	ways   [2]*way // from A to B, from B to A
-	done   chan struct{}
-	closed sync.Once
-	wg     sync.WaitGroup
+	ends       [2]End
+	tuns       [2]io.Closer
+	forwarders [2]*forwarder // from A to B, from B to A
+	done       chan struct{}
+	closed     sync.Once
+	wg         sync.WaitGroup
 }
 
-// Open makes the devices and a line without faults between them. Close has to be
-// called. ctx bounds the making only.
+// Open creates the devices and connects them with a fault-free link. The context applies only to the
+// setup. The caller must call [Line.Close].
 func Open(ctx context.Context, c Config) (*Line, error) {
 	a, err := openEnd(ctx, c.A)
 	if err != nil {
@@ -47,34 +45,35 @@ func Open(ctx context.Context, c Config) (*Line, error) {
 		return nil, errors.Join(err, a.Close())
 	}
 	l := &Line{ends: [2]End{c.A, c.B}, tuns: [2]io.Closer{a, b}, done: make(chan struct{})}
-	l.ways[0] = newWay(a, b, rand.New(rand.NewPCG(c.Seed, 1)))
-	l.ways[1] = newWay(b, a, rand.New(rand.NewPCG(c.Seed, 2)))
-	for _, w := range l.ways {
-		l.wg.Go(w.take)
+	l.forwarders[0] = newForwarder(a, b, rand.New(rand.NewPCG(c.Seed, 1)))
+	l.forwarders[1] = newForwarder(b, a, rand.New(rand.NewPCG(c.Seed, 2)))
+	for _, w := range l.forwarders {
+		l.wg.Go(w.receive)
 		l.wg.Go(func() { w.deliver(l.done) })
 	}
 	return l, nil
 }
 
-// Set gives both directions the same profile, from the next packet on. Packets
-// under way keep what was decided for them, but for a line that is down.
+// Set applies p to new packets in both directions. Packets in flight keep their delivery times, but are
+// dropped if the link is down when they are due.
 func (l *Line) Set(p Profile) error { return l.SetEach(p, p) }
 
-// SetEach gives each direction a profile of its own.
+// SetEach is like Set, with a separate profile for each direction.
 func (l *Line) SetEach(fromA, fromB Profile) error {
 	if err := errors.Join(fromA.check(), fromB.check()); err != nil {
 		return err
 	}
-	l.ways[0].set(fromA)
-	l.ways[1].set(fromB)
+	l.forwarders[0].set(fromA)
+	l.forwarders[1].set(fromB)
 	return nil
 }
 
-// Counts returns what became of the packets from A to B and from B to A.
-func (l *Line) Counts() (fromA, fromB Counts) { return l.ways[0].count(), l.ways[1].count() }
+// Counts returns the packet statistics of each direction.
+func (l *Line) Counts() (fromA, fromB Counts) {
+	return l.forwarders[0].count(), l.forwarders[1].count()
+}
 
-// MoveA gives end A another address in place of the one it has; the packets on
-// their way to the old one are in vain.
+// MoveA replaces the address of end A. Packets in flight to the old address are lost.
 func (l *Line) MoveA(ctx context.Context, address string) error { return l.move(ctx, 0, address) }
 
 // MoveB is MoveA for end B.
@@ -82,7 +81,7 @@ func (l *Line) MoveB(ctx context.Context, address string) error { return l.move(
 
 func (l *Line) move(ctx context.Context, end int, address string) error {
 	e := l.ends[end]
-	// The other way round the new one would go along with its network.
+	// Delete first: removing a primary address also removes the secondary addresses in its subnet.
 	if err := ip(ctx, "-n", e.Namespace, "addr", "del", e.Address, "dev", device); err != nil {
 		return err
 	}
@@ -93,7 +92,7 @@ func (l *Line) move(ctx context.Context, end int, address string) error {
 	return nil
 }
 
-// Close ends the line and removes its devices. A second call does nothing.
+// Close stops forwarding and removes the devices. Further calls do nothing.
 func (l *Line) Close() error {
 	var err error
 	l.closed.Do(func() {

@@ -17,12 +17,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-var spaces atomic.Int32
+var namespaceCount atomic.Int32
 
-// newSpace makes a network namespace.
-func newSpace(t *testing.T) string {
+// newNamespace creates a network namespace and returns its name.
+func newNamespace(t *testing.T) string {
 	t.Helper()
-	name := fmt.Sprintf("bmline%d-%d", os.Getpid(), spaces.Add(1))
+	name := fmt.Sprintf("bmline%d-%d", os.Getpid(), namespaceCount.Add(1))
 	if out, err := exec.Command("ip", "netns", "add", name).CombinedOutput(); err != nil {
 		t.Fatalf("ip netns add: %v: %s", err, out)
 	}
@@ -39,7 +39,11 @@ const addressA, addressB = "10.78.0.1", "10.78.0.2"
 // newLine joins two new namespaces.
 func newLine(t *testing.T, p Profile) *Line {
 	t.Helper()
-	l, err := Open(t.Context(), Config{A: End{newSpace(t), addressA + "/24"}, B: End{newSpace(t), addressB + "/24"}, Seed: 1})
+	l, err := Open(t.Context(), Config{
+		A:    End{newNamespace(t), addressA + "/24"},
+		B:    End{newNamespace(t), addressB + "/24"},
+		Seed: 1,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,8 +58,8 @@ func newLine(t *testing.T, p Profile) *Line {
 	return l
 }
 
-// within opens a socket in a namespace, which it stays in.
-func within[S any](t *testing.T, space string, open func() (S, error)) S {
+// within calls open in a network namespace. The returned socket remains bound to that namespace.
+func within[S any](t *testing.T, namespace string, open func() (S, error)) S {
 	t.Helper()
 	type result struct {
 		socket S
@@ -63,14 +67,15 @@ func within[S any](t *testing.T, space string, open func() (S, error)) S {
 	}
 	opened := make(chan result)
 	go func() {
-		runtime.LockOSThread() // and never unlocked: the thread is spoilt and ends
+		runtime.LockOSThread() // never unlocked, so that the thread exits instead of being reused in this namespace
 		var r result
-		ns, err := os.Open("/run/netns/" + space)
+		ns, err := os.Open("/run/netns/" + namespace)
 		if err == nil {
 			err = unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET)
 			_ = ns.Close() // opened for reading
 		}
-		if r.err = err; err == nil {
+		r.err = err
+		if err == nil {
 			r.socket, r.err = open()
 		}
 		opened <- r
@@ -82,7 +87,7 @@ func within[S any](t *testing.T, space string, open func() (S, error)) S {
 	return r.socket
 }
 
-// echo answers every datagram that comes to B, and returns a socket of A to it.
+// echo starts a UDP echo server at end B and returns a connection to it from end A.
 func echo(t *testing.T, l *Line) net.Conn {
 	t.Helper()
 	server := within(t, l.ends[1].Namespace, func() (net.PacketConn, error) {
@@ -96,7 +101,7 @@ func echo(t *testing.T, l *Line) net.Conn {
 			if err != nil {
 				return
 			}
-			_, _ = server.WriteTo(buf[:n], from) // lost is lost
+			_, _ = server.WriteTo(buf[:n], from) // the client sees a failed write as packet loss
 		}
 	}()
 	client := within(t, l.ends[0].Namespace, func() (net.Conn, error) { return net.Dial("udp4", addressB+":7") })
@@ -104,55 +109,55 @@ func echo(t *testing.T, l *Line) net.Conn {
 	return client
 }
 
-// ping sends one datagram and returns how long its echo took, or false if there
-// was none for a while.
-func ping(t *testing.T, c net.Conn, size int, patience time.Duration) (time.Duration, bool) {
+// ping sends a datagram and returns the round-trip time. It returns false if no reply arrives within
+// timeout.
+func ping(t *testing.T, c net.Conn, size int, timeout time.Duration) (time.Duration, bool) {
 	t.Helper()
 	start := time.Now()
 	if _, err := c.Write(make([]byte, size)); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.SetReadDeadline(start.Add(patience)); err != nil {
+	if err := c.SetReadDeadline(start.Add(timeout)); err != nil {
 		t.Fatal(err)
 	}
 	_, err := c.Read(make([]byte, 2000))
 	return time.Since(start), err == nil
 }
 
-const patience = 10 * time.Second
+const timeout = 10 * time.Second
 
-func TestARoundTripTakesTheDelayTwice(t *testing.T) {
+func TestLine_DelaysBothDirections(t *testing.T) {
 	l := newLine(t, Profile{Delay: 25 * time.Millisecond})
 	c := echo(t, l)
 	for range 3 {
-		if took, ok := ping(t, c, 100, patience); !ok || took < 50*time.Millisecond {
-			t.Errorf("took %v, came back: %v", took, ok)
+		if took, ok := ping(t, c, 100, timeout); !ok || took < 50*time.Millisecond {
+			t.Errorf("round trip = %v, replied = %v; want a reply after at least 50ms", took, ok)
 		}
 	}
 }
 
-func TestLargePacketsVanishOnceTheLineIsNarrow(t *testing.T) {
+func TestLine_DropsOversizedPackets(t *testing.T) {
 	l := newLine(t, Profile{})
 	c := echo(t, l)
-	const size = 1300 // and 28 of headers
-	if _, ok := ping(t, c, size, patience); !ok {
-		t.Fatal("a large packet is lost on a wide line")
+	const size = 1300 // plus 28 bytes of IP and UDP headers
+	if _, ok := ping(t, c, size, timeout); !ok {
+		t.Fatal("a large packet was dropped without MaxSize")
 	}
 	if err := l.Set(Profile{MaxSize: 1300}); err != nil {
 		t.Fatal(err)
 	}
 	if _, ok := ping(t, c, size, 200*time.Millisecond); ok {
-		t.Error("a large packet passes a narrow line")
+		t.Error("a packet above MaxSize was delivered")
 	}
-	if _, ok := ping(t, c, 1000, patience); !ok {
-		t.Error("a small packet is lost on a narrow line")
+	if _, ok := ping(t, c, 1000, timeout); !ok {
+		t.Error("a packet below MaxSize was dropped")
 	}
 	if fromA, _ := l.Counts(); fromA.TooLarge != 1 {
 		t.Errorf("counts are %+v", fromA)
 	}
 }
 
-func TestAsManyDatagramsAreLostAsSaid(t *testing.T) {
+func TestLine_LossRate(t *testing.T) {
 	l := newLine(t, Profile{})
 	c := echo(t, l)
 	if err := l.SetEach(Profile{Loss: 0.1}, Profile{}); err != nil {
@@ -165,7 +170,7 @@ func TestAsManyDatagramsAreLostAsSaid(t *testing.T) {
 		}
 	}
 	var fromA Counts
-	for end := time.Now().Add(patience); fromA.Packets+fromA.Lost < sent && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(timeout); fromA.Packets+fromA.Lost < sent && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		fromA, _ = l.Counts()
 	}
 	if fromA.Lost < sent/20 || fromA.Lost > sent/5 {
@@ -173,8 +178,8 @@ func TestAsManyDatagramsAreLostAsSaid(t *testing.T) {
 	}
 }
 
-func TestTCPGetsNoMoreThanTheRate(t *testing.T) {
-	const size, rate = 1 << 20, 40_000_000 // 0.21 s at the least
+func TestLine_LimitsTCPThroughput(t *testing.T) {
+	const size, rate = 1 << 20, 40_000_000 // takes at least 0.21 s
 	l := newLine(t, Profile{Delay: 5 * time.Millisecond, Rate: rate})
 	server := within(t, l.ends[1].Namespace, func() (net.Listener, error) {
 		return new(net.ListenConfig).Listen(context.Background(), "tcp4", addressB+":5001")
@@ -209,10 +214,10 @@ func TestTCPGetsNoMoreThanTheRate(t *testing.T) {
 	}
 }
 
-func TestAnEndMovesAndTheLineGoesOn(t *testing.T) {
+func TestLine_MoveA(t *testing.T) {
 	l := newLine(t, Profile{})
 	c := echo(t, l)
-	if _, ok := ping(t, c, 10, patience); !ok {
+	if _, ok := ping(t, c, 10, timeout); !ok {
 		t.Fatal("no echo")
 	}
 	if err := l.MoveA(t.Context(), "10.78.0.11/24"); err != nil {
@@ -220,10 +225,10 @@ func TestAnEndMovesAndTheLineGoesOn(t *testing.T) {
 	}
 	moved := within(t, l.ends[0].Namespace, func() (net.Conn, error) { return net.Dial("udp4", addressB+":7") })
 	defer func() { _ = moved.Close() }()
-	if _, ok := ping(t, moved, 10, patience); !ok {
+	if _, ok := ping(t, moved, 10, timeout); !ok {
 		t.Error("no echo from the new address")
 	}
 	if got := moved.LocalAddr().String(); got[:len("10.78.0.11")] != "10.78.0.11" {
-		t.Errorf("its address is %s", got)
+		t.Errorf("local address = %s, want 10.78.0.11", got)
 	}
 }

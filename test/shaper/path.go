@@ -5,31 +5,31 @@ import (
 	"time"
 )
 
-// fate is what happened to a packet.
-type fate int
+// verdict records whether a packet is delivered, or why it is dropped.
+type verdict int
 
 const (
-	passed   fate = 0
-	lost     fate = 1 // at random
-	overrun  fate = 2 // the queue was full
-	tooLarge fate = 3
-	cut      fate = 4 // the line is down
+	passed   verdict = 0
+	lost     verdict = 1 // at random
+	overrun  verdict = 2 // the queue was full
+	tooLarge verdict = 3
+	linkDown verdict = 4 // the link is down
 )
 
-// path decides the fate of the packets of one direction. It has no clock and
-// does nothing; the same packets at the same times meet the same fates.
+// path decides whether and when the packets of one direction are delivered. It reads no clock and does
+// no I/O, so the same seed and arrivals give the same results.
 type path struct {
 	rng  *rand.Rand
-	free time.Time // when all that was let in will have left at the rate
-	bad  bool      // within a row of losses
+	free time.Time // when the rate limiter's queue will be empty
+	bad  bool      // in a burst of losses
 }
 
-// pass returns when a packet of size bytes that comes at now is delivered: once,
-// twice, or, unless it passed, never.
-func (p *path) pass(f Profile, now time.Time, size int) ([]time.Time, fate) {
+// pass returns the delivery times of a packet of size bytes that arrives at now. A duplicated packet has
+// two, and a dropped packet has none.
+func (p *path) pass(f Profile, now time.Time, size int) ([]time.Time, verdict) {
 	switch {
 	case f.Down:
-		return nil, cut
+		return nil, linkDown
 	case f.MaxSize > 0 && size > f.MaxSize:
 		return nil, tooLarge
 	case p.loses(f):
@@ -41,7 +41,7 @@ func (p *path) pass(f Profile, now time.Time, size int) ([]time.Time, fate) {
 	}
 	at := left.Add(f.Delay)
 	if p.happens(f.Reorder) {
-		at = at.Add(f.lateness())
+		at = at.Add(f.reorderDelay())
 	}
 	if p.happens(f.Duplicate) {
 		return []time.Time{at, at}, passed
@@ -49,8 +49,8 @@ func (p *path) pass(f Profile, now time.Time, size int) ([]time.Time, fate) {
 	return []time.Time{at}, passed
 }
 
-// loses decides by the model of Gilbert: the shares of time in the good and the
-// bad state make the loss, the stay in the bad one makes the row.
+// loses reports whether to drop the next packet, using the two-state Gilbert model. Loss is the fraction
+// of packets in the bad state, and Burst is the mean length of a stay in that state.
 func (p *path) loses(f Profile) bool {
 	switch {
 	case f.Burst <= 1 || f.Loss == 1:
@@ -63,11 +63,14 @@ func (p *path) loses(f Profile) bool {
 	return p.bad
 }
 
-// happens draws only where chance decides, so that what is switched off does
-// not change the rest.
-func (p *path) happens(share float64) bool { return share > 0 && p.rng.Float64() < share }
+// happens returns true with the given probability. It draws no random number for zero, so a disabled
+// fault does not affect the others.
+func (p *path) happens(probability float64) bool {
+	return probability > 0 && p.rng.Float64() < probability
+}
 
-// leave returns when the last bit of a packet has left the queue.
+// leave returns the time at which a packet's last bit leaves the rate limiter, or false if the queue is
+// full.
 func (p *path) leave(f Profile, now time.Time, size int) (time.Time, bool) {
 	if f.Rate == 0 {
 		return now, true

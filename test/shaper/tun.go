@@ -11,15 +11,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// device is the name of the line's end in either namespace.
+// device is the name of the link's interface in both namespaces.
 const device = "eth0"
 
-// mtu is that of Ethernet.
+// mtu is the standard Ethernet MTU.
 const mtu = "1500"
 
-// openTUN makes a TUN device (Documentation/networking/tuntap.rst) that reads
-// and writes packets of IP, and returns its name. It is gone once the file is
-// closed, wherever it was moved to.
+// openTUN creates a TUN device for raw IP packets and returns its file and name. Closing the file
+// removes the device, even from another namespace. See the kernel's Documentation/networking/tuntap.rst.
 func openTUN() (*os.File, string, error) {
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -31,13 +30,13 @@ func openTUN() (*os.File, string, error) {
 		err = unix.IoctlIfreq(fd, unix.TUNSETIFF, req)
 	}
 	if err != nil {
-		return nil, "", errors.Join(fmt.Errorf("make a TUN device: %w", err), unix.Close(fd))
+		return nil, "", errors.Join(fmt.Errorf("create TUN device: %w", err), unix.Close(fd))
 	}
-	// Only now: a device that is not there yet cannot be polled.
+	// NewFile must follow TUNSETIFF, because the descriptor cannot be polled until it has a device.
 	return os.NewFile(uintptr(fd), "/dev/net/tun"), req.Name(), nil
 }
 
-// openEnd makes one end of a line in its namespace.
+// openEnd creates and configures the device for one end of a link.
 func openEnd(ctx context.Context, e End) (*os.File, error) {
 	tun, name, err := openTUN()
 	if err != nil {

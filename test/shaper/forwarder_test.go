@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// ends is what a way reads from and writes to in a test.
-type ends struct {
+// fakeDevice supplies a forwarder's input and records its output.
+type fakeDevice struct {
 	in  chan []byte
-	out []time.Duration // when what came, since start
+	out []time.Duration // delivery time of each packet, relative to the start
 	got [][]byte
 	at  time.Time
 }
 
-func (e *ends) Read(p []byte) (int, error) {
+func (e *fakeDevice) Read(p []byte) (int, error) {
 	data, ok := <-e.in
 	if !ok {
 		return 0, io.EOF
@@ -24,20 +24,20 @@ func (e *ends) Read(p []byte) (int, error) {
 	return copy(p, data), nil
 }
 
-func (e *ends) Write(p []byte) (int, error) {
+func (e *fakeDevice) Write(p []byte) (int, error) {
 	e.out, e.got = append(e.out, time.Since(e.at)), append(e.got, p)
 	return len(p), nil
 }
 
-// onWay runs a way with a profile in a bubble, and ends it.
-func onWay(t *testing.T, p Profile, use func(w *way, e *ends)) {
+// withForwarder runs a forwarder with profile p in a synctest bubble until use returns.
+func withForwarder(t *testing.T, p Profile, use func(w *forwarder, e *fakeDevice)) {
 	t.Helper()
 	synctest.Test(t, func(*testing.T) {
-		e := &ends{in: make(chan []byte), at: time.Now()}
-		w := newWay(e, e, rand.New(rand.NewPCG(1, 1)))
+		e := &fakeDevice{in: make(chan []byte), at: time.Now()}
+		w := newForwarder(e, e, rand.New(rand.NewPCG(1, 1)))
 		w.set(p)
 		done := make(chan struct{})
-		go w.take()
+		go w.receive()
 		go w.deliver(done)
 		use(w, e)
 		close(e.in)
@@ -45,14 +45,14 @@ func onWay(t *testing.T, p Profile, use func(w *way, e *ends)) {
 	})
 }
 
-// settle lets virtual time pass, and all that happens in it.
+// settle advances virtual time by d and waits until all other goroutines block.
 func settle(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-func TestAWayDeliversWhenThePacketIsDue(t *testing.T) {
-	onWay(t, Profile{Delay: 25 * time.Millisecond, Rate: 100_000}, func(w *way, e *ends) {
+func TestForwarder_DeliversWhenDue(t *testing.T) {
+	withForwarder(t, Profile{Delay: 25 * time.Millisecond, Rate: 100_000}, func(w *forwarder, e *fakeDevice) {
 		for range 3 {
 			e.in <- make([]byte, 125) // 10 ms each
 		}
@@ -68,8 +68,8 @@ func TestAWayDeliversWhenThePacketIsDue(t *testing.T) {
 	})
 }
 
-func TestAnOutageTakesWhatIsUnderWay(t *testing.T) {
-	onWay(t, Profile{Delay: 25 * time.Millisecond}, func(w *way, e *ends) {
+func TestForwarder_OutageDropsPacketsInFlight(t *testing.T) {
+	withForwarder(t, Profile{Delay: 25 * time.Millisecond}, func(w *forwarder, e *fakeDevice) {
 		e.in <- []byte("under way")
 		synctest.Wait()
 		w.set(Profile{Down: true})
@@ -80,7 +80,7 @@ func TestAnOutageTakesWhatIsUnderWay(t *testing.T) {
 		e.in <- []byte("after")
 		settle(100 * time.Millisecond)
 		if len(e.got) != 1 || string(e.got[0]) != "after" {
-			t.Errorf("delivered are %q", e.got)
+			t.Errorf("delivered %q", e.got)
 		}
 		if c := w.count(); c != (Counts{Packets: 1, Bytes: 5, Cut: 2}) {
 			t.Errorf("counts are %+v", c)
@@ -88,29 +88,29 @@ func TestAnOutageTakesWhatIsUnderWay(t *testing.T) {
 	})
 }
 
-func TestAProfileChangesWhilePacketsAreUnderWay(t *testing.T) {
-	onWay(t, Profile{Delay: time.Second}, func(w *way, e *ends) {
+func TestForwarder_ProfileChangeKeepsDeliveryTimes(t *testing.T) {
+	withForwarder(t, Profile{Delay: time.Second}, func(w *forwarder, e *fakeDevice) {
 		e.in <- []byte("slow")
 		synctest.Wait()
 		w.set(Profile{})
 		e.in <- []byte("fast")
 		settle(2 * time.Second)
 		if len(e.got) != 2 || string(e.got[0]) != "fast" {
-			t.Errorf("delivered are %q", e.got)
+			t.Errorf("delivered %q", e.got)
 		}
 	})
 }
 
-func TestWhatIsUnderWayIsBounded(t *testing.T) {
-	var f flight
+func TestDelayQueue_IsBounded(t *testing.T) {
+	var f delayQueue
 	n := 0
 	for f.add(time.Unix(1, 0), make([]byte, 1<<20)) {
 		n++
 	}
 	if n != maxFlight>>20 {
-		t.Errorf("%d MiB are under way", n)
+		t.Errorf("the queue accepted %d MiB", n)
 	}
 	if data, _ := f.next(time.Unix(2, 0)); len(data) != 1<<20 || !f.add(time.Unix(1, 0), data) {
-		t.Error("a delivered packet leaves no room")
+		t.Error("delivering a packet did not free its space")
 	}
 }
