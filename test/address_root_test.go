@@ -11,10 +11,9 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// TestBoxesFullOfContainersMeetOnTheirLAN has two machines with more bridges than
-// addresses are told, all with lower numbers than the network card, and the same
-// addresses on both.
-func TestBoxesFullOfContainersMeetOnTheirLAN(t *testing.T) {
+// Both machines have more container bridges than an appliance advertises addresses. The bridges have
+// lower interface indexes than the network card, and the same addresses on both machines.
+func TestPair_PrefersLANOverContainerBridges(t *testing.T) {
 	l := newLab(t)
 	for i, name := range []string{"nas-a", "nas-b"} {
 		a := l.prepare(name, fmt.Sprintf("10.77.0.%d", i+1), poolSize)
@@ -32,26 +31,28 @@ func TestBoxesFullOfContainersMeetOnTheirLAN(t *testing.T) {
 	}
 	a, b := l.nodes[0], l.nodes[1]
 	var invite struct{ Item control.Invite }
-	if err := json.Unmarshal([]byte(a.must("pair", "invite", "--no-wait", "--json")), &invite); err != nil || invite.Item.Address != a.addr {
+	err := json.Unmarshal([]byte(a.must("pair", "invite", "--no-wait", "--json")), &invite)
+	if err != nil || invite.Item.Address != a.addr {
 		t.Errorf("the invite has address %q, want %s (%v)", invite.Item.Address, a.addr, err)
 	}
-	b.refuses(control.ExitNotAllowed, "172.17.0.1 is nas-b itself", "pair", "join", invite.Item.Code, "--at", "172.17.0.1")
+	b.refuses(control.ExitNotAllowed, "172.17.0.1 is nas-b itself", "pair", "join", invite.Item.Code,
+		"--at", "172.17.0.1")
 	b.must("pair", "join", invite.Item.Code, "--at", a.addr)
 }
 
-// TestABoxStartsBeforeItsNetwork has the address to listen on come later.
-func TestABoxStartsBeforeItsNetwork(t *testing.T) {
+// The listen address is assigned only after the daemon has started.
+func TestDaemon_StartsBeforeNetwork(t *testing.T) {
 	l := newLab(t, "nas-a")
 	a, b := l.nodes[0], l.prepare("nas-b", "10.77.0.2", poolSize)
 	b.ns = l.namespace(b.name)
 	a.start()
 	b.start()
 	if status := b.must("status"); !strings.Contains(status, "this machine has no address 10.77.0.2") {
-		t.Errorf("status says:\n%s", status)
+		t.Errorf("status does not report the missing address:\n%s", status)
 	}
 	b.wire = l.plug(b.name, 1, b.addr)
 	pair(b, a)
 	if status := b.must("status"); strings.Contains(status, "no address") {
-		t.Errorf("with the address status says:\n%s", status)
+		t.Errorf("status still reports a missing address:\n%s", status)
 	}
 }

@@ -12,9 +12,8 @@ import (
 	"testing"
 )
 
-// disk is a btrfs disk that can be mounted, unmounted, pulled and put back by hand.
-// It lies in a memory file system of its own: when that has no room for it any more,
-// the disk fails to write.
+// disk is a btrfs disk that a test can mount, unmount, unplug and reattach. Its image is on a dedicated
+// tmpfs, so shrinking the tmpfs causes write errors.
 type disk struct {
 	t      *testing.T
 	dir    string
@@ -34,7 +33,7 @@ func newDisk(t *testing.T) *disk {
 
 func (d *disk) image() string { return filepath.Join(d.dir, "image") }
 
-// plug gives the disk a new device, as it is when it was pulled and put back.
+// plug attaches the disk to a new loop device, as if it had been unplugged and reconnected.
 func (d *disk) plug() {
 	d.t.Helper()
 	out, err := exec.CommandContext(d.t.Context(), "losetup", "-f", "--show", d.image()).Output()
@@ -45,7 +44,7 @@ func (d *disk) plug() {
 	d.t.Cleanup(func() { mustRun(d.t, "losetup", "-d", strings.TrimSpace(string(out))) })
 }
 
-// breakDown lets all that needs new room on the disk fail from now on.
+// breakDown makes writes to unallocated parts of the image fail until repair is called.
 func (d *disk) breakDown() {
 	d.t.Helper()
 	var st syscall.Statfs_t
@@ -62,7 +61,7 @@ func (d *disk) resize(bytes int64) {
 	mustRun(d.t, "mount", "-o", "remount,size="+strconv.FormatInt(bytes, 10), d.dir)
 }
 
-// mountPoint makes an empty directory on a pool, as it lies on a system disk.
+// mountPoint creates an empty mount point below the directory on, which plays the system disk.
 func mountPoint(t *testing.T, on string) string {
 	t.Helper()
 	path := filepath.Join(on, "mnt", "usb")
@@ -70,7 +69,7 @@ func mountPoint(t *testing.T, on string) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		for syscall.Unmount(path, syscall.MNT_DETACH) == nil { // each that is there
+		for syscall.Unmount(path, syscall.MNT_DETACH) == nil { // mounts may be stacked
 		}
 	})
 	return path

@@ -1,4 +1,3 @@
-// Package test holds what only the whole program can show: the layers between
-// packages, real daemons in network namespaces on real btrfs, faults, and the
-// benchmarks. It has no code that the product imports.
+// Package test contains whole-program tests: checks of the import layers, and fault tests and benchmarks
+// that run real daemons on real btrfs in network namespaces. The product does not import it.
 package test

@@ -12,9 +12,9 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// TestAFailoverAndTheWayHome is the drill: the source dies, its replica is promoted and
-// written to, the source comes back with changes of its own, and gets the difference.
-func TestAFailoverAndTheWayHome(t *testing.T) {
+// The source dies, and its replica is promoted and modified. The source then returns with unsent changes
+// of its own. Failback must send only the difference and preserve those changes.
+func TestFailover_FailsBackIncrementally(t *testing.T) {
 	a, b, old := twoPaired(t)
 	mutate(t, old, 1, 500)
 	fill(t, old, "big", 64<<20)
@@ -32,18 +32,18 @@ func TestAFailoverAndTheWayHome(t *testing.T) {
 
 	a.start()
 	a.refuses(control.ExitTransfer, "photos@nas-a was promoted on nas-b", "task", "run", "photos-nas-b", "--wait")
-	said := b.must("replica", "reverse", "photos@nas-a", "--every", "3600")
-	if !strings.Contains(said, "is on both sides") || !strings.Contains(said, "first run incremental, ~16.0 MiB") {
-		t.Errorf("the way home is %s", said)
+	output := b.must("replica", "reverse", "photos@nas-a", "--every", "3600")
+	if !strings.Contains(output, "is on both sides") || !strings.Contains(output, "first run incremental, ~16.0 MiB") {
+		t.Errorf("replica reverse printed %s, want an incremental plan", output)
 	}
-	b.eventually(patience, "the share is home", func() bool {
+	b.eventually(patience, "the failback run succeeds", func() bool {
 		runs := items[control.Run](b, "task", "history", "photos-nas-a")
 		return len(runs) > 0 && runs[0].Result == control.ResultOK
 	})
-	home := items[control.Run](b, "task", "history", "photos-nas-a")[0]
-	t.Logf("%d bytes went home for %d that changed", home.DataBytes, changed)
-	if home.Kind != "incremental" || home.StreamBytes > changed*11/10 || home.DataBytes > changed*11/10 {
-		t.Errorf("the way home is %+v", home)
+	failback := items[control.Run](b, "task", "history", "photos-nas-a")[0]
+	t.Logf("failback sent %d bytes for %d changed bytes", failback.DataBytes, changed)
+	if failback.Kind != "incremental" || failback.StreamBytes > changed*11/10 || failback.DataBytes > changed*11/10 {
+		t.Errorf("failback run = %+v, want a small incremental run", failback)
 	}
 	wantEqual(b, a, "photos-nas-a", "photos")
 
@@ -64,7 +64,7 @@ func TestAFailoverAndTheWayHome(t *testing.T) {
 	}
 }
 
-func TestAReplicaIsSentOn(t *testing.T) {
+func TestReplica_CascadesToThirdAppliance(t *testing.T) {
 	l := newMesh(t, 3)
 	a, b, c := l.nodes[0], l.nodes[1], l.nodes[2]
 	task, share := a.replicates("photos", b)
@@ -83,11 +83,13 @@ func TestAReplicaIsSentOn(t *testing.T) {
 	if size := snapshots[0].ReferencedBytes; len(snapshots) != 3 || size == nil || *size < 10_000 {
 		t.Errorf("the snapshots are %+v", snapshots)
 	}
-	if path := strings.TrimSpace(c.must("replica", "path", "photos@nas-a@nas-b")); path != c.newest("nas-b", "photos@nas-a") {
-		t.Errorf("the newest one is at %s", path)
+	path := strings.TrimSpace(c.must("replica", "path", "photos@nas-a@nas-b"))
+	if path != c.newest("nas-b", "photos@nas-a") {
+		t.Errorf("replica path = %s, want the newest snapshot", path)
 	}
-	if here := items[control.Replica](a, "replica", "list", "--on", "nas-c"); len(here) != 1 || here[0].Name != "photos@nas-a@nas-b" {
-		t.Errorf("nas-c has %+v", here)
+	replicas := items[control.Replica](a, "replica", "list", "--on", "nas-c")
+	if len(replicas) != 1 || replicas[0].Name != "photos@nas-a@nas-b" {
+		t.Errorf("nas-c has %+v", replicas)
 	}
 	runs := b.sends("photos-nas-a-nas-c")
 	if first := runs[len(runs)-1]; first.Kind != "full" || len(runs) != 3 || runs[0].Kind != "incremental" {
@@ -95,8 +97,8 @@ func TestAReplicaIsSentOn(t *testing.T) {
 	}
 }
 
-// TestARestoredShareIsBuiltUpon has a share, and all that was sent of it, deleted at its source.
-func TestARestoredShareIsBuiltUpon(t *testing.T) {
+// The source loses both the share and its last sent snapshot.
+func TestTaskRestore_NextRunIsIncremental(t *testing.T) {
 	l := newMesh(t, 2)
 	a, b := l.nodes[0], l.nodes[1]
 	task, share := a.replicates("photos", b)

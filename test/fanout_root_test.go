@@ -12,8 +12,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// twoTargets is a source whose share has a task to each of two appliances, which
-// fall due at the same moment.
+// twoTargets returns a lab whose first appliance replicates one share to the other two. Both tasks
+// become due at the same time.
 func twoTargets(t *testing.T) (l *lab, share string, tasks []string) {
 	t.Helper()
 	l = newLab(t, "nas-a", "nas-b", "nas-c")
@@ -35,7 +35,8 @@ func twoTargets(t *testing.T) (l *lab, share string, tasks []string) {
 	return l, share, tasks
 }
 
-// finished waits for the run of a task with that number and returns it.
+// finished waits until the task's newest run has ended and has at least the given number, then returns
+// it.
 func (a *appliance) finished(task string, number uint64) (run control.Run) {
 	a.t.Helper()
 	a.eventually(2*time.Minute, "the end of a run of "+task, func() (ended bool) {
@@ -45,7 +46,7 @@ func (a *appliance) finished(task string, number uint64) (run control.Run) {
 	return run
 }
 
-func TestTwoTargetsOfAShareGetOneSnapshotInOneSend(t *testing.T) {
+func TestFanout_SharesSnapshotAndStream(t *testing.T) {
 	l, share, tasks := twoTargets(t)
 	a := l.nodes[0]
 	for round := range uint64(inLongForm(3, 20)) {
@@ -66,18 +67,18 @@ func TestTwoTargetsOfAShareGetOneSnapshotInOneSend(t *testing.T) {
 			wantEqual(a, m, tasks[i], "photos")
 		}
 	}
-	l.waitFor("only the snapshots that are kept are there", func() string { return wrongSnapshots(a) })
+	l.waitFor("only retained snapshots remain", func() string { return wrongSnapshots(a) })
 }
 
-// wrongSnapshots says whether the tasks hold other than two snapshots each, or some are left
-// that nobody holds.
+// wrongSnapshots returns "" if each task holds exactly two snapshots and no unreferenced snapshot
+// remains. Otherwise it describes the problem.
 func wrongSnapshots(a *appliance) string {
 	a.t.Helper()
 	held := map[string]bool{}
 	for _, task := range []string{"photos-nas-b", "photos-nas-c"} {
 		links, err := filepath.Glob(filepath.Join(a.pool.Path(), ".btrmesh/send", task, "*"))
 		if err != nil || len(links) != 2 {
-			return fmt.Sprintf("%s holds %d snapshots, keeps 2 (%v)", task, len(links), err)
+			return fmt.Sprintf("%s holds %d snapshots, want 2 (%v)", task, len(links), err)
 		}
 		for _, link := range links {
 			at, err := filepath.EvalSymlinks(link)
@@ -87,9 +88,9 @@ func wrongSnapshots(a *appliance) string {
 			held[at] = true
 		}
 	}
-	there, err := filepath.Glob(filepath.Join(a.pool.Path(), ".btrmesh/snapshots/*/*"))
-	if err != nil || len(there) != len(held) {
-		return fmt.Sprintf("%d snapshots are there, %d are held (%v)", len(there), len(held), err)
+	existing, err := filepath.Glob(filepath.Join(a.pool.Path(), ".btrmesh/snapshots/*/*"))
+	if err != nil || len(existing) != len(held) {
+		return fmt.Sprintf("%d snapshots exist, %d are held (%v)", len(existing), len(held), err)
 	}
 	return ""
 }

@@ -24,21 +24,21 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// floodTarget is the variable that makes the test program flood an address, from
-// the namespace it is started in, until its input ends.
+// floodTarget names the environment variable that turns the test binary into a load generator. The
+// binary then floods the given address from its network namespace until stdin is closed.
 const floodTarget = "BTRMESH_TEST_FLOOD"
 
 const (
 	floodRate  = 10_000 // forged Initials per second
-	floodDials = 16     // at once, by somebody who proves the address and has a key
+	floodDials = 16     // concurrent handshakes by a non-member that passes address validation
 )
 
-// runFlood returns the exit code.
+// runFlood floods target until stdin is closed and returns the process's exit code.
 func runFlood(target string) int {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		defer cancel()
-		_, _ = io.Copy(io.Discard, os.Stdin) // until whoever started this ends
+		_, _ = io.Copy(io.Discard, os.Stdin) // blocks until the parent closes the pipe or exits
 	}()
 	text, err := flood(ctx, target)
 	if err != nil {
@@ -49,7 +49,7 @@ func runFlood(target string) int {
 	return 0
 }
 
-// flood says what it sent.
+// flood sends handshakes to target until ctx is done and returns a summary of the traffic.
 func flood(ctx context.Context, target string) (string, error) {
 	addr, err := net.ResolveUDPAddr("udp4", target)
 	if err != nil {
@@ -57,21 +57,22 @@ func flood(ctx context.Context, target string) (string, error) {
 	}
 	var all sync.WaitGroup
 	var dialled atomic.Int64
-	all.Go(func() { dialled.Store(knock(ctx, addr)) })
+	all.Go(func() { dialled.Store(dialAsNonMember(ctx, addr)) })
 	start := time.Now()
-	sent, err := forge(ctx, addr)
+	sent, err := sendInitials(ctx, addr)
 	all.Wait()
-	return fmt.Sprintf("%d Initials in %v and %d handshakes", sent, time.Since(start).Round(time.Millisecond), dialled.Load()), err
+	return fmt.Sprintf("%d Initials in %v and %d handshakes",
+		sent, time.Since(start).Round(time.Millisecond), dialled.Load()), err
 }
 
-// forge sends Initials of handshakes that nobody goes on with (RFC 9000 section
-// 17.2.2), each of another connection.
-func forge(ctx context.Context, to *net.UDPAddr) (sent int64, err error) {
+// sendInitials sends QUIC Initial packets (RFC 9000 section 17.2.2), each with a new connection ID. It
+// never continues a handshake.
+func sendInitials(ctx context.Context, to *net.UDPAddr) (sent int64, err error) {
 	conn, err := net.DialUDP("udp4", nil, to)
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = conn.Close() }() // nothing is awaited
+	defer func() { _ = conn.Close() }() // no reply is expected
 	b := make([]byte, 1200)
 	_, _ = rand.Read(b) // never fails
 	b[0] = 0xc3         // long header, Initial, packet number of 4 bytes
@@ -82,15 +83,16 @@ func forge(ctx context.Context, to *net.UDPAddr) (sent int64, err error) {
 	for ctx.Err() == nil {
 		for due := int64(time.Since(start).Seconds() * floodRate); sent < due; sent++ {
 			_, _ = rand.Read(b[6:14])
-			_, _ = conn.Write(b) // a full queue, or refused: part of the game
+			_, _ = conn.Write(b) // full queues and refusals are expected
 		}
 		time.Sleep(time.Millisecond)
 	}
 	return sent, nil
 }
 
-// knock dials as a stranger with a key, who answers a Retry, over and over.
-func knock(ctx context.Context, to *net.UDPAddr) int64 {
+// dialAsNonMember dials repeatedly with an unpaired identity, answering Retry packets. It returns the
+// number of attempts.
+func dialAsNonMember(ctx context.Context, to *net.UDPAddr) int64 {
 	dir, err := os.MkdirTemp("", "btrmesh-flood")
 	if err != nil {
 		return 0
@@ -106,7 +108,7 @@ func knock(ctx context.Context, to *net.UDPAddr) int64 {
 	}
 	defer func() { _ = socket.Close() }() // after the transport
 	transport := &quic.Transport{Conn: socket}
-	defer func() { _ = transport.Close() }() // nothing is awaited
+	defer func() { _ = transport.Close() }() // no reply is expected
 	hello := stranger.Client(stranger.ID(), func(certs.ID) bool { return true })
 	hello.VerifyConnection = nil
 	var all sync.WaitGroup
@@ -126,8 +128,8 @@ func knock(ctx context.Context, to *net.UDPAddr) int64 {
 	return dialled.Load()
 }
 
-// startFlood floods an appliance from a namespace of its own; the function it
-// returns ends that, and says what was sent.
+// startFlood floods an appliance from namespace ns. The returned function stops the flood and returns a
+// summary of the traffic.
 func (l *lab) startFlood(ns string, at *appliance) (stop func() string) {
 	l.t.Helper()
 	self, err := os.Executable()
@@ -147,7 +149,7 @@ func (l *lab) startFlood(ns string, at *appliance) (stop func() string) {
 	}
 	return func() string {
 		l.t.Helper()
-		_ = stdin.Close() // tells it to end
+		_ = stdin.Close() // stops the child
 		if err := cmd.Wait(); err != nil {
 			l.t.Errorf("flood: %v\n%s", err, out.String())
 		}
@@ -155,21 +157,21 @@ func (l *lab) startFlood(ns string, at *appliance) (stop func() string) {
 	}
 }
 
-// measured is one run of a task.
-type measured struct {
+// runMeasurement holds the observations made during one run.
+type runMeasurement struct {
 	speed    float64 // bytes of the stream per second
-	resident int64   // most memory of the target, bytes
+	resident int64   // peak memory of the target, in bytes
 	offline  []string
 }
 
 // measure runs a task over new data and watches its target.
-func (l *lab) measure(from, to *appliance, task, share string, size int) measured {
+func (l *lab) measure(from, to *appliance, task, share string, size int) runMeasurement {
 	l.t.Helper()
 	fill(l.t, share, fmt.Sprintf("data-%d", time.Now().UnixNano()), size)
-	var m measured
+	var m runMeasurement
 	var run control.Run
 	number := from.begin(task)
-	m.offline, _ = l.offlineDuring(func() (goesOn bool) {
+	m.offline, _ = l.offlineDuring(func() (active bool) {
 		m.resident = max(m.resident, to.resident())
 		last, ended := from.isOver(task, number)
 		run = last
@@ -182,30 +184,30 @@ func (l *lab) measure(from, to *appliance, task, share string, size int) measure
 	return m
 }
 
-func TestAFloodOfHandshakesStopsNoRun(t *testing.T) {
+func TestRun_SurvivesHandshakeFlood(t *testing.T) {
 	l := newMesh(t, 2)
 	a, b := l.nodes[0], l.nodes[1]
 	attacker := l.namespace("attacker")
 	l.plug("attacker", 66, "10.77.0.66")
 	task, share := a.replicates("photos", b)
 	size := inLongForm(200, 1500) << 20
-	l.measure(a, b, task, share, size/3) // so that all that is made once is there
+	l.measure(a, b, task, share, size/3) // warm up, to exclude one-time allocations
 
-	calm := l.measure(a, b, task, share, size)
+	baseline := l.measure(a, b, task, share, size)
 	stop := l.startFlood(attacker, b)
 	time.Sleep(time.Second)
-	under := l.measure(a, b, task, share, size)
+	flooded := l.measure(a, b, task, share, size)
 	t.Log(stop())
-	grown := under.resident - calm.resident
+	grown := flooded.resident - baseline.resident
 	t.Logf("%.0f MB/s without, %.0f MB/s under the flood: %.0f %%; resident %d MiB, %+d MiB",
-		calm.speed/1e6, under.speed/1e6, 100*under.speed/calm.speed, under.resident>>20, grown>>20)
+		baseline.speed/1e6, flooded.speed/1e6, 100*flooded.speed/baseline.speed, flooded.resident>>20, grown>>20)
 	if grown > 64<<20 {
 		t.Errorf("the flood costs %d MiB of memory", grown>>20)
 	}
-	if len(under.offline) > 0 {
-		t.Errorf("offline under the flood: %q", under.offline)
+	if len(flooded.offline) > 0 {
+		t.Errorf("offline under the flood: %q", flooded.offline)
 	}
-	if os.Getenv("BTRMESH_TEST_LONG") != "" && under.speed < calm.speed/2 {
-		t.Error("the flood takes more than half of the speed")
+	if os.Getenv("BTRMESH_TEST_LONG") != "" && flooded.speed < baseline.speed/2 {
+		t.Error("the flood reduced throughput by more than half")
 	}
 }

@@ -13,9 +13,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// TestAFirstRunBuildsOnWhatAnotherToolHasReplicated replicates a share with the tools of
-// btrfs alone before btrmesh is asked to.
-func TestAFirstRunBuildsOnWhatAnotherToolHasReplicated(t *testing.T) {
+// The share is replicated with btrfs send and receive before the task is added.
+func TestFirstRun_ReusesSnapshotOfAnotherTool(t *testing.T) {
 	a, b, share := twoPaired(t)
 	const size = 8 << 20
 	fill(t, share, "old", size)
@@ -23,21 +22,24 @@ func TestAFirstRunBuildsOnWhatAnotherToolHasReplicated(t *testing.T) {
 	fill(t, share, "new", 1000)
 
 	add := []string{"task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "86400"}
-	if plan := a.must(append(add, "--dry-run")...); !strings.Contains(plan, "incremental") || !strings.Contains(plan, "snapshots/photos.20261201") {
+	plan := a.must(append(add, "--dry-run")...)
+	if !strings.Contains(plan, "incremental") || !strings.Contains(plan, "snapshots/photos.20261201") {
 		t.Errorf("the plan is\n%s", plan)
 	}
-	if said := a.must(add...); !strings.Contains(said, "snapshots/photos.20261201, which nas-b has from another tool") {
-		t.Errorf("the task is added with\n%s", said)
+	output := a.must(add...)
+	if !strings.Contains(output, "snapshots/photos.20261201, which nas-b has from another tool") {
+		t.Errorf("task add printed\n%s", output)
 	}
 	a.must("task", "run", "photos-nas-b", "--wait")
-	runs := items[control.Run](a, "task", "history", "photos-nas-b") // newest first: one that was asked for late found nothing new
+	// Newest first; a second run may have found no changes.
+	runs := items[control.Run](a, "task", "history", "photos-nas-b")
 	first := runs[len(runs)-1]
 	if first.Kind != "incremental" || first.Result != control.ResultOK || first.StreamBytes > size/2 {
 		t.Errorf("the first run is %s %s of %d bytes: %s", first.Kind, first.Result, first.StreamBytes, first.Reason)
 	}
 	wantEqual(a, b, "photos-nas-b", "photos")
 
-	for _, path := range before { // it is not needed any more, and can be deleted as before
+	for _, path := range before { // the other tool's snapshots are no longer needed and can still be deleted
 		mustRun(t, "btrfs", "subvolume", "delete", path)
 	}
 	fill(t, share, "newer", 1000)
@@ -45,26 +47,26 @@ func TestAFirstRunBuildsOnWhatAnotherToolHasReplicated(t *testing.T) {
 	wantEqual(a, b, "photos-nas-b", "photos")
 }
 
-// replicated sends a snapshot of a share to b with the tools of btrfs, and returns where
-// it is on both sides.
+// replicated snapshots a share and sends it to b with btrfs-progs. It returns the snapshot's paths on
+// the source and the target.
 func (a *appliance) replicated(b *appliance, share, name string) []string {
 	a.t.Helper()
-	here, there := filepath.Join(a.pool.Path(), "snapshots"), filepath.Join(b.pool.Path(), "backups")
-	for _, dir := range []string{here, there} {
+	sourceDir, targetDir := filepath.Join(a.pool.Path(), "snapshots"), filepath.Join(b.pool.Path(), "backups")
+	for _, dir := range []string{sourceDir, targetDir} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			a.t.Fatal(err)
 		}
 	}
-	snapshot := filepath.Join(here, name)
+	snapshot := filepath.Join(sourceDir, name)
 	mustRun(a.t, "btrfs", "subvolume", "snapshot", "-r", filepath.Join(a.pool.Path(), share), snapshot)
 	stream, err := exec.Command("btrfs", "send", snapshot).Output()
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	receive := exec.Command("btrfs", "receive", there)
+	receive := exec.Command("btrfs", "receive", targetDir)
 	receive.Stdin = bytes.NewReader(stream)
 	if out, err := receive.CombinedOutput(); err != nil {
 		a.t.Fatalf("%v: %s", err, out)
 	}
-	return []string{snapshot, filepath.Join(there, name)}
+	return []string{snapshot, filepath.Join(targetDir, name)}
 }

@@ -14,8 +14,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// fillUp leaves no room on the appliance's pool, for data or for anything else.
-// What it returns gives it back.
+// fillUp writes to the appliance's pool until it is full. The returned function frees the space.
 func (a *appliance) fillUp(name string) (empty func()) {
 	a.t.Helper()
 	path := filepath.Join(a.pool.Path(), name)
@@ -46,7 +45,7 @@ func (a *appliance) fillUp(name string) (empty func()) {
 }
 
 // The target keeps its state on the pool, which is full before the run begins.
-func TestATargetWhoseStateIsOnItsFullPoolAnswersAndGoesOn(t *testing.T) {
+func TestFullStateDisk_TargetRespondsAndRecovers(t *testing.T) {
 	l := newLabOf(t, 1<<30, "nas-a", "nas-b")
 	a, b := l.nodes[0], l.nodes[1]
 	b.dir = filepath.Join(b.pool.Path(), "system")
@@ -66,11 +65,11 @@ func TestATargetWhoseStateIsOnItsFullPoolAnswersAndGoesOn(t *testing.T) {
 	fill(t, photos, "two", 8<<20)
 	first := b.fillUp("fill")
 	a.refuses(8, "nas-b:tank", "task", "run", "photos-nas-b", "--wait")
-	second := b.fillUp("more") // what the ballast left
+	second := b.fillUp("more") // use up the space freed by the reserve file
 	a.refuses(8, "the disk of its state is full", "task", "run", "photos-nas-b", "--wait")
 	b.must("receive", "list")
 	if text, _, _ := b.run("status"); !strings.Contains(text, "is full") {
-		t.Errorf("status says\n%s", text)
+		t.Errorf("status does not report the full disk:\n%s", text)
 	}
 	if left := b.staged(); len(left) != 0 {
 		t.Errorf("staging: %q", left)
@@ -92,8 +91,8 @@ func TestATargetWhoseStateIsOnItsFullPoolAnswersAndGoesOn(t *testing.T) {
 	}
 }
 
-// A source that can record nothing sends nothing, and says why.
-func TestASourceWhoseStateIsFullWaitsForRoom(t *testing.T) {
+// A source that cannot record a run must not start it, and must report the reason.
+func TestFullStateDisk_SourceWaitsForSpace(t *testing.T) {
 	t.Parallel()
 	l := newLabOf(t, 1<<30, "nas-a", "nas-b")
 	a, b := l.nodes[0], l.nodes[1]
@@ -109,12 +108,14 @@ func TestASourceWhoseStateIsFullWaitsForRoom(t *testing.T) {
 	a.must("task", "run", "photos-nas-b", "--wait")
 	fill(t, photos, "one", 1<<20)
 	b.kill(syscall.SIGKILL)
-	a.run("task", "run", "photos-nas-b", "--wait") // fails, and is tried again soon
+	a.run("task", "run", "photos-nas-b", "--wait") // fails and schedules a retry
 	first := a.fillUp("fill")
 	a.must("task", "edit", "photos-nas-b", "--keep-source", "3")
-	second := a.fillUp("more") // what the ballast left
+	second := a.fillUp("more") // use up the space freed by the reserve file
 	b.start()
-	a.eventually(2*patience, "the task says what it waits for", func() bool { return strings.Contains(a.must("task", "list"), "until there is room") })
+	a.eventually(2*patience, "the task reports the full disk", func() bool {
+		return strings.Contains(a.must("task", "list"), "until there is room")
+	})
 	for range 3 {
 		a.refuses(control.ExitFailure, "until there is room", "task", "run", "photos-nas-b", "--wait")
 	}
@@ -123,5 +124,5 @@ func TestASourceWhoseStateIsFullWaitsForRoom(t *testing.T) {
 	}
 	first()
 	second()
-	a.eventually(3*patience, "the task goes on", func() bool { return strings.Contains(a.must("task", "list"), "ok") })
+	a.eventually(3*patience, "the task recovers", func() bool { return strings.Contains(a.must("task", "list"), "ok") })
 }

@@ -13,7 +13,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// hook puts a program into the hooks of an appliance.
+// hook installs script as the appliance's hook with the given name.
 func (a *appliance) hook(name, script string) {
 	a.t.Helper()
 	dir := filepath.Join(a.dir, "hooks")
@@ -25,42 +25,45 @@ func (a *appliance) hook(name, script string) {
 	}
 }
 
-func TestHooksRunAroundASnapshotAndARun(t *testing.T) {
+func TestHooks_RunAroundSnapshotAndRun(t *testing.T) {
 	l := newLab(t, "nas-a", "nas-b")
 	a, b := l.nodes[0], l.nodes[1]
 	a.start()
 	b.start()
 	pair(a, b)
-	photos, heard := a.share("photos"), filepath.Join(a.dir, "heard")
+	photos, hookLog := a.share("photos"), filepath.Join(a.dir, "heard")
 	a.hook("before-snapshot", "#!/bin/sh\necho quiet >$BTRMESH_PATH/state\n")
 	a.hook("after-snapshot", "#!/bin/sh\necho busy >$BTRMESH_PATH/state\n")
-	a.hook("after-success", "#!/bin/sh\necho $BTRMESH_TASK $BTRMESH_TARGET $BTRMESH_SNAPSHOT >>"+heard+"\n")
-	a.hook("after-failure", "#!/bin/sh\necho $BTRMESH_TASK $BTRMESH_ERROR >>"+heard+"\n")
+	a.hook("after-success", "#!/bin/sh\necho $BTRMESH_TASK $BTRMESH_TARGET $BTRMESH_SNAPSHOT >>"+hookLog+"\n")
+	a.hook("after-failure", "#!/bin/sh\necho $BTRMESH_TASK $BTRMESH_ERROR >>"+hookLog+"\n")
 	a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
 	a.must("task", "run", "photos-nas-b", "--wait")
 	for path, want := range map[string]string{
 		filepath.Join(photos, "state"): "busy\n",
 		filepath.Join(strings.TrimSpace(b.must("replica", "path", "photos@nas-a")), "state"): "quiet\n",
 	} {
-		if is, err := os.ReadFile(path); err != nil || string(is) != want {
-			t.Errorf("%s is %q, %v, want %q", path, is, err, want)
+		if got, err := os.ReadFile(path); err != nil || string(got) != want {
+			t.Errorf("%s is %q, %v, want %q", path, got, err, want)
 		}
 	}
 	a.hook("before-snapshot", "#!/bin/sh\necho the server is down >&2\nexit 1\n")
-	a.refuses(control.ExitTransfer, "before-snapshot failed: exit status 1. No snapshot was taken.", "task", "run", "photos-nas-b", "--wait")
-	l.waitFor("the hooks after the runs have told of them", func() string { // they run once a run is over
-		told, err := os.ReadFile(heard)
-		lines := strings.Split(string(told), "\n") // the first run, perhaps one for what its hook had written, and the failed one
-		if err != nil || len(lines) < 3 || !strings.HasPrefix(lines[0], "photos-nas-b nas-b 20") || !strings.HasPrefix(lines[len(lines)-2], "photos-nas-b "+a.dir) {
-			return fmt.Sprintf("they have told %q, %v", lines, err)
+	a.refuses(control.ExitTransfer, "before-snapshot failed: exit status 1. No snapshot was taken.", "task", "run",
+		"photos-nas-b", "--wait")
+	l.waitFor("the hooks have logged both runs", func() string { // they start after a run has ended
+		logged, err := os.ReadFile(hookLog)
+		// Expect the first run, possibly a run for the hook's own write, and the failed run.
+		lines := strings.Split(string(logged), "\n")
+		if err != nil || len(lines) < 3 || !strings.HasPrefix(lines[0], "photos-nas-b nas-b 20") ||
+			!strings.HasPrefix(lines[len(lines)-2], "photos-nas-b "+a.dir) {
+			return fmt.Sprintf("hook log = %q, %v", lines, err)
 		}
 		return ""
 	})
 }
 
-// Against the real server, which has to be installed.
-func TestAReplicaOfPostgreSQLHasWhatWasCommitted(t *testing.T) {
-	longFormAlone(t)
+// This test requires an installed PostgreSQL server.
+func TestHooks_PostgreSQLReplicaHasCommittedRows(t *testing.T) {
+	requireLongForm(t)
 	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/postgres")
 	if err != nil || found == nil {
 		t.Fatal("PostgreSQL is not installed")
@@ -71,13 +74,13 @@ func TestAReplicaOfPostgreSQLHasWhatWasCommitted(t *testing.T) {
 	a.start()
 	b.start()
 	pair(a, b)
-	at := func(dir string) *server {
-		letIn(t, dir)
-		return &server{t: t, bin: bin, dir: dir}
+	at := func(dir string) *postgresServer {
+		allowTraversal(t, dir)
+		return &postgresServer{t: t, bin: bin, dir: dir}
 	}
 	live := at(a.share("postgres"))
 	mustRun(t, "chown", "postgres:", live.dir)
-	live.as("initdb", "--pgdata="+live.dir, "--auth=trust")
+	live.run("initdb", "--pgdata="+live.dir, "--auth=trust")
 	live.start()
 	example, err := os.ReadFile("../package/hooks/before-snapshot-postgres")
 	if err != nil {
@@ -97,42 +100,46 @@ func TestAReplicaOfPostgreSQLHasWhatWasCommitted(t *testing.T) {
 	}
 }
 
-// letIn lets everybody reach a place below the temporary directory.
-func letIn(t *testing.T, path string) {
+// allowTraversal lets all users traverse the directories between os.TempDir and path.
+func allowTraversal(t *testing.T, path string) {
 	t.Helper()
 	for above := filepath.Dir(path); above != filepath.Clean(os.TempDir()); above = filepath.Dir(above) {
 		mustRun(t, "chmod", "a+x", above)
 	}
 }
 
-// server is a PostgreSQL server on a socket of its own.
-type server struct {
+// postgresServer is a PostgreSQL server that listens on a private Unix socket.
+type postgresServer struct {
 	t                *testing.T
 	bin, dir, socket string
 }
 
-// as runs a program of the server as the user that it needs.
-func (s *server) as(name string, args ...string) string {
+// run runs a PostgreSQL program as the postgres user and returns its output.
+func (s *postgresServer) run(name string, args ...string) string {
 	s.t.Helper()
-	out, err := exec.Command("runuser", append([]string{"-u", "postgres", "--", filepath.Join(s.bin, name)}, args...)...).Output()
+	argv := append([]string{"-u", "postgres", "--", filepath.Join(s.bin, name)}, args...)
+	out, err := exec.Command("runuser", argv...).Output()
 	if err != nil {
 		s.t.Fatalf("%s %v: %v", name, args, err)
 	}
 	return strings.TrimSpace(string(out))
 }
 
-func (s *server) start() {
+func (s *postgresServer) start() {
 	s.t.Helper()
 	s.socket = s.t.TempDir()
 	mustRun(s.t, "chown", "postgres:", s.socket)
-	letIn(s.t, s.socket)
-	s.as("pg_ctl", "--pgdata="+s.dir, "--wait", "--log="+filepath.Join(s.socket, "log"), fmt.Sprintf("--options=-c listen_addresses= -c unix_socket_directories=%s", s.socket), "start")
+	allowTraversal(s.t, s.socket)
+	s.run("pg_ctl", "--pgdata="+s.dir, "--wait", "--log="+filepath.Join(s.socket, "log"),
+		fmt.Sprintf("--options=-c listen_addresses= -c unix_socket_directories=%s", s.socket), "start")
 	s.t.Cleanup(func() {
-		_ = exec.Command("runuser", "-u", "postgres", "--", filepath.Join(s.bin, "pg_ctl"), "--pgdata="+s.dir, "--mode=immediate", "stop").Run()
+		_ = exec.Command("runuser", "-u", "postgres", "--", filepath.Join(s.bin, "pg_ctl"), "--pgdata="+s.dir,
+			"--mode=immediate", "stop").Run()
 	})
 }
 
-func (s *server) query(sql string) string {
+func (s *postgresServer) query(sql string) string {
 	s.t.Helper()
-	return s.as("psql", "--host="+s.socket, "--dbname=postgres", "--quiet", "--no-align", "--tuples-only", "--command="+sql)
+	return s.run("psql", "--host="+s.socket, "--dbname=postgres",
+		"--quiet", "--no-align", "--tuples-only", "--command="+sql)
 }

@@ -12,17 +12,17 @@ import (
 	"time"
 )
 
-// usage is what a daemon has used since it started.
+// usage holds the resources that a daemon has consumed since it started.
 type usage struct {
 	processor time.Duration
 	sent      int64 // IP bytes
 }
 
-// etherHeader is counted by the counters of a veth, and no part of IP.
+// etherHeader is the size of an Ethernet header, which the byte counters of a veth include.
 const etherHeader = 14
 
-// usage reads the counters of the bridge's end of the wire, which counts what the
-// appliance sends as received, and proc_pid_stat(5).
+// usage returns the daemon's CPU time and outgoing traffic. It reads the bridge's end of the veth pair,
+// where that traffic counts as received.
 func (a *appliance) usage() usage {
 	a.t.Helper()
 	return usage{processor: a.processorTime(), sent: a.counter("rx_bytes") - etherHeader*a.counter("rx_packets")}
@@ -39,7 +39,7 @@ const tick = 10 * time.Millisecond
 func (a *appliance) processorTime() time.Duration {
 	a.t.Helper()
 	text := readText(a.t, fmt.Sprintf("/proc/%d/stat", a.cmd.Process.Pid))
-	fields := strings.Fields(text[strings.LastIndex(text, ")")+1:]) // from the third one on
+	fields := strings.Fields(text[strings.LastIndex(text, ")")+1:]) // starts at field 3, after the command name
 	return time.Duration(number(a.t, fields[11])+number(a.t, fields[12])) * tick
 }
 

@@ -24,7 +24,7 @@ import (
 	"btrmesh/test/journal"
 )
 
-// program is the built btrmesh, made once for all tests.
+// program is the path of the btrmesh binary, which is built once for all tests.
 var program string
 
 func TestMain(m *testing.M) {
@@ -50,29 +50,28 @@ func buildAndRun(m *testing.M) int {
 	return m.Run()
 }
 
-// lab is a bridge with one network namespace per appliance on it.
+// lab is a test network: a bridge that connects one network namespace per appliance.
 type lab struct {
 	t      testing.TB
-	tag    string // in the names of its devices and namespaces
+	tag    string // makes device and namespace names unique
 	bridge string
 	nodes  []*appliance
 }
 
-// appliance is one real daemon: own namespace, own pool on a loop device, own
-// state directory.
+// appliance is a real daemon with its own network namespace, loop-device pool and state directory.
 type appliance struct {
 	t      testing.TB
 	name   string
 	binary string // the daemon and its client
 	ns     string
 	addr   string
-	listen string // "": addr and the default port
+	listen string // defaults to addr with the default port
 	wire   string // the bridge's end of eth0
 	dir    string
 	pool   *btrfs.Pool
-	mount  string // of the pool it uses; "": pool
-	finds  bool   // its pools by itself: none is configured
-	shelf  string // a second pool, called usb; "": none
+	mount  string // path configured for pool "tank"; defaults to pool.Path()
+	finds  bool   // configure no pools, so that the daemon discovers them
+	shelf  string // path of an optional second pool, "usb"
 	config string
 	client *control.Client
 	log    *os.File
@@ -80,17 +79,16 @@ type appliance struct {
 	ended  chan struct{}
 }
 
-// poolSize leaves room: the space of deleted subvolumes comes back late.
+// poolSize is generous because btrfs reclaims the space of deleted subvolumes in the background.
 const poolSize = 6 << 30
 
-// newLab makes one appliance for each name, paired with nobody, daemons not
-// started yet.
+// newLab creates an appliance for each name. The appliances are neither started nor paired.
 func newLab(tb testing.TB, names ...string) *lab {
 	tb.Helper()
 	return newLabOf(tb, poolSize, names...)
 }
 
-// newLabOf is newLab with pools of a size.
+// newLabOf is like newLab, with pools of size bytes.
 func newLabOf(tb testing.TB, size int64, names ...string) *lab {
 	tb.Helper()
 	l := &lab{t: tb, tag: nextTag()}
@@ -115,7 +113,7 @@ func (l *lab) add(name string, i int, size int64) *appliance {
 	return a
 }
 
-// prepare makes an appliance that is on no network yet.
+// prepare creates an appliance without connecting it to a network.
 func (l *lab) prepare(name, addr string, size int64) *appliance {
 	l.t.Helper()
 	a := &appliance{t: l.t, name: name, binary: program, addr: addr, dir: l.t.TempDir()}
@@ -129,10 +127,10 @@ func (l *lab) prepare(name, addr string, size int64) *appliance {
 	return a
 }
 
-// space names the network namespace of an appliance or a router.
+// space returns the name of the network namespace of an appliance or router.
 func (l *lab) space(name string) string { return "bm" + l.tag + "-" + name }
 
-// namespace makes a network namespace and returns its name.
+// namespace creates a network namespace and returns its name.
 func (l *lab) namespace(name string) string {
 	l.t.Helper()
 	ns := l.space(name)
@@ -142,8 +140,8 @@ func (l *lab) namespace(name string) string {
 	return ns
 }
 
-// plug puts eth0 of a namespace on the bridge, and returns the name of the other
-// end of the wire.
+// plug connects a namespace to the bridge with a veth pair. The namespace's end is eth0; plug returns
+// the name of the bridge's end.
 func (l *lab) plug(name string, i int, addr string) string {
 	l.t.Helper()
 	ns, wire := l.space(name), fmt.Sprintf("bm%s-%d", l.tag, i)
@@ -162,9 +160,9 @@ func (a *appliance) openLog() {
 	a.log = f
 	a.t.Cleanup(func() {
 		a.kill(syscall.SIGKILL)
-		text, _ := os.ReadFile(f.Name()) // shown as far as it is readable
+		text, _ := os.ReadFile(f.Name()) // best effort: the log is only a diagnostic
 		journal.Show(a.t, a.name, string(text))
-		_ = f.Close() // the daemon wrote it
+		_ = f.Close() // only the daemon wrote to it
 	})
 }
 
@@ -194,7 +192,7 @@ func (a *appliance) start() {
 	a.ended = make(chan struct{})
 	go func(cmd *exec.Cmd, ended chan struct{}) {
 		defer close(ended)
-		_ = cmd.Wait() // how it ended is seen by the tests that care
+		_ = cmd.Wait() // tests read the exit status from ProcessState
 	}(a.cmd, a.ended)
 	a.eventually(patience, "daemon answers", func() bool {
 		_, _, code := a.run("status", "--json")
@@ -215,17 +213,17 @@ func (a *appliance) service(args ...string) *exec.Cmd {
 	return a.inside("./as-service", append([]string{a.binary}, args...)...)
 }
 
-// kill ends the daemon by a signal and waits for it.
+// kill sends sig to the daemon and waits for it to exit.
 func (a *appliance) kill(sig syscall.Signal) {
 	if a.cmd == nil {
 		return
 	}
-	_ = a.cmd.Process.Signal(sig) // it may have ended by itself
+	_ = a.cmd.Process.Signal(sig) // it may have exited already
 	<-a.ended
 	a.cmd = nil
 }
 
-// run runs a client command and returns what it printed and its exit code.
+// run runs a client command and returns its output and exit code.
 func (a *appliance) run(args ...string) (stdout, stderr string, code int) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
@@ -246,7 +244,7 @@ func (a *appliance) run(args ...string) (stdout, stderr string, code int) {
 	return "", "", 0
 }
 
-// must runs a client command that has to succeed.
+// must runs a client command and returns its stdout. It stops the test if the command fails.
 func (a *appliance) must(args ...string) string {
 	a.t.Helper()
 	out, diag, code := a.run(args...)
@@ -256,19 +254,20 @@ func (a *appliance) must(args ...string) string {
 	return out
 }
 
-// refuses runs a client command that has to fail with a code and a text.
+// refuses checks that a client command exits with code, prints text to stderr and leaves stdout empty.
 func (a *appliance) refuses(code int, text string, args ...string) {
 	a.t.Helper()
 	out, diag, got := a.run(args...)
 	if got != code || !strings.Contains(diag, text) {
-		a.t.Errorf("%s: btrmesh %s: exit %d, want %d with %q; got\n%s%s", a.name, strings.Join(args, " "), got, code, text, out, diag)
+		a.t.Errorf("%s: btrmesh %s: exit %d, want %d with %q; got\n%s%s",
+			a.name, strings.Join(args, " "), got, code, text, out, diag)
 	}
 	if out != "" {
 		a.t.Errorf("%s: btrmesh %s: failed, but wrote to stdout: %s", a.name, strings.Join(args, " "), out)
 	}
 }
 
-// items asks for a list as JSON.
+// items runs a list command with --json and returns the decoded items.
 func items[T any](a *appliance, args ...string) []T {
 	a.t.Helper()
 	var answer struct{ Items []T }
@@ -285,7 +284,7 @@ func (a *appliance) eventually(limit time.Duration, what string, is func() bool)
 			return
 		}
 	}
-	a.t.Fatalf("%s: not within %v: %s", a.name, limit, what)
+	a.t.Fatalf("%s: timed out after %v waiting for: %s", a.name, limit, what)
 }
 
 // pair pairs b with a, and lets a write into b's pool.
@@ -299,7 +298,7 @@ func pair(a, b *appliance) {
 	b.must("pair", "join", invite.Item.Code, "--at", a.addr, "--receive-into", "tank")
 }
 
-// share makes a share in the appliance's pool and returns its path.
+// share creates a share in the appliance's pool and returns its path.
 func (a *appliance) share(name string) string {
 	a.t.Helper()
 	dir, err := os.Open(a.pool.Path())
@@ -313,7 +312,7 @@ func (a *appliance) share(name string) string {
 	return filepath.Join(a.pool.Path(), name)
 }
 
-// newest returns where the newest committed snapshot of a replica is.
+// newest returns the path of a replica's newest committed snapshot.
 func (a *appliance) newest(source, share string) string {
 	a.t.Helper()
 	path, err := filepath.EvalSymlinks(filepath.Join(a.pool.Path(), ".btrmesh/replicas", source, share, "latest"))
@@ -323,7 +322,7 @@ func (a *appliance) newest(source, share string) string {
 	return path
 }
 
-// sent returns where the snapshot is that a task last sent.
+// sent returns the path of the snapshot that a task sent last.
 func (a *appliance) sent(task string) string {
 	a.t.Helper()
 	shown := jsonOf[control.Task](a.t, a.must("task", "show", task, "--json"))
@@ -334,7 +333,7 @@ func (a *appliance) sent(task string) string {
 	return path
 }
 
-// staged lists what is in the staging directory of the appliance's pool.
+// staged lists the staging directory of the appliance's pool.
 func (a *appliance) staged() []string {
 	entries, err := os.ReadDir(filepath.Join(a.pool.Path(), ".btrmesh/incoming"))
 	if err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -15,9 +15,9 @@ import (
 	"btrmesh/state"
 )
 
-// An appliance with many tasks and a long history is idle most of the time. What is
-// promised of it is asked in the long form, on a machine that does nothing else.
-func TestManyTasksAndALongHistoryCostLittle(t *testing.T) {
+// An idle appliance must use few resources, even with many tasks and a long history. The documented CPU
+// limit needs an idle machine, so only test/run -long enforces it.
+func TestDaemon_IdleCostWithManyTasks(t *testing.T) {
 	tasks, rows := inLongForm(10, 200), inLongForm(500, 5000)
 	names := []string{"nas-a", "nas-b"}
 	for i := range inLongForm(1, 10) {
@@ -37,9 +37,9 @@ func TestManyTasksAndALongHistoryCostLittle(t *testing.T) {
 		return strings.Count(a.must("task", "list", "--json"), `"state":"ok"`) == tasks
 	})
 	a.kill(syscall.SIGTERM)
-	a.remember(tasks, rows)
+	a.seedHistory(tasks, rows)
 	a.start()
-	a.eventually(10*patience, "the start, and the first look at all conditions, are over", func() bool {
+	a.eventually(10*patience, "startup and the first health check have finished", func() bool {
 		written := a.written()
 		time.Sleep(lasting(2*time.Second, 70*time.Second))
 		return a.written() == written
@@ -49,9 +49,11 @@ func TestManyTasksAndALongHistoryCostLittle(t *testing.T) {
 	idle := lasting(5*time.Second, time.Minute)
 	time.Sleep(idle)
 	share, resident, writes := float64(a.processorTime()-was)/float64(idle), a.resident(), a.written()-written
-	t.Logf("%d tasks, of one %d runs, of each other a tenth: %.2f %% of a core, %d MiB resident, %d bytes written in %s", tasks, rows, 100*share, resident>>20, writes, idle)
+	t.Logf("%d tasks, up to %d runs each: %.2f %% of a core, %d MiB resident, %d bytes written in %s",
+		tasks, rows, 100*share, resident>>20, writes, idle)
 	if share > float64(inLongForm(100, 3))/1000 || resident > 150<<20 || writes > 0 {
-		t.Errorf("idle takes %.2f %% of a core (0.3), %d MiB (150), and writes %d bytes (0)", 100*share, resident>>20, writes)
+		t.Errorf("idle daemon used %.2f %% of a core and %d MiB, and wrote %d bytes; want at most 0.3, 150 and 0",
+			100*share, resident>>20, writes)
 	}
 	for _, other := range others {
 		other.start()
@@ -59,13 +61,13 @@ func TestManyTasksAndALongHistoryCostLittle(t *testing.T) {
 	}
 	cookie := a.logIn()
 	for what, ask := range map[string]func(){
-		"the first page in a browser": func() {
+		"web UI overview": func() {
 			if page := a.page("/", cookie); len(page) > 100<<10 || !strings.Contains(page, "share-000") {
 				t.Errorf("the page has %d bytes, want at most 100 KiB: %.500s", len(page), page)
 			}
 		},
-		"a page of a history": func() { _ = items[control.Run](a, "task", "history", "share-000-nas-b") },
-		"the whole status":    func() { a.overview() },
+		"one page of history": func() { _ = items[control.Run](a, "task", "history", "share-000-nas-b") },
+		"mesh status":         func() { a.overview() },
 	} {
 		asked := time.Now()
 		ask()
@@ -77,10 +79,10 @@ func TestManyTasksAndALongHistoryCostLittle(t *testing.T) {
 		_, took := a.overview()
 		slowest = max(slowest, took)
 	}
-	t.Logf("the whole status while one appliance of %d cannot be reached: %s at most", len(l.nodes), slowest.Round(time.Millisecond))
+	t.Logf("slowest mesh status with 1 of %d appliances unreachable: %s", len(l.nodes), slowest.Round(time.Millisecond))
 }
 
-// logIn returns the cookie of a browser that has opened the page.
+// logIn logs in to the web UI and returns the session cookie.
 func (a *appliance) logIn() string {
 	a.t.Helper()
 	_, path, _ := strings.Cut(a.must("web", "url"), ":8485")
@@ -92,19 +94,22 @@ func (a *appliance) logIn() string {
 	return cookie
 }
 
-// page returns what the appliance answers to a browser on it, with the head.
+// page requests a web UI path from inside the appliance's namespace and returns the response, including
+// its headers.
 func (a *appliance) page(path, cookie string) string {
 	a.t.Helper()
 	request := fmt.Sprintf("GET %s HTTP/1.0\r\nHost: 127.0.0.1\r\nCookie: %s\r\n\r\n", path, cookie)
-	answer, err := a.inside("bash", "-c", `exec 3<>/dev/tcp/127.0.0.1/8485; printf %s "$0" >&3; cat <&3`, request).Output()
+	const script = `exec 3<>/dev/tcp/127.0.0.1/8485; printf %s "$0" >&3; cat <&3`
+	answer, err := a.inside("bash", "-c", script, request).Output()
 	if err != nil {
 		a.t.Fatal(err)
 	}
 	return string(answer)
 }
 
-// remember gives each task of an appliance that is stopped a history.
-func (a *appliance) remember(tasks, rows int) {
+// seedHistory adds rows runs to the first task's history and a tenth as many to each other task's. The
+// daemon must be stopped.
+func (a *appliance) seedHistory(tasks, rows int) {
 	a.t.Helper()
 	store, _, err := state.Open(filepath.Join(a.dir, "state", "state"), "", slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -117,7 +122,7 @@ func (a *appliance) remember(tasks, rows int) {
 	}()
 	for i := range tasks {
 		if i == 1 {
-			rows /= 10 // the first task has been there for longest
+			rows /= 10 // only the first task gets the full history
 		}
 		for range rows / batch {
 			if err := store.Update(func(tx *state.Tx) error { return repeatRun(tx, fmt.Sprintf("share-%03d-nas-b", i)) }); err != nil {
@@ -127,10 +132,10 @@ func (a *appliance) remember(tasks, rows int) {
 	}
 }
 
-// batch is how many runs are recorded at once; it divides all numbers of them.
+// batch is the number of runs stored per transaction. It must divide every history length.
 const batch = 50
 
-// repeatRun adds a batch of runs like the last one to the history of a task.
+// repeatRun appends batch copies of a task's last run to its history.
 func repeatRun(tx *state.Tx, task string) error {
 	run, _, err := tx.LastRun(task)
 	if err != nil {
@@ -145,7 +150,7 @@ func repeatRun(tx *state.Tx, task string) error {
 	return tx.ChangeTask(task, func(t *state.Task) { t.NextRun = run.Number + 1 })
 }
 
-// written is how many bytes the daemon has had written to disks, see proc_pid_io(5).
+// written returns the number of bytes that the daemon has written to storage. See proc_pid_io(5).
 func (a *appliance) written() int64 {
 	a.t.Helper()
 	_, rest, _ := strings.Cut(readText(a.t, fmt.Sprintf("/proc/%d/io", a.cmd.Process.Pid)), "\nwrite_bytes: ")

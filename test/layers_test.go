@@ -74,7 +74,7 @@ var foundation = []string{
 	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say",
 }
 
-// allowedImports returns the packages that a package may import, or false if it has no place.
+// allowedImports returns the packages that a package may import, or false if no table lists it.
 func allowedImports(name string) (allowed []string, known bool) {
 	allowed, known = layers[name]
 	var below []string
@@ -186,7 +186,7 @@ func checkOwner(t *testing.T, pkg, imp string) {
 	}
 }
 
-// checkSelectors reports uses of package of in p beyond the allowed selectors.
+// checkSelectors reports each identifier that p uses from the package named of, unless it is allowed.
 func checkSelectors(t *testing.T, p listed, of string, allowed []string) {
 	t.Helper()
 	for _, name := range p.GoFiles {
@@ -200,7 +200,7 @@ func checkSelectors(t *testing.T, p listed, of string, allowed []string) {
 				return true
 			}
 			if x, ok := sel.X.(*ast.Ident); ok && x.Obj == nil && x.Name == of && imports(file, of) && !slices.Contains(allowed, sel.Sel.Name) {
-				t.Errorf("%s/%s uses %s.%s; it may know only %v", p.name(), name, of, sel.Sel.Name, allowed)
+				t.Errorf("%s/%s uses %s.%s; it may use only %v", p.name(), name, of, sel.Sel.Name, allowed)
 			}
 			return true
 		})

@@ -11,7 +11,7 @@ import (
 func TestBandwidthLimit_HoldsUntilLifted(t *testing.T) {
 	t.Parallel()
 	const limit, burst = 512 << 10, 1 << 20
-	s := newStretch(t)
+	s := newShapedPair(t)
 	s.a.must("task", "edit", s.task, "--bwlimit", "512K")
 	fill(t, s.share, "big", 128<<20) // at the limit, this would outlast the final wait
 	start, before := time.Now(), s.sentBytes()
@@ -35,8 +35,8 @@ func TestBandwidthLimit_HoldsUntilLifted(t *testing.T) {
 // BenchmarkBandwidthLimit measures how closely a run follows its limit. It needs an idle machine.
 func BenchmarkBandwidthLimit(b *testing.B) {
 	const limit = 2 << 20
-	s := newStretch(b)
-	s.shape(thin())
+	s := newShapedPair(b)
+	s.shape(slowProfile())
 	s.a.must("task", "edit", s.task, "--bwlimit", "2M")
 	before := s.sentBytes()
 	for b.Loop() {
@@ -50,8 +50,8 @@ func BenchmarkBandwidthLimit(b *testing.B) {
 	}
 }
 
-// sentBytes returns how many IP bytes the line has delivered from the source.
-func (s *stretch) sentBytes() int64 {
+// sentBytes returns the number of IP bytes that the link has delivered from the source.
+func (s *shapedPair) sentBytes() int64 {
 	fromA, _ := s.Counts()
 	return fromA.Bytes
 }

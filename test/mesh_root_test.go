@@ -14,7 +14,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestFiveAppliancesAreOneMesh(t *testing.T) {
+func TestMesh_StatusAndRemovalWithFiveAppliances(t *testing.T) {
 	t.Parallel()
 	l := newMesh(t, 5)
 	for i, a := range l.nodes[:4] {
@@ -25,7 +25,7 @@ func TestFiveAppliancesAreOneMesh(t *testing.T) {
 	wantRemoval(t, l)
 }
 
-// overview asks for the status and returns how long that took.
+// overview returns the mesh status and the duration of the request.
 func (a *appliance) overview() (control.Answer[control.Status], time.Duration) {
 	a.t.Helper()
 	start := time.Now()
@@ -36,24 +36,25 @@ func (a *appliance) overview() (control.Answer[control.Status], time.Duration) {
 	return answer, time.Since(start)
 }
 
-// wantWholeMesh asks each appliance for the pools and tasks of the mesh.
+// wantWholeMesh waits until every appliance reports all pools and tasks of the mesh.
 func wantWholeMesh(t *testing.T, l *lab) {
 	t.Helper()
 	for _, a := range l.nodes {
 		took := l.waitFor(a.name+" shows all pools and tasks", func() string {
 			answer, _ := a.overview()
 			pools, tasks := poolsOf(answer.Value), tasksOf(answer.Value)
+			wantTasks := []string{"share-nas-a-nas-b", "share-nas-b-nas-c", "share-nas-c-nas-d", "share-nas-d-nas-e"}
 			if slices.Equal(pools, []string{"nas-a", "nas-b", "nas-c", "nas-d", "nas-e"}) && len(answer.Silent) == 0 &&
-				slices.Equal(tasks, []string{"share-nas-a-nas-b", "share-nas-b-nas-c", "share-nas-c-nas-d", "share-nas-d-nas-e"}) {
+				slices.Equal(tasks, wantTasks) {
 				return ""
 			}
-			return fmt.Sprintf("it shows the pools of %q and the tasks %q, and did not hear %+v", pools, tasks, answer.Silent)
+			return fmt.Sprintf("got pools of %q and tasks %q; no response from %+v", pools, tasks, answer.Silent)
 		})
 		t.Logf("%s: all pools and tasks in %v", a.name, took.Round(time.Millisecond))
 	}
 }
 
-// poolsOf returns whose pools a status shows.
+// poolsOf returns the appliance name of each pool in st, sorted.
 func poolsOf(st control.Status) []string {
 	var names []string
 	for _, p := range st.Pools {
@@ -75,7 +76,8 @@ func tasksOf(st control.Status) []string {
 	return names
 }
 
-// wantAgeOfStopped stops a daemon in the middle of everything, and asks the others.
+// wantAgeOfStopped suspends c's daemon, checks that the others report their data about it as stale, and
+// resumes it.
 func wantAgeOfStopped(t *testing.T, l *lab, c *appliance) {
 	t.Helper()
 	if err := c.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
@@ -88,7 +90,7 @@ func wantAgeOfStopped(t *testing.T, l *lab, c *appliance) {
 		t.Fatal(err)
 	}
 	back := l.waitFor(c.name+" is back", func() string { return l.missing(l.nodes, control.Online) })
-	t.Logf("all online %v after it went on", back.Round(time.Millisecond))
+	t.Logf("all online %v after the daemon resumed", back.Round(time.Millisecond))
 }
 
 // wantAge waits until a reports how old its data about the stopped appliance is. Its status must
@@ -106,8 +108,8 @@ func wantAge(t *testing.T, l *lab, a, stopped *appliance) {
 	})
 }
 
-// wantRemoval removes the last appliance by the first, while the last but one
-// sends to it. The limit lets no disk be so fast that the run is over before.
+// wantRemoval has nas-a remove nas-e while nas-d is sending to it. A bandwidth limit keeps the run from
+// finishing first.
 func wantRemoval(t *testing.T, l *lab) {
 	t.Helper()
 	a, d, e := l.nodes[0], l.nodes[3], l.nodes[4]
@@ -115,17 +117,20 @@ func wantRemoval(t *testing.T, l *lab) {
 	fill(t, d.pool.Path()+"/share-nas-d", "big", 500<<20)
 	d.must("task", "edit", task, "--bwlimit", "50M")
 	d.must("task", "run", task)
-	d.eventually(patience, "the run is in its middle", func() bool {
+	d.eventually(patience, "the run is in progress", func() bool {
 		p := progress(d, task)
 		return p != nil && p.AppliedBytes > 20<<20
 	})
 	a.must("appliance", "remove", e.name, "--yes")
-	cut := l.waitFor("the run is cut", func() string { return running(d, e, task) })
-	known := l.waitFor("it is removed for all", func() string {
+	aborted := l.waitFor("the run is aborted", func() string { return running(d, e, task) })
+	known := l.waitFor("all members know of the removal", func() string {
 		return l.missing([]*appliance{e}, control.Removed, l.without(e)...)
 	})
-	told := l.waitFor("it shows who removed it", func() string { return toldBy(e, a.name) })
-	t.Logf("after the removal: run cut within %v, known to all within %v, shown by itself within %v", cut, cut+known, cut+known+told)
+	reported := l.waitFor("the removed appliance reports its removal", func() string {
+		return missingRemovalWarning(e, a.name)
+	})
+	t.Logf("removal aborted the run in %v, reached all members in %v and the removed appliance in %v",
+		aborted, aborted+known, aborted+known+reported)
 	wantRefused(t, l, e)
 	for _, n := range l.nodes {
 		n.kill(syscall.SIGTERM)
@@ -133,14 +138,16 @@ func wantRemoval(t *testing.T, l *lab) {
 	for _, n := range l.nodes {
 		n.start()
 	}
-	l.waitFor("the others are online again", func() string { return l.missing(l.without(e), control.Online, l.without(e)...) })
+	l.waitFor("the others are online again", func() string {
+		return l.missing(l.without(e), control.Online, l.without(e)...)
+	})
 	if wrong := l.missing([]*appliance{e}, control.Removed, l.without(e)...); wrong != "" {
-		t.Error("after the restart of all:", wrong)
+		t.Error("after restarting all daemons:", wrong)
 	}
 	wantRefused(t, l, e)
 }
 
-// running says which end of a task still has a run.
+// running describes the side of a task that still has an active run. It returns "" if neither does.
 func running(from, to *appliance, task string) string {
 	if progress(from, task) != nil {
 		return from.name + " sends"
@@ -153,18 +160,18 @@ func running(from, to *appliance, task string) string {
 	return ""
 }
 
-// toldBy says what is missing in how a removed appliance shows who removed it.
-func toldBy(e *appliance, who string) string {
+// missingRemovalWarning returns "" if e warns that remover removed it. Otherwise it lists e's warnings.
+func missingRemovalWarning(e *appliance, remover string) string {
 	answer, _ := e.overview()
 	for _, w := range answer.Value.Warnings {
-		if strings.Contains(w.Text, "removed from the mesh by "+who) {
+		if strings.Contains(w.Text, "removed from the mesh by "+remover) {
 			return ""
 		}
 	}
 	return fmt.Sprintf("%s warns of %+v", e.name, answer.Value.Warnings)
 }
 
-// wantRefused checks that no other appliance and e answer each other.
+// wantRefused checks that pings to and from the removed appliance e fail, and that e keeps its replicas.
 func wantRefused(t *testing.T, l *lab, e *appliance) {
 	t.Helper()
 	for _, other := range l.without(e) {

@@ -14,8 +14,7 @@ import (
 	"btrmesh/mesh/gossip"
 )
 
-// lasting returns how long a test watches: the second time in the long form,
-// test/run -long.
+// lasting returns long under test/run -long, and short otherwise.
 func lasting(short, long time.Duration) time.Duration {
 	if os.Getenv("BTRMESH_TEST_LONG") != "" {
 		return long
@@ -23,9 +22,7 @@ func lasting(short, long time.Duration) time.Duration {
 	return short
 }
 
-// newMesh makes a lab of n appliances that are up, and paired one after the
-// other, each through the one before. An appliance may write into the pool of
-// the next.
+// newMesh returns a lab of n running appliances. Each one invites the next and may write to its pool.
 func newMesh(tb testing.TB, n int) *lab {
 	tb.Helper()
 	l := newLab(tb, []string{"nas-a", "nas-b", "nas-c", "nas-d", "nas-e"}[:n]...)
@@ -56,7 +53,7 @@ func (l *lab) waitFor(what string, problem func() string) time.Duration {
 			return time.Since(start)
 		}
 		if time.Since(start) > timeout {
-			l.t.Fatalf("not within %v: %s; %s", timeout, what, last)
+			l.t.Fatalf("timed out after %v waiting for: %s; %s", timeout, what, last)
 		}
 	}
 }
@@ -75,8 +72,8 @@ func (a *appliance) sees() map[string]string {
 	return states
 }
 
-// missing says which of whom is not in that state for one of the appliances
-// that run, itself apart; empty: none.
+// missing returns "" if each appliance in views sees every other appliance in whom in the given state.
+// Otherwise it describes the mismatches. By default, views is the whole lab.
 func (l *lab) missing(whom []*appliance, state string, views ...*appliance) string {
 	l.t.Helper()
 	if len(views) == 0 {
@@ -94,8 +91,8 @@ func (l *lab) missing(whom []*appliance, state string, views ...*appliance) stri
 	return strings.Join(wrong, ", ")
 }
 
-// offlineDuring returns who was offline for whom while is returns true, each
-// once, and how long an appliance took to say so at most.
+// offlineDuring polls all appliances for as long as the callback returns true. It returns one entry for
+// each peer that an appliance saw offline, and the slowest response time.
 func (l *lab) offlineDuring(is func() bool) (seen []string, slowest time.Duration) {
 	l.t.Helper()
 	for is() {
@@ -115,9 +112,8 @@ func (l *lab) offlineDuring(is func() bool) (seen []string, slowest time.Duratio
 	return seen, slowest
 }
 
-// wantOnlineFor wants nobody to be offline for a time. It watches again where the
-// machine, busy with other things, kept an appliance waiting for longer than its
-// peers wait for an answer.
+// wantOnlineFor checks that all appliances stay online for d. It retries if machine load stalled a
+// daemon for longer than the gossip probe timeout.
 func (l *lab) wantOnlineFor(d time.Duration) {
 	l.t.Helper()
 	const tries = 5
@@ -130,17 +126,17 @@ func (l *lab) wantOnlineFor(d time.Duration) {
 		if slowest < gossip.ProbeTimeout || try == tries-1 {
 			l.t.Fatalf("offline: %q; the slowest answer took %v", gone, slowest)
 		}
-		l.t.Logf("again, as an answer took %v; offline were %q", slowest, gone)
+		l.t.Logf("retrying because a response took %v; offline: %q", slowest, gone)
 	}
 }
 
-// without returns the appliances of the lab but some.
+// without returns the lab's appliances except the given ones.
 func (l *lab) without(some ...*appliance) []*appliance {
 	return slices.DeleteFunc(slices.Clone(l.nodes), func(a *appliance) bool { return slices.Contains(some, a) })
 }
 
-// replicates adds a task from a share of an appliance to another, and waits for
-// its first run. It returns the name of the task and where the share is.
+// replicates creates a share, adds a task that sends it to another appliance, and waits for the first
+// run. It returns the task's name and the share's path.
 func (a *appliance) replicates(share string, to *appliance) (task, path string) {
 	a.t.Helper()
 	path = a.share(share)
@@ -153,7 +149,7 @@ func (a *appliance) replicates(share string, to *appliance) (task, path string) 
 	return task, path
 }
 
-// begin asks for a run of a task and returns its number.
+// begin requests a run of a task and returns the run's number.
 func (a *appliance) begin(task string) uint64 {
 	a.t.Helper()
 	started, err := control.Call(a.t.Context(), a.client, control.RouteTaskRun, control.RunTask{Task: task})
@@ -163,8 +159,7 @@ func (a *appliance) begin(task string) uint64 {
 	return started.Value.Run
 }
 
-// isOver returns the newest run of a task, and whether that is over and has at least
-// that number.
+// isOver returns a task's newest run and reports whether it has ended and has at least the given number.
 func (a *appliance) isOver(task string, number uint64) (control.Run, bool) {
 	a.t.Helper()
 	runs := items[control.Run](a, "task", "history", task, "-n", "1")
@@ -174,14 +169,16 @@ func (a *appliance) isOver(task string, number uint64) (control.Run, bool) {
 	return runs[0], runs[0].Number >= number && runs[0].Result.Final()
 }
 
-// sends returns the runs of a task that had something to send, newest first. One that was
-// asked for while another was about to end may have found nothing new.
+// sends returns a task's runs, newest first, omitting those that found no changes. Such a run can occur
+// when a test requests one just as another is ending.
 func (a *appliance) sends(task string) []control.Run {
 	a.t.Helper()
-	return slices.DeleteFunc(items[control.Run](a, "task", "history", task), func(r control.Run) bool { return r.Result == control.ResultUnchanged })
+	return slices.DeleteFunc(items[control.Run](a, "task", "history", task), func(r control.Run) bool {
+		return r.Result == control.ResultUnchanged
+	})
 }
 
-// pings asks one appliance from another and returns what went wrong.
+// pings sends a ping from a to b and returns its error.
 func (a *appliance) pings(b *appliance) error {
 	_, err := control.Call(a.t.Context(), a.client, control.RoutePing, control.ApplianceRequest{Appliance: b.name})
 	return err

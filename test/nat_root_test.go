@@ -10,8 +10,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// addBehindRouter makes an appliance that the others reach by nothing but the
-// connections it dialled: its router translates addresses and lets nothing in.
+// addBehindRouter creates an appliance behind a NAT router that drops inbound connections. Peers can
+// reach it only over connections that it dialled.
 func (l *lab) addBehindRouter(name string) *appliance {
 	l.t.Helper()
 	const router, outside, gateway = "router", 99, "192.168.9.1"
@@ -37,7 +37,7 @@ chain in { type filter hook input priority 0; iifname "eth0" ct state new drop; 
 	return a
 }
 
-func TestAnApplianceBehindARouterSendsAndReceives(t *testing.T) {
+func TestNAT_ReplicatesInBothDirections(t *testing.T) {
 	t.Parallel()
 	l := newMesh(t, 2)
 	a, b := l.nodes[0], l.nodes[1]

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestDirectoryThatBecomesASubvolumeIsEmptyInTheReplicaAndSaid(t *testing.T) {
+func TestNestedSubvolume_EmptyInReplicaAndReported(t *testing.T) {
 	a, b, share := twoPaired(t)
 	albums := filepath.Join(share, "albums")
 	write := func(name string) {
@@ -34,10 +34,11 @@ func TestDirectoryThatBecomesASubvolumeIsEmptyInTheReplicaAndSaid(t *testing.T) 
 	if inside, err := os.ReadDir(filepath.Join(b.newest("nas-a", "photos"), "albums")); err != nil || len(inside) != 0 {
 		t.Errorf("the replica has %v there, %v, want an empty directory", inside, err)
 	}
-	warning, cure := "photos: nested subvolumes are not replicated, a replica has empty directories there: albums", "btrmesh task add tank:photos/albums --to nas-b --pool tank --every 3600"
-	for _, screen := range [][]string{{"status"}, {"task", "show", "photos-nas-b"}} {
-		if out := a.must(screen...); !strings.Contains(out, warning) || !strings.Contains(out, cure) {
-			t.Errorf("%v does not say %q with its cure:\n%s", screen, warning, out)
+	const warning = "photos: nested subvolumes are not replicated, a replica has empty directories there: albums"
+	const hint = "btrmesh task add tank:photos/albums --to nas-b --pool tank --every 3600"
+	for _, command := range [][]string{{"status"}, {"task", "show", "photos-nas-b"}} {
+		if out := a.must(command...); !strings.Contains(out, warning) || !strings.Contains(out, hint) {
+			t.Errorf("%v lacks the warning %q or its hint:\n%s", command, warning, out)
 		}
 	}
 	a.eventually(patience, "status --check finds nothing wrong", func() bool {
@@ -45,8 +46,8 @@ func TestDirectoryThatBecomesASubvolumeIsEmptyInTheReplicaAndSaid(t *testing.T) 
 		return code == 0
 	})
 
-	a.must(strings.Fields(cure)[1:]...)
+	a.must(strings.Fields(hint)[1:]...)
 	if out := a.must("status"); strings.Contains(out, "nested") {
-		t.Errorf("status still warns when it has a task:\n%s", out)
+		t.Errorf("status still warns after the subvolume got its own task:\n%s", out)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestAMeshHeals(t *testing.T) {
+func TestMesh_RecoversFromKillPartitionAndMove(t *testing.T) {
 	t.Parallel()
 	l := newMesh(t, 5)
 	wantKilledSeen(t, l, l.nodes[1])
@@ -29,10 +29,12 @@ func wantKilledSeen(t *testing.T, l *lab, b *appliance) {
 	start := time.Now()
 	b.start()
 	l.waitFor(b.name+" is back", func() string { return l.missing(l.nodes, control.Online) })
-	t.Logf("offline for all %v after kill -9, online again %v after its start", gone.Round(time.Millisecond), time.Since(start).Round(time.Millisecond))
+	t.Logf("offline for all %v after kill -9, online again %v after its start",
+		gone.Round(time.Millisecond), time.Since(start).Round(time.Millisecond))
 }
 
-// wantPartitionHeals cuts the first two off the other three.
+// wantPartitionHeals isolates the first two appliances from the other three, and checks that they
+// reconnect when the partition ends.
 func wantPartitionHeals(t *testing.T, l *lab) {
 	t.Helper()
 	near, far := l.nodes[:2], l.nodes[2:]
@@ -43,7 +45,7 @@ func wantPartitionHeals(t *testing.T, l *lab) {
 	apart := l.waitFor("each side sees the other offline", func() string {
 		return l.missing(far, control.Offline, near...) + l.missing(near, control.Offline, far...)
 	})
-	time.Sleep(lasting(0, 90*time.Second)) // the long form also outlasts every connection
+	time.Sleep(lasting(0, 90*time.Second)) // with -long, wait until every connection has timed out
 	l.waitFor("all are online within one side", func() string {
 		return l.missing(near, control.Online, near...) + l.missing(far, control.Online, far...)
 	})
@@ -51,7 +53,7 @@ func wantPartitionHeals(t *testing.T, l *lab) {
 		a.rules("delete table ip cut")
 	}
 	healed := l.waitFor("all are online again", func() string { return l.missing(l.nodes, control.Online) })
-	t.Logf("apart after %v, healed within %v", apart.Round(time.Millisecond), healed.Round(time.Millisecond))
+	t.Logf("partition detected after %v, healed within %v", apart.Round(time.Millisecond), healed.Round(time.Millisecond))
 }
 
 func addressesOf(list []*appliance) string {
@@ -62,8 +64,7 @@ func addressesOf(list []*appliance) string {
 	return strings.Join(addresses, ", ")
 }
 
-// wantMovedFound restarts an appliance that has tasks in both directions at
-// another address.
+// wantMovedFound restarts d at a new address and checks that its incoming and outgoing tasks still run.
 func wantMovedFound(t *testing.T, l *lab, d *appliance) {
 	t.Helper()
 	c, e := l.nodes[2], l.nodes[4]
@@ -81,7 +82,7 @@ func wantMovedFound(t *testing.T, l *lab, d *appliance) {
 	t.Logf("found at its new address within %v", healed.Round(time.Millisecond))
 }
 
-func TestNobodyGoesOfflineWhereAFifthOfThePacketsIsLost(t *testing.T) {
+func TestMesh_StaysOnlineWithPacketLoss(t *testing.T) {
 	t.Parallel()
 	l := newMesh(t, 5)
 	for _, a := range l.nodes {
@@ -90,7 +91,7 @@ func TestNobodyGoesOfflineWhereAFifthOfThePacketsIsLost(t *testing.T) {
 	l.wantOnlineFor(lasting(20*time.Second, time.Minute))
 }
 
-func TestTransfersTakeNobodyOffline(t *testing.T) {
+func TestMesh_StaysOnlineDuringTransfers(t *testing.T) {
 	l := newMesh(t, 4)
 	senders := []*appliance{l.nodes[0], l.nodes[2]}
 	var tasks []string

@@ -13,32 +13,33 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// The state directory is a disk that is not mounted at one start: in its place is an
-// empty directory, where the daemon makes a new identity.
-func TestAnApplianceWithoutItsStateAsksBeforeItTouchesItsPool(t *testing.T) {
+// The disk that holds the state is not mounted when the daemon starts. The daemon finds an empty
+// directory and creates a new identity.
+func TestPool_RequiresAdoptionAfterStateLoss(t *testing.T) {
 	t.Parallel()
 	a := newLab(t, "nas-a").nodes[0]
 	a.start()
-	a.must("pair", "invite", "--receive-into", "tank", "--no-wait") // now it uses its pool
+	a.must("pair", "invite", "--receive-into", "tank", "--no-wait") // claims the pool
 	state, away := filepath.Join(a.dir, "state"), filepath.Join(a.dir, "away")
 	a.swap(state, away)
 	before := listing(t, filepath.Join(a.pool.Path(), ".btrmesh"), a.pool.Path())
 	a.start()
-	const asks = "pool tank cannot be used: it was last used by another appliance"
-	a.wantPoolWarning(asks)
-	if out, _, code := a.run("status", "--check"); code == 0 || !strings.Contains(out, asks) {
+	const warning = "pool tank cannot be used: it was last used by another appliance"
+	a.wantPoolWarning(warning)
+	if out, _, code := a.run("status", "--check"); code == 0 || !strings.Contains(out, warning) {
 		t.Errorf("status --check: exit %d\n%s", code, out)
 	}
-	a.share("photos") // by hand, to see that nothing else comes to it
-	if got := listing(t, filepath.Join(a.pool.Path(), ".btrmesh"), a.pool.Path()); !slices.Equal(got, append(before, "photos")) {
-		t.Errorf("in the pool is %q, was %q", got, before)
+	a.share("photos") // must be the only new entry in the pool
+	got := listing(t, filepath.Join(a.pool.Path(), ".btrmesh"), a.pool.Path())
+	if !slices.Equal(got, append(before, "photos")) {
+		t.Errorf("the pool contains %q, previously %q", got, before)
 	}
 
-	a.swap(away, state) // the disk is mounted, as the first hint says
+	a.swap(away, state) // mount the state disk, as the first hint suggests
 	a.start()
 	a.wantPoolWarning("")
 
-	a.swap(state, away) // and now it is meant
+	a.swap(state, away) // this time the new identity is intended
 	a.start()
 	a.must("pool", "adopt", "tank", "--yes")
 	a.wantPoolWarning("")
@@ -47,10 +48,10 @@ func TestAnApplianceWithoutItsStateAsksBeforeItTouchesItsPool(t *testing.T) {
 	}
 	a.swap(away, state)
 	a.start()
-	a.wantPoolWarning(asks)
+	a.wantPoolWarning(warning)
 }
 
-// swap stops the daemon, and gives the directory that is there another name.
+// swap stops the daemon and exchanges two directories. The second one need not exist.
 func (a *appliance) swap(from, to string) {
 	a.t.Helper()
 	a.kill(syscall.SIGTERM)
@@ -66,12 +67,13 @@ func (a *appliance) swap(from, to string) {
 	}
 }
 
-// wantPoolWarning wants status to warn of the pool in these words; "": not at all.
+// wantPoolWarning checks that status has a warning that starts with text. If text is empty, it checks
+// that no warning mentions a pool.
 func (a *appliance) wantPoolWarning(text string) {
 	a.t.Helper()
 	for _, w := range jsonOf[control.Status](a.t, a.must("status", "--json")).Warnings {
 		if text == "" && strings.Contains(w.Text, "pool") {
-			a.t.Errorf("warned of %+v", w)
+			a.t.Errorf("unexpected warning: %+v", w)
 		}
 		if text != "" && strings.HasPrefix(w.Text, text) {
 			return
@@ -82,7 +84,7 @@ func (a *appliance) wantPoolWarning(text string) {
 	}
 }
 
-// listing lists what is in some directories.
+// listing returns the names of the entries in dirs.
 func listing(t *testing.T, dirs ...string) []string {
 	t.Helper()
 	var names []string

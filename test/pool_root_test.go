@@ -15,21 +15,20 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// usb is an appliance whose pool is on a disk that comes and goes, and one that
-// sends to it.
-type usb struct {
+// removablePool is a fixture in which a replicates to a pool on b's removable disk.
+type removablePool struct {
 	t    *testing.T
 	a, b *appliance
 	disk *disk
 	task string
-	path string // of the share
+	path string // path of the share on a
 }
 
-// TestAPoolMayComeAndGo never restarts a daemon.
-func TestAPoolMayComeAndGo(t *testing.T) {
+// The daemons must recover from every disk fault without a restart.
+func TestPool_RecoversFromDiskFaults(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, "nas-a", "nas-b")
-	u := &usb{t: t, a: l.nodes[0], b: l.nodes[1], disk: newDisk(t)}
+	u := &removablePool{t: t, a: l.nodes[0], b: l.nodes[1], disk: newDisk(t)}
 	u.b.mount = mountPoint(t, u.b.pool.Path())
 	u.a.start()
 	u.b.start()
@@ -43,19 +42,19 @@ func TestAPoolMayComeAndGo(t *testing.T) {
 	u.wantOtherDiskRefused()
 	u.wantReadOnlyWhileIdle()
 	u.wantRunEndsWithItsPool()
-	u.wantWriteErrorMended()
-	u.wantPulledDiskTakenBack()
+	u.wantWriteErrorRecovery()
+	u.wantReattachedDiskAccepted()
 	u.wantPartOfThePoolRefused()
 	u.wantDiskReplaced()
 }
 
-// pool is how nas-b shows its pool.
-func (u *usb) pool() control.Pool {
+// pool returns the pool as nas-b reports it.
+func (u *removablePool) pool() control.Pool {
 	u.t.Helper()
 	return items[control.Pool](u.b, "pool", "list")[0]
 }
 
-func (u *usb) wantState(state control.PoolState, why string) {
+func (u *removablePool) wantState(state control.PoolState, why string) {
 	u.t.Helper()
 	u.b.eventually(patience, "the pool is "+string(state)+": "+why, func() bool {
 		p := u.pool()
@@ -63,9 +62,9 @@ func (u *usb) wantState(state control.PoolState, why string) {
 	})
 }
 
-// wantAbsent wants the pool to be known as not mounted, and nothing to be written
-// where it is not.
-func (u *usb) wantAbsent(why string) {
+// wantAbsent checks that the pool is reported as not mounted and that nothing is written to its mount
+// point.
+func (u *removablePool) wantAbsent(why string) {
 	u.t.Helper()
 	u.wantState(control.PoolAbsent, "pool tank is not mounted: ")
 	u.wantState(control.PoolAbsent, why)
@@ -77,8 +76,8 @@ func (u *usb) wantAbsent(why string) {
 	}
 }
 
-// wantRefused wants a run to fail for that reason.
-func (u *usb) wantRefused(why string) {
+// wantRefused checks that a run fails with an error that contains why.
+func (u *removablePool) wantRefused(why string) {
 	u.t.Helper()
 	u.write(100)
 	if _, text, code := u.a.run("task", "run", u.task, "--wait"); code == 0 || !strings.Contains(text, why) {
@@ -86,15 +85,15 @@ func (u *usb) wantRefused(why string) {
 	}
 }
 
-// wantRun wants a run to succeed.
-func (u *usb) wantRun() {
+// wantRun changes the share and checks that a run succeeds.
+func (u *removablePool) wantRun() {
 	u.t.Helper()
 	u.write(100)
 	u.a.must("task", "run", u.task, "--wait")
 }
 
-// write gives the share something to send.
-func (u *usb) write(bytes int) {
+// write fills a file in the share with random data.
+func (u *removablePool) write(bytes int) {
 	u.t.Helper()
 	data := make([]byte, bytes)
 	rand.Read(data)
@@ -103,8 +102,8 @@ func (u *usb) write(bytes int) {
 	}
 }
 
-// follow does what nas-b hints at in its warnings.
-func (u *usb) follow(hint string) {
+// follow finds the hint in nas-b's warnings that contains the given text, and runs its command.
+func (u *removablePool) follow(hint string) {
 	u.t.Helper()
 	var hints []string
 	for _, w := range jsonOf[control.Status](u.t, u.b.must("status", "--json")).Warnings {
@@ -116,57 +115,57 @@ func (u *usb) follow(hint string) {
 	}
 	_, command, _ := strings.Cut(hints[i], "sudo ")
 	command = strings.NewReplacer("sudo ", "", "DEVICE", u.disk.device).Replace(command)
-	u.b.eventually(patience, command, func() bool { // a look at the pool may keep it busy for a moment
+	u.b.eventually(patience, command, func() bool { // a pool check may briefly keep the mount busy
 		return exec.CommandContext(u.t.Context(), "sh", "-c", command).Run() == nil
 	})
 }
 
-func (u *usb) shell(line string) {
+func (u *removablePool) shell(line string) {
 	u.t.Helper()
 	if out, err := exec.CommandContext(u.t.Context(), "sh", "-c", line).CombinedOutput(); err != nil {
 		u.t.Fatalf("%s: %v\n%s", line, err, out)
 	}
 }
 
-// idle does something to the pool that is refused while somebody uses it. What a run
-// cleans up after its end, and a question of the other appliance, take a moment.
-func (u *usb) idle(name string, args ...string) {
+// whenIdle retries a command on the mount point until it succeeds. Cleanup after a run, or a request
+// from the peer, can briefly keep the mount busy.
+func (u *removablePool) whenIdle(name string, args ...string) {
 	u.t.Helper()
 	u.b.eventually(patience, name, func() bool {
 		return exec.CommandContext(u.t.Context(), name, append(args, u.b.mount)...).Run() == nil
 	})
 }
 
-func (u *usb) wantUnmountWhileIdle() {
+func (u *removablePool) wantUnmountWhileIdle() {
 	u.t.Helper()
-	u.idle("umount")
+	u.whenIdle("umount")
 	u.wantAbsent("is a directory of the file system at")
 	u.follow("mount UUID=")
 	u.wantState(control.PoolOpen, "")
 	u.wantRun()
 }
 
-func (u *usb) wantOtherDiskRefused() {
+func (u *removablePool) wantOtherDiskRefused() {
 	u.t.Helper()
 	other := newDisk(u.t)
-	u.idle("umount")
+	u.whenIdle("umount")
 	u.shell("mount " + other.device + " " + u.b.mount)
 	u.wantAbsent("another file system is at ")
 	u.follow("umount")
 	u.wantRun()
 }
 
-func (u *usb) wantReadOnlyWhileIdle() {
+func (u *removablePool) wantReadOnlyWhileIdle() {
 	u.t.Helper()
-	u.idle("mount", "-o", "remount,ro")
+	u.whenIdle("mount", "-o", "remount,ro")
 	u.wantState(control.PoolReadOnly, "pool tank is read-only")
 	u.wantRefused("pool tank is read-only")
 	u.follow("remount,rw")
 	u.wantRun()
 }
 
-// wantRunEndsWithItsPool unmounts the pool while it receives.
-func (u *usb) wantRunEndsWithItsPool() {
+// wantRunEndsWithItsPool checks that unmounting the pool fails the run that it is receiving.
+func (u *removablePool) wantRunEndsWithItsPool() {
 	u.t.Helper()
 	u.a.must("task", "edit", u.task, "--bwlimit", "1M")
 	u.write(50 << 20)
@@ -176,20 +175,21 @@ func (u *usb) wantRunEndsWithItsPool() {
 		return err == nil && len(staged) > 0
 	})
 	if out, err := exec.CommandContext(u.t.Context(), "umount", u.b.mount).CombinedOutput(); err == nil {
-		u.t.Errorf("a pool that receives was unmounted: %s", out)
+		u.t.Errorf("the pool could be unmounted during a run: %s", out)
 	}
 	u.shell("umount -l " + u.b.mount)
 	u.a.eventually(patience, "the run fails", func() bool {
 		run := items[control.Run](u.a, "task", "history", u.task)[0]
-		return run.Result == control.ResultFailed && strings.Contains(run.Error.Msg, "pool tank is not mounted: it was unmounted")
+		return run.Result == control.ResultFailed &&
+			strings.Contains(run.Error.Msg, "pool tank is not mounted: it was unmounted")
 	})
 	u.a.must("task", "edit", u.task, "--bwlimit", "off")
 	u.follow("mount UUID=")
 	u.wantRun()
 }
 
-// breakDown lets the disk fail during a run, so that the kernel makes it read-only.
-func (u *usb) breakDown() {
+// breakDown causes write errors during a run, so that the kernel makes the file system read-only.
+func (u *removablePool) breakDown() {
 	u.t.Helper()
 	u.disk.breakDown()
 	u.write(50 << 20)
@@ -201,7 +201,7 @@ func (u *usb) breakDown() {
 	}
 }
 
-func (u *usb) wantWriteErrorMended() {
+func (u *removablePool) wantWriteErrorRecovery() {
 	u.t.Helper()
 	u.breakDown()
 	u.follow("umount")
@@ -209,9 +209,9 @@ func (u *usb) wantWriteErrorMended() {
 	u.wantRun()
 }
 
-// wantPulledDiskTakenBack has the disk come back under another device, while
-// somebody still holds the one that is gone. The kernel makes up another fsid then.
-func (u *usb) wantPulledDiskTakenBack() {
+// wantReattachedDiskAccepted reattaches the disk as a new device while the old mount is still in use.
+// The kernel then assigns it a temporary fsid.
+func (u *removablePool) wantReattachedDiskAccepted() {
 	u.t.Helper()
 	held, err := os.Open(u.b.mount)
 	if err != nil {
@@ -225,11 +225,11 @@ func (u *usb) wantPulledDiskTakenBack() {
 	u.wantRun()
 }
 
-// wantDiskReplaced has a new disk take the place of the pool's.
-func (u *usb) wantDiskReplaced() {
+// wantDiskReplaced checks that a replacement disk is used only after "pool adopt".
+func (u *removablePool) wantDiskReplaced() {
 	u.t.Helper()
 	u.disk = newDisk(u.t)
-	u.idle("umount")
+	u.whenIdle("umount")
 	u.shell("mount " + u.disk.device + " " + u.b.mount)
 	u.wantAbsent("another file system is at ")
 	u.b.refuses(2, "adopt needs a terminal to ask, or --yes", "pool", "adopt", "tank")
@@ -242,20 +242,20 @@ func (u *usb) wantDiskReplaced() {
 	u.a.must("task", "run", u.task, "--full", "--wait")
 }
 
-// wantPartOfThePoolRefused has a share of the pool mounted where the pool was.
-func (u *usb) wantPartOfThePoolRefused() {
+// wantPartOfThePoolRefused checks that a share mounted at the pool's path is not accepted as the pool.
+func (u *removablePool) wantPartOfThePoolRefused() {
 	u.t.Helper()
 	u.shell("btrfs subvolume create " + u.b.mount + "/vm")
-	u.idle("umount")
+	u.whenIdle("umount")
 	u.shell("mount -o subvol=vm " + u.disk.device + " " + u.b.mount)
 	u.wantAbsent("only another part of its file system is mounted")
-	u.idle("umount")
+	u.whenIdle("umount")
 	u.shell("mount " + u.disk.device + " " + u.b.mount)
 	u.wantState(control.PoolOpen, "")
 }
 
-// No pool is configured, and of a new disk the daemon first sees a share alone.
-func TestAShareThatIsSeenFirstIsNotTakenForItsPool(t *testing.T) {
+// No pool is configured. When the daemon first sees the disk, only one of its shares is mounted.
+func TestPool_DiscoveryIgnoresMountedShare(t *testing.T) {
 	t.Parallel()
 	a, d := newLab(t, "nas-a").nodes[0], newDisk(t)
 	share := mountPoint(t, a.pool.Path())
@@ -267,23 +267,25 @@ func TestAShareThatIsSeenFirstIsNotTakenForItsPool(t *testing.T) {
 	a.finds = true
 	a.start()
 	top := t.TempDir()
-	_, told, _ := a.run("pool", "list")
-	_, hint, ok := strings.Cut(told, "only a part of the btrfs first is mounted there, such as a share; to make it one: sudo ")
+	_, stderr, _ := a.run("pool", "list")
+	_, hint, ok := strings.Cut(stderr, "only a part of the btrfs first is mounted there, such as a share; to make it one: sudo ")
 	if !ok {
-		t.Fatalf("pool list tells:\n%s", told)
+		t.Fatalf("pool list printed:\n%s", stderr)
 	}
 	hint, _, _ = strings.Cut(strings.Replace(hint, "DIRECTORY", top, 1), ".\n")
 	mustRun(t, "sh", "-c", hint)
 	t.Cleanup(func() { mustRun(t, "umount", top) })
-	a.eventually(patience, "the pool is where its top is", func() bool {
-		return slices.ContainsFunc(items[control.Pool](a, "pool", "list"), func(p control.Pool) bool { return p.Name == "first" && p.Path == top })
+	a.eventually(patience, "the pool is found at its top-level mount", func() bool {
+		return slices.ContainsFunc(items[control.Pool](a, "pool", "list"), func(p control.Pool) bool {
+			return p.Name == "first" && p.Path == top
+		})
 	})
 	if files := listing(t, share, top); !slices.Equal(files, []string{"photos"}) {
-		t.Errorf("before anybody may write, there are %q", files)
+		t.Errorf("before any grant, the share and the pool contain %q", files)
 	}
 	a.must("pair", "invite", "--receive-into", "first", "--no-wait")
 	if files := listing(t, share, top); !slices.Equal(files, []string{".btrmesh", "photos"}) {
-		t.Errorf("in the share and in the pool are %q", files)
+		t.Errorf("the share and the pool contain %q", files)
 	}
 	a.kill(syscall.SIGTERM)
 }

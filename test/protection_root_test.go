@@ -82,7 +82,8 @@ func TestProtection_NestedSubvolume(t *testing.T) {
 	wantShares("safe", a, b)
 	mustRun(t, "btrfs", "subvolume", "create", share+"/raw")
 	wantShares("incomplete", a, b)
-	if out := a.must("task", "handover", "photos-nas-b"); strings.Contains(out, "has all of") || !strings.Contains(out, "omits") {
+	out := a.must("task", "handover", "photos-nas-b")
+	if strings.Contains(out, "has all of") || !strings.Contains(out, "omits") {
 		t.Errorf("the handover printed:\n%s", out)
 	}
 	mustRun(t, "mv", share, share+"-renamed")

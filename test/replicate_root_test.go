@@ -16,8 +16,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// twoPaired returns two appliances that are up and paired, with one share on
-// the first; the first may write into the second's pool.
+// twoPaired returns two running, paired appliances and the path of a share on a. Appliance a may write
+// to b's pool.
 func twoPaired(t *testing.T) (a, b *appliance, share string) {
 	t.Helper()
 	l := newLab(t, "nas-a", "nas-b")
@@ -29,8 +29,8 @@ func twoPaired(t *testing.T) (a, b *appliance, share string) {
 	return a, b, share
 }
 
-// outcomes returns the runs of a task as both sides tell them, oldest first,
-// and fails where they do not say the same.
+// outcomes returns the number and result of each run of a task, oldest first. It fails the test if the
+// target's history has an entry that the source's lacks.
 func outcomes(a, b *appliance, task, replica string) []string {
 	a.t.Helper()
 	var sent, received []string
@@ -44,7 +44,7 @@ func outcomes(a, b *appliance, task, replica string) []string {
 	slices.Reverse(received)
 	for _, r := range received {
 		if !slices.Contains(sent, r) {
-			a.t.Errorf("the target's history says %q, the source's does not: %q", r, sent)
+			a.t.Errorf("the target's history has %q, but the source's is %q", r, sent)
 		}
 	}
 	return sent
@@ -56,8 +56,7 @@ func wantEqual(a, b *appliance, task, share string) {
 	wantSame(a.t, a.sent(task), b.newest(a.name, share))
 }
 
-// wantSame compares a replica with the snapshot it was sent from, by code that shares
-// nothing with the receiver.
+// wantSame compares a replica with its source snapshot. The comparison shares no code with the receiver.
 func wantSame(tb testing.TB, snapshot, replica string) {
 	tb.Helper()
 	want, err := btrfstest.Digest(snapshot)
@@ -114,8 +113,7 @@ func TestReplicaEqualsTheShareAfterEveryRun(t *testing.T) {
 	}
 }
 
-// inLongForm returns how often a test does something: the second number in the
-// long form, test/run -long.
+// inLongForm returns long under test/run -long, and short otherwise.
 func inLongForm(short, long int) int {
 	if os.Getenv("BTRMESH_TEST_LONG") != "" {
 		return long
@@ -132,14 +130,15 @@ func mutate(t *testing.T, dir string, seed uint64, ops int) {
 
 func TestRetentionKeepsTheNewestInCommonOnBothSides(t *testing.T) {
 	a, b, share := twoPaired(t)
-	a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600", "--keep-source", "1", "--keep-target", "2")
+	a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600", "--keep-source", "1",
+		"--keep-target", "2")
 	for round := range 5 {
 		if err := os.WriteFile(filepath.Join(share, fmt.Sprint(round)), []byte("x"), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		a.must("task", "run", "photos-nas-b", "--wait")
 	}
-	a.eventually(patience, "the source has one snapshot", func() bool { // both remove the others once the run is over
+	a.eventually(patience, "the source has one snapshot", func() bool { // both sides prune after the run ends
 		return entries(t, filepath.Join(a.pool.Path(), ".btrmesh/send/photos-nas-b")) == 1
 	})
 	b.eventually(patience, "the replica has two snapshots, and latest", func() bool {
@@ -157,9 +156,8 @@ func entries(t *testing.T, dir string) int {
 	return len(list)
 }
 
-// killMidRun starts a run of a big change, kills one daemon in the middle of
-// it, starts it again and checks that the next run succeeds. The limit lets no disk
-// be so fast that the run is over before.
+// killMidRun kills a daemon during a large run, restarts it, and checks that the next run succeeds. A
+// bandwidth limit keeps the run from finishing before the kill.
 func killMidRun(t *testing.T, victim func(a, b *appliance) *appliance) {
 	t.Helper()
 	a, b, share := twoPaired(t)
@@ -169,18 +167,18 @@ func killMidRun(t *testing.T, victim func(a, b *appliance) *appliance) {
 	fill(t, share, "big", 400<<20)
 	a.must("task", "edit", "photos-nas-b", "--bwlimit", "50M")
 	a.must("task", "run", "photos-nas-b")
-	a.eventually(patience, "the run is in its middle", func() bool {
+	a.eventually(patience, "the run is in progress", func() bool {
 		p := progress(a, "photos-nas-b")
 		return p != nil && p.AppliedBytes > 20<<20
 	})
 	v := victim(a, b)
 	v.kill(syscall.SIGKILL)
 	if got := b.newest("nas-a", "photos"); entries(t, got) != 1 {
-		t.Errorf("a partial is visible: %s", got)
+		t.Errorf("a partial snapshot is visible: %s", got)
 	}
 	v.start()
 	a.must("task", "edit", "photos-nas-b", "--bwlimit", "off")
-	a.eventually(patience, "the cut run is over", func() bool { return progress(a, "photos-nas-b") == nil })
+	a.eventually(patience, "the interrupted run has ended", func() bool { return progress(a, "photos-nas-b") == nil })
 	a.must("task", "run", "photos-nas-b", "--wait")
 	wantEqual(a, b, "photos-nas-b", "photos")
 	got := outcomes(a, b, "photos-nas-b", "photos@nas-a")
@@ -193,7 +191,7 @@ func killMidRun(t *testing.T, victim func(a, b *appliance) *appliance) {
 			t.Errorf("a run is left open: %q", got)
 		}
 	}
-	if ok != 2 && ok != 3 { // after a start, what was there may pass for a change, once
+	if ok != 2 && ok != 3 { // the first run after a restart may treat an unchanged share as changed
 		t.Errorf("history %q, want two or three runs that are ok", got)
 	}
 }
@@ -206,9 +204,8 @@ func TestKill9OfTheSourceMidRunLeavesNothingVisible(t *testing.T) {
 	killMidRun(t, func(a, _ *appliance) *appliance { return a })
 }
 
-// cutAfterCheckpoint kills one daemon once the target has a checkpoint, and
-// checks that the next run goes on from it. The limit lets no disk be so fast that
-// the run is over before.
+// cutAfterCheckpoint kills a daemon once the target has a checkpoint, and checks that the next run
+// resumes from it. A bandwidth limit keeps the run from finishing before the kill.
 func cutAfterCheckpoint(t *testing.T, victim func(a, b *appliance) *appliance) {
 	t.Helper()
 	a, b, share := twoPaired(t)
@@ -219,14 +216,14 @@ func cutAfterCheckpoint(t *testing.T, victim func(a, b *appliance) *appliance) {
 	v := victim(a, b)
 	v.kill(syscall.SIGKILL)
 	v.start()
-	a.eventually(4*patience, "a run after the cut is ok", func() bool {
+	a.eventually(4*patience, "a run succeeds after the restart", func() bool {
 		runs := items[control.Run](a, "task", "history", "photos-nas-b")
 		return len(runs) > 1 && runs[0].Result == control.ResultOK
 	})
 	wantEqual(a, b, "photos-nas-b", "photos")
 	run := items[control.Run](a, "task", "history", "photos-nas-b")[0]
 	if run.ResumedBytes < 64<<20 || run.StreamBytes+run.ResumedBytes > size+64<<20 {
-		t.Errorf("the run after the cut sent %d bytes and left out %d", run.StreamBytes, run.ResumedBytes)
+		t.Errorf("the resumed run sent %d bytes and skipped %d", run.StreamBytes, run.ResumedBytes)
 	}
 	outcomes(a, b, "photos-nas-b", "photos@nas-a")
 }
@@ -248,7 +245,7 @@ func progress(a *appliance, task string) *control.Run {
 	return nil
 }
 
-// fill writes a file that does not compress.
+// fill writes an incompressible file. It rounds size down to whole MiB, but writes at least 1 MiB.
 func fill(tb testing.TB, dir, name string, size int) {
 	tb.Helper()
 	random, err := os.Open("/dev/urandom")

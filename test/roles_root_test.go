@@ -25,7 +25,10 @@ func TestSocket_EachGroupHasItsRole(t *testing.T) {
 	mustRun(t, "chmod", "755", filepath.Dir(a.dir), a.dir, client)
 
 	// Only the daemon sees these groups, in a mount namespace of its own.
-	args := []string{"--mount", "--propagation", "private", "sh", "-c", `mount --bind "$0" /etc/group && exec "$@"`, groups, program}
+	args := []string{
+		"--mount", "--propagation", "private",
+		"sh", "-c", `mount --bind "$0" /etc/group && exec "$@"`, groups, program,
+	}
 	daemon := a.inside("unshare", append(args, a.daemon()...)...)
 	daemon.Stderr = a.log
 	if err := daemon.Start(); err != nil {

@@ -19,35 +19,35 @@ import (
 )
 
 var (
-	soakKills = flag.Int("soak.kills", 0, "kills of the soak; 0: 20, and 2000 in the long form")
-	soakSeed  = flag.Uint64("soak.seed", 0, "what the soak draws from; 0: another one each time")
+	soakKills = flag.Int("soak.kills", 0, "number of kills (default 20, or 2000 with test/run -long)")
+	soakSeed  = flag.Uint64("soak.seed", 0, "seed of the soak test (default random)")
 )
 
-// soak is two daemons that are killed at any moment, while the first replicates a
-// share that changes to the second. The seed gives the changes and the moments; what
-// the daemons are doing then is up to the machine.
+// soak kills two daemons at random times while a replicates a changing share to b. The seed determines
+// the changes and the delays, but the daemons' progress at each kill depends on scheduling.
 type soak struct {
 	t     *testing.T
 	rng   *rand.Rand
 	a, b  *appliance
 	share string
 	kills int
-	seen  uint64 // the newest run whose end both sides have told alike
+	seen  uint64 // newest run already compared between the two histories
 }
 
 const soakTask, soakReplica = "photos-nas-b", "photos@nas-a"
 
-func TestDaemonsKilledAtAnyMomentGoOnAndAgree(t *testing.T) {
+func TestSoak_RecoversFromRandomKills(t *testing.T) {
 	kills := cmp.Or(*soakKills, inLongForm(20, 2000))
 	seed := cmp.Or(*soakSeed, rand.Uint64())
-	t.Logf("%d kills, seed %d: go test -tags root ./test -run %s -soak.kills %d -soak.seed %d", kills, seed, t.Name(), kills, seed)
+	t.Logf("%d kills, seed %d: go test -tags root ./test -run %s -soak.kills %d -soak.seed %d",
+		kills, seed, t.Name(), kills, seed)
 	s := newSoak(t, seed)
 	for s.kills < kills {
 		for range 1 + s.rng.IntN(6) {
 			s.change()
 			s.kill()
 		}
-		s.wantSound()
+		s.wantConsistent()
 	}
 }
 
@@ -57,35 +57,36 @@ func newSoak(t *testing.T, seed uint64) *soak {
 	s := &soak{t: t, rng: rand.New(rand.NewPCG(seed, 0)), a: l.nodes[0], b: l.nodes[1]}
 	t.Cleanup(s.keepLogs)
 	s.share = s.a.share("photos")
-	for _, who := range l.nodes {
-		if err := os.WriteFile(who.config, []byte("[log]\nlevel = \"debug\"\n"), 0o640); err != nil {
+	for _, node := range l.nodes {
+		if err := os.WriteFile(node.config, []byte("[log]\nlevel = \"debug\"\n"), 0o640); err != nil {
 			t.Fatal(err)
 		}
-		who.start()
+		node.start()
 	}
 	pair(s.a, s.b)
-	s.a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600", "--keep-source", "2", "--keep-target", "3")
+	s.a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600", "--keep-source", "2",
+		"--keep-target", "3")
 	return s
 }
 
-// keepLogs saves what both daemons logged from the end of a failed test.
+// keepLogs preserves the logs of both daemons if the test has failed.
 func (s *soak) keepLogs() {
 	if !s.t.Failed() {
 		return
 	}
 	dir, err := os.MkdirTemp("", "btrmesh-soak-")
-	for _, who := range []*appliance{s.a, s.b} {
-		err = errors.Join(err, os.Link(who.log.Name(), filepath.Join(dir, who.name+".log")))
+	for _, node := range []*appliance{s.a, s.b} {
+		err = errors.Join(err, os.Link(node.log.Name(), filepath.Join(dir, node.name+".log")))
 	}
 	s.t.Logf("after %d kills; the logs of both daemons are in %s (%v)", s.kills, dir, err)
 }
 
-// draw returns a time between two, short ones as often as long ones.
-func (s *soak) draw(least, most time.Duration) time.Duration {
-	return time.Duration(float64(least) * math.Pow(float64(most)/float64(least), s.rng.Float64()))
+// randomDelay returns a log-uniformly distributed duration between minDelay and maxDelay.
+func (s *soak) randomDelay(minDelay, maxDelay time.Duration) time.Duration {
+	return time.Duration(float64(minDelay) * math.Pow(float64(maxDelay)/float64(minDelay), s.rng.Float64()))
 }
 
-// change changes the share a little, and begins it anew before it becomes big.
+// change modifies the share at random. It also deletes files, to keep the share small.
 func (s *soak) change() {
 	s.t.Helper()
 	old, err := filepath.Glob(filepath.Join(s.share, "*"))
@@ -106,66 +107,66 @@ func (s *soak) change() {
 	mutate(s.t, s.share, s.rng.Uint64(), 1+s.rng.IntN(30))
 }
 
-// moment is something that happens in a run, after which daemons are killed.
-type moment struct {
-	name string
-	come func() bool
-	most time.Duration // later than that something else happens
+// killPoint is a stage of a run after which daemons are killed.
+type killPoint struct {
+	name     string
+	reached  func() bool
+	maxDelay time.Duration // approximate duration of the stage
 }
 
-// moments are what a run goes through. They are seen on the target's pool.
-func (s *soak) moments() []moment {
+// killPoints returns the stages of the next run, as observed on the target's pool.
+func (s *soak) killPoints() []killPoint {
 	latest := filepath.Join(s.b.pool.Path(), ".btrmesh/replicas/nas-a/photos/latest")
-	before, _ := os.Readlink(latest) // none: before the first commit
-	return []moment{
-		{"it was asked for", func() bool { return true }, time.Second},
-		{"its staging", func() bool { return len(s.b.staged()) > 0 }, 30 * time.Millisecond},
-		{"its commit", func() bool { now, _ := os.Readlink(latest); return now != before }, 30 * time.Millisecond},
+	before, _ := os.Readlink(latest) // the link is missing before the first commit
+	return []killPoint{
+		{"the request", func() bool { return true }, time.Second},
+		{"staging began", func() bool { return len(s.b.staged()) > 0 }, 30 * time.Millisecond},
+		{"the commit", func() bool { now, _ := os.Readlink(latest); return now != before }, 30 * time.Millisecond},
 	}
 }
 
-// kill asks for a run, kills one daemon or both at some moment of it, and starts
-// them again.
+// kill requests a run, kills one or both daemons at a random point in it, and restarts them.
 func (s *soak) kill() {
 	s.t.Helper()
-	moments := s.moments()
-	at := moments[s.rng.IntN(len(moments))]
+	killPoints := s.killPoints()
+	at := killPoints[s.rng.IntN(len(killPoints))]
 	s.request()
-	for end := time.Now().Add(time.Second); time.Now().Before(end) && !at.come(); {
+	for end := time.Now().Add(time.Second); time.Now().Before(end) && !at.reached(); {
 		time.Sleep(50 * time.Microsecond)
 	}
-	after := s.draw(50*time.Microsecond, at.most)
+	after := s.randomDelay(50*time.Microsecond, at.maxDelay)
 	time.Sleep(after)
 	victims := [][]*appliance{{s.a}, {s.a}, {s.b}, {s.b}, {s.a, s.b}}[s.rng.IntN(5)]
-	for _, who := range victims {
+	for _, node := range victims {
 		s.kills++
-		s.t.Logf("%s kill %d: %s, %v after %s", time.Now().UTC().Format("15:04:05.000"), s.kills, who.name, after, at.name)
-		who.kill(syscall.SIGKILL)
+		s.t.Logf("%s kill %d: %s, %v after %s",
+			time.Now().UTC().Format("15:04:05.000"), s.kills, node.name, after, at.name)
+		node.kill(syscall.SIGKILL)
 	}
-	for _, who := range victims {
-		who.start()
+	for _, node := range victims {
+		node.start()
 	}
 }
 
-// request asks for a run and returns its number. Only the test ends daemons.
+// request requests a run and returns its number. It fails the test if a daemon has exited unexpectedly.
 func (s *soak) request() uint64 {
 	s.t.Helper()
-	for _, who := range []*appliance{s.a, s.b} {
+	for _, node := range []*appliance{s.a, s.b} {
 		select {
-		case <-who.ended:
-			s.t.Fatalf("the daemon of %s has ended by itself: %v", who.name, who.cmd.ProcessState)
+		case <-node.ended:
+			s.t.Fatalf("the daemon of %s exited unexpectedly: %v", node.name, node.cmd.ProcessState)
 		default:
 		}
 	}
 	return s.a.begin(soakTask)
 }
 
-// wantSound wants runs to succeed without anybody's help, until there is nothing left
-// to send, and then all to be as if nobody had been killed.
-func (s *soak) wantSound() {
+// wantConsistent runs the task until it finds no changes. It then checks that the replica equals the
+// share, the staging directory is empty and the histories agree.
+func (s *soak) wantConsistent() {
 	s.t.Helper()
 	var last control.Run
-	s.a.eventually(patience, "all is on the target", func() bool {
+	s.a.eventually(patience, "the target is up to date", func() bool {
 		last = s.finish(s.request())
 		return last.Result == control.ResultUnchanged
 	})
@@ -189,49 +190,55 @@ func (s *soak) wantSound() {
 	}
 }
 
-// errOver ends the watch of a run that only the next one can end.
-var errOver = errors.New("the next run asks how it ended")
+// errOutcomeUnknown stops following a run whose result only the next run can determine.
+var errOutcomeUnknown = errors.New("outcome unknown until the next run")
 
-// finish waits until a run is over, and returns how it ended.
+// finish waits for a run to end and returns it. It returns the zero Run if the outcome is still unknown.
 func (s *soak) finish(number uint64) control.Run {
 	s.t.Helper()
 	var last control.Run
-	err := control.Follow(s.t.Context(), s.a.client, control.RouteRunFollow, control.FollowRun{Task: soakTask, Run: number}, func(p control.Answer[control.Run]) error {
-		switch {
-		case p.Value.Result.Final():
-			last = p.Value
-		case p.Value.Reason != "" && !p.Value.Started.IsZero():
-			return errOver
-		}
-		return nil
-	})
-	if err != nil && !errors.Is(err, errOver) {
+	err := control.Follow(s.t.Context(), s.a.client, control.RouteRunFollow,
+		control.FollowRun{Task: soakTask, Run: number}, func(p control.Answer[control.Run]) error {
+			switch {
+			case p.Value.Result.Final():
+				last = p.Value
+			case p.Value.Reason != "" && !p.Value.Started.IsZero():
+				return errOutcomeUnknown
+			}
+			return nil
+		})
+	if err != nil && !errors.Is(err, errOutcomeUnknown) {
 		s.t.Fatal(err)
 	}
 	return last
 }
 
-// wantOneHistory wants both sides to tell the same of every run since the last time. One
-// that had nothing to send is known to its source alone.
+// wantOneHistory checks that both sides agree on the result of every run since the previous call. Only
+// the source records a run that found no changes.
 func (s *soak) wantOneHistory(newest uint64) {
 	s.t.Helper()
 	n := int64(newest - s.seen)
-	sent, err := control.Call(s.t.Context(), s.a.client, control.RouteTaskHistory, control.HistoryRequest{Task: soakTask, Limit: n})
+	sent, err := control.Call(s.t.Context(), s.a.client, control.RouteTaskHistory,
+		control.HistoryRequest{Task: soakTask, Limit: n})
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	received, err := control.Call(s.t.Context(), s.b.client, control.RouteReceiveHistory, control.HistoryRequest{Replica: soakReplica, Limit: n})
+	received, err := control.Call(s.t.Context(), s.b.client, control.RouteReceiveHistory,
+		control.HistoryRequest{Replica: soakReplica, Limit: n})
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	there := map[uint64]control.Run{}
+	targetRuns := map[uint64]control.Run{}
 	for _, r := range received.Value {
-		there[r.Number] = r
+		targetRuns[r.Number] = r
 	}
-	for _, here := range sent.Value {
-		r, known := there[here.Number]
-		if here.Result == control.ResultRunning || known && r.Result != here.Result || !known && here.Result == control.ResultOK {
-			s.t.Errorf("run %d is %q (%s) for its source, %q (%s) for its target", here.Number, here.Result, here.Reason, r.Result, r.Reason)
+	for _, sourceRun := range sent.Value {
+		r, known := targetRuns[sourceRun.Number]
+		differs := known && r.Result != sourceRun.Result
+		missingOnTarget := !known && sourceRun.Result == control.ResultOK
+		if sourceRun.Result == control.ResultRunning || differs || missingOnTarget {
+			s.t.Errorf("run %d is %q (%s) for its source, %q (%s) for its target",
+				sourceRun.Number, sourceRun.Result, sourceRun.Reason, r.Result, r.Reason)
 		}
 	}
 	s.seen = newest

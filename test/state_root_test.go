@@ -12,26 +12,29 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// TestAfterAnyDamageToTheStateTheNextRunIsIncremental harms the stores of both sides of a
-// task while their daemons are stopped.
-func TestAfterAnyDamageToTheStateTheNextRunIsIncremental(t *testing.T) {
+// The stores of both the source and the target are corrupted while their daemons are stopped.
+func TestState_RunIsIncrementalAfterCorruption(t *testing.T) {
 	a, b, share := twoPaired(t)
 	const size = 4 << 20
 	fill(t, share, "old", size)
 	a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "86400")
 	a.must("task", "run", "photos-nas-b", "--wait")
-	cheap := func(after string) {
+	wantSmallIncrement := func(after string) {
 		t.Helper()
 		fill(t, share, "new", 1000)
-		a.eventually(patience, "both are connected", func() bool { _, _, code := a.run("ping", "nas-b", "-c", "1"); return code == 0 })
+		a.eventually(patience, "both are connected", func() bool {
+			_, _, code := a.run("ping", "nas-b", "-c", "1")
+			return code == 0
+		})
 		a.must("task", "run", "photos-nas-b", "--wait")
 		last := items[control.Run](a, "task", "history", "photos-nas-b", "-n", "1")[0]
 		if last.Kind != "incremental" || last.Result != control.ResultOK || last.StreamBytes > size/2 {
-			t.Errorf("after %s the run is %s %s of %d bytes: %s", after, last.Kind, last.Result, last.StreamBytes, last.Reason)
+			t.Errorf("after %s the run is %s %s of %d bytes: %s",
+				after, last.Kind, last.Result, last.StreamBytes, last.Reason)
 		}
 		wantEqual(a, b, "photos-nas-b", "photos")
 	}
-	for _, harm := range []struct {
+	for _, damage := range []struct {
 		what  string
 		end   syscall.Signal
 		do    func(t *testing.T, store string)
@@ -43,13 +46,13 @@ func TestAfterAnyDamageToTheStateTheNextRunIsIncremental(t *testing.T) {
 		{"everything deleted", syscall.SIGTERM, deleted(""), 0},
 	} {
 		for _, node := range []*appliance{a, b} {
-			node.kill(harm.end)
-			harm.do(t, filepath.Join(node.dir, "state/state"))
+			node.kill(damage.end)
+			damage.do(t, filepath.Join(node.dir, "state/state"))
 			node.start()
-			node.wantMended(harm.aside)
+			node.wantRepaired(damage.aside)
 			node.must("state", "check")
 		}
-		cheap(harm.what)
+		wantSmallIncrement(damage.what)
 	}
 
 	backup, state := filepath.Join(a.dir, "backup"), filepath.Join(a.dir, "state")
@@ -58,11 +61,12 @@ func TestAfterAnyDamageToTheStateTheNextRunIsIncremental(t *testing.T) {
 	deleted("")(t, state)
 	a.must("state", "restore", backup, "--state", state)
 	a.start()
-	cheap("a backup was restored")
+	wantSmallIncrement("a backup was restored")
 }
 
-// wantMended checks that the daemon says what it found, until the damaged files are gone.
-func (a *appliance) wantMended(aside int) {
+// wantRepaired checks that the daemon reports the repair and has moved the given number of stores aside.
+// Status must mention those stores until they are deleted.
+func (a *appliance) wantRepaired(aside int) {
 	a.t.Helper()
 	events := a.must("events")
 	if strings.Contains(events, "state.damaged") != (aside > 0) || !strings.Contains(events, "state.repaired") {
@@ -81,11 +85,12 @@ func (a *appliance) wantMended(aside int) {
 		}
 	}
 	if status := a.must("status"); strings.Contains(status, "damaged") {
-		a.t.Errorf("%s: the status still speaks of damage:\n%s", a.name, status)
+		a.t.Errorf("%s: status still reports damage:\n%s", a.name, status)
 	}
 }
 
-// flipIn flips a byte in the middle of what is used of each file that matches.
+// flipIn returns a function that flips a bit in the middle of each matching file, ignoring trailing
+// zeros.
 func flipIn(pattern string) func(*testing.T, string) {
 	return func(t *testing.T, store string) {
 		t.Helper()

@@ -94,7 +94,8 @@ func TestUpgrade_ResumesInterruptedRun(t *testing.T) {
 			const task = "photos-target"
 			share := source.share("photos")
 			fill(t, share, "big", 256<<20)
-			source.must("task", "add", "photos", "--to", "target", "--pool", "tank", "--every", "3600", "--bwlimit", "16M")
+			source.must("task", "add", "photos", "--to", "target", "--pool", "tank", "--every", "3600",
+				"--bwlimit", "16M")
 			target.waitForCheckpoint()
 			l.nodes[first].upgrade()
 

@@ -12,7 +12,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-func TestASpoiltByteIsFoundWhicheverDiskItIsOn(t *testing.T) {
+func TestVerify_DetectsCorruptionOnEitherSide(t *testing.T) {
 	a, b, share := twoPaired(t)
 	mutate(t, share, 1, 600)
 	for name, text := range map[string]string{"here": "on the disk of the source ", "there": "on the disk of the target "} {
@@ -22,19 +22,21 @@ func TestASpoiltByteIsFoundWhicheverDiskItIsOn(t *testing.T) {
 	}
 	a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
 	a.must("task", "run", "photos-nas-b", "--wait")
-	if out := b.must("replica", "verify", "photos@nas-a"); !strings.Contains(out, "1 of 1 snapshots: read-only, UUIDs as recorded") {
-		t.Errorf("it was looked at: %s", out)
+	out := b.must("replica", "verify", "photos@nas-a")
+	if !strings.Contains(out, "1 of 1 snapshots: read-only, UUIDs as recorded") {
+		t.Errorf("verify printed: %s", out)
 	}
 	if out := b.must("replica", "verify", "photos@nas-a", "--deep"); !strings.Contains(out, "equals the source") {
-		t.Errorf("it was compared: %s", out)
+		t.Errorf("verify --deep printed: %s", out)
 	}
 	btrfstest.Corrupt(t, b.pool, []byte("on the disk of the target "))
 	b.refuses(1, "there: cannot be read here", "replica", "verify", "photos@nas-a", "--deep")
 	b.refuses(1, "on this appliance", "replica", "verify", "photos@nas-a", "--deep")
 	btrfstest.Corrupt(t, a.pool, []byte("on the disk of the source "))
 	b.refuses(1, "here: cannot be read there", "replica", "verify", "photos@nas-a", "--deep")
-	if out, _, code := b.run("status", "--check"); code != 11 || !strings.Contains(out, "photos@nas-a is not as its source") {
+	if out, _, code := b.run("status", "--check"); code != 11 ||
+		!strings.Contains(out, "photos@nas-a is not as its source") {
 		t.Errorf("status: exit %d: %s", code, out)
 	}
-	a.must("task", "run", "photos-nas-b", "--wait") // it goes on all the same
+	a.must("task", "run", "photos-nas-b", "--wait") // replication continues despite the corruption
 }

@@ -14,9 +14,9 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// TestABaseSurvivesAnOrdinaryLife has a share go through what owners do to theirs. Every
-// run must be an increment, of not much more than what has changed.
-func TestABaseSurvivesAnOrdinaryLife(t *testing.T) {
+// The share is deduplicated, rolled back and renamed. Each following run must be incremental and send
+// little more than the changes.
+func TestRun_IncrementalAfterDedupeRollbackRename(t *testing.T) {
 	a, b, share := twoPaired(t)
 	const size = 4 << 20
 	fill(t, share, "old", size)
@@ -28,21 +28,22 @@ func TestABaseSurvivesAnOrdinaryLife(t *testing.T) {
 	a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "86400", "--keep-source", "5")
 	a.must("task", "run", "photos-nas-b", "--wait")
 	first := a.sent("photos-nas-b")
-	cheap := func(after string) {
+	wantSmallIncrement := func(after string) {
 		t.Helper()
 		a.must("task", "run", "photos-nas-b", "--wait")
 		last := items[control.Run](a, "task", "history", "photos-nas-b", "-n", "1")[0]
 		if last.Kind != "incremental" || last.Result != control.ResultOK || last.StreamBytes > size/2 {
-			t.Errorf("after %s the run is %s %s of %d bytes: %s", after, last.Kind, last.Result, last.StreamBytes, last.Reason)
+			t.Errorf("after %s the run is %s %s of %d bytes: %s",
+				after, last.Kind, last.Result, last.StreamBytes, last.Reason)
 		}
 		wantEqual(a, b, "photos-nas-b", "photos")
 	}
 
 	dedupe(t, filepath.Join(first, "one"), filepath.Join(first, "two"))
-	there := b.newest("nas-a", "photos")
-	dedupe(t, filepath.Join(there, "two"), filepath.Join(there, "one"))
+	replica := b.newest("nas-a", "photos")
+	dedupe(t, filepath.Join(replica, "two"), filepath.Join(replica, "one"))
 	fill(t, share, "small", 1000)
-	cheap("the base was deduplicated on both sides")
+	wantSmallIncrement("the base was deduplicated on both sides")
 
 	fill(t, share, "undone", size)
 	a.must("task", "run", "photos-nas-b", "--wait")
@@ -62,23 +63,23 @@ func TestABaseSurvivesAnOrdinaryLife(t *testing.T) {
 	if err := btrfs.CreateSnapshot(pool, "photos", older, false); err != nil {
 		t.Fatal(err)
 	}
-	cheap("it was rolled back")
+	wantSmallIncrement("it was rolled back")
 
 	if err := os.Rename(share, filepath.Join(a.pool.Path(), "pictures")); err != nil {
 		t.Fatal(err)
 	}
-	if err := btrfs.CreateSubvolume(pool, "photos"); err != nil { // which nobody asked to replicate
+	if err := btrfs.CreateSubvolume(pool, "photos"); err != nil { // an unrelated share takes the old name
 		t.Fatal(err)
 	}
 	fill(t, filepath.Join(a.pool.Path(), "pictures"), "more", 1000)
-	cheap("it was renamed")
+	wantSmallIncrement("it was renamed")
 	if got := items[control.Task](a, "task", "list")[0].Share; got != "pictures" {
-		t.Errorf("the task is about %q", got)
+		t.Errorf("the task's share = %q, want pictures", got)
 	}
 }
 
-// dedupe lets two files of the same content share their extents, as bees and duperemove
-// do: struct file_dedupe_range of linux/fs.h.
+// dedupe makes two identical files share their extents, as bees and duperemove do. The ioctl argument is
+// struct file_dedupe_range from linux/fs.h.
 func dedupe(t *testing.T, from, to string) {
 	t.Helper()
 	src, err := os.Open(from)

@@ -10,9 +10,8 @@ import (
 	"btrmesh/test/shaper"
 )
 
-// stretch is two real daemons at the ends of a shaped line, paired, with a share
-// on the first and a task that sends it to the second.
-type stretch struct {
+// shapedPair is two paired daemons connected by a shaped link. A task replicates a share from a to b.
+type shapedPair struct {
 	*shaper.Line
 	t     testing.TB
 	a, b  *appliance
@@ -20,15 +19,15 @@ type stretch struct {
 	task  string
 }
 
-// newStretch makes the line without faults, and waits for the first run, which
-// finds an empty share.
-func newStretch(tb testing.TB) *stretch {
+// newShapedPair returns a pair with a fault-free link, after the first run has replicated the empty
+// share.
+func newShapedPair(tb testing.TB) *shapedPair {
 	tb.Helper()
 	l := &lab{t: tb, tag: nextTag()}
-	s := &stretch{t: tb}
+	s := &shapedPair{t: tb}
 	s.a, s.b = l.prepare("nas-a", "10.78.0.1", poolSize), l.prepare("nas-b", "10.78.0.2", poolSize)
 	for _, x := range []*appliance{s.a, s.b} {
-		x.ns, x.listen = l.namespace(x.name), ":7945" // also at an address it gets later
+		x.ns, x.listen = l.namespace(x.name), ":7945" // all interfaces, because tests change the address
 	}
 	line, err := shaper.Open(tb.Context(), shaper.Config{
 		A:    shaper.End{Namespace: s.a.ns, Address: s.a.addr + "/24"},
@@ -51,17 +50,17 @@ func newStretch(tb testing.TB) *stretch {
 	return s
 }
 
-// shape sets both directions.
-func (s *stretch) shape(p shaper.Profile) {
+// shape applies p to both directions of the link.
+func (s *shapedPair) shape(p shaper.Profile) {
 	s.t.Helper()
 	if err := s.Set(p); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-// begin puts new data into the share and starts a run, whose number it returns.
-// It does not wait for more than the target having applied some of it.
-func (s *stretch) begin(size int) uint64 {
+// begin writes size bytes to the share and starts a run. It returns the run's number as soon as the
+// target has applied part of the data.
+func (s *shapedPair) begin(size int) uint64 {
 	s.t.Helper()
 	fill(s.t, s.share, "big", size)
 	run := s.a.begin(s.task)
@@ -72,12 +71,12 @@ func (s *stretch) begin(size int) uint64 {
 	return run
 }
 
-// patience is for what takes seconds at most, on a machine that is busy.
+// patience is the timeout for operations that normally take seconds. It allows for a busy machine.
 const patience = time.Minute
 
-// wantDone waits until all is on the target, by the run itself or by one that
-// went on where it was cut.
-func (s *stretch) wantDone(run uint64, limit time.Duration) {
+// wantDone waits until the given run, or a later run that resumes it, succeeds. It then checks the
+// replica and both histories.
+func (s *shapedPair) wantDone(run uint64, limit time.Duration) {
 	s.t.Helper()
 	start := time.Now()
 	var last control.Run
@@ -86,9 +85,10 @@ func (s *stretch) wantDone(run uint64, limit time.Duration) {
 		return last.Number >= run && last.Result == control.ResultOK
 	})
 	if last.Number != run && last.ResumedBytes == 0 {
-		s.t.Errorf("run %d was cut, and run %d began again from nothing", run, last.Number)
+		s.t.Errorf("run %d was interrupted, and run %d started over instead of resuming", run, last.Number)
 	}
-	s.t.Logf("done %v later, by run %d (%d began); %d bytes were not sent again", time.Since(start).Round(time.Millisecond), last.Number, run, last.ResumedBytes)
+	s.t.Logf("finished after %v in run %d (started in run %d); resuming saved %d bytes",
+		time.Since(start).Round(time.Millisecond), last.Number, run, last.ResumedBytes)
 	wantEqual(s.a, s.b, s.task, "photos")
 	outcomes(s.a, s.b, s.task, "photos@nas-a")
 }

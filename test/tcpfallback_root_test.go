@@ -11,9 +11,9 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// All UDP is dropped where it arrives, so that no sender is told: the connection
-// goes through TCP, and comes back.
-func TestAMeshGoesOnWhereUDPIsBlocked(t *testing.T) {
+// UDP is dropped at the receiver, so the sender sees no error. The connection must fall back to TCP, and
+// return to UDP once that works again.
+func TestMesh_FallsBackToTCP(t *testing.T) {
 	t.Parallel()
 	l := newMesh(t, 2)
 	a, b := l.nodes[0], l.nodes[1]
@@ -46,11 +46,11 @@ func TestAMeshGoesOnWhereUDPIsBlocked(t *testing.T) {
 		n.rules("delete table inet cut")
 	}
 	back := l.waitFor("they are back on UDP", func() string { return l.notOver(control.UDP) })
-	t.Logf("back on UDP %v after it was let through", back.Round(time.Millisecond))
+	t.Logf("back on UDP %v after it was unblocked", back.Round(time.Millisecond))
 	a.wantTransport(b, control.UDP)
 }
 
-// notOver says who is not online over that transport for whom; empty: none.
+// notOver describes the peers that are not online over transport. It returns "" if all are.
 func (l *lab) notOver(transport string) string {
 	l.t.Helper()
 	var wrong []string
@@ -64,7 +64,7 @@ func (l *lab) notOver(transport string) string {
 	return strings.Join(wrong, ", ")
 }
 
-// wantTransport wants a ping to go that way.
+// wantTransport checks that a ping from a to b uses transport.
 func (a *appliance) wantTransport(b *appliance, transport string) {
 	a.t.Helper()
 	p, err := control.Call(a.t.Context(), a.client, control.RoutePing, control.ApplianceRequest{Appliance: b.name})

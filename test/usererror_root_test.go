@@ -15,7 +15,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestMistakesGetAnErrorACodeAndACureAndChangeNothing(t *testing.T) {
+func TestCLI_ReportsUserErrors(t *testing.T) {
 	l := newLab(t, "nas-a", "nas-b", "nas-c")
 	a, b, c := l.nodes[0], l.nodes[1], l.nodes[2]
 	for _, n := range l.nodes {
@@ -36,14 +36,19 @@ func TestMistakesGetAnErrorACodeAndACureAndChangeNothing(t *testing.T) {
 	c.refuses(7, "did not answer at 10.77.0.99:7945", "pair", "join", second, "--at", "10.77.0.99")
 
 	add := func(args ...string) []string { return append([]string{"task", "add"}, args...) }
-	a.refuses(4, "nas-b does not let nas-a write into pool tank", add("photos", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
+	a.refuses(4, "nas-b does not let nas-a write into pool tank",
+		add("photos", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
 	b.must("pool", "allow", "tank", "nas-a")
 	a.refuses(5, `nas-b has no pool "tonk"`, add("photos", "--to", "nas-b", "--pool", "tonk", "--every", "300")...)
-	a.refuses(6, "music is a directory, not a btrfs subvolume", add("music", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
-	a.refuses(5, `no share "photo" on nas-a. Did you mean photos?`, add("photo", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
-	a.refuses(2, "frequency is 30 s; the least is 60 s", add("photos", "--to", "nas-b", "--pool", "tank", "--every", "30")...)
+	a.refuses(6, "music is a directory, not a btrfs subvolume",
+		add("music", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
+	a.refuses(5, `no share "photo" on nas-a. Did you mean photos?`,
+		add("photo", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
+	a.refuses(2, "frequency is 30 s; the least is 60 s",
+		add("photos", "--to", "nas-b", "--pool", "tank", "--every", "30")...)
 	a.refuses(5, "nas-d is not a known appliance", add("photos", "--to", "nas-d", "--pool", "tank", "--every", "300")...)
-	a.refuses(2, "photos is in pool tank already; a copy belongs into another pool", add("photos", "--to", "nas-a", "--pool", "tank", "--every", "300")...)
+	a.refuses(2, "photos is in pool tank already; a copy belongs into another pool",
+		add("photos", "--to", "nas-a", "--pool", "tank", "--every", "300")...)
 	a.refuses(2, "", add("photos", "--to", "nas-b", "--pool", "tank", "--every", "5 minutes")...)
 	if tasks := items[control.Task](a, "task", "list"); len(tasks) != 0 {
 		t.Errorf("a refused command left a task: %+v", tasks)
@@ -52,12 +57,13 @@ func TestMistakesGetAnErrorACodeAndACureAndChangeNothing(t *testing.T) {
 	b.kill(syscall.SIGTERM)
 	a.refuses(7, "nas-b did not answer", add("photos", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
 	b.start()
-	a.eventually(patience, "nas-b answers", func() bool { // a dial from before may yet have to fail
+	a.eventually(patience, "nas-b answers", func() bool { // an earlier dial may still be about to fail
 		_, _, code := a.run("ping", "nas-b")
 		return code == 0
 	})
 	a.must(add("photos", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
-	a.refuses(6, "photos already replicates to nas-b:tank", add("photos", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
+	a.refuses(6, "photos already replicates to nas-b:tank",
+		add("photos", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
 	a.refuses(2, "tasks are not deleted", "task", "delete", "photos-nas-b")
 	a.must("task", "run", "photos-nas-b", "--wait")
 	a.must("service", "off")
@@ -73,7 +79,7 @@ func TestMistakesGetAnErrorACodeAndACureAndChangeNothing(t *testing.T) {
 	daemonMistakes(t, a, b)
 }
 
-// flip returns another character of a code's alphabet.
+// flip returns a character of the invite code alphabet that differs from c.
 func flip(c byte) string {
 	if c == 'A' {
 		return "B"
@@ -86,7 +92,8 @@ func inviteOf(t *testing.T, a *appliance) string {
 	return jsonOf[control.Invite](t, a.must("pair", "invite", "--no-wait", "--json")).Code
 }
 
-// daemonMistakes starts daemons that must not start.
+// daemonMistakes checks that a daemon refuses to start if its state is locked, or if its key is missing
+// or readable by others.
 func daemonMistakes(t *testing.T, a, b *appliance) {
 	t.Helper()
 	wantFailure(t, a, 6, "another btrmesh daemon uses", a.daemon()...)
@@ -122,7 +129,7 @@ func wantFailure(t *testing.T, a *appliance, code int, text string, args ...stri
 	}
 }
 
-func TestAFullTargetIsRefusedWithFiguresAndLeavesNothing(t *testing.T) {
+func TestRun_FullTargetRefusesWithoutLeftovers(t *testing.T) {
 	l := newLabOf(t, 512<<20, "nas-b")
 	small := l.nodes[0]
 	big := l.add("nas-a", 1, poolSize)
@@ -141,7 +148,7 @@ func TestAFullTargetIsRefusedWithFiguresAndLeavesNothing(t *testing.T) {
 			t.Errorf("run %d is %s", r.Number, r.Result)
 		}
 	}
-	if told, _, _ := small.run("events", "--type", "run"); !strings.Contains(told, "run.refused") {
-		t.Errorf("the target tells\n%s", told)
+	if events, _, _ := small.run("events", "--type", "run"); !strings.Contains(events, "run.refused") {
+		t.Errorf("the target's events lack run.refused:\n%s", events)
 	}
 }
