@@ -112,12 +112,13 @@ var identifiers = map[string]map[string][]string{
 // owners names, for each foreign module with one owner, the packages that may
 // import it.
 var owners = map[string][]string{
-	"github.com/quic-go/quic-go":      {"stream"},
-	"github.com/hashicorp/mdns":       {"mesh/discover"},
-	"github.com/hashicorp/memberlist": {"mesh/gossip"},
-	"github.com/dgraph-io/badger/v4":  {"state"},
-	"github.com/urfave/cli/v2":        {"cmd/btrmesh"},
-	"golang.org/x/sys/unix":           {"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/shaper"},
+	"github.com/quic-go/quic-go":       {"stream"},
+	"github.com/hashicorp/mdns":        {"mesh/discover"},
+	"github.com/hashicorp/memberlist":  {"mesh/gossip"},
+	"github.com/dgraph-io/badger/v4":   {"state"},
+	"github.com/urfave/cli/v2":         {"cmd/btrmesh"},
+	"github.com/cpuguy83/go-md2man/v2": {"cmd/btrmesh"},
+	"golang.org/x/sys/unix":            {"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/shaper"},
 }
 
 type listed struct {

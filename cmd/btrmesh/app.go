@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -23,9 +24,10 @@ func lineOf(c *cli.Context) []string {
 // for commands, split values at commas.
 func newApp() *cli.App {
 	return &cli.App{
+		Flags:                     []cli.Flag{cli.HelpFlag},
 		Name:                      "btrmesh",
 		HelpName:                  "btrmesh",
-		Usage:                     "keep read-only, up-to-date copies of btrfs shares on other appliances",
+		Usage:                     appSummary,
 		Commands:                  commands(),
 		Action:                    needsCommand,
 		OnUsageError:              usage,
@@ -40,11 +42,12 @@ func newApp() *cli.App {
 
 // commands are in the order of the help.
 func commands() []*cli.Command {
-	return []*cli.Command{
+	tree := []*cli.Command{
 		daemonCommand(),
 		initCommand(),
 		demoCommand(),
-		statusCommand(),
+		statusCommand().command(),
+		group("cluster", statusCommand()),
 		doctorCommand(),
 		pingCommand(),
 		serviceCommand(),
@@ -64,18 +67,20 @@ func commands() []*cli.Command {
 		generateCommand(),
 		debugCommand(),
 		versionCommand(),
+		helpCommand(),
 	}
+	attachHelp(rootTopic(tree))
+	return tree
 }
 
 // group returns a command that only holds leaves.
-func group(name, usageText string, leaves ...leaf) *cli.Command {
+func group(name string, leaves ...leaf) *cli.Command {
 	var children []*cli.Command
 	for _, l := range leaves {
 		children = append(children, l.command())
 	}
 	return &cli.Command{
 		Name:            name,
-		Usage:           usageText,
 		Subcommands:     children,
 		Action:          needsCommand,
 		OnUsageError:    usage,
@@ -86,7 +91,6 @@ func group(name, usageText string, leaves ...leaf) *cli.Command {
 // leaf describes a command that does something.
 type leaf struct {
 	name  string
-	usage string
 	args  []string // names of its arguments; the last may be "[OPTIONAL]"
 	flags []cli.Flag
 	needs []namedFlag // flags that must be given
@@ -100,7 +104,7 @@ type leaf struct {
 func (l leaf) command() *cli.Command {
 	flags := l.flags
 	if l.dry {
-		flags = append(flags, flagDryRun.define("say what would be done, change nothing", "n"))
+		flags = append(flags, flagDryRun.define("show what would be done without changing anything", "n"))
 	}
 	var aliases []string
 	if l.name == "list" {
@@ -109,21 +113,33 @@ func (l leaf) command() *cli.Command {
 	return &cli.Command{
 		Name:            l.name,
 		Aliases:         aliases,
-		Usage:           l.usage,
+		UsageText:       strings.Join(slices.Concat(l.args, l.markRequired()), " "),
 		ArgsUsage:       strings.Join(l.args, " "),
 		Flags:           append(flags, commonFlags()...),
 		OnUsageError:    usage,
 		HideHelpCommand: true,
+		Before:          l.checkArgs,
 		Action:          l.action,
 		BashComplete:    l.complete,
 	}
 }
 
-// action checks the arguments and runs the leaf until Ctrl-C.
-func (l leaf) action(c *cli.Context) error {
-	if err := l.checkArgs(c); err != nil {
-		return err
+// markRequired marks the required flags in their help and returns their syntax, such as "--pool POOL".
+func (l leaf) markRequired() []string {
+	var syntax []string
+	for _, required := range l.needs {
+		for _, f := range l.flags {
+			if f, ok := f.(*cli.StringFlag); ok && f.Name == required.name() {
+				f.Usage += " (required)"
+				syntax = append(syntax, "--"+f.Name+" "+placeholder(f.Usage))
+			}
+		}
 	}
+	return syntax
+}
+
+// action runs the command with a context that Ctrl-C cancels.
+func (l leaf) action(c *cli.Context) error {
 	s, stop, err := newSession(c, l)
 	if err != nil {
 		return err
@@ -135,7 +151,7 @@ func (l leaf) action(c *cli.Context) error {
 // checkArgs refuses a line with too few or too many arguments, or without a flag that it needs.
 func (l leaf) checkArgs(c *cli.Context) error {
 	least := len(l.args)
-	if least > 0 && l.args[least-1][0] == '[' {
+	for least > 0 && l.args[least-1][0] == '[' {
 		least--
 	}
 	given := c.Args().Slice()
@@ -185,14 +201,14 @@ const (
 func commonFlags() []cli.Flag {
 	return []cli.Flag{
 		flagJSON.define("print JSON"),
-		withEnv("BTRMESH_SOCKET", withDefault(defaultSocket, flagSocket.define("the daemon's socket `PATH`"))),
-		withEnv("BTRMESH_TIMEOUT", flagTimeout.define("wait at most `DURATION` for the daemon (default: 10s)")),
+		withEnv("BTRMESH_SOCKET", withDefault(defaultSocket, flagSocket.define("`PATH` of the daemon's control socket"))),
+		withEnv("BTRMESH_TIMEOUT", flagTimeout.define("wait at most `DURATION` for the daemon (default: 10s, or 60s for slow commands)")),
 		flagNoColor.define("print without colours"),
 		flagNoHeader.define("print lists without their header"),
 		flagUnits.define("print sizes in `iec|si|bytes` (default: iec)"),
 		flagUTC.define("print times in UTC"),
 		flagQuiet.define("print results only", "q"),
-		flagYes.define("do not ask", "y"),
+		flagYes.define("skip confirmation prompts", "y"),
 	}
 }
 

@@ -14,34 +14,34 @@ import (
 
 func applianceCommand() *cli.Command {
 	one := []string{"APPLIANCE"}
-	return group("appliance", "the appliances of the mesh",
+	return group("appliance",
 		leaf{
-			name: "list", usage: "list the appliances of the mesh",
-			flags: []cli.Flag{flagAll.define("also those that were removed, with who removed them")},
+			name:  "list",
+			flags: []cli.Flag{flagAll.define("include removed appliances")},
 			run:   runApplianceList,
 		},
-		leaf{name: "show", usage: "show one appliance in full", args: one, run: runApplianceShow},
-		leaf{name: "rename", usage: "call this appliance otherwise", args: []string{"NEW"}, dry: true, run: runApplianceRename},
+		leaf{name: "show", args: one, run: runApplianceShow},
+		leaf{name: "rename", args: []string{"NEW"}, dry: true, run: runApplianceRename},
 		leaf{
-			name: "address", usage: "try an address (HOST[:PORT]) for an appliance, or no longer", dry: true,
+			name: "address", dry: true,
 			args: []string{"APPLIANCE", "add|remove", "ADDRESS"}, run: runApplianceAddress,
 		},
 		leaf{
-			name: "lanes", usage: "choose what carries data to an appliance: quic, tcp, or what is better", dry: true,
+			name: "lanes", dry: true,
 			args: []string{"APPLIANCE", "quic|tcp|auto"}, run: runApplianceLanes,
 		},
 		leaf{
-			name: "limit", usage: "bound what goes from here to an appliance, all runs together", dry: true,
+			name: "limit", dry: true,
 			args: []string{"APPLIANCE", "RATE|off"}, run: runApplianceLimit,
 		},
 		leaf{
-			name: "remove", usage: "remove an appliance from the mesh for good", args: one, dry: true, run: runApplianceRemove,
+			name: "remove", args: one, dry: true, run: runApplianceRemove,
 			flags: []cli.Flag{
-				flagLost.define("it may be in foreign hands"),
-				flagAlso.define("also remove `NAME`, which it admitted; may be repeated"),
+				flagLost.define("record that the appliance was lost or stolen"),
+				flagAlso.define("also remove `NAME`, a member that the appliance invited; may be repeated"),
 			},
 		},
-		leaf{name: "keep", usage: "keep an appliance here, whatever others decide", args: one, dry: true, run: runApplianceKeep})
+		leaf{name: "keep", args: one, dry: true, run: runApplianceKeep})
 }
 
 func runApplianceList(s *session) error {

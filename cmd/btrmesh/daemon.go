@@ -24,12 +24,12 @@ import (
 
 func daemonCommand() *cli.Command {
 	return leaf{
-		name: "daemon", usage: "run this appliance", local: true, run: runDaemon,
+		name: "daemon", local: true, run: runDaemon,
 		flags: append(nodeFlags(),
-			withEnv("BTRMESH_LISTEN", flagListen.define("UDP `ADDR:PORT` (default: :7945)")),
-			flagPools.define("a pool as `NAME=PATH`; may be repeated (default: mounted btrfs file systems with a label)"),
+			withEnv("BTRMESH_LISTEN", flagListen.define("listen for other appliances on `ADDR:PORT`, UDP and TCP (default: :7945)")),
+			flagPools.define("use the pool `NAME=PATH`; may be repeated (default: all labelled btrfs mounts)"),
 			withEnv("BTRMESH_DISCOVER", flagDiscover.define("announce this appliance on the local network, `on|off` (default: on)")),
-			flagCheck.define("find out whether it could start, and end")),
+			flagCheck.define("validate the configuration and exit")),
 	}.command()
 }
 
@@ -38,7 +38,7 @@ func nodeFlags() []cli.Flag {
 	return []cli.Flag{
 		withEnv("BTRMESH_CONFIG", withDefault(defaultConfig, flagConfig.define("configuration `FILE`"))),
 		withEnv("BTRMESH_STATE", flagState.define("state `DIR` (default: "+defaultState+")")),
-		withEnv("BTRMESH_NAME", flagName.define("`NAME` of this appliance (default: the host's)")),
+		withEnv("BTRMESH_NAME", flagName.define("`NAME` of this appliance (default: the host name)")),
 	}
 }
 

@@ -13,11 +13,11 @@ import (
 )
 
 func debugCommand() *cli.Command {
-	return group("debug", "collect diagnostics, or send and receive without the daemon",
+	return group("debug",
 		debugSendCommand(),
 		debugReceiveCommand(),
 		leaf{
-			name: "bundle", usage: "put into one file what a report of a fault needs: no secrets, but names of shares and appliances", slow: true, run: runBundle,
+			name: "bundle", slow: true, run: runBundle,
 			flags: []cli.Flag{
 				flagOutput.define("`FILE` to write (default: btrmesh-DATE.tar.gz)", "o"),
 				nodeFlags()[0],

@@ -20,7 +20,7 @@ import (
 
 func debugReceiveCommand() leaf {
 	return leaf{
-		name: "receive", usage: "create read-only snapshots from a stream on stdin, like btrfs receive",
+		name: "receive",
 		args: []string{"DIR"}, local: true, run: runDebugReceive,
 		flags: []cli.Flag{flagFile.define("read from `FILE` instead of stdin", "f")},
 	}

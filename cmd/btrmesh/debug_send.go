@@ -19,7 +19,7 @@ import (
 
 func debugSendCommand() leaf {
 	return leaf{
-		name: "send", usage: "write the stream of a read-only snapshot to stdout, like btrfs send",
+		name: "send",
 		args: []string{"SNAPSHOT"}, local: true, run: runDebugSend,
 		flags: []cli.Flag{
 			flagParent.define("send only the changes since the snapshot `PARENT`, which the receiver has", "p"),

@@ -11,11 +11,11 @@ import (
 
 func demoCommand() *cli.Command {
 	return leaf{
-		name: "demo", usage: "see it work: three daemons on this machine, on throw-away btrfs images", run: runDemo,
+		name: "demo", run: runDemo,
 		flags: []cli.Flag{
-			&cli.StringFlag{Name: "from", Usage: "fill the share with a copy of the files, directories and links in `DIR` (default: 256 MiB of the system's own files)"},
-			&cli.BoolFlag{Name: "once", Usage: "end after the last step, do not wait for Ctrl-C"},
-			&cli.StringFlag{Name: "keep", Usage: "work in `DIR`, which is new or empty, and leave images and logs there"},
+			&cli.StringFlag{Name: "from", Usage: "fill the share with a copy of `DIR` (default: up to 256 MiB of /usr/share)"},
+			&cli.BoolFlag{Name: "once", Usage: "exit after the last step instead of waiting for Ctrl-C"},
+			&cli.StringFlag{Name: "keep", Usage: "keep the images and logs in `DIR`, which must be new or empty"},
 		},
 	}.command()
 }

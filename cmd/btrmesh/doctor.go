@@ -16,8 +16,8 @@ import (
 
 func doctorCommand() *cli.Command {
 	return leaf{
-		name: "doctor", usage: "look whether all is well here and with the others, and say what helps", args: []string{"[APPLIANCE]"}, slow: true, run: runDoctor,
-		flags: []cli.Flag{flagOnly.define("these `CHECKS` alone, separated by commas")},
+		name: "doctor", args: []string{"[APPLIANCE]"}, slow: true, run: runDoctor,
+		flags: []cli.Flag{flagOnly.define("run only these comma-separated `CHECKS`")},
 	}.command()
 }
 
@@ -46,10 +46,10 @@ func runDoctor(s *session) error {
 
 func pingCommand() *cli.Command {
 	return leaf{
-		name: "ping", usage: "measure the way to an appliance", args: []string{"APPLIANCE"}, run: runPing,
+		name: "ping", args: []string{"APPLIANCE"}, run: runPing,
 		flags: []cli.Flag{
-			flagCount.define("ask `N` times (default: 5)", "c"),
-			flagData.define("measure what lanes carry, for 2 s each"),
+			flagCount.define("send `N` pings (default: 5)", "c"),
+			flagData.define("measure QUIC and TCP throughput for 2 seconds each"),
 		},
 	}.command()
 }

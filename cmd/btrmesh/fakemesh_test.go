@@ -112,6 +112,8 @@ func (f *fake) status(ctx context.Context, r control.StatusRequest) (control.Sta
 		st.Warnings[0].Level = control.Critical
 	case "mesh":
 		return meshStatus(ctx, st), nil
+	case "shares":
+		st.Protection = sampleProtection()
 	case "held":
 		st.Warnings = []control.Condition{sampleHeld().Condition()}
 	case "clone":
@@ -188,4 +190,21 @@ func (f *fake) join(_ context.Context, r control.JoinMesh) (control.Joined, erro
 		Inviter: "nas-a", InviterID: idA, Address: r.Address + ":7945", ClockOffsetSeconds: new(-0.02), Self: "nas-b",
 		Appliances: []string{"nas-a", "nas-b", "nas-c"}, MayWriteInto: "tank", MayReceiveInto: r.ReceiveInto, Pools: []string{"tank"},
 	}, nil
+}
+
+// sampleProtection returns a safe share, a late one and one without an intact copy.
+func sampleProtection() []control.Protection {
+	verified := control.Copy{
+		Appliance: "nas-b", Pool: "tank", State: control.CopyIntact, AgeSeconds: new(124.0), VerifiedAt: before(time.Hour),
+	}
+	offline := control.Copy{
+		Appliance: "nas-c", Pool: "vault", State: control.CopyIntact, AgeSeconds: new(14400.0),
+		Late: true, Offline: true, SeenAt: before(3 * time.Hour),
+	}
+	damaged := control.Copy{Appliance: "nas-a", Pool: "tank", State: "damaged", AgeSeconds: new(60.0)}
+	return []control.Protection{
+		{Appliance: "nas-a", Share: "photos", State: "safe", IntactCopies: 2, Copies: []control.Copy{verified, offline}},
+		{Appliance: "nas-a", Share: "vm", State: "late", Level: control.Degraded, IntactCopies: 1, Copies: []control.Copy{offline}},
+		{Appliance: "nas-b", Share: "docs", State: "no_copy", Level: control.Critical, Copies: []control.Copy{damaged}},
+	}
 }

@@ -13,12 +13,12 @@ import (
 
 func historyCommand() *cli.Command {
 	return leaf{
-		name: "history", usage: "list the runs of every task, sent and received", slow: true, run: runHistory,
+		name: "history", slow: true, run: runHistory,
 		flags: append([]cli.Flag{
-			flagAll.define("those of every appliance"),
-			flagSend.define("only what was sent"),
-			flagReceive.define("only what was received"),
-			flagTask.define("only those of `TASK`"),
+			flagAll.define("include every appliance in the mesh"),
+			flagSend.define("show only sent runs"),
+			flagReceive.define("show only received runs"),
+			flagTask.define("show only runs of `TASK`"),
 		}, historyFlags()...),
 	}.command()
 }
@@ -26,8 +26,8 @@ func historyCommand() *cli.Command {
 func historyFlags() []cli.Flag {
 	return []cli.Flag{
 		flagLimit.define("show the newest `N` runs (default: 20)", "n"),
-		flagFailed.define("only those that failed"),
-		flagSince.define("only those of the last `DURATION` (30m, 24h, 7d)"),
+		flagFailed.define("show only failed runs"),
+		flagSince.define("show only the last `DURATION` (30m, 24h, 7d)"),
 	}
 }
 
@@ -75,11 +75,11 @@ func (s *session) history(from control.Route[control.HistoryRequest, []control.R
 
 func eventsCommand() *cli.Command {
 	return leaf{
-		name: "events", usage: "list what has happened since the daemon started", run: runEvents,
+		name: "events", run: runEvents,
 		flags: []cli.Flag{
-			flagFollow.define("go on with what happens", "f"),
-			flagSince.define("only those of the last `DURATION` (30m, 24h, 7d)"),
-			flagType.define("only those of `TYPES`, such as run or pool.gone,appliance"),
+			flagFollow.define("follow new events", "f"),
+			flagSince.define("show only the last `DURATION` (30m, 24h, 7d)"),
+			flagType.define("show only these comma-separated `TYPES`, such as run,pool.gone"),
 		},
 	}.command()
 }

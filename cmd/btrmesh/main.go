@@ -53,6 +53,9 @@ func execute(args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if path, ok := helpRequest(ordered); ok {
+		return printHelp(stdout, path)
+	}
 	return app.RunContext(context.WithValue(context.Background(), lineKey{}, args), ordered)
 }
 

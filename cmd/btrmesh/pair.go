@@ -15,32 +15,32 @@ import (
 )
 
 func pairCommand() *cli.Command {
-	return group("pair", "bring another appliance into the mesh",
+	return group("pair",
 		leaf{
-			name: "invite", usage: "make an invite and wait until it is used", run: runPairInvite,
-			flags: append(grantFlags("let the joining appliance write into `POOL` here"),
-				flagTTL.define("how long the invite is good (default: 15m)"),
-				flagNoWait.define("do not wait until it is used")),
+			name: "invite", run: runPairInvite,
+			flags: append(grantFlags("allow the joining appliance to replicate into the local `POOL`"),
+				flagTTL.define("expire the invite after `DURATION` (default: 15m)"),
+				flagNoWait.define("exit after printing the invite")),
 		},
 		leaf{
-			name: "join", usage: "join the mesh of the appliance that made an invite; CODE - reads it from stdin",
+			name: "join",
 			args: []string{"CODE"}, slow: true, run: runPairJoin, needs: []namedFlag{flagAt},
 			flags: append([]cli.Flag{flagAt.define("`HOST[:PORT]` of the inviting appliance")},
-				grantFlags("let the inviting appliance write into `POOL` here")...),
+				grantFlags("allow the inviting appliance to replicate into the local `POOL`")...),
 		},
 		leaf{
-			name: "discover", usage: "look for appliances on this network for 3 seconds, or as long as --timeout says",
-			run: runPairDiscover,
+			name: "discover",
+			run:  runPairDiscover,
 		},
-		leaf{name: "list", usage: "list open invites", run: runPairList},
-		leaf{name: "revoke", usage: "close an open invite", args: []string{"ID"}, run: runPairRevoke})
+		leaf{name: "list", run: runPairList},
+		leaf{name: "revoke", args: []string{"ID"}, run: runPairRevoke})
 }
 
 // grantFlags are the grant that goes along with a pairing.
 func grantFlags(text string) []cli.Flag {
 	return []cli.Flag{
 		flagReceiveInto.define(text),
-		flagQuota.define("at most `SIZE` (500G, 2T)"),
+		flagQuota.define("limit its replicas to `SIZE` (500G, 2T); requires --receive-into"),
 	}
 }
 

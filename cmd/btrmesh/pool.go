@@ -14,10 +14,10 @@ import (
 
 func poolCommand() *cli.Command {
 	grant := []string{"POOL", "APPLIANCE"}
-	return group("pool", "btrfs file systems and who may write into them",
-		leaf{name: "list", usage: "list pools", flags: whereFlags(), slow: true, run: runPoolList},
+	return group("pool",
+		leaf{name: "list", flags: whereFlags(), slow: true, run: runPoolList},
 		leaf{
-			name: "allow", usage: "let an appliance write into a pool; omitted limits are kept", args: grant, dry: true, run: runPoolAllow,
+			name: "allow", args: grant, dry: true, run: runPoolAllow,
 			flags: []cli.Flag{
 				flagGrantQuota.define("limit its replicas to `SIZE` (500G, 2T), or off"),
 				flagShares.define("allow only this `SHARE` (repeatable), or off for all shares"),
@@ -25,24 +25,24 @@ func poolCommand() *cli.Command {
 				flagMinKeep.define("keep its snapshots for at least `DURATION` (30d), or off"),
 			},
 		},
-		leaf{name: "deny", usage: "no longer let an appliance write into a pool here", args: grant, dry: true, run: runPoolDeny},
+		leaf{name: "deny", args: grant, dry: true, run: runPoolDeny},
 		leaf{
-			name: "adopt", usage: "use a disk as this pool that another appliance used last, or that takes the place of a lost one",
+			name: "adopt",
 			args: grant[:1], dry: true, run: runPoolAdopt,
 		})
 }
 
 func shareCommand() *cli.Command {
-	return group("share", "the writable subvolumes of pools", leaf{
-		name: "list", usage: "list shares and where they are replicated to", flags: whereFlags(), slow: true, run: runShareList,
+	return group("share", leaf{
+		name: "list", flags: whereFlags(), slow: true, run: runShareList,
 	})
 }
 
 // whereFlags choose whose things are listed.
 func whereFlags() []cli.Flag {
 	return []cli.Flag{
-		flagOn.define("those of `APPLIANCE`"),
-		flagAll.define("those of every appliance"),
+		flagOn.define("query `APPLIANCE` instead of this appliance"),
+		flagAll.define("include every appliance in the mesh"),
 	}
 }
 

@@ -15,46 +15,47 @@ import (
 
 func replicaCommand() *cli.Command {
 	replica := []string{"REPLICA"}
-	which := flagSnapshot.define("this `SNAPSHOT` instead of the newest")
-	as := flagAs.define("`NAME` of the share")
-	return group("replica", "what was received: look at it, and get it back",
+	which := flagSnapshot.define("use `SNAPSHOT` instead of the newest snapshot")
+	as := flagAs.define("`NAME` of the new share (required without --test)")
+	return group("replica",
 		leaf{
-			name: "list", usage: "list the replicas here", run: runReplicaList, slow: true,
-			flags: []cli.Flag{flagOn.define("those of `APPLIANCE`")},
+			name: "list", run: runReplicaList, slow: true,
+			flags: []cli.Flag{flagOn.define("query `APPLIANCE` instead of this appliance")},
 		},
-		leaf{name: "snapshots", usage: "list the snapshots of a replica", args: replica, run: runReplicaSnapshots},
-		leaf{name: "path", usage: "print the directory to copy files from", args: replica, flags: []cli.Flag{which}, run: runReplicaPath},
-		leaf{name: "restore", usage: "make a writable share of a snapshot, beside the replica", args: replica, dry: true, run: runReplicaRestore, flags: []cli.Flag{
-			as, which, flagTest.define("only try it: restore where nobody sees it, compare with the source, remove it"),
+		leaf{name: "snapshots", args: replica, run: runReplicaSnapshots},
+		leaf{name: "path", args: replica, flags: []cli.Flag{which}, run: runReplicaPath},
+		leaf{name: "restore", args: replica, dry: true, run: runReplicaRestore, flags: []cli.Flag{
+			as, which, flagTest.define("restore to a temporary share, compare it with the source, then delete it"),
 		}},
-		leaf{name: "promote", usage: "make a replica the live share, here", args: replica, dry: true, slow: true, run: runReplicaPromote, flags: []cli.Flag{
-			as, flagReverseEvery.define("and send it back every `SECONDS`, as replica reverse does"),
+		leaf{name: "promote", args: replica, dry: true, slow: true, run: runReplicaPromote, flags: []cli.Flag{
+			flagAs.define("`NAME` of the new share (default: its name on the source)"),
+			flagReverseEvery.define("also replicate back to the source every `SECONDS`"),
 		}},
 		leaf{
-			name: "reverse", usage: "send a promoted share back to where it came from", args: replica, dry: true, slow: true, run: runReplicaReverse,
+			name: "reverse", args: replica, dry: true, slow: true, run: runReplicaReverse,
 			needs: []namedFlag{flagEvery},
 			flags: []cli.Flag{
 				flagEvery.define("replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60"),
-				flagPool.define("the `POOL` there (default: that of the old share)"),
+				flagPool.define("`POOL` on the old source (default: the pool of the old share)"),
 			},
 		},
 		leaf{
-			name: "delete", usage: "delete a replica that nobody needs any more, for good", args: replica, dry: true, slow: true, run: runReplicaDelete,
-			flags: []cli.Flag{flagPool.define("the one in this `POOL`, where several have it")},
+			name: "delete", args: replica, dry: true, slow: true, run: runReplicaDelete,
+			flags: []cli.Flag{flagPool.define("select the replica in `POOL`")},
 		},
 		leaf{
-			name: "verify", usage: "look whether a replica is as it was received", args: replica, run: runReplicaVerify,
+			name: "verify", args: replica, run: runReplicaVerify,
 			flags: []cli.Flag{
-				flagDeep.define("read all of the newest snapshot and compare it with the source's"),
-				flagCancel.define("end the comparison that goes on"),
+				flagDeep.define("compare the contents of the newest snapshot with the source"),
+				flagCancel.define("cancel the running verification"),
 			},
 		})
 }
 
 func receiveCommand() *cli.Command {
-	return group("receive", "replicas: what this appliance receives",
-		leaf{name: "list", usage: "list the replicas here", run: runReceiveList},
-		leaf{name: "history", usage: "list the runs into a replica", args: []string{"REPLICA"}, flags: historyFlags(), run: runReceiveHistory})
+	return group("receive",
+		leaf{name: "list", run: runReceiveList},
+		leaf{name: "history", args: []string{"REPLICA"}, flags: historyFlags(), run: runReceiveHistory})
 }
 
 // noReplica is what is said of a list without any.

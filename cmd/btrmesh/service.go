@@ -11,10 +11,10 @@ import (
 )
 
 func serviceCommand() *cli.Command {
-	return group("service", "the replication service of this appliance",
-		leaf{name: "on", usage: "switch the replication service on", dry: true, run: runService},
+	return group("service",
+		leaf{name: "on", dry: true, run: runService},
 		leaf{
-			name: "off", usage: "start no more runs and refuse incoming ones", dry: true, run: runService,
+			name: "off", dry: true, run: runService,
 			flags: []cli.Flag{flagNow.define("also cancel running transfers at a checkpoint")},
 		})
 }
@@ -52,10 +52,10 @@ func serviceWord(on bool) string {
 }
 
 func webCommand() *cli.Command {
-	return group("web", "the page of this appliance",
-		leaf{name: "url", usage: "print a link that opens the page, once, within a minute", run: runWebURL},
-		leaf{name: "password", usage: "set the password that others log in with; it is read from the terminal or stdin", run: runWebPassword},
-		leaf{name: "listen", usage: "serve the page on an address (127.0.0.1:8485), or off", args: []string{"ADDR:PORT"}, run: runWebListen})
+	return group("web",
+		leaf{name: "url", run: runWebURL},
+		leaf{name: "password", run: runWebPassword},
+		leaf{name: "listen", args: []string{"ADDR:PORT"}, run: runWebListen})
 }
 
 func runWebURL(s *session) error {
@@ -108,8 +108,8 @@ func (s *session) password() (string, error) {
 }
 
 func alertCommand() *cli.Command {
-	return group("alert", "what the owner is told, as [alerts] of the configuration says",
-		leaf{name: "test", usage: "send a test message in each way", slow: true, run: runAlertTest})
+	return group("alert",
+		leaf{name: "test", slow: true, run: runAlertTest})
 }
 
 func runAlertTest(s *session) error {
@@ -123,8 +123,8 @@ func runAlertTest(s *session) error {
 
 func metricsCommand() *cli.Command {
 	return leaf{
-		name: "metrics", usage: "print metrics for Prometheus; [metrics] of the configuration serves them", slow: true, run: runMetrics,
-		flags: []cli.Flag{flagWrite.define("put them into `FILE`, whole at any moment, as the textfile collector wants it")},
+		name: "metrics", slow: true, run: runMetrics,
+		flags: []cli.Flag{flagWrite.define("write atomically to `FILE`, for the node exporter's textfile collector")},
 	}.command()
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 func initCommand() *cli.Command {
-	return leaf{name: "init", usage: "make the identity and the configuration of this appliance", flags: nodeFlags(), local: true, run: runInit}.command()
+	return leaf{name: "init", flags: nodeFlags(), local: true, run: runInit}.command()
 }
 
 // initResult is the JSON output of init.
@@ -86,15 +86,15 @@ func nameInConfig(path, name string) error {
 }
 
 func stateCommand() *cli.Command {
-	return group("state", "what this appliance knows: members, grants, tasks, history",
-		leaf{name: "check", usage: "read all of it, and say what is damaged", slow: true, run: runStateCheck},
+	return group("state",
+		leaf{name: "check", slow: true, run: runStateCheck},
 		leaf{
-			name: "backup", usage: "write members, grants, tasks and settings into one file, - for stdout; not the history",
+			name: "backup",
 			args: []string{"[FILE]"}, run: runStateBackup,
-			flags: []cli.Flag{flagWithKey.define("with the key of this appliance: whoever has it can pass for this appliance")},
+			flags: []cli.Flag{flagWithKey.define("include the private key; anyone who has it can impersonate this appliance")},
 		},
 		leaf{
-			name: "restore", usage: "put a backup into an empty state directory, for a daemon that is not started yet", args: []string{"FILE"}, local: true, run: runStateRestore,
+			name: "restore", args: []string{"FILE"}, local: true, run: runStateRestore,
 			flags: nodeFlags()[:2], // where the state is
 		})
 }

@@ -13,15 +13,15 @@ import (
 	"btrmesh/mesh/say"
 )
 
-func statusCommand() *cli.Command {
+func statusCommand() leaf {
 	return leaf{
-		name: "status", usage: "show appliances, what is sent and received, and warnings", args: []string{"[APPLIANCE]"},
+		name: "status", args: []string{"[APPLIANCE]"},
 		flags: []cli.Flag{
-			flagWatch.define("show it again every 2 seconds", "w"),
+			flagWatch.define("refresh every 2 seconds", "w"),
 			flagCheck.define("print warnings only; exit 10 when degraded, 11 when critical"),
 		},
 		run: runStatus,
-	}.command()
+	}
 }
 
 // runStatus shows the status once, or again and again until Ctrl-C: in place on a terminal,

@@ -17,54 +17,54 @@ import (
 
 func taskCommand() *cli.Command {
 	task := []string{"TASK"}
-	return group("task", "replication tasks: what this appliance sends",
+	return group("task",
 		leaf{
-			name: "add", usage: "replicate a share to another appliance", args: []string{"SHARE"}, dry: true, slow: true, run: runTaskAdd,
+			name: "add", args: []string{"SHARE"}, dry: true, slow: true, run: runTaskAdd,
 			needs: []namedFlag{flagTo, flagPool, flagEvery},
 			flags: append([]cli.Flag{
 				flagTo.define("the target `APPLIANCE`"),
-				flagPool.define("the `POOL` there"),
+				flagPool.define("`POOL` on the target"),
 				flagName.define("`NAME` of the task (default: SHARE-APPLIANCE)"),
 			}, settingFlags()...),
 		},
 		leaf{
-			name: "list", usage: "list tasks", run: runTaskList,
+			name: "list", run: runTaskList,
 			flags: []cli.Flag{
-				flagEnabled.define("only enabled ones"),
-				flagDisabled.define("only disabled ones"),
-				flagLate.define("only those behind their frequency"),
+				flagEnabled.define("show only enabled tasks"),
+				flagDisabled.define("show only disabled tasks"),
+				flagLate.define("show only tasks that are behind schedule"),
 			},
 		},
-		leaf{name: "show", usage: "show one task in full", args: task, run: runTaskShow},
-		leaf{name: "edit", usage: "change a task; what is not given stays as it is", args: task, flags: settingFlags(), dry: true, run: runTaskEdit},
-		leaf{name: "enable", usage: "let a task run again", args: task, dry: true, run: runTaskEnable},
+		leaf{name: "show", args: task, run: runTaskShow},
+		leaf{name: "edit", args: task, flags: settingFlags(), dry: true, run: runTaskEdit},
+		leaf{name: "enable", args: task, dry: true, run: runTaskEnable},
 		leaf{
-			name: "disable", usage: "let a task run no more", args: task, dry: true, run: runTaskDisable,
+			name: "disable", args: task, dry: true, run: runTaskDisable,
 			flags: []cli.Flag{
 				flagNow.define("also cancel its running transfer"),
-				flagRelease.define("also delete its snapshots here, which keep the space of what was deleted since"),
+				flagRelease.define("also delete its snapshots on the source; the next run is a full transfer"),
 			},
 		},
 		leaf{
-			name: "run", usage: "run a task now", args: task, run: runTaskRun,
+			name: "run", args: task, run: runTaskRun,
 			flags: []cli.Flag{
-				flagWait.define("show the progress and wait for the end"),
-				flagFull.define("allow a full send when no snapshot is common any more"),
+				flagWait.define("show progress until the run ends"),
+				flagFull.define("allow a full transfer if source and target have no common snapshot"),
 			},
 		},
-		leaf{name: "handover", usage: "send the last state of a share and end its task: the target is to go on with it", args: task, dry: true, run: runTaskHandOver},
-		leaf{name: "takeback", usage: "undo handover, as long as nobody promoted the replica", args: task, dry: true, run: runTaskTakeBack},
+		leaf{name: "handover", args: task, dry: true, run: runTaskHandOver},
+		leaf{name: "takeback", args: task, dry: true, run: runTaskTakeBack},
 		leaf{
-			name: "restore", usage: "bring an earlier state of a share back beside it, from the target if need be", args: task,
+			name: "restore", args: task,
 			run: runTaskRestore, needs: []namedFlag{flagAs},
 			flags: []cli.Flag{
 				flagAs.define("`NAME` of the new share"),
-				flagSnapshot.define("the `SNAPSHOT` to bring back (default: the newest that the target has)"),
+				flagSnapshot.define("`SNAPSHOT` to restore (default: the newest on the target)"),
 			},
 		},
-		leaf{name: "cancel", usage: "stop the running transfer of a task at a checkpoint", args: task, run: runTaskCancel},
-		leaf{name: "conflicts", usage: "list what the share has that a promoted replica of it never had", args: task, slow: true, run: runTaskConflicts},
-		leaf{name: "history", usage: "list the runs of a task", args: task, flags: historyFlags(), run: runTaskHistory})
+		leaf{name: "cancel", args: task, run: runTaskCancel},
+		leaf{name: "conflicts", args: task, slow: true, run: runTaskConflicts},
+		leaf{name: "history", args: task, flags: historyFlags(), run: runTaskHistory})
 }
 
 func runTaskList(s *session) error {
@@ -148,11 +148,13 @@ func (s *session) nowLines(t control.Task) []string {
 func settingFlags() []cli.Flag {
 	return []cli.Flag{
 		flagEvery.define("replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60"),
-		flagKeepSource.define("keep the newest `N` snapshots here (default: 2)"),
-		flagKeepTarget.define("keep snapshots there by `SPEC` (default: last=24,daily=7,weekly=4)"),
-		flagBwlimit.define("send at most `RATE` bytes per second (500K, 5M, off), counted on the wire (default: off)"),
-		flagWindow.define("send at `HOURS` only (22:00-06:00), or slower outside of them (22:00-06:00,outside=2M); off: any time (default: off)"),
-		flagVerifyEvery.define("have the replica compared with this side every so often (`TIME`: 30d), at least 1h; off: never (default: off)"),
+		flagKeepSource.define("keep the newest `N` snapshots on the source (default: 2)"),
+		flagKeepTarget.define("retention `POLICY` on the target: a count, or counts for last, hourly, " +
+			"daily, weekly and monthly (default: last=24,daily=7,weekly=4)"),
+		flagBwlimit.define("limit network traffic to `RATE` bytes per second (500K, 5M), or off (default: off)"),
+		flagWindow.define("send only during `HOURS` (22:00-06:00), or more slowly at other times " +
+			"(22:00-06:00,outside=2M), or off (default: off)"),
+		flagVerifyEvery.define("verify the replica every `DURATION` (30d; at least 1h), or off (default: off)"),
 	}
 }
 

@@ -53,7 +53,7 @@ func formatVersion(release string, settings []debug.BuildSetting) string {
 
 func versionCommand() *cli.Command {
 	return leaf{
-		name: "version", usage: "show the version of this program", local: true, run: runVersion,
+		name: "version", local: true, run: runVersion,
 		flags: []cli.Flag{flagAll.define("ask every appliance for its version")},
 	}.command()
 }

@@ -1,0 +1,198 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/fail"
+	"btrmesh/mesh/control"
+)
+
+// helpWidth is the column at which help text wraps.
+const helpWidth = 80
+
+// topic is a command together with its position in the command tree.
+type topic struct {
+	*cli.Command
+	path string // such as "task add"; empty for the root
+}
+
+func rootTopic(tree []*cli.Command) topic {
+	return topic{Command: &cli.Command{Subcommands: tree, Usage: appSummary, Description: appDetails}}
+}
+
+func (t topic) isGroup() bool    { return len(t.Subcommands) > 0 }
+func (t topic) fullName() string { return strings.TrimSpace("btrmesh " + t.path) }
+
+func (t topic) child(c *cli.Command) topic {
+	return topic{c, strings.TrimSpace(t.path + " " + c.Name)}
+}
+
+// descendants returns all commands below t, each group before its subcommands.
+func (t topic) descendants() []topic {
+	var all []topic
+	for _, c := range t.Subcommands {
+		all = append(append(all, t.child(c)), t.child(c).descendants()...)
+	}
+	return all
+}
+
+// find returns the command that words name, starting at t.
+func (t topic) find(words []string) (topic, error) {
+	for _, word := range words {
+		next := t.Command.Command(word)
+		if next == nil {
+			near := control.Nearest(word, each(t.Subcommands, func(c *cli.Command) string { return c.Name }))
+			return t, fail.UnknownCommand(strings.TrimSpace(t.path+" "+word), near, t.fullName()+" --help")
+		}
+		t = t.child(next)
+	}
+	return t, nil
+}
+
+// attachHelp copies commandDocs into the commands below root.
+func attachHelp(root topic) {
+	for _, t := range root.descendants() {
+		doc := commandDocs[t.path]
+		t.Usage, t.Description = doc.summary, doc.details
+		if t.ArgsUsage == "REPLICA" || t.path == "replica" {
+			t.Description = strings.TrimSpace(t.Description + " " + replicaSyntax)
+		}
+	}
+}
+
+func (t topic) synopsis() string {
+	if t.isGroup() {
+		return t.fullName() + " COMMAND [FLAGS]"
+	}
+	return strings.TrimSpace(t.fullName()+" "+t.UsageText) + " [FLAGS]"
+}
+
+func (t topic) examples() []string {
+	switch {
+	case t.path == "":
+		return []string{"sudo btrmesh demo", "btrmesh status", "btrmesh help task add"}
+	case t.isGroup():
+		return t.child(t.Subcommands[0]).examples()
+	}
+	return commandDocs[t.path].examples
+}
+
+// helpEntry is a row in a list of commands or flags.
+type helpEntry struct{ term, text string }
+
+// ownFlags describes the flags of t that are not global.
+func (t topic) ownFlags() []helpEntry {
+	return describeFlags(t.Flags[:max(0, len(t.Flags)-len(commonFlags()))])
+}
+
+func describeFlags(flags []cli.Flag) []helpEntry {
+	var entries []helpEntry
+	for _, f := range flags {
+		e := helpEntry{term: "--" + strings.Join(f.Names(), ", -")}
+		if f, ok := f.(cli.DocGenerationFlag); ok {
+			e.term = strings.TrimSpace(e.term + " " + placeholder(f.GetUsage()))
+			e.text = strings.ReplaceAll(f.GetUsage(), "`", "")
+			if f.GetValue() != "" {
+				e.text += " (default: " + f.GetValue() + ")"
+			}
+			for _, variable := range f.GetEnvVars() {
+				e.text += " (env: " + variable + ")"
+			}
+		}
+		entries = append(entries, e)
+	}
+	return entries
+}
+
+// placeholder returns the name of a flag's value, which its usage text puts in backquotes.
+func placeholder(usage string) string {
+	_, rest, _ := strings.Cut(usage, "`")
+	name, _, _ := strings.Cut(rest, "`")
+	return name
+}
+
+// help returns the output of --help.
+func (t topic) help() string {
+	text := t.Usage + "\n\nUsage:\n  " + t.synopsis() + "\n"
+	if t.Description != "" {
+		text += "\n" + wrap(t.Description, 0) + "\n"
+	}
+	var subcommands []helpEntry
+	for _, c := range t.Subcommands {
+		subcommands = append(subcommands, helpEntry{strings.Join(c.Names(), ", "), c.Usage})
+	}
+	return text + helpSection("Commands", subcommands) +
+		"\nExamples:\n  " + strings.Join(t.examples(), "\n  ") + "\n" +
+		helpSection("Flags", t.ownFlags()) +
+		helpSection("Global flags", describeFlags(commonFlags()))
+}
+
+// helpSection lays out entries in two columns. It returns "" if there are none.
+func helpSection(title string, entries []helpEntry) string {
+	if len(entries) == 0 {
+		return ""
+	}
+	width := 0
+	for _, e := range entries {
+		width = max(width, len(e.term))
+	}
+	lines := each(entries, func(e helpEntry) string {
+		term := fmt.Sprintf("  %-*s  ", width, e.term)
+		return term + wrap(e.text, len(term))
+	})
+	return "\n" + title + ":\n" + strings.Join(lines, "\n") + "\n"
+}
+
+// wrap breaks text that starts at column indent into lines of at most helpWidth columns.
+func wrap(text string, indent int) string {
+	var lines []string
+	for word := range strings.FieldsSeq(text) {
+		if last := len(lines) - 1; last >= 0 && indent+len(lines[last])+len(word) < helpWidth {
+			lines[last] += " " + word
+		} else {
+			lines = append(lines, word)
+		}
+	}
+	return strings.Join(lines, "\n"+strings.Repeat(" ", indent))
+}
+
+func helpCommand() *cli.Command {
+	c := leaf{name: "help", args: []string{"[COMMAND]", "[SUBCOMMAND]"}, local: true, run: runHelp}.command()
+	c.BashComplete = completeHelp
+	return c
+}
+
+func runHelp(s *session) error { return printHelp(s.out.w, s.line.Args().Slice()) }
+
+// helpRequest reports whether a line returned by reorder asks for --help, and for which command.
+func helpRequest(args []string) (path []string, ok bool) {
+	if !slices.Contains(args, "--help") || slices.Contains(args, "--") || slices.Contains(args, completionFlag) {
+		return nil, false
+	}
+	words := args[1:]
+	return words[:slices.IndexFunc(words, isFlag)], true
+}
+
+func printHelp(w io.Writer, path []string) error {
+	t, err := rootTopic(commands()).find(path)
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(w, t.help())
+	return err
+}
+
+func completeHelp(c *cli.Context) {
+	t, err := rootTopic(commands()).find(c.Args().Slice())
+	if err != nil {
+		return
+	}
+	for _, sub := range t.Subcommands {
+		_, _ = fmt.Fprintln(c.App.Writer, sub.Name) // completion cannot report errors
+	}
+}

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/urfave/cli/v2"
+)
+
+func TestHelp_CoversEveryCommand(t *testing.T) {
+	root := rootTopic(commands())
+	if got, want := len(commandDocs), len(root.descendants()); got != want {
+		t.Errorf("commandDocs has %d entries for %d commands", got, want)
+	}
+	for _, c := range append(root.descendants(), root) {
+		if c.Usage == "" || len(c.examples()) == 0 {
+			t.Fatalf("%s lacks a summary or an example", c.fullName())
+		}
+		_, byCommand, _ := runArgs(t, strings.Fields("help "+c.path)...)
+		_, byFlag, _ := runArgs(t, strings.Fields(c.path+" --help")...)
+		if byCommand != byFlag || !strings.Contains(byFlag, c.examples()[0]) {
+			t.Errorf("help %s prints\n%s\nand --help prints\n%s", c.path, byCommand, byFlag)
+		}
+	}
+}
+
+// TestHelp_ExamplesParse checks the arguments, flags and flag values of each example without running it.
+func TestHelp_ExamplesParse(t *testing.T) {
+	for path, doc := range commandDocs {
+		for _, example := range doc.examples {
+			if got, err := parseOnly(strings.Fields(strings.TrimPrefix(example, "sudo "))); err != nil || got != path {
+				t.Errorf("%q selects command %q, want %q; error: %v", example, got, path, err)
+			}
+		}
+	}
+	for _, invalid := range []string{"task show", "task add x", "task edit x --every 1", "status --bogus"} {
+		if _, err := parseOnly(strings.Fields("btrmesh " + invalid)); err == nil {
+			t.Errorf("%q was accepted", invalid)
+		}
+	}
+}
+
+// parseOnly validates a command line and returns the path of the command that it would run.
+func parseOnly(args []string) (path string, err error) {
+	app := newApp()
+	for _, c := range rootTopic(app.Commands).descendants() {
+		c.Action = func(*cli.Context) error {
+			path = c.path
+			return nil
+		}
+	}
+	if args, err = reorder(app, args); err == nil {
+		err = app.Run(args)
+	}
+	return path, err
+}

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/cpuguy83/go-md2man/v2/md2man"
+
+	"btrmesh/mesh/control"
+)
+
+// exitCodes documents every exit code.
+var exitCodes = []struct {
+	code    int
+	meaning string
+}{
+	{control.ExitOK, "Success."},
+	{control.ExitFailure, "A failure that has no more specific code."},
+	{control.ExitUsage, "Invalid command line or configuration, or a confirmation was not given."},
+	{control.ExitNoDaemon, "The local daemon is unreachable."},
+	{control.ExitNotAllowed, "Permission denied, locally or by another appliance."},
+	{control.ExitNotFound, "The named object, such as a share or task, does not exist."},
+	{control.ExitConflict, "The current state does not allow the operation."},
+	{control.ExitUnreachable, "Another appliance is unreachable."},
+	{control.ExitTransfer, "A transfer failed, was cancelled or was paused."},
+	{control.ExitDegraded, "`status --check` found a degraded condition."},
+	{control.ExitCritical, "`status --check` found a critical condition."},
+	{control.ExitFaulty, "A `doctor` check failed."},
+	{control.ExitTimeout, "The daemon did not answer within `--timeout`."},
+	{control.ExitInterrupted, "The command was interrupted, for example by Ctrl-C."},
+}
+
+// runManual prints the manual page in roff format.
+func runManual(s *session) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%% btrmesh 8\n\n# NAME\n\nbtrmesh - %s\n\n", appSummary)
+	b.WriteString("# SYNOPSIS\n\nbtrmesh COMMAND [ARGUMENTS] [FLAGS]\n\n")
+	fmt.Fprintf(&b, "# DESCRIPTION\n\n%s\n\n", appDetails)
+	fmt.Fprintf(&b, "# GLOBAL FLAGS\n%s\n", flagsMarkdown(describeFlags(commonFlags())))
+	fmt.Fprintf(&b, "# COMMANDS\n%s\n# EXIT STATUS\n\n", commandsMarkdown())
+	for _, e := range exitCodes {
+		fmt.Fprintf(&b, "**%d**\n: %s\n\n", e.code, e.meaning)
+	}
+	return s.print(string(md2man.Render([]byte(b.String()))))
+}
+
+// commandsMarkdown describes every command, for the manual page and the reference.
+func commandsMarkdown() string {
+	var b strings.Builder
+	for _, t := range rootTopic(commands()).descendants() {
+		heading := "##" + strings.Repeat("#", strings.Count(t.path, " "))
+		fmt.Fprintf(&b, "\n%s %s\n\n%s\n", heading, t.fullName(), strings.TrimSpace(t.Usage+". "+t.Description))
+		if !t.isGroup() {
+			fmt.Fprintf(&b, "\nUsage: `%s`\n%s", t.synopsis(), flagsMarkdown(t.ownFlags()))
+			fmt.Fprintf(&b, "\nExamples:\n\n```sh\n%s\n```\n", strings.Join(t.examples(), "\n"))
+		}
+	}
+	return b.String()
+}
+
+func flagsMarkdown(flags []helpEntry) string {
+	if len(flags) == 0 {
+		return ""
+	}
+	return "\n" + strings.Join(each(flags, func(e helpEntry) string { return "- `" + e.term + "`: " + e.text + "\n" }), "")
+}
