@@ -11,10 +11,10 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// healing is how soon all is well again after a fault of the network.
+// healing is the time allowed for recovery from a network fault.
 const healing = time.Minute
 
-func TestAnApplianceAtAnotherAddressIsFoundAgain(t *testing.T) {
+func TestAddress_MovedApplianceIsFound(t *testing.T) {
 	crewed(t, 4, func(f *fleet) {
 		t := f.t
 		moved, rest := f.nodes[2], f.but(f.nodes[2])
@@ -39,7 +39,7 @@ func TestAnApplianceAtAnotherAddressIsFoundAgain(t *testing.T) {
 	})
 }
 
-// showing is what m shows of another in full.
+// showing returns the details that m reports for other.
 func (m *member) showing(other *member) control.Appliance {
 	m.t.Helper()
 	shown, err := m.ShowAppliance(m.ctx(), control.ApplianceRequest{Appliance: other.name})
@@ -49,7 +49,7 @@ func (m *member) showing(other *member) control.Appliance {
 	return shown
 }
 
-func TestAllMovedAtOnceFindEachOtherByOneThatStayed(t *testing.T) {
+func TestAddress_MovedAppliancesReconnectThroughUnmovedPeer(t *testing.T) {
 	crewed(t, 4, func(f *fleet) {
 		moved := f.nodes[1:]
 		for _, m := range moved {
@@ -63,19 +63,19 @@ func TestAllMovedAtOnceFindEachOtherByOneThatStayed(t *testing.T) {
 	})
 }
 
-// silentUntilAsked loses what m sends to whom has not sent to it in the last
-// minute: m cannot dial out.
+// silentUntilAsked prevents m from dialling out. It drops m's packets to any peer that has not sent to m
+// in the last minute.
 func (f *fleet) silentUntilAsked(m *member) {
 	f.lose(gate(m.gets, m.sent, m.far))
 }
 
-// behindNAT loses what is sent to m by whom it has not sent to in the last minute:
-// m can only dial out.
+// behindNAT lets m only dial out. It drops packets from any peer that m has not sent to in the last
+// minute.
 func (f *fleet) behindNAT(m *member) {
 	f.lose(gate(m.sent, m.gets, m.far))
 }
 
-// far is the other end of a packet that m sends or gets.
+// far returns the remote address of a packet that m sends or receives.
 func (m *member) far(p simnet.Packet) string {
 	if m.gets(p) {
 		return p.From.String()
@@ -83,8 +83,8 @@ func (m *member) far(p simnet.Packet) string {
 	return p.To.String()
 }
 
-// gate loses held packets of those that no opening packet came from, or went to,
-// in the last minute.
+// gate returns a drop filter that acts like a stateful firewall. It drops packets matching held unless a
+// packet matching opening had the same remote address in the last minute.
 func gate(opening, held func(simnet.Packet) bool, far func(simnet.Packet) string) func(simnet.Packet) bool {
 	var mu sync.Mutex
 	opened := map[string]time.Time{}
@@ -99,12 +99,12 @@ func gate(opening, held func(simnet.Packet) bool, far func(simnet.Packet) string
 	}
 }
 
-func TestAnAddressSetByHandReachesOneWhoseAnnouncedOnesAreWrong(t *testing.T) {
+func TestAddress_ManualAddressReachesPeerWithWrongAnnouncement(t *testing.T) {
 	sail(t, 3, func(f *fleet) {
 		t := f.t
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
 		b.halt()
-		b.listen = "10.0.200.200:7945" // as it has it behind a router
+		b.listen = "10.0.200.200:7945" // a private address behind a router
 		b.start()
 		a.admit(b)
 		f.silentUntilAsked(b)
@@ -118,7 +118,7 @@ func TestAnAddressSetByHandReachesOneWhoseAnnouncedOnesAreWrong(t *testing.T) {
 			t.Errorf("added: %+v, %v", added, err)
 		}
 		if _, err := c.Ping(c.ctx(), control.ApplianceRequest{Appliance: "nas-b"}); err != nil {
-			t.Errorf("at once: %v", err)
+			t.Errorf("ping after adding the address: %v", err)
 		}
 		f.wantSeen(10*time.Second, control.Online, []*member{c}, []*member{b})
 		if got := c.showing(b).Addresses; len(got) < 2 || !slices.ContainsFunc(got, func(a control.Address) bool { return a.Address == "10.0.200.200:7945" }) {
@@ -133,9 +133,8 @@ func TestAnAddressSetByHandReachesOneWhoseAnnouncedOnesAreWrong(t *testing.T) {
 	})
 }
 
-// TestAPingUnderWayTriesTheAddressesThatAreLearned has one move that can tell its
-// new address to a third only.
-func TestAPingUnderWayTriesTheAddressesThatAreLearned(t *testing.T) {
+// The moved appliance can announce its new address only through a third member.
+func TestPing_TriesAddressesLearnedInFlight(t *testing.T) {
 	crewed(t, 3, func(f *fleet) {
 		moved, c := f.nodes[1], f.nodes[2]
 		moved.halt()
@@ -155,8 +154,8 @@ func TestAPingUnderWayTriesTheAddressesThatAreLearned(t *testing.T) {
 	})
 }
 
-// TestOneBehindNATReceivesAndSends has nobody dial the one, which dials all.
-func TestOneBehindNATReceivesAndSends(t *testing.T) {
+// No peer can dial nas-b, so nas-b must open every connection.
+func TestNAT_ApplianceSendsAndReceives(t *testing.T) {
 	unraced(t)
 	crewed(t, 3, func(f *fleet) {
 		t := f.t

@@ -7,9 +7,8 @@ import (
 	"btrmesh/state"
 )
 
-// agree checks what must hold after every scenario: both sides of every task
-// say the same of every run, what they call ok is there, the newest common
-// snapshot is on both, nothing is left in staging.
+// agree checks the invariants that hold after every scenario: source and target record the same outcome
+// for each run, both have the newest replicated snapshot, and staging is empty.
 func (f *fleet) agree() {
 	f.t.Helper()
 	for _, source := range f.nodes {
@@ -27,8 +26,8 @@ func (f *fleet) agree() {
 	}
 }
 
-// sameRuns compares the two histories of a task. What was refused, failed before it
-// began, or had nothing to send leaves a run on the source alone.
+// sameRuns compares a task's history on the source and the target. Only the source records runs that
+// were refused, failed before the transfer or had nothing to send.
 func (f *fleet) sameRuns(source, target *member, task state.Task) {
 	f.t.Helper()
 	here := source.finished(state.RunFilter{Side: state.Send, Task: task.Name})
@@ -36,7 +35,7 @@ func (f *fleet) sameRuns(source, target *member, task state.Task) {
 	there = slices.DeleteFunc(there, func(r state.Run) bool { return r.Peer != source.identity.ID() })
 	for _, sent := range here {
 		if sent.Kind == state.Unchanged {
-			continue // one of its number there is from before a database was lost, or a fault: see below
+			continue // a target run with this number is reported below, unless the database was lost
 		}
 		i := slices.IndexFunc(there, func(r state.Run) bool { return r.Number == sent.Number })
 		if i < 0 {
@@ -56,7 +55,8 @@ func (f *fleet) sameRuns(source, target *member, task state.Task) {
 	}
 }
 
-// finished lists runs by number, and complains about those open that nobody leads.
+// finished returns the finished runs that match which. It fails the test if a run is recorded as open
+// but is not active.
 func (m *member) finished(which state.RunFilter) []state.Run {
 	m.t.Helper()
 	var all []state.Run
@@ -99,15 +99,15 @@ func (f *fleet) sameRun(sent, got state.Run) {
 	}
 }
 
-// sameBase checks that the newest thing committed is still on both sides.
+// sameBase checks that both sides still have the newest committed snapshot.
 func (f *fleet) sameBase(source, target *member, task state.Task) {
 	f.t.Helper()
-	if task.Base.IsZero() || !task.Returns.IsZero() { // what came back is a share there
+	if task.Base.IsZero() || !task.Returns.IsZero() { // a restore leaves a share, not a replica
 		return
 	}
 	there := target.committed(source, task.Replica())
 	if len(there) == 0 {
-		f.t.Errorf("%s has nothing of %s, and %s says it does", target.name, task.Share, source.name)
+		f.t.Errorf("%s has no snapshot of %s, but %s records a base", target.name, task.Share, source.name)
 		return
 	}
 	newest := there[len(there)-1].Snapshot

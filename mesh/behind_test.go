@@ -7,9 +7,8 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// TestASlowTargetFallsBehindAndGoesOnByItself has a share that is longer than a
-// feed keeps for a slow session.
-func TestASlowTargetFallsBehindAndGoesOnByItself(t *testing.T) {
+// The share is larger than the buffer that a feed keeps for a slow session.
+func TestFanout_SlowTargetContinuesSeparately(t *testing.T) {
 	unraced(t)
 	fanned(t, 2, 600, func(a *member) {
 		a.newShare("photos", map[string]string{"a": blob(1, 96<<20)})

@@ -7,7 +7,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestACancelledRunIsCancelledOnBothSides(t *testing.T) {
+func TestCancelTask_CancelsOnBothSides(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		change, err := a.CancelTask(a.ctx(), control.CancelTask{Task: task})
@@ -21,7 +21,7 @@ func TestACancelledRunIsCancelledOnBothSides(t *testing.T) {
 	})
 }
 
-func TestACancelledRunIsNotStartedAgainBeforeItsTime(t *testing.T) {
+func TestCancelTask_DoesNotRetryEarly(t *testing.T) {
 	halfSent(t, 600, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		f.cut(a, b)
@@ -34,14 +34,14 @@ func TestACancelledRunIsNotStartedAgainBeforeItsTime(t *testing.T) {
 		runs := len(a.history(task))
 		time.Sleep(time.Minute)
 		if got := a.history(task); len(got) != runs {
-			t.Errorf("it ran again at once: %q", got)
+			t.Errorf("the task restarted early: %q", got)
 		}
-		a.trigger(task, false) // it settles what is open
+		a.trigger(task, false) // resolves the open runs
 		mended(t, a, b)
 	})
 }
 
-func TestWhatDoesNotRunCannotBeCancelled(t *testing.T) {
+func TestCancelTask_FailsWhenIdle(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, _ *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -50,7 +50,7 @@ func TestWhatDoesNotRunCannotBeCancelled(t *testing.T) {
 	})
 }
 
-func TestADisabledTaskFinishesItsRunAndStartsNoOther(t *testing.T) {
+func TestDisableTask_FinishesCurrentRun(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		change, err := a.DisableTask(a.ctx(), control.DisableTask{Task: task})
@@ -75,7 +75,7 @@ func TestADisabledTaskFinishesItsRunAndStartsNoOther(t *testing.T) {
 	})
 }
 
-func TestATaskDisabledNowEndsItsRun(t *testing.T) {
+func TestDisableTask_NowCancelsRun(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		change, err := a.DisableTask(a.ctx(), control.DisableTask{Task: task, Now: true})
@@ -90,8 +90,8 @@ func TestATaskDisabledNowEndsItsRun(t *testing.T) {
 	})
 }
 
-// Who asks for a run wants on the target what the share holds at that moment.
-func TestWhatChangedBeforeARunWasAskedForIsSentAtOnce(t *testing.T) {
+// A requested run must replicate the share as it was at the time of the request.
+func TestRunTask_IncludesChangesBeforeRequest(t *testing.T) {
 	for name, cancel := range map[string]bool{"while one goes on": false, "after one was cancelled": true} {
 		t.Run(name, func(t *testing.T) {
 			halfSent(t, 600, func(f *fleet, a, b *member, task string) {
@@ -116,7 +116,7 @@ func TestWhatChangedBeforeARunWasAskedForIsSentAtOnce(t *testing.T) {
 	}
 }
 
-func TestTheServiceSwitchedOffHereEndsRunsOnlyWhenTold(t *testing.T) {
+func TestServiceOff_FinishesCurrentRun(t *testing.T) {
 	unraced(t)
 	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
@@ -131,7 +131,7 @@ func TestTheServiceSwitchedOffHereEndsRunsOnlyWhenTold(t *testing.T) {
 		wantCode(t, err, control.CodeServiceOff)
 		a.restart()
 		time.Sleep(2 * time.Minute)
-		a.wantHistory(task, "1 full ok") // a restart does not switch it on
+		a.wantHistory(task, "1 full ok") // the service stays off after a restart
 		a.write("photos", map[string]string{"two": "changed"})
 		if _, err := a.Service(a.ctx(), control.SetService{On: true}); err != nil {
 			t.Fatal(err)
@@ -142,7 +142,7 @@ func TestTheServiceSwitchedOffHereEndsRunsOnlyWhenTold(t *testing.T) {
 	})
 }
 
-func TestTheServiceSwitchedOffNowOnTheSourceCancelsOnBothSides(t *testing.T) {
+func TestServiceOff_NowOnSourceCancelsRun(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, _ *member, task string) {
 		t := f.t
 		change, err := a.Service(a.ctx(), control.SetService{On: false, Now: true})
@@ -154,7 +154,7 @@ func TestTheServiceSwitchedOffNowOnTheSourceCancelsOnBothSides(t *testing.T) {
 	})
 }
 
-func TestTheServiceSwitchedOffNowOnTheTargetCancelsOnBothSides(t *testing.T) {
+func TestServiceOff_NowOnTargetCancelsRun(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		change, err := b.Service(b.ctx(), control.SetService{On: false, Now: true})
@@ -172,7 +172,7 @@ func TestTheServiceSwitchedOffNowOnTheTargetCancelsOnBothSides(t *testing.T) {
 	})
 }
 
-func TestADisabledTaskLetsGoOfItsSnapshots(t *testing.T) {
+func TestDisableTask_ReleasesSnapshots(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -194,13 +194,13 @@ func TestADisabledTaskLetsGoOfItsSnapshots(t *testing.T) {
 	})
 }
 
-// TestTheOnlyCopyOfAShareIsNotLetGo has a share deleted whose target is gone for good.
-func TestTheOnlyCopyOfAShareIsNotLetGo(t *testing.T) {
+// The share is deleted and its target is lost, so the local snapshot is the only copy.
+func TestDisableTask_KeepsOnlyCopy(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.removeAs(control.RemoveAppliance{Appliance: b.name, Lost: true})
-		a.fake.HideShare("photos") // for good
+		a.fake.HideShare("photos") // never restored
 		_, err := a.DisableTask(a.ctx(), control.DisableTask{Task: task, Release: true})
 		wantCode(t, err, control.CodeUsage)
 		left, err := a.fake.Snapshots(a.ctx())
@@ -209,7 +209,7 @@ func TestTheOnlyCopyOfAShareIsNotLetGo(t *testing.T) {
 		}
 		err = a.RestoreTask(a.ctx(), control.RestoreTask{Task: task, Snapshot: left[0].Name, As: "photos"}, func(control.Operation) error { return nil })
 		if files, readErr := a.fake.Files("photos"); err != nil || readErr != nil || files["one"] != "1" {
-			t.Errorf("restored are %v, %v, %v", files, err, readErr)
+			t.Errorf("restored files = %v, %v, %v", files, err, readErr)
 		}
 	})
 }

@@ -75,11 +75,10 @@ func effectiveCapabilities() (uint64, error) {
 	return 0, errors.New("/proc/self/status has no CapEff line")
 }
 
-// oldKernel warns of a kernel that btrmesh is not tested on. 6.1 is the oldest in
-// test/kernels.
+// oldKernel returns a warning if release is older than Linux 6.1, the oldest kernel in test/kernels.
 func oldKernel(release string) []control.Condition {
 	var major, minor int
-	_, _ = fmt.Sscanf(release, "%d.%d", &major, &minor) // every release begins so
+	_, _ = fmt.Sscanf(release, "%d.%d", &major, &minor) // every release starts with major.minor
 	if major > 6 || major == 6 && minor >= 1 {
 		return nil
 	}

@@ -17,18 +17,17 @@ import (
 	"btrmesh/state"
 )
 
-// checkpoints lets a pool in memory go on with a receive that was cut, from at most
-// so many bytes of its stream. Safe for concurrent use.
+// checkpoints adds resumable receives to an in-memory pool. It is safe for concurrent use.
 type checkpoints struct {
 	*btrfstest.Fake
-	most int64 // 0: there are none
+	most int64 // maximum checkpoint offset in bytes; 0 disables checkpoints
 
 	mu     sync.Mutex
 	begun  map[btrfs.UUID]beginning // by snapshot
-	goneOn int                      // times that a receive has
+	goneOn int                      // number of resumed receives
 }
 
-// beginning is what was applied of a stream.
+// beginning is the applied prefix of an interrupted stream.
 type beginning struct {
 	receive.Checkpoint
 	stream []byte
@@ -46,7 +45,7 @@ func (c *checkpoints) Checkpoints(_ context.Context, source, share string) (all 
 	return all, nil
 }
 
-// spoil makes the checkpoints be of other streams than those that will be sent.
+// spoil changes every checkpoint's fingerprint so that it no longer matches its stream.
 func (c *checkpoints) spoil() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -56,7 +55,7 @@ func (c *checkpoints) spoil() {
 	}
 }
 
-// Receive receives what follows a checkpoint as if it were the whole stream.
+// Receive applies a stream. When resuming, it prepends the prefix saved at the checkpoint.
 func (c *checkpoints) Receive(ctx context.Context, s receive.Spec, r io.Reader) (receive.Received, error) {
 	if c.most == 0 {
 		return c.Fake.Receive(ctx, s, r)
@@ -83,7 +82,7 @@ func (c *checkpoints) Receive(ctx context.Context, s receive.Spec, r io.Reader) 
 	return got, err
 }
 
-// streamHead is the length of what comes before the first command.
+// streamHead is the size of the send stream header in bytes.
 const streamHead = 17
 
 func (c *checkpoints) take(snapshot btrfs.UUID) []byte {
@@ -99,7 +98,7 @@ func (c *checkpoints) resumed() int {
 	return c.goneOn
 }
 
-// keep notes how far a stream that was cut has been applied.
+// keep saves a checkpoint for an interrupted stream.
 func (c *checkpoints) keep(s receive.Spec, stream []byte) {
 	rd, at := sendstream.NewReader(bytes.NewReader(stream), sendstream.Limits{}), sendstream.TrackFrom(sendstream.Position{})
 	var last sendstream.Position
@@ -118,8 +117,8 @@ func (c *checkpoints) keep(s receive.Spec, stream []byte) {
 	c.begun[s.Snapshot] = beginning{receive.Checkpoint{At: last, Identity: of}, stream[:last.Bytes], [2]string{s.Source, s.Share}}
 }
 
-// cutTogether is a source whose first run to two targets was cut, with the same
-// checkpoint on both, and may run again.
+// cutTogether interrupts the first run to two targets at the same checkpoint, calls between, lets the
+// runs resume and calls test.
 func cutTogether(t *testing.T, between func(to []*member), test func(a *member, to []*member, tasks []string)) {
 	t.Helper()
 	fanned(t, 2, 60, func(a *member) {
@@ -127,20 +126,20 @@ func cutTogether(t *testing.T, between func(to []*member), test func(a *member, 
 		for _, m := range a.fleet.nodes {
 			m.volume.kept.most = 1 << 20
 		}
-		a.restart() // the pool is opened anew
+		a.restart() // reopens the pool
 	}, func(_ *fleet, a *member, to []*member, tasks []string) {
 		time.Sleep(7 * time.Second)
 		a.switchService(false)
 		a.restart()
 		between(to)
-		time.Sleep(time.Minute) // each is tried again at a moment of its own
+		time.Sleep(time.Minute) // the tasks have different retry times
 		a.switchService(true)
 		time.Sleep(20 * time.Second)
 		test(a, to, tasks)
 	})
 }
 
-func TestTwoRunsGoOnTogetherFromOneCheckpoint(t *testing.T) {
+func TestCheckpoint_RunsResumeTogether(t *testing.T) {
 	cutTogether(t, func([]*member) {}, func(a *member, to []*member, tasks []string) {
 		for i, m := range to {
 			m.holds(a, "photos")
@@ -150,12 +149,12 @@ func TestTwoRunsGoOnTogetherFromOneCheckpoint(t *testing.T) {
 			}
 		}
 		if got := a.sends(); got != 2 {
-			a.t.Errorf("%d sends, want the one that was cut and one more", got)
+			a.t.Errorf("%d sends, want one interrupted and one resumed", got)
 		}
 	})
 }
 
-func TestRunsWhoseCheckpointIsOfAnotherStreamStartOver(t *testing.T) {
+func TestCheckpoint_MismatchRestartsRun(t *testing.T) {
 	unraced(t)
 	cutTogether(t, func(to []*member) {
 		for _, m := range to {
@@ -170,7 +169,7 @@ func TestRunsWhoseCheckpointIsOfAnotherStreamStartOver(t *testing.T) {
 			}
 		}
 		if got := a.sends(); got < 3 {
-			a.t.Errorf("%d sends, want the one that was cut, the one that differed and a whole one", got)
+			a.t.Errorf("%d sends, want one interrupted, one mismatched and one complete", got)
 		}
 	})
 }

@@ -11,21 +11,20 @@ import (
 
 const tenYears = 10 * 365 * 24 * time.Hour
 
-// TestAClockThatWasAheadLeavesNoDoorOpen has the clock of a machine be right only
-// after some minutes.
-func TestAClockThatWasAheadLeavesNoDoorOpen(t *testing.T) {
+// The clock is far ahead when the invite is created and is corrected afterwards.
+func TestInvite_ClosesAfterClockCorrection(t *testing.T) {
 	sail(t, 1, func(f *fleet) {
 		a := f.nodes[0]
 		a.skew = tenYears
 		a.hand(control.CreateInvite{})
 		a.skew = 0
 		if a.members.Pairing() {
-			f.t.Error("an invite of a wrong clock lets strangers knock for ten years")
+			f.t.Error("pairing is still open after the clock was corrected")
 		}
 	})
 }
 
-func TestAMachineWithoutANameYetLearnsItLater(t *testing.T) {
+func TestIdentify_AdoptsHostNameLater(t *testing.T) {
 	voyage(t, 1, func(f *fleet) {
 		store, me := f.nodes[0].store, f.nodes[0].identity.ID()
 		for _, c := range []struct{ host, want string }{{"", "nas-a"}, {"tower", "tower"}, {"", "tower"}} {
@@ -35,7 +34,7 @@ func TestAMachineWithoutANameYetLearnsItLater(t *testing.T) {
 			f.nodes[0].view(func(tx *state.Tx) error {
 				rec, err := tx.Appliance()
 				if rec.Name != c.want {
-					f.t.Errorf("on host %q it is called %q, want %q", c.host, rec.Name, c.want)
+					f.t.Errorf("host %q: name = %q, want %q", c.host, rec.Name, c.want)
 				}
 				return err
 			})
@@ -52,7 +51,7 @@ func TestAMachineWithoutANameYetLearnsItLater(t *testing.T) {
 			if err := fresh.View(func(tx *state.Tx) error {
 				rec, err := tx.Appliance()
 				if api.CheckName(rec.Name) != nil || rec.Name[:4] != c.want {
-					f.t.Errorf("a new one on host %q is called %q", c.host, rec.Name)
+					f.t.Errorf("new store on host %q: name = %q", c.host, rec.Name)
 				}
 				return err
 			}); err != nil {

@@ -8,13 +8,13 @@ import (
 	"btrmesh/state"
 )
 
-// halfSent is a couple whose first run, of 2 MiB and 8 s, is half sent.
+// halfSent calls test halfway through sending a first run of 2 MiB that takes 8 s.
 func halfSent(t *testing.T, every int64, test func(f *fleet, a, b *member, task string)) {
 	t.Helper()
 	underWay(t, every, state.Sending, func(a, _ *member) { a.volume.slow(256 << 10) }, test)
 }
 
-// halfSentWith is halfSent after a preparation.
+// halfSentWith is like halfSent but first calls prepare on the target.
 func halfSentWith(t *testing.T, every int64, prepare func(b *member), test func(f *fleet, a, b *member, task string)) {
 	t.Helper()
 	underWay(t, every, state.Sending, func(a, b *member) {
@@ -23,10 +23,10 @@ func halfSentWith(t *testing.T, every int64, prepare func(b *member), test func(
 	}, test)
 }
 
-// checkpointed makes a target keep what it has received when a run is cut.
+// checkpointed makes b keep the data of interrupted receives.
 func checkpointed(b *member) { b.volume.kept.most = 1 << 20 }
 
-// allSent is a couple whose first run has been sent and is half applied.
+// allSent calls test when the first run is fully sent but only half applied.
 func allSent(t *testing.T, every int64, test func(f *fleet, a, b *member, task string)) {
 	t.Helper()
 	underWay(t, every, state.Committing, func(_, b *member) { b.volume.slow(256 << 10) }, test)
@@ -49,8 +49,8 @@ func underWay(t *testing.T, every int64, want state.RunState, slow func(a, b *me
 	})
 }
 
-// mended checks that the share is on b within two minutes, by nobody's help, and
-// that both know how every run ended.
+// mended waits up to two minutes for all open runs to resolve without operator action, then checks that
+// b has exactly one, current snapshot of the share.
 func mended(t *testing.T, a, b *member) {
 	t.Helper()
 	for range 24 {
@@ -70,7 +70,7 @@ func theSource(a, _ *member) *member { return a }
 
 func theTarget(_, b *member) *member { return b }
 
-// mendedAfter checks that a couple is mended after what happened in mid-run.
+// mendedAfter calls happen during a run and checks that replication recovers.
 func mendedAfter(t *testing.T, every int64, happen func(a, b *member)) {
 	t.Helper()
 	halfSent(t, every, func(f *fleet, a, b *member, _ string) {
@@ -79,8 +79,8 @@ func mendedAfter(t *testing.T, every int64, happen func(a, b *member)) {
 	})
 }
 
-// crashed checks that a couple is mended after the crash of one for five seconds
-// in mid-run, and how the first run ended.
+// crashed takes one side down for five seconds during a run. It checks that the run is recorded as
+// failed and that replication recovers.
 func crashed(t *testing.T, who func(a, b *member) *member) {
 	t.Helper()
 	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
@@ -95,15 +95,15 @@ func crashed(t *testing.T, who func(a, b *member) *member) {
 	})
 }
 
-func TestACrashOfTheTargetInMidRunIsMended(t *testing.T) {
+func TestCrash_TargetDuringRun(t *testing.T) {
 	crashed(t, theTarget)
 }
 
-func TestACrashOfTheSourceInMidRunIsMended(t *testing.T) {
+func TestCrash_SourceDuringRun(t *testing.T) {
 	crashed(t, theSource)
 }
 
-func TestACrashOfBothInMidRunIsMended(t *testing.T) {
+func TestCrash_BothSidesDuringRun(t *testing.T) {
 	mendedAfter(t, 60, func(a, b *member) {
 		a.crash()
 		b.crash()
@@ -114,29 +114,29 @@ func TestACrashOfBothInMidRunIsMended(t *testing.T) {
 	})
 }
 
-func TestACrashOfTheSourceIsMendedSoonWhateverTheFrequency(t *testing.T) {
+func TestCrash_SourceRecoversBeforeNextInterval(t *testing.T) {
 	mendedAfter(t, 86400, func(a, _ *member) {
 		a.crash()
 		a.start()
 	})
 }
 
-func TestACrashOfTheTargetIsMendedSoonWhateverTheFrequency(t *testing.T) {
+func TestCrash_TargetRecoversBeforeNextInterval(t *testing.T) {
 	mendedAfter(t, 86400, func(_, b *member) {
 		b.crash()
 		b.start()
 	})
 }
 
-func TestARestartOfTheSourceInMidRunIsMendedSoonWhateverTheFrequency(t *testing.T) {
+func TestRestart_SourceRecoversBeforeNextInterval(t *testing.T) {
 	mendedAfter(t, 86400, func(a, _ *member) { a.restart() })
 }
 
-func TestARestartOfTheTargetInMidRunIsMended(t *testing.T) {
+func TestRestart_TargetDuringRun(t *testing.T) {
 	mendedAfter(t, 60, func(_, b *member) { b.restart() })
 }
 
-func TestACrashAfterAllWasSentIsMended(t *testing.T) {
+func TestCrash_AfterStreamIsSent(t *testing.T) {
 	for who, name := range []string{"source", "target"} {
 		t.Run(name, func(t *testing.T) {
 			allSent(t, 60, func(f *fleet, a, b *member, _ string) {
@@ -149,7 +149,7 @@ func TestACrashAfterAllWasSentIsMended(t *testing.T) {
 	}
 }
 
-func TestACrashAtAnyPointOfARunIsMended(t *testing.T) {
+func TestRun_RecoversFromCrash(t *testing.T) {
 	for _, after := range []time.Duration{0, 3 * time.Second, 9 * time.Second} {
 		for who, name := range []string{"source", "target"} {
 			t.Run(name+" after "+after.String(), func(t *testing.T) {
@@ -171,7 +171,7 @@ func TestACrashAtAnyPointOfARunIsMended(t *testing.T) {
 	}
 }
 
-func TestWhatACrashLeftInStagingIsSweptAtTheStart(t *testing.T) {
+func TestStart_SweepsStaging(t *testing.T) {
 	couple(t, 60, func(f *fleet, _, b *member, _ string) {
 		t := f.t
 		if err := b.fake.LeaveStaging("run-7"); err != nil {
@@ -184,7 +184,7 @@ func TestWhatACrashLeftInStagingIsSweptAtTheStart(t *testing.T) {
 	})
 }
 
-func TestASweepThatFailsDoesNotKeepThePoolOut(t *testing.T) {
+func TestStart_PoolIsUsableAfterFailedSweep(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		b.halt()
@@ -198,12 +198,12 @@ func TestASweepThatFailsDoesNotKeepThePoolOut(t *testing.T) {
 	})
 }
 
-func TestTheQuestionAboutACutRunIsNoFailureOnTheTarget(t *testing.T) {
+func TestRestart_OutcomeQueryIsNotLoggedAsFailure(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, b *member, _ string) {
 		a.restart()
 		mended(f.t, a, b)
 		if b.said("code=no_parent") {
-			f.t.Error("it is logged as one")
+			f.t.Error("the target logged the outcome query as a failure")
 		}
 	})
 }

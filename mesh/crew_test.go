@@ -14,9 +14,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// crewed is a fleet of one mesh, in which each joined through another one: the
-// second through the first, the third through the first, the fourth through the
-// second, and so on. All are connected.
+// crewed runs test on a fully connected mesh of n nodes. The admissions form a binary tree: the first
+// node admits the second and third, the second admits the fourth and fifth, and so on.
 func crewed(t *testing.T, n int, test func(f *fleet)) {
 	t.Helper()
 	sail(t, n, func(f *fleet) {
@@ -38,12 +37,12 @@ func (m *member) admit(joiner *member) {
 	}
 }
 
-// crew lists, by name, whom m counts as members.
+// crew returns the names of the appliances that m considers members.
 func (m *member) crew() []string {
 	return api.NamesOf(slices.Collect(maps.Values(m.members.Snapshot().Members)))
 }
 
-// soon looks until that time is over whether something has come about.
+// soon polls a condition and fails the test if it does not become true in time.
 func (f *fleet) soon(within time.Duration, what string, so func() bool) {
 	f.t.Helper()
 	for end := time.Now().Add(within); !so(); time.Sleep(50 * time.Millisecond) {
@@ -54,8 +53,7 @@ func (f *fleet) soon(within time.Duration, what string, so func() bool) {
 	}
 }
 
-// wantCrew checks that within that time each of list counts exactly these as
-// members.
+// wantCrew waits until every node in list has exactly the given members.
 func (f *fleet) wantCrew(within time.Duration, list []*member, these ...*member) {
 	f.t.Helper()
 	want := called(these)
@@ -79,12 +77,12 @@ func called(list []*member) []string {
 	return names
 }
 
-// but are the members of a fleet without these.
+// but returns all nodes except the given ones.
 func (f *fleet) but(these ...*member) []*member {
 	return slices.DeleteFunc(slices.Clone(f.nodes), func(m *member) bool { return slices.Contains(these, m) })
 }
 
-// sees tells what m shows of another: online, offline, or nothing.
+// sees returns the state that m reports for other, or "" if m does not list it.
 func (m *member) sees(other *member) string {
 	m.t.Helper()
 	list, err := m.Appliances(m.ctx(), control.AppliancesRequest{All: true})
@@ -99,7 +97,7 @@ func (m *member) sees(other *member) string {
 	return ""
 }
 
-// wantSeen checks that within that time each of these sees each other as state.
+// wantSeen waits until every node in by reports the given state for every node in these.
 func (f *fleet) wantSeen(within time.Duration, state string, by, these []*member) {
 	f.t.Helper()
 	end := time.Now().Add(within)
@@ -115,7 +113,7 @@ func (f *fleet) wantSeen(within time.Duration, state string, by, these []*member
 	}
 }
 
-// wantOneTruth checks that within that time all have the same records.
+// wantOneTruth waits until all nodes in list have the same membership records.
 func (f *fleet) wantOneTruth(within time.Duration, list ...*member) {
 	f.t.Helper()
 	f.soon(within, "all have the same records", func() bool {
@@ -138,7 +136,7 @@ func (m *member) removeAs(req control.RemoveAppliance) control.MemberChange {
 	return change
 }
 
-// keep ignores on m what others decided about another appliance.
+// keep overrides, on m only, the removal of other.
 func (m *member) keep(other *member) control.MemberChange {
 	m.t.Helper()
 	change, err := m.KeepAppliance(m.ctx(), control.KeepAppliance{Appliance: other.id()})
@@ -148,7 +146,7 @@ func (m *member) keep(other *member) control.MemberChange {
 	return change
 }
 
-// part loses all packets between the two groups, until lose(nil).
+// part drops all packets between two groups until the drop filter is reset.
 func (f *fleet) part(these, those []*member) {
 	in := func(list []*member, is func(*member, simnet.Packet) bool, p simnet.Packet) bool {
 		return slices.ContainsFunc(list, func(m *member) bool { return is(m, p) })
@@ -174,11 +172,11 @@ func (m *member) admissions(of *member) int {
 	return count
 }
 
-// revocation is how m knows another to have been removed.
+// revocation returns m's record of an appliance's removal, if any.
 func (m *member) revocation(of *member) (certs.Removal, bool) {
 	r, ok := m.members.Snapshot().Removed[of.identity.ID()]
 	return r, ok
 }
 
-// said tells whether the log of m has text since it was started.
+// said reports whether m's log contains text.
 func (m *member) said(text string) bool { return strings.Contains(m.log.String(), text) }

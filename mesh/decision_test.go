@@ -12,7 +12,7 @@ import (
 	"btrmesh/mesh/runs"
 )
 
-func TestRateIsThatOfAboutTheLastTenSeconds(t *testing.T) {
+func TestRateMeter_AveragesLastTenSeconds(t *testing.T) {
 	start := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 	var m runs.RateMeter
 	at := func(seconds int, bytes int64) float64 {
@@ -32,7 +32,7 @@ func TestRateIsThatOfAboutTheLastTenSeconds(t *testing.T) {
 	}
 }
 
-func TestAddressesOfPeersAreChecked(t *testing.T) {
+func TestAddress_CleanAndFormat(t *testing.T) {
 	given := []string{"10.0.0.1:7945", "nas-b:7945", "", "[fd00::1]:7945", "10.0.0.1", "10.0.0.1:99999", "fd00::1:7945"}
 	if got, want := peers.CleanAddresses(given), []string{"10.0.0.1:7945", "[fd00::1]:7945"}; !slices.Equal(got, want) {
 		t.Errorf("addresses are %q, want %q", got, want)
@@ -46,7 +46,7 @@ func TestAddressesOfPeersAreChecked(t *testing.T) {
 	}
 }
 
-func TestAnAddressIsReadWithAndWithoutPortAndBrackets(t *testing.T) {
+func TestFullAddress_OptionalPortAndBrackets(t *testing.T) {
 	for given, want := range map[string]string{
 		"nas-b": "nas-b:7945", "nas-b.example:1": "nas-b.example:1", "müller": "müller:7945", "10.0.0.1": "10.0.0.1:7945", "10.0.0.1:1": "10.0.0.1:1",
 		"fd00::1": "[fd00::1]:7945", "[fd00::1]": "[fd00::1]:7945", "[fd00::1]:1": "[fd00::1]:1",

@@ -15,7 +15,7 @@ func stop(m *member, task string) {
 	}
 }
 
-func TestAReplicaIsDeletedOnceNobodyNeedsIt(t *testing.T) {
+func TestDeleteReplica_OnlyWhenUnused(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		gone := func(replica string) error {
@@ -25,10 +25,10 @@ func TestAReplicaIsDeletedOnceNobodyNeedsIt(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		wantCode(t, gone("photos@nas-a"), control.CodeReplicaNeeded)
 		stop(a, task)
-		wantCode(t, gone("photos"), control.CodeReplicaNotFound) // a part of a name does not do
+		wantCode(t, gone("photos"), control.CodeReplicaNotFound) // the full name is required
 		a.halt()
 		time.Sleep(time.Minute)
-		wantCode(t, gone("photos@nas-a"), control.CodeReplicaNeeded) // nobody knows
+		wantCode(t, gone("photos@nas-a"), control.CodeReplicaNeeded) // the source cannot confirm
 		a.start()
 		time.Sleep(time.Minute)
 		if err := gone("photos@nas-a"); err != nil {
@@ -45,7 +45,7 @@ func TestAReplicaIsDeletedOnceNobodyNeedsIt(t *testing.T) {
 	})
 }
 
-func TestAPromotedReplicaStaysUntilItsShareIsHome(t *testing.T) {
+func TestDeleteReplica_KeepsPromotedReplicaUntilReversed(t *testing.T) {
 	voyage(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
@@ -75,7 +75,7 @@ func TestAPromotedReplicaStaysUntilItsShareIsHome(t *testing.T) {
 	})
 }
 
-func TestAReplicaIsNotGoneWithItsPool(t *testing.T) {
+func TestReplicaSnapshots_ReportsAbsentPool(t *testing.T) {
 	couple(t, 60, func(f *fleet, _, b *member, _ string) {
 		time.Sleep(5 * time.Second)
 		b.volume.unmount(errors.New("the disk is pulled"))

@@ -13,8 +13,8 @@ import (
 	"github.com/quic-go/quic-go/testutils/simnet"
 )
 
-// TestTheDoctorFindsEachFaultByName has one thing after the other wrong.
-func TestTheDoctorFindsEachFaultByName(t *testing.T) {
+// Each fault is injected and repaired in turn.
+func TestDoctor_ReportsEachFault(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		for _, fault := range []struct {
@@ -42,8 +42,8 @@ func TestTheDoctorFindsEachFaultByName(t *testing.T) {
 	})
 }
 
-// Some VPN drops large packets alone: questions are answered, and no data comes.
-func TestTheDoctorNoticesThatDataIsHeldBack(t *testing.T) {
+// Some VPNs drop only large packets, so queries succeed but transfers stall.
+func TestDoctor_DetectsDroppedLargePackets(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, _ *member, _ string) {
 		time.Sleep(5 * time.Second)
 		if found := a.ills("data"); len(found) != 0 {
@@ -56,11 +56,11 @@ func TestTheDoctorNoticesThatDataIsHeldBack(t *testing.T) {
 	})
 }
 
-// What keeps two appliances apart may show on one side alone.
-func TestTheDoctorAsksTheOtherSide(t *testing.T) {
+// A problem between two appliances may be visible on only one of them.
+func TestDoctor_ChecksPeer(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, _ string) {
 		time.Sleep(5 * time.Second)
-		for _, p := range a.overview().Appliances { // the check "version" compares it
+		for _, p := range a.overview().Appliances { // the "version" check needs the protocol
 			if p.Protocol == 0 {
 				f.t.Errorf("the protocol of %s is not known", p.Name)
 			}
@@ -80,12 +80,12 @@ func TestTheDoctorAsksTheOtherSide(t *testing.T) {
 		time.Sleep(time.Minute)
 		found, err = a.Doctor(a.ctx(), control.DoctorRequest{Appliance: "nas-b", Only: "reach"})
 		if err != nil || len(found) != 2 || found[0].Result != control.CheckFail || found[1].Result != control.CheckSkip {
-			f.t.Errorf("it is off: %+v, %v", found, err)
+			f.t.Errorf("peer offline: %+v, %v", found, err)
 		}
 	})
 }
 
-// ills are what a check of the doctor finds wrong.
+// ills runs the named doctor checks and returns those that did not pass.
 func (m *member) ills(check string) []control.Check {
 	m.t.Helper()
 	all, err := m.Doctor(m.ctx(), control.DoctorRequest{Only: check})
@@ -102,7 +102,7 @@ func (m *member) service(on bool) {
 	}
 }
 
-// forget deletes all snapshots of shares here.
+// forget deletes all source snapshots on m.
 func (m *member) forget() {
 	m.t.Helper()
 	for _, s := range m.snapshots() {

@@ -8,7 +8,7 @@ import (
 	"btrmesh/mesh/pools"
 )
 
-func TestDryRunsChangeNothing(t *testing.T) {
+func TestDryRun_ChangesNothing(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -51,7 +51,7 @@ func TestDryRunsChangeNothing(t *testing.T) {
 	})
 }
 
-func TestTheSnapshotOfADryRunThatACrashCutIsSweptAtTheNextStart(t *testing.T) {
+func TestDryRun_LeftoverSnapshotIsSweptAtStart(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, _ *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -71,7 +71,7 @@ func TestTheSnapshotOfADryRunThatACrashCutIsSweptAtTheNextStart(t *testing.T) {
 	})
 }
 
-func TestADryRunSaysWhatTheRealOneWouldRefuse(t *testing.T) {
+func TestDryRun_ReportsRefusal(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -85,7 +85,7 @@ func TestADryRunSaysWhatTheRealOneWouldRefuse(t *testing.T) {
 	})
 }
 
-func TestWhatCannotBecomeATaskIsRefusedInWords(t *testing.T) {
+func TestAddTask_RejectsInvalidRequests(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)

@@ -10,7 +10,7 @@ import (
 	"btrmesh/state"
 )
 
-// backup is a copy of what m has stored of itself and of the mesh.
+// backup returns a new store with a copy of m's appliance record and membership state.
 func (m *member) backup() *state.Store {
 	m.t.Helper()
 	restored, err := state.OpenMemory()
@@ -38,8 +38,7 @@ func copyAll[T any](list func() ([]T, error), put func(T) error) error {
 	return err
 }
 
-// cloned runs test with a member that is there twice: as copy, with the same key
-// and store, at another address.
+// cloned runs test with a clone of one member, which has the same key and state but another address.
 func cloned(t *testing.T, test func(f *fleet, real, double *member)) {
 	t.Helper()
 	crewed(t, 4, func(f *fleet) {
@@ -53,9 +52,9 @@ func cloned(t *testing.T, test func(f *fleet, real, double *member)) {
 		allow(t, b, control.AllowPool{})
 		f.nodes = append(f.nodes, double)
 		double.start()
-		allow(t, double, control.AllowPool{}) // in a pool of its own
+		allow(t, double, control.AllowPool{}) // the clone has its own pool
 		test(f, b, double)
-		double.halt() // it is not compared with the others
+		double.halt() // exclude the clone from the consistency check
 		if err := double.store.Close(); err != nil {
 			t.Error(err)
 		}
@@ -63,11 +62,11 @@ func cloned(t *testing.T, test func(f *fleet, real, double *member)) {
 	})
 }
 
-// noticing is how soon two machines with one key know of each other: each hears
-// of the other by its own questions only, one in half a minute.
+// noticing is the time allowed for two machines with the same key to detect each other. Each learns of
+// the other only through its own queries, sent every 30 s.
 const noticing = 4 * time.Minute
 
-// wantDuplicate checks that m warns of another machine with its key, and where that is.
+// wantDuplicate waits until m warns that the machine at address uses its key.
 func (m *member) wantDuplicate(address string) {
 	m.t.Helper()
 	m.fleet.soon(noticing, m.name+" notices another one at "+address, func() bool {
@@ -77,7 +76,7 @@ func (m *member) wantDuplicate(address string) {
 	m.wantWarning(control.Critical, "this key is also used by another machine ("+address+"); nothing is received until that is settled.")
 }
 
-func TestTwoMachinesWithOneKeyNoticeAndReceiveNothingUntilOneIsSettled(t *testing.T) {
+func TestDuplicate_BlocksReceivesUntilResolved(t *testing.T) {
 	unraced(t)
 	cloned(t, func(f *fleet, b, double *member) {
 		t := f.t
@@ -99,7 +98,7 @@ func TestTwoMachinesWithOneKeyNoticeAndReceiveNothingUntilOneIsSettled(t *testin
 			t.Errorf("kept: %+v", change)
 		}
 		if left := b.overview().Duplicates; len(left) != 0 {
-			t.Errorf("settled, and still %+v", left)
+			t.Errorf("duplicates after keep = %+v, want none", left)
 		}
 		time.Sleep(3 * time.Minute)
 		b.holds(a, "photos")
@@ -109,7 +108,7 @@ func TestTwoMachinesWithOneKeyNoticeAndReceiveNothingUntilOneIsSettled(t *testin
 	})
 }
 
-func TestASettledDuplicateStaysSettledWhileTheCopyRuns(t *testing.T) {
+func TestDuplicate_StaysResolvedWhileCloneRuns(t *testing.T) {
 	unraced(t)
 	cloned(t, func(f *fleet, b, double *member) {
 		b.wantDuplicate("10.0.9.9:7945")
@@ -117,7 +116,7 @@ func TestASettledDuplicateStaysSettledWhileTheCopyRuns(t *testing.T) {
 		b.keep(b)
 		time.Sleep(3 * time.Minute)
 		if left := b.overview().Duplicates; len(left) != 0 {
-			f.t.Errorf("settled, and again %+v", left)
+			f.t.Errorf("duplicates after keep = %+v, want none", left)
 		}
 		if left := double.overview().Duplicates; len(left) != 1 {
 			f.t.Errorf("the copy does not warn any more: %+v", left)
@@ -125,7 +124,7 @@ func TestASettledDuplicateStaysSettledWhileTheCopyRuns(t *testing.T) {
 	})
 }
 
-func TestOthersSeeADuplicateOnlyWhileBothMachinesAreAlive(t *testing.T) {
+func TestDuplicate_ReportedOnlyWhileBothRun(t *testing.T) {
 	unraced(t)
 	cloned(t, func(f *fleet, b, double *member) {
 		a := f.nodes[0]
@@ -141,13 +140,13 @@ func TestOthersSeeADuplicateOnlyWhileBothMachinesAreAlive(t *testing.T) {
 		for range 30 {
 			time.Sleep(time.Second)
 			if duplicates := a.overview().Duplicates; len(duplicates) != 0 {
-				f.t.Fatalf("started again, and taken for two: %+v", duplicates)
+				f.t.Fatalf("a restart was reported as a duplicate: %+v", duplicates)
 			}
 		}
 	})
 }
 
-func TestAStateRestoredFromABackupIsNoDuplicate(t *testing.T) {
+func TestDuplicate_NotReportedAfterStateRestore(t *testing.T) {
 	unraced(t)
 	crewed(t, 4, func(f *fleet) {
 		t := f.t

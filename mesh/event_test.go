@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// told lists the types of the events that m tells.
+// told returns the types of m's events that match req.
 func (m *member) told(req control.EventsRequest) (types []string) {
 	m.t.Helper()
 	err := m.TellEvents(m.ctx(), req, func(e control.Event) error {
@@ -22,38 +22,38 @@ func (m *member) told(req control.EventsRequest) (types []string) {
 	return types
 }
 
-func TestWhatHappensIsTold(t *testing.T) {
+func TestEvents_ListAndFollow(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		b.halt()
 		time.Sleep(30 * time.Second)
 		if got := a.told(control.EventsRequest{Types: "task,run.succeeded,appliance.offline"}); !slices.Equal(got, []string{"task.added", "run.succeeded", "appliance.offline"}) {
-			f.t.Errorf("told were %q", got)
+			f.t.Errorf("events = %q", got)
 		}
 		ctx, stop := context.WithCancel(a.ctx())
 		defer stop()
 		first, kept := false, a.told(control.EventsRequest{})
 		err := a.TellEvents(ctx, control.EventsRequest{Follow: true, After: uint64(len(kept)), Types: "appliance.online"}, func(e control.Event) error {
 			switch {
-			case !first: // who follows hears at once that somebody is there
+			case !first: // a follower receives an initial event immediately
 				first = true
 				b.start()
 			case e.Type == "appliance.online":
 				if e.Fields["peer"] != "nas-b" || e.Appliance != "nas-a" {
-					f.t.Errorf("told was %+v", e)
+					f.t.Errorf("event = %+v", e)
 				}
 				stop()
 			}
 			return nil
 		})
 		if err == nil || ctx.Err() == nil {
-			f.t.Errorf("it ended with %v", err)
+			f.t.Errorf("TellEvents = %v, want cancellation", err)
 		}
 		time.Sleep(time.Minute)
 	})
 }
 
-func TestALateTaskIsToldOnce(t *testing.T) {
+func TestEvents_LateTaskIsReportedOnce(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		b.halt()
@@ -61,7 +61,7 @@ func TestALateTaskIsToldOnce(t *testing.T) {
 		b.start()
 		time.Sleep(5 * time.Minute)
 		if got := a.told(control.EventsRequest{Types: "task.late,task.on_time"}); !slices.Equal(got, []string{"task.late", "task.on_time"}) {
-			f.t.Errorf("told were %q", got)
+			f.t.Errorf("events = %q", got)
 		}
 	})
 }

@@ -11,10 +11,10 @@ import (
 	"btrmesh/state"
 )
 
-// sends is how often m read a snapshot to send it.
+// sends returns the number of btrfs sends that m has started.
 func (m *member) sends() int { return m.fake.Calls(btrfstest.OpSend) }
 
-// wantTogether checks with which tasks the newest run of task was sent.
+// wantTogether checks which tasks shared a stream with the newest run of task.
 func (m *member) wantTogether(task string, want ...string) {
 	m.t.Helper()
 	if got := m.last(task).Together; !slices.Equal(got, want) {
@@ -22,7 +22,7 @@ func (m *member) wantTogether(task string, want ...string) {
 	}
 }
 
-// but are tasks without one.
+// butTask returns a copy of tasks without task.
 func butTask(tasks []string, task string) []string {
 	return slices.DeleteFunc(slices.Clone(tasks), func(t string) bool { return t == task })
 }
@@ -34,7 +34,7 @@ func slowly(pace int) func(a *member) {
 	}
 }
 
-func TestAShareIsReadOnceForAllItsTargets(t *testing.T) {
+func TestFanout_ReadsShareOnce(t *testing.T) {
 	for name, n := range map[string]int{"two": 2, "three": 3} {
 		t.Run(name, func(t *testing.T) {
 			fanned(t, n, 60, slowly(256<<10), func(f *fleet, a *member, to []*member, tasks []string) {
@@ -61,7 +61,7 @@ func TestAShareIsReadOnceForAllItsTargets(t *testing.T) {
 	}
 }
 
-func TestTargetsWithOtherBasesGetTheirOwnSends(t *testing.T) {
+func TestFanout_DifferentBasesUseSeparateSends(t *testing.T) {
 	trio(t, func(f *fleet, a, b, c *member) {
 		t := f.t
 		a.newBigShare("photos")
@@ -89,7 +89,7 @@ func TestTargetsWithOtherBasesGetTheirOwnSends(t *testing.T) {
 	})
 }
 
-// halfFanned is a source whose snapshot is half sent to n targets.
+// halfFanned calls test halfway through sending a snapshot to n targets.
 func halfFanned(t *testing.T, n int, test func(f *fleet, a *member, to []*member, tasks []string)) {
 	t.Helper()
 	fanned(t, n, 60, slowly(256<<10), func(f *fleet, a *member, to []*member, tasks []string) {
@@ -103,8 +103,7 @@ func halfFanned(t *testing.T, n int, test func(f *fleet, a *member, to []*member
 	})
 }
 
-// othersUnharmed checks that the first runs of all but one task went on, by the
-// one send there was.
+// othersUnharmed checks that the first run succeeded for every target except to[0].
 func othersUnharmed(f *fleet, a *member, to []*member, tasks []string) {
 	f.t.Helper()
 	time.Sleep(8 * time.Second)
@@ -116,7 +115,7 @@ func othersUnharmed(f *fleet, a *member, to []*member, tasks []string) {
 	}
 }
 
-func TestACancelledRunLeavesTheOthers(t *testing.T) {
+func TestFanout_SurvivesCancelledRun(t *testing.T) {
 	halfFanned(t, 3, func(f *fleet, a *member, to []*member, tasks []string) {
 		if _, err := a.CancelTask(a.ctx(), control.CancelTask{Task: tasks[0]}); err != nil {
 			f.t.Fatal(err)
@@ -131,7 +130,7 @@ func TestACancelledRunLeavesTheOthers(t *testing.T) {
 	})
 }
 
-func TestATaskDisabledNowLeavesTheOthers(t *testing.T) {
+func TestFanout_SurvivesDisabledTask(t *testing.T) {
 	unraced(t)
 	halfFanned(t, 2, func(f *fleet, a *member, to []*member, tasks []string) {
 		if _, err := a.DisableTask(a.ctx(), control.DisableTask{Task: tasks[0], Now: true}); err != nil {
@@ -144,7 +143,7 @@ func TestATaskDisabledNowLeavesTheOthers(t *testing.T) {
 	})
 }
 
-func TestATargetThatDiesLeavesTheOthers(t *testing.T) {
+func TestFanout_SurvivesTargetCrash(t *testing.T) {
 	unraced(t)
 	halfFanned(t, 3, func(f *fleet, a *member, to []*member, tasks []string) {
 		to[0].crash()
@@ -155,7 +154,7 @@ func TestATargetThatDiesLeavesTheOthers(t *testing.T) {
 	})
 }
 
-func TestATargetThatBreaksOffLeavesTheOthers(t *testing.T) {
+func TestFanout_SurvivesReceiveError(t *testing.T) {
 	fanned(t, 2, 60, slowly(256<<10), func(f *fleet, a *member, to []*member, tasks []string) {
 		to[0].fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: source.ErrDeserted, Bytes: 1 << 20})
 		time.Sleep(5 * time.Second)
@@ -164,27 +163,27 @@ func TestATargetThatBreaksOffLeavesTheOthers(t *testing.T) {
 	})
 }
 
-func TestATargetThatRefusesLeavesTheOthers(t *testing.T) {
+func TestFanout_SurvivesRefusal(t *testing.T) {
 	fanned(t, 2, 60, func(a *member) {
 		slowly(256 << 10)(a)
 		a.fleet.nodes[1].fake.Resize(1 << 20)
 	}, func(f *fleet, a *member, to []*member, tasks []string) {
 		time.Sleep(3 * time.Second)
-		a.wantFailure(tasks[0], control.CodeNoSpace, "") // before it is tried again
+		a.wantFailure(tasks[0], control.CodeNoSpace, "") // before the retry
 		othersUnharmed(f, a, to, tasks)
 		to[0].fake.Resize(1 << 40)
 		mended(f.t, a, to[0])
 	})
 }
 
-func TestARemovedTargetLeavesTheOthers(t *testing.T) {
+func TestFanout_SurvivesTargetRemoval(t *testing.T) {
 	halfFanned(t, 2, func(f *fleet, a *member, to []*member, tasks []string) {
 		a.remove(to[0])
 		othersUnharmed(f, a, to, tasks)
 	})
 }
 
-func TestAnOfflineTargetDoesNotDelayTheOthers(t *testing.T) {
+func TestFanout_OfflineTargetCausesNoDelay(t *testing.T) {
 	unraced(t)
 	sail(t, 3, func(f *fleet) {
 		a, to := f.nodes[0], f.nodes[1:]
@@ -210,7 +209,7 @@ func TestAnOfflineTargetDoesNotDelayTheOthers(t *testing.T) {
 	})
 }
 
-func TestACrashInTheMiddleOfASendToSeveralIsMended(t *testing.T) {
+func TestFanout_RecoversFromSourceCrash(t *testing.T) {
 	unraced(t)
 	fanned(t, 2, 60, func(a *member) {
 		slowly(256 << 10)(a)
@@ -230,7 +229,7 @@ func TestACrashInTheMiddleOfASendToSeveralIsMended(t *testing.T) {
 	})
 }
 
-func TestATaskThatRunsWhileAnotherSendsGoesByItself(t *testing.T) {
+func TestFanout_LaterTaskSendsSeparately(t *testing.T) {
 	trio(t, func(f *fleet, a, b, c *member) {
 		slowly(256 << 10)(a)
 		first := a.add("photos", b, 60)
@@ -246,7 +245,7 @@ func TestATaskThatRunsWhileAnotherSendsGoesByItself(t *testing.T) {
 	})
 }
 
-func TestATargetThatIsAwayForTenMinutesLeavesTheOthers(t *testing.T) {
+func TestFanout_SurvivesLongTargetOutage(t *testing.T) {
 	unraced(t)
 	halfFanned(t, 3, func(f *fleet, a *member, to []*member, tasks []string) {
 		f.cut(a, to[0])

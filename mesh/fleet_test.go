@@ -29,23 +29,21 @@ import (
 	"btrmesh/test/journal"
 )
 
-// fleet is whole nodes on a simulated network, with real QUIC, a real store in
-// memory and pools in memory, in one bubble of virtual time. A goroutine left
-// behind fails the test by itself.
+// fleet is a set of complete nodes on a simulated network, with real QUIC and in-memory stores and
+// pools. It runs in a synctest bubble, so time is virtual and a leaked goroutine fails the test.
 type fleet struct {
 	simnet.PerfectRouter
 	t     *testing.T
 	nodes []*member
 	seas  []*simnet.Simnet // one per address
-	delay atomic.Int64     // added to the way of every packet, in nanoseconds
+	delay atomic.Int64     // extra latency per packet, in nanoseconds
 
 	mu     sync.Mutex
-	drop   func(simnet.Packet) bool // nil: nothing is lost
-	silent map[string]bool          // by address: nothing goes in or out
+	drop   func(simnet.Packet) bool // drop filter; nil delivers every packet
+	silent map[string]bool          // addresses disconnected from the network
 }
 
-// member is one appliance of a fleet. It can be stopped and started again; its
-// key, store and pool stay.
+// member is one simulated appliance. Its key, store and pools survive restarts.
 type member struct {
 	*Node
 	*api.API
@@ -54,17 +52,17 @@ type member struct {
 	name     string
 	fake     *btrfstest.Fake
 	volume   *volume
-	usb      *volume // a second pool, if a test gives it one before a start
+	usb      *volume // optional second pool; set it before start
 	identity *certs.Identity
 	store    *state.Store
 	conn     net.PacketConn
 	log      *diary
 	stop     context.CancelFunc
 	ended    chan error
-	lost     bool                          // its database, at some time
-	skew     time.Duration                 // of its wall clock
-	zone     atomic.Pointer[time.Location] // of its wall clock; nil: UTC
-	listen   string                        // address it is configured for; empty: where it is
+	lost     bool                          // whether the database was ever lost
+	skew     time.Duration                 // wall-clock offset
+	zone     atomic.Pointer[time.Location] // time zone; nil means UTC
+	listen   string                        // configured address; empty means the actual one
 }
 
 func (f *fleet) SendPacket(p simnet.Packet) error {
@@ -74,33 +72,32 @@ func (f *fleet) SendPacket(p simnet.Packet) error {
 	if silent || drop != nil && drop(p) {
 		return nil
 	}
-	_ = f.PerfectRouter.SendPacket(p) // to nobody: lost
+	_ = f.PerfectRouter.SendPacket(p) // packets to unknown addresses are dropped
 	return nil
 }
 
-// lose sets which packets get lost.
+// lose sets the drop filter. A nil filter delivers every packet.
 func (f *fleet) lose(drop func(simnet.Packet) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.drop = drop
 }
 
-// cut loses every packet between a and b, until lose(nil).
+// cut drops all packets between a and b until the drop filter is reset.
 func (f *fleet) cut(a, b *member) {
 	f.lose(func(p simnet.Packet) bool {
 		return a.sent(p) && b.gets(p) || b.sent(p) && a.gets(p)
 	})
 }
 
-// silence takes a member off the network, or back.
+// silence disconnects m from the network, or reconnects it if off is false.
 func (f *fleet) silence(m *member, off bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.silent[m.address()] = off
 }
 
-// sail runs test on n nodes that are up and not paired. Afterwards the nodes
-// must agree on what happened.
+// sail runs test on n started, unpaired nodes and then checks that their records are consistent.
 func sail(t *testing.T, n int, test func(*fleet)) {
 	t.Helper()
 	voyage(t, n, func(f *fleet) {
@@ -109,15 +106,15 @@ func sail(t *testing.T, n int, test func(*fleet)) {
 	})
 }
 
-// voyage is sail without an agreement at the end.
+// voyage runs test on n started, unpaired nodes, without a final consistency check.
 func voyage(t *testing.T, n int, test func(*fleet)) {
 	t.Helper()
 	t.Parallel()
 	alone(t, n, test)
 }
 
-// alone is voyage with no other test at the same time, for one that measures the
-// memory of the process.
+// alone runs test on n started, unpaired nodes without marking it parallel. Use it for tests that
+// measure process memory.
 func alone(t *testing.T, n int, test func(*fleet)) {
 	t.Helper()
 	var keys []*certs.Identity
@@ -141,16 +138,16 @@ func alone(t *testing.T, n int, test func(*fleet)) {
 	})
 }
 
-// unraced leaves out, with the race detector, a test that simulates hours or moves
-// much: it would show nothing that the others do not. test/run has all of them without it.
+// unraced skips a slow test under the race detector, where it would add no coverage. test/run also runs
+// all tests without the detector.
 func unraced(t *testing.T) {
 	t.Helper()
 	if raced {
-		t.Skip("simulates hours or moves much: it runs without the race detector, see test/run")
+		t.Skip("too slow for the race detector; test/run runs it without")
 	}
 }
 
-// berth is an address that nobody has yet: 10.0.net.host.
+// berth opens a simulated socket at 10.0.net4.host, which must be unused.
 func (f *fleet) berth(net4, host int) net.PacketConn {
 	f.t.Helper()
 	sea := &simnet.Simnet{Router: f}
@@ -167,7 +164,7 @@ func (f *fleet) berth(net4, host int) net.PacketConn {
 	return conn
 }
 
-// within makes a socket for what an appliance sends to itself.
+// within opens a simulated socket for replication between two pools of one appliance.
 func (f *fleet) within(context.Context) (net.PacketConn, error) {
 	f.mu.Lock()
 	host := len(f.seas) % 250
@@ -175,7 +172,7 @@ func (f *fleet) within(context.Context) (net.PacketConn, error) {
 	return f.berth(1+len(f.seas)/250, 1+host), nil
 }
 
-// sink stops everything.
+// sink stops all nodes and the network.
 func (f *fleet) sink() {
 	for _, m := range f.nodes {
 		m.halt()
@@ -184,7 +181,7 @@ func (f *fleet) sink() {
 			f.t.Error(err)
 		}
 	}
-	time.Sleep(time.Minute) // packets and timers under way run out
+	time.Sleep(time.Minute) // drain pending packets and timers
 	for _, sea := range f.seas {
 		if err := sea.Close(); err != nil {
 			f.t.Error(err)
@@ -207,7 +204,7 @@ func (f *fleet) build(name string, id *certs.Identity, conn net.PacketConn) *mem
 	return m
 }
 
-// diary is a log in memory. Safe for concurrent use.
+// diary is an in-memory log. It is safe for concurrent use.
 type diary struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -259,10 +256,10 @@ func (m *member) start() {
 	synctest.Wait()
 }
 
-// fault makes the next call of op fail as a broken disk does.
+// fault returns a fault that fails the next call of op with EIO.
 func fault(op btrfstest.Op) btrfstest.Fault { return btrfstest.Fault{Op: op, Err: syscall.EIO} }
 
-// wantCode checks that err is one an operator reads, with that code.
+// wantCode checks that err is a *control.Error with the given code.
 func wantCode(t *testing.T, err error, code string) {
 	t.Helper()
 	if e, ok := errors.AsType[*control.Error](err); !ok || e.Code != code {

@@ -11,7 +11,7 @@ import (
 	"btrmesh/state"
 )
 
-// back restores a state of the share of a task, and returns how that ended.
+// back restores a snapshot of a task's share and returns the operation's error.
 func (m *member) back(req control.RestoreTask) error {
 	m.t.Helper()
 	var last control.Operation
@@ -25,7 +25,7 @@ func (m *member) back(req control.RestoreTask) error {
 	return err
 }
 
-// wantNothingReturned checks that no trace is left, on either side, of what m sent back.
+// wantNothingReturned checks that a restore from m left no task, snapshot or replica on either side.
 func (m *member) wantNothingReturned(to *member) {
 	m.t.Helper()
 	if tasks, held := m.overview().Send, m.snapshots(); len(tasks) != 0 || len(held) != 0 {
@@ -33,11 +33,11 @@ func (m *member) wantNothingReturned(to *member) {
 	}
 	from, err := to.ShowAppliance(to.ctx(), control.ApplianceRequest{Appliance: m.name})
 	if list := to.overview().Receive; err != nil || len(from.AddTasks) != 0 || len(list) != 0 {
-		m.t.Errorf("what came back is left: %+v, %q, %v", list, from.AddTasks, err)
+		m.t.Errorf("the restore left a replica or task: %+v, %q, %v", list, from.AddTasks, err)
 	}
 }
 
-func TestASnapshotThatOnlyTheTargetHasComesBack(t *testing.T) {
+func TestRestoreTask_FetchesSnapshotFromTarget(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -76,8 +76,8 @@ func TestASnapshotThatOnlyTheTargetHasComesBack(t *testing.T) {
 	})
 }
 
-// Who asks for a snapshot lets it be written as long as it waits for it, and no longer.
-func TestWhatIsAskedBackByOneThatCrashesIsNotSentForEver(t *testing.T) {
+// The requester accepts the snapshot only while it is waiting for the restore.
+func TestRestoreTask_StopsWhenRequesterRestarts(t *testing.T) {
 	unraced(t)
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
@@ -103,10 +103,10 @@ func TestWhatIsAskedBackByOneThatCrashesIsNotSentForEver(t *testing.T) {
 	})
 }
 
-// Two snapshots of one second have other names on the source than on targets that have one
-// of them each.
-func TestAShareComesBackUnderWhateverNameItsSnapshotHasThere(t *testing.T) {
-	voyage(t, 3, func(f *fleet) { // what came back is not what b has
+// When two snapshots are taken in the same second, the source names them differently from a target that
+// has only one of them.
+func TestRestoreTask_SnapshotNameDiffersOnTarget(t *testing.T) {
+	voyage(t, 3, func(f *fleet) { // b does not have the restored snapshot
 		t := f.t
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
 		meet(a, b)
@@ -129,12 +129,12 @@ func TestAShareComesBackUnderWhateverNameItsSnapshotHasThere(t *testing.T) {
 			t.Fatal(err)
 		}
 		if files, err := a.fake.Files("photos"); err != nil || files["one"] != "changed" {
-			t.Errorf("came back: %v, %v", files, err)
+			t.Errorf("restored files = %v, %v", files, err)
 		}
 	})
 }
 
-func TestATaskThatHasReplicatedNothingSaysSo(t *testing.T) {
+func TestRestoreTask_FailsBeforeFirstRun(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)

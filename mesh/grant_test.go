@@ -10,7 +10,7 @@ import (
 	"btrmesh/state"
 )
 
-// allow lets an appliance, a if none is named, write into b's pool on these terms.
+// allow grants an appliance, nas-a by default, write access to b's pool.
 func allow(t *testing.T, b *member, terms control.AllowPool) {
 	t.Helper()
 	terms.Pool, terms.Appliance = "tank", cmp.Or(terms.Appliance, "nas-a")
@@ -19,7 +19,7 @@ func allow(t *testing.T, b *member, terms control.AllowPool) {
 	}
 }
 
-// deny takes that back.
+// deny revokes the grant of nas-a on b's pool.
 func deny(t *testing.T, b *member) control.GrantChange {
 	t.Helper()
 	change, err := b.DenyPool(b.ctx(), control.DenyPool{Pool: "tank", Appliance: "nas-a"})
@@ -29,7 +29,7 @@ func deny(t *testing.T, b *member) control.GrantChange {
 	return change
 }
 
-func TestNothingIsWrittenWithoutAGrant(t *testing.T) {
+func TestGrant_RequiredForWrites(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -55,7 +55,7 @@ func TestNothingIsWrittenWithoutAGrant(t *testing.T) {
 	})
 }
 
-func TestAGrantForSomeSharesRefusesTheOthers(t *testing.T) {
+func TestGrant_RefusesUnlistedShares(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		a.newShare("music", map[string]string{"song": "la"})
@@ -71,7 +71,7 @@ func TestAGrantForSomeSharesRefusesTheOthers(t *testing.T) {
 	})
 }
 
-func TestAGrantWithdrawnInMidRunEndsItOnBothSides(t *testing.T) {
+func TestDenyPool_FailsRunOnBothSides(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		if got := deny(t, b); got.StoppedRuns != 1 {
@@ -87,7 +87,7 @@ func TestAGrantWithdrawnInMidRunEndsItOnBothSides(t *testing.T) {
 	})
 }
 
-func TestAGrantWithdrawnDuringTheCommitIsTheSameOnBothSides(t *testing.T) {
+func TestDenyPool_DuringCommitStaysConsistent(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		b.volume.slowCommits(8 * time.Second)
@@ -100,7 +100,7 @@ func TestAGrantWithdrawnDuringTheCommitIsTheSameOnBothSides(t *testing.T) {
 	})
 }
 
-func TestAGrantWithdrawnEndsARunWhoseSourceIsSilent(t *testing.T) {
+func TestDenyPool_EndsStalledRun(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		a.volume.slow(8 << 10) // the target waits for a chunk
@@ -115,7 +115,7 @@ func TestAGrantWithdrawnEndsARunWhoseSourceIsSilent(t *testing.T) {
 	})
 }
 
-func TestAQuotaThatARunWouldExceedRefusesIt(t *testing.T) {
+func TestGrant_RefusesRunOverQuota(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -134,7 +134,7 @@ func TestAQuotaThatARunWouldExceedRefusesIt(t *testing.T) {
 	})
 }
 
-func TestATaskIntoAPoolNobodyHasIsRefused(t *testing.T) {
+func TestAddTask_RejectsUnknownPool(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, _ *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second) // the first run
@@ -145,7 +145,7 @@ func TestATaskIntoAPoolNobodyHasIsRefused(t *testing.T) {
 	})
 }
 
-func TestTheLongestAgePromisedByAGrantIsKept(t *testing.T) {
+func TestGrant_EnforcesMinimumRetention(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, _ string) {
 		t := f.t
 		a.halt()

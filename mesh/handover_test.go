@@ -10,7 +10,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// handOver hands the share of a task over and gives that time.
+// handOver starts the handover of a task's share and waits ten seconds.
 func (m *member) handOver(task string) {
 	m.t.Helper()
 	if _, err := m.HandOver(m.ctx(), control.TaskRequest{Task: task}); err != nil {
@@ -19,7 +19,7 @@ func (m *member) handOver(task string) {
 	time.Sleep(10 * time.Second)
 }
 
-func TestAShareIsHandedOverWithItsLastChangesAndTakenBack(t *testing.T) {
+func TestHandover_SendsLastChangesAndCanBeUndone(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -49,8 +49,8 @@ func TestAShareIsHandedOverWithItsLastChangesAndTakenBack(t *testing.T) {
 	})
 }
 
-// A cut at any time leaves the share handed over: the next run completes it.
-func TestAHandoverThatIsCutIsCompleted(t *testing.T) {
+// The share stays handed over after an interruption, and the next run completes the handover.
+func TestHandover_CompletesAfterInterruption(t *testing.T) {
 	for name, cut := range map[string]func(a, b *member){
 		"the source crashes":    func(a, _ *member) { a.crash(); a.start() },
 		"the target crashes":    func(_, b *member) { b.crash(); b.start() },
@@ -67,7 +67,7 @@ func TestAHandoverThatIsCutIsCompleted(t *testing.T) {
 				cut(a, b)
 				time.Sleep(20 * time.Minute)
 				if shown := a.shown(task); shown.Enabled {
-					f.t.Errorf("the task goes on: %+v", shown)
+					f.t.Errorf("the task is still enabled: %+v", shown)
 				}
 				b.holds(a, "photos")
 			})
@@ -75,7 +75,7 @@ func TestAHandoverThatIsCutIsCompleted(t *testing.T) {
 	}
 }
 
-func TestAHandoverThatFailsIsNotTriedAgainWithoutAPause(t *testing.T) {
+func TestHandover_BacksOffAfterFailure(t *testing.T) {
 	unraced(t)
 	couple(t, 3600, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
@@ -92,17 +92,17 @@ func TestAHandoverThatFailsIsNotTriedAgainWithoutAPause(t *testing.T) {
 	})
 }
 
-func TestAShareThatHasNotChangedIsHandedOver(t *testing.T) {
+func TestHandover_UnchangedShare(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, _ *member, task string) {
 		time.Sleep(5 * time.Minute)
 		a.handOver(task)
 		if shown := a.shown(task); shown.Enabled {
-			f.t.Errorf("the task goes on: %+v", shown)
+			f.t.Errorf("the task is still enabled: %+v", shown)
 		}
 	})
 }
 
-func TestAShareIsTakenBackWhileItIsHandedOver(t *testing.T) {
+func TestTakeBack_DuringHandover(t *testing.T) {
 	unraced(t)
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
@@ -122,7 +122,7 @@ func TestAShareIsTakenBackWhileItIsHandedOver(t *testing.T) {
 	})
 }
 
-func TestAShareIsHandedOverToOne(t *testing.T) {
+func TestHandover_RejectsSecondTargetAndRelay(t *testing.T) {
 	trio(t, func(f *fleet, a, b, c *member) {
 		a.newShare("photos", map[string]string{"one": "1"})
 		first, second := a.add("photos", b, 60), a.add("photos", c, 60)

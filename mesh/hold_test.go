@@ -8,8 +8,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// purged is a fleet of six in which the first one, which let all others in,
-// removed four of them, which is too much at the fourth.
+// purged runs test on a mesh of six whose founder admitted all members and then removed four. The fourth
+// removal triggers the mass-revocation guard.
 func purged(t *testing.T, test func(f *fleet, by, fourth *member)) {
 	t.Helper()
 	sail(t, 6, func(f *fleet) {
@@ -26,7 +26,7 @@ func purged(t *testing.T, test func(f *fleet, by, fourth *member)) {
 	})
 }
 
-func TestMoreThanHalfRemovedByOneIsHeldUntilAPersonDecides(t *testing.T) {
+func TestMassRemoval_HeldUntilOperatorDecides(t *testing.T) {
 	unraced(t)
 	purged(t, func(f *fleet, by, fourth *member) {
 		t := f.t
@@ -46,7 +46,7 @@ func TestMoreThanHalfRemovedByOneIsHeldUntilAPersonDecides(t *testing.T) {
 	})
 }
 
-func TestAHeldRemovalThatIsRefusedStaysRefused(t *testing.T) {
+func TestMassRemoval_RejectionPersists(t *testing.T) {
 	unraced(t)
 	purged(t, func(f *fleet, by, fourth *member) {
 		t := f.t
@@ -73,10 +73,9 @@ func (m *member) wantNoHold() {
 	}
 }
 
-// TestTheFounderAndAnotherThatRemoveEachOtherLeaveTheRestToDecide has the two do so
-// during a partition. Without both nobody but the founder's side would be left, so
-// that side holds what it hears later.
-func TestTheFounderAndAnotherThatRemoveEachOtherLeaveTheRestToDecide(t *testing.T) {
+// The founder and another member remove each other during a partition. When the partition heals, the
+// second removal triggers the mass-revocation guard on the founder's side.
+func TestMassRemoval_MutualRemovalWithFounderIsHeld(t *testing.T) {
 	unraced(t)
 	crewed(t, 6, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
@@ -88,12 +87,12 @@ func TestTheFounderAndAnotherThatRemoveEachOtherLeaveTheRestToDecide(t *testing.
 		time.Sleep(time.Minute)
 		f.lose(nil)
 		f.wantCrew(time.Minute, far, f.but(a, b)...)
-		for _, m := range near { // which count the same members before they hear of it and after
+		for _, m := range near { // their member lists do not change, so wait for the hold
 			f.soon(time.Minute, m.name+" hears of it", func() bool { return len(m.overview().Held) > 0 })
 			m.wantWarning(control.Degraded, "nas-b removes 1 of 5 appliances at once: nas-a. That is held here until you decide.")
 		}
 		f.wantCrew(0, near, f.but(b)...)
-		near[0].remove(a) // which is news for the other one, and not too much
+		near[0].remove(a) // near[1] accepts this removal without holding it
 		rest := append(near, far...)
 		f.wantCrew(within, rest, rest...)
 		f.wantOneTruth(time.Minute, rest...)

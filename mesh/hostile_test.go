@@ -23,12 +23,11 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// traitor is a member's network with a mind of its own: it gives whatever records
-// and answers it likes.
+// traitor is an endpoint that has a member's key and sends arbitrary records and answers.
 type traitor struct {
 	*stream.Endpoint
 	records [][]byte
-	receive func(context.Context, *stream.Inbound) // nil: it hangs up
+	receive func(context.Context, *stream.Inbound) // nil closes the session
 }
 
 func (t *traitor) Digest() [32]byte { return [32]byte{0xee} }
@@ -53,7 +52,7 @@ func (t *traitor) Redeem(context.Context, wire.JoinRequest) (wire.JoinAnswer, er
 
 func (t *traitor) Confirm(context.Context, certs.ID, []byte) error { return nil }
 
-// TellDigests says anything but the truth.
+// TellDigests sends random digests until send fails.
 func (t *traitor) TellDigests(_ context.Context, _ certs.ID, _ wire.DigestQuery, send func(wire.Digests) error) error {
 	for {
 		d := wire.Digest{Name: make([]byte, 100), Sums: make([]uint64, 16)}
@@ -67,15 +66,15 @@ func (t *traitor) TellDigests(_ context.Context, _ certs.ID, _ wire.DigestQuery,
 func (t *traitor) Packet(certs.ID, netip.AddrPort, []byte) {}
 
 func (t *traitor) Gossip(_ context.Context, _ certs.ID, conn net.Conn) {
-	_, _ = io.Copy(conn, rubbish{}) // until the other end has had enough
+	_, _ = io.Copy(conn, rubbish{}) // until the peer closes the connection
 }
 
-// rubbish never ends.
+// rubbish is an endless reader of random bytes.
 type rubbish struct{}
 
 func (rubbish) Read(p []byte) (int, error) { return rand.Read(p) }
 
-// betray stops a member and puts a traitor with its key and address in its place.
+// betray stops m and starts a hostile endpoint with its key and address.
 func (m *member) betray() *traitor {
 	m.t.Helper()
 	known := m.members.Snapshot()
@@ -105,8 +104,7 @@ func (m *member) betray() *traitor {
 	return t
 }
 
-// forged are records that no sound appliance sends: noise, and true ones that
-// were changed.
+// forged returns invalid records: random bytes, and valid records with one bit flipped.
 func forged(sound [][]byte) [][]byte {
 	var list [][]byte
 	for i := range 3000 {
@@ -121,7 +119,7 @@ func forged(sound [][]byte) [][]byte {
 	return list
 }
 
-func TestAHostileMemberWritesNothingAndIsNamed(t *testing.T) {
+func TestHostileMember_ChangesNothingAndIsLogged(t *testing.T) {
 	alone(t, 3, func(f *fleet) {
 		a, b, evil := f.nodes[0], f.nodes[1], f.nodes[2]
 		meet(a, b)
@@ -135,7 +133,7 @@ func TestAHostileMemberWritesNothingAndIsNamed(t *testing.T) {
 		e.records = forged(records)
 		ctx, cancel := context.WithTimeout(a.ctx(), 30*time.Second)
 		defer cancel()
-		_ = e.SyncRecords(ctx, a.identity.ID()) // refused or not: see below
+		_ = e.SyncRecords(ctx, a.identity.ID()) // the effect is checked below
 		for range 2000 {
 			noise := make([]byte, 1200)
 			_, _ = rand.Read(noise) // never fails
@@ -150,7 +148,7 @@ func TestAHostileMemberWritesNothingAndIsNamed(t *testing.T) {
 		}
 		_, err = e.Query(ctx, a.identity.ID(), wire.Query{Kind: wire.QueryStatus, Body: []byte(`{"section":"secrets","from":-1}`)})
 		if !runs.Refused(err, wire.UnknownQuery) {
-			t.Errorf("a question about secrets ends with %v", err)
+			t.Errorf("query for an unknown section: %v", err)
 		}
 		a.endures(b, digest)
 		runtime.GC()
@@ -159,20 +157,20 @@ func TestAHostileMemberWritesNothingAndIsNamed(t *testing.T) {
 			t.Errorf("%d MiB more memory", grown>>20)
 		}
 		if !strings.Contains(a.log.String(), "membership records refused") || !strings.Contains(a.log.String(), evil.identity.ID().Short()) {
-			t.Error("the log does not name it")
+			t.Error("the log does not identify the hostile member")
 		}
 		f.agree()
 	})
 }
 
-// endures checks that m is what it was: same members, b there, nothing received.
+// endures checks that m's membership is unchanged, that it sees b online and that it has no replicas.
 func (m *member) endures(b *member, digest [32]byte) {
 	m.t.Helper()
 	if m.members.Digest() != digest {
 		m.t.Error("the records changed")
 	}
 	if !m.peers.Get(b.identity.ID()).Online {
-		m.t.Errorf("%s is taken for offline", b.name)
+		m.t.Errorf("%s is reported offline", b.name)
 	}
 	m.view(func(tx *state.Tx) error {
 		replicas, err := tx.Replicas()
@@ -182,12 +180,12 @@ func (m *member) endures(b *member, digest [32]byte) {
 		return err
 	})
 	pools, err := m.API.Pools(m.ctx(), control.Where{All: true})
-	if err != nil || len(pools) > 2+remote.MaxPages { // an endless list is cut
+	if err != nil || len(pools) > 2+remote.MaxPages { // an endless list is truncated
 		m.t.Errorf("%d pools listed, %v", len(pools), err)
 	}
 }
 
-func TestWhatIsThereAlreadyIsAnsweredWithCommitted(t *testing.T) {
+func TestReceive_ExistingSnapshotIsReportedCommitted(t *testing.T) {
 	voyage(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)
@@ -218,7 +216,7 @@ func TestWhatIsThereAlreadyIsAnsweredWithCommitted(t *testing.T) {
 	})
 }
 
-func TestATargetThatIsBusyOnlyWhenTheStreamBeginsIsWaitedFor(t *testing.T) {
+func TestRun_WaitsWhenTargetIsBusyAtBegin(t *testing.T) {
 	voyage(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)

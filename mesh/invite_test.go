@@ -17,7 +17,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestOfManyAtOnceOneInviteAdmitsOne(t *testing.T) {
+func TestInvite_ConcurrentJoinsAdmitOne(t *testing.T) {
 	const many = 20
 	sail(t, many+1, func(f *fleet) {
 		t := f.t
@@ -45,7 +45,7 @@ func TestOfManyAtOnceOneInviteAdmitsOne(t *testing.T) {
 	})
 }
 
-func TestOneTransactionDecidesWhoRedeemsAnInvite(t *testing.T) {
+func TestInvite_RedeemIsAtomic(t *testing.T) {
 	const many = 100
 	sail(t, 1, func(f *fleet) {
 		t := f.t
@@ -73,16 +73,16 @@ func TestOneTransactionDecidesWhoRedeemsAnInvite(t *testing.T) {
 			}
 		}
 		if admitted != 1 || len(told) != 1 {
-			t.Errorf("%d were admitted; the others hear of %v", admitted, told)
+			t.Errorf("%d admitted; refusals name %v", admitted, told)
 		}
 		used, err := a.InviteNumber(1)
 		if err != nil || !strings.Contains(used.UsedBy.ID, slices.Collect(maps.Keys(told))[0]) {
-			t.Errorf("used by %+v, %v; the others hear of %v", used.UsedBy, err, told)
+			t.Errorf("used by %+v, %v; refusals name %v", used.UsedBy, err, told)
 		}
 	})
 }
 
-// redeemAs redeems an invite of m's for a made-up appliance.
+// redeemAs redeems one of m's invites as a fake appliance.
 func (m *member) redeemAs(inv certs.Invite, who byte) error {
 	key := ed25519.PublicKey(bytes.Repeat([]byte{who}, ed25519.PublicKeySize))
 	peer, exporter := certs.IDOf(key), []byte("exporter")
@@ -93,7 +93,7 @@ func (m *member) redeemAs(inv certs.Invite, who byte) error {
 	return err
 }
 
-func TestTheGrantOfAnInviteIsGivenOnce(t *testing.T) {
+func TestInvite_GrantIsAppliedOnce(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]

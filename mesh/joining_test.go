@@ -14,7 +14,7 @@ import (
 	"btrmesh/state"
 )
 
-func TestWhoJoinsThroughAnyMemberIsAMemberForAll(t *testing.T) {
+func TestJoin_PropagatesToAllMembers(t *testing.T) {
 	for _, n := range []int{5, 16} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			crewed(t, n, func(f *fleet) {
@@ -25,7 +25,7 @@ func TestWhoJoinsThroughAnyMemberIsAMemberForAll(t *testing.T) {
 	}
 }
 
-func TestAMemberOfAnotherMeshIsRefusedAndNothingChanges(t *testing.T) {
+func TestJoin_RejectsMemberOfAnotherMesh(t *testing.T) {
 	sail(t, 4, func(f *fleet) {
 		t := f.t
 		a, b, c, d := f.nodes[0], f.nodes[1], f.nodes[2], f.nodes[3]
@@ -45,7 +45,7 @@ func TestAMemberOfAnotherMeshIsRefusedAndNothingChanges(t *testing.T) {
 	})
 }
 
-func TestWhoFoundedAMeshThatNobodyJoinedCanJoinAnother(t *testing.T) {
+func TestJoin_AllowedForSoleFounder(t *testing.T) {
 	sail(t, 3, func(f *fleet) {
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
 		a.admit(b)
@@ -56,9 +56,8 @@ func TestWhoFoundedAMeshThatNobodyJoinedCanJoinAnother(t *testing.T) {
 	})
 }
 
-// TestAJoinerThatCrashesIsOneMemberInTheEnd crashes the joiner as soon as one of
-// the steps of joining is done.
-func TestAJoinerThatCrashesIsOneMemberInTheEnd(t *testing.T) {
+// The joiner crashes after each step of the join protocol.
+func TestJoin_RecoversFromJoinerCrash(t *testing.T) {
 	steps := map[string]func(a, c *member) bool{
 		"before the answer":           func(a, c *member) bool { return len(a.invitesBound()) > 1 },
 		"after it took the records":   func(_, c *member) bool { return len(c.crew()) == 3 },
@@ -73,8 +72,8 @@ func TestAJoinerThatCrashesIsOneMemberInTheEnd(t *testing.T) {
 	}
 }
 
-// crashJoining has the third join through the first and crash when done says so.
-// Later it tries again: by the same invite while that lives, else by another.
+// crashJoining joins the third node through the first and crashes it once done returns true. After the
+// delay later, the node retries, with a new invite if the first has expired.
 func (f *fleet) crashJoining(done func(a, c *member) bool, later time.Duration) {
 	t := f.t
 	a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
@@ -111,7 +110,7 @@ func (f *fleet) crashJoining(done func(a, c *member) bool, later time.Duration) 
 	}
 }
 
-// invitesBound lists the numbers of the invites of m that somebody used.
+// invitesBound returns the numbers of m's used invites.
 func (m *member) invitesBound() []uint64 {
 	var used []uint64
 	for number := uint64(1); ; number++ {
@@ -125,7 +124,7 @@ func (m *member) invitesBound() []uint64 {
 	}
 }
 
-func TestClocksThatAreYearsWrongChangeNothing(t *testing.T) {
+func TestMembership_IgnoresClockSkew(t *testing.T) {
 	unraced(t)
 	const year = 365 * 24 * time.Hour
 	sail(t, 5, func(f *fleet) {
@@ -151,7 +150,7 @@ func TestClocksThatAreYearsWrongChangeNothing(t *testing.T) {
 	})
 }
 
-func TestAnApplianceThatLostItsDatabaseIsAMemberByTheMirror(t *testing.T) {
+func TestMembership_RestoredFromMirror(t *testing.T) {
 	crewed(t, 4, func(f *fleet) {
 		c := f.nodes[2]
 		f.nodes[0].remove(f.nodes[3])
@@ -164,7 +163,7 @@ func TestAnApplianceThatLostItsDatabaseIsAMemberByTheMirror(t *testing.T) {
 	})
 }
 
-func TestARemovalIsMirroredBeforeAnythingElse(t *testing.T) {
+func TestRemove_IsMirroredImmediately(t *testing.T) {
 	crewed(t, 3, func(f *fleet) {
 		a, c := f.nodes[0], f.nodes[2]
 		mirror := a.useMirror()
@@ -183,7 +182,7 @@ func TestARemovalIsMirroredBeforeAnythingElse(t *testing.T) {
 				record, err := certs.ParseRecord(r.Raw)
 				return err == nil && record.Kind() == certs.Revoke
 			}) {
-				f.t.Error("it is not mirrored yet")
+				f.t.Error("the mirror has no revocation")
 			}
 			return err
 		}); err != nil {

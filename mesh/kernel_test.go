@@ -2,7 +2,7 @@ package mesh
 
 import "testing"
 
-func TestOnlyKernelsBefore61AreWarnedOf(t *testing.T) {
+func TestOldKernel_WarnsBeforeLinux61(t *testing.T) {
 	for release, old := range map[string]bool{
 		"5.10.0-46-amd64": true, "5.15.0-130-generic": true, "6.0.19": true,
 		"6.1.0-58-amd64": false, "6.12.121+deb13-amd64": false, "6.18-rc3": false, "7.0.0": false,

@@ -12,39 +12,38 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// offer opens the conversation of a run with its target, which may be this appliance: a
-// disk on the shelf is a pool like any other. leave ends what was begun for that.
-func (n *Node) offer(ctx context.Context, target certs.ID, o wire.Offer) (out *stream.Outbound, have wire.Have, leave func(), err error) {
+// offer starts a run's session with its target, which may be another pool of this appliance. On success
+// the caller must call cleanup when the run ends.
+func (n *Node) offer(ctx context.Context, target certs.ID, o wire.Offer) (out *stream.Outbound, have wire.Have, cleanup func(), err error) {
 	if target != n.me {
 		out, have, err = n.net.Offer(ctx, target, o)
 		return out, have, func() {}, err
 	}
-	from, leave, err := n.loopback(ctx)
+	from, cleanup, err := n.loopback(ctx)
 	if err != nil {
 		return nil, have, nil, fmt.Errorf("reach another pool of this appliance: %w", err)
 	}
 	if out, have, err = from.Offer(ctx, target, o); err != nil {
-		leave()
+		cleanup()
 	}
-	return out, have, leave, err
+	return out, have, cleanup, err
 }
 
-// loopback connects this appliance with itself, for one run: the network that all share
-// never takes its own ID for a peer's, for that is the sign of a copied key. leave ends the
-// connection.
-func (n *Node) loopback(ctx context.Context) (from *stream.Endpoint, leave func(), err error) {
+// loopback connects this appliance to itself for one run. It uses a private pair of endpoints because
+// the main endpoint treats a peer with its own ID as a cloned key. cleanup closes the connection.
+func (n *Node) loopback(ctx context.Context) (from *stream.Endpoint, cleanup func(), err error) {
 	var ends [2]*stream.Endpoint
 	var conns [2]net.PacketConn
 	ctx, cancel := context.WithCancel(ctx)
 	var g errgroup.Group
-	leave = func() {
+	cleanup = func() {
 		cancel()
 		if err := g.Wait(); err != nil {
 			n.log.Warn("connection with this appliance itself", "err", err)
 		}
 		for _, c := range conns {
 			if c != nil {
-				_ = c.Close() // nothing is read from it any more
+				_ = c.Close() // the endpoints have stopped
 			}
 		}
 	}
@@ -58,15 +57,15 @@ func (n *Node) loopback(ctx context.Context) (from *stream.Endpoint, leave func(
 			})
 		}
 		if err != nil {
-			leave()
+			cleanup()
 			return nil, nil, err
 		}
 		g.Go(func() error { return ends[i].Run(ctx) })
 	}
-	return ends[0], leave, nil
+	return ends[0], cleanup, nil
 }
 
-// localSocket is where only this machine can send to.
+// localSocket opens a UDP socket on the loopback interface.
 func localSocket(ctx context.Context) (net.PacketConn, error) {
 	return new(net.ListenConfig).ListenPacket(ctx, "udp", "127.0.0.1:0")
 }

@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// shelf is one appliance that is in no mesh, with a disk beside its pool.
+// shelf runs test on one unpaired appliance that has a second pool, "usb".
 func shelf(t *testing.T, test func(f *fleet, a *member)) {
 	t.Helper()
 	voyage(t, 1, func(f *fleet) {
@@ -22,7 +22,7 @@ func shelf(t *testing.T, test func(f *fleet, a *member)) {
 	})
 }
 
-func TestAnApplianceCopiesToAnotherDiskOfItsOwn(t *testing.T) {
+func TestLocalTarget_Replicates(t *testing.T) {
 	shelf(t, func(f *fleet, a *member) {
 		t := f.t
 		_, err := a.AddTask(a.ctx(), control.AddTask{Share: "photos", To: "nas-a", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60}})
@@ -39,7 +39,7 @@ func TestAnApplianceCopiesToAnotherDiskOfItsOwn(t *testing.T) {
 	})
 }
 
-func TestADiskFromTheShelfIsWaitedForAndThenUsedAtOnce(t *testing.T) {
+func TestLocalTarget_RunsWhenDiskIsMounted(t *testing.T) {
 	unraced(t)
 	shelf(t, func(f *fleet, a *member) {
 		task := a.addWith(control.AddTask{Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600}})
@@ -54,7 +54,7 @@ func TestADiskFromTheShelfIsWaitedForAndThenUsedAtOnce(t *testing.T) {
 	})
 }
 
-func TestASnapshotThatOnlyTheOtherDiskHasComesBack(t *testing.T) {
+func TestLocalTarget_RestoresSnapshot(t *testing.T) {
 	shelf(t, func(f *fleet, a *member) {
 		task := a.addWith(control.AddTask{Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60}})
 		time.Sleep(30 * time.Second)

@@ -10,18 +10,18 @@ import (
 	"btrmesh/state"
 )
 
-// muteOnce loses all that m sends from the moment when done says so.
+// muteOnce drops all packets from m once done returns true.
 func (f *fleet) muteOnce(m *member, done func() bool) {
 	f.lose(func(p simnet.Packet) bool { return m.sent(p) && done() })
 }
 
-// loseAnswer loses the target's word that it committed the newest change.
+// loseAnswer drops b's acknowledgement of its next commit, and all its later packets.
 func (f *fleet) loseAnswer(a, b *member) {
 	before := len(b.committed(a, "photos"))
 	f.muteOnce(b, func() bool { return len(b.committed(a, "photos")) > before })
 }
 
-func TestALostAnswerIsSettledByTheNextRunAndNothingIsSentTwice(t *testing.T) {
+func TestLostAck_ResolvedWithoutResending(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		f.loseAnswer(a, b)
@@ -37,7 +37,7 @@ func TestALostAnswerIsSettledByTheNextRunAndNothingIsSentTwice(t *testing.T) {
 	})
 }
 
-func TestALostAnswerIsSettledWhenTheShareChangedMeanwhile(t *testing.T) {
+func TestLostAck_ResolvedAfterShareChanged(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -56,8 +56,8 @@ func TestALostAnswerIsSettledWhenTheShareChangedMeanwhile(t *testing.T) {
 	})
 }
 
-// settledAfterCrash has one crash while the target's answer is lost, and checks
-// that the run is settled as the success that it was.
+// settledAfterCrash crashes one side after a lost commit acknowledgement and checks that the run is
+// eventually recorded as successful.
 func settledAfterCrash(t *testing.T, who func(a, b *member) *member) {
 	t.Helper()
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
@@ -75,19 +75,19 @@ func settledAfterCrash(t *testing.T, who func(a, b *member) *member) {
 	})
 }
 
-func TestALostAnswerIsSettledAfterTheSourceCrashed(t *testing.T) {
+func TestLostAck_ResolvedAfterSourceCrash(t *testing.T) {
 	settledAfterCrash(t, theSource)
 }
 
-func TestALostAnswerIsSettledAfterTheTargetCrashed(t *testing.T) {
+func TestLostAck_ResolvedAfterTargetCrash(t *testing.T) {
 	settledAfterCrash(t, theTarget)
 }
 
-func TestAnEndThatNeverArrivedIsSettledAsFailed(t *testing.T) {
+func TestRun_FailsWhenEndMessageIsLost(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		f.muteOnce(a, func() bool { return a.asSent(task, 1).State == state.Committing })
-		time.Sleep(20 * time.Second) // the connection does not survive it
+		time.Sleep(20 * time.Second) // long enough for the connection to time out
 		f.lose(nil)
 		time.Sleep(2 * time.Minute)
 		if got := a.history(task); got[0] != "1 full failed" || a.last(task).Result != control.ResultOK {
@@ -97,7 +97,7 @@ func TestAnEndThatNeverArrivedIsSettledAsFailed(t *testing.T) {
 	})
 }
 
-func TestALostAnswerThatNothingChangedIsTheSameOnBothSides(t *testing.T) {
+func TestLostAck_UnchangedRunStaysConsistent(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(30 * time.Second)
 		f.muteOnce(b, func() bool { return b.run(state.Receive, task, 2).State == state.Done })
@@ -108,7 +108,7 @@ func TestALostAnswerThatNothingChangedIsTheSameOnBothSides(t *testing.T) {
 	})
 }
 
-func TestWhileAnAnswerIsLostTheRunSaysSo(t *testing.T) {
+func TestLostAck_ShownInProgress(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		f.loseAnswer(a, b)
@@ -121,7 +121,7 @@ func TestWhileAnAnswerIsLostTheRunSaysSo(t *testing.T) {
 			t.Fatal(err)
 		}
 		if p, err = a.RunAt(task, 1); err != nil || p.Result != control.ResultFailed {
-			t.Errorf("nobody will ask how it ended, and it is %+v, %v", p, err)
+			t.Errorf("run of the disabled task = %+v, %v; want failed", p, err)
 		}
 		if _, err := a.EnableTask(a.ctx(), control.TaskRequest{Task: task}); err != nil {
 			t.Fatal(err)
@@ -131,8 +131,8 @@ func TestWhileAnAnswerIsLostTheRunSaysSo(t *testing.T) {
 	})
 }
 
-// unheard has a run cut when it is half sent, the next one go on with its snapshot and
-// be committed without a word of it reaching the source, and the share change then.
+// unheard interrupts a half-sent run, drops the commit acknowledgement of the retry and changes the
+// share. It checks that both snapshots reach the target.
 func unheard(f *fleet, a, b *member) {
 	f.t.Helper()
 	a.crash()
@@ -145,21 +145,21 @@ func unheard(f *fleet, a, b *member) {
 			break
 		}
 	}
-	time.Sleep(20 * time.Second) // nobody waits for it any more
+	time.Sleep(20 * time.Second) // the source stops waiting for the acknowledgement
 	a.write("photos", map[string]string{"new": "since"})
 	f.lose(nil)
 	time.Sleep(3 * time.Minute)
 	b.holds(a, "photos")
 	if got := len(b.committed(a, "photos")); got != before+2 {
-		f.t.Errorf("%d snapshots came, want that of the cut run and a new one: %q", got-before, a.history("photos-nas-b"))
+		f.t.Errorf("received %d snapshots, want the interrupted one and a new one: %q", got-before, a.history("photos-nas-b"))
 	}
 }
 
-func TestAFirstRunThatWasCutAndThenCommittedUnheardIsNotOfferedForEver(t *testing.T) {
+func TestResume_LostCommitAck(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, b *member, _ string) { unheard(f, a, b) })
 }
 
-func TestAnIncrementThatWasCutAndThenCommittedUnheardIsNotOfferedForEver(t *testing.T) {
+func TestResume_LostCommitAckOfIncrementalRun(t *testing.T) {
 	unraced(t)
 	couple(t, 60, func(f *fleet, a, b *member, _ string) {
 		time.Sleep(30 * time.Second)

@@ -26,8 +26,7 @@ func (m *member) sent(p simnet.Packet) bool { return p.From.String() == m.addres
 
 func (m *member) gets(p simnet.Packet) bool { return p.To.String() == m.address() }
 
-// halt stops the node and waits for it. Nobody reads its packets any more. One
-// that was stopped stays so.
+// halt stops the node, waits for it and disconnects it. It does nothing if the node is stopped.
 func (m *member) halt() {
 	m.t.Helper()
 	if m.stop == nil {
@@ -49,9 +48,8 @@ func (m *member) restart() {
 	m.start()
 }
 
-// crash is kill -9 or a power cut: no packet leaves any more, the pool keeps
-// what was committed and a partial in staging, the state what was recorded.
-// What the dying node does after that is taken back.
+// crash simulates kill -9 or a power failure. The node sends no more packets, and its pools keep
+// committed snapshots and partial receives. Changes to tasks and runs during shutdown are rolled back.
 func (m *member) crash() {
 	m.t.Helper()
 	synctest.Wait()
@@ -70,7 +68,7 @@ func (m *member) crash() {
 	m.put(recorded)
 }
 
-// disks are what its pools are on.
+// disks returns the fake file systems behind m's pools.
 func (m *member) disks() []*btrfstest.Fake {
 	if m.usb == nil {
 		return []*btrfstest.Fake{m.fake}
@@ -78,7 +76,7 @@ func (m *member) disks() []*btrfstest.Fake {
 	return []*btrfstest.Fake{m.fake, m.usb.fake}
 }
 
-// record is what a node writes to its state while it runs.
+// record is a copy of a node's stored tasks and open runs.
 type record struct {
 	tasks []state.Task
 	open  []state.Run
@@ -156,7 +154,7 @@ func (m *member) addWith(req control.AddTask) string {
 	return change.Task.Name
 }
 
-// share makes a share with some files.
+// newShare creates a share with the given files.
 func (m *member) newShare(name string, files map[string]string) {
 	m.t.Helper()
 	if err := m.fake.CreateShare(name); err != nil {
@@ -174,7 +172,7 @@ func (m *member) write(share string, files map[string]string) {
 	}
 }
 
-// trigger asks for a run and gives it time.
+// trigger requests a run and waits two seconds.
 func (m *member) trigger(task string, full bool) {
 	m.t.Helper()
 	if _, err := m.RunTask(m.ctx(), control.RunTask{Task: task, Full: full}); err != nil {
@@ -183,14 +181,14 @@ func (m *member) trigger(task string, full bool) {
 	time.Sleep(2 * time.Second)
 }
 
-// blob is n bytes that do not compress, other ones for each seed.
+// blob returns n incompressible bytes determined by seed.
 func blob(seed byte, n int) string {
 	b := make([]byte, n)
 	_, _ = rand.NewChaCha8([32]byte{seed}).Read(b) // never fails
 	return string(b)
 }
 
-// newBigShare makes a share of 2 MiB: at 256 KiB/s a run of it lasts 8 s.
+// newBigShare creates a 2 MiB share, which takes 8 s to send at 256 KiB/s.
 func (m *member) newBigShare(name string) {
 	m.t.Helper()
 	m.newShare(name, map[string]string{"a": blob(1, 1<<20), "b": blob(2, 1<<20)})
@@ -230,7 +228,7 @@ func (m *member) loseDatabase() {
 	m.start()
 }
 
-// useMirror has the state mirrored from now on, and returns where.
+// useMirror enables the state mirror and returns its path.
 func (m *member) useMirror() (path string) {
 	m.t.Helper()
 	path = filepath.Join(m.t.TempDir(), mirrorName)
@@ -240,7 +238,7 @@ func (m *member) useMirror() (path string) {
 	return path
 }
 
-// untilRunning waits at most an hour for a run to be under way.
+// untilRunning waits up to an hour for a run of task to start.
 func (m *member) untilRunning(task string) {
 	m.t.Helper()
 	for range 3600 {
@@ -252,7 +250,7 @@ func (m *member) untilRunning(task string) {
 	m.t.Fatalf("%s does not run: %q", task, m.history(task))
 }
 
-// reopen makes a received run one that was being committed.
+// reopen resets the record of a received run to the committing state.
 func (m *member) reopen(task string, number uint64) {
 	m.t.Helper()
 	run := m.run(state.Receive, task, number)
@@ -260,7 +258,7 @@ func (m *member) reopen(task string, number uint64) {
 	m.put(record{open: []state.Run{run}})
 }
 
-// setKeep changes what a task keeps, on a node that is stopped.
+// setKeep changes a task's retention on a stopped node.
 func (m *member) setKeep(task string, source uint32, target string) {
 	m.t.Helper()
 	m.update(func(tx *state.Tx) error {
@@ -268,7 +266,7 @@ func (m *member) setKeep(task string, source uint32, target string) {
 	})
 }
 
-// rekeep changes what a task keeps, on a node that runs.
+// rekeep stops the node, changes a task's retention and starts the node again.
 func (m *member) rekeep(task string, source uint32, target string) {
 	m.t.Helper()
 	m.halt()
@@ -276,9 +274,8 @@ func (m *member) rekeep(task string, source uint32, target string) {
 	m.start()
 }
 
-// churn changes a share every minute, n times, and never in the moment in which
-// runs that are due every minute begin: such a change may be part of that run or of
-// the next one.
+// churn changes a share once a minute, n times. The changes are offset from the start of scheduled runs
+// so that it is clear which run includes each change.
 func (m *member) churn(share string, n int) {
 	m.t.Helper()
 	time.Sleep(10 * time.Second)
@@ -300,7 +297,7 @@ func (m *member) untilFailed(task string) {
 	m.t.Fatalf("%s does not fail: %q", task, m.history(task))
 }
 
-// untilIdle waits at most a minute until no run is under way.
+// untilIdle waits up to a minute until task has no active run.
 func (m *member) untilIdle(task string) {
 	m.t.Helper()
 	for range 60 {
@@ -309,5 +306,5 @@ func (m *member) untilIdle(task string) {
 		}
 		time.Sleep(time.Second)
 	}
-	m.t.Fatalf("%s runs and runs: %q", task, m.history(task))
+	m.t.Fatalf("%s is still running: %q", task, m.history(task))
 }

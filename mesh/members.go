@@ -16,9 +16,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// the tests here have a type called member
-
-// description is what this appliance tells the mesh about itself.
+// description returns the details that this appliance publishes to the mesh.
 func (n *Node) description() certs.Description {
 	p := wire.Protocol()
 	return certs.Description{
@@ -60,9 +58,9 @@ func (n *Node) Confirm(ctx context.Context, joiner certs.ID, consent []byte) err
 	return n.members.Confirm(ctx, joiner, consent)
 }
 
-// membersChanged draws the consequences of a change of the membership.
+// membersChanged broadcasts new membership records and updates connections to match them.
 func (n *Node) membersChanged(c membership.Change) {
-	n.peers.Gossip.Broadcast(c.New) // before any connection is cut
+	n.peers.Gossip.Broadcast(c.New) // before closing any connection
 	for id, m := range c.Before.Members {
 		if !c.After.Has(id) && c.After.Mesh == c.Before.Mesh {
 			n.expel(id, m.Name, c.After.WhyOut(id))
@@ -74,18 +72,18 @@ func (n *Node) membersChanged(c membership.Change) {
 			n.log.Info("appliance is a member", "peer", m.Name, "id", id.Short())
 		}
 		if before.Description.Instance != m.Description.Instance || !slices.Equal(before.Description.Addresses, m.Description.Addresses) {
-			n.net.Redial(id) // it is elsewhere, or has started anew
+			n.net.Redial(id) // the peer moved or restarted
 		}
 	}
 	n.peers.Gossip.Wake()
 	n.wakeUp()
 }
 
-// expel cuts everything with an appliance that is no member any more.
+// expel cancels all runs with a removed appliance and disconnects from it.
 func (n *Node) expel(id certs.ID, name, why string) {
 	event.ApplianceExpelled(name, id.Short(), why).Publish(n.log)
 	if id == n.me {
-		return // the others cut us
+		return // the peers close the connections
 	}
 	stopped := n.runs.CancelWhere(func(r state.Run) bool { return r.Peer == id }, runs.ErrRemoved)
 	n.net.Disconnect(id, wire.CodeRemoved, why)
@@ -96,7 +94,7 @@ func (n *Node) expel(id certs.ID, name, why string) {
 	}
 }
 
-// announce tells the local network that this appliance is there, if it may.
+// announce advertises this appliance on the local network if discovery is enabled.
 func (n *Node) announce(ctx context.Context) error {
 	if n.cfg.Discover {
 		discover.Announce(ctx, n.presence, n.log)
@@ -104,7 +102,7 @@ func (n *Node) announce(ctx context.Context) error {
 	return nil
 }
 
-// presence is what is told to anybody on the local network.
+// presence returns the details advertised over mDNS. Any host on the local network can read them.
 func (n *Node) presence() discover.Presence {
 	p := discover.Presence{ID: n.me, Name: n.name(), Port: int(n.peers.Port)}
 	if mesh := n.members.Snapshot().Mesh; !mesh.IsZero() {

@@ -22,14 +22,14 @@ func (m *member) history(task string) []string {
 	return oldestFirst(m.t, runs, err)
 }
 
-// received is history as the target saw it.
+// received returns the runs of a replica in the same format as history.
 func (m *member) received(replica string) []string {
 	m.t.Helper()
 	runs, err := m.ReceiveHistory(m.ctx(), control.HistoryRequest{Replica: replica, Limit: 1000})
 	return oldestFirst(m.t, runs, err)
 }
 
-// oldestFirst turns round a history, which is told newest first, and says each of it.
+// oldestFirst formats a newest-first list of runs in reverse order.
 func oldestFirst(t *testing.T, runs []control.Run, err error) []string {
 	t.Helper()
 	if err != nil {
@@ -42,8 +42,7 @@ func oldestFirst(t *testing.T, runs []control.Run, err error) []string {
 	return list
 }
 
-// holds checks that the newest snapshot of a replica on m is what the share on
-// source is now.
+// holds checks that the newest snapshot of the replica on m matches the current share on source.
 func (m *member) holds(source *member, share string) {
 	m.t.Helper()
 	want, err := source.fake.Files(share)
@@ -64,7 +63,7 @@ func (m *member) holds(source *member, share string) {
 	}
 }
 
-// shown is a task as status shows it.
+// shown returns the status of a task.
 func (m *member) shown(task string) control.Task {
 	m.t.Helper()
 	t, err := m.API.Task(m.ctx(), control.TaskRequest{Task: task})
@@ -74,7 +73,7 @@ func (m *member) shown(task string) control.Task {
 	return t
 }
 
-// last is the newest run of a task as its history shows it.
+// last returns the newest run in a task's history.
 func (m *member) last(task string) control.Run {
 	m.t.Helper()
 	runs, err := m.TaskHistory(m.ctx(), control.HistoryRequest{Task: task, Limit: 1})
@@ -98,7 +97,7 @@ func (m *member) snapshots() []btrfs.Snapshot {
 	return all
 }
 
-// committed lists what m holds of a share of source, oldest first.
+// committed returns the snapshots of a share that m received from source, oldest first.
 func (m *member) committed(source *member, share string) []receive.Received {
 	m.t.Helper()
 	for _, disk := range m.disks() {
@@ -121,7 +120,7 @@ func (m *member) wantHistory(task string, want ...string) {
 	}
 }
 
-// wantState checks what status says of a task.
+// wantState checks a task's state and that its reason contains why.
 func (m *member) wantState(task string, want control.State, why string) {
 	m.t.Helper()
 	if got := m.shown(task); got.State != want || !strings.Contains(got.Reason, why) {
@@ -129,7 +128,7 @@ func (m *member) wantState(task string, want control.State, why string) {
 	}
 }
 
-// wantFailure checks the newest run of a task, its code and its words.
+// wantFailure checks that the newest run of task failed with code and a message containing words.
 func (m *member) wantFailure(task, code, words string) {
 	m.t.Helper()
 	got := m.last(task)
@@ -138,7 +137,7 @@ func (m *member) wantFailure(task, code, words string) {
 	}
 }
 
-// wantReceived is wantHistory of a replica.
+// wantReceived is like wantHistory for a replica.
 func (m *member) wantReceived(replica string, want ...string) {
 	m.t.Helper()
 	if got := m.received(replica); !slices.Equal(got, want) {
@@ -146,7 +145,7 @@ func (m *member) wantReceived(replica string, want ...string) {
 	}
 }
 
-// run returns what m recorded of a run, zero if it did not.
+// run returns m's record of a run, or the zero Run if there is none.
 func (m *member) run(side state.Side, task string, number uint64) state.Run {
 	m.t.Helper()
 	var runs []state.Run
@@ -162,7 +161,7 @@ func (m *member) run(side state.Side, task string, number uint64) state.Run {
 	return state.Run{}
 }
 
-// overview is what status shows.
+// overview returns m's status.
 func (m *member) overview() control.Status {
 	m.t.Helper()
 	st, err := m.Status(m.ctx(), control.StatusRequest{})
@@ -172,7 +171,7 @@ func (m *member) overview() control.Status {
 	return st
 }
 
-// wantWarning checks that status warns in words that begin with those.
+// wantWarning checks that m has a warning of the given level that starts with text.
 func (m *member) wantWarning(level, text string) {
 	m.t.Helper()
 	list := m.overview().Warnings
@@ -184,7 +183,7 @@ func (m *member) wantWarning(level, text string) {
 	m.t.Errorf("warnings are %+v, want %s: %q", list, level, text)
 }
 
-// wantLate checks that status names a task that is late now with what keeps it from running.
+// wantLate checks that m's only warning reports task as late because of cause.
 func (m *member) wantLate(task, level, cause string) {
 	m.t.Helper()
 	shown := m.shown(task)
@@ -195,7 +194,7 @@ func (m *member) wantLate(task, level, cause string) {
 	}
 }
 
-// asSent is a run of a task as it stands, with its live figures while it lasts.
+// asSent returns the source's record of a run, with live counters if the run is active.
 func (m *member) asSent(task string, number uint64) state.Run {
 	m.t.Helper()
 	rec := m.run(state.Send, task, number)

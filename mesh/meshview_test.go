@@ -16,7 +16,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// busy is a fleet in which each has a task to the next.
+// busy runs test on a mesh of n nodes that replicate to each other in a ring.
 func busy(t *testing.T, n int, test func(f *fleet)) {
 	t.Helper()
 	crewed(t, n, func(f *fleet) {
@@ -32,8 +32,8 @@ func busy(t *testing.T, n int, test func(f *fleet)) {
 	})
 }
 
-// poolsShown lists the pools of a status by appliance, with their age if it is
-// not that of the status.
+// poolsShown returns the pools in st as sorted "appliance:pool" strings. Stale entries include their
+// age.
 func poolsShown(st control.Status) []string {
 	var list []string
 	for _, p := range st.Pools {
@@ -43,7 +43,7 @@ func poolsShown(st control.Status) []string {
 	return list
 }
 
-// tasksShown lists the tasks of other appliances likewise.
+// tasksShown is like poolsShown for the tasks of other appliances.
 func tasksShown(st control.Status) []string {
 	var list []string
 	for _, t := range st.MeshTasks {
@@ -60,7 +60,7 @@ func age(asOf time.Time) string {
 	return fmt.Sprintf(" %s ago", time.Since(asOf).Round(time.Second))
 }
 
-func TestStatusAnywhereShowsThePoolsAndTasksOfAll(t *testing.T) {
+func TestStatus_ShowsWholeMesh(t *testing.T) {
 	busy(t, 4, func(f *fleet) {
 		t := f.t
 		for _, m := range f.nodes {
@@ -79,11 +79,11 @@ func TestStatusAnywhereShowsThePoolsAndTasksOfAll(t *testing.T) {
 	})
 }
 
-func TestOneThatIsSilentIsShownAsItWasWithoutKeepingTheScreenWaiting(t *testing.T) {
+func TestStatus_UsesCacheForUnresponsivePeer(t *testing.T) {
 	busy(t, 4, func(f *fleet) {
 		t := f.t
 		a, silent := f.nodes[0], f.nodes[1]
-		const viewAge = time.Second // for so long an answer serves the next one who asks
+		const viewAge = time.Second // how long an answer is cached
 		a.overview()
 		for _, after := range []time.Duration{viewAge, time.Minute} {
 			f.silence(silent, true)
@@ -108,7 +108,7 @@ func TestOneThatIsSilentIsShownAsItWasWithoutKeepingTheScreenWaiting(t *testing.
 	})
 }
 
-func TestASectionThatDoesNotFitIntoOneAnswerIsToldInPages(t *testing.T) {
+func TestShares_PaginatesLargeAnswer(t *testing.T) {
 	const many = 800 // about 200 KiB
 	crewed(t, 2, func(f *fleet) {
 		t := f.t
@@ -129,7 +129,7 @@ func TestASectionThatDoesNotFitIntoOneAnswerIsToldInPages(t *testing.T) {
 	})
 }
 
-// liar is a member that answers questions about itself as it likes.
+// liar is a node that gives arbitrary answers to status queries.
 type liar struct {
 	*Node
 	answer func(remote.Request) ([]byte, error)
@@ -144,7 +144,7 @@ func (l liar) Answer(_ context.Context, _ certs.ID, q wire.Query) (wire.Answer, 
 	return wire.Answer{Body: body}, err
 }
 
-func TestHostileAnswersAboutTheMeshAreBounded(t *testing.T) {
+func TestStatus_BoundsHostileAnswers(t *testing.T) {
 	const body = 60 << 10
 	page := func(item string, more bool) []byte {
 		items := make([]string, body/(len(item)+1)-1)
@@ -185,7 +185,7 @@ func TestHostileAnswersAboutTheMeshAreBounded(t *testing.T) {
 	}
 }
 
-// lie puts a liar in the place of m, which the function that it returns ends.
+// lie replaces m with an endpoint that responds to queries with answer. The returned function stops it.
 func (f *fleet) lie(m *member, answer func(remote.Request) ([]byte, error)) func() {
 	f.t.Helper()
 	m.halt()

@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestAShareOfAnyNameIsReplicatedWithoutFurtherWords(t *testing.T) {
+func TestAddTask_AcceptsAnyShareName(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)
@@ -35,9 +35,8 @@ func TestAShareOfAnyNameIsReplicatedWithoutFurtherWords(t *testing.T) {
 	})
 }
 
-// TestSharesOfOneNameFromTwoPoolsGoToOnePool has the replica that was there first
-// keep its name.
-func TestSharesOfOneNameFromTwoPoolsGoToOnePool(t *testing.T) {
+// The first replica keeps its name, and the second is prefixed with its source pool.
+func TestAddTask_SameShareNameInTwoPools(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		t, a, b := f.t, f.nodes[0], f.nodes[1]
 		a.halt()

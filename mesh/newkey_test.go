@@ -29,7 +29,7 @@ func (m *member) loseKey() {
 	m.start()
 }
 
-func TestWithANewKeyTheOldReplicasAreBuiltUpon(t *testing.T) {
+func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
 	voyage(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
@@ -48,7 +48,7 @@ func TestWithANewKeyTheOldReplicasAreBuiltUpon(t *testing.T) {
 		}
 		lost, err := b.ShowAppliance(b.ctx(), control.ApplianceRequest{Appliance: a.name})
 		if want := "sudo btrmesh task add photos --to nas-b --pool tank --every 3600"; err != nil || len(lost.AddTasks) != 1 || !strings.HasPrefix(lost.AddTasks[0], want) {
-			t.Errorf("to be added again: %q, %v", lost.AddTasks, err)
+			t.Errorf("AddTasks = %q, %v", lost.AddTasks, err)
 		}
 		if _, err := a.AdoptPool(a.ctx(), control.AdoptPool{Pool: "tank"}); err != nil {
 			t.Fatal(err)
@@ -64,21 +64,20 @@ func TestWithANewKeyTheOldReplicasAreBuiltUpon(t *testing.T) {
 			return len(shown.AddTasks)
 		}
 		if n := again(); n != 1 {
-			t.Errorf("%d tasks are to be added again on the one in its place", n)
+			t.Errorf("%d tasks suggested for the replacement, want 1", n)
 		}
 		task = a.add("photos", b, 3600)
 		time.Sleep(time.Minute)
 		a.wantHistory(task, "1 incremental ok")
 		b.holds(a, "photos")
 		if n := again(); n != 0 {
-			t.Errorf("%d tasks are to be added again though they were", n)
+			t.Errorf("%d tasks still suggested, want 0", n)
 		}
 	})
 }
 
-// TestANewShareLeavesTheReplicaOfAnotherAlone has the target lose its key, so that the source
-// does not remember which of its shares the replicas there are of.
-func TestANewShareLeavesTheReplicaOfAnotherAlone(t *testing.T) {
+// The target loses its key, so the source no longer knows which share each replica belongs to.
+func TestNewKey_NewShareDoesNotOverwriteReplica(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -110,6 +109,6 @@ func TestANewShareLeavesTheReplicaOfAnotherAlone(t *testing.T) {
 			t.Errorf("the new share began with %s", first)
 		}
 		b.holds(a, "photos-2026")
-		a.wantHistory(archive, "1 incremental ok") // what it had sent before is built upon
+		a.wantHistory(archive, "1 incremental ok") // an earlier snapshot is the base
 	})
 }

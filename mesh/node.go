@@ -35,71 +35,69 @@ import (
 	"btrmesh/stream"
 )
 
-// the tests here have a type called member
-
-// Config is what an appliance is started with.
+// Config configures the daemon.
 type Config struct {
-	Name     string        // of this appliance; empty: as it was initialised
-	StateDir string        // holds identity.key and state/; root's alone
+	Name     string        // appliance name; empty keeps the stored name
+	StateDir string        // holds identity.key and state/; accessible only to root
 	Socket   string        // path of the unix socket of the local API
 	Listen   string        // UDP address and port, such as ":7945"
 	Pools    []pools.Place // empty: mounted btrfs file systems with a label
 	Discover bool          // announce this appliance on the local network (mDNS)
 	Version  string
 	Log      *slog.Logger
-	Zone     func() *time.Location     // whose clocks the windows of tasks go by now
-	Noted    func() *control.Condition // what is to be said of the configuration; nil: nobody asks
+	Zone     func() *time.Location     // returns the current time zone for task windows
+	Noted    func() *control.Condition // returns a configuration warning, if any; may be nil
 	Alerts   alert.Config
-	Hooks    string              // directory of programs around snapshots and runs; empty: none
-	Metrics  string              // address that serves metrics; empty: only the local API does
-	Alive    func(status string) // called when everything is up, and then every few seconds while all goes on; nil: nobody asks
+	Hooks    string              // directory of hook programs; empty disables hooks
+	Metrics  string              // metrics listen address; if empty, only the local API serves metrics
+	Alive    func(status string) // called once ready, then every few seconds while responsive; may be nil
 }
 
-// parts are the pieces a Node is put together from. Tests give others.
+// parts holds the dependencies of a Node. Tests substitute fakes.
 type parts struct {
 	identity      *certs.Identity
 	store         *state.Store
 	mended        state.Mended
 	pools         *pools.Set
 	conn          net.PacketConn                                // the UDP port
-	tcp           net.Listener                                  // the TCP port of the same number; nil: none
-	local         func(context.Context) (net.PacketConn, error) // makes a socket for this machine alone
-	interfaces    func() ([]net.Addr, error)                    // the addresses of this machine; nil: a simulated network has none
+	tcp           net.Listener                                  // same port number as conn; may be nil
+	local         func(context.Context) (net.PacketConn, error) // opens a loopback socket
+	interfaces    func() ([]net.Addr, error)                    // lists host addresses; nil in simulations
 	socket        net.Listener                                  // nil: no local API
-	streamVersion uint32                                        // newest send stream of this kernel
+	streamVersion uint32                                        // the kernel's newest send stream version
 	limitations   []control.Condition                           // see Limitations
 	clock         func() time.Time
-	opened        []io.Closer // in this order; to be closed in the end
+	opened        []io.Closer // resources to close, in the order they were opened
 }
 
 // Node is a running appliance.
 type Node struct {
 	parts
-	cfg      Config
-	log      *slog.Logger
-	me       certs.ID
-	net      *stream.Endpoint
-	control  *control.Server
-	members  *membership.Registry
-	peers    *peers.Set
-	api      *api.API
-	services *services.Set
-	source   *source.Service
-	target   *target.Service
-	web      *web.Server
-	alerts   *alert.Teller
-	hooks    hook.Set
-	metrics  *metrics.Metrics
-	title    atomic.Pointer[string] // what this appliance is called
-	instance [16]byte               // of this start, random
-	runs     *runs.Set
-	events   *api.Events
-	limits   *runs.Limits
-	wake     chan struct{} // the schedule looks again
-	steps    runs.Steps
-	rounds   rounds
-	fresh    runs.Fresh
-	started  time.Time
+	cfg         Config
+	log         *slog.Logger
+	me          certs.ID
+	net         *stream.Endpoint
+	control     *control.Server
+	members     *membership.Registry
+	peers       *peers.Set
+	api         *api.API
+	services    *services.Set
+	source      *source.Service
+	target      *target.Service
+	web         *web.Server
+	alerts      *alert.Teller
+	hooks       hook.Set
+	metrics     *metrics.Metrics
+	currentName atomic.Pointer[string] // current appliance name
+	instance    [16]byte               // random ID, new on every start
+	runs        *runs.Set
+	events      *api.Events
+	limits      *runs.Limits
+	wake        chan struct{} // wakes the scheduler
+	steps       runs.Steps
+	heartbeats  heartbeats
+	fresh       runs.Fresh
+	started     time.Time
 }
 
 func newNode(cfg Config, p parts) (*Node, error) {
@@ -111,7 +109,7 @@ func newNode(cfg Config, p parts) (*Node, error) {
 		runs: runs.NewSet(), limits: new(runs.Limits), hooks: hook.Set{Dir: cfg.Hooks, Log: cfg.Log}, wake: make(chan struct{}, 1),
 	}
 	n.source = &source.Service{
-		Hooks: n.hooks, Offer: n.offer, Ended: n.ended, Wake: n.wake, Planned: func() { n.wentRound(&n.rounds.schedule) },
+		Hooks: n.hooks, Offer: n.offer, Ended: n.ended, Wake: n.wake, Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
 	}
 	n.target = &target.Service{Ended: n.ended}
 	rand.Read(n.instance[:])
@@ -121,7 +119,7 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	}
 	n.peers = peers.New(peers.Config{
 		Me: n.me, Name: n.name, Store: n.store, Log: n.log, Port: at.Port(), ListenHost: hostOf(cfg.Listen),
-		Interfaces: p.interfaces, Came: n.wakeUp, Heard: n.source.NoticeDisks, Looked: func() { n.wentRound(&n.rounds.peers) },
+		Interfaces: p.interfaces, Came: n.wakeUp, Heard: n.source.NoticeDisks, Looked: func() { n.heartbeat(&n.heartbeats.peers) },
 	})
 	if err := n.load(); err != nil {
 		return nil, err
@@ -137,12 +135,12 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.net = endpoint
 	n.peers.Connect(endpoint)
 	n.pools.Me, n.pools.StateDir = n.me.String(), cfg.StateDir
-	n.pools.Ready, n.pools.Meant, n.pools.Moved = n.target.SettlePool, n.poolsMeant, n.wakeUp
+	n.pools.Ready, n.pools.Meant, n.pools.Moved = n.target.SettlePool, n.referencedPools, n.wakeUp
 	n.control = control.NewServer(control.Options{Appliance: n.name, Now: time.Now, Log: cfg.Log})
 	n.api = api.New(api.Engine{
-		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Rename: func(name string) { n.title.Store(&name) }, Store: n.store, Pools: n.pools, Wanted: cfg.Pools,
+		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Rename: func(name string) { n.currentName.Store(&name) }, Store: n.store, Pools: n.pools, Wanted: cfg.Pools,
 		Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits, Members: n.members, Peers: n.peers, Net: n.net, Events: n.events,
-		Log: n.log, WakeUp: n.wakeUp, MayTakeBack: n.source.MayTakeBack, Preview: n.source.Preview, Now: n.now, Zone: cfg.Zone, Noted: n.noted, Limitations: n.limitations,
+		Log: n.log, WakeUp: n.wakeUp, MayTakeBack: n.source.MayTakeBack, Preview: n.source.Preview, Now: n.now, Zone: cfg.Zone, Noted: n.configConditions, Limitations: n.limitations,
 		StreamVersion: n.streamVersion, Build: cfg.Version, Started: n.started,
 	})
 	n.services = n.api.Services()
@@ -165,13 +163,13 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	return n, nil
 }
 
-// noted is what is to be said of the configuration, and of the alerts and hooks in it.
-func (n *Node) noted() (list []control.Condition) {
-	for _, said := range []func() *control.Condition{n.cfg.Noted, n.alerts.Failed} {
-		if said == nil {
+// configConditions returns warnings about the configuration, alert delivery and hooks.
+func (n *Node) configConditions() (list []control.Condition) {
+	for _, condition := range []func() *control.Condition{n.cfg.Noted, n.alerts.Failed} {
+		if condition == nil {
 			continue
 		}
-		if c := said(); c != nil {
+		if c := condition(); c != nil {
 			list = append(list, *c)
 		}
 	}
@@ -185,11 +183,11 @@ func (n *Node) noted() (list []control.Condition) {
 	return list
 }
 
-// load reads who this appliance is and who it is with.
+// load reads the appliance name, bandwidth limits and membership from the store.
 func (n *Node) load() error {
 	err := n.store.View(func(tx *state.Tx) error {
 		me, err := tx.Appliance()
-		n.title.Store(&me.Name)
+		n.currentName.Store(&me.Name)
 		return errors.Join(err, n.limits.Load(tx))
 	})
 	if err != nil {
@@ -202,7 +200,7 @@ func (n *Node) load() error {
 	return err
 }
 
-// run serves until ctx is done. It ends when everything it started has ended.
+// run serves until ctx is done and waits for all of its goroutines before returning.
 func (n *Node) run(ctx context.Context) error {
 	if err := n.source.Recover(); err != nil {
 		return fmt.Errorf("recover: %w", err)
@@ -212,7 +210,7 @@ func (n *Node) run(ctx context.Context) error {
 	netCtx, closeNet := context.WithCancel(context.WithoutCancel(ctx))
 	g.Go(func() error { return n.net.Run(netCtx) })
 	g.Go(func() error {
-		defer closeNet() // last, so that the others can say goodbye
+		defer closeNet() // close the network last so that services can notify peers
 		return n.work(ctx)
 	})
 	if err := g.Wait(); !errors.Is(err, context.Canceled) {
@@ -221,17 +219,17 @@ func (n *Node) run(ctx context.Context) error {
 	return nil
 }
 
-// work does all but the network, until ctx is done.
+// work runs every service except the network endpoint until ctx is done.
 func (n *Node) work(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
-		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.source.Schedule, n.keepWritten, n.services.Operations.Run,
-		n.regularly(monitor.Interval, "conditions", n.services.Monitor.Poll),
-		n.regularly(time.Minute, "state", n.store.Compact),
-		n.regularly(api.LagInterval, "lags", n.services.Monitor.NoteLags),
-		n.regularly(time.Minute, "alerts", n.alerts.Tell),
-		n.regularly(time.Minute, "verification", n.services.Verify.StartDue),
-		n.regularly(time.Hour, "history", func(context.Context) error { return n.store.TrimRuns(runsKept) }),
+		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.source.Schedule, n.flushLoop, n.services.Operations.Run,
+		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll),
+		n.periodic(time.Minute, "state", n.store.Compact),
+		n.periodic(api.LagInterval, "lags", n.services.Monitor.NoteLags),
+		n.periodic(time.Minute, "alerts", n.alerts.Tell),
+		n.periodic(time.Minute, "verification", n.services.Verify.StartDue),
+		n.periodic(time.Hour, "history", func(context.Context) error { return n.store.TrimRuns(runsKept) }),
 	} {
 		g.Go(func() error { return part(ctx) })
 	}
@@ -244,9 +242,8 @@ func (n *Node) work(ctx context.Context) error {
 	return g.Wait()
 }
 
-// regularly is a part of the work that is done after each interval. What goes wrong is
-// tried again.
-func (n *Node) regularly(interval time.Duration, what string, do func(context.Context) error) func(context.Context) error {
+// periodic returns a service that calls do once per interval. It logs errors and keeps running.
+func (n *Node) periodic(interval time.Duration, what string, do func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		return every(ctx, interval, func() {
 			if err := do(ctx); err != nil && ctx.Err() == nil {
@@ -256,7 +253,7 @@ func (n *Node) regularly(interval time.Duration, what string, do func(context.Co
 	}
 }
 
-// every calls do after each interval until ctx is done, which is no error.
+// every calls do once per interval. It returns nil when ctx is done.
 func every(ctx context.Context, interval time.Duration, do func()) error {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
@@ -270,20 +267,20 @@ func every(ctx context.Context, interval time.Duration, do func()) error {
 	}
 }
 
-// now is the wall clock: for what people read, and for the life of invites.
+// now returns the wall-clock time in UTC, for display and for invite expiry.
 func (n *Node) now() time.Time { return n.clock().UTC() }
 
-// wakeUp makes the schedule look again, because something changed.
+// wakeUp asks the scheduler to re-evaluate its tasks. It never blocks.
 func (n *Node) wakeUp() {
 	select {
 	case n.wake <- struct{}{}:
-	default: // it is going to
+	default: // a wake-up is already pending
 	}
 }
 
-func (n *Node) name() string { return *n.title.Load() }
+func (n *Node) name() string { return *n.currentName.Load() }
 
-// hostOf returns the address that a node is told to listen on, zero if on all.
+// hostOf returns the IP address in listen, or the zero Addr if listen names no specific address.
 func hostOf(listen string) netip.Addr {
 	if at, err := netip.ParseAddrPort(listen); err == nil && !at.Addr().IsUnspecified() {
 		return at.Addr()
@@ -291,18 +288,18 @@ func hostOf(listen string) netip.Addr {
 	return netip.Addr{}
 }
 
-// rounds notes which of the two loops that everything hangs on have gone round.
-type rounds struct{ schedule, peers atomic.Bool }
+// heartbeats records whether the scheduler and the peer watcher have each completed an iteration.
+type heartbeats struct{ schedule, peers atomic.Bool }
 
-// wentRound says that this appliance is alive once both loops have gone round since it last
-// did: who waits for that in vain starts it anew.
-func (n *Node) wentRound(loop *atomic.Bool) {
+// heartbeat records an iteration of loop and calls Config.Alive once both loops have made progress since
+// the previous report. A watchdog can therefore restart the daemon if either loop hangs.
+func (n *Node) heartbeat(loop *atomic.Bool) {
 	loop.Store(true)
-	if n.cfg.Alive == nil || !n.rounds.schedule.Load() || !n.rounds.peers.Load() {
+	if n.cfg.Alive == nil || !n.heartbeats.schedule.Load() || !n.heartbeats.peers.Load() {
 		return
 	}
-	n.rounds.schedule.Store(false)
-	n.rounds.peers.Store(false)
+	n.heartbeats.schedule.Store(false)
+	n.heartbeats.peers.Store(false)
 	online, others := 0, n.peers.Others()
 	for _, m := range others {
 		if n.peers.Get(m.ID).Online {
@@ -312,8 +309,8 @@ func (n *Node) wentRound(loop *atomic.Bool) {
 	n.cfg.Alive(fmt.Sprintf("%s: %d runs, %d of %d other appliances online", n.name(), len(n.runs.All()), online, len(others)))
 }
 
-// poolsMeant lists the file systems that tasks and grants are about.
-func (n *Node) poolsMeant() (meant []pools.Meant) {
+// referencedPools returns the file systems that tasks and grants refer to.
+func (n *Node) referencedPools() (meant []pools.Meant) {
 	err := n.store.View(func(tx *state.Tx) error {
 		tasks, err := tx.Tasks()
 		for _, t := range tasks {

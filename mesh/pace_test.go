@@ -23,9 +23,8 @@ func (m *member) edit(req control.EditTask) control.TaskChange {
 	return change
 }
 
-// TestAWindowPausesARunThatGoesOnWhenItOpens: the window shuts at 00:01, in the
-// middle of the first run, and opens two minutes later.
-func TestAWindowPausesARunThatGoesOnWhenItOpens(t *testing.T) {
+// The window closes at 00:01, during the first run, and opens two minutes later.
+func TestWindow_PausesAndResumesRun(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
@@ -52,7 +51,7 @@ func TestAWindowPausesARunThatGoesOnWhenItOpens(t *testing.T) {
 		}
 		started, err := a.RunTask(a.ctx(), control.RunTask{Task: task})
 		if err != nil || started.Waiting != "paused until 00:03" || started.Cure != "btrmesh task edit photos-nas-b --window off" {
-			t.Errorf("a run that is asked for: %+v, %v", started, err)
+			t.Errorf("RunTask = %+v, %v", started, err)
 		}
 		time.Sleep(time.Minute)
 		if got := len(a.sentRuns(task)); got != 1 {
@@ -69,7 +68,7 @@ func TestAWindowPausesARunThatGoesOnWhenItOpens(t *testing.T) {
 	})
 }
 
-func TestAWindowThatCannotBeReadIsNotAnyTime(t *testing.T) {
+func TestWindow_InvalidValueBlocksRuns(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.update(func(tx *state.Tx) error {
@@ -87,7 +86,7 @@ func TestAWindowThatCannotBeReadIsNotAnyTime(t *testing.T) {
 	})
 }
 
-func TestAWindowFollowsTheTimeZone(t *testing.T) {
+func TestWindow_FollowsTimeZone(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)
@@ -101,7 +100,7 @@ func TestAWindowFollowsTheTimeZone(t *testing.T) {
 	})
 }
 
-func TestAWindowThatIsTakenAwayLetsTheTaskRunAtOnce(t *testing.T) {
+func TestWindow_RemovalStartsRun(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)
@@ -119,8 +118,8 @@ func TestAWindowThatIsTakenAwayLetsTheTaskRunAtOnce(t *testing.T) {
 	})
 }
 
-// TestASmallRunDoesNotWaitForFirstRuns: two first runs hold both slots to nas-b.
-func TestASmallRunDoesNotWaitForFirstRuns(t *testing.T) {
+// Two full runs occupy both slots for nas-b.
+func TestSchedule_SmallRunBypassesFullRuns(t *testing.T) {
 	unraced(t)
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
@@ -143,8 +142,7 @@ func TestASmallRunDoesNotWaitForFirstRuns(t *testing.T) {
 	})
 }
 
-// crowd has every other member begin a first run to target, one after the other,
-// that takes a minute.
+// crowd starts a one-minute full run to target from each other node in turn.
 func (f *fleet) crowd(target *member) {
 	f.t.Helper()
 	for i, m := range f.but(target) {
@@ -160,8 +158,8 @@ func (f *fleet) crowd(target *member) {
 	}
 }
 
-// TestABusyTargetIsAskedAgainSoon: five sources with one first run each.
-func TestABusyTargetIsAskedAgainSoon(t *testing.T) {
+// Five sources each start a full run to a target that accepts four at a time.
+func TestSchedule_RetriesBusyTarget(t *testing.T) {
 	unraced(t)
 	sail(t, 6, func(f *fleet) {
 		t := f.t
@@ -188,7 +186,7 @@ func TestABusyTargetIsAskedAgainSoon(t *testing.T) {
 	})
 }
 
-func TestAWaitForABusyTargetOutlivesARestart(t *testing.T) {
+func TestSchedule_RetriesBusyTargetAfterRestart(t *testing.T) {
 	unraced(t)
 	sail(t, 6, func(f *fleet) {
 		target, last := f.nodes[5], f.nodes[4]
@@ -202,9 +200,9 @@ func TestAWaitForABusyTargetOutlivesARestart(t *testing.T) {
 	})
 }
 
-// TestAnOutageCostsSecondsMore: after ten minutes without the target a task is
-// due in ten minutes at most, and begins within seconds of its return.
-func TestAnOutageCostsSecondsMore(t *testing.T) {
+// After a ten-minute outage the next retry may be ten minutes away, but the run must start within
+// seconds of the target's return.
+func TestSchedule_RunsSoonAfterOutage(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -225,7 +223,7 @@ func TestAnOutageCostsSecondsMore(t *testing.T) {
 	})
 }
 
-func TestLanesAndLimitsOfAnApplianceAreKept(t *testing.T) {
+func TestAppliance_LanesAndLimitPersist(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, b *member, _ string) {
 		t := f.t
 		time.Sleep(3 * time.Second)
@@ -251,7 +249,7 @@ func TestLanesAndLimitsOfAnApplianceAreKept(t *testing.T) {
 	})
 }
 
-func TestAnEditSaysWhatItChangedOrWhatIsWrong(t *testing.T) {
+func TestEditTask_ReportsChangesAndErrors(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, _ *member, task string) {
 		t := f.t
 		time.Sleep(3 * time.Second)
@@ -278,12 +276,12 @@ func TestAnEditSaysWhatItChangedOrWhatIsWrong(t *testing.T) {
 			wantCode(t, err, code)
 		}
 		if got := a.shown(task); got.EverySeconds != 600 || !strings.Contains(fmt.Sprint(got.LimitBytesPerSecond), "5242880") {
-			t.Errorf("after what was refused: %+v", got)
+			t.Errorf("task after rejected edits: %+v", got)
 		}
 	})
 }
 
-func TestOutsideOfItsWindowATaskGoesOnSlower(t *testing.T) {
+func TestWindow_AppliesOutsideLimit(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
@@ -328,8 +326,7 @@ func TestOutsideOfItsWindowATaskGoesOnSlower(t *testing.T) {
 	})
 }
 
-// pauseAnyway ends a run as the end of a window does that has not seen that all was
-// sent meanwhile.
+// pauseAnyway pauses a committing run, as happens when the window closes just as the stream ends.
 func (m *member) pauseAnyway(task string) {
 	m.t.Helper()
 	live, ok := m.runs.Get(runs.Key{Side: state.Send, Task: task})
@@ -339,13 +336,14 @@ func (m *member) pauseAnyway(task string) {
 	live.Cancel(&runs.PausedError{Until: "until 22:00"})
 }
 
-func TestAPauseWhenAllWasSentIsWhatTheTargetMadeOfIt(t *testing.T) {
+func TestWindow_TargetDecidesOutcomeOfLatePause(t *testing.T) {
 	for name, c := range map[string]struct {
 		slow func(a, b *member)
 		want []string
 	}{
-		"half applied":    {func(_, b *member) { b.volume.slow(256 << 10) }, []string{"1 full paused", "2 full ok"}},
-		"being committed": {func(_, b *member) { b.volume.slowCommits(10 * time.Second) }, []string{"1 full ok", "2 unchanged"}}, // which the source alone records
+		"half applied": {func(_, b *member) { b.volume.slow(256 << 10) }, []string{"1 full paused", "2 full ok"}},
+		// Only the source records the unchanged run.
+		"being committed": {func(_, b *member) { b.volume.slowCommits(10 * time.Second) }, []string{"1 full ok", "2 unchanged"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sail(t, 2, func(f *fleet) {

@@ -11,7 +11,7 @@ import (
 	membership "btrmesh/mesh/member"
 )
 
-// hand makes an invite on m and returns its code and number.
+// hand creates an invite on m and returns its code and number.
 func (m *member) hand(req control.CreateInvite) (string, uint64) {
 	m.t.Helper()
 	inv, err := m.Invite(m.ctx(), req)
@@ -21,12 +21,12 @@ func (m *member) hand(req control.CreateInvite) (string, uint64) {
 	return inv.Code, inv.Number
 }
 
-// enter is pair join on m.
+// enter makes m join the mesh through the given node.
 func (m *member) enter(code string, at *member) (control.Joined, error) {
 	return m.API.Join(m.ctx(), control.JoinMesh{Code: code, Address: at.address()})
 }
 
-// knows lists the appliances m lists, by name.
+// knows returns the name and state of every appliance that m lists, separated by commas.
 func (m *member) knows() string {
 	m.t.Helper()
 	list, err := m.Appliances(m.ctx(), control.AppliancesRequest{})
@@ -48,7 +48,7 @@ func wantMet(a, b *member) {
 	}
 }
 
-func TestPairedAppliancesListEachOther(t *testing.T) {
+func TestPair_AppliancesListEachOther(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
@@ -73,7 +73,7 @@ func TestPairedAppliancesListEachOther(t *testing.T) {
 	})
 }
 
-func TestAWrongSecretIsRefusedAndCostsATry(t *testing.T) {
+func TestInvite_WrongSecretUsesUpAttempts(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
@@ -93,7 +93,7 @@ func TestAWrongSecretIsRefusedAndCostsATry(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		_, err = b.enter(code, a)
-		wantCode(t, err, control.CodeInviteRefused) // the right one comes too late
+		wantCode(t, err, control.CodeInviteRefused) // no attempts remain for the correct code
 		shown, err := a.InviteNumber(number)
 		if err != nil || shown.State == control.OpenInvite {
 			t.Errorf("invite: %+v, %v", shown, err)
@@ -104,7 +104,7 @@ func TestAWrongSecretIsRefusedAndCostsATry(t *testing.T) {
 	})
 }
 
-func TestAnInviteIsNotTakenElsewhere(t *testing.T) {
+func TestInvite_RejectedByOtherAppliance(t *testing.T) {
 	sail(t, 3, func(f *fleet) {
 		t := f.t
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
@@ -120,7 +120,7 @@ func TestAnInviteIsNotTakenElsewhere(t *testing.T) {
 	})
 }
 
-func TestAnInviteServesOnce(t *testing.T) {
+func TestInvite_SingleUse(t *testing.T) {
 	sail(t, 3, func(f *fleet) {
 		t := f.t
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
@@ -134,7 +134,7 @@ func TestAnInviteServesOnce(t *testing.T) {
 			t.Errorf("the error does not say who used it: %v", err)
 		}
 		if _, err := b.enter(code, a); err != nil {
-			t.Errorf("the same key may come again: %v", err)
+			t.Errorf("repeated join with the same key: %v", err)
 		}
 		if open, err := a.Invites(a.ctx(), control.None{}); len(open) != 0 || err != nil {
 			t.Errorf("open invites: %+v, %v", open, err)
@@ -142,13 +142,13 @@ func TestAnInviteServesOnce(t *testing.T) {
 	})
 }
 
-func TestAnExpiredInviteIsRefused(t *testing.T) {
+func TestInvite_Expired(t *testing.T) {
 	unraced(t)
 	sail(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
 		code, _ := a.hand(control.CreateInvite{TTLSeconds: 60})
-		a.hand(control.CreateInvite{}) // another one keeps the door open
+		a.hand(control.CreateInvite{}) // a second invite keeps pairing open
 		time.Sleep(3 * time.Minute)
 		_, err := b.enter(code, a)
 		wantCode(t, err, control.CodeInviteExpired)
@@ -164,7 +164,7 @@ func TestAnExpiredInviteIsRefused(t *testing.T) {
 	})
 }
 
-func TestARevokedInviteIsRefused(t *testing.T) {
+func TestInvite_Revoked(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
@@ -179,7 +179,7 @@ func TestARevokedInviteIsRefused(t *testing.T) {
 	})
 }
 
-func TestAnApplianceCannotJoinItself(t *testing.T) {
+func TestJoin_RejectsOwnInvite(t *testing.T) {
 	sail(t, 1, func(f *fleet) {
 		t := f.t
 		code, _ := f.nodes[0].hand(control.CreateInvite{})
@@ -190,7 +190,7 @@ func TestAnApplianceCannotJoinItself(t *testing.T) {
 	})
 }
 
-func TestANameThatIsTakenIsRefused(t *testing.T) {
+func TestJoin_RejectsNameInUse(t *testing.T) {
 	sail(t, 3, func(f *fleet) {
 		t := f.t
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
@@ -210,7 +210,7 @@ func TestANameThatIsTakenIsRefused(t *testing.T) {
 	})
 }
 
-func TestAJoinThatWasInterruptedCanBeRepeated(t *testing.T) {
+func TestJoin_CanBeRetried(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
@@ -229,7 +229,7 @@ func TestAJoinThatWasInterruptedCanBeRepeated(t *testing.T) {
 	})
 }
 
-func TestAFollowedInviteTellsWhoUsedIt(t *testing.T) {
+func TestFollowInvite_ReportsUse(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
@@ -247,18 +247,18 @@ func TestAFollowedInviteTellsWhoUsedIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := <-ended; err != nil || !slices.Equal(told, []string{control.OpenInvite, control.UsedInvite}) {
-			t.Errorf("told %q, %v", told, err)
+			t.Errorf("states = %q, %v", told, err)
 		}
 	})
 }
 
-func TestWhoDialsItselfIsToldSo(t *testing.T) {
+func TestJoin_ReportsOwnAddress(t *testing.T) {
 	voyage(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		code, _ := a.hand(control.CreateInvite{})
 		for _, open := range []bool{false, true} {
 			if open {
-				b.hand(control.CreateInvite{}) // now b answers strangers, too
+				b.hand(control.CreateInvite{}) // b now accepts connections from non-members
 			}
 			_, err := b.enter(code, b)
 			wantCode(f.t, err, control.CodeInviteMismatch)

@@ -11,7 +11,7 @@ import (
 )
 
 // The task runs once a day, and the disk of its replica is replaced soon after a run.
-func TestAReplicaThatWentWithADiskIsMadeAnewSoon(t *testing.T) {
+func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 	couple(t, 86400, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(time.Minute)
@@ -42,14 +42,14 @@ func TestAReplicaThatWentWithADiskIsMadeAnewSoon(t *testing.T) {
 	})
 }
 
-// TestARestoredShareIsBuiltUpon loses the disk of a share that is on two targets. One of them
-// sends it back, and neither needs a full send then.
-func TestARestoredShareIsBuiltUpon(t *testing.T) {
+// The source loses the disk of a share that has two targets. After a restore from one target, neither
+// needs a full send.
+func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 	trio(t, func(f *fleet, a, b, c *member) {
 		t := f.t
 		a.newShare("my photos", map[string]string{"big": blob(1, 1<<20)})
 		tasks := []string{a.add("my photos", b, 60), a.add("my photos", c, 60)}
-		a.churn("my photos", 2) // now both have one snapshot
+		a.churn("my photos", 2) // both targets now have the same snapshot
 		a.halt()
 		a.fake = btrfstest.NewFake("tank")
 		a.volume = newVolume(a.fake)
@@ -75,16 +75,17 @@ func TestARestoredShareIsBuiltUpon(t *testing.T) {
 		for i, target := range []*member{b, c} {
 			a.trigger(tasks[i], false)
 			target.holds(a, "my photos")
-			runs, err := a.TaskHistory(a.ctx(), control.HistoryRequest{Task: tasks[i]}) // its time may have come just before it was asked for
+			// A scheduled run may have preceded the requested one.
+			runs, err := a.TaskHistory(a.ctx(), control.HistoryRequest{Task: tasks[i]})
 			sent := slices.IndexFunc(runs, func(r control.Run) bool { return r.Kind != "" && !r.Started.Before(written) })
 			if err != nil || sent < 0 || runs[sent].Kind != "incremental" || runs[sent].StreamBytes > 1000 {
-				t.Errorf("after the restore %s ran so: %+v, %v", tasks[i], runs, err)
+				t.Errorf("runs of %s after the restore: %+v, %v", tasks[i], runs, err)
 			}
 		}
 	})
 }
 
-func TestASourceWhoseDiskWasReplacedSendsFromTheNewOne(t *testing.T) {
+func TestAdoptPool_SourceSendsFromNewDisk(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)

@@ -11,8 +11,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// A second pool of nas-a answers every question with an error of its disk.
-func TestABrokenPoolHidesNothingButItself(t *testing.T) {
+// Every read of the second pool of nas-a fails with an I/O error.
+func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.halt()
@@ -41,7 +41,7 @@ func TestABrokenPoolHidesNothingButItself(t *testing.T) {
 				f.t.Errorf("%s sees shares %+v, %v", m.name, shares, err)
 			}
 			if s := silent(); len(s) != 1 || s[0].Appliance != "nas-a" || s[0].Pool != "usb" {
-				f.t.Errorf("%s does not say what is left out: %+v", m.name, s)
+				f.t.Errorf("%s does not report the omitted pool: %+v", m.name, s)
 			}
 		}
 		if _, err := a.Replicas(a.ctx(), control.Where{}); err != nil {

@@ -12,8 +12,8 @@ import (
 	"btrmesh/mesh/pools"
 )
 
-// A label can be given at any time, and nobody tells.
-func TestANewLabelIsFoundWhenPoolsAreListed(t *testing.T) {
+// A file system can be labelled at any time, without a notification.
+func TestPools_ListingFindsNewLabel(t *testing.T) {
 	sail(t, 1, func(f *fleet) {
 		a := f.nodes[0]
 		usb := newVolume(btrfstest.NewFake("usb"))
@@ -37,7 +37,7 @@ func TestANewLabelIsFoundWhenPoolsAreListed(t *testing.T) {
 	})
 }
 
-func TestNothingIsWrittenToAPoolBeforeAGrantIsAboutIt(t *testing.T) {
+func TestPools_NotWrittenBeforeGrant(t *testing.T) {
 	sail(t, 1, func(f *fleet) {
 		a := f.nodes[0]
 		v, _ := a.Node.pools.Named("tank")

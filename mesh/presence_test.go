@@ -10,7 +10,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestAKilledApplianceIsOfflineSoonAndBackSoon(t *testing.T) {
+func TestPresence_CrashAndReturn(t *testing.T) {
 	unraced(t)
 	crewed(t, 5, func(f *fleet) {
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
@@ -24,8 +24,8 @@ func TestAKilledApplianceIsOfflineSoonAndBackSoon(t *testing.T) {
 	})
 }
 
-// Whom the gossip probes next is chance. The pings make sure.
-func TestEveryKilledApplianceIsOfflineInTime(t *testing.T) {
+// Gossip probes peers in random order, so only the pings bound the detection time.
+func TestPresence_EveryCrashIsDetectedInTime(t *testing.T) {
 	unraced(t)
 	crewed(t, 5, func(f *fleet) {
 		for i := range 10 {
@@ -39,8 +39,8 @@ func TestEveryKilledApplianceIsOfflineInTime(t *testing.T) {
 	})
 }
 
-// The gossip holds both alive, as the others reach them.
-func TestTwoThatLoseEachOtherAloneSayOffline(t *testing.T) {
+// Gossip considers both nodes alive because the other members can reach them.
+func TestPresence_BrokenLinkBetweenTwoPeers(t *testing.T) {
 	unraced(t)
 	crewed(t, 4, func(f *fleet) {
 		a, b := f.nodes[:1], f.nodes[1:2]
@@ -55,7 +55,7 @@ func TestTwoThatLoseEachOtherAloneSayOffline(t *testing.T) {
 	})
 }
 
-func TestAnApplianceThatIsStoppedIsOfflineAtOnce(t *testing.T) {
+func TestPresence_CleanShutdown(t *testing.T) {
 	crewed(t, 4, func(f *fleet) {
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
 		f.nodes[2].halt()
@@ -65,7 +65,7 @@ func TestAnApplianceThatIsStoppedIsOfflineAtOnce(t *testing.T) {
 	})
 }
 
-func TestAPartitionHeals(t *testing.T) {
+func TestPresence_RecoversFromPartition(t *testing.T) {
 	unraced(t)
 	for _, lasting := range []time.Duration{20 * time.Second, time.Hour} {
 		t.Run(lasting.String(), func(t *testing.T) {
@@ -84,9 +84,8 @@ func TestAPartitionHeals(t *testing.T) {
 	}
 }
 
-// TestAOneWayCutHeals loses what one sends to another, which alone cannot tell
-// the two apart from two that are cut.
-func TestAOneWayCutHeals(t *testing.T) {
+// Packets are dropped in one direction, which looks like a complete outage to the two nodes.
+func TestPresence_RecoversFromOneWayLoss(t *testing.T) {
 	unraced(t)
 	crewed(t, 4, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
@@ -98,7 +97,7 @@ func TestAOneWayCutHeals(t *testing.T) {
 	})
 }
 
-func TestOneThatNobodyHearsIsOfflineUntilItIsHeard(t *testing.T) {
+func TestPresence_MutedPeerIsOffline(t *testing.T) {
 	unraced(t)
 	crewed(t, 4, func(f *fleet) {
 		mute, rest := f.nodes[1], f.but(f.nodes[1])
@@ -111,7 +110,7 @@ func TestOneThatNobodyHearsIsOfflineUntilItIsHeard(t *testing.T) {
 	})
 }
 
-func TestAllRestartedInAnyOrderFindEachOther(t *testing.T) {
+func TestPresence_RestartInAnyOrder(t *testing.T) {
 	unraced(t)
 	for seed := range uint64(4) {
 		t.Run("", func(t *testing.T) {
@@ -133,7 +132,7 @@ func TestAllRestartedInAnyOrderFindEachOther(t *testing.T) {
 	}
 }
 
-func TestSlowWaysMakeNobodyOffline(t *testing.T) {
+func TestPresence_ToleratesHighLatency(t *testing.T) {
 	unraced(t)
 	crewed(t, 5, func(f *fleet) {
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
@@ -141,7 +140,7 @@ func TestSlowWaysMakeNobodyOffline(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		for _, m := range f.nodes {
 			if m.said("appliance offline") {
-				f.t.Errorf("%s thought somebody offline", m.name)
+				f.t.Errorf("%s reported a peer offline", m.name)
 			}
 		}
 		f.wantSeen(0, control.Online, f.nodes, f.nodes)

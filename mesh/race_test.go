@@ -2,5 +2,5 @@
 
 package mesh
 
-// raced: the race detector makes all eight times slower.
+// raced reports whether the race detector is enabled. It slows tests down about eightfold.
 const raced = true

@@ -12,7 +12,7 @@ import (
 	"btrmesh/mesh/pools"
 )
 
-func TestASnapshotDeletedByHandIsRefusedInWordsAndMendedByAFullSend(t *testing.T) {
+func TestRun_DeletedBaseRequiresFullSend(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -42,8 +42,8 @@ func TestASnapshotDeletedByHandIsRefusedInWordsAndMendedByAFullSend(t *testing.T
 	})
 }
 
-// A share from a backup may be older than the last snapshot of the one whose place it takes.
-func TestAShareThatTakesThePlaceOfAnotherIsSentThoughNothingWasWrittenSince(t *testing.T) {
+// A restored share may be older than the last snapshot of the share that it replaces.
+func TestRun_SendsReplacementShareWithoutNewWrites(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.check(a.back(control.RestoreTask{Task: task, As: "new"}))
@@ -59,7 +59,7 @@ func TestAShareThatTakesThePlaceOfAnotherIsSentThoughNothingWasWrittenSince(t *t
 	})
 }
 
-func TestAReplicaChangedByHandIsLeftUntouched(t *testing.T) {
+func TestRun_LeavesModifiedReplicaUntouched(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -78,7 +78,7 @@ func TestAReplicaChangedByHandIsLeftUntouched(t *testing.T) {
 	})
 }
 
-func TestAReplicaChangedByHandIsMendedByAFullSendAsTheHintSays(t *testing.T) {
+func TestFullRun_RepairsModifiedReplica(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -91,7 +91,7 @@ func TestAReplicaChangedByHandIsMendedByAFullSendAsTheHintSays(t *testing.T) {
 	})
 }
 
-func TestTheOperatorsWordForAFullSendOutlivesATryThatFailed(t *testing.T) {
+func TestFullRun_RequestSurvivesFailedAttempt(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -109,7 +109,7 @@ func TestTheOperatorsWordForAFullSendOutlivesATryThatFailed(t *testing.T) {
 	})
 }
 
-func TestAPoolThatIsTooSmallRefusesBeforeAnythingIsSent(t *testing.T) {
+func TestSpace_RefusedBeforeSending(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -127,7 +127,7 @@ func TestAPoolThatIsTooSmallRefusesBeforeAnythingIsSent(t *testing.T) {
 	})
 }
 
-func TestAFirstRunDoesNotWaitForItsEstimate(t *testing.T) {
+func TestRun_FirstRunDoesNotWaitForEstimate(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)
@@ -139,7 +139,7 @@ func TestAFirstRunDoesNotWaitForItsEstimate(t *testing.T) {
 	})
 }
 
-func TestARunEndsWhenItsEstimateComesAndThereIsNoRoom(t *testing.T) {
+func TestSpace_LateEstimateEndsRun(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)
@@ -153,7 +153,7 @@ func TestARunEndsWhenItsEstimateComesAndThereIsNoRoom(t *testing.T) {
 	})
 }
 
-func TestOfTwoFirstRunsThatDoNotFitTogetherOneEndsAboveTheReserve(t *testing.T) {
+func TestSpace_ConcurrentRunsKeepReserve(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)
@@ -173,13 +173,13 @@ func TestOfTwoFirstRunsThatDoNotFitTogetherOneEndsAboveTheReserve(t *testing.T) 
 			slices.Reverse(tasks)
 		}
 		if !done(tasks[1]) {
-			t.Errorf("none is through: %q, %q", a.history(tasks[0]), a.history(tasks[1]))
+			t.Errorf("neither run succeeded: %q, %q", a.history(tasks[0]), a.history(tasks[1]))
 		}
 		a.wantFailure(tasks[0], control.CodeNoSpace, "the reserve is 5%")
 	})
 }
 
-func TestAPoolThatFillsUpInMidRunIsNamedAndMendedWhenThereIsRoom(t *testing.T) {
+func TestSpace_RecoversAfterPoolFillsUp(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.ENOSPC, Bytes: 100, Every: true})
@@ -190,14 +190,14 @@ func TestAPoolThatFillsUpInMidRunIsNamedAndMendedWhenThereIsRoom(t *testing.T) {
 	})
 }
 
-func TestABrokenDiskOfTheTargetIsNamedOnBothSides(t *testing.T) {
+func TestRun_ReportsTargetIOError(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.EIO, Every: true})
 		a.write("photos", map[string]string{"two": "changed"})
 		time.Sleep(5 * time.Minute)
-		a.untilFailed(task) // the next try may have just begun, or have yet to ask how the last one ended
+		a.untilFailed(task) // a retry may be active, or the last outcome still unknown
 		a.wantFailure(task, "io", "input/output error")
 		if got := len(a.history(task)); got > 20 {
 			t.Errorf("%d runs in 5 minutes", got)
@@ -208,7 +208,7 @@ func TestABrokenDiskOfTheTargetIsNamedOnBothSides(t *testing.T) {
 	})
 }
 
-func TestAReadErrorOfTheSourceKeepsTheOldReplica(t *testing.T) {
+func TestRun_SourceIOErrorKeepsReplica(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -225,7 +225,7 @@ func TestAReadErrorOfTheSourceKeepsTheOldReplica(t *testing.T) {
 	})
 }
 
-func TestAnErrorAfterTheCommitDoesNotCostTheBase(t *testing.T) {
+func TestRun_ErrorAfterCommitKeepsBase(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.EIO, Late: true})
@@ -239,7 +239,7 @@ func TestAnErrorAfterTheCommitDoesNotCostTheBase(t *testing.T) {
 	})
 }
 
-func TestAShareThatIsGoneIsNamed(t *testing.T) {
+func TestRun_ReportsMissingShare(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		bring := a.fake.HideShare("photos")
@@ -251,7 +251,7 @@ func TestAShareThatIsGoneIsNamed(t *testing.T) {
 	})
 }
 
-func TestTheServiceSwitchedOffThereIsNamedAndCaughtUp(t *testing.T) {
+func TestServiceOff_TargetCatchesUpAfterwards(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -270,7 +270,7 @@ func TestTheServiceSwitchedOffThereIsNamedAndCaughtUp(t *testing.T) {
 	})
 }
 
-func TestAPoolThatIsNotThereIsWaitedFor(t *testing.T) {
+func TestRun_WaitsForTargetPool(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		b.volume.unmount(&btrfs.UnmountedError{On: "/"})
@@ -284,7 +284,7 @@ func TestAPoolThatIsNotThereIsWaitedFor(t *testing.T) {
 	})
 }
 
-func TestASourcePoolThatIsNotThereIsWaitedFor(t *testing.T) {
+func TestRun_WaitsForSourcePool(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.volume.unmount(&btrfs.UnmountedError{On: "/"})
@@ -302,7 +302,7 @@ func TestASourcePoolThatIsNotThereIsWaitedFor(t *testing.T) {
 	})
 }
 
-func TestWhatATaskWaitsForNowIsSaidRatherThanWhatFailedBefore(t *testing.T) {
+func TestStatus_PrefersCurrentReasonToPastFailure(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -321,13 +321,13 @@ func TestWhatATaskWaitsForNowIsSaidRatherThanWhatFailedBefore(t *testing.T) {
 	})
 }
 
-func TestATargetWhosePoolComesLateStillKnowsWhatItCommitted(t *testing.T) {
+func TestLostAck_ResolvedWhenPoolMountsLate(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		f.loseAnswer(a, b)
 		time.Sleep(3 * time.Second)
 		b.crash()
-		b.reopen(task, 1) // it died before it could record what it had committed
+		b.reopen(task, 1) // b crashed between committing and recording the commit
 		f.lose(nil)
 		b.volume.unmount(&btrfs.UnmountedError{On: "/"})
 		b.start()
@@ -340,7 +340,7 @@ func TestATargetWhosePoolComesLateStillKnowsWhatItCommitted(t *testing.T) {
 	})
 }
 
-func TestAnApplianceThatWasForgottenIsTold(t *testing.T) {
+func TestRun_ReportsRemovalByTarget(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		b.remove(a)

@@ -8,7 +8,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestAMemberThatForgotTheMeshIsNamed(t *testing.T) {
+func TestStatus_WarnsOfPeerThatLostState(t *testing.T) {
 	unraced(t)
 	crewed(t, 3, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]

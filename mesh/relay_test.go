@@ -10,7 +10,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// holdsRelayed wants that m has what a's share holds, as b sent it on.
+// holdsRelayed checks that m has a current copy of a's share, relayed through b.
 func (m *member) holdsRelayed(a, b *member, share string) {
 	m.t.Helper()
 	want, err := a.fake.Files(share)
@@ -19,7 +19,7 @@ func (m *member) holdsRelayed(a, b *member, share string) {
 	}
 	replica, _, err := m.fake.Find(m.ctx(), b.id(), share+"@"+a.name)
 	if err != nil || len(replica.Snapshots) == 0 {
-		m.t.Fatalf("%s has nothing of %s: %v", m.name, share, err)
+		m.t.Fatalf("%s has no snapshot of %s: %v", m.name, share, err)
 	}
 	newest := replica.Snapshots[len(replica.Snapshots)-1]
 	have, err := m.fake.Files(replica.Path + "/" + newest.Dir + "/data")
@@ -31,7 +31,7 @@ func (m *member) holdsRelayed(a, b *member, share string) {
 	}
 }
 
-func TestAReplicaIsSentOn(t *testing.T) {
+func TestRelay_ForwardsReplica(t *testing.T) {
 	unraced(t)
 	sail(t, 3, func(f *fleet) {
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
@@ -58,8 +58,8 @@ func TestAReplicaIsSentOn(t *testing.T) {
 	})
 }
 
-// TestWhatIsSentOnIsAsNewAsItsReplica sends a replica on whose source is gone.
-func TestWhatIsSentOnIsAsNewAsItsReplica(t *testing.T) {
+// The original source is offline, but the relay is up to date with the replica that it forwards.
+func TestRelay_LagIsRelativeToReplica(t *testing.T) {
 	sail(t, 3, func(f *fleet) {
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
 		meet(a, b)
@@ -78,8 +78,8 @@ func TestWhatIsSentOnIsAsNewAsItsReplica(t *testing.T) {
 	})
 }
 
-// Nothing newer can come of a source that was removed, so nobody has to see to it.
-func TestAReplicaIsNotLateWhoseSourceWasRemoved(t *testing.T) {
+// A removed source sends no more snapshots, so its replica needs no attention.
+func TestReplica_NotLateAfterSourceRemoval(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, _ string) {
 		time.Sleep(5 * time.Second)
 		a.halt()
@@ -95,7 +95,7 @@ func TestAReplicaIsNotLateWhoseSourceWasRemoved(t *testing.T) {
 			f.t.Error(err)
 		}
 		want(control.StateDisabled)
-		b.restart() // nor is it waited for
+		b.restart() // the state must not become "waiting"
 		want(control.StateDisabled)
 	})
 }

@@ -8,7 +8,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// pairWithTask is couple for tests after which the two sides need not have a common snapshot.
+// pairWithTask runs test on two paired nodes after the first run of a task from a to b. It skips the
+// final consistency check, so the nodes need not keep a common snapshot.
 func pairWithTask(t *testing.T, every int64, test func(f *fleet, a, b *member, task string)) {
 	t.Helper()
 	voyage(t, 2, func(f *fleet) {

@@ -13,10 +13,10 @@ import (
 	"btrmesh/state"
 )
 
-// within is how soon a removal is known to all that can be reached.
+// within is the time allowed for a removal to reach all connected members.
 const within = 5 * time.Second
 
-func TestARemovalByAnyMemberIsKnownToAllWithinSeconds(t *testing.T) {
+func TestRemove_PropagatesToAllMembers(t *testing.T) {
 	for by := range 4 {
 		t.Run(fmt.Sprintf("nas-%c", 'a'+by), func(t *testing.T) {
 			crewed(t, 5, func(f *fleet) {
@@ -34,7 +34,7 @@ func TestARemovalByAnyMemberIsKnownToAllWithinSeconds(t *testing.T) {
 	}
 }
 
-// wantTold checks that within that time m warns of its removal, by whom and when.
+// wantTold waits until m warns of its own removal, with the issuer and the date.
 func (m *member) wantTold(within time.Duration, by *member) {
 	m.t.Helper()
 	words := fmt.Sprintf("removed from the mesh by %s on %s", by.name, by.now().Format(time.DateOnly))
@@ -45,7 +45,7 @@ func (m *member) wantTold(within time.Duration, by *member) {
 	})
 }
 
-func TestARemovalCutsARunOnBothSides(t *testing.T) {
+func TestRemove_FailsRunOnBothSides(t *testing.T) {
 	for i, name := range []string{"source", "target"} {
 		t.Run(name, func(t *testing.T) {
 			crewed(t, 3, func(f *fleet) {
@@ -65,8 +65,9 @@ func TestARemovalCutsARunOnBothSides(t *testing.T) {
 				if here.State != state.Failed || there.State != state.Failed {
 					t.Errorf("the run is %s on the source, %s on the target", here.State, there.State)
 				}
-				if first := min(here.Ended.Sub(cut), there.Ended.Sub(cut)); first > time.Second { // the slow pool lets go of the other
-					t.Errorf("cut after %s", first)
+				// The slow pool delays the other side.
+				if first := min(here.Ended.Sub(cut), there.Ended.Sub(cut)); first > time.Second {
+					t.Errorf("the run ended after %s", first)
 				}
 				a.wantFailure(task, control.CodePeerRemoved, "")
 				if _, err := a.RunTask(a.ctx(), control.RunTask{Task: task}); i == 1 {
@@ -83,7 +84,7 @@ func TestARemovalCutsARunOnBothSides(t *testing.T) {
 	}
 }
 
-func TestARemovalDuringAPartitionReachesTheOthersAfterwards(t *testing.T) {
+func TestRemove_PropagatesAfterPartition(t *testing.T) {
 	unraced(t)
 	crewed(t, 6, func(f *fleet) {
 		near, far, gone := f.nodes[:2], f.nodes[2:5], f.nodes[5]
@@ -98,7 +99,7 @@ func TestARemovalDuringAPartitionReachesTheOthersAfterwards(t *testing.T) {
 	})
 }
 
-func TestARemovalIsKnownToWhoComesBackBeforeItDoesAnything(t *testing.T) {
+func TestRemove_ReturningMemberRefusesRemovedPeer(t *testing.T) {
 	unraced(t)
 	crewed(t, 5, func(f *fleet) {
 		t := f.t
@@ -120,7 +121,7 @@ func TestARemovalIsKnownToWhoComesBackBeforeItDoesAnything(t *testing.T) {
 	})
 }
 
-func TestARemovalSurvivesARestartOfAll(t *testing.T) {
+func TestRemove_SurvivesRestart(t *testing.T) {
 	crewed(t, 4, func(f *fleet) {
 		gone, rest := f.nodes[3], f.nodes[:3]
 		rest[1].remove(gone)
@@ -138,7 +139,7 @@ func TestARemovalSurvivesARestartOfAll(t *testing.T) {
 	})
 }
 
-func TestOneThatWasAwayWhenItWasRemovedIsToldWhenItComes(t *testing.T) {
+func TestRemove_OfflineApplianceIsNotifiedOnReturn(t *testing.T) {
 	unraced(t)
 	crewed(t, 4, func(f *fleet) {
 		gone, rest := f.nodes[3], f.nodes[:3]
@@ -151,7 +152,7 @@ func TestOneThatWasAwayWhenItWasRemovedIsToldWhenItComes(t *testing.T) {
 	})
 }
 
-func TestARemovedApplianceComesBackWithANewKeyOnly(t *testing.T) {
+func TestRemove_RejoinRequiresNewKey(t *testing.T) {
 	crewed(t, 4, func(f *fleet) {
 		t := f.t
 		a, gone, rest := f.nodes[0], f.nodes[3], f.nodes[:3]
@@ -185,9 +186,9 @@ func (m *member) reborn() {
 	m.loseState()
 }
 
-func TestWhoWasAdmittedByARemovedApplianceStaysUnlessSaidOtherwise(t *testing.T) {
+func TestRemove_KeepsAdmittedMembersByDefault(t *testing.T) {
 	unraced(t)
-	crewed(t, 7, func(f *fleet) { // nas-b let in nas-d and nas-e, nas-d nobody, nas-c nas-f and nas-g
+	crewed(t, 7, func(f *fleet) { // nas-b admitted nas-d and nas-e; nas-c admitted nas-f and nas-g
 		t := f.t
 		a, b, d := f.nodes[0], f.nodes[1], f.nodes[3]
 		change := a.removeAs(control.RemoveAppliance{Appliance: "nas-b", Lost: true, Also: []string{"nas-d"}})
@@ -209,7 +210,7 @@ func TestWhoWasAdmittedByARemovedApplianceStaysUnlessSaidOtherwise(t *testing.T)
 	})
 }
 
-func TestAMeshGoesOnWithoutItsFounder(t *testing.T) {
+func TestRemove_Founder(t *testing.T) {
 	crewed(t, 5, func(f *fleet) {
 		founder, rest := f.nodes[0], f.nodes[1:]
 		rest[3].remove(founder)
@@ -221,7 +222,7 @@ func TestAMeshGoesOnWithoutItsFounder(t *testing.T) {
 	})
 }
 
-func TestWhoLeavesIsOutForAll(t *testing.T) {
+func TestLeave_PropagatesToAllMembers(t *testing.T) {
 	crewed(t, 5, func(f *fleet) {
 		t := f.t
 		b, rest := f.nodes[1], f.but(f.nodes[1])
@@ -235,7 +236,7 @@ func TestWhoLeavesIsOutForAll(t *testing.T) {
 	})
 }
 
-func TestTwoThatRemoveEachOtherDuringAPartitionAreBothOut(t *testing.T) {
+func TestRemove_MutualRemovalRemovesBoth(t *testing.T) {
 	unraced(t)
 	crewed(t, 6, func(f *fleet) {
 		a, b := f.nodes[1], f.nodes[2]
@@ -252,7 +253,7 @@ func TestTwoThatRemoveEachOtherDuringAPartitionAreBothOut(t *testing.T) {
 	})
 }
 
-func TestWhoIsKeptWorksOnWithTheKeeper(t *testing.T) {
+func TestKeepAppliance_ReplicationContinues(t *testing.T) {
 	unraced(t)
 	crewed(t, 4, func(f *fleet) {
 		t := f.t
@@ -281,9 +282,8 @@ func TestWhoIsKeptWorksOnWithTheKeeper(t *testing.T) {
 	})
 }
 
-// TestANameOfTwoMembersNamesNeither has an appliance replaced by another one of its name, and
-// then kept all the same.
-func TestANameOfTwoMembersNamesNeither(t *testing.T) {
+// A removed appliance is kept after another member has taken its name.
+func TestRemove_RejectsAmbiguousName(t *testing.T) {
 	crewed(t, 4, func(f *fleet) {
 		t := f.t
 		a, old, next := f.nodes[0], f.nodes[2], f.nodes[3]

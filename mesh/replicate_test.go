@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// couple is a and b, paired, with a share on a that has a task to b.
+// couple runs test on two paired nodes with a task that replicates the share "photos" from a to b.
 func couple(t *testing.T, every int64, test func(f *fleet, a, b *member, task string)) {
 	t.Helper()
 	sail(t, 2, func(f *fleet) {
@@ -20,7 +20,7 @@ func couple(t *testing.T, every int64, test func(f *fleet, a, b *member, task st
 	})
 }
 
-// trio is a source that has met two targets.
+// trio runs test on a source, a, that is paired with two targets.
 func trio(t *testing.T, test func(f *fleet, a, b, c *member)) {
 	t.Helper()
 	sail(t, 3, func(f *fleet) {
@@ -31,7 +31,7 @@ func trio(t *testing.T, test func(f *fleet, a, b, c *member)) {
 	})
 }
 
-func TestTwoAppliancesPairAndAShareIsKeptReplicated(t *testing.T) {
+func TestReplicate_FullThenIncremental(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		b.holds(a, "photos")
@@ -44,7 +44,7 @@ func TestTwoAppliancesPairAndAShareIsKeptReplicated(t *testing.T) {
 	})
 }
 
-func TestAnUnchangedShareCostsNoSnapshotAndNoData(t *testing.T) {
+func TestReplicate_UnchangedShareSendsNothing(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -59,7 +59,7 @@ func TestAnUnchangedShareCostsNoSnapshotAndNoData(t *testing.T) {
 		if got := len(b.committed(a, "photos")); got != 1 {
 			t.Errorf("%d snapshots in the replica, want 1", got)
 		}
-		a.wantHistory(task, "1 full ok", "2 unchanged") // as it was asked for
+		a.wantHistory(task, "1 full ok", "2 unchanged") // requested runs are always recorded
 		b.wantReceived("photos@nas-a", "1 full ok")
 		if r := a.last(task); r.DataBytes != 0 || r.StreamBytes != 0 || r.MetaOutBytes+r.MetaInBytes > 2048 {
 			t.Errorf("%d data bytes, %d of meta out and %d in", r.DataBytes, r.MetaOutBytes, r.MetaInBytes)
@@ -67,9 +67,9 @@ func TestAnUnchangedShareCostsNoSnapshotAndNoData(t *testing.T) {
 	})
 }
 
-// TestAnUnchangedShareLetsDisksSleep: nothing is written for it on either side, and
-// both know how old its replica is, also after a stop.
-func TestAnUnchangedShareLetsDisksSleep(t *testing.T) {
+// Neither side writes to its store for an unchanged share, yet both report the correct lag, even after a
+// restart.
+func TestReplicate_UnchangedShareLetsDisksSleep(t *testing.T) {
 	unraced(t)
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
@@ -92,12 +92,12 @@ func TestAnUnchangedShareLetsDisksSleep(t *testing.T) {
 			t.Errorf("last is %+v", *last)
 		}
 		a.restart()
-		b.restart() // at once, before anybody looks again
+		b.restart() // before the next run
 		wantFresh()
 	})
 }
 
-func TestARemovedFileIsRemovedFromTheReplica(t *testing.T) {
+func TestReplicate_FileDeletion(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -109,7 +109,7 @@ func TestARemovedFileIsRemovedFromTheReplica(t *testing.T) {
 	})
 }
 
-func TestBothAppliancesReplicateToEachOther(t *testing.T) {
+func TestReplicate_BothDirections(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, _ string) {
 		t := f.t
 		if _, err := a.AllowPool(a.ctx(), control.AllowPool{Pool: "tank", Appliance: "nas-b"}); err != nil {
@@ -124,7 +124,7 @@ func TestBothAppliancesReplicateToEachOther(t *testing.T) {
 	})
 }
 
-func TestTwoTasksOfOneShareGoToTwoTargets(t *testing.T) {
+func TestReplicate_TwoTargets(t *testing.T) {
 	unraced(t)
 	trio(t, func(f *fleet, a, b, c *member) {
 		t := f.t
@@ -150,7 +150,7 @@ func TestTwoTasksOfOneShareGoToTwoTargets(t *testing.T) {
 	})
 }
 
-func TestTwoTasksOfAnUnchangedShareStayQuiet(t *testing.T) {
+func TestReplicate_UnchangedShareWithTwoTargets(t *testing.T) {
 	trio(t, func(f *fleet, a, b, c *member) {
 		t := f.t
 		a.newShare("photos", map[string]string{"one": "1"})
@@ -165,7 +165,7 @@ func TestTwoTasksOfAnUnchangedShareStayQuiet(t *testing.T) {
 	})
 }
 
-func TestASourceThatLostItsDatabaseGoesOnIncrementally(t *testing.T) {
+func TestLostDatabase_SourceContinuesIncrementally(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.write("photos", map[string]string{"two": "changed"})
@@ -176,8 +176,8 @@ func TestASourceThatLostItsDatabaseGoesOnIncrementally(t *testing.T) {
 	})
 }
 
-// TestABaseIsNamedAfterTheDatabaseWasLost though nothing is sent any more.
-func TestABaseIsNamedAfterTheDatabaseWasLost(t *testing.T) {
+// The task must report its base even though it has nothing to send.
+func TestLostDatabase_TaskReportsBase(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.loseState()
@@ -197,7 +197,7 @@ func TestABaseIsNamedAfterTheDatabaseWasLost(t *testing.T) {
 	})
 }
 
-func TestATargetThatLostItsDatabaseShowsItsReplicasAndGoesOn(t *testing.T) {
+func TestLostDatabase_TargetKeepsReplicas(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)

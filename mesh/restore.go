@@ -12,8 +12,8 @@ import (
 	"btrmesh/state"
 )
 
-// Restore puts the backup in file into a state directory that holds at most a key. The
-// next start makes the store from it: no store is opened here.
+// Restore installs the backup in file into stateDir, which must not hold any state other than a key. It
+// does not open the store; the next daemon start rebuilds the store from the backup.
 func Restore(stateDir, file string) (b state.Backup, err error) {
 	content, err := os.ReadFile(file)
 	if err != nil {
@@ -39,11 +39,11 @@ func Restore(stateDir, file string) (b state.Backup, err error) {
 	return b, b.Restore(filepath.Join(stateDir, mirrorName))
 }
 
-// oldName is where a person may move a state directory that is in the way.
+// oldName returns the path that hints suggest for moving an existing state directory aside.
 func oldName(stateDir string) string { return filepath.Clean(stateDir) + ".old" }
 
-// restoreKey takes the key from the backup if there is none yet, and refuses that of
-// another appliance.
+// restoreKey installs the backup's key if stateDir has none. It fails if the key and the backup belong
+// to different appliances.
 func restoreKey(stateDir, file string, b state.Backup) error {
 	path := filepath.Join(stateDir, keyName)
 	identity, err := certs.LoadIdentity(path)

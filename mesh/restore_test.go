@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestASnapshotIsRestoredBesideItsReplica(t *testing.T) {
+func TestRestoreReplica_CreatesShare(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -47,10 +47,9 @@ func TestASnapshotIsRestoredBesideItsReplica(t *testing.T) {
 	})
 }
 
-// TestAFailoverAndTheWayHome is the drill: the source fails, its replica is promoted and
-// written to, the source comes back with changes of its own, and gets the difference. Then
-// all goes the other way round once more, until the first appliance is the source again.
-func TestAFailoverAndTheWayHome(t *testing.T) {
+// The source fails, and its replica is promoted and modified. The source returns with conflicting
+// changes and receives an incremental stream. A second promotion makes it the source again.
+func TestFailover_AndFailback(t *testing.T) {
 	unraced(t)
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
@@ -84,7 +83,7 @@ func TestAFailoverAndTheWayHome(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.holds(b, "photos")
 		if first := b.last(back.Task.Name); first.Kind != "incremental" || first.StreamBytes > 1000 {
-			t.Errorf("the way home is %+v", first)
+			t.Errorf("first reverse run = %+v", first)
 		}
 		found, err := a.Conflicts(a.ctx(), control.TaskRequest{Task: task})
 		if err != nil || found.Count != 1 || found.Files[0].Path != "lost" || !found.Files[0].New {
@@ -98,7 +97,7 @@ func TestAFailoverAndTheWayHome(t *testing.T) {
 		a.holds(b, "photos")
 		b.wantHistory(back.Task.Name, "1 incremental ok", "2 incremental ok")
 
-		// And back again: nas-a takes over what came home, beside its old share.
+		// Fail back: nas-a promotes the reverse replica next to its old share.
 		if _, err := a.PromoteReplica(a.ctx(), control.PromoteReplica{Replica: "photos@nas-b", As: "photos-2"}); err != nil {
 			t.Fatal(err)
 		}
@@ -114,8 +113,8 @@ func TestAFailoverAndTheWayHome(t *testing.T) {
 	})
 }
 
-// TestAPlannedMoveLosesNothing hands a share over and promotes its replica.
-func TestAPlannedMoveLosesNothing(t *testing.T) {
+// The share is handed over before its replica is promoted.
+func TestFailover_PlannedLosesNothing(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -128,7 +127,7 @@ func TestAPlannedMoveLosesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		if files, err := b.fake.Files("photos"); err != nil || files["last"] != "word" {
-			t.Errorf("moved are %v, %v", files, err)
+			t.Errorf("promoted files = %v, %v", files, err)
 		}
 		_, err := a.TakeBack(a.ctx(), control.TaskRequest{Task: task})
 		wantCode(t, err, control.CodeReplicaPromoted)
@@ -141,9 +140,9 @@ func TestAPlannedMoveLosesNothing(t *testing.T) {
 	})
 }
 
-// TestAShareThatIsHomeAgainGoesOnWithItsOldTask moves a share there and back, each time under
-// its own name: the old one is renamed, and its task must not write to the replica any more.
-func TestAShareThatIsHomeAgainGoesOnWithItsOldTask(t *testing.T) {
+// The share moves to nas-b and back under the same name. The superseded share is renamed each time, and
+// its task must stop writing to the replica.
+func TestFailback_ReusesOriginalTask(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -177,7 +176,7 @@ func TestAShareThatIsHomeAgainGoesOnWithItsOldTask(t *testing.T) {
 		aside(a, "photos.old")
 		time.Sleep(2 * time.Minute) // the old task follows its share
 		if again := move(b, a); again != task {
-			t.Errorf("the share at home has the task %s, want %s", again, task)
+			t.Errorf("task after failback = %s, want %s", again, task)
 		}
 		a.handOver(task)
 		aside(b, "photos.old")
@@ -187,9 +186,8 @@ func TestAShareThatIsHomeAgainGoesOnWithItsOldTask(t *testing.T) {
 	})
 }
 
-// TestANewShareOfAnOldNameHasAReplicaOfItsOwn: the task of a renamed share follows it, and
-// keeps the replica.
-func TestANewShareOfAnOldNameHasAReplicaOfItsOwn(t *testing.T) {
+// A task follows its renamed share and keeps its replica.
+func TestReusedShareName_GetsOwnReplica(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -198,11 +196,11 @@ func TestANewShareOfAnOldNameHasAReplicaOfItsOwn(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		if there, err := b.Replicas(b.ctx(), control.Where{}); err != nil || there[0].Reason != "the share is called photos.old there now" {
-			t.Errorf("of a renamed share the target says %+v, %v", there, err)
+			t.Errorf("replicas after the rename = %+v, %v", there, err)
 		}
 		a.newShare("photos", map[string]string{"new": "one"})
 		if got := a.add("photos", b, 60); got == task {
-			t.Errorf("%s is about another share now", got)
+			t.Errorf("task %s was reused for another share", got)
 		}
 		time.Sleep(2 * time.Minute)
 		replicas, err := b.Replicas(b.ctx(), control.Where{})
@@ -213,14 +211,14 @@ func TestANewShareOfAnOldNameHasAReplicaOfItsOwn(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		lost, err := b.ShowAppliance(b.ctx(), control.ApplianceRequest{Appliance: "nas-a"})
 		if err != nil || len(lost.AddTasks) != 2 || !strings.Contains(lost.AddTasks[0], " photos.old ") || !strings.Contains(lost.AddTasks[1], " photos ") {
-			t.Errorf("to be added again: %q, %v", lost.AddTasks, err)
+			t.Errorf("AddTasks = %q, %v", lost.AddTasks, err)
 		}
 		a.start()
 	})
 }
 
-// TestANewShareOfAnOldNameIsNotCalledReplicated looks before the task has had its next run.
-func TestANewShareOfAnOldNameIsNotCalledReplicated(t *testing.T) {
+// The shares are listed before the task's next run notices the rename.
+func TestReusedShareName_NotShownAsReplicated(t *testing.T) {
 	couple(t, 86400, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -233,7 +231,7 @@ func TestANewShareOfAnOldNameIsNotCalledReplicated(t *testing.T) {
 			t.Errorf("shares are %+v, %v", shares, err)
 		}
 		if got := a.add("photos", b, 86400); got == task {
-			t.Errorf("%s is about another share now", got)
+			t.Errorf("task %s was reused for another share", got)
 		}
 		time.Sleep(5 * time.Second)
 		if replicas, err := b.Replicas(b.ctx(), control.Where{}); err != nil || len(replicas) != 2 {
@@ -242,9 +240,9 @@ func TestANewShareOfAnOldNameIsNotCalledReplicated(t *testing.T) {
 	})
 }
 
-// TestTheShareOfThePromotedReplicaGoesHome promotes two replicas, of which one becomes a share
-// that is called as a person would name the other one's.
-func TestTheShareOfThePromotedReplicaGoesHome(t *testing.T) {
+// Two replicas are promoted. One becomes the share "tank:photos", which is also the pool-qualified name
+// of the other.
+func TestReverseReplica_AmbiguousShareName(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -266,7 +264,7 @@ func TestTheShareOfThePromotedReplicaGoesHome(t *testing.T) {
 		for _, share := range []string{"photos", "tank:photos"} {
 			back, err := b.ReverseReplica(b.ctx(), control.ReverseReplica{Replica: share + "@nas-a", EverySeconds: 60, Pool: "tank"})
 			if err != nil || back.Task.Share != share || back.Task.Replica != share+"@nas-b" {
-				t.Errorf("of %s goes home: %+v, %v", share, back.Task, err)
+				t.Errorf("reverse task of %s = %+v, %v", share, back.Task, err)
 			}
 		}
 		time.Sleep(5 * time.Second)
@@ -275,7 +273,7 @@ func TestTheShareOfThePromotedReplicaGoesHome(t *testing.T) {
 	})
 }
 
-func TestASourceThatComesBackHearsOfAPromotionAtOnce(t *testing.T) {
+func TestFailover_ReturningSourceLearnsOfPromotion(t *testing.T) {
 	couple(t, 24*3600, func(f *fleet, a, b *member, task string) {
 		time.Sleep(time.Minute)
 		a.crash()

@@ -7,7 +7,7 @@ import (
 	"btrmesh/state"
 )
 
-func TestTheSnapshotOfACutRunOutlivesTriesThatFail(t *testing.T) {
+func TestResume_SnapshotSurvivesFailedAttempts(t *testing.T) {
 	halfSentWith(t, 600, checkpointed, func(_ *fleet, a, b *member, task string) {
 		begun := a.run(state.Send, task, 1).SnapshotUUID
 		b.crash()

@@ -10,7 +10,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// keeping is a couple whose task keeps so much on either side.
+// keeping runs test on two paired nodes whose task has the given source and target retention.
 func keeping(t *testing.T, source uint32, target string, test func(f *fleet, a, b *member, task string)) {
 	t.Helper()
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
@@ -27,7 +27,7 @@ func wantKept(source, target *member, here, there int) {
 	}
 }
 
-func TestRetentionKeepsTheNewestOnBothSides(t *testing.T) {
+func TestRetention_KeepsNewestOnBothSides(t *testing.T) {
 	keeping(t, 1, "1", func(f *fleet, a, b *member, task string) {
 		t := f.t
 		a.churn("photos", 10)
@@ -35,7 +35,7 @@ func TestRetentionKeepsTheNewestOnBothSides(t *testing.T) {
 		a.trigger(task, false)
 		here, there := a.snapshots(), b.committed(a, "photos")
 		if len(here) != 1 || len(there) != 1 || here[0].UUID != there[0].Snapshot {
-			t.Errorf("%d snapshots here, %d there, want the newest on both", len(here), len(there))
+			t.Errorf("%d snapshots on the source, %d on the target, want the newest on both", len(here), len(there))
 		}
 		if got := a.last(task).Kind; got != "incremental" {
 			t.Errorf("the newest run is %q", got)
@@ -43,7 +43,7 @@ func TestRetentionKeepsTheNewestOnBothSides(t *testing.T) {
 	})
 }
 
-func TestRetentionKeepsWhatTheTaskAsksFor(t *testing.T) {
+func TestRetention_FollowsTaskSettings(t *testing.T) {
 	keeping(t, 3, "last=5", func(_ *fleet, a, b *member, _ string) {
 		a.churn("photos", 7)
 		time.Sleep(5 * time.Second)
@@ -51,7 +51,7 @@ func TestRetentionKeepsWhatTheTaskAsksFor(t *testing.T) {
 	})
 }
 
-func TestWhileTheTargetIsAwayTheCommonSnapshotStays(t *testing.T) {
+func TestRetention_KeepsBaseWhileTargetIsOffline(t *testing.T) {
 	keeping(t, 1, "1", func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -68,7 +68,7 @@ func TestWhileTheTargetIsAwayTheCommonSnapshotStays(t *testing.T) {
 	})
 }
 
-func TestASnapshotThatCannotBeDeletedIsDeletedLater(t *testing.T) {
+func TestRetention_RetriesFailedDeletion(t *testing.T) {
 	keeping(t, 1, "1", func(f *fleet, a, b *member, task string) {
 		t := f.t
 		a.fake.Inject(fault("ReleaseSnapshot"))
@@ -84,7 +84,7 @@ func TestASnapshotThatCannotBeDeletedIsDeletedLater(t *testing.T) {
 	})
 }
 
-func TestARunThatComesWhileTheTargetStillPrunesIsNotRefused(t *testing.T) {
+func TestRetention_TargetAcceptsRunWhilePruning(t *testing.T) {
 	keeping(t, 1, "1", func(f *fleet, a, b *member, task string) {
 		t := f.t
 		a.churn("photos", 2)
@@ -101,7 +101,7 @@ func TestARunThatComesWhileTheTargetStillPrunesIsNotRefused(t *testing.T) {
 	})
 }
 
-func TestARunAskedForWhileTheLastOneDeletesSnapshotsIsTheNextOne(t *testing.T) {
+func TestRunTask_QueuesNewRunWhilePruning(t *testing.T) {
 	keeping(t, 1, "1", func(f *fleet, a, b *member, task string) {
 		t := f.t
 		a.churn("photos", 2)
@@ -111,13 +111,13 @@ func TestARunAskedForWhileTheLastOneDeletesSnapshotsIsTheNextOne(t *testing.T) {
 		last := a.last(task)
 		started, err := a.RunTask(a.ctx(), control.RunTask{Task: task})
 		if err != nil || last.Result != control.ResultOK || started.Already || started.Waiting != "" || started.Run != last.Number+1 {
-			t.Errorf("after run %d, %s, the next one asked for is %+v (%v)", last.Number, last.Result, started, err)
+			t.Errorf("after run %d (%s): RunTask = %+v, %v", last.Number, last.Result, started, err)
 		}
 		a.volume.slowDeletes(0)
 	})
 }
 
-func TestAFullTargetGoesOnByItselfOnceLessIsKept(t *testing.T) {
+func TestRetention_LoweringUnblocksFullTarget(t *testing.T) {
 	unraced(t)
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
@@ -132,12 +132,12 @@ func TestAFullTargetGoesOnByItselfOnceLessIsKept(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		a.wantFailure(task, control.CodeNoSpace, "the reserve is 5%")
 		if there := len(b.committed(a, "photos")); there != before {
-			t.Errorf("%d of %d snapshots are there, though all were to be kept", there, before)
+			t.Errorf("%d snapshots on the target, want %d", there, before)
 		}
 		a.rekeep(task, 2, "2")
 		time.Sleep(5 * time.Minute)
 		if there := len(b.committed(a, "photos")); there != 2 {
-			t.Errorf("%d snapshots are there, want 2", there)
+			t.Errorf("%d snapshots on the target, want 2", there)
 		}
 		b.holds(a, "photos")
 		if got := a.last(task).Result; got != control.ResultOK && got != control.ResultUnchanged {
@@ -146,7 +146,7 @@ func TestAFullTargetGoesOnByItselfOnceLessIsKept(t *testing.T) {
 	})
 }
 
-func TestAFullSourceGoesOnByItselfOnceLessIsKept(t *testing.T) {
+func TestRetention_LoweringUnblocksFullSource(t *testing.T) {
 	unraced(t)
 	keeping(t, 5, "5", func(f *fleet, a, b *member, task string) {
 		t := f.t
@@ -157,12 +157,12 @@ func TestAFullSourceGoesOnByItselfOnceLessIsKept(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		a.wantFailure(task, control.CodeNoSpace, "pool tank on nas-a is full")
 		if here := len(a.snapshots()); here != 5 {
-			t.Errorf("%d snapshots are here, though 5 were to be kept", here)
+			t.Errorf("%d snapshots on the source, want 5", here)
 		}
 		a.rekeep(task, 1, "5")
 		time.Sleep(2 * time.Minute)
 		if here := len(a.snapshots()); here != 1 {
-			t.Errorf("%d snapshots are here, want 1", here)
+			t.Errorf("%d snapshots on the source, want 1", here)
 		}
 		a.fake.Heal()
 		time.Sleep(2 * time.Minute)

@@ -10,7 +10,8 @@ import (
 	"btrmesh/state"
 )
 
-// ended is called once a run is over, however it ended.
+// ended unregisters a run, whatever its outcome. If the outcome is final, it updates the metrics and, on
+// the source, runs the success or failure hooks.
 func (n *Node) ended(ctx context.Context, run *runs.Run) {
 	n.runs.Remove(run)
 	rec := run.Stored()

@@ -13,7 +13,7 @@ import (
 	"btrmesh/state/task"
 )
 
-// runs lists what m recorded of a task as its source, newest first.
+// sentRuns returns the source's records of a task's runs, newest first.
 func (m *member) sentRuns(task string) []state.Run {
 	m.t.Helper()
 	var runs []state.Run
@@ -24,7 +24,7 @@ func (m *member) sentRuns(task string) []state.Run {
 	return runs
 }
 
-// changeFor changes the share photos of m every half a minute.
+// changeFor changes the share "photos" every 30 s for the duration d.
 func (m *member) changeFor(d time.Duration) {
 	m.t.Helper()
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(min(30*time.Second, time.Until(end))) {
@@ -32,7 +32,7 @@ func (m *member) changeFor(d time.Duration) {
 	}
 }
 
-func TestTheFrequencyIsKept(t *testing.T) {
+func TestSchedule_KeepsInterval(t *testing.T) {
 	couple(t, 120, func(f *fleet, a, _ *member, task string) {
 		t := f.t
 		a.changeFor(9 * time.Minute)
@@ -48,7 +48,7 @@ func TestTheFrequencyIsKept(t *testing.T) {
 	})
 }
 
-func TestAtMostTwoRunsGoToOneTargetAtOnce(t *testing.T) {
+func TestSchedule_LimitsRunsPerTarget(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
@@ -74,7 +74,7 @@ func TestAtMostTwoRunsGoToOneTargetAtOnce(t *testing.T) {
 	})
 }
 
-func TestAtMostThreeRunsComeFromOnePoolAtOnce(t *testing.T) {
+func TestSchedule_LimitsRunsPerPool(t *testing.T) {
 	sail(t, 4, func(f *fleet) {
 		t := f.t
 		a := f.nodes[0]
@@ -99,7 +99,7 @@ func TestAtMostThreeRunsComeFromOnePoolAtOnce(t *testing.T) {
 	})
 }
 
-func TestATargetThatIsOffIsTriedEverLessOftenAndCaughtUp(t *testing.T) {
+func TestSchedule_BacksOffWhileTargetIsOffline(t *testing.T) {
 	couple(t, 600, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -117,7 +117,7 @@ func TestATargetThatIsOffIsTriedEverLessOftenAndCaughtUp(t *testing.T) {
 		a.wantState(task, control.StateLate, "nas-b did not answer at 10.0.0.2:7945 (timeout 5s)")
 		a.wantWarning(control.Degraded, "nas-b has been offline for ")
 		if got := len(a.snapshots()); got != 1 {
-			t.Errorf("%d source snapshots: a dead target costs none", got)
+			t.Errorf("%d source snapshots, want 1", got)
 		}
 		b.start()
 		time.Sleep(20 * time.Second)
@@ -127,13 +127,13 @@ func TestATargetThatIsOffIsTriedEverLessOftenAndCaughtUp(t *testing.T) {
 			t.Errorf("warnings: %+v", w)
 		}
 		if got := a.sentRuns(task)[0].Kind; got != state.Incremental {
-			t.Errorf("it was caught up by %s", got)
+			t.Errorf("the catch-up run is %s, want incremental", got)
 		}
 	})
 }
 
-func TestAPartitionHealsByItself(t *testing.T) {
-	const long = 10 * time.Minute // a day shows the same, and takes minutes
+func TestReplicate_RecoversFromPartition(t *testing.T) {
+	const long = 10 * time.Minute // a day behaves the same but takes minutes to simulate
 	couple(t, 300, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -141,18 +141,18 @@ func TestAPartitionHealsByItself(t *testing.T) {
 		a.write("photos", map[string]string{"two": "changed"})
 		time.Sleep(long)
 		if got := control.Seconds(*a.shown(task).LagSeconds); got < long || got > long+5*time.Minute {
-			t.Errorf("lag is %s after the cut", got)
+			t.Errorf("lag is %s during the partition", got)
 		}
 		f.lose(nil)
 		time.Sleep(time.Minute)
 		b.holds(a, "photos")
 		if got := *a.shown(task).LagSeconds; got > 61 {
-			t.Errorf("lag is %g s after the cut was mended", got)
+			t.Errorf("lag is %g s after the partition", got)
 		}
 	})
 }
 
-func TestAShortCutInMidRunIsBridged(t *testing.T) {
+func TestRun_SurvivesShortOutage(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
 		f.cut(a, b)
 		time.Sleep(4 * time.Second)
@@ -163,7 +163,7 @@ func TestAShortCutInMidRunIsBridged(t *testing.T) {
 	})
 }
 
-func TestALongCutInMidRunEndsTheRunAndIsMended(t *testing.T) {
+func TestRun_RecoversFromLongOutage(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, b *member, _ string) {
 		t := f.t
 		f.cut(a, b)
@@ -173,11 +173,11 @@ func TestALongCutInMidRunEndsTheRunAndIsMended(t *testing.T) {
 	})
 }
 
-func TestLagGrowsFromCommitToCommitAndFalls(t *testing.T) {
+func TestLag_GrowsUntilNextCommit(t *testing.T) {
 	couple(t, 600, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		if got := a.shown(task).LagSeconds; got != nil {
-			t.Errorf("lag of what was never replicated is %g s", *got)
+			t.Errorf("lag before the first run is %g s, want none", *got)
 		}
 		time.Sleep(5 * time.Minute)
 		here, there := *a.shown(task).LagSeconds, *b.overview().Receive[0].LagSeconds
@@ -193,7 +193,7 @@ func TestLagGrowsFromCommitToCommitAndFalls(t *testing.T) {
 	})
 }
 
-func TestTheClockOfTheSourceIsNamedWhenItIsWrong(t *testing.T) {
+func TestStatus_WarnsOfClockSkew(t *testing.T) {
 	for skew, want := range map[time.Duration]string{
 		-3 * time.Hour:      "The clock of nas-a is 3h behind the one here: one of them is wrong.",
 		30 * 24 * time.Hour: "The clock of nas-a is 30d ahead of the one here: one of them is wrong.",
@@ -206,7 +206,7 @@ func TestTheClockOfTheSourceIsNamedWhenItIsWrong(t *testing.T) {
 				a.skew = skew
 				a.start()
 				meet(a, b)
-				time.Sleep(5 * time.Second) // they have heard how they are
+				time.Sleep(5 * time.Second) // let the peers exchange status
 				a.newShare("photos", map[string]string{"one": "1"})
 				a.add("photos", b, 600)
 				time.Sleep(time.Minute)
@@ -222,12 +222,12 @@ func TestTheClockOfTheSourceIsNamedWhenItIsWrong(t *testing.T) {
 	}
 }
 
-func TestALagThatAWrongClockHidIsShownAgain(t *testing.T) {
+func TestLag_RecoversFromFutureTimestamp(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.halt()
-		a.update(func(tx *state.Tx) error { // as a clock leaves it that was a year ahead
+		a.update(func(tx *state.Tx) error { // simulate a clock that was a year ahead
 			return tx.ChangeTask(task, func(t *state.Task) { t.FreshAt = time.Now().Add(365 * 24 * time.Hour) })
 		})
 		a.start()
@@ -241,7 +241,7 @@ func TestALagThatAWrongClockHidIsShownAgain(t *testing.T) {
 	})
 }
 
-func TestATaskWhoseTimesLieInTheFutureRunsAtOnce(t *testing.T) {
+func TestSchedule_FutureTimestampRunsImmediately(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, _ *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -262,7 +262,7 @@ func TestATaskWhoseTimesLieInTheFutureRunsAtOnce(t *testing.T) {
 	})
 }
 
-func TestALateTaskThatSendsIsStillLate(t *testing.T) {
+func TestLag_TaskStaysLateWhileSending(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		b.halt()
@@ -274,14 +274,14 @@ func TestALateTaskThatSendsIsStillLate(t *testing.T) {
 		a.wantState(task, control.StateSending, "")
 		late, err := a.Tasks(a.ctx(), control.TasksRequest{Late: true})
 		if err != nil || len(late) != 1 {
-			f.t.Errorf("late are %+v, %v", late, err)
+			f.t.Errorf("late tasks = %+v, %v", late, err)
 		}
 		a.volume.slow(0)
 		time.Sleep(2 * time.Minute)
 	})
 }
 
-func TestARunOfOneSourceMakesUpForNoneOfAnother(t *testing.T) {
+func TestHistory_OtherSourceDoesNotResolveFailure(t *testing.T) {
 	now := time.Now()
 	failed := state.Run{Record: task.Record{Task: "photos", Number: 1, Started: now}, Side: state.Receive, Peer: certs.ID{1}, State: state.Failed}
 	done := state.Run{Record: task.Record{Task: "photos", Number: 2, Started: now.Add(time.Minute)}, Side: state.Receive, Peer: certs.ID{2}, State: state.Done}

@@ -11,8 +11,7 @@ import (
 	"btrmesh/state"
 )
 
-// fanned is a source with n targets and a share with a task to each, all added at
-// the same moment.
+// fanned runs test on a source with n targets and one task per target. All tasks start together.
 func fanned(t *testing.T, n int, every int64, prepare func(a *member), test func(f *fleet, a *member, to []*member, tasks []string)) {
 	t.Helper()
 	sail(t, n+1, func(f *fleet) {
@@ -47,7 +46,7 @@ func (m *member) switchService(on bool) {
 
 func small(a *member) { a.newShare("photos", map[string]string{"one": "1", "two": "2"}) }
 
-// wantHolds checks the snapshots on m, oldest first, by the tasks that hold them.
+// wantHolds checks which tasks hold each snapshot on m, oldest first.
 func (m *member) wantHolds(want ...[]string) {
 	m.t.Helper()
 	var got [][]string
@@ -59,7 +58,7 @@ func (m *member) wantHolds(want ...[]string) {
 	}
 }
 
-func TestTasksThatFallDueTogetherShareOneSnapshot(t *testing.T) {
+func TestSnapshot_SharedByTasksDueTogether(t *testing.T) {
 	for name, n := range map[string]int{"two": 2, "three": 3} {
 		t.Run(name, func(t *testing.T) {
 			fanned(t, n, 60, small, func(f *fleet, a *member, to []*member, tasks []string) {
@@ -81,7 +80,7 @@ func TestTasksThatFallDueTogetherShareOneSnapshot(t *testing.T) {
 	}
 }
 
-func TestATaskKeepsItsBaseWhateverTheOthersLetGo(t *testing.T) {
+func TestSnapshot_BaseSurvivesPruningByOtherTasks(t *testing.T) {
 	unraced(t)
 	fanned(t, 2, 60, small, func(f *fleet, a *member, to []*member, tasks []string) {
 		t := f.t
@@ -110,7 +109,7 @@ func TestATaskKeepsItsBaseWhateverTheOthersLetGo(t *testing.T) {
 	})
 }
 
-func TestACrashWhileSnapshotsAreSharedLosesNoneAndLeaksNone(t *testing.T) {
+func TestSnapshot_CrashNeitherLosesNorLeaks(t *testing.T) {
 	for _, after := range []time.Duration{0, 2 * time.Millisecond, 10 * time.Millisecond, 3 * time.Second, 9 * time.Second} {
 		t.Run(after.String(), func(t *testing.T) {
 			fanned(t, 2, 60, func(a *member) {
@@ -137,7 +136,7 @@ func TestACrashWhileSnapshotsAreSharedLosesNoneAndLeaksNone(t *testing.T) {
 	}
 }
 
-func TestASnapshotThatCannotBeHeldIsReplacedByAnOwnOne(t *testing.T) {
+func TestSnapshot_FailedHoldTakesNewSnapshot(t *testing.T) {
 	fanned(t, 2, 60, func(a *member) {
 		small(a)
 		a.fake.Inject(fault(btrfstest.OpHoldSnapshot))

@@ -28,12 +28,13 @@ import (
 const (
 	keyName   = "identity.key"
 	stateName = "state"
-	// mirrorName is the mirror of the state. It held the members alone once.
+	// mirrorName is the file name of the state mirror, which holds more than the membership. The name is
+	// part of the stored format.
 	mirrorName = "members"
 )
 
-// Init makes the state directory and the identity of an appliance. Repeating it
-// is harmless: created is false then and nothing was changed.
+// Init creates the state directory and the appliance's identity. If they exist, it changes nothing and
+// created is false.
 func Init(stateDir string) (identity *certs.Identity, created bool, err error) {
 	if err := os.MkdirAll(stateDir, 0o700); err != nil {
 		return nil, false, fmt.Errorf("init: %w", err)
@@ -53,7 +54,7 @@ func Init(stateDir string) (identity *certs.Identity, created bool, err error) {
 	return identity, created, nil
 }
 
-// checkPrivate refuses a directory that others may enter, or nobody can write to.
+// checkPrivate returns an error if dir is not writable or is accessible to other users.
 func checkPrivate(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -80,8 +81,8 @@ func explainIdentity(key string, err error) error {
 	return fail.WideMode(key, fmt.Sprintf("%04o", info.Mode().Perm()), "0600")
 }
 
-// Check tells what would keep Run from starting, as far as it can be told
-// without disturbing a daemon that runs.
+// Check returns the first problem that would prevent Run from starting. It performs only checks that are
+// safe while a daemon is running.
 func Check(cfg Config) error {
 	if err := api.CheckName(cfg.Name); err != nil && cfg.Name != "" {
 		return err
@@ -99,7 +100,7 @@ func Check(cfg Config) error {
 	}
 	_, err := certs.LoadIdentity(filepath.Join(cfg.StateDir, keyName))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // the first start makes it
+		return nil // the first start creates the key
 	}
 	return err
 }
@@ -107,7 +108,7 @@ func Check(cfg Config) error {
 func checkPool(at pools.Place) error {
 	m := btrfs.MountAt(at.Path)
 	if foreign, ok := errors.AsType[*btrfs.ForeignError](m.Err); ok {
-		mounts, _ := btrfs.Mounts() // they are named as a help
+		mounts, _ := btrfs.Mounts() // used only for the hint
 		var places []string
 		for _, m := range pools.OnePerFileSystem(mounts) {
 			places = append(places, m.Path)
@@ -121,8 +122,7 @@ func checkPool(at pools.Place) error {
 	return nil
 }
 
-// Run is the daemon: it serves until ctx is done. Errors that an operator can
-// mend are *control.Error.
+// Run runs the daemon until ctx is done. Errors that an operator can fix have type *control.Error.
 func Run(ctx context.Context, cfg Config) (err error) {
 	if err := api.CheckName(cfg.Name); err != nil && cfg.Name != "" {
 		return err
@@ -140,7 +140,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	tellMended(node.log, p.mended)
+	reportRepairs(node.log, p.mended)
 	cfg.Log.Info("appliance starts", "appliance", node.name(), "id", identity.ID().Short(), "version", cfg.Version, "listen", p.conn.LocalAddr())
 	for _, w := range node.peers.ListenConditions() {
 		cfg.Log.Warn("not reachable yet", "why", w.Text)
@@ -150,8 +150,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	return err
 }
 
-// open opens everything a Node is put together from. What it opened before an
-// error is closed by close.
+// open opens the dependencies of a Node. The caller must call close even if open fails.
 func (p *parts) open(ctx context.Context, cfg Config) error {
 	if err := p.openStore(cfg); err != nil {
 		return err
@@ -196,13 +195,13 @@ func (p *parts) openStore(cfg Config) error {
 	return identify(store, cfg.StateDir, p.identity.ID(), cfg.Name)
 }
 
-// listen opens the UDP port, the TCP port beside it, and the socket of the local API.
+// listen opens the UDP port, the TCP port with the same number, and the local API socket.
 func (p *parts) listen(ctx context.Context, cfg Config) error {
 	addr, err := net.ResolveUDPAddr("udp", cfg.Listen)
 	if err != nil {
 		return control.Usage("cannot listen on %q: %v.", cfg.Listen, err)
 	}
-	open := net.ListenConfig{Control: beforehand}
+	open := net.ListenConfig{Control: setFreeBind}
 	conn, err := open.ListenPacket(ctx, "udp", addr.String())
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return fail.PortTaken(addr.Port)
@@ -227,9 +226,9 @@ func (p *parts) listen(ctx context.Context, cfg Config) error {
 	return nil
 }
 
-// beforehand lets a socket listen on an address that the machine will have only
-// later, as when it starts before its network; see listenWarnings.
-func beforehand(_, _ string, conn syscall.RawConn) error {
+// setFreeBind lets a socket bind to an address that the host does not have yet, so the daemon can start
+// before the network. See peers.Set.ListenConditions.
+func setFreeBind(_, _ string, conn syscall.RawConn) error {
 	var failed error
 	err := conn.Control(func(fd uintptr) {
 		failed = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_IP, syscall.IP_FREEBIND, 1)
@@ -237,7 +236,7 @@ func beforehand(_, _ string, conn syscall.RawConn) error {
 	return errors.Join(err, failed)
 }
 
-// close gives everything back, last opened first.
+// close closes all opened resources in reverse order.
 func (p *parts) close() (err error) {
 	for _, c := range slices.Backward(p.opened) {
 		if failed := c.Close(); !errors.Is(failed, net.ErrClosed) {
@@ -247,8 +246,8 @@ func (p *parts) close() (err error) {
 	return err
 }
 
-// tellMended says what was found damaged at the start, and what became of it.
-func tellMended(log *slog.Logger, m state.Mended) {
+// reportRepairs publishes events for state damage found and repaired at startup.
+func reportRepairs(log *slog.Logger, m state.Mended) {
 	for _, d := range m.Damage {
 		event.StateDamaged(d, d.Aside).Publish(log)
 	}
@@ -257,7 +256,7 @@ func tellMended(log *slog.Logger, m state.Mended) {
 	}
 }
 
-// identify makes or checks the record of whose state there is in dir.
+// identify records id as the owner of a new store, or verifies that id owns an existing one.
 func identify(store *state.Store, dir string, id certs.ID, name string) error {
 	return store.Update(func(tx *state.Tx) error {
 		rec, err := tx.Appliance()
@@ -274,7 +273,7 @@ func identify(store *state.Store, dir string, id certs.ID, name string) error {
 			rec.Name = "nas-" + strings.ToLower(id.Short()) // until the host has a name
 		}
 		if name != "" && name != rec.Given {
-			rec.Name, rec.Given = name, name // else a name given by command since would not last
+			rec.Name, rec.Given = name, name // only on change, so that a rename command survives restarts
 		}
 		return tx.PutAppliance(rec)
 	})

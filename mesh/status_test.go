@@ -12,7 +12,7 @@ import (
 	"btrmesh/state"
 )
 
-func TestStatusOfTwoAppliancesThatAreWell(t *testing.T) {
+func TestStatus_HealthyPair(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(30 * time.Second)
@@ -39,7 +39,7 @@ func TestStatusOfTwoAppliancesThatAreWell(t *testing.T) {
 	})
 }
 
-func TestStatusConcerningOneApplianceLeavesTheOthersOut(t *testing.T) {
+func TestStatus_FiltersByAppliance(t *testing.T) {
 	trio(t, func(f *fleet, a, b, c *member) {
 		t := f.t
 		a.newShare("photos", map[string]string{"one": "1"})
@@ -55,7 +55,7 @@ func TestStatusConcerningOneApplianceLeavesTheOthersOut(t *testing.T) {
 	})
 }
 
-func TestALateTaskBecomesAWarningAndThenCritical(t *testing.T) {
+func TestStatus_LateTaskEscalatesToCritical(t *testing.T) {
 	couple(t, 120, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -78,7 +78,7 @@ func TestALateTaskBecomesAWarningAndThenCritical(t *testing.T) {
 	})
 }
 
-func TestAReplicaWhoseSourceIsGoneIsLate(t *testing.T) {
+func TestReplica_LateWhenSourceIsOffline(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -91,8 +91,8 @@ func TestAReplicaWhoseSourceIsGoneIsLate(t *testing.T) {
 	})
 }
 
-// Nothing is written down for an unchanged share, so only the source knows then.
-func TestAReplicaIsNotCalledLateForACrashOfItsTarget(t *testing.T) {
+// The target stores nothing for unchanged runs, so after a crash only the source knows the lag.
+func TestReplica_NotLateAfterTargetCrash(t *testing.T) {
 	unraced(t)
 	couple(t, 300, func(f *fleet, a, b *member, _ string) {
 		time.Sleep(16 * time.Minute)
@@ -102,7 +102,7 @@ func TestAReplicaIsNotCalledLateForACrashOfItsTarget(t *testing.T) {
 			return err
 		})
 		b.crash()
-		b.update(func(tx *state.Tx) error { return tx.PutReplica(stored[0]) }) // a stop would have written it down
+		b.update(func(tx *state.Tx) error { return tx.PutReplica(stored[0]) }) // undo the flush at shutdown
 		b.start()
 		for _, want := range []control.State{control.StateWaiting, control.StateOK} {
 			if r := b.overview().Receive[0]; r.State != want && r.State != control.StateOK {
@@ -113,7 +113,7 @@ func TestAReplicaIsNotCalledLateForACrashOfItsTarget(t *testing.T) {
 	})
 }
 
-func TestTheServiceThatIsOffIsAWarning(t *testing.T) {
+func TestStatus_WarnsWhenServiceIsOff(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, _ *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -124,7 +124,7 @@ func TestTheServiceThatIsOffIsAWarning(t *testing.T) {
 	})
 }
 
-func TestAFollowedRunIsToldToItsEnd(t *testing.T) {
+func TestFollowRun_ReportsUntilCompletion(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, _ *member, task string) {
 		t := f.t
 		var told []control.Run
@@ -133,7 +133,7 @@ func TestAFollowedRunIsToldToItsEnd(t *testing.T) {
 			return nil
 		})
 		if err != nil || len(told) < 4 {
-			t.Fatalf("told %d times, %v", len(told), err)
+			t.Fatalf("got %d updates, %v", len(told), err)
 		}
 		end := told[len(told)-1]
 		if end.Result != control.ResultOK || end.EstimateBytes < 2<<20 || end.AppliedBytes < end.EstimateBytes {
@@ -147,7 +147,7 @@ func TestAFollowedRunIsToldToItsEnd(t *testing.T) {
 	})
 }
 
-func TestBothSidesShowARunUnderWay(t *testing.T) {
+func TestStatus_ShowsActiveRunOnBothSides(t *testing.T) {
 	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		if p := a.shown(task).Progress; p == nil || p.Number != 1 || p.Kind != "full" || p.Result != control.ResultRunning {
@@ -161,7 +161,7 @@ func TestBothSidesShowARunUnderWay(t *testing.T) {
 	})
 }
 
-func TestAFailedRunSaysWhichOneMadeItUp(t *testing.T) {
+func TestHistory_LinksFailureToLaterSuccess(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
@@ -175,7 +175,7 @@ func TestAFailedRunSaysWhichOneMadeItUp(t *testing.T) {
 	})
 }
 
-func TestTheHistoryOfAnUnknownReplicaSaysWhichThereAre(t *testing.T) {
+func TestHistory_UnknownReplicaListsAlternatives(t *testing.T) {
 	couple(t, 60, func(f *fleet, _, b *member, _ string) {
 		time.Sleep(5 * time.Second)
 		_, err := b.ReceiveHistory(b.ctx(), control.HistoryRequest{Replica: "fotos@nas-a"})
@@ -187,8 +187,8 @@ func TestTheHistoryOfAnUnknownReplicaSaysWhichThereAre(t *testing.T) {
 	})
 }
 
-// TestWhatARemovedTargetHasIsNoCopy: it may be fresh, but nobody gets it back from there.
-func TestWhatARemovedTargetHasIsNoCopy(t *testing.T) {
+// A replica on a removed target may be current, but it cannot be restored.
+func TestStatus_RemovedTargetDoesNotCountAsCopy(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, b *member, task string) {
 		time.Sleep(10 * time.Second)
 		a.remove(b)
@@ -196,7 +196,7 @@ func TestWhatARemovedTargetHasIsNoCopy(t *testing.T) {
 		a.wantState(task, control.StateRefused, "")
 		now, err := a.Status(a.ctx(), control.StatusRequest{})
 		if err != nil || now.Verdict.Level != control.Critical {
-			f.t.Errorf("all is said to be safe: %+v, %v", now.Verdict, err)
+			f.t.Errorf("verdict = %+v, %v; want critical", now.Verdict, err)
 		}
 	})
 }

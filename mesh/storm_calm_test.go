@@ -9,7 +9,7 @@ import (
 	"btrmesh/state"
 )
 
-// calm ends all faults, waits, and checks what must be true again.
+// calm clears all faults, waits for the mesh to converge and checks its invariants.
 func (s *storm) calm() {
 	s.heal()
 	sailing := s.nodes[:s.joined]
@@ -39,7 +39,7 @@ func (s *storm) calm() {
 	s.nothingUngranted()
 }
 
-// mutual tells whether each of two counts the other as a member.
+// mutual reports whether p and q consider each other members.
 func mutual(p, q *member) bool {
 	return p.members.Has(q.identity.ID()) && q.members.Has(p.identity.ID())
 }
@@ -47,15 +47,15 @@ func mutual(p, q *member) bool {
 // alike checks that two members have the same records and see each other.
 func (s *storm) alike(p, q *member) {
 	if p.members.Digest() != q.members.Digest() {
-		s.t.Errorf("%s and %s have other records", p.name, q.name)
+		s.t.Errorf("%s and %s have different records", p.name, q.name)
 	}
 	if got := p.sees(q); got != control.Online {
 		s.t.Errorf("%s is %s for %s", q.name, got, p.name)
 	}
 }
 
-// stays checks that nobody who knows who removed an outcast counts that as a
-// member, but by its own decision or for want of one.
+// stays checks that a removal took effect on its issuer and the issuer's peers, except where it was
+// overridden or is held for the operator.
 func (s *storm) stays(gone outcast) {
 	for _, p := range s.nodes[:s.joined] {
 		if p != gone.by && !mutual(p, gone.by) || !p.members.Has(gone.id) {
@@ -69,8 +69,8 @@ func (s *storm) stays(gone outcast) {
 
 func (m *member) nameNow(id certs.ID) string { return m.members.Snapshot().Name(id) }
 
-// whole checks that all who are in count each other as members: those whom nobody
-// removed, nor whoever let them in.
+// whole checks that all nodes consider each other members, except those that were removed or were
+// admitted by a removed node.
 func (s *storm) whole(sailing []*member) {
 	for _, p := range sailing {
 		for _, q := range sailing {
@@ -86,18 +86,18 @@ func (s *storm) whole(sailing []*member) {
 	}
 }
 
-// unheard tells whether p never heard of q's admission, and hears it no more since
-// whoever signed it was removed.
+// unheard reports whether p missed q's admission and can no longer accept it because its signer was
+// removed.
 func (s *storm) unheard(p, q *member) bool {
 	return s.sponsor[q] != nil && s.isOut(s.sponsor[q]) && !p.members.Snapshot().Ever[q.identity.ID()]
 }
 
-// isOut tells whether somebody removed m, or one without a place let it in.
+// isOut reports whether m was removed or was admitted by a non-member.
 func (s *storm) isOut(m *member) bool {
 	return s.strays[m] || slices.ContainsFunc(s.removed, func(o outcast) bool { return o.id == m.identity.ID() })
 }
 
-// nothingUngranted checks that each run was allowed from its beginning to its end.
+// nothingUngranted checks that a grant covered every successful run from start to end.
 func (s *storm) nothingUngranted() {
 	for i, target := range s.nodes {
 		for _, run := range target.finished(state.RunFilter{Side: state.Receive}) {

@@ -19,9 +19,8 @@ var (
 	stormSeed  = flag.Int("mesh.seed", -1, "the one storm to run")
 )
 
-// TestAfterAnyStormTheMeshIsOneAgain does at random what can happen to a mesh, and
-// then leaves it alone for a while.
-func TestAfterAnyStormTheMeshIsOneAgain(t *testing.T) {
+// Each seed applies random faults and operator actions to a mesh, which must then converge.
+func TestSimulation_MeshConverges(t *testing.T) {
 	first, end := 0, *stormSeeds
 	if raced {
 		end /= 10
@@ -41,22 +40,22 @@ func TestAfterAnyStormTheMeshIsOneAgain(t *testing.T) {
 				s.rage(8 + random.IntN(12))
 				s.calm()
 				if t.Failed() || testing.Verbose() {
-					t.Logf("what happened (again with -mesh.seed=%d): %q", seed, s.log)
+					t.Logf("actions (reproduce with -mesh.seed=%d): %q", seed, s.log)
 				}
 			})
 		})
 	}
 }
 
-// storm is one random history of a fleet.
+// storm is one seeded simulation of faults and operator actions.
 type storm struct {
 	*fleet
 	random  *rand.Rand
 	log     []string
-	joined  int              // of nodes, by their order
-	strays  map[*member]bool // let in by one that had no place in the mesh
+	joined  int              // nodes[:joined] have tried to join
+	strays  map[*member]bool // nodes admitted by a non-member
 	sponsor map[*member]*member
-	odd     bool // somebody holds, keeps, or joined by half: views may differ
+	odd     bool // views may differ because of a held removal, an override or a partial join
 	granted map[way][]span
 	removed []outcast
 
@@ -64,13 +63,13 @@ type storm struct {
 	cut map[way]bool
 }
 
-// way is from one node to another, by their order.
+// way is a directed link between two node indexes.
 type way struct{ from, to int }
 
-// span is a time; an open one has no end.
+// span is a time interval. A zero end means that it is still open.
 type span struct{ begin, end time.Time }
 
-// outcast is an identity that somebody removed.
+// outcast records a removed identity and the node that removed it.
 type outcast struct {
 	by *member
 	id certs.ID
@@ -80,7 +79,7 @@ func (s *storm) note(format string, args ...any) {
 	s.log = append(s.log, fmt.Sprintf("%s ", time.Now().Format("04:05"))+fmt.Sprintf(format, args...))
 }
 
-// rage founds a mesh of some of the nodes and lets things happen.
+// rage creates a mesh and performs the given number of random actions.
 func (s *storm) rage(steps int) {
 	s.lose(s.lost)
 	s.join()
@@ -91,7 +90,7 @@ func (s *storm) rage(steps int) {
 	}
 }
 
-// lost tells whether a packet is on a way that is cut.
+// lost reports whether p travels on a broken link.
 func (s *storm) lost(p simnet.Packet) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,7 +102,7 @@ func (s *storm) lost(p simnet.Packet) bool {
 	return false
 }
 
-// one returns a node at random that is up and in the mesh, and its place.
+// one returns the index of a random joined node and the node, which it starts if necessary.
 func (s *storm) one() (int, *member) {
 	i := s.random.IntN(max(s.joined, 1))
 	m := s.nodes[i]
@@ -113,7 +112,7 @@ func (s *storm) one() (int, *member) {
 	return i, m
 }
 
-// join lets the next node join through any one.
+// join adds the next node to the mesh through a random member.
 func (s *storm) join() {
 	if s.joined == len(s.nodes) {
 		return
@@ -205,7 +204,7 @@ func (s *storm) keepOne() {
 	s.odd = true
 }
 
-// pair returns two members at random that know each other; false if these do not.
+// pair picks two random nodes. ok reports whether they differ and target considers source a member.
 func (s *storm) pair() (w way, source, target *member, ok bool) {
 	w.from, source = s.one()
 	w.to, target = s.one()

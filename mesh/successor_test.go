@@ -7,9 +7,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// TestTheReplicaOfALostApplianceIsNotTakenForThatOfItsSuccessor replaces a machine by another
-// one of the same name, which replicates a share of the same name.
-func TestTheReplicaOfALostApplianceIsNotTakenForThatOfItsSuccessor(t *testing.T) {
+// A lost appliance is replaced by one with the same name and the same share name.
+func TestReplica_ReplacedApplianceIsDistinguishedByID(t *testing.T) {
 	voyage(t, 3, func(f *fleet) {
 		t := f.t
 		lost, b, next := f.nodes[0], f.nodes[1], f.nodes[2]

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestOnlyTheNewestRunsAreRemembered(t *testing.T) {
+func TestHistory_TrimKeepsNewestRuns(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		a.changeFor(5*time.Minute + 5*time.Second)
 		for _, m := range []*member{a, b} {
@@ -16,7 +16,7 @@ func TestOnlyTheNewestRunsAreRemembered(t *testing.T) {
 		}
 		sent, received := a.history(task), b.received("photos@nas-a")
 		if len(sent) != 2 || !slices.Equal(sent, received) || sent[1] != "6 incremental ok" {
-			f.t.Errorf("remembered are %q and %q", sent, received)
+			f.t.Errorf("source history = %q, target history = %q", sent, received)
 		}
 	})
 }

@@ -8,27 +8,26 @@ import (
 	"btrmesh/state"
 )
 
-// runsKept is how many runs of a task each side remembers: three and a half days at one a
-// minute, half a year at one an hour.
+// runsKept is the number of runs per task that each side keeps in its history: 3.5 days at one run per
+// minute, or about half a year at one per hour.
 const runsKept = 5000
 
-// writeDownEvery is how old what is stored of the life of peers and replicas may
-// be. Disks go to sleep after minutes or an hour.
-const writeDownEvery = 6 * time.Hour
+// flushInterval is how often last-seen and freshness times are stored. It is long enough to let disks
+// spin down, which takes up to an hour.
+const flushInterval = 6 * time.Hour
 
-// keepWritten writes down what is only in memory until ctx is done, and then once
-// more.
-func (n *Node) keepWritten(ctx context.Context) error {
+// flushLoop stores in-memory timestamps and the inventory periodically, and once more when ctx is done.
+func (n *Node) flushLoop(ctx context.Context) error {
 	write := func() {
-		if err := errors.Join(n.store.Update(n.writeDown), n.services.Inventory.Save()); err != nil {
+		if err := errors.Join(n.store.Update(n.flushTimestamps), n.services.Inventory.Save()); err != nil {
 			n.log.Warn("what was seen last is not written down", "err", err)
 		}
 	}
 	defer write()
-	return every(ctx, writeDownEvery, write)
+	return every(ctx, flushInterval, write)
 }
 
-func (n *Node) writeDown(tx *state.Tx) error {
+func (n *Node) flushTimestamps(tx *state.Tx) error {
 	tasks, err := tx.Tasks()
 	for _, t := range tasks {
 		if at := n.fresh.Task(t); at.After(t.FreshAt) {

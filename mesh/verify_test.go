@@ -14,7 +14,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// verify verifies the replica of photos on m, and returns the end of it.
+// verify verifies the replica of "photos" on m and returns the final state of the operation.
 func (m *member) verify(req control.VerifyReplica) (end control.Operation) {
 	m.t.Helper()
 	req.Replica = "photos@nas-a"
@@ -22,12 +22,12 @@ func (m *member) verify(req control.VerifyReplica) (end control.Operation) {
 		m.t.Fatal(err)
 	}
 	if end.EndedAt.IsZero() {
-		m.t.Errorf("no end was told: %+v", end)
+		m.t.Errorf("the operation has no end time: %+v", end)
 	}
 	return end
 }
 
-// spoils sets what is changed in snapshots that are read.
+// spoils sets a function that modifies each snapshot before it is read.
 func (v *volume) spoils(how func(dir string) error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -38,13 +38,13 @@ func overwrite(path string) func(string) error {
 	return func(dir string) error { return os.WriteFile(filepath.Join(dir, path), []byte("?"), 0o600) }
 }
 
-func TestAReplicaIsComparedWithItsSource(t *testing.T) {
+func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 	couple(t, 60, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		a.write("photos", map[string]string{"dir/deep/three": "3", "-four": "4"})
 		time.Sleep(90 * time.Second)
 		if o := b.verify(control.VerifyReplica{}); o.Error != nil || o.Verified.Snapshots != 1 || o.Verified.Compared != "" {
-			t.Errorf("looked at: %+v %v", o, o.Error)
+			t.Errorf("quick verification: %+v %v", o, o.Error)
 		}
 		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error != nil || o.Verified.Compared == "" || o.Verified.ReadBytes != 4 {
 			t.Errorf("compared: %+v %v", o, o.Error)
@@ -68,7 +68,7 @@ func TestAReplicaIsComparedWithItsSource(t *testing.T) {
 			t.Errorf("compared without a directory: %v", o.Error)
 		}
 		if got := b.told(control.EventsRequest{Types: "replica"}); !slices.Equal(got, []string{"replica.verified", "replica.verified", "replica.damaged", "replica.damaged"}) {
-			t.Errorf("told were %q", got)
+			t.Errorf("events = %q", got)
 		}
 		for _, snap := range a.snapshots() {
 			if !slices.Equal(snap.Tasks, []string{task}) {
@@ -78,13 +78,13 @@ func TestAReplicaIsComparedWithItsSource(t *testing.T) {
 	})
 }
 
-func TestAnOlderSnapshotThatWasChangedIsNoFaultOfTheReplica(t *testing.T) {
+func TestVerify_ModifiedOlderSnapshotIsNotFailure(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		b.fake.Tamper(b.committed(a, "photos")[0].Snapshot)
 		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil || o.Error.Code != control.CodeReplicaDamaged || !strings.Contains(o.Error.Hints[0], "--full") {
-			t.Errorf("the newest was changed, and what is said is %+v %v", o, o.Error)
+			t.Errorf("newest snapshot modified: got %+v %v", o, o.Error)
 		}
 		a.write("photos", map[string]string{"two": "changed"})
 		a.trigger(task, true)
@@ -98,34 +98,34 @@ func TestAnOlderSnapshotThatWasChangedIsNoFaultOfTheReplica(t *testing.T) {
 	})
 }
 
-func TestATaskHasItsReplicaComparedNowAndThen(t *testing.T) {
+func TestVerify_RunsOnSchedule(t *testing.T) {
 	unraced(t)
 	couple(t, 600, func(f *fleet, a, b *member, task string) {
 		a.edit(control.EditTask{Task: task, Set: json.RawMessage(`{"verify_every_seconds": 3600}`)})
 		time.Sleep(195 * time.Minute)
 		if got := b.told(control.EventsRequest{Types: "replica"}); len(got) != 4 {
-			f.t.Errorf("told in three hours: %q", got)
+			f.t.Errorf("events in three hours = %q, want 4", got)
 		}
 	})
 }
 
-func TestAComparisonGoesOnWhenTheLineIsThereAgain(t *testing.T) {
+func TestVerify_ResumesAfterOutage(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, b *member, _ string) {
 		time.Sleep(5 * time.Second)
-		a.volume.spoils(func(string) error { time.Sleep(time.Minute); return nil }) // it is slow
+		a.volume.spoils(func(string) error { time.Sleep(time.Minute); return nil }) // slow down the source
 		time.AfterFunc(20*time.Second, func() { f.cut(a, b) })
 		time.AfterFunc(50*time.Second, func() { f.lose(nil); a.volume.spoils(nil) })
 		began := time.Now()
 		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error != nil {
-			f.t.Errorf("it ended with %v", o.Error)
+			f.t.Errorf("verification failed: %v", o.Error)
 		}
 		if took := time.Since(began); took < 50*time.Second || took > 3*time.Minute {
-			f.t.Errorf("it took %v", took)
+			f.t.Errorf("verification took %v", took)
 		}
 	})
 }
 
-func TestNobodyElseHearsWhatASnapshotHolds(t *testing.T) {
+func TestDigests_ServedOnlyToTarget(t *testing.T) {
 	trio(t, func(f *fleet, a, b, c *member) {
 		a.newShare("photos", map[string]string{"one": "1"})
 		a.add("photos", b, 3600)
@@ -133,18 +133,18 @@ func TestNobodyElseHearsWhatASnapshotHolds(t *testing.T) {
 		q := wire.DigestQuery{Share: "photos", Snapshot: a.snapshots()[0].UUID}
 		hear := func(wire.Digests) error { return nil }
 		if err := b.net.Digests(b.ctx(), a.identity.ID(), q, hear); err != nil {
-			f.t.Errorf("the target hears %v", err)
+			f.t.Errorf("query by the target: %v", err)
 		}
 		if err := c.net.Digests(c.ctx(), a.identity.ID(), q, hear); !errors.Is(err, &wire.Refusal{Code: wire.NoParent}) {
-			f.t.Errorf("another member hears %v", err)
+			f.t.Errorf("query by another member: %v, want a refusal", err)
 		}
 	})
 }
 
-func TestAVerificationCanBeCancelled(t *testing.T) {
+func TestVerify_Cancel(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, b *member, _ string) {
 		time.Sleep(5 * time.Second)
-		a.volume.spoils(func(string) error { time.Sleep(time.Minute); return nil }) // it is slow
+		a.volume.spoils(func(string) error { time.Sleep(time.Minute); return nil }) // slow down the source
 		time.AfterFunc(10*time.Second, func() {
 			if all := b.Operations(); len(all) != 1 {
 				f.t.Errorf("operations: %+v", all)
@@ -152,13 +152,13 @@ func TestAVerificationCanBeCancelled(t *testing.T) {
 			b.verify(control.VerifyReplica{Cancel: true})
 		})
 		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil || o.Error.Code != control.CodeRunCancelled || o.EndedAt.Sub(o.StartedAt) > 11*time.Second {
-			f.t.Errorf("it ended with %+v, %v", o, o.Error)
+			f.t.Errorf("verification = %+v, %v; want prompt cancellation", o, o.Error)
 		}
 		time.Sleep(2 * time.Minute)
 	})
 }
 
-func TestACopyOnAnotherDiskIsComparedToo(t *testing.T) {
+func TestVerify_LocalTarget(t *testing.T) {
 	shelf(t, func(f *fleet, a *member) {
 		a.addWith(control.AddTask{Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600}})
 		time.Sleep(10 * time.Second)
@@ -168,12 +168,12 @@ func TestACopyOnAnotherDiskIsComparedToo(t *testing.T) {
 		}
 		a.usb.spoils(overwrite("one"))
 		if o := a.verify(control.VerifyReplica{Deep: true}); o.Error == nil || !slices.Equal(o.Error.Facts, []string{"one: content"}) {
-			f.t.Errorf("it differs, and what is said is %v", o.Error)
+			f.t.Errorf("error = %v, want a content difference", o.Error)
 		}
 	})
 }
 
-func TestAReplicaThatWasSentOnIsComparedWithWhoSentIt(t *testing.T) {
+func TestVerify_RelayedReplica(t *testing.T) {
 	sail(t, 3, func(f *fleet) {
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
 		meet(a, b)
@@ -189,13 +189,13 @@ func TestAReplicaThatWasSentOnIsComparedWithWhoSentIt(t *testing.T) {
 	})
 }
 
-// TestALiarEndsNothing: what is no digest of anything is named as a difference, or refused.
-func TestALiarEndsNothing(t *testing.T) {
+// Random digests must end in a refusal or a bounded list of differences.
+func TestVerify_BoundsHostileDigests(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, b *member, _ string) {
 		time.Sleep(5 * time.Second)
 		a.betray()
 		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil || len(o.Error.Facts) > 110 {
-			f.t.Errorf("it ended with %v", o.Error)
+			f.t.Errorf("error = %v, want a bounded list of differences", o.Error)
 		}
 		a.halt()
 		a.start()
