@@ -121,7 +121,8 @@ func TestAddress_ManualAddressReachesPeerWithWrongAnnouncement(t *testing.T) {
 			t.Errorf("ping after adding the address: %v", err)
 		}
 		f.wantSeen(10*time.Second, control.Online, []*member{c}, []*member{b})
-		if got := c.showing(b).Addresses; len(got) < 2 || !slices.ContainsFunc(got, func(a control.Address) bool { return a.Address == "10.0.200.200:7945" }) {
+		if got := c.showing(b).Addresses; len(got) < 2 ||
+			!slices.ContainsFunc(got, func(a control.Address) bool { return a.Address == "10.0.200.200:7945" }) {
 			t.Errorf("addresses of nas-b: %+v", got)
 		}
 		_, err = c.ChangeAddress(c.ctx(), control.ChangeAddress{Appliance: "nas-b", Address: "10.0.0.2", Remove: true})

@@ -79,20 +79,24 @@ func (m *member) finished(which state.RunFilter) []state.Run {
 func (f *fleet) sameRun(sent, got state.Run) {
 	f.t.Helper()
 	if sent.State != got.State {
-		f.t.Errorf("run %d of %s is %s (%s) on the source, %s (%s) on the target", sent.Number, sent.Task, sent.State, runs.ReasonOf(sent), got.State, runs.ReasonOf(got))
+		f.t.Errorf("run %d of %s is %s (%s) on the source, %s (%s) on the target",
+			sent.Number, sent.Task, sent.State, runs.ReasonOf(sent), got.State, runs.ReasonOf(got))
 	}
 	if sent.State != state.Done || got.State != state.Done {
 		return
 	}
-	if sent.Kind != got.Kind || sent.Snapshot != got.Snapshot || sent.SnapshotUUID != got.SnapshotUUID || sent.Parent != got.Parent {
-		f.t.Errorf("run %d of %s is %s %s on the source, %s %s on the target", sent.Number, sent.Task, sent.Kind, sent.Snapshot, got.Kind, got.Snapshot)
+	if sent.Kind != got.Kind || sent.Snapshot != got.Snapshot || sent.SnapshotUUID != got.SnapshotUUID ||
+		sent.Parent != got.Parent {
+		f.t.Errorf("run %d of %s is %s %s on the source, %s %s on the target",
+			sent.Number, sent.Task, sent.Kind, sent.Snapshot, got.Kind, got.Snapshot)
 	}
 	if sent.StreamBytes != got.StreamBytes || sent.AppliedBytes != got.AppliedBytes {
 		f.t.Errorf("run %d of %s moved %d, %d bytes on the source, %d, %d on the target", sent.Number, sent.Task,
 			sent.StreamBytes, sent.AppliedBytes, got.StreamBytes, got.AppliedBytes)
 	}
 	if sent.DataBytes != got.DataBytes {
-		f.t.Errorf("run %d of %s: %d data bytes on the source, %d on the target", sent.Number, sent.Task, sent.DataBytes, got.DataBytes)
+		f.t.Errorf("run %d of %s: %d data bytes on the source, %d on the target",
+			sent.Number, sent.Task, sent.DataBytes, got.DataBytes)
 	}
 	if empty := got.Kind == state.Unchanged; empty != (got.DataBytes == 0) || empty != (got.StreamBytes == 0) {
 		f.t.Errorf("run %d of %s, %s, moved %d data bytes", got.Number, got.Task, got.Kind, got.DataBytes)

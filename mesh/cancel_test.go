@@ -92,7 +92,7 @@ func TestDisableTask_NowCancelsRun(t *testing.T) {
 
 // A requested run must replicate the share as it was at the time of the request.
 func TestRunTask_IncludesChangesBeforeRequest(t *testing.T) {
-	for name, cancel := range map[string]bool{"while one goes on": false, "after one was cancelled": true} {
+	for name, cancel := range map[string]bool{"during a run": false, "after a cancelled run": true} {
 		t.Run(name, func(t *testing.T) {
 			halfSent(t, 600, func(f *fleet, a, b *member, task string) {
 				if cancel {
@@ -207,7 +207,9 @@ func TestDisableTask_KeepsOnlyCopy(t *testing.T) {
 		if err != nil || len(left) != 1 {
 			t.Fatalf("snapshots are %+v, %v", left, err)
 		}
-		err = a.RestoreTask(a.ctx(), control.RestoreTask{Task: task, Snapshot: left[0].Name, As: "photos"}, func(control.Operation) error { return nil })
+		err = a.RestoreTask(a.ctx(), control.RestoreTask{
+			Task: task, Snapshot: left[0].Name, As: "photos",
+		}, func(control.Operation) error { return nil })
 		if files, readErr := a.fake.Files("photos"); err != nil || readErr != nil || files["one"] != "1" {
 			t.Errorf("restored files = %v, %v, %v", files, err, readErr)
 		}

@@ -27,7 +27,7 @@ func Limitations() ([]control.Condition, error) {
 	err = receive.CheckCapabilities()
 	if lacks, ok := errors.AsType[*receive.CapabilityError](err); ok {
 		missing = lacks.Missing
-		problems = append(problems, lacks.Error()+": it receives nothing.")
+		problems = append(problems, lacks.Error()+": it cannot receive replicas.")
 	} else if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,8 @@ func oldKernel(release string) []control.Condition {
 	}
 	return []control.Condition{{
 		Code: "kernel.old", Level: control.Degraded,
-		Text:  fmt.Sprintf("Linux %s is not supported, only 6.1 and later: replicas may fail here, or differ from their share.", release),
+		Text: fmt.Sprintf("Linux %s is not supported; btrmesh requires 6.1 or later. "+
+			"Replication may fail or produce replicas that differ from their source.", release),
 		Hints: []string{"upgrade the system, or install a newer kernel on it: Debian 12 has 6.1"},
 	}}
 }

@@ -100,7 +100,8 @@ func (c *checkpoints) resumed() int {
 
 // keep saves a checkpoint for an interrupted stream.
 func (c *checkpoints) keep(s receive.Spec, stream []byte) {
-	rd, at := sendstream.NewReader(bytes.NewReader(stream), sendstream.Limits{}), sendstream.TrackFrom(sendstream.Position{})
+	rd := sendstream.NewReader(bytes.NewReader(stream), sendstream.Limits{})
+	at := sendstream.TrackFrom(sendstream.Position{})
 	var last sendstream.Position
 	for cmd := (sendstream.Command{}); rd.Next(&cmd) == nil && rd.Offset() <= c.most; {
 		at.Add(&cmd)
@@ -114,7 +115,9 @@ func (c *checkpoints) keep(s receive.Spec, stream []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	of := receive.Identity{Snapshot: s.Snapshot, CTransID: s.CTransID, Parent: s.Parent}
-	c.begun[s.Snapshot] = beginning{receive.Checkpoint{At: last, Identity: of}, stream[:last.Bytes], [2]string{s.Source, s.Share}}
+	c.begun[s.Snapshot] = beginning{
+		receive.Checkpoint{At: last, Identity: of}, stream[:last.Bytes], [2]string{s.Source, s.Share},
+	}
 }
 
 // cutTogether interrupts the first run to two targets at the same checkpoint, calls between, lets the
@@ -144,7 +147,8 @@ func TestCheckpoint_RunsResumeTogether(t *testing.T) {
 		for i, m := range to {
 			m.holds(a, "photos")
 			second := a.run(state.Send, tasks[i], 2)
-			if m.volume.kept.resumed() != 1 || second.ResumedBytes == 0 || !slices.Equal(second.Together, butTask(tasks, tasks[i])) {
+			if m.volume.kept.resumed() != 1 || second.ResumedBytes == 0 ||
+				!slices.Equal(second.Together, butTask(tasks, tasks[i])) {
 				a.t.Errorf("the second run of %s: %+v", tasks[i], second)
 			}
 		}

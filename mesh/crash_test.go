@@ -32,7 +32,9 @@ func allSent(t *testing.T, every int64, test func(f *fleet, a, b *member, task s
 	underWay(t, every, state.Committing, func(_, b *member) { b.volume.slow(256 << 10) }, test)
 }
 
-func underWay(t *testing.T, every int64, want state.RunState, slow func(a, b *member), test func(f *fleet, a, b *member, task string)) {
+func underWay(
+	t *testing.T, every int64, want state.RunState, slow func(a, b *member), test func(f *fleet, a, b *member, task string),
+) {
 	t.Helper()
 	sail(t, 2, func(f *fleet) {
 		t := f.t
@@ -42,7 +44,8 @@ func underWay(t *testing.T, every int64, want state.RunState, slow func(a, b *me
 		slow(a, b)
 		task := a.add("photos", b, every)
 		time.Sleep(5 * time.Second)
-		if here, there := a.asSent(task, 1).State, b.run(state.Receive, task, 1).State; here != want || there != state.Sending {
+		here, there := a.asSent(task, 1).State, b.run(state.Receive, task, 1).State
+		if here != want || there != state.Sending {
 			t.Fatalf("the run is %s on the source, %s on the target", here, there)
 		}
 		test(f, a, b, task)

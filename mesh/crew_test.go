@@ -43,27 +43,27 @@ func (m *member) crew() []string {
 }
 
 // soon polls a condition and fails the test if it does not become true in time.
-func (f *fleet) soon(within time.Duration, what string, so func() bool) {
+func (f *fleet) soon(timeout time.Duration, what string, cond func() bool) {
 	f.t.Helper()
-	for end := time.Now().Add(within); !so(); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(timeout); !cond(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
-			f.t.Errorf("not within %s: %s", within, what)
+			f.t.Errorf("not within %s: %s", timeout, what)
 			return
 		}
 	}
 }
 
 // wantCrew waits until every node in list has exactly the given members.
-func (f *fleet) wantCrew(within time.Duration, list []*member, these ...*member) {
+func (f *fleet) wantCrew(timeout time.Duration, list []*member, these ...*member) {
 	f.t.Helper()
 	want := called(these)
-	end := time.Now().Add(within)
+	end := time.Now().Add(timeout)
 	for _, m := range list {
 		for !slices.Equal(m.crew(), want) && time.Now().Before(end) {
 			time.Sleep(50 * time.Millisecond)
 		}
 		if got := m.crew(); !slices.Equal(got, want) {
-			f.t.Errorf("after %s the members are %q for %s, want %q", within, got, m.name, want)
+			f.t.Errorf("after %s the members are %q for %s, want %q", timeout, got, m.name, want)
 		}
 	}
 }
@@ -98,25 +98,25 @@ func (m *member) sees(other *member) string {
 }
 
 // wantSeen waits until every node in by reports the given state for every node in these.
-func (f *fleet) wantSeen(within time.Duration, state string, by, these []*member) {
+func (f *fleet) wantSeen(timeout time.Duration, state string, by, these []*member) {
 	f.t.Helper()
-	end := time.Now().Add(within)
+	end := time.Now().Add(timeout)
 	for _, m := range by {
 		for _, other := range these {
 			for m.sees(other) != state && time.Now().Before(end) {
 				time.Sleep(100 * time.Millisecond)
 			}
 			if got := m.sees(other); got != state {
-				f.t.Errorf("after %s %s is %q for %s, want %s", within, other.name, got, m.name, state)
+				f.t.Errorf("after %s %s is %q for %s, want %s", timeout, other.name, got, m.name, state)
 			}
 		}
 	}
 }
 
 // wantOneTruth waits until all nodes in list have the same membership records.
-func (f *fleet) wantOneTruth(within time.Duration, list ...*member) {
+func (f *fleet) wantOneTruth(timeout time.Duration, list ...*member) {
 	f.t.Helper()
-	f.soon(within, "all have the same records", func() bool {
+	f.soon(timeout, "all have the same records", func() bool {
 		return !slices.ContainsFunc(list, func(m *member) bool { return m.members.Digest() != list[0].members.Digest() })
 	})
 }

@@ -62,7 +62,9 @@ func TestDeleteReplica_KeepsPromotedReplicaUntilReversed(t *testing.T) {
 		}
 		_, err := b.DeleteReplica(b.ctx(), control.DeleteReplica{Replica: "photos@nas-a"})
 		wantCode(t, err, control.CodeReplicaNeeded)
-		if _, err := b.ReverseReplica(b.ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 60}); err != nil {
+		if _, err := b.ReverseReplica(b.ctx(), control.ReverseReplica{
+			Replica: "photos@nas-a", EverySeconds: 60,
+		}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)

@@ -33,7 +33,8 @@ func TestDoctor_ReportsEachFault(t *testing.T) {
 			}
 			fault.begin()
 			time.Sleep(3 * time.Minute)
-			if found := a.ills(fault.check); len(found) != 1 || !strings.Contains(found[0].Text, fault.says) || len(found[0].Fixes) == 0 {
+			if found := a.ills(fault.check); len(found) != 1 || !strings.Contains(found[0].Text, fault.says) ||
+				len(found[0].Fixes) == 0 {
 				f.t.Errorf("%s: %+v", fault.check, found)
 			}
 			fault.end()
@@ -50,7 +51,8 @@ func TestDoctor_DetectsDroppedLargePackets(t *testing.T) {
 			f.t.Errorf("before: %+v", found)
 		}
 		f.lose(func(p simnet.Packet) bool { return len(p.Data) > 1000 })
-		if found := a.ills("reach,data"); len(found) != 1 || found[0].Name != "data" || !strings.HasPrefix(found[0].Text, "nas-b answers, but data does not get there") {
+		if found := a.ills("reach,data"); len(found) != 1 || found[0].Name != "data" ||
+			!strings.HasPrefix(found[0].Text, "nas-b answers, but data does not get there") {
 			f.t.Errorf("large packets are dropped: %+v", found)
 		}
 	})
@@ -70,7 +72,11 @@ func TestDoctor_ChecksPeer(t *testing.T) {
 		want := []control.Check{
 			{Name: "service", Result: control.CheckOK},
 			{Name: "reach", Result: control.CheckOK},
-			{Appliance: "nas-b", Name: "service", Result: control.CheckWarn, Text: "the replication service is off on nas-b.", Fixes: []string{"on nas-b: sudo btrmesh doctor --only service"}},
+			{
+				Appliance: "nas-b", Name: "service", Result: control.CheckWarn,
+				Text:  "the replication service is off on nas-b.",
+				Fixes: []string{"on nas-b: sudo btrmesh doctor --only service"},
+			},
 			{Appliance: "nas-b", Name: "reach", Result: control.CheckOK},
 		}
 		if err != nil || !reflect.DeepEqual(found, want) {

@@ -15,8 +15,11 @@ func TestDryRun_ChangesNothing(t *testing.T) {
 		a.newShare("music", map[string]string{"song": blob(1, 100_000)})
 		snapshots := len(a.snapshots())
 		dry := control.Dry{DryRun: true}
-		add, err := a.AddTask(a.ctx(), control.AddTask{Share: "music", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60}, Dry: dry})
-		if err != nil || add.Plan == nil || add.Task != nil || add.Plan.Task.Name != "music-nas-b" || add.Plan.Refused != nil {
+		add, err := a.AddTask(a.ctx(), control.AddTask{
+			Share: "music", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60}, Dry: dry,
+		})
+		if err != nil || add.Plan == nil || add.Task != nil || add.Plan.Task.Name != "music-nas-b" ||
+			add.Plan.Refused != nil {
 			t.Fatalf("add: %+v, %v", add, err)
 		}
 		if got := *add.Plan.Task.EstimateBytes; got < 100_000 || got > 110_000 {
@@ -77,7 +80,10 @@ func TestDryRun_ReportsRefusal(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.newShare("music", map[string]string{"song": blob(1, 1<<20)})
 		b.fake.Resize(1 << 20)
-		add, err := a.AddTask(a.ctx(), control.AddTask{Share: "music", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60}, Dry: control.Dry{DryRun: true}})
+		add, err := a.AddTask(a.ctx(), control.AddTask{
+			Share: "music", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+			Dry: control.Dry{DryRun: true},
+		})
 		if err != nil || add.Plan.Refused == nil || add.Plan.Refused.Code != control.CodeNoSpace {
 			t.Errorf("add: %+v, %v", add.Plan, err)
 		}
@@ -90,25 +96,27 @@ func TestAddTask_RejectsInvalidRequests(t *testing.T) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.newShare("music", map[string]string{"album/song": "la"})
-		good := control.AddTask{Share: "music", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60}}
+		good := control.AddTask{
+			Share: "music", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+		}
 		for name, c := range map[string]struct {
 			change func(*control.AddTask)
 			code   string
 		}{
-			"too often":            {func(r *control.AddTask) { r.EverySeconds = 59 }, control.CodeFrequencyTooSmall},
-			"too seldom":           {func(r *control.AddTask) { r.EverySeconds = 1 << 40 }, control.CodeUsage},
-			"no such share":        {func(r *control.AddTask) { r.Share = "musik" }, control.CodeShareNotFound},
-			"a directory":          {func(r *control.AddTask) { r.Share = "music/album" }, control.CodeNotASubvolume},
-			"the pool's own":       {func(r *control.AddTask) { r.Share = ".btrmesh" }, control.CodeUsage},
-			"another pool's":       {func(r *control.AddTask) { r.Share = "tonk:music" }, control.CodeShareNotFound},
-			"no such appliance":    {func(r *control.AddTask) { r.To = "nas-x" }, control.CodeApplianceNotFound},
-			"itself":               {func(r *control.AddTask) { r.To = "nas-a" }, control.CodeSelfTarget},
-			"no such pool there":   {func(r *control.AddTask) { r.Pool = "tonk" }, control.CodePoolNotFound},
-			"keeping nonsense":     {func(r *control.AddTask) { r.KeepTarget = "for=ever" }, control.CodeUsage},
-			"keeping less than 0":  {func(r *control.AddTask) { r.KeepSource = -1 }, control.CodeUsage},
-			"a name not allowed":   {func(r *control.AddTask) { r.Name = "my task" }, control.CodeBadName},
-			"a name that is taken": {func(r *control.AddTask) { r.Name = "photos-nas-b" }, control.CodeTaskExists},
-			"there already":        {func(r *control.AddTask) { r.Share = "photos" }, control.CodeTaskExists},
+			"too often":           {func(r *control.AddTask) { r.EverySeconds = 59 }, control.CodeFrequencyTooSmall},
+			"too seldom":          {func(r *control.AddTask) { r.EverySeconds = 1 << 40 }, control.CodeUsage},
+			"no such share":       {func(r *control.AddTask) { r.Share = "musik" }, control.CodeShareNotFound},
+			"a directory":         {func(r *control.AddTask) { r.Share = "music/album" }, control.CodeNotASubvolume},
+			"reserved directory":  {func(r *control.AddTask) { r.Share = ".btrmesh" }, control.CodeUsage},
+			"unknown source pool": {func(r *control.AddTask) { r.Share = "tonk:music" }, control.CodeShareNotFound},
+			"no such appliance":   {func(r *control.AddTask) { r.To = "nas-x" }, control.CodeApplianceNotFound},
+			"itself":              {func(r *control.AddTask) { r.To = "nas-a" }, control.CodeSelfTarget},
+			"unknown target pool": {func(r *control.AddTask) { r.Pool = "tonk" }, control.CodePoolNotFound},
+			"invalid retention":   {func(r *control.AddTask) { r.KeepTarget = "for=ever" }, control.CodeUsage},
+			"negative retention":  {func(r *control.AddTask) { r.KeepSource = -1 }, control.CodeUsage},
+			"invalid name":        {func(r *control.AddTask) { r.Name = "my task" }, control.CodeBadName},
+			"name in use":         {func(r *control.AddTask) { r.Name = "photos-nas-b" }, control.CodeTaskExists},
+			"duplicate task":      {func(r *control.AddTask) { r.Share = "photos" }, control.CodeTaskExists},
 		} {
 			req := good
 			c.change(&req)

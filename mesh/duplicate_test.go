@@ -71,9 +71,11 @@ func (m *member) wantDuplicate(address string) {
 	m.t.Helper()
 	m.fleet.soon(noticing, m.name+" notices another one at "+address, func() bool {
 		duplicates := m.overview().Duplicates
-		return len(duplicates) == 1 && duplicates[0].Self && len(duplicates[0].Addresses) == 1 && duplicates[0].Addresses[0] == address
+		return len(duplicates) == 1 && duplicates[0].Self && len(duplicates[0].Addresses) == 1 &&
+			duplicates[0].Addresses[0] == address
 	})
-	m.wantWarning(control.Critical, "this key is also used by another machine ("+address+"); nothing is received until that is settled.")
+	m.wantWarning(control.Critical,
+		"this key is also used by another machine ("+address+"); nothing is received until that is settled.")
 }
 
 func TestDuplicate_BlocksReceivesUntilResolved(t *testing.T) {
@@ -130,7 +132,8 @@ func TestDuplicate_ReportedOnlyWhileBothRun(t *testing.T) {
 		a := f.nodes[0]
 		f.soon(noticing, "nas-a sees nas-b twice", func() bool {
 			duplicates := a.overview().Duplicates
-			return len(duplicates) == 1 && !duplicates[0].Self && slices.Equal(duplicates[0].Addresses, []string{"10.0.0.2:7945", "10.0.9.9:7945"})
+			return len(duplicates) == 1 && !duplicates[0].Self &&
+				slices.Equal(duplicates[0].Addresses, []string{"10.0.0.2:7945", "10.0.9.9:7945"})
 		})
 		double.halt()
 		time.Sleep(2 * time.Minute)

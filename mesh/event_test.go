@@ -27,13 +27,16 @@ func TestEvents_ListAndFollow(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		b.halt()
 		time.Sleep(30 * time.Second)
-		if got := a.told(control.EventsRequest{Types: "task,run.succeeded,appliance.offline"}); !slices.Equal(got, []string{"task.added", "run.succeeded", "appliance.offline"}) {
+		got := a.told(control.EventsRequest{Types: "task,run.succeeded,appliance.offline"})
+		if !slices.Equal(got, []string{"task.added", "run.succeeded", "appliance.offline"}) {
 			f.t.Errorf("events = %q", got)
 		}
 		ctx, stop := context.WithCancel(a.ctx())
 		defer stop()
 		first, kept := false, a.told(control.EventsRequest{})
-		err := a.TellEvents(ctx, control.EventsRequest{Follow: true, After: uint64(len(kept)), Types: "appliance.online"}, func(e control.Event) error {
+		err := a.TellEvents(ctx, control.EventsRequest{
+			Follow: true, After: uint64(len(kept)), Types: "appliance.online",
+		}, func(e control.Event) error {
 			switch {
 			case !first: // a follower receives an initial event immediately
 				first = true
@@ -60,7 +63,8 @@ func TestEvents_LateTaskIsReportedOnce(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		b.start()
 		time.Sleep(5 * time.Minute)
-		if got := a.told(control.EventsRequest{Types: "task.late,task.on_time"}); !slices.Equal(got, []string{"task.late", "task.on_time"}) {
+		got := a.told(control.EventsRequest{Types: "task.late,task.on_time"})
+		if !slices.Equal(got, []string{"task.late", "task.on_time"}) {
 			f.t.Errorf("events = %q", got)
 		}
 	})

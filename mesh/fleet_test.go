@@ -164,8 +164,8 @@ func (f *fleet) berth(net4, host int) net.PacketConn {
 	return conn
 }
 
-// within opens a simulated socket for replication between two pools of one appliance.
-func (f *fleet) within(context.Context) (net.PacketConn, error) {
+// localSocket opens a simulated socket for replication between two pools of one appliance.
+func (f *fleet) localSocket(context.Context) (net.PacketConn, error) {
 	f.mu.Lock()
 	host := len(f.seas) % 250
 	f.mu.Unlock()
@@ -243,8 +243,14 @@ func (m *member) start() {
 		return mounts, nil
 	}
 	found.Watch = func(ctx context.Context, changed func()) error { return every(ctx, 10*time.Second, changed) }
-	cfg := Config{Name: m.name, Listen: cmp.Or(m.listen, m.address()), Version: "test", Log: log, Zone: func() *time.Location { return cmp.Or(m.zone.Load(), time.UTC) }}
-	node, err := newNode(cfg, parts{identity: m.identity, local: m.fleet.within, store: m.store, pools: found, conn: m.conn, streamVersion: 1, clock: func() time.Time { return time.Now().Add(m.skew) }})
+	cfg := Config{
+		Name: m.name, Listen: cmp.Or(m.listen, m.address()), Version: "test", Log: log,
+		Zone: func() *time.Location { return cmp.Or(m.zone.Load(), time.UTC) },
+	}
+	node, err := newNode(cfg, parts{
+		identity: m.identity, local: m.fleet.localSocket, store: m.store, pools: found, conn: m.conn, streamVersion: 1,
+		clock: func() time.Time { return time.Now().Add(m.skew) },
+	})
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -61,7 +61,8 @@ func TestRestoreTask_FetchesSnapshotFromTarget(t *testing.T) {
 		}
 		wantCode(t, a.back(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}), control.CodeShareExists)
 		err = a.back(control.RestoreTask{Task: task, As: "x", Snapshot: "20010101T000000Z"})
-		if none, ok := errors.AsType[*control.Error](err); !ok || none.Code != control.CodeSnapshotNotFound || len(none.Facts) != len(b.committed(a, "photos")) || !slices.Contains(none.Facts, old) {
+		if none, ok := errors.AsType[*control.Error](err); !ok || none.Code != control.CodeSnapshotNotFound ||
+			len(none.Facts) != len(b.committed(a, "photos")) || !slices.Contains(none.Facts, old) {
 			t.Errorf("for an unknown snapshot: %+v", err)
 		}
 		a.view(func(tx *state.Tx) error {

@@ -44,7 +44,10 @@ func TestGrant_RequiredForWrites(t *testing.T) {
 		a.wantFailure(task, control.CodeNotGranted, "nas-b does not let nas-a write into pool tank.")
 		a.wantState(task, control.StateRefused, "does not let nas-a write")
 		a.wantWarning(control.Critical, "photos-nas-b is refused: nas-b does not let nas-a write into pool tank.")
-		_, err := a.AddTask(a.ctx(), control.AddTask{Share: "photos", To: "nas-b", Pool: "tank", Name: "second", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		_, err := a.AddTask(a.ctx(), control.AddTask{
+			Share: "photos", To: "nas-b", Pool: "tank", Name: "second",
+			TaskSettings: control.TaskSettings{EverySeconds: 60},
+		})
 		wantCode(t, err, control.CodeNotGranted)
 		if got := len(b.committed(a, "photos")); got != 1 {
 			t.Errorf("%d snapshots in the replica", got)
@@ -122,10 +125,12 @@ func TestGrant_RefusesRunOverQuota(t *testing.T) {
 		allow(t, b, control.AllowPool{QuotaBytes: 1 << 20})
 		a.write("photos", map[string]string{"big": blob(1, 1<<20)})
 		time.Sleep(time.Minute)
-		a.wantFailure(task, control.CodeQuotaExceeded, "nas-a has used 0.00 of 1.0 MiB granted in nas-b:tank; this run needs ~1.0 MiB.")
+		a.wantFailure(task, control.CodeQuotaExceeded,
+			"nas-a has used 0.00 of 1.0 MiB granted in nas-b:tank; this run needs ~1.0 MiB.")
 		a.wantState(task, control.StateRefused, "granted in nas-b:tank")
 		pools, err := a.API.Pools(a.ctx(), control.Where{On: "nas-b"})
-		if err != nil || len(pools) != 1 || *pools[0].ReceivesFrom[0].QuotaBytes != 1<<20 || *pools[0].ReceivesFrom[0].UsedBytes < 1 {
+		if err != nil || len(pools) != 1 || *pools[0].ReceivesFrom[0].QuotaBytes != 1<<20 ||
+			*pools[0].ReceivesFrom[0].UsedBytes < 1 {
 			t.Errorf("pools on nas-b: %+v, %v", pools, err)
 		}
 		allow(t, b, control.AllowPool{QuotaBytes: 2 << 20})
@@ -139,7 +144,9 @@ func TestAddTask_RejectsUnknownPool(t *testing.T) {
 		t := f.t
 		time.Sleep(5 * time.Second) // the first run
 		for pool, code := range map[string]string{"tonk": control.CodePoolNotFound, "tank": control.CodeTaskExists} {
-			_, err := a.AddTask(a.ctx(), control.AddTask{Share: "photos", To: "nas-b", Pool: pool, TaskSettings: control.TaskSettings{EverySeconds: 60}})
+			_, err := a.AddTask(a.ctx(), control.AddTask{
+				Share: "photos", To: "nas-b", Pool: pool, TaskSettings: control.TaskSettings{EverySeconds: 60},
+			})
 			wantCode(t, err, code)
 		}
 	})

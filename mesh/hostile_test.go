@@ -146,7 +146,9 @@ func TestHostileMember_ChangesNothingAndIsLogged(t *testing.T) {
 		if !runs.Refused(err, wire.NotGranted) {
 			t.Errorf("an offer without a grant ends with %v", err)
 		}
-		_, err = e.Query(ctx, a.identity.ID(), wire.Query{Kind: wire.QueryStatus, Body: []byte(`{"section":"secrets","from":-1}`)})
+		_, err = e.Query(ctx, a.identity.ID(), wire.Query{
+			Kind: wire.QueryStatus, Body: []byte(`{"section":"secrets","from":-1}`),
+		})
 		if !runs.Refused(err, wire.UnknownQuery) {
 			t.Errorf("query for an unknown section: %v", err)
 		}
@@ -156,7 +158,8 @@ func TestHostileMember_ChangesNothingAndIsLogged(t *testing.T) {
 		if grown := int64(after.HeapAlloc) - int64(before.HeapAlloc); grown > 24<<20 {
 			t.Errorf("%d MiB more memory", grown>>20)
 		}
-		if !strings.Contains(a.log.String(), "membership records refused") || !strings.Contains(a.log.String(), evil.identity.ID().Short()) {
+		if !strings.Contains(a.log.String(), "membership records refused") ||
+			!strings.Contains(a.log.String(), evil.identity.ID().Short()) {
 			t.Error("the log does not identify the hostile member")
 		}
 		f.agree()
@@ -201,7 +204,9 @@ func TestReceive_ExistingSnapshotIsReportedCommitted(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer out.Close()
-		if err := out.Begin(b.ctx(), wire.Begin{Snapshot: there.Snapshot, Taken: there.Taken, EstimateBytes: 1, StreamVersion: 1}); err != nil {
+		if err := out.Begin(b.ctx(), wire.Begin{
+			Snapshot: there.Snapshot, Taken: there.Taken, EstimateBytes: 1, StreamVersion: 1,
+		}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := out.Write([]byte("it does not matter what")); err != nil {

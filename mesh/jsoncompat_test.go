@@ -64,7 +64,9 @@ func TestJSON_KeepsRunFieldsOfFirstRelease(t *testing.T) {
 		stored := a.sentRuns(task)[0]
 		stored.ApartBytes, stored.WireBytes, stored.Chunks.Raw = 1, 2, 3
 		a.update(func(tx *state.Tx) error { return tx.PutRun(stored) })
-		a.wantJSON(route+"/history", map[string]any{"apart_bytes": 1.0, "streams.wire_bytes": 2.0, "streams.chunks.raw": 3.0})
+		a.wantJSON(route+"/history", map[string]any{
+			"apart_bytes": 1.0, "streams.wire_bytes": 2.0, "streams.chunks.raw": 3.0,
+		})
 	})
 }
 

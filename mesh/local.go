@@ -14,7 +14,9 @@ import (
 
 // offer starts a run's session with its target, which may be another pool of this appliance. On success
 // the caller must call cleanup when the run ends.
-func (n *Node) offer(ctx context.Context, target certs.ID, o wire.Offer) (out *stream.Outbound, have wire.Have, cleanup func(), err error) {
+func (n *Node) offer(
+	ctx context.Context, target certs.ID, o wire.Offer,
+) (out *stream.Outbound, have wire.Have, cleanup func(), err error) {
 	if target != n.me {
 		out, have, err = n.net.Offer(ctx, target, o)
 		return out, have, func() {}, err
@@ -39,7 +41,7 @@ func (n *Node) loopback(ctx context.Context) (from *stream.Endpoint, cleanup fun
 	cleanup = func() {
 		cancel()
 		if err := g.Wait(); err != nil {
-			n.log.Warn("connection with this appliance itself", "err", err)
+			n.log.Warn("loopback connection failed", "err", err)
 		}
 		for _, c := range conns {
 			if c != nil {
@@ -50,7 +52,8 @@ func (n *Node) loopback(ctx context.Context) (from *stream.Endpoint, cleanup fun
 	for i := range ends {
 		if conns[i], err = n.local(ctx); err == nil {
 			ends[i], err = stream.Listen(stream.Config{
-				Identity: n.identity, Conn: conns[i], Name: n.name, Version: n.cfg.Version, Instance: n.instance, Handler: n, Log: n.log,
+				Identity: n.identity, Conn: conns[i], Name: n.name, Version: n.cfg.Version, Instance: n.instance,
+				Handler: n, Log: n.log,
 				Records: n.members, Pairing: func() bool { return false },
 				Member:    func(id certs.ID) bool { return id == n.me },
 				Addresses: func(certs.ID) []string { return []string{conns[1].LocalAddr().String()} },

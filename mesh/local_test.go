@@ -25,15 +25,20 @@ func shelf(t *testing.T, test func(f *fleet, a *member)) {
 func TestLocalTarget_Replicates(t *testing.T) {
 	shelf(t, func(f *fleet, a *member) {
 		t := f.t
-		_, err := a.AddTask(a.ctx(), control.AddTask{Share: "photos", To: "nas-a", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		_, err := a.AddTask(a.ctx(), control.AddTask{
+			Share: "photos", To: "nas-a", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+		})
 		wantCode(t, err, control.CodeSelfTarget)
-		task := a.addWith(control.AddTask{Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		task := a.addWith(control.AddTask{
+			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
+		})
 		time.Sleep(30 * time.Second)
 		a.write("photos", map[string]string{"two": "2"})
 		time.Sleep(2 * time.Minute)
 		a.wantHistory(task, "1 full ok", "2 incremental ok")
 		st := a.overview()
-		if len(st.Receive) != 1 || st.Receive[0].Name != "photos@nas-a" || st.Receive[0].Pool != "usb" || len(st.Warnings) != 0 {
+		if len(st.Receive) != 1 || st.Receive[0].Name != "photos@nas-a" || st.Receive[0].Pool != "usb" ||
+			len(st.Warnings) != 0 {
 			t.Errorf("status: %+v, %+v", st.Receive, st.Warnings)
 		}
 	})
@@ -42,7 +47,9 @@ func TestLocalTarget_Replicates(t *testing.T) {
 func TestLocalTarget_RunsWhenDiskIsMounted(t *testing.T) {
 	unraced(t)
 	shelf(t, func(f *fleet, a *member) {
-		task := a.addWith(control.AddTask{Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600}})
+		task := a.addWith(control.AddTask{
+			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600},
+		})
 		time.Sleep(10 * time.Second)
 		a.usb.unmount(syscall.ENOENT)
 		a.write("photos", map[string]string{"two": "2"})
@@ -56,7 +63,9 @@ func TestLocalTarget_RunsWhenDiskIsMounted(t *testing.T) {
 
 func TestLocalTarget_RestoresSnapshot(t *testing.T) {
 	shelf(t, func(f *fleet, a *member) {
-		task := a.addWith(control.AddTask{Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		task := a.addWith(control.AddTask{
+			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
+		})
 		time.Sleep(30 * time.Second)
 		old := a.snapshots()[0].Name
 		a.churn("photos", 5)

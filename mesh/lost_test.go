@@ -114,7 +114,8 @@ func TestLostAck_ShownInProgress(t *testing.T) {
 		f.loseAnswer(a, b)
 		time.Sleep(20 * time.Second)
 		p, err := a.RunAt(task, 1)
-		if err != nil || p.Result != control.ResultRunning || p.Reason != "the answer of nas-b was lost; the next run asks for it" {
+		if err != nil || p.Result != control.ResultRunning ||
+			p.Reason != "the answer of nas-b was lost; the next run asks for it" {
 			t.Errorf("progress is %+v, %v", p, err)
 		}
 		if _, err := a.DisableTask(a.ctx(), control.DisableTask{Task: task}); err != nil {
@@ -151,7 +152,8 @@ func unheard(f *fleet, a, b *member) {
 	time.Sleep(3 * time.Minute)
 	b.holds(a, "photos")
 	if got := len(b.committed(a, "photos")); got != before+2 {
-		f.t.Errorf("received %d snapshots, want the interrupted one and a new one: %q", got-before, a.history("photos-nas-b"))
+		f.t.Errorf("received %d snapshots, want the interrupted one and a new one: %q",
+			got-before, a.history("photos-nas-b"))
 	}
 }
 

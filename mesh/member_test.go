@@ -57,7 +57,10 @@ func (m *member) crash() {
 	m.fleet.silence(m, true)
 	for _, disk := range m.disks() {
 		disk.Crash()
-		for _, op := range []btrfstest.Op{btrfstest.OpSnapshot, btrfstest.OpHoldSnapshot, btrfstest.OpReleaseSnapshot, btrfstest.OpSend, btrfstest.OpReceive, btrfstest.OpDelete} {
+		for _, op := range []btrfstest.Op{
+			btrfstest.OpSnapshot, btrfstest.OpHoldSnapshot, btrfstest.OpReleaseSnapshot, btrfstest.OpSend,
+			btrfstest.OpReceive, btrfstest.OpDelete,
+		} {
 			disk.Inject(btrfstest.Fault{Op: op, Err: btrfstest.ErrCrashed, Every: true})
 		}
 	}
@@ -133,7 +136,9 @@ func meet(a, b *member) {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	_, err = b.API.Join(b.ctx(), control.JoinMesh{Code: inv.Code, Address: a.conn.LocalAddr().String(), ReceiveInto: "tank"})
+	_, err = b.API.Join(b.ctx(), control.JoinMesh{
+		Code: inv.Code, Address: a.conn.LocalAddr().String(), ReceiveInto: "tank",
+	})
 	if err != nil {
 		a.t.Fatalf("join: %v", err)
 	}
@@ -142,7 +147,9 @@ func meet(a, b *member) {
 // add adds a task from m to another and returns its name.
 func (m *member) add(share string, to *member, every int64) string {
 	m.t.Helper()
-	return m.addWith(control.AddTask{Share: share, To: to.name, Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: every}})
+	return m.addWith(control.AddTask{
+		Share: share, To: to.name, Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: every},
+	})
 }
 
 func (m *member) addWith(req control.AddTask) string {

@@ -71,8 +71,10 @@ func (n *Node) membersChanged(c membership.Change) {
 		if !was && id != n.me {
 			n.log.Info("appliance is a member", "peer", m.Name, "id", id.Short())
 		}
-		if before.Description.Instance != m.Description.Instance || !slices.Equal(before.Description.Addresses, m.Description.Addresses) {
-			n.net.Redial(id) // the peer moved or restarted
+		restarted := before.Description.Instance != m.Description.Instance
+		moved := !slices.Equal(before.Description.Addresses, m.Description.Addresses)
+		if restarted || moved {
+			n.net.Redial(id)
 		}
 	}
 	n.peers.Gossip.Wake()

@@ -132,7 +132,8 @@ func (m *member) wantState(task string, want control.State, why string) {
 func (m *member) wantFailure(task, code, words string) {
 	m.t.Helper()
 	got := m.last(task)
-	if got.Result != control.ResultFailed || got.Error == nil || got.Error.Code != code || !strings.Contains(got.Error.Msg, words) {
+	if got.Result != control.ResultFailed || got.Error == nil || got.Error.Code != code ||
+		!strings.Contains(got.Error.Msg, words) {
 		m.t.Errorf("run %d of %s is %s: %+v, want failed with %s: %q", got.Number, task, got.Result, got.Error, code, words)
 	}
 }
@@ -187,9 +188,11 @@ func (m *member) wantWarning(level, text string) {
 func (m *member) wantLate(task, level, cause string) {
 	m.t.Helper()
 	shown := m.shown(task)
-	late := fmt.Sprintf("; %s is late (lag %s, frequency %ds).", task, control.Duration(control.Seconds(*shown.LagSeconds).Round(time.Second)), shown.EverySeconds)
+	late := fmt.Sprintf("; %s is late (lag %s, frequency %ds).",
+		task, control.Duration(control.Seconds(*shown.LagSeconds).Round(time.Second)), shown.EverySeconds)
 	list := m.overview().Warnings
-	if len(list) != 1 || list[0].Level != level || !strings.HasPrefix(list[0].Text, cause) || !strings.HasSuffix(list[0].Text, late) {
+	if len(list) != 1 || list[0].Level != level || !strings.HasPrefix(list[0].Text, cause) ||
+		!strings.HasSuffix(list[0].Text, late) {
 		m.t.Errorf("warnings are %+v, want one, %s: %q%s", list, level, cause, late)
 	}
 }

@@ -65,7 +65,9 @@ func TestStatus_ShowsWholeMesh(t *testing.T) {
 		t := f.t
 		for _, m := range f.nodes {
 			st := m.overview()
-			if got, want := poolsShown(st), []string{"nas-a:tank", "nas-b:tank", "nas-c:tank", "nas-d:tank"}; !slices.Equal(got, want) {
+			if got, want := poolsShown(st), []string{
+				"nas-a:tank", "nas-b:tank", "nas-c:tank", "nas-d:tank",
+			}; !slices.Equal(got, want) {
 				t.Errorf("%s shows the pools %q", m.name, got)
 			}
 			if got := len(st.Send) + len(tasksShown(st)); got != 4 {
@@ -94,7 +96,10 @@ func TestStatus_UsesCacheForUnresponsivePeer(t *testing.T) {
 			if took > 2*time.Second {
 				t.Errorf("status took %s", took)
 			}
-			want := []string{"nas-a:tank", "nas-b:tank" + fmt.Sprintf(" %s ago", (after+took).Round(time.Second)), "nas-c:tank", "nas-d:tank"}
+			want := []string{
+				"nas-a:tank", "nas-b:tank" + fmt.Sprintf(" %s ago", (after+took).Round(time.Second)), "nas-c:tank",
+				"nas-d:tank",
+			}
 			if got := poolsShown(st); !slices.Equal(got, want) {
 				t.Errorf("after %s the pools are %q, want %q", after, got, want)
 			}

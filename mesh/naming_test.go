@@ -13,7 +13,10 @@ func TestAddTask_AcceptsAnyShareName(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)
-		tasks := map[string]string{"a b": "a-b-nas-b", "Müller": "Muller-nas-b", "x/y": "x-y-nas-b", "a:b": "a-b-nas-b-2", "-rf": "rf-nas-b", "$(x)'": "x-nas-b"}
+		tasks := map[string]string{
+			"a b": "a-b-nas-b", "Müller": "Muller-nas-b", "x/y": "x-y-nas-b", "a:b": "a-b-nas-b-2", "-rf": "rf-nas-b",
+			"$(x)'": "x-nas-b",
+		}
 		shares := []string{"a b", "a:b", "Müller", "x/y", "-rf", "$(x)'"}
 		for _, share := range shares {
 			a.newShare(share, map[string]string{"name": share})
@@ -25,7 +28,9 @@ func TestAddTask_AcceptsAnyShareName(t *testing.T) {
 		for _, share := range shares {
 			b.holds(a, share)
 		}
-		for given, want := range map[string]string{"tank:a:b": "a:b", "x/y/": "x/y", "./-rf": "-rf", a.fake.Path() + "/x/y": "x/y"} {
+		for given, want := range map[string]string{
+			"tank:a:b": "a:b", "x/y/": "x/y", "./-rf": "-rf", a.fake.Path() + "/x/y": "x/y",
+		} {
 			if _, s, err := a.FindShare(a.ctx(), given); err != nil || s.Name != want {
 				f.t.Errorf("%s is %q (%v)", given, s.Name, err)
 			}
@@ -51,7 +56,9 @@ func TestAddTask_SameShareNameInTwoPools(t *testing.T) {
 		_, _, err := a.FindShare(a.ctx(), "photos")
 		wantCode(t, err, control.CodeAmbiguous)
 		for share, want := range map[string]string{"tank:photos": "", "old disk:photos": "photos-nas-b-2"} {
-			added, err := a.AddTask(a.ctx(), control.AddTask{Share: share, To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+			added, err := a.AddTask(a.ctx(), control.AddTask{
+				Share: share, To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+			})
 			if want == "" {
 				wantCode(t, err, control.CodeTaskExists)
 			} else if err != nil || added.Task.Name != want {

@@ -40,14 +40,17 @@ func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
 		a.wantHistory(task, "1 full ok")
 
 		a.loseKey()
-		if _, err := b.Ping(b.ctx(), control.ApplianceRequest{Appliance: a.name}); !strings.Contains(strings.Join(control.AsError(err).Hints, " "), "appliance remove nas-a --lost") {
+		_, err := b.Ping(b.ctx(), control.ApplianceRequest{Appliance: a.name})
+		if !strings.Contains(strings.Join(control.AsError(err).Hints, " "), "appliance remove nas-a --lost") {
 			t.Errorf("another key at the address: %v", err)
 		}
 		if _, err := b.RemoveAppliance(b.ctx(), control.RemoveAppliance{Appliance: a.name, Lost: true}); err != nil {
 			t.Fatal(err)
 		}
 		lost, err := b.ShowAppliance(b.ctx(), control.ApplianceRequest{Appliance: a.name})
-		if want := "sudo btrmesh task add photos --to nas-b --pool tank --every 3600"; err != nil || len(lost.AddTasks) != 1 || !strings.HasPrefix(lost.AddTasks[0], want) {
+		want := "sudo btrmesh task add photos --to nas-b --pool tank --every 3600"
+		if err != nil ||
+			len(lost.AddTasks) != 1 || !strings.HasPrefix(lost.AddTasks[0], want) {
 			t.Errorf("AddTasks = %q, %v", lost.AddTasks, err)
 		}
 		if _, err := a.AdoptPool(a.ctx(), control.AdoptPool{Pool: "tank"}); err != nil {
@@ -96,7 +99,10 @@ func TestNewKey_NewShareDoesNotOverwriteReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 		meet(a, b)
-		added := a.addWith(control.AddTask{Share: "photos", To: b.name, Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60, KeepTarget: "last=1"}})
+		added := a.addWith(control.AddTask{
+			Share: "photos", To: b.name, Pool: "tank",
+			TaskSettings: control.TaskSettings{EverySeconds: 60, KeepTarget: "last=1"},
+		})
 		archive := a.add("photos-2026", b, 60)
 		a.churn("photos", 3)
 		if own := b.committed(a, "tank:photos"); len(own) != 1 {

@@ -25,7 +25,7 @@ import (
 	"btrmesh/mesh/internal/services"
 	"btrmesh/mesh/internal/source"
 	"btrmesh/mesh/internal/target"
-	membership "btrmesh/mesh/member"
+	membership "btrmesh/mesh/member" // the tests declare a type named member
 	"btrmesh/mesh/metrics"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -106,10 +106,12 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	p.pools.Log = cfg.Log
 	n := &Node{
 		parts: p, cfg: cfg, log: cfg.Log, me: p.identity.ID(), events: events, started: time.Now(),
-		runs: runs.NewSet(), limits: new(runs.Limits), hooks: hook.Set{Dir: cfg.Hooks, Log: cfg.Log}, wake: make(chan struct{}, 1),
+		runs: runs.NewSet(), limits: new(runs.Limits), hooks: hook.Set{Dir: cfg.Hooks, Log: cfg.Log},
+		wake: make(chan struct{}, 1),
 	}
 	n.source = &source.Service{
-		Hooks: n.hooks, Offer: n.offer, Ended: n.ended, Wake: n.wake, Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
+		Hooks: n.hooks, Offer: n.offer, Ended: n.ended, Wake: n.wake,
+		Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
 	}
 	n.target = &target.Service{Ended: n.ended}
 	rand.Read(n.instance[:])
@@ -119,14 +121,16 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	}
 	n.peers = peers.New(peers.Config{
 		Me: n.me, Name: n.name, Store: n.store, Log: n.log, Port: at.Port(), ListenHost: hostOf(cfg.Listen),
-		Interfaces: p.interfaces, Came: n.wakeUp, Heard: n.source.NoticeDisks, Looked: func() { n.heartbeat(&n.heartbeats.peers) },
+		Interfaces: p.interfaces, Came: n.wakeUp, Heard: n.source.NoticeDisks,
+		Looked: func() { n.heartbeat(&n.heartbeats.peers) },
 	})
 	if err := n.load(); err != nil {
 		return nil, err
 	}
 	endpoint, err := stream.Listen(stream.Config{
 		Identity: p.identity, Conn: p.conn, Name: n.name, Version: cfg.Version, Instance: n.instance,
-		Member: n.members.Has, Removed: n.members.Removed, Refused: n.peers.HearRejection, Records: n.members, Pairing: n.members.Pairing, Addresses: n.peers.Addresses, Hold: n.peers.Hold, LanePolicy: n.peers.LanePolicy,
+		Member: n.members.Has, Removed: n.members.Removed, Refused: n.peers.HearRejection, Records: n.members,
+		Pairing: n.members.Pairing, Addresses: n.peers.Addresses, Hold: n.peers.Hold, LanePolicy: n.peers.LanePolicy,
 		Handler: n, TCP: p.tcp, Log: cfg.Log,
 	})
 	if err != nil {
@@ -138,9 +142,12 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.pools.Ready, n.pools.Meant, n.pools.Moved = n.target.SettlePool, n.referencedPools, n.wakeUp
 	n.control = control.NewServer(control.Options{Appliance: n.name, Now: time.Now, Log: cfg.Log})
 	n.api = api.New(api.Engine{
-		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Rename: func(name string) { n.currentName.Store(&name) }, Store: n.store, Pools: n.pools, Wanted: cfg.Pools,
-		Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits, Members: n.members, Peers: n.peers, Net: n.net, Events: n.events,
-		Log: n.log, WakeUp: n.wakeUp, MayTakeBack: n.source.MayTakeBack, Preview: n.source.Preview, Now: n.now, Zone: cfg.Zone, Noted: n.configConditions, Limitations: n.limitations,
+		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name,
+		Rename: func(name string) { n.currentName.Store(&name) }, Store: n.store, Pools: n.pools, Wanted: cfg.Pools,
+		Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits, Members: n.members, Peers: n.peers,
+		Net: n.net, Events: n.events,
+		Log: n.log, WakeUp: n.wakeUp, MayTakeBack: n.source.MayTakeBack, Preview: n.source.Preview, Now: n.now,
+		Zone: cfg.Zone, Noted: n.configConditions, Limitations: n.limitations,
 		StreamVersion: n.streamVersion, Build: cfg.Version, Started: n.started,
 	})
 	n.services = n.api.Services()
@@ -148,10 +155,17 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.target.Env, n.target.Expected = n.services.Env, n.services.Recovery.Expected
 	n.services.Inventory.Load()
 	n.api.Routes(n.control)
-	n.alerts = &alert.Teller{Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Conditions: n.services.Monitor.Conditions, Store: n.store, Log: cfg.Log}
-	control.Handle(n.control, control.RouteAlertTest, func(ctx context.Context, _ control.None) ([]string, error) { return n.alerts.Test(ctx) })
+	n.alerts = &alert.Teller{
+		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Conditions: n.services.Monitor.Conditions,
+		Store: n.store, Log: cfg.Log,
+	}
+	control.Handle(n.control, control.RouteAlertTest, func(ctx context.Context, _ control.None) ([]string, error) {
+		return n.alerts.Test(ctx)
+	})
 	n.metrics = metrics.New(n.api.Status)
-	control.Handle(n.control, control.RouteMetrics, func(ctx context.Context, _ control.None) (string, error) { return n.metrics.Text(ctx) })
+	control.Handle(n.control, control.RouteMetrics, func(ctx context.Context, _ control.None) (string, error) {
+		return n.metrics.Text(ctx)
+	})
 	certificate, err := p.identity.PageCertificate()
 	if err != nil {
 		return nil, err
@@ -176,7 +190,8 @@ func (n *Node) configConditions() (list []control.Condition) {
 	for _, name := range n.hooks.Idle() {
 		path := filepath.Join(n.hooks.Dir, name)
 		list = append(list, control.Condition{
-			Code: "hook.idle", Subject: path, Level: control.Note, Text: path + " never runs: the name of a hook begins with that of its moment, such as before-snapshot.",
+			Code: "hook.idle", Subject: path, Level: control.Note,
+			Text:  path + " never runs: a hook's name must start with its event, such as before-snapshot.",
 			Hints: []string{shell.Command("sudo mv %s %s", path, filepath.Join(n.hooks.Dir, "before-snapshot-"+name))},
 		})
 	}
@@ -223,7 +238,8 @@ func (n *Node) run(ctx context.Context) error {
 func (n *Node) work(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
-		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.source.Schedule, n.flushLoop, n.services.Operations.Run,
+		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.source.Schedule, n.flushLoop,
+		n.services.Operations.Run,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll),
 		n.periodic(time.Minute, "state", n.store.Compact),
 		n.periodic(api.LagInterval, "lags", n.services.Monitor.NoteLags),
@@ -247,7 +263,7 @@ func (n *Node) periodic(interval time.Duration, what string, do func(context.Con
 	return func(ctx context.Context) error {
 		return every(ctx, interval, func() {
 			if err := do(ctx); err != nil && ctx.Err() == nil {
-				n.log.Error("regular work failed", "what", what, "err", err)
+				n.log.Error("periodic job failed", "what", what, "err", err)
 			}
 		})
 	}
@@ -306,7 +322,8 @@ func (n *Node) heartbeat(loop *atomic.Bool) {
 			online++
 		}
 	}
-	n.cfg.Alive(fmt.Sprintf("%s: %d runs, %d of %d other appliances online", n.name(), len(n.runs.All()), online, len(others)))
+	n.cfg.Alive(fmt.Sprintf("%s: %d runs, %d of %d other appliances online",
+		n.name(), len(n.runs.All()), online, len(others)))
 }
 
 // referencedPools returns the file systems that tasks and grants refer to.
@@ -323,7 +340,7 @@ func (n *Node) referencedPools() (meant []pools.Meant) {
 		return errors.Join(err, grantsErr)
 	})
 	if err != nil {
-		n.log.Error("tasks and grants not read", "err", err)
+		n.log.Error("cannot read tasks and grants", "err", err)
 	}
 	return meant
 }

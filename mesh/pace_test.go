@@ -32,7 +32,10 @@ func TestWindow_PausesAndResumesRun(t *testing.T) {
 		a.newShare("photos", map[string]string{"one": blob(1, 1<<20), "two": blob(2, 1<<20)})
 		a.volume.slow(16 << 10)
 		b.volume.kept.most = 1 << 20
-		task := a.addWith(control.AddTask{Share: "photos", To: b.name, Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60, Window: "00:03-00:01"}})
+		task := a.addWith(control.AddTask{
+			Share: "photos", To: b.name, Pool: "tank",
+			TaskSettings: control.TaskSettings{EverySeconds: 60, Window: "00:03-00:01"},
+		})
 		time.Sleep(30 * time.Second)
 		a.wantState(task, control.StateSending, "")
 		time.Sleep(40 * time.Second)
@@ -50,7 +53,8 @@ func TestWindow_PausesAndResumesRun(t *testing.T) {
 			})
 		}
 		started, err := a.RunTask(a.ctx(), control.RunTask{Task: task})
-		if err != nil || started.Waiting != "paused until 00:03" || started.Cure != "btrmesh task edit photos-nas-b --window off" {
+		if err != nil || started.Waiting != "paused until 00:03" ||
+			started.Cure != "btrmesh task edit photos-nas-b --window off" {
 			t.Errorf("RunTask = %+v, %v", started, err)
 		}
 		time.Sleep(time.Minute)
@@ -91,7 +95,10 @@ func TestWindow_FollowsTimeZone(t *testing.T) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)
 		a.newShare("photos", map[string]string{"one": "1"})
-		task := a.addWith(control.AddTask{Share: "photos", To: b.name, Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60, Window: "12:00-13:00"}})
+		task := a.addWith(control.AddTask{
+			Share: "photos", To: b.name, Pool: "tank",
+			TaskSettings: control.TaskSettings{EverySeconds: 60, Window: "12:00-13:00"},
+		})
 		time.Sleep(time.Minute)
 		a.wantState(task, control.StatePaused, "until 12:00")
 		a.zone.Store(time.FixedZone("Auckland", 12*60*60)) // it is a few minutes past noon there
@@ -105,7 +112,10 @@ func TestWindow_RemovalStartsRun(t *testing.T) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)
 		a.newShare("photos", map[string]string{"one": "1"})
-		task := a.addWith(control.AddTask{Share: "photos", To: b.name, Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60, Window: "22:00-06:00"}})
+		task := a.addWith(control.AddTask{
+			Share: "photos", To: b.name, Pool: "tank",
+			TaskSettings: control.TaskSettings{EverySeconds: 60, Window: "22:00-06:00"},
+		})
 		a.edit(control.EditTask{Task: task, Set: json.RawMessage(`{"window": "12:00-13:00"}`)})
 		time.Sleep(3 * time.Second)
 		a.wantState(task, control.StatePaused, "until 12:00")
@@ -168,7 +178,8 @@ func TestSchedule_RetriesBusyTarget(t *testing.T) {
 		last := f.nodes[4]
 		time.Sleep(10 * time.Second)
 		got := last.shown("share4-nas-f")
-		if want := "nas-f: pool tank receives 4 runs already, share0-nas-f, share1-nas-f, share2-nas-f, share3-nas-f (4 at a time)"; got.State != control.StateWaiting || got.Reason != want {
+		want := "nas-f: pool tank receives 4 runs already, share0-nas-f, share1-nas-f, share2-nas-f, share3-nas-f (4 at a time)"
+		if got.State != control.StateWaiting || got.Reason != want {
 			t.Errorf("state is %s: %s, want waiting: %s", got.State, got.Reason, want)
 		}
 		if runs := last.sentRuns("share4-nas-f"); len(runs) != 0 {
@@ -253,7 +264,10 @@ func TestEditTask_ReportsChangesAndErrors(t *testing.T) {
 	couple(t, 3600, func(f *fleet, a, _ *member, task string) {
 		t := f.t
 		time.Sleep(3 * time.Second)
-		change := a.edit(control.EditTask{Task: task, Set: json.RawMessage(`{"every_seconds": 600, "keep_source": 3, "keep_target": "7", "limit_bytes_per_second": 5242880}`)})
+		change := a.edit(control.EditTask{
+			Task: task,
+			Set:  json.RawMessage(`{"every_seconds": 600, "keep_source": 3, "keep_target": "7", "limit_bytes_per_second": 5242880}`),
+		})
 		want := "[{frequency 3600 s → 600 s} {keep here 2 → 3} {keep there last=24,daily=7,weekly=4 → last=7} {limit off → 5.0 MiB/s}]"
 		if got := fmt.Sprint(change.Changes); got != want {
 			t.Errorf("changes are %s", got)
@@ -261,7 +275,9 @@ func TestEditTask_ReportsChangesAndErrors(t *testing.T) {
 		if again := a.edit(control.EditTask{Task: task, Set: json.RawMessage(`{"every_seconds": 600}`)}); !again.Unchanged {
 			t.Errorf("the same again: %+v", again)
 		}
-		dry := a.edit(control.EditTask{Task: task, Set: json.RawMessage(`{"every_seconds": 60}`), Dry: control.Dry{DryRun: true}})
+		dry := a.edit(control.EditTask{
+			Task: task, Set: json.RawMessage(`{"every_seconds": 60}`), Dry: control.Dry{DryRun: true},
+		})
 		if dry.Plan == nil || dry.Plan.Would != "edit task photos-nas-b" || a.shown(task).EverySeconds != 600 {
 			t.Errorf("dry run: %+v", dry)
 		}
@@ -275,7 +291,8 @@ func TestEditTask_ReportsChangesAndErrors(t *testing.T) {
 			_, err := a.EditTask(a.ctx(), req)
 			wantCode(t, err, code)
 		}
-		if got := a.shown(task); got.EverySeconds != 600 || !strings.Contains(fmt.Sprint(got.LimitBytesPerSecond), "5242880") {
+		if got := a.shown(task); got.EverySeconds != 600 ||
+			!strings.Contains(fmt.Sprint(got.LimitBytesPerSecond), "5242880") {
 			t.Errorf("task after rejected edits: %+v", got)
 		}
 	})
@@ -317,7 +334,9 @@ func TestWindow_AppliesOutsideLimit(t *testing.T) {
 		if _, err := a.SetLimit(a.ctx(), control.SetLimit{Appliance: b.name}); err != nil {
 			t.Fatal(err)
 		}
-		a.edit(control.EditTask{Task: task, Set: json.RawMessage(`{"limit_bytes_per_second": 0, "window": "", "outside_bytes_per_second": 0}`)})
+		a.edit(control.EditTask{
+			Task: task, Set: json.RawMessage(`{"limit_bytes_per_second": 0, "window": "", "outside_bytes_per_second": 0}`),
+		})
 		time.Sleep(20 * time.Second)
 		b.holds(a, "photos")
 		if runs := a.sentRuns(task); len(runs) != 1 {
@@ -343,7 +362,9 @@ func TestWindow_TargetDecidesOutcomeOfLatePause(t *testing.T) {
 	}{
 		"half applied": {func(_, b *member) { b.volume.slow(256 << 10) }, []string{"1 full paused", "2 full ok"}},
 		// Only the source records the unchanged run.
-		"being committed": {func(_, b *member) { b.volume.slowCommits(10 * time.Second) }, []string{"1 full ok", "2 unchanged"}},
+		"being committed": {
+			func(_, b *member) { b.volume.slowCommits(10 * time.Second) }, []string{"1 full ok", "2 unchanged"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sail(t, 2, func(f *fleet) {
@@ -359,7 +380,9 @@ func TestWindow_TargetDecidesOutcomeOfLatePause(t *testing.T) {
 				b.volume.slowCommits(0)
 				a.trigger(task, false)
 				a.wantHistory(task, c.want...)
-				b.wantReceived("photos@nas-a", slices.DeleteFunc(c.want, func(run string) bool { return run == "2 unchanged" })...)
+				b.wantReceived("photos@nas-a", slices.DeleteFunc(c.want, func(run string) bool {
+					return run == "2 unchanged"
+				})...)
 				b.holds(a, "photos")
 				if got := len(a.snapshots()); got != 1 {
 					f.t.Errorf("%d source snapshots, want the one that was begun", got)

@@ -57,7 +57,8 @@ func TestPair_AppliancesListEachOther(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if joined.Inviter != "nas-a" || joined.InviterID != a.id() || joined.MayWriteInto != "tank" || !slices.Equal(joined.Appliances, []string{"nas-a", "nas-b"}) {
+		if joined.Inviter != "nas-a" || joined.InviterID != a.id() || joined.MayWriteInto != "tank" ||
+			!slices.Equal(joined.Appliances, []string{"nas-a", "nas-b"}) {
 			t.Errorf("joined: %+v", joined)
 		}
 		time.Sleep(10 * time.Second)
@@ -169,7 +170,8 @@ func TestInvite_Revoked(t *testing.T) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
 		code, number := a.hand(control.CreateInvite{})
-		if got, err := a.RevokeInvite(a.ctx(), control.InviteRequest{Number: number}); err != nil || got.State != control.RevokedInvite {
+		if got, err := a.RevokeInvite(a.ctx(), control.InviteRequest{Number: number}); err != nil ||
+			got.State != control.RevokedInvite {
 			t.Fatalf("revoke: %+v, %v", got, err)
 		}
 		_, err := b.enter(code, a)

@@ -31,7 +31,8 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 		time.Sleep(3 * time.Minute)
 		a.wantState(task, control.StateOK, "") // nothing was changed
 		for _, unchanged := range []bool{false, true} {
-			if done, err := b.AdoptPool(b.ctx(), control.AdoptPool{Pool: "tank"}); err != nil || done.Unchanged != unchanged {
+			if done, err := b.AdoptPool(b.ctx(), control.AdoptPool{Pool: "tank"}); err != nil ||
+				done.Unchanged != unchanged {
 				t.Errorf("adopted: %+v, %v", done, err)
 			}
 		}
@@ -57,7 +58,10 @@ func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		restore := "sudo btrmesh task restore " + tasks[0] + " --as 'my photos'"
 		plan, err := a.AdoptPool(a.ctx(), control.AdoptPool{Pool: "tank", Dry: control.Dry{DryRun: true}})
-		if err != nil || !slices.ContainsFunc(plan.Plan.Facts, func(fact control.Fact) bool { return strings.HasSuffix(fact.Text, restore) }) {
+		if err != nil ||
+			!slices.ContainsFunc(plan.Plan.Facts, func(fact control.Fact) bool {
+				return strings.HasSuffix(fact.Text, restore)
+			}) {
 			t.Errorf("adoption: %+v, %v", plan.Plan, err)
 		}
 		if _, err := a.AdoptPool(a.ctx(), control.AdoptPool{Pool: "tank"}); err != nil {

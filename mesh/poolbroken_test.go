@@ -18,7 +18,10 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 		a.halt()
 		a.usb = newVolume(btrfstest.NewFake("usb"))
 		a.start()
-		for _, op := range []btrfstest.Op{btrfstest.OpSpace, btrfstest.OpShares, btrfstest.OpShare, btrfstest.OpSnapshots, btrfstest.OpReplicas, btrfstest.OpFind} {
+		for _, op := range []btrfstest.Op{
+			btrfstest.OpSpace, btrfstest.OpShares, btrfstest.OpShare, btrfstest.OpSnapshots, btrfstest.OpReplicas,
+			btrfstest.OpFind,
+		} {
 			x := fault(op)
 			x.Every = true
 			a.usb.fake.Inject(x)
@@ -32,7 +35,8 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 				f.t.Fatalf("%s sees pools %+v, %v", m.name, pools, err)
 			}
 			for _, p := range pools {
-				if broken := p.Name == "usb"; broken != (p.State == control.PoolFailed) || broken != strings.Contains(p.Problem, "input/output error") {
+				if broken := p.Name == "usb"; broken != (p.State == control.PoolFailed) ||
+					broken != strings.Contains(p.Problem, "input/output error") {
 					f.t.Errorf("%s sees %+v", m.name, p)
 				}
 			}
@@ -51,12 +55,17 @@ func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
 		added := a.add("docs", b, 60)
 		time.Sleep(5 * time.Second)
 		a.wantState(added, control.StateOK, "")
-		_, err := a.AddTask(a.ctx(), control.AddTask{Share: "films", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60}})
-		if no, ok := errors.AsType[*control.Error](err); !ok || !slices.ContainsFunc(no.Facts, func(s string) bool { return strings.Contains(s, "usb") }) {
+		_, err := a.AddTask(a.ctx(), control.AddTask{
+			Share: "films", To: "nas-b", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+		})
+		if no, ok := errors.AsType[*control.Error](err); !ok ||
+			!slices.ContainsFunc(no.Facts, func(s string) bool { return strings.Contains(s, "usb") }) {
 			f.t.Errorf("a share that may be in the broken pool: %+v", no)
 		}
 		b.newShare("mail", map[string]string{"one": "1"})
-		_, err = b.AddTask(b.ctx(), control.AddTask{Share: "mail", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		_, err = b.AddTask(b.ctx(), control.AddTask{
+			Share: "mail", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
+		})
 		wantCode(f.t, err, control.CodePoolAbsent)
 		a.usb.fake.Heal()
 	})

@@ -17,7 +17,9 @@ func TestPools_ListingFindsNewLabel(t *testing.T) {
 	sail(t, 1, func(f *fleet) {
 		a := f.nodes[0]
 		usb := newVolume(btrfstest.NewFake("usb"))
-		seen := []btrfs.Mount{usb.mount("/usb"), {Path: "/y", Err: &btrfs.Error{Op: "open pool", Path: "/y", Err: syscall.EACCES}}}
+		seen := []btrfs.Mount{
+			usb.mount("/usb"), {Path: "/y", Err: &btrfs.Error{Op: "open pool", Path: "/y", Err: syscall.EACCES}},
+		}
 		seen[0].Label = ""
 		p := a.Node.pools
 		p.Want, p.See = nil, func([]pools.Place) ([]btrfs.Mount, error) { return seen, nil }

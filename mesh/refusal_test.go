@@ -18,7 +18,8 @@ func TestRun_DeletedBaseRequiresFullSend(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		a.forget()
 		time.Sleep(time.Minute)
-		a.wantFailure(task, control.CodeNoCommonSnapshot, "photos-nas-b has no snapshot in common with nas-b any more; a full send of ~")
+		a.wantFailure(task, control.CodeNoCommonSnapshot,
+			"photos-nas-b has no snapshot in common with nas-b any more; a full send of ~")
 		a.wantState(task, control.StateRefused, "no snapshot in common")
 		if got := a.last(task).Error.Hints; len(got) != 1 || got[0] != "btrmesh task run photos-nas-b --full" {
 			t.Errorf("hints: %q", got)
@@ -66,10 +67,12 @@ func TestRun_LeavesModifiedReplicaUntouched(t *testing.T) {
 		b.fake.Tamper(b.committed(a, "photos")[0].Snapshot)
 		a.write("photos", map[string]string{"two": "changed"})
 		time.Sleep(time.Minute)
-		a.wantFailure(task, control.CodeReplicaModified, "photos@nas-a on nas-b was made writable by hand; it was left untouched.")
+		a.wantFailure(task, control.CodeReplicaModified,
+			"photos@nas-a on nas-b was made writable by hand; it was left untouched.")
 		a.wantState(task, control.StateRefused, "made writable by hand")
 		found, err := b.Replicas(b.ctx(), control.Where{})
-		if err != nil || found[0].State != control.StateRefused || found[0].Reason != "made writable by hand: it is writable" {
+		if err != nil || found[0].State != control.StateRefused ||
+			found[0].Reason != "made writable by hand: it is writable" {
 			t.Errorf("replicas are %+v, %v", found, err)
 		}
 		if got := len(b.committed(a, "photos")); got != 1 {
@@ -116,7 +119,8 @@ func TestSpace_RefusedBeforeSending(t *testing.T) {
 		b.fake.Resize(1 << 20)
 		a.write("photos", map[string]string{"big": blob(1, 1<<20)})
 		time.Sleep(time.Minute)
-		a.wantFailure(task, control.CodeNoSpace, "nas-b:tank has 1.0 MiB free, the run needs ~1.0 MiB and the reserve is 5%. Nothing was sent.")
+		a.wantFailure(task, control.CodeNoSpace,
+			"nas-b:tank has 1.0 MiB free, the run needs ~1.0 MiB and the reserve is 5%. Nothing was sent.")
 		a.wantState(task, control.StateRefused, "the reserve is 5%")
 		if got := a.last(task).DataBytes; got != 0 {
 			t.Errorf("%d data bytes", got)
@@ -277,7 +281,8 @@ func TestRun_WaitsForTargetPool(t *testing.T) {
 		b.restart()
 		a.write("photos", map[string]string{"two": "changed"})
 		time.Sleep(time.Minute)
-		a.wantFailure(task, control.CodePoolAbsent, "nas-b: pool tank is not mounted: /fake/tank is a directory of the file system at /; nothing was written.")
+		a.wantFailure(task, control.CodePoolAbsent,
+			"nas-b: pool tank is not mounted: /fake/tank is a directory of the file system at /; nothing was written.")
 		b.volume.unmount(nil)
 		time.Sleep(90 * time.Second)
 		b.holds(a, "photos")

@@ -15,7 +15,8 @@ func TestStatus_WarnsOfPeerThatLostState(t *testing.T) {
 		b.loseState()
 		f.soon(3*time.Minute, "nas-a warns", func() bool {
 			return slices.ContainsFunc(a.overview().Warnings, func(w control.Condition) bool {
-				return w.Level == control.Critical && w.Text == "nas-b does not know nas-a as a member: it may have lost its state."
+				return w.Level == control.Critical &&
+					w.Text == "nas-b does not know nas-a as a member: it may have lost its state."
 			})
 		})
 		f.wantSeen(0, control.Online, []*member{a}, []*member{f.nodes[2]})

@@ -72,7 +72,8 @@ func TestRelay_LagIsRelativeToReplica(t *testing.T) {
 		task := b.add("photos@nas-a", c, 1200)
 		time.Sleep(time.Minute)
 		b.wantState(task, control.StateOK, "")
-		if there, err := c.Replicas(c.ctx(), control.Where{}); err != nil || len(there) != 1 || there[0].State != control.StateOK {
+		if there, err := c.Replicas(c.ctx(), control.Where{}); err != nil || len(there) != 1 ||
+			there[0].State != control.StateOK {
 			f.t.Errorf("nas-c has %+v, %v", there, err)
 		}
 	})

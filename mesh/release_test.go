@@ -45,7 +45,9 @@ func TestRelease_KeepsLastCopy(t *testing.T) {
 				loseReplica(a, b)
 				a.fake.HideShare("photos")
 				for _, dry := range []bool{true, false} {
-					_, err := a.DisableTask(a.ctx(), control.DisableTask{Task: task, Release: true, Dry: control.Dry{DryRun: dry}})
+					_, err := a.DisableTask(a.ctx(), control.DisableTask{
+						Task: task, Release: true, Dry: control.Dry{DryRun: dry},
+					})
 					wantCode(f.t, err, control.CodeUsage)
 				}
 				a.check(a.back(control.RestoreTask{Task: task, As: "photos"}))

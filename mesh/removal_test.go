@@ -35,10 +35,10 @@ func TestRemove_PropagatesToAllMembers(t *testing.T) {
 }
 
 // wantTold waits until m warns of its own removal, with the issuer and the date.
-func (m *member) wantTold(within time.Duration, by *member) {
+func (m *member) wantTold(timeout time.Duration, by *member) {
 	m.t.Helper()
 	words := fmt.Sprintf("removed from the mesh by %s on %s", by.name, by.now().Format(time.DateOnly))
-	m.fleet.soon(within, m.name+" warns: "+words, func() bool {
+	m.fleet.soon(timeout, m.name+" warns: "+words, func() bool {
 		return slices.ContainsFunc(m.overview().Warnings, func(w control.Condition) bool {
 			return w.Level == control.Critical && strings.Contains(w.Text, words)
 		})
@@ -199,7 +199,8 @@ func TestRemove_KeepsAdmittedMembersByDefault(t *testing.T) {
 		f.wantCrew(within, rest, rest...)
 		for _, m := range rest {
 			for _, gone := range []*member{b, d} {
-				if r, ok := m.revocation(gone); !ok || r.Reason != certs.Lost || len(r.By) != 1 || r.By[0] != a.identity.ID() {
+				if r, ok := m.revocation(gone); !ok || r.Reason != certs.Lost || len(r.By) != 1 ||
+					r.By[0] != a.identity.ID() {
 					t.Errorf("%s knows of %s: %+v", m.name, gone.name, r)
 				}
 			}

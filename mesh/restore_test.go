@@ -16,10 +16,13 @@ func TestRestoreReplica_CreatesShare(t *testing.T) {
 		a.write("photos", map[string]string{"one": "changed"})
 		time.Sleep(time.Minute)
 		all, err := b.ReplicaSnapshots(b.ctx(), control.SnapshotsRequest{Replica: "photos@nas-a"})
-		if err != nil || len(all) != 2 || !slices.Equal(all[0].KeptBy, []string{"base", "last", "daily", "weekly"}) || !slices.Contains(all[1].KeptBy, "last") {
+		if err != nil || len(all) != 2 || !slices.Equal(all[0].KeptBy, []string{"base", "last", "daily", "weekly"}) ||
+			!slices.Contains(all[1].KeptBy, "last") {
 			t.Fatalf("snapshots are %+v, %v", all, err)
 		}
-		for _, req := range []control.RestoreReplica{{Replica: "photos", As: "newest"}, {Replica: "photos@nas-a", Snapshot: all[1].Name, As: "older"}} {
+		for _, req := range []control.RestoreReplica{
+			{Replica: "photos", As: "newest"}, {Replica: "photos@nas-a", Snapshot: all[1].Name, As: "older"},
+		} {
 			req.DryRun = true
 			if done, err := b.RestoreReplica(b.ctx(), req); err != nil || done.Plan == nil {
 				t.Errorf("dry run: %+v, %v", done, err)
@@ -75,9 +78,11 @@ func TestFailover_AndFailback(t *testing.T) {
 		a.start()
 		time.Sleep(3 * time.Minute)
 		a.wantState(task, control.StateRefused, "")
-		a.wantFailure(task, control.CodeReplicaPromoted, "photos@nas-a was promoted on nas-b on 2000-01-01; runs from nas-a are refused.")
+		a.wantFailure(task, control.CodeReplicaPromoted,
+			"photos@nas-a was promoted on nas-b on 2000-01-01; runs from nas-a are refused.")
 		back, err := b.ReverseReplica(b.ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 60})
-		if err != nil || back.Task.Target != "nas-a" || back.Task.Replica != "photos@nas-b" || back.Base != done.Snapshot || *back.EstimateBytes > 1000 {
+		if err != nil || back.Task.Target != "nas-a" || back.Task.Replica != "photos@nas-b" ||
+			back.Base != done.Snapshot || *back.EstimateBytes > 1000 {
 			t.Fatalf("reversed: %+v, %v", back, err)
 		}
 		time.Sleep(5 * time.Second)
@@ -98,11 +103,15 @@ func TestFailover_AndFailback(t *testing.T) {
 		b.wantHistory(back.Task.Name, "1 incremental ok", "2 incremental ok")
 
 		// Fail back: nas-a promotes the reverse replica next to its old share.
-		if _, err := a.PromoteReplica(a.ctx(), control.PromoteReplica{Replica: "photos@nas-b", As: "photos-2"}); err != nil {
+		if _, err := a.PromoteReplica(a.ctx(), control.PromoteReplica{
+			Replica: "photos@nas-b", As: "photos-2",
+		}); err != nil {
 			t.Fatal(err)
 		}
 		a.write("photos-2", map[string]string{"new": "at home"})
-		again, err := a.ReverseReplica(a.ctx(), control.ReverseReplica{Replica: "photos@nas-b", EverySeconds: 60, Pool: "tank"})
+		again, err := a.ReverseReplica(a.ctx(), control.ReverseReplica{
+			Replica: "photos@nas-b", EverySeconds: 60, Pool: "tank",
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +140,9 @@ func TestFailover_PlannedLosesNothing(t *testing.T) {
 		}
 		_, err := a.TakeBack(a.ctx(), control.TaskRequest{Task: task})
 		wantCode(t, err, control.CodeReplicaPromoted)
-		if _, err := b.ReverseReplica(b.ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 60}); err != nil {
+		if _, err := b.ReverseReplica(b.ctx(), control.ReverseReplica{
+			Replica: "photos@nas-a", EverySeconds: 60,
+		}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
@@ -155,7 +166,9 @@ func TestFailback_ReusesOriginalTask(t *testing.T) {
 				t.Fatal(err)
 			}
 			to.write("photos", map[string]string{"at": to.name})
-			back, err := to.ReverseReplica(to.ctx(), control.ReverseReplica{Replica: "photos@" + from.name, EverySeconds: 60, Pool: "tank"})
+			back, err := to.ReverseReplica(to.ctx(), control.ReverseReplica{
+				Replica: "photos@" + from.name, EverySeconds: 60, Pool: "tank",
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -195,7 +208,8 @@ func TestReusedShareName_GetsOwnReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		if there, err := b.Replicas(b.ctx(), control.Where{}); err != nil || there[0].Reason != "the share is called photos.old there now" {
+		if there, err := b.Replicas(b.ctx(), control.Where{}); err != nil ||
+			there[0].Reason != "the share is called photos.old there now" {
 			t.Errorf("replicas after the rename = %+v, %v", there, err)
 		}
 		a.newShare("photos", map[string]string{"new": "one"})
@@ -204,13 +218,15 @@ func TestReusedShareName_GetsOwnReplica(t *testing.T) {
 		}
 		time.Sleep(2 * time.Minute)
 		replicas, err := b.Replicas(b.ctx(), control.Where{})
-		if err != nil || len(replicas) != 2 || replicas[0].Name != "photos@nas-a" || replicas[1].Name != "tank:photos@nas-a" {
+		if err != nil || len(replicas) != 2 || replicas[0].Name != "photos@nas-a" ||
+			replicas[1].Name != "tank:photos@nas-a" {
 			t.Errorf("replicas are %+v, %v", replicas, err)
 		}
 		a.halt()
 		time.Sleep(2 * time.Minute)
 		lost, err := b.ShowAppliance(b.ctx(), control.ApplianceRequest{Appliance: "nas-a"})
-		if err != nil || len(lost.AddTasks) != 2 || !strings.Contains(lost.AddTasks[0], " photos.old ") || !strings.Contains(lost.AddTasks[1], " photos ") {
+		if err != nil || len(lost.AddTasks) != 2 || !strings.Contains(lost.AddTasks[0], " photos.old ") ||
+			!strings.Contains(lost.AddTasks[1], " photos ") {
 			t.Errorf("AddTasks = %q, %v", lost.AddTasks, err)
 		}
 		a.start()
@@ -262,7 +278,9 @@ func TestReverseReplica_AmbiguousShareName(t *testing.T) {
 		_, _, err := b.FindShare(b.ctx(), "tank:photos")
 		wantCode(t, err, control.CodeAmbiguous)
 		for _, share := range []string{"photos", "tank:photos"} {
-			back, err := b.ReverseReplica(b.ctx(), control.ReverseReplica{Replica: share + "@nas-a", EverySeconds: 60, Pool: "tank"})
+			back, err := b.ReverseReplica(b.ctx(), control.ReverseReplica{
+				Replica: share + "@nas-a", EverySeconds: 60, Pool: "tank",
+			})
 			if err != nil || back.Task.Share != share || back.Task.Replica != share+"@nas-b" {
 				t.Errorf("reverse task of %s = %+v, %v", share, back.Task, err)
 			}

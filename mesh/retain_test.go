@@ -110,7 +110,8 @@ func TestRunTask_QueuesNewRunWhilePruning(t *testing.T) {
 		a.trigger(task, false)
 		last := a.last(task)
 		started, err := a.RunTask(a.ctx(), control.RunTask{Task: task})
-		if err != nil || last.Result != control.ResultOK || started.Already || started.Waiting != "" || started.Run != last.Number+1 {
+		if err != nil || last.Result != control.ResultOK || started.Already || started.Waiting != "" ||
+			started.Run != last.Number+1 {
 			t.Errorf("after run %d (%s): RunTask = %+v, %v", last.Number, last.Result, started, err)
 		}
 		a.volume.slowDeletes(0)

@@ -61,7 +61,8 @@ func TestSchedule_LimitsRunsPerTarget(t *testing.T) {
 			tasks = append(tasks, a.add(share, b, 60))
 		}
 		time.Sleep(time.Second)
-		if got := a.shown(tasks[3]); got.State != control.StateWaiting || got.Reason != "waits for runs of share0-nas-b, share1-nas-b to nas-b (2 at a time), 2nd in line" {
+		if got := a.shown(tasks[3]); got.State != control.StateWaiting ||
+			got.Reason != "waits for runs of share0-nas-b, share1-nas-b to nas-b (2 at a time), 2nd in line" {
 			t.Errorf("%s is %s: %q", tasks[3], got.State, got.Reason)
 		}
 		time.Sleep(20 * time.Second)
@@ -283,10 +284,18 @@ func TestLag_TaskStaysLateWhileSending(t *testing.T) {
 
 func TestHistory_OtherSourceDoesNotResolveFailure(t *testing.T) {
 	now := time.Now()
-	failed := state.Run{Record: task.Record{Task: "photos", Number: 1, Started: now}, Side: state.Receive, Peer: certs.ID{1}, State: state.Failed}
-	done := state.Run{Record: task.Record{Task: "photos", Number: 2, Started: now.Add(time.Minute)}, Side: state.Receive, Peer: certs.ID{2}, State: state.Done}
+	failed := state.Run{
+		Record: task.Record{Task: "photos", Number: 1, Started: now}, Side: state.Receive, Peer: certs.ID{1},
+		State: state.Failed,
+	}
+	done := state.Run{
+		Record: task.Record{Task: "photos", Number: 2, Started: now.Add(time.Minute)}, Side: state.Receive,
+		Peer: certs.ID{2}, State: state.Done,
+	}
 	couple(t, 60, func(f *fleet, a, _ *member, _ string) {
-		if err := a.store.Update(func(tx *state.Tx) error { return errors.Join(tx.PutRun(done), tx.PutRun(failed)) }); err != nil {
+		if err := a.store.Update(func(tx *state.Tx) error {
+			return errors.Join(tx.PutRun(done), tx.PutRun(failed))
+		}); err != nil {
 			f.t.Fatal(err)
 		}
 		shown, err := a.History(a.ctx(), control.HistoryRequest{Receive: true})

@@ -12,7 +12,9 @@ import (
 )
 
 // fanned runs test on a source with n targets and one task per target. All tasks start together.
-func fanned(t *testing.T, n int, every int64, prepare func(a *member), test func(f *fleet, a *member, to []*member, tasks []string)) {
+func fanned(
+	t *testing.T, n int, every int64, prepare func(a *member), test func(f *fleet, a *member, to []*member, tasks []string),
+) {
 	t.Helper()
 	sail(t, n+1, func(f *fleet) {
 		a, to := f.nodes[0], f.nodes[1:]
@@ -110,7 +112,9 @@ func TestSnapshot_BaseSurvivesPruningByOtherTasks(t *testing.T) {
 }
 
 func TestSnapshot_CrashNeitherLosesNorLeaks(t *testing.T) {
-	for _, after := range []time.Duration{0, 2 * time.Millisecond, 10 * time.Millisecond, 3 * time.Second, 9 * time.Second} {
+	for _, after := range []time.Duration{
+		0, 2 * time.Millisecond, 10 * time.Millisecond, 3 * time.Second, 9 * time.Second,
+	} {
 		t.Run(after.String(), func(t *testing.T) {
 			fanned(t, 2, 60, func(a *member) {
 				a.newBigShare("photos")

@@ -141,7 +141,8 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	reportRepairs(node.log, p.mended)
-	cfg.Log.Info("appliance starts", "appliance", node.name(), "id", identity.ID().Short(), "version", cfg.Version, "listen", p.conn.LocalAddr())
+	cfg.Log.Info("appliance starts", "appliance", node.name(), "id", identity.ID().Short(), "version", cfg.Version,
+		"listen", p.conn.LocalAddr())
 	for _, w := range node.peers.ListenConditions() {
 		cfg.Log.Warn("not reachable yet", "why", w.Text)
 	}
@@ -178,7 +179,8 @@ func (p *parts) open(ctx context.Context, cfg Config) error {
 const newestStream = 2
 
 func (p *parts) openStore(cfg Config) error {
-	store, mended, err := state.Open(filepath.Join(cfg.StateDir, stateName), filepath.Join(cfg.StateDir, mirrorName), cfg.Log)
+	store, mended, err := state.Open(filepath.Join(cfg.StateDir, stateName), filepath.Join(cfg.StateDir, mirrorName),
+		cfg.Log)
 	if locked, ok := errors.AsType[*state.LockedError](err); ok {
 		if locked.PID == 0 {
 			return fail.StateLocked(cfg.StateDir)
@@ -211,7 +213,7 @@ func (p *parts) listen(ctx context.Context, cfg Config) error {
 	}
 	p.conn, p.interfaces, p.opened = conn, net.InterfaceAddrs, append(p.opened, conn)
 	if p.tcp, err = open.Listen(ctx, "tcp", conn.LocalAddr().String()); err != nil {
-		cfg.Log.Warn("no tcp port, data travels over quic alone", "err", err)
+		cfg.Log.Warn("cannot listen on TCP, using QUIC only", "err", err)
 	} else {
 		p.opened = append(p.opened, p.tcp)
 	}

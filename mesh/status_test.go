@@ -17,23 +17,28 @@ func TestStatus_HealthyPair(t *testing.T) {
 		t := f.t
 		time.Sleep(30 * time.Second)
 		here, there := a.overview(), b.overview()
-		if !here.Node.ServiceOn || here.Node.Appliance != "nas-a" || here.Node.Port != peers.DefaultPort || len(here.Warnings)+len(there.Warnings) != 0 {
+		if !here.Node.ServiceOn || here.Node.Appliance != "nas-a" || here.Node.Port != peers.DefaultPort ||
+			len(here.Warnings)+len(there.Warnings) != 0 {
 			t.Errorf("status: %+v, warnings of nas-b: %+v", here, there.Warnings)
 		}
-		if len(here.Send) != 1 || here.Send[0].State != control.StateOK || here.Send[0].Last.Number != 1 || here.Send[0].NextAt.IsZero() {
+		if len(here.Send) != 1 || here.Send[0].State != control.StateOK || here.Send[0].Last.Number != 1 ||
+			here.Send[0].NextAt.IsZero() {
 			t.Errorf("tasks of nas-a: %+v", here.Send)
 		}
-		if r := there.Receive; len(r) != 1 || r[0].State != control.StateOK || r[0].Name != "photos@nas-a" || r[0].EverySeconds != 60 || r[0].Task != task {
+		if r := there.Receive; len(r) != 1 || r[0].State != control.StateOK || r[0].Name != "photos@nas-a" ||
+			r[0].EverySeconds != 60 || r[0].Task != task {
 			t.Errorf("replicas of nas-b: %+v", r)
 		}
-		if p := here.Appliances[1]; p.State != control.Online || p.Address != "10.0.0.2" || p.RTTSeconds == nil || *p.RTTSeconds <= 0 || p.Receives != 1 {
+		if p := here.Appliances[1]; p.State != control.Online || p.Address != "10.0.0.2" || p.RTTSeconds == nil ||
+			*p.RTTSeconds <= 0 || p.Receives != 1 {
 			t.Errorf("nas-b as nas-a sees it: %+v", p)
 		}
 		if p := there.Appliances[1]; p.Sends != 1 || p.Version != "test" {
 			t.Errorf("nas-a as nas-b sees it: %+v", p)
 		}
 		shown := a.shown(task)
-		if shown.KeepSource != 2 || shown.KeepTarget != "last=24,daily=7,weekly=4" || shown.Replica != "photos@nas-a" || shown.Base != a.snapshots()[0].Name {
+		if shown.KeepSource != 2 || shown.KeepTarget != "last=24,daily=7,weekly=4" ||
+			shown.Replica != "photos@nas-a" || shown.Base != a.snapshots()[0].Name {
 			t.Errorf("task: %+v", shown)
 		}
 	})

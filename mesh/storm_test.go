@@ -15,8 +15,8 @@ import (
 )
 
 var (
-	stormSeeds = flag.Int("mesh.seeds", 40, "storms to run; a tenth with the race detector")
-	stormSeed  = flag.Int("mesh.seed", -1, "the one storm to run")
+	stormSeeds = flag.Int("mesh.seeds", 40, "number of simulations to run; a tenth with the race detector")
+	stormSeed  = flag.Int("mesh.seed", -1, "run only the simulation with this seed")
 )
 
 // Each seed applies random faults and operator actions to a mesh, which must then converge.
@@ -36,7 +36,10 @@ func TestSimulation_MeshConverges(t *testing.T) {
 				n = 16
 			}
 			voyage(t, n, func(f *fleet) {
-				s := &storm{fleet: f, random: random, cut: map[way]bool{}, granted: map[way][]span{}, strays: map[*member]bool{}, sponsor: map[*member]*member{}}
+				s := &storm{
+					fleet: f, random: random, cut: map[way]bool{}, granted: map[way][]span{},
+					strays: map[*member]bool{}, sponsor: map[*member]*member{},
+				}
 				s.rage(8 + random.IntN(12))
 				s.calm()
 				if t.Failed() || testing.Verbose() {
@@ -83,7 +86,10 @@ func (s *storm) note(format string, args ...any) {
 func (s *storm) rage(steps int) {
 	s.lose(s.lost)
 	s.join()
-	acts := []func(){s.join, s.join, s.part, s.oneWay, s.heal, s.heal, s.crashOne, s.crashOne, s.restartOne, s.removeOne, s.renameOne, s.keepOne, s.allowOne, s.addOne, s.addOne, s.denyOne}
+	acts := []func(){
+		s.join, s.join, s.part, s.oneWay, s.heal, s.heal, s.crashOne, s.crashOne, s.restartOne, s.removeOne,
+		s.renameOne, s.keepOne, s.allowOne, s.addOne, s.addOne, s.denyOne,
+	}
 	for range steps {
 		acts[s.random.IntN(len(acts))]()
 		time.Sleep(time.Duration(s.random.Int64N(int64(15 * time.Second))))
@@ -244,6 +250,8 @@ func (s *storm) addOne() {
 	if err == nil {
 		s.granted[w] = append(s.granted[w], span{begin: time.Now()})
 	}
-	_, more := source.AddTask(source.ctx(), control.AddTask{Share: share, To: target.id(), Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+	_, more := source.AddTask(source.ctx(), control.AddTask{
+		Share: share, To: target.id(), Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
+	})
 	s.note("%s sends %s to %s: %v, %v", source.name, share, target.name, err, more)
 }

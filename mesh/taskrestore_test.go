@@ -52,7 +52,9 @@ func (m *member) addToSecondPool(b *member) string {
 	time.Sleep(20 * time.Second)
 	_, err := b.AllowPool(b.ctx(), control.AllowPool{Pool: "usb", Appliance: m.name})
 	b.check(err)
-	task := m.addWith(control.AddTask{Share: "photos", To: b.name, Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600}})
+	task := m.addWith(control.AddTask{
+		Share: "photos", To: b.name, Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600},
+	})
 	time.Sleep(5 * time.Second)
 	return task
 }

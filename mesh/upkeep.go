@@ -20,13 +20,14 @@ const flushInterval = 6 * time.Hour
 func (n *Node) flushLoop(ctx context.Context) error {
 	write := func() {
 		if err := errors.Join(n.store.Update(n.flushTimestamps), n.services.Inventory.Save()); err != nil {
-			n.log.Warn("what was seen last is not written down", "err", err)
+			n.log.Warn("cannot store last-seen times", "err", err)
 		}
 	}
 	defer write()
 	return every(ctx, flushInterval, write)
 }
 
+// flushTimestamps stores each freshness and last-seen time that is newer in memory.
 func (n *Node) flushTimestamps(tx *state.Tx) error {
 	tasks, err := tx.Tasks()
 	for _, t := range tasks {

@@ -43,10 +43,12 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 		t := f.t
 		a.write("photos", map[string]string{"dir/deep/three": "3", "-four": "4"})
 		time.Sleep(90 * time.Second)
-		if o := b.verify(control.VerifyReplica{}); o.Error != nil || o.Verified.Snapshots != 1 || o.Verified.Compared != "" {
+		if o := b.verify(control.VerifyReplica{}); o.Error != nil || o.Verified.Snapshots != 1 ||
+			o.Verified.Compared != "" {
 			t.Errorf("quick verification: %+v %v", o, o.Error)
 		}
-		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error != nil || o.Verified.Compared == "" || o.Verified.ReadBytes != 4 {
+		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error != nil || o.Verified.Compared == "" ||
+			o.Verified.ReadBytes != 4 {
 			t.Errorf("compared: %+v %v", o, o.Error)
 		}
 		if o := b.verify(control.VerifyReplica{Deep: true, Restored: true}); o.Error != nil || o.Verified.Compared == "" {
@@ -57,17 +59,22 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 		}
 		b.volume.spoils(overwrite("dir/deep/three"))
 		o := b.verify(control.VerifyReplica{Deep: true})
-		if o.Error == nil || o.Error.Code != control.CodeReplicaDamaged || !slices.Equal(o.Error.Facts, []string{"dir/deep/three: content"}) {
+		if o.Error == nil || o.Error.Code != control.CodeReplicaDamaged ||
+			!slices.Equal(o.Error.Facts, []string{"dir/deep/three: content"}) {
 			t.Fatalf("compared with another file: %+v %v", o, o.Error)
 		}
-		if all, err := b.Replicas(b.ctx(), control.Where{}); err != nil || all[0].State != control.StateFailed || all[0].VerifiedAt.IsZero() || !strings.Contains(all[0].Reason, "verify") {
+		if all, err := b.Replicas(b.ctx(), control.Where{}); err != nil || all[0].State != control.StateFailed ||
+			all[0].VerifiedAt.IsZero() || !strings.Contains(all[0].Reason, "verify") {
 			t.Errorf("the replica is %+v (%v)", all, err)
 		}
 		b.volume.spoils(func(dir string) error { return os.RemoveAll(filepath.Join(dir, "dir")) })
-		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil || !slices.Equal(o.Error.Facts, []string{"dir: missing here"}) {
+		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil ||
+			!slices.Equal(o.Error.Facts, []string{"dir: missing here"}) {
 			t.Errorf("compared without a directory: %v", o.Error)
 		}
-		if got := b.told(control.EventsRequest{Types: "replica"}); !slices.Equal(got, []string{"replica.verified", "replica.verified", "replica.damaged", "replica.damaged"}) {
+		if got := b.told(control.EventsRequest{Types: "replica"}); !slices.Equal(got, []string{
+			"replica.verified", "replica.verified", "replica.damaged", "replica.damaged",
+		}) {
 			t.Errorf("events = %q", got)
 		}
 		for _, snap := range a.snapshots() {
@@ -83,7 +90,8 @@ func TestVerify_ModifiedOlderSnapshotIsNotFailure(t *testing.T) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		b.fake.Tamper(b.committed(a, "photos")[0].Snapshot)
-		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil || o.Error.Code != control.CodeReplicaDamaged || !strings.Contains(o.Error.Hints[0], "--full") {
+		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil ||
+			o.Error.Code != control.CodeReplicaDamaged || !strings.Contains(o.Error.Hints[0], "--full") {
 			t.Errorf("newest snapshot modified: got %+v %v", o, o.Error)
 		}
 		a.write("photos", map[string]string{"two": "changed"})
@@ -151,7 +159,8 @@ func TestVerify_Cancel(t *testing.T) {
 			}
 			b.verify(control.VerifyReplica{Cancel: true})
 		})
-		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil || o.Error.Code != control.CodeRunCancelled || o.EndedAt.Sub(o.StartedAt) > 11*time.Second {
+		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil ||
+			o.Error.Code != control.CodeRunCancelled || o.EndedAt.Sub(o.StartedAt) > 11*time.Second {
 			f.t.Errorf("verification = %+v, %v; want prompt cancellation", o, o.Error)
 		}
 		time.Sleep(2 * time.Minute)
@@ -160,14 +169,17 @@ func TestVerify_Cancel(t *testing.T) {
 
 func TestVerify_LocalTarget(t *testing.T) {
 	shelf(t, func(f *fleet, a *member) {
-		a.addWith(control.AddTask{Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600}})
+		a.addWith(control.AddTask{
+			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600},
+		})
 		time.Sleep(10 * time.Second)
 		a.usb.scratch = a.volume.scratch
 		if o := a.verify(control.VerifyReplica{Deep: true}); o.Error != nil {
 			f.t.Error(o.Error)
 		}
 		a.usb.spoils(overwrite("one"))
-		if o := a.verify(control.VerifyReplica{Deep: true}); o.Error == nil || !slices.Equal(o.Error.Facts, []string{"one: content"}) {
+		if o := a.verify(control.VerifyReplica{Deep: true}); o.Error == nil ||
+			!slices.Equal(o.Error.Facts, []string{"one: content"}) {
 			f.t.Errorf("error = %v, want a content difference", o.Error)
 		}
 	})
