@@ -42,6 +42,10 @@ func (t *Tree) file(ctx context.Context, dir *os.File, name string, st *unix.Sta
 		return 0, err
 	}
 	defer f.Close() //nolint:errcheck // opened for reading
+	// Pages that are still cached from the transfer would hide damage on the disk.
+	if err := unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED); err != nil {
+		return 0, err
+	}
 	var sum uint64
 	for at, err := range dataPieces(f, st) {
 		var n uint64
