@@ -101,11 +101,9 @@ func (p *Pool) checkFree(name string) error {
 
 // sharesElsewhere lists the shares that do not lie under the pool's path but are
 // mounted. known are the paths of those that do.
-func (p *Pool) sharesElsewhere(ctx context.Context, f forest, known map[uint64]string, used map[uint64]int64) ([]Share, error) {
-	mounted, err := p.mounted()
-	if err != nil {
-		return nil, err
-	}
+func (p *Pool) sharesElsewhere(
+	ctx context.Context, f forest, mounted, known map[uint64]string, used map[uint64]int64,
+) ([]Share, error) {
 	var shares []Share
 	var errs []error
 	for id, at := range mounted {
@@ -117,7 +115,7 @@ func (p *Pool) sharesElsewhere(ctx context.Context, f forest, known map[uint64]s
 			continue // the pool itself, without a name of its own, or gone since
 		}
 		s := shareOf(f[id].Subvolume, name, used)
-		s.Path, s.Elsewhere = at, true
+		s.Path, s.Elsewhere, s.Mounted = at, true, true
 		if err == nil {
 			s.Nested, err = nested(ctx, p.dir, place{tree: id})
 		}
@@ -153,6 +151,9 @@ func (p *Pool) mountedAt(path string) (uint64, bool) {
 		return 0, false
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	info, err := Info(dir)
-	return info.ID, err == nil && p.checkHere(dir) == nil
+	if p.checkHere(dir) != nil || checkSubvolume(dir) != nil {
+		return 0, false
+	}
+	at, err := lookupDir(dir, inode{number: rootInode}) // unlike Info, this reads no tree
+	return at.tree, err == nil
 }

@@ -1,14 +1,38 @@
 package btrfs
 
-import "context"
+import (
+	"context"
+	"os"
+)
 
 // Bytes implements Plan.
 func (s *sending) Bytes(ctx context.Context) (bytes int64, err error) {
 	defer failing("estimate", s.sub.UUID.String(), &err)
-	t := tally{since: s.since(), encoded: s.flags&sendCompressed != 0, seen: make([]uint64, 1<<19)}
+	t := tally{since: s.since(), encoded: s.flags&sendCompressed != 0, seen: make([]uint64, seenExtents)}
 	err = s.walk(ctx, t.since, t.add)
 	return t.bytes, err
 }
+
+// Size estimates the bytes of data and metadata in a read-only subvolume. Compressed
+// extents count as stored, and holes do not count. It reads all the subvolume's
+// metadata and needs CAP_SYS_ADMIN.
+func Size(ctx context.Context, subvolume *os.File) (int64, error) {
+	const own = 0 // the tree of subvolume
+	t := tally{encoded: true, seen: make([]uint64, seenExtents)}
+	for it, err := range search(subvolume, own, key{}, lastKey()) {
+		if err != nil {
+			return 0, err
+		}
+		if ctx.Err() != nil {
+			return 0, context.Cause(ctx)
+		}
+		t.add(it)
+	}
+	return t.bytes, nil
+}
+
+// seenExtents is the length of tally.seen.
+const seenExtents = 1 << 19
 
 // tally adds up what the items of a snapshot's tree, in their order, cost in a send
 // stream.

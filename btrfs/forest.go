@@ -48,6 +48,35 @@ func readForest(ctx context.Context, fs *os.File) (forest, error) {
 	return f, nil
 }
 
+// readEnclosing reads one subvolume and those that enclose it, which is enough to name it.
+func readEnclosing(fs *os.File, id uint64) (forest, error) {
+	f := forest{}
+	for id >= rootInode && f[id] == nil {
+		for it, err := range search(fs, treeRoots, key{id, typeRootItem, 0}, key{id, typeRootBackref, ^uint64(0)}) {
+			if err != nil {
+				return nil, err
+			}
+			f.add(it)
+		}
+		id = f.at(id).ParentID
+	}
+	return f, nil
+}
+
+// defaultSubvolume returns the ID of the subvolume that a mount without options shows.
+func defaultSubvolume(fs *os.File) (uint64, error) {
+	const dir = 6 // BTRFS_ROOT_TREE_DIR_OBJECTID, whose only entry is "default"
+	for it, err := range search(fs, treeRoots, key{dir, typeDirItem, 0}, key{dir, typeDirItem, ^uint64(0)}) {
+		if err != nil {
+			return 0, err
+		}
+		if len(it.data) >= 8 {
+			return binary.LittleEndian.Uint64(it.data), nil
+		}
+	}
+	return treeTop, nil
+}
+
 // add takes in what it knows of an item and ignores the rest.
 func (f forest) add(it item) {
 	if it.id != treeTop && (it.id < rootInode || it.id > lastFreeID) {
@@ -117,10 +146,19 @@ type inode struct{ tree, number uint64 }
 // directory that cannot be read is left out; the error, which comes with the
 // others, is that of one such directory.
 func (f forest) below(base place, find dirPath) (map[uint64]string, error) {
+	return f.selectBelow(base, find, func(*tree) bool { return true })
+}
+
+// selectBelow is like below for the subvolumes that want accepts. Each directory
+// costs a system call, so callers skip the subvolumes they do not need.
+func (f forest) selectBelow(base place, find dirPath, want func(*tree) bool) (map[uint64]string, error) {
 	find = remembered(find)
 	paths := make(map[uint64]string)
 	var failed error
-	for id := range f {
+	for id, t := range f {
+		if !want(t) {
+			continue
+		}
 		name, elsewhere, err := f.nameOf(base, id, find)
 		switch {
 		case err == nil && !elsewhere:

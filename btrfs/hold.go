@@ -66,18 +66,51 @@ func (p *Pool) unlink(parent, dir, name string) error {
 	return fail("remove", path.Join(p.path, at, name), err)
 }
 
-// readHold returns what the link name in dir says, "" for what is no link.
-func readHold(dir *os.File, name string) (string, error) {
-	text := make([]byte, 256)
-	n, err := unix.Readlinkat(int(dir.Fd()), name, text)
+// readHold returns the target of the link name in dir, or "" if it is not a link.
+// It reads the link's extent because readlink(2) updates the access time, which
+// would make every listing write to the disk.
+func readHold(dir *os.File, name string) (text string, err error) {
+	defer failing("read hold", dir.Name()+"/"+name, &err)
+	var st unix.Stat_t
+	err = unix.Fstatat(int(dir.Fd()), name, &st, unix.AT_SYMLINK_NOFOLLOW)
 	runtime.KeepAlive(dir)
-	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOENT) || n == len(text) {
+	if errors.Is(err, unix.ENOENT) {
 		return "", nil
 	}
-	if err != nil {
-		return "", fail("read hold", dir.Name()+"/"+name, err)
+	if err != nil || st.Mode&unix.S_IFMT != unix.S_IFLNK {
+		return "", err
 	}
-	return string(text[:n]), nil
+	const own = 0 // the tree of dir
+	k := key{id: st.Ino, kind: typeExtentData}
+	for it, err := range search(dir, own, k, k) {
+		if err != nil {
+			return "", err
+		}
+		if e, ok := fileExtentOf(it); ok && e.kind == extentInline {
+			return unix.ByteSliceToString(it.data[len(it.data)-int(e.stored):]), nil
+		}
+	}
+	return "", nil // removed meanwhile
+}
+
+// holdersOf reads from disk which tasks hold s.
+func (p *Pool) holdersOf(s Snapshot) (tasks []string, err error) {
+	err = eachName(p.dir, sendPath, func(send *os.File, task string) error {
+		dir, err := subdir(send, task)
+		if isNoDirectory(err) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		defer dir.Close() //nolint:errcheck // opened for reading
+		text, err := readHold(dir, s.Name)
+		if text == holdText(s.ShareUUID, s.Name) {
+			tasks = append(tasks, task)
+		}
+		return err
+	})
+	return tasks, err
 }
 
 // HoldSnapshot makes task hold s too, durably. Holding twice is one hold. It
@@ -132,11 +165,10 @@ func (p *Pool) ReleaseSnapshot(ctx context.Context, s Snapshot, task string) (er
 	defer failing("release snapshot", path.Join(task, s.Name), &err)
 	p.holds.Lock()
 	defer p.holds.Unlock()
-	holds, err := p.readHolds()
+	tasks, err := p.holdersOf(s)
 	if err != nil {
 		return err
 	}
-	tasks := holds[s.Path()]
 	if !slices.Contains(tasks, task) {
 		return nil
 	}
@@ -177,6 +209,9 @@ func (p *Pool) SweepSnapshots(ctx context.Context) (swept []string, err error) {
 		if ctx.Err() != nil {
 			return swept, context.Cause(ctx)
 		}
+		if err := p.removeStub(at); err != nil {
+			return swept, err
+		}
 		if _, err := infoBeneath(p.dir, at); err == nil {
 			continue
 		} else if !errors.Is(err, unix.ENOENT) {
@@ -191,6 +226,18 @@ func (p *Pool) SweepSnapshots(ctx context.Context) (swept []string, err error) {
 	}
 	slices.Sort(swept)
 	return swept, nil
+}
+
+// removeStub removes the placeholder that is left of a snapshot when the pool's
+// subvolume is replaced by a snapshot of itself. It ignores anything else.
+func (p *Pool) removeStub(at string) error {
+	stub, err := isStub(p.dir, at)
+	if err != nil || !stub {
+		return err
+	}
+	err = unix.Unlinkat(int(p.dir.Fd()), at, unix.AT_REMOVEDIR)
+	runtime.KeepAlive(p)
+	return fail("remove placeholder", at, err)
 }
 
 // readHolds reads which task holds what.
@@ -214,8 +261,8 @@ func (p *Pool) readHolds() (holders, error) {
 // eachName calls do for each entry of a directory beneath top. What is no
 // directory, or gone, has none.
 func eachName(top *os.File, at string, do func(dir *os.File, name string) error) error {
-	dir, err := openBeneath(top, at, unix.O_RDONLY|unix.O_DIRECTORY, 0)
-	if errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, unix.ELOOP) {
+	dir, err := openBeneath(top, at, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME, 0)
+	if isNoDirectory(err) {
 		return nil
 	}
 	if err != nil {
@@ -232,4 +279,9 @@ func eachName(top *os.File, at string, do func(dir *os.File, name string) error)
 		}
 	}
 	return nil
+}
+
+// isNoDirectory reports whether opening a directory failed because there is none.
+func isNoDirectory(err error) bool {
+	return errors.Is(err, unix.ENOENT) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, unix.ELOOP)
 }

@@ -28,7 +28,7 @@ func (p *Pool) ShareByUUID(ctx context.Context, uuid UUID) (Share, error) {
 	if err != nil {
 		return Share{}, err
 	}
-	f, err := readForest(ctx, p.dir)
+	f, err := readEnclosing(p.dir, info.ID)
 	if err != nil {
 		return Share{}, err
 	}

@@ -24,7 +24,7 @@ func (p *Pool) owner() (id string, used bool, err error) {
 		return "", true, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	file, err := openBeneath(dir, ownerName, unix.O_RDONLY, 0)
+	file, err := openBeneath(dir, ownerName, unix.O_RDONLY|unix.O_NOATIME, 0)
 	if errors.Is(err, unix.ENOENT) {
 		return "", true, nil
 	}

@@ -22,6 +22,7 @@ type Pool struct {
 	dir   *os.File
 	uuid  UUID
 	label string
+	index *Index
 	// opened is the transaction that ran when the pool was opened, or ran last.
 	opened uint64
 	holds  sync.Mutex // taken for each change of who holds which snapshot, and the system calls of it
@@ -60,7 +61,7 @@ func OpenPool(path string) (*Pool, error) {
 		_ = dir.Close()
 		return nil, fail(op, path, err)
 	}
-	return &Pool{path: path, dir: dir, uuid: uuid, label: label, opened: info.generation}, nil
+	return &Pool{path: path, dir: dir, uuid: uuid, label: label, index: &Index{}, opened: info.generation}, nil
 }
 
 // Close releases the pool and its lock. Calls in progress may fail.

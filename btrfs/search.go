@@ -6,21 +6,24 @@ import (
 	"iter"
 	"math"
 	"os"
+	"sync"
 	"unsafe"
 )
 
 // Trees and item types of btrfs_tree.h.
 const (
-	treeRoots = 1
-	treeTop   = 5 // the top-level subvolume
-	treeQuota = 8
-	treeUUIDs = 9
+	treeRoots   = 1
+	treeExtents = 2
+	treeTop     = 5 // the top-level subvolume
+	treeQuota   = 8
+	treeUUIDs   = 9
 
 	typeInodeItem   = 1
 	typeInodeRef    = 12
 	typeInodeExtref = 13
 	typeXattr       = 24
 	typeOrphanItem  = 48
+	typeDirItem     = 84
 	typeDirIndex    = 96
 	typeExtentData  = 108
 	typeRootItem    = 132
@@ -97,6 +100,9 @@ const searchBuffer = 64 << 10
 
 var _ = [1]struct{}{}[unsafe.Offsetof(searchArgs{}.buf)-112]
 
+// searchBuffers recycles *searchArgs. Allocating one costs more than a short search.
+var searchBuffers sync.Pool
+
 var errShortItem = errors.New("the kernel returned a cut item")
 
 // search yields the items of a tree from first to last, both included. Keys
@@ -110,7 +116,11 @@ func search(fs *os.File, tree uint64, first, last key) iter.Seq2[item, error] {
 // searchSince is search that skips leaves older than the transaction since.
 func searchSince(fs *os.File, tree, since uint64, first, last key) iter.Seq2[item, error] {
 	return func(yield func(item, error) bool) {
-		args := &searchArgs{}
+		args, ok := searchBuffers.Get().(*searchArgs)
+		if !ok {
+			args = &searchArgs{}
+		}
+		defer searchBuffers.Put(args)
 		for from, more := first, true; more && !last.less(from); {
 			args.ask(tree, since, from, last)
 			if err := ioctl(fs, iocTreeSearchV2, unsafe.Pointer(args)); err != nil {

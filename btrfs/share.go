@@ -22,7 +22,7 @@ type Share struct {
 	Name       string // path relative to the pool's path, "home/ann", or else from the top of the file system, "@home"
 	Path       string // where it can be seen; empty: nowhere
 	Elsewhere  bool   // not under the pool's path
-	Mounted    bool   // it is the root of a mount; only [Pool.Shares] sets this
+	Mounted    bool   // the root of a mount, or the default subvolume; only [Pool.Shares] sets this
 	ID         uint64
 	UUID       UUID
 	MadeFrom   UUID     // the subvolume that it is a snapshot of, as after a rollback; zero: none
@@ -33,21 +33,66 @@ type Share struct {
 	Nested     []string // subvolumes inside, relative to Name; a replica lacks them
 }
 
-// Shares lists the writable subvolumes under the pool's path by name, those in
-// .btrmesh excepted, and those of its file system that are mounted elsewhere. The
-// subvolume that holds the path itself is not one. Shares whose place cannot be
-// read are missing when there is an error.
-func (p *Pool) Shares(ctx context.Context) ([]Share, error) {
-	f, paths, err := p.survey(ctx)
+// Shares lists, by name, the writable subvolumes under the pool's path and those
+// of its file system that are mounted elsewhere or are the default subvolume. It
+// omits .btrmesh and the subvolume that contains the path. With an error, it returns
+// the shares that could be read.
+func (p *Pool) Shares(ctx context.Context) (shares []Share, err error) {
+	defer failing("list shares", p.path, &err)
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	version, err := p.Version()
+	if err != nil {
+		return nil, err
+	}
+	mounted, err := p.mounted()
+	if err != nil {
+		return nil, err
+	}
+	if !version.Committed() {
+		return p.readShares(ctx, mounted)
+	}
+	shares, err = p.index.shares.Get(sharesKey{version, fmt.Sprintf("%#v", mounted)}, func() ([]Share, error) {
+		return p.readShares(ctx, mounted)
+	})
+	shares = slices.Clone(shares)
+	for i := range shares {
+		shares[i].Nested = slices.Clone(shares[i].Nested)
+	}
+	return shares, err
+}
+
+// readShares reads the shares from disk. mounted has the mount points by subvolume
+// ID, and gains an empty one for the default subvolume.
+func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Share, error) {
+	base, err := placeOf(p.dir)
+	if err != nil {
+		return nil, err
+	}
+	f, err := readForest(ctx, p.dir)
+	if err != nil {
+		return nil, err
+	}
+	byDefault, err := defaultSubvolume(p.dir)
+	if err != nil {
+		return nil, err
+	}
+	if _, ok := mounted[byDefault]; !ok {
+		mounted[byDefault] = ""
+	}
+	shareOrNested := func(t *tree) bool { return !t.ReadOnly || t.ParentID != base.tree }
+	paths, pathErr := f.selectBelow(base, findDir(p.dir), shareOrNested)
 	used, usedErr := referenced(p.dir, key{}, key{offset: lastFreeID})
 	shares := sharesOf(f, paths, used)
 	for i, s := range shares {
 		shares[i].Path = path.Join(p.path, s.Name)
+		_, shares[i].Mounted = mounted[s.ID]
 	}
-	elsewhere, elseErr := p.sharesElsewhere(ctx, f, paths, used)
+	elsewhere, elseErr := p.sharesElsewhere(ctx, f, mounted, paths, used)
 	shares = append(shares, elsewhere...)
 	slices.SortFunc(shares, func(a, b Share) int { return cmp.Compare(a.Name, b.Name) })
-	return shares, fail("list shares", p.path, errors.Join(err, usedErr, elseErr))
+	return shares, errors.Join(pathErr, usedErr, elseErr)
 }
 
 // survey reads all subvolumes and where those under the pool's path are.
@@ -120,6 +165,9 @@ func (p *Pool) Share(ctx context.Context, name string) (Share, error) {
 }
 
 func (p *Pool) share(ctx context.Context, name string) (Share, error) {
+	if ctx.Err() != nil {
+		return Share{}, context.Cause(ctx)
+	}
 	dir, err := p.find(name)
 	if err != nil {
 		return Share{}, err
@@ -136,7 +184,7 @@ func (p *Pool) share(ctx context.Context, name string) (Share, error) {
 	if err != nil {
 		return Share{}, err
 	}
-	f, err := readForest(ctx, p.dir)
+	f, err := readEnclosing(p.dir, info.ID)
 	if err != nil {
 		return Share{}, err
 	}

@@ -109,6 +109,7 @@ func TestSharesAreFoundWhereTheyAreMounted(t *testing.T) {
 	for _, name := range []string{"@home", at, filepath.Join(top.Path(), "@home")} {
 		got, err := p.Share(t.Context(), name)
 		must(t, err)
+		got.Mounted = true // only Shares sets it
 		if diff := cmp.Diff(shares[0], got); diff != "" {
 			t.Errorf("%s (-in list +alone):\n%s", name, diff)
 		}

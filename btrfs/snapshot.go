@@ -180,7 +180,33 @@ func snapshotOf(s Subvolume, name string, at time.Time) Snapshot {
 // because it is writable, is left out.
 func (p *Pool) Snapshots(ctx context.Context) (all []Snapshot, err error) {
 	defer failing("list snapshots", p.path, &err)
-	f, paths, err := p.survey(ctx)
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	version, err := p.Version()
+	if err != nil {
+		return nil, err
+	}
+	all, err = p.index.snapshots.Get(version, func() ([]Snapshot, error) { return p.readSnapshots(ctx, version) })
+	all = slices.Clone(all)
+	for i := range all {
+		all[i].Tasks = slices.Clone(all[i].Tasks)
+	}
+	return all, err
+}
+
+func (p *Pool) readSnapshots(ctx context.Context, version Version) ([]Snapshot, error) {
+	base, err := placeOf(p.dir)
+	if err != nil {
+		return nil, err
+	}
+	f, err := p.forestAt(ctx, version)
+	if err != nil {
+		return nil, err
+	}
+	paths, err := f.selectBelow(base, findDir(p.dir), func(t *tree) bool {
+		return len(t.name) == len(secondsForm) || len(t.name) == len(millisForm)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -44,7 +44,8 @@ var layers = map[string][]string{
 	"internal/fail":       {"mesh/control"},
 	"mesh/internal/event": {"btrfs", "state"},
 	"internal/shell":      {},
-	"btrfs":               {"btrfs/sendstream"},
+	"btrfs":               {"btrfs/internal/memo", "btrfs/sendstream"},
+	"btrfs/internal/memo": {},
 	"btrfs/sendstream":    {},
 	"btrfs/digest":        {"btrfs"},
 	"btrfs/image":         {},
@@ -118,7 +119,7 @@ var owners = map[string][]string{
 	"github.com/dgraph-io/badger/v4":   {"state"},
 	"github.com/urfave/cli/v2":         {"cmd/btrmesh"},
 	"github.com/cpuguy83/go-md2man/v2": {"cmd/btrmesh"},
-	"golang.org/x/sys/unix":            {"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/shaper"},
+	"golang.org/x/sys/unix":            {"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper"},
 }
 
 type listed struct {

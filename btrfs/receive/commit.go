@@ -14,7 +14,7 @@ import (
 
 // commit makes a sealed snapshot visible, in this order:
 //
-//  1. The sidecar, which was written before sealing, is written again if another
+//  1. The sidecar, which is on disk already, is written again if another
 //     snapshot was committed since. A crash so far leaves the newest checkpoint to
 //     go on from.
 //  2. The checkpoint is removed, as it must not come along. A crash from now on, and
@@ -40,7 +40,7 @@ func (r *run) commit(ctx context.Context) (Received, error) {
 	if got, err := existing(replica, r.spec.Snapshot); err != nil {
 		return got, err
 	}
-	at, err := t.locate(replica, found, r.spec)
+	at, err := t.locate(ctx, replica, found, r.spec)
 	if err != nil {
 		return Received{}, err
 	}
@@ -54,6 +54,7 @@ func (r *run) commit(ctx context.Context) (Received, error) {
 func (r *run) describe(replica Replica) error {
 	r.sidecar = r.spec.sidecar(r.bytes, after(replica.Snapshots, time.Now()))
 	r.sidecar.Stubs = r.applied.Stubs
+	r.sidecar.SizeBytes, r.sidecar.TotalBytes = r.size, replica.totalBytes()+r.bytes
 	return writeSidecar(r.dir, &r.sidecar)
 }
 

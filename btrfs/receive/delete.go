@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -51,22 +51,45 @@ func (t *Target) delete(ctx context.Context, replica Replica, snap Received, new
 		return err
 	}
 	defer release(dir)
-	snapshots, err := readAll(dir)
-	if err != nil {
-		return err
-	}
-	i := slices.IndexFunc(snapshots, func(s Received) bool { return s.Dir == snap.Dir && s.Snapshot == snap.Snapshot })
-	if i < 0 {
+	if !isSnapshotName(snap.Dir) || isRest(dir, snap.Dir) {
 		return nil
 	}
-	if i == newest(snapshots) && !newestToo {
-		return ErrNewest
+	onDisk := readReceived(dir, snap.Dir)
+	if onDisk.Snapshot != snap.Snapshot {
+		return nil
+	}
+	if !newestToo {
+		if err := checkSuperseded(dir, onDisk, replica.Snapshots); err != nil {
+			return err
+		}
 	}
 	if err := t.remove(dir, snap.Dir); err != nil {
 		return err
 	}
 	t.log.Info("snapshot deleted", "source", replica.SourceName, "share", replica.Share, "snapshot", snap.Snapshot.String())
 	return nil
+}
+
+// isSnapshotName reports whether name can be an entry of a replica directory.
+func isSnapshotName(name string) bool {
+	return name != "" && name != "." && name != ".." && !strings.Contains(name, "/")
+}
+
+// checkSuperseded returns ErrNewest if snap is the snapshot that its replica must
+// keep. It trusts only the disk. listed suggests where to find a newer sound
+// snapshot, which saves reading the whole replica for each deletion.
+func checkSuperseded(dir *os.File, snap Received, listed []Received) error {
+	if i := newest(listed); i >= 0 {
+		successor := readReceived(dir, listed[i].Dir)
+		if successor.Problem == "" && commitOrder(snap, successor) < 0 {
+			return nil
+		}
+	}
+	all, err := readAll(dir)
+	if i := newest(all); i >= 0 && all[i].Dir == snap.Dir {
+		return ErrNewest
+	}
+	return err
 }
 
 // remove takes a snapshot out of the directory of its replica, the subvolume

@@ -1,6 +1,7 @@
 package receive
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -86,13 +87,13 @@ func (p place) below(name string) string {
 // locate decides where the next snapshot of a replica goes: where the others
 // are, even if the source has another name by now, or into the first directory
 // of its name that does not belong to another source. Called in turn.
-func (t *Target) locate(replica Replica, found bool, s *Spec) (place, error) {
+func (t *Target) locate(ctx context.Context, replica Replica, found bool, s *Spec) (place, error) {
 	if found {
 		return replica.place, nil
 	}
 	names := sourceNames(s.SourceName, s.Source)
 	for _, name := range names {
-		owner, err := t.owner(name)
+		owner, err := t.owner(ctx, name)
 		if err != nil {
 			return place{}, err
 		}
@@ -103,25 +104,18 @@ func (t *Target) locate(replica Replica, found bool, s *Spec) (place, error) {
 	return place{}, fmt.Errorf("every directory of %v belongs to another source", names)
 }
 
-// owner returns the ID of the source that replicas/name belongs to, "" if it is
-// nobody's.
-func (t *Target) owner(name string) (string, error) {
-	replicas, err := t.pool.Dir(replicasName)
-	if err != nil {
-		return "", err
-	}
-	defer release(replicas)
-	shares, err := t.shares(replicas, name)
-	if isAbsent(err) {
-		return "", nil
-	}
-	for _, share := range shares {
-		r, err := t.read(place{name, share})
-		if err != nil || r.Source != "" {
+// owner returns the ID of the source that replicas/name belongs to, or "" if it is free.
+func (t *Target) owner(ctx context.Context, name string) (string, error) {
+	c, unlisted := t.catalog(ctx)
+	for _, at := range c.places {
+		if at.source != name {
+			continue
+		}
+		if r, err := t.read(ctx, c, at); err != nil || r.Source != "" {
 			return r.Source, err
 		}
 	}
-	return "", err
+	return "", unlisted
 }
 
 // setLatest makes latest in the directory of a replica point to the data of the

@@ -38,17 +38,10 @@ type Received struct {
 	Problem  string // why it cannot be used; empty: it can
 }
 
-// Replicas lists all replicas by what is on disk alone, by path. Those that cannot
-// be read are left out and named in the error, which comes with the others.
+// Replicas lists the replicas on disk, sorted by path. The error names those that
+// cannot be read, and the others are still returned.
 func (t *Target) Replicas(ctx context.Context) ([]Replica, error) {
-	var all []Replica
-	err := t.places(ctx, func(at place) error {
-		r, err := t.read(at)
-		if r.Path != "" {
-			all = append(all, r)
-		}
-		return err
-	})
+	all, err := t.list(ctx, func(place) bool { return true })
 	if err != nil {
 		return all, fmt.Errorf("list replicas: %w", err)
 	}
@@ -58,21 +51,39 @@ func (t *Target) Replicas(ctx context.Context) ([]Replica, error) {
 // Find returns one replica, by the ID of its source and the name of the share.
 // It reads only directories with the name of that share.
 func (t *Target) Find(ctx context.Context, source, share string) (Replica, bool, error) {
-	var found Replica
-	err := t.places(ctx, func(at place) error {
-		if at.share != escape(share) || found.Path != "" {
-			return nil
-		}
-		r, err := t.read(at)
+	name := escape(share)
+	candidates, err := t.list(ctx, func(at place) bool { return at.share == name })
+	for _, r := range candidates {
 		if r.Source == source && r.Share == share {
-			found = r
+			return r, true, nil
 		}
-		return err
-	})
-	if err != nil && found.Path == "" {
+	}
+	if err != nil {
 		return Replica{}, false, fmt.Errorf("find replica: %w", err)
 	}
-	return found, found.Path != "", nil
+	return Replica{}, false, nil
+}
+
+// list returns the readable replicas in the directories that want accepts.
+func (t *Target) list(ctx context.Context, want func(place) bool) ([]Replica, error) {
+	c, failed := t.catalog(ctx)
+	var all []Replica
+	for _, at := range c.places {
+		if !want(at) {
+			continue
+		}
+		if ctx.Err() != nil {
+			return all, context.Cause(ctx)
+		}
+		r, err := t.read(ctx, c, at)
+		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%s/%s: %w", at.source, at.share, err))
+		}
+		if r.Path != "" {
+			all = append(all, r)
+		}
+	}
+	return all, failed
 }
 
 // places calls f for every replica directory, by name. Its error joins those of f
@@ -117,7 +128,12 @@ func (t *Target) shares(replicas *os.File, source string) ([]string, error) {
 
 // subdirs returns the names of the directories in dir, sorted.
 func subdirs(dir *os.File) ([]string, error) {
-	entries, err := dir.ReadDir(-1)
+	again, err := reopenToList(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer release(again)
+	entries, err := again.ReadDir(-1)
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", dir.Name(), err)
 	}
@@ -131,31 +147,8 @@ func subdirs(dir *os.File) ([]string, error) {
 	return names, nil
 }
 
-// read returns the replica in a directory; without snapshots it is none, and has no Path.
-func (t *Target) read(at place) (Replica, error) {
-	dir, err := t.openPlace(at)
-	if errors.Is(err, fs.ErrNotExist) {
-		return Replica{}, nil
-	}
-	if err != nil {
-		return Replica{}, err
-	}
-	defer release(dir)
-	snapshots, err := readAll(dir)
-	if err != nil || len(snapshots) == 0 {
-		return Replica{}, err
-	}
-	r := replicaOf(at, snapshots)
-	r.Path = at.path(t.pool.Path())
-	mark, err := t.promotion(dir)
-	if mark != nil && mark.Of == snapshots[len(snapshots)-1].ShareUUID {
-		r.Promoted = mark
-	}
-	return r, err
-}
-
 func (t *Target) openPlace(at place) (*os.File, error) {
-	dir, err := t.pool.Dir()
+	dir, err := t.pool.FindDir()
 	if err != nil {
 		return nil, err
 	}
@@ -176,17 +169,21 @@ func readAll(dir *os.File) ([]Received, error) {
 			all = append(all, readReceived(dir, name))
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Received) int {
-		return cmp.Or(a.Received.Compare(b.Received), strings.Compare(a.Dir, b.Dir))
-	})
+	slices.SortFunc(all, commitOrder)
 	return all, nil
 }
 
-// isRest tells a directory whose data is gone: see Delete.
+// commitOrder sorts snapshots by the time of their commit, oldest first.
+func commitOrder(a, b Received) int {
+	return cmp.Or(a.Received.Compare(b.Received), strings.Compare(a.Dir, b.Dir))
+}
+
+// isRest reports whether the data of a snapshot directory is deleted or only a
+// placeholder. See Delete and reattach.
 func isRest(replica *os.File, name string) bool {
 	var st unix.Stat_t
 	err := unix.Fstatat(int(replica.Fd()), name+"/"+dataName, &st, unix.AT_SYMLINK_NOFOLLOW)
-	return isAbsent(err)
+	return isAbsent(err) || err == nil && st.Ino == btrfs.StubInode
 }
 
 // readReceived reads one snapshot. What is wrong with it becomes its Problem.

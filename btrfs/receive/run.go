@@ -93,10 +93,7 @@ func (t *Target) awaitFreed(ctx context.Context) {
 func (r *run) through(ctx context.Context, replica Replica, stream io.Reader) (Received, error) {
 	err := r.apply(ctx, replica, stream)
 	if err == nil {
-		err = r.describe(replica)
-	}
-	if err == nil {
-		err = r.seal()
+		err = r.persist(ctx, replica)
 	}
 	if err != nil {
 		return Received{}, err
@@ -144,6 +141,7 @@ type run struct {
 	newest   string   // checkpoint, in dir; "": there is none
 	applied  *Applied // nil until the stream is in
 	bytes    int64    // of the stream
+	size     int64    // of the snapshot; see Sidecar.SizeBytes
 	sidecar  Sidecar  // as written to dir; zero until then
 
 	committed bool
@@ -248,6 +246,28 @@ func (r *run) checkpoint(root *os.File, at sendstream.Position) {
 }
 
 func (r *run) seal() error { return Seal(r.applied, r.spec.Taken) }
+
+// persist makes the snapshot and its sidecar durable.
+func (r *run) persist(ctx context.Context, replica Replica) (err error) {
+	if size, ok := inferSize(replica, r.spec, r.bytes); ok {
+		r.size = size
+		if err := r.describe(replica); err != nil {
+			return err
+		}
+		return r.seal()
+	}
+	// Only data on disk can be measured, so the sidecar needs a sync of its own.
+	if err := r.seal(); err != nil {
+		return err
+	}
+	if r.size, err = btrfs.Size(ctx, r.applied.Root); err != nil {
+		if ctx.Err() != nil {
+			return &cutError{err}
+		}
+		return err
+	}
+	return errors.Join(r.describe(replica), r.target.pool.SyncFS())
+}
 
 // close removes what was not committed, but for a checkpoint worth keeping.
 func (r *run) close() {

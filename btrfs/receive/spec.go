@@ -57,6 +57,10 @@ type Spec struct {
 	// renames is free. More gives sendstream.ErrTooMuch. 0: no limit.
 	MaxSpace int64
 
+	// Measure makes [Replica.Usage] account for the files that this stream deletes
+	// or overwrites. It costs a walk over the metadata of the snapshot.
+	Measure bool
+
 	// Progress is told the stream bytes applied so far, after every command, by the
 	// goroutine that receives. What a checkpoint saves counts as applied, as many
 	// bytes as it was the first time. It may be nil.
@@ -107,6 +111,10 @@ type Sidecar struct {
 
 	Stubs        uint64 `json:"stubs,omitempty"`         // see Applied
 	ResumedBytes int64  `json:"resumed_bytes,omitempty"` // of StreamBytes, applied before the last attempt and not sent again
+
+	// The inputs of [Replica.Usage]. Zero means unknown.
+	SizeBytes  int64 `json:"size_bytes,omitempty"`  // estimated size of this snapshot alone
+	TotalBytes int64 `json:"total_bytes,omitempty"` // of all streams of the replica up to this one
 }
 
 // sidecar describes what a run received.
@@ -152,7 +160,7 @@ func readSidecar(dir *os.File) (Sidecar, error) {
 }
 
 func readJSON(dir *os.File, name string, to any) error {
-	file, err := openRegular(dir, name, unix.O_RDONLY)
+	file, err := openRegular(dir, name, unix.O_RDONLY|unix.O_NOATIME)
 	if err != nil {
 		return err
 	}

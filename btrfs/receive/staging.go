@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"btrmesh/btrfs"
 )
 
@@ -44,10 +46,15 @@ func (t *Target) tidy(dir *os.File, keep string) (removed []string, failed error
 	return removed, failed
 }
 
+// reopenToList opens dir again so that listing it leaves its access time alone.
+func reopenToList(dir *os.File) (*os.File, error) {
+	return btrfs.OpenBeneath(dir, ".", unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME)
+}
+
 // entries lists a directory from its beginning, however often it was listed
 // before.
 func entries(dir *os.File) ([]string, error) {
-	again, err := openDir(dir, ".")
+	again, err := reopenToList(dir)
 	if err != nil {
 		return nil, err
 	}

@@ -93,7 +93,7 @@ func (s *sweep) replicas(ctx context.Context) error {
 	})
 }
 
-// rests removes what a crash left of deleted snapshots.
+// rests repairs or removes the snapshot directories whose data is gone.
 func (s *sweep) rests(dir *os.File, at place) error {
 	names, err := entries(dir)
 	for _, name := range names {
@@ -101,7 +101,12 @@ func (s *sweep) rests(dir *os.File, at place) error {
 		if openErr != nil { // it is no directory
 			continue
 		}
-		if isRest(dir, name) {
+		repaired, repairErr := reattach(rest)
+		if repaired {
+			s.did("reattached %s", at.below(name))
+		}
+		err = errors.Join(err, repairErr)
+		if repairErr == nil && isRest(dir, name) {
 			removed, restErr := removeRest(dir, rest, name)
 			if removed {
 				s.did("removed %s", at.below(name))

@@ -12,10 +12,11 @@ import (
 // runs apply at once, and commit one after the other. The zero value is not
 // valid.
 type Target struct {
-	pool *btrfs.Pool
-	log  *slog.Logger
-	turn chan struct{} // held by who changes replicas/
-	pace pace          // of checkpoints
+	pool  *btrfs.Pool
+	index *Index
+	log   *slog.Logger
+	turn  chan struct{} // held by who changes replicas/
+	pace  pace          // of checkpoints
 
 	running sync.Map // directories in incoming/ that somebody works in, by name
 }
@@ -24,7 +25,7 @@ type Target struct {
 // the last call. Nothing is touched yet; call Sweep first.
 func NewTarget(p *btrfs.Pool, log *slog.Logger) *Target {
 	return &Target{
-		pool: p, log: log.With("pool", p.Path()),
+		pool: p, index: &Index{}, log: log.With("pool", p.Path()),
 		turn: make(chan struct{}, 1), pace: pace{checkpointBytes, checkpointEvery},
 	}
 }

@@ -41,6 +41,7 @@ func TestSidecarSaysWhatWasReceived(t *testing.T) {
 	if want := filepath.Join(s.pool.Path(), ".btrmesh/replicas/nas-a/photos"); replica.Path != want {
 		t.Errorf("path %s, want %s", replica.Path, want)
 	}
+	var total int64
 	for i, got := range replica.Snapshots {
 		want := receive.Sidecar{Schema: 1, Received: got.Received, StreamBytes: got.StreamBytes, Subject: receive.Subject{
 			Source: sourceID, SourceName: sourceName, Share: shareName, ShareUUID: s.share.UUID, Task: "task", Run: uint64(i + 1),
@@ -49,6 +50,8 @@ func TestSidecarSaysWhatWasReceived(t *testing.T) {
 		if i > 0 {
 			want.Parent = snaps[i-1].UUID
 		}
+		total += got.StreamBytes
+		want.SizeBytes, want.TotalBytes = total, total
 		if got.Sidecar != want {
 			t.Errorf("sidecar %d:\n%+v, want\n%+v", i, got.Sidecar, want)
 		}

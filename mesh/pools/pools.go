@@ -42,6 +42,8 @@ type Set struct {
 	Me       string // ID of this appliance
 	StateDir string // where its key is
 
+	indexes indexes
+
 	mu      sync.Mutex
 	looks   uint64 // begun
 	decided uint64 // which look views are from
@@ -50,12 +52,13 @@ type Set struct {
 }
 
 func New(want []Place, log *slog.Logger) *Set {
-	return &Set{
+	set := &Set{
 		Log: log, Want: want, See: seeMounts, Watch: btrfs.WatchMounts,
-		Open:  func(at Place) (*Pool, error) { return openPool(at, log) },
 		Meant: func() []Meant { return nil }, Ready: func(context.Context, *Pool) {}, Moved: func() {},
 		lives: map[btrfs.UUID]*life{},
 	}
+	set.Open = func(at Place) (*Pool, error) { return openPool(at, &set.indexes, log) }
+	return set
 }
 
 // seeMounts looks at the paths of want; without any, at every btrfs.
@@ -70,12 +73,15 @@ func seeMounts(want []Place) ([]btrfs.Mount, error) {
 	return mounts, nil
 }
 
-func openPool(at Place, log *slog.Logger) (*Pool, error) {
+func openPool(at Place, known *indexes, log *slog.Logger) (*Pool, error) {
 	p, err := btrfs.OpenMounted(at.Path)
 	if err != nil {
 		return nil, err
 	}
 	target := receive.NewTarget(p, log)
+	index := known.of(p)
+	p.UseIndex(&index.pool)
+	target.UseIndex(&index.replicas)
 	return &Pool{
 		Name: at.Name, Path: p.Path(), UUID: p.UUID(), Opened: p,
 		Shares: p, Snapshots: p, Source: p, Replicas: target, Checkpoints: target,
@@ -104,6 +110,7 @@ func (p *Set) Decide() {
 	}
 	p.mu.Unlock()
 	if newest {
+		p.indexes.retain(now)
 		p.tell(before, now)
 	}
 }
@@ -185,8 +192,10 @@ func (p *Set) Named(name string) (View, bool) {
 // Of says where the pool of a task stands. It may be called otherwise by now; the name
 // counts only for one whose file system is not known.
 func (p *Set) Of(id btrfs.UUID, name string) View {
-	list := p.List()
-	i := slices.IndexFunc(list, func(v View) bool { return v.UUID == id && (v.Name == name || !id.IsZero()) })
+	list := p.Last()
+	i := slices.IndexFunc(list, func(v View) bool {
+		return v.State != LeftOut && v.UUID == id && (v.Name == name || !id.IsZero())
+	})
 	if i < 0 {
 		return View{Place: Place{Name: name}, UUID: id}.Absent("its file system, "+id.String()+", is none of the pools here", "btrmesh pool list")
 	}

@@ -144,15 +144,13 @@ func (r Room) Exceeded(err error) *wire.Refusal {
 	}
 }
 
-// UsedBy sums the streams that made the replicas of a source, or of all if source is empty.
+// UsedBy sums [receive.Replica.Usage] over the replicas of a source, or over all
+// replicas if source is empty.
 func UsedBy(replicas []receive.Replica, source string) uint64 {
 	var sum uint64
-	for _, rep := range replicas {
-		if source != "" && rep.Source != source {
-			continue
-		}
-		for _, s := range rep.Snapshots {
-			sum += uint64(max(s.StreamBytes, 0))
+	for _, r := range replicas {
+		if source == "" || r.Source == source {
+			sum += uint64(r.Usage())
 		}
 	}
 	return sum

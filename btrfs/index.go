@@ -1,0 +1,59 @@
+package btrfs
+
+import (
+	"context"
+	"sync/atomic"
+
+	"btrmesh/btrfs/internal/memo"
+)
+
+// Index remembers the listings of one pool for as long as its [Version] stays
+// the same. It holds no open file, so it can outlive a [Pool] without keeping the
+// file system busy. The zero Index is empty. It is safe for concurrent use.
+type Index struct {
+	idle      atomic.Pointer[Version] // the last version that was seen committed
+	forest    memo.Value[Version, forest]
+	snapshots memo.Value[Version, []Snapshot]
+	shares    memo.Value[sharesKey, []Share]
+}
+
+// sharesKey covers everything that the list of shares depends on.
+type sharesKey struct {
+	version Version
+	mounts  string
+}
+
+// UseIndex replaces the pool's own index with one that earlier handles of the same
+// file system and path have filled. Call it before any other method.
+func (p *Pool) UseIndex(index *Index) { p.index = index }
+
+// forestAt returns all subvolumes. Unless v is committed, only those in .btrmesh
+// are certain to be current.
+func (p *Pool) forestAt(ctx context.Context, v Version) (forest, error) {
+	return p.index.forest.Get(v, func() (forest, error) { return readForest(ctx, p.dir) })
+}
+
+// Stamp changes when a read-only subvolume is moved, modified or marked as
+// received. The zero Stamp stands for one that is writable or deleted.
+type Stamp struct {
+	uuid               UUID
+	dir                inode
+	name               string
+	ctransID, rtransID uint64
+}
+
+// Stamps returns a function that gives the stamp of a subvolume in .btrmesh by
+// its ID, as of version v or later. That function makes no system call.
+func (p *Pool) Stamps(ctx context.Context, v Version) (func(id uint64) Stamp, error) {
+	f, err := p.forestAt(ctx, v)
+	if err != nil {
+		return nil, err
+	}
+	return func(id uint64) Stamp {
+		t := f[id]
+		if t == nil || !t.linked || !t.ReadOnly {
+			return Stamp{}
+		}
+		return Stamp{t.UUID, inode{t.ParentID, t.dir}, t.name, t.CTransID, t.RTransID}
+	}, nil
+}

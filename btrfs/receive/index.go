@@ -1,0 +1,170 @@
+package receive
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
+)
+
+// Index remembers the replicas of one pool. While the pool's [btrfs.Version] stays
+// the same, nothing is read. After a change, only the snapshots whose subvolume or
+// sidecar differs are read again. An Index holds no open file. The zero Index is
+// empty. It is safe for concurrent use.
+type Index struct{ last atomic.Pointer[catalog] }
+
+// UseIndex replaces the target's own index with one that earlier targets on the
+// same file system and path have filled. Call it before any other method.
+func (t *Target) UseIndex(index *Index) { t.index = index }
+
+// catalog lists the replica directories of a pool.
+type catalog struct {
+	version  btrfs.Version
+	complete bool    // every directory could be listed
+	places   []place // sorted
+	listings map[place]*atomic.Pointer[listing]
+}
+
+// listing is the content of one replica directory. It is immutable once stored.
+type listing struct {
+	version  btrfs.Version
+	complete bool // no read failed for a reason that may pass
+	replica  Replica
+	sound    map[string]*stamped // by directory
+}
+
+// stamped is a sound snapshot with the state of its parts before they were read.
+type stamped struct {
+	Received
+	subvolume btrfs.Stamp
+	sidecar   fileStamp
+}
+
+// fileStamp changes when a file is written, replaced or moved.
+type fileStamp struct {
+	inode uint64
+	size  int64
+	ctime unix.Timespec
+}
+
+// catalog returns the current replica directories. With an error, it returns
+// those that could be listed.
+func (t *Target) catalog(ctx context.Context) (*catalog, error) {
+	version, err := t.pool.Version()
+	if err != nil {
+		return &catalog{}, err
+	}
+	last := t.index.last.Load()
+	if last == nil {
+		last = &catalog{}
+	}
+	if last.complete && last.version == version {
+		return last, nil
+	}
+	next := &catalog{version: version, listings: map[place]*atomic.Pointer[listing]{}}
+	err = t.places(ctx, func(at place) error {
+		slot := last.listings[at]
+		if slot == nil {
+			slot = new(atomic.Pointer[listing])
+			slot.Store(&listing{})
+		}
+		next.places = append(next.places, at)
+		next.listings[at] = slot
+		return nil
+	})
+	next.complete = err == nil
+	t.index.last.Store(next)
+	return next, err
+}
+
+// read returns a copy of the replica in one directory of c. A directory without
+// snapshots gives the zero Replica.
+func (t *Target) read(ctx context.Context, c *catalog, at place) (Replica, error) {
+	var err error
+	l := c.listings[at].Load()
+	if !l.complete || l.version != c.version {
+		l, err = t.relist(ctx, at, c.version, l.sound)
+		if err == nil {
+			c.listings[at].Store(l)
+		}
+	}
+	r := l.replica
+	r.Snapshots = slices.Clone(r.Snapshots)
+	if r.Promoted != nil {
+		r.Promoted = new(*r.Promoted)
+	}
+	return r, err
+}
+
+// relist reads a replica directory and reuses the known snapshots that are
+// unchanged. The listing is never nil.
+func (t *Target) relist(ctx context.Context, at place, v btrfs.Version, known map[string]*stamped) (*listing, error) {
+	l := &listing{version: v, complete: true, sound: make(map[string]*stamped, len(known))}
+	dir, err := t.openPlace(at)
+	if errors.Is(err, fs.ErrNotExist) {
+		return l, nil
+	}
+	if err != nil {
+		return l, err
+	}
+	defer release(dir)
+	stampOf, err := t.pool.Stamps(ctx, v)
+	if err != nil {
+		return l, err
+	}
+	names, err := subdirs(dir)
+	if err != nil {
+		return l, err
+	}
+	snapshots := make([]Received, 0, len(names))
+	for _, name := range names {
+		if s := l.inspect(dir, name, known[name], stampOf); s != nil {
+			snapshots = append(snapshots, s.Received)
+		}
+	}
+	if len(snapshots) == 0 {
+		return l, nil
+	}
+	slices.SortFunc(snapshots, commitOrder)
+	l.replica = replicaOf(at, snapshots)
+	l.replica.Path = at.path(t.pool.Path())
+	mark, err := t.promotion(dir)
+	if mark != nil && mark.Of == snapshots[len(snapshots)-1].ShareUUID {
+		l.replica.Promoted = mark
+		// The promoted share lies outside .btrmesh, and deleting it ends the promotion.
+		l.complete = l.complete && v.Committed()
+	}
+	return l, err
+}
+
+// inspect returns the snapshot in the directory name, or nil if its data is gone.
+// known is the previous result and may be nil.
+func (l *listing) inspect(dir *os.File, name string, known *stamped, stampOf func(uint64) btrfs.Stamp) *stamped {
+	var st unix.Stat_t
+	hasSidecar := unix.Fstatat(int(dir.Fd()), name+"/"+sidecarName, &st, unix.AT_SYMLINK_NOFOLLOW) == nil
+	sidecar := fileStamp{st.Ino, st.Size, st.Ctim}
+	if known != nil && known.sidecar == sidecar && known.subvolume == stampOf(known.ID) {
+		l.sound[name] = known
+		return known
+	}
+	if isRest(dir, name) {
+		return nil
+	}
+	s := &stamped{Received: Received{Dir: name}, sidecar: sidecar}
+	if err := s.read(dir); err != nil {
+		s.Problem = err.Error()
+		mayPass := errors.As(err, new(unix.Errno)) && !isAbsent(err)
+		l.complete = l.complete && !mayPass
+	}
+	s.subvolume = stampOf(s.ID)
+	if s.Problem == "" && hasSidecar && s.subvolume != (btrfs.Stamp{}) {
+		l.sound[name] = s
+	}
+	return s
+}

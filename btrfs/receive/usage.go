@@ -1,0 +1,51 @@
+package receive
+
+// Usage estimates the bytes that the snapshots of r occupy together. It is the
+// size of the oldest snapshot plus the streams received since, including those of
+// pruned snapshots. Pruned streams count for at most the size of the next snapshot
+// that is kept, so overwritten data does not accumulate.
+func (r Replica) Usage() int64 {
+	var sum, largest int64
+	for i := range r.Snapshots {
+		s := &r.Snapshots[i]
+		added := s.SizeBytes
+		if i > 0 {
+			added = min(added, s.TotalBytes-r.Snapshots[i-1].TotalBytes)
+		}
+		sum += max(added, s.StreamBytes, 0)
+		largest = max(largest, s.SizeBytes)
+	}
+	return max(sum, largest) // the sum is too low if older sidecars record no size
+}
+
+// totalBytes returns the length of all streams that r has received.
+func (r Replica) totalBytes() int64 {
+	if len(r.Snapshots) == 0 {
+		return 0
+	}
+	return r.Snapshots[len(r.Snapshots)-1].TotalBytes
+}
+
+// Measuring a snapshot reads all its metadata. Unless Spec.Measure is set, that
+// happens each time the streams add up to a fraction of the snapshot's size.
+const (
+	measureFraction = 8
+	minMeasureStep  = 16 << 20 // bytes
+)
+
+// inferSize returns an upper bound for the size of the snapshot that a stream
+// produced. It returns false if the snapshot has to be measured.
+func inferSize(r Replica, s *Spec, streamBytes int64) (int64, bool) {
+	if s.Parent.IsZero() {
+		return streamBytes, true
+	}
+	var parentSize int64
+	for i := range r.Snapshots {
+		if r.Snapshots[i].Snapshot == s.Parent {
+			parentSize = r.Snapshots[i].SizeBytes
+		}
+	}
+	step := max(parentSize/measureFraction, minMeasureStep)
+	due := r.totalBytes()%step+streamBytes >= step
+	return parentSize + streamBytes, parentSize > 0 && !due && !s.Measure
+}
