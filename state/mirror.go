@@ -185,7 +185,7 @@ func (c codec) mirrored(key, value []byte) []byte {
 	}
 	t.FreshAt, t.LastCommitted, t.Base, t.Took, t.ReplicaPath = time.Time{}, "", btrfs.UUID{}, 0, ""
 	t.Failures, t.Stalled, t.NextTry, t.Busy = 0, 0, time.Time{}, ""
-	t.RunRequested, t.FullRequested = time.Time{}, false
+	t.RunRequested, t.FullRequested, t.CommittedAt = time.Time{}, false, time.Time{}
 	t.NextRun = (t.NextRun/numbersApart + 1) * numbersApart
 	value, _ = c.encode(t) // shorter than it was
 	return value

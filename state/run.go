@@ -131,6 +131,9 @@ func (tx *Tx) PutRun(r Run) error {
 	if err := r.check(); err != nil {
 		return fmt.Errorf("put run %d of %q: %w", r.Number, r.Task, err)
 	}
+	if r.Side == Send {
+		tx.tasks = append(tx.tasks, r.Task)
+	}
 	key := r.key()
 	if err := tx.put(r.clipped(), kindRun, key[1:]); err != nil {
 		return err

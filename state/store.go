@@ -28,6 +28,7 @@ type Store struct {
 	codec
 	mirror  mirror
 	updates atomic.Uint64
+	changes taskChanges
 }
 
 // Mended says what Open found and did. The zero value: all was sound.
@@ -172,6 +173,7 @@ func (s *Store) attempt(fn func(*Tx) error) error {
 		return err
 	}
 	s.updates.Add(1)
+	s.changes.note(tx.tasks)
 	if tx.newer {
 		s.writeMirror()
 	}

@@ -98,7 +98,10 @@ func (tx *Tx) ChangeTask(name string, change func(*Task)) error {
 }
 
 // DeleteTask forgets a task that was only for one run. Its history stays.
-func (tx *Tx) DeleteTask(name string) error { return tx.drop(keyOf(kindTask, []byte(name))) }
+func (tx *Tx) DeleteTask(name string) error {
+	tx.tasks = append(tx.tasks, name)
+	return tx.drop(keyOf(kindTask, []byte(name)))
+}
 
 // PutTask adds t or replaces the one of its name. It fails if that is not 1 to
 // 63 of A-Z a-z 0-9 _ . -
@@ -106,6 +109,7 @@ func (tx *Tx) PutTask(t Task) error {
 	if err := CheckTask(t.Name); err != nil {
 		return fmt.Errorf("put task: %w", err)
 	}
+	tx.tasks = append(tx.tasks, t.Name)
 	return tx.put(t, kindTask, []byte(t.Name))
 }
 

@@ -89,12 +89,24 @@ func (s Situation) resumable() (Partial, bool) {
 	return Partial{}, false
 }
 
-// common are the snapshots that both sides hold unchanged, oldest first.
+// common returns the snapshots that both sides hold unchanged, oldest first.
 func (s Situation) common() []Snapshot {
-	return slices.DeleteFunc(oldestFirst(s.Here), func(h Snapshot) bool {
-		isThere := func(t Snapshot) bool { return t.UUID == h.UUID && t.usable() }
-		return !h.usable() || h.UUID.IsZero() || !slices.ContainsFunc(s.There, isThere) && !slices.Contains(s.Own, h.UUID)
-	})
+	onTarget := make(map[btrfs.UUID]bool, len(s.There)+len(s.Own))
+	for _, t := range s.There {
+		if t.usable() {
+			onTarget[t.UUID] = true
+		}
+	}
+	for _, uuid := range s.Own {
+		onTarget[uuid] = true
+	}
+	var common []Snapshot
+	for _, h := range s.Here {
+		if onTarget[h.UUID] && h.usable() && !h.UUID.IsZero() {
+			common = append(common, h)
+		}
+	}
+	return oldestFirst(common)
 }
 
 // parent is the newest common snapshot. But as long as none of them was taken of the share

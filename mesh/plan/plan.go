@@ -60,7 +60,8 @@ type Step struct {
 // due now.
 func Plan(v View, now time.Time) []Step {
 	var due, soon []Task
-	var starts, rest []Step
+	var starts []Step
+	rest := make([]Step, 0, len(v.Tasks))
 	for _, t := range v.Tasks {
 		step, idle := t.idle(v, now)
 		switch {
@@ -93,7 +94,7 @@ func Plan(v View, now time.Time) []Step {
 			Limit: t.Hours.At(now, v.zone()).Limit, Reason: "runs now: " + t.due(now).cause(now),
 		})
 	}
-	return append(starts, rest...)
+	return slices.Insert(rest, 0, starts...)
 }
 
 // isSoon reports whether a task that is next due at that time may as well start now: by its

@@ -3,12 +3,12 @@ package source
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
 	"time"
 
-	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -29,8 +29,9 @@ const longestNap = 30 * time.Second
 func (svc *Service) Schedule(ctx context.Context) error {
 	var g sync.WaitGroup
 	defer g.Wait()
+	var tasks roster
 	for ctx.Err() == nil {
-		steps, err := svc.plan(time.Now().UTC())
+		steps, err := svc.plan(&tasks, time.Now().UTC())
 		if err != nil {
 			svc.Log.Error("schedule not planned", "err", err)
 		}
@@ -115,63 +116,67 @@ func untilNext(steps []plan.Step, now time.Time) time.Duration {
 	return nap
 }
 
-// plan gathers what is known and lets the planner decide.
-func (svc *Service) plan(now time.Time) ([]plan.Step, error) {
-	full := svc.Store.Writable()
-	view := plan.View{MaxRunning: maxRunning, MaxPerPeer: MaxPerPeer, MaxPerPool: MaxPerPool, Zone: svc.Zone()}
-	err := svc.Store.View(func(tx *state.Tx) error {
-		me, err := tx.Appliance()
-		if err != nil {
-			return err
+// plan combines the stored tasks with the current state of runs, pools and peers,
+// and lets the planner decide.
+func (svc *Service) plan(tasks *roster, now time.Time) ([]plan.Step, error) {
+	// Read the runs first: one that has ended by now has also stored its result.
+	running := map[string]bool{}
+	for _, run := range svc.Runs.All() {
+		if rec := run.Stored(); rec.Side == state.Send {
+			running[rec.Task] = true
 		}
-		view.ServiceOn = !me.ServiceOff
-		tasks, err := tx.Tasks()
-		if err != nil {
-			return err
-		}
-		for _, t := range tasks {
-			planned, err := svc.plannedTask(tx, t)
-			if err != nil {
-				return err
-			}
-			if full != nil { // no run could be recorded
-				planned.Fault = full.Error()
-			}
-			view.Tasks = append(view.Tasks, planned)
-		}
-		return nil
-	})
-	if err != nil {
+	}
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
+	if err := errors.Join(err, tasks.refresh(svc.Store)); err != nil {
 		return nil, fmt.Errorf("plan: %w", err)
 	}
-	return plan.Plan(view, now), nil
+	full := svc.Store.Writable()
+	routes := map[route]routeState{}
+	tasks.planned = tasks.planned[:0]
+	for _, entry := range tasks.entries {
+		r, ok := routes[entry.route]
+		if !ok {
+			r = svc.inspectRoute(entry.route)
+			routes[entry.route] = r
+		}
+		t := entry.task
+		t.PeerName, t.PeerRemoved, t.PeerBack, t.PoolProblem = r.peerName, r.peerRemoved, r.peerBack, r.obstacle
+		t.Running = running[t.Name]
+		key := runs.FreshKey{Task: t.Name}
+		t.LastStart, t.FreshAt = svc.Fresh.Latest(key, t.LastStart), svc.Fresh.Latest(key, t.FreshAt)
+		if full != nil { // no run could be recorded
+			t.Fault = full.Error()
+		}
+		tasks.planned = append(tasks.planned, t)
+	}
+	return plan.Plan(plan.View{
+		ServiceOn: !me.ServiceOff, Tasks: tasks.planned, Zone: svc.Zone(),
+		MaxRunning: maxRunning, MaxPerPeer: MaxPerPeer, MaxPerPool: MaxPerPool,
+	}, now), nil
 }
 
-func (svc *Service) plannedTask(tx *state.Tx, t state.Task) (plan.Task, error) {
-	pool := svc.Pools.Of(t.Pool, t.PoolName)
-	_, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
-	last, _, err := tx.LastRun(t.Name)
-	if err != nil {
-		return plan.Task{}, err
+// routeState is the current state of the pools and the peer of a route.
+type routeState struct {
+	peerName    string
+	peerRemoved bool
+	peerBack    time.Time
+	obstacle    string // why a pool cannot be used; empty if all can
+}
+
+func (svc *Service) inspectRoute(r route) routeState {
+	s := routeState{
+		peerName: svc.Peers.NameOf(r.target), peerBack: svc.Peers.Get(r.target).Back,
+		obstacle: svc.Pools.Of(r.pool, r.poolName).Obstacle(),
 	}
-	isLocal := t.Target == svc.Me
-	target, removed := svc.Peers.NameOf(t.Target), !isLocal && !svc.Members.Has(t.Target)
-	if !isLocal && !svc.Members.Has(svc.Me) && !svc.Peers.Connected(t.Target) { // who keeps this appliance stays connected
-		target, removed = svc.Name(), true
+	switch {
+	case r.target == svc.Me:
+		s.obstacle = cmp.Or(s.obstacle, svc.Pools.Of(r.targetDisk, r.targetPool).Obstacle())
+	case !svc.Members.Has(svc.Me) && !svc.Peers.Connected(r.target): // a peer that keeps this appliance stays connected
+		s.peerName, s.peerRemoved = svc.Name(), true
+	default:
+		s.peerRemoved = !svc.Members.Has(r.target)
 	}
-	obstacle := pool.Obstacle()
-	if into := svc.Pools.Of(t.TargetDisk, t.TargetPool); isLocal && obstacle == "" {
-		obstacle = into.Obstacle()
-	}
-	return plan.Task{
-		PeerRemoved: removed,
-		Name:        t.Name, Share: t.Share, ShareUUID: t.ShareUUID, PoolName: t.PoolName, Peer: t.Target, PeerName: target,
-		Every: time.Duration(t.EverySeconds) * time.Second, Enabled: t.Enabled, Running: running,
-		Requested: !t.RunRequested.IsZero(), PoolProblem: obstacle, Created: t.Created,
-		LastStart: svc.Fresh.Latest(runs.FreshKey{Task: t.Name}, last.Started), FreshAt: svc.Fresh.Task(t), Failures: int(t.Failures), NextTry: t.NextTry, LastError: runs.ToldOf(last).Msg,
-		LastEnd: cmp.Or(last.Ended, last.Started), Lost: protocol.Lost(last), PeerBack: svc.Peers.Get(t.Target).Back, Paused: last.State == state.Paused,
-		Busy: t.Busy, Replicated: !t.Base.IsZero(), Took: t.Took, Hours: plan.HoursOf(t.Settings), Fault: faultOf(t),
-	}, nil
+	return s
 }
 
 // faultOf is what keeps a task from running until somebody sets it anew: another
