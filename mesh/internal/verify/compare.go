@@ -14,9 +14,14 @@ import (
 )
 
 const (
-	mostEntries = 4096    // of a directory that differs, asked for at a time
-	mostFound   = 100     // differences that are named
-	mostPassed  = 1 << 20 // directories that the source alone has: a liar could go on for ever
+	// mostEntries is the page size for the entries of a directory that differs. Each page
+	// lists the whole directory again and takes about 10 MiB of memory.
+	mostEntries = 1 << 16
+	// legacyEntries is the largest page that release 07e4518 sends, whatever is requested.
+	legacyEntries = 4096
+
+	mostFound  = 100     // differences that are named
+	mostPassed = 1 << 20 // directories that the source alone has: a liar could go on for ever
 )
 
 // comparison compares a tree here with what its source tells of the same snapshot.
@@ -122,17 +127,22 @@ func (c *comparison) note(d digest.Difference) error {
 	return nil
 }
 
+// look compares the entries of one directory, page by page.
 func (c *comparison) look(ctx context.Context, at string) error {
 	for from, more := "", true; more; more = from != "" {
-		ours, err := c.tree.Entries(ctx, at, from, mostEntries)
-		if err != nil {
-			return err
-		}
 		theirs, err := c.entries(ctx, at, from)
 		if err != nil {
 			return err
 		}
-		ours, theirs, from = digest.Common(ours, theirs, mostEntries)
+		pageSize := mostEntries
+		if len(theirs) == legacyEntries { // more may follow
+			pageSize = legacyEntries
+		}
+		ours, err := c.tree.Entries(ctx, at, from, pageSize)
+		if err != nil {
+			return err
+		}
+		ours, theirs, from = digest.Common(ours, theirs, pageSize)
 		for _, d := range digest.Compare(at, ours, theirs) {
 			if d.Path == at && (d.What == digest.DamagedHere || d.What == digest.DamagedThere) {
 				c.gone = at // what lies in it is known to one side alone
