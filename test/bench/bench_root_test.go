@@ -113,3 +113,7 @@ func interrupt(t *testing.T, program string, line ...string) {
 	}
 	wantNothingLeft(t, dir, cmd.Process.Pid)
 }
+
+func TestGrowth_LeavesNothing(t *testing.T) {
+	wantRows(t, "growth -runs 1 -scale 0.001 -only files", "\nfinding a damaged file ")
+}

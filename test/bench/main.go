@@ -5,6 +5,7 @@
 //	sudo go run ./test/bench transfer    two daemons over loopback, beside btrfs-progs, zstd and ssh
 //	sudo go run ./test/bench wan         the same over a long line with losses
 //	sudo go run ./test/bench fanout      one share to one, two and three targets
+//	sudo go run ./test/bench growth      CPU time with ten times the snapshots, tasks and files
 //
 // Measurements are interleaved and last until everything is on disk; medians are
 // printed, with the least and the most.
@@ -27,7 +28,7 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) } //nolint:forbidi
 func run(args []string, stdout, stderr io.Writer) int {
 	measure := benchOf(args)
 	if measure == nil {
-		fmt.Fprintln(stderr, "usage: bench receive|transfer|wan|fanout [-runs N] [-only NAME] [-scale F] [-loss F] [-dir DIR] [-tree DIR]") //nolint:errcheck // nobody is left to tell
+		fmt.Fprintln(stderr, "usage: bench receive|transfer|wan|fanout|growth [-runs N] [-only NAME] [-scale F] [-loss F] [-dir DIR] [-tree DIR]") //nolint:errcheck // nobody is left to tell
 		return 2
 	}
 	o, err := parseOptions(args, stderr)
@@ -61,6 +62,8 @@ func benchOf(args []string) func(ctx context.Context, o options, stdout, stderr 
 		return benchWAN
 	case "fanout":
 		return benchFanout
+	case "growth":
+		return benchGrowth
 	}
 	return nil
 }
@@ -85,7 +88,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f.Float64Var(&o.scale, "scale", 1, "multiply the sizes of the data sets by `F`")
 	f.StringVar(&o.dir, "dir", "", "put the images into `DIR` (default: /dev/shm if it has room, else TMPDIR)")
 	f.StringVar(&o.tree, "tree", "", "copy the source tree `DIR` (default: that of Go)")
-	if args[0] != "receive" {
+	if args[0] != "receive" && args[0] != "growth" {
 		f.BoolVar(&o.ssh, "ssh", true, "measure ssh beside btrmesh")
 	}
 	most := 1.0
