@@ -7,13 +7,15 @@ import (
 	"btrmesh/btrfs"
 )
 
-// MaxHeld is the most snapshots one Have may name.
+// MaxHeld is the most snapshots one Have may name. A list of this length may omit
+// older snapshots that the target still holds.
 const MaxHeld = 448
 
 // MaxOpen is the most open runs one offer asks about.
 const MaxOpen = 64
 
-// MaxKnown is the most snapshots of other tools that one offer may name.
+// MaxKnown is the most candidate bases that one offer may name. A source with more
+// cancels the conversation and names the next ones in a new offer.
 const MaxKnown = 64
 
 // MaxPartial is the most checkpoints one Have may name.

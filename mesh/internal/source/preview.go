@@ -28,18 +28,15 @@ func (svc *Service) Preview(ctx context.Context, task state.Task) (first runs.Pr
 	if err := s.locate(ctx); err != nil {
 		return first, err
 	}
-	if err := s.ask(ctx); err != nil {
+	defer s.releaseAll(context.WithoutCancel(ctx))
+	d, err := s.negotiate(ctx)
+	if err != nil {
 		return first, err
 	}
 	defer func() {
 		cancel(runs.ErrCancelled)
 		s.hangUp(ctx, runs.ErrCancelled)
 	}()
-	defer s.releaseAll(context.WithoutCancel(ctx))
-	d, err := s.decide(ctx)
-	if err != nil {
-		return first, err
-	}
 	if s.snap, err = s.group.snapshot(ctx, s); err != nil {
 		return first, err
 	}

@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
+	"btrmesh/stream/wire"
 )
 
 // prune releases the snapshots that the task no longer needs. It runs only when
@@ -23,7 +24,7 @@ func (s *sending) prune(ctx context.Context, d plan.Decision) {
 }
 
 // expired returns the snapshots of a task to release. It keeps the newest
-// KeepSource of those that the target holds too.
+// KeepSource of those that the target holds too, or may hold if its list is truncated.
 func expired(t state.Task, local []btrfs.Snapshot, remote []plan.Snapshot, d plan.Decision, now time.Time) []btrfs.Snapshot {
 	onTarget := map[btrfs.UUID]bool{}
 	for _, snap := range remote {
@@ -31,10 +32,18 @@ func expired(t state.Task, local []btrfs.Snapshot, remote []plan.Snapshot, d pla
 	}
 	var common []plan.Snapshot
 	replicated := map[btrfs.UUID]bool{} // shares of which the target has a snapshot
+	var newestListed uint64             // transaction that took it
 	for _, snap := range local {
 		if onTarget[snap.Origin] {
-			common = append(common, planned(snap))
 			replicated[snap.ShareUUID] = true
+			newestListed = max(newestListed, snap.OTransID)
+		}
+	}
+	truncated := len(remote) >= wire.MaxHeld
+	for _, snap := range local {
+		mayBeOmitted := truncated && (len(replicated) == 0 || snap.OTransID < newestListed)
+		if onTarget[snap.Origin] || mayBeOmitted {
+			common = append(common, planned(snap))
 		}
 	}
 	retained := map[btrfs.UUID]bool{}

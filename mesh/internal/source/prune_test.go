@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/mesh/plan"
 	"btrmesh/state"
+	"btrmesh/stream/wire"
 )
 
 // snap is a snapshot whose UUID and age are n.
@@ -71,5 +72,30 @@ func TestExpired_KeepsLastCopyOfReplacedShare(t *testing.T) {
 	got := expired(state.Task{ShareUUID: btrfs.UUID{0xbb}}, onDisk(snaps(1, 2)), nil, plan.Decision{}, time.Unix(100, 0))
 	if len(got) != 1 || got[0].UUID[0] != 1 {
 		t.Errorf("expired %+v, want only the older snapshot", got)
+	}
+}
+
+func TestExpired_TruncatedList(t *testing.T) {
+	const sent = wire.MaxHeld + 50
+	var local []btrfs.Snapshot
+	var listed []plan.Snapshot
+	for n := uint64(1); n <= sent+1; n++ { // the last one was never sent
+		id := btrfs.UUID{byte(n), byte(n >> 8)}
+		s := btrfs.Snapshot{UUID: id, Origin: id, ShareUUID: share, CTransID: n, OTransID: n, ReadOnly: true}
+		local = append(local, s)
+		if n > sent-wire.MaxHeld && n <= sent {
+			listed = append(listed, planned(s))
+		}
+	}
+	for keep, want := range map[int64][]uint64{1000: {sent + 1}, sent - 2: {1, 2, sent + 1}} {
+		record := state.Task{ShareUUID: share}
+		record.KeepSource = keep
+		var got []uint64
+		for _, s := range expired(record, local, listed, plan.Decision{}, time.Unix(100, 0)) {
+			got = append(got, s.OTransID)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("keeping %d expires %v, want %v", keep, got, want)
+		}
 	}
 }

@@ -39,7 +39,7 @@ type sending struct {
 	received  receive.Received // that share is, of a replica that is sent on; zero: it is a share
 	here      []btrfs.Snapshot // on its pool
 	offered   []btrfs.UUID     // snapshots that the target may know from before this task
-	foreign   []btrfs.Snapshot // of the share, that other tools keep; looked for before the first success
+	foreign   []btrfs.Snapshot // possible parents outside .btrmesh; see negotiate
 	sound     []btrfs.Snapshot // of them, what is as it was taken, as far as the target knows it
 	out       *stream.Outbound
 	leave     func() // ends what out goes over
@@ -129,15 +129,11 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	if err := s.freeze(ctx); err != nil {
 		return err
 	}
-	if err := s.ask(ctx); err != nil {
-		return err
-	}
-	defer func() { s.hangUp(ctx, err) }()
-	s.asOf = time.Now().UTC()
-	d, err := s.decide(ctx)
+	d, err := s.negotiate(ctx)
 	if err != nil {
 		return err
 	}
+	defer func() { s.hangUp(ctx, err) }()
 	s.svc.Log.Debug("run decided", "task", s.task.Name, "action", string(d.Action), "reason", d.Reason)
 	switch d.Action {
 	case plan.Nothing:
@@ -171,8 +167,7 @@ func (s *sending) ask(ctx context.Context) error {
 	for _, rec := range open[:min(len(open), wire.MaxOpen)] {
 		offer.Open = append(offer.Open, rec.Number)
 	}
-	offer.Known = s.findForeign(ctx)
-	s.offered = offer.Known
+	offer.Known = s.offered
 	// The conversation does not end with ctx: the last word is said after a cancel.
 	s.out, s.have, s.leave, err = s.svc.Offer(context.WithoutCancel(ctx), s.task.Target, offer)
 	if err != nil {
@@ -217,10 +212,19 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 		}
 	}
 	s.sound = nil
+	inReplica := origins(s.have)
 	for _, snap := range s.here {
+		if s.share.MadeFrom == snap.UUID || s.share.MadeFrom == snap.ShareUUID && snap.Origin != snap.UUID {
+			now.MadeFrom = snap.Origin
+		}
+		onTarget := inReplica[snap.Origin] || slices.Contains(now.Own, snap.Origin)
+		begun := slices.ContainsFunc(s.have.Partial, func(p wire.Partial) bool { return p.Snapshot == snap.Origin })
+		if !onTarget && !begun {
+			continue
+		}
 		one := planned(snap)
 		one.Former = snap.ShareUUID != s.share.UUID
-		if slices.Contains(now.Own, snap.Origin) || slices.ContainsFunc(now.There, func(there plan.Snapshot) bool { return there.UUID == snap.Origin }) {
+		if onTarget {
 			same, err := s.pool.IsAsTaken(ctx, snap)
 			if err != nil {
 				return plan.Decision{}, err
@@ -230,12 +234,9 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 		if !one.Modified {
 			s.sound = append(s.sound, snap)
 		}
-		if s.share.MadeFrom == snap.UUID || s.share.MadeFrom == snap.ShareUUID && snap.Origin != snap.UUID {
-			now.MadeFrom = snap.Origin
-		}
 		now.Here = append(now.Here, one)
 	}
-	s.useForeign(&now)
+	s.useForeign(&now, inReplica)
 	for _, p := range s.have.Partial {
 		if !s.isRestore() || p.Snapshot == s.task.Returns { // not that of an abandoned restore
 			now.Partial = append(now.Partial, plan.Partial(p))

@@ -29,7 +29,7 @@ func (r *receiving) findForeign(ctx context.Context) error {
 			}
 		}
 	}
-	r.own = append(r.own, found...)
+	r.own = slices.Concat(found, r.own) // the limit must not cut off the answer to the offer
 	r.own = r.own[:min(len(r.own), wire.MaxOwn)]
 	return errors.Join(err, more)
 }

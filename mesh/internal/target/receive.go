@@ -232,18 +232,22 @@ func (r *receiving) turn(others []state.Run) *wire.Refusal {
 	return &wire.Refusal{Code: wire.Busy, Text: fmt.Sprintf("pool %s receives %s", r.pool.Name, why)}
 }
 
-// measure finds out what room there is for the run. What the source has put into the pool
-// is the bytes of the streams: without quota groups the exact share is unknown.
+// measure sets r.room. It reads the other replicas only if a quota or a refusal
+// needs their size.
 func (r *receiving) measure(ctx context.Context) error {
 	space, err := r.pool.Space()
 	if err != nil {
 		return fmt.Errorf("space of pool %s: %w", r.pool.Name, err)
 	}
+	r.room = pools.Room{Space: space, Quota: r.grant.QuotaBytes, Here: r.from.Bytes}
+	if r.room.Quota == 0 && r.room.Refuse(r.begin.EstimateBytes) == nil {
+		return nil
+	}
 	replicas, err := r.pool.Replicas.Replicas(ctx)
 	if err != nil {
 		return fmt.Errorf("replicas of pool %s: %w", r.pool.Name, err)
 	}
-	r.room = pools.Room{Space: space, Quota: r.grant.QuotaBytes, Used: pools.UsedBy(replicas, r.in.Peer().String()), All: pools.UsedBy(replicas, ""), Here: r.from.Bytes}
+	r.room.Used, r.room.All = pools.UsedBy(replicas, r.in.Peer().String()), pools.UsedBy(replicas, "")
 	return nil
 }
 
@@ -259,6 +263,7 @@ func (r *receiving) receive(ctx context.Context) error {
 		Lineage: r.offer.Lineage,
 	}
 	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
+	spec.Measure = r.grant.QuotaBytes > 0
 	got, err := r.pool.Receive(ctx, spec, data)
 	if errors.Is(err, receive.ErrExists) { // the source hears so when it has said all
 		_, err = io.Copy(io.Discard, data)

@@ -1,0 +1,95 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/plan"
+	"btrmesh/stream/wire"
+)
+
+// negotiate opens a conversation with the target and decides what the run does.
+// Unless it fails, the caller must hang up.
+//
+// Both sides may have a snapshot in common that the task does not know: another
+// tool replicated it, an appliance lost its key, or a rollback of the pool moved it
+// out of .btrmesh. A first run searches for such a base, and so does a run that would
+// otherwise be refused. An offer has room for wire.MaxKnown candidates, so the
+// search can take several conversations.
+func (s *sending) negotiate(ctx context.Context) (plan.Decision, error) {
+	var candidates []btrfs.UUID
+	searched := s.task.LastCommitted == "" && !s.task.FullRequested && s.received.ID == 0
+	if searched {
+		candidates = s.findBases(ctx)
+	}
+	for {
+		n := min(len(candidates), wire.MaxKnown)
+		s.offered, candidates = candidates[:n], candidates[n:]
+		if err := s.ask(ctx); err != nil {
+			return plan.Decision{}, err
+		}
+		s.asOf = time.Now().UTC()
+		d, err := s.decide(ctx)
+		if err == nil && d.Action == plan.Refuse && !searched {
+			candidates, searched = s.findBases(ctx), true
+			d, err = s.decide(ctx)
+		}
+		if err != nil {
+			s.hangUp(ctx, err)
+			return plan.Decision{}, err
+		}
+		if s.hasParent || len(candidates) == 0 {
+			return d, nil
+		}
+		s.hangUp(ctx, &wire.Refusal{Code: wire.Cancelled, Text: "the source has more snapshots to offer"})
+	}
+}
+
+// findBases sets s.foreign and returns the snapshots of the share to offer to the
+// target, newest first.
+func (s *sending) findBases(ctx context.Context) []btrfs.UUID {
+	inReplica := origins(s.have)
+	ofShare := func(snap btrfs.Snapshot) bool { return snap.ShareUUID == s.share.UUID && !s.share.Received }
+	own, ownErr := s.pool.Snapshots.Snapshots(ctx)
+	foreign, err := s.pool.Foreign(ctx, func(snap btrfs.Snapshot) bool { return ofShare(snap) || inReplica[snap.Origin] })
+	if err := errors.Join(ownErr, err); err != nil { // the others can still serve
+		s.svc.Log.Warn("not all snapshots of a share found", "task", s.task.Name, "err", err)
+	}
+	s.foreign = foreign
+
+	all := slices.Concat(foreign, own)
+	slices.SortStableFunc(all, func(a, b btrfs.Snapshot) int { return cmp.Compare(b.OTransID, a.OTransID) })
+	var candidates []btrfs.UUID
+	for _, snap := range all {
+		if ofShare(snap) {
+			candidates = append(candidates, snap.Origin)
+		}
+	}
+	return candidates
+}
+
+// useForeign adds the foreign snapshots that the target has to the possible parents.
+func (s *sending) useForeign(now *plan.Situation, inReplica map[btrfs.UUID]bool) {
+	for _, snap := range s.foreign {
+		if !inReplica[snap.Origin] && !slices.Contains(s.have.Own, snap.Origin) {
+			continue
+		}
+		parent := planned(snap)
+		// The task cannot hold this snapshot, so it needs a new one even if the share is unchanged.
+		parent.Former = inReplica[snap.Origin]
+		now.Here, s.sound = append(now.Here, parent), append(s.sound, snap)
+	}
+}
+
+// origins returns the set of snapshots that the target lists for the replica.
+func origins(have wire.Have) map[btrfs.UUID]bool {
+	set := make(map[btrfs.UUID]bool, len(have.Snapshots))
+	for _, h := range have.Snapshots {
+		set[h.UUID] = true
+	}
+	return set
+}
