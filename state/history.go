@@ -74,6 +74,9 @@ func (tx *Tx) Runs(f RunFilter) ([]Run, error) {
 			runs = append(runs, r)
 			found++
 		}
+		if f.full(found) && bytes.Equal(task, prefix) {
+			break // seeking further would step through every old version of the preceding key
+		}
 		if f.full(found) {
 			it.Seek(task) // all keys of the task are greater
 		} else {

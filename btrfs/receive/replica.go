@@ -225,9 +225,10 @@ func (r *Received) read(replica *os.File) error {
 // What somebody has moved there from another replica cannot be used.
 func replicaOf(at place, snapshots []Received) Replica {
 	r := Replica{SourceName: at.source, Share: at.share, Snapshots: snapshots, place: at}
-	for _, s := range snapshots {
+	for _, s := range slices.Backward(snapshots) {
 		if s.Source != "" {
 			r.Source, r.SourceName, r.Share = s.Source, s.SourceName, s.Share
+			break
 		}
 	}
 	for i, s := range snapshots {
