@@ -132,7 +132,7 @@ func (tx *Tx) PutRun(r Run) error {
 		return fmt.Errorf("put run %d of %q: %w", r.Number, r.Task, err)
 	}
 	if r.Side == Send {
-		tx.tasks = append(tx.tasks, r.Task)
+		tx.noteTask(r.Task)
 	}
 	key := r.key()
 	if err := tx.put(r.clipped(), kindRun, key[1:]); err != nil {

@@ -28,7 +28,7 @@ type Store struct {
 	codec
 	mirror  mirror
 	updates atomic.Uint64
-	changes taskChanges
+	changes *taskChanges
 }
 
 // Mended says what Open found and did. The zero value: all was sound.
@@ -89,7 +89,7 @@ func open(o badger.Options, log *slog.Logger) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{log: log, codec: c}
+	s := &Store{log: log, codec: c, changes: &taskChanges{byName: map[string]uint64{}}}
 	if !o.InMemory {
 		s.room = &room{dir: o.Dir, log: log}
 	}
@@ -161,7 +161,7 @@ func (s *Store) Update(fn func(*Tx) error) error {
 }
 
 func (s *Store) attempt(fn func(*Tx) error) error {
-	tx := &Tx{codec: s.codec}
+	tx := &Tx{codec: s.codec, tasks: new([]string)}
 	err := s.db.Update(func(txn *badger.Txn) error {
 		tx.txn = txn
 		if err := fn(tx); err != nil || !tx.newer {
@@ -173,7 +173,7 @@ func (s *Store) attempt(fn func(*Tx) error) error {
 		return err
 	}
 	s.updates.Add(1)
-	s.changes.note(tx.tasks)
+	s.changes.note(*tx.tasks)
 	if tx.newer {
 		s.writeMirror()
 	}

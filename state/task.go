@@ -99,7 +99,7 @@ func (tx *Tx) ChangeTask(name string, change func(*Task)) error {
 
 // DeleteTask forgets a task that was only for one run. Its history stays.
 func (tx *Tx) DeleteTask(name string) error {
-	tx.tasks = append(tx.tasks, name)
+	tx.noteTask(name)
 	return tx.drop(keyOf(kindTask, []byte(name)))
 }
 
@@ -109,7 +109,7 @@ func (tx *Tx) PutTask(t Task) error {
 	if err := CheckTask(t.Name); err != nil {
 		return fmt.Errorf("put task: %w", err)
 	}
-	tx.tasks = append(tx.tasks, t.Name)
+	tx.noteTask(t.Name)
 	return tx.put(t, kindTask, []byte(t.Name))
 }
 

@@ -12,9 +12,6 @@ type taskChanges struct {
 func (c *taskChanges) note(names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.byName == nil {
-		c.byName = map[string]uint64{}
-	}
 	for _, name := range names {
 		c.revision++
 		c.byName[name] = c.revision
@@ -25,7 +22,7 @@ func (c *taskChanges) note(names []string) {
 // a run written, after the revision since. It also returns the current revision,
 // which is 0 at Open. A transaction that begins after the call sees those changes.
 func (s *Store) ChangedTasks(since uint64) (names []string, revision uint64) {
-	c := &s.changes
+	c := s.changes
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if since == c.revision {
@@ -37,4 +34,11 @@ func (s *Store) ChangedTasks(since uint64) (names []string, revision uint64) {
 		}
 	}
 	return names, c.revision
+}
+
+// noteTask records that the transaction changes a task or one of its runs.
+func (tx *Tx) noteTask(name string) {
+	if tx.tasks != nil {
+		*tx.tasks = append(*tx.tasks, name)
+	}
 }

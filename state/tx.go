@@ -17,9 +17,9 @@ import (
 // return several values return the readable ones beside such errors, joined.
 type Tx struct {
 	txn    *badger.Txn
-	writes bool     // something
-	newer  bool     // than the mirror
-	tasks  []string // names of the tasks whose record or runs it changed
+	writes bool      // something
+	newer  bool      // than the mirror
+	tasks  *[]string // see noteTask; nil outside Update. A pointer keeps Tx comparable.
 	codec
 }
 

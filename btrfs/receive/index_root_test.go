@@ -102,7 +102,7 @@ func TestIndex_SeesOutsideChangesAtOnce(t *testing.T) {
 }
 
 func TestIndex_IdleScanLeavesDeviceAlone(t *testing.T) {
-	pool := populatedPool(t, "strictatime")
+	pool := populatedPool(t, "strictatime,nodiscard")
 	counters := func() string { return shellIn(t, "/sys/fs/btrfs/"+pool.UUID().String(), "cat devices/*/stat") }
 	must(t, pool.SyncFS())
 	idle, err := pool.Version()
