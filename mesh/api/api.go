@@ -23,16 +23,16 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Engine is the appliance that an API is about.
+// Engine holds the components of the appliance that an API controls.
 type Engine struct {
 	Me            certs.ID
-	StateDir      string // holds the store, and what was moved aside of it; empty in tests
-	KeyFile       string // of this appliance
+	StateDir      string // holds the store and store files that were set aside; empty in tests
+	KeyFile       string // path of the appliance's private key
 	Name          func() string
 	Rename        func(string)
 	Store         *state.Store
 	Pools         *pools.Set
-	Wanted        []pools.Place // pools that are configured; none: all that are found
+	Wanted        []pools.Place // configured pools; empty means all detected pools
 	Runs          *runs.Set
 	Steps         *runs.Steps
 	Fresh         *runs.Fresh
@@ -42,17 +42,17 @@ type Engine struct {
 	Net           *stream.Endpoint
 	Events        *Events
 	Log           *slog.Logger
-	WakeUp        func()                                  // has the schedule look again
-	MayTakeBack   func(context.Context, state.Task) error // asks the target of a task that was handed over
-	Now           func() time.Time                        // by the clock that people read
-	Zone          func() *time.Location                   // whose clocks the windows of tasks go by now
-	Noted         func() []control.Condition              // what is to be said of the configuration
-	Limitations   []control.Condition                     // of this machine
-	StreamVersion uint32                                  // newest send stream of this kernel
+	WakeUp        func()                                  // wakes the scheduler
+	MayTakeBack   func(context.Context, state.Task) error // asks the target whether a handover can be undone
+	Now           func() time.Time                        // wall clock
+	Zone          func() *time.Location                   // current time zone for task windows
+	Noted         func() []control.Condition              // configuration warnings
+	Limitations   []control.Condition                     // features that this machine lacks
+	StreamVersion uint32                                  // highest send stream version of the kernel
 	Build         string                                  // version of the program
 	Started       time.Time
 
-	Preview func(context.Context, state.Task) (runs.Preview, error) // of the first run of a new task
+	Preview func(context.Context, state.Task) (runs.Preview, error) // estimates the first run of a new task
 }
 
 // API has one method per route of the local API. Each resolves names, calls a
@@ -143,6 +143,7 @@ func (a *API) Routes(s *control.Server) {
 	control.HandleStream(s, control.RouteEvents, a.TellEvents)
 }
 
+// Version returns the daemon's build, Go and protocol versions.
 func (a *API) Version(context.Context, control.None) (control.Version, error) {
 	return control.Version{Version: a.Build, Go: runtime.Version(), Protocol: int64(wire.Protocol().Max)}, nil
 }
@@ -153,7 +154,7 @@ func goroutines(context.Context, control.None) (string, error) {
 	return stacks.String(), err
 }
 
-// Service switches the replication service, which is kept in the state.
+// Service turns the replication service on or off. The setting survives a restart.
 func (a *API) Service(_ context.Context, req control.SetService) (control.ServiceChange, error) {
 	change := control.ServiceChange{On: req.On}
 	err := a.svc.Change(req.DryRun, func(tx *state.Tx) error {

@@ -18,8 +18,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Appliances lists the mesh as this appliance sees it, itself first; with All
-// also those that were removed.
+// Appliances lists the known members, starting with this appliance. With req.All it includes
+// removed appliances.
 func (a *API) Appliances(_ context.Context, req control.AppliancesRequest) ([]control.Appliance, error) {
 	list, err := a.svc.View.Appliances()
 	if req.All {
@@ -28,25 +28,29 @@ func (a *API) Appliances(_ context.Context, req control.AppliancesRequest) ([]co
 	return list, err
 }
 
-// removedAppliances lists those that are no members any more, by name.
+// removedAppliances lists the former members, sorted by name.
 func (a *API) removedAppliances() []control.Appliance {
 	now := a.Members.Snapshot()
 	var list []control.Appliance
 	for id := range now.Removed {
 		if !now.Has(id) {
-			list = append(list, control.Appliance{Name: now.Name(id), ID: id.String(), State: control.Removed, Removal: a.svc.View.Removal(id)})
+			list = append(list, control.Appliance{
+				Name: now.Name(id), ID: id.String(), State: control.Removed, Removal: a.svc.View.Removal(id),
+			})
 		}
 	}
-	slices.SortFunc(list, func(a, b control.Appliance) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(list, func(a, b control.Appliance) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
+	})
 	return list
 }
 
-// ShowAppliance shows one appliance in full.
+// ShowAppliance returns the details of one appliance.
 func (a *API) ShowAppliance(ctx context.Context, req control.ApplianceRequest) (control.Appliance, error) {
-	p, err := a.peerMeant(req.Appliance)
+	p, err := a.resolvePeer(req.Appliance)
 	shown, isRemoved := control.Appliance{}, false
 	if err != nil {
-		if shown, _, isRemoved = a.removedMeant(req.Appliance); !isRemoved {
+		if shown, _, isRemoved = a.resolveRemoved(req.Appliance); !isRemoved {
 			return shown, err
 		}
 	}
@@ -64,16 +68,18 @@ func (a *API) ShowAppliance(ctx context.Context, req control.ApplianceRequest) (
 	return shown, err
 }
 
-// lostTasks are commands that add the tasks to here again that an appliance has lost, or one
-// of its name in whose place it is. Their replicas tell what they were.
+// lostTasks returns commands that recreate an appliance's tasks from the local replica records. It
+// covers an appliance that is not online, and a removed predecessor with the same name.
 func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (commands []string) {
 	removed := a.Members.Snapshot().Removed
 	for _, r := range replicas {
 		isOwn := r.Source.String() == of.ID
-		isAgain := slices.ContainsFunc(replicas, func(s state.Replica) bool {
+		recreated := slices.ContainsFunc(replicas, func(s state.Replica) bool {
 			return s.Source.String() == of.ID && cmp.Or(s.Called, s.Share) == cmp.Or(r.Called, r.Share)
 		})
-		if r.EverySeconds == 0 || isOwn && of.State == control.Online || !isOwn && (isAgain || removed[r.Source].Name != of.Name) {
+		stillOnline := isOwn && of.State == control.Online
+		inherited := !recreated && removed[r.Source].Name == of.Name
+		if r.EverySeconds == 0 || stillOnline || !isOwn && !inherited {
 			continue
 		}
 		command := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
@@ -89,7 +95,7 @@ func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (command
 	return commands
 }
 
-// fillAppliance adds what only appliance show tells.
+// fillAppliance adds the details that only "appliance show" displays.
 func (a *API) fillAppliance(shown *control.Appliance, m certs.Member, u env.Usage) {
 	now := a.Members.Snapshot()
 	shown.Admitted = NamesOf(now.AdmittedBy(m.ID))
@@ -107,7 +113,9 @@ func (a *API) fillAppliance(shown *control.Appliance, m certs.Member, u env.Usag
 	}
 	for _, g := range u.Grants {
 		if g.Peer == m.ID {
-			shown.MayWrite = append(shown.MayWrite, control.PoolUse{Pool: g.PoolName, QuotaBytes: view.UnlessZero(g.QuotaBytes)})
+			shown.MayWrite = append(shown.MayWrite, control.PoolUse{
+				Pool: g.PoolName, QuotaBytes: view.UnlessZero(g.QuotaBytes),
+			})
 		}
 	}
 	shown.Addresses = a.Peers.KnownAddresses(m.ID)
@@ -117,17 +125,20 @@ func (a *API) fillAppliance(shown *control.Appliance, m certs.Member, u env.Usag
 		shown.ServiceOn = &info.ServiceOn
 		for _, p := range info.Pools {
 			if p.Grant.Granted {
-				shown.MayReceive = append(shown.MayReceive, control.PoolUse{Pool: p.Name, QuotaBytes: view.UnlessZero(p.Grant.Quota)})
+				shown.MayReceive = append(shown.MayReceive, control.PoolUse{
+					Pool: p.Name, QuotaBytes: view.UnlessZero(p.Grant.Quota),
+				})
 			}
 		}
 	}
 }
 
-// Versions tells what every appliance runs.
+// Versions returns the software and protocol versions of every member.
 func (a *API) Versions(ctx context.Context, _ control.None) ([]control.ApplianceVersion, error) {
 	p := wire.Protocol()
 	list := []control.ApplianceVersion{{
-		Appliance: a.Name(), Self: true, State: control.Online, Version: a.Build, Protocol: int64(p.Max), LeastProtocol: int64(p.Min),
+		Appliance: a.Name(), Self: true, State: control.Online, Version: a.Build, Protocol: int64(p.Max),
+		LeastProtocol: int64(p.Min),
 	}}
 	a.Peers.AskMembers(ctx, a.Peers.Others())
 	for _, m := range a.Peers.Others() {
@@ -147,8 +158,8 @@ func (a *API) Versions(ctx context.Context, _ control.None) ([]control.Appliance
 	return list, nil
 }
 
-// removedMeant finds one that is no member any more by its name in full or its ID.
-func (a *API) removedMeant(given string) (gone control.Appliance, id certs.ID, isKnown bool) {
+// resolveRemoved finds a former member by its full name or ID.
+func (a *API) resolveRemoved(given string) (gone control.Appliance, id certs.ID, isKnown bool) {
 	for _, one := range a.removedAppliances() {
 		if one.Name == given || namedByID(one.ID, given) {
 			id, err := certs.ParseID(one.ID)
@@ -158,8 +169,8 @@ func (a *API) removedMeant(given string) (gone control.Appliance, id certs.ID, i
 	return gone, id, false
 }
 
-// findPeer returns what is remembered of the member, or of this appliance, that is meant by
-// a name, a prefix of one, or an ID.
+// findPeer returns the stored record of a member, which may be this appliance. It accepts a name,
+// a unique name prefix or an ID.
 func (a *API) findPeer(tx *state.Tx, given string) (state.Peer, error) {
 	all := append([]certs.Member{{ID: a.Me, Name: a.Name()}}, a.Peers.Others()...)
 	i := slices.IndexFunc(all, func(m certs.Member) bool { return namedByID(m.ID.String(), given) })
@@ -183,17 +194,21 @@ func (a *API) findPeer(tx *state.Tx, given string) (state.Peer, error) {
 	return p, err
 }
 
-func (a *API) peerMeant(given string) (state.Peer, error) {
+// resolvePeer calls findPeer in a new read transaction.
+func (a *API) resolvePeer(given string) (state.Peer, error) {
 	return state.Read(a.Store, func(tx *state.Tx) (state.Peer, error) { return a.findPeer(tx, given) })
 }
 
-// namedByID tells whether given is the beginning of an ID, as long as the short
-// form at least.
+// shortIDLength is the length of an abbreviated appliance ID.
+const shortIDLength = 7
+
+// namedByID reports whether given is a prefix of id that is at least as long as
+// an abbreviated ID.
 func namedByID(id, given string) bool {
-	return len(given) >= 7 && strings.HasPrefix(id, strings.ToUpper(given))
+	return len(given) >= shortIDLength && strings.HasPrefix(id, strings.ToUpper(given))
 }
 
-// otherPeer is findPeer for what cannot be this appliance itself.
+// otherPeer is like findPeer but rejects this appliance.
 func (a *API) otherPeer(tx *state.Tx, given string) (state.Peer, error) {
 	p, err := a.findPeer(tx, given)
 	if err == nil && p.ID == a.Me {

@@ -27,8 +27,8 @@ type section string
 // Deprecated: only daemons exchange it.
 type SectionRequest struct {
 	Section section                `json:"section"`
-	From    int                    `json:"from"`             // items already known
-	History control.HistoryRequest `json:"history,omitzero"` // which runs
+	From    int                    `json:"from"`             // index of the first item to return
+	History control.HistoryRequest `json:"history,omitzero"` // filter for the history section
 }
 
 // Limits of the lists that members read from each other.
@@ -70,7 +70,9 @@ func (a *API) TellDigests(ctx context.Context, peer certs.ID, q wire.DigestQuery
 //
 // Deprecated: the daemon calls its internal services directly.
 func (a *API) Awaits(from certs.ID, pool btrfs.UUID, share string) bool {
-	return a.svc.Recovery.Expected.Has(inventory.ReplicaID{Source: from, Holder: a.Me, Pool: pool, Key: inventory.ReplicaKey(share)})
+	return a.svc.Recovery.Expected.Has(inventory.ReplicaID{
+		Source: from, Holder: a.Me, Pool: pool, Key: inventory.ReplicaKey(share),
+	})
 }
 
 // Explainer returns the explainer for errors of a task.
@@ -93,7 +95,9 @@ func WithoutPort(address string) string { return view.WithoutPort(address) }
 // TaskState returns the state of a task and its reason.
 //
 // Deprecated: read the result from the local API.
-func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *state.Run, step plan.Step) (control.State, string) {
+func TaskState(
+	t state.Task, running bool, lag time.Duration, known bool, last *state.Run, step plan.Step,
+) (control.State, string) {
 	return view.TaskState(t, running, lag, known, last, step)
 }
 

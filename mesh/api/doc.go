@@ -1,4 +1,4 @@
-// Package api answers the local API, which all faces share (the command line, and others
-// to come), and what members of the mesh ask of each other. Each file is about one noun.
-// It changes the state, and has the engine look again; what a run does is the engine's.
+// Package api implements the local API, used by the command line and the web UI, and answers
+// queries from other members. Each file covers one resource. Handlers update the stored state and
+// wake the scheduler; the engine executes the runs.
 package api

@@ -12,45 +12,57 @@ import (
 	"btrmesh/mesh/peers"
 )
 
-// check is one check of the doctor. It finds conditions that are known already, by the
-// beginnings of their codes, and what it sees when it looks anew. A condition belongs to the
-// first check that names it.
+// check is one doctor check. It reports the existing conditions whose codes start with one of
+// codes, plus the findings of its optional probe. A condition belongs to the first check that
+// matches it.
 type check struct {
 	name  string
 	codes []string
-	look  func(a *API, ctx context.Context, others []control.Appliance) []control.Condition
+	probe func(a *API, ctx context.Context, others []control.Appliance) []control.Condition
 }
 
-// checks are made in this order: what is first may be the cause of what comes later.
+// checks lists the doctor checks in order, with likely causes before their symptoms.
 var checks = []check{
-	{name: "daemon", look: lookAtSupervision},
+	{name: "daemon", probe: checkSupervision},
 	{name: "kernel", codes: []string{"kernel."}},
 	{name: "privileges", codes: []string{"daemon."}},
 	{name: "state", codes: []string{"state."}},
 	{name: "pools", codes: []string{"pool."}},
-	{name: "udp-buffers", look: lookAtBuffers},
-	{name: "clock", codes: []string{"clock."}, look: lookAtClock},
+	{name: "udp-buffers", probe: checkBuffers},
+	{name: "clock", codes: []string{"clock."}, probe: checkClock},
 	{name: "port", codes: []string{"address."}},
 	{name: "service", codes: []string{monitor.CodeServiceOff}},
 	{name: "members", codes: []string{"appliance.removed", "appliance.rejects", "appliance.duplicate", "removal."}},
-	{name: "reach", look: (*API).checkReach},
-	{name: "data", look: (*API).lookForData},
-	{name: "version", look: (*API).checkVersions},
-	{name: "grants", codes: []string{monitor.CodeOf(control.CodeNotGranted), monitor.CodeOf(control.CodePoolNotFound), monitor.CodeOf(control.CodeQuotaExceeded)}},
-	{name: "base", codes: []string{monitor.CodeOf(control.CodeNoCommonSnapshot), monitor.CodeOf(control.CodeReplicaModified), monitor.CodeOf(control.CodeReplicaPromoted)}},
+	{name: "reach", probe: (*API).checkReach},
+	{name: "data", probe: (*API).probeTransfer},
+	{name: "version", probe: (*API).checkVersions},
+	{
+		name: "grants",
+		codes: []string{
+			monitor.CodeOf(control.CodeNotGranted), monitor.CodeOf(control.CodePoolNotFound),
+			monitor.CodeOf(control.CodeQuotaExceeded),
+		},
+	},
+	{
+		name: "base",
+		codes: []string{
+			monitor.CodeOf(control.CodeNoCommonSnapshot), monitor.CodeOf(control.CodeReplicaModified),
+			monitor.CodeOf(control.CodeReplicaPromoted),
+		},
+	},
 	{name: "late", codes: []string{"task."}},
 	{name: "replicas", codes: []string{"replica.", "restore."}},
 	{name: "protection"}, // see examine
 }
 
-// Doctor looks whether all is well, and says of each thing what it found. An appliance that is
-// asked about looks at the same things from its side.
+// Doctor runs the diagnostic checks and returns their results. If req names a peer, that peer also
+// runs the checks from its side.
 func (a *API) Doctor(ctx context.Context, req control.DoctorRequest) ([]control.Check, error) {
 	found, err := a.examine(ctx, req)
 	if err != nil || req.Appliance == "" {
 		return found, err
 	}
-	p, err := a.peerMeant(req.Appliance)
+	p, err := a.resolvePeer(req.Appliance)
 	if err != nil || p.ID == a.Me {
 		return found, err
 	}
@@ -58,13 +70,16 @@ func (a *API) Doctor(ctx context.Context, req control.DoctorRequest) ([]control.
 	defer cancel()
 	theirs, err := remote.Fetch[control.Check](ctx, a.svc.Env, p.ID, remote.Request{Section: remote.Checks})
 	if err != nil {
-		return append(found, control.Check{Appliance: p.Name, Name: "all", Result: control.CheckSkip, Text: "it could not be asked."}), nil
+		return append(found, control.Check{
+			Appliance: p.Name, Name: "all", Result: control.CheckSkip, Text: "cannot query the appliance.",
+		}), nil
 	}
 	for _, c := range theirs {
-		if known := slices.ContainsFunc(checks, func(k check) bool { return k.name == c.Name }); !known || !asked(req, c.Name) {
+		known := slices.ContainsFunc(checks, func(k check) bool { return k.name == c.Name })
+		if !known || !wantsCheck(req, c.Name) {
 			continue
 		}
-		c.Appliance, c.Fixes = p.Name, nil // nobody else says what is to be typed here
+		c.Appliance, c.Fixes = p.Name, nil // never suggest commands supplied by a peer
 		if c.Result != control.CheckOK {
 			c.Fixes = []string{"on " + p.Name + ": sudo btrmesh doctor --only " + c.Name}
 		}
@@ -73,12 +88,12 @@ func (a *API) Doctor(ctx context.Context, req control.DoctorRequest) ([]control.
 	return found, nil
 }
 
-// asked tells whether a check is among those that were asked for.
-func asked(req control.DoctorRequest, name string) bool {
+// wantsCheck reports whether req selects the named check.
+func wantsCheck(req control.DoctorRequest, name string) bool {
 	return req.Only == "" || slices.Contains(strings.Split(req.Only, ","), name)
 }
 
-// examine makes the checks from here.
+// examine runs the checks on this appliance.
 func (a *API) examine(ctx context.Context, req control.DoctorRequest) ([]control.Check, error) {
 	var names []string
 	for _, c := range checks {
@@ -86,7 +101,7 @@ func (a *API) examine(ctx context.Context, req control.DoctorRequest) ([]control
 	}
 	for name := range strings.SplitSeq(req.Only, ",") {
 		if name != "" && !slices.Contains(names, name) {
-			return nil, control.Usage("there is no check %q, but %s.", name, strings.Join(names, ", "))
+			return nil, control.Usage("unknown check %q. Available checks: %s.", name, strings.Join(names, ", "))
 		}
 	}
 	st, err := a.Status(ctx, control.StatusRequest{Appliance: req.Appliance})
@@ -104,7 +119,7 @@ func (a *API) examine(ctx context.Context, req control.DoctorRequest) ([]control
 		if c.name == "protection" {
 			own = protectionFindings(st)
 		}
-		if asked(req, c.name) {
+		if wantsCheck(req, c.name) {
 			found = append(found, c.make(ctx, a, own, others)...)
 		}
 	}
@@ -112,15 +127,17 @@ func (a *API) examine(ctx context.Context, req control.DoctorRequest) ([]control
 }
 
 func (c check) make(ctx context.Context, a *API, list []control.Condition, others []control.Appliance) []control.Check {
-	if c.look != nil {
-		list = append(list, c.look(a, ctx, others)...)
+	if c.probe != nil {
+		list = append(list, c.probe(a, ctx, others)...)
 	}
 	if len(list) == 0 {
 		return []control.Check{{Name: c.name, Result: control.CheckOK}}
 	}
 	var found []control.Check
 	for _, one := range list {
-		result := map[string]string{control.Critical: control.CheckFail, control.Degraded: control.CheckWarn, control.Note: control.CheckOK}[one.Level]
+		result := map[string]string{
+			control.Critical: control.CheckFail, control.Degraded: control.CheckWarn, control.Note: control.CheckOK,
+		}[one.Level]
 		found = append(found, control.Check{Name: c.name, Result: result, Text: one.Text, Fixes: one.Hints})
 	}
 	return found

@@ -12,21 +12,22 @@ import (
 	"btrmesh/mesh/internal/event"
 )
 
-// MostEvents is how many events are kept.
+// MostEvents is the maximum number of events kept in memory.
 const MostEvents = 1000
 
-// Events keeps the newest events, and tells those who follow of others. Safe for
-// concurrent use.
+// Events buffers recent events and notifies followers of new ones. It is safe for concurrent use.
 type Events struct {
 	mu   sync.Mutex
 	kept []control.Event // oldest first
 	last uint64
-	news chan struct{} // closed with the next one
+	news chan struct{} // closed and replaced when an event is added
 }
 
+// NewEvents returns an empty event buffer.
 func NewEvents() *Events { return &Events{news: make(chan struct{})} }
 
-// After returns the events of a higher ID than that, and what is closed with the next one.
+// After returns the events with an ID greater than id, and a channel that is closed when the next
+// event arrives.
 func (e *Events) After(id uint64) ([]control.Event, <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -51,10 +52,10 @@ func (e *Events) add(one control.Event) {
 type eventLog struct {
 	slog.Handler
 	events *Events
-	attrs  []slog.Attr // of the logger
+	attrs  []slog.Attr // added by WithAttrs
 }
 
-// Listen returns a logger like log from which events are taken.
+// Listen wraps log so that events published through the result are also added to e.
 func (e *Events) Listen(log *slog.Logger) *slog.Logger {
 	return slog.New(eventLog{Handler: log.Handler(), events: e})
 }
@@ -79,11 +80,15 @@ func (l eventLog) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return eventLog{Handler: l.Handler.WithAttrs(attrs), events: l.events, attrs: slices.Concat(l.attrs, attrs)}
 }
 
-// TellEvents answers who asks for events.
+// keepAliveInterval is the time between empty events, which keep a follower from timing out.
+const keepAliveInterval = 15 * time.Second
+
+// TellEvents sends the buffered events that match req. With req.Follow it then
+// sends new events until ctx is done.
 func (a *API) TellEvents(ctx context.Context, req control.EventsRequest, send func(control.Event) error) error {
-	tick := time.NewTicker(15 * time.Second) // without an event a follower hears that there was none
+	tick := time.NewTicker(keepAliveInterval)
 	defer tick.Stop()
-	for isQuiet := req.Follow; ; { // or the client takes silence for no answer
+	for isQuiet := req.Follow; ; { // start with a keep-alive so that the client sees a response
 		if isQuiet {
 			if err := send(control.Event{}); err != nil {
 				return err
@@ -115,5 +120,6 @@ func (a *API) TellEvents(ctx context.Context, req control.EventsRequest, send fu
 
 func wantsEvent(req control.EventsRequest, one control.Event) bool {
 	isOne := func(kind string) bool { return one.Type == kind || strings.HasPrefix(one.Type, kind+".") }
-	return !one.Time.Before(sinceOf(req.SinceSeconds)) && (req.Types == "" || slices.ContainsFunc(strings.Split(req.Types, ","), isOne))
+	return !one.Time.Before(sinceOf(req.SinceSeconds)) &&
+		(req.Types == "" || slices.ContainsFunc(strings.Split(req.Types, ","), isOne))
 }

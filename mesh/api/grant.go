@@ -19,13 +19,14 @@ import (
 
 func (a *API) grant(g state.Grant, used uint64) control.Grant {
 	return control.Grant{
-		Appliance: a.Peers.NameOf(g.Peer), QuotaBytes: view.UnlessZero(g.QuotaBytes), UsedBytes: view.Bytes(used), Shares: g.Shares, GivenAt: g.Given,
+		Appliance: a.Peers.NameOf(g.Peer), QuotaBytes: view.UnlessZero(g.QuotaBytes), UsedBytes: view.Bytes(used),
+		Shares: g.Shares, GivenAt: g.Given,
 		MinKeepSeconds: view.UnlessZero(uint64(g.MinKeep / time.Second)),
 	}
 }
 
-// GrantPool returns the pool here that is meant, for a grant into it. It need not be
-// mounted if there is another grant already, or a task.
+// GrantPool resolves and claims the local pool for a grant. The pool need not be mounted if
+// another grant or a task already refers to it.
 func (a *API) GrantPool(ctx context.Context, given string, dry bool) (pools.View, error) {
 	v, err := a.findPool(ctx, given)
 	if err != nil {
@@ -34,7 +35,7 @@ func (a *API) GrantPool(ctx context.Context, given string, dry bool) (pools.View
 	return a.Engine.Pools.Claim(ctx, v, dry)
 }
 
-// AllowPool lets an appliance write into a pool here.
+// AllowPool grants an appliance write access to a local pool.
 func (a *API) AllowPool(ctx context.Context, req control.AllowPool) (control.GrantChange, error) {
 	pool, err := a.GrantPool(ctx, req.Pool, req.DryRun)
 	if err != nil {
@@ -70,7 +71,7 @@ func (a *API) AllowPool(ctx context.Context, req control.AllowPool) (control.Gra
 	return change, nil
 }
 
-// DenyPool withdraws a grant and ends what is being received under it at once.
+// DenyPool revokes a grant and immediately cancels the incoming runs that use it.
 func (a *API) DenyPool(ctx context.Context, req control.DenyPool) (control.GrantChange, error) {
 	pool, err := a.findPool(ctx, req.Pool)
 	if err != nil {
@@ -100,8 +101,11 @@ func (a *API) DenyPool(ctx context.Context, req control.DenyPool) (control.Grant
 		}, runs.ErrDenied))
 	}
 	replicas, err := a.svc.Inventory.Replicas(ctx)
-	change.Replicas = int64(len(seq.Filter(replicas, func(r inventory.Replica) bool { return r.ID.Source == peer.ID && r.Pool.UUID == pool.UUID })))
-	if change.Plan = req.Would("no longer let %s write into %s", peer.Name, pool.Name); !req.DryRun {
+	change.Replicas = int64(len(seq.Filter(replicas, func(r inventory.Replica) bool {
+		return r.ID.Source == peer.ID && r.Pool.UUID == pool.UUID
+	})))
+	change.Plan = req.Would("no longer let %s write into %s", peer.Name, pool.Name)
+	if !req.DryRun {
 		event.GrantWithdrawn(peer.Name, pool.Name).Publish(a.Log)
 	}
 	return change, err

@@ -19,7 +19,7 @@ import (
 	"btrmesh/stream/transfer"
 )
 
-// RenameAppliance gives this appliance another name.
+// RenameAppliance renames this appliance.
 func (a *API) RenameAppliance(_ context.Context, req control.RenameAppliance) (control.Renamed, error) {
 	if err := CheckName(req.Name); err != nil {
 		return control.Renamed{}, err
@@ -40,7 +40,7 @@ func (a *API) RenameAppliance(_ context.Context, req control.RenameAppliance) (c
 	return change, a.Members.Describe()
 }
 
-// ChangeAddress adds or removes an address where an appliance is tried.
+// ChangeAddress adds or removes a manually configured address of a peer.
 func (a *API) ChangeAddress(_ context.Context, req control.ChangeAddress) (control.AddressChange, error) {
 	address, err := peers.FullAddress(req.Address)
 	if err != nil {
@@ -66,7 +66,8 @@ func (a *API) ChangeAddress(_ context.Context, req control.ChangeAddress) (contr
 		}
 		return tx.PutPeer(peer)
 	})
-	if change.Plan = req.Would("try %s for %s", address, change.Appliance); req.DryRun && req.Remove {
+	change.Plan = req.Would("try %s for %s", address, change.Appliance)
+	if req.DryRun && req.Remove {
 		change.Plan.Would = "no longer " + change.Plan.Would
 	}
 	if err != nil || req.DryRun {
@@ -78,33 +79,37 @@ func (a *API) ChangeAddress(_ context.Context, req control.ChangeAddress) (contr
 	return change, nil
 }
 
-// SetLanes chooses what carries data to an appliance, from the next run on.
+// SetLanes selects the transport of data connections to a peer. It takes effect with the next run.
 func (a *API) SetLanes(_ context.Context, req control.SetLanes) (control.LineChange, error) {
 	policy, err := transfer.ParseKind(req.Lanes)
 	if err != nil {
 		return control.LineChange{}, fail.BadLanes(req.Lanes)
 	}
-	return a.changeLine(req.Appliance, req.Dry, func(p *state.Peer) string {
+	return a.changeTransferSettings(req.Appliance, req.Dry, func(p *state.Peer) string {
 		was := peers.LanesOf(*p)
 		p.Lanes = policy.String()
-		return fmt.Sprintf("carry data to %s by %s, not %s", p.Name, policy, was)
+		return fmt.Sprintf("send data to %s over %s instead of %s", p.Name, policy, was)
 	})
 }
 
-// SetLimit bounds what goes to an appliance, runs under way included.
+// SetLimit limits the total bandwidth to a peer. It also applies to active runs.
 func (a *API) SetLimit(_ context.Context, req control.SetLimit) (control.LineChange, error) {
 	if err := tasks.CheckRate("limit", req.LimitBytesPerSecond); err != nil {
 		return control.LineChange{}, err
 	}
-	return a.changeLine(req.Appliance, req.Dry, func(p *state.Peer) string {
+	return a.changeTransferSettings(req.Appliance, req.Dry, func(p *state.Peer) string {
 		was := control.IEC.Limit(p.LimitBytes)
 		p.LimitBytes = req.LimitBytesPerSecond
-		return fmt.Sprintf("limit all that goes to %s to %s, not %s", p.Name, control.IEC.Limit(p.LimitBytes), was)
+		return fmt.Sprintf("set the bandwidth limit for %s to %s instead of %s", p.Name,
+			control.IEC.Limit(p.LimitBytes), was)
 	})
 }
 
-// changeLine changes how data goes to an appliance; fn says in words what it did.
-func (a *API) changeLine(given string, dry control.Dry, fn func(*state.Peer) string) (change control.LineChange, err error) {
+// changeTransferSettings applies fn to a peer's record. fn returns a description of the change for
+// dry runs.
+func (a *API) changeTransferSettings(
+	given string, dry control.Dry, fn func(*state.Peer) string,
+) (change control.LineChange, err error) {
 	var p state.Peer
 	err = a.svc.Change(dry.DryRun, func(tx *state.Tx) (err error) {
 		if p, err = a.otherPeer(tx, given); err != nil {
@@ -119,13 +124,17 @@ func (a *API) changeLine(given string, dry control.Dry, fn func(*state.Peer) str
 		return control.LineChange{Plan: change.Plan}, err
 	}
 	runs.SetRate(a.Limits.Peer(p.ID), p.LimitBytes)
-	going := slices.DeleteFunc(a.Runs.All(), func(r *runs.Run) bool { return r.Stored().Side != state.Send || r.Stored().Peer != p.ID })
-	change.Appliance, change.Lanes, change.LimitBytesPerSecond, change.Runs = p.Name, peers.LanesOf(p), view.UnlessZero(uint64(p.LimitBytes)), int64(len(going))
-	a.Log.Info("line changed", "peer", p.Name, "lanes", change.Lanes, "bytes_per_second", p.LimitBytes)
+	active := slices.DeleteFunc(a.Runs.All(), func(r *runs.Run) bool {
+		return r.Stored().Side != state.Send || r.Stored().Peer != p.ID
+	})
+	change.Appliance, change.Lanes = p.Name, peers.LanesOf(p)
+	change.LimitBytesPerSecond = view.UnlessZero(uint64(p.LimitBytes))
+	change.Runs = int64(len(active))
+	a.Log.Info("transfer settings changed", "peer", p.Name, "lanes", change.Lanes, "bytes_per_second", p.LimitBytes)
 	return change, nil
 }
 
-// Ping asks an appliance once and measures the way.
+// Ping measures the round-trip time to a peer.
 func (a *API) Ping(ctx context.Context, req control.ApplianceRequest) (control.Ping, error) {
 	p, err := state.Read(a.Store, func(tx *state.Tx) (state.Peer, error) { return a.otherPeer(tx, req.Appliance) })
 	if err != nil {
@@ -137,24 +146,24 @@ func (a *API) Ping(ctx context.Context, req control.ApplianceRequest) (control.P
 		return err
 	})
 	return control.Ping{
-		Appliance: p.Name, ID: p.ID.String(), Address: pong.Addr, Transport: view.Transport(pong.TCP), RTTSeconds: pong.RTT.Seconds(),
+		Appliance: p.Name, ID: p.ID.String(), Address: pong.Addr, Transport: view.Transport(pong.TCP),
+		RTTSeconds: pong.RTT.Seconds(),
 	}, err
 }
 
 const (
-	measureFor     = 2 * time.Second  // on each kind of lane
-	measureTimeout = 30 * time.Second // of all kinds
+	measureFor     = 2 * time.Second  // per transport
+	measureTimeout = 30 * time.Second // for all transports together
 )
 
-// Throughput measures what a lane of each kind carries to an appliance, one
-// after the other.
+// Throughput measures the transfer rate to a peer over QUIC and then over TCP.
 func (a *API) Throughput(ctx context.Context, req control.ApplianceRequest) (control.Throughput, error) {
-	way, err := a.Ping(ctx, req)
+	ping, err := a.Ping(ctx, req)
 	if err != nil {
 		return control.Throughput{}, err
 	}
-	id, err := certs.ParseID(way.ID)
-	result := control.Throughput{Appliance: way.Appliance, ID: way.ID}
+	id, err := certs.ParseID(ping.ID)
+	result := control.Throughput{Appliance: ping.Appliance, ID: ping.ID}
 	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
 	for _, kind := range []transfer.Kind{transfer.QUIC, transfer.TCP} {
@@ -173,6 +182,7 @@ func (a *API) Throughput(ctx context.Context, req control.ApplianceRequest) (con
 	return result, err
 }
 
+// CheckName returns a user-facing error if name is not a valid appliance name.
 func CheckName(name string) error {
 	if err := certs.CheckName(name); err != nil {
 		return fail.BadName("an appliance", name, err, "--name NAME")

@@ -25,23 +25,22 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// the tests here have a type called member
-
-// The life of an invite, unless a person says another, and its bounds.
+// The default, minimum and maximum lifetimes of an invite.
 const (
-	InviteLife      = 15 * time.Minute
-	leastInviteLife = time.Minute
-	mostInviteLife  = 24 * time.Hour
+	InviteLife    = 15 * time.Minute
+	minInviteLife = time.Minute
+	maxInviteLife = 24 * time.Hour
 )
 
-// Invite makes an invite; its code is told here once and kept nowhere.
+// Invite creates an invite. Its code appears only in the result and is never stored.
 func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Invite, error) {
 	life := time.Duration(req.TTLSeconds) * time.Second
 	if req.TTLSeconds == 0 {
 		life = InviteLife
 	}
-	if life < leastInviteLife || life > mostInviteLife {
-		return control.Invite{}, control.Usage("an invite lives between %s and %s.", control.Duration(leastInviteLife), control.Duration(mostInviteLife))
+	if life < minInviteLife || life > maxInviteLife {
+		return control.Invite{}, control.Usage("the invite lifetime must be between %s and %s.",
+			control.Duration(minInviteLife), control.Duration(maxInviteLife))
 	}
 	grant, err := a.pairingGrant(ctx, req.ReceiveInto, req.QuotaBytes)
 	if err != nil {
@@ -57,8 +56,7 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 	return shown, nil
 }
 
-// pairingGrant is what an appliance may do here once it is paired: without a pool
-// nothing.
+// pairingGrant returns the grant for a newly paired appliance. An empty pool name grants nothing.
 func (a *API) pairingGrant(ctx context.Context, pool string, quota int64) (state.Grant, error) {
 	if pool == "" {
 		return state.Grant{}, nil
@@ -72,11 +70,15 @@ func (a *API) pairingGrant(ctx context.Context, pool string, quota int64) (state
 
 func (a *API) shownInvite(rec state.Invite) control.Invite {
 	shown := control.Invite{
-		Number: rec.Number, Appliance: a.Name(), ApplianceID: a.Me.String(), Address: a.Address(), CreatedAt: rec.Created, ExpiresAt: rec.Expires,
-		ReceiveInto: rec.Grant.PoolName, QuotaBytes: view.UnlessZero(rec.Grant.QuotaBytes), State: inviteState(rec, a.Now()),
+		Number: rec.Number, Appliance: a.Name(), ApplianceID: a.Me.String(), Address: a.Address(),
+		CreatedAt: rec.Created, ExpiresAt: rec.Expires,
+		ReceiveInto: rec.Grant.PoolName, QuotaBytes: view.UnlessZero(rec.Grant.QuotaBytes),
+		State: inviteState(rec, a.Now()),
 	}
 	if !rec.UsedBy.IsZero() {
-		shown.UsedBy = &control.Joiner{Name: a.Peers.NameOf(rec.UsedBy), ID: rec.UsedBy.String(), Address: rec.UsedFrom, At: rec.UsedAt}
+		shown.UsedBy = &control.Joiner{
+			Name: a.Peers.NameOf(rec.UsedBy), ID: rec.UsedBy.String(), Address: rec.UsedFrom, At: rec.UsedAt,
+		}
 	}
 	return shown
 }
@@ -93,7 +95,7 @@ func inviteState(rec state.Invite, now time.Time) string {
 	return control.OpenInvite
 }
 
-// Invites lists the open ones.
+// Invites lists the open invites.
 func (a *API) Invites(context.Context, control.None) ([]control.Invite, error) {
 	all, err := state.Read(a.Store, (*state.Tx).Invites)
 	slices.SortFunc(all, func(a, b state.Invite) int { return cmp.Compare(a.Number, b.Number) })
@@ -106,7 +108,7 @@ func (a *API) Invites(context.Context, control.None) ([]control.Invite, error) {
 	return list, err
 }
 
-// FollowInvite tells of an invite each time its state changes, until it is over.
+// FollowInvite sends an invite each time its state changes, until it is no longer open.
 func (a *API) FollowInvite(ctx context.Context, req control.InviteRequest, send func(control.Invite) error) error {
 	last := ""
 	return operation.Poll(ctx, a.Runs.Turned, func() (bool, error) {
@@ -124,6 +126,7 @@ func (a *API) FollowInvite(ctx context.Context, req control.InviteRequest, send 
 	})
 }
 
+// InviteNumber returns the invite with the given number, without its code.
 func (a *API) InviteNumber(number uint64) (control.Invite, error) {
 	rec, err := state.Read(a.Store, func(tx *state.Tx) (state.Invite, error) { return numberedInvite(tx, number) })
 	return a.shownInvite(rec), err
@@ -162,7 +165,7 @@ func (a *API) Join(ctx context.Context, req control.JoinMesh) (control.Joined, e
 		return control.Joined{}, control.Usage("%v.", err)
 	}
 	if inv.Matches(a.Me) {
-		return control.Joined{}, control.Usage("this invite is %s's own; it is for the other appliance.", a.Name())
+		return control.Joined{}, control.Usage("%s created this invite. Use it on the other appliance.", a.Name())
 	}
 	grant, err := a.pairingGrant(ctx, req.ReceiveInto, req.QuotaBytes)
 	if err != nil {
@@ -177,7 +180,7 @@ func (a *API) Join(ctx context.Context, req control.JoinMesh) (control.Joined, e
 	if err != nil {
 		return control.Joined{}, a.explainJoin(err, address)
 	}
-	a.Peers.Gossip.Wake() // it may be waiting, after an attempt that was not confirmed
+	a.Peers.Gossip.Wake() // gossip may be backing off after an unconfirmed attempt
 	offset := answer.Time.Sub(asked.Add(a.Now().Sub(asked) / 2))
 	done := control.Joined{
 		Inviter: answer.Name, InviterID: answer.Peer.String(), Address: address, ClockOffsetSeconds: new(offset.Seconds()),
@@ -207,12 +210,12 @@ func (a *API) explainJoin(err error, address string) *control.Error {
 	}
 	if gone, ok := errors.AsType[*stream.UnreachableError](err); ok {
 		if slices.ContainsFunc(gone.Tried, func(a stream.Attempt) bool { return strings.Contains(a.Why, "not open") }) {
-			return fail.NoOpenInvite(host) // it is there, and without an open invite talks to no stranger
+			return fail.NoOpenInvite(host) // reachable, but it rejects non-members unless an invite is open
 		}
 		return fail.AddressUnreachable(host, runs.TriedOf(gone))
 	}
-	if no, ok := errors.AsType[*wire.Refusal](err); ok {
-		return a.explainRefusedJoin(no, host)
+	if refusal, ok := errors.AsType[*wire.Refusal](err); ok {
+		return a.explainRefusedJoin(refusal, host)
 	}
 	if half, ok := errors.AsType[*membership.UnconfirmedError](err); ok {
 		return fail.JoinUnconfirmed(half.Inviter, half.Err)
@@ -224,39 +227,39 @@ func (a *API) explainJoin(err error, address string) *control.Error {
 	return failure
 }
 
-// explainRefusedJoin says why the inviter refused. Like explainer, it takes no more
-// from there than what the sentences need.
-func (a *API) explainRefusedJoin(no *wire.Refusal, host string) *control.Error {
-	args := []any{"from", host, "why", no.Text, "address", host, "inviter", host, "joiner", a.Name(), "name", a.Name()}
-	if ended, err := time.Parse(time.RFC3339, no.Args["ended"]); err == nil {
+// explainRefusedJoin converts the inviter's refusal into a user-facing error. Like runs.Explainer,
+// it copies only the arguments that the messages need from the untrusted peer.
+func (a *API) explainRefusedJoin(refusal *wire.Refusal, host string) *control.Error {
+	args := []any{"from", host, "why", refusal.Text, "address", host, "inviter", host, "joiner", a.Name(), "name", a.Name()}
+	if ended, err := time.Parse(time.RFC3339, refusal.Args["ended"]); err == nil {
 		args = append(args, "ago", control.InWords(time.Since(ended)))
 	}
-	for _, said := range []string{"by", "at", "place", "inviter", "members"} {
-		args = append(args, said, no.Args[said])
+	for _, arg := range []string{"by", "at", "place", "inviter", "members"} {
+		args = append(args, arg, refusal.Args[arg])
 	}
-	switch no.Code {
+	switch refusal.Code {
 	case wire.NotMember:
-		return control.Fail(control.CodePeerRemoved, append(args, "gone", no.Text)...)
+		return control.Fail(control.CodePeerRemoved, append(args, "gone", refusal.Text)...)
 	case wire.InviteUnknown, wire.BadProof:
 		return control.Fail(control.CodeInviteRefused, args...)
 	default:
-		return control.Fail(no.Code.String(), args...)
+		return control.Fail(refusal.Code.String(), args...)
 	}
 }
 
 // The time to listen for announcements, in seconds.
 const (
-	usualListening = 3
-	mostListening  = 30
+	defaultDiscoverSeconds = 3
+	maxDiscoverSeconds     = 30
 )
 
 // Discover lists the appliances that announce themselves on the local network.
 func (a *API) Discover(ctx context.Context, req control.DiscoverRequest) ([]control.Discovered, error) {
-	if req.TimeoutSeconds < 0 || req.TimeoutSeconds > mostListening {
-		return nil, control.Usage("--timeout is at most %ds.", mostListening)
+	if req.TimeoutSeconds < 0 || req.TimeoutSeconds > maxDiscoverSeconds {
+		return nil, control.Usage("--timeout must be at most %ds.", maxDiscoverSeconds)
 	}
 	if req.TimeoutSeconds == 0 {
-		req.TimeoutSeconds = usualListening
+		req.TimeoutSeconds = defaultDiscoverSeconds
 	}
 	found, err := discover.Find(ctx, a.Me, time.Duration(req.TimeoutSeconds)*time.Second, a.Log)
 	if err != nil {
@@ -265,7 +268,9 @@ func (a *API) Discover(ctx context.Context, req control.DiscoverRequest) ([]cont
 	own := a.Members.Snapshot().Mesh
 	list := []control.Discovered{}
 	for _, f := range found {
-		one := control.Discovered{Name: f.Name, ID: f.ID.String(), Address: view.WithoutPort(f.Addr.String()), Mesh: control.AnotherMesh}
+		one := control.Discovered{
+			Name: f.Name, ID: f.ID.String(), Address: view.WithoutPort(f.Addr.String()), Mesh: control.AnotherMesh,
+		}
 		if f.Mesh == "" {
 			one.Mesh = control.NoMesh
 		} else if !own.IsZero() && f.Mesh == own.Short() {

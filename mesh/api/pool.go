@@ -30,11 +30,11 @@ func markPool(p *control.Pool, of string, at time.Time) {
 	p.Appliance, p.Self, p.AsOf = of, false, at
 }
 
-// LocalPools lists the pools here, those too that cannot be used or read.
+// LocalPools lists the local pools, including unusable and unreadable ones.
 func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 	u, err := state.Read(a.Store, env.ReadUsage)
 	list := []control.Pool{}
-	a.Engine.Pools.Decide() // nobody tells of a new label, or of a mode
+	a.Engine.Pools.Decide() // label and mode changes trigger no notification
 	for _, v := range a.Engine.Pools.Last() {
 		if v.State == pools.LeftOut {
 			control.NoteSilence(ctx, control.Silence{Appliance: a.Name(), Pool: v.Path, Reason: v.Problem})
@@ -68,11 +68,10 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 	return list, err
 }
 
-// findPool returns the pool of this appliance that a name or a unique prefix of one
-// means.
+// findPool resolves the name, or a unique name prefix, of a local pool.
 func (a *API) findPool(ctx context.Context, given string) (pools.View, error) {
 	v, err := control.Find("pool", given, a.Engine.Pools.List(), func(v pools.View) string { return v.Name })
-	if no, ok := errors.AsType[*control.Error](err); ok && no.Code == control.CodePoolNotFound {
+	if refusal, ok := errors.AsType[*control.Error](err); ok && refusal.Code == control.CodePoolNotFound {
 		return pools.View{}, fail.PoolNotFound(a.Name(), given, a.Engine.Pools.Names(ctx))
 	}
 	return v, err
@@ -93,7 +92,7 @@ func (a *API) localShares(ctx context.Context) ([]control.Share, error) {
 	return a.sharesWith(ctx, tasks), err
 }
 
-// sharesWith lists the shares of this appliance with those of all tasks that are theirs.
+// sharesWith lists the local shares and attaches the matching tasks to each.
 func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Share {
 	list := []control.Share{}
 	a.svc.EachPool(ctx, func(p *pools.Pool) error {
@@ -110,19 +109,22 @@ func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Sh
 func (a *API) share(p *pools.Pool, s btrfs.Share, snaps []btrfs.Snapshot, tasks []control.Task) control.Share {
 	its := seq.Filter(tasks, func(t control.Task) bool { return t.Share == s.Name && t.Pool == p.Name })
 	shown := control.Share{
-		Appliance: a.Name(), Self: true, Name: s.Name, Pool: p.Name, Path: s.Path, Nested: s.Nested, WorstLagSeconds: worstLag(its),
-		Snapshots: int64(len(seq.Filter(snaps, func(snap btrfs.Snapshot) bool { return snap.ShareUUID == s.UUID }))),
+		Appliance: a.Name(), Self: true, Name: s.Name, Pool: p.Name, Path: s.Path, Nested: s.Nested,
+		WorstLagSeconds: worstLag(its),
+		Snapshots:       int64(len(seq.Filter(snaps, func(snap btrfs.Snapshot) bool { return snap.ShareUUID == s.UUID }))),
 	}
 	if s.Referenced >= 0 {
 		shown.ReferencedBytes = &s.Referenced
 	}
 	for _, t := range its {
-		shown.ReplicatesTo = append(shown.ReplicatesTo, control.ShareTarget{Appliance: t.Target, Task: t.Name, State: t.State})
+		shown.ReplicatesTo = append(shown.ReplicatesTo, control.ShareTarget{
+			Appliance: t.Target, Task: t.Name, State: t.State,
+		})
 	}
 	return shown
 }
 
-// worstLag is that of the enabled tasks; nil: it is not known.
+// worstLag returns the largest lag of the enabled tasks, or nil if none is known.
 func worstLag(tasks []control.Task) (worst *float64) {
 	for _, t := range tasks {
 		if t.Enabled && t.LagSeconds != nil && (worst == nil || *t.LagSeconds > *worst) {
@@ -132,8 +134,8 @@ func worstLag(tasks []control.Task) (worst *float64) {
 	return worst
 }
 
-// AdoptPool uses a pool here that another appliance used last, or a disk in place of
-// one that is no more.
+// AdoptPool takes over a pool that another appliance last used, or accepts a replacement disk for
+// a lost pool.
 func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.PoolAdoption, error) {
 	a.Engine.Pools.Decide()
 	v, err := a.findPool(ctx, req.Pool)
@@ -141,7 +143,9 @@ func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.Poo
 		return control.PoolAdoption{}, err
 	}
 	disk, found := a.Engine.Pools.Instead(v)
-	done := control.PoolAdoption{Pool: control.Pool{Appliance: a.Name(), Self: true, Name: v.Name, Path: disk.Path, UUID: disk.UUID.String()}}
+	done := control.PoolAdoption{
+		Pool: control.Pool{Appliance: a.Name(), Self: true, Name: v.Name, Path: disk.Path, UUID: disk.UUID.String()},
+	}
 	if !found || v.State == control.PoolReadOnly {
 		return done, &pools.Error{View: v}
 	}
@@ -154,12 +158,17 @@ func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.Poo
 			return done, &pools.Error{View: v.Failed(err.Error())}
 		}
 	}
-	plan := &control.Plan{Would: fmt.Sprintf("use the disk at %s as pool %s", disk.Path, v.Name), Facts: []control.Fact{{Name: "disk", Text: a.described(disk)}}}
+	plan := &control.Plan{
+		Would: fmt.Sprintf("use the disk at %s as pool %s", disk.Path, v.Name),
+		Facts: []control.Fact{{Name: "disk", Text: a.describeDisk(disk)}},
+	}
 	if v.UUID != disk.UUID {
-		plan.Facts = append(plan.Facts, control.Fact{Name: "instead of", Text: fmt.Sprintf("%s, which would no longer be pool %s", v.UUID, v.Name)})
+		plan.Facts = append(plan.Facts, control.Fact{
+			Name: "instead of", Text: fmt.Sprintf("%s, which would no longer be pool %s", v.UUID, v.Name),
+		})
 	}
 	err = a.svc.Change(req.DryRun, func(tx *state.Tx) error {
-		moved, err := a.mean(tx, v.Name, disk.UUID)
+		moved, err := a.rebindPool(tx, v.Name, disk.UUID)
 		plan.Facts = append(plan.Facts, moved...)
 		return err
 	})
@@ -175,26 +184,31 @@ func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.Poo
 	return done, nil
 }
 
-func (a *API) described(disk btrfs.Mount) string {
+func (a *API) describeDisk(disk btrfs.Mount) string {
 	owner, err := certs.ParseID(disk.Owner)
 	switch {
 	case err == nil && owner != a.Me:
-		return disk.UUID.String() + ", last used by the appliance " + owner.Short() + ", which must not use it any more; what is in it stays"
+		return disk.UUID.String() + ", last used by the appliance " + owner.Short() + ", which must stop using it; its data is kept"
 	case disk.Used:
-		return disk.UUID.String() + ", in which btrmesh has kept something; that stays"
+		return disk.UUID.String() + ", which contains btrmesh data; the data is kept"
 	}
-	return disk.UUID.String() + ", in which btrmesh has kept nothing"
+	return disk.UUID.String() + ", which contains no btrmesh data"
 }
 
-// mean makes the file system id the one that tasks and grants mean by the name of a
-// pool, and says for which that is another one than before.
-func (a *API) mean(tx *state.Tx, name string, id btrfs.UUID) (moved []control.Fact, err error) {
+// rebindPool points the tasks and grants of the named pool at file system id. It returns a
+// description of each one that changed.
+func (a *API) rebindPool(tx *state.Tx, name string, id btrfs.UUID) (moved []control.Fact, err error) {
 	tasks, err := tx.Tasks()
 	for _, t := range tasks {
 		if t.PoolName == name && t.Pool != id {
 			t.Pool = id
 			err = errors.Join(err, tx.PutTask(t))
-			moved = append(moved, control.Fact{Name: "task", Text: shell.Command("%s would send from it; what %s has of %s comes back with: sudo btrmesh task restore %s --as %s", t.Name, a.Peers.NameOf(t.Target), t.Share, t.Name, t.Share)})
+			moved = append(moved, control.Fact{
+				Name: "task",
+				Text: shell.Command(
+					"%s would send from it; to restore %s from %s, run: sudo btrmesh task restore %s --as %s",
+					t.Name, t.Share, a.Peers.NameOf(t.Target), t.Name, t.Share),
+			})
 		}
 	}
 	grants, grantsErr := tx.Grants()
@@ -204,7 +218,9 @@ func (a *API) mean(tx *state.Tx, name string, id btrfs.UUID) (moved []control.Fa
 			err = errors.Join(err, tx.DeleteGrant(g.Peer, g.Pool))
 			g.Pool = id
 			err = errors.Join(err, tx.PutGrant(g))
-			moved = append(moved, control.Fact{Name: "grant", Text: a.Peers.NameOf(g.Peer) + " may write into it, and sends everything anew"})
+			moved = append(moved, control.Fact{
+				Name: "grant", Text: a.Peers.NameOf(g.Peer) + " keeps its access and will send all data again",
+			})
 		}
 	}
 	return moved, err

@@ -10,8 +10,8 @@ import (
 // checkReach is the doctor's check that each appliance answers. A protocol mismatch is an
 // answer, and checkVersions reports it.
 func (a *API) checkReach(ctx context.Context, others []control.Appliance) []control.Condition {
-	return ofEach(others, func(p control.Appliance) *control.Condition {
-		failures := a.lookForOthers(ctx, []control.Appliance{p})
+	return probeEach(others, func(p control.Appliance) *control.Condition {
+		failures := a.pingPeers(ctx, []control.Appliance{p})
 		if len(failures) == 0 || a.svc.View.WithProtocol(p).State == control.Incompatible {
 			return nil
 		}
@@ -24,7 +24,7 @@ func (a *API) checkVersions(ctx context.Context, others []control.Appliance) (li
 	for _, p := range others {
 		p = a.svc.View.WithProtocol(p) // checkReach may just have found a mismatch
 		if view.IsCompatible(p) {
-			list = append(list, lookAtVersions(a, ctx, []control.Appliance{p})...)
+			list = append(list, versionConditions(a, ctx, []control.Appliance{p})...)
 			continue
 		}
 		failure := view.IncompatibleCondition(p)

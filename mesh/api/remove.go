@@ -14,15 +14,15 @@ import (
 	"btrmesh/state"
 )
 
-// RemoveAppliance takes an appliance out of the mesh for good, or this one.
+// RemoveAppliance permanently removes a member, which may be this appliance, from the mesh.
 func (a *API) RemoveAppliance(_ context.Context, req control.RemoveAppliance) (change control.MemberChange, err error) {
-	p, err := a.peerMeant(req.Appliance)
+	p, err := a.resolvePeer(req.Appliance)
 	if err != nil {
 		return change, err
 	}
 	now := a.Members.Snapshot()
 	if !now.Has(p.ID) {
-		return change, control.Errorf(control.CodePeerRemoved, "%s is in no mesh.", p.Name)
+		return change, control.Errorf(control.CodePeerRemoved, "%s is not a member of a mesh.", p.Name)
 	}
 	gone, stay := []certs.ID{p.ID}, now.AdmittedBy(p.ID)
 	change = control.MemberChange{Appliance: p.Name, ID: p.ID.String(), Self: p.ID == a.Me, Decided: a.HeldAgainst(p.Name)}
@@ -32,23 +32,27 @@ func (a *API) RemoveAppliance(_ context.Context, req control.RemoveAppliance) (c
 			return change, fail.NotAdmitted(name, p.Name, NamesOf(now.AdmittedBy(p.ID)))
 		}
 		if stay[i].ID == a.Me {
-			return change, control.Usage("%s cannot remove itself along with another.", a.Name())
+			return change, control.Usage("%s cannot remove itself together with another appliance.", a.Name())
 		}
 		gone, change.Also = append(gone, stay[i].ID), append(change.Also, stay[i].Name)
 		stay = slices.Delete(stay, i, i+1)
 	}
 	slices.Sort(change.Also)
 	change.Stay = NamesOf(stay)
-	if change.Plan = req.Would("remove %s from the mesh", p.Name); req.DryRun {
+	change.Plan = req.Would("remove %s from the mesh", p.Name)
+	if req.DryRun {
 		change.Plan.Removal, err = a.removalPreview(gone, change)
 		return change, err
 	}
-	change.StoppedRuns = int64(len(seq.Filter(a.Runs.All(), func(r *runs.Run) bool { return slices.Contains(gone, r.Record().Peer) })))
+	change.StoppedRuns = int64(len(seq.Filter(a.Runs.All(), func(r *runs.Run) bool {
+		return slices.Contains(gone, r.Record().Peer)
+	})))
 	event.ApplianceRemoved(p.Name, p.ID.Short(), req.Lost, change.Also).Publish(a.Log)
 	return change, a.Members.Remove(req.Lost, gone...)
 }
 
-// HeldAgainst lists whose held removals name an appliance.
+// HeldAgainst returns the issuers of the removals of the named appliance that await the operator's
+// decision.
 func (a *API) HeldAgainst(name string) []string {
 	var list []string
 	for _, h := range a.HeldRemovals() {
@@ -59,6 +63,7 @@ func (a *API) HeldAgainst(name string) []string {
 	return list
 }
 
+// NamesOf returns the sorted names of the members in list.
 func NamesOf(list []certs.Member) []string {
 	var names []string
 	for _, m := range list {
@@ -70,7 +75,8 @@ func NamesOf(list []certs.Member) []string {
 
 func (a *API) removalPreview(gone []certs.ID, change control.MemberChange) (*control.RemovalPreview, error) {
 	p := &control.RemovalPreview{
-		Appliance: change.Appliance, ID: change.ID, Self: change.Self, Admitted: change.Stay, Also: change.Also, Held: change.Decided,
+		Appliance: change.Appliance, ID: change.ID, Self: change.Self, Admitted: change.Stay, Also: change.Also,
+		Held: change.Decided,
 	}
 	now := a.Members.Snapshot()
 	for id, m := range now.Members {
@@ -93,12 +99,12 @@ func (a *API) removalPreview(gone []certs.ID, change control.MemberChange) (*con
 	return p, err
 }
 
-// KeepAppliance ignores here what others decide about an appliance, or settles which
-// of two machines with this key is the real one.
+// KeepAppliance keeps a peer as a member locally, even if other members remove it. If req names
+// this appliance, it marks this machine as the rightful owner of a duplicated key.
 func (a *API) KeepAppliance(_ context.Context, req control.KeepAppliance) (control.MemberChange, error) {
-	p, err := a.peerMeant(req.Appliance)
+	p, err := a.resolvePeer(req.Appliance)
 	if err != nil {
-		gone, id, isRemoved := a.removedMeant(req.Appliance)
+		gone, id, isRemoved := a.resolveRemoved(req.Appliance)
 		if !isRemoved {
 			return control.MemberChange{}, err
 		}
@@ -108,13 +114,15 @@ func (a *API) KeepAppliance(_ context.Context, req control.KeepAppliance) (contr
 	if change.Self {
 		_, change.Duplicate = a.Members.Duplicate()
 		change.Unchanged = !change.Duplicate
-		if change.Plan = req.Would("take this machine for the real %s", p.Name); req.DryRun || change.Unchanged {
+		change.Plan = req.Would("confirm this machine as the real %s", p.Name)
+		if req.DryRun || change.Unchanged {
 			return change, nil
 		}
 		return change, a.Members.SettleDuplicate()
 	}
 	change.Unchanged = a.Members.Snapshot().Keeps(p.ID)
-	if change.Plan = req.Would("keep %s a member on this appliance", p.Name); req.DryRun {
+	change.Plan = req.Would("keep %s as a member on this appliance", p.Name)
+	if req.DryRun {
 		return change, nil
 	}
 	event.ApplianceKept(p.Name, p.ID.Short()).Publish(a.Log)

@@ -32,7 +32,8 @@ func (a *API) localReplicas(ctx context.Context) ([]control.Replica, error) {
 	return list, err
 }
 
-// ReplicaSnapshots lists the snapshots of a replica, newest first, or the one that is asked for.
+// ReplicaSnapshots lists the snapshots of a replica, newest first. If req names a snapshot, it
+// returns only that one.
 func (a *API) ReplicaSnapshots(ctx context.Context, req control.SnapshotsRequest) ([]control.ReplicaSnapshot, error) {
 	r, err := a.findReplica(ctx, req.Replica)
 	if err != nil {
@@ -149,7 +150,7 @@ func (a *API) ReverseReplica(ctx context.Context, req control.ReverseReplica) (c
 	if r.Promoted == nil {
 		return control.ReversedReplica{}, fail.NotPromoted(r.Address)
 	}
-	source, err := a.peerMeant(r.From) // by name, because a reinstalled source has a new ID
+	source, err := a.resolvePeer(r.From) // by name, because a reinstalled source has a new ID
 	if err != nil {
 		return control.ReversedReplica{}, err
 	}

@@ -20,7 +20,7 @@ import (
 	"btrmesh/state"
 )
 
-// findTask returns the task that a name or a unique prefix of one means.
+// findTask resolves the name, or a unique name prefix, of a task.
 func (a *API) findTask(tx *state.Tx, given string) (state.Task, error) {
 	all, err := tx.Tasks()
 	if err != nil {
@@ -29,8 +29,8 @@ func (a *API) findTask(tx *state.Tx, given string) (state.Task, error) {
 	return control.Find("task", given, all, func(t state.Task) string { return t.Name })
 }
 
-// taskMeant is findTask for who has no transaction.
-func (a *API) taskMeant(given string) (state.Task, error) {
+// resolveTask calls findTask in a new read transaction.
+func (a *API) resolveTask(given string) (state.Task, error) {
 	return state.Read(a.Store, func(tx *state.Tx) (state.Task, error) { return a.findTask(tx, given) })
 }
 
@@ -44,7 +44,7 @@ func (a *API) findReplica(ctx context.Context, given string) (inventory.Replica,
 	if len(matches) == 0 {
 		first, err := control.Find("replica", given, all, func(r inventory.Replica) string { return r.Name })
 		if err != nil {
-			return inventory.Replica{}, a.awayWith(given, err)
+			return inventory.Replica{}, a.explainMissingReplica(given, err)
 		}
 		matches = seq.Filter(all, func(r inventory.Replica) bool { return r.Name == first.Name })
 	}
@@ -62,8 +62,9 @@ func hasAddress(r inventory.Replica, given string) bool {
 	return slices.Contains(r.Addresses(), strings.TrimPrefix(given, "./"))
 }
 
-// awayWith says why the pool of a replica that was not found cannot be used, if that is why.
-func (a *API) awayWith(replica string, notFound error) error {
+// explainMissingReplica returns the pool's error if the replica is recorded in an unusable pool,
+// and notFound otherwise.
+func (a *API) explainMissingReplica(replica string, notFound error) error {
 	index, err := state.Read(a.Store, (*state.Tx).Replicas)
 	for _, r := range index {
 		v := a.Engine.Pools.Of(r.Pool, r.PoolName)
@@ -74,8 +75,8 @@ func (a *API) awayWith(replica string, notFound error) error {
 	return errors.Join(err, notFound)
 }
 
-// findSnapshot finds one of the replica by its name or a unique part of its beginning; "" is
-// the newest.
+// findSnapshot resolves the name, or a unique name prefix, of a snapshot of r. An empty name
+// selects the newest.
 func findSnapshot(r inventory.Replica, given string) (receive.Received, error) {
 	if given == "" {
 		return r.Newest(), nil
@@ -105,19 +106,19 @@ func (a *API) findSendable(ctx context.Context, given string) (tasks.Ends, error
 	return tasks.Ends{Pool: pool, Share: share, Origin: got.ShareUUID, From: r.ID.Source}, err
 }
 
-// FindShare finds a share by its name or path, or by POOL:NAME where several pools
-// have one of that name. The pool is not open any more.
+// FindShare finds a share by name, by path, or as POOL:NAME if the name is ambiguous. It does not
+// keep the returned pool open.
 func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.Share, error) {
 	var found []*pools.Pool
 	var share btrfs.Share
 	var unread, names []string
 	plain := ""
 	if given != "" {
-		given = path.Clean(given) // "photos/", as a shell completes it
+		given = path.Clean(given) // shell completion appends a slash
 	}
-	if strings.ContainsRune(given, utf8.RuneError) { // JSON puts it in place of other bytes
-		return nil, share, control.Usage("%q is not UTF-8, as names of shares have to be.", given).
-			Fact("rename the share first: sudo mv, in the directory that it lies in")
+	if strings.ContainsRune(given, utf8.RuneError) { // JSON encoding substitutes it for invalid UTF-8
+		return nil, share, control.Usage("%q is not UTF-8. Share names must be valid UTF-8.", given).
+			Fact("rename the share first, with sudo mv in its parent directory")
 	}
 	for _, p := range a.Engine.Pools.All(ctx) {
 		for _, name := range slices.Compact([]string{given, strings.TrimPrefix(given, p.Name+":")}) { // a name may have a colon

@@ -13,7 +13,7 @@ import (
 	"btrmesh/state"
 )
 
-// RunAt is how one run of a task stands now.
+// RunAt returns the current state of a task's run.
 func (a *API) RunAt(task string, number uint64) (control.Run, error) {
 	rec, err := state.Read(a.Store, func(tx *state.Tx) (state.Run, error) {
 		rec, _, err := tx.Run(state.Send, a.Me, task, number)
@@ -23,14 +23,14 @@ func (a *API) RunAt(task string, number uint64) (control.Run, error) {
 		return a.svc.View.Run(rec), err
 	}
 	return control.Run{
-		Record: control.Record{Task: task, Number: number}, Side: control.SendSide, Result: control.ResultRunning, Reason: a.Steps.Get(task).Reason,
+		Record: control.Record{Task: task, Number: number}, Side: control.SendSide, Result: control.ResultRunning,
+		Reason: a.Steps.Get(task).Reason,
 	}, err
 }
 
-// FollowRun tells how far a run has come until it is over. A run that has not
-// begun yet is waited for.
+// FollowRun sends the progress of a run until it ends. It waits for a run that has not started yet.
 func (a *API) FollowRun(ctx context.Context, req control.FollowRun, send func(control.Run) error) error {
-	task, err := a.taskMeant(req.Task)
+	task, err := a.resolveTask(req.Task)
 	if err != nil {
 		return err
 	}
@@ -53,24 +53,26 @@ func (a *API) FollowRun(ctx context.Context, req control.FollowRun, send func(co
 	})
 }
 
-// History lists runs of both sides, here or of the whole mesh, newest first.
+// History lists outgoing and incoming runs, newest first. With req.All it covers the whole mesh.
 func (a *API) History(ctx context.Context, req control.HistoryRequest) ([]control.Run, error) {
 	if req.Send && req.Receive {
-		return nil, control.Usage("--send and --receive exclude each other.")
+		return nil, control.Usage("--send and --receive cannot be used together.")
 	}
 	list, err := a.localHistory(req)
 	if err != nil || !req.All {
 		return list, err
 	}
 	there := remote.Request{Section: remote.History, History: req}
-	list = append(list, survey(ctx, a, a.Peers.Others(), there, func(r *control.Run, of string, _ time.Time) { r.Appliance, r.Self = of, false })...)
+	list = append(list, survey(ctx, a, a.Peers.Others(), there, func(r *control.Run, of string, _ time.Time) {
+		r.Appliance, r.Self = of, false
+	})...)
 	slices.SortStableFunc(list, func(a, b control.Run) int { return b.Started.Compare(a.Started) })
 	return list[:min(len(list), limitOf(req.Limit))], nil
 }
 
 // TaskHistory lists the newest runs of a task, newest first.
 func (a *API) TaskHistory(_ context.Context, req control.HistoryRequest) ([]control.Run, error) {
-	t, err := a.taskMeant(req.Task)
+	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return nil, err
 	}
@@ -78,8 +80,8 @@ func (a *API) TaskHistory(_ context.Context, req control.HistoryRequest) ([]cont
 	return a.localHistory(req)
 }
 
-// ReceiveHistory lists the newest runs into one replica, newest first. One whose first run
-// failed has a history and is not on a disk.
+// ReceiveHistory lists the recent runs into a replica, newest first. It also finds replicas that
+// do not exist on disk because their first run failed.
 func (a *API) ReceiveHistory(ctx context.Context, req control.HistoryRequest) ([]control.Run, error) {
 	r, findErr := a.findReplica(ctx, req.Replica)
 	if findErr == nil {
@@ -94,7 +96,9 @@ func (a *API) ReceiveHistory(ctx context.Context, req control.HistoryRequest) ([
 	if err != nil {
 		return nil, err
 	}
-	one, none := control.Find("replica", req.Replica, newest, func(rec state.Run) string { return rec.Share + "@" + a.Peers.NameOf(rec.Peer) })
+	one, none := control.Find("replica", req.Replica, newest, func(rec state.Run) string {
+		return rec.Share + "@" + a.Peers.NameOf(rec.Peer)
+	})
 	if none != nil {
 		return nil, findErr
 	}
@@ -112,11 +116,17 @@ func (a *API) localHistory(req control.HistoryRequest) ([]control.Run, error) {
 	return a.recorded(req, of)
 }
 
+// The default and maximum number of runs in a history listing.
+const (
+	defaultHistoryLimit = 20
+	maxHistoryLimit     = 10000
+)
+
 func limitOf(n int64) int {
 	if n <= 0 {
-		return 20
+		return defaultHistoryLimit
 	}
-	return int(min(n, 10000))
+	return int(min(n, maxHistoryLimit))
 }
 
 func sinceOf(s int64) time.Time {
@@ -126,10 +136,11 @@ func sinceOf(s int64) time.Time {
 	return time.Now().Add(-control.Seconds(float64(s)))
 }
 
-// recorded lists runs, newest first. Where only failed ones are wanted all are read, as the
-// others tell which made up for them.
+// recorded lists stored runs, newest first. With req.Failed it still reads all runs, to find the
+// successful run that followed each failure.
 func (a *API) recorded(req control.HistoryRequest, of state.RunFilter) ([]control.Run, error) {
-	if of.Since = sinceOf(req.SinceSeconds); !req.Failed {
+	of.Since = sinceOf(req.SinceSeconds)
+	if !req.Failed {
 		of.Limit = limitOf(req.Limit)
 	}
 	all, err := state.Read(a.Store, func(tx *state.Tx) ([]state.Run, error) { return tx.Runs(of) })

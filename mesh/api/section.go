@@ -18,7 +18,7 @@ const pageBytes = 48 << 10
 func (a *API) answerSection(ctx context.Context, peer certs.ID, body []byte) (wire.Answer, error) {
 	var req remote.Request
 	if err := json.Unmarshal(body, &req); err != nil || req.From < 0 {
-		return wire.Answer{}, &wire.Refusal{Code: wire.UnknownQuery, Text: "the question cannot be read"}
+		return wire.Answer{}, &wire.Refusal{Code: wire.UnknownQuery, Text: "malformed query"}
 	}
 	ctx, silent := control.WithSilences(ctx)
 	list, err := a.section(ctx, peer, req)
@@ -39,7 +39,7 @@ func (a *API) answerSection(ctx context.Context, peer certs.ID, body []byte) (wi
 		page.Items = append(page.Items, item)
 	}
 	if page.More && len(page.Items) == 0 {
-		return wire.Answer{}, errors.New("an item is larger than an answer")
+		return wire.Answer{}, errors.New("item exceeds the maximum response size")
 	}
 	answer, err := json.Marshal(page)
 	return wire.Answer{Body: answer}, err
@@ -60,10 +60,10 @@ func (a *API) section(ctx context.Context, peer certs.ID, req remote.Request) (a
 	case remote.Checks:
 		return a.examine(ctx, control.DoctorRequest{Appliance: a.Members.Snapshot().Members[peer].Name})
 	}
-	return nil, &wire.Refusal{Code: wire.UnknownQuery, Text: fmt.Sprintf("section %.20q is not known", req.Section)}
+	return nil, &wire.Refusal{Code: wire.UnknownQuery, Text: fmt.Sprintf("unknown section %.20q", req.Section)}
 }
 
-// Answer answers a member's question. It implements stream.Handler.
+// Answer handles a query from a member. It implements stream.Handler.
 func (a *API) Answer(ctx context.Context, peer certs.ID, q wire.Query) (wire.Answer, error) {
 	switch q.Kind {
 	case wire.QueryStatus:
@@ -74,11 +74,11 @@ func (a *API) Answer(ctx context.Context, peer certs.ID, q wire.Query) (wire.Ans
 		return a.svc.Inventory.Answer(ctx, peer, q.Body)
 	case wire.QueryInfo:
 	default:
-		return wire.Answer{}, &wire.Refusal{Code: wire.UnknownQuery, Text: fmt.Sprintf("query %d is not known", q.Kind)}
+		return wire.Answer{}, &wire.Refusal{Code: wire.UnknownQuery, Text: fmt.Sprintf("unknown query %d", q.Kind)}
 	}
 	info, err := a.svc.InfoFor(ctx, peer)
 	if err != nil {
-		a.Log.Error("question not answered", "peer", peer.Short(), "err", err)
+		a.Log.Error("cannot answer query", "peer", peer.Short(), "err", err)
 		return wire.Answer{}, &wire.Refusal{Code: wire.Internal, Text: "state not readable"}
 	}
 	body, err := wire.BodyOf(info)

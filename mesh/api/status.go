@@ -20,8 +20,8 @@ import (
 	"btrmesh/mesh/peers"
 )
 
-// concerning narrows a status to what has to do with one appliance.
-func concerning(st control.Status, given string) (control.Status, error) {
+// filterStatus returns the parts of st that concern one appliance.
+func filterStatus(st control.Status, given string) (control.Status, error) {
 	about, err := control.Find("appliance", given, st.Appliances, func(p control.Appliance) string { return p.Name })
 	if err != nil {
 		return st, err
@@ -31,7 +31,9 @@ func concerning(st control.Status, given string) (control.Status, error) {
 	st.Send = seq.Filter(st.Send, func(t control.Task) bool { return t.Target == name })
 	st.Receive = seq.Filter(st.Receive, func(r control.Replica) bool { return r.Source == name })
 	st.Pools = seq.Filter(st.Pools, func(p control.Pool) bool { return p.Appliance == name })
-	st.MeshTasks = seq.Filter(st.MeshTasks, func(t control.MeshTask) bool { return t.Appliance == name || t.Target == name })
+	st.MeshTasks = seq.Filter(st.MeshTasks, func(t control.MeshTask) bool {
+		return t.Appliance == name || t.Target == name
+	})
 	st.Warnings = seq.Filter(st.Warnings, func(c control.Condition) bool {
 		switch of, _, _ := strings.Cut(c.Code, "."); of {
 		case "appliance", "clock":
@@ -44,7 +46,7 @@ func concerning(st control.Status, given string) (control.Status, error) {
 	return st, nil
 }
 
-// Status is the overview of this appliance, and of its mesh.
+// Status returns an overview of this appliance and its mesh.
 func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.Status, error) {
 	var st control.Status
 	var there []control.Pool
@@ -72,23 +74,25 @@ func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.St
 	shares := a.sharesWith(ctx, st.Send)
 	st.Verdict = verdict(checked.Shares, st, shares)
 	st.Warnings = slices.Concat(checked.Conditions, monitor.LeftOut(shares, st.Send))
-	for _, p := range here { // some of its conditions show only when somebody reads in it
+	for _, p := range here { // some conditions are detected only by reading the pool
 		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
 			st.Warnings = append(st.Warnings, monitor.Folders(p.Name, p.Path)...)
 		}
 		isNew := func(c control.Condition) bool {
-			return !slices.ContainsFunc(checked.Conditions, func(w control.Condition) bool { return monitor.SameCondition(w, c) })
+			return !slices.ContainsFunc(checked.Conditions, func(w control.Condition) bool {
+				return monitor.SameCondition(w, c)
+			})
 		}
 		st.Warnings = append(st.Warnings, seq.Filter(p.Warnings, isNew)...)
 	}
 	monitor.WorstFirst(st.Warnings)
 	if req.Appliance != "" {
-		return concerning(st, req.Appliance)
+		return filterStatus(st, req.Appliance)
 	}
 	return st, nil
 }
 
-// Node is the running daemon.
+// Node describes the running daemon.
 func (a *API) Node() (control.Node, error) {
 	on, err := a.svc.ServiceOn()
 	return control.Node{
@@ -123,7 +127,7 @@ func (a *API) Address() string { return a.svc.View.Address() }
 // HeldRemovals lists the removals that wait for the operator's decision.
 func (a *API) HeldRemovals() []control.HeldRemoval { return a.svc.View.HeldRemovals() }
 
-// CheckState reads the whole state; what is damaged is an error.
+// CheckState reads the entire state store and returns an error if it is corrupt.
 func (a *API) CheckState(context.Context, control.None) (control.StateCheck, error) {
 	done, err := a.Store.Check()
 	if err != nil {

@@ -15,15 +15,15 @@ import (
 	"btrmesh/state"
 )
 
-// viewAge is for how long what a member told serves whoever asks next: a hundred open
-// pages cost the mesh no more than one.
-const viewAge = time.Second
+// cacheTTL is how long a member's response is reused, so that many open web UI tabs cause no more
+// queries than one.
+const cacheTTL = time.Second
 
-// memory is what each member told last, for who asks at the same time, and for the time
-// when it does not answer. Safe for concurrent use.
+// memory caches each member's last response. It serves concurrent callers and is the fallback when
+// a member does not answer. It is safe for concurrent use.
 type memory struct {
-	told sync.Map // told, by memoryKey
-	turn sync.Map // likewise a chan struct{}, held by the one who asks
+	cached sync.Map // memoryKey to cached
+	turn   sync.Map // memoryKey to chan struct{}, a lock held during a query
 }
 
 type memoryKey struct {
@@ -31,36 +31,37 @@ type memoryKey struct {
 	section remote.Section
 }
 
-type told struct {
+type cached struct {
 	items  any               // []T of the section
-	silent []control.Silence // pools of which nothing is among them
+	silent []control.Silence // pools missing from items
 	at     time.Time
 }
 
-func (m *memory) get(of memoryKey) told {
-	last, _ := m.told.Load(of)
-	t, _ := last.(told) // there may be nothing
+func (m *memory) get(of memoryKey) cached {
+	last, _ := m.cached.Load(of)
+	t, _ := last.(cached) // zero on a cache miss
 	return t
 }
 
-// Forget drops what a removed member told.
+// Forget drops the cached responses of a removed member.
 func (m *memory) Forget(peer certs.ID) {
-	for key := range m.told.Range {
+	for key := range m.cached.Range {
 		if of, ok := key.(memoryKey); ok && of.peer == peer {
-			m.told.Delete(of)
+			m.cached.Delete(of)
 		}
 	}
 }
 
-// overMesh lists something of this appliance, as here does, of another, or of all. mark notes
-// in an item whose it is, and as of when.
+// overMesh lists a section for this appliance, one peer or all members. The function here lists
+// the local items, and mark labels each remote item with its appliance and cache time.
 func overMesh[T any](
-	ctx context.Context, a *API, whose control.Where, s remote.Section, here func(context.Context) ([]T, error), mark func(item *T, of string, at time.Time),
+	ctx context.Context, a *API, whose control.Where, s remote.Section, here func(context.Context) ([]T, error),
+	mark func(item *T, of string, at time.Time),
 ) ([]T, error) {
 	p := state.Peer{ID: a.Me}
 	if whose.On != "" && !whose.All {
 		var err error
-		if p, err = a.peerMeant(whose.On); err != nil {
+		if p, err = a.resolvePeer(whose.On); err != nil {
 			return nil, err
 		}
 	}
@@ -71,21 +72,24 @@ func overMesh[T any](
 		}
 		return list, err
 	}
-	if !a.Peers.Get(p.ID).Online { // it is tried before that is believed
+	if !a.Peers.Get(p.ID).Online { // the view may be stale, so try the peer anyway
 		_, err := a.svc.InfoOf(ctx, p)
 		if err == nil {
 			a.Peers.Change(p.ID, func(v *peers.View) { v.Online, v.Seen = true, time.Now() })
 		} else if a.Memory.get(memoryKey{p.ID, s}).at.IsZero() {
-			return nil, err // nothing is known of it at all
+			return nil, err // no cached response to fall back on
 		}
 	}
 	return survey(ctx, a, []certs.Member{a.Members.Snapshot().Members[p.ID]}, remote.Request{Section: s}, mark), nil
 }
 
-// survey asks members for a section, all at once, and returns in their order what they
-// say, or said last; mark notes in each item whose it is, and as of when. Those who are
-// silent are noted in the answer made under ctx.
-func survey[T any](ctx context.Context, a *API, asked []certs.Member, req remote.Request, mark func(item *T, of string, at time.Time)) []T {
+// survey queries members concurrently and returns their current or cached items in member order.
+// mark labels each item with its appliance and cache time. Members that do not answer are recorded
+// in ctx with control.NoteSilence.
+func survey[T any](
+	ctx context.Context, a *API, asked []certs.Member, req remote.Request,
+	mark func(item *T, of string, at time.Time),
+) []T {
 	ctx, cancel := context.WithTimeout(ctx, peers.SurveyTime)
 	defer cancel()
 	all := make([][]T, len(asked))
@@ -93,7 +97,7 @@ func survey[T any](ctx context.Context, a *API, asked []certs.Member, req remote
 	g.SetLimit(peers.SurveyWidth)
 	for i, m := range asked {
 		g.Go(func() error {
-			items, at := hear[T](ctx, a, m, req)
+			items, at := queryMember[T](ctx, a, m, req)
 			for _, item := range items {
 				mark(&item, m.Name, at)
 				all[i] = append(all[i], item)
@@ -101,36 +105,37 @@ func survey[T any](ctx context.Context, a *API, asked []certs.Member, req remote
 			return nil
 		})
 	}
-	_ = g.Wait() // hear reports by what it returns
+	_ = g.Wait() // the goroutines return no errors
 	return slices.Concat(all...)
 }
 
-// hear asks one member, unless it was asked a moment ago. Who is known to be offline is
-// not waited for: what it said earlier, at that time, has to do.
-func hear[T any](ctx context.Context, a *API, m certs.Member, req remote.Request) (items []T, at time.Time) {
+// queryMember returns one member's items. If the member is known to be offline, or the query
+// fails, it returns the cached items and the time at which they were fetched.
+func queryMember[T any](ctx context.Context, a *API, m certs.Member, req remote.Request) (items []T, at time.Time) {
 	why := control.Offline
 	if _, incompatible := a.Net.Incompatible(m.ID); incompatible {
 		why = "no common protocol"
 	}
 	if a.Peers.Get(m.ID).Online {
-		items, err := fresh[T](ctx, a, m.ID, req)
+		items, err := fetchCached[T](ctx, a, m.ID, req)
 		if err == nil {
 			return items, at
 		}
-		if why = err.Error(); ctx.Err() != nil {
+		why = err.Error()
+		if ctx.Err() != nil {
 			why = "no answer within 2s"
 		}
-		a.Log.Debug("member not heard", "peer", m.Name, "section", req.Section, "err", err)
+		a.Log.Debug("member query failed", "peer", m.Name, "section", req.Section, "err", err)
 	}
 	last := a.Memory.get(memoryKey{m.ID, req.Section})
 	control.NoteSilence(ctx, control.Silence{Appliance: m.Name, Reason: why, AsOf: last.at})
-	items, _ = last.items.([]T) // of this section there is nothing else
+	items, _ = last.items.([]T) // a section always has the same item type
 	return items, last.at
 }
 
-// fresh is what a member tells now, or told within viewAge. Runs are asked for with a
-// filter, so they are not remembered.
-func fresh[T any](ctx context.Context, a *API, peer certs.ID, req remote.Request) ([]T, error) {
+// fetchCached queries a member unless its cached response is younger than cacheTTL. History
+// responses depend on a filter and are never cached.
+func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req remote.Request) ([]T, error) {
 	if req.Section == remote.History {
 		return remote.Fetch[T](ctx, a.svc.Env, peer, req)
 	}
@@ -144,14 +149,14 @@ func fresh[T any](ctx context.Context, a *API, peer certs.ID, req remote.Request
 		return nil, context.Cause(ctx)
 	}
 	last := a.Memory.get(key)
-	if time.Since(last.at) >= viewAge {
+	if time.Since(last.at) >= cacheTTL {
 		asked, silent := control.WithSilences(ctx)
 		items, err := remote.Fetch[T](asked, a.svc.Env, peer, req)
 		if err != nil {
 			return nil, err
 		}
-		last = told{items: items, silent: silent(), at: time.Now().UTC()}
-		a.Memory.told.Store(key, last)
+		last = cached{items: items, silent: silent(), at: time.Now().UTC()}
+		a.Memory.cached.Store(key, last)
 	}
 	for _, one := range last.silent {
 		control.NoteSilence(ctx, one)

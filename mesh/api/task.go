@@ -21,9 +21,9 @@ func (a *API) Tasks(_ context.Context, req control.TasksRequest) ([]control.Task
 	}), err
 }
 
-// Task shows one task in full.
+// Task returns the details of one task.
 func (a *API) Task(ctx context.Context, req control.TaskRequest) (control.Task, error) {
-	t, err := a.taskMeant(req.Task)
+	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.Task{}, err
 	}
@@ -40,7 +40,9 @@ func (a *API) Task(ctx context.Context, req control.TaskRequest) (control.Task, 
 		shown.Streams = run.Streams()
 	}
 	all, err := a.Tasks(ctx, control.TasksRequest{})
-	its := seq.Filter(a.sharesWith(ctx, nil), func(s control.Share) bool { return s.Pool == shown.Pool && s.Name == shown.Share })
+	its := seq.Filter(a.sharesWith(ctx, nil), func(s control.Share) bool {
+		return s.Pool == shown.Pool && s.Name == shown.Share
+	})
 	shown.Warnings = monitor.LeftOut(its, append([]control.Task{shown}, all...))
 	return shown, err
 }
@@ -51,7 +53,7 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	ends.Target, err = a.peerMeant(req.To)
+	ends.Target, err = a.resolvePeer(req.To)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -61,7 +63,7 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 
 // EditTask changes the settings of a task.
 func (a *API) EditTask(_ context.Context, req control.EditTask) (control.TaskChange, error) {
-	t, err := a.taskMeant(req.Task)
+	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -70,7 +72,7 @@ func (a *API) EditTask(_ context.Context, req control.EditTask) (control.TaskCha
 
 // EnableTask enables a task.
 func (a *API) EnableTask(_ context.Context, req control.TaskRequest) (control.TaskChange, error) {
-	t, err := a.taskMeant(req.Task)
+	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -79,7 +81,7 @@ func (a *API) EnableTask(_ context.Context, req control.TaskRequest) (control.Ta
 
 // DisableTask disables a task. Tasks are never deleted, so that their history stays.
 func (a *API) DisableTask(ctx context.Context, req control.DisableTask) (control.TaskChange, error) {
-	t, err := a.taskMeant(req.Task)
+	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -88,7 +90,7 @@ func (a *API) DisableTask(ctx context.Context, req control.DisableTask) (control
 
 // RunTask requests a run as soon as possible.
 func (a *API) RunTask(_ context.Context, req control.RunTask) (control.RunStarted, error) {
-	t, err := a.taskMeant(req.Task)
+	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.RunStarted{}, err
 	}
@@ -97,7 +99,7 @@ func (a *API) RunTask(_ context.Context, req control.RunTask) (control.RunStarte
 
 // CancelTask cancels the running restore of a task, or else its run.
 func (a *API) CancelTask(ctx context.Context, req control.CancelTask) (control.TaskChange, error) {
-	t, err := a.taskMeant(req.Task)
+	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -111,7 +113,7 @@ func (a *API) CancelTask(ctx context.Context, req control.CancelTask) (control.T
 
 // HandOver starts a planned move of a share to the target of a task.
 func (a *API) HandOver(ctx context.Context, req control.TaskRequest) (control.TaskChange, error) {
-	t, err := a.taskMeant(req.Task)
+	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -120,7 +122,7 @@ func (a *API) HandOver(ctx context.Context, req control.TaskRequest) (control.Ta
 
 // TakeBack undoes HandOver.
 func (a *API) TakeBack(ctx context.Context, req control.TaskRequest) (control.TaskChange, error) {
-	t, err := a.taskMeant(req.Task)
+	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -129,7 +131,7 @@ func (a *API) TakeBack(ctx context.Context, req control.TaskRequest) (control.Ta
 
 // Conflicts lists the files that changed since the last replicated snapshot.
 func (a *API) Conflicts(ctx context.Context, req control.TaskRequest) (control.Conflicts, error) {
-	t, err := a.taskMeant(req.Task)
+	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.Conflicts{}, err
 	}
@@ -138,7 +140,7 @@ func (a *API) Conflicts(ctx context.Context, req control.TaskRequest) (control.C
 
 // RestoreTask creates a writable share from a snapshot of a task.
 func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send func(control.Operation) error) error {
-	t, err := a.taskMeant(req.Task)
+	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"btrmesh/state"
 )
 
-func TestAnInviteIsShownAsItStands(t *testing.T) {
+func TestInviteState_AllStates(t *testing.T) {
 	now := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 	open := state.Invite{Created: now.Add(-time.Minute), Expires: now.Add(time.Minute), TriesLeft: 1}
 	for want, change := range map[string]func(*state.Invite){

@@ -21,8 +21,8 @@ func TestDoctor_ImpossibleCheckIsNotAPass(t *testing.T) {
 		"adjtimex denied": clockConditions(0, syscall.EPERM),
 		"sysctl missing":  bufferConditions(t.TempDir()),
 		"sysctl garbled":  bufferConditions(garbled),
-		"peer offline":    new(API).lookForData(t.Context(), offline),
-		"version unknown": lookAtVersions(new(API), t.Context(), offline),
+		"peer offline":    new(API).probeTransfer(t.Context(), offline),
+		"version unknown": versionConditions(new(API), t.Context(), offline),
 	} {
 		if len(found) == 0 || found[0].Level != control.Degraded || !strings.HasPrefix(found[0].Text, "cannot check") {
 			t.Errorf("%s: got %+v, want a warning that the check was not made", name, found)

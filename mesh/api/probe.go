@@ -25,26 +25,26 @@ func notChecked(subject, reason, hint string) control.Condition {
 	}
 }
 
-// lookForOthers asks each appliance for an answer.
-func (a *API) lookForOthers(ctx context.Context, others []control.Appliance) []control.Condition {
-	return ofEach(others, func(p control.Appliance) *control.Condition {
+// pingPeers pings each appliance and reports those that do not answer.
+func (a *API) pingPeers(ctx context.Context, others []control.Appliance) []control.Condition {
+	return probeEach(others, func(p control.Appliance) *control.Condition {
 		_, err := a.Ping(ctx, control.ApplianceRequest{Appliance: p.Name})
 		if err == nil {
 			return nil
 		}
 		return &control.Condition{Level: control.Critical, Text: control.AsError(err).Msg, Hints: []string{
 			"on " + p.Name + ": sudo btrmesh status",
-			fmt.Sprintf("if a firewall runs there, on %s: sudo firewall-cmd --permanent --add-port=%d/udp && sudo firewall-cmd --reload", p.Name, a.Peers.Port),
+			fmt.Sprintf("if a firewall blocks the port, on %s: sudo firewall-cmd --permanent --add-port=%d/udp && sudo firewall-cmd --reload", p.Name, a.Peers.Port),
 		}}
 	})
 }
 
-// ofEach looks at all appliances at once, and returns what is wrong in their order.
-func ofEach(others []control.Appliance, look func(control.Appliance) *control.Condition) (list []control.Condition) {
+// probeEach probes all appliances concurrently and returns the problems in input order.
+func probeEach(others []control.Appliance, probe func(control.Appliance) *control.Condition) (list []control.Condition) {
 	found := make([]*control.Condition, len(others))
 	var all sync.WaitGroup
 	for i, p := range others {
-		all.Go(func() { found[i] = look(p) })
+		all.Go(func() { found[i] = probe(p) })
 	}
 	all.Wait()
 	for _, c := range found {
@@ -55,20 +55,20 @@ func ofEach(others []control.Appliance, look func(control.Appliance) *control.Co
 	return list
 }
 
-// Data that tells whether the way is open: enough for a lane to send large packets, and little
-// beside the runs that go on.
+// Parameters of the test transfer. It sends enough data to produce full-size packets, but too
+// little to disturb active runs.
 const (
-	trialTime = 2 * time.Second
-	trialRate = 1 << 20 // bytes per second
-	trialMost = 10 * time.Second
+	probeDuration = 2 * time.Second
+	probeRate     = 1 << 20 // bytes per second
+	probeTimeout  = 10 * time.Second
 )
 
-// lookForData sends some data to each appliance that answers. Small packets may get through where
-// large ones, or many, are dropped: by a VPN with a smaller MTU, or by a firewall.
-func (a *API) lookForData(ctx context.Context, others []control.Appliance) []control.Condition {
-	ctx, cancel := context.WithTimeout(ctx, trialMost)
+// probeTransfer sends test data to each reachable appliance. A ping is not enough: a firewall, or
+// a VPN with a small MTU, may pass small packets but drop large ones or bulk traffic.
+func (a *API) probeTransfer(ctx context.Context, others []control.Appliance) []control.Condition {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	return ofEach(others, func(p control.Appliance) *control.Condition {
+	return probeEach(others, func(p control.Appliance) *control.Condition {
 		untested := func(reason string) *control.Condition {
 			return new(notChecked("data transfer to "+p.Name, reason, "btrmesh ping "+p.Name+" --data"))
 		}
@@ -84,8 +84,8 @@ func (a *API) lookForData(ctx context.Context, others []control.Appliance) []con
 		}
 		kind, _ := a.Net.LanesTo(id)
 		limit := transfer.NewLimit()
-		limit.SetLimit(trialRate)
-		_, err = a.Net.Measure(ctx, id, kind, trialTime, limit, a.Limits.Peer(id))
+		limit.SetLimit(probeRate)
+		_, err = a.Net.Measure(ctx, id, kind, probeDuration, limit, a.Limits.Peer(id))
 		if err == nil {
 			return nil
 		}
@@ -93,8 +93,12 @@ func (a *API) lookForData(ctx context.Context, others []control.Appliance) []con
 			return untested("it is busy")
 		}
 		return &control.Condition{
-			Level: control.Critical, Text: fmt.Sprintf("%s answers, but data does not get there over %s: large packets may be dropped on the way.", p.Name, kind),
-			Hints: []string{"btrmesh ping " + p.Name + " --data", "sudo btrmesh appliance lanes " + p.Name + " " + otherThan(kind).String()},
+			Level: control.Critical,
+			Text:  fmt.Sprintf("%s answers, but data transfer over %s fails. The network may be dropping large packets.", p.Name, kind),
+			Hints: []string{
+				"btrmesh ping " + p.Name + " --data",
+				"sudo btrmesh appliance lanes " + p.Name + " " + otherThan(kind).String(),
+			},
 		}
 	})
 }
@@ -106,26 +110,31 @@ func otherThan(kind transfer.Kind) transfer.Kind {
 	return transfer.TCP
 }
 
-// lookAtSupervision looks for what systemd tells a service (systemd.exec(5), sd_watchdog_enabled(3)).
-func lookAtSupervision(*API, context.Context, []control.Appliance) []control.Condition {
+// checkSupervision checks the environment variables that systemd sets for a supervised service.
+// See systemd.exec(5) and sd_watchdog_enabled(3).
+func checkSupervision(*API, context.Context, []control.Appliance) []control.Condition {
 	switch {
 	case os.Getenv("INVOCATION_ID") == "":
 		return []control.Condition{{
-			Level: control.Degraded, Text: "systemd did not start btrmesh: after a crash or a reboot nobody may start it again.", Hints: []string{"sudo systemctl enable --now btrmesh"},
+			Level: control.Degraded,
+			Text:  "systemd did not start btrmesh, so it may not restart after a crash or reboot.",
+			Hints: []string{"sudo systemctl enable --now btrmesh"},
 		}}
 	case os.Getenv("WATCHDOG_USEC") == "":
 		return []control.Condition{{
-			Level: control.Degraded, Text: "systemd does not watch btrmesh: if it hangs, nobody starts it again.",
-			Hints: []string{"btrmesh generate systemd | sudo tee /etc/systemd/system/btrmesh.service && sudo systemctl daemon-reload && sudo systemctl restart btrmesh"},
+			Level: control.Degraded, Text: "the systemd watchdog is off, so btrmesh will not be restarted if it hangs.",
+			Hints: []string{
+				"btrmesh generate systemd | sudo tee /etc/systemd/system/btrmesh.service && sudo systemctl daemon-reload && sudo systemctl restart btrmesh",
+			},
 		}}
 	}
 	return nil
 }
 
-// buffer is what QUIC asks the kernel for, see quic-go's wiki on UDP buffer sizes.
-const buffer = 7 << 20
+// udpBufferBytes is the socket buffer size that quic-go requests. See its wiki page on UDP buffer sizes.
+const udpBufferBytes = 7 << 20
 
-func lookAtBuffers(*API, context.Context, []control.Appliance) []control.Condition {
+func checkBuffers(*API, context.Context, []control.Appliance) []control.Condition {
 	return bufferConditions("/proc/sys/net/core")
 }
 
@@ -135,9 +144,11 @@ func bufferConditions(dir string) (list []control.Condition) {
 		n, err := readSysctl(filepath.Join(dir, name))
 		if err != nil {
 			list = append(list, notChecked("net.core."+name, err.Error(), "sysctl net.core."+name))
-		} else if n < buffer {
+		} else if n < udpBufferBytes {
 			list = append(list, control.Condition{
-				Level: control.Degraded, Text: fmt.Sprintf("net.core.%s is %d, below %d: slow above 1 Gbit/s.", name, n, buffer),
+				Level: control.Degraded,
+				Text: fmt.Sprintf("net.core.%s is %d, below %d. This limits throughput above 1 Gbit/s.", name, n,
+					udpBufferBytes),
 				Hints: []string{"btrmesh generate sysctl | sudo tee /etc/sysctl.d/60-btrmesh.conf && sudo sysctl --system"},
 			})
 		}
@@ -153,8 +164,8 @@ func readSysctl(path string) (int, error) {
 	return strconv.Atoi(strings.TrimSpace(string(text)))
 }
 
-// lookAtClock asks the kernel whether the clock is synchronised.
-func lookAtClock(*API, context.Context, []control.Appliance) []control.Condition {
+// checkClock asks the kernel whether the clock is synchronised.
+func checkClock(*API, context.Context, []control.Appliance) []control.Condition {
 	return clockConditions(syscall.Adjtimex(new(syscall.Timex)))
 }
 
@@ -168,18 +179,23 @@ func clockConditions(state int, err error) []control.Condition {
 		return []control.Condition{notChecked("the clock", "adjtimex: "+err.Error(), "timedatectl status")}
 	case state == clockUnsynchronised:
 		return []control.Condition{{
-			Level: control.Degraded, Text: "the clock is not synchronised.", Hints: []string{"sudo timedatectl set-ntp true"},
+			Level: control.Degraded, Text: "the clock is not synchronised.",
+			Hints: []string{"sudo timedatectl set-ntp true"},
 		}}
 	}
 	return nil
 }
 
-func lookAtVersions(a *API, _ context.Context, others []control.Appliance) (list []control.Condition) {
+func versionConditions(a *API, _ context.Context, others []control.Appliance) (list []control.Condition) {
 	for _, p := range others {
 		if p.Protocol == 0 {
 			list = append(list, notChecked("the version of "+p.Name, "it has not reported one", "btrmesh ping "+p.Name))
 		} else if p.Protocol < int64(wire.Protocol().Max) {
-			list = append(list, control.Condition{Level: control.Degraded, Text: p.Name + " has " + p.Version + ", which is older than " + a.Build + " here.", Hints: []string{"upgrade " + p.Name}})
+			list = append(list, control.Condition{
+				Level: control.Degraded,
+				Text:  p.Name + " runs " + p.Version + ", which is older than the local version " + a.Build + ".",
+				Hints: []string{"upgrade " + p.Name},
+			})
 		}
 	}
 	return list
