@@ -19,17 +19,17 @@ import (
 	"btrmesh/mesh/control"
 )
 
-var updatePages = flag.Bool("mesh.update", false, "write the pages in testdata anew")
+var updatePages = flag.Bool("mesh.update", false, "update the golden pages in web/testdata")
 
 const secret = "correct horse"
 
-// browser shows the page of a member.
+// browser is an in-process client for a member's web UI.
 type browser struct {
 	*member
 	cookie *http.Cookie
 }
 
-// browse logs in.
+// browse returns a logged-in browser.
 func (m *member) browse() *browser {
 	m.t.Helper()
 	if _, err := m.web.SetPassword(m.ctx(), control.SetWebPassword{Password: secret}); err != nil {
@@ -64,7 +64,7 @@ func (b *browser) post(path string, form url.Values) *httptest.ResponseRecorder 
 	return b.send(r)
 }
 
-// does presses a button, which has to work.
+// does submits a form action and returns the redirect location. It fails the test if the action fails.
 func (b *browser) does(path, what string, form url.Values) string {
 	b.t.Helper()
 	form.Set("do", what)
@@ -75,7 +75,7 @@ func (b *browser) does(path, what string, form url.Values) string {
 	return answer.Header().Get("Location")
 }
 
-// text is what a page says, without its markup.
+// text returns the text of an HTML page without markup.
 func text(t *testing.T, page string) string {
 	t.Helper()
 	root, err := html.Parse(strings.NewReader(page))
@@ -91,8 +91,8 @@ func text(t *testing.T, page string) string {
 	return strings.Join(strings.Fields(b.String()), " ")
 }
 
-// everywhere is a mesh in which each page has something to show.
-func everywhere(t *testing.T, test func(a, b *browser)) {
+// withPopulatedPages runs test on a mesh in which every page has content.
+func withPopulatedPages(t *testing.T, test func(a, b *browser)) {
 	t.Helper()
 	couple(t, 300, func(f *fleet, a, b *member, task string) {
 		a.newShare("music", nil)
@@ -104,26 +104,29 @@ func everywhere(t *testing.T, test func(a, b *browser)) {
 	})
 }
 
-// changes are what is not the same each time: IDs, and how long things take.
+// changes matches values that vary between test runs, such as IDs and durations.
 var changes = regexp.MustCompile(`\b[0-9A-HJKMNP-TV-Z]{7}\b|\b\d+(\.\d+)?(ms|s|m|h|d)(\d\d[smh])?\b|\d+(\.\d+)? [KMGT]?i?B(/s)?|\d\.\d\d×|\d\d:\d\d:\d\d|\d{8}T\d{6}Z|points="[^"]*"`)
 
-// TestPages compares the text and the markup of each view with what it was.
+// TestPages compares each view with its golden file.
 func TestPages(t *testing.T) {
-	unraced(t) // how much a run had sent that failed is a matter of turns
-	everywhere(t, func(a, b *browser) {
+	unraced(t) // the bytes sent by a failed run depend on goroutine scheduling
+	withPopulatedPages(t, func(a, b *browser) {
 		for name, page := range map[string]struct {
 			of   *browser
 			path string
 		}{
-			"status": {a, "/"}, "send": {a, "/send"}, "task": {a, "/tasks/photos-nas-b"}, "run": {a, "/tasks/photos-nas-b/runs/1"}, "new": {a, "/tasks/new?share=tank:music&to=nas-b&pool=tank&every=30"},
-			"receive": {b, "/receive"}, "replica": {b, "/receive/photos@nas-a"}, "appliances": {a, "/appliances"}, "pools": {b, "/pools"}, "receive-empty": {a, "/receive"}, "unknown": {a, "/tasks/none"},
+			"status": {a, "/"}, "send": {a, "/send"}, "task": {a, "/tasks/photos-nas-b"},
+			"run":     {a, "/tasks/photos-nas-b/runs/1"},
+			"new":     {a, "/tasks/new?share=tank:music&to=nas-b&pool=tank&every=30"},
+			"receive": {b, "/receive"}, "replica": {b, "/receive/photos@nas-a"}, "appliances": {a, "/appliances"},
+			"pools": {b, "/pools"}, "receive-empty": {a, "/receive"}, "unknown": {a, "/tasks/none"},
 		} {
 			wantPage(a.t, name, page.of.get(page.path).Body.String())
 		}
 	})
 }
 
-func TestPageOfAnApplianceThatIsAlone(t *testing.T) {
+func TestPages_UnpairedAppliance(t *testing.T) {
 	voyage(t, 1, func(f *fleet) {
 		wantPage(f.t, "status-empty", f.nodes[0].browse().get("/").Body.String())
 	})
@@ -144,14 +147,14 @@ func wantPage(t *testing.T, name, page string) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(page, "\n")); diff != "" {
-		t.Errorf("%s is not as it was; look at it and run the test with -mesh.update:\n%s", name, diff)
+		t.Errorf("%s differs from its golden file; review the diff and rerun with -mesh.update:\n%s", name, diff)
 	}
 }
 
-// TestEachLinkAndButtonLeadsSomewhere follows all links from the first page, and looks that
-// each form asks for something that can be done.
-func TestEachLinkAndButtonLeadsSomewhere(t *testing.T) {
-	everywhere(t, func(a, b *browser) {
+// TestWeb_LinksAndButtonsWork crawls all links from the status page and checks that every button
+// names a known action.
+func TestWeb_LinksAndButtonsWork(t *testing.T) {
+	withPopulatedPages(t, func(a, b *browser) {
 		for _, user := range []*browser{a, b} {
 			seen := map[string]bool{"/": true}
 			for todo := []string{"/"}; len(todo) > 0; {
@@ -175,7 +178,7 @@ func TestEachLinkAndButtonLeadsSomewhere(t *testing.T) {
 	})
 }
 
-// walk returns where the links of a page lead, and tries its buttons with empty forms.
+// walk returns the link targets of a page and submits each of its buttons with an empty form.
 func (b *browser) walk(path, page string) (links []string) {
 	root, err := html.Parse(strings.NewReader(page))
 	if err != nil {
@@ -197,14 +200,14 @@ func (b *browser) walk(path, page string) (links []string) {
 				b.t.Errorf("%s links to %q", path, attr(n, "href"))
 			case to.Host == here.Host:
 				if to.Path == here.Path && to.RawQuery == here.RawQuery && !ids[to.Fragment] {
-					b.t.Errorf("%s links to %q, which is not there", path, attr(n, "href"))
+					b.t.Errorf("%s links to %q, which does not exist", path, attr(n, "href"))
 				}
 				to.Fragment = ""
 				links = append(links, to.String())
 			}
 		}
 		if do := attr(n, "value"); n.Data == "button" && attr(n, "name") == "do" && do != "service" {
-			if said := text(b.t, b.post(path, url.Values{"do": {do}, "typed": {"no"}}).Body.String()); strings.Contains(said, "there is no \"") {
+			if got := text(b.t, b.post(path, url.Values{"do": {do}, "typed": {"no"}}).Body.String()); strings.Contains(got, "Unknown action \"") {
 				b.t.Errorf("button %q of %s does nothing", do, path)
 			}
 		}
@@ -221,19 +224,21 @@ func attr(n *html.Node, key string) string {
 	return ""
 }
 
-func TestOnThePageATaskIsAddedRunDisabledAndItsReplicaRestored(t *testing.T) {
+func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
 	sail(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		a.newShare("photos", map[string]string{"one": "1"})
 		left, right := a.browse(), b.browse()
 		left.does("/appliances", "invite", url.Values{"receive_into": {"tank"}})
-		line := regexp.MustCompile(`sudo btrmesh pair join bm1-\S+ --at \S+`).FindString(text(t, left.get("/appliances").Body.String()))
+		line := regexp.MustCompile(`sudo btrmesh pair join bm1-\S+ --at \S+`).FindString(text(t,
+			left.get("/appliances").Body.String()))
 		line = strings.Replace(line, "--at HOST", "--at "+a.address(), 1)
 		right.does("/appliances", "join", url.Values{"line": {line}, "receive_into": {"tank"}})
 		time.Sleep(10 * time.Second)
 
 		form := url.Values{"share": {"tank:photos"}, "to": {"nas-b"}, "pool": {"tank"}, "every": {"30"}, "do": {"add"}}
-		if refused := left.post("/tasks/new", form); refused.Code != http.StatusBadRequest || !strings.Contains(refused.Body.String(), "the least is 60 s") {
+		if refused := left.post("/tasks/new", form); refused.Code != http.StatusBadRequest ||
+			!strings.Contains(refused.Body.String(), "the least is 60 s") {
 			f.t.Errorf("every 30 s: %d %s", refused.Code, text(t, refused.Body.String()))
 		}
 		if link := text(f.t, left.get("/tasks/new?share=tank:photos").Body.String()); !strings.Contains(link, "starts at once") {
@@ -251,12 +256,12 @@ func TestOnThePageATaskIsAddedRunDisabledAndItsReplicaRestored(t *testing.T) {
 		left.does("/send", "enable", url.Values{"task": {"photos-nas-b"}})
 
 		right.does("/receive/photos@nas-a", "restore", url.Values{"as": {"rescued"}})
-		if said := text(t, right.get("/receive/photos@nas-a").Body.String()); !strings.Contains(said, "Rescued in pool tank is a writable copy") {
-			f.t.Errorf("after a restore: %s", said)
+		if got := text(t, right.get("/receive/photos@nas-a").Body.String()); !strings.Contains(got, "Rescued in pool tank is a writable copy") {
+			f.t.Errorf("after a restore: %s", got)
 		}
 		b.newShare("photos", nil)
-		if said := text(f.t, right.get("/receive/photos@nas-a").Body.String()); !strings.Contains(said, "put the old one aside first") {
-			f.t.Errorf("with a share of that name: %s", said)
+		if got := text(f.t, right.get("/receive/photos@nas-a").Body.String()); !strings.Contains(got, "put the old one aside first") {
+			f.t.Errorf("with a share of that name: %s", got)
 		}
 		if wrong := right.post("/receive/photos@nas-a", url.Values{"do": {"promote"}, "share": {"photos"}, "typed": {"photo"}}); wrong.Code < 400 {
 			f.t.Errorf("promoted without the name: %d", wrong.Code)
@@ -264,14 +269,14 @@ func TestOnThePageATaskIsAddedRunDisabledAndItsReplicaRestored(t *testing.T) {
 	})
 }
 
-func TestForeignPagesAndNamesGetNothing(t *testing.T) {
+func TestWeb_RejectsUntrustedRequests(t *testing.T) {
 	voyage(t, 1, func(f *fleet) {
 		user := f.nodes[0].browse()
 		for name, change := range map[string]func(*http.Request){
-			"another site":           func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", "cross-site") },
-			"another origin":         func(r *http.Request) { r.Header.Set("Origin", "https://evil.example") },
-			"a name that leads here": func(r *http.Request) { r.Host = "evil.example" },
-			"no login":               func(r *http.Request) { r.Header.Del("Cookie") },
+			"another site":   func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", "cross-site") },
+			"another origin": func(r *http.Request) { r.Header.Set("Origin", "https://evil.example") },
+			"DNS rebinding":  func(r *http.Request) { r.Host = "evil.example" },
+			"no login":       func(r *http.Request) { r.Header.Del("Cookie") },
 		} {
 			r := httptest.NewRequest(http.MethodPost, "/send", strings.NewReader("do=service"))
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -288,7 +293,10 @@ func TestForeignPagesAndNamesGetNothing(t *testing.T) {
 			f.t.Errorf("the service is off: %v", err)
 		}
 		head := user.get("/").Header()
-		for key, want := range map[string]string{"Content-Security-Policy": "frame-ancestors 'none'", "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer"} {
+		for key, want := range map[string]string{
+			"Content-Security-Policy": "frame-ancestors 'none'", "X-Content-Type-Options": "nosniff",
+			"Referrer-Policy": "no-referrer",
+		} {
 			if !strings.Contains(head.Get(key), want) {
 				f.t.Errorf("%s is %q", key, head.Get(key))
 			}
@@ -296,7 +304,7 @@ func TestForeignPagesAndNamesGetNothing(t *testing.T) {
 	})
 }
 
-func TestPasswordsAreNotGuessedFast(t *testing.T) {
+func TestWeb_ThrottlesLogins(t *testing.T) {
 	voyage(t, 1, func(f *fleet) {
 		m := f.nodes[0]
 		stranger := &browser{member: m}
@@ -308,8 +316,8 @@ func TestPasswordsAreNotGuessedFast(t *testing.T) {
 		for range 5 {
 			stranger.post("/login", url.Values{"password": {"wrong"}})
 		}
-		if said := text(t, stranger.post("/login", url.Values{"password": {secret}}).Body.String()); !strings.Contains(said, "Next try in") {
-			f.t.Errorf("right after wrong ones: %s", said)
+		if got := text(t, stranger.post("/login", url.Values{"password": {secret}}).Body.String()); !strings.Contains(got, "Try again in") {
+			f.t.Errorf("login immediately after failed attempts: %s", got)
 		}
 		time.Sleep(time.Minute)
 		if answer := stranger.post("/login", url.Values{"password": {secret}}); answer.Code != http.StatusSeeOther {
@@ -318,19 +326,25 @@ func TestPasswordsAreNotGuessedFast(t *testing.T) {
 	})
 }
 
-// TestHostileNamesAreTextOnThePage has a peer whose share has markup for a name.
-func TestHostileNamesAreTextOnThePage(t *testing.T) {
+// TestWeb_EscapesShareNames replicates a share whose name contains HTML.
+func TestWeb_EscapesShareNames(t *testing.T) {
 	const evil = `<img src=x onerror=alert(1)>"'`
 	sail(t, 2, func(f *fleet) {
 		a, b := f.nodes[0], f.nodes[1]
 		meet(a, b)
 		a.newShare(evil, map[string]string{"one": "1"})
-		_, err := a.AddTask(a.ctx(), control.AddTask{Share: "tank:" + evil, To: "nas-b", Pool: "tank", Name: "evil", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		_, err := a.AddTask(a.ctx(), control.AddTask{
+			Share: "tank:" + evil, To: "nas-b", Pool: "tank", Name: "evil",
+			TaskSettings: control.TaskSettings{EverySeconds: 60},
+		})
 		if err != nil {
 			f.t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
-		for user, paths := range map[*browser][]string{a.browse(): {"/", "/send", "/tasks/evil", "/tasks/new", "/pools"}, b.browse(): {"/", "/receive", "/receive/" + url.PathEscape(evil+"@nas-a")}} {
+		for user, paths := range map[*browser][]string{
+			a.browse(): {"/", "/send", "/tasks/evil", "/tasks/new", "/pools"},
+			b.browse(): {"/", "/receive", "/receive/" + url.PathEscape(evil+"@nas-a")},
+		} {
 			for _, path := range paths {
 				page := user.get(path).Body.String()
 				if strings.Contains(page, "<img") || !strings.Contains(text(t, page), evil) {

@@ -10,14 +10,14 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// chart is the last day of a task: its lag, and what each run sent. It is as wide as the
-// day has minutes, and 100 high.
+// chart plots a task's lag and the bytes sent per run over the last day. Its coordinate system has
+// one unit per minute on the x axis and is 100 units high.
 type chart struct {
-	Lag          string // points of the line
+	Lag          string // SVG polyline points
 	WorstSeconds float64
 	Runs         []bar
-	MostBytes    int64
-	Hours        []control.Fact // where a full hour is, in percent, and its name
+	MaxBytes     int64
+	Hours        []control.Fact // axis labels: Name is the x position in percent, Text the time
 }
 
 type bar struct {
@@ -30,14 +30,14 @@ const (
 	barWidth     = 8
 )
 
-// chartOf draws samples of the lag, the newest last, and runs.
+// chartOf builds a chart from runs and from lag samples, which are ordered oldest first.
 func chartOf(t control.Task, lags []float64, runs []control.Run, now time.Time, zone *time.Location) *chart {
 	c := new(chart)
 	if t.LagSeconds != nil {
 		lags = append(slices.Clone(lags), *t.LagSeconds)
 	}
 	c.WorstSeconds = slices.Max(append([]float64{1}, lags...))
-	if len(lags) == 1 { // a line has two ends
+	if len(lags) == 1 { // a polyline needs at least two points
 		lags = append(lags, lags[0])
 	}
 	var line []string
@@ -47,17 +47,21 @@ func chartOf(t control.Task, lags []float64, runs []control.Run, now time.Time, 
 	}
 	c.Lag = strings.Join(line, " ")
 	for _, r := range runs {
-		c.MostBytes = max(c.MostBytes, r.StreamBytes)
+		c.MaxBytes = max(c.MaxBytes, r.StreamBytes)
 	}
 	for _, r := range runs {
 		if r.StreamBytes > 0 {
-			height := 100 * float64(r.StreamBytes) / float64(c.MostBytes)
-			c.Runs = append(c.Runs, bar{r, min(chartMinutes-now.Sub(r.Started).Minutes(), chartMinutes-barWidth), 100 - height, height})
+			height := 100 * float64(r.StreamBytes) / float64(c.MaxBytes)
+			x := min(chartMinutes-now.Sub(r.Started).Minutes(), chartMinutes-barWidth)
+			c.Runs = append(c.Runs, bar{r, x, 100 - height, height})
 		}
 	}
-	for at := now.Add(-chartTime).In(zone).Truncate(time.Hour).Add(time.Hour); at.Before(now.Add(-time.Hour)); at = at.Add(time.Hour) {
+	firstHour := now.Add(-chartTime).In(zone).Truncate(time.Hour).Add(time.Hour)
+	for at := firstHour; at.Before(now.Add(-time.Hour)); at = at.Add(time.Hour) {
 		if at.Hour()%6 == 0 {
-			c.Hours = append(c.Hours, control.Fact{Name: fmt.Sprintf("%.1f%%", 100*(1-now.Sub(at).Hours()/24)), Text: at.Format("15:04")})
+			c.Hours = append(c.Hours, control.Fact{
+				Name: fmt.Sprintf("%.1f%%", 100*(1-now.Sub(at).Hours()/24)), Text: at.Format("15:04"),
+			})
 		}
 	}
 	return c

@@ -1,8 +1,8 @@
-// Package web is the page of an appliance: what the command line shows and does, for a
-// browser. It asks the API of its own appliance and decides nothing; its templates take
-// the API's types, and its sentences are those of package say.
+// Package web serves the web UI of an appliance. It has no replication logic: it calls the local
+// API, passes the results to templates, and shares its messages with the command line through
+// package say.
 //
-// A request goes through guard.go (who asks, and from where), finds its view in views.go,
-// and is shown by page.go. A button sends the form to the page that it stands on, with what
-// to do in "do": deeds.go. An open page is kept fresh by live.go.
+// A request is authenticated in guard.go, routed to a view in views.go and rendered in page.go.
+// Forms post to their own page and name an action from actions.go in the field "do". Open pages
+// receive updates from live.go.
 package web

@@ -17,25 +17,25 @@ import (
 //go:embed files
 var files embed.FS
 
-// ServeHTTP implements http.Handler. What a browser may load and send is said here once,
-// for all pages.
+// ServeHTTP implements http.Handler. It sets the security headers, checks the host name and limits
+// the body size for every request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", "default-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-store")
-	if !s.isOurs(r.Host) {
-		http.Error(w, "btrmesh does not go by this name here. Open the page by its IP address.", http.StatusForbidden)
+	if !s.allowsHost(r.Host) {
+		http.Error(w, "This host name is not allowed. Open the web UI by its IP address.", http.StatusForbidden)
 		return
 	}
-	r.Body = http.MaxBytesReader(w, r.Body, mostBody)
+	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 	s.handler.ServeHTTP(w, r)
 }
 
-// isOurs tells whether a browser may call this machine so. A foreign name that leads here is
-// how a page elsewhere would get at this one (DNS rebinding).
-func (s *Server) isOurs(host string) bool {
+// allowsHost reports whether host is an IP address or one of this machine's names. Rejecting other
+// names prevents DNS rebinding attacks.
+func (s *Server) allowsHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
@@ -50,7 +50,9 @@ func (s *Server) isOurs(host string) bool {
 func (s *Server) routes() http.Handler {
 	open, closed := http.NewServeMux(), http.NewServeMux()
 	for _, name := range []string{"/style.css", "/live.js", "/icon.svg"} {
-		open.HandleFunc("GET "+name, func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "files"+name) })
+		open.HandleFunc("GET "+name, func(w http.ResponseWriter, r *http.Request) {
+			http.ServeFileFS(w, r, files, "files"+name)
+		})
 	}
 	open.HandleFunc("GET /healthz", s.health)
 	open.HandleFunc("GET /login", s.login)
@@ -68,13 +70,13 @@ func (s *Server) routes() http.Handler {
 	return http.NewCrossOriginProtection().Handler(open)
 }
 
-// health answers who watches this appliance from elsewhere, and tells nothing else.
+// health serves external monitors without a login. It reveals only whether a critical condition exists.
 func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
 	if slices.ContainsFunc(s.API.Conditions(), func(c control.Condition) bool { return c.Level == control.Critical }) {
 		http.Error(w, "critical", http.StatusServiceUnavailable)
 		return
 	}
-	w.Write([]byte("ok\n")) //nolint:errcheck,gosec // nobody is there to be told
+	w.Write([]byte("ok\n")) //nolint:errcheck,gosec // a write error means that the client is gone
 }
 
 type sessionKey struct{}
@@ -84,7 +86,8 @@ func sessionOf(ctx context.Context) *session {
 	return one
 }
 
-// cookie is named after the appliance: several are seen under one name through ssh.
+// cookie returns the name of the session cookie. It includes the appliance ID because appliances
+// reached through SSH tunnels share one host name.
 func (s *Server) cookie() string { return "btrmesh-" + s.API.Me.String()[:7] }
 
 func (s *Server) loggedIn(next http.Handler) http.Handler {
@@ -104,7 +107,7 @@ func (s *Server) loggedIn(next http.Handler) http.Handler {
 	})
 }
 
-// login lets a browser in that has a link or the password.
+// login starts a session for a valid one-time link or password. Otherwise it shows the login form.
 func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 	var how string
 	var fault *control.Error
@@ -112,11 +115,11 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodGet && link != "" && s.sessions.useLink(link):
 		how = "link"
 	case r.Method == http.MethodGet && link != "":
-		fault = control.Usage("this link is used or too old.")
+		fault = control.Usage("this link has expired or was already used.")
 	case r.Method == http.MethodPost:
 		set, err := s.settings()
 		if err == nil {
-			err = s.sessions.guess(r.PostFormValue("password"), set.Password)
+			err = s.sessions.checkPassword(r.PostFormValue("password"), set.Password)
 		}
 		how = "password"
 		if err != nil {
@@ -130,7 +133,8 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 	}
 	event.Login(how, r.RemoteAddr).Publish(s.Log)
 	http.SetCookie(w, &http.Cookie{
-		Name: s.cookie(), Value: s.sessions.begin(how + " from " + r.RemoteAddr), Path: "/", HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode,
+		Name: s.cookie(), Value: s.sessions.begin(how + " from " + r.RemoteAddr), Path: "/", HttpOnly: true,
+		Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode,
 	})
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }

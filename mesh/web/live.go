@@ -15,26 +15,26 @@ import (
 	"golang.org/x/net/html"
 )
 
-// How often an open page is looked at again: soon after an event, each second while
-// something moves in it, else now and then for the ages. Tabs look at the same time, so that
-// those with the same page share one look.
+// Timing of live updates. An open page is rendered again shortly after an event, every second
+// while it shows progress, and otherwise at a longer interval to keep ages current. Refreshes are
+// aligned to the clock so that tabs with the same page share one rendering.
 const (
-	movingTime = time.Second
-	restTime   = 10 * time.Second
-	eventTime  = 200 * time.Millisecond // several events often come together
-	patchTime  = 20 * time.Second       // a browser that does not read is let go; more than restTime
+	activeRefresh = time.Second
+	idleRefresh   = 10 * time.Second
+	eventDelay    = 200 * time.Millisecond // coalesces bursts of events
+	patchTimeout  = 20 * time.Second       // drops clients that stop reading; must exceed idleRefresh
 )
 
-// newest is an ID that no event has yet: only those to come are waited for.
+// newest is greater than any event ID, so it selects only future events.
 const newest = math.MaxInt64
 
-// look is what an open page looks like now.
-type look struct {
-	parts map[string]string // by id, the elements that are kept fresh: those with "data-live"
-	next  time.Duration     // after which it looks otherwise without an event
+// rendering is the current content of an open page.
+type rendering struct {
+	parts map[string]string // HTML of the elements marked data-live, by id
+	next  time.Duration     // refresh interval in the absence of events
 }
 
-// buffer is an http.ResponseWriter for a page that is open already.
+// buffer is an http.ResponseWriter that captures a page for a live update.
 type buffer struct {
 	bytes.Buffer
 	header http.Header
@@ -45,35 +45,36 @@ func (b *buffer) Header() http.Header { return b.header }
 
 func (b *buffer) WriteHeader(status int) { b.status = status }
 
-// look makes a page once more for the browser that asks. Others of its tabs may wait for it, too.
-func (s *Server) look(r *http.Request, page string) (look, error) {
+// rendering renders page for the session of r. It ignores the cancellation of r because other tabs
+// may be waiting for the same result.
+func (s *Server) rendering(r *http.Request, page string) (rendering, error) {
 	r = r.Clone(context.WithoutCancel(r.Context()))
 	var err error
 	if r.URL, err = url.Parse(page); err != nil {
-		return look{}, err
+		return rendering{}, err
 	}
 	w := buffer{header: http.Header{}}
 	s.handler.ServeHTTP(&w, r)
 	if w.status != http.StatusOK {
-		return look{}, fmt.Errorf("%s: status %d", page, w.status) // as after a logout
+		return rendering{}, fmt.Errorf("%s: status %d", page, w.status) // for example after a logout
 	}
 	root, err := html.Parse(&w)
 	if err != nil {
-		return look{}, err
+		return rendering{}, err
 	}
-	now := look{parts: map[string]string{}, next: restTime}
+	now := rendering{parts: map[string]string{}, next: idleRefresh}
 	for n := range root.Descendants() {
 		attr := map[string]string{}
 		for _, a := range n.Attr {
 			attr[a.Key] = a.Val
 		}
 		if n.Data == "progress" || attr["class"] == "clock" {
-			now.next = movingTime
+			now.next = activeRefresh
 		}
 		if _, isLive := attr["data-live"]; isLive {
 			var part strings.Builder
 			if err := html.Render(&part, n); err != nil {
-				return look{}, err
+				return rendering{}, err
 			}
 			now.parts[attr["id"]] = part.String()
 		}
@@ -81,23 +82,23 @@ func (s *Server) look(r *http.Request, page string) (look, error) {
 	return now, nil
 }
 
-// events keeps one tab fresh until it is closed: each part of its page is sent when it looks
-// otherwise than before.
+// events streams server-sent events to one tab until it closes. Each event carries a page element
+// that changed.
 func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	line, page := http.NewResponseController(w), r.URL.Query().Get("page")
 	if err := line.SetReadDeadline(time.Time{}); err != nil { // the request has been read
 		return
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
-	for before := (look{}); ; {
+	for before := (rendering{}); ; {
 		_, news := s.API.Events.After(newest)
-		shared, err, _ := sessionOf(r.Context()).looks.Do(page, func() (any, error) { return s.look(r, page) })
-		now, _ := shared.(look)
+		shared, err, _ := sessionOf(r.Context()).renderings.Do(page, func() (any, error) { return s.rendering(r, page) })
+		now, _ := shared.(rendering)
 		if err != nil {
 			return
 		}
 		var message strings.Builder
-		message.WriteString(": looked at again\n\n")
+		message.WriteString(": keep-alive\n\n")
 		for id, part := range now.parts {
 			if before.parts[id] != part {
 				data, _ := json.Marshal(map[string]string{"html": part})
@@ -105,7 +106,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		before = now
-		if err := line.SetWriteDeadline(time.Now().Add(patchTime)); err != nil {
+		if err := line.SetWriteDeadline(time.Now().Add(patchTimeout)); err != nil {
 			return
 		}
 		if _, err := io.WriteString(w, message.String()); err != nil || line.Flush() != nil {
@@ -115,8 +116,8 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 		case <-r.Context().Done():
 			return
 		case <-time.After(time.Until(time.Now().Truncate(now.next).Add(now.next))):
-		case <-news: // with all that come together
-			<-time.After(eventTime)
+		case <-news: // wait for the rest of a burst
+			<-time.After(eventDelay)
 		}
 	}
 }

@@ -19,57 +19,60 @@ import (
 )
 
 const (
-	linkTime     = time.Minute    // a link that logs in is good for
-	sessionTime  = 24 * time.Hour // without a request, a login ends after
-	firstPause   = time.Second    // after a wrong password; twice as long after each further one
-	longestPause = time.Minute
-	leastLetters = 8 // of a password
+	linkLifetime      = time.Minute    // of a one-time login link
+	sessionTimeout    = 24 * time.Hour // idle time after which a session ends
+	minLoginDelay     = time.Second    // delay after a wrong password; doubles with each failure
+	maxLoginDelay     = time.Minute
+	minPasswordLength = 8 // in bytes
 )
 
-// Cost of a guess (RFC 9106): 19 MiB, 2 passes, as OWASP recommends for small machines.
+// Argon2id parameters (RFC 9106): 19 MiB and 2 passes, as OWASP recommends for small machines.
 const (
-	guessMemory = 19 << 10 // KiB
-	guessPasses = 2
+	argonMemory = 19 << 10 // KiB
+	argonPasses = 2
 )
 
 // session is one browser that is logged in.
 type session struct {
-	name   string                         // for the log: how it came in
-	used   time.Time                      // last; guarded by sessions
-	said   atomic.Value                   // what was done last, to be shown once
-	invite atomic.Pointer[control.Invite] // made last, with its code; nil: none
-	looks  singleflight.Group             // at pages that it has open
+	name       string                         // login method and client address, for the log
+	used       time.Time                      // time of the last request; guarded by sessions.mu
+	notice     atomic.Value                   // confirmation of the last action, shown once
+	invite     atomic.Pointer[control.Invite] // last invite created, including its code; may be nil
+	renderings singleflight.Group             // shares page renderings between tabs
 }
 
-// sessions are who is logged in. They end with the daemon.
+// sessions holds the login state in memory. Restarting the daemon ends all sessions.
 type sessions struct {
 	mu    sync.Mutex
-	link  string              // that logs in once; empty: none
-	until time.Time           // when the link is too old
-	open  map[string]*session // by the secret that the browser holds
-	wrong int                 // passwords in a row
-	next  time.Time           // no password is looked at before
+	link  string              // secret of the one-time login link, if any
+	until time.Time           // expiry of link
+	open  map[string]*session // by cookie value
+	wrong int                 // consecutive wrong passwords
+	next  time.Time           // earliest time for the next password attempt
 }
 
-// Link makes a link that logs in once.
+// Link creates a one-time login link, replacing any previous one.
 func (s *Server) Link(context.Context, control.None) (control.WebLink, error) {
 	at, err := s.access()
 	if err != nil {
 		return control.WebLink{}, err
 	}
 	if at.URL == "" {
-		return control.WebLink{}, fail.WebOff("it is switched off")
+		return control.WebLink{}, fail.WebOff("it is disabled")
 	}
 	s.sessions.mu.Lock()
 	defer s.sessions.mu.Unlock()
-	s.sessions.link, s.sessions.until = rand.Text(), time.Now().Add(linkTime)
-	return control.WebLink{URL: at.URL + "login?link=" + s.sessions.link, ExpiresAt: s.sessions.until.UTC().Truncate(time.Second), Fingerprint: at.Fingerprint}, nil
+	s.sessions.link, s.sessions.until = rand.Text(), time.Now().Add(linkLifetime)
+	return control.WebLink{
+		URL: at.URL + "login?link=" + s.sessions.link, ExpiresAt: s.sessions.until.UTC().Truncate(time.Second),
+		Fingerprint: at.Fingerprint,
+	}, nil
 }
 
-// SetPassword sets the password that others than root may log in with, and logs all out.
+// SetPassword sets the password that lets users without root access log in. It ends all sessions.
 func (s *Server) SetPassword(_ context.Context, req control.SetWebPassword) (control.WebAccess, error) {
-	if len(req.Password) < leastLetters {
-		return control.WebAccess{}, control.Usage("a password has at least %d letters.", leastLetters)
+	if len(req.Password) < minPasswordLength {
+		return control.WebAccess{}, control.Usage("the password must be at least %d characters.", minPasswordLength)
 	}
 	salt := make([]byte, 16)
 	rand.Read(salt)
@@ -80,15 +83,15 @@ func (s *Server) SetPassword(_ context.Context, req control.SetWebPassword) (con
 	s.sessions.mu.Lock()
 	clear(s.sessions.open)
 	s.sessions.mu.Unlock()
-	s.Log.Info("the page has another password")
+	s.Log.Info("web UI password changed")
 	return s.access()
 }
 
 func digest(password string, salt []byte) []byte {
-	return argon2.IDKey([]byte(password), salt, guessPasses, guessMemory, 1, sha256.Size)
+	return argon2.IDKey([]byte(password), salt, argonPasses, argonMemory, 1, sha256.Size)
 }
 
-// useLink tells whether a link is good, which it is once.
+// useLink reports whether secret matches the unexpired login link, and if so invalidates the link.
 func (s *sessions) useLink(secret string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,23 +102,25 @@ func (s *sessions) useLink(secret string) bool {
 	return true
 }
 
-// guess compares a password with the one that was set. One guess is made at a time.
-func (s *sessions) guess(password string, set state.Password) error {
+// checkPassword compares password with the stored hash. Attempts are serialised and back off after
+// a failure.
+func (s *sessions) checkPassword(password string, set state.Password) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if wait := time.Until(s.next); wait > 0 {
-		return control.Usage("too many wrong passwords. Next try in %s.", control.Duration(wait.Truncate(time.Second)+time.Second))
+		return control.Usage("too many wrong passwords. Try again in %s.",
+			control.Duration(wait.Truncate(time.Second)+time.Second))
 	}
 	if set.Hash != nil && subtle.ConstantTimeCompare(digest(password, set.Salt), set.Hash) == 1 {
 		s.wrong = 0
 		return nil
 	}
-	pause := min(firstPause<<min(s.wrong, 10), longestPause)
+	pause := min(minLoginDelay<<min(s.wrong, 10), maxLoginDelay)
 	s.wrong, s.next = s.wrong+1, time.Now().Add(pause)
-	return control.Usage("that is not the password. Next try in %s.", control.Duration(pause))
+	return control.Usage("wrong password. Try again in %s.", control.Duration(pause))
 }
 
-// begin logs a browser in and returns what it has to show from now on.
+// begin starts a session and returns the value for its cookie.
 func (s *sessions) begin(name string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -124,11 +129,11 @@ func (s *sessions) begin(name string) string {
 	return secret
 }
 
-// find returns the session of a browser; nil: it has none.
+// find returns the session for a cookie value, or nil if it is unknown or expired.
 func (s *sessions) find(secret string) *session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.open, func(_ string, one *session) bool { return time.Since(one.used) > sessionTime })
+	maps.DeleteFunc(s.open, func(_ string, one *session) bool { return time.Since(one.used) > sessionTimeout })
 	one := s.open[secret]
 	if one != nil {
 		one.used = time.Now()

@@ -20,7 +20,7 @@ import (
 //go:embed templates
 var templates embed.FS
 
-// parse returns the templates of all views, each with the frame around it.
+// parse returns the template of each view, combined with the shared layout in frame.html.
 func parse() map[string]*template.Template {
 	frame := template.Must(template.ParseFS(templates, "templates/frame.html"))
 	all := map[string]*template.Template{}
@@ -32,32 +32,35 @@ func parse() map[string]*template.Template {
 	return all
 }
 
-// page is what a template is given.
+// page is the data passed to a template.
 type page struct {
 	say.Style
-	Node  control.Node
-	Now   time.Time
-	Tab   string // the part of the navigation that it belongs to
-	Data  any    // of the view
-	Form  url.Values
-	Fault *control.Error // why what was asked for is not done
-	Said  string         // what was done last
+	Node   control.Node
+	Now    time.Time
+	Tab    string // path of the active navigation tab
+	Data   any    // result of view.data
+	Form   url.Values
+	Fault  *control.Error // error of the request, if any
+	Notice string         // confirmation of the last action
 }
 
-// Tabs are the parts of the navigation.
+// Tabs returns the path and label of each navigation tab.
 func (page) Tabs() []control.Fact {
-	return []control.Fact{{Name: "/", Text: "Status"}, {Name: "/send", Text: "Send"}, {Name: "/receive", Text: "Receive"}, {Name: "/appliances", Text: "Appliances"}, {Name: "/pools", Text: "Pools"}, {Name: "/doctor", Text: "Doctor"}}
+	return []control.Fact{
+		{Name: "/", Text: "Status"}, {Name: "/send", Text: "Send"}, {Name: "/receive", Text: "Receive"},
+		{Name: "/appliances", Text: "Appliances"}, {Name: "/pools", Text: "Pools"}, {Name: "/doctor", Text: "Doctor"},
+	}
 }
 
-// Lasting is a number of seconds in words; nil: it is not known.
+// Lasting formats a duration in seconds; nil means unknown.
 func (page) Lasting(seconds *float64) string { return say.Lasting(seconds) }
 
-// Every is a frequency in words: "every 5 minutes".
+// Every formats an interval, such as "every 5 minutes".
 func (page) Every(seconds int64) string {
 	return "every " + strings.TrimPrefix(control.InWords(time.Duration(seconds)*time.Second), "1 ")
 }
 
-// Ago is how long ago something was; "-": never.
+// Ago formats the time since t. It returns "-" for the zero time.
 func (p page) Ago(t time.Time) string {
 	if t.IsZero() {
 		return say.Unknown
@@ -65,12 +68,12 @@ func (p page) Ago(t time.Time) string {
 	return control.Ago(p.Now.Sub(t))
 }
 
-// In is how long it is until something.
+// In formats the time until t.
 func (p page) In(t time.Time) string {
 	return control.Duration(max(0, t.Sub(p.Now)).Truncate(time.Second))
 }
 
-// Clock is a moment without its year: "11-23 10:00".
+// Clock formats t without the year, such as "11-23 10:00".
 func (p page) Clock(t time.Time) string {
 	if t.IsZero() {
 		return say.Unknown
@@ -78,10 +81,10 @@ func (p page) Clock(t time.Time) string {
 	return p.Local(t).Format("01-02 15:04")
 }
 
-// Bytes is a size; "-" if it is not known.
+// Bytes formats a size. It returns "-" if n is nil.
 func (p page) Bytes(n *int64) string { return cmp.Or(p.Size("%s", n), say.Unknown) }
 
-// Word is how a run ended, or that it goes on.
+// Word returns the result of a finished run, or "sending" for an active one.
 func (page) Word(r control.Run) string {
 	if !r.Result.Final() {
 		return string(control.StateSending)
@@ -89,30 +92,30 @@ func (page) Word(r control.Run) string {
 	return string(r.Result)
 }
 
-// After is what a sentence says after the word for a state, which has a place of its own.
+// After strips the leading state name from sentence, because templates show the state separately.
 func (page) After(state any, sentence string) string {
 	return strings.TrimLeft(strings.TrimPrefix(sentence, fmt.Sprint(state)), ":;, ")
 }
 
-// moving is how far a run is.
-type moving struct {
-	Percent int // -1: not known
+// runProgress is the data of a progress bar.
+type runProgress struct {
+	Percent int // -1 if unknown
 	Figures []string
 }
 
-// Moving is how far a run is; nil: there is none.
-func (p page) Moving(r *control.Run) *moving {
+// Progress returns the progress of r, or nil if r is nil.
+func (p page) Progress(r *control.Run) *runProgress {
 	if r == nil {
 		return nil
 	}
-	m := moving{Percent: -1, Figures: p.Figures(*r)}
+	m := runProgress{Percent: -1, Figures: p.Figures(*r)}
 	if done, ok := r.Fraction(); ok {
 		m.Percent = int(100 * done)
 	}
 	return &m
 }
 
-// Checked sums up what the doctor found: "13 checks: 12 ok, 1 WARN".
+// Checked summarises the doctor's results, such as "13 checks: 12 ok, 1 WARN".
 func (page) Checked(all []control.Check) string {
 	var results []string
 	for _, c := range all {
@@ -121,7 +124,7 @@ func (page) Checked(all []control.Check) string {
 	return say.Tally(len(all), "check", results)
 }
 
-// Home is where the page of an appliance is by default.
+// Home returns the web UI URL of the appliance at address, assuming the default port.
 func (page) Home(address string) string {
 	if host, _, err := net.SplitHostPort(address); err == nil {
 		address = host
@@ -129,10 +132,10 @@ func (page) Home(address string) string {
 	return "https://" + net.JoinHostPort(address, defaultPort) + "/"
 }
 
-// Offset is by how much a clock goes before ours.
+// Offset formats how far a peer's clock is ahead of the local one.
 func (page) Offset(seconds float64) string { return say.Offset(seconds) }
 
-// Headline is a sentence as a title.
+// Headline capitalises a sentence and removes its full stop.
 func (page) Headline(sentence string) string {
 	if sentence == "" {
 		return ""
@@ -140,7 +143,7 @@ func (page) Headline(sentence string) string {
 	return strings.ToUpper(sentence[:1]) + strings.TrimSuffix(sentence[1:], ".")
 }
 
-// At is the fault of a field of the form; nil: it has none.
+// At returns the error to show beside a form field, or nil.
 func (p page) At(field string) *control.Error {
 	if p.Fault == nil || fieldOf[p.Fault.Code] != field {
 		return nil
@@ -148,15 +151,17 @@ func (p page) At(field string) *control.Error {
 	return p.Fault
 }
 
-// fieldOf says at which field of a form an error stands. Any other stands above the page.
+// fieldOf maps error codes to form fields. Errors with other codes appear at the top of the page.
 var fieldOf = map[string]string{
 	control.CodeFrequencyTooSmall: "every", control.CodeBadFrequency: "every", control.CodeBadWindow: "window",
-	control.CodeShareNotFound: "share", control.CodeTaskExists: "share", control.CodeShareHandedOver: "share", control.CodeShareExists: "as", control.CodeBadName: "as",
-	control.CodeSelfTarget: "to", control.CodePeerUnreachable: "to", control.CodePoolNotFound: "pool", control.CodeNotGranted: "pool",
+	control.CodeShareNotFound: "share", control.CodeTaskExists: "share", control.CodeShareHandedOver: "share",
+	control.CodeShareExists: "as", control.CodeBadName: "as",
+	control.CodeSelfTarget: "to", control.CodePeerUnreachable: "to", control.CodePoolNotFound: "pool",
+	control.CodeNotGranted:   "pool",
 	control.CodeNotConfirmed: "typed", control.CodeInviteMismatch: "line", control.CodeBadAddress: "line",
 }
 
-// Chosen marks the option of a list that was chosen last.
+// Chosen returns the "selected" attribute if the request set field to value.
 func (p page) Chosen(field, value string) template.HTMLAttr {
 	if p.Form.Get(field) == value {
 		return "selected"
@@ -164,7 +169,7 @@ func (p page) Chosen(field, value string) template.HTMLAttr {
 	return ""
 }
 
-// show answers with a view; fault is why what its form asked for is not done.
+// show renders a view. If fault is not nil, the page reports it as the error of the submitted form.
 func (s *Server) show(w http.ResponseWriter, r *http.Request, v view, fault *control.Error) {
 	// Links preselect form fields through the query string.
 	if err := r.ParseForm(); err != nil {
@@ -187,25 +192,26 @@ func (s *Server) fail(w http.ResponseWriter, r *http.Request, fault *control.Err
 	s.write(w, r, "fault", fault.Status(), page{Fault: fault})
 }
 
-// write fills in what all pages have, and sends one.
+// write fills in the fields common to all pages and renders the named template.
 func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, status int, p page) {
 	p.Zone, p.Now = s.Zone(), time.Now()
 	var err error
 	if p.Node, err = s.API.Node(); err != nil {
-		s.Log.Error("page not made", "page", name, "err", err)
+		s.Log.Error("cannot render page", "page", name, "err", err)
 	}
 	if _, isOpen := w.(*buffer); !isOpen && p.Tab != "" {
-		p.Said, _ = sessionOf(r.Context()).said.Swap("").(string)
+		p.Notice, _ = sessionOf(r.Context()).notice.Swap("").(string)
 	}
 	var body bytes.Buffer
-	if err := s.templates[name].ExecuteTemplate(&body, "frame", &p); err != nil { // by address, so that parts of it can be, too
-		s.Log.Error("page not made", "page", name, "err", err)
-		http.Error(w, "this page could not be made: the log says why", http.StatusInternalServerError)
+	// Passing a pointer makes the fields addressable for methods that take pointers.
+	if err := s.templates[name].ExecuteTemplate(&body, "frame", &p); err != nil {
+		s.Log.Error("cannot render page", "page", name, "err", err)
+		http.Error(w, "Cannot render this page. See the daemon log for details.", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(status)
-	w.Write(body.Bytes()) //nolint:errcheck,gosec // nobody is there to be told
+	w.Write(body.Bytes()) //nolint:errcheck,gosec // a write error means that the client is gone
 }
 
 // PathEscape makes a name, which may contain slashes, one segment of a URL.

@@ -12,16 +12,19 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// view is one page: where it is, its template, and what that is given.
+// view describes a page: its URL pattern, template name, navigation tab and data source.
 type view struct {
 	path, name, tab string
 	data            func(*Server, *http.Request) (any, error)
 }
 
-// views are all pages behind the login.
+// views lists the pages that require a login.
 var views = []view{
 	{"/{$}", "status", "/", (*Server).overview},
-	{"/send", "send", "/send", func(s *Server, r *http.Request) (any, error) { return s.API.Tasks(r.Context(), control.TasksRequest{}) }},
+	{
+		"/send", "send", "/send",
+		func(s *Server, r *http.Request) (any, error) { return s.API.Tasks(r.Context(), control.TasksRequest{}) },
+	},
 	{"/tasks/new", "new", "/send", (*Server).newTask},
 	{"/tasks/{task}", "task", "/send", (*Server).task},
 	{"/tasks/{task}/runs/{run}", "run", "/send", (*Server).run},
@@ -39,14 +42,14 @@ var views = []view{
 type overview struct {
 	control.Status
 	Copies copies
-	Runs   []shownRun // that go on, or wait
+	Runs   []shownRun // active and waiting runs
 }
 
 type shownRun struct {
 	Name, What string
-	Task       string // to cancel it by; empty: that is up to its source
+	Task       string // task to cancel; empty for incoming runs, which only the source cancels
 	Progress   *control.Run
-	Why        string // it waits
+	Why        string // reason for waiting
 }
 
 func (s *Server) overview(r *http.Request) (any, error) {
@@ -65,11 +68,11 @@ func (s *Server) overview(r *http.Request) (any, error) {
 	return shown, err
 }
 
-// newTask is the form for a task, with what the target has to offer and what would happen.
+// newTask is the data of the form that adds a task, including the result of a dry run.
 type newTask struct {
 	Shares     []control.Share
 	Appliances []control.Appliance
-	Pools      []control.Pool // of the chosen one, that may be written into
+	Pools      []control.Pool // pools of the selected target that accept our replicas
 	Plan       *control.Plan
 	Refused    *control.Error
 }
@@ -93,16 +96,18 @@ func (s *Server) newTask(r *http.Request) (any, error) {
 		return nil, err
 	}
 	pools = slices.DeleteFunc(pools, func(p control.Pool) bool {
-		return !p.Self && !slices.ContainsFunc(p.ReceivesFrom, func(g control.Grant) bool { return g.Appliance == s.API.Name() })
+		return !p.Self && !slices.ContainsFunc(p.ReceivesFrom, func(g control.Grant) bool {
+			return g.Appliance == s.API.Name()
+		})
 	})
 	form := newTask{Shares: shares, Appliances: appliances, Pools: pools}
 	if r.FormValue("share") == "" || len(pools) == 0 {
 		return form, nil
 	}
 	if !slices.ContainsFunc(pools, func(p control.Pool) bool { return p.Name == r.FormValue("pool") }) {
-		r.Form.Set("pool", pools[0].Name) // the list is that of another appliance now
+		r.Form.Set("pool", pools[0].Name) // the user selected a different target
 	}
-	r.Form.Set("to", to) // a link names the share only
+	r.Form.Set("to", to) // links to this form specify only the share
 	if !r.Form.Has("every") {
 		r.Form.Set("every", "300")
 	}
@@ -116,7 +121,7 @@ func (s *Server) newTask(r *http.Request) (any, error) {
 	return form, nil
 }
 
-// rank has those first that a task is likely to go to.
+// rank orders candidate targets: online peers, then other peers, then this appliance.
 func rank(a control.Appliance) int {
 	switch {
 	case a.Self:
@@ -128,16 +133,16 @@ func rank(a control.Appliance) int {
 }
 
 const (
-	historyPage = 50 // runs
-	chartTime   = 24 * time.Hour
-	mostCharted = 1500 // runs: one each minute
+	historyPage  = 50 // runs
+	chartTime    = 24 * time.Hour
+	maxChartRuns = 1500 // enough for one run per minute
 )
 
 type shownTask struct {
 	control.Task
 	Chart  *chart
 	Runs   []control.Run
-	Failed bool // only those
+	Failed bool // list only failed runs
 	More   int64
 }
 
@@ -149,7 +154,9 @@ func (s *Server) task(r *http.Request) (any, error) {
 	limit, _ := strconv.ParseInt(r.FormValue("runs"), 10, 64)
 	limit = min(max(limit, historyPage), 100*historyPage)
 	shown := shownTask{Task: t, Failed: r.FormValue("failed") != ""}
-	day, err := s.API.TaskHistory(r.Context(), control.HistoryRequest{Task: t.Name, SinceSeconds: int64(chartTime.Seconds()), Limit: mostCharted})
+	day, err := s.API.TaskHistory(r.Context(), control.HistoryRequest{
+		Task: t.Name, SinceSeconds: int64(chartTime.Seconds()), Limit: maxChartRuns,
+	})
 	runs, err2 := s.API.TaskHistory(r.Context(), control.HistoryRequest{Task: t.Name, Failed: shown.Failed, Limit: limit})
 	shown.Chart, shown.Runs = chartOf(t, s.API.Lags(t.Name), day, time.Now(), s.Zone()), runs
 	if int64(len(runs)) == limit {
@@ -166,10 +173,10 @@ func (s *Server) run(r *http.Request) (any, error) {
 type shownReplica struct {
 	control.Replica
 	All        []control.ReplicaSnapshot
-	Promotion  *control.RestoredShare // what it would be; nil: it cannot be promoted
-	Refused    *control.Error         // why not, if that was not done yet
+	Promotion  *control.RestoredShare // preview; nil if the replica cannot be promoted
+	Refused    *control.Error         // why promotion is impossible; nil if already promoted
 	Operations []control.Operation
-	Pools      []control.Pool // of the source, for the way back
+	Pools      []control.Pool // the source's pools, for failback
 }
 
 // HasSnapshot reports whether the replica has a snapshot with the given name.
@@ -198,15 +205,15 @@ func (s *Server) replica(r *http.Request) (any, error) {
 			shown.Promotion = &would
 		}
 	} else if shown.Pools, err = s.API.Pools(ctx, control.Where{On: shown.Source}); err != nil {
-		s.Log.Debug("pools of the source not known", "source", shown.Source, "err", err)
+		s.Log.Debug("cannot list the source's pools", "source", shown.Source, "err", err)
 	}
 	return shown, nil
 }
 
 type shownAppliances struct {
 	All    []control.Appliance
-	Invite *control.Invite // made in this browser, with its code
-	Pools  []control.Pool  // here
+	Invite *control.Invite // created in this session; includes the code
+	Pools  []control.Pool  // local pools
 }
 
 func (s *Server) appliances(r *http.Request) (any, error) {
@@ -225,7 +232,7 @@ func (s *Server) appliances(r *http.Request) (any, error) {
 type shownPools struct {
 	Pools      []control.Pool
 	Shares     []control.Share
-	Appliances []control.Appliance // others
+	Appliances []control.Appliance // excludes this appliance
 }
 
 func (s *Server) pools(r *http.Request) (any, error) {

@@ -23,59 +23,61 @@ import (
 	"btrmesh/state"
 )
 
-// Where the page is served unless told else, and the word for nowhere.
+// The default listen address, and the setting that disables the web UI.
 const (
 	defaultPort   = "8485"
 	defaultListen = "127.0.0.1:" + defaultPort
 	off           = "off"
 )
 
-// Bounds of what a browser may ask.
+// Timeouts and limits of the HTTP server.
 const (
-	headTime    = 5 * time.Second
-	bodyTime    = 10 * time.Second
-	idleTime    = time.Minute
-	stopTime    = 2 * time.Second
-	mostHead    = 16 << 10
-	mostBody    = 64 << 10
-	mostClients = 256
+	headerTimeout   = 5 * time.Second
+	readTimeout     = 10 * time.Second
+	idleTimeout     = time.Minute
+	shutdownTimeout = 2 * time.Second
+	maxHeaderBytes  = 16 << 10
+	maxBodyBytes    = 64 << 10
+	maxClients      = 256
 )
 
-// Config is what a page needs to know.
+// Config holds the dependencies of a Server.
 type Config struct {
 	API         *api.API
-	Certificate tls.Certificate // of this appliance, for browsers on other machines
+	Certificate tls.Certificate // the appliance's certificate, used on non-loopback addresses
 	Zone        func() *time.Location
 	Log         *slog.Logger
 }
 
-// Server serves the page of one appliance. Safe for concurrent use.
+// Server serves the web UI of one appliance. It is safe for concurrent use.
 type Server struct {
 	Config
 	templates map[string]*template.Template // by the name of the view
 	handler   http.Handler
 	sessions  sessions
-	moves     chan chan error // the setting has changed; the answer is whether the page is served there
+	moves     chan chan error // asks Run to apply a new listen address and reply with the result
 
 	mu      sync.Mutex
-	address string // where the page is served; empty: nowhere
-	problem error  // why
+	address string // current listen address; empty if not listening
+	problem error  // error of the last attempt to listen
 }
 
-// New returns the server of a page.
+// New returns a Server. Call Run to start listening.
 func New(c Config) *Server {
-	s := &Server{Config: c, templates: parse(), sessions: sessions{open: map[string]*session{}}, moves: make(chan chan error)}
+	s := &Server{
+		Config: c, templates: parse(), sessions: sessions{open: map[string]*session{}}, moves: make(chan chan error),
+	}
 	s.handler = s.routes()
 	return s
 }
 
-// Run serves the page where it is set to be, until ctx is done. That it cannot be served is
-// no reason to end: who asks for the page is told why.
+// Run serves the web UI on the configured address until ctx is done. A failure to listen is not
+// fatal: it is logged, and Link returns it.
 func (s *Server) Run(ctx context.Context) error {
 	for answer := make(chan error, 1); answer != nil; {
 		l, err := s.listen(ctx)
 		if err != nil {
-			s.Log.Warn("the page is not served", "why", err)
+			s.Log.Warn("cannot start web UI", "why", err)
 		}
 		answer <- err
 		answer = s.serve(ctx, l)
@@ -94,8 +96,8 @@ func (s *Server) change(change func(*state.Page)) error {
 	})
 }
 
-// listen opens the address that is set; nil: it is off. Others than this machine itself are
-// spoken to under TLS.
+// listen opens the configured address, with TLS unless it is a loopback address. The listener is
+// nil if the web UI is disabled.
 func (s *Server) listen(ctx context.Context) (l net.Listener, err error) {
 	set, err := s.settings()
 	if err == nil && set.Listen != off {
@@ -108,11 +110,14 @@ func (s *Server) listen(ctx context.Context) (l net.Listener, err error) {
 		return nil, err
 	}
 	s.address = l.Addr().String()
-	l = netutil.LimitListener(l, mostClients) // beneath TLS, or the server does not see who speaks HTTP/2
+	l = netutil.LimitListener(l, maxClients) // below TLS: the server needs a *tls.Conn to detect HTTP/2
 	if isLocal(s.address) {
 		return l, nil
 	}
-	return tls.NewListener(l, &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{s.Certificate}, NextProtos: []string{"h2", "http/1.1"}}), nil
+	return tls.NewListener(l, &tls.Config{
+		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{s.Certificate},
+		NextProtos: []string{"h2", "http/1.1"},
+	}), nil
 }
 
 func isLocal(address string) bool {
@@ -120,18 +125,21 @@ func isLocal(address string) bool {
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
-// serve answers browsers until ctx is done or the page moves, for which somebody waits: next.
+// serve handles requests until ctx is done or the listen address changes. After a change it
+// returns the channel on which the requester awaits the result.
 func (s *Server) serve(ctx context.Context, l net.Listener) (next chan error) {
 	serving, stop := context.WithCancel(ctx)
 	srv := &http.Server{
-		Handler: s, ReadHeaderTimeout: headTime, ReadTimeout: bodyTime, IdleTimeout: idleTime, MaxHeaderBytes: mostHead,
-		ErrorLog: slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug), BaseContext: func(net.Listener) context.Context { return serving },
+		Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, IdleTimeout: idleTimeout,
+		MaxHeaderBytes: maxHeaderBytes,
+		ErrorLog:       slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
+		BaseContext:    func(net.Listener) context.Context { return serving },
 	}
 	var g sync.WaitGroup
 	if l != nil {
 		g.Go(func() {
 			if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-				s.Log.Warn("the page is not served any more", "err", err)
+				s.Log.Warn("web UI stopped", "err", err)
 			}
 		})
 	}
@@ -139,17 +147,17 @@ func (s *Server) serve(ctx context.Context, l net.Listener) (next chan error) {
 	case <-ctx.Done():
 	case next = <-s.moves:
 	}
-	stop() // with it end the streams of events
-	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTime)
+	stop() // ends the event streams
+	ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
 	if srv.Shutdown(ending) != nil {
-		srv.Close() //nolint:errcheck,gosec // it is cut off
+		srv.Close() //nolint:errcheck,gosec // forced shutdown
 	}
 	g.Wait()
 	return next
 }
 
-// SetListen serves the page on another address, or nowhere, from now on.
+// SetListen stores and applies a new listen address. The address "off" disables the web UI.
 func (s *Server) SetListen(ctx context.Context, req control.SetWebListen) (control.WebAccess, error) {
 	set, err := s.settings()
 	if err != nil {
@@ -164,11 +172,11 @@ func (s *Server) SetListen(ctx context.Context, req control.SetWebListen) (contr
 	if err := s.move(ctx, req.Listen); err != nil {
 		return control.WebAccess{}, fail.WebOff(errors.Join(err, s.move(ctx, set.Listen)).Error())
 	}
-	s.Log.Info("the page is served elsewhere", "listen", req.Listen)
+	s.Log.Info("web UI address changed", "listen", req.Listen)
 	return s.access()
 }
 
-// move sets another address, and returns why the page cannot be served there.
+// move stores a listen address, waits for Run to apply it, and returns any error from listening.
 func (s *Server) move(ctx context.Context, to string) error {
 	if err := s.change(func(p *state.Page) { p.Listen = to }); err != nil {
 		return err
@@ -182,7 +190,7 @@ func (s *Server) move(ctx context.Context, to string) error {
 	}
 }
 
-// access says where the page is.
+// access returns the web UI's address, URL and certificate fingerprint.
 func (s *Server) access() (control.WebAccess, error) {
 	s.mu.Lock()
 	at, problem := s.address, s.problem
@@ -200,5 +208,7 @@ func (s *Server) access() (control.WebAccess, error) {
 		host = cmp.Or(s.API.Address(), s.API.Name())
 	}
 	fingerprint := strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(s.Certificate.Certificate[0])), " ", ":")
-	return control.WebAccess{Listen: at, URL: "https://" + net.JoinHostPort(host, port) + "/", Fingerprint: fingerprint}, nil
+	return control.WebAccess{
+		Listen: at, URL: "https://" + net.JoinHostPort(host, port) + "/", Fingerprint: fingerprint,
+	}, nil
 }

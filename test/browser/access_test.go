@@ -17,20 +17,20 @@ import (
 	"time"
 )
 
-// visitor is a browser without a window. It trusts any certificate, as a person does who
-// compared it.
+// visitor returns an HTTP client with cookies. It accepts any certificate, like a user who has
+// checked the fingerprint.
 func visitor(t *testing.T) *http.Client {
 	t.Helper()
 	jar, err := cookiejar.New(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	asBrowsersDo := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true}
-	return &http.Client{Jar: jar, Timeout: patience, Transport: asBrowsersDo}
+	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true}
+	return &http.Client{Jar: jar, Timeout: stepTimeout, Transport: transport}
 }
 
-// reads returns a page, or what is shown instead.
-func reads(t *testing.T, c *http.Client, at string) string {
+// fetch returns the response body for a URL, following redirects.
+func fetch(t *testing.T, c *http.Client, at string) string {
 	t.Helper()
 	answer, err := c.Get(at)
 	if err != nil {
@@ -49,14 +49,15 @@ const (
 	inside    = `aria-label="Pages"`
 )
 
-func TestWhoMaySeeThePage(t *testing.T) {
+func TestLogin_LinkAndPassword(t *testing.T) {
 	a := start(t, "nas-a")
 	link := a.run(t, "web", "url")
 	owner := visitor(t)
-	if text := reads(t, owner, link); !strings.Contains(text, inside) {
+	if text := fetch(t, owner, link); !strings.Contains(text, inside) {
 		t.Errorf("the link leads to %s", text)
 	}
-	if text := reads(t, visitor(t), link); !strings.Contains(text, loginPage) || !strings.Contains(text, "used or too old") {
+	if text := fetch(t, visitor(t), link); !strings.Contains(text, loginPage) ||
+		!strings.Contains(text, "expired or was already used") {
 		t.Errorf("the same link again leads to %s", text)
 	}
 
@@ -64,13 +65,13 @@ func TestWhoMaySeeThePage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	everywhere := "0.0.0.0:" + home.Port() // the page is there already, for this machine only
+	everywhere := "0.0.0.0:" + home.Port() // the web UI already uses this port on loopback
 	refused, err := exec.Command(program, "web", "listen", everywhere, "--socket", a.socket).CombinedOutput()
 	if err == nil || !strings.Contains(string(refused), "btrmesh web password") {
 		t.Errorf("without a password: %v %s", err, refused)
 	}
 	a.setPassword(t)
-	said := a.run(t, "web", "listen", everywhere)
+	output := a.run(t, "web", "listen", everywhere)
 	at := "https" + strings.Replace(everywhere, "0.0.0.0", "://127.0.0.1", 1) + "/"
 	stranger := visitor(t)
 	answer, err := stranger.Get(at)
@@ -79,8 +80,8 @@ func TestWhoMaySeeThePage(t *testing.T) {
 	}
 	check(t, answer.Body.Close())
 	print := strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(answer.TLS.PeerCertificates[0].Raw)), " ", ":")
-	if !strings.Contains(said, print) {
-		t.Errorf("it shows certificate %s, and said %s", print, said)
+	if !strings.Contains(output, print) {
+		t.Errorf("certificate fingerprint %s is missing from the output %s", print, output)
 	}
 	// The wrong password comes last, because it delays the next attempt.
 	for _, attempt := range []struct{ password, want string }{{"correct horse", inside}, {"wrong", loginPage}} {
@@ -97,12 +98,12 @@ func TestWhoMaySeeThePage(t *testing.T) {
 	}
 }
 
-// TestAHundredTabsStayFresh has one change reach all of them at once.
-func TestAHundredTabsStayFresh(t *testing.T) {
+// TestLiveUpdates_ReachHundredTabs checks that one change reaches 100 open event streams.
+func TestLiveUpdates_ReachHundredTabs(t *testing.T) {
 	a := start(t, "nas-a")
 	owner := visitor(t)
 	link := a.run(t, "web", "url")
-	reads(t, owner, link)
+	fetch(t, owner, link)
 	owner.Timeout = 0
 	fresh := make(chan error, 100)
 	var tab io.Reader
@@ -127,7 +128,7 @@ func TestAHundredTabsStayFresh(t *testing.T) {
 	}
 	a.run(t, "service", "off")
 	changed := time.Now()
-	late := time.After(patience)
+	late := time.After(stepTimeout)
 	for range cap(fresh) {
 		select {
 		case err := <-fresh:
@@ -135,11 +136,11 @@ func TestAHundredTabsStayFresh(t *testing.T) {
 				t.Fatal(err)
 			}
 		case <-late:
-			t.Fatal("not all tabs show it")
+			t.Fatal("timed out waiting for all tabs to update")
 		}
 	}
-	t.Logf("all of %d tabs show it after %s", cap(fresh), time.Since(changed))
-	a.setPassword(t) // logs all out
+	t.Logf("%d tabs updated after %s", cap(fresh), time.Since(changed))
+	a.setPassword(t) // ends all sessions
 	if _, err := io.Copy(io.Discard, tab); err != nil {
 		t.Errorf("after a logout the stream ends with %v", err)
 	}

@@ -15,12 +15,12 @@ import (
 	"time"
 )
 
-// appliance is a daemon with a pool of its own on a small btrfs.
+// appliance is a daemon with its own pool on a small btrfs file system.
 type appliance struct {
 	name, address, socket, pool string
 }
 
-// program is the built btrmesh, made once for all tests.
+// program is the path of the btrmesh binary, built once for all tests.
 var program string
 
 func TestMain(m *testing.M) {
@@ -59,8 +59,8 @@ func command(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-// free is an address of this machine that nobody uses. The kernel gives ports below 30000 to
-// nobody who does not ask for them, so that it stays free until the appliance begins.
+// free returns an unused loopback address. Its port is below the kernel's ephemeral range, so it
+// stays free until the appliance starts.
 func free(t *testing.T) string {
 	t.Helper()
 	for range 100 {
@@ -113,7 +113,7 @@ func start(t *testing.T, name string) *appliance {
 			t.Logf("log of %s:\n%s", name, text)
 		}
 	})
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(stepTimeout); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		if c, err := net.Dial("unix", a.socket); err == nil {
 			check(t, c.Close())
 			break
@@ -123,23 +123,23 @@ func start(t *testing.T, name string) *appliance {
 	return a
 }
 
-// run types a command on the appliance.
+// run executes a btrmesh command against the appliance and returns its output.
 func (a *appliance) run(t *testing.T, args ...string) string {
 	t.Helper()
 	return strings.TrimSpace(command(t, program, append(args, "--socket", a.socket)...))
 }
 
-// setPassword sets that of the page to "correct horse".
+// setPassword sets the web UI password to "correct horse".
 func (a *appliance) setPassword(t *testing.T) {
 	t.Helper()
 	set := exec.Command(program, "web", "password", "--socket", a.socket)
 	set.Stdin = strings.NewReader("correct horse\n")
-	if said, err := set.CombinedOutput(); err != nil {
-		t.Fatalf("%v %s", err, said)
+	if output, err := set.CombinedOutput(); err != nil {
+		t.Fatalf("%v %s", err, output)
 	}
 }
 
-// share makes one with a file in it.
+// share creates a share that contains one file.
 func (a *appliance) share(t *testing.T, name string) {
 	t.Helper()
 	at := filepath.Join(a.pool, name)

@@ -1,7 +1,7 @@
 //go:build root
 
-// Package browser uses the page of two appliances as a person does: with a keyboard, in a
-// real browser. It is a module of its own, so that btrmesh does not depend on one.
+// Package browser tests the web UI in a real browser, using the keyboard. It is a separate module
+// so that btrmesh does not depend on the browser driver.
 package browser
 
 import (
@@ -19,13 +19,13 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-const patience = 2 * time.Minute // for what takes seconds at most, on a machine that is busy
+const stepTimeout = 2 * time.Minute // steps take seconds, but the machine may be busy
 
-// tab is a page of one appliance in the browser.
+// tab is a browser tab that shows one appliance's web UI.
 type tab struct {
 	*testing.T
 	ctx context.Context //nolint:containedctx // chromedp identifies a tab by its context
-	at  string          // address of the page, without a path
+	at  string          // base URL
 }
 
 // newBrowser returns a context for Chromium, which exits when the test ends.
@@ -56,7 +56,9 @@ func newTab(t *testing.T, browser context.Context, of *appliance, expected ...st
 			}
 		}
 	}()
-	if _, err := chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true}); err != nil { // two tabs are used in turn
+	// Tests alternate between two tabs, so both must behave as if focused.
+	focus := emulation.SetFocusEmulationEnabledParams{Enabled: true}
+	if _, err := chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, focus); err != nil {
 		t.Fatal(err)
 	}
 	link := of.run(t, "web", "url")
@@ -67,7 +69,7 @@ func newTab(t *testing.T, browser context.Context, of *appliance, expected ...st
 
 func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	b.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, patience)
+	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
 	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
 		text, _ := chromedp.Run(b.ctx, chromedp.Evaluate[string]("location.href + document.body?.innerText"))
@@ -75,9 +77,9 @@ func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-func ask[T any](b *tab, script string, args ...any) T {
+func evaluate[T any](b *tab, script string, args ...any) T {
 	b.Helper()
-	ctx, cancel := context.WithTimeout(b.ctx, patience)
+	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
 	defer cancel()
 	answer, err := chromedp.Run(ctx, chromedp.Evaluate[T](fmt.Sprintf(script, args...)))
 	if err != nil {
@@ -91,8 +93,8 @@ func (b *tab) open(path string) {
 	b.do(chromedp.Navigate(b.at + path))
 }
 
-// sees waits until the page says something, without loading it again.
-func (b *tab) sees(text string) {
+// waitForText waits until the page contains text. It does not reload the page.
+func (b *tab) waitForText(text string) {
 	b.Helper()
 	b.waitFor(fmt.Sprintf("document.body.innerText.includes(%q)", text))
 }
@@ -100,16 +102,16 @@ func (b *tab) sees(text string) {
 // waitFor waits until a JavaScript expression is true.
 func (b *tab) waitFor(condition string) {
 	b.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(stepTimeout); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		// Evaluation fails while the browser navigates.
 		if met, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](condition)); err == nil && met {
 			return
 		}
 	}
-	b.Fatalf("%s is still false on %s", condition, ask[string](b, "location.href + document.body?.innerText"))
+	b.Fatalf("%s is still false on %s", condition, evaluate[string](b, "location.href + document.body?.innerText"))
 }
 
-// label is what a screen reader says of the element that has the focus.
+// label is a script that returns the accessible name of the focused element.
 const label = `(e => !e ? "" : e.getAttribute("aria-label") || e.labels?.[0]?.innerText || e.innerText || "")(document.activeElement).trim().replace(/\s+/g, " ")`
 
 // reach presses Tab until the element with this label has the focus.
@@ -118,7 +120,7 @@ func (b *tab) reach(name string) {
 	var seen []string
 	for range 100 {
 		b.do(chromedp.KeyEvent(kb.Tab))
-		now := ask[string](b, "%s", label)
+		now := evaluate[string](b, "%s", label)
 		if now == name {
 			return
 		}
@@ -133,82 +135,84 @@ func (b *tab) press(name string) {
 	b.do(chromedp.KeyEvent(kb.Enter))
 }
 
-// types replaces what a field holds; in a list it chooses what begins so.
-func (b *tab) types(field, text string) {
+// fill replaces the content of a field. In a select list it chooses the option that starts with text.
+func (b *tab) fill(field, text string) {
 	b.Helper()
 	b.reach(field)
-	if ask[bool](b, "document.activeElement.select ? (document.activeElement.select(), true) : false") {
+	if evaluate[bool](b, "document.activeElement.select ? (document.activeElement.select(), true) : false") {
 		b.do(chromedp.KeyEvent(kb.Delete))
 	}
 	b.do(chromedp.KeyEvent(text))
 }
 
-func TestAPersonPairsReplicatesAndRepairsOnThePage(t *testing.T) {
+func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	a, b := start(t, "nas-a"), start(t, "nas-b")
 	a.share(t, "photos")
 	browser := newBrowser(t)
 	left, right := newTab(t, browser, a), newTab(t, browser, b)
-	left.sees("Your data is on this appliance only")
+	left.waitForText("Your data is on this appliance only")
 	left.press("Pair")
-	left.press("Make an invite")
-	left.sees("sudo btrmesh pair join")
-	line := ask[string](left, "document.getElementById('line').innerText")
+	left.press("Create invite")
+	left.waitForText("sudo btrmesh pair join")
+	line := evaluate[string](left, "document.getElementById('line').innerText")
 	right.open("/appliances")
-	right.types("The line that the other appliance shows", strings.Replace(line, "--at HOST", "--at "+a.address, 1))
-	right.types("It may write into", "tank")
+	right.fill("Invite command", strings.Replace(line, "--at HOST", "--at "+a.address, 1))
+	right.fill("Accept replicas into pool", "tank")
 	right.press("Join")
-	right.sees("nas-a")
-	left.sees("used by nas-b") // without loading it again
+	right.waitForText("nas-a")
+	left.waitForText("used by nas-b") // arrives as a live update
 
 	left.open("/tasks/new")
-	left.sees("tank,")
-	left.types("Frequency in seconds", "30")
+	left.waitForText("tank,")
+	left.fill("Interval in seconds", "30")
 	left.press("Add Replication Task")
-	left.sees("30") // the browser itself refuses it
-	left.types("Frequency in seconds", "60")
+	left.waitForText("30") // rejected by client-side validation
+	left.fill("Interval in seconds", "60")
 	left.press("Add Replication Task")
-	left.sees("photos@nas-a on nas-b")
-	left.sees("next in") // it ran to its end
+	left.waitForText("photos@nas-a on nas-b")
+	left.waitForText("next in") // the run has finished
 
 	right.open("/pools")
 	right.press("Deny nas-a")
-	right.sees("Nobody may write into this pool yet")
+	right.waitForText("No other appliance has access to this pool")
 	left.press("Run now")
-	left.sees("refused")
-	right.press("Allow to write")
-	right.sees("all shares")
+	left.waitForText("refused")
+	right.press("Allow access")
+	right.waitForText("all shares")
 	left.press("Run now")
-	left.sees("next in")
+	left.waitForText("next in")
 
 	left.open("/send")
 	left.press("photos-nas-b on")
-	left.sees("disabled")
+	left.waitForText("disabled")
 	left.press("photos-nas-b off")
-	left.sees("next in")
+	left.waitForText("next in")
 
 	a.share(t, "music")
 	left.withoutScripts(true)
 	left.open("/send")
 	left.press("photos-nas-b on")
-	left.sees("disabled")
+	left.waitForText("disabled")
 	left.open("/tasks/new")
 	left.press("Add Replication Task")
-	left.sees("music@nas-a on nas-b")
+	left.waitForText("music@nas-a on nas-b")
 	left.withoutScripts(false)
 
 	for name, page := range map[string]struct {
 		of   *tab
 		path string
 	}{
-		"status": {left, "/"}, "send": {left, "/send"}, "task": {left, "/tasks/photos-nas-b"}, "task-new": {left, "/tasks/new?share=tank:photos&to=nas-b&pool=tank&every=300"},
-		"receive": {right, "/receive"}, "replica": {right, "/receive/photos@nas-a"}, "appliances": {left, "/appliances"}, "pools": {right, "/pools"},
+		"status": {left, "/"}, "send": {left, "/send"}, "task": {left, "/tasks/photos-nas-b"},
+		"task-new": {left, "/tasks/new?share=tank:photos&to=nas-b&pool=tank&every=300"},
+		"receive":  {right, "/receive"}, "replica": {right, "/receive/photos@nas-a"},
+		"appliances": {left, "/appliances"}, "pools": {right, "/pools"},
 	} {
 		page.of.open(page.path)
-		page.of.look(name)
+		page.of.checkLayout(name)
 	}
 }
 
-// withoutScripts switches the scripts of pages off, or on again.
+// withoutScripts disables JavaScript if off is true, and enables it otherwise.
 func (b *tab) withoutScripts(off bool) {
 	b.Helper()
 	if _, err := chromedp.Call(b.ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: off}); err != nil {
@@ -227,9 +231,9 @@ const unreadable = `(() => {
 	}).map(e => e.innerText).join("; ");
 })()`
 
-// look takes pictures of a page as it is on a desk and on a phone, light and dark, and checks
-// that it can be read there.
-func (b *tab) look(name string) {
+// checkLayout checks contrast and horizontal overflow at desktop and phone widths, in light and
+// dark mode. It takes a screenshot of each combination.
+func (b *tab) checkLayout(name string) {
 	b.Helper()
 	for _, scheme := range []string{"light", "dark"} {
 		if _, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
@@ -237,21 +241,21 @@ func (b *tab) look(name string) {
 		}); err != nil {
 			b.Fatal(err)
 		}
-		if text := ask[string](b, "%s", unreadable); text != "" {
+		if text := evaluate[string](b, "%s", unreadable); text != "" {
 			b.Errorf("%s, %s: hard to read: %s", name, scheme, text)
 		}
 		for _, width := range []int64{1280, 390} {
 			b.do(chromedp.EmulateViewport(width, 900))
-			if over := ask[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
+			if over := evaluate[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
 				b.Errorf("%s is %d pixels wider than %d", name, over, width)
 			}
-			b.picture(fmt.Sprintf("%s-%s-%d", name, scheme, width))
+			b.screenshot(fmt.Sprintf("%s-%s-%d", name, scheme, width))
 		}
 	}
 }
 
-// picture writes what is to be seen where BTRMESH_PICTURES says, if it does.
-func (b *tab) picture(name string) {
+// screenshot saves an image of the page in the directory BTRMESH_PICTURES, if that variable is set.
+func (b *tab) screenshot(name string) {
 	b.Helper()
 	dir := os.Getenv("BTRMESH_PICTURES")
 	if dir == "" {

@@ -32,12 +32,12 @@ func TestRestoreDialog_UsesChosenSnapshot(t *testing.T) {
 	page := newTab(t, newBrowser(t), target, "status of 404") // for the deleted snapshot
 	const replica = "/receive/photos@nas-a"
 	openOldestRow := func() {
-		ask[bool](page, `document.querySelector("tbody tr:last-child .act a").focus(), true`)
+		evaluate[bool](page, `document.querySelector("tbody tr:last-child .act a").focus(), true`)
 		page.do(chromedp.KeyEvent(kb.Enter))
 		page.waitFor(`document.querySelector("#restore:modal") !== null`)
 	}
 	restoreAs := func(name string) ([]byte, error) {
-		page.types("Name of the new share", name)
+		page.fill("Name of the new share", name)
 		page.press("Restore")
 		page.waitFor(`location.search === "" && document.readyState === "complete"`)
 		return os.ReadFile(filepath.Join(target.pool, name, "note"))
@@ -51,7 +51,7 @@ func TestRestoreDialog_UsesChosenSnapshot(t *testing.T) {
 
 	// A choice made in a cancelled dialog must not override the row.
 	openOldestRow()
-	ask[int](page, `document.getElementById("snapshot").selectedIndex = 0`)
+	evaluate[int](page, `document.getElementById("snapshot").selectedIndex = 0`)
 	page.press("Cancel")
 	openOldestRow()
 	if got, err := restoreAs("second"); string(got) != "oldest" {
@@ -70,7 +70,7 @@ func TestNewTaskForm_DoesNotReplaceMissingShare(t *testing.T) {
 	a.share(t, "photos")
 	page := newTab(t, newBrowser(t), a)
 	page.open("/tasks/new?share=tank:deleted")
-	if got := ask[string](page, `document.getElementById("share").value`); got != "tank:deleted" {
+	if got := evaluate[string](page, `document.getElementById("share").value`); got != "tank:deleted" {
 		t.Errorf("selected share = %q, want tank:deleted", got)
 	}
 }

@@ -16,12 +16,12 @@ import (
 	"btrmesh/mesh/say"
 )
 
-// do makes the change that a button asks for by its value. It returns where to go on, empty
-// for the page that the button is on, and what was done if the page does not show it.
-func (s *Server) do(r *http.Request, what string) (to, said string, err error) {
+// do performs the action named by a form's submit button. It returns the URL to redirect to (empty
+// for the current page) and an optional confirmation message.
+func (s *Server) do(r *http.Request, action string) (to, notice string, err error) {
 	ctx, field := r.Context(), r.PostFormValue
 	task, replica, pool, appliance := field("task"), r.PathValue("replica"), field("pool"), field("appliance")
-	switch what {
+	switch action {
 	case "service":
 		_, err = s.API.Service(ctx, control.SetService{On: field("on") != ""})
 	case "enable":
@@ -39,19 +39,23 @@ func (s *Server) do(r *http.Request, what string) (to, said string, err error) {
 		patch, _ := json.Marshal(settingsOf(r))
 		_, err = s.API.EditTask(ctx, control.EditTask{Task: r.PathValue("task"), Set: patch})
 	case "restore":
-		made, err := s.API.RestoreReplica(ctx, control.RestoreReplica{Replica: replica, Snapshot: field("snapshot"), As: field("as")})
+		made, err := s.API.RestoreReplica(ctx, control.RestoreReplica{
+			Replica: replica, Snapshot: field("snapshot"), As: field("as"),
+		})
 		return "", say.Restored(made), err
 	case "promote":
-		if err := typed(r, field("share")); err != nil {
+		if err := checkConfirmation(r, field("share")); err != nil {
 			return "", "", err
 		}
 		made, err := s.API.PromoteReplica(ctx, control.PromoteReplica{Replica: replica})
 		return "", say.Promoted(made), err
 	case "reverse":
-		made, err := s.API.ReverseReplica(ctx, control.ReverseReplica{Replica: replica, Pool: pool, EverySeconds: number(r, "every")})
+		made, err := s.API.ReverseReplica(ctx, control.ReverseReplica{
+			Replica: replica, Pool: pool, EverySeconds: number(r, "every"),
+		})
 		return pageOf(made.Task), "", err
 	case "verify", "compare":
-		return s.verify(ctx, control.VerifyReplica{Replica: replica, Deep: what == "compare"})
+		return s.verify(ctx, control.VerifyReplica{Replica: replica, Deep: action == "compare"})
 	case "invite":
 		made, err := s.API.Invite(ctx, control.CreateInvite{ReceiveInto: field("receive_into")})
 		if err == nil {
@@ -63,7 +67,7 @@ func (s *Server) do(r *http.Request, what string) (to, said string, err error) {
 	case "join":
 		_, err = s.API.Join(ctx, joinOf(field("line"), field("receive_into")))
 	case "remove":
-		if err := typed(r, appliance); err != nil {
+		if err := checkConfirmation(r, appliance); err != nil {
 			return "", "", err
 		}
 		_, err = s.API.RemoveAppliance(ctx, control.RemoveAppliance{Appliance: appliance})
@@ -72,12 +76,12 @@ func (s *Server) do(r *http.Request, what string) (to, said string, err error) {
 	case "deny":
 		_, err = s.API.DenyPool(ctx, control.DenyPool{Pool: pool, Appliance: appliance})
 	default:
-		err = control.Usage("there is no %q to do.", control.Plain(what))
+		err = control.Usage("unknown action %q.", control.Plain(action))
 	}
 	return "", "", err
 }
 
-// pageOf is where a task is shown; nil: there is none.
+// pageOf returns the URL path of a task, or "" if t is nil.
 func pageOf(t *control.Task) string {
 	if t == nil {
 		return ""
@@ -85,28 +89,29 @@ func pageOf(t *control.Task) string {
 	return "/tasks/" + url.PathEscape(t.Name)
 }
 
-// act does what the form of a view asks for. What cannot be done is said where it was asked.
+// act handles a form submission. If the action fails, it renders the same view with the error.
 func (s *Server) act(w http.ResponseWriter, r *http.Request, v view) {
-	what, one := r.PostFormValue("do"), sessionOf(r.Context())
-	to, said, err := s.do(r, what)
-	s.Log.Info("asked for on the page", "do", what, "path", r.URL.Path, "login", one.name, "err", err)
+	action, one := r.PostFormValue("do"), sessionOf(r.Context())
+	to, notice, err := s.do(r, action)
+	s.Log.Info("web UI action", "do", action, "path", r.URL.Path, "login", one.name, "err", err)
 	if err != nil {
 		s.show(w, r, v, control.AsError(err))
 		return
 	}
-	one.said.Store(said)
+	one.notice.Store(notice)
 	http.Redirect(w, r, cmp.Or(to, r.URL.RequestURI()), http.StatusSeeOther)
 }
 
-// typed tells whether the name that a deed cannot undo for was typed.
-func typed(r *http.Request, name string) error {
+// checkConfirmation returns an error unless the user typed name to confirm an irreversible action.
+func checkConfirmation(r *http.Request, name string) error {
 	if name == "" || strings.TrimSpace(r.PostFormValue("typed")) != name {
 		return fail.NotConfirmed(name)
 	}
 	return nil
 }
 
-// number reads a field; 0: it is empty, -1: it is no number, which the API refuses.
+// number parses an integer form field. It returns 0 for an empty field and -1, which the API
+// rejects, for invalid input.
 func number(r *http.Request, field string) int64 {
 	text := strings.TrimSpace(r.FormValue(field))
 	n, err := strconv.ParseInt(cmp.Or(text, "0"), 10, 64)
@@ -116,19 +121,22 @@ func number(r *http.Request, field string) int64 {
 	return n
 }
 
-// settingsOf reads what can be set of a task. The limit is in MiB/s.
+// settingsOf parses the task settings of a form. The form gives the bandwidth limit in MiB/s.
 func settingsOf(r *http.Request) control.TaskSettings {
 	return control.TaskSettings{
-		EverySeconds: number(r, "every"), KeepSource: number(r, "keep_source"), KeepTarget: strings.TrimSpace(r.FormValue("keep_target")),
+		EverySeconds: number(r, "every"), KeepSource: number(r, "keep_source"),
+		KeepTarget:          strings.TrimSpace(r.FormValue("keep_target")),
 		LimitBytesPerSecond: number(r, "limit") << 20, Window: strings.TrimSpace(r.FormValue("window")),
 	}
 }
 
 func newTaskOf(r *http.Request) control.AddTask {
-	return control.AddTask{Share: r.FormValue("share"), To: r.FormValue("to"), Pool: r.FormValue("pool"), TaskSettings: settingsOf(r)}
+	return control.AddTask{
+		Share: r.FormValue("share"), To: r.FormValue("to"), Pool: r.FormValue("pool"), TaskSettings: settingsOf(r),
+	}
 }
 
-// joinOf reads the line that the other appliance shows: btrmesh pair join CODE --at HOST.
+// joinOf parses a pasted invite command: btrmesh pair join CODE --at HOST.
 func joinOf(line, into string) control.JoinMesh {
 	words := strings.Fields(line)
 	join := control.JoinMesh{ReceiveInto: into}
@@ -142,24 +150,24 @@ func joinOf(line, into string) control.JoinMesh {
 	return join
 }
 
-// errLeft ends following what goes on without us.
-var errLeft = errors.New("it goes on")
+// errDetached stops following an operation, which continues in the background.
+var errDetached = errors.New("operation continues in the background")
 
-// verify begins a verification. A quick one has ended when the page comes back; of the other
-// it shows how far it is.
-func (s *Server) verify(ctx context.Context, req control.VerifyReplica) (to, said string, err error) {
+// verify starts a verification. It returns the result of a quick verification. A deep one
+// continues in the background, and the replica page shows its progress.
+func (s *Server) verify(ctx context.Context, req control.VerifyReplica) (to, notice string, err error) {
 	err = s.API.VerifyReplica(context.WithoutCancel(ctx), req, func(o control.Operation) error {
 		switch {
 		case o.Error != nil:
 			return o.Error
 		case o.Verified != nil:
-			said = new(say.Style).Verified(o)
+			notice = new(say.Style).Verified(o)
 			return nil
 		}
-		return errLeft
+		return errDetached
 	})
-	if errors.Is(err, errLeft) {
+	if errors.Is(err, errDetached) {
 		err = nil
 	}
-	return "", said, err
+	return "", notice, err
 }
