@@ -8,7 +8,7 @@ import (
 	"btrmesh/certs"
 )
 
-// Describe tells the mesh what this appliance is, unless the mesh knows.
+// Describe publishes a signed description of this appliance if the current one is missing or outdated.
 func (r *Registry) Describe() error {
 	now := r.Snapshot()
 	me, member := now.Members[r.me]
@@ -34,8 +34,8 @@ func same(a, b certs.Description) bool {
 	return addresses && reflect.DeepEqual(a, b)
 }
 
-// found makes the mesh of this appliance if it is in none yet.
-func (r *Registry) found() error {
+// ensureMesh creates a mesh if this appliance does not belong to one.
+func (r *Registry) ensureMesh() error {
 	if !r.Snapshot().Mesh.IsZero() {
 		return nil
 	}
@@ -44,8 +44,8 @@ func (r *Registry) found() error {
 		return err
 	}
 	if err := r.add(genesis); err != nil {
-		return fmt.Errorf("found a mesh: %w", err)
+		return fmt.Errorf("create mesh: %w", err)
 	}
-	r.cfg.Log.Info("mesh founded", "mesh", genesis.Mesh().Short())
+	r.cfg.Log.Info("mesh created", "mesh", genesis.Mesh().Short())
 	return r.Describe()
 }

@@ -1,14 +1,12 @@
-// Package member knows which appliances belong to the mesh. It lets new ones in and
-// takes others out.
+// Package member tracks, admits and removes the members of a mesh.
 //
-// All members hold the same signed records: who founded the mesh, who let whom in,
-// who removed whom, and what each appliance says about itself. Package certs defines
-// them and computes from them who is a member. A [Registry] keeps them on one
-// appliance, signs the appliance's own ones, and passes them on. Its [Snapshot] is
-// what everybody else reads.
+// All members hold the same signed records: the creation of the mesh, admissions, removals and
+// each appliance's description. Package certs defines the records and derives the membership from
+// them. A [Registry] stores them, signs this appliance's records and distributes them. Other
+// packages read its [Snapshot].
 //
-// An appliance comes in by an invite: see [Registry.NewInvite] on the side of the
-// mesh, and [Registry.Join] on its own. It goes by [Registry.Remove], which any member
-// may ask for; [Registry.Keep] refuses that on one appliance. What follows for tasks,
-// runs and connections is up to the caller, which hears of each [Change].
+// To add an appliance, a member calls [Registry.NewInvite] and the new appliance calls
+// [Registry.Join]. Any member may call [Registry.Remove]; [Registry.Keep] overrides a removal
+// locally. The caller is notified of each [Change] and is responsible for updating tasks, runs and
+// connections.
 package member

@@ -10,18 +10,17 @@ import (
 )
 
 const (
-	// InviteTries is how often the secret of an invite may be wrong before that is closed.
+	// InviteTries is the number of wrong secrets after which an invite is closed.
 	InviteTries = 5
-	// inviteAfterlife is how long an invite stays after it has expired, so that whoever
-	// comes too late hears why.
-	inviteAfterlife = time.Hour
+	// inviteRetention is how long an expired invite is kept, so that a late joiner learns why it is refused.
+	inviteRetention = time.Hour
 )
 
-// NewInvite makes an invite with what its user may do here; a grant without a pool is
-// none. The code is in the second result alone, and kept nowhere. The first invite
-// founds the mesh.
+// NewInvite creates an invite that gives the joiner grant; a grant without a pool gives no access.
+// Only the second result contains the code, which is never stored. The first invite creates the
+// mesh.
 func (r *Registry) NewInvite(life time.Duration, grant state.Grant) (state.Invite, certs.Invite, error) {
-	if err := r.found(); err != nil {
+	if err := r.ensureMesh(); err != nil {
 		return state.Invite{}, certs.Invite{}, err
 	}
 	inv, err := certs.NewInvite(r.me)
@@ -29,7 +28,10 @@ func (r *Registry) NewInvite(life time.Duration, grant state.Grant) (state.Invit
 		return state.Invite{}, certs.Invite{}, err
 	}
 	now := r.cfg.Now()
-	kept := state.Invite{ID: inv.ID, Number: 1, Key: inv.Key(), Created: now, Expires: now.Add(life), TriesLeft: InviteTries, Grant: grant}
+	kept := state.Invite{
+		ID: inv.ID, Number: 1, Key: inv.Key(), Created: now, Expires: now.Add(life), TriesLeft: InviteTries,
+		Grant: grant,
+	}
 	err = r.cfg.Store.Update(func(tx *state.Tx) error {
 		if err := deleteEndedInvites(tx, now); err != nil {
 			return err
@@ -43,9 +45,9 @@ func (r *Registry) NewInvite(life time.Duration, grant state.Grant) (state.Invit
 	return kept, inv, err
 }
 
-// ended reports whether nobody has to hear of an invite any more.
+// ended reports whether an invite has expired and its retention period has passed.
 func ended(inv state.Invite, now time.Time) bool {
-	inv.Expires = inv.Expires.Add(inviteAfterlife)
+	inv.Expires = inv.Expires.Add(inviteRetention)
 	return inv.Expired(now)
 }
 
@@ -59,9 +61,9 @@ func deleteEndedInvites(tx *state.Tx, now time.Time) error {
 	return err
 }
 
-// Pairing reports whether strangers are talked to at all. It is asked on each of their
-// handshakes. Used invites count, so that the user may come again, and a second one
-// hears who was first.
+// Pairing reports whether connections from non-members are accepted. It is called for each of
+// their handshakes. Used invites count, so that the joiner can retry and any other appliance
+// learns who used the invite.
 func (r *Registry) Pairing() bool {
 	all, err := state.Read(r.cfg.Store, (*state.Tx).Invites)
 	return err == nil && slices.ContainsFunc(all, func(inv state.Invite) bool { return !ended(inv, r.cfg.Now()) })

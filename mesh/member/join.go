@@ -15,8 +15,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// UnconfirmedError says that this appliance is a member by what it has stored, and that
-// the mesh does not know yet. Joining again with the same invite settles it.
+// UnconfirmedError reports that this appliance stored its membership but the inviter did not
+// confirm it. Joining again with the same invite completes the join.
 type UnconfirmedError struct {
 	Inviter string
 	Err     error
@@ -28,10 +28,11 @@ func (e *UnconfirmedError) Error() string {
 
 func (e *UnconfirmedError) Unwrap() error { return e.Err }
 
-// Join takes this appliance into the mesh of the appliance at addr, which made the
-// invite. The grant says what that may do here; without a pool it is none. The error is
-// that of [stream.Endpoint.Join], or an *UnconfirmedError.
-func (r *Registry) Join(ctx context.Context, net *stream.Endpoint, inv certs.Invite, addr string, grant state.Grant) (wire.JoinAnswer, error) {
+// Join joins the mesh of the inviter at addr and gives the inviter grant; a grant without a pool
+// gives no access. Errors include those of [stream.Endpoint.Join] and *UnconfirmedError.
+func (r *Registry) Join(
+	ctx context.Context, net *stream.Endpoint, inv certs.Invite, addr string, grant state.Grant,
+) (wire.JoinAnswer, error) {
 	now, me := r.Snapshot(), r.cfg.Describe()
 	hello := wire.JoinHello{Name: me.Name, Version: me.Version, Mesh: [32]byte(now.Mesh), Members: len(now.Members)}
 	answer, confirm, err := net.Join(ctx, addr, inv, hello)
@@ -49,8 +50,8 @@ func (r *Registry) Join(ctx context.Context, net *stream.Endpoint, inv certs.Inv
 	return answer, r.Describe()
 }
 
-// enter makes this appliance a member by what the inviter gave, for good, and returns
-// the consent that makes it one for the others.
+// enter stores the membership records from the inviter. It returns the consent signature that the
+// other members need to accept this appliance.
 func (r *Registry) enter(answer wire.JoinAnswer, addr string, grant state.Grant) (consent [64]byte, err error) {
 	admission, err := certs.ParseAdmission(answer.Admission)
 	if err != nil {
@@ -82,8 +83,8 @@ func (r *Registry) enter(answer wire.JoinAnswer, addr string, grant state.Grant)
 	})
 }
 
-// replace puts the records of a mesh that this appliance joined in place of its own.
-// Only one that is alone in its mesh may leave that.
+// replace replaces the records in s with those of a newly joined mesh. An appliance may switch
+// meshes only if it is the sole member of its current one.
 func (s *Snapshot) replace(me certs.ID, raw [][]byte, rulings certs.Rulings) error {
 	joined := &Snapshot{records: certs.NewRecordSet(certs.MeshID{}), rulings: rulings}
 	if _, err := joined.records.AddBytes(raw...); err != nil {
@@ -93,7 +94,7 @@ func (s *Snapshot) replace(me certs.ID, raw [][]byte, rulings certs.Rulings) err
 	switch {
 	case !joined.Has(me):
 		return errors.New("the records do not make this appliance a member")
-	case joined.Mesh == s.Mesh: // again, as the first time was not confirmed
+	case joined.Mesh == s.Mesh: // retry of an unconfirmed join
 		_, err := s.records.AddBytes(raw...)
 		return err
 	case len(s.Members) > 1:

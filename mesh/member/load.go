@@ -7,8 +7,8 @@ import (
 	"btrmesh/state"
 )
 
-// load reads the membership from the store. A record that cannot be read is left out:
-// the other members have it too.
+// load reads the membership from the store. It logs and skips unreadable records, because other
+// members have copies.
 func (r *Registry) load(tx *state.Tx) (*Snapshot, error) {
 	s := &Snapshot{records: certs.NewRecordSet(certs.MeshID{}), rulings: certs.Rulings{}}
 	stored, unread := tx.Records()
@@ -18,7 +18,7 @@ func (r *Registry) load(tx *state.Tx) (*Snapshot, error) {
 	}
 	_, bad := s.records.AddBytes(raw...)
 	if err := errors.Join(unread, bad); err != nil {
-		r.cfg.Log.Error("membership records left out", "err", err)
+		r.cfg.Log.Error("skipped unreadable membership records", "err", err)
 	}
 	rulings, err := tx.Rulings()
 	for _, one := range rulings {

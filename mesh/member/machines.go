@@ -13,11 +13,11 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// A copied disk makes two machines with one key. They differ in their instance, which
-// each start of the daemon draws at random and tells on every connection. So whoever is
-// connected with both notices, and tells both.
+// Cloning a system disk gives two machines the same key. They differ in their instance ID, which
+// the daemon chooses at random on startup and sends on every connection. A member that is
+// connected to both detects the duplicate and notifies both.
 
-// machines are those that have a connection to this appliance.
+// machines tracks the daemon instances connected to this appliance.
 type machines struct {
 	mu   sync.Mutex
 	seen map[machine]sighting
@@ -28,24 +28,24 @@ type machine struct {
 	instance [16]byte
 }
 
-// sighting is what came from a machine on all its connections.
+// sighting summarises the traffic received on all connections from a machine.
 type sighting struct {
-	since time.Time // when the first of them was made
+	since time.Time // start of the oldest connection
 	bytes uint64
-	heard time.Time // when these last became more
+	heard time.Time // when bytes last increased
 	addr  string
 }
 
 const (
-	// overlap is how long the older of two machines has to speak on after the newer one
-	// came. A daemon that was killed and started again leaves a connection behind, but
-	// nothing comes over that.
-	overlap = 6 * time.Second
-	// silence is how long after its last word a machine counts as there.
-	silence = time.Minute
+	// minOverlap is how long the older of two instances must keep sending after the newer one connects
+	// to count as a duplicate. A killed and restarted daemon leaves a connection behind, but that one
+	// is idle.
+	minOverlap = 6 * time.Second
+	// sightingTTL is how long a machine counts as present after its last traffic.
+	sightingTTL = time.Minute
 )
 
-// Watch looks at all connections there are now. It is to be called every few seconds.
+// Watch samples the current connections to detect duplicate keys. Call it every few seconds.
 func (r *Registry) Watch(links []stream.Link) {
 	r.machines.mu.Lock()
 	defer r.machines.mu.Unlock()
@@ -65,8 +65,8 @@ func (r *Registry) Watch(links []stream.Link) {
 	r.machines.seen = now
 }
 
-// Duplicates lists the machines that use the key of a member, by address. It is empty
-// if there is one only.
+// Duplicates lists the machines that use a member's key, sorted by address. It returns nil unless
+// there are at least two.
 func (r *Registry) Duplicates(id certs.ID) []wire.Machine {
 	r.machines.mu.Lock()
 	defer r.machines.mu.Unlock()
@@ -78,7 +78,7 @@ func (r *Registry) Duplicates(id certs.ID) []wire.Machine {
 	}
 	var list []wire.Machine
 	for m, s := range r.machines.seen {
-		if m.key == id && s.heard.Sub(newest) > overlap && time.Since(s.heard) < silence {
+		if m.key == id && s.heard.Sub(newest) > minOverlap && time.Since(s.heard) < sightingTTL {
 			list = append(list, wire.Machine{Instance: m.instance, Address: s.addr})
 		}
 	}
@@ -89,8 +89,8 @@ func (r *Registry) Duplicates(id certs.ID) []wire.Machine {
 	return list
 }
 
-// HearDuplicates takes the word of a member about which machines use the key of this
-// appliance. What a person settled about one stays so.
+// HearDuplicates records a member's report of the machines that use this appliance's key. It does
+// not reopen a conflict that the operator has resolved.
 func (r *Registry) HearDuplicates(from certs.ID, list []wire.Machine) {
 	own := r.cfg.Describe().Instance
 	for _, m := range list {
@@ -100,22 +100,22 @@ func (r *Registry) HearDuplicates(from certs.ID, list []wire.Machine) {
 		}
 		r.cfg.Log.Error("another machine uses this appliance's key", "address", m.Address, "seen_by", from.Short())
 		if err := r.setDuplicate(state.Duplicate{Instance: m.Instance, Address: m.Address, Heard: time.Now().UTC()}); err != nil {
-			r.cfg.Log.Error("copied key not recorded", "err", err)
+			r.cfg.Log.Error("cannot record duplicate key", "err", err)
 		}
 	}
 }
 
-// Duplicate returns the other machine that uses the key of this appliance, false if
-// there is none or a person has settled which of the two is the real one.
+// Duplicate returns the other machine that uses this appliance's key. open is false if there is
+// none or the operator has resolved the conflict.
 func (r *Registry) Duplicate() (d state.Duplicate, open bool) {
 	me, err := state.Read(r.cfg.Store, (*state.Tx).Appliance)
 	if err != nil {
-		r.cfg.Log.Error("state not readable", "err", err)
+		r.cfg.Log.Error("cannot read state", "err", err)
 	}
 	return me.Duplicate, me.Duplicate.Open()
 }
 
-// SettleDuplicate says that this machine is the real one.
+// SettleDuplicate resolves a duplicate key conflict in favour of this machine.
 func (r *Registry) SettleDuplicate() error {
 	d, _ := r.Duplicate()
 	d.Settled = true
@@ -131,8 +131,8 @@ func (r *Registry) setDuplicate(d state.Duplicate) error {
 	})
 }
 
-// contested reports whether the mesh knows this appliance as its duplicate describes it.
-// That is not answered before it is settled: the two would go on for ever.
+// contested reports whether an unresolved duplicate published this appliance's current
+// description. Run then stops publishing, or the two machines would overwrite each other forever.
 func (r *Registry) contested() bool {
 	d, open := r.Duplicate()
 	return open && r.Snapshot().Members[r.me].Description.Instance == d.Instance

@@ -14,45 +14,47 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Redeem decides about an appliance that uses an invite. It implements stream.Handler.
+// Redeem accepts or refuses a request to join with an invite. It implements stream.Handler.
 func (r *Registry) Redeem(_ context.Context, q wire.JoinRequest) (answer wire.JoinAnswer, err error) {
 	log := r.cfg.Log.With("peer", q.Peer.Short(), "address", q.Remote)
-	var no *wire.Refusal
+	var refusal *wire.Refusal
 	err = r.cfg.Store.Update(func(tx *state.Tx) (err error) {
-		answer, no, err = r.redeem(tx, q, r.cfg.Now())
+		answer, refusal, err = r.redeem(tx, q, r.cfg.Now())
 		return err
 	})
 	switch {
 	case err != nil:
-		log.Error("invite not redeemed", "err", err)
+		log.Error("cannot redeem invite", "err", err)
 		return answer, &wire.Refusal{Code: wire.Internal, Text: "state not writable"}
-	case no != nil:
-		event.InviteRefused(no.Code).Publish(log)
-		return answer, no
+	case refusal != nil:
+		event.InviteRefused(refusal.Code).Publish(log)
+		return answer, refusal
 	}
 	event.ApplianceAdmitted(q.Name).Publish(log)
 	return answer, nil
 }
 
-// redeem binds an invite to the key of the first who proves to know its secret. The
-// same key may come again and gets the same answer. A refusal that costs a try is
-// stored, too.
-func (r *Registry) redeem(tx *state.Tx, q wire.JoinRequest, now time.Time) (none wire.JoinAnswer, no *wire.Refusal, err error) {
+// redeem binds an invite to the first key that proves knowledge of its secret. A retry with that
+// key gets the same answer. Refusals are returned separately from errors so that the count of
+// failed attempts is committed.
+func (r *Registry) redeem(
+	tx *state.Tx, q wire.JoinRequest, now time.Time,
+) (none wire.JoinAnswer, refusal *wire.Refusal, err error) {
 	inv, found, err := tx.Invite(q.InviteID)
 	if err != nil {
 		return none, nil, err
 	}
-	if no := refuseInvite(inv, found, q.Peer, now); no != nil {
-		return none, no, nil
+	if refusal := refuseInvite(inv, found, q.Peer, now); refusal != nil {
+		return none, refusal, nil
 	}
 	if !certs.Equal(inv.Key.Joiner(q.Exporter, q.Peer, r.me), q.Proof) {
 		inv.TriesLeft--
-		return none, &wire.Refusal{Code: wire.BadProof, Text: "the code is not the one of this invite"}, tx.PutInvite(inv)
+		return none, &wire.Refusal{Code: wire.BadProof, Text: "the code does not match the invite"}, tx.PutInvite(inv)
 	}
-	if no := r.refuseJoiner(q); no != nil {
-		return none, no, nil
+	if refusal := r.refuseJoiner(q); refusal != nil {
+		return none, refusal, nil
 	}
-	if inv.UsedBy.IsZero() { // the second time nothing changes, not even a grant withdrawn since
+	if inv.UsedBy.IsZero() { // a retry changes nothing, so it cannot restore a revoked grant
 		admission, err := r.cfg.Identity.Admit(r.Snapshot().Mesh, q.Key, q.Name, now)
 		if err != nil {
 			return none, nil, err
@@ -67,25 +69,32 @@ func (r *Registry) redeem(tx *state.Tx, q wire.JoinRequest, now time.Time) (none
 	return answer, nil, err
 }
 
-// refuseInvite refuses what may not be used any more, or not by this appliance.
+// refuseInvite returns a refusal if the invite is unknown, expired, revoked or used by another appliance.
 func refuseInvite(inv state.Invite, found bool, by certs.ID, now time.Time) *wire.Refusal {
 	switch {
 	case !found:
 		return &wire.Refusal{Code: wire.InviteUnknown, Text: "there is no such invite, or it has expired"}
 	case !inv.UsedBy.IsZero() && inv.UsedBy != by:
 		return &wire.Refusal{
-			Code: wire.InviteUsed, Text: fmt.Sprintf("used by %s at %s from %s", inv.UsedBy.Short(), inv.UsedAt.UTC().Format(time.DateTime), inv.UsedFrom),
-			Args: map[string]string{"by": inv.UsedBy.Short(), "at": inv.UsedAt.UTC().Format(time.DateTime), "place": inv.UsedFrom},
+			Code: wire.InviteUsed,
+			Text: fmt.Sprintf("used by %s at %s from %s", inv.UsedBy.Short(), inv.UsedAt.UTC().Format(time.DateTime),
+				inv.UsedFrom),
+			Args: map[string]string{
+				"by": inv.UsedBy.Short(), "at": inv.UsedAt.UTC().Format(time.DateTime), "place": inv.UsedFrom,
+			},
 		}
 	case inv.Expired(now):
-		return &wire.Refusal{Code: wire.InviteExpired, Text: "expired", Args: map[string]string{"ended": inv.Expires.UTC().Format(time.RFC3339)}}
+		return &wire.Refusal{
+			Code: wire.InviteExpired, Text: "expired",
+			Args: map[string]string{"ended": inv.Expires.UTC().Format(time.RFC3339)},
+		}
 	case inv.TriesLeft == 0:
-		return &wire.Refusal{Code: wire.BadProof, Text: "this invite was revoked, or guessed at too often"}
+		return &wire.Refusal{Code: wire.BadProof, Text: "this invite was revoked or had too many failed attempts"}
 	}
 	return nil
 }
 
-// refuseJoiner refuses an appliance that cannot be a member, whatever it proves.
+// refuseJoiner returns a refusal if the appliance cannot join even with a valid invite.
 func (r *Registry) refuseJoiner(q wire.JoinRequest) *wire.Refusal {
 	now := r.Snapshot()
 	if err := certs.CheckName(q.Name); err != nil {
@@ -108,11 +117,11 @@ func (r *Registry) refuseJoiner(q wire.JoinRequest) *wire.Refusal {
 	return nil
 }
 
-// rulingsMost is how many rulings of each kind a joiner is told.
-const rulingsMost = 256
+// maxRulings limits the local overrides of each kind that are sent to a joiner.
+const maxRulings = 256
 
-// answer gives the joiner all that it needs to be a member, once it consents. It has
-// not seen the removals of the past come: what was ruled on them here counts there.
+// answer returns the records that the joiner needs to become a member. The joiner did not observe
+// earlier removals, so it inherits this appliance's decisions about them.
 func (r *Registry) answer(tx *state.Tx, inv state.Invite, q wire.JoinRequest) (wire.JoinAnswer, error) {
 	now, me := r.Snapshot(), r.cfg.Describe()
 	answer := wire.JoinAnswer{
@@ -121,9 +130,9 @@ func (r *Registry) answer(tx *state.Tx, inv state.Invite, q wire.JoinRequest) (w
 	}
 	for about, ruling := range now.rulings {
 		switch {
-		case ruling == certs.Held && len(answer.Held) < rulingsMost:
+		case ruling == certs.Held && len(answer.Held) < maxRulings:
 			answer.Held = append(answer.Held, about)
-		case (ruling == certs.Vouched || ruling == certs.Approved) && len(answer.Vouched) < rulingsMost:
+		case (ruling == certs.Vouched || ruling == certs.Approved) && len(answer.Vouched) < maxRulings:
 			answer.Vouched = append(answer.Vouched, about)
 		}
 	}
@@ -134,8 +143,8 @@ func (r *Registry) answer(tx *state.Tx, inv state.Invite, q wire.JoinRequest) (w
 	return answer, err
 }
 
-// Confirm makes the joiner a member: it has stored the records, and signed its
-// admission. It implements stream.Handler, and may come again.
+// Confirm completes a join after the joiner has stored the records and signed its admission. It is
+// idempotent and implements stream.Handler.
 func (r *Registry) Confirm(_ context.Context, joiner certs.ID, consent []byte) error {
 	if len(consent) != ed25519.SignatureSize {
 		return fmt.Errorf("consent of %s: %d bytes", joiner.Short(), len(consent))
@@ -151,5 +160,5 @@ func (r *Registry) Confirm(_ context.Context, joiner certs.ID, consent []byte) e
 			return r.add(record)
 		}
 	}
-	return errors.Join(err, fmt.Errorf("consent of %s: it is for no admission of this appliance", joiner.Short()))
+	return errors.Join(err, fmt.Errorf("consent of %s: no matching admission", joiner.Short()))
 }

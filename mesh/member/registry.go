@@ -15,33 +15,33 @@ import (
 	"btrmesh/state"
 )
 
-// Config is what a Registry needs. All of it is required.
+// Config holds the dependencies of a Registry. All fields are required.
 type Config struct {
 	Identity *certs.Identity
 	Store    *state.Store
 	Log      *slog.Logger
-	Now      func() time.Time         // the wall clock: for people, and for the life of invites
-	Describe func() certs.Description // this appliance as it is now, without Seq
-	Changed  func(Change)             // hears of one change after the other, and must not wait
+	Now      func() time.Time         // wall clock, for timestamps and invite expiry
+	Describe func() certs.Description // returns this appliance's current description, without Seq
+	Changed  func(Change)             // called for each change, in order; must not block
 }
 
-// Registry is the membership as one appliance knows it. It implements stream.Records
-// and is safe for concurrent use.
+// Registry holds one appliance's view of the membership. It implements stream.Records and is safe
+// for concurrent use.
 type Registry struct {
 	cfg Config
 	me  certs.ID
 	now atomic.Pointer[Snapshot]
 
-	changing sync.Mutex // held by whoever replaces now
+	changing sync.Mutex // serialises updates of now
 
-	decided  chan struct{} // this appliance let one in or removed one
+	decided  chan struct{} // signals a local admission or removal
 	machines machines
 }
 
-// Change is one step of the membership. It is stored already.
+// Change describes a membership update that has been stored.
 type Change struct {
 	Before, After *Snapshot
-	New           [][]byte // records, as they are sent
+	New           [][]byte // added records, in wire format
 }
 
 // New reads the membership from the store.
@@ -58,11 +58,10 @@ func New(cfg Config) (*Registry, error) {
 	return r, nil
 }
 
-// Snapshot is the membership now.
+// Snapshot returns the current membership.
 func (r *Registry) Snapshot() *Snapshot { return r.now.Load() }
 
-// Has reports whether an appliance is a member. It is asked on every handshake and
-// every stream.
+// Has reports whether an appliance is a member. It is called for every handshake and stream.
 func (r *Registry) Has(id certs.ID) bool { return r.Snapshot().Has(id) }
 
 // Removed reports whether an appliance was removed, and why. It implements
@@ -81,12 +80,13 @@ func (r *Registry) Digest() [32]byte { return r.Snapshot().digest }
 // All implements stream.Records.
 func (r *Registry) All() [][]byte { return bytesOf(r.Snapshot().records.All()) }
 
-// Merge implements stream.Records and gossip.Records: it takes what is sound and new
-// of what a member sent. Records that are neither are no error.
+// Merge stores the new, valid records that a member sent. Duplicate and invalid records are
+// skipped without an error. It implements stream.Records and gossip.Records.
 func (r *Registry) Merge(_ context.Context, from certs.ID, raw [][]byte) error {
 	now := r.Snapshot()
-	raw = slices.DeleteFunc(slices.Clone(raw), now.records.HasBytes) // gossip brings the same many times
-	if len(raw) == 0 || now.Mesh.IsZero() {                          // without a mesh, whoever came first would choose it
+	raw = slices.DeleteFunc(slices.Clone(raw), now.records.HasBytes) // gossip delivers many duplicates
+	// Without a mesh, accepting records would let the first sender choose one.
+	if len(raw) == 0 || now.Mesh.IsZero() {
 		return nil
 	}
 	var refused error
@@ -102,7 +102,7 @@ func (r *Registry) Merge(_ context.Context, from certs.ID, raw [][]byte) error {
 	return err
 }
 
-// add takes in a record that this appliance signed or completed.
+// add stores a record that this appliance signed or completed.
 func (r *Registry) add(record certs.Record) error {
 	return r.change(r.me, func(_ *state.Tx, next *Snapshot) error {
 		_, err := next.records.Add(record)
@@ -110,8 +110,8 @@ func (r *Registry) add(record certs.Record) error {
 	})
 }
 
-// change makes one step: edit works on a copy of the membership, which is stored and
-// then takes its place. After an error all is as it was.
+// change applies edit to a copy of the membership, stores the copy and makes it current. On error,
+// nothing changes.
 func (r *Registry) change(from certs.ID, edit func(*state.Tx, *Snapshot) error) error {
 	r.changing.Lock()
 	defer r.changing.Unlock()
@@ -131,17 +131,17 @@ func (r *Registry) change(from certs.ID, edit func(*state.Tx, *Snapshot) error) 
 	}
 	after.compute()
 	r.now.Store(after)
-	if from == r.me && slices.ContainsFunc(fresh, decides) {
+	if from == r.me && slices.ContainsFunc(fresh, changesMembership) {
 		select {
 		case r.decided <- struct{}{}:
-		default: // there is a note already
+		default: // a signal is already pending
 		}
 	}
 	r.cfg.Changed(Change{Before: before, After: after, New: bytesOf(fresh)})
 	return nil
 }
 
-// store writes what is new and deletes what is gone.
+// store writes the difference between before and after to tx.
 func store(tx *state.Tx, before, after *Snapshot, fresh []certs.Record) error {
 	var errs []error
 	for _, r := range fresh {
@@ -163,5 +163,7 @@ func store(tx *state.Tx, before, after *Snapshot, fresh []certs.Record) error {
 	return errors.Join(errs...)
 }
 
-// decides reports whether a record says who is a member.
-func decides(r certs.Record) bool { return r.Kind() == certs.Revoke || r.Kind() == certs.Admit }
+// changesMembership reports whether r is an admission or a removal.
+func changesMembership(r certs.Record) bool {
+	return r.Kind() == certs.Revoke || r.Kind() == certs.Admit
+}

@@ -13,7 +13,7 @@ import (
 	"btrmesh/state"
 )
 
-// appliance is a Registry with what a test turns on it.
+// appliance is a Registry whose clock and description the test controls.
 type appliance struct {
 	*Registry
 	now   time.Time
@@ -37,10 +37,14 @@ func newAppliance(t *testing.T) *appliance {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = store.Close() })
-	a := &appliance{store: store, now: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC), is: certs.Description{Name: "nas-a", ProtocolMax: 1}}
+	a := &appliance{
+		store: store, now: time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC),
+		is: certs.Description{Name: "nas-a", ProtocolMax: 1},
+	}
 	a.Registry, err = New(Config{
 		Identity: identity(t), Store: store, Log: slog.New(slog.DiscardHandler),
-		Now: func() time.Time { return a.now }, Describe: func() certs.Description { return a.is }, Changed: func(Change) {},
+		Now: func() time.Time { return a.now }, Describe: func() certs.Description { return a.is },
+		Changed: func(Change) {},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -76,16 +80,16 @@ func (a *appliance) admit(t *testing.T, name string) certs.ID {
 	return joiner.ID()
 }
 
-func TestAnEndedInviteIsDeletedAndNobodyIsTalkedToForIt(t *testing.T) {
+func TestRegistry_ExpiredInviteEndsPairing(t *testing.T) {
 	a := newAppliance(t)
 	first := a.invite(t)
-	a.now = a.now.Add(time.Minute + inviteAfterlife - time.Second)
+	a.now = a.now.Add(time.Minute + inviteRetention - time.Second)
 	if !a.Pairing() {
-		t.Error("whoever comes too late does not hear that the invite expired")
+		t.Error("Pairing() = false while the expired invite is retained")
 	}
 	a.now = a.now.Add(time.Second)
 	if a.Pairing() {
-		t.Error("strangers are talked to without an invite")
+		t.Error("Pairing() = true without an invite")
 	}
 	a.invite(t)
 	_ = a.store.View(func(tx *state.Tx) error {
@@ -96,7 +100,7 @@ func TestAnEndedInviteIsDeletedAndNobodyIsTalkedToForIt(t *testing.T) {
 	})
 }
 
-func TestAChangeThatCannotBeStoredIsNone(t *testing.T) {
+func TestRegistry_FailedChangeRollsBack(t *testing.T) {
 	a := newAppliance(t)
 	a.invite(t)
 	before, full := a.Snapshot(), errors.New("no room")
@@ -107,7 +111,7 @@ func TestAChangeThatCannotBeStoredIsNone(t *testing.T) {
 		return full
 	})
 	if !errors.Is(err, full) || a.Snapshot() != with || !a.Has(b) {
-		t.Errorf("changed with %v", err)
+		t.Errorf("change() = %v, want the edit error and an unchanged membership", err)
 	}
 	_ = a.store.View(func(tx *state.Tx) error {
 		if stored, err := tx.Records(); len(stored) != len(a.All()) || err != nil {
@@ -117,26 +121,26 @@ func TestAChangeThatCannotBeStoredIsNone(t *testing.T) {
 	})
 }
 
-func TestWhoWasKeptCanBeRemovedLater(t *testing.T) {
+func TestRegistry_RemoveAfterKeep(t *testing.T) {
 	a := newAppliance(t)
 	a.invite(t)
 	b, c := a.admit(t, "nas-b"), a.admit(t, "nas-c")
 	if err := errors.Join(a.Remove(false, b), a.Keep(b)); err != nil || !a.Has(b) {
-		t.Errorf("kept with %v, member %v", err, a.Has(b))
+		t.Errorf("after Keep: error %v, member %v", err, a.Has(b))
 	}
 	if err := a.Remove(true, b); err != nil || a.Has(b) || !a.Has(c) {
-		t.Errorf("removed with %v, members %v", err, a.Snapshot().Members)
+		t.Errorf("after Remove: error %v, members %v", err, a.Snapshot().Members)
 	}
 }
 
-func TestTheLongestDescriptionFitsIntoARecord(t *testing.T) {
+func TestDescribe_MaximumSize(t *testing.T) {
 	a := newAppliance(t)
 	a.invite(t)
 	a.is.Name, a.is.Version, a.is.Instance = strings.Repeat("n", 63), strings.Repeat("v", 64), [16]byte{1}
-	for i := range 12 { // mesh.mostAddresses
+	for i := range 12 { // peers.MostAddresses
 		a.is.Addresses = append(a.is.Addresses, fmt.Sprintf("[2001:1db8:1111:2222:3333:4444:5555:%x]:65535", 0xfff0+i))
 	}
 	if err := a.Describe(); err != nil || a.Snapshot().Members[a.me].Name != a.is.Name {
-		t.Errorf("described with %v", err)
+		t.Errorf("Describe() = %v, want the description to be stored", err)
 	}
 }

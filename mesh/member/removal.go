@@ -7,8 +7,8 @@ import (
 	"btrmesh/state"
 )
 
-// Remove takes appliances out of the mesh for good; lost says that one may be in the
-// wrong hands. Whom they let in stays, unless it is named, too.
+// Remove permanently removes appliances from the mesh; lost marks them as lost or stolen. Members
+// that they admitted remain unless they are also listed.
 func (r *Registry) Remove(lost bool, gone ...certs.ID) error {
 	var signed []certs.Record
 	for _, id := range gone {
@@ -27,7 +27,7 @@ func (r *Registry) Remove(lost bool, gone ...certs.ID) error {
 	}
 	return r.change(r.me, func(_ *state.Tx, next *Snapshot) error {
 		for _, id := range gone {
-			delete(next.rulings, id) // it may have been kept
+			delete(next.rulings, id) // undo any earlier Keep
 		}
 		for _, rec := range signed {
 			next.rulings[rec.Hash()] = certs.Approved
@@ -37,7 +37,7 @@ func (r *Registry) Remove(lost bool, gone ...certs.ID) error {
 	})
 }
 
-// keptOf lists the admissions by an appliance whose subjects stay without it.
+// keptOf returns the admissions issued by id that remain valid after its removal.
 func (s *Snapshot) keptOf(id certs.ID, gone []certs.ID) []certs.RecordHash {
 	var keeps []certs.RecordHash
 	for _, r := range certs.Admitted(s.records, id) {
@@ -48,7 +48,7 @@ func (s *Snapshot) keptOf(id certs.ID, gone []certs.ID) []certs.RecordHash {
 	return keeps
 }
 
-// Keep makes an appliance stay a member here, whoever removes it or did.
+// Keep keeps an appliance as a member locally, overriding past and future removals by other members.
 func (r *Registry) Keep(id certs.ID) error {
 	return r.change(r.me, func(_ *state.Tx, next *Snapshot) error {
 		next.rulings[id] = certs.Kept
@@ -56,10 +56,10 @@ func (r *Registry) Keep(id certs.ID) error {
 	})
 }
 
-// Keeps reports whether a person here decided that an appliance stays.
+// Keeps reports whether the local operator chose to keep an appliance as a member.
 func (s *Snapshot) Keeps(id certs.ID) bool { return s.rulings[id] == certs.Kept }
 
-// Held lists the removals of members that wait for a person here; see [certs.Brake].
+// Held lists the removals that await the local operator's decision; see [certs.Brake].
 func (s *Snapshot) Held() []certs.Record {
 	var list []certs.Record
 	for _, h := range s.records.Hashes() {

@@ -10,25 +10,23 @@ import (
 )
 
 const (
-	// upkeepEvery is how often it is looked whether the mesh knows this appliance as
-	// it is.
-	upkeepEvery = 15 * time.Second
-	// spreadTime is how long a member is tried that has to hear who is one.
-	spreadTime = 5 * time.Second
-	// spreadWidth is how many members are told at the same time.
-	spreadWidth = 16
+	// describeInterval is how often Run checks that the published description is current.
+	describeInterval = 15 * time.Second
+	// broadcastTimeout limits the time spent sending a membership change to peers.
+	broadcastTimeout = 5 * time.Second
+	// broadcastConcurrency is the number of peers that are updated at once.
+	broadcastConcurrency = 16
 )
 
-// Run tells the mesh of what changes about this appliance, and of whom it lets in or
-// removes, until ctx is done.
+// Run publishes this appliance's description, admissions and removals until ctx is done.
 func (r *Registry) Run(ctx context.Context, net *stream.Endpoint) error {
 	r.logMembers()
-	tick := time.NewTicker(upkeepEvery)
+	tick := time.NewTicker(describeInterval)
 	defer tick.Stop()
 	for describe := true; ; describe = !r.contested() {
 		if describe {
 			if err := r.Describe(); err != nil {
-				r.cfg.Log.Error("appliance not described", "err", err)
+				r.cfg.Log.Error("cannot publish appliance description", "err", err)
 			}
 		}
 		select {
@@ -36,16 +34,16 @@ func (r *Registry) Run(ctx context.Context, net *stream.Endpoint) error {
 			return nil
 		case <-tick.C:
 		case <-r.decided:
-			r.spread(ctx, net)
+			r.broadcast(ctx, net)
 		}
 	}
 }
 
-// logMembers says at the start who this appliance is with.
+// logMembers logs the membership at startup.
 func (r *Registry) logMembers() {
 	now := r.Snapshot()
 	if now.Mesh.IsZero() {
-		r.cfg.Log.Info("in no mesh yet")
+		r.cfg.Log.Info("not a member of a mesh yet")
 		return
 	}
 	r.cfg.Log.Info("mesh", "mesh", now.Mesh.Short(), "members", len(now.Members))
@@ -54,23 +52,23 @@ func (r *Registry) logMembers() {
 	}
 }
 
-// spread brings what was decided here to all members that there is a connection with,
-// at once. Gossip alone may spend seconds on those who were removed, or are gone.
-func (r *Registry) spread(ctx context.Context, net *stream.Endpoint) {
-	ctx, cancel := context.WithTimeout(ctx, spreadTime)
+// broadcast sends local membership changes to all connected members immediately. Gossip alone may
+// spend seconds on removed or offline peers.
+func (r *Registry) broadcast(ctx context.Context, net *stream.Endpoint) {
+	ctx, cancel := context.WithTimeout(ctx, broadcastTimeout)
 	defer cancel()
 	var g errgroup.Group
-	g.SetLimit(spreadWidth)
+	g.SetLimit(broadcastConcurrency)
 	for _, l := range net.Links() {
 		if !r.Has(l.Peer) {
 			continue
 		}
 		g.Go(func() error {
-			if err := net.SyncRecords(ctx, l.Peer); err != nil { // it hears of it when it connects
-				r.cfg.Log.Debug("decision not brought", "peer", l.Peer.Short(), "err", err)
+			if err := net.SyncRecords(ctx, l.Peer); err != nil { // the peer catches up when it reconnects
+				r.cfg.Log.Debug("cannot send membership change", "peer", l.Peer.Short(), "err", err)
 			}
 			return nil
 		})
 	}
-	_ = g.Wait() // nobody returns an error
+	_ = g.Wait() // the goroutines return no errors
 }

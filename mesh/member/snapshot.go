@@ -9,29 +9,29 @@ import (
 	"btrmesh/certs"
 )
 
-// Snapshot is the membership at one moment, as this appliance sees it. It is never
-// changed, so that reading it takes no lock.
+// Snapshot is this appliance's view of the membership at one moment. It is immutable and can be
+// read without a lock.
 type Snapshot struct {
 	certs.Membership // computed from the records and the rulings
 
 	records *certs.RecordSet
 	digest  [32]byte      // of the records
-	rulings certs.Rulings // made here alone
+	rulings certs.Rulings // local overrides of the records
 }
 
-// compute draws the conclusions from the records and the rulings.
+// compute derives the digest and membership from the records and local overrides.
 func (s *Snapshot) compute() {
 	s.digest, s.Membership = s.records.Digest(), certs.Fold(s.records, s.rulings)
 }
 
-// clone returns a copy to be changed. Its conclusions are still those of s.
+// clone returns a mutable copy of s. Call compute after changing it.
 func (s *Snapshot) clone() *Snapshot {
 	return &Snapshot{Membership: s.Membership, records: s.records.Clone(), digest: s.digest, rulings: maps.Clone(s.rulings)}
 }
 
-// Name returns what the records call an appliance, or the short form of its ID. That is also
-// behind the name of one that was removed, if another one is or was called so: a machine that
-// takes the place of a lost one often has its name.
+// Name returns the name of an appliance, or its short ID if the name is unknown. A removed
+// appliance's name gets the short ID as a suffix if another appliance has or had that name, as
+// replacement machines often do.
 func (s *Snapshot) Name(id certs.ID) string {
 	name := cmp.Or(s.Members[id].Name, s.Removed[id].Name)
 	if name == "" || s.Has(id) {
@@ -45,7 +45,7 @@ func (s *Snapshot) Name(id certs.ID) string {
 	return name
 }
 
-// But lists the members without one, by name.
+// But lists all members except id, sorted by name.
 func (s *Snapshot) But(id certs.ID) []certs.Member {
 	list := slices.SortedFunc(maps.Values(s.Members), func(a, b certs.Member) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), a.ID.Compare(b.ID))
@@ -53,20 +53,20 @@ func (s *Snapshot) But(id certs.ID) []certs.Member {
 	return slices.DeleteFunc(list, func(m certs.Member) bool { return m.ID == id })
 }
 
-// AdmittedBy lists the members that an appliance let in, by name.
+// AdmittedBy lists the members that id admitted, sorted by name.
 func (s *Snapshot) AdmittedBy(id certs.ID) []certs.Member {
 	return slices.DeleteFunc(s.But(id), func(m certs.Member) bool { return m.AdmittedBy != id })
 }
 
-// WhyOut says why an appliance is no member: who removed it, and when.
+// WhyOut explains why an appliance is not a member, including who removed it and when.
 func (s *Snapshot) WhyOut(id certs.ID) string {
 	r, ok := s.Removed[id]
 	if !ok || len(r.By) == 0 {
-		return "it is no member"
+		return "it is not a member"
 	}
 	why := "removed from the mesh by " + s.Name(r.By[0])
 	if r.Fallen {
-		why = "removed from the mesh with " + s.Name(r.By[0]) + ", which had let it in"
+		why = "removed from the mesh with " + s.Name(r.By[0]) + ", which had admitted it"
 	}
 	if r.At.IsZero() {
 		return why
