@@ -15,15 +15,15 @@ import (
 	"btrmesh/mesh/discover"
 )
 
-// DefaultPort is the UDP port of an appliance unless it is told another.
+// DefaultPort is the default UDP port of an appliance.
 const DefaultPort = 7945
 
-// MostAddresses bounds what is told of, and tried for, one appliance. So many of the
-// longest fit into its description.
+// MostAddresses is the maximum number of addresses announced or dialled per appliance. A
+// description record has room for this many addresses of maximum length.
 const MostAddresses = 12
 
-// Addresses lists where a peer may be reached, the likeliest first: where it was
-// last, what a person said, what it says itself.
+// Addresses lists a peer's addresses in order of preference: in use, manually configured, last
+// seen and announced.
 func (s *Set) Addresses(id certs.ID) []string {
 	var list []string
 	for _, a := range s.KnownAddresses(id) {
@@ -32,7 +32,7 @@ func (s *Set) Addresses(id certs.ID) []string {
 	return list
 }
 
-// KnownAddresses is Addresses with where each is known from.
+// KnownAddresses is like Addresses but includes the origin of each address.
 func (s *Set) KnownAddresses(id certs.ID) (list []control.Address) {
 	add := func(from string, seen time.Time, addresses ...string) {
 		for _, a := range addresses {
@@ -54,15 +54,15 @@ func (s *Set) KnownAddresses(id certs.ID) (list []control.Address) {
 	return list
 }
 
-// ListenAddresses lists where this appliance may be reached, the likeliest first:
-// the address it listens on, or all of the machine's that others may reach.
+// ListenAddresses returns the configured listen address or, without one, the machine's reachable
+// addresses in order of preference.
 func (s *Set) ListenAddresses() []string {
 	if s.ListenHost.IsValid() {
 		return []string{netip.AddrPortFrom(s.ListenHost, s.Port).String()}
 	}
 	own, err := discover.Addresses()
 	if err != nil {
-		s.Log.Warn("own addresses not listed", "err", err)
+		s.Log.Warn("cannot list local addresses", "err", err)
 	}
 	list := make([]string, 0, MostAddresses)
 	for _, a := range own[:min(len(own), MostAddresses)] {
@@ -71,7 +71,7 @@ func (s *Set) ListenAddresses() []string {
 	return list
 }
 
-// ListensAt tells whether what is sent to address arrives at this very appliance.
+// ListensAt reports whether address refers to this daemon.
 func (s *Set) ListensAt(address string) bool {
 	to, err := net.ResolveUDPAddr("udp", address)
 	if err != nil || to.Port != int(s.Port) {
@@ -83,7 +83,7 @@ func (s *Set) ListensAt(address string) bool {
 	return s.hasAddress(to.AddrPort().Addr())
 }
 
-// hasAddress tells whether the machine has an address now.
+// hasAddress reports whether at is currently assigned to this machine.
 func (s *Set) hasAddress(at netip.Addr) bool {
 	if s.Interfaces == nil {
 		return true
@@ -95,19 +95,20 @@ func (s *Set) hasAddress(at netip.Addr) bool {
 	})
 }
 
-// ListenConditions tells that nobody can reach this appliance at the address it was
-// told to listen on. It does so by itself as soon as the machine has the address.
+// ListenConditions returns a critical condition while the configured listen address is not
+// assigned to this machine. The daemon becomes reachable as soon as the address appears.
 func (s *Set) ListenConditions() []control.Condition {
 	if !s.ListenHost.IsValid() || s.hasAddress(s.ListenHost) {
 		return nil
 	}
 	return []control.Condition{{
 		Code: "address.missing", Level: control.Critical, Hints: []string{"ip address"},
-		Text: fmt.Sprintf("this machine has no address %s, on which %s is to listen; it waits for it.", s.ListenHost, s.Name()),
+		Text: fmt.Sprintf("this machine has no address %s. %s will listen on it once it is assigned.", s.ListenHost,
+			s.Name()),
 	}}
 }
 
-// CleanAddresses drops what a peer says it listens on and that is no address.
+// CleanAddresses returns the valid IP:port entries among a peer's announced addresses.
 func CleanAddresses(given []string) []string {
 	return slices.DeleteFunc(slices.Clone(given), func(a string) bool {
 		_, err := netip.ParseAddrPort(a)
@@ -115,8 +116,8 @@ func CleanAddresses(given []string) []string {
 	})
 }
 
-// FullAddress reads HOST or HOST:PORT and completes it by the default port. An
-// IPv6 address without a port may stand in brackets or not.
+// FullAddress parses HOST or HOST:PORT and adds the default port if needed. Brackets are optional
+// around an IPv6 address without a port.
 func FullAddress(given string) (string, error) {
 	host, port, err := net.SplitHostPort(given)
 	if err != nil {
@@ -126,8 +127,14 @@ func FullAddress(given string) (string, error) {
 		}
 	}
 	_, noIP := netip.ParseAddr(host)
-	noName := host == "" || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || strings.ContainsRune(":/[]%@", r) })
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || noIP != nil && noName || len(given) > 255 {
+	noName := host == "" || strings.ContainsFunc(host, func(r rune) bool {
+		return r <= ' ' || strings.ContainsRune(":/[]%@", r)
+	})
+	const maxLength = 255
+	n, err := strconv.ParseUint(port, 10, 16)
+	badPort := err != nil || n == 0
+	badHost := noIP != nil && noName
+	if badPort || badHost || len(given) > maxLength {
 		return "", fail.BadAddress(given)
 	}
 	return net.JoinHostPort(host, port), nil

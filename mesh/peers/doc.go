@@ -1,4 +1,4 @@
-// Package peers knows which members of the mesh are there, at which address, and how they
-// are. It is a hint for people and for the schedule: nothing is deleted, refused or trusted
-// because of it.
+// Package peers tracks the reachability, addresses and status of mesh members. The information is
+// advisory and is used for display and scheduling. It never decides whether to delete, refuse or
+// trust anything.
 package peers

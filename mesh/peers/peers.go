@@ -18,93 +18,90 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/gossip"
 	"btrmesh/mesh/internal/event"
-	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/member"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/transfer"
 	"btrmesh/stream/wire"
 )
 
-// the tests here have a type called member
-
 const (
-	// lookInterval is how often it is looked who is there.
-	lookInterval = 2500 * time.Millisecond
-	// quietAfter is how long nothing may come over a connection until it alone is
-	// no sign of life. It is less than lookInterval: at the second look after the last
-	// byte the peer is pinged.
+	// pollInterval is the time between liveness checks.
+	pollInterval = 2500 * time.Millisecond
+	// quietAfter is the idle time after which a connection no longer proves that the peer is alive. It
+	// is less than pollInterval, so a peer is pinged at the second poll after its last byte.
 	quietAfter = 2 * time.Second
-	// pingTimeout is how long a quiet peer has to answer: long enough to get through
-	// after an outage of 2.5 s, and short enough, after two looks, for a killed peer to be
-	// offline within 10 s.
+	// pingTimeout is how long an idle peer has to answer. It is long enough to survive a 2.5 s outage,
+	// and short enough that, after two polls, a killed peer is marked offline within 10 s.
 	pingTimeout = 4 * time.Second
-	// askInterval is how often a peer that is there is asked how it is.
-	askInterval = time.Minute
-	// AskTimeout is when a peer that does not answer is not waited for any more.
+	// infoInterval is the time between status queries to an online peer.
+	infoInterval = time.Minute
+	// AskTimeout is the timeout of a query to one peer.
 	AskTimeout = 4 * time.Second
-	// closeMesh is the size of a mesh up to which all are near, see there.
-	closeMesh = 32
+	// maxFullMesh is the largest mesh in which all members stay connected; see [Set.Near].
+	maxFullMesh = 32
 )
 
-// View is what is known of a peer now. It is a hint for people: nothing is
-// deleted, refused or trusted because of it.
+// View is the last known status of a peer. It is advisory and never decides whether to delete,
+// refuse or trust anything.
 type View struct {
-	Online    bool
-	Info      wire.Info
-	Address   string
-	TCP       bool // its connection goes through TCP, as UDP gets no answer
-	RTT       time.Duration
-	Offset    time.Duration // its clock minus ours
-	pinged    time.Time     // because it was quiet
-	mute      bool          // it did not answer that, and nothing has come from it since
-	Seen      time.Time     // last sign of life
-	Back      time.Time     // when it was found to answer after it had not
-	asked     time.Time     // how it is
-	Rejected  time.Time     // since when it does not count us as a member; zero: it does, or nothing is known
-	Rejection string        // why, in its words; empty: it does not know us
+	Online     bool
+	Info       wire.Info
+	Address    string
+	TCP        bool // the connection fell back to TCP because UDP failed
+	RTT        time.Duration
+	Offset     time.Duration // its clock minus ours
+	pinged     time.Time     // last ping of the idle connection
+	pingFailed bool          // the ping failed and nothing has arrived since
+	Seen       time.Time     // last sign of life
+	Back       time.Time     // when the peer last came online
+	asked      time.Time     // last status query
+	Rejected   time.Time     // when the peer began rejecting us as a non-member; zero if it has not
+	Rejection  string        // the peer's reason; empty if it does not know us
 
-	received uint64    // bytes over the connection, when they last grew
-	grown    time.Time // when that was
+	received   uint64    // bytes received on the connection
+	receivedAt time.Time // when received last changed
 }
 
-// Config is what peers are found with.
+// Config holds the dependencies and callbacks of a Set.
 type Config struct {
 	Me         certs.ID
 	Name       func() string // of this appliance
 	Store      *state.Store
 	Log        *slog.Logger
 	Port       uint16                          // of this appliance, for UDP and TCP
-	ListenHost netip.Addr                      // it is told to listen on; zero: all
-	Interfaces func() ([]net.Addr, error)      // the addresses of this machine; nil: a simulated network has none
-	Came       func()                          // called when a peer came
-	Heard      func(certs.ID, []wire.PoolInfo) // called with the pools that a peer has
-	Looked     func()                          // called when it has looked at all, every few seconds
+	ListenHost netip.Addr                      // configured listen address; zero means all
+	Interfaces func() ([]net.Addr, error)      // lists local addresses; nil on a simulated network
+	Came       func()                          // called when a peer comes online
+	Heard      func(certs.ID, []wire.PoolInfo) // called with the pools that a peer reports
+	Looked     func()                          // called after each poll, every few seconds
 }
 
-// Set knows which of the members are there, where, and how they are. Safe for
-// concurrent use.
+// Set tracks the reachability, addresses and status of peers. It is safe for concurrent use.
 type Set struct {
 	Config
-	Members *membership.Registry
+	Members *member.Registry
 	Net     *stream.Endpoint
 	Gossip  *gossip.Gossip
-	look    chan struct{} // who is there
+	poll    chan struct{} // requests an immediate poll
 
 	mu    sync.Mutex
 	views map[certs.ID]View
 }
 
+// New returns an empty Set. Set Members and call Connect before using it.
 func New(c Config) *Set {
-	return &Set{Config: c, look: make(chan struct{}, 1), views: map[certs.ID]View{}}
+	return &Set{Config: c, poll: make(chan struct{}, 1), views: map[certs.ID]View{}}
 }
 
+// Get returns the view of a peer, or the zero View if the peer is unknown.
 func (s *Set) Get(id certs.ID) View {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.views[id]
 }
 
-// Change applies fn to the view of one peer, and returns it as it was and is.
+// Change applies fn to a peer's view and returns the old and new values.
 func (s *Set) Change(id certs.ID, fn func(*View)) (before, after View) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -115,34 +112,34 @@ func (s *Set) Change(id certs.ID, fn func(*View)) (before, after View) {
 	return before, after
 }
 
+// Forget discards the view of a peer.
 func (s *Set) Forget(id certs.ID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.views, id)
 }
 
-// WatchPeers looks who is there, for ever. A peer that came back is found by the
-// gossip, or finds us.
+// WatchPeers polls the liveness of peers until ctx is done. It does not dial offline peers: gossip
+// finds them, or they reconnect.
 func (s *Set) WatchPeers(ctx context.Context) error {
-	tick := time.NewTicker(lookInterval)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	var asking errgroup.Group
-	asking.SetLimit(SurveyWidth)
+	var queries errgroup.Group
+	queries.SetLimit(SurveyWidth)
 	for ctx.Err() == nil {
-		s.lookAll(ctx, &asking)
+		s.pollAll(ctx, &queries)
 		s.Looked()
 		select {
 		case <-ctx.Done():
 		case <-tick.C:
-		case <-s.look:
+		case <-s.poll:
 		}
 	}
-	return asking.Wait()
+	return queries.Wait()
 }
 
-// lookAll brings the views up to date, pings who is quiet, and asks who came or was
-// not asked lately.
-func (s *Set) lookAll(ctx context.Context, asking *errgroup.Group) {
+// pollAll updates all views, pings idle peers and queries peers whose status is missing or stale.
+func (s *Set) pollAll(ctx context.Context, queries *errgroup.Group) {
 	s.Members.Watch(s.Net.AllLinks())
 	links := map[certs.ID]stream.Link{}
 	for _, l := range s.Net.Links() {
@@ -153,52 +150,51 @@ func (s *Set) lookAll(ctx context.Context, asking *errgroup.Group) {
 	for _, m := range members {
 		l, linked := links[m.ID]
 		before, view := s.Change(m.ID, func(v *View) {
-			v.look(l, linked, answering[m.ID], now)
+			v.poll(l, linked, answering[m.ID], now)
 		})
 		s.reportPeer(m, before, view)
-		if linked && now.Sub(view.grown) >= quietAfter && now.Sub(view.pinged) >= pingTimeout && near(m.ID) {
+		if linked && now.Sub(view.receivedAt) >= quietAfter && now.Sub(view.pinged) >= pingTimeout && near(m.ID) {
 			s.Change(m.ID, func(v *View) { v.pinged = now })
-			asking.TryGo(func() error {
+			queries.TryGo(func() error {
 				s.pingQuiet(ctx, m)
 				return nil
 			})
 		}
-		if view.Online && now.Sub(view.asked) >= askInterval && near(m.ID) {
+		if view.Online && now.Sub(view.asked) >= infoInterval && near(m.ID) {
 			s.Change(m.ID, func(v *View) { v.asked = now })
-			asking.TryGo(func() error {
-				s.ask(ctx, m)
+			queries.TryGo(func() error {
+				s.refreshInfo(ctx, m)
 				return nil
 			})
 		}
 	}
 }
 
-// pingQuiet asks a quiet peer whether it is there. The gossip would find out as well, but
-// whom it asks next is chance.
+// pingQuiet checks whether an idle peer is alive. Gossip would also detect a failure, but it
+// probes peers in random order.
 func (s *Set) pingQuiet(ctx context.Context, m certs.Member) {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	if _, err := s.Net.Ping(ctx, m.ID); err != nil {
-		s.Log.Debug("quiet appliance does not answer", "peer", m.Name, "err", err)
-		s.Change(m.ID, func(v *View) { v.mute = true })
-		notify(s.look)
+		s.Log.Debug("ping of idle peer failed", "peer", m.Name, "err", err)
+		s.Change(m.ID, func(v *View) { v.pingFailed = true })
+		notify(s.poll)
 	}
 }
 
-// look judges a peer by what its connection shows, and by whether it answers as the
-// gossip says.
-func (v *View) look(l stream.Link, linked, answers bool, now time.Time) {
+// poll updates a peer's liveness from the traffic on its connection and from whether it answers gossip.
+func (v *View) poll(l stream.Link, linked, answers bool, now time.Time) {
 	if linked && l.Received != v.received {
-		v.received, v.grown = l.Received, now
+		v.received, v.receivedAt = l.Received, now
 	}
 	if linked {
 		v.linked(l)
 	}
-	fresh := linked && now.Sub(v.grown) < quietAfter
+	fresh := linked && now.Sub(v.receivedAt) < quietAfter
 	if fresh {
-		v.Rejected, v.Rejection, v.mute = time.Time{}, "", false
+		v.Rejected, v.Rejection, v.pingFailed = time.Time{}, "", false
 	}
-	v.Online = fresh || answers && !v.mute
+	v.Online = fresh || answers && !v.pingFailed
 	if !v.Online {
 		v.Back = time.Time{}
 		return
@@ -209,7 +205,7 @@ func (v *View) look(l stream.Link, linked, answers bool, now time.Time) {
 	}
 }
 
-// linked notes the connection to a peer.
+// linked copies the properties of a connection into v.
 func (v *View) linked(l stream.Link) {
 	v.RTT, v.TCP = l.RTT, l.TCP
 	if dialable(l) {
@@ -217,21 +213,22 @@ func (v *View) linked(l stream.Link) {
 	}
 }
 
-// dialable says whether the peer may listen where l comes from.
+// dialable reports whether the remote address of l can be dialled. Incoming TCP connections use
+// ephemeral ports.
 func dialable(l stream.Link) bool { return l.Dialled || !l.TCP }
 
-// Connected tells whether there is a connection with a peer.
+// Connected reports whether a connection to the peer exists.
 func (s *Set) Connected(id certs.ID) bool {
 	return slices.ContainsFunc(s.Net.Links(), func(l stream.Link) bool { return l.Peer == id })
 }
 
-// Hold says whether an idle connection to a peer is kept alive.
+// Hold reports whether to keep an idle connection to the peer alive.
 func (s *Set) Hold(id certs.ID) bool { return s.Near()(id) }
 
-// Near tells whose connections are kept alive, and who is asked how it is: in a large mesh
-// only those with a task or a replica between them and us.
+// Near returns a predicate for the peers to stay connected to and query regularly. In a small mesh
+// it accepts all peers; in a large one, only targets of local tasks and sources of local replicas.
 func (s *Set) Near() func(certs.ID) bool {
-	if len(s.Members.Snapshot().Members) <= closeMesh {
+	if len(s.Members.Snapshot().Members) <= maxFullMesh {
 		return func(certs.ID) bool { return true }
 	}
 	partners := map[certs.ID]bool{}
@@ -247,28 +244,28 @@ func (s *Set) Near() func(certs.ID) bool {
 		return errors.Join(err, more)
 	})
 	if err != nil {
-		s.Log.Error("partners not listed", "err", err)
+		s.Log.Error("cannot list replication partners", "err", err)
 	}
 	return func(id certs.ID) bool { return partners[id] }
 }
 
-// reportPeer acts on a peer that came, went or moved.
+// reportPeer logs and stores a change in a peer's reachability or address.
 func (s *Set) reportPeer(m certs.Member, before, now View) {
 	switch {
 	case now.Online && !before.Online:
 		event.ApplianceOnline(m.Name, now.Address).Publish(s.Log)
 		s.rememberPeer(m, now)
-		s.Came() // tasks that failed against it come back to it
+		s.Came() // retry the tasks that failed to reach it
 	case !now.Online && before.Online:
 		event.ApplianceOffline(m.Name).Publish(s.Log)
 		s.rememberPeer(m, before)
 	case now.Online && now.Address != before.Address && now.Address != "":
-		s.Log.Info("appliance at another address", "peer", m.Name, "address", now.Address)
+		s.Log.Info("appliance address changed", "peer", m.Name, "address", now.Address)
 		s.rememberPeer(m, now)
 	}
 }
 
-// rememberPeer stores where and as what a peer was last seen.
+// rememberPeer stores a peer's name, version, address and last-seen time.
 func (s *Set) rememberPeer(m certs.Member, view View) {
 	err := s.Store.Update(func(tx *state.Tx) error {
 		p, _, err := tx.Peer(m.ID)
@@ -285,7 +282,7 @@ func (s *Set) rememberPeer(m certs.Member, view View) {
 		return tx.PutPeer(p)
 	})
 	if err != nil {
-		s.Log.Warn("peer not remembered", "peer", m.Name, "err", err)
+		s.Log.Warn("cannot store peer", "peer", m.Name, "err", err)
 	}
 }
 
@@ -297,38 +294,40 @@ func (s *Set) NameOf(id certs.ID) string {
 	if name := s.Members.Snapshot().Name(id); name != id.Short() {
 		return name
 	}
-	known, _ := state.Read(s.Store, func(tx *state.Tx) (string, error) { // else the ID has to do
+	known, _ := state.Read(s.Store, func(tx *state.Tx) (string, error) { // on error, fall back to the ID
 		p, _, err := tx.Peer(id)
 		return p.Name, err
 	})
 	return cmp.Or(known, id.Short())
 }
 
-// ByOurClock returns when it was here what a peer says the time of. Whatever is
-// judged by its age goes through it, as the peer's clock may be wrong.
-func (s *Set) ByOurClock(peer certs.ID, told time.Time) time.Time {
-	now, here := time.Now(), told.Add(-s.Get(peer).Offset)
+// ByOurClock converts a peer's timestamp to the local clock, capped at the present. Use it before
+// computing an age, because the peer's clock may be wrong.
+func (s *Set) ByOurClock(peer certs.ID, peerTime time.Time) time.Time {
+	now, here := time.Now(), peerTime.Add(-s.Get(peer).Offset)
 	if here.After(now) {
 		return now.UTC()
 	}
 	return here.UTC()
 }
 
-// Others lists the members but this appliance, by name.
+// Others lists all members except this appliance, sorted by name.
 func (s *Set) Others() []certs.Member { return s.Members.Snapshot().But(s.Me) }
 
-// Connect gives the set the network and the gossip. It is called once, before anything is
-// asked.
+// Connect attaches the network endpoint and sets up gossip. Call it once, before any query.
 func (s *Set) Connect(net *stream.Endpoint) {
 	s.Net = net
 	s.Gossip = gossip.New(gossip.Config{
-		Self: s.Me, Mesh: func() certs.MeshID { return s.Members.Snapshot().Mesh }, Members: s.Others, IsMember: s.Members.Has,
-		Network: net, Records: s.Members, Changed: func(certs.ID, bool) { notify(s.look) }, Log: s.Log, Random: rand.Float64,
+		Self: s.Me, Mesh: func() certs.MeshID { return s.Members.Snapshot().Mesh }, Members: s.Others,
+		IsMember: s.Members.Has,
+		Network:  net, Records: s.Members, Changed: func(certs.ID, bool) { notify(s.poll) }, Log: s.Log,
+		Random: rand.Float64,
 	})
 }
 
-// HearRejection notes that a member does not count this appliance as one. Without a why
-// it does not know it. The record of a removal goes to members only.
+// HearRejection records that a peer rejected this appliance as a non-member. An empty why means
+// that the peer does not know it. A removed appliance learns of its removal this way, because only
+// members receive records.
 func (s *Set) HearRejection(by certs.ID, why string) {
 	s.Change(by, func(v *View) {
 		if why != "" {
@@ -340,31 +339,31 @@ func (s *Set) HearRejection(by certs.ID, why string) {
 	})
 }
 
-// LanePolicy is what the operator chose to carry data to a peer.
+// LanePolicy returns the transport configured for data connections to a peer.
 func (s *Set) LanePolicy(id certs.ID) transfer.Kind {
 	policy, err := transfer.ParseKind(LanesOf(s.remembered(id)))
 	if err != nil {
-		s.Log.Error("choice of lanes not readable", "peer", id.Short(), "err", err)
+		s.Log.Error("invalid lanes setting", "peer", id.Short(), "err", err)
 	}
 	return policy
 }
 
-// remembered returns what is stored of a peer.
+// remembered returns the stored record of a peer.
 func (s *Set) remembered(id certs.ID) (p state.Peer) {
 	err := s.Store.View(func(tx *state.Tx) (err error) {
 		p, _, err = tx.Peer(id)
 		return err
 	})
 	if err != nil {
-		s.Log.Error("peer not readable", "peer", id.Short(), "err", err)
+		s.Log.Error("cannot read peer record", "peer", id.Short(), "err", err)
 	}
 	return p
 }
 
-// LanesOf is what carries data to a peer, in a word.
+// LanesOf returns the name of the data transport configured for p, "auto" by default.
 func LanesOf(p state.Peer) string { return cmp.Or(p.Lanes, control.LanesAuto) }
 
-// notify leaves a note in a channel that has room for one.
+// notify signals c without blocking. c must have a buffer of one.
 func notify(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

@@ -11,14 +11,13 @@ import (
 )
 
 const (
-	// SurveyTime is how long a question to the whole mesh waits for answers: a
-	// screen has to stand within two seconds.
+	// SurveyTime is the timeout of a mesh-wide query. It lets status output appear within two seconds.
 	SurveyTime = 1800 * time.Millisecond
-	// SurveyWidth bounds the members that are asked at one time.
+	// SurveyWidth is the maximum number of members queried concurrently.
 	SurveyWidth = 32
 )
 
-// AskMembers asks those that are there how they are, and waits for it.
+// AskMembers refreshes the views of the online members in list. It blocks for up to SurveyTime.
 func (s *Set) AskMembers(ctx context.Context, list []certs.Member) {
 	ctx, cancel := context.WithTimeout(ctx, SurveyTime)
 	defer cancel()
@@ -29,31 +28,32 @@ func (s *Set) AskMembers(ctx context.Context, list []certs.Member) {
 			continue
 		}
 		g.Go(func() error {
-			s.ask(ctx, m)
+			s.refreshInfo(ctx, m)
 			return nil
 		})
 	}
-	_ = g.Wait() // ask reports by the view it leaves
+	_ = g.Wait() // the goroutines return no errors
 }
 
-// ask asks one peer how it is.
-func (s *Set) ask(ctx context.Context, m certs.Member) {
+// refreshInfo queries a peer and updates its view.
+func (s *Set) refreshInfo(ctx context.Context, m certs.Member) {
 	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
 	defer cancel()
 	sent := time.Now()
 	info, err := s.Info(ctx, m.ID)
 	s.Change(m.ID, func(v *View) {
-		if v.asked = sent; err == nil {
+		v.asked = sent
+		if err == nil {
 			s.answered(v, info, m.ID, sent)
 		}
 	})
 	s.Members.HearDuplicates(m.ID, info.Machines)
 	if err != nil {
-		s.Log.Debug("appliance does not say how it is", "peer", m.Name, "err", err)
+		s.Log.Debug("peer info query failed", "peer", m.Name, "err", err)
 	}
 }
 
-// answered notes what a peer said of itself.
+// answered updates v with a peer's response to a query sent at the given time.
 func (s *Set) answered(v *View, info wire.Info, id certs.ID, sent time.Time) {
 	now := time.Now()
 	v.Online, v.Info, v.Seen, v.RTT = true, info, now, now.Sub(sent)
@@ -65,7 +65,7 @@ func (s *Set) answered(v *View, info wire.Info, id certs.ID, sent time.Time) {
 	}
 }
 
-// Info asks a member how it is. It dials when there is no connection.
+// Info queries a member's status, dialling it if necessary.
 func (s *Set) Info(ctx context.Context, peer certs.ID) (wire.Info, error) {
 	answer, err := s.Net.Query(ctx, peer, wire.Query{Kind: wire.QueryInfo})
 	if err != nil {
