@@ -23,13 +23,13 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Why a run was ended by this side.
+// Causes for ending a run locally.
 var (
 	errStopping  = errors.New("the daemon is stopping")
 	ErrCancelled = errors.New("cancelled")
 	ErrDenied    = errors.New("the grant was withdrawn")
 	ErrRemoved   = errors.New("the other appliance was removed from the mesh")
-	// errSuperseded: the source knows before the target that a run is over.
+	// errSuperseded ends an incoming run that its source has already abandoned.
 	errSuperseded = errors.New("the source began another run")
 )
 
@@ -41,7 +41,7 @@ type PausedError struct{ Until string } // "until 22:00"
 
 func (e *PausedError) Error() string { return e.Until + ", when its window opens" }
 
-// ShareGoneError says that the share of a task is not there, or no share.
+// ShareGoneError reports that a task's share is missing or is not a subvolume.
 type ShareGoneError struct {
 	Share string
 	Err   error
@@ -51,11 +51,10 @@ func (e *ShareGoneError) Error() string { return fmt.Sprintf("share %s: %v", e.S
 
 func (e *ShareGoneError) Unwrap() error { return e.Err }
 
-// ErrNamesake says that a task's share is gone, and that its name is found at another
-// place now.
+// ErrNamesake reports that a task's share is gone and its name now refers to a subvolume at another path.
 var ErrNamesake = errors.New("another subvolume has its name")
 
-// NoCommonError says that only a full send would do.
+// NoCommonError reports that source and target share no snapshot, so a full send is required.
 type NoCommonError struct {
 	Reason   string
 	Estimate int64
@@ -63,14 +62,14 @@ type NoCommonError struct {
 
 func (e *NoCommonError) Error() string { return "no common snapshot: " + e.Reason }
 
-// Refused tells whether the peer said no with that code.
+// Refused reports whether err is a peer's refusal with the given code.
 func Refused(err error, code wire.RefusalCode) bool {
 	return errors.Is(err, &wire.Refusal{Code: code})
 }
 
-// Verdict says how a run that did not succeed ends, and why: cancelled if a
-// person on either side wanted that, paused at the end of a window or by a daemon
-// that stops, else failed.
+// Verdict returns the final state and the cause of an unsuccessful run. The run is cancelled if an
+// operator on either side cancelled it, paused if its window closed or the daemon is stopping, and
+// failed otherwise.
 func Verdict(ctx context.Context, err error) (state.RunState, error) {
 	cause := context.Cause(ctx)
 	switch {
@@ -87,16 +86,16 @@ func Verdict(ctx context.Context, err error) (state.RunState, error) {
 	case errors.Is(cause, ErrRemoved), errors.As(cause, new(*wire.Refusal)), errors.As(cause, new(*pools.Error)):
 		return state.Failed, cause
 	}
-	return state.Paused, errStopping // nothing else ends a run from here, and the next start goes on with it
+	return state.Paused, errStopping // the only remaining cause is shutdown; the run resumes after a restart
 }
 
-// AbortOf is the verdict on a run in the words its target is told.
+// AbortOf converts the Verdict of a run into the code and text sent to its target.
 func AbortOf(ctx context.Context, err error) (wire.RefusalCode, string) {
 	next, why := Verdict(ctx, err)
-	no := (*wire.Refusal)(nil)
+	refusal := (*wire.Refusal)(nil)
 	switch {
-	case errors.As(why, &no):
-		return no.Code, no.Text
+	case errors.As(why, &refusal):
+		return refusal.Code, refusal.Text
 	case next == state.Cancelled:
 		return wire.Cancelled, "cancelled on the source"
 	case next == state.Paused, errors.Is(why, sendstream.ErrDiverged): // the source restarts a diverged run
@@ -107,21 +106,24 @@ func AbortOf(ctx context.Context, err error) (wire.RefusalCode, string) {
 	return wire.IO, why.Error()
 }
 
-// Explainer knows the names in what an operator reads about a task and its runs. On
-// the target it has those of the source, so that both sides say the same.
+// Explainer turns the errors of a task into messages for the operator. The target fills it in from
+// the source's point of view, so that both sides show the same message.
 type Explainer struct {
 	Here, There string // source and target
 	Task        state.Task
 }
 
-// say is control.Fail with the names.
-func (e Explainer) say(code string, args ...any) *control.Error {
+// failure calls control.Fail with the task's names as additional arguments.
+func (e Explainer) failure(code string, args ...any) *control.Error {
 	t := e.Task
-	names := []any{"source", e.Here, "target", e.There, "pool", t.TargetPool, "task", t.Name, "share", t.Share, "replica", t.Replica() + "@" + e.Here, "every", t.EverySeconds}
+	names := []any{
+		"source", e.Here, "target", e.There, "pool", t.TargetPool, "task", t.Name, "share", t.Share,
+		"replica", t.Replica() + "@" + e.Here, "every", t.EverySeconds,
+	}
 	return control.Fail(code, append(names, args...)...)
 }
 
-// Explain says what went wrong, and what cures it.
+// Explain converts err into a user-facing error with hints.
 func (e Explainer) Explain(err error) *control.Error {
 	var (
 		refused *wire.Refusal
@@ -145,13 +147,13 @@ func (e Explainer) Explain(err error) *control.Error {
 	case errors.As(err, &version):
 		return e.protocolMismatch(version)
 	case errors.As(err, &outside):
-		return e.say(control.CodePeerRemoved, "from", e.There, "why", outside.Why)
+		return e.failure(control.CodePeerRemoved, "from", e.There, "why", outside.Why)
 	case errors.As(err, &noTCP):
 		return fail.TCPBlocked(e.There, noTCP.Addr, noTCP.Why)
 	case errors.As(err, new(*stream.NoUDPError)):
 		return fail.UDPBlocked(e.There, "TCP")
 	case errors.As(err, &none):
-		return e.say(control.CodeNoCommonSnapshot, "need", control.IEC.Size(none.Estimate))
+		return e.failure(control.CodeNoCommonSnapshot, "need", control.IEC.Size(none.Estimate))
 	case errors.As(err, &full):
 		return StateFull(full)
 	case errors.Is(err, btrfs.ErrNotSubvolume):
@@ -169,23 +171,24 @@ func (e Explainer) Explain(err error) *control.Error {
 		}
 		return fail.ShareLost(e.Task.Share, e.Here, restorable)
 	case errors.Is(err, syscall.ENOSPC):
-		return e.say(control.CodeNoSpace, "full", e.Task.PoolName)
+		return e.failure(control.CodeNoSpace, "full", e.Task.PoolName)
 	case errors.Is(err, syscall.EDQUOT):
-		return e.say(control.CodeQuotaExceeded, "full", e.Task.PoolName)
+		return e.failure(control.CodeQuotaExceeded, "full", e.Task.PoolName)
 	case errors.As(err, &busy):
-		return e.say(control.CodeShareInUse, "by", strings.Join(busy.By, ", "))
+		return e.failure(control.CodeShareInUse, "by", strings.Join(busy.By, ", "))
 	case errors.As(err, &hooked):
 		return fail.HookFailed(hooked.Hook, hooked.Err, hooked.Said, hooked.Cure)
 	case errors.Is(err, syscall.ETXTBSY):
-		return e.say(control.CodeSwapFile)
+		return e.failure(control.CodeSwapFile)
 	case errors.Is(err, syscall.ENAMETOOLONG):
-		return e.say(control.CodePathTooLong, "why", err)
+		return e.failure(control.CodePathTooLong, "why", err)
 	case lostBy(err) != nil:
 		return fail.ConnectionLost(e.There, lostBy(err))
 	case errors.Is(err, errStopping):
 		return control.Errorf(control.CodeInterrupted, "%v.", err)
-	case errors.Is(err, sendstream.ErrInvalid): // the kernel began it anew in the middle
-		return control.Errorf(control.CodeInterrupted, "the send was interrupted, as when this machine sleeps; the next run goes on.")
+	case errors.Is(err, sendstream.ErrInvalid): // the kernel restarted the stream partway through
+		return control.Errorf(control.CodeInterrupted,
+			"the send was interrupted, possibly by a system suspend; the next run resumes it.")
 	case errors.Is(err, ErrRemoved), errors.Is(err, certs.ErrNotMember):
 		return fail.PeerRemoved(e.There)
 	case errors.As(err, new(*PausedError)), errors.Is(err, transfer.ErrBehind):
@@ -208,24 +211,24 @@ func (e Explainer) protocolMismatch(err *wire.ProtocolError) *control.Error {
 	return fail.ProtocolMismatch(e.There, err.Theirs.Max, needed, outdated)
 }
 
-// Refusal says why the target refused; from is its name where the source reads it, and
-// empty on the target itself. Only figures are taken from the refusal: a member must not
-// be able to put a command into what is read here.
-func (e Explainer) Refusal(no *wire.Refusal, from string) *control.Error {
-	args := []any{"from", from, "why", strings.TrimSuffix(no.Text, ".")}
+// Refusal explains a refusal by the target. from is the target's name when called on the source,
+// and empty on the target. Only known arguments are copied from the refusal, so that a peer cannot
+// inject a command into the hints.
+func (e Explainer) Refusal(refusal *wire.Refusal, from string) *control.Error {
+	args := []any{"from", from, "why", strings.TrimSuffix(refusal.Text, ".")}
 	for _, figure := range []string{"free", "need", "reserve", "used", "enough", "pools", "replicas", "own"} {
-		args = append(args, figure, no.Args[figure])
+		args = append(args, figure, refusal.Args[figure])
 	}
-	if since, err := time.Parse(time.DateOnly, no.Args["since"]); err == nil {
+	if since, err := time.Parse(time.DateOnly, refusal.Args["since"]); err == nil {
 		args = append(args, "since", since)
 	}
-	if no.Args["unlisted"] != "" {
+	if refusal.Args["unlisted"] != "" {
 		args = append(args, "unlisted", e.Task.Replica())
 	}
-	return e.say(no.Code.String(), args...)
+	return e.failure(refusal.Code.String(), args...)
 }
 
-// TriedOf lists the addresses at which nobody answered, and what came of each.
+// TriedOf formats the addresses that were dialled and the error for each.
 func TriedOf(gone *stream.UnreachableError) string {
 	tried := make([]string, 0, len(gone.Tried))
 	for _, a := range gone.Tried {
@@ -234,11 +237,12 @@ func TriedOf(gone *stream.UnreachableError) string {
 	return strings.Join(tried, " nor ")
 }
 
+// StateFull returns the user-facing error for a full state directory.
 func StateFull(full *state.FullError) *control.Error {
 	return fail.StateFull(full.Dir, control.Size(full.FreeBytes))
 }
 
-// lostBy says how the connection was lost; nil: err is another one.
+// lostBy returns the connection error that err wraps, or nil if there is none.
 func lostBy(err error) error {
 	for _, how := range []error{stream.ErrLost, stream.ErrGoodbye, stream.ErrStalled, stream.ErrHung} {
 		if errors.Is(err, how) {
@@ -248,14 +252,14 @@ func lostBy(err error) error {
 	return nil
 }
 
-// RefusalOf puts what ended a run on the target into what its source is told
-// and both histories say.
+// RefusalOf converts the error that ended an incoming run into a refusal. The refusal is sent to
+// the source and recorded in the history of both sides.
 func RefusalOf(ctx context.Context, err error) *wire.Refusal {
-	no, outside, gone := (*wire.Refusal)(nil), (*stream.RemovedError)(nil), (*pools.Error)(nil)
+	refusal, outside, gone := (*wire.Refusal)(nil), (*stream.RemovedError)(nil), (*pools.Error)(nil)
 	cause := context.Cause(ctx)
 	switch {
-	case errors.As(err, &no):
-		return no
+	case errors.As(err, &refusal):
+		return refusal
 	case errors.As(err, &outside), errors.As(cause, &outside):
 		return &wire.Refusal{Code: wire.NotMember, Text: outside.Error()}
 	case errors.Is(cause, ErrDenied):
@@ -275,9 +279,11 @@ func RefusalOf(ctx context.Context, err error) *wire.Refusal {
 	case errors.Is(err, sendstream.ErrInvalid), errors.Is(err, wire.ErrBadStream):
 		return &wire.Refusal{Code: wire.BadStream, Text: err.Error()}
 	case errors.Is(err, syscall.ENOSPC):
-		return &wire.Refusal{Code: wire.NoSpace, Text: "the pool filled up; what was received is removed again"}
+		return &wire.Refusal{Code: wire.NoSpace, Text: "the pool filled up; the partial transfer is discarded"}
 	case errors.Is(err, syscall.EDQUOT):
-		return &wire.Refusal{Code: wire.QuotaExceeded, Text: "the quota of the pool is used up; what was received is removed again"}
+		return &wire.Refusal{
+			Code: wire.QuotaExceeded, Text: "the quota of the pool is used up; the partial transfer is discarded",
+		}
 	case errors.Is(err, receive.ErrModified):
 		return &wire.Refusal{Code: wire.ReplicaModified, Text: err.Error()}
 	case errors.Is(err, receive.ErrNoParent):
@@ -291,12 +297,12 @@ func ToldOf(rec state.Run) *control.Error {
 	if rec.Code == "" {
 		return new(control.Error)
 	}
-	told := control.Explain(rec.Code, rec.Args)
+	explained := control.Explain(rec.Code, rec.Args)
 	if rec.Message != "" && len(rec.Args) == 0 { // release 999400e stored the finished text
-		told.Msg, told.Facts, told.Hints = rec.Message, nil, rec.Hints
+		explained.Msg, explained.Facts, explained.Hints = rec.Message, nil, rec.Hints
 	}
-	return told
+	return explained
 }
 
-// ReasonOf is why a run did not succeed, without the full stop.
+// ReasonOf returns the error message of a run without its final full stop.
 func ReasonOf(rec state.Run) string { return strings.TrimSuffix(ToldOf(rec).Msg, ".") }

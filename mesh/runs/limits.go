@@ -10,15 +10,15 @@ import (
 	"btrmesh/stream/transfer"
 )
 
-// Limits are the rates that runs from here are held to: one of each task, and
-// one of each target, which all runs to it share. A change acts on running ones
-// at once. Safe for concurrent use; the zero value has none.
+// Limits holds the bandwidth limits of outgoing runs: one per task, and one per target that all
+// runs to that target share. Changes apply to active runs immediately. It is safe for concurrent
+// use, and the zero value limits nothing.
 type Limits struct{ all sync.Map } // *rate.Limiter by the name of a task, or the ID of a target
 
-// Task returns the rate of a task, unlimited until told else.
+// Task returns the limiter of a task, which is initially unlimited.
 func (l *Limits) Task(name string) *rate.Limiter { return l.of(name) }
 
-// Peer returns the rate of all that goes to a target.
+// Peer returns the limiter shared by all runs to a target.
 func (l *Limits) Peer(id certs.ID) *rate.Limiter { return l.of(id) }
 
 func (l *Limits) of(key any) *rate.Limiter {
@@ -27,7 +27,7 @@ func (l *Limits) of(key any) *rate.Limiter {
 	return limit
 }
 
-// SetRate sets a limit in bytes per second; 0: none.
+// SetRate sets a limit in bytes per second; 0 means unlimited.
 func SetRate(r *rate.Limiter, bytesPerSecond int64) {
 	limit := rate.Inf
 	if bytesPerSecond > 0 {
@@ -38,7 +38,7 @@ func SetRate(r *rate.Limiter, bytesPerSecond int64) {
 	}
 }
 
-// BytesOf returns a limit in bytes per second; 0: none.
+// BytesOf converts a limit to bytes per second; 0 means unlimited.
 func BytesOf(limit rate.Limit) int64 {
 	if limit == rate.Inf {
 		return 0
@@ -46,8 +46,7 @@ func BytesOf(limit rate.Limit) int64 {
 	return int64(limit)
 }
 
-// Load takes the limits to each appliance from the store. Those of tasks
-// come with each plan.
+// Load reads the per-target limits from the store. Task limits are set each time the scheduler plans.
 func (l *Limits) Load(tx *state.Tx) error {
 	peers, err := tx.Peers()
 	for _, p := range peers {
@@ -56,8 +55,7 @@ func (l *Limits) Load(tx *state.Tx) error {
 	return err
 }
 
-// Lowest is the lowest of the limits that a run of a task is held to, in bytes
-// per second; 0: none.
+// Lowest returns the lower of a run's task and target limits, in bytes per second; 0 means unlimited.
 func (l *Limits) Lowest(rec state.Run) int64 {
 	return BytesOf(min(l.Task(rec.Task).Limit(), l.Peer(rec.Peer).Limit()))
 }

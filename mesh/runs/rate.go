@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// rateWindow is over how long the shown rate of a run is taken.
+// rateWindow is the period over which the displayed transfer rate is averaged.
 const rateWindow = 10 * time.Second
 
-// RateMeter turns byte counts seen now and then into a rate over about the last
-// ten seconds. The zero value is ready. Safe for concurrent use.
+// RateMeter computes a transfer rate over roughly the last ten seconds from irregular samples. The
+// zero value is ready to use. It is safe for concurrent use.
 type RateMeter struct {
 	mu   sync.Mutex
 	Seen []rateSample
@@ -20,8 +20,8 @@ type rateSample struct {
 	bytes int64
 }
 
-// Rate notes that bytes were done at now and returns bytes per second, 0 while
-// unknown.
+// Rate records the cumulative byte count at now and returns bytes per second, or 0 if there are
+// too few samples.
 func (m *RateMeter) Rate(now time.Time, bytes int64) float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"btrmesh/state"
 )
 
-// Received are the snapshots of a replica as retention judges them.
+// Received converts the snapshots of a replica into input for the retention planner.
 func Received(r receive.Replica) []plan.Snapshot {
 	all := make([]plan.Snapshot, 0, len(r.Snapshots))
 	for _, s := range r.Snapshots {
@@ -18,9 +18,9 @@ func Received(r receive.Replica) []plan.Snapshot {
 	return all
 }
 
-// Preview is what the first run of a new task would do.
+// Preview describes the expected first run of a new task.
 type Preview struct {
 	Kind  state.Kind
-	Base  string // name of the snapshot that it builds on; empty: none
-	Bytes int64  // of the stream, estimated; 0: not known
+	Base  string // name of the parent snapshot, if any
+	Bytes int64  // estimated stream size; 0 if unknown
 }

@@ -1,6 +1,5 @@
-// Package runs holds what an appliance knows of the runs of its tasks while it is up: the
-// live ones with their records, the rates they are held to, what the schedule says of the
-// next ones, and why one did not succeed.
+// Package runs holds the in-memory state of replication runs: active runs, bandwidth limits and
+// the scheduler's next steps. It also turns run errors into messages.
 package runs
 
 import (
@@ -19,33 +18,34 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Run is one execution of a task while it lasts, on either side. Its record is
-// the truth: see state.RunState. It begins when the other side has agreed to a
-// stream; until then there is no more than this.
+// Run is an active execution of a task, on the source or the target. Its stored record is
+// authoritative; see state.RunState. The record is first written when the peer accepts a stream.
+// Until then the run exists only in memory.
 type Run struct {
 	store  *state.Store
 	log    *slog.Logger
 	Cancel context.CancelCauseFunc
 	ended  chan struct{} // closed when the run is no longer live
 
-	// Quiet: the schedule alone asks for the run, and all went well before. If
-	// nothing is new it leaves no record, so that a disk sleeps on.
+	// Quiet marks a scheduled run whose predecessor succeeded. If the share is unchanged, the run
+	// writes no record, so that disks can stay in standby.
 	Quiet atomic.Bool
 
 	mu  sync.Mutex
 	rec state.Run
-	// live gives the progress that is not persisted; nil before any.
+	// live adds in-memory progress to a record. It is nil until Progress is called.
 	live func(*state.Run)
 
-	Applied RateMeter // of what the target has applied
-	Line    RateMeter // of what went over the line
+	Applied RateMeter // bytes applied by the target
+	Line    RateMeter // bytes sent over the network
 }
 
+// New returns a run with the initial record rec. It does not write to the store.
 func New(store *state.Store, log *slog.Logger, rec state.Run, cancel context.CancelCauseFunc) *Run {
 	return &Run{store: store, log: log, Cancel: cancel, ended: make(chan struct{}), rec: rec}
 }
 
-// Record returns the run as it stands, with live progress.
+// Record returns the run's record, including live progress.
 func (r *Run) Record() state.Run {
 	r.mu.Lock()
 	rec, live := r.rec, r.live
@@ -56,40 +56,40 @@ func (r *Run) Record() state.Run {
 	return rec
 }
 
-// Stored returns the run as it is recorded.
+// Stored returns the run's record without live progress.
 func (r *Run) Stored() state.Run {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.rec
 }
 
-// Recorded tells whether the run has a record: whether there is anything to send.
+// Recorded reports whether the run has a stored record, which means that it had data to send.
 func (r *Run) Recorded() bool { return r.Stored().State > state.Planned }
 
-// AllSent notes that all of the stream has come: now it is committed.
+// AllSent marks the run as committing, in memory, once the whole stream has been transferred.
 func (r *Run) AllSent() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.rec.State = state.Committing
 }
 
-// Set replaces the record, before anything relies on it.
+// Set replaces the in-memory record. Call it before other code depends on the record.
 func (r *Run) Set(rec state.Run) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.rec = rec
 }
 
-// Progress sets where the live figures come from.
+// Progress sets the function that supplies live progress.
 func (r *Run) Progress(live func(*state.Run)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.live = live
 }
 
-// Become moves the run to next, or leaves it where it is: it checks the edge, applies change
-// to the record, persists both in one transaction, and logs. An edge that does not exist is
-// an error of this run: a peer may say anything at any time, and asks for it then.
+// Become moves the run to next, which may be its current state. It applies change and stores the
+// record in one transaction, then logs the transition. An invalid transition is an ordinary error,
+// because a peer can cause one by sending messages out of order.
 func (r *Run) Become(next state.RunState, change func(tx *state.Tx, rec *state.Run) error) error {
 	rec := r.Record()
 	from := rec.State
@@ -114,8 +114,7 @@ func (r *Run) Become(next state.RunState, change func(tx *state.Tx, rec *state.R
 	return nil
 }
 
-// report logs one transition. Each is debug but the ones an operator tells
-// another: how a run ended.
+// report publishes an event when a transfer starts or ends, and logs other transitions at debug level.
 func (r *Run) report(from state.RunState, rec state.Run) {
 	log := r.log.With("task", rec.Task, "run", rec.Number)
 	switch {
@@ -132,13 +131,14 @@ func (r *Run) report(from state.RunState, rec state.Run) {
 	}
 }
 
-// Key names a live run: a task runs once at a time on each side.
+// Key identifies an active run. A task has at most one on each side.
 type Key struct {
 	Side state.Side
 	Peer certs.ID // zero on the sending side: task names are unique there
 	Task string
 }
 
+// KeyOf returns the key of the run that rec describes.
 func KeyOf(rec state.Run) Key {
 	key := Key{Side: rec.Side, Task: rec.Task}
 	if rec.Side == state.Receive {
@@ -147,29 +147,30 @@ func KeyOf(rec state.Run) Key {
 	return key
 }
 
-// Set are the live runs of this appliance. Safe for concurrent use.
+// Set holds the active runs of this appliance. It is safe for concurrent use.
 type Set struct {
 	mu   sync.Mutex
 	live map[Key]*Run
-	turn chan struct{} // closed when one comes or goes, and then another
+	turn chan struct{} // closed and replaced when a run is added or removed
 }
 
+// NewSet returns an empty Set.
 func NewSet() *Set { return &Set{live: map[Key]*Run{}, turn: make(chan struct{})} }
 
-// Turned returns what is closed when the next run begins or ends.
+// Turned returns a channel that is closed the next time a run starts or ends.
 func (rs *Set) Turned() <-chan struct{} {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	return rs.turn
 }
 
-// tell is called with the lock held.
-func (rs *Set) tell() {
+// notifyLocked wakes the callers waiting on Turned. rs.mu must be held.
+func (rs *Set) notifyLocked() {
 	close(rs.turn)
 	rs.turn = make(chan struct{})
 }
 
-// Add registers r, or reports that its task is already running.
+// Add registers r. It returns false if the task already has an active run.
 func (rs *Set) Add(r *Run) bool {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -178,23 +179,23 @@ func (rs *Set) Add(r *Run) bool {
 		return false
 	}
 	rs.live[key] = r
-	rs.tell()
+	rs.notifyLocked()
 	return true
 }
 
-// Replace registers r in place of a live run of its task, which it ends first. It
-// refuses r if that run does not end.
+// Replace ends any active run of the same task and registers r. It returns a refusal if the old
+// run does not end in time.
 func (rs *Set) Replace(ctx context.Context, r *Run) *wire.Refusal {
 	for !rs.Add(r) {
-		if no := rs.supersede(ctx, KeyOf(r.rec)); no != nil {
-			return no
+		if refusal := rs.supersede(ctx, KeyOf(r.rec)); refusal != nil {
+			return refusal
 		}
 	}
 	return nil
 }
 
-// Admit lets r, which is live, take data unless room has something against it beside
-// the others that do: then rec is its record from now on.
+// Admit decides atomically whether the active run r may receive data. It calls room with the other
+// recorded runs and, unless room refuses, makes rec the record of r.
 func (rs *Set) Admit(r *Run, rec state.Run, room func(others []state.Run) *wire.Refusal) *wire.Refusal {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -204,45 +205,47 @@ func (rs *Set) Admit(r *Run, rec state.Run, room func(others []state.Run) *wire.
 			others = append(others, o.Stored())
 		}
 	}
-	no := room(others)
-	if no == nil {
+	refusal := room(others)
+	if refusal == nil {
 		r.Set(rec)
 	}
-	return no
+	return refusal
 }
 
-// An older run of a task gets endTime to end by itself, as the word of its source may be on
-// its way on another stream, and then replaceTime to be ended.
+// A superseded run gets supersedeGrace to end by itself, because the source's final message may be
+// in flight on another stream. It is then cancelled and has supersedeTimeout to stop.
 const (
-	endTime     = time.Second
-	replaceTime = 20 * time.Second
+	supersedeGrace   = time.Second
+	supersedeTimeout = 20 * time.Second
 )
 
-// supersede ends the live run of a task, if there is one: a source begins a run only
-// when the one before it is over, whether or not the end was heard of here.
+// supersede ends the active run of a task, if any. A source starts a run only after the previous
+// one has ended, even if the target missed that end.
 func (rs *Set) supersede(ctx context.Context, key Key) *wire.Refusal {
 	old, ok := rs.Get(key)
 	if !ok {
 		return nil
 	}
-	defer time.AfterFunc(endTime, func() { old.Cancel(errSuperseded) }).Stop()
+	defer time.AfterFunc(supersedeGrace, func() { old.Cancel(errSuperseded) }).Stop()
 	select {
 	case <-old.ended:
 		return nil
 	case <-ctx.Done():
-	case <-time.After(endTime + replaceTime):
+	case <-time.After(supersedeGrace + supersedeTimeout):
 	}
 	return &wire.Refusal{Code: wire.Busy, Text: "a run of this task is being received already"}
 }
 
+// Remove unregisters r and marks it as ended. Call it once per run.
 func (rs *Set) Remove(r *Run) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	delete(rs.live, KeyOf(r.rec))
 	close(r.ended)
-	rs.tell()
+	rs.notifyLocked()
 }
 
+// Get returns the active run with the given key.
 func (rs *Set) Get(key Key) (*Run, bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -250,14 +253,14 @@ func (rs *Set) Get(key Key) (*Run, bool) {
 	return r, ok
 }
 
-// All returns the live runs in no order.
+// All returns the active runs in unspecified order.
 func (rs *Set) All() []*Run {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	return slices.Collect(maps.Values(rs.live))
 }
 
-// CancelWhere ends the live runs that match, giving why as the cause.
+// CancelWhere cancels the matching runs with the cause why and returns their number.
 func (rs *Set) CancelWhere(match func(state.Run) bool, why error) int {
 	n := 0
 	for _, r := range rs.All() {
@@ -269,7 +272,7 @@ func (rs *Set) CancelWhere(match func(state.Run) bool, why error) int {
 	return n
 }
 
-// Live returns the run of a record while it lasts here.
+// Live returns the run that rec describes and reports whether it is still active.
 func (rs *Set) Live(rec state.Run) (*Run, bool) {
 	r, ok := rs.Get(KeyOf(rec))
 	return r, ok && r.Stored().Number == rec.Number
