@@ -1,5 +1,5 @@
-// Package alert tells the owner of an appliance what needs a person: once when it begins,
-// and once when it is over.
+// Package alert notifies the operator of problems, once when a problem appears and once when it is
+// resolved.
 package alert
 
 import (
@@ -16,9 +16,9 @@ import (
 	"btrmesh/state"
 )
 
-// patience is how long something lasts before anybody is told, unless it is critical: an
-// appliance that restarts is no news.
-const patience = 5 * time.Minute
+// gracePeriod is how long a non-critical condition must last to trigger an alert. It prevents
+// alerts for brief outages such as a reboot.
+const gracePeriod = 5 * time.Minute
 
 // codeFailed is the code of the condition that alerts cannot be delivered.
 const codeFailed = "alert.failed"
@@ -34,10 +34,10 @@ type Config struct {
 	Password  string      // for the user in Server; taken literally
 }
 
-// Message is what the owner is told.
+// Message is an alert or a notice that an alert is resolved.
 type Message struct {
 	Appliance string    `json:"appliance"`
-	Over      bool      `json:"over"` // it is well again
+	Over      bool      `json:"over"` // the condition is resolved
 	Code      string    `json:"code"`
 	Subject   string    `json:"subject,omitempty"`
 	Level     string    `json:"level,omitempty"`
@@ -46,15 +46,15 @@ type Message struct {
 	Time      time.Time `json:"time"`
 }
 
-// Title is the message in one line.
+// Title returns a one-line summary of m.
 func (m Message) Title() string {
 	if m.Over {
-		return m.Appliance + ": over: " + m.Text
+		return m.Appliance + ": resolved: " + m.Text
 	}
 	return m.Appliance + ": " + m.Text
 }
 
-// Body is the message with what helps.
+// Body returns the title followed by the hints.
 func (m Message) Body() string {
 	lines := []string{m.Title(), ""}
 	for _, hint := range m.Hints {
@@ -63,19 +63,24 @@ func (m Message) Body() string {
 	return strings.TrimSpace(strings.Join(lines, "\n")) + "\n"
 }
 
-// Due returns what is to be told now. told is what was told before, now what lasts.
-func Due(told []state.Alert, now []control.Condition, at time.Time, quiet bool) []Message {
+// Due returns the messages to send, given the alerts already sent and the current conditions. If
+// quiet is true, it returns only critical alerts.
+func Due(sent []state.Alert, now []control.Condition, at time.Time, quiet bool) []Message {
 	var due []Message
 	for _, c := range now {
 		isCritical := c.Level == control.Critical
 		switch {
-		case c.Level == control.Note, index(told, c.Code, c.Subject) >= 0:
-		case isCritical, !quiet && at.Sub(c.Since) >= patience:
-			due = append(due, Message{Code: c.Code, Subject: c.Subject, Level: c.Level, Text: c.Text, Hints: c.Hints, Time: at})
+		case c.Level == control.Note, index(sent, c.Code, c.Subject) >= 0:
+		case isCritical, !quiet && at.Sub(c.Since) >= gracePeriod:
+			due = append(due, Message{
+				Code: c.Code, Subject: c.Subject, Level: c.Level, Text: c.Text, Hints: c.Hints, Time: at,
+			})
 		}
 	}
-	for _, t := range told {
-		isOver := !slices.ContainsFunc(now, func(c control.Condition) bool { return c.Code == t.Code && c.Subject == t.Subject })
+	for _, t := range sent {
+		isOver := !slices.ContainsFunc(now, func(c control.Condition) bool {
+			return c.Code == t.Code && c.Subject == t.Subject
+		})
 		if t.Code == codeFailed {
 			t.Text = "alerts cannot be delivered." // the text stored by an earlier release may quote a password
 		}
@@ -86,17 +91,17 @@ func Due(told []state.Alert, now []control.Condition, at time.Time, quiet bool) 
 	return due
 }
 
-func index(told []state.Alert, code, subject string) int {
-	return slices.IndexFunc(told, func(t state.Alert) bool { return t.Code == code && t.Subject == subject })
+func index(sent []state.Alert, code, subject string) int {
+	return slices.IndexFunc(sent, func(t state.Alert) bool { return t.Code == code && t.Subject == subject })
 }
 
-// Teller tells. Its fields are set before it is used.
+// Teller delivers alerts. Set its fields before first use.
 type Teller struct {
 	Config
 	Appliance  func() string
 	Zone       func() *time.Location
 	Conditions func() []control.Condition
-	Store      *state.Store // remembers over a restart what was told
+	Store      *state.Store // records sent alerts across restarts
 	Log        *slog.Logger
 
 	failed atomic.Pointer[control.Condition]
@@ -126,16 +131,16 @@ func deliveryFailure(err error) *control.Condition {
 	}
 }
 
-// Tell tells what is due. What nobody took is tried again with the next call.
+// Tell sends the heartbeat and the messages that are due. The next call retries undelivered messages.
 func (t *Teller) Tell(ctx context.Context) error {
-	ways := t.ways()
+	channels := t.channels()
 	now := t.Conditions()
 	if t.Heartbeat != "" && !slices.ContainsFunc(now, func(c control.Condition) bool { return c.Level == control.Critical }) {
 		if err := t.heartbeat(ctx); err != nil {
 			t.Log.Warn("heartbeat not sent", "err", err)
 		}
 	}
-	if len(ways) == 0 {
+	if len(channels) == 0 {
 		return nil
 	}
 	me, err := state.Read(t.Store, (*state.Tx).Appliance)
@@ -146,22 +151,22 @@ func (t *Teller) Tell(ctx context.Context) error {
 	if !t.Quiet.Always() {
 		quiet, _ = t.Quiet.At(time.Now(), t.Zone())
 	}
-	told := me.Alerts
-	for _, m := range Due(told, now, time.Now().UTC(), quiet) {
+	sent := me.Alerts
+	for _, m := range Due(sent, now, time.Now().UTC(), quiet) {
 		m.Appliance = t.Appliance()
-		err := t.send(ctx, ways, m)
+		err := t.send(ctx, channels, m)
 		t.note(err)
 		if err != nil {
-			t.Log.Warn("nobody was told", "what", m.Title(), "err", err)
+			t.Log.Warn("alert not delivered", "what", m.Title(), "err", err)
 			continue
 		}
-		if i := index(told, m.Code, m.Subject); m.Over {
-			told = slices.Delete(told, i, i+1)
+		if i := index(sent, m.Code, m.Subject); m.Over {
+			sent = slices.Delete(sent, i, i+1)
 		} else {
-			told = append(told, state.Alert{Code: m.Code, Subject: m.Subject, Text: m.Text})
+			sent = append(sent, state.Alert{Code: m.Code, Subject: m.Subject, Text: m.Text})
 		}
 		err = t.Store.Update(func(tx *state.Tx) error {
-			return tx.ChangeAppliance(func(me *state.Appliance) { me.Alerts = told })
+			return tx.ChangeAppliance(func(me *state.Appliance) { me.Alerts = sent })
 		})
 		if err != nil {
 			return err
@@ -170,33 +175,35 @@ func (t *Teller) Tell(ctx context.Context) error {
 	return nil
 }
 
-// Test sends a message in each way, and returns those that there are.
-func (t *Teller) Test(ctx context.Context) (ways []string, err error) {
+// Test sends a test message on each configured channel and returns the names of those that
+// succeeded. It stops at the first error.
+func (t *Teller) Test(ctx context.Context) (channels []string, err error) {
 	m := Message{Appliance: t.Appliance(), Code: "alert.test", Text: "this is a test.", Time: time.Now().UTC()}
-	for _, w := range t.ways() {
+	for _, w := range t.channels() {
 		if err := w.send(ctx, m); err != nil {
 			err = fmt.Errorf("%s: %w", w.name, err)
 			t.note(err)
-			return ways, err
+			return channels, err
 		}
-		ways = append(ways, w.name)
+		channels = append(channels, w.name)
 	}
 	t.note(nil)
-	return ways, nil
+	return channels, nil
 }
 
-// send is done if one way has taken the message.
-func (t *Teller) send(ctx context.Context, ways []way, m Message) error {
+// send delivers m on every channel. It succeeds if at least one channel does.
+func (t *Teller) send(ctx context.Context, channels []channel, m Message) error {
 	var failed error
-	taken := false
-	for _, w := range ways {
+	delivered := false
+	for _, w := range channels {
 		err := w.send(ctx, m)
-		if taken = taken || err == nil; err != nil {
+		delivered = delivered || err == nil
+		if err != nil {
 			failed = fmt.Errorf("%s: %w", w.name, err)
 		}
 	}
-	if taken && failed != nil {
-		t.Log.Warn("one way to tell the owner fails", "err", failed)
+	if delivered && failed != nil {
+		t.Log.Warn("alert channel failed", "err", failed)
 		return nil
 	}
 	return failed

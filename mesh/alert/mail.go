@@ -85,7 +85,7 @@ func (c Config) mail(ctx context.Context, m Message) error {
 	message.Subject(m.Title())
 	message.SetBodyString(mail.TypeTextPlain, m.Body())
 	options := []mail.Option{
-		mail.WithTLSPolicy(mail.TLSOpportunistic), mail.WithTimeout(sendTime), mail.WithPort(int(server.port)),
+		mail.WithTLSPolicy(mail.TLSOpportunistic), mail.WithTimeout(sendTimeout), mail.WithPort(int(server.port)),
 	}
 	if server.login {
 		options = append(options, mail.WithTLSPolicy(mail.TLSMandatory), mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover),

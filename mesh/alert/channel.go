@@ -10,39 +10,42 @@ import (
 	"time"
 )
 
-// sendTime is what one way may take.
-const sendTime = 30 * time.Second
+// sendTimeout limits one delivery on one channel.
+const sendTimeout = 30 * time.Second
 
-// way is one way to tell the owner.
-type way struct {
+// channel is a delivery method for alerts.
+type channel struct {
 	name string
 	send func(context.Context, Message) error
 }
 
-func (c Config) ways() []way {
-	var all []way
+func (c Config) channels() []channel {
+	var all []channel
 	if c.Command != "" {
-		all = append(all, way{"command", c.command})
+		all = append(all, channel{"command", c.command})
 	}
 	if c.Webhook != "" {
-		all = append(all, way{"webhook", c.webhook})
+		all = append(all, channel{"webhook", c.webhook})
 	}
 	if c.Mail != "" {
-		all = append(all, way{"mail", c.mail})
+		all = append(all, channel{"mail", c.mail})
 	}
 	return all
 }
 
 func (c Config) command(ctx context.Context, m Message) error {
-	ctx, cancel := context.WithTimeout(ctx, sendTime)
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, c.Command)
 	cmd.Stdin = strings.NewReader(m.Body())
-	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "BTRMESH_CODE=" + m.Code, "BTRMESH_LEVEL=" + m.Level, "BTRMESH_OVER=" + strconv.FormatBool(m.Over)}
+	cmd.Env = []string{
+		"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "BTRMESH_CODE=" + m.Code, "BTRMESH_LEVEL=" + m.Level,
+		"BTRMESH_OVER=" + strconv.FormatBool(m.Over),
+	}
 	cmd.WaitDelay = time.Second
-	said, err := cmd.CombinedOutput()
+	output, err := cmd.CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("%w: %.200s", err, said)
+		return fmt.Errorf("%w: %.200s", err, output)
 	}
 	return nil
 }

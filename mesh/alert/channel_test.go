@@ -16,8 +16,8 @@ import (
 	"btrmesh/mesh/alert"
 )
 
-// post is a mail server for one mail, which it returns.
-func post(t *testing.T) (address string, mail <-chan string) {
+// startMailServer starts an SMTP server that accepts one mail and sends it on the returned channel.
+func startMailServer(t *testing.T) (address string, mail <-chan string) {
 	t.Helper()
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -56,7 +56,7 @@ func post(t *testing.T) (address string, mail <-chan string) {
 	return l.Addr().String(), got
 }
 
-func TestEachWayTellsTheOwner(t *testing.T) {
+func TestTeller_DeliversOnEveryChannel(t *testing.T) {
 	hook := make(chan string, 1)
 	web := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -68,16 +68,16 @@ func TestEachWayTellsTheOwner(t *testing.T) {
 	if err := os.WriteFile(program, []byte("#!/bin/sh\n{ echo $BTRMESH_CODE; cat; } >"+note+"\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	server, mail := post(t)
+	server, mail := startMailServer(t)
 	teller := alert.Teller{
 		Config:    alert.Config{Command: program, Webhook: web.URL, Mail: "owner@example.org", Server: "smtp://" + server},
 		Appliance: func() string { return "nas-a" },
 	}
-	ways, err := teller.Test(t.Context())
-	if err != nil || len(ways) != 3 {
-		t.Fatalf("sent by %q: %v", ways, err)
+	channels, err := teller.Test(t.Context())
+	if err != nil || len(channels) != 3 {
+		t.Fatalf("sent by %q: %v", channels, err)
 	}
-	said, err := os.ReadFile(note)
+	output, err := os.ReadFile(note)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,13 +93,13 @@ func TestEachWayTellsTheOwner(t *testing.T) {
 		}
 	}
 	if c := teller.Failed(); c != nil {
-		t.Errorf("said to fail: %+v", c)
+		t.Errorf("Failed() = %+v, want nil", c)
 	}
 	web.Close()
 	if _, err := teller.Test(t.Context()); err == nil || teller.Failed() == nil {
-		t.Errorf("a way that fails is not told: %v", err)
+		t.Errorf("channel failure was not reported: %v", err)
 	}
-	if string(said) != "alert.test\nnas-a: this is a test.\n" {
-		t.Errorf("the command got %q", said)
+	if string(output) != "alert.test\nnas-a: this is a test.\n" {
+		t.Errorf("the command got %q", output)
 	}
 }
