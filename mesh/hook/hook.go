@@ -1,5 +1,4 @@
-// Package hook runs the programs that the owner of an appliance wants to run before and
-// after a snapshot of a share, and after a run.
+// Package hook runs the operator's programs before and after a snapshot, and after a run.
 package hook
 
 import (
@@ -18,11 +17,11 @@ import (
 	"time"
 )
 
-// Moment is when a hook runs: the name of the program begins with it.
+// Moment is the point at which a hook runs. It is the prefix of the hook's file name.
 type Moment string
 
-// The moments. What runs before a snapshot can keep it from being taken. What runs after it
-// does so whatever came of it.
+// The points at which hooks run. A failing BeforeSnapshot hook prevents the snapshot.
+// AfterSnapshot hooks run whether or not the snapshot succeeded.
 const (
 	BeforeSnapshot Moment = "before-snapshot"
 	AfterSnapshot  Moment = "after-snapshot"
@@ -35,26 +34,26 @@ var moments = []Moment{BeforeSnapshot, AfterSnapshot, AfterSuccess, AfterFailure
 // timeLimit is how long one hook may take.
 const timeLimit = time.Minute
 
-// Error is why a hook did not do what it is for.
+// Error describes a failed hook.
 type Error struct {
-	Hook string // its path
+	Hook string // path of the hook
 	Err  error
-	Said string // the end of what it printed
-	Cure string // the command that helps
+	Said string // last line of its output
+	Cure string // suggested command to diagnose or fix the failure
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("hook %s: %v", e.Hook, e.Err) }
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// Set is the hooks of an appliance: programs in a directory that only root can change.
+// Set is a directory of hook programs. Only root may have write access to them.
 type Set struct {
-	Dir string // may be missing; empty: there are no hooks
+	Dir string // need not exist; empty disables hooks
 	Log *slog.Logger
 }
 
-// Run runs the hooks of a moment, one after the other by their names, until one fails with an
-// *Error. facts become variables of their environment: "share" is BTRMESH_SHARE.
+// Run runs the hooks for at in name order. It stops at the first failure and returns an *Error.
+// Each entry of facts becomes an environment variable: "share" becomes BTRMESH_SHARE.
 func (s Set) Run(ctx context.Context, at Moment, facts map[string]string) error {
 	if s.Dir == "" {
 		return nil
@@ -66,13 +65,15 @@ func (s Set) Run(ctx context.Context, at Moment, facts map[string]string) error 
 	if err != nil {
 		return &Error{Hook: s.Dir, Err: err}
 	}
-	environment := []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "BTRMESH_HOOK=" + string(at)}
+	environment := []string{
+		"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "BTRMESH_HOOK=" + string(at),
+	}
 	for name, value := range facts {
 		environment = append(environment, "BTRMESH_"+strings.ToUpper(name)+"="+strings.ReplaceAll(value, "\x00", ""))
 	}
 	slices.Sort(environment)
 	for _, f := range found {
-		if !strings.HasPrefix(f.Name(), string(at)) || strings.HasSuffix(f.Name(), "~") { // what an editor left
+		if !strings.HasPrefix(f.Name(), string(at)) || strings.HasSuffix(f.Name(), "~") { // ~ marks an editor backup
 			continue
 		}
 		begun := time.Now()
@@ -84,9 +85,9 @@ func (s Set) Run(ctx context.Context, at Moment, facts map[string]string) error 
 	return nil
 }
 
-// Idle names the programs in the directory that no moment runs.
+// Idle lists the executables that never run because their names match no Moment.
 func (s Set) Idle() (names []string) {
-	found, _ := os.ReadDir(s.Dir) // Run says why it cannot be read
+	found, _ := os.ReadDir(s.Dir) // Run reports this error
 	for _, f := range found {
 		info, err := os.Stat(filepath.Join(s.Dir, f.Name()))
 		isProgram := err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
@@ -99,11 +100,11 @@ func (s Set) Idle() (names []string) {
 
 func (s Set) run(ctx context.Context, path string, environment []string) error {
 	for _, own := range []string{s.Dir, path} {
-		if err := onlyRootChanges(own); err != nil {
+		if err := checkRootOnly(own); err != nil {
 			return &Error{Hook: path, Err: err, Cure: "sudo chown root " + own + " && sudo chmod go-w " + own}
 		}
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("it was ended after %v", timeLimit))
+	ctx, cancel := context.WithTimeoutCause(ctx, timeLimit, fmt.Errorf("timed out after %v", timeLimit))
 	defer cancel()
 	output, err := execute(ctx, path, environment)
 	if err == nil {
@@ -112,11 +113,11 @@ func (s Set) run(ctx context.Context, path string, environment []string) error {
 	if errors.Is(err, errNotKilled) {
 		return &Error{Hook: path, Err: err, Cure: "sudo btrmesh doctor --only privileges"}
 	}
-	cure := "sudo " + path
+	hint := "sudo " + path
 	if errors.Is(err, fs.ErrPermission) {
-		cure = "sudo chmod +x " + path
+		hint = "sudo chmod +x " + path
 	}
-	return &Error{Hook: path, Err: err, Said: lastLine(string(output)), Cure: cure}
+	return &Error{Hook: path, Err: err, Said: lastLine(string(output)), Cure: hint}
 }
 
 var errNotKilled = errors.New("the hook is still running, because killing it requires CAP_KILL")
@@ -153,23 +154,23 @@ func execute(ctx context.Context, path string, environment []string) ([]byte, er
 	}
 }
 
-// onlyRootChanges refuses what somebody else could have written: the hook runs as root.
-func onlyRootChanges(path string) error {
+// checkRootOnly returns an error if a user other than root can modify path. Hooks run as root.
+func checkRootOnly(path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return err
 	}
 	if of, ok := info.Sys().(*syscall.Stat_t); !ok || of.Uid != 0 || info.Mode()&0o022 != 0 {
-		return fmt.Errorf("others than root can change %s", path)
+		return fmt.Errorf("users other than root can modify %s", path)
 	}
 	return nil
 }
 
-// mostSaid bounds what is told of the output of a hook.
-const mostSaid = 200
+// maxOutputBytes limits the hook output quoted in an Error.
+const maxOutputBytes = 200
 
-func lastLine(said string) string {
-	lines := strings.Split(strings.TrimSpace(said), "\n")
+func lastLine(text string) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
 	last := lines[len(lines)-1]
-	return strings.ToValidUTF8(last[:min(len(last), mostSaid)], "")
+	return strings.ToValidUTF8(last[:min(len(last), maxOutputBytes)], "")
 }

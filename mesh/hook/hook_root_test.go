@@ -17,7 +17,7 @@ import (
 	"btrmesh/mesh/hook"
 )
 
-// write puts a program into the hooks.
+// write creates a shell script in the hook directory.
 func write(t *testing.T, dir, name, script string, mode os.FileMode) {
 	t.Helper()
 	path := filepath.Join(dir, name)
@@ -29,12 +29,12 @@ func write(t *testing.T, dir, name, script string, mode os.FileMode) {
 func hooks(t *testing.T) (hook.Set, string) {
 	t.Helper()
 	if os.Getuid() != 0 {
-		t.Fatal("hooks are root's: run this test as root")
+		t.Fatal("hooks must be owned by root: run this test as root")
 	}
 	return hook.Set{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}, filepath.Join(t.TempDir(), "out")
 }
 
-func TestHooksOfAMomentRunInOrderAndKnowWhatItIsAbout(t *testing.T) {
+func TestRun_OrderAndEnvironment(t *testing.T) {
 	s, out := hooks(t)
 	write(t, s.Dir, "before-snapshot.sh", `echo "second" >>`+out, 0o755)
 	write(t, s.Dir, "before-snapshot-b", `echo "b $BTRMESH_HOOK $BTRMESH_SHARE" >>`+out, 0o755)
@@ -44,14 +44,16 @@ func TestHooksOfAMomentRunInOrderAndKnowWhatItIsAbout(t *testing.T) {
 	if err := s.Run(t.Context(), hook.BeforeSnapshot, map[string]string{"share": "photos; reboot"}); err != nil {
 		t.Fatal(err)
 	}
-	if said, err := os.ReadFile(out); err != nil || string(said) != "first\nb before-snapshot photos; reboot\nsecond\n" {
-		t.Errorf("hooks wrote %q, %v", said, err)
+	if text, err := os.ReadFile(out); err != nil || string(text) != "first\nb before-snapshot photos; reboot\nsecond\n" {
+		t.Errorf("hooks wrote %q, %v", text, err)
 	}
 }
 
-func TestWhatNoMomentRunsIsNamed(t *testing.T) {
+func TestIdle_ListsMisnamedHooks(t *testing.T) {
 	s, _ := hooks(t)
-	for name, mode := range map[string]os.FileMode{"after-success.py": 0o755, "pre-snapshot": 0o755, "snapshot-before": 0o700, "README": 0o644} {
+	for name, mode := range map[string]os.FileMode{
+		"after-success.py": 0o755, "pre-snapshot": 0o755, "snapshot-before": 0o700, "README": 0o644,
+	} {
 		write(t, s.Dir, name, "", mode)
 	}
 	if idle := s.Idle(); !slices.Equal(idle, []string{"pre-snapshot", "snapshot-before"}) {
@@ -59,16 +61,17 @@ func TestWhatNoMomentRunsIsNamed(t *testing.T) {
 	}
 }
 
-func TestAHookThatFailsSaysWhy(t *testing.T) {
+func TestRun_ReportsFailure(t *testing.T) {
 	s, out := hooks(t)
 	write(t, s.Dir, "before-snapshot-a", `echo "no"; echo "the database is gone" >&2; exit 3`, 0o755)
 	write(t, s.Dir, "before-snapshot-b", `touch `+out, 0o755)
 	failed, ok := errors.AsType[*hook.Error](s.Run(t.Context(), hook.BeforeSnapshot, nil))
-	if !ok || failed.Said != "the database is gone" || failed.Cure != "sudo "+failed.Hook || !strings.Contains(failed.Error(), "before-snapshot-a: exit status 3") {
+	if !ok || failed.Said != "the database is gone" || failed.Cure != "sudo "+failed.Hook ||
+		!strings.Contains(failed.Error(), "before-snapshot-a: exit status 3") {
 		t.Errorf("error %+v", failed)
 	}
 	if _, err := os.Stat(out); err == nil {
-		t.Error("the next hook ran all the same")
+		t.Error("the next hook ran despite the failure")
 	}
 	if err := os.Chmod(failed.Hook, 0o644); err != nil {
 		t.Fatal(err)
@@ -79,29 +82,30 @@ func TestAHookThatFailsSaysWhy(t *testing.T) {
 	}
 }
 
-func TestWhatOthersCanChangeIsNoHook(t *testing.T) {
-	for name, spoil := range map[string]func(s hook.Set, path string) error{
-		"the program":       func(_ hook.Set, path string) error { return os.Chmod(path, 0o775) },
-		"the directory":     func(s hook.Set, _ string) error { return os.Chmod(s.Dir, 0o777) },
-		"another's program": func(_ hook.Set, path string) error { return os.Chown(path, 1000, 0) },
+func TestRun_RejectsInsecurePermissions(t *testing.T) {
+	for name, makeInsecure := range map[string]func(s hook.Set, path string) error{
+		"the program":    func(_ hook.Set, path string) error { return os.Chmod(path, 0o775) },
+		"the directory":  func(s hook.Set, _ string) error { return os.Chmod(s.Dir, 0o777) },
+		"non-root owner": func(_ hook.Set, path string) error { return os.Chown(path, 1000, 0) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, out := hooks(t)
 			write(t, s.Dir, "after-success", "touch "+out, 0o755)
-			if err := spoil(s, filepath.Join(s.Dir, "after-success")); err != nil {
+			if err := makeInsecure(s, filepath.Join(s.Dir, "after-success")); err != nil {
 				t.Fatal(err)
 			}
-			if err := s.Run(t.Context(), hook.AfterSuccess, nil); err == nil || !strings.Contains(err.Error(), "others than root can change") {
+			if err := s.Run(t.Context(), hook.AfterSuccess, nil); err == nil ||
+				!strings.Contains(err.Error(), "users other than root can modify") {
 				t.Errorf("error %v", err)
 			}
 			if _, err := os.Stat(out); err == nil {
-				t.Error("it ran")
+				t.Error("the insecure hook ran")
 			}
 		})
 	}
 }
 
-func TestWithoutHooksNothingHappens(t *testing.T) {
+func TestRun_NoHooks(t *testing.T) {
 	for _, dir := range []string{"", filepath.Join(t.TempDir(), "missing")} {
 		if err := (hook.Set{Dir: dir}).Run(t.Context(), hook.AfterFailure, nil); err != nil {
 			t.Error(err)
