@@ -19,16 +19,30 @@ import (
 func status(context.Context, control.StatusRequest) (control.Status, error) {
 	lag, rtt, size, free, quota, snapshots := 90.0, 0.002, int64(1000), int64(100), int64(500), int64(7)
 	return control.Status{
-		Node:       control.Node{Appliance: "nas-a", Version: "1.2.3", ServiceOn: true},
-		Appliances: []control.Appliance{{Name: "nas-a", Self: true}, {Name: "nas-b", State: control.Online, RTTSeconds: &rtt, ClockOffsetSeconds: &rtt}},
+		Node: control.Node{Appliance: "nas-a", Version: "1.2.3", ServiceOn: true},
+		Appliances: []control.Appliance{
+			{Name: "nas-a", Self: true},
+			{Name: "nas-b", State: control.Online, RTTSeconds: &rtt, ClockOffsetSeconds: &rtt},
+		},
 		Send: []control.Task{{
-			Name: "photos-nas-b", Share: "photos", Target: "nas-b", Enabled: true, LagSeconds: &lag, TaskSettings: control.TaskSettings{EverySeconds: 300},
-			Last: &control.Run{Result: control.ResultOK, Record: control.Record{Ended: time.Unix(1000, 0)}},
+			Name: "photos-nas-b", Share: "photos", Target: "nas-b", Enabled: true, LagSeconds: &lag,
+			TaskSettings: control.TaskSettings{EverySeconds: 300},
+			Last:         &control.Run{Result: control.ResultOK, Record: control.Record{Ended: time.Unix(1000, 0)}},
 		}},
-		Receive:    []control.Replica{{Name: "music@nas-b", Source: "nas-b", Share: "music", Pool: "tank", LagSeconds: &lag, Snapshots: &snapshots}},
+		Receive: []control.Replica{
+			{
+				Name: "music@nas-b", Source: "nas-b", Share: "music", Pool: "tank", LagSeconds: &lag,
+				Snapshots: &snapshots,
+			},
+		},
 		Protection: []control.Protection{{Appliance: "nas-a", Pool: "tank", Share: "photos", IntactCopies: 1}},
 		Warnings:   []control.Condition{{Code: "clock.jumped", Level: control.Degraded, Subject: "nas-b"}},
-		Pools:      []control.Pool{{Name: "tank", Self: true, SizeBytes: &size, FreeBytes: &free, ReceivesFrom: []control.Grant{{Appliance: "nas-b", QuotaBytes: &quota, UsedBytes: &free}}}, {Name: "far"}},
+		Pools: []control.Pool{
+			{
+				Name: "tank", Self: true, SizeBytes: &size, FreeBytes: &free,
+				ReceivesFrom: []control.Grant{{Appliance: "nas-b", QuotaBytes: &quota, UsedBytes: &free}},
+			}, {Name: "far"},
+		},
 	}, nil
 }
 
@@ -41,16 +55,21 @@ func text(t *testing.T, m *metrics.Metrics) string {
 	return shown
 }
 
-func TestMetricsSayWhatStatusSays(t *testing.T) {
+func TestMetrics_MatchStatus(t *testing.T) {
 	m := metrics.New(status)
 	first := text(t, m)
 	end := time.Now()
-	run := state.Run{Record: task.Record{Task: "photos-nas-b", Started: end.Add(-time.Second), Ended: end, StreamBytes: 30, DataBytes: 10, ResumedBytes: 1}, Side: state.Send, Kind: state.Full, State: state.Done}
+	run := state.Run{
+		Record: task.Record{
+			Task: "photos-nas-b", Started: end.Add(-time.Second), Ended: end, StreamBytes: 30, DataBytes: 10,
+			ResumedBytes: 1,
+		}, Side: state.Send, Kind: state.Full, State: state.Done,
+	}
 	m.Ended(run, "nas-b")
 	run.State, run.Code = state.Failed, "no_space"
 	m.Ended(run, "nas-b")
 	m.Ended(state.Run{Record: task.Record{Share: "music", StreamBytes: 5}, Side: state.Receive, State: state.Done}, "nas-b")
-	m.Ended(state.Run{Side: state.Send, State: state.Sending}, "nas-b") // goes on
+	m.Ended(state.Run{Side: state.Send, State: state.Sending}, "nas-b") // still running
 	second := text(t, m)
 	for want, in := range map[string]string{
 		`btrmesh_task_runs_total{result="failed",task="photos-nas-b"} 0`:                       first,
@@ -76,7 +95,7 @@ func TestMetricsSayWhatStatusSays(t *testing.T) {
 		}
 	}
 	if strings.Contains(first, `pool="far"`) {
-		t.Error("a pool of another appliance is shown, which tells it itself")
+		t.Error("metrics include a pool of another appliance")
 	}
 	problems, err := promlint.New(strings.NewReader(second)).Lint()
 	if err != nil || len(problems) > 0 {
@@ -84,7 +103,7 @@ func TestMetricsSayWhatStatusSays(t *testing.T) {
 	}
 }
 
-func TestRulesAndDashboardNameWhatThereIs(t *testing.T) {
+func TestAssets_UseExistingMetrics(t *testing.T) {
 	m := metrics.New(status)
 	m.Ended(state.Run{Record: task.Record{Task: "t"}, Side: state.Send, State: state.Done}, "nas-b")
 	shown := text(t, m)
@@ -95,13 +114,13 @@ func TestRulesAndDashboardNameWhatThereIs(t *testing.T) {
 		}
 		for _, name := range regexp.MustCompile(`btrmesh_[a-z_]+`).FindAllString(string(used), -1) {
 			if !strings.Contains(shown, "\n"+name) {
-				t.Errorf("%s uses %s, which is no metric", file, name)
+				t.Errorf("%s uses %s, which is not an exported metric", file, name)
 			}
 		}
 	}
 }
 
-func TestAShareOfAnyNameEndsNothing(t *testing.T) {
+func TestMetrics_InvalidUTF8ShareName(t *testing.T) {
 	odd := "caf\xe9"
 	m := metrics.New(func(context.Context, control.StatusRequest) (control.Status, error) {
 		return control.Status{Send: []control.Task{{Name: "t", Share: odd, Target: "nas-b"}}}, nil
