@@ -52,7 +52,7 @@ func TestDoctor_DetectsDroppedLargePackets(t *testing.T) {
 		}
 		f.lose(func(p simnet.Packet) bool { return len(p.Data) > 1000 })
 		if found := a.ills("reach,data"); len(found) != 1 || found[0].Name != "data" ||
-			!strings.HasPrefix(found[0].Text, "nas-b answers, but data does not get there") {
+			!strings.HasPrefix(found[0].Text, "nas-b answers, but data transfer over") {
 			f.t.Errorf("large packets are dropped: %+v", found)
 		}
 	})

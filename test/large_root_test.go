@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -34,7 +35,9 @@ func TestDaemon_IdleCostWithManyTasks(t *testing.T) {
 		a.must("task", "add", name, "--to", "nas-b", "--pool", "tank", "--every", "86400")
 	}
 	a.eventually(10*patience, "all first runs are ok", func() bool {
-		return strings.Count(a.must("task", "list", "--json"), `"state":"ok"`) == tasks
+		return !slices.ContainsFunc(items[control.Task](a, "task", "list"), func(task control.Task) bool {
+			return task.State != control.StateOK
+		})
 	})
 	a.kill(syscall.SIGTERM)
 	a.seedHistory(tasks, rows)

@@ -35,7 +35,7 @@ func TestVerify_DetectsCorruptionOnEitherSide(t *testing.T) {
 	btrfstest.Corrupt(t, a.pool, []byte("on the disk of the source "))
 	b.refuses(1, "here: cannot be read there", "replica", "verify", "photos@nas-a", "--deep")
 	if out, _, code := b.run("status", "--check"); code != 11 ||
-		!strings.Contains(out, "photos@nas-a is not as its source") {
+		!strings.Contains(out, "photos@nas-a on nas-b:tank is damaged") {
 		t.Errorf("status: exit %d: %s", code, out)
 	}
 	a.must("task", "run", "photos-nas-b", "--wait") // replication continues despite the corruption
