@@ -202,16 +202,20 @@ func (f *Fake) RenameShare(name, to string) error {
 	return nil
 }
 
-// HideShare makes a share one that is not there, until bring is called.
+// HideShare deletes a share. Calling bring undoes that.
 func (f *Fake) HideShare(name string) (bring func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	hidden := f.shares[name]
+	if hidden == nil {
+		return func() {}
+	}
 	delete(f.shares, name)
+	delete(f.volumes, hidden.uuid)
 	return func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.shares[name] = hidden
+		f.shares[name], f.volumes[hidden.uuid] = hidden, hidden
 	}
 }
 

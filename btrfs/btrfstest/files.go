@@ -81,6 +81,9 @@ func (c *composer) remove(base, want files) {
 
 // write sends the chunks that differ, and the size if it shrank.
 func (c *composer) write(name, before, after string) {
+	if after == Unreadable && before != after && c.err == nil {
+		c.err = &fs.PathError{Op: "read", Path: name, Err: unix.EIO}
+	}
 	for at := 0; at < len(after); at += chunk {
 		data := after[at:min(at+chunk, len(after))]
 		if at+len(data) <= len(before) && before[at:at+len(data)] == data {

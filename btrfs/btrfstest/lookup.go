@@ -16,10 +16,14 @@ func (f *Fake) Subvolume(uuid btrfs.UUID) (btrfs.Subvolume, error) {
 	if v == nil {
 		return btrfs.Subvolume{}, fmt.Errorf("subvolume %s: %w", uuid, fs.ErrNotExist)
 	}
+	return v.describe(), nil
+}
+
+func (v *volume) describe() btrfs.Subvolume {
 	return btrfs.Subvolume{
 		ID: v.id, UUID: v.uuid, ParentUUID: v.parent, ReceivedUUID: v.received,
 		Generation: v.generation, CTransID: v.generation, ReadOnly: v.readOnly || v.frozen,
-	}, nil
+	}
 }
 
 // ShareByUUID finds a share, as [btrfs.Pool.ShareByUUID] does.

@@ -141,6 +141,11 @@ func (f *Fake) Delete(ctx context.Context, from receive.Replica, snap receive.Re
 func (f *Fake) DeleteAll(ctx context.Context, from receive.Replica) error {
 	_, err := call(ctx, f, OpDelete, func() (struct{}, error) {
 		gone := f.replica(from.Source, from.Share)
+		if gone != nil {
+			for _, s := range gone.snapshots {
+				delete(f.volumes, s.UUID)
+			}
+		}
 		f.replicas = slices.DeleteFunc(f.replicas, func(r *replica) bool { return r == gone })
 		return struct{}{}, nil
 	})
@@ -191,10 +196,14 @@ func (f *Fake) Sweep(ctx context.Context) ([]string, error) {
 func (f *Fake) Tamper(snapshot btrfs.UUID) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	found := false
+	return f.tamper(func(s *receive.Received) bool { return s.Snapshot == snapshot })
+}
+
+func (f *Fake) tamper(match func(*receive.Received) bool) (found bool) {
 	for _, r := range f.replicas {
 		for i := range r.snapshots {
-			if s := &r.snapshots[i]; s.Snapshot == snapshot {
+			if s := &r.snapshots[i]; match(s) {
+				f.volumes[s.UUID].readOnly = false
 				s.ReadOnly, s.Modified, s.Problem = false, true, "it is writable"
 				found = true
 			}

@@ -25,19 +25,24 @@ func fail(op, at string, err error) error {
 	return &btrfs.Error{Op: op, Path: at, Err: err}
 }
 
-// Shares lists the shares by name, as [btrfs.Pool.Shares].
+// Shares lists the writable shares by name, as [btrfs.Pool.Shares].
 func (f *Fake) Shares(ctx context.Context) ([]btrfs.Share, error) {
 	return call(ctx, f, OpShares, func() ([]btrfs.Share, error) {
 		var list []btrfs.Share
 		for _, name := range slices.Sorted(maps.Keys(f.shares)) {
-			list = append(list, f.shareOf(name, f.shares[name]))
+			if v := f.shares[name]; !v.frozen {
+				list = append(list, f.shareOf(name, v))
+			}
 		}
 		return list, nil
 	})
 }
 
 func (f *Fake) shareOf(name string, v *volume) btrfs.Share {
-	return btrfs.Share{Name: name, Path: path.Join(f.Path(), name), ID: v.id, UUID: v.uuid, MadeFrom: v.parent, Generation: v.generation, Referenced: -1}
+	return btrfs.Share{
+		Name: name, Path: path.Join(f.Path(), name), ID: v.id, UUID: v.uuid, MadeFrom: v.parent,
+		Generation: v.generation, Referenced: -1, ReadOnly: v.frozen,
+	}
 }
 
 // Freeze makes a share read-only, as [btrfs.Pool.Freeze]. Nobody has a file of it open.
