@@ -183,7 +183,8 @@ func (f *Fake) commit(s *receive.Spec, tree files, bytes int64) (receive.Receive
 		r = &replica{source: s.Source, share: s.Share, path: f.replicaPath(s)}
 		f.replicas = append(f.replicas, r)
 	}
-	v := f.add(&volume{received: s.Snapshot, ctransid: s.CTransID, readOnly: true, files: tree})
+	parent, _ := r.find(s.Parent)
+	v := f.add(&volume{parent: parent.UUID, received: s.Snapshot, ctransid: s.CTransID, readOnly: true, files: tree})
 	about := s.Subject
 	about.Taken = about.Taken.UTC()
 	got := receive.Received{
