@@ -218,6 +218,9 @@ func awaitsCopy(inv *inventory.Inventory, t inventory.Task) bool {
 // NeedsRun reports whether the disks no longer match the last run of t, so that
 // the next run should not wait for the schedule.
 func NeedsRun(inv *inventory.Inventory, t inventory.Task) bool {
+	if t.Phase == task.TargetPromoted {
+		return inv.Checked(t) && promotionSettled(inv, t)
+	}
 	if t.Phase != task.Active || t.Failing {
 		return false
 	}
@@ -227,4 +230,14 @@ func NeedsRun(inv *inventory.Inventory, t inventory.Task) bool {
 	c, exists := inv.Copy(t.Route())
 	lostNewest := !c.Snapshot.IsZero() && c.Snapshot != t.Base
 	return inv.Checked(t) && (!exists || lostNewest || c.State == inventory.Modified || c.State == inventory.Promoted)
+}
+
+// promotionSettled reports whether the promotion that blocks t was undone or
+// reversed. The next run then resumes or retires the task.
+func promotionSettled(inv *inventory.Inventory, t inventory.Task) bool {
+	c, _ := inv.Copy(t.Route())
+	promoted := inventory.ShareID{Appliance: t.Target, Subvolume: c.Promotion.Subvolume}
+	return c.State != inventory.Promoted || slices.ContainsFunc(inv.Tasks(), func(back inventory.Task) bool {
+		return back.Share == promoted && back.Target == t.Share.Appliance && back.Phase.Runs()
+	})
 }

@@ -17,6 +17,7 @@ import (
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Interval is the time between background checks. With the time allowed for
@@ -45,12 +46,18 @@ type Service struct {
 	lags      lags
 
 	mu        sync.Mutex
-	requested map[string]time.Time // by task: the commit for which an extra run was requested
+	requested map[string]occasion // by task
+}
+
+// occasion is the state of a task for which an extra run was requested.
+type occasion struct {
+	committedAt int64 // Unix nanoseconds
+	phase       task.Phase
 }
 
 // New returns a monitor that has not checked anything yet.
 func New(v *view.Service, c Config) *Service {
-	return &Service{Env: v.Env, Config: c, View: v, lags: lags{of: map[string][]float64{}}, requested: map[string]time.Time{}}
+	return &Service{Env: v.Env, Config: c, View: v, lags: lags{of: map[string][]float64{}}, requested: map[string]occasion{}}
 }
 
 // Result is the outcome of one check. No share is in a worse state than the worst condition.
@@ -101,14 +108,15 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 	return r, nil
 }
 
-// requestRun requests a run once per commit, so that the operator can cancel it.
+// requestRun requests a run once per commit and phase, so that the operator can cancel it.
 func (svc *Service) requestRun(t inventory.Task) {
 	if _, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); running {
 		return
 	}
 	svc.mu.Lock()
-	repeated := svc.requested[t.Name].Equal(t.CommittedAt)
-	svc.requested[t.Name] = t.CommittedAt
+	now := occasion{t.CommittedAt.UnixNano(), t.Phase}
+	repeated := svc.requested[t.Name] == now
+	svc.requested[t.Name] = now
 	svc.mu.Unlock()
 	if repeated {
 		return
