@@ -48,8 +48,10 @@ func (svc *Service) TakeBack(ctx context.Context, t state.Task, dry control.Dry)
 	if _, err := svc.command(new(t), lifecycle.TakeBack); err != nil {
 		return control.TaskChange{}, err
 	}
-	if err := svc.MayTakeBack(ctx, t); err != nil {
-		return control.TaskChange{}, err
+	if _, removed := svc.Members.Removed(t.Target); !removed { // a removed target can never answer
+		if err := svc.MayTakeBack(ctx, t); err != nil {
+			return control.TaskChange{}, err
+		}
 	}
 	if !dry.DryRun {
 		if err := svc.thaw(ctx, t); err != nil {
