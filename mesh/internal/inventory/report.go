@@ -127,6 +127,7 @@ type Task struct {
 	Drift       Drift    `json:"drift,omitempty"`
 	DisplacedBy string   `json:"displaced_by,omitempty"` // the name of the other share
 	Omits       []string `json:"omits,omitempty"`        // nested subvolumes without a task, relative to the share
+	Remnant     string   `json:"remnant,omitempty"`      // if the share is gone, the newest local snapshot
 }
 
 // Route is the way in which a task addresses its replica. Unlike a ReplicaID,

@@ -47,6 +47,9 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 		if !ok || share.UUID != t.ShareUUID {
 			share, entry.Drift = svc.resolve(ctx, pool, t)
 		}
+		if entry.Phase.Runs() && (entry.Drift == Deleted || entry.Drift == Replaced) {
+			entry.Remnant = svc.remnant(ctx, pool, t)
+		}
 		hasTask[share.UUID] = true
 		if entry.Drift == "" {
 			entry.ShareName, resolved[i] = share.Name, share
@@ -92,6 +95,21 @@ func (svc *Service) resolve(ctx context.Context, pool *pools.Pool, t state.Task)
 	default:
 		return found.Share, RolledBack
 	}
+}
+
+// remnant returns the name of the newest read-only snapshot that t holds.
+func (svc *Service) remnant(ctx context.Context, pool *pools.Pool, t state.Task) string {
+	snapshots, err := pool.Snapshots.Snapshots(ctx)
+	if err != nil {
+		svc.Log.Debug("snapshots not listed", "pool", pool.Name, "err", err)
+		return t.LastCommitted // a restore will report the error
+	}
+	for _, snap := range slices.Backward(snapshots) {
+		if snap.HeldBy(t.Name) && snap.ReadOnly {
+			return snap.Name
+		}
+	}
+	return ""
 }
 
 // inspect looks for data that the owner may expect t to replicate and that it

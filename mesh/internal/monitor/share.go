@@ -49,9 +49,10 @@ func (svc *Service) copyConditions(inv *inventory.Inventory) (list []control.Con
 		}
 		var hints []string
 		if t, ok := inv.Writer(c.Route()); ok && t.Phase.Runs() && t.Drift == "" && !c.SourceDamaged {
-			hints = append(hints, svc.View.On(c.ID.Source, shell.Command("sudo btrmesh task run %s --full", t.Name)))
+			hints = append(hints, svc.View.On(c.ID.Source, shell.Command("sudo btrmesh task run %s --full", t.Name)),
+				svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", c.Address)))
 		}
-		hints = append(hints, svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", c.Address)))
+		hints = append(hints, svc.View.On(c.ID.Holder, shell.Command("btrmesh replica snapshots %s", c.Address)))
 		list = append(list, view.Condition("replica."+string(c.State), svc.copySubject(c), control.Critical, hints,
 			"%s on %s is %s and does not count as a copy.", c.Address, svc.View.Place(c), c.State))
 	}

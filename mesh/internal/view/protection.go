@@ -207,14 +207,32 @@ func (svc *Service) shareHints(p health.Protection) []string {
 			shell.Command("sudo btrmesh task conflicts %s", t.Name),
 			shell.Command("sudo btrmesh task disable %s --release  # once you have saved the changes", t.Name))
 	case health.Deleted, health.SourceDamaged:
-		as := p.Name
-		if t.Drift != inventory.Deleted {
-			as += "-restored"
-		}
-		return on(source, shell.Command("sudo btrmesh task restore %s --as %s", t.Name, as))
+		return []string{svc.restoreHint(p)}
 	case health.Offline, health.SourceOffline:
 		return []string{"btrmesh pool list --all"}
 	default:
 		return on(source, shell.Command("btrmesh task show %s", t.Name))
+	}
+}
+
+// restoreHint returns the command that recovers a share from the best place that
+// still has it. If there is none, it ends the task.
+func (svc *Service) restoreHint(p health.Protection) string {
+	t, best, source := mainTask(p), bestCopy(p), p.Share.Appliance
+	as := p.Name
+	if t.Drift != inventory.Deleted {
+		as += "-restored"
+	}
+	local := slices.IndexFunc(p.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
+	switch {
+	case best.State == inventory.Intact && best.Route() == t.Route():
+		return svc.On(source, shell.Command("sudo btrmesh task restore %s --as %s", t.Name, as))
+	case local >= 0:
+		t = p.Tasks[local]
+		return svc.On(source, shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, t.Remnant, as))
+	case len(p.Copies) > 0:
+		return svc.On(best.ID.Holder, shell.Command("sudo btrmesh replica restore %s --as %s-restored", best.Address, p.Name))
+	default:
+		return svc.On(source, shell.Command("sudo btrmesh task disable %s  # no copy of the share was found", t.Name))
 	}
 }

@@ -80,6 +80,9 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	if missing && t.Failures == 0 && !running {
 		shown.Reason = "the replica is missing on " + shown.Target
 	}
+	if scanned, _ := inv.Writer(entry.Route()); missing && scanned.Drift == inventory.Replaced && shown.Code == control.CodeNoCommonSnapshot {
+		shown.Hints = replacedHints(scanned)
+	}
 	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // a replica on a removed appliance does not count
 		shown.LagSeconds, shown.NextAt = nil, time.Time{}
 		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, control.CodePeerRemoved
@@ -89,6 +92,16 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		}
 	}
 	return shown
+}
+
+// replacedHints returns the hints for a task whose share was replaced and whose replica is gone.
+func replacedHints(t inventory.Task) []string {
+	full := shell.Command("sudo btrmesh task run %s --full", t.Name)
+	if t.Remnant == "" {
+		return []string{full}
+	}
+	restore := shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s-restored", t.Name, t.Remnant, t.ShareName)
+	return []string{restore, "or replicate the new share instead: " + full}
 }
 
 // lastEnded returns the newest finished run of a task, or nil.
