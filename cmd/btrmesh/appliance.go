@@ -86,7 +86,7 @@ func runApplianceShow(s *session) error {
 			lines = append(lines, detail("removed", s.Removal(a.Removal)))
 		}
 		if len(a.AddTasks) > 0 {
-			lines = append(lines, "these commands, on the appliance that takes its place, add the tasks that it had to here:")
+			lines = append(lines, "To recreate its tasks that target this appliance, run on its replacement:")
 			lines = append(lines, each(a.AddTasks, func(command string) string { return "  " + command })...)
 		}
 		sends, receives := control.Count(a.Sends, "task"), control.Count(a.Receives, "replica")
@@ -94,11 +94,11 @@ func runApplianceShow(s *session) error {
 		case a.State == control.Removed:
 			return lines
 		case a.Self:
-			return append(lines, detail("runs", sends+" from here, "+receives+" here"))
+			return append(lines, detail("runs", sends+" and "+receives+" on this appliance"))
 		}
 		return append(lines,
-			detail("sends", sends+" to here; it may write into "+s.PoolUses(a.MayWrite)+" here"),
-			detail("receives", receives+" of shares here; this one may write into "+s.PoolUses(a.MayReceive)+" there"),
+			detail("sends", sends+" to this appliance, with access to "+s.PoolUses(a.MayWrite)),
+			detail("receives", receives+" from this appliance, which has access to "+s.PoolUses(a.MayReceive)),
 			detail("lanes", cmp.Or(a.Lanes, control.LanesAuto)+"    limit "+s.Limit(a.LimitBytesPerSecond)))
 	})
 }
@@ -106,7 +106,7 @@ func runApplianceShow(s *session) error {
 func runApplianceRename(s *session) error {
 	return ask(s, control.RouteApplianceRename, control.RenameAppliance{Name: s.arg(0), Dry: s.dry}, func(r control.Renamed) []string {
 		if r.Unchanged {
-			return []string{"this appliance is called " + r.Name + " already."}
+			return []string{"this appliance is already called " + r.Name + "."}
 		}
 		return []string{"✓ this appliance is now called " + r.Name + "; it was " + r.Old + ".", "  Tasks and replicas keep their names."}
 	})
@@ -115,17 +115,17 @@ func runApplianceRename(s *session) error {
 func runApplianceAddress(s *session) error {
 	verb := s.arg(1)
 	if verb != "add" && verb != "remove" {
-		return withUsage(s.line, control.Usage("%s adds or removes; it cannot %q.", groupName(s.line), verb))
+		return withUsage(s.line, control.Usage("%s expects add or remove, not %q.", groupName(s.line), verb))
 	}
 	req := control.ChangeAddress{Appliance: s.arg(0), Address: s.arg(2), Remove: verb == "remove", Dry: s.dry}
 	return ask(s, control.RouteApplianceAddress, req, func(c control.AddressChange) []string {
 		switch {
 		case c.Unchanged:
-			return []string{c.Address + " is an address of " + c.Appliance + " already."}
+			return []string{c.Address + " is already an address of " + c.Appliance + "."}
 		case c.Removed:
-			return []string{"✓ " + c.Address + " is no longer tried for " + c.Appliance + ".", "  left: " + say.Addresses(c.Addresses)}
+			return []string{"✓ " + c.Address + " removed from " + c.Appliance + ".", "  addresses: " + say.Addresses(c.Addresses)}
 		}
-		return []string{"✓ " + c.Address + " is tried for " + c.Appliance + " from now on.", "  all: " + say.Addresses(c.Addresses)}
+		return []string{"✓ " + c.Address + " added to " + c.Appliance + ".", "  addresses: " + say.Addresses(c.Addresses)}
 	})
 }
 
@@ -133,13 +133,13 @@ func runApplianceLanes(s *session) error {
 	return ask(s, control.RouteApplianceLanes, control.SetLanes{Appliance: s.arg(0), Lanes: s.arg(1), Dry: s.dry}, func(c control.LineChange) []string {
 		switch {
 		case c.Unchanged:
-			return []string{"lanes to " + c.Appliance + " are " + c.Lanes + " already."}
+			return []string{"lanes to " + c.Appliance + " are already set to " + c.Lanes + "."}
 		case c.Lanes == control.LanesAuto:
-			return []string{"✓ data to " + c.Appliance + " goes over quic, or over tcp where that carries more; from the next run on."}
+			return []string{"✓ data to " + c.Appliance + " will use quic, or tcp if it is faster, starting with the next run."}
 		}
 		return []string{
-			"✓ data to " + c.Appliance + " goes over " + c.Lanes + " alone, from the next run on.",
-			shell.Command("  Undo: btrmesh appliance lanes %s auto", c.Appliance),
+			"✓ data to " + c.Appliance + " will use only " + c.Lanes + ", starting with the next run.",
+			shell.Command("  Undo: sudo btrmesh appliance lanes %s auto", c.Appliance),
 		}
 	})
 }
@@ -153,17 +153,17 @@ func runApplianceLimit(s *session) error {
 	return ask(s, control.RouteApplianceLimit, req, func(c control.LineChange) []string {
 		limit, acts := s.Limit(c.LimitBytesPerSecond), "."
 		if c.Runs > 0 {
-			acts = "; " + control.Count(c.Runs, "run") + " under way at once."
+			acts = ". Applied to " + control.Count(c.Runs, "active run") + "."
 		}
 		switch {
 		case c.Unchanged:
-			return []string{"the limit to " + c.Appliance + " is " + limit + " already."}
+			return []string{"the limit to " + c.Appliance + " is already " + limit + "."}
 		case c.LimitBytesPerSecond == nil:
-			return []string{"✓ no limit on what goes from here to " + c.Appliance + acts}
+			return []string{"✓ removed the bandwidth limit to " + c.Appliance + acts}
 		}
 		return []string{
-			"✓ all that goes from here to " + c.Appliance + " takes at most " + limit + " together" + acts,
-			shell.Command("  Undo: btrmesh appliance limit %s off", c.Appliance),
+			"✓ total bandwidth to " + c.Appliance + " is limited to " + limit + acts,
+			shell.Command("  Undo: sudo btrmesh appliance limit %s off", c.Appliance),
 		}
 	})
 }
@@ -175,29 +175,29 @@ func runApplianceRemove(s *session) error {
 	return askFirst(s, control.RouteApplianceRemove, req, func(c control.MemberChange) error {
 		switch p := c.Plan; {
 		case p == nil || p.Removal == nil:
-			return control.Errorf(control.CodeInternal, "the daemon made no plan.")
+			return control.Errorf(control.CodeInternal, "the daemon returned no preview of the removal.")
 		case p.Refused != nil:
 			return p.Refused
 		}
 		r := *c.Plan.Removal
-		first := r.Appliance + " (" + shortID(r.ID).text + ") would be removed from the mesh, on every appliance and for good."
+		first := r.Appliance + " (" + shortID(r.ID).text + ") would be permanently removed from the whole mesh."
 		if r.Self {
-			first = r.Appliance + ", this appliance, would leave the mesh for good."
+			first = r.Appliance + ", this appliance, would permanently leave the mesh."
 		}
 		return s.confirm("appliance", r.Appliance, append([]string{first}, factLines(say.Removing(r))...)...)
 	}, func(c control.MemberChange) []string {
 		if c.Unchanged {
-			return []string{c.Appliance + " was removed before; nothing changed."}
+			return []string{c.Appliance + " was already removed; nothing changed."}
 		}
-		lines := []string{"✓ " + c.Appliance + " is removed. Every appliance that can be reached knows within seconds."}
+		lines := []string{"✓ " + c.Appliance + " is removed. Online appliances are notified within seconds."}
 		if c.Self {
-			lines[0] = "✓ " + c.Appliance + " has left the mesh. To come back it needs a new identity and a new invite."
+			lines[0] = "✓ " + c.Appliance + " has left the mesh. To rejoin, it needs a new identity and a new invite."
 		}
 		if len(c.Also) > 0 {
 			lines = append(lines, "  Removed with it: "+strings.Join(c.Also, ", ")+".")
 		}
 		if len(c.Stay) > 0 {
-			lines = append(lines, "  Admitted by it, and members still: "+strings.Join(c.Stay, ", ")+".")
+			lines = append(lines, "  Appliances that it admitted remain members: "+strings.Join(c.Stay, ", ")+".")
 		}
 		if c.StoppedRuns > 0 {
 			lines = append(lines, "  "+control.Count(c.StoppedRuns, "running transfer")+" ended.")
@@ -208,7 +208,7 @@ func runApplianceRemove(s *session) error {
 		if c.Self {
 			return lines
 		}
-		return append(lines, shell.Command("  Elsewhere it is final; to keep it on this appliance alone: btrmesh appliance keep %s", c.Appliance))
+		return append(lines, shell.Command("  To override the removal on this appliance only: sudo btrmesh appliance keep %s", c.Appliance))
 	})
 }
 
@@ -217,18 +217,18 @@ func runApplianceKeep(s *session) error {
 		switch {
 		case c.Duplicate:
 			return []string{
-				"✓ this machine is the real " + c.Appliance + ", and receives again.",
-				"  On the copy: stop btrmesh and give it a new identity: remove its state directory, then pair it anew.",
+				"✓ this machine is the real " + c.Appliance + " and accepts runs again.",
+				"  On the clone, stop btrmesh, remove its state directory and pair it again.",
 			}
 		case c.Unchanged:
-			return []string{c.Appliance + " is a member, and nobody removes it; nothing changed."}
+			return []string{c.Appliance + " is a member with no pending removal; nothing changed."}
 		}
-		lines := []string{"✓ " + c.Appliance + " stays a member here, whatever others decide."}
+		lines := []string{"✓ " + c.Appliance + " remains a member on this appliance, even if others remove it."}
 		if len(c.Decided) > 0 {
 			lines = append(lines, "  The removal by "+strings.Join(c.Decided, ", ")+" is refused here.")
 		}
 		return append(lines,
-			shell.Command("  Other appliances decide for themselves; there too: btrmesh appliance keep %s", c.Appliance),
-			shell.Command("  Undo: btrmesh appliance remove %s", c.Appliance))
+			shell.Command("  To keep it on other appliances, run on each: sudo btrmesh appliance keep %s", c.Appliance),
+			shell.Command("  Undo: sudo btrmesh appliance remove %s", c.Appliance))
 	})
 }

@@ -65,7 +65,7 @@ func runBundle(s *session) error {
 	if err := errors.Join(err, archive.Close(), zip.Close(), f.Close()); err != nil {
 		return err
 	}
-	return s.say("✓ %s: look through it before you pass it on, it names your shares and appliances.", path)
+	return s.say("✓ wrote %s. Review it before sharing: it names your shares and appliances.", path)
 }
 
 func answerOf[Req, Resp any](s *session, r control.Route[Req, Resp], req Req) func() ([]byte, error) {

@@ -53,11 +53,11 @@ func runDaemon(s *session) error {
 	s.warnOfStrays(log)
 	path := s.text(flagConfig)
 	if info, err := os.Stat(path); err == nil && c.Alerts.Server != "" && info.Mode()&0o004 != 0 {
-		log.Warn("everybody here can read the password of the mail server", "hint", shell.Command("sudo chmod o= %s", path))
+		log.Warn("the file with the mail password is readable by all users", "hint", shell.Command("sudo chmod o= %s", path))
 	}
 	if tz := strings.TrimPrefix(os.Getenv("TZ"), ":"); !filepath.IsAbs(tz) {
 		if _, err := time.LoadLocation(tz); err != nil {
-			log.Warn("TZ is no time zone that is known here, windows of tasks go by UTC", "tz", tz, "err", err)
+			log.Warn("unknown time zone in TZ, task windows use UTC", "tz", tz, "err", err)
 		}
 	}
 	told := new(atomic.Pointer[control.Condition])
@@ -112,22 +112,22 @@ func (s *session) reload(log *slog.Logger, level *slog.LevelVar, running conf.Co
 	c, err := s.settings()
 	if err != nil {
 		told.Store(&control.Condition{
-			Code: "config.not_read", Level: control.Degraded, Text: "the configuration was not read again, and the next start will fail: " + err.Error(),
-			Hints: []string{"when it is mended: sudo systemctl kill -s HUP btrmesh"},
+			Code: "config.not_read", Level: control.Degraded, Text: "the configuration could not be reloaded, and the next start will fail: " + err.Error(),
+			Hints: []string{"after fixing it: sudo systemctl kill -s HUP btrmesh"},
 		})
-		log.Error("configuration not read again, everything stays as it is", "err", err)
+		log.Error("configuration reload failed, keeping the current settings", "err", err)
 		return
 	}
 	told.Store(nil)
 	level.Set(c.Log.Level)
 	running.Log.Level = c.Log.Level
-	log.Info("configuration read again", "log_level", strings.ToLower(c.Log.Level.String()))
+	log.Info("configuration reloaded", "log_level", strings.ToLower(c.Log.Level.String()))
 	if changed := conf.Changed(running, c); len(changed) > 0 {
 		told.Store(&control.Condition{
-			Code: "config.changed", Level: control.Note, Text: "changes of the configuration wait for the next start: " + strings.Join(changed, ", ") + ".",
+			Code: "config.changed", Level: control.Note, Text: "restart btrmesh to apply these settings: " + strings.Join(changed, ", ") + ".",
 			Hints: []string{"sudo systemctl restart btrmesh"},
 		})
-		log.Warn("some settings have changed and count from the next start of the daemon on", "settings", changed)
+		log.Warn("restart btrmesh to apply the changed settings", "settings", changed)
 	}
 }
 
@@ -154,7 +154,7 @@ func untilSignal(ctx context.Context, log *slog.Logger, reload func(), status fu
 		case err := <-ended:
 			return err
 		case <-late:
-			log.Warn("stopped at once, as its work did not end", "after", stopTime)
+			log.Warn("shutdown timed out, exiting", "after", stopTime)
 			return exitError(control.ExitFailure)
 		case sig := <-signals:
 			switch {
@@ -168,7 +168,7 @@ func untilSignal(ctx context.Context, log *slog.Logger, reload func(), status fu
 				stop(control.Errorf(control.CodeDaemonUnreachable, "the daemon is stopping.")) // for whoever waits for an answer
 				late = time.After(stopTime)
 			default: // the process ends now, and the engine with it
-				log.Warn("stopped at once", "signal", sig.String())
+				log.Warn("exiting immediately", "signal", sig.String())
 				if sig == syscall.SIGINT {
 					return exitError(control.ExitInterrupted)
 				}
@@ -182,7 +182,7 @@ func untilSignal(ctx context.Context, log *slog.Logger, reload func(), status fu
 func logStatus(ctx context.Context, log *slog.Logger, socket string) {
 	a, err := control.Call(ctx, control.NewClient(socket, slowTimeout), control.RouteStatus, control.StatusRequest{})
 	if err != nil {
-		log.Warn("status not found out", "err", err)
+		log.Warn("cannot read the status", "err", err)
 		return
 	}
 	for _, line := range append(say.Style{}.Verdict(a.Value.Verdict, a.Time), warningLines(a.Value.Warnings, "")...) {

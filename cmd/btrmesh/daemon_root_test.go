@@ -168,9 +168,9 @@ func TestHangupReadsTheConfigurationAgain(t *testing.T) {
 	n.cmd.Args = append(n.cmd.Args, "--config", path)
 	n.start(t)
 	for _, step := range []struct{ text, want, status string }{
-		{"name = \"nas-t\"\n[log]\nlevel = \"warn\"\nformat = \"json\"\n", `from the next start of the daemon on" settings=[log.format]`, "changes of the configuration wait for the next start: log.format."},
+		{"name = \"nas-t\"\n[log]\nlevel = \"warn\"\nformat = \"json\"\n", `from the next start of the daemon on" settings=[log.format]`, "restart btrmesh to apply these settings: log.format."},
 		{"name = \"nas-t\"\nprot = 1\n", `everything stays as it is" err="` + path + `:2:1: unknown key \"prot\"."`, "the next start will fail: " + path + ":2:1: unknown key"},
-		{"name = \"nas-t\"\n[log]\nlevel = \"debug\"\n", `msg="configuration read again" log_level=debug`, ""},
+		{"name = \"nas-t\"\n[log]\nlevel = \"debug\"\n", `msg="configuration reloaded" log_level=debug`, ""},
 	} {
 		if err := os.WriteFile(path, []byte(step.text), 0o600); err != nil {
 			t.Fatal(err)

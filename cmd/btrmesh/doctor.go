@@ -30,7 +30,7 @@ func runDoctor(s *session) error {
 		for _, c := range checks {
 			if c.Appliance != side {
 				side = c.Appliance
-				lines = append(lines, "as "+side+" sees it:")
+				lines = append(lines, "Checks run on "+side+":")
 			}
 			results = append(results, c.Result)
 			lines = append(lines, strings.TrimRight(fmt.Sprintf("%-5s %-12s %s", c.Result, c.Name, c.Text), " "))
@@ -82,7 +82,7 @@ func runPing(s *session) error {
 		}
 	}
 	if lost > 0 {
-		return control.Errorf(control.CodePeerUnreachable, "%d of %s had no answer.", lost, control.Count(total, "question"))
+		return control.Errorf(control.CodePeerUnreachable, "%d of %s had no answer.", lost, control.Count(total, "ping"))
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func (s *session) laneLines(t control.Throughput) []string {
 		}
 		line := fmt.Sprintf("%-6s %s, %s, %s", l.Kind, s.Units.Rate(float64(l.BytesPerSecond)), say.Lasting(&l.RTTSeconds), loss)
 		if l.Error != "" {
-			line = fmt.Sprintf("%-6s no: %s", l.Kind, l.Error)
+			line = fmt.Sprintf("%-6s failed: %s", l.Kind, l.Error)
 		}
 		lines = append(lines, line)
 	}

@@ -217,7 +217,7 @@ func (f *fake) run(_ context.Context, r control.RunTask) (control.RunStarted, er
 	case !t.Enabled:
 		return control.RunStarted{}, control.Fail(control.CodeTaskDisabled, "task", t.Name)
 	case t.State == control.StatePaused:
-		return control.RunStarted{Task: t.Name, Run: runPaused, Waiting: "paused until 22:00", Cure: "btrmesh task edit " + t.Name + " --window off"}, nil
+		return control.RunStarted{Task: t.Name, Run: runPaused, Waiting: "paused until 22:00", Cure: "sudo btrmesh task edit " + t.Name + " --window off"}, nil
 	case t.Progress != nil:
 		return control.RunStarted{Task: t.Name, Run: t.Progress.Number, Already: true}, nil
 	case t.State == control.StateLate:

@@ -44,7 +44,7 @@ func (s *session) asset(name string) error {
 func runCompletion(s *session) error {
 	shell := s.arg(0)
 	if !slices.Contains([]string{"bash", "zsh", "fish"}, shell) {
-		return withUsage(s.line, control.Usage("there is no completion for %q, but for bash, zsh and fish.", shell))
+		return withUsage(s.line, control.Usage("unsupported shell %q; use bash, zsh or fish.", shell))
 	}
 	return s.asset("completion." + shell)
 }

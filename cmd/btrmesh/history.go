@@ -34,19 +34,19 @@ func historyFlags() []cli.Flag {
 func runHistory(s *session) error {
 	req := control.HistoryRequest{All: s.has(flagAll), Send: s.has(flagSend), Receive: s.has(flagReceive), Task: s.text(flagTask)}
 	if req.Send && req.Receive {
-		return control.Usage("--send and --receive exclude each other.")
+		return control.Usage("--send and --receive cannot be used together.")
 	}
-	return s.history(control.RouteHistory, req, "Nothing ran in that time. Start a task: btrmesh task run TASK --wait",
+	return s.history(control.RouteHistory, req, "No matching runs. Start a task: sudo btrmesh task run TASK --wait",
 		[]string{"APPLIANCE", "=SIDE", "=RUN", "TASK", "WITH", "=STARTED", "=TOOK", "=KIND", "=STREAM", "=DATA", "=META", "=RATE", "RESULT"})
 }
 
 func runTaskHistory(s *session) error {
-	return s.history(control.RouteTaskHistory, control.HistoryRequest{Task: s.arg(0)}, "No run of this task. Start one: btrmesh task run TASK --wait",
+	return s.history(control.RouteTaskHistory, control.HistoryRequest{Task: s.arg(0)}, "No matching runs. Start one: sudo btrmesh task run TASK --wait",
 		[]string{"=RUN", "=SNAPSHOT", "=STARTED", "=TOOK", "=KIND", "=SENT", "=DATA", "=META", "=RATE", "RESULT", "=LANES"})
 }
 
 func runReceiveHistory(s *session) error {
-	return s.history(control.RouteReceiveHistory, control.HistoryRequest{Replica: s.arg(0)}, "Nothing was received into this replica in that time.",
+	return s.history(control.RouteReceiveHistory, control.HistoryRequest{Replica: s.arg(0)}, "No matching runs for this replica.",
 		[]string{"=RUN", "=SNAPSHOT", "=RECEIVED", "=TOOK", "FROM", "=WRITTEN", "=DATA", "=META", "=RATE", "RESULT"})
 }
 
@@ -109,5 +109,5 @@ func runEvents(s *session) error {
 	t := newTable([]string{"TIME", "TYPE", "WHAT"}, events, func(e control.Event) row {
 		return row{false, []cell{s.at(e.Time), word(e.Type), word(e.Text)}}
 	})
-	return s.list(control.Head{}, nil, t, "Nothing has happened since the daemon started.")
+	return s.list(control.Head{}, nil, t, "No matching events since the daemon started.")
 }

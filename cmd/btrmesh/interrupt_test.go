@@ -59,7 +59,7 @@ func interrupted(t *testing.T, until string, args ...string) (int, string) {
 
 func TestCtrlCLeavesTheRunAloneAndSaysSo(t *testing.T) {
 	code, said := interrupted(t, "67.2%", "task", "run", "endless", "--wait")
-	want := "endless run 91 goes on. Follow it: btrmesh task run endless --wait; stop it: btrmesh task cancel endless\n"
+	want := "endless run 91 continues in the background. Follow it: sudo btrmesh task run endless --wait; stop it: sudo btrmesh task cancel endless\n"
 	if code != 130 || !strings.HasSuffix(said, want) {
 		t.Errorf("exit is %d, stderr is\n%s", code, said)
 	}

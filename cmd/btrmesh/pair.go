@@ -62,13 +62,13 @@ func runPairInvite(s *session) error {
 	var number uint64
 	err := ask(s, control.RouteInvite, req, func(i control.Invite) []string {
 		number = i.Number
-		grants := "It lets the joining appliance write into no pool here."
+		grants := "It does not grant the joining appliance access to any pool."
 		if i.ReceiveInto != "" {
 			grants = "It lets the joining appliance write into pool " + i.ReceiveInto + " here" + s.Size(", at most %s", i.QuotaBytes) + "."
 		}
 		where, at := "On the other appliance run:", i.Address
 		if i.Address == "" {
-			where, at = i.Appliance+" has no address on a network yet. On the other appliance run, with its address for HOST:", "HOST"
+			where, at = i.Appliance+" has no network address yet. Replace HOST with its address and run on the other appliance:", "HOST"
 		}
 		return []string{
 			fmt.Sprintf("Invite %d of %s (%s), valid %s, one use.", number, i.Appliance, shortID(i.ApplianceID).text, control.InWords(i.ExpiresAt.Sub(i.CreatedAt))),
@@ -78,7 +78,7 @@ func runPairInvite(s *session) error {
 	if err != nil || s.has(flagNoWait) {
 		return err
 	}
-	if err := s.note(fmt.Sprintf("Waiting. Ctrl-C stops waiting, the invite stays open; close it with: btrmesh pair revoke %d", number)); err != nil {
+	if err := s.note(fmt.Sprintf("Waiting. The invite stays open after Ctrl-C. To revoke it: sudo btrmesh pair revoke %d", number)); err != nil {
 		return err
 	}
 	var last control.Answer[control.Invite]
@@ -100,7 +100,7 @@ func runPairInvite(s *session) error {
 	default:
 		from := shortID(who.ID).text + say.Prefixed(", ", who.Address)
 		return s.block("✓ "+who.Name+" ("+from+") is paired"+say.Prefixed(" and may write into ", i.ReceiveInto)+".",
-			shell.Command("  next: btrmesh task add SHARE --to %s --pool POOL --every 300", who.Name))
+			shell.Command("  next: sudo btrmesh task add SHARE --to %s --pool POOL --every 300", who.Name))
 	}
 }
 
@@ -134,7 +134,7 @@ func joinedLines(j control.Joined) []string {
 		"✓ paired with " + j.Inviter + "; " + j.Self + " is now one of " +
 			control.Count(int64(len(j.Appliances)), "appliance") + ": " + strings.Join(j.Appliances, ", ") + ".",
 	}
-	mine := "  " + j.Inviter + " lets " + j.Self + " write into none of its pools yet."
+	mine := "  " + j.Inviter + " has not granted " + j.Self + " access to any pool."
 	if j.MayWriteInto != "" {
 		mine = "  " + j.Inviter + " lets " + j.Self + " write into its pool " + j.MayWriteInto + "."
 	}
@@ -142,7 +142,7 @@ func joinedLines(j control.Joined) []string {
 		return append(lines, mine+" It may write into pool "+j.MayReceiveInto+" of "+j.Self+".")
 	}
 	pool := append(j.Pools, "POOL")[0]
-	return append(lines, mine+" Nobody may write into a pool of "+j.Self+" yet:", shell.Command("    btrmesh pool allow %s %s", pool, j.Inviter))
+	return append(lines, mine+" To let it replicate to "+j.Self+":", shell.Command("    sudo btrmesh pool allow %s %s", pool, j.Inviter))
 }
 
 // runPairDiscover takes --timeout for the time of the search, from a second to half a minute;
@@ -160,13 +160,13 @@ func runPairDiscover(s *session) error {
 	})
 	var notes []string
 	if len(a.Value) > 0 {
-		notes = []string{"These are claims of whoever is on this network. Compare the ID when you pair."}
+		notes = []string{"These announcements are not authenticated. Compare the ID when you pair."}
 	}
-	return s.list(a.Head, a.Raw, t, "No appliance announces itself on this network. Pairing needs no announcement: btrmesh pair join CODE --at HOST", notes...)
+	return s.list(a.Head, a.Raw, t, "No appliances found on this network. You can still pair by address: sudo btrmesh pair join CODE --at HOST", notes...)
 }
 
 func runPairList(s *session) error {
-	return list(s, control.RouteInvites, control.None{}, "No invite is open. Make one: sudo btrmesh pair invite",
+	return list(s, control.RouteInvites, control.None{}, "No open invites. Create one: sudo btrmesh pair invite",
 		[]string{"=INVITE", "=CREATED", "=EXPIRES", "RECEIVES INTO", ">QUOTA", "USED BY"}, func(i control.Invite) row {
 			usedBy := word("")
 			if i.UsedBy != nil { // until that is stored on both sides the invite is open, and the joiner has no name
@@ -188,6 +188,6 @@ func runPairRevoke(s *session) error {
 		return wrong
 	}
 	return ask(s, control.RouteInviteRevoke, control.InviteRequest{Number: uint64(number)}, func(i control.Invite) []string {
-		return []string{fmt.Sprintf("✓ invite %d is closed; its code is worth nothing now.", i.Number)}
+		return []string{fmt.Sprintf("✓ invite %d is revoked; its code no longer works.", i.Number)}
 	})
 }

@@ -49,7 +49,7 @@ func whereFlags() []cli.Flag {
 // where checks that not both of whereFlags are given.
 func (s *session) where() error {
 	if s.has(flagAll) && s.given(flagOn) {
-		return control.Usage("--on and --all exclude each other.")
+		return control.Usage("--on and --all cannot be used together.")
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func runPoolList(s *session) error {
 			word(p.Profile), word(s.Grants(p.ReceivesFrom)), whole(p.Replicas),
 		}}
 	})
-	return s.list(a.Head, a.Raw, t, "No pool is known: mount a btrfs file system that has a label, or start the daemon with --pool NAME=PATH", notes...)
+	return s.list(a.Head, a.Raw, t, "No pools found. Mount a btrfs file system that has a label, or start the daemon with --pool NAME=PATH", notes...)
 }
 
 // poolNotes says what is wrong with a pool, line by line.
@@ -88,7 +88,7 @@ func runShareList(s *session) error {
 		first = 1
 	}
 	return list(s, control.RouteShares, control.Where{On: s.text(flagOn), All: s.has(flagAll)},
-		"No share is here. Make one: btrfs subvolume create POOLPATH/NAME", titles[first:],
+		"No shares found. Create one: sudo btrfs subvolume create POOLPATH/NAME", titles[first:],
 		func(share control.Share) row {
 			targets := each(share.ReplicatesTo, func(t control.ShareTarget) string { return t.Appliance + " " + string(t.State) })
 			return row{share.Self && s.has(flagAll), []cell{
@@ -119,7 +119,7 @@ func runPoolAllow(s *session) error {
 		}
 	}
 	return ask(s, control.RoutePoolAllow, req, func(c control.GrantChange) []string {
-		undo := shell.Command("btrmesh pool deny %s %s", c.Pool, c.Appliance)
+		undo := shell.Command("sudo btrmesh pool deny %s %s", c.Pool, c.Appliance)
 		return []string{fmt.Sprintf("✓ %s may write into %s, %s. Undo: %s", c.Appliance, c.Pool, s.Terms(c.Grant), undo)}
 	})
 }
@@ -134,7 +134,7 @@ func readSizeOrOff(flag, text string) (int64, error) {
 
 // allowCommand returns the command that restores a withdrawn grant with its limits.
 func allowCommand(c control.GrantChange) string {
-	parts := []string{shell.Command("btrmesh pool allow %s %s", c.Pool, c.Appliance)}
+	parts := []string{shell.Command("sudo btrmesh pool allow %s %s", c.Pool, c.Appliance)}
 	g := cmp.Or(c.Withdrawn, &control.Grant{})
 	if g.QuotaBytes != nil {
 		parts = append(parts, fmt.Sprintf("--quota %dB", *g.QuotaBytes))
@@ -154,14 +154,14 @@ func allowCommand(c control.GrantChange) string {
 func runPoolDeny(s *session) error {
 	return ask(s, control.RoutePoolDeny, control.DenyPool{Pool: s.arg(0), Appliance: s.arg(1), Dry: s.dry}, func(c control.GrantChange) []string {
 		if c.Unchanged {
-			return []string{c.Appliance + " may not write into " + c.Pool + " anyway."}
+			return []string{c.Appliance + " has no access to " + c.Pool + "; nothing changed."}
 		}
 		text := "✓ " + c.Appliance + " may no longer write into " + c.Pool + "."
 		if c.StoppedRuns > 0 {
-			text += " " + control.Count(c.StoppedRuns, "running receive") + " ended."
+			text += " " + control.Count(c.StoppedRuns, "incoming run") + " stopped."
 		}
 		if c.Replicas > 0 {
-			text += " " + control.Count(c.Replicas, "replica") + " of it stay."
+			text += " " + control.Count(c.Replicas, "replica") + " kept."
 		}
 		return []string{text + " Undo: " + allowCommand(c)}
 	})
@@ -177,8 +177,8 @@ func runPoolAdopt(s *session) error {
 		return s.confirm("pool", p.Name, append([]string{first}, factLines(p.Plan.Facts)...)...)
 	}, func(p control.PoolAdoption) []string {
 		if p.Unchanged {
-			return []string{p.Appliance + " uses pool " + p.Name + " already; nothing changed."}
+			return []string{p.Appliance + " already uses pool " + p.Name + "; nothing changed."}
 		}
-		return []string{"✓ " + p.Appliance + " uses the disk at " + p.Path + " as pool " + p.Name + " from now on. What is in it stays."}
+		return []string{"✓ " + p.Appliance + " uses the disk at " + p.Path + " as pool " + p.Name + " from now on. Its contents are unchanged."}
 	})
 }

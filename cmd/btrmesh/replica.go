@@ -59,7 +59,7 @@ func receiveCommand() *cli.Command {
 }
 
 // noReplica is what is said of a list without any.
-const noReplica = "No replica is here. Let somebody send one: btrmesh pool allow POOL APPLIANCE"
+const noReplica = "No replicas. To accept them from another appliance: sudo btrmesh pool allow POOL APPLIANCE"
 
 func runReceiveList(s *session) error {
 	return list(s, control.RouteReplicas, control.Where{}, noReplica,
@@ -118,12 +118,12 @@ func runReplicaRestore(s *session) error {
 // testRestore is the drill: it touches nothing that anybody uses.
 func testRestore(s *session) error {
 	done, err := await(s, control.RouteReplicaVerify, control.VerifyReplica{Replica: s.arg(0), Deep: true, Restored: true}, func(name string) string {
-		return shell.Command("the test goes on; stop it: btrmesh replica verify %s --cancel", name)
+		return shell.Command("the test continues in the background. Cancel it: sudo btrmesh replica verify %s --cancel", name)
 	})
 	if err != nil || s.json || done.Verified == nil {
 		return err
 	}
-	return s.say("✓ %s can be restored: a copy of %s equals the source (%s read in %s), and is removed again.", done.Subject, done.Verified.Compared,
+	return s.say("✓ %s can be restored: a copy of %s equals the source (%s read in %s). The test copy was deleted.", done.Subject, done.Verified.Compared,
 		s.Units.Size(done.Verified.ReadBytes), control.Duration(done.EndedAt.Sub(done.StartedAt)))
 }
 
@@ -138,7 +138,7 @@ func runReplicaPromote(s *session) error {
 		live := "✓ " + say.Promoted(r)
 		if back == 0 {
 			live += fmt.Sprintf(" When %s is back: %s", r.Source,
-				shell.Command("btrmesh replica reverse %s --every %s", r.Replica, fmt.Sprint(r.EverySeconds)))
+				shell.Command("sudo btrmesh replica reverse %s --every %s", r.Replica, fmt.Sprint(r.EverySeconds)))
 		}
 		return []string{live}
 	})
@@ -156,7 +156,7 @@ func runReplicaDelete(s *session) error {
 		return s.confirm("replica", r.Replica, fmt.Sprintf("This permanently deletes %s with %s from pool %s. The newest is from %s.%s",
 			r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, s.Moment(r.TakenAt), lastCopyWarning(r)))
 	}, func(r control.DeletedReplica) []string {
-		return []string{fmt.Sprintf("✓ %s is deleted, with %s. Its space in pool %s is free within a minute or so.%s",
+		return []string{fmt.Sprintf("✓ %s is deleted, with %s. Its space in pool %s is freed in about a minute.%s",
 			r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, lastCopyWarning(r))}
 	})
 }
@@ -191,10 +191,10 @@ func (s *session) reverse(req control.ReverseReplica) error {
 func runReplicaVerify(s *session) error {
 	req := control.VerifyReplica{Replica: s.arg(0), Deep: s.has(flagDeep), Cancel: s.has(flagCancel)}
 	done, err := await(s, control.RouteReplicaVerify, req, func(name string) string {
-		return shell.Command("the comparison goes on. Follow it: btrmesh replica verify %s --deep; stop it: btrmesh replica verify %s --cancel", name, name)
+		return shell.Command("the verification continues in the background. Follow it: btrmesh replica verify %s --deep; stop it: sudo btrmesh replica verify %s --cancel", name, name)
 	})
 	if ended, ok := errors.AsType[*control.Error](err); ok && s.has(flagCancel) && ended.Code == control.CodeRunCancelled {
-		return s.note("✓ the comparison of " + done.Subject + " was ended.")
+		return s.note("✓ the verification of " + done.Subject + " was cancelled.")
 	}
 	if err != nil || s.json || done.Verified == nil {
 		return err

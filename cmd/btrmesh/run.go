@@ -15,9 +15,9 @@ import (
 func runTaskRun(s *session) error {
 	req := control.RunTask{Task: s.arg(0), Full: s.has(flagFull)}
 	waiting := func(r control.RunStarted) []string { // and what helps against that
-		lines := []string{fmt.Sprintf("✓ %s run %d is asked for: %s.", r.Task, r.Run, r.Waiting)}
+		lines := []string{fmt.Sprintf("✓ %s run %d is queued: %s.", r.Task, r.Run, r.Waiting)}
 		if r.Cure != "" {
-			lines = append(lines, "  not to wait: "+r.Cure)
+			lines = append(lines, "  to start now: "+r.Cure)
 		}
 		return lines
 	}
@@ -26,11 +26,11 @@ func runTaskRun(s *session) error {
 			lines := []string{fmt.Sprintf("✓ %s run %d starts.", r.Task, r.Run)}
 			switch {
 			case r.Already:
-				lines = []string{fmt.Sprintf("%s run %d is running already.", r.Task, r.Run)}
+				lines = []string{fmt.Sprintf("%s run %d is already running.", r.Task, r.Run)}
 			case r.Waiting != "":
 				lines = waiting(r)
 			}
-			return append(lines, shell.Command("  follow it: btrmesh task run %s --wait", r.Task))
+			return append(lines, shell.Command("  follow it: sudo btrmesh task run %s --wait", r.Task))
 		})
 	}
 	a, err := call(s, control.RouteTaskRun, req)
@@ -47,17 +47,17 @@ func runTaskRun(s *session) error {
 func (s *session) awaitRun(started control.RunStarted) error {
 	task, run := started.Task, started.Run
 	r, err := follow(s, control.RouteRunFollow, control.FollowRun{Task: task, Run: run}, func(r control.Run) control.Run { return r }, func(control.Run) string {
-		return fmt.Sprintf("%s run %d goes on. ", task, run) +
-			shell.Command("Follow it: btrmesh task run %[1]s --wait; stop it: btrmesh task cancel %[1]s", task)
+		return fmt.Sprintf("%s run %d continues in the background. ", task, run) +
+			shell.Command("Follow it: sudo btrmesh task run %[1]s --wait; stop it: sudo btrmesh task cancel %[1]s", task)
 	})
 	switch {
 	case err != nil:
 		return err
 	case !r.Result.Final():
-		return fail.RunFailed(task, run, "the daemon told of no end")
+		return fail.RunFailed(task, run, "the daemon did not report a result")
 	case (r.Result == control.ResultOK || r.Result == control.ResultUnchanged) && r.AsOf.Before(started.AskedAt):
 		started.Run++
-		return errors.Join(s.note(fmt.Sprintf("%s run %d had begun before; run %d sends what has changed since.", task, run, started.Run)), s.awaitRun(started))
+		return errors.Join(s.note(fmt.Sprintf("%s run %d started before this request; run %d sends the changes made since.", task, run, started.Run)), s.awaitRun(started))
 	case r.Result == control.ResultOK, r.Result == control.ResultUnchanged:
 		if s.json {
 			return nil // the last line of progress has it
@@ -127,7 +127,7 @@ func runTaskHandOver(s *session) error {
 	t, waits := *change.Value.Task, ""
 	for t.Enabled { // until all of it is sent
 		if !s.pause(time.Second / 2) {
-			return s.interrupted(shell.Command("the handover goes on. Undo it: sudo btrmesh task takeback %s", t.Name))
+			return s.interrupted(shell.Command("the handover continues in the background. Undo it: sudo btrmesh task takeback %s", t.Name))
 		}
 		now, err := call(s, control.RouteTask, control.TaskRequest{Task: t.Name})
 		if t = now.Value; err == nil && t.Reason != "" && t.Reason != waits {
@@ -146,14 +146,14 @@ func runTaskHandOver(s *session) error {
 		summary,
 		shell.Command("  next, on %s: sudo btrmesh replica promote %s --reverse-every %s",
 			t.Target, t.Replica, fmt.Sprint(t.EverySeconds)),
-		shell.Command("  or undo it, here: sudo btrmesh task takeback %s", t.Name),
+		shell.Command("  to undo: sudo btrmesh task takeback %s", t.Name),
 	)
 }
 
 func runTaskRestore(s *session) error {
 	req := control.RestoreTask{Task: s.arg(0), As: s.text(flagAs), Snapshot: s.text(flagSnapshot)}
 	_, err := await(s, control.RouteTaskRestore, req, func(string) string {
-		return "the snapshot still comes back; the same command follows it"
+		return "the restore continues in the background. Repeat the command to follow it."
 	})
 	if err != nil || s.json {
 		return err

@@ -22,22 +22,22 @@ func serviceCommand() *cli.Command {
 func runService(s *session) error {
 	req := control.SetService{On: s.line.Command.Name == "on", Now: s.has(flagNow), Dry: s.dry}
 	return ask(s, control.RouteService, req, func(c control.ServiceChange) []string {
-		runs := "No run starts, incoming runs are refused."
+		runs := "New runs do not start, and incoming runs are refused."
 		switch {
 		case c.Unchanged && c.On:
-			return []string{"The replication service is on already."}
+			return []string{"The replication service is already on."}
 		case c.On:
 			return []string{"✓ replication service on. Tasks that are due start now."}
 		case c.Unchanged && c.CancelledRuns == 0:
-			return []string{"The replication service is off already."}
+			return []string{"The replication service is already off."}
 		case c.CancelledRuns == 1:
-			runs = "1 run stops at the next checkpoint; no new one starts, incoming runs are refused."
+			runs = "1 run stops at the next checkpoint. New runs do not start, and incoming runs are refused."
 		case c.CancelledRuns > 1:
-			runs = fmt.Sprintf("%d runs stop at the next checkpoint; no new one starts, incoming runs are refused.", c.CancelledRuns)
+			runs = fmt.Sprintf("%d runs stop at the next checkpoint. New runs do not start, and incoming runs are refused.", c.CancelledRuns)
 		case c.RunningRuns == 1:
-			runs = "1 run goes on to its end; no new one starts, incoming runs are refused."
+			runs = "1 run will finish. New runs do not start, and incoming runs are refused."
 		case c.RunningRuns > 1:
-			runs = fmt.Sprintf("%d runs go on to their end; no new one starts, incoming runs are refused.", c.RunningRuns)
+			runs = fmt.Sprintf("%d runs will finish. New runs do not start, and incoming runs are refused.", c.RunningRuns)
 		}
 		return []string{"✓ replication service off. " + runs}
 	})
@@ -65,9 +65,9 @@ func runWebURL(s *session) error {
 func runWebListen(s *session) error {
 	return ask(s, control.RouteWebListen, control.SetWebListen{Listen: s.arg(0)}, func(a control.WebAccess) []string {
 		if a.URL == "" {
-			return []string{"✓ the page is served nowhere."}
+			return []string{"✓ the web UI is off."}
 		}
-		return pageLines("✓ the page is at "+a.URL, a.Fingerprint)
+		return pageLines("✓ the web UI is at "+a.URL, a.Fingerprint)
 	})
 }
 
@@ -76,7 +76,7 @@ func pageLines(where, fingerprint string) []string {
 	if fingerprint == "" {
 		return []string{where}
 	}
-	return []string{where, "Your browser warns once, as nobody vouches for the certificate. Its SHA-256 fingerprint is:", "  " + fingerprint}
+	return []string{where, "The certificate is self-signed, so your browser will show a warning. Its SHA-256 fingerprint is:", "  " + fingerprint}
 }
 
 func runWebPassword(s *session) error {
@@ -85,9 +85,9 @@ func runWebPassword(s *session) error {
 		return err
 	}
 	return ask(s, control.RouteWebPassword, control.SetWebPassword{Password: password}, func(a control.WebAccess) []string {
-		lines := []string{"✓ the page has this password now; whoever was logged in is logged out."}
+		lines := []string{"✓ web UI password set. All sessions were logged out."}
 		if strings.HasPrefix(a.URL, "http:") {
-			lines = append(lines, "  It can be reached from this machine only. For others too: btrmesh web listen 0.0.0.0:8485")
+			lines = append(lines, "  The web UI is local only. To allow remote access: sudo btrmesh web listen 0.0.0.0:8485")
 		}
 		return lines
 	})
@@ -115,7 +115,7 @@ func alertCommand() *cli.Command {
 func runAlertTest(s *session) error {
 	return ask(s, control.RouteAlertTest, control.None{}, func(ways []string) []string {
 		if len(ways) == 0 {
-			return []string{"Nobody is told: when the daemon started, the configuration had no [alerts] with command, webhook or mail. If it has now: sudo systemctl restart btrmesh"}
+			return []string{"No alerts are configured. Set command, webhook or mail under [alerts], then run: sudo systemctl restart btrmesh"}
 		}
 		return []string{"✓ a test message was sent by " + strings.Join(ways, ", ") + "."}
 	})

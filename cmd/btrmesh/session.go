@@ -148,7 +148,7 @@ func (s *session) confirm(noun, name string, lines ...string) error {
 	if _, terminal := s.terminal(); !terminal || !s.err.terminal {
 		return fail.NeedsYes(s.line.Command.Name)
 	}
-	if _, err := fmt.Fprintf(s.err.w, "%sType the %s name to go on: ", plain(lines...), noun); err != nil {
+	if _, err := fmt.Fprintf(s.err.w, "%sType the %s name to confirm: ", plain(lines...), noun); err != nil {
 		return err
 	}
 	typed, err := s.typed()

@@ -139,7 +139,7 @@ func (s *session) warnOfStrays(log *slog.Logger) {
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
 		if strings.HasPrefix(name, "BTRMESH_") && !slices.Contains(known, name) {
-			why := name + " is no setting."
+			why := name + " is not a known setting."
 			if near := control.Nearest(name, known); near != "" {
 				why += " Did you mean " + near + "?"
 			}

@@ -61,9 +61,9 @@ func TestPoolsOfFlagsReplaceThoseOfTheFile(t *testing.T) {
 
 func TestWhatIsSetAndCannotBeUsedIsSaid(t *testing.T) {
 	for _, c := range []struct{ variable, value, flag, want string }{
-		{"BTRMESH_LISTEN", "7945", "", `--listen is ADDR:PORT, such as :7945, not "7945"`},
+		{"BTRMESH_LISTEN", "7945", "", `--listen must be ADDR:PORT, such as :7945, not "7945"`},
 		{"BTRMESH_POOLS", "tank=/a,tank=/b", "", "pool tank is both /a and /b"},
-		{"BTRMESH_LISTN", ":1", "--name=a", "BTRMESH_LISTN is no setting. Did you mean BTRMESH_LISTEN?"},
+		{"BTRMESH_LISTN", ":1", "--name=a", "BTRMESH_LISTN is not a known setting. Did you mean BTRMESH_LISTEN?"},
 	} {
 		t.Run(c.variable+"="+c.value+c.flag, func(t *testing.T) {
 			t.Setenv(c.variable, c.value)
@@ -81,7 +81,7 @@ func TestWhatIsSetAndCannotBeUsedIsSaid(t *testing.T) {
 func TestAnnouncementIsSwitchedByFlagEnvironmentAndFile(t *testing.T) {
 	t.Setenv("BTRMESH_DISCOVER", "maybe")
 	code, _, errs := check(t, "--name", "a")
-	if code != control.ExitUsage || !strings.Contains(errs, `--discover is on or off, not "maybe"`) {
+	if code != control.ExitUsage || !strings.Contains(errs, `--discover must be on or off, not "maybe"`) {
 		t.Errorf("exit %d, %s", code, errs)
 	}
 	if code, _, errs := check(t, "--name", "a", "--discover", "off"); code != 0 {
@@ -94,18 +94,18 @@ func TestConfigurationIsReadStrictly(t *testing.T) {
 		"alias = \"x\"\n[web]\nlisten = \"\"\n": `config.toml:1:1: unknown key "alias"`,
 		"\n  port = 1\n  prot = 2\n":            `config.toml:3:3: unknown key "prot"`,
 		"port = \"x\"":                          "config.toml:1:",
-		"port = 70000":                          "config.toml:1:1: port is a number from 1 to 65535, not 70000",
-		"\nport = -1":                           "config.toml:2:1: port is a number from 1 to 65535, not -1",
+		"port = 70000":                          "config.toml:1:1: port must be a number from 1 to 65535, not 70000",
+		"\nport = -1":                           "config.toml:2:1: port must be a number from 1 to 65535, not -1",
 		"log = \"x\"":                           "config.toml:1:",
 		"port = [1]":                            "config.toml:1:",
-		"listen = \"7945\"":                     `config.toml:1:1: listen is ADDR:PORT, such as :7945, not "7945"`,
+		"listen = \"7945\"":                     `config.toml:1:1: listen must be ADDR:PORT, such as :7945, not "7945"`,
 		"[pools]\ntank = \"\"":                  "config.toml:2:1: pools.tank is empty",
 		"name":                                  "config.toml:1:",
 		"port = 1\nlisten = \":2\"":             "port and listen exclude each other",
-		"[log]\nlevel = \"loud\"":               `config.toml:2:1: log.level is debug, info, warn or error, not "loud"`,
-		"discover = \"perhaps\"":                `discover is on or off, not "perhaps"`,
+		"[log]\nlevel = \"loud\"":               `config.toml:2:1: log.level must be debug, info, warn or error, not "loud"`,
+		"discover = \"perhaps\"":                `discover must be on or off, not "perhaps"`,
 		"discover = true":                       "config.toml:1:",
-		"[log]\nformat = \"xml\"":               `config.toml:2:1: log.format is text or json, not "xml"`,
+		"[log]\nformat = \"xml\"":               `config.toml:2:1: log.format must be text or json, not "xml"`,
 	} {
 		code, _, errs := check(t, "--config", config(t, text))
 		if code != control.ExitUsage || !strings.Contains(errs, want) {
@@ -129,7 +129,7 @@ func TestInitIsHarmlessWhenRepeated(t *testing.T) {
 	wantPart(t, "second init", again, `"name":"nas-a"`)
 	wantPart(t, "second init", again, `"created":false`)
 	code, _, errs := runArgs(t, append(args, "--name", "nas-b")...)
-	if code != control.ExitConflict || !strings.Contains(errs, "names this appliance nas-a already") {
+	if code != control.ExitConflict || !strings.Contains(errs, "already names this appliance nas-a") {
 		t.Errorf("another name: exit %d, %s", code, errs)
 	}
 	code, _, errs = runArgs(t, "init", "--state", filepath.Join(dir, "s2"), "--config", filepath.Join(dir, "c2"), "--name", "not/a name")
@@ -180,7 +180,7 @@ func TestAlertsThatCannotWorkAreRefusedAtOnce(t *testing.T) {
 	for text, want := range map[string]string{
 		"mail = \"me@example.org\"":                 "alerts.mail needs alerts.server",
 		"mial = \"me@example.org\"\nheartbeat = []": "config.toml:2:1: unknown key \"alerts.mial\".\n  ",
-		"quiet = \"at night\"":                      `config.toml:2:1: alerts.quiet is hours such as 22:00-07:00, not "at night"`,
+		"quiet = \"at night\"":                      `config.toml:2:1: alerts.quiet must be a time range such as 22:00-07:00, not "at night"`,
 	} {
 		code, _, errs := check(t, "--config", config(t, "[alerts]\n"+text))
 		if code != control.ExitUsage || !strings.Contains(errs, want) {

@@ -45,7 +45,7 @@ func runInit(s *session) error {
 	case file.Name != "" && file.Name != name:
 		return fail.AlreadyConfigured(path, file.Name)
 	case certs.CheckName(name) != nil:
-		return fail.BadName("an appliance", name, nil, "btrmesh init --name NAME")
+		return fail.BadName("an appliance", name, nil, "sudo btrmesh init --name NAME")
 	}
 	identity, created, err := mesh.Init(c.State)
 	if err != nil {
@@ -57,7 +57,7 @@ func runInit(s *session) error {
 		}
 		created = true
 	}
-	first := fmt.Sprintf("%s (%s) was initialised before; nothing changed.", name, shortID(identity.ID().String()).text)
+	first := fmt.Sprintf("%s (%s) is already initialised; nothing changed.", name, shortID(identity.ID().String()).text)
 	if created {
 		first = fmt.Sprintf("✓ %s is initialised. Its ID is %s", name, identity.ID())
 	}
@@ -101,7 +101,7 @@ func stateCommand() *cli.Command {
 
 func runStateCheck(s *session) error {
 	return ask(s, control.RouteStateCheck, control.None{}, func(c control.StateCheck) []string {
-		return []string{fmt.Sprintf("✓ the state is sound: %s of %s read.", control.Count(c.Entries, "value"), s.Units.Size(c.Bytes))}
+		return []string{fmt.Sprintf("✓ the state is intact: checked %s (%s).", control.Count(c.Entries, "value"), s.Units.Size(c.Bytes))}
 	})
 }
 
@@ -130,9 +130,9 @@ func runStateBackup(s *session) error {
 	}
 	lines := []string{fmt.Sprintf("✓ %s holds members, grants, tasks and settings, %s.", file, s.Units.Size(int64(len(content))))}
 	if key {
-		lines = append(lines, "  Keep it like a password: it has the key of this appliance.")
+		lines = append(lines, "  Keep it secret: it contains the private key of this appliance.")
 	} else {
-		lines = append(lines, "  The key of this appliance is not in it: whoever has that can pass for the appliance.",
+		lines = append(lines, "  It does not contain the private key, which would let anyone impersonate this appliance.",
 			"  To restore on another disk, keep a copy of identity.key, too, or use --with-key.")
 	}
 	return s.tell("state.backup", backupResult{File: file, Bytes: len(content), WithKey: key}, lines...)

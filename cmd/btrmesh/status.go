@@ -97,7 +97,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 				word(a.Name), coloured(a.State, a.State), word(say.OverTCP(a.Address, a.Transport)), lasting(a.RTTSeconds), word(a.Version), s.ago(a.LastSeenAt),
 			}}
 		}), "")
-	first := "add one: btrmesh task add SHARE --to APPLIANCE --pool POOL --every 300"
+	first := "add one: sudo btrmesh task add SHARE --to APPLIANCE --pool POOL --every 300"
 	if len(st.Appliances) == 1 {
 		first = "pair another appliance first: sudo btrmesh pair invite"
 	}
@@ -111,7 +111,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 	section("RECEIVE  "+say.Tally(len(st.Receive), "replica", nil),
 		newTable([]string{"REPLICA", "FROM", "POOL", ">LAG", "STATE"}, st.Receive, func(r control.Replica) row {
 			return row{false, []cell{word(cmp.Or(r.Address, r.Name)), word(r.Source), word(r.Pool), lasting(r.LagSeconds), coloured(say.Replica(r), r.State)}}
-		}), "let somebody write: btrmesh pool allow POOL APPLIANCE")
+		}), "to accept replicas: sudo btrmesh pool allow POOL APPLIANCE")
 	if len(st.Pools) > 0 && len(st.Appliances) > 1 {
 		section("POOLS  "+say.Tally(len(st.Pools), "pool", nil),
 			newTable([]string{"APPLIANCE", "POOL", ">FREE", ">SIZE", "=PROFILE", ">REPLICAS", "=AS OF"}, st.Pools, func(p control.Pool) row {

@@ -70,7 +70,7 @@ func taskCommand() *cli.Command {
 func runTaskList(s *session) error {
 	req := control.TasksRequest{Enabled: s.has(flagEnabled), Disabled: s.has(flagDisabled), Late: s.has(flagLate)}
 	if req.Enabled && req.Disabled {
-		return control.Usage("--enabled and --disabled exclude each other.")
+		return control.Usage("--enabled and --disabled cannot be used together.")
 	}
 	a, err := call(s, control.RouteTasks, req)
 	if err != nil {
@@ -93,7 +93,7 @@ func runTaskList(s *session) error {
 			s.last(t.Last), lasting(t.LagSeconds), coloured(s.Task(t), t.State), limit, word(t.Window),
 		}}
 	})
-	return s.list(a.Head, a.Raw, t, "No task. Add one: btrmesh task add SHARE --to APPLIANCE --pool POOL --every 300")
+	return s.list(a.Head, a.Raw, t, "No tasks. Add one: sudo btrmesh task add SHARE --to APPLIANCE --pool POOL --every 300")
 }
 
 // last is a cell of a task's newest run that ended: "ok 2m04s ago".
@@ -114,7 +114,7 @@ func runTaskShow(s *session) error {
 		lines := []string{fmt.Sprintf("%s   %s → %s:%s   every %d s   %s   lag %s",
 			t.Name, t.Share, t.Target, t.TargetPool, t.EverySeconds, enabled, say.Lasting(t.LagSeconds))}
 		lines = append(lines, s.nowLines(t)...)
-		lines = append(lines, detail("keep", fmt.Sprintf("%d here, %s there    %s", t.KeepSource, t.KeepTarget, strings.Join(s.Pace(t.TaskSettings), "    "))))
+		lines = append(lines, detail("keep", fmt.Sprintf("%d on the source, %s on the target    %s", t.KeepSource, t.KeepTarget, strings.Join(s.Pace(t.TaskSettings), "    "))))
 		if t.Base != "" {
 			lines = append(lines, detail("base", t.Base+" on both sides"))
 		}
@@ -197,19 +197,19 @@ func runTaskAdd(s *session) error {
 		OutsideBytesPerSecond: window.outside,
 	}
 	return ask(s, control.RouteTaskAdd, req, func(c control.TaskChange) []string {
-		t, first := c.Task, "Its first run starts at once."
+		t, first := c.Task, "Its first run starts now."
 		if t.Window != "" && t.OutsideBytesPerSecond == 0 {
 			first = "Its first run starts in its window, " + t.Window + "."
 		}
 		lines := []string{fmt.Sprintf("✓ task %s added: %s → %s:%s every %d s. %s", t.Name, t.Share, t.Target, t.TargetPool, t.EverySeconds, first)}
 		if c.Base != "" {
-			lines = append(lines, fmt.Sprintf("  It sends what has changed since %s, which %s has from another tool.", c.Base, t.Target))
+			lines = append(lines, fmt.Sprintf("  It sends the changes made since %s, which %s has from another tool.", c.Base, t.Target))
 		}
 		if t.Replica != "" && !strings.HasPrefix(t.Replica, t.Share+"@") {
-			lines = append(lines, fmt.Sprintf("  On %s its replica is called %s, as another share has the plain name.", t.Target, t.Replica))
+			lines = append(lines, fmt.Sprintf("  On %s its replica is called %s because the default name is taken.", t.Target, t.Replica))
 		}
 		lines = append(lines, each(c.Warnings, func(w string) string { return "  warning: " + w })...)
-		return append(lines, shell.Command("  follow it: btrmesh task run %s --wait", t.Name))
+		return append(lines, shell.Command("  follow it: sudo btrmesh task run %s --wait", t.Name))
 	})
 }
 
@@ -224,12 +224,12 @@ func runTaskEdit(s *session) error {
 	}
 	return ask(s, control.RouteTaskEdit, control.EditTask{Task: s.arg(0), Set: set, Dry: s.dry}, func(c control.TaskChange) []string {
 		if c.Unchanged {
-			return []string{c.Task.Name + " is so already; nothing changed."}
+			return []string{c.Task.Name + " already has these settings; nothing changed."}
 		}
 		parts := each(c.Changes, func(f control.Fact) string { return f.Name + " " + f.Text })
 		lines := []string{"✓ " + c.Task.Name + ": " + strings.Join(parts, "; ") + "."}
 		if c.Run > 0 {
-			lines = append(lines, fmt.Sprintf("  Run %d is under way: limit and window act on it at once, the rest on the next run.", c.Run))
+			lines = append(lines, fmt.Sprintf("  Run %d is active. Limit and window apply immediately, other settings from the next run.", c.Run))
 		}
 		return lines
 	})
@@ -239,11 +239,11 @@ func runTaskEnable(s *session) error {
 	return ask(s, control.RouteTaskEnable, control.TaskRequest{Task: s.arg(0), Dry: s.dry}, func(c control.TaskChange) []string {
 		switch {
 		case c.Unchanged:
-			return []string{c.Task.Name + " is enabled already."}
+			return []string{c.Task.Name + " is already enabled."}
 		case c.Task.NextAt.After(s.now):
 			return []string{"✓ " + c.Task.Name + " enabled. It runs in " + control.Duration(c.Task.NextAt.Sub(s.now).Truncate(time.Second)) + "."}
 		}
-		return []string{"✓ " + c.Task.Name + " enabled. It runs when it is due, at once if it is."}
+		return []string{"✓ " + c.Task.Name + " enabled. It runs as soon as it is due."}
 	})
 }
 
@@ -253,19 +253,19 @@ func runTaskDisable(s *session) error {
 		name := c.Task.Name
 		text := "✓ " + name + " disabled."
 		if c.Unchanged {
-			text = name + " is disabled already."
+			text = name + " is already disabled."
 		}
 		switch {
 		case c.Cancelled:
 			text += fmt.Sprintf(" Run %d stops at its next checkpoint.", c.Run)
 		case c.Run > 0:
-			text += fmt.Sprintf(" Run %d goes on to its end; to stop it too: %s",
-				c.Run, shell.Command("btrmesh task cancel %s", name))
+			text += fmt.Sprintf(" Run %d will finish; to stop it too: %s",
+				c.Run, shell.Command("sudo btrmesh task cancel %s", name))
 		}
 		if c.Released != nil {
 			return []string{text, "  Released " + control.Count(*c.Released, "local snapshot") + ". The target was not changed. Enabling the task again requires a full run."}
 		}
-		return []string{text, shell.Command("  Replica and snapshots stay; lag will grow. Enable again: btrmesh task enable %s", name)}
+		return []string{text, shell.Command("  The replica and snapshots are kept but no longer updated. Enable again: sudo btrmesh task enable %s", name)}
 	})
 }
 
@@ -277,13 +277,13 @@ func runTaskCancel(s *session) error {
 		case c.Task.Progress == nil:
 			return []string{fmt.Sprintf("✓ Cancelled %s run %d before it sent anything.", c.Task.Name, c.Run)}
 		}
-		return []string{fmt.Sprintf("✓ %s run %d stops at its next checkpoint, where the next run goes on.", c.Task.Name, c.Run)}
+		return []string{fmt.Sprintf("✓ %s run %d stops at its next checkpoint. The next run resumes from there.", c.Task.Name, c.Run)}
 	})
 }
 
 func runTaskTakeBack(s *session) error {
 	return ask(s, control.RouteTaskTakeBack, control.TaskRequest{Task: s.arg(0), Dry: s.dry}, func(c control.TaskChange) []string {
-		return []string{fmt.Sprintf("✓ %s is writable here again, and %s goes on every %d s.", c.Task.Share, c.Task.Name, c.Task.EverySeconds)}
+		return []string{fmt.Sprintf("✓ %s is writable here again, and %s runs every %d s.", c.Task.Share, c.Task.Name, c.Task.EverySeconds)}
 	})
 }
 
@@ -306,7 +306,7 @@ func runTaskConflicts(s *session) error {
 		notes = append(notes, control.Count(c.Count, "file")+" of "+c.Share+since+" They stay in "+c.Path+".")
 	}
 	if more := c.Count - int64(len(c.Files)); more > 0 {
-		notes = append(notes, control.Count(more, "file")+" more than are shown.")
+		notes = append(notes, control.Count(more, "file")+" not shown.")
 	}
 	return s.list(a.Head, a.Raw, t, "No file of "+c.Share+since, notes...)
 }

@@ -49,7 +49,7 @@ func Call[Req, Resp any](ctx context.Context, c *Client, r Route[Req, Resp], req
 		return nil
 	})
 	if err == nil && answer.Raw == nil {
-		err = Errorf(CodeInternal, "parse answer: there is none.")
+		err = Errorf(CodeInternal, "the daemon sent an empty response.")
 	}
 	return answer, err
 }

@@ -72,7 +72,7 @@ func Explain(code string, args map[string]string) *Error {
 			return e
 		}
 	}
-	e.Msg = "it failed: " + code + "."
+	e.Msg = "failed with error code " + code + "."
 	return e
 }
 

@@ -18,17 +18,17 @@ func TestAnErrorSaysWhatItsArgumentsAllow(t *testing.T) {
 	}{
 		{control.Fail(control.CodeShareNotFound, "share", "photo", "appliance", "nas-a", "near", "photos"), 5, "no share \"photo\" on nas-a. Did you mean photos?\nhint: btrmesh share list"},
 		{control.Fail(control.CodeShareNotFound, "share", "x", "appliance", "nas-a", "near", ""), 5, "no share \"x\" on nas-a.\nhint: btrmesh share list"},
-		{control.Fail(control.CodeNotASubvolume, "path", "/mnt2/my music"), 6, "/mnt2/my music is a directory, not a btrfs subvolume, so it cannot be snapshotted.\n  to turn it into one: btrfs subvolume create '/mnt2/my music'.new && cp -a --reflink '/mnt2/my music'/. '/mnt2/my music'.new/\n  then: mv '/mnt2/my music' '/mnt2/my music'.old && mv '/mnt2/my music'.new '/mnt2/my music'"},
+		{control.Fail(control.CodeNotASubvolume, "path", "/mnt2/my music"), 6, "/mnt2/my music is a directory, not a btrfs subvolume, so it cannot be snapshotted.\n  to convert it: sudo btrfs subvolume create '/mnt2/my music'.new && sudo cp -a --reflink '/mnt2/my music'/. '/mnt2/my music'.new/\n  then: sudo mv '/mnt2/my music' '/mnt2/my music'.old && sudo mv '/mnt2/my music'.new '/mnt2/my music'"},
 		{control.Fail(control.CodeApplianceNotFound, "appliance", "nas-d", "known", []string{"nas-a", "nas-b"}), 5, "nas-d is not a known appliance.\n  known: nas-a, nas-b\nhint: sudo btrmesh pair invite"},
 		{control.Fail(control.CodePoolNotFound, "target", "nas-b", "pool", "tank2", "pools", []string{"tank, 2.0 TiB free", "old"}), 5, "nas-b has no pool \"tank2\".\n  tank, 2.0 TiB free\n  old\nhint: btrmesh pool list --on nas-b"},
 		{control.Fail(control.CodeNotGranted, "target", "nas-b", "source", "nas-a", "pool", "Bob's disk"), 4, "nas-b does not let nas-a write into pool Bob's disk.\nhint: on nas-b: sudo btrmesh pool allow 'Bob'\\''s disk' nas-a"},
-		{control.Fail(control.CodeTaskExists, "share", "photos", "target", "nas-b", "pool", "tank", "task", "photos-nas-b", "since", day), 6, "photos already replicates to nas-b:tank (task photos-nas-b, disabled since 2026-11-23).\nhint: btrmesh task enable photos-nas-b"},
+		{control.Fail(control.CodeTaskExists, "share", "photos", "target", "nas-b", "pool", "tank", "task", "photos-nas-b", "since", day), 6, "photos already replicates to nas-b:tank (task photos-nas-b, disabled since 2026-11-23).\nhint: sudo btrmesh task enable photos-nas-b"},
 		{control.Fail(control.CodeTaskExists, "share", "photos", "target", "nas-b", "pool", "tank", "task", "photos-nas-b", "since", time.Time{}), 6, "photos already replicates to nas-b:tank (task photos-nas-b).\nhint: btrmesh task list"},
 		{control.Fail(control.CodePoolAbsent, "why", "pool tank is not mounted", "cures", []string{"sudo mount /a", "sudo mount /b"}), 6, "pool tank is not mounted.\nhint: sudo mount /a\nhint: sudo mount /b"},
 		{control.Fail(control.CodeTimeout, "limit", 10*time.Second), 124, "the daemon did not answer within 10s."},
 		{control.Fail(control.CodeInternal, "from", "nas-b", "why", errors.New("disk on fire")), 1, "nas-b: disk on fire."},
 		{control.Errorf("of_a_later_version", "of a later version."), 1, "of a later version."},
-		{control.Fail("of_a_later_version"), 1, "it failed: of_a_later_version."},
+		{control.Fail("of_a_later_version"), 1, "failed with error code of_a_later_version."},
 	} {
 		want := "btrmesh: error: " + strings.ReplaceAll(c.text, "\nhint: ", "\nbtrmesh: hint: ") + "\n"
 		if got := c.err.Text(); got != want {

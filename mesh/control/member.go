@@ -86,12 +86,12 @@ type RemovalPreview struct {
 // Condition tells an operator of h and how to decide.
 func (h HeldRemoval) Condition() Condition {
 	w := Condition{Code: "removal.held", Subject: h.By, Level: Degraded, Text: fmt.Sprintf(
-		"%s removes %d of %s at once: %s. That is held here until you decide.",
+		"%s wants to remove %d of %s: %s. The removal is on hold until you decide.",
 		h.By, len(h.Subjects), Count(h.Members, "appliance"), strings.Join(h.Subjects, ", "))}
 	for _, name := range h.Subjects[:min(len(h.Subjects), 4)] { // of a big one, the first have to do
-		w.Hints = append(w.Hints, shell.Command("sudo btrmesh appliance keep %s  # it stays", name), shell.Command("sudo btrmesh appliance remove %s  # it goes", name))
+		w.Hints = append(w.Hints, shell.Command("sudo btrmesh appliance keep %s  # reject", name), shell.Command("sudo btrmesh appliance remove %s  # approve", name))
 	}
-	w.Hints = append(w.Hints, shell.Command("sudo btrmesh appliance remove %s  # it is %s that is not to be trusted", h.By, h.By))
+	w.Hints = append(w.Hints, shell.Command("sudo btrmesh appliance remove %s  # if %s is compromised", h.By, h.By))
 	return w
 }
 
@@ -108,7 +108,7 @@ type Duplicate struct {
 func (d Duplicate) Condition() Condition {
 	if d.Self {
 		e := Fail(CodeClonedIdentity, "here", d.Appliance, "addresses", d.Addresses)
-		return Condition{Code: "appliance.duplicate", Subject: d.Appliance, Level: Critical, Text: e.Msg + " To settle it, " + e.Facts[0] + ".", Hints: e.Hints}
+		return Condition{Code: "appliance.duplicate", Subject: d.Appliance, Level: Critical, Text: e.Msg + " To fix this, " + e.Facts[0] + ".", Hints: e.Hints}
 	}
 	text := "the key of " + d.Appliance + " is used by two machines"
 	if len(d.Addresses) > 0 {

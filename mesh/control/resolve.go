@@ -16,7 +16,7 @@ import (
 func Resolve(kind, given string, names []string) (string, error) {
 	given = strings.TrimPrefix(given, "./")
 	if given == "" {
-		return "", Errorf(CodeUsage, "a name of %s is missing.", article(kind))
+		return "", Errorf(CodeUsage, "%s name is required.", article(kind))
 	}
 	if slices.Contains(names, given) {
 		return given, nil

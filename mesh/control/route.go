@@ -116,7 +116,7 @@ func decode(req any, w http.ResponseWriter, hr *http.Request) error {
 		d.DisallowUnknownFields()
 		err := d.Decode(req)
 		if _, after := d.Token(); err == nil && !errors.Is(after, io.EOF) {
-			err = errors.New("something follows the object")
+			err = errors.New("unexpected data after the JSON object")
 		}
 		if err != nil && !errors.Is(err, io.EOF) { // there may be no body
 			return Usage("cannot read the request: %v.", err)
@@ -154,7 +154,7 @@ func target(pattern string, req any) (string, error) {
 		case name == "":
 		case strings.Contains(pattern, place):
 			if text == "" || text == "." || text == ".." {
-				return "", Usage("%q is no name of %s.", text, article(name))
+				return "", Usage("%q is not valid as %s name.", text, article(name))
 			}
 			path = strings.Replace(path, place, url.PathEscape(text), 1)
 		case !value.IsZero():

@@ -65,7 +65,7 @@ func TestMeshTaskIsATaskWithItsAppliance(t *testing.T) {
 
 func TestDuplicateOfThisApplianceIsCriticalAndOfAnotherIsNot(t *testing.T) {
 	mine := control.Duplicate{Appliance: "nas-a", Self: true, Addresses: []string{"10.0.0.9:7945"}}.Condition()
-	if mine.Level != control.Critical || !strings.Contains(mine.Text, "To settle it, stop btrmesh on the copy") || len(mine.Hints) != 1 {
+	if mine.Level != control.Critical || !strings.Contains(mine.Text, "To fix this, stop btrmesh on the copy") || len(mine.Hints) != 1 {
 		t.Errorf("of this one: %+v", mine)
 	}
 	other := control.Duplicate{Appliance: "nas-b", Addresses: []string{"10.0.0.8:7945", "10.0.0.9:7945"}}.Condition()

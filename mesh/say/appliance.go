@@ -23,7 +23,7 @@ func Addresses(list []control.Address) string {
 	for _, a := range list {
 		words = append(words, a.Address+" ("+a.From+")")
 	}
-	return cmp.Or(strings.Join(words, ", "), "none is known")
+	return cmp.Or(strings.Join(words, ", "), "none known")
 }
 
 // Seen says when an appliance answered last, and how.
@@ -36,7 +36,7 @@ func Seen(a control.Appliance, now time.Time) string {
 		text += ", round trip " + Lasting(a.RTTSeconds)
 	}
 	if a.ClockOffsetSeconds != nil {
-		text += ", its clock " + Offset(*a.ClockOffsetSeconds)
+		text += ", clock offset " + Offset(*a.ClockOffsetSeconds)
 	}
 	return text
 }
@@ -81,17 +81,17 @@ func Removing(r control.RemovalPreview) []control.Fact {
 		name, format string
 		list         []string
 	}{
-		{"admitted", "%s; what " + r.Appliance + " admitted stays, unless named by --also", r.Admitted},
+		{"admitted", "%s (admitted by " + r.Appliance + ") would stay unless named with --also", r.Admitted},
 		{"also", "%s would be removed with it", r.Also},
-		{"tasks", "%s would run no more", r.Tasks},
-		{"replicas", "%s would stay as they are, and receive nothing more", r.Replicas},
-		{"held", "the removal by %s, which is held here, would be approved", r.Held},
+		{"tasks", "%s would stop running", r.Tasks},
+		{"replicas", "%s would be kept but no longer updated", r.Replicas},
+		{"held", "the pending removal by %s would be approved", r.Held},
 	} {
 		if len(f.list) > 0 {
 			facts = append(facts, control.Fact{Name: f.name, Text: fmt.Sprintf(f.format, strings.Join(f.list, ", "))})
 		}
 	}
-	return append(facts, control.Fact{Name: "way back", Text: "a new identity and a new invite; nothing else"})
+	return append(facts, control.Fact{Name: "way back", Text: "rejoining requires a new identity and a new invite"})
 }
 
 // Silence is "nas-c did not answer (offline); what is shown of it is as of 3h12m ago."; of
@@ -104,9 +104,9 @@ func Silence(one control.Silence, now time.Time) string {
 	if one.Reason != "" {
 		why = " (" + one.Reason + ")"
 	}
-	shown := "nothing of it is shown"
+	shown := "its data is omitted"
 	if !one.AsOf.IsZero() {
-		shown = "what is shown of it is as of " + control.Ago(now.Sub(one.AsOf))
+		shown = "showing its data as of " + control.Ago(now.Sub(one.AsOf))
 	}
 	return fmt.Sprintf("%s did not answer%s; %s.", one.Appliance, why, shown)
 }

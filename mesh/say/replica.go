@@ -13,9 +13,9 @@ func (s Style) Promotion(r control.RestoredShare, now time.Time) []string {
 	seen := r.Source + " was last seen " + control.Ago(now.Sub(r.SourceSeenAt)) + "."
 	switch {
 	case r.SourceOnline:
-		seen = shell.Command("%s is online: btrmesh task handover %s on it would move the share without a lost write.", r.Source, r.Task)
+		seen = shell.Command("%s is online. To avoid losing writes, run sudo btrmesh task handover %s there first.", r.Source, r.Task)
 	case r.SourceSeenAt.IsZero():
-		seen = r.Source + " was not seen since btrmesh started here."
+		seen = r.Source + " has not been seen since this daemon started."
 	}
 	return []string{
 		seen + " Promoting makes " + r.Share + " a live share in pool " + r.Pool + " here, as of " + s.Moment(r.TakenAt) + ".",

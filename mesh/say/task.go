@@ -110,7 +110,7 @@ func (s Style) Preview(t control.TaskPreview) []control.Fact {
 	facts := []control.Fact{
 		{Name: "share", Text: t.Share + ", pool " + t.Pool + s.Size(", %s referenced", t.ReferencedBytes)},
 		{Name: "target", Text: t.Target + ", pool " + t.TargetPool + s.Size(", %s free", t.FreeBytes) + may},
-		{Name: "frequency", Text: fmt.Sprintf("%d s; keep %d here, %s there", t.EverySeconds, t.KeepSource, t.KeepTarget)},
+		{Name: "frequency", Text: fmt.Sprintf("%d s; keep %d on the source, %s on the target", t.EverySeconds, t.KeepSource, t.KeepTarget)},
 	}
 	if pace := strings.Join(s.Pace(t.TaskSettings), ", "); pace != strings.Join(s.Pace(control.TaskSettings{}), ", ") {
 		facts = append(facts, control.Fact{Name: "pace", Text: pace})

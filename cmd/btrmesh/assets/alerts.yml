@@ -1,4 +1,4 @@
-# Rules of alerts for btrmesh, for Prometheus: rule_files in prometheus.yml.
+# Prometheus alerting rules for btrmesh. Add this file to rule_files in prometheus.yml.
 groups:
   - name: btrmesh
     rules:
@@ -23,7 +23,7 @@ groups:
         expr: increase(btrmesh_task_runs_total{result="failed"}[1h]) > 3
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.task }} on {{ $labels.instance }} fails again and again"
+          summary: "{{ $labels.task }} on {{ $labels.instance }} fails repeatedly"
           action: "btrmesh task history {{ $labels.task }} --failed"
       - alert: BtrmeshApplianceAway
         expr: btrmesh_appliance_up == 0
@@ -43,8 +43,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.source }} has used {{ $value | humanizePercentage }} of what it may in {{ $labels.pool }} of {{ $labels.instance }}"
-          action: "btrmesh pool allow {{ $labels.pool }} {{ $labels.source }} --quota SIZE"
+          summary: "{{ $labels.source }} has used {{ $value | humanizePercentage }} of its quota in {{ $labels.pool }} of {{ $labels.instance }}"
+          action: "sudo btrmesh pool allow {{ $labels.pool }} {{ $labels.source }} --quota SIZE"
       - alert: BtrmeshClockWrong
         expr: abs(btrmesh_appliance_clock_offset_seconds) > 2
         for: 10m
@@ -56,8 +56,8 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} replicates nothing: the service is switched off"
-          action: "btrmesh service on"
+          summary: "{{ $labels.instance }} is not replicating: the service is off"
+          action: "sudo btrmesh service on"
       - alert: BtrmeshCritical
         expr: btrmesh_condition{level="critical"} == 1
         for: 1m
@@ -70,4 +70,4 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "No btrmesh tells its metrics any more"
+          summary: "No btrmesh instance is exporting metrics"

@@ -1,6 +1,6 @@
-# bash completion for btrmesh: the program knows what may come next.
+# bash completion for btrmesh. The program itself supplies the candidates.
 _btrmesh() {
-  # Taken from the whole line, as bash cuts words at "@", which names of replicas have.
+  # Parse the whole line, because bash splits words at the "@" in replica names.
   local typed=${COMP_LINE:0:COMP_POINT} line
   local word=${typed##*[[:space:]]}
   read -ra line <<<"${typed%"$word"}"

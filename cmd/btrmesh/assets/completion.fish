@@ -1,4 +1,4 @@
-# fish completion for btrmesh: the program knows what may come next.
+# fish completion for btrmesh. The program itself supplies the candidates.
 function __btrmesh_next
     set -l line (commandline -opc)
     string match -q -- '-*' (commandline -ct); and set -a line (commandline -ct)

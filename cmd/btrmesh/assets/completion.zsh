@@ -1,5 +1,5 @@
 #compdef btrmesh
-# zsh completion for btrmesh: the program knows what may come next.
+# zsh completion for btrmesh. The program itself supplies the candidates.
 local -a line found
 line=(${words[1,CURRENT-1]})
 [[ ${words[CURRENT]} == -* ]] && line+=(${words[CURRENT]})

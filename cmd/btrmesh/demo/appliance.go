@@ -61,7 +61,7 @@ func newAppliance(ctx context.Context, dir, name string, size int64) (*appliance
 	}
 	if err != nil {
 		return nil, control.Errorf(codeNeeds, "the demo needs loop devices, btrfs and the right to mount: %v.", err).
-			Fact("in a container: run it outside").Hint("sudo modprobe -a loop btrfs")
+			Fact("if this is a container, run the demo on the host").Hint("sudo modprobe -a loop btrfs")
 	}
 	return a, nil
 }

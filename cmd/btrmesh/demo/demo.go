@@ -58,7 +58,7 @@ func Run(ctx context.Context, c Config) (err error) {
 	}
 	d := &demo{Config: c, began: time.Now()}
 	if d.dir, err = makePlace(c.Keep); err != nil {
-		return control.Errorf(codeBadPlace, "no place for the demo: %v.", err).Hint("sudo btrmesh demo --keep DIR")
+		return control.Errorf(codeBadPlace, "cannot prepare the demo directory: %v.", err).Hint("sudo btrmesh demo --keep DIR")
 	}
 	ctx, d.died = context.WithCancelCause(ctx)
 	defer d.died(nil)
@@ -98,7 +98,7 @@ func (d *demo) prepare(ctx context.Context) error {
 	}
 	from, err := readTree(ctx, dir, limit)
 	if err != nil {
-		return control.Usage("fill from: %v.", err)
+		return control.Usage("cannot read the sample files: %v.", err)
 	}
 	const block, item = 4096, 2048 // what a path takes at most, metadata twice
 	onDisk := from.bytes + int64(len(from.files))*(block+item)
@@ -140,7 +140,7 @@ func (d *demo) checkFree(from tree, need int64) error {
 		return nil
 	}
 	return control.Errorf(codeNoSpace, "%s has %s free, and three copies of %s need ~%s.", d.dir, d.Units.Size(free), from.dir, d.Units.Size(need)).
-		Fact("take a smaller directory with --from DIR, or a larger disk with --keep DIR or TMPDIR")
+		Fact("choose a smaller directory with --from DIR, or a larger disk with --keep DIR or TMPDIR")
 }
 
 // end stops the daemons, unmounts the pools and, unless they are to be kept, removes all
@@ -171,10 +171,10 @@ func (d *demo) end(ctx context.Context, err error) error {
 	}
 	e, ok := errors.AsType[*control.Error](first)
 	if !ok {
-		e = control.Errorf(codeFailed, "the demo failed: %v.", first).Fact("with --keep the daemons' logs stay").Hint("sudo btrmesh demo --keep DIR")
+		e = control.Errorf(codeFailed, "the demo failed: %v.", first).Fact("use --keep to preserve the daemon logs").Hint("sudo btrmesh demo --keep DIR")
 	}
 	if err != nil && left != nil {
-		e = e.Fact("then: %v", left)
+		e = e.Fact("cleanup also failed: %v", left)
 	}
 	return e
 }

@@ -183,7 +183,7 @@ func TestDemoSaysWhyItEnded(t *testing.T) {
 		"interrupted":                      {errors.New("interrupt signal received"), exited, nil, "interrupted."},
 		"the end of the visit":             {errors.New("interrupt signal received"), nil, nil, ""},
 		"something is left":                {nil, nil, []*appliance{busy}, "the demo failed: still running"},
-		"something is left, and it failed": {nil, died, []*appliance{busy}, died.Msg + "\nthen: still running"},
+		"something is left, and it failed": {nil, died, []*appliance{busy}, died.Msg + "\ncleanup also failed: still running"},
 	} {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		if c.cause != nil {

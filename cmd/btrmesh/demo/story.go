@@ -26,16 +26,16 @@ func (d *demo) tell(ctx context.Context) error {
 		title string
 		play  func(context.Context)
 	}{
-		{"Three appliances, each with a pool and a daemon of its own", d.introduce},
-		{"Pair nas-b and nas-c with nas-a, and let it write there", d.pair},
+		{"Start three appliances, each with its own pool and daemon", d.introduce},
+		{"Pair nas-b and nas-c with nas-a, and grant it access to their pools", d.pair},
 		{"Replicate the share to both, every 60 seconds", d.replicate},
 		{"Compare the copies with the share, file by file", compare},
 		{"Change the share", d.change},
-		{"Replicate the difference, without waiting for the 60 seconds", d.update},
+		{"Replicate the changes now, ahead of the schedule", d.update},
 		{"Compare again", compare},
-		{"nas-a fails. Take over on nas-b, and work there", d.takeOver},
-		{"nas-a is back, with a change of its own. Send the share home", d.goHome},
-		{"What the appliances know now", d.report},
+		{"nas-a fails. Fail over to nas-b and write to the share", d.takeOver},
+		{"nas-a returns with an unreplicated change. Replicate the share back to it", d.goHome},
+		{"Show the status", d.report},
 	} {
 		d.say("")
 		d.paint(cyan, "%d. %s", i+1, scene.title)
@@ -44,14 +44,14 @@ func (d *demo) tell(ctx context.Context) error {
 		}
 	}
 	d.say("")
-	d.paint(green, "All runs ok, all %d digests equal, %s from start to end.", d.compared, control.Duration(time.Since(d.began)))
+	d.paint(green, "All runs ok, all %d digests equal, total time %s.", d.compared, control.Duration(time.Since(d.began)))
 	if !d.Once {
 		d.stay(ctx)
 	}
 	if d.Keep == "" {
-		d.say("Stopping, and removing %s.", d.dir)
+		d.say("Stopping and removing %s.", d.dir)
 	} else {
-		d.say("Stopping. Images and logs stay in %s; to look into one: sudo mount -o loop %s /mnt", d.dir, targets[0].image())
+		d.say("Stopping. Images and logs are kept in %s. To inspect an image: sudo mount -o loop %s /mnt", d.dir, targets[0].image())
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (d *demo) digest(ctx context.Context, name, dir, want string) string {
 		d.compared++
 	default:
 		d.paint(red, "%s  DIFFERENT", line)
-		d.check(fmt.Errorf("%s is not what the share is", name))
+		d.check(fmt.Errorf("%s differs from the share", name))
 	}
 	return got
 }
@@ -193,9 +193,9 @@ func (d *demo) write(share, name, text string) {
 func (d *demo) takeOver(ctx context.Context) {
 	lost, next := d.appliances[0], d.appliances[1]
 	d.check(lost.stop())
-	d.say("%s does not answer any more.", lost.name)
+	d.say("%s is down.", lost.name)
 	d.types(ctx, next, "replica promote "+shareName+"@"+lost.name+" --yes")
-	d.write(next.share(), "written-on-nas-b.txt", "Work goes on.\n")
+	d.write(next.share(), "written-on-nas-b.txt", "Written after the failover.\n")
 	d.write(lost.share(), "written-on-nas-a.txt", "Nobody has a copy of this yet.\n")
 }
 
@@ -225,16 +225,16 @@ func (d *demo) stay(ctx context.Context) {
 	_, err := control.Call(ctx, a.client, control.RouteWebListen, control.SetWebListen{Listen: "127.0.0.1:0"})
 	link, linkErr := control.Call(ctx, a.client, control.RouteWebLink, control.None{})
 	if err := cmp.Or(err, linkErr); err != nil {
-		d.say("The page of %s is not served: %v", a.name, err)
+		d.say("The web UI of %s is unavailable: %v", a.name, err)
 	} else {
-		d.say("The page of %s, for the next minute: %s", a.name, link.Value.URL)
+		d.say("Web UI of %s (link valid for one minute): %s", a.name, link.Value.URL)
 		d.say("    another link: sudo btrmesh web url --socket %s", a.socket())
 	}
-	d.say("The daemons go on. Try from another terminal:")
+	d.say("The daemons are still running. Try from another terminal:")
 	d.say("    sudo btrmesh status --socket %s", a.socket())
 	d.say("    sudo btrmesh receive list --socket %s", b.socket())
 	d.say("    sudo tail -f %s", a.log())
-	d.say("What you change in the share is in its replica within a minute:")
+	d.say("Changes to the share reach its replica within a minute:")
 	d.say("    share    %s", b.share())
 	if dir, err := a.replica(ctx); err == nil {
 		d.say("    replica  %s", dir)

@@ -62,7 +62,7 @@ func (svc *Service) checkRelease(ctx context.Context, pool *pools.Pool, t state.
 		return err
 	}
 	if _, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); running {
-		return control.Usage("%s is running and needs its snapshots.", t.Name).Hint(shell.Command("btrmesh task cancel %s", t.Name))
+		return control.Usage("%s is running and needs its snapshots.", t.Name).Hint(shell.Command("sudo btrmesh task cancel %s", t.Name))
 	}
 	shares, err := pool.Shares.Shares(ctx)
 	if err != nil {

@@ -50,7 +50,7 @@ func (svc *Service) Run(name string, full bool) (control.RunStarted, error) {
 	switch {
 	case started.Already:
 	case !allowed.Run:
-		started.Waiting, started.Cure = allowed.Reason, shell.Command("btrmesh task edit %s --window off", started.Task)
+		started.Waiting, started.Cure = allowed.Reason, shell.Command("sudo btrmesh task edit %s --window off", started.Task)
 	case step.Until.IsZero() && !isLive:
 		started.Waiting = step.Reason
 	}

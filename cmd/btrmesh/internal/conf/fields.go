@@ -77,7 +77,7 @@ func (v address) String() string { return *v.to }
 
 func (v address) Set(s string) error {
 	if _, _, err := net.SplitHostPort(s); err != nil && s != "" {
-		return fmt.Errorf("is ADDR:PORT, such as :7945, not %q", s)
+		return fmt.Errorf("must be ADDR:PORT, such as :7945, not %q", s)
 	}
 	*v.to = s
 	return nil
@@ -95,7 +95,7 @@ func (v port) String() string {
 func (v port) Set(s string) error {
 	n, err := strconv.ParseUint(cmp.Or(s, "0"), 10, 16)
 	if err != nil {
-		return fmt.Errorf("is a number from 1 to 65535, not %s", s)
+		return fmt.Errorf("must be a number from 1 to 65535, not %s", s)
 	}
 	*v.to = uint16(n)
 	return nil
@@ -116,7 +116,7 @@ func (v choice) String() string {
 
 func (v choice) Set(s string) error {
 	if s != "" && s != v.whenFalse && s != v.whenTrue {
-		return fmt.Errorf("is %s or %s, not %q", v.whenFalse, v.whenTrue, s)
+		return fmt.Errorf("must be %s or %s, not %q", v.whenFalse, v.whenTrue, s)
 	}
 	*v.to = s == v.whenTrue
 	return nil
@@ -128,7 +128,7 @@ func (v level) String() string { return strings.ToLower(v.to.String()) }
 
 func (v level) Set(s string) error {
 	if v.to.UnmarshalText([]byte(cmp.Or(s, "info"))) != nil {
-		return fmt.Errorf("is debug, info, warn or error, not %q", s)
+		return fmt.Errorf("must be debug, info, warn or error, not %q", s)
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func (v window) String() string {
 func (v window) Set(s string) error {
 	w, err := plan.ParseWindow(s)
 	if err != nil && s != "" {
-		return fmt.Errorf("is hours such as 22:00-07:00, not %q", s)
+		return fmt.Errorf("must be a time range such as 22:00-07:00, not %q", s)
 	}
 	*v.to = w
 	return nil
