@@ -19,9 +19,8 @@ func lineOf(c *cli.Context) []string {
 	return line
 }
 
-// newApp returns the command tree for one line. It is cured of what
-// urfave/cli v2 does by itself: exit, print help to stdout, take `help` and `h`
-// for commands, split values at commas.
+// newApp returns the command tree. It disables these defaults of urfave/cli v2: exiting the process, printing
+// help on errors, treating "help" and "h" as commands at every level, and splitting values at commas.
 func newApp() *cli.App {
 	return &cli.App{
 		Flags:                     []cli.Flag{cli.HelpFlag},
@@ -36,11 +35,11 @@ func newApp() *cli.App {
 		HideVersion:               true,
 		EnableBashCompletion:      true,
 		DisableSliceFlagSeparator: true,
-		Compiled:                  time.Unix(0, 1), // else the library reads the binary's
+		Compiled:                  time.Unix(0, 1), // keeps the library from calling stat on the binary
 	}
 }
 
-// commands are in the order of the help.
+// commands returns the top-level commands in the order that the help lists them.
 func commands() []*cli.Command {
 	tree := []*cli.Command{
 		daemonCommand(),
@@ -73,7 +72,7 @@ func commands() []*cli.Command {
 	return tree
 }
 
-// group returns a command that only holds leaves.
+// group returns a command that only has subcommands.
 func group(name string, leaves ...leaf) *cli.Command {
 	var children []*cli.Command
 	for _, l := range leaves {
@@ -88,10 +87,10 @@ func group(name string, leaves ...leaf) *cli.Command {
 	}
 }
 
-// leaf describes a command that does something.
+// leaf describes a runnable command. Its help text is in commandDocs.
 type leaf struct {
 	name  string
-	args  []string // names of its arguments; the last may be "[OPTIONAL]"
+	args  []string // argument names; optional ones come last, in brackets
 	flags []cli.Flag
 	needs []namedFlag // flags that must be given
 	dry   bool        // it has --dry-run
@@ -100,7 +99,7 @@ type leaf struct {
 	run   func(*session) error
 }
 
-// command returns the leaf as the library takes it, with the common flags.
+// command converts l to a cli.Command and adds the global flags.
 func (l leaf) command() *cli.Command {
 	flags := l.flags
 	if l.dry {
@@ -115,7 +114,7 @@ func (l leaf) command() *cli.Command {
 		Aliases:         aliases,
 		UsageText:       strings.Join(slices.Concat(l.args, l.markRequired()), " "),
 		ArgsUsage:       strings.Join(l.args, " "),
-		Flags:           append(flags, commonFlags()...),
+		Flags:           append(flags, globalFlags()...),
 		OnUsageError:    usage,
 		HideHelpCommand: true,
 		Before:          l.checkArgs,
@@ -148,7 +147,7 @@ func (l leaf) action(c *cli.Context) error {
 	return l.run(s)
 }
 
-// checkArgs refuses a line with too few or too many arguments, or without a flag that it needs.
+// checkArgs rejects missing, extra or empty arguments and missing required flags.
 func (l leaf) checkArgs(c *cli.Context) error {
 	least := len(l.args)
 	for least > 0 && l.args[least-1][0] == '[' {
@@ -157,20 +156,20 @@ func (l leaf) checkArgs(c *cli.Context) error {
 	given := c.Args().Slice()
 	switch {
 	case len(given) < least:
-		return withUsage(c, control.Usage("%s needs %s.", groupName(c), l.args[len(given)]))
+		return withUsage(c, control.Usage("%s needs %s.", commandPath(c), l.args[len(given)]))
 	case len(given) > len(l.args):
-		return withUsage(c, control.Usage("%s does not take %q.", groupName(c), given[len(l.args)]))
+		return withUsage(c, control.Usage("%s does not take %q.", commandPath(c), given[len(l.args)]))
 	}
 	for i, arg := range given {
 		if arg == "" {
-			return control.Usage("%s of %s is empty.", l.args[i], groupName(c))
+			return control.Usage("%s of %s is empty.", l.args[i], commandPath(c))
 		}
 	}
-	return checkNeeds(c, l.needs...)
+	return checkRequired(c, l.needs...)
 }
 
-// checkNeeds returns a usage error that names all flags that are missing.
-func checkNeeds(c *cli.Context, flags ...namedFlag) error {
+// checkRequired returns a usage error that names all flags that are missing.
+func checkRequired(c *cli.Context, flags ...namedFlag) error {
 	var missing []string
 	for _, flag := range flags {
 		if c.String(flag.name()) == "" {
@@ -180,25 +179,24 @@ func checkNeeds(c *cli.Context, flags ...namedFlag) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	return withUsage(c, control.Usage("%s needs %s.", groupName(c), enumerate(missing, "and")))
+	return withUsage(c, control.Usage("%s needs %s.", commandPath(c), enumerate(missing, "and")))
 }
 
-// The defaults of where things are.
+// Default paths.
 const (
 	defaultSocket = "/run/btrmesh/btrmesh.sock"
 	defaultState  = "/var/lib/btrmesh"
 	defaultConfig = "/etc/btrmesh/config.toml"
 )
 
-// How long a command waits for the daemon, unless told: when it answers by
-// itself, and when it asks other appliances first.
+// Defaults of --timeout. slowTimeout applies to commands for which the daemon contacts other appliances.
 const (
 	defaultTimeout = 10 * time.Second
 	slowTimeout    = 60 * time.Second
 )
 
-// commonFlags returns the flags that every leaf has, made afresh.
-func commonFlags() []cli.Flag {
+// globalFlags returns new instances of the flags that every command accepts.
+func globalFlags() []cli.Flag {
 	return []cli.Flag{
 		flagJSON.define("print JSON"),
 		withEnv("BTRMESH_SOCKET", withDefault(defaultSocket, flagSocket.define("`PATH` of the daemon's control socket"))),
@@ -212,7 +210,7 @@ func commonFlags() []cli.Flag {
 	}
 }
 
-// withUsage adds the form of the current command to an error about the line.
+// withUsage adds the syntax of the current command to a usage error.
 func withUsage(c *cli.Context, e *control.Error) *control.Error {
 	form := strings.TrimSpace(c.Command.HelpName + " " + c.Command.ArgsUsage)
 	return e.Fact("usage: %s [FLAGS]", form).Hint(c.Command.HelpName + " --help")

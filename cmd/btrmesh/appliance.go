@@ -53,9 +53,11 @@ func runApplianceList(s *session) error {
 		"No appliance is known. Pair one: sudo btrmesh pair invite", titles,
 		func(a control.Appliance) row {
 			return row{a.Self, []cell{
-				word(a.Name), coloured(a.State, a.State), word(say.OverTCP(a.Address, a.Transport)), shortID(a.ID), word(a.Version),
-				number(a.ClockOffsetSeconds, -1, say.Offset), moment(a.PairedAt, s.Day(a.PairedAt)), whole(a.Sends), whole(a.Receives),
-				word(s.Removal(a.Removal)),
+				textCell(a.Name), coloured(a.State, a.State), textCell(say.OverTCP(a.Address, a.Transport)), shortID(a.ID),
+				textCell(a.Version),
+				number(a.ClockOffsetSeconds, -1, say.Offset), timeCell(a.PairedAt, s.Day(a.PairedAt)), intCell(a.Sends),
+				intCell(a.Receives),
+				textCell(s.Removal(a.Removal)),
 			}}
 		})
 }
@@ -79,7 +81,7 @@ func runApplianceShow(s *session) error {
 		if !a.Self && a.Removal == nil {
 			lines = append(lines, detail("seen", say.Seen(a, s.now)))
 		}
-		if a.Removal == nil || a.AdmittedBy != "" { // of who was removed it may not be known
+		if a.Removal == nil || a.AdmittedBy != "" { // the inviter of a removed appliance may be unknown
 			lines = append(lines, detail("member", s.Member(a)))
 		}
 		if a.Removal != nil {
@@ -104,18 +106,22 @@ func runApplianceShow(s *session) error {
 }
 
 func runApplianceRename(s *session) error {
-	return ask(s, control.RouteApplianceRename, control.RenameAppliance{Name: s.arg(0), Dry: s.dry}, func(r control.Renamed) []string {
+	req := control.RenameAppliance{Name: s.arg(0), Dry: s.dry}
+	return ask(s, control.RouteApplianceRename, req, func(r control.Renamed) []string {
 		if r.Unchanged {
 			return []string{"this appliance is already called " + r.Name + "."}
 		}
-		return []string{"✓ this appliance is now called " + r.Name + "; it was " + r.Old + ".", "  Tasks and replicas keep their names."}
+		return []string{
+			"✓ this appliance is now called " + r.Name + "; it was " + r.Old + ".",
+			"  Tasks and replicas keep their names.",
+		}
 	})
 }
 
 func runApplianceAddress(s *session) error {
 	verb := s.arg(1)
 	if verb != "add" && verb != "remove" {
-		return withUsage(s.line, control.Usage("%s expects add or remove, not %q.", groupName(s.line), verb))
+		return withUsage(s.line, control.Usage("%s expects add or remove, not %q.", commandPath(s.line), verb))
 	}
 	req := control.ChangeAddress{Appliance: s.arg(0), Address: s.arg(2), Remove: verb == "remove", Dry: s.dry}
 	return ask(s, control.RouteApplianceAddress, req, func(c control.AddressChange) []string {
@@ -130,7 +136,8 @@ func runApplianceAddress(s *session) error {
 }
 
 func runApplianceLanes(s *session) error {
-	return ask(s, control.RouteApplianceLanes, control.SetLanes{Appliance: s.arg(0), Lanes: s.arg(1), Dry: s.dry}, func(c control.LineChange) []string {
+	req := control.SetLanes{Appliance: s.arg(0), Lanes: s.arg(1), Dry: s.dry}
+	return ask(s, control.RouteApplianceLanes, req, func(c control.LineChange) []string {
 		switch {
 		case c.Unchanged:
 			return []string{"lanes to " + c.Appliance + " are already set to " + c.Lanes + "."}
@@ -172,7 +179,7 @@ func runApplianceRemove(s *session) error {
 	req := func(dry control.Dry) control.RemoveAppliance {
 		return control.RemoveAppliance{Appliance: s.arg(0), Lost: s.has(flagLost), Also: s.many(flagAlso), Dry: dry}
 	}
-	return askFirst(s, control.RouteApplianceRemove, req, func(c control.MemberChange) error {
+	return askConfirmed(s, control.RouteApplianceRemove, req, func(c control.MemberChange) error {
 		switch p := c.Plan; {
 		case p == nil || p.Removal == nil:
 			return control.Errorf(control.CodeInternal, "the daemon returned no preview of the removal.")
@@ -213,7 +220,8 @@ func runApplianceRemove(s *session) error {
 }
 
 func runApplianceKeep(s *session) error {
-	return ask(s, control.RouteApplianceKeep, control.KeepAppliance{Appliance: s.arg(0), Dry: s.dry}, func(c control.MemberChange) []string {
+	req := control.KeepAppliance{Appliance: s.arg(0), Dry: s.dry}
+	return ask(s, control.RouteApplianceKeep, req, func(c control.MemberChange) []string {
 		switch {
 		case c.Duplicate:
 			return []string{

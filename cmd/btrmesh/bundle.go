@@ -42,10 +42,11 @@ func runBundle(s *session) error {
 		{"history.json", answerOf(s, control.RouteHistory, control.HistoryRequest{Limit: 200})},
 		{"events.json", func() ([]byte, error) {
 			var all bytes.Buffer
-			err := control.Follow(s.ctx, s.client, control.RouteEvents, control.EventsRequest{}, func(a control.Answer[control.Event]) error {
-				_, err := all.Write(append(a.Raw, '\n'))
-				return err
-			})
+			err := control.Follow(s.ctx, s.client, control.RouteEvents, control.EventsRequest{},
+				func(a control.Answer[control.Event]) error {
+					_, err := all.Write(append(a.Raw, '\n'))
+					return err
+				})
 			return all.Bytes(), err
 		}},
 		{"metrics.json", answerOf(s, control.RouteMetrics, control.None{})},
@@ -57,7 +58,10 @@ func runBundle(s *session) error {
 			text = fmt.Appendf(text, "\nmissing: %v\n", failed)
 		}
 		text = urlParseError.ReplaceAll(text, []byte("parse (left out)"))
-		err = errors.Join(err, archive.WriteHeader(&tar.Header{Name: part.name, Mode: 0o600, Size: int64(len(text)), ModTime: time.Now()}))
+		err = errors.Join(err, archive.WriteHeader(&tar.Header{
+			Name: part.name, Mode: 0o600, Size: int64(len(text)),
+			ModTime: time.Now(),
+		}))
 		if err == nil {
 			_, err = archive.Write(text)
 		}

@@ -33,7 +33,7 @@ func daemonCommand() *cli.Command {
 	}.command()
 }
 
-// nodeFlags say whose files are meant.
+// nodeFlags returns the flags that select the configuration file, state directory and appliance name.
 func nodeFlags() []cli.Flag {
 	return []cli.Flag{
 		withEnv("BTRMESH_CONFIG", withDefault(defaultConfig, flagConfig.define("configuration `FILE`"))),
@@ -50,7 +50,7 @@ func runDaemon(s *session) error {
 	level := new(slog.LevelVar)
 	level.Set(c.Log.Level)
 	log := newLogger(s.err.w, c.Log.JSON, level)
-	s.warnOfStrays(log)
+	s.warnUnknownEnv(log)
 	path := s.text(flagConfig)
 	if info, err := os.Stat(path); err == nil && c.Alerts.Server != "" && info.Mode()&0o004 != 0 {
 		log.Warn("the file with the mail password is readable by all users", "hint", shell.Command("sudo chmod o= %s", path))
@@ -60,11 +60,12 @@ func runDaemon(s *session) error {
 			log.Warn("unknown time zone in TZ, task windows use UTC", "tz", tz, "err", err)
 		}
 	}
-	told := new(atomic.Pointer[control.Condition])
+	notice := new(atomic.Pointer[control.Condition])
 	cfg := mesh.Config{
 		Name: c.Name, StateDir: c.State, Socket: c.Socket, Listen: c.Listen, Pools: poolPlaces(c),
-		Discover: !c.NoDiscovery, Version: buildVersion(), Log: log, Zone: func() *time.Location { return localZone("/etc/localtime") },
-		Noted: told.Load, Alerts: c.Alerts, Metrics: c.MetricsListen, Hooks: filepath.Join(filepath.Dir(path), "hooks"),
+		Discover: !c.NoDiscovery, Version: buildVersion(), Log: log,
+		Zone:  func() *time.Location { return localZone("/etc/localtime") },
+		Noted: notice.Load, Alerts: c.Alerts, Metrics: c.MetricsListen, Hooks: filepath.Join(filepath.Dir(path), "hooks"),
 		Alive: func(status string) { notify(log, daemon.SdNotifyReady+"\n"+daemon.SdNotifyWatchdog+"\nSTATUS="+status) },
 	}
 	// Invalid alert settings must not stop replication. They do not fail --check either, because the systemd
@@ -75,7 +76,7 @@ func runDaemon(s *session) error {
 	if s.has(flagCheck) {
 		return s.checkDaemon(cfg)
 	}
-	reload := func() { s.reload(log, level, c, told) }
+	reload := func() { s.reload(log, level, c, notice) }
 	status := func(ctx context.Context) { logStatus(ctx, log, c.Socket) }
 	return untilSignal(s.line.Context, log, reload, status, func(ctx context.Context) error { return mesh.Run(ctx, cfg) })
 }
@@ -95,10 +96,10 @@ func (s *session) checkDaemon(cfg mesh.Config) error {
 	return s.say("✓ %s could start: state %s, udp %s, socket %s", cfg.Name, cfg.StateDir, cfg.Listen, cfg.Socket)
 }
 
-// localZone returns the time zone that the file at path says, for this machine as it is now:
-// Go reads it once, at the start, and a person may set it later. TZ wins, as for Go.
+// localZone loads the current time zone from path. time.Local is read only once and would miss a change made
+// while the daemon runs. If TZ is set, it takes precedence.
 func localZone(path string) *time.Location {
-	content, _ := os.ReadFile(path) // where there is none, it is no zone either
+	content, _ := os.ReadFile(path) // a missing file fails to parse below
 	zone, err := time.LoadLocationFromTZData("Local", content)
 	if _, set := os.LookupEnv("TZ"); set || err != nil {
 		return time.Local
@@ -107,37 +108,43 @@ func localZone(path string) *time.Location {
 }
 
 // reload rereads the configuration and applies the log level. Other changes need a restart, and an invalid
-// file changes nothing. Either case is stored in told, which status displays.
-func (s *session) reload(log *slog.Logger, level *slog.LevelVar, running conf.Config, told *atomic.Pointer[control.Condition]) {
+// file changes nothing. Either case is stored in notice, which status displays.
+func (s *session) reload(
+	log *slog.Logger, level *slog.LevelVar, running conf.Config, notice *atomic.Pointer[control.Condition],
+) {
 	c, err := s.settings()
 	if err != nil {
-		told.Store(&control.Condition{
-			Code: "config.not_read", Level: control.Degraded, Text: "the configuration could not be reloaded, and the next start will fail: " + err.Error(),
+		notice.Store(&control.Condition{
+			Code: "config.not_read", Level: control.Degraded,
+			Text:  "the configuration could not be reloaded, and the next start will fail: " + err.Error(),
 			Hints: []string{"after fixing it: sudo systemctl kill -s HUP btrmesh"},
 		})
 		log.Error("configuration reload failed, keeping the current settings", "err", err)
 		return
 	}
-	told.Store(nil)
+	notice.Store(nil)
 	level.Set(c.Log.Level)
 	running.Log.Level = c.Log.Level
 	log.Info("configuration reloaded", "log_level", strings.ToLower(c.Log.Level.String()))
 	if changed := conf.Changed(running, c); len(changed) > 0 {
-		told.Store(&control.Condition{
-			Code: "config.changed", Level: control.Note, Text: "restart btrmesh to apply these settings: " + strings.Join(changed, ", ") + ".",
+		notice.Store(&control.Condition{
+			Code: "config.changed", Level: control.Note,
+			Text:  "restart btrmesh to apply these configuration changes: " + strings.Join(changed, ", ") + ".",
 			Hints: []string{"sudo systemctl restart btrmesh"},
 		})
 		log.Warn("restart btrmesh to apply the changed settings", "settings", changed)
 	}
 }
 
-// stopTime is how long the engine gets to end after the first signal.
-const stopTime = 60 * time.Second
+// shutdownTimeout limits a graceful shutdown.
+const shutdownTimeout = 60 * time.Second
 
-// untilSignal runs engine until SIGINT or SIGTERM, and then until it has ended, another of
-// them comes, or stopTime is over. Meanwhile SIGHUP calls reload, and SIGUSR1 status.
-func untilSignal(ctx context.Context, log *slog.Logger, reload func(), status func(context.Context), engine func(context.Context) error) error {
-	// Else Go ends the program when it writes a line of its log and nobody reads it.
+// untilSignal runs engine and cancels it on SIGINT or SIGTERM. It then waits until the engine returns, a
+// second signal arrives or shutdownTimeout passes. SIGHUP calls reload, and SIGUSR1 calls status.
+func untilSignal(
+	ctx context.Context, log *slog.Logger, reload func(), status func(context.Context), engine func(context.Context) error,
+) error {
+	// Keep running if the reader of the log closes its pipe.
 	signal.Ignore(syscall.SIGPIPE)
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGUSR1)
@@ -154,7 +161,7 @@ func untilSignal(ctx context.Context, log *slog.Logger, reload func(), status fu
 		case err := <-ended:
 			return err
 		case <-late:
-			log.Warn("shutdown timed out, exiting", "after", stopTime)
+			log.Warn("shutdown timed out, exiting", "after", shutdownTimeout)
 			return exitError(control.ExitFailure)
 		case sig := <-signals:
 			switch {
@@ -165,9 +172,9 @@ func untilSignal(ctx context.Context, log *slog.Logger, reload func(), status fu
 			case ctx.Err() == nil:
 				log.Info("stopping", "signal", sig.String())
 				notify(log, daemon.SdNotifyStopping)
-				stop(control.Errorf(control.CodeDaemonUnreachable, "the daemon is stopping.")) // for whoever waits for an answer
-				late = time.After(stopTime)
-			default: // the process ends now, and the engine with it
+				stop(control.Errorf(control.CodeDaemonUnreachable, "the daemon is stopping.")) // sent to waiting clients
+				late = time.After(shutdownTimeout)
+			default: // second signal: exit without waiting for the engine
 				log.Warn("exiting immediately", "signal", sig.String())
 				if sig == syscall.SIGINT {
 					return exitError(control.ExitInterrupted)
@@ -178,7 +185,7 @@ func untilSignal(ctx context.Context, log *slog.Logger, reload func(), status fu
 	}
 }
 
-// logStatus writes to the log what status tells first: whether all is safe, and what is not well.
+// logStatus logs the headline and the warnings of the status.
 func logStatus(ctx context.Context, log *slog.Logger, socket string) {
 	a, err := control.Call(ctx, control.NewClient(socket, slowTimeout), control.RouteStatus, control.StatusRequest{})
 	if err != nil {
@@ -190,7 +197,7 @@ func logStatus(ctx context.Context, log *slog.Logger, socket string) {
 	}
 }
 
-// notify tells systemd, where it listens (sd_notify(3)).
+// notify sends a message to systemd, if it supervises the daemon. See sd_notify(3).
 func notify(log *slog.Logger, text string) {
 	if _, err := daemon.SdNotify(false, text); err != nil {
 		log.Warn("systemd not notified", "err", err)

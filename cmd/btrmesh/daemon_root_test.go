@@ -41,12 +41,12 @@ func (l *daemonLog) String() string {
 	return l.buf.String()
 }
 
-// node is a daemon of a test, with everything in one directory.
+// node is a test daemon with all its files in one directory.
 type node struct {
 	dir  string
 	cmd  *exec.Cmd
 	log  *daemonLog
-	told *net.UnixConn // what systemd hears
+	told *net.UnixConn // receives the daemon's systemd notifications
 }
 
 // newNode prepares a daemon; port 0 lets the kernel choose.
@@ -84,7 +84,7 @@ func (n *node) start(t *testing.T) {
 	n.wantAlive(t)
 }
 
-// wantAlive waits until the daemon tells systemd that it is ready and goes on.
+// wantAlive waits for a readiness and watchdog notification.
 func (n *node) wantAlive(t *testing.T) {
 	t.Helper()
 	buf := make([]byte, 1024)
@@ -94,14 +94,14 @@ func (n *node) wantAlive(t *testing.T) {
 	}
 }
 
-// exit waits for the end and returns the code.
+// exit waits for the daemon and returns its exit code.
 func (n *node) exit(t *testing.T) int {
 	t.Helper()
-	_ = n.cmd.Wait() // judged by its code
+	_ = n.cmd.Wait() // the exit code is checked instead
 	return n.cmd.ProcessState.ExitCode()
 }
 
-func TestDaemonServesUntilTERM(t *testing.T) {
+func TestDaemon_ServesUntilSIGTERM(t *testing.T) {
 	dir := t.TempDir()
 	n := newNode(t, dir, "s.sock", 0)
 	n.start(t)
@@ -109,7 +109,7 @@ func TestDaemonServesUntilTERM(t *testing.T) {
 	if code != 0 || !strings.HasPrefix(out, "nas-t   btrmesh ") {
 		t.Errorf("status exits with %d, prints %q and %q", code, out, errs)
 	}
-	n.wantAlive(t) // once more, or systemd would start it anew
+	n.wantAlive(t) // the watchdog requires repeated notifications
 	if err := n.cmd.Process.Signal(syscall.SIGUSR1); err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +135,7 @@ func (n *node) wantLog(t *testing.T, text string) {
 	}
 }
 
-func TestDaemonOutlivesTheReaderOfItsLog(t *testing.T) {
+func TestDaemon_SurvivesClosedLogPipe(t *testing.T) {
 	dir := t.TempDir()
 	n := newNode(t, dir, "s.sock", 0)
 	reader, log, err := os.Pipe()
@@ -161,15 +161,15 @@ func TestDaemonOutlivesTheReaderOfItsLog(t *testing.T) {
 	}
 }
 
-func TestHangupReadsTheConfigurationAgain(t *testing.T) {
+func TestDaemon_ReloadsOnSIGHUP(t *testing.T) {
 	dir := t.TempDir()
 	n := newNode(t, dir, "s.sock", 0)
 	path := config(t, "name = \"nas-t\"\n")
 	n.cmd.Args = append(n.cmd.Args, "--config", path)
 	n.start(t)
 	for _, step := range []struct{ text, want, status string }{
-		{"name = \"nas-t\"\n[log]\nlevel = \"warn\"\nformat = \"json\"\n", `from the next start of the daemon on" settings=[log.format]`, "restart btrmesh to apply these settings: log.format."},
-		{"name = \"nas-t\"\nprot = 1\n", `everything stays as it is" err="` + path + `:2:1: unknown key \"prot\"."`, "the next start will fail: " + path + ":2:1: unknown key"},
+		{"name = \"nas-t\"\n[log]\nlevel = \"warn\"\nformat = \"json\"\n", `to apply the changed settings" settings=[log.format]`, "restart btrmesh to apply these configuration changes: log.format."},
+		{"name = \"nas-t\"\nprot = 1\n", `keeping the current settings" err="` + path + `:2:1: unknown key \"prot\"."`, "the next start will fail: " + path + ":2:1: unknown key"},
 		{"name = \"nas-t\"\n[log]\nlevel = \"debug\"\n", `msg="configuration reloaded" log_level=debug`, ""},
 	} {
 		if err := os.WriteFile(path, []byte(step.text), 0o600); err != nil {
@@ -189,7 +189,7 @@ func TestHangupReadsTheConfigurationAgain(t *testing.T) {
 	}
 }
 
-func TestSecondDaemonIsRefused(t *testing.T) {
+func TestDaemon_RejectsSecondInstance(t *testing.T) {
 	dir := t.TempDir()
 	first := newNode(t, dir, "s.sock", 0)
 	first.start(t)
@@ -204,7 +204,7 @@ func TestSecondDaemonIsRefused(t *testing.T) {
 	}
 }
 
-func TestTakenPortIsNamed(t *testing.T) {
+func TestDaemon_ReportsPortInUse(t *testing.T) {
 	held, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -232,7 +232,7 @@ func TestTakenPortIsNamed(t *testing.T) {
 	}
 }
 
-func TestWideModesAreRefused(t *testing.T) {
+func TestDaemon_RejectsLoosePermissions(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "state"), 0o755); err != nil {
 		t.Fatal(err)
@@ -274,7 +274,7 @@ func TestDaemon_UnitGrantsAllRequiredCapabilities(t *testing.T) {
 	}
 }
 
-func TestABundleTellsNoSecret(t *testing.T) {
+func TestBundle_OmitsDaemonSecrets(t *testing.T) {
 	dir := t.TempDir()
 	n := newNode(t, dir, "s.sock", 0)
 	socket, file := filepath.Join(dir, "s.sock"), filepath.Join(dir, "bundle.tar.gz")
@@ -286,7 +286,7 @@ func TestABundleTellsNoSecret(t *testing.T) {
 	if code != 0 || secret == "" {
 		t.Fatalf("no invite in %q", invite)
 	}
-	runArgs(t, "alert", "test", "--socket", socket) // fails, and tells why
+	runArgs(t, "alert", "test", "--socket", socket) // fails with an explanation
 	if code, _, errs := runArgs(t, "debug", "bundle", "--socket", socket, "--config", path, "-o", file); code != 0 {
 		t.Fatal(errs)
 	}

@@ -61,7 +61,7 @@ func (s *session) needRoot() error {
 	if os.Geteuid() == 0 {
 		return nil
 	}
-	return codeNeedsRoot.errorf("%s needs root.", groupName(s.line)).Hint(withSudo(lineOf(s.line)))
+	return codeNeedsRoot.errorf("%s needs root.", commandPath(s.line)).Hint(withSudo(lineOf(s.line)))
 }
 
 // streamSummary describes a transferred stream, for example "full, 1.2 GiB in 8s".

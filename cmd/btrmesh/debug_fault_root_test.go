@@ -55,7 +55,10 @@ func TestDebugReceive_InvalidStream(t *testing.T) {
 func forged(t *testing.T, name string, commands ...sendstream.Command) []byte {
 	t.Helper()
 	e := sendstream.NewEncoder(1)
-	all := append([]sendstream.Command{{Type: sendstream.CmdSubvol, Path: []byte(name), UUID: [16]byte{1}, CTransID: 1}}, commands...)
+	all := append([]sendstream.Command{{
+		Type: sendstream.CmdSubvol, Path: []byte(name), UUID: [16]byte{1},
+		CTransID: 1,
+	}}, commands...)
 	for _, c := range append(all, sendstream.Command{Type: sendstream.CmdEnd}) {
 		must(t, e.Append(&c))
 	}
@@ -106,7 +109,8 @@ func TestDebugReceive_Interrupted(t *testing.T) {
 	dir := newPoolDir(t)
 	for _, s := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
 		u := startUnfinished(t, stream, dir)
-		if code := u.end(t, s); code != control.ExitInterrupted || !strings.Contains(u.messages.String(), "interrupted. The incomplete snapshot was discarded.") {
+		if code := u.end(t, s); code != control.ExitInterrupted ||
+			!strings.Contains(u.messages.String(), "interrupted. The incomplete snapshot was discarded.") {
 			t.Errorf("%v: exit is %d, stderr is\n%s", s, code, u.messages.String())
 		}
 		wantEntries(t, dir)
@@ -198,7 +202,8 @@ func TestDebugSend_NeedsRoot(t *testing.T) {
 	cmd.ExtraFiles = []*os.File{file} // its directory is closed to others
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
 	out, err := cmd.CombinedOutput()
-	if code := exitCode(t, err); code != control.ExitNotAllowed || !strings.HasPrefix(string(out), "btrmesh: error: debug send needs root") {
+	if code := exitCode(t, err); code != control.ExitNotAllowed ||
+		!strings.HasPrefix(string(out), "btrmesh: error: debug send needs root") {
 		t.Errorf("exit is %d, output is %s", code, out)
 	}
 }

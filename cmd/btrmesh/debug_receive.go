@@ -65,7 +65,7 @@ func runDebugReceive(s *session) error {
 			Path: snapshot.Path, Kind: streamKind(snapshot.Parent), UUID: snapshot.UUID,
 			ReceivedUUID: snapshot.ReceivedUUID, Bytes: snapshot.Bytes, TookMS: time.Since(began).Milliseconds(),
 		}
-		return s.tell("debug.receive", r, "✓ "+r.Path+" received: "+s.streamSummary(r.Kind, r.Bytes, r.TookMS))
+		return s.printResult("debug.receive", r, "✓ "+r.Path+" received: "+s.streamSummary(r.Kind, r.Bytes, r.TookMS))
 	}))
 }
 

@@ -161,7 +161,8 @@ func TestDebug_InteroperatesWithBtrfsProgs(t *testing.T) {
 					args = []string{"-p", o.at(n - 1), o.at(n)}
 				}
 				receiveWith(t, receive, streamOf(t, send, args...), dir)
-				wantCopy(t, o.at(n), filepath.Join(dir, filepath.Base(o.at(n))), len(programs[1]) == 1 && &receive[0] == &ourReceive[0])
+				wantCopy(t, o.at(n), filepath.Join(dir, filepath.Base(o.at(n))), len(programs[1]) == 1 &&
+					&receive[0] == &ourReceive[0])
 			}
 			wantEntries(t, dir, "s1", "s2", "s3", "s4")
 		})
@@ -242,12 +243,16 @@ func TestDebugSend_CloneSource(t *testing.T) {
 	from, err := btrfs.Info(openDir(t, other))
 	must(t, err)
 	stream := streamOf(t, ourSend, "-c", other, snap)
-	if !holds(t, stream, func(c *sendstream.Command) bool { return c.Type == sendstream.CmdClone && c.CloneUUID == from.UUID }) {
+	if !holds(t, stream, func(c *sendstream.Command) bool {
+		return c.Type == sendstream.CmdClone &&
+			c.CloneUUID == from.UUID
+	}) {
 		t.Error("nothing is cloned")
 	}
 	for _, receive := range [][]string{ourReceive, btrfsRecv} {
 		dir := newPoolDir(t)
-		if code, out := give(t, ourReceive, stream, dir); code != control.ExitConflict || !strings.Contains(out, "is not here") {
+		if code, out := give(t, ourReceive, stream, dir); code != control.ExitConflict ||
+			!strings.Contains(out, "is not here") {
 			t.Errorf("without the source: exit is %d\n%s", code, out)
 		}
 		wantEntries(t, dir)

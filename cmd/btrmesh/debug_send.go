@@ -192,5 +192,5 @@ func (s *session) printSent(a sendResult) error {
 		}
 		s.out = s.err
 	}
-	return s.tell("debug.send", a, "✓ "+a.Snapshot+" sent: "+s.streamSummary(a.Kind, a.Bytes, a.TookMS))
+	return s.printResult("debug.send", a, "✓ "+a.Snapshot+" sent: "+s.streamSummary(a.Kind, a.Bytes, a.TookMS))
 }

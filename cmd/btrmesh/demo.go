@@ -20,8 +20,7 @@ func demoCommand() *cli.Command {
 	}.command()
 }
 
-// runDemo also ends by a terminal that goes away and by a reader that does: any
-// other end would leave mounts behind.
+// runDemo also handles SIGHUP and SIGPIPE, because being killed by them would leave file systems mounted.
 func runDemo(s *session) error {
 	ctx, stop := signal.NotifyContext(s.ctx, syscall.SIGHUP, syscall.SIGPIPE)
 	defer stop()

@@ -14,6 +14,8 @@ import (
 	"btrmesh/mesh/say"
 )
 
+const defaultPings = 5
+
 func doctorCommand() *cli.Command {
 	return leaf{
 		name: "doctor", args: []string{"[APPLIANCE]"}, slow: true, run: runDoctor,
@@ -21,23 +23,24 @@ func doctorCommand() *cli.Command {
 	}.command()
 }
 
-// runDoctor ends with 12 if something failed.
+// runDoctor prints the results of the checks and exits with ExitFaulty if one failed.
 func runDoctor(s *session) error {
 	var results []string
-	err := ask(s, control.RouteDoctor, control.DoctorRequest{Appliance: s.arg(0), Only: s.text(flagOnly)}, func(checks []control.Check) []string {
-		var lines []string
-		side := ""
-		for _, c := range checks {
-			if c.Appliance != side {
-				side = c.Appliance
-				lines = append(lines, "Checks run on "+side+":")
+	err := ask(s, control.RouteDoctor, control.DoctorRequest{Appliance: s.arg(0), Only: s.text(flagOnly)},
+		func(checks []control.Check) []string {
+			var lines []string
+			side := ""
+			for _, c := range checks {
+				if c.Appliance != side {
+					side = c.Appliance
+					lines = append(lines, "Checks run on "+side+":")
+				}
+				results = append(results, c.Result)
+				lines = append(lines, strings.TrimRight(fmt.Sprintf("%-5s %-12s %s", c.Result, c.Name, c.Text), " "))
+				lines = append(lines, each(c.Fixes, func(fix string) string { return "        fix: " + fix })...)
 			}
-			results = append(results, c.Result)
-			lines = append(lines, strings.TrimRight(fmt.Sprintf("%-5s %-12s %s", c.Result, c.Name, c.Text), " "))
-			lines = append(lines, each(c.Fixes, func(fix string) string { return "        fix: " + fix })...)
-		}
-		return append(lines, say.Tally(len(checks), "check", results))
-	})
+			return append(lines, say.Tally(len(checks), "check", results))
+		})
 	if err == nil && slices.Contains(results, control.CheckFail) {
 		return exitError(control.ExitFaulty)
 	}
@@ -54,20 +57,21 @@ func pingCommand() *cli.Command {
 	}.command()
 }
 
-// runPing asks again and again. A question without an answer is told of, and
-// the command fails in the end; any other error ends it.
+// runPing pings once per second. It continues after an unanswered ping and fails at the end. Any other error
+// stops it immediately.
 func runPing(s *session) error {
 	req := control.ApplianceRequest{Appliance: s.arg(0)}
 	if s.has(flagData) {
 		return ask(s, control.RouteThroughput, req, s.laneLines)
 	}
-	total, lost := cmp.Or(s.number(flagCount), 5), int64(0)
+	total, lost := cmp.Or(s.number(flagCount), defaultPings), int64(0)
 	for i := range total {
 		if i > 0 && !s.pause(time.Second) {
 			return exitError(control.ExitInterrupted)
 		}
 		err := ask(s, control.RoutePing, req, func(p control.Ping) []string {
-			return []string{fmt.Sprintf("%s (%s) at %s: %s", p.Appliance, shortID(p.ID).text, say.OverTCP(p.Address, p.Transport), say.Lasting(&p.RTTSeconds))}
+			return []string{fmt.Sprintf("%s (%s) at %s: %s", p.Appliance, shortID(p.ID).text,
+				say.OverTCP(p.Address, p.Transport), say.Lasting(&p.RTTSeconds))}
 		})
 		if err == nil {
 			continue
@@ -87,7 +91,7 @@ func runPing(s *session) error {
 	return nil
 }
 
-// laneLines tell what each kind of lane carried: quic   118.2 MiB/s, 0.4ms, no loss.
+// laneLines formats the throughput of each transport, such as "quic 118.2 MiB/s, 0.4ms, no loss".
 func (s *session) laneLines(t control.Throughput) []string {
 	var lines []string
 	for _, l := range t.Lanes {
@@ -98,7 +102,8 @@ func (s *session) laneLines(t control.Throughput) []string {
 		if l.Congestion != "" {
 			loss += " (" + l.Congestion + ")"
 		}
-		line := fmt.Sprintf("%-6s %s, %s, %s", l.Kind, s.Units.Rate(float64(l.BytesPerSecond)), say.Lasting(&l.RTTSeconds), loss)
+		line := fmt.Sprintf("%-6s %s, %s, %s", l.Kind, s.Units.Rate(float64(l.BytesPerSecond)),
+			say.Lasting(&l.RTTSeconds), loss)
 		if l.Error != "" {
 			line = fmt.Sprintf("%-6s failed: %s", l.Kind, l.Error)
 		}

@@ -11,14 +11,14 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// fake is a daemon with canned answers: the mesh of the documented screens, as
-// nas-a sees it. Names that begin with "row-" make it answer an error.
+// fake is a daemon with canned responses that describe a sample mesh as seen by nas-a. Names that begin with
+// "row-" select an error from errorRow.
 type fake struct {
 	clock  atomic.Int64 // Unix seconds
 	access control.Access
 }
 
-// sampleTime is when the documented screens were taken.
+// sampleTime is the fake daemon's current time.
 var sampleTime = time.Date(2026, 11, 23, 10, 6, 23, 0, time.UTC)
 
 // The sizes of the samples.
@@ -31,7 +31,7 @@ const (
 // size returns x units of bytes.
 func size(x float64, unit int64) *int64 { return new(int64(x * float64(unit))) }
 
-// before is a moment some seconds before sampleTime.
+// before returns sampleTime minus d.
 func before(d time.Duration) time.Time { return sampleTime.Add(-d) }
 
 // newFake serves on a socket until ctx is done.
@@ -119,43 +119,53 @@ func (f *fake) register(s *control.Server) {
 
 // noSpace is the error of a run that does not fit.
 func noSpace() *control.Error {
-	return control.Fail(control.CodeNoSpace, "target", "nas-b", "pool", "tank", "free", "40.1 GiB", "need", "64.0 GiB", "reserve", "5%")
+	return control.Fail(control.CodeNoSpace, "target", "nas-b", "pool", "tank", "free", "40.1 GiB", "need", "64.0 GiB",
+		"reserve", "5%")
 }
 
-// errorRow returns the error that a name asks for.
+// errorRow returns the error that a name such as "row-4" selects, or nil.
 func errorRow(name string) error {
 	day := time.Date(2026, 11, 23, 9, 41, 0, 0, time.UTC)
 	rows := map[string]*control.Error{
-		"4":  control.Fail(control.CodeShareNotFound, "share", "photo", "appliance", "nas-a", "near", "photos"),
-		"5":  control.Fail(control.CodeNotASubvolume, "path", "/mnt2/tank/music"),
-		"6":  control.Fail(control.CodeNotBtrfs, "path", "/srv/data", "type", "ext4", "mounts", []string{"/mnt2/tank"}),
-		"7":  control.Fail(control.CodeApplianceNotFound, "appliance", "nas-d", "known", []string{"nas-a", "nas-b"}),
-		"8":  control.Fail(control.CodePoolNotFound, "target", "nas-b", "pool", "tank2", "pools", "tank, 2.1 TiB free"),
-		"9":  control.Fail(control.CodeNotGranted, "target", "nas-b", "source", "nas-a", "pool", "tank"),
-		"10": control.Fail(control.CodeQuotaExceeded, "source", "nas-a", "target", "nas-b", "pool", "tank", "used", "1.98 of 2.0 TiB", "need", "64.0 GiB", "enough", "3T"),
-		"13": control.Fail(control.CodeTaskExists, "share", "photos", "target", "nas-b", "pool", "tank", "task", "photos-nas-b", "since", time.Date(2026, 11, 11, 0, 0, 0, 0, time.UTC)),
+		"4": control.Fail(control.CodeShareNotFound, "share", "photo", "appliance", "nas-a", "near", "photos"),
+		"5": control.Fail(control.CodeNotASubvolume, "path", "/mnt2/tank/music"),
+		"6": control.Fail(control.CodeNotBtrfs, "path", "/srv/data", "type", "ext4", "mounts", []string{"/mnt2/tank"}),
+		"7": control.Fail(control.CodeApplianceNotFound, "appliance", "nas-d", "known", []string{"nas-a", "nas-b"}),
+		"8": control.Fail(control.CodePoolNotFound, "target", "nas-b", "pool", "tank2", "pools", "tank, 2.1 TiB free"),
+		"9": control.Fail(control.CodeNotGranted, "target", "nas-b", "source", "nas-a", "pool", "tank"),
+		"10": control.Fail(control.CodeQuotaExceeded, "source", "nas-a", "target", "nas-b", "pool", "tank", "used",
+			"1.98 of 2.0 TiB", "need", "64.0 GiB", "enough", "3T"),
+		"13": control.Fail(control.CodeTaskExists, "share", "photos", "target", "nas-b", "pool", "tank", "task",
+			"photos-nas-b", "since", time.Date(2026, 11, 11, 0, 0, 0, 0, time.UTC)),
 		"15": control.Fail(control.CodeTaskDisabled, "task", "photos-nas-b"),
 		"16": control.Fail(control.CodeInviteExpired, "inviter", "nas-a", "ago", control.InWords(4*time.Minute)),
 		"17": control.Fail(control.CodeInviteUsed, "by", "Z4MDK7Q", "at", day.Format(time.DateTime), "place", "192.168.1.11"),
 		"18": control.Fail(control.CodeInviteMismatch, "address", "192.168.1.10", "shown", "77KM3XA", "want", "QH3T6YP"),
 		"19": control.Fail(control.CodeOtherMesh, "joiner", "nas-b", "members", 3, "inviter", "nas-a"),
 		"20": control.Fail(control.CodeNameTaken, "name", "nas-b"),
-		"21": control.Fail(control.CodePeerUnreachable, "appliance", "nas-b", "tried", "192.168.1.11:7945 (timeout 5s) nor 10.0.0.11:7945 (refused)"),
-		"22": control.Fail(control.CodePeerRemoved, "appliance", "nas-c", "by", "nas-b", "since", time.Date(2026, 11, 20, 0, 0, 0, 0, time.UTC)),
+		"21": control.Fail(control.CodePeerUnreachable, "appliance", "nas-b", "tried",
+			"192.168.1.11:7945 (timeout 5s) nor 10.0.0.11:7945 (refused)"),
+		"22": control.Fail(control.CodePeerRemoved, "appliance", "nas-c", "by", "nas-b", "since",
+			time.Date(2026, 11, 20, 0, 0, 0, 0, time.UTC)),
 		"23": control.Fail(control.CodeServiceOff, "target", "nas-b"),
 		"24": control.Fail(control.CodeProtocolMismatch, "appliance", "nas-c", "theirs", 1, "ours", 2),
 		"25": noSpace(),
-		"26": control.Fail(control.CodeNoCommonSnapshot, "task", "photos-nas-b", "target", "nas-b", "need", control.IEC.Size(64*gib)),
-		"27": control.Fail(control.CodeReplicaModified, "replica", "photos@nas-a", "target", "nas-b", "source", "nas-a", "task", "photos-nas-b"),
-		"28": control.Fail(control.CodeReplicaPromoted, "replica", "photos@nas-a", "target", "nas-b", "source", "nas-a", "since", time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC), "every", 300),
+		"26": control.Fail(control.CodeNoCommonSnapshot, "task", "photos-nas-b", "target", "nas-b", "need",
+			control.IEC.Size(64*gib)),
+		"27": control.Fail(control.CodeReplicaModified, "replica", "photos@nas-a", "target", "nas-b", "source", "nas-a",
+			"task", "photos-nas-b"),
+		"28": control.Fail(control.CodeReplicaPromoted, "replica", "photos@nas-a", "target", "nas-b", "source", "nas-a",
+			"since", time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC), "every", 300),
 		"29": control.Fail(control.CodeShareExists, "share", "photos", "pool", "tank"),
 		"30": control.Fail(control.CodeSelfTarget, "appliance", "nas-a"),
 
 		"clone":    control.Fail(control.CodeClonedIdentity, "here", "nas-a", "addresses", []string{"192.168.1.50:7945"}),
 		"admitted": control.Fail(control.CodeNotAdmitted, "appliance", "nas-b", "by", "nas-c", "admitted", []string{"nas-d"}),
-		"address":  control.Fail(control.CodeAddressNotFound, "appliance", "nas-b", "address", "10.0.0.9:7945", "added", []string{"10.0.0.11:7945"}),
-		"form":     control.Fail(control.CodeBadAddress, "address", "10.0.0"),
-		"alone":    control.Fail(control.CodeDiscoverFailed, "why", "no network interface is up that has an address and multicast"),
+		"address": control.Fail(control.CodeAddressNotFound, "appliance", "nas-b", "address", "10.0.0.9:7945", "added",
+			[]string{"10.0.0.11:7945"}),
+		"form": control.Fail(control.CodeBadAddress, "address", "10.0.0"),
+		"alone": control.Fail(control.CodeDiscoverFailed, "why",
+			"no network interface is up that has an address and multicast"),
 	}
 	number, ok := strings.CutPrefix(name, "row-")
 	if e := rows[number]; ok && e != nil {
@@ -198,7 +208,10 @@ func (f *fake) deny(_ context.Context, r control.DenyPool) (control.GrantChange,
 	if r.DryRun {
 		return control.GrantChange{Plan: &control.Plan{Would: "no longer let nas-b write into tank"}}, nil
 	}
-	return control.GrantChange{Pool: r.Pool, Appliance: r.Appliance, Unchanged: r.Appliance == "nas-c", StoppedRuns: 1, Replicas: 2}, nil
+	return control.GrantChange{
+		Pool: r.Pool, Appliance: r.Appliance, Unchanged: r.Appliance == "nas-c", StoppedRuns: 1,
+		Replicas: 2,
+	}, nil
 }
 
 // adopt answers as if the disk of tank had been replaced.

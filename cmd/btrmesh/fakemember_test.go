@@ -11,7 +11,7 @@ import (
 // idD is an appliance that was removed.
 const idD = "77KM3XA0000000000000000000000000000000000000000000000000"
 
-// sampleHeld is what nas-b would remove at once.
+// sampleHeld returns a mass removal by nas-b that awaits a decision.
 func sampleHeld() control.HeldRemoval {
 	return control.HeldRemoval{By: "nas-b", Subjects: []string{"nas-c", "nas-e"}, Members: 3, Since: before(time.Minute)}
 }
@@ -21,11 +21,15 @@ func (f *fake) appliances(_ context.Context, r control.AppliancesRequest) ([]con
 		return sampleAppliances(), nil
 	}
 	list := sampleAppliances()
-	list[2].Removal = &control.Removal{By: "nas-b", At: time.Date(2026, 11, 21, 0, 0, 0, 0, time.UTC), Reason: control.ReasonRemoved, Kept: true}
+	list[2].Removal = &control.Removal{
+		By: "nas-b", At: time.Date(2026, 11, 21, 0, 0, 0, 0, time.UTC),
+		Reason: control.ReasonRemoved, Kept: true,
+	}
 	return append(list,
 		control.Appliance{
-			Name: "nas-d", ID: idD, State: control.Removed, Version: "0.1.0", PairedAt: time.Date(2026, 11, 3, 8, 0, 0, 0, time.UTC),
-			Removal: &control.Removal{By: "nas-b", At: time.Date(2026, 11, 20, 0, 0, 0, 0, time.UTC), Reason: control.ReasonLost},
+			Name: "nas-d", ID: idD, State: control.Removed, Version: "0.1.0",
+			PairedAt: time.Date(2026, 11, 3, 8, 0, 0, 0, time.UTC),
+			Removal:  &control.Removal{By: "nas-b", At: time.Date(2026, 11, 20, 0, 0, 0, 0, time.UTC), Reason: control.ReasonLost},
 		},
 		control.Appliance{
 			Name: "nas-e", ID: "E" + idD[1:], State: control.Removed, PairedAt: time.Date(2026, 11, 4, 8, 0, 0, 0, time.UTC),
@@ -48,7 +52,8 @@ func (f *fake) appliance(ctx context.Context, r control.ApplianceRequest) (contr
 	all, err := f.appliances(ctx, control.AppliancesRequest{All: true})
 	i := slices.IndexFunc(all, func(a control.Appliance) bool { return a.Name == r.Appliance })
 	if i < 0 || err != nil {
-		return control.Appliance{}, control.Fail(control.CodeApplianceNotFound, "appliance", r.Appliance, "known", []string{"nas-a", "nas-b", "nas-c"})
+		return control.Appliance{},
+			control.Fail(control.CodeApplianceNotFound, "appliance", r.Appliance, "known", []string{"nas-a", "nas-b", "nas-c"})
 	}
 	a := all[i]
 	switch a.Name {
@@ -56,8 +61,10 @@ func (f *fake) appliance(ctx context.Context, r control.ApplianceRequest) (contr
 		a.Protocol, a.ServiceOn, a.Admitted = 1, new(true), []string{"nas-b", "nas-c"}
 		a.Addresses = []control.Address{{Address: "192.168.1.10:7945", From: control.AddressAnnounced}}
 	case "nas-b":
-		a.Protocol, a.ServiceOn, a.AdmittedBy, a.Admitted, a.Addresses = 1, new(false), "nas-a", []string{"nas-e"}, sampleAddresses()
-		a.MayWrite, a.MayReceive = []control.PoolUse{{Pool: "tank"}}, []control.PoolUse{{Pool: "tank", QuotaBytes: size(2, tib)}}
+		a.Protocol, a.ServiceOn, a.AdmittedBy, a.Admitted, a.Addresses = 1, new(false), "nas-a", []string{"nas-e"},
+			sampleAddresses()
+		a.MayWrite, a.MayReceive = []control.PoolUse{{Pool: "tank"}},
+			[]control.PoolUse{{Pool: "tank", QuotaBytes: size(2, tib)}}
 	case "nas-d":
 		a.AdmittedBy = "nas-c"
 	}
@@ -83,7 +90,10 @@ func (f *fake) changeAddress(_ context.Context, r control.ChangeAddress) (contro
 	if r.DryRun {
 		return control.AddressChange{Plan: &control.Plan{Would: "try " + r.Address + " for " + r.Appliance}}, nil
 	}
-	c := control.AddressChange{Appliance: r.Appliance, Address: r.Address + ":7945", Removed: r.Remove, Addresses: sampleAddresses()}
+	c := control.AddressChange{
+		Appliance: r.Appliance, Address: r.Address + ":7945", Removed: r.Remove,
+		Addresses: sampleAddresses(),
+	}
 	c.Unchanged = c.Address == "192.168.1.11:7945"
 	if r.Remove {
 		c.Addresses = c.Addresses[:1]
@@ -108,12 +118,15 @@ func (f *fake) remove(_ context.Context, r control.RemoveAppliance) (control.Mem
 	case "nas-b":
 		return control.MemberChange{Appliance: "nas-b", ID: idB}, nil
 	}
-	c := control.MemberChange{Appliance: "nas-c", ID: idC, Also: r.Also, Stay: []string{"nas-e", "nas-f"}, StoppedRuns: 1, Decided: []string{"nas-b"}}
+	c := control.MemberChange{
+		Appliance: "nas-c", ID: idC, Also: r.Also, Stay: []string{"nas-e", "nas-f"},
+		StoppedRuns: 1, Decided: []string{"nas-b"},
+	}
 	c.Stay = slices.DeleteFunc(c.Stay, func(name string) bool { return slices.Contains(r.Also, name) })
 	return c, nil
 }
 
-// removalPlan is what removing an appliance would mean.
+// removalPlan returns the dry-run result of removing an appliance.
 func removalPlan(r control.RemoveAppliance) *control.Plan {
 	p := &control.Plan{Would: "remove " + r.Appliance + " from the mesh"}
 	switch r.Appliance {
@@ -124,11 +137,13 @@ func removalPlan(r control.RemoveAppliance) *control.Plan {
 		p.Removal = &control.RemovalPreview{Appliance: "nas-b", ID: idB, Members: []string{"nas-a"}}
 	default:
 		p.Removal = &control.RemovalPreview{
-			Appliance: "nas-c", ID: idC, Members: []string{"nas-a", "nas-b", "nas-e", "nas-f"}, Admitted: []string{"nas-e", "nas-f"}, Also: r.Also,
+			Appliance: "nas-c", ID: idC, Members: []string{"nas-a", "nas-b", "nas-e", "nas-f"},
+			Admitted: []string{"nas-e", "nas-f"}, Also: r.Also,
 			Tasks: []string{"photos-nas-c"}, Replicas: []string{"docs@nas-c"}, Held: []string{"nas-b"},
 		}
 		gone := func(name string) bool { return slices.Contains(r.Also, name) }
-		p.Removal.Members, p.Removal.Admitted = slices.DeleteFunc(p.Removal.Members, gone), slices.DeleteFunc(p.Removal.Admitted, gone)
+		p.Removal.Members, p.Removal.Admitted = slices.DeleteFunc(p.Removal.Members, gone),
+			slices.DeleteFunc(p.Removal.Admitted, gone)
 	}
 	return p
 }

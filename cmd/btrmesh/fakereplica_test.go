@@ -17,11 +17,13 @@ func (f *fake) snapshots(_ context.Context, r control.SnapshotsRequest) ([]contr
 	const dir = "/mnt2/tank/.btrmesh/replicas/nas-a/photos/"
 	all := []control.ReplicaSnapshot{
 		{
-			Name: "20261123T101500Z", TakenAt: newest(), CommittedAt: newest().Add(3 * time.Second), Run: 89, ReferencedBytes: size(64.1, gib),
-			KeptBy: []string{"base", "last"}, Path: dir + "20261123T101500Z/data",
+			Name: "20261123T101500Z", TakenAt: newest(), CommittedAt: newest().Add(3 * time.Second), Run: 89,
+			ReferencedBytes: size(64.1, gib),
+			KeptBy:          []string{"base", "last"}, Path: dir + "20261123T101500Z/data",
 		},
 		{
-			Name: "20261123T100000Z", TakenAt: newest().Add(-15 * time.Minute), CommittedAt: newest().Add(-4*time.Minute - 22*time.Second), Run: 88,
+			Name: "20261123T100000Z", TakenAt: newest().Add(-15 * time.Minute),
+			CommittedAt: newest().Add(-4*time.Minute - 22*time.Second), Run: 88,
 			ReferencedBytes: size(64, gib), KeptBy: []string{"last"}, Path: dir + "20261123T100000Z/data",
 		},
 	}
@@ -40,8 +42,9 @@ func (f *fake) snapshots(_ context.Context, r control.SnapshotsRequest) ([]contr
 // sampleShare is the share that the newest snapshot of the samples becomes.
 func sampleShare(replica, as string) control.RestoredShare {
 	return control.RestoredShare{
-		Appliance: "nas-b", Replica: replica, Source: "nas-a", Task: "photos-nas-b", Snapshot: "20261123T101500Z", TakenAt: newest(),
-		Share: as, Pool: "tank", Path: "/mnt2/tank/" + as, EverySeconds: 300, SourceSeenAt: before(192 * time.Minute),
+		Appliance: "nas-b", Replica: replica, Source: "nas-a", Task: "photos-nas-b", Snapshot: "20261123T101500Z",
+		TakenAt: newest(),
+		Share:   as, Pool: "tank", Path: "/mnt2/tank/" + as, EverySeconds: 300, SourceSeenAt: before(192 * time.Minute),
 	}
 }
 
@@ -65,15 +68,20 @@ func (f *fake) promote(_ context.Context, r control.PromoteReplica) (control.Res
 
 func (f *fake) delete(_ context.Context, r control.DeleteReplica) (control.DeletedReplica, error) {
 	if r.Replica == "vm@nas-a" {
-		return control.DeletedReplica{}, control.Fail(control.CodeReplicaNeeded, "replica", r.Replica, "source", "nas-a", "task", "vm-nas-b")
+		return control.DeletedReplica{},
+			control.Fail(control.CodeReplicaNeeded, "replica", r.Replica, "source", "nas-a", "task", "vm-nas-b")
 	}
-	return control.DeletedReplica{Replica: r.Replica, Source: "nas-a", Pool: "tank", Snapshots: 2, TakenAt: newest(), Plan: r.Would("delete %s with 2 snapshots", r.Replica)}, nil
+	return control.DeletedReplica{
+		Replica: r.Replica, Source: "nas-a", Pool: "tank", Snapshots: 2, TakenAt: newest(),
+		Plan: r.Would("delete %s with 2 snapshots", r.Replica),
+	}, nil
 }
 
 func (f *fake) reverse(_ context.Context, r control.ReverseReplica) (control.ReversedReplica, error) {
 	return control.ReversedReplica{Base: "20261123T101500Z", EstimateBytes: size(1.2, gib), Task: &control.Task{
-		Name: "photos-nas-a", Share: "photos", Pool: "tank", Target: "nas-a", TargetPool: "tank", TaskSettings: control.TaskSettings{EverySeconds: r.EverySeconds},
-		Replica: "photos@nas-b", Enabled: true, State: control.StateWaiting,
+		Name: "photos-nas-a", Share: "photos", Pool: "tank", Target: "nas-a", TargetPool: "tank",
+		TaskSettings: control.TaskSettings{EverySeconds: r.EverySeconds},
+		Replica:      "photos@nas-b", Enabled: true, State: control.StateWaiting,
 	}}, errorRow(r.Replica)
 }
 

@@ -11,7 +11,7 @@ import (
 	"btrmesh/state"
 )
 
-// checkState finds damage where one may only read.
+// checkState reports damage on the read-only fake and success otherwise.
 func (f *fake) checkState(context.Context, control.None) (control.StateCheck, error) {
 	if f.access == control.Read {
 		found := errors.New("state /var/lib/btrmesh/state is damaged: 000003.sst: a checksum differs")
@@ -37,7 +37,8 @@ func (f *fake) backUpState(_ context.Context, req control.BackUpState) (b contro
 	}
 	defer store.Close() //nolint:errcheck // in memory
 	err = store.Update(func(tx *state.Tx) error {
-		return errors.Join(tx.PutAppliance(state.Appliance{ID: identity.ID(), Name: "nas-a"}), tx.PutTask(state.Task{Name: "photos-nas-b"}))
+		return errors.Join(tx.PutAppliance(state.Appliance{ID: identity.ID(), Name: "nas-a"}),
+			tx.PutTask(state.Task{Name: "photos-nas-b"}))
 	})
 	if err != nil {
 		return b, err

@@ -7,19 +7,22 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// vmProgress is the run that goes on in the samples.
+// vmProgress returns the active run of the samples.
 func vmProgress() control.Run {
 	return control.Run{
 		Record: control.Record{
-			Task: "vm-nas-b", Number: 412, Share: "vm", Pool: "tank", Snapshot: "20261123T100000Z", Started: time.Date(2026, 11, 23, 10, 0, 0, 0, time.UTC),
-			EstimateBytes: *size(64, gib), StreamBytes: *size(39.28, gib), AppliedBytes: *size(39.28, gib), DataBytes: *size(25.56, gib),
+			Task: "vm-nas-b", Number: 412, Share: "vm", Pool: "tank", Snapshot: "20261123T100000Z",
+			Started:       time.Date(2026, 11, 23, 10, 0, 0, 0, time.UTC),
+			EstimateBytes: *size(64, gib), StreamBytes: *size(39.28, gib), AppliedBytes: *size(39.28, gib),
+			DataBytes:    *size(25.56, gib),
 			MetaOutBytes: *size(18.4, 1024), MetaInBytes: *size(6.2, 1024), Lanes: 2, LaneKind: "quic",
 		},
-		Appliance: "nas-a", Self: true, Side: control.SendSide, Peer: "nas-b", Kind: "incremental", BytesPerSecond: new(float64(105 * mib)), Result: control.ResultRunning,
+		Appliance: "nas-a", Self: true, Side: control.SendSide, Peer: "nas-b", Kind: "incremental",
+		BytesPerSecond: new(float64(105 * mib)), Result: control.ResultRunning,
 	}
 }
 
-// lastRun is one that ended so long ago.
+// lastRun returns a finished run of the given age.
 func lastRun(number uint64, result control.Result, ago time.Duration) *control.Run {
 	return &control.Run{Record: control.Record{Number: number, Ended: before(ago)}, Result: result}
 }
@@ -29,20 +32,26 @@ func sampleTasks() []control.Task {
 	failed.Reason = "nas-c unreachable"
 	return []control.Task{
 		{
-			Name: "photos-nas-b", Share: "photos", Pool: "tank", Target: "nas-b", TargetPool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 300}, Enabled: true, LagSeconds: new(124.0),
-			State: control.StateOK, NextAt: sampleTime.Add(176 * time.Second), Last: lastRun(88, control.ResultOK, 124*time.Second),
+			Name: "photos-nas-b", Share: "photos", Pool: "tank", Target: "nas-b", TargetPool: "tank",
+			TaskSettings: control.TaskSettings{EverySeconds: 300}, Enabled: true, LagSeconds: new(124.0),
+			State: control.StateOK, NextAt: sampleTime.Add(176 * time.Second),
+			Last: lastRun(88, control.ResultOK, 124*time.Second),
 		},
 		{
-			Name: "vm-nas-b", Share: "vm", Pool: "tank", Target: "nas-b", TargetPool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 3600}, Enabled: true, LagSeconds: new(3960.0),
+			Name: "vm-nas-b", Share: "vm", Pool: "tank", Target: "nas-b", TargetPool: "tank",
+			TaskSettings: control.TaskSettings{EverySeconds: 3600}, Enabled: true, LagSeconds: new(3960.0),
 			State: control.StateSending, Progress: &vm, Last: lastRun(411, control.ResultOK, 59*time.Minute),
 		},
 		{
-			Name: "photos-nas-c", Share: "photos", Pool: "tank", Target: "nas-c", TargetPool: "vault", TaskSettings: control.TaskSettings{EverySeconds: 3600}, Enabled: true, LagSeconds: new(13200.0),
+			Name: "photos-nas-c", Share: "photos", Pool: "tank", Target: "nas-c", TargetPool: "vault",
+			TaskSettings: control.TaskSettings{EverySeconds: 3600}, Enabled: true, LagSeconds: new(13200.0),
 			State: control.StateLate, Reason: "nas-c is offline", NextAt: sampleTime.Add(250 * time.Second),
 			Last: failed,
 		},
 		{
-			Name: "old-nas-b", Share: "old", Pool: "tank", Target: "nas-b", TargetPool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 86400}, LagSeconds: new(12 * 86400.0), State: control.StateDisabled,
+			Name: "old-nas-b", Share: "old", Pool: "tank", Target: "nas-b", TargetPool: "tank",
+			TaskSettings: control.TaskSettings{EverySeconds: 86400}, LagSeconds: new(12 * 86400.0),
+			State:     control.StateDisabled,
 			ChangedAt: time.Date(2026, 11, 11, 10, 0, 0, 0, time.UTC), Last: lastRun(3, control.ResultOK, 12*24*time.Hour),
 		},
 	}
@@ -109,16 +118,22 @@ func (f *fake) addTask(_ context.Context, r control.AddTask) (control.TaskChange
 	p := &control.Plan{
 		Would: "add task photos-nas-b",
 		Task: &control.TaskPreview{
-			Name: "photos-nas-b", Share: "photos", Pool: "tank", ReferencedBytes: size(64, gib), Source: "nas-a", Target: "nas-b", TargetPool: "tank", FreeBytes: size(2.1, tib),
-			Granted: true, QuotaBytes: size(2, tib), TaskSettings: r.TaskSettings, FirstKind: "full", EstimateBytes: size(64, gib), Starts: "at once",
+			Name: "photos-nas-b", Share: "photos", Pool: "tank", ReferencedBytes: size(64, gib), Source: "nas-a",
+			Target: "nas-b", TargetPool: "tank", FreeBytes: size(2.1, tib),
+			Granted: true, QuotaBytes: size(2, tib), TaskSettings: r.TaskSettings, FirstKind: "full",
+			EstimateBytes: size(64, gib), Starts: "at once",
 		},
 		Actions: []control.Action{
 			{Do: control.ActionCreate, Kind: "snapshot", Subject: "photos on nas-a"},
-			{Do: control.ActionFull, Kind: "replica", Subject: "photos@nas-a on nas-b", Note: "read-only, visible after the first run"},
+			{
+				Do: control.ActionFull, Kind: "replica", Subject: "photos@nas-a on nas-b",
+				Note: "read-only, visible after the first run",
+			},
 		},
 	}
 	if r.Share == "old" {
-		p.Task.FirstKind, p.Task.EstimateBytes, p.Task.Base, p.Actions[1].Do = "incremental", size(1.2, gib), base, control.ActionIncremental
+		p.Task.FirstKind, p.Task.EstimateBytes, p.Task.Base, p.Actions[1].Do = "incremental", size(1.2, gib), base,
+			control.ActionIncremental
 	}
 	if r.Share == "huge" {
 		p.Refused = noSpace()
@@ -183,7 +198,8 @@ func (f *fake) takeBack(_ context.Context, r control.TaskRequest) (control.TaskC
 func (f *fake) restoreTask(_ context.Context, r control.RestoreTask, send func(control.Operation) error) error {
 	o := control.Operation{Kind: "restore", Subject: "task " + r.Task, StartedAt: before(time.Minute), EndedAt: sampleTime}
 	if r.Snapshot == "20010101T000000Z" {
-		o.Error = control.Fail(control.CodeSnapshotNotFound, "snapshot", r.Snapshot, "known", []string{"20261123T101500Z", "20261123T090000Z"})
+		o.Error = control.Fail(control.CodeSnapshotNotFound, "snapshot", r.Snapshot, "known",
+			[]string{"20261123T101500Z", "20261123T090000Z"})
 	}
 	return send(o)
 }
@@ -201,9 +217,12 @@ const (
 
 func at(hour int) time.Time { return time.Date(2026, 11, 23, hour, 0, 0, 0, time.UTC) }
 
-// run numbers: the sample tasks in their order get those of the consts above.
+// Each sample task gets one of the run numbers above, in order.
 func (f *fake) run(_ context.Context, r control.RunTask) (control.RunStarted, error) {
-	special := map[string]uint64{"unchanged": runUnchanged, "failing": runFailed, "endless": runEndless, "cancelled": runCancelled}
+	special := map[string]uint64{
+		"unchanged": runUnchanged, "failing": runFailed, "endless": runEndless,
+		"cancelled": runCancelled,
+	}
 	if n := special[r.Task]; n != 0 {
 		return control.RunStarted{Task: r.Task, Run: n}, nil
 	}
@@ -217,7 +236,10 @@ func (f *fake) run(_ context.Context, r control.RunTask) (control.RunStarted, er
 	case !t.Enabled:
 		return control.RunStarted{}, control.Fail(control.CodeTaskDisabled, "task", t.Name)
 	case t.State == control.StatePaused:
-		return control.RunStarted{Task: t.Name, Run: runPaused, Waiting: "paused until 22:00", Cure: "sudo btrmesh task edit " + t.Name + " --window off"}, nil
+		return control.RunStarted{
+			Task: t.Name, Run: runPaused, Waiting: "paused until 22:00",
+			Cure: "sudo btrmesh task edit " + t.Name + " --window off",
+		}, nil
 	case t.Progress != nil:
 		return control.RunStarted{Task: t.Name, Run: t.Progress.Number, Already: true}, nil
 	case t.State == control.StateLate:
@@ -226,12 +248,13 @@ func (f *fake) run(_ context.Context, r control.RunTask) (control.RunStarted, er
 	return control.RunStarted{Task: t.Name, Run: runOK}, nil
 }
 
-// follow tells of a run of 64 GiB: the documented moments, then its end.
+// follow streams the progress and result of a 64 GiB run.
 func (f *fake) follow(ctx context.Context, r control.FollowRun, send func(control.Run) error) error {
 	start := time.Date(2026, 11, 23, 10, 0, 0, 0, time.UTC)
 	p := control.Run{
 		Record: control.Record{Task: r.Task, Number: r.Run, Share: "photos", EstimateBytes: *size(64, gib)},
-		Side:   control.SendSide, Peer: "nas-b", Kind: "full", BytesPerSecond: new(float64(103 * mib)), Result: control.ResultRunning,
+		Side:   control.SendSide, Peer: "nas-b", Kind: "full", BytesPerSecond: new(float64(103 * mib)),
+		Result: control.ResultRunning,
 	}
 	for _, done := range []float64{0, 3, 6, 43.008} {
 		f.clock.Store(start.Add(time.Duration(done/3*30) * time.Second).Unix())
@@ -249,7 +272,10 @@ func (f *fake) follow(ctx context.Context, r control.FollowRun, send func(contro
 
 func sampleResult(r control.FollowRun) control.Run {
 	run := control.Run{
-		Record:         control.Record{Number: r.Run, Task: r.Task, StreamBytes: *size(64.1, gib), DataBytes: *size(41.7, gib), MetaOutBytes: *size(21.3, 1024)},
+		Record: control.Record{
+			Number: r.Run, Task: r.Task, StreamBytes: *size(64.1, gib),
+			DataBytes: *size(41.7, gib), MetaOutBytes: *size(21.3, 1024),
+		},
 		Kind:           "full",
 		TookSeconds:    new(638.0),
 		BytesPerSecond: new(float64(103 * mib)),
@@ -257,7 +283,10 @@ func sampleResult(r control.FollowRun) control.Run {
 	}
 	switch r.Run {
 	case runUnchanged:
-		return control.Run{Record: control.Record{Number: r.Run, Task: r.Task, MetaOutBytes: 921}, TookSeconds: new(0.008), Result: control.ResultUnchanged}
+		return control.Run{
+			Record:      control.Record{Number: r.Run, Task: r.Task, MetaOutBytes: 921},
+			TookSeconds: new(0.008), Result: control.ResultUnchanged,
+		}
 	case runFailed:
 		run.Result, run.Error = control.ResultFailed, noSpace()
 	case runResumed:
@@ -280,16 +309,46 @@ func (f *fake) history(_ context.Context, r control.HistoryRequest) ([]control.R
 	vm := vmProgress()
 	if t.Name == "paced-photos" {
 		return []control.Run{
-			{Record: control.Record{Number: 12, Task: t.Name, Started: at(10)}, Result: control.ResultRunning, Reason: "nas-b: pool tank receives 4 runs already, a, b, c, d (4 at a time)"},
-			{Record: control.Record{Number: 11, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(9), StreamBytes: *size(24.8, gib), DataBytes: *size(16.1, gib), MetaOutBytes: 19 << 10, ResumedBytes: *size(39.2, gib), Lanes: 2, LaneKind: "tcp"}, TookSeconds: new(432.0), Kind: "full", BytesPerSecond: new(float64(59 * mib)), Result: control.ResultOK},
-			{Record: control.Record{Number: 10, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(7), StreamBytes: *size(39.2, gib), DataBytes: *size(25.4, gib), MetaOutBytes: 19 << 10, Lanes: 4, LaneKind: "quic"}, TookSeconds: new(3600.0), Kind: "full", Result: control.ResultPaused, Reason: "until 22:00, when its window opens", MadeUpBy: 11},
+			{
+				Record: control.Record{Number: 12, Task: t.Name, Started: at(10)}, Result: control.ResultRunning,
+				Reason: "nas-b: pool tank receives 4 runs already, a, b, c, d (4 at a time)",
+			},
+			{
+				Record: control.Record{
+					Number: 11, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(9),
+					StreamBytes: *size(24.8, gib), DataBytes: *size(16.1, gib), MetaOutBytes: 19 << 10,
+					ResumedBytes: *size(39.2, gib), Lanes: 2, LaneKind: "tcp",
+				}, TookSeconds: new(432.0), Kind: "full",
+				BytesPerSecond: new(float64(59 * mib)), Result: control.ResultOK,
+			},
+			{
+				Record: control.Record{
+					Number: 10, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(7),
+					StreamBytes: *size(39.2, gib), DataBytes: *size(25.4, gib), MetaOutBytes: 19 << 10, Lanes: 4,
+					LaneKind: "quic",
+				}, TookSeconds: new(3600.0), Kind: "full", Result: control.ResultPaused,
+				Reason: "until 22:00, when its window opens", MadeUpBy: 11,
+			},
 		}, nil
 	}
 	runs := []control.Run{
 		vm,
-		{Record: control.Record{Number: 411, Task: t.Name, Snapshot: "20261123T090000Z", Started: at(9), StreamBytes: *size(41, gib), DataBytes: *size(26.9, gib), MetaOutBytes: 19 << 10}, TookSeconds: new(432.0), Kind: "incremental", BytesPerSecond: new(float64(97 * mib)), Result: control.ResultOK},
-		{Record: control.Record{Number: 410, Task: t.Name, Started: at(8), MetaOutBytes: 921}, TookSeconds: new(0.008), Result: control.ResultUnchanged},
-		{Record: control.Record{Number: 409, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(7)}, TookSeconds: new(12.0), Kind: "incremental", Result: control.ResultFailed, Reason: "nas-b unreachable", MadeUpBy: 410},
+		{
+			Record: control.Record{
+				Number: 411, Task: t.Name, Snapshot: "20261123T090000Z", Started: at(9),
+				StreamBytes: *size(41, gib), DataBytes: *size(26.9, gib), MetaOutBytes: 19 << 10,
+			}, TookSeconds: new(432.0),
+			Kind: "incremental", BytesPerSecond: new(float64(97 * mib)), Result: control.ResultOK,
+		},
+		{
+			Record: control.Record{Number: 410, Task: t.Name, Started: at(8), MetaOutBytes: 921}, TookSeconds: new(0.008),
+			Result: control.ResultUnchanged,
+		},
+		{
+			Record:      control.Record{Number: 409, Task: t.Name, Snapshot: "20261123T070000Z", Started: at(7)},
+			TookSeconds: new(12.0), Kind: "incremental", Result: control.ResultFailed, Reason: "nas-b unreachable",
+			MadeUpBy: 410,
+		},
 	}
 	return runs[:min(int64(len(runs)), r.Limit)], nil
 }

@@ -7,7 +7,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// verify looks at photos@nas-a, which is sound, or at another, which is not.
+// verify succeeds for photos@nas-a and reports problems for other replicas.
 func (f *fake) verify(_ context.Context, r control.VerifyReplica, send func(control.Operation) error) error {
 	o := control.Operation{Kind: "verify", Subject: r.Replica, StartedAt: before(581 * time.Second)}
 	switch {
@@ -25,8 +25,10 @@ func (f *fake) verify(_ context.Context, r control.VerifyReplica, send func(cont
 	}
 	o.EndedAt = sampleTime
 	if r.Replica != "photos@nas-a" && r.Replica != "docs@nas-a" {
-		o.Error = control.Fail(control.CodeReplicaDamaged, "replica", r.Replica, "source", "nas-a", "snapshot", "20261123T101500Z", "count", "2 differences",
-			"found", []string{"disk.img: cannot be read here", "notes: permissions"}, "fault", "what cannot be read here was spoilt by the disks of pool tank on this appliance",
+		o.Error = control.Fail(control.CodeReplicaDamaged, "replica", r.Replica, "source", "nas-a", "snapshot",
+			"20261123T101500Z", "count", "2 differences",
+			"found", []string{"disk.img: cannot be read here", "notes: permissions"}, "fault",
+			"what cannot be read here was spoilt by the disks of pool tank on this appliance",
 			"cures", []string{"sudo btrfs scrub start /mnt2/tank", "on nas-a: sudo btrmesh task run vm-nas-b --full"})
 		return send(o)
 	}

@@ -15,7 +15,7 @@ import (
 //go:embed assets
 var assets embed.FS
 
-// generateCommand prints what an installation has beside the program. The packages are made of it.
+// generateCommand prints the support files of an installation. The packages are built from its output.
 func generateCommand() *cli.Command {
 	asset := func(name, file string) leaf {
 		return leaf{name: name, run: func(s *session) error { return s.asset(file) }}
@@ -49,9 +49,8 @@ func runCompletion(s *session) error {
 	return s.asset("completion." + shell)
 }
 
-// complete prints what may stand next on a line that is not finished: flags, the words that
-// an argument or flag can be, or names that the daemon knows. A daemon that does not answer in
-// time, or does not let this user ask, has none.
+// complete prints completion candidates: flags, fixed values, or names from the daemon. It omits the names if
+// the daemon is slow or denies access.
 func (l leaf) complete(c *cli.Context) {
 	line := lineOf(c) // its last word is completionFlag
 	var words []string
@@ -62,17 +61,17 @@ func (l leaf) complete(c *cli.Context) {
 	}
 	for _, word := range words {
 		if word == strings.ToLower(word) {
-			_, _ = fmt.Fprintln(c.App.Writer, word) // a shell that went away needs none
+			_, _ = fmt.Fprintln(c.App.Writer, word) // completion cannot report errors
 			continue
 		}
-		for _, name := range known(c, word) {
+		for _, name := range completeNames(c, word) {
 			_, _ = fmt.Fprintln(c.App.Writer, name)
 		}
 	}
 }
 
-// afterFlag returns what the help of a flag calls its value, and of one that takes none, or is
-// not typed in full, the flags that there are.
+// afterFlag returns the placeholder or the choices for the value of the flag typed. If typed is incomplete or
+// takes no value, it returns all flag names.
 func afterFlag(flags []cli.Flag, typed string) []string {
 	var all []string
 	for _, f := range flags {
@@ -85,8 +84,8 @@ func afterFlag(flags []cli.Flag, typed string) []string {
 	return all
 }
 
-// known asks the daemon for the names that an argument called kind can be.
-func known(c *cli.Context, kind string) []string {
+// completeNames asks the daemon for the names that can replace the placeholder kind, such as TASK.
+func completeNames(c *cli.Context, kind string) []string {
 	list := map[string]struct{ path, name string }{
 		"APPLIANCE": {control.RouteAppliances.Path, "name"},
 		"POOL":      {control.RoutePools.Path + "?all=true", "pool"},
@@ -98,7 +97,7 @@ func known(c *cli.Context, kind string) []string {
 		return nil
 	}
 	route := control.Route[struct{}, []map[string]any]{Method: "GET", Path: list.path}
-	client := control.NewClient(flagSocket.value(c), 300*time.Millisecond) // a person waits who types
+	client := control.NewClient(flagSocket.value(c), 300*time.Millisecond) // short, because the user is typing
 	a, err := control.Call(c.Context, client, route, struct{}{})
 	if err != nil {
 		return nil

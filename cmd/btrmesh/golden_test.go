@@ -13,7 +13,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// kinds is a line for each kind of answer.
+// kinds has a command line for each kind of response.
 var kinds = map[string]string{
 	"status":                "status",
 	"status.mesh":           "status mesh",
@@ -69,9 +69,8 @@ var kinds = map[string]string{
 	"error":                 "task add row-8 --to nas-b --pool tank --every 300",
 }
 
-// Within a schema fields are only added: a diff that takes one away is a
-// mistake.
-func TestJSONOfEachKindIsAsItWas(t *testing.T) {
+// Fields may only be added. Never accept a golden diff that removes one.
+func TestJSON_MatchesGoldenFiles(t *testing.T) {
 	socket := fakeSocket(t)
 	for kind, line := range kinds {
 		t.Run(kind, func(t *testing.T) {

@@ -87,7 +87,7 @@ type helpEntry struct{ term, text string }
 
 // ownFlags describes the flags of t that are not global.
 func (t topic) ownFlags() []helpEntry {
-	return describeFlags(t.Flags[:max(0, len(t.Flags)-len(commonFlags()))])
+	return describeFlags(t.Flags[:max(0, len(t.Flags)-len(globalFlags()))])
 }
 
 func describeFlags(flags []cli.Flag) []helpEntry {
@@ -129,7 +129,7 @@ func (t topic) help() string {
 	return text + helpSection("Commands", subcommands) +
 		"\nExamples:\n  " + strings.Join(t.examples(), "\n  ") + "\n" +
 		helpSection("Flags", t.ownFlags()) +
-		helpSection("Global flags", describeFlags(commonFlags()))
+		helpSection("Global flags", describeFlags(globalFlags()))
 }
 
 // helpSection lays out entries in two columns. It returns "" if there are none.

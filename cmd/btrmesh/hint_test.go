@@ -10,21 +10,19 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// TestEveryHintIsACommandThatExists reads the table of errors: what a person is told to
-// type must not be refused.
-func TestEveryHintIsACommandThatExists(t *testing.T) {
+// TestHints_NameExistingCommands checks the commands and flags that the error table suggests.
+func TestHints_NameExistingCommands(t *testing.T) {
 	table, err := os.ReadFile("../../mesh/control/table.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	notYet := []string{"task takeback"} // no error that names them can arise yet
 	hints := regexp.MustCompile(`hint: [^"\\]*?btrmesh ([a-z][^"\\#]*)`).FindAllStringSubmatch(string(table), -1)
 	if len(hints) < 30 {
 		t.Errorf("only %d hints were found", len(hints))
 	}
 	for _, hint := range hints {
-		if slices.ContainsFunc(notYet, func(s string) bool { return strings.HasPrefix(hint[1], s) }) {
-			continue
+		if needsRoot(hint[1]) && !strings.Contains(hint[0], "sudo btrmesh") {
+			t.Errorf("%s lacks sudo", hint[0])
 		}
 		if why := unknownWord(strings.Fields(hint[1])); why != "" {
 			t.Errorf("btrmesh %s: there is no %s", hint[1], why)
@@ -50,4 +48,14 @@ func unknownWord(line []string) string {
 		at = at.Subcommands[i]
 	}
 	return ""
+}
+
+// needsRoot reports whether line starts with a command whose first example uses sudo.
+func needsRoot(line string) bool {
+	for path, doc := range commandDocs {
+		if len(doc.examples) > 0 && strings.HasPrefix(line, path) {
+			return strings.HasPrefix(doc.examples[0], "sudo ")
+		}
+	}
+	return false
 }

@@ -11,6 +11,8 @@ import (
 	"btrmesh/mesh/say"
 )
 
+const defaultHistoryLimit = 20
+
 func historyCommand() *cli.Command {
 	return leaf{
 		name: "history", slow: true, run: runHistory,
@@ -32,38 +34,52 @@ func historyFlags() []cli.Flag {
 }
 
 func runHistory(s *session) error {
-	req := control.HistoryRequest{All: s.has(flagAll), Send: s.has(flagSend), Receive: s.has(flagReceive), Task: s.text(flagTask)}
+	req := control.HistoryRequest{
+		All: s.has(flagAll), Send: s.has(flagSend), Receive: s.has(flagReceive),
+		Task: s.text(flagTask),
+	}
 	if req.Send && req.Receive {
 		return control.Usage("--send and --receive cannot be used together.")
 	}
 	return s.history(control.RouteHistory, req, "No matching runs. Start a task: sudo btrmesh task run TASK --wait",
-		[]string{"APPLIANCE", "=SIDE", "=RUN", "TASK", "WITH", "=STARTED", "=TOOK", "=KIND", "=STREAM", "=DATA", "=META", "=RATE", "RESULT"})
+		[]string{
+			"APPLIANCE", "=SIDE", "=RUN", "TASK", "WITH", "=STARTED", "=TOOK", "=KIND", "=STREAM", "=DATA", "=META",
+			"=RATE", "RESULT",
+		})
 }
 
 func runTaskHistory(s *session) error {
-	return s.history(control.RouteTaskHistory, control.HistoryRequest{Task: s.arg(0)}, "No matching runs. Start one: sudo btrmesh task run TASK --wait",
+	return s.history(control.RouteTaskHistory, control.HistoryRequest{Task: s.arg(0)},
+		"No matching runs. Start one: sudo btrmesh task run TASK --wait",
 		[]string{"=RUN", "=SNAPSHOT", "=STARTED", "=TOOK", "=KIND", "=SENT", "=DATA", "=META", "=RATE", "RESULT", "=LANES"})
 }
 
 func runReceiveHistory(s *session) error {
-	return s.history(control.RouteReceiveHistory, control.HistoryRequest{Replica: s.arg(0)}, "No matching runs for this replica.",
+	return s.history(control.RouteReceiveHistory, control.HistoryRequest{Replica: s.arg(0)},
+		"No matching runs for this replica.",
 		[]string{"=RUN", "=SNAPSHOT", "=RECEIVED", "=TOOK", "FROM", "=WRITTEN", "=DATA", "=META", "=RATE", "RESULT"})
 }
 
-// history prints the columns of runs that a command wants.
-func (s *session) history(from control.Route[control.HistoryRequest, []control.Run], req control.HistoryRequest, none string, titles []string) error {
-	req.Failed, req.SinceSeconds, req.Limit = s.has(flagFailed), s.seconds(flagSince), cmp.Or(s.number(flagLimit), 20)
+// history requests runs and prints the columns named in titles.
+func (s *session) history(
+	from control.Route[control.HistoryRequest, []control.Run], req control.HistoryRequest, none string, titles []string,
+) error {
+	req.Failed, req.SinceSeconds, req.Limit = s.has(flagFailed), s.seconds(flagSince),
+		cmp.Or(s.number(flagLimit), defaultHistoryLimit)
 	return list(s, from, req, none, titles, func(r control.Run) row {
 		took := cell{text: string(control.ResultRunning), raw: say.Unknown}
 		if r.Result.Final() {
-			took = lasting(r.TookSeconds)
+			took = durationCell(r.TookSeconds)
 		}
-		peer, sent := word(r.Peer), s.bytes(&r.StreamBytes)
+		peer, sent := textCell(r.Peer), s.bytes(&r.StreamBytes)
 		values := map[string]cell{
-			"APPLIANCE": word(r.Appliance), "SIDE": word(r.Side), "RUN": whole(r.Number), "TASK": word(r.Task), "WITH": peer, "FROM": peer,
-			"SNAPSHOT": word(r.Snapshot), "STARTED": s.at(r.Started), "RECEIVED": s.at(r.Ended), "TOOK": took, "KIND": word(r.Kind),
-			"STREAM": sent, "SENT": sent, "WRITTEN": sent, "DATA": s.bytes(&r.DataBytes), "META": s.bytes(new(r.SourceMetaBytes())),
-			"RATE": s.rate(r.BytesPerSecond), "RESULT": coloured(s.Run(r), r.Result), "LANES": word(say.Lanes(r)),
+			"APPLIANCE": textCell(r.Appliance), "SIDE": textCell(r.Side), "RUN": intCell(r.Number),
+			"TASK": textCell(r.Task), "WITH": peer, "FROM": peer,
+			"SNAPSHOT": textCell(r.Snapshot), "STARTED": s.at(r.Started), "RECEIVED": s.at(r.Ended), "TOOK": took,
+			"KIND":   textCell(r.Kind),
+			"STREAM": sent, "SENT": sent, "WRITTEN": sent, "DATA": s.bytes(&r.DataBytes),
+			"META": s.bytes(new(r.SourceMetaBytes())),
+			"RATE": s.rate(r.BytesPerSecond), "RESULT": coloured(s.Run(r), r.Result), "LANES": textCell(say.Lanes(r)),
 		}
 		line := row{mark: r.Self && req.All}
 		for _, title := range titles {
@@ -85,12 +101,15 @@ func eventsCommand() *cli.Command {
 }
 
 func runEvents(s *session) error {
-	req := control.EventsRequest{Follow: s.has(flagFollow), SinceSeconds: s.seconds(flagSince), Types: strings.ReplaceAll(s.text(flagType), " ", "")}
+	req := control.EventsRequest{
+		Follow: s.has(flagFollow), SinceSeconds: s.seconds(flagSince),
+		Types: strings.ReplaceAll(s.text(flagType), " ", ""),
+	}
 	var events []control.Event
 	err := control.Follow(s.ctx, s.client, control.RouteEvents, req, func(a control.Answer[control.Event]) error {
 		one := a.Value
 		switch {
-		case one.ID == 0: // nothing has happened
+		case one.ID == 0: // keep-alive
 			return nil
 		case s.json:
 			return s.raw(a.Raw)
@@ -107,7 +126,7 @@ func runEvents(s *session) error {
 		return err
 	}
 	t := newTable([]string{"TIME", "TYPE", "WHAT"}, events, func(e control.Event) row {
-		return row{false, []cell{s.at(e.Time), word(e.Type), word(e.Text)}}
+		return row{false, []cell{s.at(e.Time), textCell(e.Type), textCell(e.Text)}}
 	})
 	return s.list(control.Head{}, nil, t, "No matching events since the daemon started.")
 }

@@ -15,8 +15,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// interrupted runs btrmesh against a fake daemon, sends it SIGINT once it has
-// printed until, and returns its exit code and all it printed.
+// interrupted runs btrmesh against a fake daemon and sends SIGINT once the output contains until. It returns
+// the exit code and the output.
 func interrupted(t *testing.T, until string, args ...string) (int, string) {
 	t.Helper()
 	socket := filepath.Join(t.TempDir(), "s.sock")
@@ -57,7 +57,7 @@ func interrupted(t *testing.T, until string, args ...string) (int, string) {
 	return cmd.ProcessState.ExitCode(), said.String()
 }
 
-func TestCtrlCLeavesTheRunAloneAndSaysSo(t *testing.T) {
+func TestInterrupt_LeavesRunActive(t *testing.T) {
 	code, said := interrupted(t, "67.2%", "task", "run", "endless", "--wait")
 	want := "endless run 91 continues in the background. Follow it: sudo btrmesh task run endless --wait; stop it: sudo btrmesh task cancel endless\n"
 	if code != 130 || !strings.HasSuffix(said, want) {
@@ -65,21 +65,21 @@ func TestCtrlCLeavesTheRunAloneAndSaysSo(t *testing.T) {
 	}
 }
 
-func TestCtrlCLeavesTheInviteOpen(t *testing.T) {
+func TestInterrupt_LeavesInviteOpen(t *testing.T) {
 	code, said := interrupted(t, "Waiting.", "pair", "invite", "--receive-into", "patience")
 	if code != 130 || !strings.HasSuffix(said, "Stopped waiting. Invite 3 stays open.\n") {
 		t.Errorf("exit is %d, stderr is\n%s", code, said)
 	}
 }
 
-func TestCtrlCEndsAWatch(t *testing.T) {
+func TestInterrupt_StopsWatch(t *testing.T) {
 	code, said := interrupted(t, "hint: btrmesh ping nas-c", "status", "-w")
 	if code != 130 || !strings.HasPrefix(said, "== 2") || strings.Contains(said, "error") {
 		t.Errorf("exit is %d, printed was\n%s", code, said)
 	}
 }
 
-func TestFirstSignalEndsTheDaemonGently(t *testing.T) {
+func TestUntilSignal_FirstStopsGracefully(t *testing.T) {
 	stopped := make(chan error, 1)
 	engine := func(ctx context.Context) error {
 		signalSelf(t, syscall.SIGTERM)
@@ -95,12 +95,12 @@ func TestFirstSignalEndsTheDaemonGently(t *testing.T) {
 	}
 }
 
-func TestSecondSignalEndsTheDaemonAtOnce(t *testing.T) {
+func TestUntilSignal_SecondExitsImmediately(t *testing.T) {
 	for sig, code := range map[syscall.Signal]exitError{syscall.SIGINT: 130, syscall.SIGTERM: 1} {
 		hold := make(chan error)
 		err := untilSignal(t.Context(), slog.New(slog.DiscardHandler), nil, nil, func(ctx context.Context) error {
 			signalSelf(t, sig)
-			<-ctx.Done() // else two equal signals may count as one
+			<-ctx.Done() // identical pending signals may be merged
 			signalSelf(t, sig)
 			return <-hold // an engine that hangs
 		})

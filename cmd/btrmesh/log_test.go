@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestJournalLinesCarryTheirPriorityAndNoTime(t *testing.T) {
+func TestJournalHandler_AddsPriorityOmitsTime(t *testing.T) {
 	var b bytes.Buffer
 	log := slog.New(newJournalHandler(&b, slog.LevelDebug)).With("task", "vm")
 	log.Error("run failed", "err", errors.New("no space"))

@@ -27,7 +27,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		return int(silent)
 	}
 	e := control.AsError(err)
-	if e.Code == control.CodeReadOnlyUser || e.Code == control.CodeSocketDenied { // only here the line is known that cures it
+	if e.Code == control.CodeReadOnlyUser || e.Code == control.CodeSocketDenied { // the daemon does not know the line to suggest
 		e = control.Fail(e.Code, "socket", e.Args["socket"], "cures", withSudo(args))
 	}
 	text := e.Text()
@@ -35,12 +35,12 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		text = string(e.JSON())
 	}
 	if _, err := io.WriteString(stderr, text); err != nil {
-		return control.ExitFailure // there is nobody left to tell
+		return control.ExitFailure // stderr is unusable
 	}
 	return e.Exit
 }
 
-// withSudo returns the line as it may be pasted to run as root.
+// withSudo returns args as a quoted sudo command.
 func withSudo(args []string) string {
 	return strings.Join(append([]string{"sudo btrmesh"}, each(args[1:], shell.Quote)...), " ")
 }
@@ -59,14 +59,12 @@ func execute(args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 	return app.RunContext(context.WithValue(context.Background(), lineKey{}, args), ordered)
 }
 
-// exitError ends the program with a code and without another word: what there
-// is to say was said.
+// exitError sets the exit code without printing an error. The command has already reported the problem.
 type exitError int
 
 func (exitError) Error() string { return "" }
 
-// wantsJSON tells whether errors are to be JSON; it must work for a line that
-// cannot be parsed.
+// wantsJSON reports whether errors should be printed as JSON. It works even if args cannot be parsed.
 func wantsJSON(args []string) bool {
 	if end := slices.Index(args, "--"); end >= 0 {
 		args = args[:end]

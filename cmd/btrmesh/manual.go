@@ -36,7 +36,7 @@ func runManual(s *session) error {
 	fmt.Fprintf(&b, "%% btrmesh 8\n\n# NAME\n\nbtrmesh - %s\n\n", appSummary)
 	b.WriteString("# SYNOPSIS\n\nbtrmesh COMMAND [ARGUMENTS] [FLAGS]\n\n")
 	fmt.Fprintf(&b, "# DESCRIPTION\n\n%s\n\n", appDetails)
-	fmt.Fprintf(&b, "# GLOBAL FLAGS\n%s\n", flagsMarkdown(describeFlags(commonFlags())))
+	fmt.Fprintf(&b, "# GLOBAL FLAGS\n%s\n", flagsMarkdown(describeFlags(globalFlags())))
 	fmt.Fprintf(&b, "# COMMANDS\n%s\n# EXIT STATUS\n\n", commandsMarkdown())
 	for _, e := range exitCodes {
 		fmt.Fprintf(&b, "**%d**\n: %s\n\n", e.code, e.meaning)

@@ -36,7 +36,7 @@ func pairCommand() *cli.Command {
 		leaf{name: "revoke", args: []string{"ID"}, run: runPairRevoke})
 }
 
-// grantFlags are the grant that goes along with a pairing.
+// grantFlags returns the flags that grant access to a pool during pairing.
 func grantFlags(text string) []cli.Flag {
 	return []cli.Flag{
 		flagReceiveInto.define(text),
@@ -44,7 +44,7 @@ func grantFlags(text string) []cli.Flag {
 	}
 }
 
-// checkGrant refuses a quota of nothing.
+// checkGrant rejects a quota without a pool.
 func (s *session) checkGrant() error {
 	if s.given(flagQuota) && s.text(flagReceiveInto) == "" {
 		return control.Usage("--quota needs --receive-into.")
@@ -52,26 +52,30 @@ func (s *session) checkGrant() error {
 	return nil
 }
 
-// runPairInvite prints what to type on the other appliance, and waits until that is done.
-// Ctrl-C ends the waiting, not the invite.
+// runPairInvite prints the join command and waits until the invite is used. Ctrl-C leaves the invite open.
 func runPairInvite(s *session) error {
 	if err := s.checkGrant(); err != nil {
 		return err
 	}
-	req := control.CreateInvite{ReceiveInto: s.text(flagReceiveInto), QuotaBytes: s.number(flagQuota), TTLSeconds: s.seconds(flagTTL)}
+	req := control.CreateInvite{
+		ReceiveInto: s.text(flagReceiveInto), QuotaBytes: s.number(flagQuota),
+		TTLSeconds: s.seconds(flagTTL),
+	}
 	var number uint64
 	err := ask(s, control.RouteInvite, req, func(i control.Invite) []string {
 		number = i.Number
 		grants := "It does not grant the joining appliance access to any pool."
 		if i.ReceiveInto != "" {
-			grants = "It lets the joining appliance write into pool " + i.ReceiveInto + " here" + s.Size(", at most %s", i.QuotaBytes) + "."
+			grants = "It lets the joining appliance write into pool " + i.ReceiveInto + " here" +
+				s.Size(", at most %s", i.QuotaBytes) + "."
 		}
 		where, at := "On the other appliance run:", i.Address
 		if i.Address == "" {
 			where, at = i.Appliance+" has no network address yet. Replace HOST with its address and run on the other appliance:", "HOST"
 		}
 		return []string{
-			fmt.Sprintf("Invite %d of %s (%s), valid %s, one use.", number, i.Appliance, shortID(i.ApplianceID).text, control.InWords(i.ExpiresAt.Sub(i.CreatedAt))),
+			fmt.Sprintf("Invite %d of %s (%s), valid %s, one use.", number, i.Appliance, shortID(i.ApplianceID).text,
+				control.InWords(i.ExpiresAt.Sub(i.CreatedAt))),
 			grants, where, "", shell.Command("    sudo btrmesh pair join %s --at %s", i.Code, at), "",
 		}
 	})
@@ -82,10 +86,11 @@ func runPairInvite(s *session) error {
 		return err
 	}
 	var last control.Answer[control.Invite]
-	err = control.Follow(s.ctx, s.client, control.RouteInviteFollow, control.InviteRequest{Number: number}, func(a control.Answer[control.Invite]) error {
-		last = a
-		return nil
-	})
+	err = control.Follow(s.ctx, s.client, control.RouteInviteFollow, control.InviteRequest{Number: number},
+		func(a control.Answer[control.Invite]) error {
+			last = a
+			return nil
+		})
 	switch i, who := last.Value, last.Value.UsedBy; {
 	case s.ctx.Err() != nil:
 		return s.interrupted(fmt.Sprintf("Stopped waiting. Invite %d stays open.", number))
@@ -123,7 +128,7 @@ func runPairJoin(s *session) error {
 	}, joinedLines)
 }
 
-// joinedLines says what a pairing brought about.
+// joinedLines formats the result of pairing.
 func joinedLines(j control.Joined) []string {
 	first := j.Inviter + " at " + j.Address + " is the appliance that made this invite."
 	if j.ClockOffsetSeconds != nil {
@@ -142,11 +147,12 @@ func joinedLines(j control.Joined) []string {
 		return append(lines, mine+" It may write into pool "+j.MayReceiveInto+" of "+j.Self+".")
 	}
 	pool := append(j.Pools, "POOL")[0]
-	return append(lines, mine+" To let it replicate to "+j.Self+":", shell.Command("    sudo btrmesh pool allow %s %s", pool, j.Inviter))
+	return append(lines, mine+" To let it replicate to "+j.Self+":",
+		shell.Command("    sudo btrmesh pool allow %s %s", pool, j.Inviter))
 }
 
-// runPairDiscover takes --timeout for the time of the search, from a second to half a minute;
-// the daemon has as long as ever on top.
+// runPairDiscover uses --timeout, clamped to 1 to 30 seconds, as the search time. The request may take
+// defaultTimeout longer.
 func runPairDiscover(s *session) error {
 	search := min(max(cmp.Or(flagTimeout.value(s.line), 3*time.Second), time.Second), 30*time.Second)
 	s.client = control.NewClient(s.text(flagSocket), search+defaultTimeout)
@@ -156,28 +162,33 @@ func runPairDiscover(s *session) error {
 	}
 	meshes := map[string]string{control.ThisMesh: "this one", control.AnotherMesh: "another", control.NoMesh: "none yet"}
 	t := newTable([]string{"NAME", "=ID", "ADDRESS", "=MESH"}, a.Value, func(d control.Discovered) row {
-		return row{false, []cell{word(d.Name), shortID(d.ID), word(d.Address), word(cmp.Or(meshes[d.Mesh], d.Mesh))}}
+		return row{false, []cell{
+			textCell(d.Name), shortID(d.ID), textCell(d.Address),
+			textCell(cmp.Or(meshes[d.Mesh], d.Mesh)),
+		}}
 	})
 	var notes []string
 	if len(a.Value) > 0 {
 		notes = []string{"These announcements are not authenticated. Compare the ID when you pair."}
 	}
-	return s.list(a.Head, a.Raw, t, "No appliances found on this network. You can still pair by address: sudo btrmesh pair join CODE --at HOST", notes...)
+	return s.list(a.Head, a.Raw, t,
+		"No appliances found on this network. You can still pair by address: sudo btrmesh pair join CODE --at HOST", notes...)
 }
 
 func runPairList(s *session) error {
 	return list(s, control.RouteInvites, control.None{}, "No open invites. Create one: sudo btrmesh pair invite",
 		[]string{"=INVITE", "=CREATED", "=EXPIRES", "RECEIVES INTO", ">QUOTA", "USED BY"}, func(i control.Invite) row {
-			usedBy := word("")
-			if i.UsedBy != nil { // until that is stored on both sides the invite is open, and the joiner has no name
+			usedBy := textCell("")
+			if i.UsedBy != nil { // the joiner has no name until both sides have stored the pairing
 				usedBy = shortID(i.UsedBy.ID)
 			}
 			if i.UsedBy != nil && i.UsedBy.Name != "" {
-				usedBy = word(i.UsedBy.Name)
+				usedBy = textCell(i.UsedBy.Name)
 			}
 			return row{false, []cell{
-				whole(i.Number), s.at(i.CreatedAt), moment(i.ExpiresAt, "in "+control.Duration(i.ExpiresAt.Sub(s.now).Truncate(time.Second))),
-				word(i.ReceiveInto), s.bytes(i.QuotaBytes), usedBy,
+				intCell(i.Number), s.at(i.CreatedAt),
+				timeCell(i.ExpiresAt, "in "+control.Duration(i.ExpiresAt.Sub(s.now).Truncate(time.Second))),
+				textCell(i.ReceiveInto), s.bytes(i.QuotaBytes), usedBy,
 			}}
 		})
 }

@@ -15,7 +15,7 @@ import (
 func poolCommand() *cli.Command {
 	grant := []string{"POOL", "APPLIANCE"}
 	return group("pool",
-		leaf{name: "list", flags: whereFlags(), slow: true, run: runPoolList},
+		leaf{name: "list", flags: scopeFlags(), slow: true, run: runPoolList},
 		leaf{
 			name: "allow", args: grant, dry: true, run: runPoolAllow,
 			flags: []cli.Flag{
@@ -34,20 +34,20 @@ func poolCommand() *cli.Command {
 
 func shareCommand() *cli.Command {
 	return group("share", leaf{
-		name: "list", flags: whereFlags(), slow: true, run: runShareList,
+		name: "list", flags: scopeFlags(), slow: true, run: runShareList,
 	})
 }
 
-// whereFlags choose whose things are listed.
-func whereFlags() []cli.Flag {
+// scopeFlags returns the flags that select the appliances to query.
+func scopeFlags() []cli.Flag {
 	return []cli.Flag{
 		flagOn.define("query `APPLIANCE` instead of this appliance"),
 		flagAll.define("include every appliance in the mesh"),
 	}
 }
 
-// where checks that not both of whereFlags are given.
-func (s *session) where() error {
+// checkScope rejects --on together with --all.
+func (s *session) checkScope() error {
 	if s.has(flagAll) && s.given(flagOn) {
 		return control.Usage("--on and --all cannot be used together.")
 	}
@@ -55,7 +55,7 @@ func (s *session) where() error {
 }
 
 func runPoolList(s *session) error {
-	if err := s.where(); err != nil {
+	if err := s.checkScope(); err != nil {
 		return err
 	}
 	a, err := call(s, control.RoutePools, control.Where{On: s.text(flagOn), All: s.has(flagAll)})
@@ -67,20 +67,21 @@ func runPoolList(s *session) error {
 	t := newTable(titles, a.Value, func(p control.Pool) row {
 		notes = append(notes, poolNotes(p, "")...)
 		return row{p.Self, []cell{
-			word(p.Appliance), word(p.Name), word(p.Path), s.bytes(p.SizeBytes), s.bytes(p.FreeBytes),
-			word(p.Profile), word(s.Grants(p.ReceivesFrom)), whole(p.Replicas),
+			textCell(p.Appliance), textCell(p.Name), textCell(p.Path), s.bytes(p.SizeBytes), s.bytes(p.FreeBytes),
+			textCell(p.Profile), textCell(s.Grants(p.ReceivesFrom)), intCell(p.Replicas),
 		}}
 	})
-	return s.list(a.Head, a.Raw, t, "No pools found. Mount a btrfs file system that has a label, or start the daemon with --pool NAME=PATH", notes...)
+	return s.list(a.Head, a.Raw, t,
+		"No pools found. Mount a btrfs file system that has a label, or start the daemon with --pool NAME=PATH", notes...)
 }
 
-// poolNotes says what is wrong with a pool, line by line.
+// poolNotes returns one line for each warning about a pool.
 func poolNotes(p control.Pool, indent string) []string {
 	return each(p.Warnings, func(w control.Condition) string { return indent + p.Appliance + ": " + w.Text })
 }
 
 func runShareList(s *session) error {
-	if err := s.where(); err != nil {
+	if err := s.checkScope(); err != nil {
 		return err
 	}
 	titles, first := []string{"APPLIANCE", "SHARE", "POOL", ">REFERENCED", ">SNAPSHOTS", "REPLICATES TO", ">WORST LAG"}, 0
@@ -92,8 +93,9 @@ func runShareList(s *session) error {
 		func(share control.Share) row {
 			targets := each(share.ReplicatesTo, func(t control.ShareTarget) string { return t.Appliance + " " + string(t.State) })
 			return row{share.Self && s.has(flagAll), []cell{
-				word(share.Appliance), word(share.Name), word(share.Pool), s.bytes(share.ReferencedBytes), whole(share.Snapshots),
-				word(strings.Join(targets, ", ")), lasting(share.WorstLagSeconds),
+				textCell(share.Appliance), textCell(share.Name), textCell(share.Pool), s.bytes(share.ReferencedBytes),
+				intCell(share.Snapshots),
+				textCell(strings.Join(targets, ", ")), durationCell(share.WorstLagSeconds),
 			}[first:]}
 		})
 }
@@ -152,7 +154,8 @@ func allowCommand(c control.GrantChange) string {
 }
 
 func runPoolDeny(s *session) error {
-	return ask(s, control.RoutePoolDeny, control.DenyPool{Pool: s.arg(0), Appliance: s.arg(1), Dry: s.dry}, func(c control.GrantChange) []string {
+	req := control.DenyPool{Pool: s.arg(0), Appliance: s.arg(1), Dry: s.dry}
+	return ask(s, control.RoutePoolDeny, req, func(c control.GrantChange) []string {
 		if c.Unchanged {
 			return []string{c.Appliance + " has no access to " + c.Pool + "; nothing changed."}
 		}
@@ -169,7 +172,7 @@ func runPoolDeny(s *session) error {
 
 func runPoolAdopt(s *session) error {
 	req := func(dry control.Dry) control.AdoptPool { return control.AdoptPool{Pool: s.arg(0), Dry: dry} }
-	return askFirst(s, control.RoutePoolAdopt, req, func(p control.PoolAdoption) error {
+	return askConfirmed(s, control.RoutePoolAdopt, req, func(p control.PoolAdoption) error {
 		if p.Plan == nil { // it is in use already
 			return nil
 		}
@@ -179,6 +182,7 @@ func runPoolAdopt(s *session) error {
 		if p.Unchanged {
 			return []string{p.Appliance + " already uses pool " + p.Name + "; nothing changed."}
 		}
-		return []string{"✓ " + p.Appliance + " uses the disk at " + p.Path + " as pool " + p.Name + " from now on. Its contents are unchanged."}
+		return []string{"✓ " + p.Appliance + " uses the disk at " + p.Path + " as pool " + p.Name +
+			" from now on. Its contents are unchanged."}
 	})
 }

@@ -9,8 +9,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// How often progress is printed: on a terminal, and elsewhere, where a tenth
-// done is told of too.
+// Intervals between progress updates on a terminal and elsewhere. Without a terminal, every 10% is also
+// reported.
 const (
 	repaintInterval = 400 * time.Millisecond
 	lineInterval    = 30 * time.Second
@@ -22,47 +22,47 @@ const barWidth = 24
 // eraseLine goes to the line's beginning and erases it (ECMA-48).
 const eraseLine = "\r\x1b[K"
 
-// progressBar shows one run: in one line on a terminal, else in lines now and
-// then. With --quiet it shows nothing.
+// progressBar displays a run as one repainted line on a terminal, and as occasional lines elsewhere. With
+// --quiet it prints nothing.
 type progressBar struct {
 	*session
-	told  time.Time // when something was printed last
-	tenth int       // done by then
+	printed time.Time // time of the last output
+	tenth   int       // tenths completed at that time
 }
 
-// show prints a run, as of now, if it is time to.
+// show prints the progress of r if an update is due.
 func (b *progressBar) show(r control.Run, now time.Time) error {
 	switch {
 	case b.has("quiet") || r.Result.Final():
 		return nil
 	case !b.err.terminal && b.due(r, now):
 		return b.note(b.Local(now).Format(time.TimeOnly) + " " + r.Task + " " + strings.Join(b.Figures(r), " "))
-	case !b.err.terminal || time.Since(b.told) < repaintInterval:
+	case !b.err.terminal || time.Since(b.printed) < repaintInterval:
 		return nil
 	}
-	b.told = time.Now()
+	b.printed = time.Now()
 	_, err := io.WriteString(b.err.w, eraseLine+control.Plain(shorten(b.barLine(r), b.err.width)))
 	return err
 }
 
 // clear removes the line from the terminal.
 func (b *progressBar) clear() error {
-	if !b.err.terminal || b.told.IsZero() {
+	if !b.err.terminal || b.printed.IsZero() {
 		return nil
 	}
 	_, err := io.WriteString(b.err.w, eraseLine)
 	return err
 }
 
-// due tells whether r is to be printed where there is no terminal, and takes it as printed.
-// The first is not, so that a short run prints its result alone.
+// due reports whether to print a progress line without a terminal, and records it as printed. It skips the
+// first update, so that a short run prints only its result.
 func (b *progressBar) due(r control.Run, now time.Time) bool {
 	f, _ := r.Fraction()
-	tenth, first := int(f*10), b.told.IsZero()
-	if !first && now.Sub(b.told) < lineInterval && tenth <= b.tenth {
+	tenth, first := int(f*10), b.printed.IsZero()
+	if !first && now.Sub(b.printed) < lineInterval && tenth <= b.tenth {
 		return false
 	}
-	b.told, b.tenth = now, max(b.tenth, tenth)
+	b.printed, b.tenth = now, max(b.tenth, tenth)
 	return !first
 }
 

@@ -9,8 +9,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestProgressWithoutATerminalIsTenthsAndHalfMinutes(t *testing.T) {
-	var told []int64
+func TestProgress_ThrottlesWithoutTerminal(t *testing.T) {
+	var printed []int64
 	var c progressBar
 	start := time.Date(2026, 11, 23, 10, 0, 0, 0, time.UTC)
 	for second := range int64(100) {
@@ -19,26 +19,38 @@ func TestProgressWithoutATerminalIsTenthsAndHalfMinutes(t *testing.T) {
 			p.AppliedBytes = second - 40 + 95 // the first tenth at 45 s
 		}
 		if c.due(p, start.Add(time.Duration(second)*time.Second)) {
-			told = append(told, second)
+			printed = append(printed, second)
 		}
 	}
-	if diff := cmp.Diff([]int64{30, 45, 75}, told); diff != "" {
+	if diff := cmp.Diff([]int64{30, 45, 75}, printed); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestProgressLineSaysWhatIsKnown(t *testing.T) {
+func TestProgress_FormatsKnownFields(t *testing.T) {
 	s := &session{err: screen{width: 100}}
-	full := control.Run{Record: control.Record{Task: "photos-nas-b", Share: "photos", AppliedBytes: 46179488366, EstimateBytes: 68719476736}, Peer: "nas-b", BytesPerSecond: new(float64(103 << 20))}
+	full := control.Run{Record: control.Record{
+		Task: "photos-nas-b", Share: "photos", AppliedBytes: 46179488366,
+		EstimateBytes: 68719476736,
+	}, Peer: "nas-b", BytesPerSecond: new(float64(103 << 20))}
 	for name, c := range map[string]struct {
 		p    control.Run
 		want string
 	}{
-		"all":             {full, "photos → nas-b  [████████████████░░░░░░░░]  67.2%  43.0 GiB / ~64.0 GiB  103 MiB/s  ETA 3m28s"},
-		"no estimate":     {control.Run{Record: control.Record{Task: "vm", AppliedBytes: 1024}}, "vm  1.0 KiB  -  ETA -"},
-		"waiting":         {control.Run{Record: control.Record{Task: "vm"}, Reason: "nas-b is offline"}, "vm  waiting: nas-b is offline"},
-		"over estimate":   {control.Run{Record: control.Record{Task: "vm", AppliedBytes: 20, EstimateBytes: 10}}, "vm  [████████████████████████]  100.0%  10 B / ~10 B  -  ETA -"},
-		"slower than 2 d": {control.Run{Record: control.Record{Task: "vm", EstimateBytes: 1 << 40}, BytesPerSecond: new(1.0)}, "vm  [░░░░░░░░░░░░░░░░░░░░░░░░]  0.0%  0 B / ~1.0 TiB  1 B/s  ETA >2d"},
+		"all":         {full, "photos → nas-b  [████████████████░░░░░░░░]  67.2%  43.0 GiB / ~64.0 GiB  103 MiB/s  ETA 3m28s"},
+		"no estimate": {control.Run{Record: control.Record{Task: "vm", AppliedBytes: 1024}}, "vm  1.0 KiB  -  ETA -"},
+		"waiting": {
+			control.Run{Record: control.Record{Task: "vm"}, Reason: "nas-b is offline"},
+			"vm  waiting: nas-b is offline",
+		},
+		"over estimate": {
+			control.Run{Record: control.Record{Task: "vm", AppliedBytes: 20, EstimateBytes: 10}},
+			"vm  [████████████████████████]  100.0%  10 B / ~10 B  -  ETA -",
+		},
+		"slower than 2 d": {control.Run{
+			Record:         control.Record{Task: "vm", EstimateBytes: 1 << 40},
+			BytesPerSecond: new(1.0),
+		}, "vm  [░░░░░░░░░░░░░░░░░░░░░░░░]  0.0%  0 B / ~1.0 TiB  1 B/s  ETA >2d"},
 	} {
 		if got := s.barLine(c.p); got != c.want {
 			t.Errorf("%s: line is %q, want %q", name, got, c.want)

@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestCtrlCEndsAQuestion(t *testing.T) {
+func TestInterrupt_StopsPrompt(t *testing.T) {
 	silent, person, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)

@@ -17,8 +17,8 @@ type pty struct {
 	output chan string
 }
 
-// newPTY opens a pseudo-terminal (pty(7)) of a width. It does not echo what is typed: the
-// kernel does that at any time, in the middle of what a program writes as well.
+// newPTY opens a pseudo-terminal of the given width. Echo is off, because the kernel could interleave it with
+// the program's output.
 func newPTY(width int) (*pty, error) {
 	control, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
@@ -57,7 +57,7 @@ func newPTY(width int) (*pty, error) {
 	return p, nil
 }
 
-// typed types a line ahead of the program that reads it.
+// typed queues a line of input for the program.
 func (p *pty) typed(line string) error {
 	_, err := io.WriteString(p.person, line+"\n")
 	return err
@@ -69,7 +69,7 @@ func (p *pty) finish() (string, error) {
 	return <-p.output, err
 }
 
-func TestTerminalTellsItsWidth(t *testing.T) {
+func TestScreen_DetectsWidth(t *testing.T) {
 	p, err := newPTY(77)
 	if err != nil {
 		t.Fatal(err)

@@ -23,7 +23,7 @@ func TestReference_IsCurrent(t *testing.T) {
 	api.addAPI(t)
 	data := struct{ About, GlobalFlags, Commands, Settings, Sample, Exits, Routes, Errors string }{
 		About:       appDetails,
-		GlobalFlags: flagsMarkdown(describeFlags(commonFlags())),
+		GlobalFlags: flagsMarkdown(describeFlags(globalFlags())),
 		Commands:    commandsMarkdown(),
 		Settings:    settingRows(t),
 		Sample:      readText(t, "assets/config.toml"),

@@ -58,15 +58,16 @@ func receiveCommand() *cli.Command {
 		leaf{name: "history", args: []string{"REPLICA"}, flags: historyFlags(), run: runReceiveHistory})
 }
 
-// noReplica is what is said of a list without any.
+// noReplica is the message for an empty list of replicas.
 const noReplica = "No replicas. To accept them from another appliance: sudo btrmesh pool allow POOL APPLIANCE"
 
 func runReceiveList(s *session) error {
 	return list(s, control.RouteReplicas, control.Where{}, noReplica,
 		[]string{"REPLICA", "TASK", "FROM", "SHARE", "POOL", "=LAST RECEIVE", "=LAG", "STATE"}, func(r control.Replica) row {
 			return row{false, []cell{
-				word(cmp.Or(r.Address, r.Name)), word(r.Task), word(r.Source), word(r.Share), word(r.Pool), s.ago(r.LastReceivedAt),
-				lasting(r.LagSeconds), coloured(say.Replica(r), r.State),
+				textCell(cmp.Or(r.Address, r.Name)), textCell(r.Task), textCell(r.Source), textCell(r.Share),
+				textCell(r.Pool), s.ago(r.LastReceivedAt),
+				durationCell(r.LagSeconds), coloured(say.Replica(r), r.State),
 			}}
 		})
 }
@@ -74,24 +75,30 @@ func runReceiveList(s *session) error {
 func runReplicaList(s *session) error {
 	return list(s, control.RouteReplicaList, control.Where{On: s.text(flagOn)}, noReplica,
 		[]string{"REPLICA", "FROM", "POOL", ">SNAPSHOTS", "=LAST RECEIVE", "=LAG", "STATE"}, func(r control.Replica) row {
-			snapshots := word("")
+			snapshots := textCell("")
 			if r.Snapshots != nil {
-				snapshots = whole(*r.Snapshots)
+				snapshots = intCell(*r.Snapshots)
 			}
 			return row{false, []cell{
-				word(cmp.Or(r.Address, r.Name)), word(r.Source), word(r.Pool), snapshots, s.ago(r.LastReceivedAt), lasting(r.LagSeconds), coloured(say.Replica(r), r.State),
+				textCell(cmp.Or(r.Address, r.Name)), textCell(r.Source), textCell(r.Pool), snapshots,
+				s.ago(r.LastReceivedAt), durationCell(r.LagSeconds), coloured(say.Replica(r), r.State),
 			}}
 		})
 }
 
 func runReplicaSnapshots(s *session) error {
-	return list(s, control.RouteReplicaSnapshots, control.SnapshotsRequest{Replica: s.arg(0)}, "This replica has no snapshot.",
-		[]string{"=SNAPSHOT", "=TAKEN", "=COMMITTED", ">RUN", ">REFERENCED", "KEPT BY"}, func(snap control.ReplicaSnapshot) row {
-			kept := word(strings.Join(snap.KeptBy, ", "))
+	return list(s, control.RouteReplicaSnapshots, control.SnapshotsRequest{Replica: s.arg(0)},
+		"This replica has no snapshot.",
+		[]string{"=SNAPSHOT", "=TAKEN", "=COMMITTED", ">RUN", ">REFERENCED", "KEPT BY"},
+		func(snap control.ReplicaSnapshot) row {
+			kept := textCell(strings.Join(snap.KeptBy, ", "))
 			if snap.Problem != "" {
 				kept = coloured(snap.Problem, control.StateFailed)
 			}
-			return row{false, []cell{word(snap.Name), s.at(snap.TakenAt), s.at(snap.CommittedAt), whole(snap.Run), s.bytes(snap.ReferencedBytes), kept}}
+			return row{false, []cell{
+				textCell(snap.Name), s.at(snap.TakenAt), s.at(snap.CommittedAt), intCell(snap.Run),
+				s.bytes(snap.ReferencedBytes), kept,
+			}}
 		})
 }
 
@@ -106,7 +113,7 @@ func runReplicaRestore(s *session) error {
 	if s.has(flagTest) {
 		return testRestore(s)
 	}
-	if err := checkNeeds(s.line, flagAs); err != nil {
+	if err := checkRequired(s.line, flagAs); err != nil {
 		return err
 	}
 	req := control.RestoreReplica{Replica: s.arg(0), Snapshot: s.text(flagSnapshot), As: s.text(flagAs), Dry: s.dry}
@@ -115,15 +122,17 @@ func runReplicaRestore(s *session) error {
 	})
 }
 
-// testRestore is the drill: it touches nothing that anybody uses.
+// testRestore restores to a temporary share and verifies it. It changes no existing share or replica.
 func testRestore(s *session) error {
-	done, err := await(s, control.RouteReplicaVerify, control.VerifyReplica{Replica: s.arg(0), Deep: true, Restored: true}, func(name string) string {
-		return shell.Command("the test continues in the background. Cancel it: sudo btrmesh replica verify %s --cancel", name)
-	})
+	done, err := await(s, control.RouteReplicaVerify,
+		control.VerifyReplica{Replica: s.arg(0), Deep: true, Restored: true}, func(name string) string {
+			return shell.Command("the test continues in the background. Cancel it: sudo btrmesh replica verify %s --cancel", name)
+		})
 	if err != nil || s.json || done.Verified == nil {
 		return err
 	}
-	return s.say("✓ %s can be restored: a copy of %s equals the source (%s read in %s). The test copy was deleted.", done.Subject, done.Verified.Compared,
+	return s.say("✓ %s can be restored: a copy of %s equals the source (%s read in %s). The test copy was deleted.",
+		done.Subject, done.Verified.Compared,
 		s.Units.Size(done.Verified.ReadBytes), control.Duration(done.EndedAt.Sub(done.StartedAt)))
 }
 
@@ -132,7 +141,7 @@ func runReplicaPromote(s *session) error {
 	req := func(dry control.Dry) control.PromoteReplica {
 		return control.PromoteReplica{Replica: s.arg(0), As: s.text(flagAs), Dry: dry}
 	}
-	err := askFirst(s, control.RouteReplicaPromote, req, func(r control.RestoredShare) error {
+	err := askConfirmed(s, control.RouteReplicaPromote, req, func(r control.RestoredShare) error {
 		return s.confirm("share", r.Share, s.Promotion(r, s.now)...)
 	}, func(r control.RestoredShare) []string {
 		live := "✓ " + say.Promoted(r)
@@ -152,9 +161,10 @@ func runReplicaDelete(s *session) error {
 	req := func(dry control.Dry) control.DeleteReplica {
 		return control.DeleteReplica{Replica: s.arg(0), Pool: s.text(flagPool), Dry: dry}
 	}
-	return askFirst(s, control.RouteReplicaDelete, req, func(r control.DeletedReplica) error {
-		return s.confirm("replica", r.Replica, fmt.Sprintf("This permanently deletes %s with %s from pool %s. The newest is from %s.%s",
-			r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, s.Moment(r.TakenAt), lastCopyWarning(r)))
+	return askConfirmed(s, control.RouteReplicaDelete, req, func(r control.DeletedReplica) error {
+		return s.confirm("replica", r.Replica,
+			fmt.Sprintf("This permanently deletes %s with %s from pool %s. The newest is from %s.%s",
+				r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, s.Moment(r.TakenAt), lastCopyWarning(r)))
 	}, func(r control.DeletedReplica) []string {
 		return []string{fmt.Sprintf("✓ %s is deleted, with %s. Its space in pool %s is freed in about a minute.%s",
 			r.Replica, control.Count(r.Snapshots, "snapshot"), r.Pool, lastCopyWarning(r))}
@@ -169,10 +179,13 @@ func lastCopyWarning(r control.DeletedReplica) string {
 }
 
 func runReplicaReverse(s *session) error {
-	return s.reverse(control.ReverseReplica{Replica: s.arg(0), Pool: s.text(flagPool), EverySeconds: s.number(flagEvery), Dry: s.dry})
+	return s.reverse(control.ReverseReplica{
+		Replica: s.arg(0), Pool: s.text(flagPool),
+		EverySeconds: s.number(flagEvery), Dry: s.dry,
+	})
 }
 
-// reverse has a promoted share sent back, and says how.
+// reverse adds the task that replicates a promoted share back, and prints the result.
 func (s *session) reverse(req control.ReverseReplica) error {
 	return ask(s, control.RouteReplicaReverse, req, func(r control.ReversedReplica) []string {
 		t, base, first := r.Task, "", ""
@@ -181,13 +194,14 @@ func (s *session) reverse(req control.ReverseReplica) error {
 			first = "first run incremental" + s.Size(", ~%s", r.EstimateBytes) + ". "
 		}
 		return []string{
-			fmt.Sprintf("✓ task %s added: %s → %s:%s every %d s.%s", t.Name, t.Share, t.Target, t.TargetPool, t.EverySeconds, base),
+			fmt.Sprintf("✓ task %s added: %s → %s:%s every %d s.%s", t.Name, t.Share, t.Target, t.TargetPool,
+				t.EverySeconds, base),
 			fmt.Sprintf("  %sIt arrives on %s as %s; the old share there is untouched.", first, t.Target, t.Replica),
 		}
 	})
 }
 
-// runReplicaVerify shows a verification until it ends. Ctrl-C leaves it alone.
+// runReplicaVerify follows a verification to its end. Ctrl-C does not cancel it.
 func runReplicaVerify(s *session) error {
 	req := control.VerifyReplica{Replica: s.arg(0), Deep: s.has(flagDeep), Cancel: s.has(flagCancel)}
 	done, err := await(s, control.RouteReplicaVerify, req, func(name string) string {

@@ -14,7 +14,7 @@ import (
 
 func runTaskRun(s *session) error {
 	req := control.RunTask{Task: s.arg(0), Full: s.has(flagFull)}
-	waiting := func(r control.RunStarted) []string { // and what helps against that
+	waiting := func(r control.RunStarted) []string { // describes a queued run and how to start it
 		lines := []string{fmt.Sprintf("✓ %s run %d is queued: %s.", r.Task, r.Run, r.Waiting)}
 		if r.Cure != "" {
 			lines = append(lines, "  to start now: "+r.Cure)
@@ -43,29 +43,33 @@ func runTaskRun(s *session) error {
 	return s.awaitRun(a.Value)
 }
 
-// awaitRun shows a run until it ends, and says how; without a commit that is an error.
+// awaitRun follows a run and prints its result. It returns an error unless the replica is then up to date.
 func (s *session) awaitRun(started control.RunStarted) error {
 	task, run := started.Task, started.Run
-	r, err := follow(s, control.RouteRunFollow, control.FollowRun{Task: task, Run: run}, func(r control.Run) control.Run { return r }, func(control.Run) string {
-		return fmt.Sprintf("%s run %d continues in the background. ", task, run) +
-			shell.Command("Follow it: sudo btrmesh task run %[1]s --wait; stop it: sudo btrmesh task cancel %[1]s", task)
-	})
+	r, err := follow(s, control.RouteRunFollow, control.FollowRun{Task: task, Run: run},
+		func(r control.Run) control.Run { return r }, func(control.Run) string {
+			return fmt.Sprintf("%s run %d continues in the background. ", task, run) +
+				shell.Command("Follow it: sudo btrmesh task run %[1]s --wait; stop it: sudo btrmesh task cancel %[1]s", task)
+		})
+	succeeded := r.Result == control.ResultOK || r.Result == control.ResultUnchanged
+	daemonStopping := r.Error != nil && r.Error.Code == control.CodeInterrupted
 	switch {
 	case err != nil:
 		return err
 	case !r.Result.Final():
 		return fail.RunFailed(task, run, "the daemon did not report a result")
-	case (r.Result == control.ResultOK || r.Result == control.ResultUnchanged) && r.AsOf.Before(started.AskedAt):
+	case succeeded && r.AsOf.Before(started.AskedAt):
 		started.Run++
-		return errors.Join(s.note(fmt.Sprintf("%s run %d started before this request; run %d sends the changes made since.", task, run, started.Run)), s.awaitRun(started))
-	case r.Result == control.ResultOK, r.Result == control.ResultUnchanged:
+		note := fmt.Sprintf("%s run %d started before this request; run %d sends the changes made since.", task, run, started.Run)
+		return errors.Join(s.note(note), s.awaitRun(started))
+	case succeeded:
 		if s.json {
-			return nil // the last line of progress has it
+			return nil // the last progress object is the result
 		}
 		return s.say("✓ %s run %d: %s", task, run, s.Done(r))
 	case r.Result == control.ResultCancelled:
 		return fail.RunCancelled(task, run)
-	case r.Result == control.ResultPaused && (r.Error == nil || r.Error.Code != control.CodeInterrupted): // else the daemon stops
+	case r.Result == control.ResultPaused && !daemonStopping:
 		return fail.RunPaused(task, run, r.Reason)
 	case r.Error != nil:
 		return r.Error
@@ -73,9 +77,11 @@ func (s *session) awaitRun(started control.RunStarted) error {
 	return fail.RunFailed(task, run, cmp.Or(r.Reason, string(r.Result)))
 }
 
-// follow shows something until it ends, as a run shows its progress. Ctrl-C leaves it alone,
-// and left says how to go on with it then.
-func follow[Req, Item any](s *session, r control.Route[Req, Item], req Req, progress func(Item) control.Run, left func(Item) string) (last Item, err error) {
+// follow displays a stream of items as progress and returns the last one. Ctrl-C does not cancel the work; it
+// prints the message from left, which explains how to reattach.
+func follow[Req, Item any](
+	s *session, r control.Route[Req, Item], req Req, progress func(Item) control.Run, left func(Item) string,
+) (last Item, err error) {
 	bar := progressBar{session: s}
 	err = control.Follow(s.ctx, s.client, r, req, func(a control.Answer[Item]) error {
 		last = a.Value
@@ -92,7 +98,9 @@ func follow[Req, Item any](s *session, r control.Route[Req, Item], req Req, prog
 }
 
 // await follows an operation to its end.
-func await[Req any](s *session, route control.Route[Req, control.Operation], req Req, left func(subject string) string) (control.Operation, error) {
+func await[Req any](
+	s *session, route control.Route[Req, control.Operation], req Req, left func(subject string) string,
+) (control.Operation, error) {
 	last, err := follow(s, route, req, func(o control.Operation) control.Run {
 		r := control.Run{Record: control.Record{Task: o.Subject, AppliedBytes: o.DoneBytes}, BytesPerSecond: o.BytesPerSecond}
 		if !o.EndedAt.IsZero() {
@@ -106,8 +114,8 @@ func await[Req any](s *session, route control.Route[Req, control.Operation], req
 	return last, err
 }
 
-// runTaskHandOver sends what is new while the share can still be used, and then what has
-// changed meanwhile, with the share read-only. Ctrl-C leaves that to the daemon.
+// runTaskHandOver runs the task while the share is still writable, then sends the remaining changes with the
+// share read-only. After Ctrl-C, the daemon completes a handover that has begun.
 func runTaskHandOver(s *session) error {
 	req := control.TaskRequest{Task: s.arg(0), Dry: s.dry}
 	if s.dry.DryRun {
@@ -125,12 +133,13 @@ func runTaskHandOver(s *session) error {
 		return err
 	}
 	t, waits := *change.Value.Task, ""
-	for t.Enabled { // until all of it is sent
+	for t.Enabled { // the daemon disables the task after the final run
 		if !s.pause(time.Second / 2) {
 			return s.interrupted(shell.Command("the handover continues in the background. Undo it: sudo btrmesh task takeback %s", t.Name))
 		}
 		now, err := call(s, control.RouteTask, control.TaskRequest{Task: t.Name})
-		if t = now.Value; err == nil && t.Reason != "" && t.Reason != waits {
+		t = now.Value
+		if err == nil && t.Reason != "" && t.Reason != waits {
 			waits = t.Reason
 			err = s.note("waiting: " + waits)
 		}
@@ -140,7 +149,8 @@ func runTaskHandOver(s *session) error {
 	}
 	summary := fmt.Sprintf("✓ %s has all of %s, which is read-only here now. %s is disabled.", t.Target, t.Share, t.Name)
 	if warnings := change.Value.Warnings; len(warnings) > 0 {
-		summary = fmt.Sprintf("%s is read-only here now, and %s is disabled. Warning: %s.", t.Share, t.Name, strings.Join(warnings, "; "))
+		summary = fmt.Sprintf("%s is read-only here now, and %s is disabled. Warning: %s.", t.Share, t.Name,
+			strings.Join(warnings, "; "))
 	}
 	return s.block(
 		summary,

@@ -13,19 +13,23 @@ import (
 	"btrmesh/mesh/say"
 )
 
+const shortIDLength = 7
+
+const defaultWidth = 80 // columns
+
 // screen is where a command prints: a terminal, or a file or pipe.
 type screen struct {
 	w        io.Writer
 	terminal bool
 	colour   bool
-	width    int // columns; 0 where nothing is shortened
+	width    int // columns; 0 disables truncation
 }
 
-// newScreen finds out what w is. plain asks for no colours.
+// newScreen detects whether w is a terminal, and its width. plain disables colours.
 func newScreen(w io.Writer, plain bool) screen {
 	s := screen{w: w}
 	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		s.terminal, s.width = true, 80 // unless it tells
+		s.terminal, s.width = true, defaultWidth // default if the size is unknown
 		if n, _, err := term.GetSize(int(f.Fd())); err == nil && n > 0 {
 			s.width = n
 		}
@@ -48,8 +52,8 @@ func wantsColour(terminal, plain bool) bool {
 	return terminal && os.Getenv("TERM") != "dumb"
 }
 
-// tones are the colours, as SGR parameters (ECMA-48), of words for how something is. The
-// word always says by itself what it means. Any other is plain.
+// tones maps states and results to colours, as SGR parameters (ECMA-48). Colour only repeats what the word
+// says.
 var tones = map[string]string{
 	"ok": "32", "online": "32", // green
 	"sending": "36", "receiving": "36", "running": "36", // cyan
@@ -65,63 +69,62 @@ func (s screen) paint(tone, text string) string {
 	return "\x1b[" + tone + "m" + text + "\x1b[0m"
 }
 
-// word is a cell of text that reads alike for all.
-func word[Text ~string](text Text) cell {
+// textCell returns a cell with the same text on a terminal and in TSV.
+func textCell[Text ~string](text Text) cell {
 	is := cmp.Or(string(text), say.Unknown)
 	return cell{text: is, raw: is}
 }
 
-// whole is a cell of a number.
-func whole[Number int64 | uint64](n Number) cell { return word(strconv.FormatInt(int64(n), 10)) }
+// intCell returns a cell for an integer.
+func intCell[Number int64 | uint64](n Number) cell { return textCell(strconv.FormatInt(int64(n), 10)) }
 
-// bytes is a cell of a size, which may be unknown.
+// bytes returns a cell for a size. Nil means unknown.
 func (s *session) bytes(n *int64) cell {
 	if n == nil {
-		return word("")
+		return textCell("")
 	}
 	return cell{text: s.Units.Size(*n), raw: strconv.FormatInt(*n, 10)}
 }
 
-// number is a cell of a value that may be unknown: in words for a person, and for a
-// program with so many decimals, or with -1 as many as it has.
+// number returns a cell that is formatted by words on a terminal and with the given decimals in TSV; -1 means
+// full precision. Nil means unknown.
 func number(v *float64, decimals int, words func(float64) string) cell {
 	if v == nil {
-		return word("")
+		return textCell("")
 	}
 	return cell{text: words(*v), raw: strconv.FormatFloat(*v, 'f', decimals, 64)}
 }
 
-// rate is a cell of bytes per second.
+// rate returns a cell for bytes per second.
 func (s *session) rate(perSecond *float64) cell { return number(perSecond, 0, s.Units.Rate) }
 
-// lasting is a cell of a duration in seconds.
-func lasting(seconds *float64) cell {
+// durationCell returns a cell for a duration in seconds.
+func durationCell(seconds *float64) cell {
 	return number(seconds, -1, func(seconds float64) string { return say.Lasting(&seconds) })
 }
 
-// frequency is a cell of a task's frequency.
-func frequency(seconds int64) cell {
+// intervalCell returns a cell for a task's interval.
+func intervalCell(seconds int64) cell {
 	if seconds == 0 {
-		return word("")
+		return textCell("")
 	}
-	n := whole(seconds)
+	n := intCell(seconds)
 	n.text += "s"
 	return n
 }
 
-// moment is a cell of a time, which may be unknown, in these words for a person.
-func moment(t time.Time, words string) cell {
+// timeCell returns a cell that shows words on a terminal and t in TSV. The zero time means unknown.
+func timeCell(t time.Time, words string) cell {
 	if t.IsZero() {
-		return word("")
+		return textCell("")
 	}
 	return cell{text: words, raw: t.UTC().Format(time.RFC3339)}
 }
 
-// ago is a cell of a time, for a person as its age.
-func (s *session) ago(t time.Time) cell { return moment(t, control.Ago(s.now.Sub(t))) }
+// ago returns a cell that shows the age of t on a terminal.
+func (s *session) ago(t time.Time) cell { return timeCell(t, control.Ago(s.now.Sub(t))) }
 
-// asOf is a cell of how old what is known of another appliance is; the zero
-// time is now.
+// asOf returns a cell for the age of cached data about another appliance. The zero time means current.
 func (s *session) asOf(t time.Time) cell {
 	if t.IsZero() {
 		t = s.now
@@ -129,19 +132,19 @@ func (s *session) asOf(t time.Time) cell {
 	return s.ago(t)
 }
 
-// at is a cell of a time in full.
-func (s *session) at(t time.Time) cell { return moment(t, s.Moment(t)) }
+// at returns a cell with the date and time.
+func (s *session) at(t time.Time) cell { return timeCell(t, s.Moment(t)) }
 
-// coloured is a cell of text in the tone of a state or a result.
+// coloured returns a cell in the colour of a state or result.
 func coloured[Word ~string](text string, state Word) cell {
-	c := word(text)
+	c := textCell(text)
 	c.tone = tones[string(state)]
 	return c
 }
 
-// shortID is a cell of an ID: for a person as much as people compare, all for a program.
+// shortID returns a cell for an ID, abbreviated on a terminal and complete in TSV.
 func shortID(id string) cell {
-	c := word(id)
-	c.text = c.text[:min(len(c.text), 7)]
+	c := textCell(id)
+	c.text = c.text[:min(len(c.text), shortIDLength)]
 	return c
 }

@@ -19,17 +19,19 @@ func TestMain(m *testing.M) {
 
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata/script",
-		Setup:               setupScript,
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"term": cmdTerm, "types": cmdTypes, "exits": cmdExits},
+		Dir:   "testdata/script",
+		Setup: setupScript,
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"term": cmdTerm, "types": cmdTypes,
+			"exits": cmdExits,
+		},
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		UpdateScripts:       *update,
 	})
 }
 
-// setupScript starts two daemons for a script: one it may change, and at
-// $READER one it may only read.
+// setupScript starts two fake daemons: one with full access, and a read-only one at $READER.
 func setupScript(env *testscript.Env) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	socket, reader := filepath.Join(env.WorkDir, "s.sock"), filepath.Join(env.WorkDir, "r.sock")
@@ -62,7 +64,7 @@ func cmdTypes(ts *testscript.TestScript, neg bool, args []string) {
 	onTerminal(ts, neg, args[0], args[1:])
 }
 
-// onTerminal is term, and types unless typed is empty.
+// onTerminal implements term and types. An empty typed means no input.
 func onTerminal(ts *testscript.TestScript, neg bool, typed string, args []string) {
 	width, err := strconv.Atoi(args[0])
 	ts.Check(err)
@@ -107,7 +109,7 @@ func cmdExits(ts *testscript.TestScript, neg bool, args []string) {
 	messages, err := os.Create(ts.MkAbs("err"))
 	ts.Check(err)
 	cmd.Stdout, cmd.Stderr = out, messages
-	_ = cmd.Run() // judged by its code
+	_ = cmd.Run() // the exit code is checked instead
 	ts.Check(out.Close())
 	ts.Check(messages.Close())
 	if got := cmd.ProcessState.ExitCode(); (got == want) == neg {

@@ -59,7 +59,8 @@ func webCommand() *cli.Command {
 }
 
 func runWebURL(s *session) error {
-	return ask(s, control.RouteWebLink, control.None{}, func(l control.WebLink) []string { return pageLines(l.URL, l.Fingerprint) })
+	req := control.None{}
+	return ask(s, control.RouteWebLink, req, func(l control.WebLink) []string { return webAddressLines(l.URL, l.Fingerprint) })
 }
 
 func runWebListen(s *session) error {
@@ -67,12 +68,12 @@ func runWebListen(s *session) error {
 		if a.URL == "" {
 			return []string{"✓ the web UI is off."}
 		}
-		return pageLines("✓ the web UI is at "+a.URL, a.Fingerprint)
+		return webAddressLines("✓ the web UI is at "+a.URL, a.Fingerprint)
 	})
 }
 
-// pageLines say where the page is, and what a person can compare when the browser warns.
-func pageLines(where, fingerprint string) []string {
+// webAddressLines returns the address of the web UI and, with TLS, the fingerprint to check in the browser.
+func webAddressLines(where, fingerprint string) []string {
 	if fingerprint == "" {
 		return []string{where}
 	}
@@ -93,7 +94,7 @@ func runWebPassword(s *session) error {
 	})
 }
 
-// password reads a secret: unseen from a terminal, else the first line of stdin.
+// password reads a password from the terminal without echo, or from the first line of stdin.
 func (s *session) password() (string, error) {
 	f, terminal := s.terminal()
 	if !terminal {
@@ -134,7 +135,7 @@ func runMetrics(s *session) error {
 	case err != nil:
 		return err
 	case s.text(flagWrite) != "":
-		return replace(s.text(flagWrite), []byte(a.Value), 0o644)
+		return writeAtomic(s.text(flagWrite), []byte(a.Value), 0o644)
 	case s.json:
 		return s.raw(a.Raw)
 	}

@@ -20,8 +20,9 @@ import (
 	"btrmesh/mesh/say"
 )
 
-// session is one command with its surroundings: what it was told, where it
-// prints, whom it asks.
+const maxInputLine = 4096 // bytes
+
+// session holds the arguments, standard streams and daemon client of one command.
 type session struct {
 	ctx    context.Context //nolint:containedctx // it lives as long as the one command it belongs to
 	line   *cli.Context
@@ -33,10 +34,10 @@ type session struct {
 	dry    control.Dry
 	say.Style
 
-	now time.Time // of the answer that is printed: ages are relative to it
+	now time.Time // time of the last response; ages are relative to it
 }
 
-// newSession reads the common flags. stop gives back what it holds.
+// newSession reads the global flags. The caller must call stop to release the signal handler.
 func newSession(c *cli.Context, l leaf) (s *session, stop func(), err error) {
 	timeout := defaultTimeout
 	if l.slow {
@@ -65,7 +66,7 @@ func newSession(c *cli.Context, l leaf) (s *session, stop func(), err error) {
 
 func (s *session) arg(i int) string { return s.line.Args().Get(i) }
 
-// each returns a text for each item.
+// each maps items to strings.
 func each[Item any](items []Item, text func(Item) string) []string {
 	texts := make([]string, 0, len(items))
 	for _, item := range items {
@@ -74,7 +75,7 @@ func each[Item any](items []Item, text func(Item) string) []string {
 	return texts
 }
 
-// enumerate puts words in a row as a sentence does, with "and" or "or" before the last.
+// enumerate joins words with commas and puts the conjunction last before the final word.
 func enumerate(words []string, last string) string {
 	if len(words) < 2 {
 		return strings.Join(words, "")
@@ -88,16 +89,16 @@ func (s *session) print(text string) error {
 	return err
 }
 
-// raw prints a line of JSON as it came.
+// raw prints a line of JSON unchanged.
 func (s *session) raw(line []byte) error { return s.print(string(line) + "\n") }
 
-// say prints a line of the answer.
+// say prints a formatted line to stdout.
 func (s *session) say(format string, args ...any) error { return s.block(fmt.Sprintf(format, args...)) }
 
-// block prints lines of the answer.
+// block prints lines to stdout.
 func (s *session) block(lines ...string) error { return s.print(plain(lines...)) }
 
-// note prints lines that are no part of the answer, unless --quiet.
+// note prints lines to stderr unless --quiet is set.
 func (s *session) note(lines ...string) error {
 	if s.has(flagQuiet) {
 		return nil
@@ -115,21 +116,21 @@ func plain(lines ...string) string {
 	return b.String()
 }
 
-// terminal returns stdin if a person is at the other end.
+// terminal returns stdin and reports whether it is a terminal.
 func (s *session) terminal() (*os.File, bool) {
 	f, ok := s.in.(*os.File)
 	return f, ok && term.IsTerminal(int(f.Fd()))
 }
 
-// typed returns the first line of stdin. After Ctrl-C the read is left behind:
-// nothing ends it, but the process ends next.
+// typed returns the first line of stdin. The read cannot be cancelled, so Ctrl-C abandons its goroutine; the
+// process exits right afterwards.
 func (s *session) typed() (string, error) {
 	var text string
 	var err error
 	read := make(chan struct{})
 	go func() {
 		defer close(read)
-		text, err = bufio.NewReader(io.LimitReader(s.in, 4096)).ReadString('\n')
+		text, err = bufio.NewReader(io.LimitReader(s.in, maxInputLine)).ReadString('\n')
 	}()
 	select {
 	case <-s.ctx.Done():
@@ -142,8 +143,8 @@ func (s *session) typed() (string, error) {
 	return strings.TrimRight(text, "\r\n"), nil
 }
 
-// confirm says what is about to happen and has the name of its subject typed. Without a
-// terminal to ask it is an error. noun is what the subject is: "appliance".
+// confirm prints lines and requires the user to type name. noun is the kind of object, such as "appliance". It
+// fails without a terminal.
 func (s *session) confirm(noun, name string, lines ...string) error {
 	if _, terminal := s.terminal(); !terminal || !s.err.terminal {
 		return fail.NeedsYes(s.line.Command.Name)
@@ -158,7 +159,7 @@ func (s *session) confirm(noun, name string, lines ...string) error {
 	return err
 }
 
-// pause waits, and tells whether nothing interrupted it.
+// pause waits for d. It returns false if the command is interrupted.
 func (s *session) pause(d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -168,7 +169,7 @@ func (s *session) pause(d time.Duration) bool {
 	}
 }
 
-// interrupted ends a command that waited, and says what goes on without it.
+// interrupted prints a note about the work that continues and returns the exit code for Ctrl-C.
 func (s *session) interrupted(left string) error {
 	return errors.Join(s.note(left), exitError(control.ExitInterrupted))
 }

@@ -127,9 +127,9 @@ func poolPlaces(c conf.Config) []pools.Place {
 	return list
 }
 
-// warnOfStrays logs unknown BTRMESH_* variables. They are not errors, because container managers derive
+// warnUnknownEnv logs unknown BTRMESH_* variables. They are not errors, because container managers derive
 // such variables from the name of a service.
-func (s *session) warnOfStrays(log *slog.Logger) {
+func (s *session) warnUnknownEnv(log *slog.Logger) {
 	known := []string{poolsVariable}
 	for _, f := range s.line.Command.Flags {
 		if f, ok := f.(cli.DocGenerationFlag); ok {

@@ -27,7 +27,7 @@ func check(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	return runArgs(t, append([]string{"daemon", "--check", "--state", state}, args...)...)
 }
 
-func TestFlagsWinOverEnvironmentOverFileOverDefaults(t *testing.T) {
+func TestSettings_Precedence(t *testing.T) {
 	path := config(t, "name = \"from-file\"\nport = 7001\n")
 	_, out, _ := check(t, "--config", path)
 	wantPart(t, "with a file", out, "from-file could start")
@@ -43,7 +43,7 @@ func TestFlagsWinOverEnvironmentOverFileOverDefaults(t *testing.T) {
 	wantPart(t, "with defaults", out, "socket "+defaultSocket)
 }
 
-func TestPoolsOfFlagsReplaceThoseOfTheFile(t *testing.T) {
+func TestSettings_PoolFlagsReplaceFile(t *testing.T) {
 	path := config(t, "name = \"a\"\n[pools]\ntank = \"/nonexistent\"\n")
 	if code, _, errs := check(t, "--config", path); code == 0 || !strings.Contains(errs, "tank") {
 		t.Errorf("exit %d, %s", code, errs)
@@ -59,7 +59,7 @@ func TestPoolsOfFlagsReplaceThoseOfTheFile(t *testing.T) {
 	}
 }
 
-func TestWhatIsSetAndCannotBeUsedIsSaid(t *testing.T) {
+func TestSettings_ReportsUnusableValues(t *testing.T) {
 	for _, c := range []struct{ variable, value, flag, want string }{
 		{"BTRMESH_LISTEN", "7945", "", `--listen must be ADDR:PORT, such as :7945, not "7945"`},
 		{"BTRMESH_POOLS", "tank=/a,tank=/b", "", "pool tank is both /a and /b"},
@@ -78,7 +78,7 @@ func TestWhatIsSetAndCannotBeUsedIsSaid(t *testing.T) {
 	}
 }
 
-func TestAnnouncementIsSwitchedByFlagEnvironmentAndFile(t *testing.T) {
+func TestSettings_Discovery(t *testing.T) {
 	t.Setenv("BTRMESH_DISCOVER", "maybe")
 	code, _, errs := check(t, "--name", "a")
 	if code != control.ExitUsage || !strings.Contains(errs, `--discover must be on or off, not "maybe"`) {
@@ -89,7 +89,7 @@ func TestAnnouncementIsSwitchedByFlagEnvironmentAndFile(t *testing.T) {
 	}
 }
 
-func TestConfigurationIsReadStrictly(t *testing.T) {
+func TestSettings_RejectsInvalidFile(t *testing.T) {
 	for text, want := range map[string]string{
 		"alias = \"x\"\n[web]\nlisten = \"\"\n": `config.toml:1:1: unknown key "alias"`,
 		"\n  port = 1\n  prot = 2\n":            `config.toml:3:3: unknown key "prot"`,
@@ -118,7 +118,7 @@ func TestConfigurationIsReadStrictly(t *testing.T) {
 	}
 }
 
-func TestInitIsHarmlessWhenRepeated(t *testing.T) {
+func TestInit_IsIdempotent(t *testing.T) {
 	dir := t.TempDir()
 	args := []string{"init", "--state", filepath.Join(dir, "state"), "--config", filepath.Join(dir, "etc", "config.toml")}
 	_, first, errs := runArgs(t, append(args, "--name", "nas-a")...)
@@ -132,7 +132,8 @@ func TestInitIsHarmlessWhenRepeated(t *testing.T) {
 	if code != control.ExitConflict || !strings.Contains(errs, "already names this appliance nas-a") {
 		t.Errorf("another name: exit %d, %s", code, errs)
 	}
-	code, _, errs = runArgs(t, "init", "--state", filepath.Join(dir, "s2"), "--config", filepath.Join(dir, "c2"), "--name", "not/a name")
+	code, _, errs = runArgs(t, "init", "--state", filepath.Join(dir, "s2"), "--config", filepath.Join(dir, "c2"),
+		"--name", "not/a name")
 	if code != control.ExitUsage || !strings.Contains(errs, `"not/a name" cannot be the name of an appliance`) {
 		t.Errorf("a bad name: exit %d, %s", code, errs)
 	}
@@ -141,7 +142,7 @@ func TestInitIsHarmlessWhenRepeated(t *testing.T) {
 	}
 }
 
-func TestInitNamesAnApplianceThatWasInstalledByAPackage(t *testing.T) {
+func TestInit_NamesPackagedInstallation(t *testing.T) {
 	dir := t.TempDir()
 	path := config(t, "# name = \"nas-a\"\n[log]\nlevel = \"warn\"\n")
 	args := []string{"init", "--state", filepath.Join(dir, "state"), "--config", path}
@@ -155,7 +156,7 @@ func TestInitNamesAnApplianceThatWasInstalledByAPackage(t *testing.T) {
 	}
 }
 
-func TestTimeoutIsReadFromTheEnvironment(t *testing.T) {
+func TestTimeout_FromEnvironment(t *testing.T) {
 	t.Setenv("BTRMESH_TIMEOUT", "soon")
 	code, _, errs := runArgs(t, "task", "list", "--socket", "/nonexistent")
 	if code != control.ExitUsage || !strings.Contains(errs, `cannot read --timeout "soon"`) {
@@ -166,7 +167,7 @@ func TestTimeoutIsReadFromTheEnvironment(t *testing.T) {
 	}
 }
 
-func TestAHostWithoutANameGivesNone(t *testing.T) {
+func TestFirstLabel_UnnamedHost(t *testing.T) {
 	for host, want := range map[string]string{
 		"localhost": "", "localhost.localdomain": "", "(none)": "", "": "", "Tower.example": "tower", "nas-a": "nas-a",
 	} {
@@ -176,7 +177,7 @@ func TestAHostWithoutANameGivesNone(t *testing.T) {
 	}
 }
 
-func TestAlertsThatCannotWorkAreRefusedAtOnce(t *testing.T) {
+func TestSettings_ReportsInvalidAlerts(t *testing.T) {
 	for text, want := range map[string]string{
 		"mail = \"me@example.org\"":                 "alerts.mail needs alerts.server",
 		"mial = \"me@example.org\"\nheartbeat = []": "config.toml:2:1: unknown key \"alerts.mial\".\n  ",
@@ -187,7 +188,8 @@ func TestAlertsThatCannotWorkAreRefusedAtOnce(t *testing.T) {
 			t.Errorf("%s: exit %d, %s", text, code, errs)
 		}
 	}
-	c, err := readSettings(config(t, "[alerts]\nwebhook = \"https://example.org\"\nquiet = \"22:00-07:00\"\nmail = \"\""), true)
+	c, err := readSettings(config(t,
+		"[alerts]\nwebhook = \"https://example.org\"\nquiet = \"22:00-07:00\"\nmail = \"\""), true)
 	if a := c.Alerts; err != nil || a.Webhook != "https://example.org" || a.Quiet.Always() {
 		t.Errorf("alerts are %+v, %v", a, err)
 	}

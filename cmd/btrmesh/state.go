@@ -30,7 +30,7 @@ type initResult struct {
 	Created bool   `json:"created"`
 }
 
-// runInit makes what is not there yet; repeating it changes nothing.
+// runInit creates the identity and the configuration file if they are missing.
 func runInit(s *session) error {
 	path := s.text(flagConfig)
 	file, err := readSettings(path, false)
@@ -52,7 +52,7 @@ func runInit(s *session) error {
 		return err
 	}
 	if _, missing := os.Stat(path); missing != nil || s.given(flagName) && file.Name == "" {
-		if err := nameInConfig(path, name); err != nil {
+		if err := writeConfigName(path, name); err != nil {
 			return fmt.Errorf("init: %w", err)
 		}
 		created = true
@@ -61,13 +61,15 @@ func runInit(s *session) error {
 	if created {
 		first = fmt.Sprintf("✓ %s is initialised. Its ID is %s", name, identity.ID())
 	}
-	return s.tell("init", initResult{Name: name, ID: identity.ID().String(), State: c.State, Config: path, Created: created},
+	return s.printResult("init", initResult{
+		Name: name, ID: identity.ID().String(), State: c.State, Config: path,
+		Created: created,
+	},
 		first, "  state   "+c.State, "  config  "+path, "  next: sudo systemctl enable --now btrmesh")
 }
 
-// nameInConfig has the configuration at path say what this appliance is called. One that is
-// not there yet is made, with all settings as comments.
-func nameInConfig(path, name string) error {
+// writeConfigName sets the appliance name in the configuration file. A missing file is created from the sample.
+func writeConfigName(path, name string) error {
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		content, err = assets.ReadFile("assets/config.toml")
@@ -82,7 +84,7 @@ func nameInConfig(path, name string) error {
 	if c, err := conf.Parse(path, content); err != nil || c.Name != name {
 		return control.Usage("%s sets an empty name. Fill it in or remove that line.", path)
 	}
-	return replace(path, content, 0o600)
+	return writeAtomic(path, content, 0o600)
 }
 
 func stateCommand() *cli.Command {
@@ -95,13 +97,14 @@ func stateCommand() *cli.Command {
 		},
 		leaf{
 			name: "restore", args: []string{"FILE"}, local: true, run: runStateRestore,
-			flags: nodeFlags()[:2], // where the state is
+			flags: nodeFlags()[:2], // --config and --state
 		})
 }
 
 func runStateCheck(s *session) error {
 	return ask(s, control.RouteStateCheck, control.None{}, func(c control.StateCheck) []string {
-		return []string{fmt.Sprintf("✓ the state is intact: checked %s (%s).", control.Count(c.Entries, "value"), s.Units.Size(c.Bytes))}
+		return []string{fmt.Sprintf("✓ the state is intact: checked %s (%s).", control.Count(c.Entries, "value"),
+			s.Units.Size(c.Bytes))}
 	})
 }
 
@@ -125,21 +128,22 @@ func runStateBackup(s *session) error {
 	if file == "" {
 		file = fmt.Sprintf("btrmesh-%s-%s.backup", a.Appliance, time.Now().Format("20060102"))
 	}
-	if err := replace(file, content, 0o600); err != nil {
+	if err := writeAtomic(file, content, 0o600); err != nil {
 		return fmt.Errorf("write the backup: %w", err)
 	}
-	lines := []string{fmt.Sprintf("✓ %s holds members, grants, tasks and settings, %s.", file, s.Units.Size(int64(len(content))))}
+	lines := []string{fmt.Sprintf("✓ %s holds members, grants, tasks and settings, %s.", file,
+		s.Units.Size(int64(len(content))))}
 	if key {
 		lines = append(lines, "  Keep it secret: it contains the private key of this appliance.")
 	} else {
 		lines = append(lines, "  It does not contain the private key, which would let anyone impersonate this appliance.",
 			"  To restore on another disk, keep a copy of identity.key, too, or use --with-key.")
 	}
-	return s.tell("state.backup", backupResult{File: file, Bytes: len(content), WithKey: key}, lines...)
+	return s.printResult("state.backup", backupResult{File: file, Bytes: len(content), WithKey: key}, lines...)
 }
 
-// replace writes a file with that mode, wholly or not at all.
-func replace(path string, content []byte, mode os.FileMode) error {
+// writeAtomic atomically creates or replaces a file.
+func writeAtomic(path string, content []byte, mode os.FileMode) error {
 	f, err := os.CreateTemp(filepath.Dir(path), ".btrmesh-*")
 	if err != nil {
 		return err
@@ -149,7 +153,7 @@ func replace(path string, content []byte, mode os.FileMode) error {
 		err = os.Rename(f.Name(), path)
 	}
 	if err != nil {
-		_ = os.Remove(f.Name()) // the error says more
+		_ = os.Remove(f.Name()) // the first error is more useful
 	}
 	return err
 }
@@ -163,7 +167,7 @@ type restoreResult struct {
 	Grants int64  `json:"grants"`
 }
 
-// runStateRestore needs no daemon: there must be none yet on that state.
+// runStateRestore writes the state directory itself. No daemon may be using it.
 func runStateRestore(s *session) error {
 	c, err := s.settings()
 	if err != nil {
@@ -174,7 +178,8 @@ func runStateRestore(s *session) error {
 		return err
 	}
 	name, id, tasks, grants := b.Appliance.Name, b.Appliance.ID.String(), int64(b.Holds.Tasks), int64(b.Holds.Grants)
-	return s.tell("state.restore", restoreResult{Name: name, ID: id, State: c.State, Tasks: tasks, Grants: grants},
-		fmt.Sprintf("✓ the state of %s (%s) is in %s: %s, %s.", name, shortID(id).text, c.State, control.Count(tasks, "task"), control.Count(grants, "grant")),
+	return s.printResult("state.restore", restoreResult{Name: name, ID: id, State: c.State, Tasks: tasks, Grants: grants},
+		fmt.Sprintf("✓ the state of %s (%s) is in %s: %s, %s.", name, shortID(id).text, c.State,
+			control.Count(tasks, "task"), control.Count(grants, "grant")),
 		"  next: sudo systemctl start btrmesh")
 }

@@ -34,7 +34,7 @@ func (s surface) provides(line string) bool { return s[line] || s[strings.TrimSu
 
 // addCommands adds the commands below parent, their aliases and their flags.
 func (s surface) addCommands(parent string, commands []*cli.Command) {
-	common := each(commonFlags(), func(f cli.Flag) string { return f.Names()[0] })
+	common := each(globalFlags(), func(f cli.Flag) string { return f.Names()[0] })
 	for _, c := range commands {
 		for _, name := range c.Names() {
 			s.add("command", parent+name)

@@ -7,21 +7,21 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// cell is one value, for a person and for a program.
+// cell is one value of a table.
 type cell struct {
-	text string // with units
-	raw  string // without
+	text string // for a terminal, with units
+	raw  string // for TSV, without units
 	tone string // see tones
 }
 
-// row is a line of a table; mark says that it is about this appliance.
+// row is a line of a table. mark flags a row about this appliance.
 type row struct {
 	mark  bool
 	cells []cell
 }
 
-// table is what a list prints. A title that begins with ">" is that of a column set right, one
-// with "=" of one set left and in full; any other column may be shortened.
+// table is the output of a list command. A title prefix of ">" right-aligns its column, and "=" left-aligns
+// it. Only columns without a prefix may be truncated.
 type table struct {
 	titles []string
 	rows   []row
@@ -38,7 +38,7 @@ func newTable[Item any](titles []string, items []Item, line func(Item) row) *tab
 	return t
 }
 
-// withHead returns the rows behind one of the titles.
+// withHead returns the rows preceded by a header row.
 func (t *table) withHead() []row {
 	var head row
 	for _, title := range t.titles {
@@ -48,8 +48,7 @@ func (t *table) withHead() []row {
 	return append([]row{head}, t.rows...)
 }
 
-// text returns the table for a person: columns set by runes, two spaces
-// between them, the widest flexible one shortened to the screen.
+// text formats the table in columns two spaces apart, measured in runes and truncated to fit the screen.
 func (t *table) text(s screen, header bool) string {
 	rows, widths := t.withHead(), make([]int, len(t.titles))
 	for _, r := range rows {
@@ -70,8 +69,7 @@ func (t *table) text(s screen, header bool) string {
 	return b.String()
 }
 
-// shrink takes from the widest flexible column, again and again, until the
-// table fits or none has more to give.
+// shrink repeatedly narrows the widest flexible column until the table fits or all are at their minimum.
 func (t *table) shrink(widths []int, screen int) {
 	const indent, gap, least = 4, 2, 6
 	total := indent - gap
@@ -110,7 +108,7 @@ func (t *table) line(s screen, r row, widths []int) string {
 	return strings.TrimRight(line, " ")
 }
 
-// shorten cuts text to width runes, the last of which says that it was cut.
+// shorten truncates text to width runes, ending with an ellipsis.
 func shorten(text string, width int) string {
 	if utf8.RuneCountInString(text) <= width {
 		return text
@@ -118,8 +116,7 @@ func shorten(text string, width int) string {
 	return string([]rune(text)[:width-1]) + "…"
 }
 
-// tsv returns the table for a program: a lower-case header, tabs, nothing
-// shortened.
+// tsv formats the table as untruncated tab-separated values with a lower-case header.
 func (t *table) tsv(header bool) string {
 	rows := t.rows
 	if header {

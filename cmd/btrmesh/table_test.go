@@ -12,17 +12,20 @@ func tableOf(titles []string, rows ...row) *table {
 	return newTable(titles, rows, func(r row) row { return r })
 }
 
-// sampleTable has a wide column, a number, and letters of several bytes.
+// sampleTable has a wide column, a number and multi-byte characters.
 func sampleTable() *table {
 	return tableOf([]string{"NAME", ">SIZE", "=ID", "NOTE"},
-		row{true, []cell{word("größte"), word("10.0 TiB"), word("QH3T6YP"), word("a note that is longer than the rest of the line")}},
-		row{false, []cell{word("b"), word("1 B"), word("Z4MDK7Q"), word("")}})
+		row{true, []cell{
+			textCell("größte"), textCell("10.0 TiB"), textCell("QH3T6YP"),
+			textCell("a note that is longer than the rest of the line"),
+		}},
+		row{false, []cell{textCell("b"), textCell("1 B"), textCell("Z4MDK7Q"), textCell("")}})
 }
 
 // printed returns a table as a terminal of a width shows it.
 func printed(tab *table, width int) string { return tab.text(screen{width: width}, true) }
 
-func TestTableIsSetByRunesAndShortensItsWidestText(t *testing.T) {
+func TestTable_AlignsAndTruncates(t *testing.T) {
 	want := "" +
 		"    NAME        SIZE  ID       NOTE\n" +
 		"  * größte  10.0 TiB  QH3T6YP  a note that is longer than t…\n" +
@@ -35,12 +38,12 @@ func TestTableIsSetByRunesAndShortensItsWidestText(t *testing.T) {
 	}
 }
 
-func TestTableFitsWhereItCan(t *testing.T) {
+func TestTable_FitsScreen(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		var rows []row
 		for range rapid.IntRange(1, 5).Draw(rt, "rows") {
 			text := rapid.StringMatching(`[a-zä]{0,60}`)
-			rows = append(rows, row{false, []cell{word(text.Draw(rt, "a")), word(rapid.StringMatching(`[0-9]{1,8}`).Draw(rt, "b")), word(text.Draw(rt, "c"))}})
+			rows = append(rows, row{false, []cell{textCell(text.Draw(rt, "a")), textCell(rapid.StringMatching(`[0-9]{1,8}`).Draw(rt, "b")), textCell(text.Draw(rt, "c"))}})
 		}
 		tab := tableOf([]string{"A", ">B", "C"}, rows...)
 		for line := range strings.Lines(printed(tab, 40)) {
@@ -51,8 +54,8 @@ func TestTableFitsWhereItCan(t *testing.T) {
 	})
 }
 
-func TestForeignTextStaysInItsCell(t *testing.T) {
-	tab := tableOf([]string{"NAME", "NOTE"}, row{false, []cell{word("a\tb"), word("c\nd\x1b[2J")}})
+func TestTable_StripsControlCharacters(t *testing.T) {
+	tab := tableOf([]string{"NAME", "NOTE"}, row{false, []cell{textCell("a\tb"), textCell("c\nd\x1b[2J")}})
 	if got, want := tab.tsv(true), "name\tnote\na b\tc d [2J\n"; got != want {
 		t.Errorf("TSV is %q", got)
 	}
@@ -61,7 +64,7 @@ func TestForeignTextStaysInItsCell(t *testing.T) {
 	}
 }
 
-func TestColourIsForTerminalsUnlessToldOtherwise(t *testing.T) {
+func TestWantsColour_HonoursOverrides(t *testing.T) {
 	for _, c := range []struct {
 		name, noColor, force, term string
 		terminal, plain, want      bool

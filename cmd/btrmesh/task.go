@@ -77,11 +77,12 @@ func runTaskList(s *session) error {
 		return err
 	}
 	titles := []string{"TASK", "SHARE", "TARGET", ">EVERY", "=ENABLED", "LAST", "=LAG", "STATE", "=LIMIT", "=WINDOW"}
-	if s.out.terminal && !slices.ContainsFunc(a.Value, func(t control.Task) bool { return t.LimitBytesPerSecond > 0 || t.Window != "" }) {
+	hasLimits := func(t control.Task) bool { return t.LimitBytesPerSecond > 0 || t.Window != "" }
+	if s.out.terminal && !slices.ContainsFunc(a.Value, hasLimits) {
 		titles = titles[:8]
 	}
 	t := newTable(titles, a.Value, func(t control.Task) row {
-		enabled, limit := "no", word("")
+		enabled, limit := "no", textCell("")
 		if t.Enabled {
 			enabled = "yes"
 		}
@@ -89,17 +90,18 @@ func runTaskList(s *session) error {
 			limit = s.rate(new(float64(t.LimitBytesPerSecond)))
 		}
 		return row{false, []cell{
-			word(t.Name), word(t.Share), word(t.Target + ":" + t.TargetPool), frequency(t.EverySeconds), word(enabled),
-			s.last(t.Last), lasting(t.LagSeconds), coloured(s.Task(t), t.State), limit, word(t.Window),
+			textCell(t.Name), textCell(t.Share), textCell(t.Target + ":" + t.TargetPool), intervalCell(t.EverySeconds),
+			textCell(enabled),
+			s.last(t.Last), durationCell(t.LagSeconds), coloured(s.Task(t), t.State), limit, textCell(t.Window),
 		}}
 	})
 	return s.list(a.Head, a.Raw, t, "No tasks. Add one: sudo btrmesh task add SHARE --to APPLIANCE --pool POOL --every 300")
 }
 
-// last is a cell of a task's newest run that ended: "ok 2m04s ago".
+// last returns a cell for a task's last finished run, such as "ok 2m04s ago".
 func (s *session) last(r *control.Run) cell {
 	if r == nil {
-		return word("")
+		return textCell("")
 	}
 	when := s.ago(r.Ended)
 	return cell{text: string(r.Result) + " " + when.text, raw: string(r.Result) + " " + when.raw}
@@ -113,8 +115,10 @@ func runTaskShow(s *session) error {
 		}
 		lines := []string{fmt.Sprintf("%s   %s → %s:%s   every %d s   %s   lag %s",
 			t.Name, t.Share, t.Target, t.TargetPool, t.EverySeconds, enabled, say.Lasting(t.LagSeconds))}
-		lines = append(lines, s.nowLines(t)...)
-		lines = append(lines, detail("keep", fmt.Sprintf("%d on the source, %s on the target    %s", t.KeepSource, t.KeepTarget, strings.Join(s.Pace(t.TaskSettings), "    "))))
+		lines = append(lines, s.activityLines(t)...)
+		lines = append(lines, detail("keep",
+			fmt.Sprintf("%d on the source, %s on the target    %s", t.KeepSource, t.KeepTarget,
+				strings.Join(s.Pace(t.TaskSettings), "    "))))
 		if t.Base != "" {
 			lines = append(lines, detail("base", t.Base+" on both sides"))
 		}
@@ -131,20 +135,21 @@ func runTaskShow(s *session) error {
 	})
 }
 
-// nowLines say what a task does and what it did last.
-func (s *session) nowLines(t control.Task) []string {
+// activityLines describes the current run of a task, or else its state and last run.
+func (s *session) activityLines(t control.Task) []string {
 	if r := t.Progress; r != nil {
 		return []string{detail(fmt.Sprintf("run %d", r.Number), string(t.State)+" "+s.Advance(*r)+say.Together(*r))}
 	}
 	lines := []string{detail("state", s.Outlook(t, s.now))}
 	if t.Last != nil {
-		text := fmt.Sprintf("run %d %s", t.Last.Number, s.last(t.Last).text) + say.Prefixed(": ", t.Last.Reason) + say.Together(*t.Last)
+		text := fmt.Sprintf("run %d %s", t.Last.Number, s.last(t.Last).text) + say.Prefixed(": ", t.Last.Reason) +
+			say.Together(*t.Last)
 		lines = append(lines, detail("last", text))
 	}
 	return append(lines, each(t.Hints, func(hint string) string { return detail("hint", hint) })...)
 }
 
-// settingFlags are what a task is told when it is added, and can be told anew.
+// settingFlags returns the flags shared by task add and task edit.
 func settingFlags() []cli.Flag {
 	return []cli.Flag{
 		flagEvery.define("replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60"),
@@ -201,12 +206,15 @@ func runTaskAdd(s *session) error {
 		if t.Window != "" && t.OutsideBytesPerSecond == 0 {
 			first = "Its first run starts in its window, " + t.Window + "."
 		}
-		lines := []string{fmt.Sprintf("✓ task %s added: %s → %s:%s every %d s. %s", t.Name, t.Share, t.Target, t.TargetPool, t.EverySeconds, first)}
+		lines := []string{fmt.Sprintf("✓ task %s added: %s → %s:%s every %d s. %s", t.Name, t.Share, t.Target,
+			t.TargetPool, t.EverySeconds, first)}
 		if c.Base != "" {
-			lines = append(lines, fmt.Sprintf("  It sends the changes made since %s, which %s has from another tool.", c.Base, t.Target))
+			lines = append(lines, fmt.Sprintf("  It sends the changes made since %s, which %s has from another tool.",
+				c.Base, t.Target))
 		}
 		if t.Replica != "" && !strings.HasPrefix(t.Replica, t.Share+"@") {
-			lines = append(lines, fmt.Sprintf("  On %s its replica is called %s because the default name is taken.", t.Target, t.Replica))
+			lines = append(lines, fmt.Sprintf("  On %s its replica is called %s because the default name is taken.",
+				t.Target, t.Replica))
 		}
 		lines = append(lines, each(c.Warnings, func(w string) string { return "  warning: " + w })...)
 		return append(lines, shell.Command("  follow it: sudo btrmesh task run %s --wait", t.Name))
@@ -222,7 +230,8 @@ func runTaskEdit(s *session) error {
 	if patch == (settingsPatch{}) {
 		return withUsage(s.line, control.Usage("nothing to change: give --every, --keep-source, --keep-target, --bwlimit, --window or --verify-every."))
 	}
-	return ask(s, control.RouteTaskEdit, control.EditTask{Task: s.arg(0), Set: set, Dry: s.dry}, func(c control.TaskChange) []string {
+	req := control.EditTask{Task: s.arg(0), Set: set, Dry: s.dry}
+	return ask(s, control.RouteTaskEdit, req, func(c control.TaskChange) []string {
 		if c.Unchanged {
 			return []string{c.Task.Name + " already has these settings; nothing changed."}
 		}
@@ -236,12 +245,14 @@ func runTaskEdit(s *session) error {
 }
 
 func runTaskEnable(s *session) error {
-	return ask(s, control.RouteTaskEnable, control.TaskRequest{Task: s.arg(0), Dry: s.dry}, func(c control.TaskChange) []string {
+	req := control.TaskRequest{Task: s.arg(0), Dry: s.dry}
+	return ask(s, control.RouteTaskEnable, req, func(c control.TaskChange) []string {
 		switch {
 		case c.Unchanged:
 			return []string{c.Task.Name + " is already enabled."}
 		case c.Task.NextAt.After(s.now):
-			return []string{"✓ " + c.Task.Name + " enabled. It runs in " + control.Duration(c.Task.NextAt.Sub(s.now).Truncate(time.Second)) + "."}
+			return []string{"✓ " + c.Task.Name + " enabled. It runs in " +
+				control.Duration(c.Task.NextAt.Sub(s.now).Truncate(time.Second)) + "."}
 		}
 		return []string{"✓ " + c.Task.Name + " enabled. It runs as soon as it is due."}
 	})
@@ -263,7 +274,8 @@ func runTaskDisable(s *session) error {
 				c.Run, shell.Command("sudo btrmesh task cancel %s", name))
 		}
 		if c.Released != nil {
-			return []string{text, "  Released " + control.Count(*c.Released, "local snapshot") + ". The target was not changed. Enabling the task again requires a full run."}
+			return []string{text, "  Released " + control.Count(*c.Released, "local snapshot") +
+				". The target was not changed. Enabling the task again requires a full run."}
 		}
 		return []string{text, shell.Command("  The replica and snapshots are kept but no longer updated. Enable again: sudo btrmesh task enable %s", name)}
 	})
@@ -277,13 +289,16 @@ func runTaskCancel(s *session) error {
 		case c.Task.Progress == nil:
 			return []string{fmt.Sprintf("✓ Cancelled %s run %d before it sent anything.", c.Task.Name, c.Run)}
 		}
-		return []string{fmt.Sprintf("✓ %s run %d stops at its next checkpoint. The next run resumes from there.", c.Task.Name, c.Run)}
+		return []string{fmt.Sprintf("✓ %s run %d stops at its next checkpoint. The next run resumes from there.",
+			c.Task.Name, c.Run)}
 	})
 }
 
 func runTaskTakeBack(s *session) error {
-	return ask(s, control.RouteTaskTakeBack, control.TaskRequest{Task: s.arg(0), Dry: s.dry}, func(c control.TaskChange) []string {
-		return []string{fmt.Sprintf("✓ %s is writable here again, and %s runs every %d s.", c.Task.Share, c.Task.Name, c.Task.EverySeconds)}
+	req := control.TaskRequest{Task: s.arg(0), Dry: s.dry}
+	return ask(s, control.RouteTaskTakeBack, req, func(c control.TaskChange) []string {
+		return []string{fmt.Sprintf("✓ %s is writable here again, and %s runs every %d s.", c.Task.Share, c.Task.Name,
+			c.Task.EverySeconds)}
 	})
 }
 
@@ -298,7 +313,7 @@ func runTaskConflicts(s *session) error {
 		if f.New {
 			change = "new"
 		}
-		return row{false, []cell{word(change), s.bytes(&f.Bytes), s.at(f.ModifiedAt), word(f.Path)}}
+		return row{false, []cell{textCell(change), s.bytes(&f.Bytes), s.at(f.ModifiedAt), textCell(f.Path)}}
 	})
 	var notes []string
 	since := " changed since " + c.Base + ", which both sides have."

@@ -12,12 +12,12 @@ import (
 	"btrmesh/mesh/plan"
 )
 
-// unreadable says that the text of a flag has not its form.
-func unreadable(flag, text, form string) error {
+// invalidValue returns a usage error for a flag value. form describes the expected syntax.
+func invalidValue(flag, text, form string) error {
 	return control.Usage("cannot read %s %q.", flag, text).Fact("give %s", form)
 }
 
-// readEvery reads a frequency in seconds: 300, 300s, 5m or 1h.
+// readEvery parses an interval such as 300, 300s, 5m or 1h, and returns seconds.
 func readEvery(_, text string) (int64, error) {
 	d, ok := parseDuration(text)
 	seconds := int64(d / time.Second)
@@ -34,12 +34,12 @@ func readEvery(_, text string) (int64, error) {
 func readDuration(flag, text string) (time.Duration, error) {
 	d, ok := parseDuration(text)
 	if !ok || d <= 0 {
-		return 0, unreadable(flag, text, "a duration (30s, 15m, 24h, 7d)")
+		return 0, invalidValue(flag, text, "a duration (30s, 15m, 24h, 7d)")
 	}
 	return d, nil
 }
 
-// readSecondsOrOff reads a duration, or off, which is 0, in seconds.
+// readSecondsOrOff parses a duration and returns seconds. "off" is 0.
 func readSecondsOrOff(flag, text string) (int64, error) {
 	if text == off {
 		return 0, nil
@@ -71,12 +71,12 @@ func parseDuration(text string) (time.Duration, bool) {
 func readSize(flag, text string) (int64, error) {
 	n, ok := parseSize(text)
 	if !ok {
-		return 0, unreadable(flag, text, "a size: 500G, 1.5T (powers of 1024), 500GB, 2TB (powers of 1000)")
+		return 0, invalidValue(flag, text, "a size: 500G, 1.5T (powers of 1024), 500GB, 2TB (powers of 1000)")
 	}
 	return n, nil
 }
 
-// sizes are the units of a size.
+// sizes maps size suffixes to bytes.
 var sizes = map[string]float64{
 	"": 1, "B": 1, "K": 1 << 10, "M": 1 << 20, "G": 1 << 30, "T": 1 << 40,
 	"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40, "KB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12,
@@ -90,10 +90,10 @@ func parseSize(text string) (int64, bool) {
 	return int64(n), err == nil && strings.Trim(digits, "0123456789.") == "" && n >= 1 && n < math.MaxInt64
 }
 
-// off is the word for no limit, and no window.
+// off is the flag value that removes a limit or window.
 const off = "off"
 
-// readRate reads a bound in bytes per second such as 5M, 500KB, or off, which is 0.
+// readRate parses a limit in bytes per second, such as 5M or 500KB. "off" is 0.
 func readRate(what, text string) (int64, error) {
 	if text == off {
 		return 0, nil
@@ -105,7 +105,7 @@ func readRate(what, text string) (int64, error) {
 	return n, nil
 }
 
-// hours are a part of the day, and the bound for the rest of it; the zero hours are any time.
+// hours is a daily time window with a rate limit for other times. The zero value allows any time.
 type hours struct {
 	window  string
 	outside int64 // bytes per second; 0: no run outside of the window
@@ -132,19 +132,19 @@ func readHours(_, text string) (h hours, err error) {
 	return h, err
 }
 
-// readCount reads a number of things, at least one. Leading zeros mean nothing.
+// readCount parses a positive decimal integer. A leading zero does not mean octal.
 func readCount(flag, text string) (int64, error) {
 	n, err := strconv.ParseUint(text, 10, 31)
 	if err != nil || n == 0 {
-		return 0, unreadable(flag, text, "a number, at least 1")
+		return 0, invalidValue(flag, text, "a number, at least 1")
 	}
 	return int64(n), nil
 }
 
-// readKeep reads a SPEC of what to keep.
+// readKeep validates a retention policy.
 func readKeep(flag, text string) (string, error) {
 	if _, err := plan.ParseKeep(text); err != nil {
-		return "", unreadable(flag, text, "a number (24), or any of last=24,hourly=24,daily=7,weekly=4,monthly=12")
+		return "", invalidValue(flag, text, "a number (24), or any of last=24,hourly=24,daily=7,weekly=4,monthly=12")
 	}
 	return text, nil
 }
@@ -153,7 +153,7 @@ func readKeep(flag, text string) (string, error) {
 func readUnits(flag, text string) (control.Units, error) {
 	i := slices.Index([]string{control.IEC: "iec", control.SI: "si", control.Bytes: "bytes"}, text)
 	if i < 0 {
-		return 0, unreadable(flag, text, "iec, si or bytes")
+		return 0, invalidValue(flag, text, "iec, si or bytes")
 	}
 	return control.Units(i), nil
 }

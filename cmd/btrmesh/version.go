@@ -64,20 +64,23 @@ func runVersion(s *session) error {
 		return s.versions()
 	}
 	v := control.Version{Version: buildVersion(), Go: runtime.Version(), Protocol: int64(wire.Protocol().Max)}
-	return s.tell("version", v, fmt.Sprintf("btrmesh %s, %s, protocol %d", v.Version, v.Go, v.Protocol))
+	return s.printResult("version", v, fmt.Sprintf("btrmesh %s, %s, protocol %d", v.Version, v.Go, v.Protocol))
 }
 
-// versions lists what every appliance runs.
+// versions lists the version of every appliance.
 func (s *session) versions() error {
 	return list(s, control.RouteVersions, control.None{}, "No appliance is known.",
 		[]string{"APPLIANCE", "=STATE", "=VERSION", "=PROTOCOL", "=AS OF"}, func(v control.ApplianceVersion) row {
-			protocol := whole(v.Protocol)
+			protocol := intCell(v.Protocol)
 			switch {
 			case v.Protocol == 0:
-				protocol = word("")
+				protocol = textCell("")
 			case v.LeastProtocol != 0 && v.LeastProtocol != v.Protocol:
-				protocol = word(fmt.Sprintf("%d-%d", v.LeastProtocol, v.Protocol))
+				protocol = textCell(fmt.Sprintf("%d-%d", v.LeastProtocol, v.Protocol))
 			}
-			return row{v.Self, []cell{word(v.Appliance), coloured(v.State, v.State), word(v.Version), protocol, s.asOf(v.AsOf)}}
+			return row{v.Self, []cell{
+				textCell(v.Appliance), coloured(v.State, v.State), textCell(v.Version), protocol,
+				s.asOf(v.AsOf),
+			}}
 		})
 }

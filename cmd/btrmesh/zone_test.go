@@ -11,14 +11,13 @@ import (
 	"time"
 )
 
-// zoneFile writes a file of tzfile(5) for a zone that rule describes as TZ does,
-// the way it is replaced on a running system.
+// zoneFile replaces a tzfile(5), as on a running system, with the zone that the TZ-style rule describes.
 func zoneFile(t *testing.T, path, rule string) {
 	t.Helper()
 	var b bytes.Buffer
-	for range 2 { // the old form for the old, and the new one
+	for range 2 { // the version 1 block, then the newer block
 		b.WriteString("TZif2" + strings.Repeat("\x00", 15))
-		for _, count := range []uint32{0, 0, 0, 0, 1, 4} { // one kind of time, its name of four bytes
+		for _, count := range []uint32{0, 0, 0, 0, 1, 4} { // one time type with a four-byte name
 			_ = binary.Write(&b, binary.BigEndian, count)
 		}
 		b.WriteString("\x00\x00\x00\x00\x00\x00LMT\x00")
@@ -32,8 +31,8 @@ func zoneFile(t *testing.T, path, rule string) {
 	}
 }
 
-func TestTheTimeZoneMayBeSetAfterTheStart(t *testing.T) {
-	t.Setenv("TZ", "") // to be put back afterwards
+func TestLocalZone_FollowsChanges(t *testing.T) {
+	t.Setenv("TZ", "") // restores the variable after the test
 	if err := os.Unsetenv("TZ"); err != nil {
 		t.Fatal(err)
 	}

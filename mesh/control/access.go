@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// Access is what a client may do. It is ordered.
+// Access is the permission level of a client. Each level includes the lower ones.
 type Access uint8
 
 // The kinds of access. The zero value is none.
@@ -26,8 +26,8 @@ const (
 	changeGroup = "btrmesh-admin"
 )
 
-// groupAccess decides by the account database: root and members of
-// btrmesh-admin change, the daemon's own user and members of btrmesh read.
+// groupAccess gives Change to root and members of btrmesh-admin, and Read to the daemon's own user and members
+// of btrmesh.
 func groupAccess(p syscall.Ucred) Access {
 	switch {
 	case p.Uid == 0, inGroup(p, changeGroup):
@@ -38,8 +38,8 @@ func groupAccess(p syscall.Ucred) Access {
 	return NoAccess
 }
 
-// inGroup tells whether p's user belongs to a group, as its process's group or
-// in the account database. A user or group that does not exist is in none.
+// inGroup reports whether name is the group of process p or one of its user's groups in the account database.
+// It returns false for an unknown user or group.
 func inGroup(p syscall.Ucred, name string) bool {
 	group, err := user.LookupGroup(name)
 	if err != nil {
@@ -59,8 +59,8 @@ func inGroup(p syscall.Ucred, name string) bool {
 // accessKey is the context key of a request's Access.
 type accessKey struct{}
 
-// WithAccess returns a context for requests that come with a, for faces that
-// check who asks by themselves.
+// WithAccess returns a context that grants a to requests. It is for front ends, such as the web UI, that
+// authenticate clients themselves.
 func WithAccess(ctx context.Context, a Access) context.Context {
 	return context.WithValue(ctx, accessKey{}, a)
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-func TestAccessFollowsTheAccount(t *testing.T) {
-	const nobodyKnown = 4_000_000_000 // a uid and gid of no account
+func TestGroupAccess_ByAccount(t *testing.T) {
+	const nobodyKnown = 4_000_000_000 // a UID and GID without an account
 	for name, c := range map[string]struct {
 		peer syscall.Ucred
 		want Access
@@ -26,7 +26,7 @@ func TestAccessFollowsTheAccount(t *testing.T) {
 	}
 }
 
-func TestGroupsAreLookedUpByName(t *testing.T) {
+func TestInGroup_ByName(t *testing.T) {
 	if !inGroup(syscall.Ucred{Uid: 4_000_000_000, Gid: 0}, "root") {
 		t.Error("a process of group root is not in it")
 	}

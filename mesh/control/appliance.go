@@ -9,14 +9,14 @@ const (
 	Removed = "removed"
 )
 
-// What the connection to an appliance goes over: TCP where UDP gets no answer.
+// Transports of the connection to an appliance. TCP is the fallback when UDP is blocked.
 const (
 	UDP = "udp"
 	TCP = "tcp"
 )
 
-// Appliance is one member of the mesh as this one sees it. Lists fill it up to
-// Removal; one appliance alone (appliance.show) fills the rest.
+// Appliance describes a mesh member as this appliance sees it. Only appliance.show fills the fields after
+// Removal.
 type Appliance struct {
 	Name               string    `json:"name"`
 	ID                 string    `json:"id"`
@@ -26,24 +26,24 @@ type Appliance struct {
 	Transport          string    `json:"transport,omitempty"` // UDP or TCP, while it is online
 	RTTSeconds         *float64  `json:"rtt_seconds,omitempty"`
 	Version            string    `json:"version,omitempty"`
-	Protocol           int64     `json:"protocol,omitempty"` // newest it speaks
+	Protocol           int64     `json:"protocol,omitempty"` // newest supported version
 	LastSeenAt         time.Time `json:"last_seen_at,omitzero"`
 	ClockOffsetSeconds *float64  `json:"clock_offset_seconds,omitempty"` // its clock minus ours
 	PairedAt           time.Time `json:"paired_at,omitzero"`
-	Sends              int64     `json:"sends"`             // tasks from it to here; of this one: its own tasks
-	Receives           int64     `json:"receives"`          // replicas there of shares here; of this one: replicas here
-	Removal            *Removal  `json:"removal,omitempty"` // nil: nobody removed it
+	Sends              int64     `json:"sends"`             // its tasks that target us; if Self, all local tasks
+	Receives           int64     `json:"receives"`          // its replicas of our shares; if Self, all local replicas
+	Removal            *Removal  `json:"removal,omitempty"` // nil unless it was removed
 
 	ServiceOn  *bool     `json:"service_on,omitempty"`
 	Addresses  []Address `json:"addresses,omitempty"`   // where it may be reached, best first
 	AdmittedBy string    `json:"admitted_by,omitempty"` // empty: it founded the mesh
 	Admitted   []string  `json:"admitted,omitempty"`    // members that it admitted
-	MayWrite   []PoolUse `json:"may_write,omitempty"`   // pools here it was granted; of this one: none
-	MayReceive []PoolUse `json:"may_receive,omitempty"` // pools there that were granted to this one
+	MayWrite   []PoolUse `json:"may_write,omitempty"`   // local pools granted to it; empty if Self
+	MayReceive []PoolUse `json:"may_receive,omitempty"` // its pools that are granted to us
 
-	AddTasks            []string `json:"add_tasks,omitempty"`              // commands that add its tasks to here again, on an appliance that takes its place
-	Lanes               string   `json:"lanes,omitempty"`                  // what carries data there: auto, quic, tcp; of this one: empty
-	LimitBytesPerSecond *int64   `json:"limit_bytes_per_second,omitempty"` // of all that goes there; nil: off
+	AddTasks            []string `json:"add_tasks,omitempty"`              // commands that recreate its tasks to us on a replacement
+	Lanes               string   `json:"lanes,omitempty"`                  // auto, quic or tcp; empty if Self
+	LimitBytesPerSecond *int64   `json:"limit_bytes_per_second,omitempty"` // total for all runs to it; nil: unlimited
 }
 
 // PoolUse is a grant as seen from the appliance that got it.
@@ -52,24 +52,24 @@ type PoolUse struct {
 	QuotaBytes *int64 `json:"quota_bytes,omitempty"` // nil: no limit
 }
 
-// AppliancesRequest asks for the members; All also for removed ones.
+// AppliancesRequest lists the members. All includes removed ones.
 type AppliancesRequest struct {
 	All bool `query:"all"`
 }
 
-// ApplianceRequest names one appliance: by its name, a unique prefix, or its
-// ID. One that was removed is found by its name in full or its ID.
+// ApplianceRequest selects an appliance by name, unique prefix or ID. A removed one requires its full name or
+// ID.
 type ApplianceRequest struct {
 	Appliance string `json:"-" query:"appliance"`
 }
 
-// RenameAppliance asks to call this appliance otherwise.
+// RenameAppliance renames this appliance.
 type RenameAppliance struct {
 	Name string `json:"name"`
 	Dry
 }
 
-// Renamed answers RenameAppliance.
+// Renamed is the response to RenameAppliance.
 type Renamed struct {
 	Old       string `json:"old,omitempty"`
 	Name      string `json:"name,omitempty"`
@@ -77,23 +77,23 @@ type Renamed struct {
 	Plan      *Plan  `json:"plan,omitempty"`
 }
 
-// Where an address is known from.
+// Origins of an address.
 const (
 	AddressInUse     = "in use"    // there is a connection to it
-	AddressAdded     = "added"     // by hand, here
+	AddressAdded     = "added"     // manually, on this appliance
 	AddressAnnounced = "announced" // by the appliance itself
 	AddressSeen      = "seen"      // it worked once
 )
 
-// Address is one way to an appliance.
+// Address is a network address of an appliance.
 type Address struct {
 	Address string    `json:"address"` // HOST:PORT
 	From    string    `json:"from"`    // one of the Address constants
 	SeenAt  time.Time `json:"seen_at,omitzero"`
 }
 
-// ChangeAddress asks to try, or no longer to try, an address (HOST or
-// HOST:PORT) for an appliance. It is known here only.
+// ChangeAddress adds or removes an address (HOST or HOST:PORT) of an appliance. Other members are not
+// affected.
 type ChangeAddress struct {
 	Appliance string `json:"-" query:"appliance"`
 	Address   string `json:"address"`
@@ -101,48 +101,45 @@ type ChangeAddress struct {
 	Dry
 }
 
-// AddressChange answers ChangeAddress.
+// AddressChange is the response to ChangeAddress.
 type AddressChange struct {
 	Appliance string    `json:"appliance,omitempty"`
 	Address   string    `json:"address,omitempty"` // HOST:PORT
 	Removed   bool      `json:"removed,omitempty"`
-	Addresses []Address `json:"addresses,omitempty"` // all that are known now
+	Addresses []Address `json:"addresses,omitempty"` // after the change
 	Unchanged bool      `json:"unchanged,omitempty"`
 	Plan      *Plan     `json:"plan,omitempty"`
 }
 
-// LanesAuto is the choice of what carries data that leaves it to the daemon; the
-// others are quic and tcp.
+// LanesAuto lets the daemon choose between quic and tcp for data connections.
 const LanesAuto = "auto"
 
-// SetLanes asks what is to carry data to an appliance: auto, quic or tcp.
+// SetLanes selects the transport for data sent to an appliance: auto, quic or tcp.
 type SetLanes struct {
 	Appliance string `json:"-" query:"appliance"`
 	Lanes     string `json:"lanes"`
 	Dry
 }
 
-// SetLimit asks to bound what goes from here to an appliance, in bytes per second
-// on the wire; 0 is off.
+// SetLimit limits the total network traffic to an appliance, in bytes per second. 0 removes the limit.
 type SetLimit struct {
 	Appliance           string `json:"-" query:"appliance"`
 	LimitBytesPerSecond int64  `json:"limit_bytes_per_second"`
 	Dry
 }
 
-// LineChange answers SetLanes and SetLimit: how data goes to an appliance now.
+// LineChange is the response to SetLanes and SetLimit. It holds the resulting settings.
 type LineChange struct {
 	Appliance           string `json:"appliance,omitempty"`
 	Lanes               string `json:"lanes,omitempty"`
 	LimitBytesPerSecond *int64 `json:"limit_bytes_per_second,omitempty"` // nil: off
 	Unchanged           bool   `json:"unchanged,omitempty"`
-	Runs                int64  `json:"runs,omitempty"` // under way, that it acts on
+	Runs                int64  `json:"runs,omitempty"` // active runs that are affected
 	Plan                *Plan  `json:"plan,omitempty"`
 }
 
-// Ping is one question to an appliance and back. The request is an
-// ApplianceRequest; an appliance that does not answer is a PeerUnreachable
-// error.
+// Ping is the result of one round trip to an appliance. The request is an ApplianceRequest. No reply is a
+// CodePeerUnreachable error.
 type Ping struct {
 	Appliance  string  `json:"appliance"`
 	ID         string  `json:"id"`
@@ -151,44 +148,44 @@ type Ping struct {
 	RTTSeconds float64 `json:"rtt_seconds"`
 }
 
-// Throughput is what lanes to an appliance carry. The request is an
-// ApplianceRequest; it takes some seconds and loads the line.
+// Throughput is the measured bandwidth to an appliance. The request is an ApplianceRequest. The measurement
+// saturates the link for a few seconds.
 type Throughput struct {
 	Appliance string           `json:"appliance"`
 	ID        string           `json:"id"`
-	Lanes     []LaneThroughput `json:"lanes"`  // one of each kind
-	Use       string           `json:"use"`    // the kind that the next run begins with
-	Reason    string           `json:"reason"` // why that; empty before a run has found out
+	Lanes     []LaneThroughput `json:"lanes"`  // one per transport
+	Use       string           `json:"use"`    // transport that the next run starts with
+	Reason    string           `json:"reason"` // why Use was chosen; empty until a run has measured it
 }
 
-// LaneThroughput is what one lane of a kind carried.
+// LaneThroughput is the measurement for one transport.
 type LaneThroughput struct {
 	Kind           string  `json:"kind"` // quic or tcp
 	Bytes          int64   `json:"bytes"`
 	BytesPerSecond int64   `json:"bytes_per_second"`
 	Seconds        float64 `json:"seconds"`
 	RTTSeconds     float64 `json:"rtt_seconds,omitempty"`
-	LossPercent    float64 `json:"loss_percent"` // of the packets
+	LossPercent    float64 `json:"loss_percent"` // packet loss
 	Congestion     string  `json:"congestion,omitempty"`
-	Error          string  `json:"error,omitempty"` // why there is none
+	Error          string  `json:"error,omitempty"` // why the measurement failed
 }
 
-// Version is what a program is made of.
+// Version identifies a build of btrmesh.
 type Version struct {
 	Version  string `json:"version"`
 	Go       string `json:"go"`
-	Protocol int64  `json:"protocol"` // of the mesh
+	Protocol int64  `json:"protocol"` // version of the mesh protocol
 }
 
-// ApplianceVersion is what an appliance runs; what is not known of it is empty.
+// ApplianceVersion describes the build that an appliance runs. Unknown fields are empty.
 type ApplianceVersion struct {
 	Appliance     string    `json:"appliance"`
 	Self          bool      `json:"self,omitempty"`
 	State         string    `json:"state"` // Online or Offline
 	Version       string    `json:"version,omitempty"`
-	Protocol      int64     `json:"protocol,omitempty"`       // newest it speaks
-	LeastProtocol int64     `json:"least_protocol,omitempty"` // oldest it speaks
-	AsOf          time.Time `json:"as_of,omitzero"`           // when it was so; zero: now
+	Protocol      int64     `json:"protocol,omitempty"`       // newest supported version
+	LeastProtocol int64     `json:"least_protocol,omitempty"` // oldest supported version
+	AsOf          time.Time `json:"as_of,omitzero"`           // time of cached data; zero if current
 }
 
 // Incompatible is the state of an appliance that is reachable but shares no protocol with this one.

@@ -20,16 +20,15 @@ import (
 // maxAnswer bounds each line of an answer, in bytes.
 const maxAnswer = 64 << 20
 
-// Client asks a daemon over its socket. It is safe for concurrent use and
-// keeps no connection open between requests.
+// Client sends requests to a daemon's socket. It is safe for concurrent use and keeps no idle connections.
 type Client struct {
 	socket  string
 	timeout time.Duration
 	http    *http.Client
 }
 
-// NewClient returns a client of the daemon at socket. timeout bounds each
-// answer, and of a stream the wait for its first line; 0 is none.
+// NewClient returns a client for the daemon at socket. timeout limits the wait for the first line of each
+// response; 0 means no limit.
 func NewClient(socket string, timeout time.Duration) *Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", socket)
@@ -72,7 +71,7 @@ func Follow[Req, Item any](ctx context.Context, c *Client, r Route[Req, Item], r
 		timer.Stop() // the daemon has answered
 		a, err := parse[Item](bytes.Clone(lines.Bytes()))
 		if lines.Err() != nil {
-			break // this is a part of a line
+			break // the line is truncated
 		}
 		if err != nil {
 			return AsError(err)
@@ -87,8 +86,8 @@ func Follow[Req, Item any](ctx context.Context, c *Client, r Route[Req, Item], r
 	return nil
 }
 
-// send makes the request and returns the body of the answer, whatever its
-// status: errors are objects too.
+// send performs the request and returns the response body for any HTTP status, because errors are JSON objects
+// too.
 func (c *Client) send(ctx context.Context, method, pattern string, req any) (io.ReadCloser, error) {
 	path, err := target(pattern, req)
 	if err != nil {
@@ -113,7 +112,7 @@ func (c *Client) send(ctx context.Context, method, pattern string, req any) (io.
 	return resp.Body, nil
 }
 
-// explain turns a failure of the connection into words.
+// explain converts a connection failure to an *Error.
 func (c *Client) explain(ctx context.Context, err error) *Error {
 	if cause, ok := errors.AsType[*Error](context.Cause(ctx)); ok {
 		return cause

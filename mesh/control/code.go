@@ -1,6 +1,6 @@
 package control
 
-// Error codes, the stable names of what can go wrong; scripts match on them.
+// Error codes are stable, so scripts may match on them. The comments appear in docs/reference/api.md.
 const (
 	CodeUsage             = "usage"               // the command line or request is invalid
 	CodeUnknownCommand    = "unknown_command"     // the command does not exist

@@ -2,60 +2,59 @@ package control
 
 import "time"
 
-// SetService asks to switch the replication service of this appliance; Now
-// also cancels running transfers at a checkpoint.
+// SetService turns replication on or off on this appliance. Now also cancels active runs at a checkpoint.
 type SetService struct {
 	On  bool `json:"on"`
 	Now bool `json:"now,omitempty"`
 	Dry
 }
 
-// ServiceChange answers SetService.
+// ServiceChange is the response to SetService.
 type ServiceChange struct {
 	On            bool  `json:"on"`
 	Unchanged     bool  `json:"unchanged,omitempty"`
-	RunningRuns   int64 `json:"running_runs,omitempty"`   // that go on to their end
-	CancelledRuns int64 `json:"cancelled_runs,omitempty"` // that were told to stop
+	RunningRuns   int64 `json:"running_runs,omitempty"`   // runs that are allowed to finish
+	CancelledRuns int64 `json:"cancelled_runs,omitempty"` // runs that were asked to stop
 	Plan          *Plan `json:"plan,omitempty"`
 }
 
-// StateCheck says how much was read. What is damaged is an error.
+// StateCheck reports how much of the database was checked. Damage is returned as an error.
 type StateCheck struct {
 	Entries int64 `json:"entries"`
 	Bytes   int64 `json:"bytes"`
 }
 
-// BackUpState asks for a backup. Whoever has the appliance's key can pass for it, so it is
-// left out unless WithKey is set.
+// BackUpState requests a backup. The private key allows impersonating the appliance, so it is included only if
+// WithKey is set.
 type BackUpState struct {
 	WithKey bool `json:"with_key,omitempty"`
 }
 
-// StateBackup answers BackUpState.
+// StateBackup is the response to BackUpState.
 type StateBackup struct {
-	Content []byte `json:"content"` // of the file
+	Content []byte `json:"content"` // the backup file
 }
 
-// WebLink is a link that opens the page of this appliance, logged in. It works once.
+// WebLink is a single-use login link for the web UI.
 type WebLink struct {
 	URL         string    `json:"url"`
 	ExpiresAt   time.Time `json:"expires_at"`
-	Fingerprint string    `json:"fingerprint,omitempty"` // SHA-256 of the certificate; empty: there is none
+	Fingerprint string    `json:"fingerprint,omitempty"` // SHA-256 of the certificate; empty without TLS
 }
 
-// SetWebPassword asks for another password of the page. Whoever is logged in is logged out.
+// SetWebPassword changes the password of the web UI and ends all sessions.
 type SetWebPassword struct {
 	Password string `json:"password"`
 }
 
-// SetWebListen asks to serve the page on an address, HOST:PORT, or with "off" nowhere.
+// SetWebListen sets the address of the web UI to HOST:PORT, or disables it with "off".
 type SetWebListen struct {
 	Listen string `json:"listen"`
 }
 
-// WebAccess says where the page is served.
+// WebAccess describes how to reach the web UI.
 type WebAccess struct {
 	Listen      string `json:"listen"`                // or "off"
-	URL         string `json:"url,omitempty"`         // empty: it is not served
-	Fingerprint string `json:"fingerprint,omitempty"` // SHA-256 of the certificate; empty: there is none
+	URL         string `json:"url,omitempty"`         // empty if the web UI is off
+	Fingerprint string `json:"fingerprint,omitempty"` // SHA-256 of the certificate; empty without TLS
 }

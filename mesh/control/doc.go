@@ -1,10 +1,8 @@
-// Package control is the local API of an appliance: the JSON shapes, the
-// server on the unix socket that the daemon runs, and the client the command
-// line uses. It holds no logic of the mesh; the engine registers one function
-// per Route.
+// Package control defines the local API of an appliance: its JSON types, the daemon's Unix socket server and
+// the client that the command line uses. It contains no replication logic; the engine registers a handler for
+// each Route.
 //
-// Every answer is one JSON object (or one per line, for a stream) with the
-// same head: schema, kind, appliance, time, and item or items. Numbers carry
-// their unit in the name, times are RFC 3339 UTC, and what is unknown is
-// absent. Within a schema number fields are only ever added.
+// A response is one JSON object, or one per line for a stream, with the fields schema, kind, appliance, time,
+// and item or items. Field names include their unit, times are RFC 3339 UTC, and unknown values are omitted.
+// Within a schema version, fields are only added.
 package control

@@ -12,23 +12,23 @@ import (
 	"time"
 )
 
-// Schema is the number of the JSON shapes.
+// Schema is the version of the JSON format.
 const Schema = 1
 
 // kindError is the kind of an object that holds an Error.
 const kindError = "error"
 
-// Head is what every object of the API begins with.
+// Head holds the fields common to all responses.
 type Head struct {
 	Schema    int       `json:"schema"`
 	Kind      string    `json:"kind"`
-	Appliance string    `json:"appliance,omitempty"` // who answers
-	Time      time.Time `json:"time"`                // when, UTC; ages are relative to it
+	Appliance string    `json:"appliance,omitempty"` // the responding appliance
+	Time      time.Time `json:"time"`                // UTC; ages are relative to it
 	DryRun    bool      `json:"dry_run,omitempty"`
-	Silent    []Silence `json:"silent,omitempty"` // who did not answer, in an answer about several
+	Silent    []Silence `json:"silent,omitempty"` // appliances that did not answer a mesh-wide query
 }
 
-// NewHead returns the head of an answer given at now, which is cut to seconds.
+// NewHead returns a response header with now truncated to seconds.
 func NewHead(kind, appliance string, now time.Time) Head {
 	return Head{Schema: Schema, Kind: kind, Appliance: appliance, Time: now.UTC().Truncate(time.Second)}
 }
@@ -54,8 +54,8 @@ func Encode(h Head, v any) ([]byte, error) {
 	return append(line, '\n'), nil
 }
 
-// Answer is a decoded object: its head, its item or items as Value, and the
-// line as it came, with fields this version may not know.
+// Answer is a decoded response. Value holds its item or items. Raw is the original line, including any fields
+// unknown to this version.
 type Answer[T any] struct {
 	Head
 	Value T
@@ -100,34 +100,31 @@ func parse[T any](raw []byte) (Answer[T], error) {
 	return a, nil
 }
 
-// Silence is an appliance that did not answer, in an answer about several; or one
-// pool of it that cannot be read.
+// Silence records an unreachable appliance or an unreadable pool in the response to a mesh-wide query.
 type Silence struct {
 	Appliance string    `json:"appliance"`
-	Pool      string    `json:"pool,omitempty"`   // empty: all of the appliance
+	Pool      string    `json:"pool,omitempty"`   // empty: the whole appliance
 	Reason    string    `json:"reason,omitempty"` // "offline", "no answer within 2s"
-	AsOf      time.Time `json:"as_of,omitzero"`   // when what is shown of it was so; zero: nothing is shown
+	AsOf      time.Time `json:"as_of,omitzero"`   // time of the cached data shown; zero if there is none
 }
 
 // silencesKey is the context key of an answer's silences.
 type silencesKey struct{}
 
-// silences are those of one answer. They are safe for concurrent use.
+// silences collects the Silence values of one response. It is safe for concurrent use.
 type silences struct {
 	mu   sync.Mutex
 	list []Silence
 }
 
-// WithSilences returns a context in which silences can be noted, and what lists
-// them.
+// WithSilences returns a context for NoteSilence and a function that returns the recorded values.
 func WithSilences(ctx context.Context) (context.Context, func() []Silence) {
 	s := new(silences)
 	return context.WithValue(ctx, silencesKey{}, s), s.all
 }
 
-// NoteSilence adds a silence to the head of the answer that is made under ctx,
-// the context of a handler. It is safe for concurrent use; under any other
-// context it does nothing.
+// NoteSilence adds one to the header of the response being built under ctx. It is safe for concurrent use. It
+// does nothing unless ctx derives from WithSilences, as a handler's context does.
 func NoteSilence(ctx context.Context, one Silence) {
 	s, ok := ctx.Value(silencesKey{}).(*silences)
 	if !ok {
@@ -138,7 +135,7 @@ func NoteSilence(ctx context.Context, one Silence) {
 	s.list = append(s.list, one)
 }
 
-// all returns what was noted, by name, each appliance and pool once.
+// all returns the recorded values, sorted and deduplicated by appliance and pool.
 func (s *silences) all() []Silence {
 	s.mu.Lock()
 	defer s.mu.Unlock()

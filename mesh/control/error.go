@@ -11,11 +11,10 @@ import (
 	"time"
 )
 
-// Error is what an operator reads when something fails: what failed and why (Msg,
-// full sentences), the circumstances (Facts, one per line), and the commands that
-// cure it (Hints; one that must be typed elsewhere begins with "on APPLIANCE: ").
-// All of it is made from Code and Args, which is what is stored and what appliances
-// tell each other. Code, Exit and the names of Args are part of the interface.
+// Error is a user-facing error. Msg says what failed, Facts add one detail per line, and Hints are commands
+// that may fix it. A hint to run on another machine begins with "on APPLIANCE: ". The text is derived from
+// Code and Args, which are the parts that are stored and sent to peers. Code, Exit and the keys of Args are
+// stable.
 type Error struct {
 	Code  string            `json:"code"`
 	Exit  int               `json:"exit"`
@@ -25,17 +24,16 @@ type Error struct {
 	Args  map[string]string `json:"args,omitempty"`
 }
 
-// Fail makes the error of a code with its arguments, each a name and a value: a
-// string, a list of them, a day, a duration, or anything that prints well. An
-// argument without a value counts as not given.
+// Fail returns the error for code. args alternates names and values. A value may be a string, a []string, a
+// time.Time (shown as a date), a time.Duration or anything that fmt can print. Empty values are omitted.
 func Fail(code string, args ...any) *Error {
-	said := map[string]string{}
+	named := map[string]string{}
 	for i := 0; i+1 < len(args); i += 2 {
 		if text := argument(args[i+1]); text != "" {
-			said[fmt.Sprint(args[i])] = text
+			named[fmt.Sprint(args[i])] = text
 		}
 	}
-	return Explain(code, said)
+	return Explain(code, named)
 }
 
 func argument(v any) string {
@@ -55,9 +53,8 @@ func argument(v any) string {
 	return fmt.Sprint(v)
 }
 
-// Explain puts a code and its arguments into the words of the table. They may come
-// from another version: a code that is not known here is told in the words that came
-// with it, the arguments text or why.
+// Explain renders code and args with the message table. They may come from another version, so an unknown code
+// falls back to the argument "text" or "why".
 func Explain(code string, args map[string]string) *Error {
 	e := &Error{Code: code, Exit: ExitFailure, Args: args}
 	known := false
@@ -68,7 +65,7 @@ func Explain(code string, args map[string]string) *Error {
 		if !known && r.code != "" {
 			e.Exit, known = r.exit, true
 		}
-		if e.say(r.text) {
+		if e.render(r.text) {
 			return e
 		}
 	}
@@ -76,8 +73,8 @@ func Explain(code string, args map[string]string) *Error {
 	return e
 }
 
-// say puts a row of the table into e, or returns false if the sentence lacks an argument.
-func (e *Error) say(text string) bool {
+// render fills e from a template. It returns false if the first line needs a missing argument.
+func (e *Error) render(text string) bool {
 	for i, line := range strings.Split(text, "\n") {
 		line, isHint := strings.CutPrefix(line, "hint: ")
 		all, ok := e.fill(line, isHint)
@@ -95,14 +92,14 @@ func (e *Error) say(text string) bool {
 	return true
 }
 
-// place is where an argument goes.
-var place = regexp.MustCompile(`\{'?\w+'?\}`)
+// placeholder matches an argument reference in a template.
+var placeholder = regexp.MustCompile(`\{'?\w+'?\}`)
 
-// fill puts the arguments into a line. Of a line that is nothing but a name it makes
-// one for each item, and none if there is no such argument.
+// fill substitutes arguments into line and reports whether all were present. A line that consists of one
+// placeholder expands to one line per list item.
 func (e *Error) fill(line string, isHint bool) ([]string, bool) {
 	isComplete := true
-	text := place.ReplaceAllStringFunc(line, func(name string) string {
+	text := placeholder.ReplaceAllStringFunc(line, func(name string) string {
 		value := e.Args[strings.Trim(name, "{'}")]
 		isComplete = isComplete && value != ""
 		switch {
@@ -119,12 +116,12 @@ func (e *Error) fill(line string, isHint bool) ([]string, bool) {
 	return strings.Split(text, "\n"), true
 }
 
-// Errorf makes an error of a sentence that is said in one place only.
+// Errorf returns an error with a one-off message that is not in the table.
 func Errorf(code, format string, args ...any) *Error {
 	return Fail(code, "text", fmt.Sprintf(format, args...))
 }
 
-// Usage says that a request or command line was not understood.
+// Usage returns an error for an invalid request or command line.
 func Usage(format string, args ...any) *Error { return Errorf(CodeUsage, format, args...) }
 
 // Error returns the message alone.
@@ -136,7 +133,7 @@ func (e *Error) Fact(format string, args ...any) *Error {
 	return e
 }
 
-// Hint returns e with one more command that cures it; names in it are quoted, see Quote.
+// Hint appends a suggested command and returns e. The caller must quote names in it; see Quote.
 func (e *Error) Hint(command string) *Error {
 	e.Hints = append(e.Hints, command)
 	return e
@@ -164,13 +161,12 @@ func (e *Error) JSON() []byte {
 		*Error
 	}{Schema, kindError, e})
 	if err != nil { // strings and integers always marshal
-		panic("control: marshal error: " + err.Error()) //nolint:forbidigo // as above, whatever they say
+		panic("control: marshal error: " + err.Error()) //nolint:forbidigo // unreachable
 	}
 	return append(line, '\n')
 }
 
-// AsError returns err as an *Error: itself where its chain holds one, else an
-// internal error with the chain's text.
+// AsError returns the first *Error in err's chain, or else an internal error with err's text.
 func AsError(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
@@ -178,8 +174,8 @@ func AsError(err error) *Error {
 	return Errorf(CodeInternal, "%s.", strings.TrimSuffix(err.Error(), "."))
 }
 
-// Plain returns s with every control character replaced by a space, so that
-// text from elsewhere cannot steer a terminal or break a line.
+// Plain replaces control characters with spaces, so that untrusted text cannot inject escape sequences or
+// lines.
 func Plain(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || (r >= 0x7f && r < 0xa0) {
@@ -192,7 +188,8 @@ func Plain(s string) string {
 // Status returns the HTTP status nearest to e's exit code.
 func (e *Error) Status() int {
 	return cmp.Or(map[int]int{
-		ExitUsage: http.StatusBadRequest, ExitNotAllowed: http.StatusForbidden, ExitNotFound: http.StatusNotFound, ExitConflict: http.StatusConflict,
+		ExitUsage: http.StatusBadRequest, ExitNotAllowed: http.StatusForbidden, ExitNotFound: http.StatusNotFound,
+		ExitConflict:    http.StatusConflict,
 		ExitUnreachable: http.StatusBadGateway, ExitTimeout: http.StatusGatewayTimeout,
 	}[e.Exit], http.StatusInternalServerError)
 }

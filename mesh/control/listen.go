@@ -14,9 +14,9 @@ import (
 // ErrSocketInUse says that another process serves the socket.
 var ErrSocketInUse = errors.New("socket is served by another process")
 
-// Listen makes the unix socket at path for the groups btrmesh and btrmesh-admin,
-// where they exist, and its directory with mode 0755. A socket that nobody serves
-// any more is replaced; the error wraps ErrSocketInUse for one that is.
+// Listen creates the Unix socket at path, and its directory with mode 0755. The groups btrmesh and
+// btrmesh-admin get access if they exist. A stale socket is replaced; a live one yields an error wrapping
+// ErrSocketInUse.
 func Listen(ctx context.Context, path string) (net.Listener, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", path, err)

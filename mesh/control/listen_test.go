@@ -24,7 +24,7 @@ func closeAll(t *testing.T, c io.Closer) {
 	}
 }
 
-func TestSocketIsForOwnerAndGroup(t *testing.T) {
+func TestListen_SocketPermissions(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run", "s.sock")
 	l, err := control.Listen(t.Context(), path)
 	if err != nil {
@@ -37,7 +37,7 @@ func TestSocketIsForOwnerAndGroup(t *testing.T) {
 	}
 }
 
-func TestStaleSocketIsReplacedAndAServedOneIsNot(t *testing.T) {
+func TestListen_ReplacesOnlyStaleSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s.sock")
 	stale, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	if err != nil {
@@ -55,7 +55,7 @@ func TestStaleSocketIsReplacedAndAServedOneIsNot(t *testing.T) {
 	}
 }
 
-func TestFileThatIsNoSocketIsLeftAlone(t *testing.T) {
+func TestListen_PreservesOtherFiles(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s.sock")
 	if err := os.WriteFile(path, []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
@@ -68,7 +68,7 @@ func TestFileThatIsNoSocketIsLeftAlone(t *testing.T) {
 	}
 }
 
-func TestKernelNamesTheClient(t *testing.T) {
+func TestServer_IdentifiesClient(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "s.sock")
 	peers := make(chan syscall.Ucred, 1)
 	s := control.NewServer(control.Options{
@@ -98,7 +98,7 @@ func TestKernelNamesTheClient(t *testing.T) {
 	}
 }
 
-func TestClientsBeyondTheLimitWait(t *testing.T) {
+func TestServer_LimitsConnections(t *testing.T) {
 	release := make(chan struct{})
 	busy := make(chan struct{}, 100)
 	c := serve(t, control.Read, func(s *control.Server) {

@@ -10,11 +10,10 @@ const (
 	RevokedInvite = "revoked"
 )
 
-// Invite is one invitation to join the mesh. Code is there only in the answer
-// that creates it.
+// Invite is an invitation to join the mesh. Code is set only in the response that creates it.
 type Invite struct {
 	Number      uint64    `json:"invite"`
-	Appliance   string    `json:"appliance"`    // who invites
+	Appliance   string    `json:"appliance"`    // the inviter
 	ApplianceID string    `json:"appliance_id"` // its ID, in full
 	Code        string    `json:"code,omitempty"`
 	Address     string    `json:"address,omitempty"` // for --at, with the port when it is not the default
@@ -56,7 +55,7 @@ type JoinMesh struct {
 	QuotaBytes  int64  `json:"quota_bytes,omitempty"`
 }
 
-// Joined answers JoinMesh.
+// Joined is the response to JoinMesh.
 type Joined struct {
 	Inviter            string   `json:"inviter"`
 	InviterID          string   `json:"inviter_id"`
@@ -69,15 +68,14 @@ type Joined struct {
 	Pools              []string `json:"pools,omitempty"`            // pools here
 }
 
-// To which mesh an appliance that announces itself belongs.
+// Mesh membership of a discovered appliance.
 const (
 	ThisMesh    = "this"
 	AnotherMesh = "other"
 	NoMesh      = "none"
 )
 
-// Discovered is an appliance that announces itself on the local network. It is
-// a claim: nobody vouches for any of it.
+// Discovered is an appliance that announces itself on the local network. Its fields are not authenticated.
 type Discovered struct {
 	Name    string `json:"name"`
 	ID      string `json:"id"`
@@ -85,8 +83,7 @@ type Discovered struct {
 	Mesh    string `json:"mesh"`    // ThisMesh, AnotherMesh or NoMesh
 }
 
-// DiscoverRequest asks to listen for announcements for TimeoutSeconds; 0 means
-// 3, the most is 30.
+// DiscoverRequest listens for announcements for TimeoutSeconds. The default is 3 and the maximum is 30.
 type DiscoverRequest struct {
 	TimeoutSeconds int64 `query:"timeout_seconds"`
 }

@@ -2,7 +2,7 @@ package control
 
 import "fmt"
 
-// The marks of planned actions, as the command line prints them.
+// Kinds of planned action, with the prefixes that the command line prints.
 const (
 	ActionCreate      = "create"      // +++ a snapshot or share is created
 	ActionDelete      = "delete"      // --- a snapshot is deleted
@@ -11,15 +11,15 @@ const (
 	ActionRefuse      = "refuse"      // !!! refused, Note says why
 )
 
-// Dry is the part of a changing request that asks for the plan only.
+// Dry is embedded in requests that support a dry run.
 type Dry struct {
 	DryRun bool `json:"dry_run,omitempty"`
 }
 
-// IsDry tells whether only the plan is asked for.
+// IsDry reports whether the request is a dry run.
 func (d Dry) IsDry() bool { return d.DryRun }
 
-// Would is the plan of a dry run, in words that continue "Would …"; else nil.
+// Would returns a plan whose text completes the sentence "Would …", or nil if this is not a dry run.
 func (d Dry) Would(format string, args ...any) *Plan {
 	if !d.DryRun {
 		return nil
@@ -27,8 +27,8 @@ func (d Dry) Would(format string, args ...any) *Plan {
 	return &Plan{Would: fmt.Sprintf(format, args...)}
 }
 
-// Plan is what a changing command would do. In an answer to a dry run nothing else counts.
-// Refused holds the error the real command would give.
+// Plan is the result of a dry run and takes precedence over the rest of the response. Refused holds the error
+// that the real command would return.
 type Plan struct {
 	Would   string          `json:"would"` // continues "Would …": "add task photos-nas-b"
 	Task    *TaskPreview    `json:"task,omitempty"`
@@ -44,7 +44,7 @@ type Fact struct {
 	Text string `json:"text"`
 }
 
-// Action is one line of a plan with its mark.
+// Action is one step of a plan.
 type Action struct {
 	Do      string `json:"do"`      // one of the Action constants
 	Kind    string `json:"kind"`    // snapshot, replica, run, grant
@@ -52,8 +52,7 @@ type Action struct {
 	Note    string `json:"note,omitempty"`
 }
 
-// TaskPreview is a task that is not there yet, with what was found out about
-// it: sizes, space, the grant, and its first run.
+// TaskPreview describes the task that a dry run would add: sizes, free space, the grant and the first run.
 type TaskPreview struct {
 	Name            string `json:"task"`
 	Share           string `json:"share"`
@@ -67,7 +66,7 @@ type TaskPreview struct {
 	QuotaBytes      *int64 `json:"quota_bytes,omitempty"`
 	TaskSettings
 	FirstKind     string `json:"first_kind,omitempty"` // full or incremental
-	Base          string `json:"base,omitempty"`       // snapshot of another tool on both sides, that it builds on
+	Base          string `json:"base,omitempty"`       // common parent snapshot made by another tool
 	EstimateBytes *int64 `json:"estimate_bytes,omitempty"`
 	Starts        string `json:"starts,omitempty"` // "at once", or what it waits for
 }

@@ -2,15 +2,15 @@ package control
 
 import "time"
 
-// PoolState is where a pool stands.
+// PoolState is the availability of a pool.
 type PoolState string
 
 // The states. For all but PoolOpen, Problem says why.
 const (
 	PoolOpen     PoolState = "open"
-	PoolReadOnly PoolState = "read-only" // mounted so, or turned so by the kernel after an error
+	PoolReadOnly PoolState = "read-only" // by mount option, or after a file system error
 	PoolAbsent   PoolState = "absent"    // it is not mounted
-	PoolFailed   PoolState = "failed"    // it is mounted, and it or a part of it cannot be used
+	PoolFailed   PoolState = "failed"    // mounted, but wholly or partly unusable
 )
 
 // Pool is one btrfs file system of an appliance.
@@ -28,7 +28,7 @@ type Pool struct {
 	ReceivesFrom []Grant     `json:"receives_from,omitempty"`
 	Replicas     int64       `json:"replicas"`
 	Warnings     []Condition `json:"warnings,omitempty"`
-	AsOf         time.Time   `json:"as_of,omitzero"` // when it was so; zero: now
+	AsOf         time.Time   `json:"as_of,omitzero"` // time of cached data; zero if current
 }
 
 // Grant is a target's permission for one appliance to write into one pool.
@@ -41,29 +41,28 @@ type Grant struct {
 	GivenAt        time.Time `json:"given_at,omitzero"`
 }
 
-// DenyPool asks to withdraw an appliance's grant; what it is sending into the
-// pool ends at once, its replicas stay.
+// DenyPool revokes an appliance's grant. Its transfers into the pool stop immediately, and its replicas are
+// kept.
 type DenyPool struct {
 	Pool      string `json:"-" query:"pool"`
 	Appliance string `json:"appliance"`
 	Dry
 }
 
-// AdoptPool asks to use a pool here that another appliance used last, or a disk in
-// place of one that is no more.
+// AdoptPool accepts a pool that another appliance used last, or a disk that replaces a lost one.
 type AdoptPool struct {
 	Pool string `json:"-" query:"pool"`
 	Dry
 }
 
-// PoolAdoption answers AdoptPool.
+// PoolAdoption is the response to AdoptPool.
 type PoolAdoption struct {
 	Pool
 	Unchanged bool  `json:"unchanged,omitempty"` // it was in use already
 	Plan      *Plan `json:"plan,omitempty"`
 }
 
-// GrantChange answers AllowPool and DenyPool with names in full.
+// GrantChange is the response to AllowPool and DenyPool. Name prefixes are expanded.
 type GrantChange struct {
 	Pool        string `json:"pool,omitempty"`
 	Appliance   string `json:"appliance,omitempty"`
@@ -82,12 +81,12 @@ type Share struct {
 	Pool            string        `json:"pool"`
 	Path            string        `json:"path,omitempty"`
 	ReferencedBytes *int64        `json:"referenced_bytes,omitempty"`
-	Snapshots       int64         `json:"snapshots"` // of ours, kept for sending
+	Snapshots       int64         `json:"snapshots"` // snapshots that btrmesh keeps for sending
 	ReplicatesTo    []ShareTarget `json:"replicates_to,omitempty"`
 	WorstLagSeconds *float64      `json:"worst_lag_seconds,omitempty"`
 	Nested          []string      `json:"-"`              // subvolumes inside, relative to Name
 	Self            bool          `json:"self,omitempty"` // it is on this appliance
-	AsOf            time.Time     `json:"as_of,omitzero"` // when it was so; zero: now
+	AsOf            time.Time     `json:"as_of,omitzero"` // time of cached data; zero if current
 }
 
 // ShareTarget is one place a share is replicated to.

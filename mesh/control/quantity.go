@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Units is how sizes are written.
+// Units selects the format of sizes.
 type Units uint8
 
 // The units. The zero value is IEC.
@@ -73,7 +73,7 @@ func (u Units) Rate(bytesPerSecond float64) string {
 	return fmt.Sprintf("%.1f %s/s", v, name)
 }
 
-// Limit returns a bound in bytes per second as text, "off" where there is none.
+// Limit formats a bandwidth limit. 0 is "off".
 func (u Units) Limit(bytesPerSecond int64) string {
 	if bytesPerSecond == 0 {
 		return "off"

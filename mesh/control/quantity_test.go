@@ -7,7 +7,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestSizesReadAsPeopleWriteThem(t *testing.T) {
+func TestUnits_Format(t *testing.T) {
 	for _, c := range []struct {
 		units control.Units
 		n     int64
@@ -39,7 +39,7 @@ func TestSizesReadAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
-func TestDurationsHaveAtMostTwoUnits(t *testing.T) {
+func TestDuration_AtMostTwoUnits(t *testing.T) {
 	for text, want := range map[string]string{
 		"0": "0s", "400us": "0.4ms", "8ms": "8ms", "9.96ms": "9ms", "250ms": "250ms", "12.9s": "12s", "59.99s": "59s",
 		"124s": "2m04s", "300s": "5m", "1h6m59s": "1h06m", "3h": "3h", "146h30m": "6d02h", "288h": "12d", "-2m": "-2m",
@@ -63,7 +63,7 @@ func TestDurationsHaveAtMostTwoUnits(t *testing.T) {
 	}
 }
 
-func TestProgressIsClampedToItsEstimate(t *testing.T) {
+func TestRun_ClampsProgress(t *testing.T) {
 	p := control.Run{Record: control.Record{AppliedBytes: 150, EstimateBytes: 100}, BytesPerSecond: new(10.0)}
 	if f, ok := p.Fraction(); !ok || f != 1 {
 		t.Errorf("fraction is %v %v", f, ok)

@@ -7,7 +7,7 @@ import (
 	"btrmesh/certs"
 )
 
-// Replica is one replica on this appliance, the Receive side's row.
+// Replica describes a replica stored on this appliance.
 type Replica struct {
 	Name           string    `json:"replica"`           // SHARE@SOURCE
 	Address        string    `json:"address,omitempty"` // Name, or a longer form if several replicas have that name
@@ -26,15 +26,15 @@ type Replica struct {
 	PromotedAs     string    `json:"promoted_as,omitempty"` // the share here that it became
 	Path           string    `json:"path,omitempty"`
 	Snapshots      *int64    `json:"snapshots,omitempty"`
-	Progress       *Run      `json:"progress,omitempty"` // the run going on
+	Progress       *Run      `json:"progress,omitempty"` // the active run
 
-	// Names change and are given anew, these are not.
+	// Unlike names, these identifiers are never changed or reused.
 	SourceID  certs.ID   `json:"source_id,omitzero"`
-	ShareUUID btrfs.UUID `json:"share_uuid,omitzero"` // that the newest snapshot was taken of
+	ShareUUID btrfs.UUID `json:"share_uuid,omitzero"` // origin of the newest snapshot
 }
 
-// SnapshotsRequest asks for the snapshots of a replica here, SHARE@SOURCE by a unique
-// prefix, or for one of them, likewise. The newest comes first.
+// SnapshotsRequest lists the snapshots of a local replica, newest first, or only the one named by Snapshot.
+// Both names may be unique prefixes.
 type SnapshotsRequest struct {
 	Replica  string `json:"-" query:"replica"`
 	Snapshot string `json:"-" query:"snapshot"`
@@ -47,13 +47,12 @@ type ReplicaSnapshot struct {
 	CommittedAt     time.Time `json:"committed_at"`
 	Run             uint64    `json:"run"`
 	ReferencedBytes *int64    `json:"referenced_bytes,omitempty"` // known where the pool has quotas
-	KeptBy          []string  `json:"kept_by,omitempty"`          // why retention leaves it
+	KeptBy          []string  `json:"kept_by,omitempty"`          // retention rules that keep it
 	Problem         string    `json:"problem,omitempty"`          // why it cannot be used as it is
 	Path            string    `json:"path"`
 }
 
-// RestoreReplica asks for a writable share called As of a snapshot of a replica, of the
-// newest unless Snapshot names one.
+// RestoreReplica creates the writable share As from a snapshot of a replica. Snapshot defaults to the newest.
 type RestoreReplica struct {
 	Replica  string `json:"-" query:"replica"`
 	Snapshot string `json:"snapshot,omitempty"`
@@ -61,34 +60,34 @@ type RestoreReplica struct {
 	Dry
 }
 
-// PromoteReplica asks to make a replica the live share here, called As or as at its source.
+// PromoteReplica turns a local replica into the live share. As defaults to the share's name on the source.
 type PromoteReplica struct {
 	Replica string `json:"-" query:"replica"`
 	As      string `json:"as,omitempty"`
 	Dry
 }
 
-// DeleteReplica asks to delete a replica here with all its snapshots. Its name has to be given
-// in full, and Pool where several pools have one of that name.
+// DeleteReplica deletes a local replica and all its snapshots. The name must not be abbreviated. Pool selects
+// among replicas of the same name.
 type DeleteReplica struct {
 	Replica string `json:"-" query:"replica"`
 	Pool    string `json:"pool,omitempty"`
 	Dry
 }
 
-// DeletedReplica is what was deleted.
+// DeletedReplica is the response to DeleteReplica.
 type DeletedReplica struct {
 	Replica   string    `json:"replica"`
 	Source    string    `json:"source"`
 	Pool      string    `json:"pool"`
 	Snapshots int64     `json:"snapshots"`
-	TakenAt   time.Time `json:"taken_at"`            // the newest of them
+	TakenAt   time.Time `json:"taken_at"`            // time of the newest snapshot
 	LastCopy  bool      `json:"last_copy,omitempty"` // neither the share nor another copy is known to exist
 	Plan      *Plan     `json:"plan,omitempty"`
 }
 
-// ReverseReplica asks for a task that sends a promoted share back to where it came from.
-// Pool is one there; empty: that of the old share.
+// ReverseReplica adds a task that replicates a promoted share back to its old source. Pool is a pool on that
+// appliance and defaults to the pool of the old share.
 type ReverseReplica struct {
 	Replica      string `json:"-" query:"replica"`
 	Pool         string `json:"pool,omitempty"`
@@ -99,54 +98,54 @@ type ReverseReplica struct {
 // ReversedReplica is the task that sends a promoted share back, and its first run.
 type ReversedReplica struct {
 	Task          *Task  `json:"task,omitempty"`
-	Base          string `json:"base,omitempty"` // snapshot that both sides have; absent: none, or it is not known yet
+	Base          string `json:"base,omitempty"` // common snapshot; empty if there is none or it is not yet known
 	EstimateBytes *int64 `json:"estimate_bytes,omitempty"`
 	Plan          *Plan  `json:"plan,omitempty"`
 }
 
-// RestoredShare is the share that a snapshot of a replica became, or would become.
+// RestoredShare describes the share that a restore or promotion created, or would create.
 type RestoredShare struct {
 	Appliance string    `json:"appliance"`
 	Replica   string    `json:"replica"`
 	Source    string    `json:"source"`
-	Task      string    `json:"task,omitempty"` // of the source
+	Task      string    `json:"task,omitempty"` // the task on the source
 	Snapshot  string    `json:"snapshot"`
 	TakenAt   time.Time `json:"taken_at"`
 	Share     string    `json:"share"`
 	Pool      string    `json:"pool"`
 	Path      string    `json:"path"`
 
-	EverySeconds int64     `json:"every_seconds,omitempty"` // of the task of the source
+	EverySeconds int64     `json:"every_seconds,omitempty"` // interval of that task
 	SourceOnline bool      `json:"source_online,omitempty"`
 	SourceSeenAt time.Time `json:"source_seen_at,omitzero"` // if it is not online
 	Warning      string    `json:"warning,omitempty"`       // known defects of the snapshot
 	Plan         *Plan     `json:"plan,omitempty"`
 }
 
-// Conflicts are the files of a share that changed since the newest snapshot that both sides
-// hold. Files is bounded, Count is not.
+// Conflicts lists the files of a share that changed since the newest common snapshot. Files may be truncated;
+// Count is the total.
 type Conflicts struct {
 	Task  string         `json:"task"`
 	Share string         `json:"share"`
 	Path  string         `json:"path"` // of the share
-	Base  string         `json:"base"` // that snapshot
+	Base  string         `json:"base"` // the common snapshot
 	Count int64          `json:"count"`
 	Files []ConflictFile `json:"files"`
 }
 
 // ConflictFile is a file that was made or changed.
 type ConflictFile struct {
-	Path       string    `json:"path"` // below the share
+	Path       string    `json:"path"` // relative to the share
 	New        bool      `json:"new,omitempty"`
 	Bytes      int64     `json:"bytes"`
 	ModifiedAt time.Time `json:"modified_at"`
 }
 
-// Operation is long work that is no run, such as the verification of a replica. The last
-// one of a followed operation has an end, and nothing comes after it.
+// Operation is the progress of a long-running job other than a run, such as a verification. In a stream, only
+// the last item has EndedAt set.
 type Operation struct {
 	Kind           string        `json:"kind"`    // verify
-	Subject        string        `json:"subject"` // what it is about: a replica
+	Subject        string        `json:"subject"` // for example, the replica's name
 	StartedAt      time.Time     `json:"started_at"`
 	EndedAt        time.Time     `json:"ended_at,omitzero"`
 	DoneBytes      int64         `json:"done_bytes"`
@@ -155,21 +154,21 @@ type Operation struct {
 	Error          *Error        `json:"error,omitempty"` // why it failed, or what it found wrong
 }
 
-// Verification is what was found to be right.
+// Verification is the result of a successful verification.
 type Verification struct {
 	Snapshots int64  `json:"snapshots"`           // read-only, with the UUIDs that were recorded
-	Compared  string `json:"compared,omitempty"`  // snapshot whose tree is that of the source
-	ReadBytes int64  `json:"read_bytes,omitzero"` // of it
-	// Spoilt tells of older snapshots that are not as they were received.
+	Compared  string `json:"compared,omitempty"`  // snapshot whose contents match the source
+	ReadBytes int64  `json:"read_bytes,omitzero"` // bytes read from that snapshot
+	// Spoilt lists older snapshots that changed after they were received.
 	Spoilt []Condition `json:"spoilt,omitempty"`
 }
 
-// VerifyReplica begins to verify a replica here, or follows who does. Deep compares the
-// newest snapshot with the source's, all of both is read for that. Cancel ends it.
+// VerifyReplica starts verifying a local replica, or attaches to a verification in progress. Deep reads the
+// whole newest snapshot on both sides and compares them. Cancel stops the verification.
 type VerifyReplica struct {
 	Replica string `json:"-" query:"replica"`
 	Deep    bool   `json:"deep,omitempty"`
-	// Restored compares a restored copy instead, which is removed again; with Deep alone.
+	// Restored compares a temporary restored copy instead. It requires Deep.
 	Restored bool `json:"restored,omitempty"`
 	Cancel   bool `json:"cancel,omitempty"`
 }

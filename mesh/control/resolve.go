@@ -9,10 +9,9 @@ import (
 	"github.com/xrash/smetrics"
 )
 
-// Resolve finds the name meant by given: itself, or the only one it is a
-// prefix of. kind ("appliance", "task", "pool", …) is for the error: exit 2
-// with the candidates when several match, exit 5 with the nearest name when
-// none does. What Quote puts before a dash is not part of the name.
+// Resolve returns the name that equals given or has it as a unique prefix. An ambiguous prefix is a usage
+// error that lists the candidates; no match is a not-found error that suggests the closest name. kind, such as
+// "task", is used in errors. The "./" that Quote may add is ignored.
 func Resolve(kind, given string, names []string) (string, error) {
 	given = strings.TrimPrefix(given, "./")
 	if given == "" {
@@ -38,7 +37,7 @@ func Resolve(kind, given string, names []string) (string, error) {
 	return "", Fail(CodeAmbiguous, "name", given, "kind", kind, "found", strings.Join(found, ", "))
 }
 
-// Find returns the one of all that a name means, see Resolve.
+// Find returns the element of all whose name matches given, by the rules of Resolve.
 func Find[T any](kind, given string, all []T, nameOf func(T) string) (found T, err error) {
 	names := make([]string, 0, len(all))
 	for _, one := range all {
@@ -61,7 +60,7 @@ func article(noun string) string {
 
 // Nearest returns the name most like given, or "" where none is near.
 func Nearest(given string, names []string) string {
-	best, nearest := 0.85, "" // the least Jaro-Winkler similarity, 0 to 1, of a name and a slip in typing it
+	best, nearest := 0.85, "" // minimum Jaro-Winkler similarity (0 to 1) for a likely typo
 	for _, name := range names {
 		if is := smetrics.JaroWinkler(given, name, 0.7, 4); is > best {
 			best, nearest = is, name

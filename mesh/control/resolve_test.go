@@ -6,7 +6,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestNamesResolveByUniquePrefix(t *testing.T) {
+func TestResolve_UniquePrefix(t *testing.T) {
 	names := []string{"photos-nas-b", "photos-nas-c", "vm", "vm-nas-b"}
 	names = append(names, "-docs@nas-a")
 	for given, want := range map[string]string{
@@ -18,7 +18,7 @@ func TestNamesResolveByUniquePrefix(t *testing.T) {
 	}
 }
 
-func TestAmbiguousNameListsTheCandidates(t *testing.T) {
+func TestResolve_ListsCandidates(t *testing.T) {
 	_, err := control.Resolve("task", "photos", []string{"photos-nas-c", "vm", "photos-nas-b"})
 	e := wantCode(t, err, control.CodeAmbiguous)
 	if e.Exit != 2 || len(e.Facts) != 1 || e.Facts[0] != "photos-nas-b, photos-nas-c" {
@@ -26,7 +26,7 @@ func TestAmbiguousNameListsTheCandidates(t *testing.T) {
 	}
 }
 
-func TestUnknownNameExitsWithFive(t *testing.T) {
+func TestResolve_NotFound(t *testing.T) {
 	for _, c := range []struct{ kind, given, code, msg string }{
 		{"task", "vn-nas-b", control.CodeTaskNotFound, `there is no task "vn-nas-b". Did you mean vm-nas-b?`},
 		{"task", "quite-else", control.CodeTaskNotFound, `there is no task "quite-else".`},
@@ -41,7 +41,7 @@ func TestUnknownNameExitsWithFive(t *testing.T) {
 	wantCode(t, err, control.CodeUsage)
 }
 
-func TestNearestAllowsOneSlipInThreeLetters(t *testing.T) {
+func TestNearest_ToleratesTypos(t *testing.T) {
 	names := []string{"task", "share", "pool", "every", "photos"}
 	for given, want := range map[string]string{
 		"tsak": "task", "evry": "every", "photo": "photos", "frob": "", "x": "", "": "",

@@ -21,12 +21,11 @@ const (
 	maxValue = 4096 // bytes of one path or query value
 )
 
-// Route is one request of the API: what is asked (Req), what is answered
-// (Resp), and under which method and path. A slice as Resp is answered as
-// items, anything else as item.
+// Route describes an API endpoint with request type Req and response type Resp. A slice response is encoded
+// as "items", any other as "item".
 //
-// Fields of Req tagged `query` come from the path where that has their name in
-// braces, and else from the query of a GET; all others from the JSON body of a POST.
+// Fields of Req tagged `query` come from the path wildcard of that name, or else from the query string.
+// All other fields come from the JSON body of a POST.
 type Route[Req, Resp any] struct {
 	Method string
 	Path   string // pattern of net/http, such as /v1/tasks/{task}
@@ -34,20 +33,18 @@ type Route[Req, Resp any] struct {
 	Kind   string
 }
 
-// None is a request that says no more than its route.
+// None is a request without parameters.
 type None struct{}
 
-// Where says whose pools, shares or replicas are asked for: this appliance's, those of On,
-// or All.
+// Where selects the appliances that a list covers: the one named by On, all of them, or by default this one.
 type Where struct {
 	On  string `query:"on"`
 	All bool   `query:"all"`
 }
 
-// Handle registers fn as the answer to r. fn runs on the connection's
-// goroutine, with a context that ends when the client goes or the server
-// stops; an *Error in its error's chain reaches the client as it is, any other
-// error is logged and answered as internal.
+// Handle registers fn as the handler for r. fn runs on the connection's goroutine, and its context is
+// cancelled when the client disconnects or the server stops. An *Error in the returned chain reaches the
+// client unchanged; any other error is logged and reported as internal.
 func Handle[Req, Resp any](s *Server, r Route[Req, Resp], fn func(context.Context, Req) (Resp, error)) {
 	HandleStream(s, r, func(ctx context.Context, req Req, send func(Resp) error) error {
 		resp, err := fn(ctx, req)
@@ -58,10 +55,11 @@ func Handle[Req, Resp any](s *Server, r Route[Req, Resp], fn func(context.Contex
 	})
 }
 
-// HandleStream registers fn as the answer to r in the form of one object per
-// line. fn sends each item by calling send, the first without delay, and
-// returns after the last; send fails when the client does not read.
-func HandleStream[Req, Item any](s *Server, r Route[Req, Item], fn func(ctx context.Context, req Req, send func(Item) error) error) {
+// HandleStream registers fn as a handler that responds with one object per line. fn calls send for each item
+// and should send the first promptly. send fails if the client stops reading.
+func HandleStream[Req, Item any](
+	s *Server, r Route[Req, Item], fn func(ctx context.Context, req Req, send func(Item) error) error,
+) {
 	s.mux.HandleFunc(r.Method+" "+r.Path, func(hw http.ResponseWriter, hr *http.Request) {
 		w := &responder{w: hw}
 		var req Req
@@ -96,21 +94,20 @@ func HandleStream[Req, Item any](s *Server, r Route[Req, Item], fn func(ctx cont
 	})
 }
 
-// isList tells whether a value is answered as items.
+// isList reports whether v is encoded as "items" rather than "item".
 func isList(v any) bool {
 	t := reflect.TypeOf(v)
 	return t != nil && t.Kind() == reflect.Slice
 }
 
-// decode fills req, a pointer to a struct, from hr: tagged fields from the
-// path or the query, and for a POST the rest from the body. What it does not
-// know is a usage error.
+// decode fills the struct that req points to. Tagged fields come from the path or query, and the others from
+// the body of a POST. Unknown fields and parameters are usage errors.
 func decode(req any, w http.ResponseWriter, hr *http.Request) error {
 	body, err := io.ReadAll(http.MaxBytesReader(w, hr.Body, maxBody))
 	if err != nil {
 		return Usage("cannot read the request: %v.", err)
 	}
-	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // that of the server is for the request alone
+	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the read timeout must not end a long response
 	if hr.Method == http.MethodPost {
 		d := json.NewDecoder(bytes.NewReader(body))
 		d.DisallowUnknownFields()

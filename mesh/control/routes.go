@@ -1,7 +1,6 @@
 package control
 
-// The routes of the API, in the order of the command tree. They are constant
-// by agreement: Go has no constant structs.
+// The routes of the API, in the order of the command tree. They must not be modified.
 var (
 	RouteStatus   = Route[StatusRequest, Status]{"GET", "/v1/status", Read, "status"}
 	RouteDoctor   = Route[DoctorRequest, []Check]{"GET", "/v1/doctor", Read, "doctor"}

@@ -17,10 +17,10 @@ const (
 	ResultFailed    Result = "failed"
 	ResultCancelled Result = "cancelled"
 	ResultRefused   Result = "refused"
-	ResultPaused    Result = "paused" // its window ended; the next run goes on where it was
+	ResultPaused    Result = "paused" // its window closed; the next run resumes it
 )
 
-// Final tells whether the run has ended.
+// Final reports whether the run has ended.
 func (r Result) Final() bool { return r != "" && r != ResultRunning }
 
 // The sides of a run.
@@ -29,25 +29,25 @@ const (
 	ReceiveSide = "receive"
 )
 
-// Record is what an appliance writes down of a run.
+// Record is the stored part of a run.
 type Record = task.Record
 
-// Run is one execution of a task as one of its two appliances saw it, or sees it: its
-// record, and what follows from that. Of a run that goes on Result is ResultRunning.
+// Run is one execution of a task as seen by its source or target: the stored record plus derived fields. An
+// active run has the result ResultRunning.
 type Run struct {
 	Record
-	Appliance           string   `json:"appliance,omitempty"` // that tells
+	Appliance           string   `json:"appliance,omitempty"` // the reporting appliance
 	Self                bool     `json:"self,omitempty"`
 	Side                string   `json:"side"`                             // SendSide or ReceiveSide
 	Peer                string   `json:"peer"`                             // the other appliance
 	Kind                string   `json:"kind,omitempty"`                   // full, incremental; empty when nothing was sent
-	TookSeconds         *float64 `json:"took_seconds,omitempty"`           // nil while it goes on
-	BytesPerSecond      *float64 `json:"bytes_per_second,omitempty"`       // of StreamBytes: the mean, or while it goes on over about 10 s
-	LimitBytesPerSecond *int64   `json:"limit_bytes_per_second,omitempty"` // lowest of those that hold; nil: none does
-	AtLimit             bool     `json:"at_limit,omitempty"`               // it goes as fast as that allows
+	TookSeconds         *float64 `json:"took_seconds,omitempty"`           // nil while running
+	BytesPerSecond      *float64 `json:"bytes_per_second,omitempty"`       // of StreamBytes: the mean, or the last 10 s or so while running
+	LimitBytesPerSecond *int64   `json:"limit_bytes_per_second,omitempty"` // lowest applicable limit; nil: unlimited
+	AtLimit             bool     `json:"at_limit,omitempty"`               // the limit is the bottleneck
 	Result              Result   `json:"result"`
 	Reason              string   `json:"reason,omitempty"`     // why it did not succeed, or what it waits for, in a few words
-	Error               *Error   `json:"error,omitempty"`      // why it did not succeed, in full, with its cure
+	Error               *Error   `json:"error,omitempty"`      // the full error, with hints
 	MadeUpBy            uint64   `json:"made_up_by,omitempty"` // later run that brought the replica up to date
 
 	// Only runs recorded by release 999400e have these figures.
@@ -56,7 +56,7 @@ type Run struct {
 	Chunks     Chunks `json:"-"`                     // encoded as part of Streams
 }
 
-// SourceMetaBytes is what the source said on the meta stream.
+// SourceMetaBytes returns the bytes that the source sent on the metadata stream.
 func (r Run) SourceMetaBytes() int64 {
 	if r.Side == ReceiveSide {
 		return r.MetaInBytes
@@ -64,8 +64,8 @@ func (r Run) SourceMetaBytes() int64 {
 	return r.MetaOutBytes
 }
 
-// Fraction returns the part done, 0 to 1, and whether it is known. Done is
-// clamped to the estimate, which is an estimate.
+// Fraction returns the completed fraction and whether it is known. It is clamped to [0, 1], because the total
+// is an estimate.
 func (r Run) Fraction() (float64, bool) {
 	if r.EstimateBytes <= 0 {
 		return 0, false
@@ -73,14 +73,13 @@ func (r Run) Fraction() (float64, bool) {
 	return min(1, max(0, float64(r.AppliedBytes)/float64(r.EstimateBytes))), true
 }
 
-// Remaining returns the time the rest will take at the present rate, and
-// whether it can be told.
+// Remaining estimates the time left at the current rate and reports whether an estimate is possible.
 func (r Run) Remaining() (time.Duration, bool) {
 	if r.EstimateBytes <= 0 || r.BytesPerSecond == nil || *r.BytesPerSecond <= 0 {
 		return 0, false
 	}
 	left := max(0, r.EstimateBytes-r.AppliedBytes)
-	const longest = 1000 * 24 * 3600 // beyond it a Duration says nothing more
+	const longest = 1000 * 24 * 3600 // seconds; longer estimates are meaningless
 	return Seconds(min(float64(left) / *r.BytesPerSecond, longest)), true
 }
 
@@ -91,13 +90,12 @@ type RunTask struct {
 	Full bool   `json:"full,omitempty"`
 }
 
-// RunStarted answers RunTask: the number of the run that was begun, that will
-// begin (Waiting says what it waits for, Cure how not to), or that was running
-// already.
+// RunStarted is the response to RunTask. Run is the run that started, is queued or was already active. For a
+// queued run, Waiting gives the reason and Cure a command that starts it sooner.
 type RunStarted struct {
 	Task    string    `json:"task"`
 	Run     uint64    `json:"run"`
-	AskedAt time.Time `json:"asked_at,omitzero"` // the wish is fulfilled by the first run whose AsOf is not before
+	AskedAt time.Time `json:"asked_at,omitzero"` // the first run with AsOf at or after this time satisfies the request
 	Already bool      `json:"already,omitempty"`
 	Waiting string    `json:"waiting,omitempty"`
 	Cure    string    `json:"cure,omitempty"` // a command
@@ -109,9 +107,9 @@ type FollowRun struct {
 	Run  uint64 `json:"-" query:"run"`
 }
 
-// HistoryRequest asks for the newest runs, newest first: of every task and both sides, of
-// one task, which its name or a unique prefix means, or into one replica. All asks every
-// appliance. Send and Receive exclude each other; Limit 0 means 20, SinceSeconds 0 any age.
+// HistoryRequest lists runs, newest first. Task (a name or unique prefix) and Replica filter them, and All
+// queries every appliance. Send and Receive are mutually exclusive. Limit defaults to 20; SinceSeconds 0 means
+// any age.
 type HistoryRequest struct {
 	Task         string `query:"task"`
 	Replica      string `query:"replica"`

@@ -16,8 +16,7 @@ import (
 // maxClients bounds the connections served at a time; more wait to be accepted.
 const maxClients = 64
 
-// Bounds in time: of a request's head and body, of one write to a client that
-// does not read, of an idle connection, and of the end of requests at a stop.
+// Timeouts for reading a request, one write, an idle connection and a graceful shutdown.
 const (
 	readLimit  = 5 * time.Second
 	writeLimit = 10 * time.Second
@@ -25,12 +24,12 @@ const (
 	stopLimit  = 5 * time.Second
 )
 
-// Options are what a Server needs to know.
+// Options configures a Server.
 type Options struct {
 	Appliance func() string              // this appliance's name, which may change
 	Now       func() time.Time           // nil: time.Now
 	Log       *slog.Logger               // required
-	Authorize func(syscall.Ucred) Access // of the process that connects; nil: by uid and group
+	Authorize func(syscall.Ucred) Access // decides a client's access; nil: by user and group
 	Socket    string                     // its path, for messages
 }
 
@@ -56,12 +55,11 @@ func NewServer(o Options) *Server {
 	return s
 }
 
-// ServeHTTP answers one request; it comes with the access that WithAccess put
-// into its context.
+// ServeHTTP handles one request with the access that WithAccess stored in its context.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.mux.ServeHTTP(w, r) }
 
-// Serve answers on l, a unix socket, until ctx is done; requests under way are
-// cancelled then and waited for. It closes l. The error is nil after a stop.
+// Serve serves the Unix socket l until ctx is done, then cancels active requests and waits for them. It closes
+// l and returns nil after a normal shutdown.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	clients := make(chan struct{}, maxClients)
 	srv := &http.Server{
@@ -72,7 +70,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		ErrorLog:       slog.NewLogLogger(s.opts.Log.Handler(), slog.LevelWarn),
 		BaseContext:    func(net.Listener) context.Context { return ctx },
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			clients <- struct{}{} // until then no other is accepted
+			clients <- struct{}{} // blocks the accept loop at the limit
 			return s.identify(ctx, c)
 		},
 		ConnState: func(_ net.Conn, now http.ConnState) {
@@ -96,7 +94,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	return g.Wait()
 }
 
-// stop waits a while for requests to end, then cuts them off.
+// stop waits up to stopLimit for active requests, then closes their connections.
 func stop(ctx context.Context, srv *http.Server) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopLimit)
 	defer cancel()
@@ -106,7 +104,7 @@ func stop(ctx context.Context, srv *http.Server) error {
 	return nil
 }
 
-// identify notes in a connection's context what its process may do.
+// identify stores the access of the connecting process in the connection's context.
 func (s *Server) identify(ctx context.Context, c net.Conn) context.Context {
 	who, err := peerOf(c)
 	if err != nil {
@@ -116,7 +114,7 @@ func (s *Server) identify(ctx context.Context, c net.Conn) context.Context {
 	return WithAccess(ctx, s.opts.Authorize(*who))
 }
 
-// check compares what the client of a request may do with what its route needs.
+// check returns an error if the client has less access than needs.
 func (s *Server) check(ctx context.Context, needs Access) error {
 	switch has, _ := ctx.Value(accessKey{}).(Access); {
 	case has >= needs:
@@ -127,8 +125,8 @@ func (s *Server) check(ctx context.Context, needs Access) error {
 	return Fail(CodeReadOnlyUser)
 }
 
-// fail answers an error: with its own status, or as the last line of a stream that has
-// begun. It logs what nobody foresaw. To a client that has gone there is nothing to say.
+// fail sends err as the response, or as the last line of a stream that has started. It logs internal errors
+// and ignores the cancellation caused by a disconnected client.
 func (s *Server) fail(w *responder, r *http.Request, err error) {
 	if r.Context().Err() != nil && errors.Is(err, context.Canceled) {
 		return
@@ -146,13 +144,13 @@ func (s *Server) fail(w *responder, r *http.Request, err error) {
 // request and one goroutine.
 type responder struct {
 	w     http.ResponseWriter
-	begun bool // the header is out
+	begun bool // the header has been sent
 }
 
-// write sends off a line, with a header before the first.
+// write sends and flushes one line, preceded by the HTTP header if it is the first.
 func (w *responder) write(status int, line []byte) error {
 	client := http.NewResponseController(w.w)
-	_ = client.SetWriteDeadline(time.Now().Add(writeLimit)) // a writer in a test has none
+	_ = client.SetWriteDeadline(time.Now().Add(writeLimit)) // test recorders do not support deadlines
 	if !w.begun {
 		w.begun = true
 		w.w.Header().Set("Content-Type", "application/json")

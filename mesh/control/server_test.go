@@ -19,7 +19,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// testTime is what the servers of these tests take for now.
+// testTime is the current time of the test servers.
 var testTime = time.Date(2026, 11, 23, 10, 6, 23, 456, time.FixedZone("CET", 3600))
 
 // serve runs a server with the given access for everybody and returns a client
@@ -61,7 +61,7 @@ func wantCode(t *testing.T, err error, code string) control.Error {
 	return *e
 }
 
-func TestListComesWithItsHead(t *testing.T) {
+func TestServer_ListHasHeader(t *testing.T) {
 	c := serve(t, control.Read, func(s *control.Server) {
 		control.Handle(s, control.RouteTasks, func(_ context.Context, r control.TasksRequest) ([]control.Task, error) {
 			if !r.Late || r.Enabled {
@@ -86,7 +86,7 @@ func TestListComesWithItsHead(t *testing.T) {
 	}
 }
 
-func TestListWithoutItemsIsNeverNull(t *testing.T) {
+func TestServer_EmptyListIsNotNull(t *testing.T) {
 	c := serve(t, control.Read, func(s *control.Server) {
 		control.Handle(s, control.RouteShares, func(context.Context, control.Where) ([]control.Share, error) {
 			return nil, nil
@@ -98,8 +98,11 @@ func TestListWithoutItemsIsNeverNull(t *testing.T) {
 	}
 }
 
-func TestChangeCarriesPathBodyAndDryRun(t *testing.T) {
-	want := control.AllowPool{Pool: "a/b ü", Appliance: "nas-b", QuotaBytes: 7, Shares: []string{"x,y"}, Dry: control.Dry{DryRun: true}}
+func TestServer_DecodesPathBodyAndDryRun(t *testing.T) {
+	want := control.AllowPool{
+		Pool: "a/b ü", Appliance: "nas-b", QuotaBytes: 7, Shares: []string{"x,y"},
+		Dry: control.Dry{DryRun: true},
+	}
 	c := serve(t, control.Change, func(s *control.Server) {
 		control.Handle(s, control.RoutePoolAllow, func(_ context.Context, r control.AllowPool) (control.GrantChange, error) {
 			if diff := cmp.Diff(want, r); diff != "" {
@@ -114,7 +117,7 @@ func TestChangeCarriesPathBodyAndDryRun(t *testing.T) {
 	}
 }
 
-func TestReaderMayNotChange(t *testing.T) {
+func TestServer_DeniesChangeToReader(t *testing.T) {
 	c := serve(t, control.Read, func(s *control.Server) {
 		control.Handle(s, control.RouteService, func(context.Context, control.SetService) (control.ServiceChange, error) {
 			t.Error("a reader's change was run")
@@ -127,7 +130,7 @@ func TestReaderMayNotChange(t *testing.T) {
 	}
 }
 
-func TestStrangerReadsNothing(t *testing.T) {
+func TestServer_DeniesUnauthorizedUser(t *testing.T) {
 	c := serve(t, control.NoAccess, func(s *control.Server) {
 		control.Handle(s, control.RouteVersion, func(context.Context, control.None) (control.Version, error) {
 			t.Error("a stranger's request was run")
@@ -138,13 +141,13 @@ func TestStrangerReadsNothing(t *testing.T) {
 	wantCode(t, err, control.CodeSocketDenied)
 }
 
-func TestOldDaemonNamesTheRequestItDoesNotKnow(t *testing.T) {
+func TestServer_UnknownRoute(t *testing.T) {
 	c := serve(t, control.Change, func(*control.Server) {})
 	_, err := control.Call(t.Context(), c, control.RouteVersion, control.None{})
 	wantCode(t, err, control.CodeNoSuchRequest)
 }
 
-func TestErrorReachesTheClientWhole(t *testing.T) {
+func TestClient_ReceivesCompleteError(t *testing.T) {
 	want := control.Fail(control.CodeNotGranted, "target", "nas-b", "source", "nas-a", "pool", "tank")
 	c := serve(t, control.Change, func(s *control.Server) {
 		control.Handle(s, control.RouteTaskAdd, func(context.Context, control.AddTask) (control.TaskChange, error) {
@@ -164,7 +167,7 @@ func TestErrorReachesTheClientWhole(t *testing.T) {
 	}
 }
 
-func TestStreamEndsWithItsError(t *testing.T) {
+func TestStream_EndsWithError(t *testing.T) {
 	c := serve(t, control.Read, func(s *control.Server) {
 		control.HandleStream(s, control.RouteRunFollow,
 			func(_ context.Context, r control.FollowRun, send func(control.Run) error) error {
@@ -177,20 +180,21 @@ func TestStreamEndsWithItsError(t *testing.T) {
 			})
 	})
 	var done []int64
-	err := control.Follow(t.Context(), c, control.RouteRunFollow, control.FollowRun{Task: "vm", Run: 88}, func(a control.Answer[control.Run]) error {
-		if a.Value.Task != "vm" || a.Value.Number != 88 {
-			t.Errorf("progress is %+v", a.Value)
-		}
-		done = append(done, a.Value.AppliedBytes)
-		return nil
-	})
+	err := control.Follow(t.Context(), c, control.RouteRunFollow, control.FollowRun{Task: "vm", Run: 88},
+		func(a control.Answer[control.Run]) error {
+			if a.Value.Task != "vm" || a.Value.Number != 88 {
+				t.Errorf("progress is %+v", a.Value)
+			}
+			done = append(done, a.Value.AppliedBytes)
+			return nil
+		})
 	wantCode(t, err, control.CodeTaskDisabled)
 	if diff := cmp.Diff([]int64{0, 1, 2}, done); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestStreamEndsWhenTheClientGoes(t *testing.T) {
+func TestStream_EndsOnDisconnect(t *testing.T) {
 	ended := make(chan struct{})
 	c := serve(t, control.Read, func(s *control.Server) {
 		control.HandleStream(s, control.RouteRunFollow,
@@ -204,14 +208,15 @@ func TestStreamEndsWhenTheClientGoes(t *testing.T) {
 			})
 	})
 	enough := errors.New("enough")
-	err := control.Follow(t.Context(), c, control.RouteRunFollow, control.FollowRun{Task: "vm", Run: 1}, func(control.Answer[control.Run]) error { return enough })
+	err := control.Follow(t.Context(), c, control.RouteRunFollow, control.FollowRun{Task: "vm", Run: 1},
+		func(control.Answer[control.Run]) error { return enough })
 	if !errors.Is(err, enough) {
 		t.Errorf("error is %v", err)
 	}
 	<-ended
 }
 
-func TestStopEndsStreams(t *testing.T) {
+func TestStream_EndsOnShutdown(t *testing.T) {
 	begun, result := make(chan struct{}, 1), make(chan error, 1)
 	t.Run("server", func(t *testing.T) { // stops when this subtest ends
 		c := serve(t, control.Read, func(s *control.Server) {
@@ -225,17 +230,18 @@ func TestStopEndsStreams(t *testing.T) {
 				})
 		})
 		go func() {
-			result <- control.Follow(context.Background(), c, control.RouteRunFollow, control.FollowRun{Task: "vm", Run: 1}, func(control.Answer[control.Run]) error {
-				begun <- struct{}{}
-				return nil
-			})
+			result <- control.Follow(context.Background(), c, control.RouteRunFollow,
+				control.FollowRun{Task: "vm", Run: 1}, func(control.Answer[control.Run]) error {
+					begun <- struct{}{}
+					return nil
+				})
 		}()
 		<-begun
 	})
 	wantCode(t, <-result, control.CodeInterrupted)
 }
 
-func TestSilentDaemonTimesOut(t *testing.T) {
+func TestClient_Timeout(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "s.sock")
 	l, err := net.Listen("unix", socket)
 	if err != nil {
@@ -248,7 +254,7 @@ func TestSilentDaemonTimesOut(t *testing.T) {
 	}
 }
 
-func TestMissingDaemonIsNamed(t *testing.T) {
+func TestClient_MissingDaemon(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "none.sock")
 	_, err := control.Call(t.Context(), control.NewClient(socket, time.Minute), control.RouteVersion, control.None{})
 	e := wantCode(t, err, control.CodeDaemonUnreachable)
@@ -258,7 +264,7 @@ func TestMissingDaemonIsNamed(t *testing.T) {
 	}
 }
 
-func TestForeignAnswerIsAnError(t *testing.T) {
+func TestClient_RejectsInvalidResponse(t *testing.T) {
 	for _, answer := range []string{"<html>", "{}", `{"schema":2,"item":{}}`, `{"schema":1,"kind":"version"}`, `{"schema":1,"item":7}`} {
 		t.Run(answer, func(t *testing.T) {
 			socket := filepath.Join(t.TempDir(), "s.sock")
@@ -266,11 +272,14 @@ func TestForeignAnswerIsAnError(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			srv := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-				if _, err := io.WriteString(w, answer); err != nil {
-					t.Error(err)
-				}
-			})}}
+			srv := &httptest.Server{
+				Listener: l,
+				Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+					if _, err := io.WriteString(w, answer); err != nil {
+						t.Error(err)
+					}
+				})},
+			}
 			srv.Start()
 			defer srv.Close()
 			_, err = control.Call(t.Context(), control.NewClient(socket, time.Minute), control.RouteVersion, control.None{})
@@ -297,7 +306,7 @@ func request(t *testing.T, method, target, body string) *httptest.ResponseRecord
 	return w
 }
 
-func TestRequestsAreReadStrictly(t *testing.T) {
+func TestServer_RejectsInvalidRequests(t *testing.T) {
 	for _, c := range []struct {
 		name, method, target, body string
 		status                     int

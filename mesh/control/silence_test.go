@@ -11,7 +11,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestSilencesAreInTheHeadByName(t *testing.T) {
+func TestNoteSilence_SortedInHeader(t *testing.T) {
 	c := serve(t, control.Read, func(s *control.Server) {
 		control.Handle(s, control.RoutePools, func(ctx context.Context, r control.Where) ([]control.Pool, error) {
 			if !r.All {
@@ -29,7 +29,11 @@ func TestSilencesAreInTheHeadByName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []control.Silence{{Appliance: "nas-b", AsOf: testTime.UTC()}, {Appliance: "nas-c", AsOf: testTime.UTC()}, {Appliance: "nas-d", AsOf: testTime.UTC()}}
+	want := []control.Silence{
+		{Appliance: "nas-b", AsOf: testTime.UTC()},
+		{Appliance: "nas-c", AsOf: testTime.UTC()},
+		{Appliance: "nas-d", AsOf: testTime.UTC()},
+	}
 	if diff := cmp.Diff(want, a.Silent); diff != "" {
 		t.Error(diff)
 	}
@@ -56,16 +60,17 @@ func TestNoteSilence_IgnoredOutsideRequest(t *testing.T) {
 	}
 }
 
-func TestMeshTaskIsATaskWithItsAppliance(t *testing.T) {
+func TestMeshTask_IncludesAppliance(t *testing.T) {
 	line, err := control.Encode(control.Head{}, control.MeshTask{Appliance: "nas-b", Task: control.Task{Name: "docs-nas-a"}})
 	if err != nil || !strings.Contains(string(line), `"item":{"appliance":"nas-b","task":"docs-nas-a",`) {
 		t.Errorf("it is %s, %v", line, err)
 	}
 }
 
-func TestDuplicateOfThisApplianceIsCriticalAndOfAnotherIsNot(t *testing.T) {
+func TestDuplicate_CriticalOnlyForSelf(t *testing.T) {
 	mine := control.Duplicate{Appliance: "nas-a", Self: true, Addresses: []string{"10.0.0.9:7945"}}.Condition()
-	if mine.Level != control.Critical || !strings.Contains(mine.Text, "To fix this, stop btrmesh on the copy") || len(mine.Hints) != 1 {
+	if mine.Level != control.Critical || !strings.Contains(mine.Text, "To fix this, stop btrmesh on the clone") ||
+		len(mine.Hints) != 1 {
 		t.Errorf("of this one: %+v", mine)
 	}
 	other := control.Duplicate{Appliance: "nas-b", Addresses: []string{"10.0.0.8:7945", "10.0.0.9:7945"}}.Condition()
@@ -75,7 +80,7 @@ func TestDuplicateOfThisApplianceIsCriticalAndOfAnotherIsNot(t *testing.T) {
 	}
 }
 
-func TestHintsOfABigHoldAreBounded(t *testing.T) {
+func TestHeldRemoval_LimitsHints(t *testing.T) {
 	h := control.HeldRemoval{By: "nas-b", Members: 20}
 	for range 12 {
 		h.Subjects = append(h.Subjects, "nas-x")

@@ -12,10 +12,10 @@ type Status struct {
 	Protection []Protection `json:"protection,omitempty"` // the shares behind Verdict
 	Warnings   []Condition  `json:"warnings"`             // about this appliance, the worst first
 
-	Pools      []Pool        `json:"pools,omitempty"`      // of the whole mesh, those here first
+	Pools      []Pool        `json:"pools,omitempty"`      // of the whole mesh, local ones first
 	MeshTasks  []MeshTask    `json:"mesh_tasks,omitempty"` // of other appliances
 	Held       []HeldRemoval `json:"held,omitempty"`
-	Duplicates []Duplicate   `json:"duplicates,omitempty"` // that nobody has settled
+	Duplicates []Duplicate   `json:"duplicates,omitempty"` // unresolved ones only
 }
 
 // Node is the running daemon.
@@ -49,15 +49,14 @@ func (s Status) Exit() int {
 
 // The levels of a condition.
 const (
-	Note     = "note"     // nothing is wrong, and yet not all may be as expected
+	Note     = "note"     // informational
 	Degraded = "degraded" // late, offline, service off
-	Critical = "critical" // lag above 3 times the frequency, refused, no space
+	Critical = "critical" // lag above 3 intervals, refused, no space
 )
 
-// Condition is something that is not as it should be, from its beginning to its end.
-// There is one for each cause; what follows from it is in its text.
+// Condition is an ongoing problem. There is one per root cause, and its text describes the consequences.
 type Condition struct {
-	Code    string    `json:"code,omitempty"`    // what it is, such as task.late; with Subject it names the condition
+	Code    string    `json:"code,omitempty"`    // such as task.late; Code and Subject identify the condition
 	Subject string    `json:"subject,omitempty"` // the task, pool or appliance that it is about
 	Level   string    `json:"level"`             // Note, Degraded or Critical
 	Since   time.Time `json:"since,omitzero"`    // when this appliance noticed it
@@ -66,14 +65,14 @@ type Condition struct {
 	Hints   []string  `json:"hints,omitempty"`
 }
 
-// Verdict answers whether all data is safe: each share that has a task also has a complete
-// copy on another appliance that is up to date, or was when its source was last seen.
+// Verdict summarizes whether all data is safe. A share with a task is safe if it has a complete copy on
+// another appliance that is up to date, or was when its source was last seen.
 type Verdict struct {
 	Level           string    `json:"level,omitempty"`             // empty: all is safe
 	Text            string    `json:"text"`                        // "all 3 replicated shares are safe"
-	WithoutTask     []string  `json:"without_task,omitempty"`      // shares here that nobody replicates, as POOL:SHARE
-	RestoreTestedAt time.Time `json:"restore_tested_at,omitzero"`  // when a restore of a replica here was last tried
-	WorstLagSeconds *float64  `json:"worst_lag_seconds,omitempty"` // of the enabled tasks here
+	WithoutTask     []string  `json:"without_task,omitempty"`      // local shares without a task, as POOL:SHARE
+	RestoreTestedAt time.Time `json:"restore_tested_at,omitzero"`  // last restore test of a local replica
+	WorstLagSeconds *float64  `json:"worst_lag_seconds,omitempty"` // among enabled local tasks
 }
 
 // The results of a check.
@@ -81,20 +80,20 @@ const (
 	CheckOK   = "ok"
 	CheckWarn = "WARN"
 	CheckFail = "FAIL"
-	CheckSkip = "skip" // nobody has looked
+	CheckSkip = "skip" // the check did not run
 )
 
-// Check is one thing that the doctor has looked at, with what it found.
+// Check is the result of one doctor check.
 type Check struct {
-	Appliance string   `json:"appliance,omitempty"` // that has looked; empty: this one
-	Name      string   `json:"check"`               // reach, pools, clock; several may have the same
+	Appliance string   `json:"appliance,omitempty"` // where it ran; empty: this appliance
+	Name      string   `json:"check"`               // such as reach, pools or clock; not unique
 	Result    string   `json:"result"`
 	Text      string   `json:"text,omitempty"`
 	Fixes     []string `json:"fixes,omitempty"` // commands
 }
 
-// DoctorRequest asks for all checks, or for those called Only. Those that are about other
-// appliances are made for all, or for the one that Appliance names: then it looks, too.
+// DoctorRequest runs all checks, or those listed in Only. If Appliance is set, checks of peers cover only that
+// appliance, and it also runs checks from its side.
 type DoctorRequest struct {
 	Appliance string `query:"appliance"`
 	Only      string `query:"only"` // separated by commas
@@ -102,16 +101,16 @@ type DoctorRequest struct {
 
 // Event is one change of state that an owner may want to know of.
 type Event struct {
-	ID        uint64            `json:"id"` // grows by one; begins anew with the daemon. 0: nothing has happened for a while
+	ID        uint64            `json:"id"` // sequence number since the daemon started; 0 is a keep-alive
 	Type      string            `json:"type,omitempty"`
 	Time      time.Time         `json:"time,omitzero"`
-	Appliance string            `json:"appliance,omitempty"` // that tells
+	Appliance string            `json:"appliance,omitempty"` // the reporting appliance
 	Text      string            `json:"text,omitempty"`
-	Fields    map[string]string `json:"fields,omitempty"` // of what it is about: task, run, peer, pool
+	Fields    map[string]string `json:"fields,omitempty"` // its subjects: task, run, peer, pool
 }
 
-// EventsRequest asks for the events that are kept, oldest first: the newest 1,000 since
-// the daemon has started. With Follow it goes on with those to come.
+// EventsRequest lists up to the last 1,000 events since the daemon started, oldest first. Follow also streams
+// new ones.
 type EventsRequest struct {
 	Follow       bool   `query:"follow"`
 	After        uint64 `query:"after"`         // only those of a higher ID

@@ -1,23 +1,21 @@
 package control
 
-// row says what one code means: the sentence, and below it facts and hints, a line
-// each. {names} stand for the arguments of an error.
+// row is a message template for an error code. Its first line is the message, and each further line is a fact
+// or a hint. {name} stands for an argument.
 //
-// A code may have several rows: the first counts whose sentence can be said with
-// the arguments there are. A fact or hint that lacks one is left out. In a sentence,
-// a list is separated by commas; a line that is nothing but a name becomes a line
-// for each of its items, as it is. In other hints names are quoted for a shell, and
-// elsewhere where they stand in quotes: {'path'}.
+// A code may have several rows. The first whose message has all its arguments is used, and facts or hints with
+// a missing argument are omitted. A list is joined with commas, except that a line consisting of one
+// placeholder becomes one verbatim line per item. Other arguments in hints are shell-quoted, as are those
+// written {'name'}.
 type row struct {
 	code string
 	exit int
 	text string
 }
 
-// table has everything that is said about errors, once. It is constant by
-// agreement: Go has no constant structs.
+// table holds the templates of all errors. It must not be modified.
 var table = []row{
-	// What was typed or asked.
+	// Invalid input.
 	{CodeUsage, ExitUsage, "{text}"},
 	{CodeUnknownCommand, ExitUsage, "there is no command \"{command}\". Did you mean {near}?\nhint: {cures}"},
 	{CodeUnknownCommand, ExitUsage, "there is no command \"{command}\".\nhint: {cures}"},
@@ -25,125 +23,174 @@ var table = []row{
 	{CodeUnknownFlag, ExitUsage, "{command} has no flag {flag}.\nhint: {cures}"},
 	{CodeAmbiguous, ExitUsage, "\"{name}\" matches several {kind}s.\n{found}"},
 	{CodeAmbiguous, ExitUsage, "\"{share}\" matches several shares.\n{found}"},
-	{CodeBadName, ExitUsage, "\"{name}\" cannot be the name of {kind}.\nletters, digits, and . _ - are allowed, at most 63 of them\n{why}\nhint: {cures}"},
+	{CodeBadName, ExitUsage, "\"{name}\" cannot be the name of {kind}.\n" +
+		"letters, digits, and . _ - are allowed, at most 63 of them\n{why}\nhint: {cures}"},
 	{CodeBadFrequency, ExitUsage, "cannot read --every \"{text}\".\ngive seconds (300) or a duration (300s, 5m, 1h)"},
 	{CodeFrequencyTooSmall, ExitUsage, "the interval is {every} s; the minimum is 60 s.\nhint: --every 60"},
 	{CodeBadWindow, ExitUsage, "cannot read --window \"{window}\": {why}.\n" +
 		"give a local time range (22:00-06:00), optionally with a limit for other times (22:00-06:00,outside=2M), or off"},
-	{CodeBadRate, ExitUsage, "cannot read {what} \"{text}\".\ngive bytes per second on the wire, at least 1K: 500K, 5M (powers of 1024), 5MB (powers of 1000), or off"},
+	{CodeBadRate, ExitUsage, "cannot read {what} \"{text}\".\n" +
+		"give bytes per second on the wire, at least 1K: 500K, 5M (powers of 1024), 5MB (powers of 1000), or off"},
 	{CodeBadLanes, ExitUsage, "lanes must be auto, quic or tcp, not \"{lanes}\"."},
 	{CodeBadAddress, ExitUsage, "cannot read the address \"{address}\".\n" +
 		"give a host name or IP address, with the port if it is not 7945: 192.168.1.11, nas-b.example:7946, [fd00::11]:7945"},
-	{CodeNoTaskDelete, ExitUsage, "tasks cannot be deleted, because their history is kept. Disable the task instead.\nhint: sudo btrmesh task disable {task}"},
+	{CodeNoTaskDelete, ExitUsage, "tasks cannot be deleted, because their history is kept. Disable the task instead.\n" +
+		"hint: sudo btrmesh task disable {task}"},
 	{CodeSelfTarget, ExitUsage, "{share} is already in pool {pool}; choose a different target pool.\n{pools}"},
 	{CodeSelfTarget, ExitUsage, "{appliance} cannot be its own target."},
 	{CodeNeedsYes, ExitUsage, "{command} requires confirmation; run it in a terminal or add --yes."},
 	{CodeNotConfirmed, ExitUsage, "the input does not match {want}; nothing was changed."},
 
 	// The daemon and its socket.
-	{CodeDaemonUnreachable, ExitNoDaemon, "cannot reach the daemon at {socket}: {why}. It does not appear to be running.\nhint: sudo systemctl start btrmesh"},
-	{CodeDaemonUnreachable, ExitNoDaemon, "lost the connection to the daemon at {socket}: {cut}.\nhint: sudo systemctl status btrmesh"},
-	{CodeSocketDenied, ExitNotAllowed, "permission denied on {socket} (group btrmesh).\nhint: {cures}\nhint: sudo usermod -aG btrmesh $USER"},
-	{CodeReadOnlyUser, ExitNotAllowed, "this command requires root or group btrmesh-admin; you have read-only access.\nhint: {cures}"},
+	{CodeDaemonUnreachable, ExitNoDaemon, "cannot reach the daemon at {socket}: {why}. " +
+		"It does not appear to be running.\nhint: sudo systemctl start btrmesh"},
+	{CodeDaemonUnreachable, ExitNoDaemon, "lost the connection to the daemon at {socket}: {cut}.\n" +
+		"hint: sudo systemctl status btrmesh"},
+	{CodeSocketDenied, ExitNotAllowed, "permission denied on {socket} (group btrmesh).\nhint: {cures}\n" +
+		"hint: sudo usermod -aG btrmesh $USER"},
+	{CodeReadOnlyUser, ExitNotAllowed, "this command requires root or group btrmesh-admin; you have read-only access.\n" +
+		"hint: {cures}"},
 	{CodeTimeout, ExitTimeout, "the daemon did not answer within {limit}."},
 	{CodeInterrupted, ExitInterrupted, "{text}"},
-	{CodeNoSuchRequest, ExitNotFound, "this daemon does not support {request}.\nthe daemon and the command may be different versions"},
+	{CodeNoSuchRequest, ExitNotFound, "this daemon does not support {request}.\n" +
+		"the daemon and the command may be different versions"},
 	{CodePortTaken, ExitFailure, "udp {port} is in use. Set port in /etc/btrmesh/config.toml.\nit is held by {holder}"},
 	{CodeSecondDaemon, ExitConflict, "another btrmesh daemon uses {dir} (pid {pid})."},
 	{CodeSecondDaemon, ExitConflict, "another btrmesh daemon uses {dir}."},
 	{CodeSecondDaemon, ExitConflict, "another btrmesh daemon serves {socket}.\nhint: --socket PATH"},
-	{CodeStateFull, ExitFailure, "the disk of {dir} is full ({free} free); runs cannot start or be recorded until you free some space.\n" +
+	{CodeStateFull, ExitFailure, "the disk of {dir} is full ({free} free); " +
+		"runs cannot start or be recorded until you free some space.\n" +
 		"existing records, shares and replicas are unaffected\nhint: df -h {dir}"},
 	{CodeForeignState, ExitConflict, "{dir} holds the state of appliance {owner}, but the local key belongs to {here}.\n" +
 		"this can happen after cloning a system disk; two appliances must not share a key or a state"},
 	{CodeStateDamaged, ExitFailure, "the state of {appliance} is damaged.\n{found}\n" +
-		"a restart moves the damaged files aside and recovers the state; some history may be lost\nhint: sudo systemctl restart btrmesh"},
-	{CodeStateExists, ExitConflict, "{dir} already contains a state; a backup can only be restored into an empty directory.\n" +
+		"a restart moves the damaged files aside and recovers the state; some history may be lost\n" +
+		"hint: sudo systemctl restart btrmesh"},
+	{CodeStateExists, ExitConflict, "{dir} already contains a state; " +
+		"a backup can only be restored into an empty directory.\n" +
 		"hint: sudo systemctl stop btrmesh && sudo mv {dir} {aside}"},
 	{CodeWebOff, ExitConflict, "the web UI is not running: {why}.\nhint: sudo btrmesh web listen 127.0.0.1:8485"},
-	{CodeWebPassword, ExitConflict, "{address} is reachable from other machines, but the web UI has no password.\nhint: sudo btrmesh web password"},
+	{CodeWebPassword, ExitConflict, "{address} is reachable from other machines, but the web UI has no password.\n" +
+		"hint: sudo btrmesh web password"},
 	{CodeBadBackup, ExitFailure, "{file} cannot be restored: {why}."},
-	{CodeBadBackup, ExitFailure, "{file} is the state of {appliance}, but {dir} has the key of {other}.\nhint: sudo mv {dir} {aside}"},
+	{CodeBadBackup, ExitFailure, "{file} is the state of {appliance}, but {dir} has the key of {other}.\n" +
+		"hint: sudo mv {dir} {aside}"},
 	{CodeBadBackup, ExitFailure, "{file} does not contain the key of {appliance}, and there is none in {dir}.\n" +
 		"put the file identity.key of {appliance} there, or restore a backup that was made with --with-key"},
 	{CodeWideModes, ExitConflict, "{path} has mode {mode}, which gives other users access.\nhint: sudo chmod {want} {path}"},
 	{CodeConfigured, ExitConflict, "{path} already names this appliance {name}."},
 
-	// What is not there.
-	{CodeShareNotFound, ExitNotFound, "no share \"{share}\" on {appliance}. Did you mean {near}?\n{unread}\nhint: btrmesh share list"},
-	{CodeShareNotFound, ExitNotFound, "no share \"{share}\" on {appliance}.\n{unread}\nhint: sudo btrmesh task restore {restorable} --as {share}\nhint: btrmesh share list\nhint: if it was deleted on purpose: sudo btrmesh task disable {restorable} --release"},
-	{CodeShareNotFound, ExitNotFound, "the share {namesake} is gone; a different subvolume now has its name.\nhint: btrmesh share list"},
-	{CodeApplianceNotFound, ExitNotFound, "{appliance} is not a known appliance.\nknown: {known}\nhint: sudo btrmesh pair invite"},
+	// Missing objects.
+	{CodeShareNotFound, ExitNotFound, "no share \"{share}\" on {appliance}. Did you mean {near}?\n{unread}\n" +
+		"hint: btrmesh share list"},
+	{CodeShareNotFound, ExitNotFound, "no share \"{share}\" on {appliance}.\n{unread}\n" +
+		"hint: sudo btrmesh task restore {restorable} --as {share}\nhint: btrmesh share list\n" +
+		"hint: if it was deleted on purpose: sudo btrmesh task disable {restorable} --release"},
+	{CodeShareNotFound, ExitNotFound, "the share {namesake} is gone; a different subvolume now has its name.\n" +
+		"hint: btrmesh share list"},
+	{CodeApplianceNotFound, ExitNotFound, "{appliance} is not a known appliance.\nknown: {known}\n" +
+		"hint: sudo btrmesh pair invite"},
 	{CodePoolNotFound, ExitNotFound, "{target} has no pool \"{pool}\".\n{pools}\nhint: btrmesh pool list --on {target}"},
 	{CodePoolNotFound, ExitNotFound, "there is no pool \"{pool}\". Did you mean {near}?"},
 	{CodePoolNotFound, ExitNotFound, "there is no pool \"{pool}\"."},
 	{CodeTaskNotFound, ExitNotFound, "there is no task \"{task}\". Did you mean {near}?\nhint: btrmesh task list"},
 	{CodeTaskNotFound, ExitNotFound, "there is no task \"{task}\".\nhint: btrmesh task list"},
-	{CodeReplicaNotFound, ExitNotFound, "there is no replica \"{replica}\". Did you mean {near}?\nhint: btrmesh receive list"},
+	{CodeReplicaNotFound, ExitNotFound, "there is no replica \"{replica}\". Did you mean {near}?\n" +
+		"hint: btrmesh receive list"},
 	{CodeReplicaNotFound, ExitNotFound, "there is no replica \"{replica}\".\nhint: btrmesh receive list"},
 	{CodeSnapshotNotFound, ExitNotFound, "there is no snapshot \"{snapshot}\".\n{known}"},
 	{CodeSnapshotNotFound, ExitNotFound, "{task} has replicated nothing yet.\nhint: sudo btrmesh task run {task} --wait"},
 	{CodeInviteNotFound, ExitNotFound, "there is no open invite {invite}.\nhint: btrmesh pair list"},
 	{CodeRunNotFound, ExitNotFound, "{task} has no run {run}.\nhint: btrmesh task history {task}"},
-	{CodeAddressNotFound, ExitNotFound, "{address} is not a manually added address of {appliance}.\nadded: {added}\nhint: btrmesh appliance show {appliance}"},
+	{CodeAddressNotFound, ExitNotFound, "{address} is not a manually added address of {appliance}.\nadded: {added}\n" +
+		"hint: btrmesh appliance show {appliance}"},
 
-	// What stands in the way of a change.
+	// Conflicts with the current state.
 	{CodeNotASubvolume, ExitConflict, "{path} is a directory, not a btrfs subvolume, so it cannot be snapshotted.\n" +
 		"to convert it: sudo btrfs subvolume create {'path'}.new && sudo cp -a --reflink {'path'}/. {'path'}.new/\n" +
 		"then: sudo mv {'path'} {'path'}.old && sudo mv {'path'}.new {'path'}"},
 	{CodeNotBtrfs, ExitConflict, "{path} is {type}; a pool must be a mounted btrfs file system.\nbtrfs mounts: {mounts}"},
-	{CodePoolAbsent, ExitConflict, "pool {pool} is not mounted at {path} ({there}). Nothing was written.\nhint: sudo mount {path}"},
+	{CodePoolAbsent, ExitConflict, "pool {pool} is not mounted at {path} ({there}). Nothing was written.\n" +
+		"hint: sudo mount {path}"},
 	{CodePoolAbsent, ExitConflict, "{from}: {why}.\nhint: btrmesh pool list --on {from}"},
 	{CodePoolAbsent, ExitConflict, "{why}.\nhint: {cures}"},
-	{CodeShareExists, ExitConflict, "pool {pool} already has a share \"{share}\".\nto use that name, rename the existing share first: sudo mv {'path'} {'path'}.old\nhint: --as {share}-2"},
-	{CodeTaskExists, ExitConflict, "{share} already replicates to {target}:{pool} (task {task}, disabled since {since}).\nhint: sudo btrmesh task enable {task}"},
+	{CodeShareExists, ExitConflict, "pool {pool} already has a share \"{share}\".\n" +
+		"to use that name, rename the existing share first: sudo mv {'path'} {'path'}.old\nhint: --as {share}-2"},
+	{CodeTaskExists, ExitConflict, "{share} already replicates to {target}:{pool} (task {task}, " +
+		"disabled since {since}).\nhint: sudo btrmesh task enable {task}"},
 	{CodeTaskExists, ExitConflict, "{share} already replicates to {target}:{pool} (task {task}).\nhint: btrmesh task list"},
 	{CodeTaskDisabled, ExitConflict, "{task} is disabled.\nhint: sudo btrmesh task enable {task}"},
-	{CodeReplicaDamaged, ExitFailure, "{replica} differs from {source} in snapshot {snapshot}: {count}.\n{found}\n{fault}\nhint: {cures}"},
-	{CodeReplicaDamaged, ExitFailure, "the newest snapshot of {replica}, {snapshot}, has changed since it was received: {why}.\nhint: {cures}"},
-	{CodeReplicaNeeded, ExitConflict, "{replica} is kept up to date by {task} on {source}.\nhint: on {source}: sudo btrmesh task disable {task}"},
-	{CodeReplicaNeeded, ExitConflict, "{replica} is forwarded to {onward} by {task}.\nhint: sudo btrmesh task disable {task}"},
-	{CodeReplicaNeeded, ExitConflict, "{replica} was promoted; without it, sending {promoted} back to {home} requires a full transfer.\nhint: sudo btrmesh replica reverse {replica} --every {every}"},
-	{CodeReplicaNeeded, ExitConflict, "{silent} is unreachable and may still replicate to {replica}.\nhint: if it is permanently lost: sudo btrmesh appliance remove {silent} --lost"},
+	{CodeReplicaDamaged, ExitFailure, "{replica} differs from {source} in snapshot {snapshot}: {count}.\n{found}\n" +
+		"{fault}\nhint: {cures}"},
+	{CodeReplicaDamaged, ExitFailure, "the newest snapshot of {replica}, {snapshot}, " +
+		"has changed since it was received: {why}.\nhint: {cures}"},
+	{CodeReplicaNeeded, ExitConflict, "{replica} is kept up to date by {task} on {source}.\n" +
+		"hint: on {source}: sudo btrmesh task disable {task}"},
+	{CodeReplicaNeeded, ExitConflict, "{replica} is forwarded to {onward} by {task}.\n" +
+		"hint: sudo btrmesh task disable {task}"},
+	{CodeReplicaNeeded, ExitConflict, "{replica} was promoted; without it, " +
+		"sending {promoted} back to {home} requires a full transfer.\n" +
+		"hint: sudo btrmesh replica reverse {replica} --every {every}"},
+	{CodeReplicaNeeded, ExitConflict, "{silent} is unreachable and may still replicate to {replica}.\n" +
+		"hint: if it is permanently lost: sudo btrmesh appliance remove {silent} --lost"},
 	{CodeOperationRunning, ExitConflict, "{running} is still running.\nwait until it ends, or cancel it\nhint: {cures}"},
 	{CodeNotRunning, ExitConflict, "{task} is not running.\nhint: btrmesh task list"},
 	{CodeServiceOff, ExitConflict, "the replication service is off on {here}.\nhint: sudo btrmesh service on"},
 	{CodeServiceOff, ExitConflict, "the replication service is off on {target}.\nhint: on {target}: sudo btrmesh service on"},
-	{CodeShareHandedOver, ExitConflict, "{share} was handed over to {target} on {since} and is read-only here.\nhint: sudo btrmesh task takeback {task}\n" +
+	{CodeShareHandedOver, ExitConflict, "{share} was handed over to {target} on {since} and is read-only here.\n" +
+		"hint: sudo btrmesh task takeback {task}\n" +
 		"if it came back and was promoted here: sudo btrmesh replica reverse {'share'}@{'target'} --every 300"},
 	{CodeNotHandedOver, ExitConflict, "the share of {task} was not handed over.\nhint: btrmesh task show {task}"},
-	{CodeShareInUse, ExitConflict, "files of {share} are open for writing by {by}, so it cannot be handed over yet.\nstop these programs and the handover continues automatically\nhint: sudo btrmesh task takeback {task}"},
+	{CodeShareInUse, ExitConflict, "files of {share} are open for writing by {by}, so it cannot be handed over yet.\n" +
+		"stop these programs and the handover continues automatically\nhint: sudo btrmesh task takeback {task}"},
 	{CodeHookFailed, ExitFailure, "{hook} failed: {why}. No snapshot was taken.\noutput: {said}\nhint: {cures}"},
 	{CodeRemovalHeld, ExitConflict, "{text}"},
-	{CodeClonedIdentity, ExitConflict, "this key is also used by another machine ({addresses}); incoming runs are refused until this is resolved.\n" + settleClone},
-	{CodeClonedIdentity, ExitConflict, "this key is also used by another machine; incoming runs are refused until this is resolved.\n" + settleClone},
-	{CodeNotAdmitted, ExitConflict, "{appliance} was not admitted by {by}.\nadmitted by it: {admitted}\nhint: sudo btrmesh appliance remove {appliance}"},
+	{CodeClonedIdentity, ExitConflict, "this key is also used by another machine ({addresses}); " +
+		"incoming runs are refused until this is resolved.\n" + resolveClone},
+	{CodeClonedIdentity, ExitConflict, "this key is also used by another machine; " +
+		"incoming runs are refused until this is resolved.\n" + resolveClone},
+	{CodeNotAdmitted, ExitConflict, "{appliance} was not admitted by {by}.\nadmitted by it: {admitted}\n" +
+		"hint: sudo btrmesh appliance remove {appliance}"},
 
 	// Pairing and the other appliances.
 	{CodeInviteExpired, ExitNotAllowed, "this invite expired {ago} ago.\nhint: on {inviter}: sudo btrmesh pair invite"},
 	{CodeInviteExpired, ExitNotAllowed, "invite {invite} expired without being used.\nhint: sudo btrmesh pair invite"},
-	{CodeInviteUsed, ExitNotAllowed, "this invite was used by {by} at {at} from {place}. If that was not you: sudo btrmesh appliance remove {'by'}"},
-	{CodeInviteMismatch, ExitNotAllowed, "{address} is not the appliance that made this invite: its ID is {shown}, but the code expects {want}. Nothing was stored."},
-	{CodeInviteMismatch, ExitNotAllowed, "{address} is {here} itself, not the appliance that made this invite. Nothing was stored.\n" +
+	{CodeInviteUsed, ExitNotAllowed, "this invite was used by {by} at {at} from {place}. If that was not you: " +
+		"sudo btrmesh appliance remove {'by'}"},
+	{CodeInviteMismatch, ExitNotAllowed, "{address} is not the appliance that made this invite: its ID is {shown}, " +
+		"but the code expects {want}. Nothing was stored."},
+	{CodeInviteMismatch, ExitNotAllowed, "{address} is {here} itself, not the appliance that made this invite. " +
+		"Nothing was stored.\n" +
 		"give --at an address of the other appliance\nhint: btrmesh pair discover"},
-	{CodeInviteRefused, ExitNotAllowed, "{unconfirmed} did not confirm: {why}.\nrun the same command again; the invite is still valid for this appliance"},
+	{CodeInviteRefused, ExitNotAllowed, "{unconfirmed} did not confirm: {why}.\n" +
+		"run the same command again; the invite is still valid for this appliance"},
 	{CodeInviteRefused, ExitNotAllowed, "{silent} has no open invite.\nhint: on {silent}: sudo btrmesh pair invite"},
-	{CodeInviteRefused, ExitNotAllowed, "{address} does not accept this invite.\nit may have been revoked or used; each invite works once"},
+	{CodeInviteRefused, ExitNotAllowed, "{address} does not accept this invite.\n" +
+		"it may have been revoked or used; each invite works once"},
 	{CodeInviteRefused, ExitNotAllowed, "invite {invite} is {state}.\nhint: sudo btrmesh pair invite"},
-	{CodeOtherMesh, ExitConflict, "{joiner} already belongs to a mesh of {members} appliances, {inviter} to another.\nonly an unpaired appliance can join"},
-	{CodeNameTaken, ExitConflict, "the mesh already has an appliance called {name}.\nhint: sudo btrmesh appliance rename {name}2\n" +
+	{CodeOtherMesh, ExitConflict, "{joiner} already belongs to a mesh of {members} appliances, {inviter} to another.\n" +
+		"only an unpaired appliance can join"},
+	{CodeNameTaken, ExitConflict, "the mesh already has an appliance called {name}.\n" +
+		"hint: sudo btrmesh appliance rename {name}2\n" +
 		"hint: if that appliance is permanently lost, run on a member: sudo btrmesh appliance remove {name} --lost"},
-	{CodePeerUnreachable, ExitUnreachable, "{appliance} does not answer over TCP at {tcp} ({why}), and its lanes are set to tcp.\n" +
+	{CodePeerUnreachable, ExitUnreachable, "{appliance} does not answer over TCP at {tcp} ({why}), " +
+		"and its lanes are set to tcp.\n" +
 		"open that TCP port on {appliance}\nhint: sudo btrmesh appliance lanes {appliance} auto"},
-	{CodePeerUnreachable, ExitUnreachable, "{appliance} does not answer over UDP, only over {only}, and its lanes are set to quic.\n" +
+	{CodePeerUnreachable, ExitUnreachable, "{appliance} does not answer over UDP, only over {only}, " +
+		"and its lanes are set to quic.\n" +
 		"hint: sudo btrmesh appliance lanes {appliance} auto"},
-	{CodePeerUnreachable, ExitUnreachable, "{replaced} does not answer: its address is used by another appliance, {other}.\n" +
-		"hint: if {replaced} was reinstalled: sudo btrmesh appliance remove {replaced} --lost\nhint: then pair it again: sudo btrmesh pair invite"},
+	{CodePeerUnreachable, ExitUnreachable, "{replaced} does not answer: its address is used by another appliance, " +
+		"{other}.\n" +
+		"hint: if {replaced} was reinstalled: sudo btrmesh appliance remove {replaced} --lost\n" +
+		"hint: then pair it again: sudo btrmesh pair invite"},
 	{CodePeerUnreachable, ExitUnreachable, "{appliance} did not answer at {tried}.\nhint: btrmesh status {appliance}"},
-	{CodePeerUnreachable, ExitUnreachable, "{address} did not answer at {tried}.\nis the daemon running there, and is its UDP port open?"},
+	{CodePeerUnreachable, ExitUnreachable, "{address} did not answer at {tried}.\n" +
+		"is the daemon running there, and is its UDP port open?"},
 	{CodePeerUnreachable, ExitUnreachable, "{appliance} has no known address."},
-	{CodePeerRemoved, ExitNotAllowed, "{from} no longer accepts {source} as a member.\n{from} says: {why}\nhint: on {from}: sudo btrmesh appliance keep {source}"},
-	{CodePeerRemoved, ExitNotAllowed, "{appliance} was removed from the mesh by {by} on {since}.\nhint: sudo btrmesh appliance keep {appliance}"},
+	{CodePeerRemoved, ExitNotAllowed, "{from} no longer accepts {source} as a member.\n{from} says: {why}\n" +
+		"hint: on {from}: sudo btrmesh appliance keep {source}"},
+	{CodePeerRemoved, ExitNotAllowed, "{appliance} was removed from the mesh by {by} on {since}.\n" +
+		"hint: sudo btrmesh appliance keep {appliance}"},
 	{CodePeerRemoved, ExitNotAllowed, "{appliance} was {gone}.\nhint: sudo btrmesh task disable {task} --release"},
 	{CodePeerRemoved, ExitNotAllowed, "{appliance} was removed from the mesh.\nhint: btrmesh appliance list --all"},
 	{CodePeerRemoved, ExitNotAllowed, "{joiner} was {gone}.\n" +
@@ -151,57 +198,72 @@ var table = []row{
 		"hint: on {inviter}: sudo btrmesh pair invite"},
 	{CodeProtocolMismatch, ExitConflict, "{appliance} speaks protocol {theirs}, this daemon needs {ours}: " +
 		"upgrade btrmesh on {outdated}.\nhint: btrmesh version --all"},
-	{CodeProtocolMismatch, ExitConflict, "{appliance} speaks protocol {theirs}, this daemon needs {ours}.\nupgrade targets first"},
+	{CodeProtocolMismatch, ExitConflict, "{appliance} speaks protocol {theirs}, this daemon needs {ours}.\n" +
+		"upgrade targets first"},
 	{CodeProtocolMismatch, ExitConflict, "{appliance} did not understand a request of protocol {ours}.\n" +
 		"hint: btrmesh version --all"},
-	{CodeDiscoverFailed, ExitFailure, "cannot look for appliances on this network: {why}.\nyou can still pair by address: sudo btrmesh pair join CODE --at HOST"},
+	{CodeDiscoverFailed, ExitFailure, "cannot look for appliances on this network: {why}.\n" +
+		"you can still pair by address: sudo btrmesh pair join CODE --at HOST"},
 
-	// What ends a run.
+	// Failed runs.
 	{CodeNotGranted, ExitNotAllowed, "{target} does not let {source} write the share {unlisted} into pool {pool}.\n" +
 		"hint: on {target}: sudo btrmesh pool allow {pool} {source} --add-share {unlisted}"},
-	{CodeNotGranted, ExitNotAllowed, "{target} does not let {source} write into pool {pool}.\nhint: on {target}: sudo btrmesh pool allow {pool} {source}"},
+	{CodeNotGranted, ExitNotAllowed, "{target} does not let {source} write into pool {pool}.\n" +
+		"hint: on {target}: sudo btrmesh pool allow {pool} {source}"},
 	{CodeQuotaExceeded, ExitTransfer, "{source} has used {used} granted in {target}:{pool}; this run needs ~{need}.\n" +
 		"hint: on {target}: sudo btrmesh pool allow {pool} {source} --quota {enough}"},
-	{CodeQuotaExceeded, ExitTransfer, "a btrfs quota in pool {full} on {source} is used up: there is no room for a snapshot of {share}.\n" + lessHere},
+	{CodeQuotaExceeded, ExitTransfer, "a btrfs quota in pool {full} on {source} is used up: " +
+		"there is no room for a snapshot of {share}.\n" + freeSourceSpace},
 	{CodeQuotaExceeded, ExitTransfer, "{target}:{pool}: {why}.\nhint: btrmesh pool list --on {target}"},
-	{CodeNoSpace, ExitTransfer, "{target}:{pool} has {free} free, the run needs ~{need} and the reserve is {reserve}. Nothing was sent.\n" + lessThere},
-	{CodeNoSpace, ExitTransfer, "pool {full} on {source} is full: there is no room for a snapshot of {share}.\n" + lessHere},
-	{CodeNoSpace, ExitTransfer, "{target}:{pool}: {why}.\n" + lessThere},
-	{CodeNoCommonSnapshot, ExitTransfer, "{replaced} is a new subvolume, unrelated to the share that {task} replicated. The replica was not changed.\n" +
+	{CodeNoSpace, ExitTransfer, "{target}:{pool} has {free} free, the run needs ~{need} and the reserve is {reserve}. " +
+		"Nothing was sent.\n" + freeTargetSpace},
+	{CodeNoSpace, ExitTransfer, "pool {full} on {source} is full: " +
+		"there is no room for a snapshot of {share}.\n" + freeSourceSpace},
+	{CodeNoSpace, ExitTransfer, "{target}:{pool}: {why}.\n" + freeTargetSpace},
+	{CodeNoCommonSnapshot, ExitTransfer, "{replaced} is a new subvolume, " +
+		"unrelated to the share that {task} replicated. The replica was not changed.\n" +
 		"hint: sudo btrmesh task restore {task} --as {replaced}-restored\n" +
 		"hint: then put the restored share in place: sudo mv -T {path} {path}-new && sudo mv -T {path}-restored {path}\n" +
 		"hint: or replicate the new share instead: sudo btrmesh task run {task} --full"},
-	{CodeNoCommonSnapshot, ExitTransfer, "{task} has no snapshot in common with {target} any more; a full send of ~{need} is needed.\n" +
+	{CodeNoCommonSnapshot, ExitTransfer, "{task} has no snapshot in common with {target} any more; " +
+		"a full send of ~{need} is needed.\n" +
 		"hint: sudo btrmesh task run {task} --full"},
 	{CodeReplicaModified, ExitConflict, "{replica} on {target} was made writable by hand; it was left untouched.\n" +
-		"a full transfer creates a new copy next to it\nhint: on {target}: sudo btrmesh replica restore {replica} --as {share}-kept\n" +
+		"a full transfer creates a new copy next to it\n" +
+		"hint: on {target}: sudo btrmesh replica restore {replica} --as {share}-kept\n" +
 		"hint: on {source}: sudo btrmesh task run {task} --full"},
 	{CodeReplicaPromoted, ExitConflict, "{replica} was promoted on {target} on {since}; runs from {source} are refused.\n" +
-		"reverse the replication to keep the changes made on {target}\nto discard those changes and resume this task instead, delete the promoted share on {target}\nhint: on {target}: sudo btrmesh replica reverse {replica} --every {every}"},
+		"reverse the replication to keep the changes made on {target}\n" +
+		"to discard those changes and resume this task instead, delete the promoted share on {target}\n" +
+		"hint: on {target}: sudo btrmesh replica reverse {replica} --every {every}"},
 	{CodeReplicaPromoted, ExitConflict, "{replica} was already promoted to share {share} on {since}.\n" +
 		"hint: sudo btrmesh replica reverse {replica} --every {every}"},
-	{CodeNotPromoted, ExitConflict, "{replica} was not promoted, so there is nothing to send back.\nhint: sudo btrmesh replica promote {replica}"},
+	{CodeNotPromoted, ExitConflict, "{replica} was not promoted, so there is nothing to send back.\n" +
+		"hint: sudo btrmesh replica promote {replica}"},
 	{CodeSwapFile, ExitFailure, "{share} holds an active swap file, so it cannot be snapshotted.\nhint: sudo swapoff FILE"},
 	{CodePathTooLong, ExitFailure, "{share} holds a path of more than 4095 bytes, which btrfs cannot send: {why}.\n" +
 		"run this command in the share to list such paths, then shorten them\nhint: find . | LC_ALL=C awk 'length > 4097'"},
 	{CodeRunFailed, ExitTransfer, "{task} run {run} failed: {why}.\nhint: btrmesh task history {task}"},
 	{CodeRunCancelled, ExitTransfer, "{task} run {run} was cancelled.\nhint: sudo btrmesh task run {task} --wait"},
-	{CodeRunPaused, ExitTransfer, "{task} run {run} is paused at a checkpoint {until}.\nhint: sudo btrmesh task edit {task} --window off"},
+	{CodeRunPaused, ExitTransfer, "{task} run {run} is paused at a checkpoint {until}.\n" +
+		"hint: sudo btrmesh task edit {task} --window off"},
 
-	// Any code, in the words of where it comes from.
+	// Fallbacks for any code, using the text supplied with the error.
 	{"", ExitFailure, "{text}"},
 	{"", ExitFailure, "{from}: {why}."},
 	{"", ExitFailure, "{why}."},
 }
 
-// lessHere is what makes room in a pool that sends.
-const lessHere = "--keep-source 1 keeps only the snapshot that the next run needs, which frees the space of deleted files\n" +
+// freeSourceSpace explains how to free space in a source pool.
+const freeSourceSpace = "--keep-source 1 keeps only the snapshot that the next run needs, " +
+	"which frees the space of deleted files\n" +
 	"hint: btrmesh pool list\nhint: sudo btrmesh task edit {task} --keep-source 1"
 
-// lessThere is what makes room in a pool that receives.
-const lessThere = "replicas use {replicas}, including {own} from {source}; the rest is local data of {target}\n" +
-	"hint: on {target}: btrmesh replica list\nhint: on {target}, if a replica is no longer needed: sudo btrmesh replica delete REPLICA"
+// freeTargetSpace explains how to free space in a target pool.
+const freeTargetSpace = "replicas use {replicas}, including {own} from {source}; the rest is local data of {target}\n" +
+	"hint: on {target}: btrmesh replica list\n" +
+	"hint: on {target}, if a replica is no longer needed: sudo btrmesh replica delete REPLICA"
 
-// settleClone is what to do about a second machine with the key of {here}.
-const settleClone = "stop btrmesh on the clone, remove its state directory and pair it again\n" +
+// resolveClone explains how to resolve a duplicate of this appliance's key.
+const resolveClone = "stop btrmesh on the clone, remove its state directory and pair it again\n" +
 	"hint: sudo btrmesh appliance keep {here}  # on the original machine"

@@ -15,13 +15,9 @@ import (
 	"testing"
 )
 
-// notYet are the commands that documented hints name and that do not exist yet.
-var notYet = []string{"btrmesh doctor nas-b"}
-
-// TestTheTableSaysWhatIsDocumented compares the table with testdata/errors.md, the
-// errors that the design of the command line lists: code, exit code, sentence, and
-// every command or fact that it quotes.
-func TestTheTableSaysWhatIsDocumented(t *testing.T) {
+// TestTable_MatchesExamples checks the code, exit code, message and quoted hints of each example in
+// testdata/errors.md.
+func TestTable_MatchesExamples(t *testing.T) {
 	documented, err := os.ReadFile("testdata/errors.md")
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +30,7 @@ func TestTheTableSaysWhatIsDocumented(t *testing.T) {
 	for _, line := range lines {
 		cells := strings.Split(strings.Trim(line, "| "), " | ") // number, code, text, exit
 		texts := quoted.FindAllStringSubmatch(remark.ReplaceAllString(cells[2], ""), -1)
-		e := sayAs(cells[1], texts[0][1])
+		e := renderLike(cells[1], texts[0][1])
 		if e == nil {
 			t.Errorf("%s cannot say %q", cells[1], texts[0][1])
 			continue
@@ -43,7 +39,7 @@ func TestTheTableSaysWhatIsDocumented(t *testing.T) {
 			t.Errorf("%s exits with %d, want %s", e.Code, e.Exit, cells[3])
 		}
 		for _, text := range texts[1:] {
-			if !strings.Contains(e.Text(), text[1]) && !slices.Contains(notYet, text[1]) {
+			if !strings.Contains(e.Text(), text[1]) {
 				t.Errorf("%s does not say %q:\n%s", e.Code, text[1], e.Text())
 			}
 		}
@@ -61,21 +57,24 @@ func namesIn(text string) []string {
 	return list
 }
 
-// sayAs makes the error of a code that reads like sentence, with the arguments that
-// are found in it. Those that only a hint has are those of the documented examples.
-func sayAs(code, sentence string) *Error {
+// renderLike finds the template of code that matches sentence and renders it with the extracted arguments.
+// Arguments that appear only in hints get sample values.
+func renderLike(code, sentence string) *Error {
 	for _, r := range table {
-		said, _, _ := strings.Cut(r.text, "\n")
+		message, _, _ := strings.Cut(r.text, "\n")
 		var pattern strings.Builder
-		for _, part := range names.Split(said, -1) {
+		for _, part := range names.Split(message, -1) {
 			pattern.WriteString("(.+)" + regexp.QuoteMeta(part))
 		}
 		found := regexp.MustCompile("^" + strings.TrimPrefix(pattern.String(), "(.+)") + "$").FindStringSubmatch(sentence)
 		if r.code != code || found == nil {
 			continue
 		}
-		args := map[string]string{"cures": "sudo btrmesh task list", "enough": "3T", "every": "300", "task": "photos-nas-b", "target": "nas-b", "source": "nas-a", "inviter": "nas-a", "share": "photos"}
-		for i, name := range namesIn(said) {
+		args := map[string]string{
+			"cures": "sudo btrmesh task list", "enough": "3T", "every": "300",
+			"task": "photos-nas-b", "target": "nas-b", "source": "nas-a", "inviter": "nas-a", "share": "photos",
+		}
+		for i, name := range namesIn(message) {
 			args[name] = found[i+1]
 		}
 		return Explain(code, args)
@@ -83,9 +82,9 @@ func sayAs(code, sentence string) *Error {
 	return nil
 }
 
-// TestEveryErrorIsGivenWhatItNeeds looks at each call of Fail in the program: its code
-// has a sentence that can be said with the arguments, and no argument is misspelt.
-func TestEveryErrorIsGivenWhatItNeeds(t *testing.T) {
+// TestFail_CallsSupplyArguments checks that every call of Fail supplies the arguments of some template, and
+// no unknown ones.
+func TestFail_CallsSupplyArguments(t *testing.T) {
 	source, err := os.ReadFile("code.go")
 	if err != nil {
 		t.Fatal(err)
@@ -106,7 +105,8 @@ func TestEveryErrorIsGivenWhatItNeeds(t *testing.T) {
 				return err
 			}
 			ast.Inspect(file, func(n ast.Node) bool {
-				if call, ok := n.(*ast.CallExpr); ok && slices.Contains([]string{"Fail", "control.Fail"}, called(call.Fun)) && !call.Ellipsis.IsValid() {
+				if call, ok := n.(*ast.CallExpr); ok &&
+					slices.Contains([]string{"Fail", "control.Fail"}, called(call.Fun)) && !call.Ellipsis.IsValid() {
 					if code, ok := codes[strings.TrimPrefix(called(call.Args[0]), "control.")]; ok {
 						calls++
 						checkCall(t, set.Position(call.Pos()).String(), code, call.Args[1:])
@@ -125,7 +125,7 @@ func TestEveryErrorIsGivenWhatItNeeds(t *testing.T) {
 	}
 }
 
-// called is the name of a function: Fail, or control.Fail.
+// called returns the name of a called function, such as control.Fail.
 func called(fun ast.Expr) string {
 	switch fun := fun.(type) {
 	case *ast.Ident:
@@ -136,7 +136,7 @@ func called(fun ast.Expr) string {
 	return ""
 }
 
-// checkCall looks at the arguments of one error, names and values in turn.
+// checkCall checks the alternating names and values of one call of Fail.
 func checkCall(t *testing.T, at, code string, args []ast.Expr) {
 	t.Helper()
 	given := map[string]bool{}
@@ -145,19 +145,19 @@ func checkCall(t *testing.T, at, code string, args []ast.Expr) {
 			given[strings.Trim(name.Value, `"`)] = true
 		}
 	}
-	said, used := false, map[string]bool{}
+	complete, used := false, map[string]bool{}
 	for _, r := range table {
 		if r.code != code && r.code != "" {
 			continue
 		}
 		sentence, _, _ := strings.Cut(r.text, "\n")
-		said = said || !slices.ContainsFunc(namesIn(sentence), func(name string) bool { return !given[name] })
+		complete = complete || !slices.ContainsFunc(namesIn(sentence), func(name string) bool { return !given[name] })
 		for _, name := range namesIn(r.text) {
 			used[name] = true
 		}
 	}
-	if !said {
-		t.Errorf("%s: nothing can be said of %s with %v", at, code, slices.Sorted(maps.Keys(given)))
+	if !complete {
+		t.Errorf("%s: no template of %s can be rendered with %v", at, code, slices.Sorted(maps.Keys(given)))
 	}
 	for name := range given {
 		if !used[name] {

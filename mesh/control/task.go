@@ -8,16 +8,16 @@ import (
 	"btrmesh/state/task"
 )
 
-// The least that a task may be set to.
+// Minimum task settings.
 const (
 	LeastEverySeconds = 60
-	LeastRate         = 1024 // bytes per second: below it a run would not even say that it is alive
+	LeastRate         = 1024 // bytes per second; a slower run would appear stalled
 )
 
-// State says where a task or a replica stands, in one word.
+// State is the one-word status of a task or replica.
 type State string
 
-// The states. A new one may appear; a consumer shows the word.
+// The states. More may be added, so clients should display unknown ones as they are.
 const (
 	StateOK        State = "ok"
 	StateSending   State = "sending"
@@ -31,11 +31,10 @@ const (
 	StatePromoted  State = "promoted" // Reason says to what
 )
 
-// TaskSettings are what a person can set of a task.
+// TaskSettings are the user-configurable settings of a task.
 type TaskSettings = task.Settings
 
-// Task is one replication task, the Send side's row. Lists fill it up to Progress; one
-// task alone (task.show) fills the rest.
+// Task describes a replication task on its source. Only task.show fills the fields from CreatedAt on.
 type Task struct {
 	Name       string `json:"task"`
 	Share      string `json:"share"`
@@ -49,46 +48,45 @@ type Task struct {
 	ChangedAt    time.Time  `json:"changed_at,omitzero"`     // when it was last enabled or disabled
 	LagSeconds   *float64   `json:"lag_seconds,omitempty"`
 	State        State      `json:"state"`
-	Reason       string     `json:"reason,omitempty"`   // why State, without the word itself
-	Code         string     `json:"code,omitempty"`     // of the error if the last run failed, such as no_space
-	Hints        []string   `json:"hints,omitempty"`    // what helps then
-	NextAt       time.Time  `json:"next_at,omitzero"`   // next run or try; zero when an event decides
+	Reason       string     `json:"reason,omitempty"`   // explains State without repeating it
+	Code         string     `json:"code,omitempty"`     // error code of a failed last run, such as no_space
+	Hints        []string   `json:"hints,omitempty"`    // suggested fixes for that error
+	NextAt       time.Time  `json:"next_at,omitzero"`   // next run or retry; zero while waiting for an event
 	Last         *Run       `json:"last,omitempty"`     // newest run that ended
-	Progress     *Run       `json:"progress,omitempty"` // the run going on
-	ShareUUID    btrfs.UUID `json:"-"`                  // by which a share is known that was renamed
+	Progress     *Run       `json:"progress,omitempty"` // the active run
+	ShareUUID    btrfs.UUID `json:"-"`                  // identifies the share across renames
 
 	CreatedAt   time.Time   `json:"created_at,omitzero"`
 	Base        string      `json:"base,omitempty"`         // newest snapshot on both sides
 	Replica     string      `json:"replica,omitempty"`      // SHARE@SOURCE
 	ReplicaPath string      `json:"replica_path,omitempty"` // on the target
-	Warnings    []Condition `json:"warnings,omitempty"`     // what of the share is not replicated
+	Warnings    []Condition `json:"warnings,omitempty"`     // parts of the share that are not replicated
 	Streams     *Streams    `json:"streams,omitempty"`      // of the current run, or else the last one
 }
 
-// MeshTask is a task of another appliance, as that one told it.
+// MeshTask is a task as reported by another appliance.
 type MeshTask struct {
 	Appliance string    `json:"appliance"`      // the source
-	AsOf      time.Time `json:"as_of,omitzero"` // when it was so; zero: now
+	AsOf      time.Time `json:"as_of,omitzero"` // time of cached data; zero if current
 	Task
 }
 
-// TasksRequest asks for the list of tasks. Enabled and Disabled exclude each
-// other; Late keeps only tasks behind their frequency.
+// TasksRequest lists tasks. Enabled and Disabled are mutually exclusive. Late selects tasks that are behind
+// schedule.
 type TasksRequest struct {
 	Enabled  bool `query:"enabled"`
 	Disabled bool `query:"disabled"`
 	Late     bool `query:"late"`
 }
 
-// TaskRequest names one task, by its name or a unique prefix: to be shown, enabled, handed
-// over to its target, or taken back as long as nobody promoted the replica.
+// TaskRequest selects a task by name or unique prefix, for example to show, enable, hand over or take back.
 type TaskRequest struct {
 	Task string `json:"-" query:"task"`
 	Dry
 }
 
-// AddTask asks for a new task. Name is by default SHARE-APPLIANCE, KeepSource
-// 2 (at 0), KeepTarget "last=24,daily=7,weekly=4" (when empty).
+// AddTask creates a task. Name defaults to SHARE-APPLIANCE, KeepSource to 2 and KeepTarget to
+// "last=24,daily=7,weekly=4".
 type AddTask struct {
 	Share string `json:"share"`
 	To    string `json:"to"`
@@ -98,16 +96,15 @@ type AddTask struct {
 	Dry
 }
 
-// EditTask asks to change a task. Set is a JSON merge patch onto its TaskSettings: what
-// it does not name stays as it is.
+// EditTask changes a task. Set is a JSON merge patch for its TaskSettings; omitted fields keep their values.
 type EditTask struct {
 	Task string          `json:"-" query:"task"`
 	Set  json.RawMessage `json:"set"`
 	Dry
 }
 
-// DisableTask asks to disable a task; Now also cancels its running transfer. Release lets go of
-// its snapshots on the source, which keep the space of what was deleted since.
+// DisableTask disables a task. Now also cancels its active run. Release deletes its snapshots on the source,
+// which frees the space that they hold for deleted files.
 type DisableTask struct {
 	Task    string `json:"-" query:"task"`
 	Now     bool   `json:"now,omitempty"`
@@ -115,8 +112,8 @@ type DisableTask struct {
 	Dry
 }
 
-// RestoreTask asks for an earlier state of the share of a task as a writable share beside
-// it. Snapshot is its name; empty: the newest one that the target has.
+// RestoreTask restores a snapshot of a task's share as the new writable share As. Snapshot defaults to the
+// newest on the target.
 type RestoreTask struct {
 	Task     string `json:"-" query:"task"`
 	As       string `json:"as"`
@@ -128,17 +125,16 @@ type CancelTask struct {
 	Task string `json:"-" query:"task"`
 }
 
-// TaskChange answers a change of a task: the task as it is now and, where one
-// is going on, the run.
+// TaskChange is the response to a change of a task. It holds the updated task and its active run, if any.
 type TaskChange struct {
 	Task      *Task  `json:"task,omitempty"`
 	Run       uint64 `json:"run,omitempty"`
 	Cancelled bool   `json:"cancelled,omitempty"` // Run was told to stop
-	Released  *int64 `json:"released,omitempty"`  // snapshots on the source
-	Unchanged bool   `json:"unchanged,omitempty"` // it was so already
+	Released  *int64 `json:"released,omitempty"`  // number of snapshots deleted on the source
+	Unchanged bool   `json:"unchanged,omitempty"` // the request had no effect
 	Changes   []Fact `json:"changes,omitempty"`   // of an edit: "limit", "off → 5.0 MiB/s"
 	Plan      *Plan  `json:"plan,omitempty"`
-	Base      string `json:"base,omitempty"` // of a new one: snapshot of another tool on both sides, that its first run builds on
-	// Warnings name what of the share a replica will not hold as it is.
+	Base      string `json:"base,omitempty"` // another tool's snapshot that a new task uses as its first parent
+	// Warnings list parts of the share that the replica will not reproduce exactly.
 	Warnings []string `json:"warnings,omitempty"`
 }

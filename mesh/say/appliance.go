@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// OverTCP adds to an address that it is reached over TCP, which is the exception.
+// OverTCP appends " over tcp" to address if the connection uses the TCP fallback.
 func OverTCP(address, transport string) string {
 	if transport == control.TCP {
 		return address + " over tcp"
@@ -17,7 +17,7 @@ func OverTCP(address, transport string) string {
 	return address
 }
 
-// Addresses is "192.168.1.11:7945 (in use), 10.0.0.11:7945 (added)".
+// Addresses formats a list such as "192.168.1.11:7945 (in use), 10.0.0.11:7945 (added)".
 func Addresses(list []control.Address) string {
 	words := make([]string, 0, len(list))
 	for _, a := range list {
@@ -26,7 +26,7 @@ func Addresses(list []control.Address) string {
 	return cmp.Or(strings.Join(words, ", "), "none known")
 }
 
-// Seen says when an appliance answered last, and how.
+// Seen describes the last contact with an appliance, including round-trip time and clock offset.
 func Seen(a control.Appliance, now time.Time) string {
 	if a.LastSeenAt.IsZero() {
 		return "never"
@@ -41,7 +41,7 @@ func Seen(a control.Appliance, now time.Time) string {
 	return text
 }
 
-// Member says how an appliance came into the mesh, and who did by it.
+// Member describes how an appliance joined the mesh and which members it admitted.
 func (s Style) Member(a control.Appliance) string {
 	text := "founded the mesh"
 	if a.AdmittedBy != "" {
@@ -53,7 +53,7 @@ func (s Style) Member(a control.Appliance) string {
 	return text + Prefixed("; it admitted ", strings.Join(a.Admitted, ", "))
 }
 
-// Removal is "by nas-b 2026-11-20 (lost), kept here"; "" of a member.
+// Removal formats a removal, such as "by nas-b 2026-11-20 (lost), kept here". It returns "" for nil.
 func (s Style) Removal(r *control.Removal) string {
 	if r == nil {
 		return ""
@@ -74,9 +74,12 @@ func (s Style) Removal(r *control.Removal) string {
 	return text
 }
 
-// Removing says what removing an appliance would mean.
+// Removing lists the effects of removing an appliance.
 func Removing(r control.RemovalPreview) []control.Fact {
-	facts := []control.Fact{{Name: "members", Text: control.Count(int64(len(r.Members)), "appliance") + " left: " + strings.Join(r.Members, ", ")}}
+	facts := []control.Fact{{
+		Name: "members",
+		Text: control.Count(int64(len(r.Members)), "appliance") + " left: " + strings.Join(r.Members, ", "),
+	}}
 	for _, f := range []struct {
 		name, format string
 		list         []string
@@ -94,8 +97,7 @@ func Removing(r control.RemovalPreview) []control.Fact {
 	return append(facts, control.Fact{Name: "way back", Text: "rejoining requires a new identity and a new invite"})
 }
 
-// Silence is "nas-c did not answer (offline); what is shown of it is as of 3h12m ago."; of
-// a pool its reason.
+// Silence describes an unreachable appliance and the age of its cached data, or why a pool is unreadable.
 func Silence(one control.Silence, now time.Time) string {
 	if one.Pool != "" {
 		return one.Appliance + ": " + one.Reason + "."

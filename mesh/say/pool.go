@@ -25,7 +25,7 @@ func (s Style) PoolUses(list []control.PoolUse) string {
 	return cmp.Or(strings.Join(names, ", "), "no pool")
 }
 
-// quota is " (quota 2 TiB)", or nothing where there is none.
+// quota formats " (quota 2 TiB)". It returns "" for nil.
 func (s Style) quota(bytes *int64) string {
 	return strings.Replace(s.Size(" (quota %s)", bytes), ".0 ", " ", 1)
 }

@@ -30,7 +30,8 @@ func CopyNote(c control.Copy, now time.Time) string {
 func Copies(p control.Protection, now time.Time) string {
 	var list []string
 	for _, c := range p.Copies {
-		list = append(list, fmt.Sprintf("%s:%s (%s%s)", c.Appliance, c.Pool, Lasting(c.AgeSeconds), Prefixed(", ", CopyNote(c, now))))
+		list = append(list, fmt.Sprintf("%s:%s (%s%s)", c.Appliance, c.Pool, Lasting(c.AgeSeconds),
+			Prefixed(", ", CopyNote(c, now))))
 	}
 	return strings.Join(list, ", ")
 }

@@ -8,12 +8,13 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// Promotion says what making a replica the live share means, before it is done.
+// Promotion describes the effects of a promotion, for the confirmation prompt.
 func (s Style) Promotion(r control.RestoredShare, now time.Time) []string {
 	seen := r.Source + " was last seen " + control.Ago(now.Sub(r.SourceSeenAt)) + "."
 	switch {
 	case r.SourceOnline:
-		seen = shell.Command("%s is online. To avoid losing writes, run sudo btrmesh task handover %s there first.", r.Source, r.Task)
+		seen = shell.Command("%s is online. To avoid losing writes, run sudo btrmesh task handover %s there first.",
+			r.Source, r.Task)
 	case r.SourceSeenAt.IsZero():
 		seen = r.Source + " has not been seen since this daemon started."
 	}
@@ -23,12 +24,13 @@ func (s Style) Promotion(r control.RestoredShare, now time.Time) []string {
 	}
 }
 
-// Restored says what restoring a snapshot has made.
+// Restored describes the share that a restore created.
 func Restored(r control.RestoredShare) string {
-	return r.Share + " in pool " + r.Pool + " is a writable copy of " + r.Snapshot + at(r) + ". Replication is not affected." + warning(r)
+	return r.Share + " in pool " + r.Pool + " is a writable copy of " + r.Snapshot + at(r) +
+		". Replication is not affected." + warning(r)
 }
 
-// Promoted says what promoting a replica has made.
+// Promoted describes the share that a promotion created.
 func Promoted(r control.RestoredShare) string {
 	return r.Share + " is live on " + r.Appliance + at(r) + "." + warning(r)
 }
@@ -40,12 +42,13 @@ func at(r control.RestoredShare) string {
 	return ", at " + r.Path
 }
 
-// Verified says what a verification has found to be right.
+// Verified summarizes a successful verification.
 func (s Style) Verified(o control.Operation) string {
 	v := o.Verified
 	text := fmt.Sprintf("%d of %d snapshots: read-only, UUIDs as recorded", v.Snapshots, v.Snapshots+int64(len(v.Spoilt)))
 	if v.Compared != "" {
-		text += fmt.Sprintf("; tree of %s equals the source (%s read in %s)", v.Compared, s.Units.Size(v.ReadBytes), control.Duration(o.EndedAt.Sub(o.StartedAt)))
+		text += fmt.Sprintf("; tree of %s equals the source (%s read in %s)", v.Compared, s.Units.Size(v.ReadBytes),
+			control.Duration(o.EndedAt.Sub(o.StartedAt)))
 	}
 	return text
 }

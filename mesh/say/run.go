@@ -8,7 +8,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// percent is " 61%", or nothing when it is not known.
+// percent formats progress as " 61%". It returns "" if the progress is unknown.
 func percent(r *control.Run) string {
 	if r == nil {
 		return ""
@@ -38,16 +38,18 @@ func (s Style) Advance(r control.Run) string {
 	return strings.Join(parts, ", ")
 }
 
-// Figures are those of a run for a line that is painted again and again, each in its
-// place: "67.2%", "43.0 GiB / ~64.0 GiB", "103 MiB/s", "ETA 3m28s". Of a run that waits
-// it is the reason.
+// Figures returns the fields of a progress line: "67.2%", "43.0 GiB / ~64.0 GiB", "103 MiB/s", "ETA 3m28s".
+// For a waiting run it returns the reason.
 func (s Style) Figures(r control.Run) []string {
 	if r.Reason != "" {
-		return []string{because(control.StateWaiting, r.Reason)}
+		return []string{withReason(control.StateWaiting, r.Reason)}
 	}
 	list := []string{s.Units.Size(r.AppliedBytes)}
 	if f, ok := r.Fraction(); ok {
-		list = []string{fmt.Sprintf("%.1f%%", f*100), s.Units.Size(min(r.AppliedBytes, r.EstimateBytes)) + " / ~" + s.Units.Size(r.EstimateBytes)}
+		list = []string{
+			fmt.Sprintf("%.1f%%", f*100),
+			s.Units.Size(min(r.AppliedBytes, r.EstimateBytes)) + " / ~" + s.Units.Size(r.EstimateBytes),
+		}
 	}
 	rate := Unknown
 	if r.BytesPerSecond != nil {
@@ -60,7 +62,7 @@ func (s Style) Figures(r control.Run) []string {
 	return append(list, "ETA "+eta(r))
 }
 
-// eta is the time the rest will take: ">2d" for long, "-" when unknown.
+// eta formats the remaining time: ">2d" beyond two days, "-" if unknown.
 func eta(r control.Run) string {
 	left, ok := r.Remaining()
 	switch {
@@ -72,13 +74,12 @@ func eta(r control.Run) string {
 	return control.Duration(left.Truncate(time.Second))
 }
 
-// Run says how a run ended for the appliance that tells of it, with what made up for a
-// failure; or how far it has come.
+// Run describes the progress or result of a run. For a failed run it names the later run that caught up.
 func (s Style) Run(r control.Run) string {
-	text := because(r.Result, r.Reason)
+	text := withReason(r.Result, r.Reason)
 	switch received := r.Side == control.ReceiveSide; {
 	case !r.Result.Final() && r.Reason != "":
-		return because(control.StateWaiting, r.Reason)
+		return withReason(control.StateWaiting, r.Reason)
 	case !r.Result.Final() && received:
 		return string(control.StateReceiving) + percent(&r)
 	case !r.Result.Final():
@@ -97,13 +98,13 @@ func (s Style) Run(r control.Run) string {
 	return text + Together(r)
 }
 
-// Together says with whom a run was sent; "" when it was sent by itself.
+// Together names the others that shared the send with r. It returns "" if there were none.
 func Together(r control.Run) string {
 	return Prefixed("; sent together with ", strings.Join(r.Together, ", "))
 }
 
-// Done says what a run that succeeded brought: "full, 64.1 GiB in 10m38s, mean 103 MiB/s
-// (data 41.7 GiB, zstd 1.54×; meta 21.3 KiB)".
+// Done summarizes a successful run: "full, 64.1 GiB in 10m38s, mean 103 MiB/s (data 41.7 GiB, zstd 1.54×; meta
+// 21.3 KiB)".
 func (s Style) Done(r control.Run) string {
 	took, meta := Lasting(r.TookSeconds), "meta "+s.Units.Size(r.SourceMetaBytes())
 	if r.Result == control.ResultUnchanged {
@@ -120,9 +121,10 @@ func (s Style) Done(r control.Run) string {
 	return text + "; " + meta + ")"
 }
 
-// Streams says what went over the meta stream and the data lanes of a run.
+// Streams describes the metadata and data traffic of a run.
 func (s Style) Streams(r control.Run) string {
-	text := fmt.Sprintf("meta %s out, %s in; data %s out", s.Units.Size(r.MetaOutBytes), s.Units.Size(r.MetaInBytes), s.Units.Size(r.DataBytes))
+	text := fmt.Sprintf("meta %s out, %s in; data %s out", s.Units.Size(r.MetaOutBytes), s.Units.Size(r.MetaInBytes),
+		s.Units.Size(r.DataBytes))
 	if r.Lanes > 0 {
 		text += " over " + control.Count(int64(r.Lanes), strings.TrimSpace(r.LaneKind+" lane"))
 	}
@@ -132,7 +134,7 @@ func (s Style) Streams(r control.Run) string {
 	return text
 }
 
-// compression is "zstd 1.54×"; "" where no data went.
+// compression formats the ratio as "zstd 1.54×". It returns "" if no data was sent.
 func compression(r control.Run) string {
 	if r.DataBytes == 0 {
 		return ""
@@ -140,7 +142,7 @@ func compression(r control.Run) string {
 	return fmt.Sprintf("zstd %.2f×", float64(r.StreamBytes)/float64(r.DataBytes))
 }
 
-// Lanes is "2 quic", or nothing when no data was sent.
+// Lanes formats the data connections as "2 quic". It returns "" if no data was sent.
 func Lanes(r control.Run) string {
 	if r.Lanes == 0 {
 		return ""
@@ -148,7 +150,7 @@ func Lanes(r control.Run) string {
 	return strings.TrimSpace(fmt.Sprint(r.Lanes, " ", r.LaneKind))
 }
 
-// LanesReason says why a run had these lanes, and how many broke down.
+// LanesReason explains the choice of data connections and counts those that were replaced.
 func LanesReason(r control.Run) string {
 	if r.LanesReplaced == 0 {
 		return r.LanesWhy

@@ -1,6 +1,5 @@
-// Package say puts tasks, runs, replicas, pools, limits and times into words: the same
-// ones for the terminal, the page and mails. It takes what the local API answers, and
-// returns text without colours or layout.
+// Package say formats responses of the local API as text, so that the command line, the web UI and alerts use
+// the same wording. The text has no colours or layout.
 package say
 
 import (
@@ -15,7 +14,7 @@ import (
 // Unknown stands for a value that is not known.
 const Unknown = "-"
 
-// Style is how sizes and moments are written. The zero Style is powers of 1024 and UTC.
+// Style selects size units and a time zone. The zero value uses powers of 1024 and UTC.
 type Style struct {
 	Units control.Units
 	Zone  *time.Location // nil: UTC
@@ -24,13 +23,13 @@ type Style struct {
 // Local returns t in the zone of the style.
 func (s Style) Local(t time.Time) time.Time { return t.In(cmp.Or(s.Zone, time.UTC)) }
 
-// Day is the day of a moment: "2026-11-23".
+// Day formats t as "2026-11-23".
 func (s Style) Day(t time.Time) string { return s.Local(t).Format(time.DateOnly) }
 
-// Moment is a moment in full: "2026-11-23 10:00:00".
+// Moment formats t as "2026-11-23 10:00:00".
 func (s Style) Moment(t time.Time) string { return s.Local(t).Format(time.DateTime) }
 
-// Limit is a bound in bytes per second: "5.0 MiB/s", or "off" for none.
+// Limit formats a bandwidth limit as "5.0 MiB/s", or "off" for nil.
 func (s Style) Limit(bytesPerSecond *int64) string {
 	if bytesPerSecond == nil {
 		return s.Units.Limit(0)
@@ -38,7 +37,7 @@ func (s Style) Limit(bytesPerSecond *int64) string {
 	return s.Units.Limit(*bytesPerSecond)
 }
 
-// Size puts a size into a format, such as " (quota %s)"; one that is not known is "".
+// Size inserts a size into format, such as " (quota %s)". It returns "" for nil.
 func (s Style) Size(format string, bytes *int64) string {
 	if bytes == nil {
 		return ""
@@ -46,7 +45,7 @@ func (s Style) Size(format string, bytes *int64) string {
 	return fmt.Sprintf(format, s.Units.Size(*bytes))
 }
 
-// Lasting is a number of seconds in words: "2m04s".
+// Lasting formats seconds as a duration such as "2m04s". It returns Unknown for nil.
 func Lasting(seconds *float64) string {
 	if seconds == nil {
 		return Unknown
@@ -54,10 +53,10 @@ func Lasting(seconds *float64) string {
 	return control.Duration(control.Seconds(*seconds))
 }
 
-// Offset is by how much a clock goes before ours: "+0.31s".
+// Offset formats how far another clock is ahead of ours: "+0.31s".
 func Offset(seconds float64) string { return fmt.Sprintf("%+.2fs", seconds) }
 
-// Prefixed puts a prefix before text, unless that is empty.
+// Prefixed returns prefix+text, or "" if text is empty.
 func Prefixed(prefix, text string) string {
 	if text == "" {
 		return ""
@@ -65,8 +64,7 @@ func Prefixed(prefix, text string) string {
 	return prefix + text
 }
 
-// Tally counts n things and says in a word for each how they are, in the order in which the
-// words first appear: "3 tasks: 1 ok, 2 late". None are "no tasks".
+// Tally formats a total with a breakdown by state: "3 tasks: 1 ok, 2 late", or "no tasks".
 func Tally(n int, noun string, words []string) string {
 	if n == 0 {
 		return "no " + noun + "s"
@@ -74,7 +72,7 @@ func Tally(n int, noun string, words []string) string {
 	return control.Count(int64(n), noun) + Prefixed(": ", Counts(words))
 }
 
-// Counts is how often each word is there: "1 ok, 2 late".
+// Counts counts each word, in order of first appearance: "1 ok, 2 late".
 func Counts(words []string) string {
 	counts := map[string]int{}
 	var order []string

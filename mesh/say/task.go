@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// Task says where a task stands: "sending 61%", "late: nas-c is offline".
+// Task describes the state of a task: "sending 61%", "late: nas-c is offline".
 func (s Style) Task(t control.Task) string {
 	switch {
 	case t.State == control.StateSending:
@@ -17,10 +17,10 @@ func (s Style) Task(t control.Task) string {
 	case t.State == control.StateDisabled && !t.ChangedAt.IsZero():
 		return string(t.State) + " " + s.Day(t.ChangedAt)
 	}
-	return because(t.State, t.Reason)
+	return withReason(t.State, t.Reason)
 }
 
-// Outlook is Task with what comes next: "ok, next in 2m56s".
+// Outlook is like Task but adds the time of the next run: "ok, next in 2m56s".
 func (s Style) Outlook(t control.Task, now time.Time) string {
 	if t.State == control.StateSending && t.Progress != nil {
 		return string(t.State) + " " + s.Advance(*t.Progress)
@@ -40,23 +40,23 @@ func (s Style) Outlook(t control.Task, now time.Time) string {
 	return text + ", " + next
 }
 
-// Replica says where a replica stands.
+// Replica describes the state of a replica.
 func Replica(r control.Replica) string {
 	if r.State == control.StateReceiving {
 		return string(r.State) + percent(r.Progress)
 	}
-	return because(r.State, r.Reason)
+	return withReason(r.State, r.Reason)
 }
 
-// because joins a word for how something is and its reason.
-func because[Word ~string](word Word, reason string) string {
-	if word == "paused" { // until 22:00
+// withReason joins a state and its reason.
+func withReason[Word ~string](word Word, reason string) string {
+	if word == "paused" { // reads "paused until 22:00"
 		return string(word) + Prefixed(" ", reason)
 	}
 	return string(word) + Prefixed(": ", reason)
 }
 
-// Settings says what a task is set to, each setting by its name.
+// Settings returns the settings of a task as labelled values.
 func (s Style) Settings(t control.TaskSettings) []control.Fact {
 	window := cmp.Or(t.Window, "any time")
 	if t.OutsideBytesPerSecond > 0 {
@@ -76,8 +76,7 @@ func (s Style) Settings(t control.TaskSettings) []control.Fact {
 	}
 }
 
-// Pace is when a task may send and how fast, and whatever else is set beside its
-// frequency and what it keeps: "limit off", "window any time".
+// Pace lists the settings other than interval and retention: "limit off", "window any time".
 func (s Style) Pace(t control.TaskSettings) []string {
 	var notes []string
 	for _, f := range s.Settings(t)[3:] {
@@ -88,7 +87,7 @@ func (s Style) Pace(t control.TaskSettings) []string {
 	return notes
 }
 
-// Bounds are the limit and the window of a task, those that there are.
+// Bounds lists the bandwidth limit and the time window of a task, if they are set.
 func (s Style) Bounds(t control.TaskSettings) []string {
 	var notes []string
 	set := s.Settings(t)
@@ -101,7 +100,7 @@ func (s Style) Bounds(t control.TaskSettings) []string {
 	return notes
 }
 
-// Preview says what was found out about a task that is not there yet.
+// Preview describes the task that a dry run would add.
 func (s Style) Preview(t control.TaskPreview) []control.Fact {
 	may := ", " + t.Source + " may not write"
 	if t.Granted {
@@ -110,7 +109,8 @@ func (s Style) Preview(t control.TaskPreview) []control.Fact {
 	facts := []control.Fact{
 		{Name: "share", Text: t.Share + ", pool " + t.Pool + s.Size(", %s referenced", t.ReferencedBytes)},
 		{Name: "target", Text: t.Target + ", pool " + t.TargetPool + s.Size(", %s free", t.FreeBytes) + may},
-		{Name: "frequency", Text: fmt.Sprintf("%d s; keep %d on the source, %s on the target", t.EverySeconds, t.KeepSource, t.KeepTarget)},
+		{Name: "frequency", Text: fmt.Sprintf("%d s; keep %d on the source, %s on the target", t.EverySeconds,
+			t.KeepSource, t.KeepTarget)},
 	}
 	if pace := strings.Join(s.Pace(t.TaskSettings), ", "); pace != strings.Join(s.Pace(control.TaskSettings{}), ", ") {
 		facts = append(facts, control.Fact{Name: "pace", Text: pace})
@@ -121,11 +121,14 @@ func (s Style) Preview(t control.TaskPreview) []control.Fact {
 	if t.FirstKind == "" {
 		return facts
 	}
-	return append(facts, control.Fact{Name: "first run", Text: t.FirstKind + s.Size(", ~%s", t.EstimateBytes) + Prefixed(", starts ", t.Starts)})
+	return append(facts, control.Fact{
+		Name: "first run",
+		Text: t.FirstKind + s.Size(", ~%s", t.EstimateBytes) + Prefixed(", starts ", t.Starts),
+	})
 }
 
-// mostNamed is how many shares a verdict names.
-const mostNamed = 5
+// maxNamedShares limits the number of shares that Verdict lists by name.
+const maxNamedShares = 5
 
 // Verdict says whether all data is safe, which shares have no task, and when a restore was last tried.
 func (s Style) Verdict(v control.Verdict, now time.Time) []string {
@@ -134,9 +137,9 @@ func (s Style) Verdict(v control.Verdict, now time.Time) []string {
 	}
 	lines := []string{v.Text}
 	if n := len(v.WithoutTask); n > 0 {
-		named := strings.Join(v.WithoutTask[:min(n, mostNamed)], ", ")
-		if n > mostNamed {
-			named += fmt.Sprintf(" and %d more", n-mostNamed)
+		named := strings.Join(v.WithoutTask[:min(n, maxNamedShares)], ", ")
+		if n > maxNamedShares {
+			named += fmt.Sprintf(" and %d more", n-maxNamedShares)
 		}
 		lines = append(lines, "not replicated: "+named)
 	}

@@ -25,24 +25,23 @@ const (
 	shareName = "photos"
 )
 
-// appliance is one of a demo: an image, its mount, and a daemon, which is this
-// program again.
+// appliance is a simulated NAS: a mounted btrfs image and a daemon running as a child process.
 type appliance struct {
 	name    string
-	dir     string // all its files
+	dir     string // contains all its files
 	program string
-	address string // of the daemon, host and port
+	address string // HOST:PORT of the daemon
 	mounted *image.Mounted
 	client  *control.Client
-	stop    func() error // ends the daemon, and returns what went wrong with that
+	stop    func() error // stops the daemon and waits for it
 }
 
-// newAppliance makes an appliance below dir with a pool of size bytes. The pool carries
-// no label: a daemon that finds its pools by labels leaves it alone.
+// newAppliance creates an appliance below dir with a pool of size bytes. The pool has no label, so a real
+// daemon on the same machine ignores it.
 func newAppliance(ctx context.Context, dir, name string, size int64) (*appliance, error) {
 	a := &appliance{name: name, dir: filepath.Join(dir, name), stop: func() error { return nil }}
 	a.client = control.NewClient(a.socket(), 10*time.Second)
-	port, err := new(net.ListenConfig).ListenPacket(ctx, "udp4", "127.0.0.1:0") // one that nobody uses now
+	port, err := new(net.ListenConfig).ListenPacket(ctx, "udp4", "127.0.0.1:0") // find a free port
 	if err != nil {
 		return nil, fmt.Errorf("find a free port: %w", err)
 	}
@@ -71,10 +70,10 @@ func (a *appliance) image() string  { return filepath.Join(a.dir, poolName+".btr
 func (a *appliance) log() string    { return filepath.Join(a.dir, "daemon.log") }
 func (a *appliance) pool() string   { return filepath.Join(a.dir, poolName) }
 
-// share is where the share is, or was made from a replica.
+// share returns the path of the original or promoted share.
 func (a *appliance) share() string { return filepath.Join(a.pool(), shareName) }
 
-// start runs the daemon until stop is called. If it ends by itself, died hears of it.
+// start runs the daemon until stop is called. It calls died if the daemon exits earlier.
 func (a *appliance) start(ctx context.Context, died context.CancelCauseFunc) {
 	ctx, end := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan error, 1)
@@ -92,21 +91,20 @@ func (a *appliance) start(ctx context.Context, died context.CancelCauseFunc) {
 	})
 }
 
-// daemon runs the daemon until ctx is done. A daemon that ends by itself is an error that
-// carries the end of its log.
+// daemon runs the daemon until ctx is done. If it exits earlier, the error includes the end of its log.
 func (a *appliance) daemon(ctx context.Context) error {
 	log, err := os.OpenFile(a.log(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
 		return err
 	}
-	defer log.Close() //nolint:errcheck // the daemon writes to it, not we
+	defer log.Close() //nolint:errcheck // only the child writes to it
 	err = a.run(ctx, log, "daemon", "--config", os.DevNull, "--state", filepath.Join(a.dir, "state"), "--socket", a.socket(),
 		"--listen", a.address, "--discover", "off", "--name", a.name, "--pool", poolName+"="+a.pool())
 	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
 		return nil
 	}
 	e := control.Errorf(codeFailed, "the daemon of %s ended: %v.", a.name, err)
-	text, _ := os.ReadFile(a.log()) // without it the error says less
+	text, _ := os.ReadFile(a.log()) // the log is optional detail
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	for _, line := range lines[max(0, len(lines)-5):] {
 		e = e.Fact("%s", line)
@@ -114,17 +112,17 @@ func (a *appliance) daemon(ctx context.Context) error {
 	return e
 }
 
-// run runs this program with other arguments, in a process group of its own: Ctrl-C reaches
-// the demo alone. When ctx is done, it is asked to end, and killed after ten seconds.
+// run runs btrmesh in a new process group, so that Ctrl-C reaches only the demo. When ctx is done, the child
+// gets SIGTERM, and SIGKILL ten seconds later.
 func (a *appliance) run(ctx context.Context, out io.Writer, args ...string) error {
 	c := exec.CommandContext(ctx, a.program, args...)
-	c.Env = append(os.Environ(), "BTRMESH_SOCKET="+a.socket(), "NOTIFY_SOCKET=") // nothing is told to the supervisor of the demo
+	c.Env = append(os.Environ(), "BTRMESH_SOCKET="+a.socket(), "NOTIFY_SOCKET=") // do not notify the demo's supervisor
 	c.Stdout, c.Stderr = out, out
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
 	c.WaitDelay = 10 * time.Second
-	// It must not outlive the demo. The kernel binds it to the thread that starts it, so that
-	// is kept (PR_SET_PDEATHSIG, prctl(2)).
+	// Pdeathsig fires when the thread that started the child exits, so keep that thread alive. See
+	// PR_SET_PDEATHSIG in prctl(2).
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	return c.Run()
@@ -143,7 +141,7 @@ func (a *appliance) ready(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// replica returns the link to the newest state of the replica.
+// replica returns the path of the link to the replica's newest snapshot.
 func (a *appliance) replica(ctx context.Context) (string, error) {
 	list, err := control.Call(ctx, a.client, control.RouteReplicas, control.Where{})
 	if err != nil {

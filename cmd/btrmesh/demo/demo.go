@@ -1,5 +1,5 @@
-// Package demo shows btrmesh at work on one machine: three daemons on throw-away btrfs
-// images are paired, replicate a share, and every copy is compared with it.
+// Package demo demonstrates btrmesh on one machine. It pairs three daemons on temporary btrfs images,
+// replicates a share and compares every copy with the original.
 package demo
 
 import (
@@ -18,17 +18,17 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// Config says how to play a demo.
+// Config configures a demo.
 type Config struct {
-	From  string                        // the directory to fill the share from; empty: some of the system's files
-	Keep  string                        // the directory to work in and to leave; empty: one that is removed
+	From  string                        // source of the sample files; empty: part of /usr/share
+	Keep  string                        // working directory to keep; empty: a temporary one
 	Once  bool                          // do not wait for Ctrl-C after the last step
-	Out   io.Writer                     // the commands print here as well, on a terminal with their progress
+	Out   io.Writer                     // receives the narration and the output of commands
 	Paint func(sgr, text string) string // colours a text by an SGR parameter (ECMA-48)
 	Units control.Units
 }
 
-// What a demo fails with; the exit code is 1 unless it is set.
+// Error codes of the demo. Their exit code defaults to 1.
 const (
 	codeFailed   = "demo_failed"
 	codeNeeds    = "demo_needs" // root, btrfs, loop devices
@@ -36,28 +36,29 @@ const (
 	codeBadPlace = "demo_bad_place"
 )
 
-// demo is one demonstration. Its story is told in story.go.
+// demo is the state of a running demo. Its steps are in steps.go.
 type demo struct {
 	Config
 	dir        string
 	appliances []*appliance            // nas-a first, which holds the share
-	died       context.CancelCauseFunc // ends the story when a daemon ends by itself
+	died       context.CancelCauseFunc // aborts the demo when a daemon exits unexpectedly
 	began      time.Time
-	changed    time.Time // when the share was changed last; zero: not yet
+	changed    time.Time // last change to the share; zero before the first
 	compared   int       // digests found equal
-	err        error     // the first of the story, which goes no further then
+	err        error     // first error, which stops the demo
 }
 
-// Run plays a demo until its end or that of ctx. It needs root. Whatever happens,
-// nothing stays mounted or running.
+// Run runs the demo until it finishes or ctx is done. It requires root. It stops its daemons and unmounts its
+// images before it returns, even after an error.
 func Run(ctx context.Context, c Config) (err error) {
 	if os.Geteuid() != 0 {
-		e := control.Errorf(codeNeeds, "the demo needs root, since it mounts three file systems of its own.").Hint("sudo btrmesh demo")
+		e := control.Errorf(codeNeeds,
+			"the demo needs root, since it mounts three file systems of its own.").Hint("sudo btrmesh demo")
 		e.Exit = control.ExitNotAllowed
 		return e
 	}
 	d := &demo{Config: c, began: time.Now()}
-	if d.dir, err = makePlace(c.Keep); err != nil {
+	if d.dir, err = makeWorkDir(c.Keep); err != nil {
 		return control.Errorf(codeBadPlace, "cannot prepare the demo directory: %v.", err).Hint("sudo btrmesh demo --keep DIR")
 	}
 	ctx, d.died = context.WithCancelCause(ctx)
@@ -69,14 +70,14 @@ func Run(ctx context.Context, c Config) (err error) {
 	for _, a := range d.appliances {
 		a.start(ctx, d.died)
 	}
-	return d.tell(ctx)
+	return d.runSteps(ctx)
 }
 
-// makePlace makes the directory of a demo. One to keep must be new or empty, so that
-// nothing there is mixed with what the demo makes.
-func makePlace(keep string) (string, error) {
+// makeWorkDir creates the working directory. If keep is set, it must be new or empty, so that the demo's files
+// are not mixed with the user's.
+func makeWorkDir(keep string) (string, error) {
 	if keep == "" {
-		return os.MkdirTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "btrmesh-demo-") // where large files may be
+		return os.MkdirTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "btrmesh-demo-") // /tmp may be too small
 	}
 	dir, err := filepath.Abs(keep)
 	if err == nil {
@@ -89,8 +90,7 @@ func makePlace(keep string) (string, error) {
 	return dir, cmp.Or(err, readErr)
 }
 
-// prepare makes the pools and fills the share: with a given directory in full, or with so
-// much of one that every machine has as is read in a moment.
+// prepare creates the pools and fills the share with all of d.From, or with a sample of /usr/share.
 func (d *demo) prepare(ctx context.Context) error {
 	dir, limit := d.From, int64(0)
 	if dir == "" {
@@ -100,12 +100,12 @@ func (d *demo) prepare(ctx context.Context) error {
 	if err != nil {
 		return control.Usage("cannot read the sample files: %v.", err)
 	}
-	const block, item = 4096, 2048 // what a path takes at most, metadata twice
+	const block, item = 4096, 2048 // worst-case overhead per path, with duplicated metadata
 	onDisk := from.bytes + int64(len(from.files))*(block+item)
 	if err := d.checkFree(from, 3*(onDisk+256<<20)); err != nil {
 		return err
 	}
-	size := max(4<<30, 2*onDisk+1<<30) &^ (1<<20 - 1) // sparse, with room for what a visitor adds
+	size := max(4<<30, 2*onDisk+1<<30) &^ (1<<20 - 1) // sparse, with room for the user's own files
 	for _, name := range []string{"nas-a", "nas-b", "nas-c"} {
 		a, err := newAppliance(ctx, d.dir, name, size)
 		if err != nil {
@@ -126,10 +126,10 @@ func (d *demo) prepare(ctx context.Context) error {
 	if err := from.copyTo(ctx, d.appliances[0].share()); err != nil {
 		return err
 	}
-	return btrfs.SyncFS(pool) // or the first run would be the one to wait for that
+	return btrfs.SyncFS(pool) // keep the flush out of the first run's timing
 }
 
-// checkFree refuses a directory that the images do not fit into.
+// checkFree returns an error if the working directory has less than need bytes free.
 func (d *demo) checkFree(from tree, need int64) error {
 	var st unix.Statfs_t
 	if err := unix.Statfs(d.dir, &st); err != nil {
@@ -139,13 +139,13 @@ func (d *demo) checkFree(from tree, need int64) error {
 	if free >= need {
 		return nil
 	}
-	return control.Errorf(codeNoSpace, "%s has %s free, and three copies of %s need ~%s.", d.dir, d.Units.Size(free), from.dir, d.Units.Size(need)).
+	return control.Errorf(codeNoSpace, "%s has %s free, and three copies of %s need ~%s.", d.dir, d.Units.Size(free),
+		from.dir, d.Units.Size(need)).
 		Fact("choose a smaller directory with --from DIR, or a larger disk with --keep DIR or TMPDIR")
 }
 
-// end stops the daemons, unmounts the pools and, unless they are to be kept, removes all
-// files. It returns what an operator is told of err, or of what is behind it: a daemon died,
-// or somebody interrupted.
+// end stops the daemons, unmounts the pools and removes the files unless Keep is set. It returns the error to
+// show the user. A crashed daemon or an interrupt takes precedence over err, which it probably caused.
 func (d *demo) end(ctx context.Context, err error) error {
 	if died, ok := errors.AsType[*control.Error](context.Cause(ctx)); ok {
 		err = died
@@ -171,7 +171,8 @@ func (d *demo) end(ctx context.Context, err error) error {
 	}
 	e, ok := errors.AsType[*control.Error](first)
 	if !ok {
-		e = control.Errorf(codeFailed, "the demo failed: %v.", first).Fact("use --keep to preserve the daemon logs").Hint("sudo btrmesh demo --keep DIR")
+		e = control.Errorf(codeFailed, "the demo failed: %v.",
+			first).Fact("use --keep to preserve the daemon logs").Hint("sudo btrmesh demo --keep DIR")
 	}
 	if err != nil && left != nil {
 		e = e.Fact("cleanup also failed: %v", left)

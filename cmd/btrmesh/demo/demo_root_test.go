@@ -22,27 +22,28 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// stage is where demos of one test run.
-type stage struct {
-	program   string // the demo's and its daemons'
+// testEnv is the environment in which one test runs demos.
+type testEnv struct {
+	program   string // binary of the demo and its daemons
 	temporary string // TMPDIR
 }
 
-func newStage(t *testing.T) stage {
+func newTestEnv(t *testing.T) testEnv {
 	t.Helper()
-	temporary, err := os.MkdirTemp("", "demo") //nolint:usetesting // names of t.TempDir are too long for a socket in them
+	temporary, err := os.MkdirTemp("", "demo") //nolint:usetesting // t.TempDir is too long for a socket path
 	must(t, err)
 	t.Cleanup(func() { must(t, os.Remove(temporary)) })
-	s := stage{program: filepath.Join(t.TempDir(), "btrmesh"), temporary: temporary}
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", s.program, "btrmesh/cmd/btrmesh").CombinedOutput(); err != nil {
+	s := testEnv{program: filepath.Join(t.TempDir(), "btrmesh"), temporary: temporary}
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", s.program,
+		"btrmesh/cmd/btrmesh").CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
 	t.Cleanup(func() { s.wantNothingLeft(t) })
 	return s
 }
 
-// demo returns a demo that is asked to end after five minutes.
-func (s stage) demo(t *testing.T, args ...string) *exec.Cmd {
+// demo returns a demo command with a five-minute timeout.
+func (s testEnv) demo(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(stop)
@@ -53,8 +54,7 @@ func (s stage) demo(t *testing.T, args ...string) *exec.Cmd {
 	return c
 }
 
-// start starts a demo, which ends with the test at the latest, and returns what
-// it prints.
+// start starts a demo and returns its output. The demo is stopped when the test ends.
 func start(t *testing.T, c *exec.Cmd) io.ReadCloser {
 	t.Helper()
 	out, err := c.StdoutPipe()
@@ -69,7 +69,7 @@ func start(t *testing.T, c *exec.Cmd) io.ReadCloser {
 }
 
 // wantNothingLeft fails for each mount, loop device, process and file of a demo.
-func (s stage) wantNothingLeft(t *testing.T) {
+func (s testEnv) wantNothingLeft(t *testing.T) {
 	t.Helper()
 	if mounts, err := os.ReadFile("/proc/self/mountinfo"); err != nil || bytes.Contains(mounts, []byte(s.temporary)) {
 		t.Errorf("still mounted (%v):\n%s", err, linesWith(string(mounts), s.temporary))
@@ -83,8 +83,8 @@ func (s stage) wantNothingLeft(t *testing.T) {
 	}
 }
 
-// processes lists those that run the stage's program.
-func (s stage) processes(t *testing.T) []int {
+// processes lists the processes that run the test's binary.
+func (s testEnv) processes(t *testing.T) []int {
 	t.Helper()
 	var pids []int
 	for _, link := range glob(t, "/proc/[0-9]*/exe") {
@@ -113,7 +113,7 @@ func linesWith(text, part string) string {
 	return strings.Join(found, "")
 }
 
-// exitCode returns how a process ended; 128 and more by a signal.
+// exitCode returns the exit code of a process, or 128 plus the signal that killed it.
 func exitCode(t *testing.T, err error) int {
 	t.Helper()
 	if err == nil {
@@ -143,8 +143,8 @@ func readUntil(t *testing.T, out io.Reader, part string) {
 	t.Fatalf("no %q in:\n%s", part, strings.Join(all, "\n"))
 }
 
-func TestDemoReplicatesAndLeavesNothingBehind(t *testing.T) {
-	s := newStage(t)
+func TestDemo_ReplicatesAndCleansUp(t *testing.T) {
+	s := newTestEnv(t)
 	out, err := s.demo(t, "--once", "--from", sampleTree(t)).Output()
 	if code := exitCode(t, err); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, out)
@@ -158,8 +158,8 @@ func TestDemoReplicatesAndLeavesNothingBehind(t *testing.T) {
 	s.wantNothingLeft(t)
 }
 
-func TestDemoWaitsForCtrlCAndEndsWell(t *testing.T) {
-	s := newStage(t)
+func TestDemo_WaitsForInterrupt(t *testing.T) {
+	s := newTestEnv(t)
 	for _, sig := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
 		c := s.demo(t, "--from", sampleTree(t))
 		out := start(t, c)
@@ -173,8 +173,8 @@ func TestDemoWaitsForCtrlCAndEndsWell(t *testing.T) {
 	}
 }
 
-func TestDemoInterruptedHalfwayLeavesNothingBehind(t *testing.T) {
-	s := newStage(t)
+func TestDemo_CleansUpAfterInterrupt(t *testing.T) {
+	s := newTestEnv(t)
 	for _, part := range []string{"Copying", "1. ", "nas-b$ btrmesh pair join", "nas-a$ btrmesh task run"} {
 		c := s.demo(t, "--from", sampleTree(t))
 		out := start(t, c)
@@ -189,8 +189,8 @@ func TestDemoInterruptedHalfwayLeavesNothingBehind(t *testing.T) {
 	}
 }
 
-func TestDemoWhoseReaderGoesAwayLeavesNothingBehind(t *testing.T) {
-	s := newStage(t)
+func TestDemo_CleansUpAfterClosedPipe(t *testing.T) {
+	s := newTestEnv(t)
 	c := s.demo(t, "--from", sampleTree(t))
 	out := start(t, c)
 	readUntil(t, out, "1. ")
@@ -200,8 +200,8 @@ func TestDemoWhoseReaderGoesAwayLeavesNothingBehind(t *testing.T) {
 	}
 }
 
-func TestDemoFailsWhenADaemonDies(t *testing.T) {
-	s := newStage(t)
+func TestDemo_FailsWhenDaemonDies(t *testing.T) {
+	s := newTestEnv(t)
 	c := s.demo(t, "--from", sampleTree(t))
 	var errs bytes.Buffer
 	c.Stderr = &errs
@@ -219,8 +219,8 @@ func TestDemoFailsWhenADaemonDies(t *testing.T) {
 	}
 }
 
-func TestDaemonsDieWithTheirDemo(t *testing.T) {
-	s := newStage(t)
+func TestDemo_KillStopsDaemons(t *testing.T) {
+	s := newTestEnv(t)
 	c := s.demo(t, "--from", sampleTree(t))
 	out := start(t, c)
 	readUntil(t, out, "Ctrl-C stops")
@@ -235,7 +235,7 @@ func TestDaemonsDieWithTheirDemo(t *testing.T) {
 	if left := s.processes(t); len(left) > 0 {
 		t.Errorf("daemons outlived the demo: %v", left)
 	}
-	for _, mount := range glob(t, s.temporary+"/*/nas-*/"+poolName) { // nobody is left to do it
+	for _, mount := range glob(t, s.temporary+"/*/nas-*/"+poolName) { // the killed demo cannot clean up
 		must(t, syscall.Unmount(mount, 0))
 	}
 	for _, dir := range glob(t, s.temporary+"/*") {
@@ -243,8 +243,8 @@ func TestDaemonsDieWithTheirDemo(t *testing.T) {
 	}
 }
 
-func TestKeptDemoLeavesImagesAndLogsUnmounted(t *testing.T) {
-	s := newStage(t)
+func TestDemo_KeepPreservesFiles(t *testing.T) {
+	s := newTestEnv(t)
 	dir := filepath.Join(t.TempDir(), "kept")
 	if out, err := s.demo(t, "--once", "--from", sampleTree(t), "--keep", dir).Output(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -264,11 +264,11 @@ func TestKeptDemoLeavesImagesAndLogsUnmounted(t *testing.T) {
 	}
 }
 
-func TestDemoWithoutLoopDevicesSaysSo(t *testing.T) {
+func TestDemo_ReportsMissingLoopDevices(t *testing.T) {
 	if _, err := os.Stat("/dev/loop-control"); errors.Is(err, fs.ErrNotExist) {
 		t.Fatal("this machine has no loop devices")
 	}
-	s := newStage(t)
+	s := newTestEnv(t)
 	c := s.demo(t, "--once", "--from", sampleTree(t))
 	// A mount namespace of its own with an empty /dev.
 	c.Args = append([]string{"unshare", "-m", "sh", "-c", `mount -t tmpfs none /dev && exec "$@"`, "sh"}, append([]string{s.program}, c.Args[1:]...)...)
@@ -277,7 +277,8 @@ func TestDemoWithoutLoopDevicesSaysSo(t *testing.T) {
 	c.Path = path
 	c.Stderr = nil
 	out, err := c.CombinedOutput()
-	if code := exitCode(t, err); code != control.ExitFailure || !strings.Contains(string(out), "the demo needs loop devices") {
+	if code := exitCode(t, err); code != control.ExitFailure ||
+		!strings.Contains(string(out), "the demo needs loop devices") {
 		t.Errorf("exit code %d\n%s", code, out)
 	}
 }

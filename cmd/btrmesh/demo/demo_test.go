@@ -23,7 +23,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// sampleTree makes a small tree with one of each kind that needs no privilege.
+// sampleTree creates a small tree with every file type that needs no privileges.
 func sampleTree(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -57,10 +57,13 @@ func digestOf(t *testing.T, dir string) string {
 	return sum
 }
 
-func TestTreeHoldsFilesDirectoriesAndLinks(t *testing.T) {
+func TestReadTree_ListsSupportedTypes(t *testing.T) {
 	dir := sampleTree(t)
 	got, names := read(t, dir, 0)
-	if want := []string{".", "a", "docs", "docs/b", "docs/deep", "docs/deep/c", "docs/link", "empty"}; !slices.Equal(names, want) || got.bytes != 5005 {
+	if want := []string{
+		".", "a", "docs", "docs/b", "docs/deep", "docs/deep/c", "docs/link",
+		"empty",
+	}; !slices.Equal(names, want) || got.bytes != 5005 {
 		t.Errorf("%q with %d bytes, want %q", names, got.bytes, want)
 	}
 	if got, names := read(t, dir, 100); !slices.Equal(names, []string{".", "a", "docs"}) || got.bytes != 5 {
@@ -68,7 +71,7 @@ func TestTreeHoldsFilesDirectoriesAndLinks(t *testing.T) {
 	}
 }
 
-func TestCopyHoldsWhatTheTreeDoes(t *testing.T) {
+func TestTree_CopyMatches(t *testing.T) {
 	from, to := sampleTree(t), t.TempDir()
 	source, want := read(t, from, 0)
 	must(t, source.copyTo(t.Context(), to))
@@ -82,7 +85,7 @@ func TestCopyHoldsWhatTheTreeDoes(t *testing.T) {
 	}
 }
 
-func TestCopyForgivesWhatGoesAwayAndEndsWithItsContext(t *testing.T) {
+func TestTree_CopyHandlesDeletionAndCancellation(t *testing.T) {
 	dir := sampleTree(t)
 	source, _ := read(t, dir, 0)
 	must(t, os.RemoveAll(filepath.Join(dir, "docs")))
@@ -94,7 +97,7 @@ func TestCopyForgivesWhatGoesAwayAndEndsWithItsContext(t *testing.T) {
 	}
 }
 
-func TestTreeThatIsNotThereIsAnError(t *testing.T) {
+func TestReadTree_MissingDirectory(t *testing.T) {
 	dir := sampleTree(t)
 	if _, err := readTree(t.Context(), filepath.Join(dir, "gone"), 0); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("none: %v", err)
@@ -104,7 +107,7 @@ func TestTreeThatIsNotThereIsAnError(t *testing.T) {
 	}
 }
 
-func TestDigestSeesEveryDifference(t *testing.T) {
+func TestTree_DigestDetectsChanges(t *testing.T) {
 	for name, change := range map[string]func(in func(string) string) error{
 		"content": func(in func(string) string) error { return os.WriteFile(in("a"), []byte("alphA"), 0o640) },
 		"mode":    func(in func(string) string) error { return os.Chmod(in("a"), 0o600) },
@@ -117,7 +120,7 @@ func TestDigestSeesEveryDifference(t *testing.T) {
 			dir := sampleTree(t)
 			in := func(name string) string { return filepath.Join(dir, name) }
 			old := time.Unix(1e9, 0)
-			settle := func() { // all times but that of a file, which is what changes here
+			settle := func() { // fix all times except the file time under test
 				for _, d := range []string{"docs", "."} {
 					must(t, os.Chtimes(in(d), old, old))
 				}
@@ -146,20 +149,20 @@ func TestDigestSeesEveryDifference(t *testing.T) {
 	}
 }
 
-func TestOnlyAnEmptyPlaceIsKept(t *testing.T) {
+func TestMakeWorkDir_RequiresEmptyDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new")
 	for range 2 { // new, then empty
-		if got, err := makePlace(dir); err != nil || got != dir {
+		if got, err := makeWorkDir(dir); err != nil || got != dir {
 			t.Fatalf("got %s (%v)", got, err)
 		}
 	}
 	must(t, os.WriteFile(filepath.Join(dir, "mine"), nil, 0o600))
-	if _, err := makePlace(dir); err == nil {
+	if _, err := makeWorkDir(dir); err == nil {
 		t.Error("a directory in use was taken")
 	}
 }
 
-func TestPlaceThatIsTooSmallIsRefused(t *testing.T) {
+func TestCheckFree_RejectsSmallDisk(t *testing.T) {
 	d := demo{dir: t.TempDir()}
 	e, ok := errors.AsType[*control.Error](d.checkFree(tree{}, 1<<60))
 	if !ok || e.Code != codeNoSpace || !strings.Contains(e.Msg, "1.0 EiB") {
@@ -168,7 +171,7 @@ func TestPlaceThatIsTooSmallIsRefused(t *testing.T) {
 	must(t, d.checkFree(tree{}, 1))
 }
 
-func TestDemoSaysWhyItEnded(t *testing.T) {
+func TestDemo_ReportsCause(t *testing.T) {
 	exited, died := errors.New("exit status 1"), control.Errorf(codeFailed, "the daemon of nas-b failed.")
 	busy := &appliance{stop: func() error { return errors.New("still running") }, mounted: new(image.Mounted)}
 	for name, c := range map[string]struct {
@@ -202,8 +205,12 @@ func TestDemoSaysWhyItEnded(t *testing.T) {
 	}
 }
 
-func TestARunIsBelievedOnlyIfBothSidesDo(t *testing.T) {
-	ok := []control.Run{{Record: control.Record{Number: 3}, Result: control.ResultUnchanged}, {Record: control.Record{Number: 2}, Result: control.ResultOK}, {Record: control.Record{Number: 1}, Result: control.ResultOK}}
+func TestNewestOK_RequiresBothSides(t *testing.T) {
+	ok := []control.Run{
+		{Record: control.Record{Number: 3}, Result: control.ResultUnchanged},
+		{Record: control.Record{Number: 2}, Result: control.ResultOK},
+		{Record: control.Record{Number: 1}, Result: control.ResultOK},
+	}
 	run, err := newestOK(ok, []control.Run{{Record: control.Record{Number: 2}, Result: control.ResultOK}})
 	if err != nil || run.Number != 2 {
 		t.Errorf("got run %d (%v)", run.Number, err)
@@ -215,7 +222,10 @@ func TestARunIsBelievedOnlyIfBothSidesDo(t *testing.T) {
 		"not at the target":    {ok, []control.Run{{Record: control.Record{Number: 1}, Result: control.ResultOK}}},
 		"failed at the target": {ok, []control.Run{{Record: control.Record{Number: 2}, Result: control.ResultFailed}}},
 		"nothing was sent":     {ok[:1], nil},
-		"an earlier failure":   {append(slices.Clone(ok), control.Run{Result: control.ResultFailed}), []control.Run{{Record: control.Record{Number: 2}, Result: control.ResultOK}}},
+		"an earlier failure": {
+			append(slices.Clone(ok), control.Run{Result: control.ResultFailed}),
+			[]control.Run{{Record: control.Record{Number: 2}, Result: control.ResultOK}},
+		},
 	} {
 		if _, err := newestOK(c.sent, c.received); err == nil {
 			t.Errorf("%s: it was believed", name)

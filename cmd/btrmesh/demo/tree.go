@@ -19,16 +19,16 @@ import (
 type tree struct {
 	dir   string
 	files []file
-	bytes int64 // of content
+	bytes int64 // total size of the regular files
 }
 
 type file struct {
-	path string // below the directory
+	path string // relative to tree.dir
 	info fs.FileInfo
 }
 
-// readTree lists a directory, up to limit bytes of content; 0: all. What goes away
-// meanwhile is left out, since the directory may be in use.
+// readTree lists dir until the files total limit bytes; 0 means no limit. The directory may be in use, so
+// files that disappear are skipped.
 func readTree(ctx context.Context, dir string, limit int64) (tree, error) {
 	t := tree{}
 	real, err := filepath.EvalSymlinks(dir)
@@ -65,8 +65,7 @@ func readTree(ctx context.Context, dir string, limit int64) (tree, error) {
 	return t, err
 }
 
-// copyTo copies the tree into an existing directory, with the permissions that new files
-// may have.
+// copyTo copies the tree into an existing directory. Permissions are subject to the umask.
 func (t tree) copyTo(ctx context.Context, dir string) error {
 	for _, f := range t.files[1:] {
 		from, to, mode := filepath.Join(t.dir, f.path), filepath.Join(dir, f.path), f.info.Mode()
@@ -105,9 +104,8 @@ func readTo(ctx context.Context, w io.Writer, path string) error {
 	return err
 }
 
-// digest returns one number for all that the tree holds: of each path its type, mode,
-// time of change, and content or text of the link. It shares no code with what
-// replicates. Nothing may write to the tree meanwhile.
+// digest hashes the path, type, mode, modification time and content or link target of every entry. It shares
+// no code with replication, so it is an independent check. The tree must not change during the call.
 func (t tree) digest(ctx context.Context) (string, error) {
 	sum := sha256.New()
 	for _, f := range t.files {

@@ -17,12 +17,11 @@ import (
 	"btrmesh/mesh/say"
 )
 
-// tell plays the story and then, unless it is told once, leaves the daemons to
-// the visitor until ctx ends.
-func (d *demo) tell(ctx context.Context) error {
+// runSteps runs all steps. Unless Once is set, it then keeps the daemons running until ctx is done.
+func (d *demo) runSteps(ctx context.Context) error {
 	source, targets := d.appliances[0], d.appliances[1:]
 	compare := func(ctx context.Context) { d.compare(ctx, source, targets...) }
-	for i, scene := range []struct {
+	for i, step := range []struct {
 		title string
 		play  func(context.Context)
 	}{
@@ -33,30 +32,32 @@ func (d *demo) tell(ctx context.Context) error {
 		{"Change the share", d.change},
 		{"Replicate the changes now, ahead of the schedule", d.update},
 		{"Compare again", compare},
-		{"nas-a fails. Fail over to nas-b and write to the share", d.takeOver},
-		{"nas-a returns with an unreplicated change. Replicate the share back to it", d.goHome},
+		{"nas-a fails. Fail over to nas-b and write to the share", d.failOver},
+		{"nas-a returns with an unreplicated change. Replicate the share back to it", d.failBack},
 		{"Show the status", d.report},
 	} {
 		d.say("")
-		d.paint(cyan, "%d. %s", i+1, scene.title)
-		if scene.play(ctx); d.err != nil {
+		d.paint(cyan, "%d. %s", i+1, step.title)
+		step.play(ctx)
+		if d.err != nil {
 			return d.err
 		}
 	}
 	d.say("")
 	d.paint(green, "All runs ok, all %d digests equal, total time %s.", d.compared, control.Duration(time.Since(d.began)))
 	if !d.Once {
-		d.stay(ctx)
+		d.waitForUser(ctx)
 	}
 	if d.Keep == "" {
 		d.say("Stopping and removing %s.", d.dir)
 	} else {
-		d.say("Stopping. Images and logs are kept in %s. To inspect an image: sudo mount -o loop %s /mnt", d.dir, targets[0].image())
+		d.say("Stopping. Images and logs are kept in %s. To inspect an image: sudo mount -o loop %s /mnt", d.dir,
+			targets[0].image())
 	}
 	return nil
 }
 
-// introduce waits for the daemons and says who they are.
+// introduce waits for the daemons and prints their addresses.
 func (d *demo) introduce(ctx context.Context) {
 	for _, a := range d.appliances {
 		d.check(a.ready(ctx))
@@ -64,20 +65,19 @@ func (d *demo) introduce(ctx context.Context) {
 	}
 }
 
-// pair types on the targets what the invites of nas-a say, and the grant.
+// pair joins each target to nas-a with an invite and grants nas-a access to its pool.
 func (d *demo) pair(ctx context.Context) {
 	for _, target := range d.appliances[1:] {
-		_, rest, _ := strings.Cut(d.types(ctx, d.appliances[0], "pair invite --no-wait"), "btrmesh pair join ")
+		_, rest, _ := strings.Cut(d.command(ctx, d.appliances[0], "pair invite --no-wait"), "btrmesh pair join ")
 		code, _, _ := strings.Cut(rest, "\n")
-		d.types(ctx, target, "pair join "+code+" --receive-into "+poolName)
+		d.command(ctx, target, "pair join "+code+" --receive-into "+poolName)
 	}
 }
 
-// replicate adds the tasks. Their first runs start by themselves; what is asked
-// for here is to see them end.
+// replicate adds the tasks and waits for their first runs, which start automatically.
 func (d *demo) replicate(ctx context.Context) {
 	for _, target := range d.appliances[1:] {
-		d.types(ctx, d.appliances[0], "task add "+shareName+" --to "+target.name+" --pool "+poolName+" --every 60")
+		d.command(ctx, d.appliances[0], "task add "+shareName+" --to "+target.name+" --pool "+poolName+" --every 60")
 	}
 	d.update(ctx)
 }
@@ -86,10 +86,11 @@ func (d *demo) replicate(ctx context.Context) {
 func (d *demo) update(ctx context.Context) {
 	for _, target := range d.appliances[1:] {
 		run := d.runTo(ctx, target)
-		if run.Started.Before(d.changed) { // the schedule was faster, and the run it began may lack the change
+		if run.Started.Before(d.changed) { // a scheduled run started first and may lack the change
 			run = d.runTo(ctx, target)
 		}
-		d.say("both sides recorded: %s run %d, %s, %s in %s, %s over the network, %s", run.Task, run.Number, run.Kind, d.Units.Size(run.StreamBytes),
+		d.say("both sides recorded: %s run %d, %s, %s in %s, %s over the network, %s", run.Task, run.Number, run.Kind,
+			d.Units.Size(run.StreamBytes),
 			say.Lasting(run.TookSeconds), d.Units.Size(run.DataBytes+run.MetaOutBytes), run.Result)
 	}
 }
@@ -97,17 +98,17 @@ func (d *demo) update(ctx context.Context) {
 // runTo runs the task to a target and returns the newest run that sent something.
 func (d *demo) runTo(ctx context.Context, target *appliance) control.Run {
 	source, task := d.appliances[0], shareName+"-"+target.name
-	d.types(ctx, source, "task run "+task+" --wait")
+	d.command(ctx, source, "task run "+task+" --wait")
 	sent, sentErr := control.Call(ctx, source.client, control.RouteTaskHistory, control.HistoryRequest{Task: task})
-	received, receivedErr := control.Call(ctx, target.client, control.RouteReceiveHistory, control.HistoryRequest{Replica: shareName + "@" + source.name})
+	received, receivedErr := control.Call(ctx, target.client, control.RouteReceiveHistory,
+		control.HistoryRequest{Replica: shareName + "@" + source.name})
 	run, err := newestOK(sent.Value, received.Value)
 	d.check(cmp.Or(sentErr, receivedErr, err))
 	return run
 }
 
-// newestOK returns the newest run that sent something, of which both sides must say that
-// it is ok. A run that failed is an error, even if a later one made up for it. Histories
-// are newest first.
+// newestOK returns the newest run that sent data and checks that both sides recorded it as ok. Any failed run
+// is an error, even if a later one succeeded. Both histories are sorted newest first.
 func newestOK(sent, received []control.Run) (control.Run, error) {
 	for _, r := range sent {
 		if r.Result.Final() && r.Result != control.ResultOK && r.Result != control.ResultUnchanged {
@@ -133,7 +134,7 @@ func (d *demo) compare(ctx context.Context, from *appliance, targets ...*applian
 	}
 }
 
-// digest shows the digest of a directory, and whether it is the one wanted, if any.
+// digest prints and returns the digest of dir. If want is not empty, a mismatch fails the demo.
 func (d *demo) digest(ctx context.Context, name, dir, want string) string {
 	if d.err != nil {
 		return ""
@@ -142,7 +143,8 @@ func (d *demo) digest(ctx context.Context, name, dir, want string) string {
 	d.check(err)
 	got, err := t.digest(ctx)
 	d.check(err)
-	line := fmt.Sprintf("%-31s  %s  %9s  sha256 %s", name, control.Count(int64(len(t.files)), "path"), d.Units.Size(t.bytes), got)
+	line := fmt.Sprintf("%-31s  %s  %9s  sha256 %s", name, control.Count(int64(len(t.files)), "path"),
+		d.Units.Size(t.bytes), got)
 	switch want {
 	case "":
 		d.say("%s", line)
@@ -156,7 +158,7 @@ func (d *demo) digest(ctx context.Context, name, dir, want string) string {
 	return got
 }
 
-// change makes one change of each kind, each to another file.
+// change adds, edits, renames and deletes one file each.
 func (d *demo) change(ctx context.Context) {
 	share := d.appliances[0].share()
 	t, err := readTree(ctx, share, 0)
@@ -188,39 +190,38 @@ func (d *demo) write(share, name, text string) {
 	d.check(os.WriteFile(filepath.Join(share, name), []byte(text), 0o644))
 }
 
-// takeOver stops the daemon of the source, and makes the newest replica on a target the
+// failOver stops the daemon of the source, and makes the newest replica on a target the
 // live share.
-func (d *demo) takeOver(ctx context.Context) {
+func (d *demo) failOver(ctx context.Context) {
 	lost, next := d.appliances[0], d.appliances[1]
 	d.check(lost.stop())
 	d.say("%s is down.", lost.name)
-	d.types(ctx, next, "replica promote "+shareName+"@"+lost.name+" --yes")
+	d.command(ctx, next, "replica promote "+shareName+"@"+lost.name+" --yes")
 	d.write(next.share(), "written-on-nas-b.txt", "Written after the failover.\n")
 	d.write(lost.share(), "written-on-nas-a.txt", "Nobody has a copy of this yet.\n")
 }
 
-// goHome replicates the promoted share back to where it came from: only what has changed
-// since. It arrives there beside the old share, which stays as it is.
-func (d *demo) goHome(ctx context.Context) {
+// failBack incrementally replicates the promoted share back to its old source. The old share is not changed.
+func (d *demo) failBack(ctx context.Context) {
 	home, from := d.appliances[0], d.appliances[1]
 	home.start(ctx, d.died)
 	d.check(home.ready(ctx))
-	d.types(ctx, home, "pool allow "+poolName+" "+from.name)
-	d.types(ctx, from, "replica reverse "+shareName+"@"+home.name+" --every 60")
-	d.types(ctx, from, "task run "+shareName+"-"+home.name+" --wait")
+	d.command(ctx, home, "pool allow "+poolName+" "+from.name)
+	d.command(ctx, from, "replica reverse "+shareName+"@"+home.name+" --every 60")
+	d.command(ctx, from, "task run "+shareName+"-"+home.name+" --wait")
 	d.compare(ctx, from, home)
-	d.types(ctx, home, "task conflicts "+shareName+"-"+from.name)
+	d.command(ctx, home, "task conflicts "+shareName+"-"+from.name)
 }
 
 // report shows the overview, lag included, of the source and of a target.
 func (d *demo) report(ctx context.Context) {
-	d.types(ctx, d.appliances[0], "status")
+	d.command(ctx, d.appliances[0], "status")
 	d.say("")
-	d.types(ctx, d.appliances[1], "status")
+	d.command(ctx, d.appliances[1], "status")
 }
 
-// stay says what can be done with the daemons and waits.
-func (d *demo) stay(ctx context.Context) {
+// waitForUser suggests commands to try and waits until ctx is done.
+func (d *demo) waitForUser(ctx context.Context) {
 	a, b := d.appliances[0], d.appliances[1]
 	_, err := control.Call(ctx, a.client, control.RouteWebListen, control.SetWebListen{Listen: "127.0.0.1:0"})
 	link, linkErr := control.Call(ctx, a.client, control.RouteWebLink, control.None{})
@@ -247,22 +248,22 @@ func (d *demo) stay(ctx context.Context) {
 	<-ctx.Done()
 }
 
-// types shows a command as a person types it on an appliance, runs it where the demo
-// itself prints, and returns what an invite said.
-func (d *demo) types(ctx context.Context, on *appliance, line string) string {
-	if d.paint(faint, "%s$ btrmesh %s", on.name, line); d.err != nil {
+// command prints a command with a prompt and runs it on an appliance. It returns the output of pair commands.
+func (d *demo) command(ctx context.Context, on *appliance, line string) string {
+	d.paint(faint, "%s$ btrmesh %s", on.name, line)
+	if d.err != nil {
 		return ""
 	}
-	var said bytes.Buffer
+	var output bytes.Buffer
 	out := d.Out
-	if strings.HasPrefix(line, "pair") { // others see the terminal itself, and show their progress there
-		out = io.MultiWriter(d.Out, &said)
+	if strings.HasPrefix(line, "pair") { // other commands need the real terminal to show progress
+		out = io.MultiWriter(d.Out, &output)
 	}
 	words := strings.Fields(line)
 	if err := on.run(ctx, out, words...); err != nil {
 		d.err = fmt.Errorf("%s on %s: %w", strings.Join(words[:min(2, len(words))], " "), on.name, err)
 	}
-	return said.String()
+	return output.String()
 }
 
 // check keeps the first error.

@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/say"
 )
 
-// edit changes photos-nas-b, and vm-nas-b, whose run goes on.
+// edit changes photos-nas-b, or vm-nas-b, which has an active run.
 func (f *fake) edit(_ context.Context, r control.EditTask) (control.TaskChange, error) {
 	t, err := named(r.Task)
 	if err != nil {
@@ -48,7 +48,8 @@ func pacedTasks() []control.Task {
 	tasks[0].State, tasks[0].Reason, tasks[0].Window = control.StatePaused, "until 22:00", "22:00-06:00"
 	tasks[0].NextAt = sampleTime.Add(12 * 3600e9)
 	tasks[1].Progress, tasks[1].LimitBytesPerSecond = &vm, 5*mib
-	tasks[2].State, tasks[2].Reason, tasks[2].Window, tasks[2].OutsideBytesPerSecond = control.StateWaiting, "waits for runs of photos-nas-b, vm-nas-b to nas-b (2 at a time), 3rd in line", "22:00-06:00", 2*mib
+	tasks[2].State, tasks[2].Reason, tasks[2].Window, tasks[2].OutsideBytesPerSecond = control.StateWaiting,
+		"waits for runs of photos-nas-b, vm-nas-b to nas-b (2 at a time), 3rd in line", "22:00-06:00", 2*mib
 	return tasks
 }
 
@@ -57,9 +58,11 @@ func (f *fake) lanes(_ context.Context, r control.SetLanes) (control.LineChange,
 		return control.LineChange{}, control.Fail(control.CodeBadLanes, "lanes", r.Lanes)
 	}
 	if r.DryRun {
-		return control.LineChange{Plan: &control.Plan{Would: "carry data to " + r.Appliance + " by " + r.Lanes + ", not auto"}}, nil
+		return control.LineChange{Plan: &control.Plan{Would: "carry data to " + r.Appliance + " by " + r.Lanes +
+			", not auto"}}, nil
 	}
-	return control.LineChange{Appliance: r.Appliance, Lanes: r.Lanes, Unchanged: r.Lanes == "auto" && r.Appliance == "nas-b"}, errorRow(r.Appliance)
+	return control.LineChange{Appliance: r.Appliance, Lanes: r.Lanes, Unchanged: r.Lanes == "auto" &&
+		r.Appliance == "nas-b"}, errorRow(r.Appliance)
 }
 
 func (f *fake) limit(_ context.Context, r control.SetLimit) (control.LineChange, error) {
@@ -68,7 +71,8 @@ func (f *fake) limit(_ context.Context, r control.SetLimit) (control.LineChange,
 		change.LimitBytesPerSecond, change.Runs = &r.LimitBytesPerSecond, 2
 	}
 	if r.DryRun {
-		return control.LineChange{Plan: &control.Plan{Would: "limit all that goes to " + r.Appliance + " to 5.0 MiB/s, not off"}}, nil
+		return control.LineChange{Plan: &control.Plan{Would: "limit all that goes to " + r.Appliance +
+			" to 5.0 MiB/s, not off"}}, nil
 	}
 	return change, errorRow(r.Appliance)
 }

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestFlagsComeBeforeArguments(t *testing.T) {
+func TestReorder_MovesFlagsFirst(t *testing.T) {
 	for _, c := range []struct{ name, in, want string }{
 		{"1 flags first", "task add --to nas-b --every 300 photos", "task add --to nas-b --every 300 -- photos"},
 		{"2 flags last", "task add photos --to nas-b --every 300", "task add --to nas-b --every 300 -- photos"},
@@ -47,7 +47,7 @@ func TestFlagsComeBeforeArguments(t *testing.T) {
 	}
 }
 
-func TestFlagWithoutItsValueIsRefused(t *testing.T) {
+func TestReorder_RejectsMissingValue(t *testing.T) {
 	for name, line := range map[string]string{
 		"11 missing last value":        "task add photos --to",
 		"12 value looks like a flag":   "task add photos --to --every 300",
@@ -63,7 +63,7 @@ func TestFlagWithoutItsValueIsRefused(t *testing.T) {
 	}
 }
 
-func TestAnyOrderOfFlagsAndArgumentsParsesAlike(t *testing.T) {
+func TestReorder_AcceptsAnyOrder(t *testing.T) {
 	groups := [][]string{{"--quota", "2T"}, {"--share", "a,b"}, {"--dry-run"}, {"--json"}, {"--min-keep=30d"}, {"-q"}}
 	arguments := []string{"tank", "nas-a"}
 	rapid.Check(t, func(rt *rapid.T) {

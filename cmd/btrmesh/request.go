@@ -16,8 +16,8 @@ func call[Req, Resp any](s *session, r control.Route[Req, Resp], req Req) (contr
 	return a, err
 }
 
-// ask sends a request and prints lines of the answer, or of a dry run what would be done, or
-// all of it as it came if JSON was asked for. It ends as the command itself would.
+// ask sends a request and prints the response: formatted by lines, as a plan for a dry run, or unchanged with
+// --json. A dry run returns the error that the real command would return.
 func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines func(Resp) []string) error {
 	a, err := call(s, r, req)
 	if err != nil {
@@ -41,9 +41,11 @@ func ask[Req, Resp any](s *session, r control.Route[Req, Resp], req Req, lines f
 	return err
 }
 
-// askFirst is ask for a command that can lose data. Unless it is a dry run, or --yes was given,
-// it finds out what the request would bring, and confirm has a person agree to that.
-func askFirst[Req, Resp any](s *session, r control.Route[Req, Resp], req func(control.Dry) Req, confirm func(Resp) error, lines func(Resp) []string) error {
+// askConfirmed is like ask, for commands that can lose data. Without --dry-run or --yes, it first performs a dry
+// run and passes the result to confirm, which prompts the user.
+func askConfirmed[Req, Resp any](
+	s *session, r control.Route[Req, Resp], req func(control.Dry) Req, confirm func(Resp) error, lines func(Resp) []string,
+) error {
 	if !s.dry.DryRun && !s.has(flagYes) {
 		a, err := call(s, r, req(control.Dry{DryRun: true}))
 		if err == nil {
@@ -56,8 +58,8 @@ func askFirst[Req, Resp any](s *session, r control.Route[Req, Resp], req func(co
 	return ask(s, r, req(s.dry), lines)
 }
 
-// planOf returns what a dry run found out, which is in the same place of every answer; nil
-// if this was none, or nothing was to change.
+// planOf extracts the plan from the response to any dry run. It returns nil if the request was not a dry run
+// or would change nothing.
 func planOf[T any](a control.Answer[T]) *control.Plan {
 	var answer struct {
 		Item struct {
@@ -70,12 +72,13 @@ func planOf[T any](a control.Answer[T]) *control.Plan {
 	return answer.Item.Plan
 }
 
-// marks stand in front of planned actions.
+// marks are the prefixes of planned actions.
 var marks = map[string]string{
-	control.ActionCreate: "+++", control.ActionDelete: "---", control.ActionFull: "***", control.ActionIncremental: ">>>", control.ActionRefuse: "!!!",
+	control.ActionCreate: "+++", control.ActionDelete: "---", control.ActionFull: "***",
+	control.ActionIncremental: ">>>", control.ActionRefuse: "!!!",
 }
 
-// planLines is a plan for a person.
+// planLines formats the plan of a dry run.
 func (s *session) planLines(p control.Plan) []string {
 	facts := p.Facts
 	if p.Task != nil {
@@ -97,17 +100,18 @@ func (s *session) planLines(p control.Plan) []string {
 	return lines
 }
 
-// factLines is a line for each fact.
+// factLines formats one fact per line.
 func factLines(facts []control.Fact) []string {
 	return each(facts, func(f control.Fact) string { return fmt.Sprintf("  %-10s %s", f.Name, f.Text) })
 }
 
-// detail is an indented line with a name in front.
+// detail formats an indented line with a label.
 func detail(name, text string) string { return fmt.Sprintf("  %-9s %s", name, text) }
 
-// list asks for a list and prints it with a row for each item. none is the sentence for a
-// list without any.
-func list[Req, Item any](s *session, r control.Route[Req, []Item], req Req, none string, titles []string, row func(Item) row) error {
+// list requests a list and prints one row per item. It prints the message none if the list is empty.
+func list[Req, Item any](
+	s *session, r control.Route[Req, []Item], req Req, none string, titles []string, row func(Item) row,
+) error {
 	a, err := call(s, r, req)
 	if err != nil {
 		return err
@@ -115,14 +119,13 @@ func list[Req, Item any](s *session, r control.Route[Req, []Item], req Req, none
 	return s.list(a.Head, a.Raw, newTable(titles, a.Value, row), none)
 }
 
-// list prints an answer that is a table, in the form that was asked for, and beside it who
-// did not answer, and notes.
+// list prints a table as JSON, aligned text or TSV. Notes and unreachable appliances go to stderr.
 func (s *session) list(h control.Head, raw []byte, t *table, none string, notes ...string) error {
 	if s.json {
 		return s.raw(raw)
 	}
 	beside := append(each(h.Silent, func(one control.Silence) string { return say.Silence(one, h.Time) }), notes...)
-	if len(t.rows) == 0 && len(h.Silent) == 0 { // who is silent may have some
+	if len(t.rows) == 0 && len(h.Silent) == 0 { // an unreachable appliance may have rows
 		beside = append(beside, none)
 	}
 	switch err := s.note(beside...); {
@@ -134,8 +137,8 @@ func (s *session) list(h control.Head, raw []byte, t *table, none string, notes 
 	return s.print(t.tsv(!s.has(flagNoHeader)))
 }
 
-// tell prints an answer that no daemon gave: v as JSON, or lines of it.
-func (s *session) tell(kind string, v any, lines ...string) error {
+// printResult prints the result of a command that runs without the daemon: v with --json, otherwise lines.
+func (s *session) printResult(kind string, v any, lines ...string) error {
 	if !s.json {
 		return s.block(lines...)
 	}

@@ -13,20 +13,18 @@ import (
 	"btrmesh/mesh/say"
 )
 
-// completionFlag ends a line that a shell wants completed.
+// completionFlag is the last argument of a completion request from a shell.
 const completionFlag = "--generate-bash-completion"
 
-// reorder returns args with the leaf's flags before its arguments, and the
-// arguments behind "--", which is how the library reads them right. Flags that
-// every leaf has may stand anywhere. It returns a usage error for a flag
-// without its value.
+// reorder moves flags before arguments and puts the arguments after "--", because the library stops parsing
+// flags at the first argument. Global flags may appear anywhere. A flag without its value is a usage error.
 func reorder(app *cli.App, args []string) ([]string, error) {
 	if len(args) == 0 || args[len(args)-1] == completionFlag {
 		return args, nil
 	}
-	at := &cli.Command{Subcommands: app.Commands} // the last command met
-	line, help, lost := args[:1:1], false, false  // lost: a word is no command where one is needed
-	var common, options, arguments []string       // common: flags met above the leaf
+	at := &cli.Command{Subcommands: app.Commands}   // the deepest command so far
+	line, help, unknown := args[:1:1], false, false // unknown: a word should be a command but is not
+	var common, options, arguments []string         // common: global flags before the last command word
 	for rest := args[1:]; len(rest) > 0; {
 		word, taken := rest[0], 1
 		if word == "--version" && len(line) == 1 {
@@ -38,17 +36,18 @@ func reorder(app *cli.App, args []string) ([]string, error) {
 			arguments, taken = append(arguments, rest[1:]...), len(rest)
 		case word == "-h", word == "--help":
 			help = true
-		case next >= 0 && !lost:
+		case next >= 0 && !unknown:
 			at, line = at.Subcommands[next], append(line, word)
 		case !isFlag(word):
-			lost = lost || len(at.Subcommands) > 0
+			unknown = unknown || len(at.Subcommands) > 0
 			arguments = append(arguments, word)
 		default:
 			known, words, err := takeFlag(at, rest)
 			if err != nil {
 				return nil, err
 			}
-			if taken = words; known && len(at.Subcommands) > 0 {
+			taken = words
+			if known && len(at.Subcommands) > 0 {
 				common = append(common, rest[:taken]...)
 			} else {
 				options = append(options, rest[:taken]...)
@@ -59,7 +58,7 @@ func reorder(app *cli.App, args []string) ([]string, error) {
 	if len(at.Subcommands) == 0 {
 		options = append(common, options...)
 	}
-	if !lost { // else what is wrong is the command, whatever the flags say
+	if !unknown { // report an unknown command in preference to its flags
 		line = append(line, options...)
 	}
 	switch {
@@ -71,18 +70,17 @@ func reorder(app *cli.App, args []string) ([]string, error) {
 	return line, nil
 }
 
-// isFlag tells a flag from a name that begins with a dash, such as -docs@nas-a.
+// isFlag distinguishes a flag from a name that begins with a dash, such as -docs@nas-a.
 func isFlag(word string) bool {
 	name, _, _ := strings.Cut(word, "=")
 	return len(name) > 1 && name[0] == '-' && !strings.ContainsAny(name, "@:/. ")
 }
 
-// takeFlag tells whether the first word of rest is a flag that at, or any leaf, has, and how
-// many words it takes with its value.
+// takeFlag reports whether rest[0] is a global flag or a flag of at, and how many words it occupies.
 func takeFlag(at *cli.Command, rest []string) (known bool, words int, err error) {
 	flags := at.Flags
 	if len(at.Subcommands) > 0 {
-		flags = commonFlags()
+		flags = globalFlags()
 	}
 	name, _, hasValue := strings.Cut(strings.TrimLeft(rest[0], "-"), "=")
 	i := slices.IndexFunc(flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) })
@@ -101,35 +99,36 @@ func takeFlag(at *cli.Command, rest []string) (known bool, words int, err error)
 // needsCommand is the action of the root and of groups: reaching it means that
 // a command is missing or unknown.
 func needsCommand(c *cli.Context) error {
-	name, cure := c.Args().First(), c.Command.HelpName+" --help"
+	name, hint := c.Args().First(), c.Command.HelpName+" --help"
 	if name == "" {
 		e := control.Usage("%s needs a command.", c.Command.HelpName)
-		e.Facts = each(c.Command.Subcommands, func(child *cli.Command) string { return fmt.Sprintf("%-10s %s", child.Name, child.Usage) })
-		return e.Hint(cure)
+		e.Facts = each(c.Command.Subcommands,
+			func(child *cli.Command) string { return fmt.Sprintf("%-10s %s", child.Name, child.Usage) })
+		return e.Hint(hint)
 	}
-	if groupName(c) == "task" && slices.Contains([]string{"remove", "rm", "delete"}, name) {
+	if commandPath(c) == "task" && slices.Contains([]string{"remove", "rm", "delete"}, name) {
 		return fail.NoTaskDelete(cmp.Or(c.Args().Get(1), "TASK"))
 	}
 	var names []string
 	for _, child := range c.Command.Subcommands {
 		names = append(names, child.Names()...)
 	}
-	full := strings.TrimSpace(groupName(c) + " " + name)
-	return fail.UnknownCommand(full, control.Nearest(name, names), cure)
+	full := strings.TrimSpace(commandPath(c) + " " + name)
+	return fail.UnknownCommand(full, control.Nearest(name, names), hint)
 }
 
-// groupName is the path of the command without the program, "" for the root.
-func groupName(c *cli.Context) string {
+// commandPath is the path of the command without the program, "" for the root.
+func commandPath(c *cli.Context) string {
 	return strings.TrimSpace(strings.TrimPrefix(c.Command.HelpName, "btrmesh"))
 }
 
-// usage turns what the library says of a line into an error of ours, with an unknown flag
-// as it was typed and the nearest one there is.
+// usage converts a parse error of the library to a usage error. For an unknown flag, it suggests the closest
+// one.
 func usage(c *cli.Context, err error, _ bool) error {
-	cure := c.Command.HelpName + " --help"
+	hint := c.Command.HelpName + " --help"
 	name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -")
 	if !unknown {
-		return control.Usage("%v.", err).Hint(cure)
+		return control.Usage("%v.", err).Hint(hint)
 	}
 	typed := ""
 	for _, word := range lineOf(c) {
@@ -139,5 +138,5 @@ func usage(c *cli.Context, err error, _ bool) error {
 	}
 	names := each(c.Command.Flags, func(f cli.Flag) string { return f.Names()[0] })
 	near := say.Prefixed("--", control.Nearest(name, names))
-	return fail.UnknownFlag(cmp.Or(groupName(c), "btrmesh"), typed, near, cure)
+	return fail.UnknownFlag(cmp.Or(commandPath(c), "btrmesh"), typed, near, hint)
 }

@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestStrangerIsToldHowToGetIn(t *testing.T) {
+func TestSocket_DeniedUserGetsHint(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "s.sock")
 	ctx, cancel := context.WithCancel(t.Context())
 	_, done := newFake(ctx, socket, control.NoAccess)
@@ -26,7 +26,7 @@ func TestStrangerIsToldHowToGetIn(t *testing.T) {
 	}
 }
 
-func TestSilentDaemonEndsWithTheTimeout(t *testing.T) {
+func TestSocket_TimesOut(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "s.sock")
 	l, err := net.Listen("unix", socket)
 	if err != nil {
@@ -43,7 +43,7 @@ func TestSilentDaemonEndsWithTheTimeout(t *testing.T) {
 	}
 }
 
-func TestPastedLineIsQuoted(t *testing.T) {
+func TestWithSudo_QuotesArguments(t *testing.T) {
 	got := withSudo([]string{"/usr/bin/btrmesh", "pool", "allow", "tank", "it's", "--share", "a b", "x@y:1"})
 	if want := `sudo btrmesh pool allow tank 'it'\''s' --share 'a b' x@y:1`; got != want {
 		t.Errorf("line is %s, want %s", got, want)

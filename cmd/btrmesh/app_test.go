@@ -13,7 +13,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// runArgs runs one line in this process, in which the library must not exit.
+// runArgs runs a command line in this process. It fails the test if the library tries to exit.
 func runArgs(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	exiter := cli.OsExiter
@@ -39,15 +39,19 @@ func fakeSocket(t *testing.T) string {
 	return socket
 }
 
-func TestTheLibraryIsCured(t *testing.T) {
+func TestRun_ParsesCommandLines(t *testing.T) {
 	socket := fakeSocket(t)
 	for _, c := range []struct {
 		line   []string
 		code   int
-		stdout string // a part of it; empty: nothing
+		stdout string // expected substring; empty: no output
 		stderr string
 	}{
-		{[]string{"task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "300"}, 0, "photos → nas-b:tank every 300 s", ""},
+		{
+			[]string{"task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "300"},
+			0,
+			"photos → nas-b:tank every 300 s", "",
+		},
 		{[]string{"task", "add", "photos", "--to", "--every", "300"}, 2, "", "error: --to needs a value.\n"},
 		{[]string{"task", "add", "--every", "300", "photos", "--to", "nas-b", "--pool", "tank"}, 0, "every 300 s", ""},
 		{[]string{"tsak"}, 2, "", `error: there is no command "tsak". Did you mean task?` + "\n"},
@@ -86,7 +90,7 @@ func TestTheLibraryIsCured(t *testing.T) {
 	}
 }
 
-// wantPart checks that text has a part, or is empty when that is.
+// wantPart checks that text contains part. An empty part requires empty text.
 func wantPart(t *testing.T, name, text, part string) {
 	t.Helper()
 	if !strings.Contains(text, part) || (part == "") != (text == "") {
@@ -94,7 +98,7 @@ func wantPart(t *testing.T, name, text, part string) {
 	}
 }
 
-func TestEveryCommandOfTheTreeIsCured(t *testing.T) {
+func TestCommands_RejectInvalidUsage(t *testing.T) {
 	walk(t, nil, newApp().Commands)
 }
 
