@@ -75,7 +75,7 @@ func (m *member) wantDuplicate(address string) {
 			duplicates[0].Addresses[0] == address
 	})
 	m.wantWarning(control.Critical,
-		"this key is also used by another machine ("+address+"); nothing is received until that is settled.")
+		"this key is also used by another machine ("+address+"); incoming runs are refused until this is resolved.")
 }
 
 func TestDuplicate_BlocksReceivesUntilResolved(t *testing.T) {

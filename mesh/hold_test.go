@@ -34,10 +34,10 @@ func TestMassRemoval_HeldUntilOperatorDecides(t *testing.T) {
 		f.wantCrew(0, []*member{a, fourth}, a, fourth, by)
 		f.wantCrew(0, []*member{by}, a, by)
 		a.wantWarning(control.Degraded,
-			"nas-a removes 1 of 3 appliances at once: nas-e. That is held here until you decide.")
+			"nas-a wants to remove 1 of 3 appliances: nas-e. The removal is on hold until you decide.")
 		a.restart()
 		f.wantCrew(0, []*member{a}, a, fourth, by)
-		a.wantWarning(control.Degraded, "nas-a removes 1 of 3 appliances at once: nas-e.")
+		a.wantWarning(control.Degraded, "nas-a wants to remove 1 of 3 appliances: nas-e.")
 		change := a.removeAs(control.RemoveAppliance{Appliance: "nas-e"})
 		if !slices.Equal(change.Decided, []string{"nas-a"}) {
 			t.Errorf("removed: %+v", change)
@@ -92,7 +92,7 @@ func TestMassRemoval_MutualRemovalWithFounderIsHeld(t *testing.T) {
 		for _, m := range near { // their member lists do not change, so wait for the hold
 			f.soon(time.Minute, m.name+" hears of it", func() bool { return len(m.overview().Held) > 0 })
 			m.wantWarning(control.Degraded,
-				"nas-b removes 1 of 5 appliances at once: nas-a. That is held here until you decide.")
+				"nas-b wants to remove 1 of 5 appliances: nas-a. The removal is on hold until you decide.")
 		}
 		f.wantCrew(0, near, f.but(b)...)
 		near[0].remove(a) // near[1] accepts this removal without holding it

@@ -54,7 +54,7 @@ func TestWindow_PausesAndResumesRun(t *testing.T) {
 		}
 		started, err := a.RunTask(a.ctx(), control.RunTask{Task: task})
 		if err != nil || started.Waiting != "paused until 00:03" ||
-			started.Cure != "btrmesh task edit photos-nas-b --window off" {
+			started.Cure != "sudo btrmesh task edit photos-nas-b --window off" {
 			t.Errorf("RunTask = %+v, %v", started, err)
 		}
 		time.Sleep(time.Minute)

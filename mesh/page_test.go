@@ -238,7 +238,7 @@ func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
 
 		form := url.Values{"share": {"tank:photos"}, "to": {"nas-b"}, "pool": {"tank"}, "every": {"30"}, "do": {"add"}}
 		if refused := left.post("/tasks/new", form); refused.Code != http.StatusBadRequest ||
-			!strings.Contains(refused.Body.String(), "the least is 60 s") {
+			!strings.Contains(refused.Body.String(), "the minimum is 60 s") {
 			f.t.Errorf("every 30 s: %d %s", refused.Code, text(t, refused.Body.String()))
 		}
 		if link := text(f.t, left.get("/tasks/new?share=tank:photos").Body.String()); !strings.Contains(link, "starts at once") {
@@ -260,7 +260,7 @@ func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
 			f.t.Errorf("after a restore: %s", got)
 		}
 		b.newShare("photos", nil)
-		if got := text(f.t, right.get("/receive/photos@nas-a").Body.String()); !strings.Contains(got, "put the old one aside first") {
+		if got := text(f.t, right.get("/receive/photos@nas-a").Body.String()); !strings.Contains(got, "rename the existing share first") {
 			f.t.Errorf("with a share of that name: %s", got)
 		}
 		if wrong := right.post("/receive/photos@nas-a", url.Values{"do": {"promote"}, "share": {"photos"}, "typed": {"photo"}}); wrong.Code < 400 {

@@ -21,7 +21,7 @@ func TestRun_DeletedBaseRequiresFullSend(t *testing.T) {
 		a.wantFailure(task, control.CodeNoCommonSnapshot,
 			"photos-nas-b has no snapshot in common with nas-b any more; a full send of ~")
 		a.wantState(task, control.StateRefused, "no snapshot in common")
-		if got := a.last(task).Error.Hints; len(got) != 1 || got[0] != "btrmesh task run photos-nas-b --full" {
+		if got := a.last(task).Error.Hints; len(got) != 1 || got[0] != "sudo btrmesh task run photos-nas-b --full" {
 			t.Errorf("hints: %q", got)
 		}
 		if got := len(a.snapshots()); got != 0 {
@@ -350,7 +350,7 @@ func TestRun_ReportsRemovalByTarget(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		b.remove(a)
 		time.Sleep(2 * time.Minute)
-		a.wantFailure(task, control.CodePeerRemoved, "nas-b does not count nas-a as a member any more.")
+		a.wantFailure(task, control.CodePeerRemoved, "nas-b no longer accepts nas-a as a member.")
 		a.wantState(task, control.StateRefused, "")
 	})
 }

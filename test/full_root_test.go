@@ -114,10 +114,10 @@ func TestFullStateDisk_SourceWaitsForSpace(t *testing.T) {
 	second := a.fillUp("more") // use up the space freed by the reserve file
 	b.start()
 	a.eventually(2*patience, "the task reports the full disk", func() bool {
-		return strings.Contains(a.must("task", "list"), "until there is room")
+		return strings.Contains(a.must("task", "list"), "until you free some space")
 	})
 	for range 3 {
-		a.refuses(control.ExitFailure, "until there is room", "task", "run", "photos-nas-b", "--wait")
+		a.refuses(control.ExitFailure, "until you free some space", "task", "run", "photos-nas-b", "--wait")
 	}
 	if tries := strings.Count(readText(t, a.log.Name()), "run not recorded"); tries > 1 {
 		t.Errorf("%d runs that could not be recorded", tries)

@@ -25,7 +25,7 @@ func TestPoolAllow_KeepsOmittedLimits(t *testing.T) {
 		{"--min-keep off --share off", "0 0 []"},
 	} {
 		b.must(strings.Fields("pool allow tank nas-a " + step.flags)...)
-		_, undo, _ := strings.Cut(b.must("pool", "deny", "tank", "nas-a"), "Undo: btrmesh ")
+		_, undo, _ := strings.Cut(b.must("pool", "deny", "tank", "nas-a"), "Undo: sudo btrmesh ")
 		b.must(strings.Fields(undo)...)
 		if got := limits(); got != step.want {
 			t.Errorf("after %s, deny and undo, the limits are %s, want %s", step.flags, got, step.want)

@@ -18,7 +18,7 @@ func TestRun_CopiesToLocalPool(t *testing.T) {
 	a.start()
 	path := a.share("photos")
 	mutate(t, path, 7, 200)
-	a.refuses(2, "a copy belongs into another pool", "task", "add", "photos", "--to", "nas-a", "--pool", "tank",
+	a.refuses(2, "choose a different target pool", "task", "add", "photos", "--to", "nas-a", "--pool", "tank",
 		"--every", "300")
 	a.must("task", "add", "photos", "--to", "nas-a", "--pool", "usb", "--every", "300")
 	for _, round := range []uint64{8, 9} {

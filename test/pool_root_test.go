@@ -232,7 +232,7 @@ func (u *removablePool) wantDiskReplaced() {
 	u.whenIdle("umount")
 	u.shell("mount " + u.disk.device + " " + u.b.mount)
 	u.wantAbsent("another file system is at ")
-	u.b.refuses(2, "adopt needs a terminal to ask, or --yes", "pool", "adopt", "tank")
+	u.b.refuses(2, "adopt requires confirmation", "pool", "adopt", "tank")
 	if plan := u.b.must("pool", "adopt", "tank", "--dry-run"); !strings.Contains(plan, "nas-a keeps its access") {
 		u.t.Errorf("plan is\n%s", plan)
 	}

@@ -44,10 +44,10 @@ func TestCLI_ReportsUserErrors(t *testing.T) {
 		add("music", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
 	a.refuses(5, `no share "photo" on nas-a. Did you mean photos?`,
 		add("photo", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
-	a.refuses(2, "frequency is 30 s; the least is 60 s",
+	a.refuses(2, "the interval is 30 s; the minimum is 60 s",
 		add("photos", "--to", "nas-b", "--pool", "tank", "--every", "30")...)
 	a.refuses(5, "nas-d is not a known appliance", add("photos", "--to", "nas-d", "--pool", "tank", "--every", "300")...)
-	a.refuses(2, "photos is in pool tank already; a copy belongs into another pool",
+	a.refuses(2, "photos is already in pool tank; choose a different target pool",
 		add("photos", "--to", "nas-a", "--pool", "tank", "--every", "300")...)
 	a.refuses(2, "", add("photos", "--to", "nas-b", "--pool", "tank", "--every", "5 minutes")...)
 	if tasks := items[control.Task](a, "task", "list"); len(tasks) != 0 {
@@ -64,7 +64,7 @@ func TestCLI_ReportsUserErrors(t *testing.T) {
 	a.must(add("photos", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
 	a.refuses(6, "photos already replicates to nas-b:tank",
 		add("photos", "--to", "nas-b", "--pool", "tank", "--every", "300")...)
-	a.refuses(2, "tasks are not deleted", "task", "delete", "photos-nas-b")
+	a.refuses(2, "tasks cannot be deleted", "task", "delete", "photos-nas-b")
 	a.must("task", "run", "photos-nas-b", "--wait")
 	a.must("service", "off")
 	a.refuses(6, "the replication service is off on nas-a", "task", "run", "photos-nas-b")
@@ -109,7 +109,7 @@ func daemonMistakes(t *testing.T, a, b *appliance) {
 	if err := os.Chmod(key, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	wantFailure(t, b, 6, "which lets others in", b.daemon()...)
+	wantFailure(t, b, 6, "which gives other users access", b.daemon()...)
 	if err := os.Chmod(key, 0o600); err != nil {
 		t.Fatal(err)
 	}

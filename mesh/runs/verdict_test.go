@@ -150,11 +150,11 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 			"photos@nas-a on nas-b was made writable by hand; it was left untouched.", "",
 		},
 		"removed": {
-			refusal(wire.NotMember), control.CodePeerRemoved, "nas-b does not count nas-a as a member any more.",
+			refusal(wire.NotMember), control.CodePeerRemoved, "nas-b no longer accepts nas-a as a member.",
 			"on nas-b: sudo btrmesh appliance keep nas-a",
 		},
 		"removed, by TLS": {
-			&stream.RemovedError{}, control.CodePeerRemoved, "nas-b does not count nas-a as a member any more.",
+			&stream.RemovedError{}, control.CodePeerRemoved, "nas-b no longer accepts nas-a as a member.",
 			"on nas-b: sudo btrmesh appliance keep nas-a",
 		},
 		"busy":         {refusal(wire.Busy), "busy", "nas-b: it says no.", ""},
@@ -168,12 +168,12 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 			fmt.Errorf("begin photos: %w", &stream.NoTCPError{Addr: "10.0.0.2:7945", Why: "refused"}),
 			control.CodePeerUnreachable,
 			"nas-b does not answer over TCP at 10.0.0.2:7945 (refused), and its lanes are set to tcp.",
-			"btrmesh appliance lanes nas-b auto",
+			"sudo btrmesh appliance lanes nas-b auto",
 		},
 		"quic alone": {
 			fmt.Errorf("begin photos: %w", &stream.NoUDPError{}), control.CodePeerUnreachable,
 			"nas-b does not answer over UDP, only over TCP, and its lanes are set to quic.",
-			"btrmesh appliance lanes nas-b auto",
+			"sudo btrmesh appliance lanes nas-b auto",
 		},
 		"other protocol": {
 			&wire.ProtocolError{Ours: wire.Range{Min: 1, Max: 1}, Theirs: wire.Range{Min: 2, Max: 3}},
@@ -183,7 +183,7 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 		"no common": {
 			&NoCommonError{Estimate: 1 << 20}, control.CodeNoCommonSnapshot,
 			"photos-nas-b has no snapshot in common with nas-b any more; a full send of ~1.0 MiB is needed.",
-			"btrmesh task run photos-nas-b --full",
+			"sudo btrmesh task run photos-nas-b --full",
 		},
 		"pool gone": {
 			&pools.Error{
@@ -202,12 +202,12 @@ func TestExplain_MessagesAndHints(t *testing.T) {
 		},
 		"a namesake": {
 			&ShareGoneError{Share: "photos", Err: ErrNamesake}, control.CodeShareNotFound,
-			"the share photos is gone; what is found by that name is another subvolume.", "btrmesh share list",
+			"the share photos is gone; a different subvolume now has its name.", "btrmesh share list",
 		},
 		"another ENOENT": {syscall.ENOENT, control.CodeInternal, "no such file or directory.", ""},
 		"swap file": {
 			syscall.ETXTBSY, "swap_file", "photos holds an active swap file, so it cannot be snapshotted.",
-			"swapoff FILE",
+			"sudo swapoff FILE",
 		},
 		"connection lost":  {fmt.Errorf("send: %w", stream.ErrLost), "connection_lost", "nas-b: connection lost.", ""},
 		"cancelled":        {ErrCancelled, control.CodeRunCancelled, "cancelled.", ""},
