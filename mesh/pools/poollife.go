@@ -127,7 +127,8 @@ func (p *Set) reach(l *life, v View) bool {
 // prepare locks an open pool that is this appliance's, and puts it in order if it could
 // not be written to before. Into another one nobody has been let yet.
 func (p *Set) prepare(ctx context.Context, l *life, v View) error {
-	if v.There.Owner != p.Me && !isMeant(v.UUID, p.Meant()) {
+	claimed := v.There.Owner == p.Me || l.swept // the view can be older than the claim
+	if !claimed && !isMeant(v.UUID, p.Meant()) {
 		return nil
 	}
 	if err := l.open.Claim(p.Me); err != nil || l.swept {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"golang.org/x/sys/unix" //nolint:depguard // package syscall has no clock_gettime
 
 	"btrmesh/btrfs"
 )
