@@ -22,6 +22,9 @@ import (
 
 // findTask resolves the name, or a unique name prefix, of a task.
 func (a *API) findTask(tx *state.Tx, given string) (state.Task, error) {
+	if t, found, err := tx.Task(given); found && err == nil {
+		return t, nil
+	}
 	all, err := tx.Tasks()
 	if err != nil {
 		return state.Task{}, err
