@@ -48,13 +48,13 @@ type Task struct {
 	ChangedAt    time.Time  `json:"changed_at,omitzero"`     // when it was last enabled or disabled
 	LagSeconds   *float64   `json:"lag_seconds,omitempty"`
 	State        State      `json:"state"`
-	Reason       string     `json:"reason,omitempty"`   // explains State without repeating it
-	Code         string     `json:"code,omitempty"`     // error code of a failed last run, such as no_space
-	Hints        []string   `json:"hints,omitempty"`    // suggested fixes for that error
-	NextAt       time.Time  `json:"next_at,omitzero"`   // next run or retry; zero while waiting for an event
-	Last         *Run       `json:"last,omitempty"`     // newest run that ended
-	Progress     *Run       `json:"progress,omitempty"` // the active run
-	ShareUUID    btrfs.UUID `json:"-"`                  // identifies the share across renames
+	Reason       string     `json:"reason,omitempty"`    // explains State without repeating it
+	Code         string     `json:"code,omitempty"`      // error code of a failed last run, such as no_space
+	Hints        []string   `json:"hints,omitempty"`     // suggested fixes for that error
+	NextAt       time.Time  `json:"next_at,omitzero"`    // next run or retry; zero while waiting for an event
+	Last         *Run       `json:"last,omitempty"`      // newest run that ended
+	Progress     *Run       `json:"progress,omitempty"`  // the active run
+	ShareUUID    btrfs.UUID `json:"share_uuid,omitzero"` // identifies the share across renames
 
 	CreatedAt   time.Time   `json:"created_at,omitzero"`
 	Base        string      `json:"base,omitempty"`         // newest snapshot on both sides
