@@ -34,6 +34,14 @@ type Replica struct {
 
 	// DamagedSource is the share that the last verification could not read on the source.
 	DamagedSource btrfs.UUID `cbor:"19,keyasint,omitzero"`
+	// DamagedUntil is the commit time of the newest snapshot that is known to be damaged.
+	DamagedUntil time.Time `cbor:"20,keyasint,omitzero"`
+}
+
+// MayBeDamaged reports whether damage that verification found may affect the snapshot
+// committed at the given time. Snapshots share extents with their predecessors.
+func (r Replica) MayBeDamaged(committed time.Time) bool {
+	return r.Damaged || (!r.DamagedUntil.IsZero() && !committed.After(r.DamagedUntil))
 }
 
 // Replica returns the entry, false if there is none.

@@ -109,7 +109,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		c.State, c.Promotion = Promoted, Promotion{Subvolume: r.Promoted.UUID, Name: r.Promoted.Share}
 	case newest.Modified:
 		c.State = Modified
-	case newest.Problem != "" || r.Record.Damaged:
+	case newest.Problem != "" || r.Record.MayBeDamaged(newest.Received):
 		c.State = Damaged
 	default:
 		c.State = Intact

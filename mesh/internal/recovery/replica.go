@@ -139,7 +139,7 @@ func (svc *Service) defects(r inventory.Replica, snap receive.Received) string {
 	if snap.Problem != "" {
 		found = append(found, "the snapshot changed after it was received: "+snap.Problem)
 	}
-	if r.Record.Damaged {
+	if r.Record.MayBeDamaged(snap.Received) {
 		found = append(found, "verification found damaged files in this replica")
 	}
 	inv := svc.Inventory.Current()

@@ -201,6 +201,11 @@ func (svc *Service) record(r inventory.Replica, found []digest.Difference, resto
 		}
 		record.Source, record.Pool, record.PoolName, record.Share = r.ID.Source, r.ID.Pool, r.Pool.Name, r.Share
 		record.VerifiedAt, record.Damaged, record.DamagedSource = svc.Now(), len(found) > onSource, btrfs.UUID{}
+		if committed := r.Newest().Received; record.Damaged {
+			record.DamagedUntil = committed
+		} else if record.MayBeDamaged(committed) {
+			record.DamagedUntil = committed.Add(-time.Microsecond)
+		}
 		if onSource > 0 {
 			record.DamagedSource = r.Newest().ShareUUID
 		}
