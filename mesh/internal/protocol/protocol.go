@@ -37,3 +37,6 @@ func Lost(rec state.Run) bool {
 	}
 	return rec.State != 0 && !rec.State.Final()
 }
+
+// RestoreTaskPrefix starts the name of a task that sends a snapshot back to its source.
+const RestoreTaskPrefix = "return-"

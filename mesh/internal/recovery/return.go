@@ -12,6 +12,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -84,7 +85,7 @@ func (svc *Service) returnTask(ctx context.Context, source certs.ID, r wire.Retu
 		}
 		name := svc.Peers.NameOf(source)
 		t := state.Task{
-			Name: plan.TaskName("return-"+r.Share, name, func(string) bool { return false }), Share: share.Name + "@" + name, ReceivedFrom: source, Returns: got.Snapshot,
+			Name: plan.TaskName(protocol.RestoreTaskPrefix+r.Share, name, func(string) bool { return false }), Share: share.Name + "@" + name, ReceivedFrom: source, Returns: got.Snapshot,
 			Pool: p.UUID, PoolName: p.Name, Target: source, TargetPool: r.Pool, Enabled: true, Created: svc.Now(), RunRequested: time.Now().UTC(),
 		}
 		if v, here := svc.Pools.Named(r.Pool); here && source == svc.Me {

@@ -28,6 +28,9 @@ type admission struct {
 	granted    bool
 	grant      state.Grant
 	homeward   string // task that sends what the replica became to its source; empty: none
+
+	// Until the promoted share has a task, only the promotion shows that it needs a copy.
+	promotedHasTask bool
 }
 
 // decide returns nil when the offer may go on, else the refusal to send. Only a
@@ -58,7 +61,7 @@ func (a admission) decide() *wire.Refusal {
 // snapshot somebody made writable or changed: that is left untouched until a person decides
 // for a full send beside it.
 func (a admission) judge(r receive.Replica) *wire.Refusal {
-	if p := r.Promoted; p != nil && p.Of == a.offer.ShareUUID {
+	if p := r.Promoted; p != nil && (p.Of == a.offer.ShareUUID || !a.promotedHasTask) {
 		since := p.At.Format(time.DateOnly)
 		return &wire.Refusal{
 			Code: wire.ReplicaPromoted, Text: fmt.Sprintf("%s@%s was promoted on %s on %s", a.offer.Share, a.source, a.here, since),

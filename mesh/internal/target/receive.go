@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/btrfs"
@@ -92,6 +94,7 @@ func (r *receiving) admit(ctx context.Context, cancel context.CancelCauseFunc) *
 		if r.in.Peer() == r.svc.Me || r.isExpected() { // who wants it is root here
 			q.grant, q.granted = state.Grant{}, true
 		}
+		q.granted = q.granted && !r.isAbandonedRestore()
 		return err
 	})
 	if err != nil {
@@ -101,12 +104,21 @@ func (r *receiving) admit(ctx context.Context, cancel context.CancelCauseFunc) *
 	return q.decide()
 }
 
+// isAbandonedRestore reports whether the offer returns a snapshot that nobody waits
+// for. Refusing it ends the sender's task, even if the sender has a grant.
+func (r *receiving) isAbandonedRestore() bool {
+	isRestore := strings.HasPrefix(r.offer.Task, protocol.RestoreTaskPrefix) && strings.HasSuffix(r.offer.Share, "@"+r.svc.Name())
+	return isRestore && !r.isExpected()
+}
+
 // converse tells the source what is here, and does what it decides.
 func (r *receiving) converse(ctx context.Context) (err error) {
 	if r.replica, _, err = r.pool.Find(ctx, r.in.Peer().String(), r.offer.Share); err != nil {
 		return &wire.Refusal{Code: wire.IO, Text: "replica not readable: " + err.Error()}
 	}
-	if no := (admission{offer: r.offer, source: r.in.PeerName(), here: r.svc.Name(), homeward: r.homeward()}).judge(r.replica); no != nil {
+	a := admission{offer: r.offer, source: r.in.PeerName(), here: r.svc.Name()}
+	a.homeward, a.promotedHasTask = r.promotedTasks()
+	if no := a.judge(r.replica); no != nil {
 		return no
 	}
 	have, err := r.have(ctx)
@@ -128,9 +140,11 @@ func (r *receiving) converse(ctx context.Context) (err error) {
 	return r.receive(ctx)
 }
 
-func (r *receiving) homeward() string {
+// promotedTasks returns the task that sends the promoted share back to the source,
+// and reports whether that share has any task.
+func (r *receiving) promotedTasks() (homeward string, hasTask bool) {
 	if r.replica.Promoted == nil {
-		return ""
+		return "", false
 	}
 	tasks, err := state.Read(r.svc.Store, (*state.Tx).Tasks)
 	if err != nil { // then its owner has to end the task
@@ -138,10 +152,11 @@ func (r *receiving) homeward() string {
 	}
 	for _, t := range tasks {
 		if t.Enabled && t.Target == r.in.Peer() && t.ShareUUID == r.replica.Promoted.UUID {
-			return t.Name
+			return t.Name, true
 		}
+		hasTask = hasTask || t.ShareUUID == r.replica.Promoted.UUID || t.Lineage == r.replica.Promoted.UUID
 	}
-	return ""
+	return "", hasTask
 }
 
 // confirm answers a source that has found its replica to be as its share is. Nothing is
@@ -309,12 +324,18 @@ func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) e
 	if err != nil {
 		return err
 	}
+	damaged := slices.ContainsFunc(r.replica.Snapshots, func(s receive.Received) bool {
+		return (s.UUID == got.UUID || s.Snapshot == r.begin.Parent) && known.MayBeDamaged(s.Received)
+	})
+	if damaged {
+		known.DamagedUntil = got.Received
+	}
 	return tx.PutReplica(state.Replica{
 		Source: r.in.Peer(), Share: r.offer.Share, Pool: r.pool.UUID, PoolName: r.pool.Name, Task: r.offer.Task,
 		EverySeconds: r.offer.Every, Path: r.replica.Path, FreshAt: fresh, LastReceived: got.Received,
 		LastRun: got.Run, Snapshot: got.Snapshot, VerifyEverySeconds: r.offer.VerifySeconds, VerifiedAt: known.VerifiedAt, RestoredAt: known.RestoredAt,
-		Damaged: known.Damaged && !got.Parent.IsZero(), // a copy that was made anew has yet to be compared
-		Keep:    r.offer.Keep, Called: r.offer.Called, DamagedSource: known.DamagedSource,
+		Damaged: damaged, DamagedUntil: known.DamagedUntil,
+		Keep: r.offer.Keep, Called: r.offer.Called, DamagedSource: known.DamagedSource,
 	})
 }
 

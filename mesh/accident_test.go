@@ -1,0 +1,121 @@
+package mesh
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/mesh/control"
+)
+
+func (m *member) findDamage() {
+	m.volume.spoils(overwrite("one"))
+	m.verify(control.VerifyReplica{Deep: true})
+	m.volume.spoils(nil)
+}
+
+func (m *member) wantFirstHint(want string) {
+	m.t.Helper()
+	time.Sleep(time.Second) // reports are reused for this long
+	if w := m.overview().Warnings; len(w) == 0 || !strings.Contains(w[0].Hints[0], want) {
+		m.t.Errorf("the warnings are %+v, want the hint %q first", w, want)
+	}
+}
+
+func TestDamage_SurvivesAnUnchangedRun(t *testing.T) {
+	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+		b.findDamage()
+		a.edit(control.EditTask{Task: task, Set: []byte(`{"keep_target":"last=2"}`)})
+		a.trigger(task, false)
+		wantProtection("no_copy", a, b)
+		b.verify(control.VerifyReplica{Deep: true})
+		wantProtection("safe", a, b)
+	})
+}
+
+func TestDamage_OldSnapshotStaysMarkedAfterFullRun(t *testing.T) {
+	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+		b.findDamage()
+		a.trigger(task, true)
+		wantProtection("safe", a, b)
+		for i, snap := range b.committed(a, "photos") {
+			done, err := b.RestoreReplica(b.ctx(), control.RestoreReplica{Replica: "photos@nas-a", Snapshot: snap.Dir, As: snap.Dir})
+			if err != nil || (done.Warning != "") != (i == 0) {
+				f.t.Errorf("snapshot %d: warning %q, error %v", i, done.Warning, err)
+			}
+		}
+	})
+}
+
+func TestPromotion_SurvivesRollbackOnSource(t *testing.T) {
+	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+		b.promote("photos@nas-a")
+		a.check(a.fake.RenameShare("photos", "old"))
+		a.check(a.fake.CloneSubvolume("old", "photos"))
+		a.trigger(task, false)
+		wantProtection("no_copy no_copy", a, b)
+	})
+}
+
+func TestPromotion_UndoingItEndsTheBackoff(t *testing.T) {
+	pairWithTask(t, daily, func(_ *fleet, a, b *member, _ string) {
+		b.promote("photos@nas-a")
+		wantProtection("no_copy no_copy", a)
+		time.Sleep(time.Second)
+		b.check(b.fake.DeleteSubvolume("photos"))
+		wantProtection("safe", a, b)
+		if w := a.overview().Warnings; len(w) > 0 {
+			a.t.Errorf("the warnings are %+v", w)
+		}
+	})
+}
+
+func TestRestore_FailureLeavesNoTaskDespiteGrant(t *testing.T) {
+	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+		allow(f.t, a, control.AllowPool{Appliance: b.name})
+		a.replaceDisk()
+		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpSend, Err: syscall.EIO})
+		wantCode(f.t, a.back(control.RestoreTask{Task: task, As: "photos"}), control.CodeRunFailed)
+		time.Sleep(time.Minute)
+		if tasks, replicas := b.overview().Send, a.overview().Receive; len(tasks)+len(replicas) > 0 {
+			f.t.Errorf("the restore left %+v and %+v", tasks, replicas)
+		}
+	})
+}
+
+func TestTakeBack_TargetLost(t *testing.T) {
+	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+		a.handOver(task)
+		b.halt()
+		a.removeAs(control.RemoveAppliance{Appliance: b.name, Lost: true})
+		_, err := a.TakeBack(a.ctx(), control.TaskRequest{Task: task})
+		a.check(err)
+		a.write("photos", map[string]string{"one": "writable again"})
+	})
+}
+
+func TestHint_DeletedShareNamesWhatRemains(t *testing.T) {
+	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+		a.switchService(false)
+		a.fake.HideShare("photos")
+		a.wantFirstHint("task restore " + task + " --as photos")
+		b.eraseReplicas()
+		a.wantFirstHint("task restore " + task + " --snapshot ")
+		a.replaceDisk()
+		a.wantFirstHint("task disable " + task)
+		a.newShare("photos", nil)
+		a.switchService(true)
+		a.trigger(task, false)
+		a.wantFirstHint("task run " + task + " --full")
+	})
+}
+
+func TestHint_DamagedReplicaWithoutTask(t *testing.T) {
+	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+		b.findDamage()
+		stop(a, task)
+		b.wantFirstHint("replica snapshots photos@nas-a")
+	})
+}
