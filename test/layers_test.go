@@ -57,6 +57,7 @@ var layers = map[string][]string{
 	"test":                {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "test/journal", "test/shaper"},
 
 	"test/internal/formats": {},
+	"internal/ownersim":     {"btrfs", "btrfs/btrfstest", "mesh/control"},
 
 	"cmd/btrmesh/internal/conf":   {"mesh/alert", "mesh/plan"},
 	"cmd/btrmesh/internal/unpack": {"btrfs", "btrfs/receive", "btrfs/sendstream"},

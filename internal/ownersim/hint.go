@@ -1,0 +1,133 @@
+package ownersim
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+)
+
+// refusal is a command that failed.
+type refusal struct {
+	on    *node
+	words []string
+	err   *control.Error
+}
+
+// pasteWarning pastes the first hint of a status. Unless the hint only
+// investigates or is the first of several steps, the warning has to end.
+func (s *sim) pasteWarning() bool {
+	n := s.at
+	warnings := filter(s.status(n).Warnings, func(w control.Condition) bool { return w.Level != control.Note && len(w.Hints) > 0 })
+	if len(warnings) == 0 {
+		return false
+	}
+	w := warnings[0]
+	s.note(n, "warning %s: %s", w.Code, w.Text)
+	c, done := s.paste(n, w.Hints[0])
+	continued := len(w.Hints) > 1 && strings.HasPrefix(w.Hints[1], "then")
+	besideOriginal := strings.HasSuffix(c.verb, " restore") && c.as != n.task(c.object).Share
+	if !done || c.readOnly() || c.verb == "replica verify" || continued || besideOriginal || !s.available() {
+		return true
+	}
+	s.Tally.add("checked: hint ends its warning")
+	s.eventually(func() error {
+		st := s.status(n)
+		if slices.ContainsFunc(st.Warnings, func(now control.Condition) bool { return now.Text == w.Text && slices.Equal(now.Hints, w.Hints) }) {
+			return fmt.Errorf("the hint %q did not end the warning %s\n%s", c.verb, w.Code, describe(st))
+		}
+		return nil
+	})
+	return true
+}
+
+// pasteRefusal pastes the first hint of an error. A hint that is only an option amends the command.
+func (s *sim) pasteRefusal(r refusal) {
+	if len(r.err.Hints) == 0 || r.on.down {
+		return
+	}
+	s.Tally.add("paste the hint of an error")
+	if hint := r.err.Hints[0]; strings.HasPrefix(hint, "--") {
+		option, err := split(hint)
+		s.must(err)
+		s.try(r.on, slices.Concat(r.words, option)...)
+	} else {
+		s.paste(r.on, hint)
+	}
+}
+
+var hintPlace = regexp.MustCompile(`^on ([\w-]+): (.*)`)
+
+// paste runs a hint and reports whether it succeeded. Hints for other programs,
+// and those that start with a condition, are only checked for their quoting.
+func (s *sim) paste(n *node, hint string) (c command, done bool) {
+	s.note(n, "hint: %s", hint)
+	if m := hintPlace.FindStringSubmatch(hint); m != nil {
+		n, hint = s.node(m[1]), m[2]
+	}
+	words, err := split(strings.TrimPrefix(hint, "sudo "))
+	s.must(err)
+	other, ok := pick(s, s.others(n))
+	if words[0] != "btrmesh" || n.down || !ok {
+		return c, false
+	}
+	words = words[1:]
+	open := slices.Contains(words, "APPLIANCE") // the owner's choice may be refused
+	for i, word := range words {
+		words[i] = strings.NewReplacer("APPLIANCE", other.Name(), "POOL", Pool).Replace(word)
+	}
+	c, err = parse(words)
+	s.must(err)
+	if c.verb == "replica delete" || c.verb == "appliance remove" {
+		s.fail("the first hint is destructive: %s", hint)
+	}
+	if c.verb == "appliance keep" || c.verb == "pair invite" { // the appliance is lost for good
+		return c, false
+	}
+	s.Tally.add("hint: " + c.verb)
+	err = s.run(n, words...)
+	if err != nil && s.available() && !open && !leadsOn(err, hint) {
+		s.fail("the hint %q is a dead end: %v", c.verb, err)
+	}
+	return c, err == nil
+}
+
+// leadsOn reports whether a hint failed because of a second problem, for which the error has another hint.
+func leadsOn(err error, hint string) bool {
+	e := control.AsError(err)
+	misaddressed := e.Exit == control.ExitNotFound || e.Code == control.CodeAmbiguous
+	return !misaddressed && len(e.Hints) > 0 && e.Hints[0] != hint
+}
+
+// split divides a line into words as a shell does. It rejects anything that a shell would expand.
+func split(line string) (words []string, err error) {
+	var word strings.Builder
+	var quoted, escaped bool
+	for _, r := range line + " " {
+		switch {
+		case escaped, quoted && r != '\'':
+			word.WriteRune(r)
+			escaped = false
+		case r == '\'':
+			quoted = !quoted
+		case r == '\\':
+			escaped = true
+		case r == '#' && word.Len() == 0:
+			return words, nil
+		case strings.ContainsRune("$`\"*?;<>()", r):
+			return nil, fmt.Errorf("the hint has an unquoted %c", r)
+		case r != ' ':
+			word.WriteRune(r)
+		case word.Len() > 0:
+			words = append(words, word.String())
+			word.Reset()
+		}
+	}
+	if quoted {
+		return nil, errors.New("the hint has an unclosed quote")
+	}
+	return words, nil
+}

@@ -1,0 +1,218 @@
+//go:build root
+
+package test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/internal/ownersim"
+)
+
+var ownerSeeds = flag.Uint64("owner.seeds", 2, "number of owner simulations; select one with -run")
+
+func TestOwnerSimulation(t *testing.T) {
+	t.Parallel()
+	tally := new(ownersim.Tally)
+	t.Cleanup(func() { t.Log(tally) })
+	for seed := range *ownerSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			var appliances []ownersim.Appliance
+			for _, a := range newMesh(t, 3).nodes {
+				appliances = append(appliances, &realAppliance{appliance: a})
+			}
+			ownersim.Run(t, ownersim.Config{Seed: seed, Steps: 20, Patience: time.Minute, Tally: tally}, appliances...)
+		})
+	}
+}
+
+// realAppliance implements ownersim.Appliance.
+type realAppliance struct {
+	*appliance
+	spare *btrfs.Pool
+}
+
+func (a *realAppliance) Name() string        { return a.name }
+func (a *realAppliance) Kill()               { a.kill(syscall.SIGKILL) }
+func (a *realAppliance) Start()              { a.start() }
+func (a *realAppliance) Disk() ownersim.Disk { return realDisk{a.t, a.pool} }
+
+func (a *realAppliance) SwapDisk() {
+	if a.spare == nil {
+		a.spare = btrfstest.NewPool(a.t, btrfstest.PoolOptions{Size: poolSize})
+		a.t.Cleanup(a.Kill) // before the new pool is unmounted
+	}
+	a.pool, a.spare = a.spare, a.pool
+}
+
+func (a *realAppliance) Request(r *http.Request) ([]byte, error) {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", a.socket())
+	}
+	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	body, err := io.ReadAll(response.Body)
+	return body, errors.Join(err, response.Body.Close())
+}
+
+// realDisk implements ownersim.Disk. It reads directories itself instead of
+// using the listings that the daemon relies on.
+type realDisk struct {
+	t    testing.TB
+	pool *btrfs.Pool
+}
+
+func (d realDisk) abs(path ...string) string {
+	return filepath.Join(d.pool.Path(), filepath.Join(path...))
+}
+
+func (d realDisk) with(path string, mode int, do func(*os.File) error) error {
+	f, err := os.OpenFile(d.abs(path), mode, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(f), f.Close())
+}
+
+func (d realDisk) glob(patterns ...string) (paths []string) {
+	for _, pattern := range patterns {
+		matches, err := fs.Glob(os.DirFS(d.abs()), pattern)
+		if err != nil {
+			d.t.Fatal(err)
+		}
+		paths = append(paths, matches...)
+	}
+	return paths
+}
+
+func (d realDisk) Dump() (list []btrfstest.Dumped, err error) {
+	holders := map[string][]string{}
+	for _, link := range d.glob(".btrmesh/send/*/*") {
+		if target, err := filepath.EvalSymlinks(d.abs(link)); err == nil {
+			holders[target] = append(holders[target], filepath.Base(filepath.Dir(link)))
+		}
+	}
+	for _, path := range d.glob("[^.]*", ".btrmesh/snapshots/*/*", ".btrmesh/replicas/*/*/[0-9]*/data") {
+		v, err := d.dump(path)
+		if _, statErr := os.Stat(d.abs(path)); errors.Is(statErr, fs.ErrNotExist) {
+			continue // the daemon deleted it meanwhile
+		}
+		if err != nil {
+			return nil, err
+		}
+		v.Tasks = holders[d.abs(path)]
+		list = append(list, v)
+	}
+	return list, nil
+}
+
+func (d realDisk) dump(path string) (btrfstest.Dumped, error) {
+	v := btrfstest.Dumped{Path: path, Files: map[string]string{}}
+	err := d.with(path, os.O_RDONLY|unix.O_NOATIME, func(dir *os.File) error {
+		names, err := dir.Readdirnames(0)
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			if v.Files[name], err = d.read(filepath.Join(path, name)); err != nil {
+				return err
+			}
+		}
+		v.Subvolume, err = btrfs.Info(dir)
+		return err
+	})
+	if err != nil || !strings.HasPrefix(path, ".btrmesh/replicas/") {
+		return v, err
+	}
+	var sidecar struct {
+		Share      string     `json:"share"`
+		SourceName string     `json:"source_name"`
+		ShareUUID  btrfs.UUID `json:"share_uuid"`
+	}
+	err = d.with(path+"/../snapshot.json", os.O_RDONLY|unix.O_NOATIME, func(f *os.File) error {
+		return json.NewDecoder(f).Decode(&sidecar)
+	})
+	v.Replica, v.ShareUUID = sidecar.Share+"@"+sidecar.SourceName, sidecar.ShareUUID
+	return v, err
+}
+
+// read reads a file from the disk rather than the page cache.
+func (d realDisk) read(path string) (string, error) {
+	var content bytes.Buffer
+	err := d.with(path, os.O_RDONLY|unix.O_NOATIME, func(f *os.File) error {
+		if err := unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED); err != nil {
+			return err
+		}
+		_, err := content.ReadFrom(f)
+		return err
+	})
+	if errors.Is(err, unix.EIO) {
+		return btrfstest.Unreadable, nil
+	}
+	return content.String(), err
+}
+
+func (d realDisk) CreateShare(name string) error {
+	return d.with(".", os.O_RDONLY, func(top *os.File) error { return btrfs.CreateSubvolume(top, name) })
+}
+
+func (d realDisk) RenameShare(name, to string) error { return os.Rename(d.abs(name), d.abs(to)) }
+
+// WriteFile overwrites in place, so that a concurrent snapshot never sees an empty file.
+func (d realDisk) WriteFile(share, name string, data []byte) error {
+	return d.with(filepath.Join(share, name), os.O_WRONLY|os.O_CREATE, func(f *os.File) error {
+		_, err := f.Write(data)
+		return err
+	})
+}
+
+func (d realDisk) CloneSubvolume(path, share string) error {
+	return d.with(".", os.O_RDONLY, func(top *os.File) error {
+		return d.with(path, os.O_RDONLY, func(from *os.File) error { return btrfs.CreateSnapshot(top, share, from, false) })
+	})
+}
+
+func (d realDisk) DeleteSubvolume(path string) error {
+	v, err := d.dump(path)
+	if err != nil {
+		return err
+	}
+	return d.with(".", os.O_RDONLY, func(top *os.File) error { return btrfs.DeleteByID(top, v.ID) })
+}
+
+func (d realDisk) MakeWritable(path string) error {
+	return d.with(path, os.O_RDONLY, func(dir *os.File) error { return btrfs.SetReadOnly(dir, false) })
+}
+
+// CorruptFile damages one occurrence of the content after another until it hits
+// the file. Freed blocks and older snapshots may have the same content.
+func (d realDisk) CorruptFile(path, name string) error {
+	for {
+		content, err := d.read(filepath.Join(path, name))
+		if err != nil || content == btrfstest.Unreadable {
+			return err
+		}
+		btrfstest.Corrupt(d.t, d.pool, []byte(content))
+	}
+}
