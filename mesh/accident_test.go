@@ -49,6 +49,24 @@ func TestDamage_OldSnapshotStaysMarkedAfterFullRun(t *testing.T) {
 	})
 }
 
+func TestDamage_SourceKeepsLastGoodCopyOfEarlierShare(t *testing.T) {
+	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+		before, err := a.fake.Snapshots(a.ctx())
+		a.check(err)
+		b.findDamage()
+		wantProtection("no_copy", a)
+		a.fake.HideShare("photos")
+		a.newShare("photos", nil)
+		for range 3 {
+			a.trigger(task, true)
+		}
+		_, err = a.DisableTask(a.ctx(), control.DisableTask{Task: task, Release: true})
+		if _, gone := a.fake.FilesOf(before[0].UUID); err == nil || gone != nil {
+			f.t.Errorf("release: %v; the snapshot: %v", err, gone)
+		}
+	})
+}
+
 func TestPromotion_SurvivesRollbackOnSource(t *testing.T) {
 	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
 		b.promote("photos@nas-a")

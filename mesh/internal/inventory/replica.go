@@ -97,7 +97,11 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	}
 	for i := range r.Snapshots {
 		s := &r.Snapshots[i]
-		if s.ShareUUID != c.Share && s.Problem == "" && !slices.Contains(c.EarlierShares, s.ShareUUID) {
+		damaged := r.Record.MayBeDamaged(s.Received)
+		if damaged && !slices.Contains(c.DamagedShares, s.ShareUUID) {
+			c.DamagedShares = append(c.DamagedShares, s.ShareUUID)
+		}
+		if s.ShareUUID != c.Share && s.Problem == "" && !damaged && !slices.Contains(c.EarlierShares, s.ShareUUID) {
 			c.EarlierShares = append(c.EarlierShares, s.ShareUUID)
 		}
 	}

@@ -77,6 +77,7 @@ type Copy struct {
 	Offline    bool      `json:"offline,omitempty"` // its pool is unavailable; the rest is as of ObservedAt
 
 	EarlierShares []btrfs.UUID  `json:"earlier_shares,omitempty"` // other subvolumes of which it has an intact snapshot
+	DamagedShares []btrfs.UUID  `json:"damaged_shares,omitempty"` // subvolumes whose snapshots verification put in doubt
 	SourceDamaged bool          `json:"source_damaged,omitempty"` // verification could not read the source
 	Promotion     Promotion     `json:"promotion,omitzero"`
 	Settings      task.Settings `json:"settings,omitzero"` // as far as runs convey them

@@ -18,9 +18,20 @@ import (
 // the target has said what it holds. The snapshots that d names are kept.
 func (s *sending) prune(ctx context.Context, d plan.Decision) {
 	mine := seq.Filter(s.here, func(snap btrfs.Snapshot) bool { return snap.HeldBy(s.task.Name) })
+	mine = slices.DeleteFunc(mine, s.backsDamagedHistory)
 	for _, snap := range expired(s.task, mine, held(s.have), d, time.Now().UTC()) {
 		s.drop(ctx, snap)
 	}
+}
+
+// backsDamagedHistory reports whether snap belongs to an earlier share whose
+// snapshots on the target are damaged. It may be the last good copy of that share.
+func (s *sending) backsDamagedHistory(snap btrfs.Snapshot) bool {
+	if snap.ShareUUID == s.task.ShareUUID || snap.ShareUUID == s.task.Lineage {
+		return false
+	}
+	replica, _ := s.svc.Inventory.Current().Copy(s.svc.Inventory.Task(s.task).Route())
+	return slices.Contains(replica.DamagedShares, snap.ShareUUID)
 }
 
 // expired returns the snapshots of a task to release. It keeps the newest
