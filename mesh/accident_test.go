@@ -103,6 +103,20 @@ func TestRestore_FailureLeavesNoTaskDespiteGrant(t *testing.T) {
 	})
 }
 
+func TestRetention_UnrelatedCloneIsNoFailback(t *testing.T) {
+	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+		a.edit(control.EditTask{Task: task, Set: []byte(`{"keep_target":"last=1"}`)})
+		a.handOver(task)
+		a.fake.HideShare("photos")
+		a.newShare("music", nil)
+		a.check(a.fake.CloneSubvolume("music", "photos"))
+		a.trigger(a.add("photos", b, daily), true)
+		if n := len(b.committed(a, "photos")); n != 2 {
+			f.t.Errorf("the replica has %d snapshots, want one of each share", n)
+		}
+	})
+}
+
 func TestTakeBack_TargetLost(t *testing.T) {
 	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
 		a.handOver(task)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
@@ -48,6 +49,7 @@ type newTask struct {
 	remote   wire.PoolInfo
 	given    control.TaskSettings // as in the request
 	replicas []inventory.Copy     // of this appliance in the target pool
+	madeFrom receive.Received     // the received snapshot that the share was made from, if any
 	bound    map[string]bool      // the existing tasks that resolve to the same share
 }
 
@@ -125,6 +127,9 @@ func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of End
 	}
 	context.AfterFunc(ctx, leave) // when the request is answered
 	nt.pool = pool
+	if nt.madeFrom, err = receivedParent(ctx, pool, nt.share); err != nil {
+		return nt, err
+	}
 	nt.bound, err = svc.boundTo(ctx, pool, nt.Task)
 	return nt, errors.Join(err, pool.Claim(svc.Me.String()))
 }
@@ -179,8 +184,8 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 		switch {
 		case there && nt.Task.Name == "" && continues(nt.Task, nt.share, t):
 			nt.Task.Name, nt.Task.ReplicaName, nt.Task.Created, nt.Task.NextRun = t.Name, t.ReplicaName, t.Created, t.NextRun
-			nt.Task.RunRequested = time.Now().UTC()    // do not wait for the old task's schedule
-			if lifecycle.PhaseOf(t) != task.Disabled { // a failback, so the history is that of the same share
+			nt.Task.RunRequested = time.Now().UTC()                          // do not wait for the old task's schedule
+			if lifecycle.PhaseOf(t) != task.Disabled && nt.isFailbackOf(t) { // a failback, so the history is that of the same share
 				nt.Task.Lineage = cmp.Or(t.Lineage, t.ShareUUID)
 			}
 			nt.Task.Settings = withDefaults(nt.given, t.Settings)
@@ -229,6 +234,30 @@ func (svc *Service) boundTo(ctx context.Context, pool *pools.Pool, added state.T
 		}
 	}
 	return bound, err
+}
+
+// receivedParent returns the received snapshot that share was made from, or the zero value.
+func receivedParent(ctx context.Context, pool *pools.Pool, share btrfs.Share) (receive.Received, error) {
+	if share.MadeFrom.IsZero() {
+		return receive.Received{}, nil
+	}
+	replicas, err := pool.Replicas.Replicas(ctx)
+	for _, r := range replicas {
+		if i := slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return s.UUID == share.MadeFrom }); i >= 0 {
+			return r.Snapshots[i], nil
+		}
+	}
+	return receive.Received{}, err
+}
+
+// isFailbackOf reports whether the share descends from the promoted replica of old.
+// Without that proof, retention must leave the history of old alone.
+func (nt *newTask) isFailbackOf(old state.Task) bool {
+	return slices.ContainsFunc(nt.replicas, func(c inventory.Copy) bool {
+		promoted := c.Promotion.Subvolume
+		descends := promoted == nt.madeFrom.ShareUUID || promoted == nt.madeFrom.Lineage
+		return string(c.ID.Key) == old.Replica() && !promoted.IsZero() && descends
+	})
 }
 
 // continues reports whether a new task takes over an old one that has stopped,
