@@ -219,7 +219,8 @@ func awaitsCopy(inv *inventory.Inventory, t inventory.Task) bool {
 // the next run should not wait for the schedule.
 func NeedsRun(inv *inventory.Inventory, t inventory.Task) bool {
 	if t.Phase == task.TargetPromoted {
-		return inv.Checked(t) && promotionSettled(inv, t)
+		target, _ := inv.Member(t.Target)
+		return target.Covers(t.TargetPool) && promotionSettled(inv, t)
 	}
 	if t.Phase != task.Active || t.Failing {
 		return false

@@ -135,6 +135,8 @@ func TestNeedsRun(t *testing.T) {
 		"newest deleted":   {func(m *mesh) { m.copy.Snapshot = btrfs.UUID{7} }, true},
 		"rolled back":      {func(m *mesh) { m.task.Drift = inventory.RolledBack }, true},
 		"pool unavailable": {func(m *mesh) { m.b.Copies, m.b.Pools = nil, []inventory.Pool{{Name: "tank"}} }, false},
+		"still promoted":   {func(m *mesh) { m.task.Phase = task.TargetPromoted; promote(m.copy) }, false},
+		"promotion undone": {func(m *mesh) { m.task.Phase, m.task.CommittedAt = task.TargetPromoted, time.Time{} }, true},
 		"backing off":      {func(m *mesh) { m.b.Copies, m.task.Failing = nil, true }, false},
 	}
 	for name, c := range cases {
