@@ -117,6 +117,19 @@ func TestRetention_UnrelatedCloneIsNoFailback(t *testing.T) {
 	})
 }
 
+func TestProtection_ResendIsRequestedAgainAfterEnable(t *testing.T) {
+	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+		b.eraseReplicas()
+		a.fake.Inject(fault(btrfstest.OpSend))
+		wantProtection("no_copy", a, a)
+		stop(a, task)
+		_, err := a.EnableTask(a.ctx(), control.TaskRequest{Task: task})
+		a.check(err)
+		time.Sleep(time.Minute)
+		b.holds(a, "photos")
+	})
+}
+
 func TestTakeBack_TargetLost(t *testing.T) {
 	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
 		a.handOver(task)

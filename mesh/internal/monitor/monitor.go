@@ -101,11 +101,22 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 	svc.publish(r.Conditions, r.Tasks)
 
 	for _, t := range inv.Tasks() {
-		if t.Share.Appliance == svc.Me && health.NeedsRun(inv, t) {
+		switch {
+		case t.Share.Appliance != svc.Me:
+		case health.NeedsRun(inv, t):
 			svc.requestRun(t)
+		case t.Failing || !t.Phase.Runs():
+			svc.forgetRequest(t)
 		}
 	}
 	return r, nil
+}
+
+// forgetRequest allows another request after one that did not lead to a commit.
+func (svc *Service) forgetRequest(t inventory.Task) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	delete(svc.requested, t.Name)
 }
 
 // requestRun requests a run once per commit and phase, so that the operator can cancel it.
