@@ -218,8 +218,11 @@ func awaitsCopy(inv *inventory.Inventory, t inventory.Task) bool {
 // NeedsRun reports whether the disks no longer match the last run of t, so that
 // the next run should not wait for the schedule.
 func NeedsRun(inv *inventory.Inventory, t inventory.Task) bool {
+	target, _ := inv.Member(t.Target)
+	if t.TargetOff {
+		return t.Phase.Runs() && target.ServiceOn
+	}
 	if t.Phase == task.TargetPromoted {
-		target, _ := inv.Member(t.Target)
 		return target.Covers(t.TargetPool) && promotionSettled(inv, t)
 	}
 	if t.Phase != task.Active || t.Failing {

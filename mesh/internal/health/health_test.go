@@ -137,6 +137,8 @@ func TestNeedsRun(t *testing.T) {
 		"pool unavailable": {func(m *mesh) { m.b.Copies, m.b.Pools = nil, []inventory.Pool{{Name: "tank"}} }, false},
 		"still promoted":   {func(m *mesh) { m.task.Phase = task.TargetPromoted; promote(m.copy) }, false},
 		"promotion undone": {func(m *mesh) { m.task.Phase, m.task.CommittedAt = task.TargetPromoted, time.Time{} }, true},
+		"target still off": {func(m *mesh) { m.task.Failing, m.task.TargetOff = true, true }, false},
+		"target on again":  {func(m *mesh) { m.task.Failing, m.task.TargetOff, m.b.ServiceOn = true, true, true }, true},
 		"backing off":      {func(m *mesh) { m.b.Copies, m.task.Failing = nil, true }, false},
 	}
 	for name, c := range cases {

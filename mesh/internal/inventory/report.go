@@ -41,6 +41,8 @@ type Report struct {
 	Pools  []Pool    `json:"pools,omitempty"`
 	Tasks  []Task    `json:"tasks,omitempty"`
 	Copies []Copy    `json:"copies,omitempty"`
+
+	ServiceOn bool `json:"service_on,omitempty"` // false if unknown
 }
 
 // Pool is a pool of the reporting appliance.
@@ -123,7 +125,8 @@ type Task struct {
 	CommittedAt time.Time  `json:"committed_at,omitzero"` // when it did; zero: never
 	AsOf        time.Time  `json:"as_of,omitzero"`        // when the share last equalled Base
 	Failing     bool       `json:"failing,omitempty"`
-	Failure     string     `json:"failure,omitempty"` // why, unless the connection was lost
+	Failure     string     `json:"failure,omitempty"`    // why, unless the connection was lost
+	TargetOff   bool       `json:"target_off,omitempty"` // it failed because the target's service was off
 
 	Drift       Drift    `json:"drift,omitempty"`
 	DisplacedBy string   `json:"displaced_by,omitempty"` // the name of the other share

@@ -21,6 +21,9 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
+	if report.ServiceOn, err = svc.ServiceOn(); err != nil {
+		return Report{}, err
+	}
 	ctx, unread := control.WithSilences(ctx)
 	replicas, err := svc.Replicas(ctx)
 	if err != nil {
@@ -36,7 +39,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	for _, t := range tasks {
 		entry := svc.Task(t)
 		if entry.Failing {
-			entry.Failure = svc.failure(t)
+			entry.Failure, entry.TargetOff = svc.failure(t)
 		}
 		report.Tasks = append(report.Tasks, entry)
 	}
@@ -69,16 +72,16 @@ func (svc *Service) Task(t state.Task) Task {
 }
 
 // failure returns the reason why the last run of t failed, unless it lost its connection.
-func (svc *Service) failure(t state.Task) string {
+func (svc *Service) failure(t state.Task) (reason string, targetOff bool) {
 	last, err := state.Read(svc.Store, func(tx *state.Tx) (state.Run, error) {
 		last, _, err := tx.LastRun(t.Name)
 		return last, err
 	})
 	if err != nil {
-		return err.Error()
+		return err.Error(), false
 	}
 	if protocol.Lost(last) {
-		return ""
+		return "", false
 	}
-	return runs.ReasonOf(last)
+	return runs.ReasonOf(last), last.Code == control.CodeServiceOff
 }
