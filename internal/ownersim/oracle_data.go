@@ -109,11 +109,11 @@ func (s *sim) survives(family int) bool {
 	return slices.ContainsFunc(s.disks, func(v volume) bool { return v.family == family && (v.isShare() || s.intact(v)) })
 }
 
-// hasBase reports whether both ends of a task have an unmodified snapshot in common.
+// hasBase reports whether both ends of a task have a trustworthy snapshot in common.
 func (s *sim) hasBase(disks volumes, source *node, t control.Task) bool {
 	received := disks.replica(s.node(t.Target), t.Replica)
 	return slices.ContainsFunc(disks.heldBy(source, t.Name), func(sent volume) bool {
-		return slices.ContainsFunc(received, func(v volume) bool { return v.ReadOnly && v.Origin() == sent.Origin() })
+		return slices.ContainsFunc(received, func(v volume) bool { return v.ReadOnly && !s.suspect[v.UUID] && v.Origin() == sent.Origin() })
 	})
 }
 

@@ -31,8 +31,12 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	if err := errors.Join(r.findOwn(ctx), r.findForeign(ctx)); err != nil {
 		return wire.Have{}, err
 	}
+	bases, err := r.bases()
+	if err != nil {
+		return wire.Have{}, err
+	}
 	have := wire.Have{
-		Ended: ended, Snapshots: heldOf(r.replica.Snapshots), FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
+		Ended: ended, Snapshots: heldOf(bases), FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
 		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path,
 	}
 	for _, own := range r.own {
@@ -42,6 +46,17 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 		have.Partial = append(have.Partial, wire.Partial{Snapshot: c.Snapshot, CTransID: c.CTransID, Parent: c.Parent, At: c.At.String()})
 	}
 	return have, nil
+}
+
+// bases returns the snapshots that a run may build on. Once a full run has repaired
+// the replica, building on an older snapshot would bring the damage back.
+func (r *receiving) bases() ([]receive.Received, error) {
+	known, err := state.Read(r.svc.Store, func(tx *state.Tx) (state.Replica, error) {
+		known, _, err := tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
+		return known, err
+	})
+	repaired := slices.IndexFunc(r.replica.Snapshots, func(s receive.Received) bool { return !known.MayBeDamaged(s.Received) })
+	return r.replica.Snapshots[max(repaired, 0):], err
 }
 
 // ended tells how the runs the source lost track of ended here.
