@@ -130,6 +130,32 @@ func TestProtection_ResendIsRequestedAgainAfterEnable(t *testing.T) {
 	})
 }
 
+func TestDamage_RollbackDoesNotBuildOnIt(t *testing.T) {
+	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+		before, err := a.fake.Snapshots(a.ctx())
+		a.check(err)
+		b.findDamage()
+		a.trigger(task, true)
+		a.fake.HideShare("photos")
+		a.check(a.fake.CloneSubvolume(before[0].Path(), "photos"))
+		a.trigger(task, false)
+		wantProtection("safe", a, b)
+	})
+}
+
+func TestRun_FullRequestedDuringIncrementalRun(t *testing.T) {
+	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+		b.volume.slowCommits(5 * time.Second)
+		a.write("photos", map[string]string{"one": "changed"})
+		a.trigger(task, false)
+		a.trigger(task, true)
+		time.Sleep(20 * time.Second)
+		if got := b.committed(a, "photos"); len(got) != 3 || !got[2].Parent.IsZero() {
+			f.t.Errorf("no full run followed: %q", a.history(task))
+		}
+	})
+}
+
 func TestTakeBack_TargetLost(t *testing.T) {
 	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
 		a.handOver(task)

@@ -93,11 +93,15 @@ func (s *sending) committed(ctx context.Context) error {
 	err := s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
 		rec.AppliedBytes = rec.StreamBytes
 		return errors.Join(s.markFresh(tx, s.snap.Origin, s.snap.Name, s.asOf), s.change(tx, func(t *state.Task) {
-			t.FullRequested, t.ReplicaPath, t.Took = false, s.have.ReplicaPath, 0
+			t.FullRequested = t.FullRequested && rec.Kind != state.Full
+			t.ReplicaPath, t.Took = s.have.ReplicaPath, 0
 			if rec.Kind == state.Incremental { // a full one does not tell how long the next will take
 				t.Took = rec.Ended.Sub(rec.Started)
 			}
 			s.fulfil(t, rec)
+			if t.FullRequested { // during this run
+				t.RunRequested = time.Now().UTC()
+			}
 			s.handOver(t, s.snap.OTransID >= s.changed)
 		}))
 	})
