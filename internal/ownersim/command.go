@@ -255,6 +255,9 @@ func hasCode(err error, code string) bool {
 
 func (s *sim) execRestoreTask(ctx context.Context, n *node, c command) error {
 	received, held := s.replicaOf(n.task(c.object)), s.disks.heldBy(n, c.object)
+	if c.snapshot == "" { // the default is the newest snapshot that reached the target
+		held = filter(held, func(v volume) bool { return s.delivered[v.Origin()] })
+	}
 	candidates := slices.Concat(named(received, c.snapshot), named(held, c.snapshot))
 	return s.restore(n, c.as, candidates, func() error {
 		return outcome(call(ctx, n, control.RouteTaskRestore, c.object, control.RestoreTask{As: c.as, Snapshot: c.snapshot}))

@@ -74,6 +74,7 @@ func (s *sim) checkSnapshot(v volume) {
 		}
 		s.contents[id] = v.content
 	}
+	s.delivered[v.ReceivedUUID] = true
 	if v.Replica == "" && !v.ReceivedUUID.IsZero() {
 		return // a task's copy of a received snapshot does not name its share
 	}

@@ -60,6 +60,7 @@ type sim struct {
 	condemned  map[btrfs.UUID]bool                  // subvolumes that the owner deleted by name
 	knownBad   map[btrfs.UUID]bool                  // snapshots in which a verification found damage
 	suspect    map[btrfs.UUID]bool                  // their unverified relatives, which may count as damaged or intact
+	delivered  map[btrfs.UUID]bool                  // snapshots that a target has received
 	promotions map[btrfs.UUID]volume                // by share: the snapshot that it was promoted from
 	formerName map[btrfs.UUID]string                // by share
 	sentInFull map[string]bool                      // replicas for which the owner requested a full run
@@ -76,7 +77,7 @@ func Run(t *testing.T, c Config, appliances ...Appliance) {
 		Config: c, t: t, random: rand.New(rand.NewPCG(c.Seed, 0)),
 		history: map[btrfs.UUID]map[content]time.Time{}, contents: map[btrfs.UUID]content{},
 		condemned: map[btrfs.UUID]bool{}, knownBad: map[btrfs.UUID]bool{}, suspect: map[btrfs.UUID]bool{},
-		sentInFull: map[string]bool{},
+		sentInFull: map[string]bool{}, delivered: map[btrfs.UUID]bool{},
 		promotions: map[btrfs.UUID]volume{}, formerName: map[btrfs.UUID]string{},
 	}
 	for _, a := range appliances {
