@@ -1,6 +1,5 @@
-// Package image makes files with an empty btrfs in them and mounts them by a
-// loop device. Demonstrations and tests use it; it needs root, mkfs.btrfs and
-// mount.
+// Package image creates btrfs image files and mounts them on loop devices, for demos and tests. It
+// needs root, mkfs.btrfs and mount.
 package image
 
 import (
@@ -32,9 +31,9 @@ func Create(path string, size int64, label string) error {
 	return nil
 }
 
-// run runs a program; the error has what it says.
+// run runs a program and includes its output in any error.
 func run(program string, args ...string) error {
-	out, err := exec.Command(program, args...).CombinedOutput() //nolint:noctx // it takes a moment
+	out, err := exec.Command(program, args...).CombinedOutput() //nolint:noctx // short-lived command
 	if err != nil {
 		return fmt.Errorf("%s: %w: %s", program, err, bytes.TrimSpace(out))
 	}
@@ -44,9 +43,8 @@ func run(program string, args ...string) error {
 // Mounted is a mounted image.
 type Mounted struct{ path string }
 
-// Mount mounts image on the directory dir. options are those of mount(8),
-// "noatime,compress=zstd"; it may be empty. A failed Mount leaves nothing mounted
-// or attached.
+// Mount mounts image on dir. options is a possibly empty list of mount(8) options, such as
+// "noatime,compress=zstd". On failure, nothing stays mounted or attached.
 func Mount(image, dir, options string) (*Mounted, error) {
 	if err := run("mount", "-t", "btrfs", "-o", "loop,"+options, image, dir); err != nil {
 		return nil, err
@@ -57,13 +55,13 @@ func Mount(image, dir, options string) (*Mounted, error) {
 // Path returns the directory the image is mounted on.
 func (m *Mounted) Path() string { return m.path }
 
-// Close unmounts, and the loop device is free then. While files are open in the
-// mount it waits up to two seconds; then it takes the mount away from sight, so
-// that it ends with the last file closed, and says so. To close twice is no error.
+// Close unmounts the image and frees its loop device. If the mount is still busy after two seconds,
+// Close detaches it and returns an error; the unmount then completes when the last file is closed.
+// Close is idempotent.
 func (m *Mounted) Close() error {
-	const patience, pause = 2 * time.Second, 20 * time.Millisecond
+	const timeout, pause = 2 * time.Second, 20 * time.Millisecond
 	var err error
-	for range patience / pause {
+	for range timeout / pause {
 		err = unix.Unmount(m.path, unix.UMOUNT_NOFOLLOW)
 		if !errors.Is(err, unix.EBUSY) {
 			break
@@ -73,7 +71,7 @@ func (m *Mounted) Close() error {
 	if errors.Is(err, unix.EBUSY) {
 		err = errors.Join(err, unix.Unmount(m.path, unix.UMOUNT_NOFOLLOW|unix.MNT_DETACH))
 	}
-	if err != nil && !errors.Is(err, unix.EINVAL) { // nothing is mounted there any more
+	if err != nil && !errors.Is(err, unix.EINVAL) { // EINVAL: already unmounted
 		return fmt.Errorf("unmount %s: %w", m.path, err)
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 
 const size = 256 << 20
 
-func TestImageIsSparseAndOfTheSizeAskedFor(t *testing.T) {
+func TestCreate_SparseImage(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "image")
 	const size = 10 << 30
 	if err := Create(path, size, ""); err != nil {
@@ -28,7 +28,7 @@ func TestImageIsSparseAndOfTheSizeAskedFor(t *testing.T) {
 	}
 }
 
-func TestCreateRefusesWhatItCannotMakeAndLeavesNothing(t *testing.T) {
+func TestCreate_CleansUpOnFailure(t *testing.T) {
 	for name, c := range map[string]struct {
 		size  int64
 		label string
@@ -39,7 +39,7 @@ func TestCreateRefusesWhatItCannotMakeAndLeavesNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "image")
 			if err := Create(path, c.size, c.label); err == nil {
-				t.Error("it was made")
+				t.Error("Create succeeded, want an error")
 			}
 			if _, err := os.Stat(path); err == nil {
 				t.Error("a file was left behind")
@@ -48,13 +48,13 @@ func TestCreateRefusesWhatItCannotMakeAndLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestCreateKeepsAnExistingFile(t *testing.T) {
+func TestCreate_KeepsExistingFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "image")
 	if err := os.WriteFile(path, []byte("mine"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := Create(path, size, ""); err == nil {
-		t.Error("it was made")
+		t.Error("Create succeeded, want an error")
 	}
 	if text, err := os.ReadFile(path); err != nil || string(text) != "mine" {
 		t.Errorf("the file is now %q (%v)", text, err)

@@ -15,7 +15,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-func TestImagesAreMountedSideBySideAndGrow(t *testing.T) {
+func TestMount_MultipleImages(t *testing.T) {
 	const size = 400 << 20
 	seen := make(map[btrfs.UUID]bool)
 	for i := range 3 {
@@ -41,7 +41,7 @@ func TestImagesAreMountedSideBySideAndGrow(t *testing.T) {
 	}
 }
 
-func TestFilledImageIsSoundAndMountsAgain(t *testing.T) {
+func TestMount_DataSurvivesRemount(t *testing.T) {
 	image := create(t, 600<<20, "")
 	m := mount(t, image, "")
 	data := make([]byte, 200<<20)
@@ -61,9 +61,9 @@ func TestFilledImageIsSoundAndMountsAgain(t *testing.T) {
 	}
 }
 
-func TestFreshImageIsSound(t *testing.T) { check(t, create(t, size, "fresh")) }
+func TestCreate_PassesBtrfsCheck(t *testing.T) { check(t, create(t, size, "fresh")) }
 
-func TestCloseDetachesTheDeviceAndIsRepeatable(t *testing.T) {
+func TestClose_DetachesDevice(t *testing.T) {
 	image := create(t, size, "")
 	m := mount(t, image, "")
 	if !attached(t, image) {
@@ -77,7 +77,7 @@ func TestCloseDetachesTheDeviceAndIsRepeatable(t *testing.T) {
 	wantDetached(t, image)
 }
 
-func TestCloseOfABusyMountSaysSoAndTakesItAway(t *testing.T) {
+func TestClose_BusyMount(t *testing.T) {
 	image := create(t, size, "")
 	m := mount(t, image, "")
 	busy, err := os.Create(filepath.Join(m.Path(), "busy"))
@@ -88,14 +88,14 @@ func TestCloseOfABusyMountSaysSoAndTakesItAway(t *testing.T) {
 		t.Error("closing a busy mount succeeded")
 	}
 	if _, err := os.Stat(filepath.Join(m.Path(), "busy")); err == nil {
-		t.Error("the mount is still to be seen")
+		t.Error("the mount is still visible")
 	}
 	if err := busy.Close(); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestFailedMountLeavesNothingAttached(t *testing.T) {
+func TestMount_CleansUpOnFailure(t *testing.T) {
 	image := create(t, size, "")
 	if m, err := Mount(image, t.TempDir(), "no-such-option"); err == nil {
 		_ = m.Close()
@@ -104,8 +104,8 @@ func TestFailedMountLeavesNothingAttached(t *testing.T) {
 	wantDetached(t, image)
 }
 
-// wantDetached waits until image is on no loop device: whoever looks at all devices, as
-// mkfs.btrfs of another test does, keeps one for a moment.
+// wantDetached waits until image has no loop device. A device scan, such as mkfs.btrfs in another
+// test, can keep one open briefly.
 func wantDetached(t *testing.T, image string) {
 	t.Helper()
 	for range 1000 {
