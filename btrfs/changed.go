@@ -11,20 +11,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ChangedFile is a file of a share that a snapshot does not have, or not so.
+// ChangedFile is a file that was added to a share or modified after a snapshot was taken.
 type ChangedFile struct {
-	Path     string // the first of its names, relative to the share; empty: it was removed meanwhile
+	Path     string // relative to the share, see [FirstName]; empty if the file was just deleted
 	New      bool   // the snapshot has no such file
 	Size     int64  // bytes
 	Modified time.Time
 }
 
-// Changed tells which files of a share were made, written, renamed or given other
-// attributes since a snapshot of it was taken: the first most of them, by inode, and how
-// many there are. Directories do not count, nor does what was removed. Only the parts of
-// the tree that were written since are read, and no file is.
-func (p *Pool) Changed(ctx context.Context, share Share, since Snapshot, most int) (files []ChangedFile, count int, err error) {
-	defer failing("look for changes in", share.Name, &err)
+// Changed lists the files of a share that were created, written, renamed or had attributes changed
+// after the snapshot since. It returns the first limit files in inode order, and the total count.
+// Directories and deleted files are ignored. It reads only tree blocks newer than the snapshot, and
+// no file data.
+func (p *Pool) Changed(
+	ctx context.Context, share Share, since Snapshot, limit int,
+) (files []ChangedFile, count int, err error) {
+	defer wrapError("look for changes in", share.Name, &err)
 	dir, err := p.openKnown(share.ID, share.UUID)
 	if err != nil {
 		return nil, 0, err
@@ -48,15 +50,16 @@ func (p *Pool) Changed(ctx context.Context, share Share, since Snapshot, most in
 		if err != nil && !errors.Is(err, unix.ENOENT) {
 			return files, count, err
 		}
-		isNew := err != nil || before.made != now.made
+		isNew := err != nil || before.created != now.created
 		if !isNew && before.ctime.Equal(now.ctime) {
-			continue // it was read, or deduplicated
+			continue // only read or deduplicated
 		}
-		if count++; len(files) == most {
+		count++
+		if len(files) == limit {
 			continue
 		}
 		at, err := FirstName(dir, it.id)
-		if err != nil && !errors.Is(err, unix.ENOENT) { // it was removed meanwhile
+		if err != nil && !errors.Is(err, unix.ENOENT) { // ENOENT: deleted concurrently
 			return files, count, err
 		}
 		files = append(files, ChangedFile{Path: at, New: isNew, Size: int64(now.size), Modified: now.mtime})
@@ -64,17 +67,16 @@ func (p *Pool) Changed(ctx context.Context, share Share, since Snapshot, most in
 	return files, count, nil
 }
 
-// Generation writes out what is dirty and returns the transaction of the last
-// change to the share: its data, names, attributes or times. A snapshot of it
-// with OTransID >= Generation holds all there is. Reads are changes where the file
-// system keeps access times; a balance or a defragmentation may pass for one.
+// Generation flushes dirty data and returns the transaction that last changed the share's data,
+// names, attributes or times. A snapshot with OTransID >= Generation is up to date. Reads count as
+// changes if the file system records access times. A balance or defragmentation may count too.
 //
-// The kernel's ctransid misses what the log brought back at a mount after a power cut.
-// What it calls generation has that, but counts snapshots too, whoever takes them. So up
-// to the transaction in which the pool was opened, that one decides: after a start, a
-// snapshot of somebody else may pass for a change, once.
+// The kernel's ctransid misses changes replayed from the log after a power failure. Its generation
+// field includes them, but also advances with every snapshot. That field is therefore used only up
+// to the transaction in which the pool was opened. After a restart, another tool's snapshot may
+// count as a change once.
 func (p *Pool) Generation(ctx context.Context, share Share) (transID uint64, err error) {
-	defer failing("read generation", share.Name, &err)
+	defer wrapError("read generation", share.Name, &err)
 	dir, err := p.openKnown(share.ID, share.UUID)
 	if err != nil {
 		return 0, err
@@ -95,7 +97,7 @@ func (p *Pool) IsAsTaken(ctx context.Context, s Snapshot) (same bool, err error)
 	if s.CTransID <= s.OTransID {
 		return true, nil
 	}
-	defer failing("look into snapshot", s.Name, &err)
+	defer wrapError("inspect snapshot", s.Name, &err)
 	dir, err := p.openKnown(s.ID, s.UUID)
 	if err != nil {
 		return false, err
@@ -111,10 +113,9 @@ func (p *Pool) IsAsTaken(ctx context.Context, s Snapshot) (same bool, err error)
 	return IsAsMade(dir, info)
 }
 
-// IsAsMade reports whether a subvolume holds what it held when it was taken or received. A
-// deduplicator may have been at work in it since: that moves its ctransid, as every change
-// does, but the ctime of no file. Only leaves that were written since are read. fs is any
-// file of the file system. It needs CAP_SYS_ADMIN.
+// IsAsMade reports whether a subvolume is unmodified since it was taken or received. Deduplication
+// is not a modification: it advances the subvolume's ctransid but changes no file's ctime. Only
+// newer tree leaves are read. fs is any open file on the file system. IsAsMade needs CAP_SYS_ADMIN.
 func IsAsMade(fs *os.File, s Subvolume) (bool, error) {
 	transID, at := s.OTransID, s.OTime
 	if !s.ReceivedUUID.IsZero() && s.RTransID > transID {
@@ -134,13 +135,12 @@ func IsAsMade(fs *os.File, s Subvolume) (bool, error) {
 	return true, nil
 }
 
-// Foreign lists, newest first, the read-only subvolumes that others than btrmesh have made
-// anywhere on the pool's file system: snapshots that a person or another tool keeps, and
-// received ones. Only those that want takes, and whose content is as it was when they were
-// made, are in it. Their Name is a path below the pool's path, or else from the top of the
-// file system. They may be sent and built upon, and must not be held or removed.
+// Foreign lists, newest first, the read-only subvolumes that users or other tools took or received
+// anywhere on the pool's file system. It returns only unmodified ones for which want returns true.
+// Name is relative to the pool's path or, for a subvolume outside it, to the top level. The caller
+// may send these snapshots and use them as parents, but must not hold or delete them.
 func (p *Pool) Foreign(ctx context.Context, want func(Snapshot) bool) ([]Snapshot, error) {
-	f, paths, unread := p.survey(ctx)
+	f, paths, unread := p.readSubvolumes(ctx)
 	var errs []error
 	var found []Snapshot
 	for id, t := range f {
@@ -150,11 +150,12 @@ func (p *Pool) Foreign(ctx context.Context, want func(Snapshot) bool) ([]Snapsho
 		}
 		s.Foreign = true
 		if s.Name == "" {
-			name, _, err := f.nameOf(place{tree: treeTop}, id, findDir(p.dir))
+			name, _, err := f.nameOf(location{tree: treeTop}, id, findDir(p.dir))
 			s.Name, errs = name, append(errs, err)
 		}
 		same, err := IsAsMade(p.dir, t.Subvolume)
-		if errs = append(errs, err); same {
+		errs = append(errs, err)
+		if same {
 			found = append(found, s)
 		}
 	}

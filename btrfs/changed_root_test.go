@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestChangedTellsTheFilesThatASnapshotDoesNotHave(t *testing.T) {
+func TestChanged_ListsNewAndModifiedFiles(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "photos")
 	dir := filepath.Join(p.Path(), "photos")
@@ -28,7 +28,7 @@ func TestChangedTellsTheFilesThatASnapshotDoesNotHave(t *testing.T) {
 	at := func(name string) string { return filepath.Join(dir, "2025/summer", name) }
 	_, readErr := os.ReadFile(at("7"))
 	must(t, errors.Join(
-		readErr, // changes its access time alone
+		readErr, // changes only the access time
 		os.WriteFile(at("10"), []byte("written"), 0o644),
 		os.Chmod(at("20"), 0o600),
 		os.Rename(at("30"), at("renamed")),
@@ -54,11 +54,13 @@ func TestChangedTellsTheFilesThatASnapshotDoesNotHave(t *testing.T) {
 		}
 	}
 	slices.Sort(got)
-	want := []string{"+2026/link", "+2026/new", "old/summer/10", "old/summer/20", "old/summer/40", "old/summer/50", "old/summer/renamed"}
+	want := []string{
+		"+2026/link", "+2026/new", "old/summer/10", "old/summer/20", "old/summer/40", "old/summer/50", "old/summer/renamed",
+	}
 	if !slices.Equal(got, want) || count != len(want) {
 		t.Errorf("%d files changed: %q, want %q", count, got, want)
 	}
 	if files, count, err = p.Changed(t.Context(), share, snap, 2); len(files) != 2 || count != len(want) || err != nil {
-		t.Errorf("of %d files %+v are shown, %v", count, files, err)
+		t.Errorf("with limit 2: count %d, files %+v, %v", count, files, err)
 	}
 }

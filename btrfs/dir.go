@@ -11,20 +11,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// DirName is the directory of a pool that holds all that btrmesh keeps there.
+// DirName is the name of btrmesh's private directory in a pool.
 const DirName = ".btrmesh"
 
-// sendName is the directory in it of what tasks hold.
+// sendName is the subdirectory of .btrmesh that contains the tasks' snapshot holds.
 const sendName = "send"
 
-// Dir opens the directory of the given components beneath .btrmesh, or
-// .btrmesh itself, and makes what is missing with mode 0700. No component may
-// be a symbolic link, and .btrmesh must belong to root and be closed to others.
-// The caller closes the file.
+// Dir opens the directory below .btrmesh that parts names, or .btrmesh itself if parts is empty. It
+// creates missing directories with mode 0700. No component may be a symbolic link, and .btrmesh
+// must be owned by root and inaccessible to other users. The caller closes the file.
 func (p *Pool) Dir(parts ...string) (*os.File, error) { return p.privateDir(makeDir, parts) }
 
-// FindDir is Dir for who only reads: where something is missing, it fails with
-// fs.ErrNotExist.
+// FindDir is like Dir, but returns fs.ErrNotExist instead of creating a directory.
 func (p *Pool) FindDir(parts ...string) (*os.File, error) { return p.privateDir(subdir, parts) }
 
 func (p *Pool) privateDir(open func(in *os.File, name string) (*os.File, error), parts []string) (*os.File, error) {
@@ -45,8 +43,8 @@ func (p *Pool) privateDir(open func(in *os.File, name string) (*os.File, error),
 	return dir, nil
 }
 
-// checkPrivate guards what replicas hold: setuid files and devices of other
-// machines.
+// checkPrivate verifies that only root can access dir. Replicas may contain setuid files and device
+// nodes from other machines.
 func checkPrivate(dir *os.File) error {
 	var st unix.Stat_t
 	if err := unix.Fstat(int(dir.Fd()), &st); err != nil {
@@ -54,10 +52,10 @@ func checkPrivate(dir *os.File) error {
 	}
 	runtime.KeepAlive(dir)
 	if st.Uid != 0 {
-		return fmt.Errorf("it belongs to uid %d and must belong to root: %w", st.Uid, fs.ErrPermission)
+		return fmt.Errorf("owned by uid %d, but must be owned by root: %w", st.Uid, fs.ErrPermission)
 	}
 	if st.Mode&0o077 != 0 {
-		return fmt.Errorf("it is open to others with mode %#o: %w", st.Mode&0o7777, fs.ErrPermission)
+		return fmt.Errorf("mode %#o allows access by other users: %w", st.Mode&0o7777, fs.ErrPermission)
 	}
 	return nil
 }
@@ -70,7 +68,7 @@ func subdir(dir *os.File, name string) (*os.File, error) {
 	return openBeneath(dir, name, unix.O_RDONLY|unix.O_DIRECTORY, 0)
 }
 
-// makeDir opens the directory name in dir and makes it first if need be.
+// makeDir opens the directory name in dir, creating it if necessary.
 func makeDir(dir *os.File, name string) (*os.File, error) {
 	file, err := subdir(dir, name)
 	if !errors.Is(err, unix.ENOENT) {
@@ -84,9 +82,9 @@ func makeDir(dir *os.File, name string) (*os.File, error) {
 	return subdir(dir, name)
 }
 
-// OpenBeneath opens path, which may have several components, below dir, with flags of
-// open(2). It passes neither a symbolic link, which gives ELOOP, nor a mount, and does not
-// leave dir: both give EXDEV.
+// OpenBeneath opens path below dir with the given open(2) flags. The path may have several
+// components. OpenBeneath returns ELOOP if the path contains a symbolic link, and EXDEV if it
+// crosses a mount point or escapes dir.
 func OpenBeneath(dir *os.File, path string, flags int) (*os.File, error) {
 	fd, err := openat2(dir, path, flags, 0, unix.RESOLVE_NO_XDEV)
 	if err != nil {
@@ -95,7 +93,7 @@ func OpenBeneath(dir *os.File, path string, flags int) (*os.File, error) {
 	return os.NewFile(uintptr(fd), path), nil
 }
 
-// openBeneath is OpenBeneath that may pass mounts. Its errors are bare errnos.
+// openBeneath is like OpenBeneath, but may cross mount points and returns bare errnos.
 func openBeneath(dir *os.File, path string, flags int, mode uint64) (*os.File, error) {
 	fd, err := openat2(dir, path, flags, mode, 0)
 	if err != nil {
@@ -107,7 +105,8 @@ func openBeneath(dir *os.File, path string, flags int, mode uint64) (*os.File, e
 func openat2(dir *os.File, path string, flags int, mode, resolve uint64) (int, error) {
 	resolve |= unix.RESOLVE_BENEATH | unix.RESOLVE_NO_SYMLINKS | unix.RESOLVE_NO_MAGICLINKS
 	for {
-		fd, err := unix.Openat2(int(dir.Fd()), path, &unix.OpenHow{Flags: uint64(flags | unix.O_CLOEXEC), Mode: mode, Resolve: resolve})
+		how := unix.OpenHow{Flags: uint64(flags | unix.O_CLOEXEC), Mode: mode, Resolve: resolve}
+		fd, err := unix.Openat2(int(dir.Fd()), path, &how)
 		runtime.KeepAlive(dir)
 		if !errors.Is(err, unix.EINTR) && !errors.Is(err, unix.EAGAIN) {
 			return fd, err
@@ -115,7 +114,8 @@ func openat2(dir *os.File, path string, flags int, mode, resolve uint64) (int, e
 	}
 }
 
-// errnoOf strips what os adds, since the operation and the path come again.
+// errnoOf unwraps err to its errno, if any, so that a wrapper does not repeat the operation and
+// path.
 func errnoOf(err error) error {
 	if errno, ok := errors.AsType[unix.Errno](err); ok {
 		return errno
@@ -126,17 +126,17 @@ func errnoOf(err error) error {
 // maxName is the longest name of a directory entry, in bytes (BTRFS_NAME_LEN).
 const maxName = 255
 
-// checkName accepts one path component and nothing else.
+// checkName verifies that name is a single path component.
 func checkName(name string) error {
 	switch {
 	case name == "":
 		return errors.New("the name is empty")
 	case name == "." || name == "..":
-		return errors.New("the name is a place holder")
+		return errors.New(`the name must not be "." or ".."`)
 	case len(name) > maxName:
 		return unix.ENAMETOOLONG
 	case strings.ContainsAny(name, "/\x00"):
-		return errors.New("the name has a slash or a zero byte")
+		return errors.New("the name contains a slash or a NUL byte")
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What callers branch on. Each is wrapped in an [Error].
+// Sentinel errors for use with [errors.Is]. They are returned wrapped in an [Error].
 var (
 	ErrNotBtrfs     = errors.New("not on a btrfs file system")
 	ErrNotSubvolume = errors.New("not a subvolume")
@@ -15,11 +15,10 @@ var (
 	ErrInUse        = errors.New("pool is in use")
 )
 
-// Error is a failed operation on a path or a pool. Err is the errno where the
-// kernel gave one.
+// Error records a failed operation on a path or pool. Err is the errno if the kernel returned one.
 type Error struct {
-	Op   string // what was tried: "create snapshot"
-	Path string // what it was tried on; may be relative to the directory given
+	Op   string // the operation, such as "create snapshot"
+	Path string // may be relative to the directory passed to the operation
 	Err  error
 }
 
@@ -29,7 +28,7 @@ func (e *Error) Error() string { return e.Op + " " + e.Path + ": " + e.Err.Error
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// fail wraps err, and is nil if err is.
+// fail wraps err in an [Error]. It returns nil if err is nil.
 func fail(op, path string, err error) error {
 	if err == nil {
 		return nil
@@ -37,10 +36,10 @@ func fail(op, path string, err error) error {
 	return &Error{Op: op, Path: path, Err: err}
 }
 
-// failing is fail for a deferred call: what a function returns is wrapped.
-func failing(op, path string, err *error) { *err = fail(op, path, *err) }
+// wrapError wraps *err in an [Error]. Defer it with a named result.
+func wrapError(op, path string, err *error) { *err = fail(op, path, *err) }
 
-// failIoctl is fail for an ioctl that only btrfs knows.
+// failIoctl is like fail for a btrfs-specific ioctl. It maps ENOTTY to ErrNotBtrfs.
 func failIoctl(op, path string, err error) error {
 	if errors.Is(err, unix.ENOTTY) {
 		err = ErrNotBtrfs

@@ -6,9 +6,9 @@ import (
 )
 
 // Bytes implements Plan.
-func (s *sending) Bytes(ctx context.Context) (bytes int64, err error) {
-	defer failing("estimate", s.sub.UUID.String(), &err)
-	t := tally{since: s.since(), encoded: s.flags&sendCompressed != 0, seen: make([]uint64, seenExtents)}
+func (s *sendPlan) Bytes(ctx context.Context) (bytes int64, err error) {
+	defer wrapError("estimate", s.sub.UUID.String(), &err)
+	t := sizeEstimator{since: s.since(), encoded: s.flags&sendCompressed != 0, seen: make([]uint64, seenExtents)}
 	err = s.walk(ctx, t.since, t.add)
 	return t.bytes, err
 }
@@ -18,7 +18,7 @@ func (s *sending) Bytes(ctx context.Context) (bytes int64, err error) {
 // metadata and needs CAP_SYS_ADMIN.
 func Size(ctx context.Context, subvolume *os.File) (int64, error) {
 	const own = 0 // the tree of subvolume
-	t := tally{encoded: true, seen: make([]uint64, seenExtents)}
+	t := sizeEstimator{encoded: true, seen: make([]uint64, seenExtents)}
 	for it, err := range search(subvolume, own, key{}, lastKey()) {
 		if err != nil {
 			return 0, err
@@ -31,35 +31,41 @@ func Size(ctx context.Context, subvolume *os.File) (int64, error) {
 	return t.bytes, nil
 }
 
-// seenExtents is the length of tally.seen.
-const seenExtents = 1 << 19
+// seenExtents is the length of sizeEstimator.seen.
+const seenExtents = 1 << seenBits
 
-// tally adds up what the items of a snapshot's tree, in their order, cost in a send
-// stream.
-type tally struct {
-	since   uint64 // transaction after the parent's; 0: there is none
-	encoded bool   // compressed extents are sent as they are
+// Parameters of the multiplicative hash that indexes sizeEstimator.seen.
+const (
+	seenBits       = 19
+	seenMultiplier = 0x9e3779b97f4a7c15
+)
+
+// sizeEstimator estimates the size of a send stream from a snapshot's tree items, which must be
+// added in key order.
+type sizeEstimator struct {
+	since   uint64 // first transaction after the parent; 0 for a full send
+	encoded bool   // compressed extents are sent without decompression
 	bytes   int64
 
-	size  uint64   // of the inode that the items are about
-	isNew bool     // it is not in the parent
-	seen  []uint64 // extents that came before, each where its hash says
+	size  uint64   // size of the current inode
+	isNew bool     // the current inode is not in the parent
+	seen  []uint64 // hash table of recent extent addresses; collisions overwrite
 }
 
-// What commands take in bytes, with paths of common length.
+// Approximate sizes of stream commands in bytes, assuming typical path lengths.
 const (
-	costOfInode = 350 // to make it, and give it name, owner, permissions and times
+	costOfInode = 350 // create, rename, chown, chmod and utimes
 	costOfTimes = 100
 	costOfXattr = 60
 	costOfWrite = 40
 	costOfClone = 180
 )
 
-func (t *tally) add(it item) {
+func (t *sizeEstimator) add(it item) {
 	i, isInode := inodeItemOf(it)
 	switch {
 	case isInode:
-		t.size, t.isNew = i.size, i.made >= t.since
+		t.size, t.isNew = i.size, i.created >= t.since
 		if t.isNew {
 			t.bytes += costOfInode
 		} else if i.changed >= t.since {
@@ -72,12 +78,13 @@ func (t *tally) add(it item) {
 	}
 }
 
-func (t *tally) extent(it item) {
+func (t *sizeEstimator) extent(it item) {
 	e, ok := fileExtentOf(it)
 	isOld := e.generation < t.since
+	isHole := e.kind == extentRegular && e.disk == 0
 	switch {
-	case !ok, e.kind == extentPrealloc, e.kind == extentRegular && e.disk == 0, isOld && !t.isNew:
-	case e.kind == extentRegular && (isOld || t.cameBefore(e)):
+	case !ok, e.kind == extentPrealloc, isHole, isOld && !t.isNew:
+	case e.kind == extentRegular && (isOld || t.checkSeen(e)):
 		t.bytes += costOfClone
 	case e.compressed && t.encoded:
 		t.bytes += costOfWrite + int64(e.stored)
@@ -86,10 +93,11 @@ func (t *tally) extent(it item) {
 	}
 }
 
-// cameBefore tells an extent that is shared, unless too many came between.
-func (t *tally) cameBefore(e fileExtent) bool {
-	part := e.disk + e.into
-	at := &t.seen[part*0x9e3779b97f4a7c15>>45] // 19 bits of a multiplicative hash
+// checkSeen records e and reports whether it was already recorded, which means that it is shared.
+// It may miss a duplicate if many other extents were recorded in between.
+func (t *sizeEstimator) checkSeen(e fileExtent) bool {
+	part := e.disk + e.decodedOffset
+	at := &t.seen[part*seenMultiplier>>(64-seenBits)]
 	same := *at == part
 	*at = part
 	return same

@@ -19,8 +19,8 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// off is how far an estimate is from what came, in percent of that.
-func off(t *testing.T, p *btrfs.Pool, r btrfs.SendRequest) (percent float64, estimate, came int64) {
+// estimateError returns the error of the estimate as a percentage of the actual stream size.
+func estimateError(t *testing.T, p *btrfs.Pool, r btrfs.SendRequest) (percent float64, estimate, actual int64) {
 	t.Helper()
 	estimate, err := btrfstest.Estimate(t.Context(), p, r)
 	must(t, err)
@@ -31,23 +31,24 @@ func off(t *testing.T, p *btrfs.Pool, r btrfs.SendRequest) (percent float64, est
 
 func wantEstimate(t *testing.T, p *btrfs.Pool, r btrfs.SendRequest, low, high float64) {
 	t.Helper()
-	percent, estimate, came := off(t, p, r)
-	t.Logf("version %d, compressed %v: estimated %d, %d came: %+.2f %%", r.Version, r.Compressed, estimate, came, percent)
+	percent, estimate, actual := estimateError(t, p, r)
+	t.Logf("version %d, compressed %v: estimated %d, sent %d: %+.2f %%",
+		r.Version, r.Compressed, estimate, actual, percent)
 	if percent < low || percent > high {
-		t.Errorf("estimated %d bytes, %d came: %+.2f %%, want %+.1f to %+.1f", estimate, came, percent, low, high)
+		t.Errorf("estimated %d bytes, sent %d: %+.2f %%, want %+.1f to %+.1f", estimate, actual, percent, low, high)
 	}
 }
 
-// formats are the streams that a pair of kernels may agree on.
+// formats lists the stream formats that two appliances can negotiate.
 var formats = []btrfs.SendRequest{{Version: 1}, {Version: 2}, {Version: 2, Compressed: true}}
 
-func TestEstimateOfAFullStreamComesTrue(t *testing.T) {
+func TestEstimate_FullStream(t *testing.T) {
 	for name, make := range map[string]func(dir string) error{
-		"small files":  func(dir string) error { return btrfstest.Fill(dir, 3000, 100, 16_000, 1) },
-		"tiny files":   func(dir string) error { return btrfstest.Fill(dir, 3000, 0, 300, 1) },
-		"big files":    func(dir string) error { return btrfstest.Fill(dir, 3, 10<<20, 30<<20, 1) },
-		"text":         text,
-		"of all kinds": ofAllKinds,
+		"small files": func(dir string) error { return btrfstest.Fill(dir, 3000, 100, 16_000, 1) },
+		"tiny files":  func(dir string) error { return btrfstest.Fill(dir, 3000, 0, 300, 1) },
+		"big files":   func(dir string) error { return btrfstest.Fill(dir, 3, 10<<20, 30<<20, 1) },
+		"text":        writeTextFiles,
+		"mixed files": writeMixedFiles,
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPool(t, "compress=zstd")
@@ -56,43 +57,45 @@ func TestEstimateOfAFullStreamComesTrue(t *testing.T) {
 			snap := snapshot(t, p, share, "task")
 			for _, r := range formats {
 				r.Snapshot = snap.UUID
-				most := 5.0
-				if name == "tiny files" { // which are names above all
-					most = 50
+				tolerance := 5.0
+				if name == "tiny files" { // paths dominate the stream
+					tolerance = 50
 				}
-				wantEstimate(t, p, r, -most, most)
+				wantEstimate(t, p, r, -tolerance, tolerance)
 			}
 		})
 	}
 }
 
-// text makes files that compress well.
-func text(dir string) error {
+// writeTextFiles creates compressible files.
+func writeTextFiles(dir string) error {
 	for i := range 500 {
 		sub := fmt.Sprintf("%s/some directory/%d", dir, i%9)
+		data := []byte(strings.Repeat(fmt.Sprint("line ", i, "\n"), i*i/10))
 		err := os.MkdirAll(sub, 0o755)
-		if err := errors.Join(err, os.WriteFile(fmt.Sprintf("%s/file-%d", sub, i), []byte(strings.Repeat(fmt.Sprint("line ", i, "\n"), i*i/10)), 0o644)); err != nil {
+		if err := errors.Join(err, os.WriteFile(fmt.Sprintf("%s/file-%d", sub, i), data, 0o644)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// ofAllKinds makes what trees are made of besides files and directories.
-func ofAllKinds(dir string) error {
+// writeMixedFiles creates regular and sparse files, links, FIFOs and extended attributes.
+func writeMixedFiles(dir string) error {
 	err := btrfstest.Fill(dir, 500, 1000, 50_000, 1)
 	for i := range 200 {
 		at := func(kind string) string { return fmt.Sprintf("%s/%s-%d", dir, kind, i) }
 		err = errors.Join(err, os.WriteFile(at("file"), make([]byte, 5000+i), 0o644))
 		err = errors.Join(err, os.Symlink(strings.Repeat("to/", i+1), at("link")), unix.Mkfifo(at("fifo"), 0o600))
-		err = errors.Join(err, os.Link(at("file"), at("hard link of a longer name")), unix.Setxattr(at("file"), "user.mime", []byte("text/plain"), 0))
-		err = errors.Join(err, hollow(at("hollow")))
+		err = errors.Join(err, os.Link(at("file"), at("hard link of a longer name")),
+			unix.Setxattr(at("file"), "user.mime", []byte("text/plain"), 0))
+		err = errors.Join(err, writeSparseFile(at("hollow")))
 	}
 	return err
 }
 
-// hollow makes a file with a hole, some space set aside, and some behind its end.
-func hollow(path string) error {
+// writeSparseFile creates a file with a hole and with preallocated space before and after its end.
+func writeSparseFile(path string) error {
 	f, err := os.Create(path)
 	if err != nil {
 		return err
@@ -103,7 +106,7 @@ func hollow(path string) error {
 	return errors.Join(err, unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 2<<20, 1<<20), f.Close())
 }
 
-func TestEstimateCountsSharedExtentsOnce(t *testing.T) {
+func TestEstimate_CountsSharedExtentsOnce(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	dir := filepath.Join(p.Path(), "a")
@@ -126,11 +129,11 @@ func TestEstimateCountsSharedExtentsOnce(t *testing.T) {
 	}
 }
 
-func TestEstimateOfAnIncrementCountsWhatIsNew(t *testing.T) {
+func TestEstimate_IncrementalStream(t *testing.T) {
 	p := newPool(t, "compress=zstd")
 	share := newShare(t, p, "a")
 	dir := filepath.Join(p.Path(), "a")
-	must(t, errors.Join(btrfstest.Fill(dir, 2000, 1000, 16_000, 1), ofAllKinds(dir)))
+	must(t, errors.Join(btrfstest.Fill(dir, 2000, 1000, 16_000, 1), writeMixedFiles(dir)))
 	parent := snapshot(t, p, share, "task")
 	for _, c := range []struct {
 		name      string
@@ -140,7 +143,7 @@ func TestEstimateOfAnIncrementCountsWhatIsNew(t *testing.T) {
 		{"new files", func() error { return btrfstest.Fill(dir+"/more", 300, 1000, 16_000, 2) }, -5, 5},
 		{"one block in a file", func() error { return randomize(dir+"/file-1", 0, 4096) }, -5, 15},
 		{"appended", func() error { return randomize(dir+"/file-2", 5002, 100_000) }, -2, 10},
-		{"a whole file again", func() error { return randomize(dir+"/file-3", 0, 200_000) }, -2, 10},
+		{"rewritten file", func() error { return randomize(dir+"/file-3", 0, 200_000) }, -2, 10},
 	} {
 		must(t, c.change())
 		snap := snapshot(t, p, share, "task")
@@ -163,7 +166,7 @@ func randomize(path string, at int64, size int) error {
 	return errors.Join(err, f.Close())
 }
 
-func TestEstimateCountsNoRemovals(t *testing.T) {
+func TestEstimate_IgnoresDeletions(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	dir := filepath.Join(p.Path(), "a")
@@ -174,7 +177,7 @@ func TestEstimateCountsNoRemovals(t *testing.T) {
 	wantEstimate(t, p, btrfs.SendRequest{Snapshot: second.UUID, Parent: first.UUID}, -100, 0)
 }
 
-func TestEstimateEndsWithItsContext(t *testing.T) {
+func TestEstimate_Canceled(t *testing.T) {
 	p := newPool(t, "")
 	first, _ := history(t, p)
 	stop := errors.New("stop")

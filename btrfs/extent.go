@@ -12,13 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Encoded says how the bytes given to [EncodedWrite] are to be read; see
-// struct btrfs_ioctl_encoded_io_args. Lengths and offsets are in bytes.
+// Encoded describes the data passed to [EncodedWrite]; see struct btrfs_ioctl_encoded_io_args.
+// Lengths and offsets are in bytes.
 type Encoded struct {
-	Offset          int64  // where in the file
-	Len             uint64 // of the file range this makes up
-	UnencodedLen    uint64 // of the whole extent once decoded, at most 128 KiB
-	UnencodedOffset uint64 // where in the decoded extent the file range starts
+	Offset          int64  // start of the file range
+	Len             uint64 // length of the file range
+	UnencodedLen    uint64 // length of the whole decoded extent, at most 128 KiB
+	UnencodedOffset uint64 // start of the file range within the decoded extent
 	Compression     uint32 // BTRFS_ENCODED_IO_COMPRESSION_*: 1 zlib, 2 zstd, 3..7 lzo by sector size
 	Encryption      uint32 // must be 0
 }
@@ -39,10 +39,10 @@ type encodedArgs struct {
 
 var _ = [1]struct{}{}[unsafe.Sizeof(encodedArgs{})-128]
 
-// EncodedWrite writes a compressed extent as it is to the file that is open as fd.
-// All of data is written or none. EINVAL means a range the file cannot take
-// compressed (an unaligned end before the end of the file, no checksums), ENOTTY a
-// kernel before 5.18.
+// EncodedWrite writes a compressed extent to fd without decompressing it. It writes all of data or
+// nothing. It returns EINVAL if the range cannot be stored compressed, for example if it has an
+// unaligned end before the end of the file or the file has no checksums. It returns ENOTTY before
+// Linux 5.18.
 func EncodedWrite(fd int, data []byte, e Encoded) error {
 	if len(data) == 0 {
 		return fmt.Errorf("write encoded at byte %d: %w", e.Offset, unix.EINVAL)
@@ -54,7 +54,7 @@ func EncodedWrite(fd int, data []byte, e Encoded) error {
 		unencodedLen: e.UnencodedLen, unencodedOffset: e.UnencodedOffset,
 		compression: e.Compression, encryption: e.Encryption,
 	}
-	// The call keeps args alive, and args what they point to; nothing of it moves meanwhile.
+	// The system call keeps args and the memory they reference alive and in place.
 	for {
 		_, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), iocEncodedWrite, uintptr(unsafe.Pointer(&args)))
 		switch errno {
@@ -67,30 +67,30 @@ func EncodedWrite(fd int, data []byte, e Encoded) error {
 	}
 }
 
-// CloneRange lets dst share length bytes of src. A zero length means up to the
-// end of src. Offsets and length are multiples of the block size, except that
-// a range may end at the end of src. It needs no privilege but both files open,
-// dst for writing.
+// CloneRange reflinks length bytes from src into dst, which must be open for writing. A zero length
+// means up to the end of src. Offsets and length must be multiples of the block size, except that a
+// range may end at the end of src. CloneRange needs no privilege.
 func CloneRange(dst *os.File, dstOffset int64, src *os.File, srcOffset, length int64) error {
 	err := unix.IoctlFileCloneRange(int(dst.Fd()), &unix.FileCloneRange{
-		Src_fd: int64(src.Fd()), Src_offset: uint64(srcOffset), Src_length: uint64(length), Dest_offset: uint64(dstOffset),
+		Src_fd: int64(src.Fd()), Src_offset: uint64(srcOffset), Src_length: uint64(length),
+		Dest_offset: uint64(dstOffset),
 	})
 	runtime.KeepAlive(src)
 	runtime.KeepAlive(dst)
 	return fail("clone range", dst.Name(), err)
 }
 
-// fileExtent is what matters here in a struct btrfs_file_extent_item of
-// linux/btrfs_tree.h. Offsets and lengths are in bytes.
+// fileExtent holds selected fields of struct btrfs_file_extent_item. Offsets and lengths are in
+// bytes.
 type fileExtent struct {
-	kind       uint8 // BTRFS_FILE_EXTENT_*
-	compressed bool
-	generation uint64 // transaction that wrote it
-	offset     uint64 // in the file
-	length     uint64 // in the file
-	stored     uint64 // length on the disk or in the leaf
-	disk       uint64 // where it begins there; 0: a hole
-	into       uint64 // where its part begins, once decompressed
+	kind          uint8 // BTRFS_FILE_EXTENT_*
+	compressed    bool
+	generation    uint64 // transaction that wrote it
+	offset        uint64 // in the file
+	length        uint64 // in the file
+	stored        uint64 // length on the disk or in the leaf
+	disk          uint64 // address on disk; 0 for a hole
+	decodedOffset uint64 // start of the referenced range within the decompressed extent
 }
 
 const (
@@ -99,7 +99,7 @@ const (
 	extentPrealloc = 2 // BTRFS_FILE_EXTENT_PREALLOC
 )
 
-// fileExtentOf is false for what is no whole item.
+// fileExtentOf decodes a file extent item. It returns false for a truncated item or another type.
 func fileExtentOf(it item) (fileExtent, bool) {
 	const header, size = 21, 53
 	b := it.data
@@ -115,40 +115,41 @@ func fileExtentOf(it item) (fileExtent, bool) {
 	if len(b) < size {
 		return fileExtent{}, false
 	}
-	e.disk, e.stored, e.into, e.length = u64(21), u64(29), u64(37), u64(45)
+	e.disk, e.stored, e.decodedOffset, e.length = u64(21), u64(29), u64(37), u64(45)
 	return e, true
 }
 
-// Extent is a stretch of a file that has data. Offset and length are in bytes of
-// the file.
+// Extent is a byte range of a file that contains data.
 type Extent struct {
 	Inode       uint64
 	Offset, Len int64
 }
 
-// Written yields the extents of the inodes first to last, in the subvolume that
-// dir is in, that a transaction since or a later one wrote, by inode and offset;
-// holes, space set aside and clones of older extents are none. What is still in
-// memory is none either: an extent is there once its data was written, and only
-// then. It ends after an error. It costs a walk over the leaves of these inodes
-// that changed since, and needs CAP_SYS_ADMIN.
+// Written yields the extents written in transaction since or later, for inodes first through last
+// of the subvolume that contains dir. They are ordered by inode and offset. Holes, preallocated
+// space and clones of older extents are omitted. An extent appears only after its data has reached
+// the disk. Iteration stops after an error.
+//
+// Written reads only the changed tree leaves of those inodes. It needs CAP_SYS_ADMIN.
 func Written(dir *os.File, since, first, last uint64) iter.Seq2[Extent, error] {
 	const own = 0 // the tree of dir
 	return func(yield func(Extent, error) bool) {
-		for it, err := range searchSince(dir, own, since, key{id: first}, key{id: last, kind: math.MaxUint8, offset: math.MaxUint64}) {
+		end := key{id: last, kind: math.MaxUint8, offset: math.MaxUint64}
+		for it, err := range searchSince(dir, own, since, key{id: first}, end) {
 			if err != nil {
 				yield(Extent{}, err)
 				return
 			}
-			if e, ok := writtenBy(it, since); ok && !yield(e, nil) {
+			if e, ok := writtenSince(it, since); ok && !yield(e, nil) {
 				return
 			}
 		}
 	}
 }
 
-// writtenBy returns the extent an item stands for if it is that new.
-func writtenBy(it item, since uint64) (Extent, bool) {
+// writtenSince decodes an extent item and reports whether it has data from transaction since or
+// later.
+func writtenSince(it item, since uint64) (Extent, bool) {
 	e, ok := fileExtentOf(it)
 	hasData := e.kind == extentInline || e.kind == extentRegular && e.disk != 0
 	return Extent{it.id, int64(e.offset), int64(e.length)}, ok && hasData && e.generation >= since

@@ -12,7 +12,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-func TestForeignSnapshotsAreThoseOfOthersThatNobodyChanged(t *testing.T) {
+func TestForeign_ListsUnmodifiedSnapshots(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "photos")
 	must(t, os.WriteFile(filepath.Join(p.Path(), "photos/a"), []byte("a"), 0o600))
@@ -22,7 +22,7 @@ func TestForeignSnapshotsAreThoseOfOthersThatNobodyChanged(t *testing.T) {
 	for _, name := range []string{"older", "changed", "newer"} {
 		must(t, btrfs.CreateSnapshot(dir, name, source, true))
 	}
-	time.Sleep(20 * time.Millisecond) // the clock of ctime ticks every 10 ms at the least
+	time.Sleep(20 * time.Millisecond) // ctime has a resolution of up to 10 ms
 	changed := openDir(t, filepath.Join(p.Path(), "changed"))
 	must(t, btrfs.SetReadOnly(changed, false))
 	must(t, os.WriteFile(filepath.Join(p.Path(), "changed/a"), []byte("b"), 0o600))
@@ -43,6 +43,6 @@ func TestForeignSnapshotsAreThoseOfOthersThatNobodyChanged(t *testing.T) {
 	}
 	none, err := p.Foreign(t.Context(), func(btrfs.Snapshot) bool { return false })
 	if len(none) > 0 || err != nil {
-		t.Errorf("nobody wants them: %v, %v", none, err)
+		t.Errorf("with a filter that rejects all: %v, %v", none, err)
 	}
 }

@@ -14,22 +14,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// place is a directory, named by its subvolume and its path in there, "" for
-// the top.
-type place struct {
+// location identifies a directory by subvolume ID and path within that subvolume. The subvolume's
+// root has the empty path.
+type location struct {
 	tree uint64
 	path string
 }
 
-// tree is a subvolume as the tree of tree roots has it.
+// tree is a subvolume's entry in the root tree.
 type tree struct {
 	Subvolume
-	linked bool   // it has a directory entry; false once deleted, and for the top level
+	linked bool   // has a directory entry; false for deleted subvolumes and the top level
 	dir    uint64 // inode of the directory with that entry, in ParentID
 	name   string
 }
 
-// forest is all subvolumes of a file system by id, read at about one time.
+// forest holds the subvolumes of a file system by ID. It is not read atomically.
 type forest map[uint64]*tree
 
 // readForest reads the root items and back references of all subvolumes.
@@ -77,7 +77,7 @@ func defaultSubvolume(fs *os.File) (uint64, error) {
 	return treeTop, nil
 }
 
-// add takes in what it knows of an item and ignores the rest.
+// add records a subvolume's root item or back reference. It ignores other items.
 func (f forest) add(it item) {
 	if it.id != treeTop && (it.id < rootInode || it.id > lastFreeID) {
 		return
@@ -99,9 +99,9 @@ func (f forest) at(id uint64) *tree {
 	return t
 }
 
-// readRootItem reads struct btrfs_root_item, little-endian and packed. Items
-// written by kernels before 3.6 end at the level, or carry stale fields after
-// it: then the two generations differ.
+// readRootItem decodes struct btrfs_root_item, which is packed and little-endian. Items written
+// before Linux 3.6 either end at the level field or have stale fields after it. In the latter case,
+// the item's two generation fields differ.
 func (t *tree) readRootItem(b []byte) {
 	const oldSize, size = 239, 439
 	if len(b) < oldSize {
@@ -124,35 +124,35 @@ func (t *tree) readRootItem(b []byte) {
 
 // readRootRef reads struct btrfs_root_ref: directory, sequence, length, name.
 func (t *tree) readRootRef(parent uint64, b []byte) {
-	if len(b) < 18 {
+	const headerSize = 18
+	if len(b) < headerSize {
 		return
 	}
 	n := int(binary.LittleEndian.Uint16(b[16:]))
-	if len(b) < 18+n || checkName(string(b[18:18+n])) != nil {
+	if len(b) < headerSize+n || checkName(string(b[headerSize:headerSize+n])) != nil {
 		return
 	}
 	t.ParentID, t.linked = parent, true
-	t.dir, t.name = binary.LittleEndian.Uint64(b), string(b[18:18+n])
+	t.dir, t.name = binary.LittleEndian.Uint64(b), string(b[headerSize:headerSize+n])
 }
 
-// dirPath finds the path of a directory in its subvolume, "" for the top.
+// dirPath returns the path of a directory within its subvolume, or "" for the root.
 type dirPath func(inode) (string, error)
 
 // inode is an inode number in a subvolume.
 type inode struct{ tree, number uint64 }
 
-// below returns the path from base of each subvolume under it, by id. base
-// itself is not among them, nor is one that vanished meanwhile. What lies in a
-// directory that cannot be read is left out; the error, which comes with the
-// others, is that of one such directory.
-func (f forest) below(base place, find dirPath) (map[uint64]string, error) {
+// below returns the paths of the subvolumes under base, relative to base and keyed by ID. It omits
+// base itself and concurrently deleted subvolumes. If some directories are unreadable, it returns
+// the remaining paths together with one of the errors.
+func (f forest) below(base location, find dirPath) (map[uint64]string, error) {
 	return f.selectBelow(base, find, func(*tree) bool { return true })
 }
 
 // selectBelow is like below for the subvolumes that want accepts. Each directory
 // costs a system call, so callers skip the subvolumes they do not need.
-func (f forest) selectBelow(base place, find dirPath, want func(*tree) bool) (map[uint64]string, error) {
-	find = remembered(find)
+func (f forest) selectBelow(base location, find dirPath, want func(*tree) bool) (map[uint64]string, error) {
+	find = memoizeDirPath(find)
 	paths := make(map[uint64]string)
 	var failed error
 	for id, t := range f {
@@ -170,10 +170,10 @@ func (f forest) selectBelow(base place, find dirPath, want func(*tree) bool) (ma
 	return paths, failed
 }
 
-// nameOf climbs from a subvolume and returns its path from base or, where it does not lie
-// below that, from the top of the file system. One that has no place gives ENOENT. The
-// number of steps is bounded in case the file system lies.
-func (f forest) nameOf(base place, id uint64, find dirPath) (name string, elsewhere bool, err error) {
+// nameOf returns the path of a subvolume relative to base or, if it is elsewhere, to the top level.
+// It returns ENOENT for an unreachable subvolume. The walk is bounded because a corrupt file system
+// could contain a cycle.
+func (f forest) nameOf(base location, id uint64, find dirPath) (name string, elsewhere bool, err error) {
 	for range len(f) {
 		t := f[id]
 		if t == nil || !t.linked {
@@ -203,7 +203,7 @@ func cutDir(p, dir string) (string, bool) {
 	return strings.CutPrefix(p, dir+"/")
 }
 
-func remembered(find dirPath) dirPath {
+func memoizeDirPath(find dirPath) dirPath {
 	type answer struct {
 		path string
 		err  error
@@ -227,17 +227,17 @@ type lookupArgs struct {
 
 var _ = [1]struct{}{}[unsafe.Sizeof(lookupArgs{})-4096]
 
-// lookupDir asks the kernel for the path of a directory. Tree 0 is the one fs
-// is in; place says which that was.
-func lookupDir(fs *os.File, i inode) (place, error) {
+// lookupDir asks the kernel for the path of a directory. Tree 0 means the subvolume that contains
+// fs; the result has its actual ID.
+func lookupDir(fs *os.File, i inode) (location, error) {
 	args := lookupArgs{tree: i.tree, inode: i.number}
 	if err := ioctl(fs, iocInoLookup, unsafe.Pointer(&args)); err != nil {
-		return place{}, failIoctl("look up directory", fs.Name(), err)
+		return location{}, failIoctl("look up directory", fs.Name(), err)
 	}
-	return place{args.tree, strings.TrimSuffix(unix.ByteSliceToString(args.name[:]), "/")}, nil
+	return location{args.tree, strings.TrimSuffix(unix.ByteSliceToString(args.name[:]), "/")}, nil
 }
 
-// findDir is the dirPath of a real file system.
+// findDir returns a dirPath that queries the kernel.
 func findDir(fs *os.File) dirPath {
 	return func(i inode) (string, error) {
 		if i.number == rootInode {
@@ -248,11 +248,11 @@ func findDir(fs *os.File) dirPath {
 	}
 }
 
-// placeOf says where dir is now.
-func placeOf(dir *os.File) (place, error) {
+// locationOf returns the current location of dir.
+func locationOf(dir *os.File) (location, error) {
 	var st unix.Stat_t
 	if err := unix.Fstat(int(dir.Fd()), &st); err != nil {
-		return place{}, fail("inspect", dir.Name(), err)
+		return location{}, fail("inspect", dir.Name(), err)
 	}
 	runtime.KeepAlive(dir)
 	return lookupDir(dir, inode{0, st.Ino})

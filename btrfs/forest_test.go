@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// plant adds a subvolume the way the kernel tells of it.
-func (f forest) plant(id, parent, dir uint64, name string, flags uint64) {
+// addSubvolume adds a subvolume from items in the kernel's format.
+func (f forest) addSubvolume(id, parent, dir uint64, name string, flags uint64) {
 	root := make([]byte, 439)
 	binary.LittleEndian.PutUint64(root[160:], 7)
 	binary.LittleEndian.PutUint64(root[208:], flags)
@@ -28,7 +28,7 @@ func (f forest) plant(id, parent, dir uint64, name string, flags uint64) {
 	f.add(item{key: key{id, typeRootBackref, parent}, data: append(ref, name...)})
 }
 
-// dirs is the dirPath of directories known beforehand.
+// dirs returns a dirPath backed by a map.
 func dirs(known map[inode]string) dirPath {
 	return func(i inode) (string, error) {
 		p, ok := known[i]
@@ -39,40 +39,41 @@ func dirs(known map[inode]string) dirPath {
 	}
 }
 
-func orchard() (forest, dirPath) {
+func sampleForest() (forest, dirPath) {
 	f := forest{}
-	f.plant(treeTop, 0, 0, "", 0)
-	f.plant(256, treeTop, 256, "photos", 0)
-	f.plant(257, 256, 300, "raw", 0)
-	f.plant(258, treeTop, 301, "20261123T100000Z", rootReadOnly)
-	f.plant(259, treeTop, 301, "mine", rootReadOnly)
-	f.plant(260, treeTop, 301, "20261123T100000.500Z", 0)
-	f.plant(265, treeTop, 301, "20261123T110000Z", rootReadOnly)
-	f.plant(261, 0, 0, "", 0)             // deleted
-	f.plant(262, treeTop, 999, "lost", 0) // its directory has vanished
-	f.plant(263, 264, 256, "round", 0)
-	f.plant(264, 263, 256, "about", 0)
+	f.addSubvolume(treeTop, 0, 0, "", 0)
+	f.addSubvolume(256, treeTop, 256, "photos", 0)
+	f.addSubvolume(257, 256, 300, "raw", 0)
+	f.addSubvolume(258, treeTop, 301, "20261123T100000Z", rootReadOnly)
+	f.addSubvolume(259, treeTop, 301, "mine", rootReadOnly)
+	f.addSubvolume(260, treeTop, 301, "20261123T100000.500Z", 0)
+	f.addSubvolume(265, treeTop, 301, "20261123T110000Z", rootReadOnly)
+	f.addSubvolume(261, 0, 0, "", 0)             // deleted
+	f.addSubvolume(262, treeTop, 999, "lost", 0) // its directory has vanished
+	f.addSubvolume(263, 264, 256, "round", 0)
+	f.addSubvolume(264, 263, 256, "about", 0)
 	return f, dirs(map[inode]string{
-		{treeTop, 256}: "", {256, 300}: "2025/may", {treeTop, 301}: ".btrmesh/snapshots/" + UUID{}.String(), {263, 256}: "", {264, 256}: "",
+		{treeTop, 256}: "", {256, 300}: "2025/may", {treeTop, 301}: ".btrmesh/snapshots/" + UUID{}.String(),
+		{263, 256}: "", {264, 256}: "",
 	})
 }
 
-// orchardPath is where the snapshots of the orchard are.
-var orchardPath = snapshotsPath + "/" + UUID{}.String() + "/"
+// samplePath is the snapshot directory in sampleForest.
+var samplePath = snapshotsPath + "/" + UUID{}.String() + "/"
 
-func TestSubvolumesAreFoundBelowAPlace(t *testing.T) {
-	f, find := orchard()
+func TestForest_Below(t *testing.T) {
+	f, find := sampleForest()
 	for name, c := range map[string]struct {
-		base place
+		base location
 		want map[uint64]string
 	}{
-		"top level": {place{treeTop, ""}, map[uint64]string{
-			256: "photos", 257: "photos/2025/may/raw", 258: orchardPath + "20261123T100000Z",
-			259: orchardPath + "mine", 260: orchardPath + "20261123T100000.500Z", 265: orchardPath + "20261123T110000Z",
+		"top level": {location{treeTop, ""}, map[uint64]string{
+			256: "photos", 257: "photos/2025/may/raw", 258: samplePath + "20261123T100000Z",
+			259: samplePath + "mine", 260: samplePath + "20261123T100000.500Z", 265: samplePath + "20261123T110000Z",
 		}},
-		"subvolume":         {place{256, ""}, map[uint64]string{257: "2025/may/raw"}},
-		"directory":         {place{256, "2025"}, map[uint64]string{257: "may/raw"}},
-		"directory by half": {place{256, "20"}, map[uint64]string{}},
+		"subvolume":              {location{256, ""}, map[uint64]string{257: "2025/may/raw"}},
+		"directory":              {location{256, "2025"}, map[uint64]string{257: "may/raw"}},
+		"partial directory name": {location{256, "20"}, map[uint64]string{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := f.below(c.base, find)
@@ -86,9 +87,9 @@ func TestSubvolumesAreFoundBelowAPlace(t *testing.T) {
 	}
 }
 
-func TestADirectoryThatCannotBeReadHidesNoOtherSubvolume(t *testing.T) {
-	f, find := orchard()
-	got, err := f.below(place{treeTop, ""}, func(at inode) (string, error) {
+func TestForest_SkipsUnreadableDirectory(t *testing.T) {
+	f, find := sampleForest()
+	got, err := f.below(location{treeTop, ""}, func(at inode) (string, error) {
 		if at.tree == 256 {
 			return "", unix.EIO
 		}
@@ -99,9 +100,9 @@ func TestADirectoryThatCannotBeReadHidesNoOtherSubvolume(t *testing.T) {
 	}
 }
 
-func TestSharesAndSnapshotsAreToldApartByPlaceAndFlag(t *testing.T) {
-	f, find := orchard()
-	paths, err := f.below(place{treeTop, ""}, find)
+func TestForest_SeparatesSharesFromSnapshots(t *testing.T) {
+	f, find := sampleForest()
+	paths, err := f.below(location{treeTop, ""}, find)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,13 +114,14 @@ func TestSharesAndSnapshotsAreToldApartByPlaceAndFlag(t *testing.T) {
 	if diff := cmp.Diff(want, shares); diff != "" {
 		t.Errorf("shares (-want +got):\n%s", diff)
 	}
-	snapshots := snapshotsOf(f, paths, holders{orchardPath + "20261123T100000Z": {"a", "b"}})
-	if len(snapshots) != 2 || snapshots[0].ID != 258 || !slices.Equal(snapshots[0].Tasks, []string{"a", "b"}) || len(snapshots[1].Tasks) > 0 {
+	snapshots := snapshotsOf(f, paths, holders{samplePath + "20261123T100000Z": {"a", "b"}})
+	if len(snapshots) != 2 || snapshots[0].ID != 258 ||
+		!slices.Equal(snapshots[0].Tasks, []string{"a", "b"}) || len(snapshots[1].Tasks) > 0 {
 		t.Errorf("snapshots are %+v", snapshots)
 	}
 }
 
-func TestRootItemOfAnOldKernelHasNoUUID(t *testing.T) {
+func TestRootItem_OldFormatHasNoUUID(t *testing.T) {
 	whole := make([]byte, 439)
 	whole[160], whole[239], whole[247] = 7, 6, 1
 	for name, data := range map[string][]byte{"short": whole[:239], "stale": whole} {
@@ -131,7 +133,7 @@ func TestRootItemOfAnOldKernelHasNoUUID(t *testing.T) {
 	}
 }
 
-func TestRootItemFieldsAreWhereTheKernelPutsThem(t *testing.T) {
+func TestRootItem_FieldOffsets(t *testing.T) {
 	b := make([]byte, 439)
 	for i := range b {
 		b[i] = byte(i)
@@ -148,7 +150,7 @@ func TestRootItemFieldsAreWhereTheKernelPutsThem(t *testing.T) {
 	}
 }
 
-func TestCutItemsAreIgnored(t *testing.T) {
+func TestTree_IgnoresMalformedItems(t *testing.T) {
 	var s tree
 	s.readRootItem(make([]byte, 238))
 	s.readRootRef(5, make([]byte, 17))

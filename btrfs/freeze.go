@@ -8,12 +8,13 @@ import (
 	"strings"
 )
 
-// InUseError says that files of a share are open for writing.
+// InUseError reports that files in a share are open for writing.
 type InUseError struct {
 	Share string
-	By    []string // "postgres (812)", each once
+	By    []string // distinct processes, such as "postgres (812)"
 }
 
+// Error implements error.
 func (e *InUseError) Error() string {
 	return fmt.Sprintf("files of %s are open for writing by %s", e.Share, strings.Join(e.By, ", "))
 }

@@ -14,7 +14,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-func TestAShareIsFrozenWhenNobodyWritesToIt(t *testing.T) {
+func TestFreeze_RequiresNoWriters(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "photos")
 	path := filepath.Join(p.Path(), share.Name, "file")
@@ -32,12 +32,12 @@ func TestAShareIsFrozenWhenNobodyWritesToIt(t *testing.T) {
 	if err := open.Close(); err != nil {
 		t.Fatal(err)
 	}
-	read, err := os.Open(path) // who only reads is no obstacle
+	read, err := os.Open(path) // readers do not prevent a freeze
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = read.Close() }()
-	for range 2 { // it is harmless to repeat it
+	for range 2 { // Freeze is idempotent
 		if err := p.Freeze(t.Context(), share); err != nil {
 			t.Fatal(err)
 		}

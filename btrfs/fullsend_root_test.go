@@ -19,15 +19,15 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// mixture makes a share of everything, with much that is shared and small parts of
-// large extents, and a snapshot of it.
-func mixture(t *testing.T, p *btrfs.Pool) btrfs.Snapshot {
+// mixedSnapshot snapshots a new share with all file types, many shared extents and partly
+// overwritten large extents.
+func mixedSnapshot(t *testing.T, p *btrfs.Pool) btrfs.Snapshot {
 	t.Helper()
 	share := newShare(t, p, "a")
 	dir := filepath.Join(p.Path(), "a")
 	must(t, btrfstest.Mutate(dir, 5, 400))
 	must(t, errors.Join(btrfstest.Fill(dir+"/small", 300, 10, 16_000, 1), btrfstest.Fill(dir+"/big", 2, 3<<20, 5<<20, 2)))
-	must(t, text(dir+"/text"))
+	must(t, writeTextFiles(dir+"/text"))
 	for i := range 20 {
 		copied, err := os.Create(fmt.Sprintf("%s/copy %d", dir, i))
 		must(t, err)
@@ -38,19 +38,19 @@ func mixture(t *testing.T, p *btrfs.Pool) btrfs.Snapshot {
 	return snapshot(t, p, share, "task")
 }
 
-// TestFullSendNamesTheFileThatCannotBeRead spoils the content of a file on the disk.
-func TestFullSendNamesTheFileThatCannotBeRead(t *testing.T) {
+// The test corrupts a file's data on disk.
+func TestSend_ReportsUnreadableFile(t *testing.T) {
 	for _, mount := range []string{"", "compress-force=zstd"} {
 		for _, r := range formats {
 			if mount == "" && r.Compressed {
-				continue // as plain
+				continue // same as the uncompressed case
 			}
-			t.Run(fmt.Sprint(mount, r.Version, r.Compressed), func(t *testing.T) { sendSpoilt(t, mount, r) })
+			t.Run(fmt.Sprint(mount, r.Version, r.Compressed), func(t *testing.T) { sendCorrupted(t, mount, r) })
 		}
 	}
 }
 
-func sendSpoilt(t *testing.T, mountOptions string, r btrfs.SendRequest) {
+func sendCorrupted(t *testing.T, mountOptions string, r btrfs.SendRequest) {
 	t.Helper()
 	image := newImage(t)
 	p := openPool(t, mount(t, image, mountOptions))
@@ -59,27 +59,27 @@ func sendSpoilt(t *testing.T, mountOptions string, r btrfs.SendRequest) {
 	must(t, btrfstest.Fill(dir, 50, 5000, 16_000, 1))
 	must(t, os.Mkdir(dir+"/in here", 0o755))
 	text := bytes.Repeat([]byte("what will be found on the disk; "), 5000)
-	must(t, os.WriteFile(dir+"/in here/spoilt", text, 0o644))
+	must(t, os.WriteFile(dir+"/in here/corrupt", text, 0o644))
 	must(t, btrfstest.Fill(dir+"/more", 50, 5000, 16_000, 2))
 	snap := snapshot(t, p, share, "task")
 	must(t, p.SyncFS())
-	extents, err := btrfstest.Extents(dir + "/in here/spoilt")
+	extents, err := btrfstest.Extents(dir + "/in here/corrupt")
 	must(t, err)
-	spoil(t, p, image, extents[0])
+	corrupt(t, p, image, extents[0])
 	must(t, os.WriteFile("/proc/sys/vm/drop_caches", []byte("1"), 0))
 
 	r.Snapshot = snap.UUID
 	var stream bytes.Buffer
 	_, err = btrfstest.Send(t.Context(), p, &stream, r)
-	if err == nil || !strings.Contains(err.Error(), `"in here/spoilt"`) {
+	if err == nil || !strings.Contains(err.Error(), `"in here/corrupt"`) {
 		t.Errorf("error is %v, want one that names the file", err)
 	}
 	wantError(t, err, unix.EIO)
 	wantUnfinished(t, stream.Bytes())
 }
 
-// spoil changes bytes of an extent in the image of a pool.
-func spoil(t *testing.T, p *btrfs.Pool, image string, e btrfstest.Extent) {
+// corrupt overwrites part of an extent in a pool's image.
+func corrupt(t *testing.T, p *btrfs.Pool, image string, e btrfstest.Extent) {
 	t.Helper()
 	at := onDevice(t, p, e.Physical)
 	f, err := os.OpenFile(image, os.O_RDWR, 0)
@@ -88,21 +88,23 @@ func spoil(t *testing.T, p *btrfs.Pool, image string, e btrfstest.Extent) {
 	must(t, errors.Join(err, f.Sync(), f.Close()))
 }
 
-// onDevice finds where on the one device of a pool an address is.
+// onDevice maps a logical address to a device offset in a single-device pool.
 func onDevice(t *testing.T, p *btrfs.Pool, logical uint64) int64 {
 	t.Helper()
 	out, err := exec.Command("findmnt", "-no", "SOURCE", p.Path()).Output()
 	must(t, err)
-	dump, err := exec.Command("btrfs", "inspect-internal", "dump-tree", "-t", "chunk", strings.TrimSpace(string(out))).Output()
+	device := strings.TrimSpace(string(out))
+	dump, err := exec.Command("btrfs", "inspect-internal", "dump-tree", "-t", "chunk", device).Output()
 	must(t, err)
 	var begin, length, stripe uint64
 	for line := range strings.Lines(string(dump)) {
 		line = strings.TrimSpace(line)
 		if _, after, found := strings.Cut(line, "CHUNK_ITEM "); found {
-			_, _ = fmt.Sscanf(after, "%d)", &begin) // of no chunk, it is no address
+			_, _ = fmt.Sscanf(after, "%d)", &begin) // ignore lines without an address
 		}
 		_, _ = fmt.Sscanf(line, "length %d", &length)
-		if n, _ := fmt.Sscanf(line, "stripe 0 devid 1 offset %d", &stripe); n == 1 && begin <= logical && logical < begin+length {
+		n, _ := fmt.Sscanf(line, "stripe 0 devid 1 offset %d", &stripe)
+		if n == 1 && begin <= logical && logical < begin+length {
 			return int64(stripe + logical - begin)
 		}
 	}
@@ -110,7 +112,7 @@ func onDevice(t *testing.T, p *btrfs.Pool, logical uint64) int64 {
 	return 0
 }
 
-// wantUnfinished wants the beginning of a stream of whole commands, without an end.
+// wantUnfinished checks that stream consists of complete commands but has no end command.
 func wantUnfinished(t *testing.T, stream []byte) {
 	t.Helper()
 	r := sendstream.NewReader(bytes.NewReader(stream), sendstream.Limits{})
@@ -131,10 +133,10 @@ func wantUnfinished(t *testing.T, stream []byte) {
 	}
 }
 
-func TestEstimateOfAFullStreamOfEverythingComesTrue(t *testing.T) {
+func TestEstimate_MixedFullStream(t *testing.T) {
 	for _, mount := range []string{"", "compress=zstd"} {
 		p := newPool(t, mount)
-		snap := mixture(t, p)
+		snap := mixedSnapshot(t, p)
 		for _, r := range formats {
 			r.Snapshot = snap.UUID
 			wantEstimate(t, p, r, -5, 5)

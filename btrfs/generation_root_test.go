@@ -17,8 +17,8 @@ import (
 	"btrmesh/btrfs"
 )
 
-// changes are what may happen to a share with a "file" of 4096 bytes in it, by
-// name, and whether that is a change.
+// changes returns named operations on a share that contains a 4096-byte "file", and whether each
+// counts as a change.
 func changes() map[string]change {
 	return map[string]change{
 		"nothing":          {func(string) error { return nil }, false},
@@ -51,7 +51,7 @@ type change struct {
 	changed bool
 }
 
-func TestGenerationTellsChangesFromQuiet(t *testing.T) {
+func TestGeneration_DetectsChanges(t *testing.T) {
 	p := newPool(t, "noatime")
 	must(t, os.WriteFile(filepath.Join(p.Path(), "file"), make([]byte, 4096), 0o600))
 	for name, c := range changes() {
@@ -68,9 +68,9 @@ func TestGenerationTellsChangesFromQuiet(t *testing.T) {
 	}
 }
 
-// The kernel keeps the root of a deleted snapshot until it is cleaned up, and
-// refuses to read its tree. Whoever looks meanwhile must not stumble over it.
-func TestSnapshotsThatVanishMeanwhileAreNoError(t *testing.T) {
+// The kernel keeps the root item of a deleted snapshot until cleanup, but refuses to read its tree.
+// Concurrent listings must tolerate that.
+func TestPool_ToleratesConcurrentSnapshotDeletion(t *testing.T) {
 	p := newPool(t, "noatime")
 	share, _ := snapshottedShare(t, p, "share")
 	end := time.Now().Add(5 * time.Second)
@@ -94,7 +94,7 @@ func TestSnapshotsThatVanishMeanwhileAreNoError(t *testing.T) {
 	churn.Wait()
 }
 
-// wantNil is must for goroutines of a test.
+// wantNil is like must, but may be called from any goroutine.
 func wantNil(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -103,7 +103,7 @@ func wantNil(t *testing.T, err error) {
 }
 
 // A change that only the log tree holds reaches the subvolume at the next mount.
-func TestGenerationTellsChangesReplayedAfterACrash(t *testing.T) {
+func TestGeneration_DetectsLogReplay(t *testing.T) {
 	for _, name := range []string{
 		"write", "append", "write in place", "truncation", "hole", "mode", "owner", "times", "attribute",
 		"attribute of top", "rename", "link", "directory", "clone",
@@ -160,7 +160,7 @@ func fsyncAll(t *testing.T, dir string) {
 	must(t, openDir(t, dir).Sync())
 }
 
-func TestUnchangedShareIsRecognisedByItsNewestSnapshot(t *testing.T) {
+func TestGeneration_IgnoresOwnSnapshots(t *testing.T) {
 	p := newPool(t, "noatime")
 	share := newShare(t, p, "a")
 	must(t, os.WriteFile(filepath.Join(p.Path(), "a/file"), []byte("x"), 0o600))
@@ -174,7 +174,7 @@ func TestUnchangedShareIsRecognisedByItsNewestSnapshot(t *testing.T) {
 	}
 }
 
-func TestForeignSnapshotOfALargeShareIsNoChange(t *testing.T) {
+func TestGeneration_IgnoresForeignSnapshot(t *testing.T) {
 	p := newPool(t, "noatime")
 	share := newShare(t, p, "a")
 	for i := range 3000 {
@@ -195,8 +195,8 @@ func TestForeignSnapshotOfALargeShareIsNoChange(t *testing.T) {
 	}
 }
 
-// What makes it dear is a commit, of which the kernel may make one of its own.
-func TestGenerationOfAQuietShareCommitsNothing(t *testing.T) {
+// Commits dominate the cost. The test tolerates a few because the kernel also commits on its own.
+func TestGeneration_IdleShareDoesNotCommit(t *testing.T) {
 	p := newPool(t, "noatime")
 	share := newShare(t, p, "a")
 	_, err := p.Generation(t.Context(), share)
@@ -207,7 +207,7 @@ func TestGenerationOfAQuietShareCommitsNothing(t *testing.T) {
 		_, err := p.Generation(t.Context(), share)
 		must(t, err)
 	}
-	t.Logf("it takes %v", time.Since(start)/rounds)
+	t.Logf("Generation takes %v", time.Since(start)/rounds)
 	if made := commits(t, p) - before; made >= rounds/2 {
 		t.Errorf("%d commits in %d rounds", made, rounds)
 	}
@@ -242,7 +242,7 @@ func appendTo(dir string) error {
 	return errors.Join(err, f.Close())
 }
 
-// writeMapped changes a byte through memory, which no system call tells of.
+// writeMapped changes a byte through a memory mapping, without a write system call.
 func writeMapped(dir string) error {
 	f, err := os.OpenFile(dir+"/file", os.O_RDWR, 0)
 	if err != nil {
@@ -256,7 +256,7 @@ func writeMapped(dir string) error {
 	return errors.Join(f.Close(), unix.Munmap(memory))
 }
 
-// writeInPlace changes blocks that have no copy-on-write.
+// writeInPlace overwrites part of a NOCOW file.
 func writeInPlace(dir string) error {
 	f, err := os.OpenFile(dir+"/nocow", os.O_WRONLY, 0)
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 // fileIDWithoutParent is FILEID_BTRFS_WITHOUT_PARENT of enum fid_type.
 const fileIDWithoutParent = 0x4d
 
-// OpenByID opens the top directory of the subvolume id for reading, without a
-// path to it. It needs CAP_DAC_READ_SEARCH besides. A subvolume that is not
-// there gives ENOENT.
+// OpenByID opens the root directory of subvolume id for reading, even if no mount exposes it. It
+// returns ENOENT if the subvolume does not exist. It needs CAP_DAC_READ_SEARCH as well as
+// CAP_SYS_ADMIN.
 func OpenByID(fs *os.File, id uint64) (*os.File, error) {
 	fd, err := openInode(fs, id, rootInode, 0, unix.O_RDONLY|unix.O_DIRECTORY)
 	name := fmt.Sprintf("%s (subvolume %d)", fs.Name(), id)
@@ -25,22 +25,22 @@ func OpenByID(fs *os.File, id uint64) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// openInode opens an inode of the subvolume tree. made is the transaction that made the
-// inode, 0 if it has to be looked up.
-func openInode(fs *os.File, tree, inode, made uint64, flags int) (int, error) {
-	if made == 0 {
+// openInode opens an inode in the subvolume tree. created is the transaction that created the
+// inode; pass 0 to look it up.
+func openInode(fs *os.File, tree, inode, created uint64, flags int) (int, error) {
+	if created == 0 {
 		item, err := readInode(fs, tree, inode)
 		if err != nil {
 			return -1, err
 		}
-		made = item.made
+		created = item.created
 	}
-	// struct btrfs_fid: inode, tree, generation. Linux from 6.2 on takes 0 for any
-	// generation, an older one does not.
+	// struct btrfs_fid: inode, tree, generation. Only Linux 6.2 and later accept generation 0 as a
+	// wildcard.
 	fid := make([]byte, 20)
 	binary.NativeEndian.PutUint64(fid[0:], inode)
 	binary.NativeEndian.PutUint64(fid[8:], tree)
-	binary.NativeEndian.PutUint32(fid[16:], uint32(made))
+	binary.NativeEndian.PutUint32(fid[16:], uint32(created))
 	fd, err := unix.OpenByHandleAt(int(fs.Fd()), unix.NewFileHandle(fileIDWithoutParent, fid), flags|unix.O_CLOEXEC)
 	runtime.KeepAlive(fs)
 	if errors.Is(err, unix.ESTALE) {
@@ -49,8 +49,7 @@ func openInode(fs *os.File, tree, inode, made uint64, flags int) (int, error) {
 	return fd, err
 }
 
-// readInode reads one inode. One that is not there gives ENOENT, as does a tree that is
-// not there.
+// readInode reads an inode item. It returns ENOENT if the inode or the tree does not exist.
 func readInode(fs *os.File, tree, inode uint64) (inodeItem, error) {
 	k := key{id: inode, kind: typeInodeItem}
 	for it, err := range search(fs, tree, k, k) {
@@ -60,8 +59,8 @@ func readInode(fs *os.File, tree, inode uint64) (inodeItem, error) {
 	return inodeItem{}, unix.ENOENT
 }
 
-// openKnown opens the subvolume id if it is still the one with that UUID, and
-// gives ErrNotSubvolume otherwise.
+// openKnown opens subvolume id. It returns ErrNotSubvolume if the subvolume is missing or has a
+// different UUID.
 func (p *Pool) openKnown(id uint64, uuid UUID) (*os.File, error) {
 	dir, err := OpenByID(p.dir, id)
 	if errors.Is(err, unix.ENOENT) {
@@ -80,8 +79,8 @@ func (p *Pool) openKnown(id uint64, uuid UUID) (*os.File, error) {
 	return dir, nil
 }
 
-// OpenUUID opens the top directory of the subvolume with that UUID, and gives
-// ErrNotSubvolume when there is none.
+// OpenUUID opens the root directory of the subvolume with the given UUID. It returns
+// ErrNotSubvolume if there is none.
 func (p *Pool) OpenUUID(uuid UUID) (*os.File, error) {
 	ids, err := FindUUID(p.dir, uuid)
 	if err != nil {
@@ -93,9 +92,9 @@ func (p *Pool) OpenUUID(uuid UUID) (*os.File, error) {
 	return p.openKnown(ids[0], uuid)
 }
 
-// FindUUID returns the ids of the subvolumes of fs whose UUID is u: none, or
-// one unless the file system is damaged. It reads the UUID tree: the key is the UUID as
-// two little-endian halves, the data a list of subvolume ids.
+// FindUUID returns the IDs of the subvolumes of fs whose UUID is u. There is at most one unless the
+// file system is damaged. It reads the UUID tree, which maps the two little-endian halves of a UUID
+// to a list of IDs.
 func FindUUID(fs *os.File, u UUID) ([]uint64, error) { return searchUUIDs(fs, u, typeUUID) }
 
 // FindReceived returns the IDs of the subvolumes of fs that were received from the snapshot u.

@@ -10,17 +10,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Health is what btrfs itself knows of the state of a pool.
+// Health is the state of a pool as reported by btrfs.
 type Health struct {
 	Space
 	Devices       []Device
-	Aborted       bool     // the kernel ended all writing after an error; only a new mount begins again
-	BalancePaused bool     // it goes on when somebody says so
-	Options       []string // of the mount, as the kernel lists them
+	Aborted       bool     // the kernel disabled writes after an error; the pool must be mounted again
+	BalancePaused bool     // a balance is waiting to be resumed
+	Options       []string // mount options as listed by the kernel
 }
 
-// Device is one disk of a pool. It counts what went wrong since the counters
-// were last reset; they survive a restart.
+// Device is one disk of a pool. Its error counters persist across reboots until they are reset.
 type Device struct {
 	ID         uint64
 	Path       string
@@ -32,12 +31,13 @@ type Device struct {
 	Generation uint64 // stale blocks
 }
 
-// Errors reports whether there was any error.
+// Errors reports whether any error counter is nonzero.
 func (d Device) Errors() bool { return d.Write|d.Read|d.Flush|d.Corruption|d.Generation != 0 }
 
-// Health reads how the pool is. It waits for no disk. Whether the kernel aborted
-// is seen by a sync: on any other read-only pool it has nothing to do, and succeeds;
-// but never where the pool was mounted to rescue data.
+// Health returns the state of the pool without waiting for disk I/O.
+//
+// It detects an abort by syncing a read-only pool, which is otherwise a successful no-op. Rescue
+// mounts always fail that sync and are never reported as aborted.
 func (p *Pool) Health() (Health, error) {
 	h, err := healthOf(p.dir)
 	return h, fail("read health of pool", p.path, err)
@@ -51,11 +51,11 @@ func healthOf(dir *os.File) (h Health, err error) {
 	if err != nil {
 		return h, err
 	}
-	facts := "/sys/fs/btrfs/" + info.fsid.String()
-	if h.Devices, err = healthOfDevices(dir, facts); err != nil {
+	sysfsDir := "/sys/fs/btrfs/" + info.fsid.String()
+	if h.Devices, err = healthOfDevices(dir, sysfsDir); err != nil {
 		return h, err
 	}
-	operation, err := os.ReadFile(facts + "/exclusive_operation")
+	operation, err := os.ReadFile(sysfsDir + "/exclusive_operation")
 	if err != nil {
 		return h, err
 	}
@@ -69,7 +69,7 @@ func healthOf(dir *os.File) (h Health, err error) {
 	return h, err
 }
 
-// Rescue reports whether the pool is mounted to save what can be read of it.
+// Rescue reports whether the pool is mounted with a rescue= option for data recovery.
 func (h Health) Rescue() bool { return strings.Contains(strings.Join(h.Options, ","), "rescue=") }
 
 // devStats is struct btrfs_ioctl_get_dev_stats.
@@ -81,9 +81,9 @@ type devStats struct {
 
 var _ = [1]struct{}{}[unsafe.Sizeof(devStats{})-1032]
 
-// healthOfDevices asks the directory of facts which devices are missing: what
-// the ioctl names as the path of one differs between kernels.
-func healthOfDevices(dir *os.File, facts string) ([]Device, error) {
+// healthOfDevices returns the devices and their error counters. It detects missing devices through
+// sysfs, because the path that the ioctl reports for them varies between kernels.
+func healthOfDevices(dir *os.File, sysfsDir string) ([]Device, error) {
 	devices, err := readDevices(dir)
 	if err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func healthOfDevices(dir *os.File, facts string) ([]Device, error) {
 		if err := ioctl(dir, iocGetDevStats, unsafe.Pointer(&stats)); err != nil {
 			return nil, fmt.Errorf("error counters of device %d: %w", d.id, err)
 		}
-		missing, err := os.ReadFile(fmt.Sprintf("%s/devinfo/%d/missing", facts, d.id))
+		missing, err := os.ReadFile(fmt.Sprintf("%s/devinfo/%d/missing", sysfsDir, d.id))
 		if err != nil {
 			return nil, err
 		}

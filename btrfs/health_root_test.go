@@ -24,9 +24,10 @@ func health(t *testing.T, p *btrfs.Pool) btrfs.Health {
 	return h
 }
 
-func TestAFreshPoolIsHealthy(t *testing.T) {
+func TestHealth_NewPool(t *testing.T) {
 	h := health(t, newPool(t, ""))
-	if len(h.Devices) != 1 || h.Devices[0].Errors() || h.Devices[0].Missing || !strings.HasPrefix(h.Devices[0].Path, "/dev/loop") {
+	if len(h.Devices) != 1 || h.Devices[0].Errors() || h.Devices[0].Missing ||
+		!strings.HasPrefix(h.Devices[0].Path, "/dev/loop") {
 		t.Errorf("devices are %+v", h.Devices)
 	}
 	if h.Aborted || h.ReadOnly || h.BalancePaused || len(h.Weak) > 0 || !slices.Contains(h.Options, "rw") {
@@ -34,7 +35,7 @@ func TestAFreshPoolIsHealthy(t *testing.T) {
 	}
 }
 
-func TestAPoolMountedReadOnlyHadNoError(t *testing.T) {
+func TestHealth_ReadOnlyMountIsNotAborted(t *testing.T) {
 	for _, options := range []string{"ro", "ro,rescue=all"} {
 		if h := health(t, newPool(t, options)); !h.ReadOnly || h.Aborted {
 			t.Errorf("mounted %s: %+v", options, h)
@@ -42,7 +43,7 @@ func TestAPoolMountedReadOnlyHadNoError(t *testing.T) {
 	}
 }
 
-func TestAPoolWithoutOneOfItsDisksKnowsWhich(t *testing.T) {
+func TestHealth_MissingDevice(t *testing.T) {
 	dir, at := t.TempDir(), t.TempDir()
 	attach := func(name string) string {
 		file := filepath.Join(dir, name)
@@ -59,21 +60,23 @@ func TestAPoolWithoutOneOfItsDisksKnowsWhich(t *testing.T) {
 	run(t, "mount", "-o", "degraded", first, at)
 	t.Cleanup(func() { run(t, "umount", at) })
 	p := openPool(t, at)
-	if h := health(t, p); len(h.Devices) != 2 || h.Devices[0].Missing || !h.Devices[1].Missing || h.Devices[1].ID != 2 || len(h.Weak) > 0 {
+	if h := health(t, p); len(h.Devices) != 2 || h.Devices[0].Missing ||
+		!h.Devices[1].Missing || h.Devices[1].ID != 2 || len(h.Weak) > 0 {
 		t.Errorf("health is %+v", h)
 	}
 	file, err := os.Create(filepath.Join(at, "written on one disk"))
 	must(t, err)
 	must(t, unix.Fallocate(int(file.Fd()), 0, 0, 300<<20))
 	must(t, errors.Join(p.SyncFS(), file.Close()))
-	if h, want := health(t, p), (btrfs.Weak{Kind: "data", Profile: "single", Rest: "raid1"}); !slices.Contains(h.Weak, want) {
+	want := btrfs.Weak{Kind: "data", Profile: "single", Rest: "raid1"}
+	if h := health(t, p); !slices.Contains(h.Weak, want) {
 		t.Errorf("weak is %+v, want %+v", h.Weak, want)
 	}
 	must(t, p.Close())
 }
 
-// The image lies on a memory file system that becomes full.
-func TestAPoolThatTheKernelMadeReadOnlyKnowsThatItWasAnError(t *testing.T) {
+// The test causes write errors by filling the tmpfs that holds the image.
+func TestHealth_Aborted(t *testing.T) {
 	dir := t.TempDir()
 	must(t, unix.Mount("tmpfs", dir, "tmpfs", 0, "size=24m"))
 	t.Cleanup(func() { must(t, unix.Unmount(dir, unix.MNT_DETACH)) })

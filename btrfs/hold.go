@@ -13,46 +13,46 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Tasks of one share that fall due together share one snapshot. Each holds it by
-// a link, so that what is on disk tells which snapshots are whose:
+// Tasks of one share that are due at the same time use the same snapshot. Each task holds it with a
+// symbolic link, so ownership is recorded on disk:
 //
 //	.btrmesh/snapshots/SHARE-UUID/TIME  the read-only subvolume
 //	.btrmesh/send/TASK/TIME             symbolic link, ../../snapshots/SHARE-UUID/TIME
 //
-// A link is there before its subvolume is, and the subvolume goes before its last
-// link does. So a crash leaves a link to nothing at the most, which
-// SweepSnapshots removes, and never a subvolume that nobody accounts for. Links
-// are read and compared, never followed.
+// A link is created before its subvolume, and a subvolume is deleted before its last link. A crash
+// can therefore leave a dangling link, which SweepSnapshots removes, but never an unowned
+// subvolume. Links are read and compared, never followed.
 const sendPath = DirName + "/" + sendName
 
-// holders are the tasks that hold each snapshot, sorted, by its path in the pool.
+// holders maps a snapshot's path in the pool to the sorted tasks that hold it.
 type holders map[string][]string
 
-// holdText is what the link of a hold says.
-func holdText(share UUID, name string) string {
+// holdTarget returns the symbolic link target for a hold.
+func holdTarget(share UUID, name string) string {
 	return path.Join("../..", snapshotsName, share.String(), name)
 }
 
-// parseHold returns the path in the pool of the snapshot that a link called name
-// holds; false for a text that holdText never gives.
+// parseHold returns the pool-relative path of the snapshot held by the link name with target text.
+// It returns false unless holdTarget could have produced that target.
 func parseHold(name, text string) (string, bool) {
 	rel, ok := strings.CutPrefix(text, "../../"+snapshotsName+"/")
 	share, snapshot, _ := strings.Cut(rel, "/")
 	id, err := ParseUUID(share)
-	if _, named := parseSnapshotName(name); !ok || !named || err != nil || snapshot != name || holdText(id, name) != text {
+	_, named := parseSnapshotName(name)
+	if !ok || !named || err != nil || snapshot != name || holdTarget(id, name) != text {
 		return "", false
 	}
 	return snapshotsPath + "/" + rel, true
 }
 
 func addHold(dir *os.File, share UUID, name string) error {
-	err := unix.Symlinkat(holdText(share, name), int(dir.Fd()), name)
+	err := unix.Symlinkat(holdTarget(share, name), int(dir.Fd()), name)
 	runtime.KeepAlive(dir)
 	return fail("hold snapshot", dir.Name()+"/"+name, err)
 }
 
-// unlink removes an entry of a directory in .btrmesh, and that directory when it is of no
-// use any more. What is gone is no error.
+// unlink removes .btrmesh/parent/dir/name, and then dir if it is empty. A missing entry is not an
+// error.
 func (p *Pool) unlink(parent, dir, name string) error {
 	at := path.Join(DirName, parent, dir)
 	err := unix.Unlinkat(int(p.dir.Fd()), path.Join(at, name), 0)
@@ -70,7 +70,7 @@ func (p *Pool) unlink(parent, dir, name string) error {
 // It reads the link's extent because readlink(2) updates the access time, which
 // would make every listing write to the disk.
 func readHold(dir *os.File, name string) (text string, err error) {
-	defer failing("read hold", dir.Name()+"/"+name, &err)
+	defer wrapError("read hold", dir.Name()+"/"+name, &err)
 	var st unix.Stat_t
 	err = unix.Fstatat(int(dir.Fd()), name, &st, unix.AT_SYMLINK_NOFOLLOW)
 	runtime.KeepAlive(dir)
@@ -90,7 +90,7 @@ func readHold(dir *os.File, name string) (text string, err error) {
 			return unix.ByteSliceToString(it.data[len(it.data)-int(e.stored):]), nil
 		}
 	}
-	return "", nil // removed meanwhile
+	return "", nil // removed concurrently
 }
 
 // holdersOf reads from disk which tasks hold s.
@@ -105,7 +105,7 @@ func (p *Pool) holdersOf(s Snapshot) (tasks []string, err error) {
 		}
 		defer dir.Close() //nolint:errcheck // opened for reading
 		text, err := readHold(dir, s.Name)
-		if text == holdText(s.ShareUUID, s.Name) {
+		if text == holdTarget(s.ShareUUID, s.Name) {
 			tasks = append(tasks, task)
 		}
 		return err
@@ -113,11 +113,10 @@ func (p *Pool) holdersOf(s Snapshot) (tasks []string, err error) {
 	return tasks, err
 }
 
-// HoldSnapshot makes task hold s too, durably. Holding twice is one hold. It
-// gives ErrNotSubvolume when s is gone, and EEXIST when the task has another
-// snapshot of that name.
+// HoldSnapshot durably adds a hold on s for task. It is idempotent. It returns ErrNotSubvolume if s
+// no longer exists, and EEXIST if the task holds another snapshot with the same name.
 func (p *Pool) HoldSnapshot(ctx context.Context, s Snapshot, task string) (err error) {
-	defer failing("hold snapshot", path.Join(task, s.Name), &err)
+	defer wrapError("hold snapshot", path.Join(task, s.Name), &err)
 	p.holds.Lock()
 	defer p.holds.Unlock()
 	if err := p.checkInPlace(ctx, s); err != nil {
@@ -131,7 +130,7 @@ func (p *Pool) HoldSnapshot(ctx context.Context, s Snapshot, task string) (err e
 	err = addHold(dir, s.ShareUUID, s.Name)
 	if errors.Is(err, unix.EEXIST) {
 		text, readErr := readHold(dir, s.Name)
-		if readErr != nil || text != holdText(s.ShareUUID, s.Name) {
+		if readErr != nil || text != holdTarget(s.ShareUUID, s.Name) {
 			return errors.Join(err, readErr)
 		}
 		return nil
@@ -142,8 +141,8 @@ func (p *Pool) HoldSnapshot(ctx context.Context, s Snapshot, task string) (err e
 	return Sync(p.dir)
 }
 
-// checkInPlace gives ErrNotSubvolume when s is gone, and another error when something else
-// is where it was.
+// checkInPlace verifies that s is still at its path. It returns ErrNotSubvolume if s is missing,
+// and a different error if another subvolume has replaced it.
 func (p *Pool) checkInPlace(ctx context.Context, s Snapshot) error {
 	info, err := infoBeneath(p.dir, s.Path())
 	switch {
@@ -152,17 +151,16 @@ func (p *Pool) checkInPlace(ctx context.Context, s Snapshot) error {
 	case errors.Is(err, unix.ENOENT):
 		return fmt.Errorf("subvolume %s is gone: %w", s.UUID, ErrNotSubvolume)
 	case err == nil && (info.ID != s.ID || info.UUID != s.UUID):
-		return fmt.Errorf("subvolume %s is in its place", info.UUID)
+		return fmt.Errorf("the snapshot was replaced by subvolume %s", info.UUID)
 	}
 	return err
 }
 
-// ReleaseSnapshot ends the hold of task on s, and removes s when no other task
-// holds it. What task does not hold is left alone, and a snapshot that is gone
-// already is no error. It gives EPERM, and the hold stays, while a snapshot that
-// should go is sent.
+// ReleaseSnapshot removes task's hold on s and deletes s if that was the last hold. It does nothing
+// if task does not hold s. An already deleted snapshot is not an error. If a running send prevents
+// the deletion, it returns EPERM and keeps the hold.
 func (p *Pool) ReleaseSnapshot(ctx context.Context, s Snapshot, task string) (err error) {
-	defer failing("release snapshot", path.Join(task, s.Name), &err)
+	defer wrapError("release snapshot", path.Join(task, s.Name), &err)
 	p.holds.Lock()
 	defer p.holds.Unlock()
 	tasks, err := p.holdersOf(s)
@@ -180,7 +178,7 @@ func (p *Pool) ReleaseSnapshot(ctx context.Context, s Snapshot, task string) (er
 	return p.unlink(sendName, task, s.Name)
 }
 
-// destroy removes a subvolume unless it is gone.
+// destroy deletes the subvolume of s if it still exists.
 func (p *Pool) destroy(ctx context.Context, s Snapshot) error {
 	err := p.checkInPlace(ctx, s)
 	if errors.Is(err, ErrNotSubvolume) {
@@ -192,13 +190,13 @@ func (p *Pool) destroy(ctx context.Context, s Snapshot) error {
 	if err := p.DeleteByID(s.ID); err != nil && !errors.Is(err, unix.ENOENT) {
 		return err
 	}
-	return p.unlink(snapshotsName, s.ShareUUID.String(), s.Name) // it is gone: only its directory can be left
+	return p.unlink(snapshotsName, s.ShareUUID.String(), s.Name) // removes the share's directory if empty
 }
 
-// SweepSnapshots removes the holds whose snapshot is not there, which a crash
-// leaves, and returns what it removed. Links of other forms are not touched.
+// SweepSnapshots removes the dangling holds left by a crash and returns their paths. It ignores
+// links that are not holds.
 func (p *Pool) SweepSnapshots(ctx context.Context) (swept []string, err error) {
-	defer failing("sweep snapshots", p.path, &err)
+	defer wrapError("sweep snapshots", p.path, &err)
 	p.holds.Lock()
 	defer p.holds.Unlock()
 	all, err := p.readHolds()
@@ -240,7 +238,7 @@ func (p *Pool) removeStub(at string) error {
 	return fail("remove placeholder", at, err)
 }
 
-// readHolds reads which task holds what.
+// readHolds reads the holds of all tasks.
 func (p *Pool) readHolds() (holders, error) {
 	all := holders{}
 	err := eachName(p.dir, sendPath, func(_ *os.File, task string) error {
@@ -258,8 +256,8 @@ func (p *Pool) readHolds() (holders, error) {
 	return all, err
 }
 
-// eachName calls do for each entry of a directory beneath top. What is no
-// directory, or gone, has none.
+// eachName calls do for each entry of the directory at, relative to top. A path that is missing or
+// not a directory counts as empty.
 func eachName(top *os.File, at string, do func(dir *os.File, name string) error) error {
 	dir, err := openBeneath(top, at, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME, 0)
 	if isNoDirectory(err) {
@@ -270,7 +268,7 @@ func eachName(top *os.File, at string, do func(dir *os.File, name string) error)
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	names, err := dir.Readdirnames(-1)
-	if err != nil && !errors.Is(err, unix.ENOENT) { // it may go meanwhile
+	if err != nil && !errors.Is(err, unix.ENOENT) { // ENOENT: removed concurrently
 		return fail("list", at, errnoOf(err))
 	}
 	for _, name := range names {

@@ -11,7 +11,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-// hold is where the hold of a task on s is.
+// hold returns the path of task's hold on s.
 func hold(p *btrfs.Pool, s btrfs.Snapshot, task string) string {
 	return filepath.Join(p.Path(), ".btrmesh/send", task, s.Name)
 }
@@ -35,7 +35,7 @@ func wantTasks(t *testing.T, p *btrfs.Pool, s btrfs.Snapshot, want ...string) {
 	}
 }
 
-func TestAHoldIsALinkToTheSnapshot(t *testing.T) {
+func TestHoldSnapshot_CreatesLink(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	must(t, os.WriteFile(filepath.Join(p.Path(), "a/file"), []byte("x"), 0o600))
@@ -43,17 +43,17 @@ func TestAHoldIsALinkToTheSnapshot(t *testing.T) {
 	must(t, p.HoldSnapshot(t.Context(), snap, "two"))
 	for _, task := range []string{"one", "two"} {
 		if got, err := os.ReadFile(filepath.Join(hold(p, snap, task), "file")); err != nil || string(got) != "x" {
-			t.Errorf("by the hold of %s one reads %q, %v", task, got, err)
+			t.Errorf("read through the hold of %s: %q, %v", task, got, err)
 		}
 	}
 }
 
-func TestACrashWhileASnapshotIsTakenOrReleasedLeavesALinkThatIsSwept(t *testing.T) {
+func TestSweepSnapshots_RemovesDanglingHolds(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	kept, gone := snapshot(t, p, share, "one"), snapshot(t, p, share, "one")
 	must(t, p.HoldSnapshot(t.Context(), gone, "two"))
-	must(t, btrfs.DeleteByID(openDir(t, p.Path()), gone.ID)) // before its links were removed
+	must(t, btrfs.DeleteByID(openDir(t, p.Path()), gone.ID)) // simulate a crash before the links are removed
 	swept, err := p.SweepSnapshots(t.Context())
 	if want := []string{"send/one/" + gone.Name, "send/two/" + gone.Name}; err != nil || !slices.Equal(swept, want) {
 		t.Errorf("swept %q, %v, want %q", swept, err, want)
@@ -67,7 +67,7 @@ func TestACrashWhileASnapshotIsTakenOrReleasedLeavesALinkThatIsSwept(t *testing.
 	}
 }
 
-func TestAReleaseThatWasCutIsDoneAgain(t *testing.T) {
+func TestReleaseSnapshot_CompletesInterruptedRelease(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	snap := snapshot(t, p, share, "one")
@@ -78,7 +78,7 @@ func TestAReleaseThatWasCutIsDoneAgain(t *testing.T) {
 	}
 }
 
-func TestForeignLinksAreNoHoldsAndAreNotFollowed(t *testing.T) {
+func TestHolds_IgnoreForeignLinks(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	snap := snapshot(t, p, share, "one")
@@ -103,7 +103,7 @@ func TestForeignLinksAreNoHoldsAndAreNotFollowed(t *testing.T) {
 	}
 	must(t, p.ReleaseSnapshot(t.Context(), snap, "evil"))
 	if err := p.HoldSnapshot(t.Context(), snap, "evil"); err == nil {
-		t.Error("a link that leads away passed for a hold")
+		t.Error("a link to another target was accepted as a hold")
 	}
 	wantTasks(t, p, snap, "one")
 	if _, err := os.Stat(filepath.Join(outside, "file")); err != nil {
@@ -111,14 +111,14 @@ func TestForeignLinksAreNoHoldsAndAreNotFollowed(t *testing.T) {
 	}
 }
 
-func TestReleaseSparesWhatIsNoSnapshotOfOurs(t *testing.T) {
+func TestReleaseSnapshot_RefusesOtherSubvolume(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	snap := snapshot(t, p, share, "one")
 	forged := snap
 	forged.ID, forged.UUID = share.ID, share.UUID
 	if err := p.ReleaseSnapshot(t.Context(), forged, "one"); err == nil {
-		t.Error("the share passed for a snapshot")
+		t.Error("the share was accepted as a snapshot")
 	}
 	if _, err := p.Share(t.Context(), "a"); err != nil {
 		t.Error(err)

@@ -38,8 +38,8 @@ const (
 	iocEncodedWrite   = iocWrite | 128<<16 | iocMagic | 64
 )
 
-// ioctl passes arg to the file system of f. It goes on after a signal, which
-// no ioctl but SEND minds.
+// ioctl performs an ioctl on f and retries on EINTR. Retrying is safe for every request except
+// SEND.
 func ioctl(f *os.File, request uintptr, arg unsafe.Pointer) error {
 	for {
 		err := ioctlOnce(f, request, arg)
@@ -49,7 +49,7 @@ func ioctl(f *os.File, request uintptr, arg unsafe.Pointer) error {
 	}
 }
 
-// ioctlOnce is ioctl without going on after a signal.
+// ioctlOnce is like ioctl but does not retry.
 func ioctlOnce(f *os.File, request uintptr, arg unsafe.Pointer) error {
 	_, _, errno := unix.Syscall(unix.SYS_IOCTL, f.Fd(), request, uintptr(arg))
 	runtime.KeepAlive(f)

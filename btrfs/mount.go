@@ -14,21 +14,21 @@ import (
 
 const mountTable = "/proc/self/mountinfo"
 
-// Mount is what is mounted at a path, or why no pool can be there.
+// Mount describes the file system mounted at a path, or the reason it cannot be a pool.
 type Mount struct {
 	Path     string
-	ID       uint64 // of the mount; another one can have it when this one is gone
+	ID       uint64 // mount ID; may be reused after an unmount
 	Label    string // may be empty
-	UUID     UUID   // zero where there is no btrfs, or none that can be read
-	Top      bool   // all of the file system is there, not a subvolume or a directory of it
+	UUID     UUID   // zero unless a readable btrfs is mounted
+	Top      bool   // the top level is mounted, not a subvolume or directory below it
 	ReadOnly bool
-	Used     bool   // btrmesh keeps something there
-	Owner    string // ID of the appliance that used it last; empty if that is not noted
-	Gone     bool   // the device is not there: a disk that was pulled comes back under another name
-	Err      error  // an *UnmountedError, a *ForeignError, or what failed
+	Used     bool   // a .btrmesh directory exists
+	Owner    string // ID of the appliance that last used the pool; empty if not recorded
+	Gone     bool   // the device node is missing; a reconnected disk gets a new name
+	Err      error  // an *UnmountedError, a *ForeignError or another failure
 }
 
-// MountAt looks at what is mounted at path. It writes nothing.
+// MountAt inspects the mount at path without writing to it.
 func MountAt(path string) Mount {
 	p, err := OpenMounted(path)
 	if err != nil {
@@ -39,13 +39,12 @@ func MountAt(path string) Mount {
 	if m.Owner, m.Used, m.Err = p.owner(); m.Err != nil {
 		return m
 	}
-	at, err := placeOf(p.dir)
-	m.Top, m.Err = at == place{tree: treeTop}, err
+	at, err := locationOf(p.dir)
+	m.Top, m.Err = at == location{tree: treeTop}, err
 	return m
 }
 
-// Mounts looks at every mount of a btrfs file system, but for those that another
-// mount hides.
+// Mounts inspects every btrfs mount that is not hidden by another mount.
 func Mounts() ([]Mount, error) {
 	table, err := btrfsMounts()
 	if err != nil {
@@ -61,8 +60,7 @@ func Mounts() ([]Mount, error) {
 	return mounts, nil
 }
 
-// btrfsMounts lists the mounts of btrfs file systems that are still at their path: no other
-// one is over it.
+// btrfsMounts returns the btrfs entries of the mount table that are not hidden by another mount.
 func btrfsMounts() ([]*mountinfo.Info, error) {
 	return mountinfo.GetMounts(func(m *mountinfo.Info) (skip, stop bool) {
 		if m.FSType != "btrfs" {
@@ -73,19 +71,19 @@ func btrfsMounts() ([]*mountinfo.Info, error) {
 	})
 }
 
-// UnmountedError says that a directory is no mount point.
+// UnmountedError reports that a directory is not a mount point.
 type UnmountedError struct {
-	On   string // where the file system is mounted that the directory is on
-	Type string // of that file system, "ext4"
+	On   string // mount point of the file system that contains the directory
+	Type string // type of that file system, such as "ext4"
 }
 
 // Error implements error.
 func (e *UnmountedError) Error() string {
-	return "nothing is mounted there, it is a directory of the file system at " + e.On
+	return "not a mount point: the path is a directory of the file system at " + e.On
 }
 
-// checkMountPoint fails with an UnmountedError where path is no mount point. It
-// neither opens the directory nor makes automount mount it.
+// checkMountPoint returns an UnmountedError if path is not a mount point. It does not open the
+// directory or trigger an automount.
 func checkMountPoint(path string) error {
 	st, err := mountOf(unix.AT_FDCWD, path)
 	if err != nil || st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0 {
@@ -100,16 +98,17 @@ func checkMountPoint(path string) error {
 
 // MountID returns the ID of the mount that the pool was opened on.
 func (p *Pool) MountID() uint64 {
-	id, _ := mountID(p.dir) // fails for no open file
+	id, _ := mountID(p.dir) // cannot fail for an open file
 	return id
 }
 
-// mountUnder describes the mount that an open file is on. Its path may lead elsewhere by now.
+// mountUnder describes the mount that contains an open file, even if the file's path now resolves
+// to another mount.
 func mountUnder(file *os.File) (*mountinfo.Info, error) {
 	return mountinfo.MountOf(fmt.Sprintf("/proc/self/fd/%d", file.Fd()))
 }
 
-// mountOf tells which mount a path is on, and whether it is the root of it.
+// mountOf returns a statx result with the mount ID and the mount root attribute of path.
 func mountOf(at int, path string) (unix.Statx_t, error) {
 	var st unix.Statx_t
 	err := unix.Statx(at, path, unix.AT_EMPTY_PATH|unix.AT_NO_AUTOMOUNT, unix.STATX_MNT_ID, &st)
@@ -122,11 +121,10 @@ func mountID(dir *os.File) (uint64, error) {
 	return st.Mnt_id, err
 }
 
-// WatchMounts calls changed as soon as it notices changes of what is mounted where
-// and how, and after each of these, until ctx is done. Several at one time may be
-// one call.
+// WatchMounts calls changed once the watch is established, and then whenever a mount or its options
+// change, until ctx is done. Several changes may be coalesced into one call.
 func WatchMounts(ctx context.Context, changed func()) error {
-	// Not an os.File: Go's runtime would poll it too, and each change is told once.
+	// Avoid os.File: the runtime's poller would consume events, which are delivered only once.
 	table, err := unix.Open(mountTable, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return fail("watch mounts", mountTable, err)
@@ -138,8 +136,8 @@ func WatchMounts(ctx context.Context, changed func()) error {
 	}
 	defer stop.Close()                                             //nolint:errcheck // nothing is read from it
 	defer stopped.Close()                                          //nolint:errcheck // nothing is written to it
-	defer context.AfterFunc(ctx, func() { _ = stopped.Close() })() // that ends the wait
-	changed()                                                      // what came before the table was open
+	defer context.AfterFunc(ctx, func() { _ = stopped.Close() })() // interrupts Poll
+	changed()                                                      // covers changes before the watch began
 	for {
 		wait := []unix.PollFd{{Fd: int32(table), Events: unix.POLLPRI}, {Fd: int32(stop.Fd()), Events: unix.POLLIN}}
 		_, err := unix.Poll(wait, -1)

@@ -18,8 +18,8 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// btrfs-convert stores the text of a symlink with a zero behind it.
-func TestSymlinkOfAConvertedFileSystemIsSent(t *testing.T) {
+// btrfs-convert stores symlink targets with a trailing NUL.
+func TestSend_ConvertedSymlink(t *testing.T) {
 	image, tree := newImage(t), t.TempDir()
 	must(t, os.Symlink("some/target", filepath.Join(tree, "link")))
 	run(t, "mkfs.ext4", "-q", "-F", "-b", "4096", "-d", tree, image)
@@ -30,7 +30,7 @@ func TestSymlinkOfAConvertedFileSystemIsSent(t *testing.T) {
 	must(t, err)
 	stream, _ := send(t, p, btrfs.SendRequest{Snapshot: snapshot(t, p, share, "task").UUID})
 	if !bytes.Contains(stream, []byte("some/target\x00")) {
-		t.Error("no zero follows the text")
+		t.Error("the symlink target has no trailing NUL")
 	}
 	r := sendstream.NewReader(bytes.NewReader(stream), sendstream.Limits{})
 	var c sendstream.Command
@@ -42,7 +42,7 @@ func TestSymlinkOfAConvertedFileSystemIsSent(t *testing.T) {
 	}
 }
 
-func TestSendNamesThePathThatIsTooLong(t *testing.T) {
+func TestSend_ReportsPathTooLong(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	first := snapshot(t, p, share, "task")
@@ -60,7 +60,7 @@ func TestSendNamesThePathThatIsTooLong(t *testing.T) {
 		_, err := btrfstest.Send(t.Context(), p, io.Discard, btrfs.SendRequest{Snapshot: second.UUID, Parent: parent})
 		wantError(t, err, unix.ENAMETOOLONG)
 		if err == nil || !strings.Contains(err.Error(), `after "deepxxx`) {
-			t.Errorf("%v does not say where", err)
+			t.Errorf("%v does not name the path", err)
 		}
 	}
 }

@@ -13,8 +13,11 @@ import (
 // ownerName is the file in .btrmesh that names the appliance that uses the pool.
 const ownerName = "appliance"
 
-// owner returns the ID of the appliance that used the pool last, "" if it is not
-// noted. btrmesh keeps nothing in the pool, here at least, if used is false.
+// maxOwnerBytes limits how much of the owner file is read.
+const maxOwnerBytes = 200
+
+// owner returns the ID of the appliance that last used the pool, or "" if none is recorded. used is
+// false if the pool's path has no .btrmesh directory.
 func (p *Pool) owner() (id string, used bool, err error) {
 	dir, err := p.FindDir()
 	if errors.Is(err, unix.ENOENT) {
@@ -32,16 +35,16 @@ func (p *Pool) owner() (id string, used bool, err error) {
 		return "", true, fail("read owner of pool", p.path, err)
 	}
 	defer file.Close() //nolint:errcheck // opened for reading
-	text, err := io.ReadAll(io.LimitReader(file, 200))
+	text, err := io.ReadAll(io.LimitReader(file, maxOwnerBytes))
 	return string(text), true, fail("read owner of pool", p.path, err)
 }
 
-// claims makes one note at a time: a pool may be open more than once in this process, and no
-// other one has it.
+// claims serializes writes to owner files. The pool lock excludes other processes, but this process
+// may have opened a pool more than once.
 var claims sync.Mutex
 
-// Claim locks the pool, as [Pool.Lock] does, and notes that the appliance with that
-// ID uses it from now on. The note is durable, and there is never a part of it.
+// Claim locks the pool like [Pool.Lock] and records the appliance id as its owner, atomically and
+// durably.
 func (p *Pool) Claim(id string) error {
 	if err := p.Lock(); err != nil {
 		return err
@@ -56,11 +59,10 @@ func (p *Pool) Claim(id string) error {
 		return err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	return fail("note owner of pool", p.path, ReplaceFile(dir, ownerName, []byte(id)))
+	return fail("record owner of pool", p.path, ReplaceFile(dir, ownerName, []byte(id)))
 }
 
-// ReplaceFile gives the file name in dir this content, durably: it has the old one or the
-// new one at any time.
+// ReplaceFile atomically and durably replaces the content of the file name in dir.
 func ReplaceFile(dir *os.File, name string, content []byte) error {
 	part := name + ".new"
 	file, err := openBeneath(dir, part, unix.O_WRONLY|unix.O_CREAT|unix.O_TRUNC, 0o600)
@@ -77,11 +79,11 @@ func ReplaceFile(dir *os.File, name string, content []byte) error {
 	return dir.Sync()
 }
 
-// Lock makes this Pool the only user of its .btrmesh directory until Close or
-// the end of the process. It fails with ErrInUse if another holds it. Locking twice is
-// one lock. A pool that is read-only needs none: nobody can change it.
+// Lock gives p exclusive use of its .btrmesh directory until Close or process exit. It returns
+// ErrInUse if another Pool holds the lock. It does nothing if p is already locked or the pool is
+// read-only.
 func (p *Pool) Lock() (err error) {
-	defer failing("lock pool", p.path, &err)
+	defer wrapError("lock pool", p.path, &err)
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	if p.locked != nil || p.ReadOnly() {
@@ -93,7 +95,7 @@ func (p *Pool) Lock() (err error) {
 	}
 	err = unix.Flock(int(dir.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
-		err = fmt.Errorf("%w; to see by whom: fuser -v %s", ErrInUse, dir.Name())
+		err = fmt.Errorf("%w; to find the process, run: fuser -v %s", ErrInUse, dir.Name())
 	}
 	if err != nil {
 		return errors.Join(err, dir.Close())

@@ -11,7 +11,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-func TestAPoolKnowsWhoUsedItLast(t *testing.T) {
+func TestClaim_RecordsOwner(t *testing.T) {
 	p := newPool(t, "")
 	for _, want := range []string{"", "peer:a", "peer:b"} {
 		if want != "" {
@@ -21,12 +21,12 @@ func TestAPoolKnowsWhoUsedItLast(t *testing.T) {
 			t.Errorf("mount is %+v, want owner %q", m, want)
 		}
 		if _, err := os.Stat(p.Path() + "/.btrmesh"); want == "" && !os.IsNotExist(err) {
-			t.Error("to look was to write")
+			t.Error("MountAt created .btrmesh")
 		}
 	}
 }
 
-func TestAPoolIsClaimedByManyAtOnce(t *testing.T) {
+func TestClaim_Concurrent(t *testing.T) {
 	p := newPool(t, "")
 	var g errgroup.Group
 	for range 20 {

@@ -14,28 +14,26 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Pool is a directory on a mounted btrfs file system, held open: the top of the
-// shares under it and of its .btrmesh directory. It is safe for concurrent use.
-// The zero value is not valid.
+// Pool is an open directory on a mounted btrfs file system that contains shares and the .btrmesh
+// directory. It is safe for concurrent use. The zero value is not valid.
 type Pool struct {
 	path  string
 	dir   *os.File
 	uuid  UUID
 	label string
 	index *Index
-	// opened is the transaction that ran when the pool was opened, or ran last.
+	// opened is the latest transaction, running or committed, at the time the pool was opened.
 	opened uint64
-	holds  sync.Mutex // taken for each change of who holds which snapshot, and the system calls of it
+	holds  sync.Mutex // serializes changes to snapshot holds, including their system calls
 
 	lock    sync.Mutex
-	locked  *os.File // see [Pool.Lock]; nil: it is not
+	locked  *os.File // nil unless locked; see [Pool.Lock]
 	reserve reserve
 }
 
-// OpenMounted opens the file system that is mounted at path. Where none is, it
-// fails with an [UnmountedError]: the directory is that of another file system,
-// often the system's own, and what is written there is lost to sight as soon as
-// the right disk is mounted over it.
+// OpenMounted opens the file system mounted at path. It returns an [UnmountedError] if path is not
+// a mount point. Data written to such a path would go to another file system, often the system
+// disk, and be hidden once the intended disk is mounted.
 func OpenMounted(path string) (*Pool, error) {
 	if err := checkMountPoint(path); err != nil {
 		return nil, fail("open pool", path, err)
@@ -43,9 +41,8 @@ func OpenMounted(path string) (*Pool, error) {
 	return OpenPool(path)
 }
 
-// OpenPool opens the directory path, which may be the root of a mount or lie
-// within one. Elsewhere than on btrfs it fails with ErrNotBtrfs and names the
-// file system that is there.
+// OpenPool opens the directory path, which need not be a mount point. If it is not on btrfs, the
+// error wraps ErrNotBtrfs and names the actual file system type.
 func OpenPool(path string) (*Pool, error) {
 	const op = "open pool"
 	dir, err := os.OpenFile(path, os.O_RDONLY|unix.O_DIRECTORY, 0)
@@ -69,17 +66,16 @@ func (p *Pool) Close() error {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	if p.locked != nil {
-		_ = p.locked.Close() // nothing in it is needed
+		_ = p.locked.Close() // opened for reading
 		p.locked = nil
 	}
 	return p.dir.Close()
 }
 
-// UUID returns the UUID that the file system has on its disks.
+// UUID returns the on-disk UUID of the file system.
 func (p *Pool) UUID() UUID { return p.uuid }
 
-// ReadOnly reports whether nothing can be written: the pool was mounted so, or the
-// kernel turned it so after an error.
+// ReadOnly reports whether the pool was mounted read-only or forced read-only after an error.
 func (p *Pool) ReadOnly() bool {
 	var fs unix.Statfs_t
 	err := unix.Fstatfs(int(p.dir.Fd()), &fs)
@@ -93,12 +89,14 @@ func (p *Pool) Path() string { return p.path }
 // Sync commits the running transaction; see [Sync].
 func (p *Pool) Sync() error { return Sync(p.dir) }
 
-// AwaitFreed waits until the kernel has given back the space of the subvolumes that were
-// deleted. It does so some time after a commit, and counts it as free with the next one.
+// AwaitFreed waits until the kernel has reclaimed the space of deleted subvolumes. Cleanup runs
+// some time after a commit, and the space counts as free after the next commit.
 func (p *Pool) AwaitFreed(ctx context.Context) error {
+	const pollDelay = 50 * time.Millisecond
+	first, last := key{orphanID, typeOrphanItem, 0}, key{orphanID, typeOrphanItem, math.MaxUint64}
 	for {
 		left, err := 0, error(nil)
-		for _, failed := range search(p.dir, treeRoots, key{orphanID, typeOrphanItem, 0}, key{orphanID, typeOrphanItem, math.MaxUint64}) {
+		for _, failed := range search(p.dir, treeRoots, first, last) {
 			left, err = left+1, errors.Join(err, failed)
 		}
 		if err = errors.Join(err, p.Sync()); left == 0 || err != nil {
@@ -107,7 +105,7 @@ func (p *Pool) AwaitFreed(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-time.After(50 * time.Millisecond):
+		case <-time.After(pollDelay):
 		}
 	}
 }
@@ -124,7 +122,7 @@ type fsInfo struct {
 	fsid                                 UUID
 	nodeSize, sectorSize, cloneAlignment uint32
 	checksumType, checksumSize           uint16
-	flags, generation                    uint64 // generation: of the transaction that runs or ran last; 0: not told
+	flags, generation                    uint64 // generation is the latest transaction, or 0 if unsupported
 	metadataUUID                         UUID
 	_                                    [944]byte
 }
@@ -151,13 +149,13 @@ func identify(dir *os.File) (UUID, string, error) {
 // features is struct btrfs_ioctl_feature_flags.
 type features struct{ compat, compatRO, incompat uint64 }
 
-// incompatMetadataUUID says that somebody gave the file system a new fsid, and
-// that its blocks keep the old one as the metadata UUID.
+// incompatMetadataUUID is set if the fsid was changed. Metadata blocks then keep the old fsid as
+// the metadata UUID.
 const incompatMetadataUUID = 1 << 10
 
-// uuidOnDisk returns the fsid as it is on the disks. A disk that was pulled and
-// comes back while its file system is still mounted somewhere is mounted under an
-// fsid that the kernel makes up; the metadata UUID is then the one on the disk.
+// uuidOnDisk returns the fsid stored on disk. If a disk is reconnected while its old mount still
+// exists, the kernel mounts it under a temporary fsid and reports the stored one as the metadata
+// UUID.
 func uuidOnDisk(dir *os.File, info fsInfo) (UUID, error) {
 	var has features
 	if err := ioctl(dir, iocGetFeatures, unsafe.Pointer(&has)); err != nil {
@@ -169,7 +167,7 @@ func uuidOnDisk(dir *os.File, info fsInfo) (UUID, error) {
 	return info.metadataUUID, nil
 }
 
-// Flags that ask for more, BTRFS_FS_INFO_FLAG_*; an old kernel leaves it out.
+// BTRFS_FS_INFO_FLAG_* values, which request optional fields. Old kernels ignore them.
 const (
 	fsInfoGeneration   = 1 << 1
 	fsInfoMetadataUUID = 1 << 2
@@ -183,7 +181,7 @@ func readFSInfo(dir *os.File) (fsInfo, error) {
 	return info, nil
 }
 
-// checkBtrfs tells what dir is on when it is not btrfs.
+// checkBtrfs returns a ForeignError if dir is not on btrfs.
 func checkBtrfs(dir *os.File) error {
 	var fs unix.Statfs_t
 	if err := unix.Fstatfs(int(dir.Fd()), &fs); err != nil {
@@ -199,9 +197,8 @@ func checkBtrfs(dir *os.File) error {
 	return &ForeignError{Type: on.FSType}
 }
 
-// ForeignError says which file system is where a pool was expected. It is an
-// ErrNotBtrfs.
-type ForeignError struct{ Type string } // "ext4"
+// ForeignError reports the file system type found in place of btrfs. It wraps ErrNotBtrfs.
+type ForeignError struct{ Type string } // Type is a name such as "ext4"
 
 // Error implements error.
 func (e *ForeignError) Error() string { return ErrNotBtrfs.Error() + " but on " + e.Type }

@@ -64,7 +64,7 @@ func openDir(t *testing.T, path string) *os.File {
 	return f
 }
 
-// newShare makes the subvolume name in p, and the directories it lies in.
+// newShare creates the subvolume name in p, along with any parent directories.
 func newShare(t *testing.T, p *btrfs.Pool, name string) btrfs.Share {
 	t.Helper()
 	path := filepath.Join(p.Path(), name)
@@ -91,7 +91,7 @@ func wantError(t *testing.T, err, want error) {
 	}
 }
 
-func TestPoolKnowsItsFileSystem(t *testing.T) {
+func TestPool_IdentityAndSpace(t *testing.T) {
 	p := newPool(t, "")
 	if m := btrfs.MountAt(p.Path()); m.UUID.IsZero() || m.UUID != p.UUID() || m.Label != "pool" {
 		t.Errorf("mount is %+v", m)
@@ -106,15 +106,15 @@ func TestPoolKnowsItsFileSystem(t *testing.T) {
 	}
 }
 
-func TestReadOnlyPoolSaysSo(t *testing.T) {
+func TestSpace_ReadOnlyPool(t *testing.T) {
 	space, err := newPool(t, "ro").Space()
 	must(t, err)
 	if !space.ReadOnly {
-		t.Error("it passes for writable")
+		t.Error("ReadOnly = false, want true")
 	}
 }
 
-func TestPoolElsewhereThanOnBtrfsNamesWhatIsThere(t *testing.T) {
+func TestOpenPool_NotBtrfs(t *testing.T) {
 	_, err := btrfs.OpenPool("/proc")
 	wantError(t, err, btrfs.ErrNotBtrfs)
 	if err == nil || err.Error() != "open pool /proc: not on a btrfs file system but on proc" {
@@ -122,12 +122,12 @@ func TestPoolElsewhereThanOnBtrfsNamesWhatIsThere(t *testing.T) {
 	}
 }
 
-func TestPoolThatIsNotThereGivesErrNotExist(t *testing.T) {
+func TestOpenPool_MissingPath(t *testing.T) {
 	_, err := btrfs.OpenPool(filepath.Join(t.TempDir(), "none"))
 	wantError(t, err, fs.ErrNotExist)
 }
 
-func TestOneProcessLocksAPool(t *testing.T) {
+func TestLock_Exclusive(t *testing.T) {
 	p := newPool(t, "")
 	must(t, p.Lock())
 	must(t, p.Lock())
@@ -138,7 +138,7 @@ func TestOneProcessLocksAPool(t *testing.T) {
 	must(t, other.Lock())
 }
 
-func TestEveryMountOfAFileSystemIsListed(t *testing.T) {
+func TestMounts_ListsAll(t *testing.T) {
 	p := newPool(t, "")
 	newShare(t, p, "a")
 	must(t, os.Mkdir(filepath.Join(p.Path(), "dir"), 0o700))
@@ -165,7 +165,7 @@ func TestEveryMountOfAFileSystemIsListed(t *testing.T) {
 	}
 }
 
-func TestAMountThatAnotherOneHidesIsNotListed(t *testing.T) {
+func TestMounts_OmitsHidden(t *testing.T) {
 	p, over := newPool(t, ""), newPool(t, "")
 	run(t, "mount", "--bind", over.Path(), p.Path())
 	t.Cleanup(func() { run(t, "umount", p.Path()) })
@@ -176,7 +176,7 @@ func TestAMountThatAnotherOneHidesIsNotListed(t *testing.T) {
 	}
 }
 
-func TestPrivateDirectoryIsMadeForRootAlone(t *testing.T) {
+func TestDir_CreatesPrivateDirectories(t *testing.T) {
 	p := newPool(t, "")
 	dir, err := p.Dir("send", "task")
 	must(t, err)
@@ -190,25 +190,25 @@ func TestPrivateDirectoryIsMadeForRootAlone(t *testing.T) {
 	}
 }
 
-func TestPrivateDirectoryIsRefusedWhenItIsNotPrivate(t *testing.T) {
-	for name, spoil := range map[string]func(path string) error{
-		"link":     func(path string) error { return os.Symlink(btrfstest.Canary(t), path) },
-		"file":     func(path string) error { return os.WriteFile(path, nil, 0o600) },
-		"open":     func(path string) error { return os.Mkdir(path, 0o755) },
-		"stranger": func(path string) error { return errors.Join(os.Mkdir(path, 0o700), os.Chown(path, 1000, 0)) },
+func TestDir_RejectsInsecureDirectory(t *testing.T) {
+	for name, corrupt := range map[string]func(path string) error{
+		"link":        func(path string) error { return os.Symlink(btrfstest.Canary(t), path) },
+		"file":        func(path string) error { return os.WriteFile(path, nil, 0o600) },
+		"open":        func(path string) error { return os.Mkdir(path, 0o755) },
+		"other owner": func(path string) error { return errors.Join(os.Mkdir(path, 0o700), os.Chown(path, 1000, 0)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPool(t, "")
-			must(t, spoil(filepath.Join(p.Path(), ".btrmesh")))
+			must(t, corrupt(filepath.Join(p.Path(), ".btrmesh")))
 			if dir, err := p.Dir(); err == nil {
 				_ = dir.Close()
-				t.Error("it was opened")
+				t.Error("Dir succeeded, want an error")
 			}
 		})
 	}
 }
 
-func TestPrivateDirectoryRefusesPartsThatLeadAway(t *testing.T) {
+func TestDir_RejectsInvalidComponents(t *testing.T) {
 	p := newPool(t, "")
 	dir, err := p.Dir("send")
 	must(t, err)

@@ -13,98 +13,99 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// readahead reads into the page cache what a send comes to next, and takes it out again
-// behind it. It goes by the tree, whose order is that of the send. Whatever it guesses
-// wrong costs time only: the send reads for itself what it does not find.
+// readahead loads file data into the page cache ahead of a send and evicts it afterwards. It
+// follows tree order, as the send does. A wrong prediction only costs time, because the send reads
+// any uncached data itself.
 //
-// SEND is one thread that reads what it sends piece by piece and waits for each:
-// a disk that it is alone with never has two requests, and files of one block
-// cost a sleep each. Its reads go through the page cache of the snapshot, where
-// nobody else's do, so that it finds nothing there but what was put there for it.
+// SEND reads synchronously on one thread. On its own, it never queues two disk requests, and it
+// sleeps once for every small file. It uses the snapshot's page cache, which readers of the share
+// do not fill.
 type readahead struct {
 	snapshot *os.File
-	tree     uint64 // id of snapshot
-	since    uint64 // transaction after the parent's; 0: there is none
-	encoded  bool   // compressed extents are sent as they are, past the page cache
+	tree     uint64 // subvolume ID of snapshot
+	since    uint64 // first transaction after the parent; 0 for a full send
+	encoded  bool   // compressed extents are sent as stored, bypassing the page cache
 	sent     *progress
 
-	made  uint64 // transaction that made the inode the items are about
-	queue []part // was read, and the send is not past it
-	bytes int64  // of queue
-	over  bool   // something failed, or the send is at its end
+	created uint64      // transaction that created the current inode
+	queue   []fileRange // prefetched ranges that are not yet sent
+	bytes   int64       // total length of the ranges in queue
+	stopped bool        // prefetching failed or the send ended
 
-	path  string // where the send was last seen in an increment
-	inode uint64 // of that; 0: it is not in the snapshot
+	path  string // last path seen in an incremental stream
+	inode uint64 // inode at path; 0 if the snapshot has no such path
 }
 
-// part is a stretch of a file, in bytes. One file is open once for all that follow each other.
-type part struct {
+// fileRange is a byte range of a file. Consecutive ranges of one file share a descriptor.
+type fileRange struct {
 	inode          uint64
 	offset, length int64
 	fd             int
 }
 
-// Bounds of what is read ahead.
+// Readahead limits.
 const (
-	aheadBytes = 32 << 20
-	aheadParts = 512
-	aheadPart  = 1 << 20 // bytes read at once
+	maxAheadBytes  = 32 << 20
+	maxAheadRanges = 512
+	maxRangeBytes  = 1 << 20 // bytes read at once
 )
 
-// add reads what the next item of the tree is about, once there is room for it.
-// ctx ends with the send.
+// add prefetches the data of the next tree item, blocking while the queue is full. ctx must be
+// canceled when the send ends.
 func (r *readahead) add(ctx context.Context, it item) {
 	if i, ok := inodeItemOf(it); ok {
-		r.made = i.made
+		r.created = i.created
 	}
 	e, ok := fileExtentOf(it)
-	if !ok || e.kind != extentRegular || e.disk == 0 || e.generation < r.since || e.compressed && r.encoded {
+	hasBlocks := ok && e.kind == extentRegular && e.disk != 0
+	bypassesCache := e.compressed && r.encoded
+	if !hasBlocks || e.generation < r.since || bypassesCache {
 		return
 	}
-	for at, end := int64(e.offset), int64(e.offset+e.length); at < end && !r.over; at += aheadPart {
-		r.over = r.read(ctx, part{inode: it.id, offset: at, length: min(aheadPart, end-at)}) != nil
+	for at, end := int64(e.offset), int64(e.offset+e.length); at < end && !r.stopped; at += maxRangeBytes {
+		r.stopped = r.read(ctx, fileRange{inode: it.id, offset: at, length: min(maxRangeBytes, end-at)}) != nil
 	}
 }
 
-func (r *readahead) read(ctx context.Context, p part) error {
-	const rarely, moment = 16, 5 * time.Millisecond // a look takes about as long as a small file
-	if len(r.queue)%rarely == 0 {
-		r.pass(r.position())
+func (r *readahead) read(ctx context.Context, p fileRange) error {
+	const pollEvery, pollDelay = 16, 5 * time.Millisecond // a poll costs about as much as a small file
+	if len(r.queue)%pollEvery == 0 {
+		r.evictBefore(r.position())
 	}
-	for r.bytes >= aheadBytes || len(r.queue) >= aheadParts {
+	for r.bytes >= maxAheadBytes || len(r.queue) >= maxAheadRanges {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-time.After(moment):
-			r.pass(r.position())
+		case <-time.After(pollDelay):
+			r.evictBefore(r.position())
 		}
 	}
 	if n := len(r.queue); n > 0 && r.queue[n-1].inode == p.inode {
 		p.fd = r.queue[n-1].fd
 	} else {
 		var err error
-		if p.fd, err = openInode(r.snapshot, r.tree, p.inode, r.made, unix.O_RDONLY); err != nil {
+		if p.fd, err = openInode(r.snapshot, r.tree, p.inode, r.created, unix.O_RDONLY); err != nil {
 			return err
 		}
 	}
-	_ = unix.Fadvise(p.fd, p.offset, p.length, unix.FADV_WILLNEED) // begins to, and does not wait
+	_ = unix.Fadvise(p.fd, p.offset, p.length, unix.FADV_WILLNEED) // asynchronous
 	r.queue, r.bytes = append(r.queue, p), r.bytes+p.length
 	return nil
 }
 
-// position returns the inode that the send is at, and the byte in it. The stream names
-// the inodes of new files only, and for others has a path at the receiver, which gets the
-// names of the snapshot by and by: where it is not the same, nothing is there.
+// position returns the inode and offset that the send has reached. The stream has inode numbers
+// only for new files. Other files are looked up by their path on the receiver, which may not match
+// the snapshot until later renames; the inode is then 0.
 func (r *readahead) position() (inode uint64, offset int64) {
-	made, path, end := r.sent.last()
+	created, path, end := r.sent.last()
 	if r.since == 0 || path == "" {
-		return made, end
+		return created, end
 	}
 	if path != r.path {
 		r.path, r.inode = path, 0
 		if f, err := openBeneath(r.snapshot, path, unix.O_PATH, 0); err == nil {
 			var st unix.Stat_t
-			_ = unix.Fstat(int(f.Fd()), &st) // of an open file
+			_ = unix.Fstat(int(f.Fd()), &st) // cannot fail for an open file
 			r.inode = st.Ino
 			_ = f.Close()
 		}
@@ -112,8 +113,8 @@ func (r *readahead) position() (inode uint64, offset int64) {
 	return r.inode, end
 }
 
-// pass lets go of what lies before a byte of an inode.
-func (r *readahead) pass(inode uint64, offset int64) {
+// evictBefore evicts the queued ranges that precede the given inode and offset.
+func (r *readahead) evictBefore(inode uint64, offset int64) {
 	for len(r.queue) > 0 {
 		p := r.queue[0]
 		if p.inode > inode || p.inode == inode && p.offset+p.length > offset {
@@ -124,52 +125,51 @@ func (r *readahead) pass(inode uint64, offset int64) {
 			_ = unix.Fadvise(p.fd, p.offset, p.length, unix.FADV_DONTNEED)
 			continue
 		}
-		_ = unix.Fadvise(p.fd, 0, 0, unix.FADV_DONTNEED) // with what the kernel read on its own
+		_ = unix.Fadvise(p.fd, 0, 0, unix.FADV_DONTNEED) // includes the kernel's own readahead
 		_ = unix.Close(p.fd)
 	}
 }
 
-// close leaves nothing in the page cache but what is on its way from the disk.
-func (r *readahead) close() { r.pass(math.MaxUint64, 0) }
+// close evicts all queued ranges. Pages with reads in flight may stay cached.
+func (r *readahead) close() { r.evictBefore(math.MaxUint64, 0) }
 
-// progress is how far a send has come, as its stream tells. SEND visits inodes in
-// ascending order, and the data of each from its beginning on. It is safe for concurrent
-// use.
+// progress tracks the position of a send by observing its stream. SEND visits inodes, and the data
+// within each, in ascending order. progress is safe for concurrent use.
 type progress struct {
-	mu   sync.Mutex
-	made uint64 // inode of the last file that was made; 0: none
-	path []byte // of the last data command since; empty: there was none
-	end  int64  // of that data in its file, in bytes
-	name []byte // of what the send is at
+	mu      sync.Mutex
+	created uint64 // inode of the last file created; 0 if none
+	path    []byte // path of the last data command since then; empty if none
+	end     int64  // file offset at which that command's data ends
+	name    []byte // path currently being sent, for error messages
 }
 
-// watch takes note of a command.
+// watch updates the position from a command.
 func (p *progress) watch(c *sendstream.Command) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
 	case c.Type == sendstream.CmdRename:
 		p.name = append(p.name[:0], c.To...)
-	case c.Type != sendstream.CmdUtimes && c.Ino == 0: // those may be of any directory; what is new gets its name later
+	case c.Type != sendstream.CmdUtimes && c.Ino == 0: // utimes may name any directory; new inodes are renamed later
 		p.name = append(p.name[:0], c.Path...)
 	}
 	if c.Type == sendstream.CmdMkfile {
-		p.made, p.path, p.end = c.Ino, p.path[:0], 0
+		p.created, p.path, p.end = c.Ino, p.path[:0], 0
 	} else if _, end, ok := c.DataRange(); ok {
 		p.path, p.end = append(p.path[:0], c.Path...), end
 	}
 }
 
-func (p *progress) last() (made uint64, path string, end int64) {
+func (p *progress) last() (created uint64, path string, end int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.made, string(p.path), p.end
+	return p.created, string(p.path), p.end
 }
 
-// String says where a send stopped: what it sent last, and the next thing in its
-// order, are where its error may come from.
+// String describes where a send stopped. An error may concern either the last file sent or the next
+// one.
 func (p *progress) String() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return fmt.Sprintf("at or after %.200q", p.name) // of up to 4095 bytes
+	return fmt.Sprintf("at or after %.200q", p.name) // a path can be 4095 bytes long
 }

@@ -14,26 +14,26 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// relay passes the stream on. Beside it one walk goes over what the parent does not
-// have, little ahead of SEND: it reads the files for it, and finds what is lost.
-func (s *sending) relay(ctx context.Context, w io.Writer, r io.Reader, sent *progress) (sendstream.Stats, error) {
+// relay copies the stream from r to w. A concurrent walk of the items newer than the parent runs
+// slightly ahead of SEND. It prefetches file data and finds the file tails that SEND omits.
+func (s *sendPlan) relay(ctx context.Context, w io.Writer, r io.Reader, sent *progress) (sendstream.Stats, error) {
 	info, err := readFSInfo(s.snapshot)
 	if err != nil {
 		return sendstream.Stats{}, err
 	}
 	lost := &tails{fs: s.snapshot, since: s.ownLeaf, sector: uint64(info.sectorSize)}
-	aside := &orphans{snapshot: s.snapshot, left: map[string]bool{}}
+	orphaned := &orphans{snapshot: s.snapshot, left: map[string]bool{}}
 	from, encoded := s.since(), s.flags&sendCompressed != 0
 	ahead := &readahead{snapshot: s.snapshot, tree: s.sub.ID, since: from, encoded: encoded, sent: sent}
 	if encoded {
-		from = min(from, s.ownLeaf) // what is lost may be in all that the parent may not have
+		from = min(from, s.ownLeaf) // any leaf not shared with the parent may have an omitted tail
 	}
 
 	ctx, stop := context.WithCancel(ctx)
 	reading, atEnd := context.WithCancel(ctx)
 	walked := make(chan error, 1)
-	var beside sync.WaitGroup
-	beside.Go(func() {
+	var walker sync.WaitGroup
+	walker.Go(func() {
 		defer ahead.close()
 		walked <- s.walk(ctx, from, func(it item) {
 			ahead.add(reading, it)
@@ -41,9 +41,9 @@ func (s *sending) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pro
 				lost.add(it)
 			}
 		})
-		<-reading.Done() // what was read ahead is in use
+		<-reading.Done() // keep the prefetched data until the send ends
 	})
-	defer beside.Wait()
+	defer walker.Wait()
 	defer stop()
 
 	more, done := iter.Pull2(func(yield func(*sendstream.Command, error) bool) {
@@ -52,7 +52,7 @@ func (s *sending) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pro
 			yield(nil, err)
 			return
 		}
-		for _, part := range []iter.Seq2[*sendstream.Command, error]{lost.commands, aside.commands, s.stubs(ctx)} {
+		for _, part := range []iter.Seq2[*sendstream.Command, error]{lost.commands, orphaned.commands, s.stubs(ctx)} {
 			for c, err := range part {
 				if !yield(c, err) {
 					return
@@ -62,13 +62,13 @@ func (s *sending) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pro
 	})
 	defer done()
 	return sendstream.CopyFrom(w, r, sendstream.Limits{
-		Watch:     func(c *sendstream.Command) { sent.watch(c); aside.watch(c) },
+		Watch:     func(c *sendstream.Command) { sent.watch(c); orphaned.watch(c) },
 		BeforeEnd: func() (*sendstream.Command, error) { c, err, _ := more(); return c, err },
 	}, s.from)
 }
 
-// walk visits the items in leaves that were written in a transaction or later.
-func (s *sending) walk(ctx context.Context, since uint64, visit func(item)) error {
+// walk visits the items in leaves written in transaction since or later.
+func (s *sendPlan) walk(ctx context.Context, since uint64, visit func(item)) error {
 	for it, err := range searchSince(s.snapshot, s.sub.ID, since, key{id: rootInode}, key{id: lastFreeID}) {
 		if err != nil {
 			return err
@@ -81,9 +81,10 @@ func (s *sending) walk(ctx context.Context, since uint64, visit func(item)) erro
 	return nil
 }
 
-// since is the transaction after the parent's, 0 of a full stream. A snapshot of what was
-// received is younger than its content, from which the other one may have gone on before.
-func (s *sending) since() uint64 {
+// since returns the first transaction after the parent, or 0 for a full stream. For a snapshot of a
+// received subvolume it ignores the creation transaction, because the data being sent may have been
+// received before that snapshot was taken.
+func (s *sendPlan) since() uint64 {
 	switch {
 	case s.parent.ID == 0:
 		return 0
@@ -93,42 +94,42 @@ func (s *sending) since() uint64 {
 	return max(s.parent.CTransID, s.parent.OTransID) + 1
 }
 
-// pipeSize holds back the kernel as little as an unprivileged pipe can.
+// pipeSize is the largest pipe buffer available without privilege. It minimizes stalls in SEND.
 const pipeSize = 1 << 20
 
-// sendPipe returns a pipe for SEND to write to. Both ends block: the kernel would
-// take EAGAIN for a failure, and a read end that Go waits for by epoll is woken
-// for each of the kernel's small writes, whether anybody reads or not. Closing
-// the read end does not end a read; the kernel's next write does, and fails.
+// sendPipe returns a pipe for the output of SEND. Both ends are blocking: SEND treats EAGAIN as a
+// failure, and Go's poller would wake for every small write even without a reader. Closing the read
+// end does not interrupt a pending read. That read returns after the kernel's next write, and SEND
+// then fails.
 func sendPipe() (r, w *os.File, err error) {
 	var fd [2]int
 	if err := unix.Pipe2(fd[:], unix.O_CLOEXEC); err != nil {
-		return nil, nil, fmt.Errorf("make pipe: %w", err)
+		return nil, nil, fmt.Errorf("create pipe: %w", err)
 	}
-	_, _ = unix.FcntlInt(uintptr(fd[1]), unix.F_SETPIPE_SZ, pipeSize) // only slower without
+	_, _ = unix.FcntlInt(uintptr(fd[1]), unix.F_SETPIPE_SZ, pipeSize) // affects only speed
 	return os.NewFile(uintptr(fd[0]), "send stream"), os.NewFile(uintptr(fd[1]), "send stream"), nil
 }
 
-// A read of the pipe that gave less than shortRead bytes says that the kernel is
-// the slower one. In a moment it fills a fraction of the pipe.
+// A read of fewer than shortRead bytes means that the kernel is the bottleneck. During batchDelay
+// it fills only a fraction of the pipe.
 const (
-	shortRead = 64 << 10
-	moment    = time.Millisecond
+	shortRead  = 64 << 10
+	batchDelay = time.Millisecond
 )
 
-// patient reads in few large pieces: after a short one it waits a moment. With a
-// wake-up for every command, send and receive of small files took half as much
-// processor time again. It is not safe for concurrent use.
-type patient struct {
+// batchingReader pauses after a short read so that data arrives in fewer, larger reads. Waking for
+// every command costs about 50% more CPU time when replicating small files. It is not safe for
+// concurrent use.
+type batchingReader struct {
 	src   io.Reader
-	short bool // the last read was
+	short bool // the previous read was short
 }
 
-func (p *patient) Read(b []byte) (int, error) {
-	if p.short {
-		<-time.After(moment)
+func (r *batchingReader) Read(b []byte) (int, error) {
+	if r.short {
+		<-time.After(batchDelay)
 	}
-	n, err := p.src.Read(b)
-	p.short = n < min(shortRead, len(b))
+	n, err := r.src.Read(b)
+	r.short = n < min(shortRead, len(b))
 	return n, err
 }

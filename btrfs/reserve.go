@@ -8,74 +8,72 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// To delete a subvolume the kernel first reserves a few blocks in the quota groups
-// of the subvolume around it, and gives EDQUOT where one is used up; to raise a
-// limit it does the same. (Its own way out, quota_override, asks for
-// CAP_SYS_RESOURCE.) Only to unlink a file it reserves nothing. So a pool keeps a
-// file that is there to be unlinked then.
+// Deleting a subvolume reserves a few blocks in the quota groups of the enclosing subvolume, and
+// fails with EDQUOT if one is full. Raising a limit fails in the same way, and quota_override needs
+// CAP_SYS_RESOURCE. Unlinking a file reserves nothing, so each pool keeps a reserve file that it
+// can unlink to make room.
 const (
 	reserveName = "reserve"
-	newReserve  = ".reserve" // reserve before it is moved into place
-	// reserveBytes is far more than one deletion takes, so that it is not gone at
-	// once where others write into the same quota.
+	newReserve  = ".reserve" // temporary name during allocation
+	// reserveBytes far exceeds the needs of one deletion, so that other writers in the quota group
+	// do not immediately use up the freed space.
 	reserveBytes = 4 << 20
 )
 
-// reserve is the state of that file.
+// reserve tracks the reserve file.
 type reserve struct {
-	mu   sync.Mutex // taken for each deletion, and the system calls of it
-	laid bool
+	mu        sync.Mutex // serializes deletions, including their system calls
+	allocated bool
 }
 
-// DeleteByID removes the subvolume id, as the function [DeleteByID], and where a
-// quota is used up too: it is by deleting that it becomes free. Then it costs the
-// pool's reserve, 4 MiB in .btrmesh, which is laid by again as soon as there is
-// room; without one it gives EDQUOT. So it does where the kernel has ceased to
-// count ("qgroup data inconsistent"): nothing that is freed is noticed then.
+// DeleteByID is like the function [DeleteByID], but also works when a quota is exhausted. It then
+// frees the pool's 4 MiB reserve file in .btrmesh, and recreates it when there is room. It returns
+// EDQUOT if there is no reserve, or if the kernel has stopped accounting for freed space ("qgroup
+// data inconsistent").
 func (p *Pool) DeleteByID(id uint64) error {
 	p.reserve.mu.Lock()
 	defer p.reserve.mu.Unlock()
 	err := DeleteByID(p.dir, id)
 	if errors.Is(err, unix.EDQUOT) {
-		if err := p.spend(); err != nil {
+		if err := p.releaseReserve(); err != nil {
 			return err
 		}
 		err = DeleteByID(p.dir, id)
 	}
 	if errors.Is(err, unix.EDQUOT) {
-		return fmt.Errorf("%w, and no reserve left for it; raise the limit for a moment, or: btrfs quota rescan -w %s", err, p.path)
+		return fmt.Errorf("%w, and no reserve is left; raise the limit temporarily or run: btrfs quota rescan -w %s",
+			err, p.path)
 	}
-	if err == nil && !p.reserve.laid {
-		p.layBy()
+	if err == nil && !p.reserve.allocated {
+		p.allocateReserve()
 	}
 	return err
 }
 
-// LayBy makes the reserve of [Pool.DeleteByID] anew, if there is room.
+// LayBy recreates the reserve file used by [Pool.DeleteByID], if there is room.
 func (p *Pool) LayBy() {
 	p.reserve.mu.Lock()
 	defer p.reserve.mu.Unlock()
-	p.layBy()
+	p.allocateReserve()
 }
 
-// spend unlinks the reserve; its space is free after the next commit.
-func (p *Pool) spend() error {
-	p.reserve.laid = false
+// releaseReserve unlinks the reserve; its space is free after the next commit.
+func (p *Pool) releaseReserve() error {
+	p.reserve.allocated = false
 	dir, err := p.Dir()
 	if err != nil {
 		return err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
 	if err := unix.Unlinkat(int(dir.Fd()), reserveName, 0); err != nil && !errors.Is(err, unix.ENOENT) {
-		return fail("spend reserve", dir.Name()+"/"+reserveName, err)
+		return fail("release reserve", dir.Name()+"/"+reserveName, err)
 	}
 	return Sync(dir)
 }
 
-// layBy makes the reserve, in place of one that is there: simple quotas do not
-// count what is older than they are. Where there is no room for it, there will be
-// when something is deleted.
-func (p *Pool) layBy() {
+// allocateReserve creates the reserve file. It replaces an existing one because simple quotas
+// ignore data written before they were enabled. If there is no room, the next deletion tries again.
+func (p *Pool) allocateReserve() {
 	dir, err := p.Dir()
 	if err != nil {
 		return
@@ -85,11 +83,12 @@ func (p *Pool) layBy() {
 	if err != nil {
 		return
 	}
-	err = errors.Join(unix.Fallocate(int(file.Fd()), 0, 0, reserveBytes), file.Close()) // written, it could be compressed
+	err = errors.Join(unix.Fallocate(int(file.Fd()), 0, 0, reserveBytes), file.Close()) // cannot be compressed
 	if err == nil {
 		err = unix.Renameat(int(dir.Fd()), newReserve, int(dir.Fd()), reserveName)
 	}
-	if p.reserve.laid = err == nil; !p.reserve.laid {
-		_ = unix.Unlinkat(int(dir.Fd()), newReserve, 0) // a part of one is none
+	p.reserve.allocated = err == nil
+	if !p.reserve.allocated {
+		_ = unix.Unlinkat(int(dir.Fd()), newReserve, 0) // discard a partial allocation
 	}
 }

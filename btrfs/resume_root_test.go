@@ -19,7 +19,7 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// positionsOf are those after each command of a stream but the end.
+// positionsOf returns the position after each command of a stream except the end command.
 func positionsOf(t *testing.T, stream []byte) (list []sendstream.Position) {
 	t.Helper()
 	r := sendstream.NewReader(bytes.NewReader(stream), sendstream.Limits{})
@@ -40,10 +40,10 @@ func positionsOf(t *testing.T, stream []byte) (list []sendstream.Position) {
 	}
 }
 
-func TestSendGoesOnFromAPosition(t *testing.T) {
+func TestSend_ResumesFromPosition(t *testing.T) {
 	p := newPool(t, "compress=zstd")
 	first, second := history(t, p)
-	for _, name := range []string{"x", "1/y"} { // SEND loses their ends
+	for _, name := range []string{"x", "1/y"} { // SEND omits the tails of these files
 		f, err := os.Create(filepath.Join(p.Path(), "a", name))
 		must(t, err)
 		_, err = f.WriteString(strings.Repeat("so little ", 42)[:413])
@@ -53,11 +53,11 @@ func TestSendGoesOnFromAPosition(t *testing.T) {
 	must(t, err)
 	grown := snapshot(t, p, share, "task")
 	for name, r := range map[string]btrfs.SendRequest{
-		"full":                   {Snapshot: first.UUID, Version: 1},
-		"full packed":            {Snapshot: first.UUID, Version: 2, Compressed: true},
-		"incremental":            {Snapshot: second.UUID, Parent: first.UUID, Version: 2, Compressed: true},
-		"full, lost ends":        {Snapshot: grown.UUID, Version: 2, Compressed: true},
-		"incremental, lost ends": {Snapshot: grown.UUID, Parent: second.UUID, Version: 2, Compressed: true},
+		"full":                       {Snapshot: first.UUID, Version: 1},
+		"full compressed":            {Snapshot: first.UUID, Version: 2, Compressed: true},
+		"incremental":                {Snapshot: second.UUID, Parent: first.UUID, Version: 2, Compressed: true},
+		"full, omitted tails":        {Snapshot: grown.UUID, Version: 2, Compressed: true},
+		"incremental, omitted tails": {Snapshot: grown.UUID, Parent: second.UUID, Version: 2, Compressed: true},
 	} {
 		stream, _ := send(t, p, r)
 		all := positionsOf(t, stream)
@@ -77,7 +77,7 @@ func TestSendGoesOnFromAPosition(t *testing.T) {
 	}
 }
 
-func TestMetadataIsTheSameAfterABalance(t *testing.T) {
+func TestSend_FingerprintSurvivesBalance(t *testing.T) {
 	p := newPool(t, "compress=zstd")
 	first, second := history(t, p)
 	for _, r := range []btrfs.SendRequest{{Snapshot: first.UUID}, {Snapshot: second.UUID, Parent: first.UUID}} {
@@ -91,7 +91,7 @@ func TestMetadataIsTheSameAfterABalance(t *testing.T) {
 	}
 }
 
-func TestSendFromAnotherStreamDiverges(t *testing.T) {
+func TestSend_RejectsPositionFromOtherStream(t *testing.T) {
 	p := newPool(t, "")
 	first, second := history(t, p)
 	stream, _ := send(t, p, btrfs.SendRequest{Snapshot: first.UUID, Version: 1})

@@ -54,10 +54,10 @@ func (k key) less(o key) bool {
 	return k.offset < o.offset
 }
 
-// lastKey returns the last key there can be; the first is the zero key.
+// lastKey returns the largest possible key. The smallest is the zero key.
 func lastKey() key { return key{math.MaxUint64, math.MaxUint8, math.MaxUint64} }
 
-// next returns the key that follows k, false after the last one there is.
+// next returns the successor of k, or false if k is the largest key.
 func (k key) next() (key, bool) {
 	switch {
 	case k.offset < math.MaxUint64:
@@ -70,7 +70,7 @@ func (k key) next() (key, bool) {
 	return key{}, false
 }
 
-// item is one item of a tree. Its data is valid until the next one is asked for.
+// item is a tree item. Its data is valid only until the next iteration.
 type item struct {
 	key
 	data []byte
@@ -88,8 +88,7 @@ type searchKey struct {
 	_                      [4]uint64
 }
 
-// searchArgs is struct btrfs_ioctl_search_args_v2 with a buffer that holds the
-// largest item there can be.
+// searchArgs is struct btrfs_ioctl_search_args_v2 with a buffer large enough for any item.
 type searchArgs struct {
 	searchKey
 	bufSize uint64
@@ -103,17 +102,16 @@ var _ = [1]struct{}{}[unsafe.Offsetof(searchArgs{}.buf)-112]
 // searchBuffers recycles *searchArgs. Allocating one costs more than a short search.
 var searchBuffers sync.Pool
 
-var errShortItem = errors.New("the kernel returned a cut item")
+var errShortItem = errors.New("the kernel returned a truncated item")
 
-// search yields the items of a tree from first to last, both included. Keys
-// compare as a whole, so other kinds than those of first and last come along.
-// The items are not one moment's: the tree may change between two of them. It
-// ends after an error. A tree that does not exist gives ENOENT.
+// search yields the items of a tree from first to last, inclusive. Keys compare as tuples, so the
+// range may include items of any kind. The tree may change during iteration. Iteration stops after
+// an error, which is ENOENT if the tree does not exist.
 func search(fs *os.File, tree uint64, first, last key) iter.Seq2[item, error] {
 	return searchSince(fs, tree, 0, first, last)
 }
 
-// searchSince is search that skips leaves older than the transaction since.
+// searchSince is like search but skips leaves older than transaction since.
 func searchSince(fs *os.File, tree, since uint64, first, last key) iter.Seq2[item, error] {
 	return func(yield func(item, error) bool) {
 		args, ok := searchBuffers.Get().(*searchArgs)
@@ -122,7 +120,7 @@ func searchSince(fs *os.File, tree, since uint64, first, last key) iter.Seq2[ite
 		}
 		defer searchBuffers.Put(args)
 		for from, more := first, true; more && !last.less(from); {
-			args.ask(tree, since, from, last)
+			args.setRange(tree, since, from, last)
 			if err := ioctl(fs, iocTreeSearchV2, unsafe.Pointer(args)); err != nil {
 				yield(item{}, failIoctl("search tree", fs.Name(), err))
 				return
@@ -139,7 +137,7 @@ func searchSince(fs *os.File, tree, since uint64, first, last key) iter.Seq2[ite
 	}
 }
 
-func (a *searchArgs) ask(tree, since uint64, first, last key) {
+func (a *searchArgs) setRange(tree, since uint64, first, last key) {
 	a.tree = tree
 	a.minID, a.minKind, a.minOffset = first.id, first.kind, first.offset
 	a.maxID, a.maxKind, a.maxOffset = last.id, last.kind, last.offset
@@ -147,8 +145,8 @@ func (a *searchArgs) ask(tree, since uint64, first, last key) {
 	a.items, a.bufSize = math.MaxUint32, searchBuffer
 }
 
-// eachItem yields count items of buf and returns the key of the last one. It
-// is false once yield was or after an error.
+// eachItem yields count items from buf and returns the last key. It returns false after an error or
+// if yield returns false.
 func eachItem(buf []byte, count uint32, yield func(item, error) bool) (key, bool) {
 	// struct btrfs_ioctl_search_header: transid, id, offset, kind, length.
 	const header = 32

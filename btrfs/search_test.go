@@ -7,8 +7,11 @@ import (
 	"testing"
 )
 
-func TestKeysAreOrderedAsAWhole(t *testing.T) {
-	sorted := []key{{1, 0, 0}, {1, 0, math.MaxUint64}, {1, 1, 0}, {1, 255, math.MaxUint64}, {2, 0, 0}, {math.MaxUint64, 255, math.MaxUint64}}
+func TestKey_Order(t *testing.T) {
+	sorted := []key{
+		{1, 0, 0}, {1, 0, math.MaxUint64}, {1, 1, 0}, {1, 255, math.MaxUint64}, {2, 0, 0},
+		{math.MaxUint64, 255, math.MaxUint64},
+	}
 	for i, a := range sorted {
 		for j, b := range sorted {
 			if a.less(b) != (i < j) {
@@ -35,7 +38,7 @@ func header(b []byte, k key, size uint32) []byte {
 	return binary.NativeEndian.AppendUint32(b, size)
 }
 
-func TestItemsOfASearchAreCutApart(t *testing.T) {
+func TestEachItem_SplitsBuffer(t *testing.T) {
 	first, second := key{1, 2, 3}, key{4, 5, 6}
 	buf := append(header(nil, first, 3), "abc"...)
 	buf = header(buf, second, 0)
@@ -52,14 +55,15 @@ func TestItemsOfASearchAreCutApart(t *testing.T) {
 	}
 }
 
-func TestCutSearchBufferIsAnError(t *testing.T) {
+func TestEachItem_TruncatedBuffer(t *testing.T) {
 	for name, buf := range map[string][]byte{
 		"no header": make([]byte, 31),
 		"no data":   append(header(nil, key{1, 2, 3}, 4), "abc"...),
 		"huge size": header(nil, key{1, 2, 3}, math.MaxUint32),
 	} {
 		var last error
-		if _, ok := eachItem(buf, 1, func(_ item, err error) bool { last = err; return true }); ok || !errors.Is(last, errShortItem) {
+		_, ok := eachItem(buf, 1, func(_ item, err error) bool { last = err; return true })
+		if ok || !errors.Is(last, errShortItem) {
 			t.Errorf("%s: error is %v (%v)", name, last, ok)
 		}
 	}

@@ -59,12 +59,12 @@ func send(t *testing.T, p *btrfs.Pool, r btrfs.SendRequest) ([]byte, sendstream.
 	stats, err := btrfstest.Send(t.Context(), p, &b, r)
 	must(t, err)
 	if stats.Bytes != int64(b.Len()) {
-		t.Errorf("statistics say %d bytes, %d came", stats.Bytes, b.Len())
+		t.Errorf("statistics say %d bytes, sent %d", stats.Bytes, b.Len())
 	}
 	return b.Bytes(), stats
 }
 
-func TestStreamIsWhatBtrfsProgsWrite(t *testing.T) {
+func TestSend_MatchesBtrfsProgs(t *testing.T) {
 	for _, version := range []string{"1", "2"} {
 		p := newPool(t, "compress=zstd")
 		first, second := history(t, p)
@@ -73,8 +73,11 @@ func TestStreamIsWhatBtrfsProgsWrite(t *testing.T) {
 			request btrfs.SendRequest
 			args    []string
 		}{
-			"full":        {btrfs.SendRequest{Snapshot: second.UUID}, []string{path(second)}},
-			"incremental": {btrfs.SendRequest{Snapshot: second.UUID, Parent: first.UUID}, []string{"-p", path(first), path(second)}},
+			"full": {btrfs.SendRequest{Snapshot: second.UUID}, []string{path(second)}},
+			"incremental": {
+				btrfs.SendRequest{Snapshot: second.UUID, Parent: first.UUID},
+				[]string{"-p", path(first), path(second)},
+			},
 		} {
 			t.Run(name+" "+version, func(t *testing.T) {
 				c.request.Version = uint32(version[0] - '0')
@@ -96,7 +99,7 @@ func TestStreamIsWhatBtrfsProgsWrite(t *testing.T) {
 	}
 }
 
-func TestSendNamesWhatIsMissing(t *testing.T) {
+func TestSend_InvalidRequest(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	snap := snapshot(t, p, share, "task")
@@ -122,45 +125,45 @@ func TestSendNamesWhatIsMissing(t *testing.T) {
 	}
 }
 
-func TestSendStopsWithItsContextAndLeavesNothing(t *testing.T) {
+func TestSend_CancelDoesNotLeak(t *testing.T) {
 	p := newPool(t, "")
 	_, second := history(t, p)
 	var files, threads int
 	errStop := errors.New("stop")
 	const rounds = 20
 	for round := range rounds + 1 {
-		if round == 1 { // the runtime keeps the threads of the first one
+		if round == 1 { // the runtime keeps the threads started in the first round
 			files, threads = count(t, "/proc/self/fd"), count(t, "/proc/self/task")
 		}
 		ctx, cancel := context.WithCancelCause(t.Context())
 		writes := 0
 		w := writerFunc(func(b []byte) (int, error) {
 			if writes++; writes > 1 {
-				time.Sleep(10 * time.Millisecond) // for whoever is to end it and has no processor yet
+				time.Sleep(10 * time.Millisecond) // let the canceling goroutine run
 			}
 			cancel(errStop)
 			return len(b), nil
 		})
 		_, err := btrfstest.Send(ctx, p, w, btrfs.SendRequest{Snapshot: second.UUID})
 		wantError(t, err, errStop)
-		if writes > 50 { // of some 200
-			t.Errorf("it went on for %d writes", writes-1)
+		if writes > 50 { // a complete send takes about 200
+			t.Errorf("the send continued for %d writes", writes-1)
 		}
 	}
 	if now := count(t, "/proc/self/fd"); now > files {
-		t.Errorf("%d open files became %d", files, now)
+		t.Errorf("open files grew from %d to %d", files, now)
 	}
 	now := count(t, "/proc/self/task")
-	for tries := 0; now > threads+rounds/2; now = count(t, "/proc/self/task") { // they end a moment after the sends
+	for tries := 0; now > threads+rounds/2; now = count(t, "/proc/self/task") { // threads exit asynchronously
 		if tries++; tries > 1000 {
-			t.Fatalf("%d threads became %d", threads, now)
+			t.Fatalf("threads grew from %d to %d", threads, now)
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
 	must(t, p.ReleaseSnapshot(t.Context(), second, "task"))
 }
 
-func TestSendReportsTheErrorOfItsWriter(t *testing.T) {
+func TestSend_WriterError(t *testing.T) {
 	p := newPool(t, "")
 	_, second := history(t, p)
 	full := errors.New("full")
@@ -169,7 +172,7 @@ func TestSendReportsTheErrorOfItsWriter(t *testing.T) {
 	wantError(t, err, full)
 }
 
-func TestSnapshotCannotBeDeletedWhileItIsSent(t *testing.T) {
+func TestSend_BlocksSnapshotDeletion(t *testing.T) {
 	p := newPool(t, "")
 	_, second := history(t, p)
 	w := writerFunc(func(b []byte) (int, error) {
@@ -181,15 +184,16 @@ func TestSnapshotCannotBeDeletedWhileItIsSent(t *testing.T) {
 	must(t, p.ReleaseSnapshot(t.Context(), second, "task"))
 }
 
-func TestSignalsDoNotReachASend(t *testing.T) {
+func TestSend_BlocksSignals(t *testing.T) {
 	p := newPool(t, "")
-	request, _ := aheadIncrement(t, p) // more than its pipe holds: the kernel waits in the middle of it
+	request, _ := aheadIncrement(t, p) // exceeds the pipe buffer, so SEND blocks midway
 	quiet, _ := send(t, p, request)
 	disturbed, signals := sha256.New(), 0
 	w := writerFunc(func(b []byte) (int, error) {
-		for deadline := time.Now().Add(10 * time.Second); signals == 0 && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+		deadline := time.Now().Add(10 * time.Second)
+		for ; signals == 0 && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
 			for _, tid := range sendingThreads(t) {
-				signals += bombard(t, tid, 1000)
+				signals += signalThread(t, tid, 1000)
 			}
 		}
 		return disturbed.Write(b)
@@ -205,9 +209,9 @@ func TestSignalsDoNotReachASend(t *testing.T) {
 	t.Logf("%d signals", signals)
 }
 
-// bombard sends up to n times SIGURG to a thread, at most 5000 a second, until the
-// thread has ended, and returns how often.
-func bombard(t *testing.T, tid, n int) int {
+// signalThread sends SIGURG to a thread n times or until it exits, at most 5000 times per second.
+// It returns the number of signals sent.
+func signalThread(t *testing.T, tid, n int) int {
 	t.Helper()
 	for i := range n {
 		err := unix.Tgkill(os.Getpid(), tid, unix.SIGURG)
@@ -250,9 +254,9 @@ type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 
-// A stopped and continued process is the one thing that no mask keeps from
-// restarting a send. The process is this test binary.
-func TestStopAndContinueOfTheProcessIsDetected(t *testing.T) {
+// SIGSTOP cannot be masked, so stopping and continuing the process restarts a send. The test runs
+// its own binary as that process.
+func TestSend_DetectsStopAndContinue(t *testing.T) {
 	const variable = "BTRMESH_TEST_SEND"
 	if args := os.Getenv(variable); args != "" {
 		sendSlowly(t, args)
@@ -262,12 +266,12 @@ func TestStopAndContinueOfTheProcessIsDetected(t *testing.T) {
 	first, second := history(t, p)
 	verdict := stopAndContinue(t, variable+"="+p.Path()+"|"+second.UUID.String()+"|"+first.UUID.String())
 	if !strings.Contains(verdict, "invalid=true") {
-		t.Errorf("the child says %q", verdict)
+		t.Errorf("child output is %q", verdict)
 	}
 }
 
-// sendSlowly is the child: it reports when it has begun, waits for a byte on its
-// standard input, and says how it ended.
+// sendSlowly runs in the child process. It reports that the send has started, waits for a byte on
+// stdin, and prints the result.
 func sendSlowly(t *testing.T, args string) {
 	t.Helper()
 	parts := strings.Split(args, "|")
@@ -289,8 +293,8 @@ func sendSlowly(t *testing.T, args string) {
 	_, _ = fmt.Fprintf(os.Stderr, "%x invalid=%v %v\n", sum.Sum(nil), errors.Is(err, sendstream.ErrInvalid), err)
 }
 
-// stopAndContinue runs this test in a child, stops and continues it in mid-send,
-// and returns what it says in the end.
+// stopAndContinue runs this test in a child process, stops and continues it during the send, and
+// returns its remaining output.
 func stopAndContinue(t *testing.T, env string) string {
 	t.Helper()
 	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
@@ -300,10 +304,10 @@ func stopAndContinue(t *testing.T, env string) string {
 	stderr, err := child.StderrPipe()
 	must(t, err)
 	must(t, child.Start())
-	says := bufio.NewReader(stderr)
-	line, err := says.ReadString('\n')
+	output := bufio.NewReader(stderr)
+	line, err := output.ReadString('\n')
 	if err != nil || line != "begun\n" {
-		t.Errorf("the child says %q (%v)", line, err)
+		t.Errorf("child output is %q (%v)", line, err)
 	}
 	must(t, child.Process.Signal(unix.SIGSTOP))
 	must(t, unix.Waitid(unix.P_PID, child.Process.Pid, new(unix.Siginfo), unix.WSTOPPED, nil))
@@ -311,7 +315,7 @@ func stopAndContinue(t *testing.T, env string) string {
 	time.Sleep(100 * time.Millisecond)
 	_, err = stdin.Write([]byte{0})
 	must(t, err)
-	rest, err := io.ReadAll(says)
+	rest, err := io.ReadAll(output)
 	must(t, err)
 	_ = child.Wait()
 	return string(rest)

@@ -19,18 +19,18 @@ import (
 
 // Share is a subvolume under a pool's path that can be replicated.
 type Share struct {
-	Name       string // path relative to the pool's path, "home/ann", or else from the top of the file system, "@home"
-	Path       string // where it can be seen; empty: nowhere
+	Name       string // relative to the pool's path ("home/ann") or, if Elsewhere, to the top level ("@home")
+	Path       string // path at which the share is accessible; empty if not mounted
 	Elsewhere  bool   // not under the pool's path
 	Mounted    bool   // the root of a mount, or the default subvolume; only [Pool.Shares] sets this
 	ID         uint64
 	UUID       UUID
-	MadeFrom   UUID     // the subvolume that it is a snapshot of, as after a rollback; zero: none
+	MadeFrom   UUID     // subvolume that it was snapshotted from, as in a rollback; zero if none
 	Generation uint64   // as of the last commit; see [Pool.Generation]
 	ReadOnly   bool     // a snapshot or a replica rather than a share
-	Received   bool     // a received snapshot, which is sent on: what is taken of it keeps its origin
-	Referenced int64    // bytes its quota group counts; -1 without quotas
-	Nested     []string // subvolumes inside, relative to Name; a replica lacks them
+	Received   bool     // a received snapshot being forwarded; snapshots of it keep its origin
+	Referenced int64    // bytes referenced by its quota group; -1 without quotas
+	Nested     []string // nested subvolumes, relative to Name; they are not replicated
 }
 
 // Shares lists, by name, the writable subvolumes under the pool's path and those
@@ -38,7 +38,7 @@ type Share struct {
 // omits .btrmesh and the subvolume that contains the path. With an error, it returns
 // the shares that could be read.
 func (p *Pool) Shares(ctx context.Context) (shares []Share, err error) {
-	defer failing("list shares", p.path, &err)
+	defer wrapError("list shares", p.path, &err)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -66,7 +66,7 @@ func (p *Pool) Shares(ctx context.Context) (shares []Share, err error) {
 // readShares reads the shares from disk. mounted has the mount points by subvolume
 // ID, and gains an empty one for the default subvolume.
 func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Share, error) {
-	base, err := placeOf(p.dir)
+	base, err := locationOf(p.dir)
 	if err != nil {
 		return nil, err
 	}
@@ -95,9 +95,9 @@ func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Sha
 	return shares, errors.Join(pathErr, usedErr, elseErr)
 }
 
-// survey reads all subvolumes and where those under the pool's path are.
-func (p *Pool) survey(ctx context.Context) (forest, map[uint64]string, error) {
-	base, err := placeOf(p.dir)
+// readSubvolumes returns all subvolumes, and the relative paths of those under the pool's path.
+func (p *Pool) readSubvolumes(ctx context.Context) (forest, map[uint64]string, error) {
+	base, err := locationOf(p.dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -130,11 +130,12 @@ func shareOf(s Subvolume, name string, used map[uint64]int64) Share {
 		bytes = -1
 	}
 	return Share{
-		Name: name, ID: s.ID, UUID: s.UUID, MadeFrom: s.ParentUUID, Generation: s.Generation, ReadOnly: s.ReadOnly, Referenced: bytes,
+		Name: name, ID: s.ID, UUID: s.UUID, MadeFrom: s.ParentUUID,
+		Generation: s.Generation, ReadOnly: s.ReadOnly, Referenced: bytes,
 	}
 }
 
-// under returns those of the sorted paths that lie below dir, relative to it.
+// under returns the paths in sorted that are below dir, relative to dir.
 func under(sorted []string, dir string) []string {
 	var found []string
 	at, _ := slices.BinarySearch(sorted, dir+"/")
@@ -152,10 +153,9 @@ func isPrivate(name string) bool {
 	return name == DirName || strings.HasPrefix(name, DirName+"/")
 }
 
-// Share describes the subvolume called name, read-only ones too. name may also be
-// the absolute path of a place where it can be seen. A directory that is none gives
-// ErrNotSubvolume, nothing there fs.ErrNotExist. Other names must be clean relative
-// paths outside .btrmesh, and no part of one may be a symbolic link.
+// Share describes the subvolume called name, even if it is read-only. name is either an absolute
+// path or a clean relative path outside .btrmesh without symbolic links. Share returns
+// ErrNotSubvolume for an ordinary directory and fs.ErrNotExist for a missing path.
 func (p *Pool) Share(ctx context.Context, name string) (Share, error) {
 	s, err := p.share(ctx, name)
 	if err != nil {
@@ -173,7 +173,7 @@ func (p *Pool) share(ctx context.Context, name string) (Share, error) {
 		return Share{}, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	if err := p.checkHere(dir); err != nil {
+	if err := p.checkSameFS(dir); err != nil {
 		return Share{}, err
 	}
 	info, err := Info(dir)
@@ -204,18 +204,18 @@ func (p *Pool) share(ctx context.Context, name string) (Share, error) {
 		}
 		s.Path = mounted[info.ID]
 	}
-	s.Nested, err = nested(ctx, p.dir, place{tree: info.ID})
+	s.Nested, err = nested(ctx, p.dir, location{tree: info.ID})
 	return s, err
 }
 
-// Place opens the directory in which the share called name lies or will lie, and returns
-// what the share is called in there. The directory has to exist: otherwise the error is
-// fs.ErrNotExist. A name that no share can have gives fs.ErrInvalid.
+// Place opens the parent directory of the share called name and returns the share's base name. The
+// share need not exist. Place returns fs.ErrNotExist if the parent is missing and fs.ErrInvalid if
+// name is not a valid share name.
 func (p *Pool) Place(name string) (dir *os.File, entry string, err error) {
 	if err = checkShareName(name); err == nil {
 		dir, err = openBeneath(p.dir, path.Dir(name), unix.O_RDONLY|unix.O_DIRECTORY, 0)
 	}
-	return dir, path.Base(name), fail("open the place of share", p.path+"/"+name, err)
+	return dir, path.Base(name), fail("open parent directory of share", p.path+"/"+name, err)
 }
 
 func checkShareName(name string) error {
@@ -225,19 +225,18 @@ func checkShareName(name string) error {
 	case !isCleanRelative(name):
 		return fmt.Errorf("the name is not a clean path below the pool: %w", fs.ErrInvalid)
 	case isPrivate(name):
-		return fmt.Errorf("what is in %s cannot be a share: %w", DirName, fs.ErrInvalid)
+		return fmt.Errorf("a path in %s cannot be a share: %w", DirName, fs.ErrInvalid)
 	}
 	return nil
 }
 
-// isCleanRelative is false for what could lead out of a directory.
+// isCleanRelative reports whether name is a clean path that cannot escape its directory.
 func isCleanRelative(name string) bool {
 	return path.Clean(name) == name && filepath.IsLocal(name) && !strings.Contains(name, "\x00")
 }
 
-// nested returns the paths of all subvolumes in the one of at, sorted, which continue its
-// path.
-func nested(ctx context.Context, fs *os.File, at place) ([]string, error) {
+// nested returns the sorted paths of the subvolumes at any depth in at.tree, prefixed with at.path.
+func nested(ctx context.Context, fs *os.File, at location) ([]string, error) {
 	inside, err := children(ctx, fs, at, findDir(fs))
 	var paths []string
 	for _, child := range inside {
@@ -251,10 +250,9 @@ func nested(ctx context.Context, fs *os.File, at place) ([]string, error) {
 	return paths, err
 }
 
-// children returns the subvolumes directly in the one of at, with paths that
-// continue its path.
-func children(ctx context.Context, fs *os.File, at place, find dirPath) ([]place, error) {
-	var found []place
+// children returns the subvolumes directly inside at.tree, with paths prefixed with at.path.
+func children(ctx context.Context, fs *os.File, at location, find dirPath) ([]location, error) {
+	var found []location
 	for it, err := range search(fs, treeRoots, key{at.tree, typeRootRef, 0}, key{at.tree, typeRootRef, ^uint64(0)}) {
 		if err != nil {
 			return nil, err
@@ -271,20 +269,19 @@ func children(ctx context.Context, fs *os.File, at place, find dirPath) ([]place
 		if err != nil {
 			return nil, err
 		}
-		found = append(found, place{it.offset, path.Join(at.path, dir, t.name)})
+		found = append(found, location{it.offset, path.Join(at.path, dir, t.name)})
 	}
 	return found, nil
 }
 
-// Referenced returns how many bytes the quota groups count of each subvolume, by its id. It
-// is empty without quotas.
+// Referenced returns the referenced bytes of each subvolume's quota group, by subvolume ID. The map
+// is empty if quotas are disabled.
 func (p *Pool) Referenced() (map[uint64]int64, error) {
 	used, err := referenced(p.dir, key{}, key{offset: lastFreeID})
 	return used, fail("read quota groups", p.path, err)
 }
 
-// referenced reads the bytes that the quota groups of subvolumes count, by
-// subvolume id. Without quotas there are none.
+// referenced is like [Pool.Referenced] for the quota groups in a key range.
 func referenced(fs *os.File, first, last key) (map[uint64]int64, error) {
 	first.kind, last.kind = typeQgroupInfo, typeQgroupInfo
 	used := make(map[uint64]int64)

@@ -16,7 +16,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-func TestSharesAreTheWritableSubvolumesOutsideThePrivateDirectory(t *testing.T) {
+func TestShares_ListsWritableSubvolumes(t *testing.T) {
 	p := newPool(t, "")
 	photos := newShare(t, p, "photos")
 	newShare(t, p, "photos/2025")
@@ -47,7 +47,7 @@ func TestSharesAreTheWritableSubvolumesOutsideThePrivateDirectory(t *testing.T) 
 	}
 }
 
-func TestShareIsTheSameAloneAndInTheList(t *testing.T) {
+func TestShare_MatchesListing(t *testing.T) {
 	p := newPool(t, "")
 	newShare(t, p, "a")
 	newShare(t, p, "a/dir/b")
@@ -68,7 +68,7 @@ func TestShareIsTheSameAloneAndInTheList(t *testing.T) {
 	}
 }
 
-func TestQuotaTellsWhatAShareHolds(t *testing.T) {
+func TestShare_ReferencedBytes(t *testing.T) {
 	p := newPool(t, "")
 	newShare(t, p, "a")
 	run(t, "btrfs", "quota", "enable", p.Path())
@@ -82,9 +82,8 @@ func TestQuotaTellsWhatAShareHolds(t *testing.T) {
 	}
 }
 
-// TestSharesAreFoundWhereTheyAreMounted has the pool be the mount of one subvolume,
-// and another one mounted beside it.
-func TestSharesAreFoundWhereTheyAreMounted(t *testing.T) {
+// The pool is a mounted subvolume, and a sibling subvolume is mounted elsewhere.
+func TestShares_MountedElsewhere(t *testing.T) {
 	top := newPool(t, "")
 	newShare(t, top, "@")
 	newShare(t, top, "@/var/machines")
@@ -115,19 +114,21 @@ func TestSharesAreFoundWhereTheyAreMounted(t *testing.T) {
 		}
 	}
 	if got, err := top.Share(t.Context(), at); err != nil || got.Name != "@home" || got.UUID != home.UUID {
-		t.Errorf("by the pool at the top it is %+v (%v)", got, err)
+		t.Errorf("share in the top-level pool is %+v (%v)", got, err)
 	}
 	if _, err := p.Share(t.Context(), "hidden"); err != nil {
-		t.Errorf("what is mounted nowhere: %v", err)
+		t.Errorf("unmounted share: %v", err)
 	}
 	snapshot(t, p, shares[0], "task")
-	for name, want := range map[string]error{p.Path(): fs.ErrInvalid, t.TempDir(): fs.ErrNotExist, "none": fs.ErrNotExist, "@": fs.ErrInvalid} {
+	for name, want := range map[string]error{
+		p.Path(): fs.ErrInvalid, t.TempDir(): fs.ErrNotExist, "none": fs.ErrNotExist, "@": fs.ErrInvalid,
+	} {
 		_, err := p.Share(t.Context(), name)
 		wantError(t, err, want)
 	}
 }
 
-func TestANameMeansOneShareOnly(t *testing.T) {
+func TestShare_NameConflict(t *testing.T) {
 	top := newPool(t, "")
 	newShare(t, top, "data")
 	inside, outside := newShare(t, top, "data/photos"), newShare(t, top, "photos")
@@ -139,15 +140,15 @@ func TestANameMeansOneShareOnly(t *testing.T) {
 	_, err := p.Share(t.Context(), at)
 	wantError(t, err, fs.ErrInvalid)
 	if all, err := p.Shares(t.Context()); err != nil || len(all) != 1 {
-		t.Errorf("there are %+v (%v)", all, err)
+		t.Errorf("shares are %+v (%v)", all, err)
 	}
 	must(t, os.Remove(filepath.Join(p.Path(), "photos")))
 	if got, err := p.Share(t.Context(), at); err != nil || got.UUID != outside.UUID || !got.Elsewhere {
-		t.Errorf("alone it is %+v (%v)", got, err)
+		t.Errorf("without the conflict, share is %+v (%v)", got, err)
 	}
 }
 
-func TestSharesFollowARename(t *testing.T) {
+func TestShares_FollowsRename(t *testing.T) {
 	p := newPool(t, "")
 	newShare(t, p, "old/a")
 	must(t, os.Rename(filepath.Join(p.Path(), "old"), filepath.Join(p.Path(), "new")))
@@ -158,7 +159,7 @@ func TestSharesFollowARename(t *testing.T) {
 	}
 }
 
-func TestDeletedShareIsGoneFromTheList(t *testing.T) {
+func TestShares_OmitsDeleted(t *testing.T) {
 	p := newPool(t, "")
 	s := newShare(t, p, "a")
 	must(t, btrfs.DeleteByID(openDir(t, p.Path()), s.ID))
@@ -168,7 +169,7 @@ func TestDeletedShareIsGoneFromTheList(t *testing.T) {
 	}
 }
 
-func TestShareRefusesWhatIsNone(t *testing.T) {
+func TestShare_RejectsNonShares(t *testing.T) {
 	p := newPool(t, "")
 	newShare(t, p, "real")
 	snapshot(t, p, newShare(t, p, "other"), "task")
@@ -191,14 +192,14 @@ func TestShareRefusesWhatIsNone(t *testing.T) {
 	} {
 		_, err := p.Share(t.Context(), name)
 		if err == nil {
-			t.Errorf("%q passed for a share", name)
+			t.Errorf("%q was accepted as a share", name)
 		} else if want != nil {
 			wantError(t, err, want)
 		}
 	}
 }
 
-func TestReadOnlyShareSaysSo(t *testing.T) {
+func TestShare_ReadOnly(t *testing.T) {
 	p := newPool(t, "")
 	newShare(t, p, "a")
 	must(t, btrfs.SetReadOnly(openDir(t, filepath.Join(p.Path(), "a")), true))
@@ -208,7 +209,7 @@ func TestReadOnlyShareSaysSo(t *testing.T) {
 	}
 }
 
-func TestWarningsNameWhatAReplicaWillLack(t *testing.T) {
+func TestWarnings_NestedSubvolumeAndSwapFile(t *testing.T) {
 	p := newPool(t, "")
 	s := newShare(t, p, "a")
 	warnings, err := p.Warnings(t.Context(), s)

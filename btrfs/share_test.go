@@ -2,12 +2,12 @@ package btrfs
 
 import "testing"
 
-func TestShareNamesStayInThePool(t *testing.T) {
+func TestCheckShareName_StaysInPool(t *testing.T) {
 	for _, name := range []string{
 		"", ".", "..", "../a", "a/../b", "a/..", "/a", "a/", "a//b", "./a", "a\x00", ".btrmesh", ".btrmesh/send",
 	} {
 		if checkShareName(name) == nil {
-			t.Errorf("%q passed", name)
+			t.Errorf("%q was accepted", name)
 		}
 	}
 	for _, name := range []string{"a", "a/b", "..a", ".btrmesh2", "a/.btrmesh"} {

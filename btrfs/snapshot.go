@@ -15,47 +15,46 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Snapshot is a source snapshot: a read-only snapshot of a share that
-// replication tasks hold, one or several. It is there for as long as any task
-// does. The share may also be a received snapshot, which is sent on in this way:
-// then Origin and content are those of the received one.
+// Snapshot is a source snapshot: a read-only snapshot of a share that is kept while at least one
+// task holds it. If the share is a received snapshot being forwarded, the Snapshot has the same
+// Origin and content as the received one.
 type Snapshot struct {
-	Tasks      []string  // that hold it, sorted; none is a sign of tampering
+	Tasks      []string  // tasks that hold it, sorted; empty indicates tampering
 	Name       string    // Time as text, in UTC
-	Time       time.Time // when it was asked for; whole milliseconds
+	Time       time.Time // time of the request, in whole milliseconds
 	ID         uint64
-	UUID       UUID // here
-	Origin     UUID // by which send streams name it, and all who received it
-	ShareUUID  UUID // of the share it was taken of
+	UUID       UUID // local UUID
+	Origin     UUID // identifies the snapshot in send streams and on all receivers
+	ShareUUID  UUID // UUID of the source share
 	CTransID   uint64
 	OTransID   uint64 // transaction in which it was taken
 	Generation uint64
 	ReadOnly   bool // false is a sign of tampering
-	Foreign    bool // others keep it, see [Pool.Foreign]
+	Foreign    bool // managed by a user or another tool; see [Pool.Foreign]
 }
 
-// Path returns where s lies, relative to the path of its pool.
+// Path returns the path of s relative to its pool.
 func (s Snapshot) Path() string { return path.Join(snapshotsPath, s.ShareUUID.String(), s.Name) }
 
 // HeldBy reports whether a task holds s.
 func (s Snapshot) HeldBy(task string) bool { return slices.Contains(s.Tasks, task) }
 
-// Forms of a snapshot's name; the second serves when the first is taken.
+// Time layouts for snapshot names. Milliseconds are used to resolve name collisions.
 const (
-	secondsForm = "20060102T150405Z"
-	millisForm  = "20060102T150405.000Z"
+	secondsLayout = "20060102T150405Z"
+	millisLayout  = "20060102T150405.000Z"
 )
 
-// SnapshotName is what a snapshot is called that was taken at t.
+// SnapshotName returns the name of a snapshot taken at t.
 func SnapshotName(t time.Time) string {
 	if t.Nanosecond() == 0 {
-		return t.UTC().Format(secondsForm)
+		return t.UTC().Format(secondsLayout)
 	}
-	return t.UTC().Format(millisForm)
+	return t.UTC().Format(millisLayout)
 }
 
-// SnapshotNames yields the names a snapshot taken at t may get, each with the time that
-// it says: of the second, then of the millisecond, then of the milliseconds that follow.
+// SnapshotNames yields candidate names for a snapshot taken at t, each with the time it encodes: t
+// truncated to the second, t truncated to the millisecond, and then successive milliseconds.
 func SnapshotNames(t time.Time) iter.Seq2[string, time.Time] {
 	t = t.UTC()
 	return func(yield func(string, time.Time) bool) {
@@ -73,9 +72,9 @@ func SnapshotNames(t time.Time) iter.Seq2[string, time.Time] {
 	}
 }
 
-// parseSnapshotName is false for a name that SnapshotNames never yields.
+// parseSnapshotName returns the time encoded in name, or false if it is not a snapshot name.
 func parseSnapshotName(name string) (time.Time, bool) {
-	for _, form := range []string{secondsForm, millisForm} {
+	for _, form := range []string{secondsLayout, millisLayout} {
 		t, err := time.Parse(form, name)
 		if err == nil && t.Format(form) == name {
 			return t, true
@@ -84,19 +83,19 @@ func parseSnapshotName(name string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// Snapshot takes a read-only snapshot of share that task holds, and names it
-// after at. It is durable and holds all that was written before the call. The
-// share is found by its id, wherever it was moved to; ErrNotSubvolume says it is
-// gone. A share with an active swap file gives ETXTBSY.
+// Snapshot takes a read-only snapshot of share, held by task and named after the time at. The
+// snapshot is durable and includes all writes before the call. The share is found by ID, even if it
+// has moved. Snapshot returns ErrNotSubvolume if the share was deleted and ETXTBSY if it has an
+// active swap file.
 func (p *Pool) Snapshot(ctx context.Context, share Share, task string, at time.Time) (s Snapshot, err error) {
-	defer failing("snapshot share", share.Name, &err)
+	defer wrapError("snapshot share", share.Name, &err)
 	src, err := p.openKnown(share.ID, share.UUID)
 	if err != nil {
 		return Snapshot{}, err
 	}
 	defer src.Close() //nolint:errcheck // opened for reading
 	if !share.Received {
-		if err := forgetOrigin(src); err != nil {
+		if err := clearReceivedUUID(src); err != nil {
 			return Snapshot{}, err
 		}
 	}
@@ -122,8 +121,8 @@ func (p *Pool) Snapshot(ctx context.Context, share Share, task string, at time.T
 	return s, err
 }
 
-// takeSnapshot uses the first of the possible names that is free. The hold comes
-// first: see hold.go.
+// takeSnapshot creates a snapshot under the first unused candidate name. It creates the hold first
+// for crash safety; see sendPath.
 func takeSnapshot(dir, holds, src *os.File, share UUID, at time.Time) (Snapshot, error) {
 	for name, when := range SnapshotNames(at) {
 		err := addHold(holds, share, name)
@@ -144,13 +143,13 @@ func takeSnapshot(dir, holds, src *os.File, share UUID, at time.Time) (Snapshot,
 		}
 		return snapshotOf(info, name, when), nil
 	}
-	return Snapshot{}, fmt.Errorf("no free name in %s for %s: %w", dir.Name(), at.UTC().Format(millisForm), unix.EEXIST)
+	return Snapshot{}, fmt.Errorf("no free name in %s for %s: %w", dir.Name(), at.UTC().Format(millisLayout), unix.EEXIST)
 }
 
-// forgetOrigin takes the received UUID from a share that was received once and made
-// writable, as btrfs-progs do. All read-only snapshots would have the same one, and SEND
-// would tell that instead of their own.
-func forgetOrigin(share *os.File) error {
+// clearReceivedUUID clears the received UUID of a share that was received and later made writable,
+// as btrfs-progs does. Otherwise all its read-only snapshots would inherit that UUID, and SEND
+// would use it instead of their own.
+func clearReceivedUUID(share *os.File) error {
 	info, err := Info(share)
 	if err != nil || info.ReceivedUUID.IsZero() {
 		return err
@@ -175,11 +174,10 @@ func snapshotOf(s Subvolume, name string, at time.Time) Snapshot {
 	}
 }
 
-// Snapshots lists the source snapshots of all shares, each once, oldest first,
-// with the tasks that hold it. What stands among them and is none, by name or
-// because it is writable, is left out.
+// Snapshots lists the distinct source snapshots of all shares, oldest first, with the tasks that
+// hold them. It ignores subvolumes that are writable or do not have a snapshot name.
 func (p *Pool) Snapshots(ctx context.Context) (all []Snapshot, err error) {
-	defer failing("list snapshots", p.path, &err)
+	defer wrapError("list snapshots", p.path, &err)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -196,7 +194,7 @@ func (p *Pool) Snapshots(ctx context.Context) (all []Snapshot, err error) {
 }
 
 func (p *Pool) readSnapshots(ctx context.Context, version Version) ([]Snapshot, error) {
-	base, err := placeOf(p.dir)
+	base, err := locationOf(p.dir)
 	if err != nil {
 		return nil, err
 	}
@@ -205,12 +203,12 @@ func (p *Pool) readSnapshots(ctx context.Context, version Version) ([]Snapshot, 
 		return nil, err
 	}
 	paths, err := f.selectBelow(base, findDir(p.dir), func(t *tree) bool {
-		return len(t.name) == len(secondsForm) || len(t.name) == len(millisForm)
+		return len(t.name) == len(secondsLayout) || len(t.name) == len(millisLayout)
 	})
 	if err != nil {
 		return nil, err
 	}
-	holds, err := p.readHolds() // last: a subvolume has one before it is there
+	holds, err := p.readHolds() // read last, because a hold is created before its subvolume
 	if err != nil {
 		return nil, err
 	}
@@ -235,14 +233,15 @@ func snapshotsOf(f forest, paths map[uint64]string, holds holders) []Snapshot {
 	return snapshots
 }
 
-// snapshotAt is false for what stands at rel and is no snapshot taken there.
+// snapshotAt converts the subvolume at rel, a path below snapshotsPath, and reports whether it is a
+// source snapshot that belongs there.
 func snapshotAt(s Subvolume, rel string) (Snapshot, bool) {
 	share, name, _ := strings.Cut(rel, "/")
 	at, named := parseSnapshotName(name)
 	return snapshotOf(s, name, at), named && s.ReadOnly && s.ParentUUID.String() == share
 }
 
-// Where the subvolumes of source snapshots are, each in a directory of its share.
+// The directory of source snapshots. It has one subdirectory per share.
 const (
 	snapshotsName = "snapshots"
 	snapshotsPath = DirName + "/" + snapshotsName

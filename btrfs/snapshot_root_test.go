@@ -24,7 +24,7 @@ func snapshot(t *testing.T, p *btrfs.Pool, s btrfs.Share, task string) btrfs.Sna
 	return snap
 }
 
-func TestSnapshotHoldsWhatWasWrittenAndIsListed(t *testing.T) {
+func TestSnapshot_CreateAndList(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "photos")
 	must(t, os.WriteFile(filepath.Join(p.Path(), "photos/a"), []byte("a"), 0o600))
@@ -34,7 +34,7 @@ func TestSnapshotHoldsWhatWasWrittenAndIsListed(t *testing.T) {
 	}
 	got, err := os.ReadFile(filepath.Join(p.Path(), first.Path(), "a"))
 	if err != nil || string(got) != "a" {
-		t.Errorf("it holds %q (%v)", got, err)
+		t.Errorf("snapshot contains %q (%v)", got, err)
 	}
 	want := []btrfs.Snapshot{first, snapshot(t, p, share, "t1"), snapshot(t, p, share, "t2"), snapshot(t, p, share, "t2")}
 	list, err := p.Snapshots(t.Context())
@@ -43,11 +43,11 @@ func TestSnapshotHoldsWhatWasWrittenAndIsListed(t *testing.T) {
 		t.Errorf("snapshots (-want +got):\n%s", diff)
 	}
 	if name := list[3].Name; name != "20261123T100000.125Z" {
-		t.Errorf("the third one is called %s", name)
+		t.Errorf("the last snapshot is named %s", name)
 	}
 }
 
-func TestSnapshotsOfAShareAreTakenAtOnce(t *testing.T) {
+func TestSnapshot_Concurrent(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	var group sync.WaitGroup
@@ -69,17 +69,17 @@ func TestSnapshotsOfAShareAreTakenAtOnce(t *testing.T) {
 	}
 }
 
-func TestSnapshotFindsAShareThatWasMoved(t *testing.T) {
+func TestSnapshot_MovedShare(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "old")
 	must(t, os.Rename(filepath.Join(p.Path(), "old"), filepath.Join(p.Path(), "new")))
 	newShare(t, p, "old")
 	if s := snapshot(t, p, share, "task"); s.ShareUUID != share.UUID {
-		t.Errorf("it is of %s, want %s", s.ShareUUID, share.UUID)
+		t.Errorf("ShareUUID = %s, want %s", s.ShareUUID, share.UUID)
 	}
 }
 
-func TestSnapshotOfAShareThatIsGoneSaysSo(t *testing.T) {
+func TestSnapshot_DeletedShare(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	other := share
@@ -91,7 +91,7 @@ func TestSnapshotOfAShareThatIsGoneSaysSo(t *testing.T) {
 	wantError(t, err, btrfs.ErrNotSubvolume)
 }
 
-func TestSnapshotOfAShareWithASwapFileGivesETXTBSY(t *testing.T) {
+func TestSnapshot_ActiveSwapFile(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	newSwap(t, filepath.Join(p.Path(), "a/swap"))
@@ -99,7 +99,7 @@ func TestSnapshotOfAShareWithASwapFileGivesETXTBSY(t *testing.T) {
 	wantError(t, err, unix.ETXTBSY)
 }
 
-func TestOddSubvolumesAmongSnapshotsAreLeftOut(t *testing.T) {
+func TestSnapshots_IgnoresOtherSubvolumes(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	snap := snapshot(t, p, share, "task")
@@ -112,7 +112,7 @@ func TestOddSubvolumesAmongSnapshotsAreLeftOut(t *testing.T) {
 	}
 }
 
-func TestDeletedSnapshotIsGoneAndItsDirectoryWithTheLast(t *testing.T) {
+func TestReleaseSnapshot_RemovesEmptyDirectories(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	first, second := snapshot(t, p, share, "task"), snapshot(t, p, share, "task")

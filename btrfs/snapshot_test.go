@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestSnapshotIsNamedAfterTheSecondThenTheMillisecond(t *testing.T) {
+func TestSnapshotNames_Order(t *testing.T) {
 	at := time.Date(2026, 11, 23, 11, 0, 0, 998_700_000, time.FixedZone("CET", 3600))
 	var got []string
 	for name, when := range SnapshotNames(at) {
@@ -25,9 +25,10 @@ func TestSnapshotIsNamedAfterTheSecondThenTheMillisecond(t *testing.T) {
 	}
 }
 
-func TestOtherNamesAreNoSnapshots(t *testing.T) {
+func TestParseSnapshotName_Invalid(t *testing.T) {
 	for _, name := range []string{
-		"", "mine", "20261123T100000", "20261123T100000.5Z", "20261123T100000.1234Z", "20261323T100000Z", "20261123T100000Z/x",
+		"", "mine", "20261123T100000", "20261123T100000.5Z", "20261123T100000.1234Z", "20261323T100000Z",
+		"20261123T100000Z/x",
 		"20261123T100000+01:00", "20261123t100000z",
 	} {
 		if at, ok := parseSnapshotName(name); ok {
@@ -36,10 +37,10 @@ func TestOtherNamesAreNoSnapshots(t *testing.T) {
 	}
 }
 
-func TestNamesAreSingleComponents(t *testing.T) {
+func TestCheckName_RequiresSingleComponent(t *testing.T) {
 	for _, name := range []string{"", ".", "..", "a/b", "/", "a\x00", string(make([]byte, 256))} {
 		if checkName(name) == nil {
-			t.Errorf("%q passed", name)
+			t.Errorf("%q was accepted", name)
 		}
 	}
 	for _, name := range []string{"a", "...", ".a", "a b", "\xff\n"} {

@@ -11,21 +11,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Space is how full a pool is, in bytes of files as statfs counts them.
+// Space describes a pool's disk usage. Total and Free are in bytes of file data, as in statfs.
 type Space struct {
 	Total, Free uint64
-	Unallocated uint64 // raw bytes of the devices that no chunk has yet
-	Data        uint64 // bytes free in the chunks for data
-	Metadata    uint64 // bytes free in the chunks for metadata
-	Profile     string // of the data: "single", "raid1", …; the safest if there are several
-	Weak        []Weak // usually none
-	ReadOnly    bool   // mounted so, or turned so by the kernel after an error
+	Unallocated uint64 // raw device bytes not allocated to a chunk
+	Data        uint64 // free bytes in data chunks
+	Metadata    uint64 // free bytes in metadata chunks
+	Profile     string // data profile, such as "raid1"; the most redundant if there are several
+	Weak        []Weak // chunks with reduced redundancy; usually empty
+	ReadOnly    bool   // mounted read-only, or forced read-only after an error
 }
 
-// Weak says that a part of the data or of the metadata would not survive what
-// the rest survives: written while a disk was missing, or before a conversion
-// that did not end.
-type Weak struct{ Kind, Profile, Rest string } // "data", "single", "raid1"
+// Weak reports that some data or metadata has less redundancy than the rest. This results from
+// writing while a disk is missing, or from an unfinished profile conversion.
+type Weak struct{ Kind, Profile, Rest string } // for example "data", "single", "raid1"
 
 // spaceInfo is struct btrfs_ioctl_space_info.
 type spaceInfo struct{ flags, total, used uint64 }
@@ -48,18 +47,18 @@ const (
 	chunkProfiles = 0x7f8
 )
 
-// Space reads how full the pool is. What is on its way to the disks is not free any more.
+// Space returns the pool's disk usage. Pending writes count as used.
 func (p *Pool) Space() (Space, error) {
 	s, err := readSpace(p.dir)
-	s.Free -= min(p.underWay(), s.Free)
+	s.Free -= min(p.pendingBytes(), s.Free)
 	return s, fail("read space", p.path, err)
 }
 
-// underWay is how many bytes of files have yet to be written, or were since the last commit:
-// statfs counts neither, which can be hundreds of MiB.
-func (p *Pool) underWay() (bytes uint64) {
+// pendingBytes returns the amount of file data that is dirty or was written since the last commit.
+// statfs omits both, and they can add up to hundreds of MiB.
+func (p *Pool) pendingBytes() (bytes uint64) {
 	for _, name := range []string{"bytes_may_use", "bytes_reserved"} {
-		text, _ := os.ReadFile("/sys/fs/btrfs/" + p.uuid.String() + "/allocation/data/" + name) // without it, statfs has to do
+		text, _ := os.ReadFile("/sys/fs/btrfs/" + p.uuid.String() + "/allocation/data/" + name) // best effort
 		n, _ := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
 		bytes += n
 	}
@@ -103,11 +102,11 @@ func spaceOf(chunks []spaceInfo) Space {
 	return s
 }
 
-// profile is one kind of redundancy.
+// profile is a btrfs redundancy profile.
 type profile struct {
 	flag   uint64
 	name   string
-	safety int // how it compares; equal ones survive the same
+	safety int // rank; profiles of equal rank tolerate the same failures
 }
 
 var profiles = [...]profile{
@@ -122,23 +121,23 @@ var profiles = [...]profile{
 	{1 << 10, "raid1c4", 4},
 }
 
-// compare returns the safest profile of the chunks of a kind, and notes when
-// something lies in chunks that are less safe.
+// compare returns the most redundant profile among the chunks of one kind. It appends to s.Weak if
+// less redundant chunks are in use.
 func (s *Space) compare(chunks []spaceInfo, kind string, flag uint64) string {
-	best, least := profiles[0], profiles[len(profiles)-1]
+	best, weakest := profiles[0], profiles[len(profiles)-1]
 	for _, p := range profiles {
 		for _, c := range chunks {
 			if c.flags&flag == 0 || c.flags&chunkProfiles != p.flag {
 				continue
 			}
 			best = p
-			if c.used > 0 && p.safety < least.safety {
-				least = p
+			if c.used > 0 && p.safety < weakest.safety {
+				weakest = p
 			}
 		}
 	}
-	if least.safety < best.safety {
-		s.Weak = append(s.Weak, Weak{kind, least.name, best.name})
+	if weakest.safety < best.safety {
+		s.Weak = append(s.Weak, Weak{kind, weakest.name, best.name})
 	}
 	return best.name
 }
@@ -154,7 +153,7 @@ type devInfo struct {
 
 var _ = [1]struct{}{}[unsafe.Sizeof(devInfo{})-4096]
 
-// unallocated sums what the devices have left.
+// unallocated returns the total unallocated bytes of all devices.
 func unallocated(dir *os.File) (uint64, error) {
 	devices, err := readDevices(dir)
 	if err != nil {
@@ -167,7 +166,7 @@ func unallocated(dir *os.File) (uint64, error) {
 	return sum, nil
 }
 
-// readDevices asks for each id there may be; ids of removed devices are gaps.
+// readDevices queries every possible device ID, skipping the gaps left by removed devices.
 func readDevices(dir *os.File) ([]devInfo, error) {
 	info, err := readFSInfo(dir)
 	if err != nil {

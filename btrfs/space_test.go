@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestProfileIsNamedAfterTheChunkFlags(t *testing.T) {
+func TestSpace_ProfileNames(t *testing.T) {
 	for flags, want := range map[uint64]string{
 		chunkData:         "single",
 		chunkData | 1<<3:  "raid0",
@@ -23,24 +23,24 @@ func TestProfileIsNamedAfterTheChunkFlags(t *testing.T) {
 	}
 }
 
-func TestMetadataSpaceIsSummedOverProfiles(t *testing.T) {
+func TestSpace_SumsMetadataProfiles(t *testing.T) {
 	s := spaceOf([]spaceInfo{
 		{chunkData | 1<<4, 100, 50},
 		{chunkMetadata, 100, 30},
-		{chunkMetadata | 1<<5, 10, 20}, // more used than there is, as while it is removed
+		{chunkMetadata | 1<<5, 10, 20}, // used can exceed total while a chunk is being removed
 	})
 	if s.Metadata != 70 || s.Data != 50 || s.Profile != "raid1" {
 		t.Errorf("space is %+v", s)
 	}
 }
 
-func TestDataWithLessRedundancyThanTheRestIsWeak(t *testing.T) {
+func TestSpace_ReducedRedundancy(t *testing.T) {
 	s := spaceOf([]spaceInfo{
 		{chunkData | 1<<4, 100, 50},
 		{chunkData, 100, 1},
 		{chunkMetadata | 1<<4, 100, 30},
-		{chunkMetadata | 1<<6, 100, 30}, // survives as much
-		{chunkMetadata, 100, 0},         // nothing in it can be lost
+		{chunkMetadata | 1<<6, 100, 30}, // equal redundancy
+		{chunkMetadata, 100, 0},         // empty, so not at risk
 	})
 	if want := []Weak{{"data", "single", "raid1"}}; !slices.Equal(s.Weak, want) || s.Profile != "raid1" {
 		t.Errorf("space is %+v, want %v weak", s, want)

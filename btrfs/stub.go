@@ -15,15 +15,13 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// StubInode is the number of every directory that a snapshot shows in place of a
-// subvolume inside its share: empty, and not to be written to
-// (BTRFS_EMPTY_SUBVOL_DIR_OBJECTID). SEND leaves these out. A stream that makes them
-// after all does so at its end, by commands with this number.
+// StubInode is the inode number of every stub (BTRFS_EMPTY_SUBVOL_DIR_OBJECTID). A stub is the
+// empty, unwritable directory that replaces a nested subvolume in a snapshot. SEND omits stubs.
+// With [SendRequest.Nested], commands with this inode number create them at the end of the stream.
 const StubInode = 2
 
-// Stubs returns the paths of such directories in a snapshot. Only the share knows
-// where they are, so one whose subvolume was moved or deleted since the snapshot was
-// taken is not found.
+// Stubs returns the paths of the stubs in a snapshot; see [StubInode]. It locates them through the
+// share, so it misses those whose subvolume was moved or deleted after the snapshot was taken.
 func Stubs(ctx context.Context, snapshot *os.File) ([]string, error) {
 	sub, err := Info(snapshot)
 	if err != nil {
@@ -33,7 +31,7 @@ func Stubs(ctx context.Context, snapshot *os.File) ([]string, error) {
 	if err != nil || len(share) == 0 {
 		return nil, err
 	}
-	inside, err := children(ctx, snapshot, place{tree: share[0]}, func(dir inode) (string, error) {
+	inside, err := children(ctx, snapshot, location{tree: share[0]}, func(dir inode) (string, error) {
 		return findDir(snapshot)(inode{sub.ID, dir.number})
 	})
 	var paths []string
@@ -59,11 +57,11 @@ func isStub(snapshot *os.File, at string) (bool, error) {
 	return st.Ino == StubInode, fail("inspect nested subvolume", at, err)
 }
 
-// OwnStubs returns the paths of all such directories in a snapshot that was taken here,
-// as the snapshot has them. For that it reads every name in there.
+// OwnStubs returns the paths of all stubs in a locally taken snapshot. Unlike [Stubs], it does not
+// depend on the share, but it reads every directory entry.
 func OwnStubs(ctx context.Context, snapshot *os.File) ([]string, error) {
 	const own = 0            // the tree of snapshot
-	const dirItemHeader = 30 // of struct btrfs_dir_item, which the name follows
+	const dirItemHeader = 30 // size of struct btrfs_dir_item, which precedes the name
 	var paths []string
 	for it, err := range search(snapshot, own, key{id: rootInode}, key{id: lastFreeID}) {
 		if err == nil && ctx.Err() != nil {
@@ -72,7 +70,7 @@ func OwnStubs(ctx context.Context, snapshot *os.File) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		if it.kind != typeDirIndex || len(it.data) < dirItemHeader || it.data[8] != typeRootItem { // the kind of what the name is for
+		if it.kind != typeDirIndex || len(it.data) < dirItemHeader || it.data[8] != typeRootItem { // location.type
 			continue
 		}
 		dir, err := findDir(snapshot)(inode{own, it.id})
@@ -84,9 +82,8 @@ func OwnStubs(ctx context.Context, snapshot *os.File) ([]string, error) {
 	return paths, nil
 }
 
-// DirsFrom yields the paths of the directories in a subvolume whose inodes have this
-// number or a higher one, by number. They may be removed meanwhile. It ends after an
-// error.
+// DirsFrom yields, in inode order, the paths of a subvolume's directories with inode number first
+// or higher. The caller may remove them during iteration. Iteration stops after an error.
 func DirsFrom(subvolume *os.File, first uint64) iter.Seq2[string, error] {
 	const own = 0 // the tree of subvolume
 	return func(yield func(string, error) bool) {
@@ -94,7 +91,7 @@ func DirsFrom(subvolume *os.File, first uint64) iter.Seq2[string, error] {
 			if err == nil && it.kind != typeInodeItem {
 				continue
 			}
-			var at place
+			var at location
 			if err == nil {
 				at, err = lookupDir(subvolume, inode{own, it.id})
 			}
@@ -105,8 +102,8 @@ func DirsFrom(subvolume *os.File, first uint64) iter.Seq2[string, error] {
 	}
 }
 
-// stubs yields the commands that make those of the snapshot.
-func (s *sending) stubs(ctx context.Context) iter.Seq2[*sendstream.Command, error] {
+// stubs yields the commands that create the snapshot's stubs.
+func (s *sendPlan) stubs(ctx context.Context) iter.Seq2[*sendstream.Command, error] {
 	return func(yield func(*sendstream.Command, error) bool) {
 		if !s.nested {
 			return
@@ -116,8 +113,9 @@ func (s *sending) stubs(ctx context.Context) iter.Seq2[*sendstream.Command, erro
 			var st unix.Stat_t
 			err := unix.Fstatat(int(s.snapshot.Fd()), path, &st, unix.AT_SYMLINK_NOFOLLOW)
 			at := []byte(path)
+			chown := sendstream.Command{Type: sendstream.CmdChown, Path: at, UID: uint64(st.Uid), GID: uint64(st.Gid)}
 			if !yield(&sendstream.Command{Type: sendstream.CmdMkdir, Path: at, Ino: StubInode}, err) ||
-				!yield(&sendstream.Command{Type: sendstream.CmdChown, Path: at, UID: uint64(st.Uid), GID: uint64(st.Gid)}, nil) ||
+				!yield(&chown, nil) ||
 				!yield(&sendstream.Command{Type: sendstream.CmdChmod, Path: at, Mode: uint64(st.Mode & 0o7777)}, nil) {
 				return
 			}
@@ -128,27 +126,27 @@ func (s *sending) stubs(ctx context.Context) iter.Seq2[*sendstream.Command, erro
 	}
 }
 
-// orphans are the directories that SEND put aside, under a temporary name in the
-// root, since there was still something in them.
+// orphans tracks deleted directories that SEND moved to a temporary name in the root because they
+// were not yet empty.
 //
-// It removes each with the last entry. But it takes the number of a subvolume in
-// there for that of an inode, for whose removal it then waits without end (can_rmdir of
-// fs/btrfs/send.c, up to Linux 6.18 at least): the directory would stay, in this
-// replica and all later ones.
+// SEND normally removes such a directory along with its last entry. However, it mistakes the ID of
+// a nested subvolume for an inode number, and waits forever for that inode's removal (can_rmdir in
+// fs/btrfs/send.c, through at least Linux 6.18). The directory would remain in this replica and all
+// later ones.
 //
-// Each gets a name that nothing in the snapshot has. An entry whose own name merely
-// looks like one is in the snapshot.
+// A temporary name never exists in the snapshot, which distinguishes it from a real name of the
+// same form.
 type orphans struct {
 	snapshot *os.File
 	left     map[string]bool // by temporary name
 }
 
-// watch is told of every command.
+// watch updates the set of orphans. It must be called for every command.
 func (o *orphans) watch(c *sendstream.Command) {
-	switch c.Type { //nolint:exhaustive // no other renames or removes a directory
+	switch c.Type { //nolint:exhaustive // no other command renames or removes a directory
 	case sendstream.CmdRename:
 		delete(o.left, string(c.Path))
-		if sendstream.IsTemporary(c.To) && !o.isOwn(string(c.To)) {
+		if sendstream.IsTemporary(c.To) && !o.inSnapshot(string(c.To)) {
 			o.left[string(c.To)] = true
 		}
 	case sendstream.CmdRmdir, sendstream.CmdUnlink:
@@ -156,17 +154,17 @@ func (o *orphans) watch(c *sendstream.Command) {
 	}
 }
 
-// commands yields what removes those that are left.
+// commands yields an rmdir command for each remaining orphan.
 func (o *orphans) commands(yield func(*sendstream.Command, error) bool) {
-	for _, name := range slices.Sorted(maps.Keys(o.left)) { // the same each time: a stream may be continued
+	for _, name := range slices.Sorted(maps.Keys(o.left)) { // resuming needs a deterministic order
 		if !yield(&sendstream.Command{Type: sendstream.CmdRmdir, Path: []byte(name)}, nil) {
 			return
 		}
 	}
 }
 
-// isOwn reports whether name is that of an entry in the root of the snapshot.
-func (o *orphans) isOwn(name string) bool {
+// inSnapshot reports whether name exists in the root of the snapshot.
+func (o *orphans) inSnapshot(name string) bool {
 	var st unix.Stat_t
 	err := unix.Fstatat(int(o.snapshot.Fd()), name, &st, unix.AT_SYMLINK_NOFOLLOW)
 	runtime.KeepAlive(o.snapshot)

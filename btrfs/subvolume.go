@@ -14,10 +14,9 @@ import (
 // (BTRFS_FIRST_FREE_OBJECTID).
 const rootInode = 256
 
-// Subvolume is what the kernel knows of one subvolume. Numbers that were never
-// set are zero, as are times.
+// Subvolume is the kernel's description of a subvolume. Unset numbers and times are zero.
 type Subvolume struct {
-	ID       uint64 // tree id, never used twice in one file system
+	ID       uint64 // tree ID; never reused within a file system
 	ParentID uint64 // of the subvolume that holds its directory entry; 0 for the top level
 
 	UUID         UUID
@@ -35,8 +34,7 @@ type Subvolume struct {
 	ReadOnly bool
 }
 
-// Origin is the UUID by which send streams name s: that of the snapshot it was received
-// from, or else its own.
+// Origin returns the UUID that identifies s in send streams: ReceivedUUID if set, otherwise UUID.
 func (s Subvolume) Origin() UUID {
 	if s.ReceivedUUID.IsZero() {
 		return s.UUID
@@ -119,8 +117,8 @@ func (i *subvolInfo) subvolume() Subvolume {
 	}
 }
 
-// checkSubvolume is needed because the kernel answers for any directory, with
-// the subvolume around it.
+// checkSubvolume verifies that dir is the root of a subvolume. The ioctls accept any directory and
+// would describe the enclosing subvolume.
 func checkSubvolume(dir *os.File) error {
 	var fs unix.Statfs_t
 	if err := unix.Fstatfs(int(dir.Fd()), &fs); err != nil {
@@ -168,18 +166,17 @@ func CreateSnapshot(dir *os.File, name string, src *os.File, readOnly bool) erro
 	return failIoctl("create snapshot", dir.Name()+"/"+name, err)
 }
 
-// DeleteByID removes the subvolume id from the file system that fs is on,
-// wherever it is. It returns at once and the space comes back later. A
-// subvolume that is not there gives ENOENT, one being sent EPERM, one with
-// subvolumes inside ENOTEMPTY.
+// DeleteByID deletes subvolume id anywhere on the file system of fs. The space is reclaimed
+// asynchronously. It returns ENOENT if the subvolume does not exist, EPERM if it is being sent, and
+// ENOTEMPTY if it has nested subvolumes.
 func DeleteByID(fs *os.File, id uint64) error {
 	args := volArgsV2{flags: volSpecByID}
 	binary.NativeEndian.PutUint64(args.name[:], id)
 	return failIoctl("delete subvolume", fs.Name(), ioctl(fs, iocSnapDestroyV2, unsafe.Pointer(&args)))
 }
 
-// SetReadOnly makes the subvolume dir read-only or writable. The kernel keeps
-// its received UUID either way. It gives EPERM while the subvolume is sent.
+// SetReadOnly makes the subvolume dir read-only or writable, preserving its received UUID. It
+// returns EPERM while the subvolume is being sent.
 func SetReadOnly(dir *os.File, ro bool) error {
 	const op = "set read-only flag"
 	var flags uint64
@@ -204,10 +201,9 @@ type receivedArgs struct {
 
 var _ = [1]struct{}{}[unsafe.Sizeof(receivedArgs{})-200]
 
-// SetReceived notes on the writable subvolume dir which snapshot it is a copy
-// of: its uuid, ctransid and time at the source. It returns the transaction of
-// this note and gives EROFS if dir is read-only already. It commits metadata,
-// not dirty data.
+// SetReceived marks the writable subvolume dir as a copy of the source snapshot with the given
+// UUID, ctransid and time. It returns the transaction that recorded the mark, or EROFS if dir is
+// read-only. It commits metadata but does not flush dirty data.
 func SetReceived(dir *os.File, uuid UUID, stransid uint64, stime time.Time) (rtransid uint64, err error) {
 	args := receivedArgs{uuid: uuid, stransid: stransid}
 	if !stime.IsZero() {
@@ -219,8 +215,8 @@ func SetReceived(dir *os.File, uuid UUID, stransid uint64, stime time.Time) (rtr
 	return args.rtransid, nil
 }
 
-// Sync commits the running transaction of the file system fs is on and waits
-// for it. File data that is still dirty is not part of it: see [SyncFS].
+// Sync commits the running transaction on the file system of fs and waits for it. Unlike [SyncFS],
+// it does not flush dirty file data.
 func Sync(fs *os.File) error {
 	const op = "commit transaction"
 	var transid uint64

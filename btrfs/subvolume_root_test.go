@@ -17,7 +17,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-func TestSnapshotPointsAtItsSubvolume(t *testing.T) {
+func TestCreateSnapshot_RecordsParent(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	top, src := openDir(t, p.Path()), openDir(t, filepath.Join(p.Path(), "a"))
@@ -32,7 +32,7 @@ func TestSnapshotPointsAtItsSubvolume(t *testing.T) {
 	}
 }
 
-func TestInfoRefusesWhatIsNoSubvolume(t *testing.T) {
+func TestInfo_NotSubvolume(t *testing.T) {
 	p := newPool(t, "")
 	must(t, os.Mkdir(filepath.Join(p.Path(), "plain"), 0o755))
 	_, err := btrfs.Info(openDir(t, filepath.Join(p.Path(), "plain")))
@@ -41,7 +41,7 @@ func TestInfoRefusesWhatIsNoSubvolume(t *testing.T) {
 	wantError(t, err, btrfs.ErrNotBtrfs)
 }
 
-func TestOpenByIDReachesWhatTheMountDoesNot(t *testing.T) {
+func TestOpenByID_OutsideMount(t *testing.T) {
 	p := newPool(t, "")
 	newShare(t, p, "seen")
 	hidden := newShare(t, p, "hidden/deep/one")
@@ -56,12 +56,12 @@ func TestOpenByIDReachesWhatTheMountDoesNot(t *testing.T) {
 	}
 }
 
-func TestOpenByIDOfNothingGivesENOENT(t *testing.T) {
+func TestOpenByID_Missing(t *testing.T) {
 	_, err := btrfs.OpenByID(openDir(t, newPool(t, "").Path()), 4711)
 	wantError(t, err, unix.ENOENT)
 }
 
-func TestReceivedMarkIsReadBack(t *testing.T) {
+func TestSetReceived_RoundTrip(t *testing.T) {
 	p := newPool(t, "")
 	want := btrfs.UUID{1, 2, 3}
 	taken := time.Date(2026, 11, 23, 10, 0, 0, 5, time.UTC)
@@ -71,12 +71,13 @@ func TestReceivedMarkIsReadBack(t *testing.T) {
 	must(t, err)
 	must(t, btrfs.SetReadOnly(dir, true))
 	got := info(t, p, "a")
-	if got.ReceivedUUID != want || got.STransID != 77 || got.RTransID != rtransid || !got.STime.Equal(taken) || !got.ReadOnly {
-		t.Errorf("it is %+v", got)
+	if got.ReceivedUUID != want || got.STransID != 77 || got.RTransID != rtransid ||
+		!got.STime.Equal(taken) || !got.ReadOnly {
+		t.Errorf("subvolume is %+v", got)
 	}
 }
 
-func TestReceivedMarkIsRefusedByAReadOnlySubvolume(t *testing.T) {
+func TestSetReceived_ReadOnlySubvolume(t *testing.T) {
 	p := newPool(t, "")
 	newShare(t, p, "a")
 	dir := openDir(t, filepath.Join(p.Path(), "a"))
@@ -88,7 +89,7 @@ func TestReceivedMarkIsRefusedByAReadOnlySubvolume(t *testing.T) {
 	must(t, err)
 }
 
-func TestUUIDIsFoundUntilItsSubvolumeIsDeleted(t *testing.T) {
+func TestFindUUID_ExistingAndMissing(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "a")
 	found, err := p.FindUUID(share.UUID)
@@ -107,14 +108,14 @@ func TestUUIDIsFoundUntilItsSubvolumeIsDeleted(t *testing.T) {
 	wantError(t, btrfs.DeleteByID(openDir(t, p.Path()), share.ID), unix.ENOENT)
 }
 
-func TestSubvolumeWithOthersInsideIsNotDeleted(t *testing.T) {
+func TestDeleteByID_RefusesNestedSubvolumes(t *testing.T) {
 	p := newPool(t, "")
 	outer := newShare(t, p, "a")
 	newShare(t, p, "a/b")
 	wantError(t, btrfs.DeleteByID(openDir(t, p.Path()), outer.ID), unix.ENOTEMPTY)
 }
 
-func TestCreateRefusesNamesThatAreNoComponent(t *testing.T) {
+func TestCreate_InvalidName(t *testing.T) {
 	p := newPool(t, "")
 	top := openDir(t, p.Path())
 	for _, name := range []string{"", ".", "..", "a/b", "a\x00b"} {
@@ -127,7 +128,7 @@ func TestCreateRefusesNamesThatAreNoComponent(t *testing.T) {
 	}
 }
 
-func TestCloneRangeSharesContent(t *testing.T) {
+func TestCloneRange_SharesContent(t *testing.T) {
 	p := newPool(t, "")
 	want := bytes.Repeat([]byte("0123456789abcdef"), 1024)
 	must(t, os.WriteFile(filepath.Join(p.Path(), "src"), want, 0o600))
@@ -143,21 +144,23 @@ func TestCloneRangeSharesContent(t *testing.T) {
 	}
 }
 
-func TestEncodedWriteIsReadDecoded(t *testing.T) {
+func TestEncodedWrite_RoundTrip(t *testing.T) {
 	p := newPool(t, "")
 	want := bytes.Repeat([]byte("btrmesh "), 8192)
 	f, err := os.Create(filepath.Join(p.Path(), "f"))
 	must(t, err)
 	defer f.Close() //nolint:errcheck // read back below
 	size := uint64(len(want))
-	must(t, btrfs.EncodedWrite(int(f.Fd()), deflate(t, want), btrfs.Encoded{Len: size, UnencodedLen: size, Compression: 1}))
+	must(t, btrfs.EncodedWrite(int(f.Fd()), deflate(t, want),
+		btrfs.Encoded{Len: size, UnencodedLen: size, Compression: 1}))
 	got, err := os.ReadFile(f.Name())
 	must(t, err)
 	if !bytes.Equal(got, want) {
 		t.Error("the content differs")
 	}
 	wantError(t, btrfs.EncodedWrite(int(f.Fd()), nil, btrfs.Encoded{}), unix.EINVAL)
-	wantError(t, btrfs.EncodedWrite(int(f.Fd()), []byte("x"), btrfs.Encoded{Offset: 1, Len: 1, UnencodedLen: 1, Compression: 1}), unix.EINVAL)
+	wantError(t, btrfs.EncodedWrite(int(f.Fd()), []byte("x"),
+		btrfs.Encoded{Offset: 1, Len: 1, UnencodedLen: 1, Compression: 1}), unix.EINVAL)
 }
 
 func deflate(t *testing.T, data []byte) []byte {
@@ -176,7 +179,7 @@ func info(t *testing.T, p *btrfs.Pool, name string) btrfs.Subvolume {
 	return s
 }
 
-// bind mounts dir a second time, so that what is around it is out of sight.
+// bind bind-mounts dir on a temporary directory, from which its parent is unreachable.
 func bind(t *testing.T, dir string) string {
 	t.Helper()
 	to := t.TempDir()

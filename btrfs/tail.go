@@ -10,32 +10,31 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// tails finds the files of which SEND loses the end, and makes the commands that
-// bring it after all.
+// tails works around a kernel bug that drops trailing zeros from some files. It finds those files
+// and generates commands that restore the zeros.
 //
-// SEND sends the compressed extent of a small file, which lies inline in its leaf,
-// as what it decompresses to, 413 bytes say. When fallocate, for one, then grew
-// the file within that block, zeros follow up to its new end. The kernel, up to
-// Linux 6.18 at least, takes them for sent (end in send_write_or_clone of
-// fs/btrfs/send.c, against the length in send_encoded_inline_extent) and, if the
-// file ends there, its size too. A stream without compressed extents has them.
+// SEND transmits a compressed inline extent with its decompressed length, for example 413 bytes. If
+// the file later grew within that block, as with fallocate, zeros follow the extent. Through at
+// least Linux 6.18, the kernel assumes that it sent those zeros and, if the file ends there, the
+// file size. (In fs/btrfs/send.c, compare end in send_write_or_clone with the length in
+// send_encoded_inline_extent.) Streams without compressed extents are unaffected.
 //
-// Such files are rare. They are found by a walk beside the stream, which waits for
-// it with its end command only: the zeros go out before that, when the receiver
-// has all files under their final names.
+// Such files are rare. A concurrent tree walk finds them, and only the end command waits for the
+// walk. The zeros are sent just before that command, when all files have their final names on the
+// receiver.
 type tails struct {
 	fs     *os.File
-	since  uint64 // first transaction of what the stream brings
+	since  uint64 // first transaction covered by the stream
 	sector uint64
 
-	ino, size uint64 // of the file the last items were about; size 0: it was not changed
+	ino, size uint64 // current file; size is 0 if the file is unchanged
 	lost      []tail
 }
 
-// tail is a part of a file that holds zeros. Offsets are in bytes.
+// tail is a byte range of zeros that SEND omits from a file.
 type tail struct{ ino, from, to uint64 }
 
-// add takes the next item of the tree.
+// add processes the next tree item.
 func (t *tails) add(it item) {
 	if it.id != t.ino {
 		t.ino, t.size = it.id, 0
@@ -54,7 +53,7 @@ func (t *tails) add(it item) {
 	}
 }
 
-// commands yields what brings the ends.
+// commands yields the commands that restore all omitted tails.
 func (t *tails) commands(yield func(*sendstream.Command, error) bool) {
 	for _, one := range t.lost {
 		all, err := t.restore(one)
@@ -72,11 +71,11 @@ func (t *tails) commands(yield func(*sendstream.Command, error) bool) {
 
 const xattrCapability = "security.capability"
 
-// restore writes the zeros. A write takes the file's capabilities away and changes
-// its times, so these follow.
+// restore returns the commands that write a tail. They also restore the file's capabilities and
+// times, which the write resets.
 func (t *tails) restore(one tail) ([]sendstream.Command, error) {
 	path, err := FirstName(t.fs, one.ino)
-	if err != nil || path == "" { // deleted while it was open: SEND leaves it out
+	if err != nil || path == "" { // SEND omits files that were unlinked while open
 		return nil, err
 	}
 	file, err := openBeneath(t.fs, path, unix.O_RDONLY, 0)
@@ -89,25 +88,31 @@ func (t *tails) restore(one tail) ([]sendstream.Command, error) {
 		return nil, err
 	}
 	name := []byte(path)
-	all := []sendstream.Command{{Type: sendstream.CmdWrite, Path: name, FileOffset: one.from, Data: make([]byte, one.to-one.from)}}
+	all := []sendstream.Command{
+		{Type: sendstream.CmdWrite, Path: name, FileOffset: one.from, Data: make([]byte, one.to-one.from)},
+	}
 	var capability [64]byte
 	n, err := unix.Fgetxattr(int(file.Fd()), xattrCapability, capability[:])
 	if err == nil {
-		all = append(all, sendstream.Command{Type: sendstream.CmdSetXattr, Path: name, Name: []byte(xattrCapability), Data: capability[:n]})
+		all = append(all, sendstream.Command{
+			Type: sendstream.CmdSetXattr, Path: name, Name: []byte(xattrCapability), Data: capability[:n],
+		})
 	} else if !errors.Is(err, unix.ENODATA) {
 		return nil, err
 	}
 	at := func(t unix.Timespec) sendstream.Time { return sendstream.Time{Sec: t.Sec, Nsec: uint32(t.Nsec)} }
-	times := sendstream.Command{Type: sendstream.CmdUtimes, Path: name, ATime: at(st.Atim), MTime: at(st.Mtim), CTime: at(st.Ctim)}
+	times := sendstream.Command{
+		Type: sendstream.CmdUtimes, Path: name, ATime: at(st.Atim), MTime: at(st.Mtim), CTime: at(st.Ctim),
+	}
 	return append(all, times), nil
 }
 
-// firstOwnLeaf returns the first transaction in which a leaf of snap can have
-// been written that is not in base as well, 0 if nothing is known about that.
+// firstOwnLeaf returns the earliest transaction that could have written a leaf of snap that is not
+// shared with base, or 0 if unknown.
 //
-// Of two unchanged snapshots of one share, the later has all leaves of the
-// earlier that are not newer than it: blocks are never changed in place, and none
-// comes back once it was replaced.
+// Given two unmodified snapshots of one share, every leaf of the later one that is no newer than
+// the earlier one is shared. Blocks are never modified in place, and a replaced block never
+// returns.
 func firstOwnLeaf(snap, base Subvolume) uint64 {
 	ofOneShare := !base.ParentUUID.IsZero() && base.ParentUUID == snap.ParentUUID
 	unchanged := base.OTransID != 0 && base.CTransID <= base.OTransID
@@ -117,15 +122,14 @@ func firstOwnLeaf(snap, base Subvolume) uint64 {
 	return 0
 }
 
-// isReceivedOn reports whether snap and base are snapshots of received ones, of which the
-// first was received on top of the other: it began as a snapshot of that, after that was
-// complete.
+// isReceivedOn reports whether snap and base are snapshots of received subvolumes, and snap's
+// subvolume was received incrementally on top of base's completed one.
 func (p *Pool) isReceivedOn(snap, base Subvolume) bool {
 	if base.ReceivedUUID.IsZero() || snap.ReceivedUUID.IsZero() || base.CTransID > base.RTransID {
 		return false
 	}
 	dir, err := p.OpenUUID(snap.ParentUUID)
-	if err != nil { // it was deleted: then nothing is known
+	if err != nil { // deleted, so the relationship is unknown
 		return false
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading

@@ -9,11 +9,11 @@ import (
 // UUID identifies a file system or a subvolume. The zero value means none.
 type UUID [16]byte
 
-// ParseUUID reads the form that String writes; upper case is accepted.
+// ParseUUID parses the format produced by [UUID.String]. It also accepts upper case.
 func ParseUUID(s string) (UUID, error) {
 	digits, err := hex.DecodeString(strings.ReplaceAll(s, "-", ""))
 	if err != nil || len(digits) != len(UUID{}) || UUID(digits).String() != strings.ToLower(s) {
-		return UUID{}, fmt.Errorf("%.40q is no uuid", s)
+		return UUID{}, fmt.Errorf("%.40q is not a valid UUID", s)
 	}
 	return UUID(digits), nil
 }
@@ -23,10 +23,10 @@ func (u UUID) String() string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
 }
 
-// IsZero reports whether u means none.
+// IsZero reports whether u is the zero UUID.
 func (u UUID) IsZero() bool { return u == UUID{} }
 
-// MarshalText returns the text of String; the zero UUID is the empty text.
+// MarshalText encodes u like String, except that the zero UUID is empty.
 func (u UUID) MarshalText() ([]byte, error) {
 	if u.IsZero() {
 		return []byte{}, nil
@@ -34,7 +34,7 @@ func (u UUID) MarshalText() ([]byte, error) {
 	return []byte(u.String()), nil
 }
 
-// UnmarshalText reads what MarshalText wrote.
+// UnmarshalText decodes the output of MarshalText.
 func (u *UUID) UnmarshalText(text []byte) error {
 	if len(text) == 0 {
 		*u = UUID{}

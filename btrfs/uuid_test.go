@@ -9,7 +9,7 @@ import (
 
 const uuidExample = "0f1e2d3c-4b5a-6978-8796-a5b4c3d2e1f0"
 
-func TestUUIDTextIsReadBack(t *testing.T) {
+func TestParseUUID_RoundTrip(t *testing.T) {
 	u, err := ParseUUID(uuidExample)
 	if err != nil || u.String() != uuidExample {
 		t.Fatalf("%q became %q (%v)", uuidExample, u, err)
@@ -20,7 +20,7 @@ func TestUUIDTextIsReadBack(t *testing.T) {
 	}
 }
 
-func TestUUIDTextOfAnotherShapeIsRefused(t *testing.T) {
+func TestParseUUID_Invalid(t *testing.T) {
 	for _, text := range []string{
 		"", "0", "0f1e2d3c4b5a69788796a5b4c3d2e1f0", uuidExample + "0",
 		"0f1e2d3c-4b5a-6978-8796-a5b4c3d2e1fg", "0f1e2d3-c4b5a-6978-8796-a5b4c3d2e1f0",
@@ -32,7 +32,7 @@ func TestUUIDTextOfAnotherShapeIsRefused(t *testing.T) {
 	}
 }
 
-func TestUUIDIsEncodedAsTextAndAsBytes(t *testing.T) {
+func TestUUID_Marshal(t *testing.T) {
 	for _, want := range []UUID{{}, {1, 2, 3}} {
 		text, err := want.MarshalText()
 		got := UUID{9}

@@ -31,7 +31,7 @@ func (v Version) Committed() bool { return v.committed }
 // Version returns the current version of the pool. It never starts or commits a
 // transaction, and repeated calls on an idle file system read no tree.
 func (p *Pool) Version() (v Version, err error) {
-	defer failing("read version of pool", p.path, &err)
+	defer wrapError("read version of pool", p.path, &err)
 	// Before Linux 6.8, the kernel answers with an ID that a later mount can reuse.
 	var st unix.Statx_t
 	err = unix.Statx(int(p.dir.Fd()), "", unix.AT_EMPTY_PATH, unix.STATX_MNT_ID|unix.STATX_MNT_ID_UNIQUE, &st)

@@ -18,16 +18,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Warnings says in words what of the share a replica will lack and what keeps
-// it from being snapshotted: subvolumes inside it, and swap files in use.
+// Warnings returns messages about the share's nested subvolumes, which are not replicated, and its
+// active swap files, which prevent snapshots.
 func (p *Pool) Warnings(ctx context.Context, share Share) (list []string, err error) {
-	defer failing("examine share", share.Name, &err)
+	defer wrapError("examine share", share.Name, &err)
 	dir, err := p.openKnown(share.ID, share.UUID)
 	if err != nil {
 		return nil, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	inside, err := nested(ctx, p.dir, place{tree: share.ID})
+	inside, err := nested(ctx, p.dir, location{tree: share.ID})
 	if err != nil {
 		return nil, err
 	}
@@ -37,16 +37,17 @@ func (p *Pool) Warnings(ctx context.Context, share Share) (list []string, err er
 	}
 	return slices.Concat(
 		warnEach(inside, nestedWarning),
-		warnEach(swap, "swap files in use make snapshots of this share impossible: %s"),
+		warnEach(swap, "active swap files prevent snapshots of this share: %s"),
 	), nil
 }
 
 const nestedWarning = "nested subvolumes are not replicated, a replica has empty directories there: %s"
 
-// NestedWarning says what becomes of the subvolumes inside a share, at least one.
+// NestedWarning returns the warning that nested subvolumes are not replicated. nested must not be
+// empty.
 func NestedWarning(nested []string) string { return warnEach(nested, nestedWarning)[0] }
 
-// warnEach fills the names into a warning; none if there are no names.
+// warnEach formats one warning about names. It returns nil if names is empty.
 func warnEach(names []string, format string) []string {
 	if len(names) == 0 {
 		return nil
@@ -54,7 +55,7 @@ func warnEach(names []string, format string) []string {
 	return []string{fmt.Sprintf(format, Some(names))}
 }
 
-// Some lists the first three names for a warning, and how many more there are.
+// Some joins the first three names and appends a count of the rest.
 func Some(names []string) string {
 	const shown = 3
 	list := strings.Join(names[:min(len(names), shown)], ", ")
@@ -64,20 +65,20 @@ func Some(names []string) string {
 	return list
 }
 
-// Folders returns the names of the directories with something in them that lie beside the
-// subvolumes in a pool's path, but hidden ones; none for the system's own disk. It reads none
-// of them nor of the subvolumes: that would change their access times.
+// Folders returns the names of the non-empty, non-hidden directories in a pool's path that are not
+// subvolumes. It returns nil for "/". It does not read the directories or subvolumes, which would
+// update their access times.
 func Folders(path string) (names []string) {
 	var top, st unix.Stat_t
 	entries, err := os.ReadDir(path)
 	if errors.Join(err, unix.Stat(path, &top)) != nil || path == "/" {
-		return nil // the pool is not there
+		return nil // unavailable pool or system disk
 	}
 	for _, e := range entries {
 		if !e.IsDir() || strings.HasPrefix(e.Name(), ".") || unix.Lstat(filepath.Join(path, e.Name()), &st) != nil {
 			continue
 		}
-		if st.Dev == top.Dev && st.Size > 0 { // each subvolume is a device of its own; an empty directory has no size on btrfs
+		if st.Dev == top.Dev && st.Size > 0 { // a subvolume has its own device; an empty directory has size 0
 			names = append(names, e.Name())
 		}
 	}
@@ -127,7 +128,7 @@ var octal = regexp.MustCompile(`\\[0-3][0-7]{2}`)
 // unescape undoes the three-digit octal escapes of tables in /proc.
 func unescape(s string) string {
 	return octal.ReplaceAllStringFunc(s, func(escape string) string {
-		c, _ := strconv.ParseUint(escape[1:], 8, 8) // three such digits are a byte
+		c, _ := strconv.ParseUint(escape[1:], 8, 8) // the pattern guarantees a valid byte
 		return string([]byte{byte(c)})
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-func TestFoldersAreWhatLiesBesideSubvolumes(t *testing.T) {
+func TestFolders_ListsPlainDirectories(t *testing.T) {
 	p := newPool(t, "")
 	newShare(t, p, "photos")
 	for _, dir := range []string{"photos/2026", "Scans/2026", "empty", ".hidden/x"} {
@@ -19,6 +19,6 @@ func TestFoldersAreWhatLiesBesideSubvolumes(t *testing.T) {
 	}
 	must(t, os.WriteFile(filepath.Join(p.Path(), "file"), []byte("x"), 0o600))
 	if got := btrfs.Folders(p.Path()); !slices.Equal(got, []string{"Scans"}) {
-		t.Errorf("%q", got)
+		t.Errorf("Folders() = %q, want only Scans", got)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestSwapFilesAreReadFromTheTable(t *testing.T) {
+func TestParseSwapTable_ListsFiles(t *testing.T) {
 	paths, err := parseSwapTable(strings.NewReader("Filename\tType\tSize\tUsed\tPriority\n" +
 		"/dev/sda2 partition 1 0 -2\n/mnt/my\\040pool/swap file 1 0 -3\nfile\n"))
 	if want := []string{"/mnt/my pool/swap"}; err != nil || !slices.Equal(paths, want) {
@@ -14,7 +14,7 @@ func TestSwapFilesAreReadFromTheTable(t *testing.T) {
 	}
 }
 
-func TestWarningShowsThreeNames(t *testing.T) {
+func TestWarnEach_ShowsThreeNames(t *testing.T) {
 	for want, names := range map[string][]string{
 		"":                       nil,
 		"see a":                  {"a"},
@@ -27,7 +27,7 @@ func TestWarningShowsThreeNames(t *testing.T) {
 	}
 }
 
-func TestEscapesInTablesOfTheKernelAreUndone(t *testing.T) {
+func TestUnescape_Octal(t *testing.T) {
 	for in, want := range map[string]string{
 		`a\040b\011c\012d\134e`: "a b\tc\nd\\e", `a\`: `a\`, `a\04`: `a\04`, `a\999`: `a\999`, `\777`: `\777`, "": "",
 	} {

@@ -12,12 +12,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A pool may be the mount of a subvolume, as "/" often is, while others of the
-// same file system are mounted elsewhere or nowhere. Those are shares, too: by
-// their path from the top of the file system, as "@home".
+// A pool may be a mounted subvolume, as "/" often is. Other subvolumes of the file system are then
+// outside the pool's path, whether mounted or not. They can still be shares, and are named by their
+// path from the top level, such as "@home".
 
-// find opens what name means: a path below the pool's, a path from the top of the
-// file system, or an absolute path.
+// find opens the share called name. A relative name is resolved against the pool's path first and
+// then against the top level of the file system. An absolute name is opened directly.
 func (p *Pool) find(name string) (*os.File, error) {
 	if path.IsAbs(name) {
 		dir, err := os.OpenFile(name, os.O_RDONLY|unix.O_DIRECTORY, 0)
@@ -52,25 +52,25 @@ func openSubvolume(in *os.File, name string) (*os.File, error) {
 	return dir, nil
 }
 
-// checkHere refuses what lies on another file system.
-func (p *Pool) checkHere(dir *os.File) error {
+// checkSameFS verifies that dir is on the pool's file system.
+func (p *Pool) checkSameFS(dir *os.File) error {
 	uuid, _, err := identify(dir)
 	if errors.Is(err, ErrNotBtrfs) || err == nil && uuid != p.uuid {
-		return fmt.Errorf("it lies on another file system: %w", fs.ErrNotExist)
+		return fmt.Errorf("the path is on another file system: %w", fs.ErrNotExist)
 	}
 	return err
 }
 
-// nameOf returns the name of a subvolume: its path from where the pool's path
-// leads, or else, elsewhere, from the top of the file system.
+// nameOf returns the path of a subvolume relative to the pool's path. For a subvolume outside that
+// path, elsewhere is true and name is relative to the top level of the file system.
 func (p *Pool) nameOf(f forest, id uint64) (name string, elsewhere bool, err error) {
-	base, err := placeOf(p.dir)
+	base, err := locationOf(p.dir)
 	if err != nil {
 		return "", false, err
 	}
 	if id == base.tree {
-		return "", false, fmt.Errorf("it is the pool itself, in which btrmesh keeps files of its own; mount the top of its file system "+
-			"elsewhere (subvolid=%d) and make that the pool: %w", treeTop, fs.ErrInvalid)
+		return "", false, fmt.Errorf("the subvolume is the pool itself, where btrmesh stores its own files; "+
+			"mount the top level (subvolid=%d) elsewhere and use that as the pool: %w", treeTop, fs.ErrInvalid)
 	}
 	name, elsewhere, err = f.nameOf(base, id, findDir(p.dir))
 	if err == nil && elsewhere {
@@ -96,11 +96,13 @@ func (p *Pool) checkFree(name string) error {
 	if err != nil {
 		return fmt.Errorf("check whether the name %s is taken: %w", name, err)
 	}
-	return errors.Join(fmt.Errorf("by its name, %s, the one at %s is found; rename one of them: %w", name, path.Join(p.path, name), fs.ErrInvalid), dir.Close())
+	conflict := fmt.Errorf("the name %s also refers to the subvolume at %s; rename one of them: %w",
+		name, path.Join(p.path, name), fs.ErrInvalid)
+	return errors.Join(conflict, dir.Close())
 }
 
-// sharesElsewhere lists the shares that do not lie under the pool's path but are
-// mounted. known are the paths of those that do.
+// sharesElsewhere lists the mounted shares outside the pool's path. known holds the paths of the
+// subvolumes inside it.
 func (p *Pool) sharesElsewhere(
 	ctx context.Context, f forest, mounted, known map[uint64]string, used map[uint64]int64,
 ) ([]Share, error) {
@@ -112,12 +114,12 @@ func (p *Pool) sharesElsewhere(
 		}
 		name, _, err := p.nameOf(f, id)
 		if errors.Is(err, fs.ErrInvalid) || errors.Is(err, unix.ENOENT) {
-			continue // the pool itself, without a name of its own, or gone since
+			continue // the pool itself, a name conflict, or a deleted subvolume
 		}
 		s := shareOf(f[id].Subvolume, name, used)
 		s.Path, s.Elsewhere, s.Mounted = at, true, true
 		if err == nil {
-			s.Nested, err = nested(ctx, p.dir, place{tree: id})
+			s.Nested, err = nested(ctx, p.dir, location{tree: id})
 		}
 		if err != nil {
 			errs = append(errs, err)
@@ -128,8 +130,8 @@ func (p *Pool) sharesElsewhere(
 	return shares, errors.Join(errs...)
 }
 
-// mounted returns, by id, where subvolumes of the pool's file system are mounted as
-// a whole.
+// mounted returns the mount points of the file system's subvolumes by ID. It ignores bind mounts of
+// ordinary directories.
 func (p *Pool) mounted() (map[uint64]string, error) {
 	table, err := btrfsMounts()
 	if err != nil {
@@ -144,14 +146,15 @@ func (p *Pool) mounted() (map[uint64]string, error) {
 	return at, nil
 }
 
-// mountedAt is false for what is none of the pool's subvolumes or cannot be looked at.
+// mountedAt returns the ID of the subvolume at path. It returns false if path is unreadable or is
+// not a subvolume of the pool's file system.
 func (p *Pool) mountedAt(path string) (uint64, bool) {
 	dir, err := os.Open(path)
 	if err != nil {
 		return 0, false
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	if p.checkHere(dir) != nil || checkSubvolume(dir) != nil {
+	if p.checkSameFS(dir) != nil || checkSubvolume(dir) != nil {
 		return 0, false
 	}
 	at, err := lookupDir(dir, inode{number: rootInode}) // unlike Info, this reads no tree

@@ -19,8 +19,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// Of the share that sends are measured with: more than is read ahead, by bytes
-// and by files.
+// The test share exceeds both the file limit and the byte limit of readahead.
 const (
 	aheadFiles = 800
 	aheadBig   = 48 << 20
@@ -36,7 +35,7 @@ func aheadShare(t *testing.T, p *btrfs.Pool) (btrfs.Share, btrfs.Snapshot) {
 	return share, snapshot(t, p, share, "task")
 }
 
-// aheadIncrement is the send of all of such a share, relative to nothing.
+// aheadIncrement returns an incremental request for the whole test share, with an empty parent.
 func aheadIncrement(t *testing.T, p *btrfs.Pool) (btrfs.SendRequest, btrfs.Snapshot) {
 	t.Helper()
 	share := newShare(t, p, "a")
@@ -52,7 +51,7 @@ func snapshotPath(p *btrfs.Pool, s btrfs.Snapshot) string {
 	return filepath.Join(p.Path(), s.Path())
 }
 
-// cachedBytes is how much of the files below dir is in the page cache.
+// cachedBytes returns how many bytes of the files below dir are in the page cache.
 func cachedBytes(t *testing.T, dir string) int64 {
 	t.Helper()
 	var pages int
@@ -84,7 +83,8 @@ func cachedPages(path string) (int, error) {
 	}
 	defer unix.Munmap(mapped) //nolint:errcheck // it cannot fail
 	cached := make([]byte, (len(mapped)+os.Getpagesize()-1)/os.Getpagesize())
-	_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(len(mapped)), uintptr(unsafe.Pointer(&cached[0])))
+	_, _, errno := unix.Syscall(unix.SYS_MINCORE,
+		uintptr(unsafe.Pointer(&mapped[0])), uintptr(len(mapped)), uintptr(unsafe.Pointer(&cached[0])))
 	if errno != 0 {
 		return 0, errno
 	}
@@ -95,45 +95,44 @@ func cachedPages(path string) (int, error) {
 	return n, nil
 }
 
-// onItsWay bounds what a send that has ended may leave in the page cache: what the
-// kernel read on its own, beyond what it had to, and what was still on its way from
-// the disk then cannot be dropped.
-const onItsWay = 1 << 20
+// maxLeftCached limits the bytes that a finished send may leave in the page cache. Pages from the
+// kernel's own readahead and reads in flight cannot be evicted.
+const maxLeftCached = 1 << 20
 
-func TestSendReadsAheadAndLeavesNothingInThePageCache(t *testing.T) {
+func TestReadahead_PrefetchesAndEvicts(t *testing.T) {
 	p := newPool(t, "")
 	request, snap := aheadIncrement(t, p)
 	dir := snapshotPath(p, snap)
 	open := count(t, "/proc/self/fd")
-	var ahead, most int64
+	var ahead, peak int64
 	writes := 0
 	w := writerFunc(func(b []byte) (int, error) {
 		if writes == 0 {
 			ahead = waitForPages(t, dir, 3<<20)
 		}
 		if writes++; writes%32 == 0 {
-			most = max(most, cachedBytes(t, dir))
+			peak = max(peak, cachedBytes(t, dir))
 		}
 		return len(b), nil
 	})
 	_, err := btrfstest.Send(t.Context(), p, w, request)
 	must(t, err)
-	// The kernel alone reads on until the pipe is full, and drops each file.
+	// Without prefetching, the kernel reads only until the pipe is full and evicts each file.
 	if ahead < 3<<20 {
 		t.Errorf("%d bytes were read ahead", ahead)
 	}
-	if limit := int64(36 << 20); most == 0 || most > limit {
-		t.Errorf("up to %d bytes were in the page cache, of at most %d", most, limit)
+	if limit := int64(36 << 20); peak == 0 || peak > limit {
+		t.Errorf("up to %d bytes were in the page cache, of at most %d", peak, limit)
 	}
-	if left := cachedBytes(t, dir); left > onItsWay {
+	if left := cachedBytes(t, dir); left > maxLeftCached {
 		t.Errorf("%d bytes were left in the page cache", left)
 	}
 	if now := count(t, "/proc/self/fd"); now > open {
-		t.Errorf("%d open files became %d", open, now)
+		t.Errorf("open files grew from %d to %d", open, now)
 	}
 }
 
-// waitForPages returns once there are that many bytes, or after a minute.
+// waitForPages waits up to a minute for want bytes to be cached, and returns the amount cached.
 func waitForPages(t *testing.T, dir string, want int64) int64 {
 	t.Helper()
 	for range 3000 {
@@ -145,7 +144,7 @@ func waitForPages(t *testing.T, dir string, want int64) int64 {
 	return cachedBytes(t, dir)
 }
 
-func TestFailedSendLeavesNothingInThePageCache(t *testing.T) {
+func TestReadahead_EvictsAfterFailure(t *testing.T) {
 	p := newPool(t, "")
 	request, snap := aheadIncrement(t, p)
 	full, writes := errors.New("full"), 0
@@ -157,15 +156,15 @@ func TestFailedSendLeavesNothingInThePageCache(t *testing.T) {
 	})
 	_, err := btrfstest.Send(t.Context(), p, w, request)
 	wantError(t, err, full)
-	// What was on its way from the disk may stay.
+	// Reads that were in flight may stay cached.
 	if left := cachedBytes(t, snapshotPath(p, snap)); left > 8<<20 {
 		t.Errorf("%d bytes were left in the page cache", left)
 	}
 }
 
-// The increment has old files with new blocks here and there, which the stream
-// does not name by inode, beside new, renamed and cloned ones.
-func TestIncrementReadAheadIsWhatBtrfsProgsWrites(t *testing.T) {
+// The stream has new, renamed and cloned files, and scattered writes to existing files, for which
+// it carries no inode number.
+func TestReadahead_StreamMatchesBtrfsProgs(t *testing.T) {
 	p := newPool(t, "")
 	share, first := aheadShare(t, p)
 	dir := filepath.Join(p.Path(), "a")
@@ -184,7 +183,7 @@ func TestIncrementReadAheadIsWhatBtrfsProgsWrites(t *testing.T) {
 	if !bytes.Equal(got, want) {
 		t.Errorf("%d bytes differ from the %d of btrfs-progs", len(got), len(want))
 	}
-	if left := cachedBytes(t, snapshotPath(p, second)); left > onItsWay {
+	if left := cachedBytes(t, snapshotPath(p, second)); left > maxLeftCached {
 		t.Errorf("%d bytes were left in the page cache", left)
 	}
 }
@@ -203,8 +202,8 @@ func scatter(t *testing.T, path string, size int64) {
 	must(t, errors.Join(f.Sync(), f.Close()))
 }
 
-// Reading ahead gives up when no more files can be opened; the send does not.
-func TestSendGoesOnWhenNothingCanBeReadAhead(t *testing.T) {
+// Running out of file descriptors stops readahead but not the send.
+func TestReadahead_FailureDoesNotStopSend(t *testing.T) {
 	p := newPool(t, "")
 	request, _ := aheadIncrement(t, p)
 	want, _ := send(t, p, request)
@@ -215,6 +214,6 @@ func TestSendGoesOnWhenNothingCanBeReadAhead(t *testing.T) {
 	must(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &few))
 	got, _ := send(t, p, request)
 	if !bytes.Equal(got, want) {
-		t.Error("the stream is another")
+		t.Error("the stream differs without readahead")
 	}
 }
