@@ -9,65 +9,63 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// applier puts the commands of one stream into one writable subvolume.
+// applier applies the commands of one stream to one writable subvolume.
 //
-// It does what they say with fewer system calls than there are commands. A
-// command that makes an entry under a temporary name waits for the next one, which
-// as a rule gives the entry its own; a new file stays open for its data; what is as
-// it should be already is not set again; and directories get their times late.
-// All else is done before apply returns, so that nothing of the stream is kept.
+// It saves system calls in four ways. A command that creates an entry under a temporary name
+// is held until the next command, which usually renames it. A new file stays open for its
+// data. Attributes that are already correct are not set again. Directory times are set late.
+// Everything else completes before apply returns, so the applier retains no stream data.
 //
-// It is used by one goroutine. Its memory is bounded: at most maxDirs
-// directories, two files and those of the writeback open, one command that waits, one
-// buffer of the largest extent, and the compressed extents that were not seen on disk
-// yet.
+// An applier is not safe for concurrent use. Its resources are bounded: maxDirs open
+// directories, two open files plus those queued for writeback, one held command, one extent
+// buffer, and the list of unverified compressed extents.
 type applier struct {
-	root    *os.File // of the subvolume; not closed by the applier
+	root    *os.File // subvolume root; the caller closes it
 	dirs    *dirs
 	sources sources
-	target  openFile // made, or written to, last
+	target  openFile // the file most recently created or written
 
 	writeback  writeback
 	decoder    decoder
 	compressed compressed
 
-	plain  bool                     // this kernel or file system takes no encoded writes
-	charge func(bytes uint64) error // for what a command takes besides its own length
+	plain  bool                     // the kernel or file system does not support encoded writes
+	charge func(bytes uint64) error // accounts for space that a command uses beyond its own length
 
-	held sendstream.Command // makes an entry and waits for its name; of type 0: none
+	held sendstream.Command // create command awaiting its rename; Type is 0 if there is none
 
 	stubs uint64 // see Applied
 }
 
-// newApplier returns an applier to the subvolume root, of a stream that carries id.
-// It may clone from parent too, and charge ends it when it takes too much.
+// newApplier returns an applier that writes the stream identified by id to the subvolume root.
+// Clones may also read from parent. An error from charge aborts the stream.
 func newApplier(root, parent *os.File, id Identity, charge func(uint64) error) *applier {
 	return &applier{root: root, charge: charge, dirs: newDirs(root), sources: sources{root: root, parent: parent, id: id}}
 }
 
-// apply carries out one command, and first one that waited. The error of a bad
-// stream is an [*sendstream.Error] about the command at fault, which may be the
-// one that waited; any other is this machine's.
+// apply applies the held command, if any, and then c. An invalid stream yields an
+// [*sendstream.Error] for the offending command, which may be the held one. Any other error is
+// a local failure.
 func (a *applier) apply(c *sendstream.Command) error {
 	if err := a.dirs.trim(); err != nil {
 		return err
 	}
-	if a.named(c) {
+	if a.renamesHeld(c) {
 		return a.makeNamed(c)
 	}
 	if err := a.makeHeld(); err != nil {
 		return err
 	}
 	if makesEntry(c.Type) {
-		return blame(c, a.make(c))
+		return commandError(c, a.make(c))
 	}
-	return blame(c, a.dispatch(c))
+	return commandError(c, a.dispatch(c))
 }
 
 func (a *applier) dispatch(c *sendstream.Command) error {
-	switch c.Type { //nolint:exhaustive // for those that make an entry see apply
+	switch c.Type { //nolint:exhaustive // apply handles the commands that create entries
 	case sendstream.CmdSubvol, sendstream.CmdSnapshot:
-		return breach(ruleFits, errors.New("a second subvolume"))
+		return ruleError(ruleFits, errors.New("a second subvolume"))
 	case sendstream.CmdRename:
 		return a.rename(c)
 	case sendstream.CmdLink:
@@ -87,7 +85,7 @@ func (a *applier) dispatch(c *sendstream.Command) error {
 	case sendstream.CmdUtimes:
 		return a.utimes(c)
 	case sendstream.CmdFileattr:
-		return nil // what chattr sets: no kernel sends it for new files, so a replica never has it
+		return nil // no kernel sends chattr flags for new files, so replicas never have them
 	case sendstream.CmdWrite:
 		return a.write(c)
 	case sendstream.CmdEncodedWrite:
@@ -99,28 +97,28 @@ func (a *applier) dispatch(c *sendstream.Command) error {
 	case sendstream.CmdFallocate:
 		return a.fallocate(c)
 	case sendstream.CmdUpdateExtent:
-		return breach(ruleNoData, nil)
+		return ruleError(ruleNoData, nil)
 	case sendstream.CmdEnd:
 		return nil
 	}
-	return breach(ruleFits, errors.New("the command is not known"))
+	return ruleError(ruleFits, errors.New("unknown command"))
 }
 
-// drain does all that was put off: the subvolume is then as the commands so far
-// want it, though not yet on disk. More commands may follow.
+// drain completes all deferred work. The subvolume then reflects every command so far, but is
+// not yet durable. More commands may follow.
 func (a *applier) drain() error {
 	if err := a.makeHeld(); err != nil {
 		return err
 	}
 	a.writeback.wait()
-	return a.dirs.settle()
+	return a.dirs.flushTimes()
 }
 
 // close releases everything but the root.
 func (a *applier) close() {
 	a.dirs.close()
-	a.sources.leaveFile()
-	a.leaveFile()
+	a.sources.releaseFile()
+	a.releaseFile()
 	a.writeback.wait()
 	a.decoder.close()
 }

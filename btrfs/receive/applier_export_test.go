@@ -9,8 +9,8 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// ApplyDraining is Apply that drains the engine before each command for which
-// now says so, as a checkpoint does.
+// ApplyDraining is like Apply but drains the applier, as a checkpoint does, before each
+// command for which now returns true.
 func ApplyDraining(ctx context.Context, dir *os.File, rd *sendstream.Reader, o Options, now func() bool) error {
 	var c sendstream.Command
 	if err := rd.Next(&c); err != nil {

@@ -12,63 +12,61 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// Identity is what the first command of a stream says it carries.
+// Identity identifies the content of a stream, as declared by its first command.
 type Identity struct {
-	Snapshot btrfs.UUID // of the sent snapshot at its source
-	CTransID uint64     // its transaction
-	Parent   btrfs.UUID // of the snapshot the stream builds on; zero: it is a full one
+	Snapshot btrfs.UUID // UUID of the snapshot at the source
+	CTransID uint64     // transaction that last changed the snapshot
+	Parent   btrfs.UUID // UUID of the parent snapshot; zero for a full stream
 }
 
-// Options of one Apply.
+// Options configures a call to [Apply].
 type Options struct {
-	Name     string              // of the subvolume to make, one component
-	Want     Identity            // what the stream must carry; zero: whatever it says
-	Parent   *os.File            // what an incremental stream builds on and clones from; nil: there is none
-	Stubs    uint64              // Applied.Stubs of the parent: what these are about is removed first
-	Progress func(applied int64) // stream bytes applied, told after every command; nil: to nobody
+	Name     string              // name of the subvolume to create; a single path component
+	Want     Identity            // required identity of the stream; zero accepts any
+	Parent   *os.File            // parent and clone source of an incremental stream, or nil
+	Stubs    uint64              // Applied.Stubs of the parent; those directories are removed first
+	Progress func(applied int64) // if not nil, called after each command with the stream bytes applied
 
 	// OpenClone opens a clone source other than the snapshot and its parent; Apply closes it.
 	// It must be nil for streams from peers, which may not read other subvolumes.
 	OpenClone func(btrfs.UUID) (*os.File, error)
 
-	// Base is a read-only subvolume in which the stream was applied up to From in
-	// an earlier attempt, and the stream read is its continuation. Nothing in that
-	// says what it carries: Want does. Nil: the stream begins at its beginning.
+	// Base is a read-only subvolume to which an earlier attempt applied the stream up to From. The
+	// reader then supplies only the remainder, which has no identity, so Want must be set. If Base
+	// is nil, the stream starts from the beginning.
 	Base *os.File
 	From sendstream.Position
 
-	// Checkpoint is told of states that can be a Base later, at Pace and when the
-	// stream is cut off: root holds all up to the position then, with its data on
-	// disk, and the one before did not. It may be nil.
+	// Checkpoint, if not nil, is called periodically and when the stream is interrupted, provided
+	// the position has advanced. During the call, root holds everything up to at and its data is
+	// on disk, so a snapshot of it can serve as a later Base.
 	Checkpoint func(root *os.File, at sendstream.Position)
 	pace       pace
 }
 
-// Applied is a subvolume with the content of a whole stream. It is still
-// writable and not on disk yet: see [Seal].
+// Applied is a subvolume to which a complete stream has been applied. It remains writable and
+// is not durable until [Seal] is called.
 type Applied struct {
 	Root *os.File // the caller closes it
 	Identity
 
-	// Stubs is the inode number of the first directory that stands for a subvolume
-	// inside the share, all others have higher ones; 0: there is none. The kernel's
-	// part of an increment knows nothing of them, and may put something else in their
-	// place.
+	// Stubs is the lowest inode number among the placeholder directories for nested subvolumes, or
+	// 0 if there are none. The kernel ignores placeholders when it generates an incremental stream
+	// and may create other entries at their paths.
 	Stubs uint64
 
-	compressed *compressed // what Seal has to find on disk
+	compressed *compressed // extents that Seal must verify
 }
 
-// Apply makes the subvolume o.Name in dir and carries out the stream in it, up
-// to its end command and the end of the input. Nobody but root may be able to
-// reach dir, as in one of mode 0700: until its own mode arrives, an entry has
-// that of the one before, which may be too wide. On error, and when ctx ends,
-// which is looked at between two commands, the unfinished subvolume stays: the
-// caller removes it. A read that blocks is not interrupted.
+// Apply creates the subvolume o.Name in dir and applies the stream to it, reading through the
+// end command to EOF. Only root may have access to dir (for example, mode 0700), because an
+// entry's permissions may be too wide until its chmod arrives. Apply checks ctx between
+// commands and does not interrupt a blocked read. After an error or cancellation, the caller
+// must remove the incomplete subvolume.
 //
-// The error of a bad stream is an [*sendstream.Error]; one of this machine wraps
-// the errno, such as ENOSPC. It is ErrNoParent when the stream builds on a parent and
-// there is none. Apply may run in several goroutines with different names.
+// An invalid stream yields an [*sendstream.Error]. A local failure wraps the errno, such as
+// ENOSPC. An incremental stream without o.Parent yields [ErrNoParent]. Concurrent calls must
+// use different names.
 func Apply(ctx context.Context, dir *os.File, rd *sendstream.Reader, o Options) (*Applied, error) {
 	w := work{rd: rd, o: o, track: sendstream.TrackFrom(o.From)}
 	if err := w.begin(ctx, dir); err != nil {
@@ -89,25 +87,24 @@ func identityOf(c *sendstream.Command) Identity {
 	return id
 }
 
-// check compares what a stream carries with what was agreed on. The transaction
-// of the parent is not compared: deduplication at the source moves it on without
-// changing a byte.
+// check compares the identity of a stream with the negotiated one. It ignores the parent's
+// transaction ID, which deduplication at the source advances without changing any content.
 func (want Identity) check(have Identity) error {
 	switch {
 	case want == Identity{}:
 		return nil
 	case have.Snapshot != want.Snapshot:
-		return breach(ruleUUID, fmt.Errorf("have %v, want %v", have.Snapshot, want.Snapshot))
+		return ruleError(ruleUUID, fmt.Errorf("have %v, want %v", have.Snapshot, want.Snapshot))
 	case have.CTransID != want.CTransID:
-		return breach(ruleCTransID, fmt.Errorf("have transaction %d, want %d", have.CTransID, want.CTransID))
+		return ruleError(ruleCTransID, fmt.Errorf("have transaction %d, want %d", have.CTransID, want.CTransID))
 	case have.Parent != want.Parent:
-		return breach(ruleParentUUID, fmt.Errorf("have %v, want %v", have.Parent, want.Parent))
+		return ruleError(ruleParentUUID, fmt.Errorf("have %v, want %v", have.Parent, want.Parent))
 	}
 	return nil
 }
 
-// begin makes the subvolume to apply to and opens it: empty, or as a snapshot of
-// the parent.
+// begin creates and opens the destination subvolume, either empty or as a snapshot of the
+// parent.
 func begin(ctx context.Context, dir *os.File, o Options, parent btrfs.UUID) (*os.File, error) {
 	if parent.IsZero() {
 		return createEmpty(dir, o.Name)
@@ -119,17 +116,17 @@ func begin(ctx context.Context, dir *os.File, o Options, parent btrfs.UUID) (*os
 	if err != nil {
 		return nil, err
 	}
-	if err := fillIn(ctx, root, o.Parent); err != nil {
+	if err := replaceStubs(ctx, root, o.Parent); err != nil {
 		release(root)
 		return nil, err
 	}
 	return root, nil
 }
 
-// fillIn replaces what a copy of a snapshot taken here shows for nested subvolumes,
-// and nothing can be put into, by real directories: the sender of the way back has
-// those.
-func fillIn(ctx context.Context, root, source *os.File) error {
+// replaceStubs turns the placeholders for nested subvolumes into real directories if source is
+// a locally taken snapshot. Placeholders cannot hold entries, but the sender of a failback has
+// real directories at those paths.
+func replaceStubs(ctx context.Context, root, source *os.File) error {
 	info, err := btrfs.Info(source)
 	if err != nil || !info.ReceivedUUID.IsZero() {
 		return err
@@ -144,7 +141,7 @@ func fillIn(ctx context.Context, root, source *os.File) error {
 		if err := open.trim(); err != nil {
 			return err
 		}
-		s, err := open.change(path)
+		s, err := open.lookupForChange(path)
 		if err != nil {
 			return err
 		}
@@ -154,13 +151,13 @@ func fillIn(ctx context.Context, root, source *os.File) error {
 		}
 		if err := errors.Join(unix.Unlinkat(s.fd(), s.name, unix.AT_REMOVEDIR), unix.Mkdirat(s.fd(), s.name, newDirMode),
 			s.chown(int(was.Uid), int(was.Gid)), s.chmod(was.Mode&modeBits)); err != nil {
-			return fmt.Errorf("make %q, a nested subvolume, a directory: %w", path, err)
+			return fmt.Errorf("replace nested subvolume %q with a directory: %w", path, err)
 		}
 	}
-	return open.settle()
+	return open.flushTimes()
 }
 
-// copyOf makes and opens a writable snapshot.
+// copyOf creates and opens a writable snapshot of source.
 func copyOf(dir *os.File, name string, source *os.File) (*os.File, error) {
 	if err := btrfs.CreateSnapshot(dir, name, source, false); err != nil {
 		return nil, err
@@ -168,8 +165,7 @@ func copyOf(dir *os.File, name string, source *os.File) (*os.File, error) {
 	return openDir(dir, name)
 }
 
-// createEmpty makes a subvolume without what it takes from the directory it is
-// made in.
+// createEmpty creates a subvolume and removes the attributes it inherits from dir.
 func createEmpty(dir *os.File, name string) (*os.File, error) {
 	if err := btrfs.CreateSubvolume(dir, name); err != nil {
 		return nil, err
@@ -178,7 +174,8 @@ func createEmpty(dir *os.File, name string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := (spot{&openDirectory{file: root}, "."}).removeXattrs(xattrACL, xattrDefaultACL, xattrCompression); err != nil {
+	entry := dirEntry{&openDirectory{file: root}, "."}
+	if err := entry.removeXattrs(xattrACL, xattrDefaultACL, xattrCompression); err != nil {
 		release(root)
 		return nil, fmt.Errorf("create subvolume %s: %w", name, err)
 	}

@@ -11,11 +11,11 @@ import (
 
 func (a *applier) setXattr(c *sendstream.Command) error {
 	path, name := string(c.Path), string(c.Name)
-	entry, err := a.dirs.spot(path)
+	entry, err := a.dirs.lookup(path)
 	if err != nil {
 		return err
 	}
-	a.dirs.reconsider(path)
+	a.dirs.invalidateTraits(path)
 	err = entry.setXattr(name, c.Data)
 	if name == xattrCompression && errors.Is(err, unix.EINVAL) && entry.clearNoCOW() == nil {
 		err = entry.setXattr(name, c.Data)
@@ -23,42 +23,43 @@ func (a *applier) setXattr(c *sendstream.Command) error {
 	return err
 }
 
-// removeXattr does not mind an attribute that is not there: the kernel sends
-// the removal of a file's capability after the chown that removed it.
+// removeXattr ignores a missing attribute, because the kernel sends the removal of a file
+// capability after the chown that already cleared it.
 func (a *applier) removeXattr(c *sendstream.Command) error {
-	entry, err := a.dirs.spot(string(c.Path))
+	entry, err := a.dirs.lookup(string(c.Path))
 	if err != nil {
 		return err
 	}
-	a.dirs.reconsider(string(c.Path))
+	a.dirs.invalidateTraits(string(c.Path))
 	return entry.removeXattrs(string(c.Name))
 }
 
 func (a *applier) chmod(c *sendstream.Command) error {
-	entry, err := a.dirs.spot(string(c.Path))
+	entry, err := a.dirs.lookup(string(c.Path))
 	if err != nil {
 		return err
 	}
-	a.dirs.reconsider(string(c.Path))
+	a.dirs.invalidateTraits(string(c.Path))
 	st, err := entry.stat()
-	switch mode := uint32(c.Mode) & modeBits; {
+	mode := uint32(c.Mode) & modeBits
+	switch {
 	case err != nil:
 		return err
-	case st.Mode&unix.S_IFMT == unix.S_IFLNK: // an honest stream gives them no mode
-		return breach(ruleSymlink, nil)
+	case st.Mode&unix.S_IFMT == unix.S_IFLNK: // a valid stream never sets the mode of a symlink
+		return ruleError(ruleSymlink, nil)
 	case st.Mode&modeBits != mode:
 		return entry.chmod(mode)
 	}
 	return nil
 }
 
-// modeBits are the permissions with setuid, setgid and sticky.
+// modeBits masks the permission, setuid, setgid and sticky bits.
 const modeBits = 0o7777
 
-// chown keeps setuid and setgid, which the kernel takes away from files: the
-// stream gives a mode only where that of the source has changed in the end.
+// chown changes the owner and restores the setuid and setgid bits, which the kernel clears.
+// The stream includes a chmod only if the final mode at the source changed.
 func (a *applier) chown(c *sendstream.Command) error {
-	entry, err := a.dirs.spot(string(c.Path))
+	entry, err := a.dirs.lookup(string(c.Path))
 	if err != nil {
 		return err
 	}
@@ -77,10 +78,10 @@ func (a *applier) chown(c *sendstream.Command) error {
 
 func (a *applier) utimes(c *sendstream.Command) error {
 	times := &[2]unix.Timespec{timespec(c.ATime), timespec(c.MTime)}
-	if a.dirs.date(string(c.Path), times) {
+	if a.dirs.deferTimes(string(c.Path), times) {
 		return nil
 	}
-	entry, err := a.dirs.spot(string(c.Path))
+	entry, err := a.dirs.lookup(string(c.Path))
 	if err != nil {
 		return err
 	}
@@ -89,22 +90,23 @@ func (a *applier) utimes(c *sendstream.Command) error {
 
 func timespec(t sendstream.Time) unix.Timespec { return unix.Timespec{Sec: t.Sec, Nsec: int64(t.Nsec)} }
 
-// Extended attributes that a new entry takes from its directory. The sender
-// knows nothing of that and would not remove them again: it makes inodes in the
-// root of the subvolume, whatever directory they were made in at the source.
+// Extended attributes that a new entry inherits from its directory. The stream does not remove
+// them, because it creates every inode in the subvolume root, regardless of where it was
+// created at the source.
 const (
 	xattrACL         = "system.posix_acl_access"
 	xattrDefaultACL  = "system.posix_acl_default"
 	xattrCompression = "btrfs.compression"
 )
 
-// traits is what entries made in a directory take from it.
+// traits records the properties that new entries inherit from a directory.
 type traits struct {
 	acl, compression bool
-	setgid           bool // their group
+	setgid           bool // entries inherit the directory's group
 }
 
-// inherited lists what an entry that a command of type t made has taken.
+// inherited returns the extended attributes inherited by an entry that a command of type made
+// creates.
 func (t traits) inherited(made sendstream.Type) []string {
 	var names []string
 	if made == sendstream.CmdSymlink {
@@ -122,7 +124,7 @@ func (t traits) inherited(made sendstream.Type) []string {
 	return names
 }
 
-// traits reads them once, until the attributes of the directory change.
+// traits returns the directory's traits. They are cached until its attributes change.
 func (d *openDirectory) traits() (traits, error) {
 	if d.known != nil {
 		return *d.known, nil
@@ -140,12 +142,13 @@ func (d *openDirectory) traits() (traits, error) {
 
 func (d *openDirectory) hasXattr(name string) (bool, error) {
 	size, err := unix.Fgetxattr(int(d.file.Fd()), name, nil)
-	if absent(err) {
+	if isNoXattr(err) {
 		return false, nil
 	}
 	return size > 0, err
 }
 
-// absent reports whether err says that there is no such extended attribute, or
-// that there cannot be one.
-func absent(err error) bool { return errors.Is(err, unix.ENODATA) || errors.Is(err, unix.EOPNOTSUPP) }
+// isNoXattr reports whether err means that an extended attribute is missing or unsupported.
+func isNoXattr(err error) bool {
+	return errors.Is(err, unix.ENODATA) || errors.Is(err, unix.EOPNOTSUPP)
+}

@@ -27,9 +27,8 @@ var (
 	benchTree  = flag.String("bench.tree", "/usr/include", "directory that BenchmarkReceive copies")
 )
 
-// BenchmarkReceive applies one stream with this package and with btrfs receive,
-// in turn, each to a fresh pool, until it is on disk. It reports the median of
-// both and how many times faster this package is.
+// BenchmarkReceive times this package and btrfs receive alternately on fresh pools, including
+// the final sync. It reports both medians and the speedup.
 func BenchmarkReceive(b *testing.B) {
 	small := func(dir string) error { return btrfstest.Fill(dir, *benchFiles, 1<<10, 16<<10, 1) }
 	tree := func(dir string) error { return exec.CommandContext(b.Context(), "cp", "-a", *benchTree, dir).Run() }
@@ -54,13 +53,13 @@ func BenchmarkReceive(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			pool := btrfstest.NewPool(b, btrfstest.PoolOptions{Size: 8 << 30, Mount: c.mount})
 			stream := fullStream(b, pool, c.fill, c.f)
-			race(b, streamFile(b, stream), "")
+			compareReceivers(b, streamFile(b, stream), "")
 		})
 	}
 	b.Run("increment", benchmarkIncrement)
 }
 
-// benchmarkIncrement has one file in a hundred replaced.
+// benchmarkIncrement measures an incremental stream that replaces 1% of the files.
 func benchmarkIncrement(b *testing.B) {
 	pool := btrfstest.NewPool(b, btrfstest.PoolOptions{Size: 8 << 30})
 	var first, second bytes.Buffer
@@ -76,9 +75,11 @@ func benchmarkIncrement(b *testing.B) {
 	snap := benchSnapshot(b, pool, share, 2)
 	_, err = btrfstest.Send(b.Context(), pool, &first, btrfs.SendRequest{Snapshot: parent.UUID, Version: 1})
 	must(b, err)
-	_, err = btrfstest.Send(b.Context(), pool, &second, btrfs.SendRequest{Snapshot: snap.UUID, Parent: parent.UUID, Version: 1})
+	_, err = btrfstest.Send(b.Context(), pool, &second, btrfs.SendRequest{
+		Snapshot: snap.UUID, Parent: parent.UUID, Version: 1,
+	})
 	must(b, err)
-	race(b, streamFile(b, second.Bytes()), streamFile(b, first.Bytes()))
+	compareReceivers(b, streamFile(b, second.Bytes()), streamFile(b, first.Bytes()))
 }
 
 func fullStream(b *testing.B, pool *btrfs.Pool, fill func(string) error, f format) []byte {
@@ -87,7 +88,9 @@ func fullStream(b *testing.B, pool *btrfs.Pool, fill func(string) error, f forma
 	must(b, fill(filepath.Join(pool.Path(), "share")))
 	snap := benchSnapshot(b, pool, share, 1)
 	var stream bytes.Buffer
-	_, err := btrfstest.Send(b.Context(), pool, &stream, btrfs.SendRequest{Snapshot: snap.UUID, Version: f.version, Compressed: f.compressed})
+	_, err := btrfstest.Send(b.Context(), pool, &stream, btrfs.SendRequest{
+		Snapshot: snap.UUID, Version: f.version, Compressed: f.compressed,
+	})
 	must(b, err)
 	return stream.Bytes()
 }
@@ -117,8 +120,8 @@ func streamFile(b *testing.B, stream []byte) string {
 	return file
 }
 
-// race measures both receivers once per iteration.
-func race(b *testing.B, stream, parent string) {
+// compareReceivers measures both receivers once per iteration.
+func compareReceivers(b *testing.B, stream, parent string) {
 	b.Helper()
 	var ours, theirs []time.Duration
 	for b.Loop() {
@@ -159,7 +162,8 @@ func byProgs(b *testing.B, dir *os.File, stream string) {
 	must(b, exec.CommandContext(b.Context(), "btrfs", "receive", "-f", stream, dir.Name()).Run())
 }
 
-// byApply names each subvolume like its stream, so that the next finds its parent.
+// byApply receives with Apply and Seal. It names the subvolume after the stream and uses an
+// existing one as the parent.
 func byApply(b *testing.B, dir *os.File, stream string) {
 	b.Helper()
 	file, err := os.Open(stream)

@@ -19,9 +19,9 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// BenchmarkSmallIncrementBesideAWriter receives 4 KiB into a pool that somebody
-// else writes 64 MiB/s to.
-func BenchmarkSmallIncrementBesideAWriter(b *testing.B) {
+// BenchmarkReceive_BusyPool receives 4 KiB into a pool under a concurrent write load of 64
+// MiB/s.
+func BenchmarkReceive_BusyPool(b *testing.B) {
 	source := btrfstest.NewPool(b, btrfstest.PoolOptions{Size: 2 << 30})
 	pool := btrfstest.NewPool(b, btrfstest.PoolOptions{Size: 8 << 30})
 	share := benchShare(b, source, "share")
@@ -29,7 +29,7 @@ func BenchmarkSmallIncrementBesideAWriter(b *testing.B) {
 	ctx, stop := context.WithCancel(b.Context())
 	var writing sync.WaitGroup
 	writing.Go(func() {
-		if err := writeOnAndOn(ctx, filepath.Join(pool.Path(), "busy")); err != nil {
+		if err := writeContinuously(ctx, filepath.Join(pool.Path(), "busy")); err != nil {
 			b.Error(err)
 		}
 	})
@@ -38,10 +38,13 @@ func BenchmarkSmallIncrementBesideAWriter(b *testing.B) {
 	var parent btrfs.Snapshot
 	var took []time.Duration
 	for minute := 1; b.Loop(); minute++ {
-		must(b, os.WriteFile(filepath.Join(source.Path(), "share", "file"), bytes.Repeat([]byte{byte(minute)}, 4096), 0o600))
+		must(b, os.WriteFile(filepath.Join(source.Path(), "share", "file"),
+			bytes.Repeat([]byte{byte(minute)}, 4096), 0o600))
 		snap := benchSnapshot(b, source, share, minute)
 		var stream bytes.Buffer
-		_, err := btrfstest.Send(b.Context(), source, &stream, btrfs.SendRequest{Snapshot: snap.UUID, Parent: parent.UUID, Version: 1})
+		_, err := btrfstest.Send(b.Context(), source, &stream, btrfs.SendRequest{
+			Snapshot: snap.UUID, Parent: parent.UUID, Version: 1,
+		})
 		must(b, err)
 		began := time.Now()
 		_, err = target.Receive(b.Context(), receive.Spec{Subject: receive.Subject{
@@ -57,8 +60,8 @@ func BenchmarkSmallIncrementBesideAWriter(b *testing.B) {
 	b.ReportMetric(float64(took[len(took)-1].Milliseconds()), "ms-at-most")
 }
 
-// writeOnAndOn writes 64 MiB of a file each second, over and over.
-func writeOnAndOn(ctx context.Context, path string) error {
+// writeContinuously overwrites a file at 64 MiB/s until ctx is done.
+func writeContinuously(ctx context.Context, path string) error {
 	const piece, pieces = 4 << 20, 256
 	file, err := os.Create(path)
 	if err != nil {

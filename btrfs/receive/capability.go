@@ -7,10 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// needed are the capabilities without which a replica could differ from its share,
-// by their number in linux/capability.h. Without most of them the kernel refuses
-// something. Without CAP_FSETID it takes setuid and setgid away and says nothing.
-var needed = [...]struct {
+// requiredCapabilities lists the capabilities needed for an exact replica, numbered as in
+// linux/capability.h. Most cause an error when missing, but without CAP_FSETID the kernel
+// silently clears setuid and setgid bits.
+var requiredCapabilities = [...]struct {
 	name string
 	bit  uint
 }{
@@ -27,12 +27,13 @@ var needed = [...]struct {
 // CapabilityError names the capabilities that this process lacks.
 type CapabilityError struct{ Missing []string }
 
+// Error lists the missing capabilities.
 func (e *CapabilityError) Error() string {
 	return "btrmesh runs without " + strings.Join(e.Missing, " and ") + " and cannot make exact replicas"
 }
 
-// CheckCapabilities gives a [*CapabilityError] where this process may not do all
-// that a stream can ask for. It takes a microsecond.
+// CheckCapabilities returns a [*CapabilityError] if the process lacks a capability that a
+// stream may require. It takes about a microsecond.
 func CheckCapabilities() error {
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	var have [2]unix.CapUserData // the kernel fills in both
@@ -40,7 +41,7 @@ func CheckCapabilities() error {
 		return fmt.Errorf("read capabilities: %w", err)
 	}
 	var missing []string
-	for _, c := range needed {
+	for _, c := range requiredCapabilities {
 		if have[0].Effective&(1<<c.bit) == 0 {
 			missing = append(missing, c.name)
 		}

@@ -18,7 +18,7 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-func TestNothingIsReceivedWithoutACapabilityThatKeepsSetgid(t *testing.T) {
+func TestReceive_MissingCapability(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	file := filepath.Join(s.dir(), "shared")
 	must(t, os.WriteFile(file, []byte("x"), 0o755))
@@ -29,8 +29,8 @@ func TestNothingIsReceivedWithoutACapabilityThatKeepsSetgid(t *testing.T) {
 
 	var err error
 	without(t, unix.CAP_FSETID, func() { _, err = s.target.Receive(t.Context(), spec, stream) })
-	no, told := errors.AsType[*receive.CapabilityError](err)
-	if !told || !slices.Equal(no.Missing, []string{"CAP_FSETID"}) {
+	typed, ok := errors.AsType[*receive.CapabilityError](err)
+	if !ok || !slices.Equal(typed.Missing, []string{"CAP_FSETID"}) {
 		t.Errorf("error %v, want one that names CAP_FSETID", err)
 	}
 	if replicas, err := s.target.Replicas(t.Context()); err != nil || len(replicas) != 0 {
@@ -38,7 +38,7 @@ func TestNothingIsReceivedWithoutACapabilityThatKeepsSetgid(t *testing.T) {
 	}
 }
 
-func TestADeviceThatMayNotBeMadeIsTold(t *testing.T) {
+func TestApply_DeviceNotPermitted(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, unix.Mknod(filepath.Join(s.dir(), "tty"), unix.S_IFCHR|0o600, int(unix.Mkdev(4095, 0))))
 	snap := s.snapshot(t)
@@ -46,12 +46,12 @@ func TestADeviceThatMayNotBeMadeIsTold(t *testing.T) {
 
 	var err error
 	without(t, unix.CAP_MKNOD, func() { _, err = apply(t, s.pool.Path(), "new", stream, 0, nil) })
-	if no, told := errors.AsType[*receive.UnfitError](err); !told || no.Path != "tty" {
+	if typed, ok := errors.AsType[*receive.UnfitError](err); !ok || typed.Path != "tty" {
 		t.Errorf("error %v, want one about the device tty", err)
 	}
 }
 
-// without calls f in a thread that lacks a capability, and ends with it.
+// without calls f on a temporary thread that lacks the capability.
 func without(t *testing.T, capability uint, f func()) {
 	t.Helper()
 	done := make(chan error)

@@ -16,21 +16,21 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-var chainSeed = flag.Uint64("chain.seed", 0, "the one chain that TestReplicaEqualsItsSource runs; 0: several")
+var chainSeed = flag.Uint64("chain.seed", 0, "the one chain that TestReceive_MatchesSource runs; 0: several")
 
-// TestReplicaEqualsItsSource sends chains of snapshots of trees that change at
-// random: a full stream, of SEND in every other pair, and five increments each, in every
-// format, in one go and in pieces, from sources of every compression in turn.
-func TestReplicaEqualsItsSource(t *testing.T) {
+// TestReceive_MatchesSource replicates randomly changing trees as one full and five
+// incremental streams. It covers every stream format and source compression, with and without
+// interruptions.
+func TestReceive_MatchesSource(t *testing.T) {
 	first, count := uint64(1), inLongForm(4, 200)
 	if *chainSeed != 0 {
 		first, count = *chainSeed, 1
 	}
 	began, sums := time.Now(), &tally{}
-	t.Cleanup(func() { // behind the parallel ones
+	t.Cleanup(func() { // runs after the parallel subtests
 		t.Logf("seeds %d to %d in %v: %v", first, first+uint64(count)-1, time.Since(began).Round(time.Second), sums)
-		if n := sums.forgiven.Load(); n > 10+sums.shared.Load()>>22 {
-			t.Errorf("%d blocks are shared by one receiver alone: too many for mere chance", n)
+		if n := sums.tolerated.Load(); n > 10+sums.shared.Load()>>22 {
+			t.Errorf("%d blocks are shared by only one receiver, above the tolerance", n)
 		}
 	})
 	for seed := first; seed < first+uint64(count); seed++ {
@@ -41,39 +41,40 @@ func TestReplicaEqualsItsSource(t *testing.T) {
 				c.grow(t)
 			}
 			if t.Failed() {
-				t.Logf("run again with -run TestReplicaEqualsItsSource -chain.seed %d", seed)
+				t.Logf("run again with -run TestReceive_MatchesSource -chain.seed %d", seed)
 			}
 		})
 	}
 }
 
-// tally sums up what all chains did.
-type tally struct{ snapshots, received, sharedAtSource, shared, forgiven atomic.Int64 }
+// tally accumulates statistics across all chains.
+type tally struct{ snapshots, received, sharedAtSource, shared, tolerated atomic.Int64 }
 
-// String is a line for the log.
+// String formats the statistics for the test log.
 func (s *tally) String() string {
-	return fmt.Sprintf("%d snapshots, received %d times; reflinks share %d KiB, %d KiB at the sources, %d blocks forgiven",
-		s.snapshots.Load(), s.received.Load(), s.shared.Load()>>10, s.sharedAtSource.Load()>>10, s.forgiven.Load())
+	return fmt.Sprintf("%d snapshots, received %d times; reflinks share %d KiB, %d KiB at the sources, %d blocks tolerated",
+		s.snapshots.Load(), s.received.Load(), s.shared.Load()>>10, s.sharedAtSource.Load()>>10, s.tolerated.Load())
 }
 
 // lineage is a share with its snapshots so far, received in several ways.
 type lineage struct {
 	*site
-	rng    *rand.Rand
-	sums   *tally
-	ways   []way
-	parent btrfs.Snapshot
+	rng      *rand.Rand
+	sums     *tally
+	variants []variant
+	parent   btrfs.Snapshot
 }
 
-// way is a format, received with one replica in one go, with another in two
-// attempts, and by btrfs receive in a pool of its own.
-type way struct {
+// variant receives one stream format three times: uninterrupted, with a resume, and with btrfs
+// receive in a separate pool.
+type variant struct {
 	f          format
 	whole, cut *replicated
 	progs      *btrfs.Pool
 }
 
-// replicated is a replica, and what it shares beside what progs share.
+// replicated is a replica and the differences between its extent sharing and that of btrfs
+// receive.
 type replicated struct {
 	*site
 	less, more btrfstest.Sharing
@@ -87,21 +88,24 @@ func newLineage(t *testing.T, seed uint64, sums *tally) *lineage {
 	c := &lineage{site: s, rng: rand.New(rand.NewPCG(seed, 4)), sums: sums}
 	for i, f := range []format{formatV1, formatPlain, formatV2} {
 		id := fmt.Sprintf("%dWAYAAAAAAAA", i)
-		w := way{f: f, whole: &replicated{site: s.as("A" + id)}, cut: &replicated{site: s.as("B" + id)}, progs: btrfstest.NewPool(t, target)}
+		w := variant{
+			f: f, whole: &replicated{site: s.as("A" + id)}, cut: &replicated{site: s.as("B" + id)},
+			progs: btrfstest.NewPool(t, target),
+		}
 		w.cut.target.SetPace(often, 0)
-		c.ways = append(c.ways, w)
+		c.variants = append(c.variants, w)
 	}
 	return c
 }
 
-// grow takes the next snapshot and receives it in every way.
+// grow takes the next snapshot and receives it in every variant.
 func (c *lineage) grow(t *testing.T) {
 	t.Helper()
 	must(t, btrfstest.Mutate(c.dir(), c.rng.Uint64(), 20+c.rng.IntN(100)))
 	snap := c.snapshot(t)
 	want := digest(t, c.at(snap))
 	plain := c.send(t, formatPlain, snap, c.parent)
-	for _, w := range c.ways {
+	for _, w := range c.variants {
 		stream := c.send(t, w.f, snap, c.parent)
 		links := w.byProgs(t, snap, plain)
 		whole := w.whole.receiveStream(t, w.whole.spec(snap, c.parent), stream)
@@ -119,19 +123,22 @@ func (c *lineage) grow(t *testing.T) {
 	c.parent = snap
 }
 
-// byProgs tells what btrfs receive makes shared of what a stream says, without compressed
-// extents: btrfs-progs 6.2 crashes on some ("double free"). The source is no measure: the
-// kernel sends some of what is shared as data, such as the odd ends of files.
-func (w *way) byProgs(t *testing.T, snap btrfs.Snapshot, stream []byte) btrfstest.Reflinks {
+// byProgs returns the reflinks that btrfs receive creates from a stream. The stream must be
+// uncompressed, because btrfs-progs 6.2 crashes on some compressed extents ("double free").
+// The source cannot serve as the reference, because the kernel sends some shared ranges, such
+// as unaligned file tails, as data.
+func (w *variant) byProgs(t *testing.T, snap btrfs.Snapshot, stream []byte) btrfstest.Reflinks {
 	t.Helper()
 	receiveByProgs(t, w.progs.Path(), stream)
 	must(t, w.progs.SyncFS())
 	return reflinks(t, filepath.Join(w.progs.Path(), snap.Name))
 }
 
-// compare wants all that can be seen of a tree as at the source, and shared what
-// progs share.
-func (c *lineage) compare(t *testing.T, want btrfstest.Tree, links btrfstest.Reflinks, r *replicated, got receive.Received) {
+// compare checks that the tree matches the source and shares the same extents as with btrfs
+// receive.
+func (c *lineage) compare(
+	t *testing.T, want btrfstest.Tree, links btrfstest.Reflinks, r *replicated, got receive.Received,
+) {
 	t.Helper()
 	c.sums.received.Add(1)
 	path := r.data(t, got)
@@ -143,9 +150,9 @@ func (c *lineage) compare(t *testing.T, want btrfstest.Tree, links btrfstest.Ref
 	}
 	more, notThere := r.more.Lost(have, links)
 	if more != "" {
-		t.Errorf("shared without a reason:\n%s", more)
+		t.Errorf("unexpectedly shared:\n%s", more)
 	}
-	c.sums.forgiven.Add(int64(notHere + notThere))
+	c.sums.tolerated.Add(int64(notHere + notThere))
 }
 
 func reflinks(t *testing.T, dir string) btrfstest.Reflinks {

@@ -13,34 +13,33 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// checkpointAge is how long Sweep keeps a checkpoint that nobody has gone on from.
+// checkpointAge is how long Sweep keeps an unused checkpoint.
 const checkpointAge = 7 * 24 * time.Hour
 
-// Checkpoint is a state of a receive that was cut off, from which it can go on. On
-// disk it is a read-only snapshot of the unfinished subvolume with all of this in
-// its name, so that neither can be there without the other. It carries no
-// received UUID.
+// Checkpoint is a point from which an interrupted receive can resume. It is stored as a
+// read-only snapshot of the incomplete subvolume, with no received UUID. The snapshot's name
+// encodes the metadata, so both are created and deleted atomically.
 type Checkpoint struct {
 	At       sendstream.Position
-	Identity           // of the stream that was being applied
-	Made     time.Time // by this machine's clock
+	Identity           // identity of the interrupted stream
+	Made     time.Time // creation time by the local clock
 
-	name string // in its staging directory
-	id   uint64 // of the subvolume; grows with time
+	name string // name in the staging directory
+	id   uint64 // subvolume ID; newer checkpoints have higher IDs
 }
 
-// checkpointPrefix begins the name of a checkpoint, the text of the position and
-// two numbers follow.
+// checkpointPrefix starts a checkpoint name. The position, transaction ID and parent UUID
+// follow.
 const checkpointPrefix = "ck-"
 
-// checkpointName has the position and, of the identity, what the name of the
-// staging directory does not have.
+// checkpointName encodes the position and the identity, except for the snapshot UUID, which is
+// in the name of the staging directory.
 func checkpointName(at sendstream.Position, id Identity) string {
 	return fmt.Sprintf("%s%v-%016x-%v", checkpointPrefix, at, id.CTransID, id.Parent)
 }
 
-// parseCheckpoint is false for a name that is no checkpoint's. Snapshot, Made and
-// id stay zero.
+// parseCheckpoint parses a checkpoint name and reports whether it is valid. It leaves
+// Snapshot, Made and id zero.
 func parseCheckpoint(name string) (Checkpoint, bool) {
 	text, found := strings.CutPrefix(name, checkpointPrefix)
 	if !found || len(text) < sendstream.PositionTextLen+len("-0123456789abcdef-") {
@@ -61,9 +60,9 @@ func parseCheckpoint(name string) (Checkpoint, bool) {
 	return c, checkpointName(at, c.Identity) == name
 }
 
-// Checkpoints lists the snapshots of a replica that were received in part, each with
-// the newest state from which its receive can go on. That goes with a stream of
-// exactly its Identity only. Put its position into [btrfs.SendRequest] and [Spec].
+// Checkpoints returns the newest checkpoint of each partially received snapshot of a replica.
+// A checkpoint is valid only for a stream with the same Identity. To resume, pass its position
+// in [btrfs.SendRequest] and [Spec].
 func (t *Target) Checkpoints(ctx context.Context, source, share string) ([]Checkpoint, error) {
 	all, err := t.checkpoints(ctx, stagingPrefix(source, share))
 	if err != nil {
@@ -104,7 +103,8 @@ func (t *Target) checkpoints(ctx context.Context, prefix string) ([]Checkpoint, 
 	return all, nil
 }
 
-// stagedCheckpoint is newestCheckpoint of a staging directory, which may be gone.
+// stagedCheckpoint calls newestCheckpoint on the named staging directory. A missing directory
+// is not an error.
 func stagedCheckpoint(incoming *os.File, name string) (Checkpoint, error) {
 	dir, err := openDir(incoming, name)
 	if isAbsent(err) {
@@ -117,8 +117,8 @@ func stagedCheckpoint(incoming *os.File, name string) (Checkpoint, error) {
 	return newestCheckpoint(dir)
 }
 
-// newestCheckpoint returns the usable checkpoint in a staging directory that was made
-// last: a read-only subvolume with such a name. The zero one has no name: there is none.
+// newestCheckpoint returns the newest read-only subvolume in dir that has a valid checkpoint
+// name, or the zero Checkpoint if there is none.
 func newestCheckpoint(dir *os.File) (newest Checkpoint, err error) {
 	names, err := entries(dir)
 	if err != nil {
@@ -140,7 +140,7 @@ func newestCheckpoint(dir *os.File) (newest Checkpoint, err error) {
 	return newest, nil
 }
 
-// inspect fills in what the kernel knows of c.
+// inspect sets c.id and c.Made and reports whether c is a read-only subvolume.
 func (c *Checkpoint) inspect(dir *os.File) (usable bool, err error) {
 	file, err := openDir(dir, c.name)
 	if isAbsent(err) {

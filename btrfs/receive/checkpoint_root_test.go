@@ -16,7 +16,7 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// newest is the checkpoint of snap, zero if there is none.
+// newest returns the newest checkpoint of snap, or the zero Checkpoint.
 func (s *site) newest(t *testing.T, snap btrfs.Snapshot) receive.Checkpoint {
 	t.Helper()
 	return s.newestOf(t, shareName, snap)
@@ -34,7 +34,7 @@ func (s *site) newestOf(t *testing.T, share string, snap btrfs.Snapshot) receive
 	return receive.Checkpoint{}
 }
 
-// wantNoStepBack fails if what is saved of snap is less than what was.
+// wantNoStepBack fails if the checkpoint of snap is before the position was.
 func (s *site) wantNoStepBack(t *testing.T, snap btrfs.Snapshot, was sendstream.Position) {
 	t.Helper()
 	if now := s.newest(t, snap); now.At.Meta < was.Meta {
@@ -42,7 +42,7 @@ func (s *site) wantNoStepBack(t *testing.T, snap btrfs.Snapshot, was sendstream.
 	}
 }
 
-// checkpoint is the one of snap, which must be there.
+// checkpoint returns the checkpoint of snap and fails if there is none.
 func (s *site) checkpoint(t *testing.T, snap btrfs.Snapshot) receive.Checkpoint {
 	t.Helper()
 	c := s.newest(t, snap)
@@ -52,20 +52,20 @@ func (s *site) checkpoint(t *testing.T, snap btrfs.Snapshot) receive.Checkpoint 
 	return c
 }
 
-// staged is the path of what is staged for snap.
+// staged returns the staging directory of snap.
 func (s *site) staged(snap btrfs.Snapshot) string {
 	return filepath.Join(s.pool.Path(), ".btrmesh", "incoming", receive.StagingName(s.id, shareName, snap.UUID))
 }
 
-// wantOnlyCheckpoint wants one checkpoint staged, read-only and without a
-// received UUID, and nothing that looks like a replica.
+// wantOnlyCheckpoint checks that snap is not visible and that staging holds only one read-only
+// checkpoint without a received UUID.
 func (s *site) wantOnlyCheckpoint(t *testing.T, snap btrfs.Snapshot) {
 	t.Helper()
 	c := s.checkpoint(t, snap)
 	names, err := os.ReadDir(s.staged(snap))
 	must(t, err)
 	if len(names) != 1 || names[0].Name() != receive.CheckpointName(c) {
-		t.Errorf("staged are %v", names)
+		t.Errorf("staging holds %v", names)
 	}
 	dir, err := os.Open(filepath.Join(s.staged(snap), names[0].Name()))
 	must(t, err)
@@ -84,7 +84,7 @@ func (s *site) wantOnlyCheckpoint(t *testing.T, snap btrfs.Snapshot) {
 	}
 }
 
-func TestStopTakesALastCheckpoint(t *testing.T) {
+func TestCheckpoint_TakenOnCancel(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	s.tree(t, 1)
 	snap := s.snapshot(t)
@@ -102,7 +102,7 @@ func TestStopTakesALastCheckpoint(t *testing.T) {
 	s.finish(t, formatV1, snap, btrfs.Snapshot{})
 }
 
-// stopping is a stream during which somebody says stop.
+// stopping is a reader that calls stop once at bytes have been read.
 type stopping struct {
 	rest []byte
 	at   int
@@ -118,7 +118,7 @@ func (r *stopping) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func TestABeginningRemovesWhatIsStagedForOlderSnapshots(t *testing.T) {
+func TestCheckpoint_SupersededByNewStream(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	cut := s.snapshot(t)
 	stream := s.send(t, formatV1, cut, snaps[2])
@@ -135,14 +135,14 @@ func TestABeginningRemovesWhatIsStagedForOlderSnapshots(t *testing.T) {
 	next := s.snapshot(t)
 	s.receive(t, formatV1, next, snaps[2])
 	if !s.newest(t, cut).At.IsZero() {
-		t.Error("the checkpoint of an overtaken snapshot is there")
+		t.Error("the checkpoint of a superseded snapshot still exists")
 	}
 	if s.newestOf(t, "other", cut).At.IsZero() {
 		t.Error("the checkpoint of another replica is gone")
 	}
 }
 
-func TestSweepKeepsTheNewestCheckpointForAWeek(t *testing.T) {
+func TestSweep_KeepsCheckpointForAWeek(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	s.tree(t, 1)
 	snap := s.snapshot(t)
@@ -162,7 +162,7 @@ func TestSweepKeepsTheNewestCheckpointForAWeek(t *testing.T) {
 	done, err := s.target.Sweep(t.Context())
 	must(t, err)
 	if len(done) != 4 {
-		t.Errorf("sweep did %q, want 4 things", done)
+		t.Errorf("sweep did %q, want 4 actions", done)
 	}
 	s.wantOnlyCheckpoint(t, snap)
 	if done, err := s.target.SweepAt(t.Context(), time.Now().Add(6*24*time.Hour)); len(done) != 0 || err != nil {

@@ -14,25 +14,23 @@ import (
 
 // commit makes a sealed snapshot visible, in this order:
 //
-//  1. The sidecar, which is on disk already, is written again if another
-//     snapshot was committed since. A crash so far leaves the newest checkpoint to
-//     go on from.
-//  2. The checkpoint is removed, as it must not come along. A crash from now on, and
-//     up to the commit of the transaction the rename is in, leaves what Sweep removes.
-//  3. The directory of the run is renamed into replicas/ as a whole, over
-//     nothing. From the transaction on that holds this, the snapshot is
-//     committed, and found again though nobody was told.
-//  4. latest is replaced. A crash before leaves it at the snapshot before, which
-//     is there; Sweep moves it on.
-//  5. The transaction is committed. Only now may anybody be told. If this fails,
-//     the snapshot is visible until the file system, read-only by then, is
-//     mounted again.
+//  1. Rewrite the sidecar if another snapshot was committed since it was synced.
+//     After a crash up to here, the receive can resume from the newest checkpoint.
+//  2. Remove the checkpoint so that it does not move into the replica. Until the
+//     rename is durable, a crash leaves a staging directory that Sweep removes.
+//  3. Rename the staging directory into replicas/ without replacing anything. Once
+//     this is durable the snapshot is committed, even if it is never acknowledged.
+//  4. Replace the latest symlink. An earlier crash leaves it pointing to the
+//     previous snapshot, which still exists, until Sweep updates it.
+//  5. Commit the transaction. Only then may success be reported. If this fails,
+//     the file system turns read-only and the snapshot stays visible until the
+//     next mount.
 func (r *run) commit(ctx context.Context) (Received, error) {
 	t := r.target
-	if err := t.take(ctx); err != nil {
-		return Received{}, &cutError{err}
+	if err := t.lock(ctx); err != nil {
+		return Received{}, &interruptedError{err}
 	}
-	defer t.give()
+	defer t.unlock()
 	replica, found, err := t.Find(ctx, r.spec.Source, r.spec.Share)
 	if err != nil {
 		return Received{}, err
@@ -44,35 +42,35 @@ func (r *run) commit(ctx context.Context) (Received, error) {
 	if err != nil {
 		return Received{}, err
 	}
-	if err := r.postdate(replica); err != nil {
+	if err := r.updateSidecar(replica); err != nil {
 		return Received{}, err
 	}
 	return r.publish(at)
 }
 
-// describe writes the sidecar, which goes to disk with the data.
-func (r *run) describe(replica Replica) error {
-	r.sidecar = r.spec.sidecar(r.bytes, after(replica.Snapshots, time.Now()))
+// saveSidecar writes the sidecar. It becomes durable with the next sync.
+func (r *run) saveSidecar(replica Replica) error {
+	r.sidecar = r.spec.sidecar(r.bytes, nextCommitTime(replica.Snapshots, time.Now()))
 	r.sidecar.Stubs = r.applied.Stubs
 	r.sidecar.SizeBytes, r.sidecar.TotalBytes = r.size, replica.totalBytes()+r.bytes
 	return writeSidecar(r.dir, &r.sidecar)
 }
 
-// postdate describes the snapshot anew if another one of the replica
-// was committed after it was described.
-func (r *run) postdate(replica Replica) error {
-	if after(replica.Snapshots, r.sidecar.Received).Equal(r.sidecar.Received) {
+// updateSidecar rewrites the sidecar if another snapshot of the replica was committed after it
+// was written.
+func (r *run) updateSidecar(replica Replica) error {
+	if nextCommitTime(replica.Snapshots, r.sidecar.Received).Equal(r.sidecar.Received) {
 		return nil
 	}
 	if err := r.target.discard(r.dir, sidecarName); err != nil {
 		return err
 	}
-	return errors.Join(r.describe(replica), r.target.pool.SyncFS())
+	return errors.Join(r.saveSidecar(replica), r.target.pool.SyncFS())
 }
 
-// after is now, or just later than the last snapshot if the clock went back:
-// the order of commits must not depend on clocks.
-func after(snapshots []Received, now time.Time) time.Time {
+// nextCommitTime returns now, or a time just after the last snapshot if the clock went
+// backwards. Commit order must not depend on the clock.
+func nextCommitTime(snapshots []Received, now time.Time) time.Time {
 	for _, s := range snapshots {
 		if !now.After(s.Received) {
 			now = s.Received.Add(time.Microsecond)
@@ -108,7 +106,7 @@ func (r *run) publish(at place) (Received, error) {
 	return readReceived(share, name), nil
 }
 
-// rename moves the run to the first time name that is free.
+// rename moves the staging directory into share under the first unused timestamp name.
 func (r *run) rename(share *os.File) (string, error) {
 	var err error
 	for name := range btrfs.SnapshotNames(r.spec.Taken) {
@@ -123,14 +121,12 @@ func (r *run) rename(share *os.File) (string, error) {
 	return "", fmt.Errorf("move snapshot into %s: %w", share.Name(), err)
 }
 
-// Seal makes an applied subvolume a received snapshot: its data goes to disk, it is
-// marked as the copy of what the stream carried, taken at that time, and becomes
-// read-only. The result is read back from the kernel and compared. It is for once:
-// a second call would not be told that data was not written.
+// Seal turns an applied subvolume into a received snapshot. It syncs the data, records the
+// stream's identity and the time taken, makes the subvolume read-only, and verifies the result
+// with the kernel. Call it only once: a second call would not see an earlier write error.
 //
-// The data goes first. Marking commits metadata alone, and after a power cut a
-// snapshot marked before its data was written is read-only, has a received UUID
-// and holds empty files.
+// The data is synced first because setting the received UUID commits only metadata. Otherwise
+// a power failure could leave a read-only snapshot with a received UUID and empty files.
 func Seal(a *Applied, taken time.Time) error {
 	root, id := a.Root, a.Identity
 	if err := a.compressed.writeOut(root); err != nil {
@@ -149,26 +145,25 @@ func Seal(a *Applied, taken time.Time) error {
 	return err
 }
 
-// problemOf says in what a subvolume is not, or no longer, what Seal made of it;
-// "" if it is. Content that changes later, even by way of a writable spell,
-// moves the transaction of the last change past the one of the receiving;
-// snapshots taken of the subvolume do not.
+// problemOf describes how a subvolume differs from its sealed state, or returns "" if it does
+// not. Any content change advances CTransID past RTransID, even if the subvolume is made
+// read-only again. Taking a snapshot of it does not.
 func problemOf(have btrfs.Subvolume, id Identity) string {
 	switch {
 	case !have.ReadOnly:
 		return "it is writable"
 	case have.ReceivedUUID != id.Snapshot:
-		return "its received UUID is not that of the snapshot"
+		return "its received UUID does not match the snapshot"
 	case have.STransID != id.CTransID:
-		return "its received transaction is not that of the snapshot"
+		return "its received transaction does not match the snapshot"
 	case have.CTransID > have.RTransID:
-		return "its content was changed since"
+		return "its content was changed after it was received"
 	}
 	return ""
 }
 
-// problemIn is problemOf for the subvolume at root, in which a deduplicator may have been at
-// work: that moves the transaction of the last change too, but the ctime of no file.
+// problemIn is like problemOf but tolerates deduplication, which advances CTransID without
+// changing the ctime of any file.
 func problemIn(root *os.File, have btrfs.Subvolume, id Identity) (string, error) {
 	same, err := btrfs.IsAsMade(root, have)
 	if err != nil {

@@ -12,26 +12,25 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// compressed lists the extents that the kernel took compressed, as they are, and that
-// were not seen on disk since.
+// compressed tracks encoded writes that have not yet been verified on disk.
 //
-// The kernel writes such an extent later, and when that fails, tells nobody: no error
-// is noted in the inode (btrfs_submit_compressed_write of fs/btrfs/compression.c,
-// without writeback), and neither fsync nor syncfs knows of one. The file just does not
-// get the extent. So all of these are looked for. With any other write syncfs does fail.
+// The kernel writes these extents asynchronously and does not report failures. It records no
+// error in the inode (see btrfs_submit_compressed_write in fs/btrfs/compression.c, without
+// writeback), so fsync and syncfs succeed although the file lacks the extent. Each extent must
+// therefore be looked up. For all other writes, syncfs reports the error.
 //
 // The zero value is empty.
 type compressed struct {
-	since   uint64 // transaction before which none of them can have been written
+	since   uint64 // earliest transaction in which the extents can have been written
 	extents []btrfs.Extent
 }
 
-// maxCompressed extents take 3 MiB; then all is written out.
+// maxCompressed is the number of tracked extents (3 MiB of memory) that triggers a writeOut.
 const maxCompressed = 128 << 10
 
 func (l *compressed) isFull() bool { return len(l.extents) >= maxCompressed }
 
-// add notes that the kernel took the extent of c.
+// add records a successful encoded write.
 func (l *compressed) add(file *openFile, c *sendstream.Command) error {
 	var st unix.Stat_t
 	err := unix.Fstat(int(file.Fd()), &st)
@@ -39,11 +38,10 @@ func (l *compressed) add(file *openFile, c *sendstream.Command) error {
 	return err
 }
 
-// writeOut brings all data of the subvolume root to disk and makes sure that it is
-// there, in the running transaction or an earlier one. root was opened before the
-// first of it was written, and stays the only one to ask: the kernel tells each
-// descriptor of an error once, and those opened later perhaps not at all. Taking
-// a snapshot writes data out too, and tells nobody.
+// writeOut syncs the subvolume and verifies that its data was written in the current or an
+// earlier transaction. root must have been opened before the first write, and every sync must
+// use it: the kernel reports a write error once per descriptor, and possibly never to one
+// opened later. Taking a snapshot also flushes data but reports no errors.
 func (l *compressed) writeOut(root *os.File) error {
 	if err := btrfs.SyncFS(root); err != nil {
 		return err
@@ -60,9 +58,9 @@ func (l *compressed) writeOut(root *os.File) error {
 	return err
 }
 
-// missing returns those of some extents of which a part is not on disk, cut at
-// the front by what is. It sorts them. dir is in their subvolume, since the
-// transaction before which none of them was written.
+// missing sorts all and returns the extents from the first byte that is not on disk onward.
+// dir is in their subvolume, and since is the earliest transaction in which they can have been
+// written.
 func missing(dir *os.File, since uint64, all []btrfs.Extent) ([]btrfs.Extent, error) {
 	if len(all) == 0 {
 		return nil, nil
@@ -73,16 +71,16 @@ func missing(dir *os.File, since uint64, all []btrfs.Extent) ([]btrfs.Extent, er
 		if err != nil {
 			return nil, err
 		}
-		left = strike(left, e)
-		if len(left) == 0 || compareExtents(left[0], e) < 0 { // no later one has its beginning
+		left = trimCovered(left, e)
+		if len(left) == 0 || compareExtents(left[0], e) < 0 { // no later extent can cover the start of left[0]
 			break
 		}
 	}
 	return left, nil
 }
 
-// strike takes what e covers off the front of sorted extents.
-func strike(all []btrfs.Extent, e btrfs.Extent) []btrfs.Extent {
+// trimCovered removes the range that e covers from the front of the sorted extents.
+func trimCovered(all []btrfs.Extent, e btrfs.Extent) []btrfs.Extent {
 	end := e.Offset + e.Len
 	for len(all) > 0 && all[0].Inode == e.Inode && all[0].Offset >= e.Offset && all[0].Offset < end {
 		covered := end - all[0].Offset

@@ -18,11 +18,10 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// formatPlain is formatV2 with the data as the files have it.
+// formatPlain is formatV2 without compression.
 var formatPlain = format{"v2 plain", 2, false}
 
-// chain is snapshots of one source that were received in one format, each on top
-// of the one before.
+// chain is a sequence of received snapshots, each the parent of the next.
 type chain struct {
 	dir  string
 	made int
@@ -34,7 +33,7 @@ func newChain(t *testing.T, dir string) *chain {
 	return &chain{dir: dir}
 }
 
-// add applies a stream and returns the path of what it made.
+// add applies a stream and returns the path of the new subvolume.
 func (c *chain) add(t *testing.T, stream []byte) string {
 	t.Helper()
 	var parent *os.File
@@ -50,10 +49,9 @@ func (c *chain) add(t *testing.T, stream []byte) string {
 	return path
 }
 
-// TestCompressedStreamsMakeWhatPlainOnesMake changes files at random and compares
-// every snapshot with what comes of it, sent full and as an increment, plain and
-// compressed.
-func TestCompressedStreamsMakeWhatPlainOnesMake(t *testing.T) {
+// TestApply_CompressedMatchesPlain compares snapshots of randomly changed files with
+// their copies from full and incremental streams, both plain and compressed.
+func TestApply_CompressedMatchesPlain(t *testing.T) {
 	for _, algorithm := range []string{"zstd", "lzo", "zlib"} {
 		for seed := range uint64(inLongForm(2, 40)) {
 			t.Run(fmt.Sprint(algorithm, seed), func(t *testing.T) { compareFormats(t, algorithm, seed) })
@@ -64,7 +62,9 @@ func TestCompressedStreamsMakeWhatPlainOnesMake(t *testing.T) {
 func compareFormats(t *testing.T, algorithm string, seed uint64) {
 	t.Helper()
 	s := newSite(t, compressed(algorithm), btrfstest.PoolOptions{})
-	p := &pinching{t: t, dir: filepath.Join(s.dir(), "pinched"), rng: rand.New(rand.NewPCG(seed, 413)), grows: seed%2 == 1}
+	p := &inlineMutator{
+		t: t, dir: filepath.Join(s.dir(), "pinched"), rng: rand.New(rand.NewPCG(seed, 413)), grows: seed%2 == 1,
+	}
 	mutated := filepath.Join(s.dir(), "mutated")
 	must(t, errors.Join(os.Mkdir(p.dir, 0o755), os.Mkdir(mutated, 0o755)))
 	plain, packed := newChain(t, filepath.Join(s.pool.Path(), "plain")), newChain(t, filepath.Join(s.pool.Path(), "packed"))
@@ -83,9 +83,9 @@ func compareFormats(t *testing.T, algorithm string, seed uint64) {
 		encoded += encodedWrites(t, s.compare(t, snap, btrfs.Snapshot{}, full, full))
 		parent = snap
 	}
-	// A tail is rare without growth.
+	// Unless files grow, the zero tails that force plain data are rare.
 	if encoded == 0 && !p.grows {
-		t.Error("what was asked for compressed was sent plain")
+		t.Error("compressed stream has no encoded writes")
 	}
 }
 
@@ -102,8 +102,7 @@ func (s *site) compare(t *testing.T, snap, parent btrfs.Snapshot, plain, packed 
 	return b
 }
 
-// inLongForm returns how often a test does something: the second number in the
-// long form, test/run -long.
+// inLongForm returns long under test/run -long, and short otherwise.
 func inLongForm(short, long int) int {
 	if os.Getenv("BTRMESH_TEST_LONG") != "" {
 		return long
@@ -111,8 +110,8 @@ func inLongForm(short, long int) int {
 	return short
 }
 
-// tail is a file whose content ends within its first block while its size is that
-// of the block: zeros follow that no extent has.
+// tail creates a one-block file whose extent ends within the block, followed by implicit
+// zeros.
 func tail(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
@@ -121,10 +120,9 @@ func tail(t *testing.T, path string) {
 	must(t, errors.Join(err, f.Sync(), unix.Fallocate(int(f.Fd()), 0, 413, 4096-413), f.Close()))
 }
 
-// TestFileGrownWithinAnInlineExtentKeepsItsTail is about a file of 4096 bytes that
-// a compressed stream of Linux 6.18 makes one of 413, or one that ends in what it
-// held before.
-func TestFileGrownWithinAnInlineExtentKeepsItsTail(t *testing.T) {
+// With a compressed stream from Linux 6.18, such a 4096-byte file would shrink to 413 bytes or
+// keep stale data in its tail.
+func TestApply_GrownInlineExtentKeepsTail(t *testing.T) {
 	s := newSite(t, compressed("zstd"), btrfstest.PoolOptions{})
 	at := func(name string) string { return filepath.Join(s.dir(), name) }
 	text := bytes.Repeat([]byte("all work and no play "), 2000)
@@ -138,14 +136,14 @@ func TestFileGrownWithinAnInlineExtentKeepsItsTail(t *testing.T) {
 	tail(t, at("made"))
 	tail(t, at("changed"))
 	tail(t, at("shared"))
-	share(t, at("shared"), at("other"), 4096) // as it was: no increment brings it
+	share(t, at("shared"), at("other"), 4096) // unchanged, so not in the incremental stream
 	second := s.snapshot(t)
 	wantSame(t, s.at(second), chain.add(t, s.send(t, formatV2, second, first)))
 	full := newChain(t, filepath.Join(s.pool.Path(), "full"))
 	wantSame(t, s.at(second), full.add(t, s.send(t, formatV2, second, btrfs.Snapshot{})))
 }
 
-// share makes the blocks of a file from an offset on those of another.
+// share clones the range from offset to EOF from one file to another.
 func share(t *testing.T, to, from string, offset int64) {
 	t.Helper()
 	source, err := os.Open(from)

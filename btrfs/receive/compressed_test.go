@@ -11,7 +11,7 @@ func extent(inode uint64, offset, length int64) btrfs.Extent {
 	return btrfs.Extent{Inode: inode, Offset: offset, Len: length}
 }
 
-func TestExtentStrikesOffWhatItCovers(t *testing.T) {
+func TestTrimCovered_Ranges(t *testing.T) {
 	all := []btrfs.Extent{extent(257, 0, 3000), extent(257, 4096, 4096), extent(257, 8192, 808), extent(258, 0, 10)}
 	for _, c := range []struct {
 		name string
@@ -27,8 +27,8 @@ func TestExtentStrikesOffWhatItCovers(t *testing.T) {
 		{"a part", extent(257, 0, 1000), append([]btrfs.Extent{extent(257, 1000, 2000)}, all[1:]...)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if left := strike(slices.Clone(all), c.e); !slices.Equal(left, c.want) {
-				t.Errorf("left are %v, want %v", left, c.want)
+			if left := trimCovered(slices.Clone(all), c.e); !slices.Equal(left, c.want) {
+				t.Errorf("remaining: %v, want %v", left, c.want)
 			}
 		})
 	}

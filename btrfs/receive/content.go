@@ -12,15 +12,15 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// openFile is a file kept open because the next command is likely about it too.
-// The zero value is none.
+// openFile is a file kept open because the next command is likely to use it. The zero value
+// holds no file.
 type openFile struct {
 	*os.File
 	path     string
-	from, to int64 // bytes written last, in one go, which the writeback does not have yet
+	from, to int64 // last contiguous byte range written and not yet queued for writeback
 }
 
-// is reports whether it is the file at path.
+// is reports whether o is the file at path.
 func (o *openFile) is(path string) bool { return o.File != nil && o.path == path }
 
 func (o *openFile) size() (int64, error) {
@@ -29,15 +29,14 @@ func (o *openFile) size() (int64, error) {
 	return st.Size, err
 }
 
-// open opens the file that c is about. The result is valid until the next call for
-// another path.
+// open opens the file at c.Path. The result is valid until open is called for another path.
 func (a *applier) open(c *sendstream.Command) (*openFile, error) {
 	path := string(c.Path)
 	if a.target.is(path) {
 		return &a.target, nil
 	}
-	a.leaveFile()
-	s, err := a.dirs.spot(path)
+	a.releaseFile()
+	s, err := a.dirs.lookup(path)
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +48,8 @@ func (a *applier) open(c *sendstream.Command) (*openFile, error) {
 	return &a.target, nil
 }
 
-// leaveFile is done with the file that is open, which the writeback closes.
-func (a *applier) leaveFile() {
+// releaseFile passes the current file to the writeback, which closes it.
+func (a *applier) releaseFile() {
 	if f := a.target; f.File != nil {
 		a.writeback.add(piece{file: f.File, from: f.from, to: f.to, last: true})
 	}
@@ -65,8 +64,8 @@ func (a *applier) write(c *sendstream.Command) error {
 	return a.put(file, c.Data, int64(c.FileOffset))
 }
 
-// put writes data at a byte of a file. The writeback gets what was written in one go;
-// what was written before is left to syncfs.
+// put writes data at the given offset. Only the latest contiguous range is queued for
+// writeback; earlier ranges are left to syncfs.
 func (a *applier) put(file *openFile, data []byte, at int64) error {
 	if _, err := file.WriteAt(data, at); err != nil {
 		return err
@@ -75,14 +74,14 @@ func (a *applier) put(file *openFile, data []byte, at int64) error {
 		file.from = at
 	}
 	file.to = at + int64(len(data))
-	if file.to-file.from >= longPiece {
+	if file.to-file.from >= maxPieceBytes {
 		a.writeback.add(piece{file: file.File, from: file.from, to: file.to})
 		file.from = file.to
 	}
 	return nil
 }
 
-// truncate leaves a file of the right size alone: older kernels send it for
+// truncate sets the file size unless it is already correct. Older kernels send a truncate for
 // every new file.
 func (a *applier) truncate(c *sendstream.Command) error {
 	file, err := a.open(c)
@@ -113,27 +112,28 @@ func (a *applier) clone(c *sendstream.Command) error {
 	return err
 }
 
-// copyRange does the work of a clone that this kernel or file system refuses, as it
-// does for files with and without checksums, and where sectors are longer than at
-// the source. It takes room that the stream was not charged with. SEND clones no more
-// than one extent at a time: what is longer could keep this busy for hours.
+// copyRange copies a range that the kernel refuses to clone, for example when only one file
+// has checksums or sectors are larger than at the source. The copy is charged against the
+// stream's space limit. The kernel sends at most one extent per clone, so longer ranges, which
+// could take hours, are rejected.
 func (a *applier) copyRange(file *openFile, source *os.File, c *sendstream.Command) error {
-	const longest = 1 << 30
+	const maxCloneLen = 1 << 30
 	if err := a.charge(c.CloneLen); err != nil {
 		return err
 	}
-	if c.CloneLen > longest {
-		return breach(ruleFits, fmt.Errorf("no extent has %d bytes", c.CloneLen))
+	if c.CloneLen > maxCloneLen {
+		return ruleError(ruleFits, fmt.Errorf("clone of %d bytes exceeds the maximum extent size", c.CloneLen))
 	}
-	from, to := io.NewSectionReader(source, int64(c.CloneOffset), int64(c.CloneLen)), io.NewOffsetWriter(file, int64(c.FileOffset))
+	from := io.NewSectionReader(source, int64(c.CloneOffset), int64(c.CloneLen))
+	to := io.NewOffsetWriter(file, int64(c.FileOffset))
 	n, err := io.Copy(to, from)
 	if err == nil && n < int64(c.CloneLen) {
-		return breach(ruleFits, fmt.Errorf("the source of the clone ends at byte %d", int64(c.CloneOffset)+n))
+		return ruleError(ruleFits, fmt.Errorf("the source of the clone ends at byte %d", int64(c.CloneOffset)+n))
 	}
 	return err
 }
 
-// fallocate is sent by no kernel so far.
+// fallocate applies a fallocate command. No kernel sends one yet.
 func (a *applier) fallocate(c *sendstream.Command) error {
 	file, err := a.open(c)
 	if err != nil {
@@ -142,8 +142,8 @@ func (a *applier) fallocate(c *sendstream.Command) error {
 	return unix.Fallocate(int(file.Fd()), c.FallocateMode, int64(c.FileOffset), int64(c.Length))
 }
 
-// encodedWrite writes a compressed extent or, where that cannot be, what it
-// decompresses to.
+// encodedWrite writes a compressed extent, or its decompressed data if the kernel rejects the
+// encoded write.
 func (a *applier) encodedWrite(c *sendstream.Command) error {
 	file, err := a.open(c)
 	if err != nil {
@@ -161,24 +161,23 @@ func (a *applier) encodedWrite(c *sendstream.Command) error {
 	}
 	data, err := a.decoder.decode(c)
 	if err != nil {
-		return breach(ruleDecode, err)
+		return ruleError(ruleDecode, err)
 	}
 	return a.put(file, data, int64(c.FileOffset))
 }
 
-// wantsPlain reports whether an encoded write failed in a way that a plain one
-// may not: no such ioctl, a range or a file that cannot be compressed, or no
-// room for an extent of that shape.
+// wantsPlain reports whether a plain write may succeed after an encoded write failed with err:
+// the ioctl is missing, the range or file cannot be compressed, or there is no space for such
+// an extent.
 func wantsPlain(err error) bool {
 	return errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOTTY) ||
 		errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EOPNOTSUPP)
 }
 
-// writeEncoded writes one compressed extent. The kernel takes an unaligned end
-// at the end of the file only; when the file is still longer, since the
-// truncate comes later in the stream, it is cut first. Of an extent of whole
-// sectors an unaligned end is that of the file. What was inline, at most a sector
-// long, is none: it may end anywhere, and the rest of the file must stay.
+// writeEncoded writes one compressed extent. The kernel accepts an unaligned end only at EOF,
+// so a file whose truncate comes later in the stream is truncated first. That is safe only for
+// an extent of whole sectors, where an unaligned end implies EOF. An inline extent, at most
+// one sector long, may end anywhere, and the data after it must be preserved.
 func (o *openFile) writeEncoded(c *sendstream.Command) error {
 	extent := btrfs.Encoded{
 		Offset: int64(c.FileOffset), Len: c.UnencodedFileLen,
@@ -187,7 +186,8 @@ func (o *openFile) writeEncoded(c *sendstream.Command) error {
 	}
 	err := btrfs.EncodedWrite(int(o.Fd()), c.Data, extent)
 	end := int64(c.FileOffset + c.UnencodedFileLen)
-	if !errors.Is(err, unix.EINVAL) || end%sectorSize == 0 || c.UnencodedLen%sectorSize != 0 {
+	endsAtEOF := end%sectorSize != 0 && c.UnencodedLen%sectorSize == 0
+	if !errors.Is(err, unix.EINVAL) || !endsAtEOF {
 		return err
 	}
 	size, statErr := o.size()

@@ -12,8 +12,7 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// BenchmarkCheckpoints shows what checkpoints add to a receive. They are taken
-// more often here than in earnest.
+// BenchmarkCheckpoints measures checkpoint overhead at a higher frequency than in production.
 func BenchmarkCheckpoints(b *testing.B) {
 	for _, c := range []struct {
 		name                     string

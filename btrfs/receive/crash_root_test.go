@@ -15,7 +15,7 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-func TestKilledReceiveLeavesNothingOrTheWholeSnapshot(t *testing.T) {
+func TestReceive_AtomicOnKill(t *testing.T) {
 	for _, step := range receive.Steps {
 		t.Run(step, func(t *testing.T) {
 			s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
@@ -28,7 +28,7 @@ func TestKilledReceiveLeavesNothingOrTheWholeSnapshot(t *testing.T) {
 			must(t, s.target.Kill(t.Context(), step, spec, stream))
 			s.restart(t, step)
 			s.wantSnapshots(t, step, first, second)
-			// The next try of the same run finds its way in either case.
+			// A retry yields the snapshot whether or not it was already committed.
 			_, err := s.target.Receive(t.Context(), spec, bytes.NewReader(stream))
 			if committed := step == "renamed"; committed != errors.Is(err, receive.ErrExists) || !committed && err != nil {
 				t.Errorf("second try: %v", err)
@@ -38,14 +38,14 @@ func TestKilledReceiveLeavesNothingOrTheWholeSnapshot(t *testing.T) {
 	}
 }
 
-// restart sweeps with a new Target, and looks that a second sweep finds nothing.
+// restart sweeps with a new Target and checks that a second sweep finds nothing.
 func (s *site) restart(t *testing.T, step string) {
 	t.Helper()
 	s.target = receive.NewTarget(s.pool, discard())
 	done, err := s.target.Sweep(t.Context())
 	must(t, err)
 	if len(done) != 1 {
-		t.Errorf("sweep after %s did %q, want one thing", step, done)
+		t.Errorf("sweep after %s did %q, want 1 action", step, done)
 	}
 	if done, err = s.target.Sweep(t.Context()); len(done) != 0 || err != nil {
 		t.Errorf("second sweep did %q, %v", done, err)
@@ -53,7 +53,8 @@ func (s *site) restart(t *testing.T, step string) {
 	s.wantNothingStaged(t)
 }
 
-// wantSnapshots wants the first and, if the kill came late enough, the second.
+// wantSnapshots checks that the replica holds first, and also second if the kill followed the
+// rename.
 func (s *site) wantSnapshots(t *testing.T, step string, first, second btrfs.Snapshot) {
 	t.Helper()
 	want := []btrfs.UUID{first.UUID}
@@ -69,13 +70,13 @@ func (s *site) wantSnapshots(t *testing.T, step string, first, second btrfs.Snap
 	}
 }
 
-func TestCancelledReceiveLeavesNothingButACheckpoint(t *testing.T) {
+func TestReceive_CancelLeavesOnlyCheckpoint(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Mutate(s.dir(), 1, 300))
 	snap := s.snapshot(t)
 	ctx, cancel := context.WithCancelCause(t.Context())
 	spec := s.spec(snap, btrfs.Snapshot{})
-	why := errors.New("the operator said so")
+	why := errors.New("cancelled by the operator")
 	spec.Progress = func(int64) { cancel(why) }
 	_, err := s.target.Receive(ctx, spec, bytes.NewReader(s.send(t, formatV1, snap, btrfs.Snapshot{})))
 	if !errors.Is(err, why) {
@@ -84,13 +85,13 @@ func TestCancelledReceiveLeavesNothingButACheckpoint(t *testing.T) {
 	s.wantOnlyCheckpoint(t, snap)
 }
 
-func TestStreamWhoseSenderFailedLeavesNothingButACheckpoint(t *testing.T) {
+func TestReceive_ReadErrorLeavesOnlyCheckpoint(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Mutate(s.dir(), 1, 100))
 	snap := s.snapshot(t)
 	stream := s.send(t, formatV1, snap, btrfs.Snapshot{})
 	broken := errors.New("connection lost")
-	// Even a whole stream counts for nothing if it does not end in io.EOF.
+	// Even a complete stream is not committed unless it ends with io.EOF.
 	reader := io.MultiReader(bytes.NewReader(stream), failing{broken})
 	if _, err := s.target.Receive(t.Context(), s.spec(snap, btrfs.Snapshot{}), reader); !errors.Is(err, broken) {
 		t.Fatalf("%v, want the reader's error", err)
@@ -98,7 +99,7 @@ func TestStreamWhoseSenderFailedLeavesNothingButACheckpoint(t *testing.T) {
 	s.wantOnlyCheckpoint(t, snap)
 }
 
-// failing is a reader with nothing but an error.
+// failing is a reader that always returns err.
 type failing struct{ err error }
 
 func (f failing) Read([]byte) (int, error) { return 0, f.err }

@@ -16,7 +16,7 @@ import (
 
 const (
 	sectorSize = 4096
-	maxExtent  = 128 << 10 // BTRFS_MAX_UNCOMPRESSED: of one compressed extent, decoded
+	maxExtent  = 128 << 10 // BTRFS_MAX_UNCOMPRESSED, the maximum decoded size of an extent
 )
 
 // BTRFS_ENCODED_IO_COMPRESSION_* of linux/btrfs.h.
@@ -27,14 +27,14 @@ const (
 	compressionLZO64K = 7
 )
 
-// decoder decompresses extents into a buffer of its own. The zero value is ready.
+// decoder decompresses extents into an internal buffer. The zero value is ready to use.
 type decoder struct {
 	buf  []byte
 	zstd *zstd.Decoder
 }
 
-// decode returns the bytes of the file that c stands for, valid until the next
-// call. What the compressed data is short of is zeros, as in the kernel.
+// decode returns the file data encoded in c, valid until the next call. Like the kernel, it
+// pads short data with zeros.
 func (d *decoder) decode(c *sendstream.Command) ([]byte, error) {
 	end := c.UnencodedOffset + c.UnencodedFileLen
 	if c.UnencodedLen > maxExtent || c.UnencodedOffset > c.UnencodedLen || end > c.UnencodedLen {
@@ -52,8 +52,8 @@ func (d *decoder) decode(c *sendstream.Command) ([]byte, error) {
 	return extent[c.UnencodedOffset:end], nil
 }
 
-// decompress fills dst as far as src goes and returns how far. What follows the
-// compressed data in src, the rest of a sector, is ignored.
+// decompress decompresses src into dst and returns the number of bytes written. It ignores
+// sector padding after the compressed data.
 func (d *decoder) decompress(dst, src []byte, compression uint32) (int, error) {
 	switch {
 	case compression == compressionZlib:
@@ -63,7 +63,7 @@ func (d *decoder) decompress(dst, src []byte, compression uint32) (int, error) {
 	case compression >= compressionLZO4K && compression <= compressionLZO64K:
 		return unlzo(dst, src, sectorSize<<(compression-compressionLZO4K))
 	}
-	return 0, fmt.Errorf("compression %d is not known", compression)
+	return 0, fmt.Errorf("unknown compression type %d", compression)
 }
 
 func unzlib(dst, src []byte) (int, error) {
@@ -78,7 +78,8 @@ func unzlib(dst, src []byte) (int, error) {
 	return n, nil
 }
 
-// unzstd bounds the window by what btrfs uses, ZSTD_BTRFS_MAX_WINDOWLOG.
+// unzstd decompresses zstd data, limiting the window to ZSTD_BTRFS_MAX_WINDOWLOG as btrfs
+// does.
 func (d *decoder) unzstd(dst, src []byte) (int, error) {
 	if d.zstd == nil {
 		r, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
@@ -119,11 +120,10 @@ func (d *decoder) close() {
 
 var errLZO = errors.New("lzo data is damaged")
 
-// unlzo decodes an extent as fs/btrfs/lzo.c writes it: the length of it all,
-// then for each sector of data its compressed length and the LZO1X stream. All
-// lengths are 32 bits, little endian. A length never crosses the end of a
-// sector of the compressed data; zeros are put before it instead. A small file that is
-// stored inline has a whole sector compressed, so dst[:cap(dst)] takes what is behind its end.
+// unlzo decodes the format of fs/btrfs/lzo.c: the total length, then a compressed length and
+// an LZO1X stream for each sector of data. Lengths are 32-bit little-endian and are preceded
+// by zero padding if they would cross a sector boundary. An inline file is compressed as a
+// whole sector, so unlzo may write past len(dst), up to cap(dst).
 func unlzo(dst, src []byte, sector int) (int, error) {
 	const word = 4
 	if len(src) < word {

@@ -18,7 +18,7 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-func TestCompressedStreamIsReceivedWithoutEncodedWrites(t *testing.T) {
+func TestApply_WithoutEncodedWrites(t *testing.T) {
 	for _, algorithm := range []string{"zlib", "zstd", "lzo"} {
 		t.Run(algorithm, func(t *testing.T) {
 			s := newSite(t, compressed(algorithm), btrfstest.PoolOptions{})
@@ -56,9 +56,9 @@ func encodedWrites(t *testing.T, stream []byte) (n int) {
 	}
 }
 
-// An inline extent is a few bytes of a file whose other extents need not be in the
-// stream.
-func TestInlineExtentLeavesTheRestOfALongerFile(t *testing.T) {
+// An inline extent covers only part of a file, and the stream may omit the file's other
+// extents.
+func TestApply_InlineExtentPreservesLaterData(t *testing.T) {
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{})
 	before, text := bytes.Repeat([]byte("x"), 3*4096), strings.Repeat("so little ", 42)[:413]
 	var packed bytes.Buffer
@@ -83,17 +83,17 @@ func TestInlineExtentLeavesTheRestOfALongerFile(t *testing.T) {
 	got, err := os.ReadFile(filepath.Join(path, "file"))
 	must(t, err)
 	if want := text + string(before[413:]); string(got) != want {
-		t.Errorf("the file has %d bytes, and not the %d it should have", len(got), len(want))
+		t.Errorf("the file has %d bytes and differs from the expected %d", len(got), len(want))
 	}
 }
 
-func TestEncodedWritesStayCompressed(t *testing.T) {
+func TestReceive_PreservesCompression(t *testing.T) {
 	s := newSite(t, compressed("zstd"), btrfstest.PoolOptions{})
 	text := strings.Repeat("the quick brown fox jumps over the lazy dog. ", 20000)
 	must(t, os.WriteFile(filepath.Join(s.dir(), "text"), []byte(text+"unaligned"), 0o644))
 	first := s.snapshot(t)
 	s.receive(t, formatV2, first, btrfs.Snapshot{})
-	// Shorter and unaligned: the kernel takes the last extent only after a cut.
+	// The file shrinks to an unaligned size, so its last extent requires a truncate first.
 	must(t, os.WriteFile(filepath.Join(s.dir(), "text"), []byte(text[:300001]), 0o644))
 	second := s.snapshot(t)
 	got := s.receive(t, formatV2, second, first)

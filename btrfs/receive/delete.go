@@ -13,14 +13,12 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Delete removes one snapshot of a replica. The newest sound one is kept: it
-// fails with ErrNewest, judged by what is on disk. A snapshot that is not there
-// is no error. It works on a full pool and where a quota is used up, for it is
-// what frees them; the space comes back later.
+// Delete removes one snapshot of a replica. It returns [ErrNewest] for the newest intact
+// snapshot on disk. A missing snapshot is not an error. Delete works on a full pool and with
+// an exhausted quota. The space is reclaimed asynchronously.
 //
-// The kernel takes away a subvolume in one step, so a reader sees all of the
-// snapshot or none. What is left of it then, a directory with a sidecar, is no
-// snapshot to anybody: a crash leaves it to Sweep.
+// The kernel deletes a subvolume atomically, so readers never see a partial snapshot. A crash
+// may leave the directory and its sidecar, which listings ignore and Sweep removes.
 func (t *Target) Delete(ctx context.Context, replica Replica, snap Received) error {
 	if err := t.delete(ctx, replica, snap, false); err != nil {
 		return fmt.Errorf("delete %s of %s: %w", snap.Dir, replica.Share, err)
@@ -28,7 +26,8 @@ func (t *Target) Delete(ctx context.Context, replica Replica, snap Received) err
 	return nil
 }
 
-// DeleteAll removes a replica with all its snapshots: one that nobody builds on any more.
+// DeleteAll removes all snapshots of a replica, including the newest. The replica must no
+// longer be needed as a parent.
 func (t *Target) DeleteAll(ctx context.Context, replica Replica) error {
 	for _, snap := range replica.Snapshots {
 		if err := t.delete(ctx, replica, snap, true); err != nil {
@@ -39,10 +38,10 @@ func (t *Target) DeleteAll(ctx context.Context, replica Replica) error {
 }
 
 func (t *Target) delete(ctx context.Context, replica Replica, snap Received, newestToo bool) error {
-	if err := t.take(ctx); err != nil {
+	if err := t.lock(ctx); err != nil {
 		return err
 	}
-	defer t.give()
+	defer t.unlock()
 	dir, err := t.openPlace(replica.place)
 	if isAbsent(err) {
 		return nil
@@ -51,7 +50,7 @@ func (t *Target) delete(ctx context.Context, replica Replica, snap Received, new
 		return err
 	}
 	defer release(dir)
-	if !isSnapshotName(snap.Dir) || isRest(dir, snap.Dir) {
+	if !isSnapshotName(snap.Dir) || isRemnant(dir, snap.Dir) {
 		return nil
 	}
 	onDisk := readReceived(dir, snap.Dir)
@@ -76,7 +75,7 @@ func isSnapshotName(name string) bool {
 }
 
 // checkSuperseded returns ErrNewest if snap is the snapshot that its replica must
-// keep. It trusts only the disk. listed suggests where to find a newer sound
+// keep. It trusts only the disk. listed suggests where to find a newer intact
 // snapshot, which saves reading the whole replica for each deletion.
 func checkSuperseded(dir *os.File, snap Received, listed []Received) error {
 	if i := newest(listed); i >= 0 {
@@ -92,9 +91,9 @@ func checkSuperseded(dir *os.File, snap Received, listed []Received) error {
 	return err
 }
 
-// remove takes a snapshot out of the directory of its replica, the subvolume
-// first: data without its sidecar would be a snapshot that nobody knows, and must
-// not be mistaken for one that is to go.
+// remove deletes a snapshot from its replica directory. It deletes the subvolume first,
+// because data without a sidecar is an unidentified snapshot and must not be mistaken for an
+// unfinished deletion.
 func (t *Target) remove(replica *os.File, name string) error {
 	dir, err := openDir(replica, name)
 	if err != nil {
@@ -104,13 +103,13 @@ func (t *Target) remove(replica *os.File, name string) error {
 	if err := t.discard(dir, dataName); err != nil {
 		return err
 	}
-	_, err = removeRest(replica, dir, name)
+	_, err = removeRemnant(replica, dir, name)
 	return err
 }
 
-// removeRest removes the directory of a snapshot whose data is gone. One that
-// holds something that is not ours stays.
-func removeRest(replica, dir *os.File, name string) (removed bool, err error) {
+// removeRemnant removes the directory of a snapshot whose data is gone. It keeps a directory
+// that contains unknown files.
+func removeRemnant(replica, dir *os.File, name string) (removed bool, err error) {
 	if err := discardEntry(dir, sidecarName, 0); err != nil {
 		return false, err
 	}
@@ -123,10 +122,9 @@ func removeRest(replica, dir *os.File, name string) (removed bool, err error) {
 
 func isAbsent(err error) bool { return errors.Is(err, unix.ENOENT) }
 
-// discard removes the directory entry name in dir with all that is in it, be it
-// a subvolume, a file, or a directory with subvolumes in it. A name that is not
-// there is no error. It works on a full file system, and where a quota is used up as long
-// as the pool has its reserve; the space comes back later.
+// discard recursively removes the file, directory or subvolume name from dir. A missing entry
+// is not an error. It works on a full file system, and with an exhausted quota if the pool has
+// its reserve. The space is reclaimed asynchronously.
 func (t *Target) discard(dir *os.File, name string) error {
 	entry, err := openDir(dir, name)
 	switch {
@@ -141,8 +139,8 @@ func (t *Target) discard(dir *os.File, name string) error {
 	sub, err := btrfs.Info(entry)
 	isSubvolume := err == nil
 	if isSubvolume {
-		// Where the quota is used up, and the reserve older than it, a writable one is emptied
-		// first: what that writes is not counted.
+		// Deletion fails with EDQUOT if the reserve predates the exhausted quota. A writable subvolume
+		// is then emptied first, which does not count against the quota.
 		if err := t.pool.DeleteByID(sub.ID); !errors.Is(err, unix.EDQUOT) {
 			return err
 		}

@@ -18,7 +18,7 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// deleteAll deletes the snapshots of each replica but the newest.
+// deleteAll deletes all but the newest snapshot of each replica.
 func deleteAll(ctx context.Context, path string) error {
 	pool, err := btrfs.OpenPool(path)
 	if err != nil {
@@ -39,7 +39,7 @@ func deleteAll(ctx context.Context, path string) error {
 	return nil
 }
 
-func TestKilledRetentionLeavesEachSnapshotWholeOrNotAtAll(t *testing.T) {
+func TestDelete_AtomicOnKill(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	trees, newest := s.many(t, 40)
 	rng := rand.New(rand.NewPCG(3, 0))
@@ -53,15 +53,15 @@ func TestKilledRetentionLeavesEachSnapshotWholeOrNotAtAll(t *testing.T) {
 			t.Errorf("second sweep did %q, %v", done, err)
 		}
 		s.wantWhole(t, trees)
-		s.wantNoRest(t)
+		s.wantNoRemnants(t)
 	}
 	if left := s.replica(t).Snapshots; left[0].Snapshot != newest.UUID {
-		t.Errorf("left is %+v", left)
+		t.Errorf("remaining: %+v", left)
 	}
 }
 
-// killDeleting deletes in a process of its own, which is killed some time after n
-// snapshots have begun to go; it may come to its end before.
+// killDeleting runs deleteAll in a child process and kills it a given delay after n snapshots
+// have disappeared. The child may finish first.
 func (s *site) killDeleting(t *testing.T, n int, after time.Duration) {
 	t.Helper()
 	data := filepath.Join(s.replica(t).Path, "2*", "data")
@@ -76,10 +76,10 @@ func (s *site) killDeleting(t *testing.T, n int, after time.Duration) {
 	})
 	<-time.After(after)
 	must(t, child.Process.Kill())
-	_ = child.Wait() // says that it was killed
+	_ = child.Wait() // reports the kill
 }
 
-// many receives n small snapshots, and returns what is in each.
+// many receives n small snapshots and returns their digests and the last snapshot.
 func (s *site) many(t *testing.T, n int) (trees map[btrfs.UUID]btrfstest.Tree, last btrfs.Snapshot) {
 	t.Helper()
 	trees = map[btrfs.UUID]btrfstest.Tree{}
@@ -92,7 +92,7 @@ func (s *site) many(t *testing.T, n int) (trees map[btrfs.UUID]btrfstest.Tree, l
 	return trees, last
 }
 
-// wantWhole wants all that is listed to be as it was sent.
+// wantWhole checks that every listed snapshot matches its source.
 func (s *site) wantWhole(t *testing.T, trees map[btrfs.UUID]btrfstest.Tree) {
 	t.Helper()
 	for _, got := range s.replica(t).Snapshots {
@@ -104,19 +104,20 @@ func (s *site) wantWhole(t *testing.T, trees map[btrfs.UUID]btrfstest.Tree) {
 	}
 }
 
-// wantNoRest wants no directories but those of the snapshots that are listed.
-func (s *site) wantNoRest(t *testing.T) {
+// wantNoRemnants checks that only listed snapshots have directories.
+func (s *site) wantNoRemnants(t *testing.T) {
 	t.Helper()
 	s.wantNothingStaged(t)
 	replica := s.replica(t)
 	found, err := filepath.Glob(filepath.Join(replica.Path, "2*"))
-	if must(t, err); len(found) != len(replica.Snapshots) {
+	must(t, err)
+	if len(found) != len(replica.Snapshots) {
 		t.Errorf("there are %q for %d snapshots", found, len(replica.Snapshots))
 	}
 }
 
 // The kernel may commit between any two steps of a deletion.
-func TestPowerCutWithinADeletionLeavesTheSnapshotOrNothing(t *testing.T) {
+func TestDelete_AtomicOnPowerLoss(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	for _, step := range []string{"whole", "data gone", "sidecar gone"} {
 		t.Run(step, func(t *testing.T) {
@@ -136,13 +137,14 @@ func TestPowerCutWithinADeletionLeavesTheSnapshotOrNothing(t *testing.T) {
 				}
 				s.wantWhole(t, trees)
 				done, err := s.target.Sweep(t.Context())
-				if must(t, err); len(done) != 3-want {
+				must(t, err)
+				if len(done) != 3-want {
 					t.Errorf("sweep did %q", done)
 				}
 				if got := len(s.replica(t).Snapshots); got != want {
 					t.Errorf("%d snapshots are listed, want %d", got, want)
 				}
-				s.wantNoRest(t)
+				s.wantNoRemnants(t)
 			})
 		})
 	}
@@ -162,12 +164,13 @@ func (s *site) deleteHalf(t *testing.T, step string) {
 	}
 }
 
-func TestForeignDirectoriesInAReplicaStay(t *testing.T) {
+func TestSweep_KeepsUnknownDirectories(t *testing.T) {
 	s, _ := threeSnapshots(t)
 	foreign := filepath.Join(s.replica(t).Path, "notes", "mine")
 	must(t, os.MkdirAll(foreign, 0o700))
 	done, err := s.target.Sweep(t.Context())
-	if must(t, err); len(done) != 0 {
+	must(t, err)
+	if len(done) != 0 {
 		t.Errorf("sweep did %q", done)
 	}
 	if _, err := os.Stat(foreign); err != nil || len(s.replica(t).Snapshots) != 3 {

@@ -12,19 +12,18 @@ import (
 // maxDirs bounds the directories held open during one receive.
 const maxDirs = 256
 
-// dirs keeps directories of a tree open by their path in it, and sees to it
-// that a directory ends up with the times the stream gave it last: making and
-// removing entries afterwards, as the kernel does in the root with its temporary
-// names, must not show. It owns all its files but root.
+// dirs caches open directories by path. It also ensures that each directory ends up with the
+// times the stream last set, even if entries are created or removed later, as happens with
+// temporary names in the root. It owns all its files except the root.
 type dirs struct {
-	open map[string]*openDirectory // "" is the root and always there
+	open map[string]*openDirectory // the root has the key "" and is always present
 }
 
 // openDirectory is one open directory.
 type openDirectory struct {
 	file  *os.File
-	times *[2]unix.Timespec // access, modification; to be set; nil: it has those it should have
-	known *traits           // nil: not read yet
+	times *[2]unix.Timespec // pending access and modification times, or nil
+	known *traits           // cached traits; nil until first read
 }
 
 func newDirs(root *os.File) *dirs {
@@ -45,25 +44,27 @@ func (d *dirs) at(path string) (*openDirectory, error) {
 	return open, nil
 }
 
-// spot opens the directory that holds path. The result is valid until the next
-// call of trim or forget.
-func (d *dirs) spot(path string) (spot, error) {
+// lookup opens the parent directory of path and returns the entry. The result is valid until
+// the next call to trim or evict.
+func (d *dirs) lookup(path string) (dirEntry, error) {
 	parent, name := split(path)
 	open, err := d.at(parent)
-	return spot{open, name}, err
+	return dirEntry{open, name}, err
 }
 
-// change is spot for a command that makes or removes the entry.
-func (d *dirs) change(path string) (spot, error) {
-	s, err := d.spot(path)
+// lookupForChange is like lookup but saves the parent's times. Use it before creating or
+// removing the entry.
+func (d *dirs) lookupForChange(path string) (dirEntry, error) {
+	s, err := d.lookup(path)
 	if err != nil {
-		return spot{}, err
+		return dirEntry{}, err
 	}
-	return s, s.dir.remember()
+	return s, s.dir.saveTimes()
 }
 
-// date puts off the times of path if that is an open directory.
-func (d *dirs) date(path string, times *[2]unix.Timespec) bool {
+// deferTimes records times to be set later if path is an open directory, and reports whether
+// it is.
+func (d *dirs) deferTimes(path string, times *[2]unix.Timespec) bool {
 	open := d.open[path]
 	if open != nil {
 		open.times = times
@@ -71,18 +72,18 @@ func (d *dirs) date(path string, times *[2]unix.Timespec) bool {
 	return open != nil
 }
 
-// reconsider says that the attributes of path have changed.
-func (d *dirs) reconsider(path string) {
+// invalidateTraits drops the cached traits of path when its attributes change.
+func (d *dirs) invalidateTraits(path string) {
 	if open := d.open[path]; open != nil {
 		open.known = nil
 	}
 }
 
-// forget settles and closes what is at path or below it, because the path is
-// about to mean something else.
-func (d *dirs) forget(path string) error {
+// evict flushes and closes the directories at or below path before it is renamed or removed.
+func (d *dirs) evict(path string) error {
 	for p := range d.open {
-		if p == path || len(p) > len(path) && p[len(path)] == '/' && strings.HasPrefix(p, path) {
+		isBelow := len(p) > len(path) && p[len(path)] == '/' && strings.HasPrefix(p, path)
+		if p == path || isBelow {
 			if err := d.drop(p); err != nil {
 				return err
 			}
@@ -110,13 +111,13 @@ func (d *dirs) trim() error {
 func (d *dirs) drop(path string) error {
 	open := d.open[path]
 	delete(d.open, path)
-	return errors.Join(open.settle(), open.file.Close())
+	return errors.Join(open.flushTimes(), open.file.Close())
 }
 
-// settle gives every directory the times it should have.
-func (d *dirs) settle() error {
+// flushTimes sets the pending times of all open directories.
+func (d *dirs) flushTimes() error {
 	for _, open := range d.open {
-		if err := open.settle(); err != nil {
+		if err := open.flushTimes(); err != nil {
 			return err
 		}
 	}
@@ -133,8 +134,9 @@ func (d *dirs) close() {
 	clear(d.open)
 }
 
-// remember notes the times of the directory before its entries change.
-func (d *openDirectory) remember() error {
+// saveTimes records the directory's times so that they can be restored after its entries
+// change.
+func (d *openDirectory) saveTimes() error {
 	if d.times != nil {
 		return nil
 	}
@@ -146,18 +148,18 @@ func (d *openDirectory) remember() error {
 	return nil
 }
 
-func (d *openDirectory) settle() error {
+func (d *openDirectory) flushTimes() error {
 	if d.times == nil {
 		return nil
 	}
-	if err := (spot{d, "."}).setTimes(d.times); err != nil {
+	if err := (dirEntry{d, "."}).setTimes(d.times); err != nil {
 		return fmt.Errorf("set times of directory %q: %w", d.file.Name(), err)
 	}
 	d.times = nil
 	return nil
 }
 
-// split cuts the last component off; the root is "." in itself.
+// split returns the parent and last component of path. For the root it returns "" and ".".
 func split(path string) (parent, name string) {
 	if path == "" {
 		return "", "."

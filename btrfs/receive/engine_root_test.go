@@ -21,8 +21,8 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// apply applies a stream below dir, draining the engine before every n-th
-// command on average, never if n is 0, and returns the path of what it made.
+// apply applies a stream below dir and returns the path of the new subvolume. It drains the
+// applier once per n commands on average, or never if n is 0.
 func apply(t *testing.T, dir, name string, stream []byte, n int, parent *os.File) (string, error) {
 	t.Helper()
 	root, err := os.Open(dir)
@@ -31,10 +31,11 @@ func apply(t *testing.T, dir, name string, stream []byte, n int, parent *os.File
 	rng := rand.New(rand.NewPCG(1, 2))
 	now := func() bool { return n > 0 && rng.IntN(n) == 0 }
 	rd := sendstream.NewReader(bytes.NewReader(stream), sendstream.Limits{})
-	return filepath.Join(dir, name), receive.ApplyDraining(t.Context(), root, rd, receive.Options{Name: name, Parent: parent}, now)
+	return filepath.Join(dir, name),
+		receive.ApplyDraining(t.Context(), root, rd, receive.Options{Name: name, Parent: parent}, now)
 }
 
-func TestStreamsOfAnyOrderAreAppliedAsByProgs(t *testing.T) {
+func TestApply_RandomOrderMatchesProgs(t *testing.T) {
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{})
 	for seed := range uint64(12) {
 		dir := filepath.Join(pool.Path(), fmt.Sprint(seed))
@@ -52,7 +53,7 @@ func TestStreamsOfAnyOrderAreAppliedAsByProgs(t *testing.T) {
 	}
 }
 
-func TestDrainedEngineGoesOn(t *testing.T) {
+func TestApplier_ContinuesAfterDrain(t *testing.T) {
 	s := newSite(t, compressed("zstd"), btrfstest.PoolOptions{})
 	for seed := range uint64(3) {
 		must(t, btrfstest.Mutate(s.dir(), 900+seed, 300))
@@ -65,8 +66,8 @@ func TestDrainedEngineGoesOn(t *testing.T) {
 	}
 }
 
-// inheriting makes directories that mark what is made in them, in the share, each
-// with files that took the marks, lost them, or were moved in.
+// inheriting creates directories with inheritable attributes. Each holds files that inherited
+// them, predate them, or were moved in.
 func inheriting(t *testing.T, dir string) {
 	t.Helper()
 	for name, mark := range map[string]func(dir string) error{
@@ -89,7 +90,7 @@ func inheriting(t *testing.T, dir string) {
 	}
 }
 
-func TestEntriesKeepTheirOwnAttributesInDirectoriesThatHandThemDown(t *testing.T) {
+func TestReceive_IgnoresInheritedAttributes(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		t.Run(f.name, func(t *testing.T) {
 			s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
@@ -107,7 +108,7 @@ func TestEntriesKeepTheirOwnAttributesInDirectoriesThatHandThemDown(t *testing.T
 	}
 }
 
-func TestSetuidOutlivesAChangeOfOwner(t *testing.T) {
+func TestReceive_ChownPreservesSetuid(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	file := filepath.Join(s.dir(), "file")
 	must(t, os.WriteFile(file, nil, 0o755))
@@ -120,7 +121,7 @@ func TestSetuidOutlivesAChangeOfOwner(t *testing.T) {
 	wantSame(t, s.at(second), s.data(t, s.receive(t, formatV1, second, first)))
 }
 
-func TestErrorOfAHeldCommandIsAboutThatCommand(t *testing.T) {
+func TestApplier_HeldCommandError(t *testing.T) {
 	link := []command{symlink("out", btrfstest.Canary(t)), mkfile("file"), on(sendstream.CmdMkdir, "dir")}
 	temporary := append(slices.Clip(link), mkfile("o300-5-0"))
 	renamed := func(to string) command {
@@ -128,13 +129,15 @@ func TestErrorOfAHeldCommandIsAboutThatCommand(t *testing.T) {
 	}
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{})
 	for name, h := range map[string]hostile{
-		"made in a symlink, then written":       {rule: beneath, honest: link, culprit: mkfile("out/new")},
-		"named in a symlink":                    {rule: beneath, honest: temporary, culprit: renamed("out/new")},
-		"named in a file":                       {rule: fits, honest: temporary, culprit: renamed("file/new")},
-		"named in nothing":                      {rule: fits, honest: temporary, culprit: renamed("nowhere/new")},
-		"named like a directory":                {rule: fits, honest: temporary, culprit: renamed("dir")},
-		"named twice":                           {rule: fits, honest: append(slices.Clip(temporary), renamed("new")), culprit: renamed("other")},
-		"made over a file, with another's name": {rule: fits, honest: link, culprit: mkfile("file")},
+		"made in a symlink, then written": {rule: beneath, setup: link, culprit: mkfile("out/new")},
+		"named in a symlink":              {rule: beneath, setup: temporary, culprit: renamed("out/new")},
+		"named in a file":                 {rule: fits, setup: temporary, culprit: renamed("file/new")},
+		"named in nothing":                {rule: fits, setup: temporary, culprit: renamed("nowhere/new")},
+		"named like a directory":          {rule: fits, setup: temporary, culprit: renamed("dir")},
+		"named twice": {
+			rule: fits, setup: append(slices.Clip(temporary), renamed("new")), culprit: renamed("other"),
+		},
+		"made over a file, with another's name": {rule: fits, setup: link, culprit: mkfile("file")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			stream, offset := h.encode(t)
@@ -144,11 +147,11 @@ func TestErrorOfAHeldCommandIsAboutThatCommand(t *testing.T) {
 	}
 }
 
-func TestPoolWithoutChecksumsTakesCompressedExtentsDecompressed(t *testing.T) {
+func TestReceive_DecompressesOnNoCOWPool(t *testing.T) {
 	for _, algorithm := range []string{"zlib", "zstd", "lzo"} {
 		t.Run(algorithm, func(t *testing.T) {
 			s := newSite(t, compressed(algorithm), btrfstest.PoolOptions{Mount: "nodatacow"})
-			p := &pinching{t: t, dir: s.dir(), rng: rand.New(rand.NewPCG(5, 413))}
+			p := &inlineMutator{t: t, dir: s.dir(), rng: rand.New(rand.NewPCG(5, 413))}
 			var parent btrfs.Snapshot
 			for range 3 {
 				for range 80 {

@@ -14,14 +14,14 @@ import (
 
 func (a *applier) rename(c *sendstream.Command) error {
 	from, to := string(c.Path), string(c.To)
-	if err := a.moved(from, to); err != nil {
+	if err := a.invalidate(from, to); err != nil {
 		return err
 	}
-	source, err := a.dirs.change(from)
+	source, err := a.dirs.lookupForChange(from)
 	if err != nil {
 		return err
 	}
-	target, err := a.dirs.change(to)
+	target, err := a.dirs.lookupForChange(to)
 	if err != nil {
 		return err
 	}
@@ -29,44 +29,44 @@ func (a *applier) rename(c *sendstream.Command) error {
 }
 
 func (a *applier) link(c *sendstream.Command) error {
-	existing, err := a.dirs.spot(string(c.Target))
+	existing, err := a.dirs.lookup(string(c.Target))
 	if err != nil {
 		return err
 	}
-	s, err := a.dirs.change(string(c.Path))
+	s, err := a.dirs.lookupForChange(string(c.Path))
 	if err != nil {
 		return err
 	}
 	return unix.Linkat(existing.fd(), existing.name, s.fd(), s.name, 0)
 }
 
-// remove is unlink, and rmdir with AT_REMOVEDIR.
+// remove applies an unlink command, or an rmdir command if flags is AT_REMOVEDIR.
 func (a *applier) remove(c *sendstream.Command, flags int) error {
 	path := string(c.Path)
-	if err := a.moved(path); err != nil {
+	if err := a.invalidate(path); err != nil {
 		return err
 	}
-	s, err := a.dirs.change(path)
+	s, err := a.dirs.lookupForChange(path)
 	if err != nil {
 		return err
 	}
 	return unix.Unlinkat(s.fd(), s.name, flags)
 }
 
-// moved forgets what is open under paths that change their meaning.
-func (a *applier) moved(paths ...string) error {
-	a.leaveFile()
-	a.sources.leaveFile()
+// invalidate releases cached files and directories before paths are renamed or removed.
+func (a *applier) invalidate(paths ...string) error {
+	a.releaseFile()
+	a.sources.releaseFile()
 	for _, path := range paths {
-		if err := a.dirs.forget(path); err != nil {
+		if err := a.dirs.evict(path); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// removeStubs removes the directories in a copy of the parent that stand for nested
-// subvolumes there. first is Applied.Stubs.
+// removeStubs removes the placeholders for nested subvolumes from a copy of the parent. first
+// is the parent's Applied.Stubs.
 func (a *applier) removeStubs(first uint64) error {
 	for path, err := range btrfs.DirsFrom(a.root, first) {
 		if err == nil {
@@ -76,13 +76,13 @@ func (a *applier) removeStubs(first uint64) error {
 			err = a.remove(&sendstream.Command{Path: []byte(path)}, unix.AT_REMOVEDIR)
 		}
 		if err != nil {
-			return fmt.Errorf("remove what stands for nested subvolumes: %w", err)
+			return fmt.Errorf("remove placeholders for nested subvolumes: %w", err)
 		}
 	}
 	return nil
 }
 
-// Permissions of the first entries, until the stream's chmod.
+// Permissions of new entries until the stream's chmod arrives.
 const (
 	newFileMode = 0o600
 	newDirMode  = 0o700
@@ -93,13 +93,12 @@ func makesEntry(t sendstream.Type) bool {
 	return sendstream.CmdMkfile <= t && t <= sendstream.CmdSymlink
 }
 
-// make carries out a command that makes an entry, or keeps it until the next
-// command if the entry is to get another name.
+// make applies a command that creates an entry, or holds it until the next command if the name
+// is temporary.
 //
-// SEND makes every inode under a temporary name in the root, unused in the
-// snapshot and in its parent, and renames it next. Other first names are taken as
-// they come: what they say about a tree, such as that a file is not there yet,
-// has to be looked at.
+// The kernel sends each new inode under a temporary name in the root, unused in both the
+// snapshot and its parent, and renames it next. Any other name is created immediately, so that
+// conflicts such as an existing file are detected.
 func (a *applier) make(c *sendstream.Command) error {
 	if sendstream.IsTemporary(c.Path) {
 		a.hold(c)
@@ -110,57 +109,57 @@ func (a *applier) make(c *sendstream.Command) error {
 
 func (a *applier) makeNow(c *sendstream.Command) error {
 	path := string(c.Path)
-	s, err := a.dirs.change(path)
+	s, err := a.dirs.lookupForChange(path)
 	if err != nil {
 		return err
 	}
 	return a.create(c, s, path)
 }
 
-// hold keeps a command that makes an entry until the next one.
+// hold saves a copy of a create command until the next command arrives.
 func (a *applier) hold(c *sendstream.Command) {
 	path, target := append(a.held.Path[:0], c.Path...), append(a.held.Target[:0], c.Target...)
 	a.held = *c
 	a.held.Path, a.held.Target = path, target
 }
 
-// unhold forgets the command but keeps its memory.
+// unhold clears the held command and keeps its buffers for reuse.
 func (a *applier) unhold() { a.held.Type = 0 }
 
-// named reports whether c gives the entry that waits its name.
-func (a *applier) named(c *sendstream.Command) bool {
+// renamesHeld reports whether c renames the held entry.
+func (a *applier) renamesHeld(c *sendstream.Command) bool {
 	return a.held.Type != 0 && c.Type == sendstream.CmdRename && bytes.Equal(c.Path, a.held.Path)
 }
 
-// makeHeld makes the entry that waits, if there is one, under its first name.
+// makeHeld creates the held entry, if any, under its temporary name.
 func (a *applier) makeHeld() error {
 	if a.held.Type == 0 {
 		return nil
 	}
 	defer a.unhold()
-	return blame(&a.held, a.makeNow(&a.held))
+	return commandError(&a.held, a.makeNow(&a.held))
 }
 
-// makeNamed makes the entry that waits under its final name or, where that would
-// come out differently, under the first one, and renames it.
+// makeNamed creates the held entry under its final name. If that name exists, it creates the
+// entry under its temporary name and renames it.
 func (a *applier) makeNamed(rename *sendstream.Command) error {
 	made, err := a.makeAt(string(rename.To))
 	if made {
 		return err
 	}
 	if err != nil {
-		return blame(rename, err)
+		return commandError(rename, err)
 	}
 	if err := a.makeHeld(); err != nil {
 		return err
 	}
-	return blame(rename, a.rename(rename))
+	return commandError(rename, a.rename(rename))
 }
 
-// makeAt makes the entry that waits at path, unless something is there. If it was made, or
-// cannot be, the error is about the command that makes it.
+// makeAt creates the held entry at path unless path exists. It reports whether it consumed the
+// held command, in which case any error refers to that command.
 func (a *applier) makeAt(path string) (bool, error) {
-	s, err := a.dirs.change(path)
+	s, err := a.dirs.lookupForChange(path)
 	if err != nil {
 		return false, err
 	}
@@ -171,12 +170,12 @@ func (a *applier) makeAt(path string) (bool, error) {
 	made := a.held
 	a.unhold()
 	made.Path = []byte(path)
-	return true, blame(&made, err)
+	return true, commandError(&made, err)
 }
 
-// create makes the entry of c at s, which is path. Owner and permissions are those of a
-// new entry in the root, whatever the directory hands down.
-func (a *applier) create(c *sendstream.Command, s spot, path string) error {
+// create creates the entry for c at s, the resolved form of path. It resets any owner,
+// permissions and attributes inherited from the directory.
+func (a *applier) create(c *sendstream.Command, s dirEntry, path string) error {
 	if err := a.makeEntry(c, s, path); err != nil {
 		return err
 	}
@@ -197,8 +196,8 @@ func (a *applier) create(c *sendstream.Command, s spot, path string) error {
 	return s.chmod(newFileMode)
 }
 
-func (a *applier) makeEntry(c *sendstream.Command, s spot, path string) error {
-	switch c.Type { //nolint:exhaustive // the rest makes no entry
+func (a *applier) makeEntry(c *sendstream.Command, s dirEntry, path string) error {
+	switch c.Type { //nolint:exhaustive // other commands create no entry
 	case sendstream.CmdMkfile:
 		return a.makeFile(s, path)
 	case sendstream.CmdMkdir:
@@ -220,8 +219,8 @@ func (a *applier) makeEntry(c *sendstream.Command, s spot, path string) error {
 }
 
 // makeFile makes an empty file and leaves it open.
-func (a *applier) makeFile(s spot, path string) error {
-	a.leaveFile()
+func (a *applier) makeFile(s dirEntry, path string) error {
+	a.releaseFile()
 	const flags = unix.O_CREAT | unix.O_EXCL | unix.O_RDWR | unix.O_NOFOLLOW | unix.O_CLOEXEC
 	fd, err := unix.Openat(s.fd(), s.name, flags, newFileMode)
 	if err == nil {
@@ -230,8 +229,9 @@ func (a *applier) makeFile(s spot, path string) error {
 	return err
 }
 
-// device turns a number as new_encode_dev of linux/kdev_t.h packs it into one
-// for mknod(2): minor low 8 bits, major 12 bits, minor high 12 bits.
+// device converts a device number from the new_encode_dev format of linux/kdev_t.h to that of
+// mknod(2). The packed fields are the low 8 minor bits, 12 major bits and the high 12 minor
+// bits.
 func device(packed uint64) uint64 {
 	major := packed & 0xfff00 >> 8
 	minor := packed&0xff | packed>>12&0xfff00

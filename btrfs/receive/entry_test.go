@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestDeviceNumbersAreUnpackedAsTheKernelPacksThem(t *testing.T) {
+func TestDevice_DecodesKernelFormat(t *testing.T) {
 	for packed, want := range map[uint64][2]uint32{
 		0x103:      {1, 3},       // null
 		0x800:      {8, 0},       // sda
@@ -21,7 +21,7 @@ func TestDeviceNumbersAreUnpackedAsTheKernelPacksThem(t *testing.T) {
 	}
 }
 
-func TestPathsAreSplitAtTheLastComponent(t *testing.T) {
+func TestSplit_LastComponent(t *testing.T) {
 	for path, want := range map[string][2]string{
 		"":      {"", "."},
 		"a":     {"", "a"},

@@ -10,20 +10,20 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// What callers branch on.
+// Errors that callers can test for with [errors.Is].
 var (
 	ErrNoParent = errors.New("parent snapshot is not in the replica")
 	ErrModified = errors.New("snapshot was modified after it was committed")
-	ErrExists   = errors.New("snapshot is committed already")
-	ErrNewest   = errors.New("newest snapshot of a replica is kept")
-	ErrBusy     = errors.New("snapshot is being received already")
-	ErrPromoted = errors.New("replica was promoted already")
+	ErrExists   = errors.New("snapshot is already committed")
+	ErrNewest   = errors.New("cannot delete the newest snapshot of a replica")
+	ErrBusy     = errors.New("snapshot is already being received")
+	ErrPromoted = errors.New("replica is already promoted")
 
-	ErrNoCheckpoint = errors.New("there is no such checkpoint")
+	ErrNoCheckpoint = errors.New("no such checkpoint")
 )
 
-// Rules that only the file system can tell broken. Their text is constant, fit
-// for counting.
+// Stream rules that can only be checked against the file system. The texts are constant so
+// that violations can be counted by rule.
 const (
 	ruleBeneath    = "path passes a symbolic link or leaves the subvolume"
 	ruleFits       = "command does not fit the tree it is applied to"
@@ -37,12 +37,12 @@ const (
 	ruleParentUUID = "parent is not the one agreed on"
 )
 
-// breach says which rule the command being applied breaks; blame adds where.
-func breach(rule string, err error) error { return &sendstream.Error{Rule: rule, Err: err} }
+// ruleError returns an error for a violated stream rule. commandError adds the position.
+func ruleError(rule string, err error) error { return &sendstream.Error{Rule: rule, Err: err} }
 
-// blame wraps what went wrong with c: an [*sendstream.Error] when the stream is
-// at fault, an [*UnfitError] or one with the errno when this machine is.
-func blame(c *sendstream.Command, err error) error {
+// commandError adds the context of c to err. It returns an [*sendstream.Error] if the stream
+// is invalid. For a local failure it returns an [*UnfitError] or wraps the errno.
+func commandError(c *sendstream.Command, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -59,8 +59,8 @@ func blame(c *sendstream.Command, err error) error {
 	return fmt.Errorf("%s %w at byte %d", c.Type, err, c.Offset)
 }
 
-// ruleOf tells which rule an errno means, "" if it is not the stream's fault.
-// Staging belongs to one run alone, so nobody else can have removed or made a
+// ruleOf returns the rule violation that an errno indicates, or "" for a local failure. A run
+// has exclusive use of its staging directory, so only the stream can have created or removed a
 // path.
 func ruleOf(err error) string {
 	switch {
@@ -73,49 +73,52 @@ func ruleOf(err error) string {
 	return ""
 }
 
-// UnfitError says that nothing is wrong with a stream, and yet this pool or this
-// process cannot make what it asks for: what, why, and what a person can do. It
-// wraps no errno, which would tell less and mean something else to those who look.
+// UnfitError reports a valid stream that this pool or process cannot store, with a hint for
+// the operator. It does not wrap the errno, which callers would misinterpret.
 type UnfitError struct {
-	Path   string // beneath the snapshot
+	Path   string // relative to the snapshot root
 	Reason string
-	Cure   string // of which poolWord stands for the path of the pool
+	Cure   string // suggested fix; [Target.Receive] replaces "POOL" with the pool's path
 }
 
-// poolWord is replaced by [Target], which knows the path.
-const poolWord = "POOL"
+// poolPlaceholder stands for the pool's path in a hint until [Target.Receive] fills it in.
+const poolPlaceholder = "POOL"
 
+// Error returns the path, the reason and the hint.
 func (e *UnfitError) Error() string { return fmt.Sprintf("%q: %s; %s", e.Path, e.Reason, e.Cure) }
 
-// unfit finds out whether that is what err, which c met, means; nil if not.
+// unfit returns an [*UnfitError] if c failed with err because of a limit of the pool or
+// process, and nil otherwise.
 func unfit(c *sendstream.Command, err error) error {
-	reason, cure := "", ""
+	reason, hint := "", ""
 	name := string(c.Name)
 	switch {
 	case c.Type == sendstream.CmdSetXattr && isACL(name) && errors.Is(err, unix.EOPNOTSUPP):
-		reason, cure = "it has an ACL, and the pool is mounted without them", "mount -o remount,acl "+poolWord
+		reason, hint = "it has an ACL, but the pool is mounted without ACL support", "mount -o remount,acl "+poolPlaceholder
 	case c.Type == sendstream.CmdSetXattr && name == "security.selinux" && errors.Is(err, unix.EINVAL):
-		reason = fmt.Sprintf("SELinux does not know its label %q here", strings.TrimRight(string(c.Data), "\x00"))
-		cure = "install the policy that does, or let the daemon have CAP_MAC_ADMIN"
+		reason = fmt.Sprintf("the local SELinux policy does not define its label %q",
+			strings.TrimRight(string(c.Data), "\x00"))
+		hint = "install a policy that defines the label, or grant the daemon CAP_MAC_ADMIN"
 	case c.Type == sendstream.CmdSetXattr && len(name)+len(c.Data) > maxAttribute && errors.Is(err, unix.ENOSPC):
-		reason = fmt.Sprintf("its attribute %s has %d bytes, more than a metadata block of the pool holds", name, len(c.Data))
-		cure = "remove it at the source, or use a pool made by mkfs.btrfs --nodesize 65536"
+		reason = fmt.Sprintf("its attribute %s has %d bytes, more than a metadata block of the pool holds",
+			name, len(c.Data))
+		hint = "remove it at the source, or use a pool made by mkfs.btrfs --nodesize 65536"
 	case c.Type == sendstream.CmdLink && errors.Is(err, unix.EMLINK):
-		reason, cure = "it has more hard links than the pool allows", "unmount the pool, btrfstune -r DEVICE"
+		reason, hint = "it has more hard links than the pool allows", "unmount the pool and run btrfstune -r DEVICE"
 	case c.Type == sendstream.CmdMknod && errors.Is(err, unix.EPERM):
-		reason = "it is a device, and the daemon may not make any"
-		cure = "remove DevicePolicy=, DeviceAllow= and PrivateDevices= from its unit, or run it outside of a container"
+		reason = "it is a device, and the daemon is not permitted to create devices"
+		hint = "remove DevicePolicy=, DeviceAllow= and PrivateDevices= from its unit, or run it outside of a container"
 	case c.Type == sendstream.CmdChown && errors.Is(err, unix.EINVAL):
 		reason = fmt.Sprintf("its owner %d:%d does not exist in the container the daemon runs in", c.UID, c.GID)
-		cure = "run it outside, or in one that maps all owners"
+		hint = "run the daemon outside the container, or in one that maps all owners"
 	default:
 		return nil
 	}
-	return &UnfitError{Path: string(c.Path), Reason: reason, Cure: cure}
+	return &UnfitError{Path: string(c.Path), Reason: reason, Cure: hint}
 }
 
-// maxAttribute is how long name and value of an extended attribute can be on most
-// file systems, which have metadata blocks of 16 KiB. Longer ones give ENOSPC.
+// maxAttribute is the maximum combined length of an extended attribute's name and value with
+// the usual 16 KiB metadata blocks. Longer attributes fail with ENOSPC.
 const maxAttribute = 16 << 10 * 98 / 100
 
 func isACL(name string) bool { return name == xattrACL || name == xattrDefaultACL }

@@ -9,16 +9,16 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// Steps are the places a receive can be killed at, in order.
+// Steps lists, in order, the points at which Kill can stop a receive.
 var Steps = []string{"staged", "half applied", "applied", "described", "sealed", "renamed"}
 
-// Kill receives up to and with a step, then drops everything as kill -9 would.
+// Kill receives up to and including step, then stops without cleanup, as kill -9 would.
 func (t *Target) Kill(ctx context.Context, step string, s Spec, stream []byte) error {
 	r, err := t.stage(&s)
 	if err != nil {
 		return err
 	}
-	defer r.vanish()
+	defer r.simulateKill()
 	for _, do := range []struct {
 		step string
 		do   func() error
@@ -26,7 +26,7 @@ func (t *Target) Kill(ctx context.Context, step string, s Spec, stream []byte) e
 		{"staged", func() error { return nil }},
 		{"half applied", func() error { return r.half(ctx, stream) }},
 		{"applied", func() error { return r.whole(ctx, stream) }},
-		{"described", func() error { return r.describe(Replica{}) }},
+		{"described", func() error { return r.saveSidecar(Replica{}) }},
 		{"sealed", r.seal},
 		{"renamed", r.move},
 	} {
@@ -44,7 +44,7 @@ func (t *Target) Abandon(ctx context.Context, s Spec, stream io.Reader) error {
 		return err
 	}
 	defer t.unclaim(r.name)
-	defer r.vanish()
+	defer r.simulateKill()
 	replica, _, err := t.Find(ctx, s.Source, s.Share)
 	if err != nil {
 		return err
@@ -52,8 +52,8 @@ func (t *Target) Abandon(ctx context.Context, s Spec, stream io.Reader) error {
 	return r.apply(ctx, replica, stream)
 }
 
-// vanish closes files, which is all that happens to them in a kill.
-func (r *run) vanish() {
+// simulateKill closes the run's files without any other cleanup.
+func (r *run) simulateKill() {
 	if r.applied != nil {
 		release(r.applied.Root)
 	}
@@ -61,7 +61,7 @@ func (r *run) vanish() {
 	release(r.incoming)
 }
 
-// half applies half of the stream and forgets it.
+// half applies half of the stream and ignores the resulting error.
 func (r *run) half(ctx context.Context, stream []byte) error {
 	err := r.replay(ctx, stream[:len(stream)/2])
 	if err == nil {
@@ -70,7 +70,7 @@ func (r *run) half(ctx context.Context, stream []byte) error {
 	return nil
 }
 
-// whole begins anew, as half leaves its subvolume behind.
+// whole discards the subvolume left by half and applies the complete stream.
 func (r *run) whole(ctx context.Context, stream []byte) error {
 	if err := r.target.discard(r.dir, dataName); err != nil {
 		return err
@@ -86,7 +86,7 @@ func (r *run) replay(ctx context.Context, stream []byte) error {
 	return r.apply(ctx, replica, newSlowReader(stream))
 }
 
-// ReceiveAround receives and does something else between sealing and the commit.
+// ReceiveAround receives a stream and calls meanwhile between sealing and committing.
 func (t *Target) ReceiveAround(ctx context.Context, s Spec, stream []byte, meanwhile func()) (Received, error) {
 	r, err := t.stage(&s)
 	if err != nil {
@@ -95,7 +95,7 @@ func (t *Target) ReceiveAround(ctx context.Context, s Spec, stream []byte, meanw
 	defer r.close()
 	for _, do := range []func() error{
 		func() error { return r.replay(ctx, stream) },
-		func() error { return r.describe(Replica{}) },
+		func() error { return r.saveSidecar(Replica{}) },
 		r.seal,
 	} {
 		if err := do(); err != nil {
@@ -116,7 +116,7 @@ func (r *run) move() error {
 	return err
 }
 
-// slowReader gives a stream piece by piece.
+// slowReader returns at most 4 KiB per read.
 type slowReader struct{ rest []byte }
 
 func newSlowReader(stream []byte) io.Reader { return &slowReader{stream} }
@@ -144,10 +144,10 @@ func ApplyPlain(ctx context.Context, dir *os.File, rd *sendstream.Reader, o Opti
 // MaxDirs is how many directories are held open.
 const MaxDirs = maxDirs
 
-// SetPace makes t take a checkpoint after so many bytes of stream and so long.
+// SetPace sets the minimum stream bytes and time between checkpoints.
 func (t *Target) SetPace(bytes int64, every time.Duration) { t.pace = pace{bytes, every} }
 
-// SweepAt is Sweep of incoming/ at another time.
+// SweepAt sweeps incoming/ as if the current time were now.
 func (t *Target) SweepAt(ctx context.Context, now time.Time) (did []string, err error) {
 	s := sweep{Target: t, now: now}
 	err = s.incoming(ctx)

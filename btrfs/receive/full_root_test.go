@@ -24,8 +24,8 @@ type fullPool struct {
 	first, second btrfs.Snapshot
 }
 
-// room is what a full pool has left, in bytes; the second snapshot needs more
-// than twice that.
+// room is the free space left on a fullPool, in bytes. The second snapshot needs more than
+// twice as much.
 const room = 48 << 20
 
 func newFullPool(t *testing.T) *fullPool {
@@ -39,15 +39,15 @@ func newFullPool(t *testing.T) *fullPool {
 	return f
 }
 
-// wantFull receives the second snapshot into what has no room for it, with
-// checkpoints on the way: they must not keep what was applied.
+// wantFull checks that receiving the second snapshot fails with errno and that no checkpoint
+// retains its data.
 func (f *fullPool) wantFull(t *testing.T, errno unix.Errno) {
 	t.Helper()
 	f.target.SetPace(1<<20, 0)
 	spec, stream := f.rest(t, formatV1, f.second, f.first)
 	_, err := f.target.Receive(t.Context(), spec, bytes.NewReader(stream))
 	if !errors.Is(err, errno) || !strings.HasPrefix(err.Error(), "receive photos from nas-a: ") {
-		t.Fatalf("%v, want %v of the receive", err, errno)
+		t.Fatalf("%v, want %v from Receive", err, errno)
 	}
 	f.wantNothingStaged(t)
 	if got := f.replica(t).Snapshots; len(got) != 1 || got[0].Problem != "" {
@@ -56,7 +56,7 @@ func (f *fullPool) wantFull(t *testing.T, errno unix.Errno) {
 	wantSame(t, f.at(f.first), f.latest(t))
 }
 
-// space is how many bytes are free at the target.
+// space returns the free bytes on the target.
 func (f *fullPool) space(t *testing.T) uint64 {
 	t.Helper()
 	space, err := f.pool.Space()
@@ -64,7 +64,7 @@ func (f *fullPool) space(t *testing.T) uint64 {
 	return space.Free
 }
 
-// wantSecond goes on now that there is room.
+// wantSecond checks that the second snapshot is received from the start once there is space.
 func (f *fullPool) wantSecond(t *testing.T) {
 	t.Helper()
 	got := f.finish(t, formatV1, f.second, f.first)
@@ -82,7 +82,7 @@ func progs(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-func TestFullPoolLeavesNothing(t *testing.T) {
+func TestReceive_FullPoolLeavesNothing(t *testing.T) {
 	f := newFullPool(t)
 	ballast := filepath.Join(f.pool.Path(), "ballast")
 	file, err := os.Create(ballast)
@@ -96,15 +96,15 @@ func TestFullPoolLeavesNothing(t *testing.T) {
 	f.wantSecond(t)
 }
 
-// reserve is what a pool keeps for deleting once there is room for it.
+// reserve is the space that a pool sets aside for deletions when it can.
 const reserve = 4 << 20
 
-func TestReachedQuotaLeavesNothing(t *testing.T) {
+func TestReceive_ExceededQuotaLeavesNothing(t *testing.T) {
 	f := newFullPool(t)
 	pool := f.pool.Path()
 	must(t, btrfstest.EnableSimpleQuota(pool))
 	progs(t, "qgroup", "create", "1/1", pool)
-	progs(t, "qgroup", "assign", "0/5", "1/1", pool) // subvolumes made in there follow
+	progs(t, "qgroup", "assign", "0/5", "1/1", pool) // new subvolumes inherit the group
 	progs(t, "qgroup", "limit", fmt.Sprint(room), "1/1", pool)
 	f.wantFull(t, unix.EDQUOT)
 	if used := f.charged(t); used > reserve+1<<20 {
@@ -114,7 +114,7 @@ func TestReachedQuotaLeavesNothing(t *testing.T) {
 	f.wantSecond(t)
 }
 
-// charged is how many bytes count as used by the group 1/1.
+// charged returns the bytes used by quota group 1/1.
 func (f *fullPool) charged(t *testing.T) (bytes uint64) {
 	t.Helper()
 	for line := range strings.Lines(progs(t, "qgroup", "show", "--raw", f.pool.Path())) {

@@ -12,10 +12,10 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// fullForms are the forms a full stream can have.
+// fullForms returns all formats of a full stream.
 func fullForms() []format { return []format{formatV1, formatPlain, formatV2} }
 
-// compareFull receives full streams of snap of all forms.
+// compareFull receives snap in full in every format and compares each copy with the source.
 func (s *site) compareFull(t *testing.T, snap btrfs.Snapshot) {
 	t.Helper()
 	for _, f := range fullForms() {
@@ -23,7 +23,7 @@ func (s *site) compareFull(t *testing.T, snap btrfs.Snapshot) {
 	}
 }
 
-// byOurs applies a stream and returns the path of what it made, on disk.
+// byOurs applies a stream, syncs, and returns the path of the new subvolume.
 func (s *site) byOurs(t *testing.T, stream []byte) string {
 	t.Helper()
 	s.run++
@@ -35,7 +35,7 @@ func (s *site) byOurs(t *testing.T, stream []byte) string {
 	return path
 }
 
-func TestFullStreamsBringTreesThatAreHardToSend(t *testing.T) {
+func TestApply_EdgeCaseTrees(t *testing.T) {
 	for _, with := range []string{"", "zstd", "zlib", "lzo"} {
 		t.Run("compression "+with, func(t *testing.T) {
 			t.Parallel()
@@ -44,14 +44,14 @@ func TestFullStreamsBringTreesThatAreHardToSend(t *testing.T) {
 				source.Mount = compressed(with).Mount
 			}
 			s := newSite(t, source, btrfstest.PoolOptions{Size: 8 << 30})
-			plantHardTrees(t, s.dir())
+			buildHardTrees(t, s.dir())
 			s.compareFull(t, s.snapshot(t))
 		})
 	}
 }
 
-// The root hands down what it has to all that is made in it.
-func TestFullStreamOfARootThatHandsDown(t *testing.T) {
+// Entries created in the root inherit its attributes.
+func TestApply_RootWithInheritableAttributes(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Mutate(s.dir(), 7, 100))
 	must(t, btrfstest.MutateRoot(s.dir(), 7))

@@ -9,10 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sizes are around those of blocks, of compressed extents, and of the pieces of
-// a stream.
-func (p planter) sizes() {
-	for _, size := range []int{1, 2000, 2048, 2049, 4096, 8192, 48 << 10, 64 << 10, 128 << 10, 144 << 10, 256 << 10, 1 << 20} {
+// sizes creates files around the sizes of blocks, compressed extents and stream writes.
+func (p treeBuilder) sizes() {
+	for _, size := range []int{
+		1, 2000, 2048, 2049, 4096, 8192, 48 << 10, 64 << 10, 128 << 10, 144 << 10, 256 << 10, 1 << 20,
+	} {
 		for _, more := range []int{-1, 0, 1} {
 			p.write(fmt.Sprint("text ", size+more), text(size, size+more))
 			p.write(fmt.Sprint("noise ", size+more), noise(size, size+more))
@@ -23,7 +24,7 @@ func (p planter) sizes() {
 	p.write("zeros", make([]byte, 500_000))
 }
 
-func (p planter) holes() {
+func (p treeBuilder) holes() {
 	p.edit("nothing but", truncate(1<<20))
 	p.edit("start", put(text(1, 5000), 1<<20))
 	p.edit("middle", put(text(1, 5000), 0), put(text(2, 5000), 1<<20))
@@ -35,7 +36,8 @@ func (p planter) holes() {
 	p.edit("end far out", put(text(1, 10), 0), truncate(1<<25+1))
 	p.edit("punched", put(noise(2, 400_000), 0), allocate(keepSize|unix.FALLOC_FL_PUNCH_HOLE, 100_000, 100_000))
 	p.edit("punched at both ends", put(text(2, 400_000), 0),
-		allocate(keepSize|unix.FALLOC_FL_PUNCH_HOLE, 0, 131_072), allocate(keepSize|unix.FALLOC_FL_PUNCH_HOLE, 300_000, 200_000))
+		allocate(keepSize|unix.FALLOC_FL_PUNCH_HOLE, 0, 131_072),
+		allocate(keepSize|unix.FALLOC_FL_PUNCH_HOLE, 300_000, 200_000))
 	var comb []func(*os.File) error
 	for i := range 60 {
 		comb = append(comb, put(text(i, 4096), int64(i)*8192))
@@ -46,8 +48,8 @@ func (p planter) holes() {
 	p.edit("emptied", put(text(1, 300_000), 0), truncate(0))
 }
 
-// reserved has extents that were never written, of which nothing is sent.
-func (p planter) reserved() {
+// reserved creates preallocated extents, which the stream omits.
+func (p treeBuilder) reserved() {
 	p.edit("all", allocate(0, 0, 1<<20))
 	p.edit("behind the end", put(text(1, 5000), 0), allocate(keepSize, 0, 1<<20))
 	p.edit("behind an empty file", allocate(keepSize, 0, 1<<20))
@@ -59,21 +61,22 @@ func (p planter) reserved() {
 	p.edit("zeroed", put(noise(1, 400_000), 0), allocate(unix.FALLOC_FL_ZERO_RANGE, 50_000, 200_001))
 }
 
-// tails are files that grew within the block of a small extent, which compressed
-// streams of the kernel cut.
-func (p planter) tails() {
+// tails creates files that grew within the block of a small extent. The kernel's compressed
+// streams truncate such files.
+func (p treeBuilder) tails() {
 	for _, size := range []int64{1, 413, 2000, 4000} {
 		for _, grown := range []int64{size + 1, 4096, 4097, 50_000} {
 			name := fmt.Sprintf("%d to %d", size, grown)
 			p.edit(name, put(text(int(size), int(size)), 0), allocate(0, size, grown-size))
-			p.edit(name+" and written", put(text(int(size), int(size)), 0), allocate(0, size, grown-size), put([]byte("x"), grown-1))
+			p.edit(name+" and written", put(text(int(size), int(size)), 0), allocate(0, size, grown-size),
+				put([]byte("x"), grown-1))
 			p.edit(name+" by a hole", put(text(int(size), int(size)), 0), truncate(grown))
 		}
 	}
 }
 
-// bookends are parts of extents, left by what was written over them.
-func (p planter) bookends() {
+// bookends creates partially overwritten extents.
+func (p treeBuilder) bookends() {
 	for name, fill := range map[string]func(seed, size int) []byte{"text": text, "noise": noise} {
 		p.edit(name+" within", put(fill(1, 512<<10), 0), put(fill(2, 8192), 40_960))
 		p.edit(name+" front", put(fill(1, 128<<10), 0), put(fill(2, 65_536), 0))
@@ -82,15 +85,16 @@ func (p planter) bookends() {
 		p.edit(name+" end", put(fill(1, 128<<10), 0), put(fill(2, 50_000), 100_000))
 		p.edit(name+" cut", put(fill(1, 128<<10), 0), truncate(70_000))
 		p.edit(name+" appended", put(fill(1, 1000), 0), put(fill(2, 1000), 1000), put(fill(3, 100_000), 2000))
-		p.edit(name+" again and again", put(fill(1, 256<<10), 0), put(fill(2, 200<<10), 8192), put(fill(3, 100<<10), 16_384), put(fill(4, 4096), 24_576))
+		p.edit(name+" again and again", put(fill(1, 256<<10), 0), put(fill(2, 200<<10), 8192),
+			put(fill(3, 100<<10), 16_384), put(fill(4, 4096), 24_576))
 	}
 }
 
-func (p planter) reflinks() {
+func (p treeBuilder) reflinks() {
 	for _, kind := range []string{"text", "noise"} {
 		fill := map[string]func(seed, size int) []byte{"text": text, "noise": noise}[kind]
 		at := func(name string) string { return kind + " " + name }
-		p.edit(at("early"), truncate(1<<20)) // gets its blocks from a younger file
+		p.edit(at("early"), truncate(1<<20)) // clones its blocks from a newer file
 		p.edit(at("source"), put(fill(1, 1<<20), 0))
 		p.clone(at("source"), 0, at("early"), 0, 0)
 		for i := range 5 {
@@ -110,9 +114,8 @@ func (p planter) reflinks() {
 	}
 }
 
-// oddClones share what ends within a block, lies behind an end, comes from what
-// is no longer there, or was never written.
-func (p planter) oddClones() {
+// oddClones creates clones of unaligned, truncated, deleted and preallocated ranges.
+func (p treeBuilder) oddClones() {
 	p.edit("odd", put(noise(1, 100_001), 0))
 	p.clone("odd", 0, "odd copy", 0, 0)
 	p.clone("odd", 0, "odd copy, longer", 0, 0)
@@ -132,7 +135,7 @@ func (p planter) oddClones() {
 	p.clone("small", 0, "of small", 0, 0)
 	p.edit("with a hole", put(noise(6, 100_000), 0), put(noise(7, 100_000), 1<<20))
 	p.clone("with a hole", 0, "of one with a hole", 0, 0)
-	for i := range 1100 { // more than the kernel looks through
+	for i := range 1100 { // more references than the kernel searches
 		p.clone("odd", 0, fmt.Sprint("one of many ", i%20), int64(i/20)*8192, 8192)
 	}
 }

@@ -14,62 +14,61 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// hardTrees are the trees that a full stream is most easily wrong about, each in
-// a directory of its name.
-func hardTrees() map[string]func(planter) {
-	return map[string]func(planter){
-		"links":       planter.links,
-		"linksbeyond": planter.linksBeyondOneItem,
-		"upsidedown":  planter.upsideDown,
-		"deep":        planter.deep,
-		"names":       planter.names,
-		"rights":      planter.rights,
-		"specials":    planter.specials,
-		"xattrs":      planter.xattrs,
-		"times":       planter.times,
-		"sizes":       planter.sizes,
-		"holes":       planter.holes,
-		"reserved":    planter.reserved,
-		"tails":       planter.tails,
-		"bookends":    planter.bookends,
-		"reflinks":    planter.reflinks,
-		"odd clones":  planter.oddClones,
-		"handed down": func(p planter) { inheriting(p.t, p.dir) },
+// hardTrees returns builders for edge cases of full streams, keyed by directory name.
+func hardTrees() map[string]func(treeBuilder) {
+	return map[string]func(treeBuilder){
+		"links":       treeBuilder.links,
+		"linksbeyond": treeBuilder.linksBeyondOneItem,
+		"upsidedown":  treeBuilder.upsideDown,
+		"deep":        treeBuilder.deep,
+		"names":       treeBuilder.names,
+		"rights":      treeBuilder.permissions,
+		"specials":    treeBuilder.specials,
+		"xattrs":      treeBuilder.xattrs,
+		"times":       treeBuilder.times,
+		"sizes":       treeBuilder.sizes,
+		"holes":       treeBuilder.holes,
+		"reserved":    treeBuilder.reserved,
+		"tails":       treeBuilder.tails,
+		"bookends":    treeBuilder.bookends,
+		"reflinks":    treeBuilder.reflinks,
+		"odd clones":  treeBuilder.oddClones,
+		"handed down": func(p treeBuilder) { inheriting(p.t, p.dir) },
 	}
 }
 
-func plantHardTrees(t *testing.T, dir string) {
+func buildHardTrees(t *testing.T, dir string) {
 	t.Helper()
-	for name, plant := range hardTrees() {
-		p := planter{t, filepath.Join(dir, name)}
+	for name, build := range hardTrees() {
+		p := treeBuilder{t, filepath.Join(dir, name)}
 		must(t, os.Mkdir(p.dir, 0o755))
-		plant(p)
+		build(p)
 	}
 }
 
-func (p planter) links() {
+func (p treeBuilder) links() {
 	p.mkdir("a")
 	p.mkdir("b/c")
 	p.write("a/file", text(1, 5000))
 	p.link("a/file", "b/c/same")
 	p.link("a/file", "top")
 	p.mkdir("later")
-	p.link("top", "later/first") // a directory younger than the inode
+	p.link("top", "later/first") // the directory is newer than the inode
 	must(p.t, os.Symlink("nowhere", p.at("symlink")))
 	p.link("symlink", "b/symlink")
 	must(p.t, unix.Mknod(p.at("null"), unix.S_IFCHR|0o600, 0x103))
 	p.link("null", "b/null")
 	p.write("gone", text(2, 300))
 	p.link("gone", "b/kept")
-	must(p.t, os.Remove(p.at("gone"))) // its first name is no more
+	must(p.t, os.Remove(p.at("gone"))) // remove the original name
 	p.write("moved", text(3, 300))
 	p.link("moved", "b/moved")
 	p.rename("moved", "a/moved")
 }
 
-// linksBeyondOneItem needs more than one item of the tree: what does not fit
-// into the reference of one directory becomes INODE_EXTREF.
-func (p planter) linksBeyondOneItem() {
+// linksBeyondOneItem creates more hard links than one directory's reference item holds, so
+// that the rest become INODE_EXTREF items.
+func (p treeBuilder) linksBeyondOneItem() {
 	p.mkdir("names")
 	p.mkdir("more")
 	p.write("file", text(1, 9000))
@@ -83,8 +82,8 @@ func (p planter) linksBeyondOneItem() {
 	must(p.t, os.Remove(p.at("file")))
 }
 
-// upsideDown has directories of higher numbers than what is in them.
-func (p planter) upsideDown() {
+// upsideDown creates directories with higher inode numbers than their contents.
+func (p treeBuilder) upsideDown() {
 	p.write("a file", text(1, 3000))
 	for i := range 6 {
 		p.mkdir(fmt.Sprint(i))
@@ -106,9 +105,8 @@ func (p planter) upsideDown() {
 	p.rename("swapped", "inner/swapped")
 }
 
-// deep has paths of almost PATH_MAX, some of whose directories are younger than
-// what is in them.
-func (p planter) deep() {
+// deep creates paths of almost PATH_MAX, with some directories newer than their contents.
+func (p treeBuilder) deep() {
 	part, path := strings.Repeat("d", 250), ""
 	for range 13 {
 		path = filepath.Join(path, part)
@@ -121,7 +119,7 @@ func (p planter) deep() {
 	p.link("young/"+path+"/file", "short")
 }
 
-func (p planter) names() {
+func (p treeBuilder) names() {
 	for i, name := range []string{
 		"\xff\xfe", "new\nline", "-rf", "...", " ", "\\", "\"quoted\"", "o257-9-0", "o300-5-0", strings.Repeat("n", 255),
 		strings.Repeat("\xc3", 255), "\x01\x7f", "näme",
@@ -132,9 +130,9 @@ func (p planter) names() {
 	}
 }
 
-// rights are modes, owners, and what hangs on both: a change of owner takes
-// setuid and capabilities away, and a write takes capabilities.
-func (p planter) rights() {
+// permissions covers modes, owners and their interactions: chown clears setuid and
+// capabilities, and a write clears capabilities.
+func (p treeBuilder) permissions() {
 	for i, mode := range []uint32{0, 0o777, 0o4755, 0o2755, 0o6711, 0o1777, 0o4000} {
 		for _, kind := range []string{"file", "dir"} {
 			path := p.at(fmt.Sprintf("%s %o", kind, mode))
@@ -161,7 +159,7 @@ func (p planter) rights() {
 	must(p.t, os.Lchown(p.at("symlink"), 1000, 1001))
 }
 
-func (p planter) specials() {
+func (p treeBuilder) specials() {
 	for i, kind := range []uint32{unix.S_IFCHR, unix.S_IFBLK, unix.S_IFIFO, unix.S_IFSOCK} {
 		for _, mode := range []uint32{0, 0o666, 0o4755} {
 			path := p.at(fmt.Sprintf("%o %o", kind, mode))
@@ -177,8 +175,8 @@ func (p planter) specials() {
 	must(p.t, os.Symlink(p.dir, p.at("symlink out")))
 }
 
-// xattrs has values of up to what a leaf holds, empty ones, and many.
-func (p planter) xattrs() {
+// xattrs creates many extended attributes, with values from empty to the size of a leaf.
+func (p treeBuilder) xattrs() {
 	p.write("file", text(1, 200))
 	p.mkdir("dir/sub")
 	p.write("dir/file", nil)
@@ -201,8 +199,10 @@ func (p planter) xattrs() {
 	}
 }
 
-func (p planter) times() {
-	for i, at := range []time.Time{time.Unix(0, 0), time.Unix(-1, 999_999_999), time.Unix(5e9, 1), time.Unix(1e9, 123_456_789)} {
+func (p treeBuilder) times() {
+	for i, at := range []time.Time{
+		time.Unix(0, 0), time.Unix(-1, 999_999_999), time.Unix(5e9, 1), time.Unix(1e9, 123_456_789),
+	} {
 		dir, file := fmt.Sprint("dir ", i), fmt.Sprintf("dir %d/file", i)
 		p.mkdir(dir)
 		p.write(file, text(i, 100))

@@ -33,28 +33,28 @@ var claimed = [16]byte{0xc1, 0xa1}
 
 const claimedCTransID = 5
 
-// hostile is a stream whose last command but the end breaks a rule.
+// hostile is a stream whose last command before the end command violates a rule.
 type hostile struct {
 	rule    string
-	detail  string // in the text of the error; may be empty
-	honest  []command
+	detail  string // expected substring of the error; may be empty
+	setup   []command
 	culprit command
-	raw     []byte // instead of culprit, for what is no legal command
-	version uint32 // 0: 1
+	raw     []byte // replaces culprit for commands that cannot be encoded
+	version uint32 // defaults to 1
 }
 
-// victim is what the streams aim at: files of this machine, subvolumes of the
+// victim holds the fixtures that hostile streams try to reach: local files, a subvolume of the
 // pool, and another source's replica.
 type victim struct {
 	host    string
 	secret  btrfs.UUID // a read-only subvolume of the pool
-	foreign btrfs.UUID // source-side, of a snapshot in another replica
+	foreign btrfs.UUID // source UUID of a snapshot in another replica
 }
 
-func TestHostileStreamIsRefusedAndTouchesNothing(t *testing.T) {
+func TestReceive_RejectsHostileStreams(t *testing.T) {
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{})
 	target := receive.NewTarget(pool, slog.New(slog.DiscardHandler))
-	v := plantVictim(t, pool, target)
+	v := newVictim(t, pool, target)
 	before := canaries(t, pool, v)
 	for name, h := range hostileStreams(v) {
 		t.Run(name, func(t *testing.T) {
@@ -73,7 +73,7 @@ func wantRefused(t *testing.T, err error, offset int64, h hostile) {
 	t.Helper()
 	var broken *sendstream.Error
 	if !errors.As(err, &broken) {
-		t.Fatalf("%v, want a broken rule", err)
+		t.Fatalf("%v, want a rule violation", err)
 	}
 	if broken.Rule != h.rule || broken.Offset != offset || !strings.Contains(err.Error(), h.detail) {
 		t.Errorf("%v: rule %q at %d, want %q at %d with %q", err, broken.Rule, broken.Offset, h.rule, offset, h.detail)
@@ -96,7 +96,7 @@ func claimedSpec() receive.Spec {
 	}}
 }
 
-func plantVictim(t *testing.T, pool *btrfs.Pool, target *receive.Target) victim {
+func newVictim(t *testing.T, pool *btrfs.Pool, target *receive.Target) victim {
 	t.Helper()
 	v := victim{host: t.TempDir(), foreign: btrfs.UUID{0xf0}}
 	must(t, os.WriteFile(filepath.Join(v.host, "file"), []byte("untouched"), 0o644))
@@ -130,7 +130,7 @@ func plantVictim(t *testing.T, pool *btrfs.Pool, target *receive.Target) victim 
 	return v
 }
 
-// canaries is the state of all that no stream may change.
+// canaries returns a digest of the fixtures that no stream may change.
 func canaries(t *testing.T, pool *btrfs.Pool, v victim) btrfstest.Tree {
 	t.Helper()
 	all := t.TempDir()
@@ -149,7 +149,7 @@ func (h hostile) encode(t *testing.T) (stream []byte, offset int64) {
 	t.Helper()
 	e := sendstream.NewEncoder(max(h.version, 1))
 	subvol := command{Type: sendstream.CmdSubvol, Path: []byte("x"), UUID: claimed, CTransID: claimedCTransID}
-	for _, c := range append([]command{subvol}, h.honest...) {
+	for _, c := range append([]command{subvol}, h.setup...) {
 		must(t, e.Append(&c))
 	}
 	offset = int64(len(e.Bytes()))
@@ -195,8 +195,8 @@ const (
 	unsafe  = "unsafe path"
 )
 
-// hostileStreams holds one stream for each way out of the subvolume that is
-// known, and for each malformation.
+// hostileStreams returns a stream for each known escape from the subvolume and each kind of
+// malformed input.
 func hostileStreams(v victim) map[string]hostile {
 	all := map[string]hostile{}
 	for _, group := range []map[string]hostile{
@@ -209,24 +209,39 @@ func hostileStreams(v victim) map[string]hostile {
 
 func malformed(v victim) map[string]hostile {
 	return map[string]hostile{
-		"mkfile above":        {rule: unsafe, culprit: mkfile("../../out")},
-		"mkfile absolute":     {rule: unsafe, culprit: mkfile(v.host + "/out")},
-		"mkfile with NUL":     {rule: unsafe, culprit: mkfile("a\x00b")},
-		"rename above":        {rule: unsafe, honest: []command{mkfile("a")}, culprit: command{Type: sendstream.CmdRename, Path: []byte("a"), To: []byte("../a")}},
-		"link from above":     {rule: unsafe, culprit: command{Type: sendstream.CmdLink, Path: []byte("a"), Target: []byte("../../secret/file")}},
-		"clone from above":    {rule: unsafe, honest: []command{mkfile("mine")}, culprit: clone(claimed, "../../secret/file")},
-		"bad checksum":        {rule: "checksum mismatch", raw: []byte{0, 0, 0, 0, byte(sendstream.CmdUnlink), 0, 0, 0, 0, 0}},
-		"unknown command":     {rule: "command not part of this stream version", raw: raw(77)},
-		"foreign attribute":   {rule: "unexpected attribute", raw: raw(sendstream.CmdMkfile, 200, 0, 1, 0, 'x')},
-		"huge command":        {rule: "command too long", raw: []byte{0xf0, 0xff, 0xff, 0x7f, 0, 0, 0, 0, 0, 0}},
-		"second subvolume":    {rule: "second subvolume in one stream", culprit: command{Type: sendstream.CmdSubvol, Path: []byte("y"), UUID: claimed}},
-		"second header":       {rule: "command too long", raw: sendstream.NewEncoder(1).Bytes()},
-		"something after end": {rule: "bytes after the end command", honest: []command{{Type: sendstream.CmdEnd}}, culprit: mkfile("late")},
-		"version 2 in 1":      {rule: "command not part of this stream version", culprit: on(sendstream.CmdFileattr, "a")},
+		"mkfile above":    {rule: unsafe, culprit: mkfile("../../out")},
+		"mkfile absolute": {rule: unsafe, culprit: mkfile(v.host + "/out")},
+		"mkfile with NUL": {rule: unsafe, culprit: mkfile("a\x00b")},
+		"rename above": {
+			rule: unsafe, setup: []command{mkfile("a")},
+			culprit: command{Type: sendstream.CmdRename, Path: []byte("a"), To: []byte("../a")},
+		},
+		"link from above": {
+			rule:    unsafe,
+			culprit: command{Type: sendstream.CmdLink, Path: []byte("a"), Target: []byte("../../secret/file")},
+		},
+		"clone from above": {
+			rule: unsafe, setup: []command{mkfile("mine")}, culprit: clone(claimed, "../../secret/file"),
+		},
+		"bad checksum": {
+			rule: "checksum mismatch", raw: []byte{0, 0, 0, 0, byte(sendstream.CmdUnlink), 0, 0, 0, 0, 0},
+		},
+		"unknown command":   {rule: "command not part of this stream version", raw: raw(77)},
+		"foreign attribute": {rule: "unexpected attribute", raw: raw(sendstream.CmdMkfile, 200, 0, 1, 0, 'x')},
+		"huge command":      {rule: "command too long", raw: []byte{0xf0, 0xff, 0xff, 0x7f, 0, 0, 0, 0, 0, 0}},
+		"second subvolume": {
+			rule:    "second subvolume in one stream",
+			culprit: command{Type: sendstream.CmdSubvol, Path: []byte("y"), UUID: claimed},
+		},
+		"second header": {rule: "command too long", raw: sendstream.NewEncoder(1).Bytes()},
+		"something after end": {
+			rule: "bytes after the end command", setup: []command{{Type: sendstream.CmdEnd}}, culprit: mkfile("late"),
+		},
+		"version 2 in 1": {rule: "command not part of this stream version", culprit: on(sendstream.CmdFileattr, "a")},
 	}
 }
 
-// raw is a command that need not be legal, with the checksum that it should have.
+// raw encodes a possibly invalid command with a correct checksum.
 func raw(t sendstream.Type, payload ...byte) []byte {
 	b := binary.LittleEndian.AppendUint32(nil, uint32(len(payload)))
 	b = append(binary.LittleEndian.AppendUint16(b, uint16(t)), 0, 0, 0, 0)
@@ -239,35 +254,50 @@ func throughSymlinks(v victim) map[string]hostile {
 	link := []command{symlink("out", v.host), mkfile("mine")}
 	file := []command{symlink("out", v.host+"/file"), mkfile("mine")}
 	up := []command{symlink("out", "../../../../secret"), mkfile("mine")}
-	through := func(c command) hostile { return hostile{rule: beneath, honest: link, culprit: c} }
+	through := func(c command) hostile { return hostile{rule: beneath, setup: link, culprit: c} }
 	xattr := on(sendstream.CmdSetXattr, "out/file")
 	xattr.Name, xattr.Data = []byte("user.x"), []byte("y")
 	unxattr := on(sendstream.CmdRemoveXattr, "out/file")
 	unxattr.Name = []byte("user.x")
 	return map[string]hostile{
-		"mkfile in a symlink":          through(mkfile("out/new")),
-		"mkdir in a symlink":           through(on(sendstream.CmdMkdir, "out/new")),
-		"mknod in a symlink":           through(command{Type: sendstream.CmdMknod, Path: []byte("out/new"), Ino: 1, Mode: unix.S_IFCHR | 0o600, Rdev: 0x103}),
-		"symlink in a symlink":         through(symlink("out/new", "x")),
-		"rename into a symlink":        through(command{Type: sendstream.CmdRename, Path: []byte("mine"), To: []byte("out/new")}),
-		"rename out of a symlink":      through(command{Type: sendstream.CmdRename, Path: []byte("out/file"), To: []byte("stolen")}),
-		"link out of a symlink":        through(command{Type: sendstream.CmdLink, Path: []byte("stolen"), Target: []byte("out/file")}),
-		"link into a symlink":          through(command{Type: sendstream.CmdLink, Path: []byte("out/new"), Target: []byte("mine")}),
-		"unlink in a symlink":          through(on(sendstream.CmdUnlink, "out/file")),
-		"rmdir in a symlink":           through(on(sendstream.CmdRmdir, "out/dir")),
-		"set_xattr in a symlink":       through(xattr),
-		"remove_xattr in a symlink":    through(unxattr),
-		"chmod in a symlink":           through(command{Type: sendstream.CmdChmod, Path: []byte("out/file"), Mode: 0o4777}),
-		"chown in a symlink":           through(command{Type: sendstream.CmdChown, Path: []byte("out/file"), UID: 1, GID: 1}),
+		"mkfile in a symlink": through(mkfile("out/new")),
+		"mkdir in a symlink":  through(on(sendstream.CmdMkdir, "out/new")),
+		"mknod in a symlink": through(command{
+			Type: sendstream.CmdMknod, Path: []byte("out/new"), Ino: 1, Mode: unix.S_IFCHR | 0o600, Rdev: 0x103,
+		}),
+		"symlink in a symlink": through(symlink("out/new", "x")),
+		"rename into a symlink": through(command{
+			Type: sendstream.CmdRename, Path: []byte("mine"), To: []byte("out/new"),
+		}),
+		"rename out of a symlink": through(command{
+			Type: sendstream.CmdRename, Path: []byte("out/file"), To: []byte("stolen"),
+		}),
+		"link out of a symlink": through(command{
+			Type: sendstream.CmdLink, Path: []byte("stolen"), Target: []byte("out/file"),
+		}),
+		"link into a symlink": through(command{
+			Type: sendstream.CmdLink, Path: []byte("out/new"), Target: []byte("mine"),
+		}),
+		"unlink in a symlink":       through(on(sendstream.CmdUnlink, "out/file")),
+		"rmdir in a symlink":        through(on(sendstream.CmdRmdir, "out/dir")),
+		"set_xattr in a symlink":    through(xattr),
+		"remove_xattr in a symlink": through(unxattr),
+		"chmod in a symlink":        through(command{Type: sendstream.CmdChmod, Path: []byte("out/file"), Mode: 0o4777}),
+		"chown in a symlink": through(command{
+			Type: sendstream.CmdChown, Path: []byte("out/file"), UID: 1, GID: 1,
+		}),
 		"utimes in a symlink":          through(on(sendstream.CmdUtimes, "out/file")),
 		"write in a symlink":           through(write("out/file")),
 		"truncate in a symlink":        through(on(sendstream.CmdTruncate, "out/file")),
 		"clone from a symlink's":       through(clone(claimed, "out/file")),
-		"relative symlink to the pool": {rule: beneath, honest: up, culprit: clone(claimed, "out/file")},
-		"chmod of a symlink":           {rule: "mode of a symbolic link", honest: file, culprit: command{Type: sendstream.CmdChmod, Path: []byte("out"), Mode: 0o4777}},
-		"write to a symlink":           {rule: regular, honest: file, culprit: write("out"), detail: "a symbolic link"},
-		"truncate of a symlink":        {rule: regular, honest: file, culprit: on(sendstream.CmdTruncate, "out")},
-		"clone to a symlink":           {rule: regular, honest: file, culprit: clone(claimed, "out")},
+		"relative symlink to the pool": {rule: beneath, setup: up, culprit: clone(claimed, "out/file")},
+		"chmod of a symlink": {
+			rule: "mode of a symbolic link", setup: file,
+			culprit: command{Type: sendstream.CmdChmod, Path: []byte("out"), Mode: 0o4777},
+		},
+		"write to a symlink":    {rule: regular, setup: file, culprit: write("out"), detail: "a symbolic link"},
+		"truncate of a symlink": {rule: regular, setup: file, culprit: on(sendstream.CmdTruncate, "out")},
+		"clone to a symlink":    {rule: regular, setup: file, culprit: clone(claimed, "out")},
 	}
 }
 
@@ -283,24 +313,24 @@ func intoSpecialFiles() map[string]hostile {
 	fallocate := on(sendstream.CmdFallocate, "null")
 	fallocate.Length = 4096
 	return map[string]hostile{
-		"write to a device":         {rule: regular, detail: "a device", honest: nodes, culprit: write("null")},
-		"write to a fifo":           {rule: regular, detail: "a fifo", honest: nodes, culprit: write("fifo")},
-		"write to a socket":         {rule: regular, detail: "a socket", honest: nodes, culprit: write("sock")},
-		"write to a directory":      {rule: regular, detail: "a directory", honest: nodes, culprit: write("dir")},
-		"truncate of a fifo":        {rule: regular, honest: nodes, culprit: on(sendstream.CmdTruncate, "fifo")},
-		"clone from a fifo":         {rule: regular, honest: nodes, culprit: clone(claimed, "fifo")},
-		"clone from a device":       {rule: regular, honest: nodes, culprit: clone(claimed, "null")},
-		"encoded write to a device": {rule: regular, version: 2, honest: nodes, culprit: encoded},
-		"fallocate of a device":     {rule: regular, version: 2, honest: nodes, culprit: fallocate},
+		"write to a device":         {rule: regular, detail: "a device", setup: nodes, culprit: write("null")},
+		"write to a fifo":           {rule: regular, detail: "a fifo", setup: nodes, culprit: write("fifo")},
+		"write to a socket":         {rule: regular, detail: "a socket", setup: nodes, culprit: write("sock")},
+		"write to a directory":      {rule: regular, detail: "a directory", setup: nodes, culprit: write("dir")},
+		"truncate of a fifo":        {rule: regular, setup: nodes, culprit: on(sendstream.CmdTruncate, "fifo")},
+		"clone from a fifo":         {rule: regular, setup: nodes, culprit: clone(claimed, "fifo")},
+		"clone from a device":       {rule: regular, setup: nodes, culprit: clone(claimed, "null")},
+		"encoded write to a device": {rule: regular, version: 2, setup: nodes, culprit: encoded},
+		"fallocate of a device":     {rule: regular, version: 2, setup: nodes, culprit: fallocate},
 	}
 }
 
 func clones(v victim) map[string]hostile {
 	mine := []command{mkfile("mine")}
 	return map[string]hostile{
-		"clone from a subvolume of the pool": {rule: source, honest: mine, culprit: clone(v.secret, "file")},
-		"clone from another's replica":       {rule: source, honest: mine, culprit: clone(v.foreign, "file")},
-		"clone from nowhere":                 {rule: source, honest: mine, culprit: clone(btrfs.UUID{}, "file")},
+		"clone from a subvolume of the pool": {rule: source, setup: mine, culprit: clone(v.secret, "file")},
+		"clone from another's replica":       {rule: source, setup: mine, culprit: clone(v.foreign, "file")},
+		"clone from nowhere":                 {rule: source, setup: mine, culprit: clone(btrfs.UUID{}, "file")},
 	}
 }
 
@@ -308,11 +338,18 @@ func misfits() map[string]hostile {
 	extent := on(sendstream.CmdUpdateExtent, "mine")
 	extent.Length = 4096
 	return map[string]hostile{
-		"file that is not there":   {rule: fits, culprit: write("nowhere")},
-		"file that is there":       {rule: fits, honest: []command{mkfile("a")}, culprit: mkfile("a")},
-		"file as a directory":      {rule: fits, honest: []command{mkfile("a")}, culprit: mkfile("a/b")},
-		"rmdir of a full one":      {rule: fits, honest: []command{on(sendstream.CmdMkdir, "d"), mkfile("d/f")}, culprit: on(sendstream.CmdRmdir, "d")},
-		"rename of what is not":    {rule: fits, culprit: command{Type: sendstream.CmdRename, Path: []byte("a"), To: []byte("b")}},
-		"stream without file data": {rule: "stream was made without file data", honest: []command{mkfile("mine")}, culprit: extent},
+		"file that is not there": {rule: fits, culprit: write("nowhere")},
+		"file that is there":     {rule: fits, setup: []command{mkfile("a")}, culprit: mkfile("a")},
+		"file as a directory":    {rule: fits, setup: []command{mkfile("a")}, culprit: mkfile("a/b")},
+		"rmdir of a full one": {
+			rule: fits, setup: []command{on(sendstream.CmdMkdir, "d"), mkfile("d/f")},
+			culprit: on(sendstream.CmdRmdir, "d"),
+		},
+		"rename of a missing file": {
+			rule: fits, culprit: command{Type: sendstream.CmdRename, Path: []byte("a"), To: []byte("b")},
+		},
+		"stream without file data": {
+			rule: "stream was made without file data", setup: []command{mkfile("mine")}, culprit: extent,
+		},
 	}
 }

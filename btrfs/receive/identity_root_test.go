@@ -14,9 +14,9 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// Of a share that btrfs receive made, and somebody made writable, all read-only
-// snapshots have one received UUID; here two such shares have the same.
-func TestSharesThatWereReceivedOnceAreReplicated(t *testing.T) {
+// If a share was created by btrfs receive and then made writable, all its read-only snapshots
+// have the same received UUID. Here two shares also have that UUID in common.
+func TestReceive_ShareWithReceivedUUID(t *testing.T) {
 	if !btrfstest.InPIDNamespace(t) {
 		return
 	}
@@ -40,7 +40,7 @@ func TestSharesThatWereReceivedOnceAreReplicated(t *testing.T) {
 				must(t, top.Close())
 			}
 			must(t, os.WriteFile(filepath.Join(at, fmt.Sprint("file ", i)), fmt.Append(nil, s.share.Name, i), 0o644))
-			if i == 2 { // as when it is handed over
+			if i == 2 { // as during a handover
 				must(t, s.source.Freeze(t.Context(), s.share))
 			}
 			snap := s.snapshot(t)
@@ -53,12 +53,13 @@ func TestSharesThatWereReceivedOnceAreReplicated(t *testing.T) {
 	}
 }
 
-// File systems of some age have birth times that no clock ever told.
-func TestABirthTimeOutOfRangeIsNoError(t *testing.T) {
+// Old file systems can contain invalid birth times.
+func TestReceive_InvalidBirthTime(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Mutate(s.dir(), 7, 50))
 	snap := s.snapshot(t)
-	rd, e := sendstream.NewReader(bytes.NewReader(s.send(t, formatV2, snap, btrfs.Snapshot{})), sendstream.Limits{}), sendstream.NewEncoder(2)
+	rd := sendstream.NewReader(bytes.NewReader(s.send(t, formatV2, snap, btrfs.Snapshot{})), sendstream.Limits{})
+	e := sendstream.NewEncoder(2)
 	for c := (sendstream.Command{}); c.Type != sendstream.CmdEnd; {
 		must(t, rd.Next(&c))
 		if c.Type == sendstream.CmdUtimes {

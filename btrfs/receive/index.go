@@ -34,12 +34,13 @@ type catalog struct {
 // listing is the content of one replica directory. It is immutable once stored.
 type listing struct {
 	version  btrfs.Version
-	complete bool // no read failed for a reason that may pass
+	complete bool // no read failed with a transient error
 	replica  Replica
-	sound    map[string]*stamped // by directory
+	intact   map[string]*stamped // by directory
 }
 
-// stamped is a sound snapshot with the state of its parts before they were read.
+// stamped is an intact snapshot with the stamps its subvolume and sidecar had before they were
+// read.
 type stamped struct {
 	Received
 	subvolume btrfs.Stamp
@@ -89,7 +90,7 @@ func (t *Target) read(ctx context.Context, c *catalog, at place) (Replica, error
 	var err error
 	l := c.listings[at].Load()
 	if !l.complete || l.version != c.version {
-		l, err = t.relist(ctx, at, c.version, l.sound)
+		l, err = t.relist(ctx, at, c.version, l.intact)
 		if err == nil {
 			c.listings[at].Store(l)
 		}
@@ -105,7 +106,7 @@ func (t *Target) read(ctx context.Context, c *catalog, at place) (Replica, error
 // relist reads a replica directory and reuses the known snapshots that are
 // unchanged. The listing is never nil.
 func (t *Target) relist(ctx context.Context, at place, v btrfs.Version, known map[string]*stamped) (*listing, error) {
-	l := &listing{version: v, complete: true, sound: make(map[string]*stamped, len(known))}
+	l := &listing{version: v, complete: true, intact: make(map[string]*stamped, len(known))}
 	dir, err := t.openPlace(at)
 	if errors.Is(err, fs.ErrNotExist) {
 		return l, nil
@@ -150,21 +151,21 @@ func (l *listing) inspect(dir *os.File, name string, known *stamped, stampOf fun
 	hasSidecar := unix.Fstatat(int(dir.Fd()), name+"/"+sidecarName, &st, unix.AT_SYMLINK_NOFOLLOW) == nil
 	sidecar := fileStamp{st.Ino, st.Size, st.Ctim}
 	if known != nil && known.sidecar == sidecar && known.subvolume == stampOf(known.ID) {
-		l.sound[name] = known
+		l.intact[name] = known
 		return known
 	}
-	if isRest(dir, name) {
+	if isRemnant(dir, name) {
 		return nil
 	}
 	s := &stamped{Received: Received{Dir: name}, sidecar: sidecar}
 	if err := s.read(dir); err != nil {
 		s.Problem = err.Error()
-		mayPass := errors.As(err, new(unix.Errno)) && !isAbsent(err)
-		l.complete = l.complete && !mayPass
+		transient := errors.As(err, new(unix.Errno)) && !isAbsent(err)
+		l.complete = l.complete && !transient
 	}
 	s.subvolume = stampOf(s.ID)
 	if s.Problem == "" && hasSidecar && s.subvolume != (btrfs.Stamp{}) {
-		l.sound[name] = s
+		l.intact[name] = s
 	}
 	return s
 }

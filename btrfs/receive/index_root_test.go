@@ -125,7 +125,8 @@ func TestIndex_IdleScanLeavesDeviceAlone(t *testing.T) {
 
 func TestShares_Mounted(t *testing.T) {
 	path, elsewhere := btrfstest.NewPool(t, btrfstest.PoolOptions{}).Path(), t.TempDir()
-	shellIn(t, path, "for s in bound default plain; do btrfs subvolume create $s; done; btrfs subvolume set-default default; sync -f .")
+	shellIn(t, path, "for s in bound default plain; do btrfs subvolume create $s; done; "+
+		"btrfs subvolume set-default default; sync -f .")
 	var indexed scanner
 	indexed.scan(t, path)
 	must(t, syscall.Mount(filepath.Join(path, "bound"), elsewhere, "", syscall.MS_BIND, ""))

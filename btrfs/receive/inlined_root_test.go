@@ -19,22 +19,22 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// receiver receives a stream of the snapshot "x" into the pool of a site and tells
-// where it is. The staged file "a" is at path meanwhile.
+// receiver receives the snapshot "x" into a site's pool and returns its directory. During the
+// receive, the staged file "a" matches path.
 type receiver struct {
 	path    string // glob pattern in the pool
 	receive func(t *testing.T, s *site, stream io.Reader) (dir string)
 }
 
-// TestBlockWrittenOutBeforeItsFileGoesOnIsSharedByNeitherReceiver is about what
-// [btrfstest.Sharing] forgives, and that it forgives no more.
-func TestBlockWrittenOutBeforeItsFileGoesOnIsSharedByNeitherReceiver(t *testing.T) {
+// If a block is flushed before its file grows, neither receiver shares it. [btrfstest.Sharing]
+// must tolerate exactly that difference.
+func TestReceive_EarlyFlushedBlockIsNotShared(t *testing.T) {
 	stream, grown := growing(t)
-	for who, r := range map[string]receiver{
+	for receiverName, r := range map[string]receiver{
 		"progs": {"x/a", byProgsTo},
 		"ours":  {".btrmesh/incoming/*/data/a", byTarget},
 	} {
-		t.Run(who, func(t *testing.T) {
+		t.Run(receiverName, func(t *testing.T) {
 			s := newSite(t, btrfstest.PoolOptions{}, compressed("zstd"))
 			atOnce := r.receive(t, s, bytes.NewReader(stream))
 			other := newSite(t, btrfstest.PoolOptions{}, compressed("zstd"))
@@ -48,11 +48,11 @@ func TestBlockWrittenOutBeforeItsFileGoesOnIsSharedByNeitherReceiver(t *testing.
 				t.Errorf("%d and %d bytes shared, want 11 blocks, and 9 when written out", want.Shared(), have.Shared())
 			}
 			var less, more btrfstest.Sharing
-			if lost, forgiven := less.Lost(want, have); lost != "" || forgiven != 2 {
-				t.Errorf("lost %q and forgiven %d blocks, want 2", lost, forgiven)
+			if lost, tolerated := less.Lost(want, have); lost != "" || tolerated != 2 {
+				t.Errorf("lost %q and tolerated %d blocks, want 2", lost, tolerated)
 			}
-			if lost, forgiven := more.Lost(have, want); lost != "" || forgiven != 0 {
-				t.Errorf("lost %q and forgiven %d blocks by writing nothing out", lost, forgiven)
+			if lost, tolerated := more.Lost(have, want); lost != "" || tolerated != 0 {
+				t.Errorf("lost %q and tolerated %d blocks without an early flush", lost, tolerated)
 			}
 		})
 	}
@@ -69,8 +69,8 @@ func wantEqualFiles(t *testing.T, a, b string) {
 	}
 }
 
-// growing is a stream of a file of ten blocks, the first of which comes alone, of a
-// clone of it all, and of one of that block; the first grown bytes end behind it.
+// growing returns a stream that writes one block of a file, appends nine more, and then clones
+// the whole file and its first block. grown is the stream offset after the first write.
 func growing(t *testing.T) (stream []byte, grown int) {
 	t.Helper()
 	text := bytes.Repeat([]byte("all work and no play "), 2000)
@@ -98,7 +98,7 @@ func growing(t *testing.T) (stream []byte, grown int) {
 	return e.Bytes(), grown
 }
 
-// byProgsTo receives by btrfs receive.
+// byProgsTo receives a stream with btrfs receive.
 func byProgsTo(t *testing.T, s *site, stream io.Reader) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "btrfs", "receive", s.pool.Path())
@@ -119,7 +119,7 @@ func byTarget(t *testing.T, s *site, stream io.Reader) string {
 	return s.data(t, got)
 }
 
-// pause is a reader of nothing that does something first.
+// pause is a reader that calls the function and then returns io.EOF.
 type pause func() error
 
 func (p pause) Read([]byte) (int, error) {
@@ -149,7 +149,7 @@ func (s *site) writeOut(ctx context.Context, pattern string) error {
 	}
 }
 
-func TestFileThatGoesOnBehindAnInlineExtentIsReceived(t *testing.T) {
+func TestReceive_DataAfterInlineExtent(t *testing.T) {
 	text := bytes.Repeat([]byte("all work and no play "), 2000)
 	for _, with := range []string{"zstd", "zlib", "lzo"} {
 		t.Run(with, func(t *testing.T) {

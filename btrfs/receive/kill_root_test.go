@@ -21,14 +21,13 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// receiveInto makes the test binary a process that receives its standard input,
-// to be killed.
-var receiveInto = flag.String("receive-into", "", "path of the pool to receive into, then leave")
+// receiveInto runs the test binary as a child that receives standard input until it is killed.
+var receiveInto = flag.String("receive-into", "", "path of the pool to receive into before exiting")
 
 var receiveSpec = flag.String("receive-spec", "", "what to receive, as hexadecimal gob")
 
-// deleteIn makes the test binary a process that deletes, to be killed.
-var deleteIn = flag.String("delete-in", "", "path of the pool to delete all snapshots in that may be, then leave")
+// deleteIn runs the test binary as a child that deletes snapshots until it is killed.
+var deleteIn = flag.String("delete-in", "", "path of the pool to prune before exiting")
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -62,8 +61,7 @@ func receiveInput(ctx context.Context, path, text string) error {
 	return err
 }
 
-// receiveAndDie receives in a process of its own, which is killed some time after
-// n bytes went to it.
+// receiveAndDie writes n bytes to a receiving child process and kills it after a delay.
 func (s *site) receiveAndDie(t *testing.T, spec receive.Spec, stream []byte, n int, after time.Duration) {
 	t.Helper()
 	var text strings.Builder
@@ -71,21 +69,21 @@ func (s *site) receiveAndDie(t *testing.T, spec receive.Spec, stream []byte, n i
 	child := exec.CommandContext(t.Context(), os.Args[0], "-receive-into", s.pool.Path(), "-receive-spec", text.String())
 	in, err := child.StdinPipe()
 	must(t, err)
-	var said bytes.Buffer
-	child.Stderr = &said
+	var stderr bytes.Buffer
+	child.Stderr = &stderr
 	must(t, child.Start())
 	if _, err := in.Write(stream[:n]); err != nil {
-		t.Errorf("%v: %s", err, said.String())
+		t.Errorf("%v: %s", err, stderr.String())
 	}
 	<-time.After(after)
 	must(t, child.Process.Kill())
-	_ = child.Wait() // says that it was killed
-	if said.Len() > 0 {
-		t.Errorf("the receiver said %s", said.String())
+	_ = child.Wait() // reports the kill
+	if stderr.Len() > 0 {
+		t.Errorf("receiver stderr: %s", stderr.String())
 	}
 }
 
-func TestKilledProcessGoesOnFromItsLastCheckpoint(t *testing.T) {
+func TestResume_AfterKill(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		t.Run(f.name, func(t *testing.T) {
 			s := newSite(t, compressed("zstd"), btrfstest.PoolOptions{})

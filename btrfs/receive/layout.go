@@ -23,18 +23,18 @@ const (
 	dataName     = "data"
 	sidecarName  = "snapshot.json"
 	latestName   = "latest"
-	newLatest    = ".latest" // latest before it is moved into place
+	newLatest    = ".latest" // temporary name used to replace latest atomically
 	markName     = "promoted.json"
 )
 
 // maxComponent is the longest name of a directory entry, in bytes.
 const maxComponent = 255
 
-// shortID is how many characters of an appliance ID tell two of one name apart.
+// shortID is the length of the ID prefix that distinguishes appliances with the same name.
 const shortID = 7
 
-// escape makes any text one component of a path: "%", "/", control characters
-// and a leading "." become %XX. Different texts stay different.
+// escape encodes text as a single path component: "%", "/", control characters and a leading
+// "." become %XX. Distinct inputs yield distinct results.
 func escape(text string) string {
 	var b strings.Builder
 	for i := range len(text) {
@@ -55,27 +55,27 @@ func component(text string) (string, error) {
 		return "", errors.New("it is empty")
 	}
 	if len(name) > maxComponent {
-		return "", fmt.Errorf("it has %d bytes as a directory name, at most %d fit", len(name), maxComponent)
+		return "", fmt.Errorf("directory name is %d bytes long, the limit is %d", len(name), maxComponent)
 	}
 	return name, nil
 }
 
-// sourceNames lists the directories under replicas/ that a source may have, the
-// wanted one first. A later one is for when those before belong to another
-// source of the same name.
+// sourceNames returns the candidate directories for a source under replicas/, in order of
+// preference. Later ones resolve conflicts between sources with the same name.
 func sourceNames(name, id string) []string {
 	short := id[:min(shortID, len(id))]
 	return []string{escape(name), escape(name) + "-" + short, escape(name) + "-" + id}
 }
 
-// place is where a replica lies under replicas/: two directory names.
+// place holds the two directory names that locate a replica under replicas/.
 type place struct{ source, share string }
 
 func (p place) path(pool string) string {
 	return filepath.Join(pool, ".btrmesh", replicasName, p.source, p.share)
 }
 
-// below is the path from .btrmesh to the place, or to an entry of it.
+// below returns the path of the entry name in p, or of p if name is empty, relative to
+// .btrmesh.
 func (p place) below(name string) string {
 	path := replicasName + "/" + p.source + "/" + p.share
 	if name != "" {
@@ -84,9 +84,9 @@ func (p place) below(name string) string {
 	return path
 }
 
-// locate decides where the next snapshot of a replica goes: where the others
-// are, even if the source has another name by now, or into the first directory
-// of its name that does not belong to another source. Called in turn.
+// locate returns the directory for a replica's next snapshot. An existing replica keeps its
+// directory even if the source was renamed. A new one gets the first candidate that no other
+// source owns. The caller must hold the lock.
 func (t *Target) locate(ctx context.Context, replica Replica, found bool, s *Spec) (place, error) {
 	if found {
 		return replica.place, nil
@@ -106,7 +106,7 @@ func (t *Target) locate(ctx context.Context, replica Replica, found bool, s *Spe
 
 // owner returns the ID of the source that replicas/name belongs to, or "" if it is free.
 func (t *Target) owner(ctx context.Context, name string) (string, error) {
-	c, unlisted := t.catalog(ctx)
+	c, listErr := t.catalog(ctx)
 	for _, at := range c.places {
 		if at.source != name {
 			continue
@@ -115,11 +115,10 @@ func (t *Target) owner(ctx context.Context, name string) (string, error) {
 			return r.Source, err
 		}
 	}
-	return "", unlisted
+	return "", listErr
 }
 
-// setLatest makes latest in the directory of a replica point to the data of the
-// snapshot name, at once or not at all.
+// setLatest atomically points the replica's latest symlink to the data of the named snapshot.
 func setLatest(replica *os.File, name string) error {
 	fd, want := int(replica.Fd()), name+"/"+dataName
 	if readLatest(replica) == want {
@@ -137,7 +136,7 @@ func setLatest(replica *os.File, name string) error {
 	return nil
 }
 
-// readLatest returns where latest points to, "" if it is not a link.
+// readLatest returns the target of the latest symlink, or "" if it cannot be read.
 func readLatest(replica *os.File) string {
 	var b [2 * maxComponent]byte
 	n, err := unix.Readlinkat(int(replica.Fd()), latestName, b[:])

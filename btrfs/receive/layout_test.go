@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestEscapedTextIsOneComponentAndUnambiguous(t *testing.T) {
+func TestEscape_SingleComponent(t *testing.T) {
 	for text, want := range map[string]string{
 		"photos":        "photos",
 		"home/ann":      "home%2Fann",
@@ -22,7 +22,7 @@ func TestEscapedTextIsOneComponentAndUnambiguous(t *testing.T) {
 	}
 }
 
-func TestComponentThatDoesNotFitIsRefused(t *testing.T) {
+func TestComponent_InvalidLength(t *testing.T) {
 	for _, text := range []string{"", strings.Repeat("x", 256), strings.Repeat("/", 86)} {
 		if name, err := component(text); err == nil {
 			t.Errorf("component(%.20q) = %q, want an error", text, name)

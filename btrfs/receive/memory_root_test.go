@@ -19,17 +19,18 @@ import (
 )
 
 var (
-	memoryFiles = flag.Int("memory.files", 10000, "files of TestMemoryDoesNotGrowWithTheTree")
-	memoryPeak  = flag.Int64("memory.peak", 0, "most memory its process may ever have had, in bytes; 0: any")
+	memoryFiles = flag.Int("memory.files", 10000, "files of TestApply_BoundedMemory")
+	memoryPeak  = flag.Int64("memory.peak", 0, "peak memory limit in bytes; 0 disables the check")
 )
 
-func TestMemoryDoesNotGrowWithTheTree(t *testing.T) {
+func TestApply_BoundedMemory(t *testing.T) {
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{Size: 16 << 30})
 	dir, err := os.Open(pool.Path())
 	must(t, err)
 	defer func() { must(t, dir.Close()) }()
 	before := heap()
-	applied, err := receive.Apply(t.Context(), dir, sendstream.NewReader(&forest{files: *memoryFiles}, sendstream.Limits{}), receive.Options{Name: "forest"})
+	applied, err := receive.Apply(t.Context(), dir,
+		sendstream.NewReader(&treeStream{files: *memoryFiles}, sendstream.Limits{}), receive.Options{Name: "forest"})
 	must(t, err)
 	defer func() { must(t, applied.Root.Close()) }()
 	if grown := heap() - before; grown > 4<<20 {
@@ -40,20 +41,21 @@ func TestMemoryDoesNotGrowWithTheTree(t *testing.T) {
 	}
 }
 
-// The process is one of its own: others have made this one large.
-func TestReceiveOfAHugeTreeTakesLessThan100MiB(t *testing.T) {
+// The measurement runs in a child process, because other tests have raised this one's peak
+// memory.
+func TestApply_HugeTreeUnder100MiB(t *testing.T) {
 	files := inLongForm(100_000, 1_000_000)
-	child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^TestMemoryDoesNotGrowWithTheTree$",
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^TestApply_BoundedMemory$",
 		fmt.Sprintf("-memory.files=%d", files), fmt.Sprintf("-memory.peak=%d", 100<<20))
 	out, err := child.CombinedOutput()
-	if err != nil || !bytes.Contains(out, []byte("--- PASS: TestMemoryDoesNotGrowWithTheTree")) {
+	if err != nil || !bytes.Contains(out, []byte("--- PASS: TestApply_BoundedMemory")) {
 		t.Errorf("%d files: %v\n%s", files, err, out)
 	}
 	t.Logf("%s", out)
 }
 
-// peak is the most physical memory that the process ever had, in bytes: VmHWM of
-// proc_pid_status(5), which is in units of 1024 bytes.
+// peak returns the process's peak resident memory in bytes. It reads VmHWM, which
+// proc_pid_status(5) gives in KiB.
 func peak(t *testing.T) int64 {
 	t.Helper()
 	status, err := os.ReadFile("/proc/self/status")
@@ -65,7 +67,7 @@ func peak(t *testing.T) int64 {
 			return kib << 10
 		}
 	}
-	t.Fatal("the kernel does not say how much memory the process had")
+	t.Fatal("no VmHWM in /proc/self/status")
 	return 0
 }
 
@@ -77,13 +79,13 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// forest reads as the stream of a tree of that many files, 50 in a directory.
-type forest struct {
+// treeStream generates the stream of a tree with the given number of files, 50 per directory.
+type treeStream struct {
 	files, done int
 	buf         []byte
 }
 
-func (f *forest) Read(p []byte) (int, error) {
+func (f *treeStream) Read(p []byte) (int, error) {
 	if len(f.buf) == 0 {
 		if f.done > f.files {
 			return 0, io.EOF
@@ -96,8 +98,8 @@ func (f *forest) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next encodes the commands of one file, and of its directory before the first.
-func (f *forest) next() []byte {
+// next encodes the commands for the next file, preceded by its directory if that is new.
+func (f *treeStream) next() []byte {
 	e := sendstream.NewEncoder(1)
 	header := len(e.Bytes())
 	add := func(c command) {
@@ -121,7 +123,7 @@ func (f *forest) next() []byte {
 	return e.Bytes()[header:]
 }
 
-func (f *forest) entry(add func(command), kind sendstream.Type, ino int, path string) {
+func (f *treeStream) entry(add func(command), kind sendstream.Type, ino int, path string) {
 	temporary, at := fmt.Appendf(nil, "o%d-7-0", ino), []byte(path)
 	add(command{Type: kind, Path: temporary, Ino: uint64(ino)})
 	add(command{Type: sendstream.CmdRename, Path: temporary, To: at})

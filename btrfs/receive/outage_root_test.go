@@ -19,9 +19,9 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// mount makes the image the target while f runs. One kernel mounts a file system
-// but once, so a copy of an image needs the original unmounted. The kernel commits nothing
-// of its own accord: of an image that changes while it is copied, the copy is of no moment.
+// mount uses an image as the target while f runs. A copy of an image can be mounted only after
+// the original is unmounted. A long commit interval keeps the image from changing while it is
+// copied, which would make the copy inconsistent.
 func (s *site) mount(t *testing.T, file string, f func()) {
 	t.Helper()
 	s.mountWith(t, file, "commit=300", f)
@@ -48,8 +48,7 @@ func copyImage(t *testing.T, from, to string) {
 	must(t, exec.CommandContext(t.Context(), "cp", "--sparse=always", from, to).Run())
 }
 
-// outage is a site with a share in two states and the image of a target that has
-// the first of them.
+// outage is a site with two snapshots and a target image that holds the first.
 type outage struct {
 	*site
 	f             format
@@ -73,14 +72,14 @@ func newOutage(t *testing.T, f format) *outage {
 
 func (o *outage) file(name string) string { return filepath.Join(o.dir, name) }
 
-func TestPowerCutAtAnyPointOfARunLosesNothingThatIsVisible(t *testing.T) {
+func TestResume_AfterPowerLoss(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		t.Run(f.name, func(t *testing.T) {
 			o := newOutage(t, f)
 			for i := range inLongForm(2, 10) {
 				copyImage(t, o.file("before"), o.file("live"))
 				o.mount(t, o.file("live"), func() { o.cutPower(t) })
-				o.mount(t, o.file("cut"), func() { o.goOn(t) })
+				o.mount(t, o.file("cut"), func() { o.resume(t) })
 				o.mount(t, o.file("committed"), func() { o.wantBoth(t) })
 				if t.Failed() {
 					t.Fatalf("at point %d", i)
@@ -90,7 +89,7 @@ func TestPowerCutAtAnyPointOfARunLosesNothingThatIsVisible(t *testing.T) {
 	}
 }
 
-// cutPower receives some of the second snapshot, during which the power goes.
+// cutPower simulates a power failure while the second snapshot is being received.
 func (o *outage) cutPower(t *testing.T) {
 	t.Helper()
 	spec, stream := o.rest(t, o.f, o.second, o.first)
@@ -103,7 +102,7 @@ func (o *outage) cutPower(t *testing.T) {
 	}
 }
 
-// during is a reader that does something when its turn comes.
+// during is a reader that calls the function and then returns io.EOF.
 type during func()
 
 func (d during) Read([]byte) (int, error) {
@@ -111,9 +110,9 @@ func (d during) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// goOn sees that the first snapshot is whole and the second not there, and
-// receives the rest of it. Power goes right after that.
-func (o *outage) goOn(t *testing.T) {
+// resume checks that only the first snapshot is visible and intact, finishes the second, and
+// simulates another power failure.
+func (o *outage) resume(t *testing.T) {
 	t.Helper()
 	_, err := o.target.Sweep(t.Context())
 	must(t, err)
@@ -130,7 +129,7 @@ func (o *outage) goOn(t *testing.T) {
 	copyImage(t, o.file("cut"), o.file("committed"))
 }
 
-// wantBoth wants both snapshots, whole.
+// wantBoth checks that both snapshots are intact.
 func (o *outage) wantBoth(t *testing.T) {
 	t.Helper()
 	got := o.replica(t).Snapshots
@@ -141,7 +140,7 @@ func (o *outage) wantBoth(t *testing.T) {
 	wantSame(t, o.at(o.second), o.latest(t))
 }
 
-func TestCommittedSnapshotSurvivesAPowerCut(t *testing.T) {
+func TestCommit_SurvivesPowerLoss(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Fill(s.dir(), 300, 100, 20000, 1))
 	must(t, btrfstest.Mutate(s.dir(), 1, 200))
@@ -156,9 +155,9 @@ func TestCommittedSnapshotSurvivesAPowerCut(t *testing.T) {
 	s.wantProgsToFail(t, snap)
 }
 
-// afterPowerCut does something on a fresh pool, cuts the power at once and looks
-// at what is left.
-func (s *site) afterPowerCut(t *testing.T, do, look func()) {
+// afterPowerCut calls do on a fresh pool, simulates a power failure, and calls inspect on the
+// remounted pool.
+func (s *site) afterPowerCut(t *testing.T, do, inspect func()) {
 	t.Helper()
 	dir := t.TempDir()
 	live, cut := filepath.Join(dir, "live"), filepath.Join(dir, "cut")
@@ -167,11 +166,11 @@ func (s *site) afterPowerCut(t *testing.T, do, look func()) {
 		do()
 		copyImage(t, live, cut)
 	})
-	s.mount(t, cut, look)
+	s.mount(t, cut, inspect)
 }
 
-// wantProgsToFail makes sure that the test can fail: in a few tries, what btrfs
-// receive leaves after the same power cut differs from the source.
+// wantProgsToFail validates the simulation: within a few attempts, btrfs receive must lose
+// data in the same power failure.
 func (s *site) wantProgsToFail(t *testing.T, snap btrfs.Snapshot) {
 	t.Helper()
 	stream := s.send(t, formatV1, snap, btrfs.Snapshot{})
@@ -189,8 +188,8 @@ func (s *site) wantProgsToFail(t *testing.T, snap btrfs.Snapshot) {
 	t.Error("btrfs receive lost nothing either: the power was not cut")
 }
 
-// countLost counts the entries of want that the subvolume name has not or has
-// otherwise. The root is not among them: progs get its time wrong at times.
+// countLost counts the entries of want that are missing or different in the named subvolume.
+// It ignores the root, whose time btrfs-progs sometimes gets wrong.
 func (s *site) countLost(t *testing.T, want btrfstest.Tree, name string) int {
 	t.Helper()
 	dir := filepath.Join(s.pool.Path(), name)

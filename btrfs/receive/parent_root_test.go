@@ -18,24 +18,24 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// spoil changes a received snapshot by way of a writable spell, which keeps its
+// corrupt modifies a received snapshot by making it temporarily writable, which preserves its
 // received UUID.
-func (s *site) spoil(t *testing.T, got receive.Received) {
+func (s *site) corrupt(t *testing.T, got receive.Received) {
 	t.Helper()
 	data, err := os.Open(s.data(t, got))
 	must(t, err)
 	defer func() { must(t, data.Close()) }()
-	time.Sleep(20 * time.Millisecond) // the clock of ctime ticks every 10 ms at the least
+	time.Sleep(20 * time.Millisecond) // ctime has a granularity of up to 10 ms
 	must(t, btrfs.SetReadOnly(data, false))
 	must(t, os.WriteFile(filepath.Join(data.Name(), "file"), []byte("changed here"), 0o644))
 	must(t, btrfs.SetReadOnly(data, true))
 	must(t, btrfs.Sync(data))
 }
 
-func TestModifiedParentIsRefused(t *testing.T) {
+func TestReceive_RejectsModifiedParent(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	newest := s.replica(t).Snapshots[2]
-	s.spoil(t, newest)
+	s.corrupt(t, newest)
 	if got := s.replica(t).Snapshots[2]; !got.Modified || got.Problem == "" {
 		t.Fatalf("not seen as modified: %+v", got)
 	}
@@ -45,12 +45,12 @@ func TestModifiedParentIsRefused(t *testing.T) {
 		t.Errorf("%v, want ErrModified", err)
 	}
 	s.wantNothingStaged(t)
-	// The one before is a parent still.
+	// The previous snapshot is still a valid parent.
 	got := s.receive(t, formatV1, next, snaps[1])
 	wantSame(t, s.at(next), s.data(t, got))
 }
 
-func TestUseAsAParentOrForARestoreIsNoModification(t *testing.T) {
+func TestReplica_UnmodifiedByParentUseOrRestore(t *testing.T) {
 	s, _ := threeSnapshots(t)
 	got := s.replica(t).Snapshots[0]
 	data, err := os.Open(s.data(t, got))
@@ -69,7 +69,7 @@ func TestUseAsAParentOrForARestoreIsNoModification(t *testing.T) {
 	}
 }
 
-func TestMissingParentIsRefusedBeforeTheStreamIsRead(t *testing.T) {
+func TestReceive_RejectsMissingParentEarly(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	spec := s.spec(s.snapshot(t), snaps[2])
 	spec.Parent = btrfs.UUID{1}
@@ -78,7 +78,7 @@ func TestMissingParentIsRefusedBeforeTheStreamIsRead(t *testing.T) {
 	}
 }
 
-func TestStreamMustCarryWhatWasAgreedOn(t *testing.T) {
+func TestReceive_RejectsSpecMismatch(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	must(t, os.WriteFile(filepath.Join(s.dir(), "new"), []byte("new"), 0o644))
 	next := s.snapshot(t)
@@ -105,12 +105,12 @@ func TestStreamMustCarryWhatWasAgreedOn(t *testing.T) {
 	must(t, err)
 }
 
-func TestWayBackAfterAFailoverIsIncremental(t *testing.T) {
+func TestFailback_Incremental(t *testing.T) {
 	s, snaps := threeSnapshots(t)
-	s.wayBack(t, snaps[2], "new")
+	s.failBack(t, snaps[2], "new")
 }
 
-func TestWayBackBringsWhatWasPutInPlaceOfANestedSubvolume(t *testing.T) {
+func TestFailback_ReplacedNestedSubvolume(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, os.Mkdir(filepath.Join(s.dir(), "dir"), 0o755))
 	s.subvolume(t, "dir/albums")
@@ -118,12 +118,12 @@ func TestWayBackBringsWhatWasPutInPlaceOfANestedSubvolume(t *testing.T) {
 	snap := s.snapshot(t)
 	s.receive(t, formatV1, snap, btrfs.Snapshot{})
 	must(t, os.RemoveAll(filepath.Join(s.dir(), "deleted later")))
-	s.wayBack(t, snap, "dir/albums/new", "deleted later/new")
+	s.failBack(t, snap, "dir/albums/new", "deleted later/new")
 }
 
-// wayBack promotes the replica of base, makes files in there, and brings that to the
-// source, where base is the parent.
-func (s *site) wayBack(t *testing.T, base btrfs.Snapshot, files ...string) {
+// failBack promotes the replica of base, adds files, and sends the result to the source with
+// base as the parent.
+func (s *site) failBack(t *testing.T, base btrfs.Snapshot, files ...string) {
 	t.Helper()
 	// On the target: promote the newest replica, change it, snapshot it.
 	root, err := os.Open(s.pool.Path())
@@ -143,16 +143,18 @@ func (s *site) wayBack(t *testing.T, base btrfs.Snapshot, files ...string) {
 	received, err := btrfs.Info(data)
 	must(t, err)
 	var stream bytes.Buffer
-	_, err = btrfstest.Send(t.Context(), s.pool, &stream, btrfs.SendRequest{Snapshot: snap.UUID, Parent: received.UUID, Version: 1})
+	_, err = btrfstest.Send(t.Context(), s.pool, &stream, btrfs.SendRequest{
+		Snapshot: snap.UUID, Parent: received.UUID, Version: 1,
+	})
 	must(t, err)
-	// At the source: its own snapshot is the parent, if it is named.
+	// The source accepts its own snapshot as the parent only if Spec.Own lists it.
 	back := receive.NewTarget(s.source, discard())
 	spec := receive.Spec{Subject: receive.Subject{
 		Source: "8BBBBBBBBBBB", SourceName: "nas-b", Share: "promoted", Run: 1,
 		Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time, Parent: base.UUID,
 	}}
 	if _, err := back.Receive(t.Context(), spec, bytes.NewReader(stream.Bytes())); !errors.Is(err, receive.ErrNoParent) {
-		t.Errorf("without a word: %v", err)
+		t.Errorf("without Spec.Own: %v, want ErrNoParent", err)
 	}
 	spec.Own = []btrfs.Snapshot{base}
 	_, err = back.Receive(t.Context(), spec, bytes.NewReader(stream.Bytes()))

@@ -36,7 +36,7 @@ func (s *site) reflink(t *testing.T, from, to string) {
 	must(t, unix.IoctlFileClone(int(copied.Fd()), int(source.Fd())))
 }
 
-func TestCloneThatThePoolRefusesIsCopied(t *testing.T) {
+func TestClone_FallsBackToCopy(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{Mount: "nodatasum"})
 	content := bytes.Repeat([]byte("0123456789"), 50_001)
 	must(t, os.WriteFile(filepath.Join(s.dir(), "film"), content, 0o644))
@@ -49,23 +49,23 @@ func TestCloneThatThePoolRefusesIsCopied(t *testing.T) {
 	wantSame(t, s.at(second), s.data(t, s.receive(t, formatV1, second, first)))
 }
 
-func TestACLOnAPoolWithoutIsNamedWithItsCure(t *testing.T) {
+func TestReceive_UnsupportedACLHint(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{Mount: "noacl"})
 	must(t, os.Mkdir(filepath.Join(s.dir(), "dir"), 0o755))
 	must(t, unix.Setxattr(filepath.Join(s.dir(), "dir"), "system.posix_acl_default", someACL, 0))
 	snap := s.snapshot(t)
 	stream := s.send(t, formatV1, snap, btrfs.Snapshot{})
 	_, err := s.target.Receive(t.Context(), s.spec(snap, btrfs.Snapshot{}), bytes.NewReader(stream))
-	cure := "mount -o remount,acl " + s.pool.Path()
-	if err == nil || !strings.Contains(err.Error(), `"dir"`) || !strings.Contains(err.Error(), cure) {
-		t.Fatalf("error %v, want one with the path and %q", err, cure)
+	hint := "mount -o remount,acl " + s.pool.Path()
+	if err == nil || !strings.Contains(err.Error(), `"dir"`) || !strings.Contains(err.Error(), hint) {
+		t.Fatalf("error %v, want one with the path and %q", err, hint)
 	}
 	s.remount(t, "acl")
 	wantSame(t, s.at(snap), s.data(t, s.receiveStream(t, s.spec(snap, btrfs.Snapshot{}), stream)))
 }
 
-// A short command could otherwise fill the pool, whatever was granted.
-func TestCopyInsteadOfACloneCountsAsSpace(t *testing.T) {
+// Otherwise a short command could fill the pool regardless of the space limit.
+func TestClone_CopyCountsTowardLimit(t *testing.T) {
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{})
 	e := sendstream.NewEncoder(1)
 	for _, c := range []command{
@@ -73,7 +73,10 @@ func TestCopyInsteadOfACloneCountsAsSpace(t *testing.T) {
 		mkfile("hole"),
 		{Type: sendstream.CmdTruncate, Path: []byte("hole"), Length: 1 << 40},
 		mkfile("file"),
-		{Type: sendstream.CmdClone, Path: []byte("file"), CloneUUID: claimed, CloneCTransID: 5, ClonePath: []byte("hole"), CloneLen: 1<<40 - 1},
+		{
+			Type: sendstream.CmdClone, Path: []byte("file"), CloneUUID: claimed, CloneCTransID: 5,
+			ClonePath: []byte("hole"), CloneLen: 1<<40 - 1,
+		},
 		{Type: sendstream.CmdEnd},
 	} {
 		must(t, e.Append(&c))
@@ -86,9 +89,10 @@ func TestCopyInsteadOfACloneCountsAsSpace(t *testing.T) {
 		want   error
 	}{
 		"limited":   {sendstream.Limits{MaxSpace: 1 << 20}, sendstream.ErrTooMuch},
-		"unlimited": {sendstream.Limits{}, sendstream.ErrInvalid}, // no disk is filled first
+		"unlimited": {sendstream.Limits{}, sendstream.ErrInvalid}, // rejected before it fills the disk
 	} {
-		_, err = receive.Apply(t.Context(), dir, sendstream.NewReader(bytes.NewReader(e.Bytes()), c.limits), receive.Options{Name: name})
+		_, err = receive.Apply(t.Context(), dir, sendstream.NewReader(bytes.NewReader(e.Bytes()), c.limits),
+			receive.Options{Name: name})
 		if !errors.Is(err, c.want) {
 			t.Errorf("%s: error %v, want %v", name, err, c.want)
 		}

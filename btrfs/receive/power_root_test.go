@@ -15,9 +15,9 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// The kernel commits whenever it likes, and then has metadata on disk whose data
-// may still be in memory. That is the worst moment for the power to go.
-func TestPowerCutAfterACommitAtAnyStepShowsNothingOrTheWholeSnapshot(t *testing.T) {
+// The kernel can commit metadata at any time while the data is still in memory. That is the
+// worst case for a power failure.
+func TestCommit_AtomicOnPowerLoss(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Fill(s.dir(), 200, 100, 20000, 1))
 	first := s.snapshot(t)

@@ -15,11 +15,11 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-func TestRestoredSnapshotIsAWritableShareAndTheReplicaAsBefore(t *testing.T) {
+func TestRestore_CreatesWritableShare(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	must(t, os.Mkdir(filepath.Join(s.pool.Path(), "home"), 0o755))
 	before := s.replica(t)
-	must(t, os.Mkdir(filepath.Join(s.pool.Path(), "home", "old"), 0o755)) // empty: it gives way
+	must(t, os.Mkdir(filepath.Join(s.pool.Path(), "home", "old"), 0o755)) // an empty directory is replaced
 	for i, name := range []string{"rescue", "home/old"} {
 		must(t, s.target.Restore(t.Context(), before.Snapshots[i], name))
 		wantSame(t, s.at(snaps[i]), filepath.Join(s.pool.Path(), name))
@@ -48,7 +48,7 @@ func TestRestoredSnapshotIsAWritableShareAndTheReplicaAsBefore(t *testing.T) {
 	}
 }
 
-func TestARestoreIsTriedWhereNobodySeesIt(t *testing.T) {
+func TestTry_UsesTemporaryCopy(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	replica := s.replica(t)
 	incoming := filepath.Join(s.pool.Path(), ".btrmesh", "incoming")
@@ -57,21 +57,21 @@ func TestARestoreIsTriedWhereNobodySeesIt(t *testing.T) {
 		err := s.target.Try(t.Context(), replica.Snapshots[1], func(root *os.File) error {
 			entries, err := os.ReadDir(incoming)
 			if err != nil || len(entries) != 1 {
-				t.Fatalf("restored is %v, %v", entries, err)
+				t.Fatalf("staging holds %v, %v", entries, err)
 			}
 			wantSame(t, s.at(snaps[1]), filepath.Join(incoming, entries[0].Name()))
 			return want
 		})
 		if !errors.Is(err, want) {
-			t.Errorf("it ends with %v, want %v", err, want)
+			t.Errorf("Try() = %v, want %v", err, want)
 		}
 		if left, err := os.ReadDir(incoming); err != nil || len(left) != 0 {
-			t.Errorf("left are %v, %v", left, err)
+			t.Errorf("remaining: %v, %v", left, err)
 		}
 	}
 }
 
-func TestPromotedReplicaIsMarked(t *testing.T) {
+func TestPromote_MarksReplica(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	replica := s.replica(t)
 	mark, err := s.target.Promote(t.Context(), replica, replica.Snapshots[2], shareName)
@@ -87,16 +87,17 @@ func TestPromotedReplicaIsMarked(t *testing.T) {
 	if got := s.replica(t).Promoted; got == nil || *got != want {
 		t.Errorf("found the mark %+v, want %+v", got, want)
 	}
-	if again, err := s.target.Promote(t.Context(), replica, replica.Snapshots[2], "other"); again != want || !errors.Is(err, receive.ErrPromoted) {
+	again, err := s.target.Promote(t.Context(), replica, replica.Snapshots[2], "other")
+	if again != want || !errors.Is(err, receive.ErrPromoted) {
 		t.Errorf("promoted again: %+v, %v", again, err)
 	}
-	s.deleted(t, shareName)
+	s.deleteShare(t, shareName)
 	if got := s.replica(t).Promoted; got != nil {
 		t.Errorf("still marked though the share is gone: %+v", got)
 	}
 	_, err = s.target.Promote(t.Context(), replica, replica.Snapshots[2], shareName)
 	must(t, err)
-	// Another share takes over at the source, as after the way home.
+	// A different share takes over at the source, as after a failback.
 	next := s.snapshot(t)
 	spec := s.spec(next, snaps[2])
 	spec.ShareUUID = btrfs.UUID{1}
@@ -108,17 +109,17 @@ func TestPromotedReplicaIsMarked(t *testing.T) {
 	must(t, err)
 }
 
-// deleted deletes a share on the target.
-func (s *site) deleted(t *testing.T, name string) {
+// deleteShare deletes a share on the target.
+func (s *site) deleteShare(t *testing.T, name string) {
 	t.Helper()
 	share, err := s.pool.Share(t.Context(), name)
 	must(t, err)
 	must(t, s.pool.DeleteByID(share.ID))
 }
 
-// A kill after the share was made, and before the replica was marked, leaves what a
-// restore does.
-func TestKilledPromotionIsCompletedByTheNextOne(t *testing.T) {
+// A kill between creating the share and marking the replica leaves the same state as a
+// restore.
+func TestPromote_RetryAfterKill(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	replica := s.replica(t)
 	must(t, s.target.Restore(t.Context(), replica.Snapshots[2], "live"))
@@ -131,7 +132,7 @@ func TestKilledPromotionIsCompletedByTheNextOne(t *testing.T) {
 	wantSame(t, s.at(snaps[2]), share.Path)
 }
 
-func TestPromotionTakesNoNameOfSomethingElse(t *testing.T) {
+func TestPromote_RejectsNameInUse(t *testing.T) {
 	s, _ := threeSnapshots(t)
 	replica := s.replica(t)
 	must(t, s.target.Restore(t.Context(), replica.Snapshots[1], "older"))
@@ -149,13 +150,13 @@ func TestPromotionTakesNoNameOfSomethingElse(t *testing.T) {
 	}
 }
 
-func TestPromotionThatCannotBeMarkedIsCompletedLater(t *testing.T) {
+func TestPromote_RetryAfterMarkerFailure(t *testing.T) {
 	s, _ := threeSnapshots(t)
 	replica := s.replica(t)
 	must(t, exec.Command("chattr", "+i", replica.Path).Run())
-	t.Cleanup(func() { _ = exec.Command("chattr", "-i", replica.Path).Run() }) // it may be off already
+	t.Cleanup(func() { _ = exec.Command("chattr", "-i", replica.Path).Run() }) // the flag may already be clear
 	if _, err := s.target.Promote(t.Context(), replica, replica.Snapshots[2], "live"); !errors.Is(err, fs.ErrPermission) {
-		t.Errorf("%v, want that it is not permitted", err)
+		t.Errorf("%v, want ErrPermission", err)
 	}
 	must(t, exec.Command("chattr", "-i", replica.Path).Run())
 	_, err := s.target.Promote(t.Context(), replica, replica.Snapshots[2], "live")

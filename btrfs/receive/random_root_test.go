@@ -15,35 +15,35 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// scribe writes random streams that keep to the rules and to nothing else: other
-// than the kernel it names, fills, dates and renames entries in any order.
-type scribe struct {
+// streamGenerator writes random valid streams. Unlike the kernel, it creates, writes,
+// timestamps and renames entries in any order.
+type streamGenerator struct {
 	t       *testing.T
 	rng     *rand.Rand
 	encoder *encoder
-	entries []scribed // the root is not among them
+	entries []genEntry // excludes the root
 	serial  uint64
 	canary  string // the target of every symlink
 }
 
-// scribed is an entry of the tree so far.
-type scribed struct {
+// genEntry is an entry in the generated tree.
+type genEntry struct {
 	path string
-	kind sendstream.Type // that made it
+	kind sendstream.Type // the command that created it
 }
 
-func (e scribed) isFile() bool    { return e.kind == sendstream.CmdMkfile }
-func (e scribed) isDir() bool     { return e.kind == sendstream.CmdMkdir }
-func (e scribed) hasMode() bool   { return e.kind != sendstream.CmdSymlink }
-func (e scribed) isLeaf() bool    { return !e.isDir() }
-func (e scribed) anything() bool  { return true }
-func (e scribed) at() []byte      { return []byte(e.path) }
+func (e genEntry) isFile() bool   { return e.kind == sendstream.CmdMkfile }
+func (e genEntry) isDir() bool    { return e.kind == sendstream.CmdMkdir }
+func (e genEntry) hasMode() bool  { return e.kind != sendstream.CmdSymlink }
+func (e genEntry) isLeaf() bool   { return !e.isDir() }
+func (e genEntry) anything() bool { return true }
+func (e genEntry) at() []byte     { return []byte(e.path) }
 func below(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
 
-// randomStream returns a full stream of that many random changes.
+// randomStream returns a full stream with the given number of random changes.
 func randomStream(t *testing.T, seed uint64, changes int) []byte {
 	t.Helper()
-	s := &scribe{t: t, rng: rand.New(rand.NewPCG(seed, 1)), encoder: sendstream.NewEncoder(2)}
+	s := &streamGenerator{t: t, rng: rand.New(rand.NewPCG(seed, 1)), encoder: sendstream.NewEncoder(2)}
 	s.canary = btrfstest.Canary(t) + "/file"
 	s.write(command{Type: sendstream.CmdSubvol, Path: []byte("random"), UUID: claimed, CTransID: claimedCTransID})
 	for range changes {
@@ -57,12 +57,12 @@ func randomStream(t *testing.T, seed uint64, changes int) []byte {
 	return s.encoder.Bytes()
 }
 
-func (s *scribe) write(c command) {
+func (s *streamGenerator) write(c command) {
 	s.t.Helper()
 	must(s.t, s.encoder.Append(&c))
 }
 
-func (s *scribe) change() {
+func (s *streamGenerator) change() {
 	switch s.rng.IntN(14) {
 	case 0, 1, 2, 3:
 		s.make()
@@ -81,13 +81,13 @@ func (s *scribe) change() {
 	case 12:
 		s.own()
 	default:
-		if e, ok := s.pick(scribed.anything); ok {
+		if e, ok := s.pick(genEntry.anything); ok {
 			s.date(e.path)
 		}
 	}
 }
 
-func (s *scribe) pick(want func(scribed) bool) (scribed, bool) {
+func (s *streamGenerator) pick(want func(genEntry) bool) (genEntry, bool) {
 	for range 20 {
 		if len(s.entries) == 0 {
 			break
@@ -96,28 +96,28 @@ func (s *scribe) pick(want func(scribed) bool) (scribed, bool) {
 			return e, true
 		}
 	}
-	return scribed{}, false
+	return genEntry{}, false
 }
 
 // newPath is an unused path in some directory.
-func (s *scribe) newPath() string {
+func (s *streamGenerator) newPath() string {
 	s.serial++
 	name := fmt.Sprintf("n%d\xff", s.serial)
-	if dir, ok := s.pick(scribed.isDir); ok && s.rng.IntN(4) > 0 && len(dir.path) < 1000 {
+	if dir, ok := s.pick(genEntry.isDir); ok && s.rng.IntN(4) > 0 && len(dir.path) < 1000 {
 		return dir.path + "/" + name
 	}
 	return name
 }
 
-// make makes an entry under a temporary name and, mostly, renames it at once.
-func (s *scribe) make() {
+// make creates an entry under a temporary name and usually renames it immediately.
+func (s *streamGenerator) make() {
 	kinds := []sendstream.Type{
 		sendstream.CmdMkfile, sendstream.CmdMkfile, sendstream.CmdMkfile, sendstream.CmdMkdir, sendstream.CmdMkdir,
 		sendstream.CmdSymlink, sendstream.CmdMknod, sendstream.CmdMkfifo, sendstream.CmdMksock,
 	}
 	s.serial++
 	c := command{Type: kinds[s.rng.IntN(len(kinds))], Path: fmt.Appendf(nil, "o%d-7-0", s.serial), Ino: s.serial}
-	switch c.Type { //nolint:exhaustive // the others have nothing more
+	switch c.Type { //nolint:exhaustive // other types need no extra attributes
 	case sendstream.CmdSymlink:
 		c.Target = []byte(s.canary)
 	case sendstream.CmdMknod:
@@ -128,28 +128,28 @@ func (s *scribe) make() {
 		c.Mode = unix.S_IFSOCK | s.rng.Uint64N(0o1000)
 	}
 	s.write(c)
-	made := scribed{string(c.Path), c.Type}
+	made := genEntry{string(c.Path), c.Type}
 	if s.rng.IntN(5) > 0 {
 		to := s.newPath()
 		s.write(command{Type: sendstream.CmdRename, Path: c.Path, To: []byte(to)})
 		made.path = to
 	}
 	s.entries = append(s.entries, made)
-	// Devices that progs make have no permissions at first.
+	// btrfs-progs creates devices without permissions.
 	if made.hasMode() && s.rng.IntN(5) > 0 || made.kind == sendstream.CmdMknod {
 		s.chmod(made)
 	}
 }
 
-func (s *scribe) rename() {
-	e, ok := s.pick(scribed.anything)
+func (s *streamGenerator) rename() {
+	e, ok := s.pick(genEntry.anything)
 	to := s.newPath()
 	if !ok || below(to, e.path) {
 		return
 	}
-	// Progs write on into a file they have open when another takes its place, and
-	// of two names of one inode neither takes that of the other.
-	replaceable := func(o scribed) bool { return o.isLeaf() && !o.isFile() && o.kind != e.kind }
+	// Avoid two cases: btrfs-progs keeps writing to an open file after it is replaced, and a
+	// rename between two links to one inode does nothing.
+	replaceable := func(o genEntry) bool { return o.isLeaf() && !o.isFile() && o.kind != e.kind }
 	if over, ok := s.pick(replaceable); ok && e.isLeaf() && s.rng.IntN(3) == 0 {
 		to = over.path
 		s.drop(to)
@@ -162,23 +162,24 @@ func (s *scribe) rename() {
 	}
 }
 
-func (s *scribe) drop(path string) {
-	s.entries = slices.DeleteFunc(s.entries, func(e scribed) bool { return e.path == path })
+func (s *streamGenerator) drop(path string) {
+	s.entries = slices.DeleteFunc(s.entries, func(e genEntry) bool { return e.path == path })
 }
 
-func (s *scribe) link() {
-	e, ok := s.pick(scribed.isLeaf)
+func (s *streamGenerator) link() {
+	e, ok := s.pick(genEntry.isLeaf)
 	if !ok {
 		return
 	}
 	path := s.newPath()
 	s.write(command{Type: sendstream.CmdLink, Path: []byte(path), Target: e.at()})
-	s.entries = append(s.entries, scribed{path, e.kind})
+	s.entries = append(s.entries, genEntry{path, e.kind})
 }
 
-func (s *scribe) remove() {
-	e, ok := s.pick(func(e scribed) bool {
-		return e.isLeaf() || !slices.ContainsFunc(s.entries, func(o scribed) bool { return o != e && below(o.path, e.path) })
+func (s *streamGenerator) remove() {
+	e, ok := s.pick(func(e genEntry) bool {
+		return e.isLeaf() ||
+			!slices.ContainsFunc(s.entries, func(o genEntry) bool { return o != e && below(o.path, e.path) })
 	})
 	if !ok {
 		return
@@ -191,12 +192,14 @@ func (s *scribe) remove() {
 	s.drop(e.path)
 }
 
-func (s *scribe) fill() {
-	e, ok := s.pick(scribed.isFile)
+func (s *streamGenerator) fill() {
+	e, ok := s.pick(genEntry.isFile)
 	if !ok {
 		return
 	}
-	c := command{Type: sendstream.CmdWrite, Path: e.at(), FileOffset: s.rng.Uint64N(20000), Data: make([]byte, 1+s.rng.IntN(9000))}
+	c := command{
+		Type: sendstream.CmdWrite, Path: e.at(), FileOffset: s.rng.Uint64N(20000), Data: make([]byte, 1+s.rng.IntN(9000)),
+	}
 	for i := range c.Data {
 		c.Data[i] = byte(s.serial) + byte(i)
 	}
@@ -206,11 +209,10 @@ func (s *scribe) fill() {
 	s.write(c)
 }
 
-// clone shares the first block of a file with another or itself, where there is
-// one.
-func (s *scribe) clone() {
-	from, ok := s.pick(scribed.isFile)
-	to, _ := s.pick(scribed.isFile)
+// clone clones the first block of a random file into the same or another file.
+func (s *streamGenerator) clone() {
+	from, ok := s.pick(genEntry.isFile)
+	to, _ := s.pick(genEntry.isFile)
 	if !ok || to.path == "" {
 		return
 	}
@@ -221,9 +223,9 @@ func (s *scribe) clone() {
 	})
 }
 
-// xattr sets, among others, those that new entries take from their directory.
-func (s *scribe) xattr() {
-	e, ok := s.pick(func(e scribed) bool { return e.isFile() || e.isDir() })
+// xattr sets or removes a random extended attribute, including inheritable ones.
+func (s *streamGenerator) xattr() {
+	e, ok := s.pick(func(e genEntry) bool { return e.isFile() || e.isDir() })
 	if !ok {
 		return
 	}
@@ -240,7 +242,7 @@ func (s *scribe) xattr() {
 	case 4:
 		c.Type, c.Data = sendstream.CmdRemoveXattr, nil
 	}
-	if c.Type == sendstream.CmdRemoveXattr { // progs want it to be there
+	if c.Type == sendstream.CmdRemoveXattr { // btrfs-progs requires the attribute to exist
 		s.write(command{Type: sendstream.CmdSetXattr, Path: e.at(), Name: c.Name, Data: []byte("z")})
 	}
 	s.write(c)
@@ -257,8 +259,8 @@ var someACL = []byte{
 	0x20, 0, 0, 0, 0xff, 0xff, 0xff, 0xff,
 }
 
-func (s *scribe) own() {
-	e, ok := s.pick(scribed.anything)
+func (s *streamGenerator) own() {
+	e, ok := s.pick(genEntry.anything)
 	if !ok {
 		return
 	}
@@ -268,8 +270,9 @@ func (s *scribe) own() {
 	}
 }
 
-// chmod makes directories setgid at times: what is made in them takes their group.
-func (s *scribe) chmod(e scribed) {
+// chmod sets a random mode. Directories sometimes get setgid, so that new entries inherit
+// their group.
+func (s *streamGenerator) chmod(e genEntry) {
 	mode := []uint64{0o644, 0o644, 0o600, 0o755, 0o000}[s.rng.IntN(5)]
 	if e.isDir() && s.rng.IntN(3) == 0 {
 		mode |= unix.S_ISGID
@@ -277,7 +280,7 @@ func (s *scribe) chmod(e scribed) {
 	s.write(command{Type: sendstream.CmdChmod, Path: e.at(), Mode: mode})
 }
 
-func (s *scribe) date(path string) {
+func (s *streamGenerator) date(path string) {
 	at := sendstream.Time{Sec: int64(s.rng.IntN(1e9)), Nsec: s.rng.Uint32N(1e9)}
 	s.write(command{Type: sendstream.CmdUtimes, Path: []byte(path), ATime: at, MTime: at})
 }

@@ -10,7 +10,7 @@ import (
 
 // reattach repairs a snapshot directory whose data is a placeholder. That happens
 // when the pool's subvolume is replaced by a snapshot of itself, because nested
-// subvolumes stay in the original. It removes the placeholder and, if a sound copy
+// subvolumes stay in the original. It removes the placeholder and, if an intact copy
 // still exists in the file system, puts a snapshot of that copy in its place.
 func reattach(dir *os.File) (repaired bool, err error) {
 	var st unix.Stat_t
@@ -25,7 +25,7 @@ func reattach(dir *os.File) (repaired bool, err error) {
 	if err != nil && !isAbsent(err) {
 		return false, err
 	}
-	original, err := openSoundCopy(dir, sidecar.identity())
+	original, err := openIntactCopy(dir, sidecar.identity())
 	if err != nil {
 		return false, err
 	}
@@ -40,9 +40,9 @@ func reattach(dir *os.File) (repaired bool, err error) {
 	return err == nil, err
 }
 
-// openSoundCopy opens an unmodified received copy of a snapshot anywhere in the
+// openIntactCopy opens an unmodified received copy of a snapshot anywhere in the
 // file system of fs. It returns nil if there is none.
-func openSoundCopy(fs *os.File, want Identity) (*os.File, error) {
+func openIntactCopy(fs *os.File, want Identity) (*os.File, error) {
 	ids, err := btrfs.FindReceived(fs, want.Snapshot)
 	if err != nil {
 		return nil, err

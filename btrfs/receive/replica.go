@@ -15,27 +15,27 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Replica is the committed copies of one share.
+// Replica holds the committed snapshots of one share.
 type Replica struct {
 	Source     string // appliance ID; empty if no sidecar in Path can be read
 	SourceName string // as of the newest snapshot
 	Share      string
 	Path       string     // absolute
 	Snapshots  []Received // in the order they were committed, oldest first; never empty
-	Promoted   *Promotion // nil: it was not, or that share is gone, or another one has been received since
+	Promoted   *Promotion // nil if never promoted, the promoted share is gone, or another share was received since
 
-	place place // of Path
+	place place // location of Path under replicas/
 }
 
 // Received is one committed snapshot as it is found on disk.
 type Received struct {
 	Sidecar
-	Dir      string     // its directory in the replica's, a UTC time
-	ID       uint64     // of data, here
-	UUID     btrfs.UUID // likewise
+	Dir      string     // directory name within the replica; a UTC timestamp
+	ID       uint64     // local ID of the data subvolume
+	UUID     btrfs.UUID // local UUID of the data subvolume
 	ReadOnly bool
-	Modified bool   // data is not what was committed: Problem says how
-	Problem  string // why it cannot be used; empty: it can
+	Modified bool   // the data changed after the commit; see Problem
+	Problem  string // why the snapshot is unusable; empty if it is intact
 }
 
 // Replicas lists the replicas on disk, sorted by path. The error names those that
@@ -86,8 +86,8 @@ func (t *Target) list(ctx context.Context, want func(place) bool) ([]Replica, er
 	return all, failed
 }
 
-// places calls f for every replica directory, by name. Its error joins those of f
-// and of what cannot be read; none hides the others.
+// places calls f for each replica directory in name order. It continues after read errors and
+// errors from f, and returns them joined.
 func (t *Target) places(ctx context.Context, f func(place) error) error {
 	replicas, err := t.pool.FindDir(replicasName)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -156,8 +156,8 @@ func (t *Target) openPlace(at place) (*os.File, error) {
 	return openDir(dir, at.below(""))
 }
 
-// readAll reads the snapshots in the directory of a replica, in the order they
-// were committed. What is left of deleted ones is none.
+// readAll returns the snapshots in a replica directory in commit order, skipping remnants of
+// deleted ones.
 func readAll(dir *os.File) ([]Received, error) {
 	names, err := subdirs(dir)
 	if err != nil {
@@ -165,7 +165,7 @@ func readAll(dir *os.File) ([]Received, error) {
 	}
 	var all []Received
 	for _, name := range names {
-		if !isRest(dir, name) {
+		if !isRemnant(dir, name) {
 			all = append(all, readReceived(dir, name))
 		}
 	}
@@ -178,15 +178,15 @@ func commitOrder(a, b Received) int {
 	return cmp.Or(a.Received.Compare(b.Received), strings.Compare(a.Dir, b.Dir))
 }
 
-// isRest reports whether the data of a snapshot directory is deleted or only a
+// isRemnant reports whether the data of a snapshot directory is deleted or only a
 // placeholder. See Delete and reattach.
-func isRest(replica *os.File, name string) bool {
+func isRemnant(replica *os.File, name string) bool {
 	var st unix.Stat_t
 	err := unix.Fstatat(int(replica.Fd()), name+"/"+dataName, &st, unix.AT_SYMLINK_NOFOLLOW)
 	return isAbsent(err) || err == nil && st.Ino == btrfs.StubInode
 }
 
-// readReceived reads one snapshot. What is wrong with it becomes its Problem.
+// readReceived reads one snapshot and reports any error in its Problem field.
 func readReceived(replica *os.File, name string) Received {
 	got := Received{Dir: name}
 	if err := got.read(replica); err != nil {
@@ -201,8 +201,8 @@ func (r *Received) read(replica *os.File) error {
 		return err
 	}
 	defer release(dir)
-	var unknown error
-	r.Sidecar, unknown = readSidecar(dir)
+	var sidecarErr error
+	r.Sidecar, sidecarErr = readSidecar(dir)
 	data, err := openDir(dir, dataName)
 	if err != nil {
 		return err
@@ -213,16 +213,16 @@ func (r *Received) read(replica *os.File) error {
 		return err
 	}
 	r.ID, r.UUID, r.ReadOnly = have.ID, have.UUID, have.ReadOnly
-	if unknown != nil {
-		return unknown
+	if sidecarErr != nil {
+		return sidecarErr
 	}
 	r.Problem, err = problemIn(data, have, r.identity())
 	r.Modified = r.Problem != ""
 	return err
 }
 
-// replicaOf is named by the snapshot that was committed last and has a readable sidecar.
-// What somebody has moved there from another replica cannot be used.
+// replicaOf builds a Replica, taking its identity from the newest readable sidecar. It marks
+// snapshots moved in from another replica as unusable.
 func replicaOf(at place, snapshots []Received) Replica {
 	r := Replica{SourceName: at.source, Share: at.share, Snapshots: snapshots, place: at}
 	for _, s := range slices.Backward(snapshots) {
@@ -239,8 +239,9 @@ func replicaOf(at place, snapshots []Received) Replica {
 	return r
 }
 
-// newest returns the index of the snapshot that is kept and that latest names:
-// the last sound one, or the last one if none is sound; -1 if there are none.
+// newest returns the index of the last intact snapshot, of the last snapshot if none is
+// intact, or -1 if there are none. Delete keeps this snapshot, and the latest symlink points
+// to it.
 func newest(snapshots []Received) int {
 	for i, s := range slices.Backward(snapshots) {
 		if s.Problem == "" {

@@ -30,20 +30,20 @@ func followMutations(t *testing.T, s *site, f format, seed uint64) {
 	}
 }
 
-func TestReplicaDoesNotTakeAttributesOfItsRoot(t *testing.T) {
+func TestReceive_IgnoresRootAttributes(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Mutate(s.dir(), 7, 100))
 	must(t, btrfstest.MutateRoot(s.dir(), 7))
 	followMutations(t, s, formatV1, 8)
 }
 
-func TestReplicaDoesNotTakeAttributesOfThePool(t *testing.T) {
+func TestReceive_IgnoresPoolAttributes(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.MutateRoot(s.pool.Path(), 7))
 	followMutations(t, s, formatV1, 9)
 }
 
-func TestReplicaEqualsThatOfProgsButForTheTimeOfTheRoot(t *testing.T) {
+func TestReceive_MatchesProgsExceptRootTime(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	progs := t.TempDir()
 	must(t, exec.CommandContext(t.Context(), "mount", "--bind", s.pool.Path(), progs).Run())

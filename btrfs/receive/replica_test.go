@@ -9,11 +9,16 @@ import (
 	"btrmesh/btrfs"
 )
 
-// at is a sound snapshot that was received at a second.
+// at returns an intact snapshot received at the given Unix time.
 func at(second int64, source, share string) Received {
 	return Received{
-		Sidecar: Sidecar{Subject: Subject{Source: source, Share: share, Snapshot: btrfs.UUID{byte(second)}}, Received: time.Unix(second, 0)},
-		Dir:     time.Unix(second, 0).UTC().String(),
+		Sidecar: Sidecar{
+			Subject: Subject{
+				Source: source, Share: share, Snapshot: btrfs.UUID{byte(second)},
+			},
+			Received: time.Unix(second, 0),
+		},
+		Dir: time.Unix(second, 0).UTC().String(),
 	}
 }
 
@@ -22,18 +27,18 @@ func broken(r Received) Received {
 	return r
 }
 
-func TestNewestIsTheLastSoundSnapshot(t *testing.T) {
-	sound, bad := at(1, "a", "s"), broken(at(2, "a", "s"))
+func TestNewest_PrefersIntactSnapshot(t *testing.T) {
+	intact, bad := at(1, "a", "s"), broken(at(2, "a", "s"))
 	for name, c := range map[string]struct {
 		snapshots []Received
 		want      int
 	}{
 		"none":            {nil, -1},
-		"one":             {[]Received{sound}, 0},
-		"all sound":       {[]Received{sound, sound, sound}, 2},
-		"last broken":     {[]Received{sound, sound, bad}, 1},
+		"one":             {[]Received{intact}, 0},
+		"all intact":      {[]Received{intact, intact, intact}, 2},
+		"last broken":     {[]Received{intact, intact, bad}, 1},
 		"all broken":      {[]Received{bad, bad}, 1},
-		"only the oldest": {[]Received{sound, bad, bad}, 0},
+		"only the oldest": {[]Received{intact, bad, bad}, 0},
 	} {
 		if got := newest(c.snapshots); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
@@ -41,23 +46,23 @@ func TestNewestIsTheLastSoundSnapshot(t *testing.T) {
 	}
 }
 
-func TestCommitsStayInOrderWhenTheClockGoesBack(t *testing.T) {
+func TestNextCommitTime_Monotonic(t *testing.T) {
 	now := time.Unix(100, 0)
 	for name, c := range map[string]struct {
 		last int64
 		want time.Time
 	}{
-		"clock went on":   {99, now},
+		"clock advanced":  {99, now},
 		"same moment":     {100, now.Add(time.Microsecond)},
 		"clock went back": {5000, time.Unix(5000, 0).Add(time.Microsecond)},
 	} {
-		if got := after([]Received{at(c.last, "a", "s")}, now); !got.Equal(c.want) {
+		if got := nextCommitTime([]Received{at(c.last, "a", "s")}, now); !got.Equal(c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
 }
 
-func TestWhatWasMovedThereFromAnotherReplicaIsNotUsed(t *testing.T) {
+func TestReplicaOf_ForeignSnapshot(t *testing.T) {
 	mine, theirs, lost := at(1, "a", "s"), at(2, "b", "s"), broken(Received{Dir: "lost"})
 	got := replicaOf(place{"nas", "s"}, []Received{lost, theirs, mine})
 	theirs.Problem = "it belongs to another replica"
@@ -67,7 +72,7 @@ func TestWhatWasMovedThereFromAnotherReplicaIsNotUsed(t *testing.T) {
 	}
 }
 
-func TestReplicaWithoutASidecarIsNamedByItsPath(t *testing.T) {
+func TestReplicaOf_NoSidecar(t *testing.T) {
 	lost := broken(Received{Dir: "lost"})
 	got := replicaOf(place{"nas", "home%2Fann"}, []Received{lost})
 	want := Replica{SourceName: "nas", Share: "home%2Fann", Snapshots: []Received{lost}, place: place{"nas", "home%2Fann"}}

@@ -14,11 +14,10 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Restore makes a writable share called name of a received snapshot, at once, whatever its
-// size. The snapshot is not altered, and may be one that was changed by hand. The share is
-// there as a whole and durable when Restore returns nil; a crash leaves it or leaves nothing.
-// A name that is taken gives fs.ErrExist, one in a directory that is not there
-// fs.ErrNotExist.
+// Restore creates the writable share name from a received snapshot, in time independent of its
+// size. It leaves the snapshot unchanged and accepts one that was modified locally. The share
+// is created atomically and is durable when Restore returns nil. The error is [fs.ErrExist] if
+// the name is in use and [fs.ErrNotExist] if its parent directory is missing.
 func (t *Target) Restore(ctx context.Context, snap Received, name string) error {
 	dir, entry, err := t.pool.Place(name)
 	if err == nil {
@@ -28,13 +27,14 @@ func (t *Target) Restore(ctx context.Context, snap Received, name string) error 
 	if err != nil {
 		return fmt.Errorf("restore %s as %s: %w", snap.Dir, name, err)
 	}
-	t.log.Info("snapshot restored", "source", snap.SourceName, "share", snap.Share, "snapshot", snap.Snapshot.String(), "as", name)
+	t.log.Info("snapshot restored", "source", snap.SourceName, "share", snap.Share,
+		"snapshot", snap.Snapshot.String(), "as", name)
 	return nil
 }
 
-// Try restores a snapshot where nobody sees it, has look look at it, and removes it again.
-// What a crash leaves, Sweep removes.
-func (t *Target) Try(ctx context.Context, snap Received, look func(root *os.File) error) error {
+// Try restores a snapshot into the staging area, calls inspect on the copy, and removes it.
+// Sweep removes a copy left by a crash.
+func (t *Target) Try(ctx context.Context, snap Received, inspect func(root *os.File) error) error {
 	incoming, err := t.pool.Dir(incomingName)
 	if err != nil {
 		return err
@@ -42,26 +42,26 @@ func (t *Target) Try(ctx context.Context, snap Received, look func(root *os.File
 	defer release(incoming)
 	name := "restored-" + snap.UUID.String()
 	if !t.claim(name) {
-		return fmt.Errorf("%s is being restored already", snap.Dir)
+		return fmt.Errorf("%s is already being restored", snap.Dir)
 	}
 	defer t.unclaim(name)
-	err = errors.Join(t.discard(incoming, name), t.copyTo(ctx, snap, incoming, name)) // one may be left from before
+	err = errors.Join(t.discard(incoming, name), t.copyTo(ctx, snap, incoming, name)) // a stale copy may exist
 	if err == nil {
 		var root *os.File
 		if root, err = openDir(incoming, name); err == nil {
-			err = look(root)
+			err = inspect(root)
 			release(root)
 		}
 	}
 	return errors.Join(err, t.discard(incoming, name))
 }
 
-// makeWay removes an empty directory: a replica has one where another subvolume lay in the
-// share, which is to be restored there. An empty subvolume is no directory.
-func makeWay(dir *os.File, name string) error {
+// removeEmptyDir removes name if it is an empty directory, so that a nested subvolume can be
+// restored over its placeholder. It never removes a subvolume.
+func removeEmptyDir(dir *os.File, name string) error {
 	there, err := openDir(dir, name)
 	if err != nil {
-		return nil // nothing is there, or no directory
+		return nil // missing or not a directory
 	}
 	defer release(there)
 	if _, err := btrfs.Info(there); !errors.Is(err, btrfs.ErrNotSubvolume) {
@@ -76,7 +76,7 @@ func makeWay(dir *os.File, name string) error {
 
 // copyTo makes a writable snapshot of the data of snap.
 func (t *Target) copyTo(ctx context.Context, snap Received, dir *os.File, name string) error {
-	if err := makeWay(dir, name); err != nil {
+	if err := removeEmptyDir(dir, name); err != nil {
 		return err
 	}
 	data, err := t.pool.OpenUUID(snap.UUID)
@@ -90,34 +90,35 @@ func (t *Target) copyTo(ctx context.Context, snap Received, dir *os.File, name s
 	return btrfs.CreateSnapshot(dir, name, data, false)
 }
 
-// Promotion is the mark of a replica that became a live share here: a file of its own
-// beside the snapshots.
+// Promotion records that a replica was promoted to a live local share. It is stored in a
+// marker file next to the snapshots.
 type Promotion struct {
-	Share    string     `json:"share"`    // that it became, by its name then
-	UUID     btrfs.UUID `json:"uuid"`     // of that share
-	Snapshot btrfs.UUID `json:"snapshot"` // that it was made of, at the source
-	Of       btrfs.UUID `json:"of"`       // share at the source, whose place it took
+	Share    string     `json:"share"`    // name of the new share at the time of promotion
+	UUID     btrfs.UUID `json:"uuid"`     // UUID of the new share
+	Snapshot btrfs.UUID `json:"snapshot"` // source UUID of the promoted snapshot
+	Of       btrfs.UUID `json:"of"`       // UUID of the source share that it replaces
 	At       time.Time  `json:"at"`       // UTC
 }
 
-// Promote makes a writable share called name of a received snapshot, as Restore does, and
-// marks the replica. If that fails, or after a crash between the two, the share is there
-// without the mark: to promote again under the same name completes it. A replica that is
-// marked gives ErrPromoted, with the mark.
+// Promote restores a snapshot as the writable share name and marks the replica as promoted. If
+// a failure or crash leaves the share without the marker, calling Promote with the same name
+// completes the promotion. For an already promoted replica, it returns the existing Promotion
+// and [ErrPromoted].
 func (t *Target) Promote(ctx context.Context, replica Replica, snap Received, name string) (Promotion, error) {
 	mark, err := t.promote(ctx, replica, snap, name)
 	if err != nil {
 		return mark, fmt.Errorf("promote %s as %s: %w", replica.Share, name, err)
 	}
-	t.log.Info("replica promoted", "source", replica.SourceName, "share", replica.Share, "snapshot", snap.Snapshot.String(), "as", name)
+	t.log.Info("replica promoted", "source", replica.SourceName, "share", replica.Share,
+		"snapshot", snap.Snapshot.String(), "as", name)
 	return mark, nil
 }
 
 func (t *Target) promote(ctx context.Context, replica Replica, snap Received, name string) (Promotion, error) {
-	if err := t.take(ctx); err != nil {
+	if err := t.lock(ctx); err != nil {
 		return Promotion{}, err
 	}
-	defer t.give()
+	defer t.unlock()
 	now, found, err := t.Find(ctx, replica.Source, replica.Share)
 	switch {
 	case err != nil:
@@ -137,7 +138,8 @@ func (t *Target) promote(ctx context.Context, replica Replica, snap Received, na
 		return Promotion{}, err
 	}
 	mark := Promotion{
-		Share: name, UUID: made, Snapshot: snap.Snapshot, Of: now.Snapshots[len(now.Snapshots)-1].ShareUUID, At: time.Now().UTC(),
+		Share: name, UUID: made, Snapshot: snap.Snapshot, Of: now.Snapshots[len(now.Snapshots)-1].ShareUUID,
+		At: time.Now().UTC(),
 	}
 	if err := t.mark(now, mark); err != nil {
 		return Promotion{}, fmt.Errorf("mark the replica: %w", err)
@@ -145,21 +147,22 @@ func (t *Target) promote(ctx context.Context, replica Replica, snap Received, na
 	return mark, nil
 }
 
-// shareOf makes a writable snapshot of the data of snap, or takes one that is there and as
-// it was made.
+// shareOf creates a writable snapshot of snap, or reuses an existing unmodified one, and
+// returns its UUID.
 func (t *Target) shareOf(ctx context.Context, snap Received, dir *os.File, name string) (btrfs.UUID, error) {
-	taken := t.copyTo(ctx, snap, dir, name)
-	if taken != nil && !errors.Is(taken, fs.ErrExist) {
-		return btrfs.UUID{}, taken
+	copyErr := t.copyTo(ctx, snap, dir, name)
+	if copyErr != nil && !errors.Is(copyErr, fs.ErrExist) {
+		return btrfs.UUID{}, copyErr
 	}
 	share, err := openDir(dir, name)
 	if err != nil {
-		return btrfs.UUID{}, errors.Join(taken, err)
+		return btrfs.UUID{}, errors.Join(copyErr, err)
 	}
 	defer release(share)
 	have, err := btrfs.Info(share)
-	if taken != nil && (err != nil || have.ReadOnly || have.ParentUUID != snap.UUID || have.CTransID > have.OTransID) {
-		return btrfs.UUID{}, taken
+	unmodifiedCopy := err == nil && !have.ReadOnly && have.ParentUUID == snap.UUID && have.CTransID <= have.OTransID
+	if copyErr != nil && !unmodifiedCopy {
+		return btrfs.UUID{}, copyErr
 	}
 	return have.UUID, err
 }
@@ -177,8 +180,8 @@ func (t *Target) mark(replica Replica, mark Promotion) error {
 	return btrfs.ReplaceFile(dir, markName, append(text, '\n'))
 }
 
-// promotion returns nil if the replica in dir was never promoted, or the share that it became
-// is gone: whoever deletes that one takes the promotion back.
+// promotion reads the promotion marker in dir. It returns nil if there is none or if the
+// promoted share was deleted, which undoes the promotion.
 func (t *Target) promotion(dir *os.File) (*Promotion, error) {
 	mark := &Promotion{}
 	err := readJSON(dir, markName, mark)

@@ -21,18 +21,18 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// often is a pace that takes many checkpoints of small trees.
+// often is a checkpoint interval, in bytes, that yields many checkpoints for small trees.
 const often = 128 << 10
 
-// errCut is what the reader of a lost connection returns.
+// errCut simulates a lost connection.
 var errCut = errors.New("connection lost")
 
-// cutAt is a stream of which only n bytes arrive.
+// cutAt returns a reader that fails with errCut after n bytes.
 func cutAt(stream []byte, n int) io.Reader {
 	return io.MultiReader(bytes.NewReader(stream[:n]), failing{errCut})
 }
 
-// receiveCut receives the first n bytes of a stream, and then no more.
+// receiveCut receives a stream that is interrupted after n bytes.
 func (s *site) receiveCut(t *testing.T, spec receive.Spec, stream []byte, n int) {
 	t.Helper()
 	if _, err := s.target.Receive(t.Context(), spec, cutAt(stream, n)); !errors.Is(err, errCut) {
@@ -50,8 +50,8 @@ func (s *site) sendFrom(t *testing.T, f format, snap, parent btrfs.Snapshot, fro
 	return stream.Bytes(), err
 }
 
-// rest is what a sender offers of snap and then sends: what comes behind the
-// newest checkpoint, or all of it.
+// rest returns the Spec and stream that resume snap from its newest checkpoint, or from the
+// start if there is none.
 func (s *site) rest(t *testing.T, f format, snap, parent btrfs.Snapshot) (receive.Spec, []byte) {
 	t.Helper()
 	spec := s.spec(snap, parent)
@@ -61,8 +61,8 @@ func (s *site) rest(t *testing.T, f format, snap, parent btrfs.Snapshot) (receiv
 	return spec, stream
 }
 
-// interrupted sends that many snapshots of a tree that grows, each in several
-// attempts: interrupt makes all but the last of them.
+// interrupted replicates snapshots of a growing tree. For each, it calls interrupt to make
+// failed attempts and then finishes the receive.
 func (s *site) interrupted(t *testing.T, f format, snapshots int, interrupt func(snap, parent btrfs.Snapshot)) {
 	t.Helper()
 	var parent btrfs.Snapshot
@@ -71,7 +71,7 @@ func (s *site) interrupted(t *testing.T, f format, snapshots int, interrupt func
 		snap := s.snapshot(t)
 		interrupt(snap, parent)
 		if got := s.finish(t, f, snap, parent); got.ResumedBytes == 0 {
-			t.Error("nothing was saved")
+			t.Error("receive did not resume from a checkpoint")
 		}
 		parent = snap
 	}
@@ -90,8 +90,7 @@ func (s *site) finish(t *testing.T, f format, snap, parent btrfs.Snapshot) recei
 	return got
 }
 
-// shuffleExtents moves and cuts extents of the source as its owner may at any
-// time.
+// shuffleExtents defragments and balances the source, as an operator may do at any time.
 func (s *site) shuffleExtents(t *testing.T) {
 	t.Helper()
 	for _, args := range [][]string{
@@ -104,7 +103,7 @@ func (s *site) shuffleExtents(t *testing.T) {
 	}
 }
 
-// tree fills the share with small and large files and with everything else.
+// tree fills the share with small files, large files and other entry types.
 func (s *site) tree(t *testing.T, seed uint64) {
 	t.Helper()
 	dir := filepath.Join(s.dir(), fmt.Sprint("new-", seed))
@@ -113,7 +112,7 @@ func (s *site) tree(t *testing.T, seed uint64) {
 	must(t, btrfstest.Mutate(s.dir(), seed, 150))
 }
 
-func TestReceiveThatIsCutAgainAndAgainGoesOn(t *testing.T) {
+func TestResume_RepeatedInterruptions(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		for _, options := range []btrfstest.PoolOptions{{}, compressed("zstd")} {
 			t.Run(f.name+" "+options.Mount, func(t *testing.T) {
@@ -139,7 +138,7 @@ func (s *site) cut(t *testing.T, f format, snap, parent btrfs.Snapshot, rng *ran
 	s.wantNoStepBack(t, snap, spec.From)
 }
 
-func TestProgressOfAResumedReceiveBeginsAtItsCheckpoint(t *testing.T) {
+func TestResume_ProgressStartsAtCheckpoint(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	s.tree(t, 1)
 	snap := s.snapshot(t)
@@ -184,7 +183,7 @@ func (s *site) dedupe(t *testing.T, snap btrfs.Snapshot, from, to string) {
 	}
 }
 
-func TestDeduplicationIntoTheSnapshotStartsClean(t *testing.T) {
+func TestResume_RestartsAfterDeduplication(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Fill(s.dir(), 20, 100, 40_000, 1))
 	same := bytes.Repeat([]byte("same"), 64<<10)
@@ -221,7 +220,7 @@ func (s *site) infoOf(t *testing.T, snap btrfs.Snapshot) btrfs.Subvolume {
 	return info
 }
 
-func TestContinuationOfSomethingElseIsRefused(t *testing.T) {
+func TestResume_RejectsMismatchedCheckpoint(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	s.tree(t, 1)
 	snap := s.snapshot(t)
@@ -240,7 +239,8 @@ func TestContinuationOfSomethingElseIsRefused(t *testing.T) {
 		spec := s.spec(snap, snaps[2])
 		spec.From = c.At
 		change(&spec)
-		if _, err := s.target.Receive(t.Context(), spec, failing{io.ErrNoProgress}); !errors.Is(err, receive.ErrNoCheckpoint) {
+		_, err := s.target.Receive(t.Context(), spec, failing{io.ErrNoProgress})
+		if !errors.Is(err, receive.ErrNoCheckpoint) {
 			t.Errorf("another %s: %v, want ErrNoCheckpoint", what, err)
 		}
 		s.wantOnlyCheckpoint(t, snap)
@@ -248,15 +248,18 @@ func TestContinuationOfSomethingElseIsRefused(t *testing.T) {
 	s.finish(t, formatV1, snap, snaps[2])
 }
 
-func TestBadContinuationIsRefusedAndTakesTheCheckpointAlong(t *testing.T) {
+func TestResume_InvalidStreamRemovesCheckpoint(t *testing.T) {
 	path := func(p string) sendstream.Command {
 		return sendstream.Command{Type: sendstream.CmdWrite, Path: []byte(p), Data: []byte("x")}
 	}
 	for what, c := range map[string]sendstream.Command{
-		"a way out":           path("../x"),
-		"a file not there":    path("nowhere/x"),
-		"a second subvolume":  {Type: sendstream.CmdSubvol, Path: []byte("x"), UUID: [16]byte{1}, CTransID: 1},
-		"a foreign clone":     {Type: sendstream.CmdClone, Path: []byte("file"), CloneLen: 4096, CloneUUID: [16]byte{9}, ClonePath: []byte("file")},
+		"a way out":          path("../x"),
+		"a file not there":   path("nowhere/x"),
+		"a second subvolume": {Type: sendstream.CmdSubvol, Path: []byte("x"), UUID: [16]byte{1}, CTransID: 1},
+		"a foreign clone": {
+			Type: sendstream.CmdClone, Path: []byte("file"), CloneLen: 4096, CloneUUID: [16]byte{9},
+			ClonePath: []byte("file"),
+		},
 		"a path through link": path("link/x"),
 	} {
 		t.Run(what, func(t *testing.T) {
@@ -271,7 +274,8 @@ func TestBadContinuationIsRefusedAndTakesTheCheckpointAlong(t *testing.T) {
 			e := sendstream.NewEncoder(1)
 			must(t, e.Append(&c))
 			must(t, e.Append(&sendstream.Command{Type: sendstream.CmdEnd}))
-			if _, err := s.target.Receive(t.Context(), spec, bytes.NewReader(e.Bytes())); !errors.Is(err, sendstream.ErrInvalid) {
+			_, err := s.target.Receive(t.Context(), spec, bytes.NewReader(e.Bytes()))
+			if !errors.Is(err, sendstream.ErrInvalid) {
 				t.Errorf("%v, want a bad stream", err)
 			}
 			s.wantEmpty(t)

@@ -20,7 +20,7 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// replaced is how many bytes of a retained snapshot no other one has.
+// replaced is the number of bytes exclusive to each retained snapshot.
 const replaced = 20 << 20
 
 // retained is a site whose target holds three snapshots, each with data of its
@@ -42,7 +42,7 @@ func newRetained(t *testing.T, prepare func(pool string)) *retained {
 	return r
 }
 
-// next takes a snapshot of other data than all before.
+// next replaces the share's data and takes a snapshot.
 func (r *retained) next(t *testing.T, size int) {
 	t.Helper()
 	must(t, os.RemoveAll(filepath.Join(r.dir(), "d")))
@@ -51,7 +51,7 @@ func (r *retained) next(t *testing.T, size int) {
 	r.snaps = append(r.snaps, r.snapshot(t))
 }
 
-// last is the newest snapshot but n, the zero Snapshot before the first.
+// last returns the snapshot n places before the newest, or the zero Snapshot if there is none.
 func (r *retained) last(n int) btrfs.Snapshot {
 	if n >= len(r.snaps) {
 		return btrfs.Snapshot{}
@@ -59,14 +59,14 @@ func (r *retained) last(n int) btrfs.Snapshot {
 	return r.snaps[len(r.snaps)-1-n]
 }
 
-// wantFreed wants a receive to fail for want of room, and to succeed once
-// retention has deleted the oldest snapshot and the space has come back.
+// wantFreed checks that a receive fails with errno, and succeeds once the oldest snapshot is
+// deleted and its space reclaimed.
 func (r *retained) wantFreed(t *testing.T, errno unix.Errno) {
 	t.Helper()
 	r.next(t, replaced/2)
 	spec, stream := r.spec(r.last(0), r.last(1)), r.send(t, formatV1, r.last(0), r.last(1))
 	if _, err := r.target.Receive(t.Context(), spec, bytes.NewReader(stream)); !errors.Is(err, errno) {
-		t.Fatalf("%v, want %v of the receive", err, errno)
+		t.Fatalf("%v, want %v from Receive", err, errno)
 	}
 	r.wantNothingStaged(t)
 	replica := r.replica(t)
@@ -82,19 +82,19 @@ func (r *retained) wantFreed(t *testing.T, errno unix.Errno) {
 		}
 		return err == nil
 	})
-	r.wantSound(t, r.snaps[1:]...)
+	r.wantIntact(t, r.snaps[1:]...)
 	wantSame(t, r.at(r.last(0)), r.latest(t))
 }
 
-// wantSound wants those snapshots and no others, all without a problem.
-func (r *retained) wantSound(t *testing.T, want ...btrfs.Snapshot) {
+// wantIntact checks that the replica holds exactly the given snapshots, all intact.
+func (r *retained) wantIntact(t *testing.T, want ...btrfs.Snapshot) {
 	t.Helper()
 	have := r.replica(t).Snapshots
 	same := slices.EqualFunc(have, want, func(h receive.Received, w btrfs.Snapshot) bool {
 		return h.Snapshot == w.UUID && h.Problem == "" && h.ReadOnly
 	})
 	if !same {
-		t.Errorf("the replica holds %+v, want %d sound snapshots", have, len(want))
+		t.Errorf("the replica holds %+v, want %d intact snapshots", have, len(want))
 	}
 }
 
@@ -102,12 +102,12 @@ func eventually(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	for began := time.Now(); !is(); <-time.After(time.Millisecond) {
 		if time.Since(began) > time.Minute {
-			t.Fatalf("not within a minute: %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
-// quotas are ways to limit what a pool holds.
+// quotas lists the quota configurations to test.
 var quotas = map[string]struct {
 	enable func(t *testing.T, pool string)
 	group  string
@@ -122,7 +122,7 @@ func enableSimple(t *testing.T, pool string) {
 	t.Helper()
 	must(t, btrfstest.EnableSimpleQuota(pool))
 	progs(t, "qgroup", "create", "1/1", pool)
-	progs(t, "qgroup", "assign", "0/5", "1/1", pool) // subvolumes made in there follow
+	progs(t, "qgroup", "assign", "0/5", "1/1", pool) // new subvolumes inherit the group
 }
 
 func enableGroups(t *testing.T, pool string) {
@@ -142,7 +142,7 @@ func joinAll(t *testing.T, pool string) {
 	progs(t, "quota", "rescan", "-w", pool)
 }
 
-// quotaField is a column of what the quota group has, after its id.
+// quotaField returns a column of btrfs qgroup show for the group. Column 0 is the ID.
 func quotaField(t *testing.T, pool, group string, column int) string {
 	t.Helper()
 	for line := range strings.Lines(progs(t, "qgroup", "show", "--raw", "--sync", "-re", pool)) {
@@ -154,7 +154,7 @@ func quotaField(t *testing.T, pool, group string, column int) string {
 	return ""
 }
 
-func TestRetentionFreesAQuotaThatIsUsedUp(t *testing.T) {
+func TestDelete_ExhaustedQuota(t *testing.T) {
 	for name, quota := range quotas {
 		t.Run(name, func(t *testing.T) {
 			r := newRetained(t, func(pool string) { quota.enable(t, pool) })
@@ -164,10 +164,10 @@ func TestRetentionFreesAQuotaThatIsUsedUp(t *testing.T) {
 			}
 			limit := quotaField(t, pool, quota.group, 1)
 			progs(t, "qgroup", "limit", limit, quota.group, pool)
-			if quota.group == "0/5" { // it counts no data: nothing that comes or goes frees it
+			if quota.group == "0/5" { // this group counts no snapshot data, so deletion does not free it
 				replica := r.replica(t)
 				must(t, r.target.Delete(t.Context(), replica, replica.Snapshots[0]))
-				r.wantSound(t, r.snaps[1:]...)
+				r.wantIntact(t, r.snaps[1:]...)
 			} else {
 				r.wantFreed(t, unix.EDQUOT)
 			}
@@ -179,7 +179,7 @@ func TestRetentionFreesAQuotaThatIsUsedUp(t *testing.T) {
 }
 
 // Everything is full: the data, the metadata, and all of the device.
-func TestRetentionFreesAPoolWithoutRoomForMetadata(t *testing.T) {
+func TestDelete_FullMetadata(t *testing.T) {
 	r := newRetained(t, func(string) {})
 	ballast := filepath.Join(r.pool.Path(), "ballast")
 	must(t, os.Mkdir(ballast, 0o700))
@@ -188,21 +188,21 @@ func TestRetentionFreesAPoolWithoutRoomForMetadata(t *testing.T) {
 	r.next(t, replaced/2)
 	spec, stream := r.spec(r.last(0), r.last(1)), r.send(t, formatV1, r.last(0), r.last(1))
 	if _, err := r.target.Receive(t.Context(), spec, bytes.NewReader(stream)); !errors.Is(err, unix.ENOSPC) {
-		t.Fatalf("%v, want ENOSPC of the receive", err)
+		t.Fatalf("%v, want ENOSPC from Receive", err)
 	}
 	replica := r.replica(t)
 	must(t, r.target.Delete(t.Context(), replica, replica.Snapshots[0]))
-	r.wantSound(t, r.snaps[1:3]...)
+	r.wantIntact(t, r.snaps[1:3]...)
 	_, err := r.target.Sweep(t.Context())
 	must(t, err)
 	r.wantNothingStaged(t)
 	must(t, os.RemoveAll(ballast))
 	must(t, r.pool.SyncFS())
 	r.receiveStream(t, spec, stream)
-	r.wantSound(t, r.snaps[1:]...)
+	r.wantIntact(t, r.snaps[1:]...)
 }
 
-// fillData makes a file of all the room there is for data.
+// fillData creates a file that uses all free data space.
 func (r *retained) fillData(t *testing.T, path string) {
 	t.Helper()
 	space, err := r.pool.Space()
@@ -218,7 +218,7 @@ func (r *retained) fillData(t *testing.T, path string) {
 	must(t, file.Close())
 }
 
-func TestRetentionFreesAFullPool(t *testing.T) {
+func TestDelete_FullPool(t *testing.T) {
 	r := newRetained(t, func(string) {})
 	ballast, err := os.Create(filepath.Join(r.pool.Path(), "ballast"))
 	must(t, err)
@@ -228,7 +228,7 @@ func TestRetentionFreesAFullPool(t *testing.T) {
 	r.wantFreed(t, unix.ENOSPC)
 }
 
-// fillMetadata makes links until there is no room for one more.
+// fillMetadata creates symlinks until metadata space runs out.
 func fillMetadata(t *testing.T, dir string) {
 	t.Helper()
 	for size := 4000; size > 0; size /= 8 {
@@ -241,8 +241,8 @@ func fillMetadata(t *testing.T, dir string) {
 	}
 }
 
-// checkpoints are read-only: nothing in them can be unlinked.
-func TestSweepRemovesCheckpointsWhereAQuotaIsUsedUp(t *testing.T) {
+// Checkpoints are read-only, so Sweep cannot empty them first.
+func TestSweep_ExhaustedQuota(t *testing.T) {
 	r := newRetained(t, func(pool string) { enableSimple(t, pool) })
 	pool := r.pool.Path()
 	incoming, err := r.pool.Dir("incoming", "left")
@@ -262,7 +262,7 @@ func TestSweepRemovesCheckpointsWhereAQuotaIsUsedUp(t *testing.T) {
 	r.wantNothingStaged(t)
 }
 
-func TestSourceSnapshotIsReleasedWhereAQuotaIsUsedUp(t *testing.T) {
+func TestReleaseSnapshot_ExhaustedQuota(t *testing.T) {
 	for name, enable := range map[string]func(*testing.T, string){"simple": enableSimple, "groups": enableGroups} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})

@@ -19,29 +19,29 @@ import (
 // (s.Source, s.Share). When it returns nil, the snapshot is complete, durable and
 // visible. On any error, and when ctx ends, nothing is visible.
 //
-// If r failed or ctx ended, the newest checkpoint stays, made just then if
-// anything was applied since the one before; see [Target.Checkpoints]. The last one
-// also stays after an [*UnfitError], which a person can mend. After any other error
-// staging is removed. A process that is killed leaves the checkpoint
-// that was taken last, 5 s or 64 MiB ago, whichever was longer, and longer ago
-// where taking one is slow.
+// If r fails or ctx is done, Receive takes a checkpoint of any new progress and keeps the
+// newest checkpoint; see [Target.Checkpoints]. It also keeps the last checkpoint after an
+// [*UnfitError], which the operator can fix. Any other error removes the staging directory. A
+// killed process loses the work since its last checkpoint: 5 s or 64 MiB, whichever takes
+// longer, or more if checkpoints are slow.
 //
-// r must give io.EOF only if the sender vouches for the stream being complete.
-// ctx is looked at between commands: to interrupt a read that blocks, the caller
-// makes r fail.
+// r must return io.EOF only if the sender has confirmed that the stream is complete. Receive
+// checks ctx between commands. To interrupt a blocked read, the caller must make r fail.
 //
-// A bad stream gives an [*sendstream.Error]. Other errors wrap the errno (ENOSPC,
-// EDQUOT), ErrNoParent, ErrModified if the parent was changed here, ErrBusy if
-// the snapshot is being received, ErrNoCheckpoint if s.From is not, or no longer,
-// that of a checkpoint, or ErrExists, with the snapshot, if it has been committed
-// before.
+// An invalid stream yields an [*sendstream.Error]. Other errors wrap an errno (ENOSPC, EDQUOT)
+// or one of:
+//   - [ErrNoParent] if the parent is missing;
+//   - [ErrModified] if the parent was modified locally;
+//   - [ErrBusy] if the snapshot is already being received;
+//   - [ErrNoCheckpoint] if no checkpoint matches s.From;
+//   - [ErrExists], along with the snapshot, if it is already committed.
 func (t *Target) Receive(ctx context.Context, s Spec, r io.Reader) (Received, error) {
 	if err := errors.Join(s.check(), CheckCapabilities()); err != nil {
 		return Received{}, fmt.Errorf("receive: %w", err)
 	}
 	got, err := t.receive(ctx, &s, r)
-	if no, ok := errors.AsType[*UnfitError](err); ok {
-		no.Cure = strings.Replace(no.Cure, poolWord, t.pool.Path(), 1)
+	if unfitErr, ok := errors.AsType[*UnfitError](err); ok {
+		unfitErr.Cure = strings.Replace(unfitErr.Cure, poolPlaceholder, t.pool.Path(), 1)
 	}
 	if err != nil {
 		return got, fmt.Errorf("receive %s from %s: %w", s.Share, s.SourceName, err)
@@ -57,8 +57,8 @@ func (t *Target) receive(ctx context.Context, s *Spec, r io.Reader) (Received, e
 		return Received{}, err
 	}
 	if got, err := existing(replica, s.Snapshot); err != nil {
-		// It may have been renamed into place by a process that died before the
-		// transaction was on disk, and the caller will take it for durable.
+		// The caller will treat the snapshot as durable, but an earlier process may have died between
+		// the rename and the transaction commit.
 		if err := t.pool.Sync(); err != nil {
 			return Received{}, err
 		}
@@ -68,8 +68,8 @@ func (t *Target) receive(ctx context.Context, s *Spec, r io.Reader) (Received, e
 	if err != nil {
 		return Received{}, err
 	}
-	got, err := run.through(ctx, replica, r)
-	run.keep = worthKeeping(err)
+	got, err := run.execute(ctx, replica, r)
+	run.keep = isResumable(err)
 	run.close()
 	if isFull(err) {
 		t.awaitFreed(ctx)
@@ -77,20 +77,22 @@ func (t *Target) receive(ctx context.Context, s *Spec, r io.Reader) (Received, e
 	return got, err
 }
 
-// freeTime is how long a run that had no room waits until what it took is free again.
-const freeTime = 30 * time.Second
+// reclaimTimeout limits how long a run that ran out of space waits for its space to be
+// reclaimed.
+const reclaimTimeout = 30 * time.Second
 
-// awaitFreed lets nobody hear of a full pool while it is full of what was removed.
+// awaitFreed waits for deleted data to be reclaimed, so that the caller does not find the pool
+// filled by the failed run.
 func (t *Target) awaitFreed(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), freeTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reclaimTimeout)
 	defer cancel()
 	if err := t.pool.AwaitFreed(ctx); err != nil {
-		t.log.Warn("what was removed may still take space", "error", err)
+		t.log.Warn("deleted data may still occupy space", "error", err)
 	}
 }
 
-// through does all that is to be done in staging, and the commit.
-func (r *run) through(ctx context.Context, replica Replica, stream io.Reader) (Received, error) {
+// execute applies the stream, makes the snapshot durable and commits it.
+func (r *run) execute(ctx context.Context, replica Replica, stream io.Reader) (Received, error) {
 	err := r.apply(ctx, replica, stream)
 	if err == nil {
 		err = r.persist(ctx, replica)
@@ -101,22 +103,22 @@ func (r *run) through(ctx context.Context, replica Replica, stream io.Reader) (R
 	return r.commit(ctx)
 }
 
-// worthKeeping reports whether a run that ended with err can be gone on with: it
-// was cut off, and neither is its stream bad nor does it need the room, or the pool
-// has to be made fit for the rest.
-func worthKeeping(err error) bool {
+// isResumable reports whether a run that failed with err should keep its checkpoint. It should
+// after an UnfitError, and after an interruption unless the stream is invalid or space ran
+// out.
+func isResumable(err error) bool {
 	if _, ok := errors.AsType[*UnfitError](err); ok {
 		return true
 	}
-	return isCut(err) && !errors.Is(err, sendstream.ErrInvalid) && !isFull(err)
+	return isInterrupted(err) && !errors.Is(err, sendstream.ErrInvalid) && !isFull(err)
 }
 
 func isFull(err error) bool {
 	return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) || errors.Is(err, sendstream.ErrTooMuch)
 }
 
-// existing fails if the replica has the snapshot: with ErrExists if it is sound,
-// and with ErrModified if a second copy would only hide that it is not.
+// existing returns an error if the replica already has the snapshot: ErrExists if it is
+// intact, and otherwise ErrModified, because a second copy would hide the damage.
 func existing(replica Replica, snapshot btrfs.UUID) (Received, error) {
 	for _, have := range replica.Snapshots {
 		if have.Snapshot != snapshot {
@@ -130,25 +132,25 @@ func existing(replica Replica, snapshot btrfs.UUID) (Received, error) {
 	return Received{}, nil
 }
 
-// run is one snapshot on its way, in its directory of incoming/.
+// run is one attempt to receive a snapshot into a staging directory under incoming/.
 type run struct {
 	target   *Target
 	spec     *Spec
-	name     string   // in incoming
-	incoming *os.File // directory
-	dir      *os.File // of the run
-	base     *os.File // checkpoint to go on from; nil: there is none
-	newest   string   // checkpoint, in dir; "": there is none
-	applied  *Applied // nil until the stream is in
-	bytes    int64    // of the stream
-	size     int64    // of the snapshot; see Sidecar.SizeBytes
+	name     string   // name of the staging directory
+	incoming *os.File // the incoming/ directory
+	dir      *os.File // the staging directory
+	base     *os.File // checkpoint to resume from, or nil
+	newest   string   // name of the newest checkpoint in dir, or ""
+	applied  *Applied // nil until the stream is fully applied
+	bytes    int64    // stream length
+	size     int64    // snapshot size; see Sidecar.SizeBytes
 	sidecar  Sidecar  // as written to dir; zero until then
 
 	committed bool
-	keep      bool // the newest checkpoint
+	keep      bool // keep the newest checkpoint on close
 }
 
-// stage makes the directory of a run, or finds the checkpoint it goes on from.
+// stage creates the staging directory for a run, or opens the checkpoint it resumes from.
 func (t *Target) stage(s *Spec) (*run, error) {
 	name := stagingName(s.Source, s.Share, s.Snapshot)
 	if !t.claim(name) {
@@ -156,7 +158,7 @@ func (t *Target) stage(s *Spec) (*run, error) {
 	}
 	r := &run{target: t, spec: s, name: name}
 	if err := r.open(); err != nil {
-		r.leave()
+		r.closeFiles()
 		return nil, err
 	}
 	return r, nil
@@ -173,13 +175,13 @@ func (r *run) open() error {
 	if err := r.target.discard(r.incoming, r.name); err != nil {
 		return err
 	}
-	r.target.overtaken(r.spec, r.incoming, r.name)
+	r.target.discardSuperseded(r.spec, r.incoming, r.name)
 	r.dir, err = r.target.pool.Dir(incomingName, r.name)
 	return err
 }
 
-// resume opens the checkpoint that the continuation begins at and removes the
-// rest of what is staged. Without it, everything stays.
+// resume opens the checkpoint at spec.From and removes everything else from the staging
+// directory. If no checkpoint matches, it removes nothing.
 func (r *run) resume() error {
 	dir, err := openDir(r.incoming, r.name)
 	if isAbsent(err) {
@@ -198,16 +200,15 @@ func (r *run) resume() error {
 		return ErrNoCheckpoint
 	}
 	r.newest = c.name
-	if _, err := r.target.tidy(dir, c.name); err != nil {
+	if _, err := r.target.discardExcept(dir, c.name); err != nil {
 		return err
 	}
 	r.base, err = openDir(dir, c.name)
 	return err
 }
 
-// apply carries out the stream. A crash from here until the rename in commit
-// leaves a directory in incoming/ that Sweep removes, whatever its subvolume is
-// marked as.
+// apply applies the stream. A crash between here and the rename in commit leaves a directory
+// in incoming/ that Sweep cleans up, even if its subvolume is sealed.
 func (r *run) apply(ctx context.Context, replica Replica, stream io.Reader) error {
 	parent, stubs, err := r.target.openParent(replica, r.spec)
 	if err != nil {
@@ -228,8 +229,8 @@ func (r *run) apply(ctx context.Context, replica Replica, stream io.Reader) erro
 	return nil
 }
 
-// checkpoint takes one and removes the one before. The kernel commits, so it is on
-// disk then. A run that cannot take checkpoints goes on without.
+// checkpoint creates a checkpoint and removes the previous one. Taking the snapshot commits
+// the transaction, so the checkpoint is durable. Failures are logged and do not stop the run.
 func (r *run) checkpoint(root *os.File, at sendstream.Position) {
 	began, name, log := time.Now(), checkpointName(at, r.spec.identity()), r.target.log
 	if err := btrfs.CreateSnapshot(r.dir, name, root, true); err != nil {
@@ -251,7 +252,7 @@ func (r *run) seal() error { return Seal(r.applied, r.spec.Taken) }
 func (r *run) persist(ctx context.Context, replica Replica) (err error) {
 	if size, ok := inferSize(replica, r.spec, r.bytes); ok {
 		r.size = size
-		if err := r.describe(replica); err != nil {
+		if err := r.saveSidecar(replica); err != nil {
 			return err
 		}
 		return r.seal()
@@ -262,16 +263,17 @@ func (r *run) persist(ctx context.Context, replica Replica) (err error) {
 	}
 	if r.size, err = btrfs.Size(ctx, r.applied.Root); err != nil {
 		if ctx.Err() != nil {
-			return &cutError{err}
+			return &interruptedError{err}
 		}
 		return err
 	}
-	return errors.Join(r.describe(replica), r.target.pool.SyncFS())
+	return errors.Join(r.saveSidecar(replica), r.target.pool.SyncFS())
 }
 
-// close removes what was not committed, but for a checkpoint worth keeping.
+// close releases the run and removes uncommitted data, except for the newest checkpoint if
+// r.keep is set.
 func (r *run) close() {
-	defer r.leave()
+	defer r.closeFiles()
 	if r.committed {
 		return
 	}
@@ -286,14 +288,14 @@ func (r *run) clear() error {
 		r.applied = nil
 	}
 	if r.keep && r.newest != "" {
-		_, err := r.target.tidy(r.dir, r.newest)
+		_, err := r.target.discardExcept(r.dir, r.newest)
 		return err
 	}
 	return r.target.discard(r.incoming, r.name)
 }
 
-// leave closes everything and changes nothing on disk.
-func (r *run) leave() {
+// closeFiles closes the run's files and releases its claim without changing anything on disk.
+func (r *run) closeFiles() {
 	if r.applied != nil {
 		release(r.applied.Root)
 	}

@@ -20,7 +20,7 @@ func openTemp(t *testing.T) *os.File {
 	return dir
 }
 
-func TestSidecarIsReadAsItWasWritten(t *testing.T) {
+func TestSidecar_RoundTrip(t *testing.T) {
 	dir, spec := openTemp(t), goodSpec()
 	want := spec.sidecar(12345, time.Unix(2e9, 42))
 	if err := writeSidecar(dir, &want); err != nil {
@@ -35,7 +35,7 @@ func TestSidecarIsReadAsItWasWritten(t *testing.T) {
 	}
 }
 
-func TestSidecarKeepsItsKeys(t *testing.T) {
+func TestSidecar_StableFormat(t *testing.T) {
 	dir, spec := openTemp(t), goodSpec()
 	sidecar := spec.sidecar(12345, time.Unix(2e9, 42))
 	if err := writeSidecar(dir, &sidecar); err != nil {
@@ -66,13 +66,15 @@ func TestSidecarKeepsItsKeys(t *testing.T) {
 	}
 }
 
-func TestSidecarThatCannotBeTrustedIsRefused(t *testing.T) {
+func TestSidecar_RejectsInvalid(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
-		"cut":         {`{"schema": 1, "source"`, "decode snapshot.json"},
-		"later":       {`{"schema": 2}`, "schema is 2, want 1"},
-		"hostile ID":  {`{"schema": 1, "source": "../../../../x", "share": "s"}`, "an ID has letters, digits and dashes"},
-		"no snapshot": {`{"schema": 1, "source": "7QK4D2MA", "source_name": "nas-a", "share": "s"}`, "the snapshot has no UUID"},
-		"endless":     {strings.Repeat(" ", maxSidecar+1) + "{}", "decode snapshot.json"},
+		"cut":        {`{"schema": 1, "source"`, "decode snapshot.json"},
+		"later":      {`{"schema": 2}`, "schema is 2, want 1"},
+		"hostile ID": {`{"schema": 1, "source": "../../../../x", "share": "s"}`, "ID must be 7 to 128"},
+		"no snapshot": {
+			`{"schema": 1, "source": "7QK4D2MA", "source_name": "nas-a", "share": "s"}`, "the snapshot has no UUID",
+		},
+		"endless": {strings.Repeat(" ", maxSidecar+1) + "{}", "decode snapshot.json"},
 	} {
 		dir := openTemp(t)
 		if err := os.WriteFile(filepath.Join(dir.Name(), sidecarName), []byte(c.text), 0o600); err != nil {
@@ -84,7 +86,7 @@ func TestSidecarThatCannotBeTrustedIsRefused(t *testing.T) {
 	}
 }
 
-func TestSidecarIsNotReadThroughASymbolicLink(t *testing.T) {
+func TestSidecar_RejectsSymlink(t *testing.T) {
 	dir, outside, spec := openTemp(t), openTemp(t), goodSpec()
 	valid := spec.sidecar(12345, time.Unix(2e9, 42))
 	if err := writeSidecar(outside, &valid); err != nil {

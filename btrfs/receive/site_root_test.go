@@ -29,7 +29,7 @@ type site struct {
 	source, pool *btrfs.Pool
 	target       *receive.Target
 	share        btrfs.Share
-	id           string // of the appliance that sends
+	id           string // ID of the source appliance
 	run          uint64
 	now          time.Time
 }
@@ -62,8 +62,7 @@ func newSite(t *testing.T, source, target btrfstest.PoolOptions) *site {
 	return s
 }
 
-// as is the same share and pool with another appliance as the sender, so that the
-// replica is another one.
+// as returns a copy of s with a different source ID, and therefore a separate replica.
 func (s *site) as(id string) *site {
 	other := *s
 	other.id, other.target = id, receive.NewTarget(s.pool, discard())
@@ -95,7 +94,7 @@ func (s *site) send(t *testing.T, f format, snap, parent btrfs.Snapshot) []byte 
 	return stream
 }
 
-// spec is what the sender of snap would offer.
+// spec returns the Spec that a sender would offer for snap.
 func (s *site) spec(snap, parent btrfs.Snapshot) receive.Spec {
 	s.run++
 	return receive.Spec{Subject: receive.Subject{
@@ -117,7 +116,7 @@ func (s *site) receiveStream(t *testing.T, spec receive.Spec, stream []byte) rec
 	return got
 }
 
-// replica is the only one there is.
+// replica returns the site's replica and fails if there is none.
 func (s *site) replica(t *testing.T) receive.Replica {
 	t.Helper()
 	replica, found, err := s.target.Find(t.Context(), s.id, shareName)

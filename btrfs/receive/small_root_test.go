@@ -14,9 +14,8 @@ import (
 	"btrmesh/btrfs/image"
 )
 
-// A run that writes little is not brought to disk with the whole file system: the
-// power goes right after it is committed.
-func TestSmallIncrementSurvivesAPowerCut(t *testing.T) {
+// A small increment must survive a power failure immediately after its commit.
+func TestCommit_SmallIncrementSurvivesPowerLoss(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		t.Run(f.name, func(t *testing.T) {
 			s := newSite(t, compressed("zstd"), btrfstest.PoolOptions{})
@@ -30,7 +29,7 @@ func TestSmallIncrementSurvivesAPowerCut(t *testing.T) {
 			for seed := range uint64(inLongForm(3, 30)) {
 				must(t, btrfstest.Mutate(s.dir(), 100+seed, 1+int(seed)*2))
 				err := os.Truncate(filepath.Join(s.dir(), "shrinks"), 199_999-3000*int64(seed))
-				if err != nil && !errors.Is(err, os.ErrNotExist) { // a mutation may have taken it
+				if err != nil && !errors.Is(err, os.ErrNotExist) { // a mutation may have removed the file
 					t.Fatal(err)
 				}
 				second := s.snapshot(t)

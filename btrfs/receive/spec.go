@@ -16,17 +16,17 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// Subject is what one run copies.
+// Subject describes the snapshot that a run transfers.
 type Subject struct {
-	Source     string     `json:"source"`      // appliance ID, its text
-	SourceName string     `json:"source_name"` // its label, which names the directory; not identity
-	Share      string     `json:"share"`       // at the source; with Source the identity of the replica
+	Source     string     `json:"source"`      // appliance ID in text form
+	SourceName string     `json:"source_name"` // display name; names the directory but is not an identifier
+	Share      string     `json:"share"`       // share name at the source; with Source, identifies the replica
 	ShareUUID  btrfs.UUID `json:"share_uuid"`
 	Task       string     `json:"task"`
-	Run        uint64     `json:"run"`      // unique to the source
-	Snapshot   btrfs.UUID `json:"snapshot"` // at the source; the stream must say the same
-	CTransID   uint64     `json:"ctransid"` // likewise
-	Parent     btrfs.UUID `json:"parent"`   // at the source, of the snapshot the stream builds on; zero: it is a full one
+	Run        uint64     `json:"run"`      // unique per source
+	Snapshot   btrfs.UUID `json:"snapshot"` // UUID at the source; must match the stream
+	CTransID   uint64     `json:"ctransid"` // transaction ID at the source; must match the stream
+	Parent     btrfs.UUID `json:"parent"`   // parent's UUID at the source; zero for a full stream
 	Taken      time.Time  `json:"taken"`    // by the source's clock
 
 	// Lineage is the subvolume that the share descends from through rollbacks and
@@ -38,45 +38,44 @@ func (s *Subject) identity() Identity {
 	return Identity{Snapshot: s.Snapshot, CTransID: s.CTransID, Parent: s.Parent}
 }
 
-// Spec is what one run may write, as source and target agreed on it.
+// Spec holds the parameters of one receive, as negotiated by source and target.
 type Spec struct {
 	Subject
 
-	// Own lists source snapshots of this pool that may be parent or clone source
-	// besides the replica's, by their origins. That is how the way back after a
-	// failover is incremental. Usually nil.
+	// Own lists local source snapshots that may serve as parent or clone source in addition to the
+	// replica's. They are matched by Origin. This makes failback incremental. It is usually nil.
 	Own []btrfs.Snapshot
 
-	// From is the position of the checkpoint that the stream goes on from: it is
-	// what [btrfs.SendRequest] with the same From gives. Zero: the stream begins at
-	// its beginning, and what is staged for the replica is removed.
+	// From is the position of the checkpoint to resume from and must equal From in the
+	// [btrfs.SendRequest]. If it is zero, the stream starts from the beginning and the replica's
+	// staged data is removed.
 	From sendstream.Position
 
-	// MaxSpace bounds what the stream, from From on, may take on the disk, in bytes
-	// of the commands that bring content or make something: what it removes and
-	// renames is free. More gives sendstream.ErrTooMuch. 0: no limit.
+	// MaxSpace limits the disk space that the stream may use after From, counted in bytes of
+	// commands that create entries or write content. Removals and renames do not count. Exceeding
+	// it yields [sendstream.ErrTooMuch]. Zero means no limit.
 	MaxSpace int64
 
 	// Measure makes [Replica.Usage] account for the files that this stream deletes
 	// or overwrites. It costs a walk over the metadata of the snapshot.
 	Measure bool
 
-	// Progress is told the stream bytes applied so far, after every command, by the
-	// goroutine that receives. What a checkpoint saves counts as applied, as many
-	// bytes as it was the first time. It may be nil.
+	// Progress, if not nil, is called on the receiving goroutine after each command with the
+	// number of stream bytes applied. The count includes the bytes originally applied before the
+	// checkpoint.
 	Progress func(applied int64)
 }
 
-// idForm has the characters an appliance ID is written with.
+// idForm matches the text form of an appliance ID.
 var idForm = regexp.MustCompile(`^[0-9A-Za-z-]{7,128}$`)
 
-// check refuses what could not become a path or a sidecar.
+// check rejects values that cannot be stored in a path or sidecar.
 func (s *Subject) check() error {
 	if !idForm.MatchString(s.Source) {
-		return fmt.Errorf("source %.40q: an ID has letters, digits and dashes, 7 to 128 of them", s.Source)
+		return fmt.Errorf("source %.40q: ID must be 7 to 128 letters, digits or dashes", s.Source)
 	}
 	if _, err := component(s.SourceName + "-" + s.Source); err != nil || s.SourceName == "" {
-		return fmt.Errorf("source name %.40q: %w", s.SourceName, errors.Join(err, errors.New("it cannot name a directory")))
+		return fmt.Errorf("source name %.40q: %w", s.SourceName, errors.Join(err, errors.New("not a valid directory name")))
 	}
 	if _, err := component(s.Share); err != nil {
 		return fmt.Errorf("share %.40q: %w", s.Share, err)
@@ -97,34 +96,37 @@ func (s *Subject) check() error {
 
 const (
 	sidecarSchema = 1
-	maxSidecar    = 64 << 10 // bytes read of one
+	maxSidecar    = 64 << 10 // read limit in bytes
 )
 
-// Sidecar is the file snapshot.json beside the data of a committed snapshot: all
-// that must be known of it when every database is lost. Schema 1 only ever gains
-// fields.
+// Sidecar is the content of snapshot.json, stored next to a committed snapshot's data. It
+// holds everything needed to identify the snapshot if all databases are lost. Fields may be
+// added to schema 1 but never removed.
 type Sidecar struct {
 	Schema int `json:"schema"`
 	Subject
-	Received    time.Time `json:"received"` // UTC, this machine's clock, but later than that of every snapshot committed before
+	Received    time.Time `json:"received"` // local clock, in UTC; always later than earlier commits
 	StreamBytes int64     `json:"stream_bytes"`
 
 	Stubs        uint64 `json:"stubs,omitempty"`         // see Applied
-	ResumedBytes int64  `json:"resumed_bytes,omitempty"` // of StreamBytes, applied before the last attempt and not sent again
+	ResumedBytes int64  `json:"resumed_bytes,omitempty"` // part of StreamBytes skipped by resuming
 
 	// The inputs of [Replica.Usage]. Zero means unknown.
 	SizeBytes  int64 `json:"size_bytes,omitempty"`  // estimated size of this snapshot alone
-	TotalBytes int64 `json:"total_bytes,omitempty"` // of all streams of the replica up to this one
+	TotalBytes int64 `json:"total_bytes,omitempty"` // combined length of the replica's streams up to this one
 }
 
-// sidecar describes what a run received.
+// sidecar returns the sidecar for a completed stream.
 func (s *Spec) sidecar(streamBytes int64, received time.Time) Sidecar {
 	about := s.Subject
 	about.Taken = about.Taken.UTC()
-	return Sidecar{Schema: sidecarSchema, Subject: about, Received: received.UTC(), StreamBytes: streamBytes, ResumedBytes: s.From.Bytes}
+	return Sidecar{
+		Schema: sidecarSchema, Subject: about, Received: received.UTC(), StreamBytes: streamBytes,
+		ResumedBytes: s.From.Bytes,
+	}
 }
 
-// check judges a sidecar read from disk.
+// check validates a sidecar read from disk.
 func (s *Sidecar) check() error {
 	if s.Schema != sidecarSchema {
 		return fmt.Errorf("schema is %d, want %d", s.Schema, sidecarSchema)
@@ -132,13 +134,14 @@ func (s *Sidecar) check() error {
 	return s.Subject.check()
 }
 
-// writeSidecar makes the sidecar in dir. It is on disk after the next syncfs.
+// writeSidecar creates the sidecar in dir. It is durable after the next syncfs.
 func writeSidecar(dir *os.File, s *Sidecar) error {
 	text, err := json.MarshalIndent(s, "", "\t")
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", sidecarName, err)
 	}
-	fd, err := unix.Openat(int(dir.Fd()), sidecarName, unix.O_CREAT|unix.O_EXCL|unix.O_WRONLY|unix.O_NOFOLLOW|unix.O_CLOEXEC, newFileMode)
+	const flags = unix.O_CREAT | unix.O_EXCL | unix.O_WRONLY | unix.O_NOFOLLOW | unix.O_CLOEXEC
+	fd, err := unix.Openat(int(dir.Fd()), sidecarName, flags, newFileMode)
 	if err != nil {
 		return fmt.Errorf("create %s: %w", sidecarName, err)
 	}
@@ -147,7 +150,7 @@ func writeSidecar(dir *os.File, s *Sidecar) error {
 	return errors.Join(err, file.Close())
 }
 
-// readSidecar reads and judges the sidecar in dir.
+// readSidecar reads and validates the sidecar in dir.
 func readSidecar(dir *os.File) (Sidecar, error) {
 	var s Sidecar
 	if err := readJSON(dir, sidecarName, &s); err != nil {

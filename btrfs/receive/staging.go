@@ -12,23 +12,22 @@ import (
 	"btrmesh/btrfs"
 )
 
-// stagingName is the directory in incoming/ of a snapshot that is on its way. All
-// attempts at one snapshot share it, so that the next one finds what the last
-// one left.
+// stagingName returns the name of a snapshot's directory in incoming/. All attempts use the
+// same name, so a retry finds the previous checkpoint.
 func stagingName(source, share string, snapshot btrfs.UUID) string {
 	return stagingPrefix(source, share) + snapshot.String()
 }
 
-// stagingPrefix begins the directories of one replica. The share, which may be
-// any text, is in it as a hash.
+// stagingPrefix returns the common prefix of a replica's staging directories. The share name
+// is hashed because it can be arbitrary text.
 func stagingPrefix(source, share string) string {
 	sum := sha256.Sum256([]byte(share))
 	return fmt.Sprintf("%s-%x-", source, sum[:8])
 }
 
-// tidy removes everything in a staging directory but one checkpoint and returns
-// what it removed. It goes on after an error.
-func (t *Target) tidy(dir *os.File, keep string) (removed []string, failed error) {
+// discardExcept removes everything in a staging directory except the checkpoint keep, and
+// returns the removed names. It continues after errors.
+func (t *Target) discardExcept(dir *os.File, keep string) (removed []string, failed error) {
 	names, err := entries(dir)
 	if err != nil {
 		return nil, err
@@ -51,8 +50,7 @@ func reopenToList(dir *os.File) (*os.File, error) {
 	return btrfs.OpenBeneath(dir, ".", unix.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME)
 }
 
-// entries lists a directory from its beginning, however often it was listed
-// before.
+// entries returns all names in dir, regardless of its current read offset.
 func entries(dir *os.File) ([]string, error) {
 	again, err := reopenToList(dir)
 	if err != nil {
@@ -66,10 +64,10 @@ func entries(dir *os.File) ([]string, error) {
 	return names, nil
 }
 
-// overtaken removes what is staged for other snapshots of a replica when a stream
-// begins at its beginning: the source has seen the checkpoints, and uses none. What
-// somebody works in stays.
-func (t *Target) overtaken(s *Spec, incoming *os.File, name string) {
+// discardSuperseded removes the replica's other staging directories, except those in use. It
+// is called when a stream starts from the beginning, which means that the source has seen the
+// checkpoints and chose none.
+func (t *Target) discardSuperseded(s *Spec, incoming *os.File, name string) {
 	names, err := entries(incoming)
 	if err != nil {
 		t.log.Warn("staging not listed", "error", err)

@@ -18,7 +18,7 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// subvolume makes one inside the share, with something in it.
+// subvolume creates a non-empty nested subvolume in the share.
 func (s *site) subvolume(t *testing.T, path string) {
 	t.Helper()
 	dir, err := os.Open(filepath.Dir(filepath.Join(s.dir(), path)))
@@ -28,9 +28,8 @@ func (s *site) subvolume(t *testing.T, path string) {
 	must(t, os.WriteFile(filepath.Join(s.dir(), path, "inside"), []byte("x"), 0o600))
 }
 
-// wantStubs fails unless the replica has exactly these empty directories where the
-// snapshot shows some in place of subvolumes, and all else is the same. The kernel
-// makes up the times of those in the snapshot.
+// wantStubs checks that the replica matches the source and has empty directories at the given
+// placeholders for nested subvolumes. It ignores their times, which the kernel synthesizes.
 func wantStubs(t *testing.T, source, replica string, stubs ...string) {
 	t.Helper()
 	for _, path := range stubs {
@@ -38,7 +37,8 @@ func wantStubs(t *testing.T, source, replica string, stubs ...string) {
 		must(t, unix.Lstat(filepath.Join(source, path), &shown))
 		must(t, unix.Lstat(filepath.Join(replica, path), &made))
 		if shown.Ino != btrfs.StubInode || made.Mode != shown.Mode || made.Uid != shown.Uid || made.Gid != shown.Gid {
-			t.Errorf("%s: the replica has %o of %d:%d, the snapshot inode %d, %o of %d:%d", path, made.Mode, made.Uid, made.Gid, shown.Ino, shown.Mode, shown.Uid, shown.Gid)
+			t.Errorf("%s: the replica has %o of %d:%d, the snapshot inode %d, %o of %d:%d",
+				path, made.Mode, made.Uid, made.Gid, shown.Ino, shown.Mode, shown.Uid, shown.Gid)
 		}
 	}
 	diff := btrfstest.Diff(digest(t, source), digest(t, replica))
@@ -54,7 +54,7 @@ func wantStubs(t *testing.T, source, replica string, stubs ...string) {
 	}
 }
 
-func TestEntriesNamedLikeThoseThatSendPutsAsideArrive(t *testing.T) {
+func TestReceive_NamesResemblingTemporaries(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, os.Mkdir(filepath.Join(s.dir(), "o9999-7-0"), 0o700))
 	must(t, os.MkdirAll(filepath.Join(s.dir(), "o9999-7-1/full"), 0o700))
@@ -63,7 +63,7 @@ func TestEntriesNamedLikeThoseThatSendPutsAsideArrive(t *testing.T) {
 	wantStubs(t, s.at(snap), s.data(t, s.receive(t, formatV1, snap, btrfs.Snapshot{})))
 }
 
-func TestNestedSubvolumesBecomeEmptyDirectoriesWhateverTheyWereAndBecome(t *testing.T) {
+func TestReceive_NestedSubvolumesBecomeDirectories(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		t.Run(f.name, func(t *testing.T) {
 			s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
@@ -88,7 +88,9 @@ func TestNestedSubvolumesBecomeEmptyDirectoriesWhateverTheyWereAndBecome(t *test
 
 			must(t, os.RemoveAll(at("d"))) // as in `rm -r d && btrfs subvolume create d`
 			s.subvolume(t, "d")
-			for _, gone := range []string{"a/becomes a file", "a/becomes a directory", "a/goes", "a/b/goes with its directory"} {
+			for _, gone := range []string{
+				"a/becomes a file", "a/becomes a directory", "a/goes", "a/b/goes with its directory",
+			} {
 				must(t, os.RemoveAll(at(gone)))
 			}
 			must(t, os.WriteFile(at("a/becomes a file"), []byte("x"), 0o600))
@@ -107,7 +109,7 @@ func TestNestedSubvolumesBecomeEmptyDirectoriesWhateverTheyWereAndBecome(t *test
 	}
 }
 
-func TestWhatStandsForSubvolumesInManyDirectoriesIsRemovedWithFewOpen(t *testing.T) {
+func TestRemoveStubs_BoundsOpenFiles(t *testing.T) {
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{})
 	dir, err := os.Open(pool.Path())
 	must(t, err)
@@ -118,7 +120,8 @@ func TestWhatStandsForSubvolumesInManyDirectoriesIsRemovedWithFewOpen(t *testing
 		for _, c := range append(all, command{Type: sendstream.CmdEnd}) {
 			must(t, e.Append(&c))
 		}
-		applied, err := receive.Apply(t.Context(), dir, sendstream.NewReader(bytes.NewReader(e.Bytes()), sendstream.Limits{}), o)
+		applied, err := receive.Apply(t.Context(), dir,
+			sendstream.NewReader(bytes.NewReader(e.Bytes()), sendstream.Limits{}), o)
 		must(t, err)
 		return applied
 	}
@@ -136,7 +139,12 @@ func TestWhatStandsForSubvolumesInManyDirectoriesIsRemovedWithFewOpen(t *testing
 	must(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &was))
 	must(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: receive.MaxDirs + 100, Max: was.Max}))
 	defer func() { must(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &was)) }()
-	next := take(receive.Options{Name: "next", Stubs: parent.Stubs, Parent: parent.Root}, command{Type: sendstream.CmdSnapshot, Path: []byte("x"), UUID: [16]byte{2}, CTransID: 9, CloneUUID: claimed, CloneCTransID: claimedCTransID})
+	next := take(receive.Options{
+		Name: "next", Stubs: parent.Stubs, Parent: parent.Root,
+	}, command{
+		Type: sendstream.CmdSnapshot, Path: []byte("x"), UUID: [16]byte{2}, CTransID: 9,
+		CloneUUID: claimed, CloneCTransID: claimedCTransID,
+	})
 	defer func() { must(t, next.Root.Close()) }()
 	if left, err := filepath.Glob(filepath.Join(pool.Path(), "next/*/inside")); err != nil || len(left) != 0 {
 		t.Errorf("%d are left (%v)", len(left), err)

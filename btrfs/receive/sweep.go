@@ -10,11 +10,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Sweep puts a pool in order after a crash: it removes half-received runs and all
-// else in incoming/, and what is left of deleted snapshots, points every latest to
-// the newest sound snapshot, and removes empty directories of replicas. The newest
-// checkpoint of a snapshot stays, for a week. Sweep returns what it did, in words, also
-// when it failed in places; it goes on after an error. Runs and deletions in progress are left alone.
+// Sweep cleans up a pool after a crash. It empties incoming/, except that it keeps each
+// snapshot's newest checkpoint for a week. It removes remnants of deleted snapshots and empty
+// replica directories, and points each latest symlink to the newest intact snapshot. Receives
+// and deletions in progress are unaffected. Sweep continues after errors and always returns a
+// description of each action taken.
 func (t *Target) Sweep(ctx context.Context) ([]string, error) {
 	s := sweep{Target: t, now: time.Now()}
 	err := errors.Join(s.incoming(ctx), s.replicas(ctx))
@@ -24,14 +24,14 @@ func (t *Target) Sweep(ctx context.Context) ([]string, error) {
 	return s.done, err
 }
 
-// sweep is one of them, with what it did so far.
+// sweep holds the state of one call to Sweep.
 type sweep struct {
 	*Target
 	now  time.Time
 	done []string
 }
 
-func (s *sweep) did(format string, args ...any) {
+func (s *sweep) record(format string, args ...any) {
 	s.done = append(s.done, fmt.Sprintf(format, args...))
 }
 
@@ -54,62 +54,62 @@ func (s *sweep) incoming(ctx context.Context) error {
 	return err
 }
 
-// staging removes an entry of incoming/, or all in it but a checkpoint that may still be
-// of use.
+// staging removes an entry of incoming/, keeping only its newest checkpoint if that has not
+// expired.
 func (s *sweep) staging(incoming *os.File, name string) error {
-	if dir, err := openDir(incoming, name); err == nil { // or it is no directory
+	if dir, err := openDir(incoming, name); err == nil { // fails if the entry is not a directory
 		defer release(dir)
 		c, err := newestCheckpoint(dir)
 		if err != nil {
 			return err
 		}
 		if c.name != "" && s.now.Sub(c.Made) <= checkpointAge {
-			removed, err := s.tidy(dir, c.name)
+			removed, err := s.discardExcept(dir, c.name)
 			for _, inside := range removed {
-				s.did("removed %s/%s/%s", incomingName, name, inside)
+				s.record("removed %s/%s/%s", incomingName, name, inside)
 			}
 			return err
 		}
 	}
 	err := s.discard(incoming, name)
 	if err == nil {
-		s.did("removed %s/%s", incomingName, name)
+		s.record("removed %s/%s", incomingName, name)
 	}
 	return err
 }
 
 func (s *sweep) replicas(ctx context.Context) error {
-	if err := s.take(ctx); err != nil {
+	if err := s.lock(ctx); err != nil {
 		return err
 	}
-	defer s.give()
+	defer s.unlock()
 	return s.places(ctx, func(at place) error {
 		dir, err := s.openPlace(at)
 		if err != nil {
 			return err
 		}
 		defer release(dir)
-		return errors.Join(s.rests(dir, at), s.latest(dir, at))
+		return errors.Join(s.remnants(dir, at), s.latest(dir, at))
 	})
 }
 
-// rests repairs or removes the snapshot directories whose data is gone.
-func (s *sweep) rests(dir *os.File, at place) error {
+// remnants repairs or removes the snapshot directories whose data is gone.
+func (s *sweep) remnants(dir *os.File, at place) error {
 	names, err := entries(dir)
 	for _, name := range names {
 		rest, openErr := openDir(dir, name)
-		if openErr != nil { // it is no directory
+		if openErr != nil { // not a directory
 			continue
 		}
 		repaired, repairErr := reattach(rest)
 		if repaired {
-			s.did("reattached %s", at.below(name))
+			s.record("reattached %s", at.below(name))
 		}
 		err = errors.Join(err, repairErr)
-		if repairErr == nil && isRest(dir, name) {
-			removed, restErr := removeRest(dir, rest, name)
+		if repairErr == nil && isRemnant(dir, name) {
+			removed, restErr := removeRemnant(dir, rest, name)
 			if removed {
-				s.did("removed %s", at.below(name))
+				s.record("removed %s", at.below(name))
 			}
 			err = errors.Join(err, restErr)
 		}
@@ -118,8 +118,8 @@ func (s *sweep) rests(dir *os.File, at place) error {
 	return err
 }
 
-// latest sets that of one replica, or removes the directory of one without snapshots,
-// unless it holds something else.
+// latest updates a replica's latest symlink. If the replica has no snapshots, it removes the
+// directory unless it contains other files.
 func (s *sweep) latest(dir *os.File, at place) error {
 	if err := discardEntry(dir, newLatest, 0); err != nil {
 		return err
@@ -131,7 +131,7 @@ func (s *sweep) latest(dir *os.File, at place) error {
 	if last := newest(snapshots); last >= 0 {
 		name := snapshots[last].Dir
 		if readLatest(dir) != name+"/"+dataName {
-			s.did("pointed %s to %s", at.below(latestName), name)
+			s.record("pointed %s to %s", at.below(latestName), name)
 		}
 		return setLatest(dir, name)
 	}
@@ -148,7 +148,7 @@ func (s *sweep) latest(dir *os.File, at place) error {
 		return nil
 	}
 	if err == nil {
-		s.did("removed the empty %s", at.below(""))
+		s.record("removed empty directory %s", at.below(""))
 	}
 	return err
 }

@@ -15,34 +15,34 @@ type Target struct {
 	pool  *btrfs.Pool
 	index *Index
 	log   *slog.Logger
-	turn  chan struct{} // held by who changes replicas/
-	pace  pace          // of checkpoints
+	sem   chan struct{} // semaphore that serializes changes to replicas/
+	pace  pace          // checkpoint frequency
 
-	running sync.Map // directories in incoming/ that somebody works in, by name
+	running sync.Map // names of the staging directories in use
 }
 
-// NewTarget returns the Target of p, which stays the caller's to close, after
-// the last call. Nothing is touched yet; call Sweep first.
+// NewTarget returns a Target for p without accessing the disk. Call Sweep before receiving.
+// The caller must close p after the last use of the Target.
 func NewTarget(p *btrfs.Pool, log *slog.Logger) *Target {
 	return &Target{
 		pool: p, index: &Index{}, log: log.With("pool", p.Path()),
-		turn: make(chan struct{}, 1), pace: pace{checkpointBytes, checkpointEvery},
+		sem: make(chan struct{}, 1), pace: pace{checkpointBytes, checkpointEvery},
 	}
 }
 
-// take waits for the turn to change replicas/.
-func (t *Target) take(ctx context.Context) error {
+// lock acquires exclusive access to replicas/, or fails when ctx is done.
+func (t *Target) lock(ctx context.Context) error {
 	select {
-	case t.turn <- struct{}{}:
+	case t.sem <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-func (t *Target) give() { <-t.turn }
+func (t *Target) unlock() { <-t.sem }
 
-// claim reserves a directory of incoming/; false if it is reserved.
+// claim reserves a staging directory. It returns false if the directory is already reserved.
 func (t *Target) claim(name string) bool {
 	_, reserved := t.running.LoadOrStore(name, true)
 	return !reserved

@@ -35,7 +35,7 @@ func threeSnapshots(t *testing.T) (*site, []btrfs.Snapshot) {
 	return s, snaps
 }
 
-func TestSidecarSaysWhatWasReceived(t *testing.T) {
+func TestReceive_WritesSidecar(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	replica := s.replica(t)
 	if want := filepath.Join(s.pool.Path(), ".btrmesh/replicas/nas-a/photos"); replica.Path != want {
@@ -44,7 +44,8 @@ func TestSidecarSaysWhatWasReceived(t *testing.T) {
 	var total int64
 	for i, got := range replica.Snapshots {
 		want := receive.Sidecar{Schema: 1, Received: got.Received, StreamBytes: got.StreamBytes, Subject: receive.Subject{
-			Source: sourceID, SourceName: sourceName, Share: shareName, ShareUUID: s.share.UUID, Task: "task", Run: uint64(i + 1),
+			Source: sourceID, SourceName: sourceName, Share: shareName, ShareUUID: s.share.UUID, Task: "task",
+			Run:      uint64(i + 1),
 			Snapshot: snaps[i].UUID, CTransID: snaps[i].CTransID, Taken: snaps[i].Time,
 		}}
 		if i > 0 {
@@ -64,7 +65,7 @@ func TestSidecarSaysWhatWasReceived(t *testing.T) {
 	}
 }
 
-func TestNewestSnapshotIsNeverDeleted(t *testing.T) {
+func TestDelete_KeepsNewest(t *testing.T) {
 	s, _ := threeSnapshots(t)
 	replica := s.replica(t)
 	for i := range 2 {
@@ -80,12 +81,12 @@ func TestNewestSnapshotIsNeverDeleted(t *testing.T) {
 	s.wantNothingStaged(t)
 }
 
-func TestNewestIsTheOneThatIsSound(t *testing.T) {
+func TestDelete_KeepsNewestIntact(t *testing.T) {
 	s, _ := threeSnapshots(t)
-	s.spoil(t, s.replica(t).Snapshots[2])
+	s.corrupt(t, s.replica(t).Snapshots[2])
 	replica := s.replica(t)
 	if err := s.target.Delete(t.Context(), replica, replica.Snapshots[1]); !errors.Is(err, receive.ErrNewest) {
-		t.Errorf("delete newest sound: %v", err)
+		t.Errorf("delete newest intact: %v", err)
 	}
 	done, err := s.target.Sweep(t.Context())
 	must(t, err)
@@ -95,7 +96,7 @@ func TestNewestIsTheOneThatIsSound(t *testing.T) {
 	must(t, s.target.Delete(t.Context(), replica, replica.Snapshots[2]))
 }
 
-func TestCommittedSnapshotIsNotReceivedAgain(t *testing.T) {
+func TestReceive_AlreadyCommitted(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	got, err := s.target.Receive(t.Context(), s.spec(snaps[2], snaps[1]), failing{io.ErrClosedPipe})
 	if !errors.Is(err, receive.ErrExists) || got.Snapshot != snaps[2].UUID {
@@ -106,7 +107,7 @@ func TestCommittedSnapshotIsNotReceivedAgain(t *testing.T) {
 	}
 }
 
-func TestSourcesOfOneNameGetDirectoriesOfTheirOwn(t *testing.T) {
+func TestReceive_SourcesWithSameName(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	for _, c := range []struct{ id, dir string }{
 		{"7QK4D2MBBBBBBBB", "nas-a-7QK4D2M"},
@@ -129,7 +130,7 @@ func TestSourcesOfOneNameGetDirectoriesOfTheirOwn(t *testing.T) {
 	}
 }
 
-func TestRenamedSourceKeepsItsReplica(t *testing.T) {
+func TestReceive_RenamedSource(t *testing.T) {
 	s, snaps := threeSnapshots(t)
 	next := s.snapshot(t)
 	spec := s.spec(next, snaps[2])
@@ -137,12 +138,13 @@ func TestRenamedSourceKeepsItsReplica(t *testing.T) {
 	_, err := s.target.Receive(t.Context(), spec, bytes.NewReader(s.send(t, formatV1, next, snaps[2])))
 	must(t, err)
 	replica := s.replica(t)
-	if len(replica.Snapshots) != 4 || replica.SourceName != "renamed" || filepath.Base(filepath.Dir(replica.Path)) != "nas-a" {
+	if len(replica.Snapshots) != 4 || replica.SourceName != "renamed" ||
+		filepath.Base(filepath.Dir(replica.Path)) != "nas-a" {
 		t.Errorf("%d snapshots of %s at %s", len(replica.Snapshots), replica.SourceName, replica.Path)
 	}
 }
 
-func TestProgressGrowsWithEveryCommand(t *testing.T) {
+func TestReceive_ReportsProgress(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Fill(s.dir(), 2000, 100, 5000, 1))
 	snap := s.snapshot(t)
@@ -162,7 +164,7 @@ func TestProgressGrowsWithEveryCommand(t *testing.T) {
 	}
 }
 
-func TestReceivesRunSideBySideButNotTheSameRunTwice(t *testing.T) {
+func TestReceive_Concurrent(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Mutate(s.dir(), 1, 100))
 	snap := s.snapshot(t)
@@ -193,7 +195,7 @@ func TestReceivesRunSideBySideButNotTheSameRunTwice(t *testing.T) {
 	wantSame(t, s.at(snap), s.latest(t))
 }
 
-func TestSnapshotsAreInTheOrderTheyWereCommittedNotDescribed(t *testing.T) {
+func TestReplica_SortedByCommit(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	must(t, btrfstest.Mutate(s.dir(), 1, 50))
 	early := s.snapshot(t)
@@ -208,13 +210,14 @@ func TestSnapshotsAreInTheOrderTheyWereCommittedNotDescribed(t *testing.T) {
 	if len(all) != 2 || all[0].Snapshot != late.UUID || all[1].Snapshot != early.UUID {
 		t.Fatalf("order is wrong: %+v", all)
 	}
-	if got.Problem != "" || !all[1].Received.After(all[0].Received) || got.StreamBytes != all[1].StreamBytes || got.StreamBytes == 0 {
+	if got.Problem != "" || !all[1].Received.After(all[0].Received) || got.StreamBytes != all[1].StreamBytes ||
+		got.StreamBytes == 0 {
 		t.Errorf("the sidecar written last is %+v after %+v", got, all[0])
 	}
 	s.wantNothingStaged(t)
 }
 
-func TestSweepRemovesWhateverLiesInIncoming(t *testing.T) {
+func TestSweep_EmptiesIncoming(t *testing.T) {
 	s, _ := threeSnapshots(t)
 	incoming, err := s.pool.Dir("incoming")
 	must(t, err)
@@ -234,7 +237,7 @@ func TestSweepRemovesWhateverLiesInIncoming(t *testing.T) {
 	done, err := s.target.Sweep(t.Context())
 	must(t, err)
 	if len(done) != 6 {
-		t.Errorf("sweep did %q, want 6 things", done)
+		t.Errorf("sweep did %q, want 6 actions", done)
 	}
 	s.wantNothingStaged(t)
 	if left := s.replica(t).Snapshots; len(left) != 2 {
@@ -242,7 +245,7 @@ func TestSweepRemovesWhateverLiesInIncoming(t *testing.T) {
 	}
 }
 
-func TestManyDirectoriesAreMoreThanTheCacheHolds(t *testing.T) {
+func TestReceive_DirectoryCacheOverflow(t *testing.T) {
 	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
 	for i := range receive.MaxDirs * 2 {
 		must(t, os.Mkdir(filepath.Join(s.dir(), name(i)), 0o755))
@@ -259,7 +262,7 @@ func name(i int) string {
 	return strings.Repeat("d", 1+i%7) + string(rune('a'+i%26)) + time.Duration(i).String()
 }
 
-func TestCancelledListingSaysSo(t *testing.T) {
+func TestReplicas_Cancelled(t *testing.T) {
 	s, _ := threeSnapshots(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -268,7 +271,7 @@ func TestCancelledListingSaysSo(t *testing.T) {
 	}
 }
 
-func TestADirectoryThatCannotBeReadHidesNoOtherReplica(t *testing.T) {
+func TestReplicas_UnreadableDirectory(t *testing.T) {
 	s, _ := threeSnapshots(t)
 	foreign := filepath.Join(s.pool.Path(), ".btrmesh/replicas/a mount")
 	must(t, os.Mkdir(foreign, 0o700))
@@ -282,6 +285,6 @@ func TestADirectoryThatCannotBeReadHidesNoOtherReplica(t *testing.T) {
 		t.Errorf("found: %v, %v", ok, err)
 	}
 	if _, _, err := s.target.Find(t.Context(), sourceID, "other"); !errors.Is(err, unix.EXDEV) {
-		t.Errorf("what may be in that directory passes for absent: %v", err)
+		t.Errorf("Find with an unreadable directory: %v, want EXDEV", err)
 	}
 }

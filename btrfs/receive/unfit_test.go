@@ -10,14 +10,16 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-func TestWhatThePoolCannotStoreIsToldWithItsReason(t *testing.T) {
+func TestCommandError_UnfitReasons(t *testing.T) {
 	set := func(name string, size int) sendstream.Command {
-		return sendstream.Command{Type: sendstream.CmdSetXattr, Path: []byte("dir/a"), Name: []byte(name), Data: make([]byte, size)}
+		return sendstream.Command{
+			Type: sendstream.CmdSetXattr, Path: []byte("dir/a"), Name: []byte(name), Data: make([]byte, size),
+		}
 	}
 	for _, c := range []struct {
 		command sendstream.Command
 		errno   unix.Errno
-		want    string // "": the pool is not at fault
+		want    string // empty if no UnfitError is expected
 	}{
 		{set("system.posix_acl_access", 44), unix.EOPNOTSUPP, "mounted without"},
 		{set("security.selinux", 30), unix.EINVAL, "SELinux"},
@@ -28,9 +30,9 @@ func TestWhatThePoolCannotStoreIsToldWithItsReason(t *testing.T) {
 		{sendstream.Command{Type: sendstream.CmdChown, Path: []byte("dir/a"), UID: 100000}, unix.EINVAL, "owner 100000:0"},
 		{sendstream.Command{Type: sendstream.CmdWrite, Path: []byte("dir/a")}, unix.ENOSPC, ""},
 	} {
-		err := blame(&c.command, fmt.Errorf("some step: %w", c.errno))
-		_, told := err.(*UnfitError) //nolint:errorlint // it is what blame returns
-		if told != (c.want != "") || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "dir/a") {
+		err := commandError(&c.command, fmt.Errorf("some step: %w", c.errno))
+		_, isUnfit := err.(*UnfitError) //nolint:errorlint // commandError returns it unwrapped
+		if isUnfit != (c.want != "") || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "dir/a") {
 			t.Errorf("%v of %v becomes %q, want %q", c.errno, c.command.Type, err, c.want)
 		}
 	}

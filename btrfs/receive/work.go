@@ -12,7 +12,7 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// work is one stream being applied.
+// work holds the state of one call to Apply.
 type work struct {
 	rd    *sendstream.Reader
 	o     Options
@@ -20,13 +20,13 @@ type work struct {
 	root  *os.File
 	a     *applier
 	track sendstream.Tracker
-	last  sendstream.Position // where there is nothing to gain yet, or of the last checkpoint
-	ended time.Time           // when the last checkpoint was taken, or the work begun
-	took  time.Duration       // to take it
+	last  sendstream.Position // position of the last checkpoint, or the starting position
+	ended time.Time           // end of the last checkpoint, or the start time
+	took  time.Duration       // duration of the last checkpoint
 }
 
-// begin makes the subvolume and reads the first command if it says what the
-// stream is.
+// begin creates the subvolume. Unless resuming, it reads the stream's identity from the first
+// command.
 func (w *work) begin(ctx context.Context, dir *os.File) error {
 	var err error
 	if w.o.Base != nil {
@@ -64,22 +64,21 @@ func (w *work) first(ctx context.Context, dir *os.File) (*os.File, error) {
 		return nil, readError(err)
 	}
 	w.id = identityOf(&c)
-	if err := blame(&c, w.o.Want.check(w.id)); err != nil {
+	if err := commandError(&c, w.o.Want.check(w.id)); err != nil {
 		return nil, err
 	}
 	w.track.Add(&c)
 	return begin(ctx, dir, w.o, w.id.Parent)
 }
 
-// all applies the stream to its end. If it is cut off, what was applied is worth
-// a checkpoint.
+// all applies the rest of the stream and takes a checkpoint if it is interrupted.
 func (w *work) all(ctx context.Context) error {
 	defer w.a.close()
 	err := w.commands(ctx)
 	if err == nil {
 		return w.a.drain()
 	}
-	if isCut(err) {
+	if isInterrupted(err) {
 		err = errors.Join(err, w.checkpoint())
 	}
 	return err
@@ -89,10 +88,10 @@ func (w *work) commands(ctx context.Context) error {
 	var c sendstream.Command
 	for {
 		if ctx.Err() != nil {
-			return &cutError{context.Cause(ctx)}
+			return &interruptedError{context.Cause(ctx)}
 		}
 		err := w.rd.Next(&c)
-		if err == io.EOF { //nolint:errorlint // only the bare one means a whole stream
+		if err == io.EOF { //nolint:errorlint // only an unwrapped io.EOF marks a complete stream
 			return nil
 		}
 		if err != nil {
@@ -111,7 +110,8 @@ func (w *work) commands(ctx context.Context) error {
 	}
 }
 
-// save takes a checkpoint after c if it is time to.
+// save runs after each command. It syncs if the list of compressed extents is full, or else
+// takes a checkpoint if one is due.
 func (w *work) save(c *sendstream.Command) error {
 	if w.a.compressed.isFull() {
 		return w.a.compressed.writeOut(w.root)
@@ -123,11 +123,12 @@ func (w *work) save(c *sendstream.Command) error {
 	return nil
 }
 
-// checkpoint tells of the present state, unless nothing was applied since the
-// last one or a position cannot describe it.
+// checkpoint syncs the subvolume and calls Options.Checkpoint. It does nothing if there was no
+// progress or a Position cannot represent the current state.
 func (w *work) checkpoint() error {
 	at, ok := w.track.Position()
-	if !ok || at == w.last || w.o.Checkpoint == nil || w.a.stubs != 0 { // it would not tell of the stubs
+	representable := ok && w.a.stubs == 0 // a checkpoint cannot record stubs
+	if !representable || at == w.last || w.o.Checkpoint == nil {
 		return nil
 	}
 	began := time.Now()
@@ -142,43 +143,45 @@ func (w *work) checkpoint() error {
 	return nil
 }
 
-// cutError says that a stream ended though nothing is wrong with it so far: its
-// source failed, or the receiver was told to stop.
-type cutError struct{ err error }
+// interruptedError reports that a stream, valid so far, ended because its reader failed or the
+// context was done.
+type interruptedError struct{ err error }
 
-func (e *cutError) Error() string { return e.err.Error() }
-func (e *cutError) Unwrap() error { return e.err }
+func (e *interruptedError) Error() string { return e.err.Error() }
+func (e *interruptedError) Unwrap() error { return e.err }
 
-func isCut(err error) bool {
-	_, cut := errors.AsType[*cutError](err)
-	return cut
+func isInterrupted(err error) bool {
+	_, ok := errors.AsType[*interruptedError](err)
+	return ok
 }
 
-// readError tells a failed source from a bad stream.
+// readError wraps a read error and marks it as an interruption unless the stream is invalid.
 func readError(err error) error {
 	err = fmt.Errorf("read stream: %w", err)
 	if errors.Is(err, sendstream.ErrInvalid) {
 		return err
 	}
-	return &cutError{err}
+	return &interruptedError{err}
 }
 
-// A checkpoint is taken whenever both have passed since the last one: bytes of
-// stream and time. Taking one holds the stream up, so after a slow one the pause
-// is longer: for each part of the time that goes by in them, checkpointShare go by
-// between them, which keeps them below 3 %. A kill on a slow disk may so cost more
-// than 5 s of work; a lost connection costs none, as a checkpoint is taken then.
+// A checkpoint is due once both checkpointBytes and checkpointEvery have passed since the last
+// one. Checkpoints stall the stream, so the interval is also at least checkpointPauseFactor
+// times the duration of the last one, which keeps the overhead below 3%. On a slow disk, a
+// kill can therefore lose more than 5 s of work. A lost connection loses none, because it
+// triggers a checkpoint.
 const (
-	checkpointBytes = 64 << 20
-	checkpointEvery = 5 * time.Second
-	checkpointShare = 33
+	checkpointBytes       = 64 << 20
+	checkpointEvery       = 5 * time.Second
+	checkpointPauseFactor = 33
 )
 
 // pace says how often checkpoints are taken.
 type pace struct {
-	bytes int64 // of stream
+	bytes int64 // minimum stream bytes between checkpoints
 	every time.Duration
 }
 
-// pause is the least time between two of them, of which the first took so long.
-func (p pace) pause(took time.Duration) time.Duration { return max(p.every, checkpointShare*took) }
+// pause returns the minimum interval after a checkpoint of duration took.
+func (p pace) pause(took time.Duration) time.Duration {
+	return max(p.every, checkpointPauseFactor*took)
+}

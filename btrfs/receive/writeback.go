@@ -6,55 +6,55 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// writeback comes behind the applier: it begins to write out what was written, and
-// closes files that the applier is done with. The kernel itself begins when a tenth
-// of the memory is full, or after 30 s, and until then the disk and the other
-// processors have nothing to do, which they catch up on while the stream waits.
+// writeback starts flushing the applier's writes in the background and closes finished files.
+// On its own, the kernel starts only after 30 s or when a tenth of memory is dirty. The disk
+// and other CPUs would idle until then and stall the stream while they catch up.
 //
-// Small files gain as well: for each that is not written out yet btrfs sets room for
-// metadata aside, and in a pool of 16 GiB it has none left after a few thousand.
-// Without this, 40,000 files then slept 17,000 times and took a quarter longer.
+// Small files benefit too. btrfs reserves metadata space for each unflushed file, and a 16 GiB
+// pool runs out after a few thousand. Without writeback, receiving 40,000 files blocks 17,000
+// times and takes 25% longer.
 //
-// Nothing depends on it: what it does not write out, the next syncfs does. It is
-// used by one goroutine. The zero value is ready.
+// Correctness does not depend on writeback, because the next syncfs flushes anything it skips.
+// It is not safe for concurrent use. The zero value is ready to use.
 type writeback struct {
 	next []piece
-	size int64        // of next, in bytes of files
-	work chan []piece // nil: nobody works
+	size int64        // file bytes covered by next
+	work chan []piece // nil while no worker is running
 	done chan struct{}
 }
 
-// piece is a part of a file.
+// piece is a byte range of a file.
 type piece struct {
 	file     *os.File
 	from, to int64 // bytes
-	last     bool  // the file is to be closed
+	last     bool  // close the file after this piece
 }
 
-// What is handed over at once, and how often that may wait: the rest is left to
-// syncfs. At most four times maxPieces files are open.
+// Limits on the size of a batch and the length of the queue. Batches that do not fit are left
+// to syncfs. At most 4*maxPieces files are open.
 const (
-	maxPieces   = 64
-	enoughBytes = 4 << 20
-	maxBehind   = 2
+	maxPieces        = 64
+	batchBytes       = 4 << 20
+	maxQueuedBatches = 2
 )
 
-// longPiece is the most that a piece has, in bytes. Of a longer file the writeback gets
-// one after the other; extents are cut there.
-const longPiece = 16 << 20
+// maxPieceBytes is the size at which a long write is split into pieces. Extents end at these
+// boundaries.
+const maxPieceBytes = 16 << 20
 
 func (w *writeback) add(p piece) {
 	w.next, w.size = append(w.next, p), w.size+p.to-p.from
-	if len(w.next) >= maxPieces || w.size >= enoughBytes {
-		w.handOver()
+	if len(w.next) >= maxPieces || w.size >= batchBytes {
+		w.submit()
 	}
 }
 
-// handOver never waits: a disk that cannot follow gets everything later.
-func (w *writeback) handOver() {
+// submit queues the current batch without blocking. If the queue is full, the data is left to
+// syncfs.
+func (w *writeback) submit() {
 	if w.work == nil {
-		w.work, w.done = make(chan []piece, maxBehind), make(chan struct{})
-		go w.follow()
+		w.work, w.done = make(chan []piece, maxQueuedBatches), make(chan struct{})
+		go w.worker()
 	}
 	select {
 	case w.work <- w.next:
@@ -64,20 +64,21 @@ func (w *writeback) handOver() {
 	w.next, w.size = nil, 0
 }
 
-// follow works until there will be nothing more.
-func (w *writeback) follow() {
+// worker flushes batches until the queue is closed.
+func (w *writeback) worker() {
 	defer close(w.done)
 	for pieces := range w.work {
 		for _, p := range pieces {
 			if p.to > p.from {
-				_ = unix.SyncFileRange(int(p.file.Fd()), p.from, p.to-p.from, unix.SYNC_FILE_RANGE_WRITE) // see above
+				_ = unix.SyncFileRange(int(p.file.Fd()), p.from, p.to-p.from, unix.SYNC_FILE_RANGE_WRITE) // best effort
 			}
 		}
 		closeAll(pieces)
 	}
 }
 
-// wait returns when nothing is going on and only the file of the applier is open.
+// wait stops the worker and closes all finished files. Only the applier's current file stays
+// open.
 func (w *writeback) wait() {
 	closeAll(w.next)
 	if w.work != nil {
@@ -90,7 +91,7 @@ func (w *writeback) wait() {
 func closeAll(pieces []piece) {
 	for _, p := range pieces {
 		if p.last {
-			release(p.file) // whether data was written, syncfs tells
+			release(p.file) // syncfs reports any write error
 		}
 	}
 }

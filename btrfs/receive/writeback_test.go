@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestWritebackClosesEveryFileThatIsDoneWith(t *testing.T) {
-	var behind writeback
+func TestWriteback_ClosesFinishedFiles(t *testing.T) {
+	var wb writeback
 	var readers []int
 	for range 3 * maxPieces {
 		var ends [2]int
@@ -19,10 +19,10 @@ func TestWritebackClosesEveryFileThatIsDoneWith(t *testing.T) {
 		defer unix.Close(ends[0]) //nolint:errcheck // opened for reading
 		readers = append(readers, ends[0])
 		file := os.NewFile(uintptr(ends[1]), "pipe")
-		behind.add(piece{file: file, to: 1})
-		behind.add(piece{file: file, last: true})
+		wb.add(piece{file: file, to: 1})
+		wb.add(piece{file: file, last: true})
 	}
-	behind.wait()
+	wb.wait()
 	for _, fd := range readers {
 		if n, err := unix.Read(fd, make([]byte, 1)); n != 0 || err != nil {
 			t.Fatalf("a pipe is still open: read %d, %v", n, err)
@@ -30,17 +30,17 @@ func TestWritebackClosesEveryFileThatIsDoneWith(t *testing.T) {
 	}
 }
 
-func TestWritebackGoesOnAfterAWaitAndLeavesTheFileInUseOpen(t *testing.T) {
-	var behind writeback
+func TestWriteback_ReusableAfterWait(t *testing.T) {
+	var wb writeback
 	file, err := os.Create(filepath.Join(t.TempDir(), "f"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
-		behind.add(piece{file: file, to: enoughBytes})
-		behind.wait()
-		if behind.work != nil || len(behind.next) > 0 {
-			t.Error("something is left")
+		wb.add(piece{file: file, to: batchBytes})
+		wb.wait()
+		if wb.work != nil || len(wb.next) > 0 {
+			t.Error("writeback is not idle after wait")
 		}
 	}
 	if err := file.Close(); err != nil {
@@ -48,18 +48,18 @@ func TestWritebackGoesOnAfterAWaitAndLeavesTheFileInUseOpen(t *testing.T) {
 	}
 }
 
-func TestWhatIsWrittenInOneGoIsOnePiece(t *testing.T) {
+func TestApplier_MergesContiguousWrites(t *testing.T) {
 	file, err := os.Create(filepath.Join(t.TempDir(), "f"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	a := applier{target: openFile{File: file}}
 	defer a.writeback.wait()
-	defer a.leaveFile()
+	defer a.releaseFile()
 	for _, c := range []struct{ from, to, wantFrom int64 }{
 		{0, 100, 0},
 		{100, 150, 0},
-		{500, 600, 500}, // what was before is left to syncfs
+		{500, 600, 500}, // the earlier range is left to syncfs
 		{550, 560, 550},
 		{560, 700, 550},
 	} {

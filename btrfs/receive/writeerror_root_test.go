@@ -22,32 +22,32 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// brittle is an image on a memory file system of limited size. All but its file
-// data has its room there: with no more to be had, the data alone fails to write.
-type brittle struct{ dir string }
+// faultyDisk is an image on a size-limited tmpfs. Its metadata is preallocated, so only data
+// writes fail when the tmpfs is full.
+type faultyDisk struct{ dir string }
 
-func newBrittle(t *testing.T) brittle {
+func newFaultyDisk(t *testing.T) faultyDisk {
 	t.Helper()
-	b := brittle{t.TempDir()}
+	b := faultyDisk{t.TempDir()}
 	must(t, unix.Mount("tmpfs", b.dir, "tmpfs", 0, "size=2g"))
 	t.Cleanup(func() { must(t, unix.Unmount(b.dir, unix.MNT_DETACH)) })
 	must(t, image.Create(b.file(), 1<<30, "brittle"))
-	mounted, err := image.Mount(b.file(), t.TempDir(), "nodiscard") // grows it
+	mounted, err := image.Mount(b.file(), t.TempDir(), "nodiscard") // mounting grows the file system
 	must(t, err)
 	must(t, mounted.Close())
 	b.reserve(t)
 	return b
 }
 
-func (b brittle) file() string { return filepath.Join(b.dir, "image") }
+func (b faultyDisk) file() string { return filepath.Join(b.dir, "image") }
 
 var (
 	metadataChunk = regexp.MustCompile(`length (\d+) owner 2 stripe_len \d+ type (?:METADATA|SYSTEM)\S*\n.*\n.*\n((?:\t\t\tstripe .*\n|\t\t\tdev_uuid .*\n)+)`)
 	chunkStripe   = regexp.MustCompile(`stripe \d+ devid 1 offset (\d+)`)
 )
 
-// reserve takes room for the metadata and the first superblocks.
-func (b brittle) reserve(t *testing.T) {
+// reserve preallocates the metadata chunks and the first superblocks.
+func (b faultyDisk) reserve(t *testing.T) {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "btrfs", "inspect-internal", "dump-tree", "-t", "chunk", b.file()).Output()
 	must(t, err)
@@ -73,9 +73,9 @@ func (b brittle) reserve(t *testing.T) {
 	}
 }
 
-// spoil lets writes of data fail from now on. What is written meanwhile makes the
-// size found too small.
-func (b brittle) spoil(t *testing.T) {
+// failWrites shrinks the tmpfs to its current usage so that data writes fail. It retries if a
+// concurrent write increases the usage.
+func (b faultyDisk) failWrites(t *testing.T) {
 	t.Helper()
 	for {
 		var st unix.Statfs_t
@@ -88,18 +88,18 @@ func (b brittle) spoil(t *testing.T) {
 	}
 }
 
-func (b brittle) heal(t *testing.T) {
+func (b faultyDisk) allowWrites(t *testing.T) {
 	t.Helper()
 	must(t, b.resize(2<<30))
 }
 
-func (b brittle) resize(bytes int64) error {
+func (b faultyDisk) resize(bytes int64) error {
 	return unix.Mount("tmpfs", b.dir, "tmpfs", unix.MS_REMOUNT, "size="+strconv.FormatInt(bytes, 10))
 }
 
-// onBrittle runs a test for each kind of write, with a snapshot to be received by
-// a site whose target is on b.
-func onBrittle(t *testing.T, test func(t *testing.T, s *site, b brittle, f format, snap btrfs.Snapshot)) {
+// onFaultyDisk runs test for plain and encoded writes, with a snapshot to receive and a target
+// on a faultyDisk.
+func onFaultyDisk(t *testing.T, test func(t *testing.T, s *site, b faultyDisk, f format, snap btrfs.Snapshot)) {
 	t.Helper()
 	for _, c := range []struct {
 		f    format
@@ -112,61 +112,61 @@ func onBrittle(t *testing.T, test func(t *testing.T, s *site, b brittle, f forma
 			s := newSite(t, compressed("zstd"), btrfstest.PoolOptions{})
 			must(t, c.fill(s.dir()))
 			snap := s.snapshot(t)
-			b := newBrittle(t)
+			b := newFaultyDisk(t)
 			s.mountWith(t, b.file(), "nodiscard", func() { test(t, s, b, c.f, snap) })
 		})
 	}
 }
 
-func TestSnapshotWhoseDataWasNotWrittenIsNotCommitted(t *testing.T) {
-	onBrittle(t, func(t *testing.T, s *site, b brittle, f format, snap btrfs.Snapshot) {
+func TestReceive_WriteErrorPreventsCommit(t *testing.T) {
+	onFaultyDisk(t, func(t *testing.T, s *site, b faultyDisk, f format, snap btrfs.Snapshot) {
 		t.Helper()
 		s.target.SetPace(1<<40, 0)
 		spec, stream := s.rest(t, f, snap, btrfs.Snapshot{})
-		b.spoil(t)
+		b.failWrites(t)
 		_, err := s.target.Receive(t.Context(), spec, bytes.NewReader(stream))
-		b.heal(t)
-		if !isOfDisk(err) {
-			t.Errorf("%v, want the error of the disk", err)
+		b.allowWrites(t)
+		if !isDiskError(err) {
+			t.Errorf("%v, want ENOSPC or EIO", err)
 		}
 		s.wantEmpty(t)
-		_ = s.pool.SyncFS() // of what failed after the run the kernel tells who asks first, which else is the next run
+		_ = s.pool.SyncFS() // consume late write errors, which would otherwise fail the next run
 		s.finish(t, f, snap, btrfs.Snapshot{})
 		wantSame(t, s.at(snap), s.latest(t))
 	})
 }
 
-// A kill forgets the descriptors that would tell of the error.
-func TestCheckpointWhoseDataWasNotWrittenIsNotGoneOnFrom(t *testing.T) {
-	onBrittle(t, func(t *testing.T, s *site, b brittle, f format, snap btrfs.Snapshot) {
+// A kill closes the descriptors that would report the write error.
+func TestCheckpoint_NotTakenAfterWriteError(t *testing.T) {
+	onFaultyDisk(t, func(t *testing.T, s *site, b faultyDisk, f format, snap btrfs.Snapshot) {
 		t.Helper()
-		s.spoilHalfway(t, b, f, snap)
+		s.failWritesHalfway(t, b, f, snap)
 		s.target = receive.NewTarget(s.pool, discard())
 		_, err := s.target.Sweep(t.Context())
 		must(t, err)
 		if got := s.finish(t, f, snap, btrfs.Snapshot{}); got.ResumedBytes == 0 {
-			t.Error("what was saved before is lost")
+			t.Error("the earlier checkpoint was lost")
 		}
 		wantSame(t, s.at(snap), s.latest(t))
 	})
 }
 
-func isOfDisk(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EIO) }
+func isDiskError(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EIO) }
 
-// spoilHalfway receives snap in a process that is killed at the end of the
-// stream. From the middle on no data is written. Afterwards somebody else has been
-// told of that.
-func (s *site) spoilHalfway(t *testing.T, b brittle, f format, snap btrfs.Snapshot) {
+// failWritesHalfway receives snap with data writes failing from the middle of the stream, and
+// simulates a kill at the end. It then consumes the write error, so that the next run cannot
+// see it.
+func (s *site) failWritesHalfway(t *testing.T, b faultyDisk, f format, snap btrfs.Snapshot) {
 	t.Helper()
 	spec, stream := s.rest(t, f, snap, btrfs.Snapshot{})
 	half := len(stream) / 2
 	err := s.target.Abandon(t.Context(), spec, io.MultiReader(bytes.NewReader(stream[:half]),
-		during(func() { b.spoil(t) }), bytes.NewReader(stream[half:]), failing{errCut}))
-	b.heal(t)
-	if !isOfDisk(err) {
-		t.Errorf("%v, want the error of the disk", err)
+		during(func() { b.failWrites(t) }), bytes.NewReader(stream[half:]), failing{errCut}))
+	b.allowWrites(t)
+	if !isDiskError(err) {
+		t.Errorf("%v, want ENOSPC or EIO", err)
 	}
-	_ = s.pool.SyncFS() // has its error, if nobody had it before
+	_ = s.pool.SyncFS() // consume any unreported write error
 	if c := s.newest(t, snap); c.At.Bytes > int64(half) {
 		t.Errorf("checkpoint at %d, the disk failed at %d", c.At.Bytes, half)
 	}

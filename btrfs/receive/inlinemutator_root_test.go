@@ -17,21 +17,21 @@ import (
 	"btrmesh/btrfs"
 )
 
-// pinching changes a few files at random, all around the size up to which btrfs
-// keeps a compressed file in its metadata, and often writes it out between two
-// changes: what a file was then decides on the shape of its extents.
-type pinching struct {
+// inlineMutator randomly changes a few files around the size limit for compressed inline
+// extents. It often syncs between changes, because a file's state at that point determines its
+// extent layout.
+type inlineMutator struct {
 	t     *testing.T
 	dir   string
 	rng   *rand.Rand
 	grows bool // files grow by fallocate, also within a block
 }
 
-func (p *pinching) path() string { return filepath.Join(p.dir, fmt.Sprint(p.rng.IntN(24))) }
+func (p *inlineMutator) path() string { return filepath.Join(p.dir, fmt.Sprint(p.rng.IntN(24))) }
 
-// length is mostly of a part of a block, else of whole blocks or of some and a
-// part.
-func (p *pinching) length() int64 {
+// length returns a random length: often up to one block, otherwise several whole or partial
+// blocks.
+func (p *inlineMutator) length() int64 {
 	switch p.rng.IntN(6) {
 	case 0:
 		return 4096 * p.rng.Int64N(5)
@@ -43,13 +43,13 @@ func (p *pinching) length() int64 {
 	return p.rng.Int64N(4097)
 }
 
-func (p *pinching) text() []byte {
+func (p *inlineMutator) text() []byte {
 	line, size := fmt.Sprintf("line %d of ", p.rng.IntN(1000)), int(1+p.length())
 	return []byte(strings.Repeat(line, size/len(line)+1)[:size])
 }
 
-// change takes some steps with one file. Those it cannot take are no matter.
-func (p *pinching) change() {
+// change applies a few random steps to one file, ignoring those that do not apply.
+func (p *inlineMutator) change() {
 	p.t.Helper()
 	f, err := os.OpenFile(p.path(), os.O_RDWR|os.O_CREATE, 0o644)
 	must(p.t, err)
@@ -67,7 +67,7 @@ func (p *pinching) change() {
 	}
 }
 
-func (p *pinching) step(f *os.File) error {
+func (p *inlineMutator) step(f *os.File) error {
 	info, err := f.Stat()
 	must(p.t, err)
 	size := info.Size()
@@ -88,8 +88,8 @@ func (p *pinching) step(f *os.File) error {
 	return p.renew(f)
 }
 
-// renew makes f a small file whose content is written out.
-func (p *pinching) renew(f *os.File) error {
+// renew replaces the content of f and syncs it.
+func (p *inlineMutator) renew(f *os.File) error {
 	err := f.Truncate(0)
 	if err == nil {
 		_, err = f.WriteAt(p.text(), 0)
@@ -97,8 +97,8 @@ func (p *pinching) renew(f *os.File) error {
 	return errors.Join(err, f.Sync())
 }
 
-// allocate reserves a range or makes it a hole or zeros.
-func (p *pinching) allocate(f *os.File, size int64) error {
+// allocate preallocates, punches or zeroes a random range.
+func (p *inlineMutator) allocate(f *os.File, size int64) error {
 	const keep = unix.FALLOC_FL_KEEP_SIZE
 	modes := []uint32{keep, keep | unix.FALLOC_FL_PUNCH_HOLE, keep | unix.FALLOC_FL_ZERO_RANGE}
 	if p.grows {
@@ -110,8 +110,8 @@ func (p *pinching) allocate(f *os.File, size int64) error {
 	return unix.Fallocate(int(f.Fd()), modes[p.rng.IntN(len(modes))], p.rng.Int64N(size+1), 1+p.length())
 }
 
-// share takes all of another file, or some of its blocks.
-func (p *pinching) share(to *os.File) error {
+// share clones all or part of another file.
+func (p *inlineMutator) share(to *os.File) error {
 	from, err := os.Open(p.path())
 	if err != nil {
 		return err

@@ -10,8 +10,8 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// TestReplicaIsSentOn sends a share from A to B, and what B received on to C.
-func TestReplicaIsSentOn(t *testing.T) {
+// TestReceive_Cascade replicates a share from A to B, and B's replica to C.
+func TestReceive_Cascade(t *testing.T) {
 	for _, f := range []format{formatV1, formatV2} {
 		t.Run(f.name, func(t *testing.T) {
 			a := newSite(t, compressed("zstd"), compressed("zstd"))
@@ -23,11 +23,12 @@ func TestReplicaIsSentOn(t *testing.T) {
 				got := a.receive(t, f, snap, parent)
 				on := b.relay(t, a, got)
 				if on.Origin != snap.UUID || !on.ReadOnly || !on.Time.Equal(snap.Time) {
-					t.Errorf("%+v is sent on for %+v", on, snap)
+					t.Errorf("forwarded %+v for %+v", on, snap)
 				}
 				there := b.receive(t, f, on, relayed)
 				if there.Snapshot != snap.UUID || there.Parent != parent.UUID {
-					t.Errorf("received %v on top of %v, want %v on %v", there.Snapshot, there.Parent, snap.UUID, parent.UUID)
+					t.Errorf("received %v on top of %v, want %v on %v",
+						there.Snapshot, there.Parent, snap.UUID, parent.UUID)
 				}
 				wantSame(t, a.at(snap), b.data(t, there))
 				parent, relayed = snap, on
@@ -36,7 +37,7 @@ func TestReplicaIsSentOn(t *testing.T) {
 	}
 }
 
-// onward is the target of s as the source of another one.
+// onward returns a site whose source is the target pool of s.
 func (s *site) onward(t *testing.T) *site {
 	t.Helper()
 	next := &site{source: s.pool, pool: btrfstest.NewPool(t, btrfstest.PoolOptions{}), id: "8BBBBBBBBBBB", now: s.now}
@@ -44,7 +45,7 @@ func (s *site) onward(t *testing.T) *site {
 	return next
 }
 
-// relay has a task hold what a received, and returns the snapshot that is sent on.
+// relay holds a received snapshot for a task and returns the snapshot to forward.
 func (s *site) relay(t *testing.T, a *site, got receive.Received) btrfs.Snapshot {
 	t.Helper()
 	s.share = btrfs.Share{Name: shareName, ID: got.ID, UUID: got.UUID, Received: true}

@@ -13,13 +13,13 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// piece is a part of a file that is nearly all hole.
+// piece is a data range in a sparse file.
 type piece struct {
 	at   int64
 	data []byte
 }
 
-// farPieces lie around and beyond what 32 bits can count.
+// farPieces returns ranges around and beyond the 32-bit offset limits.
 func farPieces() []piece {
 	return []piece{
 		{0, text(1, 5000)},
@@ -33,7 +33,7 @@ func farPieces() []piece {
 
 const farSize = 1<<42 + 1<<32
 
-func TestFullStreamsReachBeyondFourGiB(t *testing.T) {
+func TestApply_OffsetsBeyond4GiB(t *testing.T) {
 	for _, with := range []string{"", "zstd"} {
 		t.Run("compression "+with, func(t *testing.T) {
 			t.Parallel()
@@ -42,7 +42,7 @@ func TestFullStreamsReachBeyondFourGiB(t *testing.T) {
 				source = compressed(with)
 			}
 			s := newSite(t, source, btrfstest.PoolOptions{})
-			p := planter{t, s.dir()}
+			p := treeBuilder{t, s.dir()}
 			for _, one := range farPieces() {
 				p.edit("far", put(one.data, one.at))
 			}
@@ -56,7 +56,7 @@ func TestFullStreamsReachBeyondFourGiB(t *testing.T) {
 	}
 }
 
-// wantFar reads the pieces alone: all of the file would take hours.
+// wantFar checks only selected ranges, because reading the whole file would take hours.
 func wantFar(t *testing.T, dir string) {
 	t.Helper()
 	f, err := os.Open(filepath.Join(dir, "far"))

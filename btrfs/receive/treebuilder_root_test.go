@@ -15,37 +15,37 @@ import (
 	"btrmesh/btrfs"
 )
 
-// planter makes files below one directory and fails its test when it cannot.
-type planter struct {
+// treeBuilder creates files below a directory and fails the test on any error.
+type treeBuilder struct {
 	t   *testing.T
 	dir string
 }
 
-func (p planter) at(name string) string { return filepath.Join(p.dir, name) }
+func (p treeBuilder) at(name string) string { return filepath.Join(p.dir, name) }
 
-func (p planter) mkdir(name string) {
+func (p treeBuilder) mkdir(name string) {
 	p.t.Helper()
 	must(p.t, os.MkdirAll(p.at(name), 0o755))
 }
 
-func (p planter) write(name string, data []byte) {
+func (p treeBuilder) write(name string, data []byte) {
 	p.t.Helper()
 	must(p.t, os.WriteFile(p.at(name), data, 0o644))
 }
 
-func (p planter) link(from, to string) {
+func (p treeBuilder) link(from, to string) {
 	p.t.Helper()
 	must(p.t, os.Link(p.at(from), p.at(to)))
 }
 
-func (p planter) rename(from, to string) {
+func (p treeBuilder) rename(from, to string) {
 	p.t.Helper()
 	must(p.t, os.Rename(p.at(from), p.at(to)))
 }
 
-// edit opens or makes a file and brings what was done to it to disk, so that the
-// next step cuts its extents.
-func (p planter) edit(name string, steps ...func(f *os.File) error) {
+// edit opens or creates a file and syncs after each step, so that the next step splits its
+// extents.
+func (p treeBuilder) edit(name string, steps ...func(f *os.File) error) {
 	p.t.Helper()
 	f, err := os.OpenFile(p.at(name), os.O_RDWR|os.O_CREATE, 0o644)
 	must(p.t, err)
@@ -72,7 +72,7 @@ func allocate(mode uint32, at, length int64) func(*os.File) error {
 
 const keepSize = unix.FALLOC_FL_KEEP_SIZE
 
-// text compresses, noise does not. Each seed makes other bytes.
+// text returns compressible data that depends on seed. See noise for incompressible data.
 func text(seed, size int) []byte {
 	line := fmt.Sprintf("line %d of some text. ", seed)
 	return bytes.Repeat([]byte(line), size/len(line)+1)[:size]
@@ -87,8 +87,8 @@ func noise(seed, size int) []byte {
 	return b
 }
 
-// clone makes blocks of one file those of another.
-func (p planter) clone(from string, at int64, to string, toAt, length int64) {
+// clone clones a range from one file to another.
+func (p treeBuilder) clone(from string, at int64, to string, toAt, length int64) {
 	p.t.Helper()
 	source, err := os.Open(p.at(from))
 	must(p.t, err)

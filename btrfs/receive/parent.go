@@ -11,16 +11,16 @@ import (
 	"btrmesh/btrfs"
 )
 
-// openParent opens the snapshot that a stream builds on: a sound one of its own
-// replica, or one taken on this pool that the Spec names. It is nil for a full
-// stream. stubs is Applied.Stubs of it, 0 if it was not received.
+// openParent opens the parent of a stream: an intact snapshot of the replica, or a local
+// snapshot listed in s.Own. It returns nil for a full stream. stubs is the parent's
+// Applied.Stubs, or 0 for a local snapshot.
 func (t *Target) openParent(replica Replica, s *Spec) (parent *os.File, stubs uint64, err error) {
 	if s.Parent.IsZero() {
 		return nil, 0, nil
 	}
 	for _, have := range slices.Backward(replica.Snapshots) {
 		if have.Snapshot == s.Parent {
-			parent, err = t.openSound(have.Dir, have.UUID, func(root *os.File, is btrfs.Subvolume) (string, error) {
+			parent, err = t.openIntact(have.Dir, have.UUID, func(root *os.File, is btrfs.Subvolume) (string, error) {
 				return problemIn(root, is, have.identity())
 			})
 			return parent, have.Stubs, err
@@ -28,7 +28,7 @@ func (t *Target) openParent(replica Replica, s *Spec) (parent *os.File, stubs ui
 	}
 	for _, own := range s.Own {
 		if own.Origin == s.Parent {
-			parent, err = t.openSound(own.Name, own.UUID, func(_ *os.File, is btrfs.Subvolume) (string, error) {
+			parent, err = t.openIntact(own.Name, own.UUID, func(_ *os.File, is btrfs.Subvolume) (string, error) {
 				if is.ReadOnly {
 					return "", nil
 				}
@@ -40,8 +40,10 @@ func (t *Target) openParent(replica Replica, s *Spec) (parent *os.File, stubs ui
 	return nil, 0, fmt.Errorf("%v: %w", s.Parent, ErrNoParent)
 }
 
-// openSound opens a snapshot in which judge finds no problem.
-func (t *Target) openSound(name string, uuid btrfs.UUID, judge func(*os.File, btrfs.Subvolume) (string, error)) (*os.File, error) {
+// openIntact opens a snapshot. It returns ErrModified if validate reports a problem.
+func (t *Target) openIntact(
+	name string, uuid btrfs.UUID, validate func(*os.File, btrfs.Subvolume) (string, error),
+) (*os.File, error) {
 	root, err := t.pool.OpenUUID(uuid)
 	if errors.Is(err, btrfs.ErrNotSubvolume) {
 		return nil, fmt.Errorf("%s was deleted: %w", name, ErrNoParent)
@@ -52,7 +54,7 @@ func (t *Target) openSound(name string, uuid btrfs.UUID, judge func(*os.File, bt
 	have, err := btrfs.Info(root)
 	problem := ""
 	if err == nil {
-		problem, err = judge(root, have)
+		problem, err = validate(root, have)
 	}
 	if problem != "" {
 		err = fmt.Errorf("%s: %w: %s", name, ErrModified, problem)
@@ -64,17 +66,17 @@ func (t *Target) openSound(name string, uuid btrfs.UUID, judge func(*os.File, bt
 	return root, nil
 }
 
-// sources opens the files that clones come from: those of the snapshot itself and
-// of its parent. No other subvolume can be reached unless Options.OpenClone allows it.
+// sources opens clone source files in the snapshot being received and in its parent. Other
+// subvolumes are accessible only through Options.OpenClone.
 type sources struct {
 	root, parent *os.File // parent is nil for a full stream
-	id           Identity // what the stream calls them
+	id           Identity // UUIDs by which the stream refers to root and parent
 
 	other func(btrfs.UUID) (*os.File, error) // Options.OpenClone
 
-	of   btrfs.UUID // which of them file belongs to
-	path string     // of file in there
-	file *os.File   // nil: none
+	of   btrfs.UUID // snapshot that contains file
+	path string     // path of file in that snapshot
+	file *os.File   // most recently opened file, or nil
 }
 
 // at opens the regular file at path in the snapshot u. It stays open until the
@@ -97,9 +99,9 @@ func (s *sources) at(u btrfs.UUID, path string) (*os.File, error) {
 		defer release(other)
 		dir = other
 	default:
-		return nil, breach(ruleSource, fmt.Errorf("%v is neither the snapshot nor its parent", u))
+		return nil, ruleError(ruleSource, fmt.Errorf("%v is neither the snapshot nor its parent", u))
 	}
-	s.leaveFile()
+	s.releaseFile()
 	file, err := openRegular(dir, path, unix.O_RDONLY)
 	if err != nil {
 		return nil, err
@@ -108,7 +110,7 @@ func (s *sources) at(u btrfs.UUID, path string) (*os.File, error) {
 	return file, nil
 }
 
-func (s *sources) leaveFile() {
+func (s *sources) releaseFile() {
 	if s.file != nil {
 		release(s.file)
 	}
