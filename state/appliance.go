@@ -7,56 +7,56 @@ import (
 	"btrmesh/certs"
 )
 
-// Appliance is what a node remembers about itself: one record.
+// Appliance is the single record in which a node describes itself.
 type Appliance struct {
-	ID         certs.ID  `cbor:"1,keyasint,omitzero"` // whose state this is; the caller refuses another's
+	ID         certs.ID  `cbor:"1,keyasint,omitzero"` // owner of the store; callers reject a mismatch
 	Name       string    `cbor:"2,keyasint,omitzero"`
-	ServiceOff bool      `cbor:"5,keyasint,omitzero"` // the replication service, on by default
+	ServiceOff bool      `cbor:"5,keyasint,omitzero"` // replication is turned off
 	Created    time.Time `cbor:"6,keyasint,omitzero"`
-	Given      string    `cbor:"8,keyasint,omitzero"` // name it was started with last; Name may be another since
+	Given      string    `cbor:"8,keyasint,omitzero"` // name given at the last start; a rename changes only Name
 	Duplicate  Duplicate `cbor:"9,keyasint,omitzero"`
 	Page       Page      `cbor:"10,keyasint,omitzero"`
 	Alerts     []Alert   `cbor:"11,keyasint,omitzero"`
 }
 
-// Alert is something that the owner was told of, and not yet that it is over.
+// Alert is a problem that was reported to the operator and not yet reported as resolved.
 type Alert struct {
 	Code    string `cbor:"1,keyasint,omitzero"`
 	Subject string `cbor:"2,keyasint,omitzero"`
 	Text    string `cbor:"3,keyasint,omitzero"`
 }
 
-// Page is where the page is served, and who may see it.
+// Page holds the web UI settings.
 type Page struct {
-	Listen   string   `cbor:"1,keyasint,omitzero"` // HOST:PORT, or off; empty: where it is by default
-	Password Password `cbor:"2,keyasint,omitzero"` // zero: there is none
+	Listen   string   `cbor:"1,keyasint,omitzero"` // HOST:PORT or "off"; empty for the default
+	Password Password `cbor:"2,keyasint,omitzero"` // zero if not set
 }
 
-// Password is what can be known of one that was set.
+// Password is a salted password hash.
 type Password struct {
 	Salt []byte `cbor:"1,keyasint,omitzero"`
 	Hash []byte `cbor:"2,keyasint,omitzero"`
 }
 
-// Duplicate is another machine that uses this appliance's key: its disk was copied.
-// The zero value: none was heard of.
+// Duplicate describes another machine that uses this appliance's key, as after cloning a disk. The
+// zero value means that none was detected.
 type Duplicate struct {
-	Instance [16]byte  `cbor:"1,keyasint,omitzero"` // of that start of its daemon
+	Instance [16]byte  `cbor:"1,keyasint,omitzero"` // identifies its daemon process
 	Address  string    `cbor:"2,keyasint,omitzero"`
 	Heard    time.Time `cbor:"3,keyasint,omitzero"`
-	Settled  bool      `cbor:"4,keyasint,omitzero"` // a person said that this machine is the real one
+	Settled  bool      `cbor:"4,keyasint,omitzero"` // the operator confirmed this machine as the original
 }
 
-// Open reports whether a person has to settle which machine is the real one.
+// Open reports whether the operator still has to choose the original machine.
 func (d Duplicate) Open() bool { return !d.Heard.IsZero() && !d.Settled }
 
-// Appliance returns the record; it has no ID before the first PutAppliance.
+// Appliance returns the appliance record. Its ID is zero before the first PutAppliance.
 func (tx *Tx) Appliance() (Appliance, error) {
 	a, _, err := get[Appliance](tx, keyOf(kindAppliance))
 	return a, err
 }
 
-// ChangeAppliance changes the record.
+// ChangeAppliance applies change to the appliance record and stores the result.
 func (tx *Tx) ChangeAppliance(change func(*Appliance)) error {
 	a, err := tx.Appliance()
 	if err != nil {

@@ -2,18 +2,19 @@ package state
 
 import "errors"
 
-// Backup returns all that is mirrored as one file and as of one moment.
+// Backup returns a consistent copy of all mirrored entries as one file.
 //
-// The appliance's key is in it only if identity is given, the content of its file.
-// Whoever has that key is this appliance for all others, so that a backup with it has to
-// be kept like a password, and one without it is of use only where the key still is.
+// If identity, the content of the key file, is not empty, the backup includes it. Such a backup
+// lets its holder impersonate the appliance and must be protected like a password. A backup without
+// the key is usable only where the key file still exists.
 func (s *Store) Backup(identity []byte) ([]byte, error) {
 	values := map[string][]byte{}
 	err := s.View(func(tx *Tx) error {
 		var errs []error
 		for _, key := range tx.mirroredKeys() {
 			value, err := tx.value(key)
-			if errs = append(errs, err); tx.check(key, value) == nil { // else it is lost anyway
+			errs = append(errs, err)
+			if tx.check(key, value) == nil { // a corrupt value cannot be restored
 				values[string(key)] = tx.mirrored(key, value)
 			}
 		}
@@ -28,15 +29,15 @@ func (s *Store) Backup(identity []byte) ([]byte, error) {
 	return s.pack(values)
 }
 
-// Backup is a backup that was read.
+// Backup is a parsed backup file.
 type Backup struct {
-	Appliance Appliance // whose it is
-	Identity  []byte    // the content of its key file; empty if that was left out
+	Appliance Appliance // the appliance that was backed up
+	Identity  []byte    // content of the key file; empty if omitted
 	Holds     Restored
 	file      []byte
 }
 
-// ReadBackup reads what [Store.Backup] made.
+// ReadBackup parses a file created by [Store.Backup].
 func ReadBackup(file []byte) (b Backup, err error) {
 	c, err := newCodec()
 	if err != nil {
@@ -47,12 +48,12 @@ func ReadBackup(file []byte) (b Backup, err error) {
 		return b, err
 	}
 	if c.decode(values[string(keyOf(kindAppliance))], &b.Appliance) != nil {
-		return b, errors.New("it does not say whose state it is")
+		return b, errors.New("the backup has no valid appliance record")
 	}
 	b.Identity, b.Holds, b.file = values[string([]byte{kindIdentity})], countOf(values), file
 	return b, nil
 }
 
-// Restore makes the backup the mirror at path. A new store that uses it is that of the
-// backup, and replaces the file by one without the key.
+// Restore installs the backup as the mirror at path. A new store opened with this mirror restores
+// itself from it and rewrites the file without the key.
 func (b Backup) Restore(path string) error { return replaceFile(path, b.file) }

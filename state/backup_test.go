@@ -12,9 +12,9 @@ import (
 	"btrmesh/certs"
 )
 
-func TestABackupMakesANewStoreOfTheSameAppliance(t *testing.T) {
+func TestBackup_Restore(t *testing.T) {
 	above, fresh := t.TempDir(), t.TempDir()
-	s := inUse(t, above)
+	s := populatedStore(t, above)
 	defer closed(t, s)
 	key := content(t, filepath.Join(above, "identity.key"))
 	for _, identity := range [][]byte{nil, key} {
@@ -30,29 +30,29 @@ func TestABackupMakesANewStoreOfTheSameAppliance(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	restored, _ := mended(t, fresh)
+	restored, _ := openWithMirror(t, fresh)
 	defer closed(t, restored)
 	wantRestored(t, restored)
 }
 
-func TestWhatIsNoBackupIsRefused(t *testing.T) {
+func TestReadBackup_RejectsInvalidFile(t *testing.T) {
 	c, err := newCodec()
 	if err != nil {
 		t.Fatal(err)
 	}
-	nobodys, err := c.pack(nil)
+	noAppliance, err := c.pack(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range [][]byte{nil, []byte("btrmesh members 1\n"), nobodys} {
+	for _, file := range [][]byte{nil, []byte("btrmesh members 1\n"), noAppliance} {
 		if _, err := ReadBackup(file); err == nil {
-			t.Errorf("%q was taken", file)
+			t.Errorf("%q was accepted", file)
 		}
 	}
 }
 
-// TestAMirrorOfAnOlderProgramHasTheMembers and one of a newer program what is known of it.
-func TestAMirrorOfAnOlderProgramHasTheMembers(t *testing.T) {
+// An older mirror holds raw membership records. Unknown entries from a newer release are skipped.
+func TestMirror_OlderAndNewerFormats(t *testing.T) {
 	identity, err := certs.CreateIdentity(filepath.Join(t.TempDir(), "key"))
 	if err != nil {
 		t.Fatal(err)
@@ -68,14 +68,14 @@ func TestAMirrorOfAnOlderProgramHasTheMembers(t *testing.T) {
 	}
 	sum := sha256.Sum256(body)
 	write(t, filepath.Join(above, "members"), slices.Concat([]byte("btrmesh members 1\n"), sum[:], body))
-	s, m := mended(t, above)
+	s, m := openWithMirror(t, above)
 	defer closed(t, s)
 	if m.Restored.Records != 1 {
 		t.Errorf("restored %+v", m.Restored)
 	}
 }
 
-func TestCheckNamesTheValueThatCannotBeRead(t *testing.T) {
+func TestCheck_NamesCorruptValue(t *testing.T) {
 	s := memory(t)
 	set(t, s, keyOf(kindTask, []byte("photos")), []byte{valueVersion, 0xff})
 	_, err := s.Check()

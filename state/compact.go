@@ -2,23 +2,23 @@ package state
 
 import "context"
 
-// compactAt is how many tables lie unsorted in level zero when they are
-// compacted: each read may look into all of them.
+// compactAt is the number of level-zero tables that triggers compaction. A read may have to search
+// all of them.
 const compactAt = 8
 
-// Compact keeps the tables of the store few and free of what was deleted. Call it now and
-// then, also soon after the start, as each start leaves a table behind. It rewrites the
-// whole store once too many tables lie in level zero; readers and writers do not wait for
-// it, and ctx does not end it. Without it the store works, and grows.
+// Compact merges tables and discards deleted entries by rewriting the store once level zero has too
+// many tables. Call it periodically and soon after startup, since every start adds a table;
+// otherwise the store keeps growing. Compact blocks neither readers nor writers and cannot be
+// cancelled.
 //
-// Badger's own compactors look for work 40 times a second, on a NAS that has none for days.
+// Badger's compactors are disabled because they poll 40 times a second, even on an idle NAS.
 func (s *Store) Compact(context.Context) error {
 	levels := s.db.Levels()
-	size := int64(0) // of all tables, which is what a compaction may take
+	size := int64(0) // compaction may need as much space as all tables together
 	for _, level := range levels {
 		size += level.Size
 	}
-	if levels[0].NumTables < compactAt || !s.room.has(size) {
+	if levels[0].NumTables < compactAt || !s.spaceGuard.has(size) {
 		return nil
 	}
 	return s.db.Flatten(1)

@@ -12,9 +12,8 @@ import (
 	"time"
 )
 
-// thin opens a store whose tables are small, so that a test fills many, and that
-// does not wait for the disk.
-func thin(t *testing.T, dir string) *Store {
+// openSmall opens a store with small tables, so that a test fills many, and without synchronous writes.
+func openSmall(t *testing.T, dir string) *Store {
 	t.Helper()
 	if err := makeDir(dir); err != nil {
 		t.Fatal(err)
@@ -26,7 +25,7 @@ func thin(t *testing.T, dir string) *Store {
 	return s
 }
 
-// fill writes n peers of 8 KiB each over the same ten.
+// fill performs n writes of 8 KiB, cycling through ten peers.
 func fill(t *testing.T, s *Store, n int) {
 	t.Helper()
 	for i := range n {
@@ -40,7 +39,7 @@ func unsorted(s *Store) int { return s.db.Levels()[0].NumTables }
 
 func name(i int) string { return fmt.Sprint(i, " ", strings.Repeat("x", 8<<10)) }
 
-// wantFilled checks that the newest of n is there for each of the ten.
+// wantFilled checks that each of the ten peers has its last value after n writes.
 func wantFilled(t *testing.T, s *Store, n int) {
 	t.Helper()
 	err := s.View(func(tx *Tx) error {
@@ -60,8 +59,8 @@ func wantFilled(t *testing.T, s *Store, n int) {
 	}
 }
 
-func TestWritersNeverWaitWhereNothingCompacts(t *testing.T) {
-	s := thin(t, filepath.Join(t.TempDir(), "state"))
+func TestStore_WritesWithoutCompaction(t *testing.T) {
+	s := openSmall(t, filepath.Join(t.TempDir(), "state"))
 	defer closed(t, s)
 	const n = 3000
 	fill(t, s, n)
@@ -71,10 +70,10 @@ func TestWritersNeverWaitWhereNothingCompacts(t *testing.T) {
 	wantFilled(t, s, n)
 }
 
-func TestAStoreThatIsCompactedDoesNotGrowByWritingTheSame(t *testing.T) {
+func TestCompact_BoundsSize(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
-	s := thin(t, dir)
-	const n = 6000 // 48 MiB, of which 80 KiB count
+	s := openSmall(t, dir)
+	const n = 6000 // 48 MiB written, 80 KiB live
 	ctx, stop := context.WithCancel(t.Context())
 	compacted := make(chan error, 1)
 	go func() {
@@ -100,19 +99,19 @@ func TestAStoreThatIsCompactedDoesNotGrowByWritingTheSame(t *testing.T) {
 	if got := tableBytes(t, dir); got > 8<<20 {
 		t.Errorf("%d KiB of tables for 80 KiB", got>>10)
 	}
-	s = thin(t, dir)
+	s = openSmall(t, dir)
 	defer closed(t, s)
 	wantFilled(t, s, n)
 }
 
-func TestEachStartLeavesATableAndCompactMergesThem(t *testing.T) {
+func TestCompact_MergesTablesFromRestarts(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	for range compactAt + 2 {
-		s := thin(t, dir)
+		s := openSmall(t, dir)
 		fill(t, s, 10)
 		closed(t, s)
 	}
-	s := thin(t, dir)
+	s := openSmall(t, dir)
 	defer closed(t, s)
 	if got := unsorted(s); got < compactAt {
 		t.Fatalf("%d tables before", got)
@@ -126,7 +125,7 @@ func TestEachStartLeavesATableAndCompactMergesThem(t *testing.T) {
 	wantFilled(t, s, 10)
 }
 
-// tableBytes is how much the tables in dir hold.
+// tableBytes returns the total size of the tables in dir.
 func tableBytes(t *testing.T, dir string) int64 {
 	t.Helper()
 	var sum int64

@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// DamagedError says which files of a store do not hold what was written to them.
+// DamagedError lists the corrupt files of a store.
 type DamagedError struct {
 	Dir   string
-	Files map[string]error // what is wrong with each, by name; at least one
-	Aside string           // where they were moved to; empty: they were not
+	Files map[string]error // errors by file name; never empty
+	Aside string           // where the files were moved; empty if they were not
 }
 
 func (e *DamagedError) Error() string {
@@ -28,25 +28,24 @@ func (e *DamagedError) Error() string {
 	return fmt.Sprintf("state %s is damaged: %s", e.Dir, strings.Join(text, "; "))
 }
 
-// What is wrong with a damaged file.
+// Kinds of file damage.
 var (
-	errChecksum = errors.New("a checksum differs")
-	errCut      = errors.New("its end is missing")
+	errChecksum  = errors.New("checksum mismatch")
+	errTruncated = errors.New("file is truncated")
 )
 
-// isDamage reports whether a file that could not be read is damaged or missing, and not
-// merely out of reach now. That the disk cannot read it is how btrfs reports a flipped
-// byte.
+// isDamage reports whether a read error means that the file is corrupt or missing, rather than
+// temporarily inaccessible. btrfs reports a checksum failure as EIO.
 func isDamage(err error) bool {
-	_, unread := errors.AsType[*fs.PathError](err)
-	return !unread || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EUCLEAN)
+	_, isPathError := errors.AsType[*fs.PathError](err)
+	return !isPathError || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EUCLEAN)
 }
 
-// Aside lists the damaged files and directories that were moved aside in the directory
-// above the store. The daemon has no use for them: a person deletes them.
+// Aside lists the damaged files and directories that were moved aside in the store's parent
+// directory. The daemon does not use them; the operator may delete them.
 func Aside(above string) ([]string, error) { return filepath.Glob(filepath.Join(above, "*.damaged-*")) }
 
-// asideName returns where to move what is damaged at path: beside it, with the date.
+// asideName returns an unused, timestamped name next to path.
 func asideName(path string) string {
 	for now := time.Now().UTC(); ; now = now.Add(time.Second) {
 		name := path + now.Format(".damaged-20060102T150405Z")
@@ -56,21 +55,21 @@ func asideName(path string) string {
 	}
 }
 
-// setAside moves what is damaged of a store aside. If only logs are, all that was written
-// up to the last start is sound: the store goes on without any, as it was then.
+// setAside moves the damaged store aside. If only logs are damaged, it moves just the logs, all of
+// them. The tables still hold the state as of the last start.
 func (e *DamagedError) setAside() error {
 	e.Aside = asideName(e.Dir)
 	logs, err := filepath.Glob(filepath.Join(e.Dir, "*"+logExt))
 	for name := range e.Files {
 		if filepath.Ext(name) != logExt {
-			_ = os.Remove(filepath.Join(e.Dir, ballastName)) // it would be in the way for long
+			_ = os.Remove(filepath.Join(e.Dir, ballastName)) // do not keep its space allocated
 			return errors.Join(os.Rename(e.Dir, e.Aside), syncDir(filepath.Dir(e.Dir)))
 		}
 	}
 	if err = errors.Join(err, os.Mkdir(e.Aside, 0o700)); err != nil {
 		return err
 	}
-	for _, log := range slices.Backward(logs) { // in between nothing is missing but the newest
+	for _, log := range slices.Backward(logs) { // newest first, so that a crash leaves no gap
 		err = errors.Join(err, os.Rename(log, filepath.Join(e.Aside, filepath.Base(log))))
 	}
 	return errors.Join(err, syncDir(e.Aside), syncDir(e.Dir), syncDir(filepath.Dir(e.Dir)))

@@ -11,8 +11,8 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// prepareDir makes dir ready for Badger, which has it locked itself from then on. What is
-// damaged in it is moved aside.
+// prepareDir creates dir if needed and moves damaged files aside. It releases its lock on return,
+// since Badger takes its own.
 func prepareDir(dir string, m *Mended) error {
 	if err := makeDir(dir); err != nil {
 		return err
@@ -29,7 +29,7 @@ func prepareDir(dir string, m *Mended) error {
 	return errors.Join(err, makeDir(dir), removeUnused(dir))
 }
 
-// makeDir makes dir, durably, if it is missing.
+// makeDir durably creates dir if it does not exist.
 func makeDir(dir string) error {
 	err := os.Mkdir(dir, 0o700)
 	if errors.Is(err, fs.ErrExist) {
@@ -41,9 +41,8 @@ func makeDir(dir string) error {
 	return syncDir(filepath.Dir(dir))
 }
 
-// removeUnused removes the files of Badger that hold nothing here, as no value is large
-// enough for the value log, and none is encrypted. It makes them anew, and where they are
-// damaged it would fail.
+// removeUnused removes Badger's value log and key registry. They hold no data, since values are
+// small and unencrypted. Badger recreates them if they are missing but fails if they are corrupt.
 func removeUnused(dir string) error {
 	unused, err := filepath.Glob(filepath.Join(dir, "*.vlog"))
 	for _, path := range append(unused, filepath.Join(dir, "DISCARD"), filepath.Join(dir, badger.KeyRegistryFileName)) {
@@ -62,8 +61,8 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// lockDir keeps Badger from opening dir until what it returns is closed. It fails with a
-// *LockedError if some Badger has it open.
+// lockDir prevents Badger from opening dir until the returned file is closed. It returns a
+// *LockedError if the store is already open.
 func lockDir(dir string) (*os.File, error) {
 	d, err := os.Open(dir)
 	if err != nil {
@@ -78,15 +77,14 @@ func lockDir(dir string) (*os.File, error) {
 	return d, nil
 }
 
-// lockHolder returns the process that Badger noted in its LOCK file, 0 if none
-// is readable there.
+// lockHolder returns the process ID in Badger's LOCK file, or 0 if it is unreadable.
 func lockHolder(dir string) (pid int) {
 	text, _ := os.ReadFile(filepath.Join(dir, "LOCK"))
 	_, _ = fmt.Sscan(string(text), &pid)
 	return pid
 }
 
-// replaceFile puts content at path, wholly or not at all, and on disk.
+// replaceFile atomically and durably writes content to path.
 func replaceFile(path string, content []byte) (err error) {
 	file, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
 	if err != nil {
@@ -94,7 +92,7 @@ func replaceFile(path string, content []byte) (err error) {
 	}
 	defer func() {
 		if err != nil {
-			_ = os.Remove(file.Name()) // the error says more
+			_ = os.Remove(file.Name()) // report the original error
 		}
 	}()
 	_, err = file.Write(content)

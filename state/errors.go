@@ -2,28 +2,28 @@ package state
 
 import "fmt"
 
-// LockedError says which process has the store.
+// LockedError reports that another process has the store open.
 type LockedError struct {
 	PID int // 0: unknown
 }
 
 func (e *LockedError) Error() string {
 	if e.PID == 0 {
-		return "another process uses it"
+		return "in use by another process"
 	}
-	return fmt.Sprintf("another process uses it (pid %d)", e.PID)
+	return fmt.Sprintf("in use by another process (pid %d)", e.PID)
 }
 
-// SchemaError says that the store was written by a newer program.
+// SchemaError reports that a newer release wrote the store.
 type SchemaError struct {
 	Found, Known uint32
 }
 
 func (e *SchemaError) Error() string {
-	return fmt.Sprintf("state has schema %d, this program knows %d: it was written by a newer one", e.Found, e.Known)
+	return fmt.Sprintf("state has schema %d, but this release supports %d: a newer release wrote it", e.Found, e.Known)
 }
 
-// CorruptError says that a value cannot be read.
+// CorruptError reports a value that cannot be decoded.
 type CorruptError struct {
 	Key string // kind and hex
 	Err error
@@ -31,5 +31,5 @@ type CorruptError struct {
 
 func (e *CorruptError) Error() string { return fmt.Sprintf("read %s: corrupt: %v", e.Key, e.Err) }
 
-// Unwrap returns what was wrong with the value.
+// Unwrap returns the decoding error.
 func (e *CorruptError) Unwrap() error { return e.Err }

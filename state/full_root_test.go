@@ -14,7 +14,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// fillUp leaves no room on a pool, and returns what to remove.
+// fillUp fills a pool with one file and returns its path.
 func fillUp(t *testing.T, pool string) (file string) {
 	t.Helper()
 	file = filepath.Join(pool, "fill")
@@ -57,7 +57,7 @@ func openOn(t *testing.T, pool string) *Store {
 	return s
 }
 
-func TestFullDiskIsAnErrorAndLosesNothingAcknowledged(t *testing.T) {
+func TestStore_FullDisk(t *testing.T) {
 	disk := btrfstest.NewPool(t, btrfstest.PoolOptions{Size: 512 << 20})
 	pool := disk.Path()
 	s := openOn(t, pool)
@@ -75,32 +75,32 @@ func TestFullDiskIsAnErrorAndLosesNothingAcknowledged(t *testing.T) {
 		t.Fatal(err)
 	}
 	fill := fillUp(t, pool)
-	if err := write(100); err != nil { // of the ballast
+	if err := write(100); err != nil { // uses the space freed by the ballast
 		t.Fatal(err)
 	}
-	fillUp(t, filepath.Join(pool, "state")) // of which nothing is left now
+	fillUp(t, filepath.Join(pool, "state")) // consume that space too
 	wantFull(t, write(1))
 	wantFull(t, s.Writable())
 	if got := nextRun(t, s); got != acknowledged {
-		t.Errorf("on the full disk one reads %d, want %d", got, acknowledged)
+		t.Errorf("on the full disk NextRun = %d, want %d", got, acknowledged)
 	}
 	wantFull(t, s.Close())
 	if err := errors.Join(os.Remove(fill), os.Remove(filepath.Join(pool, "state/fill")), disk.SyncFS()); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(write(100), s.Close()); err != nil { // it goes on by itself
+	if err := errors.Join(write(100), s.Close()); err != nil { // writes succeed again without reopening
 		t.Fatal(err)
 	}
 	s = openOn(t, pool)
 	if got := nextRun(t, s); got != acknowledged {
-		t.Errorf("after the restart one reads %d, want %d", got, acknowledged)
+		t.Errorf("after the restart NextRun = %d, want %d", got, acknowledged)
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestStoreOpensOnAFullDiskOnce(t *testing.T) {
+func TestOpen_FullDiskUsesBallast(t *testing.T) {
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{Size: 512 << 20}).Path()
 	s := openOn(t, pool)
 	if err := errors.Join(put(s, 7), s.Close()); err != nil {
@@ -109,7 +109,7 @@ func TestStoreOpensOnAFullDiskOnce(t *testing.T) {
 	fillUp(t, pool)
 	s = openOn(t, pool)
 	if got := nextRun(t, s); got != 7 {
-		t.Errorf("one reads %d, want 7", got)
+		t.Errorf("NextRun = %d, want 7", got)
 	}
 	if err := errors.Join(put(s, 8), s.Close()); err != nil {
 		t.Fatal(err)

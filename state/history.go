@@ -19,10 +19,10 @@ type RunFilter struct {
 	Task   string
 	Share  string
 	Pool   string    // on the target
-	Failed bool      // only those
-	Since  time.Time // started then or later
-	Limit  int       // the newest so many
-	Each   bool      // so many of each task
+	Failed bool      // select only failed runs
+	Since  time.Time // earliest start time
+	Limit  int       // maximum number of runs, keeping the newest
+	Each   bool      // apply Limit per task
 }
 
 func (f RunFilter) matches(r Run) bool {
@@ -35,7 +35,7 @@ func (f RunFilter) matches(r Run) bool {
 		!r.Started.Before(f.Since)
 }
 
-// prefix is the longest beginning that the keys of all matches have in common.
+// prefix returns the longest key prefix shared by all matching runs.
 func (f RunFilter) prefix() []byte {
 	switch {
 	case f.Side == Send && f.Task != "", f.Side == Receive && f.Task != "" && !f.Peer.IsZero():
@@ -48,19 +48,18 @@ func (f RunFilter) prefix() []byte {
 	return []byte{kindRun}
 }
 
-// full reports whether n runs are enough.
+// full reports whether n runs reach the limit.
 func (f RunFilter) full(n int) bool { return f.Limit > 0 && n >= f.Limit }
 
-// Runs returns the runs that match f, the newest first. With a limit it reads
-// little more than that many of each task, however long the history is. See Tx
-// for corrupt ones.
+// Runs returns the runs that match f, newest first. It stops reading a task's history once it has
+// f.Limit matches. See [Tx] for corrupt entries.
 func (tx *Tx) Runs(f RunFilter) ([]Run, error) {
 	it := tx.txn.NewIterator(badger.IteratorOptions{Reverse: true})
 	defer it.Close()
 	var runs []Run
 	var errs []error
-	var task []byte // what the keys of one task begin with
-	found := 0      // of that
+	var task []byte // key prefix of the current task
+	found := 0      // matches in the current task
 	prefix := f.prefix()
 	for it.Seek(after(prefix)); it.ValidForPrefix(prefix); {
 		key := it.Item().Key()
@@ -94,12 +93,12 @@ func newestFirst(a, b Run) int {
 	return cmp.Or(b.Started.Compare(a.Started), cmp.Compare(b.Number, a.Number))
 }
 
-// after is greater than all keys of ours that begin with prefix.
+// after returns a key that sorts after every run key with the given prefix.
 func after(prefix []byte) []byte {
 	return append(bytes.Clone(prefix), bytes.Repeat([]byte{0xff}, numberSize+1)...)
 }
 
-// LastRun returns the newest run of a task of this appliance, false if there is none.
+// LastRun returns the newest outgoing run of a task, and whether there is one.
 func (tx *Tx) LastRun(task string) (Run, bool, error) {
 	runs, err := tx.Runs(RunFilter{Side: Send, Task: task, Limit: 1})
 	if err != nil || len(runs) == 0 {
@@ -108,17 +107,17 @@ func (tx *Tx) LastRun(task string) (Run, bool, error) {
 	return runs[0], true, nil
 }
 
-// TrimRuns deletes all final runs of each task, on either side, but those among the newest
-// keep.
+// TrimRuns trims the history of each task, outgoing or incoming, to its newest keep runs. It never
+// deletes an unfinished run.
 func (s *Store) TrimRuns(keep int) error {
-	if err := s.room.check(); err != nil {
+	if err := s.spaceGuard.check(); err != nil {
 		return err
 	}
-	batch := s.db.NewWriteBatch() // of any size, other than a transaction
+	batch := s.db.NewWriteBatch() // unlike a transaction, a batch has no size limit
 	defer batch.Cancel()
 	err := s.View(func(tx *Tx) (err error) {
-		var task []byte // what the keys of one task begin with
-		newer := 0      // runs of that
+		var task []byte // key prefix of the current task
+		newer := 0      // runs seen in the current task
 		for _, key := range slices.Backward(tx.keys([]byte{kindRun})) {
 			if of := key[:max(0, len(key)-numberSize)]; !bytes.Equal(of, task) {
 				task, newer = of, 0
@@ -126,8 +125,9 @@ func (s *Store) TrimRuns(keep int) error {
 			if newer++; newer <= keep {
 				continue
 			}
-			open, unread := tx.item(keyOf(kindOpenRun, key[1:]))
-			if err = errors.Join(err, unread); open == nil && unread == nil {
+			open, readErr := tx.item(keyOf(kindOpenRun, key[1:]))
+			err = errors.Join(err, readErr)
+			if open == nil && readErr == nil {
 				err = errors.Join(err, batch.Delete(key))
 			}
 		}

@@ -14,7 +14,7 @@ import (
 	"btrmesh/state/task"
 )
 
-// naive is Runs by looking at everything.
+// naive is a reference implementation of Runs that scans all runs.
 func naive(all []Run, f RunFilter) []Run {
 	var runs []Run
 	for _, r := range all {
@@ -37,9 +37,8 @@ func names(runs []Run) string {
 	return b.String()
 }
 
-// TestRunsEqualsLookingAtEverything uses tasks whose names begin with each
-// other, and start times that grow with the number within a task.
-func TestRunsEqualsLookingAtEverything(t *testing.T) {
+// Some task names are prefixes of others, to exercise the key ranges.
+func TestRuns_MatchesFullScan(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		s, err := OpenMemory()
 		if err != nil {
@@ -105,7 +104,7 @@ func openOf(all []Run) []Run {
 	return open
 }
 
-// putRuns stores runs 1 to n of task a: all done, but for the open ones.
+// putRuns stores runs 1 to n of task a. All are done except those listed in open.
 func putRuns(t *testing.T, s *Store, n int, open ...uint64) {
 	t.Helper()
 	for first := 1; first <= n; first += 500 {
@@ -140,7 +139,7 @@ func stored(t *testing.T, s *Store) []uint64 {
 	return numbers
 }
 
-func TestTrimKeepsTheNewestAndTheOpenRuns(t *testing.T) {
+func TestTrimRuns_KeepsNewestAndOpen(t *testing.T) {
 	s := memory(t)
 	putRuns(t, s, 8, 2)
 	update(t, s, func(tx *Tx) error { return tx.PutRun(aRun(Receive)) })
@@ -154,7 +153,7 @@ func TestTrimKeepsTheNewestAndTheOpenRuns(t *testing.T) {
 	}
 }
 
-func TestTrimDeletesMoreThanATransactionHolds(t *testing.T) {
+func TestTrimRuns_ExceedsTransactionSize(t *testing.T) {
 	s := memory(t)
 	putRuns(t, s, 14_000)
 	if err := s.TrimRuns(10); err != nil {
@@ -165,7 +164,7 @@ func TestTrimDeletesMoreThanATransactionHolds(t *testing.T) {
 	}
 }
 
-func TestFinalRunIsNoLongerOpen(t *testing.T) {
+func TestOpenRuns_OmitsFinal(t *testing.T) {
 	s := memory(t)
 	r := aRun(Receive)
 	for state := Sending; state <= Cancelled; state++ {
@@ -180,8 +179,8 @@ func TestFinalRunIsNoLongerOpen(t *testing.T) {
 	}
 }
 
-// TestRunEdges holds the figure above RunState.
-func TestRunEdges(t *testing.T) {
+// The transitions must match the diagram in the documentation of RunState.
+func TestRunState_Transitions(t *testing.T) {
 	want := `
 none:
 planned: sending done failed cancelled paused
@@ -194,7 +193,7 @@ paused:
 `
 	var got strings.Builder
 	for from := RunState(0); from <= 10; from++ {
-		if from == 2 || from == 3 || from == 10 { // are none
+		if from == 2 || from == 3 || from == 10 { // unused numbers
 			continue
 		}
 		fmt.Fprintf(&got, "\n%v:", from)

@@ -17,16 +17,15 @@ import (
 
 const (
 	tableExt = ".sst"
-	logExt   = ".mem" // what is in no table yet
+	logExt   = ".mem" // write-ahead log
 )
 
-// inspect reads all files of the store in dir that matter. Badger looks too late: a byte
-// flipped in a table can end the process, one in a log ends the log there without a word,
-// and without its manifest it deletes the tables.
+// inspect verifies the manifest, tables and logs in dir. Badger detects damage too late: a corrupt
+// table can crash the process, a corrupt log is silently truncated, and a missing manifest makes it
+// delete the tables.
 //
-// The error is a *DamagedError if files are damaged, and another one if they cannot be
-// read for a reason that is not in them. While the store is open, a file that goes may
-// look like damage once, but not twice.
+// It returns a *DamagedError for damaged files and another error for inaccessible ones. An open
+// store may delete a file during the check, so callers should then retry once.
 func inspect(dir string) error {
 	logs, err := filepath.Glob(filepath.Join(dir, "*"+logExt))
 	tables, err1 := filepath.Glob(filepath.Join(dir, "*"+tableExt))
@@ -34,7 +33,8 @@ func inspect(dir string) error {
 		return err
 	}
 	found := &DamagedError{Dir: dir, Files: map[string]error{}}
-	// A crash leaves tables that the manifest does not name: what is in them is elsewhere.
+	// Skip tables that the manifest does not list. A crash left them, and their data is stored
+	// elsewhere.
 	tables, found.Files[badger.ManifestFilename] = readManifest(dir)
 	for _, path := range tables {
 		found.Files[filepath.Base(path)] = checkFile(path, checkTable)
@@ -62,7 +62,7 @@ func checkFile(path string, check func([]byte) error) error {
 	return check(data)
 }
 
-// readManifest lists the tables that the store consists of.
+// readManifest returns the paths of the tables listed in the manifest.
 func readManifest(dir string) (tables []string, err error) {
 	file, err := os.Open(filepath.Join(dir, badger.ManifestFilename))
 	if err != nil {
@@ -78,21 +78,21 @@ func readManifest(dir string) (tables []string, err error) {
 	}
 	info, err := file.Stat()
 	if err == nil && info.Size() != end {
-		err = errCut
+		err = errTruncated
 	}
 	return tables, err
 }
 
-// checkTable checks all checksums of a table of Badger. Each part that is cut off ends
-// with its own length:
+// checkTable verifies all checksums of a Badger table. The index and each checksum are followed by
+// their length:
 //
 //	blocks ‖ index ‖ checksum of the index
 //
-// Each block ends with its checksum. The index says where they are.
+// Each block ends with its checksum. The index holds the block offsets.
 func checkTable(data []byte) error {
 	rest, sum, ok := cutPart(data)
 	if !ok {
-		return errCut
+		return errTruncated
 	}
 	blocks, part, ok := cutPart(rest)
 	if !ok || len(part) == 0 || !bytes.Equal(sum, sumOf(part)) {
@@ -104,7 +104,7 @@ func checkTable(data []byte) error {
 		index.Offsets(&at, i)
 		begin, end := uint64(at.Offset()), uint64(at.Offset())+uint64(at.Len())
 		if end > uint64(len(blocks)) {
-			return errCut
+			return errTruncated
 		}
 		block, sum, ok := cutPart(blocks[begin:end])
 		if !ok || !bytes.Equal(sum, sumOf(block)) {
@@ -127,8 +127,8 @@ func cutPart(data []byte) (rest, part []byte, ok bool) {
 	return data[:begin], data[begin:end], true
 }
 
-// sumOf returns the checksum of data as Badger writes it: a protobuf message whose second
-// field is the CRC-32C. The first one says so by being left out.
+// sumOf returns the checksum of data in Badger's format: a protobuf message with the CRC-32C in
+// field 2. Field 1, the algorithm, defaults to CRC-32C and is omitted.
 func sumOf(data []byte) []byte {
 	sum := crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli))
 	if sum == 0 {
@@ -138,19 +138,18 @@ func sumOf(data []byte) []byte {
 }
 
 const (
-	logHeader = 20 // bytes; the first 8 name a key, 0: not encrypted
+	logHeader = 20 // bytes; the first 8 are the encryption key ID, 0 if unencrypted
 	// maxLogKey bounds the key of an entry: a kind, three names, and its version.
 	maxLogKey = 1 + 32 + 16 + maxShareName + 8
 )
 
-// checkLog checks a log of Badger. Each transaction has its own version, one more than the
-// last.
+// checkLog verifies a Badger log, in which transactions have consecutive versions.
 //
-// A crash may leave the last transaction in part. If there is a whole one behind what
-// cannot be read, that was whole, too.
+// A crash may leave the last transaction incomplete. Unreadable data followed by a later
+// transaction was once complete, so it counts as damage.
 func checkLog(data []byte) error {
 	if len(data) < logHeader {
-		return errCut
+		return errTruncated
 	}
 	if binary.BigEndian.Uint64(data) != 0 {
 		return errChecksum
@@ -174,12 +173,12 @@ func checkLog(data []byte) error {
 	return nil
 }
 
-// logEntry returns the size and the version of the entry at the beginning of data, 0 if
-// there is no sound one:
+// logEntry returns the size and version of the entry at the start of data, or zeros if it is
+// invalid. The layout is:
 //
 //	meta ‖ meta ‖ length of the key ‖ length of the value ‖ expiry ‖ key ‖ value ‖ CRC-32C
 //
-// The lengths and the expiry are uvarints. A key ends with its version, counted down.
+// The lengths and the expiry are uvarints. A key ends with MaxUint64 minus its version.
 func logEntry(data []byte) (size int, version uint64) {
 	at := 2
 	var numbers [3]uint64

@@ -9,10 +9,9 @@ import (
 	"btrmesh/certs"
 )
 
-// The keys, in the order they have in the store. The first byte is the kind;
-// numbers are big-endian, so that they sort; a task name ends with a zero byte
-// where more follows, since it cannot contain one; IDs are 32 bytes, UUIDs 16.
-// A number once given is never used for anything else.
+// Key layouts, in sort order. The first byte is the kind; kind numbers are never reused. Integers
+// are big-endian so that they sort. A task name followed by another part ends with a zero byte,
+// which names cannot contain. IDs are 32 bytes and UUIDs 16.
 //
 //	00                                      schema number, uint32, without the value format below
 //	01                                      Appliance
@@ -28,8 +27,8 @@ import (
 //	0a                                      retired: a decision of schema 1
 //	0b ‖ hash or ID                         Ruling
 //	0c ‖ ID                                 Invite
-//	0d                                      how often what is mirrored changed, uint64, as it is
-//	0e                                      the appliance's key, as it is: in backups alone
+//	0d                                      change counter of mirrored data, raw uint64
+//	0e                                      the appliance's key file, raw; only in backups
 //	0f                                      source schema of an unfinished migration, uint32
 //	10 ‖ appliance ‖ part                   a part of a Report; part is uint32, from 1
 const (
@@ -51,7 +50,7 @@ const (
 )
 
 const (
-	maxTaskName  = 63   // CLI.md: [A-Za-z0-9_.-]+
+	maxTaskName  = 63   // bytes; see CheckTask
 	maxShareName = 4095 // PATH_MAX less the final zero
 	numberSize   = 8
 )
@@ -60,8 +59,7 @@ func keyOf(kind byte, parts ...[]byte) []byte {
 	return append([]byte{kind}, slices.Concat(parts...)...)
 }
 
-// runGroup is the prefix of all runs of one task; peer is looked at on the
-// receiving side only.
+// runGroup returns the key prefix of a task's runs. It uses peer only on the receiving side.
 func runGroup(side Side, peer certs.ID, task string) []byte {
 	k := []byte{kindRun, byte(side)}
 	if side == Receive {
@@ -74,15 +72,15 @@ func runKey(side Side, peer certs.ID, task string, number uint64) []byte {
 	return binary.BigEndian.AppendUint64(runGroup(side, peer, task), number)
 }
 
-// CheckTask refuses a task name that is not 1 to 63 of A-Z a-z 0-9 _ . - which
-// also keeps the zero byte out of keys, and bytes that sort after all others.
+// CheckTask returns an error unless name has 1 to 63 characters from [A-Za-z0-9_.-]. This also
+// keeps 0x00 and 0xff, which delimit key ranges, out of names.
 func CheckTask(name string) error {
 	if name == "" || len(name) > maxTaskName {
-		return fmt.Errorf("task name of %d bytes, 1 to %d are possible", len(name), maxTaskName)
+		return fmt.Errorf("task name has %d bytes, must have 1 to %d", len(name), maxTaskName)
 	}
 	for _, c := range name {
 		if !strings.ContainsRune("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-", c) {
-			return fmt.Errorf("task name %q: %q is none of A-Z a-z 0-9 _ . -", name, c)
+			return fmt.Errorf("task name %q: %q is not one of A-Z a-z 0-9 _ . -", name, c)
 		}
 	}
 	return nil

@@ -12,13 +12,13 @@ import (
 	"btrmesh/state/task"
 )
 
-// childDir, in the environment, makes the test binary the victim of
-// TestKilledProcessLosesNothingAcknowledged.
+// childDir is the environment variable that makes the test binary the child process of
+// TestStore_SurvivesKill.
 const childDir = "STATE_TEST_CHILD_DIR"
 
-// TestChildWritesUntilKilled is that victim: it counts up a task and one run
-// each, and acknowledges each committed number on standard output.
-func TestChildWritesUntilKilled(t *testing.T) {
+// TestStore_KillHelperProcess is the child process. Each transaction increments a task's counter and
+// adds a run. Committed numbers go to standard output.
+func TestStore_KillHelperProcess(t *testing.T) {
 	dir := os.Getenv(childDir)
 	if dir == "" {
 		return
@@ -35,7 +35,7 @@ func TestChildWritesUntilKilled(t *testing.T) {
 	}
 }
 
-func TestKilledProcessLosesNothingAcknowledged(t *testing.T) {
+func TestStore_SurvivesKill(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	var acknowledged uint64
 	for round := range 6 {
@@ -48,11 +48,11 @@ func TestKilledProcessLosesNothingAcknowledged(t *testing.T) {
 	}
 }
 
-// killedAfter runs the child, kills it once it has acknowledged so many writes,
-// and returns the last number it acknowledged.
+// killedAfter runs the child, kills it after the given number of writes, and returns the last
+// number that it acknowledged.
 func killedAfter(t *testing.T, dir string, writes int) uint64 {
 	t.Helper()
-	cmd := exec.Command(os.Args[0], "-test.run=^TestChildWritesUntilKilled$")
+	cmd := exec.Command(os.Args[0], "-test.run=^TestStore_KillHelperProcess$")
 	cmd.Env = append(os.Environ(), childDir+"="+dir)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -62,26 +62,26 @@ func killedAfter(t *testing.T, dir string, writes int) uint64 {
 		t.Fatal(err)
 	}
 	var last uint64
-	var said string
+	var lastLine string
 	for lines := bufio.NewScanner(out); lines.Scan(); {
-		said = lines.Text()
+		lastLine = lines.Text()
 		var n uint64
-		if _, err := fmt.Sscanf(said, "acknowledged %d", &n); err != nil {
+		if _, err := fmt.Sscanf(lastLine, "acknowledged %d", &n); err != nil {
 			continue
 		}
 		last = n
 		if writes--; writes == 0 {
-			_ = cmd.Process.Kill() // then read what it could still say
+			_ = cmd.Process.Kill() // keep reading its remaining output
 		}
 	}
 	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != -1 {
-		t.Fatalf("the child was not killed: %v, %q", err, said)
+		t.Fatalf("the child was not killed: %v, %q", err, lastLine)
 	}
 	return last
 }
 
-// checkCount checks that the store holds all up to want and at most one more,
-// committed but not acknowledged, and that task and runs agree.
+// checkCount checks that the store holds want writes, plus at most one unacknowledged write, and
+// that the task and its runs agree.
 func checkCount(t *testing.T, dir string, want uint64) {
 	t.Helper()
 	s := onDisk(t, dir)

@@ -5,11 +5,11 @@ import (
 	"fmt"
 )
 
-// formats says of each kind of key what it is called, and what its values are read into;
-// nil: they are not in the value format.
+// formats describes each kind of key. The value function allocates the type to decode into; it is
+// nil for kinds stored as raw bytes.
 //
-// What is mirrored is what no disk and no other appliance knows. Runs are history,
-// replicas are found on the pools, and a used invite must not come back.
+// A kind is mirrored if it cannot be recovered from the pools or from peers. Runs are only history,
+// replicas are rediscovered on the pools, and a restore must not revive a used invite.
 var formats = map[byte]struct {
 	name     string
 	value    func() any
@@ -32,7 +32,7 @@ var formats = map[byte]struct {
 	kindMigration: {"migration", nil, false},
 }
 
-// keyName writes a key for a person: its kind, then the rest in hex.
+// keyName formats a key for messages as its kind followed by the rest in hex.
 func keyName(key []byte) string {
 	if len(key) == 0 || formats[key[0]].name == "" {
 		return fmt.Sprintf("key %x", key)
@@ -40,7 +40,7 @@ func keyName(key []byte) string {
 	return fmt.Sprintf("%s %x", formats[key[0]].name, key[1:])
 }
 
-// check reports whether a value can be read as what its key says it is.
+// check returns an error if value does not decode as the type that key implies.
 func (c codec) check(key, value []byte) error {
 	if len(key) == 0 {
 		return errors.New("no key")

@@ -156,7 +156,7 @@ func kinds() []kind {
 	}
 }
 
-func TestEachKindIsReadBackAsWritten(t *testing.T) {
+func TestTx_RoundTrip(t *testing.T) {
 	for _, k := range kinds() {
 		t.Run(k.name, func(t *testing.T) {
 			s := memory(t)
@@ -190,8 +190,8 @@ func TestEachKindIsReadBackAsWritten(t *testing.T) {
 	}
 }
 
-// TestKeysAndValuesStayAsTheyAre holds what is on disks already.
-func TestKeysAndValuesStayAsTheyAre(t *testing.T) {
+// The encoding must stay compatible with existing stores.
+func TestCodec_EncodesGolden(t *testing.T) {
 	var got strings.Builder
 	for _, k := range kinds() {
 		s := memory(t)
@@ -212,8 +212,8 @@ func TestKeysAndValuesStayAsTheyAre(t *testing.T) {
 	}
 }
 
-// TestGoldenValuesAreStillRead reads what an earlier program wrote.
-func TestGoldenValuesAreStillRead(t *testing.T) {
+// Values written by earlier versions must still decode.
+func TestCodec_DecodesGolden(t *testing.T) {
 	golden, err := os.ReadFile("testdata/golden.hex")
 	if err != nil {
 		t.Fatal(err)
@@ -247,7 +247,7 @@ func unhex(t *testing.T, line string) []byte {
 	return b
 }
 
-func TestZeroFieldsComeBackAsZero(t *testing.T) {
+func TestCodec_ZeroFields(t *testing.T) {
 	s := memory(t)
 	want := Task{Name: "a"}
 	update(t, s, func(tx *Tx) error { return tx.PutTask(want) })

@@ -11,7 +11,7 @@ import (
 	"btrmesh/state/task"
 )
 
-func TestListsAreSorted(t *testing.T) {
+func TestTx_ListsAreSorted(t *testing.T) {
 	s := memory(t)
 	update(t, s, func(tx *Tx) error {
 		var errs []error
@@ -43,7 +43,7 @@ func TestListsAreSorted(t *testing.T) {
 	})
 }
 
-func TestValuesWithoutTheirKeyAreRefused(t *testing.T) {
+func TestTx_RejectsInvalidKeys(t *testing.T) {
 	long := strings.Repeat("n", 64)
 	puts := map[string]func(*Tx) error{
 		"appliance":         func(tx *Tx) error { return tx.PutAppliance(Appliance{}) },

@@ -17,18 +17,18 @@ import (
 	"btrmesh/btrfs"
 )
 
-// mirror is the file with the second copy of what no disk and no other appliance knows:
-// who this appliance is, who it is with, how these are reached, grants, tasks and their
-// settings. The zero mirror is none.
+// mirror is a file with a second copy of the state that cannot be recovered from pools or peers:
+// the appliance record, membership, peer addresses, grants and tasks. The zero value disables
+// mirroring.
 type mirror struct {
 	stale atomic.Bool
 	mu    sync.Mutex // held while the file is replaced
 	path  string
 }
 
-// Restored counts what was restored from a mirror. The zero value: nothing had to be.
+// Restored counts the entries restored from a mirror. It is zero if no restore was needed.
 type Restored struct {
-	Records, Tasks, Grants int // records are those of the membership
+	Records, Tasks, Grants int // Records counts membership records
 }
 
 func countOf(values map[string][]byte) (r Restored) {
@@ -45,7 +45,7 @@ func countOf(values map[string][]byte) (r Restored) {
 	return r
 }
 
-// readMirror returns what is in the mirror at path, nil if there is none.
+// readMirror returns the entries of the mirror at path, or nil if the file does not exist.
 func (s *Store) readMirror(path string) (values map[string][]byte, err error) {
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -60,9 +60,9 @@ func (s *Store) readMirror(path string) (values map[string][]byte, err error) {
 	return values, err
 }
 
-// UseMirror has the file at path be the mirror, which Open does itself. If the store is new,
-// or older than the file, it is restored from there first. What was found and done is noted
-// in m. Call it before anything else.
+// UseMirror makes the file at path the store's mirror. A store that is new or older than the file
+// is first restored from it. Damage and repairs are recorded in m. Open calls UseMirror; other
+// callers must do so before using the store.
 func (s *Store) UseMirror(path string, m *Mended) error {
 	values, err := s.readMirror(path)
 	if d, ok := errors.AsType[*DamagedError](err); ok {
@@ -74,7 +74,9 @@ func (s *Store) UseMirror(path string, m *Mended) error {
 		err = s.View(func(tx *Tx) error {
 			me, err := tx.Appliance()
 			changes, err1 := tx.changes()
-			if err = errors.Join(err, err1); err == nil && (me.ID.IsZero() || changes < changesOf(values[string(keyOf(kindChanges))])) {
+			err = errors.Join(err, err1)
+			outdated := changes < changesOf(values[string(keyOf(kindChanges))])
+			if err == nil && (me.ID.IsZero() || outdated) {
 				m.Restored, err = countOf(values), s.restore(tx, values)
 			}
 			return err
@@ -90,10 +92,10 @@ func (s *Store) UseMirror(path string, m *Mended) error {
 	return nil
 }
 
-// restore puts values in place of all that is mirrored; tx sees how it was before. How
-// often that has changed is written last: without it, the next start does all this again.
+// restore replaces all mirrored entries with values; tx sees the previous state. It writes the
+// change counter last, so that the next start repeats an interrupted restore.
 func (s *Store) restore(tx *Tx, values map[string][]byte) (err error) {
-	batch := s.db.NewWriteBatch() // of any size, other than a transaction
+	batch := s.db.NewWriteBatch() // unlike a transaction, a batch has no size limit
 	defer batch.Cancel()
 	for _, key := range tx.mirroredKeys() {
 		err = errors.Join(err, batch.Delete(key))
@@ -118,14 +120,14 @@ func (tx *Tx) mirroredKeys() (keys [][]byte) {
 	return keys
 }
 
-// writeMirror brings the mirror up to date. It only logs an error: what was committed is
-// safe without its mirror, and the next change tries again.
+// writeMirror updates the mirror. It only logs errors, because the commit is already durable and
+// the next change retries.
 func (s *Store) writeMirror() {
 	s.mirror.stale.Store(true)
 	s.mirror.mu.Lock()
 	defer s.mirror.mu.Unlock()
 	if s.mirror.path == "" || !s.mirror.stale.Swap(false) {
-		return // another one has written what was committed here, too
+		return // there is no mirror, or a concurrent call included this commit
 	}
 	text, err := s.Backup(nil)
 	if err == nil {
@@ -136,7 +138,7 @@ func (s *Store) writeMirror() {
 	}
 }
 
-// changes returns how often something that is mirrored has changed.
+// changes returns the number of transactions that changed mirrored data.
 func (tx *Tx) changes() (uint64, error) {
 	value, err := tx.value(keyOf(kindChanges))
 	return changesOf(value), err
@@ -149,7 +151,8 @@ func changesOf(value []byte) uint64 {
 	return binary.BigEndian.Uint64(value)
 }
 
-// countChange belongs to each transaction that changes something that is mirrored.
+// countChange increments the change counter. Every transaction that changes mirrored data must call
+// it.
 func (tx *Tx) countChange() error {
 	n, err := tx.changes()
 	if err != nil {
@@ -158,23 +161,22 @@ func (tx *Tx) countChange() error {
 	return tx.txn.Set(keyOf(kindChanges), binary.BigEndian.AppendUint64(nil, n+1))
 }
 
-// noteMirrored notes whether the mirror will have to follow, before value replaces what is
-// at key.
+// noteMirrored records whether writing value at key changes the mirror. Call it before the write.
 func (tx *Tx) noteMirrored(key, value []byte) error {
-	if tx.newer || !formats[key[0]].mirrored {
+	if tx.mirrorChanged || !formats[key[0]].mirrored {
 		return nil
 	}
 	before, err := tx.value(key)
-	tx.newer = !bytes.Equal(tx.mirrored(key, before), tx.mirrored(key, value))
+	tx.mirrorChanged = !bytes.Equal(tx.mirrored(key, before), tx.mirrored(key, value))
 	return err
 }
 
-// numbersApart is how far the numbers of runs jump at most when a task is restored: those
-// that were used are known to its target.
-const numbersApart = 1000
+// runNumberStep is the multiple to which the mirror rounds up NextRun, so that a restored task never
+// reuses a run number that its target has seen.
+const runNumberStep = 1000
 
-// mirrored returns what is mirrored of the value at key, nil if it cannot be read: of a task
-// not where its runs stand, which the disks and the target know.
+// mirrored returns value as the mirror stores it. For a task it omits the run progress, which the
+// pools and the target can supply, and returns nil if the task is corrupt.
 func (c codec) mirrored(key, value []byte) []byte {
 	var t Task
 	if key[0] != kindTask {
@@ -186,7 +188,7 @@ func (c codec) mirrored(key, value []byte) []byte {
 	t.FreshAt, t.LastCommitted, t.Base, t.Took, t.ReplicaPath = time.Time{}, "", btrfs.UUID{}, 0, ""
 	t.Failures, t.Stalled, t.NextTry, t.Busy = 0, 0, time.Time{}, ""
 	t.RunRequested, t.FullRequested, t.CommittedAt = time.Time{}, false, time.Time{}
-	t.NextRun = (t.NextRun/numbersApart + 1) * numbersApart
-	value, _ = c.encode(t) // shorter than it was
+	t.NextRun = (t.NextRun/runNumberStep + 1) * runNumberStep
+	value, _ = c.encode(t) // no larger than the stored value
 	return value
 }

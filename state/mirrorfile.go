@@ -13,12 +13,11 @@ import (
 	"btrmesh/certs"
 )
 
-// The mirror and a backup are one kind of file: "btrmesh members 1\n", the SHA-256 of
-// what follows, and a CBOR array of byte strings. Each is an entry, or, from an older
-// program, a membership record as it was received.
+// Mirrors and backups share a format: fileMagic, the SHA-256 of the rest, and a CBOR array of byte
+// strings. Each string is an encoded entry or, in older files, a raw membership record.
 const (
-	fileMagic = "btrmesh members 1\n"
-	fileMost  = 5 << 20 // bytes; certs takes in 4 MiB of records
+	fileMagic    = "btrmesh members 1\n"
+	maxFileBytes = 5 << 20 // bytes; certs accepts up to 4 MiB of records
 )
 
 // entry is one key of the store with its value.
@@ -27,7 +26,7 @@ type entry struct {
 	Value []byte `cbor:"2,keyasint"`
 }
 
-// pack returns the file that holds values, which are by their keys.
+// pack encodes values, indexed by store key, as a mirror file.
 func (c codec) pack(values map[string][]byte) ([]byte, error) {
 	var items [][]byte
 	for _, key := range slices.Sorted(maps.Keys(values)) {
@@ -41,19 +40,19 @@ func (c codec) pack(values map[string][]byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if size := len(fileMagic) + sha256.Size + len(body); size > fileMost {
-		return nil, fmt.Errorf("%d bytes, the most is %d", size, fileMost)
+	if size := len(fileMagic) + sha256.Size + len(body); size > maxFileBytes {
+		return nil, fmt.Errorf("%d bytes, the limit is %d", size, maxFileBytes)
 	}
 	sum := sha256.Sum256(body)
 	return slices.Concat([]byte(fileMagic), sum[:], body), nil
 }
 
-// unpack returns the values in a file by their keys. What is sound and cannot be read is
-// from a newer program, and left out.
+// unpack decodes a mirror file into values indexed by store key. It skips entries that do not
+// decode: the checksum is valid, so a newer release wrote them.
 func (c codec) unpack(text []byte) (map[string][]byte, error) {
 	rest, ok := bytes.CutPrefix(text, []byte(fileMagic))
-	if !ok || len(rest) < sha256.Size || len(text) > fileMost {
-		return nil, errors.New("it is no file of btrmesh")
+	if !ok || len(rest) < sha256.Size || len(text) > maxFileBytes {
+		return nil, errors.New("not a btrmesh state file")
 	}
 	sum, body := rest[:sha256.Size], rest[sha256.Size:]
 	if have := sha256.Sum256(body); !bytes.Equal(have[:], sum) {

@@ -9,17 +9,17 @@ import (
 	"github.com/dgraph-io/badger/v4/options"
 )
 
-// smallOptions fit a NAS with little memory. Measured on reopening 70 to 250 MB:
-// 35 MB of memory instead of 236 with Badger's defaults, 2.4 instead of 5 idle.
-// SyncWrites costs about 0.4 ms a transaction; without it a power cut loses what
-// was acknowledged. Each table is checked when it is opened.
+// smallOptions returns Badger options for a NAS with little memory. Reopening a store of 70 to 250
+// MB takes 35 MB of memory (236 MB with the defaults), and 2.4 MB when idle (5 MB). SyncWrites
+// costs about 0.4 ms per transaction and keeps acknowledged writes through a power cut. Tables are
+// verified by inspect before the store opens.
 func smallOptions(dir string) badger.Options {
 	return badger.DefaultOptions(dir).
 		WithSyncWrites(true).
 		WithMemTableSize(8 << 20).
 		WithNumMemtables(2).
 		WithBlockCacheSize(0).
-		WithCompression(options.None). // with it Badger insists on a block cache
+		WithCompression(options.None). // compression requires a block cache
 		WithNumCompactors(0).
 		WithNumLevelZeroTables(2).
 		WithNumLevelZeroTablesStall(1 << 20).
@@ -30,8 +30,7 @@ func smallOptions(dir string) badger.Options {
 		WithMetricsEnabled(false)
 }
 
-// logger passes on what Badger has to say, but its information, which is noise to an
-// operator.
+// logger forwards Badger's errors and warnings and drops its other messages.
 type logger struct{ log *slog.Logger }
 
 func (l logger) Errorf(format string, args ...any) {

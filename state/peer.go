@@ -6,8 +6,7 @@ import (
 	"btrmesh/certs"
 )
 
-// Peer is what is remembered of another appliance, a member or not: how to reach
-// it, and when it was there last.
+// Peer holds the addresses and last contact of another appliance, which need not be a member.
 type Peer struct {
 	ID          certs.ID  `cbor:"1,keyasint,omitzero"`
 	Name        string    `cbor:"2,keyasint,omitzero"`
@@ -17,15 +16,15 @@ type Peer struct {
 	LastAddress string    `cbor:"8,keyasint,omitzero"`
 	SetByHand   []string  `cbor:"9,keyasint,omitzero"` // host:port
 
-	Lanes      string `cbor:"10,keyasint,omitzero"` // what carries data to it: quic, tcp; empty: whichever is better
-	LimitBytes int64  `cbor:"11,keyasint,omitzero"` // per second on the wire to it, of all runs together; 0: none
+	Lanes      string `cbor:"10,keyasint,omitzero"` // data transport: "quic", "tcp" or empty for automatic
+	LimitBytes int64  `cbor:"11,keyasint,omitzero"` // total wire bytes per second to the peer; 0 for no limit
 }
 
-// Peer returns the peer id, false if there is none.
+// Peer returns the peer id and whether it exists.
 func (tx *Tx) Peer(id certs.ID) (Peer, bool, error) { return get[Peer](tx, keyOf(kindPeer, id[:])) }
 
-// PutPeer adds p or replaces what has its ID. It fails without an ID.
+// PutPeer adds or replaces a peer. ID must be set.
 func (tx *Tx) PutPeer(p Peer) error { return tx.put(p, kindPeer, p.ID[:]) }
 
-// Peers returns all peers by ID; see Tx for corrupt ones.
+// Peers returns all peers by ID. See [Tx] for corrupt entries.
 func (tx *Tx) Peers() ([]Peer, error) { return list[Peer](tx, []byte{kindPeer}) }

@@ -26,7 +26,8 @@ func (tx *Tx) PutReport(r Report) error {
 	var number uint32
 	for part := range slices.Chunk(r.Data, reportPart) {
 		number++
-		if err := tx.put(Report{r.Appliance, part}, kindReport, r.Appliance[:], binary.BigEndian.AppendUint32(nil, number)); err != nil {
+		suffix := binary.BigEndian.AppendUint32(nil, number)
+		if err := tx.put(Report{r.Appliance, part}, kindReport, r.Appliance[:], suffix); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"btrmesh/state/task"
 )
 
-// Side is the side of a run this appliance is on.
+// Side is this appliance's role in a run.
 type Side uint8
 
 // The sides.
@@ -23,7 +23,7 @@ const (
 // String returns "send" or "receive".
 func (s Side) String() string { return nameOf("side", uint8(s), "", "send", "receive") }
 
-// Kind is what a run sends.
+// Kind is the type of transfer that a run performs.
 type Kind uint8
 
 // The kinds of run; 0: not known yet.
@@ -38,7 +38,7 @@ func (k Kind) String() string {
 	return nameOf("kind", uint8(k), "", "full", "incremental", "unchanged")
 }
 
-// nameOf is the name of a number among those there are, or says that it has none.
+// nameOf returns names[n], or a label with the number if n is out of range.
 func nameOf(what string, n uint8, names ...string) string {
 	if int(n) < len(names) {
 		return names[n]
@@ -46,8 +46,8 @@ func nameOf(what string, n uint8, names ...string) string {
 	return fmt.Sprint(what, " ", n)
 }
 
-// Run is one execution of a task, under the same number on both sides: what is shown of it
-// as it is, and what only this appliance has a use for.
+// Run is one execution of a task. Source and target store it under the same number. The embedded
+// Record appears unchanged in the API; the other fields are internal.
 type Run struct {
 	task.Record
 
@@ -58,8 +58,7 @@ type Run struct {
 	SnapshotUUID btrfs.UUID `cbor:"10,keyasint,omitzero"`
 	Parent       btrfs.UUID `cbor:"11,keyasint,omitzero"` // on the source; zero: none
 
-	// Why it did not succeed: the code of an error of the command line, and what its
-	// words are made of.
+	// Code and Args describe a failure as a CLI error code and the arguments of its message.
 	Code string            `cbor:"20,keyasint,omitzero"`
 	Args map[string]string `cbor:"40,keyasint,omitzero"`
 
@@ -78,8 +77,7 @@ type Chunks struct {
 	Default int64 `cbor:"3,keyasint,omitzero"`
 }
 
-// Texts of a run that are longer are cut: a failure must be storable, whatever
-// it has to say.
+// Longer texts are truncated, so that every failure can be stored.
 const (
 	maxArgText  = 2048 // bytes
 	maxLanesWhy = 512  // bytes
@@ -92,14 +90,14 @@ func (r Run) check() error {
 	case r.Side != Send && r.Side != Receive:
 		return fmt.Errorf("unknown %v", r.Side)
 	case r.Side == Receive && r.Peer.IsZero():
-		return fmt.Errorf("received from no peer")
+		return fmt.Errorf("incoming run has no peer")
 	case !r.State.valid():
 		return fmt.Errorf("unknown %v", r.State)
 	}
 	return CheckTask(r.Task)
 }
 
-// clipped returns r with its texts cut to what is stored.
+// clipped returns r with its texts truncated for storage.
 func (r Run) clipped() Run {
 	r.LanesWhy = clip(r.LanesWhy, maxLanesWhy)
 	r.Args = maps.Clone(r.Args)
@@ -109,7 +107,7 @@ func (r Run) clipped() Run {
 	return r
 }
 
-// clip cuts s to limit bytes, the mark of the cut included, not inside a rune.
+// clip truncates s at a rune boundary to at most limit bytes, including an ellipsis.
 func clip(s string, limit int) string {
 	const mark = "…"
 	if len(s) <= limit {
@@ -118,15 +116,13 @@ func clip(s string, limit int) string {
 	return strings.ToValidUTF8(s[:limit-len(mark)], "") + mark
 }
 
-// Run returns a run, false if there is none. peer is looked at on the receiving
-// side only.
+// Run returns a run and whether it exists. It uses peer only on the receiving side.
 func (tx *Tx) Run(side Side, peer certs.ID, name string, number uint64) (Run, bool, error) {
 	return get[Run](tx, runKey(side, peer, name, number))
 }
 
-// PutRun adds r or replaces that of the same side, task, number and, received,
-// peer. Over-long texts are cut. It does not ask whether an edge leads to
-// r.State: that is decided where the state is changed.
+// PutRun adds or replaces a run, identified by side, task, number and, for incoming runs, peer. It
+// truncates long texts. The caller must validate the transition to r.State.
 func (tx *Tx) PutRun(r Run) error {
 	if err := r.check(); err != nil {
 		return fmt.Errorf("put run %d of %q: %w", r.Number, r.Task, err)
@@ -144,12 +140,13 @@ func (tx *Tx) PutRun(r Run) error {
 	return tx.set(keyOf(kindOpenRun, key[1:]), nil)
 }
 
-// OpenRuns returns the runs that are not final, by side, peer, task and number.
-// It costs nothing for those that are. See Tx for corrupt ones.
+// OpenRuns returns the unfinished runs, ordered by side, peer, task and number. It does not read
+// finished runs. See [Tx] for corrupt entries.
 func (tx *Tx) OpenRuns() (open []Run, err error) {
 	for _, key := range tx.keys([]byte{kindOpenRun}) {
-		r, found, unread := get[Run](tx, keyOf(kindRun, key[1:]))
-		if err = errors.Join(err, unread); found {
+		r, found, readErr := get[Run](tx, keyOf(kindRun, key[1:]))
+		err = errors.Join(err, readErr)
+		if found {
 			open = append(open, r)
 		}
 	}

@@ -1,20 +1,20 @@
 package state
 
-// RunState is where one run stands.
+// RunState is the stage of a run.
 //
 //	planned → sending → committing → done
 //	   └─────────┴───────────┴─────→ failed | cancelled | paused
 //
-// planned also leads to done, when there is nothing to send. A run has a record from
-// sending on, and that does not tell committing:
+// A run with nothing to send goes directly from planned to done. A run is first stored when it
+// starts sending; the committing state is not stored.
 //
 //	planned     both sides find out what there is to send
 //	sending     there may be a part of the snapshot on the target
 //	committing  all is sent; the target may or may not have it
 //	done        committed and durable on the target
 //
-// A crash leaves a run open. What the target holds decides how it ended, and its
-// source hears that at the beginning of the next one.
+// A crash leaves a run unfinished. The target's data determines the outcome, which the source
+// learns at the start of the next run.
 type RunState uint8
 
 // The states of a run.
@@ -25,19 +25,20 @@ const (
 	Done       RunState = 6
 	Failed     RunState = 7
 	Cancelled  RunState = 8
-	Paused     RunState = 9 // the next run goes on where it was
+	Paused     RunState = 9 // the next run resumes the transfer
 )
 
 // String returns "planned", "sending", "committing", "done", "failed", "cancelled" or
 // "paused".
 func (s RunState) String() string {
-	return nameOf("run state", uint8(s), "none", "planned", "", "", "sending", "committing", "done", "failed", "cancelled", "paused")
+	return nameOf("run state", uint8(s), "none", "planned", "", "", "sending", "committing", "done", "failed",
+		"cancelled", "paused")
 }
 
 // Final reports whether a run in state s has ended.
 func (s RunState) Final() bool { return s >= Done }
 
-// CanBecome reports whether an edge leads from s to next.
+// CanBecome reports whether the transition from s to next is valid.
 func (s RunState) CanBecome(next RunState) bool {
 	switch next {
 	case Sending:

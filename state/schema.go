@@ -59,7 +59,7 @@ func (s *Store) upgrade(steps []migration) error {
 func (s *Store) initialize(number uint32) error {
 	return s.db.Update(func(txn *badger.Txn) error {
 		if !isEmpty(txn) { // the manifest was truncated, and Badger deleted the tables it no longer lists
-			return &DamagedError{Dir: s.db.Opts().Dir, Files: map[string]error{badger.ManifestFilename: errCut}}
+			return &DamagedError{Dir: s.db.Opts().Dir, Files: map[string]error{badger.ManifestFilename: errTruncated}}
 		}
 		return setSchema(txn, kindSchema, number)
 	})
@@ -96,7 +96,7 @@ func (s *Store) keepCopy(number uint32) error {
 		return err
 	}
 	s.log.Info("state copied before its migration", "copy", path)
-	if err := s.room.check(); err != nil { // the copy may have filled the disk
+	if err := s.spaceGuard.check(); err != nil { // the copy may have filled the disk
 		return err
 	}
 	db, err := badger.Open(options)

@@ -11,13 +11,13 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// set writes raw bytes past the typed methods.
+// set writes raw bytes, bypassing the typed methods.
 func set(t *testing.T, s *Store, key, value []byte) {
 	t.Helper()
 	update(t, s, func(tx *Tx) error { return tx.set(key, value) })
 }
 
-func TestStoreOfANewerProgramIsRefused(t *testing.T) {
+func TestOpen_RejectsNewerSchema(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	s := onDisk(t, dir)
 	set(t, s, keyOf(kindSchema), []byte{0, 0, 0, schema + 1})
@@ -31,7 +31,7 @@ func TestStoreOfANewerProgramIsRefused(t *testing.T) {
 	}
 }
 
-func TestStoreWithoutItsSchemaNumberIsMovedAside(t *testing.T) {
+func TestOpen_MissingSchema(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	s := onDisk(t, dir)
 	update(t, s, func(tx *Tx) error {
@@ -45,7 +45,7 @@ func TestStoreWithoutItsSchemaNumberIsMovedAside(t *testing.T) {
 	closed(t, s)
 }
 
-func TestCorruptSchemaNumberIsNamed(t *testing.T) {
+func TestSchema_CorruptNumber(t *testing.T) {
 	for _, value := range [][]byte{nil, {1}, {0, 0, 0, 0}, {0, 0, 0, 0, 1}} {
 		s := memory(t)
 		set(t, s, keyOf(kindSchema), value)

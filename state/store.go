@@ -1,9 +1,8 @@
-// Package state keeps what an appliance must remember over restarts: itself, its
-// peers, grants, tasks, runs, the index of replicas and its invites. It owns the
-// database, and nothing else knows Badger.
+// Package state stores an appliance's persistent state: its own record, peers, grants, tasks, runs,
+// replica index and invites. It is the only package that uses Badger.
 //
-// What replicas exist is not decided here but by the pools: losing the store
-// loses history and settings, never a replica.
+// The pools are the authority on which replicas exist. Losing the store loses history and settings,
+// never a replica.
 package state
 
 import (
@@ -15,25 +14,25 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// maxAttempts bounds how often a conflicting update is repeated. Of those that
-// conflict one always succeeds, so it takes as many others to use them up.
+// maxAttempts limits the attempts of a conflicting update. One update wins every conflict, so
+// reaching the limit takes that many competing commits.
 const maxAttempts = 100
 
 // Store is an open store. It is safe for concurrent use; the zero Store is not
 // valid.
 type Store struct {
-	db   *badger.DB
-	log  *slog.Logger
-	room *room
+	db         *badger.DB
+	log        *slog.Logger
+	spaceGuard *spaceGuard
 	codec
 	mirror  mirror
 	updates atomic.Uint64
 	changes *taskChanges
 }
 
-// Mended says what Open found and did. The zero value: all was sound.
+// Mended describes the damage that Open found and repaired. It is zero for an intact store.
 type Mended struct {
-	Damage   []*DamagedError // what was moved aside, see Aside
+	Damage   []*DamagedError // files that were moved aside; see Aside
 	Restored Restored
 }
 
@@ -42,18 +41,17 @@ func (m *Mended) setAside(d *DamagedError) error {
 	return d.setAside()
 }
 
-// Open opens the store in dir, and makes it if it is missing. The directory above must
-// exist, and be the owner's alone. log gets Badger's messages.
+// Open opens the store in dir, creating it if needed. The parent directory must exist and be
+// private to its owner. Badger's messages go to log.
 //
-// The file at mirrorPath is its mirror; without a path it has none. Damaged files are moved
-// aside, and what they held is restored from the mirror. So is a store that is new, or older
-// than its mirror.
+// An empty mirrorPath disables the mirror. Damaged files are moved aside. A store that is damaged,
+// new or older than its mirror is restored from the mirror.
 //
 // A store with an older schema is copied to dir.bak-SCHEMA and then migrated.
 //
-// The error wraps a *LockedError if another process has it open, a *SchemaError if a newer
-// program wrote it, and a *FullError if the disk is too full to open it. One process at a
-// time has it; no privileges are needed but those of the directory.
+// The error wraps a *LockedError if another process has the store open, a *SchemaError if a newer
+// release wrote it, and a *FullError if the disk is too full. Open needs no privileges beyond
+// access to the directory.
 func Open(dir, mirrorPath string, log *slog.Logger) (s *Store, m Mended, err error) {
 	if err = prepareDir(dir, &m); err == nil {
 		s, err = open(smallOptions(dir), log)
@@ -74,8 +72,8 @@ func Open(dir, mirrorPath string, log *slog.Logger) (s *Store, m Mended, err err
 	return s, m, nil
 }
 
-// OpenMemory returns an empty store that is gone after Close and logs nothing.
-// It works inside a testing/synctest bubble, where it has to be closed too.
+// OpenMemory returns an empty in-memory store that logs nothing. A store opened in a
+// testing/synctest bubble must be closed in it.
 func OpenMemory() (*Store, error) {
 	s, err := open(smallOptions("").WithInMemory(true).WithSyncWrites(false), slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -91,9 +89,9 @@ func open(o badger.Options, log *slog.Logger) (*Store, error) {
 	}
 	s := &Store{log: log, codec: c, changes: &taskChanges{byName: map[string]uint64{}}}
 	if !o.InMemory {
-		s.room = &room{dir: o.Dir, log: log}
+		s.spaceGuard = &spaceGuard{dir: o.Dir, log: log}
 	}
-	if err := s.room.check(); err != nil {
+	if err := s.spaceGuard.check(); err != nil {
 		return nil, err
 	}
 	if s.db, err = badger.Open(o.WithLogger(logger{log})); err != nil {
@@ -105,11 +103,11 @@ func open(o badger.Options, log *slog.Logger) (*Store, error) {
 	return s, nil
 }
 
-// Close waits for what is under way in the store itself and closes it. No
-// transaction may be open, nor Compact run. Closing again does nothing. On a full
-// disk it fails and leaves the store as a kill would, from which it recovers.
+// Close waits for background work and closes the store. It is idempotent and must not run
+// concurrently with a transaction or Compact. On a full disk it fails, and the next Open recovers
+// as after a crash.
 func (s *Store) Close() error {
-	err := s.room.check()
+	err := s.spaceGuard.check()
 	if err == nil {
 		err = s.db.Close()
 	}
@@ -119,17 +117,17 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// Updates returns how many transactions have written something since Open. A disk
-// sleeps while there are none.
+// Updates returns the number of transactions that have written data since Open. The disk can spin
+// down while it stays constant.
 func (s *Store) Updates() uint64 { return s.updates.Load() }
 
-// Writable returns the *FullError that Update would, nil if there is room.
-func (s *Store) Writable() error { return s.room.check() }
+// Writable returns a *FullError if the disk is too full for Update.
+func (s *Store) Writable() error { return s.spaceGuard.check() }
 
-// Read returns what one look into a store gives.
-func Read[T any](s *Store, look func(*Tx) (T, error)) (v T, err error) {
+// Read calls fn in a read-only transaction and returns its result.
+func Read[T any](s *Store, fn func(*Tx) (T, error)) (v T, err error) {
 	err = s.View(func(tx *Tx) error {
-		v, err = look(tx)
+		v, err = fn(tx)
 		return err
 	})
 	return v, err
@@ -140,15 +138,13 @@ func (s *Store) View(fn func(*Tx) error) error {
 	return s.db.View(func(txn *badger.Txn) error { return fn(&Tx{txn: txn, codec: s.codec}) })
 }
 
-// Update calls fn with a transaction and commits it: when Update returns nil,
-// everything fn did is on stable storage. If fn returns an error, nothing of it
-// is, and Update returns that error.
+// Update calls fn in a transaction and commits it. If Update returns nil, the changes are on stable
+// storage. If fn fails, Update discards the changes and returns its error.
 //
-// If another update changed what fn has read, fn is called again with a new
-// transaction, so it must have no effects outside. After 100 times Update gives
-// up. On a full disk it fails with a *FullError before it calls fn.
+// After a conflict with another update, fn runs again in a new transaction, up to 100 times in all,
+// so it must have no side effects. On a full disk Update returns a *FullError without calling fn.
 func (s *Store) Update(fn func(*Tx) error) error {
-	if err := s.room.check(); err != nil {
+	if err := s.spaceGuard.check(); err != nil {
 		return fmt.Errorf("update state: %w", err)
 	}
 	var err error
@@ -164,7 +160,7 @@ func (s *Store) attempt(fn func(*Tx) error) error {
 	tx := &Tx{codec: s.codec, tasks: new([]string)}
 	err := s.db.Update(func(txn *badger.Txn) error {
 		tx.txn = txn
-		if err := fn(tx); err != nil || !tx.newer {
+		if err := fn(tx); err != nil || !tx.mirrorChanged {
 			return err
 		}
 		return tx.countChange()
@@ -174,26 +170,26 @@ func (s *Store) attempt(fn func(*Tx) error) error {
 	}
 	s.updates.Add(1)
 	s.changes.note(*tx.tasks)
-	if tx.newer {
+	if tx.mirrorChanged {
 		s.writeMirror()
 	}
 	return nil
 }
 
-// Checked is what Check has read.
+// Checked counts the data that Check read.
 type Checked struct {
 	Entries int
-	Bytes   int64 // of their values
+	Bytes   int64 // total size of the values
 }
 
-// Check reads the whole store: all files, and each value as what it is. Its error joins
-// what is damaged. The store may be in use meanwhile.
+// Check verifies all files and decodes all values. It returns all damage as a joined error. The
+// store may be in use during the check.
 func (s *Store) Check() (Checked, error) {
 	var done Checked
-	_, unread := s.readMirror(s.mirror.path)
-	errs := []error{unread}
-	if s.room != nil && inspect(s.room.dir) != nil { // it may have deleted a file meanwhile, but not twice
-		errs = append(errs, inspect(s.room.dir))
+	_, readErr := s.readMirror(s.mirror.path)
+	errs := []error{readErr}
+	if s.spaceGuard != nil && inspect(s.spaceGuard.dir) != nil { // retry, since Badger may have just deleted a file
+		errs = append(errs, inspect(s.spaceGuard.dir))
 	}
 	err := s.View(func(tx *Tx) error {
 		it := tx.txn.NewIterator(badger.IteratorOptions{})

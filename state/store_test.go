@@ -52,7 +52,7 @@ func update(t *testing.T, s *Store, fn func(*Tx) error) {
 	}
 }
 
-func TestOpenMakesAPrivateDirectoryAndFindsItsContentsAgain(t *testing.T) {
+func TestOpen_CreatesAndReopens(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	s := onDisk(t, dir)
 	update(t, s, func(tx *Tx) error {
@@ -77,7 +77,7 @@ func TestOpenMakesAPrivateDirectoryAndFindsItsContentsAgain(t *testing.T) {
 	}
 }
 
-func TestOpenNamesTheProcessThatHasTheStore(t *testing.T) {
+func TestOpen_Locked(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	s := onDisk(t, dir)
 	_, _, err := Open(dir, "", slog.New(slog.DiscardHandler))
@@ -89,14 +89,14 @@ func TestOpenNamesTheProcessThatHasTheStore(t *testing.T) {
 	closed(t, onDisk(t, dir))
 }
 
-func TestOpenNeedsTheDirectoryAbove(t *testing.T) {
+func TestOpen_MissingParent(t *testing.T) {
 	_, _, err := Open(filepath.Join(t.TempDir(), "no", "state"), "", slog.New(slog.DiscardHandler))
 	if !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestClosedStoreRefusesWork(t *testing.T) {
+func TestStore_Closed(t *testing.T) {
 	s, err := OpenMemory()
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +112,7 @@ func TestClosedStoreRefusesWork(t *testing.T) {
 	}
 }
 
-func TestFailedUpdateLeavesNothing(t *testing.T) {
+func TestUpdate_RollsBack(t *testing.T) {
 	s := memory(t)
 	stop := errors.New("stop")
 	err := s.Update(func(tx *Tx) error {
@@ -129,14 +129,14 @@ func TestFailedUpdateLeavesNothing(t *testing.T) {
 	})
 }
 
-func TestViewCannotWrite(t *testing.T) {
+func TestView_RejectsWrites(t *testing.T) {
 	s := memory(t)
 	if err := s.View(func(tx *Tx) error { return tx.PutTask(Task{Name: "a"}) }); err == nil {
 		t.Error("written in a view")
 	}
 }
 
-// count adds one to the runs of a task, after letting between change it too.
+// count increments a task's NextRun and calls between after reading and before writing it.
 func count(tx *Tx, between func()) error {
 	task, _, err := tx.Task("a")
 	if err != nil {
@@ -161,7 +161,7 @@ func nextRun(t *testing.T, s *Store) uint64 {
 	return n
 }
 
-func TestConflictingUpdateIsRepeated(t *testing.T) {
+func TestUpdate_RetriesConflict(t *testing.T) {
 	s := memory(t)
 	calls := 0
 	update(t, s, func(tx *Tx) error {
@@ -177,7 +177,7 @@ func TestConflictingUpdateIsRepeated(t *testing.T) {
 	}
 }
 
-func TestUpdateThatAlwaysConflictsEnds(t *testing.T) {
+func TestUpdate_LimitsRetries(t *testing.T) {
 	s := memory(t)
 	calls := 0
 	err := s.Update(func(tx *Tx) error {
@@ -191,7 +191,7 @@ func TestUpdateThatAlwaysConflictsEnds(t *testing.T) {
 	}
 }
 
-func TestConcurrentUpdatesAllCount(t *testing.T) {
+func TestUpdate_Concurrent(t *testing.T) {
 	s := memory(t)
 	var wg sync.WaitGroup
 	for range 8 {
@@ -209,7 +209,7 @@ func TestConcurrentUpdatesAllCount(t *testing.T) {
 	}
 }
 
-func TestMemoryStoreLivesInABubble(t *testing.T) {
+func TestOpenMemory_Synctest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := memory(t)
 		for range 24 {
@@ -222,7 +222,7 @@ func TestMemoryStoreLivesInABubble(t *testing.T) {
 	})
 }
 
-func TestMemoryStoreTakesMoreThanItsMemtables(t *testing.T) {
+func TestOpenMemory_ExceedsMemtables(t *testing.T) {
 	s := memory(t)
 	blob := strings.Repeat("x", 30<<10)
 	for i := range 1500 { // 45 MB
@@ -237,7 +237,7 @@ func TestMemoryStoreTakesMoreThanItsMemtables(t *testing.T) {
 	})
 }
 
-func TestDamagedTableIsNoticedAtOpen(t *testing.T) {
+func TestOpen_DetectsDamagedTable(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	s := onDisk(t, dir)
 	for i := range 20 {

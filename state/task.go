@@ -11,47 +11,57 @@ import (
 	"btrmesh/state/task"
 )
 
-// Task is a replication task of this appliance as the source. Tasks are never
-// deleted, so that their history stays.
+// Task is a replication task whose source is this appliance. Recurring tasks are never deleted,
+// which preserves their history.
 type Task struct {
 	task.Settings
 
 	Name       string     `cbor:"1,keyasint,omitzero"` // at most 63 bytes
 	Share      string     `cbor:"2,keyasint,omitzero"`
 	ShareUUID  btrfs.UUID `cbor:"3,keyasint,omitzero"`
-	Pool       btrfs.UUID `cbor:"4,keyasint,omitzero"` // of the share, here
+	Pool       btrfs.UUID `cbor:"4,keyasint,omitzero"` // local pool that holds the share
 	PoolName   string     `cbor:"5,keyasint,omitzero"`
 	Target     certs.ID   `cbor:"6,keyasint,omitzero"`
-	TargetPool string     `cbor:"7,keyasint,omitzero"` // its name there
+	TargetPool string     `cbor:"7,keyasint,omitzero"` // pool name on the target
 	Enabled    bool       `cbor:"9,keyasint,omitzero"`
 	Changed    time.Time  `cbor:"10,keyasint,omitzero"` // last enabled or disabled
 	Created    time.Time  `cbor:"13,keyasint,omitzero"`
 
 	NextRun       uint64     `cbor:"14,keyasint,omitzero"` // number of the next run
-	FreshAt       time.Time  `cbor:"15,keyasint,omitzero"` // newest moment known to be committed there
+	FreshAt       time.Time  `cbor:"15,keyasint,omitzero"` // time of the newest state committed on the target
 	LastCommitted string     `cbor:"16,keyasint,omitzero"` // name of that snapshot
-	Base          btrfs.UUID `cbor:"17,keyasint,omitzero"` // newest common snapshot known; what is on disk decides
-	Failures      uint32     `cbor:"18,keyasint,omitzero"` // in a row
+	Base          btrfs.UUID `cbor:"17,keyasint,omitzero"` // last known common snapshot; the disks take precedence
+	Failures      uint32     `cbor:"18,keyasint,omitzero"` // consecutive failures
 	NextTry       time.Time  `cbor:"19,keyasint,omitzero"` // after a failure
 	RunRequested  time.Time  `cbor:"20,keyasint,omitzero"` // zero: not requested
-	FullRequested bool       `cbor:"21,keyasint,omitzero"` // the operator's word for a full send
-	ReplicaPath   string     `cbor:"22,keyasint,omitzero"` // on the target, as it says
-	Stalled       uint32     `cbor:"32,keyasint,omitzero"` // resumes in a row that brought nothing
+	FullRequested bool       `cbor:"21,keyasint,omitzero"` // the operator requested a full send
+	ReplicaPath   string     `cbor:"22,keyasint,omitzero"` // as reported by the target
+	Stalled       uint32     `cbor:"32,keyasint,omitzero"` // consecutive resumes without progress
 
-	Took time.Duration `cbor:"27,keyasint,omitzero"` // by the last run if it was incremental
-	Busy string        `cbor:"28,keyasint,omitzero"` // what the target is occupied with; NextTry is when it is asked again
+	Took time.Duration `cbor:"27,keyasint,omitzero"` // duration of the last run, if incremental
+	Busy string        `cbor:"28,keyasint,omitzero"` // why the target is busy; retried at NextTry
 
-	ReplicaName string `cbor:"29,keyasint,omitzero"` // where it is not Share: another pool's share of that name goes there, too
+	// ReplicaName is set if the replica's name differs from Share, as when a share of the same name
+	// from another pool has the same target.
+	ReplicaName string `cbor:"29,keyasint,omitzero"`
 
-	Elsewhere bool `cbor:"30,keyasint,omitzero"` // the share was seen outside of the pool's path, where another one can have its name
+	// Elsewhere is set if the share was seen outside the pool's path, where another share may have its
+	// name.
+	Elsewhere bool `cbor:"30,keyasint,omitzero"`
 
-	TargetDisk btrfs.UUID `cbor:"31,keyasint,omitzero"` // the file system that TargetPool was when it was last heard of
+	TargetDisk btrfs.UUID `cbor:"31,keyasint,omitzero"` // last known file system of TargetPool
 
-	HandedOver time.Time `cbor:"34,keyasint,omitzero"` // to the target: the share is read-only from the next run on; zero: not
+	// HandedOver is when the handover to the target began, or zero. The next run makes the share
+	// read-only.
+	HandedOver time.Time `cbor:"34,keyasint,omitzero"`
 
-	Returns btrfs.UUID `cbor:"35,keyasint,omitzero"` // the one snapshot of a replica that its source asked back; it ends the task
+	// Returns is the replica snapshot that its source asked to have sent back. Delivering it ends the
+	// task.
+	Returns btrfs.UUID `cbor:"35,keyasint,omitzero"`
 
-	ReceivedFrom certs.ID `cbor:"33,keyasint,omitzero"` // Share is a replica, SHARE@SOURCE, that is sent on; zero: it is a share
+	// ReceivedFrom is the original source if the task relays a replica. Share then has the form
+	// SHARE@SOURCE.
+	ReceivedFrom certs.ID `cbor:"33,keyasint,omitzero"`
 
 	// Lineage is the subvolume that the share descends from through rollbacks and
 	// failbacks. Zero means ShareUUID. The target prunes only within one lineage.
@@ -67,13 +77,13 @@ type Task struct {
 	PreviousName string `cbor:"46,keyasint,omitzero"`
 }
 
-// Received returns the share at its source of the replica that t sends on.
+// Received returns the original share name of the replica that t relays.
 func (t Task) Received() string { return t.Share[:max(strings.LastIndexByte(t.Share, '@'), 0)] }
 
-// Replica returns the name of the replica on the target, by which it finds it.
+// Replica returns the name that identifies the replica on the target.
 func (t Task) Replica() string { return cmp.Or(t.ReplicaName, t.Share) }
 
-// Task returns the task called name, false if there is none.
+// Task returns the task called name and whether it exists.
 func (tx *Tx) Task(name string) (Task, bool, error) {
 	return get[Task](tx, keyOf(kindTask, []byte(name)))
 }
@@ -97,14 +107,13 @@ func (tx *Tx) ChangeTask(name string, change func(*Task)) error {
 	return tx.PutTask(t)
 }
 
-// DeleteTask forgets a task that was only for one run. Its history stays.
+// DeleteTask deletes a one-off task and keeps its history.
 func (tx *Tx) DeleteTask(name string) error {
 	tx.noteTask(name)
 	return tx.drop(keyOf(kindTask, []byte(name)))
 }
 
-// PutTask adds t or replaces the one of its name. It fails if that is not 1 to
-// 63 of A-Z a-z 0-9 _ . -
+// PutTask adds or replaces a task. Its name must pass [CheckTask].
 func (tx *Tx) PutTask(t Task) error {
 	if err := CheckTask(t.Name); err != nil {
 		return fmt.Errorf("put task: %w", err)
@@ -113,5 +122,5 @@ func (tx *Tx) PutTask(t Task) error {
 	return tx.put(t, kindTask, []byte(t.Name))
 }
 
-// Tasks returns all tasks by name; see Tx for corrupt ones.
+// Tasks returns all tasks by name. See [Tx] for corrupt entries.
 func (tx *Tx) Tasks() ([]Task, error) { return list[Task](tx, []byte{kindTask}) }

@@ -9,21 +9,20 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// Tx is one transaction: it sees the store as it was when it began, and its own
-// changes. It is valid until the function it was given to returns, and belongs
-// to one goroutine.
+// Tx is a transaction. It sees the store as of its start, plus its own changes. It is valid until
+// the function that received it returns and is not safe for concurrent use.
 //
-// A value that cannot be read is a *CorruptError naming its key. Methods that
-// return several values return the readable ones beside such errors, joined.
+// A value that does not decode yields a *CorruptError naming its key. List methods return the
+// readable values together with the joined errors.
 type Tx struct {
-	txn    *badger.Txn
-	writes bool      // something
-	newer  bool      // than the mirror
-	tasks  *[]string // see noteTask; nil outside Update. A pointer keeps Tx comparable.
+	txn           *badger.Txn
+	writes        bool      // the transaction wrote or deleted a key
+	mirrorChanged bool      // the transaction changed mirrored data
+	tasks         *[]string // see noteTask; nil outside Update. A pointer keeps Tx comparable.
 	codec
 }
 
-// get returns the value at key, false if there is none.
+// get returns the value at key and whether it exists.
 func get[T any](tx *Tx, key []byte) (v T, found bool, err error) {
 	item, err := tx.item(key)
 	if item == nil || err != nil {
@@ -33,7 +32,7 @@ func get[T any](tx *Tx, key []byte) (v T, found bool, err error) {
 	return v, err == nil, err
 }
 
-// item returns what is at key, nil if there is nothing.
+// item returns the item at key, or nil if there is none.
 func (tx *Tx) item(key []byte) (*badger.Item, error) {
 	item, err := tx.txn.Get(key)
 	if errors.Is(err, badger.ErrKeyNotFound) {
@@ -84,9 +83,9 @@ func (tx *Tx) keys(prefix []byte) [][]byte {
 	return keys
 }
 
-// within returns an iterator over the keys that begin with prefix, to be closed before the
-// next one is made: Badger allows one at a time in a transaction that writes. It ends where
-// they do: ValidForPrefix alone would look through all that was deleted behind them.
+// within returns an iterator over the keys with the given prefix. Close it before creating another,
+// since Badger allows only one per write transaction. The Prefix option avoids scanning deleted
+// keys past the range, which ValidForPrefix alone would do.
 func (tx *Tx) within(prefix []byte) *badger.Iterator {
 	return tx.txn.NewIterator(badger.IteratorOptions{Prefix: prefix})
 }
@@ -97,10 +96,11 @@ func (tx *Tx) value(key []byte) ([]byte, error) {
 	if item == nil || err != nil {
 		return nil, err
 	}
-	return item.ValueCopy([]byte{}) // an empty one is not nil
+	return item.ValueCopy([]byte{}) // an empty value must not be nil
 }
 
-// put encodes v and sets it at the key of these parts, none of which may be missing.
+// put encodes v and stores it under the key built from kind and parts. No part may be empty or all
+// zeros.
 func (tx *Tx) put(v any, kind byte, parts ...[]byte) error {
 	key := keyOf(kind, parts...)
 	value, err := tx.encode(v)
@@ -113,7 +113,7 @@ func (tx *Tx) put(v any, kind byte, parts ...[]byte) error {
 	return tx.set(key, value)
 }
 
-// set takes over key and value until the transaction ends.
+// set stores value at key. The caller must not modify either until the transaction ends.
 func (tx *Tx) set(key, value []byte) error {
 	tx.writes = true
 	if err := errors.Join(tx.noteMirrored(key, value), tx.txn.Set(key, value)); err != nil {
@@ -122,7 +122,7 @@ func (tx *Tx) set(key, value []byte) error {
 	return nil
 }
 
-// drop deletes key, there or not.
+// drop deletes key if it exists.
 func (tx *Tx) drop(key []byte) error {
 	tx.writes = true
 	if err := errors.Join(tx.noteMirrored(key, nil), tx.txn.Delete(key)); err != nil {

@@ -6,10 +6,9 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-// valueVersion is the first byte of each value; a CBOR map with integer keys
-// (RFC 8949, core deterministic) follows. Fields of zero are left out, unknown
-// ones ignored, numbers of fields never used twice. Times are RFC 3339 text in
-// UTC with nanoseconds.
+// valueVersion is the first byte of each value. A CBOR map with integer keys follows (RFC 8949,
+// core deterministic). Zero fields are omitted, unknown fields are ignored, and field numbers are
+// never reused. Times are RFC 3339 text in UTC with nanoseconds.
 const valueVersion = 1
 
 // maxValue bounds a value, version included. It stays below Badger's
@@ -35,7 +34,7 @@ func newCodec() (codec, error) {
 		MaxNestedLevels:  8,
 		MaxArrayElements: 1024,
 		MaxMapPairs:      256,
-		UTF8:             cbor.UTF8DecodeInvalid, // names of shares are bytes to the kernel
+		UTF8:             cbor.UTF8DecodeInvalid, // share names need not be valid UTF-8
 	}.DecMode()
 	if err != nil {
 		return codec{}, fmt.Errorf("prepare decoder: %w", err)
@@ -49,7 +48,7 @@ func (c codec) encode(v any) ([]byte, error) {
 		return nil, err
 	}
 	if len(body) >= maxValue {
-		return nil, fmt.Errorf("%d bytes, the most is %d", len(body)+1, maxValue)
+		return nil, fmt.Errorf("%d bytes, the limit is %d", len(body)+1, maxValue)
 	}
 	return append([]byte{valueVersion}, body...), nil
 }
@@ -60,9 +59,9 @@ func (c codec) decode(value []byte, v any) error {
 	case len(value) == 0:
 		return fmt.Errorf("empty value")
 	case len(value) > maxValue:
-		return fmt.Errorf("%d bytes, the most is %d", len(value), maxValue)
+		return fmt.Errorf("%d bytes, the limit is %d", len(value), maxValue)
 	case value[0] != valueVersion:
-		return fmt.Errorf("value version %d, this program knows %d", value[0], valueVersion)
+		return fmt.Errorf("value version %d, this release supports %d", value[0], valueVersion)
 	}
 	return c.dec.Unmarshal(value[1:], v)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-func TestCorruptValueIsAnErrorNamingTheKey(t *testing.T) {
+func TestTx_CorruptValue(t *testing.T) {
 	cases := map[string][]byte{
 		"empty":           {},
 		"version 2":       {2, 0xa0},
@@ -43,7 +43,7 @@ func TestCorruptValueIsAnErrorNamingTheKey(t *testing.T) {
 	}
 }
 
-func TestUnknownFieldsAreIgnored(t *testing.T) {
+func TestDecode_IgnoresUnknownFields(t *testing.T) {
 	s := memory(t)
 	body, err := cbor.Marshal(map[int]any{1: "a", 8: 300, 99: []any{map[int]int{1: 2}, "new"}})
 	if err != nil {
@@ -58,17 +58,17 @@ func TestUnknownFieldsAreIgnored(t *testing.T) {
 	})
 }
 
-func TestTooLargeValueIsRefused(t *testing.T) {
+func TestCodec_RejectsLargeValue(t *testing.T) {
 	s := memory(t)
 	err := s.Update(func(tx *Tx) error {
 		return tx.PutPeer(Peer{ID: id(1), Name: strings.Repeat("x", maxValue)})
 	})
-	if err == nil || !strings.Contains(err.Error(), "the most is 32768") {
+	if err == nil || !strings.Contains(err.Error(), "the limit is 32768") {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestShareNamesAreBytes(t *testing.T) {
+func TestCodec_NonUTF8ShareName(t *testing.T) {
 	s := memory(t)
 	want := aReplica()
 	want.Share = "caf\xe9/\xff"
@@ -81,7 +81,7 @@ func TestShareNamesAreBytes(t *testing.T) {
 	})
 }
 
-func TestFailureIsStoredWhateverItSays(t *testing.T) {
+func TestPutRun_TruncatesArgs(t *testing.T) {
 	s := memory(t)
 	run := aRun(Send)
 	run.Args = map[string]string{"why": strings.Repeat("é", 50_000), "cures": strings.Repeat("h\n", 5_000_000)}

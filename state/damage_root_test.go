@@ -13,16 +13,15 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// TestWhatTheDiskCannotReadIsMovedAside flips a byte beneath btrfs, which gives an error
-// instead of what was written.
-func TestWhatTheDiskCannotReadIsMovedAside(t *testing.T) {
+// A byte flipped on the underlying device makes btrfs return EIO.
+func TestOpen_DiskReadError(t *testing.T) {
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{})
 	above := filepath.Join(pool.Path(), "btrmesh")
 	if err := os.Mkdir(above, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	s := inUse(t, above)
-	for i := range 100 { // a small table lies among the metadata, which btrfs has twice
+	s := populatedStore(t, above)
+	for i := range 100 { // btrfs would inline a small table in its duplicated metadata
 		update(t, s, func(tx *Tx) error {
 			return tx.PutTask(Task{Name: fmt.Sprintf("task-%d", i), Share: strings.Repeat("x", 200)})
 		})
@@ -34,9 +33,9 @@ func TestWhatTheDiskCannotReadIsMovedAside(t *testing.T) {
 	}
 	last := tables[len(tables)-1]
 	btrfstest.Corrupt(t, pool, content(t, last)[5000:6000])
-	forget(t, last)
+	dropCache(t, last)
 
-	s, m := mended(t, above)
+	s, m := openWithMirror(t, above)
 	defer closed(t, s)
 	wantRestored(t, s)
 	if len(m.Damage) != 1 || !strings.Contains(m.Damage[0].Error(), "input/output error") || m.Restored.Tasks != 101 {
@@ -44,8 +43,8 @@ func TestWhatTheDiskCannotReadIsMovedAside(t *testing.T) {
 	}
 }
 
-// forget has a file read from the disk the next time.
-func forget(t *testing.T, path string) {
+// dropCache evicts a file from the page cache.
+func dropCache(t *testing.T, path string) {
 	t.Helper()
 	file, err := os.Open(path)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"btrmesh/state/task"
 )
 
-// mended opens the store of an appliance whose state directory is above.
-func mended(t *testing.T, above string) (*Store, Mended) {
+// openWithMirror opens the store and its mirror in the given state directory.
+func openWithMirror(t *testing.T, above string) (*Store, Mended) {
 	t.Helper()
 	s, m, err := Open(filepath.Join(above, "state"), filepath.Join(above, "members"), slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -24,11 +24,11 @@ func mended(t *testing.T, above string) (*Store, Mended) {
 	return s, m
 }
 
-// inLog and inTables are how many runs a store in use has in its log and in its tables.
+// The number of runs that populatedStore leaves in the tables and in the log.
 const inTables, inLog = 20, 20
 
-// inUse makes a store with tables and a log, and everything in it that has to come back.
-func inUse(t *testing.T, above string) *Store {
+// populatedStore returns a store that has tables, a log and settings that must survive damage.
+func populatedStore(t *testing.T, above string) *Store {
 	t.Helper()
 	identity, err := certs.CreateIdentity(filepath.Join(above, "identity.key"))
 	if err != nil {
@@ -38,7 +38,7 @@ func inUse(t *testing.T, above string) *Store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, _ := mended(t, above)
+	s, _ := openWithMirror(t, above)
 	update(t, s, func(tx *Tx) error {
 		return errors.Join(
 			tx.PutAppliance(Appliance{ID: identity.ID(), Name: "nas-a", ServiceOff: true}),
@@ -51,7 +51,7 @@ func inUse(t *testing.T, above string) *Store {
 	for n := range uint64(inTables + inLog) {
 		if n == inTables/2 || n == inTables {
 			closed(t, s)
-			s, _ = mended(t, above)
+			s, _ = openWithMirror(t, above)
 		}
 		update(t, s, func(tx *Tx) error {
 			return tx.PutRun(Run{Record: task.Record{Task: "photos", Number: n + 1}, Side: Send, State: Done})
@@ -60,7 +60,7 @@ func inUse(t *testing.T, above string) *Store {
 	return s
 }
 
-// wantRestored checks that all is there which a person said, and returns how many runs are.
+// wantRestored checks that all settings are present and returns the number of runs.
 func wantRestored(t *testing.T, s *Store) (runs int) {
 	t.Helper()
 	err := s.View(func(tx *Tx) error {
@@ -104,7 +104,7 @@ func copyDir(t *testing.T, from string) (to string) {
 	return to
 }
 
-// write makes a file that takes no space for the zeros at its end.
+// write writes a file, storing trailing zeros as a hole.
 func write(t *testing.T, path string, data []byte) {
 	t.Helper()
 	err := os.WriteFile(path, bytes.TrimRight(data, "\x00"), 0o600)
@@ -113,8 +113,8 @@ func write(t *testing.T, path string, data []byte) {
 	}
 }
 
-// harms are what can happen to the content of a file. None: it is deleted.
-func harms() map[string]func([]byte) []byte {
+// corruptions returns named ways to damage a file's content. A nil function deletes the file.
+func corruptions() map[string]func([]byte) []byte {
 	all := map[string]func([]byte) []byte{
 		"deleted":            nil,
 		"empty":              func([]byte) []byte { return nil },
@@ -134,8 +134,8 @@ func harms() map[string]func([]byte) []byte {
 	return all
 }
 
-// harm does that to all files that match, or deletes them.
-func harm(t *testing.T, pattern string, how func([]byte) []byte) {
+// corruptFiles applies how to all matching files, or deletes them if how is nil.
+func corruptFiles(t *testing.T, pattern string, how func([]byte) []byte) {
 	t.Helper()
 	files, err := filepath.Glob(pattern)
 	if len(files) == 0 || err != nil {
@@ -150,13 +150,13 @@ func harm(t *testing.T, pattern string, how func([]byte) []byte) {
 	}
 }
 
-func TestALostStoreIsRestoredFromItsMirrorWithoutDamageBeingReported(t *testing.T) {
+func TestMirror_RestoresLostStore(t *testing.T) {
 	above := t.TempDir()
-	closed(t, inUse(t, above))
+	closed(t, populatedStore(t, above))
 	if err := os.RemoveAll(filepath.Join(above, "state")); err != nil {
 		t.Fatal(err)
 	}
-	s, m := mended(t, above)
+	s, m := openWithMirror(t, above)
 	defer closed(t, s)
 	wantRestored(t, s)
 	if want := (Restored{Records: 1, Tasks: 1, Grants: 1}); m.Restored != want || len(m.Damage) > 0 {
@@ -170,17 +170,17 @@ func TestALostStoreIsRestoredFromItsMirrorWithoutDamageBeingReported(t *testing.
 	})
 }
 
-func TestAStoreThatIsOlderThanItsMirrorCatchesUpAndKeepsItsRuns(t *testing.T) {
+func TestMirror_UpdatesOlderStore(t *testing.T) {
 	above := t.TempDir()
-	closed(t, inUse(t, above))
+	closed(t, populatedStore(t, above))
 	old := copyDir(t, above)
-	s, _ := mended(t, above)
+	s, _ := openWithMirror(t, above)
 	update(t, s, func(tx *Tx) error {
 		return errors.Join(tx.DeleteGrant(id(2), btrfs.UUID{3}), tx.PutTask(Task{Name: "new"}))
 	})
 	closed(t, s)
 	write(t, filepath.Join(old, "members"), content(t, filepath.Join(above, "members")))
-	s, m := mended(t, old)
+	s, m := openWithMirror(t, old)
 	defer closed(t, s)
 	_ = s.View(func(tx *Tx) error {
 		grants, _ := tx.Grants()
@@ -192,9 +192,9 @@ func TestAStoreThatIsOlderThanItsMirrorCatchesUpAndKeepsItsRuns(t *testing.T) {
 	})
 }
 
-func TestTheMirrorFollowsWhatAPersonSaysAndNoRun(t *testing.T) {
+func TestMirror_TracksOnlySettings(t *testing.T) {
 	above := t.TempDir()
-	s := inUse(t, above)
+	s := populatedStore(t, above)
 	defer closed(t, s)
 	before := content(t, filepath.Join(above, "members"))
 	changed := func(change func(*Task)) bool {
@@ -215,26 +215,26 @@ func TestTheMirrorFollowsWhatAPersonSaysAndNoRun(t *testing.T) {
 	}
 }
 
-func TestADamagedMirrorIsMovedAsideAndMadeAnew(t *testing.T) {
+func TestMirror_RebuiltAfterDamage(t *testing.T) {
 	above := t.TempDir()
-	closed(t, inUse(t, above))
+	closed(t, populatedStore(t, above))
 	path := filepath.Join(above, "members")
-	sound := content(t, path)
-	for i := 0; i < len(sound); i += 29 {
-		flipped := bytes.Clone(sound)
+	intact := content(t, path)
+	for i := 0; i < len(intact); i += 29 {
+		flipped := bytes.Clone(intact)
 		flipped[i] ^= 1
 		c, _ := newCodec()
 		if _, err := c.unpack(flipped); err == nil {
 			t.Errorf("flipped at %d: not noticed", i)
 		}
-		if _, err := c.unpack(sound[:i]); err == nil {
+		if _, err := c.unpack(intact[:i]); err == nil {
 			t.Errorf("cut at %d: not noticed", i)
 		}
 	}
-	write(t, path, sound[:100])
-	wantMended(t, above, inTables+inLog)
-	if now := content(t, path); !bytes.Equal(now, sound) {
-		t.Error("the new mirror is another one")
+	write(t, path, intact[:100])
+	wantRecovered(t, above, inTables+inLog)
+	if now := content(t, path); !bytes.Equal(now, intact) {
+		t.Error("the rebuilt mirror differs from the original")
 	}
 }
 
@@ -247,13 +247,13 @@ func content(t *testing.T, path string) []byte {
 	return data
 }
 
-// wantMended checks that a store opens, with so many runs at least or saying what is
-// damaged, and is sound from then on.
-func wantMended(t *testing.T, above string, least int) {
+// wantRecovered checks that the store opens, either has minRuns runs or reports damage, and is intact
+// afterwards.
+func wantRecovered(t *testing.T, above string, minRuns int) {
 	t.Helper()
-	s, m := mended(t, above)
+	s, m := openWithMirror(t, above)
 	runs := wantRestored(t, s)
-	if len(m.Damage) == 0 && runs < least {
+	if len(m.Damage) == 0 && runs < minRuns {
 		t.Errorf("%d runs are left of %d, and no damage was found", runs, inTables+inLog)
 	}
 	update(t, s, func(tx *Tx) error {
@@ -263,7 +263,7 @@ func wantMended(t *testing.T, above string, least int) {
 		t.Errorf("checked %+v, %v", done, err)
 	}
 	closed(t, s)
-	s, again := mended(t, above)
+	s, again := openWithMirror(t, above)
 	defer closed(t, s)
 	if now := wantRestored(t, s); now != runs+1 || len(again.Damage) > 0 {
 		t.Errorf("after the next start %d runs of %d, %+v", now, runs+1, again)
