@@ -7,27 +7,27 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// due is when a task may start next, and why then.
+// due holds a task's next start time and the reason for it.
 type due struct {
 	at    time.Time
-	why   string // set when it is due for another reason than time
-	retry string // what kept it from replicating before
+	why   string // set if the reason is not the schedule
+	retry string // why the previous attempt did not succeed
 }
 
-// due decides when t starts next. Stored times that lie further ahead than they
-// can have been set mean that the clock was set back: they are not waited for.
+// due computes the next start of t. A stored time implausibly far in the future means that the
+// clock was set back, and makes the task due now.
 func (t Task) due(now time.Time) due {
 	failing := t.Failures > 0 && !t.NextTry.IsZero()
 	ahead := t.NextTry.Sub(now)
 	switch {
-	case t.Busy != "" && ahead <= mostBusy:
+	case t.Busy != "" && ahead <= maxBusyDelay:
 		return due{at: t.NextTry, retry: t.Busy}
 	case t.Requested:
 		return due{at: now, why: "requested"}
 	case t.Paused:
-		return due{at: now, why: "goes on where it was paused"}
+		return due{at: now, why: "resuming after a pause"}
 	case failing && t.isBack(now):
-		return due{at: t.PeerBack.Add(backTime), why: t.PeerName + " is back", retry: t.failure()}
+		return due{at: t.PeerBack.Add(reconnectDelay), why: t.PeerName + " is back", retry: t.failure()}
 	case failing && ahead <= longestBackoff(t.Every):
 		return due{at: t.NextTry, retry: t.failure()}
 	case failing || t.Busy != "" || t.LastStart.After(now):
@@ -44,24 +44,24 @@ func (t Task) isBack(now time.Time) bool {
 	return t.Lost && t.PeerBack.After(t.LastEnd) && !t.PeerBack.After(now)
 }
 
-// backTime is how long a target that is back is left alone: in it, it hears what it
-// missed, a removal for example.
-const backTime = 2 * time.Second
+// reconnectDelay delays the retry after a target reconnects, so that it first learns of changes it
+// missed, such as a removal.
+const reconnectDelay = 2 * time.Second
 
-// cause says why a task that is due starts.
+// cause describes why a due task starts.
 func (d due) cause(now time.Time) string {
 	switch late := now.Sub(d.at); {
 	case d.why != "":
 		return d.why
 	case d.retry != "":
-		return "tries again after: " + d.retry
+		return "retrying after: " + d.retry
 	case late >= time.Second:
 		return "due since " + control.Duration(late)
 	}
 	return "due"
 }
 
-// wait says what a task that is not due waits for.
+// wait describes why a task is not due yet.
 func (d due) wait(now time.Time) string {
 	in := control.Duration(d.at.Sub(now).Truncate(time.Second))
 	switch {
@@ -73,7 +73,7 @@ func (d due) wait(now time.Time) string {
 	return "next in " + in
 }
 
-// failure says what went wrong, and how often.
+// failure describes the last error and the number of failures.
 func (t Task) failure() string {
 	often := fmt.Sprintf("failed %d times", t.Failures)
 	if t.Failures == 1 {

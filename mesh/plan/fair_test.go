@@ -9,13 +9,13 @@ import (
 	"btrmesh/certs"
 )
 
-// simulated is a task whose runs take as long as they are told to.
+// simulated is a task with fixed run durations.
 type simulated struct {
 	Task
 	first, later time.Duration
 	ends         time.Time
 	runs         int
-	waited       time.Duration // the longest from due to start
+	waited       time.Duration // longest delay from due time to start
 }
 
 func simulatedTasks(rt *rapid.T) []*simulated {
@@ -32,7 +32,7 @@ func simulatedTasks(rt *rapid.T) []*simulated {
 	return list
 }
 
-// step lets runs end and others start at now.
+// step finishes and starts the runs that are due at now.
 func (v View) step(list []*simulated, now time.Time) {
 	v.Tasks = nil
 	for _, s := range list {
@@ -56,9 +56,9 @@ func (v View) step(list []*simulated, now time.Time) {
 	}
 }
 
-// TestEverybodyHasATurn: with first runs of an hour among them, each task runs in the
-// end, and one whose differences are small waits minutes at the most (here each takes a step of a minute).
-func TestEverybodyHasATurn(t *testing.T) {
+// Even with hour-long first runs, every task eventually runs, and short runs wait only minutes. The
+// simulation advances a minute per step.
+func TestPlan_NoStarvation(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		list := simulatedTasks(rt)
 		v := View{ServiceOn: true, MaxRunning: 4, MaxPerPeer: 2, MaxPerPool: 3}

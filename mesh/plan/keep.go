@@ -9,22 +9,19 @@ import (
 	"time"
 )
 
-// mostKept bounds each number of a Keep: more snapshots of one share than this
-// make btrfs itself slow.
-const mostKept = 9999
+// maxKeepCount limits each count in a Keep. More snapshots of one share slow btrfs down.
+const maxKeepCount = 9999
 
-// Keep says how many snapshots of one share stay. The zero Keep keeps the newest
-// alone.
+// Keep is the retention policy for a share's snapshots. The zero value keeps only the newest.
 type Keep struct {
-	Last                           int // the newest ones
-	Hourly, Daily, Weekly, Monthly int // the newest of so many hours, days, ISO weeks, months, all of UTC
-	// MinAge is how long each stays at the least, 0: no such promise. It comes
-	// from the grant, not from the task, and is no part of the text form.
+	Last                           int // number of most recent snapshots
+	Hourly, Daily, Weekly, Monthly int // number of UTC hours, days, ISO weeks and months that keep a snapshot
+	// MinAge is the minimum time that each snapshot is kept, or 0. It comes from the grant, not the
+	// task, and is not part of the text form.
 	MinAge time.Duration
 }
 
-// DefaultKeep is what a target keeps when the task does not say:
-// last=24,daily=7,weekly=4.
+// DefaultKeep returns the default target retention, last=24,daily=7,weekly=4.
 func DefaultKeep() Keep { return Keep{Last: 24, Daily: 7, Weekly: 4} }
 
 // ParseKeep reads "24", which is last=24, or any subset of
@@ -43,7 +40,7 @@ func ParseKeep(text string) (Keep, error) {
 		i := slices.IndexFunc(k.rules(), func(r rule) bool { return r.name == name })
 		switch n, err := parseCount(number); {
 		case i < 0:
-			return Keep{}, fmt.Errorf("parse keep %q: %q is none of last, hourly, daily, weekly, monthly", text, name)
+			return Keep{}, fmt.Errorf("parse keep %q: %q is not one of last, hourly, daily, weekly, monthly", text, name)
 		case err != nil:
 			return Keep{}, fmt.Errorf("parse keep %q: %s: %w", text, name, err)
 		case *k.rules()[i].count != 0:
@@ -58,14 +55,13 @@ func ParseKeep(text string) (Keep, error) {
 // parseCount reads plain digits: signs and leading zeros are typing errors.
 func parseCount(s string) (int, error) {
 	n, err := strconv.Atoi(s)
-	if err != nil || strconv.Itoa(n) != s || n < 1 || n > mostKept {
-		return 0, fmt.Errorf("%q is not a number from 1 to %d", s, mostKept)
+	if err != nil || strconv.Itoa(n) != s || n < 1 || n > maxKeepCount {
+		return 0, fmt.Errorf("%q is not a number from 1 to %d", s, maxKeepCount)
 	}
 	return n, nil
 }
 
-// String returns what ParseKeep reads, "last=0" for the zero Keep, which it
-// refuses.
+// String formats k for ParseKeep. The zero Keep yields "last=0", which ParseKeep rejects.
 func (k Keep) String() string {
 	var parts []string
 	for _, r := range k.rules() {
@@ -79,10 +75,10 @@ func (k Keep) String() string {
 	return strings.Join(parts, ",")
 }
 
-// rule keeps the newest snapshot of each of the newest buckets, so many.
+// rule keeps the newest snapshot in each of the count most recent time buckets.
 type rule struct {
 	name   string
-	count  *int                   // in a Keep
+	count  *int                   // points into a Keep
 	bucket func(time.Time) string // nil: each snapshot is a bucket of its own
 }
 

@@ -6,7 +6,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestParseKeepReadsWhatPeopleWrite(t *testing.T) {
+func TestParseKeep_Valid(t *testing.T) {
 	cases := map[string]Keep{
 		"24":                       {Last: 24},
 		"last=24":                  {Last: 24},
@@ -21,7 +21,7 @@ func TestParseKeepReadsWhatPeopleWrite(t *testing.T) {
 	}
 }
 
-func TestParseKeepSaysWhatIsWrong(t *testing.T) {
+func TestParseKeep_Errors(t *testing.T) {
 	cases := map[string]string{
 		"":               `parse keep: empty; give a number or last=24,daily=7`,
 		"last":           `parse keep "last": last: "last" is not a number from 1 to 9999`,
@@ -31,7 +31,7 @@ func TestParseKeepSaysWhatIsWrong(t *testing.T) {
 		"daily=-1":       `parse keep "daily=-1": daily: "-1" is not a number from 1 to 9999`,
 		"daily=10000":    `parse keep "daily=10000": daily: "10000" is not a number from 1 to 9999`,
 		"daily=":         `parse keep "daily=": daily: "" is not a number from 1 to 9999`,
-		"yearly=1":       `parse keep "yearly=1": "yearly" is none of last, hourly, daily, weekly, monthly`,
+		"yearly=1":       `parse keep "yearly=1": "yearly" is not one of last, hourly, daily, weekly, monthly`,
 		"24,last=3":      `parse keep "24,last=3": last is given twice`,
 		"last=24,":       `parse keep "last=24,": last: "" is not a number from 1 to 9999`,
 		"last=24, daily": `parse keep "last=24, daily": last: " daily" is not a number from 1 to 9999`,
@@ -43,8 +43,8 @@ func TestParseKeepSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestParseKeepReadsWhatStringWrites(t *testing.T) {
-	count := rapid.IntRange(0, mostKept)
+func TestParseKeep_RoundTrip(t *testing.T) {
+	count := rapid.IntRange(0, maxKeepCount)
 	rapid.Check(t, func(rt *rapid.T) {
 		k := Keep{
 			Last: count.Draw(rt, "last"), Hourly: count.Draw(rt, "hourly"), Daily: count.Draw(rt, "daily"),

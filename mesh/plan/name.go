@@ -8,12 +8,11 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// longestTaskName is in bytes.
-const longestTaskName = 63
+// maxTaskName is in bytes.
+const maxTaskName = 63
 
-// TaskName makes the name of a task out of those of its share, which may be any
-// text, and its target: "Müller/a b" to nas-b gives "Muller-a-b-nas-b". A name that
-// is taken gets a number.
+// TaskName derives a task name from an arbitrary share name and the target's name: "Müller/a b" and
+// "nas-b" yield "Muller-a-b-nas-b". It appends a number if the name is taken.
 func TaskName(share, target string, taken func(name string) bool) string {
 	plain := strings.Map(func(r rune) rune {
 		switch {
@@ -28,13 +27,13 @@ func TaskName(share, target string, taken func(name string) bool) string {
 	if plain == "" {
 		plain = "share"
 	}
-	target = target[:min(len(target), longestTaskName/2)]
+	target = target[:min(len(target), maxTaskName/2)]
 	for n := 1; ; n++ {
 		end := "-" + target
 		if n > 1 {
 			end += "-" + strconv.Itoa(n)
 		}
-		if name := plain[:min(len(plain), longestTaskName-len(end))] + end; !taken(name) {
+		if name := plain[:min(len(plain), maxTaskName-len(end))] + end; !taken(name) {
 			return name
 		}
 	}

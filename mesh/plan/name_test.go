@@ -8,7 +8,7 @@ import (
 	"btrmesh/mesh/plan"
 )
 
-func TestATaskGetsAFittingNameWhateverItsShareIsCalled(t *testing.T) {
+func TestTaskName_ValidAndUnique(t *testing.T) {
 	long := strings.Repeat("x", 255)
 	for share, want := range map[string]string{
 		"photos": "photos-nas-b", "home/ann": "home-ann-nas-b", "a b": "a-b-nas-b", " a  b ": "a-b-nas-b", "a:b": "a-b-nas-b",

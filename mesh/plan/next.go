@@ -7,18 +7,17 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Situation is what a run finds before it does anything: the share, the snapshots on
-// its pool, and what the target says it holds. All of it comes from the disks, so
-// there is nothing between two runs that could be wrong.
+// Situation is the input to Next: the state of the share and the snapshots on both sides. It is
+// read from the disks at the start of each run, so it does not depend on stored records.
 type Situation struct {
-	Generation uint64       // of the share: the transaction of its last change
-	MadeFrom   btrfs.UUID   // the snapshot that the share was made from, as after a rollback; zero: none
-	Here       []Snapshot   // on the share's pool, in any order
-	There      []Snapshot   // sound ones of the replica, newest first
-	Own        []btrfs.UUID // source snapshots of the target itself, to which the share may come home
-	Partial    []Partial    // of There's replica
-	Stalled    int          // resumes in a row that brought nothing
-	Full       bool         // the word of a person that a replica that exists may be sent in full again
+	Generation uint64       // transaction of the share's last change
+	MadeFrom   btrfs.UUID   // snapshot that the share was created from, as by a rollback; or zero
+	Here       []Snapshot   // snapshots on the source pool, in any order
+	There      []Snapshot   // intact snapshots of the replica, newest first
+	Own        []btrfs.UUID // the target's own source snapshots, usable as parents for failback
+	Partial    []Partial    // partly received snapshots of the replica
+	Stalled    int          // consecutive resumes without progress
+	Full       bool         // the operator requested a full send, even if a replica exists
 }
 
 // Partial is a snapshot that the target has received in part.
@@ -26,54 +25,61 @@ type Partial struct {
 	Snapshot btrfs.UUID
 	CTransID uint64     // of Snapshot when it was sent
 	Parent   btrfs.UUID // zero: a full stream
-	At       string     // where its stream goes on; text for the one who sends
+	At       string     // resume position, interpreted by the sender
 }
 
 // Action is what a run does.
 type Action string
 
-// The actions, from the cheapest to the dearest.
+// The actions, from cheapest to most expensive.
 const (
-	Nothing   Action = "nothing"   // the target has the share as it is: Decision.Snapshot
-	Resume    Action = "resume"    // go on with Decision.Snapshot from Decision.At
+	Nothing   Action = "nothing"   // Decision.Snapshot on the target is up to date
+	Resume    Action = "resume"    // resume Decision.Snapshot at Decision.At
 	Increment Action = "increment" // take a snapshot, and send what has changed since Decision.Parent
 	Full      Action = "full"      // take a snapshot, and send all of it
-	Refuse    Action = "refuse"    // a person has to decide
+	Refuse    Action = "refuse"    // the operator must decide
 )
 
-// Decision is what a run does, and why. Fields that its action does not name are zero.
+// Decision is the action chosen for a run, with its reason. Fields that the action does not use are
+// zero.
 type Decision struct {
 	Action   Action
 	Snapshot btrfs.UUID
-	Parent   btrfs.UUID // of Resume: zero for a full stream
+	Parent   btrfs.UUID // zero when resuming a full stream
 	At       string
-	Reason   string // for a person
+	Reason   string // human-readable
 }
 
-// mostStalled is how many resumes in a row may bring nothing: then something about
-// that snapshot is wrong, such as a file that cannot be read, and a new one is taken.
-const mostStalled = 5
+// maxStalledResumes limits consecutive resumes without progress. At the limit the snapshot is presumed
+// faulty, for example because of an unreadable file, and the run takes a new one.
+const maxStalledResumes = 5
 
 // Next decides what a run does.
 func Next(s Situation) Decision {
 	if p, ok := s.resumable(); ok {
-		return Decision{Action: Resume, Snapshot: p.Snapshot, Parent: p.Parent, At: p.At, Reason: "a run that was cut is completed first"}
+		return Decision{
+			Action: Resume, Snapshot: p.Snapshot, Parent: p.Parent, At: p.At,
+			Reason: "resuming an interrupted run",
+		}
 	}
 	parent, found := s.parent()
+	newestOnTarget := len(s.There) > 0 && parent.UUID == s.There[0].UUID
+	shareUnchanged := !parent.Former && s.Generation <= parent.OTransID
 	switch {
 	case s.Full:
-		return Decision{Action: Full, Reason: "a full send was asked for"}
-	case found && len(s.There) > 0 && parent.UUID == s.There[0].UUID && !parent.Former && s.Generation <= parent.OTransID:
+		return Decision{Action: Full, Reason: "a full send was requested"}
+	case found && newestOnTarget && shareUnchanged:
 		return Decision{Action: Nothing, Snapshot: parent.UUID, Reason: "the share has not changed since " + parent.Name}
 	case found:
 		return Decision{Action: Increment, Parent: parent.UUID, Reason: parent.Name + " is on both sides"}
 	case len(s.There) == 0:
-		return Decision{Action: Full, Reason: "the target has nothing of this share"}
+		return Decision{Action: Full, Reason: "the target has no snapshot of this share"}
 	}
-	return Decision{Action: Refuse, Reason: fmt.Sprintf("none of the target's snapshots (%d) is still here as it was sent", len(s.There))}
+	reason := fmt.Sprintf("none of the target's snapshots (%d) exists unmodified on the source", len(s.There))
+	return Decision{Action: Refuse, Reason: reason}
 }
 
-// resumable returns the first thing that was received in part and can be gone on with.
+// resumable returns the first partly received snapshot that can be resumed.
 func (s Situation) resumable() (Partial, bool) {
 	for _, p := range s.Partial {
 		same := func(h Snapshot) bool { return h.UUID == p.Snapshot && h.CTransID == p.CTransID && h.usable() }
@@ -82,7 +88,7 @@ func (s Situation) resumable() (Partial, bool) {
 		if p.Parent.IsZero() { // a withdrawn full run must not hold up incremental ones
 			based = s.Full || !s.HasParent()
 		}
-		if s.Stalled < mostStalled && based && slices.ContainsFunc(s.Here, same) {
+		if s.Stalled < maxStalledResumes && based && slices.ContainsFunc(s.Here, same) {
 			return p, true
 		}
 	}
@@ -109,9 +115,9 @@ func (s Situation) common() []Snapshot {
 	return oldestFirst(common)
 }
 
-// parent is the newest common snapshot. But as long as none of them was taken of the share
-// since a rollback or a promotion, it is the one that the share was made from: the newest
-// would cost what was undone.
+// parent returns the newest common snapshot. If all common snapshots predate a rollback or
+// promotion, it prefers the one that the share was created from, to avoid transferring the reversal
+// of later changes.
 func (s Situation) parent() (Snapshot, bool) {
 	common := s.common()
 	isCurrent := func(c Snapshot) bool { return !c.Former }

@@ -10,10 +10,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestNext reads testdata/next.txt: what it is about, then what is here and there, and
-// what the run does. Snapshots are letters, taken one after the other; ! marks one that
-// was changed by hand, w one that is writable, ~ one of a share in whose place the present
-// one is. changed=b: the share was, after b was taken.
+// TestNext runs testdata/next.txt. Each case is a title followed by "situation => decision".
+// Snapshots are letters in the order taken. The suffix ! means modified, w writable, and ~ taken of
+// a subvolume that the share replaced. changed=b means that the share changed after snapshot b.
 func TestNext(t *testing.T) {
 	text, err := os.ReadFile("testdata/next.txt")
 	if err != nil {
@@ -48,7 +47,7 @@ func situation(given string) Situation {
 		case "there":
 			s.There = letters(value)
 			slices.Reverse(s.There)
-		case "partial": // b, b<a with a parent, b2 of another transaction
+		case "partial": // b: full; b<a: with parent a; b2: with a different transaction ID
 			snapshot, parent, _ := strings.Cut(value, "<")
 			p := Partial{Snapshot: uuidOf(snapshot[:1]), Parent: uuidOf(parent), CTransID: transid(snapshot), At: "x"}
 			if len(snapshot) > 1 {
@@ -66,7 +65,7 @@ func situation(given string) Situation {
 		case "--full":
 			s.Full = true
 		case "stalled":
-			s.Stalled = mostStalled
+			s.Stalled = maxStalledResumes
 		}
 	}
 	return s
@@ -88,8 +87,8 @@ func letters(list string) (all []Snapshot) {
 	return all
 }
 
-// TestNextUsesNothingThatIsNotThere draws any snapshots on both sides.
-func TestNextUsesNothingThatIsNotThere(t *testing.T) {
+// For arbitrary snapshots on both sides, Next must choose only usable ones.
+func TestNext_ChoosesUsableSnapshots(t *testing.T) {
 	list := rapid.SliceOfDistinct(rapid.StringMatching("[a-f](!|w|~)?"), func(s string) string { return s[:1] })
 	rapid.Check(t, func(rt *rapid.T) {
 		s := Situation{
@@ -104,13 +103,13 @@ func TestNextUsesNothingThatIsNotThere(t *testing.T) {
 			s.Partial = situation("partial=" + x).Partial
 		}
 		d := Next(s)
-		sound := func(all []Snapshot, id [16]byte) bool {
+		hasUsable := func(all []Snapshot, id [16]byte) bool {
 			return slices.ContainsFunc(all, func(o Snapshot) bool { return o.UUID == id && o.usable() })
 		}
-		if !d.Parent.IsZero() && (!sound(s.Here, d.Parent) || !sound(s.There, d.Parent) && !slices.Contains(s.Own, d.Parent)) {
+		if !d.Parent.IsZero() && (!hasUsable(s.Here, d.Parent) || !hasUsable(s.There, d.Parent) && !slices.Contains(s.Own, d.Parent)) {
 			rt.Errorf("%s: the parent %s is not on both sides", d.Action, letter(d.Parent))
 		}
-		if !d.Snapshot.IsZero() && !sound(s.Here, d.Snapshot) {
+		if !d.Snapshot.IsZero() && !hasUsable(s.Here, d.Snapshot) {
 			rt.Errorf("%s: the snapshot %s is not here", d.Action, letter(d.Snapshot))
 		}
 		if d.Action == Refuse && len(s.There) == 0 || d.Reason == "" {

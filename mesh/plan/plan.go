@@ -1,9 +1,6 @@
-// Package plan decides what a node does next: which task runs, from which
-// snapshot a transfer starts, and which snapshots may go. It is pure: what it
-// knows is in its arguments, what it decides is in its results. It does no I/O,
-// reads no clock, starts no goroutine, logs nothing and draws no random numbers,
-// so every function is safe for concurrent use and equal arguments give equal
-// results.
+// Package plan decides which tasks run, which snapshot a transfer starts from, and which snapshots
+// can be deleted. Its functions are pure: they use no I/O, clock, goroutines, logging or
+// randomness, so they are deterministic and safe for concurrent use.
 package plan
 
 import (
@@ -14,50 +11,47 @@ import (
 	"btrmesh/btrfs"
 )
 
-// StepKind is what a Step asks for.
+// StepKind is the action that a Step requests.
 type StepKind string
 
 // The kinds of Step.
 const (
-	Start StepKind = "start" // a run of the task now
+	Start StepKind = "start" // start a run now
 	Wait  StepKind = "wait"  // nothing to do until Step.Until, or until something changes
 	Rest  StepKind = "rest"  // the task is disabled
 	Pause StepKind = "pause" // nothing may be sent until Step.Until; a run under way ends at a checkpoint
 )
 
-// View is all that Plan looks at.
+// View is the input to Plan.
 type View struct {
-	ServiceOn  bool           // the replication service of this appliance
+	ServiceOn  bool           // replication is enabled on this appliance
 	Tasks      []Task         // names are unique
 	MaxRunning int            // runs at once; 0: no limit
 	MaxPerPeer int            // runs at once to one appliance; 0: no limit
 	MaxPerPool int            // runs at once from one pool; 0: no limit
-	Zone       *time.Location // whose clocks the windows go by; nil: UTC
+	Zone       *time.Location // time zone of the windows; nil means UTC
 }
 
 func (v View) zone() *time.Location { return cmp.Or(v.Zone, time.UTC) }
 
-// Step is what one task does now, and why.
+// Step is the next action for one task, with its reason.
 type Step struct {
 	Kind      StepKind
 	Task      string
-	Share     string     // of a Start: with its pool
-	ShareUUID btrfs.UUID // of a Start
-	Until     time.Time  // of a Wait or Pause: when to plan again; zero when only an event ends it
-	Limit     int64      // of a run that starts or is under way: bytes per second on the wire; 0: none
-	Reason    string     // for a person: "next in 2m56s"
+	Share     string     // Start only: POOL:SHARE
+	ShareUUID btrfs.UUID // Start only
+	Until     time.Time  // Wait and Pause: when to plan again; zero to wait for an event
+	Limit     int64      // wire bytes per second for a starting or active run; 0 for no limit
+	Reason    string     // human-readable, such as "next in 2m56s"
 }
 
-// Plan returns one Step for each task of v. The starts come first, in the order
-// in which they should start: requested ones, then the longest overdue relative
-// to their frequency, so that nothing waits for ever. All starts together stay
-// within the limits of v, runs under way counted; where long runs hold all slots
-// there is one more for short ones, so that an hourly difference of a megabyte
-// does not wait for the first run of another share, which may take a week.
+// Plan returns one Step for each task in v. Start steps come first, in priority order: requested
+// tasks, then those most overdue relative to their interval, so that no task starves. New and
+// active runs together respect the limits in v. If long runs hold all slots, a short run gets one
+// extra slot, so that a small hourly transfer does not wait a week for another share's first run.
 //
-// A running task is touched by nothing but the end of its window. A clock that
-// was set back cannot stop a task: one whose last start lies in the future is
-// due now.
+// Only the end of its window interrupts a running task. A task whose last start is in the future is
+// due now, so setting the clock back cannot stall it.
 func Plan(v View, now time.Time) []Step {
 	var due, soon []Task
 	var starts []Step
@@ -73,7 +67,7 @@ func Plan(v View, now time.Time) []Step {
 			rest = append(rest, step)
 		}
 	}
-	for _, t := range soon { // its share is read once for both
+	for _, t := range soon { // start early to read the share only once
 		if slices.ContainsFunc(due, t.sameShare) {
 			due = append(due, t)
 		} else {
@@ -97,14 +91,15 @@ func Plan(v View, now time.Time) []Step {
 	return slices.Insert(rest, 0, starts...)
 }
 
-// isSoon reports whether a task that is next due at that time may as well start now: by its
-// schedule, and not earlier than by a tenth of its frequency.
+// isSoon reports whether a task due at the given time may start early. It must be on its regular
+// schedule and due within a tenth of its interval.
 func (t Task) isSoon(at, now time.Time) bool {
-	return !t.Running && !at.IsZero() && at.Sub(now) <= t.every()/10 && t.Failures == 0 && t.Busy == "" && !t.LastStart.IsZero()
+	onSchedule := t.Failures == 0 && t.Busy == "" && !t.LastStart.IsZero()
+	return onSchedule && !t.Running && !at.IsZero() && at.Sub(now) <= t.every()/10
 }
 
-// Groups returns the starts of a plan by share, in their order: the runs of one share
-// begin together, with one snapshot.
+// Groups groups the Start steps by share, preserving their order. The runs of a group start
+// together and use one snapshot.
 func Groups(steps []Step) [][]Step {
 	var groups [][]Step
 	for _, s := range steps {

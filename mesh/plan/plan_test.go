@@ -144,7 +144,7 @@ func views() *rapid.Generator[View] {
 	})
 }
 
-func TestPlanHasOneStepWithAReasonForEachTask(t *testing.T) {
+func TestPlan_OneStepPerTask(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := views().Draw(rt, "view")
 		var want, got []string
@@ -165,7 +165,7 @@ func TestPlanHasOneStepWithAReasonForEachTask(t *testing.T) {
 	})
 }
 
-func TestPlanStartsNothingItMayNot(t *testing.T) {
+func TestPlan_SkipsBlockedTasks(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := views().Draw(rt, "view")
 		for _, s := range Plan(v, noon) {
@@ -181,7 +181,8 @@ func (v View) named(task string) Task {
 	return v.Tasks[slices.IndexFunc(v.Tasks, func(t Task) bool { return t.Name == task })]
 }
 
-// sharing are the limits of v, each with what tells whether a task counts.
+// sharing maps each limit of v to a predicate for the tasks that compete with t under it. Multiples
+// of 1000 keep the keys distinct.
 func (v View) sharing(t Task) map[int]func(Task) bool {
 	return map[int]func(Task) bool{
 		v.MaxRunning:          func(Task) bool { return true },
@@ -190,9 +191,8 @@ func (v View) sharing(t Task) map[int]func(Task) bool {
 	}
 }
 
-// TestPlanKeepsToItsLimits: a start leaves no more than the limit running, or one
-// more if it is short and all others are long.
-func TestPlanKeepsToItsLimits(t *testing.T) {
+// A start may exceed a limit only by one, and only if it is short and all other runs are long.
+func TestPlan_RespectsLimits(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := views().Draw(rt, "view")
 		running := slices.DeleteFunc(slices.Clone(v.Tasks), func(t Task) bool { return !t.Running })
@@ -221,9 +221,8 @@ func TestPlanKeepsToItsLimits(t *testing.T) {
 	})
 }
 
-// TestTheMostOverdueStartsFirst: of two tasks that need the same slots, the one
-// that starts is not less urgent than the one that waits.
-func TestTheMostOverdueStartsFirst(t *testing.T) {
+// Of two tasks that need the same slots, the more urgent one starts first.
+func TestPlan_MostOverdueFirst(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := views().Draw(rt, "view")
 		var started []Task
@@ -242,9 +241,8 @@ func TestTheMostOverdueStartsFirst(t *testing.T) {
 	})
 }
 
-// TestNoTaskStandsStillForLongerThanItsPeriod holds for any stored times, also
-// those of a clock that has since been set back by years.
-func TestNoTaskStandsStillForLongerThanItsPeriod(t *testing.T) {
+// The property must hold for any stored times, even if the clock was set back by years.
+func TestPlan_WaitsAtMostOneInterval(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := views().Draw(rt, "view")
 		years := rapid.IntRange(-60, 60).Draw(rt, "years")
@@ -258,9 +256,8 @@ func TestNoTaskStandsStillForLongerThanItsPeriod(t *testing.T) {
 	})
 }
 
-// TestRoomIsNeverLeftWhileATaskIsDue: what waits without a time waits for a full
-// appliance, a full peer, or one of the states that hold it.
-func TestRoomIsNeverLeftWhileATaskIsDue(t *testing.T) {
+// Without limits, no task waits for a slot.
+func TestPlan_NoQueueWithoutLimits(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := views().Draw(rt, "view")
 		v.MaxRunning, v.MaxPerPeer, v.MaxPerPool = 0, 0, 0
@@ -272,7 +269,7 @@ func TestRoomIsNeverLeftWhileATaskIsDue(t *testing.T) {
 	})
 }
 
-// problem is that of a pool which is not there.
+// problem returns the PoolProblem of an absent pool, or "".
 func problem(absent bool) string {
 	if absent {
 		return "pool tank is not mounted"

@@ -8,33 +8,31 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// clockSlack is how far ahead of the clock the newest snapshot may be before the
-// clock is disbelieved.
+// clockSlack is how far in the future the newest snapshot may be before Retain distrusts the clock.
 const clockSlack = time.Hour
 
-// Verdict says whether a snapshot stays, and why.
+// Verdict records whether a snapshot is kept, and why.
 type Verdict struct {
 	Snapshot
 	Keep    bool
 	Reasons []string // empty unless Keep: "base", "last", "daily", "younger than 30d"
 }
 
-// Retain judges the snapshots of one share in one pool and returns a Verdict for
-// each, oldest first. What stays:
+// Retain applies k to the snapshots of one share in one pool and returns a Verdict for each, oldest
+// first. It keeps:
 //
-//   - the pins, by UUID, each with its reason: the base of a task, what an open
-//     run uses;
+//   - the snapshots in pins, which maps UUIDs to reasons, such as being a task's base
+//     or in use by a run;
 //   - the newest snapshot;
-//   - what is not read-only or was modified: a person did that, so a person ends it;
-//   - what is younger than k.MinAge, counted from Received, as Taken is only what
-//     the source says; but from Taken where the clock here was behind or ahead;
-//   - by the rules of k, the newest snapshot of each of the newest so many hours,
-//     days, weeks and months in which there is one. Hours without a snapshot do
-//     not count, so nothing goes merely because time passes, and now is not asked.
+//   - writable or modified snapshots, which only the operator may delete;
+//   - snapshots younger than k.MinAge. Age counts from Received, since the source
+//     controls Taken, unless the local clock was wrong at the time of receipt;
+//   - the snapshots that the counts in k select: the newest in each recent hour, day,
+//     week and month. Periods without a snapshot do not count, so these rules do not
+//     depend on now and delete nothing merely because time passes.
 //
-// While the newest snapshot is more than an hour ahead of now, the clock is wrong
-// or was, and all stay ("clock"); the next snapshot ends that. Judging again what
-// stayed, everything stays.
+// If the newest snapshot is more than an hour ahead of now, a clock is or was wrong, and Retain
+// keeps everything with the reason "clock" until the next snapshot. Retain is idempotent.
 func Retain(k Keep, snaps []Snapshot, pins map[btrfs.UUID]string, now time.Time) []Verdict {
 	all := make([]Verdict, 0, len(snaps))
 	for _, s := range oldestFirst(snaps) {
@@ -58,7 +56,7 @@ func Retain(k Keep, snaps []Snapshot, pins map[btrfs.UUID]string, now time.Time)
 	return all
 }
 
-// judge applies what concerns one snapshot alone.
+// judge applies the rules that do not depend on other snapshots.
 func (v *Verdict) judge(k Keep, pins map[btrfs.UUID]string, now time.Time) {
 	if reason, pinned := pins[v.UUID]; pinned {
 		v.keep(reason)
@@ -71,9 +69,11 @@ func (v *Verdict) judge(k Keep, pins map[btrfs.UUID]string, now time.Time) {
 	}
 }
 
-// since is when the age of a snapshot begins.
+// since returns the time from which the snapshot's age counts.
 func (s Snapshot) since(now time.Time) time.Time {
-	if s.Received.IsZero() || s.Received.After(now) || s.Taken.After(s.Received) && !s.Taken.After(now) {
+	clockWasAhead := s.Received.After(now)
+	clockWasBehind := s.Taken.After(s.Received) && !s.Taken.After(now)
+	if s.Received.IsZero() || clockWasAhead || clockWasBehind {
 		return s.Taken
 	}
 	return s.Received
@@ -84,7 +84,7 @@ func (v *Verdict) keep(reason string) {
 	v.Reasons = append(v.Reasons, reason)
 }
 
-// apply walks from the newest to the oldest. What was modified takes no place.
+// apply marks the snapshots that r keeps, newest first. Modified snapshots do not count.
 func (r rule) apply(all []Verdict) {
 	filled := map[string]bool{}
 	count := 0
@@ -107,7 +107,7 @@ func (r rule) apply(all []Verdict) {
 	}
 }
 
-// newestUsable returns nil if there is none.
+// newestUsable returns the verdict of the newest unmodified snapshot, or nil.
 func newestUsable(all []Verdict) *Verdict {
 	for i := range slices.Backward(all) {
 		if all[i].usable() {

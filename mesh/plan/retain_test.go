@@ -123,7 +123,7 @@ func kept(all []Verdict) []Snapshot {
 	return snaps
 }
 
-func TestRetainNeverDropsAPinNorTheNewestNorWhatAPersonChanged(t *testing.T) {
+func TestRetain_KeepsPinnedNewestAndModified(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := retentions().Draw(rt, "case")
 		all := Retain(r.keep, r.snaps, r.pins, noon)
@@ -144,7 +144,7 @@ func TestRetainNeverDropsAPinNorTheNewestNorWhatAPersonChanged(t *testing.T) {
 	})
 }
 
-func TestRetainOfWhatStayedKeepsAll(t *testing.T) {
+func TestRetain_Idempotent(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := retentions().Draw(rt, "case")
 		once := kept(Retain(r.keep, r.snaps, r.pins, noon))
@@ -155,7 +155,7 @@ func TestRetainOfWhatStayedKeepsAll(t *testing.T) {
 	})
 }
 
-func TestRetainDropsNothingMoreForAHigherNumber(t *testing.T) {
+func TestRetain_MonotonicInCounts(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := retentions().Draw(rt, "case")
 		fewer := kept(Retain(r.keep, r.snaps, r.pins, noon))
@@ -164,15 +164,14 @@ func TestRetainDropsNothingMoreForAHigherNumber(t *testing.T) {
 		more := kept(Retain(r.keep, r.snaps, r.pins, noon))
 		for _, s := range fewer {
 			if !slices.Contains(more, s) {
-				rt.Errorf("%+v went for a higher number", s)
+				rt.Errorf("%+v was dropped after raising the counts", s)
 			}
 		}
 	})
 }
 
-// TestRetainAsksTheClockForNothingButAge: a clock set forward must not drop
-// anything.
-func TestRetainAsksTheClockForNothingButAge(t *testing.T) {
+// Without MinAge, setting the clock forward must not drop any snapshot.
+func TestRetain_ClockSetForward(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := retentions().Draw(rt, "case")
 		r.keep.MinAge = 0
@@ -184,9 +183,8 @@ func TestRetainAsksTheClockForNothingButAge(t *testing.T) {
 	})
 }
 
-// TestAPromisedAgeSurvivesAWrongClock has the clock of the target be wrong when a
-// snapshot came, and right when it is judged.
-func TestAPromisedAgeSurvivesAWrongClock(t *testing.T) {
+// A clock is wrong when the snapshot arrives and correct when retention runs.
+func TestRetain_MinAgeWithWrongClock(t *testing.T) {
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	day := 24 * time.Hour
 	for name, c := range map[string]struct {
@@ -203,7 +201,7 @@ func TestAPromisedAgeSurvivesAWrongClock(t *testing.T) {
 		old := Snapshot{UUID: uuidOf("old"), CTransID: 1, Taken: c.taken, Received: c.received, ReadOnly: true}
 		newest := Snapshot{UUID: uuidOf("new"), CTransID: 2, Taken: now, Received: now, ReadOnly: true}
 		if got := Retain(Keep{Last: 1, MinAge: 30 * day}, []Snapshot{old, newest}, nil, now)[0]; got.Keep != c.stays {
-			t.Errorf("%s: it stays is %v (%q)", name, got.Keep, got.Reasons)
+			t.Errorf("%s: Keep = %v (%q)", name, got.Keep, got.Reasons)
 		}
 	}
 }

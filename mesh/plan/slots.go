@@ -9,28 +9,26 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// LongRun is from when on a run counts as long: one that takes its time is no
-// reason for those to wait that do not.
+// LongRun is the duration above which a run counts as long. Long runs must not block short ones.
 const LongRun = 2 * time.Minute
 
-// long reports whether a run of t has to be expected to take long: the first one
-// sends everything, and otherwise the last one tells.
+// long reports whether a run of t is expected to be long: it is the first run, or the previous or
+// current run exceeded LongRun.
 func (t Task) long(now time.Time) bool {
 	return !t.Replicated || t.Took > LongRun || t.Running && now.Sub(t.LastStart) > LongRun
 }
 
-// room is what runs share and only so many may use at once: a target, a pool,
-// this appliance. When long runs hold all of its slots there is one more, for
-// short ones alone.
-type room struct {
+// resource limits the concurrent runs of a target, a pool or this appliance. If long runs hold all
+// slots, one extra slot is available to a short run.
+type resource struct {
 	limit   int    // 0: none
-	what    string // " to nas-b"
+	what    string // message suffix, such as " to nas-b"
 	running []string
-	long    int // of running
+	long    int // number of long runs in running
 	waiting int // tasks that were refused
 }
 
-func (r *room) take(name string, long bool) {
+func (r *resource) take(name string, long bool) {
 	r.running = append(r.running, name)
 	if long {
 		r.long++
@@ -38,33 +36,34 @@ func (r *room) take(name string, long bool) {
 }
 
 // full reports whether a run must wait.
-func (r *room) full(long bool) bool {
+func (r *resource) full(long bool) bool {
 	n := len(r.running)
 	express := !long && n == r.limit && r.long == n
 	return r.limit > 0 && n >= r.limit && !express
 }
 
-// refuse says what the next one in line has to wait for.
-func (r *room) refuse() string {
+// refuse counts another waiting task and returns the reason for its wait.
+func (r *resource) refuse() string {
 	r.waiting++
 	run := "run"
 	if len(r.running) > 1 {
 		run = "runs"
 	}
 	names := strings.Join(slices.Sorted(slices.Values(r.running)), ", ")
-	return fmt.Sprintf("waits for %s of %s%s (%d at a time), %s in line", run, names, r.what, r.limit, humanize.Ordinal(r.waiting))
+	return fmt.Sprintf("waits for %s of %s%s (%d at a time), %s in line", run, names, r.what, r.limit,
+		humanize.Ordinal(r.waiting))
 }
 
 // slots counts runs against the limits of a View.
 type slots struct {
-	view  View
-	now   time.Time
-	rooms map[any]*room // by what they are of
+	view      View
+	now       time.Time
+	resources map[any]*resource // keyed by peer ID, pool name, or nil for the appliance
 }
 
 // newSlots returns the slots with the running tasks of v in them.
 func newSlots(v View, now time.Time) *slots {
-	s := &slots{view: v, now: now, rooms: map[any]*room{}}
+	s := &slots{view: v, now: now, resources: map[any]*resource{}}
 	for _, t := range v.Tasks {
 		if t.Running {
 			s.take(t)
@@ -73,19 +72,21 @@ func newSlots(v View, now time.Time) *slots {
 	return s
 }
 
-// of are the rooms in which a run of t needs a slot. A full target is named before a full
-// appliance: it is the more precise answer.
-func (s *slots) of(t Task) []*room {
-	return []*room{
-		s.room(t.Peer, s.view.MaxPerPeer, " to "+t.PeerName), s.room(t.PoolName, s.view.MaxPerPool, " from pool "+t.PoolName), s.room(nil, s.view.MaxRunning, ""),
+// of returns the resources in which a run of t needs a slot. The most specific comes first, since
+// it gives the most useful reason for a wait.
+func (s *slots) of(t Task) []*resource {
+	return []*resource{
+		s.resource(t.Peer, s.view.MaxPerPeer, " to "+t.PeerName),
+		s.resource(t.PoolName, s.view.MaxPerPool, " from pool "+t.PoolName),
+		s.resource(nil, s.view.MaxRunning, ""),
 	}
 }
 
-func (s *slots) room(key any, limit int, what string) *room {
-	if s.rooms[key] == nil {
-		s.rooms[key] = &room{limit: limit, what: what}
+func (s *slots) resource(key any, limit int, what string) *resource {
+	if s.resources[key] == nil {
+		s.resources[key] = &resource{limit: limit, what: what}
 	}
-	return s.rooms[key]
+	return s.resources[key]
 }
 
 func (s *slots) take(t Task) {
@@ -94,7 +95,7 @@ func (s *slots) take(t Task) {
 	}
 }
 
-// refuse says what t has to wait for, "" if there is a slot for it everywhere.
+// refuse returns why t must wait, or "" if every resource has a free slot.
 func (s *slots) refuse(t Task) string {
 	for _, r := range s.of(t) {
 		if r.full(t.long(s.now)) {
@@ -106,16 +107,16 @@ func (s *slots) refuse(t Task) string {
 
 // Incoming is a run that a pool receives.
 type Incoming struct {
-	Name string        // of its task
-	Full bool          // it brings everything, not a difference
-	For  time.Duration // since it began
+	Name string        // task name
+	Full bool          // a full rather than incremental transfer
+	For  time.Duration // time since the run started
 }
 
-// Admit says why a pool that receives these runs takes no further one now; "" if
-// it does. At most limit are received at once and, where those are all long, one
-// more that is not first, that is, has a base to be a difference to.
+// Admit returns why a pool that is receiving the given runs cannot accept another, or "" if it can.
+// A pool accepts limit runs at once. If all are long, it accepts one more, unless that is a first
+// run, which has no base snapshot.
 func Admit(here []Incoming, first bool, limit int) string {
-	r := room{limit: limit}
+	r := resource{limit: limit}
 	for _, in := range here {
 		r.take(in.Name, in.Full || in.For > LongRun)
 	}

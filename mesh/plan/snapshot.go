@@ -19,17 +19,16 @@ type Snapshot struct {
 	Received time.Time // committed on the target; zero on the source
 	Name     string    // for a person: 20261123T100000Z
 	ReadOnly bool
-	Former   bool // taken of a share in whose place the present one is: its transactions say nothing of that
+	Former   bool // taken of a subvolume that the share replaced; transaction IDs are not comparable
 	Modified bool // changed since it was taken or committed
 }
 
-// usable reports whether s is still what it was when it was taken.
+// usable reports whether s is read-only and unmodified.
 func (s Snapshot) usable() bool { return s.ReadOnly && !s.Modified }
 
-// compareAge sorts the older snapshot to the front. The transaction number is
-// asked before the clock, since it never runs backwards; it can tell apart only
-// snapshots taken on one file system. It is equal when nothing changed in
-// between, and then either will do.
+// compareAge orders snapshots oldest first. It prefers the transaction ID to the time because the
+// ID never decreases, although it is only comparable within one file system. Equal IDs mean equal
+// content, so either order is correct.
 func (s Snapshot) compareAge(o Snapshot) int {
 	return cmp.Or(
 		cmp.Compare(s.CTransID, o.CTransID),

@@ -8,12 +8,11 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// LeastEvery is the highest frequency of a task; anything more frequent is
-// planned as if it were this.
+// LeastEvery is the minimum task interval. Plan rounds shorter intervals up to it.
 const LeastEvery = time.Minute
 
-// Task is what Plan knows of one replication task. Times are wall times, zero
-// when the thing never happened.
+// Task is the scheduling state of a replication task. Times are wall-clock times, zero if the event
+// never happened.
 type Task struct {
 	Name, Share, PoolName string
 	ShareUUID             btrfs.UUID
@@ -23,32 +22,31 @@ type Task struct {
 	Enabled               bool
 	Running               bool   // a run is under way
 	Requested             bool   // run now, whatever the schedule says
-	PeerRemoved           bool   // the target is no member of the mesh any more
-	PoolProblem           string // why nothing can be sent from the source pool; empty: it can
+	PeerRemoved           bool   // the target was removed from the mesh
+	PoolProblem           string // why the source pool is unusable; empty if usable
 	Created               time.Time
 	LastStart             time.Time
 	FreshAt               time.Time     // newest moment known to be committed on the target
-	Failures              int           // in a row
+	Failures              int           // consecutive failures
 	NextTry               time.Time     // when Failures > 0: now + Backoff, taken at the failure
-	LastError             string        // of the last failure, for a person
+	LastError             string        // message of the last failure
 	LastEnd               time.Time     // of the last run
-	Lost                  bool          // that failed because the target was not reached or was lost
-	PeerBack              time.Time     // when the target was last seen to come; zero while it is not there
-	Busy                  string        // why the target had no room for the last run, until NextTry; empty: it had
-	Paused                bool          // the last run, at the end of the window: the next goes on where it was
-	Replicated            bool          // something was committed before
-	Took                  time.Duration // by the last incremental run
+	Lost                  bool          // the last run could not reach the target or lost the connection
+	PeerBack              time.Time     // when the target last came online; zero while offline
+	Busy                  string        // why the target deferred the last run until NextTry; or empty
+	Paused                bool          // the last run paused at the end of the window and will resume
+	Replicated            bool          // at least one snapshot was committed
+	Took                  time.Duration // duration of the last incremental run
 	Hours                 Hours
-	Fault                 string // what a person has to mend before it can run; empty: nothing
+	Fault                 string // a problem that the operator must fix first; or empty
 }
 
-// idle returns the Step of a task that cannot or need not start, and whether
-// it is one.
+// idle returns the task's Step and true if the task cannot or need not start now.
 func (t Task) idle(v View, now time.Time) (Step, bool) {
 	if t.Running {
-		return t.going(v, now), true
+		return t.runningStep(v, now), true
 	}
-	if why := t.held(v); why != "" {
+	if why := t.blockedBy(v); why != "" {
 		return Step{Kind: Wait, Task: t.Name, Reason: why}, true
 	}
 	if !t.Enabled {
@@ -64,8 +62,8 @@ func (t Task) idle(v View, now time.Time) (Step, bool) {
 	return Step{}, false
 }
 
-// going returns the Step of a task whose run is under way.
-func (t Task) going(v View, now time.Time) Step {
+// runningStep returns the Step of a task whose run is under way.
+func (t Task) runningStep(v View, now time.Time) Step {
 	allowed := t.Hours.At(now, v.zone())
 	if !allowed.Run {
 		return Step{Kind: Pause, Task: t.Name, Until: allowed.Until, Reason: allowed.Reason}
@@ -77,9 +75,8 @@ func (t Task) going(v View, now time.Time) Step {
 	return s
 }
 
-// held says what keeps an enabled task from running that time does not mend, ""
-// if nothing does.
-func (t Task) held(v View) string {
+// blockedBy returns the obstacle that blocks an enabled task indefinitely, or "" if there is none.
+func (t Task) blockedBy(v View) string {
 	switch {
 	case !t.Enabled:
 		return ""
@@ -95,8 +92,8 @@ func (t Task) held(v View) string {
 	return ""
 }
 
-// overdue is how far t lags behind, in units of its frequency, >= 0. What was
-// never replicated lags since it was created.
+// overdue returns the lag of t in intervals, at least 0. A task that never replicated lags from its
+// creation.
 func (t Task) overdue(now time.Time) float64 {
 	since := t.FreshAt
 	if since.IsZero() {

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestBackoffGrowsUpToThePeriodOrTenMinutes(t *testing.T) {
+func TestBackoff_Growth(t *testing.T) {
 	cases := []struct {
 		failures int
 		every    time.Duration
@@ -34,17 +34,17 @@ func TestBackoffGrowsUpToThePeriodOrTenMinutes(t *testing.T) {
 	}
 }
 
-func TestBackoffStaysWithinItsBounds(t *testing.T) {
+func TestBackoff_Bounds(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		every := time.Duration(rapid.Int64Range(60, math.MaxUint32).Draw(rt, "every")) * time.Second
 		got := Backoff(rapid.IntRange(1, 1<<40).Draw(rt, "failures"), every, rapid.Float64Range(0, 1).Draw(rt, "random"))
-		if got < leastBackoff || got > longestBackoff(every) {
+		if got < minBackoff || got > longestBackoff(every) {
 			rt.Errorf("got %v", got)
 		}
 	})
 }
 
-func TestLagIsUnknownUntilSomethingWasCommitted(t *testing.T) {
+func TestLag_UnknownBeforeFirstCommit(t *testing.T) {
 	if _, known := Lag(time.Time{}, noon); known {
 		t.Error("known")
 	}
@@ -56,7 +56,7 @@ func TestLagIsUnknownUntilSomethingWasCommitted(t *testing.T) {
 	}
 }
 
-func TestLateAndCriticalFollowTheFrequency(t *testing.T) {
+func TestLag_Thresholds(t *testing.T) {
 	cases := []struct {
 		every, lastOnTime, lastNotCritical time.Duration
 	}{
@@ -79,7 +79,7 @@ func TestLateAndCriticalFollowTheFrequency(t *testing.T) {
 	}
 }
 
-func TestWhatIsCriticalIsLate(t *testing.T) {
+func TestCritical_ImpliesLate(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		every := time.Duration(rapid.Int64Range(60, math.MaxUint32).Draw(rt, "every")) * time.Second
 		lag := time.Duration(rapid.Int64Range(0, math.MaxInt64).Draw(rt, "lag"))

@@ -25,9 +25,8 @@ func window(t *testing.T, text string) Window {
 	return w
 }
 
-// TestWindow has moments and edges by the clock of Berlin, whose clocks went
-// forward from 02:00 to 03:00 on 2026-03-29 and go back from 03:00 to 02:00 on
-// 2026-10-25.
+// TestWindow uses Berlin time, which jumps from 02:00 to 03:00 on 2026-03-29 and from 03:00 back to
+// 02:00 on 2026-10-25.
 func TestWindow(t *testing.T) {
 	berlin := zone(t, "Europe/Berlin")
 	const form = "2006-01-02 15:04:05 -0700"
@@ -41,19 +40,19 @@ func TestWindow(t *testing.T) {
 		{"00:00-00:01", "2026-12-31 23:59:59 +0100", "2027-01-01 00:00:00 +0100", "shut"},
 		{"12:00-00:00", "2026-11-23 23:59:59 +0100", "2026-11-24 00:00:00 +0100", "open"},
 
-		// the night of spring has an hour less
+		// the spring change shortens the night
 		{"22:00-06:00", "2026-03-28 23:00:00 +0100", "2026-03-29 06:00:00 +0200", "open"},
 		{"22:00-06:00", "2026-03-29 04:00:00 +0200", "2026-03-29 06:00:00 +0200", "open"},
-		// an edge that does not exist is where the clocks jump
+		// a boundary in the skipped hour moves to the jump
 		{"02:30-05:00", "2026-03-29 01:59:59 +0100", "2026-03-29 03:00:00 +0200", "shut"},
 		{"02:30-05:00", "2026-03-29 03:00:00 +0200", "2026-03-29 05:00:00 +0200", "open"},
 		{"01:00-02:30", "2026-03-29 01:59:59 +0100", "2026-03-29 03:00:00 +0200", "open"},
 		{"01:00-02:30", "2026-03-29 03:00:00 +0200", "2026-03-30 01:00:00 +0200", "shut"},
-		// a window that the clocks jump over is left out
+		// a window within the skipped hour never opens
 		{"02:10-02:50", "2026-03-29 01:59:59 +0100", "2026-03-30 02:10:00 +0200", "shut"},
 		{"02:10-02:50", "2026-03-29 03:00:00 +0200", "2026-03-30 02:10:00 +0200", "shut"},
 
-		// the night of autumn has an hour more
+		// the autumn change lengthens the night
 		{"22:00-06:00", "2026-10-25 02:30:00 +0200", "2026-10-25 06:00:00 +0100", "open"},
 		{"22:00-06:00", "2026-10-25 02:30:00 +0100", "2026-10-25 06:00:00 +0100", "open"},
 		// an hour that comes twice counts twice
@@ -75,7 +74,7 @@ func TestWindow(t *testing.T) {
 	}
 }
 
-func TestAWindowIsAsItSaysUntilThen(t *testing.T) {
+func TestWindow_ChangesAtReportedTime(t *testing.T) {
 	for _, name := range []string{"UTC", "Europe/Berlin", "America/Sao_Paulo", "Pacific/Apia", "Australia/Lord_Howe", "America/St_Johns"} {
 		loc := zone(t, name)
 		rapid.Check(t, func(rt *rapid.T) {
@@ -98,19 +97,19 @@ func TestAWindowIsAsItSaysUntilThen(t *testing.T) {
 	}
 }
 
-func TestAWindowThatMeansNothingIsRefused(t *testing.T) {
+func TestParseWindow_Errors(t *testing.T) {
 	for _, text := range []string{"", "off", "22:00", "22-06", "22:00-24:00", "2:00-06:00", "22:00 06:00", "22:60-06:00", "22:00-06:00,", "+1:00-06:00"} {
 		if w, err := ParseWindow(text); err == nil {
 			t.Errorf("%q is %v", text, w)
 		}
 	}
 	_, err := ParseWindow("22:00-22:00")
-	if want := `parse window "22:00-22:00": begin and end are the same; for any time say off`; err == nil || err.Error() != want {
+	if want := `parse window "22:00-22:00": begin and end are the same; use off to allow any time`; err == nil || err.Error() != want {
 		t.Errorf("error is %v, want %s", err, want)
 	}
 }
 
-func TestAWindowReadsAsItIsWritten(t *testing.T) {
+func TestWindow_String(t *testing.T) {
 	for _, text := range []string{"22:00-06:00", "00:00-23:59", "09:05-17:30"} {
 		if got := window(t, text).String(); got != text {
 			t.Errorf("%s became %s", text, got)
@@ -121,7 +120,7 @@ func TestAWindowReadsAsItIsWritten(t *testing.T) {
 	}
 }
 
-func TestAWindowIsShutForTheRestOfTheDay(t *testing.T) {
+func TestWindow_Shut(t *testing.T) {
 	for text, want := range map[string]time.Duration{"22:00-06:00": 16 * time.Hour, "09:00-17:30": 15*time.Hour + 30*time.Minute, "00:00-23:59": time.Minute} {
 		if got := window(t, text).Shut(); got != want {
 			t.Errorf("%s is shut for %v, want %v", text, got, want)
@@ -138,7 +137,7 @@ func TestHours(t *testing.T) {
 		now  time.Time
 		want Allowance
 	}{
-		{"nothing said", Hours{}, outside, Allowance{Run: true}},
+		{"no settings", Hours{}, outside, Allowance{Run: true}},
 		{"a limit", Hours{Limit: 5}, outside, Allowance{Run: true, Limit: 5}},
 		{"inside", Hours{Limit: 5, Window: night, Outside: 2}, inside, Allowance{Run: true, Limit: 5, Until: noon.Add(18 * time.Hour)}},
 		{"inside, no limit", Hours{Window: night, Outside: 2}, inside, Allowance{Run: true, Until: noon.Add(18 * time.Hour)}},
