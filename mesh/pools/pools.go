@@ -1,5 +1,5 @@
-// Package pools says which btrfs file systems an appliance uses, where each of them
-// stands, and opens them for as long as somebody uses them.
+// Package pools discovers the btrfs file systems that an appliance uses, tracks their state, and
+// keeps them open while they are in use.
 //
 //	mounts, tasks and grants → Decide → View: open, read-only, absent or failed
 //	                                      │ Use, Look
@@ -24,45 +24,46 @@ import (
 	"btrmesh/mesh/internal/event"
 )
 
-// Place names a pool by the place where it is mounted.
+// Place is the name and mount point of a pool.
 type Place struct{ Name, Path string }
 
-// Set is the set of pools this appliance uses; decidePools says which they are.
-// Safe for concurrent use.
+// Set holds the pools of this appliance, as determined by [Decide]. It is safe for concurrent use.
 type Set struct {
 	Log   *slog.Logger
 	Want  []Place // as configured
 	See   func([]Place) ([]btrfs.Mount, error)
 	Open  func(Place) (*Pool, error)
-	Watch func(ctx context.Context, changed func()) error // what is mounted where
-	Meant func() []Meant                                  // by the tasks and grants here
+	Watch func(ctx context.Context, changed func()) error // watches the mount table
+	Meant func() []Meant                                  // lists the pools that tasks and grants refer to
 	Ready func(context.Context, *Pool)                    // called with a pool that was mounted, before it is used
-	Moved func()                                          // called when a pool came or went
+	Moved func()                                          // called when a pool appears or disappears
 
 	Me       string // ID of this appliance
-	StateDir string // where its key is
+	StateDir string // directory of the appliance's key
 
 	indexes indexes
 
 	mu      sync.Mutex
-	looks   uint64 // begun
-	decided uint64 // which look views are from
+	scans   uint64 // number of Decide calls started
+	decided uint64 // number of the call that produced views
 	views   []View
-	lives   map[btrfs.UUID]*life
+	usages  map[btrfs.UUID]*poolUsage
 }
 
+// New returns a Set for the configured pools. If want is empty, the Set discovers pools from the
+// mounts.
 func New(want []Place, log *slog.Logger) *Set {
 	set := &Set{
-		Log: log, Want: want, See: seeMounts, Watch: btrfs.WatchMounts,
+		Log: log, Want: want, See: listMounts, Watch: btrfs.WatchMounts,
 		Meant: func() []Meant { return nil }, Ready: func(context.Context, *Pool) {}, Moved: func() {},
-		lives: map[btrfs.UUID]*life{},
+		usages: map[btrfs.UUID]*poolUsage{},
 	}
 	set.Open = func(at Place) (*Pool, error) { return openPool(at, &set.indexes, log) }
 	return set
 }
 
-// seeMounts looks at the paths of want; without any, at every btrfs.
-func seeMounts(want []Place) ([]btrfs.Mount, error) {
+// listMounts returns the mounts at the paths in want, or all btrfs mounts if want is empty.
+func listMounts(want []Place) ([]btrfs.Mount, error) {
 	if len(want) == 0 {
 		return btrfs.Mounts()
 	}
@@ -88,12 +89,11 @@ func openPool(at Place, known *indexes, log *slog.Logger) (*Pool, error) {
 	}, nil
 }
 
-// Decide finds out anew where every pool stands. Of two looks at one time, what the
-// later one saw counts.
+// Decide refreshes the state of every pool. Among concurrent calls, the last to start wins.
 func (p *Set) Decide() {
 	p.mu.Lock()
-	p.looks++
-	turn, before := p.looks, p.views
+	p.scans++
+	turn, before := p.scans, p.views
 	p.mu.Unlock()
 	mounts, err := p.See(p.Want)
 	if err != nil {
@@ -111,15 +111,16 @@ func (p *Set) Decide() {
 	p.mu.Unlock()
 	if newest {
 		p.indexes.retain(now)
-		p.tell(before, now)
+		p.publishChanges(before, now)
 	}
 }
 
-// tell says which pools stand otherwise than before.
-func (p *Set) tell(before, now []View) {
+// publishChanges publishes an event for each pool whose state changed.
+func (p *Set) publishChanges(before, now []View) {
 	changed := len(before) != len(now)
 	for _, v := range now {
-		if v.State == LeftOut || slices.ContainsFunc(before, func(b View) bool { return b.Place == v.Place && b.State == v.State && b.Problem == v.Problem }) {
+		unchanged := func(b View) bool { return b.Place == v.Place && b.State == v.State && b.Problem == v.Problem }
+		if v.State == LeftOut || slices.ContainsFunc(before, unchanged) {
 			continue
 		}
 		changed = true
@@ -134,9 +135,9 @@ func (p *Set) tell(before, now []View) {
 	}
 }
 
-// Fstab lists where the system itself knows what to mount.
+// Fstab returns the mount points listed in /etc/fstab.
 func Fstab() (paths []string) {
-	table, _ := os.ReadFile("/etc/fstab") // without one, the system mounts otherwise
+	table, _ := os.ReadFile("/etc/fstab") // the file is optional
 	for line := range strings.Lines(string(table)) {
 		if f := strings.Fields(line); len(f) > 1 && f[0][0] != '#' {
 			paths = append(paths, f[1])
@@ -145,14 +146,14 @@ func Fstab() (paths []string) {
 	return paths
 }
 
-// Scan looks at the pools, tells who uses one that was unmounted, and puts in order
-// those of this appliance that came back.
+// Scan refreshes the pools, cancels the users of unmounted pools, and cleans up remounted pools
+// that this appliance owns.
 func (p *Set) Scan(ctx context.Context) {
 	p.Decide()
 	for _, v := range p.List() {
 		p.release(v)
 		if v.State != control.PoolOpen || v.There.Owner != p.Me {
-			continue // nothing is written to a pool before a task or a grant is about it
+			continue // never write to a pool before a task or grant refers to it
 		}
 		if _, leave, err := p.Use(ctx, v, func(error) {}); err == nil {
 			leave()
@@ -160,26 +161,24 @@ func (p *Set) Scan(ctx context.Context) {
 	}
 }
 
-// KeepWatched looks at the pools whenever something was mounted or unmounted, until
-// ctx is done.
+// KeepWatched calls Scan after every mount or unmount until ctx is done.
 func (p *Set) KeepWatched(ctx context.Context) error {
 	return p.Watch(ctx, func() { p.Scan(ctx) })
 }
 
-// List says of every pool that this appliance uses, or should, where it stands,
-// by name. No disk is touched.
+// List returns the views of all pools, including unavailable ones, sorted by name. It does no I/O.
 func (p *Set) List() []View {
 	return slices.DeleteFunc(slices.Clone(p.Last()), func(v View) bool { return v.State == LeftOut })
 }
 
-// Last is what was decided last, which nobody changes.
+// Last returns the result of the latest Decide. The caller must not modify it.
 func (p *Set) Last() []View {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.views
 }
 
-// Named says where the pool of that name stands; false if there is none.
+// Named returns the view of the named pool and whether it exists.
 func (p *Set) Named(name string) (View, bool) {
 	list := p.List()
 	i := slices.IndexFunc(list, func(v View) bool { return v.Name == name })
@@ -189,21 +188,22 @@ func (p *Set) Named(name string) (View, bool) {
 	return list[i], true
 }
 
-// Of says where the pool of a task stands. It may be called otherwise by now; the name
-// counts only for one whose file system is not known.
+// Of returns the view of a task's pool. Pools can be renamed, so it matches on name only if id is
+// zero.
 func (p *Set) Of(id btrfs.UUID, name string) View {
 	list := p.Last()
 	i := slices.IndexFunc(list, func(v View) bool {
 		return v.State != LeftOut && v.UUID == id && (v.Name == name || !id.IsZero())
 	})
 	if i < 0 {
-		return View{Place: Place{Name: name}, UUID: id}.Absent("its file system, "+id.String()+", is none of the pools here", "btrmesh pool list")
+		v := View{Place: Place{Name: name}, UUID: id}
+		return v.Absent("its file system, "+id.String()+", is not a local pool", "btrmesh pool list")
 	}
 	return list[i]
 }
 
-// All opens the pools that can be used, by name, each for its turn of the loop.
-// For the others, list has the reason.
+// All iterates over the usable pools in name order. Each pool is open only during its iteration.
+// List reports why the others are unusable.
 func (p *Set) All(ctx context.Context) iter.Seq2[string, *Pool] {
 	return func(yield func(string, *Pool) bool) {
 		for _, v := range p.List() {
@@ -220,15 +220,15 @@ func (p *Set) All(ctx context.Context) iter.Seq2[string, *Pool] {
 	}
 }
 
-// Instead finds the disk that can be used as a pool: the one at its place, or else the
-// only one with its name as a label that nobody uses under another name.
+// Instead finds a replacement file system for v: the one mounted at its path, or else the only one
+// that is labelled with its name and not used by a task or grant.
 func (p *Set) Instead(v View) (btrfs.Mount, bool) {
 	if !v.There.UUID.IsZero() {
 		return v.There, true
 	}
 	meant := p.Meant()
 	list := slices.DeleteFunc(p.List(), func(o View) bool {
-		return o.There.UUID.IsZero() || o.There.Label != v.Name || isMeant(o.UUID, meant)
+		return o.There.UUID.IsZero() || o.There.Label != v.Name || isReferenced(o.UUID, meant)
 	})
 	if len(list) != 1 {
 		return btrfs.Mount{}, false
@@ -236,7 +236,7 @@ func (p *Set) Instead(v View) (btrfs.Mount, bool) {
 	return list[0].There, true
 }
 
-// TakeOver makes this appliance the one that uses the file system at a place.
+// TakeOver makes this appliance the owner of the file system at the given place.
 func (p *Set) TakeOver(at Place) error {
 	pool, err := p.Open(at)
 	if err != nil {
@@ -245,8 +245,7 @@ func (p *Set) TakeOver(at Place) error {
 	return errors.Join(pool.Claim(p.Me), pool.Close())
 }
 
-// Names lists the pools with their free space, for who named one that is not
-// here.
+// Names lists the pools with their free space, as a hint after an unknown pool name.
 func (p *Set) Names(ctx context.Context) []string {
 	var list []string
 	for _, pool := range p.All(ctx) {
@@ -259,8 +258,7 @@ func (p *Set) Names(ctx context.Context) []string {
 	return list
 }
 
-// Unreadable says that something in a pool cannot be read. Of many faults the first
-// few are told.
+// Unreadable formats a read error in a pool, truncating long error texts.
 func Unreadable(pool string, err error) string {
 	return control.Plain(fmt.Sprintf("pool %s cannot be read: %.300s", pool, err))
 }

@@ -13,7 +13,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-// disk is a file system that a test calls by its first byte: "aa".
+// disk returns a file system UUID with the given first byte, such as "aa".
 func disk(name string) btrfs.UUID {
 	id, err := btrfs.ParseUUID(name + "000000-0000-0000-0000-000000000000")
 	if err != nil {
@@ -22,8 +22,8 @@ func disk(name string) btrfs.UUID {
 	return id
 }
 
-// mounted reads "aa tank /mnt2/tank top used": a disk, its label ("-": none), where it
-// is mounted, and what else is known.
+// mounted parses a line such as "aa tank /mnt2/tank top ours": disk, label ("-" for none), mount
+// point and flags.
 func mounted(line string) btrfs.Mount {
 	f := strings.Fields(line)
 	m := btrfs.Mount{UUID: disk(f[0]), Label: strings.Trim(f[1], "-"), Path: f[2], ID: 1}
@@ -46,8 +46,8 @@ func mounted(line string) btrfs.Mount {
 
 func empty(path string, why error) btrfs.Mount { return btrfs.Mount{Path: path, Err: why} }
 
-// decided writes what was decided as "tank open /mnt2/tank", with the problem and the
-// hints below if there are any.
+// decided formats each result of Decide as "tank open /mnt2/tank", followed by any problem and
+// hints.
 func decided(f Facts) string {
 	f.Me, f.stateDir = "peer:us", "/var/lib/btrmesh"
 	var lines []string
@@ -71,7 +71,7 @@ func meaning(pairs ...string) (meant []Meant) {
 }
 
 // One pool is configured: tank=/mnt2/tank.
-func TestWhereAConfiguredPoolStands(t *testing.T) {
+func TestDecide_ConfiguredPool(t *testing.T) {
 	tank := []Place{{"tank", "/mnt2/tank"}}
 	for name, c := range map[string]struct {
 		there btrfs.Mount
@@ -86,15 +86,15 @@ func TestWhereAConfiguredPoolStands(t *testing.T) {
 		"read-only": {there: mounted("aa x /mnt2/tank top ours read-only"), want: `tank read-only /mnt2/tank
   pool tank is read-only: it can neither receive nor take snapshots
   sudo mount -o remount,rw /mnt2/tank
-  if that is refused, an error came before: sudo umount /mnt2/tank && sudo mount UUID=aa… /mnt2/tank`},
+  if that fails because of an earlier error: sudo umount /mnt2/tank && sudo mount UUID=aa… /mnt2/tank`},
 		"nothing is mounted": {there: empty("/mnt2/tank", &btrfs.UnmountedError{On: "/", Type: "ext4"}), want: `tank absent /mnt2/tank
   pool tank is not mounted: /mnt2/tank is a directory of the file system at /
   sudo mount DEVICE /mnt2/tank`},
 		"nothing is mounted, on btrfs": {there: empty("/mnt2/tank", &btrfs.UnmountedError{On: "/mnt2", Type: "btrfs"}), meant: meaning("tank=aa"), want: `tank absent /mnt2/tank
   pool tank is not mounted: /mnt2/tank is a directory of the file system at /mnt2
   sudo mount UUID=aa… /mnt2/tank
-  if that fails as a disk of it is lost: sudo mount -o degraded UUID=aa… /mnt2/tank
-  if the file system at /mnt2 is meant, start the daemon with --pool tank=/mnt2`},
+  if that fails because a disk is missing: sudo mount -o degraded UUID=aa… /mnt2/tank
+  to use the file system at /mnt2, start the daemon with --pool tank=/mnt2`},
 		"the system knows how to mount it": {there: empty("/mnt2/tank", fs.ErrNotExist), fstab: "/mnt2/tank", want: `tank absent /mnt2/tank
   pool tank is not mounted: there is no directory /mnt2/tank
   sudo mkdir -p /mnt2/tank && sudo mount /mnt2/tank`},
@@ -102,13 +102,13 @@ func TestWhereAConfiguredPoolStands(t *testing.T) {
   pool tank is not mounted: ext4 is mounted at /mnt2/tank, not btrfs
   sudo umount /mnt2/tank && sudo mount UUID=aa… /mnt2/tank`},
 		"another disk is there": {there: mounted("bb x /mnt2/tank top"), meant: meaning("tank=aa"), want: `tank absent /mnt2/tank
-  pool tank is not mounted: another file system is at /mnt2/tank (its file system is aa…, the one there is bb…)
+  pool tank is not mounted: another file system is at /mnt2/tank (expected aa…, found bb…)
   sudo umount /mnt2/tank && sudo mount UUID=aa… /mnt2/tank
-  if the disk that is there takes its place: sudo btrmesh pool adopt tank`},
+  to use the mounted disk instead: sudo btrmesh pool adopt tank`},
 		"a share of it is there": {there: mounted("aa x /mnt2/tank"), meant: meaning("tank=aa"), want: `tank absent /mnt2/tank
-  pool tank is not mounted: only another part of its file system is mounted, at /mnt2/tank, or .btrmesh was deleted there
-  mount what was mounted before, such as the top: sudo umount /mnt2/tank && sudo mount -o subvolid=5 UUID=aa… /mnt2/tank
-  if what is there is to be the pool from now on: sudo btrmesh pool adopt tank`},
+  pool tank is not mounted: a different subvolume is mounted at /mnt2/tank, or .btrmesh was deleted there
+  mount the original subvolume, such as the top level: sudo umount /mnt2/tank && sudo mount -o subvolid=5 UUID=aa… /mnt2/tank
+  to use the current mount as the pool: sudo btrmesh pool adopt tank`},
 		"another appliance used it last": {there: mounted("aa x /mnt2/tank top theirs"), want: `tank failed /mnt2/tank
   pool tank cannot be used: it was last used by another appliance, so nothing is written to it
   if the disk that holds /var/lib/btrmesh is not mounted: sudo mount -a && sudo systemctl restart btrmesh
@@ -131,10 +131,10 @@ func TestWhereAConfiguredPoolStands(t *testing.T) {
 	}
 }
 
-// Nothing is configured: what is mounted and has a label is a pool.
-func TestWhichMountsArePools(t *testing.T) {
+// Without configured pools, every labelled mount is a pool.
+func TestDecide_Discovery(t *testing.T) {
 	const share = `left out /mnt2/photos
-  /mnt2/photos is no pool, for only a part of the btrfs tank is mounted there, such as a share; to make it one: sudo mount -o subvolid=5 UUID=aa… DIRECTORY`
+  /mnt2/photos is not a pool because only part of the btrfs tank is mounted there, such as a share; to make it one: sudo mount -o subvolid=5 UUID=aa… DIRECTORY`
 	for name, c := range map[string]struct {
 		mounts []string
 		meant  []Meant
@@ -148,27 +148,27 @@ func TestWhichMountsArePools(t *testing.T) {
 		"the machine's own":         {mounts: []string{"aa nas /", "aa nas /home"}, want: "nas open /"},
 		"only a share, seen first":  {mounts: []string{"aa tank /mnt2/photos"}, want: share},
 		"only a share, of one in use": {mounts: []string{"aa tank /mnt2/photos"}, meant: meaning("tank=aa"), want: `tank absent /mnt2/photos
-  pool tank is not mounted: only another part of its file system is mounted, at /mnt2/photos, or .btrmesh was deleted there
-  mount what was mounted before, such as the top: sudo mount -o subvolid=5 UUID=aa… DIRECTORY
-  if what is there is to be the pool from now on: sudo btrmesh pool adopt tank`},
+  pool tank is not mounted: a different subvolume is mounted at /mnt2/photos, or .btrmesh was deleted there
+  mount the original subvolume, such as the top level: sudo mount -o subvolid=5 UUID=aa… DIRECTORY
+  to use the current mount as the pool: sudo btrmesh pool adopt tank`},
 		"no label": {mounts: []string{"aa - /x top"}, want: `left out /x
-  the btrfs at /x is no pool, for it has no label; to make it one: sudo btrfs filesystem label /x NAME`},
+  the btrfs at /x is not a pool because it has no label; to make it one: sudo btrfs filesystem label /x NAME`},
 		"two of one label":            {mounts: []string{"aa data /a top", "bb data /b top"}, want: "data-aa000000 open /a\ndata-bb000000 open /b"},
 		"one of them is in use":       {mounts: []string{"aa data /a top", "bb data /b top ours"}, meant: meaning("data=bb"), want: "data open /b\ndata-aa000000 open /a"},
 		"in use by its long name":     {mounts: []string{"aa data /a top ours"}, meant: meaning("data-aa000000=aa"), want: "data-aa000000 open /a"},
 		"two in use by one name":      {mounts: []string{"aa data /a top ours", "bb data /b top ours"}, meant: meaning("data=aa", "data=bb"), want: "data-aa000000 open /a\ndata-bb000000 open /b"},
 		"a new label changes no name": {mounts: []string{"aa films /a top ours"}, meant: meaning("data=aa"), want: "data open /a"},
 		"the one in use is not mounted": {mounts: []string{"aa data /a top"}, meant: meaning("data=bb"), want: `data absent
-  pool data is not mounted: its file system, bb…, is nowhere here
+  pool data is not mounted: its file system, bb…, was not found
   sudo mount UUID=bb… DIRECTORY
-  if that fails as a disk of it is lost: sudo mount -o degraded UUID=bb… DIRECTORY
-  if another disk is to take its place, mount it with the label data, then: sudo btrmesh pool adopt data
+  if that fails because a disk is missing: sudo mount -o degraded UUID=bb… DIRECTORY
+  to use a replacement disk, mount it with the label data, then: sudo btrmesh pool adopt data
 data-aa000000 open /a`},
 		"it was unmounted": {meant: meaning("data=bb"), before: []View{{Place: Place{"data", "/b"}, UUID: disk("bb")}}, want: `data absent /b
-  pool data is not mounted: its file system, bb…, is nowhere here
+  pool data is not mounted: its file system, bb…, was not found
   sudo mount UUID=bb… /b
-  if that fails as a disk of it is lost: sudo mount -o degraded UUID=bb… /b
-  if another disk is to take its place, mount it with the label data, then: sudo btrmesh pool adopt data`},
+  if that fails because a disk is missing: sudo mount -o degraded UUID=bb… /b
+  to use a replacement disk, mount it with the label data, then: sudo btrmesh pool adopt data`},
 	} {
 		f := Facts{meant: c.meant, before: c.before}
 		for _, line := range c.mounts {

@@ -11,8 +11,8 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// Received returns the newest sound snapshot of a replica that want takes, and the same as a
-// share that can be sent on. If there is none, the error is fs.ErrNotExist.
+// Received returns the newest intact replica snapshot that want accepts, both as a share that can
+// be relayed and as a snapshot. If there is none, the error wraps fs.ErrNotExist.
 func (p *Pool) Received(ctx context.Context, source, name string, want func(receive.Received) bool) (btrfs.Share, receive.Received, error) {
 	replica, _, err := p.Find(ctx, source, name)
 	if err != nil {
@@ -20,13 +20,16 @@ func (p *Pool) Received(ctx context.Context, source, name string, want func(rece
 	}
 	for _, got := range slices.Backward(replica.Snapshots) {
 		if got.Problem == "" && want(got) {
-			return btrfs.Share{Name: name, Path: replica.Path, ID: got.ID, UUID: got.UUID, ReadOnly: true, Received: true, Referenced: -1}, got, nil
+			return btrfs.Share{
+				Name: name, Path: replica.Path, ID: got.ID, UUID: got.UUID, ReadOnly: true,
+				Received: true, Referenced: -1,
+			}, got, nil
 		}
 	}
 	return btrfs.Share{}, receive.Received{}, fmt.Errorf("pool %s has no replica of %s: %w", p.Name, name, fs.ErrNotExist)
 }
 
-// Any takes each snapshot.
+// Any is a filter for [Pool.Received] that accepts every snapshot.
 func Any(receive.Received) bool { return true }
 
 // ForeignOf lists the snapshots of a share that other tools keep on its pool, newest first.
@@ -34,8 +37,8 @@ func (p *Pool) ForeignOf(ctx context.Context, share btrfs.UUID) ([]btrfs.Snapsho
 	return p.Foreign(ctx, func(snap btrfs.Snapshot) bool { return snap.ShareUUID == share })
 }
 
-// ForeignReceived lists what other tools have received on this pool of the snapshots that
-// are known by these UUIDs, newest first.
+// ForeignReceived lists the copies of the known snapshots that other tools received into this pool,
+// newest first.
 func (p *Pool) ForeignReceived(ctx context.Context, known []btrfs.UUID) ([]btrfs.Snapshot, error) {
 	return p.Foreign(ctx, func(snap btrfs.Snapshot) bool {
 		return snap.Origin != snap.UUID && slices.Contains(known, snap.Origin)

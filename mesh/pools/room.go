@@ -18,15 +18,16 @@ import (
 // ReservePercent is the part of a pool that no run may use.
 const ReservePercent = 5
 
+// Reserve returns the number of bytes that runs must leave free.
 func Reserve(s btrfs.Space) uint64 { return s.Total / 100 * ReservePercent }
 
-// Room is what a pool has for a run. All in bytes.
+// Room describes the space available to a run, in bytes.
 type Room struct {
 	Space btrfs.Space
 	Quota uint64 // of the grant; 0: none
-	Used  uint64 // of it, by what is committed
-	All   uint64 // of the pool, by what is committed of all sources; 0: none, or not known
-	Here  int64  // of the run's stream that an earlier attempt left on the pool
+	Used  uint64 // quota used by committed snapshots
+	All   uint64 // used by the committed snapshots of all sources; 0 if none or unknown
+	Here  int64  // already received by an earlier attempt at this stream
 }
 
 // Refuse returns nil when a stream of the estimated size fits into the pool above
@@ -36,18 +37,24 @@ func (r Room) Refuse(estimate int64) *wire.Refusal {
 	if r.Quota > 0 && (r.Used > r.Quota || need > r.Quota-r.Used) {
 		return &wire.Refusal{
 			Code: wire.QuotaExceeded,
-			Args: map[string]string{"used": control.IEC.Used(int64(r.Used), int64(r.Quota)), "need": control.Size(need), "enough": wholeUnits(r.Used + need)},
+			Args: map[string]string{
+				"used": control.IEC.Used(int64(r.Used), int64(r.Quota)), "need": control.Size(need),
+				"enough": wholeUnits(r.Used + need),
+			},
 		}
 	}
 	if rest := uint64(max(estimate-max(r.Here, 0), 0)); rest > r.free() {
-		no := &wire.Refusal{
+		refusal := &wire.Refusal{
 			Code: wire.NoSpace,
-			Args: map[string]string{"free": control.Size(r.Space.Free), "need": control.Size(rest), "reserve": fmt.Sprintf("%d%%", ReservePercent)},
+			Args: map[string]string{
+				"free": control.Size(r.Space.Free), "need": control.Size(rest),
+				"reserve": fmt.Sprintf("%d%%", ReservePercent),
+			},
 		}
 		if r.All > 0 {
-			no.Args["replicas"], no.Args["own"] = control.Size(r.All), control.Size(r.Used)
+			refusal.Args["replicas"], refusal.Args["own"] = control.Size(r.All), control.Size(r.Used)
 		}
-		return no
+		return refusal
 	}
 	return nil
 }
@@ -61,10 +68,10 @@ func wholeUnits(n uint64) string {
 	return fmt.Sprintf("%dG", (n+gib-1)/gib)
 }
 
-// free is what lies above the reserve.
+// free returns the free space above the reserve.
 func (r Room) free() uint64 { return r.Space.Free - min(Reserve(r.Space), r.Space.Free) }
 
-// granted is what is left of the quota, less what is here already.
+// granted returns the remaining quota, counting partly received data as used.
 func (r Room) granted() uint64 {
 	if r.Quota == 0 {
 		return math.MaxUint64
@@ -72,28 +79,27 @@ func (r Room) granted() uint64 {
 	return r.Quota - min(r.Quota, r.Used+uint64(max(r.Here, 0)))
 }
 
-// Most bounds what the rest of a stream may take, at least 1: what fits. What the
-// source announced does not bound it, for an honest stream may be longer: no tree
-// tells how often the kernel gives up to clone an extent. Who announces too little
-// gains nothing, for quota and reserve hold all the same.
+// Most returns the number of bytes that the rest of a stream may use, at least 1. It ignores the
+// source's estimate, which a valid stream can exceed when the kernel sends an extent instead of
+// cloning it. A low estimate cannot bypass the quota or the reserve.
 func (r Room) Most() int64 {
 	return int64(min(max(r.free(), 1), max(r.granted(), 1), math.MaxInt64))
 }
 
-// lookEvery is how often a run that receives looks at the room there is.
-const lookEvery = 100 * time.Millisecond
+// spaceCheckInterval is the interval between free space checks during a receive.
+const spaceCheckInterval = 100 * time.Millisecond
 
-// errReserve: others may have taken the room that a run would have had.
+// errReserve reports that free space fell below the reserve, possibly because of other writers.
 var errReserve = fmt.Errorf("nothing is left above the reserve: %w", sendstream.ErrTooMuch)
 
-// Receive is that of the replicas. It also gives sendstream.ErrTooMuch as soon as the pool has
-// nothing above its reserve any more, whoever took it. The other runs wait until this one has
-// given back its part, and then look again.
+// Receive wraps Replicas.Receive and fails with sendstream.ErrTooMuch once free space falls below
+// the reserve for any reason. Other runs wait until the failed run has freed its data before they
+// check again.
 func (p *Pool) Receive(ctx context.Context, s receive.Spec, r io.Reader) (receive.Received, error) {
 	isOver := false
-	look := func() error {
+	check := func() error {
 		select {
-		case p.looking <- struct{}{}:
+		case p.spaceLock <- struct{}{}:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -101,27 +107,27 @@ func (p *Pool) Receive(ctx context.Context, s receive.Spec, r io.Reader) (receiv
 		if isOver = err == nil && space.Free < Reserve(space); isOver {
 			return errReserve
 		}
-		<-p.looking
+		<-p.spaceLock
 		return err
 	}
 	defer func() {
 		if isOver {
-			<-p.looking
+			<-p.spaceLock
 		}
 	}()
-	return p.Replicas.Receive(ctx, s, &watched{Reader: r, look: look, last: time.Now()})
+	return p.Replicas.Receive(ctx, s, &checkingReader{Reader: r, check: check, last: time.Now()})
 }
 
-// watched is a stream that ends when look fails.
-type watched struct {
+// checkingReader is a reader that calls check periodically and fails if it does.
+type checkingReader struct {
 	io.Reader
-	look func() error
-	last time.Time
+	check func() error
+	last  time.Time
 }
 
-func (w *watched) Read(b []byte) (int, error) {
-	if time.Since(w.last) >= lookEvery {
-		if err := w.look(); err != nil {
+func (w *checkingReader) Read(b []byte) (int, error) {
+	if time.Since(w.last) >= spaceCheckInterval {
+		if err := w.check(); err != nil {
 			return 0, err
 		}
 		w.last = time.Now()
@@ -129,18 +135,21 @@ func (w *watched) Read(b []byte) (int, error) {
 	return w.Reader.Read(b)
 }
 
-// Exceeded is the refusal of a stream that turned out to take more than there was, of the
-// quota or else of the pool; err is how it ended.
+// Exceeded returns the refusal for a stream that ended with err after exceeding the quota or the
+// free space.
 func (r Room) Exceeded(err error) *wire.Refusal {
 	if r.granted() < r.free() && !errors.Is(err, errReserve) {
 		return &wire.Refusal{
 			Code: wire.QuotaExceeded,
-			Text: fmt.Sprintf("%s of %s granted were used; this run brought more than the rest. What was received is removed again", control.Size(r.Used), control.Size(r.Quota)),
+			Text: fmt.Sprintf("%s of %s granted were used; this run exceeded the remainder. The partial data is discarded",
+				control.Size(r.Used), control.Size(r.Quota)),
 		}
 	}
 	return &wire.Refusal{
 		Code: wire.NoSpace,
-		Text: fmt.Sprintf("%s were free when the run began and the reserve is %d%%; what it brought, and others wrote, was more. What was received is removed again", control.Size(r.Space.Free), ReservePercent),
+		Text: fmt.Sprintf("%s were free when the run began and the reserve is %d%%; "+
+			"this run and other writers used up the available space. The partial data is discarded",
+			control.Size(r.Space.Free), ReservePercent),
 	}
 }
 

@@ -9,12 +9,12 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestStreamMayTakeWhatFits(t *testing.T) {
+func TestRoom_StreamLimit(t *testing.T) {
 	pool := btrfs.Space{Total: 1000, Free: 500}
 	for name, c := range map[string]struct {
-		room Room
-		most int64
-		code wire.RefusalCode // when more comes
+		room  Room
+		limit int64
+		code  wire.RefusalCode // when the stream exceeds the limit
 	}{
 		"above the reserve":        {Room{Space: pool}, 450, wire.NoSpace},
 		"of the quota":             {Room{Space: pool, Quota: 200, Used: 80}, 120, wire.QuotaExceeded},
@@ -25,8 +25,8 @@ func TestStreamMayTakeWhatFits(t *testing.T) {
 		"nothing is left of quota": {Room{Space: pool, Quota: 10, Used: 11}, 1, wire.QuotaExceeded},
 		"an enormous pool":         {Room{Space: btrfs.Space{Free: math.MaxUint64}}, math.MaxInt64, wire.NoSpace},
 	} {
-		if got := c.room.Most(); got != c.most {
-			t.Errorf("%s: %d bytes, want %d", name, got, c.most)
+		if got := c.room.Most(); got != c.limit {
+			t.Errorf("%s: %d bytes, want %d", name, got, c.limit)
 		}
 		if got := c.room.Exceeded(sendstream.ErrTooMuch); got.Code != c.code {
 			t.Errorf("%s: %v, want %v", name, got, c.code)
@@ -37,25 +37,25 @@ func TestStreamMayTakeWhatFits(t *testing.T) {
 	}
 }
 
-func TestResumedRunNeedsTheRestOnly(t *testing.T) {
+func TestRoom_ResumeNeedsOnlyRemainder(t *testing.T) {
 	pool := btrfs.Space{Total: 1000, Free: 200}
-	if no := (Room{Space: pool, Here: 600}).Refuse(700); no != nil {
-		t.Errorf("refused: %v", no)
+	if refusal := (Room{Space: pool, Here: 600}).Refuse(700); refusal != nil {
+		t.Errorf("refused: %v", refusal)
 	}
-	if no := (Room{Space: pool}).Refuse(700); no == nil {
-		t.Error("not refused from its beginning")
+	if refusal := (Room{Space: pool}).Refuse(700); refusal == nil {
+		t.Error("the same stream was accepted without a resume")
 	}
-	if no := (Room{Space: pool, Quota: 650, Here: 600}).Refuse(700); no == nil || no.Code != wire.QuotaExceeded {
-		t.Errorf("beyond the quota: %v", no)
+	if refusal := (Room{Space: pool, Quota: 650, Here: 600}).Refuse(700); refusal == nil || refusal.Code != wire.QuotaExceeded {
+		t.Errorf("beyond the quota: %v", refusal)
 	}
 }
 
-func TestWhatTakesTheSpaceIsToldIfItIsKnown(t *testing.T) {
+func TestRoom_RefusalReportsUsage(t *testing.T) {
 	pool := btrfs.Space{Total: 1000, Free: 200}
-	if no := (Room{Space: pool, Used: 100, All: 700}).Refuse(700); no.Args["replicas"] != "700 B" || no.Args["own"] != "100 B" {
-		t.Errorf("told is %v", no.Args)
+	if refusal := (Room{Space: pool, Used: 100, All: 700}).Refuse(700); refusal.Args["replicas"] != "700 B" || refusal.Args["own"] != "100 B" {
+		t.Errorf("args = %v", refusal.Args)
 	}
-	if no := (Room{Space: pool}).Refuse(700); no.Args["replicas"] != "" {
-		t.Errorf("told is %v, though nobody knows", no.Args)
+	if refusal := (Room{Space: pool}).Refuse(700); refusal.Args["replicas"] != "" {
+		t.Errorf("args = %v, want no usage", refusal.Args)
 	}
 }

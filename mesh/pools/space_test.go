@@ -7,7 +7,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestRoomForKeepsTheReserveAndTheQuota(t *testing.T) {
+func TestRoom_EnforcesReserveAndQuota(t *testing.T) {
 	pool := btrfs.Space{Total: 1000, Free: 500} // of which 50 are the reserve
 	for name, c := range map[string]struct {
 		estimate    int64
@@ -25,14 +25,14 @@ func TestRoomForKeepsTheReserveAndTheQuota(t *testing.T) {
 		"an enormous quota":  {451, 1 << 63, 0, wire.NoSpace},
 		"an enormous amount": {1<<63 - 1, 0, 0, wire.NoSpace},
 	} {
-		no := Room{Space: pool, Quota: c.quota, Used: c.used}.Refuse(c.estimate)
-		if no == nil && c.want != "" || no != nil && no.Code != c.want {
-			t.Errorf("%s: %v, want %s", name, no, c.want)
+		refusal := Room{Space: pool, Quota: c.quota, Used: c.used}.Refuse(c.estimate)
+		if refusal == nil && c.want != "" || refusal != nil && refusal.Code != c.want {
+			t.Errorf("%s: %v, want %s", name, refusal, c.want)
 		}
 	}
 }
 
-func TestTheReserveIsATwentiethOfThePool(t *testing.T) {
+func TestReserve_FivePercent(t *testing.T) {
 	for total, want := range map[uint64]uint64{0: 0, 99: 0, 1000: 50, 1 << 40: (1 << 40) / 100 * 5} {
 		if got := Reserve(btrfs.Space{Total: total}); got != want {
 			t.Errorf("reserve of %d is %d, want %d", total, got, want)

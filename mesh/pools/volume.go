@@ -10,7 +10,7 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// Shares is what the engine asks of a pool about its shares, and the disks they are on.
+// Shares provides access to a pool's shares and the state of its disks.
 type Shares interface {
 	Shares(ctx context.Context) ([]btrfs.Share, error)
 	Share(ctx context.Context, name string) (btrfs.Share, error)
@@ -18,14 +18,13 @@ type Shares interface {
 	Warnings(ctx context.Context, share btrfs.Share) ([]string, error)
 	Freeze(ctx context.Context, share btrfs.Share) error
 	Thaw(ctx context.Context, share btrfs.Share) error
-	Changed(ctx context.Context, share btrfs.Share, since btrfs.Snapshot, most int) ([]btrfs.ChangedFile, int, error)
+	Changed(ctx context.Context, share btrfs.Share, since btrfs.Snapshot, limit int) ([]btrfs.ChangedFile, int, error)
 	Referenced() (map[uint64]int64, error)
 	Space() (btrfs.Space, error)
 	Health() (btrfs.Health, error)
 }
 
-// Snapshots is what the engine asks of a pool about source snapshots and the
-// tasks that hold them.
+// Snapshots manages a pool's source snapshots and the holds that tasks have on them.
 type Snapshots interface {
 	Snapshot(ctx context.Context, share btrfs.Share, task string, at time.Time) (btrfs.Snapshot, error)
 	Snapshots(ctx context.Context) ([]btrfs.Snapshot, error)
@@ -36,12 +35,12 @@ type Snapshots interface {
 	SweepSnapshots(ctx context.Context) ([]string, error)
 }
 
-// Source is what the engine asks of a pool it sends from.
+// Source plans send streams from a pool.
 type Source interface {
 	Plan(ctx context.Context, r btrfs.SendRequest) (btrfs.Plan, error)
 }
 
-// Replicas is what the engine asks of a pool it receives into.
+// Replicas receives and manages the replicas in a pool.
 type Replicas interface {
 	Receive(ctx context.Context, s receive.Spec, r io.Reader) (receive.Received, error)
 	Replicas(ctx context.Context) ([]receive.Replica, error)
@@ -49,17 +48,17 @@ type Replicas interface {
 	Delete(ctx context.Context, replica receive.Replica, snapshot receive.Received) error
 	DeleteAll(ctx context.Context, replica receive.Replica) error
 	Restore(ctx context.Context, snapshot receive.Received, name string) error
-	Try(ctx context.Context, snapshot receive.Received, look func(root *os.File) error) error
+	Try(ctx context.Context, snapshot receive.Received, check func(root *os.File) error) error
 	Promote(ctx context.Context, replica receive.Replica, snapshot receive.Received, name string) (receive.Promotion, error)
 	Sweep(ctx context.Context) ([]string, error)
 }
 
-// Checkpoints is what the engine asks of a pool about receives that were cut.
+// Checkpoints lists the resume points of interrupted receives.
 type Checkpoints interface {
 	Checkpoints(ctx context.Context, source, share string) ([]receive.Checkpoint, error)
 }
 
-// Opened is what the engine asks of a pool that it has open.
+// Opened is the handle of an open pool.
 type Opened interface {
 	MountID() uint64
 	ReadOnly() bool
@@ -69,9 +68,8 @@ type Opened interface {
 	Close() error
 }
 
-// Pool is one pool in use: its name here, its identity, and what can be done
-// with it. A pool on disk and the fake of the tests differ in the interfaces
-// alone.
+// Pool is an open pool with its local name, identity and operations. Tests substitute fakes for the
+// interfaces.
 type Pool struct {
 	Name string
 	Path string
@@ -83,5 +81,5 @@ type Pool struct {
 	Checkpoints
 	Opened
 
-	looking chan struct{} // held by the run that looks whether there is room, and by one that has none until it has ended
+	spaceLock chan struct{} // held during a space check; a run that fails the check holds it until it ends
 }

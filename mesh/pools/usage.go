@@ -12,55 +12,53 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// life is a file system that was used as a pool since the daemon began, whether its
-// disk is there or not. It is open only while somebody uses it, for with a file open in
-// it, it could not be unmounted. The lock on it goes the same way: of two daemons on one
-// pool, neither sweeps what the other is at.
-type life struct {
-	turn  chan struct{} // held by who opens or closes the pool; it guards these:
-	open  *opened       // nil while nobody uses it
-	swept bool          // since it could last be written to
+// poolUsage tracks a file system that has been used as a pool since the daemon started, even while
+// it is unmounted. The pool is open only while in use, because an open file prevents unmounting.
+// Its lock is held for the same time, so that a second daemon cannot sweep away work in progress.
+type poolUsage struct {
+	turn  chan struct{} // lock held to open or close the pool; guards the fields below
+	open  *opened       // nil while unused
+	swept bool          // cleaned up since the pool last became writable
 }
 
-// opened is a pool with those who have it open. Each is called when it is gone.
+// opened is an open pool and its users' cancel functions, which are called if it is unmounted.
 type opened struct {
 	*Pool
 	users map[*context.CancelCauseFunc]bool
 }
 
-// is tells whether o is what was seen mounted.
+// is reports whether o belongs to the given mount.
 func (o *opened) is(seen btrfs.Mount) bool { return o.UUID == seen.UUID && o.MountID() == seen.ID }
 
-func (p *Set) life(id btrfs.UUID) *life {
+func (p *Set) poolUsage(id btrfs.UUID) *poolUsage {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.lives[id] == nil {
-		p.lives[id] = &life{turn: make(chan struct{}, 1)}
+	if p.usages[id] == nil {
+		p.usages[id] = &poolUsage{turn: make(chan struct{}, 1)}
 	}
-	return p.lives[id]
+	return p.usages[id]
 }
 
-// Use opens a pool to send from it or to receive into it, until leave is called. If it
-// is unmounted meanwhile, gone is called with the reason. The error is a *poolError, or
-// the end of ctx.
+// Use opens a pool for sending or receiving until leave is called. If the pool is unmounted in the
+// meantime, gone is called with the reason. The error is an *Error or the cause of ctx.
 func (p *Set) Use(ctx context.Context, v View, gone context.CancelCauseFunc) (pool *Pool, leave func(), err error) {
-	if v.State != control.PoolOpen { // it may just have come
+	if v.State != control.PoolOpen { // it may have just been mounted
 		p.Decide()
 		v = p.Of(v.UUID, v.Name)
 	}
 	return p.enter(ctx, v, gone, true)
 }
 
-// Look is use for who changes nothing.
+// Look is like Use, but for read-only access.
 func (p *Set) Look(ctx context.Context, v View) (pool *Pool, leave func(), err error) {
 	return p.enter(ctx, v, func(error) {}, false)
 }
 
-// Claim makes a pool this appliance's before the first task or grant is about it, and
-// returns it with its UUID. A dry run finds out whether it could.
+// Claim marks a pool as owned by this appliance before the first task or grant refers to it, and
+// returns the view with its UUID. A dry run only checks that the pool is usable.
 func (p *Set) Claim(ctx context.Context, v View, dry bool) (View, error) {
 	switch {
-	case isMeant(v.UUID, p.Meant()): // it is, mounted or not
+	case isReferenced(v.UUID, p.Meant()): // already claimed, even if unmounted
 		return v, nil
 	case dry && v.Usable(true):
 		return v, nil
@@ -76,12 +74,12 @@ func (p *Set) Claim(ctx context.Context, v View, dry bool) (View, error) {
 	return v, pool.Claim(p.Me)
 }
 
-// enter opens the pool for one more user, if it stands as v says.
+// enter opens the pool and registers a user. It refreshes v once if v is out of date.
 func (p *Set) enter(ctx context.Context, v View, gone context.CancelCauseFunc, write bool) (*Pool, func(), error) {
 	if !v.Usable(write) {
 		return nil, nil, &Error{v}
 	}
-	l := p.life(v.UUID)
+	l := p.poolUsage(v.UUID)
 	select {
 	case l.turn <- struct{}{}:
 		defer func() { <-l.turn }()
@@ -89,13 +87,13 @@ func (p *Set) enter(ctx context.Context, v View, gone context.CancelCauseFunc, w
 		return nil, nil, context.Cause(ctx)
 	}
 	defer func() { p.closeIdle(l, l.open) }()
-	for again := false; !p.reach(l, v); again = true {
+	for again := false; !p.ensureOpen(l, v); again = true {
 		if again {
 			return nil, nil, &Error{v.Absent(unmounted, v.Mount)}
 		}
 		p.Decide()
 		v = p.Of(v.UUID, v.Name)
-		p.letGo(l, v)
+		p.dropIfUnmounted(l, v)
 		if !v.Usable(write) {
 			return nil, nil, &Error{v}
 		}
@@ -110,25 +108,24 @@ func (p *Set) enter(ctx context.Context, v View, gone context.CancelCauseFunc, w
 	return pool.Pool, func() { p.leave(l, pool, &gone) }, nil
 }
 
-// reach opens the pool unless somebody has it open. It is false if it does not stand as v
-// says any more.
-func (p *Set) reach(l *life, v View) bool {
+// ensureOpen opens the pool unless it is already open, and reports whether it still matches v.
+func (p *Set) ensureOpen(l *poolUsage, v View) bool {
 	if l.open == nil {
 		pool, err := p.Open(v.Place)
 		if err != nil {
-			return false // the next look tells why
+			return false // the next Decide reports the cause
 		}
-		pool.looking = make(chan struct{}, 1)
+		pool.spaceLock = make(chan struct{}, 1)
 		l.open = &opened{pool, map[*context.CancelCauseFunc]bool{}}
 	}
 	return l.open.is(v.There) && l.open.ReadOnly() == v.There.ReadOnly
 }
 
-// prepare locks an open pool that is this appliance's, and puts it in order if it could
-// not be written to before. Into another one nobody has been let yet.
-func (p *Set) prepare(ctx context.Context, l *life, v View) error {
+// prepare locks a pool that this appliance owns and cleans it up if it has just become writable. It
+// skips unclaimed pools, which no run has written to.
+func (p *Set) prepare(ctx context.Context, l *poolUsage, v View) error {
 	claimed := v.There.Owner == p.Me || l.swept // the view can be older than the claim
-	if !claimed && !isMeant(v.UUID, p.Meant()) {
+	if !claimed && !isReferenced(v.UUID, p.Meant()) {
 		return nil
 	}
 	if err := l.open.Claim(p.Me); err != nil || l.swept {
@@ -136,24 +133,23 @@ func (p *Set) prepare(ctx context.Context, l *life, v View) error {
 	}
 	sweep(ctx, l.open.Pool, p.Log)
 	p.Ready(ctx, l.open.Pool)
-	l.swept = ctx.Err() == nil // else the next one finishes it
+	l.swept = ctx.Err() == nil // if cancelled, the next user sweeps again
 	return nil
 }
 
-// unmounted is why a run ends that is using a pool.
+// unmounted is the reason given to runs whose pool disappears.
 const unmounted = "it was unmounted"
 
-// release lets go of a pool that does not stand as before.
+// release calls dropIfUnmounted with the pool's lock held.
 func (p *Set) release(v View) {
-	l := p.life(v.UUID)
+	l := p.poolUsage(v.UUID)
 	l.turn <- struct{}{}
 	defer func() { <-l.turn }()
-	p.letGo(l, v)
+	p.dropIfUnmounted(l, v)
 }
 
-// letGo tells those who have the pool open that it is gone, if it is. The last of them
-// closes it.
-func (p *Set) letGo(l *life, v View) {
+// dropIfUnmounted cancels the pool's users if its mount is gone. The last user to leave closes the pool.
+func (p *Set) dropIfUnmounted(l *poolUsage, v View) {
 	l.swept = l.swept && v.State == control.PoolOpen
 	if l.open == nil || l.open.is(v.There) {
 		return
@@ -166,14 +162,14 @@ func (p *Set) letGo(l *life, v View) {
 }
 
 // leave ends one use. With the last one, the pool is closed.
-func (p *Set) leave(l *life, pool *opened, user *context.CancelCauseFunc) {
+func (p *Set) leave(l *poolUsage, pool *opened, user *context.CancelCauseFunc) {
 	l.turn <- struct{}{}
 	defer func() { <-l.turn }()
 	delete(pool.users, user)
 	p.closeIdle(l, pool)
 }
 
-func (p *Set) closeIdle(l *life, pool *opened) {
+func (p *Set) closeIdle(l *poolUsage, pool *opened) {
 	if pool == nil || len(pool.users) > 0 {
 		return
 	}
@@ -185,9 +181,8 @@ func (p *Set) closeIdle(l *life, pool *opened) {
 	}
 }
 
-// sweep removes what interrupted runs left in staging and among the snapshots,
-// before the pool is used.
-// What cannot be removed now is harmless: staging is never visible as a replica.
+// sweep removes the staging data and snapshots left by interrupted runs. Failures are harmless,
+// because staging data is never visible as a replica.
 func sweep(ctx context.Context, pool *Pool, log *slog.Logger) {
 	pool.LayBy()
 	done, err := pool.Sweep(ctx)
@@ -202,11 +197,10 @@ func sweep(ctx context.Context, pool *Pool, log *slog.Logger) {
 	}
 }
 
-// Snapshots are also held by what is no task, while it lasts. The names begin with a
-// point, as that of no task does.
+// Names of temporary snapshot holders. The leading dot distinguishes them from tasks.
 const (
 	DryTask = ".dry-run"
-	Reader  = ".reader-" // and a number: of who compares a replica with it
+	Reader  = ".reader-" // followed by a number; held while a replica is verified
 )
 
 // sweepHolds releases the snapshots that dry runs and readers held when they were
