@@ -7,9 +7,9 @@ const (
 	CodeGoodbye    uint64 = 1 // connection: the daemon is stopping
 	CodeRemoved    uint64 = 2 // connection: the peer is not, or no longer, a member
 	CodeSuperseded uint64 = 3 // connection: another one to the same peer took over
-	CodeCrowded    uint64 = 4 // connection: the peer has too many of them
-	CodeProtocol   uint64 = 5 // both: what was read is not of this protocol
-	CodeCancelled  uint64 = 6 // both: the caller lost interest
-	CodeUnknown    uint64 = 7 // stream: a lane of a session that does not exist
+	CodeCrowded    uint64 = 4 // connection: the peer has too many connections
+	CodeProtocol   uint64 = 5 // both: protocol violation
+	CodeCancelled  uint64 = 6 // both: the caller cancelled
+	CodeUnknown    uint64 = 7 // stream: data connection for an unknown session
 	CodeFailed     uint64 = 8 // stream: the session it belongs to has failed
 )

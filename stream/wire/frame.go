@@ -8,7 +8,7 @@ import (
 
 // A frame on a bidirectional stream:
 //
-//	u32 length, big endian, 1..MaxFrame: of what follows
+//	u32 length, big endian, 1..maxFrame, counting type and body
 //	u8  type
 //	CBOR
 const (
@@ -19,6 +19,7 @@ const (
 // frameType names the message in a frame.
 type frameType uint8
 
+// Frame types.
 const (
 	typeHello     frameType = 1
 	typeOffer     frameType = 2
@@ -40,12 +41,13 @@ const (
 	typeRecords   frameType = 49
 )
 
-// Frame is one decoded frame; body is owned by whoever holds the frame.
+// Frame is a frame read from a stream. It owns its body.
 type Frame struct {
 	Kind frameType
 	body []byte
 }
 
+// Size returns the encoded size of f in bytes.
 func (f Frame) Size() int { return frameHead + len(f.body) }
 
 // AppendFrame adds the frame of m to dst. It fails only if m is too large.
@@ -101,7 +103,7 @@ func Parse[T Message](f Frame) (T, error) {
 		return m, &r
 	}
 	if f.Kind != m.frameType() {
-		return m, fmt.Errorf("frame type %d where %d belongs: %w", f.Kind, m.frameType(), ErrBadStream)
+		return m, fmt.Errorf("got frame type %d, want %d: %w", f.Kind, m.frameType(), ErrBadStream)
 	}
 	if err := decode(f.body, &m); err != nil {
 		return m, fmt.Errorf("decode %T: %w: %w", m, ErrBadStream, err)
@@ -112,7 +114,7 @@ func Parse[T Message](f Frame) (T, error) {
 	return m, nil
 }
 
-// NoEOF turns an end that came too early into io.ErrUnexpectedEOF.
+// NoEOF converts io.EOF to io.ErrUnexpectedEOF.
 func NoEOF(err error) error {
 	if err == io.EOF { //nolint:errorlint // Read returns io.EOF itself
 		return io.ErrUnexpectedEOF

@@ -22,17 +22,17 @@ type Join struct {
 type JoinHello struct {
 	Name    string  `cbor:"1,keyasint"`
 	Version string  `cbor:"2,keyasint"`
-	Mesh    bytes32 `cbor:"5,keyasint"` // it is in; zero: none
+	Mesh    bytes32 `cbor:"5,keyasint"` // the joiner's current mesh, or zero
 	Members int     `cbor:"6,keyasint"` // of that mesh, the joiner included
 }
 
-// JoinRequest is what the inviter's handler decides on: the joiner's message
-// with what the connection proves.
+// JoinRequest is the input to the inviter's handler: the joiner's message and the identity that the
+// connection authenticated.
 type JoinRequest struct {
 	JoinHello
 	Peer     certs.ID          // proven by the handshake
-	Key      ed25519.PublicKey // the one Peer is the hash of
-	Remote   netip.AddrPort    // where the joiner is
+	Key      ed25519.PublicKey // Peer is the hash of this key
+	Remote   netip.AddrPort    // the joiner's address
 	InviteID bytes5
 	Exporter []byte  // certs.ExportPairing of this connection
 	Proof    bytes32 // to be compared with certs.ProofKey.Joiner
@@ -48,8 +48,8 @@ type JoinAnswer struct {
 	Time      time.Time `cbor:"5,keyasint"`  // the inviter's wall clock
 	Granted   []string  `cbor:"6,keyasint"`  // pools the joiner may write into, <= 64
 	Admission []byte    `cbor:"8,keyasint"`  // signed by the inviter, the joiner's consent missing; <= 1 KiB
-	Records   [][]byte  `cbor:"-"`           // all of the mesh; each <= 1 KiB, <= 4 MiB together
-	Held      []bytes32 `cbor:"9,keyasint"`  // removals among them that do not count yet, <= 256
+	Records   [][]byte  `cbor:"-"`           // all membership records; each <= 1 KiB, <= 4 MiB in total
+	Held      []bytes32 `cbor:"9,keyasint"`  // removals in Records that are not yet in effect, <= 256
 	Vouched   []bytes32 `cbor:"10,keyasint"` // removals among them that came from members, <= 256
 }
 
@@ -59,7 +59,7 @@ type Stored struct {
 	Consent []byte `cbor:"1,keyasint"` // the joiner's signature over the admission: 64 bytes, or none
 }
 
-// Confirmed says that the inviter has done so too: inviter → joiner.
+// Confirmed reports that the inviter has also stored the membership (inviter → joiner).
 type Confirmed struct{}
 
 func (Join) frameType() frameType       { return typeJoin }
@@ -67,6 +67,7 @@ func (JoinAnswer) frameType() frameType { return typeJoined }
 func (Stored) frameType() frameType     { return typeStored }
 func (Confirmed) frameType() frameType  { return typeConfirmed }
 
+// Check validates the decoded fields.
 func (j Join) Check() error {
 	if j.Hello.Members < 0 {
 		return fmt.Errorf("%d members", j.Hello.Members)
@@ -74,11 +75,13 @@ func (j Join) Check() error {
 	return checkNames(j.Hello.Name, j.Hello.Version)
 }
 
+// Check validates the decoded fields.
 func (a JoinAnswer) Check() error {
 	return errors.Join(checkNames(a.Name, a.Version), checkList(a.Granted, maxListed),
 		Within("admission", len(a.Admission), MaxRecord), Within("removals", max(len(a.Held), len(a.Vouched)), maxRulings))
 }
 
+// Check validates the decoded fields.
 func (s Stored) Check() error {
 	if n := len(s.Consent); n != 0 && n != ed25519.SignatureSize {
 		return fmt.Errorf("consent of %d bytes", n)
@@ -86,4 +89,5 @@ func (s Stored) Check() error {
 	return nil
 }
 
+// Check always returns nil.
 func (Confirmed) Check() error { return nil }

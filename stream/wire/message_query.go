@@ -8,8 +8,8 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Query is one question between members, on a stream of kind query: asker →
-// asked. The answer is an Answer or a Refusal.
+// Query is a request from one member to another on a KindQuery stream. The reply is an Answer or a
+// Refusal.
 type Query struct {
 	Kind uint8  `cbor:"1,keyasint"`
 	Body []byte `cbor:"2,keyasint"` // CBOR, <= 60 KiB
@@ -18,13 +18,13 @@ type Query struct {
 // The kinds of query.
 const (
 	QueryInfo      uint8 = 1 // asks for an Info; no body
-	QueryStatus    uint8 = 2 // bodies are the engine's; a long answer is asked for page by page
+	QueryStatus    uint8 = 2 // the engine defines the bodies; long answers are paginated
 	QueryPing      uint8 = 3 // answered by the Endpoint itself; no bodies
-	QueryReturn    uint8 = 4 // asks for a snapshot that the asker sent; a Return, answered by a Returned
+	QueryReturn    uint8 = 4 // requests a snapshot back; a Return, answered by a Returned
 	QueryInventory uint8 = 5 // an InventoryRequest, answered by an InventoryPage; older daemons refuse it as unknown
 )
 
-// Answer is the reply to a Query: asked → asker.
+// Answer is the reply to a Query.
 type Answer struct {
 	Body []byte `cbor:"1,keyasint"` // CBOR, <= 60 KiB
 }
@@ -34,19 +34,19 @@ type Info struct {
 	Name      string     `cbor:"1,keyasint"`
 	Version   string     `cbor:"2,keyasint"`
 	Protocol  Range      `cbor:"3,keyasint"`
-	Time      time.Time  `cbor:"4,keyasint"` // the asked appliance's wall clock
+	Time      time.Time  `cbor:"4,keyasint"` // the responder's wall clock
 	ServiceOn bool       `cbor:"5,keyasint"`
 	Pools     []PoolInfo `cbor:"6,keyasint"` // <= 64
-	Machines  []Machine  `cbor:"7,keyasint"` // that use the asker's key, if there are several; <= 64
+	Machines  []Machine  `cbor:"7,keyasint"` // set if several machines use the requester's key; <= 64
 }
 
-// Machine is one start of a daemon, which others may have the key of.
+// Machine identifies one daemon process among several that may share a key.
 type Machine struct {
 	Instance Bytes16 `cbor:"1,keyasint"` // as in Link
 	Address  string  `cbor:"2,keyasint"` // host:port
 }
 
-// PoolInfo describes a pool of the asked appliance to the asker.
+// PoolInfo describes one of the responder's pools.
 type PoolInfo struct {
 	Name     string     `cbor:"1,keyasint"`
 	UUID     btrfs.UUID `cbor:"2,keyasint"`
@@ -55,31 +55,35 @@ type PoolInfo struct {
 	Profile  string     `cbor:"5,keyasint"` // of the data: single, raid1, …
 	ReadOnly bool       `cbor:"6,keyasint"`
 	Grant    GrantInfo  `cbor:"7,keyasint"`
-	Problem  string     `cbor:"8,keyasint,omitempty"` // why it cannot be used now; empty: it can
+	Problem  string     `cbor:"8,keyasint,omitempty"` // why the pool is unusable; empty if usable
 }
 
-// GrantInfo is what the asker may do with a pool.
+// GrantInfo describes the requester's access to a pool.
 type GrantInfo struct {
 	Granted bool     `cbor:"1,keyasint"`
 	Quota   uint64   `cbor:"2,keyasint"` // bytes, 0: none
 	Used    uint64   `cbor:"3,keyasint"` // bytes
 	Shares  []string `cbor:"4,keyasint"` // <= 64; empty: any
 
-	Promoted []btrfs.UUID `cbor:"5,keyasint,omitempty"` // shares of the asker whose place a replica has taken there
+	Promoted []btrfs.UUID `cbor:"5,keyasint,omitempty"` // the requester's shares whose replicas were promoted
 }
 
 func (Query) frameType() frameType  { return typeQuery }
 func (Answer) frameType() frameType { return typeAnswer }
 
+// Check validates the decoded fields.
 func (q Query) Check() error { return Within("body", len(q.Body), maxBody) }
 
+// Check validates the decoded fields.
 func (a Answer) Check() error { return Within("body", len(a.Body), maxBody) }
 
+// Check validates the decoded fields.
 func (i Info) Check() error {
-	return errors.Join(checkNames(i.Name, i.Version), Within("pools", len(i.Pools), maxListed), Within("machines", len(i.Machines), maxListed))
+	return errors.Join(checkNames(i.Name, i.Version), Within("pools", len(i.Pools), maxListed),
+		Within("machines", len(i.Machines), maxListed))
 }
 
-// content is what the body of a Query or an Answer holds: Info, Return or Returned.
+// content is the decoded body of a Query or an Answer, such as Info.
 type content interface{ Check() error }
 
 // BodyOf encodes c. It fails if that exceeds 60 KiB.

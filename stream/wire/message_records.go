@@ -10,12 +10,12 @@ import (
 const (
 	MaxRecord      = 1 << 10 // bytes
 	MaxRecordBytes = 4 << 20
-	recordsAtOnce  = 512      // per frame
-	recordsInFrame = 60 << 10 // bytes
+	maxPageRecords = 512      // per frame
+	maxPageBytes   = 60 << 10 // bytes
 )
 
-// RecordPage carries records: either end of an exchange, and inviter → joiner
-// after joined; <= 62 KiB. Pages follow each other until one says that there is no more.
+// RecordPage carries membership records (<= 62 KiB), in either direction during an exchange and
+// from inviter to joiner after JoinAnswer. More is false on the last page.
 type RecordPage struct {
 	Records [][]byte `cbor:"1,keyasint"` // each <= 1 KiB, <= 512 of them
 	More    bool     `cbor:"2,keyasint"`
@@ -23,13 +23,13 @@ type RecordPage struct {
 
 func (RecordPage) frameType() frameType { return typeRecords }
 
-// RecordPages cuts records into frames, the last of them perhaps empty.
+// RecordPages splits records into pages that each fit a frame. The last page may be empty.
 func RecordPages(records [][]byte) iter.Seq[RecordPage] {
 	return func(yield func(RecordPage) bool) {
 		var page RecordPage
 		bytes := 0
 		for _, r := range records {
-			if bytes+len(r) > recordsInFrame || len(page.Records) == recordsAtOnce {
+			if bytes+len(r) > maxPageBytes || len(page.Records) == maxPageRecords {
 				page.More = true
 				if !yield(page) {
 					return
@@ -43,6 +43,7 @@ func RecordPages(records [][]byte) iter.Seq[RecordPage] {
 	}
 }
 
+// Check validates the decoded fields.
 func (p RecordPage) Check() error {
 	if p.More && len(p.Records) == 0 {
 		return errors.New("empty page before the last")
@@ -52,5 +53,5 @@ func (p RecordPage) Check() error {
 			return fmt.Errorf("record of %d bytes", len(r))
 		}
 	}
-	return Within("records", len(p.Records), recordsAtOnce)
+	return Within("records", len(p.Records), maxPageRecords)
 }

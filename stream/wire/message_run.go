@@ -7,25 +7,25 @@ import (
 	"btrmesh/btrfs"
 )
 
-// MaxHeld is the most snapshots one Have may name. A list of this length may omit
+// MaxHeld limits the snapshots one Have may name. A list of this length may omit
 // older snapshots that the target still holds.
 const MaxHeld = 448
 
-// MaxOpen is the most open runs one offer asks about.
+// MaxOpen limits the open runs one offer asks about.
 const MaxOpen = 64
 
-// MaxKnown is the most candidate bases that one offer may name. A source with more
+// MaxKnown limits the candidate bases that one offer may name. A source with more
 // cancels the conversation and names the next ones in a new offer.
 const MaxKnown = 64
 
-// MaxPartial is the most checkpoints one Have may name.
+// MaxPartial limits the checkpoints one Have may name.
 const MaxPartial = 4
 
-// MaxOwn is the most source snapshots of the target itself that one Have may name.
+// MaxOwn limits the source snapshots of the target itself that one Have may name.
 const MaxOwn = 256
 
-// Offer says which replica the source would bring up to date: source → target,
-// <= 3 KiB. What it sends it decides when it has the answer.
+// Offer names the replica that the source wants to update (source → target, <= 3 KiB). The source
+// chooses the data to send after it receives Have.
 type Offer struct {
 	Task      string     `cbor:"1,keyasint"`
 	Run       uint64     `cbor:"2,keyasint"`
@@ -34,20 +34,20 @@ type Offer struct {
 	Share     string     `cbor:"5,keyasint"`
 	ShareUUID btrfs.UUID `cbor:"6,keyasint"`
 	Pool      string     `cbor:"7,keyasint"`  // on the target
-	Full      bool       `cbor:"12,keyasint"` // the operator's word for a full send of a replica that exists
+	Full      bool       `cbor:"12,keyasint"` // the operator requested a full send of an existing replica
 	Open      []uint64   `cbor:"13,keyasint"` // earlier runs of the task whose end the source does not know, <= 64
 
-	// Known are snapshots of the share that other tools keep on the source: where the
-	// target has received them, a first run is an increment. Newest first, <= 64.
+	// Known lists snapshots of the share that other tools keep on the source, newest first, <= 64. If
+	// the target has one of them, the first run can be incremental.
 	Known []btrfs.UUID `cbor:"14,keyasint,omitempty"`
 
 	VerifySeconds uint32 `cbor:"15,keyasint,omitempty"` // how often the target should compare the replica; 0: never
-	Called        string `cbor:"17,keyasint,omitempty"` // the share now, where Share is not its name
+	Called        string `cbor:"17,keyasint,omitempty"` // the share's current name, if it differs from Share
 
 	// Lineage is the subvolume that the share descends from; zero: ShareUUID.
 	Lineage btrfs.UUID `cbor:"18,keyasint,omitzero"`
 
-	Token Bytes16 `cbor:"16,keyasint"` // random, names the session on its data connections; Endpoint.Offer makes it
+	Token Bytes16 `cbor:"16,keyasint"` // random session ID for data connections, set by Endpoint.Offer
 }
 
 // Have answers an offer: target → source, <= 60 KiB.
@@ -58,40 +58,39 @@ type Have struct {
 	StreamVersion uint32 `cbor:"4,keyasint"` // the highest send stream the target applies
 	ReplicaPath   string `cbor:"5,keyasint"`
 
-	Ended []Ended `cbor:"6,keyasint"` // what became of the offer's open runs; one not here is not known
+	Ended []Ended `cbor:"6,keyasint"` // outcomes of the runs in Offer.Open; unknown runs are omitted
 
-	Partial []Partial `cbor:"8,keyasint"` // what was received in part, <= 4
+	Partial []Partial `cbor:"8,keyasint"` // partly received snapshots, <= 4
 
-	// Own are snapshots that the target itself sends to the source: what was made of them
-	// there comes home as an increment. Those of the offer's Known that it has are among
-	// them, too. Newest first, <= 256.
+	// Own lists the snapshots that the target itself replicates to the source, which make a failback
+	// incremental, and the snapshots in Offer.Known that it has. Newest first, <= 256.
 	Own []btrfs.UUID `cbor:"9,keyasint,omitempty"`
 }
 
-// Partial is a snapshot that the target has received in part, and can go on with.
+// Partial is a partly received snapshot that the target can resume.
 type Partial struct {
 	Snapshot btrfs.UUID `cbor:"1,keyasint"` // on the source
 	CTransID uint64     `cbor:"2,keyasint"` // of Snapshot
 	Parent   btrfs.UUID `cbor:"3,keyasint"` // on the source; zero: a full stream
-	At       string     `cbor:"4,keyasint"` // position in the stream, as text that only the ends understand
+	At       string     `cbor:"4,keyasint"` // resume position, opaque to the transport
 }
 
 // Outcome is how a run ended on the target.
 type Outcome uint8
 
-// The outcomes. An unknown one counts as not known.
+// The outcomes. An unrecognized value means that the outcome is unknown.
 const (
 	EndedOK        Outcome = 1 // committed
 	EndedFailed    Outcome = 3
 	EndedCancelled Outcome = 4
-	EndedPaused    Outcome = 5 // the next run goes on where it was
+	EndedPaused    Outcome = 5 // the next run resumes the transfer
 )
 
-// Ended says how the target's history tells of a run.
+// Ended is the result of a run according to the target's history.
 type Ended struct {
 	Run       uint64  `cbor:"1,keyasint"`
 	Outcome   Outcome `cbor:"2,keyasint"`
-	DataBytes int64   `cbor:"3,keyasint"` // that came on its lanes: a source that died does not know
+	DataBytes int64   `cbor:"3,keyasint"` // received on data connections; a crashed source has lost its count
 }
 
 // Held is one committed snapshot of the replica. Run, Received and Bytes let
@@ -105,28 +104,28 @@ type Held struct {
 	Bytes    int64      `cbor:"6,keyasint"` // of the raw stream
 }
 
-// Begin says what follows on the lanes: source → target, <= 512 B. If the target has
-// the share as it is, nothing does, and Snapshot is the newest on both sides.
+// Begin describes the stream that follows on the data connections (source → target, <= 512 B). If
+// the replica is up to date, no stream follows and Snapshot is the newest common snapshot.
 type Begin struct {
 	Parent        btrfs.UUID `cbor:"1,keyasint"` // on the source; zero: a full send
 	EstimateBytes int64      `cbor:"2,keyasint"` // of the raw stream; 0: unknown
 	StreamVersion uint32     `cbor:"3,keyasint"`
 	Compressed    bool       `cbor:"4,keyasint"` // the stream carries encoded extents
-	From          string     `cbor:"5,keyasint"` // Partial.At if the stream goes on from there; empty: from its beginning
+	From          string     `cbor:"5,keyasint"` // Partial.At when resuming, otherwise empty
 	Snapshot      btrfs.UUID `cbor:"6,keyasint"` // on the source
 	CTransID      uint64     `cbor:"7,keyasint"` // of Snapshot
 	Taken         time.Time  `cbor:"8,keyasint"`
 	Unchanged     bool       `cbor:"9,keyasint"`           // there is nothing to send
-	AsOf          time.Time  `cbor:"10,keyasint,omitzero"` // when Snapshot was the newest state of a replica that is sent on; zero: when it was taken
+	AsOf          time.Time  `cbor:"10,keyasint,omitzero"` // for a relay, when Snapshot was last current; zero means Taken
 }
 
-// Progress says go with its first, then how far the target is: target →
-// source, once a second and soon after chunks were taken. <= 64 B.
+// Progress reports how much the target has applied (target → source, <= 64 B). The first one tells
+// the source to start. More follow once a second and soon after chunks are consumed.
 type Progress struct {
 	Applied int64  `cbor:"1,keyasint"` // bytes of the raw stream
-	Chunks  uint64 `cbor:"2,keyasint"` // taken in sequence: the source may send windowSize from here on
+	Chunks  uint64 `cbor:"2,keyasint"` // chunks consumed in order; the send window starts here
 	Starved bool   `cbor:"3,keyasint"` // the target waits for a chunk
-	Bytes   int64  `cbor:"5,keyasint"` // that came on data connections so far
+	Bytes   int64  `cbor:"5,keyasint"` // received on data connections so far
 }
 
 // End closes the raw stream: source → target, after the last chunk, <= 64 B.
@@ -135,8 +134,8 @@ type End struct {
 	Chunks uint64 `cbor:"2,keyasint"`
 }
 
-// Committed is the one proof of success: target → source, <= 128 B. It is
-// sent when the replica is durable and visible.
+// Committed is the only proof of success (target → source, <= 128 B). The target sends it once the
+// replica is durable and visible.
 type Committed struct {
 	Snapshot  btrfs.UUID `cbor:"1,keyasint"` // on the source
 	Received  time.Time  `cbor:"2,keyasint"` // the target's clock
@@ -144,8 +143,8 @@ type Committed struct {
 	Unchanged bool       `cbor:"4,keyasint"`
 }
 
-// Abort ends a session from either side: <= 2 KiB. It is no answer to the
-// offer: whether the target committed is settled by the next one.
+// Abort ends a session from either side (<= 2 KiB). It does not reveal whether the target
+// committed; the next offer determines that.
 type Abort struct {
 	Code RefusalCode `cbor:"1,keyasint"`
 	Text string      `cbor:"2,keyasint"`
@@ -160,11 +159,14 @@ func (Committed) frameType() frameType { return TypeCommitted }
 func (Refusal) frameType() frameType   { return TypeRefused }
 func (Abort) frameType() frameType     { return TypeAbort }
 
+// Check validates the decoded fields.
 func (o Offer) Check() error {
-	return errors.Join(checkNames(o.Task, o.Keep, o.Share, o.Called, o.Pool), named("task", o.Task), named("share", o.Share),
+	return errors.Join(checkNames(o.Task, o.Keep, o.Share, o.Called, o.Pool),
+		named("task", o.Task), named("share", o.Share),
 		Within("open runs", len(o.Open), MaxOpen), Within("known snapshots", len(o.Known), MaxKnown))
 }
 
+// Check validates the decoded fields.
 func (h Have) Check() error {
 	for _, e := range h.Ended {
 		if err := notNegative(e.DataBytes); err != nil {
@@ -185,21 +187,28 @@ func (h Have) checkPositions() error {
 	return nil
 }
 
+// Check validates the decoded fields.
 func (b Begin) Check() error {
 	return errors.Join(notNegative(b.EstimateBytes), Within("position", len(b.From), maxPosition))
 }
 
+// Check validates the decoded fields.
 func (p Progress) Check() error { return errors.Join(notNegative(p.Applied), notNegative(p.Bytes)) }
 
+// Check validates the decoded fields.
 func (e End) Check() error { return notNegative(e.Bytes) }
 
+// Check validates the decoded fields.
 func (c Committed) Check() error { return notNegative(c.Bytes) }
 
+// Check validates the decoded fields.
 func (r Refusal) Check() error {
 	if r.Code == "" {
 		return errors.New("no code")
 	}
-	return errors.Join(Within("code", len(r.Code), maxName), Within("text", len(r.Text), MaxText), Within("arguments", len(r.Args), maxArgs))
+	return errors.Join(Within("code", len(r.Code), maxName), Within("text", len(r.Text), MaxText),
+		Within("arguments", len(r.Args), maxArgs))
 }
 
+// Check validates the decoded fields.
 func (a Abort) Check() error { return Within("text", len(a.Text), MaxText) }

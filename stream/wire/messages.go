@@ -5,17 +5,16 @@ import (
 	"fmt"
 )
 
-// Every stream begins with two bytes, StreamMark and stream kind. A
-// bidirectional one, but for the gossip's, goes on in frames (frame.go). A message is one CBOR map
-// with integer keys; a key that is not known is ignored, a missing one is the
-// zero value. None is longer than MaxFrame.
+// Every stream begins with two bytes, StreamMark and the StreamKind. Bidirectional streams other
+// than gossip continue with frames (see frame.go). A message is a CBOR map with integer keys, at
+// most maxFrame bytes long. Unknown keys are ignored and missing keys decode as zero.
 //
-// Appliances are upgraded one after the other, so each release speaks the protocol of the one
-// before as well: both sides of a connection tell in hello which they know, and it lasts if they
-// have one in common. What cannot be told by a key more needs a new version; the two then keep to
-// the older one. testdata holds what each version that is spoken looks like.
+// Appliances are upgraded one at a time, so each release also supports the previous release's
+// protocol. Both sides announce their versions in Hello and stay connected if the ranges overlap. A
+// change that a new key cannot express needs a new version; mixed pairs then use the older one.
+// testdata has sample messages for every supported version.
 //
-// A run, on a stream of kind session (the source leads, whoever dialled):
+// A run uses a KindSession stream. The source leads, regardless of which side dialled:
 //
 //	source  offer
 //	target  have                 or refused
@@ -35,7 +34,7 @@ import (
 //	joiner   stored
 //	inviter  confirmed           or refused
 //
-// What begins a control connection is told in stream/sync.go.
+// Package stream describes how a control connection begins.
 
 // StreamMark is the first byte of a stream in every protocol after 1.
 const StreamMark = 2
@@ -43,6 +42,7 @@ const StreamMark = 2
 // StreamKind is the second byte of a stream.
 type StreamKind uint8
 
+// Stream kinds.
 const (
 	KindSession StreamKind = 1  // bidirectional: one run
 	KindQuery   StreamKind = 2  // bidirectional: one question
@@ -54,7 +54,7 @@ const (
 	KindSink    StreamKind = 9  // bidirectional: bytes to be thrown away (sink.go), on a connection of its own
 	KindRecords StreamKind = 8  // bidirectional: one exchange of membership records (sync.go)
 	KindTunnel  StreamKind = 10 // TCP alone: packets of one mesh connection (tunnel.go)
-	KindDigest  StreamKind = 11 // bidirectional: what a snapshot holds (message_digest.go)
+	KindDigest  StreamKind = 11 // bidirectional: snapshot digests (message_digest.go)
 )
 
 // Bounds of message fields.
@@ -64,27 +64,28 @@ const (
 	maxPosition = 128      // bytes of a position in a send stream
 	maxBody     = 60 << 10 // bytes of a query's or answer's body
 	maxListed   = 64       // addresses, pools, shares in one message
-	maxRulings  = 256      // removals of one standing in one joined
+	maxRulings  = 256      // held or vouched removals in one JoinAnswer
 )
 
-// Message is what a frame carries. check refuses what decoding lets pass.
+// Message is the content of a frame. Check rejects values that decode but are invalid.
 type Message interface {
 	frameType() frameType
 	Check() error
 }
 
-// Hello makes a connection a control connection: both sides send one on a stream of kind greet,
-// the dialler first, <= 600 B. Two instances under one key are two machines: a copied disk.
+// Hello establishes a control connection (<= 600 B). Both sides send one on a KindGreet stream, the
+// dialler first. Two instances with the same key indicate a cloned disk.
 type Hello struct {
 	Protocol Range   `cbor:"1,keyasint"`
 	Name     string  `cbor:"2,keyasint"` // the sender's appliance name, a label
 	Version  string  `cbor:"3,keyasint"` // of the sender's software
-	Instance Bytes16 `cbor:"5,keyasint"` // random, of this start of the sender's daemon
+	Instance Bytes16 `cbor:"5,keyasint"` // random ID of the sender's daemon process
 	Digest   bytes32 `cbor:"7,keyasint"` // of the sender's records, when greeting
 }
 
 func (Hello) frameType() frameType { return typeHello }
 
+// Check validates the decoded fields.
 func (h Hello) Check() error { return checkNames(h.Name, h.Version) }
 
 func checkNames(names ...string) error {
@@ -96,13 +97,14 @@ func checkNames(names ...string) error {
 	return nil
 }
 
-func checkList(names []string, most int) error {
-	return errors.Join(Within("list", len(names), most), checkNames(names...))
+func checkList(names []string, limit int) error {
+	return errors.Join(Within("list", len(names), limit), checkNames(names...))
 }
 
-func Within(what string, n, most int) error {
-	if n > most {
-		return fmt.Errorf("%s of %d, at most %d", what, n, most)
+// Within returns an error naming the field if its size n exceeds limit.
+func Within(what string, n, limit int) error {
+	if n > limit {
+		return fmt.Errorf("%s of %d, at most %d", what, n, limit)
 	}
 	return nil
 }
@@ -121,10 +123,10 @@ func notNegative(n int64) error {
 	return nil
 }
 
-// LaneHeader is what a data connection of a run begins with, a unidirectional stream or a connection
-// over TCP:
+// LaneHeader returns the first bytes of a data connection, which is a unidirectional stream or a
+// TCP connection:
 //
 //	u8 StreamMark, u8 kind = lane, token [16]
 //
-// and goes on as package transfer has it.
+// Package transfer defines the data that follows.
 func LaneHeader(token Bytes16) []byte { return append([]byte{StreamMark, byte(KindLane)}, token[:]...) }

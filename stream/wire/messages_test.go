@@ -107,7 +107,7 @@ func parseAny(f Frame) (Message, error) {
 	}
 }
 
-func TestMessagesKeepTheirBytes(t *testing.T) {
+func TestMessage_Golden(t *testing.T) {
 	for name, m := range samples() {
 		t.Run(name, func(t *testing.T) {
 			b, err := AppendFrame(nil, m)
@@ -148,12 +148,12 @@ func golden(t *testing.T, name string, b []byte) {
 	}
 }
 
-// What an appliance of the version before sends is read as it was meant.
-func TestMessagesOfEveryVersionThatIsSpokenAreRead(t *testing.T) {
+// Messages of every supported protocol version must decode.
+func TestParse_SupportedVersions(t *testing.T) {
 	for v := Protocol().Min; v <= Protocol().Max; v++ {
 		files, err := filepath.Glob(filepath.Join("testdata", strconv.Itoa(int(v)), "*.hex"))
 		if err != nil || len(files) == 0 {
-			t.Errorf("nothing of version %d is kept, %v", v, err)
+			t.Errorf("no samples of version %d, %v", v, err)
 		}
 		for _, path := range files {
 			if name := filepath.Base(path); name == "lane.hex" {
@@ -170,7 +170,7 @@ func TestMessagesOfEveryVersionThatIsSpokenAreRead(t *testing.T) {
 	}
 }
 
-// undump reads what hex.Dump has written.
+// undump parses the output of hex.Dump.
 func undump(t *testing.T, path string) (all []byte) {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -188,11 +188,11 @@ func undump(t *testing.T, path string) (all []byte) {
 	return all
 }
 
-func TestLaneHeadersKeepTheirBytes(t *testing.T) {
+func TestLaneHeader_Golden(t *testing.T) {
 	golden(t, "lane", LaneHeader(Bytes16{1, 15: 2}))
 }
 
-func TestUnknownFieldsAreIgnored(t *testing.T) {
+func TestDecode_IgnoresUnknownFields(t *testing.T) {
 	body, err := encode(map[int]any{1: 5, 2: 6, 99: "from the future"})
 	if err != nil {
 		t.Fatal(err)
@@ -203,7 +203,7 @@ func TestUnknownFieldsAreIgnored(t *testing.T) {
 	}
 }
 
-func TestLargestMessagesFitAFrame(t *testing.T) {
+func TestFrame_FitsLargestMessages(t *testing.T) {
 	wide := time.Date(9999, 12, 31, 23, 59, 59, 999999999, time.UTC)
 	have := Have{FreeBytes: 1 << 63, ReserveBytes: 1 << 63, StreamVersion: 1 << 31, ReplicaPath: strings.Repeat("x", maxPath)}
 	for range MaxPartial {
@@ -220,8 +220,8 @@ func TestLargestMessagesFitAFrame(t *testing.T) {
 			UUID: btrfs.UUID{1}, CTransID: 1 << 63, Taken: wide, Run: 1 << 63, Received: wide, Bytes: 1 << 62,
 		})
 	}
-	pages := slices.Collect(RecordPages(slices.Repeat([][]byte{make([]byte, MaxRecord)}, 2*recordsAtOnce)))
-	small := slices.Collect(RecordPages(slices.Repeat([][]byte{make([]byte, 120)}, 2*recordsAtOnce)))
+	pages := slices.Collect(RecordPages(slices.Repeat([][]byte{make([]byte, MaxRecord)}, 2*maxPageRecords)))
+	small := slices.Collect(RecordPages(slices.Repeat([][]byte{make([]byte, 120)}, 2*maxPageRecords)))
 	for name, m := range map[string]Message{
 		"records": pages[0], "small records": small[0],
 		"have": have, "query": Query{Body: make([]byte, maxBody)}, "answer": Answer{Body: make([]byte, maxBody)},
@@ -239,7 +239,7 @@ func TestLargestMessagesFitAFrame(t *testing.T) {
 	}
 }
 
-func TestHostileFramesAreRefused(t *testing.T) {
+func TestParse_RejectsMalformedFrames(t *testing.T) {
 	must := func(v any) []byte {
 		b, err := encode(v)
 		if err != nil {
@@ -264,7 +264,7 @@ func TestHostileFramesAreRefused(t *testing.T) {
 		"endless records":   {typeRecords, must(RecordPage{More: true})},
 		"empty record":      {typeRecords, must(RecordPage{Records: [][]byte{{}}})},
 		"long record":       {typeRecords, must(RecordPage{Records: [][]byte{make([]byte, MaxRecord+1)}})},
-		"too many records":  {typeRecords, must(RecordPage{Records: slices.Repeat([][]byte{{1}}, recordsAtOnce+1)})},
+		"too many records":  {typeRecords, must(RecordPage{Records: slices.Repeat([][]byte{{1}}, maxPageRecords+1)})},
 		"short consent":     {typeStored, must(Stored{Consent: make([]byte, 63)})},
 		"long admission":    {typeJoined, must(JoinAnswer{Admission: make([]byte, MaxRecord+1)})},
 		"refusal of zero":   {TypeRefused, must(Refusal{})},
@@ -278,7 +278,7 @@ func TestHostileFramesAreRefused(t *testing.T) {
 	}
 }
 
-func TestFrameLengthIsCheckedBeforeAllocation(t *testing.T) {
+func TestReadFrame_ChecksLength(t *testing.T) {
 	for _, head := range [][]byte{{0, 0, 0, 0, 1}, {0, 1, 0, 1, 1}, {0xff, 0xff, 0xff, 0xff, 1}} {
 		if _, err := ReadFrame(bytes.NewReader(head)); !errors.Is(err, ErrBadStream) {
 			t.Errorf("%x: %v", head, err)
@@ -292,7 +292,7 @@ func TestFrameLengthIsCheckedBeforeAllocation(t *testing.T) {
 	}
 }
 
-func TestRefusalTextIsCutToItsBounds(t *testing.T) {
+func TestRefusal_Bounded(t *testing.T) {
 	args := map[string]string{}
 	for i := range 2 * maxArgs {
 		args[strconv.Itoa(i)] = strings.Repeat("ä", maxArg)
@@ -311,7 +311,7 @@ func TestRefusalTextIsCutToItsBounds(t *testing.T) {
 	}
 }
 
-func TestInfoRoundTrip(t *testing.T) {
+func TestInfo_RoundTrip(t *testing.T) {
 	want := Info{
 		Name: "nas-b", Version: "1.0", Protocol: Range{1, 1}, Time: day(), ServiceOn: true,
 		Pools: []PoolInfo{{

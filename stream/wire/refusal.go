@@ -5,9 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// RefusalCode says on the wire why the peer would not do what it was asked. It is a
-// code of the errors that the command line knows, or one of its own. A peer of a
-// later version may have others.
+// RefusalCode identifies why a peer refused a request. It is either a CLI error code or specific to
+// the protocol. Newer peers may send codes that are not listed here.
 type RefusalCode string
 
 // The refusal codes.
@@ -44,7 +43,7 @@ const (
 // String returns the code as it is.
 func (c RefusalCode) String() string { return string(c) }
 
-// Bounds of foreign text: what is longer is cut before it is sent.
+// Limits on text sent to peers. The sender truncates longer text.
 const (
 	MaxText = 1024 // bytes of Refusal.Text
 	maxArg  = 512  // bytes of one argument
@@ -52,17 +51,16 @@ const (
 	MaxWhy  = 500 // of the reason a connection is closed with
 )
 
-// Refusal is the peer's no: to an offer, a run under way, a query or an
-// invite. The zero value is not a refusal. What there is to say is made from Code and
-// Args where it is read; Text is for a code that has no sentence of its own. All three
-// are foreign: print them quoted or escaped.
+// Refusal is a peer's rejection of an offer, an active run, a query or an invite. The zero value is
+// invalid. The receiver builds the message from Code and Args, and uses Text for codes without a
+// message. All three are untrusted: print them quoted or escaped.
 type Refusal struct { //nolint:errname // a message first, and an error as the peer's answer
 	Code RefusalCode       `cbor:"1,keyasint"`
 	Text string            `cbor:"2,keyasint,omitempty"`
 	Args map[string]string `cbor:"3,keyasint,omitempty"`
 }
 
-// Error gives the code's word and the peer's text, marked as remote.
+// Error returns the code and the peer's text, marked as remote.
 func (r *Refusal) Error() string {
 	if r.Text == "" {
 		return r.Code.String() + " (remote)"
@@ -70,14 +68,14 @@ func (r *Refusal) Error() string {
 	return r.Code.String() + ": " + r.Text + " (remote)"
 }
 
-// Is makes errors.Is(err, &Refusal{Code: NoSpace}) ask for the code alone.
+// Is reports whether target is a *Refusal with the same code.
 func (r *Refusal) Is(target error) bool {
 	t, ok := target.(*Refusal)
 	return ok && t.Code == r.Code
 }
 
-// RefusalOf turns a handler's error into what goes on the wire: a *Refusal as
-// it is, anything else as Internal with the error's text.
+// RefusalOf converts a handler's error for the wire. An error other than a *Refusal becomes
+// Internal with the error's text.
 func RefusalOf(err error) Refusal {
 	if r, ok := errors.AsType[*Refusal](err); ok {
 		return r.Bounded()
@@ -85,6 +83,7 @@ func RefusalOf(err error) Refusal {
 	return Refusal{Code: Internal, Text: err.Error()}.Bounded()
 }
 
+// Bounded returns r with its text and arguments truncated to the protocol limits.
 func (r Refusal) Bounded() Refusal {
 	r.Text = Clip(r.Text, MaxText)
 	args := make(map[string]string, len(r.Args))
@@ -97,8 +96,8 @@ func (r Refusal) Bounded() Refusal {
 	return r
 }
 
-// Clip cuts s to limit bytes at a rune's edge and replaces what is not UTF-8:
-// the decoder on the other side refuses it.
+// Clip truncates s to at most limit bytes at a rune boundary. It replaces invalid UTF-8, which the
+// peer's decoder would reject.
 func Clip(s string, limit int) string {
 	out := make([]byte, 0, min(len(s), limit))
 	for _, r := range s {

@@ -11,8 +11,8 @@ type Range struct {
 	Max uint8 `cbor:"2,keyasint"`
 }
 
-// ProtocolError says that two appliances have no protocol version in common.
-// Theirs is zero if they did not say.
+// ProtocolError reports that two appliances have no protocol version in common. Theirs is zero if
+// the peer did not announce its range.
 type ProtocolError struct{ Ours, Theirs Range }
 
 // Error gives both ranges.
@@ -24,4 +24,5 @@ func (e *ProtocolError) Error() string {
 		e.Theirs.Min, e.Theirs.Max, e.Ours.Min, e.Ours.Max)
 }
 
+// Meets reports whether the ranges overlap.
 func (r Range) Meets(o Range) bool { return r.Min <= o.Max && o.Min <= r.Max }

@@ -1,11 +1,11 @@
-// Package wire is what appliances say to each other: frames, messages, refusals and errors. It does
-// no I/O but to read frames, and knows no connection.
+// Package wire defines the frames, messages, refusals and errors that appliances exchange. It does
+// not manage connections, and its only I/O is reading frames.
 package wire
 
 import "errors"
 
 var (
-	// ErrBadStream means that what arrived is not what a sound peer sends.
+	// ErrBadStream means that the received data violates the protocol.
 	ErrBadStream = errors.New("bad stream")
 	// ErrMisuse means that the caller used a session out of order.
 	ErrMisuse = errors.New("session used out of order")
