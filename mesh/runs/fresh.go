@@ -11,13 +11,13 @@ import (
 	"btrmesh/state"
 )
 
-// Fresh remembers when a replica was last found to be as its share is, on the
-// source by task and on the target by replica. A disk is not woken up for that: it
-// is written down from time to time and at a stop. After a crash a lag is too long
-// until the next check. Safe for concurrent use; the zero value is empty.
+// Fresh records when each replica was last confirmed to be up to date, by task on the source and by
+// replica on the target. To let disks sleep, the times are stored only periodically and at
+// shutdown, so after a crash lag is overstated until the next check. It is safe for concurrent use.
+// The zero value is empty.
 type Fresh struct{ at sync.Map } // time.Time by FreshKey
 
-// FreshKey names a task of this appliance, or a replica here.
+// FreshKey identifies a local task or a local replica.
 type FreshKey struct {
 	Task   string
 	Source certs.ID
@@ -25,9 +25,10 @@ type FreshKey struct {
 	Share  string
 }
 
+// Note records that a replica was up to date at the given time.
 func (f *Fresh) Note(of FreshKey, at time.Time) { f.at.Store(of, at.UTC()) }
 
-// Latest returns the later of stored and what is remembered.
+// Latest returns the later of stored and the time held in memory.
 func (f *Fresh) Latest(of FreshKey, stored time.Time) time.Time {
 	known, _ := f.at.Load(of)
 	if at, _ := known.(time.Time); at.After(stored) {
@@ -36,20 +37,20 @@ func (f *Fresh) Latest(of FreshKey, stored time.Time) time.Time {
 	return stored
 }
 
-// Task is when the replica of a task was last found to be as its share.
+// Task returns when the replica of t was last confirmed to be up to date.
 func (f *Fresh) Task(t state.Task) time.Time {
 	return f.Latest(FreshKey{Task: t.Name}, t.FreshAt)
 }
 
-// Replica is the same of a replica here.
+// Replica returns when the local replica r was last confirmed to be up to date.
 func (f *Fresh) Replica(r state.Replica) time.Time {
 	return f.Latest(FreshKey{Source: r.Source, Pool: r.Pool, Share: r.Share}, r.FreshAt)
 }
 
-// Steps holds the newest plan, so that status can say what each task waits
-// for. Safe for concurrent use.
+// Steps holds the latest plan for status reports. It is safe for concurrent use.
 type Steps struct{ newest atomic.Pointer[[]plan.Step] }
 
+// Set replaces the plan.
 func (b *Steps) Set(steps []plan.Step) { b.newest.Store(&steps) }
 
 // Get returns the step of a task, the zero Step before it was planned.
