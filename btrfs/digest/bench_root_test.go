@@ -18,9 +18,8 @@ import (
 	"btrmesh/btrfs/image"
 )
 
-// BenchmarkDirectories reads a tree with this package and with many sha256sum at once,
-// in turn, each from the disk. It reports the median of both and how many times faster
-// this package is.
+// BenchmarkDirectories alternates between this package and parallel sha256sum processes, each
+// reading a tree with a cold cache. It reports both medians and the speedup.
 func BenchmarkDirectories(b *testing.B) {
 	for _, c := range []struct {
 		name  string
@@ -37,13 +36,14 @@ func BenchmarkDirectories(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			file := filepath.Join(b.TempDir(), "image")
 			must(b, image.Create(file, 8<<30, "bench"))
-			mounted(b, file, c.mount, c.fill)
+			timeColdMount(b, file, c.mount, c.fill)
 			var ours, theirs []time.Duration
 			for b.Loop() {
-				theirs = append(theirs, mounted(b, file, c.mount, func(dir string) error {
-					return exec.CommandContext(b.Context(), "sh", "-c", `find "$0" -type f -print0 | xargs -0 -P 16 -n 50 sha256sum > /dev/null`, dir).Run()
+				theirs = append(theirs, timeColdMount(b, file, c.mount, func(dir string) error {
+					return exec.CommandContext(b.Context(), "sh", "-c",
+						`find "$0" -type f -print0 | xargs -0 -P 16 -n 50 sha256sum > /dev/null`, dir).Run()
 				}))
-				ours = append(ours, mounted(b, file, c.mount, func(dir string) error {
+				ours = append(ours, timeColdMount(b, file, c.mount, func(dir string) error {
 					root, err := os.Open(dir)
 					if err != nil {
 						return err
@@ -63,8 +63,8 @@ func BenchmarkDirectories(b *testing.B) {
 	}
 }
 
-// mounted returns how long do takes with a file system of which nothing is in memory.
-func mounted(b *testing.B, file, options string, do func(dir string) error) time.Duration {
+// timeColdMount evicts the image from the page cache, mounts it and returns how long do takes.
+func timeColdMount(b *testing.B, file, options string, do func(dir string) error) time.Duration {
 	b.Helper()
 	disk, err := os.Open(file)
 	must(b, err)

@@ -15,8 +15,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-// content returns one number for what an entry holds: the data of a file, the text of
-// a symbolic link, the number of a device.
+// content returns the hash of a file's data or of a symlink's target, or a device's number.
 func (t *Tree) content(ctx context.Context, dir *os.File, name string, st *unix.Stat_t, buf []byte) (uint64, error) {
 	switch st.Mode & unix.S_IFMT {
 	case unix.S_IFREG:
@@ -31,8 +30,8 @@ func (t *Tree) content(ctx context.Context, dir *os.File, name string, st *unix.
 	return 0, nil
 }
 
-// file sums up the pieces of a file, each with its place. Those of zeros alone count
-// nothing, so that holes need not be read.
+// file sums the hashes of a file's pieces, each combined with its offset. All-zero pieces add
+// nothing to the sum, so holes need not be read.
 func (t *Tree) file(ctx context.Context, dir *os.File, name string, st *unix.Stat_t, buf []byte) (uint64, error) {
 	if st.Size == 0 {
 		return 0, nil
@@ -60,10 +59,10 @@ func (t *Tree) file(ctx context.Context, dir *os.File, name string, st *unix.Sta
 	return sumOf(uint64(st.Size), sum), nil
 }
 
-// dataPieces yields where the pieces of a file begin that are no holes. It ends after
-// an error.
+// dataPieces yields the offsets of the pieces of f, skipping holes. It stops after an error.
 func dataPieces(f *os.File, st *unix.Stat_t) iter.Seq2[int64, error] {
-	hasHoles := st.Blocks*512 < st.Size
+	const statBlockSize = 512
+	hasHoles := st.Blocks*statBlockSize < st.Size
 	return func(yield func(int64, error) bool) {
 		for n := int64(0); n <= (st.Size-1)/piece; n++ {
 			if hasHoles {
@@ -84,7 +83,7 @@ func dataPieces(f *os.File, st *unix.Stat_t) iter.Seq2[int64, error] {
 	}
 }
 
-// piece reads what buf holds, or what there is, and leaves it out of the page cache.
+// piece hashes up to len(buf) bytes at the given offset and evicts them from the page cache.
 func (t *Tree) piece(ctx context.Context, f *os.File, buf []byte, at int64) (uint64, error) {
 	n, err := f.ReadAt(buf, at)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -100,13 +99,13 @@ func (t *Tree) piece(ctx context.Context, f *os.File, buf []byte, at int64) (uin
 
 func isZero(b []byte) bool { return len(b) == 0 || b[0] == 0 && bytes.Equal(b[1:], b[:len(b)-1]) }
 
-// label is the attribute that the kernel gives to new files where SELinux is on.
-const label = "security.selinux"
+// selinuxLabel is the attribute that the kernel adds to new files when SELinux is enabled.
+const selinuxLabel = "security.selinux"
 
-const longest = 64 << 10 // bytes of a value, and of all names
+const maxXattrSize = 64 << 10 // kernel limit in bytes, for one value and for the list of names
 
-// sumAttributes returns one number for all extended attributes of an entry, ACLs and
-// capabilities among them. A link is not followed.
+// sumAttributes hashes an entry's extended attributes, including ACLs and capabilities. It does not
+// follow symlinks.
 func sumAttributes(dir *os.File, name string) (uint64, error) {
 	at := "/proc/self/fd/" + strconv.Itoa(int(dir.Fd())) + "/" + name
 	names, err := readAttribute(func(b []byte) (int, error) { return unix.Llistxattr(at, b) })
@@ -115,7 +114,7 @@ func sumAttributes(dir *os.File, name string) (uint64, error) {
 	}
 	var sum uint64
 	for name := range bytes.SplitSeq(bytes.TrimSuffix(names, []byte{0}), []byte{0}) {
-		if string(name) == label {
+		if string(name) == selinuxLabel {
 			continue
 		}
 		value, err := readAttribute(func(b []byte) (int, error) { return unix.Lgetxattr(at, string(name), b) })
@@ -127,12 +126,12 @@ func sumAttributes(dir *os.File, name string) (uint64, error) {
 	return sum, nil
 }
 
-// readAttribute calls read with a buffer that is large enough. Most want little.
+// readAttribute calls read with a small buffer, and retries with the maximum size on ERANGE.
 func readAttribute(read func([]byte) (int, error)) ([]byte, error) {
 	b := make([]byte, 256)
 	n, err := read(b)
 	if errors.Is(err, unix.ERANGE) {
-		b = make([]byte, longest)
+		b = make([]byte, maxXattrSize)
 		n, err = read(b)
 	}
 	return b[:max(n, 0)], err

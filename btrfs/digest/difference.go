@@ -7,17 +7,18 @@ import (
 	"strings"
 )
 
-// Difference is one thing in which two copies of a snapshot differ.
+// Difference describes one mismatch between two copies of a snapshot.
 type Difference struct {
-	Path string // below the snapshot; its top is "."
+	Path string // relative to the snapshot root, which is "."
 	What What
 }
 
-// What is different about a path.
+// What is the kind of a Difference: one of the constants below, or the name of an aspect such as
+// "content" or "permissions".
 type What string
 
-// What can be different. Where a copy is read only by an error, the disk it is on is at
-// fault.
+// Differences that affect a whole entry. Here is the target and There is the source. Damaged means
+// that the entry is unreadable because of a disk or file system fault.
 const (
 	MissingHere  What = "missing here"
 	MissingThere What = "missing there"
@@ -25,8 +26,8 @@ const (
 	DamagedThere What = "cannot be read there"
 )
 
-// String is how a person reads it: "photos/a.jpg: content". A path with characters that
-// cannot be printed is quoted.
+// String formats d for display, as in "photos/a.jpg: content". It quotes a path that contains
+// unprintable characters.
 func (d Difference) String() string {
 	path := d.Path
 	if quoted := strconv.Quote(path); len(quoted) != len(path)+2 {
@@ -35,14 +36,14 @@ func (d Difference) String() string {
 	return path + ": " + string(d.What)
 }
 
-// nameOf says what the numbers of an entry are about.
-var nameOf = [aspects]What{
+// aspectNames maps each index of Entry.Aspects to its name.
+var aspectNames = [aspects]What{
 	kind: "type", mode: "permissions", owner: "owner", changed: "time of change", attributes: "attributes",
 	links: "hard links", content: "content",
 }
 
-// Compare names the differences between the entries of the directory at a path here
-// and there, sorted by path.
+// Compare returns the differences between two listings of the directory at the given path, sorted
+// by path. The listing here is the target's and there is the source's.
 func Compare(at string, here, there []Entry) []Difference {
 	theirs := make(map[string]Entry, len(there))
 	for _, e := range there {
@@ -60,7 +61,7 @@ func Compare(at string, here, there []Entry) []Difference {
 			all = append(all, Difference{path.Join(at, e.Name), what})
 		}
 		if e.Name == "." && (e.Damaged || other.Damaged) {
-			return all // of a directory that cannot be read nothing else is known
+			return all // the entries of an unreadable directory are unknown
 		}
 	}
 	for name := range theirs {
@@ -70,8 +71,9 @@ func Compare(at string, here, there []Entry) []Difference {
 	return all
 }
 
-// differ names in which aspects an entry differs. Another type says it all, and where
-// other names are one file, the content was not read of the same ones.
+// differ returns the aspects in which two entries differ. It stops at a type mismatch, which makes
+// the other aspects meaningless, and at a hard link mismatch, because the two sides may then have
+// hashed the content under different names.
 func differ(here, there Entry) []What {
 	var all []What
 	if here.Damaged {
@@ -83,7 +85,7 @@ func differ(here, there Entry) []What {
 	if len(all) > 0 {
 		return all
 	}
-	for i, what := range nameOf {
+	for i, what := range aspectNames {
 		if here.Aspects[i] == there.Aspects[i] {
 			continue
 		}
@@ -95,13 +97,13 @@ func differ(here, there Entry) []What {
 	return all
 }
 
-// Common cuts what [Tree.Entries] returned here and there, for the same name to begin
-// with and the same most, to the names that both cover. next is the name to go on from, ""
-// at the end.
-func Common(here, there []Entry, most int) (ours, theirs []Entry, next string) {
+// Common trims two pages from [Tree.Entries] to the range of names that both cover. The pages must
+// have been requested with the same start and maxEntries. next is the start of the following page,
+// or "" after the last one.
+func Common(here, there []Entry, maxEntries int) (ours, theirs []Entry, next string) {
 	last := ""
 	for _, all := range [][]Entry{here, there} {
-		if len(all) < most {
+		if len(all) < maxEntries {
 			continue
 		}
 		if name := all[len(all)-1].Name; last == "" || name < last {
@@ -115,7 +117,7 @@ func Common(here, there []Entry, most int) (ours, theirs []Entry, next string) {
 	return before(here, next), before(there, next), next
 }
 
-// before returns the entries whose names come before one; all are sorted.
+// before returns the entries that sort before name. The input must be sorted.
 func before(all []Entry, name string) []Entry {
 	n, _ := slices.BinarySearchFunc(all, name, func(e Entry, name string) int { return strings.Compare(e.Name, name) })
 	return all[:n]

@@ -16,7 +16,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// someACL gives a user of its own permissions; see linux/posix_acl_xattr.h.
+// someACL is an ACL with one named user; see linux/posix_acl_xattr.h.
 var someACL = []byte{
 	2, 0, 0, 0,
 	0x01, 0, 6, 0, 0xff, 0xff, 0xff, 0xff,
@@ -26,8 +26,8 @@ var someACL = []byte{
 	0x20, 0, 0, 0, 0xff, 0xff, 0xff, 0xff,
 }
 
-// plant makes a tree with something of each kind.
-func plant(t *testing.T, dir string) {
+// populate fills dir with entries of various types.
+func populate(t *testing.T, dir string) {
 	t.Helper()
 	big := make([]byte, 1<<20)
 	big[900_000] = 1
@@ -49,14 +49,14 @@ func plant(t *testing.T, dir string) {
 	}
 }
 
-func TestEachDifferenceIsNamed(t *testing.T) {
+func TestCompare_ReportsEachDifference(t *testing.T) {
 	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{})
 	root, err := os.Open(pool.Path())
 	must(t, err)
 	defer func() { must(t, root.Close()) }()
 	must(t, btrfs.CreateSubvolume(root, "share"))
 	share := filepath.Join(pool.Path(), "share")
-	plant(t, share)
+	populate(t, share)
 	original, err := os.Open(share)
 	must(t, err)
 	defer func() { must(t, original.Close()) }()
@@ -79,7 +79,7 @@ func TestEachDifferenceIsNamed(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name   string
-		change func(dir string) error // but for times
+		change func(dir string) error // timestamps are restored afterwards
 		want   []string
 	}{
 		{"nothing", func(string) error { return nil }, nil},
@@ -87,24 +87,43 @@ func TestEachDifferenceIsNamed(t *testing.T) {
 		{"a byte of a file with two names", write("/sub/big", 900_000), []string{"big: content"}},
 		{"a byte among zeros", write("/big", 1), []string{"big: content"}},
 		{"a size", func(dir string) error { return os.Truncate(dir+"/big", 2<<20) }, []string{"big: content"}},
-		{"permissions", func(dir string) error { return unix.Chmod(dir+"/-first", 0o4644) }, []string{"-first: permissions"}},
-		{"permissions of a directory", func(dir string) error { return unix.Chmod(dir+"/sub", 0o700) }, []string{"sub: permissions"}},
-		{"permissions of the top", func(dir string) error { return unix.Chmod(dir, 0o700) }, []string{".: permissions"}},
+		{"permissions", func(dir string) error {
+			return unix.Chmod(dir+"/-first", 0o4644)
+		}, []string{"-first: permissions"}},
+		{"permissions of a directory", func(dir string) error {
+			return unix.Chmod(dir+"/sub", 0o700)
+		}, []string{"sub: permissions"}},
+		{"permissions of the root", func(dir string) error { return unix.Chmod(dir, 0o700) }, []string{".: permissions"}},
 		{"owner", func(dir string) error { return os.Lchown(dir+"/symlink", 1000, -1) }, []string{"symlink: owner"}},
 		{"group", func(dir string) error { return os.Lchown(dir+"/fifo", -1, 1000) }, []string{"fifo: owner"}},
 		{"attribute", attribute("/file", "user.k", []byte("w")), []string{"file: attributes", "linked: attributes"}},
 		{"attribute of a link", attribute("/symlink", "trusted.k", []byte("w")), []string{"symlink: attributes"}},
 		{"long attribute", attribute("/-first", "user.k", make([]byte, 5000)), []string{"-first: attributes"}},
 		{"ACL", attribute("/sub", "system.posix_acl_default", someACL), []string{"sub: attributes"}},
-		{"capability", attribute("/-first", "security.capability", append([]byte{1, 0, 0, 2, 0, 0x20}, make([]byte, 14)...)), []string{"-first: attributes"}},
-		{"text of a link", replace("/symlink", func(at string) error { return os.Symlink("else", at) }), []string{"symlink: content"}},
-		{"device", replace("/null", func(at string) error { return unix.Mknod(at, unix.S_IFCHR|0o666, int(unix.Mkdev(1, 5))) }), []string{"null: content"}},
+		{
+			"capability", attribute("/-first", "security.capability",
+				append([]byte{1, 0, 0, 2, 0, 0x20}, make([]byte, 14)...)), []string{"-first: attributes"},
+		},
+		{"symlink target", replace("/symlink", func(at string) error {
+			return os.Symlink("else", at)
+		}), []string{"symlink: content"}},
+		{"device", replace("/null", func(at string) error {
+			return unix.Mknod(at, unix.S_IFCHR|0o666, int(unix.Mkdev(1, 5)))
+		}), []string{"null: content"}},
 		{"type", replace("/fifo", func(at string) error { return os.Mkdir(at, 0o644) }), []string{"fifo: type"}},
-		{"a name less", func(dir string) error { return os.Remove(dir + "/sub/inner") }, []string{"sub/inner: missing there"}},
-		{"a directory less", func(dir string) error { return os.RemoveAll(dir + "/sub/deep") }, []string{"sub/deep: missing there"}},
-		{"a name more", func(dir string) error { return os.WriteFile(dir+"/sub/new\n\xff", nil, 0o600) }, []string{`"sub/new\n\xff": missing here`}},
-		{"one name more", func(dir string) error { return os.Link(dir+"/-first", dir+"/z") }, []string{"-first: hard links", "z: missing here"}},
-		{"no link any more", replace("/linked", func(at string) error {
+		{"file removed", func(dir string) error {
+			return os.Remove(dir + "/sub/inner")
+		}, []string{"sub/inner: missing there"}},
+		{"directory removed", func(dir string) error {
+			return os.RemoveAll(dir + "/sub/deep")
+		}, []string{"sub/deep: missing there"}},
+		{"file added", func(dir string) error {
+			return os.WriteFile(dir+"/sub/new\n\xff", nil, 0o600)
+		}, []string{`"sub/new\n\xff": missing here`}},
+		{"hard link added", func(dir string) error {
+			return os.Link(dir+"/-first", dir+"/z")
+		}, []string{"-first: hard links", "z: missing here"}},
+		{"hard link broken", replace("/linked", func(at string) error {
 			return errors.Join(os.WriteFile(at, []byte("some text"), 0o644), unix.Setxattr(at, "user.k", []byte("v"), 0))
 		}), []string{"file: hard links", "linked: hard links"}},
 	} {
@@ -112,7 +131,7 @@ func TestEachDifferenceIsNamed(t *testing.T) {
 			must(t, btrfs.CreateSnapshot(root, "changed", original, false))
 			changed := filepath.Join(pool.Path(), "changed")
 			must(t, c.change(changed))
-			must(t, sameTimes(share, changed))
+			must(t, copyTimes(share, changed))
 			wantDifferences(t, open(t, share, 0), open(t, changed, 0), c.want...)
 			must(t, exec.Command("rm", "-r", changed).Run())
 		})
@@ -122,8 +141,8 @@ func TestEachDifferenceIsNamed(t *testing.T) {
 	wantDifferences(t, open(t, share, 0), open(t, pool.Path()+"/changed", 0), "sub/inner: time of change")
 }
 
-// sameTimes sets the times of change in the second tree to those in the first.
-func sameTimes(from, to string) error {
+// copyTimes copies access and modification times from one tree to another.
+func copyTimes(from, to string) error {
 	return filepath.WalkDir(from, func(path string, _ os.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -136,7 +155,8 @@ func sameTimes(from, to string) error {
 		if err != nil {
 			return err
 		}
-		err = unix.UtimesNanoAt(unix.AT_FDCWD, filepath.Join(to, below), []unix.Timespec{st.Atim, st.Mtim}, unix.AT_SYMLINK_NOFOLLOW)
+		err = unix.UtimesNanoAt(unix.AT_FDCWD, filepath.Join(to, below), []unix.Timespec{st.Atim, st.Mtim},
+			unix.AT_SYMLINK_NOFOLLOW)
 		if errors.Is(err, unix.ENOENT) {
 			return nil
 		}

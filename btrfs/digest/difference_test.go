@@ -8,7 +8,7 @@ import (
 	"btrmesh/btrfs/digest"
 )
 
-func TestPagesOfTwoCopiesAreCutToWhatBothCover(t *testing.T) {
+func TestCommon_TrimsToSharedRange(t *testing.T) {
 	entries := func(names ...string) (all []digest.Entry) {
 		for _, name := range names {
 			all = append(all, digest.Entry{Name: name})
@@ -32,12 +32,12 @@ func TestPagesOfTwoCopiesAreCutToWhatBothCover(t *testing.T) {
 	}
 }
 
-func TestOfADirectoryThatCannotBeReadNothingElseIsSaid(t *testing.T) {
-	spoilt, sound := []digest.Entry{{Name: ".", Damaged: true}}, []digest.Entry{{Name: "."}, {Name: "a"}}
+func TestCompare_UnreadableDirectory(t *testing.T) {
+	damaged, intact := []digest.Entry{{Name: ".", Damaged: true}}, []digest.Entry{{Name: "."}, {Name: "a"}}
 	for _, c := range []struct {
 		here, there []digest.Entry
 		want        digest.What
-	}{{spoilt, sound, digest.DamagedHere}, {sound, spoilt, digest.DamagedThere}} {
+	}{{damaged, intact, digest.DamagedHere}, {intact, damaged, digest.DamagedThere}} {
 		want := []digest.Difference{{Path: "dir", What: c.want}}
 		if diff := cmp.Diff(want, digest.Compare("dir", c.here, c.there)); diff != "" {
 			t.Errorf("-want +got:\n%s", diff)

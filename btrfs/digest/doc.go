@@ -1,17 +1,17 @@
-// Package digest reduces a read-only subvolume to one number for each directory, so
-// that two machines can compare their copies of one snapshot while only numbers travel.
+// Package digest computes a hash for each directory of a read-only subvolume, so that two machines
+// can compare their copies of a snapshot without transferring its data.
 //
-// [Tree.Directories] reads everything and yields the number of each directory, in an
-// order that is the same for every copy. Where two of them differ, [Tree.Entries] gives
-// the numbers of each entry, and [Compare] names what is different.
+// [Tree.Directories] reads the whole subvolume and yields the hashes in the same order for every
+// copy. When the hashes of a directory differ, [Tree.Entries] returns the hashes of its entries and
+// [Compare] identifies the differences.
 //
-// Equal are all copies that SEND and a correct receiver make. What it covers is type,
-// permissions, owner, time of change, extended attributes, content, and which names
-// are one file. Holes count as the zeros that they read as: a stream of version 1 writes
-// zeros into a file that gets a hole, and none keeps what is preallocated apart from
-// a hole. Left out are SELinux labels, which the kernel gives to new files by itself, and
-// the empty directories in place of subvolumes inside the share, see [btrfs.StubInode].
+// Every copy made by btrfs send and a correct receiver has the same digest. The digest covers type,
+// permissions, owner, modification time, extended attributes, content and hard links. Holes are
+// treated as zeros, because a version 1 stream sends a punched hole as zeros and no version
+// distinguishes preallocated space from a hole. The digest excludes SELinux labels, which the
+// kernel assigns to new files, and the empty directories that replace nested subvolumes; see
+// [btrfs.StubInode].
 //
-// The numbers are sums of XXH64. They find what a disk, memory or a fault in
-// the file system changed. They do not stop somebody who wants two files to look the same.
+// The hashes are sums of XXH64 values. They detect corruption by a disk, memory or a file system
+// bug, but not deliberate collisions.
 package digest

@@ -14,13 +14,13 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Entry is the digest of one entry of a directory, or of the directory itself, "."; its
-// own entry in the directory above says no more than that it is there. Two
-// entries are alike in an aspect if the numbers are the same.
+// Entry is the digest of one directory entry. A directory's metadata is in its own "." entry; its
+// entry in the parent records only its name and type. Two entries match in an aspect if the
+// corresponding elements of Aspects are equal.
 type Entry struct {
 	Name    string
 	Aspects [aspects]uint64
-	Damaged bool // it cannot be read, and its disk is at fault
+	Damaged bool // unreadable because of a disk or file system fault
 }
 
 // Indexes of Entry.Aspects.
@@ -30,12 +30,12 @@ const (
 	owner
 	changed
 	attributes
-	links // of a file with several names, by which its content is only read once
+	links // hash of a hard-linked file's first path; content is read only under that path
 	content
 	aspects
 )
 
-// sum returns one number for all of the entry.
+// sum hashes the entry's name and all its aspects.
 func (e *Entry) sum() uint64 {
 	b := append([]byte(e.Name), 0)
 	for _, n := range e.Aspects {
@@ -44,7 +44,7 @@ func (e *Entry) sum() uint64 {
 	return xxhash.Sum64(b)
 }
 
-// sumOf returns one number for two.
+// sumOf hashes a pair of values.
 func sumOf(a, b uint64) uint64 {
 	var buf [16]byte
 	binary.BigEndian.PutUint64(buf[:], a)
@@ -52,8 +52,8 @@ func sumOf(a, b uint64) uint64 {
 	return xxhash.Sum64(buf[:])
 }
 
-// entry digests what is called name in the directory dir at the path at, with a buffer to
-// read into. It is nil for what does not count.
+// entry digests the named entry of dir, whose path is at, using buf for reads. It returns nil for
+// the stub of a nested subvolume.
 func (t *Tree) entry(ctx context.Context, dir *os.File, at, name string, buf []byte) (*Entry, error) {
 	e := &Entry{Name: name}
 	var st unix.Stat_t
@@ -76,36 +76,35 @@ func (t *Tree) entry(ctx context.Context, dir *os.File, at, name string, buf []b
 }
 
 func (t *Tree) aspects(ctx context.Context, dir *os.File, at string, e *Entry, st *unix.Stat_t, buf []byte) (err error) {
-	is := &e.Aspects
-	is[kind] = uint64(st.Mode & unix.S_IFMT)
-	if is[kind] == unix.S_IFDIR && e.Name != "." {
+	sums := &e.Aspects
+	sums[kind] = uint64(st.Mode & unix.S_IFMT)
+	if sums[kind] == unix.S_IFDIR && e.Name != "." {
 		return nil
 	}
-	is[mode] = uint64(st.Mode &^ unix.S_IFMT)
-	is[owner] = uint64(st.Uid)<<32 | uint64(st.Gid)
-	is[changed] = sumOf(uint64(st.Mtim.Sec), uint64(st.Mtim.Nsec))
-	if is[attributes], err = sumAttributes(dir, e.Name); err != nil {
+	sums[mode] = uint64(st.Mode &^ unix.S_IFMT)
+	sums[owner] = uint64(st.Uid)<<32 | uint64(st.Gid)
+	sums[changed] = sumOf(uint64(st.Mtim.Sec), uint64(st.Mtim.Nsec))
+	if sums[attributes], err = sumAttributes(dir, e.Name); err != nil {
 		return err
 	}
-	if st.Nlink > 1 && is[kind] != unix.S_IFDIR {
+	if st.Nlink > 1 && sums[kind] != unix.S_IFDIR {
 		first, err := t.names.of(t.root, st.Ino)
 		if err != nil {
 			return err
 		}
-		is[links] = xxhash.Sum64String(first)
+		sums[links] = xxhash.Sum64String(first)
 		if first != at {
 			return nil
 		}
 	}
-	is[content], err = t.content(ctx, dir, e.Name, st, buf)
+	sums[content], err = t.content(ctx, dir, e.Name, st, buf)
 	return err
 }
 
-// maxNames bounds how many files with several names are remembered.
+// maxNames is the capacity of the firstNames cache.
 const maxNames = 1 << 15
 
-// firstNames finds the first name of files that have several, and remembers the last
-// ones: each name asks again.
+// firstNames caches the first path of hard-linked files, which is needed once for every link.
 type firstNames struct {
 	mu    sync.Mutex
 	known map[uint64]string // by inode

@@ -15,14 +15,15 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Entries returns the digests of the first entries of a directory, at most that many, in
-// the order of names and not before the name from; the directory itself is "." among
-// them. For those that follow see [After]. It reads them again. A directory that is not
-// there gives fs.ErrNotExist, one that cannot be read because of the disk only itself,
-// Damaged.
-func (t *Tree) Entries(ctx context.Context, at, from string, most int) ([]Entry, error) {
+// Entries rereads the directory at the given path and returns up to maxEntries digests in name
+// order, starting at from. The directory itself is listed as ".". Use [After] to request the next
+// page.
+//
+// A missing directory results in fs.ErrNotExist. If a disk fault makes the directory unreadable,
+// the only entry is ".", marked Damaged.
+func (t *Tree) Entries(ctx context.Context, at, from string, maxEntries int) ([]Entry, error) {
 	dir, err := t.openDir(at)
-	names := page{from: from, most: most}
+	names := page{from: from, maxEntries: maxEntries}
 	if err == nil {
 		defer dir.Close() //nolint:errcheck // opened for reading
 		err = list(dir, func(name string, _ bool) error { names.add(name); return ctx.Err() })
@@ -51,8 +52,7 @@ func (t *Tree) Entries(ctx context.Context, at, from string, most int) ([]Entry,
 	return entries, err
 }
 
-// start begins to digest an entry of dir, which lies at a path, once there is room for
-// it, and hands it to done.
+// start waits for a free buffer, then digests the named entry in g and passes the result to done.
 func (t *Tree) start(ctx context.Context, g *errgroup.Group, dir *os.File, at, name string, done func(*Entry)) error {
 	select {
 	case buf := <-t.buffers:
@@ -74,7 +74,7 @@ func (t *Tree) openDir(at string) (*os.File, error) {
 	return btrfs.OpenBeneath(t.root, at, unix.O_RDONLY|unix.O_DIRECTORY)
 }
 
-// list calls each for a directory itself, ".", and then for every name in it.
+// list calls each for "." and then for every entry of dir.
 func list(dir *os.File, each func(name string, isDir bool) error) error {
 	if err := each(".", true); err != nil {
 		return err
@@ -96,35 +96,36 @@ func list(dir *os.File, each func(name string, isDir bool) error) error {
 	}
 }
 
-// page keeps the first names, by their bytes, of those added that do not come before from.
+// page collects the first maxEntries names, in byte order, that are not less than from.
 type page struct {
-	from  string
-	most  int
-	added []string
+	from       string
+	maxEntries int
+	added      []string
 }
 
 func (p *page) add(name string) {
 	if name < p.from {
 		return
 	}
-	if p.added = append(p.added, name); len(p.added) >= 2*p.most {
+	p.added = append(p.added, name)
+	if len(p.added) >= 2*p.maxEntries {
 		p.cut()
 	}
 }
 
 func (p *page) cut() {
 	slices.Sort(p.added)
-	if len(p.added) > p.most {
-		clear(p.added[p.most:])
-		p.added = p.added[:p.most]
+	if len(p.added) > p.maxEntries {
+		clear(p.added[p.maxEntries:])
+		p.added = p.added[:p.maxEntries]
 	}
 }
 
-// names returns them in their order.
+// names returns the collected names, sorted.
 func (p *page) names() []string {
 	p.cut()
 	return p.added
 }
 
-// After returns the first name that comes after one.
+// After returns the smallest string that sorts after name.
 func After(name string) string { return name + "\x00" }

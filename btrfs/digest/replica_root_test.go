@@ -27,12 +27,13 @@ type pair struct {
 	share    btrfs.Share
 	last     btrfs.Snapshot
 	run      uint64
-	version  uint32 // of the streams; 0: the newest
+	version  uint32 // send stream version; 0 selects the newest
 }
 
 func newPair(t *testing.T) *pair {
 	t.Helper()
-	p := &pair{T: t, from: btrfstest.NewPool(t, btrfstest.PoolOptions{}), to: btrfstest.NewPool(t, btrfstest.PoolOptions{Mount: "compress=zstd"})}
+	p := &pair{T: t, from: btrfstest.NewPool(t, btrfstest.PoolOptions{}),
+		to: btrfstest.NewPool(t, btrfstest.PoolOptions{Mount: "compress=zstd"})}
 	dir, err := os.Open(p.from.Path())
 	must(t, err)
 	defer func() { must(t, dir.Close()) }()
@@ -42,22 +43,24 @@ func newPair(t *testing.T) *pair {
 	return p
 }
 
-// path is where something in the share lies.
+// path returns the absolute path of name in the share.
 func (p *pair) path(name string) string { return filepath.Join(p.from.Path(), "photos", name) }
 
-// replicate takes a snapshot and sends what has changed since the last. It returns the
-// trees of both copies and where they lie.
+// replicate takes a snapshot and sends the changes since the previous one. It returns the trees and
+// paths of both copies.
 func (p *pair) replicate() (source, replica *digest.Tree, sourceAt, replicaAt string) {
 	p.Helper()
 	p.run++
 	snap, err := p.from.Snapshot(p.Context(), p.share, "task", time.Date(2030, 1, 1, 0, int(p.run), 0, 0, time.UTC))
 	must(p, err)
 	var stream bytes.Buffer
-	_, err = btrfstest.Send(p.Context(), p.from, &stream, btrfs.SendRequest{Snapshot: snap.UUID, Parent: p.last.UUID, Version: p.version, Nested: true})
+	_, err = btrfstest.Send(p.Context(), p.from, &stream,
+		btrfs.SendRequest{Snapshot: snap.UUID, Parent: p.last.UUID, Version: p.version, Nested: true})
 	must(p, err)
 	target := receive.NewTarget(p.to, slog.New(slog.DiscardHandler))
 	got, err := target.Receive(p.Context(), receive.Spec{Subject: receive.Subject{
-		Source: "7QK4D2MAAAAAAAAAAAAAAAAAAAAAAAAA", SourceName: "nas-a", Share: "photos", ShareUUID: p.share.UUID, Task: "task", Run: p.run,
+		Source: "7QK4D2MAAAAAAAAAAAAAAAAAAAAAAAAA", SourceName: "nas-a", Share: "photos", ShareUUID: p.share.UUID,
+		Task: "task", Run: p.run,
 		Snapshot: snap.UUID, CTransID: snap.CTransID, Taken: snap.Time, Parent: p.last.UUID,
 	}}, &stream)
 	must(p, err)
@@ -68,7 +71,7 @@ func (p *pair) replicate() (source, replica *digest.Tree, sourceAt, replicaAt st
 	return open(p, sourceAt, 0), open(p, replicaAt, got.Stubs), sourceAt, replicaAt
 }
 
-// differences compares two copies like two machines would.
+// differences compares two copies page by page, as two machines would.
 func differences(tb testing.TB, here, there *digest.Tree) []string {
 	tb.Helper()
 	theirs := map[string]digest.Directory{}
@@ -81,13 +84,13 @@ func differences(tb testing.TB, here, there *digest.Tree) []string {
 		if !exists || !d.Damaged && d == other {
 			continue
 		}
-		const most = 3
+		const maxEntries = 3
 		for from, more := "", true; more; more = from != "" {
-			ours, err := here.Entries(tb.Context(), d.Path, from, most)
+			ours, err := here.Entries(tb.Context(), d.Path, from, maxEntries)
 			must(tb, err)
-			others, err := there.Entries(tb.Context(), d.Path, from, most)
+			others, err := there.Entries(tb.Context(), d.Path, from, maxEntries)
 			must(tb, err)
-			ours, others, from = digest.Common(ours, others, most)
+			ours, others, from = digest.Common(ours, others, maxEntries)
 			for _, difference := range digest.Compare(d.Path, ours, others) {
 				found = append(found, difference.String())
 			}
@@ -104,7 +107,7 @@ func wantDifferences(tb testing.TB, here, there *digest.Tree, want ...string) {
 	}
 }
 
-func TestEveryCorrectReplicaHasTheDigestOfItsSource(t *testing.T) {
+func TestTree_ReplicaMatchesSource(t *testing.T) {
 	p := newPair(t)
 	for round := range uint64(6) {
 		must(t, btrfstest.Mutate(p.path(""), 900+round, 400))
@@ -115,7 +118,7 @@ func TestEveryCorrectReplicaHasTheDigestOfItsSource(t *testing.T) {
 	}
 }
 
-func TestSubvolumesInsideTheShareAreNoDifference(t *testing.T) {
+func TestTree_IgnoresNestedSubvolumes(t *testing.T) {
 	p := newPair(t)
 	must(t, os.Mkdir(p.path("dir"), 0o755))
 	for _, at := range []string{"", "dir"} {
@@ -130,11 +133,11 @@ func TestSubvolumesInsideTheShareAreNoDifference(t *testing.T) {
 		t.Errorf("directories (-source +replica):\n%s", diff)
 	}
 	if _, err := os.Stat(replicaAt + "/dir/inside"); err != nil {
-		t.Error("the replica has nothing in its place, so that this shows nothing:", err)
+		t.Error("test setup: the replica has no stub for the nested subvolume:", err)
 	}
 }
 
-func TestZerosInPlaceOfAHoleAreNoDifference(t *testing.T) {
+func TestTree_HolesEqualZeros(t *testing.T) {
 	p := newPair(t)
 	p.version = 1
 	must(t, os.WriteFile(p.path("file"), bytes.Repeat([]byte("x"), 4<<20), 0o600))
@@ -146,6 +149,6 @@ func TestZerosInPlaceOfAHoleAreNoDifference(t *testing.T) {
 	source, replica, _, _ := p.replicate()
 	wantDifferences(t, replica, source)
 	if source.Read() >= replica.Read() {
-		t.Errorf("the source has no hole or it was read: %d bytes of it, %d of the replica", source.Read(), replica.Read())
+		t.Errorf("hole not skipped: read %d bytes of the source, %d of the replica", source.Read(), replica.Read())
 	}
 }

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	piece = 256 << 10 // bytes of a file read at a time
-	reads = 16        // entries that are read at the same time
+	piece           = 256 << 10 // bytes of a file read at a time
+	concurrentReads = 16        // maximum number of entries being read at once
 )
 
 // Tree is a read-only subvolume to digest. It is safe for concurrent use.
@@ -21,23 +21,24 @@ type Tree struct {
 	root    *os.File
 	stubs   uint64
 	limit   *rate.Limiter
-	buffers chan []byte // one for each entry in work
+	buffers chan []byte // free read buffers, which limit concurrency
 	read    atomic.Int64
 	names   firstNames
 }
 
-// New returns the tree of a subvolume that stays open while it is used. stubs is what
-// [btrmesh/btrfs/receive.Sidecar] says of a replica, 0 for a snapshot that was taken here.
+// New returns a Tree for the subvolume root, which must stay open while the Tree is in use. For a
+// replica, stubs is the value recorded in its [btrmesh/btrfs/receive.Sidecar]. For a snapshot taken
+// locally it is 0.
 func New(root *os.File, stubs uint64) *Tree {
-	t := &Tree{root: root, stubs: stubs, limit: rate.NewLimiter(rate.Inf, piece), buffers: make(chan []byte, reads)}
-	for range reads {
+	t := &Tree{root: root, stubs: stubs, limit: rate.NewLimiter(rate.Inf, piece),
+		buffers: make(chan []byte, concurrentReads)}
+	for range concurrentReads {
 		t.buffers <- make([]byte, piece)
 	}
 	return t
 }
 
-// SetLimit bounds the bytes of content that are read per second from now on; 0: no
-// limit.
+// SetLimit limits the rate at which file content is read. Zero means no limit.
 func (t *Tree) SetLimit(bytesPerSecond int64) {
 	if bytesPerSecond == 0 {
 		t.limit.SetLimit(rate.Inf)
@@ -49,11 +50,11 @@ func (t *Tree) SetLimit(bytesPerSecond int64) {
 // Read returns how many bytes of content were read so far. Holes are not read.
 func (t *Tree) Read() int64 { return t.read.Load() }
 
-// isStub tells directories that stand for a subvolume inside the share.
+// isStub reports whether st describes the placeholder directory of a nested subvolume.
 func (t *Tree) isStub(st *unix.Stat_t) bool {
 	return st.Mode&unix.S_IFMT == unix.S_IFDIR && (st.Ino == btrfs.StubInode || t.stubs != 0 && st.Ino >= t.stubs)
 }
 
-// isDamage tells that the disk, or what btrfs has written there, is at fault: a
-// checksum that does not match is EIO, metadata that makes no sense EUCLEAN.
+// isDamage reports whether err indicates a disk or file system fault. btrfs returns EIO for a
+// checksum mismatch and EUCLEAN for corrupt metadata.
 func isDamage(err error) bool { return errors.Is(err, unix.EIO) || errors.Is(err, unix.EUCLEAN) }

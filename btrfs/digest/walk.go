@@ -13,37 +13,37 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const ahead = 64 // directories that are read while the first of them is not done
+const readAheadDirs = 64 // how far the walk may run ahead of the oldest unfinished directory
 
-// Directory is the digest of a directory and its entries, without what lies in those.
+// Directory is the digest of a directory and its immediate entries.
 type Directory struct {
-	Path    string // below the subvolume; its top is "."
+	Path    string // relative to the subvolume root, which is "."
 	Sum     uint64
-	Damaged bool // something in it cannot be read, see [Entry]; Sum says nothing then
+	Damaged bool // the directory or an [Entry] is unreadable, so Sum is meaningless
 }
 
-// Order compares the paths of two directories: one comes before what lies in it, and
-// else the names decide, byte by byte.
-func Order(a, b string) int { return slices.Compare(steps(a), steps(b)) }
+// Order compares two directory paths in walk order: a directory precedes its descendants, and
+// siblings sort bytewise by name.
+func Order(a, b string) int { return slices.Compare(splitPath(a), splitPath(b)) }
 
-// steps returns the names that lead to a directory.
-func steps(at string) []string {
+// splitPath returns the components of a path. The root has none.
+func splitPath(at string) []string {
 	if at == "." || at == "" {
 		return nil
 	}
 	return strings.Split(at, "/")
 }
 
-// Directories yields, by [Order], all directories that do not come before from, which
-// need not be there; "." is the first of all. What cannot be read because of the disk
-// only makes a directory Damaged. Any other error ends it, as does ctx.
+// Directories yields directory digests in [Order], starting at from, which need not exist. Pass "."
+// for the whole tree. A disk fault marks the directory as Damaged and the iteration continues. Any
+// other error, or cancellation of ctx, ends it.
 func (t *Tree) Directories(ctx context.Context, from string) iter.Seq2[Directory, error] {
 	return func(yield func(Directory, error) bool) {
 		ctx, stop := context.WithCancelCause(ctx)
-		w := walk{t, make(chan *reading, ahead)}
+		w := walk{t, make(chan *pendingDir, readAheadDirs)}
 		go func() {
 			defer close(w.found)
-			if err := w.below(ctx, ".", steps(from)); err != nil {
+			if err := w.visit(ctx, ".", splitPath(from)); err != nil {
 				stop(err)
 			}
 		}()
@@ -64,42 +64,43 @@ func (t *Tree) Directories(ctx context.Context, from string) iter.Seq2[Directory
 	}
 }
 
-// walk goes through the directories, and hands each on when all its entries are begun.
+// walk traverses a tree. It sends a directory to found once the reads of all its entries have
+// started.
 type walk struct {
 	tree  *Tree
-	found chan *reading
+	found chan *pendingDir
 }
 
-// reading is a directory whose entries are being read.
-type reading struct {
+// pendingDir is a directory whose entries are being read.
+type pendingDir struct {
 	path    string
-	dir     *os.File // nil: it cannot be opened
+	dir     *os.File // nil if the directory could not be opened
 	entries errgroup.Group
 	sum     atomic.Uint64
 	damaged atomic.Bool
 }
 
-func (r *reading) add(e *Entry) {
+func (r *pendingDir) add(e *Entry) {
 	r.sum.Add(e.sum())
 	if e.Damaged {
 		r.damaged.Store(true)
 	}
 }
 
-// wait returns when all entries are read.
-func (r *reading) wait() error {
+// wait waits until all entries have been read and closes the directory.
+func (r *pendingDir) wait() error {
 	err := r.entries.Wait()
 	_ = r.dir.Close()
 	return err
 }
 
-func (r *reading) directory() Directory {
+func (r *pendingDir) directory() Directory {
 	return Directory{Path: r.path, Sum: r.sum.Load(), Damaged: r.damaged.Load()}
 }
 
-// below reads the directory at a path and all in it, or, if from leads to something in
-// it, only that and what comes after it.
-func (w *walk) below(ctx context.Context, at string, from []string) error {
+// visit reads a directory recursively. If from is not empty, it holds the path components of a
+// descendant, and visit skips everything that precedes that descendant.
+func (w *walk) visit(ctx context.Context, at string, from []string) error {
 	names, err := w.read(ctx, at, len(from) > 0)
 	if err != nil {
 		return err
@@ -113,17 +114,17 @@ func (w *walk) below(ctx context.Context, at string, from []string) error {
 			}
 			rest = from[1:]
 		}
-		if err := w.below(ctx, path.Join(at, name), rest); err != nil {
+		if err := w.visit(ctx, path.Join(at, name), rest); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// read begins to read a directory, unless that was done before, and returns the names of
-// the directories in it.
-func (w *walk) read(ctx context.Context, at string, before bool) (names []string, err error) {
-	r := &reading{path: at}
+// read returns the names of a directory's subdirectories. Unless listOnly is set, it also starts
+// digesting the entries.
+func (w *walk) read(ctx context.Context, at string, listOnly bool) (names []string, err error) {
+	r := &pendingDir{path: at}
 	if r.dir, err = w.tree.openDir(at); err == nil {
 		var st unix.Stat_t
 		if err := unix.Fstat(int(r.dir.Fd()), &st); err == nil && w.tree.isStub(&st) {
@@ -133,7 +134,7 @@ func (w *walk) read(ctx context.Context, at string, before bool) (names []string
 			if isDir && name != "." {
 				names = append(names, name)
 			}
-			if before {
+			if listOnly {
 				return nil
 			}
 			return w.tree.start(ctx, &r.entries, r.dir, at, name, r.add)
@@ -143,7 +144,7 @@ func (w *walk) read(ctx context.Context, at string, before bool) (names []string
 		r.damaged.Store(true)
 		err = nil
 	}
-	if err == nil && !before {
+	if err == nil && !listOnly {
 		select {
 		case w.found <- r:
 			return names, nil

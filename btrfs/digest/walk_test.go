@@ -33,7 +33,7 @@ func must(tb testing.TB, err error) {
 	}
 }
 
-// all returns all directories of a tree from one on.
+// all collects the results of tree.Directories.
 func all(tb testing.TB, tree *digest.Tree, from string) []digest.Directory {
 	tb.Helper()
 	var all []digest.Directory
@@ -44,41 +44,45 @@ func all(tb testing.TB, tree *digest.Tree, from string) []digest.Directory {
 	return all
 }
 
-// wide makes a directory with many others in it.
-func wide(t *testing.T, dir string, count int) {
+// makeWideTree creates count small subtrees, spread over 100 directories.
+func makeWideTree(t *testing.T, dir string, count int) {
 	t.Helper()
 	for i := range count {
 		must(t, os.MkdirAll(fmt.Sprintf("%s/d%d/-%d/x", dir, i%100, i), 0o755))
 	}
 }
 
-func TestDirectoriesComeInOrderAndGoOnFromAnyOfThem(t *testing.T) {
+func TestDirectories_OrderAndResume(t *testing.T) {
 	dir := t.TempDir()
-	wide(t, dir, 1000)
+	makeWideTree(t, dir, 1000)
 	tree := open(t, dir, 0)
 	whole := all(t, tree, ".")
-	if len(whole) != 1+100+2000 || !slices.IsSortedFunc(whole, func(a, b digest.Directory) int { return digest.Order(a.Path, b.Path) }) {
+	if len(whole) != 1+100+2000 || !slices.IsSortedFunc(whole, func(a, b digest.Directory) int {
+		return digest.Order(a.Path, b.Path)
+	}) {
 		t.Fatalf("%d directories, or not in order", len(whole))
 	}
 	for _, from := range []string{".", "d0", "d42/-142", "d42/-142/x", "d42/-9999/gone", "d42/zzz", "d42.", "zzz"} {
-		want := slices.DeleteFunc(slices.Clone(whole), func(d digest.Directory) bool { return digest.Order(d.Path, from) < 0 })
+		want := slices.DeleteFunc(slices.Clone(whole), func(d digest.Directory) bool {
+			return digest.Order(d.Path, from) < 0
+		})
 		if got := all(t, tree, from); !slices.Equal(got, want) {
 			t.Errorf("from %s: %d directories, want %d", from, len(got), len(want))
 		}
 	}
 	if _, err := tree.Entries(t.Context(), "d42/gone", "", 10); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("a directory that is not there: %v", err)
+		t.Errorf("missing directory: got %v, want fs.ErrNotExist", err)
 	}
 }
 
-func TestALinkLeadsNowhere(t *testing.T) {
+func TestEntries_StaysBeneathRoot(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.Symlink(btrfstest.Canary(t), dir+"/link"))
 	if _, err := open(t, dir, 0).Entries(t.Context(), "link", "", 10); !errors.Is(err, unix.ELOOP) {
-		t.Errorf("error is %v", err)
+		t.Errorf("got %v, want ELOOP", err)
 	}
 	if _, err := open(t, dir, 0).Entries(t.Context(), "..", "", 10); !errors.Is(err, unix.EXDEV) {
-		t.Errorf("error is %v", err)
+		t.Errorf("got %v, want EXDEV", err)
 	}
 }
 
@@ -100,7 +104,7 @@ func TestTree_LimitAndCancellation(t *testing.T) {
 		}
 		took := time.Since(began)
 		if took != 2*time.Second {
-			t.Errorf("it ended after %v", took)
+			t.Errorf("walk stopped after %v, want 2s", took)
 		}
 		if read := tree.Read(); float64(read) > limit*(took.Seconds()+2) {
 			t.Errorf("%d bytes were read in %v at 4 MiB/s", read, took)
@@ -114,11 +118,12 @@ func TestTree_LimitAndCancellation(t *testing.T) {
 	})
 }
 
-func TestNothingIsKeptOfTheFilesInAHugeDirectory(t *testing.T) {
+func TestDirectories_BoundedMemory(t *testing.T) {
 	dir := t.TempDir()
 	const files = 100_000
 	for i := range files {
-		must(t, unix.Mknod(fmt.Sprintf("%s/a name that is about as long as names of mails are %d", dir, i), unix.S_IFREG|0o600, 0))
+		must(t, unix.Mknod(fmt.Sprintf("%s/a name that is about as long as names of mails are %d", dir, i),
+			unix.S_IFREG|0o600, 0))
 	}
 	inUse := func() int64 {
 		runtime.GC()
@@ -126,7 +131,7 @@ func TestNothingIsKeptOfTheFilesInAHugeDirectory(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		return int64(m.HeapAlloc)
 	}
-	before, most := inUse(), int64(0)
+	before, peak := inUse(), int64(0)
 	tree, done := open(t, dir, 0), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -138,10 +143,10 @@ func TestNothingIsKeptOfTheFilesInAHugeDirectory(t *testing.T) {
 			running = false
 		case <-time.After(20 * time.Millisecond):
 		}
-		most = max(most, inUse()-before)
+		peak = max(peak, inUse()-before)
 	}
-	if most > 12<<20 {
-		t.Errorf("%d KiB in use for %d files", most>>10, files)
+	if peak > 12<<20 {
+		t.Errorf("%d KiB in use for %d files", peak>>10, files)
 	}
-	t.Logf("%d KiB at most", most>>10)
+	t.Logf("peak heap growth: %d KiB", peak>>10)
 }
