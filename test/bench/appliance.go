@@ -16,36 +16,38 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// poolName is what every appliance of a bench calls its pool.
+// poolName is the name of every appliance's pool.
 const poolName = "tank"
 
 // buildProgram builds btrmesh into dir.
 func buildProgram(ctx context.Context, dir string) (string, error) {
 	program := filepath.Join(dir, "btrmesh")
-	return program, tool(ctx, "go", "build", "-o", program, "btrmesh/cmd/btrmesh")
+	return program, runTool(ctx, "go", "build", "-o", program, "btrmesh/cmd/btrmesh")
 }
 
-// appliance is one real daemon, in a namespace, with a field for its pool.
+// appliance is a real daemon that runs in a network namespace and uses a volume as its pool.
 type appliance struct {
 	name string
-	place
-	dir     string // all its files
+	endpoint
+	dir     string // holds the state, configuration, socket and log
 	program string
-	pool    string // where it is mounted
+	pool    string // mount point
 	client  *control.Client
 
 	cmd *exec.Cmd
 	log *os.File
 }
 
-// startAppliance makes a new appliance and starts its daemon. It is to be stopped
-// also after an error, unless it is nil.
-func (g *ground) startAppliance(ctx context.Context, name, program string, at place, pool *field) (*appliance, error) {
+// startAppliance creates an appliance and starts its daemon. The caller must stop a non-nil
+// appliance even if there is an error.
+func (g *workspace) startAppliance(
+	ctx context.Context, name, program string, at endpoint, pool *volume,
+) (*appliance, error) {
 	dir, err := os.MkdirTemp(g.dir, name+"-")
 	if err != nil {
 		return nil, err
 	}
-	a := &appliance{name: name, place: at, dir: dir, program: program, pool: pool.pool.Path()}
+	a := &appliance{name: name, endpoint: at, dir: dir, program: program, pool: pool.pool.Path()}
 	a.client = control.NewClient(a.socket(), time.Minute)
 	if err := os.WriteFile(filepath.Join(dir, "config.toml"), nil, 0o600); err != nil {
 		return a, err
@@ -60,9 +62,9 @@ func (a *appliance) socket() string { return filepath.Join(a.dir, "sock") }
 
 func (a *appliance) pid() int { return a.cmd.Process.Pid }
 
-// start waits until the daemon answers.
+// start starts the daemon and waits until it responds.
 func (a *appliance) start(ctx context.Context) error {
-	cmd := a.space.command(ctx, a.program, "daemon", "--state", filepath.Join(a.dir, "state"), "--socket", a.socket(),
+	cmd := a.netns.command(ctx, a.program, "daemon", "--state", filepath.Join(a.dir, "state"), "--socket", a.socket(),
 		"--listen", a.address+":7945", "--name", a.name, "--pool", poolName+"="+a.pool,
 		"--config", filepath.Join(a.dir, "config.toml"), "--discover", "off")
 	cmd.Stdout, cmd.Stderr = a.log, a.log
@@ -70,13 +72,13 @@ func (a *appliance) start(ctx context.Context) error {
 		return err
 	}
 	a.cmd = cmd
-	err := until(ctx, 30*time.Second, a.name+" answers", func() (bool, error) {
+	err := waitFor(ctx, 30*time.Second, a.name+" answers", func() (bool, error) {
 		_, err := control.Call(ctx, a.client, control.RouteStatus, control.StatusRequest{})
 		return err == nil, nil
 	})
 	if err != nil {
-		said, _ := os.ReadFile(a.log.Name()) // shown as far as it is readable
-		return fmt.Errorf("%w; it says: %s", err, said)
+		logged, _ := os.ReadFile(a.log.Name()) // best effort
+		return fmt.Errorf("%w; daemon log: %s", err, logged)
 	}
 	return nil
 }
@@ -84,16 +86,16 @@ func (a *appliance) start(ctx context.Context) error {
 // stop ends the daemon and removes its files.
 func (a *appliance) stop() error {
 	if a.cmd != nil {
-		_ = a.cmd.Process.Signal(syscall.SIGTERM) // it may have ended by itself
-		_ = a.cmd.Wait()                          // how it ends is not measured
+		_ = a.cmd.Process.Signal(syscall.SIGTERM) // it may have exited already
+		_ = a.cmd.Wait()                          // the exit status is irrelevant
 	}
 	if a.log != nil {
-		_ = a.log.Close() // the daemon wrote it
+		_ = a.log.Close() // only the daemon wrote to it
 	}
 	return os.RemoveAll(a.dir)
 }
 
-// run runs a command of the client, as a person would.
+// run runs a btrmesh CLI command against the daemon.
 func (a *appliance) run(ctx context.Context, args ...string) error {
 	var messages bytes.Buffer
 	cmd := exec.CommandContext(ctx, a.program, append([]string{"--socket", a.socket()}, args...)...)
@@ -104,17 +106,18 @@ func (a *appliance) run(ctx context.Context, args ...string) error {
 	return nil
 }
 
-// join makes a a member of the mesh of b, and lets b write into its pool.
+// join adds a to b's mesh and allows b to replicate into a's pool.
 func (a *appliance) join(ctx context.Context, b *appliance) error {
 	invite, err := control.Call(ctx, b.client, control.RouteInvite, control.CreateInvite{})
 	if err != nil {
 		return err
 	}
-	_, err = control.Call(ctx, a.client, control.RouteJoin, control.JoinMesh{Code: invite.Value.Code, Address: b.address, ReceiveInto: poolName})
+	_, err = control.Call(ctx, a.client, control.RouteJoin,
+		control.JoinMesh{Code: invite.Value.Code, Address: b.address, ReceiveInto: poolName})
 	return err
 }
 
-// newest returns the newest run of a task; it has to have gone well.
+// newest returns the latest run of a task, and an error if that run did not succeed.
 func (a *appliance) newest(ctx context.Context, task string) (control.Run, error) {
 	runs, err := control.Call(ctx, a.client, control.RouteTaskHistory, control.HistoryRequest{Task: task, Limit: 1})
 	if err != nil {
@@ -130,15 +133,15 @@ func (a *appliance) newest(ctx context.Context, task string) (control.Run, error
 	return last, nil
 }
 
-// forget removes everything that daemons left on a field.
-func (f *field) forget(ctx context.Context) error {
+// removeDaemonData deletes the subvolumes and files that daemons created on the volume.
+func (f *volume) removeDaemonData(ctx context.Context) error {
 	top := filepath.Join(f.pool.Path(), ".btrmesh")
 	ctx = context.WithoutCancel(ctx)
 	err := filepath.WalkDir(top, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || !e.IsDir() || !isSubvolume(path) {
 			return err
 		}
-		if err := tool(ctx, "btrfs", "-q", "subvolume", "delete", path); err != nil {
+		if err := runTool(ctx, "btrfs", "-q", "subvolume", "delete", path); err != nil {
 			return err
 		}
 		return fs.SkipDir
@@ -149,26 +152,27 @@ func (f *field) forget(ctx context.Context) error {
 	return os.RemoveAll(top)
 }
 
-// isSubvolume knows the top of a subvolume by its inode number.
+// isSubvolume reports whether path is the root of a subvolume.
 func isSubvolume(path string) bool {
+	const subvolumeRootInode = 256
 	var st syscall.Stat_t
-	return syscall.Lstat(path, &st) == nil && st.Ino == 256
+	return syscall.Lstat(path, &st) == nil && st.Ino == subvolumeRootInode
 }
 
-// until asks again and again whether something is so.
-func until(ctx context.Context, limit time.Duration, what string, is func() (bool, error)) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("not within %v: %s", limit, what))
+// waitFor polls done until it returns true or an error, or until limit has passed.
+func waitFor(ctx context.Context, limit time.Duration, what string, done func() (bool, error)) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("timed out after %v waiting until %s", limit, what))
 	defer cancel()
-	beat := time.NewTicker(10 * time.Millisecond)
-	defer beat.Stop()
+	ticker := time.NewTicker(10 * time.Millisecond)
+	defer ticker.Stop()
 	for {
-		if ok, err := is(); ok || err != nil {
+		if ok, err := done(); ok || err != nil {
 			return err
 		}
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
-		case <-beat.C:
+		case <-ticker.C:
 		}
 	}
 }

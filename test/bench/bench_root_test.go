@@ -16,8 +16,8 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// wantNothingLeft fails for each mount, loop device and file in dir, and for each
-// namespace that process pid made.
+// wantNothingLeft checks that no mount, loop device or file remains in dir, and that process pid
+// left no namespace behind.
 func wantNothingLeft(t *testing.T, dir string, pid int) {
 	t.Helper()
 	mounts, err := os.ReadFile("/proc/self/mountinfo")
@@ -30,15 +30,15 @@ func wantNothingLeft(t *testing.T, dir string, pid int) {
 		t.Errorf("namespaces are left: %v, %v", spaces, err)
 	}
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) > 0 {
-		t.Errorf("left are %v, %v", entries, err)
+		t.Errorf("leftover files: %v, %v", entries, err)
 	}
 }
 
-func TestBenchMeasuresEverythingAndLeavesNothing(t *testing.T) {
+func TestReceive_MeasuresAllAndCleansUp(t *testing.T) {
 	dir := t.TempDir()
 	var out, errs strings.Builder
 	if code := run([]string{"receive", "-runs", "1", "-scale", "0.001", "-dir", dir}, &out, &errs); code != 0 {
-		t.Fatalf("exit is %d: %s", code, errs.String())
+		t.Fatalf("exit code %d: %s", code, errs.String())
 	}
 	for _, d := range datasets(1, "") {
 		if !strings.Contains(out.String(), "\n"+d.name+" ") {
@@ -48,25 +48,25 @@ func TestBenchMeasuresEverythingAndLeavesNothing(t *testing.T) {
 	wantNothingLeft(t, dir, os.Getpid())
 }
 
-func TestWholeProductLeavesNothing(t *testing.T) {
+func TestTransfer_CleansUp(t *testing.T) {
 	wantRows(t, "transfer -ssh=false -runs 1 -scale 0.001 -only small-1%", " send | receive ", " btrmesh ")
 }
 
-func TestLongLinesLeaveNothing(t *testing.T) {
+func TestWANAndFanout_CleanUp(t *testing.T) {
 	if os.Getenv("BTRMESH_TEST_LONG") == "" {
-		t.Skip("in the long form alone: it measures what others test")
+		t.Skip("set BTRMESH_TEST_LONG to run; other tests cover the measured behavior")
 	}
 	wantRows(t, "wan -ssh=false -runs 1 -scale 0.01", "\n0.0 % ", "\n0.1 % ", "\n1.0 % ")
 	wantRows(t, "fanout -runs 1 -scale 0.001 -only small", "\n1 ", "\n2 ", "\n3 ")
 }
 
-// wantRows runs a bench, which has to print the rows and leave nothing.
+// wantRows runs a benchmark and checks that it prints the rows and cleans up.
 func wantRows(t *testing.T, line string, rows ...string) {
 	t.Helper()
 	dir := t.TempDir()
 	var out, errs strings.Builder
 	if code := run(append(strings.Fields(line), "-dir", dir), &out, &errs); code != 0 {
-		t.Fatalf("%s: exit is %d: %s", line, code, errs.String())
+		t.Fatalf("%s: exit code %d: %s", line, code, errs.String())
 	}
 	for _, row := range rows {
 		if !strings.Contains(out.String(), row) {
@@ -76,7 +76,7 @@ func wantRows(t *testing.T, line string, rows ...string) {
 	wantNothingLeft(t, dir, os.Getpid())
 }
 
-func TestInterruptedBenchLeavesNothing(t *testing.T) {
+func TestRun_CleansUpAfterInterrupt(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "bench")
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, ".").CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
@@ -85,11 +85,12 @@ func TestInterruptedBenchLeavesNothing(t *testing.T) {
 	interrupt(t, program, "transfer", "-ssh=false")
 }
 
-// interrupt ends a bench within its second run.
+// interrupt sends SIGINT to a benchmark during its second run and checks that it cleans up.
 func interrupt(t *testing.T, program string, line ...string) {
 	t.Helper()
 	dir := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), program, append(line, "-runs", "1000", "-only", "small", "-scale", "0.01", "-dir", dir)...)
+	cmd := exec.CommandContext(t.Context(), program,
+		append(line, "-runs", "1000", "-only", "small", "-scale", "0.01", "-dir", dir)...)
 	messages, err := cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -109,7 +110,7 @@ func interrupt(t *testing.T, program string, line ...string) {
 		}
 	}
 	if err := cmd.Wait(); err == nil || cmd.ProcessState.ExitCode() != 1 {
-		t.Errorf("it ended with %v", err)
+		t.Errorf("got %v, want exit code 1", err)
 	}
 	wantNothingLeft(t, dir, cmd.Process.Pid)
 }

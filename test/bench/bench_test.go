@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-func TestSpreadIsMedianLeastAndMost(t *testing.T) {
+func TestSpread_String(t *testing.T) {
 	for _, c := range []struct {
 		times []time.Duration
 		want  string
@@ -27,17 +27,17 @@ func TestSpreadIsMedianLeastAndMost(t *testing.T) {
 	}
 }
 
-func TestRatioIsHowManyTimesFasterOursIs(t *testing.T) {
+func TestRatio_Speedup(t *testing.T) {
 	stock, ours := spread{median: 3 * time.Second}, spread{median: 2 * time.Second}
 	if got := ratio(stock, ours); got != "1.50" {
 		t.Errorf("ratio is %s", got)
 	}
 	if got := ratio(spread{}, ours); got != "-" {
-		t.Errorf("ratio to nothing is %s", got)
+		t.Errorf("ratio without a baseline = %s, want -", got)
 	}
 }
 
-func TestOneDataSetIsFoundByItsName(t *testing.T) {
+func TestSelectDatasets_ByName(t *testing.T) {
 	all := datasets(1, "/tree")
 	for _, d := range all {
 		got, err := selectDatasets(all, d.name)
@@ -46,11 +46,11 @@ func TestOneDataSetIsFoundByItsName(t *testing.T) {
 		}
 	}
 	if _, err := selectDatasets(all, "smal"); err == nil || !strings.Contains(err.Error(), "small-1%") {
-		t.Errorf("error is %v", err)
+		t.Errorf("got %v, want an error that lists the data sets", err)
 	}
 }
 
-func TestLineThatIsWrongEndsWithTwo(t *testing.T) {
+func TestRun_UsageErrors(t *testing.T) {
 	for _, line := range []string{
 		"", "send", "receive -runs 0", "receive -scale 2", "receive -scale 0", "receive small", "receive -bogus",
 		"receive -loss 0", "wan -loss 1", "wan -scale 9",
@@ -83,7 +83,7 @@ func count(t *testing.T, dir string) (dirs, files, renamed int) {
 	return dirs, files, renamed
 }
 
-func TestTreeIsCopiedUntilItIsLargeEnoughAndThenChanged(t *testing.T) {
+func TestCopyTree_RepeatAndChange(t *testing.T) {
 	tree, dir := t.TempDir(), t.TempDir()
 	for _, name := range []string{"a/1", "a/2", "b/3"} {
 		if err := os.MkdirAll(filepath.Dir(filepath.Join(tree, name)), 0o755); err != nil {
@@ -108,17 +108,17 @@ func TestTreeIsCopiedUntilItIsLargeEnoughAndThenChanged(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := copyTree(ctx, tree, t.TempDir(), 10); err == nil {
-		t.Error("it goes on after its end")
+		t.Error("copyTree ignored cancellation")
 	}
 }
 
-func TestEmptyTreeIsNoTree(t *testing.T) {
+func TestCopyTree_MissingSource(t *testing.T) {
 	if err := copyTree(t.Context(), filepath.Join(t.TempDir(), "none"), t.TempDir(), 5); err == nil {
-		t.Error("no error")
+		t.Error("copyTree accepted a missing source")
 	}
 }
 
-func TestBytesSentAreFoundInTheCounters(t *testing.T) {
+func TestParseSent_Devices(t *testing.T) {
 	const text = `Inter-|   Receive                                                |  Transmit
  face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed
     lo: 1 2 0 0 0 0 0 0 77 2 0 0 0 0 0 0
@@ -130,11 +130,11 @@ func TestBytesSentAreFoundInTheCounters(t *testing.T) {
 		}
 	}
 	if _, err := parseSent(text, "eth"); err == nil {
-		t.Error("counters of a device that is not there")
+		t.Error("parseSent accepted an unknown device")
 	}
 }
 
-func TestTimesOfThisProcessAndTheMachineAreRead(t *testing.T) {
+func TestCPUTime_ProcessAndMachine(t *testing.T) {
 	if _, err := processorTime([]int{os.Getpid()}); err != nil {
 		t.Error(err)
 	}
@@ -142,18 +142,18 @@ func TestTimesOfThisProcessAndTheMachineAreRead(t *testing.T) {
 		t.Errorf("the machine was busy for %v, %v", busy, err)
 	}
 	if _, err := sumTicks([]string{"1", "x"}, 0, 1); err == nil {
-		t.Error("a time that is no number")
+		t.Error("sumTicks accepted a non-numeric field")
 	}
 }
 
-func TestAPipelineSaysWhatFailed(t *testing.T) {
+func TestPipeline_ReportsFailures(t *testing.T) {
 	if err := pipeline(exec.Command("echo", "one"), exec.Command("grep", "-q", "one")); err != nil {
 		t.Error(err)
 	}
 	if err := pipeline(exec.Command("echo", "one"), exec.Command("false"), exec.Command("cat")); err == nil {
-		t.Error("no error of a command in the middle")
+		t.Error("pipeline ignored the failure of its middle command")
 	}
 	if err := pipeline(exec.Command("echo", "one"), exec.Command("none-of-that-name")); err == nil {
-		t.Error("no error of a command that is not there")
+		t.Error("pipeline ignored a missing command")
 	}
 }

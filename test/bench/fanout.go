@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// mostTargets is up to how many targets a share is sent.
-const mostTargets = 3
+// maxTargets is the largest number of targets measured.
+const maxTargets = 3
 
-// fanout is what sending to some targets at once takes.
+// fanout holds the measurements for one number of targets.
 type fanout struct {
-	times     []time.Duration // until all have it
-	processor []time.Duration // of the source's daemon
+	times     []time.Duration // elapsed time until all targets have the snapshot
+	processor []time.Duration // CPU time of the source daemon
 }
 
 // benchFanout measures one data set, "tree" unless another is named.
@@ -22,12 +22,12 @@ func benchFanout(ctx context.Context, o options, stdout, stderr io.Writer) error
 	if o.only == "" {
 		o.only = "tree"
 	}
-	return overDatasets(ctx, o, func(g *ground, sets []dataset, machine string) (err error) {
+	return overDatasets(ctx, o, func(g *workspace, sets []dataset, machine string) (err error) {
 		set := &sets[0]
 		if set.change != nil {
-			return fmt.Errorf("%s is an increment; there are full ones", set.name)
+			return fmt.Errorf("data set %s is incremental; fanout needs a full one", set.name)
 		}
-		w := &transfer{ground: g}
+		w := &transfer{workspace: g}
 		defer func() { err = errors.Join(err, w.close(ctx)) }()
 		if err := w.open(ctx, false); err != nil {
 			return err
@@ -42,16 +42,18 @@ func benchFanout(ctx context.Context, o options, stdout, stderr io.Writer) error
 	})
 }
 
-// fanOut sends to one, two and three targets in turn, and again.
-func (w *transfer) fanOut(ctx context.Context, set *dataset, runs int, log io.Writer) (results [mostTargets]fanout, err error) {
-	s, err := newSource(ctx, w.ground, set)
+// fanOut measures one, two and three targets in each of the given number of runs.
+func (w *transfer) fanOut(
+	ctx context.Context, set *dataset, runs int, log io.Writer,
+) (results [maxTargets]fanout, err error) {
+	s, err := newSource(ctx, w.workspace, set)
 	if err != nil {
 		return results, err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
 	for n := range runs {
 		for i := range results {
-			_, _ = fmt.Fprintf(log, "%s: run %d of %d, targets: %d\n", set.name, n+1, runs, i+1) // only for who watches
+			_, _ = fmt.Fprintf(log, "%s: run %d of %d, targets: %d\n", set.name, n+1, runs, i+1) // progress only
 			if err := w.toTargets(ctx, s, i+1, &results[i]); err != nil {
 				return results, err
 			}
@@ -62,20 +64,20 @@ func (w *transfer) fanOut(ctx context.Context, set *dataset, runs int, log io.Wr
 
 // toTargets measures one run to n targets, all fresh.
 func (w *transfer) toTargets(ctx context.Context, s *source, n int, r *fanout) (err error) {
-	var targets []*field
+	var targets []*volume
 	defer func() {
 		for _, f := range targets {
 			err = errors.Join(err, f.close())
 		}
 	}()
 	for range n {
-		f, err := w.ground.newField(s.set.mount)
+		f, err := w.workspace.newVolume(s.set.mount)
 		if err != nil {
 			return err
 		}
 		targets = append(targets, f)
 	}
-	f, err := w.ground.newFleet(ctx, w.program, w.space.loopbacks(n+1), s.field, targets...)
+	f, err := w.workspace.newCluster(ctx, w.program, w.netns.loopbacks(n+1), s.volume, targets...)
 	defer func() { err = errors.Join(err, f.stop(ctx)) }()
 	if err != nil {
 		return err
@@ -86,7 +88,7 @@ func (w *transfer) toTargets(ctx context.Context, s *source, n int, r *fanout) (
 	return r.measure(ctx, f)
 }
 
-func (r *fanout) measure(ctx context.Context, f *fleet) error {
+func (r *fanout) measure(ctx context.Context, f *cluster) error {
 	before, err := timeOf(f.from.pid())
 	if err != nil {
 		return err
@@ -101,20 +103,20 @@ func (r *fanout) measure(ctx context.Context, f *fleet) error {
 	return err
 }
 
-const fanoutForm = "%-8s %22s %22s  %s"
+const fanoutFormat = "%-8s %22s %22s  %s"
 
-func (t *table) fanoutRows(machine string, set *dataset, runs int, results [mostTargets]fanout) {
+func (t *table) fanoutRows(machine string, set *dataset, runs int, results [maxTargets]fanout) {
 	t.line("%s", machine)
-	t.line("one share, its tasks due at once: medians of %d runs (least to most); %s: %s\n", runs, set.name, set.what)
-	t.line(fanoutForm, "TARGETS", "SECONDS", "SOURCE CPU", "EACH FURTHER ONE")
+	t.line("one share, concurrent tasks: medians of %d runs (min to max); %s: %s\n", runs, set.name, set.description)
+	t.line(fanoutFormat, "TARGETS", "SECONDS", "SOURCE CPU", "PER EXTRA TARGET")
 	first := spreadOf(results[0].processor).median
 	for i, r := range results {
 		cpu, share := spreadOf(r.processor), "-"
 		if i > 0 && first > 0 {
 			share = fmt.Sprintf("%.0f %%", 100*float64(cpu.median-first)/float64(i)/float64(first))
 		}
-		t.line(fanoutForm, fmt.Sprint(i+1), spreadOf(r.times), cpu, share)
+		t.line(fanoutFormat, fmt.Sprint(i+1), spreadOf(r.times), cpu, share)
 	}
-	t.line("\nSOURCE CPU is seconds of the source's daemon in the user's and the kernel's part; EACH FURTHER ONE is what a target beyond")
-	t.line("the first adds to it, as a share of what the first one takes. Threads of the kernel are not in it.")
+	t.line("\nSOURCE CPU is the source daemon's user and system time in seconds, excluding kernel threads.")
+	t.line("PER EXTRA TARGET is the CPU time that each additional target adds, relative to the first.")
 }

@@ -39,7 +39,7 @@ func benchGrowth(ctx context.Context, o options, stdout, _ io.Writer) (err error
 	if len(cases) == 0 {
 		return fmt.Errorf("unknown data set %q: use snapshots, tasks or files", o.only)
 	}
-	site, err := newGround(o.dir, o.scale/4) // the images hold little but metadata
+	site, err := newWorkspace(o.dir, o.scale/4) // the images hold little but metadata
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func benchGrowth(ctx context.Context, o options, stdout, _ io.Writer) (err error
 	return nil
 }
 
-func (c growthCase) run(ctx context.Context, site *ground, program string, o options, out io.Writer) (err error) {
+func (c growthCase) run(ctx context.Context, site *workspace, program string, o options, out io.Writer) (err error) {
 	small := max(int(float64(c.small)*o.scale), 2)
 	g := &growth{rigs: [2]*rig{{size: small}, {size: small * growthFactor}}, runs: o.runs, out: out}
 	defer func() { err = errors.Join(err, g.rigs[0].close(ctx), g.rigs[1].close(ctx)) }()
@@ -99,6 +99,7 @@ func (g *growth) compare(name string, samples int, sample func(*rig) (cpuTimes, 
 
 func (g *growth) row(name string, times [2][]time.Duration) error {
 	small, large := spreadOf(times[0]).median.Seconds(), spreadOf(times[1]).median.Seconds()
-	_, err := fmt.Fprintf(g.out, "%-36s %10.1f %10.1f %6.2f %8d\n", name, small*1e3, large*1e3, large/small, len(times[0]))
+	_, err := fmt.Fprintf(g.out, "%-36s %10.1f %10.1f %6.2f %8d\n", name, small*1e3, large*1e3, large/small,
+		len(times[0]))
 	return err
 }

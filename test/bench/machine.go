@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// describeMachine says in one line what figures depend on.
+// describeMachine returns a one-line summary of the hardware and software versions.
 func describeMachine(ctx context.Context) (string, error) {
 	kernel, err := os.ReadFile("/proc/sys/kernel/osrelease")
 	if err != nil {
@@ -28,7 +28,7 @@ func describeMachine(ctx context.Context) (string, error) {
 		runtime.NumCPU(), memory, strings.TrimSpace(string(kernel)), version, runtime.Version()), nil
 }
 
-// totalMemory returns the GiB that /proc/meminfo begins with.
+// totalMemory returns MemTotal from /proc/meminfo in GiB.
 func totalMemory() (float64, error) {
 	text, err := os.ReadFile("/proc/meminfo")
 	if err != nil {
@@ -41,9 +41,9 @@ func totalMemory() (float64, error) {
 	return kib / (1 << 20), nil
 }
 
-// toolVersions says what stands beside btrmesh.
+// toolVersions returns the versions of ssh and zstd.
 func toolVersions(ctx context.Context) string {
-	ssh, _ := exec.CommandContext(ctx, "ssh", "-V").CombinedOutput()          // the version is for the reader only
+	ssh, _ := exec.CommandContext(ctx, "ssh", "-V").CombinedOutput()          // informational only
 	zstd, _ := exec.CommandContext(ctx, "zstd", "--version").CombinedOutput() // likewise
 	version, _, _ := strings.Cut(strings.TrimSpace(string(ssh)), ",")
 	for word := range strings.FieldsSeq(string(zstd)) {

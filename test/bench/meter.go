@@ -11,17 +11,17 @@ import (
 	"time"
 )
 
-// bill is what one run cost.
-type bill struct {
+// usage holds the resources consumed by one run.
+type usage struct {
 	took      time.Duration
-	processor time.Duration // of the processes of both ends, in the user's and the kernel's part
-	machine   time.Duration // of all processors: also of kernel threads, and of whoever else runs
-	wire      int64         // bytes of IP; 0: nothing crossed a wire
+	processor time.Duration // user and system time of the source and target processes
+	machine   time.Duration // busy time of all CPUs, including kernel threads and unrelated processes
+	wire      int64         // IP bytes transferred; 0 if no network was used
 }
 
-// measure runs an entry and says what that cost.
-func (e *entry) measure(ctx context.Context) (b bill, err error) {
-	before, err := e.reading(ctx)
+// measure runs the trial and returns its resource usage.
+func (e *trial) measure(ctx context.Context) (b usage, err error) {
+	before, err := e.readCounters(ctx)
 	if err != nil {
 		return b, err
 	}
@@ -30,18 +30,20 @@ func (e *entry) measure(ctx context.Context) (b bill, err error) {
 		return b, err
 	}
 	b.took = time.Since(began)
-	if e.rest != nil {
-		if err := e.rest(ctx); err != nil {
+	if e.waitIdle != nil {
+		if err := e.waitIdle(ctx); err != nil {
 			return b, err
 		}
 	}
-	after, err := e.reading(ctx)
-	b.processor, b.machine, b.wire = after.processor-before.processor, after.machine-before.machine, after.wire-before.wire
+	after, err := e.readCounters(ctx)
+	b.processor = after.processor - before.processor
+	b.machine = after.machine - before.machine
+	b.wire = after.wire - before.wire
 	return b, err
 }
 
-// reading is how all meters stand.
-func (e *entry) reading(ctx context.Context) (b bill, err error) {
+// readCounters returns the current values of the cumulative counters.
+func (e *trial) readCounters(ctx context.Context) (b usage, err error) {
 	if e.wire != nil {
 		if b.wire, err = e.wire(ctx); err != nil {
 			return b, err
@@ -57,8 +59,8 @@ func (e *entry) reading(ctx context.Context) (b bill, err error) {
 // tick is the unit of times in /proc on every Linux that Go runs on.
 const tick = 10 * time.Millisecond
 
-// processorTime returns what the children of this process took that have ended,
-// and what the given ones took that run, with their own children that have ended.
+// processorTime returns the total CPU time of this process's exited children, the given running
+// processes and their exited children.
 func processorTime(pids []int) (time.Duration, error) {
 	var ended syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_CHILDREN, &ended); err != nil {
@@ -75,18 +77,18 @@ func processorTime(pids []int) (time.Duration, error) {
 	return sum, nil
 }
 
-// timeOf reads proc_pid_stat(5).
+// timeOf returns the CPU time of a process and its exited children; see proc_pid_stat(5).
 func timeOf(pid int) (time.Duration, error) {
 	text, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
 	if err != nil {
 		return 0, err
 	}
-	_, rest, _ := strings.Cut(string(text), ") ")
-	return sumTicks(strings.Fields(rest), 11, 12, 13, 14) // utime, stime, cutime, cstime
+	_, afterName, _ := strings.Cut(string(text), ") ")
+	return sumTicks(strings.Fields(afterName), 11, 12, 13, 14) // utime, stime, cutime, cstime
 }
 
-// machineTime reads proc_stat(5): all but idle, iowait and steal, and guests,
-// which are part of user.
+// machineTime returns the busy time of all CPUs; see proc_stat(5). It omits idle, iowait and steal,
+// and the guest fields, which are already counted as user time.
 func machineTime() (time.Duration, error) {
 	text, err := os.ReadFile("/proc/stat")
 	if err != nil {

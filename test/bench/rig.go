@@ -18,27 +18,27 @@ import (
 // rig is a source and a target daemon with their own pools and network namespace.
 type rig struct {
 	size           int // of the quantity that the benchmark varies
-	space          *space
-	source, target *field
+	netns          *netns
+	source, target *volume
 	from, to       *appliance
 }
 
 // open starts and pairs the daemons. Call close even if it fails.
-func (r *rig) open(ctx context.Context, site *ground, program string) (err error) {
-	if r.space, err = newSpace(ctx, "-"+strconv.Itoa(r.size)); err != nil {
+func (r *rig) open(ctx context.Context, site *workspace, program string) (err error) {
+	if r.netns, err = newNetns(ctx, "-"+strconv.Itoa(r.size)); err != nil {
 		return err
 	}
-	if r.source, err = site.newField(""); err != nil {
+	if r.source, err = site.newVolume(""); err != nil {
 		return err
 	}
-	if r.target, err = site.newField(""); err != nil {
+	if r.target, err = site.newVolume(""); err != nil {
 		return err
 	}
-	places := r.space.loopbacks(2)
-	if r.from, err = site.startAppliance(ctx, "from", program, places[0], r.source); err != nil {
+	endpoints := r.netns.loopbacks(2)
+	if r.from, err = site.startAppliance(ctx, "from", program, endpoints[0], r.source); err != nil {
 		return err
 	}
-	if r.to, err = site.startAppliance(ctx, "to", program, places[1], r.target); err != nil {
+	if r.to, err = site.startAppliance(ctx, "to", program, endpoints[1], r.target); err != nil {
 		return err
 	}
 	return r.to.join(ctx, r.from)
@@ -50,13 +50,13 @@ func (r *rig) close(ctx context.Context) (err error) {
 			err = errors.Join(err, a.stop())
 		}
 	}
-	for _, f := range []*field{r.source, r.target} {
+	for _, f := range []*volume{r.source, r.target} {
 		if f != nil {
 			err = errors.Join(err, f.close())
 		}
 	}
-	if r.space != nil {
-		err = errors.Join(err, r.space.close(ctx))
+	if r.netns != nil {
+		err = errors.Join(err, r.netns.close(ctx))
 	}
 	return err
 }
@@ -79,7 +79,8 @@ func (r *rig) runTask(ctx context.Context, name string) error {
 
 // increment changes one small file and replicates it.
 func (r *rig) increment(ctx context.Context) error {
-	if err := os.WriteFile(filepath.Join(r.from.pool, shareName, "file"), []byte(time.Now().String()), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(r.from.pool, shareName, "file"), []byte(time.Now().String()),
+		0o600); err != nil {
 		return err
 	}
 	return r.runTask(ctx, shareName)
@@ -100,7 +101,7 @@ func (r *rig) keep(ctx context.Context, n int) error {
 			return err
 		}
 	}
-	return until(ctx, time.Minute, fmt.Sprintf("the target holds %d snapshots", n), func() (bool, error) {
+	return waitFor(ctx, time.Minute, fmt.Sprintf("the target holds %d snapshots", n), func() (bool, error) {
 		held, err := filepath.Glob(pattern)
 		return len(held) == n, err
 	})

@@ -14,25 +14,25 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// smallFiles is how many files the share of small runs has, of 1 to 16 KiB.
+// smallFiles is the number of files, each of 1 to 16 KiB, in the share used for small runs.
 const smallFiles = 1000
 
 // smallRepeats is how often each small run is measured.
 const smallRepeats = 20
 
-// smallRuns is what runs take that have next to nothing to do: as seen from
-// outside and as the history has it.
+// smallRuns holds the durations of runs that send little or nothing. The Took fields come from the
+// task history; the others are measured around the CLI command.
 type smallRuns struct{ changed, changedTook, unchanged, unchangedTook []time.Duration }
 
-// smallRuns lets a pair that is in step send changes of 4 KiB, and nothing.
+// smallRuns alternates between runs with a 4 KiB change and runs with no change.
 func (w *transfer) smallRuns(ctx context.Context, o options, log io.Writer) (r smallRuns, err error) {
-	_, _ = fmt.Fprintln(log, "small runs") // only for who watches
-	source, err := w.ground.newField("")
+	_, _ = fmt.Fprintln(log, "small runs") // progress only
+	source, err := w.workspace.newVolume("")
 	if err != nil {
 		return r, err
 	}
 	defer func() { err = errors.Join(err, source.close()) }()
-	target, err := w.ground.newField("")
+	target, err := w.workspace.newVolume("")
 	if err != nil {
 		return r, err
 	}
@@ -44,7 +44,7 @@ func (w *transfer) smallRuns(ctx context.Context, o options, log io.Writer) (r s
 	if err := btrfstest.Fill(share, smallFiles, 1<<10, 16<<10, 1); err != nil {
 		return r, err
 	}
-	f, err := w.ground.newFleet(ctx, w.program, w.places, source, target)
+	f, err := w.workspace.newCluster(ctx, w.program, w.endpoints, source, target)
 	defer func() { err = errors.Join(err, f.stop(ctx)) }()
 	if err != nil {
 		return r, err
@@ -55,7 +55,7 @@ func (w *transfer) smallRuns(ctx context.Context, o options, log io.Writer) (r s
 	return r, r.measure(ctx, f, share, min(smallRepeats, 4*o.runs))
 }
 
-func (r *smallRuns) measure(ctx context.Context, f *fleet, share string, repeats int) error {
+func (r *smallRuns) measure(ctx context.Context, f *cluster, share string, repeats int) error {
 	change := make([]byte, 4<<10)
 	for range repeats {
 		_, _ = rand.Read(change) // never fails
@@ -72,8 +72,9 @@ func (r *smallRuns) measure(ctx context.Context, f *fleet, share string, repeats
 	return nil
 }
 
-// time adds what one run takes, from outside and by its own account.
-func (f *fleet) time(ctx context.Context, outside, inside *[]time.Duration) error {
+// time runs the task once. It appends the measured duration to outside and the duration from the
+// task history to inside.
+func (f *cluster) time(ctx context.Context, outside, inside *[]time.Duration) error {
 	began := time.Now()
 	if err := f.from.run(ctx, "task", "run", f.to[0].name, "--wait"); err != nil {
 		return err

@@ -14,17 +14,17 @@ import (
 
 // source is a data set on its file system, ready to be sent.
 type source struct {
-	*field
+	*volume
 	set    *dataset
 	first  btrfs.Subvolume
-	second btrfs.Subvolume // of an increment; else zero
+	second btrfs.Subvolume // zero unless the data set is incremental
 
-	stream string // file with the stream that is measured
-	base   string // file with the stream of first, of an increment
-	bytes  int64  // of stream
+	stream string // path of the stream to measure
+	base   string // path of the full stream of first, for incremental data sets
+	bytes  int64  // size of stream
 }
 
-// Names in the source.
+// Subvolume names on the source volume.
 const (
 	shareName  = "share"
 	firstName  = "first"
@@ -33,12 +33,12 @@ const (
 
 // newSource fills a file system and writes the streams to files. On an error it
 // leaves nothing mounted.
-func newSource(ctx context.Context, g *ground, set *dataset) (*source, error) {
-	f, err := g.newField(set.mount)
+func newSource(ctx context.Context, g *workspace, set *dataset) (*source, error) {
+	f, err := g.newVolume(set.mount)
 	if err != nil {
 		return nil, err
 	}
-	s := &source{field: f, set: set, stream: filepath.Join(g.dir, "stream"), base: filepath.Join(g.dir, "base")}
+	s := &source{volume: f, set: set, stream: filepath.Join(g.dir, "stream"), base: filepath.Join(g.dir, "base")}
 	if err := s.prepare(ctx); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
@@ -100,7 +100,7 @@ func (s *source) measured() btrfs.SendRequest {
 }
 
 func (s *source) request(snap btrfs.Subvolume, parent btrfs.UUID) btrfs.SendRequest {
-	return btrfs.SendRequest{Snapshot: snap.UUID, Parent: parent, Version: s.set.version, Compressed: s.set.packed}
+	return btrfs.SendRequest{Snapshot: snap.UUID, Parent: parent, Version: s.set.version, Compressed: s.set.compressed}
 }
 
 // send writes the stream that is measured.
@@ -119,13 +119,13 @@ func (s *source) write(ctx context.Context, path string, r btrfs.SendRequest) (i
 	return stats.Bytes, errors.Join(err, file.Close())
 }
 
-// stockSend is the line of btrfs send for it.
+// stockSend returns the btrfs arguments that produce the measured stream.
 func (s *source) stockSend() []string {
 	line := []string{"-q", "send"}
 	if s.set.version > 1 {
 		line = append(line, "--proto", fmt.Sprint(s.set.version))
 	}
-	if s.set.packed {
+	if s.set.compressed {
 		line = append(line, "--compressed-data")
 	}
 	if s.isIncrement() {

@@ -14,39 +14,38 @@ import (
 	"time"
 )
 
-// cipher is the fastest of OpenSSH, faster than its default: a hard rival.
+// cipher is OpenSSH's fastest cipher, which makes a tougher baseline than the default.
 const cipher = "aes128-gcm@openssh.com"
 
-// privileges is a directory that sshd insists on.
-const privileges = "/run/sshd"
+// privsepDir is the privilege separation directory that sshd requires.
+const privsepDir = "/run/sshd"
 
-// sshServer is an sshd of the bench's own: other keys, another configuration,
-// inside of a namespace.
+// sshServer is a private sshd with its own keys and configuration, run in a network namespace.
 type sshServer struct {
-	place
+	endpoint
 	dir    string
 	cmd    *exec.Cmd
-	made   bool // privileges was made
+	made   bool // prepare created privsepDir
 	output bytes.Buffer
 }
 
-// findTools looks for what rivals need; they come by the system's package manager.
-// Nothing is installed here.
+// findTools checks that the required programs are present. It installs nothing.
 func findTools(ssh bool) error {
 	tools := map[string]string{"ip": "iproute2", "nsenter": "util-linux"}
 	if ssh {
-		maps.Copy(tools, map[string]string{"ssh": "openssh-client", "sshd": "openssh-server", "ssh-keygen": "openssh-client", "zstd": "zstd"})
+		maps.Copy(tools, map[string]string{"ssh": "openssh-client", "sshd": "openssh-server",
+			"ssh-keygen": "openssh-client", "zstd": "zstd"})
 	}
 	var missing []error
-	for tool, pkg := range tools {
-		if _, err := findTool(tool); err != nil {
-			missing = append(missing, fmt.Errorf("%s is not installed: it comes with the package %s, or go without: -ssh=false", tool, pkg))
+	for name, pkg := range tools {
+		if _, err := findTool(name); err != nil {
+			missing = append(missing, fmt.Errorf("%s not found: install package %s or pass -ssh=false", name, pkg))
 		}
 	}
 	return errors.Join(missing...)
 }
 
-// findTool also looks where PATH often does not. sshd insists on its whole name.
+// findTool searches PATH and /usr/sbin. It returns the full path, which sshd requires.
 func findTool(name string) (string, error) {
 	if path, err := exec.LookPath(name); err == nil {
 		return path, nil
@@ -54,10 +53,9 @@ func findTool(name string) (string, error) {
 	return exec.LookPath(filepath.Join("/usr/sbin", name))
 }
 
-// startSSH starts it at a place. It is to be stopped also after
-// an error.
-func (g *ground) startSSH(ctx context.Context, at place) (*sshServer, error) {
-	s := &sshServer{place: at, dir: filepath.Join(g.dir, "ssh")}
+// startSSH starts sshd at an endpoint. The caller must stop it even if there is an error.
+func (g *workspace) startSSH(ctx context.Context, at endpoint) (*sshServer, error) {
+	s := &sshServer{endpoint: at, dir: filepath.Join(g.dir, "ssh")}
 	if err := s.prepare(ctx); err != nil {
 		return s, err
 	}
@@ -65,13 +63,15 @@ func (g *ground) startSSH(ctx context.Context, at place) (*sshServer, error) {
 	if err != nil {
 		return s, err
 	}
-	cmd := s.space.command(ctx, sshd, "-D", "-e", "-f", s.file("config"))
+	cmd := s.netns.command(ctx, sshd, "-D", "-e", "-f", s.file("config"))
 	cmd.Stderr = &s.output
 	if err := cmd.Start(); err != nil {
 		return s, err
 	}
 	s.cmd = cmd
-	err = until(ctx, 20*time.Second, "sshd answers", func() (bool, error) { return s.command(ctx, s.space, "true").Run() == nil, nil })
+	err = waitFor(ctx, 20*time.Second, "sshd answers", func() (bool, error) {
+		return s.command(ctx, s.netns, "true").Run() == nil, nil
+	})
 	return s, err
 }
 
@@ -83,16 +83,17 @@ func (s *sshServer) prepare(ctx context.Context) error {
 		return err
 	}
 	for _, key := range []string{"host", "client"} {
-		if err := tool(ctx, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", s.file(key)); err != nil {
+		if err := runTool(ctx, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", s.file(key)); err != nil {
 			return err
 		}
 	}
-	config := fmt.Sprintf("ListenAddress %s\nHostKey %s\nAuthorizedKeysFile %s\nPidFile none\nStrictModes no\nUsePAM no\nPasswordAuthentication no\n",
+	config := fmt.Sprintf("ListenAddress %s\nHostKey %s\nAuthorizedKeysFile %s\n"+
+		"PidFile none\nStrictModes no\nUsePAM no\nPasswordAuthentication no\n",
 		s.address, s.file("host"), s.file("client.pub"))
 	if err := os.WriteFile(s.file("config"), []byte(config), 0o600); err != nil {
 		return err
 	}
-	err := os.Mkdir(privileges, 0o755)
+	err := os.Mkdir(privsepDir, 0o755)
 	s.made = err == nil
 	if errors.Is(err, os.ErrExist) {
 		return nil
@@ -100,30 +101,31 @@ func (s *sshServer) prepare(ctx context.Context) error {
 	return err
 }
 
-// command runs a line of shell at the other end.
-func (s *sshServer) command(ctx context.Context, from *space, line string) *exec.Cmd {
-	return from.command(ctx, "ssh", "-F", "/dev/null", "-c", cipher, "-i", s.file("client"), "-o", "BatchMode=yes", "-o", "LogLevel=ERROR",
+// command returns an ssh command that runs a shell command line on the server.
+func (s *sshServer) command(ctx context.Context, from *netns, line string) *exec.Cmd {
+	return from.command(ctx, "ssh", "-F", "/dev/null", "-c", cipher, "-i", s.file("client"), "-o", "BatchMode=yes",
+		"-o", "LogLevel=ERROR",
 		"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "root@"+s.address, line)
 }
 
-// rest waits until the connections are over, and their times counted.
-func (s *sshServer) rest(ctx context.Context) error {
+// waitIdle waits until sshd has reaped its children, so that their CPU time is counted.
+func (s *sshServer) waitIdle(ctx context.Context) error {
 	pid := strconv.Itoa(s.cmd.Process.Pid)
-	return until(ctx, 10*time.Second, "sshd is idle", func() (bool, error) {
+	return waitFor(ctx, 10*time.Second, "sshd is idle", func() (bool, error) {
 		children, err := os.ReadFile(filepath.Join("/proc", pid, "task", pid, "children"))
 		return len(children) == 0, err
 	})
 }
 
-// stop ends it and removes what it needed.
+// stop terminates sshd and removes its files.
 func (s *sshServer) stop() error {
 	if s.cmd != nil {
-		_ = s.cmd.Process.Signal(syscall.SIGTERM) // it may have ended by itself
-		_ = s.cmd.Wait()                          // how it ends is not measured
+		_ = s.cmd.Process.Signal(syscall.SIGTERM) // it may have exited already
+		_ = s.cmd.Wait()                          // the exit status is irrelevant
 	}
 	err := os.RemoveAll(s.dir)
 	if s.made {
-		err = errors.Join(err, os.Remove(privileges))
+		err = errors.Join(err, os.Remove(privsepDir))
 	}
 	return err
 }

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// table prints rows as they come; after an error nothing more.
+// table prints rows immediately and stops after the first write error.
 type table struct {
 	w   io.Writer
-	err error // the first
+	err error // first write error
 }
 
 func (t *table) line(format string, args ...any) {
@@ -19,54 +19,54 @@ func (t *table) line(format string, args ...any) {
 	}
 }
 
-const rowForm = "%-10s  %10s  %-15s %22s  %22s  %6s"
+const rowFormat = "%-10s  %10s  %-15s %22s  %22s  %6s"
 
-func (t *table) head(machine, place string, runs int) {
-	t.line("%s; images in %s", machine, place)
-	t.line("seconds until on disk: median of %d interleaved runs (least to most)\n", runs)
-	t.line(rowForm, "DATA SET", "STREAM", "WHAT", "BTRFS-PROGS", "BTRMESH", "RATIO")
+func (t *table) head(machine, dir string, runs int) {
+	t.line("%s; images in %s", machine, dir)
+	t.line("seconds until on disk: median of %d interleaved runs (min to max)\n", runs)
+	t.line(rowFormat, "DATA SET", "STREAM", "WHAT", "BTRFS-PROGS", "BTRMESH", "RATIO")
 }
 
-// rows prints what a race found.
-func (t *table) rows(r *race) {
+// rows prints the results of a comparison.
+func (t *table) rows(r *comparison) {
 	name, size := r.set.name, fmt.Sprintf("%.1f MiB", float64(r.bytes)/(1<<20))
 	for _, p := range []part{partPipe, partReceive, partSend} {
 		var stock, ours spread
-		for i, c := range r.entrants {
+		for i, c := range r.candidates {
 			switch {
 			case c.part != p:
 			case c.stock:
-				stock = spreadOf(timesOf(r.bills[i]))
+				stock = spreadOf(timesOf(r.usages[i]))
 			default:
-				ours = spreadOf(timesOf(r.bills[i]))
+				ours = spreadOf(timesOf(r.usages[i]))
 			}
 		}
-		t.line(rowForm, name, size, p, stock, ours, ratio(stock, ours))
+		t.line(rowFormat, name, size, p, stock, ours, ratio(stock, ours))
 		name, size = "", ""
 	}
 }
 
-// legend says what the data sets are.
+// legend explains the columns and data sets.
 func (t *table) legend(sets []dataset) {
-	t.line("\nRATIO is the time of btrfs-progs in times of btrmesh, of the medians. BTRFS-PROGS is `btrfs send | btrfs receive`")
-	t.line("and a sync; BTRMESH is the same work as the daemon does it, in one process, with checkpoints and a durable commit.")
+	t.line("\nRATIO is the btrfs-progs median divided by the btrmesh median. BTRFS-PROGS is `btrfs send | btrfs receive`")
+	t.line("and a sync. BTRMESH does the daemon's work in one process, with checkpoints and a durable commit.")
 	for _, s := range sets {
-		t.line("%-10s  %s", s.name, s.what)
+		t.line("%-10s  %s", s.name, s.description)
 	}
 }
 
-func timesOf(bills []bill) []time.Duration {
+func timesOf(usages []usage) []time.Duration {
 	var times []time.Duration
-	for _, b := range bills {
+	for _, b := range usages {
 		times = append(times, b.took)
 	}
 	return times
 }
 
-// spread is what repeated measurements say; zero: there are none.
-type spread struct{ least, median, most time.Duration }
+// spread summarizes repeated measurements. The zero value means there were none.
+type spread struct{ minimum, median, maximum time.Duration }
 
-// spreadOf takes the mean of the two in the middle of an even number.
+// spreadOf summarizes times. The median of an even count is the mean of the middle two.
 func spreadOf(times []time.Duration) spread {
 	if len(times) == 0 {
 		return spread{}
@@ -76,12 +76,12 @@ func spreadOf(times []time.Duration) spread {
 	return spread{times[0], (times[(n-1)/2] + times[n/2]) / 2, times[n-1]}
 }
 
-// String is "7.06 (6.50 to 14.90)".
+// String formats s in seconds, as in "7.06 (6.50 to 14.90)".
 func (s spread) String() string {
 	if s.median == 0 {
 		return "-"
 	}
-	return fmt.Sprintf("%.2f (%.2f to %.2f)", s.median.Seconds(), s.least.Seconds(), s.most.Seconds())
+	return fmt.Sprintf("%.2f (%.2f to %.2f)", s.median.Seconds(), s.minimum.Seconds(), s.maximum.Seconds())
 }
 
 func ratio(stock, ours spread) string {

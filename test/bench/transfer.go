@@ -11,42 +11,42 @@ import (
 	"btrmesh/btrfs"
 )
 
-// loopbacks returns n places on the loopback of one namespace.
-func (s *space) loopbacks(n int) []place {
-	var all []place
+// loopbacks returns n endpoints with distinct loopback addresses.
+func (s *netns) loopbacks(n int) []endpoint {
+	var all []endpoint
 	for i := range n {
-		all = append(all, place{s, fmt.Sprintf("127.0.0.%d", i+1)})
+		all = append(all, endpoint{s, fmt.Sprintf("127.0.0.%d", i+1)})
 	}
 	return all
 }
 
-// transfer is a bench of the whole product and what stands around it.
+// transfer is the environment of an end-to-end benchmark.
 type transfer struct {
-	ground  *ground
-	program string
-	space   *space
-	places  []place // of the source, of the target
-	ssh     *sshServer
+	workspace *workspace
+	program   string
+	netns     *netns
+	endpoints []endpoint // source, then target
+	ssh       *sshServer
 }
 
 // benchTransfer measures all data sets, or one, and then small runs.
 func benchTransfer(ctx context.Context, o options, stdout, stderr io.Writer) error {
-	return overDatasets(ctx, o, func(g *ground, sets []dataset, machine string) (err error) {
-		w := &transfer{ground: g}
+	return overDatasets(ctx, o, func(g *workspace, sets []dataset, machine string) (err error) {
+		w := &transfer{workspace: g}
 		defer func() { err = errors.Join(err, w.close(ctx)) }()
 		if err := w.open(ctx, o.ssh); err != nil {
 			return err
 		}
 		t := table{w: stdout}
-		t.wholeHead(machine, toolVersions(ctx), g.dir, o.runs)
+		t.transferHead(machine, toolVersions(ctx), g.dir, o.runs)
 		for i := range sets {
-			r := race{ground: g, set: &sets[i], entrants: w.contestants(), runs: o.runs, log: stderr}
+			r := comparison{workspace: g, set: &sets[i], candidates: w.methods(), runs: o.runs, log: stderr}
 			if err := r.all(ctx); err != nil {
 				return fmt.Errorf("%s: %w", sets[i].name, err)
 			}
-			t.wholeRows(&r)
+			t.transferRows(&r)
 		}
-		t.wholeLegend(sets)
+		t.transferLegend(sets)
 		if o.only != "" {
 			return t.err
 		}
@@ -56,20 +56,20 @@ func benchTransfer(ctx context.Context, o options, stdout, stderr io.Writer) err
 	})
 }
 
-// open makes what all runs share.
+// open sets up the resources that all runs share.
 func (w *transfer) open(ctx context.Context, ssh bool) (err error) {
 	if err := findTools(ssh); err != nil {
 		return err
 	}
-	if w.program, err = buildProgram(ctx, w.ground.dir); err != nil {
+	if w.program, err = buildProgram(ctx, w.workspace.dir); err != nil {
 		return err
 	}
-	if w.space, err = newSpace(ctx, ""); err != nil {
+	if w.netns, err = newNetns(ctx, ""); err != nil {
 		return err
 	}
-	w.places = w.space.loopbacks(2)
+	w.endpoints = w.netns.loopbacks(2)
 	if ssh {
-		w.ssh, err = w.ground.startSSH(ctx, w.places[1])
+		w.ssh, err = w.workspace.startSSH(ctx, w.endpoints[1])
 	}
 	return err
 }
@@ -79,41 +79,43 @@ func (w *transfer) close(ctx context.Context) error {
 	if w.ssh != nil {
 		errs = append(errs, w.ssh.stop())
 	}
-	if w.space != nil {
-		errs = append(errs, w.space.close(ctx))
+	if w.netns != nil {
+		errs = append(errs, w.netns.close(ctx))
 	}
 	return errors.Join(errs...)
 }
 
-// contestants ends with ours.
-func (w *transfer) contestants() []contestant {
-	all := []contestant{{name: "send | receive", stock: true, ready: onField(stockPipe)}}
+// methods returns the methods to compare, with btrmesh last.
+func (w *transfer) methods() []method {
+	all := []method{{name: "send | receive", stock: true, ready: onVolume(stockPipe)}}
 	if w.ssh != nil {
-		all = append(all, contestant{name: "send | zstd | ssh", stock: true, ready: w.readySSH})
+		all = append(all, method{name: "send | zstd | ssh", stock: true, ready: w.readySSH})
 	}
-	return append(all, contestant{name: "btrmesh", ready: w.readyWhole})
+	return append(all, method{name: "btrmesh", ready: w.readyDaemons})
 }
 
-// wire counts what crosses the loopback.
-func (w *transfer) wire(ctx context.Context) (int64, error) { return w.space.sent(ctx, "lo") }
+// wire returns the number of bytes sent over loopback so far.
+func (w *transfer) wire(ctx context.Context) (int64, error) { return w.netns.sent(ctx, "lo") }
 
-// readySSH is `btrfs send | zstd -1 | ssh | zstd -d | btrfs receive`, and a sync.
-func (w *transfer) readySSH(ctx context.Context, s *source, target *field) (*entry, error) {
+// readySSH prepares `btrfs send | zstd -1 | ssh | zstd -d | btrfs receive`, followed by a sync.
+func (w *transfer) readySSH(ctx context.Context, s *source, target *volume) (*trial, error) {
 	run := func(ctx context.Context) error {
 		remote := fmt.Sprintf("zstd -qdc | btrfs -q receive '%s'", target.pool.Path())
-		err := pipeline(exec.CommandContext(ctx, "btrfs", s.stockSend()...), exec.CommandContext(ctx, "zstd", "-1", "-qc"), w.ssh.command(ctx, w.space, remote))
+		err := pipeline(exec.CommandContext(ctx, "btrfs", s.stockSend()...),
+			exec.CommandContext(ctx, "zstd", "-1", "-qc"), w.ssh.command(ctx, w.netns, remote))
 		if err != nil {
 			return err
 		}
 		return target.pool.SyncFS()
 	}
-	return &entry{run: run, pids: []int{w.ssh.cmd.Process.Pid}, wire: w.wire, rest: w.ssh.rest}, s.receiveBase(ctx, target)
+	return &trial{run: run, pids: []int{w.ssh.cmd.Process.Pid}, wire: w.wire, waitIdle: w.ssh.waitIdle},
+		s.receiveBase(ctx, target)
 }
 
-// readyWhole is two daemons that are paired, with a task that may not start yet.
-func (w *transfer) readyWhole(ctx context.Context, s *source, target *field) (*entry, error) {
-	f, err := w.ground.newFleet(ctx, w.program, w.places, s.field, target)
-	e := &entry{end: func() error { return f.stop(ctx) }}
+// readyDaemons prepares two paired daemons with a paused task.
+func (w *transfer) readyDaemons(ctx context.Context, s *source, target *volume) (*trial, error) {
+	f, err := w.workspace.newCluster(ctx, w.program, w.endpoints, s.volume, target)
+	e := &trial{end: func() error { return f.stop(ctx) }}
 	if err != nil {
 		return e, err
 	}
@@ -131,9 +133,9 @@ func (w *transfer) readyWhole(ctx context.Context, s *source, target *field) (*e
 	return e, err
 }
 
-// renewShare puts the share back to what the first snapshot holds.
+// renewShare resets the share to the first snapshot.
 func (s *source) renewShare(ctx context.Context) error {
-	if err := tool(ctx, "btrfs", "-q", "subvolume", "delete", s.path(shareName)); err != nil {
+	if err := runTool(ctx, "btrfs", "-q", "subvolume", "delete", s.path(shareName)); err != nil {
 		return err
 	}
 	first, err := os.Open(s.path(firstName))

@@ -22,8 +22,8 @@ func goTree(ctx context.Context) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// copyTree copies the directories and regular files of tree, again and again,
-// until there are that many entries below dir.
+// copyTree copies the directories and regular files of tree repeatedly, until dir holds the given
+// number of entries.
 func copyTree(ctx context.Context, tree, dir string, entries int) error {
 	for n := 0; entries > 0; n++ {
 		before := entries
@@ -64,7 +64,7 @@ func copyEntry(from, to string, e fs.DirEntry) error {
 	if err != nil {
 		return err
 	}
-	// Not by copy_file_range, which would share extents.
+	// Hide the file types so that io.Copy avoids copy_file_range, which would share extents.
 	_, err = io.Copy(struct{ io.Writer }{out}, struct{ io.Reader }{in})
 	return errors.Join(err, out.Close())
 }
@@ -91,7 +91,7 @@ func changeSome(ctx context.Context, dir string) error {
 	return err
 }
 
-// rewrite gives a file other bytes, as many as before.
+// rewrite replaces a file's content with random bytes of the same length.
 func rewrite(path string, rng *rand.ChaCha8) error {
 	info, err := os.Stat(path)
 	if err != nil {

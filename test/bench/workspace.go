@@ -11,32 +11,31 @@ import (
 	"btrmesh/btrfs/image"
 )
 
-// imageSize is that of every image in bytes; they are sparse.
+// imageSize is the size of each sparse image in bytes.
 const imageSize = 16 << 30
 
-// roomNeeded is what a data set of full scale takes up in bytes: as a source, as
-// a stream and as a target.
-const roomNeeded = 8 << 30
+// spaceNeeded is the total size in bytes of the source, stream and target at full scale.
+const spaceNeeded = 8 << 30
 
-// ground is the directory all images are in.
-type ground struct {
+// workspace is the temporary directory that holds all images.
+type workspace struct {
 	dir    string
-	serial int // of the last image
+	serial int // number of the most recent image
 }
 
-// newGround makes it in base or, if that is "", on the fastest place with room.
-func newGround(base string, scale float64) (*ground, error) {
+// newWorkspace creates a workspace in base, or in the fastest location if base is empty.
+func newWorkspace(base string, scale float64) (*workspace, error) {
 	if base == "" {
-		base = fastest(int64(roomNeeded*scale) + 1<<30)
+		base = fastest(int64(spaceNeeded*scale) + 1<<30)
 	}
 	dir, err := os.MkdirTemp(base, "btrmesh-bench-")
 	if err != nil {
 		return nil, err
 	}
-	return &ground{dir: dir}, nil
+	return &workspace{dir: dir}, nil
 }
 
-// fastest prefers memory to disk.
+// fastest returns /dev/shm if it has room bytes free, and the temporary directory otherwise.
 func fastest(room int64) string {
 	const memory = "/dev/shm"
 	var st syscall.Statfs_t
@@ -46,22 +45,22 @@ func fastest(room int64) string {
 	return os.TempDir()
 }
 
-// close removes all that is left.
-func (g *ground) close() error { return os.RemoveAll(g.dir) }
+// close removes the workspace and its contents.
+func (g *workspace) close() error { return os.RemoveAll(g.dir) }
 
-// field is a mounted image.
-type field struct {
-	file string // of the image
+// volume is a mounted btrfs image.
+type volume struct {
+	file string // path of the image
 	mnt  *image.Mounted
 	pool *btrfs.Pool
-	root *os.File // its top directory
+	root *os.File // root directory of the mount
 }
 
-// newField makes and mounts an empty image.
-func (g *ground) newField(options string) (*field, error) {
+// newVolume creates and mounts an empty image.
+func (g *workspace) newVolume(options string) (*volume, error) {
 	g.serial++
-	mount := filepath.Join(g.dir, fmt.Sprintf("field%d", g.serial))
-	f := &field{file: mount + ".btrfs"}
+	mount := filepath.Join(g.dir, fmt.Sprintf("volume%d", g.serial))
+	f := &volume{file: mount + ".btrfs"}
 	if err := os.Mkdir(mount, 0o700); err != nil {
 		return nil, err
 	}
@@ -74,7 +73,7 @@ func (g *ground) newField(options string) (*field, error) {
 	return f, nil
 }
 
-func (f *field) open(mount, options string) error {
+func (f *volume) open(mount, options string) error {
 	var err error
 	if f.mnt, err = image.Mount(f.file, mount, options); err != nil {
 		return err
@@ -87,7 +86,7 @@ func (f *field) open(mount, options string) error {
 }
 
 // close unmounts and removes the image.
-func (f *field) close() error {
+func (f *volume) close() error {
 	var errs []error
 	if f.root != nil {
 		errs = append(errs, f.root.Close())

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+)
+
+// netns is a private network namespace, so its ports are free and its counters show only the
+// benchmark's traffic.
+type netns struct{ name string }
+
+// newNetns creates a namespace and brings up its loopback device.
+func newNetns(ctx context.Context, suffix string) (*netns, error) {
+	s := &netns{fmt.Sprintf("btrmesh-bench-%d%s", os.Getpid(), suffix)}
+	if err := runTool(ctx, "ip", "netns", "add", s.name); err != nil {
+		return nil, err
+	}
+	if err := runTool(ctx, "ip", "-n", s.name, "link", "set", "lo", "up"); err != nil {
+		return nil, fmt.Errorf("%w; %w", err, s.close(ctx))
+	}
+	return s, nil
+}
+
+// close removes the namespace, even if ctx is canceled.
+func (s *netns) close(ctx context.Context) error {
+	return runTool(context.WithoutCancel(ctx), "ip", "netns", "del", s.name)
+}
+
+// command returns a command that runs in the namespace. nsenter execs the program, so the command's
+// process ID is the program's.
+func (s *netns) command(ctx context.Context, name string, args ...string) *exec.Cmd {
+	return exec.CommandContext(ctx, "nsenter", append([]string{"--net=/run/netns/" + s.name, name}, args...)...)
+}
+
+// sent returns the number of bytes that a device has sent. For loopback, this covers both
+// directions.
+func (s *netns) sent(ctx context.Context, device string) (int64, error) {
+	text, err := s.command(ctx, "cat", "/proc/net/dev").Output()
+	if err != nil {
+		return 0, fmt.Errorf("read the counters of %s: %w", s.name, err)
+	}
+	return parseSent(string(text), device)
+}
+
+// parseSent finds the bytes sent in /proc/net/dev (proc_net_dev(5)).
+func parseSent(text, device string) (int64, error) {
+	for line := range strings.Lines(text) {
+		name, counters, _ := strings.Cut(line, ":")
+		if fields := strings.Fields(counters); strings.TrimSpace(name) == device && len(fields) > 8 {
+			return strconv.ParseInt(fields[8], 10, 64)
+		}
+	}
+	return 0, fmt.Errorf("no counters for device %s", device)
+}
+
+// runTool runs a program and includes its output in any error.
+func runTool(ctx context.Context, name string, args ...string) error {
+	if out, err := exec.CommandContext(ctx, name, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s %s: %w: %s", name, strings.Join(args, " "), err, out)
+	}
+	return nil
+}
