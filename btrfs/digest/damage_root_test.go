@@ -21,8 +21,8 @@ func TestTree_ReportsDamageAndContinues(t *testing.T) {
 	btrfstest.Corrupt(t, p.from, text)
 
 	source, replica := open(t, sourceAt, 0), open(t, replicaAt, 0)
-	wantDifferences(t, source, replica, "dir/corrupt: cannot be read here")
-	wantDifferences(t, replica, source, "dir/corrupt: cannot be read there")
+	wantDifferences(t, source, replica, "dir/corrupt: cannot be read on the target")
+	wantDifferences(t, replica, source, "dir/corrupt: cannot be read on the source")
 	ours, theirs := all(t, source, "."), all(t, replica, ".")
 	if len(ours) != 3 || !ours[1].Damaged || ours[0] != theirs[0] || ours[2] != theirs[2] {
 		t.Errorf("want only dir to be damaged:\n%v\n%v", ours, theirs)

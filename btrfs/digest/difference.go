@@ -33,12 +33,28 @@ func (d Difference) String() string {
 	if quoted := strconv.Quote(path); len(quoted) != len(path)+2 {
 		path = quoted
 	}
-	return path + ": " + string(d.What)
+	return path + ": " + d.What.describe()
+}
+
+// describe returns the display text for w. It names the source or target explicitly, because the
+// reader may be on either. The constants' values are part of the API and cannot change.
+func (w What) describe() string {
+	switch w {
+	case MissingHere:
+		return "missing on the target"
+	case MissingThere:
+		return "missing on the source"
+	case DamagedHere:
+		return "cannot be read on the target"
+	case DamagedThere:
+		return "cannot be read on the source"
+	}
+	return string(w)
 }
 
 // aspectNames maps each index of Entry.Aspects to its name.
 var aspectNames = [aspects]What{
-	kind: "type", mode: "permissions", owner: "owner", changed: "time of change", attributes: "attributes",
+	kind: "type", mode: "permissions", owner: "owner", changed: "modification time", attributes: "attributes",
 	links: "hard links", content: "content",
 }
 

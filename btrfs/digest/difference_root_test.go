@@ -113,16 +113,16 @@ func TestCompare_ReportsEachDifference(t *testing.T) {
 		{"type", replace("/fifo", func(at string) error { return os.Mkdir(at, 0o644) }), []string{"fifo: type"}},
 		{"file removed", func(dir string) error {
 			return os.Remove(dir + "/sub/inner")
-		}, []string{"sub/inner: missing there"}},
+		}, []string{"sub/inner: missing on the source"}},
 		{"directory removed", func(dir string) error {
 			return os.RemoveAll(dir + "/sub/deep")
-		}, []string{"sub/deep: missing there"}},
+		}, []string{"sub/deep: missing on the source"}},
 		{"file added", func(dir string) error {
 			return os.WriteFile(dir+"/sub/new\n\xff", nil, 0o600)
-		}, []string{`"sub/new\n\xff": missing here`}},
+		}, []string{`"sub/new\n\xff": missing on the target`}},
 		{"hard link added", func(dir string) error {
 			return os.Link(dir+"/-first", dir+"/z")
-		}, []string{"-first: hard links", "z: missing here"}},
+		}, []string{"-first: hard links", "z: missing on the target"}},
 		{"hard link broken", replace("/linked", func(at string) error {
 			return errors.Join(os.WriteFile(at, []byte("some text"), 0o644), unix.Setxattr(at, "user.k", []byte("v"), 0))
 		}), []string{"file: hard links", "linked: hard links"}},
@@ -138,7 +138,7 @@ func TestCompare_ReportsEachDifference(t *testing.T) {
 	}
 	must(t, btrfs.CreateSnapshot(root, "changed", original, false))
 	must(t, os.Chtimes(pool.Path()+"/changed/sub/inner", time.Time{}, time.Unix(0, 1)))
-	wantDifferences(t, open(t, share, 0), open(t, pool.Path()+"/changed", 0), "sub/inner: time of change")
+	wantDifferences(t, open(t, share, 0), open(t, pool.Path()+"/changed", 0), "sub/inner: modification time")
 }
 
 // copyTimes copies access and modification times from one tree to another.
