@@ -17,8 +17,8 @@ func (m *mutator) trustedAttribute() error {
 	return m.setAttribute(m.any(), fmt.Sprintf("trusted.k%d", m.rng.IntN(3)), m.bytes(30))
 }
 
-// compressionProperty sets btrfs's own attribute, which new files inherit. Not
-// on the root, see MutateRoot.
+// compressionProperty sets btrfs.compression, which new files inherit. It skips the root; see
+// MutateRoot.
 func (m *mutator) compressionProperty() error {
 	n, err := m.pick(func(n node) bool { return n.isDir() || n.isRegular() })
 	if err != nil {
@@ -36,7 +36,7 @@ func (m *mutator) setAttribute(n node, name string, value []byte) error {
 	return pathError("lsetxattr "+name, n.path, err)
 }
 
-// removeAttribute removes one of those a path has, ACLs and capabilities too.
+// removeAttribute removes a random extended attribute, which may be an ACL or a capability.
 func (m *mutator) removeAttribute() error {
 	n, err := m.pick(m.hasAttribute)
 	if err != nil {
@@ -78,8 +78,7 @@ func (m *mutator) accessACL() error {
 	return m.setAttribute(n, "system.posix_acl_access", m.acl())
 }
 
-// defaultACL sets what new files in a directory inherit. Not on the root, see
-// MutateRoot.
+// defaultACL sets a directory's default ACL. It skips the root; see MutateRoot.
 func (m *mutator) defaultACL() error {
 	n, err := m.pick(node.isDir)
 	if err != nil {
@@ -88,7 +87,7 @@ func (m *mutator) defaultACL() error {
 	return m.setAttribute(n, "system.posix_acl_default", m.acl())
 }
 
-// Tags of linux/posix_acl.h, and the id of an entry that needs none.
+// ACL entry tags from linux/posix_acl.h, and the ID for entries that name no user or group.
 const (
 	aclUserObj  = 0x01
 	aclUser     = 0x02
@@ -99,8 +98,8 @@ const (
 	aclNoID     = 0xffffffff
 )
 
-// acl makes the value of linux/posix_acl_xattr.h: version 2, then entries of
-// tag, permissions and id in the order the kernel demands.
+// acl returns a random ACL in the format of linux/posix_acl_xattr.h: version 2, followed by (tag,
+// permissions, ID) entries in the order that the kernel requires.
 func (m *mutator) acl() []byte {
 	value := binary.LittleEndian.AppendUint32(nil, 2)
 	entry := func(tag uint16, id uint32) {
@@ -127,7 +126,7 @@ func (m *mutator) specialBits() error { return m.setMode(0o1000 + m.rng.Uint32N(
 func (m *mutator) setMode(mode uint32) error {
 	n := m.any()
 	if n.isSymlink() {
-		return errNothing
+		return errNoCandidate
 	}
 	return pathError("chmod", n.path, unix.Chmod(m.full(n.path), mode))
 }
@@ -144,7 +143,7 @@ func (m *mutator) times() error {
 	return pathError("utimensat", n.path, err)
 }
 
-// pathError is nil for nil.
+// pathError wraps err in an fs.PathError. It returns nil if err is nil.
 func pathError(op, path string, err error) error {
 	if err == nil {
 		return nil

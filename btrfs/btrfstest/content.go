@@ -11,9 +11,9 @@ import (
 
 const blockSize = 4096
 
-// bytes makes 1 to most bytes, half of the time of a kind that compresses.
-func (m *mutator) bytes(most int) []byte {
-	b := make([]byte, 1+m.rng.IntN(most))
+// bytes returns between 1 and limit random bytes. Half of the results are compressible.
+func (m *mutator) bytes(limit int) []byte {
+	b := make([]byte, 1+m.rng.IntN(limit))
 	if m.rng.IntN(2) == 0 {
 		_, _ = m.source.Read(b) // always fills b, never fails
 		return b
@@ -25,8 +25,7 @@ func (m *mutator) bytes(most int) []byte {
 	return b
 }
 
-// create makes a file with content: mostly of a few kilobytes, some of hundreds,
-// some empty.
+// create creates a file, usually of a few kilobytes, sometimes empty or of up to 600 kB.
 func (m *mutator) create() error {
 	path := m.newPath()
 	var data []byte
@@ -44,7 +43,7 @@ func (m *mutator) create() error {
 	return nil
 }
 
-// edit opens a drawn regular file and hands it to change with its size.
+// edit opens a random regular file and calls change with the file and its size.
 func (m *mutator) edit(change func(f *os.File, size int64) error) error {
 	n, err := m.pick(node.isRegular)
 	if err != nil {
@@ -79,7 +78,7 @@ func (m *mutator) appendData() error {
 	})
 }
 
-// sparse writes far behind the end, which leaves a hole before it.
+// sparse writes past the end of a file, leaving a hole.
 func (m *mutator) sparse() error {
 	return m.edit(func(f *os.File, size int64) error {
 		_, err := f.WriteAt(m.bytes(5_000), size+1+m.rng.Int64N(1<<20))
@@ -100,8 +99,7 @@ func (m *mutator) punchHole() error {
 
 func (m *mutator) zeroRange() error { return m.fallocate(unix.FALLOC_FL_ZERO_RANGE) }
 
-// preallocate reserves a range within the size of the file or, half of the time,
-// also behind it.
+// preallocate reserves a random range. Half of the calls may extend the file's size.
 func (m *mutator) preallocate() error {
 	if m.rng.IntN(2) == 0 {
 		return m.fallocate(unix.FALLOC_FL_KEEP_SIZE)
@@ -109,7 +107,7 @@ func (m *mutator) preallocate() error {
 	return m.fallocate(0)
 }
 
-// fallocate works on whole blocks half of the time, on any bytes otherwise.
+// fallocate applies mode to a random range, which is block-aligned half of the time.
 func (m *mutator) fallocate(mode uint32) error {
 	return m.edit(func(f *os.File, size int64) error {
 		offset, length := m.rng.Int64N(size+1), 1+m.rng.Int64N(160_000)
@@ -140,7 +138,7 @@ func (m *mutator) cloneWithin() error {
 func (m *mutator) cloneBlocks(to, from *os.File, size int64) error {
 	blocks := size / blockSize
 	if blocks == 0 {
-		return errNothing
+		return errNoCandidate
 	}
 	first := m.rng.Int64N(blocks)
 	return unix.IoctlFileCloneRange(int(to.Fd()), &unix.FileCloneRange{
@@ -151,7 +149,7 @@ func (m *mutator) cloneBlocks(to, from *os.File, size int64) error {
 	})
 }
 
-// cloneFile makes a new file that shares all of another, like cp --reflink.
+// cloneFile clones a whole file to a new path, like cp --reflink.
 func (m *mutator) cloneFile() error {
 	source, err := m.pick(node.isRegular)
 	if err != nil {

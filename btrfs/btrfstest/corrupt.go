@@ -11,9 +11,9 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Corrupt flips a byte on the disk of a pool of [NewPool], as an old disk does: the first
-// one of the first place where text is, which is the beginning of a file and not
-// compressed. What is in the page cache can be read all the same.
+// Corrupt simulates bit rot in a pool created by [NewPool]. It inverts the first byte of the first
+// occurrence of text in the image. The text must be the start of an uncompressed file. Cached pages
+// of the file remain readable.
 func Corrupt(tb testing.TB, pool *btrfs.Pool, text []byte) {
 	tb.Helper()
 	if err := pool.SyncFS(); err != nil {
@@ -23,14 +23,14 @@ func Corrupt(tb testing.TB, pool *btrfs.Pool, text []byte) {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	defer disk.Close() //nolint:errcheck // the loop device has the bytes already
+	defer disk.Close() //nolint:errcheck // the write is already visible to the loop device
 	buf := make([]byte, 1<<20)
 	for at := int64(0); ; at += int64(len(buf)) {
 		if at, err = disk.Seek(at, unix.SEEK_DATA); err != nil {
-			tb.Fatalf("%.40q is nowhere on the disk: %v", text, err)
+			tb.Fatalf("%.40q not found in the image: %v", text, err)
 		}
 		at -= at % int64(len(buf))
-		n, _ := disk.ReadAt(buf, at) // less than a buffer at the end
+		n, _ := disk.ReadAt(buf, at) // the last read may be short
 		if i := bytes.Index(buf[:n], text); i >= 0 {
 			if _, err := disk.WriteAt([]byte{^text[0]}, at+int64(i)); err != nil {
 				tb.Fatal(err)

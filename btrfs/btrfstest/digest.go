@@ -15,25 +15,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// longestValue is the length in bytes up to which an extended attribute is
-// printed as it is; of a longer one the SHA-256 is.
-const longestValue = 64
+// maxPrintedValue is the size in bytes above which an extended attribute is printed as its SHA-256.
+const maxPrintedValue = 64
 
-// Digest reads the whole tree below dir, dir itself included as ".", and returns
-// one line per path: quoted path, type and mode, owner, mtime to the nanosecond,
-// and by type: size and SHA-256 of the content, symlink text or device number;
-// hard links as the first path of their group; all extended attributes of all
-// namespaces, which include ACLs and capabilities.
+// Digest reads the tree at dir and returns one line per path, with dir itself as ".". A line holds
+// the quoted path, type, mode, owner and nanosecond mtime. Depending on the type, it adds the size
+// and SHA-256 of the content, the symlink target or the device number. Hard links are identified by
+// their first path. Extended attributes of all namespaces are included, and with them ACLs and
+// capabilities.
 //
-// Left out are atime and ctime, which no stream can set; the size and link count
-// of directories; and inode flags, which the kernel does not send. It needs root
-// to see trusted attributes and to read everything. Nothing may write to the
-// tree meanwhile. Paths of 4096 bytes and more fail with ENAMETOOLONG.
+// Digest omits atime and ctime, which a stream cannot preserve, the size and link count of
+// directories, and inode flags, which the kernel does not send. It needs root to read trusted
+// attributes and protected files. The tree must not change during the call. Paths of 4096 bytes or
+// more fail with ENAMETOOLONG.
 func Digest(dir string) (Tree, error) { return digest(&walker{root: dir}) }
 
-// DigestSparse is Digest with the data ranges of each file (SEEK_DATA), so that
-// a hole differs from zeros. A stream of version 1 does not keep all holes in an
-// incremental: compare full sends only.
+// DigestSparse is like Digest but also records each file's data ranges (SEEK_DATA), so that holes
+// differ from zeros. Use it only for full sends: incremental version 1 streams do not preserve all
+// holes.
 func DigestSparse(dir string) (Tree, error) { return digest(&walker{root: dir, sparse: true}) }
 
 func digest(w *walker) (Tree, error) {
@@ -50,7 +49,7 @@ type inode struct{ device, number uint64 }
 type walker struct {
 	root   string
 	sparse bool
-	first  map[inode]string // first path of each file with several names
+	first  map[inode]string // first path of each hard-linked file
 	tree   Tree
 }
 
@@ -101,7 +100,7 @@ func kind(mode uint32) string {
 	return "?"
 }
 
-// link names the group of hard links a file belongs to by its first path.
+// link returns the link count and first path of a hard-linked file, and "" for other files.
 func (w *walker) link(rel string, st *unix.Stat_t) string {
 	if st.Nlink < 2 || st.Mode&unix.S_IFMT == unix.S_IFDIR {
 		return ""
@@ -144,7 +143,7 @@ func (w *walker) data(path string, size int64) (text string, err error) {
 	return fmt.Sprintf("%s data=%v", text, ranges), err
 }
 
-// dataRanges lists [start end] of what is not a hole, by lseek(2).
+// dataRanges returns the [start, end) ranges of f that are not holes; see lseek(2).
 func dataRanges(f *os.File, size int64) ([][2]int64, error) {
 	var ranges [][2]int64
 	for end := int64(0); end < size; {
@@ -182,7 +181,7 @@ func attributes(path string) (string, error) {
 
 // printable is value in hex, or its hash when it is long.
 func printable(value []byte) string {
-	if len(value) > longestValue {
+	if len(value) > maxPrintedValue {
 		return fmt.Sprintf("%d:sha256:%x", len(value), sha256.Sum256(value))
 	}
 	return fmt.Sprintf("%x", value)
@@ -215,7 +214,7 @@ func attribute(path, name string) ([]byte, error) {
 	return value[:max(size, 0)], attributeError("lgetxattr "+name, path, err)
 }
 
-// attributeError is nil for nil and for a file system without attributes.
+// attributeError is like pathError but ignores a lack of extended attribute support.
 func attributeError(op, path string, err error) error {
 	if err == nil || errors.Is(err, unix.EOPNOTSUPP) {
 		return nil

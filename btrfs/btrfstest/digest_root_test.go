@@ -16,12 +16,15 @@ var privileged = []change{
 	{"owner of a symlink", func(dir string) error { return os.Lchown(dir+"/symlink", 1000, -1) }},
 	{"owner of the root", func(dir string) error { return os.Chown(dir, 1000, -1) }},
 	{"trusted attribute", func(dir string) error { return unix.Setxattr(dir+"/file", "trusted.k", []byte("v"), 0) }},
-	{"attribute of a symlink", func(dir string) error { return unix.Lsetxattr(dir+"/symlink", "trusted.k", []byte("v"), 0) }},
-	{"capability", func(dir string) error {
-		return unix.Setxattr(dir+"/file", "security.capability", append([]byte{1, 0, 0, 2, 0, 0x20}, make([]byte, 14)...), 0)
+	{"attribute of a symlink", func(dir string) error {
+		return unix.Lsetxattr(dir+"/symlink", "trusted.k", []byte("v"), 0)
 	}},
-	{"device number", func(dir string) error { return replant(dir+"/fifo", device(unix.S_IFCHR, 601, 603)) }},
-	{"kind of device", func(dir string) error { return replant(dir+"/fifo", device(unix.S_IFBLK, 601, 603)) }},
+	{"capability", func(dir string) error {
+		return unix.Setxattr(dir+"/file", "security.capability",
+			append([]byte{1, 0, 0, 2, 0, 0x20}, make([]byte, 14)...), 0)
+	}},
+	{"device number", func(dir string) error { return replacePath(dir+"/fifo", device(unix.S_IFCHR, 601, 603)) }},
+	{"kind of device", func(dir string) error { return replacePath(dir+"/fifo", device(unix.S_IFBLK, 601, 603)) }},
 	{"access acl", func(dir string) error { return setACL(dir+"/file", "system.posix_acl_access") }},
 	{"default acl", func(dir string) error { return setACL(dir+"/sub", "system.posix_acl_default") }},
 }
@@ -39,9 +42,9 @@ func setACL(path, name string) error {
 	return unix.Setxattr(path, name, m.acl(), 0)
 }
 
-func TestDigestNoticesEachPrivilegedChange(t *testing.T) { noticesEach(t, privileged) }
+func TestDigest_DetectsPrivilegedChanges(t *testing.T) { wantEachDetected(t, privileged) }
 
-func TestDigestTellsDevicesApart(t *testing.T) {
+func TestDigest_DistinguishesDevices(t *testing.T) {
 	sums := map[string]string{}
 	for name, makeNode := range map[string]func(string) error{
 		"c 601:603": device(unix.S_IFCHR, 601, 603),
@@ -49,15 +52,15 @@ func TestDigestTellsDevicesApart(t *testing.T) {
 		"c 603:601": device(unix.S_IFCHR, 603, 601),
 		"high":      device(unix.S_IFCHR, 4095, 1<<20-1),
 	} {
-		dir := plant(t)
-		for _, err := range []error{replant(dir+"/fifo", makeNode), flatten(dir)} {
+		dir := createTree(t)
+		for _, err := range []error{replacePath(dir+"/fifo", makeNode), resetTimes(dir)} {
 			if err != nil {
 				t.Fatal(err)
 			}
 		}
 		sum := mustDigest(t, dir).Sum()
 		if other, found := sums[sum]; found {
-			t.Errorf("%s and %s have one digest", name, other)
+			t.Errorf("%s and %s have the same digest", name, other)
 		}
 		sums[sum] = name
 	}

@@ -12,13 +12,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// change is one difference a digest must notice, made to the tree of plant.
+// change is a modification of the tree from createTree that Digest must detect.
 type change struct {
 	name string
 	make func(dir string) error
 }
 
-// changes are those anybody may make; see privileged for the others.
+// changes need no privileges. See privileged for those that need root.
 var changes = []change{
 	{"a byte of content", func(dir string) error { return patch(dir+"/file", "X", 7) }},
 	{"size", func(dir string) error { return os.Truncate(dir+"/file", 8192) }},
@@ -30,26 +30,26 @@ var changes = []change{
 	{"mtime of the root", func(dir string) error { return touch(dir, 1) }},
 	{"mtime of a symlink", func(dir string) error { return touch(dir+"/symlink", 1) }},
 	{"symlink text", func(dir string) error {
-		return replant(dir+"/symlink", func(p string) error { return os.Symlink("else", p) })
+		return replacePath(dir+"/symlink", func(p string) error { return os.Symlink("else", p) })
 	}},
 	{"attribute", func(dir string) error { return unix.Setxattr(dir+"/file", "user.k", []byte("w"), 0) }},
 	{"attribute removed", func(dir string) error { return unix.Removexattr(dir+"/file", "user.k") }},
 	{"attribute of the root", func(dir string) error { return unix.Setxattr(dir, "user.k", nil, 0) }},
 	{"long attribute", func(dir string) error { return unix.Setxattr(dir+"/sub", "user.k", make([]byte, 1000), 0) }},
 	{"name", func(dir string) error { return os.Rename(dir+"/sub/inner", dir+"/sub/Inner") }},
-	{"a name more", func(dir string) error { return os.WriteFile(dir+"/sub/new\n\xff", nil, 0o644) }},
-	{"a name less", func(dir string) error { return os.Remove(dir + "/sub/inner") }},
+	{"file added", func(dir string) error { return os.WriteFile(dir+"/sub/new\n\xff", nil, 0o644) }},
+	{"file removed", func(dir string) error { return os.Remove(dir + "/sub/inner") }},
 	{"hard link broken up", breakLink},
 	{"hard link to another file", func(dir string) error {
-		return replant(dir+"/linked", func(p string) error { return os.Link(dir+"/twin", p) })
+		return replacePath(dir+"/linked", func(p string) error { return os.Link(dir+"/twin", p) })
 	}},
 	{"type", func(dir string) error {
-		return replant(dir+"/fifo", func(p string) error { return unix.Mknod(p, unix.S_IFSOCK|0o644, 0) })
+		return replacePath(dir+"/fifo", func(p string) error { return unix.Mknod(p, unix.S_IFSOCK|0o644, 0) })
 	}},
 }
 
-// plant makes a tree with one of each type, at fixed times.
-func plant(t *testing.T) string {
+// createTree creates entries of various types with fixed timestamps.
+func createTree(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "tree")
 	for _, err := range []error{
@@ -63,7 +63,7 @@ func plant(t *testing.T) string {
 		unix.Mkfifo(dir+"/fifo", 0o644),
 		unix.Setxattr(dir+"/file", "user.k", []byte("v"), 0),
 		unix.Setxattr(dir+"/sub", "user.k", append(make([]byte, 999), 1), 0),
-		flatten(dir),
+		resetTimes(dir),
 	} {
 		if err != nil {
 			t.Fatal(err)
@@ -72,8 +72,8 @@ func plant(t *testing.T) string {
 	return dir
 }
 
-// flatten sets all mtimes below dir, and of dir, to one moment.
-func flatten(dir string) error {
+// resetTimes sets the timestamps of dir and its descendants to a fixed value.
+func resetTimes(dir string) error {
 	return filepath.WalkDir(dir, func(path string, _ os.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -94,17 +94,17 @@ func patch(path, text string, offset int64) error {
 	})
 }
 
-// replant removes path and puts something else there.
-func replant(path string, plant func(string) error) error {
+// replacePath removes path and calls create to replace it.
+func replacePath(path string, create func(string) error) error {
 	if err := os.Remove(path); err != nil {
 		return err
 	}
-	return plant(path)
+	return create(path)
 }
 
 // breakLink gives /linked a copy of its content.
 func breakLink(dir string) error {
-	return replant(dir+"/linked", func(p string) error {
+	return replacePath(dir+"/linked", func(p string) error {
 		if err := os.WriteFile(p, make([]byte, 4096), 0o644); err != nil {
 			return err
 		}
@@ -112,26 +112,26 @@ func breakLink(dir string) error {
 	})
 }
 
-func TestDigestNoticesEachChange(t *testing.T) { noticesEach(t, changes) }
+func TestDigest_DetectsChanges(t *testing.T) { wantEachDetected(t, changes) }
 
-func noticesEach(t *testing.T, changes []change) {
+func wantEachDetected(t *testing.T, changes []change) {
 	t.Helper()
 	for _, c := range changes {
 		t.Run(c.name, func(t *testing.T) {
-			dir := plant(t)
+			dir := createTree(t)
 			before := mustDigest(t, dir)
 			if err := c.make(dir); err != nil {
 				t.Fatal(err)
 			}
-			// All times but the one in question are as before.
+			// Undo incidental timestamp changes, unless the case is about timestamps.
 			if !strings.HasPrefix(c.name, "mtime") {
-				if err := flatten(dir); err != nil {
+				if err := resetTimes(dir); err != nil {
 					t.Fatal(err)
 				}
 			}
 			after := mustDigest(t, dir)
 			if before.Sum() == after.Sum() || Diff(before, after) == "" {
-				t.Errorf("not noticed in:\n%s", after)
+				t.Errorf("change not detected in:\n%s", after)
 			}
 		})
 	}
@@ -146,8 +146,8 @@ func mustDigest(t *testing.T, dir string) Tree {
 	return tree
 }
 
-func TestDigestIgnoresAtimeAndWhereTheTreeLies(t *testing.T) {
-	a, b := plant(t), plant(t)
+func TestDigest_IgnoresAtimeAndLocation(t *testing.T) {
+	a, b := createTree(t), createTree(t)
 	if err := os.Chtimes(b+"/file", time.Unix(2e9, 0), time.Unix(1e9, 0)); err != nil {
 		t.Fatal(err)
 	}
@@ -156,19 +156,19 @@ func TestDigestIgnoresAtimeAndWhereTheTreeLies(t *testing.T) {
 	}
 }
 
-func TestDigestOfAMissingTreeFails(t *testing.T) {
+func TestDigest_MissingTree(t *testing.T) {
 	if _, err := Digest(filepath.Join(t.TempDir(), "none")); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("error is %v", err)
+		t.Errorf("got %v, want fs.ErrNotExist", err)
 	}
 }
 
-func TestDigestSparseTellsAHoleFromZeros(t *testing.T) {
+func TestDigestSparse_DistinguishesHoles(t *testing.T) {
 	dir := t.TempDir()
 	zeros, hole := dir+"/zeros", dir+"/hole"
 	for _, err := range []error{
 		os.Mkdir(zeros, 0o755), os.WriteFile(zeros+"/f", make([]byte, 1<<20), 0o644),
 		os.Mkdir(hole, 0o755), os.WriteFile(hole+"/f", nil, 0o644), os.Truncate(hole+"/f", 1<<20),
-		flatten(zeros), flatten(hole),
+		resetTimes(zeros), resetTimes(hole),
 	} {
 		if err != nil {
 			t.Fatal(err)

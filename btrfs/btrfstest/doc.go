@@ -1,6 +1,7 @@
-// Package btrfstest is what tests need to know that btrfs was copied rightly: a
-// fresh pool on a loop device, a digest of a whole tree that shares no code with
-// the receiver, a mutator that makes every kind of change a tree can suffer, an
-// in-memory stand-in for a pool, and one suite that the stand-in and the kernel
-// both have to pass. Only tests import it.
+// Package btrfstest provides helpers for testing btrfs replication.
+//
+// [NewPool] creates a real pool on a loop device. [Mutate] makes random changes of every kind to a
+// tree, and [Digest] summarizes a tree without sharing code with the receiver. [Fake] is an
+// in-memory pool, and [Suite] checks that it behaves like a real one. Only tests import this
+// package.
 package btrfstest

@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Extent is one piece of a file as FIEMAP reports it; all in bytes.
+// Extent is a range of a file as reported by FIEMAP. Offsets and lengths are in bytes.
 type Extent struct {
-	Logical  uint64 // where it begins in the file
-	Physical uint64 // where it lies in btrfs's logical address space
+	Logical  uint64 // offset in the file
+	Physical uint64 // offset in btrfs's logical address space
 	Length   uint64
 	Flags    ExtentFlags
 }
@@ -20,9 +20,9 @@ type Extent struct {
 // ExtentFlags are the FIEMAP_EXTENT bits of linux/fiemap.h.
 type ExtentFlags uint32
 
-// Those that tell how btrfs stored an extent.
+// Flags that describe how btrfs stores an extent.
 const (
-	ExtentLast       ExtentFlags = 0x0001 // the last of the file
+	ExtentLast       ExtentFlags = 0x0001 // last extent of the file
 	ExtentEncoded    ExtentFlags = 0x0008 // compressed
 	ExtentInline     ExtentFlags = 0x0200 // held in metadata; Physical means nothing
 	ExtentPrealloced ExtentFlags = 0x0800 // reserved but not written
@@ -52,14 +52,14 @@ const (
 	fiemapFlagSync = 1
 )
 
-// The kernel's sizes, or it does not compile.
+// Compile-time checks that the sizes match the kernel's.
 var (
 	_ = [1]struct{}{}[unsafe.Sizeof(fiemapExtent{})-56]
 	_ = [1]struct{}{}[fiemapHeader-32]
 )
 
-// Extents lists the extents of the regular file at path in order of Logical,
-// after writing what is dirty (FIEMAP_FLAG_SYNC). Holes are what lies between.
+// Extents flushes the regular file at path (FIEMAP_FLAG_SYNC) and returns its extents sorted by
+// Logical. Gaps between extents are holes.
 func Extents(path string) (extents []Extent, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -93,10 +93,9 @@ func extentsFrom(f *os.File, start uint64) ([]Extent, error) {
 	return extents, nil
 }
 
-// Shared tells how many bytes of the file at a lie on the same disk blocks as
-// bytes of the file at b. Inline and preallocated extents do not count; of a
-// compressed extent FIEMAP knows no size on disk, so it counts when both files
-// refer to the same one, with the bytes of the file that refers to less.
+// Shared returns the number of bytes that the files a and b store in the same disk blocks. It
+// ignores inline and preallocated extents. FIEMAP reports no on-disk size for a compressed extent,
+// so if both files refer to the same one, the shorter reference counts.
 func Shared(a, b string) (int64, error) {
 	extentsA, errA := Extents(a)
 	extentsB, errB := Extents(b)
@@ -116,7 +115,7 @@ func shared(a, b []Extent) int64 {
 	return int64(sum)
 }
 
-// overlap is the number of bytes two extents have on the same blocks.
+// overlap returns the number of bytes that two extents share on disk.
 func (e Extent) overlap(o Extent) uint64 {
 	switch either := e.Flags | o.Flags; {
 	case either&(ExtentInline|ExtentPrealloced) != 0:

@@ -2,7 +2,7 @@ package btrfstest
 
 import "testing"
 
-func TestSharedCountsTheBlocksTwoFilesHaveInCommon(t *testing.T) {
+func TestShared_CountsCommonBlocks(t *testing.T) {
 	disk := Extent{Physical: 1 << 20, Length: 64 << 10}
 	with := func(physical, length uint64, flags ExtentFlags) Extent {
 		return Extent{Physical: physical, Length: length, Flags: flags}

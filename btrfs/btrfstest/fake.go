@@ -16,15 +16,13 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Fake is a pool in memory, source and target in one: it has the methods of
-// [btrfs.Pool] that replication needs and those of [receive.Target], and gives
-// the same errors. Its files have a path and content and nothing else; its send
-// streams are real ones. No call blocks but in the reader or writer it is given,
-// so a node over a Fake can run in a bubble of testing/synctest.
+// Fake is an in-memory pool that can be both source and target. It has the methods of
+// [receive.Target] and the replication methods of [btrfs.Pool], and returns the same errors. Its
+// files have only a path and content, but its send streams use the real format. Calls block only in
+// the reader or writer passed to them, so a node that uses a Fake can run under testing/synctest.
 //
-// It survives what a disk survives: close the node that uses it, call Crash or
-// not, and start another on the same Fake. It is safe for concurrent use. The
-// zero value is not valid.
+// Like a disk, a Fake outlives its node: close the node, optionally call Crash, and start another
+// on the same Fake. It is safe for concurrent use. The zero value is not valid; use [NewFake].
 type Fake struct {
 	label  string
 	uuid   btrfs.UUID
@@ -32,13 +30,13 @@ type Fake struct {
 
 	mu          sync.Mutex
 	total       uint64 // bytes; see Resize
-	transaction uint64 // the last one
+	transaction uint64 // latest transaction ID
 	lastID      uint64
-	crashes     int // so far
+	crashes     int // number of calls to Crash
 	shares      map[string]*volume
 	sources     []*btrfs.Snapshot
 	replicas    []*replica
-	incoming    map[string]*staging // by name of the run
+	incoming    map[string]*staging // keyed by staging name
 	volumes     map[btrfs.UUID]*volume
 }
 
@@ -46,9 +44,9 @@ type Fake struct {
 type volume struct {
 	id         uint64
 	uuid       btrfs.UUID
-	parent     btrfs.UUID // snapshot of this one
-	received   btrfs.UUID // copy of this one
-	ctransid   uint64     // of received, if there is one
+	parent     btrfs.UUID // the subvolume that this is a snapshot of
+	received   btrfs.UUID // the source subvolume, if this was received
+	ctransid   uint64     // the source's value, if this was received
 	generation uint64
 	frozen     bool // a share that is read-only
 	readOnly   bool
@@ -73,27 +71,26 @@ func newUUID() btrfs.UUID {
 	return u
 }
 
-// Inject makes a call to come fail. Of several faults for one call the first
-// injected counts.
+// Inject schedules a fault. If several faults match a call, the first one injected applies.
 func (f *Fake) Inject(x Fault) { f.faults.inject(x) }
 
-// Heal takes back all faults that are still to come.
+// Heal cancels all pending faults.
 func (f *Fake) Heal() { f.faults.heal() }
 
 // Calls returns how often op was called so far.
 func (f *Fake) Calls(op Op) int { return f.faults.count(op) }
 
-// Resize sets how many bytes the pool holds, less than it holds now if it shall
-// be full: then writing and receiving give ENOSPC. Equal contents count once.
+// Resize sets the capacity in bytes. A capacity below the current usage makes the pool full, so
+// that writes and receives fail with ENOSPC. Identical file contents count once.
 func (f *Fake) Resize(total uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.total = total
 }
 
-// Crash is what kill -9 and a power cut do: calls in progress have no effect any
-// more and return ErrCrashed as soon as they move, what was received in part
-// stays in incoming/ until Sweep, and what was committed stays.
+// Crash simulates kill -9 or a power failure. Calls in progress have no further effect and return
+// ErrCrashed at their next step. Partial receives stay in incoming/ until Sweep. Committed
+// snapshots survive.
 func (f *Fake) Crash() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -106,7 +103,7 @@ func (f *Fake) Crash() {
 	}
 }
 
-// crashed fails if the pool crashed since it had so many crashes behind it.
+// crashed returns ErrCrashed if the crash count has changed from since.
 func (f *Fake) crashed(since int) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -116,22 +113,22 @@ func (f *Fake) crashed(since int) error {
 	return nil
 }
 
-// UUID returns what stands for the UUID of the file system.
+// UUID returns the simulated file system UUID.
 func (f *Fake) UUID() btrfs.UUID { return f.uuid }
 
 // Label returns the name given to NewFake.
 func (f *Fake) Label() string { return f.label }
 
-// Path returns where the pool would be mounted. There is nothing at it.
+// Path returns the simulated mount point, which does not exist on disk.
 func (f *Fake) Path() string { return "/fake/" + f.label }
 
-// Lock does nothing but fail on request.
+// Lock returns the injected fault, if any, and has no other effect.
 func (f *Fake) Lock() error { return f.faults.next(OpLock).Err }
 
-// Close does nothing: the pool can be used further.
+// Close does nothing. The pool remains usable.
 func (f *Fake) Close() error { return nil }
 
-// Space counts every content once, as if all copies were reflinks.
+// Space reports capacity and free space. Identical file contents count once, like reflinks.
 func (f *Fake) Space() (btrfs.Space, error) {
 	if x := f.faults.next(OpSpace); x.Err != nil {
 		return btrfs.Space{}, x.Err
@@ -142,13 +139,13 @@ func (f *Fake) Space() (btrfs.Space, error) {
 	return btrfs.Space{Total: f.total, Free: free, Unallocated: free, Metadata: free, Profile: "single"}, nil
 }
 
-// Health tells of nothing wrong.
+// Health reports the pool's space and no problems.
 func (f *Fake) Health() (btrfs.Health, error) {
 	space, err := f.Space()
 	return btrfs.Health{Space: space}, err
 }
 
-// free is called with the lock held.
+// free returns the number of unused bytes. The caller must hold f.mu.
 func (f *Fake) free() uint64 {
 	seen := map[string]bool{}
 	var used uint64
@@ -166,8 +163,7 @@ func (f *Fake) free() uint64 {
 	return f.total - min(used, f.total)
 }
 
-// add registers a new subvolume, in the transaction that ends with it. It is
-// called with the lock held.
+// add registers a subvolume in a new transaction. The caller must hold f.mu.
 func (f *Fake) add(v *volume) *volume {
 	f.transaction++
 	f.lastID++
@@ -190,7 +186,7 @@ func (f *Fake) CreateShare(name string) error {
 	return nil
 }
 
-// RenameShare gives a share another name, as mv does.
+// RenameShare renames a share, as mv does.
 func (f *Fake) RenameShare(name, to string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -202,8 +198,8 @@ func (f *Fake) RenameShare(name, to string) error {
 	return nil
 }
 
-// HideShare deletes a share. Calling bring undoes that.
-func (f *Fake) HideShare(name string) (bring func()) {
+// HideShare deletes a share and returns a function that puts it back.
+func (f *Fake) HideShare(name string) (undo func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	hidden := f.shares[name]
@@ -219,8 +215,7 @@ func (f *Fake) HideShare(name string) (bring func()) {
 	}
 }
 
-// WriteFile puts a file with the content data at a path of a share, in place of
-// what is there.
+// WriteFile creates or replaces a file in a share.
 func (f *Fake) WriteFile(share, name string, data []byte) error {
 	return f.change("write", share, name, func(tree files) error {
 		if uint64(len(data)) > f.free() {
@@ -231,7 +226,7 @@ func (f *Fake) WriteFile(share, name string, data []byte) error {
 	})
 }
 
-// RemoveFile removes a file of a share, and with the last one its directory.
+// RemoveFile removes a file from a share. A directory disappears with its last file.
 func (f *Fake) RemoveFile(share, name string) error {
 	return f.change("remove", share, name, func(tree files) error {
 		if _, found := tree[name]; !found {
@@ -259,8 +254,8 @@ func (f *Fake) change(op, share, name string, do func(files) error) error {
 	return nil
 }
 
-// Files returns all files below an absolute path that is that of a share, of a
-// source snapshot or of the data of a committed snapshot.
+// Files returns the contents of a subvolume's files by name. The argument is the absolute path of a
+// share, a source snapshot or a committed snapshot's data directory.
 func (f *Fake) Files(at string) (map[string]string, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -280,7 +275,7 @@ func (f *Fake) FilesOf(subvolume btrfs.UUID) (map[string]string, error) {
 	return nil, btrfs.ErrNotSubvolume
 }
 
-// at finds a subvolume by its path in the pool, nil when there is none.
+// at returns the subvolume at a pool-relative path, or nil.
 func (f *Fake) at(rel string) *volume {
 	if v := f.shares[rel]; v != nil {
 		return v
@@ -300,8 +295,7 @@ func (f *Fake) at(rel string) *volume {
 	return nil
 }
 
-// call does what a method does, with the lock held, unless ctx or a fault is
-// against it.
+// call runs do with f.mu held, subject to cancellation of ctx and any fault injected for op.
 func call[T any](ctx context.Context, f *Fake, op Op, do func() (T, error)) (T, error) {
 	var none T
 	fault := f.faults.next(op)
@@ -320,7 +314,7 @@ func call[T any](ctx context.Context, f *Fake, op Op, do func() (T, error)) (T, 
 	return result, err
 }
 
-// checkShareName has the rules of [btrfs.Pool.Share].
+// checkShareName validates name by the rules of [btrfs.Pool.Share].
 func checkShareName(name string) error {
 	if !fs.ValidPath(name) || name == "." || slices.Index(strings.Split(name, "/"), btrfs.DirName) == 0 {
 		return fs.ErrInvalid

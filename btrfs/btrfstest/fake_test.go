@@ -14,20 +14,20 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-func TestTheFakePassesTheSuite(t *testing.T) {
+func TestFake_Suite(t *testing.T) {
 	Suite(t, func(*testing.T) Volumes { return NewFake("pool") })
 }
 
-// newFakes is a bench over two fakes that a case may break.
-func newFakes(t *testing.T) (b *bench, from, to *Fake) {
+// newFakes returns a fixture and its two fakes, for fault injection.
+func newFakes(t *testing.T) (b *fixture, from, to *Fake) {
 	t.Helper()
 	from, to = NewFake("from"), NewFake("to")
-	b = newBench(t, func(*testing.T) Volumes { return from })
+	b = newFixture(t, func(*testing.T) Volumes { return from })
 	b.to = to
 	return b, from, to
 }
 
-func TestAFaultFailsTheCallItIsMeantForAndNoOther(t *testing.T) {
+func TestFake_FaultSelectsCall(t *testing.T) {
 	b, from, _ := newFakes(t)
 	share := b.share("photos")
 	broken := errors.New("broken")
@@ -48,7 +48,7 @@ func TestAFaultFailsTheCallItIsMeantForAndNoOther(t *testing.T) {
 	b.snapshot(share, suiteTask)
 }
 
-func TestAnAnswerCanBeLostAfterTheCommit(t *testing.T) {
+func TestFake_LateFaultCommits(t *testing.T) {
 	b, _, to := newFakes(t)
 	share := b.share("photos")
 	snap := b.snapshot(share, suiteTask)
@@ -63,7 +63,7 @@ func TestAnAnswerCanBeLostAfterTheCommit(t *testing.T) {
 	b.wantError("receive again", err, receive.ErrExists)
 }
 
-func TestAFaultInMidStreamLeavesNothing(t *testing.T) {
+func TestFake_MidStreamFault(t *testing.T) {
 	b, from, to := newFakes(t)
 	share := b.share("photos")
 	b.write("photos", "big", strings.Repeat("0123456789", 100_000))
@@ -77,12 +77,13 @@ func TestAFaultInMidStreamLeavesNothing(t *testing.T) {
 		t.Errorf("%d bytes sent, %d counted", sent.Len(), stats.Bytes)
 	}
 	to.Inject(Fault{Op: OpReceive, Err: broken, Bytes: 500_000})
-	_, err = to.Receive(b.Context(), b.spec(share, snap, btrfs.UUID{}), bytes.NewReader(b.stream(snap.UUID, btrfs.UUID{})))
+	_, err = to.Receive(b.Context(), b.spec(share, snap, btrfs.UUID{}),
+		bytes.NewReader(b.stream(snap.UUID, btrfs.UUID{})))
 	b.wantError("receive", err, broken)
 	b.find("photos", 0)
 }
 
-func TestAFullFakeTakesNothingMore(t *testing.T) {
+func TestFake_FullPool(t *testing.T) {
 	b, from, to := newFakes(t)
 	share := b.share("photos")
 	b.write("photos", "big", strings.Repeat("0123456789", 10_000))
@@ -104,7 +105,7 @@ func TestAFullFakeTakesNothingMore(t *testing.T) {
 	b.wantError("write", from.WriteFile("photos", "more", []byte("x")), unix.ENOSPC)
 }
 
-func TestACrashLeavesStagingForSweep(t *testing.T) {
+func TestFake_CrashLeavesStaging(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, _, to := newFakes(t)
 		share := b.share("photos")
@@ -121,7 +122,7 @@ func TestACrashLeavesStagingForSweep(t *testing.T) {
 		b.noError("write stream", err)
 		synctest.Wait()
 		if swept, err := to.Sweep(b.Context()); len(swept) > 0 || err != nil {
-			t.Errorf("swept %q from under a run (%v)", swept, err)
+			t.Errorf("swept %q during a receive (%v)", swept, err)
 		}
 		to.Crash()
 		go func() { _, _ = w.Write(stream[len(stream)/2:]) }()
@@ -140,7 +141,7 @@ func TestACrashLeavesStagingForSweep(t *testing.T) {
 	})
 }
 
-func TestASnapshotThatIsSentIsNotDeleted(t *testing.T) {
+func TestFake_SendBlocksDeletion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, from, _ := newFakes(t)
 		snap := b.snapshot(b.share("photos"), suiteTask)
@@ -158,12 +159,12 @@ func TestASnapshotThatIsSentIsNotDeleted(t *testing.T) {
 	})
 }
 
-func TestASnapshotChangedByHandIsNoParent(t *testing.T) {
+func TestFake_RejectsModifiedParent(t *testing.T) {
 	b, _, to := newFakes(t)
 	share := b.share("photos")
 	first, _ := b.replicate(share, btrfs.UUID{})
 	if !to.Tamper(first.UUID) || to.Tamper(share.UUID) {
-		t.Fatal("tampered with another snapshot, or with none")
+		t.Fatal("Tamper must match the received snapshot and no other")
 	}
 	if s := b.find("photos", 1).Snapshots[0]; !s.Modified || s.Problem == "" || s.ReadOnly {
 		t.Errorf("listed as %+v", s)

@@ -9,7 +9,7 @@ import (
 // Op is a method of a Fake that can be made to fail.
 type Op string
 
-// The methods by their names.
+// Each Op is named after the operation that it affects.
 const (
 	OpSpace           Op = "Space"
 	OpShares          Op = "Shares"
@@ -34,26 +34,26 @@ const (
 	OpPromote         Op = "Promote"
 )
 
-// ErrCrashed is what calls return that were in progress when a Fake crashed.
+// ErrCrashed is returned by calls that were in progress when a Fake crashed.
 var ErrCrashed = errors.New("pool crashed")
 
-// Fault is a failure that is to come.
+// Fault describes a failure to inject with [Fake.Inject].
 type Fault struct {
 	Op  Op
-	Err error // what the call returns
+	Err error // error to return
 
-	Nth   int   // which call of Op from now on; 0 and 1: the next
-	Every bool  // all calls from the Nth on
-	Bytes int64 // of Send and Receive: fail after so many bytes of stream, unless it is shorter
-	Late  bool  // do all of the work first: the answer alone is lost
+	Nth   int   // fail the Nth call after injection; 0 and 1 both mean the next
+	Every bool  // also fail all later calls
+	Bytes int64 // Send and Receive only: fail after this many bytes; shorter streams succeed
+	Late  bool  // fail after doing the work, as if the reply were lost
 }
 
-// faults counts calls and knows which are to fail. It is safe for concurrent
-// use; its zero value lets everything pass.
+// faults counts calls and matches them against injected faults. It is safe for concurrent use. The
+// zero value has no faults.
 type faults struct {
 	mu      sync.Mutex
 	calls   map[Op]int
-	pending []Fault // Nth counts from the first call ever
+	pending []Fault // Nth is an absolute call number here
 }
 
 func (f *faults) inject(x Fault) {
@@ -63,7 +63,7 @@ func (f *faults) inject(x Fault) {
 	f.pending = append(f.pending, x)
 }
 
-// next counts a call of op and returns its fault; the zero Fault is none.
+// next counts a call of op and returns the matching fault, or the zero Fault.
 func (f *faults) next(op Op) Fault {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -93,7 +93,7 @@ func (f *faults) heal() {
 	f.pending = nil
 }
 
-// early is the error of a fault that lets the call do nothing.
+// early returns the error to report before doing any work, if any.
 func (x Fault) early() error {
 	if x.Late || x.Bytes > 0 {
 		return nil
@@ -101,7 +101,7 @@ func (x Fault) early() error {
 	return x.Err
 }
 
-// late is the error of a fault that shows after the work was done.
+// late returns the error to report after doing the work, if any.
 func (x Fault) late() error {
 	if !x.Late {
 		return nil

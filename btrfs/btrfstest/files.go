@@ -13,8 +13,8 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// files is the tree of a fake subvolume: content by clean relative path.
-// Directories are where files are.
+// files maps the clean relative paths of a fake subvolume to file contents. Directories are implied
+// by the paths.
 type files map[string]string
 
 // chunk is how much content one write command carries: BTRFS_SEND_READ_SIZE.
@@ -31,7 +31,7 @@ func (f files) dirs() []string {
 	return slices.Sorted(maps.Keys(set))
 }
 
-// composer collects a stream; the first error stays.
+// composer builds a send stream and records the first error.
 type composer struct {
 	encoder *sendstream.Encoder
 	err     error
@@ -43,8 +43,8 @@ func (c *composer) add(cmd sendstream.Command) {
 	}
 }
 
-// compose makes the stream that begins with head and turns base into want: a
-// full one when base is nil.
+// compose returns a stream that starts with head and turns base into want. A nil base results in a
+// full stream.
 func compose(version uint32, head sendstream.Command, base, want files) ([]byte, error) {
 	c := &composer{encoder: sendstream.NewEncoder(version)}
 	c.add(head)
@@ -66,8 +66,8 @@ func compose(version uint32, head sendstream.Command, base, want files) ([]byte,
 	return c.encoder.Bytes(), nil
 }
 
-// remove unlinks what base has and want has not, and then the directories left
-// empty, the innermost first.
+// remove unlinks the files of base that are not in want, then removes the emptied directories,
+// deepest first.
 func (c *composer) remove(base, want files) {
 	for _, name := range slices.Sorted(maps.Keys(base)) {
 		if _, kept := want[name]; !kept {
@@ -98,7 +98,7 @@ func (c *composer) write(name, before, after string) {
 	}
 }
 
-// without returns those of list that are not in other; both are sorted.
+// without removes the elements of other from list. Both must be sorted.
 func without(list, other []string) []string {
 	return slices.DeleteFunc(list, func(s string) bool {
 		_, found := slices.BinarySearch(other, s)
@@ -108,16 +108,16 @@ func without(list, other []string) []string {
 
 // draft is a tree that a stream is being applied to.
 type draft struct {
-	done    files             // as it was before this stream
-	written map[string][]byte // touched by it
-	bytes   int64             // written by it
+	done    files             // files whose content the stream has not changed
+	written map[string][]byte // files that the stream created or changed
+	bytes   int64             // bytes that the stream added
 }
 
 func newDraft(base files) *draft {
 	return &draft{done: maps.Clone(base), written: map[string][]byte{}}
 }
 
-// files is the tree after the stream.
+// files returns the resulting tree.
 func (d *draft) files() files {
 	tree := files{}
 	maps.Copy(tree, d.done)
@@ -127,9 +127,8 @@ func (d *draft) files() files {
 	return tree
 }
 
-// apply carries out c. What a fake tree has no place for, owners, modes, times
-// and attributes, is passed over; nodes other than files and directories, links
-// and clones are an error.
+// apply executes c. It ignores owners, modes, times and extended attributes, which a Fake does not
+// store. It rejects special files, links and clones.
 func (d *draft) apply(c *sendstream.Command) error {
 	name := string(c.Path)
 	switch c.Type {
@@ -167,8 +166,8 @@ func (d *draft) has(name string) bool {
 	return isWritten || isDone
 }
 
-// rename moves a file, or a directory by moving what is in it. An empty
-// directory is nothing here and moves without a trace.
+// rename moves a file, or all files in a directory. Empty directories are not stored, so renaming
+// one has no effect.
 func (d *draft) rename(from, to string) {
 	move(d.done, from, to)
 	move(d.written, from, to)
@@ -183,11 +182,11 @@ func move[T any](tree map[string]T, from, to string) {
 	}
 }
 
-// maxContent bounds a file of a fake pool, and with it what a stream can make
-// the fake allocate.
+// maxContent is the maximum file size in a Fake. It limits the allocation that a command can cause.
 const maxContent = 1 << 30
 
-// edit changes the content of a file, which has to end within size bytes.
+// edit applies change to a file's content. size is the end offset of the change and must not exceed
+// maxContent.
 func (d *draft) edit(name string, size uint64, change func([]byte) []byte) error {
 	if !d.has(name) {
 		return noSuchFile(name)

@@ -11,7 +11,7 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-func TestAComposedStreamTurnsOneTreeIntoAnother(t *testing.T) {
+func TestCompose_RoundTrip(t *testing.T) {
 	long := strings.Repeat("0123456789", 20_000)
 	for name, c := range map[string]struct{ base, want files }{
 		"nothing":                       {nil, files{}},
@@ -21,13 +21,13 @@ func TestAComposedStreamTurnsOneTreeIntoAnother(t *testing.T) {
 		"append":                        {files{"a": long}, files{"a": long + "!"}},
 		"truncate":                      {files{"a": long}, files{"a": long[:10]}},
 		"truncate to nothing":           {files{"a": long}, files{"a": ""}},
-		"shorter and another":           {files{"a": long}, files{"a": "other"}},
+		"shorter and different":         {files{"a": long}, files{"a": "other"}},
 		"remove":                        {files{"a": "x", "b": "y"}, files{"b": "y"}},
 		"remove a directory":            {files{"d/e/a": "x", "b": "y"}, files{"b": "y"}},
 		"file becomes directory":        {files{"a": "x"}, files{"a/b": "y"}},
 		"directory becomes file":        {files{"a/b": "x"}, files{"a": "y"}},
 		"remove all":                    {files{"a": "x", "d/b": "y"}, files{}},
-		"names that share a beginning":  {files{"d/a": "x", "da": "y"}, files{"da": "y", "d-/a": "z"}},
+		"names that share a prefix":     {files{"d/a": "x", "da": "y"}, files{"da": "y", "d-/a": "z"}},
 		"one of two files in directory": {files{"d/a": "x", "d/b": "y"}, files{"d/b": "y"}},
 	} {
 		head := sendstream.Command{Type: sendstream.CmdSubvol, Path: []byte("data"), UUID: [16]byte{1}, CTransID: 7}
@@ -48,7 +48,7 @@ func mustApply(t *testing.T, base files, stream []byte) files {
 	rd := sendstream.NewReader(bytes.NewReader(stream), sendstream.Limits{})
 	d := newDraft(base)
 	var c sendstream.Command
-	err := rd.Next(&c) // the head, which is not for the draft
+	err := rd.Next(&c) // skip the subvol command, which draft does not handle
 	for err == nil {
 		if err = rd.Next(&c); err == nil {
 			err = d.apply(&c)
@@ -60,7 +60,7 @@ func mustApply(t *testing.T, base files, stream []byte) files {
 	return d.files()
 }
 
-func TestADraftRefusesWhatNoFakeTreeCanHold(t *testing.T) {
+func TestDraft_RejectsUnsupportedCommands(t *testing.T) {
 	path := []byte("a")
 	for _, c := range []sendstream.Command{
 		{Type: sendstream.CmdSymlink, Path: path, Target: path},
@@ -77,7 +77,7 @@ func TestADraftRefusesWhatNoFakeTreeCanHold(t *testing.T) {
 	}
 }
 
-func TestADraftRenamesFilesAndWholeDirectories(t *testing.T) {
+func TestDraft_Rename(t *testing.T) {
 	d := newDraft(files{"o1/a": "x", "o1b": "y"})
 	for _, c := range []sendstream.Command{
 		{Type: sendstream.CmdMkfile, Path: []byte("o2")},

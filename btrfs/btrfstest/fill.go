@@ -11,9 +11,9 @@ import (
 // filesPerDirectory is how many files Fill puts in one directory.
 const filesPerDirectory = 100
 
-// Fill writes count files of smallest to largest random bytes, both included,
-// into directories of 100 below dir, which it makes as needed. The same seed
-// writes the same names and bytes; another call with other seeds overwrites.
+// Fill writes count files of random data, each between smallest and largest bytes long, inclusive.
+// It creates dir as needed and puts 100 files in each subdirectory. The seed determines the
+// contents but not the names, so a second call overwrites the files.
 func Fill(dir string, count, smallest, largest int, seed uint64) error {
 	var key [32]byte
 	binary.LittleEndian.PutUint64(key[:], seed)

@@ -2,14 +2,14 @@ package btrfstest
 
 import "testing"
 
-func TestFillWritesTheSameTreeForASeed(t *testing.T) {
+func TestFill_Deterministic(t *testing.T) {
 	var sums [3]string
 	for i, seed := range []uint64{7, 7, 8} {
 		dir := t.TempDir()
 		if err := Fill(dir, 250, 1, 1000, seed); err != nil {
 			t.Fatal(err)
 		}
-		if err := flatten(dir); err != nil {
+		if err := resetTimes(dir); err != nil {
 			t.Fatal(err)
 		}
 		tree := mustDigest(t, dir)
@@ -19,6 +19,6 @@ func TestFillWritesTheSameTreeForASeed(t *testing.T) {
 		sums[i] = tree.Sum()
 	}
 	if sums[0] != sums[1] || sums[0] == sums[2] {
-		t.Errorf("sums %q", sums)
+		t.Errorf("got sums %q, want only the first two equal", sums)
 	}
 }

@@ -13,19 +13,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// longestPath bounds the bytes of a path below the root of a mutated tree: send
-// fails on paths of 4096 bytes, and the tests' own directories come on top.
-const longestPath = 3000
+// maxPathLen limits relative paths in a mutated tree, in bytes. Send fails at 4096 bytes, and the
+// test's directory prefix needs room too.
+const maxPathLen = 3000
 
-// Mutate applies ops random operations to the tree below dir: new files and
-// nodes of every type, writes, holes, preallocation, reflinks, renames, exchanges,
-// links, removals, and every kind of attribute; see operations. The same seed on
-// the same tree makes the same changes, times given by the kernel excepted.
+// Mutate applies ops random operations to the tree at dir. It creates files of every type, writes,
+// punches holes, preallocates, clones, renames, exchanges, links, removes and sets every kind of
+// attribute. The same seed and tree produce the same changes, except for timestamps set by the
+// kernel.
 //
-// What the file system refuses (no reflinks on tmpfs, rmdir of a full
-// directory) is drawn again, so ops is the number that did something; an error
-// of another kind, ENOSPC say, ends it. Mutate needs root, follows no symlink
-// out of dir, and nothing else may change the tree meanwhile.
+// An operation that the file system refuses, such as a reflink on tmpfs or rmdir of a non-empty
+// directory, is replaced by another and does not count. Any other error, such as ENOSPC, is
+// returned. Mutate needs root and never follows a symlink out of dir. Nothing else may change the
+// tree during the call.
 func Mutate(dir string, seed uint64, ops int) error {
 	m, err := newMutator(dir, seed)
 	if err != nil {
@@ -37,13 +37,12 @@ func Mutate(dir string, seed uint64, ops int) error {
 	return nil
 }
 
-// MutateRoot gives the root of a tree what everything made in it inherits: a
-// default ACL, a compression property and the setgid bit.
+// MutateRoot sets inheritable attributes on dir: a default ACL, a compression property and the
+// setgid bit.
 //
-// It is apart from Mutate because a stream makes every new file in the root
-// first, under a temporary name: a receiver that follows the stream to the
-// letter, btrfs receive of progs 6.2 for one, leaves the root's ACL and property
-// on thousands of files that have none at the source.
+// It is separate from Mutate because a send stream first creates every file in the root under a
+// temporary name. A receiver that applies the stream literally, as btrfs-progs 6.2 does, leaves the
+// root's ACL and property on files that lack them on the source.
 func MutateRoot(dir string, seed uint64) error {
 	m, err := newMutator(dir, seed)
 	root := node{".", fs.ModeDir}
@@ -72,11 +71,11 @@ func (n node) isSymlink() bool { return n.kind == fs.ModeSymlink }
 type mutator struct {
 	root   string
 	seed   uint64
-	source *rand.ChaCha8 // of random bytes
-	rng    *rand.Rand    // over source
+	source *rand.ChaCha8 // generates file contents
+	rng    *rand.Rand    // draws from source
 	nodes  []node
-	serial int            // of the last name given
-	done   map[string]int // operations that did something, by name
+	serial int            // counter for unique names
+	done   map[string]int // number of successful operations, by name
 }
 
 func newMutator(dir string, seed uint64) (*mutator, error) {
@@ -97,6 +96,7 @@ func (m *mutator) found(path string, e fs.DirEntry, err error) error {
 }
 
 func (m *mutator) run(ops int) error {
+	const maxRefusals = 1000
 	table := operations()
 	refused := 0
 	for n := 0; n < ops; {
@@ -108,8 +108,8 @@ func (m *mutator) run(ops int) error {
 			n, refused = n+1, 0
 		case !isRefusal(err):
 			return fmt.Errorf("operation %d, %s: %w", n, op.name, err)
-		case refused > 1000:
-			return fmt.Errorf("operation %d: 1000 in a row refused, the last: %w", n, err)
+		case refused > maxRefusals:
+			return fmt.Errorf("operation %d: %d consecutive refusals, most recently: %w", n, maxRefusals, err)
 		default:
 			refused++
 		}
@@ -117,14 +117,14 @@ func (m *mutator) run(ops int) error {
 	return nil
 }
 
-// operation is one kind of change; weight is its share of the draws.
+// operation is one kind of change. Its weight is its relative probability.
 type operation struct {
 	name   string
 	weight int
 	do     func(*mutator) error
 }
 
-// operations is all Mutate can do.
+// operations returns the operations that Mutate chooses from.
 func operations() []operation {
 	return []operation{
 		{"create", 14, (*mutator).create},
@@ -177,21 +177,22 @@ func (m *mutator) draw(table []operation) operation {
 	}
 	at := m.rng.IntN(sum)
 	for _, op := range table {
-		if at -= op.weight; at < 0 {
+		at -= op.weight
+		if at < 0 {
 			return op
 		}
 	}
-	panic("drawn beyond the sum of all weights") //nolint:forbidigo // a mistake of the test's own
+	panic("random value exceeds the total weight") //nolint:forbidigo // unreachable
 }
 
-// errNothing says that the tree has no path an operation could work on.
-var errNothing = errors.New("no such path in the tree")
+// errNoCandidate means that the tree has no path suitable for an operation.
+var errNoCandidate = errors.New("no such path in the tree")
 
-// refusals tell an operation that could not apply to what was drawn from one that
-// went wrong.
+// refusals returns the errors that mean an operation does not apply to the chosen path, as opposed
+// to a real failure.
 func refusals() []error {
 	return []error{
-		errNothing, unix.EINVAL, unix.EEXIST, unix.ENOTEMPTY, unix.ENOTDIR, unix.EISDIR, unix.EMLINK,
+		errNoCandidate, unix.EINVAL, unix.EEXIST, unix.ENOTEMPTY, unix.ENOTDIR, unix.EISDIR, unix.EMLINK,
 		unix.EOPNOTSUPP, unix.ENODATA, unix.ENOTTY, unix.EXDEV, unix.EPERM, unix.EACCES,
 	}
 }
@@ -200,10 +201,10 @@ func isRefusal(err error) bool {
 	return slices.ContainsFunc(refusals(), func(r error) bool { return errors.Is(err, r) })
 }
 
-// pick draws a path that is wanted, errNothing when there is none.
+// pick returns a random node that satisfies want, or errNoCandidate.
 func (m *mutator) pick(want func(node) bool) (node, error) {
 	if len(m.nodes) == 0 {
-		return node{}, errNothing
+		return node{}, errNoCandidate
 	}
 	start := m.rng.IntN(len(m.nodes))
 	for i := range m.nodes {
@@ -211,19 +212,19 @@ func (m *mutator) pick(want func(node) bool) (node, error) {
 			return n, nil
 		}
 	}
-	return node{}, errNothing
+	return node{}, errNoCandidate
 }
 
-// directory draws a directory to make something in, often the root.
+// directory returns a random parent for a new entry, often the root.
 func (m *mutator) directory() string {
 	n, err := m.pick(node.isDir)
-	if err != nil || m.rng.IntN(6) == 0 || len(n.path) > longestPath-300 {
+	if err != nil || m.rng.IntN(6) == 0 || len(n.path) > maxPathLen-300 {
 		return "."
 	}
 	return n.path
 }
 
-// any draws a path of any type, now and then the root.
+// any returns a random node of any type, occasionally the root.
 func (m *mutator) any() node {
 	n, err := m.pick(func(node) bool { return true })
 	if err != nil || m.rng.IntN(20) == 0 {
@@ -234,17 +235,17 @@ func (m *mutator) any() node {
 
 func (m *mutator) full(path string) string { return filepath.Join(m.root, path) }
 
-// add notes a path that was made.
+// add records a new path.
 func (m *mutator) add(path string, kind fs.FileMode) {
 	m.nodes = append(m.nodes, node{path, kind})
 }
 
-// drop forgets a path that was removed, and all below it.
+// drop records the removal of a path and its descendants.
 func (m *mutator) drop(path string) {
 	m.nodes = slices.DeleteFunc(m.nodes, func(n node) bool { return within(n.path, path) })
 }
 
-// moved renames a path and all below it.
+// moved records the renaming of a path and its descendants.
 func (m *mutator) moved(from, to string) {
 	for i, n := range m.nodes {
 		if within(n.path, from) {
@@ -253,7 +254,7 @@ func (m *mutator) moved(from, to string) {
 	}
 }
 
-// fits tells whether all below from keeps a path short enough when from becomes to.
+// fits reports whether a rename would keep all affected paths within maxPathLen.
 func (m *mutator) fits(from, to string) bool {
 	longest := 0
 	for _, n := range m.nodes {
@@ -261,20 +262,20 @@ func (m *mutator) fits(from, to string) bool {
 			longest = max(longest, len(n.path)-len(from))
 		}
 	}
-	return len(to)+longest <= longestPath
+	return len(to)+longest <= maxPathLen
 }
 
-// within tells whether path is dir or lies below it.
+// within reports whether path is dir or a descendant of it.
 func within(path, dir string) bool {
 	rest, found := strings.CutPrefix(path, dir)
 	return found && (rest == "" || rest[0] == '/')
 }
 
-// newPath is an unused path in a drawn directory.
+// newPath returns an unused path in a random directory.
 func (m *mutator) newPath() string { return filepath.Join(m.directory(), m.newName()) }
 
-// newName is a name not given before under this seed, at times an unpleasant one:
-// invalid UTF-8 with a newline, 255 bytes, hidden, with spaces and a dash.
+// newName returns a name that is unique for the seed. Some names are edge cases: invalid UTF-8 with
+// a newline, 255 bytes long, hidden, or with a leading dash and a space.
 func (m *mutator) newName() string {
 	m.serial++
 	name := fmt.Sprintf("n%x_%d", m.seed, m.serial)

@@ -14,7 +14,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-func TestMutateIsDeterministicAndDoesAllItCan(t *testing.T) {
+func TestMutate_DeterministicAndComplete(t *testing.T) {
 	pool := NewPool(t, PoolOptions{})
 	done := map[string]int{}
 	var trees [2]Tree
@@ -27,7 +27,7 @@ func TestMutateIsDeterministicAndDoesAllItCan(t *testing.T) {
 		if err := m.run(2000); err != nil {
 			t.Fatal(err)
 		}
-		if err := flatten(dir); err != nil {
+		if err := resetTimes(dir); err != nil {
 			t.Fatal(err)
 		}
 		if trees[i] = mustDigest(t, dir); trees[i].Len() != len(m.nodes)+1 {
@@ -36,16 +36,16 @@ func TestMutateIsDeterministicAndDoesAllItCan(t *testing.T) {
 		done = m.done
 	}
 	if diff := Diff(trees[0], trees[1]); diff != "" {
-		t.Errorf("one seed, two trees:\n%s", diff)
+		t.Errorf("the same seed produced different trees:\n%s", diff)
 	}
 	for _, op := range operations() {
 		if done[op.name] == 0 {
-			t.Errorf("%q was never done", op.name)
+			t.Errorf("operation %q never succeeded", op.name)
 		}
 	}
 }
 
-func TestMutateContinuesATreeAndSeedsDiffer(t *testing.T) {
+func TestMutate_SeedsDiffer(t *testing.T) {
 	pool := NewPool(t, PoolOptions{})
 	sums := map[string]bool{}
 	for i, seeds := range [][]uint64{{1, 2}, {1, 3}, {4}} {
@@ -55,7 +55,7 @@ func TestMutateContinuesATreeAndSeedsDiffer(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := flatten(dir); err != nil {
+		if err := resetTimes(dir); err != nil {
 			t.Fatal(err)
 		}
 		sums[mustDigest(t, dir).Sum()] = true
@@ -65,7 +65,7 @@ func TestMutateContinuesATreeAndSeedsDiffer(t *testing.T) {
 	}
 }
 
-func TestMutateEndsOnAFullPool(t *testing.T) {
+func TestMutate_FullPool(t *testing.T) {
 	pool := NewPool(t, PoolOptions{Size: 1 << 28})
 	dir := makeShare(t, pool, "full")
 	if err := Fill(dir, 1<<20, 1<<20, 1<<20, 1); !isNoSpace(err) {
@@ -78,7 +78,7 @@ func TestMutateEndsOnAFullPool(t *testing.T) {
 
 func isNoSpace(err error) bool { return errors.Is(err, unix.ENOSPC) }
 
-func TestMutateRootMarksTheRootForAllToInherit(t *testing.T) {
+func TestMutateRoot_AttributesInherited(t *testing.T) {
 	dir := makeShare(t, NewPool(t, PoolOptions{}), "share")
 	if err := MutateRoot(dir, 1); err != nil {
 		t.Fatal(err)
@@ -92,9 +92,9 @@ func TestMutateRootMarksTheRootForAllToInherit(t *testing.T) {
 	}
 }
 
-// The digest and the mutator against the receiver everybody has. It is known to
-// leave another mtime on the root at times, and nothing else.
-func TestProgsCopyAMutatedTreeButForTheTimeOfItsRoot(t *testing.T) {
+// This test validates Digest and Mutate against btrfs receive. Its only known deviation is an
+// occasionally wrong mtime on the root, so the root is not compared.
+func TestDigest_MatchesAfterProgsReceive(t *testing.T) {
 	pool := NewPool(t, PoolOptions{Mount: "compress=zstd"})
 	dir := makeShare(t, pool, "share")
 	if err := Mutate(dir, 5, 1500); err != nil {
@@ -112,7 +112,7 @@ func TestProgsCopyAMutatedTreeButForTheTimeOfItsRoot(t *testing.T) {
 	}
 }
 
-func TestExtentsTellSharedBlocksFromCopies(t *testing.T) {
+func TestShared_DistinguishesClonesFromCopies(t *testing.T) {
 	dir := makeShare(t, NewPool(t, PoolOptions{}), "share")
 	a, clone, copied := dir+"/a", dir+"/clone", dir+"/copied"
 	data := make([]byte, 1<<20)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestAMoveOfADirectoryMovesWhatIsBelowAndNothingElse(t *testing.T) {
+func TestMutator_TracksDescendants(t *testing.T) {
 	m := &mutator{nodes: []node{{path: "a"}, {path: "a/x"}, {path: "ab"}, {path: "b/a"}}}
 	m.moved("a", "c/d")
 	if got, want := paths(m), []string{"c/d", "c/d/x", "ab", "b/a"}; !slices.Equal(got, want) {
@@ -17,8 +17,8 @@ func TestAMoveOfADirectoryMovesWhatIsBelowAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestAMoveThatMakesPathsTooLongDoesNotFit(t *testing.T) {
-	m := &mutator{nodes: []node{{path: "a"}, {path: "a/" + string(make([]byte, longestPath-2))}}}
+func TestMutator_PathLengthLimit(t *testing.T) {
+	m := &mutator{nodes: []node{{path: "a"}, {path: "a/" + string(make([]byte, maxPathLen-2))}}}
 	if !m.fits("a", "b") || m.fits("a", "bc") {
 		t.Errorf("fits(b) %v, fits(bc) %v; want true, false", m.fits("a", "b"), m.fits("a", "bc"))
 	}

@@ -24,7 +24,7 @@ func (m *mutator) mkdirDeep() error {
 	path := m.directory()
 	for range 2 + m.rng.IntN(39) {
 		path = filepath.Join(path, m.newName())
-		if len(path) > longestPath {
+		if len(path) > maxPathLen {
 			return nil
 		}
 		if err := os.Mkdir(m.full(path), 0o755); err != nil {
@@ -35,8 +35,8 @@ func (m *mutator) mkdirDeep() error {
 	return nil
 }
 
-// symlink makes one that stays in the tree: to a path below its own directory,
-// dangling, or of the longest text btrfs takes.
+// symlink creates a symlink that never resolves outside the tree. Its target is a path below its
+// own directory, a missing path, or a very long one.
 func (m *mutator) symlink() error {
 	path := m.newPath()
 	text := "../missing/" + m.newName()
@@ -53,7 +53,7 @@ func (m *mutator) symlink() error {
 	return nil
 }
 
-// below draws a path in dir, relative to it.
+// below returns a random descendant of dir, relative to dir.
 func (m *mutator) below(dir string) string {
 	n, err := m.pick(func(n node) bool { return dir == "." || strings.HasPrefix(n.path, dir+"/") })
 	if err != nil {
@@ -65,7 +65,7 @@ func (m *mutator) below(dir string) string {
 	return n.path[len(dir)+1:]
 }
 
-// link gives a file of any type a further name.
+// link creates a hard link to a random non-directory.
 func (m *mutator) link() error {
 	n, err := m.pick(node.isFile)
 	if err != nil {
@@ -97,7 +97,7 @@ func (m *mutator) renameDirectory() error {
 
 func (m *mutator) rename(from, to string) error {
 	if within(to, from) || !m.fits(from, to) {
-		return errNothing
+		return errNoCandidate
 	}
 	if err := os.Rename(m.full(from), m.full(to)); err != nil {
 		return err
@@ -106,13 +106,13 @@ func (m *mutator) rename(from, to string) error {
 	return nil
 }
 
-// renameOver puts a file in place of another, or a directory in place of an empty
-// one. Two names of one file are no choice: rename(2) then leaves both.
+// renameOver renames a file over another, or a directory over an empty one. It skips two links to
+// the same file, because rename(2) would leave both in place.
 func (m *mutator) renameOver() error {
 	from := m.any()
 	to, err := m.pick(func(n node) bool { return n.isDir() == from.isDir() })
 	if err != nil || from.path == "." || m.sameFile(from.path, to.path) || !m.fits(from.path, to.path) {
-		return errNothing
+		return errNoCandidate
 	}
 	if err := os.Rename(m.full(from.path), m.full(to.path)); err != nil {
 		return err
@@ -128,17 +128,18 @@ func (m *mutator) sameFile(a, b string) bool {
 	return errX != nil || errY != nil || os.SameFile(x, y)
 }
 
-// exchange swaps two paths of any type, none below the other.
+// exchange swaps two paths of any type, unless one contains the other.
 func (m *mutator) exchange() error {
 	a, b := m.any().path, m.any().path
-	if a == "." || b == "." || within(a, b) || within(b, a) || !m.fits(a, b) || !m.fits(b, a) {
-		return errNothing
+	nested := a == "." || b == "." || within(a, b) || within(b, a)
+	if nested || !m.fits(a, b) || !m.fits(b, a) {
+		return errNoCandidate
 	}
 	err := unix.Renameat2(unix.AT_FDCWD, m.full(a), unix.AT_FDCWD, m.full(b), unix.RENAME_EXCHANGE)
 	if err != nil {
 		return &os.LinkError{Op: "exchange", Old: a, New: b, Err: err}
 	}
-	aside := fmt.Sprintf("/%d", m.serial) // no path of ours begins with a slash
+	aside := fmt.Sprintf("/%d", m.serial) // cannot collide, because all node paths are relative
 	m.moved(a, aside)
 	m.moved(b, a)
 	m.moved(aside, b)
@@ -162,7 +163,7 @@ func (m *mutator) removeOne(want func(node) bool) error {
 	return nil
 }
 
-// rmtree removes a directory with all below it, but not half of the tree at once.
+// rmtree removes a directory recursively, unless it holds more than about a tenth of the tree.
 func (m *mutator) rmtree() error {
 	n, err := m.pick(node.isDir)
 	if err != nil {
@@ -175,7 +176,7 @@ func (m *mutator) rmtree() error {
 		}
 	}
 	if below > 10+len(m.nodes)/10 {
-		return errNothing
+		return errNoCandidate
 	}
 	if err := os.RemoveAll(m.full(n.path)); err != nil {
 		return err

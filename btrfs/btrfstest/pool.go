@@ -13,24 +13,23 @@ import (
 	"btrmesh/btrfs/image"
 )
 
-// keep is the one flag of tests on real pools; it stands here because a flag can
-// be declared once only and every such test goes through NewPool.
-var keep = flag.Bool("keep", false, "keep the images of pools of failed tests")
+// keep is declared here because a flag can be registered only once, and every test with a real pool
+// uses NewPool.
+var keep = flag.Bool("keep", false, "keep the pool images of failed tests")
 
-// PoolOptions says what NewPool makes. The zero value will do for most tests.
+// PoolOptions configures NewPool. The zero value suits most tests.
 type PoolOptions struct {
-	Size  int64  // of the image in bytes, which is sparse; 0: 2 GiB
-	Label string // "": "test"
-	Mount string // options as for mount(8), "compress=zstd"; "": none
+	Size  int64  // size of the sparse image in bytes; default 2 GiB
+	Label string // default "test"
+	Mount string // mount(8) options, such as "compress=zstd"
 }
 
-// NewPool makes an empty btrfs in an image file, mounts it by a loop device and
-// opens it. At the end of the test the pool is closed, unmounted and detached
-// and the image deleted; but with -keep and a failed test the image stays, in a
-// file of the temporary directory that the log names.
+// NewPool creates an empty btrfs image, mounts it on a loop device and opens it. Each call creates
+// a separate pool. Test cleanup closes, unmounts, detaches and deletes it. With -keep, a failed
+// test's image is saved in the temporary directory and its path is logged.
 //
-// It fails the test, and never skips it, without root, loop devices or btrfs in
-// the kernel. Each call makes a pool of its own.
+// NewPool needs root, loop devices and kernel support for btrfs. Without them the test fails; it is
+// never skipped.
 func NewPool(tb testing.TB, o PoolOptions) *btrfs.Pool {
 	tb.Helper()
 	dir := tb.TempDir()
@@ -68,8 +67,9 @@ func openPool(tb testing.TB, path string) *btrfs.Pool {
 	return pool
 }
 
-// WantDetached waits until no file whose path has part in it is on a loop device. Whoever
-// looks at all devices, as mkfs.btrfs of another test does, keeps one for a moment.
+// WantDetached waits until no loop device is backed by a file whose path contains part, and fails
+// the test after a minute. A process that scans all devices, such as another test's mkfs.btrfs, can
+// briefly delay detaching.
 func WantDetached(tb testing.TB, part string) {
 	tb.Helper()
 	var left []string
@@ -91,8 +91,7 @@ func WantDetached(tb testing.TB, part string) {
 	tb.Errorf("still attached: %q", left)
 }
 
-// keepImage gives the image of a failed test a name that outlives the test's
-// own directory.
+// keepImage saves a failed test's image outside the test's directory if -keep is set.
 func keepImage(tb testing.TB, file string) {
 	tb.Helper()
 	if !*keep || !tb.Failed() {

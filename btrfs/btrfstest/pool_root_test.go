@@ -12,7 +12,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-func TestPoolsAreApartFromEachOther(t *testing.T) {
+func TestNewPool_Independent(t *testing.T) {
 	a, b := NewPool(t, PoolOptions{}), NewPool(t, PoolOptions{Label: "other", Size: 1 << 30})
 	if a.UUID() == b.UUID() || a.Path() == b.Path() {
 		t.Errorf("%s at %s and %s at %s", a.UUID(), a.Path(), b.UUID(), b.Path())
@@ -22,7 +22,7 @@ func TestPoolsAreApartFromEachOther(t *testing.T) {
 	}
 }
 
-func TestAPoolHasTheSizeAndOptionsAskedFor(t *testing.T) {
+func TestNewPool_Options(t *testing.T) {
 	pool := NewPool(t, PoolOptions{Size: 3 << 30, Mount: "noatime,compress=zstd"})
 	space, err := pool.Space()
 	if err != nil || space.Total != 3<<30 {
@@ -33,14 +33,15 @@ func TestAPoolHasTheSizeAndOptionsAskedFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(table)) {
-		if strings.Contains(line, pool.Path()) && strings.Contains(line, "noatime") && strings.Contains(line, "compress=zstd") {
+		if strings.Contains(line, pool.Path()) && strings.Contains(line, "noatime") &&
+			strings.Contains(line, "compress=zstd") {
 			return
 		}
 	}
 	t.Errorf("%s is not mounted with the options", pool.Path())
 }
 
-func TestAPoolIsGoneAfterItsTest(t *testing.T) {
+func TestNewPool_Cleanup(t *testing.T) {
 	var path string
 	t.Run("inner", func(t *testing.T) {
 		pool := NewPool(t, PoolOptions{})
@@ -70,10 +71,10 @@ func makeShare(t *testing.T, pool *btrfs.Pool, name string) string {
 	return filepath.Join(pool.Path(), name)
 }
 
-func TestTheImageOfAFailedTestIsKeptOnRequest(t *testing.T) {
+func TestNewPool_KeepsImageOnFailure(t *testing.T) {
 	if os.Getenv("BTRFSTEST_FAIL") != "" {
 		NewPool(t, PoolOptions{})
-		t.Fatal("meant to")
+		t.Fatal("intentional failure")
 	}
 	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-keep")
 	tmp := t.TempDir()

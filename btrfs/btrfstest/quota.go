@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// EnableSimpleQuota switches simple quotas on for the file system that the
-// directory dir is on, as btrfs quota enable --simple does since btrfs-progs 6.7.
-// What is there already counts for nothing. It needs root and Linux 6.7.
+// EnableSimpleQuota enables simple quotas on the file system that contains dir, like "btrfs quota
+// enable --simple" in btrfs-progs 6.7. Existing data is not accounted. It needs root and Linux 6.7
+// or later.
 func EnableSimpleQuota(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {

@@ -12,32 +12,30 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Reflinks tells which blocks of the files of one subvolume lie on one place of
-// the disk. The zero value knows no files. It is immutable and safe for
-// concurrent use.
+// Reflinks records which file blocks of a subvolume share a location on disk. The zero value has no
+// files. It is immutable and safe for concurrent use.
 type Reflinks struct {
-	places map[fileBlock]place
-	inline map[string]struct{} // files of which the first block lies in the tree itself
+	locations map[fileBlock]location
+	inline    map[string]struct{} // files whose first block is an inline extent
 }
 
 func newReflinks() Reflinks {
-	return Reflinks{places: map[fileBlock]place{}, inline: map[string]struct{}{}}
+	return Reflinks{locations: map[fileBlock]location{}, inline: map[string]struct{}{}}
 }
 
-// fileBlock is a block of a file: the n-th 4096 bytes of its first path.
+// fileBlock identifies a 4096-byte block by its file's first path and its index.
 type fileBlock struct {
 	path  string
 	index uint64
 }
 
-// place is where a block lies: that many bytes into what an extent holds, before
-// compression, and the extent by its first byte on disk.
-type place struct{ extent, offset uint64 }
+// location identifies a stored block by its extent's disk address and its offset in the
+// uncompressed extent.
+type location struct{ extent, offset uint64 }
 
-// ReadReflinks reads where all data of the regular files of the subvolume dir
-// lies, compressed data too, of which FIEMAP does not tell which part a file
-// refers to. Holes and preallocated extents, and what lies behind the end of a file
-// are left out, and so is what is dirty: sync first. It needs root.
+// ReadReflinks reads the location of every data block of the regular files in the subvolume dir.
+// Unlike FIEMAP, it resolves offsets within compressed extents. It omits holes, preallocated
+// extents, blocks past the end of a file and dirty data, so sync first. It needs root.
 func ReadReflinks(dir string) (Reflinks, error) {
 	files, err := firstPaths(dir)
 	if err != nil {
@@ -60,13 +58,13 @@ func ReadReflinks(dir string) (Reflinks, error) {
 	return r, nil
 }
 
-// sizedFile is a regular file by its first path, with its size in bytes.
+// sizedFile holds a regular file's first path and its size in bytes.
 type sizedFile struct {
 	path string
 	size uint64
 }
 
-// firstPaths finds the regular files below dir by inode number.
+// firstPaths returns the regular files below dir, keyed by inode number.
 func firstPaths(dir string) (map[uint64]sizedFile, error) {
 	files := map[uint64]sizedFile{}
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
@@ -90,25 +88,25 @@ func (r Reflinks) add(f sizedFile, e fileExtent) {
 		r.inline[f.path] = struct{}{}
 	}
 	for at := uint64(0); at < e.length && e.logical+at < f.size; at += blockSize {
-		r.places[fileBlock{f.path, (e.logical + at) / blockSize}] = place{e.disk, e.offset + at}
+		r.locations[fileBlock{f.path, (e.logical + at) / blockSize}] = location{e.disk, e.offset + at}
 	}
 }
 
-// shared are the blocks that lie on one place with others, by place.
-func (r Reflinks) shared() map[place][]fileBlock {
-	at := map[place][]fileBlock{}
-	for block, place := range r.places {
-		at[place] = append(at[place], block)
+// shared returns the groups of blocks that share a location.
+func (r Reflinks) shared() map[location][]fileBlock {
+	at := map[location][]fileBlock{}
+	for block, location := range r.locations {
+		at[location] = append(at[location], block)
 	}
-	for place, blocks := range at {
+	for location, blocks := range at {
 		if len(blocks) < 2 {
-			delete(at, place)
+			delete(at, location)
 		}
 	}
 	return at
 }
 
-// Shared is how many bytes of files need no room, as others lie on the same place.
+// Shared returns the number of bytes saved by sharing blocks.
 func (r Reflinks) Shared() int64 {
 	var n int64
 	for _, blocks := range r.shared() {
@@ -117,13 +115,13 @@ func (r Reflinks) Shared() int64 {
 	return n
 }
 
-// Unshare says what is shared in r and not in o, the same files elsewhere: a line
-// for each file in sorted order, up to 20, and the rest counted. It is empty when
-// all that is shared in r is so in o.
+// Unshare reports the blocks that are shared in r but not in o, a copy of the same files. The
+// report has a sorted line for each of up to 20 files and a count of the rest. It is empty if o
+// preserves all sharing.
 func (r Reflinks) Unshare(o Reflinks) string {
 	lost := map[string]int{} // blocks by file
 	for _, blocks := range r.shared() {
-		o.countApart(blocks, lost)
+		o.countUnshared(blocks, lost)
 	}
 	return lostText(lost)
 }
@@ -140,11 +138,12 @@ func lostText(lost map[string]int) string {
 	return strings.Join(lines, "")
 }
 
-// countApart counts, by file, those of blocks that lie elsewhere than the first.
-func (r Reflinks) countApart(blocks []fileBlock, lost map[string]int) {
+// countUnshared counts in lost, per file, the blocks that do not share the first block's location
+// in r.
+func (r Reflinks) countUnshared(blocks []fileBlock, lost map[string]int) {
 	slices.SortFunc(blocks, fileBlock.compare)
 	for _, b := range blocks[1:] {
-		if at, found := r.places[b]; !found || at != r.places[blocks[0]] {
+		if at, found := r.locations[b]; !found || at != r.locations[blocks[0]] {
 			lost[b.path]++
 		}
 	}

@@ -15,12 +15,12 @@ import (
 	"btrmesh/btrfs"
 )
 
-func TestReflinksAreSeenInPlainAndInCompressedFiles(t *testing.T) {
+func TestReadReflinks_PlainAndCompressed(t *testing.T) {
 	for _, mount := range []string{"", "compress-force=zstd"} {
 		t.Run(mount, func(t *testing.T) {
 			dir := makeShare(t, NewPool(t, PoolOptions{Mount: mount}), "share")
 			text := bytes.Repeat([]byte("all work and no play "), 20_000)
-			for i := range 300 { // more than one answer of the kernel holds
+			for i := range 300 { // enough to need several search ioctls
 				mustDo(t, os.WriteFile(fmt.Sprintf("%s/f%d", dir, i), text[:70_000+i], 0o644))
 			}
 			mustDo(t, os.WriteFile(dir+"/a", text, 0o644))
@@ -34,8 +34,8 @@ func TestReflinksAreSeenInPlainAndInCompressedFiles(t *testing.T) {
 			if got := links.Shared(); got != 192<<10 {
 				t.Errorf("%d bytes shared, want 192 KiB", got)
 			}
-			if len(links.places) < 300*70_000/blockSize {
-				t.Errorf("only %d blocks seen", len(links.places))
+			if len(links.locations) < 300*70_000/blockSize {
+				t.Errorf("only %d blocks seen", len(links.locations))
 			}
 			mustDo(t, editFile(dir+"/b", os.O_RDWR, func(f *os.File, _ int64) error {
 				_, err := f.WriteAt(text[:blockSize], 64<<10)
@@ -58,7 +58,7 @@ func readSynced(t *testing.T, dir string) Reflinks {
 	return links
 }
 
-func TestSimpleQuotaStopsAWrite(t *testing.T) {
+func TestEnableSimpleQuota_EnforcesLimit(t *testing.T) {
 	pool := NewPool(t, PoolOptions{})
 	mustDo(t, EnableSimpleQuota(pool.Path()))
 	dir := makeShare(t, pool, "share")

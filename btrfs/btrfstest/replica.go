@@ -14,15 +14,15 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// replica is the committed copies of one share, oldest first.
+// replica holds the committed snapshots of one share, oldest first.
 type replica struct {
 	source, share string
-	path          string // in the pool
+	path          string // relative to the pool
 	snapshots     []receive.Received
 	promoted      *receive.Promotion
 }
 
-// replica returns nil when there is none.
+// replica returns the replica of a source's share, or nil.
 func (f *Fake) replica(source, share string) *replica {
 	for _, r := range f.replicas {
 		if r.source == source && r.share == share {
@@ -44,7 +44,7 @@ func (r *replica) find(snapshot btrfs.UUID) (receive.Received, bool) {
 	return r.snapshots[i], true
 }
 
-// after is now, or just later than the newest snapshot.
+// after returns now, advanced if necessary to follow the receive time of every snapshot.
 func (r *replica) after(now time.Time) time.Time {
 	for _, s := range r.snapshots {
 		if !now.After(s.Received) {
@@ -54,7 +54,7 @@ func (r *replica) after(now time.Time) time.Time {
 	return now
 }
 
-// dirName is the first form of the time that is free.
+// dirName formats taken with the lowest precision that gives an unused name.
 func (r *replica) dirName(taken time.Time) string {
 	name := taken.Format("20060102T150405Z")
 	for _, digits := range []string{".000", ".000000", ".000000000"} {
@@ -66,8 +66,8 @@ func (r *replica) dirName(taken time.Time) string {
 	return name
 }
 
-// replicaPath is the place of a new replica: by the name of its source, or with
-// part or all of the source's ID when another source has that name.
+// replicaPath returns the path for a new replica. It uses the source's name, and appends part or
+// all of the source's ID if another source has the same name.
 func (f *Fake) replicaPath(s *receive.Spec) string {
 	share := strings.NewReplacer("%", "%25", "/", "%2F").Replace(s.Share)
 	var dir string
@@ -90,7 +90,7 @@ func (f *Fake) owner(dir string) string {
 	return ""
 }
 
-// Replicas lists all replicas by source and share, as [receive.Target.Replicas].
+// Replicas lists all replicas by source and share, like [receive.Target.Replicas].
 func (f *Fake) Replicas(ctx context.Context) ([]receive.Replica, error) {
 	return call(ctx, f, OpReplicas, func() ([]receive.Replica, error) {
 		var list []receive.Replica
@@ -107,7 +107,8 @@ func (f *Fake) Replicas(ctx context.Context) ([]receive.Replica, error) {
 func (f *Fake) replicaOf(r *replica) receive.Replica {
 	last := r.snapshots[len(r.snapshots)-1]
 	found := receive.Replica{
-		Source: r.source, SourceName: last.SourceName, Share: r.share, Path: path.Join(f.Path(), r.path), Snapshots: slices.Clone(r.snapshots),
+		Source: r.source, SourceName: last.SourceName, Share: r.share, Path: path.Join(f.Path(), r.path),
+		Snapshots: slices.Clone(r.snapshots),
 	}
 	if r.promoted != nil && r.promoted.Of == last.ShareUUID && f.volumes[r.promoted.UUID] != nil {
 		found.Promoted = r.promoted
@@ -115,7 +116,7 @@ func (f *Fake) replicaOf(r *replica) receive.Replica {
 	return found
 }
 
-// Find returns one replica, as [receive.Target.Find].
+// Find returns one replica, like [receive.Target.Find].
 func (f *Fake) Find(ctx context.Context, source, share string) (receive.Replica, bool, error) {
 	found, err := call(ctx, f, OpFind, func() (receive.Replica, error) {
 		if r := f.replica(source, share); r != nil {
@@ -126,7 +127,7 @@ func (f *Fake) Find(ctx context.Context, source, share string) (receive.Replica,
 	return found, found.Path != "", err
 }
 
-// Delete removes a committed snapshot, as [receive.Target.Delete].
+// Delete removes a committed snapshot, like [receive.Target.Delete].
 func (f *Fake) Delete(ctx context.Context, from receive.Replica, snap receive.Received) error {
 	_, err := call(ctx, f, OpDelete, func() (struct{}, error) {
 		if err := f.delete(f.replica(from.Source, from.Share), snap); err != nil {
@@ -137,7 +138,7 @@ func (f *Fake) Delete(ctx context.Context, from receive.Replica, snap receive.Re
 	return err
 }
 
-// DeleteAll removes a replica, as [receive.Target.DeleteAll].
+// DeleteAll removes a replica, like [receive.Target.DeleteAll].
 func (f *Fake) DeleteAll(ctx context.Context, from receive.Replica) error {
 	_, err := call(ctx, f, OpDelete, func() (struct{}, error) {
 		gone := f.replica(from.Source, from.Share)
@@ -165,8 +166,8 @@ func (f *Fake) delete(r *replica, snap receive.Received) error {
 	return nil
 }
 
-// newest is the UUID at the source of the newest snapshot that is sound, of the
-// last one if none is.
+// newest returns the source UUID of the newest intact snapshot, or of the last snapshot if none is
+// intact.
 func (r *replica) newest() btrfs.UUID {
 	for _, s := range slices.Backward(r.snapshots) {
 		if s.Problem == "" {
@@ -176,7 +177,7 @@ func (r *replica) newest() btrfs.UUID {
 	return r.snapshots[len(r.snapshots)-1].Snapshot
 }
 
-// Sweep removes what crashed runs left, as [receive.Target.Sweep].
+// Sweep removes the staging data of crashed runs, like [receive.Target.Sweep].
 func (f *Fake) Sweep(ctx context.Context) ([]string, error) {
 	return call(ctx, f, OpSweep, func() ([]string, error) {
 		var done []string
@@ -190,9 +191,8 @@ func (f *Fake) Sweep(ctx context.Context) ([]string, error) {
 	})
 }
 
-// Tamper makes the committed snapshot of that UUID at its source one that was
-// changed by hand: it is listed with a problem and serves as parent no more. It
-// reports whether there is such a snapshot.
+// Tamper marks the committed snapshot with the given source UUID as modified. The snapshot is then
+// listed with a problem and cannot be a parent. Tamper reports whether it exists.
 func (f *Fake) Tamper(snapshot btrfs.UUID) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -212,7 +212,7 @@ func (f *Fake) tamper(match func(*receive.Received) bool) (found bool) {
 	return found
 }
 
-// LeaveStaging puts into incoming/ what a run leaves that crashed.
+// LeaveStaging creates an entry in incoming/, as a crashed run would.
 func (f *Fake) LeaveStaging(name string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -220,7 +220,7 @@ func (f *Fake) LeaveStaging(name string) error {
 	return nil
 }
 
-// Checkpoints has none: a Fake goes on from nowhere.
+// Checkpoints returns nil, because a Fake cannot resume a receive.
 func (f *Fake) Checkpoints(context.Context, string, string) ([]receive.Checkpoint, error) {
 	return nil, nil
 }

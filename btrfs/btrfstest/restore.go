@@ -11,7 +11,7 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// Restore makes a share of a committed snapshot, as [receive.Target.Restore].
+// Restore creates a share from a committed snapshot, like [receive.Target.Restore].
 func (f *Fake) Restore(ctx context.Context, snap receive.Received, name string) error {
 	_, err := call(ctx, f, OpRestore, func() (*volume, error) { return f.restore(snap, name) })
 	if err != nil {
@@ -35,9 +35,11 @@ func (f *Fake) restore(snap receive.Received, name string) (*volume, error) {
 	return f.shares[name], nil
 }
 
-// Promote makes a share of a committed snapshot and marks the replica, as
+// Promote creates a share from a committed snapshot and marks the replica as promoted, like
 // [receive.Target.Promote].
-func (f *Fake) Promote(ctx context.Context, of receive.Replica, snap receive.Received, name string) (receive.Promotion, error) {
+func (f *Fake) Promote(
+	ctx context.Context, of receive.Replica, snap receive.Received, name string,
+) (receive.Promotion, error) {
 	mark, err := call(ctx, f, OpPromote, func() (receive.Promotion, error) {
 		r := f.replica(of.Source, of.Share)
 		if r == nil {
@@ -51,7 +53,8 @@ func (f *Fake) Promote(ctx context.Context, of receive.Replica, snap receive.Rec
 			return receive.Promotion{}, err
 		}
 		r.promoted = &receive.Promotion{
-			Share: name, UUID: made.uuid, Snapshot: snap.Snapshot, Of: r.snapshots[len(r.snapshots)-1].ShareUUID, At: time.Now().UTC(),
+			Share: name, UUID: made.uuid, Snapshot: snap.Snapshot, Of: r.snapshots[len(r.snapshots)-1].ShareUUID,
+			At: time.Now().UTC(),
 		}
 		return *r.promoted, nil
 	})

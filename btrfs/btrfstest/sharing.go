@@ -1,32 +1,29 @@
 package btrfstest
 
-// Sharing compares what snapshots share with what their copies elsewhere do, one
-// after the other of one share. The zero value is ready. It is not safe for
-// concurrent use.
+// Sharing checks that the copies of a share's successive snapshots preserve block sharing. The zero
+// value is ready to use. It is not safe for concurrent use.
 //
-// It forgives what depends on when the kernel wrote data out, which it does when
-// memory is short, a snapshot is taken or anybody syncs. On a pool that compresses,
-// a block that is all of its file so far becomes an inline extent when it is
-// written out just then (can_cow_file_range_inline of fs/btrfs/inode.c), and stays
-// one when the file goes on. That is not rare: within one write(2) a file grows page
-// by page. What lies in the tree of a subvolume cannot be shared, so a clone of that
-// block is a copy, which has the same content.
+// It tolerates differences caused by the timing of writeback, which memory pressure, a snapshot or
+// a sync can trigger. On a compressed pool, a file that is one block long at writeback gets an
+// inline extent (can_cow_file_range_inline in fs/btrfs/inode.c) and keeps it as it grows. This is
+// common, because a file grows page by page even within one write(2). Inline extents cannot be
+// shared, so cloning such a block copies it.
 type Sharing struct {
-	excused map[place]struct{} // of first blocks that lie inline elsewhere
+	excused map[location]struct{} // source locations of blocks that are inline in a copy
 }
 
-// Lost is [Reflinks.Unshare] of r and o without the blocks that lie where, in this
-// snapshot or one before, the first block of a file lay that lies inline in o. How
-// many of these are not shared in o is returned as forgiven. No snapshot that r was
-// read of may be deleted, as others would lie there then.
+// Lost is like r.Unshare(o), but exempts the source location of any first block that is inline in
+// the copy, in this call or an earlier one. forgiven is the number of exempt blocks that are not
+// shared in o. Snapshots passed as r must not be deleted between calls, because their locations
+// could be reused.
 func (s *Sharing) Lost(r, o Reflinks) (lost string, forgiven int) {
 	s.excuse(r, o)
 	apart, excusable := map[string]int{}, map[string]int{}
 	for at, blocks := range r.shared() {
 		if _, excused := s.excused[at]; excused {
-			o.countApart(blocks, excusable)
+			o.countUnshared(blocks, excusable)
 		} else {
-			o.countApart(blocks, apart)
+			o.countUnshared(blocks, apart)
 		}
 	}
 	for _, n := range excusable {
@@ -37,10 +34,10 @@ func (s *Sharing) Lost(r, o Reflinks) (lost string, forgiven int) {
 
 func (s *Sharing) excuse(r, o Reflinks) {
 	if s.excused == nil {
-		s.excused = map[place]struct{}{}
+		s.excused = map[location]struct{}{}
 	}
 	for path := range o.inline {
-		if at, found := r.places[fileBlock{path, 0}]; found {
+		if at, found := r.locations[fileBlock{path, 0}]; found {
 			s.excused[at] = struct{}{}
 		}
 	}

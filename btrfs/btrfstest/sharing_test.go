@@ -2,13 +2,13 @@ package btrfstest
 
 import "testing"
 
-func TestFirstBlockThatLiesInlineElsewhereIsExcusedFromThenOn(t *testing.T) {
+func TestSharing_ToleratesInlineFirstBlock(t *testing.T) {
 	type files map[string][]uint64
 	var s Sharing
 	for _, c := range []struct {
 		name     string
 		at, copy files
-		inline   []string // of the copy
+		inline   []string // files that are inline in the copy
 		want     string
 		forgiven int
 	}{

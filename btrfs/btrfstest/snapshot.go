@@ -13,7 +13,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Snapshot takes a source snapshot, as [btrfs.Pool.Snapshot].
+// Snapshot takes a source snapshot, like [btrfs.Pool.Snapshot].
 func (f *Fake) Snapshot(ctx context.Context, share btrfs.Share, task string, at time.Time) (btrfs.Snapshot, error) {
 	return call(ctx, f, OpSnapshot, func() (btrfs.Snapshot, error) {
 		v, err := f.share("snapshot share", share)
@@ -26,8 +26,9 @@ func (f *Fake) Snapshot(ctx context.Context, share btrfs.Share, task string, at 
 			copied.received = v.origin()
 		}
 		s := btrfs.Snapshot{
-			Tasks: []string{task}, Name: name, Time: at, ID: copied.id, UUID: copied.uuid, Origin: copied.origin(), ShareUUID: v.uuid,
-			CTransID: copied.generation, OTransID: copied.generation, Generation: copied.generation, ReadOnly: true,
+			Tasks: []string{task}, Name: name, Time: at, ID: copied.id, UUID: copied.uuid, Origin: copied.origin(),
+			ShareUUID: v.uuid,
+			CTransID:  copied.generation, OTransID: copied.generation, Generation: copied.generation, ReadOnly: true,
 		}
 		copied.ctransid = s.CTransID
 		f.sources = append(f.sources, &s)
@@ -35,15 +36,15 @@ func (f *Fake) Snapshot(ctx context.Context, share btrfs.Share, task string, at 
 	})
 }
 
-// cloneSnapshot copies a snapshot as it is held now.
+// cloneSnapshot returns a deep copy of s.
 func cloneSnapshot(s *btrfs.Snapshot) btrfs.Snapshot {
 	c := *s
 	c.Tasks = slices.Clone(s.Tasks)
 	return c
 }
 
-// snapshotName is the second of the snapshot, or the next millisecond that is
-// free.
+// snapshotName returns the name and time of a new snapshot. It uses whole seconds, or the next
+// unused millisecond if that name is taken.
 func (f *Fake) snapshotName(share btrfs.UUID, at time.Time) (string, time.Time) {
 	when := at.Truncate(time.Second)
 	name := when.Format("20060102T150405Z")
@@ -57,7 +58,7 @@ func (f *Fake) hasSnapshot(share btrfs.UUID, name string) bool {
 	return slices.ContainsFunc(f.sources, func(s *btrfs.Snapshot) bool { return s.ShareUUID == share && s.Name == name })
 }
 
-// Snapshots lists the source snapshots by time, as [btrfs.Pool.Snapshots].
+// Snapshots lists the source snapshots by time, like [btrfs.Pool.Snapshots].
 func (f *Fake) Snapshots(ctx context.Context) ([]btrfs.Snapshot, error) {
 	return call(ctx, f, OpSnapshots, func() ([]btrfs.Snapshot, error) {
 		var list []btrfs.Snapshot
@@ -71,7 +72,7 @@ func (f *Fake) Snapshots(ctx context.Context) ([]btrfs.Snapshot, error) {
 	})
 }
 
-// HoldSnapshot makes another task hold s, as [btrfs.Pool.HoldSnapshot].
+// HoldSnapshot makes another task hold s, like [btrfs.Pool.HoldSnapshot].
 func (f *Fake) HoldSnapshot(ctx context.Context, s btrfs.Snapshot, task string) error {
 	_, err := call(ctx, f, OpHoldSnapshot, func() (struct{}, error) {
 		i := f.indexOf(s)
@@ -87,7 +88,7 @@ func (f *Fake) HoldSnapshot(ctx context.Context, s btrfs.Snapshot, task string) 
 	return err
 }
 
-// ReleaseSnapshot ends the hold of a task, as [btrfs.Pool.ReleaseSnapshot].
+// ReleaseSnapshot ends the hold of a task, like [btrfs.Pool.ReleaseSnapshot].
 func (f *Fake) ReleaseSnapshot(ctx context.Context, s btrfs.Snapshot, task string) error {
 	_, err := call(ctx, f, OpReleaseSnapshot, func() (struct{}, error) {
 		return struct{}{}, fail("release snapshot", path.Join(task, s.Name), f.release(s, task))
@@ -116,17 +117,18 @@ func (f *Fake) indexOf(s btrfs.Snapshot) int {
 	return slices.IndexFunc(f.sources, func(o *btrfs.Snapshot) bool { return o.ID == s.ID && o.UUID == s.UUID })
 }
 
-// SweepSnapshots finds nothing: a crash leaves no half of a hold here.
+// SweepSnapshots removes nothing, because a Fake updates holds atomically.
 func (f *Fake) SweepSnapshots(ctx context.Context) ([]string, error) {
 	return call(ctx, f, OpSweepSnapshots, func() ([]string, error) { return nil, nil })
 }
 
-// Foreign implements what [btrfs.Pool.Foreign] does: only btrmesh uses a Fake.
+// Foreign mirrors [btrfs.Pool.Foreign]. It returns nil, because no other tool uses a Fake.
 func (f *Fake) Foreign(context.Context, func(btrfs.Snapshot) bool) ([]btrfs.Snapshot, error) {
 	return nil, nil
 }
 
-// IsAsTaken implements what [btrfs.Pool.IsAsTaken] does: nobody deduplicates a Fake.
+// IsAsTaken mirrors [btrfs.Pool.IsAsTaken]. Comparing transaction IDs is enough, because a Fake is
+// never deduplicated.
 func (f *Fake) IsAsTaken(_ context.Context, s btrfs.Snapshot) (bool, error) {
 	return s.CTransID <= s.OTransID, nil
 }

@@ -25,7 +25,7 @@ func fail(op, at string, err error) error {
 	return &btrfs.Error{Op: op, Path: at, Err: err}
 }
 
-// Shares lists the writable shares by name, as [btrfs.Pool.Shares].
+// Shares lists the writable shares by name, like [btrfs.Pool.Shares].
 func (f *Fake) Shares(ctx context.Context) ([]btrfs.Share, error) {
 	return call(ctx, f, OpShares, func() ([]btrfs.Share, error) {
 		var list []btrfs.Share
@@ -45,10 +45,10 @@ func (f *Fake) shareOf(name string, v *volume) btrfs.Share {
 	}
 }
 
-// Freeze makes a share read-only, as [btrfs.Pool.Freeze]. Nobody has a file of it open.
+// Freeze makes a share read-only, like [btrfs.Pool.Freeze]. A Fake never has open files.
 func (f *Fake) Freeze(_ context.Context, share btrfs.Share) error { return f.setFrozen(share, true) }
 
-// Thaw makes a share writable again, as [btrfs.Pool.Thaw].
+// Thaw makes a share writable again, like [btrfs.Pool.Thaw].
 func (f *Fake) Thaw(_ context.Context, share btrfs.Share) error { return f.setFrozen(share, false) }
 
 func (f *Fake) setFrozen(share btrfs.Share, frozen bool) error {
@@ -62,7 +62,7 @@ func (f *Fake) setFrozen(share btrfs.Share, frozen bool) error {
 	return nil
 }
 
-// Share describes one share, as [btrfs.Pool.Share].
+// Share describes one share, like [btrfs.Pool.Share].
 func (f *Fake) Share(ctx context.Context, name string) (btrfs.Share, error) {
 	return call(ctx, f, OpShare, func() (btrfs.Share, error) {
 		if inside, ok := strings.CutPrefix(name, f.Path()+"/"); ok {
@@ -75,7 +75,7 @@ func (f *Fake) Share(ctx context.Context, name string) (btrfs.Share, error) {
 	})
 }
 
-// noShare says why name is not that of a share.
+// noShare returns the error for a name that does not refer to a share.
 func (f *Fake) noShare(name string) error {
 	if path.IsAbs(name) {
 		return fs.ErrNotExist
@@ -92,7 +92,7 @@ func (f *Fake) noShare(name string) error {
 	return fs.ErrNotExist
 }
 
-// Warnings has none.
+// Warnings checks that the share exists and returns no warnings.
 func (f *Fake) Warnings(ctx context.Context, share btrfs.Share) ([]string, error) {
 	return call(ctx, f, OpWarnings, func() ([]string, error) {
 		_, err := f.share("check share", share)
@@ -100,8 +100,11 @@ func (f *Fake) Warnings(ctx context.Context, share btrfs.Share) ([]string, error
 	})
 }
 
-// Changed compares all files, as [btrfs.Pool.Changed] does their inodes.
-func (f *Fake) Changed(ctx context.Context, share btrfs.Share, since btrfs.Snapshot, most int) (list []btrfs.ChangedFile, count int, err error) {
+// Changed lists new and modified files like [btrfs.Pool.Changed], but compares contents instead of
+// inodes.
+func (f *Fake) Changed(
+	ctx context.Context, share btrfs.Share, since btrfs.Snapshot, limit int,
+) (list []btrfs.ChangedFile, count int, err error) {
 	list, err = call(ctx, f, OpChanged, func() ([]btrfs.ChangedFile, error) {
 		now, err := f.share("look for changes in", share)
 		before := f.volumes[since.UUID]
@@ -116,14 +119,14 @@ func (f *Fake) Changed(ctx context.Context, share btrfs.Share, since btrfs.Snaps
 		}
 		return list, nil
 	})
-	return list[:min(len(list), most)], len(list), err
+	return list[:min(len(list), limit)], len(list), err
 }
 
-// Referenced is empty: a Fake has no quotas.
+// Referenced returns nil, because a Fake has no quotas.
 func (f *Fake) Referenced() (map[uint64]int64, error) { return nil, nil }
 
-// Generation counts transactions as [btrfs.Pool.Generation]: taking a snapshot is
-// no change.
+// Generation returns the transaction of the share's last change, like [btrfs.Pool.Generation].
+// Taking a snapshot does not advance it.
 func (f *Fake) Generation(ctx context.Context, share btrfs.Share) (uint64, error) {
 	return call(ctx, f, OpGeneration, func() (uint64, error) {
 		v, err := f.share("read generation", share)
@@ -134,7 +137,7 @@ func (f *Fake) Generation(ctx context.Context, share btrfs.Share) (uint64, error
 	})
 }
 
-// share finds what a Share described when it was read.
+// share returns the subvolume with the UUID and ID of s.
 func (f *Fake) share(op string, s btrfs.Share) (*volume, error) {
 	v := f.volumes[s.UUID]
 	if v == nil || v.id != s.ID {
@@ -143,12 +146,12 @@ func (f *Fake) share(op string, s btrfs.Share) (*volume, error) {
 	return v, nil
 }
 
-// Planner is a pool, or what is used as one.
+// Planner plans sends. Both [btrfs.Pool] and [Fake] implement it.
 type Planner interface {
 	Plan(ctx context.Context, r btrfs.SendRequest) (btrfs.Plan, error)
 }
 
-// Estimate plans a send, and returns how many bytes it will have.
+// Estimate plans a send and returns the expected stream size in bytes.
 func Estimate(ctx context.Context, from Planner, r btrfs.SendRequest) (int64, error) {
 	p, err := from.Plan(ctx, r)
 	if err != nil {
@@ -168,7 +171,7 @@ func Send(ctx context.Context, from Planner, w io.Writer, r btrfs.SendRequest) (
 	return stats, errors.Join(err, p.Close())
 }
 
-// Plan makes the stream at once, so that what is deleted later does not matter.
+// Plan builds the whole stream immediately, so later deletions do not affect it.
 func (f *Fake) Plan(_ context.Context, r btrfs.SendRequest) (btrfs.Plan, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -187,14 +190,15 @@ type sending struct {
 	volumes []*volume
 }
 
-// compose makes the stream of r. It is called with the lock held.
+// compose builds the stream for r. The caller must hold s.fake.mu.
 func (s *sending) compose(r btrfs.SendRequest) error {
 	snap, err := s.fake.readOnly(r.Snapshot)
 	if err != nil {
 		return err
 	}
 	s.volumes = []*volume{snap}
-	head := sendstream.Command{Type: sendstream.CmdSubvol, Path: []byte("data"), UUID: snap.origin(), CTransID: snap.ctransid}
+	head := sendstream.Command{Type: sendstream.CmdSubvol, Path: []byte("data"), UUID: snap.origin(),
+		CTransID: snap.ctransid}
 	var base files
 	if !r.Parent.IsZero() {
 		parent, err := s.fake.readOnly(r.Parent)
@@ -208,12 +212,12 @@ func (s *sending) compose(r btrfs.SendRequest) error {
 	return err
 }
 
-// Bytes is exact.
+// Bytes returns the exact size of the stream.
 func (s *sending) Bytes(ctx context.Context) (int64, error) {
 	return call(ctx, s.fake, OpEstimate, func() (int64, error) { return int64(len(s.stream)), nil })
 }
 
-// WriteTo keeps the subvolumes from being deleted.
+// WriteTo writes the stream to w. The snapshot and its parent cannot be deleted meanwhile.
 func (s *sending) WriteTo(ctx context.Context, w io.Writer) (sendstream.Stats, error) {
 	fault := s.fake.faults.next(OpSend)
 	if err := fault.early(); err != nil {
@@ -221,19 +225,20 @@ func (s *sending) WriteTo(ctx context.Context, w io.Writer) (sendstream.Stats, e
 	}
 	crashes := s.use(1)
 	defer s.use(-1)
-	stats, err := sendstream.CopyFrom(w, s.fake.guard(ctx, bytes.NewReader(s.stream), crashes, fault), sendstream.Limits{}, sendstream.Position{})
+	stats, err := sendstream.CopyFrom(w, s.fake.guard(ctx, bytes.NewReader(s.stream), crashes, fault),
+		sendstream.Limits{}, sendstream.Position{})
 	if err == nil {
 		err = fault.late()
 	}
 	return stats, fail("send", s.of, err)
 }
 
-// use counts who sends the subvolumes, and returns how often the pool has crashed.
-func (s *sending) use(more int) (crashes int) {
+// use adds delta to each subvolume's count of active sends and returns the pool's crash count.
+func (s *sending) use(delta int) (crashes int) {
 	s.fake.mu.Lock()
 	defer s.fake.mu.Unlock()
 	for _, v := range s.volumes {
-		v.sending = max(v.sending+more, 0)
+		v.sending = max(v.sending+delta, 0)
 	}
 	return s.fake.crashes
 }
@@ -241,8 +246,8 @@ func (s *sending) use(more int) (crashes int) {
 // Close does nothing.
 func (s *sending) Close() error { return nil }
 
-// origin is the UUID a stream names a subvolume by: of what it is a copy of, if
-// it is one.
+// origin returns the UUID that identifies v in a stream: its received UUID if set, otherwise its
+// own.
 func (v *volume) origin() btrfs.UUID { return cmp.Or(v.received, v.uuid) }
 
 func (f *Fake) readOnly(u btrfs.UUID) (*volume, error) {
@@ -256,13 +261,13 @@ func (f *Fake) readOnly(u btrfs.UUID) (*volume, error) {
 	return v, nil
 }
 
-// readerFunc is a Read method.
+// readerFunc adapts a function to io.Reader.
 type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 
-// guard passes r on until ctx ends, the pool crashes, or as many bytes have
-// passed as the fault allows.
+// guard wraps r to fail when ctx is canceled, the pool crashes or the fault's byte limit is
+// reached.
 func (f *Fake) guard(ctx context.Context, r io.Reader, crashes int, fault Fault) io.Reader {
 	left := fault.Bytes
 	return readerFunc(func(b []byte) (int, error) {

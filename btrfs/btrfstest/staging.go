@@ -15,18 +15,18 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// staging is one run that is being received, or was when the pool crashed.
+// staging is a receive that is in progress or was interrupted by a crash.
 type staging struct {
 	name    string
 	running bool
-	crashes int // of the pool when it began
+	crashes int // the pool's crash count at the start
 	base    files
-	free    uint64       // bytes, when it began
-	taken   atomic.Int64 // bytes
+	free    uint64       // free bytes at the start
+	taken   atomic.Int64 // bytes used so far
 }
 
-// Receive applies a stream and commits it, as [receive.Target.Receive]. A fault
-// with Bytes is an error of r.
+// Receive applies a stream and commits it, like [receive.Target.Receive]. A fault with Bytes set
+// appears as a read error from r.
 func (f *Fake) Receive(ctx context.Context, s receive.Spec, r io.Reader) (receive.Received, error) {
 	fault := f.faults.next(OpReceive)
 	got, err := f.receive(ctx, &s, r, fault)
@@ -52,7 +52,7 @@ func (f *Fake) receive(ctx context.Context, s *receive.Spec, r io.Reader, fault 
 	return f.finish(s, stage, tree, rd.Offset(), err)
 }
 
-// stage begins a run. It does so before anything is read.
+// stage registers a receive before any of its stream is read.
 func (f *Fake) stage(s *receive.Spec) (*staging, receive.Received, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -108,7 +108,7 @@ func (st *staging) apply(ctx context.Context, s *receive.Spec, rd *sendstream.Re
 	var c sendstream.Command
 	for first := true; ; first = false {
 		err := rd.Next(&c)
-		if err == io.EOF { //nolint:errorlint // only the bare one means a whole stream
+		if err == io.EOF { //nolint:errorlint // a wrapped EOF does not mean a complete stream
 			return d.files(), nil
 		}
 		if err == nil && ctx.Err() != nil {
@@ -128,7 +128,7 @@ func (st *staging) apply(ctx context.Context, s *receive.Spec, rd *sendstream.Re
 
 func (st *staging) command(s *receive.Spec, d *draft, c *sendstream.Command, first bool) error {
 	if first {
-		return agreed(s, c)
+		return checkHeader(s, c)
 	}
 	if err := d.apply(c); err != nil {
 		return err
@@ -140,8 +140,8 @@ func (st *staging) command(s *receive.Spec, d *draft, c *sendstream.Command, fir
 	return nil
 }
 
-// agreed compares the first command with what source and target agreed on.
-func agreed(s *receive.Spec, c *sendstream.Command) error {
+// checkHeader verifies that the stream's first command matches s.
+func checkHeader(s *receive.Spec, c *sendstream.Command) error {
 	parent := btrfs.UUID{}
 	if c.Type == sendstream.CmdSnapshot {
 		parent = c.CloneUUID
@@ -188,8 +188,9 @@ func (f *Fake) commit(s *receive.Spec, tree files, bytes int64) (receive.Receive
 	about := s.Subject
 	about.Taken = about.Taken.UTC()
 	got := receive.Received{
-		Sidecar: receive.Sidecar{Schema: 1, Subject: about, Received: r.after(time.Now().UTC().Round(0)), StreamBytes: bytes},
-		Dir:     r.dirName(s.Taken.UTC()), ID: v.id, UUID: v.uuid, ReadOnly: true,
+		Sidecar: receive.Sidecar{Schema: 1, Subject: about, Received: r.after(time.Now().UTC().Round(0)),
+			StreamBytes: bytes},
+		Dir: r.dirName(s.Taken.UTC()), ID: v.id, UUID: v.uuid, ReadOnly: true,
 	}
 	r.snapshots = append(r.snapshots, got)
 	return got, nil

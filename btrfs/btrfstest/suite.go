@@ -10,8 +10,8 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// Volumes is a pool as Suite uses it: all of [btrfs.Pool] and [receive.Target]
-// that the mesh relies on, and hands for a test to change shares with.
+// Volumes is the interface that Suite tests: the methods of [btrfs.Pool] and [receive.Target] that
+// the mesh relies on, plus helpers for changing shares.
 type Volumes interface {
 	Path() string
 	Space() (btrfs.Space, error)
@@ -39,47 +39,47 @@ type Volumes interface {
 	CreateShare(name string) error
 	// WriteFile sets the content of a file and makes the directories it needs.
 	WriteFile(share, path string, data []byte) error
-	// RemoveFile removes a file, and its directory if that is empty then.
+	// RemoveFile removes a file, and its directory if that becomes empty.
 	RemoveFile(share, path string) error
 	// Files reads all files of the subvolume at an absolute path.
 	Files(path string) (map[string]string, error)
-	// LeaveStaging leaves in incoming/ what a crash would have, under a name.
+	// LeaveStaging creates the named entry in incoming/, as a crashed run would.
 	LeaveStaging(name string) error
 }
 
-// Suite is what every implementation of Volumes has to show. open makes an empty
-// pool for one test.
+// Suite runs the conformance tests for an implementation of Volumes. Each call of open must return
+// a new, empty pool.
 func Suite(t *testing.T, open func(t *testing.T) Volumes) {
 	t.Helper()
 	for _, c := range []struct {
 		name string
-		run  func(*bench)
+		run  func(*fixture)
 	}{
 		{"shares are listed by name", sharesAreListed},
-		{"a share is found by its name and by nothing else", shareIsFound},
-		{"snapshots are listed by time with who holds them", snapshotsAreListed},
-		{"a snapshot is deleted once and no other with it", snapshotIsDeleted},
-		{"a snapshot goes with the last of those who hold it", snapshotIsHeldByAll},
-		{"what is gone cannot be held", holdOfNothing},
-		{"a share is unchanged until something is written", generationTellsChange},
+		{"share lookup requires the exact name", shareIsFound},
+		{"snapshots are listed by time with their holders", snapshotsAreListed},
+		{"snapshot deletion is idempotent and spares others", snapshotIsDeleted},
+		{"releasing the last hold deletes a snapshot", snapshotIsHeldByAll},
+		{"holding a missing snapshot fails", holdMissingSnapshot},
+		{"a share is unchanged until something is written", generationTracksChanges},
 		{"a full stream makes a replica", fullStream},
-		{"incremental streams make a replica follow", incrementalStreams},
-		{"replicas of several sources are apart", severalSources},
+		{"incremental streams update a replica", incrementalStreams},
+		{"replicas of several sources are separate", severalSources},
 		{"an estimate predicts the stream", estimatePredicts},
-		{"sending what is not there fails", sendingNothing},
-		{"a stream with another parent than agreed is refused", wrongParent},
-		{"a stream of another snapshot than agreed is refused", wrongSnapshot},
+		{"invalid sends fail", sendErrors},
+		{"an unexpected parent is rejected", wrongParent},
+		{"an unexpected snapshot is rejected", wrongSnapshot},
 		{"a snapshot is committed once", committedOnce},
-		{"one run is received once at a time", receivedOnceAtATime},
-		{"a stream that breaks off leaves nothing", brokenStream},
+		{"concurrent receives of one run are rejected", receivedOnceAtATime},
+		{"an interrupted stream leaves nothing", brokenStream},
 		{"a stream longer than allowed leaves nothing", longStream},
 		{"a cancelled call does nothing", cancelledCalls},
 		{"the newest committed snapshot is kept", newestIsKept},
-		{"sweep removes staging and keeps what is committed", sweepRemovesStaging},
-		{"what was received is sent on under its origin", sentOn},
+		{"sweep removes staging and keeps committed snapshots", sweepRemovesStaging},
+		{"a cascaded snapshot keeps its origin", cascadedSend},
 		{"a restored snapshot is a share", restored},
-		{"a promoted replica is marked, and goes home incrementally", promotedAndHome},
+		{"a promoted replica is marked and fails back incrementally", promoteAndFailBack},
 	} {
-		t.Run(c.name, func(t *testing.T) { c.run(newBench(t, open)) })
+		t.Run(c.name, func(t *testing.T) { c.run(newFixture(t, open)) })
 	}
 }

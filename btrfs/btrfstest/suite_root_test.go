@@ -16,7 +16,7 @@ import (
 	"btrmesh/btrfs/receive"
 )
 
-// realPool is the kernel's side of the suite.
+// realPool implements Volumes on a real btrfs file system.
 type realPool struct {
 	*btrfs.Pool
 	*receive.Target
@@ -83,17 +83,17 @@ func (p realPool) LeaveStaging(name string) error {
 	return errors.Join(btrfs.CreateSubvolume(dir, "data"), dir.Close())
 }
 
-func TestTheKernelPassesTheSuite(t *testing.T) { Suite(t, newRealPool) }
+func TestPool_Suite(t *testing.T) { Suite(t, newRealPool) }
 
-// crossing sends a full and an incremental stream from one implementation to the
+// replicateAcross sends a full and an incremental stream from one implementation to the
 // other.
-func crossing(t *testing.T, from, to Volumes) {
+func replicateAcross(t *testing.T, from, to Volumes) {
 	t.Helper()
-	b := newBench(t, func(*testing.T) Volumes { return from })
+	b := newFixture(t, func(*testing.T) Volumes { return from })
 	b.to = to
 	incrementalStreams(b)
 }
 
-func TestTheKernelTakesStreamsOfTheFake(t *testing.T) { crossing(t, NewFake("from"), newRealPool(t)) }
+func TestPool_ReceivesFromFake(t *testing.T) { replicateAcross(t, NewFake("from"), newRealPool(t)) }
 
-func TestTheFakeTakesStreamsOfTheKernel(t *testing.T) { crossing(t, newRealPool(t), NewFake("to")) }
+func TestFake_ReceivesFromPool(t *testing.T) { replicateAcross(t, newRealPool(t), NewFake("to")) }

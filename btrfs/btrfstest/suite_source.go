@@ -14,7 +14,7 @@ import (
 	"btrmesh/btrfs"
 )
 
-func sharesAreListed(b *bench) {
+func sharesAreListed(b *fixture) {
 	for _, name := range []string{"photos", "archive", "Music"} {
 		b.share(name)
 	}
@@ -29,7 +29,7 @@ func sharesAreListed(b *bench) {
 	}
 }
 
-func shareIsFound(b *bench) {
+func shareIsFound(b *fixture) {
 	want := b.share("photos")
 	b.snapshot(want, suiteTask)
 	shares, err := b.from.Shares(b.Context())
@@ -56,7 +56,7 @@ func shareIsFound(b *bench) {
 	}
 }
 
-func snapshotsAreListed(b *bench) {
+func snapshotsAreListed(b *fixture) {
 	share := b.share("photos")
 	taken := []btrfs.Snapshot{
 		b.snapshot(share, "task2"), b.snapshot(share, "task1"), b.snapshot(share, "task1"),
@@ -69,13 +69,14 @@ func snapshotsAreListed(b *bench) {
 		b.Errorf("snapshots (-want +got):\n%s", diff)
 	}
 	for _, s := range got {
-		if !s.ReadOnly || s.ShareUUID != share.UUID || s.CTransID == 0 || !strings.HasPrefix(s.Name, s.Time.Format("20060102T150405")) {
+		if !s.ReadOnly || s.ShareUUID != share.UUID || s.CTransID == 0 ||
+			!strings.HasPrefix(s.Name, s.Time.Format("20060102T150405")) {
 			b.Errorf("snapshot of %s is %+v", share.UUID, s)
 		}
 	}
 }
 
-func snapshotIsDeleted(b *bench) {
+func snapshotIsDeleted(b *fixture) {
 	share := b.share("photos")
 	first, second := b.snapshot(share, suiteTask), b.snapshot(share, suiteTask)
 	for range 2 {
@@ -84,13 +85,13 @@ func snapshotIsDeleted(b *bench) {
 	got, err := b.from.Snapshots(b.Context())
 	b.noError("list snapshots", err)
 	if len(got) != 1 || got[0].UUID != second.UUID {
-		b.Errorf("left are %+v, want %+v", got, second)
+		b.Errorf("remaining snapshots are %+v, want %+v", got, second)
 	}
 	b.noError("delete the last snapshot", b.from.ReleaseSnapshot(b.Context(), second, suiteTask))
 	b.snapshot(share, suiteTask)
 }
 
-func snapshotIsHeldByAll(b *bench) {
+func snapshotIsHeldByAll(b *fixture) {
 	share := b.share("photos")
 	snap, other := b.snapshot(share, "first"), b.snapshot(share, "first")
 	for range 2 {
@@ -111,12 +112,12 @@ func snapshotIsHeldByAll(b *bench) {
 	swept, err := b.from.SweepSnapshots(b.Context())
 	b.noError("sweep", err)
 	if len(swept) > 0 {
-		b.Errorf("swept %q after an orderly end", swept)
+		b.Errorf("swept %q after a clean release", swept)
 	}
 }
 
-// holders checks which tasks hold snap; none: it is gone.
-func (b *bench) holders(snap btrfs.Snapshot, want ...string) {
+// holders checks which tasks hold snap. Pass no tasks for a deleted snapshot.
+func (b *fixture) holders(snap btrfs.Snapshot, want ...string) {
 	b.Helper()
 	all, err := b.from.Snapshots(b.Context())
 	b.noError("list snapshots", err)
@@ -133,16 +134,17 @@ func (b *bench) holders(snap btrfs.Snapshot, want ...string) {
 	}
 }
 
-func holdOfNothing(b *bench) {
+func holdMissingSnapshot(b *fixture) {
 	share := b.share("photos")
 	snap := b.snapshot(share, "first")
 	b.noError("release", b.from.ReleaseSnapshot(b.Context(), snap, "first"))
-	b.wantError("hold what is gone", b.from.HoldSnapshot(b.Context(), snap, "second"), btrfs.ErrNotSubvolume)
-	b.wantError("hold the share", b.from.HoldSnapshot(b.Context(), btrfs.Snapshot{ID: share.ID, UUID: btrfs.UUID{1}}, "second"), btrfs.ErrNotSubvolume)
+	b.wantError("hold a deleted snapshot", b.from.HoldSnapshot(b.Context(), snap, "second"), btrfs.ErrNotSubvolume)
+	b.wantError("hold the share", b.from.HoldSnapshot(b.Context(),
+		btrfs.Snapshot{ID: share.ID, UUID: btrfs.UUID{1}}, "second"), btrfs.ErrNotSubvolume)
 	b.holders(snap)
 }
 
-func generationTellsChange(b *bench) {
+func generationTracksChanges(b *fixture) {
 	share := b.share("photos")
 	changed := func(s btrfs.Snapshot) bool {
 		g, err := b.from.Generation(b.Context(), share)
@@ -152,23 +154,23 @@ func generationTellsChange(b *bench) {
 	snap := b.snapshot(share, suiteTask)
 	for range 2 {
 		if changed(snap) {
-			b.Error("a share is changed by taking a snapshot or by asking")
+			b.Error("taking a snapshot or reading the generation advanced it")
 		}
 	}
 	b.write("photos", "new", "x")
 	if !changed(snap) {
-		b.Error("a write is no change")
+		b.Error("a write did not advance the generation")
 	}
 	if snap = b.snapshot(share, suiteTask); changed(snap) {
-		b.Error("a share is changed after a snapshot of it")
+		b.Error("share reported as changed right after a snapshot")
 	}
 	b.noError("remove file", b.from.RemoveFile("photos", "new"))
 	if !changed(snap) {
-		b.Error("a removal is no change")
+		b.Error("a removal did not advance the generation")
 	}
 }
 
-func estimatePredicts(b *bench) {
+func estimatePredicts(b *fixture) {
 	share := b.share("photos")
 	b.write("photos", "big", strings.Repeat("0123456789", 100_000))
 	first := b.snapshot(share, suiteTask)
@@ -184,7 +186,7 @@ func estimatePredicts(b *bench) {
 	}
 }
 
-func sendingNothing(b *bench) {
+func sendErrors(b *fixture) {
 	share := b.share("photos")
 	snap := b.snapshot(share, suiteTask)
 	none := btrfs.UUID{1, 2, 3}
@@ -207,14 +209,14 @@ func sendingNothing(b *bench) {
 	}
 	broken := errors.New("reader is gone")
 	_, err := Send(b.Context(), b.from, failingWriter{broken}, btrfs.SendRequest{Snapshot: snap.UUID})
-	b.wantError("send to nobody", err, broken)
+	b.wantError("send to a failing writer", err, broken)
 }
 
 type failingWriter struct{ err error }
 
 func (w failingWriter) Write([]byte) (int, error) { return 0, w.err }
 
-func cancelledCalls(b *bench) {
+func cancelledCalls(b *fixture) {
 	share := b.share("photos")
 	snap := b.snapshot(share, suiteTask)
 	stream := b.stream(snap.UUID, btrfs.UUID{})
@@ -222,7 +224,7 @@ func cancelledCalls(b *bench) {
 	ctx, cancel := context.WithCancelCause(b.Context())
 	cancel(reason)
 	var sent bytes.Buffer
-	// A short stream may be through before the end of ctx is seen.
+	// A short stream may complete before the cancellation is noticed.
 	_, err := Send(ctx, b.from, &sent, btrfs.SendRequest{Snapshot: snap.UUID})
 	if err != nil || !bytes.Equal(sent.Bytes(), stream) {
 		b.wantError("send", err, reason)

@@ -12,7 +12,7 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-func fullStream(b *bench) {
+func fullStream(b *fixture) {
 	share := b.share("home/ann")
 	b.write("home/ann", "a/deep/directory/file", strings.Repeat("much ", 100_000))
 	b.write("home/ann", "empty", "")
@@ -37,14 +37,15 @@ func fullStream(b *bench) {
 	b.sameFiles(replica, got, snap)
 }
 
-func checkReceived(b *bench, got receive.Received, spec receive.Spec, bytes int64) {
+func checkReceived(b *fixture, got receive.Received, spec receive.Spec, bytes int64) {
 	b.Helper()
 	if got.Snapshot != spec.Snapshot || got.CTransID != spec.CTransID || got.Parent != spec.Parent ||
 		!got.Taken.Equal(spec.Taken) || got.Task != spec.Task || got.Run != spec.Run ||
 		got.ShareUUID != spec.ShareUUID || got.StreamBytes != bytes {
-		b.Errorf("received %+v, agreed was %+v with %d bytes", got.Sidecar, spec, bytes)
+		b.Errorf("received %+v, want %+v with %d bytes", got.Sidecar, spec, bytes)
 	}
-	if got.UUID.IsZero() || got.UUID == spec.Snapshot || got.Received.IsZero() || !got.ReadOnly || got.Modified || got.Problem != "" {
+	if got.UUID.IsZero() || got.UUID == spec.Snapshot || got.Received.IsZero() || !got.ReadOnly || got.Modified ||
+		got.Problem != "" {
 		b.Errorf("received %+v", got)
 	}
 	if want := spec.Taken.Format("20060102T150405Z"); got.Dir != want {
@@ -52,7 +53,7 @@ func checkReceived(b *bench, got receive.Received, spec receive.Spec, bytes int6
 	}
 }
 
-func incrementalStreams(b *bench) {
+func incrementalStreams(b *fixture) {
 	share := b.share("photos")
 	b.write("photos", "edited", strings.Repeat("0123456789", 50_000))
 	b.write("photos", "cut", strings.Repeat("0123456789", 50_000))
@@ -75,14 +76,14 @@ func incrementalStreams(b *bench) {
 	b.find("photos", 3)
 }
 
-func severalSources(b *bench) {
+func severalSources(b *fixture) {
 	share := b.share("photos")
 	snap := b.snapshot(share, suiteTask)
 	stream := b.stream(snap.UUID, btrfs.UUID{})
 	sources := []string{suiteSource, "OTHERBBBBBBBBBBBBBBBBBBBB"}
 	for _, source := range sources {
 		spec := b.spec(share, snap, btrfs.UUID{})
-		spec.Source = source // of the same name
+		spec.Source = source // different ID, same name
 		_, err := b.to.Receive(b.Context(), spec, bytes.NewReader(stream))
 		b.noError("receive", err)
 	}
@@ -99,11 +100,11 @@ func severalSources(b *bench) {
 	}
 	_, found, err := b.to.Find(b.Context(), sources[1], "videos")
 	if found || err != nil {
-		b.Errorf("found a replica that is not there (%v)", err)
+		b.Errorf("found a nonexistent replica (%v)", err)
 	}
 }
 
-func wrongParent(b *bench) {
+func wrongParent(b *fixture) {
 	share := b.share("photos")
 	first, _ := b.replicate(share, btrfs.UUID{})
 	second, third := b.snapshot(share, suiteTask), b.snapshot(share, suiteTask)
@@ -116,7 +117,7 @@ func wrongParent(b *bench) {
 		want   error
 	}{
 		{"a parent that the replica does not have", second.UUID, onSecond, receive.ErrNoParent},
-		{"another parent than agreed", first.UUID, onSecond, sendstream.ErrInvalid},
+		{"unexpected parent", first.UUID, onSecond, sendstream.ErrInvalid},
 		{"a full stream when a parent was agreed", first.UUID, full, sendstream.ErrInvalid},
 		{"a parent when a full stream was agreed", btrfs.UUID{}, onFirst, sendstream.ErrInvalid},
 	} {
@@ -126,10 +127,11 @@ func wrongParent(b *bench) {
 	b.find("photos", 1)
 }
 
-func wrongSnapshot(b *bench) {
+func wrongSnapshot(b *fixture) {
 	share := b.share("photos")
 	first, second := b.snapshot(share, suiteTask), b.snapshot(share, suiteTask)
-	_, err := b.to.Receive(b.Context(), b.spec(share, first, btrfs.UUID{}), bytes.NewReader(b.stream(second.UUID, btrfs.UUID{})))
+	_, err := b.to.Receive(b.Context(), b.spec(share, first, btrfs.UUID{}),
+		bytes.NewReader(b.stream(second.UUID, btrfs.UUID{})))
 	b.wantError("another snapshot", err, sendstream.ErrInvalid)
 	spec := b.spec(share, first, btrfs.UUID{})
 	spec.CTransID++
@@ -138,18 +140,19 @@ func wrongSnapshot(b *bench) {
 	b.find("photos", 0)
 }
 
-func committedOnce(b *bench) {
+func committedOnce(b *fixture) {
 	share := b.share("photos")
 	snap, want := b.replicate(share, btrfs.UUID{})
-	got, err := b.to.Receive(b.Context(), b.spec(share, snap, btrfs.UUID{}), bytes.NewReader(b.stream(snap.UUID, btrfs.UUID{})))
+	got, err := b.to.Receive(b.Context(), b.spec(share, snap, btrfs.UUID{}),
+		bytes.NewReader(b.stream(snap.UUID, btrfs.UUID{})))
 	b.wantError("receive again", err, receive.ErrExists)
 	if got != want {
-		b.Errorf("committed was %+v, returned is %+v", want, got)
+		b.Errorf("committed %+v, but the retry returned %+v", want, got)
 	}
 	b.find("photos", 1)
 }
 
-func receivedOnceAtATime(b *bench) {
+func receivedOnceAtATime(b *fixture) {
 	share := b.share("photos")
 	snap := b.snapshot(share, suiteTask)
 	stream := b.stream(snap.UUID, btrfs.UUID{})
@@ -160,7 +163,7 @@ func receivedOnceAtATime(b *bench) {
 		_, err := b.to.Receive(b.Context(), spec, r)
 		done <- err
 	}()
-	_, err := w.Write(stream[:1]) // taken once the run is under way
+	_, err := w.Write(stream[:1]) // returns once Receive has started reading
 	b.noError("write stream", err)
 	_, err = b.to.Receive(b.Context(), spec, bytes.NewReader(stream))
 	b.wantError("receive the same run", err, receive.ErrBusy)
@@ -170,7 +173,7 @@ func receivedOnceAtATime(b *bench) {
 	b.find("photos", 1)
 }
 
-func brokenStream(b *bench) {
+func brokenStream(b *fixture) {
 	share := b.share("photos")
 	b.write("photos", "big", strings.Repeat("0123456789", 100_000))
 	snap := b.snapshot(share, suiteTask)
@@ -183,12 +186,12 @@ func brokenStream(b *bench) {
 		stream io.Reader
 		want   error
 	}{
-		"lost at the start":        {breaking(nil, lost), lost},
-		"lost in the middle":       {breaking(stream[:len(stream)/2], lost), lost},
-		"lost after the last byte": {breaking(stream, lost), lost},
+		"lost at the start":        {failingReader(nil, lost), lost},
+		"lost in the middle":       {failingReader(stream[:len(stream)/2], lost), lost},
+		"lost after the last byte": {failingReader(stream, lost), lost},
 		"cut in the middle":        {bytes.NewReader(stream[:len(stream)/2]), sendstream.ErrInvalid},
 		"cut before the end":       {bytes.NewReader(stream[:len(stream)-10]), sendstream.ErrInvalid},
-		"with more behind the end": {bytes.NewReader(append(bytes.Clone(stream), 0)), sendstream.ErrInvalid},
+		"trailing data":            {bytes.NewReader(append(bytes.Clone(stream), 0)), sendstream.ErrInvalid},
 		"damaged":                  {bytes.NewReader(damaged), sendstream.ErrInvalid},
 		"empty":                    {bytes.NewReader(nil), sendstream.ErrInvalid},
 	} {
@@ -205,7 +208,7 @@ func brokenStream(b *bench) {
 	b.sameFiles(b.find("photos", 1), got, snap)
 }
 
-func longStream(b *bench) {
+func longStream(b *fixture) {
 	share := b.share("photos")
 	b.write("photos", "big", strings.Repeat("0123456789", 100_000))
 	snap := b.snapshot(share, suiteTask)
@@ -217,10 +220,10 @@ func longStream(b *bench) {
 	b.find("photos", 0)
 	spec.MaxSpace = int64(len(stream))
 	_, err = b.to.Receive(b.Context(), spec, bytes.NewReader(stream))
-	b.noError("receive as many as allowed", err)
+	b.noError("receive within the limit", err)
 }
 
-func newestIsKept(b *bench) {
+func newestIsKept(b *fixture) {
 	share := b.share("photos")
 	first, _ := b.replicate(share, btrfs.UUID{})
 	b.write("photos", "new", "x")
@@ -238,7 +241,7 @@ func newestIsKept(b *bench) {
 	b.sameFiles(b.find("photos", 2), got, third)
 }
 
-func sweepRemovesStaging(b *bench) {
+func sweepRemovesStaging(b *fixture) {
 	share := b.share("photos")
 	snap, got := b.replicate(share, btrfs.UUID{})
 	b.noError("leave staging", b.to.LeaveStaging("crashed-7"))

@@ -7,12 +7,11 @@ import (
 	"strings"
 )
 
-// diffLines bounds what Diff prints: enough to see the pattern of a fault.
+// diffLines limits the output of Diff to enough lines to show a pattern.
 const diffLines = 20
 
-// Tree is what Digest found below one directory: a line of text per path, in
-// the order of the walk. The zero value is a tree without even a root. A Tree
-// is immutable and safe for concurrent use.
+// Tree is the result of Digest: one line of text per path, in walk order. The zero value is empty
+// and has no root. A Tree is immutable and safe for concurrent use.
 type Tree struct {
 	entries []entry
 }
@@ -22,10 +21,10 @@ type entry struct {
 	line string // everything Digest compares, the quoted path first
 }
 
-// Len is the number of paths, the root included.
+// Len returns the number of paths, including the root.
 func (t Tree) Len() int { return len(t.entries) }
 
-// Sum is the SHA-256 of all lines, in hex: equal for equal trees only.
+// Sum returns the hex SHA-256 of all lines. Only equal trees have equal sums.
 func (t Tree) Sum() string {
 	h := sha256.New()
 	for _, e := range t.entries {
@@ -34,7 +33,7 @@ func (t Tree) Sum() string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// String is the whole tree, a line per path.
+// String returns one line per path.
 func (t Tree) String() string {
 	var b strings.Builder
 	for _, e := range t.entries {
@@ -51,9 +50,8 @@ func (t Tree) byPath() map[string]string {
 	return lines
 }
 
-// Diff says how b differs from a: "-" before lines of a, "+" before lines of b,
-// the two of one path together. It prints the first 20 differing lines and
-// counts the others; it is empty when the trees are equal.
+// Diff returns the differing lines, grouped by path and prefixed with "-" for a and "+" for b. It
+// shows the first 20 and counts the rest. It returns "" if the trees are equal.
 func Diff(a, b Tree) string {
 	lines := differing(a, b)
 	if len(lines) <= diffLines {

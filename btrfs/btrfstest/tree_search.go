@@ -12,21 +12,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// fileExtent is an item of a subvolume's tree: a piece of a file that lies in an
-// extent, or inline in the tree itself. All in bytes.
+// fileExtent is a decoded file extent item, regular or inline. Offsets and lengths are in bytes.
 type fileExtent struct {
 	inode   uint64
-	inline  bool   // the rest is not known
-	logical uint64 // where it begins in the file
+	inline  bool   // if set, the fields below are unknown
+	logical uint64 // offset in the file
 	length  uint64
-	disk    uint64 // where the extent begins
-	offset  uint64 // into the extent, before compression
+	disk    uint64 // disk address of the extent
+	offset  uint64 // offset in the uncompressed extent
 }
 
 // searchArgs is struct btrfs_ioctl_search_args_v2 of linux/btrfs.h with a buffer
 // that holds the largest item there can be.
 type searchArgs struct {
-	tree                   uint64 // 0: the subvolume asked
+	tree                   uint64 // 0 selects the subvolume of the file descriptor
 	minID, maxID           uint64
 	minOffset, maxOffset   uint64
 	minTransID, maxTransID uint64
@@ -40,14 +39,15 @@ type searchArgs struct {
 
 const iocTreeSearchV2 = 0xc0709411 // _IOWR(0x94, 17, struct btrfs_ioctl_search_args_v2)
 
-// The kernel's size, or it does not compile.
+// Compile-time check that the size matches the kernel's.
 var _ = [1]struct{}{}[unsafe.Offsetof(searchArgs{}.buf)-112]
 
-// fileExtents yields the written and the inline extents of the subvolume that root
-// is open on, in order of inode and place in the file. A symbolic link has one, too.
+// fileExtents yields the regular and inline extents of root's subvolume, sorted by inode and file
+// offset. Symlinks have an inline extent too.
 func fileExtents(root *os.File) iter.Seq2[fileExtent, error] {
 	return func(yield func(fileExtent, error) bool) {
-		args := &searchArgs{maxID: math.MaxUint64, maxOffset: math.MaxUint64, maxTransID: math.MaxUint64, maxKind: math.MaxUint8}
+		args := &searchArgs{maxID: math.MaxUint64, maxOffset: math.MaxUint64, maxTransID: math.MaxUint64,
+			maxKind: math.MaxUint8}
 		for {
 			args.items, args.size = math.MaxUint32, uint64(len(args.buf))
 			_, _, errno := unix.Syscall(unix.SYS_IOCTL, root.Fd(), iocTreeSearchV2, uintptr(unsafe.Pointer(args)))
@@ -63,8 +63,8 @@ func fileExtents(root *os.File) iter.Seq2[fileExtent, error] {
 	}
 }
 
-// each yields the extents of one answer and moves on behind it. It is false once
-// yield was, or there is no more.
+// each yields the extents of one search result and advances the search key past them. It reports
+// whether the search should continue.
 func (a *searchArgs) each(yield func(fileExtent, error) bool) bool {
 	// struct btrfs_ioctl_search_header: transaction, id, offset, kind, length.
 	const header, typeExtentData = 32, 108
@@ -86,12 +86,12 @@ func (a *searchArgs) each(yield func(fileExtent, error) bool) bool {
 	return a.minOffset != 0
 }
 
-// decodeExtent reads struct btrfs_file_extent_item of linux/btrfs_tree.h; has is
-// false for a hole and for what is preallocated, which have no data.
+// decodeExtent decodes struct btrfs_file_extent_item from linux/btrfs_tree.h. has is false for
+// holes and preallocated extents, which contain no data.
 func decodeExtent(inode, logical uint64, item []byte) (e fileExtent, has bool, err error) {
 	const typeAt, typeInline, typeRegular, size = 20, 0, 1, 53
 	if len(item) <= typeAt {
-		return fileExtent{}, false, errors.New("the kernel returned a cut item")
+		return fileExtent{}, false, errors.New("the kernel returned a truncated item")
 	}
 	if item[typeAt] == typeInline {
 		return fileExtent{inode: inode, inline: true}, true, nil

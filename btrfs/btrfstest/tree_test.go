@@ -15,7 +15,7 @@ func treeOf(lines ...string) Tree {
 	return t
 }
 
-func TestDiffNamesWhatChangedWhatIsMissingAndWhatIsNew(t *testing.T) {
+func TestDiff_ChangedRemovedAdded(t *testing.T) {
 	a := treeOf(". d", "changed 1", "gone x", "same y")
 	b := treeOf(". d", "changed 2", "new z", "same y")
 	want := "- changed 1\n+ changed 2\n- gone x\n+ new z\n"
@@ -23,18 +23,18 @@ func TestDiffNamesWhatChangedWhatIsMissingAndWhatIsNew(t *testing.T) {
 		t.Errorf("Diff:\n%swant:\n%s", got, want)
 	}
 	if a.Sum() == b.Sum() {
-		t.Error("different trees have one sum")
+		t.Error("different trees have the same sum")
 	}
 }
 
-func TestDiffOfEqualTreesIsEmpty(t *testing.T) {
+func TestDiff_EqualTrees(t *testing.T) {
 	a, b := treeOf(". d", "x 1"), treeOf(". d", "x 1")
 	if Diff(a, b) != "" || a.Sum() != b.Sum() {
 		t.Errorf("equal trees differ: %s", Diff(a, b))
 	}
 }
 
-func TestDiffIsBounded(t *testing.T) {
+func TestDiff_LimitsOutput(t *testing.T) {
 	var lines []string
 	for i := range 100 {
 		lines = append(lines, fmt.Sprintf("f%d x", i))
