@@ -36,7 +36,11 @@ func datasets(scale float64, tree string) []dataset {
 		},
 		{name: "small", description: fmt.Sprintf("%d files of 1 to 16 KiB", files), version: 1, fill: small},
 		{name: "tree", description: ofTree, version: 1, fill: copies},
-		{name: "tree-zstd", description: ofTree + ", compress=zstd on both sides, version 2 with compressed extents", mount: "compress=zstd", version: 2, compressed: true, fill: copies},
+		{
+			name:        "tree-zstd",
+			description: ofTree + ", compress=zstd on both sides, version 2 with compressed extents",
+			mount:       "compress=zstd", version: 2, compressed: true, fill: copies,
+		},
 		{name: "small-1%", description: "increment: small" + changed, version: 1, fill: small, change: changeSome},
 		{name: "tree-1%", description: "increment: tree" + changed, version: 1, fill: copies, change: changeSome},
 	}
