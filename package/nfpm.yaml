@@ -7,8 +7,8 @@ section: admin
 maintainer: The btrmesh authors
 description: |
   Replication of btrfs shares between NAS appliances.
-  Keeps read-only, always complete copies of btrfs subvolumes on other machines,
-  at a frequency in seconds. Needs Linux 6.1 or newer with btrfs.
+  Keeps read-only snapshots of btrfs subvolumes on other machines and reports
+  whether each has a current copy. Needs Linux 6.1 or newer with btrfs.
 license: Apache-2.0
 recommends: [btrfs-progs]
 
@@ -27,6 +27,8 @@ contents:
   - {src: "${FILES}/zsh", dst: /usr/share/zsh/vendor-completions/_btrmesh, packager: deb, expand: true, file_info: {mode: 0644}}
   - {src: "${FILES}/zsh", dst: /usr/share/zsh/site-functions/_btrmesh, packager: rpm, expand: true, file_info: {mode: 0644}}
   - {src: package/hooks/before-snapshot-postgres, dst: /usr/share/doc/btrmesh/hooks/before-snapshot-postgres, file_info: {mode: 0755}}
+  - {src: README.md, dst: /usr/share/doc/btrmesh/README.md, file_info: {mode: 0644}}
+  - {src: docs/, dst: /usr/share/doc/btrmesh/docs/, file_info: {mode: 0644}}
   - {src: LICENSE, dst: /usr/share/doc/btrmesh/copyright, file_info: {mode: 0644}}
 
 scripts:
