@@ -69,7 +69,7 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 		}
 		b.volume.spoils(func(dir string) error { return os.RemoveAll(filepath.Join(dir, "dir")) })
 		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil ||
-			!slices.Equal(o.Error.Facts, []string{"dir: missing here"}) {
+			!slices.Equal(o.Error.Facts, []string{"dir: missing on the target"}) {
 			t.Errorf("compared without a directory: %v", o.Error)
 		}
 		if got := b.told(control.EventsRequest{Types: "replica"}); !slices.Equal(got, []string{

@@ -64,7 +64,7 @@ func TestVerify_PagesThroughReleasedSource(t *testing.T) {
 	a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "86400")
 	a.must("task", "run", "photos-nas-b", "--wait")
 	btrfstest.Corrupt(t, b.pool, []byte(text))
-	b.refuses(1, "last: cannot be read here", "replica", "verify", "photos@nas-a", "--deep")
+	b.refuses(1, "last: cannot be read on the target", "replica", "verify", "photos@nas-a", "--deep")
 }
 
 func TestQuota_CountsDataOfPrunedStreams(t *testing.T) {

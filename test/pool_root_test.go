@@ -248,7 +248,7 @@ func (u *removablePool) wantPartOfThePoolRefused() {
 	u.shell("btrfs subvolume create " + u.b.mount + "/vm")
 	u.whenIdle("umount")
 	u.shell("mount -o subvol=vm " + u.disk.device + " " + u.b.mount)
-	u.wantAbsent("only another part of its file system is mounted")
+	u.wantAbsent("a different subvolume is mounted")
 	u.whenIdle("umount")
 	u.shell("mount " + u.disk.device + " " + u.b.mount)
 	u.wantState(control.PoolOpen, "")
@@ -268,7 +268,7 @@ func TestPool_DiscoveryIgnoresMountedShare(t *testing.T) {
 	a.start()
 	top := t.TempDir()
 	_, stderr, _ := a.run("pool", "list")
-	_, hint, ok := strings.Cut(stderr, "only a part of the btrfs first is mounted there, such as a share; to make it one: sudo ")
+	_, hint, ok := strings.Cut(stderr, "only part of the btrfs first is mounted there, such as a share; to make it one: sudo ")
 	if !ok {
 		t.Fatalf("pool list printed:\n%s", stderr)
 	}

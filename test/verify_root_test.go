@@ -30,10 +30,10 @@ func TestVerify_DetectsCorruptionOnEitherSide(t *testing.T) {
 		t.Errorf("verify --deep printed: %s", out)
 	}
 	btrfstest.Corrupt(t, b.pool, []byte("on the disk of the target "))
-	b.refuses(1, "there: cannot be read here", "replica", "verify", "photos@nas-a", "--deep")
+	b.refuses(1, "there: cannot be read on the target", "replica", "verify", "photos@nas-a", "--deep")
 	b.refuses(1, "on this appliance", "replica", "verify", "photos@nas-a", "--deep")
 	btrfstest.Corrupt(t, a.pool, []byte("on the disk of the source "))
-	b.refuses(1, "here: cannot be read there", "replica", "verify", "photos@nas-a", "--deep")
+	b.refuses(1, "here: cannot be read on the source", "replica", "verify", "photos@nas-a", "--deep")
 	if out, _, code := b.run("status", "--check"); code != 11 ||
 		!strings.Contains(out, "photos@nas-a on nas-b:tank is damaged") {
 		t.Errorf("status: exit %d: %s", code, out)

@@ -14,7 +14,7 @@ import (
 // checkState reports damage on the read-only fake and success otherwise.
 func (f *fake) checkState(context.Context, control.None) (control.StateCheck, error) {
 	if f.access == control.Read {
-		found := errors.New("state /var/lib/btrmesh/state is damaged: 000003.sst: a checksum differs")
+		found := errors.New("state /var/lib/btrmesh/state is damaged: 000003.sst: checksum mismatch")
 		return control.StateCheck{}, control.Fail(control.CodeStateDamaged, "appliance", "nas-a", "found", found)
 	}
 	return control.StateCheck{Entries: 1234, Bytes: 3 * mib}, nil
