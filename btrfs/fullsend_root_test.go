@@ -84,7 +84,7 @@ func corrupt(t *testing.T, p *btrfs.Pool, image string, e btrfstest.Extent) {
 	at := onDevice(t, p, e.Physical)
 	f, err := os.OpenFile(image, os.O_RDWR, 0)
 	must(t, err)
-	_, err = f.WriteAt([]byte("spoilt"), at+100)
+	_, err = f.WriteAt([]byte("broken"), at+100)
 	must(t, errors.Join(err, f.Sync(), f.Close()))
 }
 

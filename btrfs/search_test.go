@@ -9,7 +9,11 @@ import (
 
 func TestKey_Order(t *testing.T) {
 	sorted := []key{
-		{1, 0, 0}, {1, 0, math.MaxUint64}, {1, 1, 0}, {1, 255, math.MaxUint64}, {2, 0, 0},
+		{1, 0, 0},
+		{1, 0, math.MaxUint64},
+		{1, 1, 0},
+		{1, 255, math.MaxUint64},
+		{2, 0, 0},
 		{math.MaxUint64, 255, math.MaxUint64},
 	}
 	for i, a := range sorted {

@@ -35,7 +35,7 @@ func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
 		"/v1/tasks/{task}/conflicts":    control.Change,
 		"/v1/replicas/{replica}/verify": control.Read,
 	}
-	voyage(t, 1, func(f *fleet) {
+	withUncheckedCluster(t, 1, func(f *cluster) {
 		for _, route := range routes {
 			method, path := route[1], route[2]
 			for _, role := range []control.Access{control.NoAccess, control.Read, control.Change} {
@@ -53,14 +53,14 @@ func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
 }
 
 func TestAccess_ReadOnlyVerify(t *testing.T) {
-	pairWithTask(t, 3600, func(f *fleet, _, b *member, _ string) {
+	pairWithTask(t, 3600, func(f *cluster, _, b *member, _ string) {
 		const verify = "/v1/replicas/photos@nas-a/verify"
 		for _, body := range []string{`{"cancel":true}`, `{"deep":true,"restored":true}`} {
 			if got := b.request(control.Read, "POST", verify, body).Code; got != http.StatusForbidden {
 				f.t.Errorf("%s: status %d", body, got)
 			}
 		}
-		b.volume.spoils(overwrite("secret"))
+		b.volume.corruptReads(overwrite("secret"))
 		for role, wantName := range map[control.Access]bool{control.Read: false, control.Change: true} {
 			out := b.request(role, "POST", verify, `{"deep":true}`).Body.String()
 			if !strings.Contains(out, control.CodeReplicaDamaged) || strings.Contains(out, "secret") != wantName {

@@ -11,9 +11,9 @@ import (
 )
 
 func (m *member) findDamage() {
-	m.volume.spoils(overwrite("one"))
+	m.volume.corruptReads(overwrite("one"))
 	m.verify(control.VerifyReplica{Deep: true})
-	m.volume.spoils(nil)
+	m.volume.corruptReads(nil)
 }
 
 func (m *member) wantFirstHint(want string) {
@@ -25,7 +25,7 @@ func (m *member) wantFirstHint(want string) {
 }
 
 func TestDamage_SurvivesAnUnchangedRun(t *testing.T) {
-	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(_ *cluster, a, b *member, task string) {
 		b.findDamage()
 		a.edit(control.EditTask{Task: task, Set: []byte(`{"keep_target":"last=2"}`)})
 		a.trigger(task, false)
@@ -36,7 +36,7 @@ func TestDamage_SurvivesAnUnchangedRun(t *testing.T) {
 }
 
 func TestDamage_OldSnapshotStaysMarkedAfterFullRun(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
 		b.findDamage()
 		a.trigger(task, true)
 		wantProtection("safe", a, b)
@@ -50,7 +50,7 @@ func TestDamage_OldSnapshotStaysMarkedAfterFullRun(t *testing.T) {
 }
 
 func TestDamage_SourceKeepsLastGoodCopyOfEarlierShare(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
 		before, err := a.fake.Snapshots(a.ctx())
 		a.check(err)
 		b.findDamage()
@@ -68,7 +68,7 @@ func TestDamage_SourceKeepsLastGoodCopyOfEarlierShare(t *testing.T) {
 }
 
 func TestPromotion_SurvivesRollbackOnSource(t *testing.T) {
-	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(_ *cluster, a, b *member, task string) {
 		b.promote("photos@nas-a")
 		a.check(a.fake.RenameShare("photos", "old"))
 		a.check(a.fake.CloneSubvolume("old", "photos"))
@@ -78,7 +78,7 @@ func TestPromotion_SurvivesRollbackOnSource(t *testing.T) {
 }
 
 func TestPromotion_UndoingItEndsTheBackoff(t *testing.T) {
-	pairWithTask(t, daily, func(_ *fleet, a, b *member, _ string) {
+	pairWithTask(t, daily, func(_ *cluster, a, b *member, _ string) {
 		b.promote("photos@nas-a")
 		wantProtection("no_copy no_copy", a)
 		time.Sleep(time.Second)
@@ -91,11 +91,11 @@ func TestPromotion_UndoingItEndsTheBackoff(t *testing.T) {
 }
 
 func TestRestore_FailureLeavesNoTaskDespiteGrant(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
 		allow(f.t, a, control.AllowPool{Appliance: b.name})
 		a.replaceDisk()
 		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpSend, Err: syscall.EIO})
-		wantCode(f.t, a.back(control.RestoreTask{Task: task, As: "photos"}), control.CodeRunFailed)
+		wantCode(f.t, a.restoreFromTask(control.RestoreTask{Task: task, As: "photos"}), control.CodeRunFailed)
 		time.Sleep(time.Minute)
 		if tasks, replicas := b.overview().Send, a.overview().Receive; len(tasks)+len(replicas) > 0 {
 			f.t.Errorf("the restore left %+v and %+v", tasks, replicas)
@@ -104,7 +104,7 @@ func TestRestore_FailureLeavesNoTaskDespiteGrant(t *testing.T) {
 }
 
 func TestRetention_UnrelatedCloneIsNoFailback(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
 		a.edit(control.EditTask{Task: task, Set: []byte(`{"keep_target":"last=1"}`)})
 		a.handOver(task)
 		a.fake.HideShare("photos")
@@ -118,7 +118,7 @@ func TestRetention_UnrelatedCloneIsNoFailback(t *testing.T) {
 }
 
 func TestProtection_ResendIsRequestedAgainAfterEnable(t *testing.T) {
-	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(_ *cluster, a, b *member, task string) {
 		b.eraseReplicas()
 		a.fake.Inject(fault(btrfstest.OpSend))
 		wantProtection("no_copy", a, a)
@@ -126,12 +126,12 @@ func TestProtection_ResendIsRequestedAgainAfterEnable(t *testing.T) {
 		_, err := a.EnableTask(a.ctx(), control.TaskRequest{Task: task})
 		a.check(err)
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestDamage_RollbackDoesNotBuildOnIt(t *testing.T) {
-	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(_ *cluster, a, b *member, task string) {
 		before, err := a.fake.Snapshots(a.ctx())
 		a.check(err)
 		b.findDamage()
@@ -144,7 +144,7 @@ func TestDamage_RollbackDoesNotBuildOnIt(t *testing.T) {
 }
 
 func TestRun_FullRequestedDuringIncrementalRun(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
 		b.volume.slowCommits(5 * time.Second)
 		a.write("photos", map[string]string{"one": "changed"})
 		a.trigger(task, false)
@@ -157,7 +157,7 @@ func TestRun_FullRequestedDuringIncrementalRun(t *testing.T) {
 }
 
 func TestTakeBack_TargetLost(t *testing.T) {
-	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(_ *cluster, a, b *member, task string) {
 		a.handOver(task)
 		b.halt()
 		a.removeAs(control.RemoveAppliance{Appliance: b.name, Lost: true})
@@ -168,7 +168,7 @@ func TestTakeBack_TargetLost(t *testing.T) {
 }
 
 func TestHint_DeletedShareNamesWhatRemains(t *testing.T) {
-	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(_ *cluster, a, b *member, task string) {
 		a.switchService(false)
 		a.fake.HideShare("photos")
 		a.wantFirstHint("task restore " + task + " --as photos")
@@ -184,7 +184,7 @@ func TestHint_DeletedShareNamesWhatRemains(t *testing.T) {
 }
 
 func TestHint_DamagedReplicaWithoutTask(t *testing.T) {
-	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(_ *cluster, a, b *member, task string) {
 		b.findDamage()
 		stop(a, task)
 		b.wantFirstHint("replica snapshots photos@nas-a")

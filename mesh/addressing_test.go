@@ -11,36 +11,36 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// healing is the time allowed for recovery from a network fault.
-const healing = time.Minute
+// recoveryTimeout is the time allowed for recovery from a network fault.
+const recoveryTimeout = time.Minute
 
 func TestAddress_MovedApplianceIsFound(t *testing.T) {
-	crewed(t, 4, func(f *fleet) {
+	withMesh(t, 4, func(f *cluster) {
 		t := f.t
-		moved, rest := f.nodes[2], f.but(f.nodes[2])
+		moved, rest := f.nodes[2], f.except(f.nodes[2])
 		allow(t, moved, control.AllowPool{Appliance: "nas-d"})
 		d := f.nodes[3]
 		d.newShare("photos", map[string]string{"one": "1"})
 		d.add("photos", moved, 60)
 		time.Sleep(5 * time.Second)
 		moved.halt()
-		moved.conn = f.berth(9, 77)
+		moved.conn = f.newSocket(9, 77)
 		moved.start()
-		f.wantSeen(healing, control.Online, rest, []*member{moved})
-		f.wantSeen(healing, control.Online, []*member{moved}, rest)
+		f.wantSeen(recoveryTimeout, control.Online, rest, []*member{moved})
+		f.wantSeen(recoveryTimeout, control.Online, []*member{moved}, rest)
 		d.write("photos", map[string]string{"one": "changed"})
 		time.Sleep(2 * time.Minute)
-		moved.holds(d, "photos")
+		moved.wantReplicaOf(d, "photos")
 		for _, m := range rest {
-			if got := m.showing(moved).Address; got != "10.0.9.77" {
+			if got := m.applianceDetails(moved).Address; got != "10.0.9.77" {
 				t.Errorf("%s shows nas-c at %s", m.name, got)
 			}
 		}
 	})
 }
 
-// showing returns the details that m reports for other.
-func (m *member) showing(other *member) control.Appliance {
+// applianceDetails returns the details that m reports for other.
+func (m *member) applianceDetails(other *member) control.Appliance {
 	m.t.Helper()
 	shown, err := m.ShowAppliance(m.ctx(), control.ApplianceRequest{Appliance: other.name})
 	if err != nil {
@@ -50,33 +50,33 @@ func (m *member) showing(other *member) control.Appliance {
 }
 
 func TestAddress_MovedAppliancesReconnectThroughUnmovedPeer(t *testing.T) {
-	crewed(t, 4, func(f *fleet) {
+	withMesh(t, 4, func(f *cluster) {
 		moved := f.nodes[1:]
 		for _, m := range moved {
 			m.halt()
 		}
 		for i, m := range moved {
-			m.conn = f.berth(9, 1+i)
+			m.conn = f.newSocket(9, 1+i)
 			m.start()
 		}
-		f.wantSeen(healing, control.Online, f.nodes, f.nodes)
+		f.wantSeen(recoveryTimeout, control.Online, f.nodes, f.nodes)
 	})
 }
 
-// silentUntilAsked prevents m from dialling out. It drops m's packets to any peer that has not sent to m
+// blockOutbound prevents m from dialling out. It drops m's packets to any peer that has not sent to m
 // in the last minute.
-func (f *fleet) silentUntilAsked(m *member) {
-	f.lose(gate(m.gets, m.sent, m.far))
+func (f *cluster) blockOutbound(m *member) {
+	f.dropPackets(gate(m.gets, m.sent, m.remoteAddr))
 }
 
 // behindNAT lets m only dial out. It drops packets from any peer that m has not sent to in the last
 // minute.
-func (f *fleet) behindNAT(m *member) {
-	f.lose(gate(m.sent, m.gets, m.far))
+func (f *cluster) behindNAT(m *member) {
+	f.dropPackets(gate(m.sent, m.gets, m.remoteAddr))
 }
 
-// far returns the remote address of a packet that m sends or receives.
-func (m *member) far(p simnet.Packet) string {
+// remoteAddr returns the remote address of a packet that m sends or receives.
+func (m *member) remoteAddr(p simnet.Packet) string {
 	if m.gets(p) {
 		return p.From.String()
 	}
@@ -100,17 +100,17 @@ func gate(opening, held func(simnet.Packet) bool, far func(simnet.Packet) string
 }
 
 func TestAddress_ManualAddressReachesPeerWithWrongAnnouncement(t *testing.T) {
-	sail(t, 3, func(f *fleet) {
+	withCluster(t, 3, func(f *cluster) {
 		t := f.t
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
 		b.halt()
 		b.listen = "10.0.200.200:7945" // a private address behind a router
 		b.start()
 		a.admit(b)
-		f.silentUntilAsked(b)
+		f.blockOutbound(b)
 		a.admit(c)
-		f.wantCrew(2*time.Second, []*member{a, c}, a, b, c)
-		time.Sleep(healing)
+		f.wantMembers(2*time.Second, []*member{a, c}, a, b, c)
+		time.Sleep(recoveryTimeout)
 		_, err := c.Ping(c.ctx(), control.ApplianceRequest{Appliance: "nas-b"})
 		wantCode(t, err, control.CodePeerUnreachable)
 		added, err := c.ChangeAddress(c.ctx(), control.ChangeAddress{Appliance: "nas-b", Address: "10.0.0.2"})
@@ -121,7 +121,7 @@ func TestAddress_ManualAddressReachesPeerWithWrongAnnouncement(t *testing.T) {
 			t.Errorf("ping after adding the address: %v", err)
 		}
 		f.wantSeen(10*time.Second, control.Online, []*member{c}, []*member{b})
-		if got := c.showing(b).Addresses; len(got) < 2 ||
+		if got := c.applianceDetails(b).Addresses; len(got) < 2 ||
 			!slices.ContainsFunc(got, func(a control.Address) bool { return a.Address == "10.0.200.200:7945" }) {
 			t.Errorf("addresses of nas-b: %+v", got)
 		}
@@ -136,12 +136,12 @@ func TestAddress_ManualAddressReachesPeerWithWrongAnnouncement(t *testing.T) {
 
 // The moved appliance can announce its new address only through a third member.
 func TestPing_TriesAddressesLearnedInFlight(t *testing.T) {
-	crewed(t, 3, func(f *fleet) {
+	withMesh(t, 3, func(f *cluster) {
 		moved, c := f.nodes[1], f.nodes[2]
 		moved.halt()
-		moved.conn = f.berth(9, 77)
-		unasked := gate(moved.gets, moved.sent, moved.far)
-		f.lose(func(p simnet.Packet) bool { return unasked(p) && c.gets(p) })
+		moved.conn = f.newSocket(9, 77)
+		unasked := gate(moved.gets, moved.sent, moved.remoteAddr)
+		f.dropPackets(func(p simnet.Packet) bool { return unasked(p) && c.gets(p) })
 		pinged := make(chan error, 1)
 		go func() {
 			_, err := c.Ping(c.ctx(), control.ApplianceRequest{Appliance: "nas-b"})
@@ -157,8 +157,8 @@ func TestPing_TriesAddressesLearnedInFlight(t *testing.T) {
 
 // No peer can dial nas-b, so nas-b must open every connection.
 func TestNAT_ApplianceSendsAndReceives(t *testing.T) {
-	unraced(t)
-	crewed(t, 3, func(f *fleet) {
+	skipIfRace(t)
+	withMesh(t, 3, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
 		allow(t, a, control.AllowPool{Appliance: "nas-b"})
@@ -166,20 +166,20 @@ func TestNAT_ApplianceSendsAndReceives(t *testing.T) {
 		a.newShare("photos", map[string]string{"one": "1"})
 		b.newShare("films", map[string]string{"one": "1"})
 		f.behindNAT(b)
-		time.Sleep(healing)
+		time.Sleep(recoveryTimeout)
 		a.add("photos", b, 60)
 		b.add("films", a, 60)
 		time.Sleep(5 * time.Second)
-		b.holds(a, "photos")
-		a.holds(b, "films")
+		b.wantReplicaOf(a, "photos")
+		a.wantReplicaOf(b, "films")
 		for _, m := range []*member{a, b} {
 			m.restart()
-			f.wantSeen(healing, control.Online, f.nodes, f.nodes)
+			f.wantSeen(recoveryTimeout, control.Online, f.nodes, f.nodes)
 			a.write("photos", map[string]string{"one": m.name})
 			b.write("films", map[string]string{"one": m.name})
 			time.Sleep(2 * time.Minute)
-			b.holds(a, "photos")
-			a.holds(b, "films")
+			b.wantReplicaOf(a, "photos")
+			a.wantReplicaOf(b, "films")
 		}
 	})
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestCancelTask_CancelsOnBothSides(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
+	halfSent(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		change, err := a.CancelTask(a.ctx(), control.CancelTask{Task: task})
 		if err != nil || change.Run != 1 || !change.Cancelled {
@@ -17,16 +17,16 @@ func TestCancelTask_CancelsOnBothSides(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		a.wantHistory(task, "1 full cancelled")
 		b.wantReceived("photos@nas-a", "1 full cancelled")
-		mended(t, a, b)
+		wantRecovered(t, a, b)
 	})
 }
 
 func TestCancelTask_DoesNotRetryEarly(t *testing.T) {
-	halfSent(t, 600, func(f *fleet, a, b *member, task string) {
+	halfSent(t, 600, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		f.cut(a, b)
 		time.Sleep(40 * time.Second)
-		f.lose(nil)
+		f.dropPackets(nil)
 		a.untilRunning(task)
 		if _, err := a.CancelTask(a.ctx(), control.CancelTask{Task: task}); err != nil {
 			t.Fatal(err)
@@ -37,12 +37,12 @@ func TestCancelTask_DoesNotRetryEarly(t *testing.T) {
 			t.Errorf("the task restarted early: %q", got)
 		}
 		a.trigger(task, false) // resolves the open runs
-		mended(t, a, b)
+		wantRecovered(t, a, b)
 	})
 }
 
 func TestCancelTask_FailsWhenIdle(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, _ *member, task string) {
+	withPair(t, 60, func(f *cluster, a, _ *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		_, err := a.CancelTask(a.ctx(), control.CancelTask{Task: task})
@@ -51,7 +51,7 @@ func TestCancelTask_FailsWhenIdle(t *testing.T) {
 }
 
 func TestDisableTask_FinishesCurrentRun(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
+	halfSent(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		change, err := a.DisableTask(a.ctx(), control.DisableTask{Task: task})
 		if err != nil || change.Run != 1 || change.Cancelled {
@@ -71,12 +71,12 @@ func TestDisableTask_FinishesCurrentRun(t *testing.T) {
 		}
 		time.Sleep(2 * time.Second)
 		a.wantHistory(task, "1 full ok", "2 incremental ok")
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestDisableTask_NowCancelsRun(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
+	halfSent(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		change, err := a.DisableTask(a.ctx(), control.DisableTask{Task: task, Now: true})
 		if err != nil || change.Run != 1 || !change.Cancelled {
@@ -94,7 +94,7 @@ func TestDisableTask_NowCancelsRun(t *testing.T) {
 func TestRunTask_IncludesChangesBeforeRequest(t *testing.T) {
 	for name, cancel := range map[string]bool{"during a run": false, "after a cancelled run": true} {
 		t.Run(name, func(t *testing.T) {
-			halfSent(t, 600, func(f *fleet, a, b *member, task string) {
+			halfSent(t, 600, func(f *cluster, a, b *member, task string) {
 				if cancel {
 					if _, err := a.CancelTask(a.ctx(), control.CancelTask{Task: task}); err != nil {
 						f.t.Fatal(err)
@@ -107,7 +107,7 @@ func TestRunTask_IncludesChangesBeforeRequest(t *testing.T) {
 					f.t.Errorf("run: %+v, %v", started, err)
 				}
 				time.Sleep(30 * time.Second)
-				b.holds(a, "photos")
+				b.wantReplicaOf(a, "photos")
 				if before, last := a.history(task)[0], a.last(task); last.AsOf.Before(started.AskedAt) {
 					f.t.Errorf("asked at %s: %+v, %+v", started.AskedAt, before, last)
 				}
@@ -117,8 +117,8 @@ func TestRunTask_IncludesChangesBeforeRequest(t *testing.T) {
 }
 
 func TestServiceOff_FinishesCurrentRun(t *testing.T) {
-	unraced(t)
-	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
+	skipIfRace(t)
+	halfSent(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		change, err := a.Service(a.ctx(), control.SetService{On: false})
 		if err != nil || change.RunningRuns != 1 || change.CancelledRuns != 0 {
@@ -138,12 +138,12 @@ func TestServiceOff_FinishesCurrentRun(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		a.wantHistory(task, "1 full ok", "2 incremental ok")
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestServiceOff_NowOnSourceCancelsRun(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, _ *member, task string) {
+	halfSent(t, 60, func(f *cluster, a, _ *member, task string) {
 		t := f.t
 		change, err := a.Service(a.ctx(), control.SetService{On: false, Now: true})
 		if err != nil || change.CancelledRuns != 1 {
@@ -155,7 +155,7 @@ func TestServiceOff_NowOnSourceCancelsRun(t *testing.T) {
 }
 
 func TestServiceOff_NowOnTargetCancelsRun(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
+	halfSent(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		change, err := b.Service(b.ctx(), control.SetService{On: false, Now: true})
 		if err != nil || change.CancelledRuns != 1 {
@@ -168,12 +168,12 @@ func TestServiceOff_NowOnTargetCancelsRun(t *testing.T) {
 		if _, err := b.Service(b.ctx(), control.SetService{On: true}); err != nil {
 			t.Fatal(err)
 		}
-		mended(t, a, b)
+		wantRecovered(t, a, b)
 	})
 }
 
 func TestDisableTask_ReleasesSnapshots(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		off, err := a.DisableTask(a.ctx(), control.DisableTask{Task: task, Release: true})
@@ -190,13 +190,13 @@ func TestDisableTask_ReleasesSnapshots(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 // The share is deleted and its target is lost, so the local snapshot is the only copy.
 func TestDisableTask_KeepsOnlyCopy(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.removeAs(control.RemoveAppliance{Appliance: b.name, Lost: true})

@@ -22,13 +22,13 @@ type checkpoints struct {
 	*btrfstest.Fake
 	most int64 // maximum checkpoint offset in bytes; 0 disables checkpoints
 
-	mu     sync.Mutex
-	begun  map[btrfs.UUID]beginning // by snapshot
-	goneOn int                      // number of resumed receives
+	mu          sync.Mutex
+	begun       map[btrfs.UUID]streamPrefix // by snapshot
+	resumeCount int                         // number of resumed receives
 }
 
-// beginning is the applied prefix of an interrupted stream.
-type beginning struct {
+// streamPrefix is the applied prefix of an interrupted stream.
+type streamPrefix struct {
 	receive.Checkpoint
 	stream []byte
 	of     [2]string // source and share
@@ -45,8 +45,8 @@ func (c *checkpoints) Checkpoints(_ context.Context, source, share string) (all 
 	return all, nil
 }
 
-// spoil changes every checkpoint's fingerprint so that it no longer matches its stream.
-func (c *checkpoints) spoil() {
+// corrupt changes every checkpoint's fingerprint so that it no longer matches its stream.
+func (c *checkpoints) corrupt() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, b := range c.begun {
@@ -72,7 +72,7 @@ func (c *checkpoints) Receive(ctx context.Context, s receive.Spec, r io.Reader) 
 		r = io.MultiReader(bytes.NewReader(before), r)
 	}
 	c.mu.Lock()
-	maps.DeleteFunc(c.begun, func(_ btrfs.UUID, b beginning) bool { return b.of == [2]string{s.Source, s.Share} })
+	maps.DeleteFunc(c.begun, func(_ btrfs.UUID, b streamPrefix) bool { return b.of == [2]string{s.Source, s.Share} })
 	c.mu.Unlock()
 	got, err := c.Fake.Receive(ctx, s, io.TeeReader(r, &came))
 	got.StreamBytes, got.ResumedBytes = got.StreamBytes-skipped, s.From.Bytes
@@ -88,14 +88,14 @@ const streamHead = 17
 func (c *checkpoints) take(snapshot btrfs.UUID) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.goneOn++
+	c.resumeCount++
 	return c.begun[snapshot].stream
 }
 
 func (c *checkpoints) resumed() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.goneOn
+	return c.resumeCount
 }
 
 // keep saves a checkpoint for an interrupted stream.
@@ -115,22 +115,22 @@ func (c *checkpoints) keep(s receive.Spec, stream []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	of := receive.Identity{Snapshot: s.Snapshot, CTransID: s.CTransID, Parent: s.Parent}
-	c.begun[s.Snapshot] = beginning{
+	c.begun[s.Snapshot] = streamPrefix{
 		receive.Checkpoint{At: last, Identity: of}, stream[:last.Bytes], [2]string{s.Source, s.Share},
 	}
 }
 
-// cutTogether interrupts the first run to two targets at the same checkpoint, calls between, lets the
+// withInterruptedFanout interrupts the first run to two targets at the same checkpoint, calls between, lets the
 // runs resume and calls test.
-func cutTogether(t *testing.T, between func(to []*member), test func(a *member, to []*member, tasks []string)) {
+func withInterruptedFanout(t *testing.T, between func(to []*member), test func(a *member, to []*member, tasks []string)) {
 	t.Helper()
-	fanned(t, 2, 60, func(a *member) {
-		slowly(256 << 10)(a)
-		for _, m := range a.fleet.nodes {
+	withFanout(t, 2, 60, func(a *member) {
+		throttledShare(256 << 10)(a)
+		for _, m := range a.cluster.nodes {
 			m.volume.kept.most = 1 << 20
 		}
 		a.restart() // reopens the pool
-	}, func(_ *fleet, a *member, to []*member, tasks []string) {
+	}, func(_ *cluster, a *member, to []*member, tasks []string) {
 		time.Sleep(7 * time.Second)
 		a.switchService(false)
 		a.restart()
@@ -143,12 +143,12 @@ func cutTogether(t *testing.T, between func(to []*member), test func(a *member, 
 }
 
 func TestCheckpoint_RunsResumeTogether(t *testing.T) {
-	cutTogether(t, func([]*member) {}, func(a *member, to []*member, tasks []string) {
+	withInterruptedFanout(t, func([]*member) {}, func(a *member, to []*member, tasks []string) {
 		for i, m := range to {
-			m.holds(a, "photos")
+			m.wantReplicaOf(a, "photos")
 			second := a.run(state.Send, tasks[i], 2)
 			if m.volume.kept.resumed() != 1 || second.ResumedBytes == 0 ||
-				!slices.Equal(second.Together, butTask(tasks, tasks[i])) {
+				!slices.Equal(second.Together, withoutTask(tasks, tasks[i])) {
 				a.t.Errorf("the second run of %s: %+v", tasks[i], second)
 			}
 		}
@@ -159,15 +159,15 @@ func TestCheckpoint_RunsResumeTogether(t *testing.T) {
 }
 
 func TestCheckpoint_MismatchRestartsRun(t *testing.T) {
-	unraced(t)
-	cutTogether(t, func(to []*member) {
+	skipIfRace(t)
+	withInterruptedFanout(t, func(to []*member) {
 		for _, m := range to {
-			m.volume.kept.spoil()
+			m.volume.kept.corrupt()
 		}
 	}, func(a *member, to []*member, tasks []string) {
 		time.Sleep(time.Minute)
 		for i, m := range to {
-			m.holds(a, "photos")
+			m.wantReplicaOf(a, "photos")
 			if second := a.run(state.Send, tasks[i], 2); second.State != state.Done || second.ResumedBytes != 0 {
 				a.t.Errorf("run 2 of %s = %+v, want a success from the beginning", tasks[i], second)
 			}

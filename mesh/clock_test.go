@@ -13,10 +13,10 @@ const tenYears = 10 * 365 * 24 * time.Hour
 
 // The clock is far ahead when the invite is created and is corrected afterwards.
 func TestInvite_ClosesAfterClockCorrection(t *testing.T) {
-	sail(t, 1, func(f *fleet) {
+	withCluster(t, 1, func(f *cluster) {
 		a := f.nodes[0]
 		a.skew = tenYears
-		a.hand(control.CreateInvite{})
+		a.newInvite(control.CreateInvite{})
 		a.skew = 0
 		if a.members.Pairing() {
 			f.t.Error("pairing is still open after the clock was corrected")
@@ -25,7 +25,7 @@ func TestInvite_ClosesAfterClockCorrection(t *testing.T) {
 }
 
 func TestIdentify_AdoptsHostNameLater(t *testing.T) {
-	voyage(t, 1, func(f *fleet) {
+	withUncheckedCluster(t, 1, func(f *cluster) {
 		store, me := f.nodes[0].store, f.nodes[0].identity.ID()
 		for _, c := range []struct{ host, want string }{{"", "nas-a"}, {"tower", "tower"}, {"", "tower"}} {
 			if err := identify(store, "", me, c.host); err != nil {

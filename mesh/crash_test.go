@@ -9,15 +9,15 @@ import (
 )
 
 // halfSent calls test halfway through sending a first run of 2 MiB that takes 8 s.
-func halfSent(t *testing.T, every int64, test func(f *fleet, a, b *member, task string)) {
+func halfSent(t *testing.T, every int64, test func(f *cluster, a, b *member, task string)) {
 	t.Helper()
-	underWay(t, every, state.Sending, func(a, _ *member) { a.volume.slow(256 << 10) }, test)
+	withActiveRun(t, every, state.Sending, func(a, _ *member) { a.volume.slow(256 << 10) }, test)
 }
 
 // halfSentWith is like halfSent but first calls prepare on the target.
-func halfSentWith(t *testing.T, every int64, prepare func(b *member), test func(f *fleet, a, b *member, task string)) {
+func halfSentWith(t *testing.T, every int64, prepare func(b *member), test func(f *cluster, a, b *member, task string)) {
 	t.Helper()
-	underWay(t, every, state.Sending, func(a, b *member) {
+	withActiveRun(t, every, state.Sending, func(a, b *member) {
 		a.volume.slow(256 << 10)
 		prepare(b)
 	}, test)
@@ -27,19 +27,19 @@ func halfSentWith(t *testing.T, every int64, prepare func(b *member), test func(
 func checkpointed(b *member) { b.volume.kept.most = 1 << 20 }
 
 // allSent calls test when the first run is fully sent but only half applied.
-func allSent(t *testing.T, every int64, test func(f *fleet, a, b *member, task string)) {
+func allSent(t *testing.T, every int64, test func(f *cluster, a, b *member, task string)) {
 	t.Helper()
-	underWay(t, every, state.Committing, func(_, b *member) { b.volume.slow(256 << 10) }, test)
+	withActiveRun(t, every, state.Committing, func(_, b *member) { b.volume.slow(256 << 10) }, test)
 }
 
-func underWay(
-	t *testing.T, every int64, want state.RunState, slow func(a, b *member), test func(f *fleet, a, b *member, task string),
+func withActiveRun(
+	t *testing.T, every int64, want state.RunState, slow func(a, b *member), test func(f *cluster, a, b *member, task string),
 ) {
 	t.Helper()
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newBigShare("photos")
 		slow(a, b)
 		task := a.add("photos", b, every)
@@ -52,9 +52,9 @@ func underWay(
 	})
 }
 
-// mended waits up to two minutes for all open runs to resolve without operator action, then checks that
+// wantRecovered waits up to two minutes for all open runs to resolve without operator action, then checks that
 // b has exactly one, current snapshot of the share.
-func mended(t *testing.T, a, b *member) {
+func wantRecovered(t *testing.T, a, b *member) {
 	t.Helper()
 	for range 24 {
 		if len(b.committed(a, "photos")) > 0 && len(a.recorded().open)+len(b.recorded().open) == 0 {
@@ -63,7 +63,7 @@ func mended(t *testing.T, a, b *member) {
 		time.Sleep(5 * time.Second)
 	}
 	time.Sleep(time.Second)
-	b.holds(a, "photos")
+	b.wantReplicaOf(a, "photos")
 	if got := len(b.committed(a, "photos")); got != 1 {
 		t.Errorf("%d snapshots in the replica, want 1", got)
 	}
@@ -73,25 +73,25 @@ func theSource(a, _ *member) *member { return a }
 
 func theTarget(_, b *member) *member { return b }
 
-// mendedAfter calls happen during a run and checks that replication recovers.
-func mendedAfter(t *testing.T, every int64, happen func(a, b *member)) {
+// testRecovery calls happen during a run and checks that replication recovers.
+func testRecovery(t *testing.T, every int64, happen func(a, b *member)) {
 	t.Helper()
-	halfSent(t, every, func(f *fleet, a, b *member, _ string) {
+	halfSent(t, every, func(f *cluster, a, b *member, _ string) {
 		happen(a, b)
-		mended(f.t, a, b)
+		wantRecovered(f.t, a, b)
 	})
 }
 
-// crashed takes one side down for five seconds during a run. It checks that the run is recorded as
+// testCrashRecovery takes one side down for five seconds during a run. It checks that the run is recorded as
 // failed and that replication recovers.
-func crashed(t *testing.T, who func(a, b *member) *member) {
+func testCrashRecovery(t *testing.T, who func(a, b *member) *member) {
 	t.Helper()
-	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
+	halfSent(t, 60, func(f *cluster, a, b *member, task string) {
 		m := who(a, b)
 		m.crash()
 		time.Sleep(5 * time.Second)
 		m.start()
-		mended(f.t, a, b)
+		wantRecovered(f.t, a, b)
 		if got := a.history(task)[0]; got != "1 full failed" {
 			f.t.Errorf("first run: %s", got)
 		}
@@ -99,15 +99,15 @@ func crashed(t *testing.T, who func(a, b *member) *member) {
 }
 
 func TestCrash_TargetDuringRun(t *testing.T) {
-	crashed(t, theTarget)
+	testCrashRecovery(t, theTarget)
 }
 
 func TestCrash_SourceDuringRun(t *testing.T) {
-	crashed(t, theSource)
+	testCrashRecovery(t, theSource)
 }
 
 func TestCrash_BothSidesDuringRun(t *testing.T) {
-	mendedAfter(t, 60, func(a, b *member) {
+	testRecovery(t, 60, func(a, b *member) {
 		a.crash()
 		b.crash()
 		time.Sleep(5 * time.Second)
@@ -118,35 +118,35 @@ func TestCrash_BothSidesDuringRun(t *testing.T) {
 }
 
 func TestCrash_SourceRecoversBeforeNextInterval(t *testing.T) {
-	mendedAfter(t, 86400, func(a, _ *member) {
+	testRecovery(t, 86400, func(a, _ *member) {
 		a.crash()
 		a.start()
 	})
 }
 
 func TestCrash_TargetRecoversBeforeNextInterval(t *testing.T) {
-	mendedAfter(t, 86400, func(_, b *member) {
+	testRecovery(t, 86400, func(_, b *member) {
 		b.crash()
 		b.start()
 	})
 }
 
 func TestRestart_SourceRecoversBeforeNextInterval(t *testing.T) {
-	mendedAfter(t, 86400, func(a, _ *member) { a.restart() })
+	testRecovery(t, 86400, func(a, _ *member) { a.restart() })
 }
 
 func TestRestart_TargetDuringRun(t *testing.T) {
-	mendedAfter(t, 60, func(_, b *member) { b.restart() })
+	testRecovery(t, 60, func(_, b *member) { b.restart() })
 }
 
 func TestCrash_AfterStreamIsSent(t *testing.T) {
 	for who, name := range []string{"source", "target"} {
 		t.Run(name, func(t *testing.T) {
-			allSent(t, 60, func(f *fleet, a, b *member, _ string) {
+			allSent(t, 60, func(f *cluster, a, b *member, _ string) {
 				t := f.t
 				f.nodes[who].crash()
 				f.nodes[who].start()
-				mended(t, a, b)
+				wantRecovered(t, a, b)
 			})
 		})
 	}
@@ -156,10 +156,10 @@ func TestRun_RecoversFromCrash(t *testing.T) {
 	for _, after := range []time.Duration{0, 3 * time.Second, 9 * time.Second} {
 		for who, name := range []string{"source", "target"} {
 			t.Run(name+" after "+after.String(), func(t *testing.T) {
-				sail(t, 2, func(f *fleet) {
+				withCluster(t, 2, func(f *cluster) {
 					t := f.t
 					a, b := f.nodes[0], f.nodes[1]
-					meet(a, b)
+					pairNodes(a, b)
 					a.newBigShare("photos")
 					a.volume.slow(512 << 10)
 					b.volume.slow(256 << 10)
@@ -167,7 +167,7 @@ func TestRun_RecoversFromCrash(t *testing.T) {
 					time.Sleep(after)
 					f.nodes[who].crash()
 					f.nodes[who].start()
-					mended(t, a, b)
+					wantRecovered(t, a, b)
 				})
 			})
 		}
@@ -175,7 +175,7 @@ func TestRun_RecoversFromCrash(t *testing.T) {
 }
 
 func TestStart_SweepsStaging(t *testing.T) {
-	couple(t, 60, func(f *fleet, _, b *member, _ string) {
+	withPair(t, 60, func(f *cluster, _, b *member, _ string) {
 		t := f.t
 		if err := b.fake.LeaveStaging("run-7"); err != nil {
 			t.Fatal(err)
@@ -188,13 +188,13 @@ func TestStart_SweepsStaging(t *testing.T) {
 }
 
 func TestStart_PoolIsUsableAfterFailedSweep(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		b.halt()
 		b.fake.Inject(fault("Sweep"))
 		b.start()
 		time.Sleep(50 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if got := a.last(task).Result; got != control.ResultOK && got != control.ResultUnchanged {
 			t.Errorf("newest run is %s", got)
 		}
@@ -202,10 +202,10 @@ func TestStart_PoolIsUsableAfterFailedSweep(t *testing.T) {
 }
 
 func TestRestart_OutcomeQueryIsNotLoggedAsFailure(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, b *member, _ string) {
+	halfSent(t, 60, func(f *cluster, a, b *member, _ string) {
 		a.restart()
-		mended(f.t, a, b)
-		if b.said("code=no_parent") {
+		wantRecovered(f.t, a, b)
+		if b.logContains("code=no_parent") {
 			f.t.Error("the target logged the outcome query as a failure")
 		}
 	})

@@ -16,7 +16,7 @@ func stop(m *member, task string) {
 }
 
 func TestDeleteReplica_OnlyWhenUnused(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		gone := func(replica string) error {
 			_, err := b.DeleteReplica(b.ctx(), control.DeleteReplica{Replica: replica})
@@ -41,15 +41,15 @@ func TestDeleteReplica_OnlyWhenUnused(t *testing.T) {
 			t.Fatal(err)
 		}
 		a.trigger(task, true)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestDeleteReplica_KeepsPromotedReplicaUntilReversed(t *testing.T) {
-	voyage(t, 2, func(f *fleet) {
+	withUncheckedCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"one": "1"})
 		task := a.add("photos", b, 60)
 		time.Sleep(5 * time.Second)
@@ -73,12 +73,12 @@ func TestDeleteReplica_KeepsPromotedReplicaUntilReversed(t *testing.T) {
 		}
 		b.write("photos", map[string]string{"new": "after that"})
 		time.Sleep(2 * time.Minute)
-		a.holds(b, "photos")
+		a.wantReplicaOf(b, "photos")
 	})
 }
 
 func TestReplicaSnapshots_ReportsAbsentPool(t *testing.T) {
-	couple(t, 60, func(f *fleet, _, b *member, _ string) {
+	withPair(t, 60, func(f *cluster, _, b *member, _ string) {
 		time.Sleep(5 * time.Second)
 		b.volume.unmount(errors.New("the disk is pulled"))
 		time.Sleep(20 * time.Second)

@@ -8,14 +8,14 @@ import (
 	"testing"
 	"time"
 
-	"btrmesh/mesh/control"
-
 	"github.com/quic-go/quic-go/testutils/simnet"
+
+	"btrmesh/mesh/control"
 )
 
 // Each fault is injected and repaired in turn.
 func TestDoctor_ReportsEachFault(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		for _, fault := range []struct {
 			check, says string
@@ -26,14 +26,14 @@ func TestDoctor_ReportsEachFault(t *testing.T) {
 			{"reach", "nas-b did not answer", b.halt, b.start},
 			{"grants", task, func() { b.withdraw(a) }, func() { b.grant(a) }},
 			{"late", task, func() { b.service(false) }, func() { b.service(true) }},
-			{"base", task, a.forget, func() { a.trigger(task, true) }},
+			{"base", task, a.deleteSnapshots, func() { a.trigger(task, true) }},
 		} {
-			if found := a.ills(fault.check); len(found) != 0 {
+			if found := a.failedChecks(fault.check); len(found) != 0 {
 				f.t.Errorf("%s, before: %+v", fault.check, found)
 			}
 			fault.begin()
 			time.Sleep(3 * time.Minute)
-			if found := a.ills(fault.check); len(found) != 1 || !strings.Contains(found[0].Text, fault.says) ||
+			if found := a.failedChecks(fault.check); len(found) != 1 || !strings.Contains(found[0].Text, fault.says) ||
 				len(found[0].Fixes) == 0 {
 				f.t.Errorf("%s: %+v", fault.check, found)
 			}
@@ -45,13 +45,13 @@ func TestDoctor_ReportsEachFault(t *testing.T) {
 
 // Some VPNs drop only large packets, so queries succeed but transfers stall.
 func TestDoctor_DetectsDroppedLargePackets(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, _ *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, _ *member, _ string) {
 		time.Sleep(5 * time.Second)
-		if found := a.ills("data"); len(found) != 0 {
+		if found := a.failedChecks("data"); len(found) != 0 {
 			f.t.Errorf("before: %+v", found)
 		}
-		f.lose(func(p simnet.Packet) bool { return len(p.Data) > 1000 })
-		if found := a.ills("reach,data"); len(found) != 1 || found[0].Name != "data" ||
+		f.dropPackets(func(p simnet.Packet) bool { return len(p.Data) > 1000 })
+		if found := a.failedChecks("reach,data"); len(found) != 1 || found[0].Name != "data" ||
 			!strings.HasPrefix(found[0].Text, "nas-b answers, but data transfer over") {
 			f.t.Errorf("large packets are dropped: %+v", found)
 		}
@@ -60,7 +60,7 @@ func TestDoctor_DetectsDroppedLargePackets(t *testing.T) {
 
 // A problem between two appliances may be visible on only one of them.
 func TestDoctor_ChecksPeer(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, b *member, _ string) {
 		time.Sleep(5 * time.Second)
 		for _, p := range a.overview().Appliances { // the "version" check needs the protocol
 			if p.Protocol == 0 {
@@ -91,8 +91,8 @@ func TestDoctor_ChecksPeer(t *testing.T) {
 	})
 }
 
-// ills runs the named doctor checks and returns those that did not pass.
-func (m *member) ills(check string) []control.Check {
+// failedChecks runs the named doctor checks and returns those that did not pass.
+func (m *member) failedChecks(check string) []control.Check {
 	m.t.Helper()
 	all, err := m.Doctor(m.ctx(), control.DoctorRequest{Only: check})
 	if err != nil {
@@ -108,8 +108,8 @@ func (m *member) service(on bool) {
 	}
 }
 
-// forget deletes all source snapshots on m.
-func (m *member) forget() {
+// deleteSnapshots deletes all source snapshots on m.
+func (m *member) deleteSnapshots() {
 	m.t.Helper()
 	for _, s := range m.snapshots() {
 		if err := m.fake.ReleaseSnapshot(m.ctx(), s, s.Tasks[0]); err != nil {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestDryRun_ChangesNothing(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.newShare("music", map[string]string{"song": blob(1, 100_000)})
@@ -55,7 +55,7 @@ func TestDryRun_ChangesNothing(t *testing.T) {
 }
 
 func TestDryRun_LeftoverSnapshotIsSweptAtStart(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, _ *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, _ *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		share, err := a.fake.Share(a.ctx(), "photos")
@@ -75,7 +75,7 @@ func TestDryRun_LeftoverSnapshotIsSweptAtStart(t *testing.T) {
 }
 
 func TestDryRun_ReportsRefusal(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, b *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.newShare("music", map[string]string{"song": blob(1, 1<<20)})
@@ -92,7 +92,7 @@ func TestDryRun_ReportsRefusal(t *testing.T) {
 }
 
 func TestAddTask_RejectsInvalidRequests(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, b *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.newShare("music", map[string]string{"album/song": "la"})

@@ -38,13 +38,13 @@ func copyAll[T any](list func() ([]T, error), put func(T) error) error {
 	return err
 }
 
-// cloned runs test with a clone of one member, which has the same key and state but another address.
-func cloned(t *testing.T, test func(f *fleet, real, double *member)) {
+// withClone runs test with a clone of one member, which has the same key and state but another address.
+func withClone(t *testing.T, test func(f *cluster, real, double *member)) {
 	t.Helper()
-	crewed(t, 4, func(f *fleet) {
+	withMesh(t, 4, func(f *cluster) {
 		b := f.nodes[1]
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
-		double := f.build(b.name, b.identity, f.berth(9, 9))
+		double := f.build(b.name, b.identity, f.newSocket(9, 9))
 		if err := double.store.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -62,14 +62,14 @@ func cloned(t *testing.T, test func(f *fleet, real, double *member)) {
 	})
 }
 
-// noticing is the time allowed for two machines with the same key to detect each other. Each learns of
+// duplicateTimeout is the time allowed for two machines with the same key to detect each other. Each learns of
 // the other only through its own queries, sent every 30 s.
-const noticing = 4 * time.Minute
+const duplicateTimeout = 4 * time.Minute
 
 // wantDuplicate waits until m warns that the machine at address uses its key.
 func (m *member) wantDuplicate(address string) {
 	m.t.Helper()
-	m.fleet.soon(noticing, m.name+" notices another one at "+address, func() bool {
+	m.cluster.eventually(duplicateTimeout, m.name+" notices another one at "+address, func() bool {
 		duplicates := m.overview().Duplicates
 		return len(duplicates) == 1 && duplicates[0].Self && len(duplicates[0].Addresses) == 1 &&
 			duplicates[0].Addresses[0] == address
@@ -79,8 +79,8 @@ func (m *member) wantDuplicate(address string) {
 }
 
 func TestDuplicate_BlocksReceivesUntilResolved(t *testing.T) {
-	unraced(t)
-	cloned(t, func(f *fleet, b, double *member) {
+	skipIfRace(t)
+	withClone(t, func(f *cluster, b, double *member) {
 		t := f.t
 		a := f.nodes[0]
 		b.wantDuplicate("10.0.9.9:7945")
@@ -103,7 +103,7 @@ func TestDuplicate_BlocksReceivesUntilResolved(t *testing.T) {
 			t.Errorf("duplicates after keep = %+v, want none", left)
 		}
 		time.Sleep(3 * time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if change := b.keep(b); !change.Unchanged {
 			t.Errorf("kept again: %+v", change)
 		}
@@ -111,8 +111,8 @@ func TestDuplicate_BlocksReceivesUntilResolved(t *testing.T) {
 }
 
 func TestDuplicate_StaysResolvedWhileCloneRuns(t *testing.T) {
-	unraced(t)
-	cloned(t, func(f *fleet, b, double *member) {
+	skipIfRace(t)
+	withClone(t, func(f *cluster, b, double *member) {
 		b.wantDuplicate("10.0.9.9:7945")
 		double.wantDuplicate("10.0.0.2:7945")
 		b.keep(b)
@@ -127,10 +127,10 @@ func TestDuplicate_StaysResolvedWhileCloneRuns(t *testing.T) {
 }
 
 func TestDuplicate_ReportedOnlyWhileBothRun(t *testing.T) {
-	unraced(t)
-	cloned(t, func(f *fleet, b, double *member) {
+	skipIfRace(t)
+	withClone(t, func(f *cluster, b, double *member) {
 		a := f.nodes[0]
-		f.soon(noticing, "nas-a sees nas-b twice", func() bool {
+		f.eventually(duplicateTimeout, "nas-a sees nas-b twice", func() bool {
 			duplicates := a.overview().Duplicates
 			return len(duplicates) == 1 && !duplicates[0].Self &&
 				slices.Equal(duplicates[0].Addresses, []string{"10.0.0.2:7945", "10.0.9.9:7945"})
@@ -150,8 +150,8 @@ func TestDuplicate_ReportedOnlyWhileBothRun(t *testing.T) {
 }
 
 func TestDuplicate_NotReportedAfterStateRestore(t *testing.T) {
-	unraced(t)
-	crewed(t, 4, func(f *fleet) {
+	skipIfRace(t)
+	withMesh(t, 4, func(f *cluster) {
 		t := f.t
 		b := f.nodes[1]
 		old := b.backup()
@@ -165,7 +165,7 @@ func TestDuplicate_NotReportedAfterStateRestore(t *testing.T) {
 		time.Sleep(time.Minute)
 		f.nodes[0].remove(f.nodes[3])
 		rest := f.nodes[:3]
-		f.wantOneTruth(time.Minute, rest...)
+		f.wantSameRecords(time.Minute, rest...)
 		b.halt()
 		if err := b.store.Close(); err != nil {
 			t.Fatal(err)
@@ -178,8 +178,8 @@ func TestDuplicate_NotReportedAfterStateRestore(t *testing.T) {
 				t.Errorf("%s warns of %+v", m.name, duplicates)
 			}
 		}
-		f.wantOneTruth(0, rest...)
-		f.wantCrew(0, rest, rest...)
+		f.wantSameRecords(0, rest...)
+		f.wantMembers(0, rest, rest...)
 		f.wantSeen(0, control.Online, rest, rest)
 	})
 }

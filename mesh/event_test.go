@@ -9,8 +9,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// told returns the types of m's events that match req.
-func (m *member) told(req control.EventsRequest) (types []string) {
+// eventTypes returns the types of m's events that match req.
+func (m *member) eventTypes(req control.EventsRequest) (types []string) {
 	m.t.Helper()
 	err := m.TellEvents(m.ctx(), req, func(e control.Event) error {
 		types = append(types, e.Type)
@@ -23,17 +23,17 @@ func (m *member) told(req control.EventsRequest) (types []string) {
 }
 
 func TestEvents_ListAndFollow(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		b.halt()
 		time.Sleep(30 * time.Second)
-		got := a.told(control.EventsRequest{Types: "task,run.succeeded,appliance.offline"})
+		got := a.eventTypes(control.EventsRequest{Types: "task,run.succeeded,appliance.offline"})
 		if !slices.Equal(got, []string{"task.added", "run.succeeded", "appliance.offline"}) {
 			f.t.Errorf("events = %q", got)
 		}
 		ctx, stop := context.WithCancel(a.ctx())
 		defer stop()
-		first, kept := false, a.told(control.EventsRequest{})
+		first, kept := false, a.eventTypes(control.EventsRequest{})
 		err := a.TellEvents(ctx, control.EventsRequest{
 			Follow: true, After: uint64(len(kept)), Types: "appliance.online",
 		}, func(e control.Event) error {
@@ -57,13 +57,13 @@ func TestEvents_ListAndFollow(t *testing.T) {
 }
 
 func TestEvents_LateTaskIsReportedOnce(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		b.halt()
 		time.Sleep(10 * time.Minute)
 		b.start()
 		time.Sleep(5 * time.Minute)
-		got := a.told(control.EventsRequest{Types: "task.late,task.on_time"})
+		got := a.eventTypes(control.EventsRequest{Types: "task.late,task.on_time"})
 		if !slices.Equal(got, []string{"task.late", "task.on_time"}) {
 			f.t.Errorf("events = %q", got)
 		}

@@ -18,7 +18,7 @@ func (m *member) wantIncrementalRun(task string, target *member) {
 }
 
 func TestFullRun_IncrementalRunsContinueWhenItDoesNotFit(t *testing.T) {
-	pairWithTask(t, 3600, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, 3600, func(f *cluster, a, b *member, task string) {
 		a.write("photos", map[string]string{"big": blob(1, 256<<10)})
 		a.trigger(task, false)
 		allow(f.t, b, control.AllowPool{QuotaBytes: 400 << 10})
@@ -41,7 +41,7 @@ func TestFullRun_PendingRequestCanBeWithdrawn(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			pairWithTask(t, 3600, func(_ *fleet, a, b *member, task string) {
+			pairWithTask(t, 3600, func(_ *cluster, a, b *member, task string) {
 				b.switchService(false)
 				a.trigger(task, true)
 				withdraw(a, task)
@@ -53,7 +53,7 @@ func TestFullRun_PendingRequestCanBeWithdrawn(t *testing.T) {
 }
 
 func TestFullRun_CancelledTransferIsNotResumed(t *testing.T) {
-	pairWithTask(t, 3600, func(_ *fleet, a, b *member, task string) {
+	pairWithTask(t, 3600, func(_ *cluster, a, b *member, task string) {
 		a.write("photos", map[string]string{"a": blob(1, 1<<20), "b": blob(2, 1<<20)})
 		a.trigger(task, false)
 		checkpointed(b)

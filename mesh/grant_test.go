@@ -30,7 +30,7 @@ func deny(t *testing.T, b *member) control.GrantChange {
 }
 
 func TestGrant_RequiredForWrites(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		if got := deny(t, b); got.Replicas != 1 || got.StoppedRuns != 0 || got.Unchanged {
@@ -54,12 +54,12 @@ func TestGrant_RequiredForWrites(t *testing.T) {
 		}
 		allow(t, b, control.AllowPool{})
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestGrant_RefusesUnlistedShares(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		a.newShare("music", map[string]string{"song": "la"})
 		music := a.add("music", b, 60)
@@ -69,13 +69,13 @@ func TestGrant_RefusesUnlistedShares(t *testing.T) {
 		a.write("music", map[string]string{"song": "lala"})
 		time.Sleep(time.Minute)
 		a.wantFailure(task, control.CodeNotGranted, "nas-b does not let nas-a write the share photos into pool tank.")
-		b.holds(a, "music")
+		b.wantReplicaOf(a, "music")
 		a.wantState(music, control.StateOK, "")
 	})
 }
 
 func TestDenyPool_FailsRunOnBothSides(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
+	halfSent(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		if got := deny(t, b); got.StoppedRuns != 1 {
 			t.Errorf("deny: %+v", got)
@@ -91,7 +91,7 @@ func TestDenyPool_FailsRunOnBothSides(t *testing.T) {
 }
 
 func TestDenyPool_DuringCommitStaysConsistent(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		b.volume.slowCommits(8 * time.Second)
 		a.trigger(task, false)
@@ -99,12 +99,12 @@ func TestDenyPool_DuringCommitStaysConsistent(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		allow(t, b, control.AllowPool{})
 		b.volume.slowCommits(0)
-		mended(t, a, b)
+		wantRecovered(t, a, b)
 	})
 }
 
 func TestDenyPool_EndsStalledRun(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
+	halfSent(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		a.volume.slow(8 << 10) // the target waits for a chunk
 		time.Sleep(10 * time.Second)
@@ -119,7 +119,7 @@ func TestDenyPool_EndsStalledRun(t *testing.T) {
 }
 
 func TestGrant_RefusesRunOverQuota(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		allow(t, b, control.AllowPool{QuotaBytes: 1 << 20})
@@ -135,12 +135,12 @@ func TestGrant_RefusesRunOverQuota(t *testing.T) {
 		}
 		allow(t, b, control.AllowPool{QuotaBytes: 2 << 20})
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestAddTask_RejectsUnknownPool(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, _ *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, _ *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second) // the first run
 		for pool, code := range map[string]string{"tonk": control.CodePoolNotFound, "tank": control.CodeTaskExists} {
@@ -153,7 +153,7 @@ func TestAddTask_RejectsUnknownPool(t *testing.T) {
 }
 
 func TestGrant_EnforcesMinimumRetention(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, b *member, _ string) {
 		t := f.t
 		a.halt()
 		a.setKeep("photos-nas-b", 2, "1")

@@ -20,7 +20,7 @@ func (m *member) handOver(task string) {
 }
 
 func TestHandover_SendsLastChangesAndCanBeUndone(t *testing.T) {
-	couple(t, 3600, func(f *fleet, a, b *member, task string) {
+	withPair(t, 3600, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.write("photos", map[string]string{"last": "word"})
@@ -29,7 +29,7 @@ func TestHandover_SendsLastChangesAndCanBeUndone(t *testing.T) {
 			t.Errorf("the share can be written to: %v", err)
 		}
 		a.wantHistory(task, "1 full ok", "2 incremental ok")
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if shown := a.shown(task); shown.Enabled || shown.HandedOverAt.IsZero() {
 			t.Errorf("the task is %+v", shown)
 		}
@@ -43,7 +43,7 @@ func TestHandover_SendsLastChangesAndCanBeUndone(t *testing.T) {
 		}
 		a.write("photos", map[string]string{"and": "on"})
 		a.trigger(task, false)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		_, err = a.TakeBack(a.ctx(), control.TaskRequest{Task: task})
 		wantCode(t, err, control.CodeNotHandedOver)
 	})
@@ -58,7 +58,7 @@ func TestHandover_CompletesAfterInterruption(t *testing.T) {
 		"the snapshot fails":    func(a, _ *member) { a.fake.Inject(fault(btrfstest.OpSnapshot)) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			couple(t, 3600, func(f *fleet, a, b *member, task string) {
+			withPair(t, 3600, func(f *cluster, a, b *member, task string) {
 				time.Sleep(5 * time.Second)
 				a.write("photos", map[string]string{"last": "word"})
 				if _, err := a.HandOver(a.ctx(), control.TaskRequest{Task: task}); err != nil {
@@ -69,15 +69,15 @@ func TestHandover_CompletesAfterInterruption(t *testing.T) {
 				if shown := a.shown(task); shown.Enabled {
 					f.t.Errorf("the task is still enabled: %+v", shown)
 				}
-				b.holds(a, "photos")
+				b.wantReplicaOf(a, "photos")
 			})
 		})
 	}
 }
 
 func TestHandover_BacksOffAfterFailure(t *testing.T) {
-	unraced(t)
-	couple(t, 3600, func(f *fleet, a, b *member, task string) {
+	skipIfRace(t)
+	withPair(t, 3600, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.write("photos", map[string]string{"last": "word"})
 		b.volume.unmount(syscall.ENOENT)
@@ -88,12 +88,12 @@ func TestHandover_BacksOffAfterFailure(t *testing.T) {
 		}
 		b.volume.unmount(nil)
 		time.Sleep(10 * time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestHandover_UnchangedShare(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, _ *member, task string) {
+	withPair(t, 60, func(f *cluster, a, _ *member, task string) {
 		time.Sleep(5 * time.Minute)
 		a.handOver(task)
 		if shown := a.shown(task); shown.Enabled {
@@ -103,8 +103,8 @@ func TestHandover_UnchangedShare(t *testing.T) {
 }
 
 func TestTakeBack_DuringHandover(t *testing.T) {
-	unraced(t)
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	skipIfRace(t)
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.volume.slow(1 << 10)
@@ -118,12 +118,12 @@ func TestTakeBack_DuringHandover(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		a.write("photos", map[string]string{"and": "on and on"})
 		time.Sleep(2 * time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestHandover_RejectsSecondTargetAndRelay(t *testing.T) {
-	trio(t, func(f *fleet, a, b, c *member) {
+	withTwoTargets(t, func(f *cluster, a, b, c *member) {
 		a.newShare("photos", map[string]string{"one": "1"})
 		first, second := a.add("photos", b, 60), a.add("photos", c, 60)
 		time.Sleep(5 * time.Second)

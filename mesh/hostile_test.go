@@ -23,37 +23,37 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// traitor is an endpoint that has a member's key and sends arbitrary records and answers.
-type traitor struct {
+// hostilePeer is an endpoint that has a member's key and sends arbitrary records and answers.
+type hostilePeer struct {
 	*stream.Endpoint
 	records [][]byte
 	receive func(context.Context, *stream.Inbound) // nil closes the session
 }
 
-func (t *traitor) Digest() [32]byte { return [32]byte{0xee} }
+func (t *hostilePeer) Digest() [32]byte { return [32]byte{0xee} }
 
-func (t *traitor) All() [][]byte { return t.records }
+func (t *hostilePeer) All() [][]byte { return t.records }
 
-func (t *traitor) Merge(context.Context, certs.ID, [][]byte) error { return nil }
+func (t *hostilePeer) Merge(context.Context, certs.ID, [][]byte) error { return nil }
 
-func (t *traitor) Answer(context.Context, certs.ID, wire.Query) (wire.Answer, error) {
+func (t *hostilePeer) Answer(context.Context, certs.ID, wire.Query) (wire.Answer, error) {
 	return wire.Answer{Body: []byte(`{"items":[{"pool":"x"}],"more":true}`)}, nil
 }
 
-func (t *traitor) Receive(ctx context.Context, in *stream.Inbound) {
+func (t *hostilePeer) Receive(ctx context.Context, in *stream.Inbound) {
 	if t.receive != nil {
 		t.receive(ctx, in)
 	}
 }
 
-func (t *traitor) Redeem(context.Context, wire.JoinRequest) (wire.JoinAnswer, error) {
+func (t *hostilePeer) Redeem(context.Context, wire.JoinRequest) (wire.JoinAnswer, error) {
 	return wire.JoinAnswer{}, errors.New("no")
 }
 
-func (t *traitor) Confirm(context.Context, certs.ID, []byte) error { return nil }
+func (t *hostilePeer) Confirm(context.Context, certs.ID, []byte) error { return nil }
 
 // TellDigests sends random digests until send fails.
-func (t *traitor) TellDigests(_ context.Context, _ certs.ID, _ wire.DigestQuery, send func(wire.Digests) error) error {
+func (t *hostilePeer) TellDigests(_ context.Context, _ certs.ID, _ wire.DigestQuery, send func(wire.Digests) error) error {
 	for {
 		d := wire.Digest{Name: make([]byte, 100), Sums: make([]uint64, 16)}
 		_, _ = rand.Read(d.Name) // never fails
@@ -63,30 +63,30 @@ func (t *traitor) TellDigests(_ context.Context, _ certs.ID, _ wire.DigestQuery,
 	}
 }
 
-func (t *traitor) Packet(certs.ID, netip.AddrPort, []byte) {}
+func (t *hostilePeer) Packet(certs.ID, netip.AddrPort, []byte) {}
 
-func (t *traitor) Gossip(_ context.Context, _ certs.ID, conn net.Conn) {
-	_, _ = io.Copy(conn, rubbish{}) // until the peer closes the connection
+func (t *hostilePeer) Gossip(_ context.Context, _ certs.ID, conn net.Conn) {
+	_, _ = io.Copy(conn, randomReader{}) // until the peer closes the connection
 }
 
-// rubbish is an endless reader of random bytes.
-type rubbish struct{}
+// randomReader is an endless reader of random bytes.
+type randomReader struct{}
 
-func (rubbish) Read(p []byte) (int, error) { return rand.Read(p) }
+func (randomReader) Read(p []byte) (int, error) { return rand.Read(p) }
 
-// betray stops m and starts a hostile endpoint with its key and address.
-func (m *member) betray() *traitor {
+// replaceWithHostilePeer stops m and starts a hostile endpoint with its key and address.
+func (m *member) replaceWithHostilePeer() *hostilePeer {
 	m.t.Helper()
 	known := m.members.Snapshot()
 	m.halt()
-	m.fleet.silence(m, false)
-	t := &traitor{}
+	m.cluster.silence(m, false)
+	t := &hostilePeer{}
 	var err error
 	t.Endpoint, err = stream.Listen(stream.Config{
 		Identity: m.identity, Conn: m.conn, Name: func() string { return m.name }, Version: "test", Handler: t, Records: t,
 		Member: known.Has, Pairing: func() bool { return false }, Log: slog.New(slog.DiscardHandler),
 		Addresses: func(id certs.ID) []string {
-			for _, other := range m.fleet.nodes {
+			for _, other := range m.cluster.nodes {
 				if other.identity.ID() == id {
 					return []string{other.address()}
 				}
@@ -104,8 +104,8 @@ func (m *member) betray() *traitor {
 	return t
 }
 
-// forged returns invalid records: random bytes, and valid records with one bit flipped.
-func forged(sound [][]byte) [][]byte {
+// forgeRecords returns invalid records: random bytes, and valid records with one bit flipped.
+func forgeRecords(sound [][]byte) [][]byte {
 	var list [][]byte
 	for i := range 3000 {
 		raw := make([]byte, 1024)
@@ -120,17 +120,17 @@ func forged(sound [][]byte) [][]byte {
 }
 
 func TestHostileMember_ChangesNothingAndIsLogged(t *testing.T) {
-	alone(t, 3, func(f *fleet) {
+	withSerialCluster(t, 3, func(f *cluster) {
 		a, b, evil := f.nodes[0], f.nodes[1], f.nodes[2]
-		meet(a, b)
-		meet(a, evil)
+		pairNodes(a, b)
+		pairNodes(a, evil)
 		time.Sleep(10 * time.Second)
 		digest, records := a.members.Digest(), a.members.All()
 		var before, after runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&before)
-		e := evil.betray()
-		e.records = forged(records)
+		e := evil.replaceWithHostilePeer()
+		e.records = forgeRecords(records)
 		ctx, cancel := context.WithTimeout(a.ctx(), 30*time.Second)
 		defer cancel()
 		_ = e.SyncRecords(ctx, a.identity.ID()) // the effect is checked below
@@ -152,7 +152,7 @@ func TestHostileMember_ChangesNothingAndIsLogged(t *testing.T) {
 		if !runs.Refused(err, wire.UnknownQuery) {
 			t.Errorf("query for an unknown section: %v", err)
 		}
-		a.endures(b, digest)
+		a.wantUnaffected(b, digest)
 		runtime.GC()
 		runtime.ReadMemStats(&after)
 		if grown := int64(after.HeapAlloc) - int64(before.HeapAlloc); grown > 24<<20 {
@@ -162,12 +162,12 @@ func TestHostileMember_ChangesNothingAndIsLogged(t *testing.T) {
 			!strings.Contains(a.log.String(), evil.identity.ID().Short()) {
 			t.Error("the log does not identify the hostile member")
 		}
-		f.agree()
+		f.wantConsistent()
 	})
 }
 
-// endures checks that m's membership is unchanged, that it sees b online and that it has no replicas.
-func (m *member) endures(b *member, digest [32]byte) {
+// wantUnaffected checks that m's membership is unchanged, that it sees b online and that it has no replicas.
+func (m *member) wantUnaffected(b *member, digest [32]byte) {
 	m.t.Helper()
 	if m.members.Digest() != digest {
 		m.t.Error("the records changed")
@@ -189,14 +189,14 @@ func (m *member) endures(b *member, digest [32]byte) {
 }
 
 func TestReceive_ExistingSnapshotIsReportedCommitted(t *testing.T) {
-	voyage(t, 2, func(f *fleet) {
+	withUncheckedCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"one": "1"})
 		a.add("photos", b, 3600)
 		time.Sleep(5 * time.Second)
 		there := b.committed(a, "photos")[0]
-		e := a.betray()
+		e := a.replaceWithHostilePeer()
 		out, _, err := e.Offer(b.ctx(), b.identity.ID(), wire.Offer{
 			Task: "photos-nas-b", Run: 7, Share: "photos", ShareUUID: btrfs.UUID{2}, Pool: "tank",
 		})
@@ -222,13 +222,13 @@ func TestReceive_ExistingSnapshotIsReportedCommitted(t *testing.T) {
 }
 
 func TestRun_WaitsWhenTargetIsBusyAtBegin(t *testing.T) {
-	voyage(t, 2, func(f *fleet) {
+	withUncheckedCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"one": "1"})
 		a.switchService(false)
 		task := a.add("photos", b, 60)
-		b.betray().receive = func(ctx context.Context, in *stream.Inbound) {
+		b.replaceWithHostilePeer().receive = func(ctx context.Context, in *stream.Inbound) {
 			if err := in.Have(ctx, wire.Have{StreamVersion: 1}); err != nil {
 				return
 			}

@@ -48,7 +48,7 @@ func (m *member) replaceDisk() {
 }
 
 func TestRun_SharesWithOneNameDoNotShareASnapshot(t *testing.T) {
-	trio(t, func(_ *fleet, a, b, c *member) {
+	withTwoTargets(t, func(_ *cluster, a, b, c *member) {
 		a.newShare("photos", map[string]string{"owner": "old"})
 		a.add("photos", b, 60)
 		time.Sleep(5 * time.Second)
@@ -66,7 +66,7 @@ func TestRun_SharesWithOneNameDoNotShareASnapshot(t *testing.T) {
 }
 
 func TestRun_CloneOfAnotherShareDoesNotTakeOverTheTask(t *testing.T) {
-	couple(t, 3600, func(_ *fleet, a, b *member, task string) {
+	withPair(t, 3600, func(_ *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.newShare("private", map[string]string{"one": "secret"})
 		private, err := a.fake.Share(a.ctx(), "private")
@@ -84,7 +84,7 @@ func TestRun_RecreatedShareOffersRestoreFirst(t *testing.T) {
 		"disk replaced": (*member).replaceDisk,
 	} {
 		t.Run(name, func(t *testing.T) {
-			couple(t, 3600, func(f *fleet, a, b *member, task string) {
+			withPair(t, 3600, func(f *cluster, a, b *member, task string) {
 				time.Sleep(5 * time.Second)
 				lose(a)
 				a.newShare("photos", nil)
@@ -93,7 +93,7 @@ func TestRun_RecreatedShareOffersRestoreFirst(t *testing.T) {
 				if hints := a.shown(task).Hints; len(hints) == 0 || hints[0] != want {
 					f.t.Errorf("hints are %q, want %q first", hints, want)
 				}
-				a.check(a.back(control.RestoreTask{Task: task, As: "photos-restored"}))
+				a.check(a.restoreFromTask(control.RestoreTask{Task: task, As: "photos-restored"}))
 				a.trigger(task, false)
 				b.wantFile(b.newestPath("photos@nas-a"), "one", "1")
 
@@ -101,7 +101,7 @@ func TestRun_RecreatedShareOffersRestoreFirst(t *testing.T) {
 				a.check(a.fake.RenameShare("photos-restored", "photos"))
 				a.write("photos", map[string]string{"three": "3"})
 				a.trigger(task, false)
-				b.holds(a, "photos")
+				b.wantReplicaOf(a, "photos")
 			})
 		})
 	}
@@ -110,7 +110,7 @@ func TestRun_RecreatedShareOffersRestoreFirst(t *testing.T) {
 func TestTakeBack_FindsRenamedShare(t *testing.T) {
 	for _, nameReused := range []bool{false, true} {
 		t.Run(fmt.Sprint("name reused ", nameReused), func(t *testing.T) {
-			couple(t, 3600, func(_ *fleet, a, b *member, task string) {
+			withPair(t, 3600, func(_ *cluster, a, b *member, task string) {
 				time.Sleep(5 * time.Second)
 				a.handOver(task)
 				a.check(a.fake.RenameShare("photos", "archive"))

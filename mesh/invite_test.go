@@ -19,14 +19,14 @@ import (
 
 func TestInvite_ConcurrentJoinsAdmitOne(t *testing.T) {
 	const many = 20
-	sail(t, many+1, func(f *fleet) {
+	withCluster(t, many+1, func(f *cluster) {
 		t := f.t
 		a := f.nodes[0]
-		code, _ := a.hand(control.CreateInvite{})
+		code, _ := a.newInvite(control.CreateInvite{})
 		ended := make(chan error, many)
 		for _, m := range f.nodes[1:] {
 			go func() {
-				_, err := m.enter(code, a)
+				_, err := m.joinVia(code, a)
 				ended <- err
 			}()
 		}
@@ -39,18 +39,18 @@ func TestInvite_ConcurrentJoinsAdmitOne(t *testing.T) {
 		if admitted != 1 {
 			t.Errorf("%d were admitted", admitted)
 		}
-		if got := strings.Count(a.knows(), "nas-"); got != 2 {
-			t.Errorf("nas-a knows %s", a.knows())
+		if got := strings.Count(a.applianceList(), "nas-"); got != 2 {
+			t.Errorf("nas-a knows %s", a.applianceList())
 		}
 	})
 }
 
 func TestInvite_RedeemIsAtomic(t *testing.T) {
 	const many = 100
-	sail(t, 1, func(f *fleet) {
+	withCluster(t, 1, func(f *cluster) {
 		t := f.t
 		a := f.nodes[0]
-		code, _ := a.hand(control.CreateInvite{})
+		code, _ := a.newInvite(control.CreateInvite{})
 		inv, err := certs.ParseInvite(code)
 		if err != nil {
 			t.Fatal(err)
@@ -95,15 +95,15 @@ func (m *member) redeemAs(inv certs.Invite, who byte) error {
 }
 
 func TestInvite_GrantIsAppliedOnce(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		code, _ := b.hand(control.CreateInvite{ReceiveInto: "tank"})
-		if _, err := a.enter(code, b); err != nil {
+		code, _ := b.newInvite(control.CreateInvite{ReceiveInto: "tank"})
+		if _, err := a.joinVia(code, b); err != nil {
 			t.Fatal(err)
 		}
 		deny(t, b)
-		if _, err := a.enter(code, b); err != nil {
+		if _, err := a.joinVia(code, b); err != nil {
 			t.Fatal(err)
 		}
 		var grants []state.Grant

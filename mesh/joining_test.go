@@ -17,28 +17,28 @@ import (
 func TestJoin_PropagatesToAllMembers(t *testing.T) {
 	for _, n := range []int{5, 16} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			crewed(t, n, func(f *fleet) {
+			withMesh(t, n, func(f *cluster) {
 				f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
-				f.wantOneTruth(20*time.Second, f.nodes...)
+				f.wantSameRecords(20*time.Second, f.nodes...)
 			})
 		})
 	}
 }
 
 func TestJoin_RejectsMemberOfAnotherMesh(t *testing.T) {
-	sail(t, 4, func(f *fleet) {
+	withCluster(t, 4, func(f *cluster) {
 		t := f.t
 		a, b, c, d := f.nodes[0], f.nodes[1], f.nodes[2], f.nodes[3]
 		a.admit(b)
 		c.admit(d)
-		code, _ := a.hand(control.CreateInvite{})
-		_, err := d.enter(code, a)
+		code, _ := a.newInvite(control.CreateInvite{})
+		_, err := d.joinVia(code, a)
 		wantCode(t, err, control.CodeOtherMesh)
 		if err != nil && err.Error() != "nas-d already belongs to a mesh of 2 appliances, nas-a to another." {
 			t.Errorf("error is %v", err)
 		}
-		f.wantCrew(0, f.nodes[:2], a, b)
-		f.wantCrew(0, f.nodes[2:], c, d)
+		f.wantMembers(0, f.nodes[:2], a, b)
+		f.wantMembers(0, f.nodes[2:], c, d)
 		if n := a.admissions(d); n != 0 {
 			t.Errorf("nas-a signed %d admissions of nas-d", n)
 		}
@@ -46,12 +46,12 @@ func TestJoin_RejectsMemberOfAnotherMesh(t *testing.T) {
 }
 
 func TestJoin_AllowedForSoleFounder(t *testing.T) {
-	sail(t, 3, func(f *fleet) {
+	withCluster(t, 3, func(f *cluster) {
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
 		a.admit(b)
-		c.hand(control.CreateInvite{})
+		c.newInvite(control.CreateInvite{})
 		b.admit(c)
-		f.wantCrew(2*time.Second, f.nodes, f.nodes...)
+		f.wantMembers(2*time.Second, f.nodes, f.nodes...)
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
 	})
 }
@@ -59,14 +59,14 @@ func TestJoin_AllowedForSoleFounder(t *testing.T) {
 // The joiner crashes after each step of the join protocol.
 func TestJoin_RecoversFromJoinerCrash(t *testing.T) {
 	steps := map[string]func(a, c *member) bool{
-		"before the answer":           func(a, c *member) bool { return len(a.invitesBound()) > 1 },
-		"after it took the records":   func(_, c *member) bool { return len(c.crew()) == 3 },
-		"after the inviter confirmed": func(a, _ *member) bool { return len(a.crew()) == 3 },
+		"before the answer":           func(a, c *member) bool { return len(a.usedInvites()) > 1 },
+		"after it took the records":   func(_, c *member) bool { return len(c.memberNames()) == 3 },
+		"after the inviter confirmed": func(a, _ *member) bool { return len(a.memberNames()) == 3 },
 	}
 	for name, done := range steps {
 		for _, later := range []time.Duration{0, 20 * time.Minute} {
 			t.Run(fmt.Sprintf("%s, again after %s", name, later), func(t *testing.T) {
-				sail(t, 3, func(f *fleet) { f.crashJoining(done, later) })
+				withCluster(t, 3, func(f *cluster) { f.crashJoining(done, later) })
 			})
 		}
 	}
@@ -74,15 +74,15 @@ func TestJoin_RecoversFromJoinerCrash(t *testing.T) {
 
 // crashJoining joins the third node through the first and crashes it once done returns true. After the
 // delay later, the node retries, with a new invite if the first has expired.
-func (f *fleet) crashJoining(done func(a, c *member) bool, later time.Duration) {
+func (f *cluster) crashJoining(done func(a, c *member) bool, later time.Duration) {
 	t := f.t
 	a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
 	a.admit(b)
-	code, _ := a.hand(control.CreateInvite{})
-	f.lose(func(p simnet.Packet) bool { return (c.sent(p) || c.gets(p)) && done(a, c) })
+	code, _ := a.newInvite(control.CreateInvite{})
+	f.dropPackets(func(p simnet.Packet) bool { return (c.sent(p) || c.gets(p)) && done(a, c) })
 	ended := make(chan error, 1)
 	go func() {
-		_, err := c.enter(code, a)
+		_, err := c.joinVia(code, a)
 		ended <- err
 	}()
 	time.Sleep(time.Second)
@@ -90,28 +90,28 @@ func (f *fleet) crashJoining(done func(a, c *member) bool, later time.Duration) 
 	if err := <-ended; err == nil {
 		t.Error("joined without an answer")
 	}
-	f.lose(nil)
+	f.dropPackets(nil)
 	time.Sleep(later)
 	c.start()
-	_, err := c.enter(code, a)
+	_, err := c.joinVia(code, a)
 	if later > api.InviteLife {
 		wantCode(t, err, control.CodeInviteExpired)
-		code, _ = b.hand(control.CreateInvite{})
-		_, err = c.enter(code, b)
+		code, _ = b.newInvite(control.CreateInvite{})
+		_, err = c.joinVia(code, b)
 	}
 	if err != nil {
 		t.Errorf("joining again: %v", err)
 	}
-	f.wantCrew(2*time.Second, f.nodes, f.nodes...)
+	f.wantMembers(2*time.Second, f.nodes, f.nodes...)
 	f.wantSeen(40*time.Second, control.Online, f.nodes, f.nodes)
-	f.wantOneTruth(time.Minute, f.nodes...)
+	f.wantSameRecords(time.Minute, f.nodes...)
 	if n := a.admissions(c); later == 0 && n != 1 {
 		t.Errorf("%d admissions of nas-c", n)
 	}
 }
 
-// invitesBound returns the numbers of m's used invites.
-func (m *member) invitesBound() []uint64 {
+// usedInvites returns the numbers of m's used invites.
+func (m *member) usedInvites() []uint64 {
 	var used []uint64
 	for number := uint64(1); ; number++ {
 		inv, err := m.InviteNumber(number)
@@ -125,9 +125,9 @@ func (m *member) invitesBound() []uint64 {
 }
 
 func TestMembership_IgnoresClockSkew(t *testing.T) {
-	unraced(t)
+	skipIfRace(t)
 	const year = 365 * 24 * time.Hour
-	sail(t, 5, func(f *fleet) {
+	withCluster(t, 5, func(f *cluster) {
 		for i, skew := range []time.Duration{-year, year, 0, -year, year} {
 			m := f.nodes[i]
 			m.halt()
@@ -137,34 +137,34 @@ func TestMembership_IgnoresClockSkew(t *testing.T) {
 		for i := range f.nodes[1:] {
 			f.nodes[i/2].admit(f.nodes[i+1])
 		}
-		f.wantCrew(2*time.Second, f.nodes, f.nodes...)
+		f.wantMembers(2*time.Second, f.nodes, f.nodes...)
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
 		gone := f.nodes[4]
 		f.nodes[3].remove(gone)
-		f.wantCrew(5*time.Second, f.but(gone), f.but(gone)...)
-		for _, m := range f.but(gone) {
+		f.wantMembers(5*time.Second, f.except(gone), f.except(gone)...)
+		for _, m := range f.except(gone) {
 			m.restart()
 		}
-		f.wantCrew(5*time.Second, f.but(gone), f.but(gone)...)
-		f.wantOneTruth(time.Minute, f.but(gone)...)
+		f.wantMembers(5*time.Second, f.except(gone), f.except(gone)...)
+		f.wantSameRecords(time.Minute, f.except(gone)...)
 	})
 }
 
 func TestMembership_RestoredFromMirror(t *testing.T) {
-	crewed(t, 4, func(f *fleet) {
+	withMesh(t, 4, func(f *cluster) {
 		c := f.nodes[2]
 		f.nodes[0].remove(f.nodes[3])
 		rest := f.nodes[:3]
-		f.wantCrew(5*time.Second, rest, rest...)
+		f.wantMembers(5*time.Second, rest, rest...)
 		c.loseDatabase()
-		f.wantCrew(0, rest, rest...)
+		f.wantMembers(0, rest, rest...)
 		f.wantSeen(time.Minute, control.Online, rest, rest)
-		f.wantOneTruth(time.Minute, rest...)
+		f.wantSameRecords(time.Minute, rest...)
 	})
 }
 
 func TestRemove_IsMirroredImmediately(t *testing.T) {
-	crewed(t, 3, func(f *fleet) {
+	withMesh(t, 3, func(f *cluster) {
 		a, c := f.nodes[0], f.nodes[2]
 		mirror := a.useMirror()
 		a.remove(c)

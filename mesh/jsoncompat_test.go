@@ -32,9 +32,9 @@ func (m *member) wantJSON(route string, want map[string]any) {
 }
 
 func TestJSON_KeepsRunFieldsOfFirstRelease(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"one": blob(1, 1<<20)})
 		a.volume.slow(16 << 10)
 		task := a.add("photos", b, 3600)
@@ -71,9 +71,9 @@ func TestJSON_KeepsRunFieldsOfFirstRelease(t *testing.T) {
 }
 
 func TestEditTask_AcceptsTopLevelSettings(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"one": "1"})
 		route := "/v1/tasks/" + a.add("photos", b, 3600)
 		for _, step := range []struct {

@@ -9,10 +9,10 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// shelf runs test on one unpaired appliance that has a second pool, "usb".
-func shelf(t *testing.T, test func(f *fleet, a *member)) {
+// withSecondPool runs test on one unpaired appliance that has a second pool, "usb".
+func withSecondPool(t *testing.T, test func(f *cluster, a *member)) {
 	t.Helper()
-	voyage(t, 1, func(f *fleet) {
+	withUncheckedCluster(t, 1, func(f *cluster) {
 		a := f.nodes[0]
 		a.halt()
 		a.usb = newVolume(btrfstest.NewFake("usb"))
@@ -23,7 +23,7 @@ func shelf(t *testing.T, test func(f *fleet, a *member)) {
 }
 
 func TestLocalTarget_Replicates(t *testing.T) {
-	shelf(t, func(f *fleet, a *member) {
+	withSecondPool(t, func(f *cluster, a *member) {
 		t := f.t
 		_, err := a.AddTask(a.ctx(), control.AddTask{
 			Share: "photos", To: "nas-a", Pool: "tank", TaskSettings: control.TaskSettings{EverySeconds: 60},
@@ -45,8 +45,8 @@ func TestLocalTarget_Replicates(t *testing.T) {
 }
 
 func TestLocalTarget_RunsWhenDiskIsMounted(t *testing.T) {
-	unraced(t)
-	shelf(t, func(f *fleet, a *member) {
+	skipIfRace(t)
+	withSecondPool(t, func(f *cluster, a *member) {
 		task := a.addWith(control.AddTask{
 			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600},
 		})
@@ -62,14 +62,14 @@ func TestLocalTarget_RunsWhenDiskIsMounted(t *testing.T) {
 }
 
 func TestLocalTarget_RestoresSnapshot(t *testing.T) {
-	shelf(t, func(f *fleet, a *member) {
+	withSecondPool(t, func(f *cluster, a *member) {
 		task := a.addWith(control.AddTask{
 			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 60},
 		})
 		time.Sleep(30 * time.Second)
 		old := a.snapshots()[0].Name
 		a.churn("photos", 5)
-		if err := a.back(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}); err != nil {
+		if err := a.restoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}); err != nil {
 			f.t.Fatal(err)
 		}
 		if files, err := a.fake.Files("photos-then"); err != nil || len(files) != 1 {

@@ -38,7 +38,7 @@ func (m *member) halt() {
 		m.t.Errorf("%s: %v", m.name, err)
 	}
 	synctest.Wait()
-	m.fleet.silence(m, true)
+	m.cluster.silence(m, true)
 }
 
 // restart stops the node properly and starts it again.
@@ -54,7 +54,7 @@ func (m *member) crash() {
 	m.t.Helper()
 	synctest.Wait()
 	recorded := m.recorded()
-	m.fleet.silence(m, true)
+	m.cluster.silence(m, true)
 	for _, disk := range m.disks() {
 		disk.Crash()
 		for _, op := range []btrfstest.Op{
@@ -129,8 +129,8 @@ func (m *member) update(fn func(*state.Tx) error) {
 	}
 }
 
-// meet pairs b with a and lets a write into b's pool.
-func meet(a, b *member) {
+// pairNodes pairs b with a and lets a write into b's pool.
+func pairNodes(a, b *member) {
 	a.t.Helper()
 	inv, err := a.Invite(a.ctx(), control.CreateInvite{})
 	if err != nil {
@@ -273,8 +273,8 @@ func (m *member) setKeep(task string, source uint32, target string) {
 	})
 }
 
-// rekeep stops the node, changes a task's retention and starts the node again.
-func (m *member) rekeep(task string, source uint32, target string) {
+// restartWithRetention stops the node, changes a task's retention and starts the node again.
+func (m *member) restartWithRetention(task string, source uint32, target string) {
 	m.t.Helper()
 	m.halt()
 	m.setKeep(task, source, target)

@@ -42,8 +42,8 @@ func oldestFirst(t *testing.T, runs []control.Run, err error) []string {
 	return list
 }
 
-// holds checks that the newest snapshot of the replica on m matches the current share on source.
-func (m *member) holds(source *member, share string) {
+// wantReplicaOf checks that the newest snapshot of the replica on m matches the current share on source.
+func (m *member) wantReplicaOf(source *member, share string) {
 	m.t.Helper()
 	want, err := source.fake.Files(share)
 	if err != nil {
@@ -188,7 +188,7 @@ func (m *member) wantWarning(level, text string) {
 func (m *member) wantLate(task, level, cause string) {
 	m.t.Helper()
 	shown := m.shown(task)
-	late := fmt.Sprintf("; %s is late (lag %s, frequency %ds).",
+	late := fmt.Sprintf("; %s is late (lag %s, interval %ds).",
 		task, control.Duration(control.Seconds(*shown.LagSeconds).Round(time.Second)), shown.EverySeconds)
 	list := m.overview().Warnings
 	if len(list) != 1 || list[0].Level != level || !strings.HasPrefix(list[0].Text, cause) ||

@@ -16,10 +16,10 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// busy runs test on a mesh of n nodes that replicate to each other in a ring.
-func busy(t *testing.T, n int, test func(f *fleet)) {
+// withRing runs test on a mesh of n nodes that replicate to each other in a ring.
+func withRing(t *testing.T, n int, test func(f *cluster)) {
 	t.Helper()
-	crewed(t, n, func(f *fleet) {
+	withMesh(t, n, func(f *cluster) {
 		for i, m := range f.nodes {
 			next := f.nodes[(i+1)%n]
 			allow(t, next, control.AllowPool{Appliance: m.name})
@@ -61,7 +61,7 @@ func age(asOf time.Time) string {
 }
 
 func TestStatus_ShowsWholeMesh(t *testing.T) {
-	busy(t, 4, func(f *fleet) {
+	withRing(t, 4, func(f *cluster) {
 		t := f.t
 		for _, m := range f.nodes {
 			st := m.overview()
@@ -82,7 +82,7 @@ func TestStatus_ShowsWholeMesh(t *testing.T) {
 }
 
 func TestStatus_UsesCacheForUnresponsivePeer(t *testing.T) {
-	busy(t, 4, func(f *fleet) {
+	withRing(t, 4, func(f *cluster) {
 		t := f.t
 		a, silent := f.nodes[0], f.nodes[1]
 		const viewAge = time.Second // how long an answer is cached
@@ -107,7 +107,7 @@ func TestStatus_UsesCacheForUnresponsivePeer(t *testing.T) {
 				t.Errorf("after %s the tasks are %q", after, got)
 			}
 			f.silence(silent, false)
-			f.wantSeen(healing, control.Online, f.nodes, f.nodes)
+			f.wantSeen(recoveryTimeout, control.Online, f.nodes, f.nodes)
 			a.overview()
 		}
 	})
@@ -115,7 +115,7 @@ func TestStatus_UsesCacheForUnresponsivePeer(t *testing.T) {
 
 func TestShares_PaginatesLargeAnswer(t *testing.T) {
 	const many = 800 // about 200 KiB
-	crewed(t, 2, func(f *fleet) {
+	withMesh(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
 		for i := range many {
@@ -134,13 +134,13 @@ func TestShares_PaginatesLargeAnswer(t *testing.T) {
 	})
 }
 
-// liar is a node that gives arbitrary answers to status queries.
-type liar struct {
+// hostileResponder is a node that gives arbitrary answers to status queries.
+type hostileResponder struct {
 	*Node
 	answer func(remote.Request) ([]byte, error)
 }
 
-func (l liar) Answer(_ context.Context, _ certs.ID, q wire.Query) (wire.Answer, error) {
+func (l hostileResponder) Answer(_ context.Context, _ certs.ID, q wire.Query) (wire.Answer, error) {
 	var req remote.Request
 	if err := json.Unmarshal(q.Body, &req); err != nil {
 		return wire.Answer{}, err
@@ -169,11 +169,11 @@ func TestStatus_BoundsHostileAnswers(t *testing.T) {
 	}
 	for name, answer := range answers {
 		t.Run(name, func(t *testing.T) {
-			crewed(t, 3, func(f *fleet) {
+			withMesh(t, 3, func(f *cluster) {
 				t := f.t
 				a, c := f.nodes[0], f.nodes[2]
-				defer f.lie(f.nodes[1], answer)()
-				f.wantSeen(healing, control.Online, []*member{a}, f.nodes)
+				defer f.replaceResponder(f.nodes[1], answer)()
+				f.wantSeen(recoveryTimeout, control.Online, []*member{a}, f.nodes)
 				asked := time.Now()
 				st := a.overview()
 				if took := time.Since(asked); took > 2*time.Second {
@@ -190,14 +190,14 @@ func TestStatus_BoundsHostileAnswers(t *testing.T) {
 	}
 }
 
-// lie replaces m with an endpoint that responds to queries with answer. The returned function stops it.
-func (f *fleet) lie(m *member, answer func(remote.Request) ([]byte, error)) func() {
+// replaceResponder replaces m with an endpoint that responds to queries with answer. The returned function stops it.
+func (f *cluster) replaceResponder(m *member, answer func(remote.Request) ([]byte, error)) func() {
 	f.t.Helper()
 	m.halt()
 	f.silence(m, false)
 	endpoint, err := stream.Listen(stream.Config{
 		Identity: m.identity, Conn: m.conn, Name: m.Node.name, Version: "test", Member: m.members.Has, Records: m.members,
-		Pairing: func() bool { return false }, Addresses: m.peers.Addresses, Handler: liar{m.Node, answer}, Log: m.cfg.Log,
+		Pairing: func() bool { return false }, Addresses: m.peers.Addresses, Handler: hostileResponder{m.Node, answer}, Log: m.cfg.Log,
 	})
 	if err != nil {
 		f.t.Fatal(err)

@@ -10,9 +10,9 @@ import (
 )
 
 func TestAddTask_AcceptsAnyShareName(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		tasks := map[string]string{
 			"a b": "a-b-nas-b", "Müller": "Muller-nas-b", "x/y": "x-y-nas-b", "a:b": "a-b-nas-b-2", "-rf": "rf-nas-b",
 			"$(x)'": "x-nas-b",
@@ -26,7 +26,7 @@ func TestAddTask_AcceptsAnyShareName(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		for _, share := range shares {
-			b.holds(a, share)
+			b.wantReplicaOf(a, share)
 		}
 		for given, want := range map[string]string{
 			"tank:a:b": "a:b", "x/y/": "x/y", "./-rf": "-rf", a.fake.Path() + "/x/y": "x/y",
@@ -42,12 +42,12 @@ func TestAddTask_AcceptsAnyShareName(t *testing.T) {
 
 // The first replica keeps its name, and the second is prefixed with its source pool.
 func TestAddTask_SameShareNameInTwoPools(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		t, a, b := f.t, f.nodes[0], f.nodes[1]
 		a.halt()
 		a.usb = newVolume(btrfstest.NewFake("old disk"))
 		a.start()
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"in": "tank"})
 		a.add("photos", b, 60)
 		if err := a.usb.fake.CreateShare("photos"); err != nil {

@@ -30,10 +30,10 @@ func (m *member) loseKey() {
 }
 
 func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
-	voyage(t, 2, func(f *fleet) {
+	withUncheckedCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newBigShare("photos")
 		task := a.add("photos", b, 3600)
 		time.Sleep(time.Minute)
@@ -57,7 +57,7 @@ func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
 			t.Fatal(err)
 		}
 		a.write("photos", map[string]string{"new": "one"})
-		meet(b, a)
+		pairNodes(b, a)
 		allow(t, b, control.AllowPool{Appliance: a.name})
 		again := func() int {
 			shown, err := b.ShowAppliance(b.ctx(), control.ApplianceRequest{Appliance: a.name})
@@ -72,7 +72,7 @@ func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
 		task = a.add("photos", b, 3600)
 		time.Sleep(time.Minute)
 		a.wantHistory(task, "1 incremental ok")
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if n := again(); n != 0 {
 			t.Errorf("%d tasks still suggested, want 0", n)
 		}
@@ -81,7 +81,7 @@ func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
 
 // The target loses its key, so the source no longer knows which share each replica belongs to.
 func TestNewKey_NewShareDoesNotOverwriteReplica(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		if err := a.fake.RenameShare("photos", "photos-2026"); err != nil {
@@ -98,7 +98,7 @@ func TestNewKey_NewShareDoesNotOverwriteReplica(t *testing.T) {
 		if _, err := a.RemoveAppliance(a.ctx(), control.RemoveAppliance{Appliance: b.name, Lost: true}); err != nil {
 			t.Fatal(err)
 		}
-		meet(a, b)
+		pairNodes(a, b)
 		added := a.addWith(control.AddTask{
 			Share: "photos", To: b.name, Pool: "tank",
 			TaskSettings: control.TaskSettings{EverySeconds: 60, KeepTarget: "last=1"},
@@ -114,7 +114,7 @@ func TestNewKey_NewShareDoesNotOverwriteReplica(t *testing.T) {
 		if first := a.history(added)[0]; first != "1 full ok" {
 			t.Errorf("the new share began with %s", first)
 		}
-		b.holds(a, "photos-2026")
+		b.wantReplicaOf(a, "photos-2026")
 		a.wantHistory(archive, "1 incremental ok") // an earlier snapshot is the base
 	})
 }

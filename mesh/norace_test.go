@@ -2,4 +2,4 @@
 
 package mesh
 
-const raced = false
+const raceEnabled = false

@@ -16,15 +16,15 @@ import (
 var ownerSeeds = flag.Uint64("owner.seeds", 12, "number of owner simulations; select one with -run")
 
 func TestOwnerSimulation(t *testing.T) {
-	unraced(t)
+	skipIfRace(t)
 	t.Parallel()
 	tally := new(ownersim.Tally)
 	t.Cleanup(func() { t.Log(tally) })
 	for seed := range *ownerSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			voyage(t, 3, func(f *fleet) {
-				meet(f.nodes[0], f.nodes[1])
-				meet(f.nodes[0], f.nodes[2])
+			withUncheckedCluster(t, 3, func(f *cluster) {
+				pairNodes(f.nodes[0], f.nodes[1])
+				pairNodes(f.nodes[0], f.nodes[2])
 				time.Sleep(10 * time.Second)
 				var appliances []ownersim.Appliance
 				for _, m := range f.nodes {

@@ -25,10 +25,10 @@ func (m *member) edit(req control.EditTask) control.TaskChange {
 
 // The window closes at 00:01, during the first run, and opens two minutes later.
 func TestWindow_PausesAndResumesRun(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"one": blob(1, 1<<20), "two": blob(2, 1<<20)})
 		a.volume.slow(16 << 10)
 		b.volume.kept.most = 1 << 20
@@ -63,7 +63,7 @@ func TestWindow_PausesAndResumesRun(t *testing.T) {
 		}
 		a.volume.slow(0)
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		runs := a.sentRuns(task)
 		first, second := runs[len(runs)-1], runs[len(runs)-2]
 		if second.SnapshotUUID != first.SnapshotUUID || second.Started.Format("15:04:05") != "00:03:00" {
@@ -73,7 +73,7 @@ func TestWindow_PausesAndResumesRun(t *testing.T) {
 }
 
 func TestWindow_InvalidValueBlocksRuns(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.update(func(tx *state.Tx) error {
 			return tx.ChangeTask(task, func(t *state.Task) { t.Window = "weekends" })
@@ -81,19 +81,19 @@ func TestWindow_InvalidValueBlocksRuns(t *testing.T) {
 		a.write("photos", map[string]string{"two": "changed"})
 		time.Sleep(2 * time.Minute)
 		a.wantHistory(task, "1 full ok")
-		if got := a.shown(task).Reason; got != `its window "weekends" cannot be read; set it with btrmesh task edit photos-nas-b --window` {
+		if got := a.shown(task).Reason; got != `its window "weekends" cannot be read; set it with sudo btrmesh task edit photos-nas-b --window` {
 			f.t.Errorf("reason is %s", got)
 		}
 		a.edit(control.EditTask{Task: task, Set: json.RawMessage(`{"window": ""}`)})
 		time.Sleep(3 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestWindow_FollowsTimeZone(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"one": "1"})
 		task := a.addWith(control.AddTask{
 			Share: "photos", To: b.name, Pool: "tank",
@@ -103,14 +103,14 @@ func TestWindow_FollowsTimeZone(t *testing.T) {
 		a.wantState(task, control.StatePaused, "until 12:00")
 		a.zone.Store(time.FixedZone("Auckland", 12*60*60)) // it is a few minutes past noon there
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestWindow_RemovalStartsRun(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"one": "1"})
 		task := a.addWith(control.AddTask{
 			Share: "photos", To: b.name, Pool: "tank",
@@ -124,14 +124,14 @@ func TestWindow_RemovalStartsRun(t *testing.T) {
 			f.t.Errorf("changes are %s", got)
 		}
 		time.Sleep(3 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 // Two full runs occupy both slots for nas-b.
 func TestSchedule_SmallRunBypassesFullRuns(t *testing.T) {
-	unraced(t)
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	skipIfRace(t)
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.volume.slow(16 << 10)
@@ -143,7 +143,7 @@ func TestSchedule_SmallRunBypassesFullRuns(t *testing.T) {
 		time.Sleep(time.Second)
 		a.write("photos", map[string]string{"two": "changed"})
 		time.Sleep(2 * time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if runs := a.sentRuns(task); len(runs) < 2 || runs[0].State != state.Done {
 			t.Errorf("runs: %+v", runs)
 		}
@@ -152,12 +152,12 @@ func TestSchedule_SmallRunBypassesFullRuns(t *testing.T) {
 	})
 }
 
-// crowd starts a one-minute full run to target from each other node in turn.
-func (f *fleet) crowd(target *member) {
+// saturate starts a one-minute full run to target from each other node in turn.
+func (f *cluster) saturate(target *member) {
 	f.t.Helper()
-	for i, m := range f.but(target) {
-		code, _ := target.hand(control.CreateInvite{ReceiveInto: "tank"})
-		if _, err := m.enter(code, target); err != nil {
+	for i, m := range f.except(target) {
+		code, _ := target.newInvite(control.CreateInvite{ReceiveInto: "tank"})
+		if _, err := m.joinVia(code, target); err != nil {
 			f.t.Fatal(err)
 		}
 		m.volume.slow(64 << 10)
@@ -170,11 +170,11 @@ func (f *fleet) crowd(target *member) {
 
 // Five sources each start a full run to a target that accepts four at a time.
 func TestSchedule_RetriesBusyTarget(t *testing.T) {
-	unraced(t)
-	sail(t, 6, func(f *fleet) {
+	skipIfRace(t)
+	withCluster(t, 6, func(f *cluster) {
 		t := f.t
 		target := f.nodes[5]
-		f.crowd(target)
+		f.saturate(target)
 		last := f.nodes[4]
 		time.Sleep(10 * time.Second)
 		got := last.shown("share4-nas-f")
@@ -192,21 +192,21 @@ func TestSchedule_RetriesBusyTarget(t *testing.T) {
 			t.Errorf("warnings: %+v", w)
 		}
 		time.Sleep(3 * time.Minute)
-		target.holds(last, "share4")
+		target.wantReplicaOf(last, "share4")
 		last.wantHistory("share4-nas-f", "1 full ok")
 	})
 }
 
 func TestSchedule_RetriesBusyTargetAfterRestart(t *testing.T) {
-	unraced(t)
-	sail(t, 6, func(f *fleet) {
+	skipIfRace(t)
+	withCluster(t, 6, func(f *cluster) {
 		target, last := f.nodes[5], f.nodes[4]
-		f.crowd(target)
+		f.saturate(target)
 		time.Sleep(5 * time.Second)
 		last.halt()
 		last.start()
 		time.Sleep(4 * time.Minute)
-		target.holds(last, "share4")
+		target.wantReplicaOf(last, "share4")
 		last.wantHistory("share4-nas-f", "1 full ok")
 	})
 }
@@ -214,7 +214,7 @@ func TestSchedule_RetriesBusyTargetAfterRestart(t *testing.T) {
 // After a ten-minute outage the next retry may be ten minutes away, but the run must start within
 // seconds of the target's return.
 func TestSchedule_RunsSoonAfterOutage(t *testing.T) {
-	couple(t, 3600, func(f *fleet, a, b *member, task string) {
+	withPair(t, 3600, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.write("photos", map[string]string{"two": "changed"})
@@ -224,10 +224,10 @@ func TestSchedule_RunsSoonAfterOutage(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Minute)
-		f.lose(nil)
+		f.dropPackets(nil)
 		healed := time.Now()
 		time.Sleep(45 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if got := a.sentRuns(task)[0]; got.State != state.Done || got.Started.Sub(healed) > 40*time.Second {
 			t.Errorf("%s after %v", got.State, got.Started.Sub(healed))
 		}
@@ -235,7 +235,7 @@ func TestSchedule_RunsSoonAfterOutage(t *testing.T) {
 }
 
 func TestAppliance_LanesAndLimitPersist(t *testing.T) {
-	couple(t, 3600, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 3600, func(f *cluster, a, b *member, _ string) {
 		t := f.t
 		time.Sleep(3 * time.Second)
 		if _, err := a.SetLanes(a.ctx(), control.SetLanes{Appliance: b.name, Lanes: "quic"}); err != nil {
@@ -261,7 +261,7 @@ func TestAppliance_LanesAndLimitPersist(t *testing.T) {
 }
 
 func TestEditTask_ReportsChangesAndErrors(t *testing.T) {
-	couple(t, 3600, func(f *fleet, a, _ *member, task string) {
+	withPair(t, 3600, func(f *cluster, a, _ *member, task string) {
 		t := f.t
 		time.Sleep(3 * time.Second)
 		change := a.edit(control.EditTask{
@@ -299,10 +299,10 @@ func TestEditTask_ReportsChangesAndErrors(t *testing.T) {
 }
 
 func TestWindow_AppliesOutsideLimit(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"one": blob(1, 1<<20), "two": blob(2, 1<<20)})
 		task := a.addWith(control.AddTask{Share: "photos", To: b.name, Pool: "tank", TaskSettings: control.TaskSettings{
 			EverySeconds:        3600,
@@ -338,15 +338,15 @@ func TestWindow_AppliesOutsideLimit(t *testing.T) {
 			Task: task, Set: json.RawMessage(`{"limit_bytes_per_second": 0, "window": "", "outside_bytes_per_second": 0}`),
 		})
 		time.Sleep(20 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if runs := a.sentRuns(task); len(runs) != 1 {
 			t.Errorf("%d runs, want one", len(runs))
 		}
 	})
 }
 
-// pauseAnyway pauses a committing run, as happens when the window closes just as the stream ends.
-func (m *member) pauseAnyway(task string) {
+// pauseCommittingRun pauses a committing run, as happens when the window closes just as the stream ends.
+func (m *member) pauseCommittingRun(task string) {
 	m.t.Helper()
 	live, ok := m.runs.Get(runs.Key{Side: state.Send, Task: task})
 	if !ok || live.Record().State != state.Committing {
@@ -367,14 +367,14 @@ func TestWindow_TargetDecidesOutcomeOfLatePause(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			sail(t, 2, func(f *fleet) {
+			withCluster(t, 2, func(f *cluster) {
 				a, b := f.nodes[0], f.nodes[1]
-				meet(a, b)
+				pairNodes(a, b)
 				a.newBigShare("photos")
 				c.slow(a, b)
 				task := a.add("photos", b, 60)
 				time.Sleep(5 * time.Second)
-				a.pauseAnyway(task)
+				a.pauseCommittingRun(task)
 				time.Sleep(10 * time.Second)
 				b.volume.slow(0)
 				b.volume.slowCommits(0)
@@ -383,7 +383,7 @@ func TestWindow_TargetDecidesOutcomeOfLatePause(t *testing.T) {
 				b.wantReceived("photos@nas-a", slices.DeleteFunc(c.want, func(run string) bool {
 					return run == "2 unchanged"
 				})...)
-				b.holds(a, "photos")
+				b.wantReplicaOf(a, "photos")
 				if got := len(a.snapshots()); got != 1 {
 					f.t.Errorf("%d source snapshots, want the one that was begun", got)
 				}

@@ -94,7 +94,7 @@ func text(t *testing.T, page string) string {
 // withPopulatedPages runs test on a mesh in which every page has content.
 func withPopulatedPages(t *testing.T, test func(a, b *browser)) {
 	t.Helper()
-	couple(t, 300, func(f *fleet, a, b *member, task string) {
+	withPair(t, 300, func(f *cluster, a, b *member, task string) {
 		a.newShare("music", nil)
 		time.Sleep(10 * time.Minute)
 		b.fake.Inject(fault(btrfstest.OpReceive))
@@ -109,7 +109,7 @@ var changes = regexp.MustCompile(`\b[0-9A-HJKMNP-TV-Z]{7}\b|\b\d+(\.\d+)?(ms|s|m
 
 // TestPages compares each view with its golden file.
 func TestPages(t *testing.T) {
-	unraced(t) // the bytes sent by a failed run depend on goroutine scheduling
+	skipIfRace(t) // the bytes sent by a failed run depend on goroutine scheduling
 	withPopulatedPages(t, func(a, b *browser) {
 		for name, page := range map[string]struct {
 			of   *browser
@@ -127,7 +127,7 @@ func TestPages(t *testing.T) {
 }
 
 func TestPages_UnpairedAppliance(t *testing.T) {
-	voyage(t, 1, func(f *fleet) {
+	withUncheckedCluster(t, 1, func(f *cluster) {
 		wantPage(f.t, "status-empty", f.nodes[0].browse().get("/").Body.String())
 	})
 }
@@ -225,7 +225,7 @@ func attr(n *html.Node, key string) string {
 }
 
 func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
 		a.newShare("photos", map[string]string{"one": "1"})
 		left, right := a.browse(), b.browse()
@@ -247,7 +247,7 @@ func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
 		form.Set("every", "300")
 		at := left.does("/tasks/new", "add", form)
 		time.Sleep(10 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		left.does(at, "run", url.Values{"task": {"photos-nas-b"}})
 		left.does("/send", "disable", url.Values{"task": {"photos-nas-b"}})
 		if t := a.shown("photos-nas-b"); t.Enabled {
@@ -270,7 +270,7 @@ func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
 }
 
 func TestWeb_RejectsUntrustedRequests(t *testing.T) {
-	voyage(t, 1, func(f *fleet) {
+	withUncheckedCluster(t, 1, func(f *cluster) {
 		user := f.nodes[0].browse()
 		for name, change := range map[string]func(*http.Request){
 			"another site":   func(r *http.Request) { r.Header.Set("Sec-Fetch-Site", "cross-site") },
@@ -305,7 +305,7 @@ func TestWeb_RejectsUntrustedRequests(t *testing.T) {
 }
 
 func TestWeb_ThrottlesLogins(t *testing.T) {
-	voyage(t, 1, func(f *fleet) {
+	withUncheckedCluster(t, 1, func(f *cluster) {
 		m := f.nodes[0]
 		stranger := &browser{member: m}
 		if answer := stranger.post("/login", url.Values{"password": {""}}); answer.Code == http.StatusSeeOther {
@@ -329,9 +329,9 @@ func TestWeb_ThrottlesLogins(t *testing.T) {
 // TestWeb_EscapesShareNames replicates a share whose name contains HTML.
 func TestWeb_EscapesShareNames(t *testing.T) {
 	const evil = `<img src=x onerror=alert(1)>"'`
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare(evil, map[string]string{"one": "1"})
 		_, err := a.AddTask(a.ctx(), control.AddTask{
 			Share: "tank:" + evil, To: "nas-b", Pool: "tank", Name: "evil",

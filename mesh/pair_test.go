@@ -11,8 +11,8 @@ import (
 	membership "btrmesh/mesh/member"
 )
 
-// hand creates an invite on m and returns its code and number.
-func (m *member) hand(req control.CreateInvite) (string, uint64) {
+// newInvite creates an invite on m and returns its code and number.
+func (m *member) newInvite(req control.CreateInvite) (string, uint64) {
 	m.t.Helper()
 	inv, err := m.Invite(m.ctx(), req)
 	if err != nil {
@@ -21,13 +21,13 @@ func (m *member) hand(req control.CreateInvite) (string, uint64) {
 	return inv.Code, inv.Number
 }
 
-// enter makes m join the mesh through the given node.
-func (m *member) enter(code string, at *member) (control.Joined, error) {
+// joinVia makes m join the mesh through the given node.
+func (m *member) joinVia(code string, at *member) (control.Joined, error) {
 	return m.API.Join(m.ctx(), control.JoinMesh{Code: code, Address: at.address()})
 }
 
-// knows returns the name and state of every appliance that m lists, separated by commas.
-func (m *member) knows() string {
+// applianceList returns the name and state of every appliance that m lists, separated by commas.
+func (m *member) applianceList() string {
 	m.t.Helper()
 	list, err := m.Appliances(m.ctx(), control.AppliancesRequest{})
 	if err != nil {
@@ -40,20 +40,20 @@ func (m *member) knows() string {
 	return strings.Join(names, ", ")
 }
 
-// wantMet checks that nas-a and nas-b know each other and are online.
-func wantMet(a, b *member) {
+// wantPaired checks that nas-a and nas-b know each other and are online.
+func wantPaired(a, b *member) {
 	a.t.Helper()
-	if a.knows() != "nas-a online, nas-b online" || b.knows() != "nas-b online, nas-a online" {
-		a.t.Errorf("nas-a knows %s; nas-b knows %s", a.knows(), b.knows())
+	if a.applianceList() != "nas-a online, nas-b online" || b.applianceList() != "nas-b online, nas-a online" {
+		a.t.Errorf("nas-a knows %s; nas-b knows %s", a.applianceList(), b.applianceList())
 	}
 }
 
 func TestPair_AppliancesListEachOther(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		code, number := a.hand(control.CreateInvite{ReceiveInto: "tank", QuotaBytes: 1 << 30})
-		joined, err := b.enter(code, a)
+		code, number := a.newInvite(control.CreateInvite{ReceiveInto: "tank", QuotaBytes: 1 << 30})
+		joined, err := b.joinVia(code, a)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +62,7 @@ func TestPair_AppliancesListEachOther(t *testing.T) {
 			t.Errorf("joined: %+v", joined)
 		}
 		time.Sleep(10 * time.Second)
-		wantMet(a, b)
+		wantPaired(a, b)
 		used, err := a.InviteNumber(number)
 		if err != nil || used.State != control.UsedInvite || used.UsedBy.Name != "nas-b" || used.UsedBy.ID != b.id() {
 			t.Errorf("invite: %+v, %v", used, err)
@@ -70,15 +70,15 @@ func TestPair_AppliancesListEachOther(t *testing.T) {
 		a.restart()
 		b.restart()
 		time.Sleep(10 * time.Second)
-		wantMet(a, b)
+		wantPaired(a, b)
 	})
 }
 
 func TestInvite_WrongSecretUsesUpAttempts(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		code, number := a.hand(control.CreateInvite{})
+		code, number := a.newInvite(control.CreateInvite{})
 		right, err := certs.ParseInvite(code)
 		if err != nil {
 			t.Fatal(err)
@@ -89,52 +89,52 @@ func TestInvite_WrongSecretUsesUpAttempts(t *testing.T) {
 		}
 		guess.ID = right.ID
 		for range membership.InviteTries {
-			_, err := b.enter(guess.Code(), a)
+			_, err := b.joinVia(guess.Code(), a)
 			wantCode(t, err, control.CodeInviteRefused)
 			time.Sleep(2 * time.Second)
 		}
-		_, err = b.enter(code, a)
+		_, err = b.joinVia(code, a)
 		wantCode(t, err, control.CodeInviteRefused) // no attempts remain for the correct code
 		shown, err := a.InviteNumber(number)
 		if err != nil || shown.State == control.OpenInvite {
 			t.Errorf("invite: %+v, %v", shown, err)
 		}
-		if a.knows() != "nas-a online" || b.knows() != "nas-b online" {
-			t.Errorf("nas-a knows %s; nas-b knows %s", a.knows(), b.knows())
+		if a.applianceList() != "nas-a online" || b.applianceList() != "nas-b online" {
+			t.Errorf("nas-a knows %s; nas-b knows %s", a.applianceList(), b.applianceList())
 		}
 	})
 }
 
 func TestInvite_RejectedByOtherAppliance(t *testing.T) {
-	sail(t, 3, func(f *fleet) {
+	withCluster(t, 3, func(f *cluster) {
 		t := f.t
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
-		code, _ := a.hand(control.CreateInvite{})
-		_, err := b.enter(code, c)
+		code, _ := a.newInvite(control.CreateInvite{})
+		_, err := b.joinVia(code, c)
 		wantCode(t, err, control.CodeInviteRefused) // no invite is open there
-		c.hand(control.CreateInvite{})
-		_, err = b.enter(code, c)
+		c.newInvite(control.CreateInvite{})
+		_, err = b.joinVia(code, c)
 		wantCode(t, err, control.CodeInviteMismatch)
-		if b.knows() != "nas-b online" || c.knows() != "nas-c online" {
-			t.Errorf("nas-b knows %s; nas-c knows %s", b.knows(), c.knows())
+		if b.applianceList() != "nas-b online" || c.applianceList() != "nas-c online" {
+			t.Errorf("nas-b knows %s; nas-c knows %s", b.applianceList(), c.applianceList())
 		}
 	})
 }
 
 func TestInvite_SingleUse(t *testing.T) {
-	sail(t, 3, func(f *fleet) {
+	withCluster(t, 3, func(f *cluster) {
 		t := f.t
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
-		code, _ := a.hand(control.CreateInvite{})
-		if _, err := b.enter(code, a); err != nil {
+		code, _ := a.newInvite(control.CreateInvite{})
+		if _, err := b.joinVia(code, a); err != nil {
 			t.Fatal(err)
 		}
-		_, err := c.enter(code, a)
+		_, err := c.joinVia(code, a)
 		wantCode(t, err, control.CodeInviteUsed)
 		if err != nil && !strings.Contains(err.Error(), b.identity.ID().Short()) {
 			t.Errorf("the error does not say who used it: %v", err)
 		}
-		if _, err := b.enter(code, a); err != nil {
+		if _, err := b.joinVia(code, a); err != nil {
 			t.Errorf("repeated join with the same key: %v", err)
 		}
 		if open, err := a.Invites(a.ctx(), control.None{}); len(open) != 0 || err != nil {
@@ -144,20 +144,20 @@ func TestInvite_SingleUse(t *testing.T) {
 }
 
 func TestInvite_Expired(t *testing.T) {
-	unraced(t)
-	sail(t, 2, func(f *fleet) {
+	skipIfRace(t)
+	withCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		code, _ := a.hand(control.CreateInvite{TTLSeconds: 60})
-		a.hand(control.CreateInvite{}) // a second invite keeps pairing open
+		code, _ := a.newInvite(control.CreateInvite{TTLSeconds: 60})
+		a.newInvite(control.CreateInvite{}) // a second invite keeps pairing open
 		time.Sleep(3 * time.Minute)
-		_, err := b.enter(code, a)
+		_, err := b.joinVia(code, a)
 		wantCode(t, err, control.CodeInviteExpired)
 		if err != nil && err.Error() != "this invite expired 2 minutes ago." {
 			t.Errorf("error is %v", err)
 		}
 		time.Sleep(2 * time.Hour)
-		_, err = b.enter(code, a)
+		_, err = b.joinVia(code, a)
 		wantCode(t, err, control.CodeInviteRefused)
 		if err != nil && err.Error() != "10.0.0.1 has no open invite." {
 			t.Errorf("error is %v", err)
@@ -166,15 +166,15 @@ func TestInvite_Expired(t *testing.T) {
 }
 
 func TestInvite_Revoked(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		code, number := a.hand(control.CreateInvite{})
+		code, number := a.newInvite(control.CreateInvite{})
 		if got, err := a.RevokeInvite(a.ctx(), control.InviteRequest{Number: number}); err != nil ||
 			got.State != control.RevokedInvite {
 			t.Fatalf("revoke: %+v, %v", got, err)
 		}
-		_, err := b.enter(code, a)
+		_, err := b.joinVia(code, a)
 		wantCode(t, err, control.CodeInviteRefused)
 		_, err = a.RevokeInvite(a.ctx(), control.InviteRequest{Number: number})
 		wantCode(t, err, control.CodeInviteNotFound)
@@ -182,60 +182,60 @@ func TestInvite_Revoked(t *testing.T) {
 }
 
 func TestJoin_RejectsOwnInvite(t *testing.T) {
-	sail(t, 1, func(f *fleet) {
+	withCluster(t, 1, func(f *cluster) {
 		t := f.t
-		code, _ := f.nodes[0].hand(control.CreateInvite{})
-		_, err := f.nodes[0].enter(code, f.nodes[0])
+		code, _ := f.nodes[0].newInvite(control.CreateInvite{})
+		_, err := f.nodes[0].joinVia(code, f.nodes[0])
 		wantCode(t, err, control.CodeUsage)
-		_, err = f.nodes[0].enter(code[:20], f.nodes[0])
+		_, err = f.nodes[0].joinVia(code[:20], f.nodes[0])
 		wantCode(t, err, control.CodeUsage)
 	})
 }
 
 func TestJoin_RejectsNameInUse(t *testing.T) {
-	sail(t, 3, func(f *fleet) {
+	withCluster(t, 3, func(f *cluster) {
 		t := f.t
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
-		meet(a, b)
+		pairNodes(a, b)
 		c.halt()
 		c.name = "nas-b"
 		c.start()
-		code, _ := a.hand(control.CreateInvite{})
-		_, err := c.enter(code, a)
+		code, _ := a.newInvite(control.CreateInvite{})
+		_, err := c.joinVia(code, a)
 		wantCode(t, err, control.CodeNameTaken)
 		c.halt()
 		c.name = "nas-c"
 		c.start()
-		if _, err := c.enter(code, a); err != nil {
+		if _, err := c.joinVia(code, a); err != nil {
 			t.Errorf("under another name: %v", err)
 		}
 	})
 }
 
 func TestJoin_CanBeRetried(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		code, _ := a.hand(control.CreateInvite{})
-		f.muteOnce(a, func() bool { return strings.Contains(a.knows(), "nas-b") })
-		_, err := b.enter(code, a)
+		code, _ := a.newInvite(control.CreateInvite{})
+		f.muteWhen(a, func() bool { return strings.Contains(a.applianceList(), "nas-b") })
+		_, err := b.joinVia(code, a)
 		if err == nil {
 			t.Error("joined without an answer")
 		}
-		f.lose(nil)
-		if _, err := b.enter(code, a); err != nil {
+		f.dropPackets(nil)
+		if _, err := b.joinVia(code, a); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
-		wantMet(a, b)
+		wantPaired(a, b)
 	})
 }
 
 func TestFollowInvite_ReportsUse(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		code, number := a.hand(control.CreateInvite{})
+		code, number := a.newInvite(control.CreateInvite{})
 		var told []string
 		ended := make(chan error, 1)
 		go func() {
@@ -245,7 +245,7 @@ func TestFollowInvite_ReportsUse(t *testing.T) {
 			})
 		}()
 		time.Sleep(5 * time.Second)
-		if _, err := b.enter(code, a); err != nil {
+		if _, err := b.joinVia(code, a); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-ended; err != nil || !slices.Equal(told, []string{control.OpenInvite, control.UsedInvite}) {
@@ -255,14 +255,14 @@ func TestFollowInvite_ReportsUse(t *testing.T) {
 }
 
 func TestJoin_ReportsOwnAddress(t *testing.T) {
-	voyage(t, 2, func(f *fleet) {
+	withUncheckedCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		code, _ := a.hand(control.CreateInvite{})
+		code, _ := a.newInvite(control.CreateInvite{})
 		for _, open := range []bool{false, true} {
 			if open {
-				b.hand(control.CreateInvite{}) // b now accepts connections from non-members
+				b.newInvite(control.CreateInvite{}) // b now accepts connections from non-members
 			}
-			_, err := b.enter(code, b)
+			_, err := b.joinVia(code, b)
 			wantCode(f.t, err, control.CodeInviteMismatch)
 			if err == nil || !strings.Contains(err.Error(), "10.0.0.2 is nas-b itself") {
 				f.t.Errorf("with an invite open %v: %v", open, err)

@@ -12,7 +12,7 @@ import (
 
 // The task runs once a day, and the disk of its replica is replaced soon after a run.
 func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
-	couple(t, 86400, func(f *fleet, a, b *member, task string) {
+	withPair(t, 86400, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(time.Minute)
 		a.wantState(task, control.StateOK, "")
@@ -39,14 +39,14 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		a.wantState(task, control.StateOK, "")
 		a.wantHistory(task, "1 full ok", "2 full ok")
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 // The source loses the disk of a share that has two targets. After a restore from one target, neither
 // needs a full send.
 func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
-	trio(t, func(f *fleet, a, b, c *member) {
+	withTwoTargets(t, func(f *cluster, a, b, c *member) {
 		t := f.t
 		a.newShare("my photos", map[string]string{"big": blob(1, 1<<20)})
 		tasks := []string{a.add("my photos", b, 60), a.add("my photos", c, 60)}
@@ -71,14 +71,14 @@ func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 		if gone := a.shown(tasks[0]); len(gone.Hints) == 0 || gone.Hints[0] != restore {
 			t.Errorf("without its share the task is %+v", gone)
 		}
-		if err := a.back(control.RestoreTask{Task: tasks[0], As: "my photos"}); err != nil {
+		if err := a.restoreFromTask(control.RestoreTask{Task: tasks[0], As: "my photos"}); err != nil {
 			t.Fatal(err)
 		}
 		a.write("my photos", map[string]string{"new": "one"})
 		written := time.Now()
 		for i, target := range []*member{b, c} {
 			a.trigger(tasks[i], false)
-			target.holds(a, "my photos")
+			target.wantReplicaOf(a, "my photos")
 			// A scheduled run may have preceded the requested one.
 			runs, err := a.TaskHistory(a.ctx(), control.HistoryRequest{Task: tasks[i]})
 			sent := slices.IndexFunc(runs, func(r control.Run) bool { return r.Kind != "" && !r.Started.Before(written) })
@@ -90,7 +90,7 @@ func TestAdoptPool_RestoredShareContinuesIncrementally(t *testing.T) {
 }
 
 func TestAdoptPool_SourceSendsFromNewDisk(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.halt()

@@ -13,7 +13,7 @@ import (
 
 // Every read of the second pool of nas-a fails with an I/O error.
 func TestPools_BrokenPoolDoesNotHideOthers(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.halt()
 		a.usb = newVolume(btrfstest.NewFake("usb"))

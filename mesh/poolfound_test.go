@@ -14,7 +14,7 @@ import (
 
 // A file system can be labelled at any time, without a notification.
 func TestPools_ListingFindsNewLabel(t *testing.T) {
-	sail(t, 1, func(f *fleet) {
+	withCluster(t, 1, func(f *cluster) {
 		a := f.nodes[0]
 		usb := newVolume(btrfstest.NewFake("usb"))
 		seen := []btrfs.Mount{
@@ -40,7 +40,7 @@ func TestPools_ListingFindsNewLabel(t *testing.T) {
 }
 
 func TestPools_NotWrittenBeforeGrant(t *testing.T) {
-	sail(t, 1, func(f *fleet) {
+	withCluster(t, 1, func(f *cluster) {
 		a := f.nodes[0]
 		v, _ := a.Node.pools.Named("tank")
 		_, leave, err := a.Node.pools.Use(a.ctx(), v, func(error) {}) // as for an offer that will be refused

@@ -11,74 +11,74 @@ import (
 )
 
 func TestPresence_CrashAndReturn(t *testing.T) {
-	unraced(t)
-	crewed(t, 5, func(f *fleet) {
+	skipIfRace(t)
+	withMesh(t, 5, func(f *cluster) {
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
-		dead, rest := f.nodes[1], f.but(f.nodes[1])
+		dead, rest := f.nodes[1], f.except(f.nodes[1])
 		dead.crash()
 		f.wantSeen(10*time.Second, control.Offline, rest, []*member{dead})
 		f.wantSeen(0, control.Online, rest, rest)
 		time.Sleep(10 * time.Minute)
 		dead.start()
-		f.wantSeen(healing, control.Online, f.nodes, f.nodes)
+		f.wantSeen(recoveryTimeout, control.Online, f.nodes, f.nodes)
 	})
 }
 
 // Gossip probes peers in random order, so only the pings bound the detection time.
 func TestPresence_EveryCrashIsDetectedInTime(t *testing.T) {
-	unraced(t)
-	crewed(t, 5, func(f *fleet) {
+	skipIfRace(t)
+	withMesh(t, 5, func(f *cluster) {
 		for i := range 10 {
 			time.Sleep(20*time.Second + time.Duration(i)*370*time.Millisecond)
 			dead := f.nodes[i%5]
 			dead.crash()
-			f.wantSeen(10*time.Second, control.Offline, f.but(dead), []*member{dead})
+			f.wantSeen(10*time.Second, control.Offline, f.except(dead), []*member{dead})
 			dead.start()
-			f.wantSeen(healing, control.Online, f.nodes, f.nodes)
+			f.wantSeen(recoveryTimeout, control.Online, f.nodes, f.nodes)
 		}
 	})
 }
 
 // Gossip considers both nodes alive because the other members can reach them.
 func TestPresence_BrokenLinkBetweenTwoPeers(t *testing.T) {
-	unraced(t)
-	crewed(t, 4, func(f *fleet) {
+	skipIfRace(t)
+	withMesh(t, 4, func(f *cluster) {
 		a, b := f.nodes[:1], f.nodes[1:2]
-		f.part(a, b)
+		f.partition(a, b)
 		f.wantSeen(10*time.Second, control.Offline, a, b)
 		f.wantSeen(10*time.Second, control.Offline, b, a)
 		time.Sleep(5 * time.Minute)
 		f.wantSeen(0, control.Offline, a, b)
 		f.wantSeen(0, control.Online, f.nodes[2:], f.nodes)
-		f.lose(nil)
-		f.wantSeen(healing, control.Online, f.nodes, f.nodes)
+		f.dropPackets(nil)
+		f.wantSeen(recoveryTimeout, control.Online, f.nodes, f.nodes)
 	})
 }
 
 func TestPresence_CleanShutdown(t *testing.T) {
-	crewed(t, 4, func(f *fleet) {
+	withMesh(t, 4, func(f *cluster) {
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
 		f.nodes[2].halt()
-		f.wantSeen(10*time.Second, control.Offline, f.but(f.nodes[2]), []*member{f.nodes[2]})
+		f.wantSeen(10*time.Second, control.Offline, f.except(f.nodes[2]), []*member{f.nodes[2]})
 		f.nodes[2].start()
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
 	})
 }
 
 func TestPresence_RecoversFromPartition(t *testing.T) {
-	unraced(t)
+	skipIfRace(t)
 	for _, lasting := range []time.Duration{20 * time.Second, time.Hour} {
 		t.Run(lasting.String(), func(t *testing.T) {
-			crewed(t, 5, func(f *fleet) {
+			withMesh(t, 5, func(f *cluster) {
 				these, those := f.nodes[:2], f.nodes[2:]
-				f.part(these, those)
+				f.partition(these, those)
 				time.Sleep(lasting)
 				f.wantSeen(0, control.Offline, these, those)
 				f.wantSeen(0, control.Offline, those, these)
 				f.wantSeen(0, control.Online, these, these)
 				f.wantSeen(0, control.Online, those, those)
-				f.lose(nil)
-				f.wantSeen(healing, control.Online, f.nodes, f.nodes)
+				f.dropPackets(nil)
+				f.wantSeen(recoveryTimeout, control.Online, f.nodes, f.nodes)
 			})
 		})
 	}
@@ -86,35 +86,35 @@ func TestPresence_RecoversFromPartition(t *testing.T) {
 
 // Packets are dropped in one direction, which looks like a complete outage to the two nodes.
 func TestPresence_RecoversFromOneWayLoss(t *testing.T) {
-	unraced(t)
-	crewed(t, 4, func(f *fleet) {
+	skipIfRace(t)
+	withMesh(t, 4, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		f.lose(func(p simnet.Packet) bool { return b.sent(p) && a.gets(p) })
+		f.dropPackets(func(p simnet.Packet) bool { return b.sent(p) && a.gets(p) })
 		time.Sleep(5 * time.Minute)
-		f.wantSeen(0, control.Online, f.but(a, b), f.nodes)
-		f.lose(nil)
-		f.wantSeen(healing, control.Online, f.nodes, f.nodes)
+		f.wantSeen(0, control.Online, f.except(a, b), f.nodes)
+		f.dropPackets(nil)
+		f.wantSeen(recoveryTimeout, control.Online, f.nodes, f.nodes)
 	})
 }
 
 func TestPresence_MutedPeerIsOffline(t *testing.T) {
-	unraced(t)
-	crewed(t, 4, func(f *fleet) {
-		mute, rest := f.nodes[1], f.but(f.nodes[1])
-		f.lose(mute.sent)
+	skipIfRace(t)
+	withMesh(t, 4, func(f *cluster) {
+		mute, rest := f.nodes[1], f.except(f.nodes[1])
+		f.dropPackets(mute.sent)
 		f.wantSeen(15*time.Second, control.Offline, rest, []*member{mute})
 		time.Sleep(5 * time.Minute)
 		f.wantSeen(0, control.Offline, rest, []*member{mute})
-		f.lose(nil)
-		f.wantSeen(healing, control.Online, f.nodes, f.nodes)
+		f.dropPackets(nil)
+		f.wantSeen(recoveryTimeout, control.Online, f.nodes, f.nodes)
 	})
 }
 
 func TestPresence_RestartInAnyOrder(t *testing.T) {
-	unraced(t)
+	skipIfRace(t)
 	for seed := range uint64(4) {
 		t.Run("", func(t *testing.T) {
-			crewed(t, 6, func(f *fleet) {
+			withMesh(t, 6, func(f *cluster) {
 				random := rand.New(rand.NewPCG(seed, 0))
 				for _, i := range random.Perm(6) {
 					f.nodes[i].halt()
@@ -125,21 +125,21 @@ func TestPresence_RestartInAnyOrder(t *testing.T) {
 					f.nodes[i].start()
 					time.Sleep(time.Duration(random.Int64N(int64(20 * time.Second))))
 				}
-				f.wantSeen(healing, control.Online, f.nodes, f.nodes)
-				f.wantCrew(0, f.nodes, f.nodes...)
+				f.wantSeen(recoveryTimeout, control.Online, f.nodes, f.nodes)
+				f.wantMembers(0, f.nodes, f.nodes...)
 			})
 		})
 	}
 }
 
 func TestPresence_ToleratesHighLatency(t *testing.T) {
-	unraced(t)
-	crewed(t, 5, func(f *fleet) {
+	skipIfRace(t)
+	withMesh(t, 5, func(f *cluster) {
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
 		f.delay.Store(int64(400 * time.Millisecond))
 		time.Sleep(10 * time.Minute)
 		for _, m := range f.nodes {
-			if m.said("appliance offline") {
+			if m.logContains("appliance offline") {
 				f.t.Errorf("%s reported a peer offline", m.name)
 			}
 		}

@@ -35,7 +35,7 @@ func wantProtection(want string, members ...*member) {
 			m.t.Errorf("%s: the metrics disagree with %q: %v", m.name, states, err)
 		}
 		alerts := control.Status{Warnings: m.Conditions()}
-		if atRisk != (minExit != 0) || st.Exit() < minExit || alerts.Exit() < minExit || atRisk != (len(m.ills("protection")) > 0) {
+		if atRisk != (minExit != 0) || st.Exit() < minExit || alerts.Exit() < minExit || atRisk != (len(m.failedChecks("protection")) > 0) {
 			m.t.Errorf("%s: %q disagrees with %+v, doctor or %+v", m.name, states, st.Verdict, st.Warnings)
 		}
 	}
@@ -56,21 +56,21 @@ func (m *member) promote(replica string) control.RestoredShare {
 const daily = 24 * 3600
 
 func TestProtection_DeletedReplicaIsNoticedAndSentAgain(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, _ string) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, _ string) {
 		wantProtection("safe", a, b)
 		a.switchService(false)
 		b.eraseReplicas()
-		f.soon(time.Minute, "both sides notice", func() bool { return a.alerted("replica.missing") && b.alerted("replica.missing") })
+		f.eventually(time.Minute, "both sides notice", func() bool { return a.alerted("replica.missing") && b.alerted("replica.missing") })
 		wantProtection("no_copy", a, b)
 		a.switchService(true)
 		time.Sleep(5 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		wantProtection("safe", a, b)
 	})
 }
 
 func TestProtection_ReplicaDeletedWhileDisabled(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
 		stop(a, task)
 		_, err := b.DeleteReplica(b.ctx(), control.DeleteReplica{Replica: "photos@nas-a"})
 		b.check(err)
@@ -80,13 +80,13 @@ func TestProtection_ReplicaDeletedWhileDisabled(t *testing.T) {
 		_, err = a.EnableTask(a.ctx(), control.TaskRequest{Task: task})
 		a.check(err)
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestProtection_DamagedReplica(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, _ string) {
-		b.volume.spoils(overwrite("one"))
+	pairWithTask(t, daily, func(f *cluster, a, b *member, _ string) {
+		b.volume.corruptReads(overwrite("one"))
 		b.verify(control.VerifyReplica{Deep: true})
 		wantProtection("no_copy", a, b)
 		if warning := b.promote("photos@nas-a").Warning; !strings.Contains(warning, "damaged") {
@@ -96,7 +96,7 @@ func TestProtection_DamagedReplica(t *testing.T) {
 }
 
 func TestProtection_ShelvedDiskAgesAcrossRestarts(t *testing.T) {
-	pairWithTask(t, 120, func(f *fleet, a, b *member, _ string) {
+	pairWithTask(t, 120, func(f *cluster, a, b *member, _ string) {
 		wantProtection("safe", a, b)
 		b.volume.unmount(syscall.ENOENT)
 		wantProtection("offline", a, b)
@@ -114,7 +114,7 @@ func TestProtection_ShelvedDiskAgesAcrossRestarts(t *testing.T) {
 func TestProtection_TargetKnowsTheSchedule(t *testing.T) {
 	for name, change := range map[string]string{"disabled": "", "window": `{"window":"02:00-03:00"}`, "interval": `{"every_seconds":3600}`} {
 		t.Run(name, func(t *testing.T) {
-			pairWithTask(t, 60, func(f *fleet, a, b *member, task string) {
+			pairWithTask(t, 60, func(f *cluster, a, b *member, task string) {
 				if change == "" {
 					stop(a, task)
 				} else {
@@ -130,7 +130,7 @@ func TestProtection_TargetKnowsTheSchedule(t *testing.T) {
 }
 
 func TestProtection_LostSourceAndRenamedPromotion(t *testing.T) {
-	pairWithTask(t, daily, func(_ *fleet, a, b *member, _ string) {
+	pairWithTask(t, daily, func(_ *cluster, a, b *member, _ string) {
 		a.halt()
 		b.removeAs(control.RemoveAppliance{Appliance: a.name, Lost: true})
 		wantProtection("orphaned", b)
@@ -141,7 +141,7 @@ func TestProtection_LostSourceAndRenamedPromotion(t *testing.T) {
 }
 
 func TestProtection_PromotedOnTwoTargets(t *testing.T) {
-	trio(t, func(f *fleet, a, b, c *member) {
+	withTwoTargets(t, func(f *cluster, a, b, c *member) {
 		small(a)
 		tasks := a.addAll("photos", []*member{b, c}, daily)
 		time.Sleep(10 * time.Second)
@@ -157,7 +157,7 @@ func TestProtection_PromotedOnTwoTargets(t *testing.T) {
 }
 
 func TestProtection_WriteToOldShareAfterFailover(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
 		allow(f.t, a, control.AllowPool{Appliance: b.name})
 		b.failOver("photos@nas-a")
 		time.Sleep(time.Minute)
@@ -171,7 +171,7 @@ func TestProtection_WriteToOldShareAfterFailover(t *testing.T) {
 }
 
 func TestProtection_ShareMovedAsideAndRecreated(t *testing.T) {
-	pairWithTask(t, daily, func(_ *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(_ *cluster, a, b *member, task string) {
 		a.check(a.fake.RenameShare("photos", "old"))
 		wantProtection("safe", a, b)
 		a.newShare("photos", nil)
@@ -184,20 +184,20 @@ func TestProtection_ShareMovedAsideAndRecreated(t *testing.T) {
 }
 
 func TestProtection_MemberReachableOnlyThroughAnother(t *testing.T) {
-	crewed(t, 3, func(f *fleet) {
+	withMesh(t, 3, func(f *cluster) {
 		b, c := f.nodes[1], f.nodes[2]
 		f.cut(b, c)
 		time.Sleep(3 * time.Minute)
 		if !b.alerted("appliance.unreachable") && !b.alerted("appliance.offline") {
 			f.t.Errorf("the conditions are %+v", b.Conditions())
 		}
-		f.lose(nil)
-		f.soon(3*time.Minute, "the warning ends", func() bool { return len(b.Conditions()) == 0 })
+		f.dropPackets(nil)
+		f.eventually(3*time.Minute, "the warning ends", func() bool { return len(b.Conditions()) == 0 })
 	})
 }
 
 func TestRetention_UnrelatedShareKeepsEarlierHistory(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
 		a.edit(control.EditTask{Task: task, Set: []byte(`{"keep_target":"last=1"}`)})
 		old := b.committed(a, "photos")[0].Dir
 		a.fake.HideShare("photos")
@@ -210,13 +210,13 @@ func TestRetention_UnrelatedShareKeepsEarlierHistory(t *testing.T) {
 		if n := len(b.committed(a, "photos")); n != 2 {
 			f.t.Errorf("the replica has %d snapshots, want one of each share", n)
 		}
-		a.check(a.back(control.RestoreTask{Task: task, Snapshot: old, As: "old"}))
+		a.check(a.restoreFromTask(control.RestoreTask{Task: task, Snapshot: old, As: "old"}))
 		a.wantFile("old", "one", "1")
 	})
 }
 
 func TestReplica_SameNameInTwoPools(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, _ string) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, _ string) {
 		a.write("photos", map[string]string{"one": "newer"})
 		a.addToSecondPool(b)
 		_, err := b.RestoreReplica(b.ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "x"})
@@ -232,7 +232,7 @@ func TestReplica_SameNameInTwoPools(t *testing.T) {
 }
 
 func TestWait_ShowsTheFailureOfTheOtherSide(t *testing.T) {
-	pairWithTask(t, daily, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
 		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.EIO, Every: true})
 		a.write("photos", map[string]string{"one": "changed"})
 		a.trigger(task, false)
@@ -247,7 +247,7 @@ func TestWait_ShowsTheFailureOfTheOtherSide(t *testing.T) {
 		a.replaceDisk()
 		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpSend, Err: syscall.EIO, Every: true})
 		start := time.Now()
-		err := a.back(control.RestoreTask{Task: task, As: "photos"})
+		err := a.restoreFromTask(control.RestoreTask{Task: task, As: "photos"})
 		if err == nil || !strings.Contains(err.Error(), syscall.EIO.Error()) || time.Since(start) > 5*time.Second {
 			f.t.Errorf("the restore ended after %s of virtual time with %v", time.Since(start), err)
 		}

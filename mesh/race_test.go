@@ -2,5 +2,5 @@
 
 package mesh
 
-// raced reports whether the race detector is enabled. It slows tests down about eightfold.
-const raced = true
+// raceEnabled reports whether the race detector is enabled. It slows tests down about eightfold.
+const raceEnabled = true

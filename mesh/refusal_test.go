@@ -13,10 +13,10 @@ import (
 )
 
 func TestRun_DeletedBaseRequiresFullSend(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
-		a.forget()
+		a.deleteSnapshots()
 		time.Sleep(time.Minute)
 		a.wantFailure(task, control.CodeNoCommonSnapshot,
 			"photos-nas-b has no snapshot in common with nas-b any more; a full send of ~")
@@ -31,7 +31,7 @@ func TestRun_DeletedBaseRequiresFullSend(t *testing.T) {
 		if got := a.last(task); got.Kind != "full" || got.Result != control.ResultOK {
 			t.Errorf("run %d is %s %s", got.Number, got.Kind, got.Result)
 		}
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if got := len(b.committed(a, "photos")); got != 2 {
 			t.Errorf("%d snapshots in the replica, want the old one too", got)
 		}
@@ -45,9 +45,9 @@ func TestRun_DeletedBaseRequiresFullSend(t *testing.T) {
 
 // A restored share may be older than the last snapshot of the share that it replaces.
 func TestRun_SendsReplacementShareWithoutNewWrites(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
-		a.check(a.back(control.RestoreTask{Task: task, As: "new"}))
+		a.check(a.restoreFromTask(control.RestoreTask{Task: task, As: "new"}))
 		a.write("new", map[string]string{"only-here": "x"})
 		a.write("photos", map[string]string{"two": "changed"})
 		a.trigger(task, false)
@@ -56,12 +56,12 @@ func TestRun_SendsReplacementShareWithoutNewWrites(t *testing.T) {
 			f.t.Fatal(err)
 		}
 		a.trigger(task, false)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestRun_LeavesModifiedReplicaUntouched(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		b.fake.Tamper(b.committed(a, "photos")[0].Snapshot)
@@ -82,7 +82,7 @@ func TestRun_LeavesModifiedReplicaUntouched(t *testing.T) {
 }
 
 func TestFullRun_RepairsModifiedReplica(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		b.fake.Tamper(b.committed(a, "photos")[0].Snapshot)
@@ -95,7 +95,7 @@ func TestFullRun_RepairsModifiedReplica(t *testing.T) {
 }
 
 func TestFullRun_RequestSurvivesFailedAttempt(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		for _, s := range a.snapshots() {
@@ -113,7 +113,7 @@ func TestFullRun_RequestSurvivesFailedAttempt(t *testing.T) {
 }
 
 func TestSpace_RefusedBeforeSending(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		b.fake.Resize(1 << 20)
@@ -127,26 +127,26 @@ func TestSpace_RefusedBeforeSending(t *testing.T) {
 		}
 		b.fake.Resize(1 << 30)
 		time.Sleep(2 * time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestRun_FirstRunDoesNotWaitForEstimate(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newBigShare("photos")
 		a.volume.slowWalks(time.Hour)
 		a.add("photos", b, 60)
 		time.Sleep(5 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestSpace_LateEstimateEndsRun(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newBigShare("photos")
 		b.fake.Resize(1 << 20)
 		a.volume.slowWalks(20 * time.Second)
@@ -158,9 +158,9 @@ func TestSpace_LateEstimateEndsRun(t *testing.T) {
 }
 
 func TestSpace_ConcurrentRunsKeepReserve(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"a": blob(1, 2<<20)})
 		a.newShare("music", map[string]string{"a": blob(2, 2<<20)})
 		b.fake.Resize(3 << 20)
@@ -184,18 +184,18 @@ func TestSpace_ConcurrentRunsKeepReserve(t *testing.T) {
 }
 
 func TestSpace_RecoversAfterPoolFillsUp(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.ENOSPC, Bytes: 100, Every: true})
 		a.trigger(task, false)
 		a.wantFailure(task, control.CodeNoSpace, "the pool filled up")
 		b.fake.Heal()
-		mended(t, a, b)
+		wantRecovered(t, a, b)
 	})
 }
 
 func TestRun_ReportsTargetIOError(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.EIO, Every: true})
@@ -208,12 +208,12 @@ func TestRun_ReportsTargetIOError(t *testing.T) {
 		}
 		b.fake.Heal()
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestRun_SourceIOErrorKeepsReplica(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.fake.Inject(btrfstest.Fault{Op: btrfstest.OpSend, Err: syscall.EIO, Every: true})
@@ -225,12 +225,12 @@ func TestRun_SourceIOErrorKeepsReplica(t *testing.T) {
 		}
 		a.fake.Heal()
 		time.Sleep(2 * time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestRun_ErrorAfterCommitKeepsBase(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.EIO, Late: true})
 		time.Sleep(2 * time.Minute)
@@ -239,12 +239,12 @@ func TestRun_ErrorAfterCommitKeepsBase(t *testing.T) {
 		if got := a.last(task); got.Result != control.ResultOK && got.Result != control.ResultUnchanged {
 			t.Errorf("%q: %s", a.history(task), got.Reason)
 		}
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestRun_ReportsMissingShare(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		bring := a.fake.HideShare("photos")
 		time.Sleep(time.Minute)
@@ -256,7 +256,7 @@ func TestRun_ReportsMissingShare(t *testing.T) {
 }
 
 func TestServiceOff_TargetCatchesUpAfterwards(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		if _, err := b.Service(b.ctx(), control.SetService{On: false}); err != nil {
@@ -270,12 +270,12 @@ func TestServiceOff_TargetCatchesUpAfterwards(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestRun_WaitsForTargetPool(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		b.volume.unmount(&btrfs.UnmountedError{On: "/"})
 		b.restart()
@@ -285,12 +285,12 @@ func TestRun_WaitsForTargetPool(t *testing.T) {
 			"nas-b: pool tank is not mounted: /fake/tank is a directory of the file system at /; nothing was written.")
 		b.volume.unmount(nil)
 		time.Sleep(90 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestRun_WaitsForSourcePool(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.volume.unmount(&btrfs.UnmountedError{On: "/"})
 		a.restart()
@@ -303,12 +303,12 @@ func TestRun_WaitsForSourcePool(t *testing.T) {
 		a.wantLate(task, control.Critical, "pool tank is not mounted: /fake/tank is a directory of the file system at /")
 		a.volume.unmount(nil)
 		time.Sleep(15 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestStatus_PrefersCurrentReasonToPastFailure(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		if _, err := b.DenyPool(b.ctx(), control.DenyPool{Pool: "tank", Appliance: "nas-a"}); err != nil {
@@ -327,13 +327,13 @@ func TestStatus_PrefersCurrentReasonToPastFailure(t *testing.T) {
 }
 
 func TestLostAck_ResolvedWhenPoolMountsLate(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
-		f.loseAnswer(a, b)
+		f.dropCommitAck(a, b)
 		time.Sleep(3 * time.Second)
 		b.crash()
 		b.reopen(task, 1) // b crashed between committing and recording the commit
-		f.lose(nil)
+		f.dropPackets(nil)
 		b.volume.unmount(&btrfs.UnmountedError{On: "/"})
 		b.start()
 		time.Sleep(time.Minute)
@@ -346,7 +346,7 @@ func TestLostAck_ResolvedWhenPoolMountsLate(t *testing.T) {
 }
 
 func TestRun_ReportsRemovalByTarget(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		b.remove(a)
 		time.Sleep(2 * time.Minute)

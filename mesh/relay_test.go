@@ -10,8 +10,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// holdsRelayed checks that m has a current copy of a's share, relayed through b.
-func (m *member) holdsRelayed(a, b *member, share string) {
+// wantRelayedReplica checks that m has a current copy of a's share, relayed through b.
+func (m *member) wantRelayedReplica(a, b *member, share string) {
 	m.t.Helper()
 	want, err := a.fake.Files(share)
 	if err != nil {
@@ -32,21 +32,21 @@ func (m *member) holdsRelayed(a, b *member, share string) {
 }
 
 func TestRelay_ForwardsReplica(t *testing.T) {
-	unraced(t)
-	sail(t, 3, func(f *fleet) {
+	skipIfRace(t)
+	withCluster(t, 3, func(f *cluster) {
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
-		meet(a, b)
-		meet(b, c)
+		pairNodes(a, b)
+		pairNodes(b, c)
 		a.newShare("photos", map[string]string{"one": "1", "two": "2"})
 		a.add("photos", b, 60)
 		time.Sleep(5 * time.Second)
 		second := b.add("photos@nas-a", c, 60)
 		time.Sleep(5 * time.Second)
-		c.holdsRelayed(a, b, "photos")
+		c.wantRelayedReplica(a, b, "photos")
 		for range 4 {
 			a.write("photos", map[string]string{"two": time.Now().String()})
 			time.Sleep(2 * time.Minute)
-			c.holdsRelayed(a, b, "photos")
+			c.wantRelayedReplica(a, b, "photos")
 			b.restart()
 		}
 		time.Sleep(5 * time.Minute) // nothing is new
@@ -60,10 +60,10 @@ func TestRelay_ForwardsReplica(t *testing.T) {
 
 // The original source is offline, but the relay is up to date with the replica that it forwards.
 func TestRelay_LagIsRelativeToReplica(t *testing.T) {
-	sail(t, 3, func(f *fleet) {
+	withCluster(t, 3, func(f *cluster) {
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
-		meet(a, b)
-		meet(b, c)
+		pairNodes(a, b)
+		pairNodes(b, c)
 		a.newShare("photos", map[string]string{"one": "1"})
 		a.add("photos", b, 60)
 		time.Sleep(5 * time.Second)
@@ -81,7 +81,7 @@ func TestRelay_LagIsRelativeToReplica(t *testing.T) {
 
 // A removed source sends no more snapshots, so its replica needs no attention.
 func TestReplica_NotLateAfterSourceRemoval(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, b *member, _ string) {
 		time.Sleep(5 * time.Second)
 		a.halt()
 		time.Sleep(time.Hour)

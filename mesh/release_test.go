@@ -10,11 +10,11 @@ import (
 
 // pairWithTask runs test on two paired nodes after the first run of a task from a to b. It skips the
 // final consistency check, so the nodes need not keep a common snapshot.
-func pairWithTask(t *testing.T, every int64, test func(f *fleet, a, b *member, task string)) {
+func pairWithTask(t *testing.T, every int64, test func(f *cluster, a, b *member, task string)) {
 	t.Helper()
-	voyage(t, 2, func(f *fleet) {
+	withUncheckedCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		small(a)
 		task := a.add("photos", b, every)
 		time.Sleep(5 * time.Second)
@@ -40,7 +40,7 @@ func TestRelease_KeepsLastCopy(t *testing.T) {
 		"pool unmounted":   func(_, b *member) { b.volume.unmount(syscall.ENOENT) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			pairWithTask(t, 3600, func(f *fleet, a, b *member, task string) {
+			pairWithTask(t, 3600, func(f *cluster, a, b *member, task string) {
 				stop(a, task)
 				loseReplica(a, b)
 				a.fake.HideShare("photos")
@@ -50,7 +50,7 @@ func TestRelease_KeepsLastCopy(t *testing.T) {
 					})
 					wantCode(f.t, err, control.CodeUsage)
 				}
-				a.check(a.back(control.RestoreTask{Task: task, As: "photos"}))
+				a.check(a.restoreFromTask(control.RestoreTask{Task: task, As: "photos"}))
 				a.wantFile("photos", "one", "1")
 			})
 		})
@@ -58,14 +58,14 @@ func TestRelease_KeepsLastCopy(t *testing.T) {
 }
 
 func TestRelease_AllowedWhenTargetConfirmsCopy(t *testing.T) {
-	pairWithTask(t, 3600, func(f *fleet, a, _ *member, task string) {
+	pairWithTask(t, 3600, func(f *cluster, a, _ *member, task string) {
 		a.fake.HideShare("photos")
 		_, err := a.DisableTask(a.ctx(), control.DisableTask{Task: task, Release: true})
 		a.check(err)
 		if left := a.snapshots(); len(left) != 0 {
 			f.t.Errorf("snapshots were kept: %+v", left)
 		}
-		a.check(a.back(control.RestoreTask{Task: task, As: "photos"}))
+		a.check(a.restoreFromTask(control.RestoreTask{Task: task, As: "photos"}))
 		a.wantFile("photos", "one", "1")
 	})
 }

@@ -9,35 +9,35 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// couple runs test on two paired nodes with a task that replicates the share "photos" from a to b.
-func couple(t *testing.T, every int64, test func(f *fleet, a, b *member, task string)) {
+// withPair runs test on two paired nodes with a task that replicates the share "photos" from a to b.
+func withPair(t *testing.T, every int64, test func(f *cluster, a, b *member, task string)) {
 	t.Helper()
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"one": "1", "two": "2"})
 		test(f, a, b, a.add("photos", b, every))
 	})
 }
 
-// trio runs test on a source, a, that is paired with two targets.
-func trio(t *testing.T, test func(f *fleet, a, b, c *member)) {
+// withTwoTargets runs test on a source, a, that is paired with two targets.
+func withTwoTargets(t *testing.T, test func(f *cluster, a, b, c *member)) {
 	t.Helper()
-	sail(t, 3, func(f *fleet) {
+	withCluster(t, 3, func(f *cluster) {
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
-		meet(a, b)
-		meet(a, c)
+		pairNodes(a, b)
+		pairNodes(a, c)
 		test(f, a, b, c)
 	})
 }
 
 func TestReplicate_FullThenIncremental(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		a.write("photos", map[string]string{"two": "changed", "three": "3"})
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		time.Sleep(2 * time.Minute) // nothing changes
 		a.wantHistory(task, "1 full ok", "2 incremental ok")
 		b.wantReceived("photos@nas-a", "1 full ok", "2 incremental ok")
@@ -45,7 +45,7 @@ func TestReplicate_FullThenIncremental(t *testing.T) {
 }
 
 func TestReplicate_UnchangedShareSendsNothing(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		snapshots := len(a.snapshots())
@@ -70,8 +70,8 @@ func TestReplicate_UnchangedShareSendsNothing(t *testing.T) {
 // Neither side writes to its store for an unchanged share, yet both report the correct lag, even after a
 // restart.
 func TestReplicate_UnchangedShareLetsDisksSleep(t *testing.T) {
-	unraced(t)
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	skipIfRace(t)
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(time.Minute)
 		before := []uint64{a.store.Updates(), b.store.Updates()}
@@ -98,19 +98,19 @@ func TestReplicate_UnchangedShareLetsDisksSleep(t *testing.T) {
 }
 
 func TestReplicate_FileDeletion(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, b *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		if err := a.fake.RemoveFile("photos", "one"); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestReplicate_BothDirections(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, b *member, _ string) {
 		t := f.t
 		if _, err := a.AllowPool(a.ctx(), control.AllowPool{Pool: "tank", Appliance: "nas-b"}); err != nil {
 			t.Fatal(err)
@@ -118,15 +118,15 @@ func TestReplicate_BothDirections(t *testing.T) {
 		b.newShare("photos", map[string]string{"other": "share of the same name"})
 		back := b.add("photos", a, 60)
 		time.Sleep(170 * time.Second)
-		b.holds(a, "photos")
-		a.holds(b, "photos")
+		b.wantReplicaOf(a, "photos")
+		a.wantReplicaOf(b, "photos")
 		b.wantHistory(back, "1 full ok")
 	})
 }
 
 func TestReplicate_TwoTargets(t *testing.T) {
-	unraced(t)
-	trio(t, func(f *fleet, a, b, c *member) {
+	skipIfRace(t)
+	withTwoTargets(t, func(f *cluster, a, b, c *member) {
 		t := f.t
 		a.newShare("photos", map[string]string{"one": "1"})
 		toB, toC := a.add("photos", b, 60), a.add("photos", c, 90)
@@ -135,8 +135,8 @@ func TestReplicate_TwoTargets(t *testing.T) {
 			a.write("photos", map[string]string{"n": fmt.Sprint(i)})
 		}
 		time.Sleep(2 * time.Minute)
-		b.holds(a, "photos")
-		c.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
+		c.wantReplicaOf(a, "photos")
 		for _, task := range []string{toB, toC} {
 			for _, r := range a.history(task)[1:] {
 				if r[len(r)-2:] != "ok" && r[len(r)-9:] != "unchanged" {
@@ -151,7 +151,7 @@ func TestReplicate_TwoTargets(t *testing.T) {
 }
 
 func TestReplicate_UnchangedShareWithTwoTargets(t *testing.T) {
-	trio(t, func(f *fleet, a, b, c *member) {
+	withTwoTargets(t, func(f *cluster, a, b, c *member) {
 		t := f.t
 		a.newShare("photos", map[string]string{"one": "1"})
 		toB, toC := a.add("photos", b, 60), a.add("photos", c, 60)
@@ -166,19 +166,19 @@ func TestReplicate_UnchangedShareWithTwoTargets(t *testing.T) {
 }
 
 func TestLostDatabase_SourceContinuesIncrementally(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.write("photos", map[string]string{"two": "changed"})
 		a.loseDatabase()
 		time.Sleep(5 * time.Second)
 		a.wantHistory(task, "1000 incremental ok")
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 // The task must report its base even though it has nothing to send.
 func TestLostDatabase_TaskReportsBase(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		a.loseState()
 		inv, err := b.Invite(b.ctx(), control.CreateInvite{ReceiveInto: "tank"})
@@ -198,7 +198,7 @@ func TestLostDatabase_TaskReportsBase(t *testing.T) {
 }
 
 func TestLostDatabase_TargetKeepsReplicas(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		b.loseDatabase()
@@ -206,12 +206,12 @@ func TestLostDatabase_TargetKeepsReplicas(t *testing.T) {
 		if err != nil || len(found) != 1 || found[0].Share != "photos" || *found[0].Snapshots != 1 {
 			t.Errorf("replicas are %+v, %v", found, err)
 		}
-		meet(a, b)
+		pairNodes(a, b)
 		a.write("photos", map[string]string{"two": "changed"})
 		time.Sleep(2 * time.Minute)
 		if got := a.history(task); got[len(got)-1] == "1 full ok" || a.last(task).Kind == "full" {
 			t.Errorf("history: %q", got)
 		}
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestRestoreReplica_CreatesShare(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.write("photos", map[string]string{"one": "changed"})
@@ -45,7 +45,7 @@ func TestRestoreReplica_CreatesShare(t *testing.T) {
 		wantCode(t, err, control.CodeNotPromoted)
 		a.write("photos", map[string]string{"one": "again"})
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		a.wantHistory(task, "1 full ok", "2 incremental ok", "3 incremental ok")
 	})
 }
@@ -53,8 +53,8 @@ func TestRestoreReplica_CreatesShare(t *testing.T) {
 // The source fails, and its replica is promoted and modified. The source returns with conflicting
 // changes and receives an incremental stream. A second promotion makes it the source again.
 func TestFailover_AndFailback(t *testing.T) {
-	unraced(t)
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	skipIfRace(t)
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		a.write("photos", map[string]string{"big": blob(1, 1<<20)})
 		time.Sleep(2 * time.Minute)
@@ -86,7 +86,7 @@ func TestFailover_AndFailback(t *testing.T) {
 			t.Fatalf("reversed: %+v, %v", back, err)
 		}
 		time.Sleep(5 * time.Second)
-		a.holds(b, "photos")
+		a.wantReplicaOf(b, "photos")
 		if first := b.last(back.Task.Name); first.Kind != "incremental" || first.StreamBytes > 1000 {
 			t.Errorf("first reverse run = %+v", first)
 		}
@@ -99,7 +99,7 @@ func TestFailover_AndFailback(t *testing.T) {
 		}
 		b.write("photos", map[string]string{"new": "changed"})
 		time.Sleep(2 * time.Minute)
-		a.holds(b, "photos")
+		a.wantReplicaOf(b, "photos")
 		b.wantHistory(back.Task.Name, "1 incremental ok", "2 incremental ok")
 
 		// Fail back: nas-a promotes the reverse replica next to its old share.
@@ -116,7 +116,7 @@ func TestFailover_AndFailback(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Minute)
-		b.holds(a, "photos-2")
+		b.wantReplicaOf(a, "photos-2")
 		a.wantHistory(again.Task.Name, "1 incremental ok")
 		b.wantState(back.Task.Name, control.StateDisabled, "")
 	})
@@ -124,7 +124,7 @@ func TestFailover_AndFailback(t *testing.T) {
 
 // The share is handed over before its replica is promoted.
 func TestFailover_PlannedLosesNothing(t *testing.T) {
-	couple(t, 3600, func(f *fleet, a, b *member, task string) {
+	withPair(t, 3600, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		if _, err := a.AllowPool(a.ctx(), control.AllowPool{Pool: "tank", Appliance: "nas-b"}); err != nil {
@@ -146,7 +146,7 @@ func TestFailover_PlannedLosesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
-		a.holds(b, "photos")
+		a.wantReplicaOf(b, "photos")
 		b.wantHistory("photos-nas-a", "1 incremental ok")
 	})
 }
@@ -154,7 +154,7 @@ func TestFailover_PlannedLosesNothing(t *testing.T) {
 // The share moves to nas-b and back under the same name. The superseded share is renamed each time, and
 // its task must stop writing to the replica.
 func TestFailback_ReusesOriginalTask(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		if _, err := a.AllowPool(a.ctx(), control.AllowPool{Pool: "tank", Appliance: "nas-b"}); err != nil {
@@ -173,9 +173,9 @@ func TestFailback_ReusesOriginalTask(t *testing.T) {
 				t.Fatal(err)
 			}
 			time.Sleep(5 * time.Second)
-			from.holds(to, "photos")
+			from.wantReplicaOf(to, "photos")
 			time.Sleep(3 * time.Minute)
-			from.holds(to, "photos")
+			from.wantReplicaOf(to, "photos")
 			return back.Task.Name
 		}
 		aside := func(m *member, as string) {
@@ -201,7 +201,7 @@ func TestFailback_ReusesOriginalTask(t *testing.T) {
 
 // A task follows its renamed share and keeps its replica.
 func TestReusedShareName_GetsOwnReplica(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		if err := a.fake.RenameShare("photos", "photos.old"); err != nil {
@@ -235,7 +235,7 @@ func TestReusedShareName_GetsOwnReplica(t *testing.T) {
 
 // The shares are listed before the task's next run notices the rename.
 func TestReusedShareName_NotShownAsReplicated(t *testing.T) {
-	couple(t, 86400, func(f *fleet, a, b *member, task string) {
+	withPair(t, 86400, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		if err := a.fake.RenameShare("photos", "photos.old"); err != nil {
@@ -259,7 +259,7 @@ func TestReusedShareName_NotShownAsReplicated(t *testing.T) {
 // Two replicas are promoted. One becomes the share "tank:photos", which is also the pool-qualified name
 // of the other.
 func TestReverseReplica_AmbiguousShareName(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		if err := a.fake.RenameShare("photos", "archive"); err != nil {
@@ -286,13 +286,13 @@ func TestReverseReplica_AmbiguousShareName(t *testing.T) {
 			}
 		}
 		time.Sleep(5 * time.Second)
-		a.holds(b, "photos")
-		a.holds(b, "tank:photos")
+		a.wantReplicaOf(b, "photos")
+		a.wantReplicaOf(b, "tank:photos")
 	})
 }
 
 func TestFailover_ReturningSourceLearnsOfPromotion(t *testing.T) {
-	couple(t, 24*3600, func(f *fleet, a, b *member, task string) {
+	withPair(t, 24*3600, func(f *cluster, a, b *member, task string) {
 		time.Sleep(time.Minute)
 		a.crash()
 		time.Sleep(time.Minute)

@@ -8,7 +8,7 @@ import (
 )
 
 func TestResume_SnapshotSurvivesFailedAttempts(t *testing.T) {
-	halfSentWith(t, 600, checkpointed, func(_ *fleet, a, b *member, task string) {
+	halfSentWith(t, 600, checkpointed, func(_ *cluster, a, b *member, task string) {
 		begun := a.run(state.Send, task, 1).SnapshotUUID
 		b.crash()
 		time.Sleep(10 * time.Minute)
@@ -17,7 +17,7 @@ func TestResume_SnapshotSurvivesFailedAttempts(t *testing.T) {
 		}
 		b.start()
 		time.Sleep(3 * time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		newest := b.committed(a, "photos")[0]
 		if newest.Snapshot != begun {
 			a.t.Errorf("snapshot %s was sent, %s had been begun", newest.Snapshot, begun)

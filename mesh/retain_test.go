@@ -10,11 +10,11 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// keeping runs test on two paired nodes whose task has the given source and target retention.
-func keeping(t *testing.T, source uint32, target string, test func(f *fleet, a, b *member, task string)) {
+// withRetention runs test on two paired nodes whose task has the given source and target retention.
+func withRetention(t *testing.T, source uint32, target string, test func(f *cluster, a, b *member, task string)) {
 	t.Helper()
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
-		a.rekeep(task, source, target)
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
+		a.restartWithRetention(task, source, target)
 		test(f, a, b, task)
 	})
 }
@@ -28,7 +28,7 @@ func wantKept(source, target *member, here, there int) {
 }
 
 func TestRetention_KeepsNewestOnBothSides(t *testing.T) {
-	keeping(t, 1, "1", func(f *fleet, a, b *member, task string) {
+	withRetention(t, 1, "1", func(f *cluster, a, b *member, task string) {
 		t := f.t
 		a.churn("photos", 10)
 		a.write("photos", map[string]string{"two": "2"})
@@ -44,7 +44,7 @@ func TestRetention_KeepsNewestOnBothSides(t *testing.T) {
 }
 
 func TestRetention_FollowsTaskSettings(t *testing.T) {
-	keeping(t, 3, "last=5", func(_ *fleet, a, b *member, _ string) {
+	withRetention(t, 3, "last=5", func(_ *cluster, a, b *member, _ string) {
 		a.churn("photos", 7)
 		time.Sleep(5 * time.Second)
 		wantKept(a, b, 3, 5)
@@ -52,14 +52,14 @@ func TestRetention_FollowsTaskSettings(t *testing.T) {
 }
 
 func TestRetention_KeepsBaseWhileTargetIsOffline(t *testing.T) {
-	keeping(t, 1, "1", func(f *fleet, a, b *member, task string) {
+	withRetention(t, 1, "1", func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		f.cut(a, b)
 		a.churn("photos", 10)
-		f.lose(nil)
+		f.dropPackets(nil)
 		time.Sleep(2 * time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		for _, r := range a.sentRuns(task) {
 			if r.Number > 1 && r.Kind.String() == "full" {
 				t.Errorf("run %d was full", r.Number)
@@ -69,7 +69,7 @@ func TestRetention_KeepsBaseWhileTargetIsOffline(t *testing.T) {
 }
 
 func TestRetention_RetriesFailedDeletion(t *testing.T) {
-	keeping(t, 1, "1", func(f *fleet, a, b *member, task string) {
+	withRetention(t, 1, "1", func(f *cluster, a, b *member, task string) {
 		t := f.t
 		a.fake.Inject(fault("ReleaseSnapshot"))
 		b.fake.Inject(fault("Delete"))
@@ -85,7 +85,7 @@ func TestRetention_RetriesFailedDeletion(t *testing.T) {
 }
 
 func TestRetention_TargetAcceptsRunWhilePruning(t *testing.T) {
-	keeping(t, 1, "1", func(f *fleet, a, b *member, task string) {
+	withRetention(t, 1, "1", func(f *cluster, a, b *member, task string) {
 		t := f.t
 		a.churn("photos", 2)
 		b.volume.slowDeletes(30 * time.Second)
@@ -96,13 +96,13 @@ func TestRetention_TargetAcceptsRunWhilePruning(t *testing.T) {
 		if got := a.last(task); got.Result != control.ResultOK {
 			t.Errorf("run %d is %s: %s", got.Number, got.Result, got.Reason)
 		}
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		b.volume.slowDeletes(0)
 	})
 }
 
 func TestRunTask_QueuesNewRunWhilePruning(t *testing.T) {
-	keeping(t, 1, "1", func(f *fleet, a, b *member, task string) {
+	withRetention(t, 1, "1", func(f *cluster, a, b *member, task string) {
 		t := f.t
 		a.churn("photos", 2)
 		a.volume.slowDeletes(30 * time.Second)
@@ -119,8 +119,8 @@ func TestRunTask_QueuesNewRunWhilePruning(t *testing.T) {
 }
 
 func TestRetention_LoweringUnblocksFullTarget(t *testing.T) {
-	unraced(t)
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	skipIfRace(t)
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		for i := range 6 {
 			a.write("photos", map[string]string{"big": blob(byte(i), 1<<20)})
@@ -135,12 +135,12 @@ func TestRetention_LoweringUnblocksFullTarget(t *testing.T) {
 		if there := len(b.committed(a, "photos")); there != before {
 			t.Errorf("%d snapshots on the target, want %d", there, before)
 		}
-		a.rekeep(task, 2, "2")
+		a.restartWithRetention(task, 2, "2")
 		time.Sleep(5 * time.Minute)
 		if there := len(b.committed(a, "photos")); there != 2 {
 			t.Errorf("%d snapshots on the target, want 2", there)
 		}
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if got := a.last(task).Result; got != control.ResultOK && got != control.ResultUnchanged {
 			t.Errorf("the last run is %s", got)
 		}
@@ -148,8 +148,8 @@ func TestRetention_LoweringUnblocksFullTarget(t *testing.T) {
 }
 
 func TestRetention_LoweringUnblocksFullSource(t *testing.T) {
-	unraced(t)
-	keeping(t, 5, "5", func(f *fleet, a, b *member, task string) {
+	skipIfRace(t)
+	withRetention(t, 5, "5", func(f *cluster, a, b *member, task string) {
 		t := f.t
 		a.churn("photos", 6)
 		time.Sleep(5 * time.Second)
@@ -160,14 +160,14 @@ func TestRetention_LoweringUnblocksFullSource(t *testing.T) {
 		if here := len(a.snapshots()); here != 5 {
 			t.Errorf("%d snapshots on the source, want 5", here)
 		}
-		a.rekeep(task, 1, "5")
+		a.restartWithRetention(task, 1, "5")
 		time.Sleep(2 * time.Minute)
 		if here := len(a.snapshots()); here != 1 {
 			t.Errorf("%d snapshots on the source, want 1", here)
 		}
 		a.fake.Heal()
 		time.Sleep(2 * time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if got := a.last(task); got.Kind == "full" {
 			t.Errorf("run %d is %s", got.Number, got.Kind)
 		}

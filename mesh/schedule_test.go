@@ -33,7 +33,7 @@ func (m *member) changeFor(d time.Duration) {
 }
 
 func TestSchedule_KeepsInterval(t *testing.T) {
-	couple(t, 120, func(f *fleet, a, _ *member, task string) {
+	withPair(t, 120, func(f *cluster, a, _ *member, task string) {
 		t := f.t
 		a.changeFor(9 * time.Minute)
 		runs := a.sentRuns(task)
@@ -49,10 +49,10 @@ func TestSchedule_KeepsInterval(t *testing.T) {
 }
 
 func TestSchedule_LimitsRunsPerTarget(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		t := f.t
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.volume.slow(256 << 10)
 		var tasks []string
 		for i := range 4 {
@@ -70,18 +70,18 @@ func TestSchedule_LimitsRunsPerTarget(t *testing.T) {
 			t.Errorf("%d runs at once, want %d", got, source.MaxPerPeer)
 		}
 		for i := range tasks {
-			b.holds(a, fmt.Sprintf("share%d", i))
+			b.wantReplicaOf(a, fmt.Sprintf("share%d", i))
 		}
 	})
 }
 
 func TestSchedule_LimitsRunsPerPool(t *testing.T) {
-	sail(t, 4, func(f *fleet) {
+	withCluster(t, 4, func(f *cluster) {
 		t := f.t
 		a := f.nodes[0]
 		a.volume.slow(256 << 10)
 		for i, to := range f.nodes[1:] {
-			meet(a, to)
+			pairNodes(a, to)
 			for j := range 2 {
 				share := fmt.Sprintf("share%d%d", i, j)
 				a.newShare(share, map[string]string{"a": blob(byte(2*i+j), 1<<19)})
@@ -94,14 +94,14 @@ func TestSchedule_LimitsRunsPerPool(t *testing.T) {
 		}
 		for i, to := range f.nodes[1:] {
 			for j := range 2 {
-				to.holds(a, fmt.Sprintf("share%d%d", i, j))
+				to.wantReplicaOf(a, fmt.Sprintf("share%d%d", i, j))
 			}
 		}
 	})
 }
 
 func TestSchedule_BacksOffWhileTargetIsOffline(t *testing.T) {
-	couple(t, 600, func(f *fleet, a, b *member, task string) {
+	withPair(t, 600, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		b.halt()
@@ -122,7 +122,7 @@ func TestSchedule_BacksOffWhileTargetIsOffline(t *testing.T) {
 		}
 		b.start()
 		time.Sleep(20 * time.Second)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		a.wantState(task, control.StateOK, "")
 		if w := a.overview().Warnings; len(w) != 0 {
 			t.Errorf("warnings: %+v", w)
@@ -135,7 +135,7 @@ func TestSchedule_BacksOffWhileTargetIsOffline(t *testing.T) {
 
 func TestReplicate_RecoversFromPartition(t *testing.T) {
 	const long = 10 * time.Minute // a day behaves the same but takes minutes to simulate
-	couple(t, 300, func(f *fleet, a, b *member, task string) {
+	withPair(t, 300, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		f.cut(a, b)
@@ -144,9 +144,9 @@ func TestReplicate_RecoversFromPartition(t *testing.T) {
 		if got := control.Seconds(*a.shown(task).LagSeconds); got < long || got > long+5*time.Minute {
 			t.Errorf("lag is %s during the partition", got)
 		}
-		f.lose(nil)
+		f.dropPackets(nil)
 		time.Sleep(time.Minute)
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if got := *a.shown(task).LagSeconds; got > 61 {
 			t.Errorf("lag is %g s after the partition", got)
 		}
@@ -154,28 +154,28 @@ func TestReplicate_RecoversFromPartition(t *testing.T) {
 }
 
 func TestRun_SurvivesShortOutage(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
+	halfSent(t, 60, func(f *cluster, a, b *member, task string) {
 		f.cut(a, b)
 		time.Sleep(4 * time.Second)
-		f.lose(nil)
+		f.dropPackets(nil)
 		time.Sleep(30 * time.Second)
 		a.wantHistory(task, "1 full ok")
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestRun_RecoversFromLongOutage(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, b *member, _ string) {
+	halfSent(t, 60, func(f *cluster, a, b *member, _ string) {
 		t := f.t
 		f.cut(a, b)
 		time.Sleep(2 * time.Minute)
-		f.lose(nil)
-		mended(t, a, b)
+		f.dropPackets(nil)
+		wantRecovered(t, a, b)
 	})
 }
 
 func TestLag_GrowsUntilNextCommit(t *testing.T) {
-	couple(t, 600, func(f *fleet, a, b *member, task string) {
+	withPair(t, 600, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		if got := a.shown(task).LagSeconds; got != nil {
 			t.Errorf("lag before the first run is %g s, want none", *got)
@@ -196,17 +196,17 @@ func TestLag_GrowsUntilNextCommit(t *testing.T) {
 
 func TestStatus_WarnsOfClockSkew(t *testing.T) {
 	for skew, want := range map[time.Duration]string{
-		-3 * time.Hour:      "The clock of nas-a is 3h behind the one here: one of them is wrong.",
-		30 * 24 * time.Hour: "The clock of nas-a is 30d ahead of the one here: one of them is wrong.",
+		-3 * time.Hour:      "The clock of nas-a is 3h behind this appliance's clock.",
+		30 * 24 * time.Hour: "The clock of nas-a is 30d ahead of this appliance's clock.",
 	} {
 		t.Run(skew.String(), func(t *testing.T) {
-			sail(t, 2, func(f *fleet) {
+			withCluster(t, 2, func(f *cluster) {
 				t := f.t
 				a, b := f.nodes[0], f.nodes[1]
 				a.halt()
 				a.skew = skew
 				a.start()
-				meet(a, b)
+				pairNodes(a, b)
 				time.Sleep(5 * time.Second) // let the peers exchange status
 				a.newShare("photos", map[string]string{"one": "1"})
 				a.add("photos", b, 600)
@@ -224,7 +224,7 @@ func TestStatus_WarnsOfClockSkew(t *testing.T) {
 }
 
 func TestLag_RecoversFromFutureTimestamp(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.halt()
@@ -243,7 +243,7 @@ func TestLag_RecoversFromFutureTimestamp(t *testing.T) {
 }
 
 func TestSchedule_FutureTimestampRunsImmediately(t *testing.T) {
-	couple(t, 3600, func(f *fleet, a, _ *member, task string) {
+	withPair(t, 3600, func(f *cluster, a, _ *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.halt()
@@ -264,7 +264,7 @@ func TestSchedule_FutureTimestampRunsImmediately(t *testing.T) {
 }
 
 func TestLag_TaskStaysLateWhileSending(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
 		b.halt()
 		a.write("photos", map[string]string{"big": blob(1, 1<<20)})
@@ -292,7 +292,7 @@ func TestHistory_OtherSourceDoesNotResolveFailure(t *testing.T) {
 		Record: task.Record{Task: "photos", Number: 2, Started: now.Add(time.Minute)}, Side: state.Receive,
 		Peer: certs.ID{2}, State: state.Done,
 	}
-	couple(t, 60, func(f *fleet, a, _ *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, _ *member, _ string) {
 		if err := a.store.Update(func(tx *state.Tx) error {
 			return errors.Join(tx.PutRun(done), tx.PutRun(failed))
 		}); err != nil {

@@ -22,9 +22,9 @@ func (m *member) failOver(replica string) control.Task {
 }
 
 func TestHandover_SettingsSurviveBothDirections(t *testing.T) {
-	voyage(t, 2, func(f *fleet) {
+	withUncheckedCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		allow(f.t, a, control.AllowPool{Appliance: b.name})
 		small(a)
 		want := control.TaskSettings{
@@ -47,7 +47,7 @@ func TestHandover_SettingsSurviveBothDirections(t *testing.T) {
 }
 
 func TestAddTask_KeepsRetentionOfExistingReplica(t *testing.T) {
-	pairWithTask(t, 3600, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, 3600, func(f *cluster, a, b *member, task string) {
 		a.edit(control.EditTask{Task: task, Set: []byte(`{"keep_target":"last=500"}`)})
 		a.trigger(task, false)
 		a.update(func(tx *state.Tx) error { return tx.DeleteTask(task) })
@@ -67,7 +67,7 @@ func (m *member) storedGrant(to *member) (grant state.Grant) {
 }
 
 func TestAllowPool_ChangesOnlyGivenLimits(t *testing.T) {
-	pairWithTask(t, 3600, func(f *fleet, a, b *member, _ string) {
+	pairWithTask(t, 3600, func(f *cluster, a, b *member, _ string) {
 		for _, step := range []struct{ body, want string }{
 			{`{"quota_bytes":600,"min_keep_seconds":60,"shares":["photos"]}`, "600 1m0s [photos]"},
 			{`{}`, "600 1m0s [photos]"},
@@ -90,15 +90,15 @@ func TestAllowPool_ChangesOnlyGivenLimits(t *testing.T) {
 }
 
 func TestJoin_RepeatedKeepsLimits(t *testing.T) {
-	pairWithTask(t, 3600, func(f *fleet, a, b *member, _ string) {
+	pairWithTask(t, 3600, func(f *cluster, a, b *member, _ string) {
 		allow(f.t, b, control.AllowPool{QuotaBytes: 1 << 30, MinKeepSeconds: 60, Shares: []string{"photos"}})
 		_, err := b.SetLanes(b.ctx(), control.SetLanes{Appliance: a.name, Lanes: "quic"})
 		b.check(err)
-		meet(a, b)
+		pairNodes(a, b)
 		if g := b.storedGrant(a); g.QuotaBytes != 1<<30 || g.MinKeep != time.Minute || len(g.Shares) != 1 {
 			f.t.Errorf("the grant is %+v", g)
 		}
-		if lanes := b.showing(a).Lanes; lanes != "quic" {
+		if lanes := b.applianceDetails(a).Lanes; lanes != "quic" {
 			f.t.Errorf("lanes are %q", lanes)
 		}
 	})

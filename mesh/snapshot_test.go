@@ -11,15 +11,15 @@ import (
 	"btrmesh/state"
 )
 
-// fanned runs test on a source with n targets and one task per target. All tasks start together.
-func fanned(
-	t *testing.T, n int, every int64, prepare func(a *member), test func(f *fleet, a *member, to []*member, tasks []string),
+// withFanout runs test on a source with n targets and one task per target. All tasks start together.
+func withFanout(
+	t *testing.T, n int, every int64, prepare func(a *member), test func(f *cluster, a *member, to []*member, tasks []string),
 ) {
 	t.Helper()
-	sail(t, n+1, func(f *fleet) {
+	withCluster(t, n+1, func(f *cluster) {
 		a, to := f.nodes[0], f.nodes[1:]
 		for _, m := range to {
-			meet(a, m)
+			pairNodes(a, m)
 		}
 		prepare(a)
 		tasks := a.addAll("photos", to, every)
@@ -63,7 +63,7 @@ func (m *member) wantHolds(want ...[]string) {
 func TestSnapshot_SharedByTasksDueTogether(t *testing.T) {
 	for name, n := range map[string]int{"two": 2, "three": 3} {
 		t.Run(name, func(t *testing.T) {
-			fanned(t, n, 60, small, func(f *fleet, a *member, to []*member, tasks []string) {
+			withFanout(t, n, 60, small, func(f *cluster, a *member, to []*member, tasks []string) {
 				time.Sleep(5 * time.Second)
 				a.wantHolds(tasks)
 				a.write("photos", map[string]string{"two": "changed"})
@@ -75,7 +75,7 @@ func TestSnapshot_SharedByTasksDueTogether(t *testing.T) {
 				time.Sleep(30 * time.Second)
 				a.wantHolds(tasks, tasks)
 				for _, m := range to {
-					m.holds(a, "photos")
+					m.wantReplicaOf(a, "photos")
 				}
 			})
 		})
@@ -83,8 +83,8 @@ func TestSnapshot_SharedByTasksDueTogether(t *testing.T) {
 }
 
 func TestSnapshot_BaseSurvivesPruningByOtherTasks(t *testing.T) {
-	unraced(t)
-	fanned(t, 2, 60, small, func(f *fleet, a *member, to []*member, tasks []string) {
+	skipIfRace(t)
+	withFanout(t, 2, 60, small, func(f *cluster, a *member, to []*member, tasks []string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		to[1].halt()
@@ -99,7 +99,7 @@ func TestSnapshot_BaseSurvivesPruningByOtherTasks(t *testing.T) {
 		}
 		to[1].start()
 		time.Sleep(3 * time.Minute)
-		to[1].holds(a, "photos")
+		to[1].wantReplicaOf(a, "photos")
 		if got := a.sentRuns(tasks[1])[len(a.sentRuns(tasks[1]))-1].Kind; got != state.Full {
 			t.Errorf("the first run is %s", got)
 		}
@@ -116,16 +116,16 @@ func TestSnapshot_CrashNeitherLosesNorLeaks(t *testing.T) {
 		0, 2 * time.Millisecond, 10 * time.Millisecond, 3 * time.Second, 9 * time.Second,
 	} {
 		t.Run(after.String(), func(t *testing.T) {
-			fanned(t, 2, 60, func(a *member) {
+			withFanout(t, 2, 60, func(a *member) {
 				a.newBigShare("photos")
 				a.volume.slow(512 << 10)
-			}, func(f *fleet, a *member, to []*member, tasks []string) {
+			}, func(f *cluster, a *member, to []*member, tasks []string) {
 				time.Sleep(after)
 				a.crash()
 				a.start()
 				time.Sleep(2 * time.Minute)
 				for _, m := range to {
-					m.holds(a, "photos")
+					m.wantReplicaOf(a, "photos")
 				}
 				a.churn("photos", 3)
 				time.Sleep(30 * time.Second)
@@ -141,13 +141,13 @@ func TestSnapshot_CrashNeitherLosesNorLeaks(t *testing.T) {
 }
 
 func TestSnapshot_FailedHoldTakesNewSnapshot(t *testing.T) {
-	fanned(t, 2, 60, func(a *member) {
+	withFanout(t, 2, 60, func(a *member) {
 		small(a)
 		a.fake.Inject(fault(btrfstest.OpHoldSnapshot))
-	}, func(f *fleet, a *member, to []*member, tasks []string) {
+	}, func(f *cluster, a *member, to []*member, tasks []string) {
 		time.Sleep(5 * time.Second)
 		for i, m := range to {
-			m.holds(a, "photos")
+			m.wantReplicaOf(a, "photos")
 			a.wantHistory(tasks[i], "1 full ok")
 		}
 	})

@@ -13,7 +13,7 @@ import (
 )
 
 func TestStatus_HealthyPair(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(30 * time.Second)
 		here, there := a.overview(), b.overview()
@@ -45,7 +45,7 @@ func TestStatus_HealthyPair(t *testing.T) {
 }
 
 func TestStatus_FiltersByAppliance(t *testing.T) {
-	trio(t, func(f *fleet, a, b, c *member) {
+	withTwoTargets(t, func(f *cluster, a, b, c *member) {
 		t := f.t
 		a.newShare("photos", map[string]string{"one": "1"})
 		a.add("photos", b, 60)
@@ -61,7 +61,7 @@ func TestStatus_FiltersByAppliance(t *testing.T) {
 }
 
 func TestStatus_LateTaskEscalatesToCritical(t *testing.T) {
-	couple(t, 120, func(f *fleet, a, b *member, task string) {
+	withPair(t, 120, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		b.halt()
@@ -84,12 +84,12 @@ func TestStatus_LateTaskEscalatesToCritical(t *testing.T) {
 }
 
 func TestReplica_LateWhenSourceIsOffline(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, b *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.halt()
 		time.Sleep(3 * time.Minute)
-		if r := b.overview().Receive[0]; r.State != control.StateLate || r.Reason != "nothing came from nas-a" {
+		if r := b.overview().Receive[0]; r.State != control.StateLate || r.Reason != "no recent run from nas-a" {
 			t.Errorf("replica is %s: %q", r.State, r.Reason)
 		}
 		a.start()
@@ -98,8 +98,8 @@ func TestReplica_LateWhenSourceIsOffline(t *testing.T) {
 
 // The target stores nothing for unchanged runs, so after a crash only the source knows the lag.
 func TestReplica_NotLateAfterTargetCrash(t *testing.T) {
-	unraced(t)
-	couple(t, 300, func(f *fleet, a, b *member, _ string) {
+	skipIfRace(t)
+	withPair(t, 300, func(f *cluster, a, b *member, _ string) {
 		time.Sleep(16 * time.Minute)
 		var stored []state.Replica
 		b.view(func(tx *state.Tx) (err error) {
@@ -119,7 +119,7 @@ func TestReplica_NotLateAfterTargetCrash(t *testing.T) {
 }
 
 func TestStatus_WarnsWhenServiceIsOff(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, _ *member, _ string) {
+	withPair(t, 60, func(f *cluster, a, _ *member, _ string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		if _, err := a.Service(a.ctx(), control.SetService{On: false}); err != nil {
@@ -130,7 +130,7 @@ func TestStatus_WarnsWhenServiceIsOff(t *testing.T) {
 }
 
 func TestFollowRun_ReportsUntilCompletion(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, _ *member, task string) {
+	halfSent(t, 60, func(f *cluster, a, _ *member, task string) {
 		t := f.t
 		var told []control.Run
 		err := a.FollowRun(a.ctx(), control.FollowRun{Task: task, Run: 1}, func(p control.Run) error {
@@ -153,7 +153,7 @@ func TestFollowRun_ReportsUntilCompletion(t *testing.T) {
 }
 
 func TestStatus_ShowsActiveRunOnBothSides(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, b *member, task string) {
+	halfSent(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		if p := a.shown(task).Progress; p == nil || p.Number != 1 || p.Kind != "full" || p.Result != control.ResultRunning {
 			t.Errorf("progress on the source: %+v", p)
@@ -167,7 +167,7 @@ func TestStatus_ShowsActiveRunOnBothSides(t *testing.T) {
 }
 
 func TestHistory_LinksFailureToLaterSuccess(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.fake.Inject(fault("Snapshot"))
@@ -181,7 +181,7 @@ func TestHistory_LinksFailureToLaterSuccess(t *testing.T) {
 }
 
 func TestHistory_UnknownReplicaListsAlternatives(t *testing.T) {
-	couple(t, 60, func(f *fleet, _, b *member, _ string) {
+	withPair(t, 60, func(f *cluster, _, b *member, _ string) {
 		time.Sleep(5 * time.Second)
 		_, err := b.ReceiveHistory(b.ctx(), control.HistoryRequest{Replica: "fotos@nas-a"})
 		wantCode(f.t, err, control.CodeReplicaNotFound)
@@ -194,7 +194,7 @@ func TestHistory_UnknownReplicaListsAlternatives(t *testing.T) {
 
 // A replica on a removed target may be current, but it cannot be restored.
 func TestStatus_RemovedTargetDoesNotCountAsCopy(t *testing.T) {
-	couple(t, 3600, func(f *fleet, a, b *member, task string) {
+	withPair(t, 3600, func(f *cluster, a, b *member, task string) {
 		time.Sleep(10 * time.Second)
 		a.remove(b)
 		time.Sleep(time.Second)

@@ -146,7 +146,7 @@ func (o *owners) rest() {
 	time.Sleep(10 * time.Minute)
 	o.check()
 	o.tasks(o.goesOn)
-	o.agree()
+	o.wantConsistent()
 }
 
 // goesOn checks that the target of a task has the newest state, or that the task says

@@ -14,20 +14,20 @@ import (
 	"btrmesh/state"
 )
 
-// TestOwnersAndFaultsLoseNothing has the owners of three appliances do at random all that
+// TestSimulation_FaultsLoseNoData has the owners of three appliances do at random all that
 // can be done with shares, tasks and replicas, with faults in between. What DESIGN.md
 // promises is checked after every step.
-func TestOwnersAndFaultsLoseNothing(t *testing.T) {
-	unraced(t)
-	first, end := 0, *stormSeeds/4
-	if *stormSeed >= 0 {
-		first, end = *stormSeed, *stormSeed+1
+func TestSimulation_FaultsLoseNoData(t *testing.T) {
+	skipIfRace(t)
+	first, end := 0, *simulationSeeds/4
+	if *simulationSeed >= 0 {
+		first, end = *simulationSeed, *simulationSeed+1
 	}
 	for seed := first; seed < end; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			voyage(t, 3, func(f *fleet) {
-				s := &storm{fleet: f, random: rand.New(rand.NewPCG(uint64(seed), 2)), cut: map[way]bool{}, joined: len(f.nodes)}
-				o := &owners{storm: s, known: map[string]bool{"map[]": true}, holds: map[btrfs.UUID]string{}, common: map[string]time.Time{}}
+			withUncheckedCluster(t, 3, func(f *cluster) {
+				s := &simulation{cluster: f, random: rand.New(rand.NewPCG(uint64(seed), 2)), cut: map[way]bool{}, joined: len(f.nodes)}
+				o := &owners{simulation: s, known: map[string]bool{"map[]": true}, holds: map[btrfs.UUID]string{}, common: map[string]time.Time{}}
 				o.begin()
 				for range 60 {
 					o.step()
@@ -43,7 +43,7 @@ func TestOwnersAndFaultsLoseNothing(t *testing.T) {
 
 // owners is a storm in which people do things as well.
 type owners struct {
-	*storm
+	*simulation
 	known  map[string]bool       // states that a share had at some time
 	holds  map[btrfs.UUID]string // what a share holds, and for ever each snapshot, by its first UUID
 	common map[string]time.Time  // newest snapshot on both sides, by source and task
@@ -59,8 +59,8 @@ func (o *owners) begin() {
 	for _, m := range o.nodes {
 		m.volume.kept.most = 1 << 20
 	}
-	meet(a, o.nodes[1])
-	meet(a, o.nodes[2])
+	pairNodes(a, o.nodes[1])
+	pairNodes(a, o.nodes[2])
 	time.Sleep(10 * time.Second)
 	for _, m := range o.nodes {
 		for _, other := range o.nodes {
@@ -77,14 +77,14 @@ func (o *owners) begin() {
 		m.newShare(share, nil)
 		m.add(share, o.nodes[(i+1)%3], 60)
 	}
-	o.lose(o.lost)
+	o.dropPackets(o.lost)
 }
 
 // step lets one thing happen, and checks what has to be true at any time.
 func (o *owners) step() {
 	acts := []func(){
 		o.addTask, o.restoreTask, o.restoreReplica, o.promote, o.reverse, o.handOver, o.takeBack, o.edit, o.disable, o.enable, o.enable, o.trigger, o.cancel, o.verify,
-		o.crashOne, o.restartOne, o.loseOne, o.part, o.oneWay, o.heal, o.heal, o.unmount, o.fillUp, o.breakOne, o.slowDown, o.mend, o.mend,
+		o.crashOne, o.restartOne, o.loseOne, o.partition, o.oneWay, o.heal, o.heal, o.unmount, o.fillUp, o.breakOne, o.slowDown, o.mend, o.mend,
 	}
 	o.write()
 	soon := []time.Duration{time.Second, 10 * time.Second, 2 * time.Minute}[o.random.IntN(3)]
@@ -166,7 +166,7 @@ func (o *owners) restoreTask() {
 			}
 		}
 		o.note("%s restores %s %s as %s", m.name, t.Name, req.Snapshot, req.As)
-		o.note("that ended: %v", m.back(req))
+		o.note("that ended: %v", m.restoreFromTask(req))
 	}
 }
 

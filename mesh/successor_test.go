@@ -9,10 +9,10 @@ import (
 
 // A lost appliance is replaced by one with the same name and the same share name.
 func TestReplica_ReplacedApplianceIsDistinguishedByID(t *testing.T) {
-	voyage(t, 3, func(f *fleet) {
+	withUncheckedCluster(t, 3, func(f *cluster) {
 		t := f.t
 		lost, b, next := f.nodes[0], f.nodes[1], f.nodes[2]
-		meet(lost, b)
+		pairNodes(lost, b)
 		lost.newShare("photos", map[string]string{"one": "old"})
 		lost.add("photos", b, 60)
 		time.Sleep(5 * time.Second)
@@ -22,7 +22,7 @@ func TestReplica_ReplacedApplianceIsDistinguishedByID(t *testing.T) {
 			t.Fatal(err)
 		}
 		next.name = lost.name
-		meet(b, next)
+		pairNodes(b, next)
 		allow(t, b, control.AllowPool{})
 		next.newShare("photos", map[string]string{"one": "new"})
 		next.add("photos", b, 60)
@@ -40,6 +40,6 @@ func TestReplica_ReplacedApplianceIsDistinguishedByID(t *testing.T) {
 		if _, err := b.DeleteReplica(b.ctx(), control.DeleteReplica{Replica: old}); err != nil {
 			t.Error(err)
 		}
-		b.holds(next, "photos")
+		b.wantReplicaOf(next, "photos")
 	})
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestRestoreTask_InterruptedRestoreDoesNotAnswerAnother(t *testing.T) {
-	pairWithTask(t, 3600, func(f *fleet, a, b *member, task string) {
+	pairWithTask(t, 3600, func(f *cluster, a, b *member, task string) {
 		for _, version := range []string{"A", "B", "C", "D"} {
 			a.write("photos", map[string]string{"version": version, "big": blob(1, 128<<10)})
 			a.trigger(task, false)
@@ -24,21 +24,21 @@ func TestRestoreTask_InterruptedRestoreDoesNotAnswerAnother(t *testing.T) {
 		if err := a.RestoreTask(ctx, first, func(control.Operation) error { return nil }); err == nil {
 			f.t.Fatal("the first restore ended before the interruption")
 		}
-		wantCode(f.t, a.back(second), "operation_running")
+		wantCode(f.t, a.restoreFromTask(second), "operation_running")
 
 		_, err := a.CancelTask(a.ctx(), control.CancelTask{Task: task})
 		a.check(err)
-		a.check(a.back(second))
+		a.check(a.restoreFromTask(second))
 		a.wantFile("then", "version", "B")
 	})
 }
 
 func TestRestoreTask_ReadsFromThePoolOfTheTask(t *testing.T) {
-	pairWithTask(t, 3600, func(_ *fleet, a, b *member, _ string) {
+	pairWithTask(t, 3600, func(_ *cluster, a, b *member, _ string) {
 		a.write("photos", map[string]string{"one": "newer"})
 		task := a.addToSecondPool(b)
 		a.replaceDisk()
-		a.check(a.back(control.RestoreTask{Task: task, As: "photos"}))
+		a.check(a.restoreFromTask(control.RestoreTask{Task: task, As: "photos"}))
 		a.wantFile("photos", "one", "newer")
 	})
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestHistory_TrimKeepsNewestRuns(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		a.changeFor(5*time.Minute + 5*time.Second)
 		for _, m := range []*member{a, b} {
 			if err := m.store.TrimRuns(2); err != nil {

@@ -27,11 +27,11 @@ func (m *member) verify(req control.VerifyReplica) (end control.Operation) {
 	return end
 }
 
-// spoils sets a function that modifies each snapshot before it is read.
-func (v *volume) spoils(how func(dir string) error) {
+// corruptReads sets a function that modifies each snapshot before it is read.
+func (v *volume) corruptReads(how func(dir string) error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.spoil = how
+	v.corrupt = how
 }
 
 func overwrite(path string) func(string) error {
@@ -39,7 +39,7 @@ func overwrite(path string) func(string) error {
 }
 
 func TestVerify_ComparesReplicaWithSource(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		a.write("photos", map[string]string{"dir/deep/three": "3", "-four": "4"})
 		time.Sleep(90 * time.Second)
@@ -57,7 +57,7 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 		if at := b.overview().Verdict.RestoreTestedAt; time.Since(at) > time.Minute {
 			t.Errorf("the restore was last tried at %s", at)
 		}
-		b.volume.spoils(overwrite("dir/deep/three"))
+		b.volume.corruptReads(overwrite("dir/deep/three"))
 		o := b.verify(control.VerifyReplica{Deep: true})
 		if o.Error == nil || o.Error.Code != control.CodeReplicaDamaged ||
 			!slices.Equal(o.Error.Facts, []string{"dir/deep/three: content"}) {
@@ -67,12 +67,12 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 			all[0].VerifiedAt.IsZero() || !strings.Contains(all[0].Reason, "verify") {
 			t.Errorf("the replica is %+v (%v)", all, err)
 		}
-		b.volume.spoils(func(dir string) error { return os.RemoveAll(filepath.Join(dir, "dir")) })
+		b.volume.corruptReads(func(dir string) error { return os.RemoveAll(filepath.Join(dir, "dir")) })
 		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil ||
 			!slices.Equal(o.Error.Facts, []string{"dir: missing on the target"}) {
 			t.Errorf("compared without a directory: %v", o.Error)
 		}
-		if got := b.told(control.EventsRequest{Types: "replica"}); !slices.Equal(got, []string{
+		if got := b.eventTypes(control.EventsRequest{Types: "replica"}); !slices.Equal(got, []string{
 			"replica.verified", "replica.verified", "replica.damaged", "replica.damaged",
 		}) {
 			t.Errorf("events = %q", got)
@@ -86,7 +86,7 @@ func TestVerify_ComparesReplicaWithSource(t *testing.T) {
 }
 
 func TestVerify_ModifiedOlderSnapshotIsNotFailure(t *testing.T) {
-	couple(t, 3600, func(f *fleet, a, b *member, task string) {
+	withPair(t, 3600, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		b.fake.Tamper(b.committed(a, "photos")[0].Snapshot)
@@ -107,22 +107,22 @@ func TestVerify_ModifiedOlderSnapshotIsNotFailure(t *testing.T) {
 }
 
 func TestVerify_RunsOnSchedule(t *testing.T) {
-	unraced(t)
-	couple(t, 600, func(f *fleet, a, b *member, task string) {
+	skipIfRace(t)
+	withPair(t, 600, func(f *cluster, a, b *member, task string) {
 		a.edit(control.EditTask{Task: task, Set: json.RawMessage(`{"verify_every_seconds": 3600}`)})
 		time.Sleep(195 * time.Minute)
-		if got := b.told(control.EventsRequest{Types: "replica"}); len(got) != 4 {
+		if got := b.eventTypes(control.EventsRequest{Types: "replica"}); len(got) != 4 {
 			f.t.Errorf("events in three hours = %q, want 4", got)
 		}
 	})
 }
 
 func TestVerify_ResumesAfterOutage(t *testing.T) {
-	couple(t, 3600, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 3600, func(f *cluster, a, b *member, _ string) {
 		time.Sleep(5 * time.Second)
-		a.volume.spoils(func(string) error { time.Sleep(time.Minute); return nil }) // slow down the source
+		a.volume.corruptReads(func(string) error { time.Sleep(time.Minute); return nil }) // slow down the source
 		time.AfterFunc(20*time.Second, func() { f.cut(a, b) })
-		time.AfterFunc(50*time.Second, func() { f.lose(nil); a.volume.spoils(nil) })
+		time.AfterFunc(50*time.Second, func() { f.dropPackets(nil); a.volume.corruptReads(nil) })
 		began := time.Now()
 		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error != nil {
 			f.t.Errorf("verification failed: %v", o.Error)
@@ -134,7 +134,7 @@ func TestVerify_ResumesAfterOutage(t *testing.T) {
 }
 
 func TestDigests_ServedOnlyToTarget(t *testing.T) {
-	trio(t, func(f *fleet, a, b, c *member) {
+	withTwoTargets(t, func(f *cluster, a, b, c *member) {
 		a.newShare("photos", map[string]string{"one": "1"})
 		a.add("photos", b, 3600)
 		time.Sleep(5 * time.Second)
@@ -150,9 +150,9 @@ func TestDigests_ServedOnlyToTarget(t *testing.T) {
 }
 
 func TestVerify_Cancel(t *testing.T) {
-	couple(t, 3600, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 3600, func(f *cluster, a, b *member, _ string) {
 		time.Sleep(5 * time.Second)
-		a.volume.spoils(func(string) error { time.Sleep(time.Minute); return nil }) // slow down the source
+		a.volume.corruptReads(func(string) error { time.Sleep(time.Minute); return nil }) // slow down the source
 		time.AfterFunc(10*time.Second, func() {
 			if all := b.Operations(); len(all) != 1 {
 				f.t.Errorf("operations: %+v", all)
@@ -168,7 +168,7 @@ func TestVerify_Cancel(t *testing.T) {
 }
 
 func TestVerify_LocalTarget(t *testing.T) {
-	shelf(t, func(f *fleet, a *member) {
+	withSecondPool(t, func(f *cluster, a *member) {
 		a.addWith(control.AddTask{
 			Share: "photos", To: "nas-a", Pool: "usb", TaskSettings: control.TaskSettings{EverySeconds: 3600},
 		})
@@ -177,7 +177,7 @@ func TestVerify_LocalTarget(t *testing.T) {
 		if o := a.verify(control.VerifyReplica{Deep: true}); o.Error != nil {
 			f.t.Error(o.Error)
 		}
-		a.usb.spoils(overwrite("one"))
+		a.usb.corruptReads(overwrite("one"))
 		if o := a.verify(control.VerifyReplica{Deep: true}); o.Error == nil ||
 			!slices.Equal(o.Error.Facts, []string{"one: content"}) {
 			f.t.Errorf("error = %v, want a content difference", o.Error)
@@ -186,10 +186,10 @@ func TestVerify_LocalTarget(t *testing.T) {
 }
 
 func TestVerify_RelayedReplica(t *testing.T) {
-	sail(t, 3, func(f *fleet) {
+	withCluster(t, 3, func(f *cluster) {
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
-		meet(a, b)
-		meet(b, c)
+		pairNodes(a, b)
+		pairNodes(b, c)
 		a.newShare("photos", map[string]string{"one": "1"})
 		a.add("photos", b, 3600)
 		time.Sleep(5 * time.Second)
@@ -203,9 +203,9 @@ func TestVerify_RelayedReplica(t *testing.T) {
 
 // Random digests must end in a refusal or a bounded list of differences.
 func TestVerify_BoundsHostileDigests(t *testing.T) {
-	couple(t, 3600, func(f *fleet, a, b *member, _ string) {
+	withPair(t, 3600, func(f *cluster, a, b *member, _ string) {
 		time.Sleep(5 * time.Second)
-		a.betray()
+		a.replaceWithHostilePeer()
 		if o := b.verify(control.VerifyReplica{Deep: true}); o.Error == nil || len(o.Error.Facts) > 110 {
 			f.t.Errorf("error = %v, want a bounded list of differences", o.Error)
 		}

@@ -33,11 +33,11 @@ type volume struct {
 	sending  int           // now
 	most     int           // sent at once so far
 	owner    string
-	spoil    func(dir string) error // changes what is read of snapshots; nil: nothing does
+	corrupt  func(dir string) error // changes what is read of snapshots; nil: nothing does
 }
 
 func newVolume(fake *btrfstest.Fake) *volume {
-	return &volume{fake: fake, kept: &checkpoints{Fake: fake, begun: map[btrfs.UUID]beginning{}}}
+	return &volume{fake: fake, kept: &checkpoints{Fake: fake, begun: map[btrfs.UUID]streamPrefix{}}}
 }
 
 func (v *volume) open(at pools.Place) (*pools.Pool, error) {
@@ -83,10 +83,10 @@ func (v *volume) OpenUUID(subvolume btrfs.UUID) (*os.File, error) {
 		}
 	}
 	v.mu.Lock()
-	spoil := v.spoil
+	corrupt := v.corrupt
 	v.mu.Unlock()
-	if spoil != nil {
-		if err := spoil(dir); err != nil {
+	if corrupt != nil {
+		if err := corrupt(dir); err != nil {
 			return nil, err
 		}
 	}

@@ -72,7 +72,7 @@ func wantSame(tb testing.TB, snapshot, replica string) {
 	}
 }
 
-func TestReplicaEqualsTheShareAfterEveryRun(t *testing.T) {
+func TestRun_ReplicaEqualsShare(t *testing.T) {
 	a, b, share := twoPaired(t)
 	mutate(t, share, 1, 600)
 	a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600")
@@ -128,7 +128,7 @@ func mutate(t *testing.T, dir string, seed uint64, ops int) {
 	}
 }
 
-func TestRetentionKeepsTheNewestInCommonOnBothSides(t *testing.T) {
+func TestRetention_KeepsNewestCommonSnapshot(t *testing.T) {
 	a, b, share := twoPaired(t)
 	a.must("task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "3600", "--keep-source", "1",
 		"--keep-target", "2")

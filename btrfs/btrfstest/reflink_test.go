@@ -62,8 +62,10 @@ func TestDecodeExtent_Types(t *testing.T) {
 		want   fileExtent // zero if the item is skipped
 		broken bool
 	}{
-		"written": {item: item(1, 77),
-			want: fileExtent{inode: 257, logical: 4096, length: 8192, disk: 77, offset: 4096}},
+		"written": {
+			item: item(1, 77),
+			want: fileExtent{inode: 257, logical: 4096, length: 8192, disk: 77, offset: 4096},
+		},
 		"inline":       {item: item(0, 77)[:25], want: fileExtent{inode: 257, inline: true}},
 		"hole":         {item: item(1, 0)},
 		"preallocated": {item: item(2, 77)},

@@ -197,8 +197,10 @@ func (s *sending) compose(r btrfs.SendRequest) error {
 		return err
 	}
 	s.volumes = []*volume{snap}
-	head := sendstream.Command{Type: sendstream.CmdSubvol, Path: []byte("data"), UUID: snap.origin(),
-		CTransID: snap.ctransid}
+	head := sendstream.Command{
+		Type: sendstream.CmdSubvol, Path: []byte("data"), UUID: snap.origin(),
+		CTransID: snap.ctransid,
+	}
 	var base files
 	if !r.Parent.IsZero() {
 		parent, err := s.fake.readOnly(r.Parent)

@@ -188,8 +188,10 @@ func (f *Fake) commit(s *receive.Spec, tree files, bytes int64) (receive.Receive
 	about := s.Subject
 	about.Taken = about.Taken.UTC()
 	got := receive.Received{
-		Sidecar: receive.Sidecar{Schema: 1, Subject: about, Received: r.after(time.Now().UTC().Round(0)),
-			StreamBytes: bytes},
+		Sidecar: receive.Sidecar{
+			Schema: 1, Subject: about, Received: r.after(time.Now().UTC().Round(0)),
+			StreamBytes: bytes,
+		},
 		Dir: r.dirName(s.Taken.UTC()), ID: v.id, UUID: v.uuid, ReadOnly: true,
 	}
 	r.snapshots = append(r.snapshots, got)

@@ -46,8 +46,10 @@ var _ = [1]struct{}{}[unsafe.Offsetof(searchArgs{}.buf)-112]
 // offset. Symlinks have an inline extent too.
 func fileExtents(root *os.File) iter.Seq2[fileExtent, error] {
 	return func(yield func(fileExtent, error) bool) {
-		args := &searchArgs{maxID: math.MaxUint64, maxOffset: math.MaxUint64, maxTransID: math.MaxUint64,
-			maxKind: math.MaxUint8}
+		args := &searchArgs{
+			maxID: math.MaxUint64, maxOffset: math.MaxUint64, maxTransID: math.MaxUint64,
+			maxKind: math.MaxUint8,
+		}
 		for {
 			args.items, args.size = math.MaxUint32, uint64(len(args.buf))
 			_, _, errno := unix.Syscall(unix.SYS_IOCTL, root.Fd(), iocTreeSearchV2, uintptr(unsafe.Pointer(args)))

@@ -32,8 +32,10 @@ type pair struct {
 
 func newPair(t *testing.T) *pair {
 	t.Helper()
-	p := &pair{T: t, from: btrfstest.NewPool(t, btrfstest.PoolOptions{}),
-		to: btrfstest.NewPool(t, btrfstest.PoolOptions{Mount: "compress=zstd"})}
+	p := &pair{
+		T: t, from: btrfstest.NewPool(t, btrfstest.PoolOptions{}),
+		to: btrfstest.NewPool(t, btrfstest.PoolOptions{Mount: "compress=zstd"}),
+	}
 	dir, err := os.Open(p.from.Path())
 	must(t, err)
 	defer func() { must(t, dir.Close()) }()

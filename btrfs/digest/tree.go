@@ -30,8 +30,10 @@ type Tree struct {
 // replica, stubs is the value recorded in its [btrmesh/btrfs/receive.Sidecar]. For a snapshot taken
 // locally it is 0.
 func New(root *os.File, stubs uint64) *Tree {
-	t := &Tree{root: root, stubs: stubs, limit: rate.NewLimiter(rate.Inf, piece),
-		buffers: make(chan []byte, concurrentReads)}
+	t := &Tree{
+		root: root, stubs: stubs, limit: rate.NewLimiter(rate.Inf, piece),
+		buffers: make(chan []byte, concurrentReads),
+	}
 	for range concurrentReads {
 		t.buffers <- make([]byte, piece)
 	}

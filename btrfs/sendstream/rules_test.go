@@ -200,7 +200,8 @@ func TestReader_InvalidAttributes(t *testing.T) {
 		{"too long", 1, RawCommand{Type: CmdMkfile, Attrs: []RawAttr{path, {AttrIno, make([]byte, 9)}}}, ruleAttrSize},
 		{"empty number", 1, RawCommand{Type: CmdMkfile, Attrs: []RawAttr{path, {AttrIno, nil}}}, ruleAttrSize},
 		{
-			"otime in version 1", 1, RawCommand{Type: CmdUtimes, Attrs: []RawAttr{path, {AttrOTime, make([]byte, 12)}}},
+			"otime in version 1", 1,
+			RawCommand{Type: CmdUtimes, Attrs: []RawAttr{path, {AttrOTime, make([]byte, 12)}}},
 			ruleUnexpectedAttr,
 		},
 		{"data before the rest in version 2", 2, RawCommand{Type: CmdWrite, Attrs: []RawAttr{

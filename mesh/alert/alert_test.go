@@ -29,7 +29,9 @@ func TestDue_AlertsAndResolvesOnce(t *testing.T) {
 		want  []string
 	}{
 		"new conditions": {
-			nil, []control.Condition{late, refused}, false,
+			nil,
+			[]control.Condition{late, refused},
+			false,
 			[]string{"nas-a: photos is late.", "nas-a: vm is refused."},
 		},
 		"recent or informational": {nil, []control.Condition{young, note}, false, nil},

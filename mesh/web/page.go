@@ -47,8 +47,12 @@ type page struct {
 // Tabs returns the path and label of each navigation tab.
 func (page) Tabs() []control.Fact {
 	return []control.Fact{
-		{Name: "/", Text: "Status"}, {Name: "/send", Text: "Send"}, {Name: "/receive", Text: "Receive"},
-		{Name: "/appliances", Text: "Appliances"}, {Name: "/pools", Text: "Pools"}, {Name: "/doctor", Text: "Doctor"},
+		{Name: "/", Text: "Status"},
+		{Name: "/send", Text: "Send"},
+		{Name: "/receive", Text: "Receive"},
+		{Name: "/appliances", Text: "Appliances"},
+		{Name: "/pools", Text: "Pools"},
+		{Name: "/doctor", Text: "Doctor"},
 	}
 }
 

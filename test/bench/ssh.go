@@ -33,8 +33,10 @@ type sshServer struct {
 func findTools(ssh bool) error {
 	tools := map[string]string{"ip": "iproute2", "nsenter": "util-linux"}
 	if ssh {
-		maps.Copy(tools, map[string]string{"ssh": "openssh-client", "sshd": "openssh-server",
-			"ssh-keygen": "openssh-client", "zstd": "zstd"})
+		maps.Copy(tools, map[string]string{
+			"ssh": "openssh-client", "sshd": "openssh-server",
+			"ssh-keygen": "openssh-client", "zstd": "zstd",
+		})
 	}
 	var missing []error
 	for name, pkg := range tools {

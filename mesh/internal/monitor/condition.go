@@ -69,8 +69,8 @@ func (svc *Service) storeConditions() (list []control.Condition) {
 		svc.Log.Error("damaged files of the state not found", "err", err)
 	}
 	for _, path := range aside {
-		list = append(list, view.Condition("state.damaged", path, control.Degraded, []string{shell.Command("when nobody needs them any more: sudo rm -r %s", path)},
-			"the state of %s was damaged. Tasks and grants were restored, a part of the history is lost. The damaged files are in %s.", svc.Name(), path))
+		list = append(list, view.Condition("state.damaged", path, control.Degraded, []string{shell.Command("when you no longer need them: sudo rm -r %s", path)},
+			"the state of %s was damaged. Tasks and grants were restored, but some history is lost. The damaged files are in %s.", svc.Name(), path))
 	}
 	return list
 }
@@ -92,7 +92,7 @@ func (svc *Service) rejections() (list []control.Condition) {
 		case v.Rejection != "":
 			hint := shell.Command("on %s: sudo btrmesh appliance keep %s", m.Name, svc.Me.Short()) // by ID, as the name may have been reused
 			list = append(list, view.Condition("appliance.rejects", m.Name, control.Critical, []string{hint},
-				"%s does not count %s as a member any more: %.500q.", m.Name, svc.Name(), v.Rejection))
+				"%s no longer accepts %s as a member: %.500q.", m.Name, svc.Name(), v.Rejection))
 		case time.Since(v.Rejected) > rejectionGrace:
 			hints := []string{"sudo btrmesh pair invite", shell.Command("on %s: sudo btrmesh pair join CODE", m.Name)}
 			list = append(list, view.Condition("appliance.rejects", m.Name, control.Critical, hints,
@@ -116,7 +116,7 @@ func restoreTestOverdue(all []state.Replica, now time.Time) (list []control.Cond
 	}
 	if !last.IsZero() && now.Sub(last) >= restoreTestInterval {
 		list = append(list, view.Condition("restore.untested", "", control.Degraded, []string{"btrmesh replica list", "sudo btrmesh replica restore REPLICA --test"},
-			"The last test of a restore was %s.", control.Ago(now.Sub(last))))
+			"The last test restore was %s.", control.Ago(now.Sub(last))))
 	}
 	return list
 }
@@ -139,7 +139,7 @@ const maxClockOffset = time.Minute
 func applianceConditions(p control.Appliance) (list []control.Condition) {
 	if p.Self && p.Removal != nil && !p.Removal.Kept {
 		list = append(list, view.Condition("appliance.removed", p.Name, control.Critical, []string{shell.Command("on %s: sudo btrmesh pair invite", p.Removal.By)},
-			"%s was removed from the mesh by %s on %s. To come back it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
+			"%s was removed from the mesh by %s on %s. To rejoin, it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
 			p.Name, p.Removal.By, p.Removal.At.Format(time.DateOnly)))
 	}
 	if !view.IsCompatible(p) {
@@ -156,7 +156,7 @@ func applianceConditions(p control.Appliance) (list []control.Condition) {
 		how := map[bool]string{true: "ahead of", false: "behind"}[*p.ClockOffsetSeconds > 0]
 		by := control.Duration(control.Seconds(math.Abs(*p.ClockOffsetSeconds)).Round(time.Second))
 		list = append(list, view.Condition("clock.differs", p.Name, control.Degraded, []string{"timedatectl", "on " + p.Name + ": timedatectl"},
-			"The clock of %s is %s %s the one here: one of them is wrong.", p.Name, by, how))
+			"The clock of %s is %s %s this appliance's clock.", p.Name, by, how))
 	}
 	return list
 }

@@ -38,5 +38,5 @@ func Folders(pool, path string) []control.Condition {
 	}
 	first := filepath.Join(path, names[0])
 	share := shell.Command("sudo mv %s %[1]s.old && sudo btrfs subvolume create %[1]s && sudo cp -a --reflink=always %[1]s.old/. %[1]s/", first)
-	return []control.Condition{view.Condition("pool.folders", pool, control.Note, []string{share}, "not replicated, as only subvolumes can be: the folders %s in pool %s.", btrfs.Some(names), pool)}
+	return []control.Condition{view.Condition("pool.folders", pool, control.Note, []string{share}, "these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)}
 }

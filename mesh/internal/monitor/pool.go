@@ -53,9 +53,9 @@ func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []co
 	switch {
 	case h.Aborted:
 		list = append(list, view.Condition("pool.aborted", pool, control.Critical, []string{"sudo dmesg | grep BTRFS", mountAgain},
-			"the kernel made pool %s read-only after an error; nothing can be written to it until it is mounted anew.", pool))
+			"the kernel made pool %s read-only after an error; nothing can be written to it until it is mounted again.", pool))
 	case h.Rescue():
-		list = append(list, view.Condition("pool.rescue", pool, control.Degraded, []string{mountAgain}, "pool %s is mounted to rescue data: nothing can be written to it, and damage is not noticed.", pool))
+		list = append(list, view.Condition("pool.rescue", pool, control.Degraded, []string{mountAgain}, "pool %s is mounted with rescue options: it is read-only, and corruption is not detected.", pool))
 	case h.ReadOnly && inUse:
 		list = append(list, view.Condition("pool.read_only", pool, control.Degraded, []string{shell.Command("sudo mount -o remount,rw %s", path)}, "pool %s is mounted read-only: nothing can be received into it or sent from it.", pool))
 	}
@@ -63,7 +63,7 @@ func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []co
 		disk := fmt.Sprintf("%s disk %d", pool, d.ID)
 		if d.Missing {
 			list = append(list, view.Condition("pool.device_missing", disk, control.Critical, []string{
-				"when it is connected again: " + mountAgain + shell.Command(" && sudo btrfs scrub start %s", path), shell.Command("when it is lost: sudo btrfs replace start %s /dev/NEW-DISK %s", fmt.Sprint(d.ID), path),
+				"when it is connected again: " + mountAgain + shell.Command(" && sudo btrfs scrub start %s", path), shell.Command("if it has failed: sudo btrfs replace start %s /dev/NEW-DISK %s", fmt.Sprint(d.ID), path),
 			}, "disk %d of pool %s is missing: if another one fails, data is lost.", d.ID, pool))
 		}
 		if d.Errors() {
@@ -91,7 +91,7 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 			shell.Command("delete some files or snapshots, wait for a minute, then: sudo btrfs balance start -dusage=60 %s", path),
 			shell.Command("if that finds no space, add any disk until it is done, and remove it again: sudo btrfs device add DEVICE %s", path),
 		},
-			"pool %s has no room for metadata any more, though %s are free for data.", pool, control.Size(h.Data)))
+			"pool %s is out of metadata space, although %s are free for data.", pool, control.Size(h.Data)))
 	case h.Free < least:
 		list = append(list, view.Condition(codeLowSpace, pool, control.Degraded, []string{shell.Command("sudo btrfs filesystem usage %s", path)},
 			"pool %s has %s free; nothing is received into its last %d%%.", pool, control.Size(h.Free), pools.ReservePercent))
@@ -104,7 +104,7 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 	}
 	for _, w := range h.Weak {
 		list = append(list, view.Condition("pool.mixed_profiles", pool+" "+w.Kind, control.Degraded, []string{shell.Command("sudo btrfs balance start -%sconvert=%s,soft %s", w.Kind[:1], w.Rest, path)},
-			"part of the %s of pool %s is stored as %s, which survives less than the rest, %s.", w.Kind, pool, w.Profile, w.Rest))
+			"part of the %s of pool %s is stored as %s, which has less redundancy than the rest, %s.", w.Kind, pool, w.Profile, w.Rest))
 	}
 	return list
 }

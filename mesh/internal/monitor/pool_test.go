@@ -27,17 +27,17 @@ func TestHealthConditions(t *testing.T) {
 		"read-only after an error": {
 			btrfs.Health{Space: btrfs.Space{ReadOnly: true}, Aborted: true},
 			true,
-			"critical: the kernel made pool tank read-only after an error; nothing can be written to it until it is mounted anew. | sudo dmesg | grep BTRFS | sudo umount /mnt/tank && sudo mount /mnt/tank",
+			"critical: the kernel made pool tank read-only after an error; nothing can be written to it until it is mounted again. | sudo dmesg | grep BTRFS | sudo umount /mnt/tank && sudo mount /mnt/tank",
 		},
 		"rescue": {
 			btrfs.Health{Space: btrfs.Space{ReadOnly: true}, Options: []string{"ro", "rescue=nologreplay:ignorebadroots"}},
 			false,
-			"degraded: pool tank is mounted to rescue data: nothing can be written to it, and damage is not noticed. | sudo umount /mnt/tank && sudo mount /mnt/tank",
+			"degraded: pool tank is mounted with rescue options: it is read-only, and corruption is not detected. | sudo umount /mnt/tank && sudo mount /mnt/tank",
 		},
 		"missing disk": {
 			btrfs.Health{Space: btrfs.Space{Total: 4 * tib, Free: tib, Weak: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}}}, Devices: []btrfs.Device{{ID: 1}, {ID: 2, Missing: true}}},
 			false,
-			"critical: disk 2 of pool tank is missing: if another one fails, data is lost. | when it is connected again: sudo umount /mnt/tank && sudo mount /mnt/tank && sudo btrfs scrub start /mnt/tank | when it is lost: sudo btrfs replace start 2 /dev/NEW-DISK /mnt/tank",
+			"critical: disk 2 of pool tank is missing: if another one fails, data is lost. | when it is connected again: sudo umount /mnt/tank && sudo mount /mnt/tank && sudo btrfs scrub start /mnt/tank | if it has failed: sudo btrfs replace start 2 /dev/NEW-DISK /mnt/tank",
 		},
 		"errors": {
 			btrfs.Health{Space: roomy, Devices: []btrfs.Device{{ID: 1, Path: "/dev/sda"}, {ID: 2, Path: "/dev/sdb", Write: 2, Corruption: 1}}},
@@ -47,7 +47,7 @@ func TestHealthConditions(t *testing.T) {
 		"written while a disk was missing": {
 			btrfs.Health{Space: btrfs.Space{Total: 4 * tib, Free: tib, Weak: []btrfs.Weak{{Kind: "metadata", Profile: "single", Rest: "raid1"}}}},
 			false,
-			"degraded: part of the metadata of pool tank is stored as single, which survives less than the rest, raid1. | sudo btrfs balance start -mconvert=raid1,soft /mnt/tank",
+			"degraded: part of the metadata of pool tank is stored as single, which has less redundancy than the rest, raid1. | sudo btrfs balance start -mconvert=raid1,soft /mnt/tank",
 		},
 		"paused balance": {btrfs.Health{Space: roomy, BalancePaused: true}, false, "degraded: a balance of pool tank is paused. | sudo btrfs balance resume /mnt/tank"},
 		"nobarrier": {
@@ -58,7 +58,7 @@ func TestHealthConditions(t *testing.T) {
 		"no room for metadata": {
 			btrfs.Health{Space: btrfs.Space{Total: 4 * tib, Data: tib}},
 			false,
-			"critical: pool tank has no room for metadata any more, though 1.0 TiB are free for data. | delete some files or snapshots, wait for a minute, then: sudo btrfs balance start -dusage=60 /mnt/tank | if that finds no space, add any disk until it is done, and remove it again: sudo btrfs device add DEVICE /mnt/tank",
+			"critical: pool tank is out of metadata space, although 1.0 TiB are free for data. | delete some files or snapshots, wait for a minute, then: sudo btrfs balance start -dusage=60 /mnt/tank | if that finds no space, add any disk until it is done, and remove it again: sudo btrfs device add DEVICE /mnt/tank",
 		},
 		"nearly full": {
 			btrfs.Health{Space: btrfs.Space{Total: 4 * tib, Free: tib / 8}},

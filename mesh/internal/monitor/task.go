@@ -58,7 +58,7 @@ func withEffects(c control.Condition, effects []control.Condition) control.Condi
 		}
 	}
 	if more := len(effects) - maxEffects; more > 0 {
-		text = append(text, control.Count(int64(more), "more task")+" likewise")
+		text = append(text, control.Count(int64(more), "more task")+" affected")
 	}
 	c.Text = strings.Join(text, "; ") + "."
 	return c
@@ -82,7 +82,7 @@ func taskCondition(t control.Task) (control.Condition, bool) {
 	}
 	lateness := view.Lateness(t)
 	if lateness != health.OK {
-		c.Text = fmt.Sprintf("%s is late (lag %s, frequency %ds)", t.Name, control.Duration(control.Seconds(*t.LagSeconds).Round(time.Second)), t.EverySeconds)
+		c.Text = fmt.Sprintf("%s is late (lag %s, interval %ds)", t.Name, control.Duration(control.Seconds(*t.LagSeconds).Round(time.Second)), t.EverySeconds)
 	}
 	switch {
 	case !t.Enabled:

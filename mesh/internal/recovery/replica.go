@@ -112,7 +112,7 @@ func makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error
 	case errors.Is(err, fs.ErrInvalid):
 		return control.Usage("%q cannot be a share.", as)
 	case errors.Is(err, fs.ErrNotExist):
-		return control.Usage("there is no directory for a share called %q in pool %s.", as, pool.Name)
+		return control.Usage("the parent directory of share %q does not exist in pool %s.", as, pool.Name)
 	}
 	return err
 }

@@ -30,7 +30,7 @@ import (
 // local snapshot, it fetches one from the target.
 func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req control.RestoreTask) (*operation.Operation, error) {
 	if req.As == "" {
-		return nil, control.Usage("--as has to say what the restored share is called.")
+		return nil, control.Usage("give the name of the restored share with --as.")
 	}
 	j := operation.Job{
 		Kind: "restore", Subject: restoreSubject(t),

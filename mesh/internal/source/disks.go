@@ -12,8 +12,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// NoticeDisks notices when a pool of a target is another disk than before. The replicas
-// that were on the old one are gone, so their tasks run now, and tell what that means.
+// NoticeDisks detects that a pool of a target is now a different file system. The replicas on
+// the old one are gone, so it requests a run of their tasks.
 func (svc *Service) NoticeDisks(peer certs.ID, pools []wire.PoolInfo) {
 	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	for _, t := range tasks {

@@ -16,17 +16,17 @@ import (
 	"btrmesh/stream/transfer"
 )
 
-// group is the runs of one share that start together. They share one snapshot, and
-// its stream is made once for all targets that need the same one. Safe for concurrent use.
+// group is the runs of one share that start together. They use one snapshot, and targets that
+// need the same send stream share it. It is safe for concurrent use.
 type group struct {
 	svc   *Service
-	turn  chan struct{}                // held by who takes the snapshot
+	turn  chan struct{}                // held by the run that takes the snapshot
 	taken map[btrfs.UUID]groupSnapshot // by share; guarded by turn
 	sends sync.WaitGroup
 
 	mu        sync.Mutex
-	awaited   map[*sending]bool // runs that may still follow a transfer
-	all       chan struct{}     // closed when there is none
+	awaited   map[*sending]bool // runs that may still subscribe to a stream
+	all       chan struct{}     // closed when awaited is empty
 	transfers map[streamKey]*multicast
 }
 
@@ -36,7 +36,7 @@ type groupSnapshot struct {
 	asOf time.Time // it contains everything written before this time
 }
 
-// streamKey tells send streams of one share apart: equal ones are made of the same bytes.
+// streamKey identifies a send stream. Streams with equal keys have the same bytes.
 type streamKey struct {
 	snapshot, parent btrfs.UUID
 	version          uint32
@@ -50,8 +50,8 @@ func newGroup(svc *Service) *group {
 	}
 }
 
-// snapshot returns the group's snapshot, held by the task of s. It has all that was
-// written before the runs began.
+// snapshot returns the group's snapshot and makes the task of s hold it. It contains
+// everything written before the runs began.
 func (g *group) snapshot(ctx context.Context, s *sending) (btrfs.Snapshot, error) {
 	select {
 	case g.turn <- struct{}{}:
@@ -67,7 +67,7 @@ func (g *group) snapshot(ctx context.Context, s *sending) (btrfs.Snapshot, error
 			held.Tasks = append(slices.Clone(held.Tasks), s.task.Name)
 			return held, nil
 		}
-		g.svc.Log.Info("another snapshot is taken, as that of the group cannot be held", "task", s.task.Name, "snapshot", taken.Name, "err", err)
+		g.svc.Log.Info("cannot hold the group's snapshot; taking another", "task", s.task.Name, "snapshot", taken.Name, "err", err)
 	}
 	snap, err := s.take(ctx)
 	if err == nil {
@@ -76,8 +76,8 @@ func (g *group) snapshot(ctx context.Context, s *sending) (btrfs.Snapshot, error
 	return snap, err
 }
 
-// take takes a snapshot between the hooks of the owner. Those after it undo what those before
-// it did, whether they succeeded or not.
+// take takes a snapshot between the operator's hooks. The after-snapshot hooks run even on
+// failure, to undo the work of the earlier ones.
 func (s *sending) take(ctx context.Context) (btrfs.Snapshot, error) {
 	hooks, facts := s.svc.Hooks, map[string]string{"share": s.task.Share, "pool": s.task.PoolName, "path": s.share.Path, "task": s.task.Name}
 	defer func() {
@@ -92,7 +92,8 @@ func (s *sending) take(ctx context.Context) (btrfs.Snapshot, error) {
 	return s.pool.Snapshot(ctx, s.share, s.task.Name, s.takenAt())
 }
 
-// ready says that s follows a transfer, or never will. Saying it again does nothing.
+// ready stops the group from waiting for s, which has subscribed to a stream or never will. It
+// may be called repeatedly.
 func (g *group) ready(s *sending) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -105,9 +106,9 @@ func (g *group) ready(s *sending) {
 	}
 }
 
-// join returns the transfer of the stream of r, which begins to be made: what the target
-// has to be asked first is asked meanwhile. The caller leaves the transfer in the end. The
-// values of ctx serve the sending, its end does not end it.
+// join returns the multicast for r and starts it if necessary, so that the estimate is made
+// while the target is asked. The caller must call leave. Cancelling ctx does not stop the
+// multicast.
 func (g *group) join(ctx context.Context, s *sending, r btrfs.SendRequest) *multicast {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -124,8 +125,8 @@ func (g *group) join(ctx context.Context, s *sending, r btrfs.SendRequest) *mult
 	return t
 }
 
-// follow has the target of s, which has said go, get the stream of t, or of another one if
-// that flows already.
+// follow subscribes the target of s, which has accepted the run, to t. If t has already sent
+// data, it joins and returns a new multicast.
 func (g *group) follow(ctx context.Context, s *sending, t *multicast) (*multicast, error) {
 	defer g.ready(s)
 	for {
@@ -146,8 +147,8 @@ func (g *group) follow(ctx context.Context, s *sending, t *multicast) (*multicas
 	}
 }
 
-// multicast is one send stream on its way to the targets of one or several runs. One
-// that leaves does the others no harm; with the last one it ends.
+// multicast delivers one send stream to the targets of one or more runs. A run can leave
+// without affecting the others. It stops when the last one leaves.
 type multicast struct {
 	group    *group
 	request  btrfs.SendRequest
@@ -155,22 +156,22 @@ type multicast struct {
 	cancel   context.CancelCauseFunc
 	estimate atomic.Int64  // bytes of the stream; 0: not known
 	measured chan struct{} // closed when the estimate is known, or will not be
-	followed chan struct{} // closed when the first run follows
-	over     chan struct{} // closed when nothing is sent any more
+	followed chan struct{} // closed when the first run subscribes
+	over     chan struct{} // closed when sending has ended
 
-	// Under the lock of the group.
+	// Guarded by group.mu.
 	members int      // runs that joined and have not left
-	tasks   []string // that follow, or did
-	flowing bool     // nobody can follow it any more
-	err     error    // why it could not be made
+	tasks   []string // tasks that have subscribed
+	flowing bool     // it is too late to subscribe
+	err     error    // why the stream failed
 }
 
-// companionTime is how long a stream waits for the other runs of its group: one whose
-// target does not answer is not waited for any longer.
-const companionTime = 2 * time.Second
+// groupWait limits how long a stream waits for the other runs of its group, whose targets
+// may be unreachable.
+const groupWait = 2 * time.Second
 
-// ErrDeserted ends a transfer that nobody follows any more.
-var ErrDeserted = errors.New("no run follows the stream any more")
+// ErrNoSubscribers cancels a stream that all of its runs have left.
+var ErrNoSubscribers = errors.New("all runs have left the stream")
 
 func (t *multicast) run(ctx context.Context, from pools.View) {
 	defer close(t.over)
@@ -183,8 +184,8 @@ func (t *multicast) run(ctx context.Context, from pools.View) {
 	}
 }
 
-// send makes the stream. It uses the pool by itself: the runs may be gone before it has
-// ended.
+// send produces the stream. It opens the pool itself, because it may outlive the run that
+// started it.
 func (t *multicast) send(ctx context.Context, from pools.View) error {
 	pool, leave, err := t.group.svc.Pools.Use(ctx, from, t.cancel)
 	if err != nil {
@@ -201,13 +202,13 @@ func (t *multicast) send(ctx context.Context, from pools.View) error {
 	measuring, stop := context.WithCancel(ctx)
 	defer stop()
 	beside.Go(func() { t.measure(measuring, p) })
-	if _, err := p.WriteTo(ctx, &heldWriter{Writer: t.feed, wait: func() { t.gather(ctx) }}); err != nil {
+	if _, err := p.WriteTo(ctx, &delayedWriter{Writer: t.feed, wait: func() { t.gather(ctx) }}); err != nil {
 		return err
 	}
 	return t.feed.End()
 }
 
-// measure estimates the stream, as long as it is made.
+// measure estimates the size of the stream while it is being sent.
 func (t *multicast) measure(ctx context.Context, p btrfs.Plan) {
 	defer close(t.measured)
 	n, err := p.Bytes(ctx)
@@ -226,20 +227,20 @@ func (t *multicast) gather(ctx context.Context) {
 	select {
 	case <-t.group.all:
 	case <-ctx.Done():
-	case <-time.After(companionTime):
+	case <-time.After(groupWait):
 	}
 	t.group.mu.Lock()
 	defer t.group.mu.Unlock()
 	t.flowing = true
 }
 
-// heldWriter passes on what is written, once it has waited.
-type heldWriter struct {
+// delayedWriter calls wait before its first write.
+type delayedWriter struct {
 	io.Writer
 	wait func()
 }
 
-func (g *heldWriter) Write(p []byte) (int, error) {
+func (g *delayedWriter) Write(p []byte) (int, error) {
 	if g.wait != nil {
 		g.wait()
 		g.wait = nil
@@ -247,7 +248,7 @@ func (g *heldWriter) Write(p []byte) (int, error) {
 	return g.Writer.Write(p)
 }
 
-// others are the tasks whose runs get the same stream as this one; none before it flows.
+// others returns the other tasks that receive this stream, or nil before it starts.
 func (t *multicast) others(than string) []string {
 	t.group.mu.Lock()
 	defer t.group.mu.Unlock()
@@ -259,16 +260,16 @@ func (t *multicast) others(than string) []string {
 	return others
 }
 
-// leave is called once by each run that joined, when it has no use for the transfer any
-// more. With the last one it ends, and is over when leave returns: the snapshot is free.
+// leave must be called once by each run that joined. The last call stops the stream and waits
+// for it, so that the snapshot can be deleted.
 func (t *multicast) leave() {
 	t.group.mu.Lock()
 	t.members--
 	last := t.members == 0
-	t.flowing = t.flowing || last // a run that comes later makes its own
+	t.flowing = t.flowing || last // a later run starts a new stream
 	t.group.mu.Unlock()
 	if last {
-		t.cancel(ErrDeserted)
+		t.cancel(ErrNoSubscribers)
 		<-t.over
 	}
 }

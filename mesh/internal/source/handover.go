@@ -10,8 +10,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// freeze makes a share read-only that is handed over to the target. What this run sends
-// of it is then the last state, and the task is over.
+// freeze makes the share read-only if it is being handed over, so that this run sends its
+// final state.
 func (s *sending) freeze(ctx context.Context) error {
 	if !lifecycle.PhaseOf(s.task).InHandover() {
 		return nil
@@ -32,8 +32,8 @@ func (s *sending) handOver(t *state.Task, all bool) {
 	}
 }
 
-// MayTakeBack asks the target of a task whether it still takes runs of it, which it does
-// not once the replica was promoted.
+// MayTakeBack asks the target whether it still accepts runs of a task. It does not once the
+// replica is promoted.
 func (svc *Service) MayTakeBack(ctx context.Context, t state.Task) error {
 	out, _, leave, err := svc.Offer(ctx, t.Target, wire.Offer{
 		Task: t.Name, Run: max(t.NextRun, 1), Every: uint32(t.EverySeconds), Keep: t.KeepTarget, Share: t.Replica(), ShareUUID: t.ShareUUID, Pool: t.TargetPool,
@@ -41,7 +41,7 @@ func (svc *Service) MayTakeBack(ctx context.Context, t state.Task) error {
 	if err != nil {
 		return svc.Explainer(t.Target, t).Explain(err)
 	}
-	out.Abort(wire.Cancelled, "this was a question only")
+	out.Abort(wire.Cancelled, "the source only checked the replica")
 	out.Close()
 	leave()
 	return nil

@@ -43,13 +43,12 @@ func (s *sending) locate(ctx context.Context) error {
 	return s.svc.Store.Update(func(tx *state.Tx) error { return s.change(tx, found.Apply) })
 }
 
-// What an appliance received it can send: a replica to a third appliance, as it is, and a
-// share that was made from a replica back to where that came from. In both cases the task
-// holds a read-only snapshot of the received one, which all who have it know by the same
-// UUID. So what the replica keeps and what the task needs do not depend on each other.
+// A task can send a received snapshot: a relay sends it to a third appliance, and a failback
+// uses it as a parent. The task then holds its own read-only snapshot of the received one,
+// with the same origin UUID. The retention of the replica therefore cannot affect the task.
 
-// locateReplica finds the snapshot of the replica that the task sends on: the newest, or the
-// one that was asked back.
+// locateReplica finds the snapshot of a replica that the task sends: the newest for a relay,
+// or the requested one for a restore.
 func (s *sending) locateReplica(ctx context.Context) (err error) {
 	wanted := func(got receive.Received) bool { return !s.isRestore() || got.Snapshot == s.task.Returns }
 	s.share, s.received, err = s.pool.Received(ctx, s.task.ReceivedFrom.String(), s.task.Received(), wanted)
@@ -60,7 +59,7 @@ func (s *sending) locateReplica(ctx context.Context) (err error) {
 	return nil
 }
 
-// shareUUID is that of the share at its source.
+// shareUUID returns the UUID that the share has on its original source.
 func (s *sending) shareUUID() btrfs.UUID {
 	if s.received.ID != 0 {
 		return s.received.ShareUUID
@@ -68,7 +67,8 @@ func (s *sending) shareUUID() btrfs.UUID {
 	return s.share.UUID
 }
 
-// takenAt is when the state was there that a snapshot taken now would hold.
+// takenAt returns the timestamp for a new snapshot: now, or for a received snapshot the time
+// of the original.
 func (s *sending) takenAt() time.Time {
 	if s.received.ID != 0 {
 		return s.received.Taken
@@ -76,8 +76,8 @@ func (s *sending) takenAt() time.Time {
 	return s.svc.Now()
 }
 
-// generation is the transaction of the last change. A replica has changed when its newest
-// snapshot is another one than the target's.
+// generation returns the transaction of the share's last change. For a replica it returns 0 if
+// the target has the same snapshot, and the maximum otherwise.
 func (s *sending) generation(ctx context.Context) (uint64, error) {
 	switch {
 	case s.received.ID == 0:
@@ -88,10 +88,10 @@ func (s *sending) generation(ctx context.Context) (uint64, error) {
 	return math.MaxUint64, nil
 }
 
-// comesHome returns the snapshot that a share which was made from a replica goes home on:
-// the newest of that replica that the target has sent and still has. It is needed until
-// the target has a snapshot of the share itself.
-func (s *sending) comesHome(ctx context.Context) ([]btrfs.UUID, error) {
+// failbackParent returns the parent for sending a promoted share back: the newest snapshot of its
+// replica that the target still has. It returns nil once the target has a snapshot of the
+// share itself.
+func (s *sending) failbackParent(ctx context.Context) ([]btrfs.UUID, error) {
 	arrived := func(snap btrfs.Snapshot) bool {
 		return snap.ShareUUID == s.share.UUID && slices.ContainsFunc(s.have.Snapshots, func(h wire.Held) bool { return h.UUID == snap.Origin })
 	}
@@ -112,7 +112,7 @@ func (s *sending) comesHome(ctx context.Context) ([]btrfs.UUID, error) {
 	return nil, err
 }
 
-// holdReceived has the task hold what was received, unless it does.
+// holdReceived makes the task hold a snapshot of got, unless it already has one.
 func (s *sending) holdReceived(ctx context.Context, got receive.Received) error {
 	if slices.ContainsFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.ShareUUID == got.UUID && snap.HeldBy(s.task.Name) }) {
 		return nil

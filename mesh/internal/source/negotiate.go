@@ -81,7 +81,7 @@ func (s *sending) useForeign(now *plan.Situation, inReplica map[btrfs.UUID]bool)
 		parent := planned(snap)
 		// The task cannot hold this snapshot, so it needs a new one even if the share is unchanged.
 		parent.Former = inReplica[snap.Origin]
-		now.Here, s.sound = append(now.Here, parent), append(s.sound, snap)
+		now.Here, s.unmodified = append(now.Here, parent), append(s.unmodified, snap)
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"btrmesh/state"
 )
 
-// Preview tells what the first run of a task would do that is not there yet. It asks the
-// target what it holds, and then goes no further: neither side records anything.
+// Preview returns what the first run of a task would send, before the task is stored. It asks
+// the target what it holds. Neither side records a run.
 func (svc *Service) Preview(ctx context.Context, task state.Task) (first runs.Preview, err error) {
 	task.Name = pools.DryTask
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -47,9 +47,9 @@ func (svc *Service) Preview(ctx context.Context, task state.Task) (first runs.Pr
 	return first, nil
 }
 
-// releaseAll ends all holds of a task that is over, or of a dry run.
+// releaseAll releases all snapshots of a finished restore task or a dry run.
 func (s *sending) releaseAll(ctx context.Context) {
-	if _, err := s.pool.ReleaseAll(ctx, s.task.Name); err != nil { // those of a dry run go with the next start of the daemon
+	if _, err := s.pool.ReleaseAll(ctx, s.task.Name); err != nil { // the next start sweeps those of a dry run
 		s.svc.Log.Warn("snapshots not released", "task", s.task.Name, "err", err)
 	}
 }

@@ -81,7 +81,7 @@ func newRosterEntry(t state.Task, last state.Run) *rosterEntry {
 		route: route{target: t.Target, pool: t.Pool, poolName: t.PoolName, targetDisk: t.TargetDisk, targetPool: t.TargetPool},
 		task: plan.Task{
 			Name: t.Name, Share: t.Share, ShareUUID: t.ShareUUID, PoolName: t.PoolName, Peer: t.Target,
-			Every: time.Duration(t.EverySeconds) * time.Second, Hours: plan.HoursOf(t.Settings), Fault: faultOf(t),
+			Every: time.Duration(t.EverySeconds) * time.Second, Hours: plan.HoursOf(t.Settings), Fault: invalidSetting(t),
 			Enabled: t.Enabled, Requested: !t.RunRequested.IsZero(), Created: t.Created, FreshAt: t.FreshAt,
 			Failures: int(t.Failures), NextTry: t.NextTry, Busy: t.Busy, Replicated: !t.Base.IsZero(), Took: t.Took,
 			LastStart: last.Started, LastEnd: cmp.Or(last.Ended, last.Started), LastError: runs.ToldOf(last).Msg,

@@ -14,16 +14,17 @@ import (
 	"btrmesh/state"
 )
 
-// The most runs this appliance leads at once, in all, to one target and from one
-// pool; but for one more each that is short: see plan.Plan.
+// Limits on concurrent runs: in total, to one target, and from one pool. plan.Plan allows one
+// more short run for each.
 const (
 	maxRunning = 4
 	MaxPerPeer = 2
 	MaxPerPool = 3
 )
 
-// longestNap bounds how long the schedule sleeps: clocks jump, pools come back.
-const longestNap = 30 * time.Second
+// maxSleep limits the scheduler's sleep, so that it notices clock changes and returning
+// pools.
+const maxSleep = 30 * time.Second
 
 // Schedule starts the runs that fall due until ctx is done, and waits for them.
 func (svc *Service) Schedule(ctx context.Context) error {
@@ -47,13 +48,13 @@ func (svc *Service) Schedule(ctx context.Context) error {
 			g.Go(svc.prepare(ctx, starts))
 		}
 		svc.Planned()
-		svc.nap(ctx, steps)
+		svc.sleep(ctx, steps)
 	}
 	return nil
 }
 
-// pause ends the run of a task whose window has ended. What is all sent goes on:
-// it takes no more of the line.
+// pause stops the run of a task whose window has closed. A run that has sent all its data may
+// finish, since it needs no more bandwidth.
 func (svc *Service) pause(step plan.Step) {
 	live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: step.Task})
 	if ok && live.Record().State < state.Committing {
@@ -61,8 +62,8 @@ func (svc *Service) pause(step plan.Step) {
 	}
 }
 
-// prepare makes the runs of one group known, and returns what carries them out. A run's own
-// failure is in its record.
+// prepare registers the runs of one group and returns a function that executes them. Each run
+// records its own failure.
 func (svc *Service) prepare(ctx context.Context, starts []plan.Step) func() {
 	g := newGroup(svc)
 	var runs []func()
@@ -95,8 +96,8 @@ func (svc *Service) prepare(ctx context.Context, starts []plan.Step) func() {
 	}
 }
 
-// nap sleeps until the next step is due, or something changes.
-func (svc *Service) nap(ctx context.Context, steps []plan.Step) {
+// sleep sleeps until the next step is due, or something changes.
+func (svc *Service) sleep(ctx context.Context, steps []plan.Step) {
 	timer := time.NewTimer(untilNext(steps, time.Now()))
 	defer timer.Stop()
 	select {
@@ -107,13 +108,13 @@ func (svc *Service) nap(ctx context.Context, steps []plan.Step) {
 }
 
 func untilNext(steps []plan.Step, now time.Time) time.Duration {
-	nap := longestNap
+	sleep := maxSleep
 	for _, s := range steps {
 		if !s.Until.IsZero() {
-			nap = min(nap, max(s.Until.Sub(now), 10*time.Millisecond))
+			sleep = min(sleep, max(s.Until.Sub(now), 10*time.Millisecond))
 		}
 	}
-	return nap
+	return sleep
 }
 
 // plan combines the stored tasks with the current state of runs, pools and peers,
@@ -179,11 +180,11 @@ func (svc *Service) inspectRoute(r route) routeState {
 	return s
 }
 
-// faultOf is what keeps a task from running until somebody sets it anew: another
-// version of the program may have stored it.
-func faultOf(t state.Task) string {
+// invalidSetting returns why a task cannot run until it is edited, or "". Another version may have
+// stored a setting that this one cannot parse.
+func invalidSetting(t state.Task) string {
 	if _, err := plan.ParseWindow(t.Window); t.Window != "" && err != nil {
-		return fmt.Sprintf("its window %q cannot be read; set it with btrmesh task edit %s --window", t.Window, t.Name)
+		return fmt.Sprintf("its window %q cannot be read; set it with sudo btrmesh task edit %s --window", t.Window, t.Name)
 	}
 	return ""
 }

@@ -34,21 +34,21 @@ type sending struct {
 	run   *runs.Run
 	task  state.Task
 
-	pool      *pools.Pool
-	share     btrfs.Share
-	received  receive.Received // that share is, of a replica that is sent on; zero: it is a share
-	here      []btrfs.Snapshot // on its pool
-	offered   []btrfs.UUID     // snapshots that the target may know from before this task
-	foreign   []btrfs.Snapshot // possible parents outside .btrmesh; see negotiate
-	sound     []btrfs.Snapshot // of them, what is as it was taken, as far as the target knows it
-	out       *stream.Outbound
-	leave     func() // ends what out goes over
-	have      wire.Have
-	hasParent bool           // an incremental run is possible
-	frozen    bool           // nothing is written to the share any more, as it is handed over
-	changed   uint64         // the transaction of the last change of the share that this run knows of
-	asOf      time.Time      // all that the share held then is part of the run; zero: nothing was looked at
-	snap      btrfs.Snapshot // that is sent; zero before it is known
+	pool       *pools.Pool
+	share      btrfs.Share
+	received   receive.Received // the snapshot that a relay or restore sends; otherwise zero
+	here       []btrfs.Snapshot // all source snapshots in the pool
+	offered    []btrfs.UUID     // candidate parents named in the offer
+	foreign    []btrfs.Snapshot // possible parents outside .btrmesh; see negotiate
+	unmodified []btrfs.Snapshot // local snapshots that are not known to be modified
+	out        *stream.Outbound
+	leave      func() // frees the connection of out
+	have       wire.Have
+	hasParent  bool           // an incremental run is possible
+	frozen     bool           // the share is read-only for a handover
+	changed    uint64         // the transaction of the share's last known change
+	asOf       time.Time      // the run includes every write before this time; zero until the share is read
+	snap       btrfs.Snapshot // the snapshot being sent; zero until it is chosen
 
 	ignoreCheckpoints bool // the target's checkpoint did not match the send stream
 }
@@ -77,8 +77,8 @@ func (s *sending) load(tx *state.Tx) error {
 		return err
 	}
 	last, _, err := tx.LastRun(task.Name)
-	ahead := last.Started.After(rec.Started) || task.FreshAt.After(rec.Started)                 // by a clock that was wrong: a record mends it
-	ends := lifecycle.PhaseOf(task).InHandover() || lifecycle.KindOf(task) == lifecycle.Restore // with this run
+	ahead := last.Started.After(rec.Started) || task.FreshAt.After(rec.Started)                 // the clock was ahead; a recorded run corrects the times
+	ends := lifecycle.PhaseOf(task).InHandover() || lifecycle.KindOf(task) == lifecycle.Restore // this run ends the task
 	s.task = task
 	s.run.Quiet.Store(last.State == state.Done && task.RunRequested.IsZero() && !task.FullRequested && !ends && !ahead)
 	rec.Peer, rec.Number, rec.Share, rec.Pool = task.Target, max(task.NextRun, 1), task.Share, task.TargetPool
@@ -86,8 +86,8 @@ func (s *sending) load(tx *state.Tx) error {
 	return err
 }
 
-// execute carries the run to its end and records how it ended. Its error is one
-// of the machinery (the store); the run's own failure is in its record.
+// execute performs the run and records its result. It returns an error only if recording
+// fails.
 func (s *sending) execute(ctx context.Context) error {
 	defer s.svc.WakeUp()
 	defer s.svc.Ended(ctx, s.run)
@@ -110,7 +110,8 @@ func (s *sending) restart(ctx context.Context) error {
 	return s.converse(ctx)
 }
 
-// converse returns nil only when the target said that it has the share.
+// converse exchanges the messages of a run. It returns nil only if the target confirmed that
+// it has the snapshot.
 func (s *sending) converse(ctx context.Context) (err error) {
 	pool, leave, err := s.svc.Pools.Use(ctx, s.svc.Pools.Of(s.task.Pool, s.task.PoolName), s.run.Cancel)
 	if err != nil {
@@ -119,7 +120,7 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	defer leave()
 	s.pool = pool
 	defer func() {
-		if s.isReturned(err) {
+		if s.isRestoreFinished(err) {
 			s.releaseAll(context.WithoutCancel(ctx))
 		}
 	}()
@@ -149,8 +150,8 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	return s.send(ctx, d)
 }
 
-// ask opens the conversation: the target says what it holds, and how the runs ended
-// whose end is not known here.
+// ask sends the offer. The target answers with its snapshots and with the outcomes of earlier
+// runs that the source did not see finish.
 func (s *sending) ask(ctx context.Context) error {
 	open, err := s.svc.OpenRuns(state.Send, s.task.Name)
 	if err != nil {
@@ -168,7 +169,7 @@ func (s *sending) ask(ctx context.Context) error {
 		offer.Open = append(offer.Open, rec.Number)
 	}
 	offer.Known = s.offered
-	// The conversation does not end with ctx: the last word is said after a cancel.
+	// The conversation outlives ctx, so that the target can be told about a cancellation.
 	s.out, s.have, s.leave, err = s.svc.Offer(context.WithoutCancel(ctx), s.task.Target, offer)
 	if err != nil {
 		return err
@@ -183,8 +184,8 @@ func (s *sending) ask(ctx context.Context) error {
 	return nil
 }
 
-// hangUp ends a conversation. After an error the target hears the reason, so that both
-// histories agree.
+// hangUp ends the conversation. It sends err to the target, so that both histories record the
+// same result.
 func (s *sending) hangUp(ctx context.Context, err error) {
 	if err != nil {
 		s.out.Abort(runs.AbortOf(ctx, err))
@@ -193,7 +194,7 @@ func (s *sending) hangUp(ctx context.Context, err error) {
 	s.leave()
 }
 
-// decide compares what is on both disks.
+// decide compares the snapshots on both sides and returns the action to take.
 func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	var err error
 	if s.changed, err = s.generation(ctx); err != nil {
@@ -203,7 +204,7 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 		return plan.Decision{}, fmt.Errorf("snapshots of %s: %w", s.share.Name, err)
 	}
 	now := plan.Situation{Generation: s.changed, There: held(s.have), Stalled: int(s.task.Stalled), Full: s.task.FullRequested}
-	if now.Own, err = s.comesHome(ctx); err != nil {
+	if now.Own, err = s.failbackParent(ctx); err != nil {
 		return plan.Decision{}, err
 	}
 	for _, origin := range s.offered {
@@ -211,7 +212,7 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 			now.Own = append(now.Own, origin)
 		}
 	}
-	s.sound = nil
+	s.unmodified = nil
 	inReplica := origins(s.have)
 	for _, snap := range s.here {
 		if s.share.MadeFrom == snap.UUID || s.share.MadeFrom == snap.ShareUUID && snap.Origin != snap.UUID {
@@ -232,7 +233,7 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 			one.Modified = !same
 		}
 		if !one.Modified {
-			s.sound = append(s.sound, snap)
+			s.unmodified = append(s.unmodified, snap)
 		}
 		now.Here = append(now.Here, one)
 	}
@@ -260,7 +261,7 @@ func planned(snap btrfs.Snapshot) plan.Snapshot {
 	}
 }
 
-// confirm tells the target that it has the share as it is.
+// confirm tells the target that its newest snapshot still equals the share.
 func (s *sending) confirm(ctx context.Context, d plan.Decision) error {
 	if err := s.out.Begin(ctx, wire.Begin{Snapshot: d.Snapshot, Unchanged: true}); err != nil {
 		return err
@@ -279,9 +280,10 @@ func (s *sending) confirm(ctx context.Context, d plan.Decision) error {
 	})
 }
 
-// refuse says what a person has to decide about.
+// refuse returns the error for a replica without a common snapshot, with the size of a full
+// run.
 func (s *sending) refuse(ctx context.Context, d plan.Decision) error {
-	if err := s.snapshot(ctx, plan.Decision{Action: plan.Full}); err != nil { // what there is to send is counted in a snapshot
+	if err := s.snapshot(ctx, plan.Decision{Action: plan.Full}); err != nil { // the estimate needs a snapshot
 		return err
 	}
 	defer s.drop(ctx, s.snap)
@@ -289,7 +291,7 @@ func (s *sending) refuse(ctx context.Context, d plan.Decision) error {
 	return errors.Join(&runs.NoCommonError{Reason: d.Reason, Estimate: estimate}, err)
 }
 
-// estimate tells how much there is to send.
+// estimate returns the expected size of the stream in bytes.
 func (s *sending) estimate(ctx context.Context, d plan.Decision) (bytes int64, err error) {
 	p, err := s.pool.Plan(ctx, s.request(d, sendstream.Position{}))
 	if err != nil {
@@ -299,15 +301,15 @@ func (s *sending) estimate(ctx context.Context, d plan.Decision) (bytes int64, e
 	return p.Bytes(ctx)
 }
 
-// snapshot finds or takes what is sent, and has the task hold it and its parent.
+// snapshot finds or takes the snapshot to send, and makes the task hold it and its parent.
 func (s *sending) snapshot(ctx context.Context, d plan.Decision) (err error) {
 	for _, snap := range []btrfs.Snapshot{s.known(d.Parent), s.known(d.Snapshot)} {
-		if snap.ID != 0 && !snap.Foreign && !snap.HeldBy(s.task.Name) { // but by one of another name, from before a database was lost
+		if snap.ID != 0 && !snap.Foreign && !snap.HeldBy(s.task.Name) { // another task may hold it, as after a lost database
 			err = errors.Join(err, s.pool.HoldSnapshot(ctx, snap, s.task.Name))
 		}
 		s.snap = snap
 	}
-	if s.snap.ID != 0 { // what came since its first run is left to the next one
+	if s.snap.ID != 0 { // a resumed snapshot lacks later changes
 		s.asOf = s.snap.Time
 	}
 	if err == nil && d.Snapshot.IsZero() {
@@ -320,7 +322,7 @@ func (s *sending) snapshot(ctx context.Context, d plan.Decision) (err error) {
 // snapshot. A restore can leave several copies of one snapshot. The copy that
 // shares its extents with the share is the best parent, then one that the task holds.
 func (s *sending) known(origin btrfs.UUID) (found btrfs.Snapshot) {
-	for _, snap := range s.sound {
+	for _, snap := range s.unmodified {
 		if snap.Origin != origin {
 			continue
 		}

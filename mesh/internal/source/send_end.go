@@ -22,8 +22,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// become records the run. With its first record the task's next run has another
-// number, and the wish for a run is fulfilled unless it is younger than what is sent.
+// become moves the run to the next state and stores it. The first call also advances the
+// task's run number and clears a request that this run satisfies.
 func (s *sending) become(next state.RunState, change func(*state.Tx, *state.Run) error) error {
 	first := s.run.Stored().State == state.Planned
 	return s.run.Become(next, func(tx *state.Tx, rec *state.Run) error {
@@ -43,16 +43,16 @@ func (s *sending) become(next state.RunState, change func(*state.Tx, *state.Run)
 	})
 }
 
-// fulfil ends the wish for a run that was there before the state that is sent.
+// fulfil clears a run request that was made before the snapshot was taken.
 func (s *sending) fulfil(t *state.Task, rec *state.Run) {
 	if rec.AsOf = s.asOf; s.asOf.IsZero() || !t.RunRequested.After(s.asOf) {
 		t.RunRequested = time.Time{}
 	}
 }
 
-// lookAgain looks whether the share is still as it was sent. Then whoever asked for another run
-// meanwhile has what that would bring.
-func (s *sending) lookAgain(ctx context.Context) {
+// recheckShare checks whether the share still equals the sent snapshot. If so, this run also
+// satisfies a request that arrived during it.
+func (s *sending) recheckShare(ctx context.Context) {
 	t, err := state.Read(s.svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(s.task.Name) })
 	if err != nil || !t.RunRequested.After(s.asOf) {
 		return
@@ -72,14 +72,14 @@ func (s *sending) lookAgain(ctx context.Context) {
 	}
 }
 
-// isReturned tells whether a task that sends one snapshot back is over: who asked for that has
-// it or waits for it no more, or it is gone.
-func (s *sending) isReturned(err error) bool {
+// isRestoreFinished reports whether a restore task is finished: its snapshot was delivered, is no
+// longer wanted, or is gone.
+func (s *sending) isRestoreFinished(err error) bool {
 	isRefused := s.run.Stored().State == state.Planned && (runs.Refused(err, wire.NotGranted) || errors.As(err, new(*runs.ShareGoneError)))
 	return s.isRestore() && (err == nil || isRefused)
 }
 
-// change changes the task, here and in the store.
+// change modifies the stored task and updates s.task.
 func (s *sending) change(tx *state.Tx, change func(*state.Task)) error {
 	return tx.ChangeTask(s.task.Name, func(t *state.Task) {
 		change(t)
@@ -87,15 +87,15 @@ func (s *sending) change(tx *state.Tx, change func(*state.Task)) error {
 	})
 }
 
-// committed records the target's verdict: from here the snapshot is the base.
+// committed records the target's acknowledgement. The sent snapshot becomes the next parent.
 func (s *sending) committed(ctx context.Context) error {
-	s.lookAgain(ctx)
+	s.recheckShare(ctx)
 	err := s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
 		rec.AppliedBytes = rec.StreamBytes
 		return errors.Join(s.markFresh(tx, s.snap.Origin, s.snap.Name, s.asOf), s.change(tx, func(t *state.Task) {
 			t.FullRequested = t.FullRequested && rec.Kind != state.Full
 			t.ReplicaPath, t.Took = s.have.ReplicaPath, 0
-			if rec.Kind == state.Incremental { // a full one does not tell how long the next will take
+			if rec.Kind == state.Incremental { // a full run does not predict the duration of the next
 				t.Took = rec.Ended.Sub(rec.Started)
 			}
 			s.fulfil(t, rec)
@@ -117,7 +117,8 @@ func (s *sending) committed(ctx context.Context) error {
 	return nil
 }
 
-// markFresh notes on the task what the target holds and since when.
+// markFresh records on the task the newest snapshot on the target and the time up to which it
+// is current.
 func (s *sending) markFresh(tx *state.Tx, base btrfs.UUID, name string, at time.Time) error {
 	return s.change(tx, func(t *state.Task) {
 		t.Base, t.LastCommitted, t.CommittedAt = base, name, time.Now().UTC()
@@ -130,11 +131,11 @@ func (s *sending) markFresh(tx *state.Tx, base btrfs.UUID, name string, at time.
 	})
 }
 
-// settle closes earlier runs whose end is not known here: the target says how they
-// ended, by its history or else by what it holds.
+// settle closes earlier runs whose outcome the source did not learn. It uses the target's
+// history, or else the target's snapshots.
 func (s *sending) settle(open []state.Run) error {
 	for _, rec := range open {
-		r, ended := runs.New(s.svc.Store, s.svc.Log, rec, nil), toldEnd(rec, s.have)
+		r, ended := runs.New(s.svc.Store, s.svc.Log, rec, nil), reportedOutcome(rec, s.have)
 		next := protocol.EndStates()[ended.Outcome]
 		err := r.Become(next, func(tx *state.Tx, rec *state.Run) error {
 			if next == state.Done {
@@ -142,7 +143,7 @@ func (s *sending) settle(open []state.Run) error {
 			}
 			if rec.Code == "" { // the target had not said why
 				code := map[state.RunState]string{state.Cancelled: control.CodeRunCancelled, state.Paused: control.CodeRunPaused}[next]
-				why := control.Errorf(cmp.Or(code, runs.CodeConnectionLost), "it was cut off, and the target did not commit it.")
+				why := control.Errorf(cmp.Or(code, runs.CodeConnectionLost), "the run was interrupted before the target committed it.")
 				rec.Code, rec.Args = why.Code, why.Args
 			}
 			return nil
@@ -154,7 +155,7 @@ func (s *sending) settle(open []state.Run) error {
 	return nil
 }
 
-func toldEnd(rec state.Run, have wire.Have) wire.Ended {
+func reportedOutcome(rec state.Run, have wire.Have) wire.Ended {
 	for _, e := range have.Ended {
 		if _, known := protocol.EndStates()[e.Outcome]; known && e.Run == rec.Number {
 			return e
@@ -176,29 +177,29 @@ func (s *sending) settled(tx *state.Tx, rec *state.Run, ended wire.Ended) error 
 			fresh, rec.StreamBytes = h.Taken, max(rec.StreamBytes, h.Bytes)
 		}
 	}
-	rec.DataBytes = ended.DataBytes // what a crash or the line took was counted there alone
+	rec.DataBytes = ended.DataBytes // only the target has the count after a crash or outage
 	rec.AppliedBytes, rec.Code, rec.Args = rec.StreamBytes, "", nil
 	return errors.Join(s.markFresh(tx, rec.SnapshotUUID, rec.Snapshot, fresh), s.change(tx, func(t *state.Task) {
 		t.FullRequested = t.FullRequested && rec.Kind != state.Full
 	}))
 }
 
-// finish records how a run ended that did not succeed.
+// finish records the result of a run that did not succeed.
 func (s *sending) finish(ctx context.Context, err error) error {
 	if err == nil || s.run.Stored().State.Final() {
 		return nil
 	}
 	next, why := runs.Verdict(ctx, err)
-	told := s.svc.Explainer(s.task.Target, s.task).Explain(why)
+	failure := s.svc.Explainer(s.task.Target, s.task).Explain(why)
 	rec := s.run.Record()
 	resumes := stalled(s.task.Stalled, rec, err)
-	isOver := s.isReturned(err)
+	isOver := s.isRestoreFinished(err)
 	if no, ok := errors.AsType[*wire.Refusal](err); ok && no.Code == wire.ReplicaPromoted && no.Args[protocol.ArgReverseTask] != "" {
 		isOver = true
 		event.TaskRetired(s.task.Name).Publish(s.svc.Log)
 	}
 	end := func(tx *state.Tx, rec *state.Run) error {
-		rec.Code, rec.Args = told.Code, told.Args
+		rec.Code, rec.Args = failure.Code, failure.Args
 		return s.change(tx, func(t *state.Task) {
 			t.Stalled = resumes
 			if s.task.FullRequested && s.hasParent && next == state.Failed && !protocol.Lost(*rec) {
@@ -214,11 +215,11 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	}
 	switch {
 	case runs.Refused(err, wire.Busy) && rec.State == state.Planned:
-		return s.waitTurn(strings.TrimSuffix(told.Msg, "."))
+		return s.waitTurn(strings.TrimSuffix(failure.Msg, "."))
 	case rec.State != state.Committing || settles(err):
 		return s.become(next, end)
 	case errors.As(err, new(*wire.Refusal)):
-		s.svc.Log.Warn("the target failed when all was sent, the next run asks what it holds", "task", s.task.Name, "run", rec.Number, "err", err)
+		s.svc.Log.Warn("the target failed during the commit; the next run will ask for the result", "task", s.task.Name, "run", rec.Number, "err", err)
 		return s.run.Become(state.Committing, end)
 	default:
 		s.svc.Log.Warn("answer lost, the next run asks the target", "task", s.task.Name, "run", rec.Number, "err", err)
@@ -228,8 +229,8 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	}
 }
 
-// settles tells whether an error says that nothing was committed. A target that
-// failed while it committed may hold the snapshot all the same.
+// settles reports whether err proves that nothing was committed. A target that fails during
+// the commit may still have the snapshot.
 func settles(err error) bool {
 	no, ok := errors.AsType[*wire.Refusal](err)
 	if !ok {
@@ -243,8 +244,8 @@ func settles(err error) bool {
 	}
 }
 
-// stalled counts the resumes in a row that brought nothing, though the line was there.
-// A stream that is not the one that was begun can never be gone on with.
+// stalled returns the number of consecutive resumes that made no progress despite a working
+// connection. A diverged stream can never be resumed, so it gives the maximum.
 func stalled(before uint32, rec state.Run, err error) uint32 {
 	switch {
 	case errors.Is(err, sendstream.ErrDiverged):
@@ -257,8 +258,8 @@ func stalled(before uint32, rec state.Run, err error) uint32 {
 	return min(before+1, math.MaxUint8)
 }
 
-// waitTurn leaves the task until the target has room for it. That is no failure:
-// nobody did anything wrong, and no history tells of it.
+// waitTurn postpones the task while the target is busy. This is not a failure and is not
+// recorded in the history.
 func (s *sending) waitTurn(busy string) error {
 	return s.svc.Store.Update(func(tx *state.Tx) error {
 		return s.change(tx, func(t *state.Task) {
@@ -267,8 +268,8 @@ func (s *sending) waitTurn(busy string) error {
 	})
 }
 
-// reschedule sets when a task is tried again after a run that ended so: later after each
-// failure, and by its schedule if somebody wanted the run to end.
+// reschedule sets the next attempt after a run that ended in the given state. Failures back
+// off; a cancelled or paused run returns to the schedule.
 func (svc *Service) reschedule(t *state.Task, end state.RunState) {
 	switch end {
 	case state.Cancelled:

@@ -12,7 +12,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestTheTargetsHistorySettlesARunBeforeWhatItHolds(t *testing.T) {
+func TestReportedOutcome_PrefersHistory(t *testing.T) {
 	mine := state.Run{Record: task.Record{Number: 7}, SnapshotUUID: btrfs.UUID{7}}
 	held := []wire.Held{{UUID: btrfs.UUID{7}}}
 	said := func(o wire.Outcome) []wire.Ended {
@@ -30,13 +30,13 @@ func TestTheTargetsHistorySettlesARunBeforeWhatItHolds(t *testing.T) {
 		"it knows nothing":            {mine, wire.Have{}, wire.EndedFailed},
 		"it says what we do not know": {mine, wire.Have{Ended: said(99), Snapshots: held}, wire.EndedOK},
 	} {
-		if got := toldEnd(c.rec, c.have).Outcome; got != c.want {
+		if got := reportedOutcome(c.rec, c.have).Outcome; got != c.want {
 			t.Errorf("%s: outcome %d, want %d", name, got, c.want)
 		}
 	}
 }
 
-func TestOnlyResumesThatBroughtNothingCountAsStalled(t *testing.T) {
+func TestStalled(t *testing.T) {
 	broken := errors.New("input/output error")
 	for name, c := range map[string]struct {
 		rec  state.Run

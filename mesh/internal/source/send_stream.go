@@ -16,18 +16,18 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// send sends the snapshot and waits for the target's verdict.
+// send sends the snapshot and waits for the target to commit it.
 func (s *sending) send(ctx context.Context, d plan.Decision) error {
 	var from sendstream.Position
 	if d.Action == plan.Resume {
 		at, err := sendstream.ParsePosition(d.At)
 		if err != nil {
-			return fmt.Errorf("where to go on: %w", err)
+			return fmt.Errorf("parse the checkpoint position: %w", err)
 		}
 		from = at
 	}
 	t := s.group.join(ctx, s, s.request(d, from))
-	told, err := s.begin(ctx, d, t)
+	announced, err := s.begin(ctx, d, t)
 	if err != nil {
 		t.leave()
 		if d.Action != plan.Resume {
@@ -40,7 +40,7 @@ func (s *sending) send(ctx context.Context, d plan.Decision) error {
 	if err != nil {
 		return fmt.Errorf("send %s: %w", s.snap.Name, err)
 	}
-	if told == 0 {
+	if announced == 0 {
 		watching, stop := context.WithCancel(ctx)
 		var beside sync.WaitGroup
 		beside.Go(func() { s.watchRoom(watching, t) })
@@ -64,12 +64,12 @@ func (s *sending) request(d plan.Decision, from sendstream.Position) btrfs.SendR
 	return btrfs.SendRequest{Snapshot: s.snap.UUID, Parent: s.known(d.Parent).UUID, Version: version, Compressed: version >= 2, From: from, Nested: true}
 }
 
-// soon is how long a run waits for its estimate. That of a first run looks at all of
-// the share, for minutes where there are many files, and no byte waits for that.
-const soon = time.Second
+// estimateWait limits how long a run waits for its size estimate before sending. Estimating a first
+// copy can take minutes.
+const estimateWait = time.Second
 
-// watchRoom ends a run that has gone on without an estimate, if that comes and the target
-// has no room for so much.
+// watchRoom cancels a run that started without an estimate if the estimate, once known,
+// exceeds the target's free space.
 func (s *sending) watchRoom(ctx context.Context, t *multicast) {
 	select {
 	case <-t.measured:
@@ -77,19 +77,19 @@ func (s *sending) watchRoom(ctx context.Context, t *multicast) {
 		return
 	}
 	free := s.have.FreeBytes - min(s.have.ReserveBytes, s.have.FreeBytes)
-	if need := uint64(max(t.estimate.Load()-t.request.From.Bytes, 0)); need > free && !s.out.AllSent() { // then the target decides
+	if need := uint64(max(t.estimate.Load()-t.request.From.Bytes, 0)); need > free && !s.out.AllSent() { // once all is sent, the target decides
 		s.run.Cancel(&wire.Refusal{Code: wire.NoSpace, Text: fmt.Sprintf("%s are free above the reserve, the run needs ~%s", control.Size(free), control.Size(need))})
 	}
 }
 
-// begin tells the target what comes, and returns the estimate that it told, 0 if there was
-// none yet. The run is recorded here when it is there, and before the first byte.
+// begin announces the stream to the target and records the run before any data is sent. It
+// returns the announced size, or 0 if none was known yet.
 func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (estimate int64, err error) {
 	select {
 	case <-t.measured:
-	case <-t.over: // nobody follows yet: it could not be made
+	case <-t.over: // the stream failed before it started
 		return 0, t.err
-	case <-time.After(soon):
+	case <-time.After(estimateWait):
 	}
 	r := t.request
 	estimate = t.estimate.Load()
@@ -121,12 +121,12 @@ func countSent(out *stream.Outbound, rec *state.Run) {
 	}
 }
 
-// count notes what a conversation has moved so far.
+// count copies the traffic statistics of a conversation into rec.
 func count(stats stream.Stats, rec *state.Run) {
 	rec.StreamBytes, rec.DataBytes = stats.RawBytes, stats.DataBytes
 	rec.MetaOutBytes, rec.MetaInBytes = stats.MetaOutBytes, stats.MetaInBytes
 	rec.Lanes, rec.LanesReplaced, rec.LanesWhy = uint32(max(stats.Conns, 0)), uint32(max(stats.Replaced, 0)), stats.Why
-	if stats.Kind != 0 { // none is open in the end
+	if stats.Kind != 0 { // zero once all connections are closed
 		rec.LaneKind = stats.Kind.String()
 	}
 }

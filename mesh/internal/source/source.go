@@ -31,8 +31,8 @@ type Service struct {
 	Wake <-chan struct{}
 }
 
-// Recover has the tasks tried again soon whose run a crash cut off, or whose answer was
-// lost: the next run hears from the target how it ended.
+// Recover schedules an early retry of the tasks with an unfinished run, as after a crash. The
+// retry asks the target how that run ended.
 func (svc *Service) Recover() error {
 	open, err := svc.OpenRuns(state.Send, "")
 	if err != nil {

@@ -15,30 +15,30 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// admission is what a target knows of an offer; decide turns it into a verdict.
+// admission holds the facts from which a target decides whether to accept an offer.
 type admission struct {
-	offer      wire.Offer
-	source     string // the source's name, as it says
-	here       string
-	serviceOff bool
-	cloned     bool // another machine uses this appliance's key
-	poolFound  bool
-	poolErr    error    // why the pool cannot be written to
-	pools      []string // "tank, 39.3 GiB free", for a source that named another
-	granted    bool
-	grant      state.Grant
-	homeward   string // task that sends what the replica became to its source; empty: none
+	offer       wire.Offer
+	source      string // the name that the source gave
+	here        string
+	serviceOff  bool
+	cloned      bool // another machine uses this appliance's key
+	poolFound   bool
+	poolErr     error    // why the pool cannot be written to
+	pools       []string // the local pools, listed if the offered one is unknown
+	granted     bool
+	grant       state.Grant
+	reverseTask string // the task that replicates the promoted share back, if any
 
 	// Until the promoted share has a task, only the promotion shows that it needs a copy.
 	promotedHasTask bool
 }
 
-// decide returns nil when the offer may go on, else the refusal to send. Only a
-// grant of this appliance lets anything be written.
+// decide returns the refusal to send, or nil to accept the offer. Nothing is accepted without
+// a local grant.
 func (a admission) decide() *wire.Refusal {
 	switch {
 	case a.cloned:
-		return &wire.Refusal{Code: wire.ClonedIdentity, Text: fmt.Sprintf("the key of %s is also used by another machine; it receives nothing until that is settled there", a.here)}
+		return &wire.Refusal{Code: wire.ClonedIdentity, Text: fmt.Sprintf("the key of %s is also used by another machine; it receives nothing until an operator resolves that", a.here)}
 	case a.serviceOff:
 		return &wire.Refusal{Code: wire.ServiceOff, Text: fmt.Sprintf("the replication service is off on %s", a.here)}
 	case !a.poolFound:
@@ -56,16 +56,15 @@ func (a admission) decide() *wire.Refusal {
 	return nil
 }
 
-// judge refuses what would go on with a replica that a share took the place of here: the
-// share that it was received from is the old one now. And it refuses a replica whose newest
-// snapshot somebody made writable or changed: that is left untouched until a person decides
-// for a full send beside it.
+// judge refuses a run into a promoted replica, whose source share is now outdated. It also
+// refuses one whose newest snapshot was modified by hand, unless the operator requested a full
+// run.
 func (a admission) judge(r receive.Replica) *wire.Refusal {
 	if p := r.Promoted; p != nil && (p.Of == a.offer.ShareUUID || !a.promotedHasTask) {
 		since := p.At.Format(time.DateOnly)
 		return &wire.Refusal{
 			Code: wire.ReplicaPromoted, Text: fmt.Sprintf("%s@%s was promoted on %s on %s", a.offer.Share, a.source, a.here, since),
-			Args: map[string]string{"since": since, protocol.ArgReverseTask: a.homeward},
+			Args: map[string]string{"since": since, protocol.ArgReverseTask: a.reverseTask},
 		}
 	}
 	if n := len(r.Snapshots); n > 0 && r.Snapshots[n-1].Modified && !a.offer.Full {
@@ -74,23 +73,21 @@ func (a admission) judge(r receive.Replica) *wire.Refusal {
 	return nil
 }
 
-// Who was away may be reached first by one that has been removed meanwhile and
-// says nothing of it. So the first offers after a start wait until some other
-// member was heard, if there is one, but not for longer than firstWord after the
-// start.
+// A source may have been removed from the mesh while this appliance was down. For up to
+// startupWait after the start, offers therefore wait until another member has been heard.
 const (
-	firstWord  = 5 * time.Second
-	firstAgain = 50 * time.Millisecond
+	startupWait = 5 * time.Second
+	startupPoll = 50 * time.Millisecond
 )
 
-// hearOthers waits until this appliance knows what the mesh thinks of source, as
-// far as anyone tells in time, or ctx is done.
-func (svc *Service) hearOthers(ctx context.Context, source certs.ID) {
+// awaitMembership waits until a member other than source has shared its membership records, the
+// startup wait is over, or ctx is done.
+func (svc *Service) awaitMembership(ctx context.Context, source certs.ID) {
 	isOther := func(m certs.Member) bool { return m.ID != source }
 	hasTold := func(l stream.Link) bool { return l.Peer != source && l.Settled }
-	for time.Since(svc.Started) < firstWord && slices.ContainsFunc(svc.Peers.Others(), isOther) && !slices.ContainsFunc(svc.Net.Links(), hasTold) {
+	for time.Since(svc.Started) < startupWait && slices.ContainsFunc(svc.Peers.Others(), isOther) && !slices.ContainsFunc(svc.Net.Links(), hasTold) {
 		select {
-		case <-time.After(firstAgain):
+		case <-time.After(startupPoll):
 		case <-ctx.Done():
 			return
 		}

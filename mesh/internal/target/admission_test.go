@@ -8,7 +8,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-func TestAdmissionLetsInOnlyWhatIsGranted(t *testing.T) {
+func TestAdmission_RequiresGrant(t *testing.T) {
 	offer := wire.Offer{Share: "photos", Pool: "tank"}
 	for name, c := range map[string]struct {
 		a    admission
@@ -31,7 +31,7 @@ func TestAdmissionLetsInOnlyWhatIsGranted(t *testing.T) {
 	}
 }
 
-func TestAReplicaChangedByHandTakesAFullSendAlone(t *testing.T) {
+func TestAdmission_ModifiedReplicaNeedsFullRun(t *testing.T) {
 	sound, changed := receive.Received{}, receive.Received{Modified: true}
 	for name, c := range map[string]struct {
 		full  bool

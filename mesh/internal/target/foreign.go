@@ -10,9 +10,9 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// findForeign finds what was received here of the snapshots that the source knows: by
-// another tool, from an appliance that is no member any more, or from the source itself, for
-// a task that one of us has lost. That the source knows the UUID of one shows that it had it.
+// findForeign finds local copies of the candidate parents in the offer. They were received by
+// another tool, from a removed appliance, or for a lost task of this source. Knowing a
+// snapshot's UUID shows that the source had it.
 func (r *receiving) findForeign(ctx context.Context) error {
 	if len(r.offer.Known) == 0 {
 		return nil

@@ -14,7 +14,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// have tells the source what this replica holds, newest first, and what is free.
+// have builds the answer to an offer: the replica's snapshots and checkpoints, and the free
+// space.
 func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	space, err := r.pool.Space()
 	if err != nil {
@@ -59,7 +60,7 @@ func (r *receiving) bases() ([]receive.Received, error) {
 	return r.replica.Snapshots[max(repaired, 0):], err
 }
 
-// ended tells how the runs the source lost track of ended here.
+// ended returns the local outcomes of the runs that the offer asks about.
 func (r *receiving) ended() ([]wire.Ended, error) {
 	var list []wire.Ended
 	err := r.svc.Store.View(func(tx *state.Tx) error {
@@ -79,8 +80,7 @@ func (r *receiving) ended() ([]wire.Ended, error) {
 	return list, err
 }
 
-// heldOf lists what is sound, newest first; what was changed by hand can be
-// nobody's base.
+// heldOf lists the intact snapshots, newest first. A modified snapshot cannot be a parent.
 func heldOf(snaps []receive.Received) []wire.Held {
 	var held []wire.Held
 	for _, s := range slices.Backward(snaps) {
@@ -94,8 +94,8 @@ func heldOf(snaps []receive.Received) []wire.Held {
 	return held
 }
 
-// findOwn finds the snapshots that this appliance sends to the source from the pool it
-// receives into, newest first.
+// findOwn finds the snapshots that local tasks have sent from this pool to the source, newest
+// first. They can be parents in a failback.
 func (r *receiving) findOwn(ctx context.Context) error {
 	tasks, err := state.Read(r.svc.Store, (*state.Tx).Tasks)
 	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Target != r.in.Peer() || t.Pool != r.pool.UUID })

@@ -36,13 +36,13 @@ type receiving struct {
 	leave   func() // the pool
 	grant   state.Grant
 	replica receive.Replica
-	own     []btrfs.Snapshot    // that this appliance sends to the source
+	own     []btrfs.Snapshot    // snapshots outside the replica that may serve as the parent
 	begin   wire.Begin          // zero before it is known
 	from    sendstream.Position // where the source begins its stream
-	room    pools.Room          // as the source was told to go
+	room    pools.Room          // the space available when the run was accepted
 }
 
-// Receive serves one run that a source leads. It implements stream.Handler.
+// Receive serves one run of a source.
 func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -53,7 +53,7 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 	no := r.admit(ctx, cancel)
 	defer r.leave()
 	if no == nil {
-		no = svc.Runs.Replace(ctx, r.run) // what the run before this one commits is part of the answer
+		no = svc.Runs.Replace(ctx, r.run) // end the previous run first, so that the answer includes its commit
 	}
 	if no != nil {
 		r.refuse(ctx, no)
@@ -65,16 +65,16 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 	}
 	svc.Ended(ctx, r.run)
 	if full || err == nil && !r.begin.Unchanged {
-		if err := r.prune(ctx); err != nil { // the next run need not wait for it
+		if err := r.prune(ctx); err != nil { // after Ended, so that the next run need not wait
 			svc.Log.Warn("replica not pruned", "task", r.offer.Task, "share", r.offer.Share, "err", err)
 		}
 	}
 }
 
-// admit gathers what is known about the offer and lets admission decide. The pool
-// stays open until the run is over; cancel is called if it goes.
+// admit opens the pool and checks the offer against the grants. The pool stays open for the
+// run; cancel is called if it is unmounted.
 func (r *receiving) admit(ctx context.Context, cancel context.CancelCauseFunc) *wire.Refusal {
-	r.svc.hearOthers(ctx, r.in.Peer())
+	r.svc.awaitMembership(ctx, r.in.Peer())
 	q := admission{offer: r.offer, source: r.in.PeerName(), here: r.svc.Name()}
 	v, ok := r.svc.Pools.Named(r.offer.Pool)
 	if q.poolFound = ok; !ok {
@@ -91,7 +91,7 @@ func (r *receiving) admit(ctx context.Context, cancel context.CancelCauseFunc) *
 			return err
 		}
 		q.grant, q.granted, err = tx.Grant(r.in.Peer(), r.pool.UUID)
-		if r.in.Peer() == r.svc.Me || r.isExpected() { // who wants it is root here
+		if r.in.Peer() == r.svc.Me || r.isExpected() { // a local administrator requested this run
 			q.grant, q.granted = state.Grant{}, true
 		}
 		q.granted = q.granted && !r.isAbandonedRestore()
@@ -111,13 +111,13 @@ func (r *receiving) isAbandonedRestore() bool {
 	return isRestore && !r.isExpected()
 }
 
-// converse tells the source what is here, and does what it decides.
+// converse lists the replica for the source, then receives or confirms as the source decides.
 func (r *receiving) converse(ctx context.Context) (err error) {
 	if r.replica, _, err = r.pool.Find(ctx, r.in.Peer().String(), r.offer.Share); err != nil {
 		return &wire.Refusal{Code: wire.IO, Text: "replica not readable: " + err.Error()}
 	}
 	a := admission{offer: r.offer, source: r.in.PeerName(), here: r.svc.Name()}
-	a.homeward, a.promotedHasTask = r.promotedTasks()
+	a.reverseTask, a.promotedHasTask = r.promotedTasks()
 	if no := a.judge(r.replica); no != nil {
 		return no
 	}
@@ -142,12 +142,12 @@ func (r *receiving) converse(ctx context.Context) (err error) {
 
 // promotedTasks returns the task that sends the promoted share back to the source,
 // and reports whether that share has any task.
-func (r *receiving) promotedTasks() (homeward string, hasTask bool) {
+func (r *receiving) promotedTasks() (reverseTask string, hasTask bool) {
 	if r.replica.Promoted == nil {
 		return "", false
 	}
 	tasks, err := state.Read(r.svc.Store, (*state.Tx).Tasks)
-	if err != nil { // then its owner has to end the task
+	if err != nil { // the source's task is then not retired automatically
 		r.svc.Log.Warn("tasks not read", "err", err)
 	}
 	for _, t := range tasks {
@@ -159,8 +159,8 @@ func (r *receiving) promotedTasks() (homeward string, hasTask bool) {
 	return "", hasTask
 }
 
-// confirm answers a source that has found its replica to be as its share is. Nothing is
-// written for it, unless what the source wants of the replica has changed.
+// confirm acknowledges that the replica is unchanged. It writes to the database only if the
+// task's settings have changed.
 func (r *receiving) confirm(ctx context.Context) error {
 	n := len(r.replica.Snapshots)
 	if n == 0 || r.replica.Snapshots[n-1].Snapshot != r.begin.Snapshot || r.replica.Snapshots[n-1].Modified {
@@ -182,9 +182,8 @@ func (r *receiving) confirm(ctx context.Context) error {
 	return r.in.Commit(ctx, wire.Committed{Snapshot: newest.Snapshot, Received: newest.Received})
 }
 
-// accept checks what the source announced against what is here, records it, and
-// says go. What is refused leaves no record: else a source that is refused for ever would
-// fill the history.
+// accept validates the announced stream, records the run and tells the source to send. A
+// refused run is not recorded, so that repeated refusals cannot fill the history.
 func (r *receiving) accept(ctx context.Context) error {
 	b := r.begin
 	if !b.Parent.IsZero() && !r.holds(b.Parent) {
@@ -222,16 +221,16 @@ func (r *receiving) accept(ctx context.Context) error {
 
 func notRecorded(err error) *wire.Refusal {
 	if errors.As(err, new(*state.FullError)) {
-		return &wire.Refusal{Code: wire.NoSpace, Text: "the disk of its state is full; it records nothing and receives nothing until there is room"}
+		return &wire.Refusal{Code: wire.NoSpace, Text: "the disk of its state is full; it cannot receive until space is freed"}
 	}
 	return &wire.Refusal{Code: wire.Internal, Text: "state not writable"}
 }
 
-// maxIncoming is how many runs a pool receives at once, but for one more: see
-// plan.Admit.
+// maxIncoming limits the runs that a pool receives at once. plan.Admit allows one more short
+// run.
 const maxIncoming = 4
 
-// turn refuses a run that has to wait: the pool receives enough others.
+// turn refuses the run as busy if the pool is receiving too many others.
 func (r *receiving) turn(others []state.Run) *wire.Refusal {
 	var here []plan.Incoming
 	now := time.Now()
@@ -271,7 +270,7 @@ func (r *receiving) measure(ctx context.Context) error {
 func (r *receiving) receive(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { r.interrupt(ctx) })()
 	b := r.begin
-	data := io.MultiReader(r.in, atEnd(r.run.AllSent)) // which is the moment before the commit begins
+	data := io.MultiReader(r.in, atEnd(r.run.AllSent)) // marks the start of the commit
 	about := receive.Subject{
 		Source: r.in.Peer().String(), SourceName: r.in.PeerName(), Share: r.offer.Share, ShareUUID: r.offer.ShareUUID,
 		Task: r.offer.Task, Run: r.offer.Run, Snapshot: b.Snapshot, CTransID: b.CTransID, Taken: b.Taken, Parent: b.Parent,
@@ -280,7 +279,7 @@ func (r *receiving) receive(ctx context.Context) error {
 	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
 	spec.Measure = r.grant.QuotaBytes > 0
 	got, err := r.pool.Receive(ctx, spec, data)
-	if errors.Is(err, receive.ErrExists) { // the source hears so when it has said all
+	if errors.Is(err, receive.ErrExists) { // already committed: drain the stream, then acknowledge
 		_, err = io.Copy(io.Discard, data)
 		got.StreamBytes, got.ResumedBytes = r.in.Stats().RawBytes, 0
 	}
@@ -307,7 +306,7 @@ func (r *receiving) receive(ctx context.Context) error {
 	return nil
 }
 
-// atEnd is read where a stream has ended, and says so.
+// atEnd is an empty reader that calls the function when it is read.
 type atEnd func()
 
 func (say atEnd) Read([]byte) (int, error) {
@@ -315,9 +314,9 @@ func (say atEnd) Read([]byte) (int, error) {
 	return 0, io.EOF
 }
 
-// index updates what is known of the replica as a whole.
+// index updates the database record of the replica.
 func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) error {
-	if r.isExpected() { // it is deleted when there is a share of it
+	if r.isExpected() { // the replica of a restore is temporary
 		return nil
 	}
 	known, _, err := tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
@@ -346,8 +345,8 @@ func (r *receiving) count(rec *state.Run) {
 	rec.AppliedBytes = r.in.Applied()
 }
 
-// base is the newest snapshot in common: what was sent, or after a failure what it
-// was sent from, which need not be the newest here.
+// base returns the newest common snapshot: the one just received or, after a failure, its
+// parent, which may not be the replica's newest.
 func (r *receiving) base() btrfs.UUID {
 	if r.run.Stored().State == state.Done {
 		return r.begin.Snapshot

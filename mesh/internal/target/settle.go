@@ -11,8 +11,8 @@ import (
 	"btrmesh/state"
 )
 
-// SettlePool closes the runs received into a pool that were left open, by what
-// is in it. It is called when the pool was mounted, before it is used.
+// SettlePool closes the unfinished runs into a pool according to its contents. It is called
+// after the pool is mounted and before it is used.
 func (svc *Service) SettlePool(ctx context.Context, pool *pools.Pool) {
 	open, err := svc.OpenRuns(state.Receive, "")
 	for _, rec := range open {
@@ -22,15 +22,15 @@ func (svc *Service) SettlePool(ctx context.Context, pool *pools.Pool) {
 		}
 	}
 	if err != nil {
-		svc.Log.Error("runs left open not settled", "pool", pool.Name, "err", err)
+		svc.Log.Error("unfinished runs not resolved", "pool", pool.Name, "err", err)
 	}
 }
 
-// settleReceive closes one received run: being in replicas/ is the proof. If it
-// is not there, why says why.
+// settleReceive closes one run: as done if its snapshot is in the replica, and otherwise as
+// failed with the reason why.
 func (svc *Service) settleReceive(ctx context.Context, pool *pools.Pool, r *runs.Run, why *control.Error) error {
 	rec := r.Record()
-	if pool.ReadOnly() { // by a commit that failed: what is visible is gone at the next mount
+	if pool.ReadOnly() { // after an aborted transaction, a visible snapshot may vanish at the next mount
 		return fmt.Errorf("run %d of %s stays open until pool %s can be written to", rec.Number, rec.Task, pool.Name)
 	}
 	replica, _, err := pool.Find(ctx, rec.Peer.String(), rec.Share)

@@ -88,7 +88,7 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 		return change, first, svc.Explainer(nt.target.ID, nt.Task).Explain(err)
 	}
 	if err != nil {
-		svc.Log.Info("first run not known in advance", "share", nt.share.Name, "err", err)
+		svc.Log.Info("first run not previewed", "share", nt.share.Name, "err", err)
 	}
 	if slices.ContainsFunc(foreign, func(s btrfs.Snapshot) bool { return s.Name == first.Base }) {
 		change.Base = first.Base
@@ -102,7 +102,7 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 	event.TaskAdded(nt.Task.Name, nt.share.Name, nt.target.Name, nt.Task.TargetPool, nt.Task.EverySeconds).Publish(svc.Log)
 	change.Task = new(svc.View.Task(nt.Task))
 	if change.Warnings, err = nt.pool.Warnings(ctx, nt.share); err != nil {
-		svc.Log.Warn("share not looked through", "share", nt.share.Name, "err", err)
+		svc.Log.Warn("share not checked for unsupported content", "share", nt.share.Name, "err", err)
 	}
 	svc.WakeUp()
 	return change, first, nil

@@ -30,13 +30,13 @@ func checkSettings(s *control.TaskSettings) error {
 	case s.EverySeconds < control.LeastEverySeconds:
 		return fail.IntervalTooShort(s.EverySeconds)
 	case s.EverySeconds > MaxEverySeconds:
-		return control.Usage("frequency is %d s; the most is %d s (a year).", s.EverySeconds, MaxEverySeconds)
+		return control.Usage("the interval is %d s; the maximum is %d s (one year).", s.EverySeconds, MaxEverySeconds)
 	case s.KeepSource < 1 || s.KeepSource > maxKeepSource:
-		return control.Usage("--keep-source is between 1 and %d.", maxKeepSource)
+		return control.Usage("--keep-source must be between 1 and %d.", maxKeepSource)
 	case s.VerifyEverySeconds != 0 && s.VerifyEverySeconds < minVerifySeconds || s.VerifyEverySeconds > MaxEverySeconds:
-		return control.Usage("--verify-every is between 1h and 366d, or off.")
+		return control.Usage("--verify-every must be between 1h and 366d, or off.")
 	case s.Window == "" && s.OutsideBytesPerSecond != 0:
-		return control.Errorf(control.CodeBadWindow, "there is no time outside of a window without a window.")
+		return control.Errorf(control.CodeBadWindow, "a rate limit outside the window requires a window.")
 	}
 	keep, err := plan.ParseKeep(s.KeepTarget)
 	if err != nil {
@@ -79,7 +79,7 @@ func merge(s *control.TaskSettings, patch []byte) error {
 	d := json.NewDecoder(bytes.NewReader(patch))
 	d.DisallowUnknownFields()
 	if err := d.Decode(s); err != nil {
-		return control.Usage("cannot read what is to be set: %v.", err)
+		return control.Usage("cannot parse the settings: %v.", err)
 	}
 	return checkSettings(s)
 }

@@ -61,7 +61,7 @@ func (svc *Service) command(t *state.Task, event lifecycle.Event) (unchanged boo
 	case errors.Is(err, lifecycle.ErrNotHandedOver):
 		return false, fail.NotHandedOver(t.Name)
 	case errors.Is(err, lifecycle.ErrNotAShare):
-		return false, control.Usage("%s is a replica here, and not a share that can be handed over.", t.Share)
+		return false, control.Usage("%s is a replica; only a share can be handed over.", t.Share)
 	case changed:
 		t.Failures, t.NextTry = 0, time.Time{}
 		t.FullRequested = t.FullRequested && t.Enabled
@@ -81,7 +81,7 @@ func (svc *Service) notRunnable(t state.Task) error {
 // transfer.
 func (svc *Service) Edit(name string, req control.EditTask) (control.TaskChange, error) {
 	if len(req.Set) == 0 || string(req.Set) == "{}" {
-		return control.TaskChange{}, control.Usage("nothing to change is given.").Hint("btrmesh task edit --help")
+		return control.TaskChange{}, control.Usage("no setting to change was given.").Hint("btrmesh task edit --help")
 	}
 	var changes []control.Fact
 	change, err := svc.modify(name, req.Dry, "edit", func(_ *state.Tx, t *state.Task) (unchanged bool, err error) {

@@ -14,28 +14,28 @@ import (
 )
 
 const (
-	// mostEntries is the page size for the entries of a directory that differs. Each page
+	// maxEntries is the page size for the entries of a directory that differs. Each page
 	// lists the whole directory again and takes about 10 MiB of memory.
-	mostEntries = 1 << 16
+	maxEntries = 1 << 16
 	// legacyEntries is the largest page that release 07e4518 sends, whatever is requested.
 	legacyEntries = 4096
 
-	mostFound  = 100     // differences that are named
-	mostPassed = 1 << 20 // directories that the source alone has: a liar could go on for ever
+	maxDifferences = 100     // limit on reported differences
+	maxSkipped     = 1 << 20 // limit on directories that only the source has, against an endless answer
 )
 
-// comparison compares a tree here with what its source tells of the same snapshot.
+// comparison compares a local tree with the source's digests of the same snapshot.
 type comparison struct {
 	tree *digest.Tree
 	ask  func(ctx context.Context, q wire.DigestQuery, hear func(wire.Digests) error) error
 	of   wire.DigestQuery // share and snapshot
 
-	next  string              // directory to go on from
-	gone  string              // last directory that the source does not have, or cannot read: all in it is missing there, too
-	found []digest.Difference // when there are mostFound of them, it is over
+	next  string              // directory to resume from
+	gone  string              // last directory that the source lacks or cannot read; its contents are skipped
+	found []digest.Difference // the comparison stops at maxDifferences
 }
 
-// run compares what is left. After an error it can be called again.
+// run compares the remaining directories. After an error, calling it again resumes.
 func (c *comparison) run(ctx context.Context) error {
 	theirs := make(chan wire.Digest, wire.MaxDigests)
 	g, ctx := errgroup.WithContext(ctx)
@@ -52,7 +52,7 @@ func (c *comparison) run(ctx context.Context) error {
 			}
 			return nil
 		})
-		if err == nil { // else there may be more
+		if err == nil { // only a complete answer may close the channel
 			close(theirs)
 		}
 		return err
@@ -64,18 +64,18 @@ func (c *comparison) run(ctx context.Context) error {
 	return nil
 }
 
-// errEnough ends a comparison when the rest of what the source tells does not matter.
-var errEnough = errors.New("all is known")
+// errEnough ends a comparison that needs no more digests from the source.
+var errEnough = errors.New("comparison complete")
 
-// merge goes through the directories of both sides, which come in one order. That the
-// source has one more is known of the entries of the directory it lies in.
+// merge walks the directories of both sides, which arrive in the same order. A directory that
+// only the source has is found through the entries of its parent.
 func (c *comparison) merge(ctx context.Context, theirs <-chan wire.Digest) error {
 	other, err := next(ctx, theirs)
 	passed := 0
 	for mine, failed := range c.tree.Directories(ctx, c.next) {
 		for err == nil && failed == nil && len(other.Name) > 0 && digest.Order(string(other.Name), mine.Path) < 0 {
-			if passed++; passed > mostPassed {
-				return fmt.Errorf("%d directories are not here: %w", passed, wire.ErrBadStream)
+			if passed++; passed > maxSkipped {
+				return fmt.Errorf("%d directories exist only on the source: %w", passed, wire.ErrBadStream)
 			}
 			other, err = next(ctx, theirs)
 		}
@@ -95,7 +95,7 @@ func (c *comparison) merge(ctx context.Context, theirs <-chan wire.Digest) error
 	return errEnough
 }
 
-// next returns the next digest, one without a name at the end.
+// next returns the next digest, or one without a name at the end.
 func next(ctx context.Context, theirs <-chan wire.Digest) (wire.Digest, error) {
 	select {
 	case d := <-theirs:
@@ -105,8 +105,7 @@ func next(ctx context.Context, theirs <-chan wire.Digest) (wire.Digest, error) {
 	}
 }
 
-// missing notes a directory that the source does not have, unless that is known of what it
-// lies in.
+// missing records a directory that the source lacks, unless an ancestor is already recorded.
 func (c *comparison) missing(at string) error {
 	if c.gone == "." || c.gone != "" && strings.HasPrefix(at, c.gone+"/") {
 		return nil
@@ -115,13 +114,13 @@ func (c *comparison) missing(at string) error {
 	return c.note(digest.Difference{Path: at, What: digest.MissingThere})
 }
 
-// note takes a difference down once: a directory that is missing is also found missing
-// among the entries of the one above.
+// note records a difference once. A missing directory is found twice: by itself and among its
+// parent's entries.
 func (c *comparison) note(d digest.Difference) error {
 	if !slices.Contains(c.found, d) {
 		c.found = append(c.found, d)
 	}
-	if len(c.found) >= mostFound {
+	if len(c.found) >= maxDifferences {
 		return errEnough
 	}
 	return nil
@@ -134,7 +133,7 @@ func (c *comparison) look(ctx context.Context, at string) error {
 		if err != nil {
 			return err
 		}
-		pageSize := mostEntries
+		pageSize := maxEntries
 		if len(theirs) == legacyEntries { // more may follow
 			pageSize = legacyEntries
 		}
@@ -145,7 +144,7 @@ func (c *comparison) look(ctx context.Context, at string) error {
 		ours, theirs, from = digest.Common(ours, theirs, pageSize)
 		for _, d := range digest.Compare(at, ours, theirs) {
 			if d.Path == at && (d.What == digest.DamagedHere || d.What == digest.DamagedThere) {
-				c.gone = at // what lies in it is known to one side alone
+				c.gone = at // one side cannot list its contents
 			}
 			if err := c.note(d); err != nil {
 				return err
@@ -157,13 +156,13 @@ func (c *comparison) look(ctx context.Context, at string) error {
 
 func (c *comparison) entries(ctx context.Context, at, from string) ([]digest.Entry, error) {
 	q := c.of
-	q.Dir, q.From, q.Most = []byte(at), []byte(from), mostEntries
+	q.Dir, q.From, q.Most = []byte(at), []byte(from), maxEntries
 	var all []digest.Entry
 	err := c.ask(ctx, q, func(d wire.Digests) error {
 		for _, one := range d.All {
 			e := digest.Entry{Name: string(one.Name), Damaged: one.Damaged}
-			if len(one.Sums) != len(e.Aspects) || len(all) == mostEntries {
-				return fmt.Errorf("%d sums of an entry, after %d: %w", len(one.Sums), len(all), wire.ErrBadStream)
+			if len(one.Sums) != len(e.Aspects) || len(all) == maxEntries {
+				return fmt.Errorf("malformed entry with %d sums at position %d: %w", len(one.Sums), len(all), wire.ErrBadStream)
 			}
 			copy(e.Aspects[:], one.Sums)
 			all = append(all, e)

@@ -20,7 +20,7 @@ const maxReaders = 12
 func (svc *Service) TellDigests(ctx context.Context, peer certs.ID, q wire.DigestQuery, send func(wire.Digests) error) error {
 	defer svc.reading.Add(-1)
 	if svc.reading.Add(1) > maxReaders {
-		return &wire.Refusal{Code: wire.Busy, Text: "it reads enough snapshots for others now"}
+		return &wire.Refusal{Code: wire.Busy, Text: "too many verifications are running"}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -58,7 +58,7 @@ func (svc *Service) TellDigests(ctx context.Context, peer certs.ID, q wire.Diges
 			return svc.sendDigests(ctx, digest.New(root, 0), q, send)
 		}
 	}
-	return &wire.Refusal{Code: wire.NoParent, Text: "it has no task any more that sends this share, or has deleted the snapshot that is the newest there"}
+	return &wire.Refusal{Code: wire.NoParent, Text: "the source no longer has the task or the snapshot to compare"}
 }
 
 func (svc *Service) sendDigests(ctx context.Context, tree *digest.Tree, q wire.DigestQuery, send func(wire.Digests) error) error {
@@ -71,7 +71,7 @@ func (svc *Service) sendDigests(ctx context.Context, tree *digest.Tree, q wire.D
 		}
 	})()
 	if len(q.Dir) > 0 {
-		entries, err := tree.Entries(ctx, string(q.Dir), string(q.From), int(min(q.Most, mostEntries)))
+		entries, err := tree.Entries(ctx, string(q.Dir), string(q.From), int(min(q.Most, maxEntries)))
 		if err != nil {
 			return err
 		}

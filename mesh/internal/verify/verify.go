@@ -78,8 +78,8 @@ func Quick(r inventory.Replica) (*control.Verification, error) {
 			continue
 		}
 		v.Spoilt = append(v.Spoilt, view.Condition("replica.snapshot_spoilt", s.Dir, control.Note,
-			[]string{shell.Command("when nobody needs it any more: sudo btrfs subvolume delete %s", r.Path+"/"+s.Dir+"/data")},
-			"the older snapshot %s is not as it was received: %s. The newest is.", s.Dir, s.Problem))
+			[]string{shell.Command("when you no longer need it: sudo btrfs subvolume delete %s", r.Path+"/"+s.Dir+"/data")},
+			"the older snapshot %s changed after it was received: %s. The newest is intact.", s.Dir, s.Problem))
 	}
 	if newest := r.Newest(); newest.Problem != "" {
 		return nil, fail.SnapshotModified(r.Address, newest.Dir, newest.Problem, fullRunHint(r))
@@ -174,17 +174,17 @@ func (c *comparison) damage(r inventory.Replica, newest receive.Received) *contr
 		found = append(found, d.String())
 	}
 	if at[digest.DamagedHere] {
-		fault = append(fault, fmt.Sprintf("what cannot be read here was spoilt by the disks of pool %s on this appliance", r.Pool.Name))
+		fault = append(fault, fmt.Sprintf("the replica is damaged in pool %s on this appliance", r.Pool.Name))
 		hints = append(hints, shell.Command("sudo btrfs scrub start %s", r.Pool.Path))
 	}
 	if at[digest.DamagedThere] {
-		fault = append(fault, "what cannot be read there was spoilt by the disks of "+newest.SourceName)
+		fault = append(fault, "the source is damaged on the disks of "+newest.SourceName)
 		hints = append(hints, shell.Command("on %s: sudo btrmesh task restore %s --as %s-restored", r.From, newest.Task, r.Share))
 	} else { // a full run cannot read a damaged source
 		hints = append(hints, fullRunHint(r))
 	}
 	count := control.Count(int64(len(c.found)), "difference")
-	if len(c.found) == mostFound {
+	if len(c.found) == maxDifferences {
 		count = "at least " + count
 	}
 	return fail.ReplicaDiffers(r.Address, newest.SourceName, newest.Dir, count, found, fault, hints)

@@ -41,7 +41,7 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 
 	switch {
 	case c.State == inventory.Promoted:
-		shown.State, shown.Reason = control.StatePromoted, "is the share "+r.Promoted.Share+" here since "+r.Promoted.At.Format(time.DateOnly)
+		shown.State, shown.Reason = control.StatePromoted, "became the share "+r.Promoted.Share+" on "+r.Promoted.At.Format(time.DateOnly)
 	case c.State == inventory.Modified:
 		shown.State, shown.Reason = control.StateRefused, "made writable by hand: "+newest.Problem
 	case shown.Progress != nil:
@@ -54,14 +54,14 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 		shown.State, shown.Reason = control.StateDisabled, "its task is disabled on "+r.From
 	case late && source.At.Before(svc.Started) && health.Lateness(now.Sub(svc.Started), c.Settings) == health.OK:
 		// After a crash, only the source knows about recent checks.
-		shown.State, shown.Reason = control.StateWaiting, "for "+r.From+", since the start of btrmesh here"
+		shown.State, shown.Reason = control.StateWaiting, "for "+r.From+" to report after the restart"
 	case late:
-		shown.State, shown.Reason = control.StateLate, "nothing came from "+r.From
+		shown.State, shown.Reason = control.StateLate, "no recent run from "+r.From
 	default:
 		shown.State = control.StateOK
 	}
 	if shown.Reason == "" && r.Record.Called != "" {
-		shown.Reason = "the share is called " + r.Record.Called + " there now"
+		shown.Reason = "the share was renamed to " + r.Record.Called
 	}
 	return shown
 }

@@ -53,11 +53,11 @@ func (svc *Service) Run(rec state.Run) control.Run {
 // next run asks the target; if there will be none, the run counts as failed.
 func (svc *Service) unsettledResult(rec state.Run, peer string) (control.Result, string) {
 	if rec.Side == state.Receive {
-		return control.ResultRunning, "it was cut off; what pool " + rec.Pool + " holds decides, once it is there"
+		return control.ResultRunning, "interrupted; the result will be known when pool " + rec.Pool + " is available"
 	}
 	task, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(rec.Task) })
 	if err == nil && !task.Enabled || !svc.Members.Has(rec.Peer) {
-		return control.ResultFailed, "it was cut off, and no run asks " + peer + " how it ended"
+		return control.ResultFailed, "interrupted; the result on " + peer + " is unknown"
 	}
 	return control.ResultRunning, "the answer of " + peer + " was lost; the next run asks for it"
 }

@@ -14,15 +14,15 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// crewed runs test on a fully connected mesh of n nodes. The admissions form a binary tree: the first
+// withMesh runs test on a fully connected mesh of n nodes. The admissions form a binary tree: the first
 // node admits the second and third, the second admits the fourth and fifth, and so on.
-func crewed(t *testing.T, n int, test func(f *fleet)) {
+func withMesh(t *testing.T, n int, test func(f *cluster)) {
 	t.Helper()
-	sail(t, n, func(f *fleet) {
+	withCluster(t, n, func(f *cluster) {
 		for i := range f.nodes[1:] {
 			f.nodes[i/2].admit(f.nodes[i+1])
 		}
-		f.wantCrew(2*time.Second, f.nodes, f.nodes...)
+		f.wantMembers(2*time.Second, f.nodes, f.nodes...)
 		f.wantSeen(10*time.Second, control.Online, f.nodes, f.nodes)
 		test(f)
 	})
@@ -31,19 +31,19 @@ func crewed(t *testing.T, n int, test func(f *fleet)) {
 // admit makes joiner a member of m's mesh.
 func (m *member) admit(joiner *member) {
 	m.t.Helper()
-	code, _ := m.hand(control.CreateInvite{})
-	if _, err := joiner.enter(code, m); err != nil {
+	code, _ := m.newInvite(control.CreateInvite{})
+	if _, err := joiner.joinVia(code, m); err != nil {
 		m.t.Fatalf("%s joins through %s: %v", joiner.name, m.name, err)
 	}
 }
 
-// crew returns the names of the appliances that m considers members.
-func (m *member) crew() []string {
+// memberNames returns the names of the appliances that m considers members.
+func (m *member) memberNames() []string {
 	return api.NamesOf(slices.Collect(maps.Values(m.members.Snapshot().Members)))
 }
 
-// soon polls a condition and fails the test if it does not become true in time.
-func (f *fleet) soon(timeout time.Duration, what string, cond func() bool) {
+// eventually polls a condition and fails the test if it does not become true in time.
+func (f *cluster) eventually(timeout time.Duration, what string, cond func() bool) {
 	f.t.Helper()
 	for end := time.Now().Add(timeout); !cond(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
@@ -53,22 +53,22 @@ func (f *fleet) soon(timeout time.Duration, what string, cond func() bool) {
 	}
 }
 
-// wantCrew waits until every node in list has exactly the given members.
-func (f *fleet) wantCrew(timeout time.Duration, list []*member, these ...*member) {
+// wantMembers waits until every node in list has exactly the given members.
+func (f *cluster) wantMembers(timeout time.Duration, list []*member, these ...*member) {
 	f.t.Helper()
-	want := called(these)
+	want := sortedNames(these)
 	end := time.Now().Add(timeout)
 	for _, m := range list {
-		for !slices.Equal(m.crew(), want) && time.Now().Before(end) {
+		for !slices.Equal(m.memberNames(), want) && time.Now().Before(end) {
 			time.Sleep(50 * time.Millisecond)
 		}
-		if got := m.crew(); !slices.Equal(got, want) {
+		if got := m.memberNames(); !slices.Equal(got, want) {
 			f.t.Errorf("after %s the members are %q for %s, want %q", timeout, got, m.name, want)
 		}
 	}
 }
 
-func called(list []*member) []string {
+func sortedNames(list []*member) []string {
 	var names []string
 	for _, m := range list {
 		names = append(names, m.name)
@@ -77,13 +77,13 @@ func called(list []*member) []string {
 	return names
 }
 
-// but returns all nodes except the given ones.
-func (f *fleet) but(these ...*member) []*member {
+// except returns all nodes except the given ones.
+func (f *cluster) except(these ...*member) []*member {
 	return slices.DeleteFunc(slices.Clone(f.nodes), func(m *member) bool { return slices.Contains(these, m) })
 }
 
-// sees returns the state that m reports for other, or "" if m does not list it.
-func (m *member) sees(other *member) string {
+// stateOf returns the state that m reports for other, or "" if m does not list it.
+func (m *member) stateOf(other *member) string {
 	m.t.Helper()
 	list, err := m.Appliances(m.ctx(), control.AppliancesRequest{All: true})
 	if err != nil {
@@ -98,25 +98,25 @@ func (m *member) sees(other *member) string {
 }
 
 // wantSeen waits until every node in by reports the given state for every node in these.
-func (f *fleet) wantSeen(timeout time.Duration, state string, by, these []*member) {
+func (f *cluster) wantSeen(timeout time.Duration, state string, by, these []*member) {
 	f.t.Helper()
 	end := time.Now().Add(timeout)
 	for _, m := range by {
 		for _, other := range these {
-			for m.sees(other) != state && time.Now().Before(end) {
+			for m.stateOf(other) != state && time.Now().Before(end) {
 				time.Sleep(100 * time.Millisecond)
 			}
-			if got := m.sees(other); got != state {
+			if got := m.stateOf(other); got != state {
 				f.t.Errorf("after %s %s is %q for %s, want %s", timeout, other.name, got, m.name, state)
 			}
 		}
 	}
 }
 
-// wantOneTruth waits until all nodes in list have the same membership records.
-func (f *fleet) wantOneTruth(timeout time.Duration, list ...*member) {
+// wantSameRecords waits until all nodes in list have the same membership records.
+func (f *cluster) wantSameRecords(timeout time.Duration, list ...*member) {
 	f.t.Helper()
-	f.soon(timeout, "all have the same records", func() bool {
+	f.eventually(timeout, "all have the same records", func() bool {
 		return !slices.ContainsFunc(list, func(m *member) bool { return m.members.Digest() != list[0].members.Digest() })
 	})
 }
@@ -146,13 +146,13 @@ func (m *member) keep(other *member) control.MemberChange {
 	return change
 }
 
-// part drops all packets between two groups until the drop filter is reset.
-func (f *fleet) part(these, those []*member) {
+// partition drops all packets between two groups until the drop filter is reset.
+func (f *cluster) partition(these, those []*member) {
 	in := func(list []*member, is func(*member, simnet.Packet) bool, p simnet.Packet) bool {
 		return slices.ContainsFunc(list, func(m *member) bool { return is(m, p) })
 	}
 	sent, gets := (*member).sent, (*member).gets
-	f.lose(func(p simnet.Packet) bool {
+	f.dropPackets(func(p simnet.Packet) bool {
 		return in(these, sent, p) && in(those, gets, p) || in(those, sent, p) && in(these, gets, p)
 	})
 }
@@ -178,5 +178,5 @@ func (m *member) revocation(of *member) (certs.Removal, bool) {
 	return r, ok
 }
 
-// said reports whether m's log contains text.
-func (m *member) said(text string) bool { return strings.Contains(m.log.String(), text) }
+// logContains reports whether m's log contains text.
+func (m *member) logContains(text string) bool { return strings.Contains(m.log.String(), text) }

@@ -29,14 +29,14 @@ import (
 	"btrmesh/test/journal"
 )
 
-// fleet is a set of complete nodes on a simulated network, with real QUIC and in-memory stores and
+// cluster is a set of complete nodes on a simulated network, with real QUIC and in-memory stores and
 // pools. It runs in a synctest bubble, so time is virtual and a leaked goroutine fails the test.
-type fleet struct {
+type cluster struct {
 	simnet.PerfectRouter
-	t     *testing.T
-	nodes []*member
-	seas  []*simnet.Simnet // one per address
-	delay atomic.Int64     // extra latency per packet, in nanoseconds
+	t        *testing.T
+	nodes    []*member
+	networks []*simnet.Simnet // one per address
+	delay    atomic.Int64     // extra latency per packet, in nanoseconds
 
 	mu     sync.Mutex
 	drop   func(simnet.Packet) bool // drop filter; nil delivers every packet
@@ -48,7 +48,7 @@ type member struct {
 	*Node
 	*api.API
 	t        *testing.T
-	fleet    *fleet
+	cluster  *cluster
 	name     string
 	fake     *btrfstest.Fake
 	volume   *volume
@@ -56,7 +56,7 @@ type member struct {
 	identity *certs.Identity
 	store    *state.Store
 	conn     net.PacketConn
-	log      *diary
+	log      *logBuffer
 	stop     context.CancelFunc
 	ended    chan error
 	lost     bool                          // whether the database was ever lost
@@ -65,7 +65,7 @@ type member struct {
 	listen   string                        // configured address; empty means the actual one
 }
 
-func (f *fleet) SendPacket(p simnet.Packet) error {
+func (f *cluster) SendPacket(p simnet.Packet) error {
 	f.mu.Lock()
 	drop, silent := f.drop, f.silent[p.From.String()] || f.silent[p.To.String()]
 	f.mu.Unlock()
@@ -76,46 +76,46 @@ func (f *fleet) SendPacket(p simnet.Packet) error {
 	return nil
 }
 
-// lose sets the drop filter. A nil filter delivers every packet.
-func (f *fleet) lose(drop func(simnet.Packet) bool) {
+// dropPackets sets the drop filter. A nil filter delivers every packet.
+func (f *cluster) dropPackets(drop func(simnet.Packet) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.drop = drop
 }
 
 // cut drops all packets between a and b until the drop filter is reset.
-func (f *fleet) cut(a, b *member) {
-	f.lose(func(p simnet.Packet) bool {
+func (f *cluster) cut(a, b *member) {
+	f.dropPackets(func(p simnet.Packet) bool {
 		return a.sent(p) && b.gets(p) || b.sent(p) && a.gets(p)
 	})
 }
 
 // silence disconnects m from the network, or reconnects it if off is false.
-func (f *fleet) silence(m *member, off bool) {
+func (f *cluster) silence(m *member, off bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.silent[m.address()] = off
 }
 
-// sail runs test on n started, unpaired nodes and then checks that their records are consistent.
-func sail(t *testing.T, n int, test func(*fleet)) {
+// withCluster runs test on n started, unpaired nodes and then checks that their records are consistent.
+func withCluster(t *testing.T, n int, test func(*cluster)) {
 	t.Helper()
-	voyage(t, n, func(f *fleet) {
+	withUncheckedCluster(t, n, func(f *cluster) {
 		test(f)
-		f.agree()
+		f.wantConsistent()
 	})
 }
 
-// voyage runs test on n started, unpaired nodes, without a final consistency check.
-func voyage(t *testing.T, n int, test func(*fleet)) {
+// withUncheckedCluster runs test on n started, unpaired nodes, without a final consistency check.
+func withUncheckedCluster(t *testing.T, n int, test func(*cluster)) {
 	t.Helper()
 	t.Parallel()
-	alone(t, n, test)
+	withSerialCluster(t, n, test)
 }
 
-// alone runs test on n started, unpaired nodes without marking it parallel. Use it for tests that
+// withSerialCluster runs test on n started, unpaired nodes without marking it parallel. Use it for tests that
 // measure process memory.
-func alone(t *testing.T, n int, test func(*fleet)) {
+func withSerialCluster(t *testing.T, n int, test func(*cluster)) {
 	t.Helper()
 	var keys []*certs.Identity
 	for range n {
@@ -126,11 +126,11 @@ func alone(t *testing.T, n int, test func(*fleet)) {
 		keys = append(keys, id)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		f := &fleet{t: t, silent: map[string]bool{}}
+		f := &cluster{t: t, silent: map[string]bool{}}
 		for i, id := range keys {
-			f.nodes = append(f.nodes, f.build(fmt.Sprintf("nas-%c", 'a'+i), id, f.berth(0, i+1)))
+			f.nodes = append(f.nodes, f.build(fmt.Sprintf("nas-%c", 'a'+i), id, f.newSocket(0, i+1)))
 		}
-		defer f.sink() // also after t.Fatal
+		defer f.shutdown() // also after t.Fatal
 		for _, m := range f.nodes {
 			m.start()
 		}
@@ -138,42 +138,42 @@ func alone(t *testing.T, n int, test func(*fleet)) {
 	})
 }
 
-// unraced skips a slow test under the race detector, where it would add no coverage. test/run also runs
+// skipIfRace skips a slow test under the race detector, where it would add no coverage. test/run also runs
 // all tests without the detector.
-func unraced(t *testing.T) {
+func skipIfRace(t *testing.T) {
 	t.Helper()
-	if raced {
+	if raceEnabled {
 		t.Skip("too slow for the race detector; test/run runs it without")
 	}
 }
 
-// berth opens a simulated socket at 10.0.net4.host, which must be unused.
-func (f *fleet) berth(net4, host int) net.PacketConn {
+// newSocket opens a simulated socket at 10.0.net4.host, which must be unused.
+func (f *cluster) newSocket(net4, host int) net.PacketConn {
 	f.t.Helper()
-	sea := &simnet.Simnet{Router: f}
+	network := &simnet.Simnet{Router: f}
 	addr := &net.UDPAddr{IP: net.IPv4(10, 0, byte(net4), byte(host)).To4(), Port: peers.DefaultPort}
-	conn := sea.NewEndpoint(addr, simnet.NodeBiDiLinkSettings{LatencyFunc: func(simnet.Packet) time.Duration {
+	conn := network.NewEndpoint(addr, simnet.NodeBiDiLinkSettings{LatencyFunc: func(simnet.Packet) time.Duration {
 		return time.Millisecond + time.Duration(f.delay.Load())
 	}})
-	if err := sea.Start(); err != nil {
+	if err := network.Start(); err != nil {
 		f.t.Fatal(err)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.seas = append(f.seas, sea)
+	f.networks = append(f.networks, network)
 	return conn
 }
 
 // localSocket opens a simulated socket for replication between two pools of one appliance.
-func (f *fleet) localSocket(context.Context) (net.PacketConn, error) {
+func (f *cluster) localSocket(context.Context) (net.PacketConn, error) {
 	f.mu.Lock()
-	host := len(f.seas) % 250
+	host := len(f.networks) % 250
 	f.mu.Unlock()
-	return f.berth(1+len(f.seas)/250, 1+host), nil
+	return f.newSocket(1+len(f.networks)/250, 1+host), nil
 }
 
-// sink stops all nodes and the network.
-func (f *fleet) sink() {
+// shutdown stops all nodes and the network.
+func (f *cluster) shutdown() {
 	for _, m := range f.nodes {
 		m.halt()
 		journal.Show(f.t, m.name, m.log.String())
@@ -182,14 +182,14 @@ func (f *fleet) sink() {
 		}
 	}
 	time.Sleep(time.Minute) // drain pending packets and timers
-	for _, sea := range f.seas {
-		if err := sea.Close(); err != nil {
+	for _, network := range f.networks {
+		if err := network.Close(); err != nil {
 			f.t.Error(err)
 		}
 	}
 }
 
-func (f *fleet) build(name string, id *certs.Identity, conn net.PacketConn) *member {
+func (f *cluster) build(name string, id *certs.Identity, conn net.PacketConn) *member {
 	f.t.Helper()
 	store, err := state.OpenMemory()
 	if err != nil {
@@ -197,26 +197,26 @@ func (f *fleet) build(name string, id *certs.Identity, conn net.PacketConn) *mem
 	}
 	fake := btrfstest.NewFake("tank")
 	m := &member{
-		t: f.t, fleet: f, name: name, fake: fake, volume: newVolume(fake), identity: id, store: store, conn: conn,
-		log: &diary{},
+		t: f.t, cluster: f, name: name, fake: fake, volume: newVolume(fake), identity: id, store: store, conn: conn,
+		log: &logBuffer{},
 	}
 	m.volume.scratch = f.t.TempDir()
 	return m
 }
 
-// diary is an in-memory log. It is safe for concurrent use.
-type diary struct {
+// logBuffer is an in-memory log. It is safe for concurrent use.
+type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (d *diary) Write(p []byte) (int, error) {
+func (d *logBuffer) Write(p []byte) (int, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.text.Write(p)
 }
 
-func (d *diary) String() string {
+func (d *logBuffer) String() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.text.String()
@@ -248,14 +248,14 @@ func (m *member) start() {
 		Zone: func() *time.Location { return cmp.Or(m.zone.Load(), time.UTC) },
 	}
 	node, err := newNode(cfg, parts{
-		identity: m.identity, local: m.fleet.localSocket, store: m.store, pools: found, conn: m.conn, streamVersion: 1,
+		identity: m.identity, local: m.cluster.localSocket, store: m.store, pools: found, conn: m.conn, streamVersion: 1,
 		clock: func() time.Time { return time.Now().Add(m.skew) },
 	})
 	if err != nil {
 		m.t.Fatal(err)
 	}
 	m.Node, m.API = node, node.api
-	m.fleet.silence(m, false)
+	m.cluster.silence(m, false)
 	ctx, stop := context.WithCancel(context.Background())
 	m.stop, m.ended = stop, make(chan error, 1)
 	go func() { m.ended <- node.run(ctx) }()

@@ -9,34 +9,34 @@ import (
 	"btrmesh/state"
 )
 
-// calm clears all faults, waits for the mesh to converge and checks its invariants.
-func (s *storm) calm() {
+// checkConvergence clears all faults, waits for the mesh to converge and checks its invariants.
+func (s *simulation) checkConvergence() {
 	s.heal()
-	sailing := s.nodes[:s.joined]
-	for _, m := range sailing {
+	joinedNodes := s.nodes[:s.joined]
+	for _, m := range joinedNodes {
 		if m.stop == nil {
 			m.start()
 		}
 	}
 	time.Sleep(90 * time.Second)
-	for _, p := range sailing {
-		for _, q := range sailing {
+	for _, p := range joinedNodes {
+		for _, q := range joinedNodes {
 			if p != q && mutual(p, q) {
-				s.alike(p, q)
+				s.wantInSync(p, q)
 			}
 		}
 		s.odd = s.odd || len(p.HeldRemovals()) > 0
 	}
 	for _, gone := range s.removed {
-		s.stays(gone)
+		s.wantStillRemoved(gone)
 	}
 	if !s.odd {
-		s.whole(sailing)
+		s.wantFullMembership(joinedNodes)
 	}
 	if !s.odd && len(s.removed) == 0 {
-		s.agree()
+		s.wantConsistent()
 	}
-	s.nothingUngranted()
+	s.wantAllRunsGranted()
 }
 
 // mutual reports whether p and q consider each other members.
@@ -44,19 +44,19 @@ func mutual(p, q *member) bool {
 	return p.members.Has(q.identity.ID()) && q.members.Has(p.identity.ID())
 }
 
-// alike checks that two members have the same records and see each other.
-func (s *storm) alike(p, q *member) {
+// wantInSync checks that two members have the same records and see each other.
+func (s *simulation) wantInSync(p, q *member) {
 	if p.members.Digest() != q.members.Digest() {
 		s.t.Errorf("%s and %s have different records", p.name, q.name)
 	}
-	if got := p.sees(q); got != control.Online {
+	if got := p.stateOf(q); got != control.Online {
 		s.t.Errorf("%s is %s for %s", q.name, got, p.name)
 	}
 }
 
-// stays checks that a removal took effect on its issuer and the issuer's peers, except where it was
+// wantStillRemoved checks that a removal took effect on its issuer and the issuer's peers, except where it was
 // overridden or is held for the operator.
-func (s *storm) stays(gone outcast) {
+func (s *simulation) wantStillRemoved(gone removedIdentity) {
 	for _, p := range s.nodes[:s.joined] {
 		if p != gone.by && !mutual(p, gone.by) || !p.members.Has(gone.id) {
 			continue
@@ -69,36 +69,36 @@ func (s *storm) stays(gone outcast) {
 
 func (m *member) nameNow(id certs.ID) string { return m.members.Snapshot().Name(id) }
 
-// whole checks that all nodes consider each other members, except those that were removed or were
+// wantFullMembership checks that all nodes consider each other members, except those that were removed or were
 // admitted by a removed node.
-func (s *storm) whole(sailing []*member) {
-	for _, p := range sailing {
-		for _, q := range sailing {
+func (s *simulation) wantFullMembership(joinedNodes []*member) {
+	for _, p := range joinedNodes {
+		for _, q := range joinedNodes {
 			if p == q || s.isOut(p) || s.isOut(q) || mutual(p, q) {
 				continue
 			}
 			_, fallen := p.revocation(q)
 			_, other := q.revocation(p)
-			if !fallen && !other && !s.unheard(p, q) && !s.unheard(q, p) {
-				s.t.Errorf("%s and %s do not know each other: %q, %q", p.name, q.name, p.crew(), q.crew())
+			if !fallen && !other && !s.missedAdmission(p, q) && !s.missedAdmission(q, p) {
+				s.t.Errorf("%s and %s do not know each other: %q, %q", p.name, q.name, p.memberNames(), q.memberNames())
 			}
 		}
 	}
 }
 
-// unheard reports whether p missed q's admission and can no longer accept it because its signer was
+// missedAdmission reports whether p missed q's admission and can no longer accept it because its signer was
 // removed.
-func (s *storm) unheard(p, q *member) bool {
+func (s *simulation) missedAdmission(p, q *member) bool {
 	return s.sponsor[q] != nil && s.isOut(s.sponsor[q]) && !p.members.Snapshot().Ever[q.identity.ID()]
 }
 
 // isOut reports whether m was removed or was admitted by a non-member.
-func (s *storm) isOut(m *member) bool {
-	return s.strays[m] || slices.ContainsFunc(s.removed, func(o outcast) bool { return o.id == m.identity.ID() })
+func (s *simulation) isOut(m *member) bool {
+	return s.orphans[m] || slices.ContainsFunc(s.removed, func(o removedIdentity) bool { return o.id == m.identity.ID() })
 }
 
-// nothingUngranted checks that a grant covered every successful run from start to end.
-func (s *storm) nothingUngranted() {
+// wantAllRunsGranted checks that a grant covered every successful run from start to end.
+func (s *simulation) wantAllRunsGranted() {
 	for i, target := range s.nodes {
 		for _, run := range target.finished(state.RunFilter{Side: state.Receive}) {
 			source := slices.IndexFunc(s.nodes, func(m *member) bool { return m.identity.ID() == run.Peer })

@@ -8,49 +8,49 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// purged runs test on a mesh of six whose founder admitted all members and then removed four. The fourth
+// withMassRemoval runs test on a mesh of six whose founder admitted all members and then removed four. The fourth
 // removal triggers the mass-revocation guard.
-func purged(t *testing.T, test func(f *fleet, by, fourth *member)) {
+func withMassRemoval(t *testing.T, test func(f *cluster, by, fourth *member)) {
 	t.Helper()
-	sail(t, 6, func(f *fleet) {
+	withCluster(t, 6, func(f *cluster) {
 		by := f.nodes[0]
 		for _, m := range f.nodes[1:] {
 			by.admit(m)
 		}
-		f.wantCrew(2*time.Second, f.nodes, f.nodes...)
+		f.wantMembers(2*time.Second, f.nodes, f.nodes...)
 		for _, m := range f.nodes[1:5] {
 			by.remove(m)
-			time.Sleep(within)
+			time.Sleep(removalTimeout)
 		}
 		test(f, by, f.nodes[4])
 	})
 }
 
 func TestMassRemoval_HeldUntilOperatorDecides(t *testing.T) {
-	unraced(t)
-	purged(t, func(f *fleet, by, fourth *member) {
+	skipIfRace(t)
+	withMassRemoval(t, func(f *cluster, by, fourth *member) {
 		t := f.t
 		a := f.nodes[5]
-		f.wantCrew(0, []*member{a, fourth}, a, fourth, by)
-		f.wantCrew(0, []*member{by}, a, by)
+		f.wantMembers(0, []*member{a, fourth}, a, fourth, by)
+		f.wantMembers(0, []*member{by}, a, by)
 		a.wantWarning(control.Degraded,
 			"nas-a wants to remove 1 of 3 appliances: nas-e. The removal is on hold until you decide.")
 		a.restart()
-		f.wantCrew(0, []*member{a}, a, fourth, by)
+		f.wantMembers(0, []*member{a}, a, fourth, by)
 		a.wantWarning(control.Degraded, "nas-a wants to remove 1 of 3 appliances: nas-e.")
 		change := a.removeAs(control.RemoveAppliance{Appliance: "nas-e"})
 		if !slices.Equal(change.Decided, []string{"nas-a"}) {
 			t.Errorf("removed: %+v", change)
 		}
-		f.wantCrew(0, []*member{a}, a, by)
+		f.wantMembers(0, []*member{a}, a, by)
 		a.wantNoHold()
-		fourth.wantTold(20*time.Second, by)
+		fourth.wantRemovalWarning(20*time.Second, by)
 	})
 }
 
 func TestMassRemoval_RejectionPersists(t *testing.T) {
-	unraced(t)
-	purged(t, func(f *fleet, by, fourth *member) {
+	skipIfRace(t)
+	withMassRemoval(t, func(f *cluster, by, fourth *member) {
 		t := f.t
 		a := f.nodes[5]
 		if change := a.keep(fourth); !slices.Equal(change.Decided, []string{"nas-a"}) {
@@ -58,13 +58,13 @@ func TestMassRemoval_RejectionPersists(t *testing.T) {
 		}
 		a.wantNoHold()
 		a.restart()
-		f.wantCrew(0, []*member{a}, a, fourth, by)
+		f.wantMembers(0, []*member{a}, a, fourth, by)
 		a.wantNoHold()
 		if change := a.keep(fourth); !change.Unchanged {
 			t.Errorf("kept again: %+v", change)
 		}
 		a.remove(by)
-		f.wantCrew(within, []*member{a, fourth}, a, fourth)
+		f.wantMembers(removalTimeout, []*member{a, fourth}, a, fourth)
 	})
 }
 
@@ -78,26 +78,26 @@ func (m *member) wantNoHold() {
 // The founder and another member remove each other during a partition. When the partition heals, the
 // second removal triggers the mass-revocation guard on the founder's side.
 func TestMassRemoval_MutualRemovalWithFounderIsHeld(t *testing.T) {
-	unraced(t)
-	crewed(t, 6, func(f *fleet) {
+	skipIfRace(t)
+	withMesh(t, 6, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
 		near, far := []*member{f.nodes[2], f.nodes[4]}, []*member{f.nodes[3], f.nodes[5]}
-		f.part(append(near, a), append(far, b))
+		f.partition(append(near, a), append(far, b))
 		time.Sleep(30 * time.Second)
 		a.remove(b)
 		b.remove(a)
 		time.Sleep(time.Minute)
-		f.lose(nil)
-		f.wantCrew(time.Minute, far, f.but(a, b)...)
+		f.dropPackets(nil)
+		f.wantMembers(time.Minute, far, f.except(a, b)...)
 		for _, m := range near { // their member lists do not change, so wait for the hold
-			f.soon(time.Minute, m.name+" hears of it", func() bool { return len(m.overview().Held) > 0 })
+			f.eventually(time.Minute, m.name+" hears of it", func() bool { return len(m.overview().Held) > 0 })
 			m.wantWarning(control.Degraded,
 				"nas-b wants to remove 1 of 5 appliances: nas-a. The removal is on hold until you decide.")
 		}
-		f.wantCrew(0, near, f.but(b)...)
+		f.wantMembers(0, near, f.except(b)...)
 		near[0].remove(a) // near[1] accepts this removal without holding it
 		rest := append(near, far...)
-		f.wantCrew(within, rest, rest...)
-		f.wantOneTruth(time.Minute, rest...)
+		f.wantMembers(removalTimeout, rest, rest...)
+		f.wantSameRecords(time.Minute, rest...)
 	})
 }

@@ -15,18 +15,18 @@ import (
 )
 
 var (
-	stormSeeds = flag.Int("mesh.seeds", 40, "number of simulations to run; a tenth with the race detector")
-	stormSeed  = flag.Int("mesh.seed", -1, "run only the simulation with this seed")
+	simulationSeeds = flag.Int("mesh.seeds", 40, "number of simulations to run; a tenth with the race detector")
+	simulationSeed  = flag.Int("mesh.seed", -1, "run only the simulation with this seed")
 )
 
 // Each seed applies random faults and operator actions to a mesh, which must then converge.
 func TestSimulation_MeshConverges(t *testing.T) {
-	first, end := 0, *stormSeeds
-	if raced {
+	first, end := 0, *simulationSeeds
+	if raceEnabled {
 		end /= 10
 	}
-	if *stormSeed >= 0 {
-		first, end = *stormSeed, *stormSeed+1
+	if *simulationSeed >= 0 {
+		first, end = *simulationSeed, *simulationSeed+1
 	}
 	for seed := first; seed < end; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -35,13 +35,13 @@ func TestSimulation_MeshConverges(t *testing.T) {
 			if seed%40 == 39 {
 				n = 16
 			}
-			voyage(t, n, func(f *fleet) {
-				s := &storm{
-					fleet: f, random: random, cut: map[way]bool{}, granted: map[way][]span{},
-					strays: map[*member]bool{}, sponsor: map[*member]*member{},
+			withUncheckedCluster(t, n, func(f *cluster) {
+				s := &simulation{
+					cluster: f, random: random, cut: map[way]bool{}, granted: map[way][]span{},
+					orphans: map[*member]bool{}, sponsor: map[*member]*member{},
 				}
-				s.rage(8 + random.IntN(12))
-				s.calm()
+				s.runSteps(8 + random.IntN(12))
+				s.checkConvergence()
 				if t.Failed() || testing.Verbose() {
 					t.Logf("actions (reproduce with -mesh.seed=%d): %q", seed, s.log)
 				}
@@ -50,17 +50,17 @@ func TestSimulation_MeshConverges(t *testing.T) {
 	}
 }
 
-// storm is one seeded simulation of faults and operator actions.
-type storm struct {
-	*fleet
+// simulation is one seeded simulation of faults and operator actions.
+type simulation struct {
+	*cluster
 	random  *rand.Rand
 	log     []string
 	joined  int              // nodes[:joined] have tried to join
-	strays  map[*member]bool // nodes admitted by a non-member
+	orphans map[*member]bool // nodes admitted by a non-member
 	sponsor map[*member]*member
 	odd     bool // views may differ because of a held removal, an override or a partial join
 	granted map[way][]span
-	removed []outcast
+	removed []removedIdentity
 
 	mu  sync.Mutex
 	cut map[way]bool
@@ -72,22 +72,22 @@ type way struct{ from, to int }
 // span is a time interval. A zero end means that it is still open.
 type span struct{ begin, end time.Time }
 
-// outcast records a removed identity and the node that removed it.
-type outcast struct {
+// removedIdentity records a removed identity and the node that removed it.
+type removedIdentity struct {
 	by *member
 	id certs.ID
 }
 
-func (s *storm) note(format string, args ...any) {
+func (s *simulation) note(format string, args ...any) {
 	s.log = append(s.log, fmt.Sprintf("%s ", time.Now().Format("04:05"))+fmt.Sprintf(format, args...))
 }
 
-// rage creates a mesh and performs the given number of random actions.
-func (s *storm) rage(steps int) {
-	s.lose(s.lost)
+// runSteps creates a mesh and performs the given number of random actions.
+func (s *simulation) runSteps(steps int) {
+	s.dropPackets(s.lost)
 	s.join()
 	acts := []func(){
-		s.join, s.join, s.part, s.oneWay, s.heal, s.heal, s.crashOne, s.crashOne, s.restartOne, s.removeOne,
+		s.join, s.join, s.partition, s.oneWay, s.heal, s.heal, s.crashOne, s.crashOne, s.restartOne, s.removeOne,
 		s.renameOne, s.keepOne, s.allowOne, s.addOne, s.addOne, s.denyOne,
 	}
 	for range steps {
@@ -97,7 +97,7 @@ func (s *storm) rage(steps int) {
 }
 
 // lost reports whether p travels on a broken link.
-func (s *storm) lost(p simnet.Packet) bool {
+func (s *simulation) lost(p simnet.Packet) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for w, yes := range s.cut {
@@ -109,7 +109,7 @@ func (s *storm) lost(p simnet.Packet) bool {
 }
 
 // one returns the index of a random joined node and the node, which it starts if necessary.
-func (s *storm) one() (int, *member) {
+func (s *simulation) one() (int, *member) {
 	i := s.random.IntN(max(s.joined, 1))
 	m := s.nodes[i]
 	if m.stop == nil {
@@ -119,7 +119,7 @@ func (s *storm) one() (int, *member) {
 }
 
 // join adds the next node to the mesh through a random member.
-func (s *storm) join() {
+func (s *simulation) join() {
 	if s.joined == len(s.nodes) {
 		return
 	}
@@ -129,14 +129,14 @@ func (s *storm) join() {
 	_, through := s.one()
 	next := s.nodes[s.joined]
 	s.joined++
-	code, _ := through.hand(control.CreateInvite{})
-	_, err := next.enter(code, through)
+	code, _ := through.newInvite(control.CreateInvite{})
+	_, err := next.joinVia(code, through)
 	s.note("%s joins through %s: %v", next.name, through.name, err)
 	s.odd = s.odd || err != nil
-	s.strays[next], s.sponsor[next] = s.isOut(through), through
+	s.orphans[next], s.sponsor[next] = s.isOut(through), through
 }
 
-func (s *storm) part() {
+func (s *simulation) partition() {
 	side := make([]bool, len(s.nodes))
 	for i := range side {
 		side[i] = s.random.IntN(2) == 0
@@ -151,7 +151,7 @@ func (s *storm) part() {
 	}
 }
 
-func (s *storm) oneWay() {
+func (s *simulation) oneWay() {
 	w := way{s.random.IntN(len(s.nodes)), s.random.IntN(len(s.nodes))}
 	s.note("cut %v", w)
 	s.mu.Lock()
@@ -159,26 +159,26 @@ func (s *storm) oneWay() {
 	s.cut[w] = true
 }
 
-func (s *storm) heal() {
+func (s *simulation) heal() {
 	s.note("heal")
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clear(s.cut)
 }
 
-func (s *storm) crashOne() {
+func (s *simulation) crashOne() {
 	_, m := s.one()
 	s.note("%s crashes", m.name)
 	m.crash()
 }
 
-func (s *storm) restartOne() {
+func (s *simulation) restartOne() {
 	_, m := s.one()
 	s.note("%s restarts", m.name)
 	m.restart()
 }
 
-func (s *storm) removeOne() {
+func (s *simulation) removeOne() {
 	_, m := s.one()
 	others := m.peers.Others()
 	if len(others) == 0 {
@@ -188,18 +188,18 @@ func (s *storm) removeOne() {
 	_, err := m.RemoveAppliance(m.ctx(), control.RemoveAppliance{Appliance: gone.ID.String()})
 	s.note("%s removes %s: %v", m.name, gone.Name, err)
 	if err == nil {
-		s.removed = append(s.removed, outcast{m, gone.ID})
+		s.removed = append(s.removed, removedIdentity{m, gone.ID})
 	}
 }
 
-func (s *storm) renameOne() {
+func (s *simulation) renameOne() {
 	_, m := s.one()
 	name := fmt.Sprintf("%s%d", m.name, s.random.IntN(1000))
 	_, err := m.RenameAppliance(m.ctx(), control.RenameAppliance{Name: name})
 	s.note("%s is now %s: %v", m.name, name, err)
 }
 
-func (s *storm) keepOne() {
+func (s *simulation) keepOne() {
 	_, m := s.one()
 	if len(s.removed) == 0 {
 		return
@@ -211,13 +211,13 @@ func (s *storm) keepOne() {
 }
 
 // pair picks two random nodes. ok reports whether they differ and target considers source a member.
-func (s *storm) pair() (w way, source, target *member, ok bool) {
+func (s *simulation) pair() (w way, source, target *member, ok bool) {
 	w.from, source = s.one()
 	w.to, target = s.one()
 	return w, source, target, w.from != w.to && target.members.Has(source.identity.ID())
 }
 
-func (s *storm) allowOne() {
+func (s *simulation) allowOne() {
 	if w, source, target, ok := s.pair(); ok {
 		_, err := target.AllowPool(target.ctx(), control.AllowPool{Pool: "tank", Appliance: source.id()})
 		s.note("%s lets %s write: %v", target.name, source.name, err)
@@ -227,7 +227,7 @@ func (s *storm) allowOne() {
 	}
 }
 
-func (s *storm) denyOne() {
+func (s *simulation) denyOne() {
 	if w, source, target, ok := s.pair(); ok {
 		_, err := target.DenyPool(target.ctx(), control.DenyPool{Pool: "tank", Appliance: source.id()})
 		s.note("%s lets %s write no more: %v", target.name, source.name, err)
@@ -239,7 +239,7 @@ func (s *storm) denyOne() {
 	}
 }
 
-func (s *storm) addOne() {
+func (s *simulation) addOne() {
 	w, source, target, ok := s.pair()
 	if !ok {
 		return

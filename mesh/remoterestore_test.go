@@ -11,8 +11,8 @@ import (
 	"btrmesh/state"
 )
 
-// back restores a snapshot of a task's share and returns the operation's error.
-func (m *member) back(req control.RestoreTask) error {
+// restoreFromTask restores a snapshot of a task's share and returns the operation's error.
+func (m *member) restoreFromTask(req control.RestoreTask) error {
 	m.t.Helper()
 	var last control.Operation
 	err := m.RestoreTask(m.ctx(), req, func(o control.Operation) error {
@@ -25,8 +25,8 @@ func (m *member) back(req control.RestoreTask) error {
 	return err
 }
 
-// wantNothingReturned checks that a restore from m left no task, snapshot or replica on either side.
-func (m *member) wantNothingReturned(to *member) {
+// wantNoRestoreLeftovers checks that a restore from m left no task, snapshot or replica on either side.
+func (m *member) wantNoRestoreLeftovers(to *member) {
 	m.t.Helper()
 	if tasks, held := m.overview().Send, m.snapshots(); len(tasks) != 0 || len(held) != 0 {
 		m.t.Errorf("%s still has the tasks %+v, which hold %+v", m.name, tasks, held)
@@ -38,7 +38,7 @@ func (m *member) wantNothingReturned(to *member) {
 }
 
 func TestRestoreTask_FetchesSnapshotFromTarget(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		first, err := a.fake.Files("photos")
@@ -51,7 +51,7 @@ func TestRestoreTask_FetchesSnapshotFromTarget(t *testing.T) {
 			"photos-then": {Task: task, As: "photos-then", Snapshot: old},
 			"photos-now":  {Task: task, As: "photos-now"},
 		} {
-			if err := a.back(req); err != nil {
+			if err := a.restoreFromTask(req); err != nil {
 				t.Fatalf("%s: %v", as, err)
 			}
 		}
@@ -59,8 +59,8 @@ func TestRestoreTask_FetchesSnapshotFromTarget(t *testing.T) {
 		if err != nil || len(then) != len(first) {
 			t.Errorf("restored: %q, %v, want %q", then, err, first)
 		}
-		wantCode(t, a.back(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}), control.CodeShareExists)
-		err = a.back(control.RestoreTask{Task: task, As: "x", Snapshot: "20010101T000000Z"})
+		wantCode(t, a.restoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}), control.CodeShareExists)
+		err = a.restoreFromTask(control.RestoreTask{Task: task, As: "x", Snapshot: "20010101T000000Z"})
 		if none, ok := errors.AsType[*control.Error](err); !ok || none.Code != control.CodeSnapshotNotFound ||
 			len(none.Facts) != len(b.committed(a, "photos")) || !slices.Contains(none.Facts, old) {
 			t.Errorf("for an unknown snapshot: %+v", err)
@@ -72,15 +72,15 @@ func TestRestoreTask_FetchesSnapshotFromTarget(t *testing.T) {
 			}
 			return err
 		})
-		b.wantNothingReturned(a)
+		b.wantNoRestoreLeftovers(a)
 		time.Sleep(2 * time.Minute)
 	})
 }
 
 // The requester accepts the snapshot only while it is waiting for the restore.
 func TestRestoreTask_StopsWhenRequesterRestarts(t *testing.T) {
-	unraced(t)
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	skipIfRace(t)
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		a.write("photos", map[string]string{"big": blob(1, 1<<20)})
 		time.Sleep(time.Minute)
@@ -88,16 +88,16 @@ func TestRestoreTask_StopsWhenRequesterRestarts(t *testing.T) {
 		a.churn("photos", 5)
 		b.volume.slow(64 << 10)
 		ended := make(chan error)
-		go func() { ended <- a.back(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}) }()
+		go func() { ended <- a.restoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}) }()
 		time.Sleep(5 * time.Second)
 		a.restart()
 		if err := <-ended; err == nil {
 			t.Error("restored, though the daemon was stopped")
 		}
 		time.Sleep(10 * time.Minute)
-		b.wantNothingReturned(a)
+		b.wantNoRestoreLeftovers(a)
 		b.volume.slow(0)
-		if err := a.back(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}); err != nil {
+		if err := a.restoreFromTask(control.RestoreTask{Task: task, As: "photos-then", Snapshot: old}); err != nil {
 			t.Error(err)
 		}
 		time.Sleep(time.Minute)
@@ -107,11 +107,11 @@ func TestRestoreTask_StopsWhenRequesterRestarts(t *testing.T) {
 // When two snapshots are taken in the same second, the source names them differently from a target that
 // has only one of them.
 func TestRestoreTask_SnapshotNameDiffersOnTarget(t *testing.T) {
-	voyage(t, 3, func(f *fleet) { // b does not have the restored snapshot
+	withUncheckedCluster(t, 3, func(f *cluster) { // b does not have the restored snapshot
 		t := f.t
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
-		meet(a, b)
-		meet(a, c)
+		pairNodes(a, b)
+		pairNodes(a, c)
 		a.newShare("photos", map[string]string{"one": "1"})
 		a.add("photos", b, 60)
 		time.Sleep(300 * time.Millisecond)
@@ -126,7 +126,7 @@ func TestRestoreTask_SnapshotNameDiffersOnTarget(t *testing.T) {
 		if _, err := a.AdoptPool(a.ctx(), control.AdoptPool{Pool: "tank"}); err != nil {
 			t.Fatal(err)
 		}
-		if err := a.back(control.RestoreTask{Task: task, As: "photos"}); err != nil {
+		if err := a.restoreFromTask(control.RestoreTask{Task: task, As: "photos"}); err != nil {
 			t.Fatal(err)
 		}
 		if files, err := a.fake.Files("photos"); err != nil || files["one"] != "changed" {
@@ -136,12 +136,12 @@ func TestRestoreTask_SnapshotNameDiffersOnTarget(t *testing.T) {
 }
 
 func TestRestoreTask_FailsBeforeFirstRun(t *testing.T) {
-	sail(t, 2, func(f *fleet) {
+	withCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
-		meet(a, b)
+		pairNodes(a, b)
 		a.newShare("photos", nil)
 		a.switchService(false)
-		err := a.back(control.RestoreTask{Task: a.add("photos", b, 60), As: "photos-then"})
+		err := a.restoreFromTask(control.RestoreTask{Task: a.add("photos", b, 60), As: "photos-then"})
 		if err == nil || err.Error() != "photos-nas-b has replicated nothing yet." {
 			f.t.Error(err)
 		}

@@ -10,25 +10,25 @@ import (
 	"btrmesh/state"
 )
 
-// muteOnce drops all packets from m once done returns true.
-func (f *fleet) muteOnce(m *member, done func() bool) {
-	f.lose(func(p simnet.Packet) bool { return m.sent(p) && done() })
+// muteWhen drops all packets from m once done returns true.
+func (f *cluster) muteWhen(m *member, done func() bool) {
+	f.dropPackets(func(p simnet.Packet) bool { return m.sent(p) && done() })
 }
 
-// loseAnswer drops b's acknowledgement of its next commit, and all its later packets.
-func (f *fleet) loseAnswer(a, b *member) {
+// dropCommitAck drops b's acknowledgement of its next commit, and all its later packets.
+func (f *cluster) dropCommitAck(a, b *member) {
 	before := len(b.committed(a, "photos"))
-	f.muteOnce(b, func() bool { return len(b.committed(a, "photos")) > before })
+	f.muteWhen(b, func() bool { return len(b.committed(a, "photos")) > before })
 }
 
 func TestLostAck_ResolvedWithoutResending(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
-		f.loseAnswer(a, b)
+		f.dropCommitAck(a, b)
 		time.Sleep(12 * time.Second) // the watchdog gives up after 10 s
 		b.wantReceived("photos@nas-a", "1 full ok")
 		a.wantHistory(task, "1 full running")
-		f.lose(nil)
+		f.dropPackets(nil)
 		time.Sleep(time.Minute)
 		a.wantHistory(task, "1 full ok")
 		if got := len(b.committed(a, "photos")); got != 1 {
@@ -38,35 +38,35 @@ func TestLostAck_ResolvedWithoutResending(t *testing.T) {
 }
 
 func TestLostAck_ResolvedAfterShareChanged(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.write("photos", map[string]string{"two": "changed"})
-		f.loseAnswer(a, b)
+		f.dropCommitAck(a, b)
 		time.Sleep(68 * time.Second)
 		a.wantHistory(task, "1 full ok", "2 incremental running")
-		f.lose(nil)
+		f.dropPackets(nil)
 		a.write("photos", map[string]string{"two": "changed again"})
 		time.Sleep(time.Minute)
 		a.wantHistory(task, "1 full ok", "2 incremental ok", "3 incremental ok")
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 		if s := b.committed(a, "photos"); s[2].Parent != s[1].Snapshot {
 			t.Error("the snapshot whose answer was lost was not the base of the next")
 		}
 	})
 }
 
-// settledAfterCrash crashes one side after a lost commit acknowledgement and checks that the run is
+// testLostAckWithCrash crashes one side after a lost commit acknowledgement and checks that the run is
 // eventually recorded as successful.
-func settledAfterCrash(t *testing.T, who func(a, b *member) *member) {
+func testLostAckWithCrash(t *testing.T, who func(a, b *member) *member) {
 	t.Helper()
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
-		f.loseAnswer(a, b)
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
+		f.dropCommitAck(a, b)
 		time.Sleep(5 * time.Second)
 		a.wantHistory(task, "1 full running")
 		m := who(a, b)
 		m.crash()
-		f.lose(nil)
+		f.dropPackets(nil)
 		m.start()
 		time.Sleep(2 * time.Minute)
 		if got := a.history(task); got[0] != "1 full ok" || a.last(task).Result != control.ResultUnchanged {
@@ -76,42 +76,42 @@ func settledAfterCrash(t *testing.T, who func(a, b *member) *member) {
 }
 
 func TestLostAck_ResolvedAfterSourceCrash(t *testing.T) {
-	settledAfterCrash(t, theSource)
+	testLostAckWithCrash(t, theSource)
 }
 
 func TestLostAck_ResolvedAfterTargetCrash(t *testing.T) {
-	settledAfterCrash(t, theTarget)
+	testLostAckWithCrash(t, theTarget)
 }
 
 func TestRun_FailsWhenEndMessageIsLost(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
-		f.muteOnce(a, func() bool { return a.asSent(task, 1).State == state.Committing })
+		f.muteWhen(a, func() bool { return a.asSent(task, 1).State == state.Committing })
 		time.Sleep(20 * time.Second) // long enough for the connection to time out
-		f.lose(nil)
+		f.dropPackets(nil)
 		time.Sleep(2 * time.Minute)
 		if got := a.history(task); got[0] != "1 full failed" || a.last(task).Result != control.ResultOK {
 			t.Errorf("history: %q", got)
 		}
-		b.holds(a, "photos")
+		b.wantReplicaOf(a, "photos")
 	})
 }
 
 func TestLostAck_UnchangedRunStaysConsistent(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		time.Sleep(30 * time.Second)
-		f.muteOnce(b, func() bool { return b.run(state.Receive, task, 2).State == state.Done })
+		f.muteWhen(b, func() bool { return b.run(state.Receive, task, 2).State == state.Done })
 		time.Sleep(50 * time.Second)
-		f.lose(nil)
+		f.dropPackets(nil)
 		time.Sleep(2 * time.Minute)
 		a.wantState(task, control.StateOK, "")
 	})
 }
 
 func TestLostAck_ShownInProgress(t *testing.T) {
-	couple(t, 60, func(f *fleet, a, b *member, task string) {
+	withPair(t, 60, func(f *cluster, a, b *member, task string) {
 		t := f.t
-		f.loseAnswer(a, b)
+		f.dropCommitAck(a, b)
 		time.Sleep(20 * time.Second)
 		p, err := a.RunAt(task, 1)
 		if err != nil || p.Result != control.ResultRunning ||
@@ -127,18 +127,18 @@ func TestLostAck_ShownInProgress(t *testing.T) {
 		if _, err := a.EnableTask(a.ctx(), control.TaskRequest{Task: task}); err != nil {
 			t.Fatal(err)
 		}
-		f.lose(nil)
+		f.dropPackets(nil)
 		time.Sleep(time.Minute)
 	})
 }
 
-// unheard interrupts a half-sent run, drops the commit acknowledgement of the retry and changes the
+// testLostAckAfterRetry interrupts a half-sent run, drops the commit acknowledgement of the retry and changes the
 // share. It checks that both snapshots reach the target.
-func unheard(f *fleet, a, b *member) {
+func testLostAckAfterRetry(f *cluster, a, b *member) {
 	f.t.Helper()
 	a.crash()
 	before := len(b.committed(a, "photos"))
-	f.loseAnswer(a, b)
+	f.dropCommitAck(a, b)
 	a.start()
 	for range 60 {
 		time.Sleep(time.Second)
@@ -148,9 +148,9 @@ func unheard(f *fleet, a, b *member) {
 	}
 	time.Sleep(20 * time.Second) // the source stops waiting for the acknowledgement
 	a.write("photos", map[string]string{"new": "since"})
-	f.lose(nil)
+	f.dropPackets(nil)
 	time.Sleep(3 * time.Minute)
-	b.holds(a, "photos")
+	b.wantReplicaOf(a, "photos")
 	if got := len(b.committed(a, "photos")); got != before+2 {
 		f.t.Errorf("received %d snapshots, want the interrupted one and a new one: %q",
 			got-before, a.history("photos-nas-b"))
@@ -158,16 +158,16 @@ func unheard(f *fleet, a, b *member) {
 }
 
 func TestResume_LostCommitAck(t *testing.T) {
-	halfSent(t, 60, func(f *fleet, a, b *member, _ string) { unheard(f, a, b) })
+	halfSent(t, 60, func(f *cluster, a, b *member, _ string) { testLostAckAfterRetry(f, a, b) })
 }
 
 func TestResume_LostCommitAckOfIncrementalRun(t *testing.T) {
-	unraced(t)
-	couple(t, 60, func(f *fleet, a, b *member, _ string) {
+	skipIfRace(t)
+	withPair(t, 60, func(f *cluster, a, b *member, _ string) {
 		time.Sleep(30 * time.Second)
 		a.volume.slow(256 << 10)
 		a.write("photos", map[string]string{"big": blob(1, 2<<20)})
 		time.Sleep(35 * time.Second)
-		unheard(f, a, b)
+		testLostAckAfterRetry(f, a, b)
 	})
 }

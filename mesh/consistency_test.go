@@ -7,9 +7,9 @@ import (
 	"btrmesh/state"
 )
 
-// agree checks the invariants that hold after every scenario: source and target record the same outcome
+// wantConsistent checks the invariants that hold after every scenario: source and target record the same outcome
 // for each run, both have the newest replicated snapshot, and staging is empty.
-func (f *fleet) agree() {
+func (f *cluster) wantConsistent() {
 	f.t.Helper()
 	for _, source := range f.nodes {
 		for _, task := range source.recorded().tasks {
@@ -28,7 +28,7 @@ func (f *fleet) agree() {
 
 // sameRuns compares a task's history on the source and the target. Only the source records runs that
 // were refused, failed before the transfer or had nothing to send.
-func (f *fleet) sameRuns(source, target *member, task state.Task) {
+func (f *cluster) sameRuns(source, target *member, task state.Task) {
 	f.t.Helper()
 	here := source.finished(state.RunFilter{Side: state.Send, Task: task.Name})
 	there := target.finished(state.RunFilter{Side: state.Receive, Task: task.Name})
@@ -76,7 +76,7 @@ func (m *member) finished(which state.RunFilter) []state.Run {
 }
 
 // sameRun compares the two records of one run.
-func (f *fleet) sameRun(sent, got state.Run) {
+func (f *cluster) sameRun(sent, got state.Run) {
 	f.t.Helper()
 	if sent.State != got.State {
 		f.t.Errorf("run %d of %s is %s (%s) on the source, %s (%s) on the target",
@@ -104,7 +104,7 @@ func (f *fleet) sameRun(sent, got state.Run) {
 }
 
 // sameBase checks that both sides still have the newest committed snapshot.
-func (f *fleet) sameBase(source, target *member, task state.Task) {
+func (f *cluster) sameBase(source, target *member, task state.Task) {
 	f.t.Helper()
 	if task.Base.IsZero() || !task.Returns.IsZero() { // a restore leaves a share, not a replica
 		return
