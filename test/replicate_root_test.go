@@ -196,11 +196,11 @@ func killMidRun(t *testing.T, victim func(a, b *appliance) *appliance) {
 	}
 }
 
-func TestKill9OfTheTargetMidRunLeavesNothingVisible(t *testing.T) {
+func TestRun_KilledTargetLeavesNothingVisible(t *testing.T) {
 	killMidRun(t, func(_, b *appliance) *appliance { return b })
 }
 
-func TestKill9OfTheSourceMidRunLeavesNothingVisible(t *testing.T) {
+func TestRun_KilledSourceLeavesNothingVisible(t *testing.T) {
 	killMidRun(t, func(a, _ *appliance) *appliance { return a })
 }
 
@@ -228,11 +228,11 @@ func cutAfterCheckpoint(t *testing.T, victim func(a, b *appliance) *appliance) {
 	outcomes(a, b, "photos-nas-b", "photos@nas-a")
 }
 
-func TestARunCutByKill9OfTheTargetGoesOnFromItsCheckpoint(t *testing.T) {
+func TestRun_ResumesAfterTargetKilled(t *testing.T) {
 	cutAfterCheckpoint(t, func(_, b *appliance) *appliance { return b })
 }
 
-func TestARunCutByKill9OfTheSourceGoesOnFromTheCheckpoint(t *testing.T) {
+func TestRun_ResumesAfterSourceKilled(t *testing.T) {
 	cutAfterCheckpoint(t, func(a, _ *appliance) *appliance { return a })
 }
 

@@ -27,8 +27,8 @@ func (f *fake) verify(_ context.Context, r control.VerifyReplica, send func(cont
 	if r.Replica != "photos@nas-a" && r.Replica != "docs@nas-a" {
 		o.Error = control.Fail(control.CodeReplicaDamaged, "replica", r.Replica, "source", "nas-a", "snapshot",
 			"20261123T101500Z", "count", "2 differences",
-			"found", []string{"disk.img: cannot be read here", "notes: permissions"}, "fault",
-			"what cannot be read here was spoilt by the disks of pool tank on this appliance",
+			"found", []string{"disk.img: cannot be read on the target", "notes: permissions"}, "fault",
+			"the replica is damaged in pool tank on this appliance",
 			"cures", []string{"sudo btrfs scrub start /mnt2/tank", "on nas-a: sudo btrmesh task run vm-nas-b --full"})
 		return send(o)
 	}
