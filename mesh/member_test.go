@@ -227,10 +227,10 @@ func (m *member) loseDatabase() {
 	if m.store, err = state.OpenMemory(); err != nil {
 		m.t.Fatal(err)
 	}
-	var mended state.Mended
-	err = errors.Join(m.store.UseMirror(mirror, &mended), old.Close())
-	if err != nil || mended.Restored.Records == 0 {
-		m.t.Fatalf("restored %+v, %v", mended.Restored, err)
+	var repairs state.Mended
+	err = errors.Join(m.store.UseMirror(mirror, &repairs), old.Close())
+	if err != nil || repairs.Restored.Records == 0 {
+		m.t.Fatalf("restored %+v, %v", repairs.Restored, err)
 	}
 	m.start()
 }

@@ -57,7 +57,7 @@ type Config struct {
 type parts struct {
 	identity      *certs.Identity
 	store         *state.Store
-	mended        state.Mended
+	repairs       state.Mended
 	pools         *pools.Set
 	conn          net.PacketConn                                // the UDP port
 	tcp           net.Listener                                  // same port number as conn; may be nil

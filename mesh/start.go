@@ -140,7 +140,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err != nil {
 		return err
 	}
-	reportRepairs(node.log, p.mended)
+	reportRepairs(node.log, p.repairs)
 	cfg.Log.Info("appliance starts", "appliance", node.name(), "id", identity.ID().Short(), "version", cfg.Version,
 		"listen", p.conn.LocalAddr())
 	for _, w := range node.peers.ListenConditions() {
@@ -179,7 +179,7 @@ func (p *parts) open(ctx context.Context, cfg Config) error {
 const newestStream = 2
 
 func (p *parts) openStore(cfg Config) error {
-	store, mended, err := state.Open(filepath.Join(cfg.StateDir, stateName), filepath.Join(cfg.StateDir, mirrorName),
+	store, repairs, err := state.Open(filepath.Join(cfg.StateDir, stateName), filepath.Join(cfg.StateDir, mirrorName),
 		cfg.Log)
 	if locked, ok := errors.AsType[*state.LockedError](err); ok {
 		if locked.PID == 0 {
@@ -193,7 +193,7 @@ func (p *parts) openStore(cfg Config) error {
 	if err != nil {
 		return err
 	}
-	p.store, p.mended, p.opened = store, mended, append(p.opened, store)
+	p.store, p.repairs, p.opened = store, repairs, append(p.opened, store)
 	return identify(store, cfg.StateDir, p.identity.ID(), cfg.Name)
 }
 

@@ -13,7 +13,7 @@ import (
 	"btrmesh/state"
 )
 
-// read returns all that a subvolume holds, as one text.
+// read returns the contents of a subvolume as one string.
 func (o *owners) read(disk *btrfstest.Fake, subvolume btrfs.UUID) string {
 	o.t.Helper()
 	files, err := disk.FilesOf(subvolume)
@@ -23,24 +23,24 @@ func (o *owners) read(disk *btrfstest.Fake, subvolume btrfs.UUID) string {
 	return fmt.Sprintf("%q", files)
 }
 
-// check checks what has to be true at any time.
+// check verifies the invariants.
 func (o *owners) check() {
 	synctest.Wait()
 	for _, m := range o.nodes {
 		for _, disk := range m.disks() {
-			o.nothingChanged(m, disk)
+			o.checkContents(m, disk)
 		}
 	}
-	o.tasks(o.baseStays)
-	o.tasks(o.handedOverIsThere)
+	o.tasks(o.checkBase)
+	o.tasks(o.checkHandover)
 	if o.t.Failed() {
 		o.t.Fatalf("after: %q", o.log)
 	}
 }
 
-// nothingChanged checks that each share is as its owner left it, and that each snapshot,
-// sent or received, is a state that a share had, the same everywhere and for ever.
-func (o *owners) nothingChanged(m *member, disk *btrfstest.Fake) {
+// checkContents checks that each share is as its owner left it, and that each snapshot,
+// sent or received, equals a past state of a share and never changes.
+func (o *owners) checkContents(m *member, disk *btrfstest.Fake) {
 	ctx := o.t.Context()
 	shares, err := disk.Shares(ctx)
 	sent, unsent := disk.Snapshots(ctx)
@@ -61,7 +61,7 @@ func (o *owners) nothingChanged(m *member, disk *btrfstest.Fake) {
 	}
 }
 
-// is checks that a subvolume holds what it held, or at first a state that a share had.
+// is checks that a subvolume is unchanged or, if it is new, equals a past state of a share.
 func (o *owners) is(name string, id btrfs.UUID, now string) {
 	if was, seen := o.holds[id]; seen && was != now {
 		o.t.Errorf("%s holds %s, and held %s", name, now, was)
@@ -71,7 +71,7 @@ func (o *owners) is(name string, id btrfs.UUID, now string) {
 	o.holds[id] = now
 }
 
-// received is what the target of a task has of it, oldest first.
+// received returns the snapshots on the task's target, oldest first.
 func (o *owners) received(source, target *member, t state.Task) []receive.Received {
 	for _, disk := range target.disks() {
 		if disk.Label() == t.TargetPool {
@@ -85,8 +85,8 @@ func (o *owners) received(source, target *member, t state.Task) []receive.Receiv
 	return nil
 }
 
-// baseStays checks that the newest snapshot on both sides of a task is never lost.
-func (o *owners) baseStays(source, target *member, t state.Task) {
+// checkBase checks that the newest snapshot on both sides of a task is never lost.
+func (o *owners) checkBase(source, target *member, t state.Task) {
 	var newest time.Time
 	there := o.received(source, target, t)
 	for _, disk := range source.disks() {
@@ -107,9 +107,9 @@ func (o *owners) baseStays(source, target *member, t state.Task) {
 	o.common[id] = newest
 }
 
-// handedOverIsThere checks that a share whose task has ended with a handover can be
-// written to no more, and that the target has all of it.
-func (o *owners) handedOverIsThere(source, target *member, t state.Task) {
+// checkHandover checks that a share that was handed over is read-only
+// and complete on the target.
+func (o *owners) checkHandover(source, target *member, t state.Task) {
 	if t.HandedOver.IsZero() || t.Enabled {
 		return
 	}
@@ -119,10 +119,10 @@ func (o *owners) handedOverIsThere(source, target *member, t state.Task) {
 	}
 }
 
-// rest ends all faults, has every task go on, and checks that it does.
+// rest clears all faults, resumes every task and checks that it makes progress.
 func (o *owners) rest() {
 	o.heal()
-	o.mend()
+	o.repairDisks()
 	for _, m := range o.nodes {
 		if m.stop == nil {
 			m.start()
@@ -145,13 +145,13 @@ func (o *owners) rest() {
 	}
 	time.Sleep(10 * time.Minute)
 	o.check()
-	o.tasks(o.goesOn)
+	o.tasks(o.checkProgress)
 	o.wantConsistent()
 }
 
-// goesOn checks that the target of a task has the newest state, or that the task says
+// checkProgress checks that the target of a task has the newest state, or that the task says
 // why it does not.
-func (o *owners) goesOn(source, target *member, t state.Task) {
+func (o *owners) checkProgress(source, target *member, t state.Task) {
 	shown := source.shown(t.Name)
 	switch shown.State {
 	case control.StateRefused, control.StateDisabled:
@@ -164,7 +164,7 @@ func (o *owners) goesOn(source, target *member, t state.Task) {
 	}
 	there := o.received(source, target, t)
 	sent := t.ShareUUID
-	if !t.ReceivedFrom.IsZero() { // it sends on what it has
+	if !t.ReceivedFrom.IsZero() { // a relay task
 		replica, _, err := source.fake.Find(o.t.Context(), t.ReceivedFrom.String(), t.Received())
 		if err != nil {
 			o.t.Error(err)

@@ -14,9 +14,8 @@ import (
 	"btrmesh/state"
 )
 
-// TestSimulation_FaultsLoseNoData has the owners of three appliances do at random all that
-// can be done with shares, tasks and replicas, with faults in between. What DESIGN.md
-// promises is checked after every step.
+// TestSimulation_FaultsLoseNoData applies random share, task and replica operations to three
+// appliances, with faults in between, and checks the invariants after every step.
 func TestSimulation_FaultsLoseNoData(t *testing.T) {
 	skipIfRace(t)
 	first, end := 0, *simulationSeeds/4
@@ -27,7 +26,10 @@ func TestSimulation_FaultsLoseNoData(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withUncheckedCluster(t, 3, func(f *cluster) {
 				s := &simulation{cluster: f, random: rand.New(rand.NewPCG(uint64(seed), 2)), cut: map[way]bool{}, joined: len(f.nodes)}
-				o := &owners{simulation: s, known: map[string]bool{"map[]": true}, holds: map[btrfs.UUID]string{}, common: map[string]time.Time{}}
+				o := &owners{
+					simulation: s, known: map[string]bool{"map[]": true}, holds: map[btrfs.UUID]string{},
+					common: map[string]time.Time{},
+				}
 				o.begin()
 				for range 60 {
 					o.step()
@@ -41,15 +43,15 @@ func TestSimulation_FaultsLoseNoData(t *testing.T) {
 	}
 }
 
-// owners is a storm in which people do things as well.
+// owners adds operator actions to the fault simulation.
 type owners struct {
 	*simulation
 	known  map[string]bool       // states that a share had at some time
-	holds  map[btrfs.UUID]string // what a share holds, and for ever each snapshot, by its first UUID
+	holds  map[btrfs.UUID]string // expected contents of each share and snapshot, by original UUID
 	common map[string]time.Time  // newest snapshot on both sides, by source and task
 }
 
-// begin lets all write to all, and makes the first shares and tasks.
+// begin grants every pool to every member and creates the first shares and tasks.
 func (o *owners) begin() {
 	a := o.nodes[0]
 	a.halt()
@@ -80,11 +82,12 @@ func (o *owners) begin() {
 	o.dropPackets(o.lost)
 }
 
-// step lets one thing happen, and checks what has to be true at any time.
+// step applies one random operation and checks the invariants.
 func (o *owners) step() {
 	acts := []func(){
-		o.addTask, o.restoreTask, o.restoreReplica, o.promote, o.reverse, o.handOver, o.takeBack, o.edit, o.disable, o.enable, o.enable, o.trigger, o.cancel, o.verify,
-		o.crashOne, o.restartOne, o.loseOne, o.partition, o.oneWay, o.heal, o.heal, o.unmount, o.fillUp, o.breakOne, o.slowDown, o.mend, o.mend,
+		o.addTask, o.restoreTask, o.restoreReplica, o.promote, o.reverse, o.handOver, o.takeBack, o.edit, o.disable, o.enable,
+		o.enable, o.trigger, o.cancel, o.verify,
+		o.crashOne, o.restartOne, o.loseOne, o.partition, o.oneWay, o.heal, o.heal, o.unmount, o.fillUp, o.breakOne, o.slowDown, o.repairDisks, o.repairDisks,
 	}
 	o.write()
 	soon := []time.Duration{time.Second, 10 * time.Second, 2 * time.Minute}[o.random.IntN(3)]
@@ -102,7 +105,7 @@ func pick[T any](random *rand.Rand, list []T) (one T, ok bool) {
 	return list[random.IntN(len(list))], true
 }
 
-// task picks a task of anybody who is up.
+// task picks a task of a running appliance.
 func (o *owners) task() (*member, state.Task, bool) {
 	_, m := o.one()
 	t, ok := pick(o.random, m.recorded().tasks)
@@ -244,7 +247,7 @@ func (o *owners) cancel() {
 	}
 }
 
-// verify compares a replica with its source: if it can, they are equal.
+// verify compares a replica with its source and fails if they differ.
 func (o *owners) verify() {
 	if m, r, ok := o.replica(); ok {
 		var end control.Operation
@@ -284,7 +287,8 @@ func (o *owners) fillUp() {
 func (o *owners) breakOne() {
 	_, m := o.one()
 	op, _ := pick(o.random, []btrfstest.Op{
-		btrfstest.OpSpace, btrfstest.OpShare, btrfstest.OpGeneration, btrfstest.OpSnapshot, btrfstest.OpHoldSnapshot, btrfstest.OpReleaseSnapshot, btrfstest.OpSend, btrfstest.OpReceive,
+		btrfstest.OpSpace, btrfstest.OpShare, btrfstest.OpGeneration, btrfstest.OpSnapshot, btrfstest.OpHoldSnapshot,
+		btrfstest.OpReleaseSnapshot, btrfstest.OpSend, btrfstest.OpReceive,
 		btrfstest.OpDelete, btrfstest.OpRestore, btrfstest.OpPromote,
 	})
 	x := btrfstest.Fault{Op: op, Err: syscall.EIO, Nth: o.random.IntN(3), Every: o.random.IntN(4) == 0, Late: o.random.IntN(2) == 0}
@@ -298,8 +302,8 @@ func (o *owners) slowDown() {
 	m.volume.slow(32)
 }
 
-// mend ends all faults of disks.
-func (o *owners) mend() {
+// repairDisks clears all disk faults.
+func (o *owners) repairDisks() {
 	o.note("disks are well")
 	for _, m := range o.nodes {
 		m.volume.unmount(nil)

@@ -17,23 +17,23 @@ import (
 	"btrmesh/mesh/pools"
 )
 
-// volume is the pool of a member with what a test puts before it: it can be
-// unmounted, and slow. Safe for concurrent use.
+// volume wraps a member's pool so that a test can unmount it or slow it down.
+// It is safe for concurrent use.
 type volume struct {
 	fake    *btrfstest.Fake
 	kept    *checkpoints
 	scratch string // directory for snapshots that are opened
 
 	mu       sync.Mutex
-	absent   error         // why it is not mounted; nil: it is
+	absent   error         // why the pool is not mounted; nil if it is
 	pace     int           // bytes per second of streams sent and received; 0: no limit
-	deletion time.Duration // of one snapshot
-	walk     time.Duration // over a tree, for an estimate
+	deletion time.Duration // time to delete one snapshot
+	walk     time.Duration // time to estimate the size of a tree
 	sealing  time.Duration // from the commit until Receive returns
-	sending  int           // now
-	most     int           // sent at once so far
+	sending  int           // streams being sent
+	most     int           // peak of sending
 	owner    string
-	corrupt  func(dir string) error // changes what is read of snapshots; nil: nothing does
+	corrupt  func(dir string) error // if set, alters the files of each opened snapshot
 }
 
 func newVolume(fake *btrfstest.Fake) *volume {
@@ -46,10 +46,13 @@ func (v *volume) open(at pools.Place) (*pools.Pool, error) {
 	if v.absent != nil {
 		return nil, v.absent
 	}
-	return &pools.Pool{Name: at.Name, Path: at.Path, UUID: v.fake.UUID(), Opened: v, Shares: v.fake, Snapshots: slowSource{v.fake, v}, Source: slowSource{v.fake, v}, Replicas: slowTarget{v.fake, v}, Checkpoints: v.kept}, nil
+	return &pools.Pool{
+		Name: at.Name, Path: at.Path, UUID: v.fake.UUID(), Opened: v, Shares: v.fake,
+		Snapshots: slowSource{v.fake, v}, Source: slowSource{v.fake, v}, Replicas: slowTarget{v.fake, v}, Checkpoints: v.kept,
+	}, nil
 }
 
-// mount is what is seen at its path.
+// mount describes the file system mounted at the volume's path.
 func (v *volume) mount(path string) btrfs.Mount {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -102,14 +105,14 @@ func (v *volume) LayBy()          {}
 func (v *volume) ReadOnly() bool  { return false }
 func (v *volume) Close() error    { return v.fake.Close() }
 
-// unmount makes the pool one that is not there; nil mounts it.
+// unmount makes the pool unavailable with the given error; nil mounts it again.
 func (v *volume) unmount(why error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.absent = why
 }
 
-// slow sets how many bytes per second streams go at; 0: as fast as they can.
+// slow limits streams to the given bytes per second; 0 removes the limit.
 func (v *volume) slow(pace int) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -137,7 +140,7 @@ func (v *volume) slowWalks(d time.Duration) {
 	v.walk = d
 }
 
-// atOnce returns how many streams were sent at the same time at the most.
+// atOnce returns the peak number of concurrent sends.
 func (v *volume) atOnce() int {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -157,7 +160,7 @@ func (v *volume) end() {
 	v.sending--
 }
 
-// wait takes the time that n bytes take.
+// wait sleeps for the transfer time of n bytes.
 func (v *volume) wait(ctx context.Context, n int) error {
 	v.mu.Lock()
 	pace := v.pace
@@ -168,7 +171,7 @@ func (v *volume) wait(ctx context.Context, n int) error {
 	return rest(ctx, time.Duration(n)*time.Second/time.Duration(pace))
 }
 
-// delete takes the time of a deletion.
+// delete sleeps for the duration of one deletion.
 func (v *volume) delete(ctx context.Context) error {
 	v.mu.Lock()
 	d := v.deletion

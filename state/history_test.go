@@ -52,10 +52,13 @@ func TestRuns_MatchesFullScan(t *testing.T) {
 		err = s.Update(func(tx *Tx) error {
 			for i := range rapid.IntRange(0, 40).Draw(rt, "runs") {
 				r := Run{
-					Record: task.Record{Task: tasks.Draw(rt, "task"), Number: uint64(i) << rapid.IntRange(0, 5).Draw(rt, "shift"), Started: noon.Add(time.Duration(i) * time.Second)},
-					Side:   sides.Draw(rt, "side"),
-					Peer:   id(peers.Draw(rt, "peer")),
-					State:  RunState(rapid.ByteRange(4, 9).Draw(rt, "state")),
+					Record: task.Record{
+						Task:   tasks.Draw(rt, "task"),
+						Number: uint64(i) << rapid.IntRange(0, 5).Draw(rt, "shift"), Started: noon.Add(time.Duration(i) * time.Second),
+					},
+					Side:  sides.Draw(rt, "side"),
+					Peer:  id(peers.Draw(rt, "peer")),
+					State: RunState(rapid.ByteRange(4, 9).Draw(rt, "state")),
 				}
 				if slices.ContainsFunc(all, func(o Run) bool { return string(o.key()) == string(r.key()) }) {
 					continue
@@ -110,7 +113,10 @@ func putRuns(t *testing.T, s *Store, n int, open ...uint64) {
 	for first := 1; first <= n; first += 500 {
 		update(t, s, func(tx *Tx) error {
 			for i := first; i < first+500 && i <= n; i++ {
-				r := Run{Record: task.Record{Task: "a", Number: uint64(i), Started: noon.Add(time.Duration(i) * time.Second)}, Side: Send, State: Done}
+				r := Run{
+					Record: task.Record{Task: "a", Number: uint64(i), Started: noon.Add(time.Duration(i) * time.Second)},
+					Side:   Send, State: Done,
+				}
 				if slices.Contains(open, r.Number) {
 					r.State = Sending
 				}

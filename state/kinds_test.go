@@ -41,15 +41,20 @@ func aGrant() Grant {
 func aTask() Task {
 	return Task{
 		Name: "photos-nas-b", Share: "photos", ShareUUID: uuid(4), Pool: uuid(3), PoolName: "tank", Target: id(2),
-		TargetPool: "vault", Enabled: true, Changed: noon, Settings: task.Settings{EverySeconds: 300, KeepSource: 2, KeepTarget: "last=24,daily=7"},
-		Created: noon, NextRun: 413, FreshAt: noon, LastCommitted: "20261123T120000Z", Base: uuid(5), Failures: 3,
+		TargetPool: "vault", Enabled: true, Changed: noon,
+		Settings: task.Settings{EverySeconds: 300, KeepSource: 2, KeepTarget: "last=24,daily=7"},
+		Created:  noon, NextRun: 413, FreshAt: noon, LastCommitted: "20261123T120000Z", Base: uuid(5), Failures: 3,
 		NextTry: noon.Add(time.Minute), RunRequested: noon.Add(time.Second), FullRequested: true,
 	}
 }
 
 func aRun(side Side) Run {
 	return Run{
-		Record:       task.Record{Task: "photos-nas-b", Number: 412, Share: "photos", Pool: "tank", Snapshot: "20261123T120000Z", Started: noon, Ended: noon.Add(time.Minute), EstimateBytes: 1, StreamBytes: 2, AppliedBytes: 3, DataBytes: 4, MetaOutBytes: 5, MetaInBytes: 6},
+		Record: task.Record{
+			Task: "photos-nas-b", Number: 412, Share: "photos", Pool: "tank",
+			Snapshot: "20261123T120000Z", Started: noon, Ended: noon.Add(time.Minute), EstimateBytes: 1, StreamBytes: 2,
+			AppliedBytes: 3, DataBytes: 4, MetaOutBytes: 5, MetaInBytes: 6,
+		},
 		Side:         side,
 		Peer:         id(2),
 		Kind:         Incremental,
@@ -117,7 +122,10 @@ func kinds() []kind {
 	rec := Record{Hash: [32]byte{7}, Raw: []byte("signed")}
 	ruling := Ruling{About: [32]byte{8}, Ruling: certs.Approved, At: noon}
 	return []kind{
-		{"appliance", keyOf(kindAppliance), func(tx *Tx) error { return tx.PutAppliance(a) }, of(a, func(tx *Tx) (Appliance, bool, error) { return get[Appliance](tx, keyOf(kindAppliance)) }), nil, nil},
+		{
+			"appliance", keyOf(kindAppliance), func(tx *Tx) error { return tx.PutAppliance(a) },
+			of(a, func(tx *Tx) (Appliance, bool, error) { return get[Appliance](tx, keyOf(kindAppliance)) }), nil, nil,
+		},
 		{
 			"peer", keyOf(kindPeer, p.ID[:]), func(tx *Tx) error { return tx.PutPeer(p) },
 			of(p, func(tx *Tx) (Peer, bool, error) { return tx.Peer(p.ID) }),

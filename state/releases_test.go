@@ -63,13 +63,13 @@ func copyFixture(t *testing.T, name string) (dir string) {
 // openChecked opens dir/store with the mirror in dir, and requires both to be undamaged.
 func openChecked(t *testing.T, dir, store string) *Store {
 	t.Helper()
-	s, mended, err := Open(filepath.Join(dir, store), filepath.Join(dir, "members"), slog.New(slog.DiscardHandler))
+	s, repairs, err := Open(filepath.Join(dir, store), filepath.Join(dir, "members"), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { closed(t, s) })
-	if _, err := s.Check(); err != nil || len(mended.Damage) > 0 {
-		t.Errorf("Check = %v, damage = %v", err, mended.Damage)
+	if _, err := s.Check(); err != nil || len(repairs.Damage) > 0 {
+		t.Errorf("Check = %v, damage = %v", err, repairs.Damage)
 	}
 	return s
 }

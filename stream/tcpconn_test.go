@@ -188,9 +188,9 @@ func TestTCP_RechecksMembershipAfterHandshake(t *testing.T) {
 		t.Helper()
 		a, b := f.nodes[0], f.nodes[1]
 		l, asked := meshLink(t, a, b), 0
-		b.c.Member = func(id certs.ID) bool { // report a as removed
+		b.c.Member = func(id certs.ID) bool { // remove a after the handshake's check
 			asked++
-			return id != a.id
+			return id != a.id || asked == 1
 		}
 		if _, err := a.dialTCPConn(t.Context(), l, sinkHeader()); err == nil {
 			t.Error("a removed member was accepted")

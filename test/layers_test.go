@@ -18,21 +18,38 @@ import (
 // layers says which of our packages each package may import. A package that is
 // not listed fails the test: a new one has to state its place first.
 var layers = map[string][]string{
-	"cmd/btrmesh/demo":    {"btrfs", "btrfs/image", "mesh/control", "mesh/say"},
-	"cmd/btrmesh":         {"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/say", "stream", "stream/transfer", "stream/wire"},
-	"mesh":                {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/hook", "mesh/member", "mesh/metrics", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/web", "state", "state/task", "stream", "stream/transfer", "stream/wire"},
-	"mesh/alert":          {"mesh/control", "mesh/plan", "state"},
-	"mesh/api":            {"btrfs", "btrfs/digest", "btrfs/receive", "certs", "mesh/control", "mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/control":        {"btrfs", "certs", "state/task"},
-	"mesh/discover":       {"certs"},
-	"mesh/gossip":         {"certs"},
-	"mesh/hook":           {},
-	"mesh/metrics":        {"mesh/api", "mesh/control", "state", "state/task", "stream/wire"},
-	"mesh/member":         {"certs", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/peers":          {"certs", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/member", "state", "stream", "stream/transfer", "stream/wire"},
-	"mesh/plan":           {"btrfs", "certs", "mesh/control"},
-	"mesh/pools":          {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "stream", "stream/transfer", "stream/wire"},
-	"mesh/runs":           {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "mesh/hook", "mesh/plan", "mesh/pools", "state", "stream", "stream/transfer", "stream/wire"},
+	"cmd/btrmesh/demo": {"btrfs", "btrfs/image", "mesh/control", "mesh/say"},
+	"cmd/btrmesh": {
+		"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs",
+		"btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers",
+		"mesh/plan", "mesh/pools", "mesh/say", "stream", "stream/transfer", "stream/wire",
+	},
+	"mesh": {
+		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control",
+		"mesh/discover", "mesh/gossip", "mesh/hook", "mesh/member", "mesh/metrics", "mesh/peers", "mesh/plan", "mesh/pools",
+		"mesh/runs", "mesh/web", "state", "state/task", "stream", "stream/transfer", "stream/wire",
+	},
+	"mesh/alert": {"mesh/control", "mesh/plan", "state"},
+	"mesh/api": {
+		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "mesh/control", "mesh/discover", "mesh/member",
+		"mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state", "stream", "stream/transfer", "stream/wire",
+	},
+	"mesh/control":  {"btrfs", "certs", "state/task"},
+	"mesh/discover": {"certs"},
+	"mesh/gossip":   {"certs"},
+	"mesh/hook":     {},
+	"mesh/metrics":  {"mesh/api", "mesh/control", "state", "state/task", "stream/wire"},
+	"mesh/member":   {"certs", "state", "stream", "stream/transfer", "stream/wire"},
+	"mesh/peers": {
+		"certs", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/member", "state", "stream",
+		"stream/transfer", "stream/wire",
+	},
+	"mesh/plan":  {"btrfs", "certs", "mesh/control"},
+	"mesh/pools": {"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "stream", "stream/transfer", "stream/wire"},
+	"mesh/runs": {
+		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "mesh/hook", "mesh/plan",
+		"mesh/pools", "state", "stream", "stream/transfer", "stream/wire",
+	},
 	"mesh/say":            {"mesh/control"},
 	"mesh/web":            {"mesh/api", "mesh/control", "mesh/say", "state"},
 	"stream":              {"btrfs", "certs", "stream/transfer", "stream/wire"},
@@ -54,7 +71,10 @@ var layers = map[string][]string{
 	"test/bench":          {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/shaper"},
 	"test/journal":        {},
 	"test/shaper":         {},
-	"test":                {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "test/journal", "test/shaper"},
+	"test": {
+		"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "certs",
+		"mesh/control", "test/journal", "test/shaper",
+	},
 
 	"test/internal/formats": {},
 	"internal/ownersim":     {"btrfs", "btrfs/btrfstest", "mesh/control"},
@@ -120,7 +140,10 @@ var owners = map[string][]string{
 	"github.com/dgraph-io/badger/v4":   {"state"},
 	"github.com/urfave/cli/v2":         {"cmd/btrmesh"},
 	"github.com/cpuguy83/go-md2man/v2": {"cmd/btrmesh"},
-	"golang.org/x/sys/unix":            {"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper"},
+	"golang.org/x/sys/unix": {
+		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest",
+		"cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper",
+	},
 }
 
 type listed struct {

@@ -77,7 +77,10 @@ func webAddressLines(where, fingerprint string) []string {
 	if fingerprint == "" {
 		return []string{where}
 	}
-	return []string{where, "The certificate is self-signed, so your browser will show a warning. Its SHA-256 fingerprint is:", "  " + fingerprint}
+	return []string{
+		where, "The certificate is self-signed, so your browser will show a warning. Its SHA-256 fingerprint is:",
+		"  " + fingerprint,
+	}
 }
 
 func runWebPassword(s *session) error {

@@ -53,9 +53,10 @@ func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.St
 	var g sync.WaitGroup
 	g.Go(func() { there = survey(ctx, a, a.Peers.Others(), remote.Request{Section: remote.Pools}, markPool) })
 	g.Go(func() {
-		st.MeshTasks = survey(ctx, a, a.Peers.Others(), remote.Request{Section: remote.Tasks}, func(t *control.MeshTask, of string, at time.Time) {
-			t.Appliance, t.AsOf = of, at
-		})
+		st.MeshTasks = survey(ctx, a, a.Peers.Others(), remote.Request{Section: remote.Tasks},
+			func(t *control.MeshTask, of string, at time.Time) {
+				t.Appliance, t.AsOf = of, at
+			})
 	})
 	here, poolsErr := a.LocalPools(ctx)
 	checked, checkErr := a.svc.Monitor.Check(ctx, peers.SurveyTime)

@@ -24,7 +24,8 @@ func simulatedTasks(rt *rapid.T) []*simulated {
 	for i := range n {
 		first := rapid.SampledFrom([]time.Duration{time.Second, time.Minute, time.Hour}).Draw(rt, "first")
 		list = append(list, &simulated{first: first, later: 2 * time.Second, Task: Task{
-			Name: string(rune('a' + i)), PoolName: rapid.SampledFrom([]string{"tank", "vault"}).Draw(rt, "pool"), Peer: certs.ID{rapid.ByteRange(1, 3).Draw(rt, "peer")},
+			Name: string(rune('a' + i)), PoolName: rapid.SampledFrom([]string{"tank", "vault"}).Draw(rt, "pool"),
+			Peer:  certs.ID{rapid.ByteRange(1, 3).Draw(rt, "peer")},
 			Every: rapid.SampledFrom([]time.Duration{5 * time.Minute, time.Hour, 24 * time.Hour}).Draw(rt, "every"), Enabled: true,
 			Created: noon,
 		}})

@@ -19,7 +19,7 @@ const (
 	Start StepKind = "start" // start a run now
 	Wait  StepKind = "wait"  // nothing to do until Step.Until, or until something changes
 	Rest  StepKind = "rest"  // the task is disabled
-	Pause StepKind = "pause" // nothing may be sent until Step.Until; a run under way ends at a checkpoint
+	Pause StepKind = "pause" // nothing may be sent until Step.Until; a run in progress ends at a checkpoint
 )
 
 // View is the input to Plan.

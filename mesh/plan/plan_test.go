@@ -28,7 +28,10 @@ func TestPlan(t *testing.T) {
 	runText(t, "testdata/plan.txt", func(t *testing.T, lines []string) string {
 		t.Helper()
 		_, args := words(lines[0])
-		v := View{ServiceOn: args["service"] != "off", MaxRunning: number(t, args["max"]), MaxPerPeer: number(t, args["per-peer"]), MaxPerPool: number(t, args["per-pool"])}
+		v := View{
+			ServiceOn: args["service"] != "off", MaxRunning: number(t, args["max"]),
+			MaxPerPeer: number(t, args["per-peer"]), MaxPerPool: number(t, args["per-pool"]),
+		}
 		for _, line := range lines[1:] {
 			v.Tasks = append(v.Tasks, taskOf(t, line))
 		}
@@ -125,10 +128,12 @@ func views() *rapid.Generator[View] {
 		return Task{
 			Name: rapid.StringMatching("[a-z]{4}").Draw(t, "name"), Peer: certs.ID{rapid.ByteRange(1, 3).Draw(t, "peer")},
 			Every: time.Duration(rapid.IntRange(-1, 4000).Draw(t, "every")) * time.Second, Enabled: often.Draw(t, "enabled"),
-			Running: !often.Draw(t, "idle"), Requested: !often.Draw(t, "unrequested"), PoolProblem: problem(!often.Draw(t, "pool")), PeerRemoved: !often.Draw(t, "member"),
+			Running: !often.Draw(t, "idle"), Requested: !often.Draw(t, "unrequested"),
+			PoolProblem: problem(!often.Draw(t, "pool")), PeerRemoved: !often.Draw(t, "member"),
 			Created: moment.Draw(t, "created"), LastStart: moment.Draw(t, "started"),
 			FreshAt: moment.Draw(t, "fresh"), Failures: rapid.IntRange(0, 2).Draw(t, "failures"), NextTry: moment.Draw(t, "try"),
-			Lost: often.Draw(t, "lost"), LastEnd: moment.Draw(t, "ended"), PeerBack: moment.Draw(t, "back"), Busy: rapid.SampledFrom([]string{"", "", "busy"}).Draw(t, "busy"),
+			Lost: often.Draw(t, "lost"), LastEnd: moment.Draw(t, "ended"), PeerBack: moment.Draw(t, "back"),
+			Busy:     rapid.SampledFrom([]string{"", "", "busy"}).Draw(t, "busy"),
 			PoolName: rapid.SampledFrom([]string{"tank", "vault"}).Draw(t, "pool name"), Replicated: often.Draw(t, "replicated"),
 			Took: rapid.SampledFrom([]time.Duration{time.Second, time.Hour}).Draw(t, "took"),
 		}

@@ -17,7 +17,7 @@ type Snapshot struct {
 	OTransID uint64     // the transaction in which it was taken; zero on the target
 	Taken    time.Time
 	Received time.Time // committed on the target; zero on the source
-	Name     string    // for a person: 20261123T100000Z
+	Name     string    // for display: 20261123T100000Z
 	ReadOnly bool
 	Former   bool // taken of a subvolume that the share replaced; transaction IDs are not comparable
 	Modified bool // changed since it was taken or committed

@@ -20,7 +20,7 @@ type Task struct {
 	PeerName              string
 	Every                 time.Duration
 	Enabled               bool
-	Running               bool   // a run is under way
+	Running               bool   // a run is in progress
 	Requested             bool   // run now, whatever the schedule says
 	PeerRemoved           bool   // the target was removed from the mesh
 	PoolProblem           string // why the source pool is unusable; empty if usable
@@ -62,7 +62,7 @@ func (t Task) idle(v View, now time.Time) (Step, bool) {
 	return Step{}, false
 }
 
-// runningStep returns the Step of a task whose run is under way.
+// runningStep returns the Step of a task whose run is in progress.
 func (t Task) runningStep(v View, now time.Time) Step {
 	allowed := t.Hours.At(now, v.zone())
 	if !allowed.Run {

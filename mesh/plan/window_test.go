@@ -142,7 +142,12 @@ func TestHours(t *testing.T) {
 		{"inside", Hours{Limit: 5, Window: night, Outside: 2}, inside, Allowance{Run: true, Limit: 5, Until: noon.Add(18 * time.Hour)}},
 		{"inside, no limit", Hours{Window: night, Outside: 2}, inside, Allowance{Run: true, Until: noon.Add(18 * time.Hour)}},
 		{"outside, slower", Hours{Window: night, Outside: 2}, outside, Allowance{Run: true, Limit: 2, Until: noon.Add(10 * time.Hour)}},
-		{"outside, the lower limit holds", Hours{Limit: 1, Window: night, Outside: 2}, outside, Allowance{Run: true, Limit: 1, Until: noon.Add(10 * time.Hour)}},
+		{
+			"outside, the lower limit holds",
+			Hours{Limit: 1, Window: night, Outside: 2},
+			outside,
+			Allowance{Run: true, Limit: 1, Until: noon.Add(10 * time.Hour)},
+		},
 		{"outside", Hours{Limit: 5, Window: night}, outside, Allowance{Until: noon.Add(10 * time.Hour), Reason: "paused until 22:00"}},
 	} {
 		if got := c.h.At(c.now, time.UTC); got != c.want {

@@ -141,8 +141,11 @@ func TestDecide_Discovery(t *testing.T) {
 		before []View
 		want   string
 	}{
-		"one of each label":         {mounts: []string{"aa data /a top", "cc usb /usb top"}, want: "data open /a\nusb open /usb"},
-		"several mounts of one":     {mounts: []string{"aa tank /mnt2/photos", "aa tank /mnt2/tank top", "aa tank /mnt2/tank/again top"}, want: "tank open /mnt2/tank"},
+		"one of each label": {mounts: []string{"aa data /a top", "cc usb /usb top"}, want: "data open /a\nusb open /usb"},
+		"several mounts of one": {mounts: []string{
+			"aa tank /mnt2/photos", "aa tank /mnt2/tank top",
+			"aa tank /mnt2/tank/again top",
+		}, want: "tank open /mnt2/tank"},
 		"that in use counts":        {mounts: []string{"aa tank /top top", "aa tank /volume1 ours"}, want: "tank open /volume1"},
 		"unless its device is gone": {mounts: []string{"aa tank /old top ours gone", "aa tank /new top"}, want: "tank open /new"},
 		"the machine's own":         {mounts: []string{"aa nas /", "aa nas /home"}, want: "nas open /"},
@@ -153,10 +156,22 @@ func TestDecide_Discovery(t *testing.T) {
   to use the current mount as the pool: sudo btrmesh pool adopt tank`},
 		"no label": {mounts: []string{"aa - /x top"}, want: `left out /x
   the btrfs at /x is not a pool because it has no label; to make it one: sudo btrfs filesystem label /x NAME`},
-		"two of one label":            {mounts: []string{"aa data /a top", "bb data /b top"}, want: "data-aa000000 open /a\ndata-bb000000 open /b"},
-		"one of them is in use":       {mounts: []string{"aa data /a top", "bb data /b top ours"}, meant: meaning("data=bb"), want: "data open /b\ndata-aa000000 open /a"},
-		"in use by its long name":     {mounts: []string{"aa data /a top ours"}, meant: meaning("data-aa000000=aa"), want: "data-aa000000 open /a"},
-		"two in use by one name":      {mounts: []string{"aa data /a top ours", "bb data /b top ours"}, meant: meaning("data=aa", "data=bb"), want: "data-aa000000 open /a\ndata-bb000000 open /b"},
+		"two of one label": {
+			mounts: []string{"aa data /a top", "bb data /b top"},
+			want:   "data-aa000000 open /a\ndata-bb000000 open /b",
+		},
+		"one of them is in use": {
+			mounts: []string{"aa data /a top", "bb data /b top ours"}, meant: meaning("data=bb"),
+			want: "data open /b\ndata-aa000000 open /a",
+		},
+		"in use by its long name": {
+			mounts: []string{"aa data /a top ours"}, meant: meaning("data-aa000000=aa"),
+			want: "data-aa000000 open /a",
+		},
+		"two in use by one name": {
+			mounts: []string{"aa data /a top ours", "bb data /b top ours"},
+			meant:  meaning("data=aa", "data=bb"), want: "data-aa000000 open /a\ndata-bb000000 open /b",
+		},
 		"a new label changes no name": {mounts: []string{"aa films /a top ours"}, meant: meaning("data=aa"), want: "data open /a"},
 		"the one in use is not mounted": {mounts: []string{"aa data /a top"}, meant: meaning("data=bb"), want: `data absent
   pool data is not mounted: its file system, bb…, was not found

@@ -35,10 +35,14 @@ func samples() map[string]Message {
 		"have": Have{
 			Snapshots: []Held{{UUID: uuid, CTransID: 98, Taken: day(), Run: 41, Received: day(), Bytes: 1 << 40}},
 			FreeBytes: 1 << 41, ReserveBytes: 1 << 31, StreamVersion: 2, ReplicaPath: "/mnt2/tank/.btrmesh/replicas/nas-a/photos",
-			Ended: []Ended{{Run: 40, Outcome: EndedFailed, DataBytes: 1 << 20}}, Partial: []Partial{{Snapshot: btrfs.UUID{7}, CTransID: 99, Parent: uuid, At: "17-4096"}},
-			Own: []btrfs.UUID{{8}},
+			Ended:   []Ended{{Run: 40, Outcome: EndedFailed, DataBytes: 1 << 20}},
+			Partial: []Partial{{Snapshot: btrfs.UUID{7}, CTransID: 99, Parent: uuid, At: "17-4096"}},
+			Own:     []btrfs.UUID{{8}},
 		},
-		"begin":       Begin{Parent: uuid, EstimateBytes: 1 << 33, StreamVersion: 2, Compressed: true, From: "17-4096", Snapshot: btrfs.UUID{7}, CTransID: 99, Taken: day(), Unchanged: true},
+		"begin": Begin{
+			Parent: uuid, EstimateBytes: 1 << 33, StreamVersion: 2, Compressed: true, From: "17-4096",
+			Snapshot: btrfs.UUID{7}, CTransID: 99, Taken: day(), Unchanged: true,
+		},
 		"progress":    Progress{Applied: 123456, Chunks: 7, Starved: true, Bytes: 1 << 20},
 		"end":         End{Bytes: 1 << 33, Chunks: 8192},
 		"committed":   Committed{Snapshot: uuid, Received: day(), Bytes: 1 << 33, Unchanged: true},
@@ -207,7 +211,10 @@ func TestFrame_FitsLargestMessages(t *testing.T) {
 	wide := time.Date(9999, 12, 31, 23, 59, 59, 999999999, time.UTC)
 	have := Have{FreeBytes: 1 << 63, ReserveBytes: 1 << 63, StreamVersion: 1 << 31, ReplicaPath: strings.Repeat("x", maxPath)}
 	for range MaxPartial {
-		have.Partial = append(have.Partial, Partial{Snapshot: btrfs.UUID{1}, CTransID: 1 << 63, Parent: btrfs.UUID{1}, At: strings.Repeat("x", maxPosition)})
+		have.Partial = append(have.Partial, Partial{
+			Snapshot: btrfs.UUID{1}, CTransID: 1 << 63, Parent: btrfs.UUID{1},
+			At: strings.Repeat("x", maxPosition),
+		})
 	}
 	for range MaxOpen {
 		have.Ended = append(have.Ended, Ended{Run: 1 << 63, Outcome: EndedOK, DataBytes: 1 << 62})

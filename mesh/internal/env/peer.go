@@ -57,7 +57,10 @@ func (e *Env) InfoOf(ctx context.Context, p state.Peer) (info wire.Info, err err
 func (e *Env) InfoFor(ctx context.Context, peer certs.ID) (wire.Info, error) {
 	on, err := e.ServiceOn()
 	grants, more := state.Read(e.Store, func(tx *state.Tx) ([]state.Grant, error) { return tx.GrantsTo(peer) })
-	info := wire.Info{Name: e.Name(), Version: e.Build, Protocol: wire.Protocol(), ServiceOn: on, Time: e.Now(), Machines: e.Members.Duplicates(peer)}
+	info := wire.Info{
+		Name: e.Name(), Version: e.Build, Protocol: wire.Protocol(), ServiceOn: on, Time: e.Now(),
+		Machines: e.Members.Duplicates(peer),
+	}
 	for _, v := range e.Pools.List() {
 		info.Pools = append(info.Pools, e.poolFor(ctx, v, peer, grants))
 	}

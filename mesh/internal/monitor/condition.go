@@ -69,7 +69,8 @@ func (svc *Service) storeConditions() (list []control.Condition) {
 		svc.Log.Error("damaged files of the state not found", "err", err)
 	}
 	for _, path := range aside {
-		list = append(list, view.Condition("state.damaged", path, control.Degraded, []string{shell.Command("when you no longer need them: sudo rm -r %s", path)},
+		list = append(list, view.Condition("state.damaged", path, control.Degraded,
+			[]string{shell.Command("when you no longer need them: sudo rm -r %s", path)},
 			"the state of %s was damaged. Tasks and grants were restored, but some history is lost. The damaged files are in %s.", svc.Name(), path))
 	}
 	return list
@@ -115,7 +116,8 @@ func restoreTestOverdue(all []state.Replica, now time.Time) (list []control.Cond
 		}
 	}
 	if !last.IsZero() && now.Sub(last) >= restoreTestInterval {
-		list = append(list, view.Condition("restore.untested", "", control.Degraded, []string{"btrmesh replica list", "sudo btrmesh replica restore REPLICA --test"},
+		list = append(list, view.Condition("restore.untested", "", control.Degraded,
+			[]string{"btrmesh replica list", "sudo btrmesh replica restore REPLICA --test"},
 			"The last test restore was %s.", control.Ago(now.Sub(last))))
 	}
 	return list
@@ -138,7 +140,8 @@ const maxClockOffset = time.Minute
 // its clock differs.
 func applianceConditions(p control.Appliance) (list []control.Condition) {
 	if p.Self && p.Removal != nil && !p.Removal.Kept {
-		list = append(list, view.Condition("appliance.removed", p.Name, control.Critical, []string{shell.Command("on %s: sudo btrmesh pair invite", p.Removal.By)},
+		list = append(list, view.Condition("appliance.removed", p.Name, control.Critical,
+			[]string{shell.Command("on %s: sudo btrmesh pair invite", p.Removal.By)},
 			"%s was removed from the mesh by %s on %s. To rejoin, it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
 			p.Name, p.Removal.By, p.Removal.At.Format(time.DateOnly)))
 	}
@@ -146,7 +149,8 @@ func applianceConditions(p control.Appliance) (list []control.Condition) {
 		list = append(list, view.IncompatibleCondition(p))
 	}
 	if p.State == control.Offline {
-		away := view.Condition(codeOffline, p.Name, control.Degraded, []string{shell.Command("btrmesh ping %s", p.Name)}, "%s is offline and was never seen.", p.Name)
+		away := view.Condition(codeOffline, p.Name, control.Degraded, []string{shell.Command("btrmesh ping %s", p.Name)},
+			"%s is offline and was never seen.", p.Name)
 		if !p.LastSeenAt.IsZero() {
 			away.Text = fmt.Sprintf("%s has been offline for %s.", p.Name, control.Duration(time.Since(p.LastSeenAt).Round(time.Second)))
 		}

@@ -27,18 +27,27 @@ func TestWithTasks_OneConditionPerCause(t *testing.T) {
 		want  []string
 	}{
 		"nothing follows": {[]control.Task{taskWithLag("photos", "c", 60)}, []string{"degraded, can wait: b has been offline for 9m."}},
-		"a late task":     {[]control.Task{lateTask("photos", "b", 700, "b did not answer")}, []string{"degraded: b has been offline for 9m; photos-b is late (lag 11m40s, interval 300s)."}},
+		"a late task": {
+			[]control.Task{lateTask("photos", "b", 700, "b did not answer")},
+			[]string{"degraded: b has been offline for 9m; photos-b is late (lag 11m40s, interval 300s)."},
+		},
 		"with another copy": {
 			[]control.Task{lateTask("photos", "b", 700, "b did not answer"), taskWithLag("photos", "c", 60)},
 			[]string{"degraded, can wait: b has been offline for 9m; photos-b is late (lag 11m40s, interval 300s)."},
 		},
-		"a very late one": {[]control.Task{lateTask("photos", "b", 4000, "b did not answer")}, []string{"critical: b has been offline for 9m; photos-b is late (lag 1h06m, interval 300s)."}},
+		"a very late one": {
+			[]control.Task{lateTask("photos", "b", 4000, "b did not answer")},
+			[]string{"critical: b has been offline for 9m; photos-b is late (lag 1h06m, interval 300s)."},
+		},
 		"for another reason": {
 			[]control.Task{lateTask("photos", "c", 700, "it is slow")},
 			[]string{"degraded, can wait: b has been offline for 9m.", "degraded: photos-c is late (lag 11m40s, interval 300s): it is slow."},
 		},
 		"many": {
-			[]control.Task{lateTask("a", "b", 700, ""), lateTask("b", "b", 700, ""), lateTask("c", "b", 700, ""), lateTask("d", "b", 700, ""), lateTask("e", "b", 700, "")},
+			[]control.Task{
+				lateTask("a", "b", 700, ""), lateTask("b", "b", 700, ""), lateTask("c", "b", 700, ""),
+				lateTask("d", "b", 700, ""), lateTask("e", "b", 700, ""),
+			},
 			[]string{"degraded: b has been offline for 9m; a-b is late (lag 11m40s, interval 300s); b-b is late (lag 11m40s, interval 300s); c-b is late (lag 11m40s, interval 300s); 2 more tasks affected."},
 		},
 	} {

@@ -23,8 +23,10 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 			continue
 		}
 		t := all[at]
-		add := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", s.Pool+":"+s.Name+"/"+inside[0], t.Target, t.TargetPool, fmt.Sprint(t.EverySeconds))
-		list = append(list, view.Condition("share.left_out", s.Name, control.Note, []string{add}, "%s: %s.", s.Name, btrfs.NestedWarning(inside)))
+		add := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", s.Pool+":"+s.Name+"/"+inside[0],
+			t.Target, t.TargetPool, fmt.Sprint(t.EverySeconds))
+		list = append(list, view.Condition("share.left_out", s.Name, control.Note, []string{add},
+			"%s: %s.", s.Name, btrfs.NestedWarning(inside)))
 	}
 	return list
 }
@@ -38,5 +40,6 @@ func Folders(pool, path string) []control.Condition {
 	}
 	first := filepath.Join(path, names[0])
 	share := shell.Command("sudo mv %s %[1]s.old && sudo btrfs subvolume create %[1]s && sudo cp -a --reflink=always %[1]s.old/. %[1]s/", first)
-	return []control.Condition{view.Condition("pool.folders", pool, control.Note, []string{share}, "these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)}
+	return []control.Condition{view.Condition("pool.folders", pool, control.Note, []string{share},
+		"these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)}
 }

@@ -38,7 +38,8 @@ func (svc *Service) PoolConditions(v pools.View, inUse bool, h btrfs.Health, unr
 	isMissed := !v.There.UUID.IsZero() || len(svc.Wanted) > 0 || inUse // otherwise the pool may have been retired
 	switch {
 	case unread != nil:
-		list = append(list, view.Condition("pool.unreadable", v.Name, control.Degraded, []string{pools.KernelLog}, "%s.", pools.Unreadable(v.Name, unread)))
+		list = append(list, view.Condition("pool.unreadable", v.Name, control.Degraded, []string{pools.KernelLog},
+			"%s.", pools.Unreadable(v.Name, unread)))
 	case v.Problem != "" && v.State != control.PoolReadOnly && isMissed: // healthConditions explains read-only pools
 		list = append(list, view.Condition(codePoolGone, v.Name, control.Degraded, v.Hints, "%s.", v.Problem))
 	}
@@ -55,15 +56,19 @@ func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []co
 		list = append(list, view.Condition("pool.aborted", pool, control.Critical, []string{"sudo dmesg | grep BTRFS", mountAgain},
 			"the kernel made pool %s read-only after an error; nothing can be written to it until it is mounted again.", pool))
 	case h.Rescue():
-		list = append(list, view.Condition("pool.rescue", pool, control.Degraded, []string{mountAgain}, "pool %s is mounted with rescue options: it is read-only, and corruption is not detected.", pool))
+		list = append(list, view.Condition("pool.rescue", pool, control.Degraded, []string{mountAgain},
+			"pool %s is mounted with rescue options: it is read-only, and corruption is not detected.", pool))
 	case h.ReadOnly && inUse:
-		list = append(list, view.Condition("pool.read_only", pool, control.Degraded, []string{shell.Command("sudo mount -o remount,rw %s", path)}, "pool %s is mounted read-only: nothing can be received into it or sent from it.", pool))
+		list = append(list, view.Condition("pool.read_only", pool, control.Degraded,
+			[]string{shell.Command("sudo mount -o remount,rw %s", path)},
+			"pool %s is mounted read-only: nothing can be received into it or sent from it.", pool))
 	}
 	for _, d := range h.Devices {
 		disk := fmt.Sprintf("%s disk %d", pool, d.ID)
 		if d.Missing {
 			list = append(list, view.Condition("pool.device_missing", disk, control.Critical, []string{
-				"when it is connected again: " + mountAgain + shell.Command(" && sudo btrfs scrub start %s", path), shell.Command("if it has failed: sudo btrfs replace start %s /dev/NEW-DISK %s", fmt.Sprint(d.ID), path),
+				"when it is connected again: " + mountAgain + shell.Command(" && sudo btrfs scrub start %s", path),
+				shell.Command("if it has failed: sudo btrfs replace start %s /dev/NEW-DISK %s", fmt.Sprint(d.ID), path),
 			}, "disk %d of pool %s is missing: if another one fails, data is lost.", d.ID, pool))
 		}
 		if d.Errors() {
@@ -73,7 +78,9 @@ func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []co
 		}
 	}
 	if slices.Contains(h.Options, "nobarrier") {
-		list = append(list, view.Condition("pool.nobarrier", pool, control.Degraded, []string{shell.Command("sudo mount -o remount,barrier %s", path)}, "pool %s is mounted with nobarrier: a power cut can destroy it.", pool))
+		list = append(list, view.Condition("pool.nobarrier", pool, control.Degraded,
+			[]string{shell.Command("sudo mount -o remount,barrier %s", path)},
+			"pool %s is mounted with nobarrier: a power cut can destroy it.", pool))
 	}
 	return append(list, spaceConditions(pool, path, h)...)
 }
@@ -97,13 +104,15 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 			"pool %s has %s free; nothing is received into its last %d%%.", pool, control.Size(h.Free), pools.ReservePercent))
 	}
 	if h.BalancePaused {
-		return append(list, view.Condition("pool.balance_paused", pool, control.Degraded, []string{shell.Command("sudo btrfs balance resume %s", path)}, "a balance of pool %s is paused.", pool))
+		return append(list, view.Condition("pool.balance_paused", pool, control.Degraded,
+			[]string{shell.Command("sudo btrfs balance resume %s", path)}, "a balance of pool %s is paused.", pool))
 	}
 	if slices.ContainsFunc(h.Devices, func(d btrfs.Device) bool { return d.Missing }) {
 		return list // a balance needs all disks
 	}
 	for _, w := range h.Weak {
-		list = append(list, view.Condition("pool.mixed_profiles", pool+" "+w.Kind, control.Degraded, []string{shell.Command("sudo btrfs balance start -%sconvert=%s,soft %s", w.Kind[:1], w.Rest, path)},
+		list = append(list, view.Condition("pool.mixed_profiles", pool+" "+w.Kind, control.Degraded,
+			[]string{shell.Command("sudo btrfs balance start -%sconvert=%s,soft %s", w.Kind[:1], w.Rest, path)},
 			"part of the %s of pool %s is stored as %s, which has less redundancy than the rest, %s.", w.Kind, pool, w.Profile, w.Rest))
 	}
 	return list

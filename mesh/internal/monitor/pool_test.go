@@ -17,7 +17,10 @@ func TestHealthConditions(t *testing.T) {
 		unused bool
 		want   string // level, text and hints; "": no warning
 	}{
-		"all is well":               {btrfs.Health{Space: roomy, Devices: []btrfs.Device{{ID: 1, Path: "/dev/sda"}}, Options: []string{"rw", "noatime"}}, false, ""},
+		"all is well": {btrfs.Health{
+			Space: roomy, Devices: []btrfs.Device{{ID: 1, Path: "/dev/sda"}},
+			Options: []string{"rw", "noatime"},
+		}, false, ""},
 		"read-only, and not in use": {btrfs.Health{Space: btrfs.Space{ReadOnly: true}}, true, ""},
 		"read-only": {
 			btrfs.Health{Space: btrfs.Space{ReadOnly: true}, Options: []string{"ro"}},
@@ -35,7 +38,10 @@ func TestHealthConditions(t *testing.T) {
 			"degraded: pool tank is mounted with rescue options: it is read-only, and corruption is not detected. | sudo umount /mnt/tank && sudo mount /mnt/tank",
 		},
 		"missing disk": {
-			btrfs.Health{Space: btrfs.Space{Total: 4 * tib, Free: tib, Weak: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}}}, Devices: []btrfs.Device{{ID: 1}, {ID: 2, Missing: true}}},
+			btrfs.Health{Space: btrfs.Space{
+				Total: 4 * tib, Free: tib,
+				Weak: []btrfs.Weak{{Kind: "data", Profile: "single", Rest: "raid1"}},
+			}, Devices: []btrfs.Device{{ID: 1}, {ID: 2, Missing: true}}},
 			false,
 			"critical: disk 2 of pool tank is missing: if another one fails, data is lost. | when it is connected again: sudo umount /mnt/tank && sudo mount /mnt/tank && sudo btrfs scrub start /mnt/tank | if it has failed: sudo btrfs replace start 2 /dev/NEW-DISK /mnt/tank",
 		},
@@ -45,11 +51,18 @@ func TestHealthConditions(t *testing.T) {
 			"degraded: disk 2 of pool tank (/dev/sdb) counted errors: write 2, corruption 1. | sudo btrfs scrub start /mnt/tank | once it is repaired: sudo btrfs device stats -z /mnt/tank",
 		},
 		"written while a disk was missing": {
-			btrfs.Health{Space: btrfs.Space{Total: 4 * tib, Free: tib, Weak: []btrfs.Weak{{Kind: "metadata", Profile: "single", Rest: "raid1"}}}},
+			btrfs.Health{Space: btrfs.Space{
+				Total: 4 * tib, Free: tib,
+				Weak: []btrfs.Weak{{Kind: "metadata", Profile: "single", Rest: "raid1"}},
+			}},
 			false,
 			"degraded: part of the metadata of pool tank is stored as single, which has less redundancy than the rest, raid1. | sudo btrfs balance start -mconvert=raid1,soft /mnt/tank",
 		},
-		"paused balance": {btrfs.Health{Space: roomy, BalancePaused: true}, false, "degraded: a balance of pool tank is paused. | sudo btrfs balance resume /mnt/tank"},
+		"paused balance": {
+			btrfs.Health{Space: roomy, BalancePaused: true},
+			false,
+			"degraded: a balance of pool tank is paused. | sudo btrfs balance resume /mnt/tank",
+		},
 		"nobarrier": {
 			btrfs.Health{Space: roomy, Options: []string{"rw", "nobarrier"}},
 			false,

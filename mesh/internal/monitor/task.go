@@ -29,7 +29,7 @@ func withTasks(list []control.Condition, tasks []control.Task, safe map[btrfs.UU
 		own.CanWait = safe[t.ShareUUID]
 		cause := slices.IndexFunc(list, func(c control.Condition) bool { return stops(c, t) })
 		if cause < 0 {
-			own.Text += ": " + cmp.Or(t.Reason, "a run is under way") + "."
+			own.Text += ": " + cmp.Or(t.Reason, "a run is in progress") + "."
 			list = append(list, own)
 			continue
 		}
@@ -82,7 +82,8 @@ func taskCondition(t control.Task) (control.Condition, bool) {
 	}
 	lateness := view.Lateness(t)
 	if lateness != health.OK {
-		c.Text = fmt.Sprintf("%s is late (lag %s, interval %ds)", t.Name, control.Duration(control.Seconds(*t.LagSeconds).Round(time.Second)), t.EverySeconds)
+		c.Text = fmt.Sprintf("%s is late (lag %s, interval %ds)", t.Name,
+			control.Duration(control.Seconds(*t.LagSeconds).Round(time.Second)), t.EverySeconds)
 	}
 	switch {
 	case !t.Enabled:

@@ -24,13 +24,19 @@ import (
 )
 
 // Restore makes a writable share of a snapshot of a replica.
-func (svc *Service) Restore(ctx context.Context, r inventory.Replica, snap receive.Received, req control.RestoreReplica) (control.RestoredShare, error) {
+func (svc *Service) Restore(ctx context.Context, r inventory.Replica, snap receive.Received,
+	req control.RestoreReplica,
+) (control.RestoredShare, error) {
 	done := svc.restored(r, snap, req.As)
 	if done.Plan = req.Would("restore %s of %s", snap.Dir, r.Address); req.DryRun {
 		done.Plan.Facts = warningFacts(done.Warning)
-		done.Plan.Actions = []control.Action{{Do: control.ActionCreate, Kind: "share", Subject: done.Share + " in pool " + done.Pool, Note: "writable"}}
+		done.Plan.Actions = []control.Action{{
+			Do: control.ActionCreate, Kind: "share",
+			Subject: done.Share + " in pool " + done.Pool, Note: "writable",
+		}}
 	}
-	return done, svc.becomeShare(ctx, r, done, req.DryRun, event.ReplicaRestored, func(pool *pools.Pool) error { return pool.Restore(ctx, snap, done.Share) })
+	return done, svc.becomeShare(ctx, r, done, req.DryRun, event.ReplicaRestored,
+		func(pool *pools.Pool) error { return pool.Restore(ctx, snap, done.Share) })
 }
 
 // Promote makes the newest snapshot of a replica the live share here.

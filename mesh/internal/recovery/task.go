@@ -135,7 +135,9 @@ func (svc *Service) restoreFrom(ctx context.Context, pool *pools.Pool, t state.T
 
 // fetchBack receives a snapshot from the target into a temporary replica and creates a share
 // from it. If keepAsBase is set, it keeps the snapshot as the parent of the next run.
-func (svc *Service) fetchBack(ctx context.Context, pool *pools.Pool, t state.Task, req control.RestoreTask, keepAsBase bool, o *operation.Operation) error {
+func (svc *Service) fetchBack(ctx context.Context, pool *pools.Pool, t state.Task, req control.RestoreTask, keepAsBase bool,
+	o *operation.Operation,
+) error {
 	explain := svc.Explainer(t.Target, t)
 	back := inventory.ReplicaID{Source: t.Target, Holder: svc.Me, Pool: pool.UUID, Key: inventory.ReplicaKey(t.Replica() + "@" + svc.Name())}
 	if !svc.Expected.Add(back) {

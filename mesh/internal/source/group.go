@@ -116,7 +116,10 @@ func (g *group) join(ctx context.Context, s *sending, r btrfs.SendRequest) *mult
 	t := g.transfers[key]
 	if t == nil || t.flowing {
 		ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
-		t = &multicast{group: g, request: r, feed: transfer.NewFeed(g.svc.Log), cancel: cancel, measured: make(chan struct{}), followed: make(chan struct{}), over: make(chan struct{})}
+		t = &multicast{
+			group: g, request: r, feed: transfer.NewFeed(g.svc.Log), cancel: cancel, measured: make(chan struct{}),
+			followed: make(chan struct{}), over: make(chan struct{}),
+		}
 		g.transfers[key] = t
 		from := g.svc.Pools.Of(s.task.Pool, s.task.PoolName)
 		g.sends.Go(func() { t.run(ctx, from) })

@@ -36,7 +36,8 @@ func (s *sending) handOver(t *state.Task, all bool) {
 // replica is promoted.
 func (svc *Service) MayTakeBack(ctx context.Context, t state.Task) error {
 	out, _, leave, err := svc.Offer(ctx, t.Target, wire.Offer{
-		Task: t.Name, Run: max(t.NextRun, 1), Every: uint32(t.EverySeconds), Keep: t.KeepTarget, Share: t.Replica(), ShareUUID: t.ShareUUID, Pool: t.TargetPool,
+		Task: t.Name, Run: max(t.NextRun, 1), Every: uint32(t.EverySeconds), Keep: t.KeepTarget, Share: t.Replica(),
+		ShareUUID: t.ShareUUID, Pool: t.TargetPool,
 	})
 	if err != nil {
 		return svc.Explainer(t.Target, t).Explain(err)

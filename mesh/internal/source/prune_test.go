@@ -61,7 +61,10 @@ func TestExpired_KeepsCommonAndNeededSnapshots(t *testing.T) {
 
 func onDisk(list []plan.Snapshot) (local []btrfs.Snapshot) {
 	for _, s := range list {
-		local = append(local, btrfs.Snapshot{UUID: s.UUID, Origin: s.UUID, ShareUUID: share, CTransID: s.CTransID, Time: s.Taken, ReadOnly: true})
+		local = append(local, btrfs.Snapshot{
+			UUID: s.UUID, Origin: s.UUID, ShareUUID: share, CTransID: s.CTransID,
+			Time: s.Taken, ReadOnly: true,
+		})
 	}
 	return local
 }

@@ -53,7 +53,7 @@ type sending struct {
 	ignoreCheckpoints bool // the target's checkpoint did not match the send stream
 }
 
-// newSending prepares a run of a task, or returns nil when one is under way. cancel
+// newSending prepares a run of a task, or returns nil when one is in progress. cancel
 // ends the context that it will be executed in.
 func (svc *Service) newSending(name string, g *group, cancel context.CancelCauseFunc) (*sending, error) {
 	s := &sending{svc: svc, group: g}
@@ -276,7 +276,8 @@ func (s *sending) confirm(ctx context.Context, d plan.Decision) error {
 	return s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
 		rec.Kind = state.Unchanged
 		count(s.out.Stats(), rec)
-		return errors.Join(s.markFresh(tx, d.Snapshot, s.known(d.Snapshot).Name, s.asOf), s.change(tx, func(t *state.Task) { s.handOver(t, true) }))
+		return errors.Join(s.markFresh(tx, d.Snapshot, s.known(d.Snapshot).Name, s.asOf),
+			s.change(tx, func(t *state.Task) { s.handOver(t, true) }))
 	})
 }
 

@@ -219,7 +219,8 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	case rec.State != state.Committing || settles(err):
 		return s.become(next, end)
 	case errors.As(err, new(*wire.Refusal)):
-		s.svc.Log.Warn("the target failed during the commit; the next run will ask for the result", "task", s.task.Name, "run", rec.Number, "err", err)
+		s.svc.Log.Warn("the target failed during the commit; the next run will ask for the result", "task", s.task.Name,
+			"run", rec.Number, "err", err)
 		return s.run.Become(state.Committing, end)
 	default:
 		s.svc.Log.Warn("answer lost, the next run asks the target", "task", s.task.Name, "run", rec.Number, "err", err)

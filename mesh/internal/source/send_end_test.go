@@ -43,8 +43,11 @@ func TestStalled(t *testing.T) {
 		err  error
 		want uint32
 	}{
-		"the target is off":             {state.Run{State: state.Planned}, &stream.UnreachableError{}, 3},
-		"the line was cut":              {state.Run{Record: task.Record{ResumedBytes: 5, AppliedBytes: 5}, State: state.Sending}, stream.ErrLost, 3},
+		"the target is off": {state.Run{State: state.Planned}, &stream.UnreachableError{}, 3},
+		"the line was cut": {state.Run{
+			Record: task.Record{ResumedBytes: 5, AppliedBytes: 5},
+			State:  state.Sending,
+		}, stream.ErrLost, 3},
 		"it came further":               {state.Run{Record: task.Record{ResumedBytes: 5, AppliedBytes: 6}, State: state.Sending}, broken, 0},
 		"it did not":                    {state.Run{Record: task.Record{ResumedBytes: 5, AppliedBytes: 5}, State: state.Sending}, broken, 4},
 		"it is not the one that it was": {state.Run{Record: task.Record{ResumedBytes: 5}, State: state.Sending}, sendstream.ErrDiverged, 255},

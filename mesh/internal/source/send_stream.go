@@ -61,7 +61,10 @@ func (s *sending) send(ctx context.Context, d plan.Decision) error {
 
 func (s *sending) request(d plan.Decision, from sendstream.Position) btrfs.SendRequest {
 	version := max(min(s.svc.StreamVersion, s.have.StreamVersion), 1) // the newest that both kernels speak
-	return btrfs.SendRequest{Snapshot: s.snap.UUID, Parent: s.known(d.Parent).UUID, Version: version, Compressed: version >= 2, From: from, Nested: true}
+	return btrfs.SendRequest{
+		Snapshot: s.snap.UUID, Parent: s.known(d.Parent).UUID, Version: version,
+		Compressed: version >= 2, From: from, Nested: true,
+	}
 }
 
 // estimateWait limits how long a run waits for its size estimate before sending. Estimating a first
@@ -78,7 +81,10 @@ func (s *sending) watchRoom(ctx context.Context, t *multicast) {
 	}
 	free := s.have.FreeBytes - min(s.have.ReserveBytes, s.have.FreeBytes)
 	if need := uint64(max(t.estimate.Load()-t.request.From.Bytes, 0)); need > free && !s.out.AllSent() { // once all is sent, the target decides
-		s.run.Cancel(&wire.Refusal{Code: wire.NoSpace, Text: fmt.Sprintf("%s are free above the reserve, the run needs ~%s", control.Size(free), control.Size(need))})
+		s.run.Cancel(&wire.Refusal{
+			Code: wire.NoSpace,
+			Text: fmt.Sprintf("%s are free above the reserve, the run needs ~%s", control.Size(free), control.Size(need)),
+		})
 	}
 }
 

@@ -38,11 +38,17 @@ type admission struct {
 func (a admission) decide() *wire.Refusal {
 	switch {
 	case a.cloned:
-		return &wire.Refusal{Code: wire.ClonedIdentity, Text: fmt.Sprintf("the key of %s is also used by another machine; it receives nothing until an operator resolves that", a.here)}
+		return &wire.Refusal{
+			Code: wire.ClonedIdentity,
+			Text: fmt.Sprintf("the key of %s is also used by another machine; it receives nothing until an operator resolves that", a.here),
+		}
 	case a.serviceOff:
 		return &wire.Refusal{Code: wire.ServiceOff, Text: fmt.Sprintf("the replication service is off on %s", a.here)}
 	case !a.poolFound:
-		return &wire.Refusal{Code: wire.PoolNotFound, Text: fmt.Sprintf("%s has no pool %q", a.here, a.offer.Pool), Args: map[string]string{"pools": strings.Join(a.pools, "\n")}}
+		return &wire.Refusal{
+			Code: wire.PoolNotFound, Text: fmt.Sprintf("%s has no pool %q", a.here, a.offer.Pool),
+			Args: map[string]string{"pools": strings.Join(a.pools, "\n")},
+		}
 	case a.poolErr != nil:
 		return &wire.Refusal{Code: wire.PoolAbsent, Text: a.poolErr.Error() + "; nothing was written"}
 	case !a.granted:
@@ -68,7 +74,10 @@ func (a admission) judge(r receive.Replica) *wire.Refusal {
 		}
 	}
 	if n := len(r.Snapshots); n > 0 && r.Snapshots[n-1].Modified && !a.offer.Full {
-		return &wire.Refusal{Code: wire.ReplicaModified, Text: fmt.Sprintf("%s@%s on %s was made writable by hand; it was left untouched", a.offer.Share, a.source, a.here)}
+		return &wire.Refusal{
+			Code: wire.ReplicaModified,
+			Text: fmt.Sprintf("%s@%s on %s was made writable by hand; it was left untouched", a.offer.Share, a.source, a.here),
+		}
 	}
 	return nil
 }

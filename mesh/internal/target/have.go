@@ -113,5 +113,6 @@ func (r *receiving) findOwn(ctx context.Context) error {
 
 func (r *receiving) holds(snapshot btrfs.UUID) bool {
 	return slices.ContainsFunc(r.own, func(own btrfs.Snapshot) bool { return own.Origin == snapshot }) ||
-		slices.ContainsFunc(r.replica.Snapshots, func(s receive.Received) bool { return s.Snapshot == snapshot && !s.Modified && s.Problem == "" })
+		slices.ContainsFunc(r.replica.Snapshots,
+			func(s receive.Received) bool { return s.Snapshot == snapshot && !s.Modified && s.Problem == "" })
 }

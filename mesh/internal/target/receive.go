@@ -332,8 +332,9 @@ func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) e
 	return tx.PutReplica(state.Replica{
 		Source: r.in.Peer(), Share: r.offer.Share, Pool: r.pool.UUID, PoolName: r.pool.Name, Task: r.offer.Task,
 		EverySeconds: r.offer.Every, Path: r.replica.Path, FreshAt: fresh, LastReceived: got.Received,
-		LastRun: got.Run, Snapshot: got.Snapshot, VerifyEverySeconds: r.offer.VerifySeconds, VerifiedAt: known.VerifiedAt, RestoredAt: known.RestoredAt,
-		Damaged: damaged, DamagedUntil: known.DamagedUntil,
+		LastRun: got.Run, Snapshot: got.Snapshot, VerifyEverySeconds: r.offer.VerifySeconds, VerifiedAt: known.VerifiedAt,
+		RestoredAt: known.RestoredAt,
+		Damaged:    damaged, DamagedUntil: known.DamagedUntil,
 		Keep: r.offer.Keep, Called: r.offer.Called, DamagedSource: known.DamagedSource,
 	})
 }

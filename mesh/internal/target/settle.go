@@ -18,7 +18,8 @@ func (svc *Service) SettlePool(ctx context.Context, pool *pools.Pool) {
 	for _, rec := range open {
 		if rec.Pool == pool.Name {
 			r := runs.New(svc.Store, svc.Log, rec, nil)
-			err = errors.Join(err, svc.settleReceive(ctx, pool, r, control.Errorf(control.CodeInterrupted, "the daemon was stopped in the middle of the run.")))
+			err = errors.Join(err, svc.settleReceive(ctx, pool, r,
+				control.Errorf(control.CodeInterrupted, "the daemon was stopped in the middle of the run.")))
 		}
 	}
 	if err != nil {

@@ -55,7 +55,9 @@ type newTask struct {
 
 // Add adds a task after checking that the target answers and grants the pool. If must
 // is set, it also previews the first run and fails if it cannot.
-func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must bool) (change control.TaskChange, first runs.Preview, err error) {
+func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must bool) (change control.TaskChange,
+	first runs.Preview, err error,
+) {
 	// Ending ctx closes the pool, so a disconnecting caller must not end it. Every step has a
 	// timeout.
 	ctx, done := context.WithCancel(context.WithoutCancel(ctx))
@@ -115,7 +117,8 @@ func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of End
 		return newTask{}, err
 	}
 	nt := newTask{share: of.Share, target: of.Target, given: req.TaskSettings, Task: state.Task{
-		Settings: settings, Name: req.Name, Share: of.Share.Name, ShareUUID: of.Origin, Elsewhere: of.Share.Elsewhere, Pool: of.Pool.UUID, PoolName: of.Pool.Name, TargetPool: req.Pool,
+		Settings: settings, Name: req.Name, Share: of.Share.Name, ShareUUID: of.Origin, Elsewhere: of.Share.Elsewhere,
+		Pool: of.Pool.UUID, PoolName: of.Pool.Name, TargetPool: req.Pool,
 		ReceivedFrom: of.From, Enabled: true, Created: time.Now().UTC(), NextRun: 1,
 	}}
 	if err := svc.checkTarget(ctx, &nt, req); err != nil {
@@ -287,12 +290,18 @@ func (svc *Service) previewTask(nt newTask, first runs.Preview, base string) *co
 	}
 	would := &control.Plan{Would: "add task " + t.Name, Task: &preview, Actions: []control.Action{
 		{Do: control.ActionCreate, Kind: "snapshot", Subject: fmt.Sprintf("%s on %s", t.Share, svc.Name())},
-		{Do: control.ActionFull, Kind: "replica", Subject: fmt.Sprintf("%s@%s on %s", t.Replica(), svc.Name(), nt.target.Name), Note: "read-only, visible after the first run"},
+		{
+			Do: control.ActionFull, Kind: "replica",
+			Subject: fmt.Sprintf("%s@%s on %s", t.Replica(), svc.Name(), nt.target.Name), Note: "read-only, visible after the first run",
+		},
 	}}
 	if first.Kind == state.Incremental {
 		preview.FirstKind, would.Actions[1].Do = "incremental", control.ActionIncremental
 	}
-	there := pools.Room{Space: btrfs.Space{Total: nt.remote.Size, Free: nt.remote.Free}, Quota: nt.remote.Grant.Quota, Used: nt.remote.Grant.Used}
+	there := pools.Room{
+		Space: btrfs.Space{Total: nt.remote.Size, Free: nt.remote.Free}, Quota: nt.remote.Grant.Quota,
+		Used: nt.remote.Grant.Used,
+	}
 	if no := there.Refuse(first.Bytes); no != nil {
 		would.Refused = svc.Explainer(nt.target.ID, t).Explain(no)
 	}

@@ -106,7 +106,10 @@ func (svc *Service) Conflicts(ctx context.Context, t state.Task) (control.Confli
 		return control.Conflicts{}, fail.SnapshotNotFound(t.Name, t.LastCommitted, nil)
 	}
 	files, count, err := pool.Changed(ctx, share, snapshots[base], maxConflictFiles)
-	found := control.Conflicts{Task: t.Name, Share: share.Name, Path: share.Path, Base: snapshots[base].Name, Count: int64(count), Files: []control.ConflictFile{}}
+	found := control.Conflicts{
+		Task: t.Name, Share: share.Name, Path: share.Path, Base: snapshots[base].Name,
+		Count: int64(count), Files: []control.ConflictFile{},
+	}
 	for _, f := range files {
 		found.Files = append(found.Files, control.ConflictFile{Path: f.Path, New: f.New, Bytes: f.Size, ModifiedAt: f.Modified})
 	}

@@ -118,7 +118,9 @@ func (svc *Service) compare(ctx context.Context, r inventory.Replica, o *operati
 
 // compareTree compares the tree at root with the source's snapshot and records the outcome. If
 // they match, it completes result.
-func (svc *Service) compareTree(ctx context.Context, r inventory.Replica, newest receive.Received, root *os.File, result *control.Verification, restored bool, o *operation.Operation) error {
+func (svc *Service) compareTree(ctx context.Context, r inventory.Replica, newest receive.Received, root *os.File,
+	result *control.Verification, restored bool, o *operation.Operation,
+) error {
 	tree := digest.New(root, newest.Stubs)
 	o.CountWith(tree.Read)
 	defer svc.throttle(ctx, tree, func() {})()

@@ -46,7 +46,8 @@ func (svc *Service) Address() string {
 // Self renders this appliance.
 func (svc *Service) Self(u env.Usage) control.Appliance {
 	return control.Appliance{
-		Name: svc.Name(), ID: svc.Me.String(), Self: true, State: control.Online, Version: svc.Build, Protocol: int64(wire.Protocol().Max), Address: svc.Address(),
+		Name: svc.Name(), ID: svc.Me.String(), Self: true, State: control.Online, Version: svc.Build,
+		Protocol: int64(wire.Protocol().Max), Address: svc.Address(),
 		LastSeenAt: time.Now().UTC(), Sends: int64(len(u.Tasks)), Receives: int64(len(u.Replicas)), Removal: svc.Removal(svc.Me),
 	}
 }
@@ -60,7 +61,8 @@ func (svc *Service) Appliance(m certs.Member, u env.Usage) control.Appliance {
 	seen := svc.Peers.Get(m.ID)
 	shown := control.Appliance{
 		Name: m.Name, ID: m.ID.String(), State: control.Offline, Address: WithoutPort(cmp.Or(seen.Address, p.LastAddress)),
-		Version: cmp.Or(m.Description.Version, p.Version), Protocol: int64(m.Description.ProtocolMax), LastSeenAt: p.LastSeen, PairedAt: m.Admitted, Removal: svc.Removal(m.ID),
+		Version: cmp.Or(m.Description.Version, p.Version), Protocol: int64(m.Description.ProtocolMax), LastSeenAt: p.LastSeen,
+		PairedAt: m.Admitted, Removal: svc.Removal(m.ID),
 		Sends:    int64(len(seq.Filter(u.Replicas, func(r state.Replica) bool { return r.Source == m.ID }))),
 		Receives: int64(len(seq.Filter(u.Tasks, func(t state.Task) bool { return t.Target == m.ID }))),
 	}

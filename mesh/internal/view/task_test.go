@@ -34,12 +34,15 @@ func TestTaskState(t *testing.T) {
 		"held and late":                {lag: time.Hour, step: held, want: control.StateLate, why: "service is off"},
 		"held after a refusal":         {failures: 2, last: refused, step: held, want: control.StateWaiting, why: "service is off"},
 		"refused":                      {failures: 1, last: refused, step: next, want: control.StateRefused, why: "nas-b says no"},
-		"refused and late":             {failures: 9, last: refused, lag: time.Hour, step: next, want: control.StateRefused, why: "nas-b says no"},
-		"refused long ago":             {last: refused, step: next, want: control.StateOK},
-		"failed":                       {failures: 1, last: broken, step: next, want: control.StateFailed, why: "odd"},
-		"failed and late":              {failures: 1, last: broken, lag: time.Hour, step: next, want: control.StateLate, why: "odd"},
-		"late":                         {lag: time.Hour, step: next, want: control.StateLate, why: "next in 5m"},
-		"almost late":                  {lag: 15 * time.Minute, step: next, want: control.StateOK},
+		"refused and late": {
+			failures: 9, last: refused, lag: time.Hour, step: next, want: control.StateRefused,
+			why: "nas-b says no",
+		},
+		"refused long ago": {last: refused, step: next, want: control.StateOK},
+		"failed":           {failures: 1, last: broken, step: next, want: control.StateFailed, why: "odd"},
+		"failed and late":  {failures: 1, last: broken, lag: time.Hour, step: next, want: control.StateLate, why: "odd"},
+		"late":             {lag: time.Hour, step: next, want: control.StateLate, why: "next in 5m"},
+		"almost late":      {lag: 15 * time.Minute, step: next, want: control.StateOK},
 	} {
 		task := state.Task{Settings: control.TaskSettings{EverySeconds: 600}, Enabled: !c.disabled, Failures: c.failures}
 		got, why := TaskState(task, c.running, c.lag, !c.unknown, c.last, c.step)
