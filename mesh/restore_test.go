@@ -209,7 +209,7 @@ func TestReusedShareName_GetsOwnReplica(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		if there, err := b.Replicas(b.ctx(), control.Where{}); err != nil ||
-			there[0].Reason != "the share is called photos.old there now" {
+			there[0].Reason != "the share was renamed to photos.old" {
 			t.Errorf("replicas after the rename = %+v, %v", there, err)
 		}
 		a.newShare("photos", map[string]string{"new": "one"})

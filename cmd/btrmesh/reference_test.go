@@ -15,7 +15,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-const regenerateReference = "go test ./cmd/btrmesh -run TestReference -update"
+const regenerateReference = "go test ./cmd/btrmesh -run TestReference_IsCurrent -update"
 
 // TestReference_IsCurrent renders the templates in testdata/reference and compares them with docs/reference.
 func TestReference_IsCurrent(t *testing.T) {
