@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"golang.org/x/sys/unix" //nolint:depguard // the oracle reads the disks without the code under test
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"

@@ -32,7 +32,7 @@ type Sink interface {
 // Publish hands e to the Sink of log, if it has one, and logs it. The attributes
 // of log become further fields of the event.
 //
-//nolint:contextcheck // logging is not cancelled
+//nolint:contextcheck,nolintlint // logging is not cancelled; contextcheck applies this directive to callers
 func (e Event) Publish(log *slog.Logger) {
 	if sink, ok := log.Handler().(Sink); ok {
 		log = slog.New(sink.Collect(e))
