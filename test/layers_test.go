@@ -87,7 +87,7 @@ var layers = map[string][]string{
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
 	"seq", "lifecycle", "protocol", "binding", "operation", "env", "remote", "inventory", "health",
-	"source", "target", "view", "verify", "tasks", "recovery", "monitor", "services",
+	"source", "target", "view", "verify", "tasks", "recovery", "monitor", "doctor", "roster", "storage", "services",
 }
 
 var foundation = []string{

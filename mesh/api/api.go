@@ -11,7 +11,6 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
-	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/services"
 	membership "btrmesh/mesh/member"
@@ -67,7 +66,7 @@ type API struct {
 // New returns the API of an appliance.
 func New(e Engine) *API {
 	shared := &env.Env{
-		Me: e.Me, Name: e.Name, Build: e.Build, Started: e.Started, StreamVersion: e.StreamVersion,
+		Me: e.Me, Name: e.Name, SetName: e.Rename, Build: e.Build, Started: e.Started, StreamVersion: e.StreamVersion,
 		Store: e.Store, Pools: e.Pools, Runs: e.Runs, Steps: e.Steps, Fresh: e.Fresh, Limits: e.Limits,
 		Members: e.Members, Peers: e.Peers, Net: e.Net, Log: e.Log, WakeUp: e.WakeUp, Now: e.Now, Zone: e.Zone,
 	}
@@ -156,25 +155,5 @@ func goroutines(context.Context, control.None) (string, error) {
 
 // Service turns the replication service on or off. The setting survives a restart.
 func (a *API) Service(_ context.Context, req control.SetService) (control.ServiceChange, error) {
-	change := control.ServiceChange{On: req.On}
-	err := a.svc.Change(req.DryRun, func(tx *state.Tx) error {
-		return tx.ChangeAppliance(func(me *state.Appliance) {
-			change.Unchanged = me.ServiceOff == !req.On
-			me.ServiceOff = !req.On
-		})
-	})
-	change.Plan = req.Would("switch the replication service %s", onOff[req.On])
-	if err != nil || req.DryRun {
-		return change, err
-	}
-	if !req.On && req.Now {
-		change.CancelledRuns = int64(a.Runs.CancelWhere(func(state.Run) bool { return true }, runs.ErrCancelled))
-	} else if !req.On {
-		change.RunningRuns = int64(len(a.Runs.All()))
-	}
-	event.ServiceSwitched(req.On).Publish(a.Log)
-	a.WakeUp()
-	return change, nil
+	return a.svc.Tasks.SwitchService(req)
 }
-
-var onOff = map[bool]string{true: "on", false: "off"}

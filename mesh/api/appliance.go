@@ -208,9 +208,9 @@ func namedByID(id, given string) bool {
 	return len(given) >= shortIDLength && strings.HasPrefix(id, strings.ToUpper(given))
 }
 
-// otherPeer is like findPeer but rejects this appliance.
-func (a *API) otherPeer(tx *state.Tx, given string) (state.Peer, error) {
-	p, err := a.findPeer(tx, given)
+// otherPeer is like resolvePeer but rejects this appliance.
+func (a *API) otherPeer(given string) (state.Peer, error) {
+	p, err := a.resolvePeer(given)
 	if err == nil && p.ID == a.Me {
 		return p, fail.SelfTarget(a.Name())
 	}

@@ -3,17 +3,13 @@ package api
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/certs"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
-	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
@@ -60,7 +56,7 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 		}
 		for _, g := range u.Grants {
 			if g.Pool == v.UUID {
-				shown.ReceivesFrom = append(shown.ReceivesFrom, a.grant(g, pools.UsedBy(replicas, g.Peer.String())))
+				shown.ReceivesFrom = append(shown.ReceivesFrom, a.svc.Storage.Grant(g, pools.UsedBy(replicas, g.Peer.String())))
 			}
 		}
 		list = append(list, shown)
@@ -138,90 +134,9 @@ func worstLag(tasks []control.Task) (worst *float64) {
 // a lost pool.
 func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.PoolAdoption, error) {
 	a.Engine.Pools.Decide()
-	v, err := a.findPool(ctx, req.Pool)
+	pool, err := a.findPool(ctx, req.Pool)
 	if err != nil {
 		return control.PoolAdoption{}, err
 	}
-	disk, found := a.Engine.Pools.Instead(v)
-	done := control.PoolAdoption{
-		Pool: control.Pool{Appliance: a.Name(), Self: true, Name: v.Name, Path: disk.Path, UUID: disk.UUID.String()},
-	}
-	if !found || v.State == control.PoolReadOnly {
-		return done, &pools.Error{View: v}
-	}
-	if v.State == control.PoolOpen {
-		done.Unchanged = true
-		return done, nil
-	}
-	if !req.DryRun {
-		if err := a.Engine.Pools.TakeOver(pools.Place{Name: v.Name, Path: disk.Path}); err != nil {
-			return done, &pools.Error{View: v.Failed(err.Error())}
-		}
-	}
-	plan := &control.Plan{
-		Would: fmt.Sprintf("use the disk at %s as pool %s", disk.Path, v.Name),
-		Facts: []control.Fact{{Name: "disk", Text: a.describeDisk(disk)}},
-	}
-	if v.UUID != disk.UUID {
-		plan.Facts = append(plan.Facts, control.Fact{
-			Name: "instead of", Text: fmt.Sprintf("%s, which would no longer be pool %s", v.UUID, v.Name),
-		})
-	}
-	err = a.svc.Change(req.DryRun, func(tx *state.Tx) error {
-		moved, err := a.rebindPool(tx, v.Name, disk.UUID)
-		plan.Facts = append(plan.Facts, moved...)
-		return err
-	})
-	if err != nil {
-		return done, err
-	}
-	if req.DryRun {
-		done.Plan = plan
-		return done, nil
-	}
-	event.PoolAdopted(v.Name, disk.UUID).Publish(a.Log)
-	a.Engine.Pools.Scan(ctx)
-	return done, nil
-}
-
-func (a *API) describeDisk(disk btrfs.Mount) string {
-	owner, err := certs.ParseID(disk.Owner)
-	switch {
-	case err == nil && owner != a.Me:
-		return disk.UUID.String() + ", last used by the appliance " + owner.Short() + ", which must stop using it; its data is kept"
-	case disk.Used:
-		return disk.UUID.String() + ", which contains btrmesh data; the data is kept"
-	}
-	return disk.UUID.String() + ", which contains no btrmesh data"
-}
-
-// rebindPool points the tasks and grants of the named pool at file system id. It returns a
-// description of each one that changed.
-func (a *API) rebindPool(tx *state.Tx, name string, id btrfs.UUID) (moved []control.Fact, err error) {
-	tasks, err := tx.Tasks()
-	for _, t := range tasks {
-		if t.PoolName == name && t.Pool != id {
-			t.Pool = id
-			err = errors.Join(err, tx.PutTask(t))
-			moved = append(moved, control.Fact{
-				Name: "task",
-				Text: shell.Command(
-					"%s would send from it; to restore %s from %s, run: sudo btrmesh task restore %s --as %s",
-					t.Name, t.Share, a.Peers.NameOf(t.Target), t.Name, t.Share),
-			})
-		}
-	}
-	grants, grantsErr := tx.Grants()
-	err = errors.Join(err, grantsErr)
-	for _, g := range grants {
-		if g.PoolName == name && g.Pool != id {
-			err = errors.Join(err, tx.DeleteGrant(g.Peer, g.Pool))
-			g.Pool = id
-			err = errors.Join(err, tx.PutGrant(g))
-			moved = append(moved, control.Fact{
-				Name: "grant", Text: a.Peers.NameOf(g.Peer) + " keeps its access and will send all data again",
-			})
-		}
-	}
-	return moved, err
+	return a.svc.Storage.Adopt(ctx, pool, req.Dry)
 }

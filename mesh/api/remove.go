@@ -2,102 +2,29 @@ package api
 
 import (
 	"context"
-	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
-	"btrmesh/mesh/internal/event"
-	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/runs"
-	"btrmesh/state"
+	"btrmesh/mesh/internal/roster"
 )
 
 // RemoveAppliance permanently removes a member, which may be this appliance, from the mesh.
-func (a *API) RemoveAppliance(_ context.Context, req control.RemoveAppliance) (change control.MemberChange, err error) {
+func (a *API) RemoveAppliance(_ context.Context, req control.RemoveAppliance) (control.MemberChange, error) {
 	p, err := a.resolvePeer(req.Appliance)
 	if err != nil {
-		return change, err
+		return control.MemberChange{}, err
 	}
-	now := a.Members.Snapshot()
-	if !now.Has(p.ID) {
-		return change, control.Errorf(control.CodePeerRemoved, "%s is not a member of a mesh.", p.Name)
-	}
-	gone, stay := []certs.ID{p.ID}, now.AdmittedBy(p.ID)
-	change = control.MemberChange{Appliance: p.Name, ID: p.ID.String(), Self: p.ID == a.Me, Decided: a.HeldAgainst(p.Name)}
-	for _, name := range req.Also {
-		i := slices.IndexFunc(stay, func(m certs.Member) bool { return m.Name == name || m.ID.String() == name })
-		if i < 0 {
-			return change, fail.NotAdmitted(name, p.Name, NamesOf(now.AdmittedBy(p.ID)))
-		}
-		if stay[i].ID == a.Me {
-			return change, control.Usage("%s cannot remove itself together with another appliance.", a.Name())
-		}
-		gone, change.Also = append(gone, stay[i].ID), append(change.Also, stay[i].Name)
-		stay = slices.Delete(stay, i, i+1)
-	}
-	slices.Sort(change.Also)
-	change.Stay = NamesOf(stay)
-	change.Plan = req.Would("remove %s from the mesh", p.Name)
-	if req.DryRun {
-		change.Plan.Removal, err = a.removalPreview(gone, change)
-		return change, err
-	}
-	change.StoppedRuns = int64(len(seq.Filter(a.Runs.All(), func(r *runs.Run) bool {
-		return slices.Contains(gone, r.Record().Peer)
-	})))
-	event.ApplianceRemoved(p.Name, p.ID.Short(), req.Lost, change.Also).Publish(a.Log)
-	return change, a.Members.Remove(req.Lost, gone...)
+	return a.svc.Roster.Remove(p, req)
 }
 
 // HeldAgainst returns the issuers of the removals of the named appliance that await the operator's
 // decision.
 func (a *API) HeldAgainst(name string) []string {
-	var list []string
-	for _, h := range a.HeldRemovals() {
-		if slices.Contains(h.Subjects, name) {
-			list = append(list, h.By)
-		}
-	}
-	return list
+	return a.svc.Roster.HeldAgainst(name)
 }
 
 // NamesOf returns the sorted names of the members in list.
-func NamesOf(list []certs.Member) []string {
-	var names []string
-	for _, m := range list {
-		names = append(names, m.Name)
-	}
-	slices.Sort(names)
-	return names
-}
-
-func (a *API) removalPreview(gone []certs.ID, change control.MemberChange) (*control.RemovalPreview, error) {
-	p := &control.RemovalPreview{
-		Appliance: change.Appliance, ID: change.ID, Self: change.Self, Admitted: change.Stay, Also: change.Also,
-		Held: change.Decided,
-	}
-	now := a.Members.Snapshot()
-	for id, m := range now.Members {
-		if !slices.Contains(gone, id) {
-			p.Members = append(p.Members, m.Name)
-		}
-	}
-	slices.Sort(p.Members)
-	u, err := state.Read(a.Store, env.ReadUsage)
-	for _, t := range u.Tasks {
-		if slices.Contains(gone, t.Target) {
-			p.Tasks = append(p.Tasks, t.Name)
-		}
-	}
-	for _, r := range u.Replicas {
-		if slices.Contains(gone, r.Source) {
-			p.Replicas = append(p.Replicas, r.Share+"@"+now.Name(r.Source))
-		}
-	}
-	return p, err
-}
+func NamesOf(list []certs.Member) []string { return roster.NamesOf(list) }
 
 // KeepAppliance keeps a peer as a member locally, even if other members remove it. If req names
 // this appliance, it marks this machine as the rightful owner of a duplicated key.
@@ -110,21 +37,5 @@ func (a *API) KeepAppliance(_ context.Context, req control.KeepAppliance) (contr
 		}
 		p.Name, p.ID = gone.Name, id
 	}
-	change := control.MemberChange{Appliance: p.Name, ID: p.ID.String(), Self: p.ID == a.Me, Decided: a.HeldAgainst(p.Name)}
-	if change.Self {
-		_, change.Duplicate = a.Members.Duplicate()
-		change.Unchanged = !change.Duplicate
-		change.Plan = req.Would("confirm this machine as the real %s", p.Name)
-		if req.DryRun || change.Unchanged {
-			return change, nil
-		}
-		return change, a.Members.SettleDuplicate()
-	}
-	change.Unchanged = a.Members.Snapshot().Keeps(p.ID)
-	change.Plan = req.Would("keep %s as a member on this appliance", p.Name)
-	if req.DryRun {
-		return change, nil
-	}
-	event.ApplianceKept(p.Name, p.ID.Short()).Publish(a.Log)
-	return change, a.Members.Keep(p.ID)
+	return a.svc.Roster.Keep(p, req.Dry)
 }

@@ -22,6 +22,7 @@ import (
 type Env struct {
 	Me            certs.ID
 	Name          func() string
+	SetName       func(string)
 	Build         string // version of the program
 	Started       time.Time
 	StreamVersion uint32 // newest send stream of this kernel
@@ -70,14 +71,14 @@ func (u Usage) UsesPool(id btrfs.UUID) bool {
 
 // Change runs fn in a write transaction, which is rolled back if dry is set.
 func (e *Env) Change(dry bool, fn func(*state.Tx) error) error {
-	givenUp := errors.New("dry run")
+	rollBack := errors.New("dry run")
 	err := e.Store.Update(func(tx *state.Tx) error {
 		if err := fn(tx); err != nil || !dry {
 			return err
 		}
-		return givenUp
+		return rollBack
 	})
-	if errors.Is(err, givenUp) {
+	if errors.Is(err, rollBack) {
 		return nil
 	}
 	return err

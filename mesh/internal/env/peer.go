@@ -98,3 +98,12 @@ func (e *Env) poolFor(ctx context.Context, v pools.View, peer certs.ID, grants [
 	}
 	return info
 }
+
+// Ping measures the round-trip time to a peer. Its errors are those of AskPeer.
+func (e *Env) Ping(ctx context.Context, p state.Peer) (pong stream.Pong, err error) {
+	err = e.AskPeer(ctx, p, func(ctx context.Context) (err error) {
+		pong, err = e.Net.Ping(ctx, p.ID)
+		return err
+	})
+	return pong, err
+}

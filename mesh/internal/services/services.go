@@ -4,11 +4,14 @@ package services
 import (
 	"context"
 
+	"btrmesh/mesh/internal/doctor"
 	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/recovery"
+	"btrmesh/mesh/internal/roster"
+	"btrmesh/mesh/internal/storage"
 	"btrmesh/mesh/internal/target"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/verify"
@@ -27,6 +30,9 @@ type Set struct {
 	Tasks      *tasks.Service
 	Verify     *verify.Service
 	Recovery   *recovery.Service
+	Doctor     *doctor.Service
+	Roster     *roster.Service
+	Storage    *storage.Service
 }
 
 // Sender is what the services need of the sending side.
@@ -43,5 +49,8 @@ func New(e *env.Env, sender Sender, c monitor.Config) *Set {
 	s.Tasks = &tasks.Service{Env: e, Inventory: s.Inventory, View: s.View, Preview: sender.Preview, MayTakeBack: sender.MayTakeBack}
 	s.Verify = &verify.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations}
 	s.Recovery = &recovery.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations, Tasks: s.Tasks, Expected: new(target.Expected)}
+	s.Doctor = &doctor.Service{Env: e, View: s.View}
+	s.Roster = &roster.Service{Env: e, View: s.View}
+	s.Storage = &storage.Service{Env: e, Inventory: s.Inventory}
 	return s
 }

@@ -1,4 +1,4 @@
-package api
+package doctor
 
 import (
 	"os"
@@ -21,8 +21,8 @@ func TestDoctor_ImpossibleCheckIsNotAPass(t *testing.T) {
 		"adjtimex denied": clockConditions(0, syscall.EPERM),
 		"sysctl missing":  bufferConditions(t.TempDir()),
 		"sysctl garbled":  bufferConditions(garbled),
-		"peer offline":    new(API).probeTransfer(t.Context(), offline),
-		"version unknown": versionConditions(new(API), t.Context(), offline),
+		"peer offline":    new(Service).probeTransfer(t.Context(), offline),
+		"version unknown": versionConditions(new(Service), t.Context(), offline),
 	} {
 		if len(found) == 0 || found[0].Level != control.Degraded || !strings.HasPrefix(found[0].Text, "cannot check") {
 			t.Errorf("%s: got %+v, want a warning that the check was not made", name, found)
@@ -39,7 +39,7 @@ func TestClockConditions_FollowKernelState(t *testing.T) {
 }
 
 func TestUnit_AllowsClockCheck(t *testing.T) {
-	unit, err := os.ReadFile("../../cmd/btrmesh/assets/btrmesh.service")
+	unit, err := os.ReadFile("../../../cmd/btrmesh/assets/btrmesh.service")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package api
+package doctor
 
 import (
 	"strings"
