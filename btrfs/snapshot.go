@@ -114,7 +114,7 @@ func (p *Pool) Snapshot(ctx context.Context, share Share, task string, at time.T
 		return Snapshot{}, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	s, err = takeSnapshot(dir, holds, src, share.UUID, at)
+	s, err = takeSnapshot(dir, holds, src, share, at)
 	if err == nil {
 		s.Tasks = []string{task}
 	}
@@ -123,9 +123,18 @@ func (p *Pool) Snapshot(ctx context.Context, share Share, task string, at time.T
 
 // takeSnapshot creates a snapshot under the first unused candidate name. It creates the hold first
 // for crash safety; see sendPath.
-func takeSnapshot(dir, holds, src *os.File, share UUID, at time.Time) (Snapshot, error) {
+func takeSnapshot(dir, holds, src *os.File, share Share, at time.Time) (Snapshot, error) {
+	// The whole-second name may belong to a snapshot that only a target still has. A snapshot of
+	// a replica keeps the name of the original.
+	crowded, err := hasNameInSecond(at, dir, holds)
+	if err != nil {
+		return Snapshot{}, err
+	}
 	for name, when := range SnapshotNames(at) {
-		err := addHold(holds, share, name)
+		if (crowded || share.Received) && when.Before(at.Truncate(time.Millisecond)) {
+			continue
+		}
+		err := addHold(holds, share.UUID, name)
 		if err == nil {
 			if err = CreateSnapshot(dir, name, src, true); err != nil {
 				err = errors.Join(err, unix.Unlinkat(int(holds.Fd()), name, 0))
@@ -144,6 +153,21 @@ func takeSnapshot(dir, holds, src *os.File, share UUID, at time.Time) (Snapshot,
 		return snapshotOf(info, name, when), nil
 	}
 	return Snapshot{}, fmt.Errorf("no free name in %s for %s: %w", dir.Name(), at.UTC().Format(millisLayout), unix.EEXIST)
+}
+
+// hasNameInSecond reports whether any of dirs has an entry named after the same second as t.
+func hasNameInSecond(t time.Time, dirs ...*os.File) (bool, error) {
+	second := strings.TrimSuffix(t.UTC().Format(secondsLayout), "Z")
+	for _, dir := range dirs {
+		names, err := dir.Readdirnames(0)
+		if err != nil {
+			return false, err
+		}
+		if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, second) }) {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // clearReceivedUUID clears the received UUID of a share that was received and later made writable,

@@ -54,9 +54,9 @@ func (r *replica) after(now time.Time) time.Time {
 	return now
 }
 
-// dirName formats taken with the lowest precision that gives an unused name.
+// dirName returns the source's name for a snapshot, with more digits if that name is in use.
 func (r *replica) dirName(taken time.Time) string {
-	name := taken.Format("20060102T150405Z")
+	name := btrfs.SnapshotName(taken)
 	for _, digits := range []string{".000", ".000000", ".000000000"} {
 		if !slices.ContainsFunc(r.snapshots, func(s receive.Received) bool { return s.Dir == name }) {
 			break

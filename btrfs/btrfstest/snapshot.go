@@ -20,7 +20,7 @@ func (f *Fake) Snapshot(ctx context.Context, share btrfs.Share, task string, at 
 		if err != nil {
 			return btrfs.Snapshot{}, err
 		}
-		name, at := f.snapshotName(v.uuid, at.UTC())
+		name, at := f.snapshotName(share, task, at.UTC())
 		copied := f.add(&volume{parent: v.uuid, readOnly: true, files: maps.Clone(v.files)})
 		if share.Received {
 			copied.received = v.origin()
@@ -43,15 +43,20 @@ func cloneSnapshot(s *btrfs.Snapshot) btrfs.Snapshot {
 	return c
 }
 
-// snapshotName returns the name and time of a new snapshot. It uses whole seconds, or the next
-// unused millisecond if that name is taken.
-func (f *Fake) snapshotName(share btrfs.UUID, at time.Time) (string, time.Time) {
+// snapshotName returns the name and time of a new snapshot. It uses whole seconds for the first
+// snapshot of a share in that second, and otherwise the next unused millisecond.
+func (f *Fake) snapshotName(share btrfs.Share, task string, at time.Time) (string, time.Time) {
 	when := at.Truncate(time.Second)
-	name := when.Format("20060102T150405Z")
-	for milli := at.Truncate(time.Millisecond); f.hasSnapshot(share, name); milli = milli.Add(time.Millisecond) {
-		when, name = milli, milli.Format("20060102T150405.000Z")
+	crowded := slices.ContainsFunc(f.sources, func(s *btrfs.Snapshot) bool {
+		return (s.ShareUUID == share.UUID || s.HeldBy(task)) && s.Time.Truncate(time.Second).Equal(when)
+	})
+	if crowded || share.Received {
+		when = at.Truncate(time.Millisecond)
 	}
-	return name, when
+	for f.hasSnapshot(share.UUID, btrfs.SnapshotName(when)) {
+		when = when.Add(time.Millisecond)
+	}
+	return btrfs.SnapshotName(when), when
 }
 
 func (f *Fake) hasSnapshot(share btrfs.UUID, name string) bool {

@@ -59,6 +59,7 @@ func Suite(t *testing.T, open func(t *testing.T) Volumes) {
 		{"share lookup requires the exact name", shareIsFound},
 		{"snapshots are listed by time with their holders", snapshotsAreListed},
 		{"snapshot deletion is idempotent and spares others", snapshotIsDeleted},
+		{"a name denotes one snapshot on both sides", namesAreNotReused},
 		{"releasing the last hold deletes a snapshot", snapshotIsHeldByAll},
 		{"holding a missing snapshot fails", holdMissingSnapshot},
 		{"a share is unchanged until something is written", generationTracksChanges},

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -236,4 +237,28 @@ func cancelledCalls(b *fixture) {
 	_, err = b.from.Shares(ctx)
 	b.wantError("shares", err, reason)
 	b.find("photos", 0)
+}
+
+// namesAreNotReused takes several snapshots within one second and keeps only the newest.
+// Restores select snapshots by name, so a reused name would return the wrong data.
+func namesAreNotReused(b *fixture) {
+	share := b.share("photos")
+	newest := b.snapshot(share, suiteTask)
+	used := map[string]bool{newest.Name: true}
+	for range 3 {
+		next, err := b.from.Snapshot(b.Context(), share, suiteTask, newest.Time.Add(100*time.Millisecond))
+		b.noError("take snapshot", err)
+		b.noError("delete snapshot", b.from.ReleaseSnapshot(b.Context(), newest, suiteTask))
+		if used[next.Name] {
+			b.Errorf("the name %s was used twice", next.Name)
+		}
+		newest, used[next.Name] = next, true
+	}
+	got, err := b.to.Receive(b.Context(), b.spec(share, newest, btrfs.UUID{}), bytes.NewReader(b.stream(newest.UUID, btrfs.UUID{})))
+	b.noError("receive", err)
+	relayed, err := b.to.Snapshot(b.Context(), btrfs.Share{ID: got.ID, UUID: got.UUID, Received: true}, suiteTask, got.Taken)
+	b.noError("take a snapshot of the replica", err)
+	if got.Dir != newest.Name || relayed.Name != newest.Name {
+		b.Errorf("%s was received as %s and relayed as %s", newest.Name, got.Dir, relayed.Name)
+	}
 }

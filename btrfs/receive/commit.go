@@ -106,10 +106,14 @@ func (r *run) publish(at place) (Received, error) {
 	return readReceived(share, name), nil
 }
 
-// rename moves the staging directory into share under the first unused timestamp name.
+// rename moves the staging directory into share under the name that the snapshot has on the
+// source, or the next unused one.
 func (r *run) rename(share *os.File) (string, error) {
 	var err error
-	for name := range btrfs.SnapshotNames(r.spec.Taken) {
+	for name, when := range btrfs.SnapshotNames(r.spec.Taken) {
+		if when.Before(r.spec.Taken.Truncate(time.Millisecond)) {
+			continue
+		}
 		err = unix.Renameat2(int(r.incoming.Fd()), r.name, int(share.Fd()), name, unix.RENAME_NOREPLACE)
 		if err == nil {
 			return name, nil
