@@ -258,3 +258,23 @@ func TestWait_ShowsTheFailureOfTheOtherSide(t *testing.T) {
 func onlyPending(warnings []control.Condition) bool {
 	return !slices.ContainsFunc(warnings, func(c control.Condition) bool { return c.Code != "share.pending" })
 }
+
+func TestProtection_ResentReplicaIsUnverifiedAndLogged(t *testing.T) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
+		verified := func() bool { return !b.overview().Receive[0].VerifiedAt.IsZero() }
+		b.verify(control.VerifyReplica{Deep: true})
+		a.trigger(task, false)
+		time.Sleep(5 * time.Second)
+		if !verified() {
+			f.t.Error("an unchanged run cleared the verification")
+		}
+		b.eraseReplicas()
+		time.Sleep(time.Minute)
+		if verified() {
+			f.t.Error("the new copy is shown as verified")
+		}
+		if events := a.eventTypes(control.EventsRequest{}); !slices.Contains(events, "replica.missing") {
+			f.t.Errorf("events = %q, want replica.missing among them", events)
+		}
+	})
+}

@@ -104,9 +104,8 @@ func TestRestoreTask_StopsWhenRequesterRestarts(t *testing.T) {
 	})
 }
 
-// When two snapshots are taken in the same second, the source names them differently from a target that
-// has only one of them.
-func TestRestoreTask_SnapshotNameDiffersOnTarget(t *testing.T) {
+// The target has only the later of two snapshots that were taken in the same second.
+func TestRestoreTask_TwoSnapshotsInOneSecond(t *testing.T) {
 	withUncheckedCluster(t, 3, func(f *cluster) { // b does not have the restored snapshot
 		t := f.t
 		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]

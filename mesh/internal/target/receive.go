@@ -172,7 +172,10 @@ func (r *receiving) confirm(ctx context.Context) error {
 		known, _, err = tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
 		return err
 	})
-	if o := r.offer; err == nil && (known.EverySeconds != o.Every || known.VerifyEverySeconds != o.VerifySeconds || known.Called != o.Called || known.Keep != o.Keep) {
+	o := r.offer
+	settingsChanged := known.EverySeconds != o.Every || known.VerifyEverySeconds != o.VerifySeconds ||
+		known.Called != o.Called || known.Keep != o.Keep
+	if err == nil && settingsChanged {
 		err = r.svc.Store.Update(func(tx *state.Tx) error { return r.index(tx, newest, now) })
 	}
 	if err != nil {
@@ -309,8 +312,8 @@ func (r *receiving) receive(ctx context.Context) error {
 // atEnd is an empty reader that calls the function when it is read.
 type atEnd func()
 
-func (say atEnd) Read([]byte) (int, error) {
-	say()
+func (f atEnd) Read([]byte) (int, error) {
+	f()
 	return 0, io.EOF
 }
 
@@ -328,6 +331,10 @@ func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) e
 	})
 	if damaged {
 		known.DamagedUntil = got.Received
+	}
+	isNew := !got.Received.Equal(known.LastReceived)
+	if isNew && got.Parent.IsZero() { // a full copy shares no data with the one that was verified
+		known.VerifiedAt = time.Time{}
 	}
 	return tx.PutReplica(state.Replica{
 		Source: r.in.Peer(), Share: r.offer.Share, Pool: r.pool.UUID, PoolName: r.pool.Name, Task: r.offer.Task,
