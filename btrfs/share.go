@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Share is a subvolume under a pool's path that can be replicated.
+// Share is a subvolume that can be replicated. It is under the pool's path unless Elsewhere is set.
 type Share struct {
 	Name       string // relative to the pool's path ("home/ann") or, if Elsewhere, to the top level ("@home")
 	Path       string // path at which the share is accessible; empty if not mounted

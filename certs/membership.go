@@ -39,7 +39,7 @@ type Member struct {
 // Removal describes why a key lost its membership.
 type Removal struct {
 	Name   string    // from the latest description, or else from the admission
-	By     []ID      // issuers of the revocations, earliest first; the sponsors if Fallen
+	By     []ID      // who revoked the key, earliest first; if Fallen is set, the removed members who had admitted it
 	Reason Reason    // from the earliest revocation; 0 if there is none
 	At     time.Time // time of the earliest revocation by its issuer's clock; zero if there is none
 	Fallen bool      // the key is not revoked, but all of its sponsors were removed

@@ -128,7 +128,8 @@ func TestRetention_LoweringUnblocksFullTarget(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		before := len(b.committed(a, "photos"))
-		b.fake.Resize(uint64(before) << 20) // the first was small
+		// Leave no room for another snapshot. Each uses 1 MiB, except the almost empty first one.
+		b.fake.Resize(uint64(before) << 20)
 		a.write("photos", map[string]string{"big": blob(9, 1<<20)})
 		time.Sleep(2 * time.Minute)
 		a.wantFailure(task, control.CodeNoSpace, "the reserve is 5%")

@@ -44,7 +44,7 @@ type Duplicate struct {
 	Instance [16]byte  `cbor:"1,keyasint,omitzero"` // identifies its daemon process
 	Address  string    `cbor:"2,keyasint,omitzero"`
 	Heard    time.Time `cbor:"3,keyasint,omitzero"`
-	Settled  bool      `cbor:"4,keyasint,omitzero"` // the operator confirmed this machine as the original
+	Settled  bool      `cbor:"4,keyasint,omitzero"` // the operator confirmed that the local machine is the original, not the clone
 }
 
 // Open reports whether the operator still has to choose the original machine.

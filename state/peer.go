@@ -20,7 +20,7 @@ type Peer struct {
 	LimitBytes int64  `cbor:"11,keyasint,omitzero"` // total wire bytes per second to the peer; 0 for no limit
 }
 
-// Peer returns the peer id and whether it exists.
+// Peer returns the peer with the given ID and reports whether it exists.
 func (tx *Tx) Peer(id certs.ID) (Peer, bool, error) { return get[Peer](tx, keyOf(kindPeer, id[:])) }
 
 // PutPeer adds or replaces a peer. ID must be set.

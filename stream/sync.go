@@ -96,7 +96,7 @@ func (e *Endpoint) leadSync(ctx context.Context, peer certs.ID, w *frameStream) 
 	return e.c.Records.Merge(ctx, peer, raw)
 }
 
-// serveRecords answers one exchange.
+// serveRecords merges the membership records that a peer sends and replies with the local ones.
 func (e *Endpoint) serveRecords(ctx context.Context, l *link, w *frameStream) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()

@@ -83,7 +83,7 @@ func TestProtection_NestedSubvolume(t *testing.T) {
 	mustRun(t, "btrfs", "subvolume", "create", share+"/raw")
 	wantShares("incomplete", a, b)
 	out := a.must("task", "handover", "photos-nas-b")
-	if strings.Contains(out, "has all of") || !strings.Contains(out, "omits") {
+	if strings.Contains(out, "has a complete copy") || !strings.Contains(out, "omits") {
 		t.Errorf("the handover printed:\n%s", out)
 	}
 	mustRun(t, "mv", share, share+"-renamed")

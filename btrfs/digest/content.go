@@ -104,8 +104,8 @@ const selinuxLabel = "security.selinux"
 
 const maxXattrSize = 64 << 10 // kernel limit in bytes, for one value and for the list of names
 
-// sumAttributes hashes an entry's extended attributes, including ACLs and capabilities. It does not
-// follow symlinks.
+// sumAttributes hashes an entry's extended attributes, including ACLs and capabilities. It skips
+// the SELinux label and does not follow symlinks.
 func sumAttributes(dir *os.File, name string) (uint64, error) {
 	at := "/proc/self/fd/" + strconv.Itoa(int(dir.Fd())) + "/" + name
 	names, err := readAttribute(func(b []byte) (int, error) { return unix.Llistxattr(at, b) })

@@ -281,7 +281,7 @@ var commandDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh replica promote photos@nas-a"},
 	},
 	"replica reverse": {
-		summary:  "Fail back: replicate a promoted share to its old source",
+		summary:  "Replicate a promoted share to its old source",
 		details:  "The old share is not changed. The data arrives next to it as a replica.",
 		examples: []string{"sudo btrmesh replica reverse photos@nas-a --every 5m"},
 	},

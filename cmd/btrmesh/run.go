@@ -147,7 +147,7 @@ func runTaskHandOver(s *session) error {
 			return err
 		}
 	}
-	summary := fmt.Sprintf("✓ %s has all of %s, which is read-only here now. %s is disabled.", t.Target, t.Share, t.Name)
+	summary := fmt.Sprintf("✓ %s has a complete copy of %s. The share is now read-only here, and task %s is disabled.", t.Target, t.Share, t.Name)
 	if warnings := change.Value.Warnings; len(warnings) > 0 {
 		summary = fmt.Sprintf("%s is read-only here now, and %s is disabled. Warning: %s.", t.Share, t.Name,
 			strings.Join(warnings, "; "))
@@ -168,5 +168,5 @@ func runTaskRestore(s *session) error {
 	if err != nil || s.json {
 		return err
 	}
-	return s.say("✓ %s is a writable copy of the share of %s. Replication is not affected.", req.As, req.Task)
+	return s.say("✓ restored %s as a writable share from a snapshot of task %s. Replication is not affected.", req.As, req.Task)
 }

@@ -49,7 +49,7 @@ func taskCommand() *cli.Command {
 			name: "run", args: task, run: runTaskRun,
 			flags: []cli.Flag{
 				flagWait.define("show progress until the run ends"),
-				flagFull.define("allow a full transfer if source and target have no common snapshot"),
+				flagFull.define("send the whole share again instead of the changes"),
 			},
 		},
 		leaf{name: "handover", args: task, dry: true, run: runTaskHandOver},
@@ -318,7 +318,7 @@ func runTaskConflicts(s *session) error {
 	var notes []string
 	since := " changed since " + c.Base + ", which both sides have."
 	if c.Count > 0 {
-		notes = append(notes, control.Count(c.Count, "file")+" of "+c.Share+since+" They stay in "+c.Path+".")
+		notes = append(notes, control.Count(c.Count, "file")+" of "+c.Share+since+" The changes remain in "+c.Path+".")
 	}
 	if more := c.Count - int64(len(c.Files)); more > 0 {
 		notes = append(notes, control.Count(more, "file")+" not shown.")

@@ -144,7 +144,7 @@ func readCount(flag, text string) (int64, error) {
 // readKeep validates a retention policy.
 func readKeep(flag, text string) (string, error) {
 	if _, err := plan.ParseKeep(text); err != nil {
-		return "", invalidValue(flag, text, "a number (24), or any of last=24,hourly=24,daily=7,weekly=4,monthly=12")
+		return "", invalidValue(flag, text, "a number of at least 1, or any of last=24,hourly=24,daily=7,weekly=4,monthly=12")
 	}
 	return text, nil
 }

@@ -47,7 +47,7 @@ type Report struct {
 
 // Pool is a pool of the reporting appliance.
 type Pool struct {
-	UUID     btrfs.UUID `json:"uuid,omitzero"` // zero if it was not mounted since the start
+	UUID     btrfs.UUID `json:"uuid,omitzero"` // zero if the pool has not been mounted since the daemon started
 	Name     string     `json:"name"`
 	Complete bool       `json:"complete,omitempty"` // all of its replicas were read
 }

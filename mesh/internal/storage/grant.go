@@ -37,7 +37,7 @@ func (svc *Service) Grant(g state.Grant, used uint64) control.Grant {
 // Allow grants an appliance write access to a local pool.
 func (svc *Service) Allow(pool pools.View, peer state.Peer, req control.AllowPool) (control.GrantChange, error) {
 	if req.QuotaBytes < 0 || req.MinKeepSeconds < 0 {
-		return control.GrantChange{}, control.Usage("quota and keep cannot be negative.")
+		return control.GrantChange{}, control.Usage("the quota and the minimum age cannot be negative.")
 	}
 	change := control.GrantChange{Pool: pool.Name}
 	err := svc.Change(req.DryRun, func(tx *state.Tx) error {

@@ -26,11 +26,13 @@ const maxNamed = 10
 // Verdict returns the headline for the assessed shares.
 func Verdict(shares []health.Protection) control.Verdict {
 	var names []string
+	namesakes := map[string]int{}
 	worst, problem := health.OK, "without an up-to-date copy"
 	for _, p := range shares {
 		if p.Status == health.Safe {
 			continue
 		}
+		namesakes[p.Name]++
 		names, worst = append(names, p.Name), max(worst, p.Severity)
 		if p.Status != health.Pending && p.Status != health.NoCopy && p.Status != health.Late {
 			problem = "at risk"
@@ -44,6 +46,11 @@ func Verdict(shares []health.Protection) control.Verdict {
 		count := len(names)
 		slices.Sort(names)
 		names = slices.Compact(names)
+		for i, name := range names {
+			if n := namesakes[name]; n > 1 {
+				names[i] = fmt.Sprintf("%s (%d of that name)", name, n)
+			}
+		}
 		if len(names) > maxNamed {
 			names = append(names[:maxNamed], "…")
 		}
