@@ -103,3 +103,21 @@ func TestJoin_RepeatedKeepsLimits(t *testing.T) {
 		}
 	})
 }
+
+// The old task is still active, because no run of it has been refused yet.
+func TestFailback_BeforeSourceNoticesPromotion(t *testing.T) {
+	withUncheckedCluster(t, 2, func(f *cluster) {
+		a, b := f.nodes[0], f.nodes[1]
+		pairNodes(a, b)
+		allow(f.t, a, control.AllowPool{Appliance: b.name})
+		small(a)
+		task := a.add("photos", b, daily)
+		time.Sleep(time.Second)
+		b.handOver(b.failOver("photos@nas-a").Name)
+		a.check(a.fake.RenameShare("photos", "photos.old"))
+		if resumed := a.failOver("photos@nas-b"); resumed.Name != task {
+			f.t.Errorf("the task after the failback is %s, want %s", resumed.Name, task)
+		}
+		b.wantReplicaOf(a, "photos")
+	})
+}

@@ -185,7 +185,7 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 	for _, t := range all {
 		there := t.Target == nt.Task.Target && t.TargetPool == nt.Task.TargetPool
 		switch {
-		case there && nt.Task.Name == "" && continues(nt.Task, nt.share, t):
+		case there && nt.Task.Name == "" && nt.continues(t):
 			nt.Task.Name, nt.Task.ReplicaName, nt.Task.Created, nt.Task.NextRun = t.Name, t.ReplicaName, t.Created, t.NextRun
 			nt.Task.RunRequested = time.Now().UTC()                          // do not wait for the old task's schedule
 			if lifecycle.PhaseOf(t) != task.Disabled && nt.isFailbackOf(t) { // a failback, so the history is that of the same share
@@ -263,13 +263,14 @@ func (nt *newTask) isFailbackOf(old state.Task) bool {
 	})
 }
 
-// continues reports whether a new task takes over an old one that has stopped,
+// continues reports whether the new task takes over an old one that has stopped,
 // because a copy of the old share has come back under the replica's name.
-func continues(added state.Task, share btrfs.Share, old state.Task) bool {
+func (nt *newTask) continues(old state.Task) bool {
 	phase := lifecycle.PhaseOf(old)
-	stopped := !phase.Runs() || phase == task.TargetPromoted
-	samePlace := old.Pool == added.Pool && old.Replica() == added.Share && lifecycle.KindOf(old) == lifecycle.Replicate
-	isCopy := old.ShareUUID != share.UUID && !share.MadeFrom.IsZero()
+	// After a quick failback, the old task may not have noticed the promotion yet.
+	stopped := !phase.Runs() || phase == task.TargetPromoted || nt.isFailbackOf(old)
+	samePlace := old.Pool == nt.Task.Pool && old.Replica() == nt.Task.Share && lifecycle.KindOf(old) == lifecycle.Replicate
+	isCopy := old.ShareUUID != nt.share.UUID && !nt.share.MadeFrom.IsZero()
 	return stopped && samePlace && isCopy
 }
 
