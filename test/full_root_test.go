@@ -114,7 +114,7 @@ func TestFullStateDisk_SourceWaitsForSpace(t *testing.T) {
 	second := a.fillUp("more") // use up the space freed by the reserve file
 	b.start()
 	a.eventually(2*patience, "the task reports the full disk", func() bool {
-		return strings.Contains(a.must("task", "list"), "until you free some space")
+		return strings.Contains(a.must("task", "list"), "until space is freed")
 	})
 	for range 3 {
 		a.refuses(control.ExitFailure, "until you free some space", "task", "run", "photos-nas-b", "--wait")

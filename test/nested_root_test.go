@@ -41,12 +41,12 @@ func TestNestedSubvolume_EmptyInReplicaAndReported(t *testing.T) {
 			t.Errorf("%v lacks the warning %q or its hint:\n%s", command, warning, out)
 		}
 	}
-	a.eventually(patience, "status --check finds nothing wrong", func() bool {
-		_, _, code := a.run("status", "--check")
-		return code == 0
-	})
+	if _, _, code := a.run("status", "--check"); code == 0 {
+		t.Error("status --check passes although the copy is incomplete")
+	}
 
 	a.must(strings.Fields(hint)[1:]...)
+	wantShares("safe safe", a)
 	if out := a.must("status"); strings.Contains(out, "nested") {
 		t.Errorf("status still warns after the subvolume got its own task:\n%s", out)
 	}
