@@ -182,9 +182,10 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	left.press("Run now")
 	left.waitForText("next in")
 
+	const switchedOff = `!!document.querySelector("button.switch[value=enable]")`
 	left.open("/send")
 	left.press("photos-nas-b on")
-	left.waitForText("disabled")
+	left.waitFor(switchedOff)
 	left.press("photos-nas-b off")
 	left.waitForText("next in")
 
@@ -192,7 +193,7 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	left.withoutScripts(true)
 	left.open("/send")
 	left.press("photos-nas-b on")
-	left.waitForText("disabled")
+	left.waitFor(switchedOff)
 	left.open("/tasks/new")
 	left.press("Add Replication Task")
 	left.waitForText("music@nas-a on nas-b")
