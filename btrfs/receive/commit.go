@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -25,13 +26,15 @@ import (
 //  5. Commit the transaction. Only then may success be reported. If this fails,
 //     the file system turns read-only and the snapshot stays visible until the
 //     next mount.
-func (r *run) commit(ctx context.Context) (Received, error) {
+//
+// before is the replica as it was when the run began.
+func (r *run) commit(ctx context.Context, before Replica) (Received, error) {
 	t := r.target
 	if err := t.lock(ctx); err != nil {
 		return Received{}, &interruptedError{err}
 	}
 	defer t.unlock()
-	replica, found, err := t.Find(ctx, r.spec.Source, r.spec.Share)
+	replica, found, err := r.findAgain(ctx, before)
 	if err != nil {
 		return Received{}, err
 	}
@@ -46,6 +49,31 @@ func (r *run) commit(ctx context.Context) (Received, error) {
 		return Received{}, err
 	}
 	return r.publish(at)
+}
+
+// findAgain returns before if no snapshot has been added to or removed from its directory,
+// and otherwise reads the replica again.
+func (r *run) findAgain(ctx context.Context, before Replica) (Replica, bool, error) {
+	if len(before.Snapshots) > 0 && r.target.hasSameEntries(before) {
+		return before, true, nil
+	}
+	return r.target.Find(ctx, r.spec.Source, r.spec.Share)
+}
+
+// hasSameEntries reports whether the replica's directory is readable and holds exactly the
+// listed snapshots.
+func (t *Target) hasSameEntries(replica Replica) bool {
+	dir, err := t.openPlace(replica.place)
+	if err != nil {
+		return false
+	}
+	defer release(dir)
+	names, err := subdirs(dir)
+	isGone := func(s Received) bool {
+		_, found := slices.BinarySearch(names, s.Dir)
+		return !found
+	}
+	return err == nil && len(names) == len(replica.Snapshots) && !slices.ContainsFunc(replica.Snapshots, isGone)
 }
 
 // saveSidecar writes the sidecar. It becomes durable with the next sync.

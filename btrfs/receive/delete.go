@@ -80,7 +80,7 @@ func isSnapshotName(name string) bool {
 func checkSuperseded(dir *os.File, snap Received, listed []Received) error {
 	if i := newest(listed); i >= 0 {
 		successor := readReceived(dir, listed[i].Dir)
-		if successor.Problem == "" && commitOrder(snap, successor) < 0 {
+		if successor.Problem == "" && commitOrder(&snap, &successor) < 0 {
 			return nil
 		}
 	}

@@ -88,6 +88,10 @@ func (r *run) replay(ctx context.Context, stream []byte) error {
 
 // ReceiveAround receives a stream and calls meanwhile between sealing and committing.
 func (t *Target) ReceiveAround(ctx context.Context, s Spec, stream []byte, meanwhile func()) (Received, error) {
+	replica, _, err := t.Find(ctx, s.Source, s.Share)
+	if err != nil {
+		return Received{}, err
+	}
 	r, err := t.stage(&s)
 	if err != nil {
 		return Received{}, err
@@ -103,7 +107,7 @@ func (t *Target) ReceiveAround(ctx context.Context, s Spec, stream []byte, meanw
 		}
 	}
 	meanwhile()
-	return r.commit(ctx)
+	return r.commit(ctx, replica)
 }
 
 func (r *run) move() error {

@@ -123,16 +123,20 @@ func (t *Target) relist(ctx context.Context, at place, v btrfs.Version, known ma
 	if err != nil {
 		return l, err
 	}
-	snapshots := make([]Received, 0, len(names))
+	found := make([]*Received, 0, len(names)) // pointers are much cheaper to sort
 	for _, name := range names {
 		if s := l.inspect(dir, name, known[name], stampOf); s != nil {
-			snapshots = append(snapshots, s.Received)
+			found = append(found, &s.Received)
 		}
 	}
-	if len(snapshots) == 0 {
+	if len(found) == 0 {
 		return l, nil
 	}
-	slices.SortFunc(snapshots, commitOrder)
+	slices.SortFunc(found, commitOrder)
+	snapshots := make([]Received, len(found))
+	for i, s := range found {
+		snapshots[i] = *s
+	}
 	l.replica = replicaOf(at, snapshots)
 	l.replica.Path = at.path(t.pool.Path())
 	mark, err := t.promotion(dir)

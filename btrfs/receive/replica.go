@@ -169,12 +169,12 @@ func readAll(dir *os.File) ([]Received, error) {
 			all = append(all, readReceived(dir, name))
 		}
 	}
-	slices.SortFunc(all, commitOrder)
+	slices.SortFunc(all, func(a, b Received) int { return commitOrder(&a, &b) })
 	return all, nil
 }
 
 // commitOrder sorts snapshots by the time of their commit, oldest first.
-func commitOrder(a, b Received) int {
+func commitOrder(a, b *Received) int {
 	return cmp.Or(a.Received.Compare(b.Received), strings.Compare(a.Dir, b.Dir))
 }
 

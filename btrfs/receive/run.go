@@ -100,7 +100,7 @@ func (r *run) execute(ctx context.Context, replica Replica, stream io.Reader) (R
 	if err != nil {
 		return Received{}, err
 	}
-	return r.commit(ctx)
+	return r.commit(ctx, replica)
 }
 
 // isResumable reports whether a run that failed with err should keep its checkpoint. It should

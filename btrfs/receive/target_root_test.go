@@ -288,3 +288,18 @@ func TestReplicas_UnreadableDirectory(t *testing.T) {
 		t.Errorf("Find with an unreadable directory: %v, want EXDEV", err)
 	}
 }
+
+func TestCommit_NoticesSnapshotsReplacedDuringRun(t *testing.T) {
+	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
+	first, slow, fast := s.snapshot(t), s.snapshot(t), s.snapshot(t)
+	s.receive(t, formatV1, first, btrfs.Snapshot{})
+	_, err := s.target.ReceiveAround(t.Context(), s.spec(slow, btrfs.Snapshot{}), s.send(t, formatV1, slow, btrfs.Snapshot{}), func() {
+		s.receive(t, formatV1, fast, btrfs.Snapshot{})
+		replica := s.replica(t)
+		must(t, s.target.Delete(t.Context(), replica, replica.Snapshots[0]))
+	})
+	must(t, err)
+	if all := s.replica(t).Snapshots; len(all) != 2 || all[1].Snapshot != slow.UUID {
+		t.Errorf("snapshots = %+v, want the slow run's last", all)
+	}
+}

@@ -82,7 +82,7 @@ func (r *receiving) ended() ([]wire.Ended, error) {
 
 // heldOf lists the intact snapshots, newest first. A modified snapshot cannot be a parent.
 func heldOf(snaps []receive.Received) []wire.Held {
-	var held []wire.Held
+	held := slices.Grow([]wire.Held(nil), min(len(snaps), wire.MaxHeld))
 	for _, s := range slices.Backward(snaps) {
 		if s.Modified || s.Problem != "" || len(held) == wire.MaxHeld {
 			continue

@@ -22,7 +22,7 @@ func KeptBy(replica receive.Replica, keep plan.Keep, base btrfs.UUID, now time.T
 	newest := replica.Snapshots[len(replica.Snapshots)-1]
 	archived := func(s receive.Received) bool { return lineage(s) != lineage(newest) && s.ShareUUID != newest.ShareUUID }
 
-	var current []plan.Snapshot
+	current := make([]plan.Snapshot, 0, len(replica.Snapshots))
 	for i, s := range runs.Received(replica) {
 		// Order by commit: transaction IDs start again when the source disk is replaced.
 		s.CTransID = uint64(i)
