@@ -101,10 +101,11 @@ type page struct {
 	from       string
 	maxEntries int
 	added      []string
+	end        string // if set, a name known to lie beyond the page
 }
 
 func (p *page) add(name string) {
-	if name < p.from {
+	if name < p.from || p.end != "" && name >= p.end {
 		return
 	}
 	p.added = append(p.added, name)
@@ -116,6 +117,7 @@ func (p *page) add(name string) {
 func (p *page) cut() {
 	slices.Sort(p.added)
 	if len(p.added) > p.maxEntries {
+		p.end = p.added[p.maxEntries]
 		clear(p.added[p.maxEntries:])
 		p.added = p.added[:p.maxEntries]
 	}
