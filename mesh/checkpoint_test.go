@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,7 +21,7 @@ import (
 // checkpoints adds resumable receives to an in-memory pool. It is safe for concurrent use.
 type checkpoints struct {
 	*btrfstest.Fake
-	most int64 // maximum checkpoint offset in bytes; 0 disables checkpoints
+	most atomic.Int64 // maximum checkpoint offset in bytes; 0 disables checkpoints
 
 	mu          sync.Mutex
 	begun       map[btrfs.UUID]streamPrefix // by snapshot
@@ -57,7 +58,7 @@ func (c *checkpoints) corrupt() {
 
 // Receive applies a stream. When resuming, it prepends the prefix saved at the checkpoint.
 func (c *checkpoints) Receive(ctx context.Context, s receive.Spec, r io.Reader) (receive.Received, error) {
-	if c.most == 0 {
+	if c.most.Load() == 0 {
 		return c.Fake.Receive(ctx, s, r)
 	}
 	var came bytes.Buffer
@@ -103,7 +104,7 @@ func (c *checkpoints) keep(s receive.Spec, stream []byte) {
 	rd := sendstream.NewReader(bytes.NewReader(stream), sendstream.Limits{})
 	at := sendstream.TrackFrom(sendstream.Position{})
 	var last sendstream.Position
-	for cmd := (sendstream.Command{}); rd.Next(&cmd) == nil && rd.Offset() <= c.most; {
+	for cmd := (sendstream.Command{}); rd.Next(&cmd) == nil && rd.Offset() <= c.most.Load(); {
 		at.Add(&cmd)
 		if here, ok := at.Position(); ok {
 			last = here
@@ -127,7 +128,7 @@ func withInterruptedFanout(t *testing.T, between func(to []*member), test func(a
 	withFanout(t, 2, 60, func(a *member) {
 		throttledShare(256 << 10)(a)
 		for _, m := range a.cluster.nodes {
-			m.volume.kept.most = 1 << 20
+			m.volume.kept.most.Store(1 << 20)
 		}
 		a.restart() // reopens the pool
 	}, func(_ *cluster, a *member, to []*member, tasks []string) {

@@ -24,7 +24,7 @@ func halfSentWith(t *testing.T, every int64, prepare func(b *member), test func(
 }
 
 // checkpointed makes b keep the data of interrupted receives.
-func checkpointed(b *member) { b.volume.kept.most = 1 << 20 }
+func checkpointed(b *member) { b.volume.kept.most.Store(1 << 20) }
 
 // allSent calls test when the first run is fully sent but only half applied.
 func allSent(t *testing.T, every int64, test func(f *cluster, a, b *member, task string)) {

@@ -31,7 +31,7 @@ func TestWindow_PausesAndResumesRun(t *testing.T) {
 		pairNodes(a, b)
 		a.newShare("photos", map[string]string{"one": blob(1, 1<<20), "two": blob(2, 1<<20)})
 		a.volume.slow(16 << 10)
-		b.volume.kept.most = 1 << 20
+		b.volume.kept.most.Store(1 << 20)
 		task := a.addWith(control.AddTask{
 			Share: "photos", To: b.name, Pool: "tank",
 			TaskSettings: control.TaskSettings{EverySeconds: 60, Window: "00:03-00:01"},

@@ -59,7 +59,7 @@ func (o *owners) begin() {
 	a.start()
 	a.usb.scratch = o.t.TempDir()
 	for _, m := range o.nodes {
-		m.volume.kept.most = 1 << 20
+		m.volume.kept.most.Store(1 << 20)
 	}
 	pairNodes(a, o.nodes[1])
 	pairNodes(a, o.nodes[2])

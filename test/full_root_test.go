@@ -109,7 +109,14 @@ func TestFullStateDisk_SourceWaitsForSpace(t *testing.T) {
 	fill(t, photos, "one", 1<<20)
 	b.kill(syscall.SIGKILL)
 	a.run("task", "run", "photos-nas-b", "--wait") // fails and schedules a retry
+	// A background write during the fill would free the reserve file, and the fill would take its space.
+	if err := a.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
 	first := a.fillUp("fill")
+	if err := a.cmd.Process.Signal(syscall.SIGCONT); err != nil {
+		t.Fatal(err)
+	}
 	a.must("task", "edit", "photos-nas-b", "--keep-source", "3")
 	second := a.fillUp("more") // use up the space freed by the reserve file
 	b.start()
@@ -117,7 +124,7 @@ func TestFullStateDisk_SourceWaitsForSpace(t *testing.T) {
 		return strings.Contains(a.must("task", "list"), "until space is freed")
 	})
 	for range 3 {
-		a.refuses(control.ExitFailure, "until you free some space", "task", "run", "photos-nas-b", "--wait")
+		a.refuses(control.ExitFailure, "until space is freed", "task", "run", "photos-nas-b", "--wait")
 	}
 	if tries := strings.Count(readText(t, a.log.Name()), "run not recorded"); tries > 1 {
 		t.Errorf("%d runs that could not be recorded", tries)
