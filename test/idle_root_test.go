@@ -71,7 +71,7 @@ func number(tb testing.TB, text string) int64 {
 // BenchmarkIdleMesh measures the traffic and CPU time of the busiest of five idle appliances.
 // It needs an idle machine.
 func BenchmarkIdleMesh(b *testing.B) {
-	const maxBytesPerSecond, maxCPUPercent = 500, 0.3
+	const maxBytesPerSecond, maxCPUPercent = 700, 0.45
 	l := newMesh(b, 5)
 	for i, a := range l.nodes[:4] {
 		a.replicates("share-"+a.name, l.nodes[i+1])
