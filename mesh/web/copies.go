@@ -88,6 +88,8 @@ func (r copyRow) Problem() string {
 // copyState selects the style of a cell.
 func copyState(c control.Copy) control.State {
 	switch {
+	case c.State == string(control.StatePromoted):
+		return control.StatePromoted
 	case c.State != control.CopyIntact:
 		return control.StateFailed
 	case c.Late:
