@@ -2,7 +2,9 @@ package stream
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"net"
 	"testing"
 	"time"
 
@@ -83,6 +85,23 @@ func TestRun_TCPOnlyFailsWithoutTCP(t *testing.T) {
 		no, ok := errors.AsType[*NoTCPError](err)
 		if !ok || no.Addr != b.addr || no.Why != "refused" || time.Since(begun) > time.Minute {
 			t.Errorf("%v after %v", err, time.Since(begun))
+		}
+	})
+}
+
+func TestRun_TCPOnlyDoesNotUseQUICWhileDialling(t *testing.T) {
+	onBothNets(t, 2, latency, func(t *testing.T, f *testNet) {
+		t.Helper()
+		a, b := f.nodes[0], f.nodes[1]
+		a.c.LanePolicy = overTCP
+		a.c.DialTCP = func(ctx context.Context, _ string) (net.Conn, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		b.receiveInto(new(bytes.Buffer))
+		_, err := a.sendAll(t.Context(), b, randomBytes(1<<20), wire.Begin{})
+		if _, ok := errors.AsType[*NoTCPError](err); !ok {
+			t.Errorf("got %v, want a NoTCPError", err)
 		}
 	})
 }

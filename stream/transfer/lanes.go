@@ -181,6 +181,9 @@ func (s *Source) adapt() {
 		return
 	}
 	kind, all := s.line()
+	if s.Wish == TCP && kind != TCP {
+		return // no connection is open yet
+	}
 	recent := all.since(s.baseline)
 	if recent.Packets < 0 || recent.Packets >= minSamplePackets {
 		firstSample := s.baseline.Packets == 0
