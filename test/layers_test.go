@@ -60,6 +60,7 @@ var layers = map[string][]string{
 	"certs":               {},
 	"internal/fail":       {"mesh/control"},
 	"mesh/internal/event": {"btrfs", "state"},
+	"internal/parse":      {},
 	"internal/shell":      {},
 	"btrfs":               {"btrfs/internal/memo", "btrfs/sendstream"},
 	"btrfs/internal/memo": {},
@@ -184,7 +185,7 @@ func TestLayers(t *testing.T) {
 			t.Errorf("package %s has no line in the layer table", p.name())
 			continue
 		}
-		allowed = append(allowed, "internal/shell") // any package may print a hint
+		allowed = append(allowed, "internal/shell", "internal/parse") // any package may print a hint or read a value
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/fail")
 		}

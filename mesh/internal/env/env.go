@@ -42,6 +42,8 @@ type Env struct {
 	Now    func() time.Time      // the wall clock, for times that users read
 	Zone   func() *time.Location // the time zone of task windows
 
+	InUse InUse
+
 	readers atomic.Uint64 // numbers the holds of HoldForReading
 }
 

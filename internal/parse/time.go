@@ -1,0 +1,118 @@
+package parse
+
+import (
+	"errors"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+var (
+	errClock  = errors.New("use a time of day such as 22:00 or 10pm")
+	errMoment = errors.New(`use a snapshot name or a time such as latest, 2026-12-22, "2026-12-22 14:00", yesterday or "3 days ago"`)
+
+	clockPattern = regexp.MustCompile(`^(\d{1,2})(?:[:.](\d\d)(?::00)?)? ?(?:([ap])\.?m\.?)?$`)
+)
+
+// Clock parses a time of day and returns the minutes since midnight. 24:00 is 0.
+func Clock(text string) (int, error) {
+	text = strings.NewReplacer("midnight", "0:00", "noon", "12:00").Replace(Normalize(text))
+	m := clockPattern.FindStringSubmatch(text)
+	if m == nil {
+		return 0, errClock
+	}
+	hour, _ := strconv.Atoi(m[1]) // the pattern admits only digits
+	minute, _ := strconv.Atoi("0" + m[2])
+	if half := m[3]; half != "" {
+		if hour < 1 || hour > 12 {
+			return 0, errClock
+		}
+		hour %= 12
+		if half == "p" {
+			hour += 12
+		}
+	}
+	if minute > 59 || hour*60+minute > 24*60 {
+		return 0, errClock
+	}
+	return hour%24*60 + minute, nil
+}
+
+// endOfTime is later than any snapshot, even one from a clock that was ahead.
+var endOfTime = time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)
+
+// Moment returns the last instant that text denotes in the time zone of now. The newest snapshot
+// that is not after that instant is the one meant. A date, "yesterday" and "3 days ago" denote a whole
+// day, and "14:00" a whole minute.
+func Moment(text string, now time.Time) (time.Time, error) {
+	text = Normalize(text)
+	if text == "latest" || text == "newest" || text == "now" {
+		return endOfTime, nil
+	}
+	if age, ok := strings.CutSuffix(text, " ago"); ok {
+		return ago(age, now)
+	}
+	for _, layout := range []string{"20060102T150405Z07:00", time.RFC3339, time.DateTime, "2006-01-02T15:04:05"} {
+		t, err := time.ParseInLocation(layout, strings.ToUpper(text), now.Location())
+		if err != nil {
+			continue
+		}
+		if t.Nanosecond() == 0 {
+			t = t.Add(time.Second - 1)
+		}
+		return t, nil
+	}
+	day, clock, ok := cutDay(text, now)
+	if ok && clock == "" {
+		return endOfDay(day), nil
+	}
+	minutes, err := Clock(clock)
+	if err != nil || IsBare(clock) {
+		return time.Time{}, errMoment
+	}
+	if strings.HasPrefix(clock, "24") {
+		return endOfDay(day), nil
+	}
+	return time.Date(day.Year(), day.Month(), day.Day(), 0, minutes, 0, 0, now.Location()).Add(time.Minute - 1), nil
+}
+
+var dayPattern = regexp.MustCompile(`^(today|yesterday|\d{4}-\d\d?-\d\d?)(?:$| at | |t)`)
+
+// cutDay removes a leading date from text. If there is none, it returns now, text and false.
+func cutDay(text string, now time.Time) (day time.Time, rest string, found bool) {
+	m := dayPattern.FindStringSubmatch(text)
+	if m == nil {
+		return now, text, false
+	}
+	rest = text[len(m[0]):]
+	switch m[1] {
+	case "today":
+		return now, rest, true
+	case "yesterday":
+		return now.AddDate(0, 0, -1), rest, true
+	}
+	noon, err := time.ParseInLocation("2006-1-2 15", m[1]+" 12", now.Location()) // some zones skip midnight
+	if err != nil {
+		return now, text, false
+	}
+	return noon, rest, true
+}
+
+func ago(age string, now time.Time) (time.Time, error) {
+	for _, article := range []string{"a ", "an "} {
+		age = strings.TrimPrefix(age, article)
+	}
+	d, err := Duration(age)
+	if err != nil || IsBare(age) {
+		return time.Time{}, errMoment
+	}
+	if unit := TimeUnit(strings.TrimLeft(age, "0123456789 ")); unit >= Day {
+		return endOfDay(now.AddDate(0, 0, -int(d/Day))), nil
+	}
+	return now.Add(-d), nil
+}
+
+func endOfDay(t time.Time) time.Time {
+	return time.Date(t.Year(), t.Month(), t.Day(), 23, 59, 59, int(time.Second-1), t.Location())
+}
