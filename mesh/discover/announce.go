@@ -74,7 +74,7 @@ func serve(p Presence, list []link, log *slog.Logger) (servers []*mdns.Server, e
 	}
 	for _, l := range list {
 		s, startErr := mdns.NewServer(&mdns.Config{
-			Zone:   zone,
+			Zone:   newMulticastZone(zone, l.iface, log),
 			Iface:  &l.iface,
 			Logger: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 		})

@@ -86,21 +86,31 @@ func rank(list []link) {
 }
 
 // defaultRouteAddrs returns the source addresses of the IPv4 and IPv6 default routes.
-// It connects UDP sockets to addresses reserved for documentation, which looks up the
-// route without sending anything.
+// It looks up the routes to addresses reserved for documentation.
 func defaultRouteAddrs() []netip.Addr {
 	var from []netip.Addr
 	for _, remote := range []string{"192.0.2.1", "2001:db8::1"} {
-		conn, err := net.DialUDP("udp", nil, &net.UDPAddr{IP: net.ParseIP(remote), Port: 9})
-		if err != nil {
-			continue // no route for this IP version
+		if source := SourceAddr(netip.MustParseAddr(remote)); source.IsValid() {
+			from = append(from, source)
 		}
-		if at, ok := conn.LocalAddr().(*net.UDPAddr); ok {
-			from = append(from, at.AddrPort().Addr().Unmap())
-		}
-		_ = conn.Close() // nothing was written
 	}
 	return from
+}
+
+// SourceAddr returns the local address from which this machine reaches remote, or the
+// zero Addr if there is no route. It connects a UDP socket, which sends nothing.
+func SourceAddr(remote netip.Addr) netip.Addr {
+	const discardPort = 9
+	conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(remote, discardPort)))
+	if err != nil {
+		return netip.Addr{}
+	}
+	defer conn.Close() //nolint:errcheck // nothing was written
+	at, ok := conn.LocalAddr().(*net.UDPAddr)
+	if !ok {
+		return netip.Addr{}
+	}
+	return at.AddrPort().Addr().Unmap()
 }
 
 // classify returns the priority of the interface. from holds the source addresses of
