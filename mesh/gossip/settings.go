@@ -14,7 +14,8 @@ const (
 	// packetBuffer, for peers that speak its protocol version 5.
 	crcOverhead = 5
 	// MaxPacket is the size of the largest packet this package sends, in bytes.
-	// It fits a QUIC datagram before the path's MTU is known (1243 bytes).
+	// It must not exceed 1163, the largest datagram that quic-go puts in a packet of
+	// 1200 bytes. Anything larger would need a stream.
 	MaxPacket = prefixSize + packetBuffer + crcOverhead
 
 	probeInterval  = 1800 * time.Millisecond // one member is probed per interval
