@@ -64,11 +64,44 @@ func (s *Set) ListenAddresses() []string {
 	if err != nil {
 		s.Log.Warn("cannot list local addresses", "err", err)
 	}
+	if len(own) > MostAddresses {
+		own = s.provenFirst(own)
+	}
 	list := make([]string, 0, MostAddresses)
 	for _, a := range own[:min(len(own), MostAddresses)] {
 		list = append(list, netip.AddrPortFrom(a, s.Port).String())
 	}
 	return list
+}
+
+// provenFirst moves the local addresses through which peers have been reached to the front, so that
+// the addresses of container bridges do not crowd them out.
+func (s *Set) provenFirst(own []netip.Addr) []netip.Addr {
+	if s.Net == nil { // the daemon is still starting
+		return own
+	}
+	var reached []string
+	for _, l := range s.Net.Links() {
+		reached = append(reached, l.Addr)
+	}
+	for _, m := range s.Others() {
+		reached = append(reached, s.remembered(m.ID).LastAddress)
+	}
+	proven := map[netip.Addr]bool{}
+	for _, address := range reached {
+		if remote, err := netip.ParseAddrPort(address); err == nil {
+			proven[discover.SourceAddr(remote.Addr())] = true
+		}
+	}
+	var first, rest []netip.Addr
+	for _, a := range own {
+		if proven[a] {
+			first = append(first, a)
+		} else {
+			rest = append(rest, a)
+		}
+	}
+	return append(first, rest...)
 }
 
 // ListensAt reports whether address refers to this daemon.
