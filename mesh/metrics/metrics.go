@@ -39,18 +39,18 @@ const (
 
 // Metrics collects the metrics of one appliance. It is safe for concurrent use.
 type Metrics struct {
-	status   func(context.Context, control.StatusRequest) (control.Status, error)
-	counted  *prometheus.Registry
-	sent     byteCounters
-	received byteCounters
-	ended    *prometheus.CounterVec
-	failed   *prometheus.CounterVec
-	resumed  *prometheus.CounterVec
-	took     *prometheus.HistogramVec
-}
+	// Active lists the runs in progress, so that byte counters rise during a run. It must stop listing a
+	// run before Ended is called for it. It may be nil; set it before first use.
+	Active func() []ActiveRun
 
-// byteCounters counts the bytes transferred in one direction.
-type byteCounters struct{ stream, data, meta *prometheus.CounterVec }
+	status  func(context.Context, control.StatusRequest) (control.Status, error)
+	counted *prometheus.Registry
+	traffic *traffic
+	ended   *prometheus.CounterVec
+	failed  *prometheus.CounterVec
+	resumed *prometheus.CounterVec
+	took    *prometheus.HistogramVec
+}
 
 // New returns a Metrics that calls status on each scrape.
 func New(status func(context.Context, control.StatusRequest) (control.Status, error)) *Metrics {
@@ -69,11 +69,10 @@ func New(status func(context.Context, control.StatusRequest) (control.Status, er
 	}
 	return &Metrics{
 		status: status, counted: r,
-		sent:     bytes("send", "task"),
-		received: bytes("receive", "source", "share"),
-		ended:    counter("task_runs_total", "Finished runs recorded in the history.", "task", "result"),
-		failed:   counter("task_failures_total", "Failed runs, by error code.", "task", "reason"),
-		resumed:  counter("task_resumed_total", "Runs resumed from a checkpoint.", "task"),
+		traffic: newTraffic(bytes("send", "task"), bytes("receive", "source", "share")),
+		ended:   counter("task_runs_total", "Finished runs recorded in the history.", "task", "result"),
+		failed:  counter("task_failures_total", "Failed runs, by error code.", "task", "reason"),
+		resumed: counter("task_resumed_total", "Runs resumed from a checkpoint.", "task"),
 		took: f.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "btrmesh_task_run_duration_seconds", Help: "Duration of successful runs.",
 			Buckets: prometheus.ExponentialBuckets(0.05, 4, 12), // to 2.4 days
@@ -83,14 +82,13 @@ func New(status func(context.Context, control.StatusRequest) (control.Status, er
 
 // Ended counts a finished run. For an incoming run, source names the sending appliance.
 func (m *Metrics) Ended(rec state.Run, source string) {
-	switch {
-	case !rec.State.Final():
-		return
-	case rec.Side == state.Receive:
-		m.received.add(rec, source, rec.Share)
+	if !rec.State.Final() {
 		return
 	}
-	m.sent.add(rec, rec.Task)
+	m.traffic.finish(rec, source)
+	if rec.Side == state.Receive {
+		return
+	}
 	m.ended.WithLabelValues(rec.Task, string(view.ResultOf(rec))).Inc()
 	if rec.ResumedBytes > 0 {
 		m.resumed.WithLabelValues(rec.Task).Inc()
@@ -111,13 +109,6 @@ func sanitizeLabels(names []string) []string {
 		names[i] = strings.ToValidUTF8(name, "\uFFFD")
 	}
 	return names
-}
-
-func (b byteCounters) add(rec state.Run, labels ...string) {
-	labels = sanitizeLabels(labels)
-	b.stream.WithLabelValues(labels...).Add(float64(rec.StreamBytes))
-	b.data.WithLabelValues(labels...).Add(float64(rec.DataBytes))
-	b.meta.WithLabelValues(labels...).Add(float64(rec.MetaOutBytes + rec.MetaInBytes))
 }
 
 // results lists the possible results of a finished run.
@@ -187,6 +178,9 @@ func (m *Metrics) gather(ctx context.Context) (prometheus.Gatherers, error) {
 		for _, r := range results {
 			m.ended.WithLabelValues(t.Name, string(r))
 		}
+	}
+	if m.Active != nil {
+		m.traffic.update(m.Active)
 	}
 	return prometheus.Gatherers{m.counted, gauges(st, time.Now())}, nil
 }

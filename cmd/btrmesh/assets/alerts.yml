@@ -71,3 +71,10 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No btrmesh instance is exporting metrics"
+      - alert: BtrmeshInstanceSilent
+        expr: max by (instance) (max_over_time(btrmesh_build_info[7d])) unless on (instance) btrmesh_build_info
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has stopped exporting btrmesh metrics"
+          action: "systemctl status btrmesh"
