@@ -32,12 +32,12 @@ func TestDue_AlertsAndResolvesOnce(t *testing.T) {
 			nil,
 			[]control.Condition{late, refused},
 			false,
-			[]string{"nas-a: photos is late.", "nas-a: vm is refused."},
+			[]string{"nas-a: problem: photos is late.", "nas-a: problem: vm is refused."},
 		},
 		"recent or informational": {nil, []control.Condition{young, note}, false, nil},
 		"already sent":            {sent, []control.Condition{late}, false, nil},
 		"resolved":                {sent, nil, false, []string{"nas-a: resolved: photos is late."}},
-		"quiet hours":             {sent, []control.Condition{refused}, true, []string{"nas-a: vm is refused."}},
+		"quiet hours":             {sent, []control.Condition{refused}, true, []string{"nas-a: problem: vm is refused."}},
 	} {
 		var got []string
 		for _, m := range alert.Due(c.sent, c.now, at, c.quiet) {

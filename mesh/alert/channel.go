@@ -4,38 +4,88 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
 // sendTimeout limits one delivery on one channel.
 const sendTimeout = 30 * time.Second
 
-// channel is a delivery method for alerts.
+// channel is one destination for alerts.
 type channel struct {
-	name string
-	send func(context.Context, Message) error
+	name  string                               // unique within a Config
+	check func() error                         // validates the settings without sending
+	send  func(context.Context, Message) error // requires that check succeeded
 }
 
 func (c Config) channels() []channel {
 	var all []channel
 	if c.Command != "" {
-		all = append(all, channel{"command", c.command})
+		all = append(all, channel{"command", c.checkCommand, c.command})
 	}
-	if c.Webhook != "" {
-		all = append(all, channel{"webhook", c.webhook})
+	return slices.Concat(all, c.serviceChannels(), c.mailChannels())
+}
+
+func (ch channel) deliver(ctx context.Context, m Message) error {
+	if err := ch.check(); err != nil {
+		return err
 	}
-	if c.Mail != "" {
-		all = append(all, channel{"mail", c.mail})
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	return ch.send(ctx, m)
+}
+
+// outcomes holds the result of a delivery by channel name. A nil error means success.
+type outcomes map[string]error
+
+// broadcast delivers m on all channels at once, so that a hung server does not hold up the others.
+func broadcast(ctx context.Context, channels []channel, m Message) outcomes {
+	errs := make([]error, len(channels))
+	var sending sync.WaitGroup
+	for i, ch := range channels {
+		sending.Go(func() { errs[i] = ch.deliver(ctx, m) })
 	}
-	return all
+	sending.Wait()
+	result := outcomes{}
+	for i, ch := range channels {
+		result[ch.name] = errs[i]
+	}
+	return result
+}
+
+// delivered returns the sorted names of the channels that succeeded.
+func (o outcomes) delivered() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(o)), func(name string) bool { return o[name] != nil })
+}
+
+// err describes all failures in one line. It returns nil if there are none.
+func (o outcomes) err() error {
+	var failures []string
+	for name, err := range o {
+		if err != nil {
+			failures = append(failures, name+": "+strings.Join(strings.Fields(err.Error()), " "))
+		}
+	}
+	if len(failures) == 0 {
+		return nil
+	}
+	slices.Sort(failures)
+	return errors.New(strings.Join(failures, "; "))
+}
+
+func (c Config) checkCommand() error {
+	if _, err := exec.LookPath(c.Command); err != nil {
+		return errors.New("alerts.command must be the path of an executable file, without arguments")
+	}
+	return nil
 }
 
 func (c Config) command(ctx context.Context, m Message) error {
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
-	defer cancel()
 	cmd := exec.CommandContext(ctx, c.Command)
 	cmd.Stdin = strings.NewReader(m.Body())
 	cmd.Env = []string{
@@ -46,24 +96,6 @@ func (c Config) command(ctx context.Context, m Message) error {
 	output, err := cmd.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%w: %.200s", err, output)
-	}
-	return nil
-}
-
-// Check returns an error for the first setting that cannot work. It contacts no server and quotes no value.
-func (c Config) Check() error {
-	if c.Mail != "" {
-		if _, err := c.mailServer(); err != nil {
-			return err
-		}
-		if _, err := c.newMail(); err != nil {
-			return err
-		}
-	}
-	for _, e := range []endpoint{c.webhookEndpoint(), c.heartbeatEndpoint()} {
-		if err := e.check(); err != nil && e.url != "" {
-			return err
-		}
 	}
 	return nil
 }

@@ -27,6 +27,7 @@ func startMailServer(t *testing.T) (address string, mail <-chan string) {
 	got := make(chan string, 1)
 	go func() {
 		c, err := l.Accept()
+		_ = l.Close() // refuse later connections
 		if err != nil {
 			return
 		}

@@ -3,61 +3,93 @@ package alert
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
 )
 
-// endpoint is a configured HTTP URL. Any part of it may be a secret, so errors name its key instead.
-type endpoint struct{ key, url string }
+const (
+	maxRedirects  = 10
+	maxReplyBytes = 4 << 10
+)
 
-func (c Config) webhookEndpoint() endpoint   { return endpoint{"alerts.webhook", c.Webhook} }
-func (c Config) heartbeatEndpoint() endpoint { return endpoint{"alerts.heartbeat", c.Heartbeat} }
+// parseURL parses the URL of the named channel. Any part of it may be a secret, so errors quote none.
+func parseURL(name, text string) (*url.URL, error) {
+	u, err := url.Parse(strings.TrimSpace(text))
+	if err != nil || strings.Trim(u.Hostname(), ".") == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return nil, fmt.Errorf("alerts.%s must be an http:// or https:// URL with special characters percent-encoded", name)
+	}
+	return u, nil
+}
 
-func (c Config) webhook(ctx context.Context, m Message) error {
-	body, err := json.Marshal(m)
-	if err != nil {
+// heartbeats returns the heartbeat, if there is one, as a channel that ignores the message.
+func (c Config) heartbeats() []channel {
+	if c.Heartbeat == "" {
+		return nil
+	}
+	const name = "heartbeat"
+	u, invalid := parseURL(name, c.Heartbeat)
+	send := func(ctx context.Context, _ Message) error {
+		reply, err := c.request(ctx, http.MethodGet, u, payload{})
+		if strings.TrimSpace(reply) == "OK (not found)" { // Healthchecks sends this with status 200
+			return errors.New("the server does not know this check")
+		}
 		return err
 	}
-	return c.webhookEndpoint().request(ctx, http.MethodPost, body)
+	return []channel{{name, func() error { return invalid }, send}}
 }
 
-func (c Config) heartbeat(ctx context.Context) error {
-	return c.heartbeatEndpoint().request(ctx, http.MethodGet, nil)
+// payload is the content of an HTTP request.
+type payload struct {
+	header http.Header
+	body   []byte
 }
 
-func (e endpoint) check() error {
-	u, err := url.Parse(e.url)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return fmt.Errorf("%s must be an http:// or https:// URL with special characters percent-encoded", e.key)
+// request sends p and returns the start of the reply. Its errors omit the URL.
+func (c Config) request(ctx context.Context, method string, u *url.URL, p payload) (string, error) {
+	config, err := c.tlsConfig()
+	if err != nil {
+		return "", err
+	}
+	r, err := http.NewRequestWithContext(ctx, method, u.String(), bytes.NewReader(p.body))
+	if err != nil {
+		return "", withoutURL(err, u)
+	}
+	maps.Copy(r.Header, p.header)
+	client := http.Client{
+		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, DisableKeepAlives: true},
+		CheckRedirect: checkRedirect,
+	}
+	response, err := client.Do(r)
+	if err != nil {
+		return "", withoutURL(err, u)
+	}
+	defer response.Body.Close() //nolint:errcheck // only read
+	if response.StatusCode >= http.StatusMultipleChoices {
+		return "", fmt.Errorf("the server answered %d %s", response.StatusCode, http.StatusText(response.StatusCode))
+	}
+	reply, _ := io.ReadAll(io.LimitReader(response.Body, maxReplyBytes)) // the status has confirmed the delivery
+	return string(reply), nil
+}
+
+// checkRedirect refuses a redirect that turns a POST into a GET, which would succeed without the message.
+func checkRedirect(next *http.Request, via []*http.Request) error {
+	switch {
+	case next.Method != via[0].Method:
+		return fmt.Errorf("a redirect (%d) would drop the message; configure the final URL", next.Response.StatusCode)
+	case len(via) >= maxRedirects:
+		return errors.New("too many redirects")
 	}
 	return nil
 }
 
-func (e endpoint) request(ctx context.Context, method string, body []byte) error {
-	if err := e.check(); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, method, e.url, bytes.NewReader(body))
-	if err != nil {
-		return redact(err, e.url)
-	}
-	r.Header.Set("Content-Type", "application/json")
-	response, err := http.DefaultClient.Do(r)
+func withoutURL(err error, u *url.URL) error {
 	if withURL, ok := errors.AsType[*url.Error](err); ok {
 		err = withURL.Err
 	}
-	if err != nil {
-		return redact(err, strings.Trim(r.URL.EscapedPath(), "/"), r.URL.RawQuery, r.URL.Hostname())
-	}
-	response.Body.Close() //nolint:errcheck,gosec // the body is not needed
-	if response.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("the server answered %d %s", response.StatusCode, http.StatusText(response.StatusCode))
-	}
-	return nil
+	return redact(err, strings.Trim(u.EscapedPath(), "/"), u.RawQuery, u.Hostname())
 }

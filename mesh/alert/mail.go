@@ -1,99 +1,101 @@
 package alert
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"net/url"
-	"strconv"
+	"fmt"
+	netmail "net/mail"
 	"strings"
 
 	"github.com/wneessen/go-mail"
 )
 
-var errServerURL = errors.New("alerts.server must have the form smtp://[USER[:PASSWORD]@]HOST[:PORT]")
-
-// mailServer is the parsed form of Config.Server and Config.Password.
-type mailServer struct {
-	host           string
-	port           uint16
-	login          bool
-	user, password string
-}
-
-// mailServer parses the server settings. Its errors quote no part of them.
-func (c Config) mailServer() (mailServer, error) {
-	s := mailServer{port: mail.DefaultPort}
-	_, address, _ := strings.Cut(c.Server, "//")
-	// Split at the last @ first: url.Parse would end the host at a / ? or # inside the password.
-	if at := strings.LastIndex(address, "@"); at >= 0 {
-		user, password, _ := strings.Cut(address[:at], ":")
-		s.login, s.user, s.password = true, decodeCredential(user), decodeCredential(password)
-		address = address[at+1:]
+// mailChannels returns one channel per recipient, so that a rejected address does not affect the others.
+func (c Config) mailChannels() []channel {
+	if c.Mail == "" {
+		return nil
 	}
-	u, err := url.Parse("//" + address)
-	if err != nil || u.Hostname() == "" {
-		return mailServer{}, errServerURL
+	recipients, err := parseRecipients(c.Mail)
+	if err != nil {
+		return []channel{{name: "mail", check: func() error { return err }}}
 	}
-	s.host = u.Hostname()
-	if u.Port() != "" {
-		port, err := strconv.ParseUint(u.Port(), 10, 16)
-		if err != nil || port == 0 {
-			return mailServer{}, errServerURL
+	from := cmp.Or(c.From, recipients[0].String())
+	var channels []channel
+	for i, to := range recipients {
+		name := "mail"
+		if len(recipients) > 1 {
+			name = fmt.Sprintf("mail to recipient %d", i+1)
 		}
-		s.port = uint16(port)
+		send := func(ctx context.Context, m Message) error { return c.mail(ctx, from, to.String(), m) }
+		channels = append(channels, channel{name, c.checkMail, send})
 	}
-	switch {
-	case c.Password == "":
-	case s.user == "":
-		return mailServer{}, errors.New("alerts.password needs a user in alerts.server: smtp://USER@HOST:587")
-	case s.password != "":
-		return mailServer{}, errors.New("alerts.password and a password in alerts.server exclude each other")
-	default:
-		s.password = c.Password
-	}
-	return s, nil
+	return channels
 }
 
-// decodeCredential undoes percent-encoding. Text that is not valid in a URL is taken literally.
-func decodeCredential(text string) string {
-	u, err := url.Parse("//:" + text + "@host")
-	if err != nil || strings.ContainsAny(text, "/?#") {
-		return text
+// parseRecipients parses one or more addresses, separated by commas or semicolons.
+func parseRecipients(text string) ([]*netmail.Address, error) {
+	list, err := netmail.ParseAddressList(text)
+	if err != nil {
+		list, err = netmail.ParseAddressList(strings.ReplaceAll(text, ";", ","))
 	}
-	decoded, _ := u.User.Password()
-	return decoded
+	if err != nil || len(list) == 0 {
+		return nil, errors.New("alerts.mail must be a mail address or a list of them")
+	}
+	return list, nil
 }
 
-// newMail returns an empty mail from and to the configured address.
-func (c Config) newMail() (*mail.Msg, error) {
-	message := mail.NewMsg()
-	if message.From(c.Mail) != nil || message.To(c.Mail) != nil {
-		return nil, errors.New("alerts.mail must be a mail address")
-	}
-	return message, nil
+func isAddress(text string) bool {
+	_, err := netmail.ParseAddress(text)
+	return err == nil
 }
 
-func (c Config) mail(ctx context.Context, m Message) error {
+func (c Config) checkMail() error {
+	if c.From != "" && !isAddress(c.From) {
+		return errors.New("alerts.from must be a mail address")
+	}
+	_, err := c.mailServer()
+	return err
+}
+
+func (c Config) mail(ctx context.Context, from, to string, m Message) error {
 	server, err := c.mailServer()
 	if err != nil {
 		return err
 	}
-	message, err := c.newMail()
+	config, err := c.tlsConfig()
 	if err != nil {
+		return err
+	}
+	client, err := server.client(config)
+	if err != nil {
+		return err
+	}
+	err = submit(ctx, client, from, to, m)
+	// Many providers accept only the account as the sender. Others have accounts that cannot be senders.
+	if isRejection(err) && c.From == "" && isAddress(server.user) {
+		err = submit(ctx, client, server.user, to, m)
+	}
+	return redact(err, server.password)
+}
+
+// isRejection reports whether a server refused a mail permanently.
+func isRejection(err error) bool {
+	const firstPermanentCode = 500
+	failure, ok := errors.AsType[*mail.SendError](err)
+	return ok && failure.ErrorCode() >= firstPermanentCode
+}
+
+func submit(ctx context.Context, client *mail.Client, from, to string, m Message) error {
+	message := mail.NewMsg()
+	if err := errors.Join(message.From(from), message.To(to)); err != nil {
 		return err
 	}
 	message.Subject(m.Title())
 	message.SetBodyString(mail.TypeTextPlain, m.Body())
-	options := []mail.Option{
-		mail.WithTLSPolicy(mail.TLSOpportunistic), mail.WithTimeout(sendTimeout), mail.WithPort(int(server.port)),
+	err := client.DialAndSendWithContext(ctx, message)
+	if message.IsDelivered() {
+		return nil // an error while disconnecting must not cause a duplicate
 	}
-	if server.login {
-		options = append(options, mail.WithTLSPolicy(mail.TLSMandatory), mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover),
-			mail.WithUsername(server.user), mail.WithPassword(server.password))
-	}
-	client, err := mail.NewClient(server.host, options...)
-	if err != nil {
-		return err
-	}
-	return redact(client.DialAndSendWithContext(ctx, message), server.password)
+	return err
 }

@@ -23,25 +23,25 @@ func tellerOf(c alert.Config) *alert.Teller {
 	return &alert.Teller{Config: c, Appliance: func() string { return "nas-a" }}
 }
 
-// trustedTLS returns a server configuration for 127.0.0.1 that this process trusts.
-func trustedTLS(t *testing.T) *tls.Config {
+// serverTLS returns a server configuration for 127.0.0.1 and a file with its certificate, which is
+// the same on every call.
+func serverTLS(t *testing.T) (config *tls.Config, ca string) {
 	t.Helper()
 	server := httptest.NewTLSServer(nil)
 	defer server.Close()
-	path := filepath.Join(t.TempDir(), "root.pem")
+	ca = filepath.Join(t.TempDir(), "root.pem")
 	root := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	if err := os.WriteFile(path, root, 0o600); err != nil {
+	if err := os.WriteFile(ca, root, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("SSL_CERT_FILE", path)
-	return &tls.Config{Certificates: server.TLS.Certificates}
+	return &tls.Config{Certificates: server.TLS.Certificates}, ca
 }
 
 // loginServer starts an SMTP server for one connection. It accepts mail only from the user "me" with
 // the given password, and repeats a wrong login in its reply.
 func loginServer(t *testing.T, password string) (address string) {
 	t.Helper()
-	config := trustedTLS(t)
+	config, _ := serverTLS(t)
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -99,6 +99,7 @@ func TestMail_PasswordInURL(t *testing.T) {
 		"a%2Fb": "a/b", "a/%2F": "a/%2F",
 	} {
 		c := alert.Config{Mail: "owner@example.org", Server: "smtp://me:" + written + "@" + loginServer(t, password)}
+		_, c.CA = serverTLS(t)
 		if _, err := tellerOf(c).Test(t.Context()); err != nil {
 			t.Errorf("%q: %v", written, err)
 		}
@@ -119,6 +120,7 @@ func TestTeller_ErrorsOmitSecrets(t *testing.T) {
 		{Webhook: web.URL + "/canary"},
 		{Webhook: "canary:x"},
 	} {
+		_, c.CA = serverTLS(t)
 		teller := tellerOf(c)
 		_, err := teller.Test(t.Context())
 		if err == nil || strings.Contains(err.Error()+teller.Failed().Text, "canary") {
@@ -145,6 +147,7 @@ func TestTeller_ReportsInvalidConfigBeforeSending(t *testing.T) {
 func TestMail_SeparatePassword(t *testing.T) {
 	const password = "a%2F /#@"
 	c := alert.Config{Mail: "owner@example.org", Server: "smtp://me@" + loginServer(t, password), Password: password}
+	_, c.CA = serverTLS(t)
 	if _, err := tellerOf(c).Test(t.Context()); err != nil {
 		t.Error(err)
 	}

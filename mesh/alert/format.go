@@ -1,0 +1,121 @@
+package alert
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"btrmesh/mesh/control"
+)
+
+// maxChatBytes keeps a message within the smallest limit of any service, Discord's 2,000 characters.
+const maxChatBytes = 2000
+
+// chatText returns the body of m as valid UTF-8 of at most maxChatBytes.
+func (m Message) chatText() string {
+	const ellipsis = "…"
+	text := strings.ToValidUTF8(strings.TrimSpace(m.Body()), "\uFFFD")
+	if len(text) <= maxChatBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxChatBytes-len(ellipsis)], "") + ellipsis
+}
+
+// heading returns the short title of a push notification.
+func (m Message) heading() string { return "btrmesh on " + m.Appliance }
+
+func jsonPayload[T any](value T) (payload, error) {
+	body, err := json.Marshal(value)
+	return payload{http.Header{"Content-Type": {"application/json"}}, body}, err
+}
+
+// encodeWebhook adds the complete text to m, in the fields that Discord and Gotify display. Slack
+// displays only "text", where other receivers expect the bare condition, so it gets its own format.
+func encodeWebhook(u *url.URL, m Message) (payload, error) {
+	if strings.EqualFold(u.Hostname(), "hooks.slack.com") && strings.HasPrefix(u.Path, "/services/") {
+		return encodeSlack(u, m)
+	}
+	return jsonPayload(struct {
+		Message
+		discordMessage
+		FullText string `json:"message"`
+	}{m, newDiscordMessage(m), m.chatText()})
+}
+
+func encodeNtfy(_ *url.URL, m Message) (payload, error) {
+	priority := "default"
+	if m.Level == control.Critical {
+		priority = "high"
+	}
+	header := http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "Title": {m.heading()}, "Priority": {priority}}
+	return payload{header, []byte(m.chatText())}, nil
+}
+
+func encodeGotify(_ *url.URL, m Message) (payload, error) {
+	const normal, high = 5, 8
+	priority := normal
+	if m.Level == control.Critical {
+		priority = high
+	}
+	return jsonPayload(struct {
+		Title    string `json:"title"`
+		Message  string `json:"message"`
+		Priority int    `json:"priority"`
+	}{m.heading(), m.chatText(), priority})
+}
+
+// encodeSlack disables markup, which would alter hints and let a share name mention a whole channel.
+func encodeSlack(_ *url.URL, m Message) (payload, error) {
+	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
+	return jsonPayload(struct {
+		Text     string `json:"text"`
+		Markdown bool   `json:"mrkdwn"`
+	}{Text: escape.Replace(m.chatText())})
+}
+
+type discordMessage struct {
+	Content  string `json:"content"`
+	Mentions struct {
+		Parse [0]string `json:"parse"` // the empty list disables mentions such as @everyone
+	} `json:"allowed_mentions"`
+}
+
+func newDiscordMessage(m Message) discordMessage { return discordMessage{Content: m.chatText()} }
+
+func encodeDiscord(_ *url.URL, m Message) (payload, error) { return jsonPayload(newDiscordMessage(m)) }
+
+func encodeTelegram(u *url.URL, m Message) (payload, error) {
+	return jsonPayload(struct {
+		Chat string `json:"chat_id"`
+		Text string `json:"text"`
+	}{u.Query().Get("chat_id"), m.chatText()})
+}
+
+// encodeTeams returns an Adaptive Card, which Teams workflows require, with one block per line.
+func encodeTeams(_ *url.URL, m Message) (payload, error) {
+	type block struct {
+		Type string `json:"type"`
+		Text string `json:"text"`
+		Wrap bool   `json:"wrap"`
+	}
+	type card struct {
+		Type    string  `json:"type"`
+		Version string  `json:"version"`
+		Body    []block `json:"body"`
+	}
+	type attachment struct {
+		ContentType string `json:"contentType"`
+		Content     card   `json:"content"`
+	}
+	content := card{Type: "AdaptiveCard", Version: "1.2"}
+	for line := range strings.Lines(m.chatText()) {
+		if text := strings.TrimSpace(line); text != "" {
+			content.Body = append(content.Body, block{Type: "TextBlock", Text: text, Wrap: true})
+		}
+	}
+	return jsonPayload(struct {
+		Type        string       `json:"type"`
+		Attachments []attachment `json:"attachments"`
+	}{"message", []attachment{{"application/vnd.microsoft.card.adaptive", content}}})
+}
