@@ -51,6 +51,9 @@ type Config struct {
 	Hooks    string              // directory of hook programs; empty disables hooks
 	Metrics  string              // metrics listen address; if empty, only the local API serves metrics
 	Alive    func(status string) // called once ready, then every few seconds while responsive; may be nil
+
+	// CurrentAlerts, if not nil, replaces Alerts with settings that may change while the daemon runs.
+	CurrentAlerts func() alert.Config
 }
 
 // parts holds the dependencies of a Node. Tests substitute fakes.
@@ -157,12 +160,11 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.api.Routes(n.control)
 	n.alerts = &alert.Teller{
 		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Conditions: n.services.Monitor.Conditions,
-		Store: n.store, Log: cfg.Log,
+		Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log,
 	}
-	control.Handle(n.control, control.RouteAlertTest, func(ctx context.Context, _ control.None) ([]string, error) {
-		return n.alerts.Test(ctx)
-	})
+	control.Handle(n.control, control.RouteAlertTest, n.testAlerts)
 	n.metrics = metrics.New(n.api.Status)
+	n.metrics.Active = n.activeRuns
 	control.Handle(n.control, control.RouteMetrics, func(ctx context.Context, _ control.None) (string, error) {
 		return n.metrics.Text(ctx)
 	})

@@ -18,6 +18,7 @@ import (
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh"
+	"btrmesh/mesh/alert"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -47,13 +48,13 @@ func runDaemon(s *session) error {
 	if err != nil {
 		return err
 	}
-	level := new(slog.LevelVar)
-	level.Set(c.Log.Level)
-	log := newLogger(s.err.w, c.Log.JSON, level)
+	live := new(liveSettings)
+	live.apply(c)
+	log := newLogger(s.err.w, c.Log.JSON, &live.level)
 	s.warnUnknownEnv(log)
 	path := s.text(flagConfig)
-	if info, err := os.Stat(path); err == nil && c.Alerts.Server != "" && info.Mode()&0o004 != 0 {
-		log.Warn("the file with the mail password is readable by all users", "hint", shell.Command("sudo chmod o= %s", path))
+	if info, err := os.Stat(path); err == nil && c.Alerts.HasSecrets() && info.Mode()&0o004 != 0 {
+		log.Warn("the file with the alert credentials is readable by all users", "hint", shell.Command("sudo chmod o= %s", path))
 	}
 	if tz := strings.TrimPrefix(os.Getenv("TZ"), ":"); !filepath.IsAbs(tz) {
 		if _, err := time.LoadLocation(tz); err != nil {
@@ -65,18 +66,21 @@ func runDaemon(s *session) error {
 		Name: c.Name, StateDir: c.State, Socket: c.Socket, Listen: c.Listen, Pools: poolPlaces(c),
 		Discover: !c.NoDiscovery, Version: buildVersion(), Log: log,
 		Zone:  func() *time.Location { return localZone("/etc/localtime") },
-		Noted: notice.Load, Alerts: c.Alerts, Metrics: c.MetricsListen, Hooks: filepath.Join(filepath.Dir(path), "hooks"),
+		Noted: notice.Load, Metrics: c.MetricsListen, Hooks: filepath.Join(filepath.Dir(path), "hooks"),
 		Alive: func(status string) { notify(log, daemon.SdNotifyReady+"\n"+daemon.SdNotifyWatchdog+"\nSTATUS="+status) },
 	}
-	// Invalid alert settings must not stop replication. They do not fail --check either, because the systemd
-	// unit runs it before every start.
+	cfg.CurrentAlerts = func() alert.Config { return *live.alerts.Load() }
 	if err := c.Alerts.Check(); err != nil {
+		// Invalid alert settings must not stop replication, and the unit runs --check before every start.
+		if s.has(flagCheck) && !startedBySystemd() {
+			return control.Usage("alerts cannot be delivered: %v.", err).Fact("the setting is in %s", path)
+		}
 		log.Error("alerts cannot be delivered", "config", path, "err", err)
 	}
 	if s.has(flagCheck) {
 		return s.checkDaemon(cfg)
 	}
-	reload := func() { s.reload(log, level, c, notice) }
+	reload := func() { s.reload(log, live, c, notice) }
 	status := func(ctx context.Context) { logStatus(ctx, log, c.Socket) }
 	return untilSignal(s.line.Context, log, reload, status, func(ctx context.Context) error { return mesh.Run(ctx, cfg) })
 }
@@ -107,10 +111,24 @@ func localZone(path string) *time.Location {
 	return zone
 }
 
-// reload rereads the configuration and applies the log level. Other changes need a restart, and an invalid
-// file changes nothing. Either case is stored in notice, which status displays.
+// startedBySystemd reports whether this process is a command of a system unit, and not a descendant of one.
+func startedBySystemd() bool { return os.Getenv("INVOCATION_ID") != "" && os.Getppid() == 1 }
+
+// liveSettings holds the settings that a reload applies. It is safe for concurrent use.
+type liveSettings struct {
+	level  slog.LevelVar
+	alerts atomic.Pointer[alert.Config]
+}
+
+func (l *liveSettings) apply(c conf.Config) {
+	l.level.Set(c.Log.Level)
+	l.alerts.Store(&c.Alerts)
+}
+
+// reload rereads the configuration and applies the live settings. Other changes need a restart, and an
+// invalid file changes nothing. Either case is stored in notice, which status displays.
 func (s *session) reload(
-	log *slog.Logger, level *slog.LevelVar, running conf.Config, notice *atomic.Pointer[control.Condition],
+	log *slog.Logger, live *liveSettings, running conf.Config, notice *atomic.Pointer[control.Condition],
 ) {
 	c, err := s.settings()
 	if err != nil {
@@ -123,8 +141,8 @@ func (s *session) reload(
 		return
 	}
 	notice.Store(nil)
-	level.Set(c.Log.Level)
-	running.Log.Level = c.Log.Level
+	live.apply(c)
+	running.Log.Level, running.Alerts = c.Log.Level, c.Alerts
 	log.Info("configuration reloaded", "log_level", strings.ToLower(c.Log.Level.String()))
 	if changed := conf.Changed(running, c); len(changed) > 0 {
 		notice.Store(&control.Condition{

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -118,7 +119,7 @@ func alertCommand() *cli.Command {
 
 func runAlertTest(s *session) error {
 	return ask(s, control.RouteAlertTest, control.None{}, func(ways []string) []string {
-		if len(ways) == 0 {
+		if len(ways) == 0 { // only an older daemon treats this as a success
 			return []string{"No alerts are configured. Set command, webhook or mail under [alerts], then run: sudo systemctl restart btrmesh"}
 		}
 		return []string{"✓ a test message was sent by " + strings.Join(ways, ", ") + "."}
@@ -132,13 +133,16 @@ func metricsCommand() *cli.Command {
 	}.command()
 }
 
+// runtimeMetric matches the lines of the Go and process metrics, which conflict with the node exporter's own.
+var runtimeMetric = regexp.MustCompile(`(?m)^(# (HELP|TYPE) )?(go|process)_.*\n`)
+
 func runMetrics(s *session) error {
 	a, err := call(s, control.RouteMetrics, control.None{})
 	switch {
 	case err != nil:
 		return err
 	case s.text(flagWrite) != "":
-		return writeAtomic(s.text(flagWrite), []byte(a.Value), 0o644)
+		return writeAtomic(s.text(flagWrite), []byte(runtimeMetric.ReplaceAllString(a.Value, "")), 0o644)
 	case s.json:
 		return s.raw(a.Raw)
 	}

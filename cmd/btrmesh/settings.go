@@ -48,12 +48,13 @@ func (s *session) settings() (conf.Config, error) {
 // override applies flags and environment variables to c and fills in the defaults. An empty flag or
 // variable selects the default, even if the file has a value.
 func (s *session) override(c conf.Config) (conf.Config, error) {
-	for flag, field := range map[textFlag]*string{flagName: &c.Name, flagState: &c.State, flagSocket: &c.Socket} {
+	for flag, field := range map[textFlag]*string{flagState: &c.State, flagSocket: &c.Socket} {
 		if s.given(flag) {
 			*field = s.text(flag)
 		}
 	}
-	err := cmp.Or(s.applyFlag(flagListen, c.SetListen), s.applyFlag(flagDiscover, c.SetDiscover), s.overridePools(&c))
+	err := cmp.Or(s.applyFlag(flagName, c.SetName), s.applyFlag(flagListen, c.SetListen),
+		s.applyFlag(flagDiscover, c.SetDiscover), s.overridePools(&c))
 	if err != nil {
 		return conf.Config{}, err
 	}

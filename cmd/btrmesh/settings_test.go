@@ -104,7 +104,7 @@ func TestSettings_RejectsInvalidFile(t *testing.T) {
 		"port = 1\nlisten = \":2\"":             "port and listen exclude each other",
 		"[log]\nlevel = \"loud\"":               `config.toml:2:1: log.level must be debug, info, warn or error, not "loud"`,
 		"discover = \"perhaps\"":                `discover must be on or off, not "perhaps"`,
-		"discover = true":                       "config.toml:1:",
+		"discover = 1.5":                        "config.toml:1:",
 		"[log]\nformat = \"xml\"":               `config.toml:2:1: log.format must be text or json, not "xml"`,
 	} {
 		code, _, errs := check(t, "--config", config(t, text))
@@ -212,12 +212,18 @@ func TestDaemonCheck_ValidatesAlerts(t *testing.T) {
 		"mail='a@example.org'\nserver='smtp://me@127.0.0.1'\npassword='canary'": false,
 		"mail='a@example.org'\nserver='smtp://127.0.0.1'\npassword='canary'":    true,
 		"mail='a@example.org'\nserver='smtp://me:canary'":                       true,
-		"webhook='127.0.0.1/canary'":                                            true,
-		"heartbeat='http://127.0.0.1/%canary%'":                                 true,
+		"mail='nonsense'\nserver='smtp://127.0.0.1'":                            true,
+		"command='/nonexistent/notify canary'":                                  true,
+		"ntfy='http://canary@127.0.0.1/'":                                       true,
+		"gotify='http://127.0.0.1/?token=canary'":                               true,
+		"telegram='http://127.0.0.1/botcanary/sendMessage'":                     true,
+		"ca='/dev/null'":                        true,
+		"webhook='127.0.0.1/canary'":            true,
+		"heartbeat='http://127.0.0.1/%canary%'": true,
 	} {
 		code, stdout, stderr := check(t, "--name", "a", "--config", config(t, "[alerts]\n"+text))
 		reported := strings.Contains(stderr, "alerts cannot be delivered")
-		if code != 0 || reported != invalid || strings.Contains(stdout+stderr, "canary") {
+		if (code != 0) != invalid || reported != invalid || strings.Contains(stdout+stderr, "canary") {
 			t.Errorf("%q: exit %d, invalid %v\n%s%s", text, code, invalid, stdout, stderr)
 		}
 	}

@@ -1,7 +1,8 @@
 // Package conf reads the daemon's TOML configuration file.
 //
-// Keys are case-insensitive, except for pool names. A value is a string or an integer, and an empty string
-// selects the default. Errors never quote a value that may be a secret.
+// Keys are case-insensitive, except for pool names. A value is a string or an integer; a switch may also be
+// a boolean, and a list an array. An empty string selects the default.
+// Errors never quote a value that may be a secret.
 package conf
 
 import (

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"btrmesh/internal/parse"
 	"btrmesh/mesh/plan"
 )
 
@@ -24,27 +26,31 @@ type field struct {
 
 func (c *Config) fields() []field {
 	return []field{
-		{"name", text{&c.Name}},
+		{"name", name{text{&c.Name}}},
 		{"state", text{&c.State}},
 		{"socket", text{&c.Socket}},
 		{"listen", address{&c.Listen}},
 		{"port", port{&c.Port}},
-		{"discover", c.discovery()},
+		{"discover", offSwitch{&c.NoDiscovery}},
 		{"log.level", level{&c.Log.Level}},
 		{"log.format", choice{to: &c.Log.JSON, whenFalse: "text", whenTrue: "json"}},
 		{"metrics.listen", address{&c.MetricsListen}},
 		{"alerts.command", text{&c.Alerts.Command}},
 		{"alerts.webhook", text{&c.Alerts.Webhook}},
-		{"alerts.mail", text{&c.Alerts.Mail}},
+		{"alerts.mail", list{text{&c.Alerts.Mail}}},
 		{"alerts.server", text{&c.Alerts.Server}},
 		{"alerts.password", text{&c.Alerts.Password}},
+		{"alerts.from", text{&c.Alerts.From}},
+		{"alerts.ntfy", text{&c.Alerts.Ntfy}},
+		{"alerts.gotify", text{&c.Alerts.Gotify}},
+		{"alerts.slack", text{&c.Alerts.Slack}},
+		{"alerts.discord", text{&c.Alerts.Discord}},
+		{"alerts.telegram", text{&c.Alerts.Telegram}},
+		{"alerts.teams", text{&c.Alerts.Teams}},
+		{"alerts.ca", text{&c.Alerts.CA}},
 		{"alerts.heartbeat", text{&c.Alerts.Heartbeat}},
 		{"alerts.quiet", window{&c.Alerts.Quiet}},
 	}
-}
-
-func (c *Config) discovery() choice {
-	return choice{to: &c.NoDiscovery, whenFalse: "on", whenTrue: "off"}
 }
 
 // Keys returns every key that a file may set.
@@ -56,11 +62,14 @@ func Keys() []string {
 	return keys
 }
 
+// SetName normalises s like the key "name" and stores it.
+func (c *Config) SetName(s string) error { return name{text{&c.Name}}.Set(s) }
+
 // SetListen validates s like the key "listen" and stores it.
 func (c *Config) SetListen(s string) error { return address{&c.Listen}.Set(s) }
 
 // SetDiscover validates s like the key "discover" and stores it.
-func (c *Config) SetDiscover(s string) error { return c.discovery().Set(s) }
+func (c *Config) SetDiscover(s string) error { return offSwitch{&c.NoDiscovery}.Set(s) }
 
 type text struct{ to *string }
 
@@ -71,11 +80,39 @@ func (v text) Set(s string) error {
 	return nil
 }
 
+// name is an appliance name. Like a host name, it is case-insensitive.
+type name struct{ text }
+
+func (v name) Set(s string) error { return v.text.Set(strings.ToLower(strings.TrimSpace(s))) }
+
+// list is comma-separated text that a file may also give as an array of strings.
+type list struct{ text }
+
+// poolPath is the path of one pool.
+type poolPath struct {
+	config *Config
+	name   string
+}
+
+func (v poolPath) String() string { return v.config.Pools[v.name] }
+
+func (v poolPath) Set(path string) error {
+	if path == "" {
+		return errors.New("is empty")
+	}
+	if v.config.Pools == nil {
+		v.config.Pools = map[string]string{}
+	}
+	v.config.Pools[v.name] = path
+	return nil
+}
+
 type address struct{ to *string }
 
 func (v address) String() string { return *v.to }
 
 func (v address) Set(s string) error {
+	s = strings.TrimSpace(s)
 	if _, _, err := net.SplitHostPort(s); err != nil && s != "" {
 		return fmt.Errorf("must be ADDR:PORT, such as :7945, not %q", s)
 	}
@@ -93,11 +130,30 @@ func (v port) String() string {
 }
 
 func (v port) Set(s string) error {
-	n, err := strconv.ParseUint(cmp.Or(s, "0"), 10, 16)
+	n, err := strconv.ParseUint(cmp.Or(strings.TrimSpace(s), "0"), 10, 16)
 	if err != nil {
 		return fmt.Errorf("must be a number from 1 to 65535, not %s", s)
 	}
 	*v.to = uint16(n)
+	return nil
+}
+
+// offSwitch is a switch that is on by default.
+type offSwitch struct{ off *bool }
+
+func (v offSwitch) String() string {
+	if *v.off {
+		return "off"
+	}
+	return "on"
+}
+
+func (v offSwitch) Set(s string) error {
+	on, err := parse.Switch(cmp.Or(s, "on"))
+	if err != nil {
+		return fmt.Errorf("must be on or off, not %q", s)
+	}
+	*v.off = !on
 	return nil
 }
 
@@ -115,6 +171,7 @@ func (v choice) String() string {
 }
 
 func (v choice) Set(s string) error {
+	s = strings.ToLower(strings.TrimSpace(s))
 	if s != "" && s != v.whenFalse && s != v.whenTrue {
 		return fmt.Errorf("must be %s or %s, not %q", v.whenFalse, v.whenTrue, s)
 	}
@@ -127,7 +184,8 @@ type level struct{ to *slog.Level }
 func (v level) String() string { return strings.ToLower(v.to.String()) }
 
 func (v level) Set(s string) error {
-	if v.to.UnmarshalText([]byte(cmp.Or(s, "info"))) != nil {
+	word := strings.Replace(strings.ToLower(strings.TrimSpace(s)), "warning", "warn", 1)
+	if v.to.UnmarshalText([]byte(cmp.Or(word, "info"))) != nil {
 		return fmt.Errorf("must be debug, info, warn or error, not %q", s)
 	}
 	return nil
@@ -144,7 +202,7 @@ func (v window) String() string {
 
 func (v window) Set(s string) error {
 	w, err := plan.ParseWindow(s)
-	if err != nil && s != "" {
+	if err != nil && s != "" && !parse.IsOff(s) {
 		return fmt.Errorf("must be a time range such as 22:00-07:00, not %q", s)
 	}
 	*v.to = w

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -50,6 +51,10 @@ func Load(path string) (Config, error) {
 
 // Parse parses a configuration. The path only appears in errors, which are of type *InvalidError.
 func Parse(path string, content []byte) (Config, error) {
+	content, err := normalize(content)
+	if err != nil {
+		return Config{}, invalid("%s: %v", path, err)
+	}
 	p := parser{path: path}
 	p.document(content)
 	if len(p.problems) > 0 {
@@ -166,42 +171,57 @@ func (p *parser) keyValue(table key, node *unstable.Node) {
 }
 
 func (p *parser) assign(k key, value *unstable.Node) {
-	set := p.setter(k)
-	if set == nil {
+	setting := p.setting(k)
+	if setting == nil {
 		p.report(k, "unknown key %.80q", k)
 		return
 	}
-	s, err := scalar(value)
+	s, err := textFor(setting, value)
 	if err == nil {
-		err = set(s)
+		err = setting.Set(s)
 	}
 	if err != nil {
 		p.report(k, "%s %v", k, err)
 	}
 }
 
-// setter returns the function that stores the value of k, or nil if k is unknown.
-func (p *parser) setter(k key) func(string) error {
+// setting returns the destination of the value of k, or nil if k is unknown.
+func (p *parser) setting(k key) flag.Value {
 	if len(k.parts) == 2 && strings.EqualFold(k.parts[0], poolsTable) {
-		return func(path string) error { return p.addPool(k.parts[1], path) }
+		return poolPath{&p.config, k.parts[1]}
 	}
 	for _, f := range p.config.fields() {
 		if strings.EqualFold(f.key, k.String()) {
-			return f.value.Set
+			return f.value
 		}
 	}
 	return nil
 }
 
-func (p *parser) addPool(name, path string) error {
-	if path == "" {
-		return errors.New("is empty")
+// textFor converts a TOML value to the text that setting parses.
+func textFor(setting flag.Value, value *unstable.Node) (string, error) {
+	switch setting.(type) {
+	case list:
+		if value.Kind == unstable.Array {
+			return joinStrings(value)
+		}
+	case offSwitch:
+		if value.Kind == unstable.Bool {
+			return string(value.Data), nil
+		}
 	}
-	if p.config.Pools == nil {
-		p.config.Pools = map[string]string{}
+	return scalar(value)
+}
+
+func joinStrings(array *unstable.Node) (string, error) {
+	var items []string
+	for children := array.Children(); children.Next(); {
+		if children.Node().Kind != unstable.String {
+			return "", errors.New("must be a string or a list of strings")
+		}
+		items = append(items, string(children.Node().Data))
 	}
-	p.config.Pools[name] = path
-	return nil
+	return strings.Join(items, ", "), nil
 }
 
 // scalar returns a string as it is and an integer in decimal.

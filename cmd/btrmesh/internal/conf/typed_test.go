@@ -1,0 +1,42 @@
+package conf_test
+
+import (
+	"log/slog"
+	"testing"
+
+	"btrmesh/cmd/btrmesh/internal/conf"
+	"btrmesh/mesh/alert"
+)
+
+func TestParse_TypedVariants(t *testing.T) {
+	for text, want := range map[string]conf.Config{
+		"\ufeffport = 1":                           {Port: 1},
+		"\xff\xfep\x00o\x00r\x00t\x00=\x001\x00":   {Port: 1},
+		"# it's caf\xe9\n\u00a0port\u00a0=\u202f1": {Port: 1},
+		`discover = false`:                         {NoDiscovery: true},
+		`discover = true`:                          {},
+		`discover = "No"`:                          {NoDiscovery: true},
+		`log.level = "INFO"`:                       {},
+		`log.level = "Warning"`:                    {Log: conf.Log{Level: slog.LevelWarn}},
+		`log.format = "JSON"`:                      {Log: conf.Log{JSON: true}},
+		`name = "NAS-A "`:                          {Name: "nas-a"},
+		`alerts.quiet = "off"`:                     {},
+
+		"alerts.mail = ['a@x', # me\n'b@x',\n]\nalerts.server = 's'": {
+			Alerts: alert.Config{Mail: "a@x, b@x", Server: "s"},
+		},
+	} {
+		wantConfig(t, text, want)
+	}
+}
+
+func TestParse_PreservesStrings(t *testing.T) {
+	for written, want := range map[string]string{
+		"'\u00a0#\\'":               "\u00a0#\\",
+		"\"\\\"\u00a0\"":            "\"\u00a0",
+		"\"\"\"a\"\n\u00a0\"\"\"\"": "a\"\n\u00a0\"",
+		"'''a'\n\u00a0'''":          "a'\n\u00a0",
+	} {
+		wantConfig(t, "alerts.password =\u00a0"+written+"\u00a0", conf.Config{Alerts: alert.Config{Password: want}})
+	}
+}

@@ -1,0 +1,38 @@
+package mesh
+
+import (
+	"context"
+	"strings"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/metrics"
+)
+
+// testAlerts sends a test alert. It fails unless there is a channel and every channel accepts the alert.
+func (n *Node) testAlerts(ctx context.Context, _ control.None) ([]string, error) {
+	delivered, err := n.alerts.Test(ctx)
+	var failure *control.Error
+	switch {
+	case err != nil:
+		failure = control.Errorf(control.CodeInternal, "the test alert failed: %v.", err)
+	case len(delivered) == 0:
+		failure = control.Usage("no alerts are configured.")
+	default:
+		return delivered, nil
+	}
+	if len(delivered) > 0 {
+		failure = failure.Fact("it was sent by %s", strings.Join(delivered, ", "))
+	}
+	failure.Hints = []string{"after editing [alerts] in the configuration file: sudo systemctl reload btrmesh"}
+	return nil, failure
+}
+
+// activeRuns returns the current progress of all runs.
+func (n *Node) activeRuns() []metrics.ActiveRun {
+	var active []metrics.ActiveRun
+	for _, run := range n.runs.All() {
+		rec := run.Record()
+		active = append(active, metrics.ActiveRun{Run: rec, Source: n.peers.NameOf(rec.Peer)})
+	}
+	return active
+}
