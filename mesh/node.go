@@ -241,7 +241,7 @@ func (n *Node) work(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
 		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.source.Schedule, n.flushLoop,
-		n.services.Operations.Run,
+		n.services.Operations.Run, n.peers.ReverseNATLinks,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll),
 		n.periodic(time.Minute, "state", n.store.Compact),
 		n.periodic(api.LagInterval, "lags", n.services.Monitor.NoteLags),

@@ -132,7 +132,11 @@ func (e *Endpoint) dialMesh(ctx context.Context, peer certs.ID) (*link, error) {
 
 // dialUDP tries the addresses of peer over UDP.
 func (e *Endpoint) dialUDP(ctx context.Context, peer certs.ID) (*link, error) {
-	return race(ctx, peer, e.c.Addresses(peer), func(ctx context.Context, addr netip.AddrPort) (*link, error) {
+	return e.dialAddresses(ctx, peer, e.c.Addresses(peer))
+}
+
+func (e *Endpoint) dialAddresses(ctx context.Context, peer certs.ID, addresses []string) (*link, error) {
+	return race(ctx, peer, addresses, func(ctx context.Context, addr netip.AddrPort) (*link, error) {
 		return e.dialLink(ctx, e.transport, peer, net.UDPAddrFromAddrPort(addr))
 	}, func(l *link) { l.close(wire.CodeSuperseded, "another address was faster") })
 }
