@@ -113,6 +113,9 @@ func (s Set) run(ctx context.Context, path string, environment []string) error {
 	if errors.Is(err, errNotKilled) {
 		return &Error{Hook: path, Err: err, Cure: "sudo btrmesh doctor --only privileges"}
 	}
+	if os.Getenv("INVOCATION_ID") != "" && suggestsSandbox(err, output) {
+		err = fmt.Errorf("%w (the service's sandbox may be the cause; see hooks.md in the manual)", err)
+	}
 	hint := "sudo " + path
 	if errors.Is(err, fs.ErrPermission) {
 		hint = "sudo chmod +x " + path
