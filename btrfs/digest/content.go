@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/internal/property"
 )
 
 // content returns the hash of a file's data or of a symlink's target, or a device's number.
@@ -121,7 +122,7 @@ func sumAttributes(dir *os.File, name string) (uint64, error) {
 		if err != nil {
 			return 0, err
 		}
-		sum += sumOf(xxhash.Sum64(name), xxhash.Sum64(value))
+		sum += sumOf(xxhash.Sum64String(property.Canonical(string(name))), xxhash.Sum64(value))
 	}
 	return sum, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/property"
 	"btrmesh/btrfs/sendstream"
 )
 
@@ -16,11 +17,27 @@ func (a *applier) setXattr(c *sendstream.Command) error {
 		return err
 	}
 	a.dirs.invalidateTraits(path)
-	err = entry.setXattr(name, c.Data)
-	if name == xattrCompression && errors.Is(err, unix.EINVAL) && entry.clearNoCOW() == nil {
-		err = entry.setXattr(name, c.Data)
+	if property.Canonical(name) == xattrCompression {
+		return entry.setCompression(c.Data)
 	}
-	return err
+	return entry.setXattr(name, c.Data)
+}
+
+// setCompression sets the compression property, or saves it if the file cannot be compressed, as on
+// a pool mounted with nodatacow or nodatasum. An entry never has both attributes.
+func (s dirEntry) setCompression(value []byte) error {
+	err := unix.Lsetxattr(s.proc(), property.SavedCompression, value, unix.XATTR_REPLACE)
+	if !isNoXattr(err) {
+		return err
+	}
+	err = s.setXattr(xattrCompression, value)
+	if errors.Is(err, unix.EINVAL) && s.clearNoCOW() == nil {
+		err = s.setXattr(xattrCompression, value)
+	}
+	if !errors.Is(err, unix.EINVAL) {
+		return err
+	}
+	return errors.Join(s.removeXattrs(xattrCompression), s.setXattr(property.SavedCompression, value))
 }
 
 // removeXattr ignores a missing attribute, because the kernel sends the removal of a file
@@ -31,6 +48,9 @@ func (a *applier) removeXattr(c *sendstream.Command) error {
 		return err
 	}
 	a.dirs.invalidateTraits(string(c.Path))
+	if property.Canonical(string(c.Name)) == xattrCompression {
+		return entry.removeXattrs(xattrCompression, property.SavedCompression)
+	}
 	return entry.removeXattrs(string(c.Name))
 }
 
@@ -96,7 +116,7 @@ func timespec(t sendstream.Time) unix.Timespec { return unix.Timespec{Sec: t.Sec
 const (
 	xattrACL         = "system.posix_acl_access"
 	xattrDefaultACL  = "system.posix_acl_default"
-	xattrCompression = "btrfs.compression"
+	xattrCompression = property.Compression
 )
 
 // traits records the properties that new entries inherit from a directory.
