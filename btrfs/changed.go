@@ -68,28 +68,44 @@ func (p *Pool) Changed(
 }
 
 // Generation flushes dirty data and returns the transaction that last changed the share's data,
-// names, attributes or times. A snapshot with OTransID >= Generation is up to date. Reads count as
-// changes if the file system records access times. A balance or defragmentation may count too.
+// names, attributes or times. A snapshot with OTransID >= Generation is up to date. Access times that
+// reads have updated since a source snapshot do not count; telling them apart costs one pass over the
+// tree leaves written since the last call. A balance or defragmentation may count as a change.
 //
 // The kernel's ctransid misses changes replayed from the log after a power failure. Its generation
 // field includes them, but also advances with every snapshot. That field is therefore used only up
-// to the transaction in which the pool was opened. After a restart, another tool's snapshot may
-// count as a change once.
+// to the transaction in which the pool was opened.
 func (p *Pool) Generation(ctx context.Context, share Share) (transID uint64, err error) {
 	defer wrapError("read generation", share.Name, &err)
+	if ctx.Err() != nil {
+		return 0, context.Cause(ctx)
+	}
+	// The kernel reports a write error once per descriptor, so do not consume that of p.dir.
+	top, err := openBeneath(p.dir, ".", unix.O_RDONLY|unix.O_DIRECTORY, 0)
+	if err != nil {
+		return 0, err
+	}
+	if err := errors.Join(SyncFS(top), top.Close()); err != nil {
+		return 0, err
+	}
+	version, err := p.Version()
+	if err != nil {
+		return 0, err
+	}
+	return p.index.generations.get(version, share.UUID, func() (uint64, error) { return p.readGeneration(ctx, share, version) })
+}
+
+func (p *Pool) readGeneration(ctx context.Context, share Share, version Version) (uint64, error) {
 	dir, err := p.openKnown(share.ID, share.UUID)
 	if err != nil {
 		return 0, err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	if ctx.Err() != nil {
-		return 0, context.Cause(ctx)
-	}
-	if err := SyncFS(dir); err != nil {
+	info, err := Info(dir)
+	if err != nil {
 		return 0, err
 	}
-	info, err := Info(dir)
-	return max(info.CTransID, min(info.Generation, p.opened)), err
+	return p.discountReads(ctx, share, version, max(info.CTransID, min(info.Generation, p.opened)))
 }
 
 // IsAsTaken is [IsAsMade] for a source snapshot.
@@ -124,11 +140,14 @@ func IsAsMade(fs *os.File, s Subvolume) (bool, error) {
 	if s.CTransID <= transID {
 		return true, nil
 	}
+	if s.CTime.Before(at) { // the clock was behind, so ctimes cannot tell an edit from deduplication
+		return false, nil
+	}
 	for it, err := range searchSince(fs, s.ID, transID+1, key{}, lastKey()) {
 		if err != nil {
 			return false, err
 		}
-		if i, ok := inodeItemOf(it); ok && i.ctime.After(at) {
+		if i, ok := inodeItemOf(it); ok && (i.created > transID || i.ctime.After(at)) {
 			return false, nil
 		}
 	}

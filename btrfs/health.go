@@ -17,6 +17,8 @@ type Health struct {
 	Aborted       bool     // the kernel disabled writes after an error; the pool must be mounted again
 	BalancePaused bool     // a balance is waiting to be resumed
 	Options       []string // mount options as listed by the kernel
+	Quotas        QuotaHealth
+	Imported      []string // mount points of subvolumes in .btrmesh that Rockstor took for shares
 }
 
 // Device is one disk of a pool. Its error counters persist across reboots until they are reset.
@@ -39,19 +41,14 @@ func (d Device) Errors() bool { return d.Write|d.Read|d.Flush|d.Corruption|d.Gen
 // It detects an abort by syncing a read-only pool, which is otherwise a successful no-op. Rescue
 // mounts always fail that sync and are never reported as aborted.
 func (p *Pool) Health() (Health, error) {
-	h, err := healthOf(p.dir)
+	h, err := healthOf(p.dir, p.sysfsDir())
 	return h, fail("read health of pool", p.path, err)
 }
 
-func healthOf(dir *os.File) (h Health, err error) {
-	if h.Space, err = readSpace(dir); err != nil {
+func healthOf(dir *os.File, sysfsDir string) (h Health, err error) {
+	if h.Space, err = readSpace(dir, sysfsDir); err != nil {
 		return h, err
 	}
-	info, err := readFSInfo(dir)
-	if err != nil {
-		return h, err
-	}
-	sysfsDir := "/sys/fs/btrfs/" + info.fsid.String()
 	if h.Devices, err = healthOfDevices(dir, sysfsDir); err != nil {
 		return h, err
 	}
@@ -64,8 +61,14 @@ func healthOf(dir *os.File) (h Health, err error) {
 	if err != nil {
 		return h, err
 	}
+	if h.Imported, err = importedMounts(mount); err != nil {
+		return h, err
+	}
 	h.Options = strings.Split(mount.VFSOptions, ",")
 	h.Aborted = h.ReadOnly && !h.Rescue() && errors.Is(Sync(dir), unix.EROFS)
+	if !h.ReadOnly {
+		h.Quotas, err = quotaHealthOf(dir, sysfsDir)
+	}
 	return h, err
 }
 

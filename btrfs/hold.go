@@ -194,7 +194,7 @@ func (p *Pool) destroy(ctx context.Context, s Snapshot) error {
 }
 
 // SweepSnapshots removes the dangling holds left by a crash and returns their paths. It ignores
-// links that are not holds.
+// links that are not holds. It also removes the quota groups of deleted subvolumes.
 func (p *Pool) SweepSnapshots(ctx context.Context) (swept []string, err error) {
 	defer wrapError("sweep snapshots", p.path, &err)
 	p.holds.Lock()
@@ -223,7 +223,7 @@ func (p *Pool) SweepSnapshots(ctx context.Context) (swept []string, err error) {
 		}
 	}
 	slices.Sort(swept)
-	return swept, nil
+	return swept, sweepQgroups(ctx, p.dir)
 }
 
 // removeStub removes the placeholder that is left of a snapshot when the pool's

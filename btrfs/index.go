@@ -2,6 +2,7 @@ package btrfs
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 
 	"btrmesh/btrfs/internal/memo"
@@ -15,6 +16,10 @@ type Index struct {
 	forest    memo.Value[Version, forest]
 	snapshots memo.Value[Version, []Snapshot]
 	shares    memo.Value[sharesKey, []Share]
+
+	described   idleCache[uint64, Share] // by subvolume ID
+	generations idleCache[UUID, uint64]  // by share
+	compared    comparisons
 }
 
 // sharesKey covers everything that the list of shares depends on.
@@ -56,4 +61,37 @@ func (p *Pool) Stamps(ctx context.Context, v Version) (func(id uint64) Stamp, er
 		}
 		return Stamp{t.UUID, inode{t.ParentID, t.dir}, t.name, t.CTransID, t.RTransID}
 	}, nil
+}
+
+// idleCache remembers values for as long as nothing on the file system changes. The kernel may evict
+// tree blocks at any time, and reading them again would wake a sleeping disk. The zero value is
+// empty. It is safe for concurrent use.
+type idleCache[K comparable, V any] struct {
+	mu      sync.Mutex
+	version Version
+	values  map[K]V
+}
+
+// get returns the value of key as of version v or later, calling read unless it is known.
+func (c *idleCache[K, V]) get(v Version, key K, read func() (V, error)) (V, error) {
+	if !v.Committed() {
+		return read()
+	}
+	c.mu.Lock()
+	if c.version != v {
+		c.version, c.values = v, map[K]V{}
+	}
+	values := c.values
+	value, known := values[key]
+	c.mu.Unlock()
+	if known {
+		return value, nil
+	}
+	value, err := read()
+	if err == nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		values[key] = value
+	}
+	return value, err
 }

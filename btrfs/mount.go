@@ -16,16 +16,17 @@ const mountTable = "/proc/self/mountinfo"
 
 // Mount describes the file system mounted at a path, or the reason it cannot be a pool.
 type Mount struct {
-	Path     string
-	ID       uint64 // mount ID; may be reused after an unmount
-	Label    string // may be empty
-	UUID     UUID   // zero unless a readable btrfs is mounted
-	Top      bool   // the top level is mounted, not a subvolume or directory below it
-	ReadOnly bool
-	Used     bool   // a .btrmesh directory exists
-	Owner    string // ID of the appliance that last used the pool; empty if not recorded
-	Gone     bool   // the device node is missing; a reconnected disk gets a new name
-	Err      error  // an *UnmountedError, a *ForeignError or another failure
+	Path      string
+	ID        uint64 // mount ID; may be reused after an unmount
+	Label     string // may be empty
+	UUID      UUID   // zero unless a readable btrfs is mounted
+	Top       bool   // the top level is mounted, not a subvolume or directory below it
+	ReadOnly  bool
+	Used      bool   // a .btrmesh directory exists
+	Owner     string // ID of the appliance that last used the pool; empty if not recorded
+	Gone      bool   // the device node is missing; a reconnected disk gets a new name
+	Duplicate bool   // another file system with this UUID was mounted first, as happens with a cloned disk
+	Err       error  // an *UnmountedError, a *ForeignError or another failure
 }
 
 // MountAt inspects the mount at path without writing to it.
@@ -35,7 +36,7 @@ func MountAt(path string) Mount {
 		return Mount{Path: path, Err: err}
 	}
 	defer p.Close() //nolint:errcheck // opened for reading
-	m := Mount{Path: path, ID: p.MountID(), Label: p.label, UUID: p.uuid, ReadOnly: p.ReadOnly()}
+	m := Mount{Path: path, ID: p.MountID(), Label: p.label, UUID: p.uuid, ReadOnly: p.ReadOnly(), Duplicate: p.fsid != p.uuid}
 	if m.Owner, m.Used, m.Err = p.owner(); m.Err != nil {
 		return m
 	}

@@ -20,6 +20,7 @@ type Pool struct {
 	path  string
 	dir   *os.File
 	uuid  UUID
+	fsid  UUID // under which it is mounted; see uuidOnDisk
 	label string
 	index *Index
 	// opened is the latest transaction, running or committed, at the time the pool was opened.
@@ -58,7 +59,7 @@ func OpenPool(path string) (*Pool, error) {
 		_ = dir.Close()
 		return nil, fail(op, path, err)
 	}
-	return &Pool{path: path, dir: dir, uuid: uuid, label: label, index: &Index{}, opened: info.generation}, nil
+	return &Pool{path: path, dir: dir, uuid: uuid, fsid: info.fsid, label: label, index: &Index{}, opened: info.generation}, nil
 }
 
 // Close releases the pool and its lock. Calls in progress may fail.
@@ -82,6 +83,9 @@ func (p *Pool) ReadOnly() bool {
 	runtime.KeepAlive(p)
 	return err == nil && fs.Flags&unix.ST_RDONLY != 0
 }
+
+// sysfsDir returns the directory in which the kernel describes the mounted file system.
+func (p *Pool) sysfsDir() string { return "/sys/fs/btrfs/" + p.fsid.String() }
 
 // Path returns the path the pool was opened by.
 func (p *Pool) Path() string { return p.path }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -30,13 +29,13 @@ type Share struct {
 	ReadOnly   bool     // a snapshot or a replica rather than a share
 	Received   bool     // a received snapshot being forwarded; snapshots of it keep its origin
 	Referenced int64    // bytes referenced by its quota group; -1 without quotas
-	Nested     []string // nested subvolumes, relative to Name; they are not replicated
+	Nested     []string // nested subvolumes, relative to Name, except snapshots; they are not replicated
 }
 
 // Shares lists, by name, the writable subvolumes under the pool's path and those
 // of its file system that are mounted elsewhere or are the default subvolume. It
-// omits .btrmesh and the subvolume that contains the path. With an error, it returns
-// the shares that could be read.
+// omits .btrmesh, the subvolume that contains the path, and the unmounted snapshots of
+// other tools. With an error, it returns the shares that could be read.
 func (p *Pool) Shares(ctx context.Context) (shares []Share, err error) {
 	defer wrapError("list shares", p.path, &err)
 	if ctx.Err() != nil {
@@ -89,6 +88,7 @@ func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Sha
 		shares[i].Path = path.Join(p.path, s.Name)
 		_, shares[i].Mounted = mounted[s.ID]
 	}
+	shares = slices.DeleteFunc(shares, func(s Share) bool { return inSnapshotStore(s.Name) && !s.Mounted })
 	elsewhere, elseErr := p.sharesElsewhere(ctx, f, mounted, paths, used)
 	shares = append(shares, elsewhere...)
 	slices.SortFunc(shares, func(a, b Share) int { return cmp.Compare(a.Name, b.Name) })
@@ -117,9 +117,15 @@ func sharesOf(f forest, paths map[uint64]string, used map[uint64]int64) []Share 
 		}
 	}
 	slices.SortFunc(shares, func(a, b Share) int { return cmp.Compare(a.Name, b.Name) })
-	nested := slices.Sorted(maps.Values(paths))
+	var nested []string
+	for id, name := range paths {
+		if !isReadOnlyCopy(f[id].Subvolume) {
+			nested = append(nested, name)
+		}
+	}
+	slices.Sort(nested)
 	for i, s := range shares {
-		shares[i].Nested = under(nested, s.Name)
+		shares[i].Nested = slices.DeleteFunc(under(nested, s.Name), inSnapshotStore)
 	}
 	return shares
 }
@@ -176,6 +182,29 @@ func (p *Pool) share(ctx context.Context, name string) (Share, error) {
 	if err := p.checkSameFS(dir); err != nil {
 		return Share{}, err
 	}
+	if err := checkSubvolume(dir); err != nil {
+		return Share{}, err
+	}
+	at, err := lookupDir(dir, inode{number: rootInode}) // unlike Info, this reads no tree
+	if err != nil {
+		return Share{}, err
+	}
+	version, err := p.Version()
+	if err != nil {
+		return Share{}, err
+	}
+	s, err := p.index.described.get(version, at.tree, func() (Share, error) { return p.describe(ctx, dir) })
+	s.Nested = slices.Clone(s.Nested)
+	if err != nil || !s.Elsewhere {
+		return s, err
+	}
+	mounted, err := p.mounted()
+	s.Path = mounted[s.ID]
+	return s, err
+}
+
+// describe reads the share whose top directory is dir. Path is valid only if it is not Elsewhere.
+func (p *Pool) describe(ctx context.Context, dir *os.File) (Share, error) {
 	info, err := Info(dir)
 	if err != nil {
 		return Share{}, errors.Unwrap(err)
@@ -197,13 +226,6 @@ func (p *Pool) share(ctx context.Context, name string) (Share, error) {
 	}
 	s := shareOf(info, name, used)
 	s.Path, s.Elsewhere = path.Join(p.path, name), elsewhere
-	if elsewhere {
-		mounted, err := p.mounted()
-		if err != nil {
-			return Share{}, err
-		}
-		s.Path = mounted[info.ID]
-	}
 	s.Nested, err = nested(ctx, p.dir, location{tree: info.ID})
 	return s, err
 }
@@ -236,15 +258,26 @@ func isCleanRelative(name string) bool {
 }
 
 // nested returns the sorted paths of the subvolumes at any depth in at.tree, prefixed with at.path.
+// It omits the snapshots of other tools.
 func nested(ctx context.Context, fs *os.File, at location) ([]string, error) {
 	inside, err := children(ctx, fs, at, findDir(fs))
 	var paths []string
 	for _, child := range inside {
+		if inSnapshotStore(child.path) {
+			continue
+		}
+		f, err := readEnclosing(fs, child.tree)
+		if err != nil {
+			return nil, err
+		}
+		if !isReadOnlyCopy(f.at(child.tree).Subvolume) {
+			paths = append(paths, child.path)
+		}
 		deeper, err := nested(ctx, fs, child)
 		if err != nil {
 			return nil, err
 		}
-		paths = append(append(paths, child.path), deeper...)
+		paths = append(paths, deeper...)
 	}
 	slices.Sort(paths)
 	return paths, err

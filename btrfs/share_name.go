@@ -52,10 +52,14 @@ func openSubvolume(in *os.File, name string) (*os.File, error) {
 	return dir, nil
 }
 
-// checkSameFS verifies that dir is on the pool's file system.
+// checkSameFS verifies that dir is on the pool's file system, and not on a clone of it.
 func (p *Pool) checkSameFS(dir *os.File) error {
-	uuid, _, err := identify(dir)
-	if errors.Is(err, ErrNotBtrfs) || err == nil && uuid != p.uuid {
+	var info fsInfo
+	err := checkBtrfs(dir)
+	if err == nil {
+		info, err = readFSInfo(dir)
+	}
+	if errors.Is(err, ErrNotBtrfs) || err == nil && info.fsid != p.fsid {
 		return fmt.Errorf("the path is on another file system: %w", fs.ErrNotExist)
 	}
 	return err

@@ -209,12 +209,17 @@ func (p *Pool) Snapshots(ctx context.Context) (all []Snapshot, err error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err = p.index.snapshots.Get(version, func() ([]Snapshot, error) { return p.readSnapshots(ctx, version) })
+	all, err = p.snapshotsAt(ctx, version)
 	all = slices.Clone(all)
 	for i := range all {
 		all[i].Tasks = slices.Clone(all[i].Tasks)
 	}
 	return all, err
+}
+
+// snapshotsAt returns the indexed list of source snapshots, which the caller must not modify.
+func (p *Pool) snapshotsAt(ctx context.Context, version Version) ([]Snapshot, error) {
+	return p.index.snapshots.Get(version, func() ([]Snapshot, error) { return p.readSnapshots(ctx, version) })
 }
 
 func (p *Pool) readSnapshots(ctx context.Context, version Version) ([]Snapshot, error) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"unsafe"
@@ -11,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Space describes a pool's disk usage. Total and Free are in bytes of file data, as in statfs.
+// Space describes a pool's disk usage. Total and Free are in bytes of file data, after redundancy.
 type Space struct {
 	Total, Free uint64
 	Unallocated uint64 // raw device bytes not allocated to a chunk
@@ -49,7 +50,7 @@ const (
 
 // Space returns the pool's disk usage. Pending writes count as used.
 func (p *Pool) Space() (Space, error) {
-	s, err := readSpace(p.dir)
+	s, err := readSpace(p.dir, p.sysfsDir())
 	s.Free -= min(p.pendingBytes(), s.Free)
 	return s, fail("read space", p.path, err)
 }
@@ -58,14 +59,14 @@ func (p *Pool) Space() (Space, error) {
 // statfs omits both, and they can add up to hundreds of MiB.
 func (p *Pool) pendingBytes() (bytes uint64) {
 	for _, name := range []string{"bytes_may_use", "bytes_reserved"} {
-		text, _ := os.ReadFile("/sys/fs/btrfs/" + p.uuid.String() + "/allocation/data/" + name) // best effort
+		text, _ := os.ReadFile(p.sysfsDir() + "/allocation/data/" + name) // best effort
 		n, _ := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
 		bytes += n
 	}
 	return bytes
 }
 
-func readSpace(dir *os.File) (Space, error) {
+func readSpace(dir *os.File, sysfsDir string) (Space, error) {
 	var fs unix.Statfs_t
 	if err := unix.Fstatfs(int(dir.Fd()), &fs); err != nil {
 		return Space{}, err
@@ -76,12 +77,18 @@ func readSpace(dir *os.File) (Space, error) {
 	if err := ioctl(dir, iocSpaceInfo, unsafe.Pointer(&args)); err != nil {
 		return Space{}, err
 	}
-	free, err := unallocated(dir)
+	devices, err := readDevices(dir)
 	if err != nil {
 		return Space{}, err
 	}
 	s := spaceOf(args.spaces[:min(args.count, maxSpaces)])
-	s.Total, s.Free, s.Unallocated = fs.Blocks*uint64(fs.Bsize), fs.Bavail*uint64(fs.Bsize), free
+	s.Total, s.Free = fs.Blocks*uint64(fs.Bsize), fs.Bavail*uint64(fs.Bsize)
+	for _, d := range devices {
+		s.Unallocated += d.total - min(d.used, d.total)
+	}
+	if len(devices) > 1 {
+		s.fitToDevices(devices, stripingOf(s.Profile), sysfsDir)
+	}
 	s.ReadOnly = fs.Flags&unix.ST_RDONLY != 0
 	return s, nil
 }
@@ -107,18 +114,24 @@ type profile struct {
 	flag   uint64
 	name   string
 	safety int // rank; profiles of equal rank tolerate the same failures
+	layout striping
 }
 
 var profiles = [...]profile{
-	{0, "single", 0},
-	{1 << 3, "raid0", 0},
-	{1 << 5, "dup", 1},
-	{1 << 7, "raid5", 2},
-	{1 << 4, "raid1", 2},
-	{1 << 6, "raid10", 2},
-	{1 << 8, "raid6", 3},
-	{1 << 9, "raid1c3", 3},
-	{1 << 10, "raid1c4", 4},
+	{0, "single", 0, striping{minDevices: 1, maxDevices: 1, multiple: 1, copies: 1}},
+	{1 << 3, "raid0", 0, striping{minDevices: 1, maxDevices: allDevices, multiple: 1, copies: 1}},
+	{1 << 5, "dup", 1, striping{minDevices: 1, maxDevices: 1, multiple: 1, copies: 2}},
+	{1 << 7, "raid5", 2, striping{minDevices: 2, maxDevices: allDevices, multiple: 1, copies: 1, parity: 1}},
+	{1 << 4, "raid1", 2, striping{minDevices: 2, maxDevices: 2, multiple: 1, copies: 2}},
+	{1 << 6, "raid10", 2, striping{minDevices: 2, maxDevices: allDevices, multiple: 2, copies: 2}},
+	{1 << 8, "raid6", 3, striping{minDevices: 3, maxDevices: allDevices, multiple: 1, copies: 1, parity: 2}},
+	{1 << 9, "raid1c3", 3, striping{minDevices: 3, maxDevices: 3, multiple: 1, copies: 3}},
+	{1 << 10, "raid1c4", 4, striping{minDevices: 4, maxDevices: 4, multiple: 1, copies: 4}},
+}
+
+// stripingOf returns the layout of a profile, which must be one of profiles.
+func stripingOf(name string) striping {
+	return profiles[slices.IndexFunc(profiles[:], func(p profile) bool { return p.name == name })].layout
 }
 
 // compare returns the most redundant profile among the chunks of one kind. It appends to s.Weak if
@@ -152,19 +165,6 @@ type devInfo struct {
 }
 
 var _ = [1]struct{}{}[unsafe.Sizeof(devInfo{})-4096]
-
-// unallocated returns the total unallocated bytes of all devices.
-func unallocated(dir *os.File) (uint64, error) {
-	devices, err := readDevices(dir)
-	if err != nil {
-		return 0, err
-	}
-	var sum uint64
-	for _, d := range devices {
-		sum += d.total - min(d.used, d.total)
-	}
-	return sum, nil
-}
 
 // readDevices queries every possible device ID, skipping the gaps left by removed devices.
 func readDevices(dir *os.File) ([]devInfo, error) {

@@ -77,7 +77,9 @@ type volArgsV2 struct {
 	fd      int64
 	transid uint64
 	flags   uint64
-	_       [4]uint64
+	size    uint64 // of *inherit
+	inherit *qgroupInherit
+	_       [2]uint64
 	name    [4040]byte
 }
 
@@ -90,6 +92,7 @@ var (
 const (
 	rootReadOnly = 1 << 0 // BTRFS_ROOT_SUBVOL_RDONLY, of root items and subvolInfo
 	volReadOnly  = 1 << 1 // BTRFS_SUBVOL_RDONLY, of ioctl arguments
+	volInherit   = 1 << 2 // BTRFS_SUBVOL_QGROUP_INHERIT
 	volSpecByID  = 1 << 4 // BTRFS_SUBVOL_SPEC_BY_ID
 )
 
@@ -151,7 +154,8 @@ func CreateSubvolume(dir *os.File, name string) error {
 
 // CreateSnapshot makes a snapshot of the subvolume src called name in dir. The
 // kernel writes out the data of src first and commits, so the snapshot is
-// durable when CreateSnapshot returns.
+// durable when CreateSnapshot returns. The snapshot joins the quota group of src
+// if that can keep quotas consistent; see [Pool.QuotaConflict].
 func CreateSnapshot(dir *os.File, name string, src *os.File, readOnly bool) error {
 	if err := checkName(name); err != nil {
 		return fail("create snapshot", name, err)
@@ -160,8 +164,16 @@ func CreateSnapshot(dir *os.File, name string, src *os.File, readOnly bool) erro
 	if readOnly {
 		args.flags = volReadOnly
 	}
+	inherit, err := inheritanceOf(src)
+	if err != nil {
+		return fail("create snapshot", dir.Name()+"/"+name, err)
+	}
+	if inherit != nil {
+		args.flags |= volInherit
+		args.inherit, args.size = inherit, uint64(unsafe.Sizeof(*inherit))
+	}
 	copy(args.name[:], name)
-	err := ioctl(dir, iocSnapCreateV2, unsafe.Pointer(&args))
+	err = ioctl(dir, iocSnapCreateV2, unsafe.Pointer(&args))
 	runtime.KeepAlive(src)
 	return failIoctl("create snapshot", dir.Name()+"/"+name, err)
 }
@@ -172,7 +184,11 @@ func CreateSnapshot(dir *os.File, name string, src *os.File, readOnly bool) erro
 func DeleteByID(fs *os.File, id uint64) error {
 	args := volArgsV2{flags: volSpecByID}
 	binary.NativeEndian.PutUint64(args.name[:], id)
-	return failIoctl("delete subvolume", fs.Name(), ioctl(fs, iocSnapDestroyV2, unsafe.Pointer(&args)))
+	if err := ioctl(fs, iocSnapDestroyV2, unsafe.Pointer(&args)); err != nil {
+		return failIoctl("delete subvolume", fs.Name(), err)
+	}
+	_ = releaseQgroup(fs, id) // the subvolume is gone; SweepSnapshots tries again and reports errors
+	return nil
 }
 
 // SetReadOnly makes the subvolume dir read-only or writable, preserving its received UUID. It

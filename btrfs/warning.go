@@ -66,22 +66,29 @@ func Some(names []string) string {
 }
 
 // Folders returns the names of the non-empty, non-hidden directories in a pool's path that are not
-// subvolumes. It returns nil for "/". It does not read the directories or subvolumes, which would
-// update their access times.
+// subvolumes. It omits those that hold only subvolumes or the snapshots of another tool. It returns
+// nil for "/" and for an unavailable pool. It updates no access time.
 func Folders(path string) (names []string) {
+	dir, err := os.OpenFile(path, os.O_RDONLY|unix.O_DIRECTORY|unix.O_NOATIME, 0)
+	if err != nil {
+		return nil
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
 	var top, st unix.Stat_t
-	entries, err := os.ReadDir(path)
+	entries, err := dir.ReadDir(-1)
 	if errors.Join(err, unix.Stat(path, &top)) != nil || path == "/" {
-		return nil // unavailable pool or system disk
+		return nil
 	}
 	for _, e := range entries {
 		if !e.IsDir() || strings.HasPrefix(e.Name(), ".") || unix.Lstat(filepath.Join(path, e.Name()), &st) != nil {
 			continue
 		}
-		if st.Dev == top.Dev && st.Size > 0 { // a subvolume has its own device; an empty directory has size 0
+		isFolder := st.Dev == top.Dev && st.Size > 0 // a subvolume has its own device; an empty directory has size 0
+		if isFolder && !inSnapshotStore(e.Name()) && !holdsOnlySubvolumes(dir, e.Name()) {
 			names = append(names, e.Name())
 		}
 	}
+	slices.Sort(names)
 	return names
 }
 

@@ -1,0 +1,74 @@
+//go:build root
+
+package btrfs_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
+)
+
+// raidPool mounts a pool on sparse disks with the given sizes in GiB.
+func raidPool(t *testing.T, profile string, sizes []int64) *btrfs.Pool {
+	t.Helper()
+	var devices []string
+	for _, size := range sizes {
+		file := filepath.Join(t.TempDir(), "disk")
+		must(t, os.WriteFile(file, nil, 0o600))
+		must(t, os.Truncate(file, size<<30))
+		device := strings.TrimSpace(run(t, "losetup", "--find", "--show", file))
+		t.Cleanup(func() { run(t, "losetup", "--detach", device) })
+		devices = append(devices, device)
+	}
+	run(t, "mkfs.btrfs", append([]string{"--quiet", "--nodiscard", "--data", profile}, devices...)...)
+	dir := t.TempDir()
+	must(t, unix.Mount(devices[0], dir, "btrfs", 0, "nodiscard,device="+strings.Join(devices, ",device=")))
+	t.Cleanup(func() { must(t, unix.Unmount(dir, unix.MNT_DETACH)) })
+	return openPool(t, dir)
+}
+
+func TestSpace_MatchesWhatFits(t *testing.T) {
+	for _, c := range []struct {
+		profile string
+		sizes   []int64
+	}{
+		{"single", []int64{100, 200}},
+		{"dup", []int64{100, 200}},
+		{"raid0", []int64{100, 200}},
+		{"raid1", []int64{100, 400}},
+		{"raid1", []int64{100, 100, 100}},
+		{"raid1c3", []int64{100, 100, 100, 200}},
+		{"raid1c4", []int64{100, 100, 100, 200}},
+		{"raid10", []int64{100, 100, 100, 100, 200}},
+		{"raid5", []int64{100, 200, 200}},
+		{"raid6", []int64{100, 100, 100, 100}},
+	} {
+		t.Run(fmt.Sprint(c.profile, c.sizes), func(t *testing.T) {
+			p := raidPool(t, c.profile, c.sizes)
+			space, err := p.Space()
+			must(t, err)
+			file, err := os.Create(p.Path() + "/filler")
+			must(t, err)
+			const step = 512 << 20
+			var fits int64
+			for err == nil {
+				if err = unix.Fallocate(int(file.Fd()), 0, fits, step); err == nil {
+					fits += step
+				}
+			}
+			wantError(t, err, unix.ENOSPC)
+			must(t, file.Close())
+			for name, got := range map[string]uint64{"Total": space.Total, "Free": space.Free} {
+				if ratio := float64(got) / float64(fits); ratio < 0.96 || ratio > 1.04 {
+					t.Errorf("%s = %d GiB, but %d GiB fit", name, got>>30, fits>>30)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,102 @@
+//go:build root
+
+package btrfs_test
+
+import (
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/btrfstest"
+)
+
+func TestShares_IgnoreSnapshotsOfOtherTools(t *testing.T) {
+	p := newPool(t, "")
+	home := newShare(t, p, "home")
+	newShare(t, p, "home/.snapshots")
+	newShare(t, p, "home/vm")
+	for at, readOnly := range map[string]bool{
+		"home/.snapshots/1/snapshot":                 true,
+		"home/.snapshots/2/snapshot":                 false,
+		"home/_btrbk/home.20260101":                  true,
+		"btrbk_snapshots/home.20260101":              true,
+		"mixed/home.20260101":                        true,
+		"timeshift-btrfs/snapshots/2026-01-01/@home": false,
+	} {
+		dir, name := filepath.Split(filepath.Join(p.Path(), at))
+		must(t, os.MkdirAll(dir, 0o755))
+		must(t, btrfs.CreateSnapshot(openDir(t, dir), name, openDir(t, home.Path), readOnly))
+	}
+	must(t, overwrite(p.Path()+"/mixed"))
+	must(t, overwrite(p.Path()+"/timeshift-btrfs"))
+
+	shares, err := p.Shares(t.Context())
+	must(t, err)
+	home, err = p.Share(t.Context(), "home")
+	must(t, err)
+	if want := []string{"vm"}; len(shares) != 2 || !slices.Equal(shares[0].Nested, want) || !slices.Equal(home.Nested, want) {
+		t.Errorf("Shares() = %+v and Share() = %+v, want only home and home/vm", shares, home)
+	}
+	if got := btrfs.Folders(p.Path()); !slices.Equal(got, []string{"mixed"}) {
+		t.Errorf("Folders() = %q, want only mixed", got)
+	}
+}
+
+func TestSend_WaitsForDeduplication(t *testing.T) {
+	const size = 16 << 20
+	p := newPool(t, "")
+	share := newShare(t, p, "share")
+	for _, dir := range []string{p.Path(), share.Path} {
+		must(t, os.WriteFile(dir+"/file", make([]byte, size), 0o600))
+	}
+	parent, snap := snapshot(t, p, share, "task"), snapshot(t, p, share, "task")
+	from, to := openDir(t, p.Path()+"/file"), openDir(t, snapshotPath(p, parent)+"/file")
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for range 100 {
+			wantNil(t, unix.IoctlFileDedupeRange(int(from.Fd()), &unix.FileDedupeRange{
+				Src_length: size, Info: []unix.FileDedupeRangeInfo{{Dest_fd: int64(to.Fd())}},
+			}))
+		}
+	}()
+	for {
+		_, err := btrfstest.Send(t.Context(), p, io.Discard, btrfs.SendRequest{Snapshot: snap.UUID, Parent: parent.UUID})
+		wantNil(t, err)
+		select {
+		case <-done:
+			return
+		default:
+		}
+	}
+}
+
+func TestPool_DistinguishesClonedDisk(t *testing.T) {
+	file, copied := newImage(t), filepath.Join(t.TempDir(), "clone")
+	p := openPool(t, mount(t, file, ""))
+	newShare(t, p, "share")
+	must(t, p.SyncFS())
+	run(t, "cp", "--sparse=always", file, copied)
+	clone := openPool(t, mount(t, copied, "commit=300"))
+	if a, b := btrfs.MountAt(p.Path()), btrfs.MountAt(clone.Path()); a.Duplicate || !b.Duplicate || a.UUID != b.UUID {
+		t.Errorf("original is %+v, clone is %+v", a, b)
+	}
+	_, err := p.Share(t.Context(), clone.Path()+"/share")
+	wantError(t, err, fs.ErrNotExist)
+
+	const size = 4 << 20
+	before, err := clone.Space()
+	must(t, err)
+	must(t, os.WriteFile(clone.Path()+"/pending", make([]byte, size), 0o600))
+	after, err := clone.Space()
+	must(t, err)
+	if after.Free > before.Free-size/2 {
+		t.Errorf("free space went from %d to %d after writing %d bytes", before.Free, after.Free, size)
+	}
+}

@@ -1,0 +1,182 @@
+package btrfs
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// Item types of the quota tree, besides typeQgroupInfo.
+const (
+	typeQgroupStatus   = 240
+	typeQgroupLimit    = 244
+	typeQgroupRelation = 246
+)
+
+// qgroupID identifies a quota group. The top 16 bits are its level. At level 0, it equals the ID of
+// a subvolume.
+type qgroupID uint64
+
+const firstHigherQgroup = 1 << 48
+
+// String returns the form that btrfs-progs uses, such as "1/100".
+func (id qgroupID) String() string {
+	return fmt.Sprintf("%d/%d", uint64(id/firstHigherQgroup), uint64(id%firstHigherQgroup))
+}
+
+// quotaStatus holds the BTRFS_QGROUP_STATUS_FLAG_* bits. It is zero without quotas.
+type quotaStatus uint64
+
+const (
+	quotaOn           quotaStatus = 1 << 0
+	quotaInconsistent quotaStatus = 1 << 2
+	quotaSimple       quotaStatus = 1 << 3
+)
+
+// quotaItems calls visit for each item of the quota tree in a key range. The items hold only 64-bit
+// fields; missing ones are zero. A file system without quotas has no items.
+func quotaItems(fs *os.File, first, last key, visit func(k key, fields [4]uint64)) error {
+	for it, err := range search(fs, treeQuota, first, last) {
+		if errors.Is(err, unix.ENOENT) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		var fields [4]uint64
+		for i := range min(len(fields), len(it.data)/8) {
+			fields[i] = binary.LittleEndian.Uint64(it.data[8*i:])
+		}
+		visit(it.key, fields)
+	}
+	return nil
+}
+
+func readQuotaStatus(fs *os.File) (status quotaStatus, err error) {
+	k := key{kind: typeQgroupStatus}
+	err = quotaItems(fs, k, k, func(_ key, fields [4]uint64) { status = quotaStatus(fields[2]) })
+	return status, err
+}
+
+// parentQgroups returns the higher quota groups that a subvolume is a direct member of. It returns
+// none with simple quotas, whose figures do not depend on how extents are shared.
+func parentQgroups(fs *os.File, id uint64) (parents []qgroupID, err error) {
+	status, err := readQuotaStatus(fs)
+	if err != nil || status&(quotaOn|quotaSimple) != quotaOn {
+		return nil, err
+	}
+	first, last := key{id, typeQgroupRelation, firstHigherQgroup}, key{id, typeQgroupRelation, math.MaxUint64}
+	err = quotaItems(fs, first, last, func(k key, _ [4]uint64) { parents = append(parents, qgroupID(k.offset)) })
+	return parents, err
+}
+
+// qgroupInherit is struct btrfs_qgroup_inherit with room for one group.
+type qgroupInherit struct {
+	_     uint64
+	count uint64
+	_     [7]uint64
+	group qgroupID
+}
+
+// inheritanceOf returns the quota group that a snapshot of src must join to keep quotas consistent,
+// or nil if joining one does not help.
+func inheritanceOf(src *os.File) (*qgroupInherit, error) {
+	if !kernelAccountsForSnapshots() {
+		return nil, nil
+	}
+	info, err := Info(src)
+	if err != nil {
+		return nil, err
+	}
+	parents, err := parentQgroups(src, info.ID)
+	if errors.Is(err, unix.EPERM) { // taking a snapshot needs no privilege, but reading quotas does
+		return nil, nil
+	}
+	if err != nil || len(parents) != 1 {
+		return nil, err
+	}
+	return &qgroupInherit{count: 1, group: parents[0]}, nil
+}
+
+// destroyQgroup removes the quota group of a deleted subvolume, unless it is gone or the kernel
+// still needs it.
+func destroyQgroup(fs *os.File, id uint64) error {
+	args := struct{ create, id uint64 }{id: id} // struct btrfs_ioctl_qgroup_create_args
+	err := ioctl(fs, iocQgroupCreate, unsafe.Pointer(&args))
+	quotasOff := errors.Is(err, unix.ENOTCONN)
+	if quotasOff || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EBUSY) {
+		return nil
+	}
+	return failIoctl("remove quota group "+qgroupID(id).String()+" of", fs.Name(), err)
+}
+
+// releaseQgroup removes the quota group of a subvolume that was just deleted, on kernels that would
+// leave it behind. A member of a higher group must stay until its space is reclaimed, or that
+// group's figures become wrong. A later deletion removes it.
+func releaseQgroup(fs *os.File, id uint64) error {
+	if kernelRemovesQgroups() {
+		return nil
+	}
+	parents, err := parentQgroups(fs, id)
+	if err != nil {
+		return err
+	}
+	ids := []uint64{id}
+	if len(parents) > 0 {
+		ids, err = staleQgroups(fs)
+	}
+	for _, id := range ids {
+		err = errors.Join(err, destroyQgroup(fs, id))
+	}
+	return err
+}
+
+// sweepQgroups removes the quota groups that deleted subvolumes have left behind.
+func sweepQgroups(ctx context.Context, fs *os.File) error {
+	ids, err := staleQgroups(fs)
+	for _, id := range ids {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err := destroyQgroup(fs, id); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// staleQgroups lists the level 0 groups whose subvolume is gone and that account for no space. It
+// omits those after the newest subvolume, which may have been prepared for future ones.
+func staleQgroups(fs *os.File) ([]uint64, error) {
+	status, err := readQuotaStatus(fs)
+	if err != nil {
+		return nil, err
+	}
+	used, err := referenced(fs, key{offset: rootInode}, key{offset: firstHigherQgroup - 1})
+	if err != nil || len(used) == 0 {
+		return nil, err
+	}
+	var newest uint64
+	for it, err := range search(fs, treeRoots, key{id: rootInode}, key{id: firstHigherQgroup}) {
+		if err != nil {
+			return nil, err
+		}
+		if it.kind == typeRootItem {
+			newest = it.id
+			delete(used, it.id)
+		}
+	}
+	var stale []uint64
+	for id, bytes := range used {
+		if id < newest && (bytes == 0 || status&quotaInconsistent != 0) {
+			stale = append(stale, id)
+		}
+	}
+	return stale, nil
+}

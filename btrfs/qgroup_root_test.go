@@ -1,0 +1,126 @@
+//go:build root
+
+package btrfs_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
+)
+
+// quotaShare returns a pool with consistent quotas and a share that is in the given groups.
+func quotaShare(t *testing.T, groups ...string) (*btrfs.Pool, btrfs.Share) {
+	t.Helper()
+	p := newPool(t, "")
+	run(t, "btrfs", "quota", "enable", p.Path())
+	rescan(t, p)
+	share := newShare(t, p, "share")
+	for _, group := range groups {
+		run(t, "btrfs", "qgroup", "create", group, p.Path())
+		run(t, "btrfs", "qgroup", "assign", fmt.Sprint("0/", share.ID), group, p.Path())
+	}
+	must(t, os.WriteFile(share.Path+"/data", make([]byte, 1<<20), 0o600))
+	rescan(t, p)
+	return p, share
+}
+
+func rescan(t *testing.T, p *btrfs.Pool) {
+	t.Helper()
+	must(t, p.SyncFS())
+	run(t, "btrfs", "quota", "rescan", "-w", p.Path())
+	must(t, p.SyncFS())
+}
+
+// churn changes the share, and takes and deletes a snapshot, three times.
+func churn(t *testing.T, p *btrfs.Pool, share btrfs.Share) {
+	t.Helper()
+	for range 3 {
+		snap := snapshot(t, p, share, "task")
+		must(t, overwrite(share.Path))
+		must(t, p.ReleaseSnapshot(t.Context(), snap, "task"))
+	}
+	awaitCleaner(t, p)
+}
+
+func awaitCleaner(t *testing.T, p *btrfs.Pool) {
+	t.Helper()
+	run(t, "mount", "-o", "remount,commit=1", p.Path())
+	must(t, p.AwaitFreed(t.Context()))
+}
+
+func TestQgroups_NoneLeftBehind(t *testing.T) {
+	p, share := quotaShare(t)
+	wantGroups := func(want int) {
+		t.Helper()
+		// A kernel that removes groups itself does so just after it has freed the space.
+		for end := time.Now().Add(30 * time.Second); ; time.Sleep(time.Second) {
+			groups, err := p.Referenced()
+			must(t, err)
+			if len(groups) == want {
+				return
+			}
+			if time.Now().After(end) {
+				t.Fatalf("quota groups are %v, want %d", groups, want)
+			}
+		}
+	}
+	churn(t, p, share)
+	wantGroups(2)
+
+	run(t, "btrfs", "subvolume", "delete", newShare(t, p, "deleted").Path) // leaves its group on an old kernel
+	awaitCleaner(t, p)
+	snapshot(t, p, share, "task")
+	_, err := p.SweepSnapshots(t.Context())
+	must(t, err)
+	wantGroups(3)
+}
+
+func TestQgroups_LimitsSurviveSnapshots(t *testing.T) {
+	p, share := quotaShare(t, "2015/1")
+	limited := newShare(t, p, "limited")
+	run(t, "btrfs", "qgroup", "limit", "4M", limited.Path)
+	churn(t, p, share)
+	if got := health(t, p).Quotas; got != btrfs.QuotasValid {
+		t.Errorf("Quotas = %d, want valid", got)
+	}
+	var err error
+	for i := 0; i < 8 && err == nil; i++ {
+		err = os.WriteFile(fmt.Sprint(limited.Path, "/", i), make([]byte, 1<<20), 0o600)
+		must(t, p.SyncFS())
+	}
+	wantError(t, err, unix.EDQUOT)
+}
+
+func TestQuotaConflict_PredictsInconsistency(t *testing.T) {
+	for _, c := range []struct {
+		groups  []string
+		outside bool // another tool has a snapshot outside the groups
+		want    string
+	}{
+		{outside: true},
+		{groups: []string{"1/1"}},
+		{groups: []string{"1/1", "1/2"}, want: "more than one"},
+		{groups: []string{"1/1"}, outside: true, want: "1/1 shares data"},
+	} {
+		t.Run(fmt.Sprint(len(c.groups), c.outside), func(t *testing.T) {
+			p, share := quotaShare(t, c.groups...)
+			if c.outside {
+				run(t, "btrfs", "subvolume", "snapshot", "-r", share.Path, p.Path()+"/other")
+				rescan(t, p)
+			}
+			reason, err := p.QuotaConflict(share)
+			must(t, err)
+			snapshot(t, p, share, "task")
+			got := health(t, p).Quotas
+			if !strings.Contains(reason, c.want) || (reason != "") != (c.want != "") || (got == btrfs.QuotasInaccurate) != (c.want != "") {
+				t.Errorf("conflict %q and quota health %d, want conflict %q", reason, got, c.want)
+			}
+		})
+	}
+}

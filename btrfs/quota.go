@@ -1,0 +1,67 @@
+package btrfs
+
+import (
+	"errors"
+	"io/fs"
+	"math"
+	"os"
+	"unsafe"
+)
+
+// QuotaHealth says whether the quota figures of a pool can be trusted.
+type QuotaHealth uint8
+
+// The states of a pool's quotas.
+const (
+	QuotasValid      QuotaHealth = iota // consistent, being rescanned, or disabled
+	QuotasInaccurate                    // inconsistent, and no limit is set
+	QuotasUnenforced                    // inconsistent, so the limits that are set may not hold
+)
+
+// quotaHealthOf reads a tree only if quotas are inconsistent.
+func quotaHealthOf(dir *os.File, sysfsDir string) (QuotaHealth, error) {
+	var rescan struct { // struct btrfs_ioctl_quota_rescan_args
+		running uint64
+		_       [7]uint64
+	}
+	inconsistent, err := os.ReadFile(sysfsDir + "/qgroups/inconsistent")
+	if errors.Is(err, fs.ErrNotExist) {
+		return QuotasValid, nil
+	}
+	if err != nil || string(inconsistent) != "1\n" {
+		return QuotasValid, err
+	}
+	if err := ioctl(dir, iocRescanStatus, unsafe.Pointer(&rescan)); err != nil || rescan.running != 0 {
+		return QuotasValid, err
+	}
+	const maxReferenced, maxExclusive = 1 << 0, 1 << 1 // BTRFS_QGROUP_LIMIT_*
+	health := QuotasInaccurate
+	err = quotaItems(dir, key{0, typeQgroupLimit, 0}, key{0, typeQgroupLimit, math.MaxUint64}, func(_ key, fields [4]uint64) {
+		if fields[0]&(maxReferenced|maxExclusive) != 0 {
+			health = QuotasUnenforced
+		}
+	})
+	return health, err
+}
+
+// QuotaConflict explains why the kernel cannot keep quota figures valid when share is snapshotted.
+// It returns "" if the kernel can.
+func (p *Pool) QuotaConflict(share Share) (reason string, err error) {
+	defer wrapError("read quota groups of", share.Name, &err)
+	parents, err := parentQgroups(p.dir, share.ID)
+	switch {
+	case err != nil || len(parents) == 0:
+		return "", err
+	case len(parents) > 1:
+		return "it is in more than one quota group", nil
+	case !kernelAccountsForSnapshots():
+		return "it is in quota group " + parents[0].String() + " and Linux is older than 6.9", nil
+	}
+	k := key{0, typeQgroupInfo, uint64(parents[0])}
+	err = quotaItems(p.dir, k, k, func(_ key, fields [4]uint64) {
+		if referenced, exclusive := fields[1], fields[3]; referenced != exclusive {
+			reason = "its quota group " + parents[0].String() + " shares data with subvolumes outside the group"
+		}
+	})
+	return reason, err
+}

@@ -1,0 +1,154 @@
+//go:build root
+
+package btrfs_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/btrfstest"
+)
+
+func wantChanged(t *testing.T, p *btrfs.Pool, share btrfs.Share, since btrfs.Snapshot, want bool) {
+	t.Helper()
+	now, err := p.Generation(t.Context(), share)
+	must(t, err)
+	if got := now > since.OTransID; got != want {
+		t.Errorf("changed since transaction %d = %v, want %v", since.OTransID, got, want)
+	}
+}
+
+// access reads a file until the kernel has recorded a new access time.
+func access(tb testing.TB, path string) {
+	tb.Helper()
+	var before, after unix.Stat_t
+	err := unix.Stat(path, &before)
+	for after = before; err == nil && after.Atim == before.Atim; {
+		if _, err = os.ReadFile(path); err == nil {
+			err = unix.Stat(path, &after)
+		}
+	}
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
+
+func TestGeneration_IgnoresOnlyAccessTimes(t *testing.T) {
+	all := changes()
+	all["attribute removed"] = change{func(dir string) error { return unix.Removexattr(dir+"/file", "user.old") }, true}
+	all["access time set"] = change{func(dir string) error { return os.Chtimes(dir+"/file", taken, time.Time{}) }, true}
+	for _, options := range []string{"strictatime", "strictatime,lazytime"} {
+		p := newPool(t, options)
+		must(t, os.WriteFile(p.Path()+"/file", make([]byte, 4096), 0o600))
+		for name, c := range all {
+			t.Run(options+"/"+name, func(t *testing.T) {
+				share, _ := snapshottedShare(t, p, name)
+				must(t, unix.Setxattr(share.Path+"/file", "user.old", []byte("x"), 0))
+				snap := snapshot(t, p, share, "task")
+				access(t, share.Path+"/file")
+				wantChanged(t, p, share, snap, false)
+				must(t, c.do(share.Path))
+				access(t, share.Path+"/nocow")
+				wantChanged(t, p, share, snap, c.changed)
+			})
+		}
+	}
+}
+
+// Otherwise two tasks would take turns making snapshots of an unchanged share.
+func TestGeneration_UnchangedForEveryTask(t *testing.T) {
+	p := newPool(t, "strictatime")
+	share, outdated := snapshottedShare(t, p, "share")
+	for i := range 1000 {
+		must(t, os.WriteFile(fmt.Sprint(share.Path, "/", i), []byte("x"), 0o600))
+	}
+	first := snapshot(t, p, share, "first")
+	for i := 0; i < 1000; i += 100 {
+		access(t, fmt.Sprint(share.Path, "/", i))
+	}
+	second := snapshot(t, p, share, "second")
+	wantChanged(t, p, share, outdated, true)
+	wantChanged(t, p, share, first, false)
+	must(t, os.Remove(share.Path+"/550"))
+	wantChanged(t, p, share, second, true)
+}
+
+func TestGeneration_IdleCheckReadsNoEvictedBlocks(t *testing.T) {
+	p := newPool(t, "noatime")
+	for i := range 60 { // the kernel never evicts a tree that has only one block
+		newShare(t, p, fmt.Sprint("other", i))
+	}
+	_, snap := snapshottedShare(t, p, "share")
+	check := func() string {
+		share, err := p.Share(t.Context(), "share")
+		must(t, err)
+		wantChanged(t, p, share, snap, false)
+		health(t, p)
+		files, err := filepath.Glob("/sys/fs/btrfs/" + p.UUID().String() + "/devices/*/stat")
+		must(t, err)
+		stat, err := os.ReadFile(files[0])
+		must(t, err)
+		return strings.Fields(string(stat))[0]
+	}
+	// Other programs may scan all block devices, so one quiet round is enough.
+	for range 5 {
+		check()
+		before := check()
+		must(t, os.WriteFile("/proc/sys/vm/drop_caches", []byte("1"), 0))
+		if check() == before {
+			return
+		}
+	}
+	t.Error("every check of an unchanged share read from the disk")
+}
+
+func TestIsAsMade_EditWhileClockIsBehind(t *testing.T) {
+	p := newPool(t, "")
+	_, snap := snapshottedShare(t, p, "share")
+	dir := openDir(t, snapshotPath(p, snap))
+	must(t, btrfs.SetReadOnly(dir, false))
+	must(t, overwrite(dir.Name()))
+	must(t, btrfs.SetReadOnly(dir, true))
+	sub := info(t, p, snap.Path())
+	sub.OTime = sub.OTime.Add(time.Hour) // as if the clock was set back after the snapshot
+	if same, err := btrfs.IsAsMade(dir, sub); same || err != nil {
+		t.Errorf("IsAsMade() = %v, %v, want false", same, err)
+	}
+}
+
+func BenchmarkGeneration_AfterRead(b *testing.B) {
+	for _, files := range []int{1000, 50_000} {
+		b.Run(fmt.Sprint(files, " files"), func(b *testing.B) {
+			check := func(err error) {
+				if err != nil {
+					b.Fatal(err)
+				}
+			}
+			p := btrfstest.NewPool(b, btrfstest.PoolOptions{Mount: "strictatime"})
+			dir, name, err := p.Place("share")
+			check(err)
+			check(btrfs.CreateSubvolume(dir, name))
+			check(dir.Close())
+			share, err := p.Share(b.Context(), name)
+			check(err)
+			for i := range files {
+				check(os.WriteFile(fmt.Sprint(share.Path, "/", i), []byte("x"), 0o600))
+			}
+			snap, err := p.Snapshot(b.Context(), share, "task", taken)
+			check(err)
+			for i := 0; b.Loop(); i += 97 {
+				access(b, fmt.Sprint(share.Path, "/", i%files))
+				if now, err := p.Generation(b.Context(), share); err != nil || now > snap.OTransID {
+					b.Fatalf("Generation() = %d, %v, want at most %d", now, err, snap.OTransID)
+				}
+			}
+		})
+	}
+}
