@@ -42,6 +42,9 @@ type Options struct {
 	// on disk, so a snapshot of it can serve as a later Base.
 	Checkpoint func(root *os.File, at sendstream.Position)
 	pace       pace
+
+	// detach, if not nil, is [Target.detach]. The subvolume then has no existing ancestor.
+	detach func(dir, seed *os.File, name string) (*os.File, error)
 }
 
 // Applied is a subvolume to which a complete stream has been applied. It remains writable and
@@ -106,13 +109,24 @@ func (want Identity) check(have Identity) error {
 // begin creates and opens the destination subvolume, either empty or as a snapshot of the
 // parent.
 func begin(ctx context.Context, dir *os.File, o Options, parent btrfs.UUID) (*os.File, error) {
+	if o.detach == nil {
+		return create(ctx, dir, o.Name, o, parent)
+	}
+	seed, err := create(ctx, dir, seedName, o, parent)
+	if err != nil {
+		return nil, err
+	}
+	return o.detach(dir, seed, o.Name)
+}
+
+func create(ctx context.Context, dir *os.File, name string, o Options, parent btrfs.UUID) (*os.File, error) {
 	if parent.IsZero() {
-		return createEmpty(dir, o.Name)
+		return createEmpty(dir, name)
 	}
 	if o.Parent == nil {
 		return nil, fmt.Errorf("%v: %w", parent, ErrNoParent)
 	}
-	root, err := copyOf(dir, o.Name, o.Parent)
+	root, err := copyOf(dir, name, o.Parent)
 	if err != nil {
 		return nil, err
 	}

@@ -60,6 +60,12 @@ func component(text string) (string, error) {
 	return name, nil
 }
 
+// CheckShareName returns an error if a target cannot store a replica under the given share name.
+func CheckShareName(name string) error {
+	_, err := component(name)
+	return err
+}
+
 // sourceNames returns the candidate directories for a source under replicas/, in order of
 // preference. Later ones resolve conflicts between sources with the same name.
 func sourceNames(name, id string) []string {

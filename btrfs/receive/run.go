@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -218,10 +219,16 @@ func (r *run) apply(ctx context.Context, replica Replica, stream io.Reader) erro
 		defer release(parent)
 	}
 	rd := sendstream.NewContinuation(stream, sendstream.Limits{MaxSpace: r.spec.MaxSpace}, r.spec.From)
-	applied, err := Apply(ctx, r.dir, rd, Options{
+	options := Options{
 		Name: dataName, Want: r.spec.identity(), Parent: parent, Stubs: stubs, Progress: r.spec.Progress,
 		Base: r.base, From: r.spec.From, Checkpoint: r.checkpoint, pace: r.target.pace,
-	})
+	}
+	continuesReplica := parent != nil &&
+		slices.ContainsFunc(replica.Snapshots, func(s Received) bool { return s.Snapshot == r.spec.Parent })
+	if !continuesReplica {
+		options.detach = r.target.detach
+	}
+	applied, err := Apply(ctx, r.dir, rd, options)
 	if err != nil {
 		return err
 	}

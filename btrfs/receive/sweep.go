@@ -89,12 +89,13 @@ func (s *sweep) replicas(ctx context.Context) error {
 			return err
 		}
 		defer release(dir)
-		return errors.Join(s.remnants(dir, at), s.latest(dir, at))
+		return errors.Join(s.snapshots(ctx, dir, at), s.latest(dir, at))
 	})
 }
 
-// remnants repairs or removes the snapshot directories whose data is gone.
-func (s *sweep) remnants(dir *os.File, at place) error {
+// snapshots repairs or removes the snapshot directories whose data is gone, and converts data that
+// is a plain subvolume.
+func (s *sweep) snapshots(ctx context.Context, dir *os.File, at place) error {
 	names, err := entries(dir)
 	for _, name := range names {
 		rest, openErr := openDir(dir, name)
@@ -105,7 +106,11 @@ func (s *sweep) remnants(dir *os.File, at place) error {
 		if repaired {
 			s.record("reattached %s", at.below(name))
 		}
-		err = errors.Join(err, repairErr)
+		converted, convertErr := s.detachCommitted(ctx, rest)
+		if converted {
+			s.record("converted %s to a btrfs snapshot", at.below(name))
+		}
+		err = errors.Join(err, repairErr, convertErr)
 		if repairErr == nil && isRemnant(dir, name) {
 			removed, restErr := removeRemnant(dir, rest, name)
 			if removed {

@@ -1,0 +1,77 @@
+package receive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
+)
+
+// Rockstor imports every subvolume that is not a snapshot as a share, and mounts it outside the
+// protection of .btrmesh. It lists a share's descendants by their base name, and deletes the first
+// snapshot in the pool whose path ends in that name: for "data", possibly a user's "appdata".
+//
+// Every replica therefore descends from a subvolume that has been deleted, which hides it from both
+// lists. The temporary subvolumes have names that no user's subvolume ends in.
+const (
+	seedName        = "btrmesh-seed.tmp"
+	replacementName = "btrmesh-replacement.tmp"
+)
+
+// detach replaces the subvolume seed, called seedName in dir, with a writable snapshot called name.
+// It closes seed.
+func (t *Target) detach(dir, seed *os.File, name string) (*os.File, error) {
+	err := btrfs.CreateSnapshot(dir, replacementName, seed, false)
+	release(seed)
+	if err := errors.Join(err, t.discard(dir, seedName)); err != nil {
+		return nil, err
+	}
+	if err := unix.Renameat2(int(dir.Fd()), replacementName, int(dir.Fd()), name, unix.RENAME_NOREPLACE); err != nil {
+		return nil, fmt.Errorf("create subvolume %s: %w", name, err)
+	}
+	return openDir(dir, name)
+}
+
+// detachCommitted atomically replaces the data in a snapshot directory with a snapshot of itself, if
+// it is a plain subvolume, as earlier releases made for a full stream. It skips data that is modified
+// or in use.
+func (t *Target) detachCommitted(ctx context.Context, dir *os.File) (replaced bool, err error) {
+	if err := t.discard(dir, replacementName); err != nil { // left by a crash
+		return false, err
+	}
+	data, info, ok := openPlainData(dir)
+	if !ok {
+		return false, nil
+	}
+	defer release(data)
+	if ok, err := t.pool.Replaceable(ctx, info); err != nil || !ok {
+		return false, err
+	}
+	if err := btrfs.CreateSnapshot(dir, replacementName, data, true); err != nil {
+		return false, err
+	}
+	err = unix.Renameat2(int(dir.Fd()), replacementName, int(dir.Fd()), dataName, unix.RENAME_EXCHANGE)
+	if err != nil {
+		err = fmt.Errorf("replace the data of %s: %w", dir.Name(), err)
+	}
+	return err == nil, errors.Join(err, t.discard(dir, replacementName))
+}
+
+// openPlainData opens the data in a snapshot directory if it is intact and not a btrfs snapshot.
+// Listings report why other data cannot be read.
+func openPlainData(dir *os.File) (*os.File, btrfs.Subvolume, bool) {
+	data, err := openDir(dir, dataName)
+	if err != nil {
+		return nil, btrfs.Subvolume{}, false
+	}
+	info, err := btrfs.Info(data)
+	if err != nil || !info.ParentUUID.IsZero() || readReceived(dir, ".").Problem != "" {
+		release(data)
+		return nil, btrfs.Subvolume{}, false
+	}
+	return data, info, true
+}
