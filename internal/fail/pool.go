@@ -67,3 +67,15 @@ func ShareNotFound(share, appliance, near string, unread []string) *control.Erro
 func ShareShadowed(share string) *control.Error {
 	return control.Fail(control.CodeShareNotFound, "namesake", share)
 }
+
+// ShareNameTooLong reports a share whose name does not fit in a directory name on the target.
+func ShareNameTooLong(share string) *control.Error {
+	return control.Usage("the name of share %.60q... is too long for a replica.", share).
+		Fact("the limit is 255 bytes, and each slash counts as 3; move the share to a shorter path with sudo mv")
+}
+
+// FileUnreadable reports that a file of a share is damaged on the source.
+func FileUnreadable(share, path string) *control.Error {
+	return control.Errorf(control.CodeRunFailed,
+		"the file %.200q in %s cannot be read (input/output error); restore or delete it.", path, share)
+}

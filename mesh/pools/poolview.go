@@ -85,11 +85,8 @@ func Decide(f Facts) []View {
 	list := make([]View, 0, len(f.Mounts))
 	for i, at := range f.Want {
 		v := f.classify(at, f.Mounts[i])
-		sameFileSystem := func(w View) bool { return w.There.UUID == v.There.UUID && !v.There.UUID.IsZero() }
-		if duplicate := slices.IndexFunc(list, sameFileSystem); duplicate >= 0 {
-			v.UUID = btrfs.UUID{} // tasks and grants resolve to the first pool
-			v = v.Failed("it is the same file system as pool "+list[duplicate].Name,
-				"list it only once in the configuration or with --pool")
+		if primary := f.primaryOf(i); primary != i {
+			v = v.duplicateOf(f.Want[primary].Name, f.Mounts[primary])
 		}
 		list = append(list, v)
 	}
@@ -98,6 +95,47 @@ func Decide(f Facts) []View {
 	}
 	slices.SortFunc(list, func(a, b View) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Path, b.Path)) })
 	return list
+}
+
+// primaryOf returns the index of the configured pool that represents the file system of pool i. If
+// several have its UUID, it prefers the one whose name tasks or grants use, then the one that was
+// mounted first, then the one that is listed first.
+func (f Facts) primaryOf(i int) int {
+	id := f.Mounts[i].UUID
+	if id.IsZero() {
+		return i
+	}
+	var same []int
+	for j, m := range f.Mounts {
+		if m.UUID == id {
+			same = append(same, j)
+		}
+	}
+	rank := func(j int) int {
+		return rankOf(slices.Contains(f.meant, Meant{f.Want[j].Name, id}), !f.Mounts[j].Duplicate)
+	}
+	return slices.MinFunc(same, func(a, b int) int { return cmp.Compare(rank(a), rank(b)) })
+}
+
+// rankOf turns preferences, the most important first, into a sort key. The best has the lowest.
+func rankOf(preferences ...bool) (rank int) {
+	for _, met := range preferences {
+		rank *= 2
+		if !met {
+			rank++
+		}
+	}
+	return rank
+}
+
+// duplicateOf returns v marked as unusable because another pool, mounted as m, has the same UUID.
+func (v View) duplicateOf(pool string, m btrfs.Mount) View {
+	v.UUID = btrfs.UUID{} // tasks and grants resolve to the other pool
+	if v.There.Duplicate == m.Duplicate {
+		return v.Failed("it is the same file system as pool "+pool, "list it only once in the configuration or with --pool")
+	}
+	return v.Failed("it is a clone of pool "+pool+" and has the same UUID",
+		shell.Command("to give it its own: sudo umount %s && sudo btrfstune -u DEVICE", v.Path))
 }
 
 // discover finds the pools where none is configured.
@@ -130,16 +168,10 @@ func (f Facts) discover() []View {
 }
 
 // OnePerFileSystem picks one mount per file system. It prefers, in order, a mount whose device is
-// present, one with btrmesh data, the top-level subvolume, and the shortest path.
+// present, an original over its clone, one with btrmesh data, the top-level subvolume, and the
+// shortest path.
 func OnePerFileSystem(mounts []btrfs.Mount) []btrfs.Mount {
-	rank := func(m btrfs.Mount) (rank int) {
-		for i, good := range []bool{m.Top, m.Used, !m.Gone} {
-			if good {
-				rank -= 1 << i
-			}
-		}
-		return rank
-	}
+	rank := func(m btrfs.Mount) int { return rankOf(!m.Gone, !m.Duplicate, m.Used, m.Top) }
 	mounts = slices.Clone(mounts)
 	slices.SortFunc(mounts, func(a, b btrfs.Mount) int {
 		return cmp.Or(slices.Compare(a.UUID[:], b.UUID[:]), cmp.Compare(rank(a), rank(b)),
@@ -148,11 +180,17 @@ func OnePerFileSystem(mounts []btrfs.Mount) []btrfs.Mount {
 	return slices.CompactFunc(mounts, func(a, b btrfs.Mount) bool { return a.UUID == b.UUID && !a.UUID.IsZero() })
 }
 
+// systemPool names the root file system if it has no label, as many installers leave it.
+const systemPool = "system"
+
 // name returns the pool name of a file system and whether tasks or grants refer to it. Their name
 // takes precedence over the label. An ambiguous name gets the start of the UUID appended, so names
 // do not depend on mount order.
 func (f Facts) name(m btrfs.Mount) (name string, meant bool) {
 	name = m.Label
+	if name == "" && slices.ContainsFunc(f.Mounts, func(o btrfs.Mount) bool { return o.UUID == m.UUID && o.Path == "/" }) {
+		name = systemPool
+	}
 	for _, t := range f.meant {
 		if t.ID == m.UUID {
 			name, meant = t.Name, true

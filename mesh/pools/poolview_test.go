@@ -37,6 +37,8 @@ func mounted(line string) btrfs.Mount {
 			m.Used, m.Owner = true, "peer:them"
 		case "read-only":
 			m.ReadOnly = true
+		case "duplicate":
+			m.Duplicate = true
 		case "gone":
 			m.Gone = true
 		}
@@ -146,6 +148,8 @@ func TestDecide_Discovery(t *testing.T) {
 			"aa tank /mnt2/photos", "aa tank /mnt2/tank top",
 			"aa tank /mnt2/tank/again top",
 		}, want: "tank open /mnt2/tank"},
+		"original before its clone": {mounts: []string{"aa tank /a top ours duplicate", "aa tank /b top ours"}, want: "tank open /b"},
+		"unlabelled desktop":        {mounts: []string{"aa - /", "aa - /home"}, want: "system open /"},
 		"that in use counts":        {mounts: []string{"aa tank /top top", "aa tank /volume1 ours"}, want: "tank open /volume1"},
 		"unless its device is gone": {mounts: []string{"aa tank /old top ours gone", "aa tank /new top"}, want: "tank open /new"},
 		"the machine's own":         {mounts: []string{"aa nas /", "aa nas /home"}, want: "nas open /"},

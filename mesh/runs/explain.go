@@ -136,6 +136,7 @@ func (e Explainer) Explain(err error) *control.Error {
 		full    *state.FullError
 		busy    *btrfs.InUseError
 		hooked  *hook.Error
+		damaged *btrfs.UnreadableError
 	)
 	switch {
 	case errors.As(err, &refused):
@@ -176,6 +177,8 @@ func (e Explainer) Explain(err error) *control.Error {
 		return e.failure(control.CodeQuotaExceeded, "full", e.Task.PoolName)
 	case errors.As(err, &busy):
 		return e.failure(control.CodeShareInUse, "by", strings.Join(busy.By, ", "))
+	case errors.As(err, &damaged):
+		return fail.FileUnreadable(e.Task.Share, damaged.Path)
 	case errors.As(err, &hooked):
 		return fail.HookFailed(hooked.Hook, hooked.Err, hooked.Said, hooked.Cure)
 	case errors.Is(err, syscall.ETXTBSY):

@@ -82,7 +82,36 @@ func healthConditions(pool, path, mount string, inUse bool, h btrfs.Health) []co
 			[]string{shell.Command("sudo mount -o remount,barrier %s", path)},
 			"pool %s is mounted with nobarrier: a power cut can destroy it.", pool))
 	}
+	if len(h.Imported) > 0 {
+		list = append(list, importedCondition(pool, h.Imported))
+	}
+	if inUse && h.Quotas != btrfs.QuotasValid {
+		list = append(list, quotaCondition(pool, path, h.Quotas))
+	}
 	return append(list, spaceConditions(pool, path, h)...)
+}
+
+// importedCondition reports replicas that Rockstor has mounted as shares. Once they are unmounted,
+// the sweep at the next start converts them to a form that Rockstor ignores.
+func importedCondition(pool string, mounts []string) control.Condition {
+	fix := []string{"sudo umount"}
+	for _, at := range mounts {
+		fix = append(fix, shell.Command("%s", at))
+	}
+	return view.Condition("pool.replica_imported", pool, control.Degraded,
+		[]string{strings.Join(fix, " ") + " && sudo systemctl restart btrmesh"},
+		"a replica in pool %s is mounted as a share. Do not delete it or its snapshots in Rockstor, "+
+			"which may delete one of your subvolumes instead.", pool)
+}
+
+// quotaCondition reports inconsistent quotas. Without limits, only figures are affected.
+func quotaCondition(pool, path string, health btrfs.QuotaHealth) control.Condition {
+	level := control.Note
+	if health == btrfs.QuotasUnenforced {
+		level = control.Degraded
+	}
+	rescan, lasting := pools.QuotaHints(path)
+	return view.Condition("pool.quotas_inconsistent", pool, level, []string{rescan, lasting}, "%s.", pools.QuotaProblem(pool, health))
 }
 
 // spaceConditions reports low space, a paused balance and mixed RAID profiles in a writable

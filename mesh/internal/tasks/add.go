@@ -72,6 +72,9 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 		if err := svc.nameTask(tx, &nt); err != nil {
 			return err
 		}
+		if receive.CheckShareName(nt.Task.Replica()) != nil {
+			return fail.ShareNameTooLong(nt.Task.Replica())
+		}
 		if only := nt.remote.Grant.Shares; len(only) > 0 && !slices.Contains(only, nt.Task.Replica()) {
 			return fail.ShareNotGranted(nt.target.Name, svc.Name(), nt.Task.TargetPool, nt.Task.Replica())
 		}
@@ -103,11 +106,19 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 	}
 	event.TaskAdded(nt.Task.Name, nt.share.Name, nt.target.Name, nt.Task.TargetPool, nt.Task.EverySeconds).Publish(svc.Log)
 	change.Task = new(svc.View.Task(nt.Task))
-	if change.Warnings, err = nt.pool.Warnings(ctx, nt.share); err != nil {
-		svc.Log.Warn("share not checked for unsupported content", "share", nt.share.Name, "err", err)
-	}
+	change.Warnings = svc.shareWarnings(ctx, nt)
 	svc.WakeUp()
 	return change, first, nil
+}
+
+// shareWarnings returns warnings about the content and the quota groups of a new task's share.
+func (svc *Service) shareWarnings(ctx context.Context, nt newTask) []string {
+	content, contentErr := nt.pool.Warnings(ctx, nt.share)
+	quotas, quotaErr := nt.pool.QuotaWarnings(nt.share)
+	if err := errors.Join(contentErr, quotaErr); err != nil {
+		svc.Log.Warn("share not fully checked", "share", nt.share.Name, "err", err)
+	}
+	return append(content, quotas...)
 }
 
 // prepareTask validates a request and claims the source pool. It does not store the task.
