@@ -1,0 +1,102 @@
+package filetree
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+
+	"golang.org/x/sys/unix"
+)
+
+// Commit moves the finished tree into place. If the destination is a directory, Commit replaces
+// its files one by one, each atomically, and keeps those that the tree does not have. It looks
+// for conflicts before it changes anything.
+func (w *Writer) Commit() error {
+	staged, live := w.staging.content(), w.dest.node
+	if !w.dest.IsDir {
+		if err := rename(staged, live, w.dest.Exists); err != nil {
+			return err
+		}
+		return errors.Join(w.Close(), live.dir.Sync())
+	}
+	for _, m := range []merger{{checkOnly: true}, {}} {
+		if err := m.merge(staged, live, w.root.Path); err != nil {
+			return err
+		}
+	}
+	if err := w.Close(); err != nil {
+		return err
+	}
+	if _, err := live.apply(w.root); err != nil { // removing the staging directory changed its time
+		return err
+	}
+	return os.NewSyscallError("syncfs", unix.Syncfs(fd(live.dir)))
+}
+
+func rename(from, to node, replace bool) error {
+	var flags uint
+	if !replace {
+		flags = unix.RENAME_NOREPLACE
+	}
+	if err := unix.Renameat2(fd(from.dir), from.name, fd(to.dir), to.name, flags); err != nil {
+		return fmt.Errorf("move %s into place: %w", to.name, err)
+	}
+	return nil
+}
+
+// merger moves a staged tree into a live one.
+type merger struct{ checkOnly bool }
+
+func (m merger) merge(staged, live node, name string) error {
+	from, err := staged.stat()
+	if err != nil {
+		return err
+	}
+	to, err := live.stat()
+	exists := err == nil
+	switch {
+	case !exists && !errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%s: %w", name, err)
+	case exists && isDir(from) != isDir(to):
+		return fmt.Errorf("%s: %w", name, ErrConflict)
+	case exists && isDir(to) && from.Dev != to.Dev:
+		return fmt.Errorf("%s: %w", name, ErrNested)
+	case exists && isDir(to):
+		return m.mergeDir(staged, live, name)
+	case m.checkOnly:
+		return nil
+	}
+	return rename(staged, live, exists)
+}
+
+func (m merger) mergeDir(staged, live node, name string) error {
+	e, err := staged.describe(name)
+	if err != nil {
+		return err
+	}
+	from, err := openBeneath(staged.dir, staged.name, unix.O_DIRECTORY|unix.O_NOATIME)
+	if err != nil {
+		return err
+	}
+	defer release(from)
+	to, err := live.openDir()
+	if err != nil {
+		return err
+	}
+	defer release(to)
+	children, err := from.Readdirnames(-1)
+	if err != nil {
+		return err
+	}
+	for _, child := range children {
+		if err := m.merge(node{from, child}, node{to, child}, path.Join(name, child)); err != nil {
+			return err
+		}
+	}
+	if !m.checkOnly {
+		_, err = node{to, "."}.apply(e)
+	}
+	return err
+}

@@ -1,0 +1,102 @@
+package filetree
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// Reasons for refusing a destination.
+var (
+	ErrSymlink  = errors.New("is a symbolic link, which a restore does not follow")
+	ErrConflict = errors.New("a directory and a file cannot replace each other")
+	ErrNested   = errors.New("is now a separate subvolume or mount")
+)
+
+// Destination is the place at which a restore creates or replaces an entry.
+type Destination struct {
+	Exists bool
+	IsDir  bool
+	// MissingParents counts the directories above the path that do not exist. The destination is
+	// then the topmost of them.
+	MissingParents int
+	OtherMount     bool // the path leaves the mount of the base directory
+
+	node node
+}
+
+// OpenDir opens the directory path below base. Only base may contain symbolic links.
+func OpenDir(base, path string) (*os.File, error) {
+	dir, err := os.OpenFile(base, unix.O_DIRECTORY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer release(dir)
+	return openBeneath(dir, path, unix.O_DIRECTORY)
+}
+
+// OpenDestination looks up a path below base without changing anything. The caller must call Close.
+func OpenDestination(base *os.File, path string) (*Destination, error) {
+	if !ValidPath(path) {
+		return nil, invalid(path, "malformed path")
+	}
+	dir, err := node{base, "."}.openDir()
+	if err != nil {
+		return nil, err
+	}
+	d := &Destination{node: node{dir, "."}}
+	if err := d.descend(strings.Split(path, "/")); err != nil {
+		d.Close()
+		return nil, &fs.PathError{Op: "open", Path: d.node.name, Err: err}
+	}
+	return d, nil
+}
+
+func (d *Destination) descend(names []string) error {
+	baseMount, err := mountID(d.node.dir)
+	if err != nil {
+		return err
+	}
+	for i, name := range names {
+		d.node.name = name
+		remaining := len(names) - 1 - i
+		st, err := d.node.stat()
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			d.MissingParents = remaining
+			return nil
+		case err != nil:
+			return err
+		case remaining == 0 && !isDir(st):
+			d.Exists = true
+			return nil
+		case st.Mode&unix.S_IFMT == unix.S_IFLNK:
+			return ErrSymlink
+		}
+		next, err := d.node.openDir()
+		if err != nil {
+			return errors.Unwrap(err) // the caller adds the name
+		}
+		release(d.node.dir)
+		d.node = node{next, "."}
+		mount, err := mountID(next)
+		if err != nil {
+			return err
+		}
+		d.OtherMount = mount != baseMount
+	}
+	d.Exists, d.IsDir = true, true
+	return nil
+}
+
+func mountID(dir *os.File) (uint64, error) {
+	var st unix.Statx_t
+	err := unix.Statx(fd(dir), "", unix.AT_EMPTY_PATH, unix.STATX_MNT_ID, &st)
+	return st.Mnt_id, err
+}
+
+// Close releases the destination.
+func (d *Destination) Close() { release(d.node.dir) }

@@ -1,0 +1,123 @@
+package filetree
+
+import (
+	"context"
+	"errors"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// chunkSize is a multiple of every block size, so that chunks can be cloned.
+const chunkSize = 1 << 20
+
+// Sink receives entries in the order of [Compare]. The chunks of a regular file follow its entry
+// in ascending order, and the gaps between them are holes.
+type Sink interface {
+	Entry(Entry) error
+	Data(Chunk) error
+}
+
+// Chunk is part of a file. It is valid only during the call that receives it.
+type Chunk struct {
+	Offset int64  `cbor:"1,keyasint,omitzero"`
+	Bytes  []byte `cbor:"2,keyasint"`
+
+	source *os.File // the local file that has Bytes at Offset; nil for data from a peer
+}
+
+func (c Chunk) end() int64 { return c.Offset + int64(len(c.Bytes)) }
+
+// Position says how much a sink has received. The zero value is the beginning.
+type Position struct {
+	Path   string `cbor:"1,keyasint,omitzero"` // of the last entry
+	Offset int64  `cbor:"2,keyasint,omitzero"` // end of its last chunk
+}
+
+// Send passes name and everything below it to sink, omitting the part before from.
+func (t *Tree) Send(ctx context.Context, name string, from Position, sink Sink) error {
+	n, err := t.find(name)
+	if err != nil {
+		return err
+	}
+	defer release(n.dir)
+	s := sender{sink: sink, from: from, firstNames: map[uint64]string{}}
+	if err := s.send(ctx, Item{name, n}); err != nil {
+		return err
+	}
+	// The walk includes the omitted entries, because later ones may be hard links to them.
+	return t.Walk(ctx, Range{Dir: name, Recursive: true}, func(item Item) error { return s.send(ctx, item) })
+}
+
+type sender struct {
+	sink       Sink
+	from       Position
+	firstNames map[uint64]string // of the inodes that have several names
+	buffer     []byte
+}
+
+func (s *sender) send(ctx context.Context, item Item) error {
+	e, err := item.node.describe(item.Path)
+	if err != nil {
+		return err
+	}
+	e.HardLink = s.firstNames[e.Stamp.Inode]
+	if e.Linked && e.HardLink == "" {
+		s.firstNames[e.Stamp.Inode] = e.Path
+	}
+	var offset int64
+	switch order := Compare(e.Path, s.from.Path); {
+	case order < 0:
+		return nil
+	case order == 0:
+		offset = s.from.Offset
+	default:
+		err = s.sink.Entry(e)
+	}
+	if err != nil || !e.hasData() || offset >= e.Size {
+		return err
+	}
+	// In a live share, the file may have become a FIFO, which must not block the open.
+	file, err := openBeneath(item.node.dir, item.node.name, unix.O_RDONLY|unix.O_NONBLOCK)
+	if err != nil {
+		return err
+	}
+	defer release(file)
+	return s.sendData(ctx, file, offset, e.Size)
+}
+
+// sendData reads all data, even if the sink clones it, because reading verifies the checksums.
+func (s *sender) sendData(ctx context.Context, file *os.File, offset, size int64) error {
+	_ = unix.Fadvise(fd(file), 0, 0, unix.FADV_DONTNEED) // cached pages could hide damage on the disk
+	if need := min(size, chunkSize); int64(len(s.buffer)) < need {
+		s.buffer = make([]byte, need)
+	}
+	for offset < size {
+		start, err := file.Seek(offset, unix.SEEK_DATA)
+		if errors.Is(err, unix.ENXIO) {
+			return nil // the rest is a hole
+		}
+		if err != nil {
+			return err
+		}
+		end, err := file.Seek(start, unix.SEEK_HOLE)
+		if err != nil {
+			return err
+		}
+		end = min(end, size)
+		for offset = start; offset < end; {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			chunk := Chunk{Offset: offset, Bytes: s.buffer[:min(end-offset, chunkSize)], source: file}
+			if _, err := file.ReadAt(chunk.Bytes, offset); err != nil {
+				return err
+			}
+			if err := s.sink.Data(chunk); err != nil {
+				return err
+			}
+			offset = chunk.end()
+		}
+	}
+	return nil
+}

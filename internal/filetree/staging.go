@@ -1,0 +1,93 @@
+package filetree
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	stagingPrefix = ".btrmesh-restore-"
+	stagedName    = "incomplete"
+)
+
+// staging is a private directory that hides a restored tree until it is complete. It lies at the
+// destination, because a rename cannot cross subvolumes. It is locked while in use.
+type staging struct {
+	at  node
+	dir *os.File
+}
+
+func newStaging(parent *os.File) (*staging, error) {
+	at := node{parent, stagingPrefix + rand.Text()}
+	if err := unix.Mkdirat(fd(parent), at.name, 0o700); err != nil {
+		return nil, fmt.Errorf("create staging directory: %w", err)
+	}
+	s, err := lockStaging(at)
+	if err != nil {
+		return nil, errors.Join(err, unix.Unlinkat(fd(parent), at.name, unix.AT_REMOVEDIR))
+	}
+	return s, nil
+}
+
+// lockStaging opens a staging directory. It checks the owner, because anyone who can write to the
+// parent could have replaced the directory.
+func lockStaging(at node) (*staging, error) {
+	dir, err := at.openDir()
+	if err != nil {
+		return nil, err
+	}
+	st, err := node{dir, "."}.stat()
+	if err == nil && (int(st.Uid) != os.Geteuid() || st.Mode&0o077 != 0) {
+		err = errors.New("it is not private; the file system must support owners and modes")
+	}
+	if err == nil {
+		err = unix.Flock(fd(dir), unix.LOCK_EX|unix.LOCK_NB)
+	}
+	if err != nil {
+		release(dir)
+		return nil, fmt.Errorf("lock staging directory: %w", err)
+	}
+	return &staging{at, dir}, nil
+}
+
+// content returns the root of the staged tree.
+func (s *staging) content() node { return node{s.dir, stagedName} }
+
+func (s *staging) remove() error {
+	defer release(s.dir)
+	err := os.RemoveAll(s.content().path())
+	if err == nil {
+		err = unix.Unlinkat(fd(s.at.dir), s.at.name, unix.AT_REMOVEDIR)
+	}
+	if err != nil {
+		return fmt.Errorf("remove %s: %w", s.at.name, err)
+	}
+	return nil
+}
+
+// sweepStaging removes the staging directories that a crash left in parent.
+func sweepStaging(parent *os.File) error {
+	dir, err := node{parent, "."}.openDir()
+	if err != nil {
+		return err
+	}
+	defer release(dir)
+	names, err := dir.Readdirnames(-1)
+	for _, name := range names {
+		if !strings.HasPrefix(name, stagingPrefix) {
+			continue
+		}
+		if _, err := (node{dir, name + "/" + stagedName}).stat(); err != nil {
+			continue // another restore may be about to lock it
+		}
+		if s, inUse := lockStaging(node{dir, name}); inUse == nil {
+			err = errors.Join(err, s.remove())
+		}
+	}
+	return err
+}

@@ -1,0 +1,144 @@
+package filetree
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
+)
+
+// Tree reads one subvolume. Nested subvolumes, their placeholders in a snapshot, and unfinished
+// restores are not part of it. It is safe for concurrent use.
+type Tree struct {
+	root      *os.File
+	device    uint64
+	firstStub uint64
+}
+
+// New returns the tree below root. The caller closes root after the last use. In a replica, the
+// directories from inode firstStub on are placeholders; it is 0 if there are none.
+func New(root *os.File, firstStub uint64) (*Tree, error) {
+	st, err := node{root, "."}.stat()
+	return &Tree{root: root, device: st.Dev, firstStub: firstStub}, err
+}
+
+// find opens the directory that contains name. The caller must release it.
+func (t *Tree) find(name string) (node, error) {
+	if !ValidPath(name) {
+		return node{}, invalid(name, "malformed path")
+	}
+	dir, err := t.openDir(path.Dir(name))
+	if err != nil {
+		return node{}, err
+	}
+	n := node{dir, path.Base(name)}
+	if t.excludes(n) {
+		release(dir)
+		return node{}, fs.ErrNotExist
+	}
+	return n, nil
+}
+
+// openDir opens a directory. A path that leads through another type of file does not exist.
+func (t *Tree) openDir(name string) (*os.File, error) {
+	dir, err := openBeneath(t.root, name, unix.O_DIRECTORY)
+	if errors.Is(err, unix.ELOOP) || errors.Is(err, unix.ENOTDIR) {
+		return nil, fs.ErrNotExist
+	}
+	return dir, err
+}
+
+func (t *Tree) excludes(n node) bool {
+	st, err := n.stat()
+	isStub := st.Ino == btrfs.StubInode || t.firstStub != 0 && st.Ino >= t.firstStub
+	return err == nil && isDir(st) && (isStub || st.Dev != t.device || strings.HasPrefix(n.name, stagingPrefix))
+}
+
+// Stat describes one path. The error wraps fs.ErrNotExist if the tree does not contain it.
+func (t *Tree) Stat(name string) (Entry, error) {
+	n, err := t.find(name)
+	if err != nil {
+		return Entry{}, err
+	}
+	defer release(n.dir)
+	return n.describe(name)
+}
+
+// Item is a path that a walk has reached. It is valid only during the visit.
+type Item struct {
+	Path string
+	node node
+}
+
+// Stat describes the item, without its extended attributes.
+func (i Item) Stat() (Entry, error) {
+	e, err := i.node.describe(i.Path)
+	e.Xattrs = nil
+	return e, err
+}
+
+// Range selects the paths of a walk.
+type Range struct {
+	Dir       string `cbor:"1,keyasint"` // not itself included
+	Recursive bool   `cbor:"2,keyasint,omitzero"`
+	After     string `cbor:"3,keyasint,omitzero"` // skip this path and all before it
+}
+
+// Contains reports whether r selects name.
+func (r Range) Contains(name string) bool {
+	rel, below := Rel(r.Dir, name)
+	return below && rel != "." && (r.Recursive || !strings.Contains(rel, "/")) && Compare(name, r.After) > 0
+}
+
+// Walk visits the paths of r in the order of [Compare], until visit returns an error or
+// fs.SkipAll. A directory that does not exist has no paths.
+func (t *Tree) Walk(ctx context.Context, r Range, visit func(Item) error) error {
+	if err := t.walk(ctx, r, visit); !errors.Is(err, fs.SkipAll) {
+		return err
+	}
+	return nil
+}
+
+func (t *Tree) walk(ctx context.Context, r Range, visit func(Item) error) error {
+	dir, err := t.openDir(r.Dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer release(dir)
+	children, err := dir.ReadDir(-1)
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(children, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
+	for _, child := range children {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		item := Item{path.Join(r.Dir, child.Name()), node{dir, child.Name()}}
+		selected := Compare(item.Path, r.After) > 0
+		_, leadsToStart := Rel(item.Path, r.After)
+		if !selected && !leadsToStart || child.IsDir() && t.excludes(item.node) {
+			continue
+		}
+		if selected {
+			err = visit(item)
+		}
+		if err == nil && r.Recursive && child.IsDir() {
+			err = t.walk(ctx, Range{Dir: item.Path, Recursive: true, After: r.After}, visit)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,201 @@
+package filetree
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path"
+
+	"golang.org/x/sys/unix"
+)
+
+// Totals counts the work of a Writer.
+type Totals struct {
+	Entries           int64
+	Bytes             int64 // of data, without holes
+	ClonedBytes       int64 // the part of Bytes that shares space with the snapshot
+	UnsupportedXattrs int64 // attributes that the destination cannot store
+}
+
+// Writer is a Sink that restores a tree, whose root is the first entry. The destination does not
+// change before Commit. Untrusted input must pass through a [Validator].
+type Writer struct {
+	Totals
+
+	dest    *Destination
+	root    Entry
+	staging *staging    // nil until it is needed
+	open    []openEntry // the unfinished entries, from the root downwards
+}
+
+// openEntry is a directory or regular file that is being filled.
+type openEntry struct {
+	Entry
+	file *os.File
+	node node // zero for a file that has no name yet
+}
+
+// NewWriter returns a writer that replaces dest if it existed when it was opened. The caller must
+// call Close.
+func NewWriter(dest *Destination) (*Writer, error) {
+	return &Writer{dest: dest}, sweepStaging(dest.node.dir)
+}
+
+// Entry implements Sink.
+func (w *Writer) Entry(e Entry) error {
+	w.Entries++
+	if w.Entries == 1 {
+		return w.createRoot(e)
+	}
+	for len(w.open) > 0 {
+		if parent := w.open[len(w.open)-1]; parent.Path == path.Dir(e.Path) {
+			return w.create(node{parent.file, path.Base(e.Path)}, e)
+		}
+		if err := w.finishLast(); err != nil {
+			return err
+		}
+	}
+	return invalid(e.Path, "no parent directory")
+}
+
+func (w *Writer) createRoot(e Entry) (err error) {
+	w.root = e
+	if e.IsRegular() {
+		// A file without a name leaves nothing behind, even after a power failure.
+		file, err := openBeneath(w.dest.node.dir, ".", unix.O_TMPFILE|unix.O_WRONLY)
+		if err == nil {
+			w.open = append(w.open, openEntry{Entry: e, file: file})
+		}
+		if !errors.Is(err, unix.EOPNOTSUPP) {
+			return err
+		}
+	}
+	if w.staging, err = newStaging(w.dest.node.dir); err != nil {
+		return err
+	}
+	return w.create(w.staging.content(), e)
+}
+
+func (w *Writer) create(n node, e Entry) (err error) {
+	var file *os.File
+	switch {
+	case e.HardLink != "":
+		return w.link(n, e.HardLink)
+	case e.IsRegular():
+		file, err = openBeneath(n.dir, n.name, unix.O_CREAT|unix.O_EXCL|unix.O_WRONLY)
+	case e.IsDir():
+		if err = unix.Mkdirat(fd(n.dir), n.name, 0o700); err == nil {
+			file, err = n.openDir()
+		}
+	case e.IsSymlink():
+		err = unix.Symlinkat(e.Target, fd(n.dir), n.name)
+	default:
+		err = unix.Mknodat(fd(n.dir), n.name, e.format()|0o600, int(e.Device))
+	}
+	if err != nil {
+		return fmt.Errorf("create %s: %w", e.Path, err)
+	}
+	if file == nil {
+		return w.apply(n, e)
+	}
+	w.open = append(w.open, openEntry{e, file, n})
+	return nil
+}
+
+func (w *Writer) link(n node, existing string) error {
+	rel, _ := Rel(w.root.Path, existing)
+	dir, err := openBeneath(w.open[0].file, path.Dir(rel), unix.O_DIRECTORY)
+	if err != nil {
+		return err
+	}
+	defer release(dir)
+	return os.NewSyscallError("link", unix.Linkat(fd(dir), path.Base(rel), fd(n.dir), n.name, 0))
+}
+
+func (w *Writer) apply(n node, e Entry) error {
+	unsupported, err := n.apply(e)
+	if err != nil {
+		return fmt.Errorf("%s: %w", e.Path, err)
+	}
+	w.UnsupportedXattrs += unsupported
+	return nil
+}
+
+// Data implements Sink. It clones the chunk if it comes from the same file system.
+func (w *Writer) Data(c Chunk) error {
+	last, length := w.open[len(w.open)-1], int64(len(c.Bytes))
+	w.Bytes += length
+	if c.source != nil {
+		extent := unix.FileCloneRange{
+			Src_fd: int64(fd(c.source)), Src_offset: uint64(c.Offset), Src_length: uint64(length), Dest_offset: uint64(c.Offset),
+		}
+		if unix.IoctlFileCloneRange(fd(last.file), &extent) == nil { // the write reports any fault of the disk
+			w.ClonedBytes += length
+			return nil
+		}
+	}
+	if _, err := last.file.WriteAt(c.Bytes, c.Offset); err != nil {
+		return fmt.Errorf("write %s: %w", last.Path, errors.Unwrap(err))
+	}
+	return nil
+}
+
+// finishLast completes and closes the innermost open entry.
+func (w *Writer) finishLast() (err error) {
+	last := w.open[len(w.open)-1]
+	w.open = w.open[:len(w.open)-1]
+	defer func() { err = errors.Join(err, last.file.Close()) }()
+	if last.IsRegular() {
+		if err := last.file.Truncate(last.Size); err != nil {
+			return err
+		}
+	}
+	if last.node.dir == nil {
+		if last.node, err = w.stageUnnamed(last.file); err != nil {
+			return err
+		}
+	}
+	if err := w.apply(last.node, last.Entry); err != nil || len(w.open) > 0 {
+		return err
+	}
+	// The tree must be durable before it replaces anything.
+	if last.IsDir() {
+		return os.NewSyscallError("syncfs", unix.Syncfs(fd(last.file)))
+	}
+	return last.file.Sync()
+}
+
+func (w *Writer) stageUnnamed(file *os.File) (n node, err error) {
+	if err := file.Sync(); err != nil { // the slow part happens while a crash still leaves nothing
+		return node{}, err
+	}
+	if w.staging, err = newStaging(w.dest.node.dir); err != nil {
+		return node{}, err
+	}
+	n = w.staging.content()
+	err = unix.Linkat(unix.AT_FDCWD, procPath(file), fd(n.dir), n.name, unix.AT_SYMLINK_FOLLOW)
+	return n, os.NewSyscallError("link", err)
+}
+
+// Finish completes the staged tree and flushes it to disk.
+func (w *Writer) Finish() error {
+	for len(w.open) > 0 {
+		if err := w.finishLast(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close discards everything that has not been committed.
+func (w *Writer) Close() error {
+	for _, e := range w.open {
+		release(e.file)
+	}
+	s := w.staging
+	w.open, w.staging = nil, nil
+	if s == nil {
+		return nil
+	}
+	return s.remove()
+}
