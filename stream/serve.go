@@ -119,6 +119,8 @@ func (e *Endpoint) dispatch(ctx context.Context, l *link, w *frameStream, kind w
 		return e.serveSettled(ctx, l, w, e.serveQuery)
 	case kind == wire.KindDigest && greeted:
 		return e.serveSettled(ctx, l, w, e.serveDigests)
+	case kind == wire.KindFiles && greeted:
+		return e.serveSettled(ctx, l, w, e.serveFiles)
 	case kind == wire.KindSession && greeted:
 		return e.serveSettled(ctx, l, w, e.serveSession)
 	default:

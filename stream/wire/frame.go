@@ -21,24 +21,26 @@ type frameType uint8
 
 // Frame types.
 const (
-	typeHello     frameType = 1
-	typeOffer     frameType = 2
-	TypeHave      frameType = 3
-	TypeBegin     frameType = 4
-	TypeProgress  frameType = 5
-	TypeEnd       frameType = 6
-	TypeCommitted frameType = 7
-	TypeRefused   frameType = 8
-	TypeAbort     frameType = 9
-	typeQuery     frameType = 16
-	typeAnswer    frameType = 17
-	typeDigestOf  frameType = 18
-	typeDigests   frameType = 19
-	typeJoin      frameType = 32
-	typeJoined    frameType = 33
-	typeStored    frameType = 34
-	typeConfirmed frameType = 35
-	typeRecords   frameType = 49
+	typeHello      frameType = 1
+	typeOffer      frameType = 2
+	TypeHave       frameType = 3
+	TypeBegin      frameType = 4
+	TypeProgress   frameType = 5
+	TypeEnd        frameType = 6
+	TypeCommitted  frameType = 7
+	TypeRefused    frameType = 8
+	TypeAbort      frameType = 9
+	typeQuery      frameType = 16
+	typeAnswer     frameType = 17
+	typeDigestOf   frameType = 18
+	typeDigests    frameType = 19
+	typeFileData   frameType = 20
+	typeFileCredit frameType = 21
+	typeJoin       frameType = 32
+	typeJoined     frameType = 33
+	typeStored     frameType = 34
+	typeConfirmed  frameType = 35
+	typeRecords    frameType = 49
 )
 
 // Frame is a frame read from a stream. It owns its body.

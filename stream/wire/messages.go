@@ -55,6 +55,7 @@ const (
 	KindRecords StreamKind = 8  // bidirectional: one exchange of membership records (sync.go)
 	KindTunnel  StreamKind = 10 // TCP alone: packets of one mesh connection (tunnel.go)
 	KindDigest  StreamKind = 11 // bidirectional: snapshot digests (message_digest.go)
+	KindFiles   StreamKind = 12 // bidirectional: files of a replica (message_files.go)
 )
 
 // Bounds of message fields.
