@@ -58,6 +58,8 @@ func commands() []*cli.Command {
 		taskCommand(),
 		receiveCommand(),
 		replicaCommand(),
+		fileCommand(),
+		group("snapshot", snapshotDiffLeaf()),
 		historyCommand(),
 		eventsCommand(),
 		alertCommand(),
@@ -95,6 +97,7 @@ type leaf struct {
 	needs []namedFlag // flags that must be given
 	dry   bool        // it has --dry-run
 	slow  bool        // the daemon asks other appliances before it answers
+	long  bool        // its duration depends on the amount of data, so it has no default timeout
 	local bool        // it works without a running daemon
 	run   func(*session) error
 }

@@ -14,6 +14,10 @@ const (
 		"A pool is a mounted btrfs file system, and a share is a writable subvolume in it. " +
 		"A task replicates a share from its source to a target, where the copy is called a replica."
 
+	pathSyntax = "A path is a real path or SHARE/PATH, where SHARE may be a replica such as photos@nas-a."
+
+	timeSyntax = `A time is latest, 2026-12-22, "2026-12-22 14:00", yesterday, "3 days ago" or the name of a snapshot.`
+
 	replicaSyntax = "REPLICA is SHARE@SOURCE, for example photos@nas-a. " +
 		"If several pools hold a replica of that name, write SHARE@SOURCE:POOL."
 )
@@ -254,6 +258,42 @@ var commandDocs = map[string]commandDoc{
 		examples: []string{"btrmesh receive history photos@nas-a --since 7d"},
 	},
 
+	"file": {
+		summary: "Find and restore files from snapshots",
+		details: "On the source, these commands search the local snapshots and every target. " + pathSyntax,
+	},
+	"file versions": {
+		summary:  "List the versions of a file, even a deleted one",
+		details:  "Each version appears once, with the newest snapshot that has it. " + pathSyntax,
+		examples: []string{"sudo btrmesh file versions /tank/photos/beach.jpg"},
+	},
+	"file ls": {
+		summary:  "List a directory as it was, or its deleted entries",
+		details:  pathSyntax + " " + timeSyntax,
+		examples: []string{"sudo btrmesh file ls photos/2026 --at yesterday", "sudo btrmesh file ls photos --deleted"},
+	},
+	"file find": {
+		summary: "Search all snapshots for a name",
+		details: "PATTERN is part of a name or a quoted shell pattern; case is ignored. " +
+			"Give SHARE/DIR to search only that directory.",
+		examples: []string{"sudo btrmesh file find photos beach"},
+	},
+	"file restore": {
+		summary: "Restore a file or directory",
+		details: "Nothing changes at the destination until all data has arrived. Overwriting a directory keeps " +
+			"the files that the snapshot does not have. " + pathSyntax + " " + timeSyntax,
+		examples: []string{
+			"sudo btrmesh file restore /tank/photos/beach.jpg",
+			"sudo btrmesh file restore photos/2026 --at 2026-12-22 --to /tank/photos/2026-old",
+			"sudo btrmesh file restore photos/beach.jpg --from-disk /mnt/backup --to /root/",
+		},
+	},
+	"snapshot": {summary: "Work with the snapshots of a share"},
+	"snapshot diff": {
+		summary:  "List the paths that were added, modified or deleted",
+		details:  "A and B are times. B defaults to the live share, or on a target to the newest snapshot. " + timeSyntax,
+		examples: []string{"sudo btrmesh snapshot diff photos yesterday"},
+	},
 	"replica": {summary: "Inspect, verify and restore replicas"},
 	"replica list": {
 		summary:  "List replicas",

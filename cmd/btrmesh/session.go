@@ -43,6 +43,9 @@ func newSession(c *cli.Context, l leaf) (s *session, stop func(), err error) {
 	if l.slow {
 		timeout = slowTimeout
 	}
+	if l.long {
+		timeout = 0
+	}
 	if d := flagTimeout.value(c); d > 0 {
 		timeout = d
 	}

@@ -127,6 +127,14 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteConflicts, a.Conflicts)
 	control.HandleStream(s, control.RouteRunFollow, a.FollowRun)
 
+	control.Handle(s, control.RouteFileSnapshots, a.FileSnapshots)
+	control.Handle(s, control.RouteFileVersions, a.FileVersions)
+	control.Handle(s, control.RouteFileList, a.ListFiles)
+	control.Handle(s, control.RouteFileFind, a.FindFiles)
+	control.HandleStream(s, control.RouteFileRestore, a.RestoreFile)
+	control.HandleDownload(s, control.RouteFileDownload, a.DownloadFile)
+	control.Handle(s, control.RouteSnapshotDiff, a.DiffSnapshots)
+
 	control.Handle(s, control.RouteReplicas, a.Replicas)
 	control.Handle(s, control.RouteReceiveHistory, a.ReceiveHistory)
 	control.HandleStream(s, control.RouteReplicaVerify, a.VerifyReplica)

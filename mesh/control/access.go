@@ -65,6 +65,15 @@ func WithAccess(ctx context.Context, a Access) context.Context {
 	return context.WithValue(ctx, accessKey{}, a)
 }
 
+// rootKey is the context key that marks the requests of root.
+type rootKey struct{}
+
+// IsRoot reports whether a request came through the socket from a process of root.
+func IsRoot(ctx context.Context) bool {
+	root, _ := ctx.Value(rootKey{}).(bool)
+	return root
+}
+
 // privileged is a request whose options may need more access than its route.
 type privileged interface{ access() Access }
 

@@ -55,6 +55,14 @@ var (
 	RouteRunFollow    = Route[FollowRun, Run]{"GET", "/v1/tasks/{task}/runs/{run}/follow", Read, "task.progress"}
 	RouteConflicts    = Route[TaskRequest, Conflicts]{"GET", "/v1/tasks/{task}/conflicts", Change, "task.conflicts"}
 
+	RouteFileSnapshots = Route[FileRequest, []FileSnapshot]{"GET", "/v1/files/snapshots", Change, "file.snapshots"}
+	RouteFileVersions  = Route[FileRequest, []FileVersion]{"GET", "/v1/files/versions", Change, "file.versions"}
+	RouteFileList      = Route[ListFiles, FileList]{"GET", "/v1/files", Change, "file.ls"}
+	RouteFileFind      = Route[FindFiles, FileList]{"GET", "/v1/files/find", Change, "file.find"}
+	RouteFileRestore   = Route[RestoreFile, FileRestore]{"POST", "/v1/files/restore", Change, "file.restore"}
+	RouteFileDownload  = Route[DownloadFile, Attachment]{"GET", "/v1/files/download", Change, "file.download"}
+	RouteSnapshotDiff  = Route[DiffSnapshots, SnapshotDiff]{"GET", "/v1/files/diff", Change, "snapshot.diff"}
+
 	RouteReplicas       = Route[Where, []Replica]{"GET", "/v1/receive", Read, "receive.list"}
 	RouteReceiveHistory = Route[HistoryRequest, []Run]{"GET", "/v1/receive/{replica}/history", Read, "receive.history"}
 	RouteHistory        = Route[HistoryRequest, []Run]{"GET", "/v1/history", Read, "history"}

@@ -150,7 +150,9 @@ func TestDemo_ReplicatesAndCleansUp(t *testing.T) {
 		t.Fatalf("exit code %d\n%s", code, out)
 	}
 	text := string(out)
-	for part, count := range map[string]int{"  equal\n": 5, "DIFFERENT": 0, ", full, ": 2, "both sides recorded: ": 4} {
+	for part, count := range map[string]int{
+		"  equal\n": 5, "DIFFERENT": 0, ", full, ": 2, "both sides recorded: ": 4, addedFile + " is back": 1,
+	} {
 		if got := strings.Count(text, part); got != count {
 			t.Errorf("%q stands there %d times, want %d\n%s", part, got, count, text)
 		}

@@ -17,6 +17,9 @@ import (
 	"btrmesh/mesh/say"
 )
 
+// addedFile is the file that the demo adds to the share, deletes and restores.
+const addedFile = "added-by-the-demo.txt"
+
 // runSteps runs all steps. Unless Once is set, it then keeps the daemons running until ctx is done.
 func (d *demo) runSteps(ctx context.Context) error {
 	source, targets := d.appliances[0], d.appliances[1:]
@@ -32,6 +35,7 @@ func (d *demo) runSteps(ctx context.Context) error {
 		{"Change the share", d.change},
 		{"Replicate the changes now, ahead of the schedule", d.update},
 		{"Compare again", compare},
+		{"Delete a file, list its versions and restore it", d.restoreFile},
 		{"nas-a fails. Fail over to nas-b and write to the share", d.failOver},
 		{"nas-a returns with an unreplicated change. Replicate the share back to it", d.failBack},
 		{"Show the status", d.report},
@@ -169,7 +173,7 @@ func (d *demo) change(ctx context.Context) {
 			files = append(files, f.path)
 		}
 	}
-	d.write(share, "added-by-the-demo.txt", "This file was not there when the first copy was made.\n")
+	d.write(share, addedFile, "This file was not there when the first copy was made.\n")
 	if n := len(files); n >= 3 {
 		edited, renamed, deleted := files[0], filepath.Join(share, files[n/2]), files[n-1]
 		d.say("edit    %s", edited)
@@ -183,6 +187,25 @@ func (d *demo) change(ctx context.Context) {
 		d.check(errors.Join(err, os.Remove(filepath.Join(share, deleted)), os.Rename(renamed, renamed+".renamed")))
 	}
 	d.changed = time.Now()
+}
+
+// restoreFile deletes a file, restores it, and checks its content.
+func (d *demo) restoreFile(ctx context.Context) {
+	source := d.appliances[0]
+	file := filepath.Join(source.share(), addedFile)
+	want, err := os.ReadFile(file)
+	d.check(err)
+	d.say("delete  %s", addedFile)
+	d.check(os.Remove(file))
+	d.command(ctx, source, "file versions "+shareName+"/"+addedFile)
+	d.command(ctx, source, "file restore "+shareName+"/"+addedFile)
+	got, err := os.ReadFile(file)
+	if err == nil && !bytes.Equal(got, want) {
+		err = fmt.Errorf("the restored %s differs from the original", addedFile)
+	}
+	d.check(err)
+	d.paint(green, "%s is back, with the same %s.", addedFile, control.Count(int64(len(got)), "byte"))
+	d.runTo(ctx, d.appliances[1]) // otherwise the failback would list the restore as a conflict
 }
 
 func (d *demo) write(share, name, text string) {

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/mesh/internal/doctor"
 	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/files"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/operation"
@@ -30,6 +31,7 @@ type Set struct {
 	Tasks      *tasks.Service
 	Verify     *verify.Service
 	Recovery   *recovery.Service
+	Files      *files.Service
 	Doctor     *doctor.Service
 	Roster     *roster.Service
 	Storage    *storage.Service
@@ -49,6 +51,7 @@ func New(e *env.Env, sender Sender, c monitor.Config) *Set {
 	s.Tasks = &tasks.Service{Env: e, Inventory: s.Inventory, View: s.View, Preview: sender.Preview, MayTakeBack: sender.MayTakeBack}
 	s.Verify = &verify.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations}
 	s.Recovery = &recovery.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations, Tasks: s.Tasks, Expected: new(target.Expected)}
+	s.Files = &files.Service{Env: e, Inventory: s.Inventory}
 	s.Doctor = &doctor.Service{Env: e, View: s.View}
 	s.Roster = &roster.Service{Env: e, View: s.View}
 	s.Storage = &storage.Service{Env: e, Inventory: s.Inventory}

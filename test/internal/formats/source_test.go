@@ -17,7 +17,9 @@ import (
 
 // formatPackages declare the stored and wire formats. The test parses their source because
 // reflection can neither enumerate types nor see constants.
-var formatPackages = []string{"certs", "state", "state/task", "stream/wire"}
+var formatPackages = []string{
+	"certs", "state", "state/task", "stream/wire", "internal/filetree", "internal/browse", "mesh/internal/files",
+}
 
 var fieldNumber = regexp.MustCompile(`cbor:"(\d+),`)
 

@@ -1,0 +1,165 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/browse"
+	"btrmesh/mesh/control"
+)
+
+func fileCommand() *cli.Command {
+	at := func() cli.Flag {
+		return flagAt.define("use the newest snapshot not after `TIME` (default: the newest that has the path)")
+	}
+	return group("file",
+		leaf{name: "versions", args: []string{"PATH"}, long: true, run: runFileVersions, flags: []cli.Flag{fromDiskFlag()}},
+		leaf{name: "ls", args: []string{"DIR"}, long: true, run: runFileList, flags: []cli.Flag{
+			at(), flagDeleted.define("list the entries that no longer exist"), fromDiskFlag(),
+		}},
+		leaf{name: "find", args: []string{"SHARE", "PATTERN"}, long: true, run: runFileFind, flags: []cli.Flag{fromDiskFlag()}},
+		leaf{name: "restore", args: []string{"PATH"}, long: true, dry: true, run: runFileRestore, flags: []cli.Flag{
+			at(),
+			flagTo.define("restore to `PATH`, or into it if it ends with a slash (default: the original place)"),
+			flagOverwrite.define("replace existing files"),
+			fromDiskFlag(),
+		}})
+}
+
+// apiPath converts a path for the API. It accepts raw bytes as well as the escapes that btrmesh prints.
+func apiPath(typed string) string { return control.EscapePath(control.UnescapePath(typed)) }
+
+// workingDir returns the real current directory for the API, or "" if it was deleted.
+func workingDir() string {
+	dir, _ := syscall.Getwd()
+	return control.EscapePath(dir)
+}
+
+// rejectEmpty fails if a flag was given without a value, as happens with an unset shell variable.
+func (s *session) rejectEmpty(flags ...textFlag) error {
+	for _, f := range flags {
+		if s.given(f) && s.text(f) == "" {
+			return control.Usage("--%s is empty.", f.name())
+		}
+	}
+	return nil
+}
+
+func runFileVersions(s *session) error {
+	req := control.FileRequest{Path: apiPath(s.arg(0)), Cwd: workingDir()}
+	a, err := callOrBrowse(s, control.RouteFileVersions, (*browse.Browser).Versions, req)
+	if err != nil {
+		return err
+	}
+	titles := []string{"=SNAPSHOT", "=MODIFIED", ">SIZE", "=LAST SEEN", "LOCATION"}
+	return s.list(a.Head, a.Raw, newTable(titles, a.Value, func(v control.FileVersion) row {
+		return row{cells: []cell{
+			textCell(v.Snapshot), s.at(v.ModifiedAt), s.fileSize(v.File), s.ago(v.TakenAt),
+			textCell(strings.Join(v.Locations, ", ")),
+		}}
+	}), "No versions.")
+}
+
+func runFileList(s *session) error {
+	if err := s.rejectEmpty(flagAt); err != nil {
+		return err
+	}
+	req := control.ListFiles{
+		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), Deleted: s.has(flagDeleted), Limit: control.MaxFilePage,
+	}
+	a, err := allPages(func(previous control.FileList) (control.Answer[control.FileList], error) {
+		req.After = previous.Next
+		if previous.At != nil {
+			req.At = previous.At.Snapshot // a newer snapshot may have appeared
+		}
+		return callOrBrowse(s, control.RouteFileList, (*browse.Browser).List, req)
+	}, appendEntries)
+	if err != nil {
+		return err
+	}
+	titles, none := []string{"=NAME", ">SIZE", "=MODIFIED"}, "The directory is empty."
+	if req.Deleted {
+		titles, none = append(titles, "=SNAPSHOT"), "No deleted entries."
+	}
+	var notes []string
+	if at := a.Value.At; at != nil {
+		notes = append(notes, fmt.Sprintf("Using %s on %s.", s.snapshotLabel(*at), strings.Join(at.Locations, ", ")))
+	}
+	t := newTable(titles, a.Value.Entries, func(e control.FileEntry) row { return s.entryRow(e.Name, e) })
+	return s.list(a.Head, a.Raw, t, none, notes...)
+}
+
+func runFileFind(s *session) error {
+	req := control.FindFiles{Path: apiPath(s.arg(0)), Cwd: workingDir(), Pattern: apiPath(s.arg(1)), Limit: control.MaxFilePage}
+	a, err := allPages(func(previous control.FileList) (control.Answer[control.FileList], error) {
+		req.After = previous.Next
+		return callOrBrowse(s, control.RouteFileFind, (*browse.Browser).Find, req)
+	}, appendEntries)
+	if err != nil {
+		return err
+	}
+	t := newTable([]string{"=PATH", ">SIZE", "=MODIFIED", "=SNAPSHOT"}, a.Value.Entries, func(e control.FileEntry) row {
+		return s.entryRow(path.Join(a.Value.Share, e.Path), e)
+	})
+	return s.list(a.Head, a.Raw, t, "No matching files.")
+}
+
+// allPages combines the pages of a list into one answer. fetch gets the pages so far, and join adds one to them.
+func allPages[Page any](
+	fetch func(previous Page) (control.Answer[Page], error), join func(previous, next Page) (joined Page, more bool),
+) (all control.Answer[Page], err error) {
+	for more := true; more; {
+		page, err := fetch(all.Value)
+		if err != nil {
+			return all, err
+		}
+		for _, gap := range all.Silent {
+			if !slices.Contains(page.Silent, gap) {
+				page.Silent = append(page.Silent, gap)
+			}
+		}
+		all.Head = page.Head
+		all.Value, more = join(all.Value, page.Value)
+	}
+	raw, err := control.Encode(all.Head, all.Value)
+	all.Raw = bytes.TrimSpace(raw)
+	return all, err
+}
+
+func appendEntries(previous, next control.FileList) (control.FileList, bool) {
+	next.Entries = slices.Insert(next.Entries, 0, previous.Entries...)
+	return next, next.Next != ""
+}
+
+func (s *session) entryRow(name string, e control.FileEntry) row {
+	return row{cells: []cell{fileCell(name, e.File), s.fileSize(e.File), s.at(e.ModifiedAt), textCell(e.Snapshot)}}
+}
+
+// fileCell marks a directory with a slash and, on a terminal, shows the target of a link.
+func fileCell(name string, f control.File) cell {
+	if f.Type == control.FileDirectory {
+		name += "/"
+	}
+	c := textCell(name)
+	if f.Type == control.FileSymlink {
+		c.text += " -> " + f.LinkTarget
+	}
+	return c
+}
+
+func (s *session) fileSize(f control.File) cell {
+	if f.Type != control.FileRegular {
+		return s.bytes(nil)
+	}
+	return s.bytes(&f.SizeBytes)
+}
+
+func (s *session) snapshotLabel(snap control.FileSnapshot) string {
+	return fmt.Sprintf("snapshot %s (%s)", snap.Snapshot, s.Moment(snap.TakenAt))
+}

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/browse"
+	"btrmesh/mesh/control"
+)
+
+func snapshotDiffLeaf() leaf {
+	return leaf{
+		name: "diff", args: []string{"SHARE", "A", "[B]"}, long: true, run: runSnapshotDiff, flags: []cli.Flag{fromDiskFlag()},
+	}
+}
+
+func runSnapshotDiff(s *session) error {
+	req := control.DiffSnapshots{
+		Path: apiPath(s.arg(0)), Cwd: workingDir(), From: s.arg(1), To: s.arg(2), Limit: control.MaxFilePage,
+	}
+	a, err := allPages(func(previous control.SnapshotDiff) (control.Answer[control.SnapshotDiff], error) {
+		if previous.Next != "" { // keep to the same snapshots, even if newer ones have appeared
+			req.After, req.From = previous.Next, previous.From.Snapshot
+		}
+		if previous.To != nil {
+			req.To = previous.To.Snapshot
+		}
+		return callOrBrowse(s, control.RouteSnapshotDiff, (*browse.Browser).Diff, req)
+	}, appendChanges)
+	if err != nil {
+		return err
+	}
+	to := "the live share"
+	if a.Value.To != nil {
+		to = s.snapshotLabel(*a.Value.To)
+	}
+	t := newTable([]string{"=CHANGE", "=PATH", ">SIZE"}, a.Value.Changes, func(c control.FileChange) row {
+		return row{cells: []cell{textCell(c.Change), fileCell(c.Path, c.File), s.fileSize(c.File)}}
+	})
+	return s.list(a.Head, a.Raw, t, "No differences.", "Comparing "+s.snapshotLabel(a.Value.From)+" with "+to+".")
+}
+
+func appendChanges(previous, next control.SnapshotDiff) (control.SnapshotDiff, bool) {
+	next.Changes = slices.Insert(next.Changes, 0, previous.Changes...)
+	return next, next.Next != ""
+}

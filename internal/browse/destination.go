@@ -1,0 +1,110 @@
+package browse
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/filetree"
+	"btrmesh/mesh/control"
+)
+
+// destination is an open destination with its absolute, escaped path.
+type destination struct {
+	*filetree.Destination
+	name string
+}
+
+// destinationFor opens the place to which req restores file, if the user may write there.
+func (b *Browser) destinationFor(h *history, file filetree.Entry, req control.RestoreFile) (destination, error) {
+	name, err := b.destinationPath(h, file, control.UnescapePath(req.To))
+	if err != nil {
+		return destination{}, err
+	}
+	dest, err := b.openDestination(name)
+	if err != nil {
+		return destination{}, err
+	}
+	switch {
+	case dest.OtherMount && !b.Root:
+		err = fail.OutsidePool(dest.name)
+	case dest.MissingParents > 0 && req.To != "":
+		err = fail.BadDestination(dest.name, "the directory "+path.Dir(dest.name)+" does not exist")
+	case dest.Exists && dest.IsDir != file.IsDir():
+		err = fail.BadDestination(dest.name, filetree.ErrConflict.Error())
+	case dest.Exists && !req.Overwrite:
+		err = fail.FileExists(dest.name)
+	case slices.Contains(b.Pools, name): // a merge could reach the pool's private directory
+		err = fail.BadDestination(dest.name, "it is the top directory of a pool")
+	default:
+		return dest, nil
+	}
+	dest.Close()
+	return destination{}, err
+}
+
+func (b *Browser) destinationPath(h *history, file filetree.Entry, to string) (string, error) {
+	switch {
+	case to == "" && h.share.Dir == "":
+		return "", control.Usage("%s is not a live share here, so the restore needs a destination.", h.share.Name).
+			Hint("--to PATH")
+	case to == "":
+		return path.Join(h.share.Dir, h.path), nil
+	case !path.IsAbs(to):
+		return "", control.Usage("the destination %q is not an absolute path.", to)
+	}
+	info, err := os.Lstat(to)
+	if fileIntoDir := err == nil && info.IsDir() && !file.IsDir(); fileIntoDir || strings.HasSuffix(to, "/") {
+		to = path.Join(to, h.baseName())
+	}
+	to = path.Clean(to)
+	return path.Join(b.realPath(path.Dir(to), ownLink), path.Base(to)), nil
+}
+
+func (b *Browser) openDestination(name string) (destination, error) {
+	dest, base := destination{name: control.EscapePath(name)}, b.baseOf(name)
+	switch {
+	case base == "" && !b.Root:
+		return dest, fail.OutsidePool(dest.name)
+	case slices.Contains(strings.Split(name, "/"), btrfs.DirName):
+		return dest, fail.BadDestination(dest.name, btrfs.DirName+" is reserved for snapshots and replicas")
+	}
+	base = cmp.Or(base, "/")
+	dir, err := b.openBase(base)
+	if err != nil {
+		return dest, dest.explain(err)
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	rel, _ := filetree.Rel(base, name)
+	dest.Destination, err = filetree.OpenDestination(dir, rel)
+	return dest, dest.explain(err)
+}
+
+// openBase opens a pool or live share. The users of an enclosing share could have replaced the
+// latter with a link, so links are followed only as far as the pool.
+func (b *Browser) openBase(base string) (*os.File, error) {
+	for _, pool := range b.Pools {
+		if rel, contains := filetree.Rel(pool, base); contains {
+			return filetree.OpenDir(pool, rel)
+		}
+	}
+	return filetree.OpenDir(base, ".")
+}
+
+// explain converts an error from writing to d.
+func (d destination) explain(err error) error {
+	_, explained := errors.AsType[*control.Error](err)
+	switch {
+	case err == nil, explained:
+		return err
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		return fail.NoSpaceToRestore(d.name, path.Dir(d.name))
+	}
+	return fail.BadDestination(d.name, control.EscapePath(err.Error()))
+}

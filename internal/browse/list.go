@@ -1,0 +1,92 @@
+package browse
+
+import (
+	"context"
+
+	"btrmesh/internal/filetree"
+	"btrmesh/mesh/control"
+)
+
+// List returns one page of a directory. For another type of file, it lists that file.
+func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.FileList, error) {
+	limit, err := pageSize(req.Limit)
+	if err != nil {
+		return control.FileList{}, err
+	}
+	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.FileList, error) {
+		dir, _, err := h.locate(ctx, req.At)
+		if err != nil {
+			return control.FileList{}, err
+		}
+		snapshots, at := []*snapshot{dir.snapshot}, new(dir.snapshot.describe())
+		if req.Deleted && req.At == "" {
+			snapshots, at = h.snapshots, nil
+		}
+		children := filetree.Range{Dir: h.path, After: control.UnescapePath(req.After)}
+		var found []sighting
+		switch {
+		case req.Deleted && !dir.Entry.IsDir():
+			err = control.Usage("%s is not a directory.", h.subject())
+		case req.Deleted:
+			found, err = h.deleted(ctx, snapshots, children, limit+1)
+		case dir.Entry.IsDir():
+			found, err = h.search(ctx, snapshots, SearchQuery{Range: children, Limit: limit + 1})
+		default:
+			found = []sighting{dir}
+		}
+		return h.page(found, limit, at), err
+	})
+}
+
+// deleted returns up to limit paths that the snapshots have and the present state lacks.
+func (h *history) deleted(ctx context.Context, snapshots []*snapshot, r filetree.Range, limit int) ([]sighting, error) {
+	q := SearchQuery{Range: r, Limit: maxMatches}
+	past, present := h.cursor(q, snapshots...), h.cursor(q, h.present())
+	var found []sighting
+	for len(found) < limit {
+		before, now, err := nextPair(ctx, past, present)
+		if before == nil && now == nil {
+			return found, err
+		}
+		if now == nil {
+			found = append(found, *before)
+		}
+	}
+	return found, nil
+}
+
+// Find returns one page of the paths that match a pattern in any snapshot.
+func (b *Browser) Find(ctx context.Context, req control.FindFiles) (control.FileList, error) {
+	limit, err := pageSize(req.Limit)
+	if err != nil {
+		return control.FileList{}, err
+	}
+	if req.Pattern == "" {
+		return control.FileList{}, control.Usage("a pattern is required.")
+	}
+	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.FileList, error) {
+		if _, _, err := h.locate(ctx, ""); err != nil {
+			return control.FileList{}, err
+		}
+		found, err := h.search(ctx, h.snapshots, SearchQuery{
+			Range:   filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)},
+			Pattern: control.UnescapePath(req.Pattern), Limit: limit + 1,
+		})
+		return h.page(found, limit, nil), err
+	})
+}
+
+// page describes the first limit sightings.
+func (h *history) page(found []sighting, limit int, at *control.FileSnapshot) control.FileList {
+	list := control.FileList{
+		Share: control.EscapePath(h.share.Name), Path: control.EscapePath(h.path), LiveDir: control.EscapePath(h.share.Dir),
+		At: at, Entries: []control.FileEntry{},
+	}
+	for _, s := range found[:min(len(found), limit)] {
+		list.Entries = append(list.Entries, control.FileEntry{File: describeFile(s.Entry), FileSnapshot: s.snapshot.describe()})
+	}
+	if len(found) > limit {
+		list.Next = list.Entries[limit-1].Path
+	}
+	return list
+}

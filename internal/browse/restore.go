@@ -1,0 +1,115 @@
+package browse
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"time"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/filetree"
+	"btrmesh/mesh/control"
+)
+
+const progressInterval = 500 * time.Millisecond
+
+// Restore restores a file or tree. It calls send with the plan, with progress, and with the
+// result. A dry run sends only the plan.
+func (b *Browser) Restore(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
+	_, err := withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.None, error) {
+		return control.None{}, b.restore(ctx, h, req, send)
+	})
+	return err
+}
+
+func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFile, send func(control.FileRestore) error) error {
+	chosen, all, err := h.locate(ctx, req.At)
+	if err != nil {
+		return err
+	}
+	dest, err := b.destinationFor(h, chosen.Entry, req)
+	if err != nil {
+		return err
+	}
+	defer dest.Close()
+	h.noteGaps(ctx)
+	r := restoring{history: h, snapshot: chosen.snapshot, sources: sourcesOf(chosen, all), dest: dest, send: send}
+	r.status = control.FileRestore{
+		File: describeFile(chosen.Entry), FileSnapshot: chosen.snapshot.describe(), To: dest.name, Overwrites: dest.Exists,
+	}
+	r.status.Locations = []string{r.sources[0].holder.String()}
+	if err := r.report(filetree.Totals{}); err != nil || req.DryRun {
+		return err
+	}
+	return dest.explain(r.run(ctx))
+}
+
+// restoring is a restore in progress.
+type restoring struct {
+	history  *history
+	snapshot *snapshot
+	sources  []sighting
+	dest     destination
+
+	send     func(control.FileRestore) error
+	status   control.FileRestore
+	reported time.Time
+}
+
+func (r *restoring) run(ctx context.Context) (err error) {
+	w, err := filetree.NewWriter(r.dest.Destination)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, w.Close()) }()
+	if err := r.createParents(ctx, w); err != nil {
+		return err
+	}
+	result, err := r.history.fetch(ctx, r.sources, w, func() error {
+		if time.Since(r.reported) < progressInterval {
+			return nil
+		}
+		return r.report(w.Totals)
+	})
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(w.Finish(), ctx.Err()); err != nil {
+		return err
+	}
+	if err := w.Commit(); err != nil {
+		return err
+	}
+	r.status.Done, r.status.Locations, r.status.Warnings = true, locationNames(result.holders), result.failures
+	if n := w.UnsupportedXattrs; n > 0 {
+		r.status.Warnings = append(r.status.Warnings, "the destination cannot store "+control.Count(n, "extended attribute"))
+	}
+	return r.report(w.Totals)
+}
+
+func (r *restoring) report(t filetree.Totals) error {
+	r.status.Entries, r.status.DoneBytes, r.status.ClonedBytes = t.Entries, t.Bytes, t.ClonedBytes
+	r.reported = time.Now()
+	return r.send(r.status)
+}
+
+// createParents recreates the deleted directories above the path with their old attributes.
+func (r *restoring) createParents(ctx context.Context, w *filetree.Writer) error {
+	var parents []string
+	for dir := r.history.path; len(parents) < r.dest.MissingParents; {
+		dir = path.Dir(dir)
+		parents = append(parents, dir)
+	}
+	for _, dir := range slices.Backward(parents) {
+		found := r.history.stat(ctx, StatQuery{Path: dir, Xattrs: true}, copiesOf(r.snapshot))
+		if len(found) == 0 || !found[0].Entry.IsDir() {
+			return fail.FileUnreadable(control.EscapePath(dir), nil)
+		}
+		if err := w.Entry(found[0].Entry); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,178 @@
+package browse
+
+import (
+	"context"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/filetree"
+	"btrmesh/mesh/control"
+)
+
+// Share is a share or a replica whose files can be read.
+type Share struct {
+	Name string
+	// Addresses are the ways to name it at the start of a path, including directories. The first
+	// is unambiguous.
+	Addresses []string
+	Nickname  string // selects it unless that is the address of another share
+	Dir       string // of the live share; empty if there is none
+	// Locations lists the places that should have snapshots, cheapest first.
+	Locations func(context.Context) []Location
+}
+
+// Location is a pool that should have snapshots of a share.
+type Location struct {
+	Appliance, Pool string
+	Store           Store
+	Err             error // why there is no Store
+}
+
+func (l *Location) String() string { return l.Appliance + ":" + l.Pool }
+
+// resolve returns the share that a user's path names, and the path within it.
+func (b *Browser) resolve(given, cwd string) (Share, string, error) {
+	name, cwd := control.UnescapePath(given), control.UnescapePath(cwd)
+	if name == "" {
+		return Share{}, "", control.Usage("a path is required.")
+	}
+	first, _, _ := strings.Cut(name, "/")
+	var candidates []string
+	if path.IsAbs(name) {
+		candidates = append(candidates, b.realPath(name, anyLink))
+	} else {
+		if first != "." && first != ".." {
+			candidates = append(candidates, path.Clean(name))
+		}
+		if path.IsAbs(cwd) {
+			candidates = append(candidates, b.realPath(path.Join(cwd, name), anyLink))
+		}
+		if first == "." { // control.Quote protects a leading dash this way
+			candidates = append(candidates, path.Clean(name))
+		}
+	}
+	for _, candidate := range candidates {
+		switch shares, rel := b.match(candidate); {
+		case len(shares) > 1:
+			var choices []string
+			for _, s := range shares {
+				choices = append(choices, s.Addresses[0])
+			}
+			return Share{}, "", fail.AmbiguousShare(given, choices)
+		case len(shares) == 1 && !filetree.ValidPath(rel):
+			return Share{}, "", control.Usage("%q is not a valid path.", given)
+		case len(shares) == 1:
+			return shares[0], rel, nil
+		}
+	}
+	var known []string
+	for _, s := range b.Shares {
+		known = append(known, s.Name)
+	}
+	return Share{}, "", fail.PathOutsideShares(given, known, b.Unavailable)
+}
+
+// match returns the shares with the longest address that contains name, and the rest of name.
+func (b *Browser) match(name string) (best []Share, rel string) {
+	bestRank := 0
+	for _, s := range b.Shares {
+		for _, address := range slices.Compact(slices.Sorted(slices.Values(append([]string{s.Nickname}, s.Addresses...)))) {
+			rest, contains := filetree.Rel(address, name)
+			rank := 2 * len(address)
+			if address == s.Nickname {
+				rank--
+			}
+			switch {
+			case address == "", !contains:
+			case rank > bestRank:
+				best, rel, bestRank = []Share{s}, rest, rank
+			case rank == bestRank:
+				best = append(best, s)
+			}
+		}
+	}
+	return best, rel
+}
+
+// baseOf returns the innermost pool or live share that contains an absolute path, or "".
+func (b *Browser) baseOf(name string) (base string) {
+	dirs := slices.Clone(b.Pools)
+	for _, s := range b.Shares {
+		dirs = append(dirs, s.Dir)
+	}
+	for _, dir := range dirs {
+		if _, contains := filetree.Rel(dir, name); contains && len(dir) > len(base) {
+			base = dir
+		}
+	}
+	return base
+}
+
+const maxSymlinks = 40 // as in Linux
+
+// linkFilter reports whether a symbolic link may be followed.
+type linkFilter func(fs.FileInfo) bool
+
+func anyLink(fs.FileInfo) bool { return true }
+
+// ownLink rejects the links of other users, who must not be able to redirect a restore.
+func ownLink(info fs.FileInfo) bool {
+	st, ok := info.Sys().(*syscall.Stat_t)
+	return ok && (st.Uid == 0 || int(st.Uid) == os.Geteuid())
+}
+
+// realPath resolves the symbolic links and additional mounts that lead to a pool or share. It
+// leaves the links inside, which the users of the share control.
+func (b *Browser) realPath(name string, follow linkFilter) string {
+	name = path.Clean(name)
+	for range maxSymlinks {
+		if b.baseOf(name) != "" {
+			break
+		}
+		next := b.resolveFirstAlias(name, follow)
+		if next == name {
+			break
+		}
+		name = next
+	}
+	return name
+}
+
+// resolveFirstAlias replaces the shortest prefix of an absolute path that is a symbolic link or
+// another mount of a share.
+func (b *Browser) resolveFirstAlias(name string, follow linkFilter) string {
+	prefix := "/"
+	for part := range strings.SplitSeq(name[1:], "/") {
+		prefix = path.Join(prefix, part)
+		info, err := os.Lstat(prefix)
+		if err != nil || !info.IsDir() && !follow(info) {
+			break
+		}
+		target := b.shareDirOf(info)
+		if link, err := os.Readlink(prefix); err == nil && !info.IsDir() {
+			target = link
+		}
+		switch {
+		case path.IsAbs(target):
+			return path.Join(target, name[len(prefix):])
+		case target != "":
+			return path.Join(path.Dir(prefix), target, name[len(prefix):])
+		}
+	}
+	return name
+}
+
+// shareDirOf returns the usual path of the live share whose root is dir, or "".
+func (b *Browser) shareDirOf(dir fs.FileInfo) string {
+	for _, s := range b.Shares {
+		if root, err := os.Lstat(s.Dir); err == nil && os.SameFile(root, dir) {
+			return s.Dir
+		}
+	}
+	return ""
+}

@@ -1,0 +1,91 @@
+// Package browse lists, compares and restores the files of a share across all copies of its
+// snapshots. It needs no daemon: a [Browser] works on any set of [Store] values, such as those of
+// a [Disk].
+package browse
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"path"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/filetree"
+	"btrmesh/mesh/control"
+)
+
+// Limits of one query to a store.
+const (
+	maxSnapshots = 2000
+	maxMatches   = control.MaxFilePage + 1 // one more shows whether another page follows
+)
+
+// Store reads the snapshots of one share in one pool. Queries identify snapshots by origin, and
+// each costs one round trip if the pool is remote.
+type Store interface {
+	Snapshots(context.Context) ([]Snapshot, error)
+	// Stat returns a match for each snapshot that has the path or cannot be read.
+	Stat(context.Context, StatQuery) ([]Match, error)
+	// Search returns each selected path once, in walk order, from the first snapshot that has it.
+	Search(context.Context, SearchQuery) ([]Match, error)
+	Read(context.Context, ReadQuery, filetree.Sink) error
+}
+
+// Snapshot is one copy of a snapshot.
+type Snapshot struct {
+	Origin  btrfs.UUID `cbor:"1,keyasint"` // equal in all copies
+	Name    string     `cbor:"2,keyasint"`
+	Taken   time.Time  `cbor:"3,keyasint"`
+	Suspect bool       `cbor:"4,keyasint,omitzero"` // verification found damage that may affect it
+	Problem string     `cbor:"5,keyasint,omitzero"` // why it must not be read
+}
+
+// Match is a path in a snapshot.
+type Match struct {
+	Snapshot btrfs.UUID        `cbor:"1,keyasint"`
+	Entry    filetree.Entry    `cbor:"2,keyasint,omitzero"`
+	Digest   [sha256.Size]byte `cbor:"3,keyasint,omitzero"`
+	Problem  string            `cbor:"4,keyasint,omitzero"` // why there is no Entry
+}
+
+// StatQuery looks up one path in several snapshots.
+type StatQuery struct {
+	Snapshots []btrfs.UUID `cbor:"1,keyasint"`
+	Path      string       `cbor:"2,keyasint"`
+	Digest    bool         `cbor:"3,keyasint,omitzero"` // also hash the content of a regular file
+	Xattrs    bool         `cbor:"4,keyasint,omitzero"` // include the extended attributes; for one snapshot only
+}
+
+// SearchQuery lists a range of paths in several snapshots.
+type SearchQuery struct {
+	Snapshots []btrfs.UUID   `cbor:"1,keyasint"`
+	Range     filetree.Range `cbor:"2,keyasint"`
+	Pattern   string         `cbor:"3,keyasint,omitzero"` // see control.FindFiles; empty matches all
+	Limit     int            `cbor:"4,keyasint"`
+}
+
+// ReadQuery requests a file or tree.
+type ReadQuery struct {
+	Snapshot btrfs.UUID        `cbor:"1,keyasint"`
+	Path     string            `cbor:"2,keyasint"`
+	From     filetree.Position `cbor:"3,keyasint,omitzero"`
+}
+
+var errBadQuery = errors.New("malformed query")
+
+// matcher returns a function that tests a path against a pattern. A pattern with a slash applies
+// to the whole path, and any other to the last element.
+func matcher(pattern string) func(string) bool {
+	pattern = strings.ToLower(pattern)
+	wholePath := strings.Contains(pattern, "/")
+	return func(name string) bool {
+		if !wholePath {
+			name = path.Base(name)
+		}
+		name = strings.ToLower(name)
+		matched, _ := path.Match(pattern, name) // a malformed glob, such as "[draft", is plain text
+		return matched || strings.Contains(name, pattern)
+	}
+}

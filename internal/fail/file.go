@@ -1,0 +1,53 @@
+package fail
+
+import "btrmesh/mesh/control"
+
+// FileNotFound reports that none of the searched snapshots has a path.
+func FileNotFound(path, share, name string) *control.Error {
+	return control.Fail(control.CodeFileNotFound, "path", path, "share", share, "name", name)
+}
+
+// FileNotInSnapshot reports that the chosen snapshot does not have a path.
+func FileNotInSnapshot(path, snapshot string) *control.Error {
+	return control.Fail(control.CodeFileNotFound, "path", path, "snapshot", snapshot)
+}
+
+// FileExists reports that a restore would overwrite path.
+func FileExists(path string) *control.Error {
+	return control.Fail(control.CodeFileExists, "path", path, "beside", path+".restored")
+}
+
+// FileUnreadable reports why each copy of a path could not be read.
+func FileUnreadable(path string, reasons []string) *control.Error {
+	return control.Fail(control.CodeFileUnreadable, "path", path, "reasons", reasons)
+}
+
+// BadDestination reports that a restore cannot write to path.
+func BadDestination(path, reason string) *control.Error {
+	return control.Fail(control.CodeBadDestination, "path", path, "why", reason)
+}
+
+// OutsidePool reports that a client other than root tried to restore outside the pools.
+func OutsidePool(path string) *control.Error {
+	return control.Fail(control.CodeNeedsRoot, "path", path)
+}
+
+// PathOutsideShares reports that a path belongs to none of the known shares and replicas.
+func PathOutsideShares(path string, known, unread []string) *control.Error {
+	return control.Fail(control.CodeShareNotFound, "outside", path, "known", known, "unread", unread)
+}
+
+// NoSnapshotAt reports that no snapshot fits a name or time, and says which ones exist.
+func NoSnapshotAt(text, known string) *control.Error {
+	return control.Fail(control.CodeSnapshotNotFound, "snapshot", text, "known", known)
+}
+
+// NoSpaceToRestore reports that the disk or quota of dir filled up during the restore of path.
+func NoSpaceToRestore(path, dir string) *control.Error {
+	return control.Fail(control.CodeNoSpace, "restoring", path, "dir", dir)
+}
+
+// DiskNeedsRoot reports that the user may not read a pool directly.
+func DiskNeedsRoot(dir string) *control.Error {
+	return control.Fail(control.CodeNeedsRoot, "disk", dir)
+}

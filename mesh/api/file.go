@@ -1,0 +1,62 @@
+package api
+
+import (
+	"context"
+	"io"
+
+	"btrmesh/internal/browse"
+	"btrmesh/mesh/control"
+)
+
+// FileSnapshots lists the snapshots of a share in all locations, newest first.
+func (a *API) FileSnapshots(ctx context.Context, req control.FileRequest) ([]control.FileSnapshot, error) {
+	return askBrowser(ctx, a, (*browse.Browser).Snapshots, req)
+}
+
+// FileVersions lists each distinct version of a path, newest first.
+func (a *API) FileVersions(ctx context.Context, req control.FileRequest) ([]control.FileVersion, error) {
+	return askBrowser(ctx, a, (*browse.Browser).Versions, req)
+}
+
+// ListFiles returns one page of a directory in a snapshot, or of its deleted entries.
+func (a *API) ListFiles(ctx context.Context, req control.ListFiles) (control.FileList, error) {
+	return askBrowser(ctx, a, (*browse.Browser).List, req)
+}
+
+// FindFiles returns one page of the paths that match a pattern in any snapshot.
+func (a *API) FindFiles(ctx context.Context, req control.FindFiles) (control.FileList, error) {
+	return askBrowser(ctx, a, (*browse.Browser).Find, req)
+}
+
+// DiffSnapshots returns one page of the changes between two snapshots.
+func (a *API) DiffSnapshots(ctx context.Context, req control.DiffSnapshots) (control.SnapshotDiff, error) {
+	return askBrowser(ctx, a, (*browse.Browser).Diff, req)
+}
+
+// RestoreFile restores a file or directory and sends the plan, the progress and the result.
+// Cancelling ctx abandons the restore and leaves the destination unchanged.
+func (a *API) RestoreFile(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
+	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error {
+		return b.Restore(ctx, req, func(r control.FileRestore) error {
+			if r.Done {
+				a.Log.Info("file restored", "to", r.To, "snapshot", r.Snapshot, "from", r.Locations, "warnings", r.Warnings)
+			}
+			return send(r)
+		})
+	})
+}
+
+// DownloadFile streams a file or an archive. Pass it to control.ServeDownload.
+func (a *API) DownloadFile(ctx context.Context, req control.DownloadFile, start func(control.Attachment) io.Writer) error {
+	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error { return b.Download(ctx, req, start) })
+}
+
+func askBrowser[Req, Resp any](
+	ctx context.Context, a *API, method func(*browse.Browser, context.Context, Req) (Resp, error), req Req,
+) (resp Resp, err error) {
+	err = a.svc.Files.Browse(ctx, func(b *browse.Browser) (err error) {
+		resp, err = method(b, ctx, req)
+		return err
+	})
+	return resp, err
+}

@@ -1,0 +1,161 @@
+package control
+
+import "time"
+
+// In the file routes, every path, name and pattern has the form of [EscapePath]. The Path of a request is
+// absolute or SHARE/PATH, where SHARE may also be the address of a replica. If it names no share, it is taken
+// relative to Cwd. Copies that could not be searched are listed in Head.Silent.
+
+// Sizes of a page of files or changes.
+const (
+	DefaultFilePage = 1000
+	MaxFilePage     = 10000
+)
+
+// FileRequest selects a share or a path in it.
+type FileRequest struct {
+	Path string `query:"path"`
+	Cwd  string `query:"cwd"`
+}
+
+// ListFiles requests one page of a directory.
+type ListFiles struct {
+	Path string `query:"path"`
+	Cwd  string `query:"cwd"`
+	At   string `query:"at"` // a time or snapshot; empty: the newest snapshot that has Path
+	// Deleted selects the entries that no longer exist. Without At, it searches all snapshots.
+	Deleted bool   `query:"deleted"`
+	After   string `query:"after"` // Next of the previous page
+	Limit   int    `query:"limit"` // 0: DefaultFilePage
+}
+
+// FindFiles requests one page of the matching names below Path in all snapshots.
+type FindFiles struct {
+	Path    string `query:"path"`
+	Cwd     string `query:"cwd"`
+	Pattern string `query:"pattern"` // a glob or part of a name; case is ignored
+	After   string `query:"after"`
+	Limit   int    `query:"limit"`
+}
+
+// DiffSnapshots requests one page of the changes below Path.
+type DiffSnapshots struct {
+	Path  string `query:"path"`
+	Cwd   string `query:"cwd"`
+	From  string `query:"from"`
+	To    string `query:"to"` // empty: the live share, or the newest snapshot where there is none
+	After string `query:"after"`
+	Limit int    `query:"limit"`
+}
+
+// DownloadFile requests the content of a regular file, or a tar archive of anything else.
+type DownloadFile struct {
+	Path string `query:"path"`
+	At   string `query:"at"`
+}
+
+// RestoreFile requests the restore of a file or directory. Closing the connection cancels it.
+type RestoreFile struct {
+	Dry
+	Path string `json:"path"`
+	Cwd  string `json:"cwd,omitempty"`
+	At   string `json:"at,omitempty"`
+	// To is the new absolute path, or a directory to restore into if it ends with a slash. The default is the
+	// original place.
+	To        string `json:"to,omitempty"`
+	Overwrite bool   `json:"overwrite,omitempty"`
+}
+
+// FileType is the type of a File.
+type FileType string
+
+// The file types.
+const (
+	FileRegular   FileType = "file"
+	FileDirectory FileType = "directory"
+	FileSymlink   FileType = "symlink"
+	FileSpecial   FileType = "special" // a device, FIFO or socket
+)
+
+// File describes a path in a snapshot.
+type File struct {
+	Path       string    `json:"path"` // relative to the share, whose root is "."
+	Name       string    `json:"name"`
+	Type       FileType  `json:"type"`
+	SizeBytes  int64     `json:"size_bytes"`
+	Mode       string    `json:"mode"` // octal, such as 0644
+	UID        uint32    `json:"uid"`
+	GID        uint32    `json:"gid"`
+	ModifiedAt time.Time `json:"modified_at,omitzero"` // absent outside the years 1 to 9999
+	LinkTarget string    `json:"link_target,omitempty"`
+}
+
+// FileSnapshot is a snapshot from which files can be read.
+type FileSnapshot struct {
+	Snapshot  string    `json:"snapshot"` // its name; a valid At
+	TakenAt   time.Time `json:"taken_at"`
+	Locations []string  `json:"locations"` // APPLIANCE:POOL, local ones first
+}
+
+// FileVersion is one state of a path, with the newest snapshot and all locations that have it.
+type FileVersion struct {
+	File
+	FileSnapshot
+	FirstSeenAt time.Time `json:"first_seen_at"` // time of the oldest snapshot that has it
+	Snapshots   int       `json:"snapshots"`
+}
+
+// FileEntry is a path with the newest of the searched snapshots that has it.
+type FileEntry struct {
+	File
+	FileSnapshot
+}
+
+// FileList is a page of entries, sorted by path.
+type FileList struct {
+	Share   string        `json:"share"`
+	Path    string        `json:"path"`
+	LiveDir string        `json:"live_dir,omitempty"` // of the share; without one, a restore needs To
+	At      *FileSnapshot `json:"at,omitempty"`       // absent if all snapshots were searched
+	Entries []FileEntry   `json:"entries"`
+	Next    string        `json:"next,omitempty"` // absent on the last page
+}
+
+// FileChangeKind says how a path differs between two snapshots.
+type FileChangeKind string
+
+// The kinds of change.
+const (
+	FileAdded    FileChangeKind = "added"
+	FileModified FileChangeKind = "modified"
+	FileDeleted  FileChangeKind = "deleted"
+)
+
+// FileChange is a changed path in its new state, or in its old state if it was deleted.
+type FileChange struct {
+	File
+	Change FileChangeKind `json:"change"`
+}
+
+// SnapshotDiff is a page of changes, sorted by path.
+type SnapshotDiff struct {
+	Share   string        `json:"share"`
+	From    FileSnapshot  `json:"from"`
+	To      *FileSnapshot `json:"to,omitempty"` // absent for the live share
+	Changes []FileChange  `json:"changes"`
+	Next    string        `json:"next,omitempty"`
+}
+
+// FileRestore is the progress or, once Done is set, the result of a restore. Locations lists the copies that
+// supplied data.
+type FileRestore struct {
+	File
+	FileSnapshot
+	To          string   `json:"to"`
+	Overwrites  bool     `json:"overwrites"`
+	Done        bool     `json:"done"`
+	Entries     int64    `json:"entries"`
+	DoneBytes   int64    `json:"done_bytes"`   // without holes
+	ClonedBytes int64    `json:"cloned_bytes"` // the part of DoneBytes that was reflinked
+	Warnings    []string `json:"warnings,omitempty"`
+}

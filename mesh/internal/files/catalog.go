@@ -1,0 +1,230 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/browse"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// catalog finds shares and their copies for one request.
+type catalog struct {
+	*Service
+	own      []*ownShare
+	replicas []inventory.Replica
+	recorded []state.Replica
+	leave    []func() // for the pools that stores use
+}
+
+// ownShare is a share of this appliance. If it is lost, its tasks remain and Path is empty.
+type ownShare struct {
+	btrfs.Share
+	pool  pools.View
+	tasks []state.Task
+}
+
+func (c *catalog) close() {
+	for _, leave := range c.leave {
+		leave()
+	}
+}
+
+func (c *catalog) load(ctx context.Context) error {
+	tasks, err := state.Read(c.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return err
+	}
+	tasks = seq.Filter(tasks, func(t state.Task) bool { return lifecycle.KindOf(t) == lifecycle.Replicate })
+	// An unavailable pool is reported later, and only if it should have a copy of the share.
+	ctx, _ = control.WithSilences(ctx)
+	bound := map[string]btrfs.Share{}
+	c.EachPool(ctx, func(p *pools.Pool) error {
+		live, err := p.Shares.Shares(ctx)
+		for _, share := range live {
+			c.own = append(c.own, &ownShare{Share: share, pool: c.Pools.Of(p.UUID, p.Name)})
+		}
+		for _, t := range seq.Filter(tasks, func(t state.Task) bool { return t.Pool == p.UUID }) {
+			if found, lost := binding.Resolve(ctx, p, c.Store, t); lost == nil {
+				bound[t.Name] = found.Share
+			}
+		}
+		return err
+	})
+	for _, t := range tasks {
+		share, ok := bound[t.Name]
+		if !ok {
+			share = btrfs.Share{Name: t.Share, UUID: t.ShareUUID}
+		}
+		c.addTask(t, share)
+	}
+	if c.recorded, err = state.Read(c.Store, (*state.Tx).Replicas); err != nil {
+		return err
+	}
+	c.replicas, err = c.Inventory.Replicas(ctx)
+	return err
+}
+
+func (c *catalog) addTask(t state.Task, share btrfs.Share) {
+	i := slices.IndexFunc(c.own, func(s *ownShare) bool { return s.pool.UUID == t.Pool && s.Name == share.Name })
+	if i < 0 {
+		i = len(c.own)
+		c.own = append(c.own, &ownShare{Share: share, pool: c.Pools.Of(t.Pool, t.PoolName)})
+	}
+	c.own[i].tasks = append(c.own[i].tasks, t)
+}
+
+func (c *catalog) shares() (list []browse.Share) {
+	for _, s := range c.own {
+		list = append(list, c.describeOwn(s))
+	}
+	described := map[string]bool{}
+	for _, r := range c.replicas {
+		byID, pool := r.Share+"@"+r.ID.Source.Short(), ":"+r.Pool.Name
+		list = append(list, browse.Share{
+			Name: r.Name + pool, Addresses: []string{byID + pool, r.Name + pool, path.Join(r.Path, "latest")},
+			Locations: c.replicaLocations([]replicaRef{refOf(r)}),
+		})
+		if !described[byID] {
+			described[byID] = true
+			list = append(list, browse.Share{
+				Name: r.Name, Addresses: []string{byID, r.Name}, Nickname: r.Share, Locations: c.replicaLocations(c.siblings(r)),
+			})
+		}
+	}
+	return list
+}
+
+// siblings returns r and the replicas of its share in other local pools, mounted or not.
+func (c *catalog) siblings(r inventory.Replica) (refs []replicaRef) {
+	for _, other := range c.replicas {
+		if other.Source == r.Source && other.Share == r.Share {
+			refs = append(refs, refOf(other))
+		}
+	}
+	for _, rec := range c.recorded {
+		listed := slices.ContainsFunc(refs, func(ref replicaRef) bool { return ref.Disk == rec.Pool || ref.Pool == rec.PoolName })
+		if rec.Source == r.ID.Source && rec.Share == r.Share && !listed {
+			refs = append(refs, replicaRef{Source: rec.Source, Share: rec.Share, Pool: rec.PoolName, Disk: rec.Pool})
+		}
+	}
+	return refs
+}
+
+func (c *catalog) replicaLocations(refs []replicaRef) func(context.Context) []browse.Location {
+	return func(ctx context.Context) (list []browse.Location) {
+		for _, ref := range refs {
+			list = append(list, c.replicaLocation(ctx, ref))
+		}
+		return list
+	}
+}
+
+func (c *catalog) describeOwn(s *ownShare) browse.Share {
+	qualified := s.pool.Name + ":" + s.Name
+	share := browse.Share{
+		Name: s.Name, Dir: s.Path, Addresses: []string{qualified, s.Name, cmp.Or(s.Path, path.Join(s.pool.Path, s.Name))},
+		Locations: func(ctx context.Context) []browse.Location { return c.locationsOf(ctx, s) },
+	}
+	if slices.ContainsFunc(c.own, func(other *ownShare) bool { return other != s && other.Name == s.Name }) {
+		share.Name = qualified
+	}
+	return share
+}
+
+// locationsOf lists the share's own pool, the replica from which it was promoted, and the targets
+// of its tasks, including disabled ones.
+func (c *catalog) locationsOf(ctx context.Context, s *ownShare) []browse.Location {
+	own := browse.Location{Appliance: c.Name(), Pool: s.pool.Name}
+	own.Store, own.Err = c.sourceStore(ctx, s)
+	local, remote := []browse.Location{own}, []browse.Location(nil)
+	for _, r := range c.replicas {
+		if r.Promoted != nil && r.Promoted.UUID == s.UUID {
+			local = append(local, c.replicaLocation(ctx, refOf(r)))
+		}
+	}
+	for _, t := range s.tasks {
+		ref := replicaRef{Source: c.Me, Share: t.Replica(), Pool: t.TargetPool, Disk: t.TargetDisk}
+		if t.Target == c.Me {
+			local = append(local, c.replicaLocation(ctx, ref))
+		} else {
+			remote = append(remote, c.remoteLocation(t.Target, ref))
+		}
+	}
+	return append(local, remote...)
+}
+
+func refOf(r inventory.Replica) replicaRef {
+	return replicaRef{Source: r.ID.Source, Share: r.Share, Pool: r.Pool.Name, Disk: r.Pool.UUID}
+}
+
+// open returns a pool that stays open until the request ends, and an empty store for it.
+func (c *catalog) open(ctx context.Context, v pools.View) (*pools.Pool, *browse.Local, error) {
+	pool, leave, err := c.Pools.Look(ctx, v)
+	if err != nil {
+		return nil, nil, err
+	}
+	c.leave = append(c.leave, leave)
+	return pool, &browse.Local{Open: pool.OpenUUID, Acquire: c.InUse.Acquire}, nil
+}
+
+// sourceStore returns the snapshots of a share in its own pool, including those from before a rollback.
+func (c *catalog) sourceStore(ctx context.Context, s *ownShare) (browse.Store, error) {
+	pool, store, err := c.open(ctx, s.pool)
+	if err != nil {
+		return nil, err
+	}
+	all, err := pool.Snapshots.Snapshots(ctx)
+	for _, snap := range all {
+		if snap.ShareUUID != s.UUID && !slices.ContainsFunc(s.tasks, func(t state.Task) bool { return snap.HeldBy(t.Name) }) {
+			continue
+		}
+		described := browse.Snapshot{Origin: snap.Origin, Name: snap.Name, Taken: snap.Time}
+		switch unmodified, err := pool.IsAsTaken(ctx, snap); {
+		case err != nil:
+			described.Problem = err.Error()
+		case !unmodified:
+			described.Problem = "it was modified after it was taken"
+		}
+		store.Add(described, snap.UUID)
+	}
+	return store, err
+}
+
+func (c *catalog) replicaLocation(ctx context.Context, ref replicaRef) browse.Location {
+	store, err := c.replicaStore(ctx, ref)
+	return browse.Location{Appliance: c.Name(), Pool: ref.Pool, Store: store, Err: err}
+}
+
+// replicaStore returns the snapshots of a replica in a local pool.
+func (c *catalog) replicaStore(ctx context.Context, ref replicaRef) (browse.Store, error) {
+	view := c.Pools.Of(ref.Disk, ref.Pool)
+	if named, ok := c.Pools.Named(ref.Pool); ok && !view.Usable(false) {
+		view = named
+	}
+	pool, store, err := c.open(ctx, view)
+	if err != nil {
+		return nil, err
+	}
+	replica, found, err := pool.Find(ctx, ref.Source.String(), ref.Share)
+	if err != nil || !found {
+		return nil, cmp.Or(err, errors.New("it has no replica of this share"))
+	}
+	return store, c.Store.View(func(tx *state.Tx) error {
+		record, _, err := tx.Replica(ref.Source, pool.UUID, ref.Share)
+		for _, s := range replica.Snapshots {
+			store.AddReceived(s, record.MayBeDamaged(s.Received))
+		}
+		return err
+	})
+}

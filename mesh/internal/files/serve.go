@@ -1,0 +1,75 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+
+	"btrmesh/certs"
+	"btrmesh/internal/browse"
+	"btrmesh/stream/wire"
+)
+
+// maxServing limits the requests of peers that are served at once. Each takes a few MiB of memory.
+const maxServing = 16
+
+// mayRead is the read rule: it returns an error unless peer may read the files of a replica. It
+// is decided before the replica is looked up, so a refusal does not reveal whether that exists.
+func (svc *Service) mayRead(peer certs.ID, replica replicaRef) error {
+	if replica.Source != peer {
+		return &wire.Refusal{Code: wire.NotGranted, Text: "a member may read only the replicas of its own shares"}
+	}
+	return nil
+}
+
+// ServeFiles implements stream.FileHandler.
+func (svc *Service) ServeFiles(ctx context.Context, peer certs.ID, encoded []byte, response io.Writer) error {
+	req, err := decode[request](encoded)
+	if err != nil {
+		return &wire.Refusal{Code: wire.BadStream, Text: err.Error()}
+	}
+	if err := svc.mayRead(peer, req.Replica); err != nil {
+		return err
+	}
+	defer svc.serving.Add(-1)
+	if svc.serving.Add(1) > maxServing {
+		return &wire.Refusal{Code: wire.Busy, Text: "too many files are being read"}
+	}
+	return writeResponse(response, func(out recordWriter) error {
+		if on, err := svc.ServiceOn(); err != nil || !on {
+			return cmp.Or(err, errors.New("its replication service is off"))
+		}
+		c := &catalog{Service: svc}
+		defer c.close()
+		store, err := c.replicaStore(ctx, req.Replica)
+		if err != nil {
+			return err
+		}
+		return answer(ctx, store, req, out)
+	})
+}
+
+func answer(ctx context.Context, store browse.Store, req request, out recordWriter) (err error) {
+	var snapshots []browse.Snapshot
+	var matches []browse.Match
+	switch {
+	case req.Snapshots:
+		snapshots, err = store.Snapshots(ctx)
+	case req.Stat != nil:
+		matches, err = store.Stat(ctx, *req.Stat)
+	case req.Search != nil:
+		matches, err = store.Search(ctx, *req.Search)
+	case req.Read != nil:
+		return store.Read(ctx, *req.Read, out)
+	default:
+		return errors.New("its version of btrmesh does not know this request")
+	}
+	for i := 0; err == nil && i < len(snapshots); i++ {
+		err = out.write(record{Snapshot: &snapshots[i]})
+	}
+	for i := 0; err == nil && i < len(matches); i++ {
+		err = out.write(record{Match: &matches[i]})
+	}
+	return err
+}
