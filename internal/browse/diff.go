@@ -125,5 +125,5 @@ func (h *history) digestOf(ctx context.Context, file sighting) (sum [sha256.Size
 			return found[0].Digest, nil
 		}
 	}
-	return sum, fail.FileUnreadable(control.EscapePath(file.Entry.Path), nil)
+	return sum, fail.NoReadableCopy(control.EscapePath(file.Entry.Path), nil)
 }

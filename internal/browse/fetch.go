@@ -65,7 +65,7 @@ func (h *history) fetch(ctx context.Context, sources []sighting, sink filetree.S
 		failedHere++
 		result.failures = append(result.failures, control.EscapePath(fmt.Sprintf("the copy on %s failed: %v", source.holder, err)))
 	}
-	return result, fail.FileUnreadable(h.subject(), result.failures[len(result.failures)-len(sources):])
+	return result, fail.NoReadableCopy(h.subject(), result.failures[len(result.failures)-len(sources):])
 }
 
 // watchedSink remembers the error of a sink, which another copy of the data would not cure.

@@ -105,7 +105,7 @@ func (r *restoring) createParents(ctx context.Context, w *filetree.Writer) error
 	for _, dir := range slices.Backward(parents) {
 		found := r.history.stat(ctx, StatQuery{Path: dir, Xattrs: true}, copiesOf(r.snapshot))
 		if len(found) == 0 || !found[0].Entry.IsDir() {
-			return fail.FileUnreadable(control.EscapePath(dir), nil)
+			return fail.NoReadableCopy(control.EscapePath(dir), nil)
 		}
 		if err := w.Entry(found[0].Entry); err != nil {
 			return err

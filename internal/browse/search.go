@@ -26,7 +26,7 @@ func (h *history) search(ctx context.Context, snapshots []*snapshot, q SearchQue
 			}
 		}
 		if len(readers) == 0 {
-			return nil, fail.FileUnreadable(h.subject(), nil)
+			return nil, fail.NoReadableCopy(h.subject(), nil)
 		}
 		found := h.gather(func(at *holder, s *snapshot) bool { return readers[s] == at }, query)
 		if slices.ContainsFunc(snapshots, func(s *snapshot) bool { return readers[s] != nil && readers[s].Err != nil }) {

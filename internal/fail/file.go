@@ -17,8 +17,8 @@ func FileExists(path string) *control.Error {
 	return control.Fail(control.CodeFileExists, "path", path, "beside", path+".restored")
 }
 
-// FileUnreadable reports why each copy of a path could not be read.
-func FileUnreadable(path string, reasons []string) *control.Error {
+// NoReadableCopy reports why each copy of a path could not be read.
+func NoReadableCopy(path string, reasons []string) *control.Error {
 	return control.Fail(control.CodeFileUnreadable, "path", path, "reasons", reasons)
 }
 
