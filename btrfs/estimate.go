@@ -102,3 +102,20 @@ func (t *sizeEstimator) checkSeen(e fileExtent) bool {
 	*at = part
 	return same
 }
+
+// Estimate returns the size that [Plan.Bytes] would report for a new snapshot of share, without taking
+// one. parent is a local UUID, or zero for a full stream. Unflushed writes are not counted.
+func (p *Pool) Estimate(ctx context.Context, share Share, parent UUID) (int64, error) {
+	dir, err := p.openKnown(share.ID, share.UUID)
+	if err != nil {
+		return 0, err
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	plan := sendPlan{snapshot: dir, sub: Subvolume{ID: share.ID, UUID: share.UUID}, flags: sendCompressed}
+	if !parent.IsZero() {
+		if plan.parent, err = p.Subvolume(parent); err != nil {
+			return 0, err
+		}
+	}
+	return plan.Bytes(ctx)
+}

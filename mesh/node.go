@@ -25,15 +25,18 @@ import (
 	"btrmesh/mesh/internal/services"
 	"btrmesh/mesh/internal/source"
 	"btrmesh/mesh/internal/target"
-	membership "btrmesh/mesh/member" // the tests declare a type named member
+	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/metrics"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/mesh/web"
 	"btrmesh/state"
+	"btrmesh/state/task"
 	"btrmesh/stream"
 )
+
+// the tests declare a type named member
 
 // Config configures the daemon.
 type Config struct {
@@ -149,7 +152,7 @@ func newNode(cfg Config, p parts) (*Node, error) {
 		Rename: func(name string) { n.currentName.Store(&name) }, Store: n.store, Pools: n.pools, Wanted: cfg.Pools,
 		Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits, Members: n.members, Peers: n.peers,
 		Net: n.net, Events: n.events,
-		Log: n.log, WakeUp: n.wakeUp, MayTakeBack: n.source.MayTakeBack, Preview: n.source.Preview, Now: n.now,
+		Log: n.log, WakeUp: n.wakeUp, MayTakeBack: n.source.MayTakeBack, Preview: n.source.Preview, Capture: n.source.Capture, Now: n.now,
 		Zone: cfg.Zone, Noted: n.configConditions, Limitations: n.limitations,
 		StreamVersion: n.streamVersion, Build: cfg.Version, Started: n.started,
 	})
@@ -333,7 +336,9 @@ func (n *Node) referencedPools() (meant []pools.Meant) {
 	err := n.store.View(func(tx *state.Tx) error {
 		tasks, err := tx.Tasks()
 		for _, t := range tasks {
-			meant = append(meant, pools.Meant{Name: t.PoolName, ID: t.Pool})
+			if t.Phase != task.Archived {
+				meant = append(meant, pools.Meant{Name: t.PoolName, ID: t.Pool})
+			}
 		}
 		grants, grantsErr := tx.Grants()
 		for _, g := range grants {

@@ -24,8 +24,8 @@ func TestRun_DeletedBaseRequiresFullSend(t *testing.T) {
 		if got := a.last(task).Error.Hints; len(got) != 1 || got[0] != "sudo btrmesh task run photos-nas-b --full" {
 			t.Errorf("hints: %q", got)
 		}
-		if got := len(a.snapshots()); got != 0 {
-			t.Errorf("%d snapshots of refused runs stay", got)
+		if got := len(a.snapshots()); got != 1 {
+			t.Errorf("%d snapshots, want one of the current state", got)
 		}
 		a.trigger(task, true)
 		if got := a.last(task); got.Kind != "full" || got.Result != control.ResultOK {

@@ -16,7 +16,7 @@ func TestRestoreReplica_CreatesShare(t *testing.T) {
 		a.write("photos", map[string]string{"one": "changed"})
 		time.Sleep(time.Minute)
 		all, err := b.ReplicaSnapshots(b.ctx(), control.SnapshotsRequest{Replica: "photos@nas-a"})
-		if err != nil || len(all) != 2 || !slices.Equal(all[0].KeptBy, []string{"base", "last", "daily", "weekly"}) ||
+		if err != nil || len(all) != 2 || !slices.Equal(all[0].KeptBy, []string{"base", "last", "hourly", "daily", "weekly", "monthly"}) ||
 			!slices.Contains(all[1].KeptBy, "last") {
 			t.Fatalf("snapshots are %+v, %v", all, err)
 		}

@@ -117,8 +117,8 @@ func TestSchedule_BacksOffWhileTargetIsOffline(t *testing.T) {
 		a.wantFailure(task, control.CodePeerUnreachable, "nas-b did not answer at 10.0.0.2:7945 (timeout 5s).")
 		a.wantState(task, control.StateLate, "nas-b did not answer at 10.0.0.2:7945 (timeout 5s)")
 		a.wantWarning(control.Degraded, "nas-b has been offline for ")
-		if got := len(a.snapshots()); got != 1 {
-			t.Errorf("%d source snapshots, want 1", got)
+		if got := len(a.snapshots()); got != 2 {
+			t.Errorf("%d source snapshots, want the parent and one to send", got)
 		}
 		b.start()
 		time.Sleep(20 * time.Second)

@@ -37,7 +37,7 @@ func TestStatus_HealthyPair(t *testing.T) {
 			t.Errorf("nas-a as nas-b sees it: %+v", p)
 		}
 		shown := a.shown(task)
-		if shown.KeepSource != 2 || shown.KeepTarget != "last=24,daily=7,weekly=4" ||
+		if shown.KeepSource != 2 || shown.KeepTarget != "last=24,hourly=24,daily=14,weekly=8,monthly=6" ||
 			shown.Replica != "photos@nas-a" || shown.Base != a.snapshots()[0].Name {
 			t.Errorf("task: %+v", shown)
 		}

@@ -17,6 +17,7 @@ type Appliance struct {
 	Duplicate  Duplicate `cbor:"9,keyasint,omitzero"`
 	Page       Page      `cbor:"10,keyasint,omitzero"`
 	Alerts     []Alert   `cbor:"11,keyasint,omitzero"`
+	Dismissed  []Alert   `cbor:"20,keyasint,omitzero"` // notices that the operator has hidden
 }
 
 // Alert is a problem that was reported to the operator and not yet reported as resolved.

@@ -36,6 +36,8 @@ type Replica struct {
 	DamagedSource btrfs.UUID `cbor:"19,keyasint,omitzero"`
 	// DamagedUntil is the commit time of the newest snapshot that is known to be damaged.
 	DamagedUntil time.Time `cbor:"20,keyasint,omitzero"`
+	// FirstReceived is the commit time of the snapshot with which this record was first written.
+	FirstReceived time.Time `cbor:"21,keyasint,omitzero"`
 }
 
 // MayBeDamaged reports whether damage that verification found may affect the snapshot

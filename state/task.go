@@ -75,6 +75,15 @@ type Task struct {
 	CommittedAt time.Time `cbor:"45,keyasint,omitzero"`
 	// PreviousName is the name that the share had before its last rename.
 	PreviousName string `cbor:"46,keyasint,omitzero"`
+
+	// LocalOnly is set if the task has no target.
+	LocalOnly bool `cbor:"49,keyasint,omitzero"`
+	// SkipBacklog makes the next run send the current state, because an older snapshot could not be sent.
+	SkipBacklog bool `cbor:"50,keyasint,omitzero"`
+	// Begun is the snapshot that the last run began to send. The target may have all or part of it.
+	Begun btrfs.UUID `cbor:"52,keyasint,omitzero"`
+	// BacklogProblem says why snapshots that wait for the target were not taken or kept.
+	BacklogProblem string `cbor:"51,keyasint,omitzero"`
 }
 
 // Received returns the original share name of the replica that t relays.

@@ -60,6 +60,7 @@ var layers = map[string][]string{
 	"certs":               {},
 	"internal/fail":       {"mesh/control"},
 	"mesh/internal/event": {"btrfs", "state"},
+	"internal/input":      {"mesh/control", "mesh/plan", "mesh/say", "state/task"},
 	"internal/parse":      {},
 	"internal/shell":      {},
 	"btrfs":               {"btrfs/internal/memo", "btrfs/sendstream"},
@@ -88,7 +89,7 @@ var layers = map[string][]string{
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
 	"seq", "lifecycle", "protocol", "binding", "operation", "env", "remote", "inventory", "health",
-	"source", "target", "view", "verify", "tasks", "recovery", "monitor", "doctor", "roster", "storage", "services",
+	"retention", "source", "target", "view", "snapshots", "verify", "tasks", "recovery", "monitor", "doctor", "roster", "storage", "services",
 }
 
 var foundation = []string{
@@ -187,7 +188,7 @@ func TestLayers(t *testing.T) {
 		}
 		allowed = append(allowed, "internal/shell", "internal/parse") // any package may print a hint or read a value
 		if slices.Contains(allowed, "mesh/control") {
-			allowed = append(allowed, "internal/fail")
+			allowed = append(allowed, "internal/fail", "internal/input", "state/task")
 		}
 		if strings.HasPrefix(p.name(), "mesh") {
 			allowed = append(allowed, "mesh/internal/event")

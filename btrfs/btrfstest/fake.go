@@ -38,6 +38,7 @@ type Fake struct {
 	replicas    []*replica
 	incoming    map[string]*staging // keyed by staging name
 	volumes     map[btrfs.UUID]*volume
+	meta        map[string][]byte // files in .btrmesh
 }
 
 // volume is a subvolume.

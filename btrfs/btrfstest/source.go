@@ -290,3 +290,19 @@ func (f *Fake) guard(ctx context.Context, r io.Reader, crashes int, fault Fault)
 		return n, err
 	})
 }
+
+// Estimate mirrors [btrfs.Pool.Estimate].
+func (f *Fake) Estimate(ctx context.Context, share btrfs.Share, parent btrfs.UUID) (int64, error) {
+	return call(ctx, f, OpEstimate, func() (int64, error) {
+		v, err := f.share("estimate", share)
+		if err != nil {
+			return 0, err
+		}
+		var base files
+		if p := f.volumes[parent]; p != nil {
+			base = p.files
+		}
+		stream, err := compose(2, sendstream.Command{Type: sendstream.CmdSubvol, Path: []byte("data"), UUID: v.uuid}, base, v.files)
+		return int64(len(stream)), err
+	})
+}

@@ -56,13 +56,14 @@ func commands() []*cli.Command {
 		poolCommand(),
 		shareCommand(),
 		taskCommand(),
+		snapshotCommand(),
 		receiveCommand(),
 		replicaCommand(),
 		fileCommand(),
-		group("snapshot", snapshotDiffLeaf()),
 		historyCommand(),
 		eventsCommand(),
 		alertCommand(),
+		noticeCommand(),
 		metricsCommand(),
 		stateCommand(),
 		generateCommand(),
@@ -94,11 +95,12 @@ type leaf struct {
 	name  string
 	args  []string // argument names; optional ones come last, in brackets
 	flags []cli.Flag
-	needs []namedFlag // flags that must be given
-	dry   bool        // it has --dry-run
-	slow  bool        // the daemon asks other appliances before it answers
-	long  bool        // its duration depends on the amount of data, so it has no default timeout
-	local bool        // it works without a running daemon
+	needs []namedFlag              // flags that must be given
+	dry   bool                     // it has --dry-run
+	slow  bool                     // the daemon asks other appliances before it answers
+	long  bool                     // its duration depends on the amount of data, so it has no default timeout
+	local bool                     // it works without a running daemon
+	check func(*cli.Context) error // validates combinations of flags; may be nil
 	run   func(*session) error
 }
 
@@ -168,7 +170,10 @@ func (l leaf) checkArgs(c *cli.Context) error {
 			return control.Usage("%s of %s is empty.", l.args[i], commandPath(c))
 		}
 	}
-	return checkRequired(c, l.needs...)
+	if err := checkRequired(c, l.needs...); err != nil || l.check == nil {
+		return err
+	}
+	return l.check(c)
 }
 
 // checkRequired returns a usage error that names all flags that are missing.

@@ -58,7 +58,7 @@ func TestRun_ParsesCommandLines(t *testing.T) {
 		{[]string{"task", "frob"}, 2, "", `error: there is no command "task frob".` + "\n"},
 		{[]string{"task"}, 2, "", "  add        Replicate a share"},
 		{[]string{"task", "add", "--bogus"}, 2, "", "error: task add has no flag --bogus.\n"},
-		{[]string{"task", "add", "photos"}, 2, "", "error: task add needs --to, --pool and --every.\n"},
+		{[]string{"task", "add", "photos"}, 2, "", "error: task add needs --to and --every.\n"},
 		{[]string{"task", "history", "h"}, 5, "", `no task "h"`},
 		{[]string{"task", "show", "help"}, 5, "", `no task "help"`},
 		{[]string{"task", "show", "--help", "x"}, 0, "btrmesh task show", ""},

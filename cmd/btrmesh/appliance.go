@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -152,7 +153,8 @@ func runApplianceLanes(s *session) error {
 }
 
 func runApplianceLimit(s *session) error {
-	rate, wrong := readRate("the limit", s.arg(1))
+	rate, wrong := input.Rate("the limit", s.arg(1))
+	wrong = cmp.Or(wrong, warnOfDoubt(s.line, "bwlimit", s.arg(1)))
 	if wrong != nil {
 		return withUsage(s.line, control.AsError(wrong))
 	}

@@ -22,7 +22,7 @@ func (s *session) openInput(path string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, pathError(path, err)
 	}
-	return &input{ctx: s.ctx, file: file}, nil
+	return &streamInput{ctx: s.ctx, file: file}, nil
 }
 
 func (s *session) stdin() (io.ReadCloser, error) {
@@ -34,11 +34,11 @@ func (s *session) stdin() (io.ReadCloser, error) {
 		return nil, control.Usage("cannot read a stream from a terminal.").
 			Hint(shell.Command("sudo btrmesh debug receive %s < FILE", s.arg(0)))
 	}
-	return &input{ctx: s.ctx, file: file}, nil
+	return &streamInput{ctx: s.ctx, file: file}, nil
 }
 
-// input is a file whose blocked Read returns soon after ctx is cancelled.
-type input struct {
+// streamInput is a file whose blocked Read returns soon after ctx is cancelled.
+type streamInput struct {
 	ctx  context.Context //nolint:containedctx // Read takes no context
 	file *os.File
 }
@@ -47,7 +47,7 @@ type input struct {
 const pollEvery = 200
 
 // Read waits for data, the end of the file or cancellation.
-func (i *input) Read(b []byte) (int, error) {
+func (i *streamInput) Read(b []byte) (int, error) {
 	fds := []unix.PollFd{{Fd: int32(i.file.Fd()), Events: unix.POLLIN}}
 	for i.ctx.Err() == nil {
 		ready, err := unix.Poll(fds, pollEvery)
@@ -62,4 +62,4 @@ func (i *input) Read(b []byte) (int, error) {
 }
 
 // Close closes the file.
-func (i *input) Close() error { return i.file.Close() }
+func (i *streamInput) Close() error { return i.file.Close() }

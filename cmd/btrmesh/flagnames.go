@@ -1,8 +1,17 @@
 package main
 
+import (
+	"slices"
+
+	"btrmesh/internal/input"
+	"btrmesh/internal/parse"
+	"btrmesh/mesh/control"
+)
+
 // Flags without a value.
 const (
 	flagAll            boolFlag = "all"
+	flagArchived       boolFlag = "archived"
 	flagCancel         boolFlag = "cancel"
 	flagCheck          boolFlag = "check"
 	flagCompressedData boolFlag = "compressed-data"
@@ -17,6 +26,7 @@ const (
 	flagFull           boolFlag = "full"
 	flagJSON           boolFlag = "json"
 	flagLate           boolFlag = "late"
+	flagLocalOnly      boolFlag = "local-only"
 	flagLost           boolFlag = "lost"
 	flagNoColor        boolFlag = "no-color"
 	flagNoHeader       boolFlag = "no-header"
@@ -71,21 +81,28 @@ const (
 
 // Flags whose value is parsed.
 var (
-	flagBwlimit      = newParsedFlag("bwlimit", readRate)
-	flagCount        = newParsedFlag("count", readCount)
-	flagEvery        = newParsedFlag("every", readEvery)
-	flagKeepSource   = newParsedFlag("keep-source", readCount)
-	flagKeepTarget   = newParsedFlag("keep-target", readKeep)
-	flagLimit        = newParsedFlag("limit", readCount)
-	flagMinKeep      = newParsedFlag("min-keep", readSecondsOrOff)
-	flagGrantQuota   = newParsedFlag("quota", readSizeOrOff)
-	flagProto        = newParsedFlag("proto", readCount)
-	flagQuota        = newParsedFlag("quota", readSize)
-	flagReverseEvery = newParsedFlag("reverse-every", readEvery)
-	flagSince        = newParsedFlag("since", readDuration)
-	flagTTL          = newParsedFlag("ttl", readDuration)
-	flagTimeout      = newParsedFlag("timeout", readDuration)
+	flagCount        = newParsedFlag("count", input.Count)
+	flagEvery        = newParsedFlag("every", input.Every)
+	flagLimit        = newParsedFlag("limit", input.Count)
+	flagMinKeep      = newParsedFlag("min-keep", input.SecondsOrOff)
+	flagGrantQuota   = newParsedFlag("quota", input.SizeOrOff)
+	flagProto        = newParsedFlag("proto", input.Count)
+	flagQuota        = newParsedFlag("quota", input.Size)
+	flagReverseEvery = newParsedFlag("reverse-every", input.Every)
+	flagSince        = newParsedFlag("since", input.Duration)
+	flagTTL          = newParsedFlag("ttl", input.Duration)
+	flagTimeout      = newParsedFlag("timeout", input.Duration)
 	flagUnits        = newParsedFlag("units", readUnits)
-	flagVerifyEvery  = newParsedFlag("verify-every", readSecondsOrOff)
-	flagWindow       = newParsedFlag("window", readHours)
 )
+
+// readUnits reads iec, si or bytes.
+func readUnits(flag, text string) (control.Units, error) {
+	i := slices.Index([]string{control.IEC: "iec", control.SI: "si", control.Bytes: "bytes"}, parse.Normalize(text))
+	if i < 0 {
+		return 0, input.Invalid(flag, text, "give iec, si or bytes")
+	}
+	return control.Units(i), nil
+}
+
+// off is the flag value that removes a limit or window.
+const off = "off"

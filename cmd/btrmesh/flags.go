@@ -1,11 +1,15 @@
 package main
 
 import (
+	"cmp"
+	"io"
 	"os"
 	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/input"
 )
 
 // namedFlag is a flag of any type. flagnames.go declares the name and type of each flag once. Commands define
@@ -57,14 +61,24 @@ func (f parsedFlag[T]) name() string { return f.text.name() }
 // because the flag package would reduce the error of a flag.Value to its text, losing the code and hints.
 func (f parsedFlag[T]) define(usage string, aliases ...string) *cli.StringFlag {
 	defined := f.text.define(usage, aliases...)
-	defined.Action = func(_ *cli.Context, text string) error {
+	defined.Action = func(c *cli.Context, text string) error {
 		if text == "" && slices.ContainsFunc(defined.EnvVars, isEmptyVariable) {
 			return nil
 		}
 		_, err := f.parse("--"+f.name(), text)
-		return err
+		return cmp.Or(err, warnOfDoubt(c, f.name(), text))
 	}
 	return defined
+}
+
+// warnOfDoubt prints a warning if the value of a flag is a likely mistake.
+func warnOfDoubt(c *cli.Context, flag, text string) error {
+	doubt := input.Doubt(flag, text)
+	if doubt == "" {
+		return nil
+	}
+	_, err := io.WriteString(c.App.ErrWriter, plain("warning: "+doubt))
+	return err
 }
 
 // value returns the flag's value, or the zero value if the flag was not given.

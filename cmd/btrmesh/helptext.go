@@ -185,9 +185,14 @@ var commandDocs = map[string]commandDoc{
 
 	"task": {summary: "Manage the tasks that replicate shares from this appliance"},
 	"task add": {
-		summary:  "Replicate a share to another appliance or pool",
-		details:  "The target must grant access first; see btrmesh pool allow.",
-		examples: []string{"sudo btrmesh task add photos --to nas-b --pool tank --every 5m"},
+		summary: "Replicate a share to another appliance or pool",
+		details: "The target must grant access first; see btrmesh pool allow. Give --to or --local-only, " +
+			"and one of --every, --at and --schedule.",
+		examples: []string{
+			"sudo btrmesh task add photos --to nas-b --pool tank --every 5m",
+			"sudo btrmesh task add documents --to nas-b --at 02:00",
+			"sudo btrmesh task add scratch --local-only --every 1h",
+		},
 	},
 	"task list": {
 		summary:  "List tasks",
@@ -213,6 +218,16 @@ var commandDocs = map[string]commandDoc{
 		summary:  "Disable a task",
 		details:  "The replica and the history are kept. Tasks cannot be deleted.",
 		examples: []string{"sudo btrmesh task disable photos-nas-b"},
+	},
+	"task rename": {
+		summary:  "Rename a task",
+		details:  "Its history, snapshots and replica stay with it.",
+		examples: []string{"sudo btrmesh task rename photos-nas-b photos-offsite"},
+	},
+	"task archive": {
+		summary:  "Stop a task and hide it from lists",
+		details:  "Its history, snapshots and replica are kept. btrmesh task enable brings it back.",
+		examples: []string{"sudo btrmesh task archive photos-nas-b"},
 	},
 	"task run": {
 		summary:  "Run a task now",
@@ -248,6 +263,31 @@ var commandDocs = map[string]commandDoc{
 		examples: []string{"btrmesh task history photos-nas-b --failed"},
 	},
 
+	"snapshot": {summary: "List, create, pin, compare and delete snapshots"},
+	"snapshot list": {
+		summary: "Show where each snapshot is, why it is kept and what changed",
+		details: "SHARE is a share or task on the source, or a replica on the target. FILES counts added (+), " +
+			"modified (~) and deleted (-) files.",
+		examples: []string{"btrmesh snapshot list photos", "btrmesh snapshot list photos@nas-a"},
+	},
+	"snapshot create": {
+		summary:  "Take a snapshot now and send it",
+		examples: []string{"sudo btrmesh snapshot create photos --pin --note before-upgrade"},
+	},
+	"snapshot pin": {
+		summary:  "Protect a snapshot on this appliance from deletion",
+		details:  "SNAPSHOT is a name, or a time such as latest, yesterday or 2026-12-22.",
+		examples: []string{"sudo btrmesh snapshot pin photos@nas-a yesterday --for 90d"},
+	},
+	"snapshot unpin": {
+		summary:  "Remove the pins of a snapshot on this appliance",
+		examples: []string{"sudo btrmesh snapshot unpin photos@nas-a 20261222T140000Z"},
+	},
+	"snapshot delete": {
+		summary:  "Delete snapshots on this appliance",
+		details:  "Pinned and mounted snapshots are kept, and so is the one that the next run needs.",
+		examples: []string{"sudo btrmesh snapshot delete photos@nas-a --before 2026-10-01 --dry-run"},
+	},
 	"receive": {summary: "Inspect incoming replication"},
 	"receive list": {
 		summary:  "List local replicas and the tasks that update them",
@@ -288,7 +328,6 @@ var commandDocs = map[string]commandDoc{
 			"sudo btrmesh file restore photos/beach.jpg --from-disk /mnt/backup --to /root/",
 		},
 	},
-	"snapshot": {summary: "Work with the snapshots of a share"},
 	"snapshot diff": {
 		summary:  "List the paths that were added, modified or deleted",
 		details:  "A and B are times. B defaults to the live share, or on a target to the newest snapshot. " + timeSyntax,
@@ -343,6 +382,15 @@ var commandDocs = map[string]commandDoc{
 		examples: []string{"btrmesh events --follow --type run"},
 	},
 
+	"notice": {summary: "List and dismiss notices"},
+	"notice list": {
+		summary:  "List notices, including dismissed ones",
+		examples: []string{"btrmesh notice list"},
+	},
+	"notice dismiss": {
+		summary:  "Hide a notice until its text changes",
+		examples: []string{"sudo btrmesh notice dismiss pool.folders tank"},
+	},
 	"alert": {summary: "Test alert notifications"},
 	"alert test": {
 		summary:  "Send a test alert through each configured channel",

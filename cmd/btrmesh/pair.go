@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -113,19 +114,32 @@ func runPairJoin(s *session) error {
 	if err := s.checkGrant(); err != nil {
 		return err
 	}
-	code := s.arg(0)
+	code, address := s.arg(0), ""
 	if code == "-" {
-		typed, err := s.typed()
+		typed, err := s.typedInvite()
 		if err != nil {
 			return err
 		}
-		if code = strings.TrimSpace(typed); code == "" {
+		if code, address = input.Invite(typed); code == "" {
 			return control.Usage("there is no code on stdin.")
 		}
 	}
 	return ask(s, control.RouteJoin, control.JoinMesh{
-		Code: code, Address: s.text(flagAt), ReceiveInto: s.text(flagReceiveInto), QuotaBytes: s.number(flagQuota),
+		Code: code, Address: cmp.Or(s.text(flagAt), address), ReceiveInto: s.text(flagReceiveInto), QuotaBytes: s.number(flagQuota),
 	}, joinedLines)
+}
+
+// typedInvite reads lines from stdin until they contain a whole invite code or one is empty.
+func (s *session) typedInvite() (string, error) {
+	const codeLength = 67
+	var text string
+	for {
+		line, err := s.typed()
+		text += line + "\n"
+		if code, _ := input.Invite(text); err != nil || line == "" || len(code) >= codeLength {
+			return text, err
+		}
+	}
 }
 
 // joinedLines formats the result of pairing.
@@ -194,7 +208,7 @@ func runPairList(s *session) error {
 }
 
 func runPairRevoke(s *session) error {
-	number, wrong := readCount("ID", s.arg(0))
+	number, wrong := input.Count("ID", s.arg(0))
 	if wrong != nil {
 		return wrong
 	}

@@ -126,14 +126,6 @@ func runPoolAllow(s *session) error {
 	})
 }
 
-// readSizeOrOff reads a size, or off, which is 0.
-func readSizeOrOff(flag, text string) (int64, error) {
-	if text == off {
-		return 0, nil
-	}
-	return readSize(flag, text)
-}
-
 // allowCommand returns the command that restores a withdrawn grant with its limits.
 func allowCommand(c control.GrantChange) string {
 	parts := []string{shell.Command("sudo btrmesh pool allow %s %s", c.Pool, c.Appliance)}

@@ -15,7 +15,7 @@ import (
 
 func replicaCommand() *cli.Command {
 	replica := []string{"REPLICA"}
-	which := flagSnapshot.define("use `SNAPSHOT` instead of the newest snapshot")
+	which := flagSnapshot.define("use `SNAPSHOT`, a name or time, instead of the newest snapshot")
 	as := flagAs.define("`NAME` of the new share (required without --test)")
 	return group("replica",
 		leaf{
@@ -23,7 +23,9 @@ func replicaCommand() *cli.Command {
 			flags: []cli.Flag{flagOn.define("query `APPLIANCE` instead of this appliance")},
 		},
 		leaf{name: "snapshots", args: replica, run: runReplicaSnapshots},
-		leaf{name: "path", args: replica, flags: []cli.Flag{which}, run: runReplicaPath},
+		leaf{name: "path", args: replica, run: runReplicaPath, flags: []cli.Flag{
+			which, withDefault("24h", flagFor.define("keep retention from deleting the snapshot for `DURATION`, or off")),
+		}},
 		leaf{name: "restore", args: replica, dry: true, run: runReplicaRestore, flags: []cli.Flag{
 			as, which, flagTest.define("restore to a temporary share, compare it with the source, then delete it"),
 		}},
@@ -74,14 +76,17 @@ func runReceiveList(s *session) error {
 
 func runReplicaList(s *session) error {
 	return list(s, control.RouteReplicaList, control.Where{On: s.text(flagOn)}, noReplica,
-		[]string{"REPLICA", "FROM", "POOL", ">SNAPSHOTS", "=LAST RECEIVE", "=LAG", "STATE"}, func(r control.Replica) row {
-			snapshots := textCell("")
+		[]string{"REPLICA", "FROM", "POOL", ">SNAPSHOTS", "=LAST RECEIVE", "=LAG", "STATE", ">EST. SIZE"}, func(r control.Replica) row {
+			snapshots, size := textCell(""), textCell("")
+			if r.EstimatedBytes > 0 {
+				size = s.bytes(&r.EstimatedBytes)
+			}
 			if r.Snapshots != nil {
 				snapshots = intCell(*r.Snapshots)
 			}
 			return row{false, []cell{
 				textCell(cmp.Or(r.Address, r.Name)), textCell(r.Source), textCell(r.Pool), snapshots,
-				s.ago(r.LastReceivedAt), durationCell(r.LagSeconds), coloured(say.Replica(r), r.State),
+				s.ago(r.LastReceivedAt), durationCell(r.LagSeconds), coloured(say.Replica(r), r.State), size,
 			}}
 		})
 }
@@ -103,10 +108,33 @@ func runReplicaSnapshots(s *session) error {
 }
 
 func runReplicaPath(s *session) error {
-	req := control.SnapshotsRequest{Replica: s.arg(0), Snapshot: s.text(flagSnapshot)}
-	return ask(s, control.RouteReplicaSnapshots, req, func(all []control.ReplicaSnapshot) []string {
-		return []string{all[0].Path}
-	})
+	a, err := call(s, control.RouteReplicaSnapshots, control.SnapshotsRequest{Replica: s.arg(0), Snapshot: s.text(flagSnapshot)})
+	if err != nil {
+		return err
+	}
+	if err := s.protectPath(a.Value[0].Name); err != nil {
+		return err
+	}
+	if s.json {
+		return s.raw(a.Raw)
+	}
+	return s.block(a.Value[0].Path)
+}
+
+// protectPath keeps retention off a snapshot for a while. A user who may not do that still gets the path.
+func (s *session) protectPath(snapshot string) error {
+	terms := control.PinTerms{ForSeconds: s.number(flagFor)}
+	if terms.ForSeconds == 0 {
+		return nil
+	}
+	a, err := call(s, control.RouteSnapshotPin, control.PinSnapshot{Share: s.arg(0), Snapshot: snapshot, ForPath: true, PinTerms: terms})
+	switch {
+	case err != nil:
+		return s.note("warning: retention may delete this snapshot while you read it: " + control.AsError(err).Msg)
+	case s.err.terminal:
+		return s.note("Snapshot " + snapshot + " is kept until at least " + s.Moment(a.Value.Pin.Until) + ".")
+	}
+	return nil
 }
 
 func runReplicaRestore(s *session) error {

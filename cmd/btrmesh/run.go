@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 func runTaskRun(s *session) error {
@@ -60,7 +61,7 @@ func (s *session) awaitRun(started control.RunStarted) error {
 		return fail.RunFailed(task, run, "the daemon did not report a result")
 	case succeeded && r.AsOf.Before(started.AskedAt):
 		started.Run++
-		note := fmt.Sprintf("%s run %d started before this request; run %d sends the changes made since.", task, run, started.Run)
+		note := fmt.Sprintf("%s run %d sent an earlier snapshot; run %d sends the changes made since.", task, run, started.Run)
 		return errors.Join(s.note(note), s.awaitRun(started))
 	case succeeded:
 		if s.json {
@@ -162,11 +163,12 @@ func runTaskHandOver(s *session) error {
 
 func runTaskRestore(s *session) error {
 	req := control.RestoreTask{Task: s.arg(0), As: s.text(flagAs), Snapshot: s.text(flagSnapshot)}
-	_, err := await(s, control.RouteTaskRestore, req, func(string) string {
+	done, err := await(s, control.RouteTaskRestore, req, func(string) string {
 		return "the restore continues in the background. Repeat the command to follow it."
 	})
 	if err != nil || s.json {
 		return err
 	}
-	return s.say("✓ restored %s as a writable share from a snapshot of task %s. Replication is not affected.", req.As, req.Task)
+	return s.say("✓ restored %s as a writable share from %s of task %s. Replication is not affected.",
+		req.As, cmp.Or(say.Prefixed("snapshot ", cmp.Or(done.Snapshot, req.Snapshot)), "the newest replicated snapshot"), req.Task)
 }

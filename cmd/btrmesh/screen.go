@@ -113,6 +113,13 @@ func intervalCell(seconds int64) cell {
 	return n
 }
 
+// scheduleCell shows the calendar schedule of a task on a terminal, and otherwise its interval.
+func scheduleCell(settings control.TaskSettings) cell {
+	c := intervalCell(settings.EverySeconds)
+	c.text = cmp.Or(say.Prefixed("at ", say.DailyTime(settings)), settings.Schedule, c.text)
+	return c
+}
+
 // timeCell returns a cell that shows words on a terminal and t in TSV. The zero time means unknown.
 func timeCell(t time.Time, words string) cell {
 	if t.IsZero() {

@@ -28,6 +28,7 @@ type session struct {
 	line   *cli.Context
 	client *control.Client
 	in     io.Reader
+	lines  *bufio.Reader // reads in; see typed
 	out    screen
 	err    screen
 	json   bool
@@ -125,15 +126,18 @@ func (s *session) terminal() (*os.File, bool) {
 	return f, ok && term.IsTerminal(int(f.Fd()))
 }
 
-// typed returns the first line of stdin. The read cannot be cancelled, so Ctrl-C abandons its goroutine; the
+// typed returns the next line of stdin. The read cannot be cancelled, so Ctrl-C abandons its goroutine; the
 // process exits right afterwards.
 func (s *session) typed() (string, error) {
+	if s.lines == nil {
+		s.lines = bufio.NewReader(io.LimitReader(s.in, maxInputLine))
+	}
 	var text string
 	var err error
 	read := make(chan struct{})
 	go func() {
 		defer close(read)
-		text, err = bufio.NewReader(io.LimitReader(s.in, maxInputLine)).ReadString('\n')
+		text, err = s.lines.ReadString('\n')
 	}()
 	select {
 	case <-s.ctx.Done():
@@ -146,10 +150,16 @@ func (s *session) typed() (string, error) {
 	return strings.TrimRight(text, "\r\n"), nil
 }
 
+// interactive reports whether a user can see and answer a prompt.
+func (s *session) interactive() bool {
+	_, terminal := s.terminal()
+	return terminal && s.err.terminal
+}
+
 // confirm prints lines and requires the user to type name. noun is the kind of object, such as "appliance". It
 // fails without a terminal.
 func (s *session) confirm(noun, name string, lines ...string) error {
-	if _, terminal := s.terminal(); !terminal || !s.err.terminal {
+	if !s.interactive() {
 		return fail.NeedsYes(s.line.Command.Name)
 	}
 	if _, err := fmt.Fprintf(s.err.w, "%sType the %s name to confirm: ", plain(lines...), noun); err != nil {

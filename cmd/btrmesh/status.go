@@ -109,7 +109,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 		newTable([]string{"TASK", "SHARE", "TARGET", ">EVERY", ">LAG", "STATE"}, st.Send, func(t control.Task) row {
 			state := strings.Join(append([]string{s.Outlook(t, s.now)}, s.Bounds(t.TaskSettings)...), ", ")
 			return row{false, []cell{
-				textCell(t.Name), textCell(t.Share), textCell(t.Target + ":" + t.TargetPool), intervalCell(t.EverySeconds),
+				textCell(t.Name), textCell(t.Share), textCell(say.Destination(t)), scheduleCell(t.TaskSettings),
 				durationCell(t.LagSeconds), coloured(state, t.State),
 			}}
 		}), first)
@@ -135,7 +135,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 			newTable([]string{"APPLIANCE", "TASK", "TARGET", ">EVERY", ">LAG", "STATE", "=AS OF"}, st.MeshTasks,
 				func(t control.MeshTask) row {
 					return row{false, []cell{
-						textCell(t.Appliance), textCell(t.Name), textCell(t.Target + ":" + t.TargetPool), intervalCell(t.EverySeconds),
+						textCell(t.Appliance), textCell(t.Name), textCell(say.Destination(t.Task)), scheduleCell(t.TaskSettings),
 						durationCell(t.LagSeconds), coloured(s.Task(t.Task), t.State), s.asOf(t.AsOf),
 					}}
 				}), "")

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,11 +18,11 @@ func taskCommand() *cli.Command {
 	task := []string{"TASK"}
 	return group("task",
 		leaf{
-			name: "add", args: []string{"SHARE"}, dry: true, slow: true, run: runTaskAdd,
-			needs: []namedFlag{flagTo, flagPool, flagEvery},
+			name: "add", args: []string{"SHARE"}, dry: true, slow: true, check: checkTaskAdd, run: runTaskAdd,
 			flags: append([]cli.Flag{
-				flagTo.define("the target `APPLIANCE`"),
-				flagPool.define("`POOL` on the target"),
+				flagTo.define("the target `APPLIANCE`, or APPLIANCE:POOL"),
+				flagPool.define("`POOL` on the target (default: the only one that it grants)"),
+				flagLocalOnly.define("keep snapshots on this appliance only; this is not a backup"),
 				flagName.define("`NAME` of the task (default: SHARE-APPLIANCE)"),
 			}, settingFlags()...),
 		},
@@ -33,10 +32,13 @@ func taskCommand() *cli.Command {
 				flagEnabled.define("show only enabled tasks"),
 				flagDisabled.define("show only disabled tasks"),
 				flagLate.define("show only tasks that are behind schedule"),
+				flagArchived.define("show only archived tasks"),
 			},
 		},
 		leaf{name: "show", args: task, run: runTaskShow},
-		leaf{name: "edit", args: task, flags: settingFlags(), dry: true, run: runTaskEdit},
+		leaf{name: "edit", args: task, flags: settingFlags(), dry: true, slow: true, check: checkSettingFlags, run: runTaskEdit},
+		leaf{name: "rename", args: []string{"TASK", "NAME"}, dry: true, slow: true, run: runTaskRename},
+		leaf{name: "archive", args: task, dry: true, run: runTaskArchive},
 		leaf{name: "enable", args: task, dry: true, run: runTaskEnable},
 		leaf{
 			name: "disable", args: task, dry: true, run: runTaskDisable,
@@ -59,7 +61,7 @@ func taskCommand() *cli.Command {
 			run: runTaskRestore, needs: []namedFlag{flagAs},
 			flags: []cli.Flag{
 				flagAs.define("`NAME` of the new share"),
-				flagSnapshot.define("`SNAPSHOT` to restore (default: the newest on the target)"),
+				flagSnapshot.define("`SNAPSHOT` to restore, by name or time (default: the newest on the target)"),
 			},
 		},
 		leaf{name: "cancel", args: task, run: runTaskCancel},
@@ -68,7 +70,9 @@ func taskCommand() *cli.Command {
 }
 
 func runTaskList(s *session) error {
-	req := control.TasksRequest{Enabled: s.has(flagEnabled), Disabled: s.has(flagDisabled), Late: s.has(flagLate)}
+	req := control.TasksRequest{
+		Enabled: s.has(flagEnabled), Disabled: s.has(flagDisabled), Late: s.has(flagLate), Archived: s.has(flagArchived),
+	}
 	if req.Enabled && req.Disabled {
 		return control.Usage("--enabled and --disabled cannot be used together.")
 	}
@@ -90,7 +94,7 @@ func runTaskList(s *session) error {
 			limit = s.rate(new(float64(t.LimitBytesPerSecond)))
 		}
 		return row{false, []cell{
-			textCell(t.Name), textCell(t.Share), textCell(t.Target + ":" + t.TargetPool), intervalCell(t.EverySeconds),
+			textCell(t.Name), textCell(t.Share), textCell(say.Destination(t)), scheduleCell(t.TaskSettings),
 			textCell(enabled),
 			s.last(t.Last), durationCell(t.LagSeconds), coloured(s.Task(t), t.State), limit, textCell(t.Window),
 		}}
@@ -113,12 +117,10 @@ func runTaskShow(s *session) error {
 		if t.Enabled {
 			enabled = "enabled"
 		}
-		lines := []string{fmt.Sprintf("%s   %s → %s:%s   every %d s   %s   lag %s",
-			t.Name, t.Share, t.Target, t.TargetPool, t.EverySeconds, enabled, say.Lasting(t.LagSeconds))}
+		lines := []string{fmt.Sprintf("%s   %s → %s   %s   %s   lag %s",
+			t.Name, t.Share, say.Destination(t), say.Schedule(t.TaskSettings), enabled, say.Lasting(t.LagSeconds))}
 		lines = append(lines, s.activityLines(t)...)
-		lines = append(lines, detail("keep",
-			fmt.Sprintf("%d on the source, %s on the target    %s", t.KeepSource, t.KeepTarget,
-				strings.Join(s.Pace(t.TaskSettings), "    "))))
+		lines = append(lines, detail("keep", say.Retention(t.TaskSettings, t.LocalOnly)+"    "+strings.Join(s.Pace(t.TaskSettings), "    ")))
 		if t.Base != "" {
 			lines = append(lines, detail("base", t.Base+" on both sides"))
 		}
@@ -147,101 +149,6 @@ func (s *session) activityLines(t control.Task) []string {
 		lines = append(lines, detail("last", text))
 	}
 	return append(lines, each(t.Hints, func(hint string) string { return detail("hint", hint) })...)
-}
-
-// settingFlags returns the flags shared by task add and task edit.
-func settingFlags() []cli.Flag {
-	return []cli.Flag{
-		flagEvery.define("replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60"),
-		flagKeepSource.define("keep the newest `N` snapshots on the source (default: 2)"),
-		flagKeepTarget.define("retention `POLICY` on the target: a count, or counts for last, hourly, " +
-			"daily, weekly and monthly (default: last=24,daily=7,weekly=4)"),
-		flagBwlimit.define("limit network traffic to `RATE` bytes per second (500K, 5M), or off (default: off)"),
-		flagWindow.define("send only during `HOURS` (22:00-06:00), or more slowly at other times " +
-			"(22:00-06:00,outside=2M), or off (default: off)"),
-		flagVerifyEvery.define("verify the replica every `DURATION` (30d; at least 1h), or off (default: off)"),
-	}
-}
-
-// settingsPatch is the part of control.TaskSettings that the command line sets. Nil fields stay unchanged.
-type settingsPatch struct {
-	EverySeconds          *int64  `json:"every_seconds,omitempty"`
-	VerifyEverySeconds    *int64  `json:"verify_every_seconds,omitempty"`
-	KeepSource            *int64  `json:"keep_source,omitempty"`
-	KeepTarget            *string `json:"keep_target,omitempty"`
-	LimitBytesPerSecond   *int64  `json:"limit_bytes_per_second,omitempty"`
-	Window                *string `json:"window,omitempty"`
-	OutsideBytesPerSecond *int64  `json:"outside_bytes_per_second,omitempty"`
-}
-
-// settingsPatch collects the settingFlags that were given.
-func (s *session) settingsPatch() settingsPatch {
-	patch := settingsPatch{
-		EverySeconds:        flagEvery.optional(s.line),
-		VerifyEverySeconds:  flagVerifyEvery.optional(s.line),
-		KeepSource:          flagKeepSource.optional(s.line),
-		KeepTarget:          flagKeepTarget.optional(s.line),
-		LimitBytesPerSecond: flagBwlimit.optional(s.line),
-	}
-	if h := flagWindow.optional(s.line); h != nil {
-		patch.Window, patch.OutsideBytesPerSecond = &h.window, &h.outside
-	}
-	return patch
-}
-
-func runTaskAdd(s *session) error {
-	window := flagWindow.value(s.line)
-	req := control.AddTask{Share: s.arg(0), To: s.text(flagTo), Pool: s.text(flagPool), Name: s.text(flagName), Dry: s.dry}
-	req.TaskSettings = control.TaskSettings{
-		EverySeconds:          s.number(flagEvery),
-		VerifyEverySeconds:    s.number(flagVerifyEvery),
-		KeepSource:            s.number(flagKeepSource),
-		KeepTarget:            flagKeepTarget.value(s.line),
-		LimitBytesPerSecond:   s.number(flagBwlimit),
-		Window:                window.window,
-		OutsideBytesPerSecond: window.outside,
-	}
-	return ask(s, control.RouteTaskAdd, req, func(c control.TaskChange) []string {
-		t, first := c.Task, "Its first run starts now."
-		if t.Window != "" && t.OutsideBytesPerSecond == 0 {
-			first = "Its first run starts in its window, " + t.Window + "."
-		}
-		lines := []string{fmt.Sprintf("✓ task %s added: %s → %s:%s every %d s. %s", t.Name, t.Share, t.Target,
-			t.TargetPool, t.EverySeconds, first)}
-		if c.Base != "" {
-			lines = append(lines, fmt.Sprintf("  It sends the changes made since %s, which %s has from another tool.",
-				c.Base, t.Target))
-		}
-		if t.Replica != "" && !strings.HasPrefix(t.Replica, t.Share+"@") {
-			lines = append(lines, fmt.Sprintf("  On %s its replica is called %s because the default name is taken.",
-				t.Target, t.Replica))
-		}
-		lines = append(lines, each(c.Warnings, func(w string) string { return "  warning: " + w })...)
-		return append(lines, shell.Command("  follow it: sudo btrmesh task run %s --wait", t.Name))
-	})
-}
-
-func runTaskEdit(s *session) error {
-	patch := s.settingsPatch()
-	set, err := json.Marshal(patch)
-	if err != nil {
-		return err
-	}
-	if patch == (settingsPatch{}) {
-		return withUsage(s.line, control.Usage("nothing to change: give --every, --keep-source, --keep-target, --bwlimit, --window or --verify-every."))
-	}
-	req := control.EditTask{Task: s.arg(0), Set: set, Dry: s.dry}
-	return ask(s, control.RouteTaskEdit, req, func(c control.TaskChange) []string {
-		if c.Unchanged {
-			return []string{c.Task.Name + " already has these settings; nothing changed."}
-		}
-		parts := each(c.Changes, func(f control.Fact) string { return f.Name + " " + f.Text })
-		lines := []string{"✓ " + c.Task.Name + ": " + strings.Join(parts, "; ") + "."}
-		if c.Run > 0 {
-			lines = append(lines, fmt.Sprintf("  Run %d is active. Limit and window apply immediately, other settings from the next run.", c.Run))
-		}
-		return lines
-	})
 }
 
 func runTaskEnable(s *session) error {
@@ -281,6 +188,23 @@ func runTaskDisable(s *session) error {
 	})
 }
 
+func runTaskRename(s *session) error {
+	req := control.RenameTask{Task: s.arg(0), Name: s.arg(1), Dry: s.dry}
+	return ask(s, control.RouteTaskRename, req, func(c control.TaskChange) []string {
+		return []string{"✓ The task is now called " + c.Task.Name + "."}
+	})
+}
+
+func runTaskArchive(s *session) error {
+	return ask(s, control.RouteTaskArchive, control.TaskRequest{Task: s.arg(0), Dry: s.dry}, func(c control.TaskChange) []string {
+		return []string{
+			"✓ " + c.Task.Name + " is archived. Its history, snapshots and replica are kept.",
+			shell.Command("  bring it back: sudo btrmesh task enable %s", c.Task.Name),
+			shell.Command("  delete its local snapshots: sudo btrmesh task disable %s --release", c.Task.Name),
+		}
+	})
+}
+
 func runTaskCancel(s *session) error {
 	return ask(s, control.RouteTaskCancel, control.CancelTask{Task: s.arg(0)}, func(c control.TaskChange) []string {
 		switch {
@@ -297,8 +221,8 @@ func runTaskCancel(s *session) error {
 func runTaskTakeBack(s *session) error {
 	req := control.TaskRequest{Task: s.arg(0), Dry: s.dry}
 	return ask(s, control.RouteTaskTakeBack, req, func(c control.TaskChange) []string {
-		return []string{fmt.Sprintf("✓ %s is writable here again, and %s runs every %d s.", c.Task.Share, c.Task.Name,
-			c.Task.EverySeconds)}
+		return []string{fmt.Sprintf("✓ %s is writable here again, and %s runs %s.", c.Task.Share, c.Task.Name,
+			say.Schedule(c.Task.TaskSettings))}
 	})
 }
 

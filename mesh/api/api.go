@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
@@ -51,7 +52,8 @@ type Engine struct {
 	Build         string                                  // version of the program
 	Started       time.Time
 
-	Preview func(context.Context, state.Task) (runs.Preview, error) // estimates the first run of a new task
+	Preview func(context.Context, state.Task) (runs.Preview, error)                // estimates the first run of a new task
+	Capture func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error) // takes a snapshot for a task
 }
 
 // API has one method per route of the local API. Each resolves names, calls a
@@ -70,7 +72,7 @@ func New(e Engine) *API {
 		Store: e.Store, Pools: e.Pools, Runs: e.Runs, Steps: e.Steps, Fresh: e.Fresh, Limits: e.Limits,
 		Members: e.Members, Peers: e.Peers, Net: e.Net, Log: e.Log, WakeUp: e.WakeUp, Now: e.Now, Zone: e.Zone,
 	}
-	sender := services.Sender{Preview: e.Preview, MayTakeBack: e.MayTakeBack}
+	sender := services.Sender{Preview: e.Preview, MayTakeBack: e.MayTakeBack, Capture: e.Capture}
 	machine := monitor.Config{StateDir: e.StateDir, Wanted: e.Wanted, Limitations: e.Limitations, Noted: e.Noted}
 	return &API{Engine: e, svc: services.New(shared, sender, machine)}
 }
@@ -85,6 +87,8 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteVersion, a.Version)
 	control.Handle(s, control.RouteVersions, a.Versions)
 	control.Handle(s, control.RouteService, a.Service)
+	control.Handle(s, control.RouteNotices, a.Notices)
+	control.Handle(s, control.RouteNoticeDismiss, a.DismissNotice)
 	control.Handle(s, control.RouteGoroutines, goroutines)
 
 	control.Handle(s, control.RouteInvite, a.Invite)
@@ -118,6 +122,8 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteTaskEdit, a.EditTask)
 	control.Handle(s, control.RouteTaskEnable, a.EnableTask)
 	control.Handle(s, control.RouteTaskDisable, a.DisableTask)
+	control.Handle(s, control.RouteTaskRename, a.RenameTask)
+	control.Handle(s, control.RouteTaskArchive, a.ArchiveTask)
 	control.Handle(s, control.RouteTaskRun, a.RunTask)
 	control.Handle(s, control.RouteTaskCancel, a.CancelTask)
 	control.Handle(s, control.RouteTaskHandOver, a.HandOver)
@@ -134,6 +140,12 @@ func (a *API) Routes(s *control.Server) {
 	control.HandleStream(s, control.RouteFileRestore, a.RestoreFile)
 	control.HandleDownload(s, control.RouteFileDownload, a.DownloadFile)
 	control.Handle(s, control.RouteSnapshotDiff, a.DiffSnapshots)
+
+	control.Handle(s, control.RouteSnapshots, a.Snapshots)
+	control.Handle(s, control.RouteSnapshotCreate, a.CreateSnapshot)
+	control.Handle(s, control.RouteSnapshotPin, a.PinSnapshot)
+	control.Handle(s, control.RouteSnapshotUnpin, a.UnpinSnapshot)
+	control.Handle(s, control.RouteSnapshotDelete, a.DeleteSnapshots)
 
 	control.Handle(s, control.RouteReplicas, a.Replicas)
 	control.Handle(s, control.RouteReceiveHistory, a.ReceiveHistory)

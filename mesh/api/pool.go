@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -114,7 +115,7 @@ func (a *API) share(p *pools.Pool, s btrfs.Share, snaps []btrfs.Snapshot, tasks 
 	}
 	for _, t := range its {
 		shown.ReplicatesTo = append(shown.ReplicatesTo, control.ShareTarget{
-			Appliance: t.Target, Task: t.Name, State: t.State,
+			Appliance: cmp.Or(t.Target, "(local only)"), Task: t.Name, State: t.State,
 		})
 	}
 	return shown

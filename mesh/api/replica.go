@@ -11,10 +11,8 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/remote"
-	"btrmesh/mesh/internal/target"
+	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/verify"
-	"btrmesh/mesh/plan"
-	"btrmesh/state"
 )
 
 // Replicas lists the replicas of this appliance, of another, or of all.
@@ -39,12 +37,12 @@ func (a *API) ReplicaSnapshots(ctx context.Context, req control.SnapshotsRequest
 	if err != nil {
 		return nil, err
 	}
-	kept, err := a.keptBy(r)
+	kept, err := a.keptBy(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	if req.Snapshot != "" {
-		one, err := findSnapshot(r, req.Snapshot)
+		one, err := a.findSnapshot(r, req.Snapshot)
 		if err != nil {
 			return nil, err
 		}
@@ -70,20 +68,12 @@ func (a *API) ReplicaSnapshots(ctx context.Context, req control.SnapshotsRequest
 	return list, err
 }
 
-// keptBy returns why retention keeps each snapshot, by name. It is empty until the source has sent a policy.
-func (a *API) keptBy(r inventory.Replica) (map[string][]string, error) {
+// keptBy returns why retention keeps each snapshot, by name.
+func (a *API) keptBy(ctx context.Context, r inventory.Replica) (map[string][]string, error) {
+	list, err := a.svc.Snapshots.List(ctx, snapshots.OfReplica(r))
 	reasons := map[string][]string{}
-	policy, unknown := plan.ParseKeep(r.Record.Keep)
-	if r.Record.Keep == "" || unknown != nil {
-		return reasons, nil //nolint:nilerr // retention deletes nothing under a policy that it cannot parse
-	}
-	err := a.Store.View(func(tx *state.Tx) error {
-		grant, _, err := tx.Grant(r.ID.Source, r.ID.Pool)
-		policy.MinAge = grant.MinKeep
-		return err
-	})
-	for i, why := range target.KeptBy(r.Replica, policy, r.Record.Snapshot, time.Now().UTC()) {
-		reasons[r.Snapshots[i].Dir] = why
+	for _, s := range list {
+		reasons[s.Name] = s.Copies[0].KeptBy
 	}
 	return reasons, err
 }
@@ -125,7 +115,7 @@ func (a *API) RestoreReplica(ctx context.Context, req control.RestoreReplica) (c
 	if err != nil {
 		return control.RestoredShare{}, err
 	}
-	snap, err := findSnapshot(r, req.Snapshot)
+	snap, err := a.findSnapshot(r, req.Snapshot)
 	if err != nil {
 		return control.RestoredShare{}, err
 	}

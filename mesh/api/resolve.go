@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"btrmesh/btrfs"
@@ -15,12 +16,14 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
-// findTask resolves the name, or a unique name prefix, of a task.
+// findTask resolves the name, or a unique name prefix, of a task. An archived task needs its whole name.
 func (a *API) findTask(tx *state.Tx, given string) (state.Task, error) {
 	if t, found, err := tx.Task(given); found && err == nil {
 		return t, nil
@@ -29,6 +32,7 @@ func (a *API) findTask(tx *state.Tx, given string) (state.Task, error) {
 	if err != nil {
 		return state.Task{}, err
 	}
+	all = slices.DeleteFunc(all, func(t state.Task) bool { return t.Phase == task.Archived })
 	return control.Find("task", given, all, func(t state.Task) string { return t.Name })
 }
 
@@ -78,13 +82,12 @@ func (a *API) explainMissingReplica(replica string, notFound error) error {
 	return errors.Join(err, notFound)
 }
 
-// findSnapshot resolves the name, or a unique name prefix, of a snapshot of r. An empty name
-// selects the newest.
-func findSnapshot(r inventory.Replica, given string) (receive.Received, error) {
+// findSnapshot resolves the name or time of a snapshot of r. An empty name selects the newest.
+func (a *API) findSnapshot(r inventory.Replica, given string) (receive.Received, error) {
 	if given == "" {
 		return r.Newest(), nil
 	}
-	return control.Find("snapshot", given, r.Snapshots, func(s receive.Received) string { return s.Dir })
+	return snapshots.Choose(given, r.Snapshots, func(s receive.Received) (string, time.Time) { return s.Dir, s.Taken }, a.Now().In(a.Zone()))
 }
 
 func (a *API) findSendable(ctx context.Context, given string) (tasks.Ends, error) {
@@ -149,6 +152,11 @@ func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.S
 		return nil, share, fail.AmbiguousShare(given, names)
 	case plain != "":
 		return nil, share, fail.NotASubvolume(plain)
+	}
+	if pool, name, ok := strings.Cut(given, "/"); ok {
+		if _, isPool := a.Engine.Pools.Named(pool); isPool {
+			return a.FindShare(ctx, pool+":"+name)
+		}
 	}
 	for _, v := range a.Engine.Pools.List() {
 		if v.Problem != "" {

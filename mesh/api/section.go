@@ -9,6 +9,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/remote"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/stream/wire"
 )
 
@@ -52,9 +53,13 @@ func (a *API) section(ctx context.Context, peer certs.ID, req remote.Request) (a
 	case remote.Shares:
 		return a.localShares(ctx)
 	case remote.Tasks:
-		return a.Tasks(ctx, control.TasksRequest{})
+		tasks, err := a.Tasks(ctx, control.TasksRequest{})
+		// An older member would count a local-only task as a copy.
+		return seq.Filter(tasks, func(t control.Task) bool { return !t.LocalOnly }), err
 	case remote.Replicas:
 		return a.localReplicas(ctx)
+	case remote.Snapshots:
+		return a.svc.Snapshots.HeldFor(ctx, peer, req.Replica)
 	case remote.History:
 		return a.localHistory(req.History)
 	case remote.Checks:

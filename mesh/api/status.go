@@ -48,6 +48,18 @@ func filterStatus(st control.Status, given string) (control.Status, error) {
 
 // Status returns an overview of this appliance and its mesh.
 func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.Status, error) {
+	st, err := a.unfilteredStatus(ctx)
+	if err != nil {
+		return st, err
+	}
+	st.Warnings, err = a.svc.Monitor.WithoutDismissed(st.Warnings)
+	if err != nil || req.Appliance == "" {
+		return st, err
+	}
+	return filterStatus(st, req.Appliance)
+}
+
+func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	var st control.Status
 	var there []control.Pool
 	var g sync.WaitGroup
@@ -87,9 +99,6 @@ func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.St
 		st.Warnings = append(st.Warnings, seq.Filter(p.Warnings, isNew)...)
 	}
 	monitor.WorstFirst(st.Warnings)
-	if req.Appliance != "" {
-		return filterStatus(st, req.Appliance)
-	}
 	return st, nil
 }
 
@@ -112,7 +121,8 @@ func verdict(assessed []health.Protection, st control.Status, shares []control.S
 		}
 	}
 	for _, s := range shares {
-		if !slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == s.Pool && t.Share == s.Name }) {
+		copies := func(t control.Task) bool { return t.Enabled && !t.LocalOnly && t.Pool == s.Pool && t.Share == s.Name }
+		if !slices.ContainsFunc(st.Send, copies) {
 			v.WithoutTask = append(v.WithoutTask, s.Pool+":"+s.Name)
 		}
 	}

@@ -3,17 +3,23 @@ package api
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/snapshots"
+	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
 )
 
 // Tasks lists the tasks of this appliance.
 func (a *API) Tasks(_ context.Context, req control.TasksRequest) ([]control.Task, error) {
+	if req.Archived {
+		return a.svc.View.ArchivedTasks()
+	}
 	all, err := a.svc.View.Tasks()
 	return seq.Filter(all, func(t control.Task) bool {
 		late := t.Enabled && view.Lateness(t) != health.OK // a late task may be sending
@@ -33,7 +39,7 @@ func (a *API) Task(ctx context.Context, req control.TaskRequest) (control.Task, 
 	}
 	shown := a.svc.View.Task(t)
 	shown.CreatedAt, shown.ReplicaPath = t.Created, t.ReplicaPath
-	if !t.Base.IsZero() && !inv.Missing(a.svc.Inventory.Task(t)) {
+	if !t.Base.IsZero() && !t.LocalOnly && !inv.Missing(a.svc.Inventory.Task(t)) {
 		shown.Base = t.LastCommitted
 	}
 	if run := cmp.Or(shown.Progress, shown.Last); run != nil {
@@ -53,7 +59,17 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	ends.Target, err = a.resolvePeer(req.To)
+	ends.Settings = tasks.Defaults(req.LocalOnly)
+	to, pool, _ := strings.Cut(req.To, ":")
+	req.Pool = cmp.Or(req.Pool, pool)
+	switch {
+	case pool != "" && pool != req.Pool:
+		err = control.Usage("two target pools were given: %s and %s.", pool, req.Pool)
+	case !req.LocalOnly:
+		ends.Target, err = a.resolvePeer(to)
+	case to != "" || req.Pool != "" || !ends.From.IsZero():
+		err = control.Usage("a local-only task takes a share and no target.")
+	}
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -62,12 +78,12 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 }
 
 // EditTask changes the settings of a task.
-func (a *API) EditTask(_ context.Context, req control.EditTask) (control.TaskChange, error) {
+func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskChange, error) {
 	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	return a.svc.Tasks.Edit(t.Name, req)
+	return a.svc.Tasks.Edit(ctx, t, req)
 }
 
 // EnableTask enables a task.
@@ -86,6 +102,24 @@ func (a *API) DisableTask(ctx context.Context, req control.DisableTask) (control
 		return control.TaskChange{}, err
 	}
 	return a.svc.Tasks.Disable(ctx, t, req)
+}
+
+// RenameTask renames a task.
+func (a *API) RenameTask(ctx context.Context, req control.RenameTask) (control.TaskChange, error) {
+	t, err := a.resolveTask(req.Task)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	return a.svc.Tasks.Rename(ctx, t, req.Name, req.Dry)
+}
+
+// ArchiveTask stops a task and hides it from lists.
+func (a *API) ArchiveTask(_ context.Context, req control.TaskRequest) (control.TaskChange, error) {
+	t, err := a.resolveTask(req.Task)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	return a.svc.Tasks.Archive(t.Name, req.Dry)
 }
 
 // RunTask requests a run as soon as possible.
@@ -144,11 +178,19 @@ func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send fun
 	if err != nil {
 		return err
 	}
+	if !snapshots.IsName(req.Snapshot) {
+		if req.Snapshot, err = a.svc.Snapshots.Resolve(ctx, t, req.Snapshot); err != nil {
+			return err
+		}
+	}
 	o, err := a.svc.Recovery.RestoreTask(ctx, t, req)
 	if err != nil {
 		return err
 	}
-	return o.Follow(ctx, send)
+	return o.Follow(ctx, func(progress control.Operation) error {
+		progress.Snapshot = req.Snapshot
+		return send(progress)
+	})
 }
 
 // Lags returns the lag samples of a task for the last day, in seconds, oldest first.

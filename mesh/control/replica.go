@@ -26,7 +26,8 @@ type Replica struct {
 	PromotedAs     string    `json:"promoted_as,omitempty"` // the share here that it became
 	Path           string    `json:"path,omitempty"`
 	Snapshots      *int64    `json:"snapshots,omitempty"`
-	Progress       *Run      `json:"progress,omitempty"` // the active run
+	EstimatedBytes int64     `json:"estimated_bytes,omitempty"` // space of all snapshots together
+	Progress       *Run      `json:"progress,omitempty"`        // the active run
 
 	// Unlike names, these identifiers are never changed or reused.
 	SourceID  certs.ID   `json:"source_id,omitzero"`
@@ -144,8 +145,9 @@ type ConflictFile struct {
 // Operation is the progress of a long-running job other than a run, such as a verification. In a stream, only
 // the last item has EndedAt set.
 type Operation struct {
-	Kind           string        `json:"kind"`    // verify
-	Subject        string        `json:"subject"` // for example, the replica's name
+	Kind           string        `json:"kind"`               // verify
+	Subject        string        `json:"subject"`            // for example, the replica's name
+	Snapshot       string        `json:"snapshot,omitempty"` // that a restore was asked for
 	StartedAt      time.Time     `json:"started_at"`
 	EndedAt        time.Time     `json:"ended_at,omitzero"`
 	DoneBytes      int64         `json:"done_bytes"`

@@ -4,12 +4,13 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/internal/shell"
-
 	"github.com/xrash/smetrics"
+
+	"btrmesh/internal/shell"
 )
 
-// Resolve returns the name that equals given or has it as a unique prefix. An ambiguous prefix is a usage
+// Resolve returns the name that equals given or has it as a unique prefix, or else equals it
+// apart from case. An ambiguous prefix is a usage
 // error that lists the candidates; no match is a not-found error that suggests the closest name. kind, such as
 // "task", is used in errors. The "./" that Quote may add is ignored.
 func Resolve(kind, given string, names []string) (string, error) {
@@ -25,6 +26,9 @@ func Resolve(kind, given string, names []string) (string, error) {
 		if strings.HasPrefix(name, given) {
 			found = append(found, name)
 		}
+	}
+	if len(found) == 0 {
+		found = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.EqualFold(name, strings.TrimSpace(given)) })
 	}
 	slices.Sort(found)
 	found = slices.Compact(found)

@@ -8,6 +8,9 @@ var (
 	RouteVersions = Route[None, []ApplianceVersion]{"GET", "/v1/versions", Read, "version.list"}
 	RouteService  = Route[SetService, ServiceChange]{"POST", "/v1/service", Change, "service"}
 
+	RouteNotices       = Route[None, []Notice]{"GET", "/v1/notices", Read, "notice.list"}
+	RouteNoticeDismiss = Route[DismissNotice, []Notice]{"POST", "/v1/notices/dismiss", Change, "notice.dismiss"}
+
 	RouteAlertTest   = Route[None, []string]{"POST", "/v1/alerts/test", Change, "alert.test"}
 	RouteMetrics     = Route[None, string]{"GET", "/v1/metrics", Read, "metrics"}
 	RouteGoroutines  = Route[None, string]{"GET", "/v1/debug/goroutines", Change, "debug.goroutines"}
@@ -46,6 +49,8 @@ var (
 	RouteTaskEdit     = Route[EditTask, TaskChange]{"POST", "/v1/tasks/{task}/edit", Change, "task.edit"}
 	RouteTaskEnable   = Route[TaskRequest, TaskChange]{"POST", "/v1/tasks/{task}/enable", Change, "task.enable"}
 	RouteTaskDisable  = Route[DisableTask, TaskChange]{"POST", "/v1/tasks/{task}/disable", Change, "task.disable"}
+	RouteTaskRename   = Route[RenameTask, TaskChange]{"POST", "/v1/tasks/{task}/rename", Change, "task.rename"}
+	RouteTaskArchive  = Route[TaskRequest, TaskChange]{"POST", "/v1/tasks/{task}/archive", Change, "task.archive"}
 	RouteTaskRun      = Route[RunTask, RunStarted]{"POST", "/v1/tasks/{task}/run", Change, "task.run"}
 	RouteTaskCancel   = Route[CancelTask, TaskChange]{"POST", "/v1/tasks/{task}/cancel", Change, "task.cancel"}
 	RouteTaskHandOver = Route[TaskRequest, TaskChange]{"POST", "/v1/tasks/{task}/handover", Change, "task.handover"}
@@ -62,6 +67,12 @@ var (
 	RouteFileRestore   = Route[RestoreFile, FileRestore]{"POST", "/v1/files/restore", Change, "file.restore"}
 	RouteFileDownload  = Route[DownloadFile, Attachment]{"GET", "/v1/files/download", Change, "file.download"}
 	RouteSnapshotDiff  = Route[DiffSnapshots, SnapshotDiff]{"GET", "/v1/files/diff", Change, "snapshot.diff"}
+
+	RouteSnapshots      = Route[ListSnapshots, []Snapshot]{"GET", "/v1/snapshots", Read, "snapshot.list"}
+	RouteSnapshotCreate = Route[CreateSnapshot, SnapshotChange]{"POST", "/v1/snapshots", Change, "snapshot.create"}
+	RouteSnapshotPin    = Route[PinSnapshot, SnapshotChange]{"POST", "/v1/snapshots/pin", Change, "snapshot.pin"}
+	RouteSnapshotUnpin  = Route[UnpinSnapshot, SnapshotChange]{"POST", "/v1/snapshots/unpin", Change, "snapshot.unpin"}
+	RouteSnapshotDelete = Route[DeleteSnapshots, SnapshotChange]{"POST", "/v1/snapshots/delete", Change, "snapshot.delete"}
 
 	RouteReplicas       = Route[Where, []Replica]{"GET", "/v1/receive", Read, "receive.list"}
 	RouteReceiveHistory = Route[HistoryRequest, []Run]{"GET", "/v1/receive/{replica}/history", Read, "receive.history"}

@@ -120,3 +120,6 @@ type HistoryRequest struct {
 	SinceSeconds int64  `query:"since_seconds"`
 	Limit        int64  `query:"limit"`
 }
+
+// RunLocal is the Kind of a run of a local-only task.
+const RunLocal = "local"

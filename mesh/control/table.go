@@ -35,7 +35,7 @@ var table = []row{
 	{CodeBadAddress, ExitUsage, "cannot read the address \"{address}\".\n" +
 		"give a host name or IP address, with the port if it is not 7945: 192.168.1.11, nas-b.example:7946, [fd00::11]:7945"},
 	{CodeNoTaskDelete, ExitUsage, "tasks cannot be deleted, because their history is kept. Disable the task instead.\n" +
-		"hint: sudo btrmesh task disable {task}"},
+		"hint: sudo btrmesh task disable {task}\nhint: or hide it as well: sudo btrmesh task archive {task}"},
 	{CodeSelfTarget, ExitUsage, "{share} is already in pool {pool}; choose a different target pool.\n{pools}"},
 	{CodeSelfTarget, ExitUsage, "{appliance} cannot be its own target."},
 	{CodeNeedsYes, ExitUsage, "{command} requires confirmation; run it in a terminal or add --yes."},
@@ -119,6 +119,7 @@ var table = []row{
 	{CodeTaskExists, ExitConflict, "{share} already replicates to {target}:{pool} (task {task}, " +
 		"disabled since {since}).\nhint: sudo btrmesh task enable {task}"},
 	{CodeTaskExists, ExitConflict, "{share} already replicates to {target}:{pool} (task {task}).\nhint: btrmesh task list"},
+	{CodeSnapshotProtected, ExitConflict, "the snapshot is protected."},
 	{CodeTaskDisabled, ExitConflict, "{task} is disabled.\nhint: sudo btrmesh task enable {task}"},
 	{CodeReplicaDamaged, ExitFailure, "{replica} differs from {source} in snapshot {snapshot}: {count}.\n{found}\n" +
 		"{fault}\nhint: {cures}"},
@@ -275,6 +276,7 @@ const freeSourceSpace = "--keep-source 1 keeps only the snapshot that the next r
 // freeTargetSpace explains how to free space in a target pool.
 const freeTargetSpace = "replicas use {replicas}, including {own} from {source}; the rest is local data of {target}\n" +
 	"hint: on {target}: btrmesh replica list\n" +
+	"hint: on {target}, to free old snapshots: sudo btrmesh snapshot delete REPLICA --before '90 days ago' --dry-run\n" +
 	"hint: on {target}, if a replica is no longer needed: sudo btrmesh replica delete REPLICA"
 
 // resolveClone explains how to resolve a duplicate of this appliance's key.

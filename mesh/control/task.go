@@ -1,6 +1,8 @@
 package control
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"time"
 
@@ -42,19 +44,21 @@ type Task struct {
 	Target     string `json:"target"` // name of the target appliance
 	TargetPool string `json:"target_pool"`
 	TaskSettings
-	Enabled      bool       `json:"enabled"`
-	Phase        task.Phase `json:"phase,omitempty"`
-	HandedOverAt time.Time  `json:"handed_over_at,omitzero"` // to the target; the share is read-only
-	ChangedAt    time.Time  `json:"changed_at,omitzero"`     // when it was last enabled or disabled
-	LagSeconds   *float64   `json:"lag_seconds,omitempty"`
-	State        State      `json:"state"`
-	Reason       string     `json:"reason,omitempty"`    // explains State without repeating it
-	Code         string     `json:"code,omitempty"`      // error code of a failed last run, such as no_space
-	Hints        []string   `json:"hints,omitempty"`     // suggested fixes for that error
-	NextAt       time.Time  `json:"next_at,omitzero"`    // next run or retry; zero while waiting for an event
-	Last         *Run       `json:"last,omitempty"`      // newest run that ended
-	Progress     *Run       `json:"progress,omitempty"`  // the active run
-	ShareUUID    btrfs.UUID `json:"share_uuid,omitzero"` // identifies the share across renames
+	Enabled        bool       `json:"enabled"`
+	Phase          task.Phase `json:"phase,omitempty"`
+	HandedOverAt   time.Time  `json:"handed_over_at,omitzero"` // to the target; the share is read-only
+	ChangedAt      time.Time  `json:"changed_at,omitzero"`     // when it was last enabled or disabled
+	LagSeconds     *float64   `json:"lag_seconds,omitempty"`
+	State          State      `json:"state"`
+	Reason         string     `json:"reason,omitempty"`          // explains State without repeating it
+	Code           string     `json:"code,omitempty"`            // error code of a failed last run, such as no_space
+	Hints          []string   `json:"hints,omitempty"`           // suggested fixes for that error
+	NextAt         time.Time  `json:"next_at,omitzero"`          // next run or retry; zero while waiting for an event
+	Last           *Run       `json:"last,omitempty"`            // newest run that ended
+	Progress       *Run       `json:"progress,omitempty"`        // the active run
+	ShareUUID      btrfs.UUID `json:"share_uuid,omitzero"`       // identifies the share across renames
+	BacklogProblem string     `json:"backlog_problem,omitempty"` // why unsent snapshots are not taken or kept
+	LocalOnly      bool       `json:"local_only,omitempty"`      // it has no target and makes no copy
 
 	CreatedAt   time.Time   `json:"created_at,omitzero"`
 	Base        string      `json:"base,omitempty"`         // newest snapshot on both sides
@@ -77,6 +81,7 @@ type TasksRequest struct {
 	Enabled  bool `query:"enabled"`
 	Disabled bool `query:"disabled"`
 	Late     bool `query:"late"`
+	Archived bool `query:"archived"` // list the archived tasks instead of the others
 }
 
 // TaskRequest selects a task by name or unique prefix, for example to show, enable, hand over or take back.
@@ -85,14 +90,36 @@ type TaskRequest struct {
 	Dry
 }
 
-// AddTask creates a task. Name defaults to SHARE-APPLIANCE, KeepSource to 2 and KeepTarget to
-// "last=24,daily=7,weekly=4".
+// AddTask creates a task. Name defaults to SHARE-APPLIANCE, Pool to the only pool that the target
+// grants, KeepSource to 2, KeepTarget to "last=24,hourly=24,daily=14,weekly=8,monthly=6" and
+// VerifyEverySeconds to 30 days.
 type AddTask struct {
 	Share string `json:"share"`
 	To    string `json:"to"`
 	Pool  string `json:"pool"`
 	Name  string `json:"name,omitempty"`
 	TaskSettings
+	Dry
+
+	LocalOnly bool `json:"local_only,omitempty"` // keep snapshots on the source, without a target
+	NoVerify  bool `json:"no_verify,omitempty"`  // do not verify on a schedule
+}
+
+// UnmarshalJSON decodes a request. An explicit verify_every_seconds of 0 sets NoVerify.
+func (r *AddTask) UnmarshalJSON(data []byte) error {
+	type fields AddTask
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	var given task.Patch
+	err := cmp.Or(d.Decode((*fields)(r)), json.Unmarshal(data, &given))
+	r.NoVerify = r.NoVerify || given.DisablesVerify()
+	return err
+}
+
+// RenameTask gives a task a new name. Its history, snapshots and replica stay with it.
+type RenameTask struct {
+	Task string `json:"-" query:"task"`
+	Name string `json:"name"`
 	Dry
 }
 
@@ -135,6 +162,19 @@ type TaskChange struct {
 	Changes   []Fact `json:"changes,omitempty"`   // of an edit: "limit", "off → 5.0 MiB/s"
 	Plan      *Plan  `json:"plan,omitempty"`
 	Base      string `json:"base,omitempty"` // another tool's snapshot that a new task uses as its first parent
+	// Prunes is set if an edit reduces retention.
+	Prunes *Pruning `json:"prunes,omitempty"`
 	// Warnings list parts of the share that the replica will not reproduce exactly.
 	Warnings []string `json:"warnings,omitempty"`
+}
+
+// Pruning counts the snapshots that a new retention policy does not keep.
+type Pruning struct {
+	Source int64  `json:"source"`
+	Target *int64 `json:"target,omitempty"` // nil if the target could not be asked
+}
+
+// MayDelete reports whether snapshots will or might be deleted. p may be nil.
+func (p *Pruning) MayDelete() bool {
+	return p != nil && (p.Source > 0 || p.Target == nil || *p.Target > 0)
 }

@@ -16,7 +16,7 @@ type due struct {
 
 // due computes the next start of t. A stored time implausibly far in the future means that the
 // clock was set back, and makes the task due now.
-func (t Task) due(now time.Time) due {
+func (t Task) due(now time.Time, zone *time.Location) due {
 	failing := t.Failures > 0 && !t.NextTry.IsZero()
 	ahead := t.NextTry.Sub(now)
 	switch {
@@ -35,7 +35,7 @@ func (t Task) due(now time.Time) due {
 	case t.LastStart.IsZero():
 		return due{at: now, why: "first run"}
 	}
-	return due{at: t.LastStart.Add(t.every())}
+	return due{at: t.After(t.LastStart.In(zone)).In(now.Location())}
 }
 
 // isBack reports whether the target, which the last run failed to reach or lost,

@@ -47,7 +47,7 @@ func (v View) step(list []*simulated, now time.Time) {
 			if s.Name != step.Task || step.Kind != Start {
 				continue
 			}
-			s.waited = max(s.waited, min(now.Sub(s.due(now).at), now.Sub(s.ends)))
+			s.waited = max(s.waited, min(now.Sub(s.due(now, time.UTC).at), now.Sub(s.ends)))
 			took := s.later
 			if s.runs++; s.runs == 1 {
 				took, s.waited = s.first, 0

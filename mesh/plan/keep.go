@@ -1,12 +1,16 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"btrmesh/internal/parse"
 )
 
 // maxKeepCount limits each count in a Keep. More snapshots of one share slow btrfs down.
@@ -19,37 +23,52 @@ type Keep struct {
 	// MinAge is the minimum time that each snapshot is kept, or 0. It comes from the grant, not the
 	// task, and is not part of the text form.
 	MinAge time.Duration
+
+	Yearly int // number of UTC years that keep a snapshot
 }
 
-// DefaultKeep returns the default target retention, last=24,daily=7,weekly=4.
-func DefaultKeep() Keep { return Keep{Last: 24, Daily: 7, Weekly: 4} }
+// DefaultKeep returns the target retention of a new task.
+func DefaultKeep() Keep { return Keep{Last: 24, Hourly: 24, Daily: 14, Weekly: 8, Monthly: 6} }
 
-// ParseKeep reads "24", which is last=24, or any subset of
-// "last=24,hourly=24,daily=7,weekly=4,monthly=12" in any order. Numbers are
-// decimal, 1 to 9999.
+// ParseKeep reads a list of rules such as "last=24,hourly=24,daily=7,weekly=4,monthly=12,yearly=3",
+// in any order. "24" is short for last=24, and "30d" or "30 days" for daily=30. Counts are 1 to 9999.
 func ParseKeep(text string) (Keep, error) {
 	var k Keep
-	if text == "" {
+	rest := parse.Normalize(text)
+	if rest == "" {
 		return k, errors.New("parse keep: empty; give a number or last=24,daily=7")
 	}
-	for part := range strings.SplitSeq(text, ",") {
-		name, number, found := strings.Cut(part, "=")
-		if !found {
-			name, number = "last", part
+	rules := k.rules()
+	for rest != "" {
+		m := keepRule.FindStringSubmatch(rest)
+		if m == nil {
+			return Keep{}, fmt.Errorf("parse keep %.80q: give rules such as last=24,daily=7", text)
 		}
-		i := slices.IndexFunc(k.rules(), func(r rule) bool { return r.name == name })
-		switch n, err := parseCount(number); {
+		rest = rest[len(m[0]):]
+		name := cmp.Or(m[1], m[4], "last")
+		i := slices.IndexFunc(rules, func(r rule) bool { return r.isNamed(name) })
+		switch n, err := parseCount(cmp.Or(m[2], m[3])); {
 		case i < 0:
-			return Keep{}, fmt.Errorf("parse keep %q: %q is not one of last, hourly, daily, weekly, monthly", text, name)
+			return Keep{}, fmt.Errorf("parse keep %.80q: %.20q is not one of last, hourly, daily, weekly, monthly, yearly", text, name)
 		case err != nil:
-			return Keep{}, fmt.Errorf("parse keep %q: %s: %w", text, name, err)
-		case *k.rules()[i].count != 0:
-			return Keep{}, fmt.Errorf("parse keep %q: %s is given twice", text, name)
+			return Keep{}, fmt.Errorf("parse keep %.80q: %s: %w", text, name, err)
+		case *rules[i].count != 0:
+			return Keep{}, fmt.Errorf("parse keep %.80q: %s is given twice", text, name)
 		default:
-			*k.rules()[i].count = n
+			*rules[i].count = n
 		}
 	}
 	return k, nil
+}
+
+// keepRule matches "daily=7" or "7 days" and the separator after it.
+var keepRule = regexp.MustCompile(`^(?:([a-z]+) ?[=: ] ?(\d+)|(\d+)(?: ?([a-z]+))?)(?: ?[,;] ?| |$)`)
+
+// WithoutYearly returns a policy that keeps at least the snapshots of k and has no yearly rule, for
+// targets that do not know that rule.
+func (k Keep) WithoutYearly() Keep {
+	k.Monthly, k.Yearly = min(max(k.Monthly, 12*k.Yearly), maxKeepCount), 0
+	return k
 }
 
 // parseCount reads plain digits: signs and leading zeros are typing errors.
@@ -82,6 +101,11 @@ type rule struct {
 	bucket func(time.Time) string // nil: each snapshot is a bucket of its own
 }
 
+// isNamed reports whether name is the name of r or of its period.
+func (r rule) isNamed(name string) bool {
+	return name == r.name || (r.bucket != nil && parse.TimeUnit(name) == parse.TimeUnit(r.name))
+}
+
 func (k *Keep) rules() []rule {
 	return []rule{
 		{"last", &k.Last, nil},
@@ -89,6 +113,7 @@ func (k *Keep) rules() []rule {
 		{"daily", &k.Daily, layout("20060102")},
 		{"weekly", &k.Weekly, isoWeek},
 		{"monthly", &k.Monthly, layout("200601")},
+		{"yearly", &k.Yearly, layout("2006")},
 	}
 }
 

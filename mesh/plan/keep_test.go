@@ -11,7 +11,7 @@ func TestParseKeep_Valid(t *testing.T) {
 		"24":                       {Last: 24},
 		"last=24":                  {Last: 24},
 		"daily=7,last=24":          {Last: 24, Daily: 7},
-		"last=24,daily=7,weekly=4": DefaultKeep(),
+		"last=24,daily=7,weekly=4": {Last: 24, Daily: 7, Weekly: 4},
 		"last=1,hourly=2,daily=3,weekly=4,monthly=9999": {Last: 1, Hourly: 2, Daily: 3, Weekly: 4, Monthly: 9999},
 	}
 	for text, want := range cases {
@@ -24,17 +24,15 @@ func TestParseKeep_Valid(t *testing.T) {
 func TestParseKeep_Errors(t *testing.T) {
 	cases := map[string]string{
 		"":               `parse keep: empty; give a number or last=24,daily=7`,
-		"last":           `parse keep "last": last: "last" is not a number from 1 to 9999`,
+		"last":           `parse keep "last": give rules such as last=24,daily=7`,
 		"0":              `parse keep "0": last: "0" is not a number from 1 to 9999`,
 		"010":            `parse keep "010": last: "010" is not a number from 1 to 9999`,
-		"+5":             `parse keep "+5": last: "+5" is not a number from 1 to 9999`,
-		"daily=-1":       `parse keep "daily=-1": daily: "-1" is not a number from 1 to 9999`,
+		"+5":             `parse keep "+5": give rules such as last=24,daily=7`,
+		"daily=-1":       `parse keep "daily=-1": give rules such as last=24,daily=7`,
 		"daily=10000":    `parse keep "daily=10000": daily: "10000" is not a number from 1 to 9999`,
-		"daily=":         `parse keep "daily=": daily: "" is not a number from 1 to 9999`,
-		"yearly=1":       `parse keep "yearly=1": "yearly" is not one of last, hourly, daily, weekly, monthly`,
+		"daily=":         `parse keep "daily=": give rules such as last=24,daily=7`,
 		"24,last=3":      `parse keep "24,last=3": last is given twice`,
-		"last=24,":       `parse keep "last=24,": last: "" is not a number from 1 to 9999`,
-		"last=24, daily": `parse keep "last=24, daily": last: " daily" is not a number from 1 to 9999`,
+		"last=24, daily": `parse keep "last=24, daily": give rules such as last=24,daily=7`,
 	}
 	for text, want := range cases {
 		if got, err := ParseKeep(text); err == nil || err.Error() != want || got != (Keep{}) {

@@ -35,8 +35,8 @@ type Action string
 const (
 	Nothing   Action = "nothing"   // Decision.Snapshot on the target is up to date
 	Resume    Action = "resume"    // resume Decision.Snapshot at Decision.At
-	Increment Action = "increment" // take a snapshot, and send what has changed since Decision.Parent
-	Full      Action = "full"      // take a snapshot, and send all of it
+	Increment Action = "increment" // send the changes from Decision.Parent to Decision.Snapshot, or to a new snapshot
+	Full      Action = "full"      // send all of Decision.Snapshot, or of a new snapshot
 	Refuse    Action = "refuse"    // the operator must decide
 )
 
@@ -50,9 +50,9 @@ type Decision struct {
 	Reason   string // human-readable
 }
 
-// maxStalledResumes limits consecutive resumes without progress. At the limit the snapshot is presumed
+// MaxStalledResumes limits consecutive resumes without progress. At the limit the snapshot is presumed
 // faulty, for example because of an unreadable file, and the run takes a new one.
-const maxStalledResumes = 5
+const MaxStalledResumes = 5
 
 // Next decides what a run does.
 func Next(s Situation) Decision {
@@ -71,12 +71,22 @@ func Next(s Situation) Decision {
 	case found && newestOnTarget && shareUnchanged:
 		return Decision{Action: Nothing, Snapshot: parent.UUID, Reason: "the share has not changed since " + parent.Name}
 	case found:
-		return Decision{Action: Increment, Parent: parent.UUID, Reason: parent.Name + " is on both sides"}
+		return Decision{Action: Increment, Snapshot: s.oldestWaiting(parent), Parent: parent.UUID, Reason: parent.Name + " is on both sides"}
 	case len(s.There) == 0:
-		return Decision{Action: Full, Reason: "the target has no snapshot of this share"}
+		return Decision{Action: Full, Snapshot: s.oldestWaiting(Snapshot{}), Reason: "the target has no snapshot of this share"}
 	}
 	reason := fmt.Sprintf("none of the target's snapshots (%d) exists unmodified on the source", len(s.There))
 	return Decision{Action: Refuse, Reason: reason}
+}
+
+// oldestWaiting returns the oldest snapshot of the backlog that is newer than parent, or zero.
+func (s Situation) oldestWaiting(parent Snapshot) btrfs.UUID {
+	for _, h := range oldestFirst(s.Here) {
+		if h.Waiting && h.usable() && !h.Former && h.OTransID > parent.OTransID {
+			return h.UUID
+		}
+	}
+	return btrfs.UUID{}
 }
 
 // resumable returns the first partly received snapshot that can be resumed.
@@ -88,7 +98,7 @@ func (s Situation) resumable() (Partial, bool) {
 		if p.Parent.IsZero() { // a withdrawn full run must not hold up incremental ones
 			based = s.Full || !s.HasParent()
 		}
-		if s.Stalled < maxStalledResumes && based && slices.ContainsFunc(s.Here, same) {
+		if s.Stalled < MaxStalledResumes && based && slices.ContainsFunc(s.Here, same) {
 			return p, true
 		}
 	}

@@ -65,7 +65,7 @@ func situation(given string) Situation {
 		case "--full":
 			s.Full = true
 		case "stalled":
-			s.Stalled = maxStalledResumes
+			s.Stalled = MaxStalledResumes
 		}
 	}
 	return s

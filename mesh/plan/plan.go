@@ -29,7 +29,7 @@ type View struct {
 	MaxRunning int            // runs at once; 0: no limit
 	MaxPerPeer int            // runs at once to one appliance; 0: no limit
 	MaxPerPool int            // runs at once from one pool; 0: no limit
-	Zone       *time.Location // time zone of the windows; nil means UTC
+	Zone       *time.Location // time zone of windows and calendars; nil means UTC
 }
 
 func (v View) zone() *time.Location { return cmp.Or(v.Zone, time.UTC) }
@@ -85,7 +85,7 @@ func Plan(v View, now time.Time) []Step {
 		slots.take(t)
 		starts = append(starts, Step{
 			Kind: Start, Task: t.Name, Share: t.PoolName + ":" + t.Share, ShareUUID: t.ShareUUID,
-			Limit: t.Hours.At(now, v.zone()).Limit, Reason: "runs now: " + t.due(now).cause(now),
+			Limit: t.Hours.At(now, v.zone()).Limit, Reason: "runs now: " + t.due(now, v.zone()).cause(now),
 		})
 	}
 	return slices.Insert(rest, 0, starts...)
@@ -94,7 +94,7 @@ func Plan(v View, now time.Time) []Step {
 // isSoon reports whether a task due at the given time may start early. It must be on its regular
 // schedule and due within a tenth of its interval.
 func (t Task) isSoon(at, now time.Time) bool {
-	onSchedule := t.Failures == 0 && t.Busy == "" && !t.LastStart.IsZero()
+	onSchedule := t.Failures == 0 && t.Busy == "" && !t.LastStart.IsZero() && t.Calendar.IsZero()
 	return onSchedule && !t.Running && !at.IsZero() && at.Sub(now) <= t.every()/10
 }
 

@@ -28,8 +28,9 @@ type Verdict struct {
 //   - snapshots younger than k.MinAge. Age counts from Received, since the source
 //     controls Taken, unless the local clock was wrong at the time of receipt;
 //   - the snapshots that the counts in k select: the newest in each recent hour, day,
-//     week and month. Periods without a snapshot do not count, so these rules do not
-//     depend on now and delete nothing merely because time passes.
+//     week, month and year. Periods without a snapshot do not count, so these rules do not
+//     depend on now and delete nothing merely because time passes;
+//   - the oldest snapshot, while one of those periods has an unused slot.
 //
 // If the newest snapshot is more than an hour ahead of now, a clock is or was wrong, and Retain
 // keeps everything with the reason "clock" until the next snapshot. Retain is idempotent.
@@ -40,8 +41,13 @@ func Retain(k Keep, snaps []Snapshot, pins map[btrfs.UUID]string, now time.Time)
 		v.judge(k, pins, now)
 		all = append(all, v)
 	}
+	unusedPeriods := false
 	for _, r := range k.rules() {
-		r.apply(all)
+		unusedPeriods = r.apply(all) || unusedPeriods
+	}
+	oldest := slices.IndexFunc(all, Verdict.usable)
+	if unusedPeriods && oldest >= 0 && !all[oldest].Keep {
+		all[oldest].keep("oldest")
 	}
 	if newest := newestUsable(all); newest != nil {
 		if !newest.Keep {
@@ -85,13 +91,13 @@ func (v *Verdict) keep(reason string) {
 }
 
 // apply marks the snapshots that r keeps, newest first. Modified snapshots do not count.
-func (r rule) apply(all []Verdict) {
+func (r rule) apply(all []Verdict) (unusedPeriods bool) {
 	filled := map[string]bool{}
 	count := 0
 	for i := range slices.Backward(all) {
 		v := &all[i]
 		if count == *r.count {
-			return
+			return false
 		}
 		if !v.usable() {
 			continue
@@ -105,6 +111,7 @@ func (r rule) apply(all []Verdict) {
 		count++
 		v.keep(r.name)
 	}
+	return r.bucket != nil && count < *r.count
 }
 
 // newestUsable returns the verdict of the newest unmodified snapshot, or nil.

@@ -21,6 +21,7 @@ type Snapshot struct {
 	ReadOnly bool
 	Former   bool // taken of a subvolume that the share replaced; transaction IDs are not comparable
 	Modified bool // changed since it was taken or committed
+	Waiting  bool // taken while it could not be sent, and not sent since
 }
 
 // usable reports whether s is read-only and unmodified.

@@ -38,7 +38,9 @@ type Task struct {
 	Replicated            bool          // at least one snapshot was committed
 	Took                  time.Duration // duration of the last incremental run
 	Hours                 Hours
-	Fault                 string // a problem that the operator must fix first; or empty
+	Fault                 string   // a problem that the operator must fix first; or empty
+	Sending               bool     // the target has accepted the run in progress
+	Calendar              Calendar // replaces Every as the schedule, unless it is zero
 }
 
 // idle returns the task's Step and true if the task cannot or need not start now.
@@ -52,7 +54,7 @@ func (t Task) idle(v View, now time.Time) (Step, bool) {
 	if !t.Enabled {
 		return Step{Kind: Rest, Task: t.Name, Reason: "disabled"}, true
 	}
-	d, allowed := t.due(now), t.Hours.At(now, v.zone())
+	d, allowed := t.due(now, v.zone()), t.Hours.At(now, v.zone())
 	switch {
 	case !allowed.Run && d.at.Before(allowed.Until):
 		return Step{Kind: Pause, Task: t.Name, Until: allowed.Until, Reason: allowed.Reason}, true
@@ -100,6 +102,14 @@ func (t Task) overdue(now time.Time) float64 {
 		since = t.Created
 	}
 	return float64(max(0, now.Sub(since))) / float64(t.every())
+}
+
+// After returns the first scheduled time after last. A Calendar uses the time zone of last.
+func (t Task) After(last time.Time) time.Time {
+	if t.Calendar.IsZero() {
+		return last.Add(t.every())
+	}
+	return t.Calendar.Next(last)
 }
 
 func (t Task) every() time.Duration { return max(t.Every, LeastEvery) }

@@ -3,8 +3,10 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
+	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 )
 
@@ -16,28 +18,25 @@ const minutesPerDay = 24 * 60
 // skip or repeat a window.
 type Window struct{ Begin, End int }
 
-// ParseWindow reads "22:00-06:00". Begin and end must differ: a window from an
+// ParseWindow reads "22:00-06:00" or "10pm-6am". Begin and end must differ: a window from an
 // hour to the same hour could be the whole day or nothing.
 func ParseWindow(text string) (Window, error) {
-	if len(text) != len("22:00-06:00") || text[5] != '-' {
+	from, to, found := strings.Cut(strings.Replace(parse.Normalize(text), " to ", "-", 1), "-")
+	// "10-6pm" could begin in the morning or the evening.
+	halfDayOmitted := parse.IsBare(from) != parse.IsBare(to)
+	if !found || halfDayOmitted {
 		return Window{}, fmt.Errorf("parse window %q: use a time range such as 22:00-06:00", text)
 	}
-	begin, okBegin := parseMinute(text[:5])
-	end, okEnd := parseMinute(text[6:])
+	begin, beginErr := parse.Clock(from)
+	end, endErr := parse.Clock(to)
 	switch {
-	case !okBegin || !okEnd:
+	case beginErr != nil || endErr != nil:
 		return Window{}, fmt.Errorf("parse window %q: give hours from 00 to 23 and minutes from 00 to 59, as in 22:00-06:00",
 			text)
 	case begin == end:
 		return Window{}, fmt.Errorf("parse window %q: begin and end are the same; use off to allow any time", text)
 	}
 	return Window{Begin: begin, End: end}, nil
-}
-
-// parseMinute reads "22:00" as minutes since midnight.
-func parseMinute(text string) (int, bool) {
-	t, err := time.Parse("15:04", text)
-	return minuteOf(t), err == nil
 }
 
 // Always reports whether w is always open.

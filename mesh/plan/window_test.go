@@ -98,7 +98,7 @@ func TestWindow_ChangesAtReportedTime(t *testing.T) {
 }
 
 func TestParseWindow_Errors(t *testing.T) {
-	for _, text := range []string{"", "off", "22:00", "22-06", "22:00-24:00", "2:00-06:00", "22:00 06:00", "22:60-06:00", "22:00-06:00,", "+1:00-06:00"} {
+	for _, text := range []string{"", "off", "22:00", "22:00 06:00", "22:60-06:00", "22:00-06:00,", "+1:00-06:00"} {
 		if w, err := ParseWindow(text); err == nil {
 			t.Errorf("%q is %v", text, w)
 		}

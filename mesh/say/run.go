@@ -110,6 +110,9 @@ func (s Style) Done(r control.Run) string {
 	if r.Result == control.ResultUnchanged {
 		return fmt.Sprintf("nothing had changed, %s (%s)", took, meta)
 	}
+	if r.Kind == control.RunLocal {
+		return "took snapshot " + r.Snapshot
+	}
 	text := fmt.Sprintf("%s, %s in %s", r.Kind, s.Units.Size(r.StreamBytes), took)
 	if r.BytesPerSecond != nil {
 		text += ", mean " + s.Units.Rate(*r.BytesPerSecond)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/state/task"
 )
 
 // Task describes the state of a task: "sending 61%", "late: nas-c is offline".
@@ -14,6 +15,8 @@ func (s Style) Task(t control.Task) string {
 	switch {
 	case t.State == control.StateSending:
 		return string(t.State) + percent(t.Progress)
+	case t.Phase == task.Archived:
+		return string(t.Phase)
 	case t.State == control.StateDisabled && !t.ChangedAt.IsZero():
 		return string(t.State) + " " + s.Day(t.ChangedAt)
 	}
@@ -67,8 +70,8 @@ func (s Style) Settings(t control.TaskSettings) []control.Fact {
 		verify = "every " + control.Duration(time.Duration(t.VerifyEverySeconds)*time.Second)
 	}
 	return []control.Fact{
-		{Name: "frequency", Text: fmt.Sprintf("%d s", t.EverySeconds)},
-		{Name: "keep here", Text: fmt.Sprint(t.KeepSource)},
+		{Name: "frequency", Text: strings.TrimPrefix(Schedule(t), "every ")},
+		{Name: "keep here", Text: t.SourceRetention()},
 		{Name: "keep there", Text: t.KeepTarget},
 		{Name: "limit", Text: s.Units.Limit(t.LimitBytesPerSecond)},
 		{Name: "window", Text: window},
@@ -109,8 +112,7 @@ func (s Style) Preview(t control.TaskPreview) []control.Fact {
 	facts := []control.Fact{
 		{Name: "share", Text: t.Share + ", pool " + t.Pool + s.Size(", %s referenced", t.ReferencedBytes)},
 		{Name: "target", Text: t.Target + ", pool " + t.TargetPool + s.Size(", %s free", t.FreeBytes) + may},
-		{Name: "frequency", Text: fmt.Sprintf("%d s; keep %d on the source, %s on the target", t.EverySeconds,
-			t.KeepSource, t.KeepTarget)},
+		{Name: "frequency", Text: s.Settings(t.TaskSettings)[0].Text + "; keep " + Retention(t.TaskSettings, false)},
 	}
 	if pace := strings.Join(s.Pace(t.TaskSettings), ", "); pace != strings.Join(s.Pace(control.TaskSettings{}), ", ") {
 		facts = append(facts, control.Fact{Name: "pace", Text: pace})

@@ -19,6 +19,8 @@ const (
 	// Retired tasks have no more work: the share moved to the target, or the
 	// snapshot that they were to restore was delivered.
 	Retired Phase = "retired"
+	// Archived tasks are stopped and hidden. They do not keep another task from taking their place.
+	Archived Phase = "archived"
 )
 
 // Runs reports whether the scheduler starts runs in this phase.

@@ -1,6 +1,11 @@
 // Package task defines the settings, phases and run records of replication tasks.
 package task
 
+import (
+	"cmp"
+	"strconv"
+)
+
 // Settings are the options that the operator sets when adding or editing a task. The same type is
 // used for storage and in the API, where an edit is a JSON merge patch. The daemon validates
 // settings before storing them.
@@ -14,4 +19,15 @@ type Settings struct {
 	OutsideBytesPerSecond int64  `cbor:"26,keyasint,omitzero" json:"outside_bytes_per_second,omitempty"` // limit outside Window; 0 pauses the task
 
 	VerifyEverySeconds int64 `cbor:"41,keyasint,omitzero" json:"verify_every_seconds,omitempty"` // how often the target compares the replica; 0: never
+
+	// Schedule is a cron expression in the source's time zone. If it is set, the daemon sets
+	// EverySeconds to the longest time between two runs.
+	Schedule string `cbor:"47,keyasint,omitzero" json:"schedule,omitempty"`
+	// KeepSourcePolicy is the source's retention if that has more than a count, such as last=2,daily=7.
+	KeepSourcePolicy string `cbor:"48,keyasint,omitzero" json:"keep_source_policy,omitempty"`
+}
+
+// SourceRetention returns the retention policy of the source in the syntax of KeepTarget.
+func (s Settings) SourceRetention() string {
+	return cmp.Or(s.KeepSourcePolicy, strconv.FormatInt(max(s.KeepSource, 1), 10))
 }

@@ -47,6 +47,9 @@ type Offer struct {
 	// Lineage is the subvolume that the share descends from; zero: ShareUUID.
 	Lineage btrfs.UUID `cbor:"18,keyasint,omitzero"`
 
+	// FullKeep replaces Keep if the policy has rules that older targets cannot read.
+	FullKeep string `cbor:"19,keyasint,omitempty"`
+
 	Token Bytes16 `cbor:"16,keyasint"` // random session ID for data connections, set by Endpoint.Offer
 }
 
@@ -116,7 +119,7 @@ type Begin struct {
 	CTransID      uint64     `cbor:"7,keyasint"` // of Snapshot
 	Taken         time.Time  `cbor:"8,keyasint"`
 	Unchanged     bool       `cbor:"9,keyasint"`           // there is nothing to send
-	AsOf          time.Time  `cbor:"10,keyasint,omitzero"` // for a relay, when Snapshot was last current; zero means Taken
+	AsOf          time.Time  `cbor:"10,keyasint,omitzero"` // when Snapshot was last current; zero means Taken
 }
 
 // Progress reports how much the target has applied (target → source, <= 64 B). The first one tells
@@ -161,7 +164,7 @@ func (Abort) frameType() frameType     { return TypeAbort }
 
 // Check validates the decoded fields.
 func (o Offer) Check() error {
-	return errors.Join(checkNames(o.Task, o.Keep, o.Share, o.Called, o.Pool),
+	return errors.Join(checkNames(o.Task, o.Keep, o.FullKeep, o.Share, o.Called, o.Pool),
 		named("task", o.Task), named("share", o.Share),
 		Within("open runs", len(o.Open), MaxOpen), Within("known snapshots", len(o.Known), MaxKnown))
 }

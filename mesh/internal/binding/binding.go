@@ -18,6 +18,7 @@ import (
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Relation says how a subvolume relates to the one that a task is bound to.
@@ -102,7 +103,7 @@ func relate(ctx context.Context, pool *pools.Pool, store *state.Store, t state.T
 		return 0, err
 	}
 	for _, other := range tasks {
-		if other.ShareUUID == share.UUID && other.Target == t.Target && other.TargetPool == t.TargetPool {
+		if other.Phase != task.Archived && other.ShareUUID == share.UUID && other.Target == t.Target && other.TargetPool == t.TargetPool {
 			return Unrelated, nil // it has its own replica there
 		}
 	}

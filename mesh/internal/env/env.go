@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/state/task"
 	"btrmesh/stream"
 )
 
@@ -60,6 +61,7 @@ func ReadUsage(tx *state.Tx) (u Usage, err error) {
 	var errs [4]error
 	u.Peers, errs[0] = tx.Peers()
 	u.Tasks, errs[1] = tx.Tasks()
+	u.Tasks = slices.DeleteFunc(u.Tasks, func(t state.Task) bool { return t.Phase == task.Archived })
 	u.Replicas, errs[2] = tx.Replicas()
 	u.Grants, errs[3] = tx.Grants()
 	return u, errors.Join(errs[:]...)

@@ -44,9 +44,9 @@ func (u *InUse) Has(snapshot btrfs.UUID) bool {
 	return u.readers[snapshot] > 0
 }
 
-// BeginDelete reserves a snapshot for deletion until done is called, after waiting for any other
+// Reserve gives exclusive use of a UUID, as for a deletion, until done is called, after waiting for any other
 // reservation. It returns false if the snapshot is acquired.
-func (u *InUse) BeginDelete(snapshot btrfs.UUID) (done func(), ok bool) {
+func (u *InUse) Reserve(snapshot btrfs.UUID) (done func(), ok bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for other := u.deleting[snapshot]; other != nil; other = u.deleting[snapshot] {

@@ -38,6 +38,9 @@ func (e *Env) AskPeer(ctx context.Context, p state.Peer, do func(context.Context
 // Explainer returns the converter from internal errors to user errors for requests to other. t
 // may be zero.
 func (e *Env) Explainer(other certs.ID, t state.Task) runs.Explainer {
+	if t.LocalOnly {
+		other = e.Me
+	}
 	return runs.Explainer{Here: e.Name(), There: e.Peers.NameOf(other), Task: t}
 }
 

@@ -107,3 +107,8 @@ func ConditionBegan(code, subject, text string) Event {
 func ConditionEnded(eventType, subject string) Event {
 	return newEvent(slog.LevelInfo, eventType, "warning cleared", "subject", subject)
 }
+
+// TaskRenamed returns a task.renamed event.
+func TaskRenamed(from, to string) Event {
+	return newEvent(slog.LevelInfo, "task.renamed", "task renamed", "task", to, "was", from)
+}

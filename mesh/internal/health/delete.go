@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/state/task"
 )
 
 // Cause is the reason for a deletion.
@@ -18,7 +19,7 @@ const (
 	Retention Cause = iota
 	// Release deletes the local snapshots of a disabled task.
 	Release
-	// Removal deletes a replica that the operator named.
+	// Removal deletes a replica or snapshot that the operator named.
 	Removal
 )
 
@@ -31,6 +32,7 @@ type Snapshot struct {
 	InUse     bool       // a run or an enabled task needs it as a parent or is sending it
 	Archived  bool       // it is the history of an earlier, unrelated share of the same name
 	Redundant bool       // its share, or an intact copy elsewhere, is confirmed to exist
+	Protected Objection  // Pinned, Mounted, BeingRead or Leased, if any applies
 }
 
 // Objection is a reason against deleting a snapshot.
@@ -38,10 +40,17 @@ type Objection string
 
 // The objections.
 const (
-	InUse    Objection = "base"
-	Archived Objection = "earlier share"
-	LastCopy Objection = "last copy"
+	InUse     Objection = "base"
+	Archived  Objection = "earlier share"
+	LastCopy  Objection = "last copy"
+	Pinned    Objection = "pinned"
+	Mounted   Objection = "mounted"
+	BeingRead Objection = "being read"
+	Leased    Objection = "path in use" // its path was given out recently
 )
+
+// Prevents reports whether the protection o prevents a deletion. A lease stops only retention.
+func (o Objection) Prevents(cause Cause) bool { return o != "" && (o != Leased || cause == Retention) }
 
 // Ruling is the decision about one snapshot. A deletion despite an objection
 // must be announced to the operator first.
@@ -59,6 +68,8 @@ func CheckDelete(cause Cause, snapshots []Snapshot) []Ruling {
 	for i, s := range slices.Backward(snapshots) {
 		switch {
 		case !s.Selected:
+		case s.Protected.Prevents(cause):
+			rulings[i].Objection = s.Protected
 		case s.InUse:
 			rulings[i].Objection = InUse
 		case s.Archived && cause == Retention:
@@ -85,7 +96,8 @@ func ConfirmedElsewhere(inv *inventory.Inventory, share btrfs.UUID, except inven
 	for _, t := range inv.Tasks() {
 		source, _ := inv.Member(t.Share.Appliance)
 		exists := t.Drift == "" || t.Drift == inventory.Displaced || t.Drift == inventory.Diverged
-		if t.Kind == lifecycle.Replicate && t.Share.Subvolume == share && exists && !source.At.Before(since) {
+		inspected := t.Kind == lifecycle.Replicate && t.Phase != task.Archived
+		if inspected && t.Share.Subvolume == share && exists && !source.At.Before(since) {
 			return true
 		}
 	}

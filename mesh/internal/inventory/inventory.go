@@ -5,6 +5,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/state/task"
 )
 
 // Member is a member of the mesh with its last report.
@@ -45,7 +46,9 @@ func Of(members ...Member) *Inventory {
 				t.Share.Subvolume = inv.routed[t.Route()].Share
 			}
 			inv.tasks = append(inv.tasks, t)
-			inv.writers[t.Route()] = t
+			if _, replaced := inv.writers[t.Route()]; !replaced || t.Phase != task.Archived {
+				inv.writers[t.Route()] = t
+			}
 		}
 	}
 	return inv

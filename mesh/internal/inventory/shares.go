@@ -40,7 +40,7 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 	hasTask := map[btrfs.UUID]bool{}
 	for i, t := range tasks {
 		entry := &report.Tasks[i]
-		if t.Pool != pool.UUID || entry.Kind != lifecycle.Replicate {
+		if t.Pool != pool.UUID || entry.Kind != lifecycle.Replicate || entry.Phase == task.Archived {
 			continue
 		}
 		share, ok := list()[t.Share]

@@ -17,7 +17,11 @@ const (
 	Replicate Kind = "replicate" // a share
 	Relay     Kind = "relay"     // a replica, to a further target
 	Restore   Kind = "restore"   // one snapshot of a replica, back to its source
+	Local     Kind = "local"     // nothing; it only takes snapshots of a share
 )
+
+// OfShare reports whether tasks of this kind take snapshots of a live share.
+func (k Kind) OfShare() bool { return k == Replicate || k == Local }
 
 // Event is something that may change the phase of a task.
 type Event uint8
@@ -28,6 +32,7 @@ const (
 	Disable
 	HandOver
 	TakeBack
+	Archive
 
 	Committed      // the target committed a snapshot
 	CommittedFinal // the target has everything in the read-only share
@@ -51,7 +56,7 @@ func Transition(kind Kind, from task.Phase, event Event) (task.Phase, error) {
 		switch from {
 		case task.HandedOver:
 			return from, ErrHandedOver
-		case task.Disabled, task.Retired:
+		case task.Disabled, task.Retired, task.Archived:
 			return task.Active, nil
 		default:
 		}
@@ -80,6 +85,11 @@ func Transition(kind Kind, from task.Phase, event Event) (task.Phase, error) {
 			return from, ErrNotHandedOver
 		}
 		return task.Active, nil
+	case Archive:
+		if from == task.HandingOver {
+			return from, ErrHandedOver
+		}
+		return task.Archived, nil
 	case Committed:
 		if kind == Restore {
 			return task.Retired, nil
@@ -96,6 +106,9 @@ func Transition(kind Kind, from task.Phase, event Event) (task.Phase, error) {
 			return task.TargetPromoted, nil
 		}
 	case Superseded:
+		if from == task.Archived {
+			return from, nil
+		}
 		if from.InHandover() {
 			return task.HandedOver, nil
 		}
@@ -111,6 +124,8 @@ func KindOf(t state.Task) Kind {
 		return Restore
 	case !t.ReceivedFrom.IsZero():
 		return Relay
+	case t.LocalOnly:
+		return Local
 	default:
 		return Replicate
 	}

@@ -22,6 +22,10 @@ func withTasks(list []control.Condition, tasks []control.Task, safe map[btrfs.UU
 	}
 	effects := map[int][]control.Condition{}
 	for _, t := range tasks {
+		if t.Enabled && t.BacklogProblem != "" && !strings.HasSuffix(t.BacklogProblem, ": "+t.Reason) {
+			list = append(list, view.Condition("backlog.incomplete", t.Name, control.Degraded,
+				[]string{shell.Command("btrmesh snapshot list %s", t.Name)}, "%s cannot send, and %s.", t.Name, t.BacklogProblem))
+		}
 		own, ok := taskCondition(t)
 		if !ok {
 			continue

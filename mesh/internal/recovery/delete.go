@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -30,6 +31,15 @@ func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry control
 		return done, err
 	}
 	needed := svc.neededBy(r, inv, asked)
+	pool, leave, err := svc.UsePool(ctx, r.ID.Pool, r.Pool.Name)
+	if err != nil {
+		return done, err
+	}
+	defer leave()
+	protections, err := retention.ReadProtections(svc.Env, pool)
+	if err != nil {
+		return done, err
+	}
 
 	// A lineage lives on in the subvolume of its newest snapshot.
 	latest := map[btrfs.UUID]btrfs.UUID{}
@@ -40,13 +50,13 @@ func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry control
 	for i, s := range r.Snapshots {
 		share := latest[cmp.Or(s.Lineage, s.ShareUUID)]
 		facts[i] = health.Snapshot{
-			Share: share, Selected: true, Unusable: s.Problem != "", InUse: needed != nil,
+			Share: share, Selected: true, Unusable: s.Problem != "", InUse: needed != nil, Protected: protections.Of(s.UUID, s.ID),
 			Redundant: health.ConfirmedElsewhere(inv, share, r.ID, asked),
 		}
 	}
-	for _, ruling := range health.CheckDelete(health.Removal, facts) {
+	for i, ruling := range health.CheckDelete(health.Removal, facts) {
 		if !ruling.Delete {
-			return done, needed
+			return done, cmp.Or[error](needed, retention.Refusal(r.Address, r.Snapshots[i].Dir, ruling.Objection))
 		}
 		done.LastCopy = done.LastCopy || ruling.Objection == health.LastCopy
 	}
@@ -58,11 +68,6 @@ func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry control
 		}
 		return done, nil
 	}
-	pool, leave, err := svc.UsePool(ctx, r.ID.Pool, r.Pool.Name)
-	if err != nil {
-		return done, err
-	}
-	defer leave()
 	if err := pool.DeleteAll(ctx, r.Replica); err != nil {
 		return done, err
 	}

@@ -27,6 +27,7 @@ import (
 func (svc *Service) Restore(ctx context.Context, r inventory.Replica, snap receive.Received,
 	req control.RestoreReplica,
 ) (control.RestoredShare, error) {
+	defer svc.InUse.Acquire(snap.UUID)()
 	done := svc.restored(r, snap, req.As)
 	if done.Plan = req.Would("restore %s of %s", snap.Dir, r.Address); req.DryRun {
 		done.Plan.Facts = warningFacts(done.Warning)

@@ -89,6 +89,10 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req control.R
 		event.SnapshotDamaged(t.Name, snap.Name).Publish(svc.Log)
 		needsBase = true
 	}
+	if t.LocalOnly {
+		return control.Errorf(control.CodeRunFailed, "%s has no intact snapshot %s, and no target to fetch it from.", t.Name, wanted).
+			Hint(shell.Command("btrmesh snapshot list %s", t.Name))
+	}
 	return svc.fetchBack(ctx, pool, t, req, needsBase, o)
 }
 

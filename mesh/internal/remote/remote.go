@@ -17,12 +17,13 @@ type Section string
 
 // The sections, with the type of their items.
 const (
-	Pools    Section = "pools"    // control.Pool
-	Shares   Section = "shares"   // control.Share
-	Tasks    Section = "tasks"    // control.Task
-	History  Section = "history"  // control.Run
-	Replicas Section = "replicas" // control.Replica
-	Checks   Section = "checks"   // control.Check, those that concern the caller
+	Pools     Section = "pools"     // control.Pool
+	Shares    Section = "shares"    // control.Share
+	Tasks     Section = "tasks"     // control.Task
+	History   Section = "history"   // control.Run
+	Replicas  Section = "replicas"  // control.Replica
+	Checks    Section = "checks"    // control.Check, those that concern the caller
+	Snapshots Section = "snapshots" // control.Snapshot, of one of the caller's replicas
 )
 
 // Request is the JSON body of a wire.QueryStatus.
@@ -30,6 +31,14 @@ type Request struct {
 	Section Section                `json:"section"`
 	From    int                    `json:"from"` // the number of items already received
 	History control.HistoryRequest `json:"history,omitzero"`
+	Replica Replica                `json:"replica,omitzero"`
+}
+
+// Replica selects the replica for the section Snapshots.
+type Replica struct {
+	Pool string `json:"pool"`
+	Key  string `json:"key"`
+	Keep string `json:"keep,omitempty"` // the policy to evaluate instead of the current one
 }
 
 // Page is the JSON body of the answer.

@@ -4,6 +4,7 @@ package services
 import (
 	"context"
 
+	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/doctor"
 	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/files"
@@ -12,11 +13,13 @@ import (
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/recovery"
 	"btrmesh/mesh/internal/roster"
+	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/storage"
 	"btrmesh/mesh/internal/target"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/verify"
 	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
@@ -28,6 +31,7 @@ type Set struct {
 	Operations *operation.Set
 	View       *view.Service
 	Monitor    *monitor.Service
+	Snapshots  *snapshots.Service
 	Tasks      *tasks.Service
 	Verify     *verify.Service
 	Recovery   *recovery.Service
@@ -41,6 +45,7 @@ type Set struct {
 type Sender struct {
 	Preview     func(context.Context, state.Task) (runs.Preview, error)
 	MayTakeBack func(context.Context, state.Task) error
+	Capture     func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)
 }
 
 // New connects the services. It does no I/O.
@@ -48,7 +53,10 @@ func New(e *env.Env, sender Sender, c monitor.Config) *Set {
 	s := &Set{Env: e, Inventory: inventory.New(e), Operations: operation.NewSet(e.Now)}
 	s.View = &view.Service{Env: e, Inventory: s.Inventory}
 	s.Monitor = monitor.New(s.View, c)
-	s.Tasks = &tasks.Service{Env: e, Inventory: s.Inventory, View: s.View, Preview: sender.Preview, MayTakeBack: sender.MayTakeBack}
+	s.Snapshots = &snapshots.Service{Env: e, Inventory: s.Inventory, Capture: sender.Capture}
+	s.Tasks = &tasks.Service{
+		Env: e, Inventory: s.Inventory, View: s.View, Snapshots: s.Snapshots, Preview: sender.Preview, MayTakeBack: sender.MayTakeBack,
+	}
 	s.Verify = &verify.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations}
 	s.Recovery = &recovery.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations, Tasks: s.Tasks, Expected: new(target.Expected)}
 	s.Files = &files.Service{Env: e, Inventory: s.Inventory}

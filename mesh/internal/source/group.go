@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/hook"
-	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/pools"
 	"btrmesh/stream/transfer"
 )
@@ -74,22 +72,6 @@ func (g *group) snapshot(ctx context.Context, s *sending) (btrfs.Snapshot, error
 		g.taken[s.share.UUID] = groupSnapshot{snap, s.asOf}
 	}
 	return snap, err
-}
-
-// take takes a snapshot between the operator's hooks. The after-snapshot hooks run even on
-// failure, to undo the work of the earlier ones.
-func (s *sending) take(ctx context.Context) (btrfs.Snapshot, error) {
-	hooks, facts := s.svc.Hooks, map[string]string{"share": s.task.Share, "pool": s.task.PoolName, "path": s.share.Path, "task": s.task.Name}
-	defer func() {
-		if err := hooks.Run(context.WithoutCancel(ctx), hook.AfterSnapshot, facts); err != nil {
-			event.HookFailed(s.task.Name, err).Publish(s.svc.Log)
-		}
-	}()
-	if err := hooks.Run(ctx, hook.BeforeSnapshot, facts); err != nil {
-		return btrfs.Snapshot{}, err
-	}
-	s.asOf = time.Now().UTC()
-	return s.pool.Snapshot(ctx, s.share, s.task.Name, s.takenAt())
 }
 
 // ready stops the group from waiting for s, which has subscribed to a stream or never will. It

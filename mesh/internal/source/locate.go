@@ -21,7 +21,7 @@ import (
 // the same name would become the newest snapshot of the replica, so the operator
 // has to confirm it by requesting a full run.
 func (s *sending) locate(ctx context.Context) error {
-	if lifecycle.KindOf(s.task) != lifecycle.Replicate {
+	if !lifecycle.KindOf(s.task).OfShare() {
 		return s.locateReplica(ctx)
 	}
 	found, err := binding.Resolve(ctx, s.pool, s.svc.Store, s.task)
@@ -29,18 +29,31 @@ func (s *sending) locate(ctx context.Context) error {
 		return err
 	}
 	s.share = found.Share
-	hasHistory := s.task.LastCommitted != ""
-	switch {
-	case found.Relation == binding.Unrelated && hasHistory && !s.task.FullRequested:
+	hasHistory := s.task.LastCommitted != "" && !s.task.LocalOnly
+	if found.Relation == binding.Unrelated && hasHistory && !s.task.FullRequested {
 		return fail.ShareReplaced(s.task.Share, s.task.Name, s.share.Path)
-	case s.share.UUID != s.task.ShareUUID:
-		event.TaskRebound(s.task.Name, s.task.ShareUUID, s.share.UUID).Publish(s.svc.Log)
-	case s.share.Name != s.task.Share:
-		event.ShareRenamed(s.task.Name, s.task.Share, s.share.Name).Publish(s.svc.Log)
-	default:
-		return nil
 	}
-	return s.svc.Store.Update(func(tx *state.Tx) error { return s.change(tx, found.Apply) })
+	s.task, err = s.svc.bind(s.task, found)
+	return err
+}
+
+// bind stores that t refers to the share that was found, and returns the updated task.
+func (svc *Service) bind(t state.Task, found binding.Result) (state.Task, error) {
+	switch {
+	case found.Share.UUID != t.ShareUUID:
+		event.TaskRebound(t.Name, t.ShareUUID, found.Share.UUID).Publish(svc.Log)
+	case found.Share.Name != t.Share:
+		event.ShareRenamed(t.Name, t.Share, found.Share.Name).Publish(svc.Log)
+	default:
+		return t, nil
+	}
+	err := svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(t.Name, func(stored *state.Task) {
+			found.Apply(stored)
+			t = *stored
+		})
+	})
+	return t, err
 }
 
 // A task can send a received snapshot: a relay sends it to a third appliance, and a failback
@@ -115,6 +128,10 @@ func (s *sending) failbackParent(ctx context.Context) ([]btrfs.UUID, error) {
 // holdReceived makes the task hold a snapshot of got, unless it already has one.
 func (s *sending) holdReceived(ctx context.Context, got receive.Received) error {
 	if slices.ContainsFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.ShareUUID == got.UUID && snap.HeldBy(s.task.Name) }) {
+		return nil
+	}
+	if s.dry { // got stands in for the snapshot
+		s.here = append(s.here, btrfs.Snapshot{Name: got.Dir, ID: got.ID, UUID: got.UUID, Origin: got.Snapshot, ShareUUID: got.UUID, ReadOnly: true})
 		return nil
 	}
 	snap, err := s.pool.Snapshot(ctx, btrfs.Share{Name: got.Share, ID: got.ID, UUID: got.UUID, Received: true}, s.task.Name, got.Taken)

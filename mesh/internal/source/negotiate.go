@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/plan"
 	"btrmesh/stream/wire"
 )
@@ -78,7 +79,7 @@ func (s *sending) useForeign(now *plan.Situation, inReplica map[btrfs.UUID]bool)
 		if !inReplica[snap.Origin] && !slices.Contains(s.have.Own, snap.Origin) {
 			continue
 		}
-		parent := planned(snap)
+		parent := retention.Planned(snap)
 		// The task cannot hold this snapshot, so it needs a new one even if the share is unchanged.
 		parent.Former = inReplica[snap.Origin]
 		now.Here, s.unmodified = append(now.Here, parent), append(s.unmodified, snap)

@@ -7,10 +7,12 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // roster is the scheduler's copy of the stored tasks. It belongs to one goroutine.
@@ -23,8 +25,10 @@ type roster struct {
 }
 
 type rosterEntry struct {
-	task  plan.Task // only the fields that come from the store
-	route route
+	task       plan.Task // only the fields that come from the store
+	route      route
+	hasBacklog bool // it takes snapshots while it cannot send
+	clock      *backlogClock
 }
 
 // route is the path of a task's data. Many tasks usually share one.
@@ -57,11 +61,15 @@ func (r *roster) refresh(store *state.Store) error {
 	})
 }
 
+func (r *roster) find(name string) (index int, listed bool) {
+	return slices.BinarySearchFunc(r.entries, name, func(e *rosterEntry, name string) int { return cmp.Compare(e.task.Name, name) })
+}
+
 func (r *roster) reload(tx *state.Tx, name string) error {
-	i, listed := slices.BinarySearchFunc(r.entries, name, func(e *rosterEntry, name string) int {
-		return cmp.Compare(e.task.Name, name)
-	})
+	i, listed := r.find(name)
+	clock := new(backlogClock)
 	if listed {
+		clock = r.entries[i].clock
 		r.entries = slices.Delete(r.entries, i, i+1)
 	}
 	t, exists, err := tx.Task(name)
@@ -73,19 +81,22 @@ func (r *roster) reload(tx *state.Tx, name string) error {
 		return err
 	}
 	r.entries = slices.Insert(r.entries, i, newRosterEntry(t, last))
+	r.entries[i].clock = clock
 	return nil
 }
 
 func newRosterEntry(t state.Task, last state.Run) *rosterEntry {
+	calendar, _ := plan.ParseCalendar(t.Schedule) // zero without a schedule; see invalidSetting
 	return &rosterEntry{
-		route: route{target: t.Target, pool: t.Pool, poolName: t.PoolName, targetDisk: t.TargetDisk, targetPool: t.TargetPool},
+		hasBacklog: lifecycle.KindOf(t) == lifecycle.Replicate && lifecycle.PhaseOf(t) == task.Active,
+		route:      route{target: t.Target, pool: t.Pool, poolName: t.PoolName, targetDisk: t.TargetDisk, targetPool: t.TargetPool},
 		task: plan.Task{
 			Name: t.Name, Share: t.Share, ShareUUID: t.ShareUUID, PoolName: t.PoolName, Peer: t.Target,
 			Every: time.Duration(t.EverySeconds) * time.Second, Hours: plan.HoursOf(t.Settings), Fault: invalidSetting(t),
 			Enabled: t.Enabled, Requested: !t.RunRequested.IsZero(), Created: t.Created, FreshAt: t.FreshAt,
 			Failures: int(t.Failures), NextTry: t.NextTry, Busy: t.Busy, Replicated: !t.Base.IsZero(), Took: t.Took,
 			LastStart: last.Started, LastEnd: cmp.Or(last.Ended, last.Started), LastError: runs.ToldOf(last).Msg,
-			Lost: protocol.Lost(last), Paused: last.State == state.Paused,
+			Lost: protocol.Lost(last), Paused: last.State == state.Paused, Calendar: calendar,
 		},
 	}
 }

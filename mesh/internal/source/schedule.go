@@ -32,10 +32,12 @@ func (svc *Service) Schedule(ctx context.Context) error {
 	defer g.Wait()
 	var tasks roster
 	for ctx.Err() == nil {
-		steps, err := svc.plan(&tasks, time.Now().UTC())
+		view, err := svc.view(&tasks)
 		if err != nil {
 			svc.Log.Error("schedule not planned", "err", err)
 		}
+		now := time.Now().UTC()
+		steps := plan.Plan(view, now)
 		svc.Steps.Set(steps)
 		for _, step := range steps {
 			if step.Kind == plan.Pause {
@@ -47,8 +49,12 @@ func (svc *Service) Schedule(ctx context.Context) error {
 		for _, starts := range plan.Groups(steps) {
 			g.Go(svc.prepare(ctx, starts))
 		}
+		jobs, nextSnapshot := tasks.dueBacklogs(view, steps, now)
+		for _, ofShare := range jobs {
+			g.Go(func() { svc.maintainBacklogs(ctx, ofShare) })
+		}
 		svc.Planned()
-		svc.sleep(ctx, steps)
+		svc.sleep(ctx, min(untilNext(steps, time.Now()), until(nextSnapshot, time.Now())))
 	}
 	return nil
 }
@@ -96,9 +102,9 @@ func (svc *Service) prepare(ctx context.Context, starts []plan.Step) func() {
 	}
 }
 
-// sleep sleeps until the next step is due, or something changes.
-func (svc *Service) sleep(ctx context.Context, steps []plan.Step) {
-	timer := time.NewTimer(untilNext(steps, time.Now()))
+// sleep sleeps for d, or until something changes.
+func (svc *Service) sleep(ctx context.Context, d time.Duration) {
+	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():
@@ -110,26 +116,31 @@ func (svc *Service) sleep(ctx context.Context, steps []plan.Step) {
 func untilNext(steps []plan.Step, now time.Time) time.Duration {
 	sleep := maxSleep
 	for _, s := range steps {
-		if !s.Until.IsZero() {
-			sleep = min(sleep, max(s.Until.Sub(now), 10*time.Millisecond))
-		}
+		sleep = min(sleep, until(s.Until, now))
 	}
 	return sleep
 }
 
-// plan combines the stored tasks with the current state of runs, pools and peers,
-// and lets the planner decide.
-func (svc *Service) plan(tasks *roster, now time.Time) ([]plan.Step, error) {
+// until returns how long to sleep for a time, which is zero if there is none.
+func until(t, now time.Time) time.Duration {
+	if t.IsZero() {
+		return maxSleep
+	}
+	return max(t.Sub(now), 10*time.Millisecond)
+}
+
+// view combines the stored tasks with the current state of runs, pools and peers.
+func (svc *Service) view(tasks *roster) (plan.View, error) {
 	// Read the runs first: one that has ended by now has also stored its result.
-	running := map[string]bool{}
+	running := map[string]state.RunState{}
 	for _, run := range svc.Runs.All() {
 		if rec := run.Stored(); rec.Side == state.Send {
-			running[rec.Task] = true
+			running[rec.Task] = rec.State
 		}
 	}
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
 	if err := errors.Join(err, tasks.refresh(svc.Store)); err != nil {
-		return nil, fmt.Errorf("plan: %w", err)
+		return plan.View{}, fmt.Errorf("plan: %w", err)
 	}
 	full := svc.Store.Writable()
 	routes := map[route]routeState{}
@@ -142,7 +153,8 @@ func (svc *Service) plan(tasks *roster, now time.Time) ([]plan.Step, error) {
 		}
 		t := entry.task
 		t.PeerName, t.PeerRemoved, t.PeerBack, t.PoolProblem = r.peerName, r.peerRemoved, r.peerBack, r.obstacle
-		t.Running = running[t.Name]
+		runState, isRunning := running[t.Name]
+		t.Running, t.Sending = isRunning, isRunning && runState != state.Planned
 		key := runs.FreshKey{Task: t.Name}
 		t.LastStart, t.FreshAt = svc.Fresh.Latest(key, t.LastStart), svc.Fresh.Latest(key, t.FreshAt)
 		if full != nil { // no run could be recorded
@@ -150,10 +162,10 @@ func (svc *Service) plan(tasks *roster, now time.Time) ([]plan.Step, error) {
 		}
 		tasks.planned = append(tasks.planned, t)
 	}
-	return plan.Plan(plan.View{
+	return plan.View{
 		ServiceOn: !me.ServiceOff, Tasks: tasks.planned, Zone: svc.Zone(),
 		MaxRunning: maxRunning, MaxPerPeer: MaxPerPeer, MaxPerPool: MaxPerPool,
-	}, now), nil
+	}, nil
 }
 
 // routeState is the current state of the pools and the peer of a route.
@@ -170,6 +182,7 @@ func (svc *Service) inspectRoute(r route) routeState {
 		obstacle: svc.Pools.Of(r.pool, r.poolName).Obstacle(),
 	}
 	switch {
+	case r.target.IsZero(): // a local-only task
 	case r.target == svc.Me:
 		s.obstacle = cmp.Or(s.obstacle, svc.Pools.Of(r.targetDisk, r.targetPool).Obstacle())
 	case !svc.Members.Has(svc.Me) && !svc.Peers.Connected(r.target): // a peer that keeps this appliance stays connected
@@ -185,6 +198,9 @@ func (svc *Service) inspectRoute(r route) routeState {
 func invalidSetting(t state.Task) string {
 	if _, err := plan.ParseWindow(t.Window); t.Window != "" && err != nil {
 		return fmt.Sprintf("its window %q cannot be read; set it with sudo btrmesh task edit %s --window", t.Window, t.Name)
+	}
+	if _, err := plan.ParseCalendar(t.Schedule); t.Schedule != "" && err != nil {
+		return fmt.Sprintf("its schedule %q cannot be read; set it with sudo btrmesh task edit %s --schedule", t.Schedule, t.Name)
 	}
 	return ""
 }

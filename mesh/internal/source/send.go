@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs/sendstream"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -50,6 +51,7 @@ type sending struct {
 	asOf       time.Time      // the run includes every write before this time; zero until the share is read
 	snap       btrfs.Snapshot // the snapshot being sent; zero until it is chosen
 
+	dry               bool // a preview, which writes nothing
 	ignoreCheckpoints bool // the target's checkpoint did not match the send stream
 }
 
@@ -127,6 +129,9 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	if err := s.locate(ctx); err != nil {
 		return err
 	}
+	if s.task.LocalOnly {
+		return s.snapshotOnly(ctx)
+	}
 	if err := s.freeze(ctx); err != nil {
 		return err
 	}
@@ -136,6 +141,9 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	}
 	defer func() { s.hangUp(ctx, err) }()
 	s.svc.Log.Debug("run decided", "task", s.task.Name, "action", string(d.Action), "reason", d.Reason)
+	if err := s.clearSentBacklog(ctx); err != nil {
+		return err
+	}
 	switch d.Action {
 	case plan.Nothing:
 		return s.confirm(ctx, d)
@@ -161,6 +169,9 @@ func (s *sending) ask(ctx context.Context) error {
 		Task: s.task.Name, Run: s.run.Stored().Number, Every: uint32(s.task.EverySeconds), Keep: s.task.KeepTarget,
 		Share: s.task.Replica(), ShareUUID: s.shareUUID(), Pool: s.task.TargetPool, Full: s.task.FullRequested,
 		VerifySeconds: uint32(s.task.VerifyEverySeconds), Lineage: cmp.Or(s.received.Lineage, s.task.Lineage),
+	}
+	if keep, err := plan.ParseKeep(offer.Keep); err == nil && keep.Yearly > 0 {
+		offer.Keep, offer.FullKeep = keep.WithoutYearly().String(), offer.Keep
 	}
 	if s.task.Share != offer.Share {
 		offer.Called = s.task.Share
@@ -220,12 +231,14 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 		}
 		onTarget := inReplica[snap.Origin] || slices.Contains(now.Own, snap.Origin)
 		begun := slices.ContainsFunc(s.have.Partial, func(p wire.Partial) bool { return p.Snapshot == snap.Origin })
-		if !onTarget && !begun {
+		waiting := retention.InBacklog(snap, s.task.Name) && !s.task.SkipBacklog
+		if !onTarget && !begun && !waiting {
 			continue
 		}
-		one := planned(snap)
+		one := retention.Planned(snap)
 		one.Former = snap.ShareUUID != s.share.UUID
-		if onTarget {
+		one.Waiting = waiting && !onTarget
+		if onTarget || waiting {
 			same, err := s.pool.IsAsTaken(ctx, snap)
 			if err != nil {
 				return plan.Decision{}, err
@@ -243,6 +256,9 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 			now.Partial = append(now.Partial, plan.Partial(p))
 		}
 	}
+	if s.task.SkipBacklog {
+		now.Partial = nil
+	}
 	s.hasParent = now.HasParent()
 	return plan.Next(now), nil
 }
@@ -253,12 +269,6 @@ func held(have wire.Have) []plan.Snapshot {
 		list = append(list, plan.Snapshot{UUID: h.UUID, CTransID: h.CTransID, Taken: h.Taken, Received: h.Received, ReadOnly: true})
 	}
 	return list
-}
-
-func planned(snap btrfs.Snapshot) plan.Snapshot {
-	return plan.Snapshot{
-		UUID: snap.Origin, CTransID: snap.CTransID, OTransID: snap.OTransID, Taken: snap.Time, Name: snap.Name, ReadOnly: snap.ReadOnly,
-	}
 }
 
 // confirm tells the target that its newest snapshot still equals the share.
@@ -284,22 +294,8 @@ func (s *sending) confirm(ctx context.Context, d plan.Decision) error {
 // refuse returns the error for a replica without a common snapshot, with the size of a full
 // run.
 func (s *sending) refuse(ctx context.Context, d plan.Decision) error {
-	if err := s.snapshot(ctx, plan.Decision{Action: plan.Full}); err != nil { // the estimate needs a snapshot
-		return err
-	}
-	defer s.drop(ctx, s.snap)
-	estimate, err := s.estimate(ctx, plan.Decision{})
+	estimate, err := s.pool.Estimate(ctx, s.share, btrfs.UUID{})
 	return errors.Join(&runs.NoCommonError{Reason: d.Reason, Estimate: estimate}, err)
-}
-
-// estimate returns the expected size of the stream in bytes.
-func (s *sending) estimate(ctx context.Context, d plan.Decision) (bytes int64, err error) {
-	p, err := s.pool.Plan(ctx, s.request(d, sendstream.Position{}))
-	if err != nil {
-		return 0, err
-	}
-	defer p.Close() //nolint:errcheck // opened for reading
-	return p.Bytes(ctx)
 }
 
 // snapshot finds or takes the snapshot to send, and makes the task hold it and its parent.
@@ -310,7 +306,7 @@ func (s *sending) snapshot(ctx context.Context, d plan.Decision) (err error) {
 		}
 		s.snap = snap
 	}
-	if s.snap.ID != 0 { // a resumed snapshot lacks later changes
+	if s.snap.ID != 0 && !s.sendsCurrentBacklog() { // an existing snapshot lacks later changes
 		s.asOf = s.snap.Time
 	}
 	if err == nil && d.Snapshot.IsZero() {

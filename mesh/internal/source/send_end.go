@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,7 +30,7 @@ func (s *sending) become(next state.RunState, change func(*state.Tx, *state.Run)
 	return s.run.Become(next, func(tx *state.Tx, rec *state.Run) error {
 		if first {
 			err := s.change(tx, func(t *state.Task) {
-				t.NextRun, t.Busy = rec.Number+1, ""
+				t.NextRun, t.Busy, t.Begun = rec.Number+1, "", cmp.Or(s.snap.Origin, t.Begun)
 				s.fulfil(t, rec)
 			})
 			if err != nil {
@@ -99,7 +100,8 @@ func (s *sending) committed(ctx context.Context) error {
 				t.Took = rec.Ended.Sub(rec.Started)
 			}
 			s.fulfil(t, rec)
-			if t.FullRequested { // during this run
+			t.SkipBacklog = false
+			if t.FullRequested || (s.sendsBacklog() && !s.sendsCurrentBacklog()) { // there is more to send
 				t.RunRequested = time.Now().UTC()
 			}
 			s.handOver(t, s.snap.OTransID >= s.changed)
@@ -112,9 +114,10 @@ func (s *sending) committed(ctx context.Context) error {
 		s.svc.Inventory.NoteCommit(s.task)
 	}
 	s.have.Snapshots = append(s.have.Snapshots, wire.Held{UUID: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time})
-	s.here = append(s.here, s.snap)
+	s.here = append(slices.DeleteFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.UUID == s.snap.UUID }), s.snap)
+	err = s.clearSentBacklog(ctx)
 	s.prune(ctx, plan.Decision{})
-	return nil
+	return err
 }
 
 // markFresh records on the task the newest snapshot on the target and the time up to which it
@@ -126,7 +129,7 @@ func (s *sending) markFresh(tx *state.Tx, base btrfs.UUID, name string, at time.
 		if at.After(t.FreshAt) || t.FreshAt.After(time.Now()) { // a clock that was ahead
 			t.FreshAt = at
 		}
-		t.Failures, t.NextTry, t.Stalled = 0, time.Time{}, 0
+		t.Failures, t.NextTry, t.Stalled, t.BacklogProblem = 0, time.Time{}, 0, ""
 		lifecycle.Record(t, lifecycle.Committed, t.CommittedAt)
 	})
 }
@@ -206,6 +209,11 @@ func (s *sending) finish(ctx context.Context, err error) error {
 				t.FullRequested = false // retrying it would block incremental runs
 			}
 			s.svc.reschedule(t, next)
+			// The snapshot may contain an unreadable or huge file that the share no longer has.
+			t.SkipBacklog = s.sendsBacklog() && next == state.Failed && mayDependOnContent(err, resumes)
+			if t.SkipBacklog {
+				t.RunRequested = time.Now().UTC()
+			}
 			if isOver {
 				lifecycle.Record(t, lifecycle.Superseded, time.Now().UTC())
 			} else if runs.Refused(err, wire.ReplicaPromoted) {
@@ -246,10 +254,10 @@ func settles(err error) bool {
 }
 
 // stalled returns the number of consecutive resumes that made no progress despite a working
-// connection. A diverged stream can never be resumed, so it gives the maximum.
+// connection. A diverged stream or an unreadable snapshot can never be resumed, so it gives the maximum.
 func stalled(before uint32, rec state.Run, err error) uint32 {
 	switch {
-	case errors.Is(err, sendstream.ErrDiverged):
+	case errors.Is(err, sendstream.ErrDiverged), errors.As(err, new(*btrfs.UnreadableError)):
 		return math.MaxUint8
 	case rec.State == state.Planned || errors.Is(err, stream.ErrLost) || errors.Is(err, stream.ErrGoodbye) || errors.Is(err, stream.ErrStalled):
 		return before

@@ -30,7 +30,7 @@ func (s *sending) send(ctx context.Context, d plan.Decision) error {
 	announced, err := s.begin(ctx, d, t)
 	if err != nil {
 		t.leave()
-		if d.Action != plan.Resume {
+		if d.Snapshot.IsZero() { // this run took it
 			s.drop(ctx, s.snap)
 		}
 		return fmt.Errorf("send %s: %w", s.snap.Name, err)
@@ -104,7 +104,7 @@ func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (est
 		Snapshot: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time,
 		Parent: d.Parent, From: d.At, EstimateBytes: estimate, StreamVersion: r.Version, Compressed: r.Compressed,
 	}
-	if s.received.ID != 0 && d.Action != plan.Resume {
+	if (s.received.ID != 0 && d.Action != plan.Resume) || s.sendsCurrentBacklog() {
 		begin.AsOf = s.svc.Now()
 	}
 	err = s.out.Begin(ctx, begin)

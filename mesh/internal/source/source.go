@@ -29,6 +29,8 @@ type Service struct {
 	Planned func()
 	// Wake receives the signals of Env.WakeUp.
 	Wake <-chan struct{}
+
+	hookTurns env.Turns // by share
 }
 
 // Recover schedules an early retry of the tasks with an unfinished run, as after a crash. The

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,6 +48,7 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	r := &receiving{svc: svc, in: in, offer: in.Offer(), leave: func() {}}
+	r.offer.Keep = cmp.Or(r.offer.FullKeep, r.offer.Keep)
 	rec := state.Run{Side: state.Receive, Peer: in.Peer(), State: state.Planned}
 	rec.Record = task.Record{Task: r.offer.Task, Number: r.offer.Run, Share: r.offer.Share, Pool: r.offer.Pool, Started: time.Now().UTC()}
 	r.run = runs.New(svc.Store, svc.Log, rec, cancel)
@@ -340,8 +342,8 @@ func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) e
 		Source: r.in.Peer(), Share: r.offer.Share, Pool: r.pool.UUID, PoolName: r.pool.Name, Task: r.offer.Task,
 		EverySeconds: r.offer.Every, Path: r.replica.Path, FreshAt: fresh, LastReceived: got.Received,
 		LastRun: got.Run, Snapshot: got.Snapshot, VerifyEverySeconds: r.offer.VerifySeconds, VerifiedAt: known.VerifiedAt,
-		RestoredAt: known.RestoredAt,
-		Damaged:    damaged, DamagedUntil: known.DamagedUntil,
+		RestoredAt: known.RestoredAt, FirstReceived: cmp.Or(known.FirstReceived, got.Received),
+		Damaged: damaged, DamagedUntil: known.DamagedUntil,
 		Keep: r.offer.Keep, Called: r.offer.Called, DamagedSource: known.DamagedSource,
 	})
 }

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/event"
@@ -22,6 +24,7 @@ import (
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
+	"btrmesh/mesh/say"
 	"btrmesh/state"
 	"btrmesh/state/task"
 	"btrmesh/stream/wire"
@@ -47,10 +50,10 @@ type newTask struct {
 	share    btrfs.Share
 	target   state.Peer
 	remote   wire.PoolInfo
-	given    control.TaskSettings // as in the request
-	replicas []inventory.Copy     // of this appliance in the target pool
-	madeFrom receive.Received     // the received snapshot that the share was made from, if any
-	bound    map[string]bool      // the existing tasks that resolve to the same share
+	given    control.AddTask
+	replicas []inventory.Copy // of this appliance in the target pool
+	madeFrom receive.Received // the received snapshot that the share was made from, if any
+	bound    map[string]bool  // the existing tasks that resolve to the same share
 }
 
 // Add adds a task after checking that the target answers and grants the pool. If must
@@ -83,8 +86,9 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 	if err := svc.Change(true, put); err != nil { // fail before the slow preview
 		return change, first, err
 	}
+	asked.NextRun = nt.Task.NextRun // may come from an archived task, which freeName renames
 	foreign, err := nt.pool.ForeignOf(ctx, nt.share.UUID)
-	if must || req.DryRun || len(foreign) > 0 {
+	if !req.LocalOnly && (must || req.DryRun || len(foreign) > 0) {
 		ahead, enough := context.WithTimeout(ctx, estimateTime)
 		first, err = svc.Preview(ahead, nt.Task)
 		enough()
@@ -101,12 +105,18 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 	if req.DryRun {
 		return control.TaskChange{Plan: svc.previewTask(nt, first, change.Base)}, first, nil
 	}
+	if err := svc.freeName(ctx, req.Name, req.Dry); err != nil {
+		return change, first, err
+	}
 	if err := svc.Change(false, put); err != nil {
 		return change, first, err
 	}
 	event.TaskAdded(nt.Task.Name, nt.share.Name, nt.target.Name, nt.Task.TargetPool, nt.Task.EverySeconds).Publish(svc.Log)
 	change.Task = new(svc.View.Task(nt.Task))
 	change.Warnings = svc.shareWarnings(ctx, nt)
+	if req.LocalOnly {
+		change.Warnings = append(change.Warnings, "local snapshots are lost with their disk; they are not a backup")
+	}
 	svc.WakeUp()
 	return change, first, nil
 }
@@ -123,13 +133,13 @@ func (svc *Service) shareWarnings(ctx context.Context, nt newTask) []string {
 
 // prepareTask validates a request and claims the source pool. It does not store the task.
 func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of Ends) (newTask, error) {
-	settings := withDefaults(req.TaskSettings, of.Settings)
-	if err := checkSettings(&settings); err != nil {
+	settings := withDefaults(req, of.Settings)
+	if err := cmp.Or(CheckSettings(&settings), checkLocalOnly(req.LocalOnly, settings)); err != nil {
 		return newTask{}, err
 	}
-	nt := newTask{share: of.Share, target: of.Target, given: req.TaskSettings, Task: state.Task{
+	nt := newTask{share: of.Share, target: of.Target, given: req, Task: state.Task{
 		Settings: settings, Name: req.Name, Share: of.Share.Name, ShareUUID: of.Origin, Elsewhere: of.Share.Elsewhere,
-		Pool: of.Pool.UUID, PoolName: of.Pool.Name, TargetPool: req.Pool,
+		Pool: of.Pool.UUID, PoolName: of.Pool.Name, LocalOnly: req.LocalOnly,
 		ReceivedFrom: of.From, Enabled: true, Created: time.Now().UTC(), NextRun: 1,
 	}}
 	if err := svc.checkTarget(ctx, &nt, req); err != nil {
@@ -145,19 +155,30 @@ func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of End
 		return nt, err
 	}
 	nt.bound, err = svc.boundTo(ctx, pool, nt.Task)
-	return nt, errors.Join(err, pool.Claim(svc.Me.String()))
+	if err != nil || req.DryRun {
+		return nt, err
+	}
+	return nt, pool.Claim(svc.Me.String())
 }
 
 // checkTarget asks the target whether it has and grants the pool, and which replicas it holds
 // there.
 func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req control.AddTask) (err error) {
-	if req.Name != "" && state.CheckTask(req.Name) != nil {
-		return fail.BadName("a task", req.Name, nil, "--name NAME")
+	if err := checkName(req.Name); req.Name != "" && err != nil {
+		return err
+	}
+	if req.LocalOnly {
+		nt.target.Name = "local"
+		return nil
 	}
 	info, err := svc.InfoOf(ctx, nt.target)
 	if err != nil {
 		return err
 	}
+	if req.Pool, err = svc.choosePool(nt, info.Pools, req.Pool); err != nil {
+		return err
+	}
+	nt.Task.TargetPool = req.Pool
 	var named []string // the target's pools, for error messages
 	for _, p := range info.Pools {
 		if named = append(named, fmt.Sprintf("%s, %s free", p.Name, control.Size(p.Free))); p.Name == req.Pool {
@@ -182,6 +203,27 @@ func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req control.Ad
 	})
 }
 
+// choosePool returns the name of the target pool. Without a given name, that is the only granted pool.
+func (svc *Service) choosePool(nt *newTask, all []wire.PoolInfo, given string) (string, error) {
+	var candidates []string
+	for _, p := range all {
+		usable := (p.Grant.Granted || len(all) == 1) && p.UUID != nt.Task.Pool
+		if strings.EqualFold(p.Name, given) || (given == "" && usable) {
+			candidates = append(candidates, p.Name)
+		}
+	}
+	switch {
+	case len(candidates) == 1:
+		return candidates[0], nil
+	case given != "":
+		return given, nil
+	case len(candidates) == 0:
+		return "", control.Errorf(control.CodeNotGranted, "%s has no pool that %s may write into.", nt.target.Name, svc.Name()).
+			Hint(shell.Command("on %s: sudo btrmesh pool allow POOL %s", nt.target.Name, svc.Name()))
+	}
+	return "", control.Usage("%s grants several pools: %s. Choose one with --pool.", nt.target.Name, strings.Join(candidates, ", "))
+}
+
 // nameTask chooses a name for the task, unless one was given, and an unused name for its
 // replica. It fails if the task name is taken or the share already has a task to that pool.
 func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
@@ -196,6 +238,9 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 	for _, t := range all {
 		there := t.Target == nt.Task.Target && t.TargetPool == nt.Task.TargetPool
 		switch {
+		case t.Phase == task.Archived && t.Name == nt.Task.Name:
+			nt.Task.NextRun = t.NextRun // the target's history has the earlier numbers
+		case t.Phase == task.Archived:
 		case there && nt.Task.Name == "" && nt.continues(t):
 			nt.Task.Name, nt.Task.ReplicaName, nt.Task.Created, nt.Task.NextRun = t.Name, t.ReplicaName, t.Created, t.NextRun
 			nt.Task.RunRequested = time.Now().UTC()                          // do not wait for the old task's schedule
@@ -203,13 +248,9 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 				nt.Task.Lineage = cmp.Or(t.Lineage, t.ShareUUID)
 			}
 			nt.Task.Settings = withDefaults(nt.given, t.Settings)
-			return checkSettings(&nt.Task.Settings)
+			return CheckSettings(&nt.Task.Settings)
 		case t.Name == nt.Task.Name, there && nt.bound[t.Name]:
-			since := t.Changed
-			if t.Enabled {
-				since = time.Time{}
-			}
-			return fail.TaskExists(t.Share, svc.Peers.NameOf(t.Target), t.TargetPool, t.Name, since)
+			return svc.exists(t)
 		case there:
 			taken[t.Replica()] = true
 		}
@@ -228,7 +269,7 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 			nt.Task.KeepTarget = cmp.Or(nt.given.KeepTarget, r.Settings.KeepTarget, nt.Task.KeepTarget)
 		}
 	}
-	return checkSettings(&nt.Task.Settings)
+	return CheckSettings(&nt.Task.Settings)
 }
 
 // boundTo returns the names of the tasks that send the same share or replica as added.
@@ -238,7 +279,7 @@ func (svc *Service) boundTo(ctx context.Context, pool *pools.Pool, added state.T
 	for _, t := range all {
 		switch {
 		case t.Pool != added.Pool || t.ReceivedFrom != added.ReceivedFrom:
-		case lifecycle.KindOf(t) != lifecycle.Replicate:
+		case !lifecycle.KindOf(t).OfShare():
 			bound[t.Name] = t.Received() == added.Received()
 		case t.Enabled && t.Share == added.Share: // it may rebind to the share at its next run
 			found, resolveErr := binding.Resolve(ctx, pool, svc.Store, t)
@@ -289,6 +330,9 @@ func (nt *newTask) continues(old state.Task) bool {
 // the first parent, if any.
 func (svc *Service) previewTask(nt newTask, first runs.Preview, base string) *control.Plan {
 	t := nt.Task
+	if t.LocalOnly {
+		return &control.Plan{Would: "add task " + t.Name, Facts: new(say.Style).Settings(t.Settings)[:2]}
+	}
 	preview := control.TaskPreview{
 		Name: t.Name, Share: t.Share, Pool: t.PoolName, Source: svc.Name(), Target: nt.target.Name, TargetPool: t.TargetPool,
 		FreeBytes: view.Bytes(nt.remote.Free), Granted: nt.remote.Grant.Granted, QuotaBytes: view.UnlessZero(nt.remote.Grant.Quota),

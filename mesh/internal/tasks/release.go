@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -40,13 +41,13 @@ func (svc *Service) release(ctx context.Context, t state.Task, dry control.Dry) 
 		return change, err
 	}
 	if dry.DryRun {
-		for _, snap := range seq.Filter(held, func(s btrfs.Snapshot) bool { return len(s.Tasks) == 1 }) {
+		for _, snap := range seq.Filter(held, func(s btrfs.Snapshot) bool { return retention.HeldOnlyBy(s, t.Name) }) {
 			change.Plan.Actions = append(change.Plan.Actions, control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: snap.Name})
 		}
 		return change, nil
 	}
 	for _, snap := range held {
-		err = errors.Join(err, pool.ReleaseSnapshot(ctx, snap, t.Name))
+		err = errors.Join(err, retention.Release(ctx, svc.Env, pool, health.Release, snap, t.Name))
 	}
 	change.Released = new(int64(len(held)))
 	return change, errors.Join(err, svc.Store.Update(func(tx *state.Tx) error {
@@ -68,6 +69,10 @@ func (svc *Service) checkRelease(ctx context.Context, pool *pools.Pool, t state.
 	if err != nil {
 		return err
 	}
+	protections, err := retention.ReadProtections(svc.Env, pool)
+	if err != nil {
+		return err
+	}
 	replica, _ := inv.Copy(svc.Inventory.Task(t).Route())
 	facts := make([]health.Snapshot, len(held))
 	for i, snap := range held {
@@ -79,14 +84,18 @@ func (svc *Service) checkRelease(ctx context.Context, pool *pools.Pool, t state.
 		live := slices.ContainsFunc(shares, func(s btrfs.Share) bool { return s.UUID == share || s.MadeFrom == snap.UUID })
 		// The snapshots of an earlier subvolume stay in the replica when the task moves on.
 		archived := slices.Contains(replica.EarlierShares, share) && !replica.ObservedAt.Before(asked)
+		copied := archived || health.ConfirmedElsewhere(inv, share, inventory.ReplicaID{}, asked)
 		facts[i] = health.Snapshot{
-			Share: share, Selected: true, Unusable: !snap.ReadOnly,
-			Redundant: live || archived || health.ConfirmedElsewhere(inv, share, inventory.ReplicaID{}, asked),
+			Share: share, Selected: true, Unusable: !snap.ReadOnly, Protected: protections.Of(snap.UUID, snap.ID),
+			Redundant: live || (copied && !retention.InBacklog(snap, t.Name)),
 		}
 	}
 	for i, ruling := range slices.Backward(health.CheckDelete(health.Release, facts)) {
 		if ruling.Delete {
 			continue
+		}
+		if ruling.Objection != health.LastCopy {
+			return retention.Refusal(t.Name, held[i].Name, ruling.Objection)
 		}
 		as := t.Share
 		if slices.ContainsFunc(shares, func(s btrfs.Share) bool { return s.Name == as }) {

@@ -9,23 +9,29 @@ import (
 	"time"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/verify"
 	"btrmesh/mesh/plan"
+	"btrmesh/state/task"
 )
 
 // MaxEverySeconds is the longest interval of a task.
 const MaxEverySeconds = 366 * 24 * 3600
 
 const (
-	minVerifySeconds  = int64(verify.MinInterval / time.Second)
-	defaultKeepSource = 2
-	maxKeepSource     = 1000
-	maxRate           = 1 << 50 // bytes per second
+	minVerifySeconds     = int64(verify.MinInterval / time.Second)
+	defaultVerifySeconds = 30 * 24 * 3600
+	defaultKeepSource    = 2
+	maxKeepSource        = 1000
+	maxRate              = 1 << 50 // bytes per second
 )
 
-// checkSettings validates settings and normalises their text fields.
-func checkSettings(s *control.TaskSettings) error {
+// CheckSettings validates settings and normalises their text fields.
+func CheckSettings(s *control.TaskSettings) error {
+	if err := cmp.Or(checkSchedule(s), checkSourcePolicy(s)); err != nil {
+		return err
+	}
 	switch {
 	case s.EverySeconds < control.LeastEverySeconds:
 		return fail.IntervalTooShort(s.EverySeconds)
@@ -53,6 +59,35 @@ func checkSettings(s *control.TaskSettings) error {
 	return errors.Join(CheckRate("--bwlimit", s.LimitBytesPerSecond), CheckRate("outside", s.OutsideBytesPerSecond))
 }
 
+// checkSchedule derives the interval from a calendar schedule.
+func checkSchedule(s *control.TaskSettings) error {
+	if s.Schedule == "" {
+		return nil
+	}
+	calendar, err := plan.ParseCalendar(s.Schedule)
+	if err != nil {
+		return control.Usage("cannot read the schedule %.80q: %v.", s.Schedule, err)
+	}
+	s.Schedule, s.EverySeconds = parse.Normalize(s.Schedule), int64(calendar.LongestGap()/time.Second)
+	return nil
+}
+
+// checkSourcePolicy derives the count of source snapshots from a policy.
+func checkSourcePolicy(s *control.TaskSettings) error {
+	if s.KeepSourcePolicy == "" {
+		return nil
+	}
+	keep, err := plan.ParseKeep(s.KeepSourcePolicy)
+	if err != nil {
+		return control.Usage("%v.", err)
+	}
+	s.KeepSource, s.KeepSourcePolicy = int64(max(keep.Last, 1)), keep.String()
+	if keep == (plan.Keep{Last: keep.Last}) {
+		s.KeepSourcePolicy = ""
+	}
+	return nil
+}
+
 // CheckRate validates a rate limit; 0 means no limit.
 func CheckRate(what string, bytesPerSecond int64) error {
 	if bytesPerSecond != 0 && (bytesPerSecond < control.LeastRate || bytesPerSecond > maxRate) {
@@ -61,8 +96,27 @@ func CheckRate(what string, bytesPerSecond int64) error {
 	return nil
 }
 
-// withDefaults fills the settings that were not given.
-func withDefaults(given, defaults control.TaskSettings) control.TaskSettings {
+// Defaults returns the settings of a new task, apart from its schedule.
+func Defaults(localOnly bool) control.TaskSettings {
+	keep := plan.DefaultKeep().String()
+	if localOnly {
+		return control.TaskSettings{KeepSourcePolicy: keep}
+	}
+	return control.TaskSettings{KeepSource: defaultKeepSource, KeepTarget: keep, VerifyEverySeconds: defaultVerifySeconds}
+}
+
+// withDefaults fills the settings that a request omits.
+func withDefaults(req control.AddTask, defaults control.TaskSettings) control.TaskSettings {
+	given := req.TaskSettings
+	if req.NoVerify {
+		defaults.VerifyEverySeconds = 0
+	}
+	if given.EverySeconds == 0 || given.EverySeconds == defaults.EverySeconds { // a failback repeats the interval
+		given.Schedule = cmp.Or(given.Schedule, defaults.Schedule)
+	}
+	if given.KeepSource == 0 {
+		given.KeepSourcePolicy = cmp.Or(given.KeepSourcePolicy, defaults.KeepSourcePolicy)
+	}
 	given.EverySeconds = cmp.Or(given.EverySeconds, defaults.EverySeconds)
 	given.KeepSource = cmp.Or(given.KeepSource, defaults.KeepSource, defaultKeepSource)
 	given.KeepTarget = cmp.Or(given.KeepTarget, defaults.KeepTarget, plan.DefaultKeep().String())
@@ -78,8 +132,19 @@ func withDefaults(given, defaults control.TaskSettings) control.TaskSettings {
 func merge(s *control.TaskSettings, patch []byte) error {
 	d := json.NewDecoder(bytes.NewReader(patch))
 	d.DisallowUnknownFields()
-	if err := d.Decode(s); err != nil {
+	var changes task.Patch
+	if err := d.Decode(&changes); err != nil {
 		return control.Usage("cannot parse the settings: %v.", err)
 	}
-	return checkSettings(s)
+	*s = changes.Apply(*s)
+	return CheckSettings(s)
+}
+
+// checkLocalOnly rejects settings that need a target if the task has none.
+func checkLocalOnly(localOnly bool, s control.TaskSettings) error {
+	needsTarget := s.KeepTarget != plan.DefaultKeep().String() || s.LimitBytesPerSecond != 0 || s.Window != "" || s.VerifyEverySeconds != 0
+	if localOnly && needsTarget {
+		return control.Usage("a local-only task has only a schedule and --keep-source.")
+	}
+	return nil
 }

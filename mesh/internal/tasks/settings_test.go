@@ -27,7 +27,7 @@ func TestMerge_RejectsInvalidSettings(t *testing.T) {
 		`{"outside_bytes_per_second":2048}`: control.CodeBadWindow,
 		`{"limit_bytes_per_second":1}`:      control.CodeBadRate,
 	} {
-		settings := withDefaults(control.TaskSettings{EverySeconds: 60}, control.TaskSettings{})
+		settings := withDefaults(control.AddTask{TaskSettings: control.TaskSettings{EverySeconds: 60}}, control.TaskSettings{})
 		if err := merge(&settings, []byte(patch)); err == nil || control.AsError(err).Code != code {
 			t.Errorf("%s: got %v, want code %s", patch, err, code)
 		}
@@ -45,7 +45,8 @@ func TestWithDefaults_InheritsEverySetting(t *testing.T) {
 	}
 	want := inherited
 	want.EverySeconds = 60
-	if got := withDefaults(control.TaskSettings{EverySeconds: 60}, inherited); got != want {
+	want.Schedule = "" // the interval replaces it
+	if got := withDefaults(control.AddTask{TaskSettings: control.TaskSettings{EverySeconds: 60}}, inherited); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -12,10 +12,12 @@ import (
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/runs"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // Service manages the tasks of an appliance. Its methods take exact task names.
@@ -24,6 +26,7 @@ type Service struct {
 	*env.Env
 	Inventory *inventory.Service
 	View      *view.Service
+	Snapshots *snapshots.Service
 	// Preview returns what the first run of a task that is not stored would send.
 	Preview func(context.Context, state.Task) (runs.Preview, error)
 	// MayTakeBack asks the target of a task whether it still accepts runs.
@@ -60,6 +63,8 @@ func (svc *Service) command(t *state.Task, event lifecycle.Event) (unchanged boo
 		return false, svc.notRunnable(*t)
 	case errors.Is(err, lifecycle.ErrNotHandedOver):
 		return false, fail.NotHandedOver(t.Name)
+	case errors.Is(err, lifecycle.ErrNotAShare) && t.LocalOnly:
+		return false, control.Usage("%s has no target.", t.Name)
 	case errors.Is(err, lifecycle.ErrNotAShare):
 		return false, control.Usage("%s is a replica; only a share can be handed over.", t.Share)
 	case changed:
@@ -79,12 +84,23 @@ func (svc *Service) notRunnable(t state.Task) error {
 
 // Edit changes the settings of a task. A new limit or window also applies to a running
 // transfer.
-func (svc *Service) Edit(name string, req control.EditTask) (control.TaskChange, error) {
+func (svc *Service) Edit(ctx context.Context, old state.Task, req control.EditTask) (control.TaskChange, error) {
 	if len(req.Set) == 0 || string(req.Set) == "{}" {
 		return control.TaskChange{}, control.Usage("no setting to change was given.").Hint("btrmesh task edit --help")
 	}
+	settings := old.Settings
+	if err := merge(&settings, req.Set); err != nil {
+		return control.TaskChange{}, err
+	}
+	if err := checkLocalOnly(old.LocalOnly, settings); err != nil {
+		return control.TaskChange{}, err
+	}
+	prunes, err := svc.Snapshots.Pruning(ctx, old, settings)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
 	var changes []control.Fact
-	change, err := svc.modify(name, req.Dry, "edit", func(_ *state.Tx, t *state.Task) (unchanged bool, err error) {
+	change, err := svc.modify(old.Name, req.Dry, "edit", func(_ *state.Tx, t *state.Task) (unchanged bool, err error) {
 		before := new(say.Style).Settings(t.Settings)
 		err = merge(&t.Settings, req.Set)
 		changes = nil // the transaction may be retried
@@ -98,8 +114,12 @@ func (svc *Service) Edit(name string, req control.EditTask) (control.TaskChange,
 	if err != nil {
 		return change, err
 	}
+	change.Prunes = prunes
 	if req.DryRun {
-		change.Plan.Facts = changes
+		change.Task, change.Plan.Facts = new(svc.View.Task(old)), changes
+		if prunes != nil {
+			change.Plan.Facts = append(changes, control.Fact{Name: "snapshots", Text: say.Pruning(*prunes)})
+		}
 		return change, nil
 	}
 	change.Changes = changes
@@ -134,7 +154,14 @@ func (svc *Service) Disable(ctx context.Context, t state.Task, req control.Disab
 }
 
 func (svc *Service) setEnabled(name string, dry control.Dry, verb string, cmd lifecycle.Event) (control.TaskChange, error) {
-	change, err := svc.modify(name, dry, verb, func(_ *state.Tx, t *state.Task) (bool, error) { return svc.command(t, cmd) })
+	change, err := svc.modify(name, dry, verb, func(tx *state.Tx, t *state.Task) (bool, error) {
+		if cmd == lifecycle.Enable && t.Phase == task.Archived {
+			if err := svc.checkNotReplaced(tx, *t); err != nil {
+				return false, err
+			}
+		}
+		return svc.command(t, cmd)
+	})
 	if err == nil && !dry.DryRun && !change.Unchanged {
 		event.TaskSwitched(name, change.Task.Enabled).Publish(svc.Log)
 	}

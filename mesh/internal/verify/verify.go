@@ -233,9 +233,15 @@ func (svc *Service) StartDue(ctx context.Context) error {
 	return errors.Join(err, startErr)
 }
 
+// firstDelay postpones the first verification, so that it does not slow the first copies of other shares.
+const firstDelay = 24 * time.Hour
+
 func (svc *Service) isDue(r inventory.Replica) bool {
 	every := time.Duration(r.Record.VerifyEverySeconds) * time.Second
 	if every == 0 || svc.Now().Sub(r.Record.VerifiedAt) < max(every, MinInterval) {
+		return false
+	}
+	if every > firstDelay && svc.Now().Sub(r.Record.FirstReceived).Abs() < firstDelay {
 		return false
 	}
 	last := svc.Operations.Latest(r.Address)

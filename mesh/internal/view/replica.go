@@ -25,7 +25,7 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 		Name: r.Name, Address: r.Address, Task: cmp.Or(r.Record.Task, newest.Task),
 		Source: r.From, SourceID: r.ID.Source, Share: r.Share, ShareUUID: newest.ShareUUID,
 		Pool: r.Pool.Name, Path: r.Path, Snapshots: new(int64(len(r.Snapshots))), PromotedAs: c.Promotion.Name,
-		EverySeconds: c.Settings.EverySeconds, KeepTarget: c.Settings.KeepTarget,
+		EverySeconds: c.Settings.EverySeconds, KeepTarget: c.Settings.KeepTarget, EstimatedBytes: r.Usage(),
 		LastReceivedAt: newest.Received, VerifiedAt: r.Record.VerifiedAt, RestoredAt: r.Record.RestoredAt,
 	}
 	if live, running := svc.Runs.Get(runs.Key{Side: state.Receive, Peer: r.ID.Source, Task: shown.Task}); running {

@@ -21,6 +21,9 @@ func (svc *Service) Run(rec state.Run) control.Run {
 	if rec.Kind != state.Unchanged {
 		shown.Kind = rec.Kind.String()
 	}
+	if rec.Peer.IsZero() {
+		shown.Peer, shown.Kind = "", control.RunLocal
+	}
 	switch {
 	case rec.State.Final():
 		lasted := rec.Ended.Sub(rec.Started)

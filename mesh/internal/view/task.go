@@ -14,11 +14,18 @@ import (
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
-// Tasks renders all tasks.
-func (svc *Service) Tasks() ([]control.Task, error) {
+// Tasks renders the tasks that are not archived.
+func (svc *Service) Tasks() ([]control.Task, error) { return svc.tasks(false) }
+
+// ArchivedTasks renders the archived tasks.
+func (svc *Service) ArchivedTasks() ([]control.Task, error) { return svc.tasks(true) }
+
+func (svc *Service) tasks(archived bool) ([]control.Task, error) {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	all = slices.DeleteFunc(all, func(t state.Task) bool { return (t.Phase == task.Archived) != archived })
 	inv := svc.Inventory.Current()
 	list := make([]control.Task, len(all))
 	for i, t := range all {
@@ -42,8 +49,11 @@ func Lateness(t control.Task) health.Severity {
 func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	shown := control.Task{
 		Name: t.Name, Share: t.Share, Pool: t.PoolName, Target: svc.Peers.NameOf(t.Target), TargetPool: t.TargetPool,
-		TaskSettings: t.Settings, Phase: lifecycle.PhaseOf(t),
+		TaskSettings: t.Settings, Phase: lifecycle.PhaseOf(t), BacklogProblem: t.BacklogProblem,
 		Enabled: t.Enabled, HandedOverAt: t.HandedOver, Replica: t.Replica() + "@" + svc.Name(), ChangedAt: t.Changed, ShareUUID: t.ShareUUID,
+	}
+	if t.LocalOnly {
+		shown.LocalOnly, shown.Target, shown.Replica, shown.KeepTarget = true, "", "", ""
 	}
 	entry := svc.Inventory.Task(t)
 	if scanned, ok := inv.Writer(entry.Route()); ok && scanned.Share == entry.Share && scanned.ShareName != t.PreviousName {

@@ -1,4 +1,4 @@
-package source
+package retention
 
 import (
 	"slices"
@@ -24,7 +24,7 @@ func snaps(numbers ...byte) []plan.Snapshot {
 	return list
 }
 
-func TestExpired_KeepsCommonAndNeededSnapshots(t *testing.T) {
+func TestOnSource_KeepsCommonAndNeededSnapshots(t *testing.T) {
 	for name, c := range map[string]struct {
 		keep        int
 		here, there []plan.Snapshot
@@ -71,14 +71,14 @@ func onDisk(list []plan.Snapshot) (local []btrfs.Snapshot) {
 
 var share = btrfs.UUID{0xaa}
 
-func TestExpired_KeepsLastCopyOfReplacedShare(t *testing.T) {
+func TestOnSource_KeepsLastCopyOfReplacedShare(t *testing.T) {
 	got := expired(state.Task{ShareUUID: btrfs.UUID{0xbb}}, onDisk(snaps(1, 2)), nil, plan.Decision{}, time.Unix(100, 0))
 	if len(got) != 1 || got[0].UUID[0] != 1 {
 		t.Errorf("expired %+v, want only the older snapshot", got)
 	}
 }
 
-func TestExpired_TruncatedList(t *testing.T) {
+func TestOnSource_TruncatedList(t *testing.T) {
 	const sent = wire.MaxHeld + 50
 	var local []btrfs.Snapshot
 	var listed []plan.Snapshot
@@ -87,7 +87,7 @@ func TestExpired_TruncatedList(t *testing.T) {
 		s := btrfs.Snapshot{UUID: id, Origin: id, ShareUUID: share, CTransID: n, OTransID: n, ReadOnly: true}
 		local = append(local, s)
 		if n > sent-wire.MaxHeld && n <= sent {
-			listed = append(listed, planned(s))
+			listed = append(listed, Planned(s))
 		}
 	}
 	for keep, want := range map[int64][]uint64{1000: {sent + 1}, sent - 2: {1, 2, sent + 1}} {
@@ -101,4 +101,14 @@ func TestExpired_TruncatedList(t *testing.T) {
 			t.Errorf("keeping %d expires %v, want %v", keep, got, want)
 		}
 	}
+}
+
+// expired returns the snapshots that OnSource has no reason to keep.
+func expired(t state.Task, local []btrfs.Snapshot, remote []plan.Snapshot, d plan.Decision, now time.Time) (list []btrfs.Snapshot) {
+	for i, reasons := range OnSource(Source{Task: t, Local: local, Remote: remote, Decision: d}, now) {
+		if len(reasons) == 0 {
+			list = append(list, local[i])
+		}
+	}
+	return list
 }

@@ -1,4 +1,4 @@
-package target
+package retention
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 	"btrmesh/mesh/plan"
 )
 
-func TestKeptBy(t *testing.T) {
+func TestOnTarget(t *testing.T) {
 	type snapshot struct {
 		share, lineage byte
 		transaction    uint64
@@ -33,7 +33,7 @@ func TestKeptBy(t *testing.T) {
 			replica.Snapshots = append(replica.Snapshots, got)
 		}
 		base := btrfs.UUID{byte(len(c.snapshots))}
-		if got := fmt.Sprint(KeptBy(replica, plan.Keep{Last: 2}, base, time.Unix(1, 0))); got != c.want {
+		if got := fmt.Sprint(OnTarget(replica, plan.Keep{Last: 2}, base, Protections{}, time.Unix(1, 0))); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}

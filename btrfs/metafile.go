@@ -1,0 +1,52 @@
+package btrfs
+
+import (
+	"errors"
+	"io"
+	"path"
+
+	"golang.org/x/sys/unix"
+)
+
+// maxMetaFile limits the size of a file that ReadMeta reads.
+const maxMetaFile = 16 << 20
+
+// ReadMeta returns the content of a file in .btrmesh, or nil if there is none.
+func (p *Pool) ReadMeta(name string) (content []byte, err error) {
+	defer wrapError("read", path.Join(p.path, DirName, name), &err)
+	dir, err := p.FindDir()
+	if errors.Is(err, unix.ENOENT) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	file, err := openBeneath(dir, name, unix.O_RDONLY|unix.O_NOATIME, 0)
+	if errors.Is(err, unix.ENOENT) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close() //nolint:errcheck // opened for reading
+	content, err = io.ReadAll(io.LimitReader(file, maxMetaFile+1))
+	if len(content) > maxMetaFile {
+		return nil, unix.EFBIG
+	}
+	return content, err
+}
+
+// WriteMeta atomically and durably replaces a file in .btrmesh. Calls for one name must not overlap.
+func (p *Pool) WriteMeta(name string, content []byte) (err error) {
+	defer wrapError("write", path.Join(p.path, DirName, name), &err)
+	if len(content) > maxMetaFile {
+		return unix.EFBIG
+	}
+	dir, err := p.Dir()
+	if err != nil {
+		return err
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	return ReplaceFile(dir, name, content)
+}

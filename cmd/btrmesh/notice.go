@@ -1,0 +1,39 @@
+package main
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/mesh/control"
+)
+
+const flagUndo boolFlag = "undo"
+
+func noticeCommand() *cli.Command {
+	return group("notice",
+		leaf{name: "list", slow: true, run: runNoticeList},
+		leaf{
+			name: "dismiss", args: []string{"CODE", "[SUBJECT]"}, slow: true, run: runNoticeDismiss,
+			flags: []cli.Flag{flagUndo.define("show the notice again")},
+		})
+}
+
+func noticeState(n control.Notice) string {
+	if n.Dismissed {
+		return "dismissed"
+	}
+	return "shown"
+}
+
+func runNoticeList(s *session) error {
+	return list(s, control.RouteNotices, control.None{}, "No notices.",
+		[]string{"=CODE", "=SUBJECT", "=STATE", "TEXT"}, func(n control.Notice) row {
+			return row{false, []cell{textCell(n.Code), textCell(n.Subject), textCell(noticeState(n)), textCell(n.Text)}}
+		})
+}
+
+func runNoticeDismiss(s *session) error {
+	req := control.DismissNotice{Code: s.arg(0), Subject: s.arg(1), Undo: s.has(flagUndo)}
+	return ask(s, control.RouteNoticeDismiss, req, func(notices []control.Notice) []string {
+		return each(notices, func(n control.Notice) string { return "✓ " + noticeState(n) + ": " + n.Text })
+	})
+}

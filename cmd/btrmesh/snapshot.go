@@ -1,0 +1,111 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/input"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+)
+
+const (
+	flagPin    boolFlag = "pin"
+	flagNote   textFlag = "note"
+	flagBefore textFlag = "before"
+)
+
+var flagFor = newParsedFlag("for", input.SecondsOrOff)
+
+func snapshotCommand() *cli.Command {
+	share, one := []string{"SHARE"}, []string{"SHARE", "SNAPSHOT"}
+	return group("snapshot",
+		leaf{name: "list", args: share, slow: true, run: runSnapshotList},
+		snapshotDiffLeaf(),
+		leaf{name: "create", args: share, slow: true, run: runSnapshotCreate, flags: append(pinFlags(), flagPin.define("also pin it"))},
+		leaf{name: "pin", args: one, slow: true, flags: pinFlags(), run: runSnapshotPin},
+		leaf{name: "unpin", args: one, slow: true, dry: true, run: runSnapshotUnpin},
+		leaf{
+			name: "delete", args: []string{"SHARE", "[SNAPSHOT]"}, slow: true, dry: true, run: runSnapshotDelete,
+			flags: []cli.Flag{flagBefore.define("delete all snapshots older than the one that was current at `TIME`")},
+		})
+}
+
+func pinFlags() []cli.Flag {
+	return []cli.Flag{flagFor.define("let the pin expire after `DURATION` (default: never)"), flagNote.define("`TEXT` to show with the pin")}
+}
+
+func (s *session) pinTerms() control.PinTerms {
+	return control.PinTerms{ForSeconds: s.number(flagFor), Note: s.text(flagNote)}
+}
+
+func runSnapshotList(s *session) error {
+	a, err := call(s, control.RouteSnapshots, control.ListSnapshots{Share: s.arg(0)})
+	if err != nil {
+		return err
+	}
+	var rows []row
+	for _, snap := range a.Value {
+		files, written := textCell(""), textCell("")
+		if c := snap.Changes; c != nil {
+			files, written = textCell(fmt.Sprintf("+%d ~%d -%d", c.Added, c.Modified, c.Deleted)), s.bytes(&c.Bytes)
+		}
+		for _, held := range snap.Copies {
+			rows = append(rows, row{false, []cell{
+				textCell(snap.Name), s.at(snap.TakenAt), files, written, textCell(held.Appliance + ":" + held.Pool), textCell(s.KeptBy(held)),
+			}})
+		}
+	}
+	titles := []string{"=SNAPSHOT", "=TAKEN", "=FILES", ">WRITTEN", "=WHERE", "=KEPT BY"}
+	return s.list(a.Head, a.Raw, newTable(titles, rows, func(r row) row { return r }), "No snapshots yet.")
+}
+
+func runSnapshotCreate(s *session) error {
+	req := control.CreateSnapshot{Share: s.arg(0), Pin: s.has(flagPin), PinTerms: s.pinTerms()}
+	return ask(s, control.RouteSnapshotCreate, req, func(c control.SnapshotChange) []string {
+		text := fmt.Sprintf("✓ Created snapshot %s of %s.", c.Snapshots[0], c.Share)
+		if c.Unchanged {
+			text = fmt.Sprintf("%s has not changed since snapshot %s.", c.Share, c.Snapshots[0])
+		}
+		if c.Pin != nil {
+			return []string{text + " On " + c.Appliance + " it is " + s.Pin(*c.Pin) + "."}
+		}
+		return []string{text, shell.Command("  keep it from retention: sudo btrmesh snapshot pin %s %s", c.Share, c.Snapshots[0])}
+	})
+}
+
+func runSnapshotPin(s *session) error {
+	req := control.PinSnapshot{Share: s.arg(0), Snapshot: s.arg(1), PinTerms: s.pinTerms()}
+	return ask(s, control.RouteSnapshotPin, req, func(c control.SnapshotChange) []string {
+		return []string{fmt.Sprintf("✓ Snapshot %s of %s on %s is %s.", c.Snapshots[0], c.Share, c.Appliance, s.Pin(*c.Pin))}
+	})
+}
+
+func runSnapshotUnpin(s *session) error {
+	req := control.UnpinSnapshot{Share: s.arg(0), Snapshot: s.arg(1), Dry: s.dry}
+	return ask(s, control.RouteSnapshotUnpin, req, func(c control.SnapshotChange) []string {
+		if c.Unchanged {
+			return []string{fmt.Sprintf("Snapshot %s is not pinned on %s; nothing changed.", c.Snapshots[0], c.Appliance)}
+		}
+		return []string{fmt.Sprintf("✓ Unpinned snapshot %s of %s on %s. Retention may now delete it.", c.Snapshots[0], c.Share, c.Appliance)}
+	})
+}
+
+func runSnapshotDelete(s *session) error {
+	snapshot := s.arg(1)
+	req := func(dry control.Dry) control.DeleteSnapshots {
+		return control.DeleteSnapshots{Share: s.arg(0), Snapshot: snapshot, Before: s.text(flagBefore), Dry: dry}
+	}
+	lines := func(format string, c control.SnapshotChange) []string {
+		first := fmt.Sprintf(format, control.Count(int64(len(c.Snapshots)), "snapshot"), c.Share, c.Appliance)
+		return append([]string{first}, each(slices.Concat(c.Snapshots, c.Warnings), func(text string) string { return "  " + text })...)
+	}
+	return askConfirmed(s, control.RouteSnapshotDelete, req, func(c control.SnapshotChange) error {
+		if snapshot != "" {
+			snapshot = c.Snapshots[0] // a relative time may select another one after the prompt
+		}
+		return s.confirm("share", c.Share, lines("This permanently deletes %s of %s on %s.", c)...)
+	}, func(c control.SnapshotChange) []string { return lines("✓ Deleted %s of %s on %s.", c) })
+}

@@ -1,0 +1,132 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/input"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/say"
+	"btrmesh/state/task"
+)
+
+// settingFlags returns a flag for each of input.TaskFields.
+func settingFlags() []cli.Flag {
+	return []cli.Flag{
+		textFlag("every").define("replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60"),
+		textFlag("at").define("replicate daily at `TIME` (02:00), local time"),
+		textFlag("schedule").define("replicate on a `CRON` schedule (\"30 2 * * mon-fri\"), local time"),
+		textFlag("keep-source").define("retention `POLICY` on the source, like --keep-target (default: 2)"),
+		textFlag("keep-target").define("retention `POLICY` on the target: a count, or counts for last, hourly, " +
+			"daily, weekly, monthly and yearly (default: " + plan.DefaultKeep().String() + ")"),
+		textFlag("bwlimit").define("limit network traffic to `RATE` bytes per second (500K, 5M), or off (default: off)"),
+		textFlag("window").define("send only during `HOURS` (22:00-06:00), or more slowly at other times " +
+			"(22:00-06:00,outside=2M), or off (default: off)"),
+		textFlag("verify-every").define("verify and repair the replica every `DURATION` (at least 1h), or off (default: 30d)"),
+	}
+}
+
+// readSettingFlags parses the settingFlags that were given.
+func readSettingFlags(c *cli.Context) (task.Patch, error) {
+	var patch task.Patch
+	for _, field := range input.TaskFields() {
+		if !c.IsSet(field.Name) {
+			continue
+		}
+		if err := field.Read(&patch, "--"+field.Name, c.String(field.Name)); err != nil {
+			return patch, err
+		}
+	}
+	return patch, nil
+}
+
+func checkSettingFlags(c *cli.Context) error {
+	_, err := readSettingFlags(c)
+	return cmp.Or(err, warnOfDoubt(c, "bwlimit", c.String("bwlimit")))
+}
+
+// settingsPatch returns the settings of a command that checkSettingFlags has accepted.
+func (s *session) settingsPatch() task.Patch {
+	patch, _ := readSettingFlags(s.line)
+	return patch
+}
+
+func checkTaskAdd(c *cli.Context) error {
+	var required []namedFlag
+	if !flagLocalOnly.value(c) {
+		required = append(required, flagTo)
+	}
+	if !c.IsSet("at") && !c.IsSet("schedule") {
+		required = append(required, flagEvery)
+	}
+	return cmp.Or(checkRequired(c, required...), checkSettingFlags(c))
+}
+
+func runTaskAdd(s *session) error {
+	patch := s.settingsPatch()
+	return ask(s, control.RouteTaskAdd, control.AddTask{
+		Share: s.arg(0), To: s.text(flagTo), Pool: s.text(flagPool), Name: s.text(flagName), Dry: s.dry,
+		TaskSettings: patch.Apply(task.Settings{}), NoVerify: patch.DisablesVerify(), LocalOnly: s.has(flagLocalOnly),
+	}, addedLines)
+}
+
+func addedLines(c control.TaskChange) []string {
+	t, first := *c.Task, "Its first run starts now."
+	if t.Window != "" && t.OutsideBytesPerSecond == 0 {
+		first = "Its first run starts in its window, " + t.Window + "."
+	}
+	lines := []string{
+		fmt.Sprintf("✓ task %s added: %s → %s %s. %s", t.Name, t.Share, say.Destination(t), say.Schedule(t.TaskSettings), first),
+	}
+	if c.Base != "" {
+		lines = append(lines, fmt.Sprintf("  It sends the changes made since %s, which %s has from another tool.", c.Base, t.Target))
+	}
+	if t.Replica != "" && !strings.HasPrefix(t.Replica, t.Share+"@") {
+		lines = append(lines, fmt.Sprintf("  On %s its replica is called %s because the default name is taken.", t.Target, t.Replica))
+	}
+	lines = append(lines, each(c.Warnings, func(w string) string { return "  warning: " + w })...)
+	return append(lines, shell.Command("  follow it: sudo btrmesh task run %s --wait", t.Name))
+}
+
+func runTaskEdit(s *session) error {
+	patch := s.settingsPatch()
+	if patch == (task.Patch{}) {
+		flags := each(input.TaskFields(), func(f input.TaskField) string { return "--" + f.Name })
+		return withUsage(s.line, control.Usage("nothing to change: give %s.", enumerate(flags, "or")))
+	}
+	set, err := json.Marshal(patch)
+	if err != nil {
+		return err
+	}
+	req := func(dry control.Dry) control.EditTask { return control.EditTask{Task: s.arg(0), Set: set, Dry: dry} }
+	if !s.interactive() { // scripts have never needed --yes
+		return ask(s, control.RouteTaskEdit, req(s.dry), editedLines)
+	}
+	return askConfirmed(s, control.RouteTaskEdit, req, func(c control.TaskChange) error {
+		if !c.Prunes.MayDelete() {
+			return nil
+		}
+		return s.confirm("task", c.Task.Name, say.Pruning(*c.Prunes))
+	}, editedLines)
+}
+
+func editedLines(c control.TaskChange) []string {
+	if c.Unchanged {
+		return []string{c.Task.Name + " already has these settings; nothing changed."}
+	}
+	parts := each(c.Changes, func(f control.Fact) string { return f.Name + " " + f.Text })
+	lines := []string{"✓ " + c.Task.Name + ": " + strings.Join(parts, "; ") + "."}
+	if c.Prunes != nil {
+		lines = append(lines, "  "+say.Pruning(*c.Prunes))
+	}
+	if c.Run > 0 {
+		lines = append(lines, fmt.Sprintf("  Run %d is active. Limit and window apply immediately, other settings from the next run.", c.Run))
+	}
+	return lines
+}

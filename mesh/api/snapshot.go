@@ -1,0 +1,91 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/snapshots"
+	"btrmesh/state"
+)
+
+// findSubject resolves the name or path of a local share, the name of one of its tasks, or a local replica.
+func (a *API) findSubject(ctx context.Context, given string) (snapshots.Subject, error) {
+	all, err := state.Read(a.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return snapshots.Subject{}, err
+	}
+	_, share, shareErr := a.FindShare(ctx, given)
+	named := seq.Filter(all, func(t state.Task) bool { return t.Name == given || (shareErr == nil && t.ShareUUID == share.UUID) })
+	if len(named) == 0 { // the share may have been deleted
+		named = seq.Filter(all, func(t state.Task) bool {
+			return lifecycle.KindOf(t).OfShare() && (t.Share == given || t.PoolName+":"+t.Share == given)
+		})
+	}
+	if len(named) > 0 {
+		sameShare := func(t state.Task) bool { return t.Pool == named[0].Pool && t.ShareUUID == named[0].ShareUUID }
+		if i := slices.IndexFunc(named, func(t state.Task) bool { return !sameShare(t) }); i >= 0 {
+			return snapshots.Subject{}, fail.AmbiguousName(given, "task", []string{named[0].Name, named[i].Name})
+		}
+		return snapshots.Subject{Name: given, Tasks: seq.Filter(all, sameShare)}, nil
+	}
+	if shareErr == nil {
+		return snapshots.Subject{}, control.Errorf(control.CodeSnapshotNotFound, "%s has no task, so btrmesh keeps no snapshots of it.", share.Name).
+			Hint(shell.Command("sudo btrmesh task add %s --local-only --every 1h", given))
+	}
+	r, err := a.findReplica(ctx, given)
+	if err != nil && control.AsError(err).Code != control.CodeAmbiguous && !strings.Contains(given, "@") {
+		err = shareErr
+	}
+	return snapshots.OfReplica(r), err
+}
+
+// Snapshots lists the snapshots of a share or replica, newest first.
+func (a *API) Snapshots(ctx context.Context, req control.ListSnapshots) ([]control.Snapshot, error) {
+	subject, err := a.findSubject(ctx, req.Share)
+	if err != nil {
+		return nil, err
+	}
+	return a.svc.Snapshots.List(ctx, subject)
+}
+
+// CreateSnapshot takes a snapshot of a share now.
+func (a *API) CreateSnapshot(ctx context.Context, req control.CreateSnapshot) (control.SnapshotChange, error) {
+	subject, err := a.findSubject(ctx, req.Share)
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	return a.svc.Snapshots.Create(ctx, subject, req)
+}
+
+// PinSnapshot protects a local snapshot from deletion.
+func (a *API) PinSnapshot(ctx context.Context, req control.PinSnapshot) (control.SnapshotChange, error) {
+	subject, err := a.findSubject(ctx, req.Share)
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	return a.svc.Snapshots.Pin(ctx, subject, req)
+}
+
+// UnpinSnapshot removes the pins of a local snapshot.
+func (a *API) UnpinSnapshot(ctx context.Context, req control.UnpinSnapshot) (control.SnapshotChange, error) {
+	subject, err := a.findSubject(ctx, req.Share)
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	return a.svc.Snapshots.Unpin(ctx, subject, req)
+}
+
+// DeleteSnapshots deletes local snapshots.
+func (a *API) DeleteSnapshots(ctx context.Context, req control.DeleteSnapshots) (control.SnapshotChange, error) {
+	subject, err := a.findSubject(ctx, req.Share)
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	return a.svc.Snapshots.Delete(ctx, subject, req)
+}

@@ -1,0 +1,107 @@
+package control
+
+import (
+	"time"
+
+	"btrmesh/btrfs"
+)
+
+// Snapshot is one state of a share, with the places that keep it.
+type Snapshot struct {
+	Name    string         `json:"snapshot"`
+	UUID    btrfs.UUID     `json:"uuid,omitzero"` // on the source
+	TakenAt time.Time      `json:"taken_at"`
+	Changes *Changes       `json:"changes,omitempty"` // since the snapshot taken before it; nil if unknown
+	Copies  []SnapshotCopy `json:"copies"`
+}
+
+// Changes counts the files that differ between two snapshots.
+type Changes struct {
+	Added    int64 `json:"added"`
+	Modified int64 `json:"modified"`
+	Deleted  int64 `json:"deleted"`
+	Bytes    int64 `json:"bytes"` // of new data
+}
+
+// SnapshotCopy is a snapshot in one pool.
+type SnapshotCopy struct {
+	Appliance string   `json:"appliance"`
+	Self      bool     `json:"self,omitempty"` // it is on this appliance
+	Pool      string   `json:"pool"`
+	Replica   string   `json:"replica,omitempty"` // empty on the source
+	KeptBy    []string `json:"kept_by,omitempty"` // empty if retention is about to delete it
+	Pins      []Pin    `json:"pins,omitempty"`
+	Problem   string   `json:"problem,omitempty"` // how it is damaged or modified
+}
+
+// PinKind is the origin of a pin.
+type PinKind string
+
+// The kinds of pin.
+const (
+	PinManual PinKind = "manual"
+	PinGuard  PinKind = "guard" // set by the mass-change guard
+	PinPath   PinKind = "path"  // set when its path is printed; it stops only retention
+)
+
+// Pin keeps a snapshot from being deleted.
+type Pin struct {
+	Kind      PinKind   `json:"kind"`
+	Note      string    `json:"note,omitempty"`
+	CreatedAt time.Time `json:"created_at"`
+	Until     time.Time `json:"until,omitzero"` // zero: until it is removed
+}
+
+// ListSnapshots lists the snapshots of a share, newest first. Share names a local share, one of its
+// tasks, or a local replica.
+type ListSnapshots struct {
+	Share string `json:"-" query:"share"`
+}
+
+// PinTerms are the options of a new pin.
+type PinTerms struct {
+	ForSeconds int64  `json:"for_seconds,omitempty"` // 0: no expiry
+	Note       string `json:"note,omitempty"`        // at most 200 bytes
+}
+
+// CreateSnapshot snapshots a share that has a task, unless its newest snapshot is current, and starts its tasks.
+type CreateSnapshot struct {
+	Share string `json:"-" query:"share"`
+	Pin   bool   `json:"pin,omitempty"` // implied by PinTerms
+	PinTerms
+}
+
+// PinSnapshot pins the local copy of a snapshot, which is given by name or time.
+type PinSnapshot struct {
+	Share    string `json:"-" query:"share"`
+	Snapshot string `json:"snapshot"`
+	ForPath  bool   `json:"for_path,omitempty"` // set a PinPath instead of a PinManual
+	PinTerms
+}
+
+// UnpinSnapshot removes all pins from the local copy of a snapshot.
+type UnpinSnapshot struct {
+	Share    string `json:"-" query:"share"`
+	Snapshot string `json:"snapshot"`
+	Dry
+}
+
+// DeleteSnapshots deletes the local copy of Snapshot, or all unprotected local snapshots that are older
+// than the one that Before selects.
+type DeleteSnapshots struct {
+	Share    string `json:"-" query:"share"`
+	Snapshot string `json:"snapshot,omitempty"`
+	Before   string `json:"before,omitempty"`
+	Dry
+}
+
+// SnapshotChange is the response to a request that creates, pins, unpins or deletes snapshots.
+type SnapshotChange struct {
+	Share     string   `json:"share"`
+	Appliance string   `json:"appliance"`
+	Snapshots []string `json:"snapshots"`
+	Unchanged bool     `json:"unchanged,omitempty"` // the snapshot already existed, or had no pin
+	Pin       *Pin     `json:"pin,omitempty"`
+	Warnings  []string `json:"warnings,omitempty"`
+	Plan      *Plan    `json:"plan,omitempty"`
+}

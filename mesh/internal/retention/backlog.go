@@ -1,0 +1,48 @@
+package retention
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// BacklogHolder names the second hold that a task has on the snapshots that wait to be sent. No task
+// can have this name.
+func BacklogHolder(task string) string { return task + "+backlog" }
+
+// InBacklog reports whether a snapshot waits to be sent by a task.
+func InBacklog(snap btrfs.Snapshot, task string) bool { return snap.HeldBy(BacklogHolder(task)) }
+
+// HeldOnlyBy reports whether releasing the holds of a task deletes a snapshot.
+func HeldOnlyBy(snap btrfs.Snapshot, task string) bool {
+	return !slices.ContainsFunc(snap.Tasks, func(holder string) bool { return holder != task && holder != BacklogHolder(task) })
+}
+
+// SpaceFloor returns the free space below which a backlog is thinned: a tenth of the pool, but at most 100 GiB.
+func SpaceFloor(space btrfs.Space) uint64 { return min(space.Total/10, 100<<30) }
+
+// Thin returns half of a backlog for deletion. The rest stays evenly spread. The oldest snapshot goes
+// only when two remain, and the newest goes last.
+func Thin(backlog []btrfs.Snapshot) (surplus []btrfs.Snapshot) {
+	if len(backlog) <= 2 {
+		return backlog[:min(len(backlog), 1)]
+	}
+	for i := 1; i < len(backlog)-1; i += 2 {
+		surplus = append(surplus, backlog[i])
+	}
+	return surplus
+}
+
+// Enqueue makes a task hold a snapshot and adds it to the backlog, unless the target has it or there is none.
+func Enqueue(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, t state.Task) error {
+	if snap.Origin == t.Base || InBacklog(snap, t.Name) {
+		return nil
+	}
+	if err := pool.HoldSnapshot(ctx, snap, t.Name); err != nil || t.LocalOnly {
+		return err
+	}
+	return pool.HoldSnapshot(ctx, snap, BacklogHolder(t.Name))
+}

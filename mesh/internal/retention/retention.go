@@ -1,0 +1,96 @@
+// Package retention decides why each snapshot is kept, on a source and on a target, and deletes those
+// that nothing protects. Runs, dry runs and listings use the same functions.
+package retention
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/pools"
+)
+
+// Protections are the reasons to keep snapshots of one pool regardless of any policy. The zero value
+// protects nothing.
+type Protections struct {
+	pins    map[btrfs.UUID][]control.Pin
+	mounted map[uint64]bool
+	inUse   *env.InUse
+}
+
+// ReadProtections returns the current protections of a pool. If it fails, nothing may be deleted.
+func ReadProtections(e *env.Env, pool *pools.Pool) (Protections, error) {
+	pins, pinsErr := ReadPins(pool, e.Now())
+	mounted, err := pool.MountedSubvolumes()
+	p := Protections{pins: map[btrfs.UUID][]control.Pin{}, mounted: mounted, inUse: &e.InUse}
+	for _, pin := range pins {
+		p.pins[pin.Snapshot] = append(p.pins[pin.Snapshot], pin.Pin)
+	}
+	return p, errors.Join(pinsErr, err)
+}
+
+// Pins returns the pins of a snapshot, given its local UUID.
+func (p Protections) Pins(snapshot btrfs.UUID) []control.Pin { return p.pins[snapshot] }
+
+// Of returns the strongest protection of a snapshot, given its local UUID and ID, or "".
+func (p Protections) Of(snapshot btrfs.UUID, id uint64) health.Objection {
+	pins := p.pins[snapshot]
+	switch {
+	case slices.ContainsFunc(pins, func(pin control.Pin) bool { return pin.Kind != control.PinPath }):
+		return health.Pinned
+	case p.mounted[id]:
+		return health.Mounted
+	case p.inUse != nil && p.inUse.Has(snapshot):
+		return health.BeingRead
+	case len(pins) > 0:
+		return health.Leased
+	}
+	return ""
+}
+
+// Refusal explains why a snapshot of the share or replica subject cannot be deleted.
+func Refusal(subject, snapshot string, why health.Objection) *control.Error {
+	if why == health.InUse {
+		why = "needed for the next run"
+	}
+	e := control.Errorf(control.CodeSnapshotProtected, "snapshot %s of %s is %s.", snapshot, subject, why).
+		Hint(shell.Command("btrmesh snapshot list %s", subject))
+	if why == health.Pinned {
+		return e.Hint(shell.Command("sudo btrmesh snapshot unpin %s %s", subject, snapshot))
+	}
+	return e
+}
+
+// unlessProtected calls remove unless a snapshot has become protected since its deletion was decided.
+func unlessProtected(e *env.Env, pool *pools.Pool, cause health.Cause, uuid btrfs.UUID, id uint64, remove func() error) error {
+	done, ok := e.InUse.Reserve(uuid)
+	if !ok {
+		return control.Errorf(control.CodeSnapshotProtected, "the snapshot is %s.", health.BeingRead)
+	}
+	defer done()
+	protections, err := ReadProtections(e, pool)
+	if err != nil {
+		return err
+	}
+	if why := protections.Of(uuid, id); why.Prevents(cause) {
+		return control.Errorf(control.CodeSnapshotProtected, "the snapshot is %s.", why)
+	}
+	return remove()
+}
+
+// addObjections adds to reasons the objections against deleting the snapshots that no rule keeps.
+func addObjections(reasons [][]string, facts []health.Snapshot) {
+	for i := range facts {
+		facts[i].Selected = len(reasons[i]) == 0
+	}
+	for i, ruling := range health.CheckDelete(health.Retention, facts) {
+		if objection := cmp.Or(ruling.Objection, facts[i].Protected); objection != "" {
+			reasons[i] = append(reasons[i], string(objection))
+		}
+	}
+}

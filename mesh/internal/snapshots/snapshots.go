@@ -1,0 +1,98 @@
+// Package snapshots lists, creates, pins and deletes the snapshots of a share or replica.
+package snapshots
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/parse"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// Service manages the snapshots on one appliance. It is safe for concurrent use.
+type Service struct {
+	*env.Env
+	Inventory *inventory.Service
+
+	// Capture returns a snapshot of the current state of a task's share, which the task then holds.
+	Capture func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)
+}
+
+// Subject is a local share, given by its tasks, or else a local replica.
+type Subject struct {
+	Name    string // selects it in commands
+	Tasks   []state.Task
+	Replica *inventory.Replica
+}
+
+// OfReplica returns the Subject for a replica.
+func OfReplica(r inventory.Replica) Subject { return Subject{Name: r.Address, Replica: &r} }
+
+func (svc *Service) poolOf(s Subject) pools.View {
+	if s.Replica != nil {
+		return s.Replica.Pool
+	}
+	return svc.Pools.Of(s.Tasks[0].Pool, s.Tasks[0].PoolName)
+}
+
+// Choose returns the snapshot that given selects: the one with that name or unique name prefix, or the
+// newest that was taken no later than that time. all is ordered oldest first.
+func Choose[T any](given string, all []T, describe func(T) (name string, taken time.Time), now time.Time) (chosen T, err error) {
+	nameOf := func(s T) string {
+		name, _ := describe(s)
+		return name
+	}
+	at, notATime := parse.Moment(given, now)
+	if notATime != nil || IsName(given) {
+		chosen, err = control.Find("snapshot", given, all, nameOf)
+		if err != nil && !IsName(given) {
+			err = control.AsError(err).Fact("%v", notATime)
+		}
+		return chosen, err
+	}
+	for _, s := range slices.Backward(all) {
+		if _, taken := describe(s); !taken.After(at) {
+			return s, nil
+		}
+	}
+	none := control.Errorf(control.CodeSnapshotNotFound, "there is no snapshot from %s or earlier.", given)
+	if len(all) > 0 {
+		none = none.Fact("the oldest is %s", nameOf(all[0]))
+	}
+	return chosen, none
+}
+
+// IsName reports whether text has the form of a snapshot name or its beginning. A name never selects an
+// earlier snapshot.
+func IsName(text string) bool { return strings.Trim(text, "0123456789TZ.tz") == "" }
+
+// choose calls Choose for a list that is ordered newest first.
+func (svc *Service) choose(given string, list []control.Snapshot) (control.Snapshot, error) {
+	oldestFirst := slices.Clone(list)
+	slices.Reverse(oldestFirst)
+	return Choose(given, oldestFirst, func(s control.Snapshot) (string, time.Time) { return s.Name, s.TakenAt }, svc.Now().In(svc.Zone()))
+}
+
+// Resolve returns the name of the snapshot of a task that was current at a time. It fails if an
+// unavailable target may hold a better match.
+func (svc *Service) Resolve(ctx context.Context, t state.Task, moment string) (string, error) {
+	ctx, unlisted := control.WithSilences(ctx)
+	list, err := svc.List(ctx, Subject{Name: t.Name, Tasks: []state.Task{t}})
+	if err != nil {
+		return "", err
+	}
+	chosen, err := svc.choose(moment, list)
+	if silent := unlisted(); len(silent) > 0 && chosen.Name < t.LastCommitted {
+		return "", control.Errorf(control.CodePeerUnreachable, "the snapshots on %s cannot be listed. Give a snapshot by name.", silent[0].Appliance).
+			Hint(shell.Command("btrmesh snapshot list %s", t.Name))
+	}
+	return chosen.Name, err
+}

@@ -1,0 +1,209 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/internal/retention"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// A task that cannot send keeps taking snapshots. They form its backlog, which later runs send oldest first.
+
+// spaceCheckInterval is how often the free space of a pool with a backlog is checked. btrfs needs a
+// while to free the space of the snapshots that the previous check deleted.
+const spaceCheckInterval = 2 * time.Minute
+
+// backlogClock remembers the work on the backlog of one task. It belongs to the scheduler's goroutine.
+type backlogClock struct {
+	snapshotted, checked time.Time
+	working              atomic.Bool
+}
+
+// backlogJob is the work that is due for one task.
+type backlogJob struct {
+	task     string
+	snapshot bool // otherwise only the free space is checked
+	clock    *backlogClock
+}
+
+// dueBacklogs returns the jobs that are due, by share, and when the next snapshot is due, or zero.
+func (r *roster) dueBacklogs(v plan.View, steps []plan.Step, now time.Time) (jobs map[btrfs.UUID][]backlogJob, next time.Time) {
+	jobs = map[btrfs.UUID][]backlogJob{}
+	for _, step := range steps {
+		i, _ := r.find(step.Task)
+		t, clock := v.Tasks[i], r.entries[i].clock
+		covered := t.FreshAt
+		if clock.snapshotted.After(covered) {
+			covered = clock.snapshotted
+		}
+		due := t.SnapshotDue(v, step, covered)
+		// A retry that is about to succeed takes the snapshot itself.
+		retrying := step.Kind == plan.Start || (t.Running && !t.Sending)
+		if due.IsZero() || retrying || !r.entries[i].hasBacklog || clock.working.Load() {
+			continue
+		}
+		job := backlogJob{task: t.Name, clock: clock, snapshot: !due.After(now) || covered.After(now)}
+		if job.snapshot {
+			clock.snapshotted = now
+			if t.After(due).After(now) && due.Before(now) {
+				clock.snapshotted = due // a short delay does not shift the schedule
+			}
+		} else if next.IsZero() || due.Before(next) {
+			next = due
+		}
+		if job.snapshot || (clock.snapshotted.After(t.FreshAt) && now.Sub(clock.checked) >= spaceCheckInterval) {
+			clock.checked = now
+			clock.working.Store(true)
+			jobs[t.ShareUUID] = append(jobs[t.ShareUUID], job)
+		}
+	}
+	return jobs, next
+}
+
+// maintainBacklogs does the jobs of one share in turn, so that they can use the same snapshot.
+func (svc *Service) maintainBacklogs(ctx context.Context, jobs []backlogJob) {
+	for _, job := range jobs {
+		if err := svc.maintainBacklog(ctx, job); err != nil && ctx.Err() == nil {
+			svc.Log.Warn("backlog not maintained", "task", job.task, "err", err)
+		}
+		job.clock.working.Store(false)
+	}
+}
+
+func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
+	t, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(job.task) })
+	if err != nil || !svc.Pools.Of(t.Pool, t.PoolName).Usable(true) { // the pool has its own warning
+		return err
+	}
+	pool, leave, err := svc.UsePool(ctx, t.Pool, t.PoolName)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	space, err := pool.Space()
+	if err != nil {
+		return err
+	}
+	problem, floor := t.BacklogProblem, retention.SpaceFloor(space)
+	switch {
+	case space.Free < floor:
+		problem = fmt.Sprintf("pool %s has less than %s free, so unsent snapshots are deleted and no new ones are taken",
+			pool.Name, control.Size(floor))
+	case job.snapshot:
+		problem = ""
+		if _, err := svc.Capture(ctx, pool, t); err != nil && !errors.As(err, new(*runs.ShareGoneError)) {
+			problem = "no snapshot could be taken: " + strings.TrimSuffix(svc.Explainer(t.Target, t).Explain(err).Msg, ".")
+		}
+	}
+	err = svc.thinBacklog(ctx, pool, t.Name, space.Free < floor)
+	if problem == t.BacklogProblem || ctx.Err() != nil {
+		return err
+	}
+	return errors.Join(err, svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(t.Name, func(t *state.Task) { t.BacklogProblem = problem })
+	}))
+}
+
+// Capture returns a snapshot of the current state of a task's share. Unless the target has it, it joins the backlog.
+func (svc *Service) Capture(ctx context.Context, pool *pools.Pool, t state.Task) (btrfs.Snapshot, error) {
+	found, err := binding.Resolve(ctx, pool, svc.Store, t)
+	if err != nil {
+		return btrfs.Snapshot{}, err
+	}
+	if found.Relation == binding.Unrelated {
+		return btrfs.Snapshot{}, &runs.ShareGoneError{Share: t.Share, Err: fs.ErrNotExist}
+	}
+	if t, err = svc.bind(t, found); err != nil {
+		return btrfs.Snapshot{}, err
+	}
+	snap, err := svc.currentSnapshot(ctx, pool, t, found.Share)
+	if err != nil {
+		return snap, err
+	}
+	return snap, retention.Enqueue(ctx, pool, snap, t)
+}
+
+// thinBacklog deletes the waiting snapshots that neither side would keep. If space is low, it also deletes
+// half of the rest.
+func (svc *Service) thinBacklog(ctx context.Context, pool *pools.Pool, task string, lowSpace bool) error {
+	all, listErr := pool.Snapshots.Snapshots(ctx)
+	protections, protectionsErr := retention.ReadProtections(svc.Env, pool)
+	t, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(task) })
+	if err := errors.Join(err, listErr, protectionsErr); err != nil {
+		return err
+	}
+	facts := retention.Assumed(t, all, protections)
+	facts.Decision.Snapshot = t.Begun
+	var surplus, dispensable []btrfs.Snapshot
+	for i, reasons := range retention.OnSource(facts, time.Now().UTC()) {
+		switch snap := facts.Local[i]; {
+		case !retention.InBacklog(snap, task) || snap.Origin == t.Base || snap.Origin == t.Begun:
+		case len(reasons) == 0:
+			surplus = append(surplus, snap)
+		case lowSpace && protections.Of(snap.UUID, snap.ID) == "" && shareExists(ctx, pool, snap):
+			dispensable = append(dispensable, snap)
+		}
+	}
+	for _, snap := range slices.Concat(surplus, retention.Thin(dispensable)) {
+		if err := retention.Release(ctx, svc.Env, pool, health.Retention, snap, task); err != nil {
+			return err
+		}
+		event.SnapshotReleased(task, snap.Name).Publish(svc.Log)
+	}
+	return nil
+}
+
+func shareExists(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot) bool {
+	_, err := pool.ShareByUUID(ctx, snap.ShareUUID)
+	return err == nil
+}
+
+// sendsBacklog reports whether the run sends a snapshot of the backlog.
+func (s *sending) sendsBacklog() bool { return retention.InBacklog(s.snap, s.task.Name) }
+
+// sendsCurrentBacklog reports whether the run sends a snapshot of the backlog that still equals the share.
+func (s *sending) sendsCurrentBacklog() bool {
+	return s.sendsBacklog() && s.snap.ShareUUID == s.share.UUID && s.changed <= s.snap.OTransID
+}
+
+// clearSentBacklog removes the snapshots that the target has from the backlog.
+func (s *sending) clearSentBacklog(ctx context.Context) error {
+	holder := retention.BacklogHolder(s.task.Name)
+	for i, snap := range s.here {
+		if !snap.HeldBy(holder) || !slices.ContainsFunc(s.have.Snapshots, func(h wire.Held) bool { return h.UUID == snap.Origin }) {
+			continue
+		}
+		if err := s.pool.HoldSnapshot(ctx, snap, s.task.Name); err != nil { // the marker must not be the last hold
+			return err
+		}
+		if err := s.pool.ReleaseSnapshot(ctx, snap, holder); err != nil {
+			return err
+		}
+		s.here[i].Tasks = seq.Filter(snap.Tasks, func(name string) bool { return name != holder })
+	}
+	return nil
+}
+
+// mayDependOnContent reports whether a newer snapshot might be sent although a run failed with err.
+// stalled counts the attempts that made no progress.
+func mayDependOnContent(err error, stalled uint32) bool {
+	return stalled >= plan.MaxStalledResumes || runs.Refused(err, wire.NoSpace) || runs.Refused(err, wire.QuotaExceeded) ||
+		runs.Refused(err, wire.BadStream)
+}

@@ -1,0 +1,140 @@
+package tasks
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/retention"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Archive stops a task and hides it. It cancels a running transfer.
+func (svc *Service) Archive(name string, dry control.Dry) (control.TaskChange, error) {
+	change, err := svc.setEnabled(name, dry, "archive", lifecycle.Archive)
+	if live, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: name}); running && err == nil && !dry.DryRun {
+		live.Cancel(runs.ErrCancelled)
+	}
+	return change, err
+}
+
+// checkNotReplaced returns an error if another task has taken the place of the archived task t.
+func (svc *Service) checkNotReplaced(tx *state.Tx, t state.Task) error {
+	all, err := tx.Tasks()
+	for _, other := range all {
+		sameTarget := other.Target == t.Target && other.TargetPool == t.TargetPool
+		if other.Phase != task.Archived && sameTarget && (other.Replica() == t.Replica() || other.ShareUUID == t.ShareUUID) {
+			return svc.exists(other)
+		}
+	}
+	return err
+}
+
+// exists returns the error for a request that conflicts with t.
+func (svc *Service) exists(t state.Task) error {
+	switch {
+	case t.LocalOnly:
+		return control.Errorf(control.CodeTaskExists, "task %s already takes local snapshots of %s.", t.Name, t.Share)
+	case t.Enabled:
+		t.Changed = time.Time{}
+	}
+	return fail.TaskExists(t.Share, svc.Peers.NameOf(t.Target), t.TargetPool, t.Name, t.Changed)
+}
+
+// Rename gives a task a new name. An archived task of that name is renamed to make room.
+func (svc *Service) Rename(ctx context.Context, t state.Task, name string, dry control.Dry) (control.TaskChange, error) {
+	if err := checkName(name); err != nil {
+		return control.TaskChange{}, err
+	}
+	if lifecycle.KindOf(t) == lifecycle.Restore {
+		return control.TaskChange{}, control.Usage("%s belongs to a running restore.", t.Name)
+	}
+	if name == t.Name {
+		return control.TaskChange{Task: new(svc.View.Task(t)), Unchanged: true}, nil
+	}
+	if err := svc.freeName(ctx, name, dry); err != nil || dry.DryRun {
+		return control.TaskChange{Plan: dry.Would("rename task %s to %s", t.Name, name)}, err
+	}
+	if err := svc.rename(ctx, t, name); err != nil {
+		return control.TaskChange{}, err
+	}
+	t.Name = name
+	return control.TaskChange{Task: new(svc.View.Task(t))}, nil
+}
+
+// checkName validates the name of a task. A leading dot marks temporary holders of snapshots.
+func checkName(name string) error {
+	if state.CheckTask(name) != nil || strings.HasPrefix(name, ".") {
+		return fail.BadName("a task", name, nil, "--name NAME")
+	}
+	return nil
+}
+
+// freeName renames the archived task with the given name, if there is one. It fails if another task has the name.
+func (svc *Service) freeName(ctx context.Context, name string, dry control.Dry) error {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	indexOf := func(name string) int { return slices.IndexFunc(all, func(t state.Task) bool { return t.Name == name }) }
+	switch i := indexOf(name); {
+	case err != nil || i < 0:
+		return err
+	case all[i].Phase != task.Archived:
+		return control.Errorf(control.CodeTaskExists, "a task called %s already exists.", name).Hint("btrmesh task list")
+	case dry.DryRun:
+		return nil
+	default:
+		return svc.rename(ctx, all[i], plan.TaskName(name, "archived", func(name string) bool { return indexOf(name) >= 0 }))
+	}
+}
+
+// rename holds the task's snapshots under both names while the record changes, so that an interruption
+// loses none.
+func (svc *Service) rename(ctx context.Context, t state.Task, name string) error {
+	ctx = context.WithoutCancel(ctx)
+	placeholder := runs.New(svc.Store, svc.Log, state.Run{Side: state.Send, State: state.Planned, Record: task.Record{Task: t.Name}}, func(error) {})
+	placeholder.Quiet.Store(true)
+	if !svc.Runs.Add(placeholder) { // keeps the scheduler from starting a run
+		return control.Errorf(control.CodeTaskExists, "%s cannot be renamed while it runs.", t.Name).
+			Hint(shell.Command("sudo btrmesh task run %s --wait", t.Name))
+	}
+	defer svc.WakeUp()
+	defer svc.Runs.Remove(placeholder)
+	pool, leave, err := svc.UsePool(ctx, t.Pool, t.PoolName)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	snapshots, err := pool.Snapshots.Snapshots(ctx)
+	for _, snap := range snapshots {
+		if snap.HeldBy(t.Name) {
+			err = errors.Join(err, pool.HoldSnapshot(ctx, snap, name))
+		}
+		if retention.InBacklog(snap, t.Name) {
+			err = errors.Join(err, pool.HoldSnapshot(ctx, snap, retention.BacklogHolder(name)))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	svc.Fresh.Note(runs.FreshKey{Task: name}, svc.Fresh.Task(t))
+	if err := svc.Store.RenameTask(t.Name, name); err != nil {
+		return err
+	}
+	svc.Fresh.Note(runs.FreshKey{Task: t.Name}, time.Time{})
+	event.TaskRenamed(t.Name, name).Publish(svc.Log)
+	for _, snap := range snapshots {
+		if snap.HeldBy(t.Name) {
+			err = errors.Join(err, retention.EndHolds(ctx, pool, snap, t.Name))
+		}
+	}
+	return err
+}

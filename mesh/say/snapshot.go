@@ -1,0 +1,45 @@
+package say
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+)
+
+// Pin describes a pin: "pinned until 2027-01-24 10:00:00 (before the upgrade)".
+func (s Style) Pin(p control.Pin) string {
+	text := "pinned"
+	switch p.Kind {
+	case control.PinGuard:
+		text = "pinned by the guard"
+	case control.PinPath:
+		text = "path in use"
+	case control.PinManual:
+	}
+	if !p.Until.IsZero() {
+		text += " until " + s.Moment(p.Until)
+	}
+	if p.Note != "" {
+		text += " (" + p.Note + ")"
+	}
+	return text
+}
+
+// KeptBy lists the problem, the pins and the other reasons to keep a snapshot.
+func (s Style) KeptBy(c control.SnapshotCopy) string {
+	var parts []string
+	if c.Problem != "" {
+		parts = append(parts, c.Problem)
+	}
+	for _, pin := range c.Pins {
+		parts = append(parts, s.Pin(pin))
+	}
+	for _, reason := range c.KeptBy {
+		if !slices.ContainsFunc(parts, func(part string) bool { return strings.HasPrefix(part, reason) }) {
+			parts = append(parts, reason)
+		}
+	}
+	return cmp.Or(strings.Join(parts, ", "), "expired")
+}
