@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/btrfstest"
 )
 
 // raidPool mounts a pool on sparse disks with the given sizes in GiB.
@@ -22,9 +23,7 @@ func raidPool(t *testing.T, profile string, sizes []int64) *btrfs.Pool {
 		file := filepath.Join(t.TempDir(), "disk")
 		must(t, os.WriteFile(file, nil, 0o600))
 		must(t, os.Truncate(file, size<<30))
-		device := strings.TrimSpace(run(t, "losetup", "--find", "--show", file))
-		t.Cleanup(func() { run(t, "losetup", "--detach", device) })
-		devices = append(devices, device)
+		devices = append(devices, btrfstest.Attach(t, file))
 	}
 	run(t, "mkfs.btrfs", append([]string{"--quiet", "--nodiscard", "--data", profile}, devices...)...)
 	dir := t.TempDir()

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -53,14 +54,20 @@ func TestSend_WaitsForDeduplication(t *testing.T) {
 	p := newPool(t, "")
 	share := newShare(t, p, "share")
 	for _, dir := range []string{p.Path(), share.Path} {
-		must(t, os.WriteFile(dir+"/file", make([]byte, size), 0o600))
+		file, err := os.Create(dir + "/file")
+		must(t, err)
+		for at := int64(4096); at < size; at += 8192 { // many extents make deduplication slow
+			_, err := file.WriteAt(make([]byte, 4096), at)
+			must(t, err)
+		}
+		must(t, file.Close())
 	}
 	parent, snap := snapshot(t, p, share, "task"), snapshot(t, p, share, "task")
 	from, to := openDir(t, p.Path()+"/file"), openDir(t, snapshotPath(p, parent)+"/file")
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for range 100 {
+		for range 10 {
 			wantNil(t, unix.IoctlFileDedupeRange(int(from.Fd()), &unix.FileDedupeRange{
 				Src_length: size, Info: []unix.FileDedupeRangeInfo{{Dest_fd: int64(to.Fd())}},
 			}))
@@ -72,18 +79,15 @@ func TestSend_WaitsForDeduplication(t *testing.T) {
 		select {
 		case <-done:
 			return
-		default:
+		case <-time.After(10 * time.Millisecond): // a running send excludes deduplication
 		}
 	}
 }
 
 func TestPool_DistinguishesClonedDisk(t *testing.T) {
-	file, copied := newImage(t), filepath.Join(t.TempDir(), "clone")
-	p := openPool(t, mount(t, file, ""))
+	p := btrfstest.NewPool(t, btrfstest.PoolOptions{})
 	newShare(t, p, "share")
-	must(t, p.SyncFS())
-	run(t, "cp", "--sparse=always", file, copied)
-	clone := openPool(t, mount(t, copied, "commit=300"))
+	clone := openPool(t, btrfstest.MountClone(t, p))
 	if a, b := btrfs.MountAt(p.Path()), btrfs.MountAt(clone.Path()); a.Duplicate || !b.Duplicate || a.UUID != b.UUID {
 		t.Errorf("original is %+v, clone is %+v", a, b)
 	}

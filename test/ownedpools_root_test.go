@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"btrmesh/btrfs/btrfstest"
-	"btrmesh/btrfs/image"
 	"btrmesh/mesh/control"
 )
 
@@ -49,15 +48,7 @@ func TestPool_KeepsWorkingBesideItsClone(t *testing.T) {
 	a, b, _ := twoPaired(t)
 	task, share := a.replicates("music", b)
 	b.kill(syscall.SIGTERM)
-	mustRun(t, "sync", "-f", b.pool.Path())
-	file := filepath.Join(t.TempDir(), "clone")
-	mustRun(t, "cp", "--sparse=always", filepath.Join(b.pool.Path(), "../image"), file)
-	clone, err := image.Mount(file, t.TempDir(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { mustRun(t, "umount", "--lazy", clone.Path()) })
-	b.shelf = clone.Path() // configured before the original
+	b.shelf = btrfstest.MountClone(t, b.pool) // configured before the original
 	b.start()
 
 	fill(t, share, "file", 4096)
