@@ -20,6 +20,7 @@ type Index struct {
 	described   idleCache[uint64, Share] // by subvolume ID
 	generations idleCache[UUID, uint64]  // by share
 	compared    comparisons
+	deleted     deletedSubvolumes
 }
 
 // sharesKey covers everything that the list of shares depends on.

@@ -64,13 +64,14 @@ func OpenPool(path string) (*Pool, error) {
 
 // Close releases the pool and its lock. Calls in progress may fail.
 func (p *Pool) Close() error {
+	err := p.removeQueuedQgroups()
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	if p.locked != nil {
 		_ = p.locked.Close() // opened for reading
 		p.locked = nil
 	}
-	return p.dir.Close()
+	return errors.Join(err, p.dir.Close())
 }
 
 // UUID returns the on-disk UUID of the file system.

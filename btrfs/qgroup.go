@@ -1,12 +1,14 @@
 package btrfs
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
 	"os"
+	"sync"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -116,25 +118,76 @@ func destroyQgroup(fs *os.File, id uint64) error {
 	return failIoctl("remove quota group "+qgroupID(id).String()+" of", fs.Name(), err)
 }
 
-// releaseQgroup removes the quota group of a subvolume that was just deleted, on kernels that would
-// leave it behind. A member of a higher group must stay until its space is reclaimed, or that
-// group's figures become wrong. A later deletion removes it.
-func releaseQgroup(fs *os.File, id uint64) error {
+// deletedSubvolume is a subvolume whose quota group the kernel will leave behind. The group can be
+// removed only after the transaction that reclaims the subvolume's space.
+type deletedSubvolume struct {
+	id        uint64
+	reclaimed uint64 // that transaction or a later one; 0 until the space is reclaimed
+}
+
+// deletedSubvolumes is a queue that is safe for concurrent use. The zero value is empty.
+type deletedSubvolumes struct {
+	mu   sync.Mutex
+	list []deletedSubvolume
+}
+
+func (d *deletedSubvolumes) add(s deletedSubvolume) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.list = append(d.list, s)
+}
+
+func (d *deletedSubvolumes) take() (list []deletedSubvolume) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	list, d.list = d.list, nil
+	return list
+}
+
+// queueQgroup schedules the removal of a deleted subvolume's quota group, if one will be left.
+func (p *Pool) queueQgroup(id uint64) {
 	if kernelRemovesQgroups() {
-		return nil
+		return
 	}
-	parents, err := parentQgroups(fs, id)
-	if err != nil {
-		return err
+	if status, err := readQuotaStatus(p.dir); err != nil || status&quotaOn != 0 {
+		p.index.deleted.add(deletedSubvolume{id: id})
 	}
-	ids := []uint64{id}
-	if len(parents) > 0 {
-		ids, err = staleQgroups(fs)
+}
+
+// removeQueuedQgroups removes the queued groups that are ready. It leaves those that it cannot remove
+// to sweepQgroups.
+func (p *Pool) removeQueuedQgroups() (failed error) {
+	var ids []uint64 // removed last, because that opens a transaction
+	for _, s := range p.index.deleted.take() {
+		switch ready, err := p.isReclaimed(&s); {
+		case err != nil:
+			failed = err
+		case ready:
+			ids = append(ids, s.id)
+		default:
+			p.index.deleted.add(s)
+		}
 	}
 	for _, id := range ids {
-		err = errors.Join(err, destroyQgroup(fs, id))
+		failed = cmp.Or(failed, destroyQgroup(p.dir, id))
 	}
-	return err
+	return failed
+}
+
+// isReclaimed updates s and reports whether the reclaiming of its space is committed.
+func (p *Pool) isReclaimed(s *deletedSubvolume) (bool, error) {
+	if s.reclaimed == 0 {
+		for _, err := range search(p.dir, treeRoots, key{s.id, typeRootItem, 0}, key{s.id, typeRootItem, math.MaxUint64}) {
+			return false, err
+		}
+		info, err := readFSInfo(p.dir)
+		if err != nil {
+			return false, err
+		}
+		s.reclaimed = info.generation
+	}
+	committed, err := p.lastCommit()
+	return committed >= s.reclaimed, err
 }
 
 // sweepQgroups removes the quota groups that deleted subvolumes have left behind.

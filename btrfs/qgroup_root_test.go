@@ -70,7 +70,12 @@ func TestQgroups_NoneLeftBehind(t *testing.T) {
 			}
 		}
 	}
+	var index btrfs.Index
+	p.UseIndex(&index)
 	churn(t, p, share)
+	later := openPool(t, p.Path()) // as the daemon does for every check
+	later.UseIndex(&index)
+	must(t, later.Close())
 	wantGroups(2)
 
 	run(t, "btrfs", "subvolume", "delete", newShare(t, p, "deleted").Path) // leaves its group on an old kernel

@@ -30,6 +30,9 @@ type reserve struct {
 // frees the pool's 4 MiB reserve file in .btrmesh, and recreates it when there is room. It returns
 // EDQUOT if there is no reserve, or if the kernel has stopped accounting for freed space ("qgroup
 // data inconsistent").
+//
+// On a kernel that leaves the subvolume's quota group behind, a later DeleteByID or Close with the
+// same [Index] removes it.
 func (p *Pool) DeleteByID(id uint64) error {
 	p.reserve.mu.Lock()
 	defer p.reserve.mu.Unlock()
@@ -44,10 +47,15 @@ func (p *Pool) DeleteByID(id uint64) error {
 		return fmt.Errorf("%w, and no reserve is left; raise the limit temporarily or run: btrfs quota rescan -w %s",
 			err, p.path)
 	}
-	if err == nil && !p.reserve.allocated {
+	if err != nil {
+		return err
+	}
+	_ = p.removeQueuedQgroups() // they belong to earlier deletions; SweepSnapshots retries and reports errors
+	p.queueQgroup(id)
+	if !p.reserve.allocated {
 		p.allocateReserve()
 	}
-	return err
+	return nil
 }
 
 // LayBy recreates the reserve file used by [Pool.DeleteByID], if there is room.

@@ -184,11 +184,7 @@ func CreateSnapshot(dir *os.File, name string, src *os.File, readOnly bool) erro
 func DeleteByID(fs *os.File, id uint64) error {
 	args := volArgsV2{flags: volSpecByID}
 	binary.NativeEndian.PutUint64(args.name[:], id)
-	if err := ioctl(fs, iocSnapDestroyV2, unsafe.Pointer(&args)); err != nil {
-		return failIoctl("delete subvolume", fs.Name(), err)
-	}
-	_ = releaseQgroup(fs, id) // the subvolume is gone; SweepSnapshots tries again and reports errors
-	return nil
+	return failIoctl("delete subvolume", fs.Name(), ioctl(fs, iocSnapDestroyV2, unsafe.Pointer(&args)))
 }
 
 // SetReadOnly makes the subvolume dir read-only or writable, preserving its received UUID. It
