@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"btrmesh/mesh/control"
 )
@@ -48,6 +49,26 @@ func TestSocket_EachGroupHasItsRole(t *testing.T) {
 		return cmd.ProcessState.ExitCode()
 	}
 	a.eventually(patience, "daemon answers", func() bool { return exitCode(0, "status") == 0 })
+
+	share := a.share("photos")
+	fill(t, share, "file", 1<<20)
+	found, err := a.pool.Share(t.Context(), "photos")
+	if err == nil {
+		_, err = a.pool.Snapshot(t.Context(), found, "task", time.Now())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for gid, want := range map[uint32][3]int{
+		0:       {control.ExitOK, control.ExitOK, control.ExitOK},
+		admins:  {control.ExitOK, control.ExitOK, control.ExitNotAllowed},
+		readers: {control.ExitNotAllowed, control.ExitNotAllowed, control.ExitNotAllowed},
+	} {
+		restore := func(to string) int { return exitCode(gid, "file", "restore", "photos/file", "--overwrite", "--to", to) }
+		if got := [3]int{exitCode(gid, "file", "ls", "photos"), restore(share), restore(a.dir)}; got != want {
+			t.Errorf("group %d: listing, and restoring inside and outside the pool exit with %v, want %v", gid, got, want)
+		}
+	}
 
 	for gid, want := range map[uint32][2]int{
 		admins:    {control.ExitOK, control.ExitOK},

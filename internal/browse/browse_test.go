@@ -105,7 +105,8 @@ type faultySink struct {
 func (s faultySink) Data(c filetree.Chunk) error { return errors.Join(s.Sink.Data(c), s.midway()) }
 
 func TestRestore_RefusalsChangeNothing(t *testing.T) {
-	f := newFixture(t, `mkdir -p dir tree/sub; touch file dir/file tree/a tree/sub/file; ln -s "$OUTSIDE" exit`)
+	f := newFixture(t, `mkdir -p dir tree/sub; touch file dir/file tree/a tree/sub/file $(seq -f tree/z%g 50)
+		ln -s "$OUTSIDE" exit`)
 	f.shell(f.share, `mkdir tree ../.btrmesh; echo live | tee file tree/a
 		ln -s "$OUTSIDE" dir; ln -s "$OUTSIDE" tree/sub; ln -s tank/photos ../../alias`)
 	before := f.state()
@@ -236,6 +237,13 @@ func TestBrowser_PagesHaveEveryPathOnce(t *testing.T) {
 				t.Errorf("pages of %d have %q, %v; want %s", limit, got, err, want)
 			}
 		}
+	}
+}
+
+func TestList_ExplainsShareWithoutSnapshots(t *testing.T) {
+	_, err := newFixture(t).List(t.Context(), control.ListFiles{Path: "photos"})
+	if err == nil || control.AsError(err).Code != control.CodeSnapshotNotFound {
+		t.Errorf("error is %v", err)
 	}
 }
 

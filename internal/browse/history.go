@@ -169,7 +169,7 @@ func (h *history) choose(text string) (*snapshot, error) {
 		return nil, control.Usage("cannot read the time %q: %v.", text, err)
 	}
 	if len(h.snapshots) == 0 {
-		return nil, fail.NoSnapshotAt(text, "no snapshots of "+h.share.Name+" were found")
+		return nil, h.notFound()
 	}
 	i := slices.IndexFunc(h.snapshots, func(s *snapshot) bool { return !s.taken.After(limit) })
 	if i < 0 || snapshotName.MatchString(text) {
@@ -184,6 +184,9 @@ func (h *history) choose(text string) (*snapshot, error) {
 func (h *history) subject() string { return control.EscapePath(path.Join(h.share.Name, h.path)) }
 
 func (h *history) notFound() error {
+	if len(h.snapshots) == 0 {
+		return fail.NoSnapshotsFound(h.share.Name)
+	}
 	return fail.FileNotFound(h.subject(), h.share.Name, path.Base(h.subject()))
 }
 

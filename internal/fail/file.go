@@ -42,6 +42,11 @@ func NoSnapshotAt(text, known string) *control.Error {
 	return control.Fail(control.CodeSnapshotNotFound, "snapshot", text, "known", known)
 }
 
+// NoSnapshotsFound reports that the searched locations have no snapshot of a share.
+func NoSnapshotsFound(share string) *control.Error {
+	return control.Errorf(control.CodeSnapshotNotFound, "no snapshots of %s were found.", share)
+}
+
 // NoSpaceToRestore reports that the disk or quota of dir filled up during the restore of path.
 func NoSpaceToRestore(path, dir string) *control.Error {
 	return control.Fail(control.CodeNoSpace, "restoring", path, "dir", dir)
