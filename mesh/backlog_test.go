@@ -86,9 +86,7 @@ func TestBacklog_YieldsToLowSpace(t *testing.T) {
 		a.fake.Resize((space.Total - space.Free) * 101 / 100)
 		a.editEachMinute(7, 7)
 		wantKept(a, b, 5, 1)
-		if warnings := fmt.Sprint(a.overview().Warnings); !strings.Contains(warnings, "unsent snapshots are deleted") {
-			a.t.Error(warnings)
-		}
+		a.wantMention("unsent snapshots are deleted")
 	})
 }
 

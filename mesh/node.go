@@ -22,6 +22,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
 	"btrmesh/mesh/internal/monitor"
+	"btrmesh/mesh/internal/policy"
 	"btrmesh/mesh/internal/services"
 	"btrmesh/mesh/internal/source"
 	"btrmesh/mesh/internal/target"
@@ -246,6 +247,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.source.Schedule, n.flushLoop,
 		n.services.Operations.Run, n.peers.ReverseNATLinks,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll),
+		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile),
 		n.periodic(time.Minute, "state", n.store.Compact),
 		n.periodic(api.LagInterval, "lags", n.services.Monitor.NoteLags),
 		n.periodic(time.Minute, "alerts", n.alerts.Tell),

@@ -18,6 +18,7 @@ type Appliance struct {
 	Page       Page      `cbor:"10,keyasint,omitzero"`
 	Alerts     []Alert   `cbor:"11,keyasint,omitzero"`
 	Dismissed  []Alert   `cbor:"20,keyasint,omitzero"` // notices that the operator has hidden
+	Site       string    `cbor:"21,keyasint,omitzero"` // names its location; policies spread copies over sites
 }
 
 // Alert is a problem that was reported to the operator and not yet reported as resolved.

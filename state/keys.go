@@ -31,6 +31,7 @@ import (
 //	0e                                      the appliance's key file, raw; only in backups
 //	0f                                      source schema of an unfinished migration, uint32
 //	10 ‖ appliance ‖ part                   a part of a Report; part is uint32, from 1
+//	11 ‖ name                               Policy
 const (
 	kindSchema    = 0x00
 	kindAppliance = 0x01
@@ -47,6 +48,7 @@ const (
 	kindIdentity  = 0x0e
 	kindMigration = 0x0f
 	kindReport    = 0x10
+	kindPolicy    = 0x11
 )
 
 const (

@@ -29,6 +29,7 @@ var formats = map[byte]struct {
 	kindChanges:   {"changes", nil, true},
 	kindIdentity:  {"key", nil, false},
 	kindReport:    {"report", func() any { return &Report{} }, false},
+	kindPolicy:    {"policy", func() any { return &Policy{} }, true},
 	kindMigration: {"migration", nil, false},
 }
 

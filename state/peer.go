@@ -18,6 +18,8 @@ type Peer struct {
 
 	Lanes      string `cbor:"10,keyasint,omitzero"` // data transport: "quic", "tcp" or empty for automatic
 	LimitBytes int64  `cbor:"11,keyasint,omitzero"` // total wire bytes per second to the peer; 0 for no limit
+
+	Draining bool `cbor:"20,keyasint,omitzero"` // this appliance moves its copies away from the peer
 }
 
 // Peer returns the peer with the given ID and reports whether it exists.

@@ -84,6 +84,16 @@ type Task struct {
 	Begun btrfs.UUID `cbor:"52,keyasint,omitzero"`
 	// BacklogProblem says why snapshots that wait for the target were not taken or kept.
 	BacklogProblem string `cbor:"51,keyasint,omitzero"`
+
+	// Policy names the policy that maintains the task, if any.
+	Policy string `cbor:"53,keyasint,omitzero"`
+	// Set is the outermost share of the nested subvolumes that Policy replicates together with this one,
+	// or zero if there are none. The task of that share has it too.
+	Set btrfs.UUID `cbor:"54,keyasint,omitzero"`
+	// Replaces is the drained appliance whose copy this task replaces.
+	Replaces certs.ID `cbor:"55,keyasint,omitzero"`
+	// FailingSince is when the first of the consecutive Failures ended.
+	FailingSince time.Time `cbor:"56,keyasint,omitzero"`
 }
 
 // Received returns the original share name of the replica that t relays.

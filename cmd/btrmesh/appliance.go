@@ -42,6 +42,11 @@ func applianceCommand() *cli.Command {
 				flagAlso.define("also remove `NAME`, a member that the appliance invited; may be repeated"),
 			},
 		},
+		leaf{name: "site", args: []string{"[NAME|off]"}, run: runApplianceSite},
+		leaf{
+			name: "drain", args: one, dry: true, long: true, run: runApplianceDrain,
+			flags: []cli.Flag{flagUndo.define("allow copies on it again")},
+		},
 		leaf{name: "keep", args: one, dry: true, run: runApplianceKeep})
 }
 

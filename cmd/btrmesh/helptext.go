@@ -149,6 +149,16 @@ var commandDocs = map[string]commandDoc{
 			"sudo btrmesh appliance remove nas-c --lost",
 		},
 	},
+	"appliance site": {
+		summary:  "Show or name the location of this appliance",
+		details:  "Policies prefer targets at other sites.",
+		examples: []string{"sudo btrmesh appliance site office"},
+	},
+	"appliance drain": {
+		summary:  "Move the copies of local shares away from an appliance",
+		details:  "Replacement copies are made first. Nothing is deleted.",
+		examples: []string{"sudo btrmesh appliance drain nas-b"},
+	},
 	"appliance keep": {
 		summary: "Keep trusting an appliance that other members remove",
 		details: "This affects only this appliance. If a cloned machine uses the key of this appliance, give the " +
@@ -181,6 +191,48 @@ var commandDocs = map[string]commandDoc{
 	"share list": {
 		summary:  "List shares and their targets",
 		examples: []string{"btrmesh share list --on nas-b"},
+	},
+
+	"policy": {summary: "Keep a number of copies of many shares automatically"},
+	"policy add": {
+		summary:  "Add a policy and create its tasks",
+		details:  "Give --all or --share, --copies or --to, and --every, --at or --schedule.",
+		examples: []string{"sudo btrmesh policy add everything --all --copies 2 --every 5m"},
+	},
+	"policy list": {
+		summary:  "List policies",
+		examples: []string{"btrmesh policy list"},
+	},
+	"policy show": {
+		summary:  "Show the copies of each share, and the skipped shares",
+		examples: []string{"btrmesh policy show everything"},
+	},
+	"policy edit": {
+		summary:  "Change a policy and its tasks",
+		details:  "Tasks that it no longer needs for a share or named target are archived.",
+		examples: []string{"sudo btrmesh policy edit everything --exclude scratch"},
+	},
+	"policy enable": {
+		summary:  "Enable a policy and its tasks",
+		examples: []string{"sudo btrmesh policy enable everything"},
+	},
+	"policy disable": {
+		summary:  "Disable a policy and its tasks",
+		examples: []string{"sudo btrmesh policy disable everything"},
+	},
+	"policy remove": {
+		summary:  "Remove a policy and archive its tasks",
+		details:  "Replicas and snapshots are kept.",
+		examples: []string{"sudo btrmesh policy remove everything"},
+	},
+	"export": {
+		summary:  "Print the policies, tasks and grants as TOML",
+		examples: []string{"btrmesh export"},
+	},
+	"apply": {
+		summary:  "Add or change policies, tasks and grants from a TOML file",
+		details:  "FILE has the format of btrmesh export, or is - for stdin. Nothing is removed.",
+		examples: []string{"sudo btrmesh apply nas-a.toml --dry-run"},
 	},
 
 	"task": {summary: "Manage the tasks that replicate shares from this appliance"},
@@ -394,7 +446,7 @@ var commandDocs = map[string]commandDoc{
 	"alert": {summary: "Test alert notifications"},
 	"alert test": {
 		summary:  "Send a test alert through each configured channel",
-		details:  "Channels are set in the [alerts] section of the configuration file.",
+		details:  "Also requests the heartbeat. Fails if any channel fails or none is configured.",
 		examples: []string{"sudo btrmesh alert test"},
 	},
 	"metrics": {

@@ -23,6 +23,7 @@ func taskCommand() *cli.Command {
 				flagTo.define("the target `APPLIANCE`, or APPLIANCE:POOL"),
 				flagPool.define("`POOL` on the target (default: the only one that it grants)"),
 				flagLocalOnly.define("keep snapshots on this appliance only; this is not a backup"),
+				flagRecursive.define("include nested subvolumes, now and later, by adding a policy"),
 				flagName.define("`NAME` of the task (default: SHARE-APPLIANCE)"),
 			}, settingFlags()...),
 		},
@@ -121,6 +122,9 @@ func runTaskShow(s *session) error {
 			t.Name, t.Share, say.Destination(t), say.Schedule(t.TaskSettings), enabled, say.Lasting(t.LagSeconds))}
 		lines = append(lines, s.activityLines(t)...)
 		lines = append(lines, detail("keep", say.Retention(t.TaskSettings, t.LocalOnly)+"    "+strings.Join(s.Pace(t.TaskSettings), "    ")))
+		if t.Policy != "" {
+			lines = append(lines, detail("policy", t.Policy))
+		}
 		if t.Base != "" {
 			lines = append(lines, detail("base", t.Base+" on both sides"))
 		}
@@ -197,8 +201,12 @@ func runTaskRename(s *session) error {
 
 func runTaskArchive(s *session) error {
 	return ask(s, control.RouteTaskArchive, control.TaskRequest{Task: s.arg(0), Dry: s.dry}, func(c control.TaskChange) []string {
+		text := "✓ " + c.Task.Name + " is archived. Its history, snapshots and replica are kept."
+		if c.Task.Policy != "" {
+			text += " Policy " + c.Task.Policy + " brings it back if the share needs the copy."
+		}
 		return []string{
-			"✓ " + c.Task.Name + " is archived. Its history, snapshots and replica are kept.",
+			text,
 			shell.Command("  bring it back: sudo btrmesh task enable %s", c.Task.Name),
 			shell.Command("  delete its local snapshots: sudo btrmesh task disable %s --release", c.Task.Name),
 		}

@@ -70,10 +70,14 @@ func checkTaskAdd(c *cli.Context) error {
 
 func runTaskAdd(s *session) error {
 	patch := s.settingsPatch()
-	return ask(s, control.RouteTaskAdd, control.AddTask{
+	req := control.AddTask{
 		Share: s.arg(0), To: s.text(flagTo), Pool: s.text(flagPool), Name: s.text(flagName), Dry: s.dry,
 		TaskSettings: patch.Apply(task.Settings{}), NoVerify: patch.DisablesVerify(), LocalOnly: s.has(flagLocalOnly),
-	}, addedLines)
+	}
+	if s.has(flagRecursive) {
+		return ask(s, control.RoutePolicyForTree, req, s.policyLines("added"))
+	}
+	return ask(s, control.RouteTaskAdd, req, addedLines)
 }
 
 func addedLines(c control.TaskChange) []string {

@@ -71,3 +71,8 @@ func TaskExists(share, target, pool, task string, disabledAt time.Time) *control
 	return control.Fail(control.CodeTaskExists,
 		"share", share, "target", target, "pool", pool, "task", task, "since", disabledAt)
 }
+
+// PolicyExists reports that the name of a new policy is taken.
+func PolicyExists(policy string) *control.Error {
+	return control.Fail(control.CodePolicyExists, "policy", policy)
+}

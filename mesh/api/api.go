@@ -116,6 +116,18 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RoutePoolAdopt, a.AdoptPool)
 	control.Handle(s, control.RouteShares, a.Shares)
 
+	control.Handle(s, control.RoutePolicies, a.Policies)
+	control.Handle(s, control.RoutePolicy, a.Policy)
+	control.Handle(s, control.RoutePolicyAdd, a.AddPolicy)
+	control.Handle(s, control.RoutePolicyEdit, a.EditPolicy)
+	control.Handle(s, control.RoutePolicyForTree, a.AddRecursive)
+	control.Handle(s, control.RoutePolicyRemove, a.RemovePolicy)
+	control.Handle(s, control.RouteSite, a.Site)
+	control.Handle(s, control.RouteSiteSet, a.SetSite)
+	control.Handle(s, control.RouteDrain, a.Drain)
+	control.Handle(s, control.RouteExport, a.Export)
+	control.Handle(s, control.RouteApply, a.Apply)
+
 	control.Handle(s, control.RouteTasks, a.Tasks)
 	control.Handle(s, control.RouteTask, a.Task)
 	control.Handle(s, control.RouteTaskAdd, a.AddTask)

@@ -158,7 +158,7 @@ func (a *API) FindShare(ctx context.Context, given string) (*pools.Pool, btrfs.S
 			return a.FindShare(ctx, pool+":"+name)
 		}
 	}
-	for _, v := range a.Engine.Pools.List() {
+	for _, v := range a.Engine.Pools.Last() {
 		if v.Problem != "" {
 			unread = append(unread, v.Problem)
 		}

@@ -55,9 +55,19 @@ func (a *API) Task(ctx context.Context, req control.TaskRequest) (control.Task, 
 
 // AddTask adds a task after checking that it can run.
 func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskChange, error) {
-	ends, err := a.findSendable(ctx, req.Share)
+	ends, err := a.resolveEnds(ctx, &req)
 	if err != nil {
 		return control.TaskChange{}, err
+	}
+	change, _, err := a.svc.Tasks.Add(ctx, req, ends, false)
+	return change, err
+}
+
+// resolveEnds finds the share and the target of a new task. It moves a pool in req.To to req.Pool.
+func (a *API) resolveEnds(ctx context.Context, req *control.AddTask) (tasks.Ends, error) {
+	ends, err := a.findSendable(ctx, req.Share)
+	if err != nil {
+		return ends, err
 	}
 	ends.Settings = tasks.Defaults(req.LocalOnly)
 	to, pool, _ := strings.Cut(req.To, ":")
@@ -70,11 +80,7 @@ func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskCha
 	case to != "" || req.Pool != "" || !ends.From.IsZero():
 		err = control.Usage("a local-only task takes a share and no target.")
 	}
-	if err != nil {
-		return control.TaskChange{}, err
-	}
-	change, _, err := a.svc.Tasks.Add(ctx, req, ends, false)
-	return change, err
+	return ends, err
 }
 
 // EditTask changes the settings of a task.

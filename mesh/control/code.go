@@ -26,6 +26,7 @@ const (
 	CodeShareNotFound     = "share_not_found"     // the share does not exist
 	CodeApplianceNotFound = "appliance_not_found" // the appliance does not exist
 	CodePoolNotFound      = "pool_not_found"      // the pool does not exist
+	CodePolicyNotFound    = "policy_not_found"    // no policy has that name
 	CodeTaskNotFound      = "task_not_found"      // the task does not exist
 	CodeReplicaNotFound   = "replica_not_found"   // the replica does not exist
 	CodeSnapshotNotFound  = "snapshot_not_found"  // the snapshot does not exist
@@ -37,6 +38,7 @@ const (
 	CodePoolAbsent        = "pool_absent"        // the pool is not mounted or is unusable
 	CodeShareExists       = "share_exists"       // the pool already has a share of that name
 	CodeTaskExists        = "task_exists"        // an equivalent task already exists
+	CodePolicyExists      = "policy_exists"      // a policy has that name
 	CodeSnapshotProtected = "snapshot_protected" // the snapshot is pinned, mounted or needed
 	CodeTaskDisabled      = "task_disabled"      // the task is disabled
 	CodeOperationRunning  = "operation_running"  // a conflicting operation is in progress

@@ -18,6 +18,9 @@ type Protection struct {
 	IntactCopies int64      `json:"intact_copies"`
 	Copies       []Copy     `json:"copies"`
 	Omits        []string   `json:"omits,omitempty"` // nested subvolumes that no copy contains, at most 100
+
+	WantedCopies  int64 `json:"wanted_copies,omitempty"` // by a policy
+	CurrentCopies int64 `json:"current_copies"`          // confirmed, current and on distinct appliances
 }
 
 // Copy is a copy of a share as its holder last reported it.

@@ -43,6 +43,18 @@ var (
 	RoutePoolAdopt = Route[AdoptPool, PoolAdoption]{"POST", "/v1/pools/{pool}/adopt", Change, "pool.adopt"}
 	RouteShares    = Route[Where, []Share]{"GET", "/v1/shares", Read, "share.list"}
 
+	RoutePolicies      = Route[None, []Policy]{"GET", "/v1/policies", Read, "policy.list"}
+	RoutePolicy        = Route[PolicyRequest, Policy]{"GET", "/v1/policies/{policy}", Read, "policy.show"}
+	RoutePolicyAdd     = Route[SetPolicy, PolicyChange]{"POST", "/v1/policies", Change, "policy.add"}
+	RoutePolicyEdit    = Route[SetPolicy, PolicyChange]{"POST", "/v1/policies/edit", Change, "policy.edit"}
+	RoutePolicyForTree = Route[AddTask, PolicyChange]{"POST", "/v1/policies/recursive", Change, "policy.add"}
+	RoutePolicyRemove  = Route[RemovePolicy, PolicyChange]{"POST", "/v1/policies/{policy}/remove", Change, "policy.remove"}
+	RouteSite          = Route[None, Site]{"GET", "/v1/site", Read, "appliance.site"}
+	RouteSiteSet       = Route[Site, Site]{"POST", "/v1/site", Change, "appliance.site"}
+	RouteDrain         = Route[DrainAppliance, Drain]{"POST", "/v1/appliances/{appliance}/drain", Change, "appliance.drain"}
+	RouteExport        = Route[None, string]{"GET", "/v1/export", Read, "export"}
+	RouteApply         = Route[Apply, Applied]{"POST", "/v1/apply", Change, "apply"}
+
 	RouteTasks        = Route[TasksRequest, []Task]{"GET", "/v1/tasks", Read, "task.list"}
 	RouteTask         = Route[TaskRequest, Task]{"GET", "/v1/tasks/{task}", Read, "task.show"}
 	RouteTaskAdd      = Route[AddTask, TaskChange]{"POST", "/v1/tasks", Change, "task.add"}

@@ -93,6 +93,7 @@ var table = []row{
 	{CodePoolNotFound, ExitNotFound, "{target} has no pool \"{pool}\".\n{pools}\nhint: btrmesh pool list --on {target}"},
 	{CodePoolNotFound, ExitNotFound, "there is no pool \"{pool}\". Did you mean {near}?"},
 	{CodePoolNotFound, ExitNotFound, "there is no pool \"{pool}\"."},
+	{CodePolicyNotFound, ExitNotFound, "there is no policy \"{policy}\".\nhint: btrmesh policy list"},
 	{CodeTaskNotFound, ExitNotFound, "there is no task \"{task}\". Did you mean {near}?\nhint: btrmesh task list"},
 	{CodeTaskNotFound, ExitNotFound, "there is no task \"{task}\".\nhint: btrmesh task list"},
 	{CodeReplicaNotFound, ExitNotFound, "there is no replica \"{replica}\". Did you mean {near}?\n" +
@@ -119,6 +120,7 @@ var table = []row{
 	{CodeTaskExists, ExitConflict, "{share} already replicates to {target}:{pool} (task {task}, " +
 		"disabled since {since}).\nhint: sudo btrmesh task enable {task}"},
 	{CodeTaskExists, ExitConflict, "{share} already replicates to {target}:{pool} (task {task}).\nhint: btrmesh task list"},
+	{CodePolicyExists, ExitConflict, "a policy called {policy} already exists.\nhint: btrmesh policy show {policy}"},
 	{CodeSnapshotProtected, ExitConflict, "the snapshot is protected."},
 	{CodeTaskDisabled, ExitConflict, "{task} is disabled.\nhint: sudo btrmesh task enable {task}"},
 	{CodeReplicaDamaged, ExitFailure, "{replica} differs from {source} in snapshot {snapshot}: {count}.\n{found}\n" +

@@ -58,6 +58,7 @@ type Task struct {
 	Progress       *Run       `json:"progress,omitempty"`        // the active run
 	ShareUUID      btrfs.UUID `json:"share_uuid,omitzero"`       // identifies the share across renames
 	BacklogProblem string     `json:"backlog_problem,omitempty"` // why unsent snapshots are not taken or kept
+	Policy         string     `json:"policy,omitempty"`          // that maintains it
 	LocalOnly      bool       `json:"local_only,omitempty"`      // it has no target and makes no copy
 
 	CreatedAt   time.Time   `json:"created_at,omitzero"`

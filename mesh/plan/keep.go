@@ -64,6 +64,15 @@ func ParseKeep(text string) (Keep, error) {
 // keepRule matches "daily=7" or "7 days" and the separator after it.
 var keepRule = regexp.MustCompile(`^(?:([a-z]+) ?[=: ] ?(\d+)|(\d+)(?: ?([a-z]+))?)(?: ?[,;] ?| |$)`)
 
+// Union returns the policy with the higher count of k and other for each rule.
+func (k Keep) Union(other Keep) Keep {
+	others := other.rules()
+	for i, r := range k.rules() {
+		*r.count = max(*r.count, *others[i].count)
+	}
+	return k
+}
+
 // WithoutYearly returns a policy that keeps at least the snapshots of k and has no yearly rule, for
 // targets that do not know that rule.
 func (k Keep) WithoutYearly() Keep {

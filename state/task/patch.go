@@ -32,6 +32,39 @@ func (p Patch) Apply(s Settings) Settings {
 	return s
 }
 
+// Changing returns p without the fields that s already has.
+func (p Patch) Changing(s Settings) Patch {
+	if s.Schedule == "" {
+		omitIfEqual(&p.EverySeconds, s.EverySeconds)
+	}
+	if s.KeepSourcePolicy == "" {
+		omitIfEqual(&p.KeepSource, s.KeepSource)
+	}
+	if after := p.Apply(s); after.Window == s.Window && after.OutsideBytesPerSecond == s.OutsideBytesPerSecond {
+		p.Window, p.OutsideBytesPerSecond = nil, nil
+	}
+	omitIfEqual(&p.Schedule, s.Schedule)
+	omitIfEqual(&p.KeepSourcePolicy, s.KeepSourcePolicy)
+	omitIfEqual(&p.VerifyEverySeconds, s.VerifyEverySeconds)
+	omitIfEqual(&p.KeepTarget, s.KeepTarget)
+	omitIfEqual(&p.LimitBytesPerSecond, s.LimitBytesPerSecond)
+	return p
+}
+
+func omitIfEqual[T comparable](field **T, current T) {
+	if *field != nil && **field == current {
+		*field = nil
+	}
+}
+
+// Patch returns the patch that sets the fields of s that are not zero.
+func (s Settings) Patch() Patch {
+	return Patch{
+		&s.EverySeconds, &s.VerifyEverySeconds, &s.KeepSource, &s.KeepTarget, &s.LimitBytesPerSecond, &s.Window,
+		&s.OutsideBytesPerSecond, &s.Schedule, &s.KeepSourcePolicy,
+	}.Changing(Settings{})
+}
+
 // DisablesVerify reports whether p turns scheduled verification off.
 func (p Patch) DisablesVerify() bool {
 	return p.VerifyEverySeconds != nil && *p.VerifyEverySeconds == 0

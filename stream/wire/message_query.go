@@ -36,8 +36,9 @@ type Info struct {
 	Protocol  Range      `cbor:"3,keyasint"`
 	Time      time.Time  `cbor:"4,keyasint"` // the responder's wall clock
 	ServiceOn bool       `cbor:"5,keyasint"`
-	Pools     []PoolInfo `cbor:"6,keyasint"` // <= 64
-	Machines  []Machine  `cbor:"7,keyasint"` // set if several machines use the requester's key; <= 64
+	Pools     []PoolInfo `cbor:"6,keyasint"`            // <= 64
+	Machines  []Machine  `cbor:"7,keyasint"`            // set if several machines use the requester's key; <= 64
+	Site      string     `cbor:"20,keyasint,omitempty"` // the responder's location
 }
 
 // Machine identifies one daemon process among several that may share a key.

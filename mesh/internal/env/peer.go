@@ -58,10 +58,10 @@ func (e *Env) InfoOf(ctx context.Context, p state.Peer) (info wire.Info, err err
 
 // InfoFor describes this appliance to a member. The result contains no secrets.
 func (e *Env) InfoFor(ctx context.Context, peer certs.ID) (wire.Info, error) {
-	on, err := e.ServiceOn()
+	me, err := state.Read(e.Store, (*state.Tx).Appliance)
 	grants, more := state.Read(e.Store, func(tx *state.Tx) ([]state.Grant, error) { return tx.GrantsTo(peer) })
 	info := wire.Info{
-		Name: e.Name(), Version: e.Build, Protocol: wire.Protocol(), ServiceOn: on, Time: e.Now(),
+		Name: e.Name(), Version: e.Build, Protocol: wire.Protocol(), ServiceOn: !me.ServiceOff, Site: me.Site, Time: e.Now(),
 		Machines: e.Members.Duplicates(peer),
 	}
 	for _, v := range e.Pools.List() {

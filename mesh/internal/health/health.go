@@ -5,8 +5,11 @@ package health
 
 import (
 	"slices"
+	"strings"
 	"time"
 
+	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
@@ -27,6 +30,7 @@ const (
 	Late          Status = "late"           // every intact copy is too old
 	Offline       Status = "offline"        // the current copies cannot be confirmed
 	Incomplete    Status = "incomplete"     // the copies omit nested subvolumes
+	TooFewCopies  Status = "too_few_copies" // a policy wants more current copies
 	Displaced     Status = "displaced"      // the data in use is in another subvolume
 	Diverged      Status = "diverged"       // the share has unreplicated changes after a failover
 	Split         Status = "split"          // several replicas of one share were promoted
@@ -57,6 +61,8 @@ type Protection struct {
 	Tasks          []inventory.Task // that are meant to protect it
 	PromotedFrom   *inventory.Copy  // the replica that it was made from, if any
 	Rivals         []inventory.Copy // other promotions of the same share
+	Goal           inventory.Goal   // zero without a policy
+	UnsafeNested   []string         // shares of its set that are not safe
 }
 
 // Copy is a reported copy with its age. Offline also covers an unreachable holder.
@@ -70,6 +76,21 @@ type Copy struct {
 func (p Protection) IntactCopies() int {
 	return len(seq.Filter(p.Copies, func(c Copy) bool { return c.State == inventory.Intact }))
 }
+
+// CurrentCopies counts the appliances that confirm an intact, current copy.
+func (p Protection) CurrentCopies() int {
+	holders := map[certs.ID]bool{}
+	for _, c := range p.Copies {
+		counts := c.ID.Holder != p.Share.Appliance || p.Goal.Local || p.Goal.Wanted == 0
+		if counts && c.IsCurrent() {
+			holders[c.ID.Holder] = true
+		}
+	}
+	return len(holders)
+}
+
+// IsCurrent reports whether c is confirmed, intact and up to date.
+func (c Copy) IsCurrent() bool { return c.State == inventory.Intact && c.Lateness == OK && !c.Offline }
 
 // Interval returns the longest time between two runs of a working task.
 func Interval(s task.Settings) time.Duration {
@@ -113,7 +134,24 @@ func Assess(inv *inventory.Inventory, now time.Time) []Protection {
 		}
 		result = append(result, p)
 	}
+	judgeSets(result)
 	return result
+}
+
+// judgeSets marks a safe share as incomplete if a share of its set that lies inside it is not safe.
+func judgeSets(all []Protection) {
+	unsafe := map[btrfs.UUID][]string{}
+	for _, p := range all {
+		if p.Status != Safe && !p.Goal.Set.IsZero() {
+			unsafe[p.Goal.Set] = append(unsafe[p.Goal.Set], p.Name)
+		}
+	}
+	for i, p := range all {
+		inside := seq.Filter(unsafe[p.Goal.Set], func(name string) bool { return strings.HasPrefix(name, p.Name+"/") })
+		if p.Status == Safe && len(inside) > 0 {
+			all[i].Status, all[i].Severity, all[i].UnsafeNested = Incomplete, Degraded, inside
+		}
+	}
 }
 
 // copiesOf lists the copies of a share on other disks.
@@ -183,6 +221,8 @@ func judge(inv *inventory.Inventory, p Protection) (Status, Severity) {
 		return SourceOffline, Degraded
 	case status == Safe && len(p.Omits) > 0:
 		return Incomplete, Degraded
+	case status == Safe && p.CurrentCopies() < p.Goal.Wanted:
+		return TooFewCopies, Degraded
 	default:
 		return status, severity
 	}

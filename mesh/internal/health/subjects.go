@@ -34,7 +34,7 @@ func (s *subjectSet) add(id inventory.ShareID, pool, name string) *Protection {
 	return &s.list[i]
 }
 
-// subjects lists the shares to assess: those with a running task, those made by
+// subjects lists the shares to assess: those with a running task or a policy, those made by
 // a promotion, and those known only from a replica that no task accounts for.
 func subjects(inv *inventory.Inventory) []Protection {
 	set := subjectSet{index: map[subjectKey]int{}}
@@ -54,6 +54,9 @@ func subjects(inv *inventory.Inventory) []Protection {
 		}
 	}
 
+	for _, g := range inv.Goals() {
+		set.add(g.Share, g.PoolName, g.Name).Goal = g
+	}
 	for _, c := range inv.Copies() {
 		promotions := seq.Filter(inv.CopiesOf(c.Share), func(other inventory.Copy) bool {
 			return other.State == inventory.Promoted && other.ID != c.ID

@@ -20,6 +20,7 @@ type Inventory struct {
 	members map[certs.ID]Member
 	tasks   []Task
 	copies  []Copy
+	goals   []Goal
 	writers map[Route]Task
 	routed  map[Route]Copy
 	byShare map[btrfs.UUID][]Copy
@@ -32,6 +33,7 @@ func Of(members ...Member) *Inventory {
 	}
 	for _, m := range members {
 		inv.members[m.ID] = m
+		inv.goals = append(inv.goals, m.Goals...)
 		for _, c := range m.Copies {
 			inv.copies = append(inv.copies, c)
 			inv.routed[c.Route()] = c
@@ -62,6 +64,9 @@ func (inv *Inventory) Member(id certs.ID) (Member, bool) {
 
 // Tasks returns all tasks.
 func (inv *Inventory) Tasks() []Task { return inv.tasks }
+
+// Goals returns the goals of all members.
+func (inv *Inventory) Goals() []Goal { return inv.goals }
 
 // Copies returns all copies.
 func (inv *Inventory) Copies() []Copy { return inv.copies }

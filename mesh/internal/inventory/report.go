@@ -42,7 +42,22 @@ type Report struct {
 	Tasks  []Task    `json:"tasks,omitempty"`
 	Copies []Copy    `json:"copies,omitempty"`
 
-	ServiceOn bool `json:"service_on,omitempty"` // false if unknown
+	ServiceOn bool   `json:"service_on,omitempty"` // false if unknown
+	Goals     []Goal `json:"goals,omitempty"`
+}
+
+// Goal is the number of copies that the policies of the reporting appliance want of a share.
+type Goal struct {
+	Share    ShareID    `json:"share"`
+	Name     string     `json:"name"`
+	PoolName string     `json:"pool_name"`
+	Set      btrfs.UUID `json:"set,omitzero"` // see state.Task.Set
+	Policy   string     `json:"policy"`
+	Wanted   int        `json:"wanted"`
+	Local    bool       `json:"local,omitempty"`    // a copy in another pool of the source counts
+	Shortage string     `json:"shortage,omitempty"` // why the share has too few tasks
+	Hint     string     `json:"-"`                  // a command must not come from another appliance
+	Surplus  string     `json:"-"`                  // a task that the share does not need
 }
 
 // Pool is a pool of the reporting appliance.
@@ -167,6 +182,9 @@ func (r *Report) attribute(from certs.ID, asked time.Time) {
 		t := &r.Tasks[i]
 		t.Share.Appliance = from
 		toLocal(&t.CommittedAt, &t.AsOf)
+	}
+	for i := range r.Goals {
+		r.Goals[i].Share.Appliance = from
 	}
 	for i := range r.Copies {
 		c := &r.Copies[i]

@@ -16,7 +16,7 @@ import (
 
 // scan makes the report of this appliance.
 func (svc *Service) scan(ctx context.Context) (Report, error) {
-	report := Report{At: time.Now().UTC()}
+	report := Report{At: time.Now().UTC(), Goals: svc.currentIntent().Goals}
 	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return Report{}, err

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/singleflight"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/seq"
@@ -33,6 +34,26 @@ type Service struct {
 	expired  time.Time                    // reports requested before this time are not reused
 	outgoing map[certs.ID][]encodedReport // long reports that members are reading page by page
 	changes  map[string]changeCheck       // by task
+	intent   Intent
+}
+
+// Intent is the part of the local report that comes from policies.
+type Intent struct {
+	Goals   []Goal
+	Skipped []btrfs.UUID // shares that are left out on purpose
+}
+
+// SetIntent sets the Intent for later reports.
+func (svc *Service) SetIntent(intent Intent) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	svc.intent = intent
+}
+
+func (svc *Service) currentIntent() Intent {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return svc.intent
 }
 
 // New returns an empty inventory.
@@ -47,11 +68,14 @@ func New(e *env.Env) *Service {
 func (svc *Service) Current() *Inventory {
 	near := svc.Peers.Near()
 	distant := func(id certs.ID) bool { return id != svc.Me && !near(id) && svc.Members.Has(id) }
-	members := []Member{{ID: svc.Me, Online: true, Report: svc.last(svc.Me)}}
+	members := []Member{{ID: svc.Me, Online: true, Report: svc.ReportOf(svc.Me)}}
 	for _, m := range svc.Peers.Others() {
 		member := Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online}
 		if near(m.ID) {
-			member.Report = svc.last(m.ID)
+			member.Report = svc.ReportOf(m.ID)
+			if slices.ContainsFunc(member.Tasks, func(t Task) bool { return distant(t.Target) }) {
+				member.Goals = nil // not all of its copies can be counted here
+			}
 			member.Tasks = seq.Filter(member.Tasks, func(t Task) bool { return !distant(t.Target) })
 			member.Copies = seq.Filter(member.Copies, func(c Copy) bool { return !distant(c.ID.Source) })
 		}
@@ -60,7 +84,8 @@ func (svc *Service) Current() *Inventory {
 	return Of(members...)
 }
 
-func (svc *Service) last(id certs.ID) Report {
+// ReportOf returns the last report of an appliance, or the zero Report.
+func (svc *Service) ReportOf(id certs.ID) Report {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	return svc.reports[id]
@@ -89,7 +114,7 @@ func (svc *Service) Refresh(ctx context.Context, timeout time.Duration) (*Invent
 	g.SetLimit(peers.SurveyWidth)
 	near := svc.Peers.Near()
 	for _, m := range svc.Peers.Others() {
-		at := svc.last(m.ID).At
+		at := svc.ReportOf(m.ID).At
 		recent := at.After(expired) && time.Since(at).Abs() < reuseFor
 		reachable := svc.Peers.Get(m.ID).Online || svc.Peers.Connected(m.ID)
 		if recent || !reachable || !near(m.ID) {
@@ -179,7 +204,7 @@ func (svc *Service) Load() {
 	}
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
-	svc.reports = reports
+	svc.reports, svc.intent.Goals = reports, reports[svc.Me].Goals
 }
 
 // Save stores the current reports, including the times that Ask does not write.
@@ -195,7 +220,7 @@ func (svc *Service) Save() error {
 }
 
 func (svc *Service) save(tx *state.Tx, id certs.ID) error {
-	data, err := encode(svc.last(id))
+	data, err := encode(svc.ReportOf(id))
 	if err != nil {
 		return err
 	}

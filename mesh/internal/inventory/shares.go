@@ -37,7 +37,10 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 	})
 
 	resolved := map[int]btrfs.Share{}
-	hasTask := map[btrfs.UUID]bool{}
+	hasTask := map[btrfs.UUID]bool{} // or needs none
+	for _, skipped := range svc.currentIntent().Skipped {
+		hasTask[skipped] = true
+	}
 	for i, t := range tasks {
 		entry := &report.Tasks[i]
 		if t.Pool != pool.UUID || entry.Kind != lifecycle.Replicate || entry.Phase == task.Archived {

@@ -76,6 +76,11 @@ func (svc *Service) copySubject(c inventory.Copy) string {
 func (svc *Service) withShares(list []control.Condition, shares []health.Protection) []control.Condition {
 	causes := len(list)
 	for _, p := range shares {
+		if p.Goal.Surplus != "" && p.CurrentCopies() > p.Goal.Wanted {
+			list = append(list, view.Condition("policy.surplus", p.Goal.Surplus, control.Note,
+				[]string{shell.Command("sudo btrmesh task archive %s", p.Goal.Surplus)},
+				"%s has %d copies, and policy %s wants %d.", p.Name, p.CurrentCopies(), p.Goal.Policy, p.Goal.Wanted))
+		}
 		if p.Status == health.Safe {
 			continue
 		}
@@ -86,6 +91,10 @@ func (svc *Service) withShares(list []control.Condition, shares []health.Protect
 			list = append(list, c)
 		} else if p.Severity == health.Critical {
 			list[i].Level, list[i].CanWait = control.Critical, false
+		} else if p.Status == health.TooFewCopies { // shown, but only the cause raises an alert
+			c := svc.View.ShareCondition(p)
+			c.Level = control.Note
+			list = append(list, c)
 		}
 	}
 	return list
@@ -93,7 +102,7 @@ func (svc *Service) withShares(list []control.Condition, shares []health.Protect
 
 // explains reports whether c is a reason for the status of p.
 func (svc *Service) explains(c control.Condition, p health.Protection) bool {
-	symptoms := []health.Status{health.Pending, health.NoCopy, health.Late, health.Offline, health.SourceOffline}
+	symptoms := []health.Status{health.Pending, health.NoCopy, health.Late, health.Offline, health.SourceOffline, health.TooFewCopies}
 	if c.Level == control.Note || !slices.Contains(symptoms, p.Status) {
 		return false
 	}

@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/policy"
 	"btrmesh/mesh/internal/recovery"
 	"btrmesh/mesh/internal/roster"
 	"btrmesh/mesh/internal/snapshots"
@@ -33,6 +34,7 @@ type Set struct {
 	Monitor    *monitor.Service
 	Snapshots  *snapshots.Service
 	Tasks      *tasks.Service
+	Policies   *policy.Service
 	Verify     *verify.Service
 	Recovery   *recovery.Service
 	Files      *files.Service
@@ -57,6 +59,7 @@ func New(e *env.Env, sender Sender, c monitor.Config) *Set {
 	s.Tasks = &tasks.Service{
 		Env: e, Inventory: s.Inventory, View: s.View, Snapshots: s.Snapshots, Preview: sender.Preview, MayTakeBack: sender.MayTakeBack,
 	}
+	s.Policies = &policy.Service{Env: e, Inventory: s.Inventory, Tasks: s.Tasks}
 	s.Verify = &verify.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations}
 	s.Recovery = &recovery.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations, Tasks: s.Tasks, Expected: new(target.Expected)}
 	s.Files = &files.Service{Env: e, Inventory: s.Inventory}

@@ -151,8 +151,7 @@ func (svc *Service) Pruning(ctx context.Context, t state.Task, settings task.Set
 func keepsLess(policy, before string) bool {
 	a, _ := plan.ParseKeep(policy) // validated by the caller
 	b, unreadable := plan.ParseKeep(before)
-	return unreadable != nil ||
-		a.Last < b.Last || a.Hourly < b.Hourly || a.Daily < b.Daily || a.Weekly < b.Weekly || a.Monthly < b.Monthly || a.Yearly < b.Yearly
+	return unreadable != nil || a.Union(b) != a
 }
 
 func countUnkept(list []control.Snapshot) int64 {

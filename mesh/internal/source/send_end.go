@@ -286,6 +286,9 @@ func (svc *Service) reschedule(t *state.Task, end state.RunState) {
 	case state.Paused:
 		t.Failures, t.NextTry = 0, time.Time{}
 	default:
+		if t.Failures == 0 || t.FailingSince.IsZero() {
+			t.FailingSince = time.Now().UTC()
+		}
 		t.Failures++
 		every := time.Duration(t.EverySeconds) * time.Second
 		t.NextTry = time.Now().UTC().Add(plan.Backoff(int(t.Failures), every, rand.Float64()))

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"reflect"
 	"slices"
 	"time"
 
@@ -41,14 +42,16 @@ func (svc *Service) Allow(pool pools.View, peer state.Peer, req control.AllowPoo
 	}
 	change := control.GrantChange{Pool: pool.Name}
 	err := svc.Change(req.DryRun, func(tx *state.Tx) error {
-		g, _, err := tx.Grant(peer.ID, pool.UUID)
+		g, existed, err := tx.Grant(peer.ID, pool.UUID)
 		if err != nil {
 			return err
 		}
 		g.Peer, g.Pool, g.PoolName, g.Given = peer.ID, pool.UUID, pool.Name, time.Now().UTC()
+		before := g
 		if err := applyLimits(&g, req); err != nil {
 			return err
 		}
+		change.Unchanged = existed && reflect.DeepEqual(before, g)
 		shown := svc.Grant(g, 0)
 		shown.UsedBytes = nil
 		change.Appliance, change.Grant = peer.Name, &shown

@@ -41,6 +41,9 @@ type Ends struct {
 	From     certs.ID    // for a relay, the source of the replica
 	Target   state.Peer
 	Settings control.TaskSettings // defaults for those that the request omits
+
+	Offline bool              // do not ask the target; the request must name the pool
+	Adjust  func(*state.Task) // if set, completes the task before it is stored
 }
 
 // newTask is a requested task with the facts gathered to validate it.
@@ -81,6 +84,9 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 		if only := nt.remote.Grant.Shares; len(only) > 0 && !slices.Contains(only, nt.Task.Replica()) {
 			return fail.ShareNotGranted(nt.target.Name, svc.Name(), nt.Task.TargetPool, nt.Task.Replica())
 		}
+		if of.Adjust != nil {
+			of.Adjust(&nt.Task)
+		}
 		return tx.PutTask(nt.Task)
 	}
 	if err := svc.Change(true, put); err != nil { // fail before the slow preview
@@ -88,7 +94,7 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 	}
 	asked.NextRun = nt.Task.NextRun // may come from an archived task, which freeName renames
 	foreign, err := nt.pool.ForeignOf(ctx, nt.share.UUID)
-	if !req.LocalOnly && (must || req.DryRun || len(foreign) > 0) {
+	if !req.LocalOnly && !of.Offline && (must || req.DryRun || len(foreign) > 0) {
 		ahead, enough := context.WithTimeout(ctx, estimateTime)
 		first, err = svc.Preview(ahead, nt.Task)
 		enough()
@@ -142,7 +148,7 @@ func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of End
 		Pool: of.Pool.UUID, PoolName: of.Pool.Name, LocalOnly: req.LocalOnly,
 		ReceivedFrom: of.From, Enabled: true, Created: time.Now().UTC(), NextRun: 1,
 	}}
-	if err := svc.checkTarget(ctx, &nt, req); err != nil {
+	if err := svc.checkTarget(ctx, &nt, req, of.Offline); err != nil {
 		return nt, err
 	}
 	pool, leave, err := svc.UsePool(ctx, of.Pool.UUID, of.Pool.Name)
@@ -163,12 +169,19 @@ func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of End
 
 // checkTarget asks the target whether it has and grants the pool, and which replicas it holds
 // there.
-func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req control.AddTask) (err error) {
+func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req control.AddTask, offline bool) (err error) {
 	if err := checkName(req.Name); req.Name != "" && err != nil {
 		return err
 	}
 	if req.LocalOnly {
 		nt.target.Name = "local"
+		return nil
+	}
+	if offline && req.Pool == "" {
+		return control.Usage("%s is offline, so its pool must be given.", nt.target.Name)
+	}
+	if offline {
+		nt.Task.Target, nt.Task.TargetPool = nt.target.ID, req.Pool
 		return nil
 	}
 	info, err := svc.InfoOf(ctx, nt.target)

@@ -70,6 +70,7 @@ func (svc *Service) Protection(p health.Protection) control.Protection {
 		Appliance: svc.Peers.NameOf(p.Share.Appliance), Pool: p.PoolName, Share: p.Name, ShareUUID: p.Share.Subvolume,
 		State: string(p.Status), Level: Level(p.Severity), Reason: svc.ShareCondition(p).Text,
 		IntactCopies: int64(p.IntactCopies()), Copies: []control.Copy{}, Omits: p.Omits,
+		WantedCopies: int64(p.Goal.Wanted), CurrentCopies: int64(p.CurrentCopies()),
 	}
 	for _, c := range p.Copies {
 		one := control.Copy{
@@ -106,8 +107,11 @@ func (svc *Service) ShareCondition(p health.Protection) control.Condition {
 	if p.Share.Appliance != svc.Me {
 		name += " on " + source
 	}
-	return Condition("share."+string(p.Status), source+":"+p.PoolName+":"+p.Name, Level(p.Severity), svc.shareHints(p),
-		"%s %s.", name, svc.shareProblem(p))
+	code, subject := "share."+string(p.Status), source+":"+p.PoolName+":"+p.Name
+	if problem, hint := svc.goalProblem(p); problem != "" {
+		return Condition(code, subject, Level(p.Severity), []string{hint}, "%s: %s.", name, problem)
+	}
+	return Condition(code, subject, Level(p.Severity), svc.shareHints(p), "%s %s.", name, svc.shareProblem(p))
 }
 
 // bestCopy returns the newest intact copy, or else any copy, or else the zero Copy.

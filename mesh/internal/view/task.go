@@ -49,7 +49,7 @@ func Lateness(t control.Task) health.Severity {
 func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	shown := control.Task{
 		Name: t.Name, Share: t.Share, Pool: t.PoolName, Target: svc.Peers.NameOf(t.Target), TargetPool: t.TargetPool,
-		TaskSettings: t.Settings, Phase: lifecycle.PhaseOf(t), BacklogProblem: t.BacklogProblem,
+		TaskSettings: t.Settings, Phase: lifecycle.PhaseOf(t), Policy: t.Policy, BacklogProblem: t.BacklogProblem,
 		Enabled: t.Enabled, HandedOverAt: t.HandedOver, Replica: t.Replica() + "@" + svc.Name(), ChangedAt: t.Changed, ShareUUID: t.ShareUUID,
 	}
 	if t.LocalOnly {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
+
+	"btrmesh/internal/parse"
 )
 
 const (
@@ -51,7 +53,7 @@ func Load(path string) (Config, error) {
 
 // Parse parses a configuration. The path only appears in errors, which are of type *InvalidError.
 func Parse(path string, content []byte) (Config, error) {
-	content, err := normalize(content)
+	content, err := parse.CleanTOML(content)
 	if err != nil {
 		return Config{}, invalid("%s: %v", path, err)
 	}

@@ -1,4 +1,4 @@
-package conf
+package parse
 
 import (
 	"bytes"
@@ -10,8 +10,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// token matches a TOML string, a comment or one kind of space that TOML does not allow.
-var token = regexp.MustCompile(strings.Join([]string{
+// tomlToken matches a TOML string, a comment or one kind of space that TOML does not allow.
+var tomlToken = regexp.MustCompile(strings.Join([]string{
 	`"""(?s:\\.|[^\\])*?(?:"{3,5}|\\?$)`,
 	`'{3}(?s:.)*?(?:'{3,5}|$)`,
 	`"(?:\\.|[^"\\\n])*"?`,
@@ -20,14 +20,14 @@ var token = regexp.MustCompile(strings.Join([]string{
 	`[\x{A0}\x{2000}-\x{200B}\x{202F}\x{3000}\x{FEFF}]`,
 }, "|"))
 
-// normalize undoes the effects of editors and of pasting from web pages: byte order marks, UTF-16,
+// CleanTOML undoes the effects of editors and of pasting from web pages: byte order marks, UTF-16,
 // non-breaking spaces and comments in legacy encodings. It preserves strings and line numbers.
-func normalize(content []byte) ([]byte, error) {
+func CleanTOML(content []byte) ([]byte, error) {
 	content, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
 	if err != nil {
 		return nil, err
 	}
-	return token.ReplaceAllFunc(content, func(match []byte) []byte {
+	return tomlToken.ReplaceAllFunc(content, func(match []byte) []byte {
 		switch {
 		case match[0] == '#':
 			return bytes.ToValidUTF8(match, []byte("?"))

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"io"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/parse"
+	"btrmesh/mesh/control"
+)
+
+// maxManifest limits the size of a file to apply, in bytes.
+const maxManifest = 512 << 10
+
+func exportCommand() *cli.Command {
+	return leaf{name: "export", run: func(s *session) error {
+		a, err := call(s, control.RouteExport, control.None{})
+		switch {
+		case err != nil:
+			return err
+		case s.json:
+			return s.raw(a.Raw)
+		}
+		return s.print(a.Value)
+	}}.command()
+}
+
+func applyCommand() *cli.Command {
+	return leaf{name: "apply", args: []string{"FILE"}, dry: true, long: true, run: runApply}.command()
+}
+
+func runApply(s *session) error {
+	content, err := s.readManifest(s.arg(0))
+	if err != nil {
+		return err
+	}
+	return ask(s, control.RouteApply, control.Apply{TOML: string(content), Dry: s.dry}, func(a control.Applied) []string {
+		count := control.Count(int64(len(a.Changes)), "change")
+		first := "✓ Made " + count + ":"
+		if !a.Changed {
+			first = "No changes."
+		} else if s.dry.DryRun {
+			first = "Would make " + count + " (nothing changed):"
+		}
+		return slices.Concat([]string{first},
+			each(a.Changes, func(f control.Fact) string { return "  " + f.Name + ": " + f.Text }),
+			each(a.Warnings, func(w string) string { return "  warning: " + w }))
+	})
+}
+
+// readManifest reads a file, or stdin for "-".
+func (s *session) readManifest(path string) ([]byte, error) {
+	name := path
+	if path == "-" {
+		name = "/dev/stdin"
+	}
+	file, err := s.openInput(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close() //nolint:errcheck // opened for reading
+	content, err := io.ReadAll(io.LimitReader(file, maxManifest+1))
+	if err != nil {
+		return nil, pathError(path, err)
+	}
+	if len(content) > maxManifest {
+		return nil, control.Usage("%s is larger than 512 KiB.", path)
+	}
+	content, err = parse.CleanTOML(content)
+	if err != nil || !utf8.Valid(content) {
+		return nil, control.Usage("%s is not UTF-8 text.", path)
+	}
+	return content, nil
+}

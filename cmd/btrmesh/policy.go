@@ -1,0 +1,141 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/input"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+const (
+	flagKeepTasks boolFlag = "keep-tasks"
+	flagRecursive boolFlag = "recursive"
+	flagExclude   listFlag = "exclude"
+	flagTargets   listFlag = "to"
+)
+
+var (
+	flagCopies       = newParsedFlag("copies", input.Count)
+	flagReplaceAfter = newParsedFlag("replace-after", input.SecondsOrOff)
+)
+
+func policyCommand() *cli.Command {
+	one := []string{"POLICY"}
+	return group("policy",
+		leaf{name: "add", args: one, flags: policyFlags(), dry: true, long: true, check: checkSettingFlags, run: runPolicyAdd},
+		leaf{name: "list", slow: true, run: runPolicyList},
+		leaf{name: "show", args: one, slow: true, run: runPolicyShow},
+		leaf{name: "edit", args: one, flags: policyFlags(), dry: true, long: true, check: checkSettingFlags, run: runPolicyEdit},
+		leaf{name: "enable", args: one, dry: true, long: true, run: switchPolicy(true, "enabled")},
+		leaf{name: "disable", args: one, dry: true, long: true, run: switchPolicy(false, "disabled, and so are its tasks")},
+		leaf{
+			name: "remove", args: one, dry: true, long: true, run: runPolicyRemove,
+			flags: []cli.Flag{flagKeepTasks.define("let its tasks continue instead of archiving them")},
+		})
+}
+
+func policyFlags() []cli.Flag {
+	return append([]cli.Flag{
+		flagAll.define("select all shares, including future ones"),
+		flagShares.define("select the shares that match `GLOB`, with their nested subvolumes (repeatable)"),
+		flagExclude.define("leave out the shares that match `GLOB` (repeatable), or off"),
+		flagCopies.define("keep `N` copies, each on another appliance"),
+		flagTargets.define("keep a copy on `APPLIANCE` or APPLIANCE:POOL (repeatable)"),
+		flagReplaceAfter.define("with --copies, replace a target that is offline or full for `DURATION`, or off (default: 3d)"),
+	}, settingFlags()...)
+}
+
+func (s *session) policyRequest(dry control.Dry) control.SetPolicy {
+	req := control.SetPolicy{
+		Name: s.arg(0), All: s.has(flagAll), Shares: s.many(flagShares), To: s.many(flagTargets), Copies: s.number(flagCopies),
+		ReplaceAfterSeconds: flagReplaceAfter.optional(s.line), Set: s.settingsPatch(), Dry: dry,
+	}
+	if s.given(flagExclude) {
+		req.Exclude = slices.DeleteFunc(s.many(flagExclude), func(pattern string) bool { return pattern == off })
+	}
+	return req
+}
+
+// policyLines returns a function that describes the result of a change.
+func (s *session) policyLines(done string) func(control.PolicyChange) []string {
+	return func(c control.PolicyChange) []string {
+		first := "✓ policy " + c.Policy.Name + " " + done + "."
+		if c.Unchanged {
+			first = "Policy " + c.Policy.Name + " is unchanged."
+		}
+		return append([]string{first}, factLines(s.PolicyChange(c))...)
+	}
+}
+
+func runPolicyAdd(s *session) error {
+	return ask(s, control.RoutePolicyAdd, s.policyRequest(s.dry), func(c control.PolicyChange) []string {
+		return s.policyLines("added; it selects " + control.Count(int64(len(c.Policy.Selected)), "share"))(c)
+	})
+}
+
+func runPolicyEdit(s *session) error {
+	if !s.interactive() {
+		return ask(s, control.RoutePolicyEdit, s.policyRequest(s.dry), s.policyLines("changed"))
+	}
+	return askConfirmed(s, control.RoutePolicyEdit, s.policyRequest, func(c control.PolicyChange) error {
+		if !c.Prunes.MayDelete() {
+			return nil
+		}
+		return s.confirm("policy", c.Policy.Name, say.Pruning(*c.Prunes))
+	}, s.policyLines("changed"))
+}
+
+func switchPolicy(enabled bool, done string) func(*session) error {
+	return func(s *session) error {
+		return ask(s, control.RoutePolicyEdit, control.SetPolicy{Name: s.arg(0), Enabled: &enabled, Dry: s.dry}, s.policyLines(done))
+	}
+}
+
+func runPolicyRemove(s *session) error {
+	req := control.RemovePolicy{Policy: s.arg(0), KeepTasks: s.has(flagKeepTasks), Dry: s.dry}
+	return ask(s, control.RoutePolicyRemove, req, s.policyLines("removed"))
+}
+
+func policyState(p control.Policy) string {
+	if !p.Enabled {
+		return "disabled"
+	}
+	met := 0
+	for _, share := range p.Selected {
+		if share.Copies >= p.Copies && share.Shortage == "" {
+			met++
+		}
+	}
+	return fmt.Sprintf("met for %d of %s", met, control.Count(int64(len(p.Selected)), "share"))
+}
+
+func runPolicyList(s *session) error {
+	return list(s, control.RoutePolicies, control.None{}, "No policies. Add one: sudo btrmesh policy add everything --all --copies 1 --every 5m",
+		[]string{"POLICY", "SHARES", "TARGETS", ">EVERY", "STATE"}, func(p control.Policy) row {
+			return row{false, []cell{
+				textCell(p.Name), textCell(say.Selection(p)), textCell(say.Targets(p)), scheduleCell(p.TaskSettings), textCell(policyState(p)),
+			}}
+		})
+}
+
+func runPolicyShow(s *session) error {
+	return ask(s, control.RoutePolicy, control.PolicyRequest{Policy: s.arg(0)}, func(p control.Policy) []string {
+		facts := []control.Fact{
+			{Name: "keep", Text: say.Retention(p.TaskSettings, false)},
+			{Name: "settings", Text: strings.Join(s.Pace(p.TaskSettings), ", ") + ", replace after " + input.SecondsText(p.ReplaceAfterSeconds)},
+		}
+		for _, share := range p.Selected {
+			text := fmt.Sprintf("%s: %d of %d copies", share.Share, share.Copies, p.Copies) + say.Prefixed(" → ", strings.Join(share.Targets, ", "))
+			facts = append(facts, control.Fact{Name: "share", Text: text})
+		}
+		facts = slices.Concat(facts, say.Shortages(p.Selected), say.Skipped(p))
+		facts = append(facts, control.Fact{Name: "skipped", Text: "any read-only subvolumes and snapshots of other tools"})
+		first := fmt.Sprintf("%s   %s → %s   %s   %s", p.Name, say.Selection(p), say.Targets(p), say.Schedule(p.TaskSettings), policyState(p))
+		return append([]string{first}, factLines(facts)...)
+	})
+}

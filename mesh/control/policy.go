@@ -1,0 +1,116 @@
+package control
+
+import "btrmesh/state/task"
+
+// Policy is a rule that creates and maintains tasks.
+type Policy struct {
+	Name                string   `json:"policy"`
+	Enabled             bool     `json:"enabled"`
+	Shares              []string `json:"shares,omitempty"` // patterns; empty: all
+	Exclude             []string `json:"exclude,omitempty"`
+	To                  []string `json:"to,omitempty"` // APPLIANCE or APPLIANCE:POOL; empty if the targets are chosen
+	Copies              int64    `json:"copies"`
+	ReplaceAfterSeconds int64    `json:"replace_after_seconds"` // 0: never
+	TaskSettings
+
+	Selected []PolicyShare  `json:"selected"` // problems first
+	Skipped  []SkippedShare `json:"skipped,omitempty"`
+}
+
+// PolicyShare is a share that a policy selects.
+type PolicyShare struct {
+	Share    string   `json:"share"`
+	Pool     string   `json:"pool"`
+	Copies   int64    `json:"copies"`             // confirmed and current
+	Targets  []string `json:"targets"`            // APPLIANCE:POOL
+	Shortage string   `json:"shortage,omitempty"` // why it has too few targets
+	Hint     string   `json:"hint,omitempty"`
+}
+
+// SkippedShare is a share that a policy leaves out.
+type SkippedShare struct {
+	Share  string `json:"share"`
+	Pool   string `json:"pool"`
+	Reason string `json:"reason"`
+}
+
+// SetPolicy adds or edits a policy. In an edit, omitted fields keep their values. A new policy needs All
+// or Shares, To or Copies, and an interval or schedule.
+type SetPolicy struct {
+	Name                string     `json:"policy"`
+	All                 bool       `json:"all,omitempty"`
+	Shares              []string   `json:"shares,omitempty"` // patterns such as photos, home/* or tank:*
+	Exclude             []string   `json:"exclude,omitzero"` // an empty list removes the exclusions
+	To                  []string   `json:"to,omitempty"`
+	Copies              int64      `json:"copies,omitempty"`
+	ReplaceAfterSeconds *int64     `json:"replace_after_seconds,omitempty"` // default: 3 days
+	Enabled             *bool      `json:"enabled,omitempty"`               // also switches its tasks
+	Set                 task.Patch `json:"set,omitzero"`                    // also applies to its tasks
+	Dry
+}
+
+// PolicyRequest selects a policy by name or unique prefix.
+type PolicyRequest struct {
+	Policy string `json:"-" query:"policy"`
+}
+
+// RemovePolicy removes a policy and archives its tasks. It deletes no snapshot.
+type RemovePolicy struct {
+	Policy    string `json:"-" query:"policy"`
+	KeepTasks bool   `json:"keep_tasks,omitempty"` // its tasks continue without a policy
+	Dry
+}
+
+// PolicyChange is the response to a change of a policy.
+type PolicyChange struct {
+	Policy    Policy      `json:"policy"`
+	Unchanged bool        `json:"unchanged,omitempty"`
+	Placed    []Placement `json:"placed,omitempty"`   // the new tasks
+	Archived  []string    `json:"archived,omitempty"` // names of tasks
+	Prunes    *Pruning    `json:"prunes,omitempty"`   // over all its tasks
+	Plan      *Plan       `json:"plan,omitempty"`
+}
+
+// Placement is a new copy of a share.
+type Placement struct {
+	Share         string `json:"share"`
+	Target        string `json:"target"` // APPLIANCE:POOL
+	EstimateBytes int64  `json:"estimate_bytes"`
+	Reason        string `json:"reason"`
+}
+
+// Site names the location of an appliance. It is empty if none is set.
+type Site struct {
+	Site string `json:"site"`
+}
+
+// DrainAppliance moves the copies of this appliance's shares away from another one. Repeating it
+// reports the progress.
+type DrainAppliance struct {
+	Appliance string `json:"-" query:"appliance"`
+	Undo      bool   `json:"undo,omitempty"` // allow copies there again
+	Dry
+}
+
+// Drain is the progress of a drain.
+type Drain struct {
+	Appliance  string        `json:"appliance"`
+	Placed     []Placement   `json:"placed,omitempty"`
+	Remaining  []string      `json:"remaining"`         // local tasks that still send to it
+	Blocked    []PolicyShare `json:"blocked,omitempty"` // shares for which no other place was found
+	Dependants []string      `json:"dependants"`        // other sources that still rely on it, or may
+	Plan       *Plan         `json:"plan,omitempty"`
+}
+
+// Apply adds or changes the policies, tasks and grants that a TOML document describes.
+type Apply struct {
+	TOML string `json:"toml"`
+	Dry
+}
+
+// Applied is the response to Apply.
+type Applied struct {
+	Changed  bool     `json:"changed"`
+	Changes  []Fact   `json:"changes"`
+	Warnings []string `json:"warnings,omitempty"`
+}

@@ -1,0 +1,100 @@
+package manifest
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/pelletier/go-toml/v2"
+
+	"btrmesh/certs"
+	"btrmesh/internal/input"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/say"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// document builds TOML text with the keys in the order of the calls. It keeps the first error.
+type document struct {
+	strings.Builder
+	err error
+}
+
+func (d *document) table(kind string) { d.WriteString("\n[[" + kind + "]]\n") }
+
+func put[T string | []string | bool | int64](d *document, key string, value T) {
+	d.err = cmp.Or(d.err, toml.NewEncoder(d).Encode(map[string]T{key: value}))
+}
+
+// Format returns the document for the stored state. It omits archived tasks and those that a policy maintains.
+func Format(policies []state.Policy, tasks []state.Task, grants []state.Grant, nameOf func(certs.ID) string) (string, error) {
+	d := new(document)
+	for _, p := range policies {
+		d.policy(p, nameOf)
+	}
+	for _, t := range tasks {
+		if t.Policy == "" && t.Phase != task.Archived && lifecycle.KindOf(t) != lifecycle.Restore {
+			d.task(t, nameOf)
+		}
+	}
+	for _, g := range grants {
+		d.table("grant")
+		put(d, "pool", g.PoolName)
+		put(d, "appliance", nameOf(g.Peer))
+		put(d, "quota", input.SizeText(int64(g.QuotaBytes)))
+		put(d, "min-keep", input.SecondsText(int64(g.MinKeep/time.Second)))
+		put(d, "share", append([]string{}, g.Shares...))
+	}
+	return strings.TrimPrefix(d.String(), "\n"), d.err
+}
+
+func (d *document) policy(p state.Policy, nameOf func(certs.ID) string) {
+	d.table("policy")
+	put(d, "name", p.Name)
+	if len(p.Shares) == 0 {
+		put(d, "all", true)
+	} else {
+		put(d, "share", p.Shares)
+	}
+	put(d, "exclude", append([]string{}, p.Exclude...))
+	var targets []string
+	for _, to := range p.Targets {
+		targets = append(targets, nameOf(to.Appliance)+say.Prefixed(":", to.Pool))
+	}
+	if len(targets) > 0 {
+		put(d, "to", targets)
+	} else {
+		put(d, "copies", p.Copies)
+	}
+	put(d, "replace-after", input.SecondsText(int64(p.ReplaceAfter/time.Second)))
+	put(d, "enabled", !p.Disabled)
+	d.settings(p.Settings)
+}
+
+func (d *document) task(t state.Task, nameOf func(certs.ID) string) {
+	d.table("task")
+	put(d, "name", t.Name)
+	if lifecycle.KindOf(t) == lifecycle.Relay {
+		put(d, "share", t.Share)
+	} else {
+		put(d, "share", t.PoolName+":"+t.Share)
+	}
+	if t.LocalOnly {
+		put(d, "local-only", true)
+		t.KeepTarget = ""
+	} else {
+		put(d, "to", nameOf(t.Target))
+		put(d, "pool", t.TargetPool)
+	}
+	put(d, "enabled", t.Enabled)
+	d.settings(t.Settings)
+}
+
+func (d *document) settings(s task.Settings) {
+	for _, f := range input.TaskFields() {
+		if text := f.Text(s); text != "" {
+			put(d, f.Name, text)
+		}
+	}
+}

@@ -1,0 +1,176 @@
+// Package manifest converts between a TOML document and the requests for the policies, tasks and grants
+// that it describes. Keys and values are those of the corresponding flags.
+package manifest
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"btrmesh/internal/input"
+	"btrmesh/internal/parse"
+	"btrmesh/mesh/control"
+	"btrmesh/state/task"
+)
+
+// Manifest is a parsed document.
+type Manifest struct {
+	Grants   []Grant
+	Tasks    []Task
+	Policies []Policy
+	Warnings []string // about values that are likely mistakes
+}
+
+// Grant is a [[grant]] table.
+type Grant struct {
+	Line int
+	control.AllowPool
+}
+
+// Policy is a [[policy]] table.
+type Policy struct {
+	Line int
+	control.SetPolicy
+}
+
+// Task is a [[task]] table.
+type Task struct {
+	Line                  int
+	Name, Share, To, Pool string
+	LocalOnly             bool
+	Enabled               *bool // nil if not given
+	Set                   task.Patch
+}
+
+// Parse reads a document. Its errors begin with a line number.
+func Parse(text string) (Manifest, error) {
+	var m Manifest
+	content, err := parse.CleanTOML([]byte(text))
+	if err != nil {
+		return m, err
+	}
+	tables, err := readTables(content)
+	if err != nil {
+		return m, err
+	}
+	for _, t := range tables {
+		var set func(field) error
+		switch t.kind {
+		case "grant":
+			m.Grants = append(m.Grants, Grant{Line: t.line})
+			set = m.Grants[len(m.Grants)-1].set
+		case "task":
+			m.Tasks = append(m.Tasks, Task{Line: t.line})
+			set = m.Tasks[len(m.Tasks)-1].set
+		case "policy":
+			m.Policies = append(m.Policies, Policy{Line: t.line})
+			set = m.Policies[len(m.Policies)-1].set
+		default:
+			return m, At(t.line, errUnknownTable())
+		}
+		for _, f := range t.fields {
+			if err := set(f); err != nil {
+				return m, At(f.line, err)
+			}
+			if doubt := input.Doubt(f.key, f.text()); doubt != "" {
+				m.Warnings = append(m.Warnings, fmt.Sprintf("line %d: %s", f.line, doubt))
+			}
+		}
+	}
+	return m, nil
+}
+
+func (f field) text() string { return strings.Join(f.values, ", ") }
+
+func (f field) unknown() error { return control.Usage("unknown key %.40q.", f.key) }
+
+func (f field) boolean() (bool, error) {
+	value, err := parse.Switch(f.text())
+	if err != nil {
+		return false, input.Invalid(f.key, f.text(), "use true or false")
+	}
+	return value, nil
+}
+
+// setting reads the keys that tasks and policies have in common.
+func (f field) setting(patch *task.Patch, enabled **bool) error {
+	if f.key == "enabled" {
+		value, err := f.boolean()
+		*enabled = &value
+		return err
+	}
+	for _, known := range input.TaskFields() {
+		if known.Name == f.key {
+			return known.Read(patch, f.key, f.text())
+		}
+	}
+	return f.unknown()
+}
+
+func (g *Grant) set(f field) (err error) {
+	clearIf := func(off bool, limit control.GrantLimit) {
+		if off {
+			g.Clear = append(g.Clear, limit)
+		}
+	}
+	switch f.key {
+	case "pool":
+		g.Pool = f.text()
+	case "appliance":
+		g.Appliance = f.text()
+	case "quota":
+		g.QuotaBytes, err = input.SizeOrOff(f.key, f.text())
+		clearIf(g.QuotaBytes == 0, control.GrantQuota)
+	case "min-keep":
+		g.MinKeepSeconds, err = input.SecondsOrOff(f.key, f.text())
+		clearIf(g.MinKeepSeconds == 0, control.GrantMinKeep)
+	case "share", "shares":
+		g.Shares = f.values
+		clearIf(len(g.Shares) == 0, control.GrantShares)
+	default:
+		err = f.unknown()
+	}
+	return err
+}
+
+func (t *Task) set(f field) (err error) {
+	switch f.key {
+	case "name":
+		t.Name = f.text()
+	case "share":
+		t.Share = f.text()
+	case "to":
+		to, pool, _ := strings.Cut(f.text(), ":")
+		t.To, t.Pool = to, cmp.Or(t.Pool, pool)
+	case "pool":
+		t.Pool = f.text()
+	case "local-only":
+		t.LocalOnly, err = f.boolean()
+	default:
+		err = f.setting(&t.Set, &t.Enabled)
+	}
+	return err
+}
+
+func (p *Policy) set(f field) (err error) {
+	switch f.key {
+	case "name":
+		p.Name = f.text()
+	case "all":
+		p.All, err = f.boolean()
+	case "share", "shares":
+		p.Shares = f.values
+	case "exclude":
+		p.Exclude = f.values
+	case "to":
+		p.To = f.values
+	case "copies":
+		p.Copies, err = input.Count(f.key, f.text())
+	case "replace-after":
+		p.ReplaceAfterSeconds = new(int64)
+		*p.ReplaceAfterSeconds, err = input.SecondsOrOff(f.key, f.text())
+	default:
+		err = f.setting(&p.Set, &p.Enabled)
+	}
+	return err
+}

@@ -1,0 +1,166 @@
+package placement
+
+import (
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// settleTime is how long a source must have been connected before it judges others to be offline.
+const settleTime = 10 * time.Minute
+
+type reconciler struct {
+	World
+	Result
+	holders    map[certs.ID]Holder
+	tasks      map[btrfs.UUID][]Task        // by share, including those to add
+	promised   map[state.PolicyTarget]int64 // bytes of the first copies that are still to arrive
+	nestedSize map[btrfs.UUID]int64         // bytes of the other shares in a set
+}
+
+// Reconcile returns the task changes that bring a source closer to its policies. It never moves a healthy
+// copy unless its holder is drained, and it returns no changes once they have been applied.
+func Reconcile(policies []state.Policy, w World, tasks []Task) Result {
+	r := &reconciler{
+		World: w, holders: map[certs.ID]Holder{}, tasks: make(map[btrfs.UUID][]Task, len(w.Shares)),
+		promised: map[state.PolicyTarget]int64{}, nestedSize: map[btrfs.UUID]int64{},
+	}
+	for _, h := range w.Holders {
+		r.holders[h.ID] = h
+	}
+	for _, t := range tasks {
+		r.tasks[t.Share] = append(r.tasks[t.Share], t)
+	}
+	for _, s := range w.Shares {
+		for _, t := range r.tasks[s.UUID] {
+			if !t.Stored && t.Phase.Runs() {
+				r.promised[t.place()] += s.Size
+			}
+		}
+	}
+	for _, s := range w.Shares {
+		r.drain(s)
+	}
+	// Named targets come first, because their copies also count for the other policies.
+	for _, named := range []bool{true, false} {
+		for _, p := range policies {
+			if !p.Disabled && named == (len(p.Targets) > 0) {
+				r.apply(p)
+			}
+		}
+	}
+	return r.Result
+}
+
+func (t Task) place() state.PolicyTarget {
+	return state.PolicyTarget{Appliance: t.Target, Pool: t.TargetPool}
+}
+
+func (r *reconciler) apply(p state.Policy) {
+	goals := r.selectShares(p)
+	for i := range goals {
+		r.count(p, &goals[i])
+	}
+	// Every share gets its first copy before any gets a second.
+	for round := range int(p.Copies) {
+		for i := range goals {
+			if g := &goals[i]; len(p.Targets) > 0 {
+				r.addNamed(g, p.Targets[round])
+			} else if len(g.Tasks) == round {
+				r.addAnywhere(g, Task{})
+			}
+		}
+	}
+	for i := range goals {
+		r.tidy(goals[i])
+		goals[i].Surplus = surplus(p, goals[i])
+	}
+	r.Goals = append(r.Goals, goals...)
+}
+
+// count sets the tasks that count as copies: one per appliance that is not given up. A task that the
+// operator has disabled keeps its place if the policy chose it.
+func (r *reconciler) count(p state.Policy, g *Goal) {
+	for _, t := range r.tasks[g.Share.UUID] {
+		holder, isMember := r.holders[t.Target]
+		_, replaced := r.replacement(t)
+		switch {
+		case !isMember || (holder.Draining && replaced) || hasTarget(g.Tasks, t.Target):
+		case !t.Phase.Runs() && (t.Policy != p.Name || len(p.Targets) > 0):
+		case len(p.Targets) == 0 && (t.Target == r.Source || r.isGivenUp(t, p.ReplaceAfter)):
+		default:
+			g.Tasks = append(g.Tasks, t)
+		}
+	}
+}
+
+// isGivenUp reports whether the target of t has been offline or refusing for too long.
+func (r *reconciler) isGivenUp(t Task, after time.Duration) bool {
+	if after == 0 || r.ConnectedFor < min(after, settleTime) {
+		return false
+	}
+	holder := r.holders[t.Target]
+	offline := !holder.Online && r.Now.Sub(holder.LastSeen) >= after
+	refusing := !t.RefusedSince.IsZero() && r.Now.Sub(t.RefusedSince) >= after
+	return offline || refusing
+}
+
+// surplus returns the name of a task that p would not create again, or "".
+func surplus(p state.Policy, g Goal) string {
+	i := slices.IndexFunc(g.Tasks, func(t Task) bool { return t.Policy == p.Name })
+	if i < 0 || len(g.Tasks) <= g.Wanted || len(p.Targets) > 0 {
+		return ""
+	}
+	return g.Tasks[i].Name
+}
+
+func hasTarget(tasks []Task, target certs.ID) bool {
+	return slices.ContainsFunc(tasks, func(t Task) bool { return t.Target == target })
+}
+
+// tidy archives the policy's tasks to removed appliances and keeps the others in their set. The last
+// task of a share stays, because it still takes local snapshots.
+func (r *reconciler) tidy(g Goal) {
+	for _, t := range r.tasks[g.Share.UUID] {
+		switch _, isMember := r.holders[t.Target]; {
+		case t.Policy != g.Policy || t.Name == "":
+		case !isMember && len(g.Tasks) > 0:
+			r.Changes = append(r.Changes, Change{Action: Archive, Task: t, Reason: "its target was removed from the mesh"})
+		case t.Set != g.Set:
+			t.Set = g.Set
+			r.Changes = append(r.Changes, Change{Action: Regroup, Task: t, Reason: "its nested subvolumes changed"})
+		}
+	}
+}
+
+// drain replaces the tasks of s whose target is drained, and archives them once the new copy is confirmed.
+func (r *reconciler) drain(s Share) {
+	for _, t := range r.tasks[s.UUID] {
+		if t.Phase != task.Active || !r.holders[t.Target].Draining {
+			continue
+		}
+		switch next, replaced := r.replacement(t); {
+		case !replaced:
+			g := Goal{Share: s, Policy: t.Policy, Set: t.Set, Wanted: 1}
+			r.addAnywhere(&g, t)
+			g.Policy = ""
+			r.Goals = append(r.Goals, g)
+		case next.Confirmed:
+			r.Changes = append(r.Changes, Change{Action: Archive, Task: t, Reason: next.Name + " has replaced it"})
+		}
+	}
+}
+
+// replacement returns the task that replaces t in a drain.
+func (r *reconciler) replacement(t Task) (Task, bool) {
+	for _, other := range r.tasks[t.Share] {
+		if _, isMember := r.holders[other.Target]; other.Replaces == t.Target && isMember {
+			return other, true
+		}
+	}
+	return Task{}, false
+}

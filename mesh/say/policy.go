@@ -1,0 +1,74 @@
+package say
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+)
+
+// Selection describes the shares of a policy: "all except tmp".
+func Selection(p control.Policy) string {
+	return cmp.Or(strings.Join(p.Shares, ", "), "all") + Prefixed(" except ", strings.Join(p.Exclude, ", "))
+}
+
+// Targets describes where a policy puts copies: "nas-b, nas-c" or "any 2".
+func Targets(p control.Policy) string {
+	return cmp.Or(strings.Join(p.To, ", "), fmt.Sprintf("any %d", p.Copies))
+}
+
+// PolicyChange lists the effects of a change to a policy.
+func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
+	facts := slices.Concat(s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
+	for _, task := range c.Archived {
+		facts = append(facts, control.Fact{Name: "archive", Text: task + "; its replica is kept"})
+	}
+	if c.Prunes != nil {
+		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*c.Prunes)})
+	}
+	return facts
+}
+
+// Drain lists the progress of a drain.
+func (s Style) Drain(d control.Drain) []control.Fact {
+	facts := append(s.placements(d.Placed), Shortages(d.Blocked)...)
+	if len(d.Remaining) > 0 {
+		facts = append(facts, control.Fact{Name: "to replace", Text: strings.Join(d.Remaining, ", ")})
+	}
+	others := "no other source depends on " + d.Appliance
+	if len(d.Dependants) > 0 {
+		others = d.Appliance + " is still needed by " + strings.Join(d.Dependants, ", ") + "; drain it there too"
+	}
+	return append(facts, control.Fact{Name: "others", Text: others})
+}
+
+func (s Style) placements(list []control.Placement) (facts []control.Fact) {
+	for _, p := range list {
+		facts = append(facts, control.Fact{Name: "copy", Text: fmt.Sprintf("%s → %s, ~%s (%s)", p.Share, p.Target, s.Units.Size(p.EstimateBytes), p.Reason)})
+	}
+	return facts
+}
+
+// Shortages lists the shares that have too few targets, followed by each distinct hint.
+func Shortages(shares []control.PolicyShare) (facts []control.Fact) {
+	var hints []control.Fact
+	for _, share := range shares {
+		if share.Shortage != "" {
+			facts = append(facts, control.Fact{Name: "warning", Text: share.Share + " lacks a copy: " + share.Shortage})
+		}
+		if hint := (control.Fact{Name: "hint", Text: share.Hint}); share.Hint != "" && !slices.Contains(hints, hint) {
+			hints = append(hints, hint)
+		}
+	}
+	return append(facts, hints...)
+}
+
+// Skipped lists the shares that a policy leaves out.
+func Skipped(p control.Policy) (facts []control.Fact) {
+	for _, s := range p.Skipped {
+		facts = append(facts, control.Fact{Name: "skipped", Text: s.Share + ": " + s.Reason})
+	}
+	return facts
+}

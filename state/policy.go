@@ -1,0 +1,35 @@
+package state
+
+import (
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/state/task"
+)
+
+// Policy is a rule that creates and maintains tasks.
+type Policy struct {
+	Name         string         `cbor:"1,keyasint,omitzero"`
+	Shares       []string       `cbor:"2,keyasint,omitzero"` // patterns; empty: all shares
+	Exclude      []string       `cbor:"3,keyasint,omitzero"` // patterns
+	Targets      []PolicyTarget `cbor:"4,keyasint,omitzero"` // empty: they are chosen
+	Copies       int64          `cbor:"5,keyasint,omitzero"` // equals the number of Targets, if there are any
+	ReplaceAfter time.Duration  `cbor:"6,keyasint,omitzero"` // 0: only removed targets are replaced
+	Settings     task.Settings  `cbor:"7,keyasint,omitzero"` // of new tasks
+	Disabled     bool           `cbor:"8,keyasint,omitzero"`
+}
+
+// PolicyTarget is a target that a policy names.
+type PolicyTarget struct {
+	Appliance certs.ID `cbor:"1,keyasint,omitzero"`
+	Pool      string   `cbor:"2,keyasint,omitzero"` // empty: any granted pool
+}
+
+// Policies returns all policies by name. See [Tx] for corrupt entries.
+func (tx *Tx) Policies() ([]Policy, error) { return list[Policy](tx, []byte{kindPolicy}) }
+
+// PutPolicy adds or replaces a policy.
+func (tx *Tx) PutPolicy(p Policy) error { return tx.put(p, kindPolicy, []byte(p.Name)) }
+
+// DeletePolicy deletes a policy if it exists.
+func (tx *Tx) DeletePolicy(name string) error { return tx.drop(keyOf(kindPolicy, []byte(name))) }
