@@ -61,10 +61,10 @@ func (s *sendPlan) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pr
 		}
 	})
 	defer done()
-	return sendstream.CopyFrom(w, r, sendstream.Limits{
+	return s.copyStream(w, r, sendstream.Limits{
 		Watch:     func(c *sendstream.Command) { sent.watch(c); orphaned.watch(c) },
 		BeforeEnd: func() (*sendstream.Command, error) { c, err, _ := more(); return c, err },
-	}, s.from)
+	})
 }
 
 // walk visits the items in leaves written in transaction since or later.

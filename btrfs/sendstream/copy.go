@@ -22,7 +22,7 @@ func (s *Stats) add(c *Command) {
 
 // CopyFrom validates the whole stream in src and copies it to dst, skipping the part up
 // to from that the receiver has already applied. It writes the stream header and the
-// remaining commands unchanged, in the form that [NewContinuation] reads.
+// remaining commands, in the form that [NewContinuation] reads.
 //
 // Only complete, valid commands are written, and the end command is withheld until src
 // reaches EOF. So dst always holds a prefix of a valid stream, which is complete if and
@@ -60,46 +60,79 @@ func (f flushingReader) Read(b []byte) (int, error) {
 	return f.Reader.Read(b)
 }
 
-// copy writes the commands after from to out, never splitting a command across writes.
+// copy writes the commands after from to out.
 func (r *Reader) copy(out *bufio.Writer, from Position, s *Stats) error {
-	var c Command
-	var end []byte // the end command, withheld until EOF confirms that the stream is complete
-	skip, skipping, begun := newSkipper(from), !from.IsZero(), false
+	w := &commandWriter{in: r, out: out, skip: newSkipper(from), resuming: !from.IsZero()}
+	c, emit, skipping := &w.current, w.write, w.resuming
 	for {
-		err := r.Next(&c)
+		err := r.Next(c)
 		if err == io.EOF { //nolint:errorlint // only an unwrapped io.EOF means that the stream is complete
-			_, err = out.Write(end)
+			_, err = out.Write(w.end)
 			return err
 		}
 		if err != nil {
 			return err
 		}
-		s.add(&c)
+		s.add(c)
 		if skipping {
-			if skipping, err = skip.shouldSkip(&c); err != nil {
+			if skipping, err = w.skip.shouldSkip(c); err != nil {
 				return err
 			}
 		}
-		if skipping {
+		switch {
+		case skipping:
 			s.Skipped += int64(c.Size)
-			continue
+		case r.limits.Rewrite != nil:
+			err = r.limits.Rewrite(c, emit)
+		default:
+			err = emit(c)
 		}
-		raw := r.raw
-		if !begun {
-			raw = append(binary.LittleEndian.AppendUint32([]byte(magic), r.version), raw...)
-			begun = true
-		}
-		if c.Type == CmdEnd {
-			end = bytes.Clone(raw)
-			continue
-		}
-		if len(raw) > out.Available() {
-			_ = out.Flush() // the Write below reports any error
-		}
-		if _, err := out.Write(raw); err != nil {
+		if err != nil {
 			return err
 		}
 	}
+}
+
+// commandWriter writes the output of CopyFrom, never splitting a command across writes.
+type commandWriter struct {
+	in       *Reader
+	out      *bufio.Writer
+	current  Command // the command last read from in, whose encoding can be reused
+	encoder  Encoder // for all other commands
+	skip     skipper
+	resuming bool
+	begun    bool   // the header was written
+	end      []byte // the end command, withheld until EOF confirms that the stream is complete
+}
+
+func (w *commandWriter) write(c *Command) error {
+	raw := w.in.raw
+	if c != &w.current {
+		// Rewrite may split the command that straddles the resume position. Parts before that position
+		// would move the receiver backwards, which prevents checkpoints for the rest of the file.
+		if w.resuming && !w.begun && w.skip.shouldSkipData(c) {
+			return nil
+		}
+		w.encoder.version = w.in.version
+		w.encoder.Reset()
+		if err := w.encoder.Append(c); err != nil {
+			return err
+		}
+		raw = w.encoder.Bytes()
+	}
+	if !w.begun {
+		raw = append(binary.LittleEndian.AppendUint32([]byte(magic), w.in.version), raw...)
+		w.begun = true
+	}
+	if c.Type == CmdEnd {
+		w.end = bytes.Clone(raw)
+		return nil
+	}
+	if len(raw) > w.out.Available() {
+		_ = w.out.Flush() // the Write below reports any error
+	}
+	_, err := w.out.Write(raw)
+	return err
 }
 
 // skipper identifies the commands of a resent stream that the receiver has already applied.

@@ -51,6 +51,11 @@ type Limits struct {
 	// BeforeEnd, if not nil, supplies commands to insert before the end command. It is
 	// called repeatedly until it returns nil.
 	BeforeEnd func() (*Command, error)
+
+	// Rewrite, if not nil, is called by [CopyFrom] with each command that it would write. CopyFrom
+	// writes the commands passed to emit instead. Rewrite must not modify c. It may replace data
+	// commands, but must emit all others, or positions would depend on it.
+	Rewrite func(c *Command, emit func(*Command) error) error
 }
 
 // Reader decodes and validates a send stream. It uses a fixed 512 KiB buffer regardless
