@@ -37,6 +37,7 @@ type Task struct {
 	FullRequested bool       `cbor:"21,keyasint,omitzero"` // the operator requested a full send
 	ReplicaPath   string     `cbor:"22,keyasint,omitzero"` // as reported by the target
 	Stalled       uint32     `cbor:"32,keyasint,omitzero"` // consecutive resumes without progress
+	DeltaFailed   bool       `cbor:"91,keyasint,omitzero"` // send plain data until the next commit
 
 	Took time.Duration `cbor:"27,keyasint,omitzero"` // duration of the last run, if incremental
 	Busy string        `cbor:"28,keyasint,omitzero"` // why the target is busy; retried at NextTry

@@ -30,6 +30,8 @@ type soak struct {
 	rng   *rand.Rand
 	a, b  *appliance
 	share string
+	doc   *document // rewritten by every change
+	saved int64     // bytes that deltas have saved
 	kills int
 	seen  uint64 // newest run already compared between the two histories
 }
@@ -49,6 +51,14 @@ func TestSoak_RecoversFromRandomKills(t *testing.T) {
 		}
 		s.wantConsistent()
 	}
+	t.Logf("deltas saved %d bytes", s.saved)
+	// A killed source loses its count, so only an undisturbed run proves that the workload has deltas.
+	s.saved = 0
+	s.rewrite()
+	s.wantConsistent()
+	if s.saved == 0 {
+		t.Error("the rewritten file was not sent as a delta")
+	}
 }
 
 func newSoak(t *testing.T, seed uint64) *soak {
@@ -57,6 +67,7 @@ func newSoak(t *testing.T, seed uint64) *soak {
 	s := &soak{t: t, rng: rand.New(rand.NewPCG(seed, 0)), a: l.nodes[0], b: l.nodes[1]}
 	t.Cleanup(s.keepLogs)
 	s.share = s.a.share("photos")
+	s.doc = newDocument(t, s.share)
 	for _, node := range l.nodes {
 		if err := os.WriteFile(node.config, []byte("[log]\nlevel = \"debug\"\n"), 0o640); err != nil {
 			t.Fatal(err)
@@ -105,6 +116,29 @@ func (s *soak) change() {
 		fill(s.t, s.share, "big", 1<<(20+s.rng.IntN(5)))
 	}
 	mutate(s.t, s.share, s.rng.Uint64(), 1+s.rng.IntN(30))
+	s.rewrite()
+}
+
+// rewrite saves a version of the document whose delta has clones of both alignments, data and a hole.
+func (s *soak) rewrite() {
+	s.t.Helper()
+	const maxEdit, zeros = 32 << 10, 256 << 10
+	data := s.doc.data
+	for range 1 + s.rng.IntN(20) {
+		rest := data[s.rng.IntN(len(data)-maxEdit):]
+		n := s.rng.IntN(maxEdit)
+		if s.rng.IntN(4) == 0 { // insert instead of overwriting
+			copy(rest[n:], rest)
+		}
+		for i := range n {
+			rest[i] = byte(s.rng.Uint32())
+		}
+	}
+	clear(data[len(data)-s.rng.IntN(zeros):])
+	if err := os.RemoveAll(s.doc.path); err != nil { // mutate may have exchanged it with a directory
+		s.t.Fatal(err)
+	}
+	s.doc.save()
 }
 
 // killPoint is a stage of a run after which daemons are killed.
@@ -233,6 +267,7 @@ func (s *soak) wantOneHistory(newest uint64) {
 		targetRuns[r.Number] = r
 	}
 	for _, sourceRun := range sent.Value {
+		s.saved += sourceRun.SavedBytes
 		r, known := targetRuns[sourceRun.Number]
 		differs := known && r.Result != sourceRun.Result
 		missingOnTarget := !known && sourceRun.Result == control.ResultOK

@@ -29,6 +29,7 @@ func settingFlags() []cli.Flag {
 		textFlag("window").define("send only during `HOURS` (22:00-06:00), or more slowly at other times " +
 			"(22:00-06:00,outside=2M), or off (default: off)"),
 		textFlag("verify-every").define("verify and repair the replica every `DURATION` (at least 1h), or off (default: 30d)"),
+		textFlag("delta").define("send only the changed parts of rewritten files; `MODE` is auto or off (default: auto)"),
 	}
 }
 

@@ -102,7 +102,7 @@ func TestTaskFields_ReadTheirOwnTextExactly(t *testing.T) {
 			schedule = "every"
 		}
 		shown := new(say.Style).Settings(want)
-		for i, name := range []string{schedule, "keep-source", "keep-target", "bwlimit", "window", "verify-every"} {
+		for i, name := range []string{schedule, "keep-source", "keep-target", "bwlimit", "window", "verify-every", "delta"} {
 			if _, err := read(name, shown[i].Text); err != nil {
 				t.Fatal(err)
 			}

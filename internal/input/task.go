@@ -31,6 +31,7 @@ func TaskFields() []TaskField {
 		{"bwlimit", readLimit, func(s task.Settings) string { return SizeText(s.LimitBytesPerSecond) }},
 		{"window", readWindow, windowText},
 		{"verify-every", readVerifyEvery, func(s task.Settings) string { return SecondsText(s.VerifyEverySeconds) }},
+		{"delta", readDelta, func(s task.Settings) string { return string(s.Delta.OrDefault()) }},
 	}
 }
 
@@ -90,6 +91,15 @@ func readVerifyEvery(p *task.Patch, field, text string) error {
 	seconds, err := SecondsOrOff(field, text)
 	p.VerifyEverySeconds = &seconds
 	return err
+}
+
+func readDelta(p *task.Patch, field, text string) error {
+	mode := task.DeltaMode(parse.Normalize(text))
+	if !mode.Valid() {
+		return control.Usage("%s must be auto or off.", field)
+	}
+	p.Delta = &mode
+	return nil
 }
 
 func everyText(s task.Settings) string {

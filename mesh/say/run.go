@@ -92,6 +92,9 @@ func (s Style) Run(r control.Run) string {
 	if r.ResumedBytes > 0 && r.Result.Final() {
 		text += "; resumed from " + s.Units.Size(r.ResumedBytes)
 	}
+	if r.Result == control.ResultOK {
+		text += s.saved(r)
+	}
 	if r.MadeUpBy != 0 {
 		text += fmt.Sprintf("; %d made up for it", r.MadeUpBy)
 	}
@@ -121,7 +124,15 @@ func (s Style) Done(r control.Run) string {
 	if r.StreamBytes > r.DataBytes {
 		text += Prefixed(", ", compression(r))
 	}
-	return text + "; " + meta + ")"
+	return text + "; " + meta + s.saved(r) + ")"
+}
+
+// saved formats the data that deltas left out as "; delta saved 31.7 MiB". It returns "" if there was none.
+func (s Style) saved(r control.Run) string {
+	if r.SavedBytes == 0 {
+		return ""
+	}
+	return "; delta saved " + s.Units.Size(r.SavedBytes)
 }
 
 // Streams describes the metadata and data traffic of a run.

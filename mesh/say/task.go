@@ -76,6 +76,7 @@ func (s Style) Settings(t control.TaskSettings) []control.Fact {
 		{Name: "limit", Text: s.Units.Limit(t.LimitBytesPerSecond)},
 		{Name: "window", Text: window},
 		{Name: "verify", Text: verify},
+		{Name: "delta", Text: string(t.Delta.OrDefault())},
 	}
 }
 
@@ -83,7 +84,7 @@ func (s Style) Settings(t control.TaskSettings) []control.Fact {
 func (s Style) Pace(t control.TaskSettings) []string {
 	var notes []string
 	for _, f := range s.Settings(t)[3:] {
-		if f.Text != "never" {
+		if f.Text != "never" && f.Text != "auto" {
 			notes = append(notes, f.Name+" "+f.Text)
 		}
 	}

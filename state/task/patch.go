@@ -11,6 +11,8 @@ type Patch struct {
 	OutsideBytesPerSecond *int64  `json:"outside_bytes_per_second,omitempty"`
 	Schedule              *string `json:"schedule,omitempty"`
 	KeepSourcePolicy      *string `json:"keep_source_policy,omitempty"`
+
+	Delta *DeltaMode `json:"delta,omitempty"`
 }
 
 // Apply returns s with the changes in p. An interval replaces a schedule, and a count of source
@@ -29,6 +31,9 @@ func (p Patch) Apply(s Settings) Settings {
 	set(&s.LimitBytesPerSecond, p.LimitBytesPerSecond)
 	set(&s.Window, p.Window)
 	set(&s.OutsideBytesPerSecond, p.OutsideBytesPerSecond)
+	if p.Delta != nil && p.Delta.OrDefault() != s.Delta.OrDefault() {
+		s.Delta = *p.Delta
+	}
 	return s
 }
 
@@ -48,6 +53,7 @@ func (p Patch) Changing(s Settings) Patch {
 	omitIfEqual(&p.VerifyEverySeconds, s.VerifyEverySeconds)
 	omitIfEqual(&p.KeepTarget, s.KeepTarget)
 	omitIfEqual(&p.LimitBytesPerSecond, s.LimitBytesPerSecond)
+	omitIfEqual(&p.Delta, s.Delta.OrDefault())
 	return p
 }
 
@@ -61,7 +67,7 @@ func omitIfEqual[T comparable](field **T, current T) {
 func (s Settings) Patch() Patch {
 	return Patch{
 		&s.EverySeconds, &s.VerifyEverySeconds, &s.KeepSource, &s.KeepTarget, &s.LimitBytesPerSecond, &s.Window,
-		&s.OutsideBytesPerSecond, &s.Schedule, &s.KeepSourcePolicy,
+		&s.OutsideBytesPerSecond, &s.Schedule, &s.KeepSourcePolicy, new(s.Delta.OrDefault()),
 	}.Changing(Settings{})
 }
 

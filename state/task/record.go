@@ -19,6 +19,7 @@ type Record struct {
 	StreamBytes   int64 `cbor:"15,keyasint,omitzero" json:"sent_bytes"`
 	AppliedBytes  int64 `cbor:"16,keyasint,omitzero" json:"done_bytes"`              // by the target
 	ResumedBytes  int64 `cbor:"23,keyasint,omitzero" json:"resumed_bytes,omitempty"` // applied by an interrupted run and not resent
+	SavedBytes    int64 `cbor:"90,keyasint,omitzero" json:"saved_bytes,omitempty"`   // source only: left out by deltas
 
 	// Network traffic.
 	DataBytes    int64 `cbor:"17,keyasint,omitzero" json:"data_bytes"`    // on data connections, compressed

@@ -25,7 +25,24 @@ type Settings struct {
 	Schedule string `cbor:"47,keyasint,omitzero" json:"schedule,omitempty"`
 	// KeepSourcePolicy is the source's retention if that has more than a count, such as last=2,daily=7.
 	KeepSourcePolicy string `cbor:"48,keyasint,omitzero" json:"keep_source_policy,omitempty"`
+
+	Delta DeltaMode `cbor:"90,keyasint,omitzero" json:"delta,omitempty"`
 }
+
+// DeltaMode selects how a task sends rewritten files. The zero value means DeltaAuto.
+type DeltaMode string
+
+// The delta modes.
+const (
+	DeltaAuto DeltaMode = "auto" // only the changed parts, unless the replica may be damaged
+	DeltaOff  DeltaMode = "off"  // all written data
+)
+
+// OrDefault returns m, or DeltaAuto for the zero value.
+func (m DeltaMode) OrDefault() DeltaMode { return cmp.Or(m, DeltaAuto) }
+
+// Valid reports whether m is DeltaAuto or DeltaOff.
+func (m DeltaMode) Valid() bool { return m == DeltaAuto || m == DeltaOff }
 
 // SourceRetention returns the retention policy of the source in the syntax of KeepTarget.
 func (s Settings) SourceRetention() string {

@@ -4,6 +4,7 @@
 //	sudo go run ./test/bench receive     send and receive in one process, versus btrfs-progs
 //	sudo go run ./test/bench transfer    two daemons over loopback, versus btrfs-progs, zstd and ssh
 //	sudo go run ./test/bench wan         the same over a lossy, high-latency link
+//	sudo go run ./test/bench delta       traffic for rewritten files, versus rsync
 //	sudo go run ./test/bench fanout      one share to one, two and three targets
 //	sudo go run ./test/bench growth      CPU time with ten times the snapshots, tasks and files
 //
@@ -28,8 +29,8 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) } //nolint:forbidi
 func run(args []string, stdout, stderr io.Writer) int {
 	measure := benchOf(args)
 	if measure == nil {
-		const synopsis = "usage: bench receive|transfer|wan|fanout|growth " +
-			"[-runs N] [-only NAME] [-scale F] [-loss F] [-dir DIR] [-tree DIR]"
+		const synopsis = "usage: bench receive|transfer|wan|delta|fanout|growth " +
+			"[-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-dir DIR] [-tree DIR]"
 		fmt.Fprintln(stderr, synopsis) //nolint:errcheck // stderr is the last resort
 		return 2
 	}
@@ -63,6 +64,8 @@ func benchOf(args []string) func(ctx context.Context, o options, stdout, stderr 
 		return benchTransfer
 	case "wan":
 		return benchWAN
+	case "delta":
+		return benchDelta
 	case "fanout":
 		return benchFanout
 	case "growth":
@@ -79,6 +82,7 @@ type options struct {
 	dir   string  // directory for images; empty means the fastest with enough space
 	tree  string  // source tree to copy; empty means GOROOT
 	ssh   bool    // also measure ssh
+	mbit  uint    // link rate in Mbit/s; 0 means loopback
 	loss  float64 // packet loss, 0 to 1; negative means the defaults of wanLosses
 }
 
@@ -91,13 +95,17 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f.Float64Var(&o.scale, "scale", 1, "multiply the sizes of the data sets by `F`")
 	f.StringVar(&o.dir, "dir", "", "put the images into `DIR` (default: /dev/shm if it has room, else TMPDIR)")
 	f.StringVar(&o.tree, "tree", "", "copy the source tree `DIR` (default: GOROOT)")
-	if args[0] != "receive" && args[0] != "growth" {
+	if args[0] != "receive" && args[0] != "growth" && args[0] != "delta" {
 		f.BoolVar(&o.ssh, "ssh", true, "also measure ssh")
 	}
 	maximum := 1.0
 	if args[0] == "wan" {
 		f.Float64Var(&o.loss, "loss", -1, "measure only the packet loss rate `F` (0 to 1)")
 		maximum = 8
+	}
+	if args[0] == "delta" {
+		f.UintVar(&o.mbit, "mbit", 0, "use a link of `N` Mbit/s with a 50 ms round trip instead of loopback")
+		maximum = 16
 	}
 	err := f.Parse(args[1:])
 	switch {

@@ -114,6 +114,11 @@ func (w *transfer) readySSH(ctx context.Context, s *source, target *volume) (*tr
 
 // readyDaemons prepares two paired daemons with a paused task.
 func (w *transfer) readyDaemons(ctx context.Context, s *source, target *volume) (*trial, error) {
+	return w.readyTask(ctx, s, target)
+}
+
+// readyTask is like readyDaemons, and applies flags of `task edit` to the measured run.
+func (w *transfer) readyTask(ctx context.Context, s *source, target *volume, flags ...string) (*trial, error) {
 	f, err := w.workspace.newCluster(ctx, w.program, w.endpoints, s.volume, target)
 	e := &trial{end: func() error { return f.stop(ctx) }}
 	if err != nil {
@@ -127,6 +132,9 @@ func (w *transfer) readyDaemons(ctx context.Context, s *source, target *volume) 
 	}
 	if err == nil && s.isIncrement() {
 		err = errors.Join(f.release(ctx), f.hold(ctx), s.set.change(ctx, s.path(shareName)))
+	}
+	if err == nil && len(flags) > 0 {
+		err = f.from.run(ctx, append([]string{"task", "edit", f.to[0].name}, flags...)...)
 	}
 	e.pids, e.wire = f.pids(), w.wire
 	e.run = func(ctx context.Context) error { return errors.Join(f.release(ctx), target.pool.SyncFS()) }

@@ -78,7 +78,15 @@ func benchWAN(ctx context.Context, o options, stdout, stderr io.Writer) (err err
 	return t.err
 }
 
-func (w *wan) open(ctx context.Context, ssh bool) (err error) {
+func (w *wan) open(ctx context.Context, ssh bool) error {
+	if err := w.openLine(ctx, ssh); err != nil {
+		return err
+	}
+	return w.openEnds(ctx)
+}
+
+// openLine creates the two namespaces and the link between them.
+func (w *wan) openLine(ctx context.Context, ssh bool) (err error) {
 	if err := findTools(ssh); err != nil {
 		return err
 	}
@@ -105,7 +113,7 @@ func (w *wan) open(ctx context.Context, ssh bool) (err error) {
 			return err
 		}
 	}
-	return w.openEnds(ctx)
+	return nil
 }
 
 // openEnds starts the daemons and replicates an empty share.

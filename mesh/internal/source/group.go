@@ -39,6 +39,7 @@ type streamKey struct {
 	snapshot, parent btrfs.UUID
 	version          uint32
 	from             string
+	delta            bool
 }
 
 func newGroup(svc *Service) *group {
@@ -94,13 +95,16 @@ func (g *group) ready(s *sending) {
 func (g *group) join(ctx context.Context, s *sending, r btrfs.SendRequest) *multicast {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	key := streamKey{snapshot: r.Snapshot, parent: r.Parent, version: r.Version, from: r.From.String()}
+	key := streamKey{snapshot: r.Snapshot, parent: r.Parent, version: r.Version, from: r.From.String(), delta: r.Delta != nil}
 	t := g.transfers[key]
 	if t == nil || t.flowing {
 		ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 		t = &multicast{
 			group: g, request: r, feed: transfer.NewFeed(g.svc.Log), cancel: cancel, measured: make(chan struct{}),
 			followed: make(chan struct{}), over: make(chan struct{}),
+		}
+		if key.delta {
+			t.request.Delta = &t.delta // r may come from another multicast
 		}
 		g.transfers[key] = t
 		from := g.svc.Pools.Of(s.task.Pool, s.task.PoolName)
@@ -137,6 +141,7 @@ func (g *group) follow(ctx context.Context, s *sending, t *multicast) (*multicas
 type multicast struct {
 	group    *group
 	request  btrfs.SendRequest
+	delta    btrfs.DeltaReport
 	feed     *transfer.Feed
 	cancel   context.CancelCauseFunc
 	estimate atomic.Int64  // bytes of the stream; 0: not known
@@ -189,6 +194,9 @@ func (t *multicast) send(ctx context.Context, from pools.View) error {
 	beside.Go(func() { t.measure(measuring, p) })
 	if _, err := p.WriteTo(ctx, &delayedWriter{Writer: t.feed, wait: func() { t.gather(ctx) }}); err != nil {
 		return err
+	}
+	if err := t.delta.ParentErr; err != nil {
+		t.group.svc.Log.Warn("previous version of a file is unreadable; sent plain data", "err", err)
 	}
 	return t.feed.End()
 }

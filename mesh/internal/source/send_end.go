@@ -130,6 +130,7 @@ func (s *sending) markFresh(tx *state.Tx, base btrfs.UUID, name string, at time.
 			t.FreshAt = at
 		}
 		t.Failures, t.NextTry, t.Stalled, t.BacklogProblem = 0, time.Time{}, 0, ""
+		t.DeltaFailed = false
 		lifecycle.Record(t, lifecycle.Committed, t.CommittedAt)
 	})
 }
@@ -196,6 +197,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	failure := s.svc.Explainer(s.task.Target, s.task).Explain(why)
 	rec := s.run.Record()
 	resumes := stalled(s.task.Stalled, rec, err)
+	deltaFailed := mayBeDeltaFailure(rec, err)
 	isOver := s.isRestoreFinished(err)
 	if no, ok := errors.AsType[*wire.Refusal](err); ok && no.Code == wire.ReplicaPromoted && no.Args[protocol.ArgReverseTask] != "" {
 		isOver = true
@@ -204,7 +206,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	end := func(tx *state.Tx, rec *state.Run) error {
 		rec.Code, rec.Args = failure.Code, failure.Args
 		return s.change(tx, func(t *state.Task) {
-			t.Stalled = resumes
+			t.Stalled, t.DeltaFailed = resumes, t.DeltaFailed || deltaFailed
 			if s.task.FullRequested && s.hasParent && next == state.Failed && !protocol.Lost(*rec) {
 				t.FullRequested = false // retrying it would block incremental runs
 			}

@@ -50,7 +50,8 @@ func (s *sending) send(ctx context.Context, d plan.Decision) error {
 	out := s.out // other goroutines read the progress, and restart replaces s.out
 	s.run.Progress(func(rec *state.Run) {
 		countSent(out, rec)
-		rec.EstimateBytes = t.estimate.Load()
+		rec.SavedBytes = t.delta.SavedBytes.Load()
+		rec.EstimateBytes = max(t.estimate.Load()-rec.SavedBytes, 0)
 		rec.Together = t.others(rec.Task)
 	})
 	if _, err := s.out.End(ctx); err != nil {
@@ -61,10 +62,14 @@ func (s *sending) send(ctx context.Context, d plan.Decision) error {
 
 func (s *sending) request(d plan.Decision, from sendstream.Position) btrfs.SendRequest {
 	version := max(min(s.svc.StreamVersion, s.have.StreamVersion), 1) // the newest that both kernels speak
-	return btrfs.SendRequest{
+	r := btrfs.SendRequest{
 		Snapshot: s.snap.UUID, Parent: s.known(d.Parent).UUID, Version: version,
 		Compressed: version >= 2, From: from, Nested: true,
 	}
+	if !r.Parent.IsZero() && s.usesDelta() {
+		r.Delta = new(btrfs.DeltaReport)
+	}
+	return r
 }
 
 // estimateWait limits how long a run waits for its size estimate before sending. Estimating a first

@@ -41,6 +41,8 @@ func CheckSettings(s *control.TaskSettings) error {
 		return control.Usage("--keep-source must be between 1 and %d.", maxKeepSource)
 	case s.VerifyEverySeconds != 0 && s.VerifyEverySeconds < minVerifySeconds || s.VerifyEverySeconds > MaxEverySeconds:
 		return control.Usage("--verify-every must be between 1h and 366d, or off.")
+	case !s.Delta.OrDefault().Valid():
+		return control.Usage("--delta must be auto or off.")
 	case s.Window == "" && s.OutsideBytesPerSecond != 0:
 		return control.Errorf(control.CodeBadWindow, "a rate limit outside the window requires a window.")
 	}
@@ -122,6 +124,7 @@ func withDefaults(req control.AddTask, defaults control.TaskSettings) control.Ta
 	given.KeepTarget = cmp.Or(given.KeepTarget, defaults.KeepTarget, plan.DefaultKeep().String())
 	given.LimitBytesPerSecond = cmp.Or(given.LimitBytesPerSecond, defaults.LimitBytesPerSecond)
 	given.VerifyEverySeconds = cmp.Or(given.VerifyEverySeconds, defaults.VerifyEverySeconds)
+	given.Delta = cmp.Or(given.Delta, defaults.Delta)
 	if given.Window == "" && given.OutsideBytesPerSecond == 0 {
 		given.Window, given.OutsideBytesPerSecond = defaults.Window, defaults.OutsideBytesPerSecond
 	}
@@ -142,7 +145,8 @@ func merge(s *control.TaskSettings, patch []byte) error {
 
 // checkLocalOnly rejects settings that need a target if the task has none.
 func checkLocalOnly(localOnly bool, s control.TaskSettings) error {
-	needsTarget := s.KeepTarget != plan.DefaultKeep().String() || s.LimitBytesPerSecond != 0 || s.Window != "" || s.VerifyEverySeconds != 0
+	needsTarget := s.KeepTarget != plan.DefaultKeep().String() || s.LimitBytesPerSecond != 0 || s.Window != "" ||
+		s.VerifyEverySeconds != 0 || s.Delta == task.DeltaOff
 	if localOnly && needsTarget {
 		return control.Usage("a local-only task has only a schedule and --keep-source.")
 	}

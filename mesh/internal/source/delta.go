@@ -1,0 +1,34 @@
+package source
+
+import (
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+	"btrmesh/stream/wire"
+)
+
+// usesDelta reports whether an incremental run may build rewritten files from the target's copy of the
+// parent. Plain data replaces a damaged file, whereas a delta could carry the damage forward.
+func (s *sending) usesDelta() bool {
+	if s.task.Delta == task.DeltaOff || s.isRestore() { // the pool that needs a restore is suspect
+		return false
+	}
+	replica, known := s.svc.Inventory.Current().Copy(s.svc.Inventory.Task(s.task).Route())
+	damaged := known && replica.State == inventory.Damaged
+	if damaged || s.task.DeltaFailed {
+		s.svc.Log.Info("sending rewritten files whole", "task", s.task.Name, "replica_damaged", damaged,
+			"delta_failed", s.task.DeltaFailed)
+		return false
+	}
+	return true
+}
+
+// mayBeDeltaFailure reports whether the target might have accepted a failed run as plain data. Its copy
+// of the parent may be unreadable or incomplete, and copied ranges can take more space than compressed
+// extents.
+func mayBeDeltaFailure(rec state.Run, err error) bool {
+	badParent := runs.Refused(err, wire.IO) || runs.Refused(err, wire.BadStream)
+	noRoom := runs.Refused(err, wire.NoSpace) || runs.Refused(err, wire.QuotaExceeded)
+	return rec.SavedBytes > 0 && (badParent || noRoom)
+}
