@@ -160,6 +160,7 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.services = n.api.Services()
 	n.source.Env, n.source.Inventory = n.services.Env, n.services.Inventory
 	n.target.Env, n.target.Expected = n.services.Env, n.services.Recovery.Expected
+	n.target.Guard = n.services.Guard
 	n.services.Inventory.Load()
 	n.api.Routes(n.control)
 	n.alerts = &alert.Teller{
@@ -252,6 +253,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(api.LagInterval, "lags", n.services.Monitor.NoteLags),
 		n.periodic(time.Minute, "alerts", n.alerts.Tell),
 		n.periodic(time.Minute, "verification", n.services.Verify.StartDue),
+		n.periodic(time.Minute, "guard", n.services.Guard.CatchUp),
 		n.periodic(time.Hour, "history", func(context.Context) error { return n.store.TrimRuns(runsKept) }),
 	} {
 		g.Go(func() error { return part(ctx) })

@@ -17,6 +17,9 @@ type Grant struct {
 	Shares     []string      `cbor:"5,keyasint,omitzero"` // empty: all
 	MinKeep    time.Duration `cbor:"6,keyasint,omitzero"` // minimum snapshot retention; 0 for none
 	Given      time.Time     `cbor:"7,keyasint,omitzero"`
+
+	GuardPercent int64 `cbor:"70,keyasint,omitzero"` // threshold of the mass-change guard; 0: the default
+	GuardOff     bool  `cbor:"71,keyasint,omitzero"`
 }
 
 // Allows reports whether the grant covers the named share.

@@ -53,6 +53,7 @@ type volume struct {
 	readOnly   bool
 	sending    int // sends in progress
 	files      files
+	notes      map[string][]byte
 }
 
 // fakeSize is the size of a new Fake in bytes.

@@ -32,6 +32,7 @@ const (
 	OpChanged         Op = "Changed"
 	OpRestore         Op = "Restore"
 	OpPromote         Op = "Promote"
+	OpWriteMeta       Op = "WriteMeta"
 )
 
 // ErrCrashed is returned by calls that were in progress when a Fake crashed.

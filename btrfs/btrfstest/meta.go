@@ -11,6 +11,9 @@ func (f *Fake) ReadMeta(name string) ([]byte, error) {
 
 // WriteMeta mirrors [btrfs.Pool.WriteMeta].
 func (f *Fake) WriteMeta(name string, content []byte) error {
+	if err := f.faults.next(OpWriteMeta).early(); err != nil {
+		return err
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.meta == nil {

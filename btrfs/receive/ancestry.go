@@ -1,6 +1,7 @@
 package receive
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,10 @@ const (
 	replacementName = "btrmesh-replacement.tmp"
 )
 
+// PinsFile is the file in .btrmesh that lists pinned snapshots by their local UUIDs. A Target never
+// changes a UUID that appears in it.
+const PinsFile = "pins.json"
+
 // detach replaces the subvolume seed, called seedName in dir, with a writable snapshot called name.
 // It closes seed.
 func (t *Target) detach(dir, seed *os.File, name string) (*os.File, error) {
@@ -37,8 +42,8 @@ func (t *Target) detach(dir, seed *os.File, name string) (*os.File, error) {
 }
 
 // detachCommitted atomically replaces the data in a snapshot directory with a snapshot of itself, if
-// it is a plain subvolume, as earlier releases made for a full stream. It skips data that is modified
-// or in use.
+// it is a plain subvolume, as earlier releases made for a full stream. It skips data that is modified,
+// pinned or in use.
 func (t *Target) detachCommitted(ctx context.Context, dir *os.File) (replaced bool, err error) {
 	if err := t.discard(dir, replacementName); err != nil { // left by a crash
 		return false, err
@@ -48,6 +53,9 @@ func (t *Target) detachCommitted(ctx context.Context, dir *os.File) (replaced bo
 		return false, nil
 	}
 	defer release(data)
+	if pins, err := t.pool.ReadMeta(PinsFile); err != nil || bytes.Contains(pins, []byte(info.UUID.String())) {
+		return false, err
+	}
 	if ok, err := t.pool.Replaceable(ctx, info); err != nil || !ok {
 		return false, err
 	}

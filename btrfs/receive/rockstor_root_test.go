@@ -156,6 +156,10 @@ func TestRockstor_SweepConvertsUnusedPlainReplica(t *testing.T) {
 	sweep(2) // a failback finds its parent through the ancestry of the share
 	runTool(t, "btrfs", "subvolume", "delete", s.pool.Path()+"/restored")
 
+	must(t, s.pool.WriteMeta("pins.json", []byte(`[{"snapshot":"`+s.replica(t).Snapshots[0].UUID.String()+`"}]`)))
+	sweep(2) // a pin refers to the local UUID
+	must(t, s.pool.WriteMeta("pins.json", []byte("[]")))
+
 	runTool(t, "btrfs", "subvolume", "snapshot", "-r", data, filepath.Dir(data)+"/btrmesh-replacement.tmp") // a crash
 	sweep(0)
 	must(t, os.WriteFile(s.dir()+"/new", []byte("third"), 0o600))

@@ -32,6 +32,9 @@ type Subject struct {
 	// Lineage is the subvolume that the share descends from through rollbacks and
 	// failbacks. Zero means ShareUUID.
 	Lineage btrfs.UUID `json:"lineage,omitzero"`
+
+	// Guarded means that the target compares the snapshot with its predecessor before it prunes either.
+	Guarded bool `json:"guarded,omitempty"`
 }
 
 func (s *Subject) identity() Identity {

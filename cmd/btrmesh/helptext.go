@@ -420,6 +420,11 @@ var commandDocs = map[string]commandDoc{
 		summary:  "Permanently delete a replica and all its snapshots",
 		examples: []string{"sudo btrmesh replica delete photos@nas-a --dry-run"},
 	},
+	"replica acknowledge": {
+		summary:  "End the warning about a mass change",
+		details:  "Run it on the target. The snapshot from before the change stays pinned for its 30 days.",
+		examples: []string{"sudo btrmesh replica acknowledge photos@nas-a"},
+	},
 	"replica verify": {
 		summary:  "Check that a replica is intact",
 		details:  "Without --deep, it checks only that each snapshot is read-only and has the recorded UUID.",

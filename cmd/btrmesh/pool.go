@@ -4,13 +4,29 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
+
+var flagGuard = newParsedFlag("guard", percentOrOff)
+
+// percentOrOff parses "30" or "30%". It returns 0 for "off".
+func percentOrOff(flag, text string) (int64, error) {
+	if strings.EqualFold(text, off) {
+		return 0, nil
+	}
+	percent, err := strconv.ParseInt(strings.TrimSuffix(text, "%"), 10, 64)
+	if err != nil || percent < 1 || percent > 100 {
+		return 0, input.Invalid(flag, text, "give a percentage from 1 to 100, or off")
+	}
+	return percent, nil
+}
 
 func poolCommand() *cli.Command {
 	grant := []string{"POOL", "APPLIANCE"}
@@ -23,6 +39,7 @@ func poolCommand() *cli.Command {
 				flagShares.define("allow only this `SHARE` (repeatable), or off for all shares"),
 				flagAddShares.define("add `SHARE` to the allowed shares (repeatable)"),
 				flagMinKeep.define("keep its snapshots for at least `DURATION` (30d), or off"),
+				flagGuard.define("warn and pin when `PERCENT` of a share's files are lost in a day (initially 30), or off"),
 			},
 		},
 		leaf{name: "deny", args: grant, dry: true, run: runPoolDeny},
@@ -104,13 +121,16 @@ func runPoolAllow(s *session) error {
 	req := control.AllowPool{
 		Pool: s.arg(0), Appliance: s.arg(1), Dry: s.dry,
 		QuotaBytes: s.number(flagGrantQuota), MinKeepSeconds: s.number(flagMinKeep),
-		Shares: s.many(flagShares), AddShares: s.many(flagAddShares),
+		Shares: s.many(flagShares), AddShares: s.many(flagAddShares), GuardPercent: s.number(flagGuard),
 	}
 	if s.given(flagGrantQuota) && req.QuotaBytes == 0 {
 		req.Clear = append(req.Clear, control.GrantQuota)
 	}
 	if s.given(flagMinKeep) && req.MinKeepSeconds == 0 {
 		req.Clear = append(req.Clear, control.GrantMinKeep)
+	}
+	if s.given(flagGuard) && req.GuardPercent == 0 {
+		req.Clear = append(req.Clear, control.GrantGuard)
 	}
 	if slices.Equal(req.Shares, []string{off}) {
 		req.Shares, req.Clear = nil, append(req.Clear, control.GrantShares)
@@ -135,6 +155,11 @@ func allowCommand(c control.GrantChange) string {
 	}
 	if g.MinKeepSeconds != nil {
 		parts = append(parts, fmt.Sprintf("--min-keep %ds", *g.MinKeepSeconds))
+	}
+	if g.GuardOff {
+		parts = append(parts, "--guard off")
+	} else if g.GuardPercent > 0 {
+		parts = append(parts, fmt.Sprintf("--guard %d", g.GuardPercent))
 	}
 	for _, share := range g.Shares {
 		if share == off {

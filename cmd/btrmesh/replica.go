@@ -45,6 +45,7 @@ func replicaCommand() *cli.Command {
 			name: "delete", args: replica, dry: true, slow: true, run: runReplicaDelete,
 			flags: []cli.Flag{flagPool.define("select the replica in `POOL`")},
 		},
+		leaf{name: "acknowledge", args: replica, dry: true, run: runReplicaAcknowledge},
 		leaf{
 			name: "verify", args: replica, run: runReplicaVerify,
 			flags: []cli.Flag{
@@ -242,4 +243,14 @@ func runReplicaVerify(s *session) error {
 		return err
 	}
 	return errors.Join(s.say("✓ %s", s.Verified(done)), s.note(warningLines(done.Verified.Spoilt, "")...))
+}
+
+func runReplicaAcknowledge(s *session) error {
+	req := control.AcknowledgeReplica{Replica: s.arg(0), Dry: s.dry}
+	return ask(s, control.RouteReplicaAcknowledge, req, func(c control.SnapshotChange) []string {
+		if c.Unchanged {
+			return []string{c.Share + " has no mass-change warning; nothing changed."}
+		}
+		return []string{fmt.Sprintf("✓ Acknowledged the mass change of %s. Snapshot %s stays %s.", c.Share, c.Snapshots[0], s.Pin(*c.Pin))}
+	})
 }

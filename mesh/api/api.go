@@ -168,6 +168,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteReplicaPromote, a.PromoteReplica)
 	control.Handle(s, control.RouteReplicaReverse, a.ReverseReplica)
 	control.Handle(s, control.RouteReplicaDelete, a.DeleteReplica)
+	control.Handle(s, control.RouteReplicaAcknowledge, a.AcknowledgeReplica)
 	control.Handle(s, control.RouteHistory, a.History)
 	control.Handle(s, control.RouteStateCheck, a.CheckState)
 	control.Handle(s, control.RouteStateBackup, a.BackUpState)

@@ -161,3 +161,12 @@ func (a *API) DeleteReplica(ctx context.Context, req control.DeleteReplica) (con
 	}
 	return a.svc.Recovery.Delete(ctx, r, req.Dry)
 }
+
+// AcknowledgeReplica ends the mass-change warning of a replica.
+func (a *API) AcknowledgeReplica(ctx context.Context, req control.AcknowledgeReplica) (control.SnapshotChange, error) {
+	r, err := a.findReplica(ctx, req.Replica)
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	return a.svc.Guard.Acknowledge(ctx, r, req.Dry)
+}

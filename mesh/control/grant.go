@@ -14,7 +14,11 @@ const (
 	GrantQuota   GrantLimit = "quota"
 	GrantShares  GrantLimit = "shares"
 	GrantMinKeep GrantLimit = "min_keep"
+	GrantGuard   GrantLimit = "guard"
 )
+
+// DefaultGuardPercent is the threshold of the mass-change guard unless a grant sets another.
+const DefaultGuardPercent = 30
 
 // AllowPool asks to let an appliance write into a local pool. If the appliance
 // already has a grant, limits that are not given keep their values.
@@ -28,6 +32,8 @@ type AllowPool struct {
 
 	AddShares []string     `json:"add_shares,omitempty"` // extends the list of allowed shares, if there is one
 	Clear     []GrantLimit `json:"clear,omitempty"`      // limits to remove
+
+	GuardPercent int64 `json:"guard_percent,omitempty"` // threshold of the mass-change guard, 1 to 100
 }
 
 // UnmarshalJSON decodes a request. An explicit 0 or empty list clears a limit.
@@ -38,6 +44,7 @@ func (r *AllowPool) UnmarshalJSON(data []byte) error {
 	var given struct {
 		Quota   *int64 `json:"quota_bytes"`
 		MinKeep *int64 `json:"min_keep_seconds"`
+		Guard   *int64 `json:"guard_percent"`
 	}
 	if err := cmp.Or(d.Decode((*fields)(r)), json.Unmarshal(data, &given)); err != nil {
 		return err
@@ -47,6 +54,9 @@ func (r *AllowPool) UnmarshalJSON(data []byte) error {
 	}
 	if given.MinKeep != nil && r.MinKeepSeconds == 0 {
 		r.Clear = append(r.Clear, GrantMinKeep)
+	}
+	if given.Guard != nil && r.GuardPercent == 0 {
+		r.Clear = append(r.Clear, GrantGuard)
 	}
 	if r.Shares != nil && len(r.Shares) == 0 {
 		r.Clear = append(r.Clear, GrantShares)

@@ -39,6 +39,8 @@ type Grant struct {
 	Shares         []string  `json:"shares,omitempty"` // empty: all
 	MinKeepSeconds *int64    `json:"min_keep_seconds,omitempty"`
 	GivenAt        time.Time `json:"given_at,omitzero"`
+	GuardPercent   int64     `json:"guard_percent,omitempty"` // 0: DefaultGuardPercent
+	GuardOff       bool      `json:"guard_off,omitempty"`
 }
 
 // DenyPool revokes an appliance's grant. Its transfers into the pool stop immediately, and its replicas are

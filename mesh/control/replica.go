@@ -29,9 +29,25 @@ type Replica struct {
 	EstimatedBytes int64     `json:"estimated_bytes,omitempty"` // space of all snapshots together
 	Progress       *Run      `json:"progress,omitempty"`        // the active run
 
+	MassChange MassChange `json:"mass_change,omitzero"` // the earliest that is not acknowledged
+
 	// Unlike names, these identifiers are never changed or reused.
 	SourceID  certs.ID   `json:"source_id,omitzero"`
 	ShareUUID btrfs.UUID `json:"share_uuid,omitzero"` // origin of the newest snapshot
+}
+
+// MassChange is an alarm of the mass-change guard. The zero value means none.
+type MassChange struct {
+	Snapshot    string    `json:"snapshot"`     // from before the change
+	Files       int64     `json:"files"`        // in that snapshot
+	Lost        int64     `json:"lost"`         // of those, deleted or rewritten when the alarm was raised
+	PinnedUntil time.Time `json:"pinned_until"` // by the target's clock
+}
+
+// AcknowledgeReplica ends the mass-change warning of a local replica. The snapshots stay pinned.
+type AcknowledgeReplica struct {
+	Replica string `json:"-" query:"replica"`
+	Dry
 }
 
 // SnapshotsRequest lists the snapshots of a local replica, newest first, or only the one named by Snapshot.

@@ -100,4 +100,6 @@ var (
 	RouteReplicaPromote   = Route[PromoteReplica, RestoredShare]{"POST", "/v1/replicas/{replica}/promote", Change, "replica.promote"}
 	RouteReplicaDelete    = Route[DeleteReplica, DeletedReplica]{"POST", "/v1/replicas/{replica}/delete", Change, "replica.delete"}
 	RouteReplicaReverse   = Route[ReverseReplica, ReversedReplica]{"POST", "/v1/replicas/{replica}/reverse", Change, "replica.reverse"}
+
+	RouteReplicaAcknowledge = Route[AcknowledgeReplica, SnapshotChange]{"POST", "/v1/replicas/{replica}/acknowledge", Change, "replica.acknowledge"}
 )

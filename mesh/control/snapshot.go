@@ -42,6 +42,9 @@ const (
 	PinManual PinKind = "manual"
 	PinGuard  PinKind = "guard" // set by the mass-change guard
 	PinPath   PinKind = "path"  // set when its path is printed; it stops only retention
+
+	// PinBaseline marks a snapshot with which the guard compares new ones. It stops only retention.
+	PinBaseline PinKind = "baseline"
 )
 
 // Pin keeps a snapshot from being deleted.
@@ -50,6 +53,11 @@ type Pin struct {
 	Note      string    `json:"note,omitempty"`
 	CreatedAt time.Time `json:"created_at"`
 	Until     time.Time `json:"until,omitzero"` // zero: until it is removed
+
+	// Only a PinGuard has these fields.
+	Files int64 `json:"files,omitempty"` // in the snapshot
+	Lost  int64 `json:"lost,omitempty"`  // of those, deleted or rewritten when the pin was set
+	Alarm bool  `json:"alarm,omitempty"` // the warning has not been acknowledged
 }
 
 // ListSnapshots lists the snapshots of a share, newest first. Share names a local share, one of its

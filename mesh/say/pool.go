@@ -2,6 +2,7 @@ package say
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"btrmesh/mesh/control"
@@ -40,6 +41,11 @@ func (s Style) Terms(g *control.Grant) string {
 		text = "only " + strings.Join(g.Shares, ", ")
 	}
 	text += s.Size(", at most %s", g.QuotaBytes)
+	if g.GuardOff {
+		text += ", guard off"
+	} else if g.GuardPercent > 0 {
+		text += fmt.Sprintf(", guard at %d%%", g.GuardPercent)
+	}
 	if g.MinKeepSeconds != nil {
 		text += ", kept at least " + control.Duration(control.Seconds(float64(*g.MinKeepSeconds)))
 	}

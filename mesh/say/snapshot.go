@@ -14,6 +14,8 @@ func (s Style) Pin(p control.Pin) string {
 	switch p.Kind {
 	case control.PinGuard:
 		text = "pinned by the guard"
+	case control.PinBaseline:
+		text = "guard baseline"
 	case control.PinPath:
 		text = "path in use"
 	case control.PinManual:

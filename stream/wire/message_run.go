@@ -105,6 +105,9 @@ type Held struct {
 	Run      uint64     `cbor:"4,keyasint"`
 	Received time.Time  `cbor:"5,keyasint"`
 	Bytes    int64      `cbor:"6,keyasint"` // of the raw stream
+
+	// Damaged means that verification found damage that the target's copy may share.
+	Damaged bool `cbor:"70,keyasint,omitzero"`
 }
 
 // Begin describes the stream that follows on the data connections (source → target, <= 512 B). If

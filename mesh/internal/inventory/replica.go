@@ -2,11 +2,14 @@ package inventory
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/pinfile"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -21,6 +24,8 @@ type Replica struct {
 	Address string    // the shortest of Addresses that selects only this replica
 	Pool    pools.View
 	Record  state.Replica // facts that are not in the pool; zero if the state has none
+
+	MassChange control.MassChange // the earliest that is not acknowledged
 }
 
 // Newest returns the snapshot that was committed last.
@@ -54,8 +59,9 @@ func (svc *Service) Replicas(ctx context.Context) ([]Replica, error) {
 	svc.EachPool(ctx, func(p *pools.Pool) error {
 		view := svc.Pools.Of(p.UUID, p.Name)
 		found, err := p.Replicas.Replicas(ctx)
+		pins, pinsErr := pinfile.Read(p, svc.Now())
 		for _, onDisk := range found {
-			r := Replica{Replica: onDisk, From: onDisk.Source, Pool: view}
+			r := Replica{Replica: onDisk, From: onDisk.Source, Pool: view, MassChange: massChange(onDisk, pins)}
 			r.ID = ReplicaID{Holder: svc.Me, Pool: p.UUID, Key: ReplicaKey(r.Share)}
 			if id, err := certs.ParseID(r.Source); err == nil {
 				r.ID.Source, r.From = id, svc.Peers.NameOf(id)
@@ -63,10 +69,22 @@ func (svc *Service) Replicas(ctx context.Context) ([]Replica, error) {
 			r.Name, r.Record = r.Share+"@"+r.From, records[r.ID]
 			list = append(list, r)
 		}
-		return err
+		return errors.Join(err, pinsErr)
 	})
 	assignAddresses(list)
 	return list, err
+}
+
+func massChange(r receive.Replica, pins []pinfile.Pin) control.MassChange {
+	for _, pin := range pins {
+		if !pin.Alarm {
+			continue
+		}
+		if i := slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return s.UUID == pin.Snapshot }); i >= 0 {
+			return control.MassChange{Snapshot: r.Snapshots[i].Dir, Files: pin.Files, Lost: pin.Lost, PinnedUntil: pin.Until}
+		}
+	}
+	return control.MassChange{}
 }
 
 func assignAddresses(list []Replica) {
@@ -94,6 +112,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, Share: newest.ShareUUID, Snapshot: newest.Snapshot,
 		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
 		SourceDamaged: !newest.ShareUUID.IsZero() && r.Record.DamagedSource == newest.ShareUUID, Settings: r.Settings(),
+		MassChange: r.MassChange,
 	}
 	for i := range r.Snapshots {
 		s := &r.Snapshots[i]

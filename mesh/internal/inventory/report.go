@@ -12,6 +12,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/state/task"
 )
@@ -98,6 +99,8 @@ type Copy struct {
 	SourceDamaged bool          `json:"source_damaged,omitempty"` // verification could not read the source
 	Promotion     Promotion     `json:"promotion,omitzero"`
 	Settings      task.Settings `json:"settings,omitzero"` // as far as runs convey them
+
+	MassChange control.MassChange `json:"mass_change,omitzero"`
 }
 
 // Promotion is the live share that was made from a replica.
@@ -218,7 +221,8 @@ func (r *Report) carryOver(earlier Report) {
 func sameShape(a, b Report) bool {
 	sameTask := func(a, b Task) bool { return a.Share == b.Share && a.Phase == b.Phase && a.Settings == b.Settings }
 	sameCopy := func(a, b Copy) bool {
-		return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline
+		return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline &&
+			a.MassChange.Snapshot == b.MassChange.Snapshot
 	}
 	return slices.EqualFunc(a.Tasks, b.Tasks, sameTask) && slices.EqualFunc(a.Copies, b.Copies, sameCopy)
 }

@@ -11,6 +11,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/view"
@@ -39,7 +40,8 @@ type Config struct {
 type Service struct {
 	*env.Env
 	Config
-	View *view.Service
+	View  *view.Service
+	Guard *guard.Service
 
 	watched   watched // all conditions
 	published watched // those that are also events
@@ -56,8 +58,8 @@ type occasion struct {
 }
 
 // New returns a monitor that has not checked anything yet.
-func New(v *view.Service, c Config) *Service {
-	return &Service{Env: v.Env, Config: c, View: v, lags: lags{of: map[string][]float64{}}, requested: map[string]occasion{}}
+func New(v *view.Service, g *guard.Service, c Config) *Service {
+	return &Service{Env: v.Env, Config: c, View: v, Guard: g, lags: lags{of: map[string][]float64{}}, requested: map[string]occasion{}}
 }
 
 // Result is the outcome of one check. No share is in a worse state than the worst condition.
@@ -97,6 +99,7 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 		safe[p.Share.Subvolume] = p.Status == health.Safe
 	}
 	list = withTasks(slices.Concat(list, svc.unreachable(inv), svc.copyConditions(inv)), r.Tasks, safe)
+	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
 	r.Conditions = WorstFirst(svc.withShares(list, r.Shares))
 	svc.publish(r.Conditions, r.Tasks)
 

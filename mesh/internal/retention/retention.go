@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/internal/pinfile"
 	"btrmesh/mesh/pools"
 )
 
@@ -25,7 +26,7 @@ type Protections struct {
 
 // ReadProtections returns the current protections of a pool. If it fails, nothing may be deleted.
 func ReadProtections(e *env.Env, pool *pools.Pool) (Protections, error) {
-	pins, pinsErr := ReadPins(pool, e.Now())
+	pins, pinsErr := pinfile.Read(pool, e.Now())
 	mounted, err := pool.MountedSubvolumes()
 	p := Protections{pins: map[btrfs.UUID][]control.Pin{}, mounted: mounted, inUse: &e.InUse}
 	for _, pin := range pins {
@@ -39,18 +40,22 @@ func (p Protections) Pins(snapshot btrfs.UUID) []control.Pin { return p.pins[sna
 
 // Of returns the strongest protection of a snapshot, given its local UUID and ID, or "".
 func (p Protections) Of(snapshot btrfs.UUID, id uint64) health.Objection {
-	pins := p.pins[snapshot]
+	isLasting := func(pin control.Pin) bool { return pin.Kind != control.PinPath && pin.Kind != control.PinBaseline }
 	switch {
-	case slices.ContainsFunc(pins, func(pin control.Pin) bool { return pin.Kind != control.PinPath }):
+	case slices.ContainsFunc(p.pins[snapshot], isLasting):
 		return health.Pinned
 	case p.mounted[id]:
 		return health.Mounted
 	case p.inUse != nil && p.inUse.Has(snapshot):
 		return health.BeingRead
-	case len(pins) > 0:
+	case p.hasPin(snapshot, control.PinPath):
 		return health.Leased
 	}
 	return ""
+}
+
+func (p Protections) hasPin(snapshot btrfs.UUID, kind control.PinKind) bool {
+	return slices.ContainsFunc(p.pins[snapshot], func(pin control.Pin) bool { return pin.Kind == kind })
 }
 
 // Refusal explains why a snapshot of the share or replica subject cannot be deleted.

@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/plan"
@@ -36,6 +37,9 @@ func OnTarget(replica receive.Replica, keep plan.Keep, base btrfs.UUID, protecti
 
 	facts := make([]health.Snapshot, len(replica.Snapshots))
 	for i, s := range replica.Snapshots {
+		if protections.hasPin(s.UUID, control.PinBaseline) {
+			reasons[i] = append(reasons[i], "guard baseline")
+		}
 		// Share stays zero: all snapshots that are not archived belong to one share.
 		facts[i] = health.Snapshot{
 			Protected: protections.Of(s.UUID, s.ID), Unusable: s.Problem != "", InUse: s.Snapshot == base, Archived: archived(s),

@@ -8,6 +8,7 @@ import (
 	"btrmesh/mesh/internal/doctor"
 	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/files"
+	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/operation"
@@ -31,6 +32,7 @@ type Set struct {
 	Inventory  *inventory.Service
 	Operations *operation.Set
 	View       *view.Service
+	Guard      *guard.Service
 	Monitor    *monitor.Service
 	Snapshots  *snapshots.Service
 	Tasks      *tasks.Service
@@ -54,7 +56,8 @@ type Sender struct {
 func New(e *env.Env, sender Sender, c monitor.Config) *Set {
 	s := &Set{Env: e, Inventory: inventory.New(e), Operations: operation.NewSet(e.Now)}
 	s.View = &view.Service{Env: e, Inventory: s.Inventory}
-	s.Monitor = monitor.New(s.View, c)
+	s.Guard = &guard.Service{Env: e, Inventory: s.Inventory}
+	s.Monitor = monitor.New(s.View, s.Guard, c)
 	s.Snapshots = &snapshots.Service{Env: e, Inventory: s.Inventory, Capture: sender.Capture}
 	s.Tasks = &tasks.Service{
 		Env: e, Inventory: s.Inventory, View: s.View, Snapshots: s.Snapshots, Preview: sender.Preview, MayTakeBack: sender.MayTakeBack,

@@ -45,7 +45,7 @@ func (svc *Service) change(
 // find returns the index in list of the snapshot that given selects among all snapshots of s. If only
 // a target has it, the error suggests running the command verb there.
 func (svc *Service) find(ctx context.Context, s Subject, list []local, given, verb string) (int, error) {
-	all, err := svc.List(ctx, s)
+	all, err := svc.list(ctx, s)
 	if err != nil {
 		return 0, err
 	}

@@ -24,6 +24,17 @@ import (
 // List returns the snapshots of s, newest first. For a share it includes those on its targets. Places that
 // cannot be read are noted with control.NoteSilence.
 func (svc *Service) List(ctx context.Context, s Subject) ([]control.Snapshot, error) {
+	list, err := svc.list(ctx, s)
+	if err == nil && s.Replica == nil {
+		if err := svc.countOnSource(ctx, s, list); err != nil {
+			svc.Log.Warn("changes not counted", "share", s.Name, "err", err)
+		}
+	}
+	return list, err
+}
+
+// list is like List, but does not count the changes of snapshots that no target has.
+func (svc *Service) list(ctx context.Context, s Subject) ([]control.Snapshot, error) {
 	list, err := svc.listLocal(ctx, s)
 	if s.Replica != nil {
 		return list, err

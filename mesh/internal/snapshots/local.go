@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/retention"
@@ -35,12 +36,12 @@ func (svc *Service) read(ctx context.Context, pool *pools.Pool, s Subject) ([]lo
 		return nil, err
 	}
 	if s.Replica != nil {
-		return svc.readReplica(*s.Replica, protections)
+		return svc.readReplica(pool, *s.Replica, protections)
 	}
 	return svc.readSource(ctx, pool, s.Tasks, protections)
 }
 
-func (svc *Service) readReplica(r inventory.Replica, protections retention.Protections) ([]local, error) {
+func (svc *Service) readReplica(pool *pools.Pool, r inventory.Replica, protections retention.Protections) ([]local, error) {
 	keep, unknown := plan.ParseKeep(r.Record.Keep)
 	if unknown != nil { // nothing is deleted until the source sends a policy
 		keep.Last = len(r.Snapshots)
@@ -60,8 +61,12 @@ func (svc *Service) readReplica(r inventory.Replica, protections retention.Prote
 		if r.Record.MayBeDamaged(s.Received) {
 			held.Problem = cmp.Or(held.Problem, "may be damaged")
 		}
+		changes, unread := guard.Changes(pool, r.Replica, s)
+		if unread != nil {
+			svc.Log.Warn("change counts not read", "replica", r.Address, "err", unread)
+		}
 		list[i] = local{
-			Snapshot:  control.Snapshot{Name: s.Dir, UUID: s.Snapshot, TakenAt: s.Taken, Copies: []control.SnapshotCopy{held}},
+			Snapshot:  control.Snapshot{Name: s.Dir, UUID: s.Snapshot, TakenAt: s.Taken, Changes: changes, Copies: []control.SnapshotCopy{held}},
 			subvolume: s.UUID, received: s,
 			facts: health.Snapshot{
 				Share: cmp.Or(s.Lineage, s.ShareUUID), Unusable: held.Problem != "", Protected: protections.Of(s.UUID, s.ID),

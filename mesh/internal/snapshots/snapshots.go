@@ -24,6 +24,8 @@ type Service struct {
 
 	// Capture returns a snapshot of the current state of a task's share, which the task then holds.
 	Capture func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)
+
+	changes changeCache
 }
 
 // Subject is a local share, given by its tasks, or else a local replica.
@@ -85,7 +87,7 @@ func (svc *Service) choose(given string, list []control.Snapshot) (control.Snaps
 // unavailable target may hold a better match.
 func (svc *Service) Resolve(ctx context.Context, t state.Task, moment string) (string, error) {
 	ctx, unlisted := control.WithSilences(ctx)
-	list, err := svc.List(ctx, Subject{Name: t.Name, Tasks: []state.Task{t}})
+	list, err := svc.list(ctx, Subject{Name: t.Name, Tasks: []state.Task{t}})
 	if err != nil {
 		return "", err
 	}

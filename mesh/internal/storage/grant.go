@@ -30,7 +30,7 @@ type Service struct {
 func (svc *Service) Grant(g state.Grant, used uint64) control.Grant {
 	return control.Grant{
 		Appliance: svc.Peers.NameOf(g.Peer), QuotaBytes: view.UnlessZero(g.QuotaBytes), UsedBytes: view.Bytes(used),
-		Shares: g.Shares, GivenAt: g.Given,
+		Shares: g.Shares, GivenAt: g.Given, GuardPercent: g.GuardPercent, GuardOff: g.GuardOff,
 		MinKeepSeconds: view.UnlessZero(uint64(g.MinKeep / time.Second)),
 	}
 }
@@ -107,12 +107,20 @@ func applyLimits(g *state.Grant, req control.AllowPool) error {
 			g.Shares = nil
 		case control.GrantMinKeep:
 			g.MinKeep = 0
+		case control.GrantGuard:
+			g.GuardPercent, g.GuardOff = 0, true
 		default:
-			return control.Usage("cannot clear %q: the limits are quota, shares and min_keep.", limit)
+			return control.Usage("cannot clear %q: the limits are quota, shares, min_keep and guard.", limit)
 		}
 	}
 	if req.MinKeepSeconds > int64(math.MaxInt64/time.Second) {
 		return control.Usage("the minimum age must be under 292 years.")
+	}
+	if req.GuardPercent < 0 || req.GuardPercent > 100 {
+		return control.Usage("the threshold of the guard must be between 1 and 100 percent.")
+	}
+	if req.GuardPercent > 0 {
+		g.GuardPercent, g.GuardOff = req.GuardPercent, false
 	}
 	g.QuotaBytes = cmp.Or(uint64(req.QuotaBytes), g.QuotaBytes)
 	g.MinKeep = cmp.Or(time.Duration(req.MinKeepSeconds)*time.Second, g.MinKeep)

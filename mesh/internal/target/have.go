@@ -32,12 +32,12 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	if err := errors.Join(r.findOwn(ctx), r.findForeign(ctx)); err != nil {
 		return wire.Have{}, err
 	}
-	bases, err := r.bases()
+	held, err := r.bases()
 	if err != nil {
 		return wire.Have{}, err
 	}
 	have := wire.Have{
-		Ended: ended, Snapshots: heldOf(bases), FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
+		Ended: ended, Snapshots: held, FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
 		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path,
 	}
 	for _, own := range r.own {
@@ -49,15 +49,15 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	return have, nil
 }
 
-// bases returns the snapshots that a run may build on. Once a full run has repaired
-// the replica, building on an older snapshot would bring the damage back.
-func (r *receiving) bases() ([]receive.Received, error) {
+// bases returns the snapshots that a run may build on. Once the replica is
+// repaired, building on an older snapshot would bring the damage back.
+func (r *receiving) bases() ([]wire.Held, error) {
 	known, err := state.Read(r.svc.Store, func(tx *state.Tx) (state.Replica, error) {
 		known, _, err := tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
 		return known, err
 	})
 	repaired := slices.IndexFunc(r.replica.Snapshots, func(s receive.Received) bool { return !known.MayBeDamaged(s.Received) })
-	return r.replica.Snapshots[max(repaired, 0):], err
+	return heldOf(r.replica.Snapshots[max(repaired, 0):], repaired < 0), err
 }
 
 // ended returns the local outcomes of the runs that the offer asks about.
@@ -81,14 +81,18 @@ func (r *receiving) ended() ([]wire.Ended, error) {
 }
 
 // heldOf lists the intact snapshots, newest first. A modified snapshot cannot be a parent.
-func heldOf(snaps []receive.Received) []wire.Held {
+func heldOf(snaps []receive.Received, damaged bool) []wire.Held {
 	held := slices.Grow([]wire.Held(nil), min(len(snaps), wire.MaxHeld))
 	for _, s := range slices.Backward(snaps) {
 		if s.Modified || s.Problem != "" || len(held) == wire.MaxHeld {
 			continue
 		}
+		if len(held) > 0 && held[len(held)-1].UUID == s.Snapshot { // superseded by its repaired copy
+			continue
+		}
 		held = append(held, wire.Held{
 			UUID: s.Snapshot, CTransID: s.CTransID, Taken: s.Taken, Run: s.Run, Received: s.Received, Bytes: s.StreamBytes,
+			Damaged: damaged,
 		})
 	}
 	return held

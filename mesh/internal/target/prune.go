@@ -13,17 +13,18 @@ import (
 	"btrmesh/mesh/plan"
 )
 
-// prune applies the task's retention policy and the grant's minimum age to the replica.
+// prune applies the task's retention policy and the grant's minimum age to the replica, once the guard has
+// reviewed it.
 func (r *receiving) prune(ctx context.Context) error {
+	replica, err := r.svc.Guard.Review(ctx, r.pool, r.replicaID())
+	if err != nil || len(replica.Snapshots) == 0 {
+		return err
+	}
 	keep, err := plan.ParseKeep(r.offer.Keep)
 	if err != nil {
 		return err
 	}
 	keep.MinAge = r.grant.MinKeep
-	replica, ok, err := r.pool.Find(ctx, r.in.Peer().String(), r.offer.Share)
-	if err != nil || !ok {
-		return err
-	}
 	newest := replica.Snapshots[len(replica.Snapshots)-1]
 	if cmp.Or(newest.Lineage, newest.ShareUUID) != cmp.Or(r.offer.Lineage, r.offer.ShareUUID) {
 		return nil // the run failed, and its policy is that of an unrelated share

@@ -279,7 +279,7 @@ func (r *receiving) receive(ctx context.Context) error {
 	about := receive.Subject{
 		Source: r.in.Peer().String(), SourceName: r.in.PeerName(), Share: r.offer.Share, ShareUUID: r.offer.ShareUUID,
 		Task: r.offer.Task, Run: r.offer.Run, Snapshot: b.Snapshot, CTransID: b.CTransID, Taken: b.Taken, Parent: b.Parent,
-		Lineage: r.offer.Lineage,
+		Lineage: r.offer.Lineage, Guarded: !r.isExpected(),
 	}
 	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
 	spec.Measure = r.grant.QuotaBytes > 0

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/runs"
 )
@@ -15,6 +16,7 @@ import (
 type Service struct {
 	*env.Env
 	Expected *Expected
+	Guard    *guard.Service
 	// Ended is called when a run is over, whatever its result.
 	Ended func(context.Context, *runs.Run)
 }
@@ -38,8 +40,8 @@ func (e *Expected) Has(id inventory.ReplicaID) bool {
 	return ok
 }
 
-func (r *receiving) isExpected() bool {
-	return r.svc.Expected.Has(inventory.ReplicaID{
-		Source: r.in.Peer(), Holder: r.svc.Me, Pool: r.pool.UUID, Key: inventory.ReplicaKey(r.offer.Share),
-	})
+func (r *receiving) isExpected() bool { return r.svc.Expected.Has(r.replicaID()) }
+
+func (r *receiving) replicaID() inventory.ReplicaID {
+	return inventory.ReplicaID{Source: r.in.Peer(), Holder: r.svc.Me, Pool: r.pool.UUID, Key: inventory.ReplicaKey(r.offer.Share)}
 }

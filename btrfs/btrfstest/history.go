@@ -1,0 +1,57 @@
+package btrfstest
+
+import (
+	"bytes"
+	"context"
+	"io/fs"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+)
+
+// CountChanges mirrors [btrfs.Pool.CountChanges]. It always matches files by path.
+func (f *Fake) CountChanges(_ context.Context, r btrfs.CountRequest) (c btrfs.Changes, err error) {
+	var before files
+	after, err := f.FilesOf(r.After)
+	if err == nil && !r.Before.IsZero() {
+		before, err = f.FilesOf(r.Before)
+	}
+	for name, content := range after {
+		switch old, existed := before[name]; {
+		case !existed:
+			c.Added++
+		case old != content:
+			c.Modified++
+		default:
+			continue
+		}
+		c.Bytes += int64(len(content))
+	}
+	c.Deleted = int64(len(before)-len(after)) + c.Added
+	return c, err
+}
+
+// ReadNote mirrors [receive.Target.ReadNote].
+func (f *Fake) ReadNote(_ receive.Replica, snap receive.Received, name string) ([]byte, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if v := f.volumes[snap.UUID]; v != nil {
+		return bytes.Clone(v.notes[name]), nil
+	}
+	return nil, nil
+}
+
+// WriteNote mirrors [receive.Target.WriteNote].
+func (f *Fake) WriteNote(_ receive.Replica, snap receive.Received, name string, content []byte) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	v := f.volumes[snap.UUID]
+	if v == nil {
+		return fs.ErrNotExist
+	}
+	if v.notes == nil {
+		v.notes = map[string][]byte{}
+	}
+	v.notes[name] = bytes.Clone(content)
+	return nil
+}

@@ -1,0 +1,151 @@
+package btrfs
+
+import (
+	"cmp"
+	"context"
+	"os"
+)
+
+// Changes counts the regular files that differ between two snapshots. A file with several names counts
+// once. New names, owners, modes, times and attributes are not changes.
+type Changes struct {
+	Added    int64 `json:"added"`
+	Modified int64 `json:"modified"` // rewritten, or replaced by a new file of the same name
+	Deleted  int64 `json:"deleted"`
+	Bytes    int64 `json:"bytes"` // of new data, before compression
+}
+
+// CountRequest names two read-only subvolumes by their local UUIDs.
+type CountRequest struct {
+	Before UUID // zero: an empty tree
+	After  UUID
+
+	// Incremental states that After was received on top of Before, in one or more steps.
+	Incremental bool
+}
+
+// CountChanges compares two snapshots. If r is incremental, or both were taken of one share, it reads
+// only the tree leaves written in between and the directories that lost entries. Otherwise it reads all
+// metadata. Snapshots without a common ancestor are matched by path, so a renamed file counts as deleted.
+//
+// File data is read only if it was rewritten without a change of size or modification time, which tells
+// defragmentation from a forged time.
+func (p *Pool) CountChanges(ctx context.Context, r CountRequest) (_ Changes, err error) {
+	defer wrapError("count changes in", r.After.String(), &err)
+	after, afterInfo, err := p.openReadOnly(r.After)
+	if err != nil {
+		return Changes{}, err
+	}
+	defer after.Close() //nolint:errcheck // opened for reading
+	if r.Before.IsZero() {
+		return countFiles(ctx, after)
+	}
+	before, beforeInfo, err := p.openReadOnly(r.Before)
+	if err != nil {
+		return Changes{}, err
+	}
+	defer before.Close() //nolint:errcheck // opened for reading
+
+	c := counter{before: fileTree{before, beforeInfo.ID}, after: fileTree{after, afterInfo.ID}, seen: map[uint64]bool{}}
+	oldRoot, oldErr := c.before.inode(rootInode)
+	newRoot, newErr := c.after.inode(rootInode)
+	switch {
+	case oldErr != nil || newErr != nil:
+		err = cmp.Or(oldErr, newErr)
+	case !oldRoot.isSame(newRoot):
+		err = c.byPath(ctx)
+	case r.Incremental:
+		err = c.byInode(ctx, beforeInfo.RTransID+1)
+	default:
+		err = c.byInode(ctx, firstOwnLeaf(afterInfo, beforeInfo))
+	}
+	return c.Changes, err
+}
+
+// countFiles counts every file of a subvolume as added.
+func countFiles(ctx context.Context, subvolume *os.File) (all Changes, err error) {
+	for it, err := range search(subvolume, ownTree, key{}, lastKey()) {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return all, err
+		}
+		if file := fileInodeOf(it); file.isRegular() {
+			all.Added++
+			all.Bytes += int64(min(file.size, file.allocated))
+		}
+	}
+	return all, nil
+}
+
+// counter holds the state of one comparison.
+type counter struct {
+	Changes
+	before, after fileTree
+	seen          map[uint64]bool // the hard-linked files of before that were visited
+}
+
+// firstVisit reports whether old is a regular file that was not visited under another name.
+func (c *counter) firstVisit(old fileInode) bool {
+	if !old.isRegular() || c.seen[old.number] {
+		return false
+	}
+	if old.links > 1 {
+		c.seen[old.number] = true
+	}
+	return true
+}
+
+// byPath compares trees whose inode numbers are unrelated.
+func (c *counter) byPath(ctx context.Context) (err error) {
+	if c.Changes, err = countFiles(ctx, c.after.root); err != nil {
+		return err
+	}
+	return c.matchDirectory(ctx, rootInode, rootInode, map[uint64]bool{})
+}
+
+// matchDirectory looks for each file below oldDir at the same path below newDir, which is 0 if it is
+// gone. matched holds the hard-linked files of the new tree that were found.
+func (c *counter) matchDirectory(ctx context.Context, oldDir, newDir uint64, matched map[uint64]bool) error {
+	oldNames, oldErr := c.before.names(oldDir)
+	newNames, newErr := c.after.names(newDir)
+	if err := cmp.Or(oldErr, newErr); err != nil {
+		return err
+	}
+	for name, number := range oldNames {
+		old, oldErr := c.before.inode(number)
+		now, newErr := c.after.inode(newNames[name])
+		err := cmp.Or(oldErr, newErr, ctx.Err())
+		switch {
+		case err != nil:
+		case old.isDir():
+			err = c.matchDirectory(ctx, old.number, now.number, matched)
+		case !c.firstVisit(old):
+		case !now.isRegular() || matched[now.number]:
+			c.Deleted++
+		default:
+			if now.links > 1 {
+				matched[now.number] = true
+			}
+			c.Added--
+			err = c.countRewritten(ctx, old, now, int64(min(now.size, now.allocated)))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// countRewritten counts a file whose extents differ. If its content is the same, the written bytes are
+// taken off the total.
+func (c *counter) countRewritten(ctx context.Context, old, now fileInode, written int64) (err error) {
+	same := old.size == now.size && old.mtime.Equal(now.mtime)
+	if same {
+		same, err = c.sameContent(ctx, old, now)
+	}
+	if same {
+		c.Bytes -= written
+	} else {
+		c.Modified++
+	}
+	return err
+}

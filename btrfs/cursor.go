@@ -1,0 +1,52 @@
+package btrfs
+
+import (
+	"os"
+	"sort"
+)
+
+// cursorItems is the number of items that a cursor reads at once: about two leaves.
+const cursorItems = 256
+
+// cursor looks up keys in a tree that does not change. One search serves a run of neighbouring keys,
+// whether they exist or not.
+type cursor struct {
+	subvolume   *os.File
+	first, last key // the range that items covers
+	items       []item
+	data        []byte // backs items
+}
+
+// ownTree selects the tree of the subvolume that a search is called on.
+const ownTree = 0
+
+// find returns the item with key k, or the zero item. Its data is valid until the next call.
+func (c *cursor) find(k key) (item, error) {
+	if k.less(c.first) || c.last.less(k) {
+		if err := c.load(k); err != nil {
+			return item{}, err
+		}
+	}
+	i := sort.Search(len(c.items), func(i int) bool { return !c.items[i].less(k) })
+	if i == len(c.items) || c.items[i].key != k {
+		return item{}, nil
+	}
+	return c.items[i], nil
+}
+
+func (c *cursor) load(from key) error {
+	c.first, c.last, c.items, c.data = from, lastKey(), c.items[:0], c.data[:0]
+	for it, err := range search(c.subvolume, ownTree, from, lastKey()) {
+		if err != nil {
+			c.last = key{}
+			return err
+		}
+		c.data = append(c.data, it.data...)
+		c.items = append(c.items, item{it.key, c.data[len(c.data)-len(it.data):]})
+		if len(c.items) == cursorItems {
+			c.last = it.key
+			break
+		}
+	}
+	return nil
+}

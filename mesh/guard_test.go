@@ -1,0 +1,169 @@
+package mesh
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/mesh/control"
+)
+
+// withGuardedShare replicates the share docs with 100 files, keeping one snapshot on each side.
+func withGuardedShare(t *testing.T, test func(a, b *member, task string)) {
+	t.Helper()
+	withUncheckedCluster(t, 2, func(f *cluster) {
+		a, b := f.nodes[0], f.nodes[1]
+		pairNodes(a, b)
+		a.newShare("docs", numberedFiles(0, 100, "good"))
+		task := a.add("docs", b, 60)
+		a.set(task, `{"keep_source":1,"keep_target":"1"}`)
+		time.Sleep(5 * time.Second)
+		test(a, b, task)
+	})
+}
+
+func numberedFiles(from, to int, content string) map[string]string {
+	files := map[string]string{}
+	for i := from; i < to; i++ {
+		files[fmt.Sprint(i)] = content
+	}
+	return files
+}
+
+// rewrite writes a range of files and waits for the next run.
+func (m *member) rewrite(from, to int, content string) {
+	m.write("docs", numberedFiles(from, to, content))
+	time.Sleep(time.Minute)
+}
+
+func (m *member) wantCondition(code string, want bool) {
+	m.t.Helper()
+	warnings := m.overview().Warnings
+	if slices.ContainsFunc(warnings, func(c control.Condition) bool { return c.Code == code }) != want {
+		m.t.Errorf("want %s to be %v, got %+v", code, want, warnings)
+	}
+}
+
+// wantGuarded checks that the alarm names a snapshot in which the given number of files are good.
+func (m *member) wantGuarded(source *member, good int) {
+	m.t.Helper()
+	replicas, err := m.Replicas(m.ctx(), control.Where{})
+	m.check(err)
+	for _, snap := range m.committed(source, "docs") {
+		files, err := m.fake.FilesOf(snap.UUID)
+		m.check(err)
+		if snap.Dir == replicas[0].MassChange.Snapshot && strings.Count(fmt.Sprint(files), "good") == good {
+			return
+		}
+	}
+	m.t.Errorf("alarm %+v names no snapshot with %d good files: %s", replicas[0].MassChange, good, m.keptBy("docs@nas-a"))
+}
+
+func TestGuard_SlowAttackWarnsUntilAcknowledged(t *testing.T) {
+	withGuardedShare(t, func(a, b *member, _ string) {
+		for i := 0; i < 30; i += 5 {
+			b.wantCondition("guard.mass_change", false)
+			b.restart()
+			a.rewrite(i, i+5, "encrypted")
+		}
+		_, err := b.AcknowledgeReplica(b.ctx(), control.AcknowledgeReplica{Replica: "docs@nas-a", Dry: control.Dry{DryRun: true}})
+		b.check(err)
+		b.wantGuarded(a, 100)
+		a.wantCondition("guard.mass_change", true)
+		b.wantCondition("guard.mass_change", true)
+		b.wantReplicaOf(a, "docs")
+
+		_, err = b.AcknowledgeReplica(b.ctx(), control.AcknowledgeReplica{Replica: "docs@nas-a"})
+		b.check(err)
+		a.rewrite(0, 1, "edited")
+		a.wantCondition("guard.mass_change", false)
+		b.wantKeptBy("docs@nas-a", "nas-b: base, last | nas-b: guard baseline | nas-b: pinned")
+	})
+}
+
+func TestGuard_FloodKeepsEarliestPin(t *testing.T) {
+	withGuardedShare(t, func(a, b *member, task string) {
+		for i := range 10 {
+			a.write("docs", numberedFiles(0, 100, fmt.Sprint(i)))
+			a.trigger(task, i%2 == 0)
+			time.Sleep(5 * time.Second)
+		}
+		b.wantGuarded(a, 100)
+		b.wantKeptBy("docs@nas-a", "nas-b: base, last"+strings.Repeat(" | nas-b: pinned", 4))
+	})
+}
+
+func TestGuard_CountsEachFileOnceAndCoversImports(t *testing.T) {
+	withGuardedShare(t, func(a, b *member, _ string) {
+		for i := range 4 {
+			a.rewrite(0, 20, fmt.Sprint("good", i))
+		}
+		a.rewrite(100, 300, "good")
+		a.rewrite(100, 150, "encrypted")
+		b.wantCondition("guard.mass_change", false)
+		a.rewrite(150, 200, "encrypted")
+		b.wantGuarded(a, 300)
+	})
+}
+
+func TestGuard_NoRetentionUntilPinIsWritten(t *testing.T) {
+	withGuardedShare(t, func(a, b *member, _ string) {
+		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpWriteMeta, Err: syscall.EIO, Every: true})
+		a.rewrite(0, 100, "encrypted")
+		a.rewrite(0, 1, "ransom note")
+		b.wantCondition("guard.failed", true)
+		a.halt()
+		b.crash()
+		b.fake.Heal()
+		b.start()
+		time.Sleep(2 * time.Minute)
+		b.wantGuarded(a, 100)
+		b.wantCondition("guard.failed", false)
+	})
+}
+
+func TestGuard_GrantSetsThreshold(t *testing.T) {
+	withGuardedShare(t, func(a, b *member, _ string) {
+		allow := func(req control.AllowPool) error {
+			req.Pool, req.Appliance = b.fake.Label(), "nas-a"
+			_, err := b.AllowPool(b.ctx(), req)
+			return err
+		}
+		wantCode(b.t, allow(control.AllowPool{GuardPercent: 101}), control.CodeUsage)
+		b.check(allow(control.AllowPool{Clear: []control.GrantLimit{control.GrantGuard}}))
+		a.rewrite(0, 100, "still good")
+		b.wantKeptBy("docs@nas-a", "nas-b: base, last")
+
+		b.check(allow(control.AllowPool{GuardPercent: 1}))
+		b.check(allow(control.AllowPool{QuotaBytes: 1 << 30}))
+		a.rewrite(0, 9, "encrypted")
+		b.wantCondition("guard.mass_change", false)
+		a.rewrite(9, 10, "encrypted")
+		b.wantGuarded(a, 100)
+	})
+}
+
+func TestSnapshots_CountsChangesBeforeAndAfterSending(t *testing.T) {
+	withGuardedShare(t, func(a, b *member, _ string) {
+		wantChanges := func(m *member, share string) {
+			list, err := m.Snapshots(m.ctx(), control.ListSnapshots{Share: share})
+			m.check(err)
+			want := control.Changes{Added: 3, Modified: 2, Deleted: 1, Bytes: 15}
+			if got := list[0].Changes; got == nil || *got != want {
+				m.t.Errorf("%s: changes are %+v, want %+v", share, got, want)
+			}
+		}
+		b.halt()
+		a.check(a.fake.RemoveFile("docs", "0"))
+		a.rewrite(98, 103, "new")
+		time.Sleep(2 * time.Minute)
+		wantChanges(a, "docs")
+		b.start()
+		time.Sleep(3 * time.Minute)
+		wantChanges(b, "docs@nas-a")
+	})
+}

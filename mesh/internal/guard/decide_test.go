@@ -1,0 +1,41 @@
+package guard
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"btrmesh/btrfs"
+)
+
+func TestDecide_BaselinesCoverEveryDay(t *testing.T) {
+	var watched []baseline
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for range 1000 {
+		now = now.Add(17 * time.Minute)
+		watched = slices.DeleteFunc(watched, func(b baseline) bool { return now.Sub(b.since) > baselineLife })
+		for _, pin := range decide(30, append(watched, baseline{files: 100}), 0, now) {
+			watched = append(watched, baseline{since: pin.CreatedAt, files: 100})
+		}
+		if left := baselineLife - now.Sub(watched[len(watched)-1].since); left < 24*time.Hour || len(watched) > 6 {
+			t.Fatalf("at %v, the newest of %d baselines lasts %v", now, len(watched), left)
+		}
+	}
+}
+
+func TestDecide_SmallShareGetsNoPin(t *testing.T) {
+	if pins := decide(30, []baseline{{files: 9, lost: 9}}, 0, time.Now()); len(pins) > 0 {
+		t.Errorf("pins = %+v", pins)
+	}
+}
+
+func TestDecide_AlarmNamesLastSnapshotBeforeTheLoss(t *testing.T) {
+	var baselines []baseline
+	for i, lost := range []int64{81, 80, 80, 40, 5} {
+		baselines = append(baselines, baseline{snapshot: btrfs.UUID{byte(i)}, files: 100, lost: lost})
+	}
+	pins := decide(30, baselines, 0, time.Now())
+	if len(pins) != 2 || pins[0].Snapshot[0] != 0 || pins[0].Alarm || pins[1].Snapshot[0] != 2 || !pins[1].Alarm {
+		t.Errorf("pins = %+v, want one on snapshot 0 and the alarm on snapshot 2", pins)
+	}
+}

@@ -1,0 +1,153 @@
+// Package guard keeps the history of a replica when most of its share is deleted or encrypted.
+//
+// It compares each received snapshot with the previous one and with a few baselines from the last day,
+// which it keeps from retention. It relies only on the target's own disks and clock.
+package guard
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/retention"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// maxWait limits the wait for another review of the same replica, so that runs do not pile up behind
+// the comparison of a full copy.
+const maxWait = time.Minute
+
+// Service guards the replicas of an appliance. It is safe for concurrent use.
+type Service struct {
+	*env.Env
+	Inventory *inventory.Service
+
+	turns env.Turns // by replica
+
+	mu   sync.Mutex
+	last map[inventory.ReplicaID]outcome
+}
+
+// outcome is the result of a review.
+type outcome struct {
+	newest btrfs.UUID // local UUID of the last snapshot that it covered
+	err    error
+}
+
+// Review examines the snapshots of a replica that are new and writes the pins that they call for. It
+// returns the replica as reviewed, without snapshots if it does not exist. Retention may run only on
+// that listing, and not after an error.
+func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.ReplicaID) (receive.Replica, error) {
+	waiting, cancel := context.WithTimeoutCause(ctx, maxWait, errors.New("the guard is still checking an earlier snapshot"))
+	defer cancel()
+	key := sha256.Sum256(slices.Concat(id.Source[:], id.Pool[:], []byte(id.Key)))
+	done, err := svc.turns.Take(waiting, btrfs.UUID(key[:]))
+	if err != nil {
+		return receive.Replica{}, err
+	}
+	defer done()
+	replica, found, err := pool.Find(ctx, id.Source.String(), string(id.Key))
+	if err != nil || !found {
+		return receive.Replica{}, err
+	}
+	limit, err := svc.thresholdOf(id)
+	if err != nil {
+		return receive.Replica{}, err
+	}
+	err = review{Env: svc.Env, pool: pool, replica: replica, threshold: limit}.run(ctx)
+	if err != nil && limit == 0 {
+		svc.Log.Warn("changes not counted", "share", replica.Share, "err", err)
+		err = nil
+	}
+	if ctx.Err() == nil {
+		svc.remember(id, outcome{replica.Snapshots[len(replica.Snapshots)-1].UUID, err})
+	}
+	if err != nil {
+		return receive.Replica{}, fmt.Errorf("check %s for mass changes: %w", id.Key, err)
+	}
+	return replica, nil
+}
+
+func (svc *Service) thresholdOf(id inventory.ReplicaID) (threshold, error) {
+	return state.Read(svc.Store, func(tx *state.Tx) (threshold, error) {
+		grant, _, err := tx.Grant(id.Source, id.Pool)
+		if grant.GuardOff {
+			return 0, err
+		}
+		return threshold(cmp.Or(grant.GuardPercent, control.DefaultGuardPercent)), err
+	})
+}
+
+func (svc *Service) remember(id inventory.ReplicaID, o outcome) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	if svc.last == nil {
+		svc.last = map[inventory.ReplicaID]outcome{}
+	}
+	svc.last[id] = o
+}
+
+func (svc *Service) lastOutcome(id inventory.ReplicaID) outcome {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return svc.last[id]
+}
+
+// Failure returns the error of the last review of a replica.
+func (svc *Service) Failure(id inventory.ReplicaID) error { return svc.lastOutcome(id).err }
+
+// CatchUp repeats the reviews that failed or that a crash interrupted. The source may never run again.
+func (svc *Service) CatchUp(ctx context.Context) error {
+	replicas, err := svc.Inventory.Replicas(ctx)
+	for _, r := range replicas {
+		last := svc.lastOutcome(r.ID)
+		reviewed := last.err == nil && last.newest == r.Newest().UUID
+		if reviewed || !r.Newest().Guarded || !r.Pool.Usable(true) {
+			continue
+		}
+		pool, leave, failed := svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
+		if failed == nil {
+			_, failed = svc.Review(ctx, pool, r.ID)
+			leave()
+		}
+		err = errors.Join(err, failed)
+	}
+	return err
+}
+
+// Acknowledge ends the alarms of a replica. Their pins stay until they expire.
+func (svc *Service) Acknowledge(ctx context.Context, r inventory.Replica, dry control.Dry) (control.SnapshotChange, error) {
+	result := control.SnapshotChange{Share: r.Address, Appliance: svc.Name(), Snapshots: []string{}}
+	pool, leave, err := svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
+	if err != nil {
+		return result, err
+	}
+	defer leave()
+	err = retention.UpdatePins(svc.Env, pool, func(pins []retention.Pin) []retention.Pin {
+		for _, snap := range r.Snapshots {
+			i := indexPin(pins, snap.UUID, control.PinGuard)
+			if i < 0 || !pins[i].Alarm {
+				continue
+			}
+			if !dry.DryRun {
+				pins[i].Alarm = false
+			}
+			result.Snapshots, result.Pin = append(result.Snapshots, snap.Dir), cmp.Or(result.Pin, &pins[i].Pin)
+		}
+		return pins
+	})
+	result.Unchanged = len(result.Snapshots) == 0
+	result.Plan = dry.Would("acknowledge %s of %s", control.Count(int64(len(result.Snapshots)), "mass change"), r.Address)
+	return result, err
+}

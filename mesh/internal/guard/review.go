@@ -1,0 +1,161 @@
+package guard
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/pinfile"
+	"btrmesh/mesh/internal/retention"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/pools"
+)
+
+// review examines the new snapshots of one replica.
+type review struct {
+	*env.Env
+	pool      *pools.Pool
+	replica   receive.Replica
+	threshold threshold
+}
+
+// run reviews the snapshots that follow the last one with a tally, oldest first.
+func (r review) run(ctx context.Context) error {
+	intact := seq.Filter(r.replica.Snapshots, func(s receive.Received) bool { return s.Problem == "" })
+	first := len(intact)
+	for ; first > 0 && intact[first-1].Guarded; first-- {
+		if t, err := readTally(r.pool, r.replica, intact[first-1]); err != nil {
+			return err
+		} else if t != nil {
+			break
+		}
+	}
+	for i := first; i < len(intact); i++ {
+		t, err := r.examine(ctx, intact[:i], intact[i])
+		if err != nil {
+			return fmt.Errorf("snapshot %s: %w", intact[i].Dir, err)
+		}
+		if err := writeTally(r.pool, r.replica, intact[i], t); err != nil {
+			// The pins are in place, and a full pool needs retention to run.
+			r.Log.Warn("change counts not stored", "share", r.replica.Share, "err", err)
+		}
+	}
+	return nil
+}
+
+// tallyOf returns the stored tally of a snapshot, or else counts it as the first of its replica.
+func (r review) tallyOf(ctx context.Context, snap receive.Received) (tally, error) {
+	stored, err := readTally(r.pool, r.replica, snap)
+	if err != nil {
+		return tally{}, err
+	}
+	if stored != nil {
+		return *stored, nil
+	}
+	all, err := r.pool.CountChanges(ctx, btrfs.CountRequest{After: snap.UUID})
+	return tally{Changes: all, Files: all.Added, Chain: snap.UUID}, err
+}
+
+// examine counts the changes of snap and pins earlier snapshots as needed.
+func (r review) examine(ctx context.Context, earlier []receive.Received, snap receive.Received) (tally, error) {
+	if len(earlier) == 0 {
+		return r.tallyOf(ctx, snap)
+	}
+	previous := earlier[len(earlier)-1]
+	before, err := r.tallyOf(ctx, previous)
+	if err != nil {
+		return tally{}, err
+	}
+	incremental := snap.Parent == previous.Snapshot
+	changes, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: previous.UUID, After: snap.UUID, Incremental: incremental})
+	if err != nil {
+		return tally{}, err
+	}
+	t := tally{Changes: changes, Files: before.Files + changes.Added - changes.Deleted, Chain: snap.UUID}
+	if incremental {
+		t.Chain = before.Chain
+	}
+	if r.threshold == 0 {
+		return t, nil
+	}
+	t.Lost = map[btrfs.UUID]int64{previous.UUID: lost(changes)}
+	for watched, count := range before.Lost {
+		t.Lost[watched] = count + lost(changes)
+	}
+	baselines, err := r.measure(ctx, earlier, snap, t)
+	if err != nil {
+		return tally{}, err
+	}
+	clear(t.Lost)
+	for _, b := range baselines {
+		t.Lost[b.snapshot] = b.lost
+	}
+	return t, r.pin(baselines)
+}
+
+func lost(c btrfs.Changes) int64 { return c.Modified + c.Deleted }
+
+// measure returns the baselines for snap. The sums in t.Lost count a file once per run, so a sum that
+// reaches the threshold is replaced by a direct comparison.
+func (r review) measure(ctx context.Context, earlier []receive.Received, snap receive.Received, t tally) ([]baseline, error) {
+	pins, err := pinfile.Read(r.pool, r.Now())
+	if err != nil {
+		return nil, err
+	}
+	var baselines []baseline
+	for i := range earlier {
+		b, isPrevious := baseline{snapshot: earlier[i].UUID}, i == len(earlier)-1
+		if at := indexPin(pins, b.snapshot, control.PinBaseline); at >= 0 {
+			b.since = pins[at].CreatedAt
+		} else if !isPrevious {
+			continue
+		}
+		then, err := r.tallyOf(ctx, earlier[i])
+		if err != nil {
+			return nil, err
+		}
+		sum, known := t.Lost[b.snapshot]
+		b.files, b.lost = then.Files, sum
+		if !isPrevious && (!known || r.threshold.reached(sum, b.files)) {
+			request := btrfs.CountRequest{Before: b.snapshot, After: snap.UUID, Incremental: then.Chain == t.Chain}
+			exact, err := r.pool.CountChanges(ctx, request)
+			if err != nil {
+				return nil, err
+			}
+			b.lost = lost(exact)
+		}
+		baselines = append(baselines, b)
+	}
+	return baselines, nil
+}
+
+// pin stores the decision about baselines and ends the watch of those that reached the threshold.
+func (r review) pin(baselines []baseline) error {
+	return retention.UpdatePins(r.Env, r.pool, func(pins []retention.Pin) []retention.Pin {
+		alarms := seq.Filter(pins, func(p retention.Pin) bool { return p.Alarm && holds(r.replica, p) })
+		for _, pin := range decide(r.threshold, baselines, len(alarms), r.Now()) {
+			if indexPin(pins, pin.Snapshot, pin.Kind) < 0 { // a review is repeated after a crash
+				pins = append(pins, pin)
+			}
+		}
+		for _, b := range baselines {
+			if at := indexPin(pins, b.snapshot, control.PinBaseline); at >= 0 && r.threshold.reached(b.lost, b.files) {
+				pins = slices.Delete(pins, at, at+1)
+			}
+		}
+		return pins
+	})
+}
+
+func indexPin(pins []retention.Pin, snapshot btrfs.UUID, kind control.PinKind) int {
+	return slices.IndexFunc(pins, func(p retention.Pin) bool { return p.Snapshot == snapshot && p.Kind == kind })
+}
+
+// holds reports whether a pin is on a snapshot of replica.
+func holds(replica receive.Replica, pin retention.Pin) bool {
+	return slices.ContainsFunc(replica.Snapshots, func(s receive.Received) bool { return s.UUID == pin.Snapshot })
+}

@@ -1,0 +1,52 @@
+package pools
+
+import (
+	"context"
+	"errors"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+)
+
+// changeCounter extends [Shares].
+type changeCounter interface {
+	CountChanges(ctx context.Context, r btrfs.CountRequest) (btrfs.Changes, error)
+}
+
+// annotator extends [Replicas].
+type annotator interface {
+	ReadNote(replica receive.Replica, snap receive.Received, name string) ([]byte, error)
+	WriteNote(replica receive.Replica, snap receive.Received, name string, content []byte) error
+}
+
+var (
+	_ changeCounter = (*btrfs.Pool)(nil)
+	_ annotator     = (*receive.Target)(nil)
+)
+
+// CountChanges calls [btrfs.Pool.CountChanges].
+func (p *Pool) CountChanges(ctx context.Context, r btrfs.CountRequest) (btrfs.Changes, error) {
+	c, ok := p.Shares.(changeCounter)
+	if !ok {
+		return btrfs.Changes{}, errors.ErrUnsupported
+	}
+	return c.CountChanges(ctx, r)
+}
+
+// ReadNote calls [receive.Target.ReadNote]. A pool that cannot store notes has none.
+func (p *Pool) ReadNote(replica receive.Replica, snap receive.Received, name string) ([]byte, error) {
+	a, ok := p.Replicas.(annotator)
+	if !ok {
+		return nil, nil
+	}
+	return a.ReadNote(replica, snap, name)
+}
+
+// WriteNote calls [receive.Target.WriteNote].
+func (p *Pool) WriteNote(replica receive.Replica, snap receive.Received, name string, content []byte) error {
+	a, ok := p.Replicas.(annotator)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return a.WriteNote(replica, snap, name, content)
+}
