@@ -3,8 +3,6 @@ package btrfs
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"iter"
 	"os"
 	"path"
@@ -87,99 +85,10 @@ func parseSnapshotName(name string) (time.Time, bool) {
 // snapshot is durable and includes all writes before the call. The share is found by ID, even if it
 // has moved. Snapshot returns ErrNotSubvolume if the share was deleted and ETXTBSY if it has an
 // active swap file.
-func (p *Pool) Snapshot(ctx context.Context, share Share, task string, at time.Time) (s Snapshot, err error) {
-	defer wrapError("snapshot share", share.Name, &err)
-	src, err := p.openKnown(share.ID, share.UUID)
-	if err != nil {
-		return Snapshot{}, err
-	}
-	defer src.Close() //nolint:errcheck // opened for reading
-	if !share.Received {
-		if err := clearReceivedUUID(src); err != nil {
-			return Snapshot{}, err
-		}
-	}
-	p.holds.Lock()
-	defer p.holds.Unlock()
-	if ctx.Err() != nil {
-		return Snapshot{}, context.Cause(ctx)
-	}
-	holds, err := p.Dir(sendName, task)
-	if err != nil {
-		return Snapshot{}, err
-	}
-	defer holds.Close() //nolint:errcheck // opened for reading
-	dir, err := p.Dir(snapshotsName, share.UUID.String())
-	if err != nil {
-		return Snapshot{}, err
-	}
-	defer dir.Close() //nolint:errcheck // opened for reading
-	s, err = takeSnapshot(dir, holds, src, share, at)
-	if err == nil {
-		s.Tasks = []string{task}
-	}
-	return s, err
-}
-
-// takeSnapshot creates a snapshot under the first unused candidate name. It creates the hold first
-// for crash safety; see sendPath.
-func takeSnapshot(dir, holds, src *os.File, share Share, at time.Time) (Snapshot, error) {
-	// The whole-second name may belong to a snapshot that only a target still has. A snapshot of
-	// a replica keeps the name of the original.
-	crowded, err := hasNameInSecond(at, dir, holds)
-	if err != nil {
-		return Snapshot{}, err
-	}
-	for name, when := range SnapshotNames(at) {
-		if (crowded || share.Received) && when.Before(at.Truncate(time.Millisecond)) {
-			continue
-		}
-		err := addHold(holds, share.UUID, name)
-		if err == nil {
-			if err = CreateSnapshot(dir, name, src, true); err != nil {
-				err = errors.Join(err, unix.Unlinkat(int(holds.Fd()), name, 0))
-			}
-		}
-		if errors.Is(err, unix.EEXIST) {
-			continue
-		}
-		if err != nil {
-			return Snapshot{}, err
-		}
-		info, err := infoBeneath(dir, name)
-		if err != nil {
-			return Snapshot{}, err
-		}
-		return snapshotOf(info, name, when), nil
-	}
-	return Snapshot{}, fmt.Errorf("no free name in %s for %s: %w", dir.Name(), at.UTC().Format(millisLayout), unix.EEXIST)
-}
-
-// hasNameInSecond reports whether any of dirs has an entry named after the same second as t.
-func hasNameInSecond(t time.Time, dirs ...*os.File) (bool, error) {
-	second := strings.TrimSuffix(t.UTC().Format(secondsLayout), "Z")
-	for _, dir := range dirs {
-		names, err := dir.Readdirnames(0)
-		if err != nil {
-			return false, err
-		}
-		if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, second) }) {
-			return true, nil
-		}
-	}
-	return false, nil
-}
-
-// clearReceivedUUID clears the received UUID of a share that was received and later made writable,
-// as btrfs-progs does. Otherwise all its read-only snapshots would inherit that UUID, and SEND
-// would use it instead of their own.
-func clearReceivedUUID(share *os.File) error {
-	info, err := Info(share)
-	if err != nil || info.ReceivedUUID.IsZero() {
-		return err
-	}
-	_, err = SetReceived(share, UUID{}, 0, time.Time{})
-	return err
+func (p *Pool) Snapshot(ctx context.Context, share Share, task string, at time.Time) (Snapshot, error) {
+	job := &SnapshotJob{Share: share, Task: task}
+	p.SnapshotAll(ctx, []*SnapshotJob{job}, at)
+	return job.Snapshot, job.Err
 }
 
 func infoBeneath(dir *os.File, name string) (Subvolume, error) {

@@ -69,7 +69,8 @@ func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
 		if n := again(); n != 1 {
 			t.Errorf("%d tasks suggested for the replacement, want 1", n)
 		}
-		task = a.add("photos", b, 3600)
+		b.replace("nas-a", a)
+		a.check(a.recoverAll())
 		time.Sleep(time.Minute)
 		a.wantHistory(task, "1 incremental ok")
 		b.wantReplicaOf(a, "photos")

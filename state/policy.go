@@ -9,20 +9,20 @@ import (
 
 // Policy is a rule that creates and maintains tasks.
 type Policy struct {
-	Name         string         `cbor:"1,keyasint,omitzero"`
-	Shares       []string       `cbor:"2,keyasint,omitzero"` // patterns; empty: all shares
-	Exclude      []string       `cbor:"3,keyasint,omitzero"` // patterns
-	Targets      []PolicyTarget `cbor:"4,keyasint,omitzero"` // empty: they are chosen
-	Copies       int64          `cbor:"5,keyasint,omitzero"` // equals the number of Targets, if there are any
-	ReplaceAfter time.Duration  `cbor:"6,keyasint,omitzero"` // 0: only removed targets are replaced
-	Settings     task.Settings  `cbor:"7,keyasint,omitzero"` // of new tasks
-	Disabled     bool           `cbor:"8,keyasint,omitzero"`
+	Name         string         `cbor:"1,keyasint,omitzero" json:"name,omitzero"`
+	Shares       []string       `cbor:"2,keyasint,omitzero" json:"shares,omitzero"`        // patterns; empty: all shares
+	Exclude      []string       `cbor:"3,keyasint,omitzero" json:"exclude,omitzero"`       // patterns
+	Targets      []PolicyTarget `cbor:"4,keyasint,omitzero" json:"targets,omitzero"`       // empty: they are chosen
+	Copies       int64          `cbor:"5,keyasint,omitzero" json:"copies,omitzero"`        // equals the number of Targets, if there are any
+	ReplaceAfter time.Duration  `cbor:"6,keyasint,omitzero" json:"replace_after,omitzero"` // 0: only removed targets are replaced
+	Settings     task.Settings  `cbor:"7,keyasint,omitzero" json:"settings,omitzero"`      // of new tasks
+	Disabled     bool           `cbor:"8,keyasint,omitzero" json:"disabled,omitzero"`
 }
 
 // PolicyTarget is a target that a policy names.
 type PolicyTarget struct {
-	Appliance certs.ID `cbor:"1,keyasint,omitzero"`
-	Pool      string   `cbor:"2,keyasint,omitzero"` // empty: any granted pool
+	Appliance certs.ID `cbor:"1,keyasint,omitzero" json:"appliance,omitzero"`
+	Pool      string   `cbor:"2,keyasint,omitzero" json:"pool,omitzero"` // empty: any granted pool
 }
 
 // Policies returns all policies by name. See [Tx] for corrupt entries.

@@ -95,6 +95,11 @@ type Task struct {
 	Replaces certs.ID `cbor:"55,keyasint,omitzero"`
 	// FailingSince is when the first of the consecutive Failures ended.
 	FailingSince time.Time `cbor:"56,keyasint,omitzero"`
+
+	// ReturnsIncrement allows a restore to build on a snapshot that its source still has.
+	ReturnsIncrement bool `cbor:"57,keyasint,omitzero"`
+	// Recovering is set while a recovery has created the task but not yet started it.
+	Recovering bool `cbor:"58,keyasint,omitzero"`
 }
 
 // Received returns the original share name of the replica that t relays.

@@ -36,6 +36,12 @@ func newReader(t *testing.T) *reader {
 	return r
 }
 
+// withoutPolicy keeps the shares that a test restores or moves aside from getting tasks of their own.
+func (r *reader) withoutPolicy() *reader {
+	r.a.must("policy", "remove", "everything", "--keep-tasks")
+	return r
+}
+
 // follow runs the console commands of a section. It substitutes only what a user
 // would: addresses, the pool's path, the invite code, and the answer to a prompt.
 func (r *reader) follow(page, heading string) {
@@ -53,6 +59,7 @@ func (r *reader) follow(page, heading string) {
 			Replace(command[2])
 		cmd := exec.Command("bash", "-c", prelude+line, program)
 		cmd.Env = append(os.Environ(), "BTRMESH_SOCKET="+a.socket())
+		cmd.Dir = a.dir
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			r.t.Fatalf("%s, %s: %s: %v\n%s", page, heading, command[0], err, out)
@@ -80,12 +87,20 @@ func TestManual_Settings(t *testing.T) {
 	r := newReader(t)
 	r.follow("networks.md", "Pair an appliance")
 	r.follow("networks.md", "Grants")
-	r.follow("tasks.md", "Retention")
+	r.follow("policies.md", "Add a policy")
+	r.follow("policies.md", "Retire a target")
+	r.follow("policies.md", "Keep the configuration in a file")
+	r.follow("policies.md", "Change or remove a policy")
+	r.follow("snapshots.md", "List snapshots")
+	r.follow("snapshots.md", "Retention")
+	r.follow("snapshots.md", "Create, pin and delete")
+	r.a.must("snapshot", "unpin", "photos", "latest")
+	r.follow("tasks.md", "Schedules")
 	r.follow("tasks.md", "Bandwidth and time windows")
-	if got := items[control.Task](r.a, "task", "list")[0]; got.KeepSource != 3 || got.OutsideBytesPerSecond != 2<<20 {
+	if got := items[control.Task](r.a, "task", "list")[0]; got.KeepSourcePolicy != "last=2,daily=7" || got.OutsideBytesPerSecond != 2<<20 {
 		t.Errorf("the task is %+v", got)
 	}
-	r.follow("tasks.md", "Stop replicating")
+	r.follow("tasks.md", "Rename, stop or archive a task")
 	if left := items[control.Replica](r.b, "replica", "list"); len(left) != 0 {
 		t.Errorf("replicas are left: %+v", left)
 	}
@@ -93,7 +108,7 @@ func TestManual_Settings(t *testing.T) {
 
 func TestManual_Restoring(t *testing.T) {
 	t.Parallel()
-	r := newReader(t)
+	r := newReader(t).withoutPolicy()
 	r.write(r.a, "overwritten")
 	r.follow("files.md", "Restore a file")
 	r.wantPhoto(r.a, ".", "first")
@@ -132,7 +147,7 @@ func TestManual_Failover(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newReader(t)
+			r := newReader(t).withoutPolicy()
 			failOver(r)
 			r.wantPhoto(r.b, "photos", "first")
 			r.write(r.b, "second")

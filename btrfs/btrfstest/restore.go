@@ -63,3 +63,18 @@ func (f *Fake) Promote(
 	}
 	return mark, nil
 }
+
+// Reassign mirrors [receive.Target.Reassign].
+func (f *Fake) Reassign(_ context.Context, of receive.Replica, source string) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	r := f.replica(of.Source, of.Share)
+	switch {
+	case r == nil:
+		return fs.ErrNotExist
+	case f.replica(source, of.Share) != nil:
+		return fs.ErrExist
+	}
+	r.source = source
+	return nil
+}

@@ -137,3 +137,10 @@ func (f *Fake) Foreign(context.Context, func(btrfs.Snapshot) bool) ([]btrfs.Snap
 func (f *Fake) IsAsTaken(_ context.Context, s btrfs.Snapshot) (bool, error) {
 	return s.CTransID <= s.OTransID, nil
 }
+
+// SnapshotAll mirrors [btrfs.Pool.SnapshotAll].
+func (f *Fake) SnapshotAll(ctx context.Context, jobs []*btrfs.SnapshotJob, at time.Time) {
+	for _, job := range jobs {
+		job.Snapshot, job.Err = f.Snapshot(ctx, job.Share, job.Task, at)
+	}
+}

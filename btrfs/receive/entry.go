@@ -201,6 +201,10 @@ func (a *applier) makeEntry(c *sendstream.Command, s dirEntry, path string) erro
 	case sendstream.CmdMkfile:
 		return a.makeFile(s, path)
 	case sendstream.CmdMkdir:
+		if c.Ino == btrfs.StubInode {
+			// A parent from another replica still has the placeholder. Mkdirat reports any other entry.
+			_ = unix.Unlinkat(s.fd(), s.name, unix.AT_REMOVEDIR)
+		}
 		err := unix.Mkdirat(s.fd(), s.name, newDirMode)
 		if err != nil || c.Ino != btrfs.StubInode || a.stubs != 0 {
 			return err

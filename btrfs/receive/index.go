@@ -137,7 +137,11 @@ func (t *Target) relist(ctx context.Context, at place, v btrfs.Version, known ma
 	for i, s := range found {
 		snapshots[i] = *s
 	}
-	l.replica = replicaOf(at, snapshots)
+	sources, err := readSources(dir)
+	if err != nil {
+		return l, err
+	}
+	l.replica = replicaOf(at, snapshots, sources)
 	l.replica.Path = at.path(t.pool.Path())
 	mark, err := t.promotion(dir)
 	if mark != nil && mark.Of == snapshots[len(snapshots)-1].ShareUUID {

@@ -23,6 +23,9 @@ func (t *Target) openParent(replica Replica, s *Spec) (parent *os.File, stubs ui
 			parent, err = t.openIntact(have.Dir, have.UUID, func(root *os.File, is btrfs.Subvolume) (string, error) {
 				return problemIn(root, is, have.identity())
 			})
+			if s.ParentIsCopy {
+				return parent, 0, err
+			}
 			return parent, have.Stubs, err
 		}
 	}

@@ -223,16 +223,16 @@ func (r *Received) read(replica *os.File) error {
 
 // replicaOf builds a Replica, taking its identity from the newest readable sidecar. It marks
 // snapshots moved in from another replica as unusable.
-func replicaOf(at place, snapshots []Received) Replica {
+func replicaOf(at place, snapshots []Received, sources []string) Replica {
 	r := Replica{SourceName: at.source, Share: at.share, Snapshots: snapshots, place: at}
 	for _, s := range slices.Backward(snapshots) {
 		if s.Source != "" {
-			r.Source, r.SourceName, r.Share = s.Source, s.SourceName, s.Share
+			r.Source, r.SourceName, r.Share = currentSource(sources, s.Source), s.SourceName, s.Share
 			break
 		}
 	}
 	for i, s := range snapshots {
-		if s.Source != "" && (s.Source != r.Source || s.Share != r.Share) {
+		if s.Source != "" && (currentSource(sources, s.Source) != r.Source || s.Share != r.Share) {
 			snapshots[i].Problem = "it belongs to another replica"
 		}
 	}

@@ -35,6 +35,11 @@ type Subject struct {
 
 	// Guarded means that the target compares the snapshot with its predecessor before it prunes either.
 	Guarded bool `json:"guarded,omitempty"`
+
+	// Set identifies the nested subvolumes that are snapshotted together, and SetPath is the name that
+	// this one had. Both are zero for a share on its own.
+	Set     btrfs.UUID `json:"set,omitzero"`
+	SetPath string     `json:"set_path,omitempty"`
 }
 
 func (s *Subject) identity() Identity {
@@ -48,6 +53,10 @@ type Spec struct {
 	// Own lists local source snapshots that may serve as parent or clone source in addition to the
 	// replica's. They are matched by Origin. This makes failback incremental. It is usually nil.
 	Own []btrfs.Snapshot
+
+	// ParentIsCopy is set if the source received its parent too, as after a restore. That parent has
+	// real directories in place of nested subvolumes, so the stream expects them here as well.
+	ParentIsCopy bool
 
 	// From is the position of the checkpoint to resume from and must equal From in the
 	// [btrfs.SendRequest]. If it is zero, the stream starts from the beginning and the replica's

@@ -61,6 +61,7 @@ func commands() []*cli.Command {
 		receiveCommand(),
 		replicaCommand(),
 		fileCommand(),
+		recoverCommand(),
 		historyCommand(),
 		eventsCommand(),
 		alertCommand(),

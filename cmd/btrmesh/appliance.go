@@ -42,6 +42,7 @@ func applianceCommand() *cli.Command {
 				flagAlso.define("also remove `NAME`, a member that the appliance invited; may be repeated"),
 			},
 		},
+		leaf{name: "replace", args: []string{"OLD", "[NEW]"}, dry: true, slow: true, run: runApplianceReplace},
 		leaf{name: "site", args: []string{"[NAME|off]"}, run: runApplianceSite},
 		leaf{
 			name: "drain", args: one, dry: true, long: true, run: runApplianceDrain,

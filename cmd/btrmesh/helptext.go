@@ -149,6 +149,17 @@ var commandDocs = map[string]commandDoc{
 			"sudo btrmesh appliance remove nas-c --lost",
 		},
 	},
+	"appliance replace": {
+		summary: "Give the replicas of a lost appliance to its successor",
+		details: "Run it on each appliance that holds such replicas. It removes OLD from the mesh. Without NEW, it prints " +
+			"an invite and waits for the successor, which may have the old name.",
+		examples: []string{"sudo btrmesh appliance replace nas-a nas-c"},
+	},
+	"recover": {
+		summary:  "Restore all shares and tasks of the appliance that this one replaces",
+		details:  "It overwrites nothing. Repeat it to continue after an interruption.",
+		examples: []string{"sudo btrmesh recover --dry-run"},
+	},
 	"appliance site": {
 		summary:  "Show or name the location of this appliance",
 		details:  "Policies prefer targets at other sites.",

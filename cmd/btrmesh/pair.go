@@ -62,6 +62,19 @@ func runPairInvite(s *session) error {
 		ReceiveInto: s.text(flagReceiveInto), QuotaBytes: s.number(flagQuota),
 		TTLSeconds: s.seconds(flagTTL),
 	}
+	return s.invite(req, func(last control.Answer[control.Invite]) error {
+		if s.json {
+			return s.raw(last.Raw)
+		}
+		who := last.Value.UsedBy
+		from := shortID(who.ID).text + say.Prefixed(", ", who.Address)
+		return s.block("✓ "+who.Name+" ("+from+") is paired"+say.Prefixed(" and may write into ", last.Value.ReceiveInto)+".",
+			shell.Command("  next: sudo btrmesh task add SHARE --to %s --pool POOL --every 300", who.Name))
+	})
+}
+
+// invite prints an invite and calls joined once it has been used.
+func (s *session) invite(req control.CreateInvite, joined func(control.Answer[control.Invite]) error) error {
 	var number uint64
 	err := ask(s, control.RouteInvite, req, func(i control.Invite) []string {
 		number = i.Number
@@ -101,13 +114,8 @@ func runPairInvite(s *session) error {
 		return fail.InviteExpired(number)
 	case i.State != control.UsedInvite || who == nil:
 		return fail.InviteClosed(number, i.State)
-	case s.json:
-		return s.raw(last.Raw)
-	default:
-		from := shortID(who.ID).text + say.Prefixed(", ", who.Address)
-		return s.block("✓ "+who.Name+" ("+from+") is paired"+say.Prefixed(" and may write into ", i.ReceiveInto)+".",
-			shell.Command("  next: sudo btrmesh task add SHARE --to %s --pool POOL --every 300", who.Name))
 	}
+	return joined(last)
 }
 
 func runPairJoin(s *session) error {

@@ -103,7 +103,7 @@ func await[Req any](
 	s *session, route control.Route[Req, control.Operation], req Req, left func(subject string) string,
 ) (control.Operation, error) {
 	last, err := follow(s, route, req, func(o control.Operation) control.Run {
-		r := control.Run{Record: control.Record{Task: o.Subject, AppliedBytes: o.DoneBytes}, BytesPerSecond: o.BytesPerSecond}
+		r := control.Run{Record: control.Record{Task: cmp.Or(o.Step, o.Subject), AppliedBytes: o.DoneBytes}, BytesPerSecond: o.BytesPerSecond}
 		if !o.EndedAt.IsZero() {
 			r.Result = control.ResultOK
 		}
@@ -133,18 +133,9 @@ func runTaskHandOver(s *session) error {
 	if err != nil {
 		return err
 	}
-	t, waits := *change.Value.Task, ""
-	for t.Enabled { // the daemon disables the task after the final run
-		if !s.pause(time.Second / 2) {
-			return s.interrupted(shell.Command("the handover continues in the background. Undo it: sudo btrmesh task takeback %s", t.Name))
-		}
-		now, err := call(s, control.RouteTask, control.TaskRequest{Task: t.Name})
-		t = now.Value
-		if err == nil && t.Reason != "" && t.Reason != waits {
-			waits = t.Reason
-			err = s.note("waiting: " + waits)
-		}
-		if err != nil {
+	t := *change.Value.Task
+	for _, member := range append([]control.Task{t}, change.Value.Nested...) {
+		if err := s.awaitHandover(member); err != nil {
 			return err
 		}
 	}
@@ -161,6 +152,25 @@ func runTaskHandOver(s *session) error {
 	)
 }
 
+func (s *session) awaitHandover(t control.Task) error {
+	waits := ""
+	for t.Enabled { // the daemon disables the task after the final run
+		if !s.pause(time.Second / 2) {
+			return s.interrupted(shell.Command("the handover continues in the background. Undo it: sudo btrmesh task takeback %s", s.arg(0)))
+		}
+		now, err := call(s, control.RouteTask, control.TaskRequest{Task: t.Name})
+		t = now.Value
+		if err == nil && t.Reason != "" && t.Reason != waits {
+			waits = t.Reason
+			err = s.note("waiting: " + waits)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func runTaskRestore(s *session) error {
 	req := control.RestoreTask{Task: s.arg(0), As: s.text(flagAs), Snapshot: s.text(flagSnapshot)}
 	done, err := await(s, control.RouteTaskRestore, req, func(string) string {
@@ -169,6 +179,7 @@ func runTaskRestore(s *session) error {
 	if err != nil || s.json {
 		return err
 	}
-	return s.say("✓ restored %s as a writable share from %s of task %s. Replication is not affected.",
-		req.As, cmp.Or(say.Prefixed("snapshot ", cmp.Or(done.Snapshot, req.Snapshot)), "the newest replicated snapshot"), req.Task)
+	return s.say("✓ restored %s as a writable share from %s of task %s. Replication is not affected.%s",
+		req.As, cmp.Or(say.Prefixed("snapshot ", cmp.Or(done.Snapshot, req.Snapshot)), "the newest replicated snapshot"), req.Task,
+		say.Prefixed(" Warning: ", done.Warning))
 }

@@ -116,6 +116,10 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RoutePoolAdopt, a.AdoptPool)
 	control.Handle(s, control.RouteShares, a.Shares)
 
+	control.Handle(s, control.RouteApplianceReplace, a.ReplaceAppliance)
+	control.Handle(s, control.RouteRecoveryPlan, a.RecoveryPlan)
+	control.HandleStream(s, control.RouteRecover, a.Recover)
+
 	control.Handle(s, control.RoutePolicies, a.Policies)
 	control.Handle(s, control.RoutePolicy, a.Policy)
 	control.Handle(s, control.RoutePolicyAdd, a.AddPolicy)

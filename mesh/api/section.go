@@ -60,6 +60,8 @@ func (a *API) section(ctx context.Context, peer certs.ID, req remote.Request) (a
 		return a.localReplicas(ctx)
 	case remote.Snapshots:
 		return a.svc.Snapshots.HeldFor(ctx, peer, req.Replica)
+	case remote.Holdings:
+		return a.svc.Recovery.Holdings(ctx, peer)
 	case remote.History:
 		return a.localHistory(req.History)
 	case remote.Checks:

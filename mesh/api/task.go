@@ -134,7 +134,7 @@ func (a *API) RunTask(_ context.Context, req control.RunTask) (control.RunStarte
 	if err != nil {
 		return control.RunStarted{}, err
 	}
-	return a.svc.Tasks.Run(t.Name, req.Full)
+	return a.svc.Tasks.RunSet(t, req.Full)
 }
 
 // CancelTask cancels the running restore of a task, or else its run.
@@ -157,7 +157,7 @@ func (a *API) HandOver(ctx context.Context, req control.TaskRequest) (control.Ta
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	return a.svc.Tasks.HandOver(ctx, t.Name, req.Dry)
+	return a.svc.Tasks.HandOverSet(ctx, t, req.Dry)
 }
 
 // TakeBack undoes HandOver.
@@ -166,7 +166,7 @@ func (a *API) TakeBack(ctx context.Context, req control.TaskRequest) (control.Ta
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	return a.svc.Tasks.TakeBack(ctx, t, req.Dry)
+	return a.svc.Tasks.TakeBackSet(ctx, t, req.Dry)
 }
 
 // Conflicts lists the files that changed since the last replicated snapshot.

@@ -136,6 +136,7 @@ type RestoredShare struct {
 	SourceOnline bool      `json:"source_online,omitempty"`
 	SourceSeenAt time.Time `json:"source_seen_at,omitzero"` // if it is not online
 	Warning      string    `json:"warning,omitempty"`       // known defects of the snapshot
+	Nested       int64     `json:"nested,omitempty"`        // number of nested subvolumes that it includes
 	Plan         *Plan     `json:"plan,omitempty"`
 }
 
@@ -164,6 +165,8 @@ type Operation struct {
 	Kind           string        `json:"kind"`               // verify
 	Subject        string        `json:"subject"`            // for example, the replica's name
 	Snapshot       string        `json:"snapshot,omitempty"` // that a restore was asked for
+	Warning        string        `json:"warning,omitempty"`  // how the result falls short
+	Step           string        `json:"step,omitempty"`     // the part that is in progress
 	StartedAt      time.Time     `json:"started_at"`
 	EndedAt        time.Time     `json:"ended_at,omitzero"`
 	DoneBytes      int64         `json:"done_bytes"`

@@ -43,6 +43,10 @@ var (
 	RoutePoolAdopt = Route[AdoptPool, PoolAdoption]{"POST", "/v1/pools/{pool}/adopt", Change, "pool.adopt"}
 	RouteShares    = Route[Where, []Share]{"GET", "/v1/shares", Read, "share.list"}
 
+	RouteApplianceReplace = Route[ReplaceAppliance, Replacement]{"POST", "/v1/appliances/{appliance}/replace", Change, "appliance.replace"}
+	RouteRecoveryPlan     = Route[Recover, RecoveryPlan]{"GET", "/v1/recover", Read, "recover.plan"}
+	RouteRecover          = Route[Recover, Operation]{"POST", "/v1/recover", Change, "recover"}
+
 	RoutePolicies      = Route[None, []Policy]{"GET", "/v1/policies", Read, "policy.list"}
 	RoutePolicy        = Route[PolicyRequest, Policy]{"GET", "/v1/policies/{policy}", Read, "policy.show"}
 	RoutePolicyAdd     = Route[SetPolicy, PolicyChange]{"POST", "/v1/policies", Change, "policy.add"}

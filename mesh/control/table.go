@@ -188,7 +188,8 @@ var table = []row{
 		"only an unpaired appliance can join"},
 	{CodeNameTaken, ExitConflict, "the mesh already has an appliance called {name}.\n" +
 		"hint: sudo btrmesh appliance rename {name}2\n" +
-		"hint: if that appliance is permanently lost, run on a member: sudo btrmesh appliance remove {name} --lost"},
+		"hint: if that appliance is permanently lost, run on a member: sudo btrmesh appliance remove {name} --lost\n" +
+		"hint: or, to take its place, run where its replicas are: sudo btrmesh appliance replace {name}"},
 	{CodePeerUnreachable, ExitUnreachable, "{appliance} does not answer over TCP at {tcp} ({why}), " +
 		"and its lanes are set to tcp.\n" +
 		"open that TCP port on {appliance}\nhint: sudo btrmesh appliance lanes {appliance} auto"},

@@ -68,7 +68,7 @@ func Next(s Situation) Decision {
 	switch {
 	case s.Full:
 		return Decision{Action: Full, Reason: "a full send was requested"}
-	case found && newestOnTarget && shareUnchanged:
+	case found && newestOnTarget && shareUnchanged && s.oldestWaiting(parent).IsZero():
 		return Decision{Action: Nothing, Snapshot: parent.UUID, Reason: "the share has not changed since " + parent.Name}
 	case found:
 		return Decision{Action: Increment, Snapshot: s.oldestWaiting(parent), Parent: parent.UUID, Reason: parent.Name + " is on both sides"}

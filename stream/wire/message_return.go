@@ -9,6 +9,9 @@ type Return struct {
 	Snapshot string `cbor:"2,keyasint"`           // its name, 20261123T100000Z; empty: the newest
 	Pool     string `cbor:"3,keyasint"`           // destination pool on the requester
 	From     string `cbor:"4,keyasint,omitempty"` // the pool of the target that holds the replica; empty: any
+
+	// Increment allows a parent that the requester has. It is not set if that might be damaged.
+	Increment bool `cbor:"5,keyasint,omitempty"`
 }
 
 // Returned is the body of the answer to QueryReturn.

@@ -50,6 +50,10 @@ type Offer struct {
 	// FullKeep replaces Keep if the policy has rules that older targets cannot read.
 	FullKeep string `cbor:"19,keyasint,omitempty"`
 
+	// Set and SetPath are as in receive.Subject.
+	Set     btrfs.UUID `cbor:"20,keyasint,omitzero"`
+	SetPath string     `cbor:"21,keyasint,omitempty"`
+
 	Token Bytes16 `cbor:"16,keyasint"` // random session ID for data connections, set by Endpoint.Offer
 }
 
@@ -121,8 +125,9 @@ type Begin struct {
 	Snapshot      btrfs.UUID `cbor:"6,keyasint"` // on the source
 	CTransID      uint64     `cbor:"7,keyasint"` // of Snapshot
 	Taken         time.Time  `cbor:"8,keyasint"`
-	Unchanged     bool       `cbor:"9,keyasint"`           // there is nothing to send
-	AsOf          time.Time  `cbor:"10,keyasint,omitzero"` // when Snapshot was last current; zero means Taken
+	Unchanged     bool       `cbor:"9,keyasint"`            // there is nothing to send
+	AsOf          time.Time  `cbor:"10,keyasint,omitzero"`  // when Snapshot was last current; zero means Taken
+	ParentIsCopy  bool       `cbor:"11,keyasint,omitempty"` // as in receive.Spec
 }
 
 // Progress reports how much the target has applied (target → source, <= 64 B). The first one tells
@@ -167,7 +172,7 @@ func (Abort) frameType() frameType     { return TypeAbort }
 
 // Check validates the decoded fields.
 func (o Offer) Check() error {
-	return errors.Join(checkNames(o.Task, o.Keep, o.FullKeep, o.Share, o.Called, o.Pool),
+	return errors.Join(checkNames(o.Task, o.Keep, o.FullKeep, o.Share, o.Called, o.SetPath, o.Pool),
 		named("task", o.Task), named("share", o.Share),
 		Within("open runs", len(o.Open), MaxOpen), Within("known snapshots", len(o.Known), MaxKnown))
 }

@@ -16,6 +16,7 @@ import (
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // catalog finds shares and their copies for one request.
@@ -45,7 +46,7 @@ func (c *catalog) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tasks = seq.Filter(tasks, func(t state.Task) bool { return lifecycle.KindOf(t) == lifecycle.Replicate })
+	tasks = seq.Filter(tasks, func(t state.Task) bool { return lifecycle.KindOf(t).OfShare() })
 	// An unavailable pool is reported later, and only if it should have a copy of the share.
 	ctx, _ = control.WithSilences(ctx)
 	bound := map[string]btrfs.Share{}
@@ -154,6 +155,9 @@ func (c *catalog) locationsOf(ctx context.Context, s *ownShare) []browse.Locatio
 		}
 	}
 	for _, t := range s.tasks {
+		if t.LocalOnly || (t.Phase == task.Archived && t.Target != c.Me && !c.Members.Has(t.Target)) {
+			continue
+		}
 		ref := replicaRef{Source: c.Me, Share: t.Replica(), Pool: t.TargetPool, Disk: t.TargetDisk}
 		if t.Target == c.Me {
 			local = append(local, c.replicaLocation(ctx, ref))

@@ -32,7 +32,7 @@ type Snapshot struct {
 	InUse     bool       // a run or an enabled task needs it as a parent or is sending it
 	Archived  bool       // it is the history of an earlier, unrelated share of the same name
 	Redundant bool       // its share, or an intact copy elsewhere, is confirmed to exist
-	Protected Objection  // Pinned, Mounted, BeingRead or Leased, if any applies
+	Protected Objection  // a pin, mount or reader, if there is one
 }
 
 // Objection is a reason against deleting a snapshot.
@@ -47,6 +47,7 @@ const (
 	Mounted   Objection = "mounted"
 	BeingRead Objection = "being read"
 	Leased    Objection = "path in use" // its path was given out recently
+	SetPinned Objection = "pinned with its set"
 )
 
 // Prevents reports whether the protection o prevents a deletion. A lease stops only retention.

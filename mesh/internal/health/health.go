@@ -125,6 +125,8 @@ func Assess(inv *inventory.Inventory, now time.Time) []Protection {
 		}
 		_, sourceIsMember := inv.Member(p.Share.Appliance)
 		switch {
+		case sourceIsMember && len(p.Tasks) == 0 && slices.ContainsFunc(p.Copies, func(c Copy) bool { return c.Inherited }):
+			p.Status, p.Severity = Orphaned, Degraded
 		case sourceIsMember:
 			p.Status, p.Severity = judge(inv, p)
 		case p.IntactCopies() > 1:

@@ -44,11 +44,11 @@ func decode(data []byte) (Report, error) {
 		return Report{}, fmt.Errorf("decode report: %w", err)
 	}
 	// An empty entry takes far more memory than text, so count before allocating.
-	var count struct{ Pools, Tasks, Copies, Goals []struct{} }
+	var count struct{ Pools, Tasks, Copies, Goals, Policies []struct{} }
 	if err := json.Unmarshal(text, &count); err != nil {
 		return Report{}, fmt.Errorf("decode report: %w", err)
 	}
-	if max(len(count.Pools), len(count.Tasks), len(count.Copies), len(count.Goals)) > maxEntries {
+	if max(len(count.Pools), len(count.Tasks), len(count.Copies), len(count.Goals), len(count.Policies)) > maxEntries {
 		return Report{}, errTooLarge
 	}
 	var r Report

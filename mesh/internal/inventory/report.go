@@ -7,6 +7,7 @@
 package inventory
 
 import (
+	"reflect"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
@@ -43,8 +45,9 @@ type Report struct {
 	Tasks  []Task    `json:"tasks,omitempty"`
 	Copies []Copy    `json:"copies,omitempty"`
 
-	ServiceOn bool   `json:"service_on,omitempty"` // false if unknown
-	Goals     []Goal `json:"goals,omitempty"`
+	ServiceOn bool           `json:"service_on,omitempty"` // false if unknown
+	Goals     []Goal         `json:"goals,omitempty"`
+	Policies  []state.Policy `json:"policies,omitempty"` // for the appliance that may replace this one
 }
 
 // Goal is the number of copies that the policies of the reporting appliance want of a share.
@@ -97,6 +100,7 @@ type Copy struct {
 	EarlierShares []btrfs.UUID  `json:"earlier_shares,omitempty"` // other subvolumes of which it has an intact snapshot
 	DamagedShares []btrfs.UUID  `json:"damaged_shares,omitempty"` // subvolumes whose snapshots verification put in doubt
 	SourceDamaged bool          `json:"source_damaged,omitempty"` // verification could not read the source
+	Inherited     bool          `json:"inherited,omitempty"`      // its source was replaced and has sent nothing since
 	Promotion     Promotion     `json:"promotion,omitzero"`
 	Settings      task.Settings `json:"settings,omitzero"` // as far as runs convey them
 
@@ -129,6 +133,7 @@ type Task struct {
 	Kind     lifecycle.Kind `json:"kind"`
 	Phase    task.Phase     `json:"phase"`
 	Settings task.Settings  `json:"settings"`
+	Policy   string         `json:"policy,omitempty"`
 
 	Share     ShareID    `json:"share"`
 	ShareName string     `json:"share_name"`
@@ -224,5 +229,6 @@ func sameShape(a, b Report) bool {
 		return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline &&
 			a.MassChange.Snapshot == b.MassChange.Snapshot
 	}
-	return slices.EqualFunc(a.Tasks, b.Tasks, sameTask) && slices.EqualFunc(a.Copies, b.Copies, sameCopy)
+	return slices.EqualFunc(a.Tasks, b.Tasks, sameTask) && slices.EqualFunc(a.Copies, b.Copies, sameCopy) &&
+		reflect.DeepEqual(a.Policies, b.Policies)
 }

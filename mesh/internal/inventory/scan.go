@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
 // scan makes the report of this appliance.
@@ -21,7 +22,12 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
+	// A share counts as lost until its recovery is complete.
+	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Recovering && lifecycle.PhaseOf(t) == task.Disabled })
 	if report.ServiceOn, err = svc.ServiceOn(); err != nil {
+		return Report{}, err
+	}
+	if report.Policies, err = state.Read(svc.Store, (*state.Tx).Policies); err != nil {
 		return Report{}, err
 	}
 	ctx, unread := control.WithSilences(ctx)
@@ -60,7 +66,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 // Task returns the entry for a local task, without the state of its share.
 func (svc *Service) Task(t state.Task) Task {
 	entry := Task{
-		Name: t.Name, Kind: lifecycle.KindOf(t), Phase: lifecycle.PhaseOf(t), Settings: t.Settings,
+		Name: t.Name, Kind: lifecycle.KindOf(t), Phase: lifecycle.PhaseOf(t), Settings: t.Settings, Policy: t.Policy,
 		Share: ShareID{svc.Me, t.ShareUUID}, ShareName: t.Share, Pool: t.Pool, PoolName: t.PoolName,
 		Target: t.Target, TargetPool: t.TargetPool, Key: ReplicaKey(t.Replica()),
 		Base: t.Base, CommittedAt: t.CommittedAt, AsOf: svc.Fresh.Task(t), Failing: t.Failures > 0,

@@ -4,6 +4,7 @@ package operation
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -162,4 +163,18 @@ func (o *Operation) Follow(ctx context.Context, send func(control.Operation) err
 		status := o.Status()
 		return !status.EndedAt.IsZero(), send(status)
 	})
+}
+
+// SetStep names the part of the work that is in progress.
+func (o *Operation) SetStep(step string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.status.Step = step
+}
+
+// Warn adds a warning to the result, unless it is empty.
+func (o *Operation) Warn(warning string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.status.Warning = strings.Trim(o.status.Warning+"; "+warning, "; ")
 }

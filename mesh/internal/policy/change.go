@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 
-	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/lifecycle"
@@ -158,7 +157,7 @@ func (svc *Service) Remove(ctx context.Context, req control.RemovePolicy) (chang
 			return err
 		}
 		change.Archived, err = svc.changeTasks(r, p.Name, req.Dry, func(t *state.Task) (err error) {
-			t.Policy, t.Set = "", btrfs.UUID{}
+			t.Policy = ""
 			if !req.KeepTasks && !lifecycle.PhaseOf(*t).InHandover() {
 				_, err = lifecycle.Apply(t, lifecycle.Archive, svc.Now())
 			}

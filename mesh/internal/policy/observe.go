@@ -39,11 +39,16 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 	o := &observation{World: placement.World{Now: time.Now(), Source: svc.Me}, shares: map[btrfs.UUID]localShare{}}
 	inv, swaps := svc.Inventory.Current(), swapFiles()
 	svc.observeMembers(o, r.peers)
+	recovering := map[string]bool{} // shares that are about to get their old tasks back
+	for _, t := range r.tasks {
+		recovering[t.Share] = recovering[t.Share] || (t.Recovering && lifecycle.PhaseOf(t) == task.Disabled)
+	}
 	svc.EachPool(ctx, func(pool *pools.Pool) error {
 		shares, err := pool.Shares.Shares(ctx)
 		if err != nil {
 			return err // a partial list would break up sets
 		}
+		shares = slices.DeleteFunc(shares, func(s btrfs.Share) bool { return recovering[s.Name] })
 		byName := make(map[string]btrfs.UUID, len(shares))
 		for _, s := range shares {
 			byName[s.Name], o.shares[s.UUID] = s.UUID, localShare{s, pool}

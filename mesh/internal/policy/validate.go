@@ -96,3 +96,12 @@ func cleanPatterns(patterns []string) (clean []string) {
 	}
 	return clean
 }
+
+// Check validates a policy that came from another appliance.
+func Check(p state.Policy) error {
+	req := control.SetPolicy{Shares: p.Shares, Exclude: p.Exclude, Copies: p.Copies, ReplaceAfterSeconds: new(int64(p.ReplaceAfter / time.Second))}
+	if len(p.Targets) > 0 && int64(len(p.Targets)) != p.Copies {
+		return control.Usage("policy %.63q is inconsistent.", p.Name)
+	}
+	return cmp.Or(tasks.CheckName(p.Name), checkRequest(req, nil), tasks.CheckSettings(&p.Settings))
+}

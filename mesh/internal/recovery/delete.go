@@ -36,7 +36,7 @@ func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry control
 		return done, err
 	}
 	defer leave()
-	protections, err := retention.ReadProtections(svc.Env, pool)
+	protections, err := retention.ReadProtections(ctx, svc.Env, pool)
 	if err != nil {
 		return done, err
 	}

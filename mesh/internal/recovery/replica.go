@@ -36,8 +36,15 @@ func (svc *Service) Restore(ctx context.Context, r inventory.Replica, snap recei
 			Subject: done.Share + " in pool " + done.Pool, Note: "writable",
 		}}
 	}
-	return done, svc.becomeShare(ctx, r, done, req.DryRun, event.ReplicaRestored,
-		func(pool *pools.Pool) error { return pool.Restore(ctx, snap, done.Share) })
+	err := svc.becomeShare(ctx, r, done, req.DryRun, event.ReplicaRestored, func(pool *pools.Pool) error {
+		if err := pool.Restore(ctx, snap, done.Share); err != nil {
+			return err
+		}
+		return svc.restoreNested(ctx, pool, r, snap, req.Snapshot == "", &done, func(inner nestedCopy, name string) error {
+			return pool.Restore(ctx, inner.snap, name)
+		})
+	})
+	return done, err
 }
 
 // Promote makes the newest snapshot of a replica the live share here.
@@ -62,7 +69,13 @@ func (svc *Service) Promote(ctx context.Context, r inventory.Replica, req contro
 		if errors.Is(err, receive.ErrPromoted) {
 			return svc.alreadyPromoted(r, mark)
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return svc.restoreNested(ctx, pool, r, snap, true, &done, func(inner nestedCopy, name string) error {
+			_, err := pool.Promote(ctx, inner.replica.Replica, inner.snap, name)
+			return err
+		})
 	})
 	return done, err
 }
@@ -168,10 +181,10 @@ func warningFacts(warning string) []control.Fact {
 	return []control.Fact{{Name: "warning", Text: warning}}
 }
 
-// Reverse adds a task that replicates a promoted share back to source, with the
+// reverse adds a task that replicates a promoted share back to source, with the
 // settings of the task that wrote the replica.
-func (svc *Service) Reverse(
-	ctx context.Context, r inventory.Replica, source state.Peer, req control.ReverseReplica,
+func (svc *Service) reverse(
+	ctx context.Context, r inventory.Replica, source state.Peer, req control.ReverseReplica, set btrfs.UUID,
 ) (control.ReversedReplica, error) {
 	ends, err := svc.promotedShare(ctx, r)
 	if err != nil {
@@ -181,8 +194,18 @@ func (svc *Service) Reverse(
 	if err != nil {
 		return control.ReversedReplica{}, svc.Explainer(source.ID, state.Task{}).Explain(err)
 	}
+	existing, err := svc.Tasks.View.Tasks()
+	if err != nil {
+		return control.ReversedReplica{}, err
+	}
+	for _, t := range existing {
+		if t.Policy != "" && t.Enabled && t.ShareUUID == ends.Origin && t.Target == source.Name { // a policy was quicker
+			return control.ReversedReplica{Task: &t, Plan: req.Would("keep task %s", t.Name)}, nil
+		}
+	}
 	add := control.AddTask{Pool: req.Pool, TaskSettings: control.TaskSettings{EverySeconds: req.EverySeconds}, Dry: req.Dry}
 	ends.Target, ends.Settings = source, r.Settings()
+	ends.Adjust = func(t *state.Task) { t.Set = set }
 	for _, t := range report.Tasks {
 		if t.Route() == r.Route() {
 			ends.Settings, add.Pool = t.Settings, cmp.Or(add.Pool, t.PoolName)

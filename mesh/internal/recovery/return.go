@@ -86,7 +86,7 @@ func (svc *Service) returnTask(ctx context.Context, source certs.ID, r wire.Retu
 		name := svc.Peers.NameOf(source)
 		t := state.Task{
 			Name:  plan.TaskName(protocol.RestoreTaskPrefix+r.Share, name, func(string) bool { return false }),
-			Share: share.Name + "@" + name, ReceivedFrom: source, Returns: got.Snapshot,
+			Share: share.Name + "@" + name, ReceivedFrom: source, Returns: got.Snapshot, ReturnsIncrement: r.Increment,
 			Pool: p.UUID, PoolName: p.Name, Target: source, TargetPool: r.Pool, Enabled: true, Created: svc.Now(),
 			RunRequested: time.Now().UTC(),
 		}

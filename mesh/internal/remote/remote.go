@@ -24,6 +24,7 @@ const (
 	Replicas  Section = "replicas"  // control.Replica
 	Checks    Section = "checks"    // control.Check, those that concern the caller
 	Snapshots Section = "snapshots" // control.Snapshot, of one of the caller's replicas
+	Holdings  Section = "holdings"  // recovery.Holding, of the caller's replicas
 )
 
 // Request is the JSON body of a wire.QueryStatus.

@@ -38,11 +38,13 @@ func Thin(backlog []btrfs.Snapshot) (surplus []btrfs.Snapshot) {
 
 // Enqueue makes a task hold a snapshot and adds it to the backlog, unless the target has it or there is none.
 func Enqueue(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, t state.Task) error {
-	if snap.Origin == t.Base || InBacklog(snap, t.Name) {
+	if snap.Origin == t.Base || (snap.HeldBy(t.Name) && InBacklog(snap, t.Name)) {
 		return nil
 	}
-	if err := pool.HoldSnapshot(ctx, snap, t.Name); err != nil || t.LocalOnly {
-		return err
+	if !t.LocalOnly { // first, or a run could take it for the remains of a failed one
+		if err := pool.HoldSnapshot(ctx, snap, BacklogHolder(t.Name)); err != nil {
+			return err
+		}
 	}
-	return pool.HoldSnapshot(ctx, snap, BacklogHolder(t.Name))
+	return pool.HoldSnapshot(ctx, snap, t.Name)
 }

@@ -4,6 +4,7 @@ package retention
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 
@@ -20,19 +21,24 @@ import (
 // protects nothing.
 type Protections struct {
 	pins    map[btrfs.UUID][]control.Pin
+	withSet map[btrfs.UUID]bool // another member of their set is pinned
 	mounted map[uint64]bool
 	inUse   *env.InUse
 }
 
 // ReadProtections returns the current protections of a pool. If it fails, nothing may be deleted.
-func ReadProtections(e *env.Env, pool *pools.Pool) (Protections, error) {
+func ReadProtections(ctx context.Context, e *env.Env, pool *pools.Pool) (Protections, error) {
 	pins, pinsErr := pinfile.Read(pool, e.Now())
 	mounted, err := pool.MountedSubvolumes()
 	p := Protections{pins: map[btrfs.UUID][]control.Pin{}, mounted: mounted, inUse: &e.InUse}
 	for _, pin := range pins {
 		p.pins[pin.Snapshot] = append(p.pins[pin.Snapshot], pin.Pin)
 	}
-	return p, errors.Join(pinsErr, err)
+	if err := errors.Join(pinsErr, err); err != nil || len(pins) == 0 {
+		return p, err
+	}
+	p.withSet, err = p.pinnedSets(ctx, e, pool)
+	return p, err
 }
 
 // Pins returns the pins of a snapshot, given its local UUID.
@@ -50,6 +56,8 @@ func (p Protections) Of(snapshot btrfs.UUID, id uint64) health.Objection {
 		return health.BeingRead
 	case p.hasPin(snapshot, control.PinPath):
 		return health.Leased
+	case p.withSet[snapshot]:
+		return health.SetPinned
 	}
 	return ""
 }
@@ -72,13 +80,15 @@ func Refusal(subject, snapshot string, why health.Objection) *control.Error {
 }
 
 // unlessProtected calls remove unless a snapshot has become protected since its deletion was decided.
-func unlessProtected(e *env.Env, pool *pools.Pool, cause health.Cause, uuid btrfs.UUID, id uint64, remove func() error) error {
+func unlessProtected(
+	ctx context.Context, e *env.Env, pool *pools.Pool, cause health.Cause, uuid btrfs.UUID, id uint64, remove func() error,
+) error {
 	done, ok := e.InUse.Reserve(uuid)
 	if !ok {
 		return control.Errorf(control.CodeSnapshotProtected, "the snapshot is %s.", health.BeingRead)
 	}
 	defer done()
-	protections, err := ReadProtections(e, pool)
+	protections, err := ReadProtections(ctx, e, pool)
 	if err != nil {
 		return err
 	}

@@ -152,7 +152,7 @@ func retained(policy string, snapshots []plan.Snapshot, now time.Time) map[btrfs
 // Release ends the holds of a task on a source snapshot, unless it is protected. The snapshot is
 // deleted with its last hold.
 func Release(ctx context.Context, e *env.Env, pool *pools.Pool, cause health.Cause, snap btrfs.Snapshot, task string) error {
-	return unlessProtected(e, pool, cause, snap.UUID, snap.ID, func() error { return EndHolds(ctx, pool, snap, task) })
+	return unlessProtected(ctx, e, pool, cause, snap.UUID, snap.ID, func() error { return EndHolds(ctx, pool, snap, task) })
 }
 
 // EndHolds is like Release, for a snapshot that has another holder.

@@ -51,5 +51,5 @@ func OnTarget(replica receive.Replica, keep plan.Keep, base btrfs.UUID, protecti
 
 // Delete deletes a snapshot of a replica unless it is protected.
 func Delete(ctx context.Context, e *env.Env, pool *pools.Pool, cause health.Cause, replica receive.Replica, snap receive.Received) error {
-	return unlessProtected(e, pool, cause, snap.UUID, snap.ID, func() error { return pool.Delete(ctx, replica, snap) })
+	return unlessProtected(ctx, e, pool, cause, snap.UUID, snap.ID, func() error { return pool.Delete(ctx, replica, snap) })
 }

@@ -41,6 +41,7 @@ type backlogJob struct {
 	task     string
 	snapshot bool // otherwise only the free space is checked
 	clock    *backlogClock
+	since    time.Time // a set that was snapshotted after this time needs no other snapshot
 }
 
 // dueBacklogs returns the jobs that are due, by share, and when the next snapshot is due, or zero.
@@ -61,7 +62,7 @@ func (r *roster) dueBacklogs(v plan.View, steps []plan.Step, now time.Time) (job
 		}
 		job := backlogJob{task: t.Name, clock: clock, snapshot: !due.After(now) || covered.After(now)}
 		if job.snapshot {
-			clock.snapshotted = now
+			clock.snapshotted, job.since = now, now.Add(-t.After(due).Sub(due)/2)
 			if t.After(due).After(now) && due.Before(now) {
 				clock.snapshotted = due // a short delay does not shift the schedule
 			}
@@ -108,7 +109,7 @@ func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
 			pool.Name, control.Size(floor))
 	case job.snapshot:
 		problem = ""
-		if _, err := svc.Capture(ctx, pool, t); err != nil && !errors.As(err, new(*runs.ShareGoneError)) {
+		if _, err := svc.capture(ctx, pool, t, job.since); err != nil && !errors.As(err, new(*runs.ShareGoneError)) {
 			problem = "no snapshot could be taken: " + strings.TrimSuffix(svc.Explainer(t.Target, t).Explain(err).Msg, ".")
 		}
 	}
@@ -123,6 +124,10 @@ func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
 
 // Capture returns a snapshot of the current state of a task's share. Unless the target has it, it joins the backlog.
 func (svc *Service) Capture(ctx context.Context, pool *pools.Pool, t state.Task) (btrfs.Snapshot, error) {
+	return svc.capture(ctx, pool, t, svc.Now())
+}
+
+func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task, since time.Time) (btrfs.Snapshot, error) {
 	found, err := binding.Resolve(ctx, pool, svc.Store, t)
 	if err != nil {
 		return btrfs.Snapshot{}, err
@@ -132,6 +137,12 @@ func (svc *Service) Capture(ctx context.Context, pool *pools.Pool, t state.Task)
 	}
 	if t, err = svc.bind(t, found); err != nil {
 		return btrfs.Snapshot{}, err
+	}
+	if isInSet(t) {
+		snap, _, err := svc.snapshotSet(ctx, pool, t, func(newest btrfs.Snapshot) bool {
+			return (newest.Time.After(since) && !newest.Time.After(svc.Now())) || svc.isSetUnchanged(ctx, pool, t, newest.Name)
+		})
+		return snap, err
 	}
 	snap, err := svc.currentSnapshot(ctx, pool, t, found.Share)
 	if err != nil {
@@ -144,7 +155,7 @@ func (svc *Service) Capture(ctx context.Context, pool *pools.Pool, t state.Task)
 // half of the rest.
 func (svc *Service) thinBacklog(ctx context.Context, pool *pools.Pool, task string, lowSpace bool) error {
 	all, listErr := pool.Snapshots.Snapshots(ctx)
-	protections, protectionsErr := retention.ReadProtections(svc.Env, pool)
+	protections, protectionsErr := retention.ReadProtections(ctx, svc.Env, pool)
 	t, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(task) })
 	if err := errors.Join(err, listErr, protectionsErr); err != nil {
 		return err
@@ -181,6 +192,34 @@ func (s *sending) sendsBacklog() bool { return retention.InBacklog(s.snap, s.tas
 // sendsCurrentBacklog reports whether the run sends a snapshot of the backlog that still equals the share.
 func (s *sending) sendsCurrentBacklog() bool {
 	return s.sendsBacklog() && s.snap.ShareUUID == s.share.UUID && s.changed <= s.snap.OTransID
+}
+
+// followUp returns the request for the run that continues after a snapshot of the backlog, or zero.
+func (s *sending) followUp() time.Time {
+	if !s.sendsBacklog() {
+		return time.Time{}
+	}
+	for _, snap := range s.unmodified {
+		if retention.InBacklog(snap, s.task.Name) && snap.ShareUUID == s.share.UUID && snap.OTransID > s.snap.OTransID {
+			return snap.Time
+		}
+	}
+	if s.sendsCurrentBacklog() || isInSet(s.task) { // the members of a busy set would keep starting each other
+		return time.Time{}
+	}
+	return time.Now().UTC()
+}
+
+// failBacklog updates a task after a run that did not succeed. With skip, the next run sends the current
+// state, because the snapshot may contain an unreadable or huge file that the share no longer has.
+func (s *sending) failBacklog(t *state.Task, skip bool) {
+	t.SkipBacklog = skip && s.sendsBacklog() && !t.SkipBacklog
+	switch {
+	case t.SkipBacklog:
+		t.RunRequested = time.Now().UTC()
+	case s.sendsBacklog() && !t.RunRequested.After(s.run.Stored().Started):
+		t.RunRequested = time.Time{} // an unfulfilled request would bypass the backoff
+	}
 }
 
 // clearSentBacklog removes the snapshots that the target has from the backlog.

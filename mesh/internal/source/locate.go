@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -101,25 +102,39 @@ func (s *sending) generation(ctx context.Context) (uint64, error) {
 	return math.MaxUint64, nil
 }
 
-// failbackParent returns the parent for sending a promoted share back: the newest snapshot of its
-// replica that the target still has. It returns nil once the target has a snapshot of the
-// share itself.
-func (s *sending) failbackParent(ctx context.Context) ([]btrfs.UUID, error) {
-	arrived := func(snap btrfs.Snapshot) bool {
-		return snap.ShareUUID == s.share.UUID && slices.ContainsFunc(s.have.Snapshots, func(h wire.Held) bool { return h.UUID == snap.Origin })
+// ancestors returns the intact snapshots of the replica that the share was made from, newest first. For
+// an incremental restore, those are the other snapshots of its replica.
+func (s *sending) ancestors(ctx context.Context) ([]receive.Received, error) {
+	member := s.share.MadeFrom
+	if s.task.ReturnsIncrement {
+		member = s.received.UUID
 	}
-	if s.share.MadeFrom.IsZero() || len(s.have.Own) == 0 || slices.ContainsFunc(s.here, arrived) {
+	if member.IsZero() {
 		return nil, nil
 	}
 	replicas, err := s.pool.Replicas.Replicas(ctx)
 	for _, r := range replicas {
-		if !slices.ContainsFunc(r.Snapshots, func(got receive.Received) bool { return got.UUID == s.share.MadeFrom }) {
-			continue
+		if slices.ContainsFunc(r.Snapshots, func(got receive.Received) bool { return got.UUID == member }) {
+			slices.Reverse(r.Snapshots)
+			return seq.Filter(r.Snapshots, func(got receive.Received) bool { return got.Problem == "" && got.UUID != s.received.UUID }), nil
 		}
-		for _, got := range slices.Backward(r.Snapshots) {
-			if got.Problem == "" && slices.Contains(s.have.Own, got.Snapshot) {
-				return []btrfs.UUID{got.Snapshot}, s.holdReceived(ctx, got)
-			}
+	}
+	return nil, err
+}
+
+// failbackParent returns the parent for sending a promoted share: the newest of its ancestors that the
+// target has. It returns nil once the target has a snapshot of the share itself.
+func (s *sending) failbackParent(ctx context.Context) ([]btrfs.UUID, error) {
+	arrived := func(snap btrfs.Snapshot) bool {
+		return snap.ShareUUID == s.share.UUID && slices.ContainsFunc(s.have.Snapshots, func(h wire.Held) bool { return h.UUID == snap.Origin })
+	}
+	if len(s.have.Own) == 0 || slices.ContainsFunc(s.here, arrived) {
+		return nil, nil
+	}
+	ancestors, err := s.ancestors(ctx)
+	for _, got := range ancestors {
+		if slices.Contains(s.have.Own, got.Snapshot) {
+			return []btrfs.UUID{got.Snapshot}, s.holdReceived(ctx, got)
 		}
 	}
 	return nil, err

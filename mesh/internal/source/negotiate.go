@@ -57,7 +57,8 @@ func (s *sending) findBases(ctx context.Context) []btrfs.UUID {
 	ofShare := func(snap btrfs.Snapshot) bool { return snap.ShareUUID == s.share.UUID && !s.share.Received }
 	own, ownErr := s.pool.Snapshots.Snapshots(ctx)
 	foreign, err := s.pool.Foreign(ctx, func(snap btrfs.Snapshot) bool { return ofShare(snap) || inReplica[snap.Origin] })
-	if err := errors.Join(ownErr, err); err != nil { // the others can still serve
+	ancestors, ancestorsErr := s.ancestors(ctx)
+	if err := errors.Join(ownErr, ancestorsErr, err); err != nil { // the others can still serve
 		s.svc.Log.Warn("not all snapshots of a share found", "task", s.task.Name, "err", err)
 	}
 	s.foreign = foreign
@@ -69,6 +70,9 @@ func (s *sending) findBases(ctx context.Context) []btrfs.UUID {
 		if ofShare(snap) {
 			candidates = append(candidates, snap.Origin)
 		}
+	}
+	for _, got := range ancestors {
+		candidates = append(candidates, got.Snapshot)
 	}
 	return candidates
 }

@@ -15,7 +15,7 @@ import (
 // prune releases the snapshots that the task no longer needs. It runs only when
 // the target has said what it holds. The snapshots that d names are kept.
 func (s *sending) prune(ctx context.Context, d plan.Decision) {
-	protections, err := retention.ReadProtections(s.svc.Env, s.pool)
+	protections, err := retention.ReadProtections(ctx, s.svc.Env, s.pool)
 	if err != nil {
 		s.svc.Log.Warn("snapshots not pruned", "task", s.task.Name, "err", err)
 		return

@@ -173,6 +173,9 @@ func (s *sending) ask(ctx context.Context) error {
 	if keep, err := plan.ParseKeep(offer.Keep); err == nil && keep.Yearly > 0 {
 		offer.Keep, offer.FullKeep = keep.WithoutYearly().String(), offer.Keep
 	}
+	if !s.task.Set.IsZero() {
+		offer.Set, offer.SetPath = s.task.Set, s.task.Share
+	}
 	if s.task.Share != offer.Share {
 		offer.Called = s.task.Share
 	}
@@ -309,7 +312,11 @@ func (s *sending) snapshot(ctx context.Context, d plan.Decision) (err error) {
 	if s.snap.ID != 0 && !s.sendsCurrentBacklog() { // an existing snapshot lacks later changes
 		s.asOf = s.snap.Time
 	}
-	if err == nil && d.Snapshot.IsZero() {
+	switch {
+	case err != nil || !d.Snapshot.IsZero():
+	case isInSet(s.task) && !s.task.SkipBacklog && !s.task.FullRequested:
+		s.snap, err = s.takeWithSet(ctx)
+	default:
 		s.snap, err = s.group.snapshot(ctx, s)
 	}
 	return err

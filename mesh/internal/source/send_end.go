@@ -101,7 +101,8 @@ func (s *sending) committed(ctx context.Context) error {
 			}
 			s.fulfil(t, rec)
 			t.SkipBacklog = false
-			if t.FullRequested || (s.sendsBacklog() && !s.sendsCurrentBacklog()) { // there is more to send
+			t.RunRequested = cmp.Or(t.RunRequested, s.followUp())
+			if t.FullRequested { // during this run
 				t.RunRequested = time.Now().UTC()
 			}
 			s.handOver(t, s.snap.OTransID >= s.changed)
@@ -211,11 +212,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 				t.FullRequested = false // retrying it would block incremental runs
 			}
 			s.svc.reschedule(t, next)
-			// The snapshot may contain an unreadable or huge file that the share no longer has.
-			t.SkipBacklog = s.sendsBacklog() && next == state.Failed && mayDependOnContent(err, resumes)
-			if t.SkipBacklog {
-				t.RunRequested = time.Now().UTC()
-			}
+			s.failBacklog(t, next == state.Failed && mayDependOnContent(err, resumes))
 			if isOver {
 				lifecycle.Record(t, lifecycle.Superseded, time.Now().UTC())
 			} else if runs.Refused(err, wire.ReplicaPromoted) {

@@ -30,7 +30,7 @@ func (s *sending) send(ctx context.Context, d plan.Decision) error {
 	announced, err := s.begin(ctx, d, t)
 	if err != nil {
 		t.leave()
-		if d.Snapshot.IsZero() { // this run took it
+		if d.Snapshot.IsZero() && !s.sendsBacklog() { // this run took it
 			s.drop(ctx, s.snap)
 		}
 		return fmt.Errorf("send %s: %w", s.snap.Name, err)
@@ -108,6 +108,7 @@ func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (est
 	begin := wire.Begin{
 		Snapshot: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time,
 		Parent: d.Parent, From: d.At, EstimateBytes: estimate, StreamVersion: r.Version, Compressed: r.Compressed,
+		ParentIsCopy: r.Parent != d.Parent,
 	}
 	if (s.received.ID != 0 && d.Action != plan.Resume) || s.sendsCurrentBacklog() {
 		begin.AsOf = s.svc.Now()

@@ -31,6 +31,7 @@ type Service struct {
 	Wake <-chan struct{}
 
 	hookTurns env.Turns // by share
+	setTurns  env.Turns // by set
 }
 
 // Recover schedules an early retry of the tasks with an unfinished run, as after a crash. The

@@ -29,7 +29,7 @@ func (r *receiving) prune(ctx context.Context) error {
 	if cmp.Or(newest.Lineage, newest.ShareUUID) != cmp.Or(r.offer.Lineage, r.offer.ShareUUID) {
 		return nil // the run failed, and its policy is that of an unrelated share
 	}
-	protections, err := retention.ReadProtections(r.svc.Env, r.pool)
+	protections, err := retention.ReadProtections(ctx, r.svc.Env, r.pool)
 	if err != nil {
 		return err
 	}

@@ -280,8 +280,10 @@ func (r *receiving) receive(ctx context.Context) error {
 		Source: r.in.Peer().String(), SourceName: r.in.PeerName(), Share: r.offer.Share, ShareUUID: r.offer.ShareUUID,
 		Task: r.offer.Task, Run: r.offer.Run, Snapshot: b.Snapshot, CTransID: b.CTransID, Taken: b.Taken, Parent: b.Parent,
 		Lineage: r.offer.Lineage, Guarded: !r.isExpected(),
+		Set: r.offer.Set, SetPath: r.offer.SetPath,
 	}
 	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
+	spec.ParentIsCopy = b.ParentIsCopy
 	spec.Measure = r.grant.QuotaBytes > 0
 	got, err := r.pool.Receive(ctx, spec, data)
 	if errors.Is(err, receive.ErrExists) { // already committed: drain the stream, then acknowledge

@@ -15,8 +15,9 @@ import (
 // Service receives the runs of other appliances. It is safe for concurrent use.
 type Service struct {
 	*env.Env
-	Expected *Expected
-	Guard    *guard.Service
+	Expected  *Expected
+	Guard     *guard.Service
+	Inventory *inventory.Service
 	// Ended is called when a run is over, whatever its result.
 	Ended func(context.Context, *runs.Run)
 }

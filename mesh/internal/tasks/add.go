@@ -170,7 +170,7 @@ func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of End
 // checkTarget asks the target whether it has and grants the pool, and which replicas it holds
 // there.
 func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req control.AddTask, offline bool) (err error) {
-	if err := checkName(req.Name); req.Name != "" && err != nil {
+	if err := CheckName(req.Name); req.Name != "" && err != nil {
 		return err
 	}
 	if req.LocalOnly {
@@ -260,7 +260,7 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 			if lifecycle.PhaseOf(t) != task.Disabled && nt.isFailbackOf(t) { // a failback, so the history is that of the same share
 				nt.Task.Lineage = cmp.Or(t.Lineage, t.ShareUUID)
 			}
-			nt.Task.Settings = withDefaults(nt.given, t.Settings)
+			nt.Task.Settings, nt.Task.Policy = withDefaults(nt.given, t.Settings), t.Policy
 			return CheckSettings(&nt.Task.Settings)
 		case t.Name == nt.Task.Name, there && nt.bound[t.Name]:
 			return svc.exists(t)

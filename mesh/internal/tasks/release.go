@@ -69,7 +69,7 @@ func (svc *Service) checkRelease(ctx context.Context, pool *pools.Pool, t state.
 	if err != nil {
 		return err
 	}
-	protections, err := retention.ReadProtections(svc.Env, pool)
+	protections, err := retention.ReadProtections(ctx, svc.Env, pool)
 	if err != nil {
 		return err
 	}

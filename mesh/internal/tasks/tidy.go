@@ -53,7 +53,7 @@ func (svc *Service) exists(t state.Task) error {
 
 // Rename gives a task a new name. An archived task of that name is renamed to make room.
 func (svc *Service) Rename(ctx context.Context, t state.Task, name string, dry control.Dry) (control.TaskChange, error) {
-	if err := checkName(name); err != nil {
+	if err := CheckName(name); err != nil {
 		return control.TaskChange{}, err
 	}
 	if lifecycle.KindOf(t) == lifecycle.Restore {
@@ -72,8 +72,8 @@ func (svc *Service) Rename(ctx context.Context, t state.Task, name string, dry c
 	return control.TaskChange{Task: new(svc.View.Task(t))}, nil
 }
 
-// checkName validates the name of a task. A leading dot marks temporary holders of snapshots.
-func checkName(name string) error {
+// CheckName validates the name of a task. A leading dot marks temporary holders of snapshots.
+func CheckName(name string) error {
 	if state.CheckTask(name) != nil || strings.HasPrefix(name, ".") {
 		return fail.BadName("a task", name, nil, "--name NAME")
 	}

@@ -196,6 +196,8 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	}
 	source := p.Share.Appliance
 	switch {
+	case p.Status == health.Orphaned && svc.Members.Has(source):
+		return on(source, "sudo btrmesh recover")
 	case p.Status == health.Orphaned:
 		return on(best.ID.Holder,
 			shell.Command("sudo btrmesh replica promote %s", best.Address),

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+func runApplianceReplace(s *session) error {
+	var lost control.Replacement
+	req := func(dry control.Dry) control.ReplaceAppliance {
+		return control.ReplaceAppliance{Appliance: s.arg(0), Successor: s.arg(1), Dry: dry}
+	}
+	lines := func(r control.Replacement) []string {
+		lost = r
+		if r.Successor == "" {
+			return []string{fmt.Sprintf("✓ %s is removed. The appliance that uses this invite gets its replicas and grants.", r.Appliance)}
+		}
+		return []string{
+			fmt.Sprintf("✓ %s replaces %s and now owns its replicas here%s.", r.Successor, r.Appliance, say.Prefixed(": ", btrfs.Some(r.Shares))),
+			shell.Command("  next, on %s: sudo btrmesh recover", r.Successor),
+		}
+	}
+	err := askConfirmed(s, control.RouteApplianceReplace, req, func(r control.Replacement) error {
+		return s.confirm("lost appliance's", r.Appliance, "This will "+r.Plan.Would+", which can then read them. It cannot be undone.")
+	}, lines)
+	if err != nil || s.dry.DryRun || lost.Successor != "" {
+		return err
+	}
+	return s.invite(control.CreateInvite{}, func(used control.Answer[control.Invite]) error {
+		return ask(s, control.RouteApplianceReplace, control.ReplaceAppliance{Appliance: lost.ApplianceID, Successor: used.Value.UsedBy.ID}, lines)
+	})
+}
+
+func recoverCommand() *cli.Command {
+	return leaf{
+		name: "recover", dry: true, slow: true, run: runRecover,
+		flags: []cli.Flag{flagPool.define("restore into `POOL` if there is no pool with the old name (default: the only one)")},
+	}.command()
+}
+
+func runRecover(s *session) error {
+	req := control.Recover{Pool: s.text(flagPool)}
+	a, err := call(s, control.RouteRecoveryPlan, req)
+	if err != nil {
+		return err
+	}
+	if s.json {
+		err = s.raw(a.Raw)
+	} else {
+		err = s.block(s.Recovery(a.Value)...)
+	}
+	if err != nil || s.dry.DryRun || len(a.Value.Shares) == 0 {
+		return err
+	}
+	if s.interactive() && !s.has(flagYes) {
+		if err := s.confirm("appliance", a.Appliance, "This restores the shares onto "+a.Appliance+"."); err != nil {
+			return err
+		}
+	}
+	done, err := await(s, control.RouteRecover, req, func(string) string {
+		return "the recovery continues in the background. Repeat the command to follow it."
+	})
+	if err != nil || s.json {
+		return err
+	}
+	return s.say("✓ Recovered %s. Replication resumes now.%s", control.Count(int64(len(a.Value.Shares)), "share"), say.Prefixed(" Warning: ", done.Warning))
+}

@@ -1,0 +1,33 @@
+package pools
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+)
+
+// SnapshotAll calls [btrfs.Pool.SnapshotAll].
+func (p *Pool) SnapshotAll(ctx context.Context, jobs []*btrfs.SnapshotJob, at time.Time) error {
+	taker, ok := p.Shares.(interface {
+		SnapshotAll(context.Context, []*btrfs.SnapshotJob, time.Time)
+	})
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	taker.SnapshotAll(ctx, jobs, at)
+	return nil
+}
+
+// Reassign calls [receive.Target.Reassign].
+func (p *Pool) Reassign(ctx context.Context, replica receive.Replica, source string) error {
+	target, ok := p.Replicas.(interface {
+		Reassign(context.Context, receive.Replica, string) error
+	})
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return target.Reassign(ctx, replica, source)
+}
