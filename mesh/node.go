@@ -58,6 +58,8 @@ type Config struct {
 
 	// CurrentAlerts, if not nil, replaces Alerts with settings that may change while the daemon runs.
 	CurrentAlerts func() alert.Config
+
+	Web web.Settings
 }
 
 // parts holds the dependencies of a Node. Tests substitute fakes.
@@ -177,7 +179,9 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.web = web.New(web.Config{API: n.api, Certificate: certificate, Zone: cfg.Zone, Log: cfg.Log})
+	n.web = web.New(web.Config{
+		API: n.api, Certificate: certificate, Zone: cfg.Zone, Log: cfg.Log, Settings: cfg.Web, TestAlerts: n.testAlerts,
+	})
 	control.Handle(n.control, control.RouteWebLink, n.web.Link)
 	control.Handle(n.control, control.RouteWebPassword, n.web.SetPassword)
 	control.Handle(n.control, control.RouteWebListen, n.web.SetListen)

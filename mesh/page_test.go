@@ -117,9 +117,10 @@ func TestPages(t *testing.T) {
 		}{
 			"status": {a, "/"}, "send": {a, "/send"}, "task": {a, "/tasks/photos-nas-b"},
 			"run":     {a, "/tasks/photos-nas-b/runs/1"},
-			"new":     {a, "/tasks/new?share=tank:music&to=nas-b&pool=tank&every=30"},
+			"new":     {a, "/tasks/new?share=tank:music&to=nas-b:tank&every=30"},
 			"receive": {b, "/receive"}, "replica": {b, "/receive/photos@nas-a"}, "appliances": {a, "/appliances"},
 			"pools": {b, "/pools"}, "receive-empty": {a, "/receive"}, "unknown": {a, "/tasks/none"},
+			"edit": {a, "/tasks/photos-nas-b?do=edit"}, "snapshots": {a, "/snapshots?share=tank:photos"},
 		} {
 			wantPage(a.t, name, page.of.get(page.path).Body.String())
 		}
@@ -160,9 +161,13 @@ func TestWeb_LinksAndButtonsWork(t *testing.T) {
 			for todo := []string{"/"}; len(todo) > 0; {
 				path := todo[0]
 				todo = todo[1:]
+				if strings.HasPrefix(path, "/files") { // simulated pools have no files to browse
+					continue
+				}
 				answer := user.get(path)
-				if answer.Code != http.StatusOK {
-					a.t.Errorf("%s: %d", path, answer.Code)
+				refusedAction := answer.Code == http.StatusConflict && strings.Contains(path, "do=")
+				if answer.Code != http.StatusOK && !refusedAction {
+					a.t.Errorf("%s: %d %s", path, answer.Code, text(a.t, answer.Body.String()))
 				}
 				for _, link := range user.walk(path, answer.Body.String()) {
 					if !seen[link] {
@@ -178,7 +183,7 @@ func TestWeb_LinksAndButtonsWork(t *testing.T) {
 	})
 }
 
-// walk returns the link targets of a page and submits each of its buttons with an empty form.
+// walk returns the link targets of a page and requests the form of each of its buttons.
 func (b *browser) walk(path, page string) (links []string) {
 	root, err := html.Parse(strings.NewReader(page))
 	if err != nil {
@@ -206,8 +211,8 @@ func (b *browser) walk(path, page string) (links []string) {
 				links = append(links, to.String())
 			}
 		}
-		if do := attr(n, "value"); n.Data == "button" && attr(n, "name") == "do" && do != "service" {
-			if got := text(b.t, b.post(path, url.Values{"do": {do}, "typed": {"no"}}).Body.String()); strings.Contains(got, "Unknown action \"") {
+		if do := attr(n, "value"); n.Data == "button" && attr(n, "name") == "do" {
+			if got := text(b.t, b.get("/?do="+do).Body.String()); strings.Contains(got, "Unknown action \"") {
 				b.t.Errorf("button %q of %s does nothing", do, path)
 			}
 		}
@@ -256,11 +261,11 @@ func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
 		left.does("/send", "enable", url.Values{"task": {"photos-nas-b"}})
 
 		right.does("/receive/photos@nas-a", "restore", url.Values{"as": {"rescued"}})
-		if got := text(t, right.get("/receive/photos@nas-a").Body.String()); !strings.Contains(got, "Rescued in pool tank is a writable copy") {
+		if got := text(t, right.get("/receive/photos@nas-a").Body.String()); !strings.Contains(got, "rescued in pool tank is a writable copy") {
 			f.t.Errorf("after a restore: %s", got)
 		}
 		b.newShare("photos", nil)
-		if got := text(f.t, right.get("/receive/photos@nas-a").Body.String()); !strings.Contains(got, "rename the existing share first") {
+		if got := text(f.t, right.get("/receive/photos@nas-a?do=promote").Body.String()); !strings.Contains(got, "rename the existing share first") {
 			f.t.Errorf("with a share of that name: %s", got)
 		}
 		if wrong := right.post("/receive/photos@nas-a", url.Values{"do": {"promote"}, "share": {"photos"}, "typed": {"photo"}}); wrong.Code < 400 {
@@ -295,7 +300,7 @@ func TestWeb_RejectsUntrustedRequests(t *testing.T) {
 		head := user.get("/").Header()
 		for key, want := range map[string]string{
 			"Content-Security-Policy": "frame-ancestors 'none'", "X-Content-Type-Options": "nosniff",
-			"Referrer-Policy": "no-referrer",
+			"Referrer-Policy": "same-origin",
 		} {
 			if !strings.Contains(head.Get(key), want) {
 				f.t.Errorf("%s is %q", key, head.Get(key))

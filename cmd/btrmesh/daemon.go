@@ -64,7 +64,7 @@ func runDaemon(s *session) error {
 	notice := new(atomic.Pointer[control.Condition])
 	cfg := mesh.Config{
 		Name: c.Name, StateDir: c.State, Socket: c.Socket, Listen: c.Listen, Pools: poolPlaces(c),
-		Discover: !c.NoDiscovery, Version: buildVersion(), Log: log,
+		Discover: !c.NoDiscovery, Version: buildVersion(), Log: log, Web: c.Web,
 		Zone:  func() *time.Location { return localZone("/etc/localtime") },
 		Noted: notice.Load, Metrics: c.MetricsListen, Hooks: filepath.Join(filepath.Dir(path), "hooks"),
 		Alive: func(status string) { notify(log, daemon.SdNotifyReady+"\n"+daemon.SdNotifyWatchdog+"\nSTATUS="+status) },
@@ -89,6 +89,9 @@ func runDaemon(s *session) error {
 func (s *session) checkDaemon(cfg mesh.Config) error {
 	if err := mesh.Check(cfg); err != nil {
 		return err
+	}
+	if err := cfg.Web.Check(); err != nil && !startedBySystemd() { // a bad certificate must not stop replication
+		return control.Usage("the web UI cannot start: %v.", err)
 	}
 	limitations, err := mesh.Limitations()
 	if err != nil {

@@ -1,13 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"net"
+	"net/url"
+	"os"
 	"regexp"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -60,8 +65,30 @@ func webCommand() *cli.Command {
 }
 
 func runWebURL(s *session) error {
-	req := control.None{}
-	return ask(s, control.RouteWebLink, req, func(l control.WebLink) []string { return webAddressLines(l.URL, l.Fingerprint) })
+	var advice []string
+	err := ask(s, control.RouteWebLink, control.None{}, func(l control.WebLink) []string {
+		advice = remoteAccessLines(l.URL)
+		return webAddressLines(l.URL, l.Fingerprint)
+	})
+	if err != nil || s.json {
+		return err
+	}
+	return s.note(advice...)
+}
+
+// remoteAccessLines explains how to open a loopback link on another machine. It returns nil for other links.
+func remoteAccessLines(link string) []string {
+	u, err := url.Parse(link)
+	if err != nil || !net.ParseIP(u.Hostname()).IsLoopback() {
+		return nil
+	}
+	host, _ := os.Hostname()
+	return []string{
+		"This link works once, within a minute, on this machine. To connect from another one, either",
+		"  forward the port there, then open the link: " + shell.Command("ssh -L %s %s", u.Port()+":"+u.Host, cmp.Or(host, "HOST")),
+		"  or listen on the network: sudo btrmesh web password && sudo btrmesh web listen 0.0.0.0:" + u.Port(),
+		"  or put the address of your reverse proxy in place of " + u.Scheme + "://" + u.Host,
+	}
 }
 
 func runWebListen(s *session) error {

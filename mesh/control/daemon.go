@@ -39,7 +39,7 @@ type StateBackup struct {
 type WebLink struct {
 	URL         string    `json:"url"`
 	ExpiresAt   time.Time `json:"expires_at"`
-	Fingerprint string    `json:"fingerprint,omitempty"` // SHA-256 of the certificate; empty without TLS
+	Fingerprint string    `json:"fingerprint,omitempty"` // SHA-256 of the self-signed certificate, if it is in use
 }
 
 // SetWebPassword changes the password of the web UI and ends all sessions.
@@ -56,5 +56,5 @@ type SetWebListen struct {
 type WebAccess struct {
 	Listen      string `json:"listen"`                // or "off"
 	URL         string `json:"url,omitempty"`         // empty if the web UI is off
-	Fingerprint string `json:"fingerprint,omitempty"` // SHA-256 of the certificate; empty without TLS
+	Fingerprint string `json:"fingerprint,omitempty"` // SHA-256 of the self-signed certificate, if it is in use
 }

@@ -2,20 +2,25 @@ package web
 
 import (
 	"cmp"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/say"
 )
 
 // copies is the table of shares by appliance on the status page.
 type copies struct {
-	On   []place // this appliance first
-	Rows []copyRow
+	paged[copyRow]
+	On []place // the columns, this appliance first; empty if they would not fit
 }
+
+// maxColumns is the largest mesh that gets a column for each appliance.
+const maxColumns = 8
 
 // place is an appliance with the free space of its pools.
 type place struct {
@@ -27,52 +32,69 @@ type place struct {
 type copyRow struct {
 	control.Protection
 	ID    string
-	Cells [][]copyCell // for each place, the copies in its pools
+	Cells []copyCell
+}
+
+// On returns the copies on one appliance.
+func (r copyRow) On(appliance string) []copyCell {
+	return seq.Filter(r.Cells, func(c copyCell) bool { return c.Appliance == appliance })
 }
 
 type copyCell struct {
-	State      control.State
-	AgeSeconds *float64
-	Note, Link string
+	State                 control.State
+	Age                   string
+	Appliance, Note, Link string
 }
 
-// copiesIn lays out the protection of each share, problems first.
-func copiesIn(st control.Status) copies {
-	var table copies
+// copiesIn lays out the requested page of shares.
+func copiesIn(r *http.Request, st control.Status) copies {
+	text := func(row copyRow) string { return row.Appliance + " " + row.Share + " " + row.Problem() }
+	table := copies{paged: paginate(r, copyRows(st), text)}
+	if len(st.Appliances) <= maxColumns {
+		table.On = places(st)
+	}
+	for i, row := range table.Rows {
+		for _, c := range row.Copies {
+			table.Rows[i].Cells = append(table.Rows[i].Cells, copyCell{
+				Appliance: c.Appliance, State: copyState(c), Age: say.Lasting(c.AgeSeconds),
+				Note: say.CopyNote(c, time.Now()), Link: copyLink(st, row.Protection, c),
+			})
+		}
+	}
+	return table
+}
+
+func places(st control.Status) (list []place) {
 	for _, a := range st.Appliances {
 		p := place{Appliance: a}
 		for _, pool := range st.Pools {
-			if pool.Appliance == a.Name && pool.FreeBytes != nil {
-				p.FreeBytes += *pool.FreeBytes
+			if pool.Appliance == a.Name {
+				p.FreeBytes += orZero(pool.FreeBytes)
 			}
 		}
-		table.On = append(table.On, p)
+		list = append(list, p)
 	}
+	return list
+}
 
-	shares := slices.Clone(st.Protection)
+// copyRows lists the shares, problems first and those without a task last.
+func copyRows(st control.Status) (rows []copyRow) {
+	listed := map[string]bool{}
+	for _, p := range st.Protection {
+		rows = append(rows, copyRow{Protection: p, ID: rowID(p)})
+		listed[rowID(p)] = true
+	}
 	levels := []string{control.Critical, control.Degraded, ""}
-	slices.SortStableFunc(shares, func(a, b control.Protection) int {
+	slices.SortStableFunc(rows, func(a, b copyRow) int {
 		return cmp.Compare(slices.Index(levels, a.Level), slices.Index(levels, b.Level))
 	})
 	for _, share := range st.Verdict.WithoutTask {
 		pool, name, _ := strings.Cut(share, ":")
-		p := control.Protection{Appliance: st.Node.Appliance, Pool: pool, Share: name}
-		if !slices.ContainsFunc(st.Protection, func(listed control.Protection) bool { return rowID(listed) == rowID(p) }) {
-			shares = append(shares, p)
+		if p := (control.Protection{Appliance: st.Node.Appliance, Pool: pool, Share: name}); !listed[rowID(p)] {
+			rows = append(rows, copyRow{Protection: p, ID: rowID(p)})
 		}
 	}
-
-	for _, p := range shares {
-		row := copyRow{Protection: p, ID: rowID(p), Cells: make([][]copyCell, len(table.On))}
-		for _, c := range p.Copies {
-			if i := slices.IndexFunc(table.On, func(on place) bool { return on.Name == c.Appliance }); i >= 0 {
-				cell := copyCell{State: copyState(c), AgeSeconds: c.AgeSeconds, Note: say.CopyNote(c, time.Now()), Link: copyLink(st, p, c)}
-				row.Cells[i] = append(row.Cells[i], cell)
-			}
-		}
-		table.Rows = append(table.Rows, row)
-	}
-	return table
+	return rows
 }
 
 func rowID(p control.Protection) string { return p.Appliance + "-" + p.Pool + "-" + p.Share }
@@ -105,11 +127,11 @@ func copyState(c control.Copy) control.State {
 func copyLink(st control.Status, p control.Protection, c control.Copy) string {
 	for _, t := range st.Send {
 		if t.ShareUUID == p.ShareUUID && t.Target == c.Appliance && t.TargetPool == c.Pool {
-			return "/tasks/" + url.PathEscape(t.Name)
+			return taskURL(t.Name)
 		}
 	}
 	if c.Appliance == st.Node.Appliance {
-		return "/receive/" + url.PathEscape(c.Replica)
+		return replicaURL(c.Replica)
 	}
 	return "/appliances#appliance-" + url.PathEscape(c.Appliance)
 }

@@ -1,8 +1,10 @@
 // Package web serves the web UI of an appliance. It has no replication logic: it calls the local
-// API, passes the results to templates, and shares its messages with the command line through
-// package say.
+// API, passes the results to templates, and shares its parsers and messages with the command line
+// through the packages input and say.
 //
-// A request is authenticated in guard.go, routed to a view in views.go and rendered in page.go.
-// Forms post to their own page and name an action from actions.go in the field "do". Open pages
-// receive updates from live.go.
+// A request is authenticated in guard.go, routed to a view in views.go and rendered in page.go. If
+// its parameter "do" names one of the actions in actions.go, GET shows that action's form and POST
+// submits it. Slow actions continue as jobs. Open pages receive updates from live.go.
+//
+// Each area, such as tasks, has one file for its views and one for its forms.
 package web

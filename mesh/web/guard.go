@@ -5,6 +5,7 @@ import (
 	"embed"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -23,32 +24,39 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", "default-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
 	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("Referrer-Policy", "same-origin") // with no-referrer, forms would send "Origin: null"
 	h.Set("Cache-Control", "no-store")
 	if !s.allowsHost(r.Host) {
-		http.Error(w, "This host name is not allowed. Open the web UI by its IP address.", http.StatusForbidden)
+		http.Error(w, "This host name is not allowed. Add it to hosts under [web] in the configuration file, "+
+			"or open the web UI by its IP address.", http.StatusForbidden)
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
-	s.handler.ServeHTTP(w, r)
+	switch base := s.Settings.BasePath; {
+	case r.URL.Path == base:
+		s.redirect(w, r, "/")
+	case strings.HasPrefix(r.URL.Path, base+"/"):
+		http.StripPrefix(base, s.handler).ServeHTTP(w, r)
+	default: // a proxy has removed the base path
+		s.handler.ServeHTTP(w, r)
+	}
 }
 
-// allowsHost reports whether host is an IP address or one of this machine's names. Rejecting other
-// names prevents DNS rebinding attacks.
+// allowsHost reports whether host is an IP address, a configured name or one of this machine's names.
+// Rejecting other names prevents DNS rebinding attacks.
 func (s *Server) allowsHost(host string) bool {
-	if name, _, err := net.SplitHostPort(host); err == nil {
-		host = name
-	}
-	if net.ParseIP(strings.Trim(host, "[]")) != nil {
+	host = hostName(host)
+	configured := slices.ContainsFunc(s.Settings.hosts(), func(allowed string) bool { return hostName(allowed) == host })
+	if configured || net.ParseIP(host) != nil {
 		return true
 	}
 	machine, _ := os.Hostname()
-	host = strings.TrimSuffix(strings.ToLower(host), ".local")
+	host = strings.TrimSuffix(host, ".local")
 	return host == "localhost" || host == strings.ToLower(machine) || host == strings.ToLower(s.API.Name())
 }
 
 func (s *Server) routes() http.Handler {
-	open, closed := http.NewServeMux(), http.NewServeMux()
+	open, closed := http.NewServeMux(), s.viewRoutes()
 	for _, name := range []string{"/style.css", "/live.js", "/icon.svg"} {
 		open.HandleFunc("GET "+name, func(w http.ResponseWriter, r *http.Request) {
 			http.ServeFileFS(w, r, files, "files"+name)
@@ -58,17 +66,53 @@ func (s *Server) routes() http.Handler {
 	open.HandleFunc("GET /login", s.login)
 	open.HandleFunc("POST /login", s.login)
 	open.Handle("/", s.loggedIn(closed))
-	for _, v := range views {
-		closed.HandleFunc("GET "+v.path, func(w http.ResponseWriter, r *http.Request) { s.show(w, r, v, nil) })
-		closed.HandleFunc("POST "+v.path, func(w http.ResponseWriter, r *http.Request) { s.act(w, r, v) })
-	}
+	closed.HandleFunc("GET /files/download", s.download)
+	closed.HandleFunc("GET /export", s.export)
 	closed.HandleFunc("GET /events", s.events)
 	closed.HandleFunc("POST /logout", s.logout)
 	closed.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, fail.NoSuchRequest(r.Method+" "+control.Plain(r.URL.Path)))
 	})
-	return http.NewCrossOriginProtection().Handler(open)
+	return s.sameOrigin(open)
 }
+
+func (s *Server) viewRoutes() *http.ServeMux {
+	mux := http.NewServeMux()
+	for _, v := range views {
+		show := func(w http.ResponseWriter, r *http.Request) { s.show(w, r, v) }
+		mux.HandleFunc("GET "+v.path, show)
+		mux.HandleFunc("POST "+v.path, show)
+	}
+	return mux
+}
+
+// sameOrigin rejects forms that other sites submit.
+func (s *Server) sameOrigin(next http.Handler) http.Handler {
+	protection := http.NewCrossOriginProtection()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if protection.Check(r) != nil && !s.fromProxiedOrigin(r) {
+			http.Error(w, "This form came from another site. Behind a reverse proxy, add the proxy's HOST or HOST:PORT "+
+				"to hosts under [web] in the configuration file.", http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// fromProxiedOrigin reports whether r comes from a page on a configured host and port. Over plain HTTP,
+// browsers omit Sec-Fetch-Site, and Origin does not match a Host header that a proxy has rewritten.
+func (s *Server) fromProxiedOrigin(r *http.Request) bool {
+	origin, err := url.Parse(r.Header.Get("Origin"))
+	return err == nil && r.Header.Get("Sec-Fetch-Site") == "" && slices.Contains(s.Settings.hosts(), origin.Host)
+}
+
+// overHTTPS reports whether the browser uses HTTPS, to this server or to a proxy.
+func overHTTPS(r *http.Request) bool {
+	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" || strings.HasPrefix(r.Header.Get("Origin"), "https:")
+}
+
+// disableProxyBuffering asks nginx to pass a response on as it is written.
+func disableProxyBuffering(w http.ResponseWriter) { w.Header().Set("X-Accel-Buffering", "no") }
 
 // health serves external monitors without a login. It reveals only whether a critical condition exists.
 func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
@@ -100,7 +144,7 @@ func (s *Server) loggedIn(next http.Handler) http.Handler {
 		case one != nil:
 			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), sessionKey{}, one)))
 		case r.Method == http.MethodGet && r.URL.Path != "/events":
-			http.Redirect(w, r, "/login", http.StatusSeeOther)
+			s.redirect(w, r, "/login")
 		default:
 			http.Error(w, "log in first", http.StatusUnauthorized)
 		}
@@ -109,6 +153,7 @@ func (s *Server) loggedIn(next http.Handler) http.Handler {
 
 // login starts a session for a valid one-time link or password. Otherwise it shows the login form.
 func (s *Server) login(w http.ResponseWriter, r *http.Request) {
+	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
 	var how string
 	var fault *control.Error
 	switch link := r.FormValue("link"); {
@@ -117,7 +162,7 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodGet && link != "":
 		fault = control.Usage("this link has expired or was already used.")
 	case r.Method == http.MethodPost:
-		set, err := s.settings()
+		set, err := s.stored()
 		if err == nil {
 			err = s.sessions.checkPassword(r.PostFormValue("password"), set.Password)
 		}
@@ -133,15 +178,15 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 	}
 	event.Login(how, r.RemoteAddr).Publish(s.Log)
 	http.SetCookie(w, &http.Cookie{
-		Name: s.cookie(), Value: s.sessions.begin(how + " from " + r.RemoteAddr), Path: "/", HttpOnly: true,
-		Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode,
+		Name: s.cookie(), Value: s.sessions.begin(how + " from " + r.RemoteAddr), Path: s.Settings.BasePath + "/",
+		HttpOnly: true, Secure: overHTTPS(r), SameSite: http.SameSiteStrictMode,
 	})
-	http.Redirect(w, r, "/", http.StatusSeeOther)
+	s.redirect(w, r, "/")
 }
 
 func (s *Server) logout(w http.ResponseWriter, r *http.Request) {
 	if c, err := r.Cookie(s.cookie()); err == nil {
 		s.sessions.end(c.Value)
 	}
-	http.Redirect(w, r, "/login", http.StatusSeeOther)
+	s.redirect(w, r, "/login")
 }

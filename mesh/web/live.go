@@ -54,7 +54,7 @@ func (s *Server) rendering(r *http.Request, page string) (rendering, error) {
 		return rendering{}, err
 	}
 	w := buffer{header: http.Header{}}
-	s.handler.ServeHTTP(&w, r)
+	s.pages.ServeHTTP(&w, r)
 	if w.status != http.StatusOK {
 		return rendering{}, fmt.Errorf("%s: status %d", page, w.status) // for example after a logout
 	}
@@ -90,6 +90,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
+	disableProxyBuffering(w)
 	for before := (rendering{}); ; {
 		_, news := s.API.Events.After(newest)
 		shared, err, _ := sessionOf(r.Context()).renderings.Do(page, func() (any, error) { return s.rendering(r, page) })

@@ -36,7 +36,7 @@ const (
 type session struct {
 	name       string                         // login method and client address, for the log
 	used       time.Time                      // time of the last request; guarded by sessions.mu
-	notice     atomic.Value                   // confirmation of the last action, shown once
+	outcome    atomic.Pointer[outcome]        // result of the last action, shown once
 	invite     atomic.Pointer[control.Invite] // last invite created, including its code; may be nil
 	renderings singleflight.Group             // shares page renderings between tabs
 }
@@ -53,6 +53,11 @@ type sessions struct {
 
 // Link creates a one-time login link, replacing any previous one.
 func (s *Server) Link(context.Context, control.None) (control.WebLink, error) {
+	select {
+	case <-s.started: // the local API starts at the same time as Run
+	case <-time.After(startTimeout):
+		return control.WebLink{}, fail.WebOff("it has not started")
+	}
 	at, err := s.access()
 	if err != nil {
 		return control.WebLink{}, err
@@ -70,7 +75,7 @@ func (s *Server) Link(context.Context, control.None) (control.WebLink, error) {
 }
 
 // SetPassword sets the password that lets users without root access log in. It ends all sessions.
-func (s *Server) SetPassword(_ context.Context, req control.SetWebPassword) (control.WebAccess, error) {
+func (s *Server) SetPassword(ctx context.Context, req control.SetWebPassword) (control.WebAccess, error) {
 	if len(req.Password) < minPasswordLength {
 		return control.WebAccess{}, control.Usage("the password must be at least %d characters.", minPasswordLength)
 	}
@@ -84,6 +89,11 @@ func (s *Server) SetPassword(_ context.Context, req control.SetWebPassword) (con
 	clear(s.sessions.open)
 	s.sessions.mu.Unlock()
 	s.Log.Info("web UI password changed")
+	if _, err := s.access(); err != nil { // the configured address may have been waiting for a password
+		if err := s.restart(ctx); err != nil {
+			return control.WebAccess{}, fail.WebOff(err.Error())
+		}
+	}
 	return s.access()
 }
 

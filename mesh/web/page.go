@@ -8,7 +8,6 @@ import (
 	"html/template"
 	"net"
 	"net/http"
-	"net/url"
 	"path"
 	"strings"
 	"time"
@@ -20,9 +19,14 @@ import (
 //go:embed templates
 var templates embed.FS
 
-// parse returns the template of each view, combined with the shared layout in frame.html.
-func parse() map[string]*template.Template {
-	frame := template.Must(template.ParseFS(templates, "templates/frame.html"))
+// parseTemplates returns the template of each view, combined with the layout and the shared parts.
+func parseTemplates(basePath string) map[string]*template.Template {
+	frame := template.Must(template.New("").Funcs(template.FuncMap{
+		"url":     func(path string, query ...string) string { return basePath + link(path, query...) },
+		"taskURL": taskURL, "replicaURL": replicaURL, "policyURL": policyURL,
+		"schedule": say.Schedule, "destination": say.Destination, "silence": say.Silence,
+		"headline": headline, "sentence": sentence, "capital": capital, "commands": commands, "join": strings.Join,
+	}).ParseFS(templates, "templates/frame.html", "templates/parts.html"))
 	all := map[string]*template.Template{}
 	names, _ := templates.ReadDir("templates")
 	for _, file := range names {
@@ -35,19 +39,26 @@ func parse() map[string]*template.Template {
 // page is the data passed to a template.
 type page struct {
 	say.Style
-	Node   control.Node
-	Now    time.Time
-	Tab    string // path of the active navigation tab
-	Data   any    // result of view.data
-	Form   url.Values
-	Fault  *control.Error // error of the request, if any
-	Notice string         // confirmation of the last action
+	Node    control.Node
+	Now     time.Time
+	Tab     string         // path of the active navigation tab
+	Data    any            // result of view.data
+	Live    string         // URL from which to update the page; empty if only its jobs are updated
+	Fault   *control.Error // error of the request, if any
+	Outcome *outcome       // of the last action
+	Jobs    []*job
+	Silent  []control.Silence // copies that could not be searched
 }
+
+// UpdatedFrom returns the page that supplies live updates.
+func (p page) UpdatedFrom() string { return cmp.Or(p.Live, jobsPath) }
 
 // Tabs returns the path and label of each navigation tab.
 func (page) Tabs() []control.Fact {
 	return []control.Fact{
 		{Name: "/", Text: "Status"},
+		{Name: "/shares", Text: "Files"},
+		{Name: "/policies", Text: "Policies"},
 		{Name: "/send", Text: "Send"},
 		{Name: "/receive", Text: "Receive"},
 		{Name: "/appliances", Text: "Appliances"},
@@ -58,11 +69,6 @@ func (page) Tabs() []control.Fact {
 
 // Lasting formats a duration in seconds; nil means unknown.
 func (page) Lasting(seconds *float64) string { return say.Lasting(seconds) }
-
-// Every formats an interval, such as "every 5 minutes".
-func (page) Every(seconds int64) string {
-	return "every " + strings.TrimPrefix(control.InWords(time.Duration(seconds)*time.Second), "1 ")
-}
 
 // Ago formats the time since t. It returns "-" for the zero time.
 func (p page) Ago(t time.Time) string {
@@ -139,61 +145,10 @@ func (page) Home(address string) string {
 // Offset formats how far a peer's clock is ahead of the local one.
 func (page) Offset(seconds float64) string { return say.Offset(seconds) }
 
-// Headline capitalises a sentence and removes its full stop.
-func (page) Headline(sentence string) string {
-	if sentence == "" {
-		return ""
-	}
-	return strings.ToUpper(sentence[:1]) + strings.TrimSuffix(sentence[1:], ".")
-}
-
-// At returns the error to show beside a form field, or nil.
-func (p page) At(field string) *control.Error {
-	if p.Fault == nil || fieldOf[p.Fault.Code] != field {
-		return nil
-	}
-	return p.Fault
-}
-
-// fieldOf maps error codes to form fields. Errors with other codes appear at the top of the page.
-var fieldOf = map[string]string{
-	control.CodeFrequencyTooSmall: "every", control.CodeBadFrequency: "every", control.CodeBadWindow: "window",
-	control.CodeShareNotFound: "share", control.CodeTaskExists: "share", control.CodeShareHandedOver: "share",
-	control.CodeShareExists: "as", control.CodeBadName: "as",
-	control.CodeSelfTarget: "to", control.CodePeerUnreachable: "to", control.CodePoolNotFound: "pool",
-	control.CodeNotGranted:   "pool",
-	control.CodeNotConfirmed: "typed", control.CodeInviteMismatch: "line", control.CodeBadAddress: "line",
-}
-
-// Chosen returns the "selected" attribute if the request set field to value.
-func (p page) Chosen(field, value string) template.HTMLAttr {
-	if p.Form.Get(field) == value {
-		return "selected"
-	}
-	return ""
-}
-
-// show renders a view. If fault is not nil, the page reports it as the error of the submitted form.
-func (s *Server) show(w http.ResponseWriter, r *http.Request, v view, fault *control.Error) {
-	// Links preselect form fields through the query string.
-	if err := r.ParseForm(); err != nil {
-		s.fail(w, r, control.Usage("invalid request: %v.", err))
-		return
-	}
-	data, err := v.data(s, r)
-	if err != nil {
-		s.fail(w, r, control.AsError(err))
-		return
-	}
-	status := http.StatusOK
-	if fault != nil {
-		status = fault.Status()
-	}
-	s.write(w, r, v.name, status, page{Tab: v.tab, Data: data, Form: r.Form, Fault: fault})
-}
+func (s *Server) style() say.Style { return say.Style{Zone: s.Zone()} }
 
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, fault *control.Error) {
-	s.write(w, r, "fault", fault.Status(), page{Fault: fault})
+	s.write(w, r, "fault", fault.Status(), page{Tab: r.URL.Path, Fault: fault})
 }
 
 // write fills in the fields common to all pages and renders the named template.
@@ -204,7 +159,10 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 		s.Log.Error("cannot render page", "page", name, "err", err)
 	}
 	if _, isOpen := w.(*buffer); !isOpen && p.Tab != "" {
-		p.Notice, _ = sessionOf(r.Context()).notice.Swap("").(string)
+		p.Outcome = sessionOf(r.Context()).outcome.Swap(nil)
+	}
+	if p.Tab != "" {
+		p.Jobs = s.jobs.list()
 	}
 	var body bytes.Buffer
 	// Passing a pointer makes the fields addressable for methods that take pointers.
@@ -217,6 +175,3 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 	w.WriteHeader(status)
 	w.Write(body.Bytes()) //nolint:errcheck,gosec // a write error means that the client is gone
 }
-
-// PathEscape makes a name, which may contain slashes, one segment of a URL.
-func (page) PathEscape(name string) string { return url.PathEscape(name) }

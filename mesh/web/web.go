@@ -35,9 +35,11 @@ const (
 	headerTimeout   = 5 * time.Second
 	readTimeout     = 10 * time.Second
 	idleTimeout     = time.Minute
+	startTimeout    = 5 * time.Second
 	shutdownTimeout = 2 * time.Second
 	maxHeaderBytes  = 16 << 10
-	maxBodyBytes    = 64 << 10
+	maxBodyBytes    = 4 << 20 // fits a URL-encoded configuration for apply
+	maxLoginBytes   = 64 << 10
 	maxClients      = 256
 )
 
@@ -47,6 +49,9 @@ type Config struct {
 	Certificate tls.Certificate // the appliance's certificate, used on non-loopback addresses
 	Zone        func() *time.Location
 	Log         *slog.Logger
+	Settings    Settings
+	// TestAlerts sends a test alert and returns the channels that took it. It may be nil.
+	TestAlerts func(context.Context, control.None) ([]string, error)
 }
 
 // Server serves the web UI of one appliance. It is safe for concurrent use.
@@ -54,8 +59,11 @@ type Server struct {
 	Config
 	templates map[string]*template.Template // by the name of the view
 	handler   http.Handler
+	pages     http.Handler // the views alone, for live updates
 	sessions  sessions
+	jobs      jobs
 	moves     chan chan error // asks Run to apply a new listen address and reply with the result
+	started   chan struct{}   // closed after the first attempt to listen
 
 	mu      sync.Mutex
 	address string // current listen address; empty if not listening
@@ -65,8 +73,10 @@ type Server struct {
 // New returns a Server. Call Run to start listening.
 func New(c Config) *Server {
 	s := &Server{
-		Config: c, templates: parse(), sessions: sessions{open: map[string]*session{}}, moves: make(chan chan error),
+		Config: c, templates: parseTemplates(c.Settings.BasePath), sessions: sessions{open: map[string]*session{}},
+		moves: make(chan chan error), started: make(chan struct{}),
 	}
+	s.pages = s.loggedIn(s.viewRoutes())
 	s.handler = s.routes()
 	return s
 }
@@ -74,18 +84,22 @@ func New(c Config) *Server {
 // Run serves the web UI on the configured address until ctx is done. A failure to listen is not
 // fatal: it is logged, and Link returns it.
 func (s *Server) Run(ctx context.Context) error {
+	defer s.jobs.stop()
+	announce := sync.OnceFunc(func() { close(s.started) })
 	for answer := make(chan error, 1); answer != nil; {
 		l, err := s.listen(ctx)
 		if err != nil {
 			s.Log.Warn("cannot start web UI", "why", err)
 		}
+		s.setListener(l, err)
+		announce()
 		answer <- err
 		answer = s.serve(ctx, l)
 	}
 	return nil
 }
 
-func (s *Server) settings() (state.Page, error) {
+func (s *Server) stored() (state.Page, error) {
 	me, err := state.Read(s.API.Store, (*state.Tx).Appliance)
 	return me.Page, err
 }
@@ -96,28 +110,39 @@ func (s *Server) change(change func(*state.Page)) error {
 	})
 }
 
-// listen opens the configured address, with TLS unless it is a loopback address. The listener is
-// nil if the web UI is disabled.
-func (s *Server) listen(ctx context.Context) (l net.Listener, err error) {
-	set, err := s.settings()
-	if err == nil && set.Listen != off {
-		l, err = new(net.ListenConfig).Listen(ctx, "tcp", cmp.Or(set.Listen, defaultListen))
+// listen opens the configured address. The listener is nil if the web UI is disabled.
+func (s *Server) listen(ctx context.Context) (net.Listener, error) {
+	set, err := s.stored()
+	address := cmp.Or(s.Settings.Listen, set.Listen, defaultListen)
+	if err != nil || address == off {
+		return nil, err
 	}
+	if s.Settings.Listen != "" && !isLocal(address) && set.Password.Hash == nil {
+		return nil, fail.WebPasswordNeeded(address)
+	}
+	config, err := s.tlsConfig()
+	if err != nil {
+		return nil, err
+	}
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	l = netutil.LimitListener(l, maxClients) // below TLS: the server needs a *tls.Conn to detect HTTP/2
+	if s.Settings.usesTLS(l.Addr().String()) {
+		l = tls.NewListener(l, config)
+	}
+	return l, nil
+}
+
+// setListener records the result of listen.
+func (s *Server) setListener(l net.Listener, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.address, s.problem = "", err
-	if l == nil {
-		return nil, err
+	if l != nil {
+		s.address = l.Addr().String()
 	}
-	s.address = l.Addr().String()
-	l = netutil.LimitListener(l, maxClients) // below TLS: the server needs a *tls.Conn to detect HTTP/2
-	if isLocal(s.address) {
-		return l, nil
-	}
-	return tls.NewListener(l, &tls.Config{
-		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{s.Certificate},
-		NextProtos: []string{"h2", "http/1.1"},
-	}), nil
 }
 
 func isLocal(address string) bool {
@@ -159,9 +184,13 @@ func (s *Server) serve(ctx context.Context, l net.Listener) (next chan error) {
 
 // SetListen stores and applies a new listen address. The address "off" disables the web UI.
 func (s *Server) SetListen(ctx context.Context, req control.SetWebListen) (control.WebAccess, error) {
-	set, err := s.settings()
+	set, err := s.stored()
 	if err != nil {
 		return control.WebAccess{}, err
+	}
+	if s.Settings.Listen != "" {
+		return control.WebAccess{}, control.Usage("the configuration file sets web.listen to %s.", s.Settings.Listen).
+			Hint("after changing it: sudo systemctl restart btrmesh")
 	}
 	if _, _, err := net.SplitHostPort(req.Listen); req.Listen != off && err != nil {
 		return control.WebAccess{}, fail.BadAddress(req.Listen)
@@ -176,11 +205,16 @@ func (s *Server) SetListen(ctx context.Context, req control.SetWebListen) (contr
 	return s.access()
 }
 
-// move stores a listen address, waits for Run to apply it, and returns any error from listening.
+// move stores and applies a listen address.
 func (s *Server) move(ctx context.Context, to string) error {
 	if err := s.change(func(p *state.Page) { p.Listen = to }); err != nil {
 		return err
 	}
+	return s.restart(ctx)
+}
+
+// restart waits for Run to listen again, and returns any error from listening.
+func (s *Server) restart(ctx context.Context) error {
 	answer := make(chan error, 1)
 	select {
 	case s.moves <- answer:
@@ -195,20 +229,27 @@ func (s *Server) access() (control.WebAccess, error) {
 	s.mu.Lock()
 	at, problem := s.address, s.problem
 	s.mu.Unlock()
+	root := s.Settings.BasePath + "/"
+	_, explained := errors.AsType[*control.Error](problem)
 	switch {
+	case explained:
+		return control.WebAccess{}, problem
 	case problem != nil:
 		return control.WebAccess{}, fail.WebOff(problem.Error())
 	case at == "":
 		return control.WebAccess{Listen: off}, nil
-	case isLocal(at):
-		return control.WebAccess{Listen: at, URL: "http://" + at + "/"}, nil
+	case !s.Settings.usesTLS(at):
+		return control.WebAccess{Listen: at, URL: "http://" + at + root}, nil
 	}
 	host, port, _ := net.SplitHostPort(at)
-	if net.ParseIP(host).IsUnspecified() {
-		host = cmp.Or(s.API.Address(), s.API.Name())
+	if names := s.Settings.hosts(); len(names) > 0 && !isLocal(at) {
+		host = hostName(names[0])
+	} else if net.ParseIP(host).IsUnspecified() {
+		host = cmp.Or(hostName(s.API.Address()), s.API.Name())
 	}
-	fingerprint := strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(s.Certificate.Certificate[0])), " ", ":")
-	return control.WebAccess{
-		Listen: at, URL: "https://" + net.JoinHostPort(host, port) + "/", Fingerprint: fingerprint,
-	}, nil
+	access := control.WebAccess{Listen: at, URL: "https://" + net.JoinHostPort(host, port) + root}
+	if s.Settings.Certificate == "" {
+		access.Fingerprint = strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(s.Certificate.Certificate[0])), " ", ":")
+	}
+	return access, nil
 }

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -51,7 +50,7 @@ const (
 
 func TestLogin_LinkAndPassword(t *testing.T) {
 	a := start(t, "nas-a")
-	link := a.run(t, "web", "url")
+	link := a.link(t)
 	owner := visitor(t)
 	if text := fetch(t, owner, link); !strings.Contains(text, inside) {
 		t.Errorf("the link leads to %s", text)
@@ -66,10 +65,10 @@ func TestLogin_LinkAndPassword(t *testing.T) {
 		t.Fatal(err)
 	}
 	everywhere := "0.0.0.0:" + home.Port() // the web UI already uses this port on loopback
-	refused, err := exec.Command(program, "web", "listen", everywhere, "--socket", a.socket).CombinedOutput()
-	if err == nil || !strings.Contains(string(refused), "btrmesh web password") {
-		t.Errorf("without a password: %v %s", err, refused)
+	if advice := a.run(t, "web", "url"); !strings.Contains(advice, "ssh -L "+home.Port()+":"+home.Host) {
+		t.Errorf("web url does not explain remote access: %s", advice)
 	}
+	a.wantRefusal(t, "btrmesh web password", "web", "listen", everywhere)
 	a.setPassword(t)
 	output := a.run(t, "web", "listen", everywhere)
 	at := "https" + strings.Replace(everywhere, "0.0.0.0", "://127.0.0.1", 1) + "/"
@@ -102,7 +101,7 @@ func TestLogin_LinkAndPassword(t *testing.T) {
 func TestLiveUpdates_ReachHundredTabs(t *testing.T) {
 	a := start(t, "nas-a")
 	owner := visitor(t)
-	link := a.run(t, "web", "url")
+	link := a.link(t)
 	fetch(t, owner, link)
 	owner.Timeout = 0
 	fresh := make(chan error, 100)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,7 +18,7 @@ import (
 
 // appliance is a daemon with its own pool on a small btrfs file system.
 type appliance struct {
-	name, address, socket, pool string
+	name, address, socket, pool, config string
 }
 
 // program is the path of the btrmesh binary, built once for all tests.
@@ -80,8 +81,8 @@ func free(t *testing.T) string {
 	return ""
 }
 
-// start runs an appliance until the test ends.
-func start(t *testing.T, name string) *appliance {
+// start runs an appliance until the test ends. settings are the lines of its configuration file.
+func start(t *testing.T, name string, settings ...string) *appliance {
 	t.Helper()
 	dir, err := os.MkdirTemp("/var/tmp", "btrmesh-browser-") //nolint:usetesting // a socket path must be short
 	if err != nil {
@@ -89,13 +90,16 @@ func start(t *testing.T, name string) *appliance {
 	}
 	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
 	a := &appliance{name: name, address: free(t), socket: filepath.Join(dir, "socket"), pool: filepath.Join(dir, "tank")}
+	a.config = filepath.Join(dir, "config.toml")
+	config := strings.Join(settings, "\n")
+	check(t, os.WriteFile(a.config, []byte(config), 0o600))
 	image := filepath.Join(dir, "image")
 	command(t, "truncate", "-s", "1G", image)
 	command(t, "mkfs.btrfs", "-q", image)
 	command(t, "mkdir", a.pool)
 	command(t, "mount", "-o", "loop", image, a.pool)
 	t.Cleanup(func() { command(t, "umount", a.pool) })
-	daemon := exec.Command("../as-service", program, "daemon", "--config", os.DevNull,
+	daemon := exec.Command("../as-service", program, "daemon", "--config", a.config,
 		"--state", filepath.Join(dir, "state"), "--socket", a.socket, "--listen", a.address,
 		"--discover", "off", "--name", name, "--pool", "tank="+a.pool)
 	log, err := os.Create(filepath.Join(dir, "log"))
@@ -119,7 +123,9 @@ func start(t *testing.T, name string) *appliance {
 			break
 		}
 	}
-	a.run(t, "web", "listen", free(t))
+	if !strings.Contains(config, "web.listen") {
+		a.run(t, "web", "listen", free(t))
+	}
 	return a
 }
 
@@ -127,6 +133,21 @@ func start(t *testing.T, name string) *appliance {
 func (a *appliance) run(t *testing.T, args ...string) string {
 	t.Helper()
 	return strings.TrimSpace(command(t, program, append(args, "--socket", a.socket)...))
+}
+
+// wantRefusal checks that a command fails with a message that contains want.
+func (a *appliance) wantRefusal(t *testing.T, want string, args ...string) {
+	t.Helper()
+	output, err := exec.Command(program, append(args, "--socket", a.socket)...).CombinedOutput()
+	if err == nil || !strings.Contains(string(output), want) {
+		t.Errorf("%q: %v, %s; want an error with %q", args, err, output, want)
+	}
+}
+
+// link returns a login link.
+func (a *appliance) link(t *testing.T) string {
+	t.Helper()
+	return strings.Fields(a.run(t, "web", "url"))[0]
 }
 
 // setPassword sets the web UI password to "correct horse".
@@ -146,5 +167,38 @@ func (a *appliance) share(t *testing.T, name string) {
 	command(t, "btrfs", "subvolume", "create", at)
 	if err := os.WriteFile(filepath.Join(at, "one.jpg"), make([]byte, 1<<20), 0o644); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// wantStored waits until the JSON output of a command has each fragment and lacks those that start with "!".
+func (a *appliance) wantStored(t *testing.T, line string, fragments ...string) {
+	t.Helper()
+	for end := time.Now().Add(stepTimeout); ; time.Sleep(200 * time.Millisecond) {
+		got := a.run(t, append(strings.Fields(line), "--json")...)
+		i := slices.IndexFunc(fragments, func(fragment string) bool {
+			fragment, absent := strings.CutPrefix(fragment, "!")
+			return strings.Contains(got, fragment) == absent
+		})
+		if i < 0 {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatalf("%s: want %s in %s", line, fragments[i], got)
+		}
+	}
+}
+
+// write creates a file, given by its path in the pool.
+func (a *appliance) write(t *testing.T, name, content string) {
+	t.Helper()
+	name = filepath.Join(a.pool, name)
+	check(t, os.MkdirAll(filepath.Dir(name), 0o755))
+	check(t, os.WriteFile(name, []byte(content), 0o644))
+}
+
+func (a *appliance) wantFile(t *testing.T, name, want string) {
+	t.Helper()
+	if got, err := os.ReadFile(filepath.Join(a.pool, name)); err != nil || string(got) != want {
+		t.Fatalf("%s on %s = %.40q, %v; want %.40q", name, a.name, got, err, want)
 	}
 }

@@ -31,7 +31,10 @@ type tab struct {
 // newBrowser returns a context for Chromium, which exits when the test ends.
 func newBrowser(t *testing.T) context.Context {
 	t.Helper()
-	options := []chromedp.ExecAllocatorOption{chromedp.WindowSize(1280, 900)}
+	options := []chromedp.ExecAllocatorOption{
+		chromedp.WindowSize(1280, 900), chromedp.IgnoreCertErrors, chromedp.Flag("no-proxy-server", true),
+		chromedp.Flag("host-resolver-rules", "MAP "+proxyName+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
+	}
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
 	}
@@ -61,7 +64,7 @@ func newTab(t *testing.T, browser context.Context, of *appliance, expected ...st
 	if _, err := chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, focus); err != nil {
 		t.Fatal(err)
 	}
-	link := of.run(t, "web", "url")
+	link := of.link(t)
 	b := &tab{T: t, ctx: ctx, at: link[:strings.Index(link, "/login")]}
 	b.do(chromedp.Navigate(strings.TrimSpace(link)))
 	return b
@@ -132,7 +135,7 @@ func (b *tab) reach(name string) {
 func (b *tab) press(name string) {
 	b.Helper()
 	b.reach(name)
-	b.do(chromedp.KeyEvent(kb.Enter))
+	b.enter()
 }
 
 // fill replaces the content of a field. In a select list it chooses the option that starts with text.
@@ -149,13 +152,15 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	a, b := start(t, "nas-a"), start(t, "nas-b")
 	a.share(t, "photos")
 	browser := newBrowser(t)
-	left, right := newTab(t, browser, a), newTab(t, browser, b)
+	left, right := newTab(t, browser, a, "status of 400"), newTab(t, browser, b)
 	left.waitForText("Your data is on this appliance only")
 	left.press("Pair")
+	left.press("Invite…")
 	left.press("Create invite")
 	left.waitForText("sudo btrmesh pair join")
 	line := evaluate[string](left, "document.getElementById('line').innerText")
 	right.open("/appliances")
+	right.press("Join…")
 	right.fill("Invite command", strings.Replace(line, "--at HOST", "--at "+a.address, 1))
 	right.fill("Accept replicas into pool", "tank")
 	right.press("Join")
@@ -164,10 +169,10 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 
 	left.open("/tasks/new")
 	left.waitForText("tank,")
-	left.fill("Interval in seconds", "30")
+	left.fill("Interval", "30")
 	left.press("Add Replication Task")
-	left.waitForText("30") // rejected by client-side validation
-	left.fill("Interval in seconds", "60")
+	left.wantError("Interval", "minimum")
+	left.fill("Interval", "60")
 	left.press("Add Replication Task")
 	left.waitForText("photos@nas-a on nas-b")
 	left.waitForText("next in") // the run has finished
@@ -177,7 +182,8 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	right.waitForText("No other appliance has access to this pool")
 	left.press("Run now")
 	left.waitForText("refused")
-	right.press("Allow access")
+	right.press("Allow access…")
+	right.press("Save")
 	right.waitForText("all shares")
 	left.press("Run now")
 	left.waitForText("next in")
@@ -197,20 +203,6 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	left.open("/tasks/new")
 	left.press("Add Replication Task")
 	left.waitForText("music@nas-a on nas-b")
-	left.withoutScripts(false)
-
-	for name, page := range map[string]struct {
-		of   *tab
-		path string
-	}{
-		"status": {left, "/"}, "send": {left, "/send"}, "task": {left, "/tasks/photos-nas-b"},
-		"task-new": {left, "/tasks/new?share=tank:photos&to=nas-b&pool=tank&every=300"},
-		"receive":  {right, "/receive"}, "replica": {right, "/receive/photos@nas-a"},
-		"appliances": {left, "/appliances"}, "pools": {right, "/pools"},
-	} {
-		page.of.open(page.path)
-		page.of.checkLayout(name)
-	}
 }
 
 // withoutScripts disables JavaScript if off is true, and enables it otherwise.
@@ -232,10 +224,15 @@ const unreadable = `(() => {
 	}).map(e => e.innerText).join("; ");
 })()`
 
-// checkLayout checks contrast and horizontal overflow at desktop and phone widths, in light and
+// checkLayout checks links, and contrast and horizontal overflow at desktop and phone widths, in light and
 // dark mode. It takes a screenshot of each combination.
 func (b *tab) checkLayout(name string) {
 	b.Helper()
+	const outside = `[...document.querySelectorAll("[href], [src], [action]")].map(e => e.href || e.src || e.action)
+		.filter(url => url.startsWith(location.origin) && !url.startsWith(%q)).join()`
+	if links := evaluate[string](b, outside, b.at+"/"); links != "" {
+		b.Errorf("%s: links without the base path: %s", name, links)
+	}
 	for _, scheme := range []string{"light", "dark"} {
 		if _, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 			Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
@@ -245,7 +242,7 @@ func (b *tab) checkLayout(name string) {
 		if text := evaluate[string](b, "%s", unreadable); text != "" {
 			b.Errorf("%s, %s: hard to read: %s", name, scheme, text)
 		}
-		for _, width := range []int64{1280, 390} {
+		for _, width := range []int64{390, 1280} {
 			b.do(chromedp.EmulateViewport(width, 900))
 			if over := evaluate[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
 				b.Errorf("%s is %d pixels wider than %d", name, over, width)

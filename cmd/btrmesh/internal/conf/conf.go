@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"btrmesh/mesh/alert"
+	"btrmesh/mesh/web"
 )
 
 // Config is the daemon's configuration. A zero field selects the default.
@@ -27,6 +28,7 @@ type Config struct {
 	Log           Log
 	MetricsListen string // ADDR:PORT; empty disables the endpoint
 	Alerts        alert.Config
+	Web           web.Settings
 }
 
 // Log configures the daemon's log.

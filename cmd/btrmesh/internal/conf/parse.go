@@ -69,6 +69,8 @@ func Parse(path string, content []byte) (Config, error) {
 	switch {
 	case c.Port != 0 && c.Listen != "":
 		return Config{}, invalid("%s: port and listen exclude each other", path)
+	case c.Web.Key != "" && c.Web.Certificate == "":
+		return Config{}, invalid("%s: web.key needs web.certificate", path)
 	case c.Alerts.Mail != "" && c.Alerts.Server == "":
 		return Config{}, invalid("%s: alerts.mail needs alerts.server: smtp://USER@HOST:587", path)
 	}
@@ -203,11 +205,11 @@ func (p *parser) setting(k key) flag.Value {
 // textFor converts a TOML value to the text that setting parses.
 func textFor(setting flag.Value, value *unstable.Node) (string, error) {
 	switch setting.(type) {
-	case list:
+	case list, hostList:
 		if value.Kind == unstable.Array {
 			return joinStrings(value)
 		}
-	case offSwitch:
+	case offSwitch, webAddress:
 		if value.Kind == unstable.Bool {
 			return string(value.Data), nil
 		}

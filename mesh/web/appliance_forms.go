@@ -1,0 +1,119 @@
+package web
+
+import (
+	"context"
+	"net/http"
+
+	"btrmesh/internal/input"
+	"btrmesh/mesh/control"
+)
+
+func (s *Server) receiveIntoField(ctx context.Context, to *string) (*field, error) {
+	pools, err := s.API.LocalPools(ctx)
+	return &field{
+		Name: "receive_into", Label: "Accept replicas into pool", Kind: selectField, Options: s.poolOptions("None", pools),
+		Help: "Lets the other appliance store its copies here.", read: into(to, verbatim),
+		codes: []string{control.CodePoolNotFound, control.CodePoolAbsent},
+	}, err
+}
+
+func (s *Server) invite(r *http.Request) (*form, error) {
+	var req control.CreateInvite
+	pool, err := s.receiveIntoField(r.Context(), &req.ReceiveInto)
+	return &form{
+		Title: "Invite an appliance", Button: "Create invite", Fields: []*field{pool},
+		submit: func(ctx context.Context) (outcome, error) {
+			made, err := s.API.Invite(ctx, req)
+			if err == nil {
+				sessionOf(ctx).invite.Store(&made)
+			}
+			return outcome{next: "/appliances#pair"}, err
+		},
+	}, err
+}
+
+func (s *Server) revokeInvite(r *http.Request) (*form, error) {
+	number, err := input.Count("the invite", param(r, "invite"))
+	return button("Revoke invite", s.API.RevokeInvite, control.InviteRequest{Number: uint64(number)}), err
+}
+
+func (s *Server) join(r *http.Request) (*form, error) {
+	var req control.JoinMesh
+	var pasted string
+	pool, err := s.receiveIntoField(r.Context(), &req.ReceiveInto)
+	return &form{
+		Title: "Join with an invite", Button: "Join",
+		Fields: []*field{{
+			Name: "line", Label: "Invite command", Kind: linesField, Help: "Paste the command that the other appliance shows.",
+			read: into(&pasted, required),
+			codes: []string{
+				control.CodeUsage, control.CodeBadAddress, control.CodePeerUnreachable, control.CodeInviteMismatch,
+				control.CodeInviteExpired, control.CodeInviteRefused, control.CodeInviteUsed,
+			},
+		}, pool},
+		submit: func(ctx context.Context) (outcome, error) {
+			req.Code, req.Address = input.Invite(pasted)
+			_, err := s.API.Join(ctx, req)
+			return done("Joined the mesh."), err
+		},
+	}, err
+}
+
+func (s *Server) removeAppliance(r *http.Request) (*form, error) {
+	req := control.RemoveAppliance{Appliance: param(r, "appliance")}
+	return &form{
+		Title: "Remove " + req.Appliance + " from the mesh?", Button: "Remove " + req.Appliance, Danger: true,
+		Intro: []string{
+			"All appliances disconnect from it within seconds, and tasks that replicate to it stop. Its replicas remain on its disks.",
+			"Removal is permanent: to rejoin, it needs a new identity and a new invite.",
+		},
+		Fields: []*field{checkbox("lost", "It is lost or stolen", &req.Lost), confirmation(req.Appliance)},
+		submit: func(ctx context.Context) (outcome, error) {
+			_, err := s.API.RemoveAppliance(ctx, req)
+			return done("Removed %s.", req.Appliance), err
+		},
+	}, nil
+}
+
+func (s *Server) setSite(r *http.Request) (*form, error) {
+	site, err := s.API.Site(r.Context(), control.None{})
+	return &form{
+		Title: "Site of " + s.API.Name(), Button: "Save",
+		Fields: []*field{{
+			Name: "site", Label: "Site", Value: site.Site, read: into(&site.Site, trimmed), codes: []string{control.CodeUsage},
+			Help: "For example home or office. Policies prefer to put copies at different sites.",
+		}},
+		submit: func(ctx context.Context) (outcome, error) {
+			_, err := s.API.SetSite(ctx, site)
+			return done("Saved the site."), err
+		},
+	}, err
+}
+
+func (s *Server) drain(r *http.Request) (*form, error) {
+	req := control.DrainAppliance{Appliance: param(r, "appliance")}
+	drain := func(ctx context.Context, dry control.Dry) ([]control.Fact, error) {
+		req.Dry = dry
+		progress, err := s.API.Drain(ctx, req)
+		if req.Undo {
+			return []control.Fact{{Name: "copies", Text: "allowed on " + req.Appliance + " again"}}, err
+		}
+		return s.style().Drain(progress), err
+	}
+	return &form{
+		Title: "Drain " + req.Appliance, Button: "Apply",
+		Intro: []string{
+			"This appliance copies its shares elsewhere, then stops sending to " + req.Appliance + ". No replica is deleted. " +
+				"Return here to see the progress.",
+		},
+		Fields:  []*field{checkbox("undo", "Stop draining and allow copies there again", &req.Undo)},
+		preview: func(ctx context.Context) ([]control.Fact, error) { return drain(ctx, dryRun) },
+		submit: func(ctx context.Context) (outcome, error) {
+			facts, err := drain(ctx, control.Dry{})
+			if req.Undo {
+				return done("Stopped draining %s.", req.Appliance), err
+			}
+			return outcome{Notice: "Draining " + req.Appliance, Details: factLines(facts)}, err
+		},
+	}, nil
+}

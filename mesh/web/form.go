@@ -1,0 +1,159 @@
+package web
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"btrmesh/internal/input"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+)
+
+// form describes an action. Its fields parse the input into a request that its functions share.
+// A form lives for one HTTP request.
+type form struct {
+	Title  string
+	Intro  []string // paragraphs
+	Fields []*field
+	Button string
+	Danger bool
+
+	// preview, if not nil, describes the effects without causing them.
+	preview func(context.Context) ([]control.Fact, error)
+	// warn, if not nil, returns effects that the user must confirm before submit runs.
+	warn   func(context.Context) ([]string, error)
+	submit func(context.Context) (outcome, error)
+}
+
+// outcome is the result of an action.
+type outcome struct {
+	Notice  string // shown once; may be empty
+	Details []string
+	next    string // page to show; empty for the one that offered the action
+}
+
+func done(format string, args ...any) outcome { return outcome{Notice: fmt.Sprintf(format, args...)} }
+
+func factLines(facts []control.Fact) (list []string) {
+	for _, f := range facts {
+		list = append(list, f.Name+": "+f.Text)
+	}
+	return list
+}
+
+// button returns a form without fields that calls one API method.
+func button[Req, Resp any](label string, call func(context.Context, Req) (Resp, error), req Req) *form {
+	return &form{Title: label, Button: label, submit: func(ctx context.Context) (outcome, error) {
+		_, err := call(ctx, req)
+		return outcome{}, err
+	}}
+}
+
+var dryRun = control.Dry{DryRun: true}
+
+// formState is a form with the result of processing a request.
+type formState struct {
+	*form
+	Action   string // URL to post to
+	Back     string
+	Error    *control.Error // belongs to no field
+	Warnings []string       // await confirmation
+	Preview  []control.Fact
+	Refusal  *control.Error // why there is no preview, or why the action would fail
+}
+
+// parse reads every field and returns the first error. Fields display their errors once the form is posted.
+func (f *formState) parse(values url.Values, posted bool) (first error) {
+	for _, one := range f.Fields {
+		one.fill(values)
+	}
+	for _, one := range f.Fields {
+		err := one.read("the value", one.text())
+		if err != nil && posted {
+			one.Error = control.AsError(err)
+		}
+		if err != nil && first == nil {
+			first = control.Usage("%s: %v", one.Label, err)
+		}
+	}
+	return first
+}
+
+// loadPreview runs the form's dry run, if it has one and parsing returned no error.
+func (f *formState) loadPreview(ctx context.Context, err error) {
+	if f.preview != nil && err == nil {
+		f.Preview, err = f.preview(ctx)
+	}
+	if err != nil {
+		f.Refusal = control.AsError(err)
+	}
+}
+
+var errUnconfirmed = errors.New("confirmation required")
+
+// run submits a parsed form. If there are warnings, confirmed must equal their Token. An error is
+// also recorded in f for display.
+func (f *formState) run(ctx context.Context, confirmed string) (outcome, error) {
+	warnings, err := f.warnings(ctx)
+	if err != nil {
+		return outcome{}, f.record(err)
+	}
+	f.Warnings = warnings
+	if len(f.Warnings) > 0 && confirmed != f.Token() {
+		return outcome{}, errUnconfirmed
+	}
+	result, err := f.submit(ctx)
+	if err != nil {
+		return outcome{}, f.record(err)
+	}
+	return result, nil
+}
+
+func (f *formState) warnings(ctx context.Context) (list []string, err error) {
+	if f.warn != nil {
+		list, err = f.warn(ctx)
+	}
+	for _, one := range f.Fields {
+		if doubt := input.Doubt(one.Name, one.Value); doubt != "" && one.edited {
+			list = append(list, doubt)
+		}
+	}
+	return list, err
+}
+
+// record attaches an API error to its field, or else to the form, and returns it.
+func (f *formState) record(err error) error {
+	e := control.AsError(err)
+	if i := slices.IndexFunc(f.Fields, func(one *field) bool { return slices.Contains(one.codes, e.Code) }); i >= 0 {
+		f.Fields[i].Error = e
+	} else {
+		f.Error = e
+	}
+	return err
+}
+
+// Token identifies the input and its warnings, so that a confirmation covers only what the user saw.
+func (f *formState) Token() string {
+	seen := slices.Clone(f.Warnings)
+	for _, one := range f.Fields {
+		seen = append(seen, one.Value)
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", seen)))
+}
+
+// HasPreview reports whether the form has a dry run.
+func (f *formState) HasPreview() bool { return f.preview != nil }
+
+// Section returns the advanced fields or the others.
+func (f *formState) Section(advanced bool) []*field {
+	return seq.Filter(f.Fields, func(one *field) bool { return one.Advanced == advanced })
+}
+
+// Expanded reports whether an advanced field has input or an error.
+func (f *formState) Expanded() bool {
+	return slices.ContainsFunc(f.Section(true), func(one *field) bool { return one.edited || one.Error != nil })
+}

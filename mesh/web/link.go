@@ -1,0 +1,41 @@
+package web
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+
+	"btrmesh/mesh/say"
+)
+
+// URLs within this package omit the base path. Templates and redirect add it.
+
+// link returns path with a query of alternating names and values. It omits empty values.
+func link(path string, pairs ...string) string {
+	query := url.Values{}
+	for pair := range slices.Chunk(pairs, 2) {
+		if pair[1] != "" {
+			query.Set(pair[0], pair[1])
+		}
+	}
+	return withQuery(path, query)
+}
+
+func withQuery(path string, query url.Values) string { return path + say.Prefixed("?", query.Encode()) }
+
+// relink returns the URL of r with one query parameter replaced.
+func relink(r *http.Request, name, value string) string {
+	query := r.URL.Query()
+	query.Set(name, value)
+	return withQuery(r.URL.EscapedPath(), query)
+}
+
+func taskURL(name string) string { return "/tasks/" + url.PathEscape(name) }
+
+func replicaURL(address string) string { return "/receive/" + url.PathEscape(address) }
+
+func policyURL(name string) string { return "/policies/" + url.PathEscape(name) }
+
+func (s *Server) redirect(w http.ResponseWriter, r *http.Request, to string) {
+	http.Redirect(w, r, s.Settings.BasePath+to, http.StatusSeeOther)
+}

@@ -1,0 +1,38 @@
+package web
+
+import (
+	"errors"
+	"net/http"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+)
+
+type shownPools struct {
+	Pools      []control.Pool
+	Shares     paged[control.Share]
+	Appliances []control.Appliance // excludes this appliance
+}
+
+func (s *Server) pools(r *http.Request) (any, error) {
+	pools, err := s.API.LocalPools(r.Context())
+	shares, sharesErr := s.API.Shares(r.Context(), control.Where{})
+	others, othersErr := s.otherAppliances(r.Context())
+	rows := paginate(r, shares, func(share control.Share) string { return share.Pool + ":" + share.Name })
+	return shownPools{pools, rows, others}, errors.Join(err, sharesErr, othersErr)
+}
+
+// Ungranted lists the appliances that have no access to a pool.
+func (p shownPools) Ungranted(pool control.Pool) []control.Appliance {
+	return seq.Filter(p.Appliances, func(a control.Appliance) bool { return grantOf(pool, a.Name) == nil })
+}
+
+// grantOf returns the grant of an appliance in a pool, or nil.
+func grantOf(pool control.Pool, appliance string) *control.Grant {
+	for _, g := range pool.ReceivesFrom {
+		if g.Appliance == appliance {
+			return &g
+		}
+	}
+	return nil
+}

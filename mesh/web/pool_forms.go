@@ -1,0 +1,71 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strings"
+
+	"btrmesh/internal/input"
+	"btrmesh/mesh/control"
+)
+
+// poolOptions lists pools after an empty choice with the label none.
+func (s *Server) poolOptions(none string, pools []control.Pool) []option {
+	options := []option{{"", none}}
+	for _, p := range pools {
+		options = append(options, option{p.Name, p.Name + s.style().Size(", %s free", p.FreeBytes)})
+	}
+	return options
+}
+
+func (s *Server) allowPool(r *http.Request) (*form, error) {
+	req := control.AllowPool{Pool: param(r, "pool"), Appliance: param(r, "appliance")}
+	pools, err := s.API.LocalPools(r.Context())
+	var current control.Grant
+	for _, p := range pools {
+		if g := grantOf(p, req.Appliance); g != nil && p.Name == req.Pool {
+			current = *g
+		}
+	}
+	return &form{
+		Title: "Access of " + req.Appliance + " to pool " + req.Pool, Button: "Save",
+		Fields: []*field{{
+			Name: "quota", Label: "Quota", Value: input.SizeText(orZero(current.QuotaBytes)), Default: "off",
+			Help: "For example 500G or 2 TB.", read: into(&req.QuotaBytes, input.SizeOrOff),
+		}, {
+			Name: "min-keep", Label: "Keep snapshots for at least", Value: input.SecondsText(orZero(current.MinKeepSeconds)),
+			Default: "off", Help: "For example 30d. The source cannot shorten this.",
+			read: into(&req.MinKeepSeconds, input.SecondsOrOff),
+		}, {
+			Name: "shares", Label: "Allowed shares", Kind: linesField, Value: strings.Join(current.Shares, "\n"),
+			Help: "One per line. Leave empty to allow all.", read: into(&req.Shares, lines),
+		}},
+		warn: func(context.Context) ([]string, error) { return commaWarnings(req.Shares), nil },
+		submit: func(ctx context.Context) (outcome, error) {
+			req.Clear = clearedLimits(current, req)
+			_, err := s.API.AllowPool(ctx, req)
+			return done("Saved the access of %s to pool %s.", req.Appliance, req.Pool), err
+		},
+	}, err
+}
+
+func orZero(n *int64) int64 { return *cmp.Or(n, new(int64)) }
+
+// clearedLimits lists the limits that a grant has and a submitted form lacks.
+func clearedLimits(current control.Grant, req control.AllowPool) (cleared []control.GrantLimit) {
+	if current.QuotaBytes != nil && req.QuotaBytes == 0 {
+		cleared = append(cleared, control.GrantQuota)
+	}
+	if current.MinKeepSeconds != nil && req.MinKeepSeconds == 0 {
+		cleared = append(cleared, control.GrantMinKeep)
+	}
+	if len(current.Shares) > 0 && len(req.Shares) == 0 {
+		cleared = append(cleared, control.GrantShares)
+	}
+	return cleared
+}
+
+func (s *Server) denyPool(r *http.Request) (*form, error) {
+	return button("Deny access", s.API.DenyPool, control.DenyPool{Pool: param(r, "pool"), Appliance: param(r, "appliance")}), nil
+}

@@ -1,0 +1,159 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"path"
+	"time"
+
+	"btrmesh/internal/input"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+func rescueName(share string) string { return path.Base(share) + "-rescue" }
+
+func newShareField(proposal string, to *string) *field {
+	return &field{
+		Name: "as", Label: "Name of the new share", Value: proposal, read: into(to, required),
+		codes: []string{control.CodeShareExists, control.CodeBadName},
+	}
+}
+
+func (s *Server) restoreReplica(r *http.Request) (*form, error) {
+	replica, err := s.replicaOf(r)
+	if err != nil {
+		return nil, err
+	}
+	snapshots, err := s.API.Snapshots(r.Context(), control.ListSnapshots{Share: replica.Address})
+	req := control.RestoreReplica{Replica: replica.Address}
+	return &form{
+		Title: "Restore " + replica.Name, Button: "Restore",
+		Intro:  []string{"This creates a writable copy in pool " + replica.Pool + ". It uses no extra space until you change it."},
+		Fields: []*field{s.snapshotField(snapshots, &req.Snapshot), newShareField(rescueName(replica.Share), &req.As)},
+		submit: func(ctx context.Context) (outcome, error) {
+			made, err := s.API.RestoreReplica(ctx, req)
+			made.Snapshot = "the snapshot from " + s.style().Moment(made.TakenAt) // its name is in UTC
+			return outcome{Notice: say.Restored(made)}, err
+		},
+	}, err
+}
+
+func (s *Server) promoteReplica(r *http.Request) (*form, error) {
+	replica, err := s.replicaOf(r)
+	if err != nil {
+		return nil, err
+	}
+	req := control.PromoteReplica{Replica: replica.Address}
+	name := newShareField(replica.Share, &req.As)
+	f := &form{
+		Title: "Promote " + replica.Share + " to a live share on " + s.API.Name() + "?", Button: "Promote", Danger: true,
+		Fields: []*field{name, confirmation(replica.Share)},
+		submit: func(ctx context.Context) (outcome, error) {
+			if !name.edited {
+				req.As = "" // the original name need not follow the rules for new names
+			}
+			made, err := s.API.PromoteReplica(ctx, req)
+			return outcome{Notice: say.Promoted(made)}, err
+		},
+	}
+	would, err := s.API.PromoteReplica(r.Context(), control.PromoteReplica{Replica: replica.Address, Dry: dryRun})
+	switch {
+	case err == nil:
+		f.Intro = s.style().Promotion(would, time.Now())
+	case control.AsError(err).Code == control.CodeShareExists:
+		f.Intro = []string{"Later changes on " + replica.Source + " will not be in it, and its runs will be refused."}
+		name.Help = "The original name is taken. Choose another, or rename the existing share first."
+	default:
+		return nil, err
+	}
+	return f, nil
+}
+
+func (s *Server) reverseReplica(r *http.Request) (*form, error) {
+	replica, err := s.replicaOf(r)
+	if err != nil {
+		return nil, err
+	}
+	pools, err := s.API.Pools(r.Context(), control.Where{On: replica.Source})
+	if err != nil { // the default pool needs no list
+		s.Log.Debug("cannot list the source's pools", "source", replica.Source, "err", err)
+	}
+	req := control.ReverseReplica{Replica: replica.Address}
+	return &form{
+		Title: "Send " + replica.Share + " back to " + replica.Source, Button: "Reverse",
+		Intro: []string{"Only the changes since the promotion are sent. The original share is not modified."},
+		Fields: []*field{{
+			Name: "pool", Label: "Pool on " + replica.Source, Kind: selectField, read: into(&req.Pool, verbatim),
+			Options: s.poolOptions("Same pool as the original share", pools),
+			codes:   []string{control.CodePoolNotFound, control.CodeNotGranted},
+		}, {
+			Name: "every", Label: "Interval", Value: input.SecondsText(cmp.Or(replica.EverySeconds, defaultEverySeconds)),
+			read: into(&req.EverySeconds, input.Every), codes: []string{control.CodeFrequencyTooSmall},
+		}},
+		submit: func(ctx context.Context) (outcome, error) {
+			made, err := s.API.ReverseReplica(ctx, req)
+			if err != nil {
+				return outcome{}, err
+			}
+			return outcome{next: taskURL(made.Task.Name)}, nil
+		},
+	}, nil
+}
+
+func (s *Server) verifyReplica(r *http.Request) (*form, error) {
+	return s.verificationForm(&control.VerifyReplica{Replica: param(r, "replica")}), nil
+}
+
+func (s *Server) compareReplica(r *http.Request) (*form, error) {
+	req := &control.VerifyReplica{Replica: param(r, "replica"), Deep: true}
+	f := s.verificationForm(req)
+	f.Intro = []string{"This reads all data in the latest snapshot and compares it with the source, which must be online."}
+	f.Fields = []*field{checkbox("restored", "Test a restore, and compare the restored copy", &req.Restored)}
+	return f, nil
+}
+
+func (s *Server) verificationForm(req *control.VerifyReplica) *form {
+	verify := func(ctx context.Context, j *job) (result outcome, err error) {
+		err = s.API.VerifyReplica(ctx, *req, func(o control.Operation) error {
+			if o.Verified != nil {
+				result.Notice = s.style().Verified(o)
+				for _, spoilt := range o.Verified.Spoilt {
+					result.Details = append(result.Details, spoilt.Text)
+				}
+			}
+			return j.follow(o)
+		})
+		if err != nil && cancelledByUser(ctx) {
+			cancel := control.VerifyReplica{Replica: req.Replica, Cancel: true}
+			err = cmp.Or(s.API.VerifyReplica(context.WithoutCancel(ctx), cancel, nil), err)
+		}
+		return result, err
+	}
+	return &form{Title: "Verify " + req.Replica, Button: "Verify", submit: func(ctx context.Context) (outcome, error) {
+		return s.jobs.run(ctx, "Verifying "+req.Replica, verify)
+	}}
+}
+
+func (s *Server) deleteReplica(r *http.Request) (*form, error) {
+	address := param(r, "replica")
+	would, err := s.API.DeleteReplica(r.Context(), control.DeleteReplica{Replica: address, Dry: dryRun})
+	if err != nil {
+		return nil, err
+	}
+	intro := []string{fmt.Sprintf("This permanently deletes %s from pool %s. The newest is from %s.",
+		control.Count(would.Snapshots, "snapshot"), would.Pool, s.style().Moment(would.TakenAt))}
+	if would.LastCopy {
+		intro = append(intro, "Warning: neither the share nor another copy of it was found.")
+	}
+	return &form{
+		Title: "Delete " + address + "?", Intro: intro, Button: "Delete replica", Danger: true,
+		Fields: []*field{confirmation(address)},
+		submit: func(ctx context.Context) (outcome, error) {
+			_, err := s.API.DeleteReplica(ctx, control.DeleteReplica{Replica: address})
+			return outcome{Notice: "Deleted " + address, next: "/receive"}, err
+		},
+	}, nil
+}

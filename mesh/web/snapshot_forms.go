@@ -1,0 +1,112 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+
+	"btrmesh/internal/input"
+	"btrmesh/mesh/control"
+)
+
+// snapshotField offers a choice of snapshots by their local time.
+func (s *Server) snapshotField(snapshots []control.Snapshot, to *string) *field {
+	f := &field{
+		Name: "snapshot", Label: "Snapshot", Kind: selectField, read: into(to, verbatim),
+		codes: []string{control.CodeSnapshotNotFound},
+	}
+	for _, snap := range snapshots {
+		f.Options = append(f.Options, option{snap.Name, s.style().Moment(snap.TakenAt)})
+	}
+	return f
+}
+
+// describeSnapshot names the snapshot of a request by its local time.
+func (s *Server) describeSnapshot(r *http.Request) (string, error) {
+	share, name := param(r, "share"), param(r, "snapshot")
+	all, err := s.API.Snapshots(r.Context(), control.ListSnapshots{Share: share})
+	for _, snap := range all {
+		if snap.Name == name {
+			return "the snapshot of " + share + " from " + s.style().Moment(snap.TakenAt), nil
+		}
+	}
+	return "", cmp.Or[error](err, control.Errorf(control.CodeSnapshotNotFound, "there is no snapshot %q.", name))
+}
+
+func pinFields(terms *control.PinTerms) []*field {
+	return []*field{
+		{
+			Name: "for", Label: "Pin expires after", Default: "off", Help: "For example 30d or 6mo.",
+			read: into(&terms.ForSeconds, input.SecondsOrOff),
+		},
+		{Name: "note", Label: "Note on the pin", read: into(&terms.Note, trimmed)},
+	}
+}
+
+func (s *Server) createSnapshot(r *http.Request) (*form, error) {
+	req := control.CreateSnapshot{Share: param(r, "share")}
+	return &form{
+		Title: "Take a snapshot of " + req.Share, Button: "Take snapshot",
+		Fields: append([]*field{checkbox("pin", "Pin it, so that retention keeps it", &req.Pin)}, pinFields(&req.PinTerms)...),
+		submit: func(ctx context.Context) (outcome, error) {
+			change, err := s.API.CreateSnapshot(ctx, req)
+			if change.Unchanged {
+				return outcome{Notice: "The share has not changed since its newest snapshot", Details: change.Warnings}, err
+			}
+			return outcome{Notice: "Took a snapshot", Details: change.Warnings}, err
+		},
+	}, nil
+}
+
+func (s *Server) pinSnapshot(r *http.Request) (*form, error) {
+	what, err := s.describeSnapshot(r)
+	req := control.PinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
+	return &form{
+		Title: "Pin " + what, Button: "Pin", Fields: pinFields(&req.PinTerms),
+		Intro: []string{"A pin protects only the copy on this appliance."},
+		submit: func(ctx context.Context) (outcome, error) {
+			change, err := s.API.PinSnapshot(ctx, req)
+			return outcome{Notice: "Pinned " + what, Details: change.Warnings}, err
+		},
+	}, err
+}
+
+func (s *Server) unpinSnapshot(r *http.Request) (*form, error) {
+	what, err := s.describeSnapshot(r)
+	f := button("Unpin", s.API.UnpinSnapshot, control.UnpinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")})
+	f.Title, f.Intro = "Unpin "+what+"?", []string{"Retention may then delete it."}
+	return f, err
+}
+
+func (s *Server) deleteSnapshot(r *http.Request) (*form, error) {
+	what, err := s.describeSnapshot(r)
+	req := control.DeleteSnapshots{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
+	return &form{
+		Title: "Delete " + what + "?", Button: "Delete snapshot", Danger: true,
+		Intro:  []string{"This permanently deletes the copy on this appliance."},
+		submit: func(ctx context.Context) (outcome, error) { return s.deleteSnapshots(ctx, req) },
+	}, err
+}
+
+func (s *Server) deleteOlderSnapshots(r *http.Request) (*form, error) {
+	req := control.DeleteSnapshots{Share: param(r, "share")}
+	return &form{
+		Title: "Delete old snapshots of " + req.Share, Button: "Delete", Danger: true,
+		Intro: []string{"Pinned snapshots and those that replication needs are kept. You will be asked to confirm."},
+		Fields: []*field{{
+			Name: "before", Label: "Older than", Help: "For example 90 days ago or 2026-12-22.",
+			read: into(&req.Before, required), codes: []string{control.CodeUsage, control.CodeSnapshotNotFound},
+		}},
+		warn: func(ctx context.Context) ([]string, error) {
+			would, err := s.API.DeleteSnapshots(ctx, control.DeleteSnapshots{Share: req.Share, Before: req.Before, Dry: dryRun})
+			count := control.Count(int64(len(would.Snapshots)), "snapshot")
+			return []string{"This permanently deletes " + count + " on this appliance."}, err
+		},
+		submit: func(ctx context.Context) (outcome, error) { return s.deleteSnapshots(ctx, req) },
+	}, nil
+}
+
+func (s *Server) deleteSnapshots(ctx context.Context, req control.DeleteSnapshots) (outcome, error) {
+	change, err := s.API.DeleteSnapshots(ctx, req)
+	return outcome{Notice: "Deleted " + control.Count(int64(len(change.Snapshots)), "snapshot"), Details: change.Warnings}, err
+}

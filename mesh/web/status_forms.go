@@ -1,0 +1,38 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"btrmesh/mesh/control"
+)
+
+func (s *Server) setService(r *http.Request) (*form, error) {
+	if param(r, "on") == "" {
+		return button("Turn replication off", s.API.Service, control.SetService{}), nil
+	}
+	return button("Turn replication on", s.API.Service, control.SetService{On: true}), nil
+}
+
+func (s *Server) dismissNotice(r *http.Request) (*form, error) {
+	req := control.DismissNotice{Code: param(r, "code"), Subject: param(r, "subject"), Undo: param(r, "undo") != ""}
+	if req.Undo {
+		return button("Show the notice again", s.API.DismissNotice, req), nil
+	}
+	return button("Dismiss the notice", s.API.DismissNotice, req), nil
+}
+
+func (s *Server) sendTestAlert(*http.Request) (*form, error) {
+	if s.TestAlerts == nil {
+		return nil, control.Usage("no alerts are configured.")
+	}
+	return &form{
+		Title: "Send a test alert", Button: "Send test alert",
+		Intro: []string{"Alerts are configured under [alerts] in the configuration file."},
+		submit: func(ctx context.Context) (outcome, error) {
+			channels, err := s.TestAlerts(ctx, control.None{})
+			return done("Sent a test alert by %s.", strings.Join(channels, ", ")), err
+		},
+	}, nil
+}

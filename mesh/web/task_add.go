@@ -1,0 +1,149 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"slices"
+
+	"btrmesh/mesh/control"
+	"btrmesh/state/task"
+)
+
+// newTask is the input of the forms that add a task.
+type newTask struct {
+	control.AddTask
+	settings  *settingsEditor
+	recursive bool
+}
+
+func (n *newTask) request(dry control.Dry) control.AddTask {
+	req := n.AddTask
+	req.TaskSettings = n.settings.patch.Apply(task.Settings{EverySeconds: defaultEverySeconds})
+	req.NoVerify, req.Dry = n.settings.patch.DisablesVerify(), dry
+	return req
+}
+
+func (s *Server) addTask(r *http.Request) (*form, error) {
+	targets, err := s.targetOptions(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	n := &newTask{AddTask: control.AddTask{Pool: param(r, "pool")}}
+	target := &field{
+		Name: "to", Label: "Target", Kind: selectField, Options: targets, read: into(&n.To, verbatim),
+		Help:  "An appliance grants access on its Pools page.",
+		codes: []string{control.CodeSelfTarget, control.CodePeerUnreachable, control.CodePoolNotFound, control.CodeNotGranted},
+	}
+	nested := checkbox("recursive", "Include nested subvolumes", &n.recursive)
+	return s.newTaskForm(r.Context(), "Add Replication Task", n, target, nested)
+}
+
+func (s *Server) addLocalTask(r *http.Request) (*form, error) {
+	f, err := s.newTaskForm(r.Context(), "Add local-only task", &newTask{AddTask: control.AddTask{LocalOnly: true}})
+	if err != nil {
+		return nil, err
+	}
+	f.Intro = []string{"Local snapshots undo mistakes, but they are lost with the pool. They are not a backup."}
+	return f, nil
+}
+
+func (s *Server) newTaskForm(ctx context.Context, title string, n *newTask, target ...*field) (*form, error) {
+	shares, err := s.shareOptions(ctx, !n.LocalOnly)
+	if err != nil {
+		return nil, err
+	}
+	n.settings = editSettings(defaultSettings(n.LocalOnly), n.LocalOnly)
+	share := &field{
+		Name: "share", Label: "Share", Kind: selectField, Options: shares, read: into(&n.Share, verbatim),
+		codes: []string{control.CodeShareNotFound, control.CodeTaskExists, control.CodeShareHandedOver},
+	}
+	name := &field{
+		Name: "name", Label: "Task name", Help: "By default, it is named after the share and the target.", Advanced: true,
+		read: into(&n.Name, trimmed), codes: []string{control.CodeBadName},
+	}
+	return &form{
+		Title: title, Button: title, Fields: slices.Concat([]*field{share}, target, n.settings.collapsed(), []*field{name}),
+		preview: func(ctx context.Context) ([]control.Fact, error) { return s.previewTask(ctx, n) },
+		submit:  func(ctx context.Context) (outcome, error) { return s.createTask(ctx, n) },
+	}, nil
+}
+
+func (s *Server) previewTask(ctx context.Context, n *newTask) ([]control.Fact, error) {
+	if n.recursive {
+		change, err := s.API.AddRecursive(ctx, n.request(dryRun))
+		return s.describePolicyChange(change), err
+	}
+	change, err := s.API.AddTask(ctx, n.request(dryRun))
+	if err != nil {
+		return nil, err
+	}
+	return s.describePlan(change.Plan)
+}
+
+func (s *Server) createTask(ctx context.Context, n *newTask) (outcome, error) {
+	if n.recursive {
+		change, err := s.API.AddRecursive(ctx, n.request(control.Dry{}))
+		return policyAdded(change), err
+	}
+	change, err := s.API.AddTask(ctx, n.request(control.Dry{}))
+	if err != nil {
+		return outcome{}, err
+	}
+	return outcome{Notice: "Added task " + change.Task.Name, Details: change.Warnings, next: taskURL(change.Task.Name)}, nil
+}
+
+// describePlan returns the facts of a dry run and the error that the real request would return.
+func (s *Server) describePlan(plan *control.Plan) (facts []control.Fact, err error) {
+	switch {
+	case plan == nil:
+		return nil, nil
+	case plan.Task != nil:
+		facts = s.style().Preview(*plan.Task)
+	default:
+		facts = []control.Fact{{Name: "action", Text: plan.Would}}
+	}
+	if plan.Refused != nil {
+		err = plan.Refused
+	}
+	return append(facts, plan.Facts...), err
+}
+
+// shareOptions lists the local shares and, if withReplicas is set, the replicas that can be forwarded.
+func (s *Server) shareOptions(ctx context.Context, withReplicas bool) (options []option, err error) {
+	shares, err := s.API.Shares(ctx, control.Where{})
+	for _, share := range shares {
+		address := share.Pool + ":" + share.Name
+		label := share.Name + " in " + share.Pool + s.style().Size(", %s", share.ReferencedBytes)
+		if len(share.ReplicatesTo) > 0 {
+			label += " (" + control.Count(int64(len(share.ReplicatesTo)), "task") + ")"
+		}
+		options = append(options, option{address, label})
+	}
+	if err != nil || !withReplicas {
+		return options, err
+	}
+	replicas, err := s.API.Replicas(ctx, control.Where{})
+	for _, replica := range replicas {
+		options = append(options, option{replica.Address, replica.Address + " (replica)"})
+	}
+	return options, err
+}
+
+// targetOptions lists the pools that accept our replicas, then the other remote pools, then the local ones.
+func (s *Server) targetOptions(ctx context.Context) ([]option, error) {
+	pools, err := s.API.Pools(ctx, control.Where{All: true})
+	var granted, closed, local []option
+	for _, p := range pools {
+		address := p.Appliance + ":" + p.Name
+		label := address + s.style().Size(", %s free", p.FreeBytes)
+		switch {
+		case p.Self:
+			local = append(local, option{address, label + " (this appliance)"})
+		case grantOf(p, s.API.Name()) == nil:
+			closed = append(closed, option{address, label + " (no access)"})
+		default:
+			granted = append(granted, option{address, label})
+		}
+	}
+	return slices.Concat(granted, closed, local), err
+}

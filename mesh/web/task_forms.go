@@ -1,0 +1,172 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+
+	"btrmesh/mesh/control"
+)
+
+// withTask looks up the task of a request for a form that shows its details.
+func withTask(
+	build func(*Server, context.Context, control.Task) (*form, error),
+) func(*Server, *http.Request) (*form, error) {
+	return func(s *Server, r *http.Request) (*form, error) {
+		t, err := s.API.Task(r.Context(), control.TaskRequest{Task: param(r, "task")})
+		if err != nil {
+			return nil, err
+		}
+		return build(s, r.Context(), t)
+	}
+}
+
+func (s *Server) enableTask(r *http.Request) (*form, error) {
+	return button("Enable the task", s.API.EnableTask, control.TaskRequest{Task: param(r, "task")}), nil
+}
+
+func (s *Server) disableTask(r *http.Request) (*form, error) {
+	return button("Disable the task", s.API.DisableTask, control.DisableTask{Task: param(r, "task")}), nil
+}
+
+func (s *Server) runTask(r *http.Request) (*form, error) {
+	return button("Run now", s.API.RunTask, control.RunTask{Task: param(r, "task")}), nil
+}
+
+func (s *Server) runFull(r *http.Request) (*form, error) {
+	f := button("Send in full", s.API.RunTask, control.RunTask{Task: param(r, "task"), Full: true})
+	f.Intro = []string{"This sends the whole share again. The target needs space for another complete copy."}
+	return f, nil
+}
+
+func (s *Server) cancelTask(r *http.Request) (*form, error) {
+	return button("Cancel the run", s.API.CancelTask, control.CancelTask{Task: param(r, "task")}), nil
+}
+
+func (s *Server) takeBack(r *http.Request) (*form, error) {
+	return button("Take back", s.API.TakeBack, control.TaskRequest{Task: param(r, "task")}), nil
+}
+
+func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
+	settings := editSettings(t.TaskSettings, t.LocalOnly)
+	edit := func(ctx context.Context, dry control.Dry) (control.TaskChange, error) {
+		patch, err := json.Marshal(settings.patch)
+		if err != nil {
+			return control.TaskChange{}, err
+		}
+		return s.API.EditTask(ctx, control.EditTask{Task: t.Name, Set: patch, Dry: dry})
+	}
+	return &form{
+		Title: "Settings of " + t.Name, Button: "Save", Fields: settings.fields,
+		Intro: []string{"Clear a field to return to its default."},
+		warn: func(ctx context.Context) ([]string, error) {
+			change, err := edit(ctx, dryRun)
+			return pruningWarnings(change.Prunes), err
+		},
+		submit: func(ctx context.Context) (outcome, error) {
+			change, err := edit(ctx, control.Dry{})
+			if change.Unchanged {
+				return done("Nothing changed."), err
+			}
+			return outcome{Notice: "Saved the settings", Details: factLines(change.Changes)}, err
+		},
+	}, nil
+}
+
+func (s *Server) renameTask(_ context.Context, t control.Task) (*form, error) {
+	req := control.RenameTask{Task: t.Name}
+	return &form{
+		Title: "Rename " + t.Name, Button: "Rename",
+		Fields: []*field{{
+			Name: "name", Label: "Task name", Value: t.Name, read: into(&req.Name, required),
+			codes: []string{control.CodeBadName, control.CodeTaskExists},
+		}},
+		submit: func(ctx context.Context) (outcome, error) {
+			_, err := s.API.RenameTask(ctx, req)
+			return outcome{Notice: "Renamed " + t.Name + " to " + req.Name, next: taskURL(req.Name)}, err
+		},
+	}, nil
+}
+
+func (s *Server) archiveTask(_ context.Context, t control.Task) (*form, error) {
+	f := button("Archive", s.API.ArchiveTask, control.TaskRequest{Task: t.Name})
+	f.Title = "Archive " + t.Name + "?"
+	f.Intro = []string{"The task stops and is hidden. Its history, snapshots and replica are kept. Enable it to bring it back."}
+	return f, nil
+}
+
+func (s *Server) releaseTask(_ context.Context, t control.Task) (*form, error) {
+	f := button("Delete local snapshots", s.API.DisableTask, control.DisableTask{Task: t.Name, Now: true, Release: true})
+	f.Title, f.Danger, f.Fields = "Disable "+t.Name+" and delete its local snapshots?", true, []*field{confirmation(t.Name)}
+	f.Intro = []string{"The replica is not changed. If you enable the task again, it needs a full transfer."}
+	if t.LocalOnly {
+		f.Intro = []string{"This task has no replica, so its snapshots are lost."}
+	}
+	return f, nil
+}
+
+func (s *Server) restoreTask(ctx context.Context, t control.Task) (*form, error) {
+	snapshots, err := s.API.Snapshots(ctx, control.ListSnapshots{Share: t.Name})
+	if err != nil {
+		return nil, err
+	}
+	req := control.RestoreTask{Task: t.Name}
+	restore := func(ctx context.Context, j *job) (outcome, error) {
+		err := s.API.RestoreTask(ctx, req, j.follow)
+		if err != nil && cancelledByUser(ctx) {
+			_, cancelErr := s.API.CancelTask(context.WithoutCancel(ctx), control.CancelTask{Task: t.Name})
+			err = cmp.Or(cancelErr, err)
+		}
+		return done("Restored %s as %s in pool %s.", t.Share, req.As, t.Pool), err
+	}
+	return &form{
+		Title: "Restore " + t.Share, Button: "Restore",
+		Intro:  []string{"This creates a new share in pool " + t.Pool + ". The live share is not changed."},
+		Fields: []*field{s.snapshotField(snapshots, &req.Snapshot), newShareField(rescueName(t.Share), &req.As)},
+		submit: func(ctx context.Context) (outcome, error) {
+			return s.jobs.run(ctx, "Restoring "+t.Share+" as "+req.As, restore)
+		},
+	}, nil
+}
+
+func (s *Server) handOver(ctx context.Context, t control.Task) (*form, error) {
+	if _, err := s.API.HandOver(ctx, control.TaskRequest{Task: t.Name, Dry: dryRun}); err != nil {
+		return nil, err
+	}
+	handOver := func(ctx context.Context, j *job) (outcome, error) {
+		// The share stays writable until a run has shown that the target works.
+		if err := s.catchUp(ctx, t.Name, j); err != nil {
+			return outcome{}, err
+		}
+		change, err := s.API.HandOver(ctx, control.TaskRequest{Task: t.Name})
+		next := "When the task shows that it is handed over, promote the replica on " + t.Target + "."
+		return outcome{Notice: "Started the handover of " + t.Share, Details: append(change.Warnings, next)}, err
+	}
+	return &form{
+		Title: "Hand " + t.Share + " over to " + t.Target + "?", Button: "Hand over", Danger: true,
+		Intro:  []string{"The share becomes read-only here, its final changes are sent, and the task stops. Take back undoes this."},
+		Fields: []*field{confirmation(t.Share)},
+		submit: func(ctx context.Context) (outcome, error) {
+			return s.jobs.run(ctx, "Preparing the handover of "+t.Share, handOver)
+		},
+	}, nil
+}
+
+// catchUp runs a task and waits for the run to succeed.
+func (s *Server) catchUp(ctx context.Context, name string, j *job) error {
+	started, err := s.API.RunTask(ctx, control.RunTask{Task: name})
+	if err != nil {
+		return err
+	}
+	return s.API.FollowRun(ctx, control.FollowRun{Task: name, Run: started.Run}, func(run control.Run) error {
+		j.bytes.Store(run.StreamBytes)
+		switch {
+		case !run.Result.Final(), run.Result == control.ResultOK, run.Result == control.ResultUnchanged:
+			return nil
+		case run.Error != nil:
+			return run.Error
+		}
+		return control.Errorf(control.CodeRunFailed, "%s run %d: %s.", name, run.Number, s.style().Run(run))
+	})
+}

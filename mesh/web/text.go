@@ -1,0 +1,35 @@
+package web
+
+import (
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/internal/seq"
+)
+
+// openers are first words of messages that are not names.
+var openers = strings.Fields("a all an cannot give invalid it no none nothing only the there these this too unknown wrong")
+
+// sentence capitalises a message, unless it may start with a name, whose case matters.
+func sentence(message string) string {
+	if first, _, _ := strings.Cut(message, " "); slices.Contains(openers, first) {
+		return capital(message)
+	}
+	return message
+}
+
+// headline is like sentence and removes the full stop.
+func headline(message string) string { return strings.TrimSuffix(sentence(message), ".") }
+
+// capital capitalises an ASCII label.
+func capital(label string) string {
+	if label == "" {
+		return ""
+	}
+	return strings.ToUpper(label[:1]) + label[1:]
+}
+
+// commands omits the hints that only name a command-line flag.
+func commands(hints []string) []string {
+	return seq.Filter(hints, func(hint string) bool { return !strings.HasPrefix(hint, "--") })
+}

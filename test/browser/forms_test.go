@@ -1,0 +1,127 @@
+//go:build root
+
+package browser
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+// lab is a source and a target, each with a tab.
+type lab struct {
+	a, b        *appliance
+	left, right *tab
+	alerts      chan string // bodies that the webhook of a received
+}
+
+// TestForms submits every form and checks the stored result. Each step builds on those before it.
+func TestForms(t *testing.T) {
+	l := lab{alerts: make(chan string, 100)}
+	webhook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		l.alerts <- string(body)
+	}))
+	t.Cleanup(webhook.Close)
+	// checkLayout finds links that lack the base path.
+	l.a = start(t, "nas-a", `web.base_path = "/backup"`, fmt.Sprintf("alerts.webhook = %q", webhook.URL))
+	l.b = start(t, "nas-b", `web.base_path = "/apps/btrmesh"`)
+	l.a.write(t, "plain-folder/file", "causes a notice")
+	chromium := newBrowser(t)
+	const rejectedForm = "status of 4"
+	l.left, l.right = newTab(t, chromium, l.a, rejectedForm), newTab(t, chromium, l.b, rejectedForm)
+	for _, step := range []struct {
+		name string
+		run  func(*testing.T)
+	}{
+		{"Pair", l.pair}, {"Grant", l.grant}, {"AddTask", l.addTask}, {"EditTask", l.editTask},
+		{"Download", l.download}, {"RestoreFiles", l.restoreFiles}, {"RestoreShares", l.restoreShares},
+		{"Snapshots", l.snapshots}, {"LocalTask", l.localTask}, {"Notices", l.notices},
+		{"Policies", l.policies}, {"Apply", l.apply}, {"DeleteReplica", l.deleteReplica},
+		{"Failover", l.failover}, {"RemoveAppliance", l.removeAppliance},
+	} {
+		passed := t.Run(step.name, func(t *testing.T) {
+			l.left.T, l.right.T = t, t
+			step.run(t)
+		})
+		if !passed {
+			return
+		}
+	}
+}
+
+func (l lab) pair(t *testing.T) {
+	l.left.click("Pair", "Invite…", "Create invite", "Revoke invite")
+	l.left.waitForText("revoked")
+	l.left.click("Invite…")
+	l.left.set("Accept replicas into pool", "tank")
+	l.left.submit("Create invite")
+	line := strings.Replace(l.left.text("#line"), "--at HOST", "--at "+l.a.address, 1)
+	l.right.click("Pair", "Join…")
+	l.right.set("Invite command", line[:40]+"\n  "+line[40:]) // as a mail program wraps it
+	l.right.submit("Join")
+	l.a.wantStored(t, "pool list", `"receives_from":[{"appliance":"nas-b"`)
+
+	l.left.click("Set site…")
+	l.left.set("Site", "home")
+	l.left.submit("Save")
+	l.a.wantStored(t, "appliance site", `"site":"home"`)
+	l.left.checkLayout("appliances")
+}
+
+func (l lab) grant(t *testing.T) {
+	page := l.right
+	page.click("Pools", "Allow access…")
+	page.set("Quota", "500")
+	page.set("Keep snapshots for at least", "30 days")
+	page.set("Allowed shares", "photos\nmy music")
+	page.click("Save")
+	page.waitForText("500 means 500 bytes")
+	page.checkLayout("grant")
+	l.b.wantStored(t, "pool list", "!receives_from")
+	page.set("Quota", "1.5 GiB")
+	page.submit("Confirm")
+	l.b.wantStored(t, "pool list", `"quota_bytes":1610612736`, `"min_keep_seconds":2592000`, `"my music"`, `"photos"`)
+	page.checkLayout("pools")
+
+	page.click("Limits of nas-a")
+	page.wantValue("Keep snapshots for at least", "30d")
+	for _, field := range []string{"Quota", "Keep snapshots for at least", "Allowed shares"} {
+		page.set(field, "")
+	}
+	page.submit("Save")
+	l.b.wantStored(t, "pool list", "receives_from", "!quota_bytes", "!min_keep", "!photos")
+}
+
+func (l lab) notices(t *testing.T) {
+	page := l.left
+	l.a.wantStored(t, "notice list", "plain-folder")
+	page.open("/")
+	page.submit("Dismiss")
+	l.a.wantStored(t, "notice list", `"dismissed":true`)
+	page.click("Doctor")
+	page.checkLayout("doctor")
+	page.submit("Show again")
+	l.a.wantStored(t, "notice list", `!"dismissed":true`)
+
+	page.submit("Send test alert")
+	eventually(t, "the test alert", func() bool { return len(l.alerts) > 0 && strings.Contains(<-l.alerts, "test") })
+	l.right.click("Doctor", "Send test alert")
+	l.right.waitForText("No alerts are configured")
+
+	page.click("Send", "Replication service on")
+	l.a.wantStored(t, "status", `"service_on":false`)
+	page.submit("Turn it on")
+	l.a.wantStored(t, "status", `"service_on":true`)
+}
+
+func (l lab) removeAppliance(t *testing.T) {
+	l.right.click("Appliances", "Remove nas-a")
+	l.right.toggle("It is lost or stolen")
+	l.right.set("Type the name to confirm: nas-a", "nas-a")
+	l.right.submit("Remove nas-a")
+	l.b.wantStored(t, "appliance list --all", `"reason":"lost"`)
+}

@@ -1,0 +1,145 @@
+//go:build root
+
+package browser
+
+import (
+	"strings"
+	"testing"
+)
+
+const (
+	taskPage    = "/tasks/pictures"
+	replicaPage = "/receive/photos@nas-a"
+	showTask    = "task show pictures"
+)
+
+func (l lab) addTask(t *testing.T) {
+	l.a.share(t, "photos")
+	l.a.write(t, "photos/note", "oldest")
+	l.a.write(t, "photos/trip/"+oddName, photo)
+	page := l.left
+	page.open("/tasks/new?share=tank:deleted")
+	page.wantValue("Share", "tank:deleted") // not replaced by the first share
+	page.set("Share", "tank:photos")
+	page.set("Interval", "1h30m")
+	page.waitForText("5400 s") // in the preview
+	page.toggle("Advanced settings")
+	page.set("Bandwidth limit", "5000K")
+	page.set("Time window", "at night")
+	page.click("Add Replication Task")
+	page.wantError("Time window", "at night")
+	page.checkLayout("task-new")
+	l.a.wantStored(t, "task list", "!photos")
+	page.set("Time window", "")
+	page.submit("Add Replication Task")
+	l.a.wantStored(t, "task show photos-nas-b", `"every_seconds":5400`, `"limit_bytes_per_second":5120000`, `"state":"ok"`)
+
+	page.click("Rename…")
+	page.set("Task name", "no/slash")
+	page.click("Rename")
+	page.wantError("Task name", "no/slash")
+	page.set("Task name", "pictures")
+	page.submit("Rename")
+	l.a.wantStored(t, showTask, `"share":"photos"`)
+}
+
+func (l lab) editTask(t *testing.T) {
+	page := l.left
+	page.click("Change settings…")
+	page.wantValue("Bandwidth limit", "5000K")
+	page.set("Daily at", "2:30")
+	page.set("Time window", "10pm-6am")
+	page.set("Keep on the source", "10")
+	page.set("Verify every", "5 min")
+	page.click("Save")
+	page.wantError("Verify every", "between 1h")
+	page.set("Verify every", "off")
+	page.submit("Save")
+	l.a.wantStored(t, showTask, `"schedule":"30 2 * * *"`, `"window":"22:00-06:00"`, `"keep_source":10`,
+		`"limit_bytes_per_second":5120000`, "!verify_every")
+
+	page.click("Change settings…")
+	page.wantValue("Daily at", "02:30")
+	page.set("Interval", "60 min")
+	page.set("Time window", "")
+	page.set("Bandwidth limit", "")
+	page.submit("Save")
+	l.a.wantStored(t, showTask, `"every_seconds":3600`, `"keep_source":10`, `!"schedule":`, `!"window":`)
+	if exported := l.a.run(t, "export"); strings.Contains(exported, "5000") {
+		t.Errorf("the limit was not cleared: %s", exported)
+	}
+	page.checkLayout("task")
+}
+
+func (l lab) localTask(t *testing.T) {
+	l.a.share(t, "music")
+	page := l.left
+	page.click("Send", "Add local-only task")
+	page.set("Share", "tank:music")
+	page.toggle("Advanced settings")
+	page.set("Cron schedule", "0 3 * * mon")
+	page.set("Task name", "undo")
+	page.submit("Add local-only task")
+	l.a.run(t, "task", "run", "undo", "--wait")
+	l.a.wantStored(t, "task show undo", `"local_only":true`, `"schedule":"0 3 * * mon"`)
+
+	page.click("Archive…", "Archive")
+	l.a.wantStored(t, "task list --archived", `"task":"undo"`)
+	page.click("Send", "Archived tasks", "undo off")
+	l.a.wantStored(t, "task show undo", `"phase":"active"`)
+	page.click("Current tasks")
+	page.checkLayout("send")
+
+	page.click("undo", "Delete local snapshots…")
+	page.set("Type the name to confirm: undo", "undo")
+	page.submit("Delete local snapshots")
+	l.a.wantStored(t, "snapshot list music", "!taken_at")
+	page.click("Archive…", "Archive")
+}
+
+func (l lab) deleteReplica(t *testing.T) {
+	const confirm = "Type the name to confirm: music@nas-a"
+	page := l.right
+	page.click("Receive")
+	page.checkLayout("receive")
+	page.open("/receive/music@nas-a")
+	page.click("Delete replica…")
+	page.set(confirm, "photos@nas-a")
+	page.click("Delete replica")
+	page.wantError(confirm, "does not match")
+	l.b.wantStored(t, "replica list", "music@nas-a")
+	page.set(confirm, "music@nas-a")
+	page.submit("Delete replica")
+	l.b.wantStored(t, "replica list", "!music@nas-a", "photos@nas-a")
+}
+
+func (l lab) failover(t *testing.T) {
+	l.a.write(t, "photos/unsent", "last words")
+	l.left.open(taskPage)
+	l.left.click("Unsent changes")
+	l.left.waitForText("unsent")
+	l.left.click("pictures", "Send in full…", "Send in full")
+	l.a.wantStored(t, "task history pictures --limit 1", `"kind":"full"`, `"result":"ok"`)
+
+	handOver := func() {
+		l.left.click("Hand over…")
+		l.left.set("Type the name to confirm: photos", "photos")
+		l.left.submit("Hand over")
+		l.a.wantStored(t, showTask, `"phase":"handed_over"`)
+	}
+	handOver()
+	l.left.open(taskPage)
+	l.left.submit("Take back")
+	l.a.write(t, "photos/note", "final")
+	handOver()
+
+	l.right.open(replicaPage)
+	l.right.click("Promote…")
+	l.right.set("Type the name to confirm: photos", "photos")
+	l.right.submit("Promote")
+	l.b.wantFile(t, "photos/note", "final")
+	l.right.click("Reverse…")
+	l.right.set("Interval", "2 hours")
+	l.right.submit("Reverse")
+	l.b.wantStored(t, "task list", `"every_seconds":7200`, `"target":"nas-a"`)
+}
