@@ -11,6 +11,7 @@ import (
 type inodeItem struct {
 	created, changed uint64 // transaction IDs
 	size             uint64 // bytes
+	flags            InodeFlags
 	links, mode      uint32
 	ctime, mtime     time.Time
 }
@@ -26,7 +27,7 @@ func inodeItemOf(it item) (inodeItem, bool) {
 	at := func(i int) time.Time { return timespec{sec: le.Uint64(b[i:]), nsec: le.Uint32(b[i+8:])}.time() }
 	return inodeItem{
 		created: le.Uint64(b), changed: le.Uint64(b[8:]), size: le.Uint64(b[16:]),
-		links: le.Uint32(b[40:]), mode: le.Uint32(b[52:]), ctime: at(124), mtime: at(136),
+		links: le.Uint32(b[40:]), mode: le.Uint32(b[52:]), ctime: at(124), mtime: at(136), flags: InodeFlags(le.Uint64(b[64:])),
 	}, true
 }
 

@@ -100,6 +100,10 @@ type Task struct {
 	ReturnsIncrement bool `cbor:"57,keyasint,omitzero"`
 	// Recovering is set while a recovery has created the task but not yet started it.
 	Recovering bool `cbor:"58,keyasint,omitzero"`
+
+	// InodeFlags combines the btrfs.InodeFlags of the share's files up to the transaction FlagsChecked.
+	InodeFlags   uint64 `cbor:"59,keyasint,omitzero"`
+	FlagsChecked uint64 `cbor:"60,keyasint,omitzero"`
 }
 
 // Received returns the original share name of the replica that t relays.

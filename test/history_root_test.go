@@ -81,3 +81,21 @@ func TestSeeding_FirstRunAfterTheDiskIsIncremental(t *testing.T) {
 		t.Errorf("runs: %+v", runs)
 	}
 }
+
+func TestPromote_ReportsLostInodeFlags(t *testing.T) {
+	a, b, share := twoPaired(t)
+	a.must("task", "add", "photos", "--to", "nas-b", "--every", "1h")
+	a.runAll()
+	mustRun(t, "touch", share+"/disk.img")
+	mustRun(t, "chattr", "+C", share+"/disk.img")
+	a.runAll()
+	b.eventually(time.Minute, "the flag is reported", func() bool {
+		return strings.Contains(b.must("replica", "promote", "photos@nas-a", "--dry-run"), "+C")
+	})
+	a.kill(syscall.SIGKILL)
+	for _, command := range [][]string{{"restore", "--as", "copy"}, {"promote", "--yes"}} {
+		if out := b.must(slices.Concat([]string{"replica"}, command, []string{"photos@nas-a"})...); !strings.Contains(out, "+C") {
+			t.Error(out)
+		}
+	}
+}

@@ -93,7 +93,7 @@ var layers = map[string][]string{
 var serviceOrder = []string{
 	"seq", "lifecycle", "protocol", "binding", "operation", "env", "remote", "inventory", "health",
 	"retention", "source", "target", "view", "snapshots", "verify", "tasks", "placement", "policy", "manifest",
-	"recovery", "monitor", "doctor", "roster", "storage", "files", "services",
+	"recovery", "monitor", "doctor", "roster", "storage", "files", "samba", "services",
 }
 
 var foundation = []string{

@@ -120,6 +120,9 @@ func TestManual_Restoring(t *testing.T) {
 	r.follow("restoring.md", "Restore a share")
 	r.wantPhoto(r.a, "photos", "first")
 	r.wantPhoto(r.b, "photos-restored", "first")
+	r.follow("restoring.md", "Restore from the backup disk alone")
+	r.wantPhoto(r.b, "rescued", "first")
+	r.wantPhoto(r.b, "by-hand", "first")
 	r.follow("restoring.md", "Verify a replica")
 
 	r.a.kill(syscall.SIGTERM)

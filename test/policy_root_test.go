@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -170,4 +171,33 @@ func TestRecover_RebuildsATree(t *testing.T) {
 	b.must("replica", "verify", "photos@nas-c", "--deep")
 	b.must("replica", "restore", "photos@nas-c", "--as", "again")
 	b.wantSameTree("again", c)
+}
+
+func TestSet_FileCommandsPresentTheWholeTree(t *testing.T) {
+	t.Parallel()
+	_, a, b := newTreeLab(t, 2)
+	for holder, share := range map[*appliance]string{a: "photos", b: "photos@nas-a"} {
+		if out := holder.must("file", "ls", share+"/raw"); !strings.Contains(out, "2026") {
+			t.Errorf("ls: %s", out)
+		}
+		if out := holder.must("file", "find", share, "version"); strings.Count(out, "version") != len(tree) {
+			t.Errorf("find: %s", out)
+		}
+		to := holder.pool.Path() + "/copy"
+		holder.must("file", "restore", share, "--to", to)
+		mustRun(t, "diff", "-r", to, a.pool.Path()+"/photos")
+	}
+
+	b.kill(syscall.SIGTERM)
+	disk := t.TempDir()
+	mustRun(t, "mount", "-o", "bind,ro", b.pool.Path(), disk)
+	defer mustRun(t, "umount", disk)
+	if got := items[control.Replica](b, "replica", "list", "--from-disk", disk); len(got) != len(tree) {
+		t.Errorf("replicas on the disk: %+v", got)
+	}
+	name := items[control.ReplicaSnapshot](b, "replica", "snapshots", "photos@nas-a", "--from-disk", disk)[0].Name
+	restore := []string{"replica", "restore", "photos@nas-a", "--snapshot", name, "--from-disk", disk, "--as", a.pool.Path() + "/rescued"}
+	b.must(restore...)
+	a.wantSameTree("rescued", a)
+	b.refuses(control.ExitConflict, "exists", restore...)
 }

@@ -1,6 +1,11 @@
 package btrfstest
 
-import "bytes"
+import (
+	"bytes"
+	"context"
+
+	"btrmesh/btrfs"
+)
 
 // ReadMeta mirrors [btrfs.Pool.ReadMeta].
 func (f *Fake) ReadMeta(name string) ([]byte, error) {
@@ -25,3 +30,8 @@ func (f *Fake) WriteMeta(name string, content []byte) error {
 
 // MountedSubvolumes mirrors [btrfs.Pool.MountedSubvolumes]. The subvolumes of a Fake cannot be mounted.
 func (f *Fake) MountedSubvolumes() (map[uint64]bool, error) { return map[uint64]bool{}, nil }
+
+// InodeFlags mirrors [btrfs.Pool.InodeFlags]. The files of a Fake have none.
+func (f *Fake) InodeFlags(context.Context, btrfs.Snapshot, uint64) (btrfs.InodeFlags, error) {
+	return 0, nil
+}

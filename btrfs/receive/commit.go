@@ -120,6 +120,9 @@ func (r *run) publish(at place) (Received, error) {
 		}
 		r.newest = ""
 	}
+	if err := inheritSearchable(r.dir, share); err != nil {
+		return Received{}, err
+	}
 	name, err := r.rename(share)
 	if err != nil {
 		return Received{}, err

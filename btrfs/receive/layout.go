@@ -151,3 +151,13 @@ func readLatest(replica *os.File) string {
 	}
 	return string(b[:n])
 }
+
+// inheritSearchable lets all users pass through a snapshot's directory if the operator has opened the
+// replica's directory to them, for a read-only view that is mounted outside .btrmesh.
+func inheritSearchable(snapshot, replica *os.File) error {
+	info, err := replica.Stat()
+	if err != nil || info.Mode()&0o001 == 0 {
+		return err
+	}
+	return snapshot.Chmod(0o711)
+}

@@ -28,8 +28,12 @@ func runFileRestore(s *session) error {
 	if req.To != "" && !path.IsAbs(req.To) && req.Cwd != "" {
 		req.To = req.Cwd + "/" + req.To // path.Join would drop a final slash
 	}
+	return s.restoreFile(req, restoreFromDisk)
+}
+
+func (s *session) restoreFile(req control.RestoreFile, fromDisk diskHandler[control.RestoreFile, control.FileRestore]) error {
 	progress := restoreProgress{session: s}
-	err := followOrRead(s, control.RouteFileRestore, restoreFromDisk, req, progress.update)
+	err := followOrRead(s, control.RouteFileRestore, fromDisk, req, progress.update)
 	switch err, result := cmp.Or(err, progress.clear()), progress.last.Value; {
 	case err != nil:
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 //go:embed assets
@@ -23,6 +24,7 @@ func generateCommand() *cli.Command {
 	return group("generate",
 		leaf{name: "completion", args: []string{"bash|zsh|fish"}, run: runCompletion},
 		leaf{name: "man", run: runManual},
+		leaf{name: "samba", args: []string{"SHARE"}, run: runGenerateSamba},
 		asset("config", "config.toml"),
 		asset("systemd", "btrmesh.service"),
 		asset("sysctl", "sysctl.conf"),
@@ -39,6 +41,17 @@ func (s *session) asset(name string) error {
 		return err
 	}
 	return s.print(string(text))
+}
+
+func runGenerateSamba(s *session) error {
+	a, err := call(s, control.RouteSamba, control.SambaRequest{Share: s.arg(0)})
+	switch {
+	case err != nil:
+		return err
+	case s.json:
+		return s.raw(a.Raw)
+	}
+	return s.print(say.SambaScript(a.Value))
 }
 
 func runCompletion(s *session) error {
@@ -91,6 +104,7 @@ func completeNames(c *cli.Context, kind string) []string {
 		"POOL":      {control.RoutePools.Path + "?all=true", "pool"},
 		"SHARE":     {control.RouteShares.Path, "share"},
 		"TASK":      {control.RouteTasks.Path, "task"},
+		"POLICY":    {control.RoutePolicies.Path, "policy"},
 		"REPLICA":   {control.RouteReplicas.Path, "replica"},
 	}[kind]
 	if list.path == "" {

@@ -495,6 +495,10 @@ var commandDocs = map[string]commandDoc{
 		summary:  "Print a shell completion script",
 		examples: []string{"btrmesh generate completion bash"},
 	},
+	"generate samba": {
+		summary:  "Print the set-up for Previous Versions of a share or replica in Windows",
+		examples: []string{"btrmesh generate samba photos"},
+	},
 	"generate man": {
 		summary:  "Print the manual page btrmesh(8)",
 		examples: []string{"btrmesh generate man"},

@@ -20,14 +20,15 @@ func replicaCommand() *cli.Command {
 	return group("replica",
 		leaf{
 			name: "list", run: runReplicaList, slow: true,
-			flags: []cli.Flag{flagOn.define("query `APPLIANCE` instead of this appliance")},
+			flags: []cli.Flag{flagOn.define("query `APPLIANCE` instead of this appliance"), fromDiskFlag()},
 		},
-		leaf{name: "snapshots", args: replica, run: runReplicaSnapshots},
+		leaf{name: "snapshots", args: replica, flags: []cli.Flag{fromDiskFlag()}, run: runReplicaSnapshots},
 		leaf{name: "path", args: replica, run: runReplicaPath, flags: []cli.Flag{
 			which, withDefault("24h", flagFor.define("keep retention from deleting the snapshot for `DURATION`, or off")),
 		}},
 		leaf{name: "restore", args: replica, dry: true, run: runReplicaRestore, flags: []cli.Flag{
-			as, which, flagTest.define("restore to a temporary share, compare it with the source, then delete it"),
+			as, which, fromDiskFlag(),
+			flagTest.define("restore to a temporary share, compare it with the source, then delete it"),
 		}},
 		leaf{name: "promote", args: replica, dry: true, slow: true, run: runReplicaPromote, flags: []cli.Flag{
 			flagAs.define("`NAME` of the new share (default: its name on the source)"),
@@ -76,7 +77,7 @@ func runReceiveList(s *session) error {
 }
 
 func runReplicaList(s *session) error {
-	return list(s, control.RouteReplicaList, control.Where{On: s.text(flagOn)}, noReplica,
+	return listOrRead(s, control.RouteReplicaList, replicasOnDisk, control.Where{On: s.text(flagOn)}, noReplica,
 		[]string{"REPLICA", "FROM", "POOL", ">SNAPSHOTS", "=LAST RECEIVE", "=LAG", "STATE", ">EST. SIZE"}, func(r control.Replica) row {
 			snapshots, size := textCell(""), textCell("")
 			if r.EstimatedBytes > 0 {
@@ -93,7 +94,7 @@ func runReplicaList(s *session) error {
 }
 
 func runReplicaSnapshots(s *session) error {
-	return list(s, control.RouteReplicaSnapshots, control.SnapshotsRequest{Replica: s.arg(0)},
+	return listOrRead(s, control.RouteReplicaSnapshots, snapshotsOnDisk, control.SnapshotsRequest{Replica: s.arg(0)},
 		"This replica has no snapshot.",
 		[]string{"=SNAPSHOT", "=TAKEN", "=COMMITTED", ">RUN", ">REFERENCED", "KEPT BY"},
 		func(snap control.ReplicaSnapshot) row {
@@ -139,6 +140,9 @@ func (s *session) protectPath(snapshot string) error {
 }
 
 func runReplicaRestore(s *session) error {
+	if s.given(flagFromDisk) {
+		return s.restoreReplicaFromDisk()
+	}
 	if s.has(flagTest) {
 		return testRestore(s)
 	}

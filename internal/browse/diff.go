@@ -25,6 +25,9 @@ func (b *Browser) Diff(ctx context.Context, req control.DiffSnapshots) (control.
 		if to.name != "" {
 			diff.To = new(to.describe())
 		}
+		for _, p := range h.parts(ctx, true) {
+			h.noteOmission(ctx, "compare the nested subvolume "+control.EscapePath(p.share.Name)+" separately")
+		}
 		preferCommonHolder(from, to)
 		below := filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)}
 		q := SearchQuery{Range: below, Limit: maxMatches}

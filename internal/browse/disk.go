@@ -1,6 +1,7 @@
 package browse
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,7 +75,7 @@ func (d *Disk) Browser(now time.Time) *Browser {
 		for _, s := range r.Snapshots {
 			store.AddReceived(s, false)
 		}
-		share := Share{Name: r.Share + "@" + r.SourceName, Nickname: r.Share}
+		share := Share{Name: r.Share + "@" + r.SourceName, Nickname: r.Share, Family: r.Source, Path: NestingPath(r)}
 		if id, err := certs.ParseID(r.Source); err == nil {
 			share.Addresses = []string{r.Share + "@" + id.Short()}
 		}
@@ -85,4 +86,9 @@ func (d *Disk) Browser(now time.Time) *Browser {
 		b.Shares = append(b.Shares, share)
 	}
 	return b
+}
+
+// NestingPath returns the name that determines which other replicas r is nested in.
+func NestingPath(r receive.Replica) string {
+	return cmp.Or(r.Snapshots[len(r.Snapshots)-1].SetPath, r.Share)
 }

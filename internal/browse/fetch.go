@@ -111,6 +111,9 @@ func (b *Browser) Download(ctx context.Context, req control.DownloadFile, start 
 			sink = filetree.NewArchive(start(a), h.path, h.baseName())
 		}
 		result, err := h.fetch(ctx, sourcesOf(chosen, all), sink, ctx.Err)
+		if err == nil && chosen.Entry.IsDir() {
+			err = h.archiveParts(ctx, chosen.snapshot, sink)
+		}
 		if err != nil {
 			return result, err
 		}

@@ -25,6 +25,9 @@ type Browser struct {
 	Root   bool      // the user may restore outside Pools
 	Now    time.Time // in the zone of the times that users type
 
+	// Subvolumes makes Restore create a subvolume for each whole share, if the destination is on btrfs.
+	Subvolumes bool
+
 	// Unavailable describes the pools whose shares and replicas may be missing from Shares.
 	Unavailable []string
 }

@@ -2,6 +2,7 @@ package browse
 
 import (
 	"context"
+	"slices"
 
 	"btrmesh/internal/filetree"
 	"btrmesh/mesh/control"
@@ -33,6 +34,10 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 			found, err = h.search(ctx, snapshots, SearchQuery{Range: children, Limit: limit + 1})
 		default:
 			found = []sighting{dir}
+		}
+		if err == nil && dir.Entry.IsDir() {
+			parts := slices.DeleteFunc(h.parts(ctx, false), func(p part) bool { return req.Deleted && (p.share.Dir != "" || h.share.Dir == "") })
+			found, err = h.withParts(ctx, found, parts, snapshots, SearchQuery{Range: children})
 		}
 		return h.page(found, limit, at), err
 	})
@@ -68,10 +73,14 @@ func (b *Browser) Find(ctx context.Context, req control.FindFiles) (control.File
 		if _, _, err := h.locate(ctx, ""); err != nil {
 			return control.FileList{}, err
 		}
-		found, err := h.search(ctx, h.snapshots, SearchQuery{
+		q := SearchQuery{
 			Range:   filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)},
 			Pattern: control.UnescapePath(req.Pattern), Limit: limit + 1,
-		})
+		}
+		found, err := h.search(ctx, h.snapshots, q)
+		if err == nil {
+			found, err = h.withParts(ctx, found, h.parts(ctx, true), h.snapshots, q)
+		}
 		return h.page(found, limit, nil), err
 	})
 }

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/filetree"
 	"btrmesh/mesh/control"
@@ -19,31 +22,61 @@ const progressInterval = 500 * time.Millisecond
 // result. A dry run sends only the plan.
 func (b *Browser) Restore(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
 	_, err := withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.None, error) {
-		return control.None{}, b.restore(ctx, h, req, send)
+		r, err := b.restoreOne(ctx, h, req, send)
+		if err != nil || req.DryRun {
+			return control.None{}, err
+		}
+		if err := r.restoreParts(ctx); err != nil {
+			return control.None{}, err
+		}
+		r.status.Done = true
+		return control.None{}, send(r.status)
 	})
 	return err
 }
 
-func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFile, send func(control.FileRestore) error) error {
+// restoreOne restores the requested path without its nested subvolumes.
+func (b *Browser) restoreOne(
+	ctx context.Context, h *history, req control.RestoreFile, send func(control.FileRestore) error,
+) (r restoring, err error) {
 	chosen, all, err := h.locate(ctx, req.At)
 	if err != nil {
-		return err
+		return r, err
+	}
+	if to := control.UnescapePath(req.To); b.Subvolumes && h.path == "." && !req.DryRun && createSubvolume(to) {
+		req.Overwrite = true
+		defer func() {
+			if err != nil {
+				_ = os.Remove(to) // removes it only if it is still empty
+			}
+		}()
 	}
 	dest, err := b.destinationFor(h, chosen.Entry, req)
 	if err != nil {
-		return err
+		return r, err
 	}
 	defer dest.Close()
 	h.noteGaps(ctx)
-	r := restoring{history: h, snapshot: chosen.snapshot, sources: sourcesOf(chosen, all), dest: dest, send: send}
+	r = restoring{history: h, snapshot: chosen.snapshot, sources: sourcesOf(chosen, all), dest: dest, send: send}
 	r.status = control.FileRestore{
 		File: describeFile(chosen.Entry), FileSnapshot: chosen.snapshot.describe(), To: dest.name, Overwrites: dest.Exists,
 	}
 	r.status.Locations = []string{r.sources[0].holder.String()}
 	if err := r.report(filetree.Totals{}); err != nil || req.DryRun {
-		return err
+		return r, err
 	}
-	return dest.explain(r.run(ctx))
+	err = dest.explain(r.run(ctx))
+	return r, err
+}
+
+// createSubvolume reports whether it made a subvolume at name. If not, the restore makes a directory or reports the obstacle.
+func createSubvolume(name string) bool {
+	dir, err := filetree.OpenDir("/", cmp.Or(strings.TrimPrefix(path.Dir(name), "/"), ".")) // follows no links
+	if err != nil {
+		return false
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	return btrfs.CreateSubvolume(dir, path.Base(name)) == nil
 }
 
 // restoring is a restore in progress.
@@ -82,7 +115,10 @@ func (r *restoring) run(ctx context.Context) (err error) {
 	if err := w.Commit(); err != nil {
 		return err
 	}
-	r.status.Done, r.status.Locations, r.status.Warnings = true, locationNames(result.holders), result.failures
+	r.status.Locations, r.status.Warnings = locationNames(result.holders), result.failures
+	if lost := r.history.share.LostFlags; lost != "" {
+		r.status.Warnings = append(r.status.Warnings, lost)
+	}
 	if n := w.UnsupportedXattrs; n > 0 {
 		r.status.Warnings = append(r.status.Warnings, "the destination cannot store "+control.Count(n, "extended attribute"))
 	}

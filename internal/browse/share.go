@@ -22,6 +22,11 @@ type Share struct {
 	Addresses []string
 	Nickname  string // selects it unless that is the address of another share
 	Dir       string // of the live share; empty if there is none
+	// Family is equal for shares that can be nested in each other, and Path is the name within it.
+	Family, Path string
+	// LostFlags is a warning about inode flags that a restore does not preserve, or "".
+	LostFlags string
+
 	// Locations lists the places that should have snapshots, cheapest first.
 	Locations func(context.Context) []Location
 }
@@ -67,7 +72,8 @@ func (b *Browser) resolve(given, cwd string) (Share, string, error) {
 		case len(shares) == 1 && !filetree.ValidPath(rel):
 			return Share{}, "", control.Usage("%q is not a valid path.", given)
 		case len(shares) == 1:
-			return shares[0], rel, nil
+			share, rel := b.innermost(shares[0], rel)
+			return share, rel, nil
 		}
 	}
 	var known []string
@@ -75,6 +81,17 @@ func (b *Browser) resolve(given, cwd string) (Share, string, error) {
 		known = append(known, s.Name)
 	}
 	return Share{}, "", fail.PathOutsideShares(given, known, b.Unavailable)
+}
+
+// innermost returns the nested share that contains a path of outer, or else outer, and the path within it.
+func (b *Browser) innermost(outer Share, rel string) (Share, string) {
+	whole := path.Join(outer.Path, rel)
+	for _, s := range b.Shares {
+		if rest, contains := filetree.Rel(s.Path, whole); contains && s.Family == outer.Family && len(s.Path) > len(outer.Path) {
+			outer, rel = s, rest
+		}
+	}
+	return outer, rel
 }
 
 // match returns the shares with the longest address that contains name, and the rest of name.

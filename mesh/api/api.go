@@ -149,6 +149,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteConflicts, a.Conflicts)
 	control.HandleStream(s, control.RouteRunFollow, a.FollowRun)
 
+	control.Handle(s, control.RouteSamba, a.Samba)
 	control.Handle(s, control.RouteFileSnapshots, a.FileSnapshots)
 	control.Handle(s, control.RouteFileVersions, a.FileVersions)
 	control.Handle(s, control.RouteFileList, a.ListFiles)

@@ -76,6 +76,7 @@ var (
 	RouteRunFollow    = Route[FollowRun, Run]{"GET", "/v1/tasks/{task}/runs/{run}/follow", Read, "task.progress"}
 	RouteConflicts    = Route[TaskRequest, Conflicts]{"GET", "/v1/tasks/{task}/conflicts", Change, "task.conflicts"}
 
+	RouteSamba         = Route[SambaRequest, SambaView]{"GET", "/v1/samba", Read, "generate.samba"}
 	RouteFileSnapshots = Route[FileRequest, []FileSnapshot]{"GET", "/v1/files/snapshots", Change, "file.snapshots"}
 	RouteFileVersions  = Route[FileRequest, []FileVersion]{"GET", "/v1/files/versions", Change, "file.versions"}
 	RouteFileList      = Route[ListFiles, FileList]{"GET", "/v1/files", Change, "file.ls"}

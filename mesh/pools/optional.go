@@ -31,3 +31,14 @@ func (p *Pool) Reassign(ctx context.Context, replica receive.Replica, source str
 	}
 	return target.Reassign(ctx, replica, source)
 }
+
+// InodeFlags calls [btrfs.Pool.InodeFlags].
+func (p *Pool) InodeFlags(ctx context.Context, s btrfs.Snapshot, since uint64) (btrfs.InodeFlags, error) {
+	reader, ok := p.Shares.(interface {
+		InodeFlags(context.Context, btrfs.Snapshot, uint64) (btrfs.InodeFlags, error)
+	})
+	if !ok {
+		return 0, errors.ErrUnsupported
+	}
+	return reader.InodeFlags(ctx, s, since)
+}

@@ -91,15 +91,18 @@ func (c *catalog) shares() (list []browse.Share) {
 	}
 	described := map[string]bool{}
 	for _, r := range c.replicas {
+		lost := c.Inventory.InodeFlags(r).Warning()
 		byID, pool := r.Share+"@"+r.ID.Source.Short(), ":"+r.Pool.Name
 		list = append(list, browse.Share{
 			Name: r.Name + pool, Addresses: []string{byID + pool, r.Name + pool, path.Join(r.Path, "latest")},
+			Family: r.Source + pool, Path: browse.NestingPath(r.Replica), LostFlags: lost,
 			Locations: c.replicaLocations([]replicaRef{refOf(r)}),
 		})
 		if !described[byID] {
 			described[byID] = true
 			list = append(list, browse.Share{
 				Name: r.Name, Addresses: []string{byID, r.Name}, Nickname: r.Share, Locations: c.replicaLocations(c.siblings(r)),
+				Family: r.Source, Path: browse.NestingPath(r.Replica), LostFlags: lost,
 			})
 		}
 	}
@@ -136,6 +139,10 @@ func (c *catalog) describeOwn(s *ownShare) browse.Share {
 	share := browse.Share{
 		Name: s.Name, Dir: s.Path, Addresses: []string{qualified, s.Name, cmp.Or(s.Path, path.Join(s.pool.Path, s.Name))},
 		Locations: func(ctx context.Context) []browse.Location { return c.locationsOf(ctx, s) },
+		Family:    s.pool.UUID.String(), Path: s.Name,
+	}
+	for _, t := range s.tasks {
+		share.LostFlags = cmp.Or(share.LostFlags, btrfs.InodeFlags(t.InodeFlags).Warning())
 	}
 	if slices.ContainsFunc(c.own, func(other *ownShare) bool { return other != s && other.Name == s.Name }) {
 		share.Name = qualified

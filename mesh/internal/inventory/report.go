@@ -151,6 +151,8 @@ type Task struct {
 	Failure     string     `json:"failure,omitempty"`    // why, unless the connection was lost
 	TargetOff   bool       `json:"target_off,omitempty"` // it failed because the target's service was off
 
+	InodeFlags btrfs.InodeFlags `json:"inode_flags,omitempty"` // that its files have had
+
 	Drift       Drift    `json:"drift,omitempty"`
 	DisplacedBy string   `json:"displaced_by,omitempty"` // the name of the other share
 	Omits       []string `json:"omits,omitempty"`        // nested subvolumes without a task, relative to the share
@@ -224,7 +226,9 @@ func (r *Report) carryOver(earlier Report) {
 // sameShape reports whether two reports differ only by the progress of runs.
 // Such a change is not worth waking the disk that holds the state.
 func sameShape(a, b Report) bool {
-	sameTask := func(a, b Task) bool { return a.Share == b.Share && a.Phase == b.Phase && a.Settings == b.Settings }
+	sameTask := func(a, b Task) bool {
+		return a.Share == b.Share && a.Phase == b.Phase && a.Settings == b.Settings && a.InodeFlags == b.InodeFlags
+	}
 	sameCopy := func(a, b Copy) bool {
 		return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline &&
 			a.MassChange.Snapshot == b.MassChange.Snapshot

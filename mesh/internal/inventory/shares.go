@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"btrmesh/btrfs"
@@ -122,7 +121,7 @@ func (svc *Service) inspect(
 ) {
 	for _, nested := range share.Nested {
 		_, omitted := others[share.Name+"/"+nested]
-		if omitted && !isSnapperPath(nested) && len(entry.Omits) < maxOmits {
+		if omitted && len(entry.Omits) < maxOmits {
 			entry.Omits = append(entry.Omits, nested)
 		}
 	}
@@ -196,9 +195,6 @@ func (svc *Service) divergence(ctx context.Context, pool *pools.Pool, t state.Ta
 // addNested adds the subvolumes in share to byName, except those known to be read-only.
 func addNested(ctx context.Context, pool *pools.Pool, share btrfs.Share, byName map[string]btrfs.Share) {
 	for _, nested := range share.Nested {
-		if isSnapperPath(nested) {
-			continue
-		}
 		name := share.Name + "/" + nested
 		if found, err := pool.Share(ctx, name); err != nil || !found.ReadOnly {
 			byName[name] = found
@@ -206,5 +202,12 @@ func addNested(ctx context.Context, pool *pools.Pool, share btrfs.Share, byName 
 	}
 }
 
-// isSnapperPath reports whether a nested subvolume holds snapper's snapshots rather than data.
-func isSnapperPath(path string) bool { return slices.Contains(strings.Split(path, "/"), ".snapshots") }
+// InodeFlags returns the flags that the source of r last reported for its share.
+func (svc *Service) InodeFlags(r Replica) (flags btrfs.InodeFlags) {
+	for _, t := range svc.ReportOf(r.ID.Source).Tasks {
+		if t.Route() == r.Route() {
+			flags |= t.InodeFlags
+		}
+	}
+	return flags
+}

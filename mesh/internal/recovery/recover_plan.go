@@ -166,6 +166,7 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 			}
 			t.Name, t.Share, t.Settings, t.Policy = old.Name, s.name, recoveredSettings(old.Settings), old.Policy
 			t.ShareUUID, t.Lineage, t.Recovering = s.holdings[0].Copy.Share, s.holdings[0].Lineage, true
+			t.InodeFlags = uint64(old.InodeFlags)
 			if tasks.CheckName(t.Name) != nil || taken(t.Name) {
 				t.Name = plan.TaskName(s.name, svc.Peers.NameOf(t.Target), taken)
 			}

@@ -162,6 +162,9 @@ func (svc *Service) defects(r inventory.Replica, snap receive.Received) string {
 	if r.Record.MayBeDamaged(snap.Received) {
 		found = append(found, "verification found damaged files in this replica")
 	}
+	if lost := svc.Inventory.InodeFlags(r).Warning(); lost != "" {
+		found = append(found, lost)
+	}
 	inv := svc.Inventory.Current()
 	if t, _ := inv.Writer(r.Route()); len(t.Omits) > 0 {
 		found = append(found, "the replica omits the nested subvolumes "+btrfs.Some(t.Omits))

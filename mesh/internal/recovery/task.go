@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/pools"
+	"btrmesh/mesh/say"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -136,6 +137,7 @@ func (svc *Service) fetchBack(ctx context.Context, pool *pools.Pool, t state.Tas
 	o *operation.Operation,
 ) error {
 	return svc.fetch(ctx, pool, t, wire.Return{Snapshot: req.Snapshot}, o, func(got receive.Received) error {
+		o.Warn(say.Prefixed(t.Share+": ", btrfs.InodeFlags(t.InodeFlags).Warning()))
 		if keepAsBase { // before the share exists, or a run could start without a parent
 			if err := svc.holdBase(ctx, pool, t, got); err != nil {
 				return err

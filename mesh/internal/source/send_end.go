@@ -90,6 +90,7 @@ func (s *sending) change(tx *state.Tx, change func(*state.Task)) error {
 
 // committed records the target's acknowledgement. The sent snapshot becomes the next parent.
 func (s *sending) committed(ctx context.Context) error {
+	noteFlags := s.findInodeFlags(ctx)
 	s.recheckShare(ctx)
 	err := s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
 		rec.AppliedBytes = rec.StreamBytes
@@ -101,6 +102,7 @@ func (s *sending) committed(ctx context.Context) error {
 			}
 			s.fulfil(t, rec)
 			t.SkipBacklog = false
+			noteFlags(t)
 			t.RunRequested = cmp.Or(t.RunRequested, s.followUp())
 			if t.FullRequested { // during this run
 				t.RunRequested = time.Now().UTC()

@@ -1,0 +1,94 @@
+//go:build root
+
+package test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// openToAll lets every user pass through the test's directories down to dir.
+func openToAll(t *testing.T, dir string) {
+	t.Helper()
+	for ; len(dir) > len(os.TempDir()); dir = filepath.Dir(dir) {
+		mustRun(t, "chmod", "a+x", dir)
+	}
+}
+
+// installView runs the script of "generate samba", with root in place of the system's directories and a
+// stand-in for systemctl, and returns the Samba settings.
+func (a *appliance) installView(share, root string) string {
+	a.t.Helper()
+	const systemctl = `systemctl() { eval "$(grep -E '^(What|Where|Options)=' "$3")"; mkdir -p "$Where"; mount -o "$Options" "$What" "$Where"; }`
+	script := strings.NewReplacer("/srv/btrmesh", root, "/etc/systemd/system", root).Replace(a.must("generate", "samba", share))
+	cmd := exec.Command("sh", "-c", systemctl+"\n"+script)
+	cmd.Dir = root
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		a.t.Fatalf("%v\n%s", err, out)
+	}
+	for _, where := range regexp.MustCompile(`Where=(.*)`).FindAllStringSubmatch(script, -1) {
+		a.t.Cleanup(func() { mustRun(a.t, "umount", "--lazy", where[1]) })
+	}
+	return string(out)
+}
+
+// startSamba starts smbd on the loopback interface of a's network namespace, and returns a client that
+// runs commands as the user nobody.
+func (a *appliance) startSamba(dir, shares string) func(share, command string) (string, error) {
+	a.t.Helper()
+	config := filepath.Join(dir, "smb.conf")
+	global := []string{"[global]", "interfaces = lo", "bind interfaces only = yes", "map to guest = bad user", "guest ok = yes", "load printers = no"}
+	for _, setting := range []string{"private dir", "lock dir", "state directory", "cache directory", "pid directory", "ncalrpc dir"} {
+		global = append(global, setting+" = "+dir)
+	}
+	if err := os.WriteFile(config, []byte(strings.Join(global, "\n")+"\n"+shares), 0o600); err != nil {
+		a.t.Fatal(err)
+	}
+	// Its own PID namespace ends all of its helpers with it.
+	server := a.inside("unshare", "--pid", "--kill-child", "smbd", "--foreground", "--configfile", config, "--log-basename", dir)
+	if err := server.Start(); err != nil {
+		a.t.Fatal(err)
+	}
+	a.t.Cleanup(func() { _, _ = server.Process.Kill(), server.Wait() })
+	return func(share, command string) (string, error) {
+		out, err := a.inside("smbclient", "//127.0.0.1/"+share, "-U%", "--timeout", "120", "--configfile", config, "--command", command).Output()
+		return string(out), err
+	}
+}
+
+func TestSamba_ServesPreviousVersions(t *testing.T) {
+	a, b, share := twoPaired(t)
+	root := t.TempDir()
+	openToAll(t, root)
+	openToAll(t, share)
+	mustRun(t, "chmod", "755", root, share)
+	a.stamp("1", "photos")
+	mustRun(t, "chmod", "644", share+"/version")
+	a.must("task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "2")
+	a.runAll()
+	smb := a.startSamba(root, a.installView("photos", root)+b.installView("photos@nas-a", root))
+	for _, version := range []string{"2", "3"} {
+		time.Sleep(time.Second) // Previous Versions have a resolution of one second
+		a.stamp(version, "photos")
+		a.runAll()
+	}
+	for _, name := range []string{"photos", "photos-nas-a"} {
+		var versions []string
+		a.eventually(3*time.Minute, name+" lists two versions", func() bool {
+			time.Sleep(200 * time.Millisecond)
+			out, _ := smb(name, "allinfo version")
+			versions = slices.Sorted(slices.Values(regexp.MustCompile(`(?m)^@GMT\S+`).FindAllString(out, -1)))
+			return len(versions) == 2
+		})
+		if old, err := smb(name, "get "+versions[0]+"/version -"); err != nil || !strings.HasPrefix(old, "photos 2") {
+			t.Errorf("%s: the older version is %q, %v", name, old, err)
+		}
+	}
+}
