@@ -46,7 +46,6 @@ func TestChunk_RoundTrip(t *testing.T) {
 	target := NewTarget(new(sync.Pool))
 	defer target.Close()
 	pack := func(raw []byte) (header, []byte) {
-		f.cost = 0
 		data := f.packed(&chunk{number: 7, data: append(f.block(), raw...)})
 		h, err := parseHeader(data)
 		if err != nil || h.encoded != len(data)-headBytes {
@@ -81,24 +80,6 @@ func TestHeader_StableEncoding(t *testing.T) {
 	got := appendHeader(nil, header{number: 7, encoding: encodingZstd, raw: maxChunk, encoded: 1000, sum: 0xcafe})
 	if want := "000000000000000701001000000000" + "03e80000cafe"; hex.EncodeToString(got) != want {
 		t.Errorf("%x, want %s", got, want)
-	}
-}
-
-func TestFeed_ShouldCompress(t *testing.T) {
-	f := NewFeed(slog.New(slog.DiscardHandler))
-	s := &Source{feed: f}
-	if err := f.follow(s); err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct {
-		number     uint64
-		cost, pace float64 // ns
-		want       bool
-	}{{1, 0, 0, true}, {1, 10, 80, true}, {1, 10, 1, false}, {probeEvery, 10, 1, true}} {
-		f.cost, s.pace = c.cost, c.pace
-		if got := f.shouldCompress(c.number); got != c.want {
-			t.Errorf("%+v: %v", c, got)
-		}
 	}
 }
 

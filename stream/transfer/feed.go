@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
-
 	"btrmesh/stream/wire"
 )
 
@@ -23,7 +21,8 @@ const (
 	spoolBytes      = 32 << 20         // buffer for targets that lag behind the fastest
 	maxBlockedTime  = 10 * time.Second // how long the slowest target may block the fastest
 	minPartialChunk = 128 << 10        // size at which a partial chunk is sent if a connection is idle
-	probeEvery      = 32               // compress one in this many chunks to measure the cost
+	maxChunkAge     = time.Second      // age at which a smaller one is; a delta fills chunks slowly
+	probeChunks     = 96               // maximum small chunks at the start of a run; about one sample of the path
 )
 
 // Feed sends one raw stream to several targets, reading and compressing it only once:
@@ -38,9 +37,11 @@ const (
 // Write and End must be called from one goroutine. The caller must call either End or Abort.
 type Feed struct {
 	log     *slog.Logger
-	encoder *zstd.Encoder
+	codec   compressor
 	blocks  sync.Pool     // *[]byte buffers for a header and a raw chunk
 	filling []byte        // chunk that Write is filling, or nil
+	limit   int           // length at which filling is full
+	started time.Time     // when filling was empty
 	spool   int           // spoolBytes, except in tests
 	held    time.Duration // how long the slowest target has blocked the fastest
 
@@ -50,10 +51,9 @@ type Feed struct {
 	first   uint64     // number of chunks[0]
 	bytes   int64      // raw bytes submitted
 	sources []*Source
-	idle    int     // number of connections waiting for a new chunk
-	cost    float64 // compression time in ns per byte saved
-	ended   bool    // End was called
-	err     error   // error passed to Abort
+	idle    int   // number of connections waiting for a new chunk
+	ended   bool  // End was called
+	err     error // error passed to Abort
 }
 
 // chunk is a sequentially numbered piece of the stream.
@@ -67,7 +67,7 @@ type chunk struct {
 
 // NewFeed returns a feed without targets. Use Follow to add them.
 func NewFeed(log *slog.Logger) *Feed {
-	f := &Feed{log: log, encoder: newEncoder(), spool: spoolBytes}
+	f := &Feed{log: log, codec: newCompressor(), spool: spoolBytes}
 	f.changed = sync.NewCond(&f.mu)
 	return f
 }
@@ -165,11 +165,11 @@ func (f *Feed) Write(p []byte) (int, error) {
 		if err := f.makeRoom(); err != nil {
 			return taken, fmt.Errorf("feed: %w", err)
 		}
-		n := min(cap(f.filling)-len(f.filling), len(p)-taken)
+		n := min(f.limit-len(f.filling), len(p)-taken)
 		f.filling = append(f.filling, p[taken:taken+n]...)
 		taken += n
-		full := len(f.filling) == cap(f.filling)
-		if full || (len(f.filling) >= minPartialChunk && f.isIdle()) {
+		worthSending := len(f.filling) >= minPartialChunk || time.Since(f.started) >= maxChunkAge
+		if len(f.filling) == f.limit || (worthSending && f.isIdle()) {
 			f.submit()
 		}
 	}
@@ -197,13 +197,23 @@ func (f *Feed) makeRoom() error {
 		}
 		switch {
 		case waiting < readAhead && kept < f.spool:
-			f.filling = f.block()
+			f.filling, f.limit, f.started = f.block(), headBytes+f.chunkSize(), time.Now()
 		case waiting > 0:
 			f.changed.Wait()
 		default:
 			f.holdFor(slowest)
 		}
 	}
+}
+
+// chunkSize returns the maximum size of the next chunk. On a lossy path, QUIC takes seconds for a full
+// chunk, which would delay the switch to TCP and then block its window. f.mu must be held.
+func (f *Feed) chunkSize() int {
+	probing := func(s *Source) bool { return s.probesForLoss() && s.kind() == QUIC }
+	if f.next() < probeChunks && slices.ContainsFunc(f.sources, probing) {
+		return smallChunk
+	}
+	return maxChunk
 }
 
 // holdFor waits for the slowest target. After maxBlockedTime in total, it fails that target's
@@ -277,13 +287,13 @@ func (f *Feed) packed(c *chunk) []byte {
 		data := c.data
 		raw := data[headBytes:]
 		h := header{number: c.number, raw: len(raw), encoded: len(raw), sum: castagnoli(raw)}
-		if f.shouldCompress(c.number) && looksCompressible(raw) {
-			if small := f.compress(raw); len(small) < len(data) {
-				h.encoding, h.encoded = encodingZstd, len(small)-headBytes
-				f.recycle(data)
-				data = small
-			}
+		room := f.block()
+		if small := f.codec.compress(room, raw, f.slowestPace()); small != nil && len(small) < len(data) {
+			h.encoding, h.encoded = encodingZstd, len(small)-headBytes
+			f.recycle(data)
+			data = bytes.Clone(small)
 		}
+		f.recycle(room)
 		appendHeader(data[:0], h)
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -292,28 +302,14 @@ func (f *Feed) packed(c *chunk) []byte {
 	return c.data
 }
 
-// shouldCompress reports whether compressing chunk n saves more transfer time than it costs, or is
-// needed to measure the cost again.
-func (f *Feed) shouldCompress(n uint64) bool {
+// slowestPace returns the send time in ns per byte to the slowest target, or 0 if it is not yet known.
+func (f *Feed) slowestPace() (pace float64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	slowest := 0.0
 	for _, s := range f.sources {
-		slowest = max(slowest, s.pace)
+		pace = max(pace, s.linkPace())
 	}
-	return slowest >= f.cost || n%probeEvery == 0
-}
-
-// compress returns raw in compressed form, preceded by space for a header. It updates f.cost.
-func (f *Feed) compress(raw []byte) []byte {
-	begun, room := time.Now(), f.block()
-	small := bytes.Clone(f.encoder.EncodeAll(raw, room))
-	f.recycle(room)
-	saved := max(len(raw)+headBytes-len(small), 1)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.cost = smooth(f.cost, float64(time.Since(begun))/float64(saved))
-	return small
+	return pace
 }
 
 // smooth updates the moving average known with the sample now, which has a weight of 1/4.

@@ -3,9 +3,13 @@ package transfer
 import (
 	"log/slog"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
-func TestFeed_SendsPartialChunkWhenIdle(t *testing.T) {
+func TestFeed_SendsPartialChunkWhenIdle(t *testing.T) { synctest.Test(t, testPartialChunks) }
+
+func testPartialChunks(t *testing.T) { //nolint:thelper // the body of a test
 	f := NewFeed(slog.New(slog.DiscardHandler))
 	if err := f.follow(&Source{feed: f}); err != nil {
 		t.Fatal(err)
@@ -24,5 +28,23 @@ func TestFeed_SendsPartialChunkWhenIdle(t *testing.T) {
 		if got := int(f.next()); got != step.chunks {
 			t.Errorf("step %d: %d chunks submitted, want %d", i, got, step.chunks)
 		}
+	}
+	for _, want := range []uint64{3, 4} {
+		if _, err := f.Write([]byte{0}); err != nil || f.next() != want {
+			t.Errorf("slow stream: %d chunks submitted, want %d; %v", f.next(), want, err)
+		}
+		time.Sleep(maxChunkAge)
+	}
+}
+
+func TestFeed_KeepsChunksSmallWhileProbing(t *testing.T) {
+	s, _ := sentTo(t)
+	s.RTT = 5 * highRTT
+	if got := s.feed.chunkSize(); got != smallChunk {
+		t.Errorf("chunks of %d bytes on QUIC, want %d", got, smallChunk)
+	}
+	s.join(idle{on: TCP})
+	if got := s.feed.chunkSize(); got != maxChunk {
+		t.Errorf("chunks of %d bytes on TCP, want %d", got, maxChunk)
 	}
 }

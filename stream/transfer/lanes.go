@@ -184,6 +184,11 @@ func (s *Source) adapt() {
 	if s.Wish == TCP && kind != TCP {
 		return // no connection is open yet
 	}
+	starting := kind == QUIC && s.baseline.Packets == 0
+	if starting && s.probesForLoss() && all.hasRandomLoss() && s.decide(all.lossReason()) {
+		s.ensureConns(TCP, Line{}.wanted())
+		return
+	}
 	recent := all.since(s.baseline)
 	if recent.Packets < 0 || recent.Packets >= minSamplePackets {
 		firstSample := s.baseline.Packets == 0
@@ -197,6 +202,12 @@ func (s *Source) adapt() {
 		return
 	}
 	s.ensureConns(kind, recent.wanted())
+}
+
+// probesForLoss reports whether the run leaves QUIC at the first signs of loss. With a long round trip,
+// loss slows QUIC so much that a full sample would take seconds.
+func (s *Source) probesForLoss() bool {
+	return s.Wish == Any && !s.Shared && !s.Blocked && s.RTT > highRTT
 }
 
 // line returns the active transport and the combined statistics of its connections.

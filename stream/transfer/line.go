@@ -102,14 +102,26 @@ const (
 // Loss returns the fraction of packets lost, from 0 to 1.
 func (l Line) Loss() float64 { return float64(l.Lost) / float64(max(l.Packets, 1)) }
 
+// isSaturated reports whether packets are waiting in a queue on the path.
+func (l Line) isSaturated() bool { return l.RTT > l.LeastRTT+l.LeastRTT/4+highRTT/2 }
+
+// hasRandomLoss reports whether even a small sample shows loss that congestion does not explain.
+func (l Line) hasRandomLoss() bool {
+	const minLost, minLoss = 3, 5 * lossThreshold
+	return l.Lost >= minLost && l.Loss() >= minLoss && !l.isSaturated()
+}
+
+func (l Line) lossReason() string {
+	return fmt.Sprintf("tcp: quic lost %.2g %% of its packets", 100*l.Loss())
+}
+
 // wanted returns the number of data connections to use. Loss-based congestion control underuses a
 // path that drops packets without being saturated, so such a path needs many connections.
 func (l Line) wanted() int {
-	full := l.RTT > l.LeastRTT+l.LeastRTT/4+highRTT/2 // queueing delay indicates saturation
 	switch {
 	case l.Congestion == "bbr":
 		return 2
-	case l.Packets >= minSamplePackets && l.Loss() >= lossThreshold && !full:
+	case l.Packets >= minSamplePackets && l.Loss() >= lossThreshold && !l.isSaturated():
 		return MaxConns
 	case l.RTT > highRTT:
 		return 4
@@ -124,7 +136,7 @@ func (l Line) reasonForTCP() (why string) {
 	case l.Packets < minSamplePackets:
 		return ""
 	case l.Loss() >= lossThreshold:
-		return fmt.Sprintf("tcp: quic lost %.2g %% of its packets", 100*l.Loss())
+		return l.lossReason()
 	case float64(l.Bytes) >= highThroughput*l.Took.Seconds():
 		return "tcp: takes less processor time than quic"
 	default:

@@ -134,6 +134,18 @@ func (s *Source) finishSend(c *chunk, took time.Duration) {
 	}
 }
 
+// linkPace returns the send time in ns per byte over all connections, which share the link and the
+// bandwidth limits. It returns 0 if that is not yet known. s.feed.mu must be held.
+func (s *Source) linkPace() float64 {
+	pace := s.pace / float64(max(s.sending, 1))
+	for _, l := range s.Limits {
+		if limit := l.Limit(); limit != rate.Inf {
+			pace = max(pace, float64(time.Second)/float64(limit))
+		}
+	}
+	return pace
+}
+
 // Acknowledge records how many chunks the target has consumed and adapts the connections to the
 // path statistics. The error wraps wire.ErrBadStream if the count decreases or exceeds the number
 // of chunks sent.

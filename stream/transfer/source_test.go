@@ -1,11 +1,13 @@
 package transfer
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"math"
 	"slices"
 	"testing"
+	"time"
 
 	"btrmesh/stream/wire"
 )
@@ -90,5 +92,38 @@ func TestSource_FallsBackToStandbyQUIC(t *testing.T) {
 	s.leave(tcp, true)
 	if c := <-taken; c.number != 4 {
 		t.Errorf("quic takes chunk %d", c.number)
+	}
+}
+
+// measured is a stub connection with fixed statistics.
+type measured struct {
+	idle
+	line Line
+}
+
+func (m measured) Line() Line { return m.line }
+
+func TestSource_LeavesQUICEarlyOnRandomLoss(t *testing.T) {
+	const far = 50 * time.Millisecond
+	for name, c := range map[string]struct {
+		wish Kind
+		lost int64
+		rtt  time.Duration
+		want bool
+	}{
+		"random loss":   {Any, 4, far, true},
+		"one loss":      {Any, 1, far, false},
+		"full queue":    {Any, 4, 2 * far, false},
+		"QUIC required": {QUIC, 4, far, false},
+	} {
+		s, _ := sentTo(t)
+		s.ctx, s.Wish, s.RTT, s.count = t.Context(), c.wish, far, map[Kind]int{QUIC: MaxConns}
+		s.Dial = func(context.Context, Kind) (Conn, error) { return nil, errBroke }
+		s.join(measured{idle{on: QUIC}, Line{Packets: 400, Lost: c.lost, RTT: c.rtt, LeastRTT: far}})
+		s.adapt()
+		s.Wait()
+		if got := s.count[TCP] > 0; got != c.want {
+			t.Errorf("%s: dialled TCP: %v, want %v", name, got, c.want)
+		}
 	}
 }

@@ -82,6 +82,10 @@ func (w *wan) open(ctx context.Context, ssh bool) error {
 	if err := w.openLine(ctx, ssh); err != nil {
 		return err
 	}
+	// The daemons measure the round trip from their first contact.
+	if err := w.line.Set(shaper.Profile{Delay: wanDelay}); err != nil {
+		return err
+	}
 	return w.openEnds(ctx)
 }
 
