@@ -162,6 +162,7 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.services = n.api.Services()
 	n.source.Env, n.source.Inventory = n.services.Env, n.services.Inventory
 	n.target.Guard = n.services.Guard
+	n.target.Gate = n.services.Verify.Gate
 	n.target.Env, n.target.Inventory, n.target.Expected = n.services.Env, n.services.Inventory, n.services.Recovery.Expected
 	n.services.Inventory.Load()
 	n.api.Routes(n.control)

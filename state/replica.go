@@ -38,6 +38,8 @@ type Replica struct {
 	DamagedUntil time.Time `cbor:"20,keyasint,omitzero"`
 	// FirstReceived is the commit time of the snapshot with which this record was first written.
 	FirstReceived time.Time `cbor:"21,keyasint,omitzero"`
+	// Repairable means that the damage consists only of unreadable files.
+	Repairable bool `cbor:"70,keyasint,omitzero"`
 }
 
 // MayBeDamaged reports whether damage that verification found may affect the snapshot

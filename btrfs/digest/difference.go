@@ -26,6 +26,9 @@ const (
 	DamagedThere What = "cannot be read there"
 )
 
+// Content means that both sides can read an entry, but its data differs.
+const Content What = "content"
+
 // String formats d for display, as in "photos/a.jpg: content". It quotes a path that contains
 // unprintable characters.
 func (d Difference) String() string {
@@ -55,7 +58,7 @@ func (w What) describe() string {
 // aspectNames maps each index of Entry.Aspects to its name.
 var aspectNames = [aspects]What{
 	kind: "type", mode: "permissions", owner: "owner", changed: "modification time", attributes: "attributes",
-	links: "hard links", content: "content",
+	links: "hard links", content: Content,
 }
 
 // Compare returns the differences between two listings of the directory at the given path, sorted

@@ -38,7 +38,7 @@ func (r *run) commit(ctx context.Context, before Replica) (Received, error) {
 	if err != nil {
 		return Received{}, err
 	}
-	if got, err := existing(replica, r.spec.Snapshot); err != nil {
+	if got, err := r.conflict(replica); err != nil {
 		return got, err
 	}
 	at, err := t.locate(ctx, replica, found, r.spec)

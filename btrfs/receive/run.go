@@ -121,7 +121,7 @@ func isFull(err error) bool {
 // existing returns an error if the replica already has the snapshot: ErrExists if it is
 // intact, and otherwise ErrModified, because a second copy would hide the damage.
 func existing(replica Replica, snapshot btrfs.UUID) (Received, error) {
-	for _, have := range replica.Snapshots {
+	for _, have := range slices.Backward(replica.Snapshots) {
 		if have.Snapshot != snapshot {
 			continue
 		}
@@ -146,6 +146,8 @@ type run struct {
 	bytes    int64    // stream length
 	size     int64    // snapshot size; see Sidecar.SizeBytes
 	sidecar  Sidecar  // as written to dir; zero until then
+
+	supersedes btrfs.UUID // local UUID of the snapshot that the run repairs, or zero
 
 	committed bool
 	keep      bool // keep the newest checkpoint on close

@@ -436,6 +436,11 @@ var commandDocs = map[string]commandDoc{
 		details:  "Run it on the target. The snapshot from before the change stays pinned for its 30 days.",
 		examples: []string{"sudo btrmesh replica acknowledge photos@nas-a"},
 	},
+	"replica repair": {
+		summary:  "Fetch the damaged parts of a replica from its source",
+		details:  "It verifies the newest snapshot and adds a corrected copy. Existing snapshots are not changed.",
+		examples: []string{"sudo btrmesh replica repair photos@nas-a"},
+	},
 	"replica verify": {
 		summary:  "Check that a replica is intact",
 		details:  "Without --deep, it checks only that each snapshot is read-only and has the recorded UUID.",

@@ -46,12 +46,13 @@ func replicaCommand() *cli.Command {
 			name: "delete", args: replica, dry: true, slow: true, run: runReplicaDelete,
 			flags: []cli.Flag{flagPool.define("select the replica in `POOL`")},
 		},
+		leaf{name: "repair", args: replica, run: runReplicaRepair},
 		leaf{name: "acknowledge", args: replica, dry: true, run: runReplicaAcknowledge},
 		leaf{
 			name: "verify", args: replica, run: runReplicaVerify,
 			flags: []cli.Flag{
 				flagDeep.define("compare the contents of the newest snapshot with the source"),
-				flagCancel.define("cancel the running verification"),
+				flagCancel.define("cancel the running verification or repair"),
 			},
 		})
 }
@@ -257,4 +258,20 @@ func runReplicaAcknowledge(s *session) error {
 		}
 		return []string{fmt.Sprintf("✓ Acknowledged the mass change of %s. Snapshot %s stays %s.", c.Share, c.Snapshots[0], s.Pin(*c.Pin))}
 	})
+}
+
+// runReplicaRepair follows a repair to its end. Ctrl-C does not cancel it.
+func runReplicaRepair(s *session) error {
+	done, err := await(s, control.RouteReplicaRepair, control.RepairReplica{Replica: s.arg(0)}, func(name string) string {
+		return shell.Command("the repair continues in the background. Cancel it: sudo btrmesh replica verify %s --cancel", name)
+	})
+	v := done.Verified
+	switch {
+	case err != nil || s.json || v == nil:
+		return err
+	case v.Repair.Files == 0:
+		return s.say("✓ %s needs no repair: snapshot %s equals the source.", done.Subject, v.Compared)
+	}
+	return s.say("✓ Repaired %s of %s (%s fetched). The new snapshot %s equals the source.",
+		control.Count(v.Repair.Files, "file"), done.Subject, s.Units.Size(v.Repair.FetchedBytes), v.Compared)
 }

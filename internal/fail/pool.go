@@ -1,6 +1,10 @@
 package fail
 
-import "btrmesh/mesh/control"
+import (
+	"fmt"
+
+	"btrmesh/mesh/control"
+)
 
 // NotASubvolume reports a plain directory given as a share.
 func NotASubvolume(path string) *control.Error {
@@ -75,7 +79,8 @@ func ShareNameTooLong(share string) *control.Error {
 }
 
 // FileUnreadable reports that a file of a share is damaged on the source.
-func FileUnreadable(share, path string) *control.Error {
-	return control.Errorf(control.CodeRunFailed,
-		"the file %.200q in %s cannot be read (input/output error); restore or delete it.", path, share)
+// replicated is the newest snapshot on the target, if there is one.
+func FileUnreadable(share, path, replicated string) *control.Error {
+	return control.Fail(control.CodeRunFailed, "unreadable", fmt.Sprintf("%.200q", path), "share", share,
+		"path", control.EscapePath(share+"/"+path), "snapshot", replicated)
 }

@@ -18,9 +18,10 @@ func SnapshotModified(replica, snapshot, reason, hint string) *control.Error {
 }
 
 // ReplicaDiffers reports the differences that a verification found and the disks at fault.
-func ReplicaDiffers(replica, source, snapshot, count string, found, fault, hints []string) *control.Error {
+func ReplicaDiffers(replica, source, snapshot, count string, found, fault, hints, fileHints []string) *control.Error {
 	return control.Fail(control.CodeReplicaDamaged,
-		"replica", replica, "source", source, "snapshot", snapshot, "count", count, "found", found, "fault", fault, "cures", hints)
+		"replica", replica, "source", source, "snapshot", snapshot, "count", count, "found", found, "fault", fault, "cures", hints,
+		"file_cures", fileHints)
 }
 
 // ReplicaRelayed reports that a task relays a replica that was to be deleted.
@@ -52,4 +53,10 @@ func ReplicaNotFound(replica, near string) *control.Error {
 // AlreadyPromoted reports a second promotion of a replica.
 func AlreadyPromoted(replica string, since time.Time, share string, every uint32) *control.Error {
 	return control.Fail(control.CodeReplicaPromoted, "replica", replica, "since", since, "share", share, "every", every)
+}
+
+// RepairUnsupported reports that the source of a damaged replica is too old to take part in a repair.
+func RepairUnsupported(replica, source, hint string) *control.Error {
+	return control.Errorf(control.CodeProtocolMismatch,
+		"%s is damaged, and btrmesh on %s is too old to repair it. Upgrade it, or send a full copy.", replica, source).Hint(hint)
 }

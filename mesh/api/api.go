@@ -167,6 +167,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteReplicas, a.Replicas)
 	control.Handle(s, control.RouteReceiveHistory, a.ReceiveHistory)
 	control.HandleStream(s, control.RouteReplicaVerify, a.VerifyReplica)
+	control.HandleStream(s, control.RouteReplicaRepair, a.RepairReplica)
 	control.Handle(s, control.RouteReplicaList, a.Replicas)
 	control.Handle(s, control.RouteReplicaSnapshots, a.ReplicaSnapshots)
 	control.Handle(s, control.RouteReplicaRestore, a.RestoreReplica)

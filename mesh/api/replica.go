@@ -37,7 +37,7 @@ func (a *API) ReplicaSnapshots(ctx context.Context, req control.SnapshotsRequest
 	if err != nil {
 		return nil, err
 	}
-	kept, err := a.keptBy(ctx, r)
+	held, err := a.copiesOf(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func (a *API) ReplicaSnapshots(ctx context.Context, req control.SnapshotsRequest
 	list := []control.ReplicaSnapshot{}
 	for _, s := range slices.Backward(r.Snapshots) {
 		one := control.ReplicaSnapshot{
-			Name: s.Dir, TakenAt: s.Taken, CommittedAt: s.Received, Run: s.Run, KeptBy: kept[s.Dir], Problem: s.Problem,
+			Name: s.Dir, TakenAt: s.Taken, CommittedAt: s.Received, Run: s.Run, KeptBy: held[s.Dir].KeptBy, Problem: held[s.Dir].Problem,
 			Path: r.Path + "/" + s.Dir + "/data",
 		}
 		if bytes, known := sizes[s.ID]; known {
@@ -68,14 +68,14 @@ func (a *API) ReplicaSnapshots(ctx context.Context, req control.SnapshotsRequest
 	return list, err
 }
 
-// keptBy returns why retention keeps each snapshot, by name.
-func (a *API) keptBy(ctx context.Context, r inventory.Replica) (map[string][]string, error) {
+// copiesOf returns the state of each snapshot, by name.
+func (a *API) copiesOf(ctx context.Context, r inventory.Replica) (map[string]control.SnapshotCopy, error) {
 	list, err := a.svc.Snapshots.List(ctx, snapshots.OfReplica(r))
-	reasons := map[string][]string{}
+	copies := map[string]control.SnapshotCopy{}
 	for _, s := range list {
-		reasons[s.Name] = s.Copies[0].KeptBy
+		copies[s.Name] = s.Copies[0]
 	}
-	return reasons, err
+	return copies, err
 }
 
 // VerifyReplica checks that the snapshots of a replica are unmodified. With Deep it
@@ -104,6 +104,19 @@ func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send
 		result.Error = control.AsError(err)
 	}
 	return send(result)
+}
+
+// RepairReplica replaces the damaged data of a replica with the source's.
+func (a *API) RepairReplica(ctx context.Context, req control.RepairReplica, send func(control.Operation) error) error {
+	r, err := a.findReplica(ctx, req.Replica)
+	if err != nil {
+		return err
+	}
+	o, err := a.svc.Verify.StartRepair(ctx, r)
+	if err != nil {
+		return err
+	}
+	return o.Follow(ctx, send)
 }
 
 // Operations lists the running verifications and restores.

@@ -162,7 +162,7 @@ type ConflictFile struct {
 // Operation is the progress of a long-running job other than a run, such as a verification. In a stream, only
 // the last item has EndedAt set.
 type Operation struct {
-	Kind           string        `json:"kind"`               // verify
+	Kind           string        `json:"kind"`               // verify, repair or restore
 	Subject        string        `json:"subject"`            // for example, the replica's name
 	Snapshot       string        `json:"snapshot,omitempty"` // that a restore was asked for
 	Warning        string        `json:"warning,omitempty"`  // how the result falls short
@@ -182,6 +182,19 @@ type Verification struct {
 	ReadBytes int64  `json:"read_bytes,omitzero"` // bytes read from that snapshot
 	// Spoilt lists older snapshots that changed after they were received.
 	Spoilt []Condition `json:"spoilt,omitempty"`
+	Repair Repair      `json:"repair,omitzero"` // zero if nothing was repaired
+}
+
+// Repair counts the data that was replaced with the source's.
+type Repair struct {
+	Files        int64 `json:"files"`
+	FetchedBytes int64 `json:"fetched_bytes"`
+}
+
+// RepairReplica verifies a local replica and commits a corrected copy of its newest snapshot if that is
+// damaged. It attaches to a repair in progress. VerifyReplica.Cancel stops it.
+type RepairReplica struct {
+	Replica string `json:"-" query:"replica"`
 }
 
 // VerifyReplica starts verifying a local replica, or attaches to a verification in progress. Deep reads the

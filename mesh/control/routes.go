@@ -107,4 +107,5 @@ var (
 	RouteReplicaReverse   = Route[ReverseReplica, ReversedReplica]{"POST", "/v1/replicas/{replica}/reverse", Change, "replica.reverse"}
 
 	RouteReplicaAcknowledge = Route[AcknowledgeReplica, SnapshotChange]{"POST", "/v1/replicas/{replica}/acknowledge", Change, "replica.acknowledge"}
+	RouteReplicaRepair      = Route[RepairReplica, Operation]{"POST", "/v1/replicas/{replica}/repair", Change, "replica.repair"}
 )

@@ -124,7 +124,7 @@ var table = []row{
 	{CodeSnapshotProtected, ExitConflict, "the snapshot is protected."},
 	{CodeTaskDisabled, ExitConflict, "{task} is disabled.\nhint: sudo btrmesh task enable {task}"},
 	{CodeReplicaDamaged, ExitFailure, "{replica} differs from {source} in snapshot {snapshot}: {count}.\n{found}\n" +
-		"{fault}\nhint: {cures}"},
+		"{fault}\nhint: {cures}\nhint: {file_cures}"},
 	{CodeReplicaDamaged, ExitFailure, "the newest snapshot of {replica}, {snapshot}, " +
 		"has changed since it was received: {why}.\nhint: {cures}"},
 	{CodeReplicaNeeded, ExitConflict, "{replica} is kept up to date by {task} on {source}.\n" +
@@ -260,6 +260,8 @@ var table = []row{
 	{CodeSwapFile, ExitFailure, "{share} holds an active swap file, so it cannot be snapshotted.\nhint: sudo swapoff FILE"},
 	{CodePathTooLong, ExitFailure, "{share} holds a path of more than 4095 bytes, which btrfs cannot send: {why}.\n" +
 		"run this command in the share to list such paths, then shorten them\nhint: find . | LC_ALL=C awk 'length > 4097'"},
+	{CodeRunFailed, ExitTransfer, "the file {unreadable} in {share} cannot be read (input/output error); restore or delete it.\n" +
+		"hint: sudo btrmesh file versions {path}\nhint: sudo btrmesh file restore {path} --at {snapshot} --overwrite"},
 	{CodeRunFailed, ExitTransfer, "{task} run {run} failed: {why}.\nhint: btrmesh task history {task}"},
 	{CodeRunCancelled, ExitTransfer, "{task} run {run} was cancelled.\nhint: sudo btrmesh task run {task} --wait"},
 	{CodeRunPaused, ExitTransfer, "{task} run {run} is paused at a checkpoint {until}.\n" +

@@ -19,7 +19,13 @@ type annotator interface {
 	WriteNote(replica receive.Replica, snap receive.Received, name string, content []byte) error
 }
 
+// repairer extends [Replicas].
+type repairer interface {
+	Repair(ctx context.Context, replica receive.Replica, correct func(*receive.Draft) error) (receive.Received, error)
+}
+
 var (
+	_ repairer      = (*receive.Target)(nil)
 	_ changeCounter = (*btrfs.Pool)(nil)
 	_ annotator     = (*receive.Target)(nil)
 )
@@ -49,4 +55,13 @@ func (p *Pool) WriteNote(replica receive.Replica, snap receive.Received, name st
 		return errors.ErrUnsupported
 	}
 	return a.WriteNote(replica, snap, name, content)
+}
+
+// Repair calls [receive.Target.Repair].
+func (p *Pool) Repair(ctx context.Context, replica receive.Replica, correct func(*receive.Draft) error) (receive.Received, error) {
+	r, ok := p.Replicas.(repairer)
+	if !ok {
+		return receive.Received{}, errors.ErrUnsupported
+	}
+	return r.Repair(ctx, replica, correct)
 }

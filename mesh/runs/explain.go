@@ -178,7 +178,7 @@ func (e Explainer) Explain(err error) *control.Error {
 	case errors.As(err, &busy):
 		return e.failure(control.CodeShareInUse, "by", strings.Join(busy.By, ", "))
 	case errors.As(err, &damaged):
-		return fail.FileUnreadable(e.Task.Share, damaged.Path)
+		return fail.FileUnreadable(e.Task.Share, damaged.Path, e.Task.LastCommitted)
 	case errors.As(err, &hooked):
 		return fail.HookFailed(hooked.Hook, hooked.Err, hooked.Said, hooked.Cure)
 	case errors.Is(err, syscall.ETXTBSY):

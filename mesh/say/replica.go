@@ -50,6 +50,9 @@ func (s Style) Verified(o control.Operation) string {
 		text += fmt.Sprintf("; tree of %s equals the source (%s read in %s)", v.Compared, s.Units.Size(v.ReadBytes),
 			control.Duration(o.EndedAt.Sub(o.StartedAt)))
 	}
+	if v.Repair.Files > 0 {
+		text += fmt.Sprintf("; repaired %s (%s fetched)", control.Count(v.Repair.Files, "file"), s.Units.Size(v.Repair.FetchedBytes))
+	}
 	return text
 }
 

@@ -100,3 +100,9 @@ func ReplicaPromoted(replica, share, pool, snapshot string) Event {
 	return newEvent(slog.LevelInfo, "replica.promoted", "replica promoted",
 		"replica", replica, "share", share, "pool", pool, "snapshot", snapshot)
 }
+
+// ReplicaRepaired returns a replica.repaired event.
+func ReplicaRepaired(replica, pool, snapshot string, files, bytes int64) Event {
+	return newEvent(slog.LevelInfo, "replica.repaired", "replica repaired",
+		"replica", replica, "pool", pool, "snapshot", snapshot, "files", files, "bytes", bytes)
+}

@@ -105,6 +105,7 @@ type Copy struct {
 	Settings      task.Settings `json:"settings,omitzero"` // as far as runs convey them
 
 	MassChange control.MassChange `json:"mass_change,omitzero"`
+	Repairable bool               `json:"repairable,omitempty"` // its damage consists only of unreadable files
 }
 
 // Promotion is the live share that was made from a replica.

@@ -49,6 +49,9 @@ func (svc *Service) copyConditions(inv *inventory.Inventory) (list []control.Con
 		}
 		var hints []string
 		if t, ok := inv.Writer(c.Route()); ok && t.Phase.Runs() && t.Drift == "" && !c.SourceDamaged {
+			if c.State == inventory.Damaged && c.Repairable {
+				hints = append(hints, svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica repair %s", c.Address)))
+			}
 			hints = append(hints, svc.View.On(c.ID.Source, shell.Command("sudo btrmesh task run %s --full", t.Name)),
 				svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", c.Address)))
 		}

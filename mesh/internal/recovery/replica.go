@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/damage"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/tasks"
@@ -28,7 +29,7 @@ func (svc *Service) Restore(ctx context.Context, r inventory.Replica, snap recei
 	req control.RestoreReplica,
 ) (control.RestoredShare, error) {
 	defer svc.InUse.Acquire(snap.UUID)()
-	done := svc.restored(r, snap, req.As)
+	done := svc.restored(ctx, r, snap, req.As)
 	if done.Plan = req.Would("restore %s of %s", snap.Dir, r.Address); req.DryRun {
 		done.Plan.Facts = warningFacts(done.Warning)
 		done.Plan.Actions = []control.Action{{
@@ -56,7 +57,7 @@ func (svc *Service) Promote(ctx context.Context, r inventory.Replica, req contro
 		return control.RestoredShare{}, err
 	}
 	snap := r.Newest()
-	done := svc.restored(r, snap, cmp.Or(req.As, r.Share))
+	done := svc.restored(ctx, r, snap, cmp.Or(req.As, r.Share))
 	if done.Plan = req.Would("promote %s", r.Address); req.DryRun {
 		done.Plan.Facts = warningFacts(done.Warning)
 		done.Plan.Actions = []control.Action{
@@ -84,12 +85,12 @@ func (svc *Service) alreadyPromoted(r inventory.Replica, mark receive.Promotion)
 	return fail.AlreadyPromoted(r.Address, mark.At, mark.Share, cmp.Or(r.Record.EverySeconds, 300))
 }
 
-func (svc *Service) restored(r inventory.Replica, snap receive.Received, as string) control.RestoredShare {
+func (svc *Service) restored(ctx context.Context, r inventory.Replica, snap receive.Received, as string) control.RestoredShare {
 	done := control.RestoredShare{
 		Appliance: svc.Name(), Replica: r.Address, Source: r.From, Task: snap.Task, Snapshot: snap.Dir, TakenAt: snap.Taken,
 		Share: as, Pool: r.Pool.Name, Path: r.Pool.Path + "/" + as, EverySeconds: int64(cmp.Or(r.Record.EverySeconds, 300)),
 	}
-	done.Warning = svc.defects(r, snap)
+	done.Warning = svc.defects(ctx, r, snap)
 	peer := svc.Peers.Get(r.ID.Source)
 	done.SourceOnline, done.SourceSeenAt = peer.Online, peer.Seen
 	return done
@@ -154,13 +155,13 @@ func (svc *Service) promotedShare(ctx context.Context, r inventory.Replica) (tas
 }
 
 // defects describes what is known to be wrong with a share made from snap.
-func (svc *Service) defects(r inventory.Replica, snap receive.Received) string {
+func (svc *Service) defects(ctx context.Context, r inventory.Replica, snap receive.Received) string {
 	var found []string
 	if snap.Problem != "" {
 		found = append(found, "the snapshot changed after it was received: "+snap.Problem)
 	}
-	if r.Record.MayBeDamaged(snap.Received) {
-		found = append(found, "verification found damaged files in this replica")
+	if warning := svc.damageWarning(ctx, r, snap); warning != "" {
+		found = append(found, warning)
 	}
 	if lost := svc.Inventory.InodeFlags(r).Warning(); lost != "" {
 		found = append(found, lost)
@@ -228,4 +229,18 @@ func (svc *Service) reverse(
 	return control.ReversedReplica{
 		Task: change.Task, Base: first.Base, Plan: change.Plan, EstimateBytes: view.UnlessZero(uint64(first.Bytes)),
 	}, nil
+}
+
+// damageWarning names the damaged files of a snapshot. It returns "" if none are known.
+func (svc *Service) damageWarning(ctx context.Context, r inventory.Replica, snap receive.Received) string {
+	var mark damage.Mark
+	pool, leave, err := svc.Pools.Look(ctx, r.Pool)
+	if err == nil {
+		defer leave()
+		mark, err = damage.Of(pool, r, snap)
+	}
+	if err != nil {
+		return "the list of damaged files cannot be read: " + err.Error()
+	}
+	return mark.Warning()
 }

@@ -70,7 +70,7 @@ func (svc *Service) restoreNested(
 				Hint(shell.Command("sudo btrmesh replica restore %s --snapshot %s --as %s", inner.replica.Address, inner.snap.Dir, name))
 		}
 		done.Nested++
-		warn(done, say.Prefixed(inner.path+": ", svc.defects(inner.replica, inner.snap)))
+		warn(done, say.Prefixed(inner.path+": ", svc.defects(ctx, inner.replica, inner.snap)))
 		if writer, _ := svc.Inventory.Current().Writer(inner.replica.Route()); !sameTime && writer.Phase != task.HandedOver {
 			warn(done, inner.path+" is from snapshot "+inner.snap.Dir)
 		}

@@ -63,7 +63,7 @@ func New(e *env.Env, sender Sender, c monitor.Config) *Set {
 		Env: e, Inventory: s.Inventory, View: s.View, Snapshots: s.Snapshots, Preview: sender.Preview, MayTakeBack: sender.MayTakeBack,
 	}
 	s.Policies = &policy.Service{Env: e, Inventory: s.Inventory, Tasks: s.Tasks}
-	s.Verify = &verify.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations}
+	s.Verify = &verify.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations, Gate: new(target.Gate)}
 	s.Recovery = &recovery.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations, Tasks: s.Tasks, Expected: new(target.Expected)}
 	s.Files = &files.Service{Env: e, Inventory: s.Inventory}
 	s.Doctor = &doctor.Service{Env: e, View: s.View}

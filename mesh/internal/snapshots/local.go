@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/damage"
 	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
@@ -58,13 +59,12 @@ func (svc *Service) readReplica(pool *pools.Pool, r inventory.Replica, protectio
 			Appliance: svc.Name(), Self: true, Pool: r.Pool.Name, Replica: r.Address,
 			KeptBy: reasons[i], Pins: protections.Pins(s.UUID), Problem: s.Problem,
 		}
-		if r.Record.MayBeDamaged(s.Received) {
-			held.Problem = cmp.Or(held.Problem, "may be damaged")
+		mark, markErr := damage.Of(pool, r, s)
+		changes, changesErr := guard.Changes(pool, r.Replica, s)
+		if err := cmp.Or(markErr, changesErr); err != nil {
+			svc.Log.Warn("notes of a snapshot not read", "replica", r.Address, "err", err)
 		}
-		changes, unread := guard.Changes(pool, r.Replica, s)
-		if unread != nil {
-			svc.Log.Warn("change counts not read", "replica", r.Address, "err", unread)
-		}
+		held.Problem = cmp.Or(held.Problem, mark.Problem())
 		list[i] = local{
 			Snapshot:  control.Snapshot{Name: s.Dir, UUID: s.Snapshot, TakenAt: s.Taken, Changes: changes, Copies: []control.SnapshotCopy{held}},
 			subvolume: s.UUID, received: s,

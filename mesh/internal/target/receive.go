@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -115,6 +114,11 @@ func (r *receiving) isAbandonedRestore() bool {
 
 // converse lists the replica for the source, then receives or confirms as the source decides.
 func (r *receiving) converse(ctx context.Context) (err error) {
+	leave, open := r.svc.Gate.enter(r.replicaID())
+	if !open {
+		return &wire.Refusal{Code: wire.Busy, Text: "the replica is being repaired"}
+	}
+	defer leave()
 	if r.replica, _, err = r.pool.Find(ctx, r.in.Peer().String(), r.offer.Share); err != nil {
 		return &wire.Refusal{Code: wire.IO, Text: "replica not readable: " + err.Error()}
 	}
@@ -330,9 +334,12 @@ func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) e
 	if err != nil {
 		return err
 	}
-	damaged := slices.ContainsFunc(r.replica.Snapshots, func(s receive.Received) bool {
-		return (s.UUID == got.UUID || s.Snapshot == r.begin.Parent) && known.MayBeDamaged(s.Received)
-	})
+	damaged := false
+	for _, s := range r.replica.Snapshots { // the last match counts, because a repaired copy follows its original
+		if s.UUID == got.UUID || s.Snapshot == r.begin.Parent {
+			damaged = known.MayBeDamaged(s.Received)
+		}
+	}
 	if damaged {
 		known.DamagedUntil = got.Received
 	}
@@ -345,7 +352,7 @@ func (r *receiving) index(tx *state.Tx, got receive.Received, fresh time.Time) e
 		EverySeconds: r.offer.Every, Path: r.replica.Path, FreshAt: fresh, LastReceived: got.Received,
 		LastRun: got.Run, Snapshot: got.Snapshot, VerifyEverySeconds: r.offer.VerifySeconds, VerifiedAt: known.VerifiedAt,
 		RestoredAt: known.RestoredAt, FirstReceived: cmp.Or(known.FirstReceived, got.Received),
-		Damaged: damaged, DamagedUntil: known.DamagedUntil,
+		Damaged: damaged, Repairable: damaged && known.Repairable, DamagedUntil: known.DamagedUntil,
 		Keep: r.offer.Keep, Called: r.offer.Called, DamagedSource: known.DamagedSource,
 	})
 }

@@ -17,6 +17,7 @@ type Service struct {
 	*env.Env
 	Expected  *Expected
 	Guard     *guard.Service
+	Gate      *Gate
 	Inventory *inventory.Service
 	// Ended is called when a run is over, whatever its result.
 	Ended func(context.Context, *runs.Run)

@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,13 +27,14 @@ const (
 
 // comparison compares a local tree with the source's digests of the same snapshot.
 type comparison struct {
-	tree *digest.Tree
-	ask  func(ctx context.Context, q wire.DigestQuery, hear func(wire.Digests) error) error
-	of   wire.DigestQuery // share and snapshot
+	tree  *digest.Tree
+	ask   func(ctx context.Context, q wire.DigestQuery, hear func(wire.Digests) error) error
+	of    wire.DigestQuery // share and snapshot
+	limit int              // of differences; 0 means maxDifferences
 
 	next  string              // directory to resume from
 	gone  string              // last directory that the source lacks or cannot read; its contents are skipped
-	found []digest.Difference // the comparison stops at maxDifferences
+	found []digest.Difference // the comparison stops at the limit
 }
 
 // run compares the remaining directories. After an error, calling it again resumes.
@@ -120,7 +122,7 @@ func (c *comparison) note(d digest.Difference) error {
 	if !slices.Contains(c.found, d) {
 		c.found = append(c.found, d)
 	}
-	if len(c.found) >= maxDifferences {
+	if len(c.found) >= cmp.Or(c.limit, maxDifferences) {
 		return errEnough
 	}
 	return nil
@@ -129,7 +131,7 @@ func (c *comparison) note(d digest.Difference) error {
 // look compares the entries of one directory, page by page.
 func (c *comparison) look(ctx context.Context, at string) error {
 	for from, more := "", true; more; more = from != "" {
-		theirs, err := c.entries(ctx, at, from)
+		theirs, err := c.entries(ctx, at, from, maxEntries)
 		if err != nil {
 			return err
 		}
@@ -154,9 +156,9 @@ func (c *comparison) look(ctx context.Context, at string) error {
 	return nil
 }
 
-func (c *comparison) entries(ctx context.Context, at, from string) ([]digest.Entry, error) {
+func (c *comparison) entries(ctx context.Context, at, from string, most uint32) ([]digest.Entry, error) {
 	q := c.of
-	q.Dir, q.From, q.Most = []byte(at), []byte(from), maxEntries
+	q.Dir, q.From, q.Most = []byte(at), []byte(from), most
 	var all []digest.Entry
 	err := c.ask(ctx, q, func(d wire.Digests) error {
 		for _, one := range d.All {

@@ -45,6 +45,7 @@ func (svc *Service) TellDigests(ctx context.Context, peer certs.ID, q wire.Diges
 			if snap.Origin != q.Snapshot || !snap.HeldBy(t.Name) {
 				continue
 			}
+			defer svc.InUse.Acquire(snap.UUID)() // further queries need the hold of the task
 			release, err := svc.HoldForReading(ctx, pool, snap)
 			if err != nil {
 				return err
@@ -55,6 +56,9 @@ func (svc *Service) TellDigests(ctx context.Context, peer certs.ID, q wire.Diges
 				return err
 			}
 			defer root.Close() //nolint:errcheck // opened for reading
+			if len(q.File) > 0 {
+				return sendPieces(root, q, send)
+			}
 			return svc.sendDigests(ctx, digest.New(root, 0), q, send)
 		}
 	}

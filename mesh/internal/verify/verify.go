@@ -1,8 +1,9 @@
-// Package verify compares replicas with their sources. Both sides read the same
-// snapshot, and only digests cross the network.
+// Package verify compares replicas with their sources and repairs them. Both sides read the same
+// snapshot, and only digests and damaged ranges cross the network.
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,16 +14,18 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/digest"
-	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/damage"
 	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/target"
 	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
@@ -36,6 +39,7 @@ type Service struct {
 	*env.Env
 	Inventory  *inventory.Service
 	Operations *operation.Set
+	Gate       *target.Gate
 
 	reading atomic.Int64 // snapshots being read for targets
 }
@@ -43,15 +47,26 @@ type Service struct {
 // Start starts to compare a replica with its source. If restored is set, it compares a
 // temporary restore instead.
 func (svc *Service) Start(ctx context.Context, r inventory.Replica, restored bool) (*operation.Operation, error) {
+	if restored {
+		return svc.start(ctx, r, testRestore)
+	}
+	return svc.start(ctx, r, compareOnly)
+}
+
+func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*operation.Operation, error) {
 	j := operation.Job{
 		Kind: "verify", Subject: r.Address, Description: "the verification of " + r.Address,
 		CancelHint: shell.Command("sudo btrmesh replica verify %s --cancel", r.Address),
 	}
-	if restored {
+	switch m {
+	case compareOnly, repairUnreadable:
+	case repairContent:
+		j.Kind, j.Description = "repair", "the repair of "+r.Address
+	case testRestore:
 		j.Description = "the test restore of " + r.Address
 	}
 	return svc.Operations.Start(ctx, j, func(ctx context.Context, o *operation.Operation) (*control.Verification, error) {
-		result, err := svc.compare(ctx, r, o, restored)
+		result, err := svc.verifyAndRepair(ctx, r, o, m)
 		damaged, found := errors.AsType[*control.Error](err)
 		found = found && damaged.Code == control.CodeReplicaDamaged
 		switch {
@@ -93,57 +108,96 @@ func fullRunHint(r inventory.Replica) string {
 	return shell.Command("on %s: sudo btrmesh task run %s --full", newest.SourceName, newest.Task)
 }
 
-func (svc *Service) compare(ctx context.Context, r inventory.Replica, o *operation.Operation, restored bool) (*control.Verification, error) {
-	result, err := Quick(r)
-	if err != nil {
-		return nil, err
+// compare compares the newest snapshot of a replica with the source and records the differences.
+func (svc *Service) compare(
+	ctx context.Context, r inventory.Replica, o *operation.Operation, m mode,
+) (result *control.Verification, found []digest.Difference, err error) {
+	if result, err = Quick(r); err != nil {
+		return nil, nil, err
 	}
 	pool, leave, err := svc.Pools.Look(ctx, r.Pool)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer leave()
 	newest := r.Newest()
-	if restored {
-		err = pool.Try(ctx, newest, func(root *os.File) error { return svc.compareTree(ctx, r, newest, root, result, restored, o) })
-		return result, err
-	}
-	root, err := pool.OpenUUID(newest.UUID)
+	defer svc.InUse.Acquire(newest.UUID)()
+	var c *comparison
+	err = withTree(ctx, pool, r, m, func(root *os.File) error {
+		c = svc.newComparison(r, root)
+		if m >= repairUnreadable {
+			c.limit = maxRepairs
+		}
+		o.CountWith(c.tree.Read)
+		return svc.runComparison(ctx, r, c)
+	})
 	if err != nil {
-		return nil, err
+		return result, nil, err
 	}
-	defer root.Close() //nolint:errcheck // opened for reading
-	return result, svc.compareTree(ctx, r, newest, root, result, restored, o)
+	if len(c.found) == 0 {
+		result.Compared, result.ReadBytes = newest.Dir, c.tree.Read()
+	}
+	err = svc.record(r, c.found, m == testRestore)
+	svc.mark(ctx, pool, r, onTarget(c.found))
+	if err != nil && len(c.found) > 0 {
+		err = errors.Join(differences(r, c.found, false, nil), err)
+	}
+	return result, c.found, err
 }
 
-// compareTree compares the tree at root with the source's snapshot and records the outcome. If
-// they match, it completes result.
-func (svc *Service) compareTree(ctx context.Context, r inventory.Replica, newest receive.Received, root *os.File,
-	result *control.Verification, restored bool, o *operation.Operation,
-) error {
-	tree := digest.New(root, newest.Stubs)
-	o.CountWith(tree.Read)
-	defer svc.throttle(ctx, tree, func() {})()
-	c := &comparison{tree: tree, of: wire.DigestQuery{Share: r.Share, Snapshot: newest.Snapshot}}
+// withTree calls read with the newest snapshot or, for a test, with a temporary restore of it.
+func withTree(ctx context.Context, pool *pools.Pool, r inventory.Replica, m mode, read func(*os.File) error) error {
+	if m == testRestore {
+		return pool.Try(ctx, r.Newest(), read)
+	}
+	root, err := pool.OpenUUID(r.Newest().UUID)
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // opened for reading
+	return read(root)
+}
+
+// mark notes the result on the snapshots. A failing pool may be read-only, so an error is only logged.
+func (svc *Service) mark(ctx context.Context, pool *pools.Pool, r inventory.Replica, found []digest.Difference) {
+	var err error
+	if len(found) > 0 {
+		err = damage.Trace(ctx, pool, r.Newest(), found)
+	} else {
+		err = damage.Clear(pool, r.Replica, r.Newest())
+	}
+	if err != nil {
+		svc.Log.Warn("damaged snapshots not marked", "replica", r.Address, "err", err)
+	}
+}
+
+// newComparison prepares to compare the tree at root with the source's copy of the newest snapshot.
+func (svc *Service) newComparison(r inventory.Replica, root *os.File) *comparison {
+	newest := r.Newest()
+	c := &comparison{tree: digest.New(root, newest.Stubs), of: wire.DigestQuery{Share: r.Share, Snapshot: newest.Snapshot}}
 	c.ask = func(ctx context.Context, q wire.DigestQuery, hear func(wire.Digests) error) error {
 		if r.ID.Source == svc.Me { // a copy on another disk
 			return svc.TellDigests(ctx, r.ID.Source, q, hear)
 		}
 		return svc.Net.Digests(ctx, r.ID.Source, q, hear)
 	}
+	return c
+}
+
+func (svc *Service) runComparison(ctx context.Context, r inventory.Replica, c *comparison) error {
+	defer svc.throttle(ctx, c.tree, func() {})()
 	tries := 0
 	if svc.Peers.Connected(r.ID.Source) { // retry only if the source was reachable at the start
 		tries = 15
 	}
 	if err := c.runWithRetries(ctx, tries); err != nil {
-		return svc.Explainer(r.ID.Source, state.Task{}).Explain(err)
+		return svc.explain(r, err)
 	}
-	err := svc.record(r, c.found, restored)
-	if len(c.found) > 0 {
-		return errors.Join(c.damage(r, newest), err)
-	}
-	result.Compared, result.ReadBytes = newest.Dir, tree.Read()
-	return err
+	return nil
+}
+
+func (svc *Service) explain(r inventory.Replica, err error) error {
+	return svc.Explainer(r.ID.Source, state.Task{}).Explain(err)
 }
 
 // runWithRetries runs the comparison and resumes it after a lost connection. It gives up after
@@ -167,13 +221,30 @@ func (c *comparison) runWithRetries(ctx context.Context, maxRetries int) error {
 	}
 }
 
-// damage returns an error that lists the differences and the side whose disks are at fault.
-func (c *comparison) damage(r inventory.Replica, newest receive.Received) *control.Error {
-	var found, fault, hints []string
+// maxFileHints limits the damaged source files for which a restore command is shown.
+const maxFileHints = 3
+
+// differences returns an error that lists the differences and the side whose disks are at fault.
+// repairErr is the reason why a repair failed, if one was tried.
+func differences(r inventory.Replica, all []digest.Difference, suggestRepair bool, repairErr error) *control.Error {
+	newest := r.Newest()
+	var found, fault, hints, fileHints []string
 	at := map[digest.What]bool{}
-	for _, d := range c.found {
+	for i, d := range all {
 		at[d.What] = true
-		found = append(found, d.String())
+		if i < maxDifferences {
+			found = append(found, d.String())
+		}
+		if d.What == digest.DamagedThere && len(fileHints) < maxFileHints {
+			file := control.EscapePath(cmp.Or(r.Record.Called, r.Share) + "/" + d.Path)
+			fileHints = append(fileHints, shell.Command("on %s: sudo btrmesh file restore %s --overwrite", r.From, file))
+		}
+	}
+	if repairErr != nil { // among the file names, because it may contain one
+		found = append(found, "the repair failed: "+repairErr.Error())
+	}
+	if suggestRepair {
+		hints = append(hints, shell.Command("sudo btrmesh replica repair %s", r.Address))
 	}
 	if at[digest.DamagedHere] {
 		fault = append(fault, fmt.Sprintf("the replica is damaged in pool %s on this appliance", r.Pool.Name))
@@ -185,17 +256,17 @@ func (c *comparison) damage(r inventory.Replica, newest receive.Received) *contr
 	} else { // a full run cannot read a damaged source
 		hints = append(hints, fullRunHint(r))
 	}
-	count := control.Count(int64(len(c.found)), "difference")
-	if len(c.found) == maxDifferences {
+	count := control.Count(int64(len(all)), "difference")
+	if len(all) >= maxDifferences {
 		count = "at least " + count
 	}
-	return fail.ReplicaDiffers(r.Address, newest.SourceName, newest.Dir, count, found, fault, hints)
+	return fail.ReplicaDiffers(r.Address, newest.SourceName, newest.Dir, count, found, fault, hints, fileHints)
 }
 
 // record stores the result of a comparison. A file that only the source cannot
 // read is no fault of the replica.
 func (svc *Service) record(r inventory.Replica, found []digest.Difference, restored bool) error {
-	onSource := len(seq.Filter(found, func(d digest.Difference) bool { return d.What == digest.DamagedThere }))
+	onSource := len(found) - len(onTarget(found))
 	return svc.Store.Update(func(tx *state.Tx) error {
 		record, _, err := tx.Replica(r.ID.Source, r.ID.Pool, r.Share)
 		if err != nil {
@@ -208,6 +279,7 @@ func (svc *Service) record(r inventory.Replica, found []digest.Difference, resto
 		} else if record.MayBeDamaged(committed) {
 			record.DamagedUntil = committed.Add(-time.Microsecond)
 		}
+		record.Repairable = repairUnreadable.canRepair(found)
 		if onSource > 0 {
 			record.DamagedSource = r.Newest().ShareUUID
 		}
@@ -229,15 +301,21 @@ func (svc *Service) StartDue(ctx context.Context) error {
 		return err
 	}
 	oldest := slices.MinFunc(due, func(a, b inventory.Replica) int { return a.Record.VerifiedAt.Compare(b.Record.VerifiedAt) })
-	_, startErr := svc.Start(ctx, oldest, false)
+	_, startErr := svc.start(ctx, oldest, repairUnreadable)
 	return errors.Join(err, startErr)
 }
 
 // firstDelay postpones the first verification, so that it does not slow the first copies of other shares.
 const firstDelay = 24 * time.Hour
 
+// repairRetry is the longest time between scheduled attempts to repair known damage.
+const repairRetry = 24 * time.Hour
+
 func (svc *Service) isDue(r inventory.Replica) bool {
 	every := time.Duration(r.Record.VerifyEverySeconds) * time.Second
+	if r.Record.Repairable {
+		every = min(every, repairRetry)
+	}
 	if every == 0 || svc.Now().Sub(r.Record.VerifiedAt) < max(every, MinInterval) {
 		return false
 	}

@@ -47,6 +47,8 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 		shown.State, shown.Reason = control.StateRefused, "made writable by hand: "+newest.Problem
 	case shown.Progress != nil:
 		shown.State = control.StateReceiving
+	case c.State == inventory.Damaged && c.Repairable:
+		shown.State, shown.Reason = control.StateFailed, shell.Command("it is damaged: sudo btrmesh replica repair %s", r.Address)
 	case c.State == inventory.Damaged:
 		shown.State, shown.Reason = control.StateFailed, shell.Command("it is damaged: btrmesh replica verify %s --deep", r.Address)
 	case removed:
