@@ -123,10 +123,6 @@ func TestDelta_IsNotUsedForDamagedReplica(t *testing.T) {
 	d := replicatedDocument(t, a, share)
 	btrfstest.Corrupt(t, b.pool, d.data[:64])
 	b.refuses(1, "cannot be read on the target", "replica", "verify", "photos@nas-a", "--deep")
-	a.eventually(patience, "the source knows of the damage", func() bool {
-		out, _, _ := a.run("status")
-		return strings.Contains(out, "damaged")
-	})
 	d.save()
 	wantDelta(t, a, b, false)
 }

@@ -52,6 +52,10 @@ func TestTransfer_CleansUp(t *testing.T) {
 	wantRows(t, "transfer -ssh=false -runs 1 -scale 0.001 -only small-1%", " send | receive ", " btrmesh ")
 }
 
+func TestDelta_CleansUp(t *testing.T) {
+	wantRows(t, "delta -runs 1 -scale 0.01 -only insertions", " rsync -z ", " btrmesh --delta auto ")
+}
+
 func TestWANAndFanout_CleanUp(t *testing.T) {
 	if os.Getenv("BTRMESH_TEST_LONG") == "" {
 		t.Skip("set BTRMESH_TEST_LONG to run; other tests cover the measured behavior")

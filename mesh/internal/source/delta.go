@@ -1,6 +1,8 @@
 package source
 
 import (
+	"slices"
+
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -14,14 +16,23 @@ func (s *sending) usesDelta() bool {
 	if s.task.Delta == task.DeltaOff || s.isRestore() { // the pool that needs a restore is suspect
 		return false
 	}
-	replica, known := s.svc.Inventory.Current().Copy(s.svc.Inventory.Task(s.task).Route())
-	damaged := known && replica.State == inventory.Damaged
+	damaged := s.isReplicaDamaged()
 	if damaged || s.task.DeltaFailed {
 		s.svc.Log.Info("sending rewritten files whole", "task", s.task.Name, "replica_damaged", damaged,
 			"delta_failed", s.task.DeltaFailed)
 		return false
 	}
 	return true
+}
+
+// isReplicaDamaged reports whether the target has found damage. Its answer to the offer is current, but
+// older releases report damage only through the inventory.
+func (s *sending) isReplicaDamaged() bool {
+	if slices.ContainsFunc(s.have.Snapshots, func(h wire.Held) bool { return h.Damaged }) {
+		return true
+	}
+	replica, known := s.svc.Inventory.Current().Copy(s.svc.Inventory.Task(s.task).Route())
+	return known && replica.State == inventory.Damaged
 }
 
 // mayBeDeltaFailure reports whether the target might have accepted a failed run as plain data. Its copy
