@@ -9,7 +9,7 @@ import (
 
 func TestFeed_SendsPartialChunkWhenIdle(t *testing.T) { synctest.Test(t, testPartialChunks) }
 
-func testPartialChunks(t *testing.T) { //nolint:thelper // the body of a test
+func testPartialChunks(t *testing.T) {
 	f := NewFeed(slog.New(slog.DiscardHandler))
 	if err := f.follow(&Source{feed: f}); err != nil {
 		t.Fatal(err)
