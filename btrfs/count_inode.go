@@ -20,15 +20,25 @@ func (c *counter) byInode(ctx context.Context, since uint64) error {
 	before := cursor{subvolume: c.before.root}
 	var change inodeChange
 	for it, err := range searchSince(c.after.root, ownTree, since, key{}, lastKey()) {
-		if err := cmp.Or(err, ctx.Err()); err != nil {
+		if err != nil {
 			return err
 		}
 		isContent := it.id == change.now.number && (it.kind == typeExtentData || it.kind == typeDirIndex)
-		if it.kind != typeInodeItem && !isContent {
+		inode := change.now
+		if it.kind == typeInodeItem {
+			inode = fileInodeOf(it)
+		} else if !isContent {
 			continue
 		}
-		old, err := before.find(it.key)
-		switch {
+		if inode.changed < since { // it only shares a leaf with a change
+			continue
+		}
+		var old item
+		_, newData := writtenSince(it, since)
+		if isNew := since > 0 && (newData || inode.created >= since); !isNew {
+			old, err = before.find(it.key)
+		}
+		switch err := cmp.Or(err, ctx.Err()); {
 		case err != nil:
 			return err
 		case bytes.Equal(old.data, it.data):
@@ -38,7 +48,7 @@ func (c *counter) byInode(ctx context.Context, since uint64) error {
 			if err := c.count(ctx, change); err != nil {
 				return err
 			}
-			change = inodeChange{now: fileInodeOf(it)}
+			change = inodeChange{now: inode}
 			if was := fileInodeOf(old); was.isSame(change.now) {
 				change.old = was
 			}

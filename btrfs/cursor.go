@@ -1,6 +1,7 @@
 package btrfs
 
 import (
+	"math"
 	"os"
 	"sort"
 )
@@ -8,8 +9,8 @@ import (
 // cursorItems is the number of items that a cursor reads at once: about two leaves.
 const cursorItems = 256
 
-// cursor looks up keys in a tree that does not change. One search serves a run of neighbouring keys,
-// whether they exist or not.
+// cursor looks up keys in a tree that does not change. One search serves a run of neighbouring keys
+// of one inode, whether they exist or not.
 type cursor struct {
 	subvolume   *os.File
 	first, last key // the range that items covers
@@ -35,8 +36,11 @@ func (c *cursor) find(k key) (item, error) {
 }
 
 func (c *cursor) load(from key) error {
-	c.first, c.last, c.items, c.data = from, lastKey(), c.items[:0], c.data[:0]
-	for it, err := range search(c.subvolume, ownTree, from, lastKey()) {
+	c.first, c.last, c.items, c.data = from, key{from.id, math.MaxUint8, math.MaxUint64}, c.items[:0], c.data[:0]
+	if from.kind == typeInodeItem { // often the only item needed, and a single key takes one system call
+		c.last = from
+	}
+	for it, err := range search(c.subvolume, ownTree, from, c.last) {
 		if err != nil {
 			c.last = key{}
 			return err

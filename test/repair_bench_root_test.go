@@ -61,10 +61,10 @@ func BenchmarkGuard(b *testing.B) {
 				if err := btrfstest.Fill(f.share, files, 4096, 4096, 1); err != nil {
 					b.Fatal(err)
 				}
-				f.commit(`true`)
+				f.commit(`find . -type f >../files`)
 				var running, comparing time.Duration
 				for b.Loop() {
-					f.shell(fmt.Sprintf(`find . -type f | shuf -n %d | xargs shred -n 1; sync -f .`, changed))
+					f.shell(fmt.Sprintf(`head -c 4096 /dev/urandom | tee $(shuf -n %d ../files) >/dev/null; sync -f .`, changed))
 					began := time.Now()
 					f.a.must("task", "run", "photos-nas-b", "--wait")
 					running += time.Since(began)

@@ -20,6 +20,7 @@ import (
 func (t *Target) Repair(ctx context.Context, replica Replica, correct func(*Draft) error) (Received, error) {
 	damaged := replica.Snapshots[len(replica.Snapshots)-1]
 	spec := Spec{Subject: damaged.Subject}
+	spec.Source, spec.SourceName = replica.Source, replica.SourceName // they differ after Reassign
 	spec.Parent, spec.Guarded = damaged.Snapshot, true
 	if err := errors.Join(spec.check(), CheckCapabilities()); err != nil {
 		return Received{}, err

@@ -27,9 +27,10 @@ type badFile struct {
 	complete bool    // offsets covers all of the damage
 }
 
-// Trace marks the snapshots of a replica that share the differences found in one of them. It reads the
+// Trace marks the snapshots of a replica that share the differences found in its newest. It reads the
 // unreadable ranges in each. Other differences make every snapshot suspect.
-func Trace(ctx context.Context, pool *pools.Pool, verified receive.Received, found []digest.Difference) error {
+func Trace(ctx context.Context, pool *pools.Pool, r receive.Replica, found []digest.Difference) error {
+	verified := r.Snapshots[len(r.Snapshots)-1]
 	root, err := pool.OpenUUID(verified.UUID)
 	if err != nil {
 		return err
@@ -39,7 +40,7 @@ func Trace(ctx context.Context, pool *pools.Pool, verified receive.Received, fou
 	for _, d := range found[:min(len(found), maxTracedFiles)] {
 		files = append(files, locate(ctx, root, d))
 	}
-	replica, _, err := pool.Find(ctx, verified.Source, verified.Share)
+	replica, _, err := pool.Find(ctx, r.Source, r.Share) // runs may have added snapshots
 	for _, snap := range replica.Snapshots {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)

@@ -162,7 +162,7 @@ func withTree(ctx context.Context, pool *pools.Pool, r inventory.Replica, m mode
 func (svc *Service) mark(ctx context.Context, pool *pools.Pool, r inventory.Replica, found []digest.Difference) {
 	var err error
 	if len(found) > 0 {
-		err = damage.Trace(ctx, pool, r.Newest(), found)
+		err = damage.Trace(ctx, pool, r.Replica, found)
 	} else {
 		err = damage.Clear(pool, r.Replica, r.Newest())
 	}
