@@ -167,3 +167,16 @@ func TestSnapshots_CountsChangesBeforeAndAfterSending(t *testing.T) {
 		wantChanges(b, "docs@nas-a")
 	})
 }
+
+func TestGuard_ThresholdIsAppliedAndExported(t *testing.T) {
+	withGuardedShare(t, func(_, b *member, _ string) {
+		for _, value := range []string{"50%", "off"} {
+			b.wantApplied(control.Apply{TOML: fmt.Sprintf("[[grant]]\npool = 'tank'\nappliance = 'nas-a'\nguard = %q\n", value)}, 1)
+			exported := b.export()
+			if _, after, _ := strings.Cut(exported, "guard = "); !strings.Contains(after, value) {
+				b.t.Errorf("the export lacks %s:\n%s", value, exported)
+			}
+			b.wantApplied(control.Apply{TOML: exported}, 0)
+		}
+	})
+}

@@ -64,7 +64,7 @@ func TestNextCommitTime_Monotonic(t *testing.T) {
 
 func TestReplicaOf_ForeignSnapshot(t *testing.T) {
 	mine, theirs, lost := at(1, "a", "s"), at(2, "b", "s"), broken(Received{Dir: "lost"})
-	got := replicaOf(place{"nas", "s"}, []Received{lost, theirs, mine})
+	got := replicaOf(place{"nas", "s"}, []Received{lost, theirs, mine}, nil)
 	theirs.Problem = "it belongs to another replica"
 	want := Replica{Source: "a", Share: "s", Snapshots: []Received{lost, theirs, mine}, place: place{"nas", "s"}}
 	if diff := cmp.Diff(want, got, cmp.AllowUnexported(Replica{}, place{})); diff != "" {
@@ -74,7 +74,7 @@ func TestReplicaOf_ForeignSnapshot(t *testing.T) {
 
 func TestReplicaOf_NoSidecar(t *testing.T) {
 	lost := broken(Received{Dir: "lost"})
-	got := replicaOf(place{"nas", "home%2Fann"}, []Received{lost})
+	got := replicaOf(place{"nas", "home%2Fann"}, []Received{lost}, nil)
 	want := Replica{SourceName: "nas", Share: "home%2Fann", Snapshots: []Received{lost}, place: place{"nas", "home%2Fann"}}
 	if diff := cmp.Diff(want, got, cmp.AllowUnexported(Replica{}, place{})); diff != "" {
 		t.Error(diff)

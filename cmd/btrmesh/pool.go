@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -14,19 +13,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-var flagGuard = newParsedFlag("guard", percentOrOff)
-
-// percentOrOff parses "30" or "30%". It returns 0 for "off".
-func percentOrOff(flag, text string) (int64, error) {
-	if strings.EqualFold(text, off) {
-		return 0, nil
-	}
-	percent, err := strconv.ParseInt(strings.TrimSuffix(text, "%"), 10, 64)
-	if err != nil || percent < 1 || percent > 100 {
-		return 0, input.Invalid(flag, text, "give a percentage from 1 to 100, or off")
-	}
-	return percent, nil
-}
+var flagGuard = newParsedFlag("guard", input.PercentOrOff)
 
 func poolCommand() *cli.Command {
 	grant := []string{"POOL", "APPLIANCE"}

@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 	"time"
 
@@ -44,6 +45,11 @@ func Format(policies []state.Policy, tasks []state.Task, grants []state.Grant, n
 		put(d, "appliance", nameOf(g.Peer))
 		put(d, "quota", input.SizeText(int64(g.QuotaBytes)))
 		put(d, "min-keep", input.SecondsText(int64(g.MinKeep/time.Second)))
+		if g.GuardOff {
+			put(d, "guard", "off")
+		} else if g.GuardPercent > 0 {
+			put(d, "guard", fmt.Sprintf("%d%%", g.GuardPercent))
+		}
 		put(d, "share", append([]string{}, g.Shares...))
 	}
 	return strings.TrimPrefix(d.String(), "\n"), d.err

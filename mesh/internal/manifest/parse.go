@@ -124,6 +124,9 @@ func (g *Grant) set(f field) (err error) {
 	case "min-keep":
 		g.MinKeepSeconds, err = input.SecondsOrOff(f.key, f.text())
 		clearIf(g.MinKeepSeconds == 0, control.GrantMinKeep)
+	case "guard":
+		g.GuardPercent, err = input.PercentOrOff(f.key, f.text())
+		clearIf(g.GuardPercent == 0, control.GrantGuard)
 	case "share", "shares":
 		g.Shares = f.values
 		clearIf(len(g.Shares) == 0, control.GrantShares)
