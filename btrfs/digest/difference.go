@@ -51,8 +51,9 @@ func (w What) describe() string {
 		return "cannot be read on the target"
 	case DamagedThere:
 		return "cannot be read on the source"
+	default:
+		return string(w)
 	}
-	return string(w)
 }
 
 // aspectNames maps each index of Entry.Aspects to its name.
