@@ -38,6 +38,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"reverse":        (*Server).reverseReplica,
 	"verify":         (*Server).verifyReplica,
 	"compare":        (*Server).compareReplica,
+	"acknowledge":    (*Server).acknowledge,
 	"delete-replica": (*Server).deleteReplica,
 
 	"snapshot":        (*Server).createSnapshot,
@@ -61,6 +62,9 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"drain":  (*Server).drain,
 	"allow":  (*Server).allowPool,
 	"deny":   (*Server).denyPool,
+
+	"replace": (*Server).replaceAppliance,
+	"recover": (*Server).recoverShares,
 }
 
 // act shows the form of an action, or submits it. A form that fails is shown again with its input.

@@ -20,11 +20,13 @@ const jobWait = 2 * time.Second
 // job is an action that outlives its request, so that a closed tab or a proxy's timeout does not
 // abort it. Every page shows its progress, and then its result until the user closes it.
 type job struct {
-	ID, Title string
+	ID, Title   string
+	Cancellable bool
 
-	cancel context.CancelCauseFunc
-	bytes  atomic.Int64
-	result atomic.Pointer[jobResult]
+	cancel  context.CancelCauseFunc
+	bytes   atomic.Int64
+	result  atomic.Pointer[jobResult]
+	warning string // of the operation that it follows; used only by its goroutine
 }
 
 type jobResult struct {
@@ -41,6 +43,7 @@ func (j *job) Result() *jobResult { return j.result.Load() }
 // follow records the progress of an operation and returns its error.
 func (j *job) follow(o control.Operation) error {
 	j.bytes.Store(o.DoneBytes)
+	j.warning = o.Warning
 	if o.Error != nil {
 		return o.Error
 	}
@@ -64,15 +67,25 @@ var (
 // cancelledByUser reports whether the user cancelled the job that ctx belongs to.
 func cancelledByUser(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errJobCancelled) }
 
-// run starts a job. It returns the job's result if that is ready within jobWait, and otherwise
+type jobFunc func(context.Context, *job) (outcome, error)
+
+// run is runAs for a job that the user may cancel.
+func (js *jobs) run(ctx context.Context, title string, work jobFunc) (outcome, error) {
+	return js.runAs(ctx, &job{Title: title, Cancellable: true}, work)
+}
+
+// runAs starts work as the job j. It returns the result if that is ready within jobWait, and otherwise
 // an empty outcome.
-func (js *jobs) run(ctx context.Context, title string, work func(context.Context, *job) (outcome, error)) (outcome, error) {
+func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (outcome, error) {
 	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
-	j := &job{ID: rand.Text(), Title: title, cancel: cancel}
+	j.ID, j.cancel = rand.Text(), cancel
 	ended := make(chan error, 1)
 	err := js.start(j, func() {
 		defer cancel(nil)
 		out, err := work(own, j)
+		if j.warning != "" {
+			out.Details = append(out.Details, "Warning: "+j.warning)
+		}
 		result := &jobResult{outcome: out}
 		if err != nil {
 			result = &jobResult{Error: control.AsError(cmp.Or(context.Cause(own), err))}
@@ -119,7 +132,7 @@ func (js *jobs) close(id string) {
 
 func (js *jobs) cancel(id string) {
 	for _, j := range js.list() {
-		if j.ID == id {
+		if j.ID == id && j.Cancellable {
 			j.cancel(errJobCancelled)
 		}
 	}

@@ -22,12 +22,14 @@ const (
 type policyEditor struct {
 	req      control.SetPolicy
 	settings *settingsEditor
+	copies   int64 // before the edit
 }
 
 func newPolicyEditor(p control.Policy) (*policyEditor, []*field) {
 	e := &policyEditor{
 		req:      control.SetPolicy{Name: p.Name, ReplaceAfterSeconds: new(int64)},
 		settings: editSettings(p.TaskSettings, false),
+		copies:   p.Copies,
 	}
 	return e, append([]*field{{
 		Name: "copies", Label: "Copies", Value: strconv.FormatInt(p.Copies, 10), Default: strconv.FormatInt(p.Copies, 10),
@@ -59,7 +61,11 @@ func (e *policyEditor) request(dry control.Dry) control.SetPolicy {
 }
 
 func (e *policyEditor) warnings() []string {
-	return commaWarnings(slices.Concat(e.req.Shares, e.req.Exclude))
+	list := commaWarnings(slices.Concat(e.req.Shares, e.req.Exclude))
+	if fixed := int64(len(e.req.To)); fixed > 0 && e.req.Copies != e.copies && e.req.Copies != fixed {
+		list = append(list, "The number of copies has no effect unless you clear the fixed targets.")
+	}
+	return list
 }
 
 func (s *Server) addPolicy(r *http.Request) (*form, error) {

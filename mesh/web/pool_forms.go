@@ -3,10 +3,12 @@ package web
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 
 	"btrmesh/internal/input"
+	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 )
 
@@ -40,14 +42,40 @@ func (s *Server) allowPool(r *http.Request) (*form, error) {
 		}, {
 			Name: "shares", Label: "Allowed shares", Kind: linesField, Value: strings.Join(current.Shares, "\n"),
 			Help: "One per line. Leave empty to allow all.", read: into(&req.Shares, lines),
-		}},
+		}, guardField(current, &req)},
 		warn: func(context.Context) ([]string, error) { return commaWarnings(req.Shares), nil },
 		submit: func(ctx context.Context) (outcome, error) {
-			req.Clear = clearedLimits(current, req)
+			req.Clear = append(req.Clear, clearedLimits(current, req)...)
 			_, err := s.API.AllowPool(ctx, req)
 			return done("Saved the access of %s to pool %s.", req.Appliance, req.Pool), err
 		},
 	}, err
+}
+
+// guardField edits the threshold of the mass-change guard.
+func guardField(current control.Grant, req *control.AllowPool) *field {
+	f := &field{
+		Name: "guard", Label: "Mass-change guard", Default: fmt.Sprint(control.DefaultGuardPercent, "%"),
+		Value: fmt.Sprint(cmp.Or(current.GuardPercent, control.DefaultGuardPercent), "%"),
+		Help:  "Warn and pin a snapshot when this part of a share's files is lost in a day, or off.",
+	}
+	if current.GuardOff {
+		f.Value = off
+	}
+	f.read = func(what, text string) error {
+		percent, err := input.Count(what, strings.TrimRight(text, "% "))
+		switch {
+		case !f.edited:
+		case parse.IsOff(text):
+			req.Clear = append(req.Clear, control.GrantGuard)
+		case err != nil || percent > 100:
+			return input.Invalid(what, text, "give a percentage from 1 to 100, or off")
+		default:
+			req.GuardPercent = percent
+		}
+		return nil
+	}
+	return f
 }
 
 func orZero(n *int64) int64 { return *cmp.Or(n, new(int64)) }

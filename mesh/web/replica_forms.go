@@ -157,3 +157,7 @@ func (s *Server) deleteReplica(r *http.Request) (*form, error) {
 		},
 	}, nil
 }
+
+func (s *Server) acknowledge(r *http.Request) (*form, error) {
+	return button("Acknowledge", s.API.AcknowledgeReplica, control.AcknowledgeReplica{Replica: param(r, "replica")}), nil
+}

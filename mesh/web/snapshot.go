@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 // subject is a share or a replica that has snapshots.
@@ -99,6 +100,11 @@ func (s *Server) timelineOf(r *http.Request, of subject) (timeline, error) {
 	return timeline{of, paginate(r, timelineEntries(of, snapshots), func(e timelineEntry) string { return e.Name })}, err
 }
 
+// blocksDeletion reports whether a pin binds the user as well as retention.
+func blocksDeletion(p control.Pin) bool {
+	return p.Kind != control.PinPath && p.Kind != control.PinBaseline
+}
+
 func timelineEntries(of subject, snapshots []control.Snapshot) (entries []timelineEntry) {
 	largest := int64(1)
 	for _, snap := range snapshots {
@@ -117,10 +123,15 @@ func timelineEntries(of subject, snapshots []control.Snapshot) (entries []timeli
 		for _, c := range snap.Copies {
 			own := c.Self && (c.Replica != "") == (of.Replica != nil)
 			e.Local = e.Local || own
-			e.Pinned = e.Pinned || own && len(c.Pins) > 0
+			e.Pinned = e.Pinned || own && slices.ContainsFunc(c.Pins, blocksDeletion)
 			e.Damaged = e.Damaged || c.Problem != ""
 		}
 		entries = append(entries, e)
 	}
 	return entries
+}
+
+func (s *Server) samba(r *http.Request) (any, error) {
+	setup, err := s.API.Samba(r.Context(), control.SambaRequest{Share: param(r, "share")})
+	return say.SambaScript(setup), err
 }

@@ -38,6 +38,7 @@ var views = []view{
 	{path: "/files", name: "files", tab: "/shares", data: (*Server).directory},
 	{path: "/files/versions", name: "versions", tab: "/shares", data: (*Server).versions},
 	{path: "/files/changes", name: "changes", tab: "/shares", data: (*Server).changes},
+	{path: "/files/samba", name: "samba", tab: "/shares", data: (*Server).samba},
 	{path: "/appliances", name: "appliances", tab: "/appliances", data: (*Server).appliances, live: true},
 	{path: "/pools", name: "pools", tab: "/pools", data: (*Server).pools, live: true},
 	{path: "/doctor", name: "doctor", tab: "/doctor", data: (*Server).doctor},

@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -19,6 +21,7 @@ import (
 // appliance is a daemon with its own pool on a small btrfs file system.
 type appliance struct {
 	name, address, socket, pool, config string
+	stop                                func() // ends the daemon before the test does
 }
 
 // program is the path of the btrmesh binary, built once for all tests.
@@ -110,9 +113,9 @@ func start(t *testing.T, name string, settings ...string) *appliance {
 	if err := daemon.Start(); err != nil {
 		t.Fatal(err)
 	}
+	a.stop = sync.OnceFunc(func() { check(t, errors.Join(daemon.Process.Signal(syscall.SIGTERM), daemon.Wait())) })
 	t.Cleanup(func() {
-		check(t, daemon.Process.Signal(syscall.SIGTERM))
-		check(t, daemon.Wait())
+		a.stop()
 		if text, _ := os.ReadFile(log.Name()); t.Failed() {
 			t.Logf("log of %s:\n%s", name, text)
 		}

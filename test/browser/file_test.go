@@ -154,7 +154,12 @@ func (l lab) snapshots(t *testing.T) {
 	l.wantSnapshots(t, 3)
 	l.left.checkLayout("snapshots")
 	l.left.click("Unpin…", "Unpin")
-	l.a.wantStored(t, "snapshot list photos", `!"pins"`)
+	l.a.wantStored(t, "snapshot list photos", `!"kind":"manual"`)
+	l.left.click("Previous Versions in Windows")
+	if got, want := strings.TrimSpace(l.left.text("#script")), l.a.run(t, "generate", "samba", "photos"); got != want {
+		t.Errorf("the Samba script is %s, want %s", got, want)
+	}
+	l.left.checkLayout("samba")
 
 	page := l.right
 	page.open(replicaPage)

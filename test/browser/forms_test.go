@@ -39,9 +39,9 @@ func TestForms(t *testing.T) {
 	}{
 		{"Pair", l.pair}, {"Grant", l.grant}, {"AddTask", l.addTask}, {"EditTask", l.editTask},
 		{"Download", l.download}, {"RestoreFiles", l.restoreFiles}, {"RestoreShares", l.restoreShares},
-		{"Snapshots", l.snapshots}, {"LocalTask", l.localTask}, {"Notices", l.notices},
+		{"Snapshots", l.snapshots}, {"MassChange", l.massChange}, {"Transfers", l.transfers}, {"LocalTask", l.localTask}, {"Notices", l.notices},
 		{"Policies", l.policies}, {"Apply", l.apply}, {"DeleteReplica", l.deleteReplica},
-		{"Failover", l.failover}, {"RemoveAppliance", l.removeAppliance},
+		{"Failover", l.failover}, {"Recover", l.replaceAndRecover},
 	} {
 		passed := t.Run(step.name, func(t *testing.T) {
 			l.left.T, l.right.T = t, t
@@ -76,6 +76,7 @@ func (l lab) grant(t *testing.T) {
 	page := l.right
 	page.click("Pools", "Allow access…")
 	page.set("Quota", "500")
+	page.set("Mass-change guard", "off")
 	page.set("Keep snapshots for at least", "30 days")
 	page.set("Allowed shares", "photos\nmy music")
 	page.click("Save")
@@ -84,16 +85,18 @@ func (l lab) grant(t *testing.T) {
 	l.b.wantStored(t, "pool list", "!receives_from")
 	page.set("Quota", "1.5 GiB")
 	page.submit("Confirm")
-	l.b.wantStored(t, "pool list", `"quota_bytes":1610612736`, `"min_keep_seconds":2592000`, `"my music"`, `"photos"`)
+	l.b.wantStored(t, "pool list", `"quota_bytes":1610612736`, `"min_keep_seconds":2592000`, `"my music"`, `"guard_off":true`)
 	page.checkLayout("pools")
 
 	page.click("Limits of nas-a")
 	page.wantValue("Keep snapshots for at least", "30d")
+	page.wantValue("Mass-change guard", "off")
+	page.set("Mass-change guard", "60 %")
 	for _, field := range []string{"Quota", "Keep snapshots for at least", "Allowed shares"} {
 		page.set(field, "")
 	}
 	page.submit("Save")
-	l.b.wantStored(t, "pool list", "receives_from", "!quota_bytes", "!min_keep", "!photos")
+	l.b.wantStored(t, "pool list", `"guard_percent":60`, "!guard_off", "!quota_bytes", "!min_keep", "!photos")
 }
 
 func (l lab) notices(t *testing.T) {
@@ -116,12 +119,4 @@ func (l lab) notices(t *testing.T) {
 	l.a.wantStored(t, "status", `"service_on":false`)
 	page.submit("Turn it on")
 	l.a.wantStored(t, "status", `"service_on":true`)
-}
-
-func (l lab) removeAppliance(t *testing.T) {
-	l.right.click("Appliances", "Remove nas-a")
-	l.right.toggle("It is lost or stolen")
-	l.right.set("Type the name to confirm: nas-a", "nas-a")
-	l.right.submit("Remove nas-a")
-	l.b.wantStored(t, "appliance list --all", `"reason":"lost"`)
 }

@@ -1,0 +1,109 @@
+//go:build root
+
+package browser
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// noise returns incompressible text.
+func noise(size int) string {
+	data := make([]byte, size)
+	rand.Read(data)
+	return string(data)
+}
+
+func (l lab) massChange(t *testing.T) {
+	for i := range 20 {
+		l.a.write(t, fmt.Sprint("photos/album/", i), rand.Text())
+	}
+	l.replicate(t, "with an album")
+	check(t, os.RemoveAll(filepath.Join(l.a.pool, "photos/album")))
+	l.replicate(t, "after a mistake")
+	l.b.wantStored(t, "replica list", "mass_change")
+
+	page := l.right
+	page.click("Status", "Review photos@nas-a")
+	page.waitForText("20 deleted")
+	page.checkLayout("mass-change")
+	page.click("See the changes")
+	page.waitForText("album/19\tdeleted")
+	page.open(replicaPage)
+	page.submit("Acknowledge")
+	l.b.wantStored(t, "replica list", "!mass_change")
+}
+
+// transfers cancels a slow handover and its run, and then sends a rewritten file as a delta.
+func (l lab) transfers(t *testing.T) {
+	page, movie := l.left, noise(4<<20)
+	l.a.run(t, "task", "edit", "pictures", "--bwlimit", "16K")
+	l.a.write(t, "photos/movie", movie)
+	page.open(taskPage)
+	page.click("Hand over…")
+	page.set("Type the name to confirm: photos", "photos")
+	page.submit("Hand over")
+	page.checkLayout("job")
+	page.click("Files", "Cancel job")
+	page.waitForText("it was cancelled")
+	page.clickIn("#jobs .critical", "Close")
+	page.waitFor(`!document.querySelector("#jobs .critical")`)
+	l.a.wantStored(t, showTask, `"phase":"active"`)
+	page.open(taskPage)
+	page.submit("Cancel")
+	l.a.wantStored(t, "task history pictures", `"result":"cancelled"`)
+
+	l.a.run(t, "task", "edit", "pictures", "--bwlimit", "off")
+	l.replicate(t, "with a movie")
+	l.a.write(t, "photos/movie", movie+"credits")
+	l.replicate(t, "with a longer movie")
+	page.waitForText("delta saved")
+	page.click("Change settings…")
+	page.set("Delta transfer", "off")
+	page.submit("Save")
+	l.a.wantStored(t, showTask, `"delta":"off"`)
+}
+
+// replaceAndRecover gives the source's name and shares to a new appliance, and finally removes that.
+func (l lab) replaceAndRecover(t *testing.T) {
+	l.a.write(t, "home/inner/letter", photo)
+	l.a.run(t, "task", "run", "home-inner-nas-b", "--wait")
+	l.left.do(chromedp.Navigate("about:blank"))
+	l.a.stop()
+	holder := l.right
+	replace := func(successor string) {
+		holder.click("Appliances", "Replace…")
+		holder.fill("Lost appliance", "nas-a")
+		holder.fill("Successor", successor)
+		holder.click("Replace")
+		holder.waitForText("cannot be undone")
+		holder.submit("Confirm")
+	}
+	replace("Not paired")
+	successor := start(t, "nas-a")
+	code := regexp.MustCompile(`bm1-[A-Za-z0-9-]+`).FindString(l.b.run(t, "pair", "invite", "--no-wait"))
+	successor.run(t, "pair", "join", code, "--at", l.b.address)
+	replace("nas-a")
+
+	successor.wantStored(t, "recover --dry-run", "home/inner")
+	page := newTab(t, holder.ctx, successor)
+	page.click("Appliances", "Recover…")
+	page.waitForText("home/inner: restore into tank")
+	page.checkLayout("recover")
+	page.submit("Recover")
+	page.waitForText("Recovered the shares")
+	successor.wantFile(t, "home/inner/letter", photo)
+	successor.wantStored(t, "task list", "home-nas-b")
+
+	holder.click("Appliances", "Remove nas-a")
+	holder.toggle("It is lost or stolen")
+	holder.set("Type the name to confirm: nas-a", "nas-a")
+	holder.submit("Remove nas-a")
+	l.b.wantStored(t, "appliance list", `!"name":"nas-a"`)
+}
