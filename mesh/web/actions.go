@@ -38,6 +38,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"reverse":        (*Server).reverseReplica,
 	"verify":         (*Server).verifyReplica,
 	"compare":        (*Server).compareReplica,
+	"repair":         (*Server).repairReplica,
 	"acknowledge":    (*Server).acknowledge,
 	"delete-replica": (*Server).deleteReplica,
 

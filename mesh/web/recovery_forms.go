@@ -92,7 +92,7 @@ func (s *Server) recoverShares(r *http.Request) (*form, error) {
 
 func (s *Server) describeRecovery(p control.RecoveryPlan) (facts []control.Fact) {
 	for _, line := range s.style().Recovery(p)[1:] { // the first line is a heading
-		facts = append(facts, control.Fact{Name: "plan", Text: strings.TrimSpace(line)})
+		facts = append(facts, control.Fact{Text: strings.TrimSpace(line)})
 	}
 	return facts
 }

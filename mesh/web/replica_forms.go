@@ -116,8 +116,24 @@ func (s *Server) compareReplica(r *http.Request) (*form, error) {
 }
 
 func (s *Server) verificationForm(req *control.VerifyReplica) *form {
-	verify := func(ctx context.Context, j *job) (result outcome, err error) {
-		err = s.API.VerifyReplica(ctx, *req, func(o control.Operation) error {
+	return &form{Title: "Verify " + req.Replica, Button: "Verify", submit: func(ctx context.Context) (outcome, error) {
+		return s.jobs.run(ctx, "Verifying "+req.Replica, verificationJob(s, req.Replica, s.API.VerifyReplica, *req))
+	}}
+}
+
+func (s *Server) repairReplica(r *http.Request) (*form, error) {
+	req := control.RepairReplica{Replica: param(r, "replica")}
+	return &form{Title: "Repair " + req.Replica, Button: "Repair", submit: func(ctx context.Context) (outcome, error) {
+		return s.jobs.run(ctx, "Repairing "+req.Replica, verificationJob(s, req.Replica, s.API.RepairReplica, req))
+	}}, nil
+}
+
+// verificationJob follows an API call that verifies or repairs a replica.
+func verificationJob[Req any](
+	s *Server, replica string, call func(context.Context, Req, func(control.Operation) error) error, req Req,
+) jobFunc {
+	return func(ctx context.Context, j *job) (result outcome, err error) {
+		err = call(ctx, req, func(o control.Operation) error {
 			if o.Verified != nil {
 				result.Notice = s.style().Verified(o)
 				for _, spoilt := range o.Verified.Spoilt {
@@ -127,14 +143,11 @@ func (s *Server) verificationForm(req *control.VerifyReplica) *form {
 			return j.follow(o)
 		})
 		if err != nil && cancelledByUser(ctx) {
-			cancel := control.VerifyReplica{Replica: req.Replica, Cancel: true}
+			cancel := control.VerifyReplica{Replica: replica, Cancel: true}
 			err = cmp.Or(s.API.VerifyReplica(context.WithoutCancel(ctx), cancel, nil), err)
 		}
 		return result, err
 	}
-	return &form{Title: "Verify " + req.Replica, Button: "Verify", submit: func(ctx context.Context) (outcome, error) {
-		return s.jobs.run(ctx, "Verifying "+req.Replica, verify)
-	}}
 }
 
 func (s *Server) deleteReplica(r *http.Request) (*form, error) {

@@ -160,7 +160,7 @@ func (s *Server) catchUp(ctx context.Context, name string, j *job) error {
 		return err
 	}
 	return s.API.FollowRun(ctx, control.FollowRun{Task: name, Run: started.Run}, func(run control.Run) error {
-		j.bytes.Store(run.StreamBytes)
+		j.bytes.Store(run.AppliedBytes)
 		switch {
 		case !run.Result.Final(), run.Result == control.ResultOK, run.Result == control.ResultUnchanged:
 			return nil

@@ -37,11 +37,24 @@ func TestForms(t *testing.T) {
 		name string
 		run  func(*testing.T)
 	}{
-		{"Pair", l.pair}, {"Grant", l.grant}, {"AddTask", l.addTask}, {"EditTask", l.editTask},
-		{"Download", l.download}, {"RestoreFiles", l.restoreFiles}, {"RestoreShares", l.restoreShares},
-		{"Snapshots", l.snapshots}, {"MassChange", l.massChange}, {"Transfers", l.transfers}, {"LocalTask", l.localTask}, {"Notices", l.notices},
-		{"Policies", l.policies}, {"Apply", l.apply}, {"DeleteReplica", l.deleteReplica},
-		{"Failover", l.failover}, {"Recover", l.replaceAndRecover},
+		{"Pair", l.pair},
+		{"Grant", l.grant},
+		{"AddTask", l.addTask},
+		{"EditTask", l.editTask},
+		{"Download", l.download},
+		{"RestoreFiles", l.restoreFiles},
+		{"RestoreShares", l.restoreShares},
+		{"Snapshots", l.snapshots},
+		{"MassChange", l.massChange},
+		{"Transfers", l.transfers},
+		{"Repair", l.repair},
+		{"LocalTask", l.localTask},
+		{"Notices", l.notices},
+		{"Policies", l.policies},
+		{"Apply", l.apply},
+		{"DeleteReplica", l.deleteReplica},
+		{"Failover", l.failover},
+		{"Recover", l.replaceAndRecover},
 	} {
 		passed := t.Run(step.name, func(t *testing.T) {
 			l.left.T, l.right.T = t, t

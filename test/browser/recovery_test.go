@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"bytes"
 	"crypto/rand"
 	"fmt"
 	"os"
@@ -77,6 +78,13 @@ func (l lab) replaceAndRecover(t *testing.T) {
 	l.left.do(chromedp.Navigate("about:blank"))
 	l.a.stop()
 	holder := l.right
+	holder.click("Receive", "home-inner-nas-b", "Browse files")
+	if got := holder.download("main", "Download letter", "letter"); string(got) != photo {
+		t.Errorf("while the source is down, the download differs: %d bytes", len(got))
+	}
+	holder.click("Files", "tank:photos") // its copy is on the stopped appliance
+	holder.waitForText("This page may be incomplete")
+
 	replace := func(successor string) {
 		holder.click("Appliances", "Replace…")
 		holder.fill("Lost appliance", "nas-a")
@@ -106,4 +114,41 @@ func (l lab) replaceAndRecover(t *testing.T) {
 	holder.set("Type the name to confirm: nas-a", "nas-a")
 	holder.submit("Remove nas-a")
 	l.b.wantStored(t, "appliance list", `!"name":"nas-a"`)
+}
+
+// corrupt damages the block of the appliance's disk image that starts with prefix.
+func (a *appliance) corrupt(t *testing.T, prefix string) {
+	t.Helper()
+	disk, err := os.OpenFile(filepath.Join(filepath.Dir(a.pool), "image"), os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { check(t, disk.Close()) }()
+	chunk := make([]byte, 1<<20)
+	for offset := int64(0); ; offset += int64(len(chunk)) {
+		if _, err := disk.ReadAt(chunk, offset); err != nil {
+			t.Fatalf("search the image: %v", err)
+		}
+		if i := bytes.Index(chunk, []byte(prefix)); i >= 0 {
+			_, err := disk.WriteAt([]byte{^prefix[0]}, offset+int64(i))
+			check(t, err)
+			return
+		}
+	}
+}
+
+func (l lab) repair(t *testing.T) {
+	page, scan := l.right, noise(256<<10)
+	l.a.write(t, "photos/scan", scan)
+	l.replicate(t, "with a scan")
+	l.b.corrupt(t, scan[:32])
+	page.open(replicaPage)
+	page.submit("Repair")
+	page.waitForText("repaired 1 file")
+	page.waitFor(`document.querySelector(".timeline li.failed") !== null`) // the older snapshot
+	page.checkLayout("repaired")
+	page.click("Browse files")
+	if got := page.download("main", "Download scan", "scan"); string(got) != scan {
+		t.Errorf("the repaired file differs: %d bytes", len(got))
+	}
 }

@@ -141,5 +141,5 @@ func (l lab) failover(t *testing.T) {
 	l.right.click("Reverse…")
 	l.right.set("Interval", "2 hours")
 	l.right.submit("Reverse")
-	l.b.wantStored(t, "task list", `"every_seconds":7200`, `"target":"nas-a"`)
+	l.b.wantStored(t, "task list", `"every_seconds":7200`, `"target":"nas-a"`, `"result":"ok"`)
 }
