@@ -213,6 +213,7 @@ func (s *sim) execDelete(ctx context.Context, n *node, c command) error {
 		return err
 	}
 	for _, v := range doomed {
+		s.checkUnpinned(v)
 		s.condemned[v.UUID] = true
 	}
 	s.observe()

@@ -45,6 +45,14 @@ var (
 	verify         = operation{"replica verify", replicaCommand("verify", "--deep")}
 	deleteReplica  = operation{"replica delete", replicaCommand("delete")}
 
+	pin            = operation{"snapshot pin", (*sim).pin}
+	unpin          = operation{"snapshot unpin", (*sim).unpinAll}
+	createSnapshot = operation{"snapshot create", (*sim).createSnapshot}
+	deleteSnapshot = operation{"snapshot delete", (*sim).deleteSnapshot}
+	outage         = operation{"write during an outage", (*sim).writeDuringOutage}
+	addPolicy      = operation{"policy add", (*sim).addPolicy}
+	removePolicy   = operation{"policy remove", (*sim).removePolicies}
+
 	interruptRestore = operation{"interrupt a restore", (*sim).interruptRestore}
 	interruptRun     = operation{"interrupt a run", (*sim).interruptRun}
 	fallBehind       = operation{"let a copy grow old", (*sim).fallBehind}
@@ -82,6 +90,14 @@ var episodes = [][]operation{
 	{lose, paste},
 	{interruptRun},
 	{fallBehind},
+	{outage},
+	{createSnapshot, deleteSnapshot},
+	{pin, editTask, update, update, deleteSnapshot, unpin},
+	{pin, release, deleteReplica, unpin},
+	{addPolicy, rename, create, update, removePolicy},
+	{addPolicy, rollBack, eraseReplica, removePolicy},
+	{addPolicy, deleteShare, paste, removePolicy},
+	{addPolicy, powerOff, update, powerOn, removePolicy},
 	{update, update, interruptRestore},
 	{corrupt, verify, paste},
 	{corrupt, verify, editTask, run},

@@ -94,6 +94,7 @@ func (s *sim) checkSuccession(previous, head volume) {
 // checkDeletion judges a deletion that the owner did not ask for by name.
 func (s *sim) checkDeletion(v volume) {
 	s.Tally.add("checked: deletion")
+	s.checkUnpinned(v)
 	head, _ := last(s.disks.replica(v.on, v.Replica))
 	switch {
 	case v.isShare():

@@ -68,7 +68,7 @@ func (s *sim) checkState(p control.Protection) error {
 	share, exists := s.disks.find(p.ShareUUID)
 	if p.State != stateSafe {
 		s.Tally.add("checked: share " + p.State)
-		if exists && s.healthy(share) {
+		if exists && s.healthy(share) && int64(len(filter(tasksOf(share), s.upToDate))) >= p.WantedCopies {
 			return fmt.Errorf("a healthy share is shown as %s: %s", p.State, share)
 		}
 		return nil
@@ -84,8 +84,8 @@ func (s *sim) checkState(p control.Protection) error {
 	protects := func(v volume) bool {
 		return v.ShareUUID == share.UUID && v.on != share.on && !v.on.down && s.intact(v) && s.staleFor(v) <= 3*interval
 	}
-	if !slices.ContainsFunc(s.disks.heads(), protects) {
-		return fmt.Errorf("a share without a current copy is shown as safe: %s", share)
+	if int64(len(filter(s.disks.heads(), protects))) < max(p.WantedCopies, 1) {
+		return fmt.Errorf("a share without enough current copies is shown as safe: %s", share)
 	}
 	if name := s.formerName[share.UUID]; s.displaces(share, name) {
 		return fmt.Errorf("a share is shown as safe although %q has taken its place: %s", name, share)

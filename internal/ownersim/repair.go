@@ -16,6 +16,8 @@ const maxBackoff = 3 * time.Minute
 func (s *sim) repair() {
 	s.note(s.at, "repair the mesh")
 	s.powerOn()
+	s.removePolicies()
+	s.unpinAll()
 	for _, n := range s.running() {
 		if n.serviceOff {
 			s.must(s.run(n, "service", "on"))

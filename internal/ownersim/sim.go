@@ -31,7 +31,7 @@ const (
 // node is an appliance and the owner's knowledge of it.
 type node struct {
 	Appliance
-	down, lost, serviceOff bool
+	down, lost, serviceOff, hasPolicy bool
 
 	tasks    []control.Task                  // as last listed
 	settings map[string]control.TaskSettings // as the owner set them, by task
@@ -64,6 +64,7 @@ type sim struct {
 	promotions map[btrfs.UUID]volume                // by share: the snapshot that it was promoted from
 	formerName map[btrfs.UUID]string                // by share
 	sentInFull map[string]bool                      // replicas for which the owner requested a full run
+	pinned     map[btrfs.UUID]string                // the task or replica through which each snapshot was pinned
 	releasing  string                               // the task whose snapshots the owner is releasing
 	poweredAt  time.Time                            // when an appliance last stopped or started
 	corrupted  bool                                 // a disk has had a bad block
@@ -78,7 +79,7 @@ func Run(t *testing.T, c Config, appliances ...Appliance) {
 		history: map[btrfs.UUID]map[content]time.Time{}, contents: map[btrfs.UUID]content{},
 		condemned: map[btrfs.UUID]bool{}, knownBad: map[btrfs.UUID]bool{}, suspect: map[btrfs.UUID]bool{},
 		sentInFull: map[string]bool{}, delivered: map[btrfs.UUID]bool{},
-		promotions: map[btrfs.UUID]volume{}, formerName: map[btrfs.UUID]string{},
+		promotions: map[btrfs.UUID]volume{}, formerName: map[btrfs.UUID]string{}, pinned: map[btrfs.UUID]string{},
 	}
 	for _, a := range appliances {
 		s.nodes = append(s.nodes, &node{
