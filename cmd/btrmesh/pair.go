@@ -194,7 +194,8 @@ func runPairDiscover(s *session) error {
 		notes = []string{"These announcements are not authenticated. Compare the ID when you pair."}
 	}
 	return s.list(a.Head, a.Raw, t,
-		"No appliances found on this network. You can still pair by address: sudo btrmesh pair join CODE --at HOST", notes...)
+		"No appliances found on this network. Discovery needs UDP port 5353. "+
+			"You can still pair by address: sudo btrmesh pair join CODE --at HOST", notes...)
 }
 
 func runPairList(s *session) error {
