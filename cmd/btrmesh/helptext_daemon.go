@@ -1,0 +1,185 @@
+package main
+
+// daemonDocs documents the commands for the daemon and its diagnostics.
+var daemonDocs = map[string]commandDoc{
+	"daemon": {
+		summary: "Run the btrmesh daemon",
+		details: "The systemd service normally runs this command. SIGHUP reloads the configuration file and applies " +
+			"its log level and alerts. SIGUSR1 writes the status to the log.",
+		examples: []string{"sudo btrmesh daemon --check", "sudo btrmesh daemon --name nas-a --pool tank=/mnt/tank"},
+	},
+
+	"init": {
+		summary:  "Create the identity and configuration of this appliance",
+		details:  "Running it again changes nothing.",
+		examples: []string{"sudo btrmesh init --name nas-a"},
+	},
+
+	"demo": {
+		summary:  "Run a demo with three daemons on temporary btrfs images",
+		examples: []string{"sudo btrmesh demo", "sudo btrmesh demo --once --from /usr/share/doc"},
+	},
+
+	"status": {
+		summary:  "Show shares, appliances, tasks, replicas and warnings",
+		examples: []string{"btrmesh status", "btrmesh status --check"},
+	},
+
+	"doctor": {
+		summary: "Diagnose problems and suggest fixes",
+		details: "With APPLIANCE, that appliance also runs checks from its side. The exit code is 12 if a check " +
+			"fails.",
+		examples: []string{"btrmesh doctor", "btrmesh doctor nas-b --only reach,clock"},
+	},
+
+	"service": {summary: "Turn replication on or off on this appliance"},
+	"service on": {
+		summary:  "Turn replication on",
+		examples: []string{"sudo btrmesh service on"},
+	},
+	"service off": {
+		summary:  "Stop starting runs and refuse incoming ones",
+		details:  "The daemon keeps running.",
+		examples: []string{"sudo btrmesh service off --now"},
+	},
+
+	"web": {summary: "Configure access to the web UI"},
+	"web url": {
+		summary:  "Print a single-use login link that is valid for one minute",
+		examples: []string{"sudo btrmesh web url"},
+	},
+	"web password": {
+		summary:  "Set the password of the web UI",
+		details:  "The password is read from the terminal or from stdin. All sessions are logged out.",
+		examples: []string{"sudo btrmesh web password"},
+	},
+	"web listen": {
+		summary:  "Set the address of the web UI, or turn it off",
+		details:  "Set a password before you use an address that other machines can reach.",
+		examples: []string{"sudo btrmesh web listen 0.0.0.0:8485", "sudo btrmesh web listen off"},
+	},
+
+	"events": {
+		summary:  "List events since the daemon started",
+		examples: []string{"btrmesh events --follow --type run"},
+	},
+
+	"notice": {summary: "List and dismiss notices"},
+	"notice list": {
+		summary:  "List notices, including dismissed ones",
+		examples: []string{"btrmesh notice list"},
+	},
+	"notice dismiss": {
+		summary:  "Hide a notice until its text changes",
+		examples: []string{"sudo btrmesh notice dismiss pool.folders tank"},
+	},
+
+	"alert": {summary: "Test alert notifications"},
+	"alert test": {
+		summary:  "Send a test alert through each configured channel",
+		details:  "Also requests the heartbeat. Fails if any channel fails or none is configured.",
+		examples: []string{"sudo btrmesh alert test"},
+	},
+
+	"metrics": {
+		summary: "Print Prometheus metrics",
+		details: "To serve them over HTTP, set metrics.listen in the configuration file.",
+		examples: []string{
+			"btrmesh metrics",
+			"sudo btrmesh metrics --write /var/lib/prometheus/node-exporter/btrmesh.prom",
+		},
+	},
+
+	"state": {summary: "Check, back up and restore the daemon's database"},
+	"state check": {
+		summary:  "Check the database for damage",
+		examples: []string{"btrmesh state check"},
+	},
+	"state backup": {
+		summary:  "Back up members, grants, tasks and settings",
+		details:  "The history is not included. If FILE is -, the backup goes to stdout.",
+		examples: []string{"sudo btrmesh state backup nas-a.backup --with-key"},
+	},
+	"state restore": {
+		summary:  "Restore a backup into an empty state directory",
+		details:  "Run it before you start the daemon.",
+		examples: []string{"sudo btrmesh state restore nas-a.backup"},
+	},
+
+	"generate": {summary: "Print files for a manual installation"},
+	"generate completion": {
+		summary:  "Print a shell completion script",
+		examples: []string{"btrmesh generate completion bash"},
+	},
+	"generate samba": {
+		summary:  "Print the set-up for Previous Versions of a share or replica in Windows",
+		examples: []string{"btrmesh generate samba photos"},
+	},
+	"generate man": {
+		summary:  "Print the manual page btrmesh(8)",
+		examples: []string{"btrmesh generate man"},
+	},
+	"generate config": {
+		summary:  "Print a sample configuration file",
+		details:  "Install it as /etc/btrmesh/config.toml.",
+		examples: []string{"btrmesh generate config"},
+	},
+	"generate systemd": {
+		summary:  "Print the systemd unit",
+		details:  "Install it as /etc/systemd/system/btrmesh.service.",
+		examples: []string{"btrmesh generate systemd"},
+	},
+	"generate sysctl": {
+		summary:  "Print sysctl settings for larger socket buffers",
+		details:  "Install them as /etc/sysctl.d/60-btrmesh.conf.",
+		examples: []string{"btrmesh generate sysctl"},
+	},
+	"generate sysusers": {
+		summary:  "Print the definitions of the btrmesh and btrmesh-admin groups",
+		details:  "Install them as /etc/sysusers.d/btrmesh.conf.",
+		examples: []string{"btrmesh generate sysusers"},
+	},
+	"generate firewalld": {
+		summary:  "Print a firewalld service",
+		details:  "Install it as /etc/firewalld/services/btrmesh.xml.",
+		examples: []string{"btrmesh generate firewalld"},
+	},
+	"generate ufw": {
+		summary:  "Print a ufw application profile",
+		details:  "Install it as /etc/ufw/applications.d/btrmesh.",
+		examples: []string{"btrmesh generate ufw"},
+	},
+	"generate alerts": {
+		summary:  "Print Prometheus alerting rules",
+		examples: []string{"btrmesh generate alerts"},
+	},
+	"generate grafana": {
+		summary:  "Print a Grafana dashboard",
+		examples: []string{"btrmesh generate grafana"},
+	},
+
+	"debug": {summary: "Collect diagnostics, or send and receive without the daemon"},
+	"debug send": {
+		summary:  "Write the stream of a read-only snapshot, like btrfs send",
+		examples: []string{"sudo btrmesh debug send /mnt/tank/tuesday -p /mnt/tank/monday -f tuesday.stream"},
+	},
+	"debug receive": {
+		summary:  "Create read-only snapshots from a stream, like btrfs receive",
+		examples: []string{"sudo btrmesh debug receive /mnt/backup -f tuesday.stream"},
+	},
+	"debug bundle": {
+		summary:  "Collect diagnostics for a bug report",
+		details:  "The archive omits secrets but contains the names of shares and appliances.",
+		examples: []string{"sudo btrmesh debug bundle -o report.tar.gz"},
+	},
+
+	"version": {
+		summary:  "Show the version",
+		examples: []string{"btrmesh version", "btrmesh version --all"},
+	},
+
+	"help": {
+		summary:  "Show help for a command",
+		examples: []string{"btrmesh help task add"},
+	},
+}

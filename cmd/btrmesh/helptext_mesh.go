@@ -1,0 +1,127 @@
+package main
+
+// meshDocs documents the commands for appliances and their pools.
+var meshDocs = map[string]commandDoc{
+	"cluster": {summary: "Inspect the whole mesh"},
+	"cluster status": {
+		summary:  "Show the status of the mesh (alias of status)",
+		examples: []string{"btrmesh cluster status"},
+	},
+
+	"ping": {
+		summary:  "Measure latency or throughput to an appliance",
+		examples: []string{"btrmesh ping nas-b", "sudo btrmesh ping nas-b --data"},
+	},
+
+	"pair": {summary: "Add appliances to the mesh"},
+	"pair invite": {
+		summary:  "Create an invite and wait until it is used",
+		details:  "Run the printed command on the other appliance. Each invite works once.",
+		examples: []string{"sudo btrmesh pair invite", "sudo btrmesh pair invite --receive-into tank --quota 2T"},
+	},
+	"pair join": {
+		summary:  "Join a mesh with an invite code",
+		details:  "If CODE is -, the code is read from stdin.",
+		examples: []string{"sudo btrmesh pair join - --at 192.168.1.10 --receive-into tank"},
+	},
+	"pair discover": {
+		summary:  "Find appliances on the local network",
+		details:  "The search takes 3 seconds. Use --timeout to choose from 1 to 30 seconds.",
+		examples: []string{"btrmesh pair discover --timeout 10s"},
+	},
+	"pair list": {
+		summary:  "List open invites",
+		examples: []string{"btrmesh pair list"},
+	},
+	"pair revoke": {
+		summary:  "Revoke an open invite",
+		examples: []string{"sudo btrmesh pair revoke 3"},
+	},
+
+	"appliance": {summary: "Manage the members of the mesh"},
+	"appliance list": {
+		summary:  "List appliances",
+		examples: []string{"btrmesh appliance list --all"},
+	},
+	"appliance show": {
+		summary:  "Show the details of an appliance",
+		examples: []string{"btrmesh appliance show nas-b"},
+	},
+	"appliance rename": {
+		summary:  "Rename this appliance",
+		details:  "Tasks and replicas keep their names.",
+		examples: []string{"sudo btrmesh appliance rename nas-office"},
+	},
+	"appliance address": {
+		summary:  "Add or remove an address of an appliance",
+		details:  "ADDRESS is HOST or HOST:PORT. Only this appliance uses it.",
+		examples: []string{"sudo btrmesh appliance address nas-b add nas-b.example.org:7945"},
+	},
+	"appliance lanes": {
+		summary:  "Choose the transport for data sent to an appliance",
+		details:  "Lanes are the connections that carry data. With auto, btrmesh uses QUIC unless TCP is faster.",
+		examples: []string{"sudo btrmesh appliance lanes nas-b tcp"},
+	},
+	"appliance limit": {
+		summary:  "Limit the total bandwidth to an appliance",
+		details:  "RATE is in bytes per second and is shared by all runs.",
+		examples: []string{"sudo btrmesh appliance limit nas-b 5M"},
+	},
+	"appliance remove": {
+		summary: "Permanently remove an appliance from the mesh",
+		details: "Its replicas are kept. To rejoin, it needs a new identity and a new invite.",
+		examples: []string{
+			"sudo btrmesh appliance remove nas-c --dry-run",
+			"sudo btrmesh appliance remove nas-c --lost",
+		},
+	},
+	"appliance replace": {
+		summary: "Give the replicas of a lost appliance to its successor",
+		details: "Run it on each appliance that holds such replicas. It removes OLD from the mesh. Without NEW, it prints " +
+			"an invite and waits for the successor, which may have the old name.",
+		examples: []string{"sudo btrmesh appliance replace nas-a nas-c"},
+	},
+	"appliance site": {
+		summary:  "Show or name the location of this appliance",
+		details:  "Policies prefer targets at other sites.",
+		examples: []string{"sudo btrmesh appliance site office"},
+	},
+	"appliance drain": {
+		summary:  "Move the copies of local shares away from an appliance",
+		details:  "Replacement copies are made first. Nothing is deleted.",
+		examples: []string{"sudo btrmesh appliance drain nas-b"},
+	},
+	"appliance keep": {
+		summary: "Keep trusting an appliance that other members remove",
+		details: "This affects only this appliance. If a cloned machine uses the key of this appliance, give the " +
+			"name of this appliance to mark it as the original.",
+		examples: []string{"sudo btrmesh appliance keep nas-c"},
+	},
+
+	"pool": {summary: "Manage btrfs file systems and access to them"},
+	"pool list": {
+		summary:  "List pools",
+		examples: []string{"btrmesh pool list --all"},
+	},
+	"pool allow": {
+		summary:  "Allow an appliance to replicate into a pool",
+		details:  "Run it on the target. Limits that you omit keep their values.",
+		examples: []string{"sudo btrmesh pool allow tank nas-a --quota 2T --min-keep 30d"},
+	},
+	"pool deny": {
+		summary:  "Revoke an appliance's access to a pool",
+		details:  "Its transfers into the pool stop. Its replicas are kept.",
+		examples: []string{"sudo btrmesh pool deny tank nas-a"},
+	},
+	"pool adopt": {
+		summary:  "Accept a moved or replacement disk as a pool",
+		details:  "Use it when another appliance used the disk last, or when the disk replaces a lost one.",
+		examples: []string{"sudo btrmesh pool adopt tank"},
+	},
+
+	"share": {summary: "Inspect shares, the writable subvolumes of pools"},
+	"share list": {
+		summary:  "List shares and their targets",
+		examples: []string{"btrmesh share list --on nas-b"},
+	},
+}

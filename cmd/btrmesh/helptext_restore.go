@@ -1,0 +1,123 @@
+package main
+
+// restoreDocs documents the commands for snapshots, files and replicas.
+var restoreDocs = map[string]commandDoc{
+	"recover": {
+		summary:  "Restore all shares and tasks of the appliance that this one replaces",
+		details:  "It overwrites nothing. Repeat it to continue after an interruption.",
+		examples: []string{"sudo btrmesh recover --dry-run"},
+	},
+
+	"snapshot": {summary: "List, create, pin, compare and delete snapshots"},
+	"snapshot list": {
+		summary: "Show where each snapshot is, why it is kept and what changed",
+		details: "SHARE is a share or task on the source, or a replica on the target. FILES counts added (+), " +
+			"modified (~) and deleted (-) files.",
+		examples: []string{"btrmesh snapshot list photos", "btrmesh snapshot list photos@nas-a"},
+	},
+	"snapshot create": {
+		summary:  "Take a snapshot now and send it",
+		examples: []string{"sudo btrmesh snapshot create photos --pin --note before-upgrade"},
+	},
+	"snapshot pin": {
+		summary:  "Protect a snapshot on this appliance from deletion",
+		details:  "SNAPSHOT is a name, or a time such as latest, yesterday or 2026-12-22.",
+		examples: []string{"sudo btrmesh snapshot pin photos@nas-a yesterday --for 90d"},
+	},
+	"snapshot unpin": {
+		summary:  "Remove the pins of a snapshot on this appliance",
+		examples: []string{"sudo btrmesh snapshot unpin photos@nas-a 20261222T140000Z"},
+	},
+	"snapshot delete": {
+		summary:  "Delete snapshots on this appliance",
+		details:  "Pinned and mounted snapshots are kept, and so is the one that the next run needs.",
+		examples: []string{"sudo btrmesh snapshot delete photos@nas-a --before 2026-10-01 --dry-run"},
+	},
+	"snapshot diff": {
+		summary:  "List the paths that were added, modified or deleted",
+		details:  "A and B are times. B defaults to the live share, or on a target to the newest snapshot. " + timeSyntax,
+		examples: []string{"sudo btrmesh snapshot diff photos yesterday"},
+	},
+
+	"file": {
+		summary: "Find and restore files from snapshots",
+		details: "On the source, these commands search the local snapshots and every target. " + pathSyntax,
+	},
+	"file versions": {
+		summary:  "List the versions of a file, even a deleted one",
+		details:  "Each version appears once, with the newest snapshot that has it. " + pathSyntax,
+		examples: []string{"sudo btrmesh file versions /tank/photos/beach.jpg"},
+	},
+	"file ls": {
+		summary:  "List a directory as it was, or its deleted entries",
+		details:  pathSyntax + " " + timeSyntax,
+		examples: []string{"sudo btrmesh file ls photos/2026 --at yesterday", "sudo btrmesh file ls photos --deleted"},
+	},
+	"file find": {
+		summary: "Search all snapshots for a name",
+		details: "PATTERN is part of a name or a quoted shell pattern; case is ignored. " +
+			"Give SHARE/DIR to search only that directory.",
+		examples: []string{"sudo btrmesh file find photos beach"},
+	},
+	"file restore": {
+		summary: "Restore a file or directory",
+		details: "Nothing changes at the destination until all data has arrived. Overwriting a directory keeps " +
+			"the files that the snapshot does not have. " + pathSyntax + " " + timeSyntax,
+		examples: []string{
+			"sudo btrmesh file restore /tank/photos/beach.jpg",
+			"sudo btrmesh file restore photos/2026 --at 2026-12-22 --to /tank/photos/2026-old",
+			"sudo btrmesh file restore photos/beach.jpg --from-disk /mnt/backup --to /root/",
+		},
+	},
+
+	"replica": {summary: "Inspect, verify and restore replicas"},
+	"replica list": {
+		summary:  "List replicas",
+		examples: []string{"btrmesh replica list --on nas-b"},
+	},
+	"replica snapshots": {
+		summary:  "List the snapshots of a replica",
+		examples: []string{"btrmesh replica snapshots photos@nas-a"},
+	},
+	"replica path": {
+		summary:  "Print the directory of a snapshot, to copy files from it",
+		examples: []string{"btrmesh replica path photos@nas-a", "btrmesh replica path photos@nas-a:tank"},
+	},
+	"replica restore": {
+		summary: "Restore a snapshot as a new share on the target",
+		details: "Replication continues unaffected.",
+		examples: []string{
+			"sudo btrmesh replica restore photos@nas-a --as photos-restored",
+			"sudo btrmesh replica restore photos@nas-a --test",
+		},
+	},
+	"replica promote": {
+		summary:  "Fail over: turn a replica into the live share",
+		details:  "Afterwards, runs from the old source are refused.",
+		examples: []string{"sudo btrmesh replica promote photos@nas-a"},
+	},
+	"replica reverse": {
+		summary:  "Replicate a promoted share to its old source",
+		details:  "The old share is not changed. The data arrives next to it as a replica.",
+		examples: []string{"sudo btrmesh replica reverse photos@nas-a --every 5m"},
+	},
+	"replica delete": {
+		summary:  "Permanently delete a replica and all its snapshots",
+		examples: []string{"sudo btrmesh replica delete photos@nas-a --dry-run"},
+	},
+	"replica acknowledge": {
+		summary:  "End the warning about a mass change",
+		details:  "Run it on the target. The snapshot from before the change stays pinned for its 30 days.",
+		examples: []string{"sudo btrmesh replica acknowledge photos@nas-a"},
+	},
+	"replica repair": {
+		summary:  "Fetch the damaged parts of a replica from its source",
+		details:  "It verifies the newest snapshot and adds a corrected copy. Existing snapshots are not changed.",
+		examples: []string{"sudo btrmesh replica repair photos@nas-a"},
+	},
+	"replica verify": {
+		summary:  "Check that a replica is intact",
+		details:  "Without --deep, it checks only that each snapshot is read-only and has the recorded UUID.",
+		examples: []string{"btrmesh replica verify photos@nas-a --deep"},
+	},
+}
