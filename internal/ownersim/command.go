@@ -124,6 +124,8 @@ func (s *sim) execute(ctx context.Context, n *node, c command) error {
 		return s.execReverse(ctx, n, c)
 	case "replica verify":
 		return s.execVerify(ctx, n, c)
+	case "replica repair":
+		return s.execRepair(ctx, n, c)
 	case "replica delete":
 		return s.execDelete(ctx, n, c)
 	case "pool allow":
@@ -169,7 +171,7 @@ func (s *sim) execEdit(ctx context.Context, n *node, c command) error {
 	}{c.settings, c.settings.EverySeconds})
 	s.must(err)
 	if _, err = call(ctx, n, control.RouteTaskEdit, c.object, control.EditTask{Set: patch}); err == nil {
-		n.set(c.object, c.settings, control.TaskSettings{})
+		n.set(c.object, c.settings, n.task(c.object).TaskSettings) // the defaults matter if a policy made the task
 	}
 	return err
 }
@@ -182,7 +184,7 @@ func (s *sim) execReverse(ctx context.Context, n *node, c command) error {
 	}
 	source := s.node(done.Task.Target)
 	writer, _ := last(filter(source.tasks, func(t control.Task) bool { return t.Replica == c.object && t.Target == n.Name() }))
-	n.set(done.Task.Name, c.settings, source.settings[writer.Name])
+	n.set(done.Task.Name, c.settings, cmp.Or(source.settings[writer.Name], writer.TaskSettings))
 	return nil
 }
 
@@ -245,6 +247,26 @@ func (s *sim) execVerify(ctx context.Context, n *node, c command) error {
 		for _, v := range s.disks.replica(n, c.object) {
 			s.suspect[v.UUID] = true
 		}
+	}
+	return err
+}
+
+// execRepair expects a successful repair to leave a good newest snapshot.
+func (s *sim) execRepair(ctx context.Context, n *node, c command) error {
+	before := s.disks.replica(n, c.object)
+	if head, ok := last(before); ok && head.corrupt {
+		for _, v := range before {
+			s.suspect[v.UUID] = true
+		}
+	}
+	err := outcome(call(ctx, n, control.RouteReplicaRepair, c.object, control.RepairReplica{}))
+	s.observe()
+	if head, ok := last(s.disks.replica(n, c.object)); ok && err == nil {
+		if !head.good() {
+			s.fail("the repair left %s", head)
+		}
+		s.Tally.add("checked: repaired replica")
+		s.suspect[head.UUID] = false
 	}
 	return err
 }

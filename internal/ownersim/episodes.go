@@ -43,6 +43,7 @@ var (
 	promote        = operation{"replica promote", (*sim).promote}
 	reverse        = operation{"replica reverse", (*sim).reverse}
 	verify         = operation{"replica verify", replicaCommand("verify", "--deep")}
+	repairReplica  = operation{"replica repair", replicaCommand("repair")}
 	deleteReplica  = operation{"replica delete", replicaCommand("delete")}
 
 	pin            = operation{"snapshot pin", (*sim).pin}
@@ -100,6 +101,7 @@ var episodes = [][]operation{
 	{addPolicy, powerOff, update, powerOn, removePolicy},
 	{update, update, interruptRestore},
 	{corrupt, verify, paste},
+	{corrupt, repairReplica, update},
 	{corrupt, verify, editTask, run},
 	{corrupt, verify, restoreReplica},
 	{rename, create, paste},

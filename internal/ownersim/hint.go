@@ -27,7 +27,7 @@ func (s *sim) pasteWarning() bool {
 	}
 	w := warnings[0]
 	s.note(n, "warning %s: %s", w.Code, w.Text)
-	c, done := s.paste(n, firstHint(w.Hints))
+	c, done := s.paste(n, w.Hints[0])
 	continued := len(w.Hints) > 1 && strings.HasPrefix(w.Hints[1], "then")
 	besideOriginal := strings.HasSuffix(c.verb, " restore") && c.as != n.task(c.object).Share
 	if !done || c.readOnly() || c.verb == "replica verify" || continued || besideOriginal || !s.available() {
@@ -50,21 +50,13 @@ func (s *sim) pasteRefusal(r refusal) {
 		return
 	}
 	s.Tally.add("paste the hint of an error")
-	if hint := firstHint(r.err.Hints); strings.HasPrefix(hint, "--") {
+	if hint := r.err.Hints[0]; strings.HasPrefix(hint, "--") {
 		option, err := split(hint)
 		s.must(err)
 		s.try(r.on, slices.Concat(r.words, option)...)
 	} else {
 		s.paste(r.on, hint)
 	}
-}
-
-// firstHint passes over a repair, which the oracle does not model, in favour of the next hint.
-func firstHint(hints []string) string {
-	if len(hints) > 1 && strings.Contains(hints[0], "btrmesh replica repair") {
-		return hints[1]
-	}
-	return hints[0]
 }
 
 var hintPlace = regexp.MustCompile(`^on ([\w-]+): (.*)`)

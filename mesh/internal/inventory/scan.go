@@ -17,13 +17,14 @@ import (
 
 // scan makes the report of this appliance.
 func (svc *Service) scan(ctx context.Context) (Report, error) {
-	report := Report{At: time.Now().UTC(), Goals: svc.currentIntent().Goals}
+	report := Report{At: time.Now().UTC()}
 	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return Report{}, err
 	}
 	// A share counts as lost until its recovery is complete.
 	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Recovering && lifecycle.PhaseOf(t) == task.Disabled })
+	report.Goals = followRollbacks(svc.currentIntent().Goals, tasks)
 	if report.ServiceOn, err = svc.ServiceOn(); err != nil {
 		return Report{}, err
 	}
@@ -61,6 +62,24 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 		}
 	}
 	return report, context.Cause(ctx)
+}
+
+// followRollbacks moves a goal to the subvolume that its tasks have adopted since the last reconciliation.
+func followRollbacks(goals []Goal, tasks []state.Task) []Goal {
+	type name struct{ pool, share string }
+	hasTask, byName := map[btrfs.UUID]bool{}, map[name]btrfs.UUID{}
+	for _, t := range tasks {
+		if lifecycle.PhaseOf(t).Runs() {
+			hasTask[t.ShareUUID], byName[name{t.PoolName, t.Share}] = true, t.ShareUUID
+		}
+	}
+	goals = slices.Clone(goals)
+	for i, g := range goals {
+		if adopted, ok := byName[name{g.PoolName, g.Name}]; ok && g.Shortage == "" && !hasTask[g.Share.Subvolume] {
+			goals[i].Share.Subvolume = adopted
+		}
+	}
+	return goals
 }
 
 // Task returns the entry for a local task, without the state of its share.
