@@ -94,20 +94,20 @@ func TestDelta_ReachesPreviousRelease(t *testing.T) {
 	d.data = append(d.data, make([]byte, 1<<20)...)
 	d.insertAt(1<<20 + 5) // an aligned clone, an unaligned one and a hole
 	wantDelta(t, a, b, true)
-	wantFallback(t, a, b, d)
+	wantFallback(t, a, b, d, 0)
 }
 
 func TestDelta_FallsBackIfTargetCannotReadParent(t *testing.T) {
 	a, b, share := twoPaired(t)
-	wantFallback(t, a, b, replicatedDocument(t, a, share))
+	wantFallback(t, a, b, replicatedDocument(t, a, share), 1<<20) // the damage is in an aligned clone
 }
 
 // wantFallback damages the replica unnoticed, and expects a failed delta, a plain run and then deltas again.
-func wantFallback(t *testing.T, source, target *appliance, d *document) {
+func wantFallback(t *testing.T, source, target *appliance, d *document, editAt int) {
 	t.Helper()
 	btrfstest.Corrupt(t, target.pool, d.data[:64])
 	mustRun(t, "dd", "if="+filepath.Join(target.newest("nas-a", "photos"), "document"), "iflag=nocache", "count=0")
-	d.insertAt(0)
+	d.insertAt(editAt)
 	source.run("task", "run", deltaTask, "--wait") // the history has the result
 	wantDelta(t, source, target, false)
 	isUnreadable := func(r control.Run) bool { return strings.Contains(r.Reason, syscall.EIO.Error()) }

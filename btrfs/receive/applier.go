@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"btrmesh/btrfs/internal/decompress"
 	"btrmesh/btrfs/sendstream"
 )
 
@@ -26,11 +27,14 @@ type applier struct {
 	target  openFile // the file most recently created or written
 
 	writeback  writeback
-	decoder    decoder
+	decoder    decompress.Decoder
 	compressed compressed
 
 	plain  bool                     // the kernel or file system does not support encoded writes
 	charge func(bytes uint64) error // accounts for space that a command uses beyond its own length
+
+	readClones bool  // see Options
+	cloned     int64 // bytes read or copied for clones since the last checkpoint
 
 	held sendstream.Command // create command awaiting its rename; Type is 0 if there is none
 
@@ -120,5 +124,5 @@ func (a *applier) close() {
 	a.sources.releaseFile()
 	a.releaseFile()
 	a.writeback.wait()
-	a.decoder.close()
+	a.decoder.Close()
 }

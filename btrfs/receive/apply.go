@@ -27,6 +27,10 @@ type Options struct {
 	Stubs    uint64              // Applied.Stubs of the parent; those directories are removed first
 	Progress func(applied int64) // if not nil, called after each command with the stream bytes applied
 
+	// ReadClones makes a clone from the previous version of a file fail if the data is unreadable.
+	// Sharing an extent does not read it, so a delta would otherwise inherit damage.
+	ReadClones bool
+
 	// OpenClone opens a clone source other than the snapshot and its parent; Apply closes it.
 	// It must be nil for streams from peers, which may not read other subvolumes.
 	OpenClone func(btrfs.UUID) (*os.File, error)

@@ -1,6 +1,7 @@
 package receive
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/sendstream"
+)
+
+const (
+	sectorSize  = 4096
+	maxCloneLen = 1 << 30 // longest clone that is copied or read
 )
 
 // openFile is a file kept open because the next command is likely to use it. The zero value
@@ -107,8 +113,26 @@ func (a *applier) clone(c *sendstream.Command) error {
 	}
 	err = btrfs.CloneRange(file.File, int64(c.FileOffset), source, int64(c.CloneOffset), int64(c.CloneLen))
 	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EOPNOTSUPP) {
+		a.cloned += int64(c.CloneLen)
 		return a.copyRange(file, source, c)
 	}
+	fromPreviousVersion := c.CloneUUID == a.sources.id.Parent && bytes.Equal(c.ClonePath, c.Path)
+	if err == nil && a.readClones && fromPreviousVersion {
+		a.cloned += int64(c.CloneLen)
+		return checkReadable(source, int64(c.CloneOffset), int64(c.CloneLen))
+	}
+	return err
+}
+
+// checkReadable reads a range from the disk, which verifies its checksums.
+func checkReadable(file *os.File, offset, length int64) error {
+	if length > maxCloneLen {
+		return ruleError(ruleFits, fmt.Errorf("clone of %d bytes exceeds the maximum extent size", length))
+	}
+	evict := func() { _ = unix.Fadvise(int(file.Fd()), offset, length, unix.FADV_DONTNEED) } // only a hint
+	evict()
+	defer evict()
+	_, err := io.Copy(io.Discard, io.NewSectionReader(file, offset, length))
 	return err
 }
 
@@ -117,7 +141,6 @@ func (a *applier) clone(c *sendstream.Command) error {
 // stream's space limit. The kernel sends at most one extent per clone, so longer ranges, which
 // could take hours, are rejected.
 func (a *applier) copyRange(file *openFile, source *os.File, c *sendstream.Command) error {
-	const maxCloneLen = 1 << 30
 	if err := a.charge(c.CloneLen); err != nil {
 		return err
 	}
@@ -159,7 +182,7 @@ func (a *applier) encodedWrite(c *sendstream.Command) error {
 		}
 		a.plain = errors.Is(err, unix.ENOTTY) || errors.Is(err, unix.EOPNOTSUPP)
 	}
-	data, err := a.decoder.decode(c)
+	data, err := a.decoder.Decode(c)
 	if err != nil {
 		return ruleError(ruleDecode, err)
 	}

@@ -224,6 +224,7 @@ func (r *run) apply(ctx context.Context, replica Replica, stream io.Reader) erro
 	options := Options{
 		Name: dataName, Want: r.spec.identity(), Parent: parent, Stubs: stubs, Progress: r.spec.Progress,
 		Base: r.base, From: r.spec.From, Checkpoint: r.checkpoint, pace: r.target.pace,
+		ReadClones: r.spec.Delta,
 	}
 	continuesReplica := parent != nil &&
 		slices.ContainsFunc(replica.Snapshots, func(s Received) bool { return s.Snapshot == r.spec.Parent })

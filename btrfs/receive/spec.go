@@ -58,6 +58,9 @@ type Spec struct {
 	// real directories in place of nested subvolumes, so the stream expects them here as well.
 	ParentIsCopy bool
 
+	// Delta is set if the source can repeat the stream as plain data; see [Options.ReadClones].
+	Delta bool
+
 	// From is the position of the checkpoint to resume from and must equal From in the
 	// [btrfs.SendRequest]. If it is zero, the stream starts from the beginning and the replica's
 	// staged data is removed.

@@ -44,6 +44,7 @@ func (w *work) begin(ctx context.Context, dir *os.File) error {
 		return err
 	}
 	w.a = newApplier(w.root, w.o.Parent, w.id, w.rd.Charge)
+	w.a.readClones = w.o.ReadClones
 	w.a.sources.other = w.o.OpenClone
 	w.a.compressed.since = made.Generation
 	if w.o.Base == nil && w.o.Stubs != 0 {
@@ -116,7 +117,8 @@ func (w *work) save(c *sendstream.Command) error {
 	if w.a.compressed.isFull() {
 		return w.a.compressed.writeOut(w.root)
 	}
-	due := w.o.Checkpoint != nil && c.Type != sendstream.CmdEnd && w.rd.Offset()-w.last.Bytes >= w.o.pace.bytes
+	unsaved := w.rd.Offset() - w.last.Bytes + w.a.cloned
+	due := w.o.Checkpoint != nil && c.Type != sendstream.CmdEnd && unsaved >= w.o.pace.bytes
 	if due && time.Since(w.ended) >= w.o.pace.pause(w.took) {
 		return w.checkpoint()
 	}
@@ -139,6 +141,7 @@ func (w *work) checkpoint() error {
 		return err
 	}
 	w.o.Checkpoint(w.root, at)
+	w.a.cloned = 0
 	w.last, w.ended, w.took = at, time.Now(), time.Since(began)
 	return nil
 }

@@ -128,6 +128,7 @@ type Begin struct {
 	Unchanged     bool       `cbor:"9,keyasint"`            // there is nothing to send
 	AsOf          time.Time  `cbor:"10,keyasint,omitzero"`  // when Snapshot was last current; zero means Taken
 	ParentIsCopy  bool       `cbor:"11,keyasint,omitempty"` // as in receive.Spec
+	Delta         bool       `cbor:"90,keyasint,omitzero"`  // as in receive.Spec
 }
 
 // Progress reports how much the target has applied (target → source, <= 64 B). The first one tells

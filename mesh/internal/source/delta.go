@@ -41,5 +41,6 @@ func (s *sending) isReplicaDamaged() bool {
 func mayBeDeltaFailure(rec state.Run, err error) bool {
 	badParent := runs.Refused(err, wire.IO) || runs.Refused(err, wire.BadStream)
 	noRoom := runs.Refused(err, wire.NoSpace) || runs.Refused(err, wire.QuotaExceeded)
-	return rec.SavedBytes > 0 && (badParent || noRoom)
+	// The target also reads the kernel's own clones, so it can fail although nothing was saved.
+	return rec.Kind == state.Incremental && badParent || rec.SavedBytes > 0 && noRoom
 }

@@ -108,7 +108,7 @@ func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (est
 	begin := wire.Begin{
 		Snapshot: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time,
 		Parent: d.Parent, From: d.At, EstimateBytes: estimate, StreamVersion: r.Version, Compressed: r.Compressed,
-		ParentIsCopy: r.Parent != d.Parent,
+		ParentIsCopy: r.Parent != d.Parent, Delta: r.Delta != nil,
 	}
 	if (s.received.ID != 0 && d.Action != plan.Resume) || s.sendsCurrentBacklog() {
 		begin.AsOf = s.svc.Now()

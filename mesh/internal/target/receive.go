@@ -287,7 +287,7 @@ func (r *receiving) receive(ctx context.Context) error {
 		Set: r.offer.Set, SetPath: r.offer.SetPath,
 	}
 	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
-	spec.ParentIsCopy = b.ParentIsCopy
+	spec.ParentIsCopy, spec.Delta = b.ParentIsCopy, b.Delta
 	spec.Measure = r.grant.QuotaBytes > 0
 	got, err := r.pool.Receive(ctx, spec, data)
 	if errors.Is(err, receive.ErrExists) { // already committed: drain the stream, then acknowledge

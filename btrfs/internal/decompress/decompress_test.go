@@ -1,4 +1,4 @@
-package receive
+package decompress
 
 import "testing"
 
@@ -8,8 +8,8 @@ func FuzzDecoderStaysInBounds(f *testing.F) {
 	f.Add([]byte{0x28, 0xb5, 0x2f, 0xfd}, uint8(compressionZstd))
 	f.Add([]byte{0x78, 0x9c}, uint8(compressionZlib))
 	f.Fuzz(func(t *testing.T, src []byte, compression uint8) {
-		var d decoder
-		defer d.close()
+		var d Decoder
+		defer d.Close()
 		dst := make([]byte, 8192)
 		if n, err := d.decompress(dst, src, uint32(compression%8)); n < 0 || n > len(dst) {
 			t.Errorf("decompress: %d, %v", n, err)
