@@ -63,15 +63,15 @@ var layers = map[string][]string{
 	"internal/input":          {"mesh/control", "mesh/plan", "mesh/say", "state/task"},
 	"internal/parse":          {},
 	"internal/shell":          {},
-	"btrfs":                   {"btrfs/internal/memo", "btrfs/sendstream"},
+	"btrfs":                   {"btrfs/internal/delta", "btrfs/internal/memo", "btrfs/sendstream"},
 	"btrfs/internal/memo":     {},
 	"btrfs/internal/property": {},
 	"internal/filetree":       {"btrfs"},
-	"internal/browse":         {"btrfs", "btrfs/receive", "internal/filetree", "mesh/control"},
+	"internal/browse":         {"btrfs", "btrfs/receive", "certs", "internal/filetree", "mesh/control"},
 	"btrfs/sendstream":        {},
 	"btrfs/digest":            {"btrfs", "btrfs/internal/property"},
 	"btrfs/image":             {},
-	"btrfs/receive":           {"btrfs", "btrfs/internal/property", "btrfs/sendstream"},
+	"btrfs/receive":           {"btrfs", "btrfs/internal/decompress", "btrfs/internal/property", "btrfs/sendstream"},
 	"btrfs/btrfstest":         {"btrfs", "btrfs/image", "btrfs/receive", "btrfs/sendstream"},
 	"test/bench":              {"btrfs", "btrfs/btrfstest", "btrfs/image", "btrfs/receive", "btrfs/sendstream", "mesh/control", "test/shaper"},
 	"test/journal":            {},
@@ -81,18 +81,21 @@ var layers = map[string][]string{
 		"mesh/control", "test/journal", "test/shaper",
 	},
 
+	"btrfs/internal/decompress": {"btrfs/sendstream"},
+	"btrfs/internal/delta": {"btrfs/internal/decompress", "btrfs/sendstream"},
+
 	"test/internal/formats": {},
 	"internal/ownersim":     {"btrfs", "btrfs/btrfstest", "mesh/control"},
 
-	"cmd/btrmesh/internal/conf":   {"mesh/alert", "mesh/plan"},
+	"cmd/btrmesh/internal/conf":   {"mesh/alert", "mesh/plan", "mesh/web"},
 	"cmd/btrmesh/internal/unpack": {"btrfs", "btrfs/receive", "btrfs/sendstream"},
 }
 
 // serviceOrder lists the packages in mesh/internal from the bottom up. Each may import
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
-	"seq", "lifecycle", "protocol", "binding", "operation", "env", "remote", "inventory", "health",
-	"retention", "source", "target", "view", "snapshots", "verify", "tasks", "placement", "policy", "manifest",
+	"seq", "lifecycle", "protocol", "binding", "operation", "env", "remote", "pinfile", "inventory", "health",
+	"retention", "guard", "damage", "source", "target", "view", "snapshots", "verify", "tasks", "placement", "policy", "manifest",
 	"recovery", "monitor", "doctor", "roster", "storage", "files", "samba", "services",
 }
 

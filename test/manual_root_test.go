@@ -95,6 +95,7 @@ func TestManual_Settings(t *testing.T) {
 	r.follow("snapshots.md", "Retention")
 	r.follow("snapshots.md", "Create, pin and delete")
 	r.a.must("snapshot", "unpin", "photos", "latest")
+	r.follow("snapshots.md", "The mass-change guard")
 	r.follow("tasks.md", "Schedules")
 	r.follow("tasks.md", "Bandwidth and time windows")
 	if got := items[control.Task](r.a, "task", "list")[0]; got.KeepSourcePolicy != "last=2,daily=7" || got.OutsideBytesPerSecond != 2<<20 {
@@ -124,6 +125,7 @@ func TestManual_Restoring(t *testing.T) {
 	r.wantPhoto(r.b, "rescued", "first")
 	r.wantPhoto(r.b, "by-hand", "first")
 	r.follow("restoring.md", "Verify a replica")
+	r.follow("restoring.md", "Repair a replica")
 
 	r.a.kill(syscall.SIGTERM)
 	r.a.pool = btrfstest.NewPool(t, btrfstest.PoolOptions{Size: poolSize})

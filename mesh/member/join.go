@@ -122,12 +122,11 @@ func remember(tx *state.Tx, peer state.Peer, grant state.Grant) error {
 	if err := tx.PutPeer(peer); err != nil || grant.Pool.IsZero() {
 		return err
 	}
-	previous, _, err := tx.Grant(peer.ID, grant.Pool)
+	stored, _, err := tx.Grant(peer.ID, grant.Pool)
 	if err != nil {
 		return err
 	}
-	grant.Peer, grant.Given = peer.ID, now
-	grant.QuotaBytes = cmp.Or(grant.QuotaBytes, previous.QuotaBytes)
-	grant.Shares, grant.MinKeep = previous.Shares, previous.MinKeep
-	return tx.PutGrant(grant)
+	stored.Peer, stored.Pool, stored.PoolName, stored.Given = peer.ID, grant.Pool, grant.PoolName, now
+	stored.QuotaBytes = cmp.Or(grant.QuotaBytes, stored.QuotaBytes)
+	return tx.PutGrant(stored)
 }

@@ -74,7 +74,7 @@ func TestLongReport_SurvivesPagingAndStorage(t *testing.T) {
 	}
 	svc = New(svc.Env)
 	svc.Load()
-	data, err := encode(svc.last(peer))
+	data, err := encode(svc.ReportOf(peer))
 	if err != nil {
 		t.Fatal(err)
 	}
