@@ -14,8 +14,14 @@ var reportedFlags = []struct {
 	flag InodeFlags
 	name string
 }{
-	{1 << 1, "+C (no copy-on-write)"}, {1 << 5, "+S"}, {1 << 6, "+i (immutable)"}, {1 << 7, "+a (append only)"},
-	{1 << 8, "+d"}, {1 << 9, "+A"}, {1 << 10, "+D"}, {1 << 32, "fs-verity"},
+	{1 << 1, "+C (no copy-on-write)"},
+	{1 << 5, "+S"},
+	{1 << 6, "+i (immutable)"},
+	{1 << 7, "+a (append only)"},
+	{1 << 8, "+d"},
+	{1 << 9, "+A"},
+	{1 << 10, "+D"},
+	{1 << 32, "fs-verity"},
 }
 
 // Warning says that the flags were not preserved. It returns "" if there are none.

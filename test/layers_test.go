@@ -82,7 +82,7 @@ var layers = map[string][]string{
 	},
 
 	"btrfs/internal/decompress": {"btrfs/sendstream"},
-	"btrfs/internal/delta": {"btrfs/internal/decompress", "btrfs/sendstream"},
+	"btrfs/internal/delta":      {"btrfs/internal/decompress", "btrfs/sendstream"},
 
 	"test/internal/formats": {},
 	"internal/ownersim":     {"btrfs", "btrfs/btrfstest", "mesh/control"},
