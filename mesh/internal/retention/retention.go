@@ -5,7 +5,6 @@ package retention
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -21,23 +20,30 @@ import (
 // protects nothing.
 type Protections struct {
 	pins    map[btrfs.UUID][]control.Pin
-	withSet map[btrfs.UUID]bool // another member of their set is pinned
+	sets    map[btrfs.UUID][]btrfs.UUID // see readSets; nil if there are no pins
 	mounted map[uint64]bool
 	inUse   *env.InUse
 }
 
 // ReadProtections returns the current protections of a pool. If it fails, nothing may be deleted.
 func ReadProtections(ctx context.Context, e *env.Env, pool *pools.Pool) (Protections, error) {
-	pins, pinsErr := pinfile.Read(pool, e.Now())
+	pins, err := pinfile.Read(pool, e.Now())
+	if err != nil {
+		return Protections{}, err
+	}
+	return protectionsOf(ctx, e, pool, pins)
+}
+
+func protectionsOf(ctx context.Context, e *env.Env, pool *pools.Pool, pins []Pin) (Protections, error) {
 	mounted, err := pool.MountedSubvolumes()
 	p := Protections{pins: map[btrfs.UUID][]control.Pin{}, mounted: mounted, inUse: &e.InUse}
 	for _, pin := range pins {
 		p.pins[pin.Snapshot] = append(p.pins[pin.Snapshot], pin.Pin)
 	}
-	if err := errors.Join(pinsErr, err); err != nil || len(pins) == 0 {
+	if err != nil || len(pins) == 0 {
 		return p, err
 	}
-	p.withSet, err = p.pinnedSets(ctx, e, pool)
+	p.sets, err = readSets(ctx, e, pool)
 	return p, err
 }
 
@@ -46,9 +52,8 @@ func (p Protections) Pins(snapshot btrfs.UUID) []control.Pin { return p.pins[sna
 
 // Of returns the strongest protection of a snapshot, given its local UUID and ID, or "".
 func (p Protections) Of(snapshot btrfs.UUID, id uint64) health.Objection {
-	isLasting := func(pin control.Pin) bool { return pin.Kind != control.PinPath && pin.Kind != control.PinBaseline }
 	switch {
-	case slices.ContainsFunc(p.pins[snapshot], isLasting):
+	case p.isPinned(snapshot):
 		return health.Pinned
 	case p.mounted[id]:
 		return health.Mounted
@@ -56,10 +61,23 @@ func (p Protections) Of(snapshot btrfs.UUID, id uint64) health.Objection {
 		return health.BeingRead
 	case p.hasPin(snapshot, control.PinPath):
 		return health.Leased
-	case p.withSet[snapshot]:
+	case slices.ContainsFunc(p.sets[snapshot], p.isPinned):
 		return health.SetPinned
 	}
 	return ""
+}
+
+// isPinned reports whether a snapshot has a pin that stops every kind of deletion.
+func (p Protections) isPinned(snapshot btrfs.UUID) bool {
+	return slices.ContainsFunc(p.pins[snapshot], func(pin control.Pin) bool {
+		return pin.Kind != control.PinPath && pin.Kind != control.PinBaseline
+	})
+}
+
+// isBaseline reports whether the guard may yet pin a snapshot or another of its set.
+func (p Protections) isBaseline(snapshot btrfs.UUID) bool {
+	has := func(snapshot btrfs.UUID) bool { return p.hasPin(snapshot, control.PinBaseline) }
+	return has(snapshot) || slices.ContainsFunc(p.sets[snapshot], has)
 }
 
 func (p Protections) hasPin(snapshot btrfs.UUID, kind control.PinKind) bool {
@@ -88,7 +106,13 @@ func unlessProtected(
 		return control.Errorf(control.CodeSnapshotProtected, "the snapshot is %s.", health.BeingRead)
 	}
 	defer done()
-	protections, err := ReadProtections(ctx, e, pool)
+	pins, err := pinfile.Read(pool, e.Now())
+	if err != nil {
+		return err
+	}
+	// Baselines stop no deletion here, and without them the pool rarely needs to be listed.
+	pins = slices.DeleteFunc(pins, func(pin Pin) bool { return pin.Kind == control.PinBaseline })
+	protections, err := protectionsOf(ctx, e, pool, pins)
 	if err != nil {
 		return err
 	}

@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/env"
-	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -20,8 +18,8 @@ type setMoment struct {
 	taken  int64 // Unix milliseconds
 }
 
-// pinnedSets returns the snapshots that were taken together with a pinned one.
-func (p Protections) pinnedSets(ctx context.Context, e *env.Env, pool *pools.Pool) (map[btrfs.UUID]bool, error) {
+// readSets maps each snapshot of a set to all that were taken together with it.
+func readSets(ctx context.Context, e *env.Env, pool *pools.Pool) (map[btrfs.UUID][]btrfs.UUID, error) {
 	tasks, tasksErr := state.Read(e.Store, (*state.Tx).Tasks)
 	local, err := pool.Snapshots.Snapshots(ctx)
 	replicas, _ := pool.Replicas.Replicas(ctx) // one unreadable replica must not stop the retention of all
@@ -43,12 +41,11 @@ func (p Protections) pinnedSets(ctx context.Context, e *env.Env, pool *pools.Poo
 			add(setMoment{r.Source, s.Set, s.Taken.UnixMilli()}, s.UUID)
 		}
 	}
-	protected := map[btrfs.UUID]bool{}
+	sets := map[btrfs.UUID][]btrfs.UUID{}
 	for _, together := range members {
-		pinned := slices.ContainsFunc(together, func(snapshot btrfs.UUID) bool { return p.Of(snapshot, 0) == health.Pinned })
 		for _, snapshot := range together {
-			protected[snapshot] = pinned
+			sets[snapshot] = together
 		}
 	}
-	return protected, errors.Join(tasksErr, err)
+	return sets, errors.Join(tasksErr, err)
 }

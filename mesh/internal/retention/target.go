@@ -7,7 +7,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/plan"
@@ -37,7 +36,7 @@ func OnTarget(replica receive.Replica, keep plan.Keep, base btrfs.UUID, protecti
 
 	facts := make([]health.Snapshot, len(replica.Snapshots))
 	for i, s := range replica.Snapshots {
-		if protections.hasPin(s.UUID, control.PinBaseline) {
+		if protections.isBaseline(s.UUID) {
 			reasons[i] = append(reasons[i], "guard baseline")
 		}
 		// Share stays zero: all snapshots that are not archived belong to one share.
