@@ -213,7 +213,7 @@ func (s *sending) followUp() time.Time {
 // failBacklog updates a task after a run that did not succeed. With skip, the next run sends the current
 // state, because the snapshot may contain an unreadable or huge file that the share no longer has.
 func (s *sending) failBacklog(t *state.Task, skip bool) {
-	t.SkipBacklog = skip && s.sendsBacklog() && !t.SkipBacklog
+	t.SkipBacklog = skip && s.sendsBacklog() && !s.sendsCurrentBacklog() && !t.SkipBacklog
 	switch {
 	case t.SkipBacklog:
 		t.RunRequested = time.Now().UTC()
