@@ -35,6 +35,9 @@ func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
 		"/v1/tasks/{task}/conflicts":    control.Change,
 		"/v1/replicas/{replica}/verify": control.Read,
 	}
+	for _, path := range []string{"", "/snapshots", "/versions", "/find", "/download", "/diff"} {
+		exceptions["/v1/files"+path] = control.Change
+	}
 	withUncheckedCluster(t, 1, func(f *cluster) {
 		for _, route := range routes {
 			method, path := route[1], route[2]

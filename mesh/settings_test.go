@@ -91,11 +91,11 @@ func TestAllowPool_ChangesOnlyGivenLimits(t *testing.T) {
 
 func TestJoin_RepeatedKeepsLimits(t *testing.T) {
 	pairWithTask(t, 3600, func(f *cluster, a, b *member, _ string) {
-		allow(f.t, b, control.AllowPool{QuotaBytes: 1 << 30, MinKeepSeconds: 60, Shares: []string{"photos"}})
+		allow(f.t, b, control.AllowPool{QuotaBytes: 1 << 30, MinKeepSeconds: 60, GuardPercent: 50, Shares: []string{"photos"}})
 		_, err := b.SetLanes(b.ctx(), control.SetLanes{Appliance: a.name, Lanes: "quic"})
 		b.check(err)
 		pairNodes(a, b)
-		if g := b.storedGrant(a); g.QuotaBytes != 1<<30 || g.MinKeep != time.Minute || len(g.Shares) != 1 {
+		if g := b.storedGrant(a); g.QuotaBytes != 1<<30 || g.MinKeep != time.Minute || g.GuardPercent != 50 || len(g.Shares) != 1 {
 			f.t.Errorf("the grant is %+v", g)
 		}
 		if lanes := b.applianceDetails(a).Lanes; lanes != "quic" {

@@ -150,7 +150,7 @@ var owners = map[string][]string{
 	"github.com/urfave/cli/v2":         {"cmd/btrmesh"},
 	"github.com/cpuguy83/go-md2man/v2": {"cmd/btrmesh"},
 	"golang.org/x/sys/unix": {
-		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "internal/filetree",
+		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "btrfs/internal/delta", "internal/filetree",
 		"cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper",
 	},
 }

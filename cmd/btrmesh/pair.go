@@ -140,12 +140,12 @@ func runPairJoin(s *session) error {
 // typedInvite reads lines from stdin until they contain a whole invite code or one is empty.
 func (s *session) typedInvite() (string, error) {
 	const codeLength = 67
-	var text string
+	var text strings.Builder
 	for {
 		line, err := s.typed()
-		text += line + "\n"
-		if code, _ := input.Invite(text); err != nil || line == "" || len(code) >= codeLength {
-			return text, err
+		text.WriteString(line + "\n")
+		if code, _ := input.Invite(text.String()); err != nil || line == "" || len(code) >= codeLength {
+			return text.String(), err
 		}
 	}
 }
