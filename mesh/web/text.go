@@ -8,7 +8,7 @@ import (
 )
 
 // openers are first words of messages that are not names.
-var openers = strings.Fields("a all an cannot give invalid it no none nothing only the there these this too unknown wrong")
+var openers = strings.Fields("a all an both cannot give invalid it no none nothing only the there these this too unknown wrong")
 
 // sentence capitalises a message, unless it may start with a name, whose case matters.
 func sentence(message string) string {

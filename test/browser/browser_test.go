@@ -48,6 +48,7 @@ func newTab(t *testing.T, browser context.Context, of *appliance, expected ...st
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(browser)
 	t.Cleanup(cancel)
+	expected = append(expected, "Autofocus processing was blocked") // a test may move the focus first
 	messages := chromedp.Console(ctx)
 	go func() {
 		for m, err := range messages {

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"testing"
 )
 
 // oddName has markup, URL syntax and invalid UTF-8. Pages show it as oddLabel.
@@ -29,41 +28,41 @@ const (
 )
 
 // replicate sends a new version of the note.
-func (l lab) replicate(t *testing.T, note string) {
-	t.Helper()
-	l.a.write(t, "photos/note", note)
-	l.a.run(t, "task", "run", "pictures", "--wait")
+func (l lab) replicate(note string) {
+	l.t.Helper()
+	l.a.write(l.t, "photos/note", note)
+	l.a.run(l.t, "task", "run", "pictures", "--wait")
 }
 
-func (l lab) download(t *testing.T) {
-	check(t, os.RemoveAll(filepath.Join(l.a.pool, "photos/trip")))
-	l.replicate(t, "newest")
+func (l lab) download() {
+	check(l.t, os.RemoveAll(filepath.Join(l.a.pool, "photos/trip")))
+	l.replicate("newest")
 	page := l.left
 	page.click("Files")
 	page.checkLayout("shares")
 	page.click("tank:photos")
 	page.checkLayout("files")
 	if got := page.download("main", "Download note", "note"); string(got) != "newest" {
-		t.Errorf("downloaded %q, want the newest version", got)
+		l.t.Errorf("downloaded %q, want the newest version", got)
 	}
 	page.set("Snapshot", evaluate[string](page, `document.querySelector("option:last-child").value`))
 	page.click("Show")
 	if got := page.download("main", "Download note", "note"); string(got) != "oldest" {
-		t.Errorf("downloaded %q, want the oldest version", got)
+		l.t.Errorf("downloaded %q, want the oldest version", got)
 	}
 
 	archive := tar.NewReader(bytes.NewReader(page.download("main", "Download trip", "trip.tar")))
 	for {
 		header, err := archive.Next()
 		if err != nil {
-			t.Fatalf("the archive lacks the photo: %v", err)
+			l.t.Fatalf("the archive lacks the photo: %v", err)
 		}
 		if header.Name == "trip/"+oddName {
 			break
 		}
 	}
 	if got, err := io.ReadAll(archive); err != nil || string(got) != photo {
-		t.Errorf("the archived photo differs: %d bytes, %v", len(got), err)
+		l.t.Errorf("the archived photo differs: %d bytes, %v", len(got), err)
 	}
 
 	page.click("Changes", "Compare")
@@ -72,17 +71,17 @@ func (l lab) download(t *testing.T) {
 	page.checkLayout("changes")
 }
 
-func (l lab) restoreFiles(t *testing.T) {
+func (l lab) restoreFiles() {
 	page := l.left
 	page.click("Browse files")
 	page.toggle("Only deleted files")
 	page.click("Show")
 	if listed := page.text("tbody"); strings.Contains(listed, "note") {
-		t.Errorf("the deleted files are %s", listed)
+		l.t.Errorf("the deleted files are %s", listed)
 	}
 	page.click("trip/", "Restore "+oddLabel, "Restore")
 	page.waitForText("Restored ")
-	l.a.wantFile(t, "photos/trip/"+oddName, photo)
+	l.a.wantFile(l.t, "photos/trip/"+oddName, photo)
 
 	page.open("/files?share=tank:photos")
 	page.click("Versions of note")
@@ -90,74 +89,74 @@ func (l lab) restoreFiles(t *testing.T) {
 	page.clickIn(lastRow, "Restore note")
 	page.click("Restore")
 	page.wantError("Restore to", "already exists")
-	l.a.wantFile(t, "photos/note", "newest")
+	l.a.wantFile(l.t, "photos/note", "newest")
 	page.toggle("Overwrite existing files")
 	page.submit("Restore")
 	page.waitForText("Restored " + l.a.pool + "/photos/note")
-	l.a.wantFile(t, "photos/note", "oldest")
+	l.a.wantFile(l.t, "photos/note", "oldest")
 
 	page = l.right
 	page.click("Files", "photos@nas-a")
 	page.set("Find in all snapshots", "*IMG*")
 	page.click("Find", "Restore "+oddLabel)
-	page.set("Restore to", filepath.Join(t.TempDir(), "found.jpg"))
+	page.set("Restore to", filepath.Join(l.t.TempDir(), "found.jpg"))
 	page.click("Restore")
 	page.wantError("Restore to", "outside the pools")
 	page.set("Restore to", filepath.Join(l.b.pool, "found.jpg"))
 	page.submit("Restore")
 	page.waitForText("Restored ")
-	l.b.wantFile(t, "found.jpg", photo)
+	l.b.wantFile(l.t, "found.jpg", photo)
 }
 
-func (l lab) restoreShares(t *testing.T) {
+func (l lab) restoreShares() {
 	l.left.open(taskPage)
 	l.left.click("Snapshots")
 	l.left.clickIn(oldestSnapshot, "Restore…")
 	l.left.submit("Restore")
 	l.left.waitForText("Restored photos as photos-rescue")
-	l.a.wantFile(t, "photos-rescue/note", "oldest")
+	l.a.wantFile(l.t, "photos-rescue/note", "oldest")
 
 	page := l.right
 	page.open(replicaPage)
 	page.clickIn(oldestSnapshot, "Restore…")
 	page.submit("Restore")
 	page.waitForText("photos-rescue in pool tank") // the name keeps its case
-	l.b.wantFile(t, "photos-rescue/note", "oldest")
+	l.b.wantFile(l.t, "photos-rescue/note", "oldest")
 
 	// Retention may delete a snapshot while its row is on the screen.
 	page.open(replicaPage + "?do=restore&snapshot=20200101T000000Z")
 	page.set("Name of the new share", "missing")
 	page.click("Restore")
 	page.wantError("Snapshot", "20200101T000000Z")
-	l.b.wantStored(t, "share list", "!missing")
+	l.b.wantStored(l.t, "share list", "!missing")
 
 	page.click("Cancel")
 	page.submit("Check")
 	page.click("Verify…")
 	page.toggle("Test a restore, and compare the restored copy")
 	page.submit("Verify")
-	l.b.wantStored(t, "replica list", "verified_at", "restored_at")
+	l.b.wantStored(l.t, "replica list", "verified_at", "restored_at")
 }
 
 // wantSnapshots waits until the replica has n snapshots.
-func (l lab) wantSnapshots(t *testing.T, n int) {
-	t.Helper()
-	l.b.wantStored(t, "replica list", fmt.Sprintf(`"snapshots":%d,`, n))
+func (l lab) wantSnapshots(n int) {
+	l.t.Helper()
+	l.b.wantStored(l.t, "replica list", fmt.Sprintf(`"snapshots":%d,`, n))
 }
 
-func (l lab) snapshots(t *testing.T) {
+func (l lab) snapshots() {
 	l.left.click("Snapshots", "Take snapshot…")
 	l.left.set("Note on the pin", "<b>before</b> the upgrade")
 	l.left.submit("Take snapshot")
 	l.left.waitForText("<b>before</b> the upgrade")
-	l.a.wantStored(t, "snapshot list photos", `"kind":"manual"`)
-	l.wantSnapshots(t, 3)
+	l.a.wantStored(l.t, "snapshot list photos", `"kind":"manual"`)
+	l.wantSnapshots(3)
 	l.left.checkLayout("snapshots")
 	l.left.click("Unpin…", "Unpin")
-	l.a.wantStored(t, "snapshot list photos", `!"kind":"manual"`)
+	l.a.wantStored(l.t, "snapshot list photos", `!"kind":"manual"`)
 	l.left.click("Previous Versions in Windows")
-	if got, want := strings.TrimSpace(l.left.text("#script")), l.a.run(t, "generate", "samba", "photos"); got != want {
-		t.Errorf("the Samba script is %s, want %s", got, want)
+	if got, want := strings.TrimSpace(l.left.text("#script")), l.a.run(l.t, "generate", "samba", "photos"); got != want {
+		l.t.Errorf("the Samba script is %s, want %s", got, want)
 	}
 	l.left.checkLayout("samba")
 
@@ -166,21 +165,21 @@ func (l lab) snapshots(t *testing.T) {
 	page.clickIn(oldestSnapshot, "Pin…")
 	page.set("Pin expires after", "2 weeks")
 	page.submit("Pin")
-	l.b.wantStored(t, "snapshot list photos@nas-a", `"kind":"manual"`, `"until"`)
+	l.b.wantStored(l.t, "snapshot list photos@nas-a", `"kind":"manual"`, `"until"`)
 	page.checkLayout("replica")
 	page.click("Delete old snapshots…")
 	page.set("Older than", "latest")
 	page.click("Delete")
 	page.waitForText("deletes 1 snapshot")
-	l.wantSnapshots(t, 3)
+	l.wantSnapshots(3)
 	page.submit("Confirm")
-	l.wantSnapshots(t, 2)
+	l.wantSnapshots(2)
 	page.click("Unpin…", "Unpin")
 	page.clickIn(oldestSnapshot, "Delete…")
 	page.submit("Delete snapshot")
-	l.wantSnapshots(t, 1)
+	l.wantSnapshots(1)
 
-	l.replicate(t, "another")
+	l.replicate("another")
 	page = l.left
 	page.open(taskPage + "?do=edit")
 	page.set("Keep on the source", "2")
@@ -189,7 +188,7 @@ func (l lab) snapshots(t *testing.T) {
 	page.set("Keep on the source", "1")
 	page.click("Confirm") // does not cover the new value
 	page.waitForText("3 snapshots on the source")
-	l.a.wantStored(t, showTask, `"keep_source":10,`)
+	l.a.wantStored(l.t, showTask, `"keep_source":10,`)
 	page.submit("Confirm")
-	l.a.wantStored(t, showTask, `"keep_source":1,`)
+	l.a.wantStored(l.t, showTask, `"keep_source":1,`)
 }

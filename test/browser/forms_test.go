@@ -13,6 +13,7 @@ import (
 
 // lab is a source and a target, each with a tab.
 type lab struct {
+	t           *testing.T // of the current step
 	a, b        *appliance
 	left, right *tab
 	alerts      chan string // bodies that the webhook of a received
@@ -35,30 +36,30 @@ func TestForms(t *testing.T) {
 	l.left, l.right = newTab(t, chromium, l.a, rejectedForm), newTab(t, chromium, l.b, rejectedForm)
 	for _, step := range []struct {
 		name string
-		run  func(*testing.T)
+		run  func(lab)
 	}{
-		{"Pair", l.pair},
-		{"Grant", l.grant},
-		{"AddTask", l.addTask},
-		{"EditTask", l.editTask},
-		{"Download", l.download},
-		{"RestoreFiles", l.restoreFiles},
-		{"RestoreShares", l.restoreShares},
-		{"Snapshots", l.snapshots},
-		{"MassChange", l.massChange},
-		{"Transfers", l.transfers},
-		{"Repair", l.repair},
-		{"LocalTask", l.localTask},
-		{"Notices", l.notices},
-		{"Policies", l.policies},
-		{"Apply", l.apply},
-		{"DeleteReplica", l.deleteReplica},
-		{"Failover", l.failover},
-		{"Recover", l.replaceAndRecover},
+		{"Pair", lab.pair},
+		{"Grant", lab.grant},
+		{"AddTask", lab.addTask},
+		{"EditTask", lab.editTask},
+		{"Download", lab.download},
+		{"RestoreFiles", lab.restoreFiles},
+		{"RestoreShares", lab.restoreShares},
+		{"Snapshots", lab.snapshots},
+		{"MassChange", lab.massChange},
+		{"Transfers", lab.transfers},
+		{"Repair", lab.repair},
+		{"LocalTask", lab.localTask},
+		{"Notices", lab.notices},
+		{"Policies", lab.policies},
+		{"Apply", lab.apply},
+		{"DeleteReplica", lab.deleteReplica},
+		{"Failover", lab.failover},
+		{"Recover", lab.replaceAndRecover},
 	} {
 		passed := t.Run(step.name, func(t *testing.T) {
-			l.left.T, l.right.T = t, t
-			step.run(t)
+			l.t, l.left.T, l.right.T = t, t, t
+			step.run(l)
 		})
 		if !passed {
 			return
@@ -66,7 +67,7 @@ func TestForms(t *testing.T) {
 	}
 }
 
-func (l lab) pair(t *testing.T) {
+func (l lab) pair() {
 	l.left.click("Pair", "Invite…", "Create invite", "Revoke invite")
 	l.left.waitForText("revoked")
 	l.left.click("Invite…")
@@ -76,16 +77,16 @@ func (l lab) pair(t *testing.T) {
 	l.right.click("Pair", "Join…")
 	l.right.set("Invite command", line[:40]+"\n  "+line[40:]) // as a mail program wraps it
 	l.right.submit("Join")
-	l.a.wantStored(t, "pool list", `"receives_from":[{"appliance":"nas-b"`)
+	l.a.wantStored(l.t, "pool list", `"receives_from":[{"appliance":"nas-b"`)
 
 	l.left.click("Set site…")
 	l.left.set("Site", "home")
 	l.left.submit("Save")
-	l.a.wantStored(t, "appliance site", `"site":"home"`)
+	l.a.wantStored(l.t, "appliance site", `"site":"home"`)
 	l.left.checkLayout("appliances")
 }
 
-func (l lab) grant(t *testing.T) {
+func (l lab) grant() {
 	page := l.right
 	page.click("Pools", "Allow access…")
 	page.set("Quota", "500")
@@ -95,10 +96,10 @@ func (l lab) grant(t *testing.T) {
 	page.click("Save")
 	page.waitForText("500 means 500 bytes")
 	page.checkLayout("grant")
-	l.b.wantStored(t, "pool list", "!receives_from")
+	l.b.wantStored(l.t, "pool list", "!receives_from")
 	page.set("Quota", "1.5 GiB")
 	page.submit("Confirm")
-	l.b.wantStored(t, "pool list", `"quota_bytes":1610612736`, `"min_keep_seconds":2592000`, `"my music"`, `"guard_off":true`)
+	l.b.wantStored(l.t, "pool list", `"quota_bytes":1610612736`, `"min_keep_seconds":2592000`, `"my music"`, `"guard_off":true`)
 	page.checkLayout("pools")
 
 	page.click("Limits of nas-a")
@@ -109,27 +110,27 @@ func (l lab) grant(t *testing.T) {
 		page.set(field, "")
 	}
 	page.submit("Save")
-	l.b.wantStored(t, "pool list", `"guard_percent":60`, "!guard_off", "!quota_bytes", "!min_keep", "!photos")
+	l.b.wantStored(l.t, "pool list", `"guard_percent":60`, "!guard_off", "!quota_bytes", "!min_keep", "!photos")
 }
 
-func (l lab) notices(t *testing.T) {
+func (l lab) notices() {
 	page := l.left
-	l.a.wantStored(t, "notice list", "plain-folder")
+	l.a.wantStored(l.t, "notice list", "plain-folder")
 	page.open("/")
 	page.submit("Dismiss")
-	l.a.wantStored(t, "notice list", `"dismissed":true`)
+	l.a.wantStored(l.t, "notice list", `"dismissed":true`)
 	page.click("Doctor")
 	page.checkLayout("doctor")
 	page.submit("Show again")
-	l.a.wantStored(t, "notice list", `!"dismissed":true`)
+	l.a.wantStored(l.t, "notice list", `!"dismissed":true`)
 
 	page.submit("Send test alert")
-	eventually(t, "the test alert", func() bool { return len(l.alerts) > 0 && strings.Contains(<-l.alerts, "test") })
+	eventually(l.t, "the test alert", func() bool { return len(l.alerts) > 0 && strings.Contains(<-l.alerts, "test") })
 	l.right.click("Doctor", "Send test alert")
 	l.right.waitForText("No alerts are configured")
 
 	page.click("Send", "Replication service on")
-	l.a.wantStored(t, "status", `"service_on":false`)
+	l.a.wantStored(l.t, "status", `"service_on":false`)
 	page.submit("Turn it on")
-	l.a.wantStored(t, "status", `"service_on":true`)
+	l.a.wantStored(l.t, "status", `"service_on":true`)
 }

@@ -4,12 +4,11 @@ package browser
 
 import (
 	"strings"
-	"testing"
 )
 
 const showPolicy = "policy show everything"
 
-func (l lab) policies(t *testing.T) {
+func (l lab) policies() {
 	page := l.left
 	page.click("Status", "Protect all shares")
 	page.waitForText("3 shares, 2 new tasks")
@@ -18,10 +17,10 @@ func (l lab) policies(t *testing.T) {
 	page.set("Exclude", "*-rescue")
 	page.waitForText("2 shares, 1 new task")
 	page.waitForText("music → nas-b:tank")
-	l.a.wantStored(t, "policy list", "!everything")
+	l.a.wantStored(l.t, "policy list", "!everything")
 	page.submit("Protect shares")
-	l.a.wantStored(t, showPolicy, `"exclude":["*-rescue"]`, `"every_seconds":300`, `!"copies":0`)
-	l.b.wantStored(t, "replica list", "music@nas-a")
+	l.a.wantStored(l.t, showPolicy, `"exclude":["*-rescue"]`, `"every_seconds":300`, `!"copies":0`)
+	l.b.wantStored(l.t, "replica list", "music@nas-a")
 
 	page.click("Change settings…")
 	page.wantValue("Exclude", "*-rescue")
@@ -31,35 +30,35 @@ func (l lab) policies(t *testing.T) {
 	page.set("Interval", "1 day")
 	page.set("Replace a target after", "off")
 	page.submit("Save")
-	l.a.wantStored(t, showPolicy, `"copies":2`, `"shares":["music"]`, `!"exclude"`, `"replace_after_seconds":0`)
-	l.a.wantStored(t, "task show music-nas-b", `"every_seconds":86400`)
+	l.a.wantStored(l.t, showPolicy, `"copies":2`, `"shares":["music"]`, `!"exclude"`, `"replace_after_seconds":0`)
+	l.a.wantStored(l.t, "task show music-nas-b", `"every_seconds":86400`)
 	page.checkLayout("policy")
 	page.click("Status")
 	page.waitFor(`/music\s+1 of 2 copies/.test(document.querySelector(".copies tbody tr").innerText)`)
 	page.checkLayout("status")
 
 	page.click("Policies", "everything on")
-	l.a.wantStored(t, showPolicy, `"enabled":false`)
+	l.a.wantStored(l.t, showPolicy, `"enabled":false`)
 	page.submit("everything off")
-	l.a.wantStored(t, showPolicy, `"enabled":true`)
+	l.a.wantStored(l.t, showPolicy, `"enabled":true`)
 	page.checkLayout("policies")
 
 	const placeCopy = "policy add probe --share photos-rescue --copies 1 --every 1h --dry-run"
 	page.click("Appliances", "Drain nas-b")
 	page.submit("Apply")
-	l.a.wantStored(t, placeCopy, `!"placed"`)
+	l.a.wantStored(l.t, placeCopy, `!"placed"`)
 	page.click("Drain nas-b")
 	page.toggle("Stop draining and allow copies there again")
 	page.submit("Apply")
-	l.a.wantStored(t, placeCopy, `"placed"`)
+	l.a.wantStored(l.t, placeCopy, `"placed"`)
 }
 
-func (l lab) apply(t *testing.T) {
+func (l lab) apply() {
 	page := l.left
 	page.click("Policies")
 	exported := strings.TrimSpace(string(page.download("main", "Export", "btrmesh-nas-a.toml")))
-	if want := l.a.run(t, "export"); exported != want {
-		t.Fatalf("downloaded %s, want %s", exported, want)
+	if want := l.a.run(l.t, "export"); exported != want {
+		l.t.Fatalf("downloaded %s, want %s", exported, want)
 	}
 	page.click("Apply…")
 	page.set("Configuration", "\n\nnonsense")
@@ -68,16 +67,16 @@ func (l lab) apply(t *testing.T) {
 	page.wantValue("Configuration", "\n\nnonsense")
 	page.set("Configuration", strings.Replace(exported, "copies = 2", "copies = 3", 1))
 	page.click("Apply")
-	l.a.wantStored(t, showPolicy, `"copies":2`)
+	l.a.wantStored(l.t, showPolicy, `"copies":2`)
 	page.submit("Confirm")
-	l.a.wantStored(t, showPolicy, `"copies":3`)
+	l.a.wantStored(l.t, showPolicy, `"copies":3`)
 
 	page.click("everything", "Remove…", "Remove policy")
-	l.a.wantStored(t, "policy list", "!everything")
-	l.a.wantStored(t, "task list --archived", "music-nas-b")
+	l.a.wantStored(l.t, "policy list", "!everything")
+	l.a.wantStored(l.t, "task list --archived", "music-nas-b")
 
-	l.a.share(t, "home")
-	l.a.share(t, "home/inner")
+	l.a.share(l.t, "home")
+	l.a.share(l.t, "home/inner")
 	page.open("/tasks/new?share=tank:home")
 	page.toggle("Include nested subvolumes")
 	page.submit("Add Replication Task")
@@ -88,9 +87,9 @@ func (l lab) apply(t *testing.T) {
 	page.waitForText("has no effect")
 	page.set("Fixed targets", "")
 	page.submit("Confirm")
-	l.a.wantStored(t, "policy list", `"copies":2`, `!"to"`)
+	l.a.wantStored(l.t, "policy list", `"copies":2`, `!"to"`)
 	page.click("Remove…")
 	page.toggle("Keep its tasks running")
 	page.submit("Remove policy")
-	l.a.wantStored(t, "task list --enabled", `"share":"home/inner"`, `!"policy"`)
+	l.a.wantStored(l.t, "task list --enabled", `"share":"home/inner"`, `!"policy"`)
 }

@@ -21,14 +21,14 @@ func noise(size int) string {
 	return string(data)
 }
 
-func (l lab) massChange(t *testing.T) {
+func (l lab) massChange() {
 	for i := range 20 {
-		l.a.write(t, fmt.Sprint("photos/album/", i), rand.Text())
+		l.a.write(l.t, fmt.Sprint("photos/album/", i), rand.Text())
 	}
-	l.replicate(t, "with an album")
-	check(t, os.RemoveAll(filepath.Join(l.a.pool, "photos/album")))
-	l.replicate(t, "after a mistake")
-	l.b.wantStored(t, "replica list", "mass_change")
+	l.replicate("with an album")
+	check(l.t, os.RemoveAll(filepath.Join(l.a.pool, "photos/album")))
+	l.replicate("after a mistake")
+	l.b.wantStored(l.t, "replica list", "mass_change")
 
 	page := l.right
 	page.click("Status", "Review photos@nas-a")
@@ -38,14 +38,14 @@ func (l lab) massChange(t *testing.T) {
 	page.waitForText("album/19\tdeleted")
 	page.open(replicaPage)
 	page.submit("Acknowledge")
-	l.b.wantStored(t, "replica list", "!mass_change")
+	l.b.wantStored(l.t, "replica list", "!mass_change")
 }
 
 // transfers cancels a slow handover and its run, and then sends a rewritten file as a delta.
-func (l lab) transfers(t *testing.T) {
+func (l lab) transfers() {
 	page, movie := l.left, noise(4<<20)
-	l.a.run(t, "task", "edit", "pictures", "--bwlimit", "16K")
-	l.a.write(t, "photos/movie", movie)
+	l.a.run(l.t, "task", "edit", "pictures", "--bwlimit", "16K")
+	l.a.write(l.t, "photos/movie", movie)
 	page.open(taskPage)
 	page.click("Hand over…")
 	page.set("Type the name to confirm: photos", "photos")
@@ -55,32 +55,32 @@ func (l lab) transfers(t *testing.T) {
 	page.waitForText("it was cancelled")
 	page.clickIn("#jobs .critical", "Close")
 	page.waitFor(`!document.querySelector("#jobs .critical")`)
-	l.a.wantStored(t, showTask, `"phase":"active"`)
+	l.a.wantStored(l.t, showTask, `"phase":"active"`)
 	page.open(taskPage)
 	page.submit("Cancel")
-	l.a.wantStored(t, "task history pictures", `"result":"cancelled"`)
+	l.a.wantStored(l.t, "task history pictures", `"result":"cancelled"`)
 
-	l.a.run(t, "task", "edit", "pictures", "--bwlimit", "off")
-	l.replicate(t, "with a movie")
-	l.a.write(t, "photos/movie", movie+"credits")
-	l.replicate(t, "with a longer movie")
+	l.a.run(l.t, "task", "edit", "pictures", "--bwlimit", "off")
+	l.replicate("with a movie")
+	l.a.write(l.t, "photos/movie", movie+"credits")
+	l.replicate("with a longer movie")
 	page.waitForText("delta saved")
 	page.click("Change settings…")
 	page.set("Delta transfer", "off")
 	page.submit("Save")
-	l.a.wantStored(t, showTask, `"delta":"off"`)
+	l.a.wantStored(l.t, showTask, `"delta":"off"`)
 }
 
 // replaceAndRecover gives the source's name and shares to a new appliance, and finally removes that.
-func (l lab) replaceAndRecover(t *testing.T) {
-	l.a.write(t, "home/inner/letter", photo)
-	l.a.run(t, "task", "run", "home-inner-nas-b", "--wait")
+func (l lab) replaceAndRecover() {
+	l.a.write(l.t, "home/inner/letter", photo)
+	l.a.run(l.t, "task", "run", "home-inner-nas-b", "--wait")
 	l.left.do(chromedp.Navigate("about:blank"))
 	l.a.stop()
 	holder := l.right
 	holder.click("Receive", "home-inner-nas-b", "Browse files")
 	if got := holder.download("main", "Download letter", "letter"); string(got) != photo {
-		t.Errorf("while the source is down, the download differs: %d bytes", len(got))
+		l.t.Errorf("while the source is down, the download differs: %d bytes", len(got))
 	}
 	holder.click("Files", "tank:photos") // its copy is on the stopped appliance
 	holder.waitForText("This page may be incomplete")
@@ -94,26 +94,26 @@ func (l lab) replaceAndRecover(t *testing.T) {
 		holder.submit("Confirm")
 	}
 	replace("Not paired")
-	successor := start(t, "nas-a")
-	code := regexp.MustCompile(`bm1-[A-Za-z0-9-]+`).FindString(l.b.run(t, "pair", "invite", "--no-wait"))
-	successor.run(t, "pair", "join", code, "--at", l.b.address)
+	successor := start(l.t, "nas-a")
+	code := regexp.MustCompile(`bm1-[A-Za-z0-9-]+`).FindString(l.b.run(l.t, "pair", "invite", "--no-wait"))
+	successor.run(l.t, "pair", "join", code, "--at", l.b.address)
 	replace("nas-a")
 
-	successor.wantStored(t, "recover --dry-run", "home/inner")
-	page := newTab(t, holder.ctx, successor)
+	successor.wantStored(l.t, "recover --dry-run", "home/inner")
+	page := newTab(l.t, holder.ctx, successor)
 	page.click("Appliances", "Recover…")
 	page.waitForText("home/inner: restore into tank")
 	page.checkLayout("recover")
 	page.submit("Recover")
 	page.waitForText("Recovered the shares")
-	successor.wantFile(t, "home/inner/letter", photo)
-	successor.wantStored(t, "task list", "home-nas-b")
+	successor.wantFile(l.t, "home/inner/letter", photo)
+	successor.wantStored(l.t, "task list", "home-nas-b")
 
 	holder.click("Appliances", "Remove nas-a")
 	holder.toggle("It is lost or stolen")
 	holder.set("Type the name to confirm: nas-a", "nas-a")
 	holder.submit("Remove nas-a")
-	l.b.wantStored(t, "appliance list", `!"name":"nas-a"`)
+	l.b.wantStored(l.t, "appliance list", `!"name":"nas-a"`)
 }
 
 // corrupt damages the block of the appliance's disk image that starts with prefix.
@@ -137,11 +137,11 @@ func (a *appliance) corrupt(t *testing.T, prefix string) {
 	}
 }
 
-func (l lab) repair(t *testing.T) {
+func (l lab) repair() {
 	page, scan := l.right, noise(256<<10)
-	l.a.write(t, "photos/scan", scan)
-	l.replicate(t, "with a scan")
-	l.b.corrupt(t, scan[:32])
+	l.a.write(l.t, "photos/scan", scan)
+	l.replicate("with a scan")
+	l.b.corrupt(l.t, scan[:32])
 	page.open(replicaPage)
 	page.submit("Repair")
 	page.waitForText("repaired 1 file")
@@ -149,6 +149,6 @@ func (l lab) repair(t *testing.T) {
 	page.checkLayout("repaired")
 	page.click("Browse files")
 	if got := page.download("main", "Download scan", "scan"); string(got) != scan {
-		t.Errorf("the repaired file differs: %d bytes", len(got))
+		l.t.Errorf("the repaired file differs: %d bytes", len(got))
 	}
 }

@@ -4,7 +4,6 @@ package browser
 
 import (
 	"strings"
-	"testing"
 )
 
 const (
@@ -13,10 +12,10 @@ const (
 	showTask    = "task show pictures"
 )
 
-func (l lab) addTask(t *testing.T) {
-	l.a.share(t, "photos")
-	l.a.write(t, "photos/note", "oldest")
-	l.a.write(t, "photos/trip/"+oddName, photo)
+func (l lab) addTask() {
+	l.a.share(l.t, "photos")
+	l.a.write(l.t, "photos/note", "oldest")
+	l.a.write(l.t, "photos/trip/"+oddName, photo)
 	page := l.left
 	page.open("/tasks/new?share=tank:deleted")
 	page.wantValue("Share", "tank:deleted") // not replaced by the first share
@@ -29,10 +28,10 @@ func (l lab) addTask(t *testing.T) {
 	page.click("Add Replication Task")
 	page.wantError("Time window", "at night")
 	page.checkLayout("task-new")
-	l.a.wantStored(t, "task list", "!photos")
+	l.a.wantStored(l.t, "task list", "!photos")
 	page.set("Time window", "")
 	page.submit("Add Replication Task")
-	l.a.wantStored(t, "task show photos-nas-b", `"every_seconds":5400`, `"limit_bytes_per_second":5120000`, `"state":"ok"`)
+	l.a.wantStored(l.t, "task show photos-nas-b", `"every_seconds":5400`, `"limit_bytes_per_second":5120000`, `"state":"ok"`)
 
 	page.click("Rename…")
 	page.set("Task name", "no/slash")
@@ -40,10 +39,10 @@ func (l lab) addTask(t *testing.T) {
 	page.wantError("Task name", "no/slash")
 	page.set("Task name", "pictures")
 	page.submit("Rename")
-	l.a.wantStored(t, showTask, `"share":"photos"`)
+	l.a.wantStored(l.t, showTask, `"share":"photos"`)
 }
 
-func (l lab) editTask(t *testing.T) {
+func (l lab) editTask() {
 	page := l.left
 	page.click("Change settings…")
 	page.wantValue("Bandwidth limit", "5000K")
@@ -55,7 +54,7 @@ func (l lab) editTask(t *testing.T) {
 	page.wantError("Verify every", "between 1h")
 	page.set("Verify every", "off")
 	page.submit("Save")
-	l.a.wantStored(t, showTask, `"schedule":"30 2 * * *"`, `"window":"22:00-06:00"`, `"keep_source":10`,
+	l.a.wantStored(l.t, showTask, `"schedule":"30 2 * * *"`, `"window":"22:00-06:00"`, `"keep_source":10`,
 		`"limit_bytes_per_second":5120000`, "!verify_every")
 
 	page.click("Change settings…")
@@ -64,15 +63,15 @@ func (l lab) editTask(t *testing.T) {
 	page.set("Time window", "")
 	page.set("Bandwidth limit", "")
 	page.submit("Save")
-	l.a.wantStored(t, showTask, `"every_seconds":3600`, `"keep_source":10`, `!"schedule":`, `!"window":`)
-	if exported := l.a.run(t, "export"); strings.Contains(exported, "5000") {
-		t.Errorf("the limit was not cleared: %s", exported)
+	l.a.wantStored(l.t, showTask, `"every_seconds":3600`, `"keep_source":10`, `!"schedule":`, `!"window":`)
+	if exported := l.a.run(l.t, "export"); strings.Contains(exported, "5000") {
+		l.t.Errorf("the limit was not cleared: %s", exported)
 	}
 	page.checkLayout("task")
 }
 
-func (l lab) localTask(t *testing.T) {
-	l.a.share(t, "music")
+func (l lab) localTask() {
+	l.a.share(l.t, "music")
 	page := l.left
 	page.click("Send", "Add local-only task")
 	page.set("Share", "tank:music")
@@ -80,24 +79,24 @@ func (l lab) localTask(t *testing.T) {
 	page.set("Cron schedule", "0 3 * * mon")
 	page.set("Task name", "undo")
 	page.submit("Add local-only task")
-	l.a.run(t, "task", "run", "undo", "--wait")
-	l.a.wantStored(t, "task show undo", `"local_only":true`, `"schedule":"0 3 * * mon"`)
+	l.a.run(l.t, "task", "run", "undo", "--wait")
+	l.a.wantStored(l.t, "task show undo", `"local_only":true`, `"schedule":"0 3 * * mon"`)
 
 	page.click("Archive…", "Archive")
-	l.a.wantStored(t, "task list --archived", `"task":"undo"`)
+	l.a.wantStored(l.t, "task list --archived", `"task":"undo"`)
 	page.click("Send", "Archived tasks", "undo off")
-	l.a.wantStored(t, "task show undo", `"phase":"active"`)
+	l.a.wantStored(l.t, "task show undo", `"phase":"active"`)
 	page.click("Current tasks")
 	page.checkLayout("send")
 
 	page.click("undo", "Delete local snapshots…")
 	page.set("Type the name to confirm: undo", "undo")
 	page.submit("Delete local snapshots")
-	l.a.wantStored(t, "snapshot list music", "!taken_at")
+	l.a.wantStored(l.t, "snapshot list music", "!taken_at")
 	page.click("Archive…", "Archive")
 }
 
-func (l lab) deleteReplica(t *testing.T) {
+func (l lab) deleteReplica() {
 	const confirm = "Type the name to confirm: music@nas-a"
 	page := l.right
 	page.click("Receive")
@@ -107,39 +106,39 @@ func (l lab) deleteReplica(t *testing.T) {
 	page.set(confirm, "photos@nas-a")
 	page.click("Delete replica")
 	page.wantError(confirm, "does not match")
-	l.b.wantStored(t, "replica list", "music@nas-a")
+	l.b.wantStored(l.t, "replica list", "music@nas-a")
 	page.set(confirm, "music@nas-a")
 	page.submit("Delete replica")
-	l.b.wantStored(t, "replica list", "!music@nas-a", "photos@nas-a")
+	l.b.wantStored(l.t, "replica list", "!music@nas-a", "photos@nas-a")
 }
 
-func (l lab) failover(t *testing.T) {
-	l.a.write(t, "photos/unsent", "last words")
+func (l lab) failover() {
+	l.a.write(l.t, "photos/unsent", "last words")
 	l.left.open(taskPage)
 	l.left.click("Unsent changes")
 	l.left.waitForText("unsent")
 	l.left.click("pictures", "Send in full…", "Send in full")
-	l.a.wantStored(t, "task history pictures --limit 1", `"kind":"full"`, `"result":"ok"`)
+	l.a.wantStored(l.t, "task history pictures --limit 1", `"kind":"full"`, `"result":"ok"`)
 
 	handOver := func() {
 		l.left.click("Hand over…")
 		l.left.set("Type the name to confirm: photos", "photos")
 		l.left.submit("Hand over")
-		l.a.wantStored(t, showTask, `"phase":"handed_over"`)
+		l.a.wantStored(l.t, showTask, `"phase":"handed_over"`)
 	}
 	handOver()
 	l.left.open(taskPage)
 	l.left.submit("Take back")
-	l.a.write(t, "photos/note", "final")
+	l.a.write(l.t, "photos/note", "final")
 	handOver()
 
 	l.right.open(replicaPage)
 	l.right.click("Promote…")
 	l.right.set("Type the name to confirm: photos", "photos")
 	l.right.submit("Promote")
-	l.b.wantFile(t, "photos/note", "final")
+	l.b.wantFile(l.t, "photos/note", "final")
 	l.right.click("Reverse…")
 	l.right.set("Interval", "2 hours")
 	l.right.submit("Reverse")
-	l.b.wantStored(t, "task list", `"every_seconds":7200`, `"target":"nas-a"`, `"result":"ok"`)
+	l.b.wantStored(l.t, "task list", `"every_seconds":7200`, `"target":"nas-a"`, `"result":"ok"`)
 }
