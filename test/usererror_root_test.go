@@ -49,7 +49,7 @@ func TestCLI_ReportsUserErrors(t *testing.T) {
 	a.refuses(5, "nas-d is not a known appliance", add("photos", "--to", "nas-d", "--pool", "tank", "--every", "300")...)
 	a.refuses(2, "photos is already in pool tank; choose a different target pool",
 		add("photos", "--to", "nas-a", "--pool", "tank", "--every", "300")...)
-	a.refuses(2, "", add("photos", "--to", "nas-b", "--pool", "tank", "--every", "5 minutes")...)
+	a.refuses(2, "", add("photos", "--to", "nas-b", "--pool", "tank", "--every", "often")...)
 	if tasks := items[control.Task](a, "task", "list"); len(tasks) != 0 {
 		t.Errorf("a refused command left a task: %+v", tasks)
 	}
