@@ -41,7 +41,7 @@ func (svc *Service) conditions(ctx context.Context, appliances []control.Applian
 		list = append(list, h.Condition())
 	}
 	for _, p := range appliances {
-		list = append(list, applianceConditions(p)...)
+		list = append(list, applianceConditions(p, svc.Zone())...)
 	}
 	list = append(list, svc.Noted()...)
 	return list, errors.Join(err, more)
@@ -138,12 +138,12 @@ const maxClockOffset = time.Minute
 
 // applianceConditions reports that an appliance is removed, incompatible or offline, or that
 // its clock differs.
-func applianceConditions(p control.Appliance) (list []control.Condition) {
+func applianceConditions(p control.Appliance, zone *time.Location) (list []control.Condition) {
 	if p.Self && p.Removal != nil && !p.Removal.Kept {
 		list = append(list, view.Condition("appliance.removed", p.Name, control.Critical,
 			[]string{shell.Command("on %s: sudo btrmesh pair invite", p.Removal.By)},
 			"%s was removed from the mesh by %s on %s. To rejoin, it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
-			p.Name, p.Removal.By, p.Removal.At.Format(time.DateOnly)))
+			p.Name, p.Removal.By, p.Removal.At.In(zone).Format(time.DateOnly)))
 	}
 	if !view.IsCompatible(p) {
 		list = append(list, view.IncompatibleCondition(p))

@@ -42,7 +42,8 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 
 	switch {
 	case c.State == inventory.Promoted:
-		shown.State, shown.Reason = control.StatePromoted, "became the share "+r.Promoted.Share+" on "+r.Promoted.At.Format(time.DateOnly)
+		day := r.Promoted.At.In(svc.Zone()).Format(time.DateOnly)
+		shown.State, shown.Reason = control.StatePromoted, "became the share "+r.Promoted.Share+" on "+day
 	case c.State == inventory.Modified:
 		shown.State, shown.Reason = control.StateRefused, "made writable by hand: "+newest.Problem
 	case shown.Progress != nil:
