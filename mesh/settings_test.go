@@ -3,6 +3,7 @@ package mesh
 import (
 	"encoding/json"
 	"fmt"
+	"net/url"
 	"testing"
 	"time"
 
@@ -119,5 +120,14 @@ func TestFailback_BeforeSourceNoticesPromotion(t *testing.T) {
 			f.t.Errorf("the task after the failback is %s, want %s", resumed.Name, task)
 		}
 		b.wantReplicaOf(a, "photos")
+	})
+}
+
+func TestWeb_AcceptsDeprecatedFieldNames(t *testing.T) {
+	pairWithTask(t, 3600, func(f *cluster, a, _ *member, task string) {
+		a.browse().does("/tasks/"+task, "edit", url.Values{"keep_source": {"5"}, "keep_target": {"7"}, "limit": {"3"}})
+		if got := a.shown(task); got.KeepSource != 5 || got.KeepTarget != "last=7" || got.LimitBytesPerSecond != 3<<20 {
+			f.t.Errorf("the settings are %+v", got.TaskSettings)
+		}
 	})
 }

@@ -46,6 +46,7 @@ var daemonDocs = map[string]commandDoc{
 	"web": {summary: "Configure access to the web UI"},
 	"web url": {
 		summary:  "Print a single-use login link that is valid for one minute",
+		details:  "For a loopback address, it also explains how to connect from another machine.",
 		examples: []string{"sudo btrmesh web url"},
 	},
 	"web password": {
@@ -54,8 +55,9 @@ var daemonDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh web password"},
 	},
 	"web listen": {
-		summary:  "Set the address of the web UI, or turn it off",
-		details:  "Set a password before you use an address that other machines can reach.",
+		summary: "Set the address of the web UI, or turn it off",
+		details: "Set a password before you use an address that other machines can reach. " +
+			"The command is refused if the configuration file sets web.listen.",
 		examples: []string{"sudo btrmesh web listen 0.0.0.0:8485", "sudo btrmesh web listen off"},
 	},
 

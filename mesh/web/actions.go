@@ -83,6 +83,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	f := &formState{form: built, Action: actionURL(r, built), Back: v.url(r)}
 	ctx, status := r.Context(), http.StatusOK
 	submitted := r.Method == http.MethodPost && !r.PostForm.Has("preview")
+	renameDeprecatedFields(r.Form)
 	invalid := f.parse(r.Form, r.Method == http.MethodPost)
 	if submitted && invalid != nil {
 		status = http.StatusBadRequest

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 
 	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
@@ -156,4 +157,17 @@ func (f *formState) Section(advanced bool) []*field {
 // Expanded reports whether an advanced field has input or an error.
 func (f *formState) Expanded() bool {
 	return slices.ContainsFunc(f.Section(true), func(one *field) bool { return one.edited || one.Error != nil })
+}
+
+// renameDeprecatedFields translates the task fields that earlier releases accepted.
+func renameDeprecatedFields(values url.Values) {
+	for _, field := range []struct{ deprecated, name, unit string }{
+		{"keep_source", "keep-source", ""},
+		{"keep_target", "keep-target", ""},
+		{"limit", "bwlimit", " MiB/s"},
+	} {
+		if value := strings.TrimSpace(values.Get(field.deprecated)); value != "" && !values.Has(field.name) {
+			values.Set(field.name, value+field.unit)
+		}
+	}
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"btrmesh/internal/input"
-	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 )
 
@@ -63,13 +62,13 @@ func guardField(current control.Grant, req *control.AllowPool) *field {
 		f.Value = off
 	}
 	f.read = func(what, text string) error {
-		percent, err := input.Count(what, strings.TrimRight(text, "% "))
+		percent, err := input.PercentOrOff(what, text)
 		switch {
 		case !f.edited:
-		case parse.IsOff(text):
+		case err != nil:
+			return err
+		case percent == 0:
 			req.Clear = append(req.Clear, control.GrantGuard)
-		case err != nil || percent > 100:
-			return input.Invalid(what, text, "give a percentage from 1 to 100, or off")
 		default:
 			req.GuardPercent = percent
 		}

@@ -43,7 +43,7 @@ func (c candidate) reason() string {
 	case c.hasSnapshot:
 		return "it already has a snapshot"
 	case c.newSite:
-		return "it is at another site"
+		return "it shares no site with the other copies"
 	}
 	return "it has the most free space"
 }
