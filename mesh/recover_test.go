@@ -113,3 +113,29 @@ func TestOffer_CannotBuildOnAnotherMembersReplica(t *testing.T) {
 		}
 	})
 }
+
+func TestRecover_WarnsOfMassChange(t *testing.T) {
+	withUncheckedCluster(t, 3, func(f *cluster) {
+		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
+		pairNodes(a, b)
+		pairNodes(b, c)
+		a.newShare("docs", numberedFiles(0, 20, "good"))
+		a.add("docs", b, 60)
+		time.Sleep(5 * time.Second)
+		a.rewrite(0, 20, "encrypted")
+		good := b.committed(a, "docs")[0].Dir
+		a.halt()
+		time.Sleep(time.Minute)
+
+		for snapshot, warns := range map[string]bool{good: false, "latest": true} {
+			done, err := b.RestoreReplica(b.ctx(), control.RestoreReplica{Replica: "docs@nas-a", Snapshot: snapshot, As: snapshot})
+			if err != nil || strings.Contains(done.Warning, good) != warns {
+				f.t.Errorf("restore %s: %q, %v", snapshot, done.Warning, err)
+			}
+		}
+		b.replace("nas-a", c)
+		if plan, err := c.RecoveryPlan(c.ctx(), control.Recover{}); err != nil || !strings.Contains(strings.Join(plan.Warnings, " "), good) {
+			f.t.Errorf("the plan does not name %s: %+v, %v", good, plan, err)
+		}
+	})
+}

@@ -55,6 +55,7 @@ func TestFail_SelectsTemplate(t *testing.T) {
 		{control.Fail(control.CodePoolAbsent, "why", "pool tank is not mounted", "cures",
 			[]string{"sudo mount /a", "sudo mount /b"}), 6, "pool tank is not mounted.\nhint: sudo mount /a\n" +
 			"hint: sudo mount /b"},
+		{control.Fail(control.CodeBadName, "kind", "a policy", "name", ""), 2, "a policy needs a name."},
 		{control.Fail(control.CodeTimeout, "limit", 10*time.Second), 124, "the daemon did not answer within 10s."},
 		{control.Fail(control.CodeInternal, "from", "nas-b", "why", errors.New("disk on fire")), 1, "nas-b: disk on fire."},
 		{control.Errorf("of_a_later_version", "of a later version."), 1, "of a later version."},

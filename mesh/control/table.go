@@ -25,6 +25,7 @@ var table = []row{
 	{CodeAmbiguous, ExitUsage, "\"{share}\" matches several shares.\n{found}"},
 	{CodeBadName, ExitUsage, "\"{name}\" cannot be the name of {kind}.\n" +
 		"letters, digits, and . _ - are allowed, at most 63 of them\n{why}\nhint: {cures}"},
+	{CodeBadName, ExitUsage, "{kind} needs a name.\nhint: {cures}"},
 	{CodeBadFrequency, ExitUsage, "cannot read --every \"{text}\".\ngive seconds (300) or a duration (300s, 5m, 1h)"},
 	{CodeFrequencyTooSmall, ExitUsage, "the interval is {every} s; the minimum is 60 s.\nhint: --every 60"},
 	{CodeBadWindow, ExitUsage, "cannot read --window \"{window}\": {why}.\n" +

@@ -114,6 +114,12 @@ func (svc *Service) addWarnings(p *recoveryPlan, s *lostShare) {
 	if best.Copy.State != inventory.Intact {
 		p.warn(fmt.Sprintf("the best copy of %s is %s", s.name, best.Copy.State))
 	}
+	for _, h := range s.holdings {
+		if before := h.Copy.MassChange.Snapshot; before != "" {
+			p.warn(fmt.Sprintf("many files of %s were deleted or rewritten after snapshot %s, and this restores the newest state; "+
+				"afterwards, status shows how to restore the earlier one", s.name, before))
+		}
+	}
 	if best.Guessed {
 		p.warn("the settings of " + s.name + " are only partly known; check its tasks afterwards")
 	}

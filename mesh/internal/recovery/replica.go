@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"strings"
 
 	"btrmesh/btrfs"
@@ -163,6 +164,9 @@ func (svc *Service) defects(ctx context.Context, r inventory.Replica, snap recei
 	if warning := svc.damageWarning(ctx, r, snap); warning != "" {
 		found = append(found, warning)
 	}
+	if followsMassChange(r, snap) {
+		found = append(found, "many files were deleted or rewritten after the earlier snapshot "+r.MassChange.Snapshot)
+	}
 	if lost := svc.Inventory.InodeFlags(r).Warning(); lost != "" {
 		found = append(found, lost)
 	}
@@ -176,6 +180,14 @@ func (svc *Service) defects(ctx context.Context, r inventory.Replica, snap recei
 		}
 	}
 	return strings.Join(found, "; ")
+}
+
+// followsMassChange reports whether snap was received after an unacknowledged mass change.
+func followsMassChange(r inventory.Replica, snap receive.Received) bool {
+	index := func(dir string) int {
+		return slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return s.Dir == dir })
+	}
+	return r.MassChange.Snapshot != "" && index(snap.Dir) > index(r.MassChange.Snapshot)
 }
 
 func warningFacts(warning string) []control.Fact {
