@@ -138,7 +138,9 @@ func TestGuard_OneNetworkCannotBlockOthers(t *testing.T) {
 	})
 }
 
+// heap returns the live bytes. A sync.Pool of an earlier test keeps its owner alive for two collections.
 func heap() int64 {
+	runtime.GC()
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)

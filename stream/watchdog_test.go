@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,6 +63,7 @@ func TestRun_SlowTargetAppliesBackpressure(t *testing.T) {
 			}
 			result <- err
 		}
+		before := heap()
 		out, _ := begin(t, a, b)
 		defer out.Close()
 		const size = 100 << 20
@@ -81,11 +81,8 @@ func TestRun_SlowTargetAppliesBackpressure(t *testing.T) {
 		if taken := out.Stats().RawBytes; taken > 32<<20 {
 			t.Errorf("buffered %d MiB while the target was not reading", taken>>20)
 		}
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		if m.HeapAlloc > 100<<20 {
-			t.Errorf("heap of %d MiB for both ends", m.HeapAlloc>>20)
+		if grown := heap() - before; grown > 100<<20 {
+			t.Errorf("the heap grew by %d MiB for both ends", grown>>20)
 		}
 		close(resume)
 		if err := <-sent; err != nil {
