@@ -128,8 +128,8 @@ func runPoolAllow(s *session) error {
 		}
 	}
 	return ask(s, control.RoutePoolAllow, req, func(c control.GrantChange) []string {
-		undo := shell.Command("sudo btrmesh pool deny %s %s", c.Pool, c.Appliance)
-		return []string{fmt.Sprintf("✓ %s may write into %s, %s. Undo: %s", c.Appliance, c.Pool, s.Terms(c.Grant), undo)}
+		deny := shell.Command("sudo btrmesh pool deny %s %s", c.Pool, c.Appliance)
+		return []string{fmt.Sprintf("✓ %s may write into %s, %s. To end its access: %s", c.Appliance, c.Pool, s.Terms(c.Grant), deny)}
 	})
 }
 
