@@ -60,6 +60,10 @@ func TestGuard_HintsRestoreTheShareAfterAnAttack(t *testing.T) {
 	for _, a := range []*appliance{f.a, f.b} {
 		args := a.pasteLast(a.awaitWarning("guard.mass_change").Hints[0])
 		mustRun(t, "bash", "-ec", `test $(grep -rl good "$0" | wc -l) = 40`, filepath.Join(a.pool.Path(), args[len(args)-1]))
+		out := a.must("file", "restore", "photos/docs/1", "--to", filepath.Join(a.pool.Path(), "one"), "--json")
+		if !strings.Contains(out, "use --at 2") {
+			t.Errorf("%s restores the ruined version without a warning: %s", a.name, out)
+		}
 	}
 	f.b.pasteLast(f.a.awaitWarning("guard.mass_change").Hints[1])
 	if change := items[control.Replica](f.b, "replica", "list")[0].MassChange; change.Snapshot != "" {
@@ -91,6 +95,10 @@ func TestRepair_ReplacesDamagedRanges(t *testing.T) {
 				t.Errorf("want two files and one full piece: %s", out)
 			}
 			mustRun(t, "diff", "-r", f.share, f.b.newest("nas-a", "photos"))
+			damaged := items[control.ReplicaSnapshot](f.b, "replica", "snapshots", "photos@nas-a")[1].Name
+			if out := f.b.must("snapshot", "delete", "photos@nas-a", "--before", "latest", "--dry-run", "--json"); !strings.Contains(out, damaged) {
+				t.Errorf("--before ignores the damaged original %s: %s", damaged, out)
+			}
 			f.commit(`true`)
 			f.commit(`echo 2 >note`)
 			f.commit(`rm -r nested`)

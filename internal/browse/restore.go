@@ -62,6 +62,10 @@ func (b *Browser) restoreOne(
 		File: describeFile(chosen.Entry), FileSnapshot: chosen.snapshot.describe(), To: dest.name, Overwrites: dest.Exists,
 	}
 	r.status.Locations = []string{r.sources[0].holder.String()}
+	if before := h.share.BeforeMassChange; before != "" && req.At == "" {
+		r.status.Warnings = append(r.status.Warnings,
+			"many files of this share were deleted or rewritten; for the version from before that, use --at "+before)
+	}
 	if err := r.report(filetree.Totals{}); err != nil || req.DryRun {
 		return r, err
 	}
@@ -115,7 +119,8 @@ func (r *restoring) run(ctx context.Context) (err error) {
 	if err := w.Commit(); err != nil {
 		return err
 	}
-	r.status.Locations, r.status.Warnings = locationNames(result.holders), result.failures
+	r.status.Locations = locationNames(result.holders)
+	r.status.Warnings = append(r.status.Warnings, result.failures...)
 	if lost := r.history.share.LostFlags; lost != "" {
 		r.status.Warnings = append(r.status.Warnings, lost)
 	}

@@ -26,6 +26,8 @@ type Share struct {
 	Family, Path string
 	// LostFlags is a warning about inode flags that a restore does not preserve, or "".
 	LostFlags string
+	// BeforeMassChange names the snapshot that precedes an unacknowledged mass change, or is "".
+	BeforeMassChange string
 
 	// Locations lists the places that should have snapshots, cheapest first.
 	Locations func(context.Context) []Location

@@ -86,8 +86,13 @@ func (c *catalog) addTask(t state.Task, share btrfs.Share) {
 }
 
 func (c *catalog) shares() (list []browse.Share) {
+	inv := c.Inventory.Current()
 	for _, s := range c.own {
-		list = append(list, c.describeOwn(s))
+		share := c.describeOwn(s)
+		for _, replica := range inv.CopiesOf(s.UUID) {
+			share.BeforeMassChange = cmp.Or(share.BeforeMassChange, replica.MassChange.Snapshot)
+		}
+		list = append(list, share)
 	}
 	described := map[string]bool{}
 	for _, r := range c.replicas {
@@ -95,14 +100,14 @@ func (c *catalog) shares() (list []browse.Share) {
 		byID, pool := r.Share+"@"+r.ID.Source.Short(), ":"+r.Pool.Name
 		list = append(list, browse.Share{
 			Name: r.Name + pool, Addresses: []string{byID + pool, r.Name + pool, path.Join(r.Path, "latest")},
-			Family: r.Source + pool, Path: browse.NestingPath(r.Replica), LostFlags: lost,
+			Family: r.Source + pool, Path: browse.NestingPath(r.Replica), LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
 			Locations: c.replicaLocations([]replicaRef{refOf(r)}),
 		})
 		if !described[byID] {
 			described[byID] = true
 			list = append(list, browse.Share{
 				Name: r.Name, Addresses: []string{byID, r.Name}, Nickname: r.Share, Locations: c.replicaLocations(c.siblings(r)),
-				Family: r.Source, Path: browse.NestingPath(r.Replica), LostFlags: lost,
+				Family: r.Source, Path: browse.NestingPath(r.Replica), LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
 			})
 		}
 	}

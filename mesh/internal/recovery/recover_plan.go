@@ -121,7 +121,7 @@ func (svc *Service) addWarnings(p *recoveryPlan, s *lostShare) {
 		}
 	}
 	if best.Guessed {
-		p.warn("the settings of " + s.name + " are only partly known; check its tasks afterwards")
+		p.warn("the settings of " + s.name + " are only partly known; check its tasks afterwards, and add any policy again")
 	}
 	for _, t := range best.Siblings {
 		if svc.Members.Has(t.Target) && !slices.ContainsFunc(s.holdings, func(h Holding) bool { return h.Copy.ID.Holder == t.Target }) {

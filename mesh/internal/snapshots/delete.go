@@ -3,6 +3,7 @@ package snapshots
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"btrmesh/mesh/control"
@@ -63,8 +64,10 @@ func (svc *Service) selectForDeletion(ctx context.Context, s Subject, list []loc
 		return facts, err
 	}
 	first, err := Choose(req.Before, list, func(l local) (string, time.Time) { return l.Name, l.TakenAt }, svc.Now().In(svc.Zone()))
+	chosen := slices.IndexFunc(list, func(l local) bool { return l.Name == first.Name })
 	for i, snap := range list {
-		facts[i].Selected = snap.TakenAt.Before(first.TakenAt)
+		// A repaired snapshot has the time of its original.
+		facts[i].Selected = snap.TakenAt.Before(first.TakenAt) || (snap.TakenAt.Equal(first.TakenAt) && i < chosen)
 	}
 	return facts, err
 }
