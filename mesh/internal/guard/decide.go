@@ -13,7 +13,7 @@ import (
 const (
 	minFiles    = 10 // fewer lost files are never a mass change
 	pinDuration = 30 * 24 * time.Hour
-	maxAlarms   = 4 // unacknowledged, per replica; each has at most two pins
+	maxAlarms   = 4 // unacknowledged, per replica; each has at most three pins
 
 	// A new baseline starts every baselineInterval. Each lasts that much longer than a day, so that any 24
 	// hours lie within the life of one.
@@ -52,19 +52,20 @@ func decide(t threshold, baselines []baseline, alarms int, now time.Time) []rete
 }
 
 // alarmPins raises the alarm on the newest baseline that precedes nearly all of the loss. It also pins
-// the oldest, in case the small loss in between was the start of the attack.
+// the oldest, in case the small loss in between was the start of the attack, and the newest, which
+// has the latest work.
 func alarmPins(tripped []baseline, now time.Time) []retention.Pin {
 	const nearlyAll = 95 // percent
 	var best baseline
 	var most int64
 	for _, b := range tripped {
 		most = max(most, b.lost)
-		if b.lost*100 >= most*nearlyAll {
+		if b.lost >= most*nearlyAll/100 {
 			best = b
 		}
 	}
 	var pins []retention.Pin
-	for _, b := range slices.Compact([]baseline{tripped[0], best}) {
+	for _, b := range slices.Compact([]baseline{tripped[0], best, tripped[len(tripped)-1]}) {
 		pins = append(pins, retention.Pin{Snapshot: b.snapshot, Pin: control.Pin{
 			Kind: control.PinGuard, CreatedAt: now, Until: now.Add(pinDuration), Lost: b.lost, Files: b.files, Alarm: b == best,
 		}})

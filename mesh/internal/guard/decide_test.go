@@ -35,7 +35,18 @@ func TestDecide_AlarmNamesLastSnapshotBeforeTheLoss(t *testing.T) {
 		baselines = append(baselines, baseline{snapshot: btrfs.UUID{byte(i)}, files: 100, lost: lost})
 	}
 	pins := decide(30, baselines, 0, time.Now())
-	if len(pins) != 2 || pins[0].Snapshot[0] != 0 || pins[0].Alarm || pins[1].Snapshot[0] != 2 || !pins[1].Alarm {
+	if len(pins) != 3 || pins[2].Alarm || pins[0].Snapshot[0] != 0 || pins[0].Alarm || pins[1].Snapshot[0] != 2 || !pins[1].Alarm {
 		t.Errorf("pins = %+v, want one on snapshot 0 and the alarm on snapshot 2", pins)
+	}
+}
+
+func TestDecide_PinsLatestWorkAfterEarlierEdits(t *testing.T) {
+	first := baseline{snapshot: btrfs.UUID{1}, files: 21, lost: 19}
+	for lost, wantAlarm := range map[int64]bool{18: true, 12: false} {
+		previous := baseline{snapshot: btrfs.UUID{2}, files: 28, lost: lost}
+		pins := decide(30, []baseline{first, previous}, 0, time.Time{})
+		if len(pins) != 2 || pins[1].Snapshot != previous.snapshot || pins[1].Alarm != wantAlarm {
+			t.Errorf("with %d files lost, the pins are %+v", lost, pins)
+		}
 	}
 }
