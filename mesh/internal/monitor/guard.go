@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"strings"
 	"time"
 
 	"btrmesh/internal/shell"
@@ -33,7 +34,7 @@ func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Co
 
 func (svc *Service) massChangeHints(inv *inventory.Inventory, c inventory.Copy) []string {
 	snapshot := c.MassChange.Snapshot
-	as := string(c.ID.Key) + "-" + snapshot
+	as := strings.ReplaceAll(string(c.ID.Key), "/", "-") + "-" + snapshot // the holder lacks the enclosing share
 	restore := svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica restore %s --snapshot %s --as %s", c.Address, snapshot, as))
 	if t, ok := inv.Writer(c.Route()); ok && c.ID.Source == svc.Me && t.Kind.OfShare() {
 		restore = shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snapshot, as)

@@ -82,6 +82,7 @@ func (svc *Service) plan(ctx context.Context, req control.Recover) (p recoveryPl
 		return p, err
 	}
 	p.warnings = warnings
+	inferPolicies(holdings)
 	for _, s := range groupByShare(holdings) {
 		known = svc.planTasks(s, known)
 		if !slices.ContainsFunc(s.tasks, func(t recoveredTask) bool { return t.Recovering }) {
@@ -101,6 +102,20 @@ func (svc *Service) plan(ctx context.Context, req control.Recover) (p recoveryPl
 		}
 	}
 	return p, nil
+}
+
+// inferPolicies gives a task that its holder had not heard of yet the policy of its set. Without a
+// policy it would leave the set.
+func inferPolicies(holdings []Holding) {
+	bySet := map[btrfs.UUID]string{}
+	for _, h := range holdings {
+		bySet[h.Set] = cmp.Or(bySet[h.Set], h.Task.Policy)
+	}
+	for i, h := range holdings {
+		if h.Guessed && !h.Set.IsZero() {
+			holdings[i].Task.Policy = bySet[h.Set]
+		}
+	}
 }
 
 func (p *recoveryPlan) warn(warning string) {
