@@ -36,7 +36,7 @@ func TestDecide_AlarmNamesLastSnapshotBeforeTheLoss(t *testing.T) {
 	}
 	pins := decide(30, baselines, 0, time.Now())
 	if len(pins) != 3 || pins[2].Alarm || pins[0].Snapshot[0] != 0 || pins[0].Alarm || pins[1].Snapshot[0] != 2 || !pins[1].Alarm {
-		t.Errorf("pins = %+v, want one on snapshot 0 and the alarm on snapshot 2", pins)
+		t.Errorf("pins = %+v, want snapshots 0, 2 and 3, with the alarm on 2", pins)
 	}
 }
 
