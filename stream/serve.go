@@ -27,11 +27,9 @@ func (e *Endpoint) serve(ctx context.Context, l *link) {
 	var streams sync.WaitGroup
 	streams.Go(func() { e.acceptOneWay(ctx, l, &streams) })
 	streams.Go(func() { e.acceptPackets(ctx, l) })
-	if l.dialled {
-		streams.Go(func() { e.settle(ctx, l) })
-		if l.tunnelled() {
-			streams.Go(func() { e.leaveTunnel(ctx, l) })
-		}
+	streams.Go(func() { e.settle(ctx, l) })
+	if l.dialled && l.tunnelled() {
+		streams.Go(func() { e.leaveTunnel(ctx, l) })
 	}
 	e.acceptStreams(ctx, l, &streams)
 	streams.Wait()

@@ -42,8 +42,19 @@ func (e *Endpoint) SyncRecords(ctx context.Context, peer certs.ID) error {
 	return nil
 }
 
-// settle retries the record exchange on a dialled connection until it succeeds.
+// settle retries the record exchange on a connection until it succeeds. The acceptor lets the dialler
+// try first, but cannot rely on it: an exchange can succeed there and fail here.
 func (e *Endpoint) settle(ctx context.Context, l *link) {
+	if !l.dialled {
+		select {
+		case <-time.After(syncTimeout):
+		case <-l.settled.opened:
+		case <-l.done():
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
 	for pause := minSyncBackoff; !l.settled.isOpen(); pause = min(2*pause, maxSyncBackoff) {
 		err := e.syncRecords(ctx, l)
 		if err == nil || !l.live() {

@@ -283,3 +283,32 @@ func TestPing_BypassesHandler(t *testing.T) {
 		}
 	})
 }
+
+// An exchange that only the acceptor fails to store ends the dialler's retries.
+func TestSync_AcceptorRecoversFromFullDisk(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
+		t.Helper()
+		dialler, acceptor := f.nodes[0], f.nodes[1]
+		dialler.records.fill(1, 1, 100)
+		fullUntil := time.Now().Add(3 * time.Second)
+		acceptor.records.merge = func(context.Context, [][]byte) error {
+			if time.Now().Before(fullUntil) {
+				return errors.New("the disk is full")
+			}
+			return nil
+		}
+		dialler.SendPacket(acceptor.id, nil) // connects
+		time.Sleep(time.Second)
+		if err := acceptor.SyncRecords(t.Context(), dialler.id); err == nil {
+			t.Error("the records were stored")
+		}
+		err := query(t, acceptor, dialler)
+		for err != nil && time.Since(fullUntil) < time.Minute {
+			time.Sleep(time.Second)
+			err = query(t, acceptor, dialler)
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	})
+}

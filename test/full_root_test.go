@@ -131,5 +131,10 @@ func TestFullStateDisk_SourceWaitsForSpace(t *testing.T) {
 	}
 	first()
 	second()
+	defer func() {
+		if t.Failed() {
+			t.Log(a.run("status"))
+		}
+	}()
 	a.eventually(3*patience, "the task recovers", func() bool { return strings.Contains(a.must("task", "list"), "ok") })
 }
