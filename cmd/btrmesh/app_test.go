@@ -64,7 +64,7 @@ func TestRun_ParsesCommandLines(t *testing.T) {
 		{[]string{"task", "show", "--help", "x"}, 0, "btrmesh task show", ""},
 		{[]string{"task", "history", "vm", "-n", "0x10"}, 2, "", `cannot read --limit "0x10"`},
 		{[]string{"task", "history", "vm", "-n", "03", "--no-header"}, 0, "\n410\t", ""},
-		{[]string{"pool", "allow", "tank", "nas-a", "--share", "a,b"}, 0, "only a,b. Undo", ""},
+		{[]string{"pool", "allow", "tank", "nas-a", "--share", "a,b"}, 0, "only a,b. To end", ""},
 		{[]string{"status", "-wq"}, 2, "", "error: status has no flag -wq.\n"},
 		{[]string{"help"}, 0, "Commands:", ""},
 		{[]string{"h"}, 2, "", `no command "h"`},
