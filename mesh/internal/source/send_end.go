@@ -46,7 +46,11 @@ func (s *sending) become(next state.RunState, change func(*state.Tx, *state.Run)
 
 // fulfil clears a run request that was made before the snapshot was taken.
 func (s *sending) fulfil(t *state.Task, rec *state.Run) {
-	if rec.AsOf = s.asOf; s.asOf.IsZero() || !t.RunRequested.After(s.asOf) {
+	rec.AsOf = s.asOf
+	if t.FullRequested && !s.task.FullRequested {
+		return // asked for during this run, which may fail for want of it
+	}
+	if s.asOf.IsZero() || !t.RunRequested.After(s.asOf) {
 		t.RunRequested = time.Time{}
 	}
 }
