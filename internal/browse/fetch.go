@@ -68,7 +68,7 @@ func (h *history) fetch(ctx context.Context, sources []sighting, sink filetree.S
 	return result, fail.NoReadableCopy(h.subject(), result.failures[len(result.failures)-len(sources):])
 }
 
-// watchedSink remembers the error of a sink, which another copy of the data would not cure.
+// watchedSink remembers the error of a sink, which another copy of the data would not fix.
 type watchedSink struct {
 	sink     filetree.Sink
 	progress func() error
