@@ -38,7 +38,11 @@ func TestAdoptPool_RecreatesLostReplica(t *testing.T) {
 		}
 		time.Sleep(2 * time.Minute)
 		a.wantState(task, control.StateOK, "")
-		a.wantHistory(task, "1 full ok", "2 full ok")
+		// The missing replica and the new disk each request a run, so a check may follow the copy.
+		sent := slices.DeleteFunc(a.history(task), func(run string) bool { return run == "3 unchanged" })
+		if !slices.Equal(sent, []string{"1 full ok", "2 full ok"}) {
+			t.Errorf("history of %s: %q", task, sent)
+		}
 		b.wantReplicaOf(a, "photos")
 	})
 }
