@@ -21,7 +21,7 @@ func SnapshotModified(replica, snapshot, reason, hint string) *control.Error {
 func ReplicaDiffers(replica, source, snapshot, count string, found, fault, hints, fileHints []string) *control.Error {
 	return control.Fail(control.CodeReplicaDamaged,
 		"replica", replica, "source", source, "snapshot", snapshot, "count", count, "found", found, "fault", fault, "cures", hints,
-		"file_cures", fileHints)
+		"file_hints", fileHints)
 }
 
 // ReplicaRelayed reports that a task relays a replica that was to be deleted.

@@ -3,6 +3,7 @@
 package input
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -84,6 +85,9 @@ func Rate(field, text string) (int64, error) {
 		return 0, nil
 	}
 	n, err := parse.Rate(text)
+	if errors.Is(err, parse.ErrBitsOrBytes) {
+		return 0, fail.BadRate(field, text).Fact("%v", err)
+	}
 	if err != nil || n < control.LeastRate {
 		return 0, fail.BadRate(field, text)
 	}
@@ -143,6 +147,9 @@ func Keep(field, text string) (string, error) {
 // At parses a time of day and returns the cron expression for a daily run.
 func At(field, text string) (string, error) {
 	minutes, err := parse.Clock(strings.TrimPrefix(strings.TrimPrefix(parse.Normalize(text), "daily "), "at "))
+	if err != nil && strings.Contains(text, ",") {
+		return "", Invalid(field, text, `give one time; for several, use a schedule such as "0 2,14 * * *"`)
+	}
 	if err != nil {
 		return "", Invalid(field, text, err.Error())
 	}

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// ErrBitsOrBytes is returned for a rate with an ambiguous unit, such as Mb/s.
+var ErrBitsOrBytes = errors.New("the unit could mean bits or bytes; use Mbit/s or MB/s")
+
 var (
 	errSize = errors.New("use a size such as 500G or 1.5T (powers of 1024), or 500GB (powers of 1000)")
 	errRate = errors.New("use a rate such as 5M, 10 MB/s or 100 Mbit/s")
@@ -36,7 +39,7 @@ func Rate(text string) (int64, error) {
 	case strings.HasPrefix(strings.ToLower(unit), "bit"), unit == "b" && per == "ps":
 		return n / 8, err
 	case unit == "b" && len(prefix) == 1, per == "PS":
-		return 0, errors.New("the unit could mean bits or bytes; use Mbit/s or MB/s")
+		return 0, ErrBitsOrBytes
 	}
 	return n, err
 }

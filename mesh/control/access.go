@@ -94,6 +94,6 @@ func (o *Operation) redact() {
 	}
 	args := maps.Clone(o.Error.Args)
 	args["found"] = "file names are shown only to root and group " + changeGroup
-	delete(args, "file_cures")
+	delete(args, "file_hints")
 	o.Error = Explain(o.Error.Code, args)
 }

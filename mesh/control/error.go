@@ -58,12 +58,16 @@ func argument(v any) string {
 func Explain(code string, args map[string]string) *Error {
 	e := &Error{Code: code, Exit: ExitFailure, Args: args}
 	known := false
+	oneOff := len(args) == 1 && args["text"] != "" // from Errorf
 	for _, r := range table {
 		if r.code != code && r.code != "" {
 			continue
 		}
 		if !known && r.code != "" {
 			e.Exit, known = r.exit, true
+		}
+		if oneOff && !strings.Contains(r.text, "{text}") {
+			continue
 		}
 		if e.render(r.text) {
 			return e

@@ -125,7 +125,7 @@ var table = []row{
 	{CodeSnapshotProtected, ExitConflict, "the snapshot is protected."},
 	{CodeTaskDisabled, ExitConflict, "{task} is disabled.\nhint: sudo btrmesh task enable {task}"},
 	{CodeReplicaDamaged, ExitFailure, "{replica} differs from {source} in snapshot {snapshot}: {count}.\n{found}\n" +
-		"{fault}\nhint: {cures}\nhint: {file_cures}"},
+		"{fault}\nhint: {cures}\nhint: {file_hints}"},
 	{CodeReplicaDamaged, ExitFailure, "the newest snapshot of {replica}, {snapshot}, " +
 		"has changed since it was received: {why}.\nhint: {cures}"},
 	{CodeReplicaNeeded, ExitConflict, "{replica} is kept up to date by {task} on {source}.\n" +
