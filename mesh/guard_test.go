@@ -76,11 +76,14 @@ func TestGuard_SlowAttackWarnsUntilAcknowledged(t *testing.T) {
 		a.wantCondition("guard.mass_change", true)
 		b.wantCondition("guard.mass_change", true)
 		b.wantReplicaOf(a, "docs")
+		wantProtection("mass_change", a, b)
+		a.wantCondition("share.mass_change", false) // one problem raises one alert
 
 		_, err = b.AcknowledgeReplica(b.ctx(), control.AcknowledgeReplica{Replica: "docs@nas-a"})
 		b.check(err)
 		a.rewrite(0, 1, "edited")
 		a.wantCondition("guard.mass_change", false)
+		wantProtection("safe", a, b)
 		b.wantKeptBy("docs@nas-a", "nas-b: base, last | nas-b: guard baseline | nas-b: pinned")
 	})
 }

@@ -31,6 +31,7 @@ const (
 	Offline       Status = "offline"        // the current copies cannot be confirmed
 	Incomplete    Status = "incomplete"     // the copies omit nested subvolumes
 	TooFewCopies  Status = "too_few_copies" // a policy wants more current copies
+	MassChange    Status = "mass_change"    // the copies are current, but may have replicated an attack or accident
 	Displaced     Status = "displaced"      // the data in use is in another subvolume
 	Diverged      Status = "diverged"       // the share has unreplicated changes after a failover
 	Split         Status = "split"          // several replicas of one share were promoted
@@ -91,6 +92,9 @@ func (p Protection) CurrentCopies() int {
 
 // IsCurrent reports whether c is confirmed, intact and up to date.
 func (c Copy) IsCurrent() bool { return c.State == inventory.Intact && c.Lateness == OK && !c.Offline }
+
+// HasAlarm reports whether the holder of c saw a mass change that nobody has acknowledged.
+func (c Copy) HasAlarm() bool { return c.MassChange.Snapshot != "" }
 
 // Interval returns the longest time between two runs of a working task.
 func Interval(s task.Settings) time.Duration {
@@ -221,6 +225,8 @@ func judge(inv *inventory.Inventory, p Protection) (Status, Severity) {
 		return Displaced, Degraded
 	case drifts(inventory.Unreadable):
 		return SourceOffline, Degraded
+	case status == Safe && slices.ContainsFunc(p.Copies, Copy.HasAlarm):
+		return MassChange, Degraded
 	case status == Safe && len(p.Omits) > 0:
 		return Incomplete, Degraded
 	case status == Safe && p.CurrentCopies() < p.Goal.Wanted:

@@ -105,6 +105,10 @@ func (svc *Service) withShares(list []control.Condition, shares []health.Protect
 
 // explains reports whether c is a reason for the status of p.
 func (svc *Service) explains(c control.Condition, p health.Protection) bool {
+	isAboutCopy := func(held health.Copy) bool { return c.Subject == svc.copySubject(held.Copy) }
+	if p.Status == health.MassChange {
+		return c.Code == codeMassChange && slices.ContainsFunc(p.Copies, isAboutCopy)
+	}
 	symptoms := []health.Status{health.Pending, health.NoCopy, health.Late, health.Offline, health.SourceOffline, health.TooFewCopies}
 	if c.Level == control.Note || !slices.Contains(symptoms, p.Status) {
 		return false
@@ -121,8 +125,7 @@ func (svc *Service) explains(c control.Condition, p health.Protection) bool {
 		case kind == "task":
 			return local && c.Subject == t.Name
 		case kind == "replica":
-			return c.Subject == svc.replicaSubject(t.Route()) ||
-				slices.ContainsFunc(p.Copies, func(held health.Copy) bool { return c.Subject == svc.copySubject(held.Copy) })
+			return c.Subject == svc.replicaSubject(t.Route()) || slices.ContainsFunc(p.Copies, isAboutCopy)
 		default:
 			return false
 		}

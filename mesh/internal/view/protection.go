@@ -160,6 +160,8 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		return "has its copy on " + svc.Place(best.Copy) + ", which is " + offline
 	case health.Incomplete:
 		return "is only partly replicated: no task copies the nested subvolumes " + btrfs.Some(p.Omits)
+	case health.MassChange:
+		return "had many of its files deleted or rewritten"
 	case health.Displaced:
 		return "is replicated, but " + displacedBy(p) + " has taken its place and has no copy"
 	case health.Diverged:
@@ -204,6 +206,9 @@ func (svc *Service) shareHints(p health.Protection) []string {
 		return on(best.ID.Holder,
 			shell.Command("sudo btrmesh replica promote %s", best.Address),
 			shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every 3600", best.Address))
+	case p.Status == health.MassChange:
+		alarmed := p.Copies[slices.IndexFunc(p.Copies, health.Copy.HasAlarm)]
+		return on(alarmed.ID.Holder, "btrmesh status")
 	case p.Status == health.Split:
 		return []string{"btrmesh share list --all"}
 	case len(p.Tasks) == 0 && p.PromotedFrom != nil && svc.Members.Has(p.PromotedFrom.ID.Source):
