@@ -139,3 +139,16 @@ func TestRecover_WarnsOfMassChange(t *testing.T) {
 		}
 	})
 }
+
+func TestRecover_KnowsPolicyAfterFirstCopy(t *testing.T) {
+	withPolicy(t, func(f *cluster, a *member) {
+		a.halt() // before any periodic exchange of reports
+		time.Sleep(time.Minute)
+		d := f.nodes[3]
+		f.nodes[1].replace("nas-a", d)
+		d.check(d.recoverAll())
+		if !strings.Contains(d.export(), "'everything'") {
+			f.t.Errorf("configuration:\n%s", d.export())
+		}
+	})
+}

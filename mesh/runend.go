@@ -18,6 +18,9 @@ func (n *Node) ended(ctx context.Context, run *runs.Run) {
 	if !rec.State.Final() {
 		return
 	}
+	if rec.Side == state.Receive && rec.Kind == state.Full && rec.State == state.Done {
+		defer n.services.Inventory.LearnTask(ctx, rec.Peer, rec.Task)
+	}
 	n.services.Inventory.Expire()
 	peer := n.peers.NameOf(rec.Peer)
 	n.metrics.Ended(rec, peer)

@@ -159,6 +159,20 @@ func (svc *Service) Ask(ctx context.Context, id certs.ID) (report Report, err er
 	return report, nil
 }
 
+// LearnTask asks a source for its report unless the last one has the task. A recovery needs the task's
+// settings and policy, even if the source is lost before the next periodic report.
+func (svc *Service) LearnTask(ctx context.Context, source certs.ID, task string) {
+	if source == svc.Me || slices.ContainsFunc(svc.ReportOf(source).Tasks, func(t Task) bool { return t.Name == task }) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.SurveyTime)
+	defer cancel()
+	defer svc.Expire() // the source may not have recorded the run yet
+	if _, err := svc.Ask(ctx, source); err != nil {
+		svc.Log.Debug("a member did not report", "err", err)
+	}
+}
+
 // NoteCommit records the acknowledgement of a run in the report of its target. It
 // is the holder's own statement, and the last one if the holder goes offline now.
 func (svc *Service) NoteCommit(t state.Task) {
