@@ -153,3 +153,38 @@ func TestDrain_CopiesFirstAndNamesOtherSources(t *testing.T) {
 		d.wantReplicaOf(a, "photos")
 	})
 }
+
+func TestPolicy_TargetsStartFromOneSnapshot(t *testing.T) {
+	withPolicy(t, func(f *cluster, a *member) {
+		first, second := f.nodes[1].committed(a, "photos"), f.nodes[2].committed(a, "photos")
+		if first[0].Snapshot != second[0].Snapshot {
+			f.t.Errorf("the targets have the snapshots %s and %s", first[0].Dir, second[0].Dir)
+		}
+	})
+}
+
+func TestPolicy_UsesApplianceThatHasJustJoined(t *testing.T) {
+	withUncheckedCluster(t, 2, func(f *cluster) {
+		a := f.nodes[0]
+		small(a)
+		f.delay.Store(int64(50 * time.Millisecond))
+		pairNodes(a, f.nodes[1])
+		_, err := a.AddPolicy(a.ctx(), control.SetPolicy{
+			Name: "everything", All: true, Copies: 1, Set: task.Patch{EverySeconds: new(int64(60))},
+		})
+		a.check(err)
+		a.wantTasks("photos-nas-b")
+	})
+}
+
+func TestPolicy_ReportsPatternsThatMatchNothing(t *testing.T) {
+	withPolicy(t, func(f *cluster, a *member) {
+		a.newShare("scratch", nil)
+		change, err := a.EditPolicy(a.ctx(), control.SetPolicy{
+			Name: "everything", Shares: []string{"ph*", "musik"}, Exclude: []string{"scratch", "a,b"},
+		})
+		if got := strings.Join(change.Policy.Unmatched, " "); err != nil || got != "musik a,b" {
+			f.t.Errorf("unmatched patterns: %q, %v", got, err)
+		}
+	})
+}

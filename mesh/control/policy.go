@@ -13,8 +13,9 @@ type Policy struct {
 	ReplaceAfterSeconds int64    `json:"replace_after_seconds"` // 0: never
 	TaskSettings
 
-	Selected []PolicyShare  `json:"selected"` // problems first
-	Skipped  []SkippedShare `json:"skipped,omitempty"`
+	Selected  []PolicyShare  `json:"selected"` // problems first
+	Skipped   []SkippedShare `json:"skipped,omitempty"`
+	Unmatched []string       `json:"unmatched,omitempty"` // patterns that match no share at present
 }
 
 // PolicyShare is a share that a policy selects.

@@ -65,8 +65,11 @@ func Shortages(shares []control.PolicyShare) (facts []control.Fact) {
 	return append(facts, hints...)
 }
 
-// Skipped lists the shares that a policy leaves out.
+// Skipped lists the shares that a policy leaves out, and its patterns that match nothing.
 func Skipped(p control.Policy) (facts []control.Fact) {
+	for _, pattern := range p.Unmatched {
+		facts = append(facts, control.Fact{Name: "note", Text: fmt.Sprintf("no share matches %q at present", pattern)})
+	}
 	for _, s := range p.Skipped {
 		facts = append(facts, control.Fact{Name: "skipped", Text: s.Share + ": " + s.Reason})
 	}

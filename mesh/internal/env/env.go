@@ -45,6 +45,10 @@ type Env struct {
 
 	InUse InUse
 
+	// Placing is set while policies add tasks. Their first runs wait for it to be cleared, so that all
+	// targets and nested subvolumes of a share start from one snapshot.
+	Placing atomic.Bool
+
 	readers atomic.Uint64 // numbers the holds of HoldForReading
 }
 

@@ -61,6 +61,7 @@ func (t Task) place() state.PolicyTarget {
 }
 
 func (r *reconciler) apply(p state.Policy) {
+	r.noteUnmatched(p)
 	goals := r.selectShares(p)
 	for i := range goals {
 		r.count(p, &goals[i])

@@ -90,3 +90,12 @@ func (r *reconciler) selectShares(p state.Policy) []Goal {
 	}
 	return goals
 }
+
+// noteUnmatched records the patterns of p that match no share. They may be typing errors.
+func (r *reconciler) noteUnmatched(p state.Policy) {
+	for _, pattern := range slices.Concat(p.Shares, p.Exclude) {
+		if !slices.ContainsFunc(r.Shares, func(s Share) bool { return matches([]string{pattern}, s) }) {
+			r.Unmatched = append(r.Unmatched, Pattern{Policy: p.Name, Text: pattern})
+		}
+	}
+}

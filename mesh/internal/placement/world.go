@@ -100,4 +100,9 @@ type Result struct {
 	Changes []Change
 	Goals   []Goal
 	Skipped []Skipped
+
+	Unmatched []Pattern // of enabled policies
 }
+
+// Pattern is a pattern with which a policy selects or excludes shares.
+type Pattern struct{ Policy, Text string }

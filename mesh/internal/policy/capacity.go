@@ -3,6 +3,7 @@ package policy
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -28,7 +29,7 @@ func (svc *Service) addCapacity(ctx context.Context, o *observation, goals []pla
 	var g errgroup.Group
 	g.SetLimit(peers.SurveyWidth)
 	for i := range o.Holders {
-		if h := &o.Holders[i]; h.Online {
+		if h := &o.Holders[i]; h.Online || slices.Contains(o.unseen, h.ID) {
 			g.Go(func() error { return svc.askHolder(ctx, h) })
 		}
 	}
@@ -59,7 +60,10 @@ func (svc *Service) addCapacity(ctx context.Context, o *observation, goals []pla
 
 func (svc *Service) askHolder(ctx context.Context, h *placement.Holder) error {
 	info, err := svc.InfoOf(ctx, state.Peer{ID: h.ID, Name: h.Name})
-	h.Site = info.Site
+	if err != nil {
+		return err
+	}
+	h.Online, h.Site = true, info.Site
 	for _, p := range info.Pools {
 		if !info.ServiceOn || !p.Grant.Granted || p.ReadOnly || p.Problem != "" {
 			continue
@@ -70,7 +74,7 @@ func (svc *Service) askHolder(ctx context.Context, h *placement.Holder) error {
 		}
 		h.Pools = append(h.Pools, placement.Pool{UUID: p.UUID, Name: p.Name, Room: int64(min(room, math.MaxInt64)), Shares: p.Grant.Shares})
 	}
-	return err
+	return nil
 }
 
 func (svc *Service) measure(ctx context.Context, share localShare) (size measuredSize, err error) {

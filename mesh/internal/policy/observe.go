@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/health"
@@ -22,11 +23,15 @@ import (
 	"btrmesh/state/task"
 )
 
+// firstContactTime is how long after pairing or a restart a working member may still be unconnected.
+const firstContactTime = 15 * time.Second
+
 // observation is the input of one reconciliation.
 type observation struct {
 	placement.World
 	tasks  []placement.Task
 	shares map[btrfs.UUID]localShare
+	unseen []certs.ID // members that are not yet known to be online or offline
 }
 
 type localShare struct {
@@ -92,6 +97,8 @@ func (svc *Service) observeMembers(o *observation, stored []state.Peer) {
 		}
 		if h.Online {
 			online++
+		} else if seen.Back.IsZero() && o.Now.Sub(h.LastSeen) < firstContactTime {
+			o.unseen = append(o.unseen, m.ID)
 		}
 		o.Holders = append(o.Holders, h)
 	}

@@ -91,6 +91,11 @@ func (svc *Service) reconcile(ctx context.Context, r records, dry bool) placemen
 	if dry {
 		return result
 	}
+	if len(result.Changes) > 0 {
+		svc.Placing.Store(true)
+		defer svc.WakeUp()
+		defer svc.Placing.Store(false)
+	}
 	var done []placement.Change
 	for _, c := range result.Changes {
 		if ctx.Err() != nil {

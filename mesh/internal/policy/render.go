@@ -45,6 +45,11 @@ func (svc *Service) render(p state.Policy, result placement.Result) control.Poli
 			shown.Skipped = append(shown.Skipped, control.SkippedShare{Share: s.Share.Name, Pool: s.Share.PoolName, Reason: s.Reason})
 		}
 	}
+	for _, pattern := range result.Unmatched {
+		if pattern.Policy == p.Name {
+			shown.Unmatched = append(shown.Unmatched, pattern.Text)
+		}
+	}
 	return shown
 }
 

@@ -25,10 +25,11 @@ type roster struct {
 }
 
 type rosterEntry struct {
-	task       plan.Task // only the fields that come from the store
-	route      route
-	hasBacklog bool // it takes snapshots while it cannot send
-	clock      *backlogClock
+	task        plan.Task // only the fields that come from the store
+	route       route
+	hasBacklog  bool // it takes snapshots while it cannot send
+	newlyPlaced bool // it belongs to a policy and has never run
+	clock       *backlogClock
 }
 
 // route is the path of a task's data. Many tasks usually share one.
@@ -65,6 +66,11 @@ func (r *roster) find(name string) (index int, listed bool) {
 	return slices.BinarySearchFunc(r.entries, name, func(e *rosterEntry, name string) int { return cmp.Compare(e.task.Name, name) })
 }
 
+func (r *roster) isNewlyPlaced(step plan.Step) bool {
+	i, _ := r.find(step.Task)
+	return r.entries[i].newlyPlaced
+}
+
 func (r *roster) reload(tx *state.Tx, name string) error {
 	i, listed := r.find(name)
 	clock := new(backlogClock)
@@ -88,8 +94,9 @@ func (r *roster) reload(tx *state.Tx, name string) error {
 func newRosterEntry(t state.Task, last state.Run) *rosterEntry {
 	calendar, _ := plan.ParseCalendar(t.Schedule) // zero without a schedule; see invalidSetting
 	return &rosterEntry{
-		hasBacklog: lifecycle.KindOf(t) == lifecycle.Replicate && lifecycle.PhaseOf(t) == task.Active,
-		route:      route{target: t.Target, pool: t.Pool, poolName: t.PoolName, targetDisk: t.TargetDisk, targetPool: t.TargetPool},
+		hasBacklog:  lifecycle.KindOf(t) == lifecycle.Replicate && lifecycle.PhaseOf(t) == task.Active,
+		newlyPlaced: t.Policy != "" && last.Started.IsZero(),
+		route:       route{target: t.Target, pool: t.Pool, poolName: t.PoolName, targetDisk: t.TargetDisk, targetPool: t.TargetPool},
 		task: plan.Task{
 			Name: t.Name, Share: t.Share, ShareUUID: t.ShareUUID, PoolName: t.PoolName, Peer: t.Target,
 			Every: time.Duration(t.EverySeconds) * time.Second, Hours: plan.HoursOf(t.Settings), Fault: invalidSetting(t),

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -32,6 +33,7 @@ func (svc *Service) Schedule(ctx context.Context) error {
 	defer g.Wait()
 	var tasks roster
 	for ctx.Err() == nil {
+		wasPlacing := svc.Placing.Load()
 		view, err := svc.view(&tasks)
 		if err != nil {
 			svc.Log.Error("schedule not planned", "err", err)
@@ -45,6 +47,9 @@ func (svc *Service) Schedule(ctx context.Context) error {
 			} else {
 				runs.SetRate(svc.Limits.Task(step.Task), step.Limit)
 			}
+		}
+		if wasPlacing || svc.Placing.Load() { // the view may have only some of the new tasks
+			steps = slices.DeleteFunc(slices.Clone(steps), tasks.isNewlyPlaced)
 		}
 		for _, starts := range plan.Groups(steps) {
 			g.Go(svc.prepare(ctx, starts))
