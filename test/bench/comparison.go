@@ -102,7 +102,8 @@ func (r *comparison) one(ctx context.Context, s *source, c method) (b usage, err
 	if err != nil {
 		return b, err
 	}
-	if err := errors.Join(s.pool.SyncFS(), target.pool.SyncFS()); err != nil {
+	// The kernel would otherwise clean up the snapshots of the previous run during this one.
+	if err := errors.Join(s.pool.AwaitFreed(ctx), s.pool.SyncFS(), target.pool.SyncFS()); err != nil {
 		return b, err
 	}
 	return e.measure(ctx)

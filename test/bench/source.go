@@ -19,6 +19,7 @@ type source struct {
 	first  btrfs.Subvolume
 	second btrfs.Subvolume // zero unless the data set is incremental
 
+	sent   string // name of the snapshot that btrfs-progs sends
 	stream string // path of the stream to measure
 	base   string // path of the full stream of first, for incremental data sets
 	bytes  int64  // size of stream
@@ -29,6 +30,7 @@ const (
 	shareName  = "share"
 	firstName  = "first"
 	secondName = "second"
+	freshName  = "fresh"
 )
 
 // newSource fills a file system and writes the streams to files. On an error it
@@ -60,7 +62,9 @@ func (s *source) prepare(ctx context.Context) (err error) {
 	if s.first, err = s.snapshot(share, firstName); err != nil {
 		return err
 	}
+	s.sent = firstName
 	if s.set.change != nil {
+		s.sent = secondName
 		if err := s.set.change(ctx, share.Name()); err != nil {
 			return err
 		}
@@ -129,7 +133,7 @@ func (s *source) stockSend() []string {
 		line = append(line, "--compressed-data")
 	}
 	if s.isIncrement() {
-		return append(line, "-p", s.path(firstName), s.path(secondName))
+		line = append(line, "-p", s.path(firstName))
 	}
-	return append(line, s.path(firstName))
+	return append(line, s.path(s.sent))
 }

@@ -87,11 +87,35 @@ func (w *transfer) close(ctx context.Context) error {
 
 // methods returns the methods to compare, with btrmesh last.
 func (w *transfer) methods() []method {
-	all := []method{{name: "send | receive", stock: true, ready: onVolume(stockPipe)}}
+	all := []method{snapshotting(method{name: "send | receive", stock: true, ready: onVolume(stockPipe)})}
 	if w.ssh != nil {
-		all = append(all, method{name: "send | zstd | ssh", stock: true, ready: w.readySSH})
+		all = append(all, snapshotting(method{name: "send | zstd | ssh", stock: true, ready: w.readySSH}))
 	}
 	return append(all, method{name: "btrmesh", ready: w.readyDaemons})
+}
+
+// snapshotting makes each run of m take the snapshot that it sends, as the daemon must. The kernel caches
+// inodes and pages per snapshot, so sending one a second time is faster.
+func snapshotting(m method) method {
+	ready := m.ready
+	m.ready = func(ctx context.Context, s *source, target *volume) (*trial, error) {
+		fresh := *s
+		fresh.sent = freshName
+		e, err := ready(ctx, &fresh, target)
+		if err != nil {
+			return e, err
+		}
+		send := e.run
+		e.run = func(ctx context.Context) error {
+			if err := runTool(ctx, "btrfs", "-q", "subvolume", "snapshot", "-r", s.path(s.sent), s.path(freshName)); err != nil {
+				return err
+			}
+			return send(ctx)
+		}
+		e.end = func() error { return runTool(ctx, "btrfs", "-q", "subvolume", "delete", s.path(freshName)) }
+		return e, nil
+	}
+	return m
 }
 
 // wire returns the number of bytes sent over loopback so far.

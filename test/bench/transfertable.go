@@ -32,7 +32,7 @@ func (t *table) transferRows(r *comparison) {
 }
 
 func (t *table) transferLegend(sets []dataset) {
-	t.line("\nSECONDS includes a sync of the target. RATIO is the method's median divided by the btrmesh median.")
+	t.line("\nSECONDS includes the snapshot and a sync. RATIO is the method's median divided by the btrmesh median.")
 	t.line("WIRE is IP bytes in both directions. CPU is seconds used by the processes on both sides. MACHINE is the busy")
 	t.line("time of all CPUs, including kernel threads (writeback, checksums, compression) and unrelated processes.")
 	t.line("Methods: local `btrfs send | btrfs receive`; `btrfs send | zstd -1 | ssh | zstd -d | btrfs receive` with")
