@@ -258,7 +258,7 @@ func TestFilter_SendsLittleMoreThanTheChange(t *testing.T) {
 
 func TestFilter_GivesUpOnUnrelatedContent(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 0))
-	for size, maxRead := range map[int]int{minRun - 1: 0, 16 << 20: 2 << 20} {
+	for size, maxRead := range map[int]int{minRun - 1: 0, 16 << 20: 1 << 20} {
 		base, stream := &memoryBase{data: random(rng, size)}, streamOf(t, random(rng, size), 128<<10, false)
 		if !bytes.Equal(filtered(t, filterFor(base), stream, sendstream.Position{}), stream) {
 			t.Errorf("%d bytes: the stream changed", size)

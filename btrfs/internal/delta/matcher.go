@@ -2,7 +2,7 @@ package delta
 
 const (
 	minMatch  = 512     // a shorter range takes fewer bytes as compressed data than as a command
-	probeSize = 2 << 10 // bytes of a block that are looked up when nothing has matched recently
+	probeSize = 1 << 10 // bytes of a block that are looked up when nothing has matched recently
 )
 
 // span is a range of bytes in the new file.
@@ -63,7 +63,7 @@ func (m *matcher) skip(length int64) bool {
 // find returns disjoint matches within b in ascending order. They are valid until the next call.
 func (m *matcher) find(b block) ([]match, error) {
 	m.matches = m.matches[:0]
-	if m.effort.isMatching() || m.probe(b) {
+	if m.effort.isMatching() || (m.effort.mayProbe() && m.probe(b)) {
 		for rest := b; len(rest.data) > 0; {
 			found, ok := m.first(rest)
 			if !ok {
