@@ -43,21 +43,21 @@ func runHistory(s *session) error {
 	}
 	return s.history(control.RouteHistory, req, "No matching runs. Start a task: sudo btrmesh task run TASK --wait",
 		[]string{
-			"APPLIANCE", "=SIDE", "=RUN", "TASK", "WITH", "=STARTED", "=TOOK", "=KIND", "=STREAM", "=DATA", "=META",
-			"=RATE", "RESULT",
+			"APPLIANCE", "=SIDE", "=RUN", "TASK", "WITH", "=STARTED", "?TOOK", "?KIND", "?STREAM", "?DATA", "?META",
+			"?RATE", "RESULT",
 		})
 }
 
 func runTaskHistory(s *session) error {
 	return s.history(control.RouteTaskHistory, control.HistoryRequest{Task: s.arg(0)},
 		"No matching runs. Start one: sudo btrmesh task run TASK --wait",
-		[]string{"=RUN", "=SNAPSHOT", "=STARTED", "=TOOK", "=KIND", "=SENT", "=DATA", "=META", "=RATE", "RESULT", "=LANES"})
+		[]string{"=RUN", "?SNAPSHOT", "=STARTED", "?TOOK", "=KIND", "=SENT", "?DATA", "?META", "?RATE", "RESULT", "?LANES"})
 }
 
 func runReceiveHistory(s *session) error {
 	return s.history(control.RouteReceiveHistory, control.HistoryRequest{Replica: s.arg(0)},
 		"No matching runs for this replica.",
-		[]string{"=RUN", "=SNAPSHOT", "=RECEIVED", "=TOOK", "FROM", "=WRITTEN", "=DATA", "=META", "=RATE", "RESULT"})
+		[]string{"=RUN", "?SNAPSHOT", "=RECEIVED", "?TOOK", "FROM", "=WRITTEN", "?DATA", "?META", "?RATE", "RESULT"})
 }
 
 // history requests runs and prints the columns named in titles.
@@ -83,7 +83,7 @@ func (s *session) history(
 		}
 		line := row{mark: r.Self && req.All}
 		for _, title := range titles {
-			line.cells = append(line.cells, values[strings.Trim(title, "=>")])
+			line.cells = append(line.cells, values[strings.TrimLeft(title, titlePrefixes)])
 		}
 		return line
 	})

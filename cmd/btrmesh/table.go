@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -21,11 +22,15 @@ type row struct {
 }
 
 // table is the output of a list command. A title prefix of ">" right-aligns its column, and "=" left-aligns
-// it. Only columns without a prefix may be truncated.
+// it. "?" is like "=", but a narrow terminal omits the column. Only columns without a prefix may be truncated.
 type table struct {
 	titles []string
 	rows   []row
 }
+
+const titlePrefixes = ">=?"
+
+func isFlexible(title string) bool { return !strings.ContainsAny(title[:1], titlePrefixes) }
 
 // newTable makes a table with a row for each item. Cells beyond the titles are not shown.
 func newTable[Item any](titles []string, items []Item, line func(Item) row) *table {
@@ -42,7 +47,7 @@ func newTable[Item any](titles []string, items []Item, line func(Item) row) *tab
 func (t *table) withHead() []row {
 	var head row
 	for _, title := range t.titles {
-		title = strings.TrimLeft(title, ">=")
+		title = strings.TrimLeft(title, titlePrefixes)
 		head.cells = append(head.cells, cell{text: title, raw: strings.ReplaceAll(strings.ToLower(title), " ", "_")})
 	}
 	return append([]row{head}, t.rows...)
@@ -57,6 +62,7 @@ func (t *table) text(s screen, header bool) string {
 		}
 	}
 	if s.width > 0 {
+		t.omitOptional(widths, s.width)
 		t.shrink(widths, s.width)
 	}
 	if !header {
@@ -69,17 +75,41 @@ func (t *table) text(s screen, header bool) string {
 	return b.String()
 }
 
-// shrink repeatedly narrows the widest flexible column until the table fits or all are at their minimum.
-func (t *table) shrink(widths []int, screen int) {
-	const indent, gap, least = 4, 2, 6
+// lineWidth returns the width of a line. A column of width 0 is omitted.
+func lineWidth(widths []int) int {
+	const indent, gap = 4, 2
 	total := indent - gap
 	for _, w := range widths {
-		total += w + gap
+		if w > 0 {
+			total += w + gap
+		}
 	}
-	for ; total > screen; total-- {
+	return total
+}
+
+// omitOptional sets the widths of optional columns to 0, from the right, until the flexible ones are readable.
+func (t *table) omitOptional(widths []int, screen int) {
+	const readable = 30
+	needed := slices.Clone(widths)
+	for i, title := range t.titles {
+		if isFlexible(title) {
+			needed[i] = min(needed[i], readable)
+		}
+	}
+	for i, title := range slices.Backward(t.titles) {
+		if title[0] == '?' && lineWidth(needed) > screen {
+			widths[i], needed[i] = 0, 0
+		}
+	}
+}
+
+// shrink repeatedly narrows the widest flexible column until the table fits or all are at their minimum.
+func (t *table) shrink(widths []int, screen int) {
+	const least = 6
+	for lineWidth(widths) > screen {
 		widest := -1
 		for i, title := range t.titles {
-			if !strings.ContainsAny(title[:1], ">=") && widths[i] > least && (widest < 0 || widths[i] > widths[widest]) {
+			if isFlexible(title) && widths[i] > least && (widest < 0 || widths[i] > widths[widest]) {
 				widest = i
 			}
 		}
@@ -97,6 +127,9 @@ func (t *table) line(s screen, r row, widths []int) string {
 		line = "  * "
 	}
 	for i, c := range r.cells {
+		if widths[i] == 0 {
+			continue
+		}
 		text := shorten(control.Plain(c.text), widths[i])
 		pad := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(text))
 		if t.titles[i][0] == '>' {

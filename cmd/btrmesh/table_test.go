@@ -87,3 +87,19 @@ func TestWantsColour_HonoursOverrides(t *testing.T) {
 		})
 	}
 }
+
+func TestTable_OmitsOptionalColumnsBeforeTruncating(t *testing.T) {
+	history := table{
+		titles: []string{"=RUN", "?TOOK", "?RATE", "RESULT"},
+		rows:   []row{{cells: []cell{textCell("1"), textCell("2s"), textCell("5 MiB/s"), textCell("ok; delta saved 32.0 MiB")}}},
+	}
+	for width, want := range map[int]string{
+		0:  "    1    2s    5 MiB/s  ok; delta saved 32.0 MiB\n",
+		40: "    1    2s    ok; delta saved 32.0 MiB\n",
+		20: "    1    ok; delta …\n",
+	} {
+		if got := history.text(screen{width: width}, false); got != want {
+			t.Errorf("width %d: %q, want %q", width, got, want)
+		}
+	}
+}
