@@ -152,3 +152,18 @@ func TestRecover_KnowsPolicyAfterFirstCopy(t *testing.T) {
 		}
 	})
 }
+
+func TestRecover_WarnsOfDisabledTask(t *testing.T) {
+	withPolicy(t, func(f *cluster, a *member) {
+		a.editPolicy(control.SetPolicy{Enabled: new(false)})
+		time.Sleep(time.Minute)
+		a.halt()
+		time.Sleep(time.Minute)
+		d := f.nodes[3]
+		f.nodes[1].replace("nas-a", d)
+		plan, err := d.RecoveryPlan(d.ctx(), control.Recover{})
+		if err != nil || !strings.Contains(strings.Join(plan.Warnings, "\n"), "task enable photos-nas-b") {
+			f.t.Errorf("warnings: %q, %v", plan.Warnings, err)
+		}
+	})
+}

@@ -201,3 +201,16 @@ func TestSet_FileCommandsPresentTheWholeTree(t *testing.T) {
 	a.wantSameTree("rescued", a)
 	b.refuses(control.ExitConflict, "exists", restore...)
 }
+
+func TestSet_RestoreFromDiskNamesSubvolumeWithoutReplica(t *testing.T) {
+	t.Parallel()
+	_, a, b := newTreeLab(t, 2)
+	a.kill(syscall.SIGTERM)
+	b.kill(syscall.SIGTERM)
+	disk := b.pool.Path()
+	mustRun(t, "mv", disk+"/.btrmesh/replicas/nas-a/photos%2Fraw%2F2026", disk+"/lost")
+	out := b.must("replica", "restore", "photos@nas-a", "--from-disk", disk, "--as", disk+"/rescued", "--json")
+	if !strings.Contains(out, "raw/2026 is left out") || strings.Contains(out, "raw is left out") {
+		t.Errorf("restore: %s", out)
+	}
+}

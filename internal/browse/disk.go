@@ -83,6 +83,7 @@ func (d *Disk) Browser(now time.Time) *Browser {
 		share.Locations = func(context.Context) []Location {
 			return []Location{{Appliance: diskAppliance, Pool: d.Pool.Path(), Store: store}}
 		}
+		share.placeholders = store.placeholders
 		b.Shares = append(b.Shares, share)
 	}
 	return b

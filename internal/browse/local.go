@@ -79,6 +79,26 @@ func (l *Local) withTree(origin btrfs.UUID, use func(*filetree.Tree) error) erro
 	return again.Close()
 }
 
+// placeholders returns the empty directories that stand for nested subvolumes in a received snapshot.
+func (l *Local) placeholders(origin btrfs.UUID) (paths []string, err error) {
+	v := l.subvolumes[origin]
+	if v.firstStub == 0 {
+		return nil, nil
+	}
+	root, err := l.Open(v.uuid)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close() //nolint:errcheck // opened for reading
+	for path, err := range btrfs.DirsFrom(root, v.firstStub) {
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, path)
+	}
+	return paths, nil
+}
+
 // Stat implements Store.
 func (l *Local) Stat(ctx context.Context, q StatQuery) ([]Match, error) {
 	if !filetree.ValidPath(q.Path) || len(q.Snapshots) > maxSnapshots || q.Xattrs && len(q.Snapshots) > 1 {

@@ -95,12 +95,15 @@ func (p part) matches(ctx context.Context, snapshots []*snapshot, q SearchQuery)
 
 // restoreParts restores the nested subvolumes of a directory that was just restored, and adds them to the status.
 func (r *restoring) restoreParts(ctx context.Context) error {
-	for _, p := range r.history.parts(ctx, true) {
+	parts := r.history.parts(ctx, true)
+	r.warnOfUncopied(part{r.history, "."}, r.snapshot, parts)
+	for _, p := range parts {
 		own := p.takenWith(r.snapshot)
 		if len(own) == 0 {
 			r.status.Warnings = append(r.status.Warnings, p.omission())
 			continue
 		}
+		r.warnOfUncopied(p, own[0], parts)
 		rel, _ := filetree.Rel(r.history.path, p.at)
 		parent, err := filetree.OpenDir(control.UnescapePath(r.dest.name), path.Dir(rel))
 		if err != nil { // the restored tree may have a symbolic link there, which must not be followed
@@ -120,6 +123,25 @@ func (r *restoring) restoreParts(ctx context.Context) error {
 		r.status.Warnings = append(r.status.Warnings, inner.status.Warnings...)
 	}
 	return nil
+}
+
+// warnOfUncopied reports the subvolumes that were nested in a snapshot of outer and are not among parts.
+func (r *restoring) warnOfUncopied(outer part, s *snapshot, parts []part) {
+	if outer.share.placeholders == nil {
+		return
+	}
+	paths, err := outer.share.placeholders(s.origin)
+	if err != nil {
+		r.status.Warnings = append(r.status.Warnings, "nested subvolumes may be missing: "+err.Error())
+	}
+	for _, inner := range paths {
+		at := path.Join(outer.at, inner)
+		_, requested := filetree.Rel(r.history.path, at)
+		if requested && !slices.ContainsFunc(parts, func(p part) bool { return p.at == at }) {
+			r.status.Warnings = append(r.status.Warnings,
+				"the nested subvolume "+control.EscapePath(at)+" is left out, because the disk has no replica of it")
+		}
+	}
 }
 
 // archiveParts adds the nested subvolumes of a directory to its archive.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/filetree"
 	"btrmesh/mesh/control"
@@ -31,6 +32,10 @@ type Share struct {
 
 	// Locations lists the places that should have snapshots, cheapest first.
 	Locations func(context.Context) []Location
+
+	// placeholders returns the paths of the nested subvolumes that a snapshot had. It is set only for a
+	// Disk; a daemon reports nested subvolumes without a copy in its status.
+	placeholders func(origin btrfs.UUID) ([]string, error)
 }
 
 // Location is a pool that should have snapshots of a share.

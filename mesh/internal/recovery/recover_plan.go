@@ -135,6 +135,11 @@ func (svc *Service) addWarnings(p *recoveryPlan, s *lostShare) {
 				"afterwards, status shows how to restore the earlier one", s.name, before))
 		}
 	}
+	for _, t := range s.tasks {
+		if t.Recovering && !t.enable {
+			p.warn(shell.Command("%s was not running and stays disabled. To start it: sudo btrmesh task enable %[1]s", t.Name))
+		}
+	}
 	if best.Guessed {
 		p.warn("the settings of " + s.name + " are only partly known; check its tasks afterwards, and add any policy again")
 	}
