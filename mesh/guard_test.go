@@ -78,6 +78,7 @@ func TestGuard_SlowAttackWarnsUntilAcknowledged(t *testing.T) {
 		b.wantReplicaOf(a, "docs")
 		wantProtection("mass_change", a, b)
 		a.wantCondition("share.mass_change", false) // one problem raises one alert
+		a.browse().wantText("/tasks/docs-nas-b?do=restore-task", "(before a mass change)")
 
 		_, err = b.AcknowledgeReplica(b.ctx(), control.AcknowledgeReplica{Replica: "docs@nas-a"})
 		b.check(err)

@@ -58,6 +58,13 @@ func (b *browser) get(path string) *httptest.ResponseRecorder {
 	return b.send(httptest.NewRequest(http.MethodGet, path, nil))
 }
 
+func (b *browser) wantText(path, want string) {
+	b.t.Helper()
+	if page := b.get(path).Body.String(); !strings.Contains(page, want) {
+		b.t.Errorf("%s lacks %q:\n%s", path, want, text(b.t, page))
+	}
+}
+
 func (b *browser) post(path string, form url.Values) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(http.MethodPost, path, strings.NewReader(form.Encode()))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -151,6 +152,12 @@ func TestDrain_CopiesFirstAndNamesOtherSources(t *testing.T) {
 		a.wantTasks("photos-nas-c photos-nas-d")
 		b.wantReplicaOf(a, "photos")
 		d.wantReplicaOf(a, "photos")
+
+		web := a.browse()
+		web.wantText("/appliances", "takes no new copies")
+		web.wantText("/appliances?do=drain&appliance=nas-b", "no task of this appliance sends to nas-b")
+		a.editPolicy(control.SetPolicy{Copies: 3})
+		web.wantText("/policies/everything", "appliance drain nas-b --undo")
 	})
 }
 
@@ -186,5 +193,15 @@ func TestPolicy_ReportsPatternsThatMatchNothing(t *testing.T) {
 		if got := strings.Join(change.Policy.Unmatched, " "); err != nil || got != "musik a,b" {
 			f.t.Errorf("unmatched patterns: %q, %v", got, err)
 		}
+	})
+}
+
+func TestWeb_PolicyEditThatStopsTasksNeedsConfirmation(t *testing.T) {
+	withPolicy(t, func(f *cluster, a *member) {
+		page := a.browse().post("/policies/everything", url.Values{"do": {"edit-policy"}, "shares": {"fotos"}}).Body.String()
+		if !strings.Contains(page, "This stops 2 tasks") {
+			f.t.Errorf("page:\n%s", text(f.t, page))
+		}
+		a.wantTasks("photos-nas-b photos-nas-c")
 	})
 }

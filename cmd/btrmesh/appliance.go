@@ -75,6 +75,9 @@ func runApplianceShow(s *session) error {
 		if a.Self {
 			head = append(head, "this appliance")
 		}
+		if a.Draining {
+			head = append(head, "takes no new copies (drain)")
+		}
 		if a.Version != "" {
 			head = append(head, "btrmesh "+a.Version)
 		}

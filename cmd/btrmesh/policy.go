@@ -83,10 +83,11 @@ func runPolicyEdit(s *session) error {
 		return ask(s, control.RoutePolicyEdit, s.policyRequest(s.dry), s.policyLines("changed"))
 	}
 	return askConfirmed(s, control.RoutePolicyEdit, s.policyRequest, func(c control.PolicyChange) error {
-		if !c.Prunes.MayDelete() {
+		losses := say.PolicyLosses(c)
+		if len(losses) == 0 {
 			return nil
 		}
-		return s.confirm("policy", c.Policy.Name, say.Pruning(*c.Prunes))
+		return s.confirm("policy", c.Policy.Name, losses...)
 	}, s.policyLines("changed"))
 }
 

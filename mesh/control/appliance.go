@@ -30,9 +30,10 @@ type Appliance struct {
 	LastSeenAt         time.Time `json:"last_seen_at,omitzero"`
 	ClockOffsetSeconds *float64  `json:"clock_offset_seconds,omitempty"` // its clock minus ours
 	PairedAt           time.Time `json:"paired_at,omitzero"`
-	Sends              int64     `json:"sends"`             // its tasks that target us; if Self, all local tasks
-	Receives           int64     `json:"receives"`          // its replicas of our shares; if Self, all local replicas
-	Removal            *Removal  `json:"removal,omitempty"` // nil unless it was removed
+	Sends              int64     `json:"sends"`              // its tasks that target us; if Self, all local tasks
+	Receives           int64     `json:"receives"`           // its replicas of our shares; if Self, all local replicas
+	Removal            *Removal  `json:"removal,omitempty"`  // nil unless it was removed
+	Draining           bool      `json:"draining,omitempty"` // this appliance moves its copies away from it
 
 	ServiceOn  *bool     `json:"service_on,omitempty"`
 	Addresses  []Address `json:"addresses,omitempty"`   // where it may be reached, best first

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
 )
 
@@ -31,11 +32,27 @@ func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
 	return facts
 }
 
+// PolicyLosses describes the effects of an edit that need confirmation: stopped tasks and deleted snapshots.
+func PolicyLosses(c control.PolicyChange) (losses []string) {
+	if len(c.Archived) > 0 {
+		losses = append(losses, fmt.Sprintf("This stops %s: %s.", control.Count(int64(len(c.Archived)), "task"), btrfs.Some(c.Archived)))
+		for _, pattern := range c.Policy.Unmatched {
+			losses = append(losses, fmt.Sprintf("No share matches %q.", pattern))
+		}
+	}
+	if c.Prunes.MayDelete() {
+		losses = append(losses, Pruning(*c.Prunes))
+	}
+	return losses
+}
+
 // Drain lists the progress of a drain.
 func (s Style) Drain(d control.Drain) []control.Fact {
 	facts := append(s.placements(d.Placed), Shortages(d.Blocked)...)
 	if len(d.Remaining) > 0 {
 		facts = append(facts, control.Fact{Name: "to replace", Text: strings.Join(d.Remaining, ", ")})
+	} else {
+		facts = append(facts, control.Fact{Name: "to replace", Text: "nothing; no task of this appliance sends to " + d.Appliance})
 	}
 	others := "no other source depends on " + d.Appliance
 	if len(d.Dependants) > 0 {

@@ -21,8 +21,10 @@ type shownPolicy struct {
 func showPolicy(r *http.Request, p control.Policy) shownPolicy {
 	return shownPolicy{
 		Policy: p, Selection: say.Selection(p), Targets: say.Targets(p), Settings: describeSettings(p.TaskSettings, false),
-		Complete: len(seq.Filter(p.Selected, func(share control.PolicyShare) bool { return share.Copies >= p.Copies })),
-		Page:     paginate(r, p.Selected, func(share control.PolicyShare) string { return share.Share }),
+		Complete: len(seq.Filter(p.Selected, func(share control.PolicyShare) bool {
+			return share.Copies >= p.Copies && share.Shortage == ""
+		})),
+		Page: paginate(r, p.Selected, func(share control.PolicyShare) string { return share.Share }),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 // The proposals for a new policy.
@@ -133,7 +134,7 @@ func (s *Server) editPolicy(r *http.Request) (*form, error) {
 		},
 		warn: func(ctx context.Context) ([]string, error) {
 			change, err := s.API.EditPolicy(ctx, e.request(dryRun))
-			return append(e.warnings(), pruningWarnings(change.Prunes)...), err
+			return append(e.warnings(), say.PolicyLosses(change)...), err
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			_, err := s.API.EditPolicy(ctx, e.request(control.Dry{}))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 
 	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
@@ -16,9 +17,17 @@ func (s *Server) snapshotField(snapshots []control.Snapshot, to *string) *field 
 		codes: []string{control.CodeSnapshotNotFound},
 	}
 	for _, snap := range snapshots {
-		f.Options = append(f.Options, option{snap.Name, s.style().Moment(snap.TakenAt)})
+		label := s.style().Moment(snap.TakenAt)
+		if slices.ContainsFunc(snap.Copies, hasGuardPin) {
+			label += " (before a mass change)"
+		}
+		f.Options = append(f.Options, option{snap.Name, label})
 	}
 	return f
+}
+
+func hasGuardPin(c control.SnapshotCopy) bool {
+	return slices.ContainsFunc(c.Pins, func(pin control.Pin) bool { return pin.Kind == control.PinGuard })
 }
 
 // describeSnapshot names the snapshot of a request by its local time.

@@ -74,11 +74,15 @@ func (r *reconciler) bestPool(g *Goal, h *Holder, only string) (best candidate, 
 // addAnywhere adds a task to the best appliance that has none for the share. replaced is zero except in a drain.
 func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 	var best candidate
-	var unable *Holder
+	var unable, drained *Holder
 	existing := r.tasks[g.Share.UUID]
 	for i := range r.Holders {
 		h := &r.Holders[i]
-		if h.ID == r.Source || h.Draining || hasTarget(existing, h.ID) {
+		if h.ID == r.Source || hasTarget(existing, h.ID) {
+			continue
+		}
+		if h.Draining {
+			drained = h
 			continue
 		}
 		c, ok := r.bestPool(g, h, "")
@@ -93,6 +97,9 @@ func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 		r.add(g, best, replaced, best.reason())
 	case unable != nil:
 		r.explain(g, unable, "")
+	case drained != nil:
+		g.Shortage = "no further appliance is available, and " + drained.Name + " is drained"
+		g.Hint = shell.Command("sudo btrmesh appliance drain %s --undo", drained.Name)
 	default:
 		g.Shortage, g.Hint = "no further appliance is available", "sudo btrmesh pair invite"
 	}
