@@ -4,7 +4,7 @@ const (
 	giveUpAfter = 256 << 10 // unmatched bytes after which data is only probed
 	minRadius   = 16 << 10
 	maxRadius   = 64 << 20
-	sparseness  = 128 // unmatched bytes per byte of radius, and per byte between two probes
+	sparseness  = 64 // unmatched bytes per byte of an indexed range, and per byte between two probes
 )
 
 // effort decides how hard to search a base. While data matches, every byte is looked up. Otherwise the
@@ -30,7 +30,7 @@ func (e *effort) mayProbe() bool { return e.mayRead() || e.missed >= e.nextProbe
 // unrelated content, and fast in a file whose earlier matches have paid for the reading.
 func (e *effort) radius() int64 {
 	earned := min(64*e.missed, 16*e.matched)
-	return min(minRadius+max(e.missed/sparseness, earned), maxRadius)
+	return min(minRadius+max(e.missed/sparseness/2, earned), maxRadius)
 }
 
 // record accounts for a block of the given length.

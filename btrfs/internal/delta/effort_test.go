@@ -14,7 +14,7 @@ func TestEffort_ProbesFewBlocksOfUnrelatedContent(t *testing.T) {
 		}
 		e.record(blockSize, 0)
 	}
-	if probes > blocks/16 {
+	if probes > blocks/32 {
 		t.Errorf("%d of %d blocks are probed", probes, blocks)
 	}
 }

@@ -2,7 +2,7 @@ package delta
 
 const (
 	minMatch  = 512     // a shorter range takes fewer bytes as compressed data than as a command
-	probeSize = 1 << 10 // bytes of a block that are looked up when nothing has matched recently
+	probeSize = 2 << 10 // bytes of a block that are looked up when nothing has matched recently
 )
 
 // span is a range of bytes in the new file.
