@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
 )
 
@@ -35,7 +34,7 @@ func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
 // PolicyLosses describes the effects of an edit that need confirmation: stopped tasks and deleted snapshots.
 func PolicyLosses(c control.PolicyChange) (losses []string) {
 	if len(c.Archived) > 0 {
-		losses = append(losses, fmt.Sprintf("This stops %s: %s.", control.Count(int64(len(c.Archived)), "task"), btrfs.Some(c.Archived)))
+		losses = append(losses, fmt.Sprintf("This stops %s: %s.", control.Count(int64(len(c.Archived)), "task"), firstNames(c.Archived)))
 		for _, pattern := range c.Policy.Unmatched {
 			losses = append(losses, fmt.Sprintf("No share matches %q.", pattern))
 		}

@@ -130,8 +130,14 @@ func (s Style) Preview(t control.TaskPreview) []control.Fact {
 	})
 }
 
-// maxNamedShares limits the number of shares that Verdict lists by name.
-const maxNamedShares = 5
+// firstNames lists up to five names and counts the rest.
+func firstNames(names []string) string {
+	const limit = 5
+	if len(names) <= limit {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
+}
 
 // Verdict says whether all data is safe, which shares have no task, and when a restore was last tried.
 func (s Style) Verdict(v control.Verdict, now time.Time) []string {
@@ -139,12 +145,8 @@ func (s Style) Verdict(v control.Verdict, now time.Time) []string {
 		return nil
 	}
 	lines := []string{v.Text}
-	if n := len(v.WithoutTask); n > 0 {
-		named := strings.Join(v.WithoutTask[:min(n, maxNamedShares)], ", ")
-		if n > maxNamedShares {
-			named += fmt.Sprintf(" and %d more", n-maxNamedShares)
-		}
-		lines = append(lines, "not replicated: "+named)
+	if len(v.WithoutTask) > 0 {
+		lines = append(lines, "not replicated: "+firstNames(v.WithoutTask))
 	}
 	if !v.RestoreTestedAt.IsZero() {
 		lines = append(lines, "last restore test "+control.Ago(now.Sub(v.RestoreTestedAt)))
