@@ -65,6 +65,7 @@ func (s *sim) deleteShare() bool {
 
 // rollBack replaces a share with a writable snapshot of itself or of an earlier state.
 func (s *sim) rollBack() bool {
+	s.observe() // a write may have come just before
 	share, _ := s.share()
 	from, ok := pick(s, filter(s.disks, func(v volume) bool { return v.on == s.at && v.family == share.family && v.good() }))
 	if !ok {
