@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -164,6 +165,29 @@ func TestTakeBack_TargetLost(t *testing.T) {
 		_, err := a.TakeBack(a.ctx(), control.TaskRequest{Task: task})
 		a.check(err)
 		a.write("photos", map[string]string{"one": "writable again"})
+	})
+}
+
+func TestTakeBack_ReplicaModified(t *testing.T) {
+	pairWithTask(t, daily, func(_ *cluster, a, b *member, task string) {
+		a.handOver(task)
+		for _, snap := range b.committed(a, "photos") {
+			b.fake.Tamper(snap.Snapshot)
+		}
+		_, err := a.TakeBack(a.ctx(), control.TaskRequest{Task: task})
+		a.check(err)
+		a.write("photos", map[string]string{"one": "writable again"})
+	})
+}
+
+func TestReverse_PromotedShareWasHandedOver(t *testing.T) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
+		allow(f.t, a, control.AllowPool{Appliance: b.name})
+		b.handOver(b.failOver("photos@nas-a").Name)
+		_, err := b.ReverseReplica(b.ctx(), control.ReverseReplica{Replica: "photos@nas-a", EverySeconds: 300})
+		if err == nil || !slices.Contains(control.AsError(err).Hints, "on nas-a: sudo btrmesh task disable "+task) {
+			f.t.Errorf("error is %v", err)
+		}
 	})
 }
 

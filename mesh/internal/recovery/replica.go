@@ -18,6 +18,7 @@ import (
 	"btrmesh/mesh/internal/damage"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
@@ -152,7 +153,23 @@ func (svc *Service) promotedShare(ctx context.Context, r inventory.Replica) (tas
 			return tasks.Ends{Pool: pool, Share: share, Origin: share.UUID}, nil
 		}
 	}
-	return tasks.Ends{}, errors.Join(err, fail.ShareGone(r.Promoted.Share, svc.Name()))
+	return tasks.Ends{}, errors.Join(err, svc.explainNotLive(r))
+}
+
+// explainNotLive says why the share that was made from r is not among the writable shares.
+func (svc *Service) explainNotLive(r inventory.Replica) error {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	for _, t := range all {
+		if t.ShareUUID != r.Promoted.UUID || !lifecycle.PhaseOf(t).InHandover() {
+			continue
+		}
+		obsolete := r.Newest().Task
+		return control.Errorf(control.CodeReplicaPromoted, "%s was handed over to %s, so there is nothing to send back.",
+			t.Share, svc.Peers.NameOf(t.Target)).
+			Fact("task %s on %s follows a share from before the promotion", obsolete, r.From).
+			Hint(svc.Tasks.View.On(r.ID.Source, shell.Command("sudo btrmesh task disable %s", obsolete)))
+	}
+	return errors.Join(err, fail.ShareGone(r.Promoted.Share, svc.Name()))
 }
 
 // defects describes what is known to be wrong with a share made from snap.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/state/task"
 	"btrmesh/stream/wire"
@@ -39,6 +40,9 @@ func (svc *Service) MayTakeBack(ctx context.Context, t state.Task) error {
 		Task: t.Name, Run: max(t.NextRun, 1), Every: uint32(t.EverySeconds), Keep: t.KeepTarget, Share: t.Replica(),
 		ShareUUID: t.ShareUUID, Pool: t.TargetPool,
 	})
+	if runs.Refused(err, wire.ReplicaModified) {
+		return nil // a promotion would have been reported first, and the share may be the only intact copy
+	}
 	if err != nil {
 		return svc.Explainer(t.Target, t).Explain(err)
 	}
