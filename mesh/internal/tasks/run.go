@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"cmp"
 	"time"
 
 	"btrmesh/internal/fail"
@@ -38,7 +39,7 @@ func (svc *Service) Run(name string, full bool) (control.RunStarted, error) {
 		var live *runs.Run
 		live, isLive = svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
 		if isLive && !live.Stored().State.Final() && (live.Recorded() || !live.Quiet.Load()) { // a finished run stays live while it prunes
-			started.Run, started.Already = live.Record().Number, true // another run follows if the share has changed
+			started.Run, started.Already = numberOf(live, t), true // another run follows if the share has changed
 		}
 		t.RunRequested, t.FullRequested = started.AskedAt, t.FullRequested || full
 		return tx.PutTask(t)
@@ -58,11 +59,17 @@ func (svc *Service) Run(name string, full bool) (control.RunStarted, error) {
 	return started, nil
 }
 
+// numberOf returns the number of a live run of t. A run that has only just been registered is about to
+// get the next one.
+func numberOf(live *runs.Run, t state.Task) uint64 {
+	return cmp.Or(live.Record().Number, t.NextRun, 1)
+}
+
 // Cancel cancels the running transfer, or withdraws a pending request for a full run.
 func (svc *Service) Cancel(t state.Task) (control.TaskChange, error) {
 	change := control.TaskChange{Task: new(svc.View.Task(t)), Cancelled: true}
 	if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); ok {
-		change.Run = live.Record().Number
+		change.Run = numberOf(live, t)
 		live.Cancel(runs.ErrCancelled)
 		return change, nil
 	}
