@@ -58,6 +58,17 @@ func (l *link) tunnelled() bool {
 	return tcp
 }
 
+// followsRestartOf reports whether the control connection l proves that the process behind old has
+// exited, because another one now has its address. At a different address, it could be a second
+// machine with the same key.
+func (l *link) followsRestartOf(old *link) bool {
+	before := old.greeted.Load()
+	if before == nil || before.Instance == l.greeted.Load().Instance {
+		return false
+	}
+	return old.since.Before(l.since) && old.conn.RemoteAddr().String() == l.conn.RemoteAddr().String()
+}
+
 // hold marks a stream of the link as in use until the returned function runs.
 func (l *link) hold() (release func()) {
 	l.busy.Add(1)

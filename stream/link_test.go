@@ -97,6 +97,45 @@ func TestLink_SupersededFinishesRun(t *testing.T) {
 	})
 }
 
+func TestLink_RunFailsWhenCrashedPeerReconnects(t *testing.T) {
+	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
+		t.Helper()
+		a, b := f.nodes[1], f.nodes[0] // the smaller ID's dial wins, so the old link stays quiet
+		b.receive = func(ctx context.Context, in *Inbound) {
+			_ = in.Have(ctx, wire.Have{})
+			_, _ = in.Begin(ctx)
+			<-ctx.Done()
+		}
+		out, _, err := a.Offer(t.Context(), b.id, testOffer())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer out.Close()
+		if err := out.Begin(t.Context(), wire.Begin{Unchanged: true}); err != nil {
+			t.Fatal(err)
+		}
+		ended := make(chan error, 1)
+		go func() {
+			_, err := out.End(t.Context())
+			ended <- err
+		}()
+		time.Sleep(time.Second) // until every packet is acknowledged
+
+		if err := query(t, f.crashAndRestart(b), a); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		select {
+		case err := <-ended:
+			if !errors.Is(err, ErrLost) {
+				t.Errorf("the run ended with %v, want %v", err, ErrLost)
+			}
+		default:
+			t.Error("the run still waits for the crashed process")
+		}
+	})
+}
+
 func TestQuery_SharesConnection(t *testing.T) {
 	onNet(t, 2, latency, func(t *testing.T, f *testNet) {
 		t.Helper()

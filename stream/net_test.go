@@ -192,6 +192,19 @@ func (f *testNet) cloneNode(n *node) *node {
 	return twin
 }
 
+// crashAndRestart stops n without notifying its peers and starts a new node on its socket.
+func (f *testNet) crashAndRestart(n *node) *node {
+	f.t.Helper()
+	f.set(func() { f.drop = func(simnet.Packet) bool { return true } })
+	n.halt()
+	time.Sleep(time.Second) // until its last packets are dropped
+	f.set(func() { f.drop = nil })
+	f.attach(n.c.Identity, n.c.Conn)
+	restarted := f.nodes[len(f.nodes)-1]
+	restarted.run()
+	return restarted
+}
+
 func identity(tb testing.TB) *certs.Identity {
 	tb.Helper()
 	id, err := certs.CreateIdentity(filepath.Join(tb.TempDir(), "identity.key"))

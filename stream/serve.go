@@ -249,14 +249,18 @@ func (e *Endpoint) onLink(ctx context.Context, peer certs.ID, use func(*link) er
 const drainIdleTime = 5 * time.Second
 
 // connected starts draining the control connections that are superseded now that l exists, possibly
-// including l. Only the dialler closes a connection, so simultaneous dials cannot leave both
-// closed.
+// including l. Only the dialler drains a connection, so simultaneous dials cannot leave both
+// closed. Connections to a process that has exited are closed at once.
 func (e *Endpoint) connected(l *link) {
 	e.mismatches.record(l.peer, nil)
 	e.c.Log.Info("connected",
 		"peer", l.peer, "addr", l.conn.RemoteAddr().String(), "dialled", l.dialled, "tunnel", l.tunnelled())
 	for _, old := range e.conns.of(l.peer) {
-		if old.dialled && old.greeted.Load() != nil && e.conns.best(l.peer) != old {
+		switch {
+		case l.followsRestartOf(old):
+			// Keep-alives are too short to trigger a stateless reset, so a run would wait for meshIdle.
+			old.close(wire.CodeSuperseded, "the peer restarted")
+		case old.dialled && old.greeted.Load() != nil && e.conns.best(l.peer) != old:
 			e.tasks.start(func() { e.drain(old) })
 		}
 	}
