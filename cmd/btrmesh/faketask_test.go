@@ -352,3 +352,12 @@ func (f *fake) history(_ context.Context, r control.HistoryRequest) ([]control.R
 	}
 	return runs[:min(int64(len(runs)), r.Limit)], nil
 }
+
+// editPolicy archives one task for each excluded share.
+func (f *fake) editPolicy(_ context.Context, r control.SetPolicy) (control.PolicyChange, error) {
+	change := control.PolicyChange{Policy: control.Policy{Name: r.Name}}
+	for _, share := range r.Exclude {
+		change.Archived = append(change.Archived, share+"-nas-b")
+	}
+	return change, nil
+}
