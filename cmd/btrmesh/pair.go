@@ -96,7 +96,8 @@ func (s *session) invite(req control.CreateInvite, joined func(control.Answer[co
 	if err != nil || s.has(flagNoWait) {
 		return err
 	}
-	if err := s.note(fmt.Sprintf("Waiting. The invite stays open after Ctrl-C. To revoke it: sudo btrmesh pair revoke %d", number)); err != nil {
+	waiting := fmt.Sprintf("Waiting. The invite stays open after Ctrl-C. To revoke it: sudo btrmesh pair revoke %d", number)
+	if err := s.note(waiting); err != nil {
 		return err
 	}
 	var last control.Answer[control.Invite]

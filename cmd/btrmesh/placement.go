@@ -28,7 +28,8 @@ func runApplianceDrain(s *session) error {
 		case req.Undo:
 			return []string{"✓ Policies may place copies on " + d.Appliance + " again."}
 		case len(d.Remaining) > 0:
-			first = "Draining " + d.Appliance + ". Each task stops once its replacement has a copy. Repeat this command to see the progress."
+			first = "Draining " + d.Appliance + ". Each task stops once its replacement has a copy. " +
+				"Repeat this command to see the progress."
 		}
 		return append([]string{first}, factLines(s.Drain(d))...)
 	})

@@ -116,27 +116,32 @@ func policyState(p control.Policy) string {
 }
 
 func runPolicyList(s *session) error {
-	return list(s, control.RoutePolicies, control.None{}, "No policies. Add one: sudo btrmesh policy add everything --all --copies 1 --every 5m",
+	return list(s, control.RoutePolicies, control.None{},
+		"No policies. Add one: sudo btrmesh policy add everything --all --copies 1 --every 5m",
 		[]string{"POLICY", "SHARES", "TARGETS", ">EVERY", "STATE"}, func(p control.Policy) row {
 			return row{false, []cell{
-				textCell(p.Name), textCell(say.Selection(p)), textCell(say.Targets(p)), scheduleCell(p.TaskSettings), textCell(policyState(p)),
+				textCell(p.Name), textCell(say.Selection(p)), textCell(say.Targets(p)),
+				scheduleCell(p.TaskSettings), textCell(policyState(p)),
 			}}
 		})
 }
 
 func runPolicyShow(s *session) error {
 	return ask(s, control.RoutePolicy, control.PolicyRequest{Policy: s.arg(0)}, func(p control.Policy) []string {
+		settings := strings.Join(s.Pace(p.TaskSettings), ", ") + ", replace after " + input.SecondsText(p.ReplaceAfterSeconds)
 		facts := []control.Fact{
 			{Name: "keep", Text: say.Retention(p.TaskSettings, false)},
-			{Name: "settings", Text: strings.Join(s.Pace(p.TaskSettings), ", ") + ", replace after " + input.SecondsText(p.ReplaceAfterSeconds)},
+			{Name: "settings", Text: settings},
 		}
 		for _, share := range p.Selected {
-			text := fmt.Sprintf("%s: %d of %d copies", share.Share, share.Copies, p.Copies) + say.Prefixed(" → ", strings.Join(share.Targets, ", "))
+			text := fmt.Sprintf("%s: %d of %d copies", share.Share, share.Copies, p.Copies) +
+				say.Prefixed(" → ", strings.Join(share.Targets, ", "))
 			facts = append(facts, control.Fact{Name: "share", Text: text})
 		}
 		facts = slices.Concat(facts, say.Shortages(p.Selected), say.Skipped(p))
 		facts = append(facts, control.Fact{Name: "skipped", Text: "any read-only subvolumes and snapshots of other tools"})
-		first := fmt.Sprintf("%s   %s → %s   %s   %s", p.Name, say.Selection(p), say.Targets(p), say.Schedule(p.TaskSettings), policyState(p))
+		first := fmt.Sprintf("%s   %s → %s   %s   %s",
+			p.Name, say.Selection(p), say.Targets(p), say.Schedule(p.TaskSettings), policyState(p))
 		return append([]string{first}, factLines(facts)...)
 	})
 }

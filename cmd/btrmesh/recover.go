@@ -19,10 +19,12 @@ func runApplianceReplace(s *session) error {
 	lines := func(r control.Replacement) []string {
 		lost = r
 		if r.Successor == "" {
-			return []string{fmt.Sprintf("✓ %s is removed. The appliance that uses this invite gets its replicas and grants.", r.Appliance)}
+			return []string{fmt.Sprintf(
+				"✓ %s is removed. The appliance that uses this invite gets its replicas and grants.", r.Appliance)}
 		}
 		return []string{
-			fmt.Sprintf("✓ %s replaces %s and now owns its replicas here%s.", r.Successor, r.Appliance, say.Prefixed(": ", btrfs.Some(r.Shares))),
+			fmt.Sprintf("✓ %s replaces %s and now owns its replicas here%s.",
+				r.Successor, r.Appliance, say.Prefixed(": ", btrfs.Some(r.Shares))),
 			shell.Command("  next, on %s: sudo btrmesh recover", r.Successor),
 		}
 	}
@@ -33,7 +35,8 @@ func runApplianceReplace(s *session) error {
 		return err
 	}
 	return s.invite(control.CreateInvite{}, func(used control.Answer[control.Invite]) error {
-		return ask(s, control.RouteApplianceReplace, control.ReplaceAppliance{Appliance: lost.ApplianceID, Successor: used.Value.UsedBy.ID}, lines)
+		replace := control.ReplaceAppliance{Appliance: lost.ApplianceID, Successor: used.Value.UsedBy.ID}
+		return ask(s, control.RouteApplianceReplace, replace, lines)
 	})
 }
 
@@ -69,5 +72,6 @@ func runRecover(s *session) error {
 	if err != nil || s.json {
 		return err
 	}
-	return s.say("✓ Recovered %s. Replication resumes now.%s", control.Count(int64(len(a.Value.Shares)), "share"), say.Prefixed(" Warning: ", done.Warning))
+	return s.say("✓ Recovered %s. Replication resumes now.%s",
+		control.Count(int64(len(a.Value.Shares)), "share"), say.Prefixed(" Warning: ", done.Warning))
 }

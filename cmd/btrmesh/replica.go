@@ -239,7 +239,8 @@ func (s *session) reverse(req control.ReverseReplica) error {
 func runReplicaVerify(s *session) error {
 	req := control.VerifyReplica{Replica: s.arg(0), Deep: s.has(flagDeep), Cancel: s.has(flagCancel)}
 	done, err := await(s, control.RouteReplicaVerify, req, func(name string) string {
-		return shell.Command("the verification continues in the background. Follow it: btrmesh replica verify %s --deep; stop it: sudo btrmesh replica verify %s --cancel", name, name)
+		return shell.Command("the verification continues in the background. "+
+			"Follow it: btrmesh replica verify %s --deep; stop it: sudo btrmesh replica verify %s --cancel", name, name)
 	})
 	if ended, ok := errors.AsType[*control.Error](err); ok && s.has(flagCancel) && ended.Code == control.CodeRunCancelled {
 		return s.note("✓ the verification of " + done.Subject + " was cancelled.")
@@ -256,7 +257,8 @@ func runReplicaAcknowledge(s *session) error {
 		if c.Unchanged {
 			return []string{c.Share + " has no mass-change warning; nothing changed."}
 		}
-		return []string{fmt.Sprintf("✓ Acknowledged the mass change of %s. Snapshot %s stays %s.", c.Share, c.Snapshots[0], s.Pin(*c.Pin))}
+		return []string{fmt.Sprintf("✓ Acknowledged the mass change of %s. Snapshot %s stays %s.",
+			c.Share, c.Snapshots[0], s.Pin(*c.Pin))}
 	})
 }
 

@@ -75,7 +75,9 @@ func (s *session) restoreReplicaFromDisk() error {
 		return control.Usage("with --from-disk, give the absolute path of the new share with --as, and omit --test.")
 	}
 	req := control.RestoreFile{Path: apiPath(s.arg(0)), At: s.text(flagSnapshot), To: apiPath(path.Clean(s.text(flagAs))), Dry: s.dry}
-	return s.restoreFile(req, func(ctx context.Context, disk *browse.Disk, req control.RestoreFile, send func(control.FileRestore) error) error {
+	return s.restoreFile(req, func(
+		ctx context.Context, disk *browse.Disk, req control.RestoreFile, send func(control.FileRestore) error,
+	) error {
 		browser := disk.Browser(time.Now())
 		browser.Subvolumes = true
 		return browser.Restore(ctx, req, send)

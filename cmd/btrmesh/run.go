@@ -103,7 +103,8 @@ func await[Req any](
 	s *session, route control.Route[Req, control.Operation], req Req, left func(subject string) string,
 ) (control.Operation, error) {
 	last, err := follow(s, route, req, func(o control.Operation) control.Run {
-		r := control.Run{Record: control.Record{Task: cmp.Or(o.Step, o.Subject), AppliedBytes: o.DoneBytes}, BytesPerSecond: o.BytesPerSecond}
+		record := control.Record{Task: cmp.Or(o.Step, o.Subject), AppliedBytes: o.DoneBytes}
+		r := control.Run{Record: record, BytesPerSecond: o.BytesPerSecond}
 		if !o.EndedAt.IsZero() {
 			r.Result = control.ResultOK
 		}
@@ -139,7 +140,8 @@ func runTaskHandOver(s *session) error {
 			return err
 		}
 	}
-	summary := fmt.Sprintf("✓ %s has a complete copy of %s. The share is now read-only here, and task %s is disabled.", t.Target, t.Share, t.Name)
+	summary := fmt.Sprintf("✓ %s has a complete copy of %s. The share is now read-only here, and task %s is disabled.",
+		t.Target, t.Share, t.Name)
 	if warnings := change.Value.Warnings; len(warnings) > 0 {
 		summary = fmt.Sprintf("%s is read-only here now, and %s is disabled. Warning: %s.", t.Share, t.Name,
 			strings.Join(warnings, "; "))
@@ -156,7 +158,8 @@ func (s *session) awaitHandover(t control.Task) error {
 	waits := ""
 	for t.Enabled { // the daemon disables the task after the final run
 		if !s.pause(time.Second / 2) {
-			return s.interrupted(shell.Command("the handover continues in the background. Undo it: sudo btrmesh task takeback %s", s.arg(0)))
+			return s.interrupted(shell.Command(
+				"the handover continues in the background. Undo it: sudo btrmesh task takeback %s", s.arg(0)))
 		}
 		now, err := call(s, control.RouteTask, control.TaskRequest{Task: t.Name})
 		t = now.Value

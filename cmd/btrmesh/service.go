@@ -39,7 +39,8 @@ func runService(s *session) error {
 		case c.CancelledRuns == 1:
 			runs = "1 run stops at the next checkpoint. New runs do not start, and incoming runs are refused."
 		case c.CancelledRuns > 1:
-			runs = fmt.Sprintf("%d runs stop at the next checkpoint. New runs do not start, and incoming runs are refused.", c.CancelledRuns)
+			runs = fmt.Sprintf("%d runs stop at the next checkpoint. New runs do not start, and incoming runs are refused.",
+				c.CancelledRuns)
 		case c.RunningRuns == 1:
 			runs = "1 run will finish. New runs do not start, and incoming runs are refused."
 		case c.RunningRuns > 1:
@@ -147,7 +148,8 @@ func alertCommand() *cli.Command {
 func runAlertTest(s *session) error {
 	return ask(s, control.RouteAlertTest, control.None{}, func(ways []string) []string {
 		if len(ways) == 0 { // only an older daemon treats this as a success
-			return []string{"No alerts are configured. Set command, webhook or mail under [alerts], then run: sudo systemctl restart btrmesh"}
+			return []string{"No alerts are configured. " +
+				"Set command, webhook or mail under [alerts], then run: sudo systemctl restart btrmesh"}
 		}
 		return []string{"✓ a test message was sent by " + strings.Join(ways, ", ") + "."}
 	})

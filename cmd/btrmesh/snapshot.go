@@ -34,7 +34,10 @@ func snapshotCommand() *cli.Command {
 }
 
 func pinFlags() []cli.Flag {
-	return []cli.Flag{flagFor.define("let the pin expire after `DURATION` (default: never)"), flagNote.define("`TEXT` to show with the pin")}
+	return []cli.Flag{
+		flagFor.define("let the pin expire after `DURATION` (default: never)"),
+		flagNote.define("`TEXT` to show with the pin"),
+	}
 }
 
 func (s *session) pinTerms() control.PinTerms {
@@ -54,7 +57,8 @@ func runSnapshotList(s *session) error {
 		}
 		for _, held := range snap.Copies {
 			rows = append(rows, row{false, []cell{
-				textCell(snap.Name), s.at(snap.TakenAt), files, written, textCell(held.Appliance + ":" + held.Pool), textCell(s.KeptBy(held)),
+				textCell(snap.Name), s.at(snap.TakenAt), files, written,
+				textCell(held.Appliance + ":" + held.Pool), textCell(s.KeptBy(held)),
 			}})
 		}
 	}
@@ -89,7 +93,8 @@ func runSnapshotUnpin(s *session) error {
 		if c.Unchanged {
 			return []string{fmt.Sprintf("Snapshot %s is not pinned on %s; nothing changed.", c.Snapshots[0], c.Appliance)}
 		}
-		return []string{fmt.Sprintf("✓ Unpinned snapshot %s of %s on %s. Retention may now delete it.", c.Snapshots[0], c.Share, c.Appliance)}
+		return []string{fmt.Sprintf("✓ Unpinned snapshot %s of %s on %s. Retention may now delete it.",
+			c.Snapshots[0], c.Share, c.Appliance)}
 	})
 }
 

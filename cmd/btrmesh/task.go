@@ -121,7 +121,8 @@ func runTaskShow(s *session) error {
 		lines := []string{fmt.Sprintf("%s   %s → %s   %s   %s   lag %s",
 			t.Name, t.Share, say.Destination(t), say.Schedule(t.TaskSettings), enabled, say.Lasting(t.LagSeconds))}
 		lines = append(lines, s.activityLines(t)...)
-		lines = append(lines, detail("keep", say.Retention(t.TaskSettings, t.LocalOnly)+"    "+strings.Join(s.Pace(t.TaskSettings), "    ")))
+		pace := strings.Join(s.Pace(t.TaskSettings), "    ")
+		lines = append(lines, detail("keep", say.Retention(t.TaskSettings, t.LocalOnly)+"    "+pace))
 		if t.Policy != "" {
 			lines = append(lines, detail("policy", t.Policy))
 		}
@@ -188,7 +189,8 @@ func runTaskDisable(s *session) error {
 			return []string{text, "  Released " + control.Count(*c.Released, "local snapshot") +
 				". The target was not changed. Enabling the task again requires a full run."}
 		}
-		return []string{text, shell.Command("  The replica and snapshots are kept but no longer updated. Enable again: sudo btrmesh task enable %s", name)}
+		return []string{text, shell.Command(
+			"  The replica and snapshots are kept but no longer updated. Enable again: sudo btrmesh task enable %s", name)}
 	})
 }
 

@@ -131,7 +131,8 @@ func editedLines(c control.TaskChange) []string {
 		lines = append(lines, "  "+say.Pruning(*c.Prunes))
 	}
 	if c.Run > 0 {
-		lines = append(lines, fmt.Sprintf("  Run %d is active. Limit and window apply immediately, other settings from the next run.", c.Run))
+		lines = append(lines, fmt.Sprintf(
+			"  Run %d is active. Limit and window apply immediately, other settings from the next run.", c.Run))
 	}
 	return lines
 }

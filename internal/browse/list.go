@@ -36,7 +36,8 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 			found = []sighting{dir}
 		}
 		if err == nil && dir.Entry.IsDir() {
-			parts := slices.DeleteFunc(h.parts(ctx, false), func(p part) bool { return req.Deleted && (p.share.Dir != "" || h.share.Dir == "") })
+			skip := func(p part) bool { return req.Deleted && (p.share.Dir != "" || h.share.Dir == "") }
+			parts := slices.DeleteFunc(h.parts(ctx, false), skip)
 			found, err = h.withParts(ctx, found, parts, snapshots, SearchQuery{Range: children})
 		}
 		return h.page(found, limit, at), err

@@ -36,7 +36,8 @@ func (s *sim) pasteWarning() bool {
 	s.Tally.add("checked: hint ends its warning")
 	s.eventually(func() error {
 		st := s.status(n)
-		if slices.ContainsFunc(st.Warnings, func(now control.Condition) bool { return now.Text == w.Text && slices.Equal(now.Hints, w.Hints) }) {
+		isSame := func(now control.Condition) bool { return now.Text == w.Text && slices.Equal(now.Hints, w.Hints) }
+		if slices.ContainsFunc(st.Warnings, isSame) {
 			return fmt.Errorf("the hint %q did not end the warning %s\n%s", c.verb, w.Code, describe(st))
 		}
 		return nil

@@ -36,7 +36,8 @@ func (s *sim) pin() bool {
 	v, subject, ok := s.pickSnapshot()
 	if ok {
 		s.note(v.on, "pin %s", v)
-		s.must(errorOf(call(s.t.Context(), v.on, onShare(control.RouteSnapshotPin), subject, control.PinSnapshot{Snapshot: v.snapshotName()})))
+		s.must(errorOf(call(s.t.Context(), v.on, onShare(control.RouteSnapshotPin), subject,
+			control.PinSnapshot{Snapshot: v.snapshotName()})))
 		s.pinned[v.UUID] = subject
 	}
 	return ok
@@ -65,7 +66,8 @@ func (s *sim) deleteSnapshot() bool {
 	if !ok {
 		return false
 	}
-	done, err := call(s.t.Context(), v.on, onShare(control.RouteSnapshotDelete), subject, control.DeleteSnapshots{Snapshot: v.snapshotName()})
+	done, err := call(s.t.Context(), v.on, onShare(control.RouteSnapshotDelete), subject,
+		control.DeleteSnapshots{Snapshot: v.snapshotName()})
 	s.note(v.on, "delete %s: %v", v, err)
 	if hasCode(err, control.CodeSnapshotProtected) {
 		return true
@@ -84,7 +86,8 @@ func (s *sim) deleteSnapshot() bool {
 func (s *sim) workingTask() (control.Task, bool) {
 	t, ok := s.pickTask()
 	share, exists := s.share()
-	return t, ok && exists && s.available() && t.Phase == task.Active && t.Code == "" && share.UUID == t.ShareUUID && !share.ReadOnly && s.upToDate(t)
+	return t, ok && exists && s.available() && t.Phase == task.Active && t.Code == "" &&
+		share.UUID == t.ShareUUID && !share.ReadOnly && s.upToDate(t)
 }
 
 // awaitContents waits until the replica of t has each of the given states.

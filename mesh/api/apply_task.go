@@ -94,7 +94,8 @@ func (a *API) planTaskEdit(ctx context.Context, t manifest.Task, old state.Task)
 	}
 	changes, err := run(control.Dry{DryRun: true})
 	return applyStep{
-		line: t.Line, claims: []string{"task " + old.Name}, change: control.Fact{Name: "task " + old.Name, Text: strings.Join(changes, "; ")},
+		line: t.Line, claims: []string{"task " + old.Name},
+		change: control.Fact{Name: "task " + old.Name, Text: strings.Join(changes, "; ")},
 		execute: func() error {
 			_, err := run(control.Dry{})
 			return err

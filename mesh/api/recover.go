@@ -53,7 +53,8 @@ func (a *API) findLost(ctx context.Context, given string, successor certs.ID) (s
 	switch len(ids) {
 	case 0:
 		return lost, control.Errorf(control.CodeReplicaNotFound, "%s has no replica from %.80q that it could pass on.", a.Name(), given).
-			Fact("run this on an appliance that holds the replicas; if the successor is not paired yet, omit its name").Hint("btrmesh replica list")
+			Fact("run this on an appliance that holds the replicas; if the successor is not paired yet, omit its name").
+			Hint("btrmesh replica list")
 	case 1:
 		return lost, nil
 	}

@@ -87,7 +87,8 @@ func (a *API) findSnapshot(r inventory.Replica, given string) (receive.Received,
 	if given == "" {
 		return r.Newest(), nil
 	}
-	return snapshots.Choose(given, r.Snapshots, func(s receive.Received) (string, time.Time) { return s.Dir, s.Taken }, a.Now().In(a.Zone()))
+	nameAndTime := func(s receive.Received) (string, time.Time) { return s.Dir, s.Taken }
+	return snapshots.Choose(given, r.Snapshots, nameAndTime, a.Now().In(a.Zone()))
 }
 
 func (a *API) findSendable(ctx context.Context, given string) (tasks.Ends, error) {

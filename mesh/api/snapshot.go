@@ -35,7 +35,8 @@ func (a *API) findSubject(ctx context.Context, given string) (snapshots.Subject,
 		return snapshots.Subject{Name: given, Tasks: seq.Filter(all, sameShare)}, nil
 	}
 	if shareErr == nil {
-		return snapshots.Subject{}, control.Errorf(control.CodeSnapshotNotFound, "%s has no task, so btrmesh keeps no snapshots of it.", share.Name).
+		return snapshots.Subject{}, control.Errorf(control.CodeSnapshotNotFound,
+			"%s has no task, so btrmesh keeps no snapshots of it.", share.Name).
 			Hint(shell.Command("sudo btrmesh task add %s --local-only --every 1h", given))
 	}
 	r, err := a.findReplica(ctx, given)

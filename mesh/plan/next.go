@@ -71,7 +71,8 @@ func Next(s Situation) Decision {
 	case found && newestOnTarget && shareUnchanged && s.oldestWaiting(parent).IsZero():
 		return Decision{Action: Nothing, Snapshot: parent.UUID, Reason: "the share has not changed since " + parent.Name}
 	case found:
-		return Decision{Action: Increment, Snapshot: s.oldestWaiting(parent), Parent: parent.UUID, Reason: parent.Name + " is on both sides"}
+		reason := parent.Name + " is on both sides"
+		return Decision{Action: Increment, Snapshot: s.oldestWaiting(parent), Parent: parent.UUID, Reason: reason}
 	case len(s.There) == 0:
 		return Decision{Action: Full, Snapshot: s.oldestWaiting(Snapshot{}), Reason: "the target has no snapshot of this share"}
 	}

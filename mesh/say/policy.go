@@ -62,7 +62,8 @@ func (s Style) Drain(d control.Drain) []control.Fact {
 
 func (s Style) placements(list []control.Placement) (facts []control.Fact) {
 	for _, p := range list {
-		facts = append(facts, control.Fact{Name: "copy", Text: fmt.Sprintf("%s → %s, ~%s (%s)", p.Share, p.Target, s.Units.Size(p.EstimateBytes), p.Reason)})
+		text := fmt.Sprintf("%s → %s, ~%s (%s)", p.Share, p.Target, s.Units.Size(p.EstimateBytes), p.Reason)
+		facts = append(facts, control.Fact{Name: "copy", Text: text})
 	}
 	return facts
 }

@@ -16,7 +16,8 @@ func (s Style) Recovery(p control.RecoveryPlan) []string {
 			"sudo btrmesh appliance replace OLD NEW"}
 	}
 	for _, share := range p.Shares {
-		text := fmt.Sprintf("restore into %s from %s as of %s, ~%s", share.Pool, share.From, s.Moment(share.TakenAt), s.Units.Size(share.EstimateBytes))
+		text := fmt.Sprintf("restore into %s from %s as of %s, ~%s",
+			share.Pool, share.From, s.Moment(share.TakenAt), s.Units.Size(share.EstimateBytes))
 		if share.From == "" {
 			text = "already in " + share.Pool
 		}

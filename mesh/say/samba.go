@@ -16,6 +16,7 @@ func SambaScript(v control.SambaView) string {
 	for _, u := range v.Units {
 		fmt.Fprintf(&b, "\ncat >/etc/systemd/system/%s <<'END'\n%sEND\nsystemctl enable --now %[1]s\n", shell.Quote(u.Name), u.Text)
 	}
-	fmt.Fprintf(&b, "\ncat <<'END'\n# Add these settings to smb.conf, or to the share's existing section, and reload Samba.\n%sEND\n", v.Config)
+	fmt.Fprintf(&b, "\ncat <<'END'\n"+
+		"# Add these settings to smb.conf, or to the share's existing section, and reload Samba.\n%sEND\n", v.Config)
 	return b.String()
 }

@@ -26,7 +26,8 @@ func checkSupervision(*Service, context.Context, []control.Appliance) []control.
 		return []control.Condition{{
 			Level: control.Degraded, Text: "the systemd watchdog is off, so btrmesh will not be restarted if it hangs.",
 			Hints: []string{
-				"btrmesh generate systemd | sudo tee /etc/systemd/system/btrmesh.service && sudo systemctl daemon-reload && sudo systemctl restart btrmesh",
+				"btrmesh generate systemd | sudo tee /etc/systemd/system/btrmesh.service && " +
+					"sudo systemctl daemon-reload && sudo systemctl restart btrmesh",
 			},
 		}}
 	}

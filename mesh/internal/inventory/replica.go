@@ -110,7 +110,8 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	taken := svc.Peers.ByOurClock(r.ID.Source, newest.Taken)
 	c := Copy{
 		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, Share: newest.ShareUUID, Snapshot: newest.Snapshot,
-		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at, Inherited: newest.Source != "" && newest.Source != r.Source,
+		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
+		Inherited:     newest.Source != "" && newest.Source != r.Source,
 		SourceDamaged: !newest.ShareUUID.IsZero() && r.Record.DamagedSource == newest.ShareUUID, Settings: r.Settings(),
 		MassChange: r.MassChange, Repairable: r.Record.Repairable,
 	}

@@ -71,7 +71,8 @@ func (svc *Service) storeConditions() (list []control.Condition) {
 	for _, path := range aside {
 		list = append(list, view.Condition("state.damaged", path, control.Degraded,
 			[]string{shell.Command("when you no longer need them: sudo rm -r %s", path)},
-			"the state of %s was damaged. Tasks and grants were restored, but some history is lost. The damaged files are in %s.", svc.Name(), path))
+			"the state of %s was damaged. Tasks and grants were restored, but some history is lost. The damaged files are in %s.",
+			svc.Name(), path))
 	}
 	return list
 }
@@ -91,7 +92,8 @@ func (svc *Service) rejections() (list []control.Condition) {
 		switch {
 		case v.Rejected.IsZero():
 		case v.Rejection != "":
-			hint := shell.Command("on %s: sudo btrmesh appliance keep %s", m.Name, svc.Me.Short()) // by ID, as the name may have been reused
+			// The hint uses the ID, because the name may have been reused.
+			hint := shell.Command("on %s: sudo btrmesh appliance keep %s", m.Name, svc.Me.Short())
 			list = append(list, view.Condition("appliance.rejects", m.Name, control.Critical, []string{hint},
 				"%s no longer accepts %s as a member: %.500q.", m.Name, svc.Name(), v.Rejection))
 		case time.Since(v.Rejected) > rejectionGrace:
@@ -142,7 +144,8 @@ func applianceConditions(p control.Appliance, zone *time.Location) (list []contr
 	if p.Self && p.Removal != nil && !p.Removal.Kept {
 		list = append(list, view.Condition("appliance.removed", p.Name, control.Critical,
 			[]string{shell.Command("on %s: sudo btrmesh pair invite", p.Removal.By)},
-			"%s was removed from the mesh by %s on %s. To rejoin, it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
+			"%s was removed from the mesh by %s on %s. "+
+				"To rejoin, it needs a new identity (stop btrmesh, remove its state directory) and a new invite.",
 			p.Name, p.Removal.By, p.Removal.At.In(zone).Format(time.DateOnly)))
 	}
 	if !view.IsCompatible(p) {
@@ -159,7 +162,8 @@ func applianceConditions(p control.Appliance, zone *time.Location) (list []contr
 	if p.ClockOffsetSeconds != nil && math.Abs(*p.ClockOffsetSeconds) >= maxClockOffset.Seconds() {
 		how := map[bool]string{true: "ahead of", false: "behind"}[*p.ClockOffsetSeconds > 0]
 		by := control.Duration(control.Seconds(math.Abs(*p.ClockOffsetSeconds)).Round(time.Second))
-		list = append(list, view.Condition("clock.differs", p.Name, control.Degraded, []string{"timedatectl", "on " + p.Name + ": timedatectl"},
+		list = append(list, view.Condition("clock.differs", p.Name, control.Degraded,
+			[]string{"timedatectl", "on " + p.Name + ": timedatectl"},
 			"The clock of %s is %s %s this appliance's clock.", p.Name, by, how))
 	}
 	return list

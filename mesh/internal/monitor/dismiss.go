@@ -44,7 +44,8 @@ func (svc *Service) Dismiss(current []control.Notice, req control.DismissNotice)
 		return tx.ChangeAppliance(func(me *state.Appliance) {
 			for i, n := range selected {
 				selected[i].Dismissed = !req.Undo
-				me.Dismissed = slices.DeleteFunc(me.Dismissed, func(d state.Alert) bool { return d.Code == n.Code && d.Subject == n.Subject })
+				isSame := func(d state.Alert) bool { return d.Code == n.Code && d.Subject == n.Subject }
+				me.Dismissed = slices.DeleteFunc(me.Dismissed, isSame)
 				if !req.Undo {
 					me.Dismissed = append(me.Dismissed, state.Alert{Code: n.Code, Subject: n.Subject, Text: n.Text})
 				}

@@ -17,7 +17,9 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 	for _, s := range shares {
 		at := slices.IndexFunc(all, func(t control.Task) bool { return t.Pool == s.Pool && t.Share == s.Name })
 		inside := slices.DeleteFunc(slices.Clone(s.Nested), func(path string) bool {
-			return slices.ContainsFunc(all, func(t control.Task) bool { return t.Enabled && t.Pool == s.Pool && t.Share == s.Name+"/"+path })
+			return slices.ContainsFunc(all, func(t control.Task) bool {
+				return t.Enabled && t.Pool == s.Pool && t.Share == s.Name+"/"+path
+			})
 		})
 		if at < 0 || len(inside) == 0 {
 			continue
@@ -39,7 +41,8 @@ func Folders(pool, path string) []control.Condition {
 		return nil
 	}
 	first := filepath.Join(path, names[0])
-	share := shell.Command("sudo mv %s %[1]s.old && sudo btrfs subvolume create %[1]s && sudo cp -a --reflink=always %[1]s.old/. %[1]s/", first)
+	share := shell.Command("sudo mv %s %[1]s.old && sudo btrfs subvolume create %[1]s && "+
+		"sudo cp -a --reflink=always %[1]s.old/. %[1]s/", first)
 	return []control.Condition{view.Condition("pool.folders", pool, control.Note, []string{share},
 		"these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)}
 }

@@ -125,11 +125,13 @@ func spaceConditions(pool, path string, h btrfs.Health) []control.Condition {
 	case h.Free == 0 && h.Data > least:
 		list = append(list, view.Condition(codeLowSpace, pool, control.Critical, []string{
 			shell.Command("delete some files or snapshots, wait for a minute, then: sudo btrfs balance start -dusage=60 %s", path),
-			shell.Command("if that finds no space, add any disk until it is done, and remove it again: sudo btrfs device add DEVICE %s", path),
+			shell.Command("if that finds no space, add any disk until it is done, and remove it again: "+
+				"sudo btrfs device add DEVICE %s", path),
 		},
 			"pool %s is out of metadata space, although %s are free for data.", pool, control.Size(h.Data)))
 	case h.Free < least:
-		list = append(list, view.Condition(codeLowSpace, pool, control.Degraded, []string{shell.Command("sudo btrfs filesystem usage %s", path)},
+		list = append(list, view.Condition(codeLowSpace, pool, control.Degraded,
+			[]string{shell.Command("sudo btrfs filesystem usage %s", path)},
 			"pool %s has %s free; nothing is received into its last %d%%.", pool, control.Size(h.Free), pools.ReservePercent))
 	}
 	if h.BalancePaused {

@@ -128,7 +128,8 @@ func (r *reconciler) addNamed(g *Goal, target state.PolicyTarget) {
 
 func (r *reconciler) add(g *Goal, c candidate, replaced Task, reason string) {
 	t := Task{
-		Policy: g.Policy, Share: g.Share.UUID, Set: g.Set, Target: c.holder.ID, TargetPool: c.pool, Replaces: replaced.Target, Phase: task.Active,
+		Policy: g.Policy, Share: g.Share.UUID, Set: g.Set, Target: c.holder.ID, TargetPool: c.pool,
+		Replaces: replaced.Target, Phase: task.Active,
 	}
 	r.Changes = append(r.Changes, Change{Action: Add, Task: t, Like: replaced.Name, Reason: reason})
 	r.tasks[t.Share], g.Tasks = append(r.tasks[t.Share], t), append(g.Tasks, t)

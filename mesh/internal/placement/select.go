@@ -38,7 +38,8 @@ func Selects(p state.Policy, s Share) bool {
 }
 
 // containerLayer matches the subvolumes of the btrfs drivers of Docker, Podman, containerd, LXD and Incus.
-var containerLayer = regexp.MustCompile(`(^|/)(btrfs/subvolumes|io\.containerd\.snapshotter\.v1\.btrfs|storage-pools/[^/]+/(images|[a-z-]+-snapshots))/`)
+var containerLayer = regexp.MustCompile(
+	`(^|/)(btrfs/subvolumes|io\.containerd\.snapshotter\.v1\.btrfs|storage-pools/[^/]+/(images|[a-z-]+-snapshots))/`)
 
 // skipReason returns why a policy leaves out a share that it would select, or "".
 func skipReason(p state.Policy, s Share, tasks []Task) string {

@@ -49,7 +49,9 @@ func (svc *Service) Add(ctx context.Context, req control.SetPolicy, targets []st
 
 // Edit changes a policy. The given settings also apply to its tasks, and the tasks of shares or targets
 // that it no longer selects are archived.
-func (svc *Service) Edit(ctx context.Context, req control.SetPolicy, targets []state.PolicyTarget) (change control.PolicyChange, err error) {
+func (svc *Service) Edit(
+	ctx context.Context, req control.SetPolicy, targets []state.PolicyTarget,
+) (change control.PolicyChange, err error) {
 	err = svc.withRecords(ctx, func(r records) error {
 		old, err := r.find(req.Name)
 		if err != nil {
@@ -84,9 +86,10 @@ func (svc *Service) Edit(ctx context.Context, req control.SetPolicy, targets []s
 func (svc *Service) follow(t *state.Task, old, p state.Policy, patch task.Patch) (err error) {
 	share := placement.Share{Name: t.Share, PoolName: t.PoolName}
 	deselected := placement.Selects(old, share) && !placement.Selects(p, share)
-	retargeted := len(p.Targets) > 0 && !slices.Equal(old.Targets, p.Targets) && !slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool {
+	isNamed := slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool {
 		return to.Appliance == t.Target && (to.Pool == "" || to.Pool == t.TargetPool)
 	})
+	retargeted := len(p.Targets) > 0 && !slices.Equal(old.Targets, p.Targets) && !isNamed
 	switch phase := lifecycle.PhaseOf(*t); {
 	case phase != task.Active && phase != task.Disabled: // a failover is the operator's business
 	case deselected || retargeted:

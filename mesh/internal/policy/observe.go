@@ -132,7 +132,8 @@ func (svc *Service) isRefusedByTarget(t state.Task) bool {
 	})
 	sourceFull := last.Args["full"] != ""
 	return err == nil && !sourceFull && slices.Contains([]string{
-		control.CodeNoSpace, control.CodeQuotaExceeded, control.CodeNotGranted, control.CodePoolNotFound, control.CodePoolAbsent, control.CodeServiceOff,
+		control.CodeNoSpace, control.CodeQuotaExceeded, control.CodeNotGranted,
+		control.CodePoolNotFound, control.CodePoolAbsent, control.CodeServiceOff,
 	}, last.Code)
 }
 

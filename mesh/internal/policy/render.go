@@ -64,7 +64,8 @@ func (svc *Service) renderGoals(policy string, result placement.Result) []contro
 			continue
 		}
 		share := control.PolicyShare{
-			Share: g.Share.Name, Pool: g.Share.PoolName, Copies: int64(current[g.Share.UUID]), Targets: []string{}, Shortage: g.Shortage, Hint: g.Hint,
+			Share: g.Share.Name, Pool: g.Share.PoolName, Copies: int64(current[g.Share.UUID]),
+			Targets: []string{}, Shortage: g.Shortage, Hint: g.Hint,
 		}
 		for _, t := range g.Tasks {
 			share.Targets = append(share.Targets, svc.place(t.Target, t.TargetPool))
@@ -82,7 +83,9 @@ func (svc *Service) placements(result placement.Result) (list []control.Placemen
 	}
 	for _, c := range result.Changes {
 		if s := shares[c.Task.Share]; c.Action == placement.Add {
-			list = append(list, control.Placement{Share: s.Name, Target: svc.place(c.Task.Target, c.Task.TargetPool), EstimateBytes: s.Size, Reason: c.Reason})
+			list = append(list, control.Placement{
+				Share: s.Name, Target: svc.place(c.Task.Target, c.Task.TargetPool), EstimateBytes: s.Size, Reason: c.Reason,
+			})
 		}
 	}
 	slices.SortStableFunc(list, func(a, b control.Placement) int { return cmp.Compare(a.Share, b.Share) })

@@ -99,7 +99,8 @@ func cleanPatterns(patterns []string) (clean []string) {
 
 // Check validates a policy that came from another appliance.
 func Check(p state.Policy) error {
-	req := control.SetPolicy{Shares: p.Shares, Exclude: p.Exclude, Copies: p.Copies, ReplaceAfterSeconds: new(int64(p.ReplaceAfter / time.Second))}
+	replaceAfter := new(int64(p.ReplaceAfter / time.Second))
+	req := control.SetPolicy{Shares: p.Shares, Exclude: p.Exclude, Copies: p.Copies, ReplaceAfterSeconds: replaceAfter}
 	if len(p.Targets) > 0 && int64(len(p.Targets)) != p.Copies {
 		return control.Usage("policy %.63q is inconsistent.", p.Name)
 	}

@@ -62,7 +62,8 @@ func (svc *Service) execute(ctx context.Context, p recoveryPlan, o *operation.Op
 	if err != nil || len(failed) == 0 {
 		return err
 	}
-	e := control.Errorf(control.CodeRunFailed, "%d of %s could not be recovered.", len(failed), control.Count(int64(len(p.shares)), "share"))
+	e := control.Errorf(control.CodeRunFailed, "%d of %s could not be recovered.",
+		len(failed), control.Count(int64(len(p.shares)), "share"))
 	for _, s := range failed {
 		e = e.Fact("%s: %s", s.name, s.problem)
 	}
@@ -106,7 +107,11 @@ func (svc *Service) restoreBest(ctx context.Context, pool *pools.Pool, s *lostSh
 		return err
 	}
 	for _, t := range s.tasks {
-		if t.LocalOnly || t.holding.Snapshots[0].Origin != s.holdings[0].Snapshots[0].Origin || t.holding.Copy.State != s.holdings[0].Copy.State {
+		if t.LocalOnly {
+			continue
+		}
+		best := s.holdings[0]
+		if t.holding.Snapshots[0].Origin != best.Snapshots[0].Origin || t.holding.Copy.State != best.Copy.State {
 			continue
 		}
 		err = svc.fetchBack(ctx, pool, t.Task, control.RestoreTask{Snapshot: t.holding.Snapshots[0].Name, As: s.name}, true, o)
@@ -143,7 +148,8 @@ func (svc *Service) provideParent(ctx context.Context, pool *pools.Pool, s *lost
 			return pool.HoldSnapshot(ctx, local[i], t.Name)
 		}
 		if best := s.tasks[0]; best.Name != t.Name && slices.Contains(best.holding.Snapshots, wanted) {
-			return svc.fetch(ctx, pool, best.Task, wire.Return{Snapshot: wanted.Name, Increment: true}, o, func(got receive.Received) error {
+			increment := wire.Return{Snapshot: wanted.Name, Increment: true}
+			return svc.fetch(ctx, pool, best.Task, increment, o, func(got receive.Received) error {
 				return svc.holdBase(ctx, pool, t.Task, got)
 			})
 		}

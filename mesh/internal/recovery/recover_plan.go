@@ -202,7 +202,9 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 	}
 	for _, h := range s.holdings {
 		id := h.Copy.ID
-		add(h.Task, h, state.Task{Target: id.Holder, TargetPool: h.Copy.PoolName, TargetDisk: id.Pool, ReplicaName: string(id.Key), Set: h.Set})
+		add(h.Task, h, state.Task{
+			Target: id.Holder, TargetPool: h.Copy.PoolName, TargetDisk: id.Pool, ReplicaName: string(id.Key), Set: h.Set,
+		})
 	}
 	for _, t := range s.holdings[0].Siblings {
 		if t.Kind == lifecycle.Local {

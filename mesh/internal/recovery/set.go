@@ -66,7 +66,8 @@ func (svc *Service) restoreNested(
 			continue // it did not exist at the time
 		}
 		if failed := makeShare(ctx, pool, name, func() error { return create(inner, name) }); failed != nil {
-			return control.AsError(failed).Fact("%s was created, but lacks its nested subvolume %s and any later ones", done.Share, inner.path).
+			return control.AsError(failed).
+				Fact("%s was created, but lacks its nested subvolume %s and any later ones", done.Share, inner.path).
 				Hint(shell.Command("sudo btrmesh replica restore %s --snapshot %s --as %s", inner.replica.Address, inner.snap.Dir, name))
 		}
 		done.Nested++
@@ -132,7 +133,9 @@ func (svc *Service) restoreTaskSet(ctx context.Context, t state.Task, req contro
 }
 
 // Reverse replicates a promoted share, and the subvolumes that were promoted inside it, back to source.
-func (svc *Service) Reverse(ctx context.Context, r inventory.Replica, source state.Peer, req control.ReverseReplica) (control.ReversedReplica, error) {
+func (svc *Service) Reverse(
+	ctx context.Context, r inventory.Replica, source state.Peer, req control.ReverseReplica,
+) (control.ReversedReplica, error) {
 	nested, err := svc.nestedCopies(ctx, r, r.Newest(), true)
 	if err != nil {
 		return control.ReversedReplica{}, err

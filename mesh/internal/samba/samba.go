@@ -30,7 +30,8 @@ func ForShare(poolPath string, share btrfs.Share) (control.SambaView, error) {
 	dir := path.Join(poolPath, btrfs.Snapshot{ShareUUID: share.UUID}.Path())
 	view := path.Join(viewRoot, share.UUID.String())
 	if share.Path == "" || strings.ContainsAny(share.Path, `%"\`) {
-		return control.SambaView{}, control.Usage("Samba cannot use the path %q. Mount the share at a path without %%, quotes or backslashes.", share.Path)
+		return control.SambaView{}, control.Usage(
+			"Samba cannot use the path %q. Mount the share at a path without %%, quotes or backslashes.", share.Path)
 	}
 	return control.SambaView{
 		// The marker keeps the directory from being removed with its last snapshot.
@@ -47,7 +48,8 @@ func ForReplica(name, dir string) (control.SambaView, error) {
 	return control.SambaView{
 		Setup: []string{shell.Command("chmod 755 %[1]s && chmod 711 %[1]s/*Z", dir)},
 		Units: []control.MountUnit{bindMount(dir, view+"/current"), bindMount(dir, view+"/versions")},
-		Config: fmt.Sprintf("[%s]\n\tpath = %s/current/latest\n\tread only = yes\n%s\tshadow:snapdir = %[2]s/versions\n\tshadow:snapsharepath = data\n",
+		Config: fmt.Sprintf("[%s]\n\tpath = %s/current/latest\n\tread only = yes\n%s"+
+			"\tshadow:snapdir = %[2]s/versions\n\tshadow:snapsharepath = data\n",
 			sectionName(name), view, shadowCopy),
 	}, checkPrintable(dir)
 }

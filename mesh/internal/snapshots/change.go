@@ -57,7 +57,8 @@ func (svc *Service) find(ctx context.Context, s Subject, list []local, given, ve
 		return i, nil
 	}
 	holder := chosen.Copies[0]
-	return 0, control.Errorf(control.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s:%s.", chosen.Name, s.Name, holder.Appliance, holder.Pool).
+	return 0, control.Errorf(control.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s:%s.",
+		chosen.Name, s.Name, holder.Appliance, holder.Pool).
 		Hint(shell.Command("on %s: sudo btrmesh snapshot %s %s %s", holder.Appliance, verb, holder.Replica, chosen.Name))
 }
 

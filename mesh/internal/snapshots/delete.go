@@ -51,7 +51,9 @@ func (svc *Service) Delete(ctx context.Context, s Subject, req control.DeleteSna
 	})
 }
 
-func (svc *Service) selectForDeletion(ctx context.Context, s Subject, list []local, req control.DeleteSnapshots) ([]health.Snapshot, error) {
+func (svc *Service) selectForDeletion(
+	ctx context.Context, s Subject, list []local, req control.DeleteSnapshots,
+) ([]health.Snapshot, error) {
 	facts := make([]health.Snapshot, len(list))
 	for i, snap := range list {
 		facts[i] = snap.facts
@@ -73,7 +75,8 @@ func (svc *Service) selectForDeletion(ctx context.Context, s Subject, list []loc
 }
 
 func deletionPlan(c control.SnapshotChange) *control.Plan {
-	p := &control.Plan{Would: fmt.Sprintf("delete %s of %s on %s", control.Count(int64(len(c.Snapshots)), "snapshot"), c.Share, c.Appliance)}
+	count := control.Count(int64(len(c.Snapshots)), "snapshot")
+	p := &control.Plan{Would: fmt.Sprintf("delete %s of %s on %s", count, c.Share, c.Appliance)}
 	for _, name := range c.Snapshots {
 		p.Actions = append(p.Actions, control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: name})
 	}

@@ -65,19 +65,25 @@ func (svc *Service) readReplica(pool *pools.Pool, r inventory.Replica, protectio
 			svc.Log.Warn("notes of a snapshot not read", "replica", r.Address, "err", err)
 		}
 		held.Problem = cmp.Or(held.Problem, mark.Problem())
+		isUsable := func(s receive.Received) bool { return s.Problem == "" }
+		isNewestUsable := isUsable(s) && !slices.ContainsFunc(r.Snapshots[i+1:], isUsable)
 		list[i] = local{
-			Snapshot:  control.Snapshot{Name: s.Dir, UUID: s.Snapshot, TakenAt: s.Taken, Changes: changes, Copies: []control.SnapshotCopy{held}},
+			Snapshot: control.Snapshot{
+				Name: s.Dir, UUID: s.Snapshot, TakenAt: s.Taken, Changes: changes, Copies: []control.SnapshotCopy{held},
+			},
 			subvolume: s.UUID, received: s,
 			facts: health.Snapshot{
 				Share: cmp.Or(s.Lineage, s.ShareUUID), Unusable: held.Problem != "", Protected: protections.Of(s.UUID, s.ID),
-				InUse: s.Problem == "" && !slices.ContainsFunc(r.Snapshots[i+1:], func(newer receive.Received) bool { return newer.Problem == "" }),
+				InUse: isNewestUsable,
 			},
 		}
 	}
 	return list, err
 }
 
-func (svc *Service) readSource(ctx context.Context, pool *pools.Pool, tasks []state.Task, protections retention.Protections) ([]local, error) {
+func (svc *Service) readSource(
+	ctx context.Context, pool *pools.Pool, tasks []state.Task, protections retention.Protections,
+) ([]local, error) {
 	all, err := pool.Snapshots.Snapshots(ctx)
 	reasons := map[btrfs.UUID][]string{}
 	needed := map[btrfs.UUID]bool{} // by origin
@@ -102,7 +108,9 @@ func (svc *Service) readSource(ctx context.Context, pool *pools.Pool, tasks []st
 		list = append(list, local{
 			Snapshot:  control.Snapshot{Name: s.Name, UUID: s.Origin, TakenAt: s.Time, Copies: []control.SnapshotCopy{here}},
 			subvolume: s.UUID, source: s,
-			facts: health.Snapshot{Share: s.ShareUUID, InUse: needed[s.Origin], Redundant: shareGone == nil, Protected: protections.Of(s.UUID, s.ID)},
+			facts: health.Snapshot{
+				Share: s.ShareUUID, InUse: needed[s.Origin], Redundant: shareGone == nil, Protected: protections.Of(s.UUID, s.ID),
+			},
 		})
 	}
 	return list, err

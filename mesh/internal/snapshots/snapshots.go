@@ -93,7 +93,8 @@ func (svc *Service) Resolve(ctx context.Context, t state.Task, moment string) (s
 	}
 	chosen, err := svc.choose(moment, list)
 	if silent := unlisted(); len(silent) > 0 && chosen.Name < t.LastCommitted {
-		return "", control.Errorf(control.CodePeerUnreachable, "the snapshots on %s cannot be listed. Give a snapshot by name.", silent[0].Appliance).
+		return "", control.Errorf(control.CodePeerUnreachable,
+			"the snapshots on %s cannot be listed. Give a snapshot by name.", silent[0].Appliance).
 			Hint(shell.Command("btrmesh snapshot list %s", t.Name))
 	}
 	return chosen.Name, err

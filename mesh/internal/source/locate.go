@@ -126,7 +126,8 @@ func (s *sending) ancestors(ctx context.Context) ([]receive.Received, error) {
 // target has. It returns nil once the target has a snapshot of the share itself.
 func (s *sending) failbackParent(ctx context.Context) ([]btrfs.UUID, error) {
 	arrived := func(snap btrfs.Snapshot) bool {
-		return snap.ShareUUID == s.share.UUID && slices.ContainsFunc(s.have.Snapshots, func(h wire.Held) bool { return h.UUID == snap.Origin })
+		return snap.ShareUUID == s.share.UUID &&
+			slices.ContainsFunc(s.have.Snapshots, func(h wire.Held) bool { return h.UUID == snap.Origin })
 	}
 	if len(s.have.Own) == 0 || slices.ContainsFunc(s.here, arrived) {
 		return nil, nil
@@ -146,7 +147,9 @@ func (s *sending) holdReceived(ctx context.Context, got receive.Received) error 
 		return nil
 	}
 	if s.dry { // got stands in for the snapshot
-		s.here = append(s.here, btrfs.Snapshot{Name: got.Dir, ID: got.ID, UUID: got.UUID, Origin: got.Snapshot, ShareUUID: got.UUID, ReadOnly: true})
+		s.here = append(s.here, btrfs.Snapshot{
+			Name: got.Dir, ID: got.ID, UUID: got.UUID, Origin: got.Snapshot, ShareUUID: got.UUID, ReadOnly: true,
+		})
 		return nil
 	}
 	snap, err := s.pool.Snapshot(ctx, btrfs.Share{Name: got.Share, ID: got.ID, UUID: got.UUID, Received: true}, s.task.Name, got.Taken)

@@ -79,10 +79,12 @@ func (s *sending) load(tx *state.Tx) error {
 		return err
 	}
 	last, _, err := tx.LastRun(task.Name)
-	ahead := last.Started.After(rec.Started) || task.FreshAt.After(rec.Started)                 // the clock was ahead; a recorded run corrects the times
-	ends := lifecycle.PhaseOf(task).InHandover() || lifecycle.KindOf(task) == lifecycle.Restore // this run ends the task
+	// A recorded run corrects times that lie in the future.
+	clockWasAhead := last.Started.After(rec.Started) || task.FreshAt.After(rec.Started)
+	endsTask := lifecycle.PhaseOf(task).InHandover() || lifecycle.KindOf(task) == lifecycle.Restore
+	requested := !task.RunRequested.IsZero() || task.FullRequested
 	s.task = task
-	s.run.Quiet.Store(last.State == state.Done && task.RunRequested.IsZero() && !task.FullRequested && !ends && !ahead)
+	s.run.Quiet.Store(last.State == state.Done && !requested && !endsTask && !clockWasAhead)
 	rec.Peer, rec.Number, rec.Share, rec.Pool = task.Target, max(task.NextRun, 1), task.Share, task.TargetPool
 	s.run.Set(rec)
 	return err

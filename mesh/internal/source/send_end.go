@@ -264,7 +264,8 @@ func stalled(before uint32, rec state.Run, err error) uint32 {
 	switch {
 	case errors.Is(err, sendstream.ErrDiverged), errors.As(err, new(*btrfs.UnreadableError)):
 		return math.MaxUint8
-	case rec.State == state.Planned || errors.Is(err, stream.ErrLost) || errors.Is(err, stream.ErrGoodbye) || errors.Is(err, stream.ErrStalled):
+	case rec.State == state.Planned,
+		errors.Is(err, stream.ErrLost), errors.Is(err, stream.ErrGoodbye), errors.Is(err, stream.ErrStalled):
 		return before
 	case rec.AppliedBytes > rec.ResumedBytes:
 		return 0

@@ -85,7 +85,8 @@ func (s *sending) watchRoom(ctx context.Context, t *multicast) {
 		return
 	}
 	free := s.have.FreeBytes - min(s.have.ReserveBytes, s.have.FreeBytes)
-	if need := uint64(max(t.estimate.Load()-t.request.From.Bytes, 0)); need > free && !s.out.AllSent() { // once all is sent, the target decides
+	need := uint64(max(t.estimate.Load()-t.request.From.Bytes, 0))
+	if need > free && !s.out.AllSent() { // once all is sent, the target decides
 		s.run.Cancel(&wire.Refusal{
 			Code: wire.NoSpace,
 			Text: fmt.Sprintf("%s are free above the reserve, the run needs ~%s", control.Size(free), control.Size(need)),

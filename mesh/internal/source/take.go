@@ -50,7 +50,9 @@ func (svc *Service) betweenHooks(ctx context.Context, t state.Task, share btrfs.
 
 // currentSnapshot returns a snapshot that equals share and makes t hold it. It takes one unless the newest
 // is still current.
-func (svc *Service) currentSnapshot(ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share) (snap btrfs.Snapshot, err error) {
+func (svc *Service) currentSnapshot(
+	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share,
+) (snap btrfs.Snapshot, err error) {
 	changed, err := pool.Generation(ctx, share)
 	if err != nil {
 		return snap, err
@@ -97,6 +99,7 @@ func (s *sending) snapshotOnly(ctx context.Context) (err error) {
 	s.prune(ctx, plan.Decision{})
 	return s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
 		rec.Kind, rec.Snapshot, rec.SnapshotUUID = kind, s.snap.Name, s.snap.Origin
-		return errors.Join(s.markFresh(tx, s.snap.Origin, s.snap.Name, s.asOf), s.change(tx, func(t *state.Task) { t.FullRequested = false }))
+		return errors.Join(s.markFresh(tx, s.snap.Origin, s.snap.Name, s.asOf),
+			s.change(tx, func(t *state.Task) { t.FullRequested = false }))
 	})
 }

@@ -52,7 +52,8 @@ func (a admission) decide() *wire.Refusal {
 	case a.poolErr != nil:
 		return &wire.Refusal{Code: wire.PoolAbsent, Text: a.poolErr.Error() + "; nothing was written"}
 	case !a.granted:
-		return &wire.Refusal{Code: wire.NotGranted, Text: fmt.Sprintf("%s does not let %s write into pool %s", a.here, a.source, a.offer.Pool)}
+		text := fmt.Sprintf("%s does not let %s write into pool %s", a.here, a.source, a.offer.Pool)
+		return &wire.Refusal{Code: wire.NotGranted, Text: text}
 	case !a.grant.Allows(a.offer.Share):
 		return &wire.Refusal{
 			Code: wire.NotGranted, Args: map[string]string{"unlisted": a.offer.Share},
@@ -93,8 +94,11 @@ const (
 // startup wait is over, or ctx is done.
 func (svc *Service) awaitMembership(ctx context.Context, source certs.ID) {
 	isOther := func(m certs.Member) bool { return m.ID != source }
-	hasTold := func(l stream.Link) bool { return l.Peer != source && l.Settled }
-	for time.Since(svc.Started) < startupWait && slices.ContainsFunc(svc.Peers.Others(), isOther) && !slices.ContainsFunc(svc.Net.Links(), hasTold) {
+	isSynced := func(l stream.Link) bool { return l.Peer != source && l.Settled }
+	for time.Since(svc.Started) < startupWait {
+		if !slices.ContainsFunc(svc.Peers.Others(), isOther) || slices.ContainsFunc(svc.Net.Links(), isSynced) {
+			return
+		}
 		select {
 		case <-time.After(startupPoll):
 		case <-ctx.Done():

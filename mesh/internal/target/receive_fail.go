@@ -59,7 +59,8 @@ func (r *receiving) fail(ctx context.Context, err error) (full bool) {
 
 // failure returns the error for the history, worded as the source words it.
 func (r *receiving) failure(rec state.Run, no *wire.Refusal) *control.Error {
-	e := runs.Explainer{Here: r.in.Peer().Short(), There: r.svc.Name(), Task: state.Task{Name: rec.Task, Share: rec.Share, TargetPool: rec.Pool}}
+	sourceTask := state.Task{Name: rec.Task, Share: rec.Share, TargetPool: rec.Pool}
+	e := runs.Explainer{Here: r.in.Peer().Short(), There: r.svc.Name(), Task: sourceTask}
 	if m, ok := r.svc.Members.Snapshot().Members[r.in.Peer()]; ok {
 		e.Here = m.Name
 	}

@@ -42,7 +42,8 @@ func (svc *Service) release(ctx context.Context, t state.Task, dry control.Dry) 
 	}
 	if dry.DryRun {
 		for _, snap := range seq.Filter(held, func(s btrfs.Snapshot) bool { return retention.HeldOnlyBy(s, t.Name) }) {
-			change.Plan.Actions = append(change.Plan.Actions, control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: snap.Name})
+			change.Plan.Actions = append(change.Plan.Actions,
+				control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: snap.Name})
 		}
 		return change, nil
 	}

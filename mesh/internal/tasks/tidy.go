@@ -100,7 +100,8 @@ func (svc *Service) freeName(ctx context.Context, name string, dry control.Dry) 
 // loses none.
 func (svc *Service) rename(ctx context.Context, t state.Task, name string) error {
 	ctx = context.WithoutCancel(ctx)
-	placeholder := runs.New(svc.Store, svc.Log, state.Run{Side: state.Send, State: state.Planned, Record: task.Record{Task: t.Name}}, func(error) {})
+	record := state.Run{Side: state.Send, State: state.Planned, Record: task.Record{Task: t.Name}}
+	placeholder := runs.New(svc.Store, svc.Log, record, func(error) {})
 	placeholder.Quiet.Store(true)
 	if !svc.Runs.Add(placeholder) { // keeps the scheduler from starting a run
 		return control.Errorf(control.CodeTaskExists, "%s cannot be renamed while it runs.", t.Name).

@@ -57,7 +57,9 @@ func (svc *Service) StartRepair(ctx context.Context, r inventory.Replica) (*oper
 
 // verifyAndRepair alternates between comparing and repairing. It always ends with a comparison, so the
 // replica counts as damaged until all of the repaired snapshot has been read.
-func (svc *Service) verifyAndRepair(ctx context.Context, r inventory.Replica, o *operation.Operation, m mode) (*control.Verification, error) {
+func (svc *Service) verifyAndRepair(
+	ctx context.Context, r inventory.Replica, o *operation.Operation, m mode,
+) (*control.Verification, error) {
 	var total control.Repair
 	for round := 0; ; round++ {
 		result, found, err := svc.compare(ctx, r, o, m)

@@ -32,7 +32,8 @@ func (svc *Service) goalProblem(p health.Protection) (problem, hint string) {
 		if t.Target != svc.Me && !svc.Peers.Get(t.Target).Online {
 			return count + target + " is offline", shell.Command("btrmesh ping %s", target)
 		}
-		return count + cmp.Or(t.Failure, target+" has no current copy yet"), svc.On(p.Share.Appliance, shell.Command("btrmesh task show %s", t.Name))
+		return count + cmp.Or(t.Failure, target+" has no current copy yet"),
+			svc.On(p.Share.Appliance, shell.Command("btrmesh task show %s", t.Name))
 	}
 	return count + "one of its tasks is disabled", svc.On(p.Share.Appliance, "btrmesh task list --disabled")
 }

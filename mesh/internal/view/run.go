@@ -15,7 +15,8 @@ func (svc *Service) Run(rec state.Run) control.Run {
 		rec = live.Record()
 	}
 	shown := control.Run{
-		Record: rec.Record, Appliance: svc.Name(), Self: true, Side: rec.Side.String(), Peer: svc.Peers.NameOf(rec.Peer), Result: ResultOf(rec),
+		Record: rec.Record, Appliance: svc.Name(), Self: true, Side: rec.Side.String(),
+		Peer: svc.Peers.NameOf(rec.Peer), Result: ResultOf(rec),
 		ApartBytes: rec.ApartBytes, WireBytes: rec.WireBytes, Chunks: control.Chunks(rec.Chunks),
 	}
 	if rec.Kind != state.Unchanged {

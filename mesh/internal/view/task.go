@@ -50,7 +50,8 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	shown := control.Task{
 		Name: t.Name, Share: t.Share, Pool: t.PoolName, Target: svc.Peers.NameOf(t.Target), TargetPool: t.TargetPool,
 		TaskSettings: t.Settings, Phase: lifecycle.PhaseOf(t), Policy: t.Policy, BacklogProblem: t.BacklogProblem,
-		Enabled: t.Enabled, HandedOverAt: t.HandedOver, Replica: t.Replica() + "@" + svc.Name(), ChangedAt: t.Changed, ShareUUID: t.ShareUUID,
+		Enabled: t.Enabled, HandedOverAt: t.HandedOver, Replica: t.Replica() + "@" + svc.Name(),
+		ChangedAt: t.Changed, ShareUUID: t.ShareUUID,
 	}
 	if t.LocalOnly {
 		shown.LocalOnly, shown.Target, shown.Replica, shown.KeepTarget = true, "", "", ""
@@ -90,7 +91,8 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 	if missing && t.Failures == 0 && !running {
 		shown.Reason = "the replica is missing on " + shown.Target
 	}
-	if scanned, _ := inv.Writer(entry.Route()); missing && scanned.Drift == inventory.Replaced && shown.Code == control.CodeNoCommonSnapshot {
+	scanned, _ := inv.Writer(entry.Route())
+	if missing && scanned.Drift == inventory.Replaced && shown.Code == control.CodeNoCommonSnapshot {
 		shown.Hints = replacedHints(scanned)
 	}
 	if how, gone := svc.Members.Removed(t.Target); gone && t.Enabled { // a replica on a removed appliance does not count
