@@ -40,7 +40,7 @@ type Config struct {
 	Saved *atomic.Int64
 }
 
-// Filter rewrites the commands of one stream. It uses about 9 MiB, whatever the size of the files. It
+// Filter rewrites the commands of one stream. It uses up to 9 MiB, whatever the size of the files. It
 // is not safe for concurrent use.
 type Filter struct {
 	config  Config

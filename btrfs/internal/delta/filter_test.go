@@ -269,6 +269,33 @@ func TestFilter_GivesUpOnUnrelatedContent(t *testing.T) {
 	}
 }
 
+func TestFilter_GrowsIndexOnDemand(t *testing.T) {
+	const mib = 1 << 20
+	rng := rand.New(rand.NewPCG(1, 0))
+	old := random(rng, 24*mib)
+	for name, c := range map[string]struct {
+		data  []byte
+		limit int
+		grows bool
+	}{
+		"unrelated":     {random(rng, 4*mib), 5 * mib, false},
+		"distant match": {slices.Concat(old[:2*mib], old[20*mib+1:], old[2*mib:3*mib]), mib / 2, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			base := &memoryBase{data: old}
+			f := filterFor(base)
+			stream := filtered(t, f, streamOf(t, c.data, 64<<10, false), sendstream.Position{})
+			if len(stream) > c.limit {
+				t.Errorf("sent %d bytes, want at most %d", len(stream), c.limit)
+			}
+			if grew := f.matcher.index.slotBits > initialSlotBits; grew != c.grows {
+				t.Errorf("the index grew: %t, want %t", grew, c.grows)
+			}
+			wantResult(t, base, stream, c.data)
+		})
+	}
+}
+
 func TestFilter_ReportsUnreadableBase(t *testing.T) {
 	base := &memoryBase{data: random(rand.New(rand.NewPCG(1, 0)), 1<<20), badOffset: 500_000}
 	f := filterFor(base)

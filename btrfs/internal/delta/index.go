@@ -14,6 +14,10 @@ const (
 	maxSlotBits = 20                                      // 8 MiB of slots
 	maxSegments = stride << maxSlotBits / segmentSize * 2 // by then, most early entries are overwritten
 
+	// An index starts small enough for the CPU's caches. Unrelated files rarely outgrow that.
+	initialSlotBits = 16
+	initialCapacity = stride << initialSlotBits / 2 // bytes of a base
+
 	tagBits = 24
 	tagMask = 1<<tagBits - 1
 )
@@ -50,9 +54,15 @@ type index struct {
 	segments map[int64]bool // offsets of the added segments
 }
 
-// reset empties the index and sizes it for a base.
-func (x *index) reset(baseSize int64) {
-	x.slotBits = min(bits.Len64(uint64(baseSize/stride))+1, maxSlotBits)
+// slotBitsFor returns the size of a table for a whole base.
+func slotBitsFor(baseSize int64) int { return min(bits.Len64(uint64(baseSize/stride))+1, maxSlotBits) }
+
+// reset empties the index for another base.
+func (x *index) reset(baseSize int64) { x.resize(min(slotBitsFor(baseSize), initialSlotBits)) }
+
+// resize replaces the table with an empty one. Segments are added again when the search needs them.
+func (x *index) resize(slotBits int) {
+	x.slotBits = slotBits
 	x.slots = slices.Grow(x.slots[:0], 1<<x.slotBits)[:1<<x.slotBits]
 	clear(x.slots)
 	x.segments = map[int64]bool{}
@@ -60,6 +70,10 @@ func (x *index) reset(baseSize int64) {
 
 // add indexes the segments of base that overlap the range [from, to).
 func (x *index) add(base *baseReader, from, to int64) {
+	needed := max(int64(len(x.segments))*segmentSize, to-from)
+	if full := slotBitsFor(base.Size()); x.slotBits < full && needed > initialCapacity {
+		x.resize(full)
+	}
 	if len(x.segments) > maxSegments {
 		clear(x.segments)
 	}
