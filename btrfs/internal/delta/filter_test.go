@@ -279,7 +279,7 @@ func TestFilter_GrowsIndexOnDemand(t *testing.T) {
 		grows bool
 	}{
 		"unrelated":     {random(rng, 4*mib), 5 * mib, false},
-		"distant match": {slices.Concat(old[:2*mib], old[20*mib+1:], old[2*mib:3*mib]), mib / 2, true},
+		"distant match": {slices.Concat(old[:2*mib], old[20*mib+1:], old[2*mib:3*mib]), mib, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			base := &memoryBase{data: old}
