@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -113,9 +114,19 @@ func searchUUIDs(fs *os.File, u UUID, kind uint32) ([]uint64, error) {
 		if err != nil {
 			return nil, err
 		}
-		for data := it.data; len(data) >= 8; data = data[8:] {
-			ids = append(ids, binary.LittleEndian.Uint64(data))
-		}
+		ids = subvolumeIDs(it.data)
 	}
 	return ids, nil
+}
+
+// subvolumeIDs returns the distinct IDs in an item of the UUID tree. The kernel lists an ID twice if
+// the subvolume was created while it was rebuilding that tree, as it does after the first mount.
+func subvolumeIDs(data []byte) []uint64 {
+	var ids []uint64
+	for ; len(data) >= 8; data = data[8:] {
+		if id := binary.LittleEndian.Uint64(data); !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
