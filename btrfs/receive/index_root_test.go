@@ -103,7 +103,9 @@ func TestIndex_SeesOutsideChangesAtOnce(t *testing.T) {
 
 func TestIndex_IdleScanLeavesDeviceAlone(t *testing.T) {
 	pool := populatedPool(t, "strictatime,nodiscard")
-	counters := func() string { return shellIn(t, "/sys/fs/btrfs/"+pool.UUID().String(), "cat devices/*/stat") }
+	// The receives have deleted subvolumes, whose cleanup would start a transaction at any time.
+	shellIn(t, "/", "mount -o remount,commit=1 "+pool.Path())
+	must(t, pool.AwaitFreed(t.Context()))
 	must(t, pool.SyncFS())
 	idle, err := pool.Version()
 	must(t, err)
@@ -113,14 +115,22 @@ func TestIndex_IdleScanLeavesDeviceAlone(t *testing.T) {
 		t.Fatalf("a scan changed the version from %+v to %+v (%v)", idle, now, err)
 	}
 
-	// Remounting evicts this file system's directory entries and inodes.
-	shellIn(t, "/", "mount -o remount "+pool.Path())
-	before := counters()
-	got := indexed.scan(t, pool.Path())
-	must(t, pool.SyncFS())
-	if after := counters(); after != before || len(got.replicas) != 1 {
-		t.Errorf("%d replicas; the device counters went from\n%sto\n%s", len(got.replicas), before, after)
+	counters := func() string { return shellIn(t, "/sys/fs/btrfs/"+pool.UUID().String(), "cat devices/*/stat") }
+	var before, after string
+	// Other programs may scan all block devices, so one quiet round is enough.
+	for range 5 {
+		// Remounting evicts this file system's directory entries and inodes.
+		shellIn(t, "/", "mount -o remount "+pool.Path())
+		before = counters()
+		if got := indexed.scan(t, pool.Path()); len(got.replicas) != 1 {
+			t.Fatalf("the scan found %d replicas, want 1", len(got.replicas))
+		}
+		must(t, pool.SyncFS())
+		if after = counters(); after == before {
+			return
+		}
 	}
+	t.Errorf("every scan used the device; in the last one, its counters went from\n%sto\n%s", before, after)
 }
 
 func TestShares_Mounted(t *testing.T) {
