@@ -18,8 +18,8 @@ import (
 // Everything else completes before apply returns, so the applier retains no stream data.
 //
 // An applier is not safe for concurrent use. Its resources are bounded: maxDirs open
-// directories, two open files plus those queued for writeback, one held command, one extent
-// buffer, and the list of unverified compressed extents.
+// directories, two open files plus those queued for writeback, one held command, two data
+// buffers, and the list of unverified compressed extents.
 type applier struct {
 	root    *os.File // subvolume root; the caller closes it
 	dirs    *dirs
@@ -33,8 +33,9 @@ type applier struct {
 	plain  bool                     // the kernel or file system does not support encoded writes
 	charge func(bytes uint64) error // accounts for space that a command uses beyond its own length
 
-	readClones bool  // see Options
-	cloned     int64 // bytes read or copied for clones since the last checkpoint
+	readClones bool   // see Options
+	cloned     int64  // bytes read or copied for clones since the last checkpoint
+	copyBuffer []byte // for copyRange; nil until it is needed
 
 	held sendstream.Command // create command awaiting its rename; Type is 0 if there is none
 

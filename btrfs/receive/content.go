@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	sectorSize  = 4096
-	maxCloneLen = 1 << 30 // longest clone that is copied or read
+	sectorSize     = 4096
+	maxCloneLen    = 1 << 30 // longest clone that is copied or read
+	copyBufferSize = 128 << 10
 )
 
 // openFile is a file kept open because the next command is likely to use it. The zero value
@@ -111,9 +112,13 @@ func (a *applier) clone(c *sendstream.Command) error {
 	if err != nil {
 		return err
 	}
+	// The kernel refuses unaligned offsets too, but only after it has written the file's dirty data
+	// and waited for the disk.
+	if c.FileOffset%sectorSize != 0 || c.CloneOffset%sectorSize != 0 {
+		return a.copyRange(file, source, c)
+	}
 	err = btrfs.CloneRange(file.File, int64(c.FileOffset), source, int64(c.CloneOffset), int64(c.CloneLen))
 	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EOPNOTSUPP) {
-		a.cloned += int64(c.CloneLen)
 		return a.copyRange(file, source, c)
 	}
 	fromPreviousVersion := c.CloneUUID == a.sources.id.Parent && bytes.Equal(c.ClonePath, c.Path)
@@ -136,10 +141,9 @@ func checkReadable(file *os.File, offset, length int64) error {
 	return err
 }
 
-// copyRange copies a range that the kernel refuses to clone, for example when only one file
-// has checksums or sectors are larger than at the source. The copy is charged against the
-// stream's space limit. The kernel sends at most one extent per clone, so longer ranges, which
-// could take hours, are rejected.
+// copyRange copies a range that the kernel cannot clone, for example when it is unaligned or only
+// one file has checksums. The copy is charged against the stream's space limit. The kernel sends
+// at most one extent per clone, so longer ranges, which could take hours, are rejected.
 func (a *applier) copyRange(file *openFile, source *os.File, c *sendstream.Command) error {
 	if err := a.charge(c.CloneLen); err != nil {
 		return err
@@ -147,16 +151,28 @@ func (a *applier) copyRange(file *openFile, source *os.File, c *sendstream.Comma
 	if c.CloneLen > maxCloneLen {
 		return ruleError(ruleFits, fmt.Errorf("clone of %d bytes exceeds the maximum extent size", c.CloneLen))
 	}
-	from := io.NewSectionReader(source, int64(c.CloneOffset), int64(c.CloneLen))
-	to := io.NewOffsetWriter(file, int64(c.FileOffset))
-	n, err := io.Copy(to, from)
-	if err == nil && n < int64(c.CloneLen) {
-		return ruleError(ruleFits, fmt.Errorf("the source of the clone ends at byte %d", int64(c.CloneOffset)+n))
+	if a.copyBuffer == nil {
+		a.copyBuffer = make([]byte, copyBufferSize)
 	}
-	return err
+	from, to, length := int64(c.CloneOffset), int64(c.FileOffset), int64(c.CloneLen)
+	a.cloned += length
+	for done := int64(0); done < length; done += copyBufferSize {
+		data := a.copyBuffer[:min(copyBufferSize, length-done)]
+		n, err := source.ReadAt(data, from+done)
+		if errors.Is(err, io.EOF) {
+			return ruleError(ruleFits, fmt.Errorf("the source of the clone ends at byte %d", from+done+int64(n)))
+		}
+		if err != nil {
+			return err
+		}
+		if err := a.put(file, data, to+done); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// fallocate applies a fallocate command. No kernel sends one yet.
+// fallocate applies a fallocate command, such as a hole from the delta filter.
 func (a *applier) fallocate(c *sendstream.Command) error {
 	file, err := a.open(c)
 	if err != nil {

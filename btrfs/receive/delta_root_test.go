@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -133,6 +135,36 @@ func TestDelta_ResumesWithinFile(t *testing.T) {
 			parent = snap
 		}
 	}
+}
+
+func TestDelta_WritesMovedDataInBatches(t *testing.T) {
+	const insertions, distance = 2000, 5000
+	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
+	data := dumpOf(1, insertions*distance)
+	s.saveByRename(t, "dump", data)
+	parent := s.snapshot(t)
+	s.receive(t, formatV2, parent, btrfs.Snapshot{})
+	for i := range insertions {
+		data = slices.Insert(data, i*distance, '+')
+	}
+	s.saveByRename(t, "dump", data)
+	snap := s.snapshot(t)
+	stream, _ := s.sendDelta(t, formatV2, snap, parent)
+	before := writeRequests(t, s.pool)
+	received := s.receiveStream(t, s.spec(snap, parent), stream)
+	if writes := writeRequests(t, s.pool) - before; writes > insertions/2 {
+		t.Errorf("%d insertions caused %d writes to the target's disk", insertions, writes)
+	}
+	wantSame(t, s.at(snap), s.data(t, received))
+}
+
+// writeRequests returns the number of writes that the device of a pool has completed.
+func writeRequests(t *testing.T, pool *btrfs.Pool) int {
+	t.Helper()
+	stat := strings.Fields(shellIn(t, "/sys/fs/btrfs/"+pool.UUID().String(), "cat devices/*/stat"))
+	n, err := strconv.Atoi(stat[4])
+	must(t, err)
+	return n
 }
 
 func TestDelta_StoresPreallocatedSpaceAsHoles(t *testing.T) {
