@@ -20,6 +20,7 @@ const (
 func deltaDatasets(scale float64) []dataset {
 	size := max(1<<20, int(scale*(32<<20)))
 	random := func() []byte { return randomData(1, size) }
+	unrelated := func() []byte { return randomData(2, size) }
 	text := func() []byte { return tableDump(size, false) }
 	editedText := func() []byte { return tableDump(size, true) }
 	rewrite := func(name, description string, before, after func() []byte) dataset {
@@ -33,7 +34,11 @@ func deltaDatasets(scale float64) []dataset {
 		rewrite("insertions", "ten insertions, 1% in total", random, func() []byte { return insertTen(random()) }),
 		rewrite("dump", "text with 1% of the rows changed", text, editedText),
 		compressed,
-		rewrite("unrelated", "replaced by other random data", random, func() []byte { return randomData(2, size) }),
+		rewrite("unrelated", "replaced by other random data", random, unrelated),
+		{
+			name: "many", description: "the same, in files of 128 KiB", version: 1,
+			fill: savePieces(random), change: savePieces(unrelated),
+		},
 		rewrite(mixedSet, "new random data followed by text; btrmesh is limited to 10 MiB/s",
 			func() []byte { return nil }, func() []byte { return append(random(), text()...) }),
 		{
@@ -45,13 +50,26 @@ func deltaDatasets(scale float64) []dataset {
 
 // save returns a function that replaces the file by renaming a new one.
 func save(content func() []byte) func(context.Context, string) error {
+	return func(_ context.Context, dir string) error { return replaceFile(filepath.Join(dir, deltaFile), content()) }
+}
+
+// savePieces is like save, but divides the content among files of 128 KiB.
+func savePieces(content func() []byte) func(context.Context, string) error {
 	return func(_ context.Context, dir string) error {
-		path := filepath.Join(dir, deltaFile)
-		if err := os.WriteFile(path+".new", content(), 0o600); err != nil {
-			return err
+		for i, piece := range slices.Collect(slices.Chunk(content(), 128<<10)) {
+			if err := replaceFile(filepath.Join(dir, fmt.Sprint(deltaFile, i)), piece); err != nil {
+				return err
+			}
 		}
-		return os.Rename(path+".new", path)
+		return nil
 	}
+}
+
+func replaceFile(path string, data []byte) error {
+	if err := os.WriteFile(path+".new", data, 0o600); err != nil {
+		return err
+	}
+	return os.Rename(path+".new", path)
 }
 
 func extend(size int64) func(context.Context, string) error {

@@ -45,6 +45,7 @@ type Config struct {
 type Filter struct {
 	config  Config
 	out     output
+	sampler sampler
 	matcher matcher
 	decoder decompress.Decoder
 	enabled bool  // the stream has a parent that clones can name
@@ -52,7 +53,7 @@ type Filter struct {
 
 	// The file at out.path.
 	opened           bool  // Open was called
-	base             Base  // nil if it is missing or unreadable
+	base             Base  // nil if it is missing, unreadable or skipped
 	runStart, runEnd int64 // the latest range of consecutive data
 }
 
@@ -157,11 +158,15 @@ func (f *Filter) search(c *sendstream.Command) ([]byte, []match) {
 func (f *Filter) openBase() {
 	f.opened = true
 	base, err := f.config.Open(string(f.out.path))
-	if err != nil {
+	switch {
+	case err != nil:
 		f.abandonBase(err)
-	} else if base != nil {
+	case base == nil:
+	case f.sampler.shouldSearch(base.Size()):
 		f.base = base
 		f.matcher.reset(base)
+	default:
+		_ = base.Close() // opened for reading
 	}
 }
 
@@ -174,6 +179,7 @@ func (f *Filter) abandonBase(err error) {
 
 func (f *Filter) closeBase() {
 	if f.base != nil {
+		f.sampler.record(f.matcher.effort.matched > 0)
 		_ = f.base.Close() // opened for reading
 		f.base = nil
 	}

@@ -66,7 +66,9 @@ func (f *baseFile) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 func (f *baseFile) Close() error {
-	f.evict()
+	if f.cached > 0 {
+		f.evict()
+	}
 	return f.file.Close()
 }
 
