@@ -102,11 +102,20 @@ func (r *comparison) one(ctx context.Context, s *source, c method) (b usage, err
 	if err != nil {
 		return b, err
 	}
-	// The kernel would otherwise clean up the snapshots of the previous run during this one.
-	if err := errors.Join(s.pool.AwaitFreed(ctx), s.pool.SyncFS(), target.pool.SyncFS()); err != nil {
+	if err := errors.Join(s.finishCleanup(ctx), target.pool.SyncFS()); err != nil {
 		return b, err
 	}
 	return e.measure(ctx)
+}
+
+// finishCleanup makes the kernel free the snapshots of the previous run now, not during the next one.
+// Waiting for the cleaner's timer would skew the result in a virtual machine, which returns its free memory
+// to the host meanwhile.
+func (s *source) finishCleanup(ctx context.Context) error {
+	if err := runTool(ctx, "btrfs", "-q", "filesystem", "sync", s.pool.Path()); err != nil { // wakes the cleaner
+		return err
+	}
+	return errors.Join(s.pool.AwaitFreed(ctx), s.pool.SyncFS())
 }
 
 func (r *comparison) logf(format string, args ...any) {
