@@ -50,7 +50,9 @@ func deltaDatasets(scale float64) []dataset {
 
 // save returns a function that replaces the file by renaming a new one.
 func save(content func() []byte) func(context.Context, string) error {
-	return func(_ context.Context, dir string) error { return replaceFile(filepath.Join(dir, deltaFile), content()) }
+	return func(_ context.Context, dir string) error {
+		return replaceFile(filepath.Join(dir, deltaFile), content())
+	}
 }
 
 // savePieces is like save, but divides the content among files of 128 KiB.
