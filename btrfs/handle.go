@@ -119,8 +119,8 @@ func searchUUIDs(fs *os.File, u UUID, kind uint32) ([]uint64, error) {
 	return ids, nil
 }
 
-// subvolumeIDs returns the distinct IDs in an item of the UUID tree. The kernel lists an ID twice if
-// the subvolume was created while it was rebuilding that tree, as it does after the first mount.
+// subvolumeIDs returns the distinct IDs in an item of the UUID tree. The kernel can list an ID twice,
+// probably if the subvolume is created while it rebuilds that tree after the first mount.
 func subvolumeIDs(data []byte) []uint64 {
 	var ids []uint64
 	for ; len(data) >= 8; data = data[8:] {
