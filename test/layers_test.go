@@ -63,6 +63,7 @@ var layers = map[string][]string{
 	"internal/input":          {"mesh/control", "mesh/plan", "mesh/say", "state/task"},
 	"internal/parse":          {},
 	"internal/shell":          {},
+	"internal/model":          {"btrfs"},
 	"btrfs":                   {"btrfs/internal/delta", "btrfs/internal/memo", "btrfs/sendstream"},
 	"btrfs/internal/memo":     {},
 	"btrfs/internal/property": {},
@@ -193,7 +194,7 @@ func TestLayers(t *testing.T) {
 			t.Errorf("package %s has no line in the layer table", p.name())
 			continue
 		}
-		allowed = append(allowed, "internal/shell", "internal/parse") // any package may print a hint or read a value
+		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model") // any package may use these
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/fail", "internal/input", "state/task")
 		}

@@ -1,0 +1,91 @@
+package model
+
+import (
+	"math"
+	"slices"
+
+	"btrmesh/btrfs"
+)
+
+// Fork records that a history moved on from a subvolume. The snapshots of Share up to Sequence are
+// superseded: the history contains their work, or the owner chose to leave it. Later ones are not.
+type Fork struct {
+	Share    btrfs.UUID `json:"share"`
+	Sequence uint64     `json:"sequence"`
+}
+
+// Forks lists the forks that led to a subvolume, oldest first, with one entry per subvolume.
+type Forks []Fork
+
+// maxForks limits the length of Forks. Dropping an entry can only keep more snapshots.
+const maxForks = 32
+
+// with returns a copy of f that also supersedes the given fork.
+func (f Forks) with(added Fork) Forks {
+	var result Forks
+	for _, fork := range f {
+		if fork.Share == added.Share {
+			added.Sequence = max(added.Sequence, fork.Sequence)
+		} else {
+			result = append(result, fork)
+		}
+	}
+	result = append(result, added)
+	return result[max(len(result)-maxForks, 0):]
+}
+
+// Leaving returns a copy of f that supersedes all snapshots of a subvolume, as a rollback by hand does.
+func (f Forks) Leaving(share btrfs.UUID) Forks { return f.with(Fork{share, math.MaxUint64}) }
+
+// Supersedes reports whether a history with these forks accounts for the work in s.
+func (f Forks) Supersedes(s Snapshot) bool {
+	return slices.ContainsFunc(f, func(fork Fork) bool {
+		return fork.Share == s.Share && s.Provenance.Sequence <= fork.Sequence
+	})
+}
+
+// ForksOfRestore returns the forks of a share that is restored from a snapshot. If the owner chose that
+// snapshot by name or time, declined lists the snapshots that the owner could have chosen instead.
+// Otherwise it is nil, and any newer snapshot that turns up is kept and reported.
+func ForksOfRestore(from Snapshot, declined []Snapshot) Forks {
+	forks := from.Provenance.Forks.with(Fork{from.Share, from.Provenance.Sequence})
+	for _, s := range declined {
+		forks = forks.with(Fork{s.Share, s.Provenance.Sequence})
+	}
+	return forks
+}
+
+// Restoration describes a share that btrmesh made from a snapshot. It is stored as JSON.
+type Restoration struct {
+	Of    btrfs.UUID `json:"of"` // the subvolume that the snapshot was taken of
+	Forks Forks      `json:"forks,omitempty"`
+}
+
+// AbandonedTips returns the indexes of the snapshots that end an abandoned branch: they have work that
+// the history after them lacks. history is one lineage, oldest first. A subvolume that follows without
+// forks comes from an older release, which could not tell.
+func AbandonedTips(history []Snapshot) []int {
+	var tips []int
+	hasIntact := map[btrfs.UUID]bool{}
+	hasTip := map[btrfs.UUID]bool{}
+	var current, successor Snapshot // the last ones visited of this subvolume and of the one after it
+	for i, s := range slices.Backward(history) {
+		if s.Share != current.Share {
+			successor = current
+		}
+		current = s
+		// A damaged tip does not replace the intact snapshot before it.
+		isTip := s.IsUnmodified() && (!hasTip[s.Share] || (s.IsIntact() && !hasIntact[s.Share]))
+		if !isTip {
+			continue
+		}
+		hasTip[s.Share] = true
+		hasIntact[s.Share] = s.IsIntact()
+		forks := successor.Provenance.Forks
+		if len(forks) > 0 && !forks.Supersedes(s) {
+			tips = append(tips, i)
+		}
+	}
+	slices.Reverse(tips)
+	return tips
+}

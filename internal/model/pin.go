@@ -1,0 +1,51 @@
+package model
+
+import "time"
+
+// PinKind is the origin of a pin. A snapshot has at most one pin of each kind.
+type PinKind string
+
+// The kinds of pin. The values are stored.
+const (
+	PinManual   PinKind = "manual"
+	PinGuard    PinKind = "guard"    // set by the mass-change guard
+	PinPath     PinKind = "path"     // set when its path is printed; it stops only retention
+	PinBaseline PinKind = "baseline" // the guard compares new snapshots with it; it stops only retention
+)
+
+// Pin keeps a snapshot from being deleted. It is stored as JSON, so its fields may only be added to.
+type Pin struct {
+	Kind      PinKind   `json:"kind"`
+	Note      string    `json:"note,omitempty"`
+	CreatedAt time.Time `json:"created_at"`
+	Until     time.Time `json:"until,omitzero"` // zero: until it is removed
+
+	// Only a PinGuard has these fields.
+	Files int64 `json:"files,omitempty"` // in the snapshot
+	Lost  int64 `json:"lost,omitempty"`  // of those, deleted or rewritten when the pin was set
+	Alarm bool  `json:"alarm,omitempty"` // the warning has not been acknowledged
+}
+
+// HasExpired reports whether p has ended. A pin with an unacknowledged alarm never does.
+func (p Pin) HasExpired(clock Clock) bool {
+	return !p.Alarm && !p.Until.IsZero() && clock.HasElapsed(p.CreatedAt, p.Until.Sub(p.CreatedAt))
+}
+
+// AlarmKind says why a snapshot awaits the owner's decision.
+type AlarmKind string
+
+// The kinds of alarm. The values appear in reports and in JSON.
+const (
+	MassChange      AlarmKind = "mass_change"      // many files were deleted or rewritten after the snapshot
+	AbandonedBranch AlarmKind = "abandoned_branch" // the share was restored to a state without the snapshot's work
+)
+
+// Alarm is a snapshot that is kept and reported until the owner acknowledges it. The snapshot
+// identifies the alarm.
+type Alarm struct {
+	Kind     AlarmKind `json:"kind"`
+	Snapshot string    `json:"snapshot"`
+	Files    int64     `json:"files,omitempty"` // as in Pin
+	Lost     int64     `json:"lost,omitempty"`
+	Until    time.Time `json:"until,omitzero"` // when the pin of a mass change ends, once it is acknowledged
+}

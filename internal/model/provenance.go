@@ -1,0 +1,103 @@
+package model
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"btrmesh/btrfs"
+)
+
+// ProvenanceVersion is the format version of Provenance. Fields may be added without raising it.
+const ProvenanceVersion = 1
+
+// MaxProvenanceBytes limits an encoded Provenance, so that it fits into a wire frame and into the
+// snapshot.json that older releases can read.
+const MaxProvenanceBytes = 40 << 10
+
+// Provenance holds the facts that only the source knows when it takes a snapshot. They never change and
+// travel with every copy. A snapshot that an older release took or forwarded has the zero value.
+type Provenance struct {
+	Version int `json:"version"`
+
+	// Sequence orders the snapshots of one subvolume. Equal values mean equal content. Zero is unknown.
+	Sequence uint64 `json:"sequence,omitempty"`
+	// Forks records the restores that led to the subvolume.
+	Forks Forks `json:"forks,omitempty"`
+
+	// Era changes when the source's clock jumps. Times of different eras are not comparable.
+	Era int64 `json:"era,omitempty"`
+	// UTCOffset is the source's time zone, in seconds east of UTC. Retention counts days in it.
+	UTCOffset int `json:"utc_offset,omitempty"`
+
+	// ListsParts reports whether Parts is complete. It is false for a snapshot of an older release, and
+	// for a share with too many nested subvolumes to list. The parts of such a snapshot are the
+	// snapshots of its set that have the same time.
+	ListsParts bool   `json:"lists_parts,omitempty"`
+	Parts      []Part `json:"parts,omitempty"`
+}
+
+// Part is a subvolume that was nested directly in a snapshot's share. Deeper subvolumes are parts of
+// its own snapshot.
+type Part struct {
+	Path  string     `json:"path"` // relative to the share
+	Share btrfs.UUID `json:"share"`
+	// Snapshot is the Origin of the snapshot that was taken of it at the same time. It is zero if the
+	// subvolume had no active task.
+	Snapshot btrfs.UUID `json:"snapshot,omitzero"`
+	// Excluded means that it is not meant to be copied. A restore recreates it empty.
+	Excluded bool `json:"excluded,omitempty"`
+}
+
+// RequiredParts returns the parts without which a copy is not whole.
+func (p Provenance) RequiredParts() []Part {
+	return slices.DeleteFunc(slices.Clone(p.Parts), func(part Part) bool { return part.Excluded })
+}
+
+// Encode returns p as JSON of at most MaxProvenanceBytes. If the parts do not fit, it omits the excluded
+// ones, and then the whole list.
+func (p Provenance) Encode() (string, error) {
+	withoutExcluded := p
+	withoutExcluded.Parts = p.RequiredParts()
+	withoutParts := p
+	withoutParts.Parts = nil
+	withoutParts.ListsParts = false
+	for _, candidate := range []Provenance{p, withoutExcluded, withoutParts} {
+		text, err := json.Marshal(candidate)
+		if err != nil {
+			return "", fmt.Errorf("encode provenance: %w", err)
+		}
+		if len(text) <= MaxProvenanceBytes {
+			return string(text), nil
+		}
+	}
+	return "", errors.New("encode provenance: it is too large")
+}
+
+// ParseProvenance decodes and validates the result of Encode, which may come from another appliance.
+// Empty text yields the zero value.
+func ParseProvenance(text string) (Provenance, error) {
+	if text == "" {
+		return Provenance{}, nil
+	}
+	if len(text) > MaxProvenanceBytes {
+		return Provenance{}, fmt.Errorf("parse provenance: %d bytes exceed the limit of %d", len(text), MaxProvenanceBytes)
+	}
+	var p Provenance
+	if err := json.Unmarshal([]byte(text), &p); err != nil {
+		return Provenance{}, fmt.Errorf("parse provenance: %w", err)
+	}
+	if p.Version != ProvenanceVersion {
+		return Provenance{}, fmt.Errorf("parse provenance: version is %d, want %d", p.Version, ProvenanceVersion)
+	}
+	for _, part := range p.Parts {
+		isInside := filepath.IsLocal(part.Path) && path.Clean(part.Path) == part.Path && part.Path != "."
+		if !isInside {
+			return Provenance{}, fmt.Errorf("parse provenance: part %.80q is not inside its share", part.Path)
+		}
+	}
+	return p, nil
+}

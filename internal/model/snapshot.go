@@ -1,0 +1,76 @@
+package model
+
+import (
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+)
+
+// Snapshot is one snapshot in one pool.
+type Snapshot struct {
+	Origin  btrfs.UUID // identifies the snapshot in every pool
+	Local   btrfs.UUID // of its subvolume in this pool
+	Share   btrfs.UUID // the subvolume that it was taken of
+	Lineage btrfs.UUID // the first subvolume of its history; equal across rollbacks and failbacks
+	Name    string
+	Taken   time.Time // a label; it does not order snapshots
+
+	Provenance Provenance
+	Condition  Condition
+	Problem    string // how it was modified, or why its record is unreadable
+	Damage     Damage
+	Pins       []Pin // that are in force
+}
+
+// Condition says whether a snapshot can be trusted.
+type Condition uint8
+
+// The conditions. Only an Intact snapshot counts as a copy.
+const (
+	Unknown  Condition = iota // its record cannot be read
+	Intact                    // no fault is known
+	Suspect                   // it may share the damage of another snapshot
+	Damaged                   // verification found damage in it
+	Modified                  // it was made writable or changed
+)
+
+// IsIntact reports whether s counts as a copy.
+func (s Snapshot) IsIntact() bool { return s.Condition == Intact }
+
+// IsUnmodified reports whether s is as it was committed, apart from damage on the disk. Such a
+// snapshot can be the parent of a run, and its readable files can be restored.
+func (s Snapshot) IsUnmodified() bool { return s.Condition != Unknown && s.Condition != Modified }
+
+// Pin returns the pin of the given kind.
+func (s Snapshot) Pin(kind PinKind) (Pin, bool) {
+	i := slices.IndexFunc(s.Pins, func(p Pin) bool { return p.Kind == kind })
+	if i < 0 {
+		return Pin{}, false
+	}
+	return s.Pins[i], true
+}
+
+// Damage is the mark that verification leaves on a snapshot. The zero value means that none is known.
+// It is stored as JSON, so its fields may only be added to.
+type Damage struct {
+	Confirmed bool     `json:"confirmed,omitempty"` // the damage was seen in this snapshot
+	Suspected bool     `json:"suspected,omitempty"` // it may share the damage of another
+	Files     []string `json:"files,omitempty"`     // escaped as by control.EscapePath
+	More      bool     `json:"more,omitempty"`      // Files is incomplete
+
+	// OnSource means that the source could not read files of the share. That is no fault of this copy.
+	OnSource bool `json:"on_source,omitempty"`
+}
+
+// Condition returns the condition of an unmodified snapshot with this mark.
+func (d Damage) Condition() Condition {
+	switch {
+	case d.Confirmed:
+		return Damaged
+	case d.Suspected:
+		return Suspect
+	default:
+		return Intact
+	}
+}
