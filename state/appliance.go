@@ -16,7 +16,7 @@ type Appliance struct {
 	Given      string    `cbor:"8,keyasint,omitzero"` // name given at the last start; a rename changes only Name
 	Duplicate  Duplicate `cbor:"9,keyasint,omitzero"`
 	Page       Page      `cbor:"10,keyasint,omitzero"`
-	Alerts     []Alert   `cbor:"11,keyasint,omitzero"`
+	Alerts     []Alert   `cbor:"11,keyasint,omitzero"` // open alerts of earlier releases; see AlertDelivery
 	Dismissed  []Alert   `cbor:"20,keyasint,omitzero"` // notices that the operator has hidden
 	Site       string    `cbor:"21,keyasint,omitzero"` // names its location; policies spread copies over sites
 }

@@ -1,20 +1,24 @@
 package state
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 )
 
-// formats describes each kind of key. The value function allocates the type to decode into; it is
-// nil for kinds stored as raw bytes.
-//
-// A kind is mirrored if it cannot be recovered from the pools or from peers. Runs are only history,
-// replicas are rediscovered on the pools, and a restore must not revive a used invite.
-var formats = map[byte]struct {
+// format describes the values under a key. The value function allocates the type to decode into; it is
+// nil for raw bytes.
+type format struct {
 	name     string
 	value    func() any
 	mirrored bool
-}{
+}
+
+// formats describes each kind of key.
+//
+// A kind is mirrored if it cannot be recovered from the pools or from peers. Runs are only history,
+// replicas are rediscovered on the pools, and a restore must not revive a used invite.
+var formats = map[byte]format{
 	kindSchema:    {"schema", nil, false},
 	kindAppliance: {"appliance", func() any { return &Appliance{} }, true},
 	kindPeer:      {"peer", func() any { return &Peer{} }, true},
@@ -33,12 +37,21 @@ var formats = map[byte]struct {
 	kindMigration: {"migration", nil, false},
 }
 
+// formatOf returns the format of a key that is not empty. It is zero for an unknown kind.
+func formatOf(key []byte) format {
+	if bytes.HasPrefix(key, alertPrefix()) {
+		// Thousands of alerts would exceed the size limit of the mirror, and losing one only repeats it.
+		return format{"alert", func() any { return &AlertDelivery{} }, false}
+	}
+	return formats[key[0]]
+}
+
 // keyName formats a key for messages as its kind followed by the rest in hex.
 func keyName(key []byte) string {
-	if len(key) == 0 || formats[key[0]].name == "" {
+	if len(key) == 0 || formatOf(key).name == "" {
 		return fmt.Sprintf("key %x", key)
 	}
-	return fmt.Sprintf("%s %x", formats[key[0]].name, key[1:])
+	return fmt.Sprintf("%s %x", formatOf(key).name, key[1:])
 }
 
 // check returns an error if value does not decode as the type that key implies.
@@ -46,8 +59,8 @@ func (c codec) check(key, value []byte) error {
 	if len(key) == 0 {
 		return errors.New("no key")
 	}
-	format, known := formats[key[0]]
-	if !known {
+	format := formatOf(key)
+	if format.name == "" {
 		return fmt.Errorf("unknown kind %d", key[0])
 	}
 	if format.value == nil {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -101,7 +102,7 @@ func (s *Store) restore(tx *Tx, values map[string][]byte) (err error) {
 		err = errors.Join(err, batch.Delete(key))
 	}
 	for key, value := range values {
-		if formats[key[0]].mirrored && key[0] != kindChanges {
+		if formatOf([]byte(key)).mirrored && key[0] != kindChanges {
 			err = errors.Join(err, batch.Set([]byte(key), value))
 		}
 	}
@@ -117,7 +118,7 @@ func (tx *Tx) mirroredKeys() (keys [][]byte) {
 			keys = append(keys, tx.keys([]byte{kind})...)
 		}
 	}
-	return keys
+	return slices.DeleteFunc(keys, func(key []byte) bool { return !formatOf(key).mirrored })
 }
 
 // writeMirror updates the mirror. It only logs errors, because the commit is already durable and
@@ -163,7 +164,7 @@ func (tx *Tx) countChange() error {
 
 // noteMirrored records whether writing value at key changes the mirror. Call it before the write.
 func (tx *Tx) noteMirrored(key, value []byte) error {
-	if tx.mirrorChanged || !formats[key[0]].mirrored {
+	if tx.mirrorChanged || !formatOf(key).mirrored {
 		return nil
 	}
 	before, err := tx.value(key)

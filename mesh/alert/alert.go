@@ -3,7 +3,6 @@
 package alert
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +16,9 @@ const gracePeriod = 5 * time.Minute
 
 // codeFailed is the code of the condition that alerts cannot be delivered.
 const codeFailed = "alert.failed"
+
+// failedText describes that condition without its cause.
+const failedText = "alerts cannot be delivered."
 
 // Message is an alert or a notice that an alert is resolved.
 type Message struct {
@@ -53,31 +55,32 @@ func (m Message) Body() string {
 // Due returns the messages to send, given the alerts already sent and the current conditions. If
 // quiet is true, it returns only critical alerts.
 func Due(sent []state.Alert, now []control.Condition, at time.Time, quiet bool) []Message {
+	isSent := map[cause]bool{}
+	for _, a := range sent {
+		isSent[cause{a.Code, a.Subject}] = true
+	}
 	var due []Message
+	lasts := map[cause]bool{}
 	for _, c := range now {
-		isCritical := c.Level == control.Critical
+		key := cause{c.Code, c.Subject}
+		lasts[key] = true
+		isUrgent := c.Level == control.Critical
+		hasLasted := at.Sub(c.Since) >= gracePeriod
 		switch {
-		case c.Level == control.Note, index(sent, c.Code, c.Subject) >= 0:
-		case isCritical, !quiet && at.Sub(c.Since) >= gracePeriod:
-			due = append(due, Message{
-				Code: c.Code, Subject: c.Subject, Level: c.Level, Text: c.Text, Hints: c.Hints, Time: at,
-			})
+		case c.Level == control.Note, isSent[key]:
+		case isUrgent, hasLasted && !quiet:
+			isSent[key] = true
+			due = append(due, Message{Code: c.Code, Subject: c.Subject, Level: c.Level, Text: c.Text, Hints: c.Hints, Time: at})
 		}
 	}
-	for _, t := range sent {
-		isOver := !slices.ContainsFunc(now, func(c control.Condition) bool {
-			return c.Code == t.Code && c.Subject == t.Subject
-		})
-		if t.Code == codeFailed {
-			t.Text = "alerts cannot be delivered." // the text stored by an earlier release may quote a password
+	for _, a := range sent {
+		if quiet || lasts[cause{a.Code, a.Subject}] {
+			continue
 		}
-		if isOver && !quiet {
-			due = append(due, Message{Over: true, Code: t.Code, Subject: t.Subject, Text: t.Text, Time: at})
+		if a.Code == codeFailed {
+			a.Text = failedText // the text stored by an earlier release may quote a password
 		}
+		due = append(due, Message{Over: true, Code: a.Code, Subject: a.Subject, Text: a.Text, Time: at})
 	}
 	return due
-}
-
-func index(sent []state.Alert, code, subject string) int {
-	return slices.IndexFunc(sent, func(t state.Alert) bool { return t.Code == code && t.Subject == subject })
 }

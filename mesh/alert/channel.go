@@ -16,6 +16,12 @@ import (
 // sendTimeout limits one delivery on one channel.
 const sendTimeout = 30 * time.Second
 
+// Names of the channels that programs read.
+const (
+	commandChannel = "command"
+	webhookChannel = "webhook"
+)
+
 // channel is one destination for alerts.
 type channel struct {
 	name  string                               // unique within a Config
@@ -26,9 +32,25 @@ type channel struct {
 func (c Config) channels() []channel {
 	var all []channel
 	if c.Command != "" {
-		all = append(all, channel{"command", c.checkCommand, c.command})
+		all = append(all, channel{commandChannel, c.checkCommand, c.command})
 	}
 	return slices.Concat(all, c.serviceChannels(), c.mailChannels())
+}
+
+// channelNames returns the sorted names of the channels.
+func (c Config) channelNames() []string {
+	var names []string
+	for _, ch := range c.channels() {
+		names = append(names, ch.name)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// isReadByPeople reports whether the channel may receive summaries. A program needs one message per
+// problem, so that it can match each resolution to its alert.
+func (ch channel) isReadByPeople() bool {
+	return ch.name != commandChannel && ch.name != webhookChannel
 }
 
 func (ch channel) deliver(ctx context.Context, m Message) error {
@@ -68,7 +90,7 @@ func (o outcomes) err() error {
 	var failures []string
 	for name, err := range o {
 		if err != nil {
-			failures = append(failures, name+": "+strings.Join(strings.Fields(err.Error()), " "))
+			failures = append(failures, name+": "+oneLine(err))
 		}
 	}
 	if len(failures) == 0 {
@@ -77,6 +99,8 @@ func (o outcomes) err() error {
 	slices.Sort(failures)
 	return errors.New(strings.Join(failures, "; "))
 }
+
+func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
 
 func (c Config) checkCommand() error {
 	if _, err := exec.LookPath(c.Command); err != nil {

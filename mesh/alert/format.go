@@ -14,12 +14,8 @@ const maxChatBytes = 2000
 
 // chatText returns the body of m as valid UTF-8 of at most maxChatBytes.
 func (m Message) chatText() string {
-	const ellipsis = "…"
 	text := strings.ToValidUTF8(strings.TrimSpace(m.Body()), "\uFFFD")
-	if len(text) <= maxChatBytes {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxChatBytes-len(ellipsis)], "") + ellipsis
+	return truncate(text, maxChatBytes)
 }
 
 // heading returns the short title of a push notification.

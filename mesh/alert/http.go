@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 )
 
 const (
@@ -70,7 +71,7 @@ func (c Config) request(ctx context.Context, method string, u *url.URL, p payloa
 	}
 	defer response.Body.Close() //nolint:errcheck // only read
 	if response.StatusCode >= http.StatusMultipleChoices {
-		return "", fmt.Errorf("the server answered %d %s", response.StatusCode, http.StatusText(response.StatusCode))
+		return "", refusal(response, time.Now())
 	}
 	reply, _ := io.ReadAll(io.LimitReader(response.Body, maxReplyBytes)) // the status has confirmed the delivery
 	return string(reply), nil

@@ -20,7 +20,7 @@ type service struct {
 func (c Config) serviceChannels() []channel {
 	var channels []channel
 	for _, s := range []service{
-		{name: "webhook", url: c.Webhook, encode: encodeWebhook},
+		{name: webhookChannel, url: c.Webhook, encode: encodeWebhook},
 		{name: "slack", url: c.Slack, encode: encodeSlack},
 		{name: "discord", url: c.Discord, encode: encodeDiscord},
 		{name: "teams", url: c.Teams, encode: encodeTeams},

@@ -2,9 +2,8 @@ package alert
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -21,12 +20,19 @@ type Teller struct {
 	Appliance  func() string
 	Zone       func() *time.Location
 	Conditions func() []control.Condition
-	Store      *state.Store // records sent alerts across restarts
+	Store      *state.Store // records deliveries across restarts
 	Log        *slog.Logger
 
-	mu         sync.Mutex
-	last       outcomes // of the latest delivery on each channel
-	lastConfig Config   // the settings to which last applies
+	// Stale, if not nil, reports whether Conditions may lack current problems. While it does, there is no
+	// heartbeat and no alert is resolved.
+	Stale func() bool
+
+	status status
+
+	// Only Tell uses these.
+	archive       *archive
+	couriers      map[string]*courier // by channel
+	courierConfig Config              // the settings of couriers
 }
 
 func (t *Teller) config() Config {
@@ -36,97 +42,101 @@ func (t *Teller) config() Config {
 	return t.Config
 }
 
-// Failed returns a condition if the settings are invalid or the latest delivery on any channel failed, else nil.
-func (t *Teller) Failed() *control.Condition {
-	c := t.config()
-	err := c.Check()
-	if err == nil {
-		err = t.lastError(c)
-	}
-	if err == nil {
-		return nil
-	}
-	return &control.Condition{
-		Code: codeFailed, Level: control.Degraded, Text: fmt.Sprintf("alerts cannot be delivered: %v.", err),
-		Hints: []string{"sudo btrmesh alert test"},
-	}
-}
-
-func (t *Teller) lastError(c Config) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.lastConfig != c {
-		return nil
-	}
-	return t.last.err()
-}
-
-// record stores the result of a delivery with the settings c.
-func (t *Teller) record(c Config, result outcomes) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.lastConfig != c {
-		t.lastConfig, t.last = c, outcomes{}
-	}
-	maps.Copy(t.last, result)
-}
-
-// Tell sends the heartbeat and the messages that are due. The next call retries each message that no
-// channel accepted.
+// Tell sends the heartbeat and the messages that are due. The next call retries each message on the
+// channels that have not accepted it. An error means that the deliveries could not be recorded; they took
+// place nevertheless.
 func (t *Teller) Tell(ctx context.Context) error {
-	c, conditions := t.config(), t.Conditions()
-	if !slices.ContainsFunc(conditions, func(c control.Condition) bool { return c.Level == control.Critical }) {
-		t.send(ctx, c, c.heartbeats(), Message{})
+	c := t.config()
+	stale := t.Stale != nil && t.Stale()
+	conditions := t.Conditions()
+	isCritical := slices.ContainsFunc(conditions, func(c control.Condition) bool { return c.Level == control.Critical })
+
+	var heartbeat sync.WaitGroup
+	defer heartbeat.Wait()
+	if !stale && !isCritical {
+		heartbeat.Go(func() { t.sendHeartbeat(ctx, c) })
 	}
-	channels := c.channels()
-	if len(channels) == 0 {
+	if len(c.channels()) == 0 {
 		return nil
 	}
-	me, err := state.Read(t.Store, (*state.Tx).Appliance)
-	if err != nil {
-		return err
+	err := t.sendAlerts(ctx, c, conditions, stale)
+	t.status.setStoreError(err)
+	return err
+}
+
+func (t *Teller) sendHeartbeat(ctx context.Context, c Config) {
+	result := broadcast(ctx, c.heartbeats(), Message{})
+	if err := result.err(); err != nil {
+		t.Log.Warn("heartbeat not delivered", "err", err)
+	}
+	t.status.record(c, result)
+}
+
+func (t *Teller) sendAlerts(ctx context.Context, c Config, conditions []control.Condition, stale bool) error {
+	var loadErr error
+	if t.archive == nil {
+		t.archive, loadErr = openArchive(t.Store, c.channelNames())
 	}
 	quiet := false
 	if !c.Quiet.Always() {
 		quiet, _ = c.Quiet.At(time.Now(), t.Zone())
 	}
-	for _, m := range Due(me.Alerts, conditions, time.Now().UTC(), quiet) {
-		m.Appliance = t.Appliance()
-		if !t.send(ctx, c, channels, m) {
-			continue
-		}
-		if err := t.markSent(m); err != nil {
-			return err
-		}
+	ledger := t.archive.ledger
+	changes := Due(ledger.open(), conditions, time.Now().UTC(), quiet)
+	if stale {
+		changes = slices.DeleteFunc(changes, func(m Message) bool { return m.Over })
 	}
-	return nil
+	ledger.record(changes, c.channelNames())
+	return errors.Join(loadErr, t.runCouriers(ctx, c, quiet))
 }
 
-// send delivers m and reports whether at least one channel accepted it.
-func (t *Teller) send(ctx context.Context, c Config, channels []channel, m Message) bool {
-	result := broadcast(ctx, channels, m)
-	if err := result.err(); err != nil {
-		t.Log.Warn("alert not delivered", "what", m.Text, "err", err)
+// runCouriers serves all channels at once and stores their progress meanwhile. No channel waits for another
+// one or for the store.
+func (t *Teller) runCouriers(ctx context.Context, c Config, quiet bool) error {
+	changed := make(chan struct{}, 1)
+	notify := func() {
+		select {
+		case changed <- struct{}{}:
+		default: // a save is already pending
+		}
 	}
-	// A command that rejects every all-clear would otherwise raise and resolve this warning forever.
-	resolvesOwnWarning := m.Over && m.Code == codeFailed
-	if !resolvesOwnWarning {
-		t.record(c, result)
-	}
-	return len(result.delivered()) > 0
-}
-
-func (t *Teller) markSent(m Message) error {
-	return t.Store.Update(func(tx *state.Tx) error {
-		return tx.ChangeAppliance(func(me *state.Appliance) {
-			if i := index(me.Alerts, m.Code, m.Subject); i >= 0 {
-				me.Alerts = slices.Concat(me.Alerts[:i], me.Alerts[i+1:])
-			}
-			if !m.Over {
-				me.Alerts = append(me.Alerts, state.Alert{Code: m.Code, Subject: m.Subject, Text: m.Text})
-			}
-		})
+	notify()
+	var saveErr error
+	var saving sync.WaitGroup
+	saving.Go(func() {
+		for range changed {
+			saveErr = t.archive.save() // each call repeats what an earlier one failed to store
+		}
 	})
+
+	p := pass{ledger: t.archive.ledger, appliance: t.Appliance(), quiet: quiet, deadline: time.Now().Add(passDuration), progress: notify}
+	var sending sync.WaitGroup
+	for name, courier := range t.couriersFor(c) {
+		sending.Go(func() {
+			r := courier.run(ctx, p)
+			if r.attempted {
+				t.status.record(c, outcomes{name: r.err})
+			}
+			t.status.setWaiting(name, countWaiting(p.ledger.deliveries(), name))
+		})
+	}
+	sending.Wait()
+	close(changed)
+	saving.Wait()
+	return saveErr
+}
+
+// couriersFor returns a courier for each channel. New settings end all pauses.
+func (t *Teller) couriersFor(c Config) map[string]*courier {
+	if t.couriers != nil && t.courierConfig == c {
+		return t.couriers
+	}
+	t.courierConfig = c
+	t.couriers = map[string]*courier{}
+	for _, ch := range c.channels() {
+		t.couriers[ch.name] = &courier{channel: ch, log: t.Log, failures: map[cause]int{}}
+	}
+	return t.couriers
 }
 
 // Test sends a test message on every channel and requests the heartbeat. It returns the names of the
@@ -135,6 +145,6 @@ func (t *Teller) Test(ctx context.Context) (channels []string, err error) {
 	c := t.config()
 	m := Message{Appliance: t.Appliance(), Code: "alert.test", Text: "this is a test.", Time: time.Now().UTC()}
 	result := broadcast(ctx, append(c.channels(), c.heartbeats()...), m)
-	t.record(c, result)
+	t.status.record(c, result)
 	return result.delivered(), result.err()
 }

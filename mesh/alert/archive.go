@@ -1,0 +1,79 @@
+package alert
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/state"
+)
+
+// entriesPerUpdate keeps a transaction within the store's size limit, even with the largest entries.
+const entriesPerUpdate = 32
+
+// archive keeps a ledger in the store, so that a restart neither repeats nor loses an alert. It is not
+// safe for concurrent use.
+type archive struct {
+	store  *state.Store
+	ledger *ledger
+
+	// needsCleanup is true while the store may hold corrupt entries or the alerts of an earlier release.
+	needsCleanup bool
+}
+
+// openArchive loads the ledger. With an error, the archive is usable but lacks the unreadable entries.
+func openArchive(store *state.Store, channels []string) (*archive, error) {
+	stored, err := state.Read(store, (*state.Tx).AlertDeliveries)
+	a := &archive{store: store, ledger: newLedger(stored), needsCleanup: err != nil}
+	if err != nil {
+		return a, fmt.Errorf("read alerts: %w", err)
+	}
+	me, err := state.Read(store, (*state.Tx).Appliance)
+	if err != nil {
+		return a, fmt.Errorf("read appliance: %w", err)
+	}
+	a.ledger.adopt(me.Alerts, channels, time.Now().UTC())
+	a.needsCleanup = len(me.Alerts) > 0
+	return a, nil
+}
+
+// save stores the changes to the ledger. After a failure, the next call stores the rest.
+func (a *archive) save() error {
+	for entries := range slices.Chunk(a.ledger.changed(), entriesPerUpdate) {
+		if err := a.store.Update(func(tx *state.Tx) error { return putEntries(tx, entries) }); err != nil {
+			return fmt.Errorf("store alerts: %w", err)
+		}
+		a.ledger.markSaved(entries)
+	}
+	if !a.needsCleanup {
+		return nil
+	}
+	if err := a.store.Update(cleanUp); err != nil {
+		return fmt.Errorf("delete obsolete alerts: %w", err)
+	}
+	a.needsCleanup = false
+	return nil
+}
+
+func putEntries(tx *state.Tx, entries []entry) error {
+	for _, e := range entries {
+		if err := putEntry(tx, e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func putEntry(tx *state.Tx, e entry) error {
+	if e.isFinished() {
+		return tx.DeleteAlertDelivery(e.Code, e.Subject)
+	}
+	return tx.PutAlertDelivery(e.AlertDelivery)
+}
+
+func cleanUp(tx *state.Tx) error {
+	if err := tx.DeleteCorruptAlertDeliveries(); err != nil {
+		return err
+	}
+	return tx.ChangeAppliance(func(me *state.Appliance) { me.Alerts = nil })
+}

@@ -1,0 +1,266 @@
+package alert
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/state"
+)
+
+// These limits keep a delivery below the store's limit for one value.
+const (
+	maxTextBytes = 4 << 10
+	maxHintBytes = 16 << 10 // of all hints together
+)
+
+// cause identifies a problem.
+type cause struct{ code, subject string }
+
+func (m Message) cause() cause { return cause{m.Code, m.Subject} }
+
+// entry is the state of one alert. Its slices are replaced, never modified, so a copy stays valid.
+type entry struct {
+	state.AlertDelivery
+	order   uint64 // position among the alerts raised since the start
+	version uint64 // changes with each modification
+}
+
+func (e entry) isOver() bool { return !e.Resolved.IsZero() }
+
+// isFinished reports whether every channel has received both the alert and its resolution.
+func (e entry) isFinished() bool { return e.isOver() && len(e.Pending) == 0 && len(e.Told) == 0 }
+
+// owed returns the next message that a channel must receive, if there is one.
+func (e entry) owed(channel string) (Message, bool) {
+	switch {
+	case slices.Contains(e.Pending, channel):
+		return Message{Code: e.Code, Subject: e.Subject, Level: e.Level, Text: e.Text, Hints: e.Hints, Time: e.Raised}, true
+	case e.isOver() && slices.Contains(e.Told, channel):
+		return Message{Over: true, Code: e.Code, Subject: e.Subject, Text: e.Text, Time: e.Resolved}, true
+	}
+	return Message{}, false
+}
+
+// countWaiting returns the number of deliveries that a channel is owed. It omits the alert about failed
+// deliveries, which would otherwise be its own cause.
+func countWaiting(deliveries []state.AlertDelivery, channel string) int {
+	count := 0
+	for _, d := range deliveries {
+		_, isOwed := entry{AlertDelivery: d}.owed(channel)
+		if isOwed && d.Code != codeFailed {
+			count++
+		}
+	}
+	return count
+}
+
+// ledger tracks which channel has received which alert. It is the authority while the daemon runs, so
+// delivery does not depend on the store. It is safe for concurrent use.
+type ledger struct {
+	mu      sync.Mutex
+	entries map[cause]entry
+	unsaved map[cause]bool
+	clock   uint64 // source of entry.order and entry.version
+}
+
+func newLedger(stored []state.AlertDelivery) *ledger {
+	l := &ledger{entries: map[cause]entry{}, unsaved: map[cause]bool{}}
+	for _, d := range stored {
+		l.entries[cause{d.Code, d.Subject}] = entry{AlertDelivery: d}
+	}
+	return l
+}
+
+// put adds or replaces an entry. The caller holds mu.
+func (l *ledger) put(e entry) {
+	l.clock++
+	e.version = l.clock
+	e.order = cmp.Or(e.order, l.clock)
+	key := cause{e.Code, e.Subject}
+	l.entries[key] = e
+	l.unsaved[key] = true
+}
+
+// adopt adds the open alerts of an earlier release, which recorded neither their level nor their channels.
+func (l *ledger) adopt(alerts []state.Alert, channels []string, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, a := range alerts {
+		if a.Code == codeFailed {
+			a.Text = failedText // the stored text may quote a password
+		}
+		l.put(entry{AlertDelivery: state.AlertDelivery{
+			Code: a.Code, Subject: a.Subject, Level: control.Degraded, Text: a.Text, Raised: now, Told: channels,
+		}})
+	}
+}
+
+// open returns the alerts whose problems have not ended.
+func (l *ledger) open() []state.Alert {
+	var open []state.Alert
+	for _, e := range l.sorted() {
+		if !e.isOver() {
+			open = append(open, state.Alert{Code: e.Code, Subject: e.Subject, Text: e.Text})
+		}
+	}
+	return open
+}
+
+// record notes the problems that began or ended, and adapts all entries to the configured channels.
+func (l *ledger) record(changes []Message, channels []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, m := range changes {
+		l.put(l.entries[m.cause()].after(m))
+	}
+	for _, e := range l.entries {
+		adapted := e.withChannels(channels)
+		if !slices.Equal(adapted.Pending, e.Pending) || !slices.Equal(adapted.Told, e.Told) {
+			l.put(adapted)
+		}
+	}
+}
+
+// after returns the entry once its problem has begun or ended. If a problem returns before a channel has
+// heard of its end, that channel needs no new message.
+func (e entry) after(m Message) entry {
+	if !m.Over {
+		e.AlertDelivery = state.AlertDelivery{
+			Code: m.Code, Subject: m.Subject, Level: m.Level, Text: truncate(m.Text, maxTextBytes), Hints: limitHints(m.Hints),
+			Raised: m.Time, Told: e.Told,
+		}
+		return e
+	}
+	e.Resolved = m.Time
+	e.Text = m.Text
+	if e.Code == codeFailed {
+		e.Pending = nil // a channel that works again gets the missed alerts instead
+	}
+	return e
+}
+
+// withChannels forgets the channels that are no longer configured. A problem that lasts is owed to each
+// channel that has not been told.
+func (e entry) withChannels(channels []string) entry {
+	var pending, told []string
+	for _, name := range channels {
+		switch {
+		case slices.Contains(e.Told, name):
+			told = append(told, name)
+		case !e.isOver(), slices.Contains(e.Pending, name):
+			pending = append(pending, name)
+		}
+	}
+	e.Pending = pending
+	e.Told = told
+	return e
+}
+
+// owed returns the messages that a channel must receive, critical ones first.
+func (l *ledger) owed(channel string) []Message {
+	var critical, others []Message
+	for _, e := range l.sorted() {
+		m, isOwed := e.owed(channel)
+		switch {
+		case !isOwed:
+		case m.Level == control.Critical:
+			critical = append(critical, m)
+		default:
+			others = append(others, m)
+		}
+	}
+	return append(critical, others...)
+}
+
+// markDelivered notes that a channel has accepted messages.
+func (l *ledger) markDelivered(channel string, messages []Message) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, m := range messages {
+		e := l.entries[m.cause()]
+		e.Pending = without(e.Pending, channel)
+		e.Told = without(e.Told, channel)
+		if !m.Over {
+			e.Told = append(e.Told, channel)
+			slices.Sort(e.Told)
+		}
+		l.put(e)
+	}
+}
+
+// deliveries returns the state of all alerts.
+func (l *ledger) deliveries() []state.AlertDelivery {
+	var all []state.AlertDelivery
+	for _, e := range l.sorted() {
+		all = append(all, e.AlertDelivery)
+	}
+	return all
+}
+
+// sorted returns all entries, oldest first.
+func (l *ledger) sorted() []entry {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.SortedFunc(maps.Values(l.entries), func(a, b entry) int {
+		return cmp.Or(a.Raised.Compare(b.Raised), cmp.Compare(a.order, b.order), cmp.Compare(a.Subject, b.Subject))
+	})
+}
+
+// changed returns the entries that differ from the store.
+func (l *ledger) changed() []entry {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var changed []entry
+	for key := range l.unsaved {
+		changed = append(changed, l.entries[key])
+	}
+	return changed
+}
+
+// markSaved notes that entries were stored, except those that have changed again.
+func (l *ledger) markSaved(saved []entry) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range saved {
+		key := cause{e.Code, e.Subject}
+		if l.entries[key].version != e.version {
+			continue
+		}
+		delete(l.unsaved, key)
+		if e.isFinished() {
+			delete(l.entries, key)
+		}
+	}
+}
+
+// without returns a copy of names that lacks name.
+func without(names []string, name string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(other string) bool { return other == name })
+}
+
+// truncate returns text if it has at most limit bytes, and otherwise its start with an ellipsis.
+func truncate(text string, limit int) string {
+	const ellipsis = "…"
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit-len(ellipsis)], "") + ellipsis
+}
+
+// limitHints returns the leading hints that fit into maxHintBytes. It cuts none, since each is a command.
+func limitHints(hints []string) []string {
+	const overhead = 32 // bytes per hint; also keeps their number within the store's limit
+	size := 0
+	for i, hint := range hints {
+		size += len(hint) + overhead
+		if size > maxHintBytes {
+			return hints[:i]
+		}
+	}
+	return hints
+}

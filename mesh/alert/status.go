@@ -1,0 +1,131 @@
+package alert
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+
+	"btrmesh/mesh/control"
+	"btrmesh/state"
+)
+
+// Failed returns a condition if the settings are invalid, the latest delivery on a channel failed, a channel
+// has undelivered alerts, or deliveries cannot be recorded. Otherwise it returns nil.
+func (t *Teller) Failed() *control.Condition {
+	c := t.config()
+	if err := c.Check(); err != nil {
+		return undeliverable(err)
+	}
+	if err := t.channelFailures(c).err(); err != nil {
+		return undeliverable(err)
+	}
+	if err := t.status.storeError(); err != nil && len(c.channels()) > 0 {
+		return &control.Condition{
+			Code: codeFailed, Level: control.Degraded, Hints: []string{"sudo btrmesh state check"},
+			Text: fmt.Sprintf("alerts cannot be recorded, so a restart may repeat or lose some: %s.", oneLine(err)),
+		}
+	}
+	return nil
+}
+
+func undeliverable(err error) *control.Condition {
+	return &control.Condition{
+		Code: codeFailed, Level: control.Degraded, Text: fmt.Sprintf("alerts cannot be delivered: %v.", err),
+		Hints: []string{"sudo btrmesh alert test"},
+	}
+}
+
+// channelFailures returns the last error of each channel, with the number of alerts that wait for it.
+func (t *Teller) channelFailures(c Config) outcomes {
+	failures := t.status.outcomes(c)
+	for _, name := range c.channelNames() {
+		count := t.waiting(name)
+		if count == 0 {
+			continue
+		}
+		waiting := fmt.Sprintf("%d alerts are waiting", count)
+		if count == 1 {
+			waiting = "1 alert is waiting"
+		}
+		if last := failures[name]; last != nil {
+			failures[name] = fmt.Errorf("%w (%s)", last, waiting)
+		} else {
+			failures[name] = errors.New(waiting)
+		}
+	}
+	return failures
+}
+
+// waiting returns the number of alerts that the last pass left undelivered on a channel. Before the first
+// pass it asks the store, so that the warning outlasts a restart.
+func (t *Teller) waiting(channel string) int {
+	count, known := t.status.waitingFor(channel)
+	if known || t.Store == nil {
+		return count
+	}
+	stored, err := state.Read(t.Store, (*state.Tx).AlertDeliveries)
+	if err != nil {
+		t.status.setStoreError(fmt.Errorf("read alerts: %w", err))
+	}
+	return countWaiting(stored, channel)
+}
+
+// status holds the results of the latest deliveries. It is safe for concurrent use.
+type status struct {
+	mu       sync.Mutex
+	last     outcomes // of the latest delivery on each channel
+	config   Config   // the settings to which last applies
+	waiting  map[string]int
+	storeErr error
+}
+
+// record stores the result of a delivery with the settings c.
+func (s *status) record(c Config, result outcomes) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.last == nil || s.config != c {
+		s.config = c
+		s.last = outcomes{}
+	}
+	maps.Copy(s.last, result)
+}
+
+// outcomes returns a copy of the results with the settings c.
+func (s *status) outcomes(c Config) outcomes {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	result := outcomes{}
+	if s.config == c {
+		maps.Copy(result, s.last)
+	}
+	return result
+}
+
+func (s *status) setWaiting(channel string, count int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.waiting == nil {
+		s.waiting = map[string]int{}
+	}
+	s.waiting[channel] = count
+}
+
+func (s *status) waitingFor(channel string) (count int, known bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	count, known = s.waiting[channel]
+	return count, known
+}
+
+func (s *status) setStoreError(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.storeErr = err
+}
+
+func (s *status) storeError() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.storeErr
+}
