@@ -31,7 +31,7 @@ func (n *Node) Redeem(ctx context.Context, r wire.JoinRequest) (wire.JoinAnswer,
 }
 
 // Receive implements stream.Handler.
-func (n *Node) Receive(ctx context.Context, in *stream.Inbound) { n.target.Receive(ctx, in) }
+func (n *Node) Receive(ctx context.Context, in *stream.Inbound) { n.services.Target.Receive(ctx, in) }
 
 // Packet implements stream.Handler.
 func (n *Node) Packet(peer certs.ID, from netip.AddrPort, b []byte) {

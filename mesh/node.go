@@ -24,8 +24,6 @@ import (
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/policy"
 	"btrmesh/mesh/internal/services"
-	"btrmesh/mesh/internal/source"
-	"btrmesh/mesh/internal/target"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/metrics"
 	"btrmesh/mesh/peers"
@@ -35,6 +33,7 @@ import (
 	"btrmesh/state"
 	"btrmesh/state/task"
 	"btrmesh/stream"
+	"btrmesh/stream/wire"
 )
 
 // the tests declare a type named member
@@ -91,8 +90,6 @@ type Node struct {
 	peers       *peers.Set
 	api         *api.API
 	services    *services.Set
-	source      *source.Service
-	target      *target.Service
 	web         *web.Server
 	alerts      *alert.Teller
 	hooks       hook.Set
@@ -118,11 +115,6 @@ func newNode(cfg Config, p parts) (*Node, error) {
 		runs: runs.NewSet(), limits: new(runs.Limits), hooks: hook.Set{Dir: cfg.Hooks, Log: cfg.Log},
 		wake: make(chan struct{}, 1),
 	}
-	n.source = &source.Service{
-		Hooks: n.hooks, Offer: n.offer, Ended: n.ended, Wake: n.wake,
-		Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
-	}
-	n.target = &target.Service{Ended: n.ended}
 	rand.Read(n.instance[:])
 	at, err := netip.ParseAddrPort(p.conn.LocalAddr().String())
 	if err != nil {
@@ -130,7 +122,8 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	}
 	n.peers = peers.New(peers.Config{
 		Me: n.me, Name: n.name, Store: n.store, Log: n.log, Port: at.Port(), ListenHost: hostOf(cfg.Listen),
-		Interfaces: p.interfaces, Came: n.wakeUp, Heard: n.source.NoticeDisks,
+		Interfaces: p.interfaces, Came: n.wakeUp,
+		Heard:  func(peer certs.ID, pools []wire.PoolInfo) { n.services.Source.NoticeDisks(peer, pools) },
 		Looked: func() { n.heartbeat(&n.heartbeats.peers) },
 	})
 	if err := n.load(); err != nil {
@@ -147,24 +140,26 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	}
 	n.net = endpoint
 	n.peers.Connect(endpoint)
-	n.pools.Me, n.pools.StateDir = n.me.String(), cfg.StateDir
-	n.pools.Ready, n.pools.Meant, n.pools.Moved = n.target.SettlePool, n.referencedPools, n.wakeUp
-	n.control = control.NewServer(control.Options{Appliance: n.name, Now: time.Now, Log: cfg.Log})
-	n.api = api.New(api.Engine{
-		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name,
-		Rename: func(name string) { n.currentName.Store(&name) }, Store: n.store, Pools: n.pools, Wanted: cfg.Pools,
-		Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits, Members: n.members, Peers: n.peers,
-		Net: n.net, Events: n.events,
-		Log: n.log, WakeUp: n.wakeUp, MayTakeBack: n.source.MayTakeBack, Preview: n.source.Preview, Capture: n.source.Capture, Now: n.now,
-		Zone: cfg.Zone, Noted: n.configConditions, Limitations: n.limitations,
-		StreamVersion: n.streamVersion, Build: cfg.Version, Started: n.started,
+	n.services = services.New(services.Appliance{
+		Me: n.me, Name: n.name, SetName: n.setName, Build: cfg.Version, Started: n.started, StreamVersion: n.streamVersion,
+		Machine: monitor.Config{StateDir: cfg.StateDir, Wanted: cfg.Pools, Limitations: n.limitations, Noted: n.configConditions},
+		Store:   n.store, Pools: n.pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
+		Members: n.members, Peers: n.peers, Net: n.net, Hooks: n.hooks, Log: n.log, Now: n.now, Zone: cfg.Zone,
+		WakeUp: n.wakeUp, Wake: n.wake, Offer: n.offer, Ended: n.ended, Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
 	})
-	n.services = n.api.Services()
-	n.source.Env, n.source.Inventory = n.services.Env, n.services.Inventory
-	n.target.Guard = n.services.Guard
-	n.target.Gate = n.services.Verify.Gate
-	n.target.Env, n.target.Inventory, n.target.Expected = n.services.Env, n.services.Inventory, n.services.Recovery.Expected
 	n.services.Inventory.Load()
+	n.pools.Me = n.me.String()
+	n.pools.StateDir = cfg.StateDir
+	n.pools.Ready = n.services.Target.SettlePool
+	n.pools.Meant = n.referencedPools
+	n.pools.Moved = n.wakeUp
+	n.control = control.NewServer(control.Options{Appliance: n.name, Now: time.Now, Log: cfg.Log})
+	n.api = api.Over(api.Engine{
+		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Rename: n.setName,
+		Store: n.store, Pools: n.pools, Wanted: cfg.Pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
+		Members: n.members, Peers: n.peers, Net: n.net, Events: n.events, Log: n.log, WakeUp: n.wakeUp, Now: n.now, Zone: cfg.Zone,
+		Noted: n.configConditions, Limitations: n.limitations, StreamVersion: n.streamVersion, Build: cfg.Version, Started: n.started,
+	}, n.services)
 	n.api.Routes(n.control)
 	n.alerts = &alert.Teller{
 		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Conditions: n.services.Monitor.Conditions,
@@ -229,7 +224,7 @@ func (n *Node) load() error {
 
 // run serves until ctx is done and waits for all of its goroutines before returning.
 func (n *Node) run(ctx context.Context) error {
-	if err := n.source.Recover(); err != nil {
+	if err := n.services.Source.Recover(); err != nil {
 		return fmt.Errorf("recover: %w", err)
 	}
 	n.pools.Scan(ctx)
@@ -250,7 +245,7 @@ func (n *Node) run(ctx context.Context) error {
 func (n *Node) work(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
-		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.source.Schedule, n.flushLoop,
+		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.services.Source.Schedule, n.flushLoop,
 		n.services.Operations.Run, n.peers.ReverseNATLinks,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll),
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile),
@@ -309,6 +304,8 @@ func (n *Node) wakeUp() {
 }
 
 func (n *Node) name() string { return *n.currentName.Load() }
+
+func (n *Node) setName(name string) { n.currentName.Store(&name) }
 
 // hostOf returns the IP address in listen, or the zero Addr if listen names no specific address.
 func hostOf(listen string) netip.Addr {

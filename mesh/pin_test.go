@@ -78,7 +78,7 @@ func TestPin_Expires(t *testing.T) {
 func TestRetention_KeepsSnapshotsBeingReadOrOfUnknownProtection(t *testing.T) {
 	pairWithTask(t, 60, func(_ *cluster, a, b *member, task string) {
 		a.set(task, `{"keep_target":"1"}`)
-		release := b.services.InUse.Acquire(b.committed(a, "photos")[0].UUID)
+		release := b.services.Catalog.InUse.Acquire(b.committed(a, "photos")[0].UUID)
 		a.editEachMinute(1, 2)
 		release()
 		b.check(b.fake.WriteMeta("pins.json", []byte("{")))

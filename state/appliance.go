@@ -75,3 +75,12 @@ func (tx *Tx) PutAppliance(a Appliance) error {
 	}
 	return tx.put(a, kindAppliance)
 }
+
+// ServiceOn reports whether the replication service is switched on.
+func (s *Store) ServiceOn() (bool, error) {
+	me, err := Read(s, (*Tx).Appliance)
+	if err != nil {
+		return false, err
+	}
+	return !me.ServiceOff, nil
+}

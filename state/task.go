@@ -104,6 +104,10 @@ type Task struct {
 	// InodeFlags combines the btrfs.InodeFlags of the share's files up to the transaction FlagsChecked.
 	InodeFlags   uint64 `cbor:"59,keyasint,omitzero"`
 	FlagsChecked uint64 `cbor:"60,keyasint,omitzero"`
+
+	// LocalDays makes retention count days, weeks, months and years in the source's time zone. Tasks of
+	// earlier releases count them in UTC.
+	LocalDays bool `cbor:"61,keyasint,omitzero"`
 }
 
 // Received returns the original share name of the replica that t relays.

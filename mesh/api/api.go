@@ -11,8 +11,6 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
-	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/services"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
@@ -65,20 +63,8 @@ type API struct {
 	svc *services.Set
 }
 
-// New returns the API of an appliance.
-func New(e Engine) *API {
-	shared := &env.Env{
-		Me: e.Me, Name: e.Name, SetName: e.Rename, Build: e.Build, Started: e.Started, StreamVersion: e.StreamVersion,
-		Store: e.Store, Pools: e.Pools, Runs: e.Runs, Steps: e.Steps, Fresh: e.Fresh, Limits: e.Limits,
-		Members: e.Members, Peers: e.Peers, Net: e.Net, Log: e.Log, WakeUp: e.WakeUp, Now: e.Now, Zone: e.Zone,
-	}
-	sender := services.Sender{Preview: e.Preview, MayTakeBack: e.MayTakeBack, Capture: e.Capture}
-	machine := monitor.Config{StateDir: e.StateDir, Wanted: e.Wanted, Limitations: e.Limitations, Noted: e.Noted}
-	return &API{Engine: e, svc: services.New(shared, sender, machine)}
-}
-
-// Services returns the services behind a, for package mesh to run.
-func (a *API) Services() *services.Set { return a.svc }
+// Over returns the API of an appliance whose services are already built.
+func Over(e Engine, svc *services.Set) *API { return &API{Engine: e, svc: svc} }
 
 // Routes registers the whole API in one table.
 func (a *API) Routes(s *control.Server) {

@@ -11,7 +11,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/usage"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -56,7 +56,7 @@ func (a *API) ShowAppliance(ctx context.Context, req control.ApplianceRequest) (
 	}
 	m := a.Members.Snapshot().Members[p.ID]
 	a.Peers.AskMembers(ctx, []certs.Member{m})
-	u, err := state.Read(a.Store, env.ReadUsage)
+	u, err := state.Read(a.Store, usage.Read)
 	if !isRemoved {
 		shown = a.svc.View.Self(u)
 		if p.ID != a.Me {
@@ -96,14 +96,14 @@ func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (command
 }
 
 // fillAppliance adds the details that only "appliance show" displays.
-func (a *API) fillAppliance(shown *control.Appliance, m certs.Member, u env.Usage) {
+func (a *API) fillAppliance(shown *control.Appliance, m certs.Member, u usage.Usage) {
 	now := a.Members.Snapshot()
 	shown.Admitted = NamesOf(now.AdmittedBy(m.ID))
 	if !m.AdmittedBy.IsZero() {
 		shown.AdmittedBy = now.Name(m.AdmittedBy)
 	}
 	if shown.Self {
-		if on, err := a.svc.ServiceOn(); err == nil {
+		if on, err := a.Store.ServiceOn(); err == nil {
 			shown.ServiceOn = &on
 		}
 		for _, own := range a.Peers.ListenAddresses() {

@@ -8,16 +8,16 @@ import (
 	"strings"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/manifest"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/usage"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
 )
 
 // Export returns the policies, tasks and grants of this appliance as TOML.
 func (a *API) Export(context.Context, control.None) (string, error) {
-	usage, usageErr := state.Read(a.Store, env.ReadUsage)
+	usage, usageErr := state.Read(a.Store, usage.Read)
 	policies, err := state.Read(a.Store, (*state.Tx).Policies)
 	if err := errors.Join(usageErr, err); err != nil {
 		return "", err

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/manifest"
+	"btrmesh/mesh/internal/usage"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -23,7 +23,7 @@ func (a *API) planTask(ctx context.Context, t manifest.Task) (applyStep, error) 
 		TaskSettings: t.Set.Apply(task.Settings{}), NoVerify: t.Set.DisablesVerify(),
 	}
 	ends, unresolved := a.resolveEnds(ctx, &req) // an existing task may have lost its share or target
-	usage, err := state.Read(a.Store, env.ReadUsage)
+	usage, err := state.Read(a.Store, usage.Read)
 	if err != nil {
 		return step, err
 	}
@@ -62,7 +62,7 @@ func (a *API) reachable(ctx context.Context, peer state.Peer) bool {
 	if !a.Peers.Get(peer.ID).Online && !a.Peers.Connected(peer.ID) {
 		return false
 	}
-	_, err := a.svc.Ping(ctx, peer)
+	_, err := a.svc.Contact.Ping(ctx, peer)
 	return err == nil
 }
 

@@ -12,7 +12,9 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/remote"
+	"btrmesh/mesh/internal/services"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
@@ -79,7 +81,7 @@ func (a *API) Awaits(from certs.ID, pool btrfs.UUID, share string) bool {
 //
 // Deprecated: the daemon calls its internal services directly.
 func (a *API) Explainer(other certs.ID, t state.Task) runs.Explainer {
-	return a.svc.Explainer(other, t)
+	return a.svc.Contact.Explainer(other, t)
 }
 
 // ResultOf returns how a run ended.
@@ -142,3 +144,24 @@ func (l eventLog) Handle(ctx context.Context, r slog.Record) error {
 	}
 	return l.Handler.Handle(ctx, r)
 }
+
+// New returns the API of an appliance, with services of its own.
+//
+// Deprecated: the daemon builds the services and calls Over.
+func New(e Engine) *API {
+	svc := services.New(services.Appliance{
+		Me: e.Me, Name: e.Name, SetName: e.Rename, Build: e.Build, Started: e.Started, StreamVersion: e.StreamVersion,
+		Machine: monitor.Config{StateDir: e.StateDir, Wanted: e.Wanted, Limitations: e.Limitations, Noted: e.Noted},
+		Store:   e.Store, Pools: e.Pools, Runs: e.Runs, Steps: e.Steps, Fresh: e.Fresh, Limits: e.Limits,
+		Members: e.Members, Peers: e.Peers, Net: e.Net, Log: e.Log, WakeUp: e.WakeUp, Now: e.Now, Zone: e.Zone,
+	})
+	svc.Tasks.Preview = e.Preview
+	svc.Tasks.MayTakeBack = e.MayTakeBack
+	svc.Snapshots.Capture = e.Capture
+	return Over(e, svc)
+}
+
+// Services returns the services behind a.
+//
+// Deprecated: the daemon builds the services and calls Over.
+func (a *API) Services() *services.Set { return a.svc }

@@ -52,7 +52,7 @@ func (a *API) Ping(ctx context.Context, req control.ApplianceRequest) (control.P
 	if err != nil {
 		return control.Ping{}, err
 	}
-	pong, err := a.svc.Ping(ctx, p)
+	pong, err := a.svc.Contact.Ping(ctx, p)
 	return control.Ping{
 		Appliance: p.Name, ID: p.ID.String(), Address: pong.Addr, Transport: view.Transport(pong.TCP),
 		RTTSeconds: pong.RTT.Seconds(),

@@ -10,9 +10,9 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/usage"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -29,7 +29,7 @@ func markPool(p *control.Pool, of string, at time.Time) {
 
 // LocalPools lists the local pools, including unusable and unreadable ones.
 func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
-	u, err := state.Read(a.Store, env.ReadUsage)
+	u, err := state.Read(a.Store, usage.Read)
 	list := []control.Pool{}
 	a.Engine.Pools.Decide() // label and mode changes trigger no notification
 	for _, v := range a.Engine.Pools.Last() {
@@ -38,7 +38,7 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 			continue
 		}
 		var replicas []receive.Replica
-		v, health, unread := a.svc.InspectPool(ctx, v, func(p *pools.Pool) (err error) {
+		v, health, unread := a.Engine.Pools.Inspect(ctx, v, func(p *pools.Pool) (err error) {
 			replicas, err = p.Replicas.Replicas(ctx)
 			return err
 		})
@@ -92,7 +92,7 @@ func (a *API) localShares(ctx context.Context) ([]control.Share, error) {
 // sharesWith lists the local shares and attaches the matching tasks to each.
 func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Share {
 	list := []control.Share{}
-	a.svc.EachPool(ctx, func(p *pools.Pool) error {
+	gaps := a.Engine.Pools.Each(ctx, func(p *pools.Pool) error {
 		found, err := p.Shares.Shares(ctx)
 		snaps, unread := p.Snapshots.Snapshots(ctx)
 		for _, s := range found {
@@ -100,6 +100,9 @@ func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Sh
 		}
 		return errors.Join(err, unread)
 	})
+	for _, gap := range gaps {
+		control.NoteSilence(ctx, control.Silence{Appliance: a.Name(), Pool: gap.Pool, Reason: gap.Reason})
+	}
 	return list
 }
 

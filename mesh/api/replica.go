@@ -48,7 +48,7 @@ func (a *API) ReplicaSnapshots(ctx context.Context, req control.SnapshotsRequest
 		}
 		r.Snapshots = []receive.Received{one}
 	}
-	pool, leave, err := a.svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
+	pool, leave, err := a.Engine.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
 	if err != nil {
 		return nil, err
 	}

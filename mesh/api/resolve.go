@@ -103,7 +103,7 @@ func (a *API) findSendable(ctx context.Context, given string) (tasks.Ends, error
 	if notFound != nil || r.ID.Source.IsZero() {
 		return tasks.Ends{}, err
 	}
-	pool, leave, err := a.svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
+	pool, leave, err := a.Engine.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
 	if err != nil {
 		return tasks.Ends{}, err
 	}

@@ -83,7 +83,7 @@ func (a *API) Answer(ctx context.Context, peer certs.ID, q wire.Query) (wire.Ans
 	default:
 		return wire.Answer{}, &wire.Refusal{Code: wire.UnknownQuery, Text: fmt.Sprintf("unknown query %d", q.Kind)}
 	}
-	info, err := a.svc.InfoFor(ctx, peer)
+	info, err := a.svc.Contact.InfoFor(ctx, peer)
 	if err != nil {
 		a.Log.Error("cannot answer query", "peer", peer.Short(), "err", err)
 		return wire.Answer{}, &wire.Refusal{Code: wire.Internal, Text: "state not readable"}

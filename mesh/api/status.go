@@ -104,7 +104,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 
 // Node describes the running daemon.
 func (a *API) Node() (control.Node, error) {
-	on, err := a.svc.ServiceOn()
+	on, err := a.Store.ServiceOn()
 	return control.Node{
 		Appliance: a.Name(), ID: a.Me.String(), Version: a.Build, UptimeSeconds: time.Since(a.Started).Seconds(),
 		Port: int64(a.Peers.Port), ServiceOn: on,

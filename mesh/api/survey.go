@@ -73,7 +73,7 @@ func overMesh[T any](
 		return list, err
 	}
 	if !a.Peers.Get(p.ID).Online { // the view may be stale, so try the peer anyway
-		_, err := a.svc.InfoOf(ctx, p)
+		_, err := a.svc.Contact.InfoOf(ctx, p)
 		if err == nil {
 			a.Peers.Change(p.ID, func(v *peers.View) { v.Online, v.Seen = true, time.Now() })
 		} else if a.Memory.get(memoryKey{p.ID, s}).at.IsZero() {
@@ -137,7 +137,7 @@ func queryMember[T any](ctx context.Context, a *API, m certs.Member, req remote.
 // responses depend on a filter and are never cached.
 func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req remote.Request) ([]T, error) {
 	if req.Section == remote.History {
-		return remote.Fetch[T](ctx, a.svc.Env, peer, req)
+		return remote.Fetch[T](ctx, a.svc.Contact, peer, req)
 	}
 	key := memoryKey{peer, req.Section}
 	held, _ := a.Memory.turn.LoadOrStore(key, make(chan struct{}, 1))
@@ -151,7 +151,7 @@ func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req remote.R
 	last := a.Memory.get(key)
 	if time.Since(last.at) >= cacheTTL {
 		asked, silent := control.WithSilences(ctx)
-		items, err := remote.Fetch[T](asked, a.svc.Env, peer, req)
+		items, err := remote.Fetch[T](asked, a.svc.Contact, peer, req)
 		if err != nil {
 			return nil, err
 		}

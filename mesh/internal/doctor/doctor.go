@@ -7,20 +7,35 @@ import (
 	"strings"
 
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
+	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/stream"
 )
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Build   string // version of the program
+	Limits  *runs.Limits
+	Peers   *peers.Set
+	Net     *stream.Endpoint
+	Contact *contact.Service
+
+	View *view.Service
+}
 
 // Service runs the checks.
 type Service struct {
-	*env.Env
-	View *view.Service
+	Deps
 }
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
 
 // check is one doctor check. It reports the existing conditions whose codes start with one of
 // codes, plus the findings of its optional probe. A condition belongs to the first check that
@@ -69,7 +84,7 @@ var checks = []check{
 func (svc *Service) RunOn(ctx context.Context, p state.Peer, req control.DoctorRequest) (found []control.Check) {
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
-	theirs, err := remote.Fetch[control.Check](ctx, svc.Env, p.ID, remote.Request{Section: remote.Checks})
+	theirs, err := remote.Fetch[control.Check](ctx, svc.Contact, p.ID, remote.Request{Section: remote.Checks})
 	if err != nil {
 		return []control.Check{{
 			Appliance: p.Name, Name: "all", Result: control.CheckSkip, Text: "cannot query the appliance.",

@@ -28,7 +28,7 @@ func (svc *Service) checkReach(ctx context.Context, others []control.Appliance) 
 	return probeEach(others, func(p control.Appliance) *control.Condition {
 		id, err := certs.ParseID(p.ID)
 		if err == nil {
-			_, err = svc.Ping(ctx, state.Peer{ID: id, Name: p.Name})
+			_, err = svc.Contact.Ping(ctx, state.Peer{ID: id, Name: p.Name})
 		}
 		if err == nil || svc.View.WithProtocol(p).State == control.Incompatible {
 			return nil

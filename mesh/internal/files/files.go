@@ -5,24 +5,51 @@ package files
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
+	"btrmesh/certs"
 	"btrmesh/internal/browse"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/inventory"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/stream"
 )
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Catalog *catalog.Catalog
+	Store   *state.Store
+	Pools   *pools.Set
+	Members *membership.Registry
+	Peers   *peers.Set
+	Net     *stream.Endpoint
+	Contact *contact.Service
+	Now     func() time.Time // the wall clock
+	Zone    func() *time.Location
+
+	Inventory *inventory.Service
+}
 
 // Service is safe for concurrent use.
 type Service struct {
-	*env.Env
-	Inventory *inventory.Service
+	Deps
 
 	serving atomic.Int32 // requests from peers
 }
 
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
+
 // Browse calls use with a browser for the shares and replicas of this appliance.
 func (svc *Service) Browse(ctx context.Context, use func(*browse.Browser) error) error {
-	c := &catalog{Service: svc}
+	c := &shareIndex{Service: svc}
 	defer c.close()
 	if err := c.load(ctx); err != nil {
 		return err

@@ -41,7 +41,7 @@ func (svc *Service) remoteLocation(holder certs.ID, replica replicaRef) browse.L
 	location.Store = &remoteStore{
 		replica: replica,
 		reach: func(ctx context.Context) error {
-			_, err := svc.Ping(ctx, peer)
+			_, err := svc.Contact.Ping(ctx, peer)
 			return err
 		},
 		exchange: func(ctx context.Context, request []byte, read func(io.Reader) error) error {

@@ -37,10 +37,10 @@ func (svc *Service) ServeFiles(ctx context.Context, peer certs.ID, encoded []byt
 		return &wire.Refusal{Code: wire.Busy, Text: "too many files are being read"}
 	}
 	return writeResponse(response, func(out recordWriter) error {
-		if on, err := svc.ServiceOn(); err != nil || !on {
+		if on, err := svc.Store.ServiceOn(); err != nil || !on {
 			return cmp.Or(err, errors.New("its replication service is off"))
 		}
-		c := &catalog{Service: svc}
+		c := &shareIndex{Service: svc}
 		defer c.close()
 		store, err := c.replicaStore(ctx, req.Replica)
 		if err != nil {

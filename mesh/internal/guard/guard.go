@@ -10,6 +10,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -17,9 +18,10 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/retention"
+	"btrmesh/mesh/internal/turns"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -28,16 +30,29 @@ import (
 // the comparison of a full copy.
 const maxWait = time.Minute
 
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Name    func() string
+	Store   *state.Store
+	Pools   *pools.Set
+	Catalog *catalog.Catalog
+	Log     *slog.Logger
+	Now     func() time.Time // the wall clock
+
+	Inventory *inventory.Service
+}
+
 // Service guards the replicas of an appliance. It is safe for concurrent use.
 type Service struct {
-	*env.Env
-	Inventory *inventory.Service
+	Deps
 
-	turns env.Turns // by replica
-
-	mu   sync.Mutex
-	last map[inventory.ReplicaID]outcome
+	turns turns.Set // by replica
+	mu    sync.Mutex
+	last  map[inventory.ReplicaID]outcome
 }
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
 
 // outcome is the result of a review.
 type outcome struct {
@@ -65,7 +80,7 @@ func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.R
 	if err != nil {
 		return receive.Replica{}, err
 	}
-	err = review{Env: svc.Env, pool: pool, replica: replica, threshold: limit}.run(ctx)
+	err = review{Deps: svc.Deps, pool: pool, replica: replica, threshold: limit}.run(ctx)
 	if err != nil && limit == 0 {
 		svc.Log.Warn("changes not counted", "share", replica.Share, "err", err)
 		err = nil
@@ -116,7 +131,7 @@ func (svc *Service) CatchUp(ctx context.Context) error {
 		if reviewed || !r.Newest().Guarded || !r.Pool.Usable(true) {
 			continue
 		}
-		pool, leave, failed := svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
+		pool, leave, failed := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
 		if failed == nil {
 			_, failed = svc.Review(ctx, pool, r.ID)
 			leave()
@@ -129,12 +144,12 @@ func (svc *Service) CatchUp(ctx context.Context) error {
 // Acknowledge ends the alarms of a replica. Their pins stay until they expire.
 func (svc *Service) Acknowledge(ctx context.Context, r inventory.Replica, dry control.Dry) (control.SnapshotChange, error) {
 	result := control.SnapshotChange{Share: r.Address, Appliance: svc.Name(), Snapshots: []string{}}
-	pool, leave, err := svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
+	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
 	if err != nil {
 		return result, err
 	}
 	defer leave()
-	err = retention.UpdatePins(svc.Env, pool, func(pins []retention.Pin) []retention.Pin {
+	err = retention.UpdatePins(svc.Catalog, pool, func(pins []retention.Pin) []retention.Pin {
 		for _, snap := range r.Snapshots {
 			i := indexPin(pins, snap.UUID, control.PinGuard)
 			if i < 0 || !pins[i].Alarm {

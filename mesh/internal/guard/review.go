@@ -8,7 +8,6 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/pinfile"
 	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/internal/seq"
@@ -17,7 +16,7 @@ import (
 
 // review examines the new snapshots of one replica.
 type review struct {
-	*env.Env
+	Deps
 	pool      *pools.Pool
 	replica   receive.Replica
 	threshold threshold
@@ -135,7 +134,7 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 
 // pin stores the decision about baselines and ends the watch of those that reached the threshold.
 func (r review) pin(baselines []baseline) error {
-	return retention.UpdatePins(r.Env, r.pool, func(pins []retention.Pin) []retention.Pin {
+	return retention.UpdatePins(r.Catalog, r.pool, func(pins []retention.Pin) []retention.Pin {
 		alarms := seq.Filter(pins, func(p retention.Pin) bool { return p.Alarm && holds(r.replica, p) })
 		for _, pin := range decide(r.threshold, baselines, len(alarms), r.Now()) {
 			if indexPin(pins, pin.Snapshot, pin.Kind) < 0 { // a review is repeated after a crash

@@ -25,11 +25,11 @@ func (svc *Service) fetchLegacy(ctx context.Context, peer certs.ID) (Report, err
 	if err != nil {
 		return Report{}, err
 	}
-	tasks, err := remote.Fetch[control.Task](ctx, svc.Env, peer, remote.Request{Section: remote.Tasks})
+	tasks, err := remote.Fetch[control.Task](ctx, svc.Contact, peer, remote.Request{Section: remote.Tasks})
 	if err != nil {
 		return Report{}, err
 	}
-	replicas, err := remote.Fetch[control.Replica](ctx, svc.Env, peer, remote.Request{Section: remote.Replicas})
+	replicas, err := remote.Fetch[control.Replica](ctx, svc.Contact, peer, remote.Request{Section: remote.Replicas})
 	if err != nil {
 		return Report{}, err
 	}

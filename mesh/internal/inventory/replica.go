@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/pinfile"
 	"btrmesh/mesh/pools"
@@ -47,16 +48,24 @@ func (r Replica) Settings() task.Settings {
 	}
 }
 
-// Replicas lists the replicas in the local pools. Pools that cannot be read are
-// noted with control.NoteSilence.
+// Replicas is like List, but notes the gaps with control.NoteSilence.
 func (svc *Service) Replicas(ctx context.Context) ([]Replica, error) {
+	listing, err := svc.List(ctx)
+	for _, gap := range listing.Gaps {
+		control.NoteSilence(ctx, control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
+	}
+	return listing.Items, err
+}
+
+// List lists the replicas in the local pools.
+func (svc *Service) List(ctx context.Context) (model.Listing[Replica], error) {
 	stored, err := state.Read(svc.Store, (*state.Tx).Replicas)
 	records := make(map[ReplicaID]state.Replica, len(stored))
 	for _, r := range stored {
 		records[ReplicaID{r.Source, svc.Me, r.Pool, ReplicaKey(r.Share)}] = r
 	}
 	var list []Replica
-	svc.EachPool(ctx, func(p *pools.Pool) error {
+	gaps := svc.Pools.Each(ctx, func(p *pools.Pool) error {
 		view := svc.Pools.Of(p.UUID, p.Name)
 		found, err := p.Replicas.Replicas(ctx)
 		pins, pinsErr := pinfile.Read(p, svc.Now())
@@ -71,8 +80,11 @@ func (svc *Service) Replicas(ctx context.Context) ([]Replica, error) {
 		}
 		return errors.Join(err, pinsErr)
 	})
+	for i := range gaps {
+		gaps[i].Appliance = svc.Name()
+	}
 	assignAddresses(list)
-	return list, err
+	return model.Listing[Replica]{Items: list, Gaps: gaps}, err
 }
 
 func massChange(r receive.Replica, pins []pinfile.Pin) control.MassChange {

@@ -12,7 +12,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -67,12 +66,12 @@ func TestLongReport_SurvivesPagingAndStorage(t *testing.T) {
 	for range 5000 {
 		want.Tasks = append(want.Tasks, Task{Name: rand.Text(), Share: ShareID{Appliance: certs.ID{1}}})
 	}
-	svc, peer := New(&env.Env{Store: store}), certs.ID{1}
+	svc, peer := New(Deps{Store: store}), certs.ID{1}
 	svc.reports[peer] = want
 	if err := svc.Save(); err != nil {
 		t.Fatal(err)
 	}
-	svc = New(svc.Env)
+	svc = New(svc.Deps)
 	svc.Load()
 	data, err := encode(svc.ReportOf(peer))
 	if err != nil {

@@ -25,7 +25,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	// A share counts as lost until its recovery is complete.
 	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Recovering && lifecycle.PhaseOf(t) == task.Disabled })
 	report.Goals = followRollbacks(svc.currentIntent().Goals, tasks)
-	if report.ServiceOn, err = svc.ServiceOn(); err != nil {
+	if report.ServiceOn, err = svc.Store.ServiceOn(); err != nil {
 		return Report{}, err
 	}
 	if report.Policies, err = state.Read(svc.Store, (*state.Tx).Policies); err != nil {
@@ -51,7 +51,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 		report.Tasks = append(report.Tasks, entry)
 	}
 	inspected := map[btrfs.UUID]bool{}
-	svc.EachPool(ctx, func(p *pools.Pool) error {
+	svc.Pools.Each(ctx, func(p *pools.Pool) error {
 		inspected[p.UUID] = true
 		svc.inspectShares(ctx, p, tasks, &report)
 		return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -14,21 +15,40 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/seq"
+	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/stream"
 )
 
 // reuseFor is how long a member's report answers further refreshes, so that many
 // open pages cost the mesh no more than one.
 const reuseFor = time.Second
 
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Store   *state.Store
+	Pools   *pools.Set
+	Fresh   *runs.Fresh
+	Members *membership.Registry
+	Peers   *peers.Set
+	Net     *stream.Endpoint
+	Contact *contact.Service
+	Log     *slog.Logger
+	Now     func() time.Time // the wall clock
+}
+
 // Service keeps the inventory of one appliance. It is safe for concurrent use.
 type Service struct {
-	*env.Env
-	requests singleflight.Group
+	Deps
 
+	requests singleflight.Group
 	mu       sync.Mutex
 	reports  map[certs.ID]Report
 	expired  time.Time                    // reports requested before this time are not reused
@@ -57,9 +77,9 @@ func (svc *Service) currentIntent() Intent {
 }
 
 // New returns an empty inventory.
-func New(e *env.Env) *Service {
+func New(d Deps) *Service {
 	return &Service{
-		Env: e, reports: map[certs.ID]Report{}, outgoing: map[certs.ID][]encodedReport{}, changes: map[string]changeCheck{},
+		Deps: d, reports: map[certs.ID]Report{}, outgoing: map[certs.ID][]encodedReport{}, changes: map[string]changeCheck{},
 	}
 }
 

@@ -27,7 +27,7 @@ const (
 // looks at no disk.
 func (svc *Service) conditions(ctx context.Context, appliances []control.Appliance) ([]control.Condition, error) {
 	list := slices.Concat(svc.storeConditions(), svc.Peers.ListenConditions(), svc.Limitations, svc.rejections(), svc.restoreTests())
-	on, err := svc.ServiceOn()
+	on, err := svc.Store.ServiceOn()
 	if !on {
 		list = append(list, view.Condition(CodeServiceOff, "", control.Degraded, []string{"sudo btrmesh service on"},
 			"the replication service is off on %s.", svc.Name()))

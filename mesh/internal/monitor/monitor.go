@@ -4,17 +4,20 @@ package monitor
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/view"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -36,17 +39,32 @@ type Config struct {
 	Noted       func() []control.Condition // about the configuration
 }
 
-// Service watches one appliance. It is safe for concurrent use.
-type Service struct {
-	*env.Env
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Store   *state.Store
+	Pools   *pools.Set
+	Runs    *runs.Set
+	Members *membership.Registry
+	Peers   *peers.Set
+	Log     *slog.Logger
+	WakeUp  func()           // makes the scheduler plan again
+	Now     func() time.Time // the wall clock
+	Zone    func() *time.Location
+
 	Config
 	View  *view.Service
 	Guard *guard.Service
+}
+
+// Service watches one appliance. It is safe for concurrent use.
+type Service struct {
+	Deps
 
 	watched   watched // all conditions
 	published watched // those that are also events
 	lags      lags
-
 	mu        sync.Mutex
 	requested map[string]occasion // by task
 }
@@ -58,8 +76,8 @@ type occasion struct {
 }
 
 // New returns a monitor that has not checked anything yet.
-func New(v *view.Service, g *guard.Service, c Config) *Service {
-	return &Service{Env: v.Env, Config: c, View: v, Guard: g, lags: lags{of: map[string][]float64{}}, requested: map[string]occasion{}}
+func New(d Deps) *Service {
+	return &Service{Deps: d, lags: lags{of: map[string][]float64{}}, requested: map[string]occasion{}}
 }
 
 // Result is the outcome of one check. No share is in a worse state than the worst condition.

@@ -9,7 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/usage"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -24,9 +24,9 @@ const (
 // poolConditions reports the problems of the local pools that the kernel knows without waking
 // a disk.
 func (svc *Service) poolConditions(ctx context.Context) (list []control.Condition, err error) {
-	u, err := state.Read(svc.Store, env.ReadUsage)
+	u, err := state.Read(svc.Store, usage.Read)
 	for _, v := range svc.Pools.List() {
-		v, health, unread := svc.InspectPool(ctx, v, func(*pools.Pool) error { return nil })
+		v, health, unread := svc.Pools.Inspect(ctx, v, func(*pools.Pool) error { return nil })
 		list = append(list, svc.PoolConditions(v, u.UsesPool(v.UUID), health, unread)...)
 	}
 	return list, err

@@ -59,7 +59,7 @@ func (svc *Service) addCapacity(ctx context.Context, o *observation, goals []pla
 }
 
 func (svc *Service) askHolder(ctx context.Context, h *placement.Holder) error {
-	info, err := svc.InfoOf(ctx, state.Peer{ID: h.ID, Name: h.Name})
+	info, err := svc.Contact.InfoOf(ctx, state.Peer{ID: h.ID, Name: h.Name})
 	if err != nil {
 		return err
 	}

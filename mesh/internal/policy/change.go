@@ -37,7 +37,7 @@ func (svc *Service) Add(ctx context.Context, req control.SetPolicy, targets []st
 		if p, err = edited(p, req, targets); err != nil {
 			return err
 		}
-		if err := svc.Change(req.DryRun, func(tx *state.Tx) error { return tx.PutPolicy(p) }); err != nil {
+		if err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error { return tx.PutPolicy(p) }); err != nil {
 			return err
 		}
 		r.policies = append(r.policies, p)
@@ -72,7 +72,7 @@ func (svc *Service) Edit(
 		}
 		change.Archived, err = svc.changeTasks(r, p.Name, req.Dry, func(t *state.Task) error { return svc.follow(t, old, p, patch) })
 		if err == nil { // last, so that an interrupted edit can be repeated
-			err = svc.Change(req.DryRun, func(tx *state.Tx) error { return tx.PutPolicy(p) })
+			err = svc.Store.Change(req.DryRun, func(tx *state.Tx) error { return tx.PutPolicy(p) })
 		}
 		if err == nil {
 			svc.finish(ctx, r, p, &change, req.Would("edit policy %s", p.Name))
@@ -133,7 +133,7 @@ func (svc *Service) changeTasks(r records, policy string, dry control.Dry, chang
 		if t.Policy != policy || t.Phase == task.Archived {
 			continue
 		}
-		err := svc.Change(dry.DryRun, func(tx *state.Tx) (err error) {
+		err := svc.Store.Change(dry.DryRun, func(tx *state.Tx) (err error) {
 			if r.tasks[i], err = tx.NamedTask(t.Name); err != nil {
 				return err
 			}
@@ -167,7 +167,7 @@ func (svc *Service) Remove(ctx context.Context, req control.RemovePolicy) (chang
 			return err
 		})
 		if err == nil {
-			err = svc.Change(req.DryRun, func(tx *state.Tx) error { return tx.DeletePolicy(p.Name) })
+			err = svc.Store.Change(req.DryRun, func(tx *state.Tx) error { return tx.DeletePolicy(p.Name) })
 		}
 		if err == nil {
 			r.policies = slices.DeleteFunc(r.policies, func(other state.Policy) bool { return other.Name == p.Name })

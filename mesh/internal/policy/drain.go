@@ -22,7 +22,7 @@ func (svc *Service) Drain(ctx context.Context, peer state.Peer, req control.Drai
 	}
 	drain := control.Drain{Appliance: peer.Name, Remaining: []string{}, Dependants: svc.dependants(inv, peer.ID)}
 	err = svc.withRecords(ctx, func(r records) error {
-		err := svc.Change(req.DryRun, func(tx *state.Tx) error {
+		err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error {
 			stored, _, err := tx.Peer(peer.ID)
 			stored.ID, stored.Draining = peer.ID, !req.Undo
 			r.peers = append(slices.DeleteFunc(r.peers, func(p state.Peer) bool { return p.ID == peer.ID }), stored)

@@ -48,7 +48,7 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 	for _, t := range r.tasks {
 		recovering[t.Share] = recovering[t.Share] || (t.Recovering && lifecycle.PhaseOf(t) == task.Disabled)
 	}
-	svc.EachPool(ctx, func(pool *pools.Pool) error {
+	svc.Pools.Each(ctx, func(pool *pools.Pool) error {
 		shares, err := pool.Shares.Shares(ctx)
 		if err != nil {
 			return err // a partial list would break up sets

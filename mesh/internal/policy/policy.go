@@ -6,32 +6,57 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/placement"
 	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/internal/turns"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
 
 // Interval is the time between two reconciliations.
 const Interval = 20 * time.Second
 
-// Service manages policies and drains. It is safe for concurrent use.
-type Service struct {
-	*env.Env
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Started time.Time
+	Store   *state.Store
+	Pools   *pools.Set
+	Peers   *peers.Set
+	Contact *contact.Service
+	Log     *slog.Logger
+	WakeUp  func()           // makes the scheduler plan again
+	Now     func() time.Time // the wall clock
+	Placing *atomic.Bool     // set while policies add tasks, whose first runs wait so that they start from one snapshot
+
 	Inventory *inventory.Service
 	Tasks     *tasks.Service
+}
 
-	turn           env.Turns // guards the fields below, and makes changes run one at a time
+// Service manages policies and drains. It is safe for concurrent use.
+type Service struct {
+	Deps
+
+	turn           turns.Set // guards the fields below, and makes changes run one at a time
 	connectedSince time.Time // zero while this appliance is cut off
 	sizes          map[btrfs.UUID]measuredSize
 }
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
 
 // records is the stored state that reconciliation depends on. A dry run changes it in memory.
 type records struct {

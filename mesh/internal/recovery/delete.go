@@ -31,12 +31,12 @@ func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry control
 		return done, err
 	}
 	needed := svc.neededBy(r, inv, asked)
-	pool, leave, err := svc.UsePool(ctx, r.ID.Pool, r.Pool.Name)
+	pool, leave, err := svc.Pools.Writable(ctx, r.ID.Pool, r.Pool.Name)
 	if err != nil {
 		return done, err
 	}
 	defer leave()
-	protections, err := retention.ReadProtections(ctx, svc.Env, pool)
+	protections, err := retention.ReadProtections(ctx, svc.Catalog, pool)
 	if err != nil {
 		return done, err
 	}

@@ -24,7 +24,7 @@ import (
 func (svc *Service) fetch(
 	ctx context.Context, pool *pools.Pool, t state.Task, req wire.Return, o *operation.Operation, use func(receive.Received) error,
 ) error {
-	explain := svc.Explainer(t.Target, t)
+	explain := svc.Contact.Explainer(t.Target, t)
 	key := inventory.ReplicaKey(t.Replica() + "@" + svc.Name())
 	back := inventory.ReplicaID{Source: t.Target, Holder: svc.Me, Pool: pool.UUID, Key: key}
 	if !svc.Expected.Add(back) {

@@ -90,8 +90,8 @@ func (svc *Service) gatherHoldings(ctx context.Context) (all []Holding, warnings
 	var g sync.WaitGroup
 	for i, m := range others {
 		g.Go(func() {
-			failures[i] = svc.AskPeer(ctx, state.Peer{ID: m.ID, Name: m.Name}, func(ctx context.Context) (err error) {
-				answers[i], err = remote.Fetch[Holding](ctx, svc.Env, m.ID, remote.Request{Section: remote.Holdings})
+			failures[i] = svc.Contact.AskPeer(ctx, state.Peer{ID: m.ID, Name: m.Name}, func(ctx context.Context) (err error) {
+				answers[i], err = remote.Fetch[Holding](ctx, svc.Contact, m.ID, remote.Request{Section: remote.Holdings})
 				return err
 			})
 		})

@@ -76,7 +76,7 @@ func (svc *Service) recoverShare(ctx context.Context, s *lostShare, o *operation
 	if err != nil {
 		return err
 	}
-	pool, leave, err := svc.UsePool(ctx, view.UUID, view.Name)
+	pool, leave, err := svc.Pools.Writable(ctx, view.UUID, view.Name)
 	if err != nil {
 		return err
 	}

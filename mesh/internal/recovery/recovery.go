@@ -3,18 +3,50 @@
 package recovery
 
 import (
-	"btrmesh/mesh/internal/env"
+	"log/slog"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/target"
 	"btrmesh/mesh/internal/tasks"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream"
 )
 
-// Service is safe for concurrent use.
-type Service struct {
-	*env.Env
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Store   *state.Store
+	Pools   *pools.Set
+	Catalog *catalog.Catalog
+	Runs    *runs.Set
+	Members *membership.Registry
+	Peers   *peers.Set
+	Net     *stream.Endpoint
+	Contact *contact.Service
+	Log     *slog.Logger
+	WakeUp  func()           // makes the scheduler plan again
+	Now     func() time.Time // the wall clock
+
 	Inventory  *inventory.Service
 	Operations *operation.Set
 	Tasks      *tasks.Service
 	Expected   *target.Expected
 }
+
+// Service is safe for concurrent use.
+type Service struct {
+	Deps
+}
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }

@@ -8,7 +8,6 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -41,7 +40,7 @@ func TestNeededBy(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close() //nolint:errcheck // in memory
-	svc := &Service{Env: &env.Env{Store: store, Runs: runs.NewSet()}}
+	svc := New(Deps{Store: store, Runs: runs.NewSet()})
 	r := inventory.Replica{ID: inventory.ReplicaID{Source: certs.ID{1}, Holder: certs.ID{2}, Key: "photos"}}
 	r.Snapshots = make([]receive.Received, 1)
 	asked := time.Unix(100, 0)

@@ -20,7 +20,7 @@ func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dry
 	done := control.Replacement{Appliance: lost.Name, ApplianceID: lost.ID.String(), Successor: successor.Name, Shares: []string{}}
 	isMember := svc.Members.Has(lost.ID)
 	if isMember && svc.Peers.Get(lost.ID).Online {
-		if _, err := svc.Ping(ctx, lost); err == nil {
+		if _, err := svc.Contact.Ping(ctx, lost); err == nil {
 			return done, control.Usage("%s is online. Shut it down before you replace it.", lost.Name)
 		}
 	}
@@ -61,7 +61,7 @@ func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dry
 
 // reassign copies the records of a replica before it changes the pool, so that known damage is not forgotten.
 func (svc *Service) reassign(ctx context.Context, r inventory.Replica, successor certs.ID) error {
-	pool, leave, err := svc.UsePool(ctx, r.ID.Pool, r.Pool.Name)
+	pool, leave, err := svc.Pools.Writable(ctx, r.ID.Pool, r.Pool.Name)
 	if err != nil {
 		return err
 	}

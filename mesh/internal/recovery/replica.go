@@ -30,7 +30,7 @@ import (
 func (svc *Service) Restore(ctx context.Context, r inventory.Replica, snap receive.Received,
 	req control.RestoreReplica,
 ) (control.RestoredShare, error) {
-	defer svc.InUse.Acquire(snap.UUID)()
+	defer svc.Catalog.InUse.Acquire(snap.UUID)()
 	done := svc.restored(ctx, r, snap, req.As)
 	if done.Plan = req.Would("restore %s of %s", snap.Dir, r.Address); req.DryRun {
 		done.Plan.Facts = warningFacts(done.Warning)
@@ -102,7 +102,7 @@ func (svc *Service) restored(ctx context.Context, r inventory.Replica, snap rece
 func (svc *Service) becomeShare(ctx context.Context, r inventory.Replica, done control.RestoredShare, dry bool,
 	announce func(replica, share, pool, snapshot string) event.Event, do func(*pools.Pool) error,
 ) error {
-	pool, leave, err := svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
+	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error
 
 // promotedShare finds the share that was made from a replica, even if it was renamed.
 func (svc *Service) promotedShare(ctx context.Context, r inventory.Replica) (tasks.Ends, error) {
-	pool, leave, err := svc.UsePool(ctx, r.Pool.UUID, r.Pool.Name)
+	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
 	if err != nil {
 		return tasks.Ends{}, err
 	}
@@ -225,7 +225,7 @@ func (svc *Service) reverse(
 	}
 	report, err := svc.Inventory.Ask(ctx, source.ID)
 	if err != nil {
-		return control.ReversedReplica{}, svc.Explainer(source.ID, state.Task{}).Explain(err)
+		return control.ReversedReplica{}, svc.Contact.Explainer(source.ID, state.Task{}).Explain(err)
 	}
 	existing, err := svc.Tasks.View.Tasks()
 	if err != nil {

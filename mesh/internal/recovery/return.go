@@ -28,7 +28,7 @@ func (svc *Service) Return(ctx context.Context, source certs.ID, q wire.Query) (
 	if err != nil {
 		return wire.Answer{}, err
 	}
-	if on, err := svc.ServiceOn(); err == nil && !on {
+	if on, err := svc.Store.ServiceOn(); err == nil && !on {
 		return wire.Answer{}, &wire.Refusal{Code: wire.ServiceOff}
 	}
 	if v, ok := svc.Pools.Named(r.From); ok && !v.Usable(true) {

@@ -108,7 +108,7 @@ func (svc *Service) restoreTaskSet(ctx context.Context, t state.Task, req contro
 	if err := svc.restoreTask(ctx, t, req, o); err != nil || t.Set.IsZero() {
 		return err
 	}
-	pool, leave, err := svc.UsePool(ctx, t.Pool, t.PoolName)
+	pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
 	if err != nil {
 		return err
 	}

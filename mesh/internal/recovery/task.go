@@ -68,7 +68,7 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req control.R
 		if snap.Name != wanted {
 			continue
 		}
-		release, err := svc.HoldForReading(ctx, pool, snap)
+		release, err := svc.Catalog.HoldForReading(ctx, pool, snap)
 		if err != nil {
 			return err
 		}

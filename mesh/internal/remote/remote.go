@@ -8,7 +8,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/contact"
 	"btrmesh/stream/wire"
 )
 
@@ -56,7 +56,7 @@ const (
 )
 
 // Fetch asks a member for a whole section, page by page.
-func Fetch[T any](ctx context.Context, e *env.Env, peer certs.ID, req Request) ([]T, error) {
+func Fetch[T any](ctx context.Context, e *contact.Service, peer certs.ID, req Request) ([]T, error) {
 	all := []T{}
 	for range MaxPages {
 		req.From = len(all)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/pinfile"
 	"btrmesh/mesh/pools"
 )
@@ -13,7 +13,7 @@ import (
 type Pin = pinfile.Pin
 
 // UpdatePins replaces the pins of a pool with the result of change. Updates of one pool take turns.
-func UpdatePins(e *env.Env, pool *pools.Pool, change func([]Pin) []Pin) error {
+func UpdatePins(e *catalog.Catalog, pool *pools.Pool, change func([]Pin) []Pin) error {
 	done, _ := e.InUse.Reserve(pool.UUID) // nothing acquires a pool
 	defer done()
 	before, err := pinfile.Read(pool, e.Now())
@@ -28,7 +28,7 @@ func UpdatePins(e *env.Env, pool *pools.Pool, change func([]Pin) []Pin) error {
 }
 
 // AddPin pins a snapshot, replacing a pin of the same kind. It fails if the snapshot is gone.
-func AddPin(e *env.Env, pool *pools.Pool, pin Pin) error {
+func AddPin(e *catalog.Catalog, pool *pools.Pool, pin Pin) error {
 	defer e.InUse.Acquire(pin.Snapshot)()
 	if _, err := pool.Subvolume(pin.Snapshot); err != nil {
 		return fmt.Errorf("pin snapshot: %w", err)

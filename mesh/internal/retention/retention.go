@@ -10,7 +10,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/pinfile"
 	"btrmesh/mesh/pools"
@@ -22,11 +22,11 @@ type Protections struct {
 	pins    map[btrfs.UUID][]control.Pin
 	sets    map[btrfs.UUID][]btrfs.UUID // see readSets; nil if there are no pins
 	mounted map[uint64]bool
-	inUse   *env.InUse
+	inUse   *catalog.InUse
 }
 
 // ReadProtections returns the current protections of a pool. If it fails, nothing may be deleted.
-func ReadProtections(ctx context.Context, e *env.Env, pool *pools.Pool) (Protections, error) {
+func ReadProtections(ctx context.Context, e *catalog.Catalog, pool *pools.Pool) (Protections, error) {
 	pins, err := pinfile.Read(pool, e.Now())
 	if err != nil {
 		return Protections{}, err
@@ -34,7 +34,7 @@ func ReadProtections(ctx context.Context, e *env.Env, pool *pools.Pool) (Protect
 	return protectionsOf(ctx, e, pool, pins)
 }
 
-func protectionsOf(ctx context.Context, e *env.Env, pool *pools.Pool, pins []Pin) (Protections, error) {
+func protectionsOf(ctx context.Context, e *catalog.Catalog, pool *pools.Pool, pins []Pin) (Protections, error) {
 	mounted, err := pool.MountedSubvolumes()
 	p := Protections{pins: map[btrfs.UUID][]control.Pin{}, mounted: mounted, inUse: &e.InUse}
 	for _, pin := range pins {
@@ -99,7 +99,7 @@ func Refusal(subject, snapshot string, why health.Objection) *control.Error {
 
 // unlessProtected calls remove unless a snapshot has become protected since its deletion was decided.
 func unlessProtected(
-	ctx context.Context, e *env.Env, pool *pools.Pool, cause health.Cause, uuid btrfs.UUID, id uint64, remove func() error,
+	ctx context.Context, e *catalog.Catalog, pool *pools.Pool, cause health.Cause, uuid btrfs.UUID, id uint64, remove func() error,
 ) error {
 	done, ok := e.InUse.Reserve(uuid)
 	if !ok {

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -19,7 +19,7 @@ type setMoment struct {
 }
 
 // readSets maps each snapshot of a set to all that were taken together with it.
-func readSets(ctx context.Context, e *env.Env, pool *pools.Pool) (map[btrfs.UUID][]btrfs.UUID, error) {
+func readSets(ctx context.Context, e *catalog.Catalog, pool *pools.Pool) (map[btrfs.UUID][]btrfs.UUID, error) {
 	tasks, tasksErr := state.Read(e.Store, (*state.Tx).Tasks)
 	local, err := pool.Snapshots.Snapshots(ctx)
 	replicas, _ := pool.Replicas.Replicas(ctx) // one unreadable replica must not stop the retention of all

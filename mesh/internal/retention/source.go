@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
@@ -151,7 +151,7 @@ func retained(policy string, snapshots []plan.Snapshot, now time.Time) map[btrfs
 
 // Release ends the holds of a task on a source snapshot, unless it is protected. The snapshot is
 // deleted with its last hold.
-func Release(ctx context.Context, e *env.Env, pool *pools.Pool, cause health.Cause, snap btrfs.Snapshot, task string) error {
+func Release(ctx context.Context, e *catalog.Catalog, pool *pools.Pool, cause health.Cause, snap btrfs.Snapshot, task string) error {
 	return unlessProtected(ctx, e, pool, cause, snap.UUID, snap.ID, func() error { return EndHolds(ctx, pool, snap, task) })
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -49,6 +49,6 @@ func OnTarget(replica receive.Replica, keep plan.Keep, base btrfs.UUID, protecti
 }
 
 // Delete deletes a snapshot of a replica unless it is protected.
-func Delete(ctx context.Context, e *env.Env, pool *pools.Pool, cause health.Cause, replica receive.Replica, snap receive.Received) error {
+func Delete(ctx context.Context, e *catalog.Catalog, pool *pools.Pool, cause health.Cause, replica receive.Replica, snap receive.Received) error {
 	return unlessProtected(ctx, e, pool, cause, snap.UUID, snap.ID, func() error { return pool.Delete(ctx, replica, snap) })
 }

@@ -6,9 +6,9 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/usage"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
@@ -70,7 +70,7 @@ func (svc *Service) removalPreview(gone []certs.ID, change control.MemberChange)
 		}
 	}
 	slices.Sort(p.Members)
-	u, err := state.Read(svc.Store, env.ReadUsage)
+	u, err := state.Read(svc.Store, usage.Read)
 	for _, t := range u.Tasks {
 		if slices.Contains(gone, t.Target) {
 			p.Tasks = append(p.Tasks, t.Name)

@@ -2,18 +2,45 @@
 package roster
 
 import (
+	"log/slog"
 	"slices"
+	"time"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/view"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream"
 )
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	SetName func(string)
+	Store   *state.Store
+	Pools   *pools.Set
+	Runs    *runs.Set
+	Limits  *runs.Limits
+	Members *membership.Registry
+	Peers   *peers.Set
+	Net     *stream.Endpoint
+	Log     *slog.Logger
+	Now     func() time.Time // the wall clock
+
+	View *view.Service
+}
 
 // Service changes the membership of the mesh and the settings of its members.
 type Service struct {
-	*env.Env
-	View *view.Service
+	Deps
 }
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
 
 // NamesOf returns the sorted names of the members in list.
 func NamesOf(list []certs.Member) []string {

@@ -23,7 +23,7 @@ func (svc *Service) Rename(req control.RenameAppliance) (control.Renamed, error)
 		return change, fail.NameTaken(req.Name)
 	}
 	change.Plan = req.Would("rename %s to %s", change.Old, req.Name)
-	err := svc.Change(req.DryRun, func(tx *state.Tx) error {
+	err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error {
 		return tx.ChangeAppliance(func(me *state.Appliance) { me.Name = req.Name })
 	})
 	if err != nil || req.DryRun {
@@ -41,7 +41,7 @@ func (svc *Service) ChangeAddress(peer state.Peer, req control.ChangeAddress) (c
 		return control.AddressChange{}, err
 	}
 	change := control.AddressChange{Address: address, Removed: req.Remove}
-	err = svc.Change(req.DryRun, func(tx *state.Tx) (err error) {
+	err = svc.Store.Change(req.DryRun, func(tx *state.Tx) (err error) {
 		if peer, err = reload(tx, peer); err != nil {
 			return err
 		}
@@ -103,7 +103,7 @@ func (svc *Service) SetLimit(peer state.Peer, req control.SetLimit) (control.Lin
 func (svc *Service) changeTransferSettings(
 	p state.Peer, dry control.Dry, fn func(*state.Peer) string,
 ) (change control.LineChange, err error) {
-	err = svc.Change(dry.DryRun, func(tx *state.Tx) (err error) {
+	err = svc.Store.Change(dry.DryRun, func(tx *state.Tx) (err error) {
 		if p, err = reload(tx, p); err != nil {
 			return err
 		}

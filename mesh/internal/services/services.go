@@ -1,12 +1,17 @@
-// Package services assembles the services that the API calls.
+// Package services builds the services of an appliance and connects them.
 package services
 
 import (
 	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
 
-	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/mesh/hook"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/doctor"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/files"
 	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/inventory"
@@ -16,23 +21,65 @@ import (
 	"btrmesh/mesh/internal/recovery"
 	"btrmesh/mesh/internal/roster"
 	"btrmesh/mesh/internal/snapshots"
+	"btrmesh/mesh/internal/source"
 	"btrmesh/mesh/internal/storage"
 	"btrmesh/mesh/internal/target"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/verify"
 	"btrmesh/mesh/internal/view"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/stream"
+	"btrmesh/stream/wire"
 )
 
-// Set is the services behind the API of one appliance.
+// Appliance holds the components that exist before any service. Each service receives only those that it
+// lists in its Deps.
+type Appliance struct {
+	Me            certs.ID
+	Name          func() string
+	SetName       func(string)
+	Build         string // version of the program
+	Started       time.Time
+	StreamVersion uint32 // newest send stream of this kernel
+	Machine       monitor.Config
+
+	Store   *state.Store
+	Pools   *pools.Set
+	Runs    *runs.Set
+	Steps   *runs.Steps
+	Fresh   *runs.Fresh
+	Limits  *runs.Limits
+	Members *membership.Registry
+	Peers   *peers.Set
+	Net     *stream.Endpoint
+	Hooks   hook.Set
+	Log     *slog.Logger
+
+	Now  func() time.Time      // the wall clock
+	Zone func() *time.Location // the time zone of schedules and retention
+
+	// See source.Deps.
+	WakeUp  func()
+	Wake    <-chan struct{}
+	Offer   func(context.Context, certs.ID, wire.Offer) (*stream.Outbound, wire.Have, func(), error)
+	Ended   func(context.Context, *runs.Run)
+	Planned func()
+}
+
+// Set is the services of one appliance.
 type Set struct {
-	*env.Env
+	Catalog    *catalog.Catalog
+	Contact    *contact.Service
 	Inventory  *inventory.Service
 	Operations *operation.Set
-	View       *view.Service
 	Guard      *guard.Service
+	Source     *source.Service
+	Target     *target.Service
+	View       *view.Service
 	Monitor    *monitor.Service
 	Snapshots  *snapshots.Service
 	Tasks      *tasks.Service
@@ -45,29 +92,82 @@ type Set struct {
 	Storage    *storage.Service
 }
 
-// Sender is what the services need of the sending side.
-type Sender struct {
-	Preview     func(context.Context, state.Task) (runs.Preview, error)
-	MayTakeBack func(context.Context, state.Task) error
-	Capture     func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)
-}
+// New builds the services, each after those that it depends on. It does no I/O.
+func New(a Appliance) *Set {
+	placing := new(atomic.Bool)
+	gate := new(target.Gate)
+	expected := new(target.Expected)
 
-// New connects the services. It does no I/O.
-func New(e *env.Env, sender Sender, c monitor.Config) *Set {
-	s := &Set{Env: e, Inventory: inventory.New(e), Operations: operation.NewSet(e.Now)}
-	s.View = &view.Service{Env: e, Inventory: s.Inventory}
-	s.Guard = &guard.Service{Env: e, Inventory: s.Inventory}
-	s.Monitor = monitor.New(s.View, s.Guard, c)
-	s.Snapshots = &snapshots.Service{Env: e, Inventory: s.Inventory, Capture: sender.Capture}
-	s.Tasks = &tasks.Service{
-		Env: e, Inventory: s.Inventory, View: s.View, Snapshots: s.Snapshots, Preview: sender.Preview, MayTakeBack: sender.MayTakeBack,
-	}
-	s.Policies = &policy.Service{Env: e, Inventory: s.Inventory, Tasks: s.Tasks}
-	s.Verify = &verify.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations, Gate: new(target.Gate)}
-	s.Recovery = &recovery.Service{Env: e, Inventory: s.Inventory, Operations: s.Operations, Tasks: s.Tasks, Expected: new(target.Expected)}
-	s.Files = &files.Service{Env: e, Inventory: s.Inventory}
-	s.Doctor = &doctor.Service{Env: e, View: s.View}
-	s.Roster = &roster.Service{Env: e, View: s.View}
-	s.Storage = &storage.Service{Env: e, Inventory: s.Inventory}
+	s := &Set{Operations: operation.NewSet(a.Now)}
+	s.Catalog = &catalog.Catalog{Store: a.Store, Log: a.Log, Now: a.Now}
+	s.Contact = contact.New(contact.Deps{
+		Me: a.Me, Name: a.Name, Build: a.Build, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
+		Now: a.Now,
+	})
+	s.Inventory = inventory.New(inventory.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net,
+		Contact: s.Contact, Log: a.Log, Now: a.Now,
+	})
+	s.Guard = guard.New(guard.Deps{
+		Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
+	})
+	s.Source = source.New(source.Deps{
+		Me: a.Me, Name: a.Name, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs,
+		Steps: a.Steps, Fresh: a.Fresh, Limits: a.Limits, Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log,
+		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Placing: placing, Inventory: s.Inventory, Hooks: a.Hooks, Offer: a.Offer,
+		Ended: a.Ended, Planned: a.Planned, Wake: a.Wake,
+	})
+	s.Target = target.New(target.Deps{
+		Me: a.Me, Name: a.Name, Started: a.Started, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools,
+		Catalog: s.Catalog, Runs: a.Runs, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log,
+		Expected: expected, Guard: s.Guard, Gate: gate, Inventory: s.Inventory, Ended: a.Ended,
+	})
+	s.View = view.New(view.Deps{
+		Me: a.Me, Name: a.Name, Build: a.Build, Started: a.Started, Store: a.Store, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
+		Limits: a.Limits, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Zone: a.Zone, Inventory: s.Inventory,
+	})
+	s.Monitor = monitor.New(monitor.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
+		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard,
+	})
+	s.Snapshots = snapshots.New(snapshots.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Members: a.Members, Peers: a.Peers,
+		Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory,
+		Capture: s.Source.Capture,
+	})
+	s.Tasks = tasks.New(tasks.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
+		Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone,
+		Inventory: s.Inventory, View: s.View, Snapshots: s.Snapshots, Preview: s.Source.Preview,
+		MayTakeBack: s.Source.MayTakeBack,
+	})
+	s.Policies = policy.New(policy.Deps{
+		Me: a.Me, Name: a.Name, Started: a.Started, Store: a.Store, Pools: a.Pools, Peers: a.Peers, Contact: s.Contact,
+		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Placing: placing, Inventory: s.Inventory, Tasks: s.Tasks,
+	})
+	s.Verify = verify.New(verify.Deps{
+		Me: a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Net: a.Net,
+		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Gate: gate,
+	})
+	s.Recovery = recovery.New(recovery.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members,
+		Peers: a.Peers, Net: a.Net, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory,
+		Operations: s.Operations, Tasks: s.Tasks, Expected: expected,
+	})
+	s.Files = files.New(files.Deps{
+		Me: a.Me, Name: a.Name, Catalog: s.Catalog,
+		Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net, Contact: s.Contact, Now: a.Now,
+		Zone: a.Zone, Inventory: s.Inventory,
+	})
+	s.Doctor = doctor.New(doctor.Deps{
+		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View,
+	})
+	s.Roster = roster.New(roster.Deps{
+		Me: a.Me, Name: a.Name, SetName: a.SetName, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Limits: a.Limits,
+		Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now, View: s.View,
+	})
+	s.Storage = storage.New(storage.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Log: a.Log, Inventory: s.Inventory,
+	})
 	return s
 }

@@ -30,7 +30,7 @@ func (svc *Service) change(
 ) (control.SnapshotChange, error) {
 	result := control.SnapshotChange{Share: s.Name, Appliance: svc.Name(), Snapshots: []string{}}
 	view := svc.poolOf(s)
-	pool, leave, err := svc.UsePool(ctx, view.UUID, view.Name)
+	pool, leave, err := svc.Pools.Writable(ctx, view.UUID, view.Name)
 	if err != nil {
 		return result, err
 	}
@@ -90,13 +90,13 @@ func (svc *Service) Create(ctx context.Context, s Subject, req control.CreateSna
 	return svc.change(ctx, s, func(pool *pools.Pool, before []local, result *control.SnapshotChange) error {
 		snap, err := svc.Capture(ctx, pool, enabled[0])
 		if err != nil {
-			return svc.Explainer(enabled[0].Target, enabled[0]).Explain(err)
+			return svc.Contact.Explainer(enabled[0].Target, enabled[0]).Explain(err)
 		}
 		result.Snapshots = []string{snap.Name}
 		result.Unchanged = slices.ContainsFunc(before, func(l local) bool { return l.subvolume == snap.UUID })
 		if req.Pin || req.PinTerms != (control.PinTerms{}) {
 			result.Pin = &pin
-			err = retention.AddPin(svc.Env, pool, retention.Pin{Snapshot: snap.UUID, Pin: pin})
+			err = retention.AddPin(svc.Catalog, pool, retention.Pin{Snapshot: snap.UUID, Pin: pin})
 		}
 		return errors.Join(err, svc.send(ctx, pool, snap, enabled))
 	})
@@ -136,7 +136,7 @@ func (svc *Service) Pin(ctx context.Context, s Subject, req control.PinSnapshot)
 			}
 		}
 		result.Snapshots, result.Pin = []string{list[i].Name}, &pin
-		return retention.AddPin(svc.Env, pool, retention.Pin{Snapshot: list[i].subvolume, Pin: pin})
+		return retention.AddPin(svc.Catalog, pool, retention.Pin{Snapshot: list[i].subvolume, Pin: pin})
 	})
 }
 
@@ -152,7 +152,7 @@ func (svc *Service) Unpin(ctx context.Context, s Subject, req control.UnpinSnaps
 		if req.DryRun {
 			return nil
 		}
-		return retention.UpdatePins(svc.Env, pool, func(pins []retention.Pin) []retention.Pin {
+		return retention.UpdatePins(svc.Catalog, pool, func(pins []retention.Pin) []retention.Pin {
 			return slices.DeleteFunc(pins, func(p retention.Pin) bool { return p.Snapshot == list[i].subvolume })
 		})
 	})

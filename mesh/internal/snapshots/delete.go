@@ -88,7 +88,7 @@ func deletionPlan(c control.SnapshotChange) *control.Plan {
 
 func (svc *Service) remove(ctx context.Context, pool *pools.Pool, s Subject, snap local) error {
 	if r := s.Replica; r != nil {
-		if err := retention.Delete(ctx, svc.Env, pool, health.Removal, r.Replica, snap.received); err != nil {
+		if err := retention.Delete(ctx, svc.Catalog, pool, health.Removal, r.Replica, snap.received); err != nil {
 			return err
 		}
 		event.SnapshotPruned(snap.received.Task, r.Share, snap.Name).Publish(svc.Log)
@@ -97,7 +97,7 @@ func (svc *Service) remove(ctx context.Context, pool *pools.Pool, s Subject, sna
 		if !snap.source.HeldBy(t.Name) {
 			continue
 		}
-		if err := retention.Release(ctx, svc.Env, pool, health.Removal, snap.source, t.Name); err != nil {
+		if err := retention.Release(ctx, svc.Catalog, pool, health.Removal, snap.source, t.Name); err != nil {
 			return err
 		}
 		event.SnapshotReleased(t.Name, snap.Name).Publish(svc.Log)

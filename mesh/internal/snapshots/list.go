@@ -104,7 +104,7 @@ func (svc *Service) onTarget(ctx context.Context, t state.Task, keep string) ([]
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
-	list, err := remote.Fetch[control.Snapshot](ctx, svc.Env, t.Target, remote.Request{Section: remote.Snapshots, Replica: which})
+	list, err := remote.Fetch[control.Snapshot](ctx, svc.Contact, t.Target, remote.Request{Section: remote.Snapshots, Replica: which})
 	if runs.Refused(err, wire.UnknownQuery) {
 		return nil, errors.New("its version cannot list snapshots; run btrmesh replica snapshots there")
 	}

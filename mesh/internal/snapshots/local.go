@@ -32,7 +32,7 @@ type local struct {
 
 // read returns the local snapshots of s, oldest first.
 func (svc *Service) read(ctx context.Context, pool *pools.Pool, s Subject) ([]local, error) {
-	protections, err := retention.ReadProtections(ctx, svc.Env, pool)
+	protections, err := retention.ReadProtections(ctx, svc.Catalog, pool)
 	if err != nil {
 		return nil, err
 	}

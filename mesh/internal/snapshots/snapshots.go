@@ -3,30 +3,54 @@ package snapshots
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/inventory"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
 
-// Service manages the snapshots on one appliance. It is safe for concurrent use.
-type Service struct {
-	*env.Env
-	Inventory *inventory.Service
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Store   *state.Store
+	Pools   *pools.Set
+	Catalog *catalog.Catalog
+	Members *membership.Registry
+	Peers   *peers.Set
+	Contact *contact.Service
+	Log     *slog.Logger
+	WakeUp  func()           // makes the scheduler plan again
+	Now     func() time.Time // the wall clock
+	Zone    func() *time.Location
 
+	Inventory *inventory.Service
 	// Capture returns a snapshot of the current state of a task's share, which the task then holds.
 	Capture func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)
+}
+
+// Service manages the snapshots on one appliance. It is safe for concurrent use.
+type Service struct {
+	Deps
 
 	changes changeCache
 }
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
 
 // Subject is a local share, given by its tasks, or else a local replica.
 type Subject struct {

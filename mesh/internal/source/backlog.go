@@ -93,7 +93,7 @@ func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
 	if err != nil || !svc.Pools.Of(t.Pool, t.PoolName).Usable(true) { // the pool has its own warning
 		return err
 	}
-	pool, leave, err := svc.UsePool(ctx, t.Pool, t.PoolName)
+	pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
 	case job.snapshot:
 		problem = ""
 		if _, err := svc.capture(ctx, pool, t, job.since); err != nil && !errors.As(err, new(*runs.ShareGoneError)) {
-			problem = "no snapshot could be taken: " + strings.TrimSuffix(svc.Explainer(t.Target, t).Explain(err).Msg, ".")
+			problem = "no snapshot could be taken: " + strings.TrimSuffix(svc.Contact.Explainer(t.Target, t).Explain(err).Msg, ".")
 		}
 	}
 	err = svc.thinBacklog(ctx, pool, t.Name, space.Free < floor)
@@ -155,7 +155,7 @@ func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task,
 // half of the rest.
 func (svc *Service) thinBacklog(ctx context.Context, pool *pools.Pool, task string, lowSpace bool) error {
 	all, listErr := pool.Snapshots.Snapshots(ctx)
-	protections, protectionsErr := retention.ReadProtections(ctx, svc.Env, pool)
+	protections, protectionsErr := retention.ReadProtections(ctx, svc.Catalog, pool)
 	t, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(task) })
 	if err := errors.Join(err, listErr, protectionsErr); err != nil {
 		return err
@@ -173,7 +173,7 @@ func (svc *Service) thinBacklog(ctx context.Context, pool *pools.Pool, task stri
 		}
 	}
 	for _, snap := range slices.Concat(surplus, retention.Thin(dispensable)) {
-		if err := retention.Release(ctx, svc.Env, pool, health.Retention, snap, task); err != nil {
+		if err := retention.Release(ctx, svc.Catalog, pool, health.Retention, snap, task); err != nil {
 			return err
 		}
 		event.SnapshotReleased(task, snap.Name).Publish(svc.Log)

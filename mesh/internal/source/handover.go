@@ -44,7 +44,7 @@ func (svc *Service) MayTakeBack(ctx context.Context, t state.Task) error {
 		return nil // a promotion would have been reported first, and the share may be the only intact copy
 	}
 	if err != nil {
-		return svc.Explainer(t.Target, t).Explain(err)
+		return svc.Contact.Explainer(t.Target, t).Explain(err)
 	}
 	out.Abort(wire.Cancelled, "the source only checked the replica")
 	out.Close()

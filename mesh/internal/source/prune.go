@@ -15,7 +15,7 @@ import (
 // prune releases the snapshots that the task no longer needs. It runs only when
 // the target has said what it holds. The snapshots that d names are kept.
 func (s *sending) prune(ctx context.Context, d plan.Decision) {
-	protections, err := retention.ReadProtections(ctx, s.svc.Env, s.pool)
+	protections, err := retention.ReadProtections(ctx, s.svc.Catalog, s.pool)
 	if err != nil {
 		s.svc.Log.Warn("snapshots not pruned", "task", s.task.Name, "err", err)
 		return
@@ -41,7 +41,7 @@ func (s *sending) backsDamagedHistory(snap btrfs.Snapshot) bool {
 
 // drop ends the hold of the task on a snapshot.
 func (s *sending) drop(ctx context.Context, snap btrfs.Snapshot) {
-	if err := retention.Release(context.WithoutCancel(ctx), s.svc.Env, s.pool, health.Retention, snap, s.task.Name); err != nil {
+	if err := retention.Release(context.WithoutCancel(ctx), s.svc.Catalog, s.pool, health.Retention, snap, s.task.Name); err != nil {
 		s.svc.Log.Warn("snapshot not released", "task", s.task.Name, "snapshot", snap.Name, "err", err)
 		return
 	}

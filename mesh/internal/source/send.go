@@ -163,7 +163,7 @@ func (s *sending) converse(ctx context.Context) (err error) {
 // ask sends the offer. The target answers with its snapshots and with the outcomes of earlier
 // runs that the source did not see finish.
 func (s *sending) ask(ctx context.Context) error {
-	open, err := s.svc.OpenRuns(state.Send, s.task.Name)
+	open, err := s.svc.Runs.Interrupted(s.svc.Store, state.Send, s.task.Name)
 	if err != nil {
 		return err
 	}

@@ -5,20 +5,46 @@ package source
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
 
 	"btrmesh/certs"
 	"btrmesh/mesh/hook"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/turns"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
 
-// Service schedules and sends the tasks of an appliance.
-type Service struct {
-	*env.Env
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me            certs.ID
+	Name          func() string
+	StreamVersion uint32 // newest send stream of this kernel
+	Store         *state.Store
+	Pools         *pools.Set
+	Catalog       *catalog.Catalog
+	Runs          *runs.Set
+	Steps         *runs.Steps
+	Fresh         *runs.Fresh
+	Limits        *runs.Limits
+	Members       *membership.Registry
+	Peers         *peers.Set
+	Contact       *contact.Service
+	Log           *slog.Logger
+	WakeUp        func()           // makes the scheduler plan again
+	Now           func() time.Time // the wall clock
+	Zone          func() *time.Location
+	Placing       *atomic.Bool // set while policies add tasks, whose first runs wait so that they start from one snapshot
+
 	Inventory *inventory.Service
 	Hooks     hook.Set
 	// Offer opens a run with a target, which may be this appliance. leave frees the connection.
@@ -27,17 +53,25 @@ type Service struct {
 	Ended func(context.Context, *runs.Run)
 	// Planned is called after each pass of the scheduler.
 	Planned func()
-	// Wake receives the signals of Env.WakeUp.
+	// Wake receives the signals of WakeUp.
 	Wake <-chan struct{}
-
-	hookTurns env.Turns // by share
-	setTurns  env.Turns // by set
 }
+
+// Service schedules and sends the tasks of an appliance.
+type Service struct {
+	Deps
+
+	hookTurns turns.Set // by share
+	setTurns  turns.Set // by set
+}
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
 
 // Recover schedules an early retry of the tasks with an unfinished run, as after a crash. The
 // retry asks the target how that run ended.
 func (svc *Service) Recover() error {
-	open, err := svc.OpenRuns(state.Send, "")
+	open, err := svc.Runs.Interrupted(svc.Store, state.Send, "")
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func (svc *Service) Adopt(ctx context.Context, v pools.View, req control.Dry) (c
 			Name: "instead of", Text: fmt.Sprintf("%s, which would no longer be pool %s", v.UUID, v.Name),
 		})
 	}
-	err := svc.Change(req.DryRun, func(tx *state.Tx) error {
+	err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error {
 		moved, err := svc.rebindPool(tx, v.Name, disk.UUID)
 		plan.Facts = append(plan.Facts, moved...)
 		return err

@@ -4,27 +4,44 @@ package storage
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"math"
 	"reflect"
 	"slices"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
 
-// Service changes grants and adopts pools.
-type Service struct {
-	*env.Env
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me    certs.ID
+	Name  func() string
+	Store *state.Store
+	Pools *pools.Set
+	Runs  *runs.Set
+	Peers *peers.Set
+	Log   *slog.Logger
+
 	Inventory *inventory.Service
 }
+
+// Service changes grants and adopts pools.
+type Service struct {
+	Deps
+}
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
 
 // Grant renders a grant under which the given number of bytes are stored.
 func (svc *Service) Grant(g state.Grant, used uint64) control.Grant {
@@ -41,7 +58,7 @@ func (svc *Service) Allow(pool pools.View, peer state.Peer, req control.AllowPoo
 		return control.GrantChange{}, control.Usage("the quota and the minimum age cannot be negative.")
 	}
 	change := control.GrantChange{Pool: pool.Name}
-	err := svc.Change(req.DryRun, func(tx *state.Tx) error {
+	err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error {
 		g, existed, err := tx.Grant(peer.ID, pool.UUID)
 		if err != nil {
 			return err
@@ -68,7 +85,7 @@ func (svc *Service) Allow(pool pools.View, peer state.Peer, req control.AllowPoo
 // Deny revokes a grant and immediately cancels the incoming runs that use it.
 func (svc *Service) Deny(ctx context.Context, pool pools.View, peer state.Peer, req control.Dry) (control.GrantChange, error) {
 	change := control.GrantChange{Pool: pool.Name}
-	err := svc.Change(req.DryRun, func(tx *state.Tx) error {
+	err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error {
 		g, had, err := tx.Grant(peer.ID, pool.UUID)
 		change.Appliance, change.Unchanged = peer.Name, !had
 		if err != nil || !had {

@@ -29,7 +29,7 @@ func (r *receiving) prune(ctx context.Context) error {
 	if cmp.Or(newest.Lineage, newest.ShareUUID) != cmp.Or(r.offer.Lineage, r.offer.ShareUUID) {
 		return nil // the run failed, and its policy is that of an unrelated share
 	}
-	protections, err := retention.ReadProtections(ctx, r.svc.Env, r.pool)
+	protections, err := retention.ReadProtections(ctx, r.svc.Catalog, r.pool)
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (r *receiving) prune(ctx context.Context) error {
 		if len(reasons) > 0 {
 			continue
 		}
-		if err := retention.Delete(ctx, r.svc.Env, r.pool, health.Retention, replica, snap); err != nil {
+		if err := retention.Delete(ctx, r.svc.Catalog, r.pool, health.Retention, replica, snap); err != nil {
 			errs = append(errs, fmt.Errorf("delete %s: %w", snap.Dir, err))
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 // SettlePool closes the unfinished runs into a pool according to its contents. It is called
 // after the pool is mounted and before it is used.
 func (svc *Service) SettlePool(ctx context.Context, pool *pools.Pool) {
-	open, err := svc.OpenRuns(state.Receive, "")
+	open, err := svc.Runs.Interrupted(svc.Store, state.Receive, "")
 	for _, rec := range open {
 		if rec.Pool == pool.Name {
 			r := runs.New(svc.Store, svc.Log, rec, nil)

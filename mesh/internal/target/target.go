@@ -4,17 +4,38 @@ package target
 
 import (
 	"context"
+	"log/slog"
 	"sync"
+	"time"
 
-	"btrmesh/mesh/internal/env"
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/inventory"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream"
 )
 
-// Service receives the runs of other appliances. It is safe for concurrent use.
-type Service struct {
-	*env.Env
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me            certs.ID
+	Name          func() string
+	Started       time.Time
+	StreamVersion uint32 // newest send stream of this kernel
+	Store         *state.Store
+	Pools         *pools.Set
+	Catalog       *catalog.Catalog
+	Runs          *runs.Set
+	Fresh         *runs.Fresh
+	Members       *membership.Registry
+	Peers         *peers.Set
+	Net           *stream.Endpoint
+	Log           *slog.Logger
+
 	Expected  *Expected
 	Guard     *guard.Service
 	Gate      *Gate
@@ -22,6 +43,14 @@ type Service struct {
 	// Ended is called when a run is over, whatever its result.
 	Ended func(context.Context, *runs.Run)
 }
+
+// Service receives the runs of other appliances. It is safe for concurrent use.
+type Service struct {
+	Deps
+}
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
 
 // Expected is the set of replicas that restores are waiting for. Their sources
 // may write them without a grant. The zero value is empty.

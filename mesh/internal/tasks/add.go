@@ -89,7 +89,7 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 		}
 		return tx.PutTask(nt.Task)
 	}
-	if err := svc.Change(true, put); err != nil { // fail before the slow preview
+	if err := svc.Store.Change(true, put); err != nil { // fail before the slow preview
 		return change, first, err
 	}
 	asked.NextRun = nt.Task.NextRun // may come from an archived task, which freeName renames
@@ -100,7 +100,7 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 		enough()
 	}
 	if err != nil && must {
-		return change, first, svc.Explainer(nt.target.ID, nt.Task).Explain(err)
+		return change, first, svc.Contact.Explainer(nt.target.ID, nt.Task).Explain(err)
 	}
 	if err != nil {
 		svc.Log.Info("first run not previewed", "share", nt.share.Name, "err", err)
@@ -114,7 +114,7 @@ func (svc *Service) Add(ctx context.Context, req control.AddTask, of Ends, must 
 	if err := svc.freeName(ctx, req.Name, req.Dry); err != nil {
 		return change, first, err
 	}
-	if err := svc.Change(false, put); err != nil {
+	if err := svc.Store.Change(false, put); err != nil {
 		return change, first, err
 	}
 	event.TaskAdded(nt.Task.Name, nt.share.Name, nt.target.Name, nt.Task.TargetPool, nt.Task.EverySeconds).Publish(svc.Log)
@@ -151,7 +151,7 @@ func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of End
 	if err := svc.checkTarget(ctx, &nt, req, of.Offline); err != nil {
 		return nt, err
 	}
-	pool, leave, err := svc.UsePool(ctx, of.Pool.UUID, of.Pool.Name)
+	pool, leave, err := svc.Pools.Writable(ctx, of.Pool.UUID, of.Pool.Name)
 	if err != nil {
 		return nt, err
 	}
@@ -184,7 +184,7 @@ func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req control.Ad
 		nt.Task.Target, nt.Task.TargetPool = nt.target.ID, req.Pool
 		return nil
 	}
-	info, err := svc.InfoOf(ctx, nt.target)
+	info, err := svc.Contact.InfoOf(ctx, nt.target)
 	if err != nil {
 		return err
 	}
@@ -209,7 +209,7 @@ func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req control.Ad
 	case !nt.remote.Grant.Granted:
 		return fail.NotGranted(nt.target.Name, svc.Name(), req.Pool)
 	}
-	return svc.AskPeer(ctx, nt.target, func(ctx context.Context) error {
+	return svc.Contact.AskPeer(ctx, nt.target, func(ctx context.Context) error {
 		report, err := svc.Inventory.Ask(ctx, nt.target.ID)
 		nt.replicas = seq.Filter(report.Copies, func(c inventory.Copy) bool { return c.ID.Source == svc.Me && c.ID.Pool == nt.remote.UUID })
 		return err
@@ -372,7 +372,7 @@ func (svc *Service) previewTask(nt newTask, first runs.Preview, base string) *co
 		Used: nt.remote.Grant.Used,
 	}
 	if no := there.Refuse(first.Bytes); no != nil {
-		would.Refused = svc.Explainer(nt.target.ID, t).Explain(no)
+		would.Refused = svc.Contact.Explainer(nt.target.ID, t).Explain(no)
 	}
 	return would
 }

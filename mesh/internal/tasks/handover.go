@@ -55,7 +55,7 @@ func (svc *Service) TakeBack(ctx context.Context, t state.Task, dry control.Dry)
 	}
 	if !dry.DryRun {
 		if err := svc.thaw(ctx, t); err != nil {
-			return control.TaskChange{}, svc.Explainer(t.Target, t).Explain(err)
+			return control.TaskChange{}, svc.Contact.Explainer(t.Target, t).Explain(err)
 		}
 	}
 	return svc.modify(t.Name, dry, "take back the share of", func(_ *state.Tx, t *state.Task) (bool, error) {
@@ -64,7 +64,7 @@ func (svc *Service) TakeBack(ctx context.Context, t state.Task, dry control.Dry)
 }
 
 func (svc *Service) thaw(ctx context.Context, t state.Task) error {
-	pool, leave, err := svc.UsePool(ctx, t.Pool, t.PoolName)
+	pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ const maxConflictFiles = 1000
 // Conflicts lists the files of a task's share that changed after the last replicated snapshot.
 // After a failover, the promoted share lacks these changes.
 func (svc *Service) Conflicts(ctx context.Context, t state.Task) (control.Conflicts, error) {
-	pool, leave, err := svc.UsePool(ctx, t.Pool, t.PoolName)
+	pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
 	if err != nil {
 		return control.Conflicts{}, err
 	}

@@ -23,7 +23,7 @@ import (
 // release disables a task and deletes its local snapshots, unless they may be
 // the last copy of a share. It deletes all of them or none.
 func (svc *Service) release(ctx context.Context, t state.Task, dry control.Dry) (control.TaskChange, error) {
-	pool, leave, err := svc.UsePool(ctx, t.Pool, t.PoolName)
+	pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
@@ -48,7 +48,7 @@ func (svc *Service) release(ctx context.Context, t state.Task, dry control.Dry) 
 		return change, nil
 	}
 	for _, snap := range held {
-		err = errors.Join(err, retention.Release(ctx, svc.Env, pool, health.Release, snap, t.Name))
+		err = errors.Join(err, retention.Release(ctx, svc.Catalog, pool, health.Release, snap, t.Name))
 	}
 	change.Released = new(int64(len(held)))
 	return change, errors.Join(err, svc.Store.Update(func(tx *state.Tx) error {
@@ -70,7 +70,7 @@ func (svc *Service) checkRelease(ctx context.Context, pool *pools.Pool, t state.
 	if err != nil {
 		return err
 	}
-	protections, err := retention.ReadProtections(ctx, svc.Env, pool)
+	protections, err := retention.ReadProtections(ctx, svc.Catalog, pool)
 	if err != nil {
 		return err
 	}

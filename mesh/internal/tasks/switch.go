@@ -10,7 +10,7 @@ import (
 // SwitchService turns the replication service on or off. The setting survives a restart.
 func (svc *Service) SwitchService(req control.SetService) (control.ServiceChange, error) {
 	change := control.ServiceChange{On: req.On}
-	err := svc.Change(req.DryRun, func(tx *state.Tx) error {
+	err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error {
 		return tx.ChangeAppliance(func(me *state.Appliance) {
 			change.Unchanged = me.ServiceOff == !req.On
 			me.ServiceOff = !req.On

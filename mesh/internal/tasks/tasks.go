@@ -4,26 +4,46 @@ package tasks
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/view"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
-// Service manages the tasks of an appliance. Its methods take exact task names.
-// It is safe for concurrent use.
-type Service struct {
-	*env.Env
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Store   *state.Store
+	Pools   *pools.Set
+	Catalog *catalog.Catalog
+	Runs    *runs.Set
+	Steps   *runs.Steps
+	Fresh   *runs.Fresh
+	Members *membership.Registry
+	Peers   *peers.Set
+	Contact *contact.Service
+	Log     *slog.Logger
+	WakeUp  func()           // makes the scheduler plan again
+	Now     func() time.Time // the wall clock
+	Zone    func() *time.Location
+
 	Inventory *inventory.Service
 	View      *view.Service
 	Snapshots *snapshots.Service
@@ -33,12 +53,21 @@ type Service struct {
 	MayTakeBack func(context.Context, state.Task) error
 }
 
+// Service manages the tasks of an appliance. Its methods take exact task names.
+// It is safe for concurrent use.
+type Service struct {
+	Deps
+}
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
+
 // modify changes one task and renders it. verb describes the change in a dry run.
 func (svc *Service) modify(
 	name string, dry control.Dry, verb string, change func(*state.Tx, *state.Task) (unchanged bool, err error),
 ) (done control.TaskChange, err error) {
 	var t state.Task
-	err = svc.Change(dry.DryRun, func(tx *state.Tx) (err error) {
+	err = svc.Store.Change(dry.DryRun, func(tx *state.Tx) (err error) {
 		if t, err = tx.NamedTask(name); err != nil {
 			return err
 		}

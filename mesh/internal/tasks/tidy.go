@@ -109,7 +109,7 @@ func (svc *Service) rename(ctx context.Context, t state.Task, name string) error
 	}
 	defer svc.WakeUp()
 	defer svc.Runs.Remove(placeholder)
-	pool, leave, err := svc.UsePool(ctx, t.Pool, t.PoolName)
+	pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
 	if err != nil {
 		return err
 	}

@@ -45,8 +45,8 @@ func (svc *Service) TellDigests(ctx context.Context, peer certs.ID, q wire.Diges
 			if snap.Origin != q.Snapshot || !snap.HeldBy(t.Name) {
 				continue
 			}
-			defer svc.InUse.Acquire(snap.UUID)() // further queries need the hold of the task
-			release, err := svc.HoldForReading(ctx, pool, snap)
+			defer svc.Catalog.InUse.Acquire(snap.UUID)() // further queries need the hold of the task
+			release, err := svc.Catalog.HoldForReading(ctx, pool, snap)
 			if err != nil {
 				return err
 			}

@@ -126,7 +126,7 @@ func (svc *Service) repair(ctx context.Context, r inventory.Replica, found []dig
 
 // copyPin extends the operator's pin on a damaged snapshot to its repaired copy.
 func (svc *Service) copyPin(pool *pools.Pool, damaged, repaired receive.Received) error {
-	return retention.UpdatePins(svc.Env, pool, func(pins []retention.Pin) []retention.Pin {
+	return retention.UpdatePins(svc.Catalog, pool, func(pins []retention.Pin) []retention.Pin {
 		for _, pin := range pins {
 			if pin.Snapshot == damaged.UUID && pin.Kind == control.PinManual {
 				return append(pins, retention.Pin{Snapshot: repaired.UUID, Pin: pin.Pin})

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"slices"
 	"sync/atomic"
@@ -14,18 +15,22 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/digest"
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/damage"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/target"
 	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
@@ -34,15 +39,33 @@ import (
 // MinInterval is the shortest interval between scheduled verifications.
 const MinInterval = time.Hour
 
-// Service verifies the replicas of an appliance. It is safe for concurrent use.
-type Service struct {
-	*env.Env
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Store   *state.Store
+	Pools   *pools.Set
+	Catalog *catalog.Catalog
+	Runs    *runs.Set
+	Peers   *peers.Set
+	Net     *stream.Endpoint
+	Contact *contact.Service
+	Log     *slog.Logger
+	Now     func() time.Time // the wall clock
+
 	Inventory  *inventory.Service
 	Operations *operation.Set
 	Gate       *target.Gate
+}
+
+// Service verifies the replicas of an appliance. It is safe for concurrent use.
+type Service struct {
+	Deps
 
 	reading atomic.Int64 // snapshots being read for targets
 }
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
 
 // Start starts to compare a replica with its source. If restored is set, it compares a
 // temporary restore instead.
@@ -121,7 +144,7 @@ func (svc *Service) compare(
 	}
 	defer leave()
 	newest := r.Newest()
-	defer svc.InUse.Acquire(newest.UUID)()
+	defer svc.Catalog.InUse.Acquire(newest.UUID)()
 	var c *comparison
 	err = withTree(ctx, pool, r, m, func(root *os.File) error {
 		c = svc.newComparison(r, root)
@@ -197,7 +220,7 @@ func (svc *Service) runComparison(ctx context.Context, r inventory.Replica, c *c
 }
 
 func (svc *Service) explain(r inventory.Replica, err error) error {
-	return svc.Explainer(r.ID.Source, state.Task{}).Explain(err)
+	return svc.Contact.Explainer(r.ID.Source, state.Task{}).Explain(err)
 }
 
 // runWithRetries runs the comparison and resumes it after a lost connection. It gives up after

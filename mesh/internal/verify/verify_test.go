@@ -10,7 +10,6 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/state"
 )
@@ -33,7 +32,7 @@ func TestRecord_BlamesTheDamagedSide(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close() //nolint:errcheck // in memory
-	svc := &Service{Env: &env.Env{Store: store, Now: time.Now}}
+	svc := New(Deps{Store: store, Now: time.Now})
 	r := inventory.Replica{ID: inventory.ReplicaID{Source: certs.ID{1}, Pool: btrfs.UUID{1}}}
 	r.Share, r.Snapshots = "photos", make([]receive.Received, 1)
 	r.Snapshots[0].ShareUUID = btrfs.UUID{2}

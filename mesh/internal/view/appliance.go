@@ -9,8 +9,8 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/usage"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -18,7 +18,7 @@ import (
 
 // Appliances renders the members of the mesh, this appliance first.
 func (svc *Service) Appliances() ([]control.Appliance, error) {
-	u, err := state.Read(svc.Store, env.ReadUsage)
+	u, err := state.Read(svc.Store, usage.Read)
 	list := []control.Appliance{svc.Self(u)}
 	for _, m := range svc.Peers.Others() {
 		list = append(list, svc.Appliance(m, u))
@@ -44,7 +44,7 @@ func (svc *Service) Address() string {
 }
 
 // Self renders this appliance.
-func (svc *Service) Self(u env.Usage) control.Appliance {
+func (svc *Service) Self(u usage.Usage) control.Appliance {
 	return control.Appliance{
 		Name: svc.Name(), ID: svc.Me.String(), Self: true, State: control.Online, Version: svc.Build,
 		Protocol: int64(wire.Protocol().Max), Address: svc.Address(),
@@ -53,7 +53,7 @@ func (svc *Service) Self(u env.Usage) control.Appliance {
 }
 
 // Appliance renders another member.
-func (svc *Service) Appliance(m certs.Member, u env.Usage) control.Appliance {
+func (svc *Service) Appliance(m certs.Member, u usage.Usage) control.Appliance {
 	var p state.Peer
 	if i := slices.IndexFunc(u.Peers, func(p state.Peer) bool { return p.ID == m.ID }); i >= 0 {
 		p = u.Peers[i]

@@ -3,17 +3,46 @@ package view
 
 import (
 	"fmt"
+	"log/slog"
+	"time"
 
+	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/env"
 	"btrmesh/mesh/internal/inventory"
+	membership "btrmesh/mesh/member"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream"
 )
+
+// Deps are the dependencies of a Service.
+type Deps struct {
+	Me      certs.ID
+	Name    func() string
+	Build   string // version of the program
+	Started time.Time
+	Store   *state.Store
+	Runs    *runs.Set
+	Steps   *runs.Steps
+	Fresh   *runs.Fresh
+	Limits  *runs.Limits
+	Members *membership.Registry
+	Peers   *peers.Set
+	Net     *stream.Endpoint
+	Log     *slog.Logger
+	Zone    func() *time.Location
+
+	Inventory *inventory.Service
+}
 
 // Service renders the state of an appliance. It reads no pool and asks no peer.
 type Service struct {
-	*env.Env
-	Inventory *inventory.Service
+	Deps
 }
+
+// New returns a Service.
+func New(d Deps) *Service { return &Service{Deps: d} }
 
 // Condition returns a condition with a formatted text.
 func Condition(code, subject, level string, hints []string, text string, args ...any) control.Condition {

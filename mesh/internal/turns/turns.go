@@ -1,4 +1,5 @@
-package env
+// Package turns makes slow operations on one subject run one at a time.
+package turns
 
 import (
 	"context"
@@ -7,15 +8,15 @@ import (
 	"btrmesh/btrfs"
 )
 
-// Turns makes slow operations on the same share or pool run one at a time. The zero value is ready to
+// Set makes slow operations on the same share or pool run one at a time. The zero value is ready to
 // use. It is safe for concurrent use.
-type Turns struct {
+type Set struct {
 	mu    sync.Mutex
 	taken map[btrfs.UUID]chan struct{} // closed when the turn ends
 }
 
 // Take waits for the turn of key, which lasts until done is called.
-func (t *Turns) Take(ctx context.Context, key btrfs.UUID) (done func(), err error) {
+func (t *Set) Take(ctx context.Context, key btrfs.UUID) (done func(), err error) {
 	for {
 		ended, mine := t.try(key)
 		if mine {
@@ -34,7 +35,7 @@ func (t *Turns) Take(ctx context.Context, key btrfs.UUID) (done func(), err erro
 	}
 }
 
-func (t *Turns) try(key btrfs.UUID) (ended chan struct{}, mine bool) {
+func (t *Set) try(key btrfs.UUID) (ended chan struct{}, mine bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if other := t.taken[key]; other != nil {

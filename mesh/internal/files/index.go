@@ -9,7 +9,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/browse"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
@@ -19,8 +18,8 @@ import (
 	"btrmesh/state/task"
 )
 
-// catalog finds shares and their copies for one request.
-type catalog struct {
+// shareIndex finds shares and their copies for one request.
+type shareIndex struct {
 	*Service
 	own      []*ownShare
 	replicas []inventory.Replica
@@ -35,22 +34,21 @@ type ownShare struct {
 	tasks []state.Task
 }
 
-func (c *catalog) close() {
+func (c *shareIndex) close() {
 	for _, leave := range c.leave {
 		leave()
 	}
 }
 
-func (c *catalog) load(ctx context.Context) error {
+func (c *shareIndex) load(ctx context.Context) error {
 	tasks, err := state.Read(c.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return err
 	}
 	tasks = seq.Filter(tasks, func(t state.Task) bool { return lifecycle.KindOf(t).OfShare() })
 	// An unavailable pool is reported later, and only if it should have a copy of the share.
-	ctx, _ = control.WithSilences(ctx)
 	bound := map[string]btrfs.Share{}
-	c.EachPool(ctx, func(p *pools.Pool) error {
+	c.Pools.Each(ctx, func(p *pools.Pool) error {
 		live, err := p.Shares.Shares(ctx)
 		for _, share := range live {
 			c.own = append(c.own, &ownShare{Share: share, pool: c.Pools.Of(p.UUID, p.Name)})
@@ -76,7 +74,7 @@ func (c *catalog) load(ctx context.Context) error {
 	return err
 }
 
-func (c *catalog) addTask(t state.Task, share btrfs.Share) {
+func (c *shareIndex) addTask(t state.Task, share btrfs.Share) {
 	i := slices.IndexFunc(c.own, func(s *ownShare) bool { return s.pool.UUID == t.Pool && s.Name == share.Name })
 	if i < 0 {
 		i = len(c.own)
@@ -85,7 +83,7 @@ func (c *catalog) addTask(t state.Task, share btrfs.Share) {
 	c.own[i].tasks = append(c.own[i].tasks, t)
 }
 
-func (c *catalog) shares() (list []browse.Share) {
+func (c *shareIndex) shares() (list []browse.Share) {
 	inv := c.Inventory.Current()
 	for _, s := range c.own {
 		share := c.describeOwn(s)
@@ -115,7 +113,7 @@ func (c *catalog) shares() (list []browse.Share) {
 }
 
 // siblings returns r and the replicas of its share in other local pools, mounted or not.
-func (c *catalog) siblings(r inventory.Replica) (refs []replicaRef) {
+func (c *shareIndex) siblings(r inventory.Replica) (refs []replicaRef) {
 	for _, other := range c.replicas {
 		if other.Source == r.Source && other.Share == r.Share {
 			refs = append(refs, refOf(other))
@@ -130,7 +128,7 @@ func (c *catalog) siblings(r inventory.Replica) (refs []replicaRef) {
 	return refs
 }
 
-func (c *catalog) replicaLocations(refs []replicaRef) func(context.Context) []browse.Location {
+func (c *shareIndex) replicaLocations(refs []replicaRef) func(context.Context) []browse.Location {
 	return func(ctx context.Context) (list []browse.Location) {
 		for _, ref := range refs {
 			list = append(list, c.replicaLocation(ctx, ref))
@@ -139,7 +137,7 @@ func (c *catalog) replicaLocations(refs []replicaRef) func(context.Context) []br
 	}
 }
 
-func (c *catalog) describeOwn(s *ownShare) browse.Share {
+func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
 	qualified := s.pool.Name + ":" + s.Name
 	share := browse.Share{
 		Name: s.Name, Dir: s.Path, Addresses: []string{qualified, s.Name, cmp.Or(s.Path, path.Join(s.pool.Path, s.Name))},
@@ -157,7 +155,7 @@ func (c *catalog) describeOwn(s *ownShare) browse.Share {
 
 // locationsOf lists the share's own pool, the replica from which it was promoted, and the targets
 // of its tasks, including disabled ones.
-func (c *catalog) locationsOf(ctx context.Context, s *ownShare) []browse.Location {
+func (c *shareIndex) locationsOf(ctx context.Context, s *ownShare) []browse.Location {
 	own := browse.Location{Appliance: c.Name(), Pool: s.pool.Name}
 	own.Store, own.Err = c.sourceStore(ctx, s)
 	local, remote := []browse.Location{own}, []browse.Location(nil)
@@ -185,17 +183,17 @@ func refOf(r inventory.Replica) replicaRef {
 }
 
 // open returns a pool that stays open until the request ends, and an empty store for it.
-func (c *catalog) open(ctx context.Context, v pools.View) (*pools.Pool, *browse.Local, error) {
+func (c *shareIndex) open(ctx context.Context, v pools.View) (*pools.Pool, *browse.Local, error) {
 	pool, leave, err := c.Pools.Look(ctx, v)
 	if err != nil {
 		return nil, nil, err
 	}
 	c.leave = append(c.leave, leave)
-	return pool, &browse.Local{Open: pool.OpenUUID, Acquire: c.InUse.Acquire}, nil
+	return pool, &browse.Local{Open: pool.OpenUUID, Acquire: c.Catalog.InUse.Acquire}, nil
 }
 
 // sourceStore returns the snapshots of a share in its own pool, including those from before a rollback.
-func (c *catalog) sourceStore(ctx context.Context, s *ownShare) (browse.Store, error) {
+func (c *shareIndex) sourceStore(ctx context.Context, s *ownShare) (browse.Store, error) {
 	pool, store, err := c.open(ctx, s.pool)
 	if err != nil {
 		return nil, err
@@ -217,13 +215,13 @@ func (c *catalog) sourceStore(ctx context.Context, s *ownShare) (browse.Store, e
 	return store, err
 }
 
-func (c *catalog) replicaLocation(ctx context.Context, ref replicaRef) browse.Location {
+func (c *shareIndex) replicaLocation(ctx context.Context, ref replicaRef) browse.Location {
 	store, err := c.replicaStore(ctx, ref)
 	return browse.Location{Appliance: c.Name(), Pool: ref.Pool, Store: store, Err: err}
 }
 
 // replicaStore returns the snapshots of a replica in a local pool.
-func (c *catalog) replicaStore(ctx context.Context, ref replicaRef) (browse.Store, error) {
+func (c *shareIndex) replicaStore(ctx context.Context, ref replicaRef) (browse.Store, error) {
 	view := c.Pools.Of(ref.Disk, ref.Pool)
 	if named, ok := c.Pools.Named(ref.Pool); ok && !view.Usable(false) {
 		view = named
