@@ -188,15 +188,21 @@ func (f *Fake) CreateShare(name string) error {
 	return nil
 }
 
-// RenameShare renames a share, as mv does.
+// RenameShare renames a share and the shares nested in it, as mv does.
 func (f *Fake) RenameShare(name, to string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.shares[name] == nil {
 		return &btrfs.Error{Op: "rename share", Path: name, Err: fs.ErrNotExist}
 	}
-	f.shares[to] = f.shares[name]
-	delete(f.shares, name)
+	moved := map[string]*volume{}
+	for old, v := range f.shares {
+		if old == name || strings.HasPrefix(old, name+"/") {
+			moved[to+strings.TrimPrefix(old, name)] = v
+			delete(f.shares, old)
+		}
+	}
+	maps.Copy(f.shares, moved)
 	return nil
 }
 
