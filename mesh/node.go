@@ -163,7 +163,7 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.api.Routes(n.control)
 	n.alerts = &alert.Teller{
 		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Conditions: n.services.Monitor.Conditions,
-		Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log,
+		Stale: n.services.Monitor.Stale, Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log,
 	}
 	control.Handle(n.control, control.RouteAlertTest, n.testAlerts)
 	n.metrics = metrics.New(n.api.Status)

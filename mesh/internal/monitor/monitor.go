@@ -65,6 +65,8 @@ type Service struct {
 	watched   watched // all conditions
 	published watched // those that are also events
 	lags      lags
+	polls     polls
+
 	mu        sync.Mutex
 	requested map[string]occasion // by task
 }
@@ -90,7 +92,9 @@ type Result struct {
 
 // Poll is the background check.
 func (svc *Service) Poll(ctx context.Context) error {
+	svc.polls.begin(time.Now())
 	_, err := svc.Check(ctx, backgroundTimeout)
+	svc.polls.end(err)
 	return err
 }
 
@@ -120,6 +124,7 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
 	r.Conditions = WorstFirst(svc.withShares(list, r.Shares))
 	svc.publish(r.Conditions, r.Tasks)
+	r.Conditions = svc.polls.withFailure(r.Conditions, time.Now())
 
 	for _, t := range inv.Tasks() {
 		switch {

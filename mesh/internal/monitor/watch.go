@@ -46,11 +46,11 @@ func (w *watched) update(found []control.Condition, at time.Time) (begun, over [
 	return begun, over
 }
 
-// Conditions returns the conditions of the last check.
+// Conditions returns the conditions of the last check, and one more if the background check has stopped working.
 func (svc *Service) Conditions() []control.Condition {
 	svc.watched.mu.Lock()
 	defer svc.watched.mu.Unlock()
-	return slices.Clone(svc.watched.now)
+	return svc.polls.withFailure(svc.watched.now, time.Now())
 }
 
 // SameCondition reports whether a and b describe the same problem.
