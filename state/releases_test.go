@@ -19,7 +19,10 @@ import (
 )
 
 // The fixtures come from testdata/releases/generate.sh.
-var releases = []string{"999400e", "07e4518"}
+var (
+	schema1Releases = []string{"999400e", "07e4518"}
+	releases        = append(slices.Clip(schema1Releases), "eca60df")
+)
 
 // renamed maps the fields of 999400e to their current names.
 var renamed = strings.NewReplacer(
@@ -48,8 +51,8 @@ var obsolete = []string{
 }
 
 // notMirrored matches the fields that mirrors and backups omit or round.
-var notMirrored = regexp.MustCompile(`^(Run|Replica|Invite)\.|^Task\.(NextRun|FreshAt|LastCommitted|Base|Took|` +
-	`ReplicaPath|Failures|Stalled|NextTry|Busy|RunRequested|FullRequested) `)
+var notMirrored = regexp.MustCompile(`^(Run|Replica|Invite|Report)\.|^Task\.(NextRun|FreshAt|LastCommitted|Base|Took|` +
+	`ReplicaPath|Failures|Stalled|NextTry|Busy|RunRequested|FullRequested|CommittedAt) `)
 
 func copyFixture(t *testing.T, name string) (dir string) {
 	t.Helper()
@@ -105,6 +108,8 @@ func compareFields(t *testing.T, s *Store, dir string, wanted func(line string) 
 		linesOf("Replica", mustRead(t, s, (*Tx).Replicas)...),
 		linesOf("Invite", mustRead(t, s, (*Tx).Invites)...),
 		linesOf("Record", mustRead(t, s, (*Tx).Records)...),
+		linesOf("Policy", mustRead(t, s, (*Tx).Policies)...),
+		linesOf("Report", mustRead(t, s, (*Tx).Reports)...),
 		linesOf("Run", mustRead(t, s, listRuns(RunFilter{Failed: true}))...),
 	)
 	for _, ruling := range mustRead(t, s, (*Tx).Rulings) {
@@ -137,10 +142,12 @@ func TestOpen_ReleasedStore(t *testing.T) {
 			compareFields(t, s, dir, everyField)
 
 			// A crash just before the end of the migration makes it run again.
-			if err := s.migrate(1, migrateSchema1); err != nil {
-				t.Fatal(err)
+			if slices.Contains(schema1Releases, release) {
+				if err := s.migrate(1, migrateSchema1); err != nil {
+					t.Fatal(err)
+				}
+				compareFields(t, s, dir, everyField)
 			}
-			compareFields(t, s, dir, everyField)
 
 			// The rewritten mirror restores a lost store.
 			compareFields(t, openChecked(t, dir, "empty"), dir, mirroredField)
@@ -182,6 +189,7 @@ func TestOpen_ReleasedMirror(t *testing.T) {
 	for release, wanted := range map[string]func(string) bool{
 		"999400e": func(line string) bool { return strings.HasPrefix(line, "Record.") },
 		"07e4518": mirroredField,
+		"eca60df": mirroredField,
 	} {
 		t.Run(release, func(t *testing.T) {
 			dir := copyFixture(t, release)
@@ -191,7 +199,13 @@ func TestOpen_ReleasedMirror(t *testing.T) {
 }
 
 func TestReadBackup_Released(t *testing.T) {
-	dir := copyFixture(t, "07e4518")
+	for _, release := range []string{"07e4518", "eca60df"} {
+		t.Run(release, func(t *testing.T) { restoreReleasedBackup(t, release) })
+	}
+}
+
+func restoreReleasedBackup(t *testing.T, release string) {
+	dir := copyFixture(t, release)
 	file, err := os.ReadFile(filepath.Join(dir, "backup"))
 	if err != nil {
 		t.Fatal(err)

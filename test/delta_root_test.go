@@ -88,7 +88,7 @@ func TestDelta_ReachesPreviousRelease(t *testing.T) {
 	l := newLab(t, "nas-a", "nas-b")
 	a, b := l.nodes[0], l.nodes[1]
 	a.start()
-	b.startRelease()
+	b.startRelease(release07e4518)
 	pair(a, b)
 	d := replicatedDocument(t, a, a.share("photos"))
 	d.data = append(d.data, make([]byte, 1<<20)...)

@@ -246,7 +246,7 @@ func TestFile_NamesReleasedTargetAsNotSearched(t *testing.T) {
 	l := newLab(t, "nas-a", "nas-b")
 	f := &fileLab{tb: t, a: l.nodes[0], b: l.nodes[1], share: l.nodes[0].share("photos")}
 	f.a.start()
-	f.b.startRelease()
+	f.b.startRelease(release07e4518)
 	pair(f.a, f.b)
 	f.commit(`echo one >note`)
 	f.a.refuses(control.ExitNotFound, "nas-b: pool tank was not searched: its version", "file", "versions", "photos/other")

@@ -13,7 +13,7 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// releasePair returns paired appliances, of which the named one runs the previous release.
+// releasePair returns paired appliances, of which the named one runs release 07e4518.
 func releasePair(t *testing.T, old string) (a, b *appliance, share string) {
 	t.Helper()
 	l := newLab(t, "nas-a", "nas-b")
@@ -21,7 +21,7 @@ func releasePair(t *testing.T, old string) (a, b *appliance, share string) {
 	share = a.share("photos")
 	for _, node := range l.nodes {
 		if node.name == old {
-			node.startRelease()
+			node.startRelease(release07e4518)
 		} else {
 			node.start()
 		}

@@ -57,9 +57,13 @@ func TestProtection_ReplicaDeletedOrModifiedOnDisk(t *testing.T) {
 
 func TestProtection_PreviousReleaseAsPeer(t *testing.T) {
 	t.Parallel()
+	forEachRelease(t, assessWithRelease)
+}
+
+func assessWithRelease(t *testing.T, r release) {
 	l := newLab(t, "old", "new")
 	old, current := l.nodes[0], l.nodes[1]
-	old.startRelease()
+	old.startRelease(r)
 	current.start()
 	pair(current, old)
 	fill(t, current.share("photos"), "file", 1<<20)

@@ -156,7 +156,7 @@ func TestRelease_SourceIsGuardedAndRepairsAfterUpgrade(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, "nas-a", "nas-b")
 	f := &fileLab{tb: t, a: l.nodes[0], b: l.nodes[1], share: l.nodes[0].share("photos")}
-	f.a.startRelease()
+	f.a.startRelease(release07e4518)
 	f.b.start()
 	pair(f.a, f.b)
 	f.commit(`touch {1..20}; seq 99999 >file`)

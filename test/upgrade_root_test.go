@@ -3,48 +3,11 @@
 package test
 
 import (
-	"fmt"
-	"os/exec"
 	"path/filepath"
-	"sync"
-	"syscall"
 	"testing"
 
 	"btrmesh/mesh/control"
 )
-
-// buildRelease builds the previous release from git history and returns the path of its binary.
-var buildRelease = sync.OnceValues(func() (string, error) {
-	dir := filepath.Join(filepath.Dir(program), "release")
-	for _, step := range []*exec.Cmd{
-		exec.Command("./unpack-release", dir),
-		exec.Command("go", "-C", dir, "build", "-buildvcs=false", "./cmd/btrmesh"),
-	} {
-		if out, err := step.CombinedOutput(); err != nil {
-			return "", fmt.Errorf("%s: %w\n%s", step, err, out)
-		}
-	}
-	return filepath.Join(dir, "btrmesh"), nil
-})
-
-// startRelease starts the appliance with the daemon and the client of the previous release.
-func (a *appliance) startRelease() {
-	a.t.Helper()
-	binary, err := buildRelease()
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	a.binary = binary
-	a.start()
-}
-
-// upgrade restarts the appliance with the current binary, as a package upgrade does.
-func (a *appliance) upgrade() {
-	a.t.Helper()
-	a.kill(syscall.SIGTERM)
-	a.binary = program
-	a.start()
-}
 
 // wantIncrement changes a share, runs its task, and expects an identical incremental copy.
 func wantIncrement(t *testing.T, source, target *appliance, task, share string) {
@@ -59,9 +22,13 @@ func wantIncrement(t *testing.T, source, target *appliance, task, share string) 
 
 func TestRelease_ReplicatesInBothDirections(t *testing.T) {
 	t.Parallel()
+	forEachRelease(t, replicateInBothDirections)
+}
+
+func replicateInBothDirections(t *testing.T, r release) {
 	l := newLab(t, "old", "new")
 	old, current := l.nodes[0], l.nodes[1]
-	old.startRelease()
+	old.startRelease(r)
 	current.start()
 	pair(old, current)
 	old.must("pool", "allow", "tank", current.name)
@@ -80,14 +47,18 @@ func TestRelease_ReplicatesInBothDirections(t *testing.T) {
 
 func TestUpgrade_ResumesInterruptedRun(t *testing.T) {
 	t.Parallel()
+	forEachRelease(t, upgradeDuringRun)
+}
+
+func upgradeDuringRun(t *testing.T, r release) {
 	sides := []string{"source", "target"}
 	for first, side := range sides {
 		t.Run(side, func(t *testing.T) {
 			t.Parallel()
 			l := newLab(t, sides...)
 			source, target := l.nodes[0], l.nodes[1]
-			source.startRelease()
-			target.startRelease()
+			source.startRelease(r)
+			target.startRelease(r)
 			pair(source, target)
 
 			// The limit keeps the run going well beyond its first checkpoint.

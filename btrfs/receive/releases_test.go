@@ -50,7 +50,7 @@ func compareJSONFields[T Sidecar | Promotion](t *testing.T, file []byte, decoded
 }
 
 func TestReleased_SidecarAndCheckpoint(t *testing.T) {
-	for _, release := range []string{"999400e", "07e4518"} {
+	for _, release := range []string{"999400e", "07e4518", "eca60df"} {
 		t.Run(release, func(t *testing.T) {
 			dir := openRelease(t, release)
 			sidecar, err := readSidecar(dir)
@@ -75,10 +75,30 @@ func TestReleased_SidecarAndCheckpoint(t *testing.T) {
 }
 
 func TestReleased_Promotion(t *testing.T) {
-	dir := openRelease(t, "07e4518")
-	var promotion Promotion
-	if err := readJSON(dir, markName, &promotion); err != nil {
+	for _, release := range []string{"07e4518", "eca60df"} {
+		t.Run(release, func(t *testing.T) {
+			dir := openRelease(t, release)
+			var promotion Promotion
+			if err := readJSON(dir, markName, &promotion); err != nil {
+				t.Fatal(err)
+			}
+			compareJSONFields(t, readReleased(t, dir, "promoted.json"), promotion)
+		})
+	}
+}
+
+func TestReleased_Sources(t *testing.T) {
+	const successor = "W6C93E3CYTM6KJ9D3EJRVT9AWSZGD4DKSJ1E1PKSA6EZ3Z8PP1EGRA"
+	dir := openRelease(t, "eca60df")
+	sidecar, err := readSidecar(dir)
+	if err != nil {
 		t.Fatal(err)
 	}
-	compareJSONFields(t, readReleased(t, dir, "promoted.json"), promotion)
+	sources, err := readSources(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := currentSource(sources, sidecar.Source); got != successor {
+		t.Errorf("the replica belongs to %s, want %s", got, successor)
+	}
 }

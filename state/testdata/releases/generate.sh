@@ -2,10 +2,10 @@
 # Writes the fixtures in this directory with the code of each release. It unpacks the release
 # from git, adds the writer files to its state package, and runs them as a test.
 #
-#   999400e/, 07e4518/  a store and its mirror with every field set; fields.txt lists the values
-#   both/               the store of 999400e after 07e4518 has used it
+#   RELEASE/  a store and its mirror with every field set; fields.txt lists the values
+#   both/     the store of 999400e after 07e4518 has used it
 #
-# The fixtures of a release never change. Run this script only to add a release.
+# The fixtures of a release never change, so the script writes only those that are missing.
 set -euo pipefail
 cd "$(dirname "$0")"
 here=$PWD
@@ -20,9 +20,11 @@ write() { # RELEASE TEST FIXTURE
 	rm -f "$3"/state/{ballast,DISCARD} # 33 MiB of padding that Open creates again
 }
 
-rm -rf 999400e 07e4518 both
-write 999400e TestWrite 999400e
-write 07e4518 TestWrite 07e4518
-cp -a 999400e both
-rm both/fields.txt
-write 07e4518 TestContinue both
+for release in 999400e 07e4518 eca60df; do
+	[ -d $release ] || write $release TestWrite $release
+done
+if [ ! -d both ]; then
+	cp -a 999400e both
+	rm both/fields.txt
+	write 07e4518 TestContinue both
+fi

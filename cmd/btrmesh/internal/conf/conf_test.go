@@ -15,6 +15,7 @@ import (
 	"btrmesh/cmd/btrmesh/internal/conf"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/plan"
+	"btrmesh/mesh/web"
 )
 
 func wantConfig(t *testing.T, text string, want conf.Config) {
@@ -36,6 +37,21 @@ func TestParse_ReleaseFixtures(t *testing.T) {
 			Webhook: "https://...", Heartbeat: "https://...", Command: "/usr/local/bin/tell-me",
 			Quiet: plan.Window{Begin: 22 * 60, End: 7 * 60},
 		}},
+		"eca60df": {
+			Name: "nas-a", Port: 7945, Pools: pools, MetricsListen: "127.0.0.1:9745",
+			Alerts: alert.Config{
+				Mail: "me@example.org", Server: "smtp://me@mail.example.org:587", Password: "...", From: "nas@example.org",
+				Ntfy: "https://ntfy.sh/TOPIC", Gotify: "https://gotify.example.org/message?token=TOKEN",
+				Telegram: "https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT",
+				Slack:    "https://...", Discord: "https://...", Teams: "https://...", CA: "/etc/btrmesh/ca.pem",
+				Webhook: "https://...", Heartbeat: "https://...", Command: "/usr/local/bin/notify",
+				Quiet: plan.Window{Begin: 22 * 60, End: 7 * 60},
+			},
+			Web: web.Settings{
+				Listen: "0.0.0.0:8485", Hosts: "nas.example.org", Certificate: "/etc/btrmesh/web.crt", Key: "/etc/btrmesh/web.key",
+				BasePath: "/btrmesh",
+			},
+		},
 	} {
 		content, err := os.ReadFile("testdata/" + release + ".toml")
 		if err != nil {

@@ -1,0 +1,72 @@
+//go:build root
+
+package test
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"testing"
+)
+
+// release is an earlier version that replicates with this one.
+type release struct {
+	commit string
+	build  func() (binary string, err error) // builds it on the first call
+}
+
+var (
+	release07e4518 = newRelease("07e4518")
+	releaseEca60df = newRelease("eca60df")
+)
+
+func newRelease(commit string) release {
+	return release{commit, sync.OnceValues(func() (string, error) { return buildRelease(commit) })}
+}
+
+// buildRelease builds a release from git history and returns the path of its binary.
+func buildRelease(commit string) (string, error) {
+	releases := filepath.Join(filepath.Dir(program), "releases")
+	dir := filepath.Join(releases, commit)
+	for _, step := range []*exec.Cmd{
+		exec.Command("./unpack-release", releases, commit),
+		exec.Command("go", "-C", dir, "build", "-buildvcs=false", "./cmd/btrmesh"),
+	} {
+		if out, err := step.CombinedOutput(); err != nil {
+			return "", fmt.Errorf("%s: %w\n%s", step, err, out)
+		}
+	}
+	return filepath.Join(dir, "btrmesh"), nil
+}
+
+// forEachRelease runs a parallel subtest for each release.
+func forEachRelease(t *testing.T, test func(*testing.T, release)) {
+	t.Helper()
+	for _, r := range []release{release07e4518, releaseEca60df} {
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
+
+// startRelease starts the appliance with the daemon and the client of a release.
+func (a *appliance) startRelease(r release) {
+	a.t.Helper()
+	binary, err := r.build()
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	a.binary = binary
+	a.start()
+}
+
+// upgrade restarts the appliance with the current binary, as a package upgrade does.
+func (a *appliance) upgrade() {
+	a.t.Helper()
+	a.kill(syscall.SIGTERM)
+	a.binary = program
+	a.start()
+}
