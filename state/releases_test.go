@@ -200,25 +200,23 @@ func TestOpen_ReleasedMirror(t *testing.T) {
 
 func TestReadBackup_Released(t *testing.T) {
 	for _, release := range []string{"07e4518", "eca60df"} {
-		t.Run(release, func(t *testing.T) { restoreReleasedBackup(t, release) })
+		t.Run(release, func(t *testing.T) {
+			dir := copyFixture(t, release)
+			file, err := os.ReadFile(filepath.Join(dir, "backup"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			backup, err := ReadBackup(file)
+			if err != nil || string(backup.Identity) != "identity" {
+				t.Fatalf("identity = %q, %v", backup.Identity, err)
+			}
+			restored := t.TempDir()
+			if err := backup.Restore(filepath.Join(restored, "members")); err != nil {
+				t.Fatal(err)
+			}
+			compareFields(t, openChecked(t, restored, "state"), dir, mirroredField)
+		})
 	}
-}
-
-func restoreReleasedBackup(t *testing.T, release string) {
-	dir := copyFixture(t, release)
-	file, err := os.ReadFile(filepath.Join(dir, "backup"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	backup, err := ReadBackup(file)
-	if err != nil || string(backup.Identity) != "identity" {
-		t.Fatalf("identity = %q, %v", backup.Identity, err)
-	}
-	restored := t.TempDir()
-	if err := backup.Restore(filepath.Join(restored, "members")); err != nil {
-		t.Fatal(err)
-	}
-	compareFields(t, openChecked(t, restored, "state"), dir, mirroredField)
 }
 
 func TestOpen_StoreWrittenByBothReleases(t *testing.T) {
