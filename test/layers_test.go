@@ -60,7 +60,8 @@ var layers = map[string][]string{
 	"certs":                   {},
 	"internal/fail":           {"mesh/control"},
 	"mesh/internal/event":     {"btrfs", "state"},
-	"internal/input":          {"mesh/control", "mesh/plan", "mesh/say", "state/task"},
+	"internal/input":          {"mesh/control", "mesh/plan", "state/task"},
+	"internal/setting":        {"mesh/control", "mesh/plan", "state/task"},
 	"internal/parse":          {},
 	"internal/shell":          {},
 	"internal/model":          {"btrfs"},
@@ -196,7 +197,7 @@ func TestLayers(t *testing.T) {
 		}
 		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model") // any package may use these
 		if slices.Contains(allowed, "mesh/control") {
-			allowed = append(allowed, "internal/fail", "internal/input", "state/task")
+			allowed = append(allowed, "internal/fail", "internal/input", "internal/setting", "state/task")
 		}
 		if strings.HasPrefix(p.name(), "mesh") {
 			allowed = append(allowed, "mesh/internal/event")

@@ -8,35 +8,26 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"btrmesh/internal/input"
+	"btrmesh/internal/setting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/plan"
 	"btrmesh/mesh/say"
 	"btrmesh/state/task"
 )
 
-// settingFlags returns a flag for each of input.TaskFields.
+// settingFlags returns a flag for each input of a task setting.
 func settingFlags() []cli.Flag {
-	return []cli.Flag{
-		textFlag("every").define("replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60"),
-		textFlag("at").define("replicate daily at `TIME` (02:00), local time"),
-		textFlag("schedule").define("replicate on a `CRON` schedule (\"30 2 * * mon-fri\"), local time"),
-		textFlag("keep-source").define("retention `POLICY` on the source, like --keep-target (default: 2)"),
-		textFlag("keep-target").define("retention `POLICY` on the target: a count, or counts for last, hourly, " +
-			"daily, weekly, monthly and yearly (default: " + plan.DefaultKeep().String() + ")"),
-		textFlag("bwlimit").define("limit network traffic to `RATE` bytes per second (500K, 5M), or off (default: off)"),
-		textFlag("window").define("send only during `HOURS` (22:00-06:00), or more slowly at other times " +
-			"(22:00-06:00,outside=2M), or off (default: off)"),
-		textFlag("verify-every").define("verify and repair the replica every `DURATION` (at least 1h), or off (default: 30d)"),
-		textFlag("delta").define("send only the changed parts of rewritten files; `MODE` is auto or off (default: auto)"),
+	var flags []cli.Flag
+	for _, in := range setting.Inputs() {
+		flags = append(flags, textFlag(in.Name).define(in.Usage()))
 	}
+	return flags
 }
 
 // readSettingFlags parses the settingFlags that were given.
 func readSettingFlags(c *cli.Context) (task.Patch, error) {
 	var patch task.Patch
-	for _, field := range input.TaskFields() {
+	for _, field := range setting.Inputs() {
 		if !c.IsSet(field.Name) {
 			continue
 		}
@@ -102,7 +93,7 @@ func addedLines(c control.TaskChange) []string {
 func runTaskEdit(s *session) error {
 	patch := s.settingsPatch()
 	if patch == (task.Patch{}) {
-		flags := each(input.TaskFields(), func(f input.TaskField) string { return "--" + f.Name })
+		flags := each(setting.Inputs(), func(f setting.Input) string { return "--" + f.Name })
 		return withUsage(s.line, control.Usage("nothing to change: give %s.", enumerate(flags, "or")))
 	}
 	set, err := json.Marshal(patch)

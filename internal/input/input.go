@@ -15,6 +15,7 @@ import (
 	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
+	"btrmesh/state/task"
 )
 
 // Invalid returns the error for text that cannot be read. advice describes the expected form.
@@ -32,7 +33,7 @@ func Every(_, text string) (int64, error) {
 	switch {
 	case err != nil || d%time.Second != 0:
 		return 0, fail.BadInterval(text)
-	case seconds < control.LeastEverySeconds:
+	case seconds < task.MinEverySeconds:
 		return 0, fail.IntervalTooShort(seconds)
 	}
 	return seconds, nil
@@ -88,7 +89,7 @@ func Rate(field, text string) (int64, error) {
 	if errors.Is(err, parse.ErrBitsOrBytes) {
 		return 0, fail.BadRate(field, text).Fact("%v", err)
 	}
-	if err != nil || n < control.LeastRate {
+	if err != nil || n < task.MinRate {
 		return 0, fail.BadRate(field, text)
 	}
 	return n, nil

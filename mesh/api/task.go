@@ -5,6 +5,7 @@ import (
 	"context"
 	"strings"
 
+	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/monitor"
@@ -69,7 +70,7 @@ func (a *API) resolveEnds(ctx context.Context, req *control.AddTask) (tasks.Ends
 	if err != nil {
 		return ends, err
 	}
-	ends.Settings = tasks.Defaults(req.LocalOnly)
+	ends.Settings = setting.Defaults(req.LocalOnly)
 	to, pool, _ := strings.Cut(req.To, ":")
 	req.Pool = cmp.Or(req.Pool, pool)
 	switch {

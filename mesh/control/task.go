@@ -12,8 +12,8 @@ import (
 
 // Minimum task settings.
 const (
-	LeastEverySeconds = 60
-	LeastRate         = 1024 // bytes per second; a slower run would appear stalled
+	LeastEverySeconds = task.MinEverySeconds
+	LeastRate         = task.MinRate // bytes per second
 )
 
 // State is the one-word status of a task or replica.

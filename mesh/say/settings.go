@@ -1,10 +1,9 @@
 package say
 
 import (
-	"fmt"
 	"strings"
-	"time"
 
+	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 )
 
@@ -17,24 +16,10 @@ func Destination(t control.Task) string {
 }
 
 // Schedule says when a task runs: "every 300 s", "daily at 02:00" or `on schedule "0 2 * * 1"`.
-func Schedule(t control.TaskSettings) string {
-	switch {
-	case t.Schedule == "":
-		return fmt.Sprintf("every %d s", t.EverySeconds)
-	case DailyTime(t) != "":
-		return "daily at " + DailyTime(t)
-	}
-	return fmt.Sprintf("on schedule %q", t.Schedule)
-}
+func Schedule(t control.TaskSettings) string { return setting.Schedule(t) }
 
 // DailyTime returns the time of day of a task that runs once every day, or "".
-func DailyTime(t control.TaskSettings) string {
-	at, err := time.Parse("4 15 * * *", t.Schedule)
-	if err != nil {
-		return ""
-	}
-	return at.Format("15:04")
-}
+func DailyTime(t control.TaskSettings) string { return setting.DailyTime(t) }
 
 // Retention describes the retention policies of a task.
 func Retention(t control.TaskSettings, localOnly bool) string {

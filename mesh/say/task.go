@@ -1,11 +1,12 @@
 package say
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -61,47 +62,34 @@ func withReason[Word ~string](word Word, reason string) string {
 
 // Settings returns the settings of a task as labelled values.
 func (s Style) Settings(t control.TaskSettings) []control.Fact {
-	window := cmp.Or(t.Window, "any time")
-	if t.OutsideBytesPerSecond > 0 {
-		window += ", outside at " + s.Units.Limit(t.OutsideBytesPerSecond)
+	var facts []control.Fact
+	for _, one := range setting.All {
+		facts = append(facts, control.Fact{Name: one.Name, Text: one.Show(t, s.Units)})
 	}
-	verify := "never"
-	if t.VerifyEverySeconds > 0 {
-		verify = "every " + control.Duration(time.Duration(t.VerifyEverySeconds)*time.Second)
-	}
-	return []control.Fact{
-		{Name: "frequency", Text: strings.TrimPrefix(Schedule(t), "every ")},
-		{Name: "keep here", Text: t.SourceRetention()},
-		{Name: "keep there", Text: t.KeepTarget},
-		{Name: "limit", Text: s.Units.Limit(t.LimitBytesPerSecond)},
-		{Name: "window", Text: window},
-		{Name: "verify", Text: verify},
-		{Name: "delta", Text: string(t.Delta.OrDefault())},
-	}
+	return facts
 }
 
-// Pace lists the settings other than interval and retention: "limit off", "window any time".
-func (s Style) Pace(t control.TaskSettings) []string {
+// summary lists the settings that include accepts, each after its name.
+func (s Style) summary(t control.TaskSettings, include func(setting.Setting) bool) []string {
 	var notes []string
-	for _, f := range s.Settings(t)[3:] {
-		if f.Text != "never" && f.Text != "auto" {
-			notes = append(notes, f.Name+" "+f.Text)
+	for _, one := range setting.All {
+		if include(one) {
+			notes = append(notes, one.Name+" "+one.Show(t, s.Units))
 		}
 	}
 	return notes
 }
 
+// Pace lists the settings other than interval and retention: "limit off", "window any time".
+func (s Style) Pace(t control.TaskSettings) []string {
+	return s.summary(t, func(one setting.Setting) bool {
+		return one.Kind == setting.Bound || (one.Kind == setting.Option && one.IsSet(t))
+	})
+}
+
 // Bounds lists the bandwidth limit and the time window of a task, if they are set.
 func (s Style) Bounds(t control.TaskSettings) []string {
-	var notes []string
-	set := s.Settings(t)
-	if t.LimitBytesPerSecond > 0 {
-		notes = append(notes, "limit "+set[3].Text)
-	}
-	if t.Window != "" {
-		notes = append(notes, "window "+set[4].Text)
-	}
-	return notes
+	return s.summary(t, func(one setting.Setting) bool { return one.Kind == setting.Bound && one.IsSet(t) })
 }
 
 // Preview describes the task that a dry run would add.
@@ -115,8 +103,11 @@ func (s Style) Preview(t control.TaskPreview) []control.Fact {
 		{Name: "target", Text: t.Target + ", pool " + t.TargetPool + s.Size(", %s free", t.FreeBytes) + may},
 		{Name: "frequency", Text: s.Settings(t.TaskSettings)[0].Text + "; keep " + Retention(t.TaskSettings, false)},
 	}
-	if pace := strings.Join(s.Pace(t.TaskSettings), ", "); pace != strings.Join(s.Pace(control.TaskSettings{}), ", ") {
-		facts = append(facts, control.Fact{Name: "pace", Text: pace})
+	hasPace := slices.ContainsFunc(setting.All, func(one setting.Setting) bool {
+		return (one.Kind == setting.Bound || one.Kind == setting.Option) && one.IsSet(t.TaskSettings)
+	})
+	if hasPace {
+		facts = append(facts, control.Fact{Name: "pace", Text: strings.Join(s.Pace(t.TaskSettings), ", ")})
 	}
 	if t.Base != "" {
 		facts = append(facts, control.Fact{Name: "base", Text: t.Base + ", which another tool has replicated"})

@@ -1,5 +1,10 @@
 package task
 
+import (
+	"iter"
+	"reflect"
+)
+
 // Patch is a change to Settings. Nil fields stay unchanged. Its JSON form is a merge patch.
 type Patch struct {
 	EverySeconds          *int64  `json:"every_seconds,omitempty"`
@@ -15,69 +20,65 @@ type Patch struct {
 	Delta *DeltaMode `json:"delta,omitempty"`
 }
 
+// fields yields each field of p with the field of s that has the same name.
+func (p *Patch) fields(s *Settings) iter.Seq2[reflect.Value, reflect.Value] {
+	return func(yield func(change, setting reflect.Value) bool) {
+		for field, change := range reflect.ValueOf(p).Elem().Fields() {
+			if !yield(change, reflect.ValueOf(s).Elem().FieldByName(field.Name)) {
+				return
+			}
+		}
+	}
+}
+
 // Apply returns s with the changes in p. An interval replaces a schedule, and a count of source
 // snapshots replaces a policy. It does not validate the result.
 func (p Patch) Apply(s Settings) Settings {
 	if p.EverySeconds != nil {
-		s.EverySeconds, s.Schedule = *p.EverySeconds, ""
+		s.Schedule = ""
 	}
 	if p.KeepSource != nil {
-		s.KeepSource, s.KeepSourcePolicy = *p.KeepSource, ""
+		s.KeepSourcePolicy = ""
 	}
-	set(&s.Schedule, p.Schedule)
-	set(&s.KeepSourcePolicy, p.KeepSourcePolicy)
-	set(&s.VerifyEverySeconds, p.VerifyEverySeconds)
-	set(&s.KeepTarget, p.KeepTarget)
-	set(&s.LimitBytesPerSecond, p.LimitBytesPerSecond)
-	set(&s.Window, p.Window)
-	set(&s.OutsideBytesPerSecond, p.OutsideBytesPerSecond)
-	if p.Delta != nil && p.Delta.OrDefault() != s.Delta.OrDefault() {
-		s.Delta = *p.Delta
+	if p.Delta != nil && p.Delta.OrDefault() == s.Delta.OrDefault() {
+		p.Delta = nil
+	}
+	for change, setting := range p.fields(&s) {
+		if !change.IsNil() {
+			setting.Set(change.Elem())
+		}
 	}
 	return s
 }
 
-// Changing returns p without the fields that s already has.
+// Changing returns p without the fields that s already has. A window stays with its rate limit.
 func (p Patch) Changing(s Settings) Patch {
-	if s.Schedule == "" {
-		omitIfEqual(&p.EverySeconds, s.EverySeconds)
+	given := p
+	want := p.Apply(s)
+	for change := range p.fields(&s) {
+		before := reflect.ValueOf(change.Interface())
+		change.SetZero()
+		if p.Apply(s) != want {
+			change.Set(before)
+		}
 	}
-	if s.KeepSourcePolicy == "" {
-		omitIfEqual(&p.KeepSource, s.KeepSource)
+	if p.Window != nil || p.OutsideBytesPerSecond != nil {
+		p.Window = given.Window
+		p.OutsideBytesPerSecond = given.OutsideBytesPerSecond
 	}
-	if after := p.Apply(s); after.Window == s.Window && after.OutsideBytesPerSecond == s.OutsideBytesPerSecond {
-		p.Window, p.OutsideBytesPerSecond = nil, nil
-	}
-	omitIfEqual(&p.Schedule, s.Schedule)
-	omitIfEqual(&p.KeepSourcePolicy, s.KeepSourcePolicy)
-	omitIfEqual(&p.VerifyEverySeconds, s.VerifyEverySeconds)
-	omitIfEqual(&p.KeepTarget, s.KeepTarget)
-	omitIfEqual(&p.LimitBytesPerSecond, s.LimitBytesPerSecond)
-	omitIfEqual(&p.Delta, s.Delta.OrDefault())
 	return p
-}
-
-func omitIfEqual[T comparable](field **T, current T) {
-	if *field != nil && **field == current {
-		*field = nil
-	}
 }
 
 // Patch returns the patch that sets the fields of s that are not zero.
 func (s Settings) Patch() Patch {
-	return Patch{
-		&s.EverySeconds, &s.VerifyEverySeconds, &s.KeepSource, &s.KeepTarget, &s.LimitBytesPerSecond, &s.Window,
-		&s.OutsideBytesPerSecond, &s.Schedule, &s.KeepSourcePolicy, new(s.Delta.OrDefault()),
-	}.Changing(Settings{})
+	var p Patch
+	for change, setting := range p.fields(&s) {
+		change.Set(setting.Addr())
+	}
+	return p.Changing(Settings{})
 }
 
 // DisablesVerify reports whether p turns scheduled verification off.
 func (p Patch) DisablesVerify() bool {
 	return p.VerifyEverySeconds != nil && *p.VerifyEverySeconds == 0
-}
-
-func set[T any](field, value *T) {
-	if value != nil {
-		*field = *value
-	}
 }

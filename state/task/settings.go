@@ -6,6 +6,13 @@ import (
 	"strconv"
 )
 
+// Lower limits of the settings.
+const (
+	MinEverySeconds  = 60
+	MinVerifySeconds = 3600
+	MinRate          = 1024 // bytes per second; a slower run would appear stalled
+)
+
 // Settings are the options that the operator sets when adding or editing a task. The same type is
 // used for storage and in the API, where an edit is a JSON merge patch. The daemon validates
 // settings before storing them.

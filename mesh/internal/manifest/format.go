@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/input"
+	"btrmesh/internal/setting"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
@@ -98,7 +99,7 @@ func (d *document) task(t state.Task, nameOf func(certs.ID) string) {
 }
 
 func (d *document) settings(s task.Settings) {
-	for _, f := range input.TaskFields() {
+	for _, f := range setting.Inputs() {
 		if text := f.Text(s); text != "" {
 			put(d, f.Name, text)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/internal/input"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -99,7 +100,7 @@ func (f field) setting(patch *task.Patch, enabled **bool) error {
 		*enabled = &value
 		return err
 	}
-	for _, known := range input.TaskFields() {
+	for _, known := range setting.Inputs() {
 		if known.Name == f.key {
 			return known.Read(patch, f.key, f.text())
 		}

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/placement"
-	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -66,11 +66,10 @@ func (svc *Service) Edit(
 			svc.finish(ctx, r, p, &change, req.Would("leave policy %s as it is", p.Name))
 			return nil
 		}
-		patch := req.Set.Changing(old.Settings)
-		if change.Prunes, err = svc.pruning(ctx, r, p.Name, patch); err != nil {
+		if change.Prunes, err = svc.pruning(ctx, r, old, p); err != nil {
 			return err
 		}
-		change.Archived, err = svc.changeTasks(r, p.Name, req.Dry, func(t *state.Task) error { return svc.follow(t, old, p, patch) })
+		change.Archived, err = svc.changeTasks(r, p.Name, req.Dry, func(t *state.Task) error { return svc.follow(t, old, p) })
 		if err == nil { // last, so that an interrupted edit can be repeated
 			err = svc.Store.Change(req.DryRun, func(tx *state.Tx) error { return tx.PutPolicy(p) })
 		}
@@ -83,7 +82,7 @@ func (svc *Service) Edit(
 }
 
 // follow applies the edit of a policy to one of its tasks.
-func (svc *Service) follow(t *state.Task, old, p state.Policy, patch task.Patch) (err error) {
+func (svc *Service) follow(t *state.Task, old, p state.Policy) (err error) {
 	share := placement.Share{Name: t.Share, PoolName: t.PoolName}
 	deselected := placement.Selects(old, share) && !placement.Selects(p, share)
 	isNamed := slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool {
@@ -100,17 +99,25 @@ func (svc *Service) follow(t *state.Task, old, p state.Policy, patch task.Patch)
 	case old.Disabled && !p.Disabled:
 		_, err = lifecycle.Apply(t, lifecycle.Enable, svc.Now())
 	}
-	t.Settings = patch.Apply(t.Settings)
-	return cmp.Or(err, tasks.CheckSettings(&t.Settings))
+	t.Settings = followed(t.Settings, old, p)
+	return cmp.Or(err, setting.Check(&t.Settings))
+}
+
+// followed returns the settings of a task with those that differ between two versions of its policy.
+func followed(settings task.Settings, old, p state.Policy) task.Settings {
+	for _, s := range setting.Changed(old.Settings, p.Settings) {
+		s.Copy(&settings, p.Settings)
+	}
+	return settings
 }
 
 // pruning sums up the snapshots that a patch makes the tasks of a policy delete.
-func (svc *Service) pruning(ctx context.Context, r records, policy string, patch task.Patch) (sum *control.Pruning, err error) {
+func (svc *Service) pruning(ctx context.Context, r records, old, p state.Policy) (sum *control.Pruning, err error) {
 	for _, t := range r.tasks {
-		if t.Policy != policy || t.Phase == task.Archived {
+		if t.Policy != p.Name || t.Phase == task.Archived {
 			continue
 		}
-		one, err := svc.Tasks.Snapshots.Pruning(ctx, t, patch.Apply(t.Settings))
+		one, err := svc.Tasks.Snapshots.Pruning(ctx, t, followed(t.Settings, old, p))
 		switch {
 		case err != nil:
 			return nil, err

@@ -10,6 +10,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/input"
 	"btrmesh/internal/parse"
+	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/state"
@@ -35,7 +36,7 @@ func newPolicy(req control.SetPolicy) (state.Policy, error) {
 	case req.Set.EverySeconds == nil && req.Set.Schedule == nil:
 		return state.Policy{}, control.Usage("give a schedule with --every, --at or --schedule.")
 	}
-	return state.Policy{Name: req.Name, ReplaceAfter: defaultReplaceAfter, Settings: tasks.Defaults(false)}, nil
+	return state.Policy{Name: req.Name, ReplaceAfter: defaultReplaceAfter, Settings: setting.Defaults(false)}, nil
 }
 
 // edited returns p with the changes of a request, whose To is resolved to targets.
@@ -59,7 +60,7 @@ func edited(p state.Policy, req control.SetPolicy, targets []state.PolicyTarget)
 		p.Disabled = !*req.Enabled
 	}
 	p.Settings = req.Set.Apply(p.Settings)
-	err := tasks.CheckSettings(&p.Settings)
+	err := setting.Check(&p.Settings)
 	return p, err
 }
 
@@ -74,7 +75,7 @@ func checkRequest(req control.SetPolicy, targets []state.PolicyTarget) error {
 		return control.Usage("a policy keeps 1 to %d copies.", maxCopies)
 	case len(patterns) > maxPatterns:
 		return control.Usage("a policy has at most %d patterns.", maxPatterns)
-	case after != nil && *after != 0 && (*after < control.LeastEverySeconds || *after > tasks.MaxEverySeconds):
+	case after != nil && *after != 0 && (*after < control.LeastEverySeconds || *after > setting.MaxEverySeconds):
 		return control.Usage("--replace-after must be between 1m and 366d, or off.")
 	}
 	for _, pattern := range patterns {
@@ -104,5 +105,5 @@ func Check(p state.Policy) error {
 	if len(p.Targets) > 0 && int64(len(p.Targets)) != p.Copies {
 		return control.Usage("policy %.63q is inconsistent.", p.Name)
 	}
-	return cmp.Or(tasks.CheckName(p.Name), checkRequest(req, nil), tasks.CheckSettings(&p.Settings))
+	return cmp.Or(tasks.CheckName(p.Name), checkRequest(req, nil), setting.Check(&p.Settings))
 }

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/setting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
@@ -216,10 +217,10 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 
 // recoveredSettings completes settings that came from another appliance. An unknown retention keeps everything.
 func recoveredSettings(s task.Settings) task.Settings {
-	fallback := tasks.Defaults(false)
+	fallback := setting.Defaults(false)
 	fallback.EverySeconds, fallback.KeepTarget = 3600, "last=9999"
 	s.KeepSource = cmp.Or(s.KeepSource, fallback.KeepSource)
-	if tasks.CheckSettings(&s) != nil {
+	if setting.Check(&s) != nil {
 		return fallback
 	}
 	return s

@@ -10,10 +10,10 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/setting"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/protocol"
-	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -93,7 +93,7 @@ func (svc *Service) returnTask(ctx context.Context, source certs.ID, r wire.Retu
 		if v, here := svc.Pools.Named(r.Pool); here && source == svc.Me {
 			t.TargetDisk = v.UUID
 		}
-		t.EverySeconds, t.KeepSource, t.KeepTarget = tasks.MaxEverySeconds, 1, "last=1"
+		t.EverySeconds, t.KeepSource, t.KeepTarget = setting.MaxEverySeconds, 1, "last=1"
 		return t, nil
 	}
 	return state.Task{}, &wire.Refusal{

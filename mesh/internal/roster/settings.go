@@ -6,9 +6,9 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
-	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
@@ -87,7 +87,7 @@ func (svc *Service) SetLanes(peer state.Peer, req control.SetLanes) (control.Lin
 
 // SetLimit limits the total bandwidth to a peer. It also applies to active runs.
 func (svc *Service) SetLimit(peer state.Peer, req control.SetLimit) (control.LineChange, error) {
-	if err := tasks.CheckRate("limit", req.LimitBytesPerSecond); err != nil {
+	if err := setting.CheckRate("limit", req.LimitBytesPerSecond); err != nil {
 		return control.LineChange{}, err
 	}
 	return svc.changeTransferSettings(peer, req.Dry, func(p *state.Peer) string {

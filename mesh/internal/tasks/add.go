@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/setting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/binding"
@@ -140,7 +141,7 @@ func (svc *Service) shareWarnings(ctx context.Context, nt newTask) []string {
 // prepareTask validates a request and claims the source pool. It does not store the task.
 func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of Ends) (newTask, error) {
 	settings := withDefaults(req, of.Settings)
-	if err := cmp.Or(CheckSettings(&settings), checkLocalOnly(req.LocalOnly, settings)); err != nil {
+	if err := cmp.Or(setting.Check(&settings), checkLocalOnly(req.LocalOnly, settings)); err != nil {
 		return newTask{}, err
 	}
 	nt := newTask{share: of.Share, target: of.Target, given: req, Task: state.Task{
@@ -261,7 +262,7 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 				nt.Task.Lineage = cmp.Or(t.Lineage, t.ShareUUID)
 			}
 			nt.Task.Settings, nt.Task.Policy = withDefaults(nt.given, t.Settings), t.Policy
-			return CheckSettings(&nt.Task.Settings)
+			return setting.Check(&nt.Task.Settings)
 		case t.Name == nt.Task.Name, there && nt.bound[t.Name]:
 			return svc.exists(t)
 		case there:
@@ -282,7 +283,7 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 			nt.Task.KeepTarget = cmp.Or(nt.given.KeepTarget, r.Settings.KeepTarget, nt.Task.KeepTarget)
 		}
 	}
-	return CheckSettings(&nt.Task.Settings)
+	return setting.Check(&nt.Task.Settings)
 }
 
 // boundTo returns the names of the tasks that send the same share or replica as added.

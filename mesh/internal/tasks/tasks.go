@@ -130,15 +130,12 @@ func (svc *Service) Edit(ctx context.Context, old state.Task, req control.EditTa
 	}
 	var changes []control.Fact
 	change, err := svc.modify(old.Name, req.Dry, "edit", func(_ *state.Tx, t *state.Task) (unchanged bool, err error) {
-		before := new(say.Style).Settings(t.Settings)
-		err = merge(&t.Settings, req.Set)
-		changes = nil // the transaction may be retried
-		for i, is := range new(say.Style).Settings(t.Settings) {
-			if was := before[i].Text; was != is.Text {
-				changes = append(changes, control.Fact{Name: is.Name, Text: was + " → " + is.Text})
-			}
+		before := t.Settings
+		if err := merge(&t.Settings, req.Set); err != nil {
+			return false, err
 		}
-		return len(changes) == 0, err
+		changes = view.SettingChanges(before, t.Settings)
+		return len(changes) == 0, nil
 	})
 	if err != nil {
 		return change, err

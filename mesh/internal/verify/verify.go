@@ -32,12 +32,13 @@ import (
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
+	"btrmesh/state/task"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
 
 // MinInterval is the shortest interval between scheduled verifications.
-const MinInterval = time.Hour
+const MinInterval = task.MinVerifySeconds * time.Second
 
 // Deps are the dependencies of a Service.
 type Deps struct {

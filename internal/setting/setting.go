@@ -1,0 +1,125 @@
+// Package setting describes each setting of a task once. Flags, help, form fields, defaults, validation,
+// comparison, display and the keys of export and apply all come from the table All.
+package setting
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+
+	"btrmesh/mesh/control"
+	"btrmesh/state/task"
+)
+
+// Kind says what a setting controls, which decides where summaries show it.
+type Kind uint8
+
+// The kinds of setting.
+const (
+	When      Kind = iota // the schedule
+	Retention             // which snapshots are kept
+	Bound                 // restricts the transfer
+	Option                // anything else; summaries omit it while it is unset
+)
+
+// Setting is one thing that the owner can change. It may span several fields of task.Settings.
+type Setting struct {
+	Name   string // in summaries and lists of changes
+	Kind   Kind
+	Local  bool    // it also applies to a task without a target
+	Inputs []Input // alternative ways to give it
+
+	fields []string                                  // of task.Settings
+	check  func(*task.Settings) error                // validates and normalises
+	show   func(task.Settings, control.Units) string // nil: Exact
+}
+
+// Input is a flag, form field and file key.
+type Input struct {
+	Name        string
+	Label, Help string // in a form
+	// Read parses text into p. field names the input in errors.
+	Read func(p *task.Patch, field, text string) error
+	// Text returns a value that Read parses to exactly the setting in s, or "" if s needs another input.
+	Text func(s task.Settings) string
+
+	usage                   string
+	standard, localStandard string // the default as it is typed, with and without a target; empty: none
+}
+
+// Usage returns the help text of the flag.
+func (in Input) Usage() string {
+	if in.standard == "" {
+		return in.usage
+	}
+	return in.usage + " (default: " + in.standard + ")"
+}
+
+// Inputs lists the inputs of all settings.
+func Inputs() []Input {
+	var inputs []Input
+	for _, s := range All {
+		inputs = append(inputs, s.Inputs...)
+	}
+	return inputs
+}
+
+// Show formats the setting for reading. It may round, so never compare its results to detect a change.
+func (s Setting) Show(of task.Settings, units control.Units) string {
+	if s.show == nil {
+		return s.Exact(of)
+	}
+	return s.show(of, units)
+}
+
+// Exact formats the setting as it is typed, without rounding.
+func (s Setting) Exact(of task.Settings) string {
+	for _, in := range s.Inputs {
+		if text := in.Text(of); text != "" {
+			return text
+		}
+	}
+	return ""
+}
+
+// Equal reports whether the setting has the same value in a and b.
+func (s Setting) Equal(a, b task.Settings) bool {
+	a.Delta = a.Delta.OrDefault()
+	b.Delta = b.Delta.OrDefault()
+	withValueOfB := a
+	s.Copy(&withValueOfB, b)
+	return withValueOfB == a
+}
+
+// IsSet reports whether the setting differs from its zero value.
+func (s Setting) IsSet(of task.Settings) bool { return !s.Equal(of, task.Settings{}) }
+
+// Copy gives the setting in to the value that it has in from.
+func (s Setting) Copy(to *task.Settings, from task.Settings) {
+	for _, name := range s.fields {
+		reflect.ValueOf(to).Elem().FieldByName(name).Set(reflect.ValueOf(from).FieldByName(name))
+	}
+}
+
+// Changed lists the settings that differ between a and b.
+func Changed(a, b task.Settings) []Setting {
+	return slices.DeleteFunc(slices.Clone(All), func(s Setting) bool { return s.Equal(a, b) })
+}
+
+// Defaults returns the settings of a new task, apart from its schedule.
+func Defaults(localOnly bool) task.Settings {
+	var patch task.Patch
+	for _, in := range Inputs() {
+		text := in.standard
+		if localOnly {
+			text = in.localStandard
+		}
+		if text == "" {
+			continue
+		}
+		if err := in.Read(&patch, in.Name, text); err != nil {
+			panic(fmt.Sprintf("the default of %s is invalid: %v", in.Name, err))
+		}
+	}
+	return patch.Apply(task.Settings{})
+}

@@ -1,0 +1,82 @@
+package setting
+
+import (
+	"btrmesh/internal/input"
+	"btrmesh/mesh/plan"
+	"btrmesh/state/task"
+)
+
+// All lists the settings in the order in which they are shown. Callers must not modify it.
+//
+// To add a setting, add a field of the same name to task.Settings and task.Patch, and an entry here.
+var All = []Setting{{
+	Name: "frequency", Kind: When, Local: true, fields: []string{"EverySeconds", "Schedule"},
+	check: checkSchedule, show: showSchedule,
+	Inputs: []Input{{
+		Name: "every", Read: readEvery, Text: everyText,
+		usage: "replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60",
+		Label: "Interval", Help: "For example 5m, 1h30m or 1d. At least one minute.",
+	}, {
+		Name: "at", Read: readSchedule(input.At), Text: DailyTime,
+		usage: "replicate daily at `TIME` (02:00), local time",
+		Label: "Daily at", Help: "A time such as 02:00. Replaces the interval.",
+	}, {
+		Name: "schedule", Read: readSchedule(input.Schedule), Text: scheduleText,
+		usage: "replicate on a `CRON` schedule (\"30 2 * * mon-fri\"), local time",
+		Label: "Cron schedule", Help: "For example 30 2 * * mon-fri. Replaces the interval.",
+	}},
+}, {
+	Name: "keep here", Kind: Retention, Local: true, fields: []string{"KeepSource", "KeepSourcePolicy"},
+	check: checkKeepSource,
+	Inputs: []Input{{
+		Name: "keep-source", Read: readKeepSource, Text: task.Settings.SourceRetention,
+		usage: "retention `POLICY` on the source, like --keep-target",
+		Label: "Keep on the source", Help: "A number of snapshots, or rules such as last=2,daily=7.",
+		standard: "2", localStandard: plan.DefaultKeep().String(),
+	}},
+}, {
+	Name: "keep there", Kind: Retention, fields: []string{"KeepTarget"},
+	check: checkKeepTarget,
+	Inputs: []Input{{
+		Name: "keep-target", Read: readKeepTarget, Text: func(s task.Settings) string { return s.KeepTarget },
+		usage: "retention `POLICY` on the target: a count, or counts for last, hourly, daily, weekly, monthly and yearly",
+		Label: "Keep on the target", Help: "A number, or counts for last, hourly, daily, weekly, monthly and yearly.",
+		standard: plan.DefaultKeep().String(),
+	}},
+}, {
+	Name: "limit", Kind: Bound, fields: []string{"LimitBytesPerSecond"},
+	check: checkLimit, show: showLimit,
+	Inputs: []Input{{
+		Name: "bwlimit", Read: readLimit, Text: func(s task.Settings) string { return input.SizeText(s.LimitBytesPerSecond) },
+		usage: "limit network traffic to `RATE` bytes per second (500K, 5M), or off",
+		Label: "Bandwidth limit", Help: "For example 500K, 10 MB/s or 100 Mbit/s.",
+		standard: "off",
+	}},
+}, {
+	Name: "window", Kind: Bound, fields: []string{"Window", "OutsideBytesPerSecond"},
+	check: checkWindow, show: showWindow,
+	Inputs: []Input{{
+		Name: "window", Read: readWindow, Text: windowText,
+		usage: "send only during `HOURS` (22:00-06:00), or more slowly at other times (22:00-06:00,outside=2M), or off",
+		Label: "Time window", Help: "For example 22:00-06:00, or 22:00-06:00,outside=2M to go slowly at other times.",
+		standard: "off",
+	}},
+}, {
+	Name: "verify", Kind: Option, fields: []string{"VerifyEverySeconds"},
+	check: checkVerify, show: showVerify,
+	Inputs: []Input{{
+		Name: "verify-every", Read: readVerifyEvery, Text: func(s task.Settings) string { return input.SecondsText(s.VerifyEverySeconds) },
+		usage: "verify and repair the replica every `DURATION` (at least 1h), or off",
+		Label: "Verify every", Help: "How often to compare the replica with the source, or off.",
+		standard: "30d",
+	}},
+}, {
+	Name: "delta", Kind: Option, fields: []string{"Delta"},
+	check: checkDelta,
+	Inputs: []Input{{
+		Name: "delta", Read: readDelta, Text: func(s task.Settings) string { return string(s.Delta.OrDefault()) },
+		usage: "send only the changed parts of rewritten files; `MODE` is auto or off",
+		Label: "Delta transfer", Help: "auto sends only the changed parts of rewritten files; off disables this.",
+		standard: "auto",
+	}},
+}}
