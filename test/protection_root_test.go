@@ -57,23 +57,26 @@ func TestProtection_ReplicaDeletedOrModifiedOnDisk(t *testing.T) {
 
 func TestProtection_PreviousReleaseAsPeer(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r release) {
-		l := newLab(t, "old", "new")
-		old, current := l.nodes[0], l.nodes[1]
-		old.startRelease(r)
-		current.start()
-		pair(current, old)
-		fill(t, current.share("photos"), "file", 1<<20)
-		current.replicateDaily(old)
-		wantDeletedReplicaResent(t, current, old, current)
+	for _, r := range releases {
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			l := newLab(t, "old", "new")
+			old, current := l.nodes[0], l.nodes[1]
+			old.startRelease(r)
+			current.start()
+			pair(current, old)
+			fill(t, current.share("photos"), "file", 1<<20)
+			current.replicateDaily(old)
+			wantDeletedReplicaResent(t, current, old, current)
 
-		current.must("pool", "allow", "tank", old.name)
-		old.share("photos")
-		old.replicateDaily(current)
-		wantShares("safe safe", current)
-		old.must("task", "disable", "photos-new")
-		wantShares("safe", current)
-	})
+			current.must("pool", "allow", "tank", old.name)
+			old.share("photos")
+			old.replicateDaily(current)
+			wantShares("safe safe", current)
+			old.must("task", "disable", "photos-new")
+			wantShares("safe", current)
+		})
+	}
 }
 
 func TestProtection_NestedSubvolume(t *testing.T) {

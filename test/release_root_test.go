@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
-	"testing"
 )
 
 // release is an earlier version that replicates with this one.
@@ -20,6 +19,7 @@ type release struct {
 var (
 	release07e4518 = newRelease("07e4518")
 	releaseEca60df = newRelease("eca60df")
+	releases       = []release{release07e4518, releaseEca60df}
 )
 
 func newRelease(commit string) release {
@@ -28,10 +28,10 @@ func newRelease(commit string) release {
 
 // buildRelease builds a release from git history and returns the path of its binary.
 func buildRelease(commit string) (string, error) {
-	releases := filepath.Join(filepath.Dir(program), "releases")
-	dir := filepath.Join(releases, commit)
+	parent := filepath.Join(filepath.Dir(program), "releases")
+	dir := filepath.Join(parent, commit)
 	for _, step := range []*exec.Cmd{
-		exec.Command("./unpack-release", releases, commit),
+		exec.Command("./unpack-release", parent, commit),
 		exec.Command("go", "-C", dir, "build", "-buildvcs=false", "./cmd/btrmesh"),
 	} {
 		if out, err := step.CombinedOutput(); err != nil {
@@ -39,17 +39,6 @@ func buildRelease(commit string) (string, error) {
 		}
 	}
 	return filepath.Join(dir, "btrmesh"), nil
-}
-
-// forEachRelease runs a parallel subtest for each release.
-func forEachRelease(t *testing.T, test func(*testing.T, release)) {
-	t.Helper()
-	for _, r := range []release{release07e4518, releaseEca60df} {
-		t.Run(r.commit, func(t *testing.T) {
-			t.Parallel()
-			test(t, r)
-		})
-	}
 }
 
 // startRelease starts the appliance with the daemon and the client of a release.
