@@ -50,3 +50,9 @@ func (p *Pool) WriteMeta(name string, content []byte) (err error) {
 	defer dir.Close() //nolint:errcheck // opened for reading
 	return ReplaceFile(dir, name, content)
 }
+
+// RemoveMeta durably removes a file in .btrmesh if it exists.
+func (p *Pool) RemoveMeta(name string) (err error) {
+	defer wrapError("remove", path.Join(p.path, DirName, name), &err)
+	return p.removeFile(nil, name, true)
+}

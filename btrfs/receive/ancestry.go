@@ -56,6 +56,9 @@ func (t *Target) detachCommitted(ctx context.Context, dir *os.File) (replaced bo
 	if pins, err := t.pool.ReadMeta(PinsFile); err != nil || bytes.Contains(pins, []byte(info.UUID.String())) {
 		return false, err
 	}
+	if record, err := t.pool.ReadRecord(info.UUID.String()); err != nil || record != nil { // it is named after the UUID
+		return false, err
+	}
 	if ok, err := t.pool.Replaceable(ctx, info); err != nil || !ok {
 		return false, err
 	}
