@@ -107,8 +107,8 @@ func snapshotOf(s Subvolume, name string, at time.Time) Snapshot {
 	}
 }
 
-// Snapshots lists the distinct source snapshots of all shares, oldest first, with the tasks that
-// hold them. It ignores subvolumes that are writable or do not have a snapshot name.
+// Snapshots lists the distinct source snapshots of all shares in the order in which they were taken,
+// whatever their times say, with the tasks that hold them. It ignores subvolumes that are writable or do not have a snapshot name.
 func (p *Pool) Snapshots(ctx context.Context) (all []Snapshot, err error) {
 	defer wrapError("list snapshots", p.path, &err)
 	if ctx.Err() != nil {
@@ -166,7 +166,7 @@ func snapshotsOf(f forest, paths map[uint64]string, holds holders) []Snapshot {
 		}
 	}
 	slices.SortFunc(snapshots, func(a, b Snapshot) int {
-		return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(a.OTransID, b.OTransID), cmp.Compare(a.ID, b.ID))
 	})
 	return snapshots
 }

@@ -19,6 +19,9 @@ type Appliance struct {
 	Alerts     []Alert   `cbor:"11,keyasint,omitzero"` // open alerts of earlier releases; see AlertDelivery
 	Dismissed  []Alert   `cbor:"20,keyasint,omitzero"` // notices that the operator has hidden
 	Site       string    `cbor:"21,keyasint,omitzero"` // names its location; policies spread copies over sites
+
+	ClockSeen        time.Time `cbor:"30,keyasint,omitzero"` // the last stored reading of the wall clock
+	ClockSteadySince time.Time `cbor:"31,keyasint,omitzero"` // the first reading after its last jump
 }
 
 // Alert is a problem that was reported to the operator and not yet reported as resolved.

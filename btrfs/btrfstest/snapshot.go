@@ -1,7 +1,6 @@
 package btrfstest
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"path"
@@ -63,16 +62,13 @@ func (f *Fake) hasSnapshot(share btrfs.UUID, name string) bool {
 	return slices.ContainsFunc(f.sources, func(s *btrfs.Snapshot) bool { return s.ShareUUID == share && s.Name == name })
 }
 
-// Snapshots lists the source snapshots by time, like [btrfs.Pool.Snapshots].
+// Snapshots lists the source snapshots in the order in which they were taken, like [btrfs.Pool.Snapshots].
 func (f *Fake) Snapshots(ctx context.Context) ([]btrfs.Snapshot, error) {
 	return call(ctx, f, OpSnapshots, func() ([]btrfs.Snapshot, error) {
 		var list []btrfs.Snapshot
 		for _, s := range f.sources {
 			list = append(list, cloneSnapshot(s))
 		}
-		slices.SortFunc(list, func(a, b btrfs.Snapshot) int {
-			return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.ID, b.ID))
-		})
 		return list, nil
 	})
 }

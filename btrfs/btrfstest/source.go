@@ -41,8 +41,20 @@ func (f *Fake) Shares(ctx context.Context) ([]btrfs.Share, error) {
 func (f *Fake) shareOf(name string, v *volume) btrfs.Share {
 	return btrfs.Share{
 		Name: name, Path: path.Join(f.Path(), name), ID: v.id, UUID: v.uuid, MadeFrom: v.parent,
-		Generation: v.generation, Referenced: -1, ReadOnly: v.frozen,
+		Generation: v.generation, Referenced: -1, ReadOnly: v.frozen, Nested: f.nestedIn(name),
 	}
+}
+
+// nestedIn returns the sorted paths of the shares inside a share, relative to it.
+func (f *Fake) nestedIn(share string) []string {
+	var nested []string
+	for name := range f.shares {
+		if rel, inside := strings.CutPrefix(name, share+"/"); inside {
+			nested = append(nested, rel)
+		}
+	}
+	slices.Sort(nested)
+	return nested
 }
 
 // Freeze makes a share read-only, like [btrfs.Pool.Freeze]. A Fake never has open files.

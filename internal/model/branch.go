@@ -45,12 +45,18 @@ func (f Forks) Supersedes(s Snapshot) bool {
 }
 
 // ForksOfRestore returns the forks of a share that is restored from a snapshot. If the owner chose that
-// snapshot by name or time, declined lists the snapshots that the owner could have chosen instead.
-// Otherwise it is nil, and any newer snapshot that turns up is kept and reported.
+// snapshot by name or time, declined lists the snapshots that the owner could have chosen instead,
+// oldest first. Otherwise it is nil, and any newer snapshot that turns up is kept and reported.
 func ForksOfRestore(from Snapshot, declined []Snapshot) Forks {
 	forks := from.Provenance.Forks.with(Fork{from.Share, from.Provenance.Sequence})
+	undecided := map[btrfs.UUID]bool{} // they have an alarm of their own
+	for _, i := range AbandonedTips(declined) {
+		undecided[declined[i].Share] = true
+	}
 	for _, s := range declined {
-		forks = forks.with(Fork{s.Share, s.Provenance.Sequence})
+		if !undecided[s.Share] {
+			forks = forks.with(Fork{s.Share, s.Provenance.Sequence})
+		}
 	}
 	return forks
 }
@@ -63,26 +69,26 @@ type Restoration struct {
 
 // AbandonedTips returns the indexes of the snapshots that end an abandoned branch: they have work that
 // the history after them lacks. history is one lineage, oldest first. A subvolume that follows without
-// forks comes from an older release, which could not tell.
+// forks was rolled back by hand or comes from an older release, and abandons nothing.
 func AbandonedTips(history []Snapshot) []int {
 	var tips []int
-	hasIntact := map[btrfs.UUID]bool{}
 	hasTip := map[btrfs.UUID]bool{}
-	var current, successor Snapshot // the last ones visited of this subvolume and of the one after it
+	hasIntactTip := map[btrfs.UUID]bool{}
+	var later []Forks // of the subvolumes after the current one, the nearest last
 	for i, s := range slices.Backward(history) {
-		if s.Share != current.Share {
-			successor = current
+		if next := i + 1; next < len(history) && history[next].Share != s.Share {
+			later = append(later, history[next].Provenance.Forks)
 		}
-		current = s
 		// A damaged tip does not replace the intact snapshot before it.
-		isTip := s.IsUnmodified() && (!hasTip[s.Share] || (s.IsIntact() && !hasIntact[s.Share]))
+		isTip := s.IsUnmodified() && (!hasTip[s.Share] || (s.IsIntact() && !hasIntactTip[s.Share]))
 		if !isTip {
 			continue
 		}
 		hasTip[s.Share] = true
-		hasIntact[s.Share] = s.IsIntact()
-		forks := successor.Provenance.Forks
-		if len(forks) > 0 && !forks.Supersedes(s) {
+		hasIntactTip[s.Share] = s.IsIntact()
+		followedByRestore := len(later) > 0 && len(later[len(later)-1]) > 0
+		superseded := slices.ContainsFunc(later, func(forks Forks) bool { return forks.Supersedes(s) })
+		if followedByRestore && !superseded {
 			tips = append(tips, i)
 		}
 	}

@@ -49,3 +49,17 @@ type Alarm struct {
 	Lost     int64     `json:"lost,omitempty"`
 	Until    time.Time `json:"until,omitzero"` // when the pin of a mass change ends, once it is acknowledged
 }
+
+// Alarms returns the alarms of a history, oldest first.
+func Alarms(history []Snapshot) []Alarm {
+	var alarms []Alarm
+	for _, s := range history {
+		if pin, _ := s.Pin(PinGuard); pin.Alarm {
+			alarms = append(alarms, Alarm{Kind: MassChange, Snapshot: s.Name, Files: pin.Files, Lost: pin.Lost, Until: pin.Until})
+		}
+		if s.Abandoned {
+			alarms = append(alarms, Alarm{Kind: AbandonedBranch, Snapshot: s.Name})
+		}
+	}
+	return alarms
+}

@@ -70,7 +70,7 @@ func (p Provenance) Encode() (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("encode provenance: %w", err)
 		}
-		if len(text) <= MaxProvenanceBytes {
+		if storedBytes(string(text)) <= MaxProvenanceBytes {
 			return string(text), nil
 		}
 	}
@@ -83,8 +83,8 @@ func ParseProvenance(text string) (Provenance, error) {
 	if text == "" {
 		return Provenance{}, nil
 	}
-	if len(text) > MaxProvenanceBytes {
-		return Provenance{}, fmt.Errorf("parse provenance: %d bytes exceed the limit of %d", len(text), MaxProvenanceBytes)
+	if size := storedBytes(text); size > MaxProvenanceBytes {
+		return Provenance{}, fmt.Errorf("parse provenance: %d bytes exceed the limit of %d", size, MaxProvenanceBytes)
 	}
 	var p Provenance
 	if err := json.Unmarshal([]byte(text), &p); err != nil {
@@ -100,4 +100,10 @@ func ParseProvenance(text string) (Provenance, error) {
 		}
 	}
 	return p, nil
+}
+
+// storedBytes returns the size of text as a string in snapshot.json.
+func storedBytes(text string) int {
+	quoted, _ := json.Marshal(text) // a string is always encodable
+	return len(quoted)
 }

@@ -21,6 +21,7 @@ type Snapshot struct {
 	Problem    string // how it was modified, or why its record is unreadable
 	Damage     Damage
 	Pins       []Pin // that are in force
+	Abandoned  bool  // it ends an abandoned branch, and the owner has not decided about it
 }
 
 // Condition says whether a snapshot can be trusted.

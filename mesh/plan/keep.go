@@ -19,12 +19,16 @@ const maxKeepCount = 9999
 // Keep is the retention policy for a share's snapshots. The zero value keeps only the newest.
 type Keep struct {
 	Last                           int // number of most recent snapshots
-	Hourly, Daily, Weekly, Monthly int // number of UTC hours, days, ISO weeks and months that keep a snapshot
+	Hourly, Daily, Weekly, Monthly int // number of hours, days, ISO weeks and months that keep a snapshot
 	// MinAge is the minimum time that each snapshot is kept, or 0. It comes from the grant, not the
 	// task, and is not part of the text form.
 	MinAge time.Duration
 
-	Yearly int // number of UTC years that keep a snapshot
+	Yearly int // number of years that keep a snapshot
+
+	// SteadySince is when the local clock last jumped, or zero. Time before it does not count towards
+	// MinAge. It is not part of the text form.
+	SteadySince time.Time
 }
 
 // DefaultKeep returns the target retention of a new task.
@@ -106,8 +110,8 @@ func (k Keep) String() string {
 // rule keeps the newest snapshot in each of the count most recent time buckets.
 type rule struct {
 	name   string
-	count  *int                   // points into a Keep
-	bucket func(time.Time) string // nil: each snapshot is a bucket of its own
+	count  *int                  // points into a Keep
+	bucket func(Snapshot) string // nil: each snapshot is a bucket of its own
 }
 
 // isNamed reports whether name is the name of r or of its period.
@@ -118,7 +122,7 @@ func (r rule) isNamed(name string) bool {
 func (k *Keep) rules() []rule {
 	return []rule{
 		{"last", &k.Last, nil},
-		{"hourly", &k.Hourly, layout("2006010215")},
+		{"hourly", &k.Hourly, utcHour},
 		{"daily", &k.Daily, layout("20060102")},
 		{"weekly", &k.Weekly, isoWeek},
 		{"monthly", &k.Monthly, layout("200601")},
@@ -126,11 +130,19 @@ func (k *Keep) rules() []rule {
 	}
 }
 
-func layout(l string) func(time.Time) string {
-	return func(t time.Time) string { return t.UTC().Format(l) }
+// utcHour ignores the time zone, in which an hour repeats when daylight saving time ends.
+func utcHour(s Snapshot) string { return s.Taken.UTC().Format("2006010215") }
+
+// localTime returns the time of s as the source's wall clock showed it.
+func (s Snapshot) localTime() time.Time {
+	return s.Taken.UTC().Add(time.Duration(s.UTCOffset) * time.Second)
 }
 
-func isoWeek(t time.Time) string {
-	year, week := t.UTC().ISOWeek()
+func layout(l string) func(Snapshot) string {
+	return func(s Snapshot) string { return s.localTime().Format(l) }
+}
+
+func isoWeek(s Snapshot) string {
+	year, week := s.localTime().ISOWeek()
 	return fmt.Sprintf("%dW%d", year, week)
 }

@@ -126,18 +126,21 @@ func (s Situation) common() []Snapshot {
 	return oldestFirst(common)
 }
 
-// parent returns the newest common snapshot. If all common snapshots predate a rollback or
-// promotion, it prefers the one that the share was created from, to avoid transferring the reversal
-// of later changes.
+// parent returns the newest common snapshot of the share's subvolume. If all common snapshots predate
+// a rollback or promotion, it prefers the one that the share was created from, to avoid transferring
+// the reversal of later changes.
 func (s Situation) parent() (Snapshot, bool) {
 	common := s.common()
-	isCurrent := func(c Snapshot) bool { return !c.Former }
-	i := slices.IndexFunc(common, func(c Snapshot) bool { return c.UUID == s.MadeFrom })
-	if i >= 0 && !slices.ContainsFunc(common, isCurrent) {
-		return common[i], true
-	}
 	if len(common) == 0 {
 		return Snapshot{}, false
+	}
+	for _, c := range slices.Backward(common) {
+		if !c.Former {
+			return c, true
+		}
+	}
+	if i := slices.IndexFunc(common, func(c Snapshot) bool { return c.UUID == s.MadeFrom }); i >= 0 {
+		return common[i], true
 	}
 	return common[len(common)-1], true
 }

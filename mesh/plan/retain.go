@@ -5,11 +5,15 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
 
 // clockSlack is how far in the future the newest snapshot may be before Retain distrusts the clock.
 const clockSlack = time.Hour
+
+// longestCredibleGap is the longest time between two snapshots that is not taken for a jump of the clock.
+const longestCredibleGap = 400 * 24 * time.Hour
 
 // Verdict records whether a snapshot is kept, and why.
 type Verdict struct {
@@ -29,7 +33,8 @@ type Verdict struct {
 //     controls Taken, unless the local clock was wrong at the time of receipt;
 //   - the snapshots that the counts in k select: the newest in each recent hour, day,
 //     week, month and year. Periods without a snapshot do not count, so these rules do not
-//     depend on now and delete nothing merely because time passes;
+//     depend on now and delete nothing merely because time passes. The first period after a
+//     jump of the source's clock does not count either, so a jump displaces no snapshot;
 //   - the oldest snapshot, while one of those periods has an unused slot.
 //
 // If the newest snapshot is more than an hour ahead of now, a clock is or was wrong, and Retain
@@ -42,8 +47,9 @@ func Retain(k Keep, snaps []Snapshot, pins map[btrfs.UUID]string, now time.Time)
 		all = append(all, v)
 	}
 	unusedPeriods := false
+	eraStarts := findEraStarts(all)
 	for _, r := range k.rules() {
-		unusedPeriods = r.apply(all) || unusedPeriods
+		unusedPeriods = r.apply(all, eraStarts) || unusedPeriods
 	}
 	oldest := slices.IndexFunc(all, Verdict.usable)
 	if unusedPeriods && oldest >= 0 && !all[oldest].Keep {
@@ -70,9 +76,16 @@ func (v *Verdict) judge(k Keep, pins map[btrfs.UUID]string, now time.Time) {
 	if !v.usable() {
 		v.keep("modified")
 	}
-	if k.MinAge > 0 && now.Sub(v.since(now)) < k.MinAge {
+	if k.MinAge > 0 && !k.hasReachedMinAge(v.Snapshot, now) {
 		v.keep("younger than " + control.Duration(k.MinAge))
 	}
+}
+
+func (k Keep) hasReachedMinAge(s Snapshot, now time.Time) bool {
+	if k.SteadySince.IsZero() {
+		return now.Sub(s.since(now)) >= k.MinAge
+	}
+	return model.Clock{Now: now, SteadySince: k.SteadySince}.HasElapsed(s.since(now), k.MinAge)
 }
 
 // since returns the time from which the snapshot's age counts.
@@ -90,9 +103,30 @@ func (v *Verdict) keep(reason string) {
 	v.Reasons = append(v.Reasons, reason)
 }
 
+// findEraStarts returns, for each snapshot, the index of the first one since the source's clock last jumped.
+func findEraStarts(all []Verdict) []int {
+	starts := make([]int, len(all))
+	for i := 1; i < len(all); i++ {
+		previous, s := all[i-1], all[i]
+		gap := s.Taken.Sub(previous.Taken)
+		sourceSawJump := previous.Era != 0 && s.Era != 0 && previous.Era != s.Era
+		starts[i] = starts[i-1]
+		if sourceSawJump || gap < -clockSlack || gap > longestCredibleGap {
+			starts[i] = i
+		}
+	}
+	return starts
+}
+
+// period is one time bucket of a rule. Equal times of different eras are different periods.
+type period struct {
+	eraStart int
+	bucket   string
+}
+
 // apply marks the snapshots that r keeps, newest first. Modified snapshots do not count.
-func (r rule) apply(all []Verdict) (unusedPeriods bool) {
-	filled := map[string]bool{}
+func (r rule) apply(all []Verdict, eraStarts []int) (unusedPeriods bool) {
+	filled := map[period]bool{}
 	count := 0
 	for i := range slices.Backward(all) {
 		v := &all[i]
@@ -102,13 +136,18 @@ func (r rule) apply(all []Verdict) (unusedPeriods bool) {
 		if !v.usable() {
 			continue
 		}
+		followsJump := false
 		if r.bucket != nil {
-			if filled[r.bucket(v.Taken)] {
+			p := period{eraStarts[i], r.bucket(v.Snapshot)}
+			if filled[p] {
 				continue
 			}
-			filled[r.bucket(v.Taken)] = true
+			filled[p] = true
+			followsJump = p.eraStart > 0 && p.bucket == r.bucket(all[p.eraStart].Snapshot)
 		}
-		count++
+		if !followsJump {
+			count++
+		}
 		v.keep(r.name)
 	}
 	return r.bucket != nil && count < *r.count

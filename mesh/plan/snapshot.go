@@ -22,16 +22,19 @@ type Snapshot struct {
 	Former   bool // taken of a subvolume that the share replaced; transaction IDs are not comparable
 	Modified bool // changed since it was taken or committed
 	Waiting  bool // taken while it could not be sent, and not sent since
+
+	Era       int64 // changes when the source's clock jumps; zero: unknown
+	UTCOffset int   // of the time zone in which its day is counted, in seconds
 }
 
 // usable reports whether s is read-only and unmodified.
 func (s Snapshot) usable() bool { return s.ReadOnly && !s.Modified }
 
-// compareAge orders snapshots oldest first. It prefers the transaction ID to the time because the
-// ID never decreases, although it is only comparable within one file system. Equal IDs mean equal
-// content, so either order is correct.
+// compareAge orders snapshots oldest first, by transaction rather than by time. The transaction that
+// took a snapshot comes first, because a restored share inherits the CTransID of an older state.
 func (s Snapshot) compareAge(o Snapshot) int {
 	return cmp.Or(
+		cmp.Compare(s.OTransID, o.OTransID),
 		cmp.Compare(s.CTransID, o.CTransID),
 		s.Taken.Compare(o.Taken),
 		cmp.Compare(s.Name, o.Name),

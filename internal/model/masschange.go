@@ -1,0 +1,23 @@
+package model
+
+import "time"
+
+// Terms of the mass-change guard.
+const (
+	// DefaultThreshold applies unless a grant sets another.
+	DefaultThreshold Threshold = 30
+	// MinLostFiles is the smallest loss that can be a mass change.
+	MinLostFiles = 10
+	// GuardPinDuration is how long the snapshot before a mass change stays pinned at least.
+	GuardPinDuration = 30 * 24 * time.Hour
+	// MaxAlarms limits the unacknowledged mass changes of one history, so that an attacker cannot fill a pool.
+	MaxAlarms = 4
+)
+
+// Threshold is the percentage of files whose loss is a mass change. Zero turns the guard off.
+type Threshold int64
+
+// IsReached reports whether deleting or rewriting lost out of files is a mass change.
+func (t Threshold) IsReached(lost, files int64) bool {
+	return t > 0 && lost >= MinLostFiles && lost*100 >= files*int64(t)
+}
