@@ -150,7 +150,10 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.services.Inventory.Load()
 	n.pools.Me = n.me.String()
 	n.pools.StateDir = cfg.StateDir
-	n.pools.Ready = n.services.Target.SettlePool
+	n.pools.Ready = func(ctx context.Context, pool *pools.Pool) {
+		n.services.Catalog.Mounted(pool)
+		n.services.Target.SettlePool(ctx, pool)
+	}
 	n.pools.Meant = n.referencedPools
 	n.pools.Moved = n.wakeUp
 	n.control = control.NewServer(control.Options{Appliance: n.name, Now: time.Now, Log: cfg.Log})
@@ -226,6 +229,9 @@ func (n *Node) load() error {
 func (n *Node) run(ctx context.Context) error {
 	if err := n.services.Source.Recover(); err != nil {
 		return fmt.Errorf("recover: %w", err)
+	}
+	if err := n.services.Clock.Save(); err != nil {
+		n.log.Warn("cannot store the time of the start", "err", err)
 	}
 	n.pools.Scan(ctx)
 	g, ctx := errgroup.WithContext(ctx)

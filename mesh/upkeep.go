@@ -19,7 +19,7 @@ const flushInterval = 6 * time.Hour
 // flushLoop stores in-memory timestamps and the inventory periodically, and once more when ctx is done.
 func (n *Node) flushLoop(ctx context.Context) error {
 	write := func() {
-		if err := errors.Join(n.store.Update(n.flushTimestamps), n.services.Inventory.Save()); err != nil {
+		if err := errors.Join(n.store.Update(n.flushTimestamps), n.services.Inventory.Save(), n.services.Clock.Save()); err != nil {
 			n.log.Warn("cannot store last-seen times", "err", err)
 		}
 	}

@@ -96,8 +96,8 @@ var layers = map[string][]string{
 // serviceOrder lists the packages in mesh/internal from the bottom up. Each may import
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
-	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "usage", "contact", "catalog", "remote", "pinfile", "inventory", "health",
-	"retention", "guard", "damage", "source", "target", "view", "snapshots", "verify", "tasks", "placement", "policy", "manifest",
+	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "usage", "contact", "clock", "catalog", "remote", "inventory", "health",
+	"guard", "source", "target", "view", "snapshots", "verify", "tasks", "placement", "policy", "manifest",
 	"recovery", "monitor", "doctor", "roster", "storage", "files", "samba", "services",
 }
 

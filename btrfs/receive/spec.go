@@ -40,6 +40,13 @@ type Subject struct {
 	// this one had. Both are zero for a share on its own.
 	Set     btrfs.UUID `json:"set,omitzero"`
 	SetPath string     `json:"set_path,omitempty"`
+
+	// Provenance is the source's own account of the snapshot. It is stored as it was received, so that
+	// it can be passed on. It is empty if the source sent none.
+	Provenance string `json:"provenance,omitempty"`
+	// Arrived is the target's clock at the start of the transfer. Unlike Sidecar.Received, it does not
+	// stay ahead after that clock has been corrected.
+	Arrived time.Time `json:"arrived,omitzero"`
 }
 
 func (s *Subject) identity() Identity {

@@ -28,6 +28,12 @@ var restoreDocs = map[string]commandDoc{
 		summary:  "Remove the pins of a snapshot on this appliance",
 		examples: []string{"sudo btrmesh snapshot unpin photos@nas-a 20261222T140000Z"},
 	},
+	"snapshot acknowledge": {
+		summary: "End the alarm of a snapshot on this appliance",
+		details: "A snapshot is kept and reported if a mass change followed it, or if a restore left out its newer work. " +
+			"Restore what you need from it first. SNAPSHOT may be omitted if there is only one alarm.",
+		examples: []string{"sudo btrmesh snapshot acknowledge photos@nas-a 20261222T140000Z"},
+	},
 	"snapshot delete": {
 		summary:  "Delete snapshots on this appliance",
 		details:  "Pinned and mounted snapshots are kept, and so is the one that the next run needs.",
@@ -106,8 +112,9 @@ var restoreDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh replica delete photos@nas-a --dry-run"},
 	},
 	"replica acknowledge": {
-		summary:  "End the warning about a mass change",
-		details:  "Run it on the target. The snapshot from before the change stays pinned for its 30 days.",
+		summary: "End the warning about a mass change",
+		details: "Run it on the target. Without SNAPSHOT it ends all mass-change warnings of the replica. " +
+			"The snapshot from before a change stays pinned for the rest of its 30 days, and at least for 7.",
 		examples: []string{"sudo btrmesh replica acknowledge photos@nas-a"},
 	},
 	"replica repair": {

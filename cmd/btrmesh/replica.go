@@ -47,7 +47,7 @@ func replicaCommand() *cli.Command {
 			flags: []cli.Flag{flagPool.define("select the replica in `POOL`")},
 		},
 		leaf{name: "repair", args: replica, run: runReplicaRepair},
-		leaf{name: "acknowledge", args: replica, dry: true, run: runReplicaAcknowledge},
+		leaf{name: "acknowledge", args: []string{"REPLICA", "[SNAPSHOT]"}, dry: true, run: runReplicaAcknowledge},
 		leaf{
 			name: "verify", args: replica, run: runReplicaVerify,
 			flags: []cli.Flag{
@@ -252,13 +252,12 @@ func runReplicaVerify(s *session) error {
 }
 
 func runReplicaAcknowledge(s *session) error {
-	req := control.AcknowledgeReplica{Replica: s.arg(0), Dry: s.dry}
+	req := control.AcknowledgeReplica{Replica: s.arg(0), Snapshot: s.arg(1), Dry: s.dry}
 	return ask(s, control.RouteReplicaAcknowledge, req, func(c control.SnapshotChange) []string {
-		if c.Unchanged {
+		if c.Unchanged && req.Snapshot == "" {
 			return []string{c.Share + " has no mass-change warning; nothing changed."}
 		}
-		return []string{fmt.Sprintf("✓ Acknowledged the mass change of %s. Snapshot %s stays %s.",
-			c.Share, c.Snapshots[0], s.Pin(*c.Pin))}
+		return s.acknowledged(c)
 	})
 }
 

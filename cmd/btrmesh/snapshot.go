@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -27,6 +28,7 @@ func snapshotCommand() *cli.Command {
 		leaf{name: "create", args: share, slow: true, run: runSnapshotCreate, flags: append(pinFlags(), flagPin.define("also pin it"))},
 		leaf{name: "pin", args: one, slow: true, flags: pinFlags(), run: runSnapshotPin},
 		leaf{name: "unpin", args: one, slow: true, dry: true, run: runSnapshotUnpin},
+		leaf{name: "acknowledge", args: []string{"SHARE", "[SNAPSHOT]"}, slow: true, dry: true, run: runSnapshotAcknowledge},
 		leaf{
 			name: "delete", args: []string{"SHARE", "[SNAPSHOT]"}, slow: true, dry: true, run: runSnapshotDelete,
 			flags: []cli.Flag{flagBefore.define("delete all snapshots older than the one that was current at `TIME`")},
@@ -113,4 +115,24 @@ func runSnapshotDelete(s *session) error {
 		}
 		return s.confirm("share", c.Share, lines("This permanently deletes %s of %s on %s.", c)...)
 	}, func(c control.SnapshotChange) []string { return lines("✓ Deleted %s of %s on %s.", c) })
+}
+
+func runSnapshotAcknowledge(s *session) error {
+	req := control.AcknowledgeSnapshot{Share: s.arg(0), Snapshot: s.arg(1), Dry: s.dry}
+	return ask(s, control.RouteSnapshotAcknowledge, req, s.acknowledged)
+}
+
+// acknowledged describes the result of acknowledging alarms.
+func (s *session) acknowledged(c control.SnapshotChange) []string {
+	switch {
+	case c.Unchanged:
+		return []string{c.Share + " has no such alarm; nothing changed."}
+	case c.Pin == nil:
+		return []string{fmt.Sprintf("✓ Acknowledged snapshot %s of %s. Retention may now delete it.", c.Snapshots[0], c.Share)}
+	case len(c.Snapshots) > 1:
+		return []string{fmt.Sprintf("✓ Acknowledged %d mass changes of %s. Snapshots %s stay pinned.",
+			len(c.Snapshots), c.Share, strings.Join(c.Snapshots, ", "))}
+	default:
+		return []string{fmt.Sprintf("✓ Acknowledged the mass change of %s. Snapshot %s stays %s.", c.Share, c.Snapshots[0], s.Pin(*c.Pin))}
+	}
 }

@@ -148,6 +148,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteSnapshotCreate, a.CreateSnapshot)
 	control.Handle(s, control.RouteSnapshotPin, a.PinSnapshot)
 	control.Handle(s, control.RouteSnapshotUnpin, a.UnpinSnapshot)
+	control.Handle(s, control.RouteSnapshotAcknowledge, a.AcknowledgeSnapshot)
 	control.Handle(s, control.RouteSnapshotDelete, a.DeleteSnapshots)
 
 	control.Handle(s, control.RouteReplicas, a.Replicas)

@@ -175,11 +175,14 @@ func (a *API) DeleteReplica(ctx context.Context, req control.DeleteReplica) (con
 	return a.svc.Recovery.Delete(ctx, r, req.Dry)
 }
 
-// AcknowledgeReplica ends the mass-change warning of a replica.
+// AcknowledgeReplica ends one alarm of a replica, or all of its mass-change warnings.
 func (a *API) AcknowledgeReplica(ctx context.Context, req control.AcknowledgeReplica) (control.SnapshotChange, error) {
 	r, err := a.findReplica(ctx, req.Replica)
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}
-	return a.svc.Guard.Acknowledge(ctx, r, req.Dry)
+	if req.Snapshot != "" {
+		return a.svc.Snapshots.Acknowledge(ctx, snapshots.OfReplica(r), req.Snapshot, req.Dry)
+	}
+	return a.svc.Snapshots.AcknowledgeMassChanges(ctx, snapshots.OfReplica(r), req.Dry)
 }

@@ -82,6 +82,15 @@ func (a *API) UnpinSnapshot(ctx context.Context, req control.UnpinSnapshot) (con
 	return a.svc.Snapshots.Unpin(ctx, subject, req)
 }
 
+// AcknowledgeSnapshot ends the alarm of a local snapshot.
+func (a *API) AcknowledgeSnapshot(ctx context.Context, req control.AcknowledgeSnapshot) (control.SnapshotChange, error) {
+	subject, err := a.findSubject(ctx, req.Share)
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	return a.svc.Snapshots.Acknowledge(ctx, subject, req.Snapshot, req.Dry)
+}
+
 // DeleteSnapshots deletes local snapshots.
 func (a *API) DeleteSnapshots(ctx context.Context, req control.DeleteSnapshots) (control.SnapshotChange, error) {
 	subject, err := a.findSubject(ctx, req.Share)

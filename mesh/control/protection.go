@@ -28,7 +28,7 @@ type Copy struct {
 	Appliance  string    `json:"appliance"` // the holder
 	Pool       string    `json:"pool"`
 	Replica    string    `json:"replica"` // selects it in commands on the holder
-	State      string    `json:"state"`   // intact, damaged, modified or promoted
+	State      string    `json:"state"`   // intact, incomplete, damaged, modified or promoted
 	AgeSeconds *float64  `json:"age_seconds,omitempty"`
 	Late       bool      `json:"late,omitempty"`
 	Offline    bool      `json:"offline,omitempty"` // the holder or its disk is unavailable
@@ -38,3 +38,6 @@ type Copy struct {
 
 // CopyIntact is the state of a Copy that protects its share.
 const CopyIntact = "intact"
+
+// CopyIncomplete is the state of an intact Copy whose pool lacks a subvolume that is nested in its share.
+const CopyIncomplete = "incomplete"

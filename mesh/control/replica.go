@@ -44,9 +44,11 @@ type MassChange struct {
 	PinnedUntil time.Time `json:"pinned_until"` // by the target's clock
 }
 
-// AcknowledgeReplica ends the mass-change warning of a local replica. The snapshots stay pinned.
+// AcknowledgeReplica ends the alarm of one snapshot of a local replica, or else all of its mass-change
+// warnings. The snapshots from before a mass change stay pinned.
 type AcknowledgeReplica struct {
-	Replica string `json:"-" query:"replica"`
+	Replica  string `json:"-" query:"replica"`
+	Snapshot string `json:"snapshot,omitempty"`
 	Dry
 }
 

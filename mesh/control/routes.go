@@ -85,11 +85,12 @@ var (
 	RouteFileDownload  = Route[DownloadFile, Attachment]{"GET", "/v1/files/download", Change, "file.download"}
 	RouteSnapshotDiff  = Route[DiffSnapshots, SnapshotDiff]{"GET", "/v1/files/diff", Change, "snapshot.diff"}
 
-	RouteSnapshots      = Route[ListSnapshots, []Snapshot]{"GET", "/v1/snapshots", Read, "snapshot.list"}
-	RouteSnapshotCreate = Route[CreateSnapshot, SnapshotChange]{"POST", "/v1/snapshots", Change, "snapshot.create"}
-	RouteSnapshotPin    = Route[PinSnapshot, SnapshotChange]{"POST", "/v1/snapshots/pin", Change, "snapshot.pin"}
-	RouteSnapshotUnpin  = Route[UnpinSnapshot, SnapshotChange]{"POST", "/v1/snapshots/unpin", Change, "snapshot.unpin"}
-	RouteSnapshotDelete = Route[DeleteSnapshots, SnapshotChange]{"POST", "/v1/snapshots/delete", Change, "snapshot.delete"}
+	RouteSnapshots           = Route[ListSnapshots, []Snapshot]{"GET", "/v1/snapshots", Read, "snapshot.list"}
+	RouteSnapshotCreate      = Route[CreateSnapshot, SnapshotChange]{"POST", "/v1/snapshots", Change, "snapshot.create"}
+	RouteSnapshotPin         = Route[PinSnapshot, SnapshotChange]{"POST", "/v1/snapshots/pin", Change, "snapshot.pin"}
+	RouteSnapshotUnpin       = Route[UnpinSnapshot, SnapshotChange]{"POST", "/v1/snapshots/unpin", Change, "snapshot.unpin"}
+	RouteSnapshotAcknowledge = Route[AcknowledgeSnapshot, SnapshotChange]{"POST", "/v1/snapshots/acknowledge", Change, "snapshot.acknowledge"}
+	RouteSnapshotDelete      = Route[DeleteSnapshots, SnapshotChange]{"POST", "/v1/snapshots/delete", Change, "snapshot.delete"}
 
 	RouteReplicas       = Route[Where, []Replica]{"GET", "/v1/receive", Read, "receive.list"}
 	RouteReceiveHistory = Route[HistoryRequest, []Run]{"GET", "/v1/receive/{replica}/history", Read, "receive.history"}

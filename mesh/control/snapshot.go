@@ -32,6 +32,7 @@ type SnapshotCopy struct {
 	KeptBy    []string `json:"kept_by,omitempty"` // empty if retention is about to delete it
 	Pins      []Pin    `json:"pins,omitempty"`
 	Problem   string   `json:"problem,omitempty"` // how it is damaged or modified
+	Alarm     string   `json:"alarm,omitempty"`   // "mass_change" or "abandoned_branch" until it is acknowledged
 }
 
 // PinKind is the origin of a pin.
@@ -91,6 +92,14 @@ type PinSnapshot struct {
 type UnpinSnapshot struct {
 	Share    string `json:"-" query:"share"`
 	Snapshot string `json:"snapshot"`
+	Dry
+}
+
+// AcknowledgeSnapshot ends the alarm of a local snapshot: the last one before a mass change, or the newest one
+// that a restore left out. Snapshot may be empty if Share has only one alarm.
+type AcknowledgeSnapshot struct {
+	Share    string `json:"-" query:"share"`
+	Snapshot string `json:"snapshot,omitempty"`
 	Dry
 }
 

@@ -49,6 +49,8 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"delete-older":    (*Server).deleteOlderSnapshots,
 	"restore-file":    (*Server).restoreFile,
 
+	"acknowledge-snapshot": (*Server).acknowledgeSnapshot,
+
 	"add-policy":    (*Server).addPolicy,
 	"edit-policy":   (*Server).editPolicy,
 	"switch-policy": (*Server).switchPolicy,

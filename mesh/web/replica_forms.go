@@ -171,6 +171,8 @@ func (s *Server) deleteReplica(r *http.Request) (*form, error) {
 	}, nil
 }
 
+// acknowledge ends the alarm that the page shows, which is the earliest.
 func (s *Server) acknowledge(r *http.Request) (*form, error) {
-	return button("Acknowledge", s.API.AcknowledgeReplica, control.AcknowledgeReplica{Replica: param(r, "replica")}), nil
+	req := control.AcknowledgeReplica{Replica: param(r, "replica"), Snapshot: r.FormValue("alarm")}
+	return button("Acknowledge", s.API.AcknowledgeReplica, req), nil
 }

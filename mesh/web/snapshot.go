@@ -80,6 +80,7 @@ type timelineEntry struct {
 	Percent    int    // its new data, relative to the largest change
 	Local      bool   // it can be pinned and deleted from this page
 	Pinned     bool   // on this appliance
+	Alarm      string // of the copy on this appliance
 	Damaged    bool   // in any location
 	RestoreURL string
 }
@@ -124,6 +125,9 @@ func timelineEntries(of subject, snapshots []control.Snapshot) (entries []timeli
 			own := c.Self && (c.Replica != "") == (of.Replica != nil)
 			e.Local = e.Local || own
 			e.Pinned = e.Pinned || own && slices.ContainsFunc(c.Pins, blocksDeletion)
+			if own {
+				e.Alarm = c.Alarm
+			}
 			e.Damaged = e.Damaged || c.Problem != ""
 		}
 		entries = append(entries, e)

@@ -87,6 +87,18 @@ func (s *Server) unpinSnapshot(r *http.Request) (*form, error) {
 	return f, err
 }
 
+func (s *Server) acknowledgeSnapshot(r *http.Request) (*form, error) {
+	what, err := s.describeSnapshot(r)
+	if err != nil {
+		return nil, err
+	}
+	req := control.AcknowledgeSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
+	f := button("Acknowledge", s.API.AcknowledgeSnapshot, req)
+	f.Title = "Acknowledge " + what + "?"
+	f.Intro = []string{"This ends its warning, and retention may later delete it. Restore what you need from it first."}
+	return f, nil
+}
+
 func (s *Server) deleteSnapshot(r *http.Request) (*form, error) {
 	what, err := s.describeSnapshot(r)
 	req := control.DeleteSnapshots{Share: param(r, "share"), Snapshot: param(r, "snapshot")}

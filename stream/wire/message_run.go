@@ -114,7 +114,7 @@ type Held struct {
 	Damaged bool `cbor:"70,keyasint,omitzero"`
 }
 
-// Begin describes the stream that follows on the data connections (source → target, <= 512 B). If
+// Begin describes the stream that follows on the data connections (source → target, <= 41 KiB). If
 // the replica is up to date, no stream follows and Snapshot is the newest common snapshot.
 type Begin struct {
 	Parent        btrfs.UUID `cbor:"1,keyasint"` // on the source; zero: a full send
@@ -129,6 +129,8 @@ type Begin struct {
 	AsOf          time.Time  `cbor:"10,keyasint,omitzero"`  // when Snapshot was last current; zero means Taken
 	ParentIsCopy  bool       `cbor:"11,keyasint,omitempty"` // as in receive.Spec
 	Delta         bool       `cbor:"90,keyasint,omitzero"`  // as in receive.Spec
+
+	Provenance string `cbor:"12,keyasint,omitempty"` // as in receive.Subject
 }
 
 // Progress reports how much the target has applied (target → source, <= 64 B). The first one tells

@@ -5,16 +5,11 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/retention"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/seq"
 )
 
 const (
-	minFiles    = 10 // fewer lost files are never a mass change
-	pinDuration = 30 * 24 * time.Hour
-	maxAlarms   = 4 // unacknowledged, per replica; each has at most three pins
-
 	// A new baseline starts every baselineInterval. Each lasts that much longer than a day, so that any 24
 	// hours lie within the life of one.
 	baselineInterval = 6 * time.Hour
@@ -22,11 +17,10 @@ const (
 	maxEarlyStarts   = 8 // with this many baselines, growth starts no further one
 )
 
-// threshold is the percentage of files whose loss is a mass change. Zero turns the guard off.
-type threshold int64
-
-func (t threshold) reached(lost, files int64) bool {
-	return t > 0 && lost >= minFiles && lost*100 >= files*int64(t)
+// newPin is a pin to add.
+type newPin struct {
+	Snapshot btrfs.UUID // local UUID
+	model.Pin
 }
 
 // baseline is an earlier snapshot with which new ones are compared.
@@ -39,14 +33,14 @@ type baseline struct {
 
 // decide returns the pins to add after a change. baselines are ordered oldest first and end with the
 // previous snapshot. alarms counts the unacknowledged alarms of the replica.
-func decide(t threshold, baselines []baseline, alarms int, now time.Time) []retention.Pin {
-	tripped := seq.Filter(baselines, func(b baseline) bool { return t.reached(b.lost, b.files) })
+func decide(t model.Threshold, baselines []baseline, alarms int, now time.Time) []newPin {
+	tripped := seq.Filter(baselines, func(b baseline) bool { return t.IsReached(b.lost, b.files) })
 	switch {
-	case len(tripped) > 0 && alarms < maxAlarms:
+	case len(tripped) > 0 && alarms < model.MaxAlarms:
 		return alarmPins(tripped, now)
 	case len(tripped) == 0 && needsBaseline(baselines, now):
-		watch := control.Pin{Kind: control.PinBaseline, CreatedAt: now, Until: now.Add(baselineLife)}
-		return []retention.Pin{{Snapshot: baselines[len(baselines)-1].snapshot, Pin: watch}}
+		watch := model.Pin{Kind: model.PinBaseline, CreatedAt: now, Until: now.Add(baselineLife)}
+		return []newPin{{Snapshot: baselines[len(baselines)-1].snapshot, Pin: watch}}
 	}
 	return nil
 }
@@ -54,7 +48,7 @@ func decide(t threshold, baselines []baseline, alarms int, now time.Time) []rete
 // alarmPins raises the alarm on the newest baseline that precedes nearly all of the loss. It also pins
 // the oldest, in case the small loss in between was the start of the attack, and the newest, which
 // has the latest work.
-func alarmPins(tripped []baseline, now time.Time) []retention.Pin {
+func alarmPins(tripped []baseline, now time.Time) []newPin {
 	const nearlyAll = 95 // percent
 	var best baseline
 	var most int64
@@ -64,10 +58,10 @@ func alarmPins(tripped []baseline, now time.Time) []retention.Pin {
 			best = b
 		}
 	}
-	var pins []retention.Pin
+	var pins []newPin
 	for _, b := range slices.Compact([]baseline{tripped[0], best, tripped[len(tripped)-1]}) {
-		pins = append(pins, retention.Pin{Snapshot: b.snapshot, Pin: control.Pin{
-			Kind: control.PinGuard, CreatedAt: now, Until: now.Add(pinDuration), Lost: b.lost, Files: b.files, Alarm: b == best,
+		pins = append(pins, newPin{Snapshot: b.snapshot, Pin: model.Pin{
+			Kind: model.PinGuard, CreatedAt: now, Until: now.Add(model.GuardPinDuration), Lost: b.lost, Files: b.files, Alarm: b == best,
 		}})
 	}
 	return pins
@@ -77,13 +71,13 @@ func alarmPins(tripped []baseline, now time.Time) []retention.Pin {
 // baseline early, because the older ones cannot notice the loss of files that they lack.
 func needsBaseline(baselines []baseline, now time.Time) bool {
 	watched, previous := baselines[:len(baselines)-1], baselines[len(baselines)-1]
-	if previous.files < minFiles || !previous.since.IsZero() {
+	if previous.files < model.MinLostFiles || !previous.since.IsZero() {
 		return false
 	}
 	if len(watched) == 0 {
 		return true
 	}
 	last := watched[len(watched)-1]
-	grown := previous.files-last.files >= max(last.files/10, minFiles)
+	grown := previous.files-last.files >= max(last.files/10, model.MinLostFiles)
 	return now.Sub(last.since).Abs() >= baselineInterval || (grown && len(watched) < maxEarlyStarts)
 }

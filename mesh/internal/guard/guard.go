@@ -17,10 +17,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/internal/turns"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -32,7 +31,6 @@ const maxWait = time.Minute
 
 // Deps are the dependencies of a Service.
 type Deps struct {
-	Name    func() string
 	Store   *state.Store
 	Pools   *pools.Set
 	Catalog *catalog.Catalog
@@ -94,13 +92,13 @@ func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.R
 	return replica, nil
 }
 
-func (svc *Service) thresholdOf(id inventory.ReplicaID) (threshold, error) {
-	return state.Read(svc.Store, func(tx *state.Tx) (threshold, error) {
+func (svc *Service) thresholdOf(id inventory.ReplicaID) (model.Threshold, error) {
+	return state.Read(svc.Store, func(tx *state.Tx) (model.Threshold, error) {
 		grant, _, err := tx.Grant(id.Source, id.Pool)
 		if grant.GuardOff {
 			return 0, err
 		}
-		return threshold(cmp.Or(grant.GuardPercent, control.DefaultGuardPercent)), err
+		return cmp.Or(model.Threshold(grant.GuardPercent), model.DefaultThreshold), err
 	})
 }
 
@@ -124,45 +122,30 @@ func (svc *Service) Failure(id inventory.ReplicaID) error { return svc.lastOutco
 
 // CatchUp repeats the reviews that failed or that a crash interrupted. The source may never run again.
 func (svc *Service) CatchUp(ctx context.Context) error {
-	replicas, err := svc.Inventory.Replicas(ctx)
-	for _, r := range replicas {
+	replicas, err := svc.Inventory.List(ctx) // an unread pool has its own warning
+	if err != nil {
+		return err
+	}
+	var failures []error
+	for _, r := range replicas.Items {
 		last := svc.lastOutcome(r.ID)
 		reviewed := last.err == nil && last.newest == r.Newest().UUID
 		if reviewed || !r.Newest().Guarded || !r.Pool.Usable(true) {
 			continue
 		}
-		pool, leave, failed := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
-		if failed == nil {
-			_, failed = svc.Review(ctx, pool, r.ID)
-			leave()
+		if err := svc.reviewAgain(ctx, r); err != nil {
+			failures = append(failures, err)
 		}
-		err = errors.Join(err, failed)
 	}
-	return err
+	return errors.Join(failures...)
 }
 
-// Acknowledge ends the alarms of a replica. Their pins stay until they expire.
-func (svc *Service) Acknowledge(ctx context.Context, r inventory.Replica, dry control.Dry) (control.SnapshotChange, error) {
-	result := control.SnapshotChange{Share: r.Address, Appliance: svc.Name(), Snapshots: []string{}}
+func (svc *Service) reviewAgain(ctx context.Context, r inventory.Replica) error {
 	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
 	if err != nil {
-		return result, err
+		return err
 	}
 	defer leave()
-	err = retention.UpdatePins(svc.Catalog, pool, func(pins []retention.Pin) []retention.Pin {
-		for _, snap := range r.Snapshots {
-			i := indexPin(pins, snap.UUID, control.PinGuard)
-			if i < 0 || !pins[i].Alarm {
-				continue
-			}
-			if !dry.DryRun {
-				pins[i].Alarm = false
-			}
-			result.Snapshots, result.Pin = append(result.Snapshots, snap.Dir), cmp.Or(result.Pin, &pins[i].Pin)
-		}
-		return pins
-	})
-	result.Unchanged = len(result.Snapshots) == 0
-	result.Plan = dry.Would("acknowledge %s of %s", control.Count(int64(len(result.Snapshots)), "mass change"), r.Address)
-	return result, err
+	_, err = svc.Review(ctx, pool, r.ID)
+	return err
 }

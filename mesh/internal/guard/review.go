@@ -3,13 +3,11 @@ package guard
 import (
 	"context"
 	"fmt"
-	"slices"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/pinfile"
-	"btrmesh/mesh/internal/retention"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/pools"
 )
@@ -19,7 +17,7 @@ type review struct {
 	Deps
 	pool      *pools.Pool
 	replica   receive.Replica
-	threshold threshold
+	threshold model.Threshold
 }
 
 // run reviews the snapshots that follow the last one with a tally, oldest first.
@@ -101,16 +99,21 @@ func lost(c btrfs.Changes) int64 { return c.Modified + c.Deleted }
 // measure returns the baselines for snap. The sums in t.Lost count a file once per run, so a sum that
 // reaches the threshold is replaced by a direct comparison.
 func (r review) measure(ctx context.Context, earlier []receive.Received, snap receive.Received, t tally) ([]baseline, error) {
-	pins, err := pinfile.Read(r.pool, r.Now())
+	entries, err := r.Catalog.In(r.pool).ReplicaEntries(r.replica)
 	if err != nil {
 		return nil, err
 	}
+	watchedSince := map[btrfs.UUID]time.Time{}
+	for _, e := range entries {
+		if pin, watched := e.Pin(model.PinBaseline); watched {
+			watchedSince[e.Local] = pin.CreatedAt
+		}
+	}
 	var baselines []baseline
 	for i := range earlier {
-		b, isPrevious := baseline{snapshot: earlier[i].UUID}, i == len(earlier)-1
-		if at := indexPin(pins, b.snapshot, control.PinBaseline); at >= 0 {
-			b.since = pins[at].CreatedAt
-		} else if !isPrevious {
+		b := baseline{snapshot: earlier[i].UUID, since: watchedSince[earlier[i].UUID]}
+		isPrevious := i == len(earlier)-1
+		if b.since.IsZero() && !isPrevious {
 			continue
 		}
 		then, err := r.tallyOf(ctx, earlier[i])
@@ -119,7 +122,7 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 		}
 		sum, known := t.Lost[b.snapshot]
 		b.files, b.lost = then.Files, sum
-		if !isPrevious && (!known || r.threshold.reached(sum, b.files)) {
+		if !isPrevious && (!known || r.threshold.IsReached(sum, b.files)) {
 			request := btrfs.CountRequest{Before: b.snapshot, After: snap.UUID, Incremental: then.Chain == t.Chain}
 			exact, err := r.pool.CountChanges(ctx, request)
 			if err != nil {
@@ -134,27 +137,34 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 
 // pin stores the decision about baselines and ends the watch of those that reached the threshold.
 func (r review) pin(baselines []baseline) error {
-	return retention.UpdatePins(r.Catalog, r.pool, func(pins []retention.Pin) []retention.Pin {
-		alarms := seq.Filter(pins, func(p retention.Pin) bool { return p.Alarm && holds(r.replica, p) })
-		for _, pin := range decide(r.threshold, baselines, len(alarms), r.Now()) {
-			if indexPin(pins, pin.Snapshot, pin.Kind) < 0 { // a review is repeated after a crash
-				pins = append(pins, pin)
-			}
+	pool := r.Catalog.In(r.pool)
+	entries, err := pool.ReplicaEntries(r.replica)
+	if err != nil {
+		return err
+	}
+	byLocal := map[btrfs.UUID]model.Snapshot{}
+	alarms := 0
+	for _, e := range entries {
+		byLocal[e.Local] = e.Snapshot
+		if pin, _ := e.Pin(model.PinGuard); pin.Alarm {
+			alarms++
 		}
-		for _, b := range baselines {
-			if at := indexPin(pins, b.snapshot, control.PinBaseline); at >= 0 && r.threshold.reached(b.lost, b.files) {
-				pins = slices.Delete(pins, at, at+1)
-			}
+	}
+	for _, pin := range decide(r.threshold, baselines, alarms, r.Now()) {
+		if _, exists := byLocal[pin.Snapshot].Pin(pin.Kind); exists { // a review is repeated after a crash
+			continue
 		}
-		return pins
-	})
-}
-
-func indexPin(pins []retention.Pin, snapshot btrfs.UUID, kind control.PinKind) int {
-	return slices.IndexFunc(pins, func(p retention.Pin) bool { return p.Snapshot == snapshot && p.Kind == kind })
-}
-
-// holds reports whether a pin is on a snapshot of replica.
-func holds(replica receive.Replica, pin retention.Pin) bool {
-	return slices.ContainsFunc(replica.Snapshots, func(s receive.Received) bool { return s.UUID == pin.Snapshot })
+		if err := pool.AddPin(pin.Snapshot, pin.Pin); err != nil {
+			return err
+		}
+	}
+	for _, b := range baselines {
+		if b.since.IsZero() || !r.threshold.IsReached(b.lost, b.files) {
+			continue
+		}
+		if err := pool.RemovePin(b.snapshot, model.PinBaseline); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -6,7 +6,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
 )
 
@@ -47,10 +46,10 @@ func writeTally(pool *pools.Pool, replica receive.Replica, snap receive.Received
 }
 
 // Changes returns how a snapshot differs from the one received before it, or nil if that is unknown.
-func Changes(pool *pools.Pool, replica receive.Replica, snap receive.Received) (*control.Changes, error) {
+func Changes(pool *pools.Pool, replica receive.Replica, snap receive.Received) (*btrfs.Changes, error) {
 	t, err := readTally(pool, replica, snap)
 	if t == nil {
 		return nil, err
 	}
-	return new(control.Changes(t.Changes)), nil
+	return &t.Changes, nil
 }

@@ -1,15 +1,14 @@
-// Package health decides how well each share is protected and which snapshots
-// may be deleted. Its functions are pure. Every status display, exit code, alert
+// Package health decides how well each share is protected.
+// Its functions are pure. Every status display, exit code, alert
 // and metric about protection renders the result of Assess.
 package health
 
 import (
 	"slices"
-	"strings"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
@@ -32,6 +31,7 @@ const (
 	Incomplete    Status = "incomplete"     // the copies omit nested subvolumes
 	TooFewCopies  Status = "too_few_copies" // a policy wants more current copies
 	MassChange    Status = "mass_change"    // the copies are current, but may have replicated an attack or accident
+	NewerWork     Status = "newer_work"     // a restore left out work that only a snapshot still has
 	Displaced     Status = "displaced"      // the data in use is in another subvolume
 	Diverged      Status = "diverged"       // the share has unreplicated changes after a failover
 	Split         Status = "split"          // several replicas of one share were promoted
@@ -63,7 +63,7 @@ type Protection struct {
 	PromotedFrom   *inventory.Copy  // the replica that it was made from, if any
 	Rivals         []inventory.Copy // other promotions of the same share
 	Goal           inventory.Goal   // zero without a policy
-	UnsafeNested   []string         // shares of its set that are not safe
+	UnsafeNested   []string         // nested shares that are not safe
 }
 
 // Copy is a reported copy with its age. Offline also covers an unreachable holder.
@@ -71,11 +71,12 @@ type Copy struct {
 	inventory.Copy
 	Age      time.Duration
 	Lateness Severity
+	Missing  []string // nested subvolumes of which its pool has no intact copy, relative to the share
 }
 
-// IntactCopies counts the intact copies, whatever their age.
+// IntactCopies counts the intact, whole copies, whatever their age.
 func (p Protection) IntactCopies() int {
-	return len(seq.Filter(p.Copies, func(c Copy) bool { return c.State == inventory.Intact }))
+	return len(seq.Filter(p.Copies, Copy.IsWhole))
 }
 
 // CurrentCopies counts the appliances that confirm an intact, current copy.
@@ -90,11 +91,19 @@ func (p Protection) CurrentCopies() int {
 	return len(holders)
 }
 
-// IsCurrent reports whether c is confirmed, intact and up to date.
-func (c Copy) IsCurrent() bool { return c.State == inventory.Intact && c.Lateness == OK && !c.Offline }
+// IsWhole reports whether c and all of its nested parts are intact.
+func (c Copy) IsWhole() bool { return c.State == inventory.Intact && len(c.Missing) == 0 }
 
-// HasAlarm reports whether the holder of c saw a mass change that nobody has acknowledged.
-func (c Copy) HasAlarm() bool { return c.MassChange.Snapshot != "" }
+// IsCurrent reports whether c is confirmed, intact, whole and up to date.
+func (c Copy) IsCurrent() bool { return c.IsWhole() && c.Lateness == OK && !c.Offline }
+
+// HasAlarm reports whether a snapshot of the share, here or in a copy, awaits the owner's decision.
+func (p Protection) HasAlarm(kind model.AlarmKind) bool {
+	isOfKind := func(a model.Alarm) bool { return a.Kind == kind }
+	inCopy := slices.ContainsFunc(p.Copies, func(c Copy) bool { return slices.ContainsFunc(c.Alarms, isOfKind) })
+	onSource := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return slices.ContainsFunc(t.Alarms, isOfKind) })
+	return inCopy || onSource
+}
 
 // Interval returns the longest time between two runs of a working task.
 func Interval(s task.Settings) time.Duration {
@@ -140,24 +149,8 @@ func Assess(inv *inventory.Inventory, now time.Time) []Protection {
 		}
 		result = append(result, p)
 	}
-	judgeSets(result)
+	judgeNesting(result)
 	return result
-}
-
-// judgeSets marks a safe share as incomplete if a share of its set that lies inside it is not safe.
-func judgeSets(all []Protection) {
-	unsafe := map[btrfs.UUID][]string{}
-	for _, p := range all {
-		if p.Status != Safe && !p.Goal.Set.IsZero() {
-			unsafe[p.Goal.Set] = append(unsafe[p.Goal.Set], p.Name)
-		}
-	}
-	for i, p := range all {
-		inside := seq.Filter(unsafe[p.Goal.Set], func(name string) bool { return strings.HasPrefix(name, p.Name+"/") })
-		if p.Status == Safe && len(inside) > 0 {
-			all[i].Status, all[i].Severity, all[i].UnsafeNested = Incomplete, Degraded, inside
-		}
-	}
 }
 
 // copiesOf lists the copies of a share on other disks.
@@ -181,6 +174,7 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 			settings = p.Tasks[0].Settings
 		}
 		c.Lateness = Lateness(c.Age, settings)
+		c.Missing = missingParts(inv, p.Share.Appliance, reported, partsOf(reported, p.Tasks), maxNestingDepth)
 		copies = append(copies, c)
 	}
 	return copies
@@ -225,8 +219,10 @@ func judge(inv *inventory.Inventory, p Protection) (Status, Severity) {
 		return Displaced, Degraded
 	case drifts(inventory.Unreadable):
 		return SourceOffline, Degraded
-	case status == Safe && slices.ContainsFunc(p.Copies, Copy.HasAlarm):
+	case status == Safe && p.HasAlarm(model.MassChange):
 		return MassChange, Degraded
+	case status == Safe && p.HasAlarm(model.AbandonedBranch):
+		return NewerWork, Degraded
 	case status == Safe && len(p.Omits) > 0:
 		return Incomplete, Degraded
 	case status == Safe && p.CurrentCopies() < p.Goal.Wanted:
@@ -240,10 +236,12 @@ func judge(inv *inventory.Inventory, p Protection) (Status, Severity) {
 func judgeCopies(inv *inventory.Inventory, p Protection) (Status, Severity) {
 	intact := seq.Filter(p.Copies, func(c Copy) bool { return c.State == inventory.Intact })
 	switch {
-	case slices.ContainsFunc(intact, func(c Copy) bool { return c.Lateness == OK && !c.Offline }):
+	case slices.ContainsFunc(intact, Copy.IsCurrent):
 		return Safe, OK
-	case slices.ContainsFunc(intact, func(c Copy) bool { return c.Lateness == OK }):
+	case slices.ContainsFunc(intact, func(c Copy) bool { return c.Lateness == OK && c.IsWhole() }):
 		return Offline, Degraded
+	case slices.ContainsFunc(intact, func(c Copy) bool { return c.Lateness == OK }):
+		return Incomplete, Degraded
 	case slices.ContainsFunc(intact, func(c Copy) bool { return c.Lateness == Degraded }):
 		return Late, Degraded
 	case len(intact) > 0:

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -146,30 +145,6 @@ func TestNeedsRun(t *testing.T) {
 		c.change(m)
 		if got := NeedsRun(m.inventory(), *m.task); got != c.want {
 			t.Errorf("%s: got %v", name, got)
-		}
-	}
-}
-
-func TestCheckDelete(t *testing.T) {
-	selected, deleted := Snapshot{Selected: true}, Ruling{Delete: true}
-	lastCopy := Ruling{Objection: LastCopy}
-	cases := map[string]struct {
-		cause     Cause
-		snapshots []Snapshot
-		want      []Ruling
-	}{
-		"older snapshot":        {Retention, []Snapshot{selected, {}}, []Ruling{deleted, {}}},
-		"newest is unusable":    {Retention, []Snapshot{selected, {Unusable: true}}, []Ruling{lastCopy, {}}},
-		"newer is another's":    {Retention, []Snapshot{selected, {Share: photos}}, []Ruling{lastCopy, {}}},
-		"archived":              {Retention, []Snapshot{{Selected: true, Archived: true}, {}}, []Ruling{{Objection: Archived}, {}}},
-		"release of last copy":  {Release, []Snapshot{selected, selected}, []Ruling{deleted, lastCopy}},
-		"release with a copy":   {Release, []Snapshot{{Selected: true, Redundant: true}}, []Ruling{deleted}},
-		"removal of last copy":  {Removal, []Snapshot{selected}, []Ruling{{Delete: true, Objection: LastCopy}}},
-		"removal of the parent": {Removal, []Snapshot{{Selected: true, InUse: true}}, []Ruling{{Objection: InUse}}},
-	}
-	for name, c := range cases {
-		if got := CheckDelete(c.cause, c.snapshots); !slices.Equal(got, c.want) {
-			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
 }

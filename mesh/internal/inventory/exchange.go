@@ -18,10 +18,11 @@ import (
 
 // Limits of one report.
 const (
-	maxEntries     = 16 << 10 // pools, tasks or copies
-	maxReportBytes = 16 << 20 // as JSON
-	pageBytes      = 48 << 10
-	maxOutgoing    = 4 // concurrent reads by one member
+	maxEntries       = 16 << 10       // pools, tasks or copies
+	maxNestedEntries = 8 * maxEntries // parts and alarms of all tasks and copies
+	maxReportBytes   = 16 << 20       // as JSON
+	pageBytes        = 48 << 10
+	maxOutgoing      = 4 // concurrent reads by one member
 )
 
 var errTooLarge = errors.New("the report is too large")
@@ -49,6 +50,19 @@ func decode(data []byte) (Report, error) {
 		return Report{}, fmt.Errorf("decode report: %w", err)
 	}
 	if max(len(count.Pools), len(count.Tasks), len(count.Copies), len(count.Goals), len(count.Policies)) > maxEntries {
+		return Report{}, errTooLarge
+	}
+	var inner struct {
+		Tasks, Copies []struct{ Parts, Alarms []struct{} }
+	}
+	if err := json.Unmarshal(text, &inner); err != nil {
+		return Report{}, fmt.Errorf("decode report: %w", err)
+	}
+	nested := 0
+	for _, entry := range slices.Concat(inner.Tasks, inner.Copies) {
+		nested += len(entry.Parts) + len(entry.Alarms)
+	}
+	if nested > maxNestedEntries {
 		return Report{}, errTooLarge
 	}
 	var r Report
@@ -115,6 +129,9 @@ func (svc *Service) fetch(ctx context.Context, peer certs.ID) (Report, error) {
 	report, err := readPages(func(q wire.Query) (wire.Answer, error) { return svc.Net.Query(ctx, peer, q) })
 	if runs.Refused(err, wire.UnknownQuery) {
 		report, err = svc.fetchLegacy(ctx, peer)
+	}
+	if err == nil {
+		svc.Clock.Hear(report.At)
 	}
 	report.attribute(peer, asked)
 	return report, err

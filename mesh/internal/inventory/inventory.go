@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
@@ -24,12 +25,20 @@ type Inventory struct {
 	writers map[Route]Task
 	routed  map[Route]Copy
 	byShare map[btrfs.UUID][]Copy
+	intact  map[placedShare]Copy
+}
+
+// placedShare is a subvolume together with a pool that may have a snapshot of it.
+type placedShare struct {
+	holder      certs.ID
+	pool, share btrfs.UUID
 }
 
 // Of indexes the reports of members. Lists keep the order of members.
 func Of(members ...Member) *Inventory {
 	inv := &Inventory{
 		members: map[certs.ID]Member{}, writers: map[Route]Task{}, routed: map[Route]Copy{}, byShare: map[btrfs.UUID][]Copy{},
+		intact: map[placedShare]Copy{},
 	}
 	for _, m := range members {
 		inv.members[m.ID] = m
@@ -39,6 +48,9 @@ func Of(members ...Member) *Inventory {
 			inv.routed[c.Route()] = c
 			if !c.Share.IsZero() {
 				inv.byShare[c.Share] = append(inv.byShare[c.Share], c)
+			}
+			for _, share := range c.intactShares() {
+				inv.intact[placedShare{c.ID.Holder, c.ID.Pool, share}] = c
 			}
 		}
 	}
@@ -73,6 +85,25 @@ func (inv *Inventory) Copies() []Copy { return inv.copies }
 
 // CopiesOf returns the copies whose newest snapshot was taken of a subvolume.
 func (inv *Inventory) CopiesOf(share btrfs.UUID) []Copy { return inv.byShare[share] }
+
+// IntactCopyIn returns a copy in one pool that has the newest state of a subvolume intact.
+func (inv *Inventory) IntactCopyIn(holder certs.ID, pool, share btrfs.UUID) (Copy, bool) {
+	c, ok := inv.intact[placedShare{holder, pool, share}]
+	return c, ok
+}
+
+// intactShares returns the subvolumes of which c is an intact copy: the present one and those that it replaced.
+func (c Copy) intactShares() []btrfs.UUID {
+	if c.State != Intact || c.Share.IsZero() {
+		return c.EarlierShares
+	}
+	return append([]btrfs.UUID{c.Share}, c.EarlierShares...)
+}
+
+// Excludes reports whether the policies of a source leave out one of its shares on purpose.
+func (inv *Inventory) Excludes(source certs.ID, share btrfs.UUID) bool {
+	return slices.Contains(inv.members[source].Excluded, share)
+}
 
 // Copy returns the copy at the end of a route.
 func (inv *Inventory) Copy(r Route) (Copy, bool) {

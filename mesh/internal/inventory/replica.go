@@ -10,7 +10,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/pinfile"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -26,11 +26,18 @@ type Replica struct {
 	Pool    pools.View
 	Record  state.Replica // facts that are not in the pool; zero if the state has none
 
-	MassChange control.MassChange // the earliest that is not acknowledged
+	Entries    []catalog.Entry // corresponds to Snapshots
+	MassChange MassChange
 }
 
 // Newest returns the snapshot that was committed last.
 func (r Replica) Newest() receive.Received { return r.Snapshots[len(r.Snapshots)-1] }
+
+// History returns the snapshots, oldest first. It corresponds to Snapshots.
+func (r Replica) History() []model.Snapshot { return catalog.Snapshots(r.Entries) }
+
+// NewestEntry is like Newest, with all that is known about the snapshot.
+func (r Replica) NewestEntry() catalog.Entry { return r.Entries[len(r.Entries)-1] }
 
 // Addresses lists the ways to name r in a command, shortest first.
 func (r Replica) Addresses() []string {
@@ -67,18 +74,22 @@ func (svc *Service) List(ctx context.Context) (model.Listing[Replica], error) {
 	var list []Replica
 	gaps := svc.Pools.Each(ctx, func(p *pools.Pool) error {
 		view := svc.Pools.Of(p.UUID, p.Name)
-		found, err := p.Replicas.Replicas(ctx)
-		pins, pinsErr := pinfile.Read(p, svc.Now())
+		describe, pinsErr := svc.Catalog.In(p).Describer()
+		found, unreadable := p.Replicas.Replicas(ctx) // the others are still listed
 		for _, onDisk := range found {
-			r := Replica{Replica: onDisk, From: onDisk.Source, Pool: view, MassChange: massChange(onDisk, pins)}
+			r := Replica{Replica: onDisk, From: onDisk.Source, Pool: view}
 			r.ID = ReplicaID{Holder: svc.Me, Pool: p.UUID, Key: ReplicaKey(r.Share)}
 			if id, err := certs.ParseID(r.Source); err == nil {
-				r.ID.Source, r.From = id, svc.Peers.NameOf(id)
+				r.ID.Source = id
+				r.From = svc.Peers.NameOf(id)
 			}
-			r.Name, r.Record = r.Share+"@"+r.From, records[r.ID]
+			r.Name = r.Share + "@" + r.From
+			r.Record = records[r.ID]
+			r.Entries = describe(onDisk, r.Record)
+			r.MassChange = firstMassChange(model.Alarms(r.History()))
 			list = append(list, r)
 		}
-		return errors.Join(err, pinsErr)
+		return errors.Join(unreadable, pinsErr)
 	})
 	for i := range gaps {
 		gaps[i].Appliance = svc.Name()
@@ -87,16 +98,13 @@ func (svc *Service) List(ctx context.Context) (model.Listing[Replica], error) {
 	return model.Listing[Replica]{Items: list, Gaps: gaps}, err
 }
 
-func massChange(r receive.Replica, pins []pinfile.Pin) control.MassChange {
-	for _, pin := range pins {
-		if !pin.Alarm {
-			continue
-		}
-		if i := slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return s.UUID == pin.Snapshot }); i >= 0 {
-			return control.MassChange{Snapshot: r.Snapshots[i].Dir, Files: pin.Files, Lost: pin.Lost, PinnedUntil: pin.Until}
+func firstMassChange(alarms []model.Alarm) MassChange {
+	for _, a := range alarms {
+		if a.Kind == model.MassChange {
+			return MassChange{Snapshot: a.Snapshot, Files: a.Files, Lost: a.Lost, PinnedUntil: a.Until}
 		}
 	}
-	return control.MassChange{}
+	return MassChange{}
 }
 
 func assignAddresses(list []Replica) {
@@ -118,37 +126,52 @@ func assignAddresses(list []Replica) {
 
 // Describe returns the entry for r in a report made at the given time.
 func (svc *Service) Describe(r Replica, at time.Time) Copy {
-	newest := r.Newest()
+	newest := r.NewestEntry()
 	taken := svc.Peers.ByOurClock(r.ID.Source, newest.Taken)
+	sender := newest.Received.Source
 	c := Copy{
-		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, Share: newest.ShareUUID, Snapshot: newest.Snapshot,
+		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, Share: newest.Share, Snapshot: newest.Origin,
 		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
-		Inherited:     newest.Source != "" && newest.Source != r.Source,
-		SourceDamaged: !newest.ShareUUID.IsZero() && r.Record.DamagedSource == newest.ShareUUID, Settings: r.Settings(),
-		MassChange: r.MassChange, Repairable: r.Record.Repairable,
+		Inherited: sender != "" && sender != r.Source, SourceDamaged: r.IsSourceDamaged(), Settings: r.Settings(),
+		Alarms: model.Alarms(r.History()), MassChange: r.MassChange, Repairable: r.Record.Repairable,
 	}
-	for i := range r.Snapshots {
-		s := &r.Snapshots[i]
-		damaged := r.Record.MayBeDamaged(s.Received)
-		if damaged && !slices.Contains(c.DamagedShares, s.ShareUUID) {
-			c.DamagedShares = append(c.DamagedShares, s.ShareUUID)
-		}
-		if s.ShareUUID != c.Share && s.Problem == "" && !damaged && !slices.Contains(c.EarlierShares, s.ShareUUID) {
-			c.EarlierShares = append(c.EarlierShares, s.ShareUUID)
+	c.setParts(newest.Provenance)
+	for _, s := range r.Entries {
+		switch {
+		case s.Damage.Condition() != model.Intact && !slices.Contains(c.DamagedShares, s.Share):
+			c.DamagedShares = append(c.DamagedShares, s.Share)
+		case s.IsIntact() && s.Share != c.Share && !slices.Contains(c.EarlierShares, s.Share):
+			c.EarlierShares = append(c.EarlierShares, s.Share)
 		}
 	}
-	if r.Record.Snapshot == newest.Snapshot {
+	if r.Record.Snapshot == newest.Origin {
 		c.AsOf = svc.Fresh.Replica(r.Record)
 	}
 	switch {
 	case r.Promoted != nil:
-		c.State, c.Promotion = Promoted, Promotion{Subvolume: r.Promoted.UUID, Name: r.Promoted.Share}
-	case newest.Modified:
+		c.State = Promoted
+		c.Promotion = Promotion{Subvolume: r.Promoted.UUID, Name: r.Promoted.Share}
+	case newest.Condition == model.Modified:
 		c.State = Modified
-	case newest.Problem != "" || r.Record.MayBeDamaged(newest.Received):
-		c.State = Damaged
-	default:
+	case newest.IsIntact():
 		c.State = Intact
+	default:
+		c.State = Damaged
 	}
 	return c
+}
+
+// IsSourceDamaged reports whether the last verification could not read files of the share on its source.
+func (r Replica) IsSourceDamaged() bool {
+	newest := r.NewestEntry()
+	onlyInDatabase := !newest.Share.IsZero() && r.Record.DamagedSource == newest.Share // the pool could not be marked
+	return newest.Damage.OnSource || onlyInDatabase
+}
+
+func (c *Copy) setParts(p model.Provenance) {
+	c.ListsParts = p.ListsParts
+	c.Parts = nil
+	for _, part := range p.RequiredParts() {
+		c.Parts = append(c.Parts, Part{Path: part.Path, Share: part.Share})
+	}
 }

@@ -13,7 +13,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -48,6 +48,7 @@ type Report struct {
 	ServiceOn bool           `json:"service_on,omitempty"` // false if unknown
 	Goals     []Goal         `json:"goals,omitempty"`
 	Policies  []state.Policy `json:"policies,omitempty"` // for the appliance that may replace this one
+	Excluded  []btrfs.UUID   `json:"excluded,omitempty"` // see Intent.Skipped
 }
 
 // Goal is the number of copies that the policies of the reporting appliance want of a share.
@@ -104,8 +105,27 @@ type Copy struct {
 	Promotion     Promotion     `json:"promotion,omitzero"`
 	Settings      task.Settings `json:"settings,omitzero"` // as far as runs convey them
 
-	MassChange control.MassChange `json:"mass_change,omitzero"`
-	Repairable bool               `json:"repairable,omitempty"` // its damage consists only of unreadable files
+	ListsParts bool   `json:"lists_parts,omitempty"` // Parts is known
+	Parts      []Part `json:"parts,omitempty"`       // that the newest snapshot needs to be whole
+
+	Alarms     []model.Alarm `json:"alarms,omitempty"`
+	MassChange MassChange    `json:"mass_change,omitzero"`
+	Repairable bool          `json:"repairable,omitempty"` // its damage consists only of unreadable files
+}
+
+// Part is a subvolume that is nested directly in a share.
+type Part struct {
+	Path  string     `json:"path"`
+	Share btrfs.UUID `json:"share"`
+}
+
+// MassChange is the earliest alarm of that kind, which is all that earlier releases report and read. The
+// zero value means none.
+type MassChange struct {
+	Snapshot    string    `json:"snapshot"`
+	Files       int64     `json:"files"`
+	Lost        int64     `json:"lost"`
+	PinnedUntil time.Time `json:"pinned_until"`
 }
 
 // Promotion is the live share that was made from a replica.
@@ -158,6 +178,9 @@ type Task struct {
 	DisplacedBy string   `json:"displaced_by,omitempty"` // the name of the other share
 	Omits       []string `json:"omits,omitempty"`        // nested subvolumes without a task, relative to the share
 	Remnant     string   `json:"remnant,omitempty"`      // if the share is gone, the newest local snapshot
+
+	Parts  []Part        `json:"parts,omitempty"`  // the nested subvolumes that have a task
+	Alarms []model.Alarm `json:"alarms,omitempty"` // of the local snapshots that it has not sent
 }
 
 // Route is the way in which a task addresses its replica. Unlike a ReplicaID,
@@ -200,6 +223,11 @@ func (r *Report) attribute(from certs.ID, asked time.Time) {
 	for i := range r.Copies {
 		c := &r.Copies[i]
 		c.ID.Holder = from
+		if change := c.MassChange; len(c.Alarms) == 0 && change.Snapshot != "" {
+			c.Alarms = []model.Alarm{{
+				Kind: model.MassChange, Snapshot: change.Snapshot, Files: change.Files, Lost: change.Lost, Until: change.PinnedUntil,
+			}}
+		}
 		toLocal(&c.TakenAt, &c.AsOf, &c.VerifiedAt, &c.ObservedAt)
 	}
 	r.At = asked
@@ -232,8 +260,8 @@ func sameShape(a, b Report) bool {
 	}
 	sameCopy := func(a, b Copy) bool {
 		return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline &&
-			a.MassChange.Snapshot == b.MassChange.Snapshot
+			len(a.Alarms) == len(b.Alarms) && a.MassChange.Snapshot == b.MassChange.Snapshot
 	}
 	return slices.EqualFunc(a.Tasks, b.Tasks, sameTask) && slices.EqualFunc(a.Copies, b.Copies, sameCopy) &&
-		reflect.DeepEqual(a.Policies, b.Policies)
+		reflect.DeepEqual(a.Policies, b.Policies) && slices.Equal(a.Excluded, b.Excluded)
 }

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/pools"
@@ -24,23 +26,24 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	}
 	// A share counts as lost until its recovery is complete.
 	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Recovering && lifecycle.PhaseOf(t) == task.Disabled })
-	report.Goals = followRollbacks(svc.currentIntent().Goals, tasks)
+	intent := svc.currentIntent()
+	report.Goals = followRollbacks(intent.Goals, tasks)
+	report.Excluded = intent.Skipped[:min(len(intent.Skipped), maxEntries)]
 	if report.ServiceOn, err = svc.Store.ServiceOn(); err != nil {
 		return Report{}, err
 	}
 	if report.Policies, err = state.Read(svc.Store, (*state.Tx).Policies); err != nil {
 		return Report{}, err
 	}
-	ctx, unread := control.WithSilences(ctx)
-	replicas, err := svc.Replicas(ctx)
+	replicas, err := svc.List(ctx)
 	if err != nil {
 		return Report{}, err
 	}
 	for _, v := range svc.Pools.List() {
-		failed := slices.ContainsFunc(unread(), func(s control.Silence) bool { return s.Pool == v.Name })
+		failed := slices.ContainsFunc(replicas.Gaps, func(gap model.Gap) bool { return gap.Pool == v.Name })
 		report.Pools = append(report.Pools, Pool{UUID: v.UUID, Name: v.Name, Complete: !failed})
 	}
-	for _, r := range replicas {
+	for _, r := range replicas.Items {
 		report.Copies = append(report.Copies, svc.Describe(r, report.At))
 	}
 	for _, t := range tasks {
@@ -52,8 +55,12 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	}
 	inspected := map[btrfs.UUID]bool{}
 	svc.Pools.Each(ctx, func(p *pools.Pool) error {
-		inspected[p.UUID] = true
 		svc.inspectShares(ctx, p, tasks, &report)
+		if err := svc.addAlarms(ctx, p, tasks, &report); err != nil {
+			svc.Log.Warn("local snapshots not read", "pool", p.Name, "err", err)
+			return err
+		}
+		inspected[p.UUID] = true
 		return nil
 	})
 	for i, t := range tasks {
@@ -62,6 +69,29 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 		}
 	}
 	return report, context.Cause(ctx)
+}
+
+// addAlarms adds the alarms of the source snapshots in one pool. The entries of report.Tasks correspond to tasks.
+func (svc *Service) addAlarms(ctx context.Context, pool *pools.Pool, tasks []state.Task, report *Report) error {
+	var indexes []int
+	var inPool []state.Task
+	for i, t := range tasks {
+		if t.Pool == pool.UUID && lifecycle.KindOf(t).OfShare() {
+			indexes = append(indexes, i)
+			inPool = append(inPool, t)
+		}
+	}
+	if len(inPool) == 0 {
+		return nil
+	}
+	histories, err := svc.Catalog.In(pool).Histories(ctx, inPool)
+	if err != nil {
+		return err
+	}
+	for n, i := range indexes {
+		report.Tasks[i].Alarms = model.Alarms(catalog.Snapshots(histories[n]))
+	}
+	return nil
 }
 
 // followRollbacks moves a goal to the subvolume that its tasks have adopted since the last reconciliation.

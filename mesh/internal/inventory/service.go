@@ -15,6 +15,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/clock"
 	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/seq"
 	membership "btrmesh/mesh/member"
@@ -35,6 +38,8 @@ type Deps struct {
 	Name    func() string
 	Store   *state.Store
 	Pools   *pools.Set
+	Catalog *catalog.Catalog
+	Clock   *clock.Watch
 	Fresh   *runs.Fresh
 	Members *membership.Registry
 	Peers   *peers.Set
@@ -68,6 +73,11 @@ func (svc *Service) SetIntent(intent Intent) {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	svc.intent = intent
+}
+
+// IsExcluded reports whether the policies leave out a local share on purpose.
+func (svc *Service) IsExcluded(share btrfs.UUID) bool {
+	return slices.Contains(svc.currentIntent().Skipped, share)
 }
 
 func (svc *Service) currentIntent() Intent {
@@ -195,7 +205,7 @@ func (svc *Service) LearnTask(ctx context.Context, source certs.ID, task string)
 
 // NoteCommit records the acknowledgement of a run in the report of its target. It
 // is the holder's own statement, and the last one if the holder goes offline now.
-func (svc *Service) NoteCommit(t state.Task) {
+func (svc *Service) NoteCommit(t state.Task, sent model.Provenance) {
 	id := ReplicaID{Source: svc.Me, Holder: t.Target, Pool: t.TargetDisk, Key: ReplicaKey(t.Replica())}
 	svc.mu.Lock()
 	previous := svc.reports[t.Target]
@@ -207,7 +217,12 @@ func (svc *Service) NoteCommit(t state.Task) {
 		report.Copies = append(report.Copies, Copy{ID: id, Address: t.Replica() + "@" + svc.Name(), PoolName: t.TargetPool, State: Intact})
 	}
 	c := &report.Copies[i]
-	c.Share, c.Snapshot, c.AsOf, c.ObservedAt, c.Offline = t.ShareUUID, t.Base, t.FreshAt, t.CommittedAt, false
+	c.Share = t.ShareUUID
+	c.Snapshot = t.Base
+	c.AsOf = t.FreshAt
+	c.ObservedAt = t.CommittedAt
+	c.Offline = false
+	c.setParts(sent)
 	svc.reports[t.Target] = report
 	svc.mu.Unlock()
 	svc.saveIfChanged(t.Target, previous, report)
@@ -238,7 +253,8 @@ func (svc *Service) Load() {
 	}
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
-	svc.reports, svc.intent.Goals = reports, reports[svc.Me].Goals
+	svc.reports = reports
+	svc.intent = Intent{Goals: reports[svc.Me].Goals, Skipped: reports[svc.Me].Excluded}
 }
 
 // Save stores the current reports, including the times that Ask does not write.

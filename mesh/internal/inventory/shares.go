@@ -5,12 +5,15 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"path"
 	"slices"
 	"sync"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -36,7 +39,8 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 	})
 
 	resolved := map[int]btrfs.Share{}
-	hasTask := map[btrfs.UUID]bool{} // or needs none
+	hasTask := map[btrfs.UUID]bool{}  // or needs none
+	isCopied := map[btrfs.UUID]bool{} // it has a task that is not disabled
 	for _, skipped := range svc.currentIntent().Skipped {
 		hasTask[skipped] = true
 	}
@@ -53,6 +57,7 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 			entry.Remnant = svc.remnant(ctx, pool, t)
 		}
 		hasTask[share.UUID] = true
+		isCopied[share.UUID] = isCopied[share.UUID] || entry.Phase != task.Disabled
 		if entry.Drift == "" {
 			entry.ShareName, resolved[i] = share.Name, share
 		}
@@ -60,14 +65,10 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 
 	if len(resolved) > 0 {
 		others := maps.Clone(list())
-		for _, share := range resolved {
-			if share.Elsewhere { // the pool lists subvolumes outside its path only if they are mounted
-				addNested(ctx, pool, share, others)
-			}
-		}
 		maps.DeleteFunc(others, func(_ string, share btrfs.Share) bool { return hasTask[share.UUID] })
 		for i, share := range resolved {
 			svc.inspect(ctx, pool, tasks[i], share, others, &report.Tasks[i])
+			svc.inspectNested(ctx, pool, share, list(), isCopied, &report.Tasks[i])
 		}
 	}
 
@@ -119,12 +120,6 @@ func (svc *Service) remnant(ctx context.Context, pool *pools.Pool, t state.Task)
 func (svc *Service) inspect(
 	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, others map[string]btrfs.Share, entry *Task,
 ) {
-	for _, nested := range share.Nested {
-		_, omitted := others[share.Name+"/"+nested]
-		if omitted && len(entry.Omits) < maxOmits {
-			entry.Omits = append(entry.Omits, nested)
-		}
-	}
 	if entry.Phase == task.Retired || entry.Phase == task.HandedOver {
 		entry.Drift = svc.divergence(ctx, pool, t, share)
 	} else if name := displacer(pool, t, share, others); name != "" {
@@ -192,14 +187,43 @@ func (svc *Service) divergence(ctx context.Context, pool *pools.Pool, t state.Ta
 	return check.drift
 }
 
-// addNested adds the subvolumes in share to byName, except those known to be read-only.
-func addNested(ctx context.Context, pool *pools.Pool, share btrfs.Share, byName map[string]btrfs.Share) {
-	for _, nested := range share.Nested {
-		name := share.Name + "/" + nested
-		if found, err := pool.Share(ctx, name); err != nil || !found.ReadOnly {
-			byName[name] = found
+// inspectNested sets the parts of a task, and the nested subvolumes that lack a copy although they are not
+// excluded. listed are the shares of the pool by name, which omit read-only and unmounted ones.
+func (svc *Service) inspectNested(
+	ctx context.Context, pool *pools.Pool, share btrfs.Share, listed map[string]btrfs.Share, isCopied map[btrfs.UUID]bool, entry *Task,
+) {
+	direct := DirectlyNested(share)
+	for _, rel := range share.Nested {
+		name := share.Name + "/" + rel
+		inner, found := listed[name]
+		if !found {
+			var err error
+			if inner, err = pool.Share(ctx, name); errors.Is(err, fs.ErrNotExist) {
+				continue
+			}
+		}
+		switch {
+		case isCopied[inner.UUID] && !inner.UUID.IsZero():
+			if _, isDirect := slices.BinarySearch(direct, rel); isDirect {
+				entry.Parts = append(entry.Parts, Part{Path: rel, Share: inner.UUID})
+			}
+		case model.IsTransient(name) || svc.IsExcluded(inner.UUID):
+		case len(entry.Omits) < maxOmits:
+			entry.Omits = append(entry.Omits, rel)
 		}
 	}
+}
+
+// DirectlyNested returns those of share.Nested that are not inside another of them, sorted.
+func DirectlyNested(share btrfs.Share) []string {
+	return seq.Filter(share.Nested, func(rel string) bool {
+		for dir := path.Dir(rel); dir != "."; dir = path.Dir(dir) {
+			if _, isSubvolume := slices.BinarySearch(share.Nested, dir); isSubvolume {
+				return false
+			}
+		}
+		return true
+	})
 }
 
 // InodeFlags returns the flags that the source of r last reported for its share.

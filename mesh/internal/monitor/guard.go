@@ -2,18 +2,26 @@ package monitor
 
 import (
 	"strings"
-	"time"
 
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
 )
 
-const codeMassChange = "guard.mass_change"
+const (
+	codeMassChange = "guard.mass_change"
+	codeAbandoned  = "snapshot.abandoned"
+)
 
-// guardConditions reports the mass changes in the replicas that this appliance sends or holds, and the
-// local replicas that the guard cannot check.
+// alarmCodes maps the statuses that come from an alarm to the code of its condition.
+var alarmCodes = map[health.Status]string{health.MassChange: codeMassChange, health.NewerWork: codeAbandoned}
+
+// guardConditions reports the alarms of the snapshots that this appliance sends or holds, and the local
+// replicas that the guard cannot check.
 func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Condition) {
 	for _, c := range inv.Copies() {
 		if err := svc.Guard.Failure(c.ID); err != nil {
@@ -21,23 +29,91 @@ func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Co
 				[]string{shell.Command("btrmesh snapshot list %s", c.Address)},
 				"retention of %s is suspended, because the mass-change guard failed: %v.", c.Address, err))
 		}
-		involved := c.ID.Source == svc.Me || c.ID.Holder == svc.Me
-		if change := c.MassChange; involved && change.Snapshot != "" {
-			list = append(list, view.Condition(codeMassChange, svc.copySubject(c), control.Degraded, svc.massChangeHints(inv, c),
-				"%d of %d files in %s were deleted or rewritten. The earlier snapshot %s is pinned on %s until %s.",
-				change.Lost, change.Files, c.Address, change.Snapshot, svc.View.Place(c),
-				change.PinnedUntil.In(svc.Zone()).Format(time.DateOnly)))
+		if c.ID.Source == svc.Me || c.ID.Holder == svc.Me {
+			list = append(list, alarmConditions(svc.replicaAlarms(inv, c), c.Alarms)...)
+		}
+	}
+	type sourceAlarm struct {
+		share inventory.ShareID
+		alarm model.Alarm
+	}
+	reported := map[sourceAlarm]bool{} // the tasks of a share hold the same snapshots
+	for _, t := range svc.View.Inventory.ReportOf(svc.Me).Tasks {
+		alarms := seq.Filter(t.Alarms, func(a model.Alarm) bool { return !reported[sourceAlarm{t.Share, a}] })
+		for _, a := range alarms {
+			reported[sourceAlarm{t.Share, a}] = true
+		}
+		list = append(list, alarmConditions(svc.sourceAlarms(t), alarms)...)
+	}
+	return list
+}
+
+// alarmPlace describes the replica or local share whose snapshots have alarms.
+type alarmPlace struct {
+	subject     string // of its conditions
+	name, place string
+	// These return the commands for a snapshot.
+	restore, acknowledge func(snapshot string) string
+}
+
+// alarmConditions returns one condition for each alarm.
+func alarmConditions(at alarmPlace, alarms []model.Alarm) (list []control.Condition) {
+	seen := map[model.AlarmKind]bool{}
+	for _, a := range alarms {
+		// Scripts know the only alarm of a replica by the replica's name.
+		subject := at.subject
+		if seen[a.Kind] {
+			subject += " " + a.Snapshot
+		}
+		seen[a.Kind] = true
+		hints := []string{at.restore(a.Snapshot), at.acknowledge(a.Snapshot)}
+		switch a.Kind {
+		case model.MassChange:
+			list = append(list, view.Condition(codeMassChange, subject, control.Degraded, hints,
+				"%d of %d files in %s were deleted or rewritten. The earlier snapshot %s is pinned on %s until you acknowledge this.",
+				a.Lost, a.Files, at.name, a.Snapshot, at.place))
+		case model.AbandonedBranch:
+			list = append(list, view.Condition(codeAbandoned, subject, control.Degraded, hints,
+				"snapshot %s of %s has newer work that a restore left out. It is kept on %s until you acknowledge this.",
+				a.Snapshot, at.name, at.place))
 		}
 	}
 	return list
 }
 
-func (svc *Service) massChangeHints(inv *inventory.Inventory, c inventory.Copy) []string {
-	snapshot := c.MassChange.Snapshot
-	as := strings.ReplaceAll(string(c.ID.Key), "/", "-") + "-" + snapshot // the holder lacks the enclosing share
-	restore := svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica restore %s --snapshot %s --as %s", c.Address, snapshot, as))
-	if t, ok := inv.Writer(c.Route()); ok && c.ID.Source == svc.Me && t.Kind.OfShare() {
-		restore = shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snapshot, as)
+func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) alarmPlace {
+	writer, hasWriter := inv.Writer(c.Route())
+	return alarmPlace{
+		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c),
+		restore: func(snapshot string) string {
+			as := restoredName(string(c.ID.Key), snapshot)
+			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
+				return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", writer.Name, snapshot, as)
+			}
+			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica restore %s --snapshot %s --as %s", c.Address, snapshot, as))
+		},
+		acknowledge: func(snapshot string) string {
+			if len(c.Alarms) == 1 && c.Alarms[0].Kind == model.MassChange { // the holder may run an earlier release
+				return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s", c.Address))
+			}
+			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s %s", c.Address, snapshot))
+		},
 	}
-	return []string{restore, svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s", c.Address))}
+}
+
+func (svc *Service) sourceAlarms(t inventory.Task) alarmPlace {
+	return alarmPlace{
+		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
+		restore: func(snapshot string) string {
+			return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snapshot, restoredName(t.ShareName, snapshot))
+		},
+		acknowledge: func(snapshot string) string {
+			return shell.Command("sudo btrmesh snapshot acknowledge %s %s", t.Name, snapshot)
+		},
+	}
+}
+
+// restoredName returns a name for a restored snapshot that needs no enclosing share.
+func restoredName(share, snapshot string) string {
+	return strings.ReplaceAll(share, "/", "-") + "-" + snapshot
 }

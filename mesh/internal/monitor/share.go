@@ -106,8 +106,9 @@ func (svc *Service) withShares(list []control.Condition, shares []health.Protect
 // explains reports whether c is a reason for the status of p.
 func (svc *Service) explains(c control.Condition, p health.Protection) bool {
 	isAboutCopy := func(held health.Copy) bool { return c.Subject == svc.copySubject(held.Copy) }
-	if p.Status == health.MassChange {
-		return c.Code == codeMassChange && slices.ContainsFunc(p.Copies, isAboutCopy)
+	if code, isAlarm := alarmCodes[p.Status]; isAlarm {
+		isOnSource := p.Share.Appliance == svc.Me && c.Subject == p.PoolName+":"+p.Name
+		return c.Code == code && (isOnSource || slices.ContainsFunc(p.Copies, isAboutCopy))
 	}
 	symptoms := []health.Status{health.Pending, health.NoCopy, health.Late, health.Offline, health.SourceOffline, health.TooFewCopies}
 	if c.Level == control.Note || !slices.Contains(symptoms, p.Status) {

@@ -15,7 +15,7 @@ import (
 // for its end. Other changes are published where they happen.
 var ends = map[string]string{
 	codeTaskLate: "task.on_time", codeLowSpace: "pool.enough_space", codeDeviceError: "pool.no_device_error",
-	"replica.missing": "replica.not_missing", codeMassChange: "guard.cleared",
+	"replica.missing": "replica.not_missing", codeMassChange: "guard.cleared", codeAbandoned: "snapshot.acknowledged",
 }
 
 // watched is a set of current conditions. It is safe for concurrent use.

@@ -9,10 +9,10 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -30,37 +30,25 @@ func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry control
 	if err != nil {
 		return done, err
 	}
-	needed := svc.neededBy(r, inv, asked)
+	if err := svc.neededBy(r, inv, asked); err != nil {
+		return done, err
+	}
 	pool, leave, err := svc.Pools.Writable(ctx, r.ID.Pool, r.Pool.Name)
 	if err != nil {
 		return done, err
 	}
 	defer leave()
-	protections, err := retention.ReadProtections(ctx, svc.Catalog, pool)
+	snapshots := svc.Catalog.In(pool)
+	deletion, err := snapshots.PlanReplicaDeletion(ctx, r.Replica, func(share btrfs.UUID) bool {
+		return health.ConfirmedElsewhere(inv, share, r.ID, asked)
+	})
 	if err != nil {
 		return done, err
 	}
-
-	// A lineage lives on in the subvolume of its newest snapshot.
-	latest := map[btrfs.UUID]btrfs.UUID{}
-	for _, s := range r.Snapshots {
-		latest[cmp.Or(s.Lineage, s.ShareUUID)] = s.ShareUUID
+	if refusal := deletion.Refusal(); refusal != nil {
+		return done, catalog.Explain(r.Address, refusal)
 	}
-	facts := make([]health.Snapshot, len(r.Snapshots))
-	for i, s := range r.Snapshots {
-		share := latest[cmp.Or(s.Lineage, s.ShareUUID)]
-		facts[i] = health.Snapshot{
-			Share: share, Selected: true, Unusable: s.Problem != "", InUse: needed != nil, Protected: protections.Of(s.UUID, s.ID),
-			Redundant: health.ConfirmedElsewhere(inv, share, r.ID, asked),
-		}
-	}
-	for i, ruling := range health.CheckDelete(health.Removal, facts) {
-		if !ruling.Delete {
-			return done, cmp.Or[error](needed, retention.Refusal(r.Address, r.Snapshots[i].Dir, ruling.Objection))
-		}
-		done.LastCopy = done.LastCopy || ruling.Objection == health.LastCopy
-	}
-
+	done.LastCopy = slices.ContainsFunc(deletion.Items, func(item catalog.Item) bool { return item.Objection == catalog.LastCopy })
 	if dry.DryRun {
 		done.Plan = dry.Would("delete %s with %s", r.Address, control.Count(done.Snapshots, "snapshot"))
 		if done.LastCopy {
@@ -68,8 +56,8 @@ func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry control
 		}
 		return done, nil
 	}
-	if err := pool.DeleteAll(ctx, r.Replica); err != nil {
-		return done, err
+	if err := snapshots.DeleteReplica(ctx, deletion); err != nil {
+		return done, catalog.Explain(r.Address, err)
 	}
 	event.ReplicaDeleted(r.Name, r.Pool.Name, done.Snapshots).Publish(svc.Log)
 	return done, svc.Store.Update(func(tx *state.Tx) error { return tx.DeleteReplica(r.ID.Source, r.ID.Pool, r.Share) })

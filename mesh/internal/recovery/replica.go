@@ -13,9 +13,9 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/damage"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
@@ -261,15 +261,20 @@ func (svc *Service) reverse(
 }
 
 // damageWarning names the damaged files of a snapshot. It returns "" if none are known.
-func (svc *Service) damageWarning(ctx context.Context, r inventory.Replica, snap receive.Received) string {
-	var mark damage.Mark
-	pool, leave, err := svc.Pools.Look(ctx, r.Pool)
-	if err == nil {
-		defer leave()
-		mark, err = damage.Of(pool, r, snap)
+func (svc *Service) damageWarning(_ context.Context, r inventory.Replica, snap receive.Received) string {
+	mark := r.Entries[slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return s.Dir == snap.Dir })].Damage
+	if mark.Condition() == model.Intact {
+		return ""
 	}
-	if err != nil {
-		return "the list of damaged files cannot be read: " + err.Error()
+	text := "verification found damaged files in this replica"
+	if mark.Confirmed {
+		text = "verification found damaged files in this snapshot"
 	}
-	return mark.Warning()
+	if len(mark.Files) > 0 {
+		text += ": " + strings.Join(mark.Files, ", ")
+	}
+	if mark.More {
+		text += " (the list is incomplete)"
+	}
+	return text
 }

@@ -10,6 +10,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/hook"
 	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/clock"
 	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/doctor"
 	"btrmesh/mesh/internal/files"
@@ -72,6 +73,7 @@ type Appliance struct {
 
 // Set is the services of one appliance.
 type Set struct {
+	Clock      *clock.Watch
 	Catalog    *catalog.Catalog
 	Contact    *contact.Service
 	Inventory  *inventory.Service
@@ -99,17 +101,19 @@ func New(a Appliance) *Set {
 	expected := new(target.Expected)
 
 	s := &Set{Operations: operation.NewSet(a.Now)}
-	s.Catalog = &catalog.Catalog{Store: a.Store, Log: a.Log, Now: a.Now}
+	s.Clock = clock.New(clock.Deps{Store: a.Store, Log: a.Log, Now: a.Now})
+	s.Catalog = catalog.New(catalog.Deps{Store: a.Store, Log: a.Log, Clock: s.Clock.Read})
 	s.Contact = contact.New(contact.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Now: a.Now,
 	})
 	s.Inventory = inventory.New(inventory.Deps{
+		Catalog: s.Catalog, Clock: s.Clock,
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Log: a.Log, Now: a.Now,
 	})
 	s.Guard = guard.New(guard.Deps{
-		Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
+		Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
 	})
 	s.Source = source.New(source.Deps{
 		Me: a.Me, Name: a.Name, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs,
@@ -119,7 +123,7 @@ func New(a Appliance) *Set {
 	})
 	s.Target = target.New(target.Deps{
 		Me: a.Me, Name: a.Name, Started: a.Started, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools,
-		Catalog: s.Catalog, Runs: a.Runs, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log,
+		Catalog: s.Catalog, Runs: a.Runs, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now,
 		Expected: expected, Guard: s.Guard, Gate: gate, Inventory: s.Inventory, Ended: a.Ended,
 	})
 	s.View = view.New(view.Deps{

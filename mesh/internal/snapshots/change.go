@@ -9,10 +9,11 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/lifecycle"
-	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -26,7 +27,7 @@ const (
 
 // change opens the pool of s and calls do with the local snapshots and the response to complete.
 func (svc *Service) change(
-	ctx context.Context, s Subject, do func(*pools.Pool, []local, *control.SnapshotChange) error,
+	ctx context.Context, s Subject, do func(*pools.Pool, []catalog.Item, *control.SnapshotChange) error,
 ) (control.SnapshotChange, error) {
 	result := control.SnapshotChange{Share: s.Name, Appliance: svc.Name(), Snapshots: []string{}}
 	view := svc.poolOf(s)
@@ -44,7 +45,7 @@ func (svc *Service) change(
 
 // find returns the index in list of the snapshot that given selects among all snapshots of s. If only
 // a target has it, the error suggests running the command verb there.
-func (svc *Service) find(ctx context.Context, s Subject, list []local, given, verb string) (int, error) {
+func (svc *Service) find(ctx context.Context, s Subject, list []catalog.Item, given, verb string) (int, error) {
 	all, err := svc.list(ctx, s)
 	if err != nil {
 		return 0, err
@@ -53,7 +54,7 @@ func (svc *Service) find(ctx context.Context, s Subject, list []local, given, ve
 	if err != nil {
 		return 0, err
 	}
-	if i := slices.IndexFunc(list, func(l local) bool { return l.Name == chosen.Name }); i >= 0 {
+	if i := slices.IndexFunc(list, func(l catalog.Item) bool { return l.Name == chosen.Name }); i >= 0 {
 		return i, nil
 	}
 	holder := chosen.Copies[0]
@@ -62,8 +63,8 @@ func (svc *Service) find(ctx context.Context, s Subject, list []local, given, ve
 		Hint(shell.Command("on %s: sudo btrmesh snapshot %s %s %s", holder.Appliance, verb, holder.Replica, chosen.Name))
 }
 
-func (svc *Service) newPin(terms control.PinTerms) (control.Pin, error) {
-	pin := control.Pin{Kind: control.PinManual, Note: terms.Note, CreatedAt: svc.Now()}
+func (svc *Service) newPin(terms control.PinTerms) (model.Pin, error) {
+	pin := model.Pin{Kind: model.PinManual, Note: terms.Note, CreatedAt: svc.Now()}
 	switch {
 	case len(terms.Note) > maxNoteBytes:
 		return pin, control.Usage("the note is longer than %d bytes.", maxNoteBytes)
@@ -87,16 +88,16 @@ func (svc *Service) Create(ctx context.Context, s Subject, req control.CreateSna
 	case len(enabled) == 0:
 		return control.SnapshotChange{}, fail.TaskDisabled(s.Tasks[0].Name)
 	}
-	return svc.change(ctx, s, func(pool *pools.Pool, before []local, result *control.SnapshotChange) error {
+	return svc.change(ctx, s, func(pool *pools.Pool, before []catalog.Item, result *control.SnapshotChange) error {
 		snap, err := svc.Capture(ctx, pool, enabled[0])
 		if err != nil {
 			return svc.Contact.Explainer(enabled[0].Target, enabled[0]).Explain(err)
 		}
 		result.Snapshots = []string{snap.Name}
-		result.Unchanged = slices.ContainsFunc(before, func(l local) bool { return l.subvolume == snap.UUID })
+		result.Unchanged = slices.ContainsFunc(before, func(l catalog.Item) bool { return l.Local == snap.UUID })
 		if req.Pin || req.PinTerms != (control.PinTerms{}) {
-			result.Pin = &pin
-			err = retention.AddPin(svc.Catalog, pool, retention.Pin{Snapshot: snap.UUID, Pin: pin})
+			result.Pin = renderPin(pin)
+			err = svc.Catalog.In(pool).AddPin(snap.UUID, pin)
 		}
 		return errors.Join(err, svc.send(ctx, pool, snap, enabled))
 	})
@@ -106,7 +107,7 @@ func (svc *Service) Create(ctx context.Context, s Subject, req control.CreateSna
 func (svc *Service) send(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, tasks []state.Task) (err error) {
 	defer svc.WakeUp()
 	for _, t := range tasks {
-		err = errors.Join(err, retention.Enqueue(ctx, pool, snap, t), svc.Store.Update(func(tx *state.Tx) error {
+		err = errors.Join(err, catalog.Enqueue(ctx, pool, snap, t), svc.Store.Update(func(tx *state.Tx) error {
 			return tx.ChangeTask(t.Name, func(t *state.Task) { t.RunRequested = time.Now().UTC() })
 		}))
 	}
@@ -120,14 +121,14 @@ func (svc *Service) Pin(ctx context.Context, s Subject, req control.PinSnapshot)
 		return control.SnapshotChange{}, err
 	}
 	if req.ForPath {
-		pin.Kind = control.PinPath
+		pin.Kind = model.PinPath
 	}
-	return svc.change(ctx, s, func(pool *pools.Pool, list []local, result *control.SnapshotChange) error {
+	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item, result *control.SnapshotChange) error {
 		i, err := svc.find(ctx, s, list, req.Snapshot, "pin")
 		if err != nil {
 			return err
 		}
-		for _, old := range list[i].Copies[0].Pins {
+		for _, old := range list[i].Pins {
 			if old.Kind == pin.Kind {
 				pin.Note = cmp.Or(pin.Note, old.Note)
 			}
@@ -135,25 +136,23 @@ func (svc *Service) Pin(ctx context.Context, s Subject, req control.PinSnapshot)
 				pin.Until = old.Until
 			}
 		}
-		result.Snapshots, result.Pin = []string{list[i].Name}, &pin
-		return retention.AddPin(svc.Catalog, pool, retention.Pin{Snapshot: list[i].subvolume, Pin: pin})
+		result.Snapshots, result.Pin = []string{list[i].Name}, renderPin(pin)
+		return svc.Catalog.In(pool).AddPin(list[i].Local, pin)
 	})
 }
 
 // Unpin removes all pins from the local copy of a snapshot.
 func (svc *Service) Unpin(ctx context.Context, s Subject, req control.UnpinSnapshot) (control.SnapshotChange, error) {
-	return svc.change(ctx, s, func(pool *pools.Pool, list []local, result *control.SnapshotChange) error {
+	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item, result *control.SnapshotChange) error {
 		i, err := svc.find(ctx, s, list, req.Snapshot, "unpin")
 		if err != nil {
 			return err
 		}
-		result.Snapshots, result.Unchanged = []string{list[i].Name}, len(list[i].Copies[0].Pins) == 0
+		result.Snapshots, result.Unchanged = []string{list[i].Name}, len(list[i].Pins) == 0
 		result.Plan = req.Would("unpin snapshot %s of %s", list[i].Name, s.Name)
 		if req.DryRun {
 			return nil
 		}
-		return retention.UpdatePins(svc.Catalog, pool, func(pins []retention.Pin) []retention.Pin {
-			return slices.DeleteFunc(pins, func(p retention.Pin) bool { return p.Snapshot == list[i].subvolume })
-		})
+		return svc.Catalog.In(pool).Unpin(list[i].Local)
 	})
 }

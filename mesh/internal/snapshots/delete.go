@@ -7,71 +7,81 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
-	"btrmesh/mesh/internal/health"
-	"btrmesh/mesh/internal/retention"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/pools"
 )
 
 // Delete deletes local snapshots. A protected snapshot is an error if it was named, and otherwise a warning.
 func (svc *Service) Delete(ctx context.Context, s Subject, req control.DeleteSnapshots) (control.SnapshotChange, error) {
-	if (req.Snapshot == "") == (req.Before == "") {
+	isNamed := req.Snapshot != ""
+	if isNamed == (req.Before != "") {
 		return control.SnapshotChange{}, control.Usage("give either a snapshot or --before.")
 	}
-	return svc.change(ctx, s, func(pool *pools.Pool, list []local, result *control.SnapshotChange) error {
-		facts, err := svc.selectForDeletion(ctx, s, list, req)
+	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item, result *control.SnapshotChange) error {
+		selected, err := svc.selectForDeletion(ctx, s, list, req)
 		if err != nil {
 			return err
 		}
-		var doomed []local
-		for i, ruling := range health.CheckDelete(health.Removal, facts) {
-			name := list[i].Name
+		removal, err := svc.planRemoval(ctx, pool, s, selected)
+		if err != nil {
+			return err
+		}
+		if refusal := removal.Refusal(); isNamed && refusal != nil {
+			return catalog.Explain(s.Name, refusal)
+		}
+		removal.Spare(func(item catalog.Item) bool { return !isNamed && item.Objection != "" })
+		for _, item := range removal.Items {
 			switch {
-			case ruling.Delete && (ruling.Objection == "" || req.Snapshot != ""):
-				doomed, result.Snapshots = append(doomed, list[i]), append(result.Snapshots, name)
-				if ruling.Objection == health.LastCopy {
-					result.Warnings = append(result.Warnings, name+" may be the last copy of its share")
-				}
-			case facts[i].Selected && req.Snapshot != "":
-				return retention.Refusal(s.Name, name, ruling.Objection)
-			case facts[i].Selected:
-				result.Warnings = append(result.Warnings, fmt.Sprintf("%s is kept: %s", name, ruling.Objection))
+			case item.Delete && item.Objection == catalog.LastCopy:
+				result.Snapshots = append(result.Snapshots, item.Name)
+				result.Warnings = append(result.Warnings, item.Name+" may be the last copy of its share")
+			case item.Delete:
+				result.Snapshots = append(result.Snapshots, item.Name)
+			case item.Selected:
+				result.Warnings = append(result.Warnings, fmt.Sprintf("%s is kept: %s", item.Name, item.Objection))
 			}
 		}
 		if req.DryRun {
 			result.Plan = deletionPlan(*result)
 			return nil
 		}
-		for _, snap := range doomed {
-			if err := svc.remove(ctx, pool, s, snap); err != nil {
-				return fmt.Errorf("delete %s: %w", snap.Name, err)
-			}
-		}
-		return nil
+		deleted, err := svc.Catalog.In(pool).Execute(ctx, removal)
+		svc.announce(s, deleted)
+		return catalog.Explain(s.Name, err)
 	})
 }
 
+// selectForDeletion returns the items of list that a request selects.
 func (svc *Service) selectForDeletion(
-	ctx context.Context, s Subject, list []local, req control.DeleteSnapshots,
-) ([]health.Snapshot, error) {
-	facts := make([]health.Snapshot, len(list))
-	for i, snap := range list {
-		facts[i] = snap.facts
-	}
+	ctx context.Context, s Subject, list []catalog.Item, req control.DeleteSnapshots,
+) ([]catalog.Item, error) {
 	if req.Snapshot != "" {
 		i, err := svc.find(ctx, s, list, req.Snapshot, "delete")
-		if err == nil {
-			facts[i].Selected = true
+		if err != nil {
+			return nil, err
 		}
-		return facts, err
+		return list[i : i+1], nil
 	}
-	first, err := Choose(req.Before, list, func(l local) (string, time.Time) { return l.Name, l.TakenAt }, svc.Now().In(svc.Zone()))
-	chosen := slices.IndexFunc(list, func(l local) bool { return l.Name == first.Name })
-	for i, snap := range list {
-		// A repaired snapshot has the time of its original.
-		facts[i].Selected = snap.TakenAt.Before(first.TakenAt) || (snap.TakenAt.Equal(first.TakenAt) && i < chosen)
+	nameAndTime := func(item catalog.Item) (string, time.Time) { return item.Name, item.Taken }
+	first, err := Choose(req.Before, list, nameAndTime, svc.Now().In(svc.Zone()))
+	if err != nil {
+		return nil, err
 	}
-	return facts, err
+	// After a jump of the clock, a snapshot must be older both by its position and by its time.
+	earlier := list[:slices.IndexFunc(list, func(item catalog.Item) bool { return item.Name == first.Name })]
+	return seq.Filter(earlier, func(item catalog.Item) bool { return !item.Taken.After(first.Taken) }), nil
+}
+
+func (svc *Service) planRemoval(ctx context.Context, pool *pools.Pool, s Subject, selected []catalog.Item) (catalog.Plan, error) {
+	isSelected := func(e catalog.Entry) bool {
+		return slices.ContainsFunc(selected, func(item catalog.Item) bool { return item.Local == e.Local && item.Name == e.Name })
+	}
+	if s.Replica != nil {
+		return svc.Catalog.In(pool).PlanReplicaRemoval(ctx, s.Replica.Replica, isSelected)
+	}
+	return svc.Catalog.In(pool).PlanSourceRemoval(ctx, s.Tasks, isSelected)
 }
 
 func deletionPlan(c control.SnapshotChange) *control.Plan {
@@ -86,21 +96,16 @@ func deletionPlan(c control.SnapshotChange) *control.Plan {
 	return p
 }
 
-func (svc *Service) remove(ctx context.Context, pool *pools.Pool, s Subject, snap local) error {
-	if r := s.Replica; r != nil {
-		if err := retention.Delete(ctx, svc.Catalog, pool, health.Removal, r.Replica, snap.received); err != nil {
-			return err
+// announce publishes the events for deleted snapshots.
+func (svc *Service) announce(s Subject, deleted []catalog.Entry) {
+	for _, e := range deleted {
+		if s.Replica != nil {
+			event.SnapshotPruned(e.Received.Task, s.Replica.Share, e.Name).Publish(svc.Log)
 		}
-		event.SnapshotPruned(snap.received.Task, r.Share, snap.Name).Publish(svc.Log)
+		for _, t := range s.Tasks {
+			if e.Source.HeldBy(t.Name) {
+				event.SnapshotReleased(t.Name, e.Name).Publish(svc.Log)
+			}
+		}
 	}
-	for _, t := range s.Tasks {
-		if !snap.source.HeldBy(t.Name) {
-			continue
-		}
-		if err := retention.Release(ctx, svc.Catalog, pool, health.Removal, snap.source, t.Name); err != nil {
-			return err
-		}
-		event.SnapshotReleased(t.Name, snap.Name).Publish(svc.Log)
-	}
-	return nil
 }

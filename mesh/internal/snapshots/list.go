@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/remote"
@@ -60,23 +61,34 @@ func (svc *Service) list(ctx context.Context, s Subject) ([]control.Snapshot, er
 		})
 	}
 	g.Wait()
-	return merge(append(list, slices.Concat(onTargets...)...)), nil
+	return merge(append([][]control.Snapshot{list}, onTargets...)), nil
 }
 
-// merge combines the copies of each snapshot and sorts the result, newest first.
-func merge(all []control.Snapshot) []control.Snapshot {
-	merged, index := []control.Snapshot{}, map[btrfs.UUID]int{}
-	for _, s := range all {
-		if i, known := index[s.UUID]; known && !s.UUID.IsZero() {
-			merged[i].Copies = append(merged[i].Copies, s.Copies...)
-			merged[i].Changes = cmp.Or(s.Changes, merged[i].Changes)
-			continue
+// merge combines the lists of several places. They and the result are ordered newest first.
+func merge(lists [][]control.Snapshot) []control.Snapshot {
+	histories := make([][]model.Snapshot, len(lists))
+	combined := map[btrfs.UUID]control.Snapshot{}
+	unidentified := []control.Snapshot{} // their snapshot.json is unreadable
+	for i, list := range lists {
+		for _, s := range slices.Backward(list) {
+			if s.UUID.IsZero() {
+				unidentified = append(unidentified, s)
+				continue
+			}
+			if known, ok := combined[s.UUID]; ok {
+				known.Copies = append(known.Copies, s.Copies...)
+				known.Changes = cmp.Or(s.Changes, known.Changes)
+				s = known
+			}
+			combined[s.UUID] = s
+			histories[i] = append(histories[i], model.Snapshot{Origin: s.UUID, Taken: s.TakenAt})
 		}
-		index[s.UUID] = len(merged)
-		merged = append(merged, s)
 	}
-	slices.SortStableFunc(merged, func(a, b control.Snapshot) int { return b.TakenAt.Compare(a.TakenAt) })
-	return merged
+	merged := []control.Snapshot{}
+	for _, s := range slices.Backward(model.Merge(histories...)) {
+		merged = append(merged, combined[s.Origin])
+	}
+	return append(merged, unidentified...)
 }
 
 func (svc *Service) listLocal(ctx context.Context, s Subject) ([]control.Snapshot, error) {
@@ -88,7 +100,7 @@ func (svc *Service) listLocal(ctx context.Context, s Subject) ([]control.Snapsho
 	found, err := svc.read(ctx, pool, s)
 	list := make([]control.Snapshot, 0, len(found))
 	for _, one := range slices.Backward(found) {
-		list = append(list, one.Snapshot)
+		list = append(list, svc.render(pool, s, one))
 	}
 	return list, err
 }

@@ -116,10 +116,16 @@ func (svc *Service) Resolve(ctx context.Context, t state.Task, moment string) (s
 		return "", err
 	}
 	chosen, err := svc.choose(moment, list)
-	if silent := unlisted(); len(silent) > 0 && chosen.Name < t.LastCommitted {
+	if silent := unlisted(); len(silent) > 0 && chosen.Name != t.LastCommitted && !isNewerThan(list, chosen.Name, t.LastCommitted) {
 		return "", control.Errorf(control.CodePeerUnreachable,
 			"the snapshots on %s cannot be listed. Give a snapshot by name.", silent[0].Appliance).
 			Hint(shell.Command("btrmesh snapshot list %s", t.Name))
 	}
 	return chosen.Name, err
+}
+
+// isNewerThan reports whether a list, which is ordered newest first, has the snapshot name before other.
+func isNewerThan(list []control.Snapshot, name, other string) bool {
+	i := slices.IndexFunc(list, func(s control.Snapshot) bool { return s.Name == name })
+	return i >= 0 && (other == "" || slices.ContainsFunc(list[i+1:], func(s control.Snapshot) bool { return s.Name == other }))
 }

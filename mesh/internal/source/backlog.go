@@ -13,9 +13,8 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
-	"btrmesh/mesh/internal/health"
-	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -102,7 +101,7 @@ func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
 	if err != nil {
 		return err
 	}
-	problem, floor := t.BacklogProblem, retention.SpaceFloor(space)
+	problem, floor := t.BacklogProblem, catalog.SpaceFloor(space)
 	switch {
 	case space.Free < floor:
 		problem = fmt.Sprintf("pool %s has less than %s free, so unsent snapshots are deleted and no new ones are taken",
@@ -138,56 +137,29 @@ func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task,
 	if t, err = svc.bind(t, found); err != nil {
 		return btrfs.Snapshot{}, err
 	}
-	if isInSet(t) {
-		snap, _, err := svc.snapshotSet(ctx, pool, t, func(newest btrfs.Snapshot) bool {
-			return (newest.Time.After(since) && !newest.Time.After(svc.Now())) || svc.isSetUnchanged(ctx, pool, t, newest.Name)
-		})
-		return snap, err
-	}
-	snap, err := svc.currentSnapshot(ctx, pool, t, found.Share)
+	snap, err := svc.snapshotSince(ctx, pool, t, found.Share, since)
 	if err != nil {
 		return snap, err
 	}
-	return snap, retention.Enqueue(ctx, pool, snap, t)
+	return snap, catalog.Enqueue(ctx, pool, snap, t)
 }
 
 // thinBacklog deletes the waiting snapshots that neither side would keep. If space is low, it also deletes
 // half of the rest.
 func (svc *Service) thinBacklog(ctx context.Context, pool *pools.Pool, task string, lowSpace bool) error {
-	all, listErr := pool.Snapshots.Snapshots(ctx)
-	protections, protectionsErr := retention.ReadProtections(ctx, svc.Catalog, pool)
 	t, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(task) })
-	if err := errors.Join(err, listErr, protectionsErr); err != nil {
+	if err != nil {
 		return err
 	}
-	facts := retention.Assumed(t, all, protections)
-	facts.Decision.Snapshot = t.Begun
-	var surplus, dispensable []btrfs.Snapshot
-	for i, reasons := range retention.OnSource(facts, time.Now().UTC()) {
-		switch snap := facts.Local[i]; {
-		case !retention.InBacklog(snap, task) || snap.Origin == t.Base || snap.Origin == t.Begun:
-		case len(reasons) == 0:
-			surplus = append(surplus, snap)
-		case lowSpace && protections.Of(snap.UUID, snap.ID) == "" && shareExists(ctx, pool, snap):
-			dispensable = append(dispensable, snap)
-		}
+	released, err := svc.Catalog.In(pool).ThinBacklog(ctx, t, lowSpace)
+	for _, e := range released {
+		event.SnapshotReleased(task, e.Name).Publish(svc.Log)
 	}
-	for _, snap := range slices.Concat(surplus, retention.Thin(dispensable)) {
-		if err := retention.Release(ctx, svc.Catalog, pool, health.Retention, snap, task); err != nil {
-			return err
-		}
-		event.SnapshotReleased(task, snap.Name).Publish(svc.Log)
-	}
-	return nil
-}
-
-func shareExists(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot) bool {
-	_, err := pool.ShareByUUID(ctx, snap.ShareUUID)
-	return err == nil
+	return err
 }
 
 // sendsBacklog reports whether the run sends a snapshot of the backlog.
-func (s *sending) sendsBacklog() bool { return retention.InBacklog(s.snap, s.task.Name) }
+func (s *sending) sendsBacklog() bool { return catalog.InBacklog(s.snap, s.task.Name) }
 
 // sendsCurrentBacklog reports whether the run sends a snapshot of the backlog that still equals the share.
 func (s *sending) sendsCurrentBacklog() bool {
@@ -200,11 +172,11 @@ func (s *sending) followUp() time.Time {
 		return time.Time{}
 	}
 	for _, snap := range s.unmodified {
-		if retention.InBacklog(snap, s.task.Name) && snap.ShareUUID == s.share.UUID && snap.OTransID > s.snap.OTransID {
+		if catalog.InBacklog(snap, s.task.Name) && snap.ShareUUID == s.share.UUID && snap.OTransID > s.snap.OTransID {
 			return snap.Time
 		}
 	}
-	if s.sendsCurrentBacklog() || isInSet(s.task) { // the members of a busy set would keep starting each other
+	if s.sendsCurrentBacklog() || isInPolicySet(s.task) { // the members of a busy set would keep starting each other
 		return time.Time{}
 	}
 	return time.Now().UTC()
@@ -224,15 +196,12 @@ func (s *sending) failBacklog(t *state.Task, skip bool) {
 
 // clearSentBacklog removes the snapshots that the target has from the backlog.
 func (s *sending) clearSentBacklog(ctx context.Context) error {
-	holder := retention.BacklogHolder(s.task.Name)
+	holder := catalog.BacklogHolder(s.task.Name)
 	for i, snap := range s.here {
 		if !snap.HeldBy(holder) || !slices.ContainsFunc(s.have.Snapshots, func(h wire.Held) bool { return h.UUID == snap.Origin }) {
 			continue
 		}
-		if err := s.pool.HoldSnapshot(ctx, snap, s.task.Name); err != nil { // the marker must not be the last hold
-			return err
-		}
-		if err := s.pool.ReleaseSnapshot(ctx, snap, holder); err != nil {
+		if err := catalog.Dequeue(ctx, s.pool, snap, s.task.Name); err != nil {
 			return err
 		}
 		s.here[i].Tasks = seq.Filter(snap.Tasks, func(name string) bool { return name != holder })

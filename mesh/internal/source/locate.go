@@ -2,14 +2,18 @@ package source
 
 import (
 	"context"
+	"fmt"
+	"io/fs"
 	"math"
 	"slices"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
@@ -63,63 +67,78 @@ func (svc *Service) bind(t state.Task, found binding.Result) (state.Task, error)
 
 // locateReplica finds the snapshot of a replica that the task sends: the newest for a relay,
 // or the requested one for a restore.
-func (s *sending) locateReplica(ctx context.Context) (err error) {
-	wanted := func(got receive.Received) bool { return !s.isRestore() || got.Snapshot == s.task.Returns }
-	s.share, s.received, err = s.pool.Received(ctx, s.task.ReceivedFrom.String(), s.task.Received(), wanted)
+func (s *sending) locateReplica(ctx context.Context) error {
+	replica, _, err := s.pool.Find(ctx, s.task.ReceivedFrom.String(), s.task.Received())
 	if err != nil {
 		return &runs.ShareGoneError{Share: s.task.Share, Err: err}
 	}
-	s.share.Name = s.task.Share
+	entries, err := s.svc.Catalog.In(s.pool).ReplicaEntries(replica)
+	if err != nil {
+		return err
+	}
+	entries = seq.Filter(entries, func(e catalog.Entry) bool { return e.IsUnmodified() && (!s.isRestore() || e.Origin == s.task.Returns) })
+	if len(entries) == 0 {
+		gone := fmt.Errorf("pool %s has no replica of %s: %w", s.pool.Name, s.task.Received(), fs.ErrNotExist)
+		return &runs.ShareGoneError{Share: s.task.Share, Err: gone}
+	}
+	newest := entries[len(entries)-1]
+	if !newest.IsIntact() && !s.isRestore() { // its next holder would take it for an intact copy
+		return control.Errorf(control.CodeReplicaDamaged, "%s is damaged, so it is not relayed.", s.task.Share).
+			Hint(shell.Command("sudo btrmesh replica repair %s", s.task.Share))
+	}
+	s.received = newest
+	s.share = btrfs.Share{
+		Name: s.task.Share, Path: replica.Path, ID: newest.Received.ID, UUID: newest.Local, ReadOnly: true, Received: true, Referenced: -1,
+	}
 	return nil
 }
 
+// isForwarding reports whether the run sends a received snapshot, as a relay or a restore does.
+func (s *sending) isForwarding() bool { return !s.received.Local.IsZero() }
+
 // shareUUID returns the UUID that the share has on its original source.
 func (s *sending) shareUUID() btrfs.UUID {
-	if s.received.ID != 0 {
-		return s.received.ShareUUID
+	if s.isForwarding() {
+		return s.received.Share
 	}
 	return s.share.UUID
-}
-
-// takenAt returns the timestamp for a new snapshot: now, or for a received snapshot the time
-// of the original.
-func (s *sending) takenAt() time.Time {
-	if s.received.ID != 0 {
-		return s.received.Taken
-	}
-	return s.svc.Now()
 }
 
 // generation returns the transaction of the share's last change. For a replica it returns 0 if
 // the target has the same snapshot, and the maximum otherwise.
 func (s *sending) generation(ctx context.Context) (uint64, error) {
 	switch {
-	case s.received.ID == 0:
+	case !s.isForwarding():
 		return s.pool.Generation(ctx, s.share)
-	case len(s.have.Snapshots) > 0 && s.have.Snapshots[0].UUID == s.received.Snapshot:
+	case len(s.have.Snapshots) > 0 && s.have.Snapshots[0].UUID == s.received.Origin:
 		return 0, nil
 	}
 	return math.MaxUint64, nil
 }
 
-// ancestors returns the intact snapshots of the replica that the share was made from, newest first. For
+// ancestors returns the unmodified snapshots of the replica that the share was made from, newest first. For
 // an incremental restore, those are the other snapshots of its replica.
-func (s *sending) ancestors(ctx context.Context) ([]receive.Received, error) {
+func (s *sending) ancestors(ctx context.Context) ([]catalog.Entry, error) {
 	member := s.share.MadeFrom
 	if s.task.ReturnsIncrement {
-		member = s.received.UUID
+		member = s.received.Local
 	}
 	if member.IsZero() {
 		return nil, nil
 	}
-	replicas, err := s.pool.Replicas.Replicas(ctx)
+	replicas, unreadable := s.pool.Replicas.Replicas(ctx)
 	for _, r := range replicas {
-		if slices.ContainsFunc(r.Snapshots, func(got receive.Received) bool { return got.UUID == member }) {
-			slices.Reverse(r.Snapshots)
-			return seq.Filter(r.Snapshots, func(got receive.Received) bool { return got.Problem == "" && got.UUID != s.received.UUID }), nil
+		if !slices.ContainsFunc(r.Snapshots, func(got receive.Received) bool { return got.UUID == member }) {
+			continue
 		}
+		entries, err := s.svc.Catalog.In(s.pool).ReplicaEntries(r)
+		if err != nil {
+			return nil, err
+		}
+		slices.Reverse(entries)
+		return seq.Filter(entries, func(e catalog.Entry) bool { return e.IsUnmodified() && e.Local != s.received.Local }), nil
 	}
-	return nil, err
+	return nil, unreadable
 }
 
 // failbackParent returns the parent for sending a promoted share: the newest of its ancestors that the
@@ -133,16 +152,20 @@ func (s *sending) failbackParent(ctx context.Context) ([]btrfs.UUID, error) {
 		return nil, nil
 	}
 	ancestors, err := s.ancestors(ctx)
-	for _, got := range ancestors {
-		if slices.Contains(s.have.Own, got.Snapshot) {
-			return []btrfs.UUID{got.Snapshot}, s.holdReceived(ctx, got)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range ancestors {
+		if slices.Contains(s.have.Own, e.Origin) {
+			return []btrfs.UUID{e.Origin}, s.holdReceived(ctx, e)
 		}
 	}
-	return nil, err
+	return nil, nil
 }
 
-// holdReceived makes the task hold a snapshot of got, unless it already has one.
-func (s *sending) holdReceived(ctx context.Context, got receive.Received) error {
+// holdReceived makes the task hold a copy of a received snapshot, unless it already has one.
+func (s *sending) holdReceived(ctx context.Context, e catalog.Entry) error {
+	got := e.Received
 	if slices.ContainsFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.ShareUUID == got.UUID && snap.HeldBy(s.task.Name) }) {
 		return nil
 	}
@@ -152,7 +175,7 @@ func (s *sending) holdReceived(ctx context.Context, got receive.Received) error 
 		})
 		return nil
 	}
-	snap, err := s.pool.Snapshot(ctx, btrfs.Share{Name: got.Share, ID: got.ID, UUID: got.UUID, Received: true}, s.task.Name, got.Taken)
+	snap, err := s.svc.Catalog.In(s.pool).HoldCopy(ctx, e, s.task.Name)
 	if err == nil {
 		s.here = append(s.here, snap)
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/plan"
 	"btrmesh/stream/wire"
 )
@@ -23,7 +22,7 @@ import (
 // search can take several conversations.
 func (s *sending) negotiate(ctx context.Context) (plan.Decision, error) {
 	var candidates []btrfs.UUID
-	searched := s.task.LastCommitted == "" && !s.task.FullRequested && s.received.ID == 0
+	searched := s.task.LastCommitted == "" && !s.task.FullRequested && !s.isForwarding()
 	if searched {
 		candidates = s.findBases(ctx)
 	}
@@ -72,7 +71,7 @@ func (s *sending) findBases(ctx context.Context) []btrfs.UUID {
 		}
 	}
 	for _, got := range ancestors {
-		candidates = append(candidates, got.Snapshot)
+		candidates = append(candidates, got.Origin)
 	}
 	return candidates
 }
@@ -83,7 +82,7 @@ func (s *sending) useForeign(now *plan.Situation, inReplica map[btrfs.UUID]bool)
 		if !inReplica[snap.Origin] && !slices.Contains(s.have.Own, snap.Origin) {
 			continue
 		}
-		parent := retention.Planned(snap)
+		parent := planned(snap)
 		// The task cannot hold this snapshot, so it needs a new one even if the share is unchanged.
 		parent.Former = inReplica[snap.Origin]
 		now.Here, s.unmodified = append(now.Here, parent), append(s.unmodified, snap)

@@ -5,15 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
-	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -37,7 +38,7 @@ type sending struct {
 
 	pool       *pools.Pool
 	share      btrfs.Share
-	received   receive.Received // the snapshot that a relay or restore sends; otherwise zero
+	received   catalog.Entry    // the snapshot that a relay or restore sends; otherwise zero
 	here       []btrfs.Snapshot // all source snapshots in the pool
 	offered    []btrfs.UUID     // candidate parents named in the offer
 	foreign    []btrfs.Snapshot // possible parents outside .btrmesh; see negotiate
@@ -45,11 +46,12 @@ type sending struct {
 	out        *stream.Outbound
 	leave      func() // frees the connection of out
 	have       wire.Have
-	hasParent  bool           // an incremental run is possible
-	frozen     bool           // the share is read-only for a handover
-	changed    uint64         // the transaction of the share's last known change
-	asOf       time.Time      // the run includes every write before this time; zero until the share is read
-	snap       btrfs.Snapshot // the snapshot being sent; zero until it is chosen
+	hasParent  bool             // an incremental run is possible
+	frozen     bool             // the share is read-only for a handover
+	changed    uint64           // the transaction of the share's last known change
+	asOf       time.Time        // the run includes every write before this time; zero until the share is read
+	snap       btrfs.Snapshot   // the snapshot being sent; zero until it is chosen
+	sent       model.Provenance // of snap; zero until it is announced
 
 	dry               bool // a preview, which writes nothing
 	ignoreCheckpoints bool // the target's checkpoint did not match the send stream
@@ -170,7 +172,7 @@ func (s *sending) ask(ctx context.Context) error {
 	offer := wire.Offer{
 		Task: s.task.Name, Run: s.run.Stored().Number, Every: uint32(s.task.EverySeconds), Keep: s.task.KeepTarget,
 		Share: s.task.Replica(), ShareUUID: s.shareUUID(), Pool: s.task.TargetPool, Full: s.task.FullRequested,
-		VerifySeconds: uint32(s.task.VerifyEverySeconds), Lineage: cmp.Or(s.received.Lineage, s.task.Lineage),
+		VerifySeconds: uint32(s.task.VerifyEverySeconds), Lineage: cmp.Or(s.received.Received.Lineage, s.task.Lineage),
 	}
 	if keep, err := plan.ParseKeep(offer.Keep); err == nil && keep.Yearly > 0 {
 		offer.Keep, offer.FullKeep = keep.WithoutYearly().String(), offer.Keep
@@ -220,6 +222,13 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 		return plan.Decision{}, fmt.Errorf("snapshots of %s: %w", s.share.Name, err)
 	}
 	now := plan.Situation{Generation: s.changed, There: held(s.have), Stalled: int(s.task.Stalled), Full: s.task.FullRequested}
+	outdated, err := s.isRecordOutdated(ctx)
+	if err != nil {
+		return plan.Decision{}, err
+	}
+	if outdated {
+		now.Generation = math.MaxUint64
+	}
 	if now.Own, err = s.failbackParent(ctx); err != nil {
 		return plan.Decision{}, err
 	}
@@ -236,11 +245,11 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 		}
 		onTarget := inReplica[snap.Origin] || slices.Contains(now.Own, snap.Origin)
 		begun := slices.ContainsFunc(s.have.Partial, func(p wire.Partial) bool { return p.Snapshot == snap.Origin })
-		waiting := retention.InBacklog(snap, s.task.Name) && !s.task.SkipBacklog
+		waiting := catalog.InBacklog(snap, s.task.Name) && !s.task.SkipBacklog
 		if !onTarget && !begun && !waiting {
 			continue
 		}
-		one := retention.Planned(snap)
+		one := planned(snap)
 		one.Former = snap.ShareUUID != s.share.UUID
 		one.Waiting = waiting && !onTarget
 		if onTarget || waiting {
@@ -266,6 +275,13 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	}
 	s.hasParent = now.HasParent()
 	return plan.Next(now), nil
+}
+
+// planned converts a source snapshot for package plan.
+func planned(snap btrfs.Snapshot) plan.Snapshot {
+	return plan.Snapshot{
+		UUID: snap.Origin, CTransID: snap.CTransID, OTransID: snap.OTransID, Taken: snap.Time, Name: snap.Name, ReadOnly: snap.ReadOnly,
+	}
 }
 
 func held(have wire.Have) []plan.Snapshot {
@@ -304,21 +320,29 @@ func (s *sending) refuse(ctx context.Context, d plan.Decision) error {
 }
 
 // snapshot finds or takes the snapshot to send, and makes the task hold it and its parent.
-func (s *sending) snapshot(ctx context.Context, d plan.Decision) (err error) {
+func (s *sending) snapshot(ctx context.Context, d plan.Decision) error {
 	for _, snap := range []btrfs.Snapshot{s.known(d.Parent), s.known(d.Snapshot)} {
-		if snap.ID != 0 && !snap.Foreign && !snap.HeldBy(s.task.Name) { // another task may hold it, as after a lost database
-			err = errors.Join(err, s.pool.HoldSnapshot(ctx, snap, s.task.Name))
+		if snap.ID == 0 || snap.Foreign || snap.HeldBy(s.task.Name) {
+			continue
 		}
-		s.snap = snap
+		if err := s.pool.HoldSnapshot(ctx, snap, s.task.Name); err != nil { // another task holds it, as after a lost database
+			return err
+		}
 	}
-	if s.snap.ID != 0 && !s.sendsCurrentBacklog() { // an existing snapshot lacks later changes
-		s.asOf = s.snap.Time
+	s.snap = s.known(d.Snapshot)
+	if !d.Snapshot.IsZero() {
+		if s.snap.ID != 0 && !s.sendsCurrentBacklog() { // an existing snapshot lacks later changes
+			s.asOf = s.snap.Time
+		}
+		return nil
 	}
-	switch {
-	case err != nil || !d.Snapshot.IsZero():
-	case isInSet(s.task) && !s.task.SkipBacklog && !s.task.FullRequested:
+	inSet, err := s.svc.isInSet(s.task, s.share)
+	if err != nil {
+		return err
+	}
+	if inSet && !s.task.SkipBacklog && !s.task.FullRequested {
 		s.snap, err = s.takeWithSet(ctx)
-	default:
+	} else {
 		s.snap, err = s.group.snapshot(ctx, s)
 	}
 	return err

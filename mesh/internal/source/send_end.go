@@ -63,9 +63,9 @@ func (s *sending) recheckShare(ctx context.Context) {
 		return
 	}
 	now, same := time.Now().UTC(), false
-	if share, received := s.share, s.received; received.ID != 0 {
+	if share, received := s.share, s.received; s.isForwarding() {
 		err = s.locateReplica(ctx)
-		same = s.received.ID == received.ID
+		same = s.received.Local == received.Local
 		s.share, s.received = share, received
 	} else {
 		var changed uint64
@@ -118,9 +118,9 @@ func (s *sending) committed(ctx context.Context) error {
 		return err
 	}
 	if !s.isRestore() {
-		s.svc.Inventory.NoteCommit(s.task)
+		s.svc.Inventory.NoteCommit(s.task, s.sent)
 	}
-	s.have.Snapshots = append(s.have.Snapshots, wire.Held{UUID: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time})
+	s.have.Snapshots = slices.Insert(s.have.Snapshots, 0, wire.Held{UUID: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time})
 	s.here = append(slices.DeleteFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.UUID == s.snap.UUID }), s.snap)
 	err = s.clearSentBacklog(ctx)
 	s.prune(ctx, plan.Decision{})

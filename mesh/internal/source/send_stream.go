@@ -31,7 +31,7 @@ func (s *sending) send(ctx context.Context, d plan.Decision) error {
 	if err != nil {
 		t.leave()
 		if d.Snapshot.IsZero() && !s.sendsBacklog() { // this run took it
-			s.drop(ctx, s.snap)
+			s.discard(ctx, s.snap)
 		}
 		return fmt.Errorf("send %s: %w", s.snap.Name, err)
 	}
@@ -103,15 +103,22 @@ func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (est
 		return 0, t.err
 	case <-time.After(estimateWait):
 	}
+	if s.sent, err = s.provenance(ctx); err != nil {
+		return 0, err
+	}
+	provenance, err := s.sent.Encode()
+	if err != nil {
+		return 0, err
+	}
 	r := t.request
 	estimate = t.estimate.Load()
 	s.out.Limit(s.svc.Limits.Task(s.task.Name), s.svc.Limits.Peer(s.task.Target))
 	begin := wire.Begin{
 		Snapshot: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time,
 		Parent: d.Parent, From: d.At, EstimateBytes: estimate, StreamVersion: r.Version, Compressed: r.Compressed,
-		ParentIsCopy: r.Parent != d.Parent, Delta: r.Delta != nil,
+		ParentIsCopy: r.Parent != d.Parent, Delta: r.Delta != nil, Provenance: provenance,
 	}
-	if (s.received.ID != 0 && d.Action != plan.Resume) || s.sendsCurrentBacklog() {
+	if (s.isForwarding() && d.Action != plan.Resume) || s.sendsCurrentBacklog() {
 		begin.AsOf = s.svc.Now()
 	}
 	err = s.out.Begin(ctx, begin)

@@ -3,24 +3,27 @@ package source
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/lifecycle"
-	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
-// Nested subvolumes that a policy replicates together form a set. Whenever one of them needs a snapshot,
-// all get one of the same name, which joins the backlog of each of their tasks. Equal names and equal
-// retention rules keep the set whole.
+// A share is snapshotted together with the subvolumes nested in it that have a task to the same place. The
+// snapshots have one name, join the backlog of each task, and are recorded as each other's parts.
+//
+// In a set that a policy made, any member starts this for all of them. A task made by hand starts it only
+// for the subvolumes inside its share, so that a frequent inner task does not change the outer schedule.
 
 // setMember is one share of a set with its tasks.
 type setMember struct {
@@ -28,8 +31,37 @@ type setMember struct {
 	tasks []state.Task
 }
 
-// isInSet reports whether t takes its snapshots together with other shares.
-func isInSet(t state.Task) bool { return !t.Set.IsZero() && lifecycle.PhaseOf(t) == task.Active }
+// isInPolicySet reports whether a policy makes t take its snapshots together with other shares.
+func isInPolicySet(t state.Task) bool { return !t.Set.IsZero() && lifecycle.PhaseOf(t) == task.Active }
+
+// takesTogether reports whether a snapshot for t, whose share has the given name, is also one for other.
+func takesTogether(t state.Task, share string, other state.Task) bool {
+	isActive := func(t state.Task) bool { return lifecycle.PhaseOf(t) == task.Active && lifecycle.KindOf(t).OfShare() }
+	if !isActive(t) || !isActive(other) || other.Pool != t.Pool {
+		return false
+	}
+	samePolicySet := !t.Set.IsZero() && other.Set == t.Set && other.Policy == t.Policy
+	samePlace := other.Target == t.Target && other.TargetPool == t.TargetPool
+	// A task learns of a rename only at its next run.
+	isInside := slices.ContainsFunc([]string{share, t.PreviousName}, func(name string) bool {
+		return strings.HasPrefix(other.Share, name+"/")
+	})
+	return samePolicySet || (samePlace && isInside)
+}
+
+// isInSet reports whether t takes the snapshots of share together with those of other shares.
+func (svc *Service) isInSet(t state.Task, share btrfs.Share) (bool, error) {
+	if isInPolicySet(t) || len(share.Nested) == 0 {
+		return isInPolicySet(t), nil
+	}
+	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return false, fmt.Errorf("read tasks: %w", err)
+	}
+	return slices.ContainsFunc(tasks, func(other state.Task) bool {
+		return other.Name != t.Name && takesTogether(t, share.Name, other)
+	}), nil
+}
 
 // setOf returns the members of the set of t, outermost first. It omits those that are gone, whose own
 // runs report that.
@@ -40,19 +72,24 @@ func (svc *Service) setOf(ctx context.Context, pool *pools.Pool, t state.Task) (
 	}
 	var members []setMember
 	for _, other := range tasks {
-		if other.Name != t.Name && (!isInSet(other) || other.Set != t.Set || other.Policy != t.Policy) {
+		if other.Name != t.Name && !takesTogether(t, t.Share, other) {
 			continue
 		}
 		found, err := binding.Resolve(ctx, pool, svc.Store, other)
 		if err != nil || found.Relation == binding.Unrelated {
 			continue
 		}
+		isInside := strings.HasPrefix(found.Share.Name, t.Share+"/")
+		if other.Name != t.Name && !isInside && (t.Set.IsZero() || other.Set != t.Set) {
+			continue // it was moved out
+		}
 		if other, err = svc.bind(other, found); err != nil {
 			return nil, err
 		}
 		i := slices.IndexFunc(members, func(m setMember) bool { return m.share.UUID == found.Share.UUID })
 		if i < 0 {
-			i, members = len(members), append(members, setMember{share: found.Share})
+			i = len(members)
+			members = append(members, setMember{share: found.Share})
 		}
 		members[i].tasks = append(members[i].tasks, other)
 	}
@@ -65,26 +102,32 @@ func (svc *Service) setOf(ctx context.Context, pool *pools.Pool, t state.Task) (
 func (svc *Service) snapshotSet(
 	ctx context.Context, pool *pools.Pool, t state.Task, recent func(btrfs.Snapshot) bool,
 ) (snap btrfs.Snapshot, asOf time.Time, err error) {
-	done, err := svc.setTurns.Take(ctx, t.Set)
+	done, err := svc.setTurns.Take(ctx, cmp.Or(t.Set, t.ShareUUID))
 	if err != nil {
 		return snap, asOf, err
 	}
 	defer done()
-	members, membersErr := svc.setOf(ctx, pool, t)
+	members, err := svc.setOf(ctx, pool, t)
+	if err != nil {
+		return snap, asOf, err
+	}
 	all, err := pool.Snapshots.Snapshots(ctx)
-	if err := errors.Join(membersErr, err); err != nil {
+	if err != nil {
 		return snap, asOf, err
 	}
 	own := slices.IndexFunc(members, func(m setMember) bool { return m.share.UUID == t.ShareUUID })
 	if own < 0 {
 		return snap, asOf, &runs.ShareGoneError{Share: t.Share, Err: fs.ErrNotExist}
 	}
-	if held := retention.HeldBy(all, t.Name); len(held) > 0 && held[len(held)-1].ShareUUID == t.ShareUUID && recent(held[len(held)-1]) {
-		return held[len(held)-1], held[len(held)-1].Time, nil
+	if held := catalog.HeldBy(all, t.Name); len(held) > 0 {
+		newest := held[len(held)-1]
+		if newest.ShareUUID == t.ShareUUID && recent(newest) {
+			return newest, newest.Time, nil
+		}
 	}
 	jobs := make([]*btrfs.SnapshotJob, len(members))
 	for i, m := range members {
-		jobs[i] = &btrfs.SnapshotJob{Share: m.share, Task: retention.BacklogHolder(m.tasks[0].Name)}
+		jobs[i] = &btrfs.SnapshotJob{Share: m.share, Task: firstHolder(m.tasks[0])}
 	}
 	err = svc.betweenHooks(ctx, members[0].tasks[0], members[0].share, func() error {
 		asOf = time.Now().UTC()
@@ -93,48 +136,82 @@ func (svc *Service) snapshotSet(
 	if err != nil {
 		return snap, asOf, err
 	}
-	for i, job := range jobs {
+	ctx = context.WithoutCancel(ctx)
+	taken := map[btrfs.UUID]btrfs.UUID{}
+	for _, job := range jobs {
+		taken[job.Share.UUID] = job.Snapshot.Origin
+	}
+	for i, job := range slices.Backward(jobs) { // parts first, so that they are sent first
 		if job.Err == nil { // a member that fails reports that in its own run
-			job.Err = svc.distribute(context.WithoutCancel(ctx), pool, job.Snapshot, members[i].tasks)
+			svc.record(ctx, pool, members[i].tasks[0], job.Share, job.Snapshot, taken)
+			job.Err = svc.distribute(ctx, pool, job.Snapshot, members[i].tasks)
 		}
 	}
 	snap = jobs[own].Snapshot
-	snap.Tasks = []string{t.Name, retention.BacklogHolder(t.Name)}
+	snap.Tasks = slices.Compact([]string{t.Name, firstHolder(t)})
 	return snap, asOf, jobs[own].Err
 }
 
+// firstHolder returns the hold with which a snapshot of a set is created for a task.
+func firstHolder(t state.Task) string {
+	if t.LocalOnly {
+		return t.Name
+	}
+	return catalog.BacklogHolder(t.Name)
+}
+
 // distribute adds a new snapshot to the backlogs of tasks, and starts those that are able to send.
-func (svc *Service) distribute(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, tasks []state.Task) (err error) {
+func (svc *Service) distribute(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, tasks []state.Task) error {
 	defer svc.WakeUp()
 	for _, t := range tasks {
-		err = errors.Join(err, retention.Enqueue(ctx, pool, snap, t), svc.Store.Update(func(tx *state.Tx) error {
+		if err := catalog.Enqueue(ctx, pool, snap, t); err != nil {
+			return err
+		}
+		err := svc.Store.Update(func(tx *state.Tx) error {
 			return tx.ChangeTask(t.Name, func(t *state.Task) {
 				if t.Failures == 0 && t.RunRequested.Before(snap.Time) {
 					t.RunRequested = snap.Time // sending this snapshot fulfils the request
 				}
 			})
-		}))
+		})
+		if err != nil {
+			return fmt.Errorf("request a run of %s: %w", t.Name, err)
+		}
 	}
-	return err
+	return nil
 }
 
 // isSetUnchanged reports whether every member of the set of t still equals its snapshot of the given name.
+// If that cannot be found out, another snapshot does no harm.
 func (svc *Service) isSetUnchanged(ctx context.Context, pool *pools.Pool, t state.Task, name string) bool {
-	members, membersErr := svc.setOf(ctx, pool, t)
+	members, err := svc.setOf(ctx, pool, t)
+	if err != nil {
+		return false
+	}
 	all, err := pool.Snapshots.Snapshots(ctx)
-	return membersErr == nil && err == nil && !slices.ContainsFunc(members, func(m setMember) bool {
+	if err != nil {
+		return false
+	}
+	for _, m := range members {
 		changed, err := pool.Generation(ctx, m.share)
-		return err != nil || !slices.ContainsFunc(all, func(s btrfs.Snapshot) bool {
+		if err != nil {
+			return false
+		}
+		isCurrent := func(s btrfs.Snapshot) bool {
 			return s.ShareUUID == m.share.UUID && s.Name == name && changed <= s.OTransID
-		})
-	})
+		}
+		if !slices.ContainsFunc(all, isCurrent) {
+			return false
+		}
+	}
+	return true
 }
 
 // takeWithSet returns the snapshot for the run of a member, which another member may just have taken.
 func (s *sending) takeWithSet(ctx context.Context) (snap btrfs.Snapshot, err error) {
 	snap, s.asOf, err = s.svc.snapshotSet(ctx, s.pool, s.task, func(newest btrfs.Snapshot) bool {
-		return retention.InBacklog(newest, s.task.Name) && !slices.ContainsFunc(s.here, func(known btrfs.Snapshot) bool {
-			return known.UUID == newest.UUID && retention.InBacklog(known, s.task.Name)
+		return catalog.InBacklog(newest, s.task.Name) && !slices.ContainsFunc(s.here, func(known btrfs.Snapshot) bool {
+			return known.UUID == newest.UUID && catalog.InBacklog(known, s.task.Name)
 		})
 	})
 	return snap, err

@@ -8,9 +8,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/hook"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/protocol"
-	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -22,8 +22,41 @@ import (
 func (s *sending) take(ctx context.Context) (snap btrfs.Snapshot, err error) {
 	err = s.svc.betweenHooks(ctx, s.task, s.share, func() error {
 		s.asOf = time.Now().UTC()
-		snap, err = s.pool.Snapshot(ctx, s.share, s.task.Name, s.takenAt())
+		if s.isForwarding() {
+			snap, err = s.svc.Catalog.In(s.pool).HoldCopy(ctx, s.received, s.task.Name)
+		} else {
+			snap, err = s.svc.takeAlone(ctx, s.pool, s.task, s.share)
+		}
 		return err
+	})
+	return snap, err
+}
+
+// takeAlone takes and records a snapshot of one subvolume.
+func (svc *Service) takeAlone(ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share) (btrfs.Snapshot, error) {
+	snap, err := pool.Snapshot(ctx, share, t.Name, svc.Now())
+	if err != nil {
+		return btrfs.Snapshot{}, err
+	}
+	svc.record(context.WithoutCancel(ctx), pool, t, share, snap, nil)
+	return snap, nil
+}
+
+// snapshotSince returns a snapshot of share and its nested subvolumes that t holds, and that has everything
+// written before since.
+func (svc *Service) snapshotSince(
+	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, since time.Time,
+) (btrfs.Snapshot, error) {
+	inSet, err := svc.isInSet(t, share)
+	if err != nil {
+		return btrfs.Snapshot{}, err
+	}
+	if !inSet {
+		return svc.currentSnapshot(ctx, pool, t, share)
+	}
+	snap, _, err := svc.snapshotSet(ctx, pool, t, func(newest btrfs.Snapshot) bool {
+		isRecent := newest.Time.After(since) && !newest.Time.After(svc.Now())
+		return isRecent || svc.isSetUnchanged(ctx, pool, t, newest.Name)
 	})
 	return snap, err
 }
@@ -62,7 +95,7 @@ func (svc *Service) currentSnapshot(
 		return snap, err
 	}
 	current := seq.Filter(all, func(s btrfs.Snapshot) bool { return s.ShareUUID == share.UUID && changed <= s.OTransID })
-	for _, candidate := range slices.Concat(retention.HeldBy(current, t.Name), current) {
+	for _, candidate := range slices.Concat(catalog.HeldBy(current, t.Name), current) {
 		unmodified, err := pool.IsAsTaken(ctx, candidate)
 		if err != nil || !unmodified {
 			continue // another task may just have deleted it
@@ -72,7 +105,7 @@ func (svc *Service) currentSnapshot(
 		}
 	}
 	err = svc.betweenHooks(ctx, t, share, func() error {
-		snap, err = pool.Snapshot(ctx, share, t.Name, svc.Now())
+		snap, err = svc.takeAlone(ctx, pool, t, share)
 		return err
 	})
 	return snap, err
@@ -82,7 +115,7 @@ func (svc *Service) currentSnapshot(
 func (s *sending) snapshotOnly(ctx context.Context) (err error) {
 	s.group.ready(s)
 	s.asOf = time.Now().UTC()
-	if s.snap, err = s.svc.currentSnapshot(ctx, s.pool, s.task, s.share); err != nil {
+	if s.snap, err = s.svc.snapshotSince(ctx, s.pool, s.task, s.share, s.svc.Now()); err != nil {
 		return err
 	}
 	kind := protocol.KindOf(s.task.Base)

@@ -2,7 +2,6 @@ package target
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -21,17 +20,31 @@ func (r *receiving) findForeign(ctx context.Context) error {
 		return nil
 	}
 	found, err := r.pool.ForeignReceived(ctx, r.offer.Known)
-	replicas, more := r.pool.Replicas.Replicas(ctx)
+	if err != nil {
+		return err
+	}
+	replicas, err := r.pool.Replicas.Replicas(ctx)
+	if err != nil {
+		return err
+	}
 	for _, replica := range replicas {
-		for _, s := range replica.Snapshots {
-			if s.Problem == "" && slices.Contains(r.offer.Known, s.Snapshot) && r.mayBuildOn(replica, s) {
+		isKnown := func(s receive.Received) bool { return slices.Contains(r.offer.Known, s.Snapshot) }
+		if !slices.ContainsFunc(replica.Snapshots, isKnown) {
+			continue
+		}
+		entries, err := r.svc.Catalog.In(r.pool).ReplicaEntries(replica)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			if s := e.Received; e.IsIntact() && isKnown(s) && r.mayBuildOn(replica, s) {
 				found = append(found, btrfs.Snapshot{Name: s.Dir, ID: s.ID, UUID: s.UUID, Origin: s.Snapshot})
 			}
 		}
 	}
 	r.own = slices.Concat(found, r.own) // the limit must not cut off the answer to the offer
 	r.own = r.own[:min(len(r.own), wire.MaxOwn)]
-	return errors.Join(err, more)
+	return nil
 }
 
 // mayBuildOn reports whether the source may use a snapshot of another replica as a parent. That lets it
@@ -43,16 +56,18 @@ func (r *receiving) mayBuildOn(replica receive.Replica, s receive.Received) bool
 	}
 	peer, allowed := r.in.Peer(), false
 	err = r.svc.Store.View(func(tx *state.Tx) error {
-		tasks, tasksErr := tx.Tasks()
+		tasks, err := tx.Tasks()
+		if err != nil {
+			return err
+		}
 		copiedLocally := owner == r.svc.Me && slices.ContainsFunc(tasks, func(t state.Task) bool {
 			return t.ReceivedFrom == peer && t.Target == owner && t.Replica() == replica.Share
 		})
 		entrusted := slices.ContainsFunc(r.svc.Inventory.ReportOf(owner).Tasks, func(t inventory.Task) bool {
 			return t.Target == peer && t.Share.Subvolume == s.ShareUUID && t.Phase != task.Disabled && t.Phase != task.Archived
 		})
-		record, _, err := tx.Replica(owner, r.pool.UUID, replica.Share)
-		allowed = (owner == peer || copiedLocally || entrusted) && !record.MayBeDamaged(s.Received)
-		return errors.Join(tasksErr, err)
+		allowed = owner == peer || copiedLocally || entrusted
+		return nil
 	})
 	return allowed && err == nil
 }

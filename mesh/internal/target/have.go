@@ -8,7 +8,9 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/protocol"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -49,15 +51,26 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	return have, nil
 }
 
-// bases returns the snapshots that a run may build on. Once the replica is
-// repaired, building on an older snapshot would bring the damage back.
+// bases returns the snapshots that a run may build on. Once the replica is repaired, building on a
+// damaged snapshot would bring the damage back.
 func (r *receiving) bases() ([]wire.Held, error) {
+	describe, _ := r.svc.Catalog.In(r.pool).Describer() // unreadable pins stop retention, but not runs
 	known, err := state.Read(r.svc.Store, func(tx *state.Tx) (state.Replica, error) {
 		known, _, err := tx.Replica(r.in.Peer(), r.pool.UUID, r.offer.Share)
 		return known, err
 	})
-	repaired := slices.IndexFunc(r.replica.Snapshots, func(s receive.Received) bool { return !known.MayBeDamaged(s.Received) })
-	return heldOf(r.replica.Snapshots[max(repaired, 0):], repaired < 0), err
+	if err != nil {
+		return nil, fmt.Errorf("read replica: %w", err)
+	}
+	usable := seq.Filter(describe(r.replica, known), catalog.Entry.IsUnmodified)
+	damaged := len(usable) > 0 && !usable[len(usable)-1].IsIntact()
+	var snapshots []receive.Received
+	for _, e := range usable {
+		if damaged || e.IsIntact() {
+			snapshots = append(snapshots, e.Received)
+		}
+	}
+	return heldOf(snapshots, damaged), nil
 }
 
 // ended returns the local outcomes of the runs that the offer asks about.

@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/btrfs/sendstream"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
@@ -198,6 +199,9 @@ func (r *receiving) accept(ctx context.Context) error {
 	if !b.Parent.IsZero() && !r.holds(b.Parent) {
 		return &wire.Refusal{Code: wire.NoParent, Text: fmt.Sprintf("snapshot %s is not in the replica", b.Parent)}
 	}
+	if _, err := model.ParseProvenance(b.Provenance); err != nil {
+		return &wire.Refusal{Code: wire.BadStream, Text: err.Error()}
+	}
 	if err := r.svc.Store.Writable(); err != nil {
 		return notRecorded(err)
 	}
@@ -284,7 +288,7 @@ func (r *receiving) receive(ctx context.Context) error {
 		Source: r.in.Peer().String(), SourceName: r.in.PeerName(), Share: r.offer.Share, ShareUUID: r.offer.ShareUUID,
 		Task: r.offer.Task, Run: r.offer.Run, Snapshot: b.Snapshot, CTransID: b.CTransID, Taken: b.Taken, Parent: b.Parent,
 		Lineage: r.offer.Lineage, Guarded: !r.isExpected(),
-		Set: r.offer.Set, SetPath: r.offer.SetPath,
+		Set: r.offer.Set, SetPath: r.offer.SetPath, Provenance: b.Provenance, Arrived: r.svc.Now(),
 	}
 	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
 	spec.ParentIsCopy, spec.Delta = b.ParentIsCopy, b.Delta

@@ -35,6 +35,7 @@ type Deps struct {
 	Peers         *peers.Set
 	Net           *stream.Endpoint
 	Log           *slog.Logger
+	Now           func() time.Time // the wall clock
 
 	Expected  *Expected
 	Guard     *guard.Service

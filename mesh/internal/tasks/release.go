@@ -2,18 +2,16 @@ package tasks
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
-	"btrmesh/mesh/internal/retention"
-	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -28,12 +26,8 @@ func (svc *Service) release(ctx context.Context, t state.Task, dry control.Dry) 
 		return control.TaskChange{}, err
 	}
 	defer leave()
-	all, err := pool.Snapshots.Snapshots(ctx)
+	release, err := svc.planRelease(ctx, pool, t)
 	if err != nil {
-		return control.TaskChange{}, err
-	}
-	held := seq.Filter(all, func(s btrfs.Snapshot) bool { return s.HeldBy(t.Name) })
-	if err := svc.checkRelease(ctx, pool, t, held); err != nil {
 		return control.TaskChange{}, err
 	}
 	change, err := svc.setEnabled(t.Name, dry, "disable", lifecycle.Disable)
@@ -41,70 +35,56 @@ func (svc *Service) release(ctx context.Context, t state.Task, dry control.Dry) 
 		return change, err
 	}
 	if dry.DryRun {
-		for _, snap := range seq.Filter(held, func(s btrfs.Snapshot) bool { return retention.HeldOnlyBy(s, t.Name) }) {
-			change.Plan.Actions = append(change.Plan.Actions,
-				control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: snap.Name})
+		for _, item := range release.Doomed() {
+			if catalog.HeldOnlyBy(item.Source, t.Name) {
+				change.Plan.Actions = append(change.Plan.Actions, control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: item.Name})
+			}
 		}
 		return change, nil
 	}
-	for _, snap := range held {
-		err = errors.Join(err, retention.Release(ctx, svc.Catalog, pool, health.Release, snap, t.Name))
+	released, err := svc.Catalog.In(pool).Execute(ctx, release)
+	if err != nil {
+		return control.TaskChange{}, catalog.Explain(t.Name, err)
 	}
-	change.Released = new(int64(len(held)))
-	return change, errors.Join(err, svc.Store.Update(func(tx *state.Tx) error {
+	change.Released = new(int64(len(released)))
+	return change, svc.Store.Update(func(tx *state.Tx) error {
 		return tx.ChangeTask(t.Name, func(t *state.Task) { t.Base = btrfs.UUID{} })
-	}))
+	})
 }
 
-func (svc *Service) checkRelease(ctx context.Context, pool *pools.Pool, t state.Task, held []btrfs.Snapshot) error {
+// planRelease returns the plan that deletes all local snapshots of t, or the reason why one must stay.
+func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.Task) (catalog.Plan, error) {
 	asked := time.Now()
 	svc.Inventory.Expire()
 	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
 	if err != nil {
-		return err
+		return catalog.Plan{}, err
 	}
 	if _, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); running {
-		return control.Usage("%s is running and needs its snapshots.", t.Name).Hint(shell.Command("sudo btrmesh task cancel %s", t.Name))
-	}
-	shares, err := pool.Shares.Shares(ctx)
-	if err != nil {
-		return err
-	}
-	protections, err := retention.ReadProtections(ctx, svc.Catalog, pool)
-	if err != nil {
-		return err
+		return catalog.Plan{}, control.Usage("%s is running and needs its snapshots.", t.Name).
+			Hint(shell.Command("sudo btrmesh task cancel %s", t.Name))
 	}
 	replica, _ := inv.Copy(svc.Inventory.Task(t).Route())
-	facts := make([]health.Snapshot, len(held))
-	for i, snap := range held {
-		share := snap.ShareUUID
-		copyOfReceived := snap.Origin != snap.UUID
-		if copyOfReceived || share == t.Lineage {
-			share = t.ShareUUID
-		}
-		live := slices.ContainsFunc(shares, func(s btrfs.Share) bool { return s.UUID == share || s.MadeFrom == snap.UUID })
+	release, err := svc.Catalog.In(pool).PlanRelease(ctx, t, func(share btrfs.UUID) bool {
 		// The snapshots of an earlier subvolume stay in the replica when the task moves on.
 		archived := slices.Contains(replica.EarlierShares, share) && !replica.ObservedAt.Before(asked)
-		copied := archived || health.ConfirmedElsewhere(inv, share, inventory.ReplicaID{}, asked)
-		facts[i] = health.Snapshot{
-			Share: share, Selected: true, Unusable: !snap.ReadOnly, Protected: protections.Of(snap.UUID, snap.ID),
-			Redundant: live || (copied && !retention.InBacklog(snap, t.Name)),
-		}
+		return archived || health.ConfirmedElsewhere(inv, share, inventory.ReplicaID{}, asked)
+	})
+	if err != nil {
+		return catalog.Plan{}, err
 	}
-	for i, ruling := range slices.Backward(health.CheckDelete(health.Release, facts)) {
-		if ruling.Delete {
-			continue
-		}
-		if ruling.Objection != health.LastCopy {
-			return retention.Refusal(t.Name, held[i].Name, ruling.Objection)
-		}
-		as := t.Share
-		if slices.ContainsFunc(shares, func(s btrfs.Share) bool { return s.Name == as }) {
-			as += "-restored"
-		}
-		return control.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
-			Fact("no appliance confirmed an intact copy just now").
-			Hint(shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, held[i].Name, as))
+	refusal := release.Refusal()
+	if refusal == nil {
+		return release, nil
 	}
-	return nil
+	if refusal.Objection != catalog.LastCopy {
+		return catalog.Plan{}, catalog.Explain(t.Name, refusal)
+	}
+	as := t.Share
+	if _, err := pool.Share(ctx, as); err == nil {
+		as += "-restored"
+	}
+	return catalog.Plan{}, control.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
+		Fact("no appliance confirmed an intact copy just now").
+		Hint(shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, refusal.Snapshot, as))
 }

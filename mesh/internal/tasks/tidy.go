@@ -10,9 +10,9 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
-	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -119,8 +119,8 @@ func (svc *Service) rename(ctx context.Context, t state.Task, name string) error
 		if snap.HeldBy(t.Name) {
 			err = errors.Join(err, pool.HoldSnapshot(ctx, snap, name))
 		}
-		if retention.InBacklog(snap, t.Name) {
-			err = errors.Join(err, pool.HoldSnapshot(ctx, snap, retention.BacklogHolder(name)))
+		if catalog.InBacklog(snap, t.Name) {
+			err = errors.Join(err, pool.HoldSnapshot(ctx, snap, catalog.BacklogHolder(name)))
 		}
 	}
 	if err != nil {
@@ -134,7 +134,7 @@ func (svc *Service) rename(ctx context.Context, t state.Task, name string) error
 	event.TaskRenamed(t.Name, name).Publish(svc.Log)
 	for _, snap := range snapshots {
 		if snap.HeldBy(t.Name) {
-			err = errors.Join(err, retention.EndHolds(ctx, pool, snap, t.Name))
+			err = errors.Join(err, catalog.EndHolds(ctx, pool, snap, t.Name))
 		}
 	}
 	return err

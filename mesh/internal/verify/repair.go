@@ -11,13 +11,12 @@ import (
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/retention"
 	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/pools"
 	"btrmesh/stream/wire"
 )
 
@@ -82,10 +81,26 @@ func (svc *Service) verifyAndRepair(
 		case err != nil || after.Snapshots[len(after.Snapshots)-1].UUID == r.Newest().UUID:
 			return result, differences(r, found, false, cmp.Or(err, errNothingFetched))
 		}
-		r.Replica = after
+		if r, err = svc.withSnapshots(ctx, r, after); err != nil {
+			return nil, err
+		}
 		total.Files += done.Files
 		total.FetchedBytes += done.FetchedBytes
 	}
+}
+
+// withSnapshots returns r with a later listing of its snapshots.
+func (svc *Service) withSnapshots(ctx context.Context, r inventory.Replica, listed receive.Replica) (inventory.Replica, error) {
+	pool, leave, err := svc.Pools.Look(ctx, r.Pool)
+	if err != nil {
+		return inventory.Replica{}, err
+	}
+	defer leave()
+	r.Replica = listed
+	if r.Entries, err = svc.Catalog.In(pool).ReplicaEntries(listed); err != nil {
+		return inventory.Replica{}, err
+	}
+	return r, nil
 }
 
 var errNothingFetched = errors.New("no file data could be replaced")
@@ -106,7 +121,11 @@ func (svc *Service) repair(ctx context.Context, r inventory.Replica, found []dig
 			return cmp.Or(err, errors.New("the replica was deleted"))
 		}
 		r.Replica = current
-		damaged := r.Newest()
+		entries, err := svc.Catalog.In(pool).ReplicaEntries(current)
+		if err != nil {
+			return err
+		}
+		damaged := entries[len(entries)-1]
 		repaired, err := pool.Repair(ctx, current, func(draft *receive.Draft) (err error) {
 			done, err = svc.newComparison(r, draft.Root).correct(ctx, draft, found)
 			return err
@@ -119,21 +138,12 @@ func (svc *Service) repair(ctx context.Context, r inventory.Replica, found []dig
 		}
 		r.Snapshots = append(r.Snapshots, repaired)
 		event.ReplicaRepaired(r.Address, r.Pool.Name, repaired.Dir, done.Files, done.FetchedBytes).Publish(svc.Log)
-		return svc.copyPin(pool, damaged, repaired)
+		if pin, pinned := damaged.Pin(model.PinManual); pinned { // the operator meant the state, not the copy
+			return svc.Catalog.In(pool).AddPin(repaired.UUID, pin)
+		}
+		return nil
 	})
 	return r.Replica, done, err
-}
-
-// copyPin extends the operator's pin on a damaged snapshot to its repaired copy.
-func (svc *Service) copyPin(pool *pools.Pool, damaged, repaired receive.Received) error {
-	return retention.UpdatePins(svc.Catalog, pool, func(pins []retention.Pin) []retention.Pin {
-		for _, pin := range pins {
-			if pin.Snapshot == damaged.UUID && pin.Kind == control.PinManual {
-				return append(pins, retention.Pin{Snapshot: repaired.UUID, Pin: pin.Pin})
-			}
-		}
-		return pins
-	})
 }
 
 // correct patches the files in draft, which is the tree of c, and then checks them on the disk.

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -17,15 +16,14 @@ import (
 	"btrmesh/btrfs/digest"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/contact"
-	"btrmesh/mesh/internal/damage"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/target"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
@@ -63,10 +61,14 @@ type Service struct {
 	Deps
 
 	reading atomic.Int64 // snapshots being read for targets
+
+	// Used only by StartDue.
+	waitingSince time.Time                         // since when a verification has been due
+	recheckedAt  map[inventory.ReplicaID]time.Time // when a damaged source was last checked for recovery
 }
 
 // New returns a Service.
-func New(d Deps) *Service { return &Service{Deps: d} }
+func New(d Deps) *Service { return &Service{Deps: d, recheckedAt: map[inventory.ReplicaID]time.Time{}} }
 
 // Start starts to compare a replica with its source. If restored is set, it compares a
 // temporary restore instead.
@@ -107,9 +109,35 @@ func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*op
 	})
 }
 
-// Quick checks that each snapshot is read-only and unchanged since it was received. Only a
-// fault in the newest is an error, because later runs neither repair nor need older ones.
+// Quick checks a replica without reading its files. It fails if the newest snapshot is modified or is known
+// to be damaged.
 func Quick(r inventory.Replica) (*control.Verification, error) {
+	v, err := checkUnmodified(r)
+	if err != nil {
+		return nil, err
+	}
+	if newest := r.NewestEntry(); !newest.IsIntact() {
+		return nil, knownDamage(r, newest.Snapshot)
+	}
+	return v, nil
+}
+
+// knownDamage returns the error for a snapshot that an earlier verification has marked.
+func knownDamage(r inventory.Replica, s model.Snapshot) error {
+	e := control.Errorf(control.CodeReplicaDamaged, "%s is damaged: an earlier verification found differences that affect snapshot %s.",
+		r.Address, s.Name)
+	if s.Problem != "" {
+		e = e.Fact("%s", s.Problem)
+	}
+	for _, file := range s.Damage.Files {
+		e = e.Fact("%s", file)
+	}
+	return e.Hint(shell.Command("sudo btrmesh replica repair %s", r.Address))
+}
+
+// checkUnmodified checks that each snapshot is read-only and unchanged since it was received. Only a
+// fault in the newest is an error, because later runs neither repair nor need older ones.
+func checkUnmodified(r inventory.Replica) (*control.Verification, error) {
 	v := new(control.Verification)
 	for _, s := range r.Snapshots {
 		if s.Problem == "" {
@@ -136,7 +164,7 @@ func fullRunHint(r inventory.Replica) string {
 func (svc *Service) compare(
 	ctx context.Context, r inventory.Replica, o *operation.Operation, m mode,
 ) (result *control.Verification, found []digest.Difference, err error) {
-	if result, err = Quick(r); err != nil {
+	if result, err = checkUnmodified(r); err != nil {
 		return nil, nil, err
 	}
 	pool, leave, err := svc.Pools.Look(ctx, r.Pool)
@@ -162,7 +190,10 @@ func (svc *Service) compare(
 		result.Compared, result.ReadBytes = newest.Dir, c.tree.Read()
 	}
 	err = svc.record(r, c.found, m == testRestore)
-	svc.mark(ctx, pool, r, onTarget(c.found))
+	// A failing pool may be read-only. The database then has the result.
+	if err := svc.mark(ctx, pool, r, c.found); err != nil {
+		svc.Log.Warn("damaged snapshots not marked", "replica", r.Address, "err", err)
+	}
 	if err != nil && len(c.found) > 0 {
 		err = errors.Join(differences(r, c.found, false, nil), err)
 	}
@@ -182,17 +213,50 @@ func withTree(ctx context.Context, pool *pools.Pool, r inventory.Replica, m mode
 	return read(root)
 }
 
-// mark notes the result on the snapshots. A failing pool may be read-only, so an error is only logged.
-func (svc *Service) mark(ctx context.Context, pool *pools.Pool, r inventory.Replica, found []digest.Difference) {
-	var err error
+// mark notes the result of a comparison on the snapshots of a replica.
+func (svc *Service) mark(ctx context.Context, pool *pools.Pool, r inventory.Replica, found []digest.Difference) error {
+	snapshots := svc.Catalog.In(pool)
+	verified := r.NewestEntry()
+	here := onTarget(found)
+	var mark model.Damage
+	if len(here) > 0 {
+		if err := svc.trace(ctx, pool, r.Replica, here); err != nil {
+			return err
+		}
+		mark = snapshots.OwnMark(r.Replica, verified.Received)
+	}
+	mark.OnSource = len(found) > len(here)
+	wasClean := verified.IsIntact() && !verified.Damage.OnSource
+	if wasClean && len(found) == 0 {
+		return nil
+	}
+	if err := snapshots.Mark(r.Replica, verified.Received, mark); err != nil {
+		return err
+	}
 	if len(found) > 0 {
-		err = damage.Trace(ctx, pool, r.Replica, found)
-	} else {
-		err = damage.Clear(pool, r.Replica, r.Newest())
+		return nil
 	}
+	return svc.clearSuccessors(ctx, pool, r)
+}
+
+// clearSuccessors removes the suspicion from the snapshots that were built on the newest of r while it
+// passed its verification. They had inherited it.
+func (svc *Service) clearSuccessors(ctx context.Context, pool *pools.Pool, r inventory.Replica) error {
+	current, _, err := pool.Find(ctx, r.Source, r.Share)
 	if err != nil {
-		svc.Log.Warn("damaged snapshots not marked", "replica", r.Address, "err", err)
+		return err
 	}
+	clean := r.Newest()
+	for _, got := range current.Snapshots {
+		if got.Parent != clean.Snapshot || !got.Received.After(clean.Received) {
+			continue
+		}
+		if err := svc.Catalog.In(pool).Mark(current, got, model.Damage{}); err != nil {
+			return err
+		}
+		clean = got
+	}
+	return nil
 }
 
 // newComparison prepares to compare the tree at root with the source's copy of the newest snapshot.
@@ -312,41 +376,4 @@ func (svc *Service) record(r inventory.Replica, found []digest.Difference, resto
 		}
 		return tx.PutReplica(record)
 	})
-}
-
-// StartDue starts the scheduled verification that has waited longest, if the appliance is idle.
-func (svc *Service) StartDue(ctx context.Context) error {
-	if len(svc.Runs.All()) > 0 || len(svc.Operations.Running()) > 0 {
-		return nil
-	}
-	all, err := svc.Inventory.Replicas(ctx)
-	due := seq.Filter(all, svc.isDue)
-	if len(due) == 0 {
-		return err
-	}
-	oldest := slices.MinFunc(due, func(a, b inventory.Replica) int { return a.Record.VerifiedAt.Compare(b.Record.VerifiedAt) })
-	_, startErr := svc.start(ctx, oldest, repairUnreadable)
-	return errors.Join(err, startErr)
-}
-
-// firstDelay postpones the first verification, so that it does not slow the first copies of other shares.
-const firstDelay = 24 * time.Hour
-
-// repairRetry is the longest time between scheduled attempts to repair known damage.
-const repairRetry = 24 * time.Hour
-
-func (svc *Service) isDue(r inventory.Replica) bool {
-	every := time.Duration(r.Record.VerifyEverySeconds) * time.Second
-	if r.Record.Repairable {
-		every = min(every, repairRetry)
-	}
-	if every == 0 || svc.Now().Sub(r.Record.VerifiedAt) < max(every, MinInterval) {
-		return false
-	}
-	if every > firstDelay && svc.Now().Sub(r.Record.FirstReceived).Abs() < firstDelay {
-		return false
-	}
-	last := svc.Operations.Latest(r.Address)
-	triedRecently := last != nil && svc.Now().Sub(last.Status().EndedAt) < MinInterval
-	return !triedRecently && (r.ID.Source == svc.Me || svc.Peers.Connected(r.ID.Source))
 }

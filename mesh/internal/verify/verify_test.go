@@ -9,7 +9,9 @@ import (
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/state"
 )
@@ -17,6 +19,7 @@ import (
 func TestQuick_OnlyNewestSnapshotMustBeIntact(t *testing.T) {
 	var r inventory.Replica
 	r.Address, r.Snapshots = "photos@nas-a", []receive.Received{{Dir: "old", Problem: "writable"}, {Dir: "new"}}
+	r.Entries = []catalog.Entry{{}, {Snapshot: model.Snapshot{Condition: model.Intact}}}
 	if got, err := Quick(r); err != nil || got.Snapshots != 1 || len(got.Spoilt) != 1 {
 		t.Errorf("with a modified old snapshot: %+v, %v", got, err)
 	}

@@ -14,6 +14,9 @@ import (
 func (svc *Service) goalProblem(p health.Protection) (problem, hint string) {
 	show := svc.On(p.Share.Appliance, shell.Command("btrmesh policy show %s", p.Goal.Policy))
 	if len(p.UnsafeNested) > 0 {
+		if p.Goal.Policy == "" {
+			show = svc.On(p.Share.Appliance, "btrmesh task list")
+		}
 		return "its nested subvolumes are not all safe: " + btrfs.Some(p.UnsafeNested), show
 	}
 	unplaced := p.Goal.Wanted > 0 && len(p.Tasks) == 0

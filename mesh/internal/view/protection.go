@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/state/task"
+
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/shell"
@@ -76,6 +78,9 @@ func (svc *Service) Protection(p health.Protection) control.Protection {
 		one := control.Copy{
 			Appliance: svc.Peers.NameOf(c.ID.Holder), Pool: c.PoolName, Replica: c.Address, State: string(c.State),
 			Late: c.Lateness != health.OK, Offline: c.Offline, SeenAt: c.ObservedAt, VerifiedAt: c.VerifiedAt,
+		}
+		if c.State == inventory.Intact && !c.IsWhole() {
+			one.State = control.CopyIncomplete
 		}
 		if !c.AsOf.IsZero() {
 			one.AgeSeconds = new(c.Age.Seconds())
@@ -159,7 +164,12 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	case health.Offline:
 		return "has its copy on " + svc.Place(best.Copy) + ", which is " + offline
 	case health.Incomplete:
+		if len(p.Omits) == 0 {
+			return "is only partly replicated: its copy on " + svc.Place(best.Copy) + " lacks the nested subvolumes " + btrfs.Some(best.Missing)
+		}
 		return "is only partly replicated: no task copies the nested subvolumes " + btrfs.Some(p.Omits)
+	case health.NewerWork:
+		return "was restored to a state that lacks newer work"
 	case health.MassChange:
 		return "had many of its files deleted or rewritten"
 	case health.Displaced:
@@ -206,9 +216,11 @@ func (svc *Service) shareHints(p health.Protection) []string {
 		return on(best.ID.Holder,
 			shell.Command("sudo btrmesh replica promote %s", best.Address),
 			shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every 3600", best.Address))
-	case p.Status == health.MassChange:
-		alarmed := p.Copies[slices.IndexFunc(p.Copies, health.Copy.HasAlarm)]
-		return on(alarmed.ID.Holder, "btrmesh status")
+	case p.Status == health.MassChange, p.Status == health.NewerWork:
+		if i := slices.IndexFunc(p.Copies, func(c health.Copy) bool { return len(c.Alarms) > 0 }); i >= 0 {
+			return on(p.Copies[i].ID.Holder, "btrmesh status")
+		}
+		return on(source, "btrmesh status")
 	case p.Status == health.Split:
 		return []string{"btrmesh share list --all"}
 	case len(p.Tasks) == 0 && p.PromotedFrom != nil && svc.Members.Has(p.PromotedFrom.ID.Source):
@@ -219,7 +231,7 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	}
 	switch p.Status {
 	case health.Incomplete:
-		return on(source, addTask(p.Name+"/"+p.Omits[0]))
+		return on(source, svc.completeHint(p, addTask))
 	case health.Displaced:
 		return on(source, addTask(displacedBy(p)))
 	case health.Diverged:
@@ -233,6 +245,27 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	default:
 		return on(source, shell.Command("btrmesh task show %s", t.Name))
 	}
+}
+
+// completeHint returns the command that gives an incomplete share's first missing part a copy.
+func (svc *Service) completeHint(p health.Protection, addTask func(share string) string) string {
+	missing := slices.Concat(p.Omits, bestCopy(p).Missing)
+	outer := mainTask(p)
+	if len(missing) == 0 {
+		return shell.Command("btrmesh task show %s", outer.Name)
+	}
+	name := p.Name + "/" + missing[0]
+	for _, t := range svc.Inventory.ReportOf(p.Share.Appliance).Tasks {
+		samePlace := t.Pool == outer.Pool && t.Target == outer.Target && t.TargetPool == outer.TargetPool
+		switch {
+		case !samePlace || t.ShareName != name || t.Phase == task.Archived:
+		case t.Phase == task.Disabled:
+			return shell.Command("sudo btrmesh task enable %s", t.Name)
+		case t.Drift == "":
+			return shell.Command("btrmesh task show %s", t.Name)
+		}
+	}
+	return addTask(name)
 }
 
 // restoreHint returns the command that recovers a share from the best place that

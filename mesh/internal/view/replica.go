@@ -27,7 +27,7 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 		Pool: r.Pool.Name, Path: r.Path, Snapshots: new(int64(len(r.Snapshots))), PromotedAs: c.Promotion.Name,
 		EverySeconds: c.Settings.EverySeconds, KeepTarget: c.Settings.KeepTarget, EstimatedBytes: r.Usage(),
 		LastReceivedAt: newest.Received, VerifiedAt: r.Record.VerifiedAt, RestoredAt: r.Record.RestoredAt,
-		MassChange: r.MassChange,
+		MassChange: control.MassChange(r.MassChange),
 	}
 	if live, running := svc.Runs.Get(runs.Key{Side: state.Receive, Peer: r.ID.Source, Task: shown.Task}); running {
 		shown.Progress = new(svc.Run(live.Record()))

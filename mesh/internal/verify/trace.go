@@ -1,4 +1,4 @@
-package damage
+package verify
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
 )
 
@@ -27,9 +28,9 @@ type badFile struct {
 	complete bool    // offsets covers all of the damage
 }
 
-// Trace marks the snapshots of a replica that share the differences found in its newest. It reads the
+// trace marks the snapshots of a replica that share the differences found in its newest. It reads the
 // unreadable ranges in each. Other differences make every snapshot suspect.
-func Trace(ctx context.Context, pool *pools.Pool, r receive.Replica, found []digest.Difference) error {
+func (svc *Service) trace(ctx context.Context, pool *pools.Pool, r receive.Replica, found []digest.Difference) error {
 	verified := r.Snapshots[len(r.Snapshots)-1]
 	root, err := pool.OpenUUID(verified.UUID)
 	if err != nil {
@@ -41,28 +42,44 @@ func Trace(ctx context.Context, pool *pools.Pool, r receive.Replica, found []dig
 		files = append(files, locate(ctx, root, d))
 	}
 	replica, _, err := pool.Find(ctx, r.Source, r.Share) // runs may have added snapshots
+	if err != nil {
+		return err
+	}
+	snapshots := svc.Catalog.In(pool)
 	for _, snap := range replica.Snapshots {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		mark, _, unread := read(pool, replica, snap)
+		mark := snapshots.OwnMark(replica, snap)
 		mark.Confirmed = mark.Confirmed || snap.UUID == verified.UUID
 		if len(found) >= maxTracedFiles {
-			mark.Suspected, mark.More = true, true
+			mark.Suspected = true
+			mark.More = true
 		}
 		for _, file := range files {
 			switch path, failed := file.findIn(pool, snap); {
 			case path != "":
 				mark.Confirmed = true
-				mark.add(path)
+				mark.Files = withFile(mark.Files, path)
 			case failed != nil || !file.complete:
 				mark.Suspected = true
-				mark.add(file.path)
+				mark.Files = withFile(mark.Files, file.path)
 			}
 		}
-		err = errors.Join(err, unread, write(pool, replica, snap, mark))
+		if err := snapshots.Mark(replica, snap, mark); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
+}
+
+// withFile adds a path to the files of a mark, unless they have it.
+func withFile(files []string, path string) []string {
+	name := control.EscapePath(path)
+	if slices.Contains(files, name) {
+		return files
+	}
+	return append(slices.Clip(files), name)
 }
 
 // locate finds the unreadable pieces of a file. An error leaves the result incomplete.

@@ -1,0 +1,136 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/state"
+)
+
+// NoteRestore durably describes the share that is about to be made from a snapshot, given its local
+// UUID. The note precedes the share, so that no interruption leaves a restored share without one.
+func (p *Pool) NoteRestore(from btrfs.UUID, restoration model.Restoration) error {
+	err := p.changeRecord(restoredPrefix+from.String(), true, func(r *record) { r.Restoration = &restoration })
+	if err != nil {
+		return fmt.Errorf("record the restore: %w", err)
+	}
+	return nil
+}
+
+// Restoration reports whether btrmesh made a share from a snapshot, and describes it.
+func (p *Pool) Restoration(share btrfs.Share) (model.Restoration, bool, error) {
+	stored, err := p.records()
+	if err != nil {
+		return model.Restoration{}, false, err
+	}
+	restoration, found := stored.restorationFrom(share.MadeFrom)
+	return restoration, found, nil
+}
+
+func (all records) restorationFrom(snapshot btrfs.UUID) (model.Restoration, bool) {
+	if r := all[restoredPrefix+snapshot.String()]; r.Restoration != nil {
+		return *r.Restoration, true
+	}
+	return model.Restoration{}, false
+}
+
+// Forks returns the forks for a new snapshot of the share of t.
+func (p *Pool) Forks(ctx context.Context, t state.Task) (model.Forks, error) {
+	r, err := p.readWithoutPins()
+	if err != nil {
+		return nil, err
+	}
+	all, err := p.disk.Snapshots.Snapshots(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return r.forksOf(t.ShareUUID, r.sourceEntries(HeldBy(all, t.Name)))
+}
+
+// forksOf returns the forks of a live share. history is the snapshots of its task.
+func (r reading) forksOf(share btrfs.UUID, history []Entry) (model.Forks, error) {
+	subvolume, err := r.disk.Subvolume(share)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	if restoration, restored := r.stored.restorationFrom(subvolume.ParentUUID); restored {
+		return restoration.Forks, nil
+	}
+	for _, previous := range slices.Backward(history) {
+		forks := previous.Provenance.Forks
+		switch {
+		case len(forks) == 0:
+		case previous.Share == share:
+			return forks, nil
+		default: // the owner rolled back by hand, which decides only about the subvolume that it replaced
+			return forks.Leaving(previous.Share), nil
+		}
+	}
+	return nil, nil
+}
+
+// markAbandoned sets Abandoned in the entries of a replica.
+func (r reading) markAbandoned(entries []Entry) {
+	hasForks := slices.ContainsFunc(entries, func(e Entry) bool { return len(e.Provenance.Forks) > 0 })
+	if !hasForks {
+		return
+	}
+	// An earlier, unrelated share is kept whole.
+	newest := entries[len(entries)-1]
+	var branch []*Entry
+	for i, e := range entries {
+		if isSameHistory(e, newest) {
+			branch = append(branch, &entries[i])
+		}
+	}
+	for _, tip := range r.undecidedTips(branch) {
+		tip.Abandoned = true
+	}
+}
+
+// markAbandonedOnSource sets Abandoned in the entries of a task. A snapshot that was sent is left to
+// its target, so that the owner decides only once.
+func (r reading) markAbandonedOnSource(t state.Task, entries []Entry) error {
+	var branch []*Entry
+	for i, e := range entries {
+		if !e.isCopy() {
+			branch = append(branch, &entries[i])
+		}
+	}
+	isFormer := func(e *Entry) bool { return e.Share != t.ShareUUID }
+	if !slices.ContainsFunc(branch, isFormer) {
+		return nil
+	}
+	forks, err := r.forksOf(t.ShareUUID, entries)
+	if err != nil {
+		return err
+	}
+	live := Entry{Snapshot: model.Snapshot{Share: t.ShareUUID, Provenance: model.Provenance{Forks: forks}}}
+	for _, tip := range r.undecidedTips(append(branch, &live)) {
+		tip.Abandoned = t.LocalOnly || InBacklog(tip.Source, t.Name)
+	}
+	return nil
+}
+
+func (r reading) undecidedTips(branch []*Entry) []*Entry {
+	history := make([]model.Snapshot, len(branch))
+	for i, e := range branch {
+		history[i] = e.Snapshot
+	}
+	var tips []*Entry
+	for _, i := range model.AbandonedTips(history) {
+		settled := r.stored[settledPrefix+history[i].Share.String()].Settled
+		if settled == nil || !(model.Forks{*settled}).Supersedes(history[i]) {
+			tips = append(tips, branch[i])
+		}
+	}
+	return tips
+}
+
+// isSameHistory reports whether two snapshots of a replica belong to one share.
+func isSameHistory(a, b Entry) bool { return a.Lineage == b.Lineage || a.Share == b.Share }

@@ -1,0 +1,116 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/state"
+)
+
+// nesting relates the snapshots of nested subvolumes in one pool, by their local UUIDs.
+type nesting struct {
+	isPart   map[btrfs.UUID]bool         // another snapshot lists it as a part
+	together map[btrfs.UUID][]btrfs.UUID // the snapshots that make up one state of a share, including itself
+}
+
+// nested is a snapshot with the facts that relate it to others.
+type nested struct {
+	local, origin btrfs.UUID
+	parts         []model.Part
+	set           btrfs.UUID // relates snapshots of earlier releases, together with taken
+	taken         time.Time
+}
+
+// sourceNesting relates source snapshots.
+func (r reading) sourceNesting(all []btrfs.Snapshot) (nesting, error) {
+	setOf := map[btrfs.UUID]btrfs.UUID{}
+	if len(r.pins) > 0 { // sets only extend pins
+		tasks, err := state.Read(r.catalog.Store, (*state.Tx).Tasks)
+		if err != nil {
+			return nesting{}, fmt.Errorf("read tasks: %w", err)
+		}
+		for _, t := range tasks {
+			setOf[t.ShareUUID] = cmp.Or(setOf[t.ShareUUID], t.Set)
+		}
+	}
+	list := make([]nested, len(all))
+	for i, snap := range all {
+		list[i] = nested{local: snap.UUID, origin: snap.Origin, set: setOf[snap.ShareUUID], taken: snap.Time}
+		if stored := r.stored.of(snap.UUID); stored.Provenance != nil {
+			list[i].parts = stored.Provenance.Parts
+		}
+	}
+	return relate(list), nil
+}
+
+// replicaNesting relates the snapshots that one source has sent. A source cannot refer to those of another.
+func (r reading) replicaNesting(ctx context.Context, source string) (nesting, error) {
+	replicas, _ := r.disk.Replicas.Replicas(ctx) // one unreadable replica must not stop the retention of all
+	if ctx.Err() != nil {
+		return nesting{}, context.Cause(ctx)
+	}
+	var list []nested
+	for _, replica := range replicas {
+		if replica.Source != source {
+			continue
+		}
+		for _, got := range replica.Snapshots {
+			facts, _ := r.receivedFacts(replica, got) // the snapshot is then listed with a problem
+			list = append(list, nested{got.UUID, got.Snapshot, facts.provenance.Parts, got.Set, got.Taken})
+		}
+	}
+	return relate(list), nil
+}
+
+// relate finds the parts of each snapshot, and the groups that they form.
+func relate(all []nested) nesting {
+	type moment struct {
+		set   btrfs.UUID
+		taken int64 // Unix milliseconds
+	}
+	wanted := map[btrfs.UUID][]btrfs.UUID{} // by origin, the snapshots that list it
+	for _, s := range all {
+		for _, part := range s.parts {
+			if !part.Snapshot.IsZero() {
+				wanted[part.Snapshot] = append(wanted[part.Snapshot], s.local)
+			}
+		}
+	}
+	n := nesting{isPart: map[btrfs.UUID]bool{}, together: map[btrfs.UUID][]btrfs.UUID{}}
+	firstOf := map[moment]btrfs.UUID{}
+	for _, s := range all {
+		for _, enclosing := range wanted[s.origin] {
+			n.isPart[s.local] = true
+			n.join(enclosing, s.local)
+		}
+		if s.set.IsZero() {
+			continue
+		}
+		at := moment{s.set, s.taken.UnixMilli()}
+		firstOf[at] = cmp.Or(firstOf[at], s.local)
+		n.join(firstOf[at], s.local)
+	}
+	return n
+}
+
+// join merges the groups of two snapshots.
+func (n nesting) join(a, b btrfs.UUID) {
+	groupOf := func(snapshot btrfs.UUID) []btrfs.UUID {
+		if group := n.together[snapshot]; group != nil {
+			return group
+		}
+		return []btrfs.UUID{snapshot}
+	}
+	if slices.Contains(groupOf(a), b) {
+		return
+	}
+	merged := slices.Concat(groupOf(a), groupOf(b))
+	for _, snapshot := range merged {
+		n.together[snapshot] = merged
+	}
+}

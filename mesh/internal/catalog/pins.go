@@ -1,0 +1,106 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+)
+
+// pins holds the pins of a pool by the local UUID of their snapshot.
+type pins map[btrfs.UUID][]model.Pin
+
+// incidentSpread is the longest time between the guard pins that belong to one alarm. They differ only if
+// a crash interrupted the guard.
+const incidentSpread = time.Hour
+
+// pinsInForce returns the pins that have not expired. The pins that the guard set together with an
+// alarm last as long as the alarm.
+func pinsInForce(stored records, legacy []filePin, clock model.Clock) pins {
+	all := pins{}
+	for name, r := range stored {
+		if len(r.Pins) == 0 {
+			continue
+		}
+		if snapshot, err := btrfs.ParseUUID(name); err == nil {
+			all[snapshot] = slices.Clone(r.Pins)
+		}
+	}
+	for _, entry := range legacy {
+		all[entry.Snapshot] = withPin(all[entry.Snapshot], entry.Pin)
+	}
+	var alarms []time.Time
+	for _, list := range all {
+		for _, pin := range list {
+			if pin.Alarm {
+				alarms = append(alarms, pin.CreatedAt)
+			}
+		}
+	}
+	for snapshot, list := range all {
+		all[snapshot] = slices.DeleteFunc(list, func(pin model.Pin) bool {
+			isSameIncident := func(raised time.Time) bool { return raised.Sub(pin.CreatedAt).Abs() <= incidentSpread }
+			awaitsOwner := pin.Kind == model.PinGuard && slices.ContainsFunc(alarms, isSameIncident)
+			return !awaitsOwner && pin.HasExpired(clock)
+		})
+	}
+	return all
+}
+
+// withPin adds a pin to a list and replaces any of the same kind.
+func withPin(list []model.Pin, pin model.Pin) []model.Pin {
+	return append(withoutKind(list, pin.Kind), pin)
+}
+
+func withoutKind(list []model.Pin, kind model.PinKind) []model.Pin {
+	return slices.DeleteFunc(list, func(pin model.Pin) bool { return pin.Kind == kind })
+}
+
+// AddPin durably pins a snapshot, given its local UUID, and replaces any pin of the same kind. It fails
+// if the snapshot is gone.
+func (p *Pool) AddPin(snapshot btrfs.UUID, pin model.Pin) error {
+	defer p.catalog.InUse.Acquire(snapshot)()
+	if _, err := p.disk.Subvolume(snapshot); err != nil {
+		return fmt.Errorf("pin snapshot: %w", err)
+	}
+	return p.changePins(snapshot, func(list []model.Pin) []model.Pin { return withPin(list, pin) })
+}
+
+// RemovePin removes the pin of one kind from a snapshot.
+func (p *Pool) RemovePin(snapshot btrfs.UUID, kind model.PinKind) error {
+	return p.changePins(snapshot, func(list []model.Pin) []model.Pin { return withoutKind(list, kind) })
+}
+
+// Unpin removes all pins from a snapshot. Like every change of a pin, it needs no data space.
+func (p *Pool) Unpin(snapshot btrfs.UUID) error {
+	return p.changePins(snapshot, func([]model.Pin) []model.Pin { return nil })
+}
+
+func (p *Pool) changePins(snapshot btrfs.UUID, change func([]model.Pin) []model.Pin) error {
+	clock := p.catalog.Clock()
+	defer p.takeTurn()()
+	stored, err := p.loadRecords()
+	if err != nil {
+		return err
+	}
+	legacy, err := p.readPinFile()
+	if err != nil {
+		return err
+	}
+	all := pinsInForce(stored, legacy, clock)
+	all[snapshot] = change(all[snapshot])
+	for pinned, list := range all { // this also moves legacy pins into records, and drops expired ones
+		r := stored.of(pinned)
+		isRepaired := pinned == snapshot && r.err != nil
+		if slices.Equal(r.Pins, list) && !isRepaired {
+			continue
+		}
+		r.Pins = list
+		if err := p.putRecord(pinned.String(), r, true); err != nil {
+			return err
+		}
+	}
+	return p.writePinFile(all)
+}

@@ -1,0 +1,199 @@
+package catalog
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"sync"
+	"sync/atomic"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+)
+
+// recordVersion is the format version of a record. Fields may be added without raising it.
+const recordVersion = 1
+
+// record is the content of a file in .btrmesh/records. Its name says which fields it has.
+type record struct {
+	Version int `json:"version"`
+
+	// A snapshot's record is named after its local UUID. A received snapshot has one only while it is
+	// pinned, because snapshot.json and the damage note hold the other facts.
+	Pins       []model.Pin       `json:"pins,omitempty"`
+	Provenance *model.Provenance `json:"provenance,omitempty"`
+	Original   *original         `json:"original,omitempty"`
+
+	Restoration *model.Restoration `json:"restoration,omitempty"` // see restoredPrefix
+	Settled     *model.Fork        `json:"settled,omitempty"`     // see settledPrefix
+
+	err error // why it cannot be read
+}
+
+// original identifies the received snapshot of which a source snapshot is a copy.
+type original struct {
+	Share   btrfs.UUID   `json:"share"`
+	Lineage btrfs.UUID   `json:"lineage"`
+	Damage  model.Damage `json:"damage,omitzero"`
+}
+
+// Prefixes of the records that are not those of a snapshot. A UUID follows.
+const (
+	restoredPrefix = "restored-" // describes the shares that were made from this snapshot
+	settledPrefix  = "settled-"  // the owner has given up the abandoned snapshots of this subvolume
+)
+
+func (r record) isEmpty() bool {
+	return len(r.Pins) == 0 && r.Provenance == nil && r.Restoration == nil && r.Settled == nil
+}
+
+// records holds the records of a pool by name. It is immutable.
+type records map[string]record
+
+func (all records) of(snapshot btrfs.UUID) record { return all[snapshot.String()] }
+
+// cache keeps what was read from one mount of a pool, so that a run does not reread every kept
+// snapshot and an idle disk can sleep. Only the catalog changes records and damage notes.
+type cache struct {
+	mountID uint64
+	writer  chan struct{} // held by the one goroutine that loads or changes records
+	records atomic.Pointer[records]
+
+	mu       sync.Mutex
+	received map[btrfs.UUID]receivedFacts // by local UUID
+}
+
+func newCache(mountID uint64) *cache {
+	return &cache{mountID: mountID, writer: make(chan struct{}, 1), received: map[btrfs.UUID]receivedFacts{}}
+}
+
+// takeTurn waits until no other goroutine loads or changes the records of the pool.
+func (p *Pool) takeTurn() (done func()) {
+	p.cache.writer <- struct{}{}
+	return func() { <-p.cache.writer }
+}
+
+// records returns all records of the pool.
+func (p *Pool) records() (records, error) {
+	if known := p.cache.records.Load(); known != nil {
+		return *known, nil
+	}
+	defer p.takeTurn()()
+	return p.loadRecords()
+}
+
+// loadRecords is like records, for a caller that has the turn.
+func (p *Pool) loadRecords() (records, error) {
+	if known := p.cache.records.Load(); known != nil {
+		return *known, nil
+	}
+	names, err := p.disk.RecordNames()
+	if err != nil {
+		return nil, err
+	}
+	all := make(records, len(names))
+	for _, name := range names {
+		if all[name], err = p.readRecord(name); err != nil {
+			return nil, err
+		}
+	}
+	p.cache.records.Store(&all)
+	return all, nil
+}
+
+// readRecord reads a record from the disk. One that cannot be understood has err set.
+func (p *Pool) readRecord(name string) (record, error) {
+	content, err := p.disk.ReadRecord(name)
+	if err != nil {
+		return record{}, err
+	}
+	if content == nil {
+		return record{}, nil
+	}
+	var r record
+	r.err = json.Unmarshal(content, &r)
+	if r.err == nil && r.Version != recordVersion {
+		r.err = fmt.Errorf("its version is %d, want %d", r.Version, recordVersion)
+	}
+	if r.err != nil {
+		return record{err: r.err}, nil
+	}
+	return r, nil
+}
+
+// changeRecord changes one record. It replaces a record that cannot be understood.
+func (p *Pool) changeRecord(name string, durable bool, change func(*record)) error {
+	defer p.takeTurn()()
+	all, err := p.loadRecords()
+	if err != nil {
+		return err
+	}
+	r := all[name]
+	change(&r)
+	return p.putRecord(name, r, durable)
+}
+
+// putRecord stores or, if it is empty, removes a record. The caller has the turn and has loaded the records.
+func (p *Pool) putRecord(name string, r record, durable bool) error {
+	all := maps.Clone(*p.cache.records.Load())
+	r.Version = recordVersion
+	r.err = nil
+	if err := p.storeRecord(name, r, durable); err != nil {
+		p.cache.records.Store(nil) // the disk may have either version
+		return err
+	}
+	all[name] = r
+	if r.isEmpty() {
+		delete(all, name)
+	}
+	p.cache.records.Store(&all)
+	return nil
+}
+
+func (p *Pool) storeRecord(name string, r record, durable bool) error {
+	if r.isEmpty() {
+		return p.disk.RemoveRecord(name, durable)
+	}
+	content, err := json.Marshal(r)
+	if err != nil {
+		return fmt.Errorf("encode record %s: %w", name, err)
+	}
+	return p.disk.WriteRecord(name, content, durable)
+}
+
+// forget removes what is known about a snapshot, unless it still exists.
+func (p *Pool) forget(snapshot btrfs.UUID) error {
+	_, err := p.disk.Subvolume(snapshot)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	p.cache.forgetReceived(snapshot)
+	all, err := p.records()
+	if err != nil {
+		return err
+	}
+	if _, hasRecord := all[snapshot.String()]; !hasRecord {
+		return nil
+	}
+	return p.changeRecord(snapshot.String(), false, func(r *record) { *r = record{} })
+}
+
+// sweepRecords removes the records of the snapshots that a crash, a user or an older release deleted.
+func (p *Pool) sweepRecords() error {
+	all, err := p.records()
+	if err != nil {
+		return err
+	}
+	for name := range all {
+		snapshot, notASnapshot := btrfs.ParseUUID(name)
+		if notASnapshot != nil {
+			continue
+		}
+		if err := p.forget(snapshot); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,100 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/plan"
+)
+
+// PlanReplicaRetention applies a retention policy to a replica. base is the parent of the next run.
+func (p *Pool) PlanReplicaRetention(ctx context.Context, replica receive.Replica, keep plan.Keep, base btrfs.UUID) (Plan, error) {
+	h, err := p.readReplica(ctx, replica)
+	if err != nil {
+		return Plan{}, err
+	}
+	retention := replicaRetention(h.entries, keep, base, h.protections, h.clock)
+	retention.replica = &replica
+	return retention, nil
+}
+
+// PruneReplica applies a retention policy to a replica, and returns the snapshots that it deleted.
+func (p *Pool) PruneReplica(ctx context.Context, replica receive.Replica, keep plan.Keep, base btrfs.UUID) ([]Entry, error) {
+	if err := p.MarkInherited(replica); err != nil { // a parent's mark is deleted with it
+		return nil, err
+	}
+	retention, err := p.PlanReplicaRetention(ctx, replica, keep, base)
+	if err != nil {
+		return nil, err
+	}
+	return p.Execute(ctx, retention)
+}
+
+// protectedHistory is the input of a plan.
+type protectedHistory struct {
+	entries     []Entry
+	protections protections
+	clock       model.Clock
+}
+
+func (p *Pool) readReplica(ctx context.Context, replica receive.Replica) (protectedHistory, error) {
+	known, err := p.knownAbout(replica)
+	if err != nil {
+		return protectedHistory{}, err
+	}
+	r, err := p.read()
+	if err != nil {
+		return protectedHistory{}, err
+	}
+	nesting, err := r.replicaNesting(ctx, replica.Source)
+	if err != nil {
+		return protectedHistory{}, err
+	}
+	protections, err := r.protections(nesting)
+	if err != nil {
+		return protectedHistory{}, err
+	}
+	return protectedHistory{r.replicaEntries(replica, known), protections, r.clock}, nil
+}
+
+func replicaRetention(entries []Entry, keep plan.Keep, base btrfs.UUID, protections protections, clock model.Clock) Plan {
+	newest := entries[len(entries)-1]
+	candidates := make([]candidate, len(entries))
+	var current []plan.Snapshot
+	for i, e := range entries {
+		// share stays zero: all snapshots that are not archived belong to one share.
+		candidates[i] = candidate{needed: e.Origin == base, archived: !isSameHistory(e, newest)}
+		if candidates[i].archived {
+			continue
+		}
+		s := planned(e.Snapshot, i)
+		s.Received = e.Received.Received
+		if s.Received.After(clock.Now) { // commit times stay ahead after the clock is corrected
+			s.Received = cmp.Or(e.Received.Arrived, s.Received)
+		}
+		current = append(current, s)
+	}
+	keep.SteadySince = clock.SteadySince
+	rules := make([][]string, len(entries))
+	for _, v := range plan.Retain(keep, current, map[btrfs.UUID]string{base: string(Needed)}, clock.Now) {
+		rules[v.CTransID] = v.Reasons
+	}
+	for i, e := range entries {
+		if protections.isBaseline(e.Local) {
+			rules[i] = append(rules[i], "guard baseline")
+		}
+	}
+	return newRetentionPlan(entries, rules, candidates, protections)
+}
+
+// planned converts a snapshot for plan.Retain. Its position in the history takes the place of the
+// transaction ID, which starts again when a disk is replaced.
+func planned(s model.Snapshot, position int) plan.Snapshot {
+	return plan.Snapshot{
+		UUID: s.Origin, CTransID: uint64(position), Taken: s.Taken, Name: s.Name, ReadOnly: true, Modified: !s.IsUnmodified(),
+		Era: s.Provenance.Era, UTCOffset: s.Provenance.UTCOffset,
+	}
+}

@@ -1,0 +1,71 @@
+package health
+
+import (
+	"strings"
+
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/inventory"
+)
+
+// maxNestingDepth ends the search for parts in a report whose snapshots contain each other.
+const maxNestingDepth = 16
+
+// partsOf returns the nested subvolumes that c needs to be whole. If an earlier release stored c without
+// that list, they are those that the source has now.
+func partsOf(c inventory.Copy, tasks []inventory.Task) []inventory.Part {
+	if c.ListsParts || len(tasks) == 0 {
+		return c.Parts
+	}
+	return tasks[0].Parts
+}
+
+// missingParts returns the paths of those parts of c, at any depth, of which its pool has no intact copy.
+func missingParts(inv *inventory.Inventory, source certs.ID, c inventory.Copy, parts []inventory.Part, depth int) []string {
+	var missing []string
+	for _, part := range parts {
+		if inv.Excludes(source, part.Share) { // since the snapshot was taken
+			continue
+		}
+		held, found := inv.IntactCopyIn(c.ID.Holder, c.ID.Pool, part.Share)
+		if !found || depth == 0 {
+			missing = append(missing, part.Path)
+			continue
+		}
+		for _, deeper := range missingParts(inv, source, held, held.Parts, depth-1) {
+			missing = append(missing, part.Path+"/"+deeper)
+		}
+		if len(missing) > 0 && depth < maxNestingDepth { // one is enough, and a cycle must not multiply the work
+			break
+		}
+	}
+	return missing
+}
+
+// judgeNesting marks a safe share as incomplete if a share inside it is not safe.
+func judgeNesting(all []Protection) {
+	var unsafe []Protection
+	for _, p := range all {
+		if p.Status != Safe && p.Status != Deleted {
+			unsafe = append(unsafe, p)
+		}
+	}
+	for i, p := range all {
+		if p.Status != Safe {
+			continue
+		}
+		for _, inner := range unsafe {
+			if p.contains(inner) {
+				all[i].Status = Incomplete
+				all[i].Severity = Degraded
+				all[i].UnsafeNested = append(all[i].UnsafeNested, inner.Name)
+			}
+		}
+	}
+}
+
+// contains reports whether a live share lies inside p.
+func (p Protection) contains(inner Protection) bool {
+	samePool := inner.Share.Appliance == p.Share.Appliance && inner.PoolName == p.PoolName
+	isWanted := len(inner.Tasks) > 0 || inner.Goal.Wanted > 0
+	return samePool && isWanted && strings.HasPrefix(inner.Name, p.Name+"/")
+}

@@ -1,0 +1,173 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// record stores the provenance of a new snapshot. taken has, by share, the snapshots that were taken together
+// with it. A failure is only logged, because the data is worth more than its record: the snapshot is then
+// sent like one of an earlier release, and the next run replaces it.
+func (svc *Service) record(
+	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, snap btrfs.Snapshot, taken map[btrfs.UUID]btrfs.UUID,
+) {
+	provenance, err := svc.provenanceOf(ctx, pool, t, share, taken)
+	if err == nil {
+		err = svc.Catalog.In(pool).Record(snap, provenance)
+	}
+	if err != nil {
+		svc.Log.Warn("snapshot not recorded", "task", t.Name, "snapshot", snap.Name, "err", err)
+	}
+}
+
+func (svc *Service) provenanceOf(
+	ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share, taken map[btrfs.UUID]btrfs.UUID,
+) (model.Provenance, error) {
+	forks, err := svc.Catalog.In(pool).Forks(ctx, t)
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	parts, err := svc.partsOf(ctx, pool, share)
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	provenance := model.Provenance{Forks: forks, ListsParts: true}
+	for _, part := range parts {
+		part.Snapshot = taken[part.Share]
+		if part.Snapshot.IsZero() && !part.Excluded {
+			part.Snapshot = unchangedSnapshot(ctx, pool, part.subvolume)
+		}
+		provenance.Parts = append(provenance.Parts, part.Part)
+	}
+	clock := svc.Catalog.Clock()
+	provenance.Era = clock.SteadySince.Unix()
+	_, provenance.UTCOffset = clock.Now.In(svc.Zone()).Zone()
+	return provenance, nil
+}
+
+// livePart is a subvolume that is nested directly in a live share.
+type livePart struct {
+	model.Part
+	subvolume btrfs.Share // zero if it is excluded by name or cannot be opened
+	tasks     []state.Task
+}
+
+// partsOf returns the parts that a snapshot of share would have now, without their snapshots.
+func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.Share) ([]livePart, error) {
+	if len(share.Nested) == 0 {
+		return nil, nil
+	}
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return nil, fmt.Errorf("read tasks: %w", err)
+	}
+	tasks := seq.Filter(all, func(t state.Task) bool { return t.Pool == pool.UUID && t.Phase != task.Archived })
+	var parts []livePart
+	for _, rel := range inventory.DirectlyNested(share) {
+		name := share.Name + "/" + rel
+		part := livePart{Part: model.Part{Path: strings.ToValidUTF8(rel, "\uFFFD")}}
+		hasName := func(t state.Task) bool { return t.Share == name }
+		if model.IsTransient(name) && !slices.ContainsFunc(tasks, hasName) { // there may be thousands
+			part.Excluded = true
+			parts = append(parts, part)
+			continue
+		}
+		// A part that cannot be opened stays in the list, so that no copy counts as whole.
+		part.subvolume, err = pool.Share(ctx, name)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		part.Share = part.subvolume.UUID
+		part.tasks = seq.Filter(tasks, func(t state.Task) bool { return t.ShareUUID == part.Share })
+		isCopied := slices.ContainsFunc(part.tasks, func(t state.Task) bool { return lifecycle.PhaseOf(t) != task.Disabled })
+		part.Excluded = !isCopied && svc.Inventory.IsExcluded(part.Share)
+		parts = append(parts, part)
+	}
+	return parts, context.Cause(ctx)
+}
+
+// unchangedSnapshot returns the origin of a snapshot that still equals a share, or zero if none is known.
+func unchangedSnapshot(ctx context.Context, pool *pools.Pool, share btrfs.Share) btrfs.UUID {
+	if share.UUID.IsZero() || len(share.Nested) > 0 { // its own parts may have changed
+		return btrfs.UUID{}
+	}
+	changed, err := pool.Generation(ctx, share)
+	if err != nil {
+		return btrfs.UUID{}
+	}
+	all, err := pool.Snapshots.Snapshots(ctx)
+	if err != nil {
+		return btrfs.UUID{}
+	}
+	for _, snap := range slices.Backward(all) {
+		if snap.ShareUUID == share.UUID && changed <= snap.OTransID {
+			return snap.Origin
+		}
+	}
+	return btrfs.UUID{}
+}
+
+// isRecordOutdated reports whether the newest snapshot of the task misdescribes the nested subvolumes of
+// its share, which then needs another one even if its files are the same.
+func (s *sending) isRecordOutdated(ctx context.Context) (bool, error) {
+	own := seq.Filter(catalog.HeldBy(s.here, s.task.Name), func(snap btrfs.Snapshot) bool { return snap.ShareUUID == s.share.UUID })
+	if len(own) == 0 || len(s.share.Nested) == 0 || lifecycle.PhaseOf(s.task) != task.Active {
+		return false, nil
+	}
+	parts, err := s.svc.partsOf(ctx, s.pool, s.share)
+	if err != nil {
+		return false, err
+	}
+	parts = slices.DeleteFunc(parts, func(part livePart) bool { return part.Excluded })
+	recorded, err := s.svc.Catalog.In(s.pool).ProvenanceOf(own[len(own)-1])
+	if err != nil {
+		return false, err
+	}
+	if !recorded.ListsParts {
+		hasTooManyToList := recorded.Version != 0
+		return !hasTooManyToList && len(parts) > 0, nil
+	}
+	return !slices.EqualFunc(recorded.RequiredParts(), parts, func(then model.Part, now livePart) bool {
+		wouldBeTaken := slices.ContainsFunc(now.tasks, func(t state.Task) bool {
+			return t.Failures == 0 && takesTogether(s.task, s.share.Name, t)
+		})
+		return then.Path == now.Path && then.Share == now.Share && (!then.Snapshot.IsZero() || !wouldBeTaken)
+	}), nil
+}
+
+// provenance returns the record that travels with the snapshot of the run.
+func (s *sending) provenance(ctx context.Context) (model.Provenance, error) {
+	pool := s.svc.Catalog.In(s.pool)
+	provenance, err := pool.ProvenanceOf(s.snap)
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	isUnrecorded := provenance.Version == 0
+	switch {
+	case isUnrecorded && s.snap.Origin == s.received.Origin:
+		provenance = s.received.Provenance
+	case isUnrecorded && s.snap.ShareUUID == s.task.ShareUUID: // the target needs the forks to keep newer work
+		if provenance.Forks, err = pool.Forks(ctx, s.task); err != nil {
+			return model.Provenance{}, err
+		}
+	}
+	provenance.Version = model.ProvenanceVersion
+	if lifecycle.KindOf(s.task).OfShare() && !s.task.LocalDays {
+		provenance.UTCOffset = 0
+	}
+	return provenance, nil
+}
