@@ -20,7 +20,19 @@ type Peer struct {
 	LimitBytes int64  `cbor:"11,keyasint,omitzero"` // total wire bytes per second to the peer; 0 for no limit
 
 	Draining bool `cbor:"20,keyasint,omitzero"` // this appliance moves its copies away from the peer
+
+	Trust Trust `cbor:"30,keyasint,omitzero"`
 }
+
+// Trust says whether policies and drains may choose a peer to hold this appliance's data.
+type Trust uint8
+
+// The values are stored.
+const (
+	TrustUndecided Trust = iota
+	TrustGiven
+	TrustWithdrawn // only pairing again or the owner's command gives it back
+)
 
 // Peer returns the peer with the given ID and reports whether it exists.
 func (tx *Tx) Peer(id certs.ID) (Peer, bool, error) { return get[Peer](tx, keyOf(kindPeer, id[:])) }

@@ -74,8 +74,17 @@ type Task struct {
 	Phase task.Phase `cbor:"44,keyasint,omitzero"`
 	// CommittedAt is when the target last acknowledged Base in a recorded run.
 	CommittedAt time.Time `cbor:"45,keyasint,omitzero"`
-	// PreviousName is the name that the share had before its last rename.
+	// PreviousName is the name that the subvolume had before its last rename.
 	PreviousName string `cbor:"46,keyasint,omitzero"`
+	// NewestAtRename is the highest subvolume ID in the pool when that rename was noticed, and
+	// ChangeAtRename the transaction of the share's last change then.
+	NewestAtRename uint64 `cbor:"70,keyasint,omitzero"`
+	ChangeAtRename uint64 `cbor:"71,keyasint,omitzero"`
+	// Former lists the subvolumes that the task left in rollbacks and failbacks, latest first.
+	Former [8]btrfs.UUID `cbor:"72,keyasint,omitzero"`
+	// Handover is the outermost share of the handover that the task is part of. A takeback clears it
+	// once the share is writable again.
+	Handover btrfs.UUID `cbor:"73,keyasint,omitzero"`
 
 	// LocalOnly is set if the task has no target.
 	LocalOnly bool `cbor:"49,keyasint,omitzero"`
@@ -91,7 +100,7 @@ type Task struct {
 	// Set is the outermost share of the nested subvolumes that Policy replicates together with this one,
 	// or zero if there are none. The task of that share has it too.
 	Set btrfs.UUID `cbor:"54,keyasint,omitzero"`
-	// Replaces is the drained appliance whose copy this task replaces.
+	// Replaces is the drained appliance whose copy this task replaces, until that drain ends.
 	Replaces certs.ID `cbor:"55,keyasint,omitzero"`
 	// FailingSince is when the first of the consecutive Failures ended.
 	FailingSince time.Time `cbor:"56,keyasint,omitzero"`

@@ -97,7 +97,7 @@ var layers = map[string][]string{
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
 	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "usage", "contact", "clock", "catalog", "remote", "inventory", "health",
-	"guard", "source", "target", "view", "snapshots", "verify", "tasks", "placement", "policy", "manifest",
+	"guard", "source", "target", "placement", "view", "snapshots", "verify", "tasks", "policy", "manifest",
 	"recovery", "monitor", "doctor", "roster", "storage", "files", "samba", "services",
 }
 

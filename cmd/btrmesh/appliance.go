@@ -48,6 +48,10 @@ func applianceCommand() *cli.Command {
 			name: "drain", args: one, dry: true, long: true, run: runApplianceDrain,
 			flags: []cli.Flag{flagUndo.define("allow copies on it again")},
 		},
+		leaf{
+			name: "trust", args: one, dry: true, long: true, run: runApplianceTrust,
+			flags: []cli.Flag{flagUndo.define("withdraw the trust, and stop the tasks that policies chose for it")},
+		},
 		leaf{name: "keep", args: one, dry: true, run: runApplianceKeep})
 }
 
@@ -74,6 +78,9 @@ func runApplianceShow(s *session) error {
 		head := []string{a.Name, say.OverTCP(a.State, a.Transport)}
 		if a.Self {
 			head = append(head, "this appliance")
+		}
+		if a.Trusted {
+			head = append(head, "trusted with copies")
 		}
 		if a.Draining {
 			head = append(head, "takes no new copies (drain)")

@@ -91,6 +91,12 @@ var meshDocs = map[string]commandDoc{
 		details:  "Replacement copies are made first. Nothing is deleted.",
 		examples: []string{"sudo btrmesh appliance drain nas-b"},
 	},
+	"appliance trust": {
+		summary: "Let policies put copies of local shares on an appliance",
+		details: "Its administrator can read those copies. An appliance is already trusted if this one paired with it, if a task or " +
+			"policy names it, or if it had granted a pool when a policy with --copies was added or edited.",
+		examples: []string{"sudo btrmesh appliance trust nas-c", "sudo btrmesh appliance trust nas-c --undo"},
+	},
 	"appliance keep": {
 		summary: "Keep trusting an appliance that other members remove",
 		details: "This affects only this appliance. If a cloned machine uses the key of this appliance, give the " +

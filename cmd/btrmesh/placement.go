@@ -34,3 +34,14 @@ func runApplianceDrain(s *session) error {
 		return append([]string{first}, factLines(s.Drain(d))...)
 	})
 }
+
+func runApplianceTrust(s *session) error {
+	req := control.TrustAppliance{Appliance: s.arg(0), Undo: s.has(flagUndo), Dry: s.dry}
+	return ask(s, control.RouteTrust, req, func(c control.TrustChange) []string {
+		first := "✓ Policies may put copies on " + c.Appliance + "."
+		if !c.Trusted {
+			first = "✓ Policies no longer choose " + c.Appliance + ". It keeps the replicas that it has."
+		}
+		return append([]string{first}, factLines(s.TrustChange(c))...)
+	})
+}

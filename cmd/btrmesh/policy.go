@@ -138,7 +138,7 @@ func runPolicyShow(s *session) error {
 				say.Prefixed(" → ", strings.Join(share.Targets, ", "))
 			facts = append(facts, control.Fact{Name: "share", Text: text})
 		}
-		facts = slices.Concat(facts, say.Shortages(p.Selected), say.Skipped(p))
+		facts = slices.Concat(facts, say.Holders(p, nil), say.Shortages(p.Selected), say.Skipped(p))
 		facts = append(facts, control.Fact{Name: "skipped", Text: "any read-only subvolumes and snapshots of other tools"})
 		first := fmt.Sprintf("%s   %s → %s   %s   %s",
 			p.Name, say.Selection(p), say.Targets(p), say.Schedule(p.TaskSettings), policyState(p))

@@ -115,6 +115,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteSite, a.Site)
 	control.Handle(s, control.RouteSiteSet, a.SetSite)
 	control.Handle(s, control.RouteDrain, a.Drain)
+	control.Handle(s, control.RouteTrust, a.Trust)
 	control.Handle(s, control.RouteExport, a.Export)
 	control.Handle(s, control.RouteApply, a.Apply)
 

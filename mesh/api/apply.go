@@ -127,6 +127,7 @@ func (a *API) planPolicy(ctx context.Context, p manifest.Policy) (applyStep, err
 		return err
 	}}
 	if !would.Unchanged {
+		text += say.Prefixed("; trust ", strings.Join(would.Accepted, ", "))
 		text += say.Prefixed("; archive ", strings.Join(would.Archived, ", ")) + pruningText(would.Prunes)
 		step.change = control.Fact{Name: "policy " + p.Name, Text: text}
 	}

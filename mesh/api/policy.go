@@ -8,8 +8,10 @@ import (
 	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/policy"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/plan"
+	"btrmesh/mesh/say"
 	"btrmesh/state"
 )
 
@@ -18,7 +20,15 @@ func (a *API) Policies(ctx context.Context, _ control.None) ([]control.Policy, e
 	if _, err := a.svc.Inventory.Refresh(ctx, peers.SurveyTime); err != nil {
 		return nil, err
 	}
-	return a.svc.Policies.List(ctx)
+	all, err := a.svc.Policies.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	list := []control.Policy{}
+	for _, status := range all {
+		list = append(list, a.showPolicy(status))
+	}
+	return list, nil
 }
 
 // Policy returns one policy.
@@ -30,34 +40,63 @@ func (a *API) Policy(ctx context.Context, req control.PolicyRequest) (control.Po
 	return control.Find("policy", req.Policy, all, func(p control.Policy) string { return p.Name })
 }
 
-func (a *API) resolveTargets(given []string) (targets []state.PolicyTarget, err error) {
-	for _, to := range given {
+// policyRequest resolves the targets of a request.
+func (a *API) policyRequest(req control.SetPolicy) (policy.Request, error) {
+	resolved := policy.Request{
+		Name: req.Name, All: req.All, Shares: req.Shares, Exclude: req.Exclude, Copies: req.Copies,
+		ReplaceAfterSeconds: req.ReplaceAfterSeconds, Enabled: req.Enabled, Set: req.Set,
+	}
+	for _, to := range req.To {
 		name, pool, _ := strings.Cut(to, ":")
 		peer, err := a.resolvePeer(name)
 		if err != nil {
-			return nil, err
+			return policy.Request{}, err
 		}
-		targets = append(targets, state.PolicyTarget{Appliance: peer.ID, Pool: pool})
+		resolved.Targets = append(resolved.Targets, state.PolicyTarget{Appliance: peer.ID, Pool: pool})
 	}
-	return targets, nil
+	return resolved, nil
+}
+
+// resolvePolicy returns the name of the policy that a name or unique prefix selects.
+func (a *API) resolvePolicy(given string) (string, error) {
+	all, err := state.Read(a.Store, (*state.Tx).Policies)
+	if err != nil {
+		return "", err
+	}
+	found, err := control.Find("policy", given, all, func(p state.Policy) string { return p.Name })
+	return found.Name, err
 }
 
 // AddPolicy adds a policy and creates its tasks.
 func (a *API) AddPolicy(ctx context.Context, req control.SetPolicy) (control.PolicyChange, error) {
-	targets, err := a.resolveTargets(req.To)
+	resolved, err := a.policyRequest(req)
 	if err != nil {
 		return control.PolicyChange{}, err
 	}
-	return a.svc.Policies.Add(ctx, req, targets)
+	change, err := a.svc.Policies.Add(ctx, resolved, req.DryRun)
+	if err != nil {
+		return control.PolicyChange{}, err
+	}
+	return a.showPolicyChange(change, req.Would("add policy %s", change.Name)), nil
 }
 
 // EditPolicy changes, enables or disables a policy and its tasks.
 func (a *API) EditPolicy(ctx context.Context, req control.SetPolicy) (control.PolicyChange, error) {
-	targets, err := a.resolveTargets(req.To)
+	resolved, err := a.policyRequest(req)
 	if err != nil {
 		return control.PolicyChange{}, err
 	}
-	return a.svc.Policies.Edit(ctx, req, targets)
+	if resolved.Name, err = a.resolvePolicy(req.Name); err != nil {
+		return control.PolicyChange{}, err
+	}
+	change, err := a.svc.Policies.Edit(ctx, resolved, req.DryRun)
+	if err != nil {
+		return control.PolicyChange{}, err
+	}
+	if change.Unchanged {
+		return a.showPolicyChange(change, req.Would("leave policy %s as it is", change.Name)), nil
+	}
+	return a.showPolicyChange(change, req.Would("edit policy %s", change.Name)), nil
 }
 
 // AddRecursive adds the policy that replicates a share with its nested subvolumes to one target.
@@ -83,7 +122,15 @@ func (a *API) AddRecursive(ctx context.Context, req control.AddTask) (control.Po
 
 // RemovePolicy removes a policy. Its replicas stay.
 func (a *API) RemovePolicy(ctx context.Context, req control.RemovePolicy) (control.PolicyChange, error) {
-	return a.svc.Policies.Remove(ctx, req)
+	name, err := a.resolvePolicy(req.Policy)
+	if err != nil {
+		return control.PolicyChange{}, err
+	}
+	change, err := a.svc.Policies.Remove(ctx, name, req.KeepTasks, req.DryRun)
+	if err != nil {
+		return control.PolicyChange{}, err
+	}
+	return a.showPolicyChange(change, req.Would("remove policy %s", name)), nil
 }
 
 // Site returns the location of this appliance.
@@ -110,5 +157,43 @@ func (a *API) Drain(ctx context.Context, req control.DrainAppliance) (control.Dr
 	if err != nil {
 		return control.Drain{}, err
 	}
-	return a.svc.Policies.Drain(ctx, peer, req)
+	progress, err := a.svc.Policies.Drain(ctx, peer.ID, !req.Undo, req.DryRun)
+	if err != nil {
+		return control.Drain{}, err
+	}
+	drain := control.Drain{
+		Appliance: peer.Name, Placed: a.showPlaced(progress.Placed), Blocked: a.showGoals(progress.Blocked),
+		Remaining: append([]string{}, progress.Remaining...), Dependants: a.sortedNames(progress.Dependants),
+		Plan: req.Would("drain %s", peer.Name),
+	}
+	if req.DryRun {
+		drain.Plan.Facts = new(say.Style).Drain(drain)
+	}
+	return drain, nil
+}
+
+// Trust gives or withdraws the consent that policies and drains may put copies on another appliance.
+func (a *API) Trust(ctx context.Context, req control.TrustAppliance) (control.TrustChange, error) {
+	peer, err := a.otherPeer(req.Appliance)
+	if err != nil {
+		return control.TrustChange{}, err
+	}
+	trust := state.TrustGiven
+	plan := req.Would("trust %s with the files of %s", peer.Name, a.Name())
+	if req.Undo {
+		trust = state.TrustWithdrawn
+		plan = req.Would("no longer trust %s with the files of %s", peer.Name, a.Name())
+	}
+	done, err := a.svc.Policies.SetTrust(ctx, peer.ID, trust, req.DryRun)
+	if err != nil {
+		return control.TrustChange{}, err
+	}
+	change := control.TrustChange{
+		Appliance: peer.Name, ID: peer.ID.String(), Trusted: !req.Undo, Unchanged: done.Unchanged,
+		Placed: a.showPlaced(done.Placed), Archived: done.Archived, Remaining: done.Remaining, Plan: plan,
+	}
+	if req.DryRun {
+		plan.Facts = new(say.Style).TrustChange(change)
+	}
+	return change, nil
 }

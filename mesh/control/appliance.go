@@ -34,6 +34,7 @@ type Appliance struct {
 	Receives           int64     `json:"receives"`           // its replicas of our shares; if Self, all local replicas
 	Removal            *Removal  `json:"removal,omitempty"`  // nil unless it was removed
 	Draining           bool      `json:"draining,omitempty"` // this appliance moves its copies away from it
+	Trusted            bool      `json:"trusted,omitempty"`  // the policies of this appliance may choose it
 
 	ServiceOn  *bool     `json:"service_on,omitempty"`
 	Addresses  []Address `json:"addresses,omitempty"`   // where it may be reached, best first

@@ -13,7 +13,8 @@ type Policy struct {
 	ReplaceAfterSeconds int64    `json:"replace_after_seconds"` // 0: never
 	TaskSettings
 
-	Selected  []PolicyShare  `json:"selected"` // problems first
+	Holders   []string       `json:"holders,omitempty"` // the appliances that it may send to
+	Selected  []PolicyShare  `json:"selected"`          // problems first
 	Skipped   []SkippedShare `json:"skipped,omitempty"`
 	Unmatched []string       `json:"unmatched,omitempty"` // patterns that match no share at present
 }
@@ -66,6 +67,7 @@ type RemovePolicy struct {
 type PolicyChange struct {
 	Policy    Policy      `json:"policy"`
 	Unchanged bool        `json:"unchanged,omitempty"`
+	Accepted  []string    `json:"accepted,omitempty"` // the holders that this change trusts for the first time
 	Placed    []Placement `json:"placed,omitempty"`   // the new tasks
 	Archived  []string    `json:"archived,omitempty"` // names of tasks
 	Prunes    *Pruning    `json:"prunes,omitempty"`   // over all its tasks
@@ -101,6 +103,25 @@ type Drain struct {
 	Blocked    []PolicyShare `json:"blocked,omitempty"` // shares for which no other place was found
 	Dependants []string      `json:"dependants"`        // other sources that still rely on it, or may
 	Plan       *Plan         `json:"plan,omitempty"`
+}
+
+// TrustAppliance lets policies and drains put copies of this appliance's shares on another one.
+type TrustAppliance struct {
+	Appliance string `json:"-" query:"appliance"`
+	Undo      bool   `json:"undo,omitempty"` // withdraw the trust, and stop the tasks that policies chose for it
+	Dry
+}
+
+// TrustChange is the response to TrustAppliance.
+type TrustChange struct {
+	Appliance string      `json:"appliance"`
+	ID        string      `json:"id"`
+	Trusted   bool        `json:"trusted"`
+	Unchanged bool        `json:"unchanged,omitempty"`
+	Placed    []Placement `json:"placed,omitempty"`    // the new tasks
+	Archived  []string    `json:"archived,omitempty"`  // names of tasks
+	Remaining []string    `json:"remaining,omitempty"` // tasks that still send to it because they or their policies name it
+	Plan      *Plan       `json:"plan,omitempty"`
 }
 
 // Apply adds or changes the policies, tasks and grants that a TOML document describes.

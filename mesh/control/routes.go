@@ -56,6 +56,7 @@ var (
 	RouteSite          = Route[None, Site]{"GET", "/v1/site", Read, "appliance.site"}
 	RouteSiteSet       = Route[Site, Site]{"POST", "/v1/site", Change, "appliance.site"}
 	RouteDrain         = Route[DrainAppliance, Drain]{"POST", "/v1/appliances/{appliance}/drain", Change, "appliance.drain"}
+	RouteTrust         = Route[TrustAppliance, TrustChange]{"POST", "/v1/appliances/{appliance}/trust", Change, "appliance.trust"}
 	RouteExport        = Route[None, string]{"GET", "/v1/export", Read, "export"}
 	RouteApply         = Route[Apply, Applied]{"POST", "/v1/apply", Change, "apply"}
 

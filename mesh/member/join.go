@@ -104,7 +104,7 @@ func (s *Snapshot) replace(me certs.ID, raw [][]byte, rulings certs.Rulings) err
 	return nil
 }
 
-// remember stores the address and grant of a paired appliance. Pairing again
+// remember trusts a paired appliance and stores its address and grant. Pairing again
 // keeps the settings and limits that the pairing does not name.
 func remember(tx *state.Tx, peer state.Peer, grant state.Grant) error {
 	known, _, err := tx.Peer(peer.ID)
@@ -113,7 +113,10 @@ func remember(tx *state.Tx, peer state.Peer, grant state.Grant) error {
 	}
 	now := time.Now().UTC()
 	peer.Paired, peer.LastSeen = now, now
-	peer.Lanes, peer.LimitBytes = known.Lanes, known.LimitBytes
+	peer.Trust = state.TrustGiven
+	peer.Lanes = known.Lanes
+	peer.LimitBytes = known.LimitBytes
+	peer.Draining = known.Draining
 	for _, address := range known.SetByHand {
 		if !slices.Contains(peer.SetByHand, address) {
 			peer.SetByHand = append(peer.SetByHand, address)

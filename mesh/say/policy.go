@@ -21,18 +21,49 @@ func Targets(p control.Policy) string {
 
 // PolicyChange lists the effects of a change to a policy.
 func (s Style) PolicyChange(c control.PolicyChange) []control.Fact {
-	facts := slices.Concat(s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
-	for _, task := range c.Archived {
-		facts = append(facts, control.Fact{Name: "archive", Text: task + "; its replica is kept"})
-	}
+	facts := slices.Concat(Holders(c.Policy, c.Accepted), s.placements(c.Placed), Shortages(c.Policy.Selected), Skipped(c.Policy))
+	facts = append(facts, archivedTasks(c.Archived)...)
 	if c.Prunes != nil {
 		facts = append(facts, control.Fact{Name: "snapshots", Text: Pruning(*c.Prunes)})
 	}
 	return facts
 }
 
-// PolicyLosses describes the effects of an edit that need confirmation: stopped tasks and deleted snapshots.
+// Holders lists the appliances that a policy may send to, and marks those that were just accepted.
+func Holders(p control.Policy, accepted []string) []control.Fact {
+	if len(p.Holders) == 0 {
+		return nil
+	}
+	names := slices.Clone(p.Holders)
+	for i, name := range names {
+		if slices.Contains(accepted, name) {
+			names[i] += " (newly trusted)"
+		}
+	}
+	return []control.Fact{{Name: "holders", Text: strings.Join(names, ", ")}}
+}
+
+func archivedTasks(names []string) (facts []control.Fact) {
+	for _, name := range names {
+		facts = append(facts, control.Fact{Name: "archive", Text: name + "; its replica is kept"})
+	}
+	return facts
+}
+
+// TrustChange lists the effects of giving or withdrawing trust.
+func (s Style) TrustChange(c control.TrustChange) []control.Fact {
+	facts := slices.Concat([]control.Fact{{Name: "ID", Text: c.ID}}, s.placements(c.Placed), archivedTasks(c.Archived))
+	for _, name := range c.Remaining {
+		facts = append(facts, control.Fact{Name: "warning", Text: name + " still sends to " + c.Appliance + " because you named that target"})
+	}
+	return facts
+}
+
+// PolicyLosses describes the effects of an edit that need confirmation: new holders, stopped tasks and deleted snapshots.
 func PolicyLosses(c control.PolicyChange) (losses []string) {
+	if len(c.Accepted) > 0 {
+		losses = append(losses, "This trusts "+strings.Join(c.Accepted, ", ")+" with readable copies of your shares.")
+	}
 	if len(c.Archived) > 0 {
 		losses = append(losses, fmt.Sprintf("This stops %s: %s.", control.Count(int64(len(c.Archived)), "task"), firstNames(c.Archived)))
 		for _, pattern := range c.Policy.Unmatched {

@@ -63,6 +63,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"remove": (*Server).removeAppliance,
 	"site":   (*Server).setSite,
 	"drain":  (*Server).drain,
+	"trust":  (*Server).trust,
 	"allow":  (*Server).allowPool,
 	"deny":   (*Server).denyPool,
 

@@ -117,3 +117,32 @@ func (s *Server) drain(r *http.Request) (*form, error) {
 		},
 	}, nil
 }
+
+func (s *Server) trust(r *http.Request) (*form, error) {
+	req := control.TrustAppliance{Appliance: param(r, "appliance"), Undo: param(r, "undo") != ""}
+	trust := func(ctx context.Context, dry control.Dry) ([]control.Fact, error) {
+		req.Dry = dry
+		change, err := s.API.Trust(ctx, req)
+		if err != nil {
+			return nil, err
+		}
+		return s.style().TrustChange(change), nil
+	}
+	notice := "Policies may put copies on " + req.Appliance
+	f := &form{
+		Title: "Trust " + req.Appliance + "?", Button: "Trust",
+		Intro:   []string{"Policies and drains may then put copies of your shares there. Its administrator can read them."},
+		preview: func(ctx context.Context) ([]control.Fact, error) { return trust(ctx, dryRun) },
+		submit: func(ctx context.Context) (outcome, error) {
+			facts, err := trust(ctx, control.Dry{})
+			return outcome{Notice: notice, Details: factLines(facts)}, err
+		},
+	}
+	if req.Undo {
+		notice = "Policies no longer choose " + req.Appliance
+		f.Title = "Stop trusting " + req.Appliance + "?"
+		f.Button = "Stop trusting"
+		f.Intro = []string{"The tasks that policies chose for it stop at once. It keeps the replicas that it has."}
+	}
+	return f, nil
+}

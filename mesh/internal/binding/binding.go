@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/lifecycle"
@@ -41,12 +42,33 @@ const (
 type Result struct {
 	Share    btrfs.Share
 	Relation Relation
+
+	newest, lastChange uint64 // after a rename; see state.Task.NewestAtRename
 }
 
 // Resolve finds the share of t. It returns an Unrelated subvolume only if the
 // bound one is gone. If no subvolume qualifies, the error is a
 // *runs.ShareGoneError.
 func Resolve(ctx context.Context, pool *pools.Pool, store *state.Store, t state.Task) (Result, error) {
+	found, err := resolveName(ctx, pool, store, t)
+	isGone := errors.Is(err, fs.ErrNotExist)
+	if (err != nil && !isGone) || found.Relation != Same {
+		return found, err
+	}
+	successor, ok, successorErr := findSuccessor(ctx, pool, store, t, found.Share)
+	switch {
+	case successorErr != nil:
+		return Result{}, fmt.Errorf("look for the successor of %s: %w", t.Share, successorErr)
+	case ok:
+		return successor, nil
+	case isGone || found.Share.Name == t.Share:
+		return found, err
+	}
+	return renamed(ctx, pool, found.Share)
+}
+
+// resolveName chooses between the bound subvolume and the one that has its stored name.
+func resolveName(ctx context.Context, pool *pools.Pool, store *state.Store, t state.Task) (Result, error) {
 	named, nameErr := pool.Share(ctx, t.Share)
 	if nameErr == nil && (named.UUID == t.ShareUUID || t.ShareUUID.IsZero()) {
 		return Result{Share: named}, nil
@@ -91,9 +113,25 @@ func (r Result) Apply(t *state.Task) {
 		t.Lineage, t.Restored = btrfs.UUID{}, btrfs.UUID{}
 	}
 	if t.Share != r.Share.Name {
-		t.ReplicaName, t.PreviousName, t.Share = t.Replica(), t.Share, r.Share.Name
+		t.ReplicaName = t.Replica()
+		t.PreviousName = t.Share
+		t.Share = r.Share.Name
+		t.NewestAtRename = r.newest
+		t.ChangeAtRename = r.lastChange
 	}
-	t.ShareUUID, t.Elsewhere = r.Share.UUID, r.Share.Elsewhere
+	if t.ShareUUID != r.Share.UUID {
+		t.PreviousName = "" // it belongs to the subvolume that the task leaves
+		t.Former = Leaving(*t, r.Share.UUID)
+	}
+	t.ShareUUID = r.Share.UUID
+	t.Elsewhere = r.Share.Elsewhere
+}
+
+// Leaving returns state.Task.Former for a task that moves on from its subvolume to next.
+func Leaving(t state.Task, next btrfs.UUID) (former [len(state.Task{}.Former)]btrfs.UUID) {
+	all := append([]btrfs.UUID{t.ShareUUID}, t.Former[:]...)
+	copy(former[:], slices.DeleteFunc(all, func(share btrfs.UUID) bool { return share == next || share.IsZero() }))
+	return former
 }
 
 // relate follows the chain of snapshots that share was made from.

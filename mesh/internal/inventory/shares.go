@@ -50,7 +50,7 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 			continue
 		}
 		share, ok := list()[t.Share]
-		if !ok || share.UUID != t.ShareUUID {
+		if !ok || share.UUID != t.ShareUUID || t.PreviousName != "" {
 			share, entry.Drift = svc.resolve(ctx, pool, t)
 		}
 		if entry.Phase.Runs() && (entry.Drift == Deleted || entry.Drift == Replaced) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -164,7 +165,11 @@ func Apply(t *state.Task, event Event, now time.Time) (changed bool, err error) 
 	} else if !from.InHandover() {
 		t.HandedOver = now
 	}
-	t.Phase, t.Enabled = to, to.Runs()
+	if to == task.Archived {
+		t.Replaces = certs.ID{} // enabling it later is no part of a drain
+	}
+	t.Phase = to
+	t.Enabled = to.Runs()
 	return true, nil
 }
 

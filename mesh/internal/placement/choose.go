@@ -1,12 +1,8 @@
 package placement
 
 import (
-	"cmp"
 	"slices"
-	"strconv"
 
-	"btrmesh/internal/shell"
-	"btrmesh/mesh/control"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -36,16 +32,16 @@ func (c candidate) isBetterThan(other candidate) bool {
 	return c.room > other.room
 }
 
-func (c candidate) reason() string {
+func (c candidate) reason() Reason {
 	switch {
 	case c.hasParent:
-		return "it holds the enclosing share"
+		return HoldsParent
 	case c.hasSnapshot:
-		return "it already has a snapshot"
+		return HasSnapshot
 	case c.newSite:
-		return "it shares no site with the other copies"
+		return NewSite
 	}
-	return "it has the most free space"
+	return MostSpace
 }
 
 // bestPool returns the best pool of a holder for g, optionally limited to one name.
@@ -71,37 +67,45 @@ func (r *reconciler) bestPool(g *Goal, h *Holder, only string) (best candidate, 
 	return best, found
 }
 
-// addAnywhere adds a task to the best appliance that has none for the share. replaced is zero except in a drain.
+// addAnywhere adds a task to the best trusted appliance that has none for the share. replaced is zero
+// except in a drain.
 func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 	var best candidate
-	var unable, drained *Holder
+	var undecided, withdrawn, unable, drained *Holder
 	existing := r.tasks[g.Share.UUID]
 	for i := range r.Holders {
 		h := &r.Holders[i]
 		if h.ID == r.Source || hasTarget(existing, h.ID) {
 			continue
 		}
-		if h.Draining {
+		switch c, fits := r.bestPool(g, h, ""); {
+		case h.Draining:
 			drained = h
-			continue
-		}
-		c, ok := r.bestPool(g, h, "")
-		if ok && (best.holder == nil || c.isBetterThan(best)) {
+		case h.Trust == state.TrustWithdrawn:
+			withdrawn = h
+		case !fits:
+			if unable == nil || h.Online {
+				unable = h
+			}
+		case h.Trust != state.TrustGiven:
+			undecided = h
+		case best.holder == nil || c.isBetterThan(best):
 			best = c
-		} else if !ok && (unable == nil || h.Online) {
-			unable = h
 		}
 	}
 	switch {
 	case best.holder != nil:
 		r.add(g, best, replaced, best.reason())
+	case undecided != nil:
+		g.Shortage = Shortage{Cause: Untrusted, Holder: undecided.ID}
 	case unable != nil:
-		r.explain(g, unable, "")
+		g.Shortage = whyUnable(g.Share, unable, "")
 	case drained != nil:
-		g.Shortage = "no further appliance is available, and " + drained.Name + " is drained"
-		g.Hint = shell.Command("sudo btrmesh appliance drain %s --undo", drained.Name)
+		g.Shortage = Shortage{Cause: Drained, Holder: drained.ID}
+	case withdrawn != nil:
+		g.Shortage = Shortage{Cause: Untrusted, Holder: withdrawn.ID}
 	default:
-		g.Shortage, g.Hint = "no further appliance is available", "sudo btrmesh pair invite"
+		g.Shortage = Shortage{Cause: NoAppliance}
 	}
 }
 
@@ -113,44 +117,41 @@ func (r *reconciler) addNamed(g *Goal, target state.PolicyTarget) {
 	switch {
 	case (!isMember || h.Draining) && len(g.Tasks) >= g.Wanted:
 	case !isMember || h.Draining:
-		g.Shortage = "a target of the policy was removed or drained"
-		g.Hint = shell.Command("sudo btrmesh policy edit %s --copies %s", g.Policy, strconv.Itoa(g.Wanted))
+		g.Shortage = Shortage{Cause: TargetGone}
 	case i >= 0 && !existing[i].Phase.Runs():
-		g.Shortage, g.Hint = existing[i].Name+" is disabled", shell.Command("sudo btrmesh task enable %s", existing[i].Name)
+		g.Shortage = Shortage{Cause: TaskDisabled, Task: existing[i].Name}
 	case i < 0:
 		if c, ok := r.bestPool(g, &h, target.Pool); ok {
-			r.add(g, c, Task{}, "the policy names it")
+			r.add(g, c, Task{}, Named)
 		} else {
-			r.explain(g, &h, target.Pool)
+			g.Shortage = whyUnable(g.Share, &h, target.Pool)
 		}
 	}
 }
 
-func (r *reconciler) add(g *Goal, c candidate, replaced Task, reason string) {
+func (r *reconciler) add(g *Goal, c candidate, replaced Task, reason Reason) {
 	t := Task{
 		Policy: g.Policy, Share: g.Share.UUID, Set: g.Set, Target: c.holder.ID, TargetPool: c.pool,
 		Replaces: replaced.Target, Phase: task.Active,
 	}
 	r.Changes = append(r.Changes, Change{Action: Add, Task: t, Like: replaced.Name, Reason: reason})
-	r.tasks[t.Share], g.Tasks = append(r.tasks[t.Share], t), append(g.Tasks, t)
+	r.tasks[t.Share] = append(r.tasks[t.Share], t)
+	g.Tasks = append(g.Tasks, t)
 	if !c.hasSnapshot {
 		r.promised[t.place()] += g.Share.Size
 	}
 }
 
-// explain records why a holder cannot take a copy.
-func (r *reconciler) explain(g *Goal, h *Holder, only string) {
-	allow := func(pool string) string {
-		return shell.Command("on %s: sudo btrmesh pool allow %s %s", h.Name, pool, r.holders[r.Source].Name)
-	}
+// whyUnable says why a holder cannot take a copy of s, optionally in one named pool.
+func whyUnable(s Share, h *Holder, only string) Shortage {
 	switch i := slices.IndexFunc(h.Pools, func(p Pool) bool { return only == "" || p.Name == only }); {
-	case !h.Online:
-		g.Shortage, g.Hint = h.Name+" is offline", shell.Command("btrmesh ping %s", h.Name)
+	case !h.Online || h.Silent:
+		return Shortage{Cause: Offline, Holder: h.ID}
 	case i < 0:
-		g.Shortage, g.Hint = h.Name+" has not granted a usable pool", allow(cmp.Or(only, "POOL"))
-	case len(h.Pools[i].Shares) > 0 && !slices.Contains(h.Pools[i].Shares, g.Share.Name):
-		g.Shortage, g.Hint = h.Name+" does not accept this share", allow(h.Pools[i].Name)+shell.Command(" --add-share %s", g.Share.Name)
+		return Shortage{Cause: NotGranted, Holder: h.ID, Pool: only}
+	case len(h.Pools[i].Shares) > 0 && !slices.Contains(h.Pools[i].Shares, s.Name):
+		return Shortage{Cause: ShareRefused, Holder: h.ID, Pool: h.Pools[i].Name}
 	default:
-		g.Shortage, g.Hint = h.Name+" has no room for ~"+control.IEC.Size(g.Share.Size), shell.Command("btrmesh pool list --on %s", h.Name)
+		return Shortage{Cause: NoRoom, Holder: h.ID}
 	}
 }

@@ -16,17 +16,20 @@ const settleTime = 10 * time.Minute
 type reconciler struct {
 	World
 	Result
+	policies   []state.Policy
 	holders    map[certs.ID]Holder
+	byProducts map[btrfs.UUID]SkipReason
 	tasks      map[btrfs.UUID][]Task        // by share, including those to add
 	promised   map[state.PolicyTarget]int64 // bytes of the first copies that are still to arrive
 	nestedSize map[btrfs.UUID]int64         // bytes of the other shares in a set
 }
 
 // Reconcile returns the task changes that bring a source closer to its policies. It never moves a healthy
-// copy unless its holder is drained, and it returns no changes once they have been applied.
+// copy unless its holder is drained or loses its trust, and it returns no changes once they have been applied.
 func Reconcile(policies []state.Policy, w World, tasks []Task) Result {
 	r := &reconciler{
-		World: w, holders: map[certs.ID]Holder{}, tasks: make(map[btrfs.UUID][]Task, len(w.Shares)),
+		World: w, policies: policies, byProducts: map[btrfs.UUID]SkipReason{},
+		holders: map[certs.ID]Holder{}, tasks: make(map[btrfs.UUID][]Task, len(w.Shares)),
 		promised: map[state.PolicyTarget]int64{}, nestedSize: map[btrfs.UUID]int64{},
 	}
 	for _, h := range w.Holders {
@@ -35,7 +38,9 @@ func Reconcile(policies []state.Policy, w World, tasks []Task) Result {
 	for _, t := range tasks {
 		r.tasks[t.Share] = append(r.tasks[t.Share], t)
 	}
+	r.findByProducts()
 	for _, s := range w.Shares {
+		r.archive(s, r.lacksConsent)
 		for _, t := range r.tasks[s.UUID] {
 			if !t.Stored && t.Phase.Runs() {
 				r.promised[t.place()] += s.Size
@@ -58,6 +63,32 @@ func Reconcile(policies []state.Policy, w World, tasks []Task) Result {
 
 func (t Task) place() state.PolicyTarget {
 	return state.PolicyTarget{Appliance: t.Target, Pool: t.TargetPool}
+}
+
+func (r *reconciler) policyOf(t Task) state.Policy {
+	if i := slices.IndexFunc(r.policies, func(p state.Policy) bool { return p.Name == t.Policy }); i >= 0 {
+		return r.policies[i]
+	}
+	return state.Policy{}
+}
+
+// lacksConsent reports whether a policy chose the target of t, and the owner no longer trusts it.
+func (r *reconciler) lacksConsent(t Task) bool {
+	if t.Policy == "" || r.holders[t.Target].Trust != state.TrustWithdrawn {
+		return false
+	}
+	return !slices.ContainsFunc(r.policyOf(t).Targets, func(to state.PolicyTarget) bool { return to.Appliance == t.Target })
+}
+
+// archive archives the tasks of s that isUnwanted accepts, except those in a failover.
+func (r *reconciler) archive(s Share, isUnwanted func(Task) bool) {
+	r.tasks[s.UUID] = slices.DeleteFunc(r.tasks[s.UUID], func(t Task) bool {
+		archived := (t.Phase == task.Active || t.Phase == task.Disabled) && isUnwanted(t)
+		if archived {
+			r.Changes = append(r.Changes, Change{Action: Archive, Task: t})
+		}
+		return archived
+	})
 }
 
 func (r *reconciler) apply(p state.Policy) {
@@ -130,38 +161,10 @@ func (r *reconciler) tidy(g Goal) {
 		switch _, isMember := r.holders[t.Target]; {
 		case t.Policy != g.Policy || t.Name == "":
 		case !isMember && len(g.Tasks) > 0:
-			r.Changes = append(r.Changes, Change{Action: Archive, Task: t, Reason: "its target was removed from the mesh"})
+			r.Changes = append(r.Changes, Change{Action: Archive, Task: t})
 		case t.Set != g.Set:
 			t.Set = g.Set
-			r.Changes = append(r.Changes, Change{Action: Regroup, Task: t, Reason: "its nested subvolumes changed"})
+			r.Changes = append(r.Changes, Change{Action: Regroup, Task: t})
 		}
 	}
-}
-
-// drain replaces the tasks of s whose target is drained, and archives them once the new copy is confirmed.
-func (r *reconciler) drain(s Share) {
-	for _, t := range r.tasks[s.UUID] {
-		if t.Phase != task.Active || !r.holders[t.Target].Draining {
-			continue
-		}
-		switch next, replaced := r.replacement(t); {
-		case !replaced:
-			g := Goal{Share: s, Policy: t.Policy, Set: t.Set, Wanted: 1}
-			r.addAnywhere(&g, t)
-			g.Policy = ""
-			r.Goals = append(r.Goals, g)
-		case next.Confirmed:
-			r.Changes = append(r.Changes, Change{Action: Archive, Task: t, Reason: next.Name + " has replaced it"})
-		}
-	}
-}
-
-// replacement returns the task that replaces t in a drain.
-func (r *reconciler) replacement(t Task) (Task, bool) {
-	for _, other := range r.tasks[t.Share] {
-		if _, isMember := r.holders[other.Target]; other.Replaces == t.Target && isMember {
-			return other, true
-		}
-	}
-	return Task{}, false
 }

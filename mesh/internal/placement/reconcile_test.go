@@ -32,7 +32,7 @@ func newMesh(appliances int, shares ...string) *mesh {
 	}
 	for i := range appliances {
 		m.Holders = append(m.Holders, Holder{
-			ID: appliance(i), Name: fmt.Sprint("nas", i), Online: true, Pools: []Pool{{UUID: pool(i), Name: "tank", Room: int64(100 + i)}},
+			ID: appliance(i), Trust: state.TrustGiven, Online: true, Pools: []Pool{{UUID: pool(i), Name: "tank", Room: int64(100 + i)}},
 		})
 	}
 	byName := map[string]btrfs.UUID{}
@@ -89,6 +89,29 @@ func TestReconcile_Cases(t *testing.T) {
 		{"long full", "a", "a:3 a:2", func(m *mesh) { m.step(); m.tasks[0].RefusedSince = m.Now.Add(-3 * parse.Day) }},
 		{"cut off", "a", "a:3", func(m *mesh) { m.step(); m.goOffline(3, parse.Week); m.ConnectedFor = time.Minute }},
 		{"removed", "a", "a:2", func(m *mesh) { m.step(); m.Holders = m.Holders[:3] }},
+		{"untrusted", "a", "a:2", func(m *mesh) { m.Holders[3].Trust = state.TrustUndecided }},
+		{"trust withdrawn", "a", "a:2", func(m *mesh) { m.step(); m.Holders[3].Trust = state.TrustWithdrawn }},
+		{"named target needs no trust", "a", "a:1", func(m *mesh) {
+			m.policy.Targets = []state.PolicyTarget{{Appliance: appliance(1)}}
+			m.step()
+			m.Holders[1].Trust = state.TrustWithdrawn
+		}},
+		{"by-product with its parts", "a a/b c", "c:3", func(m *mesh) { m.Shares[0].ByProduct = Restored }},
+		{"named by-product", "a a/b", "a:3 a/b:3", func(m *mesh) {
+			m.policy.Shares = []string{"a"}
+			for i := range m.Shares {
+				m.Shares[i].ByProduct, m.Shares[i].WasRestored = Restored, true
+			}
+		}},
+		{"copy beside its original in a live restored share", "a a/b a/c", "a:3 a/b:3", func(m *mesh) {
+			m.Shares[0].WasRestored = true
+			m.Shares[2].ByProduct, m.Shares[2].WasRestored, m.Shares[2].Original = Restored, true, "a/b"
+		}},
+		{"drain of a surplus copy", "a", "a:2", func(m *mesh) {
+			m.policy.Copies = 2
+			m.step()
+			m.policy.Copies, m.Holders[3].Draining, m.tasks[1].Confirmed = 1, true, true
+		}},
 		{"draining", "a", "a:3 a:2", func(m *mesh) { m.step(); m.Holders[3].Draining = true }},
 		{"drained", "a", "a:2", func(m *mesh) { m.step(); m.Holders[3].Draining = true; m.step(); m.tasks[1].Confirmed = true }},
 	} {

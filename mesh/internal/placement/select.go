@@ -2,12 +2,12 @@ package placement
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -37,29 +37,29 @@ func Selects(p state.Policy, s Share) bool {
 	return (len(p.Shares) == 0 || matches(p.Shares, s)) && !matches(p.Exclude, s)
 }
 
-// containerLayer matches the subvolumes of the btrfs drivers of Docker, Podman, containerd, LXD and Incus.
-var containerLayer = regexp.MustCompile(
-	`(^|/)(btrfs/subvolumes|io\.containerd\.snapshotter\.v1\.btrfs|storage-pools/[^/]+/(images|[a-z-]+-snapshots))/`)
+// names reports whether p selects s by its exact name.
+func names(p state.Policy, s Share) bool {
+	return slices.Contains(p.Shares, Literal(s.Name)) || slices.Contains(p.Shares, Literal(s.PoolName+":"+s.Name))
+}
 
-// skipReason returns why a policy leaves out a share that it would select, or "".
-func skipReason(p state.Policy, s Share, tasks []Task) string {
+// skipReason returns why a policy leaves out a share that it would select.
+func (r *reconciler) skipReason(p state.Policy, s Share) SkipReason {
+	tasks := r.tasks[s.UUID]
 	moved := func(t Task) bool { return t.Phase != task.Active && t.Phase != task.Disabled }
-	named := slices.Contains(p.Shares, Literal(s.Name)) || slices.Contains(p.Shares, Literal(s.PoolName+":"+s.Name))
+	isSwap := s.Swap || path.Base(s.Name) == "@swap"
 	switch {
 	case matches(p.Exclude, s):
-		return "excluded"
+		return Excluded
 	case slices.ContainsFunc(tasks, moved):
-		return "it has moved to another appliance"
+		return Moved
+	case r.byProducts[s.UUID] != NotSkipped:
+		return r.byProducts[s.UUID]
 	case !utf8.ValidString(s.Name):
-		return "its name is not UTF-8"
-	case named || len(tasks) > 0:
-		return ""
-	case s.Swap || path.Base(s.Name) == "@swap":
-		return "it holds swap space"
-	case containerLayer.MatchString(s.Name):
-		return "it is a container layer"
+		return NotUTF8
+	case isSwap && !names(p, s) && len(tasks) == 0:
+		return Swap
 	}
-	return ""
+	return NotSkipped
 }
 
 // selectShares returns a goal, without tasks, for each share of p. A share that has a task of p stays
@@ -67,14 +67,16 @@ func skipReason(p state.Policy, s Share, tasks []Task) string {
 func (r *reconciler) selectShares(p state.Policy) []Goal {
 	var goals []Goal
 	outermost := map[btrfs.UUID]int{} // index in goals, by selected share
+	leftOut := map[btrfs.UUID]bool{}  // the by-products that p would select
 	for _, s := range r.Shares {
 		root, nested := outermost[s.Parent]
 		owned := slices.ContainsFunc(r.tasks[s.UUID], func(t Task) bool { return t.Policy == p.Name })
-		if len(p.Shares) > 0 && !nested && !owned && !matches(p.Shares, s) {
+		if len(p.Shares) > 0 && !nested && !leftOut[s.Parent] && !owned && !matches(p.Shares, s) {
 			continue
 		}
-		if reason := skipReason(p, s, r.tasks[s.UUID]); reason != "" {
+		if reason := r.skipReason(p, s); reason != NotSkipped {
 			r.Skipped = append(r.Skipped, Skipped{Share: s, Policy: p.Name, Reason: reason})
+			leftOut[s.UUID] = reason.IsByProduct()
 			continue
 		}
 		goal := Goal{Share: s, Policy: p.Name, Wanted: int(p.Copies)}
@@ -89,13 +91,23 @@ func (r *reconciler) selectShares(p state.Policy) []Goal {
 		outermost[s.UUID] = root
 		goals = append(goals, goal)
 	}
+	for _, s := range r.ReadOnly {
+		switch _, nested := outermost[s.Parent]; {
+		case !nested:
+		case matches(p.Exclude, s):
+			r.Skipped = append(r.Skipped, Skipped{Share: s, Policy: p.Name, Reason: Excluded})
+		case model.IsTransient(s.Name):
+			r.Skipped = append(r.Skipped, Skipped{Share: s, Policy: p.Name, Reason: Transient})
+		}
+	}
 	return goals
 }
 
 // noteUnmatched records the patterns of p that match no share. They may be typing errors.
 func (r *reconciler) noteUnmatched(p state.Policy) {
 	for _, pattern := range slices.Concat(p.Shares, p.Exclude) {
-		if !slices.ContainsFunc(r.Shares, func(s Share) bool { return matches([]string{pattern}, s) }) {
+		isMatch := func(s Share) bool { return matches([]string{pattern}, s) }
+		if !slices.ContainsFunc(r.Shares, isMatch) && !slices.ContainsFunc(r.ReadOnly, isMatch) {
 			r.Unmatched = append(r.Unmatched, Pattern{Policy: p.Name, Text: pattern})
 		}
 	}

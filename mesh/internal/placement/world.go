@@ -6,15 +6,18 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
 // World is the inventory as one source sees it.
 type World struct {
-	Now     time.Time
-	Source  certs.ID
-	Shares  []Share  // each after the share that contains it
-	Holders []Holder // all members, including the source
+	Now    time.Time
+	Source certs.ID
+	Shares []Share // each after the share that contains it
+	// ReadOnly lists the read-only subvolumes inside Shares. They cannot be replicated.
+	ReadOnly []Share
+	Holders  []Holder // all members, including the source
 
 	// ConnectedFor is how long at least half of the other members have been online.
 	ConnectedFor time.Duration
@@ -25,16 +28,26 @@ type Share struct {
 	UUID, Parent   btrfs.UUID // Parent is the share that contains it, if any
 	Pool           btrfs.UUID
 	Name, PoolName string
+	Path           string       // empty if it is not mounted
 	Size           int64        // estimated bytes; needed only if it lacks a copy
 	Swap           bool         // it has an active swap file
 	CopiesIn       []btrfs.UUID // pools that already have a snapshot of it
+
+	// ByProduct is Restored, Promoted or MovedAside if an operation left the share behind.
+	ByProduct SkipReason
+	// WasRestored is set for any share that btrmesh made from a snapshot, even one that is live now.
+	WasRestored bool
+	// Original is the name of the replicated share that it is a restored copy of, if there is one.
+	Original string
 }
 
 // Holder is an appliance that may hold copies.
 type Holder struct {
 	ID               certs.ID
-	Name, Site       string
+	Site             string
 	Online, Draining bool
+	Trust            state.Trust // only a trusted holder is chosen; one that a policy names needs no trust
+	Silent           bool        // it did not answer when it was asked for its Pools
 	LastSeen         time.Time
 	Pools            []Pool // usable and granted; needed only if a share lacks a copy
 }
@@ -67,6 +80,7 @@ const (
 	Add     Action = iota // create Task, which has no name yet
 	Archive               // archive Task
 	Regroup               // store Task.Set
+	Settle                // clear Task.Replaces, because that drain has ended
 )
 
 // Change is one step towards the state that the policies describe.
@@ -74,8 +88,20 @@ type Change struct {
 	Action Action
 	Task   Task
 	Like   string // for Add, the task whose settings to use instead of the policy's
-	Reason string
+	Reason Reason // for Add
 }
+
+// Reason says why a holder was chosen.
+type Reason uint8
+
+// The reasons.
+const (
+	MostSpace Reason = iota
+	NewSite          // no other copy is at its site
+	HasSnapshot
+	HoldsParent // it receives the enclosing share
+	Named       // by the policy
+)
 
 // Goal describes the copies of a share that a policy selects or a drain affects, after the changes.
 type Goal struct {
@@ -83,17 +109,70 @@ type Goal struct {
 	Policy   string     // empty for a drain
 	Set      btrfs.UUID // see state.Task.Set
 	Wanted   int
-	Tasks    []Task // that count towards Wanted; there may be fewer or more
-	Shortage string // why there are fewer
-	Hint     string // the command that ends the shortage
-	Surplus  string // a task of the policy that is not needed
+	Tasks    []Task   // that count towards Wanted; there may be fewer or more
+	Shortage Shortage // why there are fewer
+	Surplus  string   // a task of the policy that is not needed
 }
+
+// IsShort reports whether the share lacks a copy that could not be placed.
+func (g Goal) IsShort() bool { return g.Shortage.Cause != NoShortage }
+
+// Shortage says why a copy could not be placed. Its Cause says which fields are set.
+type Shortage struct {
+	Cause  Cause
+	Holder certs.ID
+	Pool   string
+	Task   string
+	Err    error
+}
+
+// Cause is the kind of a Shortage.
+type Cause uint8
+
+// The causes.
+const (
+	NoShortage   Cause = iota
+	NoAppliance        // every other member has a copy
+	Drained            // only Holder is left, which is drained
+	Untrusted          // Holder could take the copy, but lacks the owner's consent
+	TargetGone         // a named target was removed or drained
+	TaskDisabled       // Task sends to a named target
+	Offline            // Holder
+	NotGranted         // Holder grants no usable pool, or not Pool if that is set
+	ShareRefused       // the grant for Pool of Holder lists other shares
+	NoRoom             // on Holder
+	Failed             // adding the task failed with Err; only the caller sets it
+)
 
 // Skipped is a share that a policy would select but leaves out.
 type Skipped struct {
-	Share          Share
-	Policy, Reason string
+	Share  Share
+	Policy string
+	Reason SkipReason
 }
+
+// SkipReason says why a policy leaves out a share.
+type SkipReason uint8
+
+// The reasons for skipping a share.
+const (
+	NotSkipped SkipReason = iota
+	Moved                 // to another appliance
+	NotUTF8               // its name
+	Excluded
+	Swap
+	Transient       // a container tool creates and deletes it
+	Restored        // a copy beside the original
+	Promoted        // it awaits the task that sends it back
+	MovedAside      // replaced by a rollback or failback
+	InsideByProduct // nested in a share of the four kinds above
+)
+
+// IsByProduct reports whether the share was left behind by a tool or an operation.
+func (r SkipReason) IsByProduct() bool { return r >= Transient }
+
+// IsDeliberate reports whether the share is not meant to be copied, rather than impossible to copy.
+func (r SkipReason) IsDeliberate() bool { return r >= Excluded }
 
 // Result is the outcome of Reconcile.
 type Result struct {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/internal/parse"
+	"btrmesh/state"
 )
 
 const (
@@ -41,7 +42,7 @@ func (m *mesh) room(holder int) (room int64, granted bool) {
 func (m *mesh) observe(fates []fate, now time.Time) {
 	m.Now, m.Holders = now, m.Holders[:0]
 	for i, f := range fates {
-		h := Holder{ID: appliance(i), Online: f.lastSeen.Equal(now), LastSeen: f.lastSeen}
+		h := Holder{ID: appliance(i), Trust: state.TrustGiven, Online: f.lastSeen.Equal(now), LastSeen: f.lastSeen}
 		if room, granted := m.room(i); granted && h.Online {
 			h.Pools = []Pool{{UUID: pool(i), Name: "tank", Room: room}}
 		}

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
+	"btrmesh/stream/wire"
 )
 
 // sizeLifetime is how long the size of a changing share is reused. Measuring reads all its metadata.
@@ -24,21 +25,55 @@ type measuredSize struct {
 	at         time.Time
 }
 
-// addCapacity adds the free space of the online members, and the sizes of the shares that are still to be copied.
-func (svc *Service) addCapacity(ctx context.Context, o *observation, goals []placement.Goal) {
+// askHolders asks the members that may be online about their pools. The result corresponds to o.Holders,
+// with nil for those that did not answer.
+func (svc *Service) askHolders(ctx context.Context, o *observation, timeout time.Duration) []*wire.Info {
+	answers := make([]*wire.Info, len(o.Holders))
 	var g errgroup.Group
 	g.SetLimit(peers.SurveyWidth)
-	for i := range o.Holders {
-		if h := &o.Holders[i]; h.Online || slices.Contains(o.unseen, h.ID) {
-			g.Go(func() error { return svc.askHolder(ctx, h) })
+	for i, h := range o.Holders {
+		if !h.Online && !slices.Contains(o.unseen, h.ID) {
+			continue
 		}
+		g.Go(func() error {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			info, err := svc.Contact.InfoOf(ctx, state.Peer{ID: h.ID, Name: svc.Peers.NameOf(h.ID)})
+			if err != nil {
+				return err
+			}
+			answers[i] = &info
+			return nil
+		})
 	}
 	if err := g.Wait(); err != nil {
 		svc.Log.Debug("a member did not report its pools", "err", err)
 	}
+	return answers
+}
+
+// addPools adds the sites and usable pools of the members that answer.
+func (svc *Service) addPools(ctx context.Context, o *observation, timeout time.Duration) {
+	for i, info := range svc.askHolders(ctx, o, timeout) {
+		h := &o.Holders[i]
+		if info == nil {
+			h.Silent = true
+			continue
+		}
+		h.Online = true
+		h.Site = info.Site
+		h.Pools = usablePools(*info)
+	}
+}
+
+// addSizes adds the sizes of the shares that are still to be copied.
+func (svc *Service) addSizes(ctx context.Context, o *observation, goals []placement.Goal) {
+	svc.mu.Lock()
+	known := svc.sizes // replaced, but never modified
+	svc.mu.Unlock()
 	needed := map[btrfs.UUID]bool{}
 	for _, goal := range goals {
-		needed[goal.Share.UUID] = needed[goal.Share.UUID] || goal.Shortage != ""
+		needed[goal.Share.UUID] = needed[goal.Share.UUID] || goal.IsShort()
 	}
 	for _, t := range o.tasks {
 		needed[t.Share] = needed[t.Share] || !t.Stored
@@ -48,22 +83,21 @@ func (svc *Service) addCapacity(ctx context.Context, o *observation, goals []pla
 		if !needed[s.UUID] {
 			continue
 		}
-		size, err := svc.measure(ctx, o.shares[s.UUID])
+		size, err := svc.measure(ctx, o.shares[s.UUID], known[s.UUID])
 		if err != nil { // the target still checks the size of the first run
 			svc.Log.Warn("share not measured", "share", s.Name, "err", err)
 			continue
 		}
-		sizes[s.UUID], o.Shares[i].Size = size, size.bytes
+		sizes[s.UUID] = size
+		o.Shares[i].Size = size.bytes
 	}
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
 	svc.sizes = sizes
 }
 
-func (svc *Service) askHolder(ctx context.Context, h *placement.Holder) error {
-	info, err := svc.Contact.InfoOf(ctx, state.Peer{ID: h.ID, Name: h.Name})
-	if err != nil {
-		return err
-	}
-	h.Online, h.Site = true, info.Site
+func usablePools(info wire.Info) []placement.Pool {
+	var usable []placement.Pool
 	for _, p := range info.Pools {
 		if !info.ServiceOn || !p.Grant.Granted || p.ReadOnly || p.Problem != "" {
 			continue
@@ -72,25 +106,31 @@ func (svc *Service) askHolder(ctx context.Context, h *placement.Holder) error {
 		if quota := p.Grant.Quota; quota > 0 {
 			room = min(room, quota-min(quota, p.Grant.Used))
 		}
-		h.Pools = append(h.Pools, placement.Pool{UUID: p.UUID, Name: p.Name, Room: int64(min(room, math.MaxInt64)), Shares: p.Grant.Shares})
+		usable = append(usable, placement.Pool{UUID: p.UUID, Name: p.Name, Room: int64(min(room, math.MaxInt64)), Shares: p.Grant.Shares})
 	}
-	return nil
+	return usable
 }
 
-func (svc *Service) measure(ctx context.Context, share localShare) (size measuredSize, err error) {
-	known := svc.sizes[share.UUID]
+func (svc *Service) measure(ctx context.Context, share localShare, known measuredSize) (measuredSize, error) {
 	if time.Since(known.at) < sizeLifetime {
 		return known, nil
 	}
 	pool, leave, err := svc.Pools.Look(ctx, svc.Pools.Of(share.pool.UUID, share.pool.Name))
 	if err != nil {
-		return size, err
+		return measuredSize{}, err
 	}
 	defer leave()
-	size = measuredSize{at: time.Now(), bytes: known.bytes}
+	size := measuredSize{at: time.Now(), bytes: known.bytes}
 	size.generation, err = pool.Generation(ctx, share.Share) // also flushes pending writes
-	if err == nil && (known.at.IsZero() || size.generation != known.generation) {
-		size.bytes, err = pool.Estimate(ctx, share.Share, btrfs.UUID{})
+	if err != nil {
+		return measuredSize{}, err
 	}
-	return size, err
+	if !known.at.IsZero() && size.generation == known.generation {
+		return size, nil
+	}
+	size.bytes, err = pool.Estimate(ctx, share.Share, btrfs.UUID{})
+	if err != nil {
+		return measuredSize{}, err
+	}
+	return size, nil
 }

@@ -3,193 +3,224 @@ package policy
 import (
 	"cmp"
 	"context"
-	"reflect"
+	"fmt"
 	"slices"
 
+	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/placement"
-	"btrmesh/mesh/say"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/tasks"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
+
+// Change is the result of adding, editing or removing a policy.
+type Change struct {
+	Status
+	Unchanged bool
+	Accepted  []certs.ID // the holders that this change trusts for the first time
+	Placed    []Placed
+	Archived  []string       // names of tasks
+	Prunes    *tasks.Pruning // over all its tasks; nil unless retention is reduced
+}
 
 func (r records) indexOf(policy string) int {
 	return slices.IndexFunc(r.policies, func(p state.Policy) bool { return p.Name == policy })
 }
 
-func (r records) find(given string) (state.Policy, error) {
-	return control.Find("policy", given, r.policies, func(p state.Policy) string { return p.Name })
+// find returns the policy with exactly the given name.
+func (r records) find(name string) (state.Policy, error) {
+	i := r.indexOf(name)
+	if i < 0 {
+		return state.Policy{}, control.Usage("policy %s has been removed.", name)
+	}
+	return r.policies[i], nil
 }
 
-// Add adds a policy and creates its tasks. targets are the resolved names in req.To.
-func (svc *Service) Add(ctx context.Context, req control.SetPolicy, targets []state.PolicyTarget) (change control.PolicyChange, err error) {
-	err = svc.withRecords(ctx, func(r records) error {
-		if r.indexOf(req.Name) >= 0 {
-			return fail.PolicyExists(req.Name)
-		}
-		p, err := newPolicy(req)
-		if err != nil {
-			return err
-		}
-		if p, err = edited(p, req, targets); err != nil {
-			return err
-		}
-		if err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error { return tx.PutPolicy(p) }); err != nil {
-			return err
-		}
-		r.policies = append(r.policies, p)
-		svc.finish(ctx, r, p, &change, req.Would("add policy %s", p.Name))
-		return nil
-	})
-	return change, err
+// Add adds a policy and creates its tasks.
+func (svc *Service) Add(ctx context.Context, req Request, dry bool) (Change, error) {
+	r, done, err := svc.begin(ctx)
+	if err != nil {
+		return Change{}, err
+	}
+	defer done()
+	if r.indexOf(req.Name) >= 0 {
+		return Change{}, fail.PolicyExists(req.Name)
+	}
+	p, err := newPolicy(req)
+	if err != nil {
+		return Change{}, err
+	}
+	accepted, err := svc.acceptGranters(ctx, &r, p, dry)
+	if err != nil {
+		return Change{}, err
+	}
+	if err := svc.Store.Change(dry, func(tx *state.Tx) error { return tx.PutPolicy(p) }); err != nil {
+		return Change{}, fmt.Errorf("store policy: %w", err)
+	}
+	r.policies = append(r.policies, p)
+	return svc.finish(ctx, r, p, Change{Accepted: accepted}, dry), nil
 }
 
-// Edit changes a policy. The given settings also apply to its tasks, and the tasks of shares or targets
+// Edit changes a policy. The changed settings also apply to its tasks, and the tasks of shares or targets
 // that it no longer selects are archived.
-func (svc *Service) Edit(
-	ctx context.Context, req control.SetPolicy, targets []state.PolicyTarget,
-) (change control.PolicyChange, err error) {
-	err = svc.withRecords(ctx, func(r records) error {
-		old, err := r.find(req.Name)
-		if err != nil {
-			return err
+func (svc *Service) Edit(ctx context.Context, req Request, dry bool) (Change, error) {
+	r, done, err := svc.begin(ctx)
+	if err != nil {
+		return Change{}, err
+	}
+	defer done()
+	old, err := r.find(req.Name)
+	if err != nil {
+		return Change{}, err
+	}
+	p, err := edited(old, req)
+	if err != nil {
+		return Change{}, err
+	}
+	change := Change{Unchanged: sameRules(old, p) && old.Disabled == p.Disabled}
+	if change.Unchanged {
+		return svc.finish(ctx, r, p, change, dry), nil
+	}
+	if !sameRules(old, p) { // a script that repeats or pauses a policy must not accept anyone
+		if change.Accepted, err = svc.acceptGranters(ctx, &r, p, dry); err != nil {
+			return Change{}, err
 		}
-		p, err := edited(old, req, targets)
-		if err != nil {
-			return err
-		}
-		r.policies[r.indexOf(p.Name)], change.Unchanged = p, reflect.DeepEqual(old, p)
-		if change.Unchanged {
-			svc.finish(ctx, r, p, &change, req.Would("leave policy %s as it is", p.Name))
-			return nil
-		}
-		if change.Prunes, err = svc.pruning(ctx, r, old, p); err != nil {
-			return err
-		}
-		change.Archived, err = svc.changeTasks(r, p.Name, req.Dry, func(t *state.Task) error { return svc.follow(t, old, p) })
-		if err == nil { // last, so that an interrupted edit can be repeated
-			err = svc.Store.Change(req.DryRun, func(tx *state.Tx) error { return tx.PutPolicy(p) })
-		}
-		if err == nil {
-			svc.finish(ctx, r, p, &change, req.Would("edit policy %s", p.Name))
-		}
-		return err
-	})
-	return change, err
+	}
+	revisionOf := func(t state.Task) tasks.Revision { return follow(t, old, p) }
+	if change.Prunes, err = svc.pruning(ctx, r, p.Name, revisionOf); err != nil {
+		return Change{}, err
+	}
+	if change.Archived, err = svc.reviseTasks(r, p.Name, revisionOf, dry); err != nil {
+		return Change{}, err
+	}
+	// The policy is stored last, so that repeating an interrupted edit completes it.
+	if err := svc.Store.Change(dry, func(tx *state.Tx) error { return tx.PutPolicy(p) }); err != nil {
+		return Change{}, fmt.Errorf("store policy: %w", err)
+	}
+	r.policies[r.indexOf(p.Name)] = p
+	return svc.finish(ctx, r, p, change, dry), nil
 }
 
-// follow applies the edit of a policy to one of its tasks.
-func (svc *Service) follow(t *state.Task, old, p state.Policy) (err error) {
+// sameRules reports whether two policies are equal apart from being enabled.
+func sameRules(a, b state.Policy) bool {
+	sameShares := slices.Equal(a.Shares, b.Shares) && slices.Equal(a.Exclude, b.Exclude)
+	sameHolders := slices.Equal(a.Targets, b.Targets) && a.Copies == b.Copies && a.ReplaceAfter == b.ReplaceAfter
+	return sameShares && sameHolders && len(setting.Changed(a.Settings, b.Settings)) == 0
+}
+
+// follow returns what the edit of a policy does to one of its tasks.
+func follow(t state.Task, old, p state.Policy) tasks.Revision {
 	share := placement.Share{Name: t.Share, PoolName: t.PoolName}
 	deselected := placement.Selects(old, share) && !placement.Selects(p, share)
 	isNamed := slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool {
 		return to.Appliance == t.Target && (to.Pool == "" || to.Pool == t.TargetPool)
 	})
 	retargeted := len(p.Targets) > 0 && !slices.Equal(old.Targets, p.Targets) && !isNamed
-	switch phase := lifecycle.PhaseOf(*t); {
+	revision := tasks.Revision{Task: t.Name, Changed: setting.Changed(old.Settings, p.Settings), Settings: p.Settings}
+	switch phase := lifecycle.PhaseOf(t); {
 	case phase != task.Active && phase != task.Disabled: // a failover is the operator's business
 	case deselected || retargeted:
-		_, err = lifecycle.Apply(t, lifecycle.Archive, svc.Now())
-		return err
+		return tasks.Revision{Task: t.Name, Commands: []lifecycle.Event{lifecycle.Archive}}
 	case p.Disabled && !old.Disabled:
-		_, err = lifecycle.Apply(t, lifecycle.Disable, svc.Now())
+		revision.Commands = []lifecycle.Event{lifecycle.Disable}
 	case old.Disabled && !p.Disabled:
-		_, err = lifecycle.Apply(t, lifecycle.Enable, svc.Now())
+		revision.Commands = []lifecycle.Event{lifecycle.Enable}
 	}
-	t.Settings = followed(t.Settings, old, p)
-	return cmp.Or(err, setting.Check(&t.Settings))
+	return revision
 }
 
-// followed returns the settings of a task with those that differ between two versions of its policy.
-func followed(settings task.Settings, old, p state.Policy) task.Settings {
-	for _, s := range setting.Changed(old.Settings, p.Settings) {
-		s.Copy(&settings, p.Settings)
-	}
-	return settings
+// tasksOf returns the tasks of a policy that are not archived.
+func (r records) tasksOf(policy string) []state.Task {
+	return seq.Filter(r.tasks, func(t state.Task) bool { return t.Policy == policy && t.Phase != task.Archived })
 }
 
-// pruning sums up the snapshots that a patch makes the tasks of a policy delete.
-func (svc *Service) pruning(ctx context.Context, r records, old, p state.Policy) (sum *control.Pruning, err error) {
-	for _, t := range r.tasks {
-		if t.Policy != p.Name || t.Phase == task.Archived {
-			continue
-		}
-		one, err := svc.Tasks.Snapshots.Pruning(ctx, t, followed(t.Settings, old, p))
-		switch {
-		case err != nil:
+// pruning sums up the snapshots that revisions make the tasks of a policy delete.
+func (svc *Service) pruning(
+	ctx context.Context, r records, policy string, revisionOf func(state.Task) tasks.Revision,
+) (*tasks.Pruning, error) {
+	var sum *tasks.Pruning
+	for _, t := range r.tasksOf(policy) {
+		one, err := svc.Tasks.Pruning(ctx, t, revisionOf(t).SettingsOf(t))
+		if err != nil {
 			return nil, err
-		case one == nil:
-		case sum == nil:
-			sum = one
-		case sum.Target == nil || one.Target == nil:
-			sum = &control.Pruning{Source: sum.Source + one.Source}
-		default:
-			sum = &control.Pruning{Source: sum.Source + one.Source, Target: new(*sum.Target + *one.Target)}
 		}
+		sum = sum.Plus(one)
 	}
 	return sum, nil
 }
 
-// changeTasks applies change to the tasks of a policy, in the store and in r, and returns those that it archived.
-func (svc *Service) changeTasks(r records, policy string, dry control.Dry, change func(*state.Task) error) (archived []string, err error) {
-	defer svc.WakeUp()
-	for i, t := range r.tasks {
-		if t.Policy != policy || t.Phase == task.Archived {
+// reviseTasks revises the tasks of a policy, in the store and in r, and returns those that it archived.
+// Each set changes as a whole. One transaction could not hold all the tasks of a large policy.
+func (svc *Service) reviseTasks(r records, policy string, revisionOf func(state.Task) tasks.Revision, dry bool) ([]string, error) {
+	sets := map[btrfs.UUID][]tasks.Revision{}
+	for _, t := range r.tasksOf(policy) {
+		set := cmp.Or(t.Set, t.ShareUUID)
+		sets[set] = append(sets[set], revisionOf(t))
+	}
+	revised := map[string]state.Task{}
+	for _, revisions := range sets {
+		members, err := svc.Tasks.Revise(revisions, dry)
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range members {
+			revised[t.Name] = t
+		}
+	}
+	var archived []string
+	for i, old := range r.tasks {
+		t, ok := revised[old.Name]
+		if !ok {
 			continue
 		}
-		err := svc.Store.Change(dry.DryRun, func(tx *state.Tx) (err error) {
-			if r.tasks[i], err = tx.NamedTask(t.Name); err != nil {
-				return err
-			}
-			if err := change(&r.tasks[i]); err != nil {
-				return err
-			}
-			return tx.PutTask(r.tasks[i])
-		})
-		if err != nil {
-			return archived, err
-		}
-		if r.tasks[i].Phase == task.Archived {
+		r.tasks[i] = t
+		if t.Phase == task.Archived {
 			archived = append(archived, t.Name)
 		}
 	}
 	return archived, nil
 }
 
-// Remove removes a policy.
-func (svc *Service) Remove(ctx context.Context, req control.RemovePolicy) (change control.PolicyChange, err error) {
-	err = svc.withRecords(ctx, func(r records) error {
-		p, err := r.find(req.Policy)
-		if err != nil {
-			return err
+// Remove removes a policy. Unless keepTasks is set, it archives its tasks.
+func (svc *Service) Remove(ctx context.Context, name string, keepTasks, dry bool) (Change, error) {
+	r, done, err := svc.begin(ctx)
+	if err != nil {
+		return Change{}, err
+	}
+	defer done()
+	p, err := r.find(name)
+	if err != nil {
+		return Change{}, err
+	}
+	archived, err := svc.reviseTasks(r, p.Name, func(t state.Task) tasks.Revision {
+		revision := tasks.Revision{Task: t.Name, Release: true}
+		if !keepTasks && !lifecycle.PhaseOf(t).InHandover() {
+			revision.Commands = []lifecycle.Event{lifecycle.Archive}
 		}
-		change.Archived, err = svc.changeTasks(r, p.Name, req.Dry, func(t *state.Task) (err error) {
-			t.Policy = ""
-			if !req.KeepTasks && !lifecycle.PhaseOf(*t).InHandover() {
-				_, err = lifecycle.Apply(t, lifecycle.Archive, svc.Now())
-			}
-			return err
-		})
-		if err == nil {
-			err = svc.Store.Change(req.DryRun, func(tx *state.Tx) error { return tx.DeletePolicy(p.Name) })
-		}
-		if err == nil {
-			r.policies = slices.DeleteFunc(r.policies, func(other state.Policy) bool { return other.Name == p.Name })
-			svc.finish(ctx, r, p, &change, req.Would("remove policy %s", p.Name))
-		}
-		return err
-	})
-	return change, err
+		return revision
+	}, dry)
+	if err != nil {
+		return Change{}, err
+	}
+	if err := svc.Store.Change(dry, func(tx *state.Tx) error { return tx.DeletePolicy(p.Name) }); err != nil {
+		return Change{}, fmt.Errorf("delete policy: %w", err)
+	}
+	r.policies = slices.DeleteFunc(r.policies, func(other state.Policy) bool { return other.Name == p.Name })
+	change := svc.finish(ctx, r, p, Change{Archived: archived}, dry)
+	change.Holders = nil
+	return change, nil
 }
 
-// finish reconciles after a change of p and completes the response. dryRun is nil for a real change.
-func (svc *Service) finish(ctx context.Context, r records, p state.Policy, change *control.PolicyChange, dryRun *control.Plan) {
-	result := svc.reconcile(ctx, r, dryRun != nil)
-	change.Policy, change.Placed, change.Plan = svc.render(p, result), svc.placements(result), dryRun
-	if dryRun != nil {
-		dryRun.Facts = new(say.Style).PolicyChange(*change)
-	}
+// finish reconciles after a change of p and returns the completed result.
+func (svc *Service) finish(ctx context.Context, r records, p state.Policy, change Change, dry bool) Change {
+	result := svc.reconcile(ctx, r, dry)
+	change.Status = svc.status(r, p, result)
+	change.Placed = placed(result)
+	return change
 }

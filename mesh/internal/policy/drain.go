@@ -2,54 +2,59 @@ package policy
 
 import (
 	"context"
-	"errors"
+	"fmt"
+	"maps"
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/placement"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/peers"
-	"btrmesh/mesh/say"
 	"btrmesh/state"
 )
 
-// Drain starts, continues or ends the move of this appliance's copies away from peer.
-func (svc *Service) Drain(ctx context.Context, peer state.Peer, req control.DrainAppliance) (control.Drain, error) {
-	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
-	if err != nil {
-		return control.Drain{}, err
-	}
-	drain := control.Drain{Appliance: peer.Name, Remaining: []string{}, Dependants: svc.dependants(inv, peer.ID)}
-	err = svc.withRecords(ctx, func(r records) error {
-		err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error {
-			stored, _, err := tx.Peer(peer.ID)
-			stored.ID, stored.Draining = peer.ID, !req.Undo
-			r.peers = append(slices.DeleteFunc(r.peers, func(p state.Peer) bool { return p.ID == peer.ID }), stored)
-			return errors.Join(err, tx.PutPeer(stored))
-		})
-		if err != nil {
-			return err
-		}
-		result := svc.reconcile(ctx, r, req.DryRun)
-		drain.Placed = svc.placements(result)
-		drain.Blocked = seq.Filter(svc.renderGoals("", result), func(s control.PolicyShare) bool { return s.Shortage != "" })
-		tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
-		for _, t := range tasks {
-			if t.Enabled && t.Target == peer.ID {
-				drain.Remaining = append(drain.Remaining, t.Name)
-			}
-		}
-		return err
-	})
-	if drain.Plan = req.Would("drain %s", peer.Name); req.DryRun {
-		drain.Plan.Facts = new(say.Style).Drain(drain)
-	}
-	return drain, err
+// Drain is the progress of a drain.
+type Drain struct {
+	Placed     []Placed
+	Blocked    []placement.Goal // shares for which no other place was found
+	Remaining  []string         // the tasks that still send to the appliance
+	Dependants []certs.ID       // other sources that still rely on it, or may
 }
 
-// dependants names the other sources with a running task to holder, or with a replica there whose task is unknown.
-func (svc *Service) dependants(inv *inventory.Inventory, holder certs.ID) []string {
+// Drain starts, continues or ends the move of this appliance's copies away from a holder.
+func (svc *Service) Drain(ctx context.Context, holder certs.ID, draining, dry bool) (Drain, error) {
+	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
+	if err != nil {
+		return Drain{}, err
+	}
+	r, done, err := svc.begin(ctx)
+	if err != nil {
+		return Drain{}, err
+	}
+	defer done()
+	if err := svc.changePeer(&r, holder, dry, func(p *state.Peer) { p.Draining = draining }); err != nil {
+		return Drain{}, err
+	}
+	result := svc.reconcile(ctx, r, dry)
+	drain := Drain{
+		Placed: placed(result), Dependants: svc.dependants(inv, holder),
+		Blocked: seq.Filter(result.Goals, func(g placement.Goal) bool { return g.Policy == "" && g.IsShort() }),
+	}
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return Drain{}, fmt.Errorf("read tasks: %w", err)
+	}
+	for _, t := range all {
+		if t.Enabled && t.Target == holder {
+			drain.Remaining = append(drain.Remaining, t.Name)
+		}
+	}
+	return drain, nil
+}
+
+// dependants returns the other sources with a running task to holder, or with a replica there whose task is unknown.
+func (svc *Service) dependants(inv *inventory.Inventory, holder certs.ID) []certs.ID {
 	sources := map[certs.ID]bool{}
 	for _, t := range inv.Tasks() {
 		if t.Target == holder && t.Phase.Runs() {
@@ -61,12 +66,7 @@ func (svc *Service) dependants(inv *inventory.Inventory, holder certs.ID) []stri
 			sources[c.ID.Source] = true
 		}
 	}
-	names := []string{}
-	for id := range sources {
-		if id != svc.Me && id != holder {
-			names = append(names, svc.Peers.NameOf(id))
-		}
-	}
-	slices.Sort(names)
-	return names
+	delete(sources, svc.Me)
+	delete(sources, holder)
+	return slices.Collect(maps.Keys(sources))
 }

@@ -146,6 +146,7 @@ func New(a Appliance) *Set {
 		MayTakeBack: s.Source.MayTakeBack,
 	})
 	s.Policies = policy.New(policy.Deps{
+		Members: a.Members, Catalog: s.Catalog, Explain: s.View.Shortage,
 		Me: a.Me, Name: a.Name, Started: a.Started, Store: a.Store, Pools: a.Pools, Peers: a.Peers, Contact: s.Contact,
 		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Placing: placing, Inventory: s.Inventory, Tasks: s.Tasks,
 	})

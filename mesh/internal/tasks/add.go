@@ -147,7 +147,7 @@ func (svc *Service) prepareTask(ctx context.Context, req control.AddTask, of End
 	nt := newTask{share: of.Share, target: of.Target, given: req, Task: state.Task{
 		Settings: settings, Name: req.Name, Share: of.Share.Name, ShareUUID: of.Origin, Elsewhere: of.Share.Elsewhere,
 		Pool: of.Pool.UUID, PoolName: of.Pool.Name, LocalOnly: req.LocalOnly,
-		ReceivedFrom: of.From, Enabled: true, Created: time.Now().UTC(), NextRun: 1,
+		ReceivedFrom: of.From, Enabled: true, Created: time.Now().UTC(), NextRun: 1, LocalDays: true,
 	}}
 	if err := svc.checkTarget(ctx, &nt, req, of.Offline); err != nil {
 		return nt, err
@@ -251,6 +251,9 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 	}
 	for _, t := range all {
 		there := t.Target == nt.Task.Target && t.TargetPool == nt.Task.TargetPool
+		if there && t.Phase == task.Archived && t.ShareUUID == nt.Task.ShareUUID {
+			nt.Task.LocalDays = t.LocalDays // other buckets would prune the history that it continues
+		}
 		switch {
 		case t.Phase == task.Archived && t.Name == nt.Task.Name:
 			nt.Task.NextRun = t.NextRun // the target's history has the earlier numbers
@@ -261,7 +264,10 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 			if lifecycle.PhaseOf(t) != task.Disabled && nt.isFailbackOf(t) { // a failback, so the history is that of the same share
 				nt.Task.Lineage = cmp.Or(t.Lineage, t.ShareUUID)
 			}
-			nt.Task.Settings, nt.Task.Policy = withDefaults(nt.given, t.Settings), t.Policy
+			nt.Task.Settings = withDefaults(nt.given, t.Settings)
+			nt.Task.Policy = t.Policy
+			nt.Task.LocalDays = t.LocalDays
+			nt.Task.Former = binding.Leaving(t, nt.Task.ShareUUID)
 			return setting.Check(&nt.Task.Settings)
 		case t.Name == nt.Task.Name, there && nt.bound[t.Name]:
 			return svc.exists(t)

@@ -62,7 +62,7 @@ func (svc *Service) Appliance(m certs.Member, u usage.Usage) control.Appliance {
 	shown := control.Appliance{
 		Name: m.Name, ID: m.ID.String(), State: control.Offline, Address: WithoutPort(cmp.Or(seen.Address, p.LastAddress)),
 		Version: cmp.Or(m.Description.Version, p.Version), Protocol: int64(m.Description.ProtocolMax), LastSeenAt: p.LastSeen,
-		PairedAt: m.Admitted, Removal: svc.Removal(m.ID), Draining: p.Draining,
+		PairedAt: m.Admitted, Removal: svc.Removal(m.ID), Draining: p.Draining, Trusted: p.Trust == state.TrustGiven,
 		Sends:    int64(len(seq.Filter(u.Replicas, func(r state.Replica) bool { return r.Source == m.ID }))),
 		Receives: int64(len(seq.Filter(u.Tasks, func(t state.Task) bool { return t.Target == m.ID }))),
 	}

@@ -1,0 +1,147 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/input"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/policy"
+	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/say"
+	"btrmesh/state"
+)
+
+// sortedNames returns the names of appliances. The result is never nil.
+func (a *API) sortedNames(ids []certs.ID) []string {
+	names := []string{}
+	for _, id := range ids {
+		names = append(names, a.Peers.NameOf(id))
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (a *API) showPolicy(p policy.Status) control.Policy {
+	shown := control.Policy{
+		Name: p.Name, Enabled: !p.Disabled, Shares: p.Shares, Exclude: p.Exclude, Copies: p.Copies, Holders: a.sortedNames(p.Holders),
+		ReplaceAfterSeconds: int64(p.ReplaceAfter / time.Second), TaskSettings: p.Settings,
+		Selected: a.showGoals(p.Goals), Unmatched: p.Unmatched,
+	}
+	for _, to := range p.Targets {
+		shown.To = append(shown.To, a.svc.View.Target(to))
+	}
+	for _, s := range p.Skipped {
+		skipped := control.SkippedShare{Share: s.Share.Name, Pool: s.Share.PoolName, Reason: view.SkipReason(s.Reason)}
+		shown.Skipped = append(shown.Skipped, skipped)
+	}
+	return shown
+}
+
+// showPolicyChange renders a change. dryRun is nil for a real one.
+func (a *API) showPolicyChange(c policy.Change, dryRun *control.Plan) control.PolicyChange {
+	shown := control.PolicyChange{
+		Policy: a.showPolicy(c.Status), Unchanged: c.Unchanged, Accepted: a.sortedNames(c.Accepted), Placed: a.showPlaced(c.Placed),
+		Archived: c.Archived, Prunes: (*control.Pruning)(c.Prunes), Plan: dryRun,
+	}
+	if dryRun != nil {
+		dryRun.Facts = new(say.Style).PolicyChange(shown)
+	}
+	return shown
+}
+
+// showGoals renders shares, those with the fewest copies first.
+func (a *API) showGoals(goals []placement.Goal) []control.PolicyShare {
+	current := map[btrfs.UUID]int{}
+	for _, p := range health.Assess(a.svc.Inventory.Current(), time.Now()) {
+		current[p.Share.Subvolume] = p.CurrentCopies()
+	}
+	shares := []control.PolicyShare{}
+	for _, g := range goals {
+		share := control.PolicyShare{Share: g.Share.Name, Pool: g.Share.PoolName, Copies: int64(current[g.Share.UUID]), Targets: []string{}}
+		share.Shortage, share.Hint = a.svc.View.Shortage(g)
+		for _, t := range g.Tasks {
+			share.Targets = append(share.Targets, a.svc.View.Target(state.PolicyTarget{Appliance: t.Target, Pool: t.TargetPool}))
+		}
+		shares = append(shares, share)
+	}
+	slices.SortStableFunc(shares, func(a, b control.PolicyShare) int { return cmp.Compare(a.Copies, b.Copies) })
+	return shares
+}
+
+func (a *API) showPlaced(placed []policy.Placed) []control.Placement {
+	var list []control.Placement
+	for _, p := range placed {
+		list = append(list, control.Placement{
+			Share: p.Share.Name, Target: a.svc.View.Target(p.Target), EstimateBytes: p.Share.Size, Reason: view.PlacementReason(p.Reason),
+		})
+	}
+	return list
+}
+
+// untrustedNotes names the appliances that could take missing copies. The warning about the lost holder
+// would otherwise hide that remedy.
+func (a *API) untrustedNotes() []control.Condition {
+	var notes []control.Condition
+	for _, holder := range a.svc.Policies.Untrusted() {
+		problem, hint := a.svc.View.Shortage(placement.Goal{Shortage: placement.Shortage{Cause: placement.Untrusted, Holder: holder}})
+		notes = append(notes, view.Condition("policy.untrusted", a.Peers.NameOf(holder), control.Note, []string{hint},
+			"a copy cannot be placed: %s.", problem))
+	}
+	return notes
+}
+
+// byProductNotes returns a note for each copy that policies leave out, and one per pool for container
+// subvolumes, of which there may be hundreds. shares are those that exist now.
+func (a *API) byProductNotes(shares []control.Share) []control.Condition {
+	var notes []control.Condition
+	hasContainerNote := map[string]bool{}
+	for _, b := range a.svc.Policies.ByProducts() {
+		name, pool := b.Share.Name, b.Share.PoolName
+		switch {
+		case !slices.ContainsFunc(shares, func(s control.Share) bool { return s.Name == name && s.Pool == pool }):
+		case b.Reason != placement.Transient:
+			notes = append(notes, view.Condition("share.by_product", pool+":"+name, control.Note, append(a.keepHint(b), deleteHint(b)...),
+				"%s is not replicated: %s.", name, view.SkipReason(b.Reason)))
+		case !hasContainerNote[pool]:
+			hasContainerNote[pool] = true
+			notes = append(notes, view.Condition("share.transient", pool, control.Note, a.keepHint(b),
+				"container subvolumes such as %s are not replicated. Use the container tool to delete those that you do not need.", name))
+		}
+	}
+	return notes
+}
+
+// keepHint returns the command that names a by-product in a policy like the one that skips it.
+func (a *API) keepHint(b policy.ByProduct) []string {
+	name := plan.TaskName(b.Share.Name, "kept", func(string) bool { return false })
+	hint := shell.Command("to keep it: sudo btrmesh policy add %s --share %s --every %s",
+		name, placement.Literal(b.Share.PoolName+":"+b.Share.Name), input.SecondsText(b.Policy.Settings.EverySeconds))
+	if len(b.Policy.Targets) == 0 {
+		hint += fmt.Sprintf(" --copies %d", b.Policy.Copies)
+	}
+	for _, to := range b.Policy.Targets {
+		hint += shell.Command(" --to %s", a.svc.View.Target(to))
+	}
+	return []string{hint}
+}
+
+// deleteHint returns the command that deletes a by-product, or nothing if it is not mounted.
+func deleteHint(b policy.ByProduct) []string {
+	if b.Share.Path == "" {
+		return nil
+	}
+	hint := "when you no longer need it: sudo btrfs subvolume delete"
+	for _, s := range slices.Backward(append([]placement.Share{b.Share}, b.Nested...)) {
+		hint += " " + shell.Operand(s.Path)
+	}
+	return []string{hint}
+}

@@ -1,0 +1,47 @@
+package placement
+
+import (
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/state"
+)
+
+// findByProducts notes the shares that no policy adopts. It archives the tasks that policies still have
+// inside a share that was moved aside, because the share that replaced it lacks those subvolumes.
+func (r *reconciler) findByProducts() {
+	shares := make(map[btrfs.UUID]Share, len(r.Shares))
+	abandoned := map[btrfs.UUID]bool{} // moved aside, or inside such a share
+	for _, s := range r.Shares {
+		shares[s.UUID] = s
+		if slices.ContainsFunc(r.policies, func(p state.Policy) bool { return !p.Disabled && names(p, s) }) {
+			continue
+		}
+		if abandoned[s.Parent] {
+			r.archive(s, func(t Task) bool { return t.Policy != "" })
+		}
+		if len(r.tasks[s.UUID]) > 0 {
+			continue
+		}
+		reason := r.byProductReason(s, shares[s.Parent])
+		r.byProducts[s.UUID] = reason
+		abandoned[s.UUID] = reason == MovedAside || abandoned[s.Parent]
+	}
+}
+
+// byProductReason classifies a share that has no task and that no policy names. parent may be zero.
+func (r *reconciler) byProductReason(s, parent Share) SkipReason {
+	originalIsSibling := strings.HasPrefix(s.Original, parent.Name+"/")
+	restoredWithParent := s.WasRestored && parent.WasRestored && !originalIsSibling
+	switch {
+	case r.byProducts[parent.UUID] != NotSkipped:
+		return InsideByProduct
+	case model.IsTransient(s.Name) && !model.IsTransient(parent.Name):
+		return Transient
+	case s.ByProduct != MovedAside && restoredWithParent: // keeping a share keeps its parts
+		return NotSkipped
+	}
+	return s.ByProduct
+}

@@ -1,0 +1,135 @@
+package policy
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/peers"
+	"btrmesh/state"
+	"btrmesh/state/task"
+	"btrmesh/stream/wire"
+)
+
+// A grant is a target's consent to receive. Trust is the source's consent to send, and only commands on
+// the source give it.
+
+// trust returns the trust in each other member. Without a stored decision, a member is trusted if this
+// appliance paired with it, or if a policy or a task names it.
+func (svc *Service) trust(r records) map[certs.ID]state.Trust {
+	implied := map[certs.ID]bool{svc.Members.Snapshot().Members[svc.Me].AdmittedBy: true} // we signed that admission too
+	for _, p := range r.policies {
+		for _, to := range p.Targets {
+			implied[to.Appliance] = true
+		}
+	}
+	for _, t := range r.tasks {
+		requestedByPeer := lifecycle.KindOf(t) == lifecycle.Restore
+		if t.Phase != task.Archived && !requestedByPeer {
+			implied[t.Target] = true
+		}
+	}
+	trust := map[certs.ID]state.Trust{}
+	for _, m := range svc.Peers.Others() {
+		trust[m.ID] = r.peer(m.ID).Trust
+		if trust[m.ID] == state.TrustUndecided && (implied[m.ID] || m.AdmittedBy == svc.Me) {
+			trust[m.ID] = state.TrustGiven
+		}
+	}
+	return trust
+}
+
+// storeConsent stores implied trust, so that it outlasts the task or policy that implied it.
+func (svc *Service) storeConsent(r *records) error {
+	for id, trust := range svc.trust(*r) {
+		if trust == r.peer(id).Trust {
+			continue
+		}
+		if err := svc.changePeer(r, id, false, func(p *state.Peer) { p.Trust = trust }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// holdersOf returns the appliances that p may send to.
+func (svc *Service) holdersOf(r records, p state.Policy) []certs.ID {
+	var holders []certs.ID
+	for _, to := range p.Targets {
+		holders = append(holders, to.Appliance)
+	}
+	if len(holders) > 0 {
+		return holders
+	}
+	for id, trust := range svc.trust(r) {
+		if trust == state.TrustGiven && !r.peer(id).Draining {
+			holders = append(holders, id)
+		}
+	}
+	return holders
+}
+
+// acceptGranters trusts the undecided members that grant a pool now, if p chooses its own targets.
+// It returns them.
+func (svc *Service) acceptGranters(ctx context.Context, r *records, p state.Policy, dry bool) ([]certs.ID, error) {
+	if len(p.Targets) > 0 {
+		return nil, nil
+	}
+	o := svc.observeMembers(*r)
+	o.Holders = slices.DeleteFunc(o.Holders, func(h placement.Holder) bool { return h.Trust != state.TrustUndecided })
+	answers := svc.askHolders(ctx, o, peers.AskTimeout)
+	var accepted []certs.ID
+	for i, h := range o.Holders {
+		grants := answers[i] != nil && slices.ContainsFunc(answers[i].Pools, func(p wire.PoolInfo) bool { return p.Grant.Granted })
+		if !grants {
+			continue
+		}
+		if err := svc.changePeer(r, h.ID, dry, func(p *state.Peer) { p.Trust = state.TrustGiven }); err != nil {
+			return nil, err
+		}
+		if !dry {
+			svc.Log.Info("holder trusted", "peer", svc.Peers.NameOf(h.ID), "policy", p.Name)
+		}
+		accepted = append(accepted, h.ID)
+	}
+	return accepted, nil
+}
+
+// TrustChange is the result of SetTrust.
+type TrustChange struct {
+	Unchanged bool
+	Placed    []Placed
+	Archived  []string // the tasks that policies had chosen for the appliance
+	Remaining []string // the tasks that still send to it because the owner named it
+}
+
+// SetTrust gives or withdraws the consent that policies and drains may choose an appliance.
+func (svc *Service) SetTrust(ctx context.Context, holder certs.ID, trust state.Trust, dry bool) (TrustChange, error) {
+	r, done, err := svc.begin(ctx)
+	if err != nil {
+		return TrustChange{}, err
+	}
+	defer done()
+	change := TrustChange{Unchanged: svc.trust(r)[holder] == trust}
+	if err := svc.changePeer(&r, holder, dry, func(p *state.Peer) { p.Trust = trust }); err != nil {
+		return TrustChange{}, err
+	}
+	if !dry && !change.Unchanged {
+		svc.Log.Info("trust changed", "peer", svc.Peers.NameOf(holder), "trusted", trust == state.TrustGiven)
+	}
+	result := svc.reconcile(ctx, r, dry)
+	change.Placed = placed(result)
+	for _, c := range result.Changes {
+		if c.Action == placement.Archive && c.Task.Target == holder {
+			change.Archived = append(change.Archived, c.Task.Name)
+		}
+	}
+	for _, t := range r.tasks {
+		if trust == state.TrustWithdrawn && t.Enabled && t.Target == holder && !slices.Contains(change.Archived, t.Name) {
+			change.Remaining = append(change.Remaining, t.Name)
+		}
+	}
+	return change, nil
+}

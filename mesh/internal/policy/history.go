@@ -1,0 +1,70 @@
+package policy
+
+import (
+	"cmp"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// history says which roles subvolumes have had, according to the tasks of their pool and the inventory.
+type history struct {
+	inv      *inventory.Inventory
+	left     map[btrfs.UUID]bool         // a task has moved on from it
+	promoted map[btrfs.UUID]bool         // it was made by a promotion
+	archived map[btrfs.UUID][]state.Task // its archived tasks
+	names    map[btrfs.UUID]string       // the current name of the share that it is or was
+}
+
+func newHistory(pool *pools.Pool, me certs.ID, bound []state.Task, inv *inventory.Inventory) history {
+	h := history{
+		inv: inv, left: map[btrfs.UUID]bool{}, promoted: map[btrfs.UUID]bool{},
+		archived: map[btrfs.UUID][]state.Task{}, names: map[btrfs.UUID]string{},
+	}
+	for _, t := range bound {
+		if t.Phase == task.Archived {
+			h.archived[t.ShareUUID] = append(h.archived[t.ShareUUID], t)
+		} else {
+			h.names[t.ShareUUID] = t.Share
+		}
+		for _, former := range t.Former {
+			if !former.IsZero() {
+				h.left[former] = true
+				h.names[former] = cmp.Or(h.names[former], t.Share)
+			}
+		}
+	}
+	for _, c := range inv.Copies() {
+		if c.State == inventory.Promoted && c.ID.Holder == me && c.ID.Pool == pool.UUID {
+			h.promoted[c.Promotion.Subvolume] = true
+		}
+	}
+	return h
+}
+
+// byProduct says which operation left s behind, if any. A copy that was replicated once, or that has
+// taken the place of its original, is an ordinary share.
+func (h history) byProduct(s localShare) placement.SkipReason {
+	wasReplicated := len(h.archived[s.UUID]) > 0 || len(h.inv.CopiesOf(s.UUID)) > 0
+	tookPlace := slices.ContainsFunc(h.archived[s.original], func(t state.Task) bool {
+		return tasks.IsRestoredInPlace(t, s.Share, s.original)
+	})
+	switch {
+	case h.left[s.UUID]:
+		return placement.MovedAside
+	case wasReplicated || tookPlace:
+		return placement.NotSkipped
+	case h.promoted[s.UUID]:
+		return placement.Promoted
+	case !s.original.IsZero():
+		return placement.Restored
+	}
+	return placement.NotSkipped
+}

@@ -1,0 +1,170 @@
+package policy
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// maxPoolReads limits how often a pool is read while its subvolumes are being renamed.
+const maxPoolReads = 3
+
+// poolContents is a consistent view of the shares and tasks of one pool.
+type poolContents struct {
+	pool     *pools.Pool
+	shares   []localShare
+	readOnly []btrfs.Share // nested in shares
+	byName   map[string]btrfs.UUID
+	tasks    []state.Task // that replicate shares, bound as their next runs will bind them
+}
+
+// readPool reads a pool until no subvolume moves meanwhile. Half of a rollback would look like lost shares.
+func (svc *Service) readPool(ctx context.Context, pool *pools.Pool, all []state.Task) (poolContents, error) {
+	before, err := pool.Shares.Shares(ctx)
+	if err != nil {
+		return poolContents{}, err
+	}
+	for range maxPoolReads {
+		bound, resolved := svc.bindTasks(ctx, pool, all, before)
+		if !resolved {
+			return svc.contentsOf(ctx, pool, before, bound)
+		}
+		after, err := pool.Shares.Shares(ctx)
+		if err != nil {
+			return poolContents{}, err
+		}
+		if slices.EqualFunc(before, after, func(a, b btrfs.Share) bool { return a.UUID == b.UUID && a.Name == b.Name }) {
+			return svc.contentsOf(ctx, pool, after, bound)
+		}
+		before = after
+	}
+	return poolContents{}, errors.New("its subvolumes keep changing")
+}
+
+// bindTasks returns the tasks of the pool's shares as their next runs will bind them. resolved reports
+// whether it had to read the pool for that.
+func (svc *Service) bindTasks(
+	ctx context.Context, pool *pools.Pool, all []state.Task, shares []btrfs.Share,
+) (bound []state.Task, resolved bool) {
+	byName := make(map[string]btrfs.UUID, len(shares))
+	for _, s := range shares {
+		byName[s.Name] = s.UUID
+	}
+	bound = seq.Filter(all, func(t state.Task) bool { return t.Pool == pool.UUID && lifecycle.KindOf(t) == lifecycle.Replicate })
+	for i, t := range bound {
+		mayRun := t.Enabled || (lifecycle.PhaseOf(t) == task.Disabled && !t.Recovering)
+		mayHaveMoved := byName[t.Share] != t.ShareUUID || t.PreviousName != ""
+		if !mayRun || !mayHaveMoved {
+			continue
+		}
+		resolved = true
+		found, err := binding.Resolve(ctx, pool, svc.Store, t)
+		if err == nil && (t.Enabled || found.Relation != binding.Unrelated) { // its runs report an error
+			found.Apply(&bound[i])
+		}
+	}
+	return bound, resolved
+}
+
+func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, shares []btrfs.Share, bound []state.Task) (poolContents, error) {
+	recovering := map[string]bool{} // shares that are about to get their old tasks back
+	for _, t := range bound {
+		recovering[t.Share] = recovering[t.Share] || (t.Recovering && lifecycle.PhaseOf(t) == task.Disabled)
+	}
+	c := poolContents{pool: pool, tasks: bound, byName: make(map[string]btrfs.UUID, len(shares))}
+	for _, s := range shares {
+		if recovering[s.Name] {
+			continue
+		}
+		c.byName[s.Name] = s.UUID
+		c.shares = append(c.shares, localShare{Share: s, pool: pool})
+	}
+	for _, s := range c.shares {
+		for _, nested := range s.Nested {
+			name := s.Name + "/" + nested
+			if _, writable := c.byName[name]; writable || c.parentOf(name) != s.UUID {
+				continue
+			}
+			if found, err := pool.Share(ctx, name); err == nil && found.ReadOnly { // any other stays a required part
+				c.readOnly = append(c.readOnly, found)
+			}
+		}
+	}
+	return c, nil
+}
+
+// parentOf returns the innermost share that contains name, or zero.
+func (c poolContents) parentOf(name string) btrfs.UUID {
+	for dir := path.Dir(name); dir != "." && dir != "/"; dir = path.Dir(dir) {
+		if parent, ok := c.byName[dir]; ok {
+			return parent
+		}
+	}
+	return btrfs.UUID{}
+}
+
+func (c poolContents) describe(s btrfs.Share) placement.Share {
+	return placement.Share{UUID: s.UUID, Parent: c.parentOf(s.Name), Pool: c.pool.UUID, Name: s.Name, PoolName: c.pool.Name, Path: s.Path}
+}
+
+func (c poolContents) describeReadOnly() []placement.Share {
+	var list []placement.Share
+	for _, s := range c.readOnly {
+		list = append(list, c.describe(s))
+	}
+	return list
+}
+
+func (c poolContents) describeShares(me certs.ID, inv *inventory.Inventory) []placement.Share {
+	h := newHistory(c.pool, me, c.tasks, inv)
+	swaps := swapFiles()
+	var list []placement.Share
+	for _, s := range c.shares {
+		share := c.describe(s.Share)
+		share.Swap = holdsAny(s.Share, swaps)
+		share.ByProduct = h.byProduct(s)
+		share.WasRestored = !s.original.IsZero() || h.promoted[s.UUID]
+		share.Original = h.names[s.original]
+		for _, held := range inv.CopiesOf(s.UUID) {
+			if held.State == inventory.Intact {
+				share.CopiesIn = append(share.CopiesIn, held.ID.Pool)
+			}
+		}
+		list = append(list, share)
+	}
+	return list
+}
+
+// swapFiles returns the paths of the active swap areas.
+func swapFiles() (paths []string) {
+	table, _ := os.ReadFile("/proc/swaps") // missing if the kernel cannot swap
+	for line := range strings.Lines(string(table)) {
+		if fields := strings.Fields(line); len(fields) > 1 && fields[1] == "file" {
+			paths = append(paths, strings.ReplaceAll(fields[0], `\040`, " "))
+		}
+	}
+	return paths
+}
+
+// holdsAny reports whether one of the files is in the subvolume s, which has a device number of its own.
+func holdsAny(s btrfs.Share, files []string) bool {
+	return slices.ContainsFunc(files, func(file string) bool {
+		var ofShare, ofFile syscall.Stat_t
+		return syscall.Stat(s.Path, &ofShare) == nil && syscall.Stat(file, &ofFile) == nil && ofShare.Dev == ofFile.Dev
+	})
+}

@@ -1,0 +1,111 @@
+package policy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/peers"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Reconcile creates the tasks that the policies need. If nothing is missing, it writes nothing and asks nobody.
+func (svc *Service) Reconcile(ctx context.Context) error {
+	r, done, err := svc.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := svc.storeConsent(&r); err != nil {
+		return err
+	}
+	isDraining := slices.ContainsFunc(r.peers, func(p state.Peer) bool { return p.Draining })
+	hasReplacement := slices.ContainsFunc(r.tasks, func(t state.Task) bool { return t.Phase != task.Archived && !t.Replaces.IsZero() })
+	if len(r.policies) == 0 && !isDraining && !hasReplacement {
+		svc.publish(r, placement.Result{})
+		return nil
+	}
+	svc.reconcile(ctx, r, false)
+	return nil
+}
+
+// decide returns the changes that r needs. It waits at most timeout for the free space of other members.
+func (svc *Service) decide(ctx context.Context, r records, timeout time.Duration) (*observation, placement.Result) {
+	o := svc.observe(ctx, r)
+	result := placement.Reconcile(r.policies, o.World, o.tasks)
+	if !slices.ContainsFunc(result.Goals, placement.Goal.IsShort) {
+		return o, result
+	}
+	svc.addPools(ctx, o, timeout)
+	svc.addSizes(ctx, o, result.Goals)
+	return o, placement.Reconcile(r.policies, o.World, o.tasks)
+}
+
+// reconcile decides and, unless dry is set, acts. A change that fails becomes the shortage of its share.
+func (svc *Service) reconcile(ctx context.Context, r records, dry bool) placement.Result {
+	o, result := svc.decide(ctx, r, peers.AskTimeout)
+	if dry {
+		return result
+	}
+	if len(result.Changes) > 0 {
+		svc.Placing.Store(true)
+		defer svc.WakeUp()
+		defer svc.Placing.Store(false)
+	}
+	var done []placement.Change
+	for _, c := range result.Changes {
+		if ctx.Err() != nil {
+			break
+		}
+		if err := svc.execute(ctx, r, o, c); err != nil {
+			noteFailure(result.Goals, c, err)
+			svc.Log.Warn("policy not applied", "policy", c.Task.Policy, "err", err)
+			continue
+		}
+		done = append(done, c)
+	}
+	result.Changes = done
+	svc.publish(r, result)
+	return result
+}
+
+func (svc *Service) execute(ctx context.Context, r records, o *observation, c placement.Change) error {
+	switch c.Action {
+	case placement.Add:
+		share := o.shares[c.Task.Share]
+		return svc.Tasks.Place(ctx, tasks.Placement{
+			Pool: share.pool, Share: share.Share, Original: share.original, Target: c.Task.Target, TargetPool: c.Task.TargetPool,
+			Settings: r.settingsFor(c), Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces,
+		})
+	case placement.Archive:
+		_, err := svc.Tasks.Archive(c.Task.Name, control.Dry{})
+		return err
+	case placement.Regroup:
+		return svc.Tasks.Regroup(c.Task.Name, c.Task.Set)
+	case placement.Settle:
+		return svc.Tasks.Settle(c.Task.Name)
+	}
+	return fmt.Errorf("unknown action %d", c.Action)
+}
+
+// settingsFor returns the settings of the task that c adds.
+func (r records) settingsFor(c placement.Change) task.Settings {
+	if i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like }); i >= 0 {
+		return r.tasks[i].Settings
+	}
+	return r.policies[r.indexOf(c.Task.Policy)].Settings
+}
+
+func noteFailure(goals []placement.Goal, c placement.Change, err error) {
+	for i := range goals {
+		if g := &goals[i]; g.Share.UUID == c.Task.Share && c.Action == placement.Add {
+			g.Tasks = slices.DeleteFunc(g.Tasks, func(t placement.Task) bool { return t == c.Task })
+			g.Shortage = placement.Shortage{Cause: placement.Failed, Err: err}
+		}
+	}
+}

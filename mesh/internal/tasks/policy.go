@@ -1,0 +1,219 @@
+package tasks
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/setting"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// Placement is a copy that a policy or a drain needs.
+type Placement struct {
+	Pool     *pools.Pool // closed; only its name and UUID are used
+	Share    btrfs.Share
+	Original btrfs.UUID // the subvolume that Share was restored from, if any
+
+	Target     certs.ID
+	TargetPool string
+	Settings   task.Settings
+
+	// See state.Task.
+	Policy   string
+	Set      btrfs.UUID
+	Replaces certs.ID
+}
+
+// Place adds the task for a placement, or revives an archived one for the same copy.
+func (svc *Service) Place(ctx context.Context, p Placement) error {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	if i := slices.IndexFunc(all, p.revives); i >= 0 {
+		return svc.revive(all[i].Name, p)
+	}
+	_, _, err = svc.Add(ctx, control.AddTask{Pool: p.TargetPool}, Ends{
+		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt,
+		Target: state.Peer{ID: p.Target, Name: svc.Peers.NameOf(p.Target)},
+	}, false)
+	return err
+}
+
+// revives reports whether t is an archived task for the copy that p describes.
+func (p Placement) revives(t state.Task) bool {
+	samePlace := t.Target == p.Target && t.TargetPool == p.TargetPool
+	sameShare := t.ShareUUID == p.Share.UUID || IsRestoredInPlace(t, p.Share, p.Original)
+	return t.Phase == task.Archived && lifecycle.KindOf(t) == lifecycle.Replicate && samePlace && sameShare
+}
+
+// IsRestoredInPlace reports whether share, which was restored from original, has taken the place of the share of t.
+func IsRestoredInPlace(t state.Task, share btrfs.Share, original btrfs.UUID) bool {
+	return !original.IsZero() && t.ShareUUID == original && (t.Share == share.Name || t.Replica() == share.Name)
+}
+
+func (p Placement) adopt(t *state.Task) {
+	existing := t.KeepTarget
+	t.Policy = p.Policy
+	t.Set = p.Set
+	t.Replaces = p.Replaces
+	t.Settings = p.Settings
+	t.KeepTarget = keepBoth(p.Settings.KeepTarget, existing) // a policy must not prune a history that it finds
+}
+
+func (svc *Service) revive(name string, p Placement) error {
+	err := svc.Store.Update(func(tx *state.Tx) error {
+		t, err := tx.NamedTask(name)
+		if err != nil {
+			return err
+		}
+		if t.ShareUUID != p.Share.UUID {
+			binding.Result{Share: p.Share, Relation: binding.Descendant}.Apply(&t)
+		}
+		p.adopt(&t)
+		if err := svc.checkNotReplaced(tx, t); err != nil {
+			return err
+		}
+		if _, err := svc.command(&t, lifecycle.Enable); err != nil {
+			return err
+		}
+		return tx.PutTask(t)
+	})
+	if err != nil {
+		return err
+	}
+	event.TaskSwitched(name, true).Publish(svc.Log)
+	svc.WakeUp()
+	return nil
+}
+
+// keepBoth returns retention rules that keep the snapshots of both a and b.
+func keepBoth(a, b string) string {
+	first, _ := plan.ParseKeep(a) // stored settings are valid
+	second, _ := plan.ParseKeep(b)
+	return first.Union(second).String()
+}
+
+// Regroup moves a task to another set; see state.Task.Set.
+func (svc *Service) Regroup(name string, set btrfs.UUID) error {
+	return svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(name, func(t *state.Task) { t.Set = set })
+	})
+}
+
+// Settle records that a task no longer replaces a drained copy.
+func (svc *Service) Settle(name string) error {
+	return svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(name, func(t *state.Task) { t.Replaces = certs.ID{} })
+	})
+}
+
+// Revision is what the edit or removal of a policy does to one of its tasks.
+type Revision struct {
+	Task     string
+	Commands []lifecycle.Event
+	Changed  []setting.Setting // take their values from Settings
+	Settings task.Settings
+	Release  bool // the task leaves the policy
+}
+
+// SettingsOf returns the settings that t has after the revision.
+func (r Revision) SettingsOf(t state.Task) task.Settings {
+	for _, s := range r.Changed {
+		s.Copy(&t.Settings, r.Settings)
+	}
+	return t.Settings
+}
+
+// Revise applies all revisions or none, and returns the revised tasks. It cancels the runs of those that it archives.
+func (svc *Service) Revise(revisions []Revision, dry bool) ([]state.Task, error) {
+	revised := make([]state.Task, len(revisions))
+	err := svc.Store.Change(dry, func(tx *state.Tx) error {
+		for i, r := range revisions {
+			t, err := tx.NamedTask(r.Task)
+			if err != nil {
+				return err
+			}
+			if err := svc.revise(&t, r); err != nil {
+				return err
+			}
+			if err := tx.PutTask(t); err != nil {
+				return err
+			}
+			revised[i] = t
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if dry {
+		return revised, nil
+	}
+	for _, t := range revised {
+		if t.Phase == task.Archived {
+			svc.cancelRun(t.Name)
+		}
+	}
+	svc.WakeUp()
+	return revised, nil
+}
+
+func (svc *Service) revise(t *state.Task, r Revision) error {
+	for _, command := range r.Commands {
+		if _, err := svc.command(t, command); err != nil {
+			return err
+		}
+	}
+	if r.Release {
+		t.Policy = ""
+	}
+	t.Settings = r.SettingsOf(*t)
+	return setting.Check(&t.Settings)
+}
+
+// cancelRun cancels the run of a task, if it has one.
+func (svc *Service) cancelRun(name string) {
+	if live, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: name}); running {
+		live.Cancel(runs.ErrCancelled)
+	}
+}
+
+// Pruning counts the snapshots that a new retention does not keep.
+type Pruning struct {
+	Source int64
+	Target *int64 // nil if the target could not be asked
+}
+
+// Plus returns the sum of two counts. Nil means that retention is not reduced.
+func (p *Pruning) Plus(other *Pruning) *Pruning {
+	if p == nil || other == nil {
+		return cmp.Or(p, other)
+	}
+	sum := &Pruning{Source: p.Source + other.Source}
+	if p.Target != nil && other.Target != nil {
+		sum.Target = new(*p.Target + *other.Target)
+	}
+	return sum
+}
+
+// Pruning counts the snapshots that new settings make t delete. It returns nil unless they reduce retention.
+func (svc *Service) Pruning(ctx context.Context, t state.Task, settings task.Settings) (*Pruning, error) {
+	counts, err := svc.Snapshots.Pruning(ctx, t, settings)
+	if err != nil {
+		return nil, err
+	}
+	return (*Pruning)(counts), nil
+}
