@@ -2,12 +2,14 @@ package mesh
 
 import (
 	"errors"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
+	"btrmesh/state"
 )
 
 // handOver starts the handover of a task's share and waits ten seconds.
@@ -19,16 +21,35 @@ func (m *member) handOver(task string) {
 	time.Sleep(10 * time.Second)
 }
 
+// startHandover begins a handover. It calls between after the runs that precede it.
+func (m *member) startHandover(task string, between func()) {
+	m.t.Helper()
+	t, err := state.Read(m.store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(task) })
+	m.check(err)
+	planned, err := m.services.Tasks.HandOver(m.ctx(), t, true, nil)
+	m.check(err)
+	last := append([]state.Task{t}, planned.Nested...)[len(planned.Nested)].Name
+	once := sync.OnceFunc(between)
+	_, err = m.services.Tasks.HandOver(m.ctx(), t, false, func(name string, number uint64) error {
+		run, err := m.RunAt(name, number)
+		if name == last && run.Result.Final() {
+			once()
+		}
+		return err
+	})
+	m.check(err)
+}
+
 func TestHandover_SendsLastChangesAndCanBeUndone(t *testing.T) {
 	withPair(t, 3600, func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
-		a.write("photos", map[string]string{"last": "word"})
-		a.handOver(task)
+		a.startHandover(task, func() { a.write("photos", map[string]string{"last": "word"}) })
+		time.Sleep(10 * time.Second)
 		if err := a.fake.WriteFile("photos", "lost", nil); !errors.Is(err, syscall.EROFS) {
 			t.Errorf("the share can be written to: %v", err)
 		}
-		a.wantHistory(task, "1 full ok", "2 incremental ok")
+		a.wantHistory(task, "1 full ok", "2 unchanged", "3 incremental ok")
 		b.wantReplicaOf(a, "photos")
 		if shown := a.shown(task); shown.Enabled || shown.HandedOverAt.IsZero() {
 			t.Errorf("the task is %+v", shown)
@@ -60,10 +81,7 @@ func TestHandover_CompletesAfterInterruption(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withPair(t, 3600, func(f *cluster, a, b *member, task string) {
 				time.Sleep(5 * time.Second)
-				a.write("photos", map[string]string{"last": "word"})
-				if _, err := a.HandOver(a.ctx(), control.TaskRequest{Task: task}); err != nil {
-					f.t.Fatal(err)
-				}
+				a.startHandover(task, func() { a.write("photos", map[string]string{"last": "word"}) })
 				cut(a, b)
 				time.Sleep(20 * time.Minute)
 				if shown := a.shown(task); shown.Enabled {
@@ -79,9 +97,10 @@ func TestHandover_BacksOffAfterFailure(t *testing.T) {
 	skipIfRace(t)
 	withPair(t, 3600, func(f *cluster, a, b *member, task string) {
 		time.Sleep(5 * time.Second)
-		a.write("photos", map[string]string{"last": "word"})
-		b.volume.unmount(syscall.ENOENT)
-		a.handOver(task)
+		a.startHandover(task, func() {
+			a.write("photos", map[string]string{"last": "word"})
+			b.volume.unmount(syscall.ENOENT)
+		})
 		time.Sleep(10 * time.Minute)
 		if runs := len(a.history(task)); runs > 20 {
 			f.t.Errorf("%d runs in 10 minutes", runs)
@@ -108,8 +127,8 @@ func TestTakeBack_DuringHandover(t *testing.T) {
 		t := f.t
 		time.Sleep(5 * time.Second)
 		a.volume.slow(1 << 10)
-		a.write("photos", map[string]string{"last": blob(1, 1<<20)})
-		a.handOver(task)
+		a.startHandover(task, func() { a.write("photos", map[string]string{"last": blob(1, 1<<20)}) })
+		time.Sleep(10 * time.Second)
 		if _, err := a.TakeBack(a.ctx(), control.TaskRequest{Task: task}); err != nil {
 			t.Fatal(err)
 		}

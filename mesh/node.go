@@ -255,6 +255,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.services.Operations.Run, n.peers.ReverseNATLinks,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll),
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile),
+		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),
 		n.periodic(time.Minute, "state", n.store.Compact),
 		n.periodic(api.LagInterval, "lags", n.services.Monitor.NoteLags),
 		n.periodic(time.Minute, "alerts", n.alerts.Tell),

@@ -94,6 +94,7 @@ func (f *fake) register(s *control.Server) {
 	control.Handle(s, control.RouteTaskRun, f.run)
 	control.Handle(s, control.RouteTaskCancel, f.cancel)
 	control.Handle(s, control.RouteTaskHandOver, f.handOver)
+	control.HandleStream(s, control.RouteTaskHandOverFollow, f.followHandOver)
 	control.Handle(s, control.RouteTaskTakeBack, f.takeBack)
 	control.Handle(s, control.RouteTaskHistory, f.history)
 	control.HandleStream(s, control.RouteRunFollow, f.follow)

@@ -187,6 +187,18 @@ func (f *fake) handOver(_ context.Context, r control.TaskRequest) (control.TaskC
 	return control.TaskChange{Task: &t}, err
 }
 
+func (f *fake) followHandOver(ctx context.Context, r control.TaskRequest, send func(control.Handover) error) error {
+	change, err := f.handOver(ctx, r)
+	if err != nil {
+		return err
+	}
+	err = f.follow(ctx, control.FollowRun{Task: r.Task, Run: runOK}, func(run control.Run) error { return send(control.Handover{Run: run}) })
+	if err != nil {
+		return err
+	}
+	return send(control.Handover{Begun: true, Done: &change})
+}
+
 func (f *fake) takeBack(_ context.Context, r control.TaskRequest) (control.TaskChange, error) {
 	t, err := named(r.Task)
 	if t.Progress != nil {

@@ -30,7 +30,7 @@ func serveName(t *testing.T, name string) (socket string) {
 	change := control.TaskChange{Task: &control.Task{Name: name, Replica: name}, Run: 1}
 	answerWith(s, control.RouteTaskAdd, change)
 	answerWith(s, control.RouteTaskDisable, change)
-	answerWith(s, control.RouteTaskHandOver, change)
+	answerWith(s, control.RouteTaskHandOverFollow, control.Handover{Begun: true, Done: &change})
 	answerWith(s, control.RouteTaskRun, control.RunStarted{Task: name, Run: 1})
 	answerWith(s, control.RouteRunFollow, control.Run{Result: control.ResultUnchanged})
 	answerWith(s, control.RouteReplicaPromote, control.RestoredShare{Replica: name})

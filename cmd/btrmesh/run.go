@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
-	"time"
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
@@ -53,7 +51,6 @@ func (s *session) awaitRun(started control.RunStarted) error {
 				shell.Command("Follow it: sudo btrmesh task run %[1]s --wait; stop it: sudo btrmesh task cancel %[1]s", task)
 		})
 	succeeded := r.Result == control.ResultOK || r.Result == control.ResultUnchanged
-	daemonStopping := r.Error != nil && r.Error.Code == control.CodeInterrupted
 	switch {
 	case err != nil:
 		return err
@@ -68,14 +65,8 @@ func (s *session) awaitRun(started control.RunStarted) error {
 			return nil // the last progress object is the result
 		}
 		return s.say("✓ %s run %d: %s", task, run, s.Done(r))
-	case r.Result == control.ResultCancelled:
-		return fail.RunCancelled(task, run)
-	case r.Result == control.ResultPaused && !daemonStopping:
-		return fail.RunPaused(task, run, r.Reason)
-	case r.Error != nil:
-		return r.Error
 	}
-	return fail.RunFailed(task, run, cmp.Or(r.Reason, string(r.Result)))
+	return fail.OfRun(r)
 }
 
 // follow displays a stream of items as progress and returns the last one. Ctrl-C does not cancel the work; it
@@ -114,64 +105,6 @@ func await[Req any](
 		err = last.Error
 	}
 	return last, err
-}
-
-// runTaskHandOver runs the task while the share is still writable, then sends the remaining changes with the
-// share read-only. After Ctrl-C, the daemon completes a handover that has begun.
-func runTaskHandOver(s *session) error {
-	req := control.TaskRequest{Task: s.arg(0), Dry: s.dry}
-	if s.dry.DryRun {
-		return ask(s, control.RouteTaskHandOver, req, func(control.TaskChange) []string { return nil })
-	}
-	last, err := call(s, control.RouteTaskRun, control.RunTask{Task: req.Task})
-	if err != nil {
-		return err
-	}
-	if err := s.awaitRun(last.Value); err != nil {
-		return err
-	}
-	change, err := call(s, control.RouteTaskHandOver, req)
-	if err != nil {
-		return err
-	}
-	t := *change.Value.Task
-	for _, member := range append([]control.Task{t}, change.Value.Nested...) {
-		if err := s.awaitHandover(member); err != nil {
-			return err
-		}
-	}
-	summary := fmt.Sprintf("✓ %s has a complete copy of %s. The share is now read-only here, and task %s is disabled.",
-		t.Target, t.Share, t.Name)
-	if warnings := change.Value.Warnings; len(warnings) > 0 {
-		summary = fmt.Sprintf("%s is read-only here now, and %s is disabled. Warning: %s.", t.Share, t.Name,
-			strings.Join(warnings, "; "))
-	}
-	return s.block(
-		summary,
-		shell.Command("  next, on %s: sudo btrmesh replica promote %s --reverse-every %s",
-			t.Target, t.Replica, fmt.Sprint(t.EverySeconds)),
-		shell.Command("  to undo: sudo btrmesh task takeback %s", t.Name),
-	)
-}
-
-func (s *session) awaitHandover(t control.Task) error {
-	waits := ""
-	for t.Enabled { // the daemon disables the task after the final run
-		if !s.pause(time.Second / 2) {
-			return s.interrupted(shell.Command(
-				"the handover continues in the background. Undo it: sudo btrmesh task takeback %s", s.arg(0)))
-		}
-		now, err := call(s, control.RouteTask, control.TaskRequest{Task: t.Name})
-		t = now.Value
-		if err == nil && t.Reason != "" && t.Reason != waits {
-			waits = t.Reason
-			err = s.note("waiting: " + waits)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func runTaskRestore(s *session) error {

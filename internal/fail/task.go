@@ -1,6 +1,7 @@
 package fail
 
 import (
+	"cmp"
 	"time"
 
 	"btrmesh/mesh/control"
@@ -75,4 +76,18 @@ func TaskExists(share, target, pool, task string, disabledAt time.Time) *control
 // PolicyExists reports that the name of a new policy is taken.
 func PolicyExists(policy string) *control.Error {
 	return control.Fail(control.CodePolicyExists, "policy", policy)
+}
+
+// OfRun returns the error for a run that ended without success.
+func OfRun(r control.Run) *control.Error {
+	daemonStopping := r.Error != nil && r.Error.Code == control.CodeInterrupted
+	switch {
+	case r.Result == control.ResultCancelled:
+		return RunCancelled(r.Task, r.Number)
+	case r.Result == control.ResultPaused && !daemonStopping:
+		return RunPaused(r.Task, r.Number, r.Reason)
+	case r.Error != nil:
+		return r.Error
+	}
+	return RunFailed(r.Task, r.Number, cmp.Or(r.Reason, string(r.Result)))
 }

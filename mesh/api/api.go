@@ -130,6 +130,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteTaskRun, a.RunTask)
 	control.Handle(s, control.RouteTaskCancel, a.CancelTask)
 	control.Handle(s, control.RouteTaskHandOver, a.HandOver)
+	control.HandleStream(s, control.RouteTaskHandOverFollow, a.FollowHandOver)
 	control.Handle(s, control.RouteTaskTakeBack, a.TakeBack)
 	control.HandleStream(s, control.RouteTaskRestore, a.RestoreTask)
 	control.Handle(s, control.RouteTaskHistory, a.TaskHistory)

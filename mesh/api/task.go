@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"btrmesh/internal/setting"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/monitor"
@@ -135,7 +136,17 @@ func (a *API) RunTask(_ context.Context, req control.RunTask) (control.RunStarte
 	if err != nil {
 		return control.RunStarted{}, err
 	}
-	return a.svc.Tasks.RunSet(t, req.Full)
+	requested, err := a.svc.Tasks.Run(t, req.Full)
+	if err != nil {
+		return control.RunStarted{}, err
+	}
+	started := control.RunStarted{
+		Task: requested.Task, Run: requested.Run, AskedAt: requested.AskedAt, Already: requested.Already, Waiting: requested.Waiting,
+	}
+	if requested.OutsideWindow {
+		started.Cure = shell.Command("sudo btrmesh task edit %s --window off", requested.Task)
+	}
+	return started, nil
 }
 
 // CancelTask cancels the running restore of a task, or else its run.
@@ -150,24 +161,6 @@ func (a *API) CancelTask(ctx context.Context, req control.CancelTask) (control.T
 		return control.TaskChange{Task: new(a.svc.View.Task(t)), Cancelled: true}, err
 	}
 	return a.svc.Tasks.Cancel(t)
-}
-
-// HandOver starts a planned move of a share to the target of a task.
-func (a *API) HandOver(ctx context.Context, req control.TaskRequest) (control.TaskChange, error) {
-	t, err := a.resolveTask(req.Task)
-	if err != nil {
-		return control.TaskChange{}, err
-	}
-	return a.svc.Tasks.HandOverSet(ctx, t, req.Dry)
-}
-
-// TakeBack undoes HandOver.
-func (a *API) TakeBack(ctx context.Context, req control.TaskRequest) (control.TaskChange, error) {
-	t, err := a.resolveTask(req.Task)
-	if err != nil {
-		return control.TaskChange{}, err
-	}
-	return a.svc.Tasks.TakeBackSet(ctx, t, req.Dry)
 }
 
 // Conflicts lists the files that changed since the last replicated snapshot.

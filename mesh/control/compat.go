@@ -74,6 +74,20 @@ func (r Run) state() State {
 	return StateSending
 }
 
+type handoverJSON struct {
+	runJSON
+	Begun   bool        `json:"begun,omitempty"`
+	Waiting string      `json:"waiting,omitempty"`
+	Done    *TaskChange `json:"done,omitempty"`
+}
+
+// MarshalJSON encodes the progress with the fields of its run, which task handover --json has always printed.
+func (h Handover) MarshalJSON() ([]byte, error) { return json.Marshal(h.jsonForm()) }
+
+func (h Handover) jsonForm() handoverJSON {
+	return handoverJSON{h.Run.jsonForm(), h.Begun, h.Waiting, h.Done}
+}
+
 type statusJSON struct {
 	statusFields
 	Twins []Duplicate `json:"twins,omitempty"`

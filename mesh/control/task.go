@@ -171,6 +171,15 @@ type TaskChange struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
+// Handover is the progress of a handover. Run is the latest of the runs that precede it, during which the
+// share is still writable.
+type Handover struct {
+	Run
+	Begun   bool        `json:"begun,omitempty"`   // the daemon will complete it even if the client leaves
+	Waiting string      `json:"waiting,omitempty"` // what delays it once it has begun
+	Done    *TaskChange `json:"done,omitempty"`    // in the last item: the target has the final state of every part
+}
+
 // Pruning counts the snapshots that a new retention policy does not keep.
 type Pruning struct {
 	Source int64  `json:"source"`

@@ -135,38 +135,25 @@ func (s *Server) handOver(ctx context.Context, t control.Task) (*form, error) {
 		return nil, err
 	}
 	handOver := func(ctx context.Context, j *job) (outcome, error) {
-		// The share stays writable until a run has shown that the target works.
-		if err := s.catchUp(ctx, t.Name, j); err != nil {
+		var warnings []string
+		err := s.API.FollowHandOver(ctx, control.TaskRequest{Task: t.Name}, func(progress control.Handover) error {
+			j.bytes.Store(progress.AppliedBytes)
+			if progress.Done != nil {
+				warnings = progress.Done.Warnings
+			}
+			return nil
+		})
+		if err != nil {
 			return outcome{}, err
 		}
-		change, err := s.API.HandOver(ctx, control.TaskRequest{Task: t.Name})
-		next := "When the task shows that it is handed over, promote the replica on " + t.Target + "."
-		return outcome{Notice: "Started the handover of " + t.Share, Details: append(change.Warnings, next)}, err
+		return outcome{Notice: "Handed over " + t.Share, Details: append(warnings, "Promote the replica on "+t.Target+".")}, nil
 	}
 	return &form{
 		Title: "Hand " + t.Share + " over to " + t.Target + "?", Button: "Hand over", Danger: true,
 		Intro:  []string{"The share becomes read-only here, its final changes are sent, and the task stops. Take back undoes this."},
 		Fields: []*field{confirmation(t.Share)},
 		submit: func(ctx context.Context) (outcome, error) {
-			return s.jobs.run(ctx, "Preparing the handover of "+t.Share, handOver)
+			return s.jobs.run(ctx, "Handing over "+t.Share, handOver)
 		},
 	}, nil
-}
-
-// catchUp runs a task and waits for the run to succeed.
-func (s *Server) catchUp(ctx context.Context, name string, j *job) error {
-	started, err := s.API.RunTask(ctx, control.RunTask{Task: name})
-	if err != nil {
-		return err
-	}
-	return s.API.FollowRun(ctx, control.FollowRun{Task: name, Run: started.Run}, func(run control.Run) error {
-		j.bytes.Store(run.AppliedBytes)
-		switch {
-		case !run.Result.Final(), run.Result == control.ResultOK, run.Result == control.ResultUnchanged:
-			return nil
-		case run.Error != nil:
-			return run.Error
-		}
-		return control.Errorf(control.CodeRunFailed, "%s run %d: %s.", name, run.Number, s.style().Run(run))
-	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -164,6 +165,9 @@ func Apply(t *state.Task, event Event, now time.Time) (changed bool, err error) 
 		t.HandedOver = time.Time{}
 	} else if !from.InHandover() {
 		t.HandedOver = now
+	}
+	if from.InHandover() && !to.InHandover() && event != TakeBack {
+		t.Handover = btrfs.UUID{} // the share stays read-only
 	}
 	if to == task.Archived {
 		t.Replaces = certs.ID{} // enabling it later is no part of a drain

@@ -3,6 +3,7 @@ package policy
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path"
 	"slices"
@@ -91,8 +92,12 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, shares []b
 		if recovering[s.Name] {
 			continue
 		}
+		restoration, _, err := svc.Catalog.In(pool).Restoration(s)
+		if err != nil {
+			return poolContents{}, fmt.Errorf("read the origin of %s: %w", s.Name, err)
+		}
 		c.byName[s.Name] = s.UUID
-		c.shares = append(c.shares, localShare{Share: s, pool: pool})
+		c.shares = append(c.shares, localShare{Share: s, pool: pool, original: restoration.Of})
 	}
 	for _, s := range c.shares {
 		for _, nested := range s.Nested {

@@ -86,7 +86,7 @@ func (svc *Service) revive(name string, p Placement) error {
 		if err := svc.checkNotReplaced(tx, t); err != nil {
 			return err
 		}
-		if _, err := svc.command(&t, lifecycle.Enable); err != nil {
+		if _, err := svc.command(tx, &t, lifecycle.Enable); err != nil {
 			return err
 		}
 		return tx.PutTask(t)
@@ -146,7 +146,7 @@ func (svc *Service) Revise(revisions []Revision, dry bool) ([]state.Task, error)
 			if err != nil {
 				return err
 			}
-			if err := svc.revise(&t, r); err != nil {
+			if err := svc.revise(tx, &t, r); err != nil {
 				return err
 			}
 			if err := tx.PutTask(t); err != nil {
@@ -171,9 +171,9 @@ func (svc *Service) Revise(revisions []Revision, dry bool) ([]state.Task, error)
 	return revised, nil
 }
 
-func (svc *Service) revise(t *state.Task, r Revision) error {
+func (svc *Service) revise(tx *state.Tx, t *state.Task, r Revision) error {
 	for _, command := range r.Commands {
-		if _, err := svc.command(t, command); err != nil {
+		if _, err := svc.command(tx, t, command); err != nil {
 			return err
 		}
 	}

@@ -2,61 +2,99 @@ package tasks
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"btrmesh/internal/fail"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
 
-// Run asks for a run as soon as possible.
-func (svc *Service) Run(name string, full bool) (control.RunStarted, error) {
-	var started control.RunStarted
-	var hours plan.Hours
-	var isLive bool
-	err := svc.Store.Update(func(tx *state.Tx) error {
-		t, err := tx.NamedTask(name)
-		if err != nil {
-			return err
+// RunRequest describes a run that was requested.
+type RunRequest struct {
+	Task    string
+	Run     uint64
+	AskedAt time.Time
+	Already bool // it is running; another follows if the share has changed
+
+	Waiting       string // the scheduler's reason for not starting it now
+	OutsideWindow bool
+}
+
+// Run asks for a run of a task, and of those for its nested subvolumes, as soon as possible. full applies only to t.
+func (svc *Service) Run(t state.Task, full bool) (RunRequest, error) {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return RunRequest{}, fmt.Errorf("read tasks: %w", err)
+	}
+	nested := seq.Filter(all, func(other state.Task) bool { return other.Enabled && isNestedByName(t, other) })
+	requests, err := svc.requestRuns(append([]state.Task{t}, nested...), full)
+	if err != nil {
+		return RunRequest{}, err
+	}
+	return requests[0], nil
+}
+
+// requestRuns requests a run of all tasks or of none. full applies only to the first.
+func (svc *Service) requestRuns(tasks []state.Task, full bool) ([]RunRequest, error) {
+	requests := make([]RunRequest, len(tasks))
+	_, err := svc.changeAll(tasks, false, func(tx *state.Tx, all []state.Task) error {
+		now := time.Now().UTC()
+		for i := range all {
+			if err := svc.checkRunnable(tx, all[i]); err != nil {
+				return err
+			}
+			all[i].RunRequested = now
+			requests[i] = svc.describeRequest(all[i])
 		}
-		if !t.Enabled {
-			return svc.notRunnable(t)
-		}
-		if how, gone := svc.Members.Removed(t.Target); gone { // the run would never start
-			return fail.TargetRemoved(svc.Peers.NameOf(t.Target), how, t.Name)
-		}
-		me, err := tx.Appliance()
-		if err != nil {
-			return err
-		}
-		if me.ServiceOff {
-			return fail.ServiceOff(svc.Name())
-		}
-		started.Task, started.Run, started.AskedAt, hours = t.Name, max(t.NextRun, 1), time.Now().UTC(), plan.HoursOf(t.Settings)
-		var live *runs.Run
-		live, isLive = svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
-		if isLive && !live.Stored().State.Final() && (live.Recorded() || !live.Quiet.Load()) { // a finished run stays live while it prunes
-			started.Run, started.Already = numberOf(live, t), true // another run follows if the share has changed
-		}
-		t.RunRequested, t.FullRequested = started.AskedAt, t.FullRequested || full
-		return tx.PutTask(t)
+		all[0].FullRequested = all[0].FullRequested || full
+		return nil
 	})
 	if err != nil {
-		return started, err
-	}
-	step, allowed := svc.Steps.Get(started.Task), hours.At(time.Now(), svc.Zone())
-	switch {
-	case started.Already:
-	case !allowed.Run:
-		started.Waiting, started.Cure = allowed.Reason, shell.Command("sudo btrmesh task edit %s --window off", started.Task)
-	case step.Until.IsZero() && !isLive:
-		started.Waiting = step.Reason
+		return nil, err
 	}
 	svc.WakeUp()
-	return started, nil
+	return requests, nil
+}
+
+// checkRunnable returns an error if no run of t would ever start.
+func (svc *Service) checkRunnable(tx *state.Tx, t state.Task) error {
+	if !t.Enabled {
+		return svc.notRunnable(tx, t)
+	}
+	if how, gone := svc.Members.Removed(t.Target); gone {
+		return fail.TargetRemoved(svc.Peers.NameOf(t.Target), how, t.Name)
+	}
+	me, err := tx.Appliance()
+	if err != nil {
+		return err
+	}
+	if me.ServiceOff {
+		return fail.ServiceOff(svc.Name())
+	}
+	return nil
+}
+
+func (svc *Service) describeRequest(t state.Task) RunRequest {
+	request := RunRequest{Task: t.Name, Run: max(t.NextRun, 1), AskedAt: t.RunRequested}
+	live, isLive := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
+	// A finished run stays live while it prunes.
+	isRunning := isLive && !live.Stored().State.Final() && (live.Recorded() || !live.Quiet.Load())
+	step := svc.Steps.Get(t.Name)
+	switch allowed := plan.HoursOf(t.Settings).At(time.Now(), svc.Zone()); {
+	case isRunning:
+		request.Run = numberOf(live, t)
+		request.Already = true
+	case !allowed.Run:
+		request.Waiting = allowed.Reason
+		request.OutsideWindow = true
+	case step.Until.IsZero() && !isLive:
+		request.Waiting = step.Reason
+	}
+	return request
 }
 
 // numberOf returns the number of a live run of t. A run that has only just been registered is about to

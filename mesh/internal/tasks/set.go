@@ -3,12 +3,19 @@ package tasks
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/control"
+	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -28,63 +35,122 @@ func (svc *Service) Nested(t state.Task) ([]state.Task, error) {
 	return nested, err
 }
 
-// RunSet requests runs of a task and of those for its nested subvolumes.
-func (svc *Service) RunSet(t state.Task, full bool) (control.RunStarted, error) {
-	nested, err := svc.Nested(t)
+// sendsAlong reports whether other replicates another share of the pool of t to the same place.
+func sendsAlong(t, other state.Task) bool {
+	samePlace := other.Pool == t.Pool && other.Target == t.Target && other.TargetPool == t.TargetPool
+	isCurrent := other.Phase != task.Archived && lifecycle.KindOf(other) == lifecycle.Replicate
+	return other.Name != t.Name && samePlace && isCurrent && other.Elsewhere == t.Elsewhere
+}
+
+// isNestedByName judges nesting by the names that the shares had at their last runs. It needs no pool.
+func isNestedByName(t, other state.Task) bool {
+	return sendsAlong(t, other) && strings.HasPrefix(other.Share, t.Share+"/")
+}
+
+// tree is a share and the subvolumes inside it that go to the same place.
+type tree struct {
+	root  btrfs.Share  // zero if it was deleted during a handover
+	tasks []state.Task // outermost first
+	names []string     // of their shares, as they are now
+}
+
+// treeOf finds the tree of t on the disk, however its tasks were made.
+func (svc *Service) treeOf(ctx context.Context, t state.Task) (tree, error) {
+	pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
 	if err != nil {
-		return control.RunStarted{}, err
+		return tree{}, err
 	}
-	started, err := svc.Run(t.Name, full)
-	for _, inner := range nested {
-		if err == nil && inner.Enabled {
-			_, err = svc.Run(inner.Name, false)
+	defer leave()
+	root, err := binding.Resolve(ctx, pool, svc.Store, t)
+	if errors.Is(err, fs.ErrNotExist) && lifecycle.PhaseOf(t).InHandover() {
+		return tree{tasks: []state.Task{t}}, nil
+	}
+	if err != nil {
+		return tree{}, err
+	}
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return tree{}, fmt.Errorf("read tasks: %w", err)
+	}
+	byName := map[string]state.Task{root.Share.Name: t}
+	for _, other := range seq.Filter(all, func(other state.Task) bool { return sendsAlong(t, other) }) {
+		found, err := binding.Resolve(ctx, pool, svc.Store, other)
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, btrfs.ErrNotSubvolume) || errors.Is(err, runs.ErrNamesake) {
+			continue
+		}
+		if err != nil {
+			return tree{}, err
+		}
+		_, hasTask := byName[found.Share.Name]
+		onlyNamesake := found.Relation == binding.Unrelated && (hasTask || !other.Enabled)
+		if strings.HasPrefix(found.Share.Name, root.Share.Name+"/") && !onlyNamesake {
+			byName[found.Share.Name] = other
 		}
 	}
-	return started, err
+	result := tree{root: root.Share, names: slices.Sorted(maps.Keys(byName))}
+	for _, name := range result.names {
+		result.tasks = append(result.tasks, byName[name])
+	}
+	return result, nil
 }
 
-// HandOverSet hands over a share with its nested subvolumes, or nothing if one of them is not ready.
-func (svc *Service) HandOverSet(ctx context.Context, t state.Task, dry control.Dry) (control.TaskChange, error) {
-	isCurrent := func(inner state.Task) bool { return inner.Phase != task.Archived }
-	change, err := svc.changeSet(t, dry, isCurrent, func(member state.Task, dry control.Dry) (control.TaskChange, error) {
-		return svc.HandOver(ctx, member.Name, dry)
+// omittedFrom returns the subvolumes inside a tree that should have a copy and are no part of it.
+func (svc *Service) omittedFrom(ctx context.Context, set tree) ([]string, error) {
+	report, err := svc.Inventory.Ask(ctx, svc.Me)
+	if err != nil {
+		return nil, err
+	}
+	first := set.tasks[0]
+	var wanted []string
+	for _, t := range report.Tasks {
+		if t.Pool != first.Pool || t.Kind != lifecycle.Replicate || !t.Phase.Runs() || t.Drift == inventory.Deleted {
+			continue
+		}
+		wanted = append(wanted, t.ShareName)
+		for _, nested := range t.Omits {
+			wanted = append(wanted, t.ShareName+"/"+nested)
+		}
+	}
+	for _, goal := range report.Goals {
+		if goal.PoolName == first.PoolName {
+			wanted = append(wanted, goal.Name)
+		}
+	}
+	var omitted []string
+	for _, name := range wanted {
+		if relative, inside := strings.CutPrefix(name, set.root.Name+"/"); inside && !slices.Contains(set.names, name) {
+			omitted = append(omitted, relative)
+		}
+	}
+	slices.Sort(omitted)
+	return slices.Compact(omitted), nil
+}
+
+// changeAll reads tasks again, changes them and stores them in one transaction. It returns the changed tasks.
+func (svc *Service) changeAll(tasks []state.Task, dry bool, change func(*state.Tx, []state.Task) error) ([]state.Task, error) {
+	changed := make([]state.Task, len(tasks))
+	err := svc.Store.Change(dry, func(tx *state.Tx) (err error) {
+		for i, t := range tasks {
+			if changed[i], err = tx.NamedTask(t.Name); err != nil {
+				return err
+			}
+		}
+		if err := change(tx, changed); err != nil {
+			return err
+		}
+		for _, t := range changed {
+			if err := tx.PutTask(t); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
-	for _, goal := range svc.Inventory.ReportOf(svc.Me).Goals {
-		inside := !t.Set.IsZero() && goal.Set == t.Set && strings.HasPrefix(goal.Name, t.Share+"/")
-		if inside && !slices.ContainsFunc(change.Nested, func(inner control.Task) bool { return inner.Share == goal.Name }) {
-			change.Warnings = append(change.Warnings, "the handover omits "+goal.Name+", which has no copy in that pool")
-		}
+	if err != nil {
+		return nil, err
 	}
-	return change, err
+	return changed, nil
 }
 
-// TakeBackSet undoes HandOverSet.
-func (svc *Service) TakeBackSet(ctx context.Context, t state.Task, dry control.Dry) (control.TaskChange, error) {
-	inHandover := func(inner state.Task) bool { return lifecycle.PhaseOf(inner).InHandover() }
-	return svc.changeSet(t, dry, inHandover, func(member state.Task, dry control.Dry) (control.TaskChange, error) {
-		return svc.TakeBack(ctx, member, dry)
-	})
-}
-
-// changeSet applies do to t and the nested tasks that include accepts, after a dry run for the latter.
-func (svc *Service) changeSet(
-	t state.Task, dry control.Dry, include func(state.Task) bool, do func(state.Task, control.Dry) (control.TaskChange, error),
-) (change control.TaskChange, err error) {
-	nested, err := svc.Nested(t)
-	nested = seq.Filter(nested, include)
-	for _, inner := range nested {
-		if err == nil {
-			_, err = do(inner, control.Dry{DryRun: true})
-		}
-	}
-	if err == nil {
-		change, err = do(t, dry)
-	}
-	for _, inner := range nested {
-		if err == nil {
-			_, err = do(inner, dry)
-			change.Nested = append(change.Nested, svc.View.Task(inner))
-		}
-	}
-	return change, err
+func (svc *Service) read(name string) (state.Task, error) {
+	return state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(name) })
 }

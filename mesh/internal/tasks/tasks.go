@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/contact"
@@ -16,6 +17,7 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/snapshots"
+	"btrmesh/mesh/internal/turns"
 	"btrmesh/mesh/internal/view"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
@@ -57,6 +59,8 @@ type Deps struct {
 // It is safe for concurrent use.
 type Service struct {
 	Deps
+
+	handovers turns.Set // keeps a handover from beginning while shares are being made writable
 }
 
 // New returns a Service.
@@ -85,11 +89,11 @@ func (svc *Service) modify(
 }
 
 // command applies an operator's command to t. A change ends any backoff.
-func (svc *Service) command(t *state.Task, event lifecycle.Event) (unchanged bool, err error) {
+func (svc *Service) command(tx *state.Tx, t *state.Task, event lifecycle.Event) (unchanged bool, err error) {
 	changed, err := lifecycle.Apply(t, event, svc.Now())
 	switch {
 	case errors.Is(err, lifecycle.ErrHandedOver), errors.Is(err, lifecycle.ErrDisabled):
-		return false, svc.notRunnable(*t)
+		return false, svc.notRunnable(tx, *t)
 	case errors.Is(err, lifecycle.ErrNotHandedOver):
 		return false, fail.NotHandedOver(t.Name)
 	case errors.Is(err, lifecycle.ErrNotAShare) && t.LocalOnly:
@@ -104,11 +108,21 @@ func (svc *Service) command(t *state.Task, event lifecycle.Event) (unchanged boo
 }
 
 // notRunnable returns the error for a task that is disabled or handed over.
-func (svc *Service) notRunnable(t state.Task) error {
+func (svc *Service) notRunnable(tx *state.Tx, t state.Task) error {
 	if !lifecycle.PhaseOf(t).InHandover() {
 		return fail.TaskDisabled(t.Name)
 	}
-	return fail.ShareHandedOver(t.Share, svc.Peers.NameOf(t.Target), t.HandedOver, t.Name)
+	all, err := tx.Tasks()
+	if err != nil {
+		return err
+	}
+	target := svc.Peers.NameOf(t.Target)
+	if _, pending := lifecycle.PendingHandover(t, all); pending {
+		return control.Errorf(control.CodeShareHandedOver, "%s is being handed over to %s.", t.Share, target).
+			Hint(shell.Command("to wait for it: sudo btrmesh task handover %s", t.Name)).
+			Hint(shell.Command("to undo it: sudo btrmesh task takeback %s", t.Name))
+	}
+	return fail.ShareHandedOver(t.Share, target, t.HandedOver, t.Name)
 }
 
 // Edit changes the settings of a task. A new limit or window also applies to a running
@@ -186,7 +200,7 @@ func (svc *Service) setEnabled(name string, dry control.Dry, verb string, cmd li
 				return false, err
 			}
 		}
-		return svc.command(t, cmd)
+		return svc.command(tx, t, cmd)
 	})
 	if err == nil && !dry.DryRun && !change.Unchanged {
 		event.TaskSwitched(name, change.Task.Enabled).Publish(svc.Log)

@@ -88,6 +88,12 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		shown.NextAt = step.Until
 	}
 	shown.State, shown.Reason = TaskState(t, running, lag, known, last, step)
+	if part, pending := svc.pendingPart(t); pending {
+		shown.Phase = task.HandingOver
+		shown.State = control.StateWaiting
+		shown.Reason = "the handover of " + part.Share + " is not complete"
+		shown.Hints = []string{shell.Command("sudo btrmesh task handover %s", t.Name)}
+	}
 	if missing && t.Failures == 0 && !running {
 		shown.Reason = "the replica is missing on " + shown.Target
 	}
@@ -104,6 +110,18 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		}
 	}
 	return shown
+}
+
+// pendingPart returns a task that t, which has sent its own final state, still waits for.
+func (svc *Service) pendingPart(t state.Task) (state.Task, bool) {
+	if lifecycle.PhaseOf(t) != task.HandedOver {
+		return state.Task{}, false
+	}
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		svc.Log.Error("tasks not read", "err", err)
+	}
+	return lifecycle.PendingHandover(t, all)
 }
 
 // replacedHints returns the hints for a task whose share was replaced and whose replica is gone.

@@ -1,0 +1,89 @@
+package api
+
+import (
+	"context"
+	"errors"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/state"
+)
+
+// HandOver runs a task and then begins the planned move of its share to the target. The daemon completes it.
+func (a *API) HandOver(ctx context.Context, req control.TaskRequest) (control.TaskChange, error) {
+	h, err := a.beginHandover(ctx, req, func(string, uint64) error { return nil })
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	return a.showHandover(h, req.Would("hand over the share of task %s", h.Task.Name)), nil
+}
+
+// FollowHandOver is like HandOver, but sends the progress until the handover is complete.
+func (a *API) FollowHandOver(ctx context.Context, req control.TaskRequest, send func(control.Handover) error) error {
+	var progress control.Handover
+	h, err := a.beginHandover(ctx, req, func(task string, number uint64) (err error) {
+		if progress.Run, err = a.RunAt(task, number); err != nil {
+			return err
+		}
+		return send(progress)
+	})
+	if err != nil {
+		return err
+	}
+	if !req.DryRun {
+		progress.Begun = true
+		h, err = a.svc.Tasks.AwaitHandover(ctx, h, func(pending state.Task) error {
+			progress.Waiting = a.svc.View.Task(pending).Reason
+			return send(progress)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	progress.Waiting = ""
+	progress.Done = new(a.showHandover(h, req.Would("hand over the share of task %s", h.Task.Name)))
+	return send(progress)
+}
+
+func (a *API) beginHandover(ctx context.Context, req control.TaskRequest, watch func(string, uint64) error) (tasks.Handover, error) {
+	t, err := a.resolveTask(req.Task)
+	if err != nil {
+		return tasks.Handover{}, err
+	}
+	h, err := a.svc.Tasks.HandOver(ctx, t, req.DryRun, watch)
+	if failed, ok := errors.AsType[*tasks.RunError](err); ok {
+		return tasks.Handover{}, fail.OfRun(a.svc.View.Run(failed.Run))
+	}
+	return h, err
+}
+
+// TakeBack undoes HandOver.
+func (a *API) TakeBack(ctx context.Context, req control.TaskRequest) (control.TaskChange, error) {
+	t, err := a.resolveTask(req.Task)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	h, err := a.svc.Tasks.TakeBack(ctx, t, req.DryRun)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	return a.showHandover(h, req.Would("take back the share of task %s", t.Name)), nil
+}
+
+// showHandover renders the tasks of a handover. dryRun is nil for a real one.
+func (a *API) showHandover(h tasks.Handover, dryRun *control.Plan) control.TaskChange {
+	change := control.TaskChange{Plan: dryRun}
+	if dryRun == nil {
+		change.Task = new(a.svc.View.Task(h.Task))
+		change.Unchanged = h.Unchanged
+	}
+	for _, t := range h.Nested {
+		change.Nested = append(change.Nested, a.svc.View.Task(t))
+	}
+	if len(h.Omitted) > 0 {
+		change.Warnings = []string{"the handover omits the nested subvolumes " + btrfs.Some(h.Omitted)}
+	}
+	return change
+}
