@@ -57,7 +57,7 @@ func Suite(t *testing.T, open func(t *testing.T) Volumes) {
 	}{
 		{"shares are listed by name", sharesAreListed},
 		{"share lookup requires the exact name", shareIsFound},
-		{"snapshots are listed by time with their holders", snapshotsAreListed},
+		{"snapshots are listed in order with their holders", snapshotsAreListed},
 		{"snapshot deletion is idempotent and spares others", snapshotIsDeleted},
 		{"a name denotes one snapshot on both sides", namesAreNotReused},
 		{"releasing the last hold deletes a snapshot", snapshotIsHeldByAll},

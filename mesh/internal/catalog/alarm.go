@@ -44,6 +44,10 @@ func (p *Pool) Acknowledge(s model.Snapshot, kind model.AlarmKind) error {
 // follows it. The target's guard cannot do that, because it would never see the snapshot. guardBacklog
 // reports whether it raised one.
 func (p *Pool) guardBacklog(ctx context.Context, plan Plan, task string) (raised bool, err error) {
+	stored, err := p.records()
+	if err != nil {
+		return false, err
+	}
 	alarms := 0
 	for _, item := range plan.Items {
 		if pin, _ := item.Pin(model.PinGuard); pin.Alarm {
@@ -55,8 +59,7 @@ func (p *Pool) guardBacklog(ctx context.Context, plan Plan, task string) (raised
 			continue
 		}
 		next := slices.IndexFunc(plan.Items[i+1:], func(later Item) bool { return later.Share == item.Share })
-		_, acknowledged := item.Pin(model.PinGuard)
-		if next < 0 || acknowledged {
+		if next < 0 || stored.of(item.Local).Alarmed {
 			continue
 		}
 		pin, isMassChange, err := p.compare(ctx, item.Local, plan.Items[i+1+next].Local)
@@ -67,6 +70,9 @@ func (p *Pool) guardBacklog(ctx context.Context, plan Plan, task string) (raised
 			continue
 		}
 		if err := p.AddPin(item.Local, pin); err != nil {
+			return false, err
+		}
+		if err := p.changeRecord(item.Local.String(), true, func(r *record) { r.Alarmed = true }); err != nil {
 			return false, err
 		}
 		alarms++

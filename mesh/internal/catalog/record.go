@@ -25,6 +25,7 @@ type record struct {
 	Pins       []model.Pin       `json:"pins,omitempty"`
 	Provenance *model.Provenance `json:"provenance,omitempty"`
 	Original   *original         `json:"original,omitempty"`
+	Alarmed    bool              `json:"alarmed,omitempty"` // guardBacklog has raised its alarm, which must not return
 
 	Restoration *model.Restoration `json:"restoration,omitempty"` // see restoredPrefix
 	Settled     *model.Fork        `json:"settled,omitempty"`     // see settledPrefix
@@ -46,7 +47,7 @@ const (
 )
 
 func (r record) isEmpty() bool {
-	return len(r.Pins) == 0 && r.Provenance == nil && r.Restoration == nil && r.Settled == nil
+	return len(r.Pins) == 0 && !r.Alarmed && r.Provenance == nil && r.Restoration == nil && r.Settled == nil
 }
 
 // records holds the records of a pool by name. It is immutable.
