@@ -47,22 +47,23 @@ type cluster struct {
 type member struct {
 	*Node
 	*api.API
-	t        *testing.T
-	cluster  *cluster
-	name     string
-	fake     *btrfstest.Fake
-	volume   *volume
-	usb      *volume // optional second pool; set it before start
-	identity *certs.Identity
-	store    *state.Store
-	conn     net.PacketConn
-	log      *logBuffer
-	stop     context.CancelFunc
-	ended    chan error
-	lost     bool                          // whether the database was ever lost
-	skew     time.Duration                 // wall-clock offset
-	zone     atomic.Pointer[time.Location] // time zone; nil means UTC
-	listen   string                        // configured address; empty means the actual one
+	t         *testing.T
+	cluster   *cluster
+	name      string
+	fake      *btrfstest.Fake
+	volume    *volume
+	usb       *volume // optional second pool; set it before start
+	identity  *certs.Identity
+	store     *state.Store
+	conn      net.PacketConn
+	log       *logBuffer
+	stop      context.CancelFunc
+	ended     chan error
+	lost      bool                          // whether the database was ever lost
+	autoPools bool                          // find the pools by their labels; set it before start
+	skew      time.Duration                 // wall-clock offset
+	zone      atomic.Pointer[time.Location] // time zone; nil means UTC
+	listen    string                        // configured address; empty means the actual one
 }
 
 func (f *cluster) SendPacket(p simnet.Packet) error {
@@ -235,10 +236,15 @@ func (m *member) start() {
 		want = append(want, pools.Place{Name: m.usb.fake.Label(), Path: m.usb.fake.Path()})
 	}
 	found := pools.New(want, log)
+	if m.autoPools {
+		found.Want = nil
+	}
 	found.Open = func(at pools.Place) (*pools.Pool, error) { return volumes[at.Path].open(at) }
-	found.See = func(want []pools.Place) (mounts []btrfs.Mount, err error) {
+	found.See = func([]pools.Place) (mounts []btrfs.Mount, err error) {
 		for _, at := range want {
-			mounts = append(mounts, volumes[at.Path].mount(at.Path))
+			if mount := volumes[at.Path].mount(at.Path); mount.Err == nil || !m.autoPools {
+				mounts = append(mounts, mount)
+			}
 		}
 		return mounts, nil
 	}

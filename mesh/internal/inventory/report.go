@@ -197,9 +197,12 @@ func (t Task) Route() Route { return Route{t.Share.Appliance, t.Target, t.Target
 // Route returns the route by which tasks reach c.
 func (c Copy) Route() Route { return Route{c.ID.Source, c.ID.Holder, c.PoolName, c.ID.Key} }
 
-// Covers reports whether a replica that r does not list is certainly not in the named pool.
+// Covers reports whether a replica that r does not list is certainly not in the named pool. A pool that r
+// does not list either may be a disk that is unplugged.
 func (r Report) Covers(pool string) bool {
-	return !r.At.IsZero() && !slices.ContainsFunc(r.Pools, func(p Pool) bool { return p.Name == pool && !p.Complete })
+	isNamed := func(p Pool) bool { return p.Name == pool }
+	isUnread := func(p Pool) bool { return isNamed(p) && !p.Complete }
+	return !r.At.IsZero() && slices.ContainsFunc(r.Pools, isNamed) && !slices.ContainsFunc(r.Pools, isUnread)
 }
 
 // attribute makes r a report by the appliance from, requested at the local time
@@ -233,23 +236,33 @@ func (r *Report) attribute(from certs.ID, asked time.Time) {
 	r.At = asked
 }
 
-// carryOver adds the copies from an earlier report whose pools cannot be read
-// now. They keep the time at which they were last seen.
-func (r *Report) carryOver(earlier Report) {
+// carryOver adds the copies from an earlier report whose pools cannot be read now. They keep the time at
+// which they were last seen. A pool that was found automatically leaves the report when it is unmounted.
+// Its copies stay for as long as isWritten reports that a task expects them.
+func (r *Report) carryOver(earlier Report, isWritten func(Route) bool) {
 	listed := make(map[ReplicaID]bool, len(r.Copies))
 	for _, c := range r.Copies {
 		listed[c.ID] = true
 	}
 	for _, c := range earlier.Copies {
-		unavailable := slices.ContainsFunc(r.Pools, func(p Pool) bool {
+		if listed[c.ID] || len(r.Copies) >= maxEntries {
+			continue
+		}
+		unreadable := slices.ContainsFunc(r.Pools, func(p Pool) bool {
 			same := p.UUID == c.ID.Pool || (p.UUID.IsZero() && p.Name == c.PoolName)
 			return same && !p.Complete
 		})
-		if unavailable && !listed[c.ID] && len(r.Copies) < maxEntries {
+		unplugged := !slices.ContainsFunc(r.Pools, func(p Pool) bool { return p.UUID == c.ID.Pool || p.Name == c.PoolName })
+		if unreadable || (unplugged && isWritten(c.Route())) {
 			c.Offline = true
 			r.Copies = append(r.Copies, c)
 		}
 	}
+}
+
+// writes reports whether a task of r that is not archived has the given route.
+func (r Report) writes(route Route) bool {
+	return slices.ContainsFunc(r.Tasks, func(t Task) bool { return t.Route() == route && t.Phase != task.Archived })
 }
 
 // sameShape reports whether two reports differ only by the progress of runs.

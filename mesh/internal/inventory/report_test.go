@@ -38,7 +38,7 @@ func TestCarryOver(t *testing.T) {
 		{UUID: btrfs.UUID{2}, Name: "usb"}:        false,
 	} {
 		r := Report{Pools: []Pool{pool}}
-		r.carryOver(earlier)
+		r.carryOver(earlier, func(Route) bool { return false })
 		if got := len(r.Copies) == 1; got != want || (got && !r.Copies[0].Offline) {
 			t.Errorf("with pool %+v the copies are %+v", pool, r.Copies)
 		}

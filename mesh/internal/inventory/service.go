@@ -176,7 +176,7 @@ func (svc *Service) Ask(ctx context.Context, id certs.ID) (report Report, err er
 
 	svc.mu.Lock()
 	previous := svc.reports[id]
-	report.carryOver(previous)
+	report.carryOver(previous, func(r Route) bool { return svc.reports[r.Source].writes(r) })
 	overtaken := previous.At.After(report.At) && !previous.At.After(time.Now())
 	if !overtaken {
 		svc.reports[id] = report
