@@ -1,0 +1,122 @@
+package mesh
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/control"
+)
+
+// withNestedShare gives nas-a the share photos with the subvolume raw in it, and two other members.
+func withNestedShare(t *testing.T, test func(a, b, c *member)) {
+	t.Helper()
+	withUncheckedCluster(t, 3, func(f *cluster) {
+		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
+		pairNodes(a, b)
+		pairNodes(a, c)
+		time.Sleep(10 * time.Second)
+		small(a)
+		a.newShare("photos/raw", map[string]string{"negative": "1"})
+		test(a, b, c)
+	})
+}
+
+// protectionOf returns the assessment of one share.
+func (m *member) protectionOf(share string) control.Protection {
+	m.t.Helper()
+	time.Sleep(time.Second) // reports are reused for this long
+	for _, p := range m.overview().Protection {
+		if p.Share == share {
+			return p
+		}
+	}
+	m.t.Fatalf("%s does not assess %s", m.name, share)
+	return control.Protection{}
+}
+
+func (m *member) wantShare(share, state string, copies int64) {
+	m.t.Helper()
+	if p := m.protectionOf(share); p.State != state || p.CurrentCopies != copies {
+		m.t.Errorf("%s is %s with %d copies (%s), want %s with %d", share, p.State, p.CurrentCopies, p.Reason, state, copies)
+	}
+}
+
+func TestWhole_PartsOnAnotherApplianceDoNotCount(t *testing.T) {
+	withNestedShare(t, func(a, b, c *member) {
+		a.add("photos", b, 60)
+		a.add("photos/raw", c, 60)
+		time.Sleep(2 * time.Minute)
+		a.wantShare("photos", "incomplete", 0)
+		a.wantMention("task add tank:photos/raw --to nas-b")
+		a.add("photos/raw", b, 60)
+		time.Sleep(2 * time.Minute)
+		a.wantShare("photos", "safe", 1)
+	})
+}
+
+func TestWhole_RelayCountsOnlyWithItsParts(t *testing.T) {
+	withNestedShare(t, func(a, b, c *member) {
+		a.add("photos", b, 60)
+		a.add("photos/raw", b, 60)
+		time.Sleep(2 * time.Minute)
+		_, err := c.AllowPool(c.ctx(), control.AllowPool{Pool: "tank", Appliance: b.name})
+		c.check(err)
+		b.add("photos@nas-a", c, 60)
+		time.Sleep(2 * time.Minute)
+		a.wantShare("photos", "safe", 1)
+		b.add("photos/raw@nas-a", c, 60)
+		time.Sleep(2 * time.Minute)
+		a.wantShare("photos", "safe", 2)
+	})
+}
+
+func TestWhole_PartWithoutARunningTaskIsReported(t *testing.T) {
+	for name, stop := range map[string]func(a, b *member){
+		"read-only": func(a, _ *member) { a.check(a.fake.Freeze(a.ctx(), btrfs.Share{Name: "photos/raw"})) },
+		"disabled": func(a, b *member) {
+			name := a.add("photos/raw", b, 60)
+			time.Sleep(time.Minute)
+			_, err := a.DisableTask(a.ctx(), control.DisableTask{Task: name})
+			a.check(err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNestedShare(t, func(a, b, _ *member) {
+				stop(a, b)
+				a.add("photos", b, 60)
+				time.Sleep(2 * time.Minute)
+				if p := a.protectionOf("photos"); p.State != "incomplete" {
+					a.t.Errorf("photos is %s", p.State)
+				}
+			})
+		})
+	}
+}
+
+func TestWhole_RetentionKeepsThePartsOfKeptSnapshots(t *testing.T) {
+	withNestedShare(t, func(a, b, _ *member) {
+		inner := a.add("photos/raw", b, 3600)
+		a.set(inner, `{"keep_target":"1"}`)
+		time.Sleep(5 * time.Second)
+		outer := a.add("photos", b, 60)
+		a.set(outer, `{"keep_target":"3"}`)
+		for i := range 6 {
+			a.write("photos/raw", map[string]string{"negative": fmt.Sprint(i)})
+			a.editEachMinute(i, i)
+		}
+		time.Sleep(time.Minute)
+		var got []string
+		for _, snap := range b.committed(a, "photos/raw") {
+			files, err := b.fake.FilesOf(snap.UUID)
+			b.check(err)
+			got = append(got, files["negative"])
+		}
+		b.wantVersions(a, "3 4 5")
+		if !slices.Equal(got, []string{"3", "4", "5"}) {
+			b.t.Errorf("raw has the versions %v", got)
+		}
+	})
+}
