@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/storage"
 	"btrmesh/mesh/pools"
 )
 
@@ -27,7 +28,50 @@ func (a *API) AllowPool(ctx context.Context, req control.AllowPool) (control.Gra
 	if err != nil {
 		return control.GrantChange{}, err
 	}
-	return a.svc.Storage.Allow(pool, peer, req)
+	terms, err := termsOf(req)
+	if err != nil {
+		return control.GrantChange{}, err
+	}
+	allowed, err := a.svc.Storage.Allow(pool, peer, terms, req.DryRun)
+	if err != nil {
+		return control.GrantChange{}, err
+	}
+	return control.GrantChange{
+		Pool: pool.Name, Appliance: peer.Name, Grant: new(a.svc.View.Grant(allowed.Grant, nil)), Unchanged: allowed.Unchanged,
+		Plan: req.Would("let %s write into %s", peer.Name, pool.Name),
+	}, nil
+}
+
+// termsOf returns the limits that a request sets or clears.
+func termsOf(req control.AllowPool) (storage.Terms, error) {
+	terms := storage.Terms{AddShares: req.AddShares}
+	for _, limit := range req.Clear {
+		switch limit {
+		case control.GrantQuota:
+			terms.QuotaBytes = new(int64)
+		case control.GrantShares:
+			terms.Shares = []string{}
+		case control.GrantMinKeep:
+			terms.MinKeepSeconds = new(int64)
+		case control.GrantGuard:
+			terms.GuardPercent = new(int64)
+		default:
+			return storage.Terms{}, control.Usage("cannot clear %q: the limits are quota, shares, min_keep and guard.", limit)
+		}
+	}
+	if req.QuotaBytes != 0 {
+		terms.QuotaBytes = &req.QuotaBytes
+	}
+	if req.MinKeepSeconds != 0 {
+		terms.MinKeepSeconds = &req.MinKeepSeconds
+	}
+	if req.GuardPercent != 0 {
+		terms.GuardPercent = &req.GuardPercent
+	}
+	if len(req.Shares) > 0 {
+		terms.Shares = req.Shares
+	}
+	return terms, nil
 }
 
 // DenyPool revokes a grant and immediately cancels the incoming runs that use it.
@@ -40,5 +84,16 @@ func (a *API) DenyPool(ctx context.Context, req control.DenyPool) (control.Grant
 	if err != nil {
 		return control.GrantChange{}, err
 	}
-	return a.svc.Storage.Deny(ctx, pool, peer, req.Dry)
+	denied, err := a.svc.Storage.Deny(ctx, pool, peer, req.DryRun)
+	if err != nil {
+		return control.GrantChange{}, err
+	}
+	change := control.GrantChange{
+		Pool: pool.Name, Appliance: peer.Name, Unchanged: denied.Withdrawn == nil, StoppedRuns: int64(denied.StoppedRuns),
+		Replicas: int64(denied.Replicas), Plan: req.Would("no longer let %s write into %s", peer.Name, pool.Name),
+	}
+	if denied.Withdrawn != nil {
+		change.Withdrawn = new(a.svc.View.Grant(*denied.Withdrawn, nil))
+	}
+	return change, nil
 }

@@ -2,12 +2,18 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/roster"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
 	"btrmesh/stream/transfer"
 )
 
@@ -16,7 +22,11 @@ func (a *API) RenameAppliance(_ context.Context, req control.RenameAppliance) (c
 	if err := CheckName(req.Name); err != nil {
 		return control.Renamed{}, err
 	}
-	return a.svc.Roster.Rename(req)
+	old := a.Name()
+	if err := a.svc.Roster.Rename(req.Name, req.DryRun); err != nil {
+		return control.Renamed{}, err
+	}
+	return control.Renamed{Old: old, Name: req.Name, Unchanged: req.Name == old, Plan: req.Would("rename %s to %s", old, req.Name)}, nil
 }
 
 // ChangeAddress adds or removes a manually configured address of a peer.
@@ -25,7 +35,26 @@ func (a *API) ChangeAddress(_ context.Context, req control.ChangeAddress) (contr
 	if err != nil {
 		return control.AddressChange{}, err
 	}
-	return a.svc.Roster.ChangeAddress(peer, req)
+	address, err := peers.FullAddress(req.Address)
+	if err != nil {
+		return control.AddressChange{}, err
+	}
+	done, err := a.svc.Roster.ChangeAddress(peer, address, req.Remove, req.DryRun)
+	if err != nil {
+		return control.AddressChange{}, err
+	}
+	change := control.AddressChange{
+		Appliance: peer.Name, Address: address, Removed: req.Remove, Unchanged: slices.Equal(done.Old.SetByHand, done.New.SetByHand),
+	}
+	switch {
+	case !req.DryRun:
+		change.Addresses = a.Peers.KnownAddresses(peer.ID)
+	case req.Remove:
+		change.Plan = req.Would("no longer try %s for %s", address, peer.Name)
+	default:
+		change.Plan = req.Would("try %s for %s", address, peer.Name)
+	}
+	return change, nil
 }
 
 // SetLanes selects the transport of data connections to a peer. It takes effect with the next run.
@@ -34,7 +63,12 @@ func (a *API) SetLanes(_ context.Context, req control.SetLanes) (control.LineCha
 	if err != nil {
 		return control.LineChange{}, err
 	}
-	return a.svc.Roster.SetLanes(peer, req)
+	done, err := a.svc.Roster.SetLanes(peer, req.Lanes, req.DryRun)
+	if err != nil {
+		return control.LineChange{}, err
+	}
+	return a.showLineChange(done,
+		req.Would("send data to %s over %s instead of %s", peer.Name, peers.LanesOf(done.New), peers.LanesOf(done.Old))), nil
 }
 
 // SetLimit limits the total bandwidth to a peer. It also applies to active runs.
@@ -43,7 +77,24 @@ func (a *API) SetLimit(_ context.Context, req control.SetLimit) (control.LineCha
 	if err != nil {
 		return control.LineChange{}, err
 	}
-	return a.svc.Roster.SetLimit(peer, req)
+	done, err := a.svc.Roster.SetLimit(peer, req.LimitBytesPerSecond, req.DryRun)
+	if err != nil {
+		return control.LineChange{}, err
+	}
+	return a.showLineChange(done, req.Would("set the bandwidth limit for %s to %s instead of %s",
+		peer.Name, control.IEC.Limit(done.New.LimitBytes), control.IEC.Limit(done.Old.LimitBytes))), nil
+}
+
+// showLineChange renders a change of the transfer settings. dryRun is nil for a real one.
+func (a *API) showLineChange(c roster.PeerChange, dryRun *control.Plan) control.LineChange {
+	if dryRun != nil {
+		return control.LineChange{Plan: dryRun}
+	}
+	active := seq.Filter(a.Runs.All(), func(r *runs.Run) bool { return r.Stored().Side == state.Send && r.Stored().Peer == c.New.ID })
+	return control.LineChange{
+		Appliance: c.New.Name, Lanes: peers.LanesOf(c.New), LimitBytesPerSecond: view.UnlessZero(uint64(c.New.LimitBytes)),
+		Runs: int64(len(active)), Unchanged: peers.LanesOf(c.Old) == peers.LanesOf(c.New) && c.Old.LimitBytes == c.New.LimitBytes,
+	}
 }
 
 // Ping measures the round-trip time to a peer.

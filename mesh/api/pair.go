@@ -1,7 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"btrmesh/certs"
@@ -9,6 +12,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/discover"
 	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/roster"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
@@ -35,7 +39,32 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 	if err != nil {
 		return control.Invite{}, err
 	}
-	return a.svc.Roster.Invite(life, grant)
+	invite, code, err := a.svc.Roster.Invite(life, grant)
+	if err != nil {
+		return control.Invite{}, err
+	}
+	shown := a.showInvite(invite)
+	shown.Code = code
+	return shown, nil
+}
+
+var inviteStates = map[roster.InviteState]string{
+	roster.InviteOpen: control.OpenInvite, roster.InviteUsed: control.UsedInvite,
+	roster.InviteRevoked: control.RevokedInvite, roster.InviteExpired: control.ExpiredInvite,
+}
+
+func (a *API) showInvite(invite state.Invite) control.Invite {
+	shown := control.Invite{
+		Number: invite.Number, Appliance: a.Name(), ApplianceID: a.Me.String(), Address: a.svc.View.Address(),
+		CreatedAt: invite.Created, ExpiresAt: invite.Expires, State: inviteStates[roster.StateOf(invite, a.Now())],
+		ReceiveInto: invite.Grant.PoolName, QuotaBytes: view.UnlessZero(invite.Grant.QuotaBytes),
+	}
+	if !invite.UsedBy.IsZero() {
+		shown.UsedBy = &control.Joiner{
+			Name: a.Peers.NameOf(invite.UsedBy), ID: invite.UsedBy.String(), Address: invite.UsedFrom, At: invite.UsedAt,
+		}
+	}
+	return shown
 }
 
 // pairingGrant returns the grant for a newly paired appliance. An empty pool name grants nothing.
@@ -52,7 +81,15 @@ func (a *API) pairingGrant(ctx context.Context, pool string, quota int64) (state
 
 // Invites lists the open invites.
 func (a *API) Invites(context.Context, control.None) ([]control.Invite, error) {
-	return a.svc.Roster.Invites()
+	open, err := a.svc.Roster.Invites()
+	if err != nil {
+		return nil, err
+	}
+	list := []control.Invite{}
+	for _, invite := range open {
+		list = append(list, a.showInvite(invite))
+	}
+	return list, nil
 }
 
 // FollowInvite sends an invite each time its state changes, until it is no longer open.
@@ -75,12 +112,20 @@ func (a *API) FollowInvite(ctx context.Context, req control.InviteRequest, send 
 
 // InviteNumber returns the invite with the given number, without its code.
 func (a *API) InviteNumber(number uint64) (control.Invite, error) {
-	return a.svc.Roster.InviteNumber(number)
+	invite, err := a.svc.Roster.InviteNumber(number)
+	if err != nil {
+		return control.Invite{}, err
+	}
+	return a.showInvite(invite), nil
 }
 
 // RevokeInvite closes an open invite.
 func (a *API) RevokeInvite(_ context.Context, req control.InviteRequest) (control.Invite, error) {
-	return a.svc.Roster.RevokeInvite(req.Number)
+	invite, err := a.svc.Roster.RevokeInvite(req.Number)
+	if err != nil {
+		return control.Invite{}, err
+	}
+	return a.showInvite(invite), nil
 }
 
 // Join joins the mesh of the appliance that made an invite.
@@ -100,7 +145,19 @@ func (a *API) Join(ctx context.Context, req control.JoinMesh) (control.Joined, e
 	if err != nil {
 		return control.Joined{}, err
 	}
-	return a.svc.Roster.Join(ctx, inv, address, grant)
+	joined, err := a.svc.Roster.Join(ctx, inv, address, grant)
+	if err != nil {
+		return control.Joined{}, a.explainJoin(err, address)
+	}
+	done := control.Joined{
+		Inviter: joined.Inviter.Name, InviterID: joined.Inviter.ID.String(), Address: address, Self: a.Name(),
+		ClockOffsetSeconds: new(joined.ClockOffset.Seconds()), MayWriteInto: cmp.Or(joined.Granted...), MayReceiveInto: grant.PoolName,
+		Appliances: NamesOf(slices.Collect(maps.Values(a.Members.Snapshot().Members))),
+	}
+	for _, v := range a.Engine.Pools.List() {
+		done.Pools = append(done.Pools, v.Name)
+	}
+	return done, nil
 }
 
 // The time to listen for announcements, in seconds.

@@ -141,14 +141,11 @@ func (a *API) Site(context.Context, control.None) (control.Site, error) {
 
 // SetSite names the location of this appliance.
 func (a *API) SetSite(_ context.Context, req control.Site) (control.Site, error) {
-	const maxSiteBytes = 63
-	req.Site = parse.Normalize(req.Site)
-	if len(req.Site) > maxSiteBytes {
-		return req, control.Usage("the name of a site has at most %d bytes.", maxSiteBytes)
+	site := parse.Normalize(req.Site)
+	if err := a.svc.Roster.SetSite(site); err != nil {
+		return control.Site{}, err
 	}
-	return req, a.Store.Update(func(tx *state.Tx) error {
-		return tx.ChangeAppliance(func(me *state.Appliance) { me.Site = req.Site })
-	})
+	return control.Site{Site: site}, nil
 }
 
 // Drain moves the copies of this appliance's shares away from another appliance.

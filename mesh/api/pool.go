@@ -4,14 +4,18 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/storage"
 	"btrmesh/mesh/internal/usage"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/pools"
@@ -57,7 +61,7 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 		}
 		for _, g := range u.Grants {
 			if g.Pool == v.UUID {
-				shown.ReceivesFrom = append(shown.ReceivesFrom, a.svc.Storage.Grant(g, pools.UsedBy(replicas, g.Peer.String())))
+				shown.ReceivesFrom = append(shown.ReceivesFrom, a.svc.View.Grant(g, view.Bytes(pools.UsedBy(replicas, g.Peer.String()))))
 			}
 		}
 		list = append(list, shown)
@@ -142,5 +146,45 @@ func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.Poo
 	if err != nil {
 		return control.PoolAdoption{}, err
 	}
-	return a.svc.Storage.Adopt(ctx, pool, req.Dry)
+	adoption, err := a.svc.Storage.Adopt(ctx, pool, req.DryRun)
+	if err != nil {
+		return control.PoolAdoption{}, err
+	}
+	disk := adoption.Disk
+	done := control.PoolAdoption{
+		Pool:      control.Pool{Appliance: a.Name(), Self: true, Name: pool.Name, Path: disk.Path, UUID: disk.UUID.String()},
+		Unchanged: adoption.Unchanged,
+	}
+	if req.DryRun && !adoption.Unchanged {
+		done.Plan = req.Would("use the disk at %s as pool %s", disk.Path, pool.Name)
+		done.Plan.Facts = a.adoptionFacts(pool, adoption)
+	}
+	return done, nil
+}
+
+func (a *API) adoptionFacts(pool pools.View, adoption storage.Adoption) []control.Fact {
+	facts := []control.Fact{{Name: "disk", Text: a.describeDisk(adoption.Disk)}}
+	if pool.UUID != adoption.Disk.UUID {
+		facts = append(facts, control.Fact{Name: "instead of", Text: fmt.Sprintf("%s, which would no longer be pool %s", pool.UUID, pool.Name)})
+	}
+	for _, t := range adoption.Tasks {
+		text := shell.Command("%s would send from it; to restore %s from %s, run: sudo btrmesh task restore %s --as %s",
+			t.Name, t.Share, a.Peers.NameOf(t.Target), t.Name, t.Share)
+		facts = append(facts, control.Fact{Name: "task", Text: text})
+	}
+	for _, g := range adoption.Grants {
+		facts = append(facts, control.Fact{Name: "grant", Text: a.Peers.NameOf(g.Peer) + " keeps its access and will send all data again"})
+	}
+	return facts
+}
+
+func (a *API) describeDisk(disk btrfs.Mount) string {
+	owner, err := certs.ParseID(disk.Owner)
+	switch {
+	case err == nil && owner != a.Me:
+		return disk.UUID.String() + ", last used by the appliance " + owner.Short() + ", which must stop using it; its data is kept"
+	case disk.Used:
+		return disk.UUID.String() + ", which contains btrmesh data; the data is kept"
+	}
+	return disk.UUID.String() + ", which contains no btrmesh data"
 }

@@ -2,10 +2,12 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/roster"
+	"btrmesh/state"
 )
 
 // RemoveAppliance permanently removes a member, which may be this appliance, from the mesh.
@@ -14,13 +16,45 @@ func (a *API) RemoveAppliance(_ context.Context, req control.RemoveAppliance) (c
 	if err != nil {
 		return control.MemberChange{}, err
 	}
-	return a.svc.Roster.Remove(p, req)
+	decided := a.HeldAgainst(p.Name)
+	removal, err := a.svc.Roster.Remove(p, req.Also, req.Lost, req.DryRun)
+	if err != nil {
+		return control.MemberChange{}, err
+	}
+	change := control.MemberChange{
+		Appliance: p.Name, ID: p.ID.String(), Self: p.ID == a.Me, Decided: decided, Also: NamesOf(removal.Also),
+		Stay: NamesOf(removal.Stay), StoppedRuns: int64(removal.StoppedRuns), Plan: req.Would("remove %s from the mesh", p.Name),
+	}
+	if req.DryRun {
+		change.Plan.Removal = a.previewRemoval(change, removal)
+	}
+	return change, nil
+}
+
+func (a *API) previewRemoval(change control.MemberChange, removal roster.Removal) *control.RemovalPreview {
+	preview := &control.RemovalPreview{
+		Appliance: change.Appliance, ID: change.ID, Self: change.Self, Admitted: change.Stay, Also: change.Also,
+		Held: change.Decided, Members: NamesOf(removal.Members),
+	}
+	for _, t := range removal.Tasks {
+		preview.Tasks = append(preview.Tasks, t.Name)
+	}
+	for _, r := range removal.Replicas {
+		preview.Replicas = append(preview.Replicas, r.Share+"@"+a.Peers.NameOf(r.Source))
+	}
+	return preview
 }
 
 // HeldAgainst returns the issuers of the removals of the named appliance that await the operator's
 // decision.
 func (a *API) HeldAgainst(name string) []string {
-	return a.svc.Roster.HeldAgainst(name)
+	var issuers []string
+	for _, h := range a.svc.View.HeldRemovals() {
+		if slices.Contains(h.Subjects, name) {
+			issuers = append(issuers, h.By)
+		}
+	}
+	return issuers
 }
 
 // NamesOf returns the sorted names of the members in list.
@@ -35,7 +69,18 @@ func (a *API) KeepAppliance(_ context.Context, req control.KeepAppliance) (contr
 		if !isRemoved {
 			return control.MemberChange{}, err
 		}
-		p.Name, p.ID = gone.Name, id
+		p = state.Peer{ID: id, Name: gone.Name}
 	}
-	return a.svc.Roster.Keep(p, req.Dry)
+	change := control.MemberChange{Appliance: p.Name, ID: p.ID.String(), Self: p.ID == a.Me, Decided: a.HeldAgainst(p.Name)}
+	changed, err := a.svc.Roster.Keep(p, req.DryRun)
+	if err != nil {
+		return control.MemberChange{}, err
+	}
+	change.Unchanged = !changed
+	change.Plan = req.Would("keep %s as a member on this appliance", p.Name)
+	if change.Self {
+		change.Duplicate = changed
+		change.Plan = req.Would("confirm this machine as the real %s", p.Name)
+	}
+	return change, nil
 }

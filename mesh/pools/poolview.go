@@ -345,3 +345,9 @@ func (f Facts) mountWhole(v View) string {
 func mountTop(id btrfs.UUID, path string) string {
 	return shell.Command("sudo mount -o subvolid=5 UUID=%s %s", id.String(), path)
 }
+
+// IsOpen reports whether the pool is usable.
+func (v View) IsOpen() bool { return v.State == control.PoolOpen }
+
+// IsReadOnly reports whether the pool is mounted read-only.
+func (v View) IsReadOnly() bool { return v.State == control.PoolReadOnly }

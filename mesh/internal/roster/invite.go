@@ -2,96 +2,92 @@ package roster
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"btrmesh/internal/fail"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
-	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/state"
 )
 
-// Invite creates an invite. Its code appears only in the result.
-func (svc *Service) Invite(life time.Duration, grant state.Grant) (control.Invite, error) {
-	rec, inv, err := svc.Members.NewInvite(life, grant)
-	if err != nil {
-		return control.Invite{}, err
-	}
-	event.InviteOpened(rec.Number, rec.Expires).Publish(svc.Log)
-	shown := svc.shownInvite(rec)
-	shown.Code = inv.Code()
-	return shown, nil
-}
+// InviteState says whether an invite can still be used.
+type InviteState uint8
 
-func (svc *Service) shownInvite(rec state.Invite) control.Invite {
-	shown := control.Invite{
-		Number: rec.Number, Appliance: svc.Name(), ApplianceID: svc.Me.String(), Address: svc.View.Address(),
-		CreatedAt: rec.Created, ExpiresAt: rec.Expires,
-		ReceiveInto: rec.Grant.PoolName, QuotaBytes: view.UnlessZero(rec.Grant.QuotaBytes),
-		State: inviteState(rec, svc.Now()),
-	}
-	if !rec.UsedBy.IsZero() {
-		shown.UsedBy = &control.Joiner{
-			Name: svc.Peers.NameOf(rec.UsedBy), ID: rec.UsedBy.String(), Address: rec.UsedFrom, At: rec.UsedAt,
-		}
-	}
-	return shown
-}
+// The states of an invite.
+const (
+	InviteOpen InviteState = iota
+	InviteUsed
+	InviteRevoked
+	InviteExpired
+)
 
-func inviteState(rec state.Invite, now time.Time) string {
+// StateOf returns the state of an invite at a time.
+func StateOf(invite state.Invite, now time.Time) InviteState {
 	switch {
-	case !rec.UsedBy.IsZero():
-		return control.UsedInvite
-	case rec.TriesLeft == 0:
-		return control.RevokedInvite
-	case rec.Expired(now):
-		return control.ExpiredInvite
+	case !invite.UsedBy.IsZero():
+		return InviteUsed
+	case invite.TriesLeft == 0:
+		return InviteRevoked
+	case invite.Expired(now):
+		return InviteExpired
 	}
-	return control.OpenInvite
+	return InviteOpen
 }
 
-// Invites lists the open invites.
-func (svc *Service) Invites() ([]control.Invite, error) {
+// Invite creates an invite. Its code is not stored.
+func (svc *Service) Invite(life time.Duration, grant state.Grant) (invite state.Invite, code string, err error) {
+	invite, secret, err := svc.Members.NewInvite(life, grant)
+	if err != nil {
+		return state.Invite{}, "", err
+	}
+	event.InviteOpened(invite.Number, invite.Expires).Publish(svc.Log)
+	return invite, secret.Code(), nil
+}
+
+// Invites lists the open invites by number.
+func (svc *Service) Invites() ([]state.Invite, error) {
 	all, err := state.Read(svc.Store, (*state.Tx).Invites)
-	slices.SortFunc(all, func(a, b state.Invite) int { return cmp.Compare(a.Number, b.Number) })
-	list := []control.Invite{}
-	for _, rec := range all {
-		if inviteState(rec, svc.Now()) == control.OpenInvite {
-			list = append(list, svc.shownInvite(rec))
-		}
+	if err != nil {
+		return nil, fmt.Errorf("read invites: %w", err)
 	}
-	return list, err
+	slices.SortFunc(all, func(a, b state.Invite) int { return cmp.Compare(a.Number, b.Number) })
+	return seq.Filter(all, func(invite state.Invite) bool { return StateOf(invite, svc.Now()) == InviteOpen }), nil
 }
 
-// InviteNumber returns the invite with the given number, without its code.
-func (svc *Service) InviteNumber(number uint64) (control.Invite, error) {
-	rec, err := state.Read(svc.Store, func(tx *state.Tx) (state.Invite, error) { return numberedInvite(tx, number) })
-	return svc.shownInvite(rec), err
+// InviteNumber returns the invite with the given number.
+func (svc *Service) InviteNumber(number uint64) (state.Invite, error) {
+	return state.Read(svc.Store, func(tx *state.Tx) (state.Invite, error) { return numberedInvite(tx, number) })
 }
 
 func numberedInvite(tx *state.Tx, number uint64) (state.Invite, error) {
 	all, err := tx.Invites()
-	if i := slices.IndexFunc(all, func(rec state.Invite) bool { return rec.Number == number }); i >= 0 {
-		return all[i], nil
+	if err != nil {
+		return state.Invite{}, fmt.Errorf("read invites: %w", err)
 	}
-	return state.Invite{}, cmp.Or(err, error(fail.InviteNotFound(number)))
+	i := slices.IndexFunc(all, func(invite state.Invite) bool { return invite.Number == number })
+	if i < 0 {
+		return state.Invite{}, fail.InviteNotFound(number)
+	}
+	return all[i], nil
 }
 
 // RevokeInvite closes an open invite.
-func (svc *Service) RevokeInvite(number uint64) (control.Invite, error) {
-	var shown control.Invite
-	err := svc.Store.Update(func(tx *state.Tx) error {
-		rec, err := numberedInvite(tx, number)
-		if err != nil {
+func (svc *Service) RevokeInvite(number uint64) (state.Invite, error) {
+	var invite state.Invite
+	err := svc.Store.Update(func(tx *state.Tx) (err error) {
+		if invite, err = numberedInvite(tx, number); err != nil {
 			return err
 		}
-		if inviteState(rec, svc.Now()) != control.OpenInvite {
+		if StateOf(invite, svc.Now()) != InviteOpen {
 			return fail.InviteNotFound(number)
 		}
-		rec.TriesLeft = 0
-		shown = svc.shownInvite(rec)
-		return tx.PutInvite(rec)
+		invite.TriesLeft = 0
+		return tx.PutInvite(invite)
 	})
-	return shown, err
+	if err != nil {
+		return state.Invite{}, err
+	}
+	return invite, nil
 }

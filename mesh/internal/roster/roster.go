@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/internal/view"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
-	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
@@ -22,7 +20,6 @@ type Deps struct {
 	Name    func() string
 	SetName func(string)
 	Store   *state.Store
-	Pools   *pools.Set
 	Runs    *runs.Set
 	Limits  *runs.Limits
 	Members *membership.Registry
@@ -30,8 +27,6 @@ type Deps struct {
 	Net     *stream.Endpoint
 	Log     *slog.Logger
 	Now     func() time.Time // the wall clock
-
-	View *view.Service
 }
 
 // Service changes the membership of the mesh and the settings of its members.

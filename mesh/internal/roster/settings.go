@@ -1,7 +1,6 @@
 package roster
 
 import (
-	"fmt"
 	"slices"
 
 	"btrmesh/certs"
@@ -9,126 +8,121 @@ import (
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
-	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/transfer"
 )
 
+// maxSiteBytes limits the name of a site.
+const maxSiteBytes = 63
+
 // Rename gives this appliance a name that the caller has validated.
-func (svc *Service) Rename(req control.RenameAppliance) (control.Renamed, error) {
-	change := control.Renamed{Old: svc.Name(), Name: req.Name, Unchanged: req.Name == svc.Name()}
-	if slices.ContainsFunc(svc.Peers.Others(), func(m certs.Member) bool { return m.Name == req.Name }) {
-		return change, fail.NameTaken(req.Name)
+func (svc *Service) Rename(name string, dry bool) error {
+	if slices.ContainsFunc(svc.Peers.Others(), func(m certs.Member) bool { return m.Name == name }) {
+		return fail.NameTaken(name)
 	}
-	change.Plan = req.Would("rename %s to %s", change.Old, req.Name)
-	err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error {
-		return tx.ChangeAppliance(func(me *state.Appliance) { me.Name = req.Name })
+	err := svc.Store.Change(dry, func(tx *state.Tx) error {
+		return tx.ChangeAppliance(func(me *state.Appliance) { me.Name = name })
 	})
-	if err != nil || req.DryRun {
-		return change, err
+	if err != nil || dry {
+		return err
 	}
-	svc.SetName(req.Name)
-	event.ApplianceRenamed(change.Old, req.Name).Publish(svc.Log)
-	return change, svc.Members.Describe()
+	old := svc.Name()
+	svc.SetName(name)
+	event.ApplianceRenamed(old, name).Publish(svc.Log)
+	return svc.Members.Describe()
 }
 
-// ChangeAddress adds or removes a manually configured address of a peer.
-func (svc *Service) ChangeAddress(peer state.Peer, req control.ChangeAddress) (control.AddressChange, error) {
-	address, err := peers.FullAddress(req.Address)
-	if err != nil {
-		return control.AddressChange{}, err
+// SetSite names the location of this appliance.
+func (svc *Service) SetSite(site string) error {
+	if len(site) > maxSiteBytes {
+		return control.Usage("the name of a site has at most %d bytes.", maxSiteBytes)
 	}
-	change := control.AddressChange{Address: address, Removed: req.Remove}
-	err = svc.Store.Change(req.DryRun, func(tx *state.Tx) (err error) {
-		if peer, err = reload(tx, peer); err != nil {
-			return err
-		}
-		at := slices.Index(peer.SetByHand, address)
-		change.Appliance, change.Unchanged = peer.Name, at >= 0 && !req.Remove
-		switch {
-		case req.Remove && at < 0:
-			return fail.AddressNotFound(peer.Name, address, peer.SetByHand)
-		case req.Remove:
-			peer.SetByHand = slices.Delete(peer.SetByHand, at, at+1)
-		case at < 0 && len(peer.SetByHand) >= peers.MostAddresses:
-			return control.Usage("%s has %d addresses already; remove one first.", peer.Name, len(peer.SetByHand))
-		case at < 0:
-			peer.SetByHand = append(peer.SetByHand, address)
-		}
-		return tx.PutPeer(peer)
+	return svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeAppliance(func(me *state.Appliance) { me.Site = site })
 	})
-	change.Plan = req.Would("try %s for %s", address, change.Appliance)
-	if req.DryRun && req.Remove {
-		change.Plan.Would = "no longer " + change.Plan.Would
+}
+
+// PeerChange is the record of a peer before and after a change.
+type PeerChange struct{ Old, New state.Peer }
+
+// ChangeAddress adds or removes a manually configured address of a peer. The address has a port.
+func (svc *Service) ChangeAddress(peer state.Peer, address string, remove, dry bool) (PeerChange, error) {
+	change, err := svc.changePeer(peer, dry, func(p *state.Peer) error {
+		at := slices.Index(p.SetByHand, address)
+		switch {
+		case remove && at < 0:
+			return fail.AddressNotFound(p.Name, address, p.SetByHand)
+		case remove:
+			p.SetByHand = slices.Delete(slices.Clone(p.SetByHand), at, at+1)
+		case at < 0 && len(p.SetByHand) >= peers.MostAddresses:
+			return control.Usage("%s has %d addresses already; remove one first.", p.Name, len(p.SetByHand))
+		case at < 0:
+			p.SetByHand = append(p.SetByHand, address)
+		}
+		return nil
+	})
+	if err != nil {
+		return PeerChange{}, err
 	}
-	if err != nil || req.DryRun {
-		return change, err
+	if !dry {
+		svc.Net.Redial(peer.ID)
+		svc.Peers.Gossip.Wake()
 	}
-	change.Addresses = svc.Peers.KnownAddresses(peer.ID)
-	svc.Net.Redial(peer.ID)
-	svc.Peers.Gossip.Wake()
 	return change, nil
 }
 
 // SetLanes selects the transport of data connections to a peer. It takes effect with the next run.
-func (svc *Service) SetLanes(peer state.Peer, req control.SetLanes) (control.LineChange, error) {
-	policy, err := transfer.ParseKind(req.Lanes)
+func (svc *Service) SetLanes(peer state.Peer, lanes string, dry bool) (PeerChange, error) {
+	kind, err := transfer.ParseKind(lanes)
 	if err != nil {
-		return control.LineChange{}, fail.BadLanes(req.Lanes)
+		return PeerChange{}, fail.BadLanes(lanes)
 	}
-	return svc.changeTransferSettings(peer, req.Dry, func(p *state.Peer) string {
-		was := peers.LanesOf(*p)
-		p.Lanes = policy.String()
-		return fmt.Sprintf("send data to %s over %s instead of %s", p.Name, policy, was)
-	})
+	return svc.changeTransfer(peer, dry, func(p *state.Peer) { p.Lanes = kind.String() })
 }
 
 // SetLimit limits the total bandwidth to a peer. It also applies to active runs.
-func (svc *Service) SetLimit(peer state.Peer, req control.SetLimit) (control.LineChange, error) {
-	if err := setting.CheckRate("limit", req.LimitBytesPerSecond); err != nil {
-		return control.LineChange{}, err
+func (svc *Service) SetLimit(peer state.Peer, bytesPerSecond int64, dry bool) (PeerChange, error) {
+	if err := setting.CheckRate("limit", bytesPerSecond); err != nil {
+		return PeerChange{}, err
 	}
-	return svc.changeTransferSettings(peer, req.Dry, func(p *state.Peer) string {
-		was := control.IEC.Limit(p.LimitBytes)
-		p.LimitBytes = req.LimitBytesPerSecond
-		return fmt.Sprintf("set the bandwidth limit for %s to %s instead of %s", p.Name,
-			control.IEC.Limit(p.LimitBytes), was)
-	})
+	return svc.changeTransfer(peer, dry, func(p *state.Peer) { p.LimitBytes = bytesPerSecond })
 }
 
-// changeTransferSettings applies fn to a peer's record. fn returns a description of the change for
-// dry runs.
-func (svc *Service) changeTransferSettings(
-	p state.Peer, dry control.Dry, fn func(*state.Peer) string,
-) (change control.LineChange, err error) {
-	err = svc.Store.Change(dry.DryRun, func(tx *state.Tx) (err error) {
-		if p, err = reload(tx, p); err != nil {
-			return err
-		}
-		before := p
-		change.Plan = dry.Would("%s", fn(&p))
-		change.Unchanged = peers.LanesOf(before) == peers.LanesOf(p) && before.LimitBytes == p.LimitBytes
-		return tx.PutPeer(p)
+func (svc *Service) changeTransfer(peer state.Peer, dry bool, set func(*state.Peer)) (PeerChange, error) {
+	change, err := svc.changePeer(peer, dry, func(p *state.Peer) error {
+		set(p)
+		return nil
 	})
-	if err != nil || dry.DryRun {
-		return control.LineChange{Plan: change.Plan}, err
+	if err != nil {
+		return PeerChange{}, err
 	}
-	runs.SetRate(svc.Limits.Peer(p.ID), p.LimitBytes)
-	active := slices.DeleteFunc(svc.Runs.All(), func(r *runs.Run) bool {
-		return r.Stored().Side != state.Send || r.Stored().Peer != p.ID
-	})
-	change.Appliance, change.Lanes = p.Name, peers.LanesOf(p)
-	change.LimitBytesPerSecond = view.UnlessZero(uint64(p.LimitBytes))
-	change.Runs = int64(len(active))
-	svc.Log.Info("transfer settings changed", "peer", p.Name, "lanes", change.Lanes, "bytes_per_second", p.LimitBytes)
+	if p := change.New; !dry {
+		runs.SetRate(svc.Limits.Peer(p.ID), p.LimitBytes)
+		svc.Log.Info("transfer settings changed", "peer", p.Name, "lanes", peers.LanesOf(p), "bytes_per_second", p.LimitBytes)
+	}
 	return change, nil
 }
 
-// reload reads a peer's record again within tx, so that a concurrent change is not overwritten.
-func reload(tx *state.Tx, peer state.Peer) (state.Peer, error) {
-	stored, _, err := tx.Peer(peer.ID)
-	stored.ID, stored.Name = peer.ID, peer.Name
-	return stored, err
+// changePeer reads a peer's record again before it changes it, so that a concurrent change is not overwritten.
+func (svc *Service) changePeer(peer state.Peer, dry bool, modify func(*state.Peer) error) (PeerChange, error) {
+	var change PeerChange
+	err := svc.Store.Change(dry, func(tx *state.Tx) error {
+		stored, _, err := tx.Peer(peer.ID)
+		if err != nil {
+			return err
+		}
+		stored.ID = peer.ID
+		stored.Name = peer.Name
+		change = PeerChange{Old: stored, New: stored}
+		if err := modify(&change.New); err != nil {
+			return err
+		}
+		return tx.PutPeer(change.New)
+	})
+	if err != nil {
+		return PeerChange{}, err
+	}
+	return change, nil
 }

@@ -168,11 +168,11 @@ func New(a Appliance) *Set {
 		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View,
 	})
 	s.Roster = roster.New(roster.Deps{
-		Me: a.Me, Name: a.Name, SetName: a.SetName, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Limits: a.Limits,
-		Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now, View: s.View,
+		Me: a.Me, Name: a.Name, SetName: a.SetName, Store: a.Store, Runs: a.Runs, Limits: a.Limits,
+		Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now,
 	})
 	s.Storage = storage.New(storage.Deps{
-		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Log: a.Log, Inventory: s.Inventory,
+		Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Inventory: s.Inventory,
 	})
 	return s
 }

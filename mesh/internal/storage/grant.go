@@ -2,21 +2,18 @@
 package storage
 
 import (
-	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"math"
 	"reflect"
 	"slices"
 	"time"
 
-	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/internal/view"
-	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -24,12 +21,9 @@ import (
 
 // Deps are the dependencies of a Service.
 type Deps struct {
-	Me    certs.ID
-	Name  func() string
 	Store *state.Store
 	Pools *pools.Set
 	Runs  *runs.Set
-	Peers *peers.Set
 	Log   *slog.Logger
 
 	Inventory *inventory.Service
@@ -43,111 +37,116 @@ type Service struct {
 // New returns a Service.
 func New(d Deps) *Service { return &Service{Deps: d} }
 
-// Grant renders a grant under which the given number of bytes are stored.
-func (svc *Service) Grant(g state.Grant, used uint64) control.Grant {
-	return control.Grant{
-		Appliance: svc.Peers.NameOf(g.Peer), QuotaBytes: view.UnlessZero(g.QuotaBytes), UsedBytes: view.Bytes(used),
-		Shares: g.Shares, GivenAt: g.Given, GuardPercent: g.GuardPercent, GuardOff: g.GuardOff,
-		MinKeepSeconds: view.UnlessZero(uint64(g.MinKeep / time.Second)),
-	}
+// Terms changes the limits of a grant. A nil field keeps its limit, and zero or an empty list removes it.
+type Terms struct {
+	QuotaBytes     *int64
+	MinKeepSeconds *int64
+	GuardPercent   *int64
+	Shares         []string
+	AddShares      []string // extends the list of allowed shares, if there is one
+}
+
+// Allowed is the result of Allow.
+type Allowed struct {
+	Grant     state.Grant
+	Unchanged bool
 }
 
 // Allow grants an appliance write access to a local pool.
-func (svc *Service) Allow(pool pools.View, peer state.Peer, req control.AllowPool) (control.GrantChange, error) {
-	if req.QuotaBytes < 0 || req.MinKeepSeconds < 0 {
-		return control.GrantChange{}, control.Usage("the quota and the minimum age cannot be negative.")
+func (svc *Service) Allow(pool pools.View, peer state.Peer, terms Terms, dry bool) (Allowed, error) {
+	if err := terms.check(); err != nil {
+		return Allowed{}, err
 	}
-	change := control.GrantChange{Pool: pool.Name}
-	err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error {
+	var result Allowed
+	err := svc.Store.Change(dry, func(tx *state.Tx) error {
 		g, existed, err := tx.Grant(peer.ID, pool.UUID)
 		if err != nil {
 			return err
 		}
-		g.Peer, g.Pool, g.PoolName, g.Given = peer.ID, pool.UUID, pool.Name, time.Now().UTC()
-		before := g
-		if err := applyLimits(&g, req); err != nil {
-			return err
-		}
-		change.Unchanged = existed && reflect.DeepEqual(before, g)
-		shown := svc.Grant(g, 0)
-		shown.UsedBytes = nil
-		change.Appliance, change.Grant = peer.Name, &shown
-		return tx.PutGrant(g)
+		g.Peer = peer.ID
+		g.Pool = pool.UUID
+		g.PoolName = pool.Name
+		g.Given = time.Now().UTC()
+		result.Grant = terms.apply(g)
+		result.Unchanged = existed && reflect.DeepEqual(g, result.Grant)
+		return tx.PutGrant(result.Grant)
 	})
-	change.Plan = req.Would("let %s write into %s", change.Appliance, pool.Name)
-	if err != nil || req.DryRun {
-		return change, err
+	if err != nil {
+		return Allowed{}, err
 	}
-	event.GrantGiven(change.Appliance, pool.Name, req.QuotaBytes).Publish(svc.Log)
-	return change, nil
+	if !dry {
+		event.GrantGiven(peer.Name, pool.Name, int64(result.Grant.QuotaBytes)).Publish(svc.Log)
+	}
+	return result, nil
+}
+
+// Denied is the result of Deny.
+type Denied struct {
+	Withdrawn   *state.Grant // nil if there was no grant
+	StoppedRuns int
+	Replicas    int // of the appliance, which stay in the pool
 }
 
 // Deny revokes a grant and immediately cancels the incoming runs that use it.
-func (svc *Service) Deny(ctx context.Context, pool pools.View, peer state.Peer, req control.Dry) (control.GrantChange, error) {
-	change := control.GrantChange{Pool: pool.Name}
-	err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error {
-		g, had, err := tx.Grant(peer.ID, pool.UUID)
-		change.Appliance, change.Unchanged = peer.Name, !had
-		if err != nil || !had {
+func (svc *Service) Deny(ctx context.Context, pool pools.View, peer state.Peer, dry bool) (Denied, error) {
+	var result Denied
+	err := svc.Store.Change(dry, func(tx *state.Tx) error {
+		g, existed, err := tx.Grant(peer.ID, pool.UUID)
+		if err != nil || !existed {
 			return err
 		}
-		change.Withdrawn = new(svc.Grant(g, 0))
-		change.Withdrawn.UsedBytes = nil
+		result.Withdrawn = &g
 		return tx.DeleteGrant(peer.ID, pool.UUID)
 	})
 	if err != nil {
-		return change, err
+		return Denied{}, err
 	}
-	if !req.DryRun {
-		change.StoppedRuns = int64(svc.Runs.CancelWhere(func(r state.Run) bool {
+	if !dry {
+		result.StoppedRuns = svc.Runs.CancelWhere(func(r state.Run) bool {
 			return r.Side == state.Receive && r.Peer == peer.ID && r.Pool == pool.Name
-		}, runs.ErrDenied))
-	}
-	replicas, err := svc.Inventory.Replicas(ctx)
-	change.Replicas = int64(len(seq.Filter(replicas, func(r inventory.Replica) bool {
-		return r.ID.Source == peer.ID && r.Pool.UUID == pool.UUID
-	})))
-	change.Plan = req.Would("no longer let %s write into %s", peer.Name, pool.Name)
-	if !req.DryRun {
+		}, runs.ErrDenied)
 		event.GrantWithdrawn(peer.Name, pool.Name).Publish(svc.Log)
 	}
-	return change, err
+	replicas, err := svc.Inventory.Replicas(ctx)
+	if err != nil {
+		return Denied{}, fmt.Errorf("list replicas: %w", err)
+	}
+	result.Replicas = len(seq.Filter(replicas, func(r inventory.Replica) bool { return r.ID.Source == peer.ID && r.Pool.UUID == pool.UUID }))
+	return result, nil
 }
 
-// applyLimits changes the limits that req names and keeps the others.
-func applyLimits(g *state.Grant, req control.AllowPool) error {
-	for _, limit := range req.Clear {
-		switch limit {
-		case control.GrantQuota:
-			g.QuotaBytes = 0
-		case control.GrantShares:
-			g.Shares = nil
-		case control.GrantMinKeep:
-			g.MinKeep = 0
-		case control.GrantGuard:
-			g.GuardPercent, g.GuardOff = 0, true
-		default:
-			return control.Usage("cannot clear %q: the limits are quota, shares, min_keep and guard.", limit)
-		}
-	}
-	if req.MinKeepSeconds > int64(math.MaxInt64/time.Second) {
+func (t Terms) check() error {
+	isOutside := func(value *int64, most int64) bool { return value != nil && (*value < 0 || *value > most) }
+	switch {
+	case isOutside(t.QuotaBytes, math.MaxInt64), isOutside(t.MinKeepSeconds, math.MaxInt64):
+		return control.Usage("the quota and the minimum age cannot be negative.")
+	case isOutside(t.MinKeepSeconds, int64(math.MaxInt64/time.Second)):
 		return control.Usage("the minimum age must be under 292 years.")
-	}
-	if req.GuardPercent < 0 || req.GuardPercent > 100 {
+	case isOutside(t.GuardPercent, 100):
 		return control.Usage("the threshold of the guard must be between 1 and 100 percent.")
 	}
-	if req.GuardPercent > 0 {
-		g.GuardPercent, g.GuardOff = req.GuardPercent, false
+	return nil
+}
+
+// apply returns g with the limits that t names.
+func (t Terms) apply(g state.Grant) state.Grant {
+	if t.QuotaBytes != nil {
+		g.QuotaBytes = uint64(*t.QuotaBytes)
 	}
-	g.QuotaBytes = cmp.Or(uint64(req.QuotaBytes), g.QuotaBytes)
-	g.MinKeep = cmp.Or(time.Duration(req.MinKeepSeconds)*time.Second, g.MinKeep)
-	if len(req.Shares) > 0 {
-		g.Shares = slices.Clone(req.Shares)
+	if t.MinKeepSeconds != nil {
+		g.MinKeep = time.Duration(*t.MinKeepSeconds) * time.Second
 	}
-	for _, share := range req.AddShares {
+	if t.GuardPercent != nil {
+		g.GuardPercent = *t.GuardPercent
+		g.GuardOff = *t.GuardPercent == 0
+	}
+	if t.Shares != nil {
+		g.Shares = append([]string(nil), t.Shares...)
+	}
+	for _, share := range t.AddShares {
 		if !g.Allows(share) {
-			g.Shares = append(g.Shares, share)
+			g.Shares = append(slices.Clip(g.Shares), share)
 		}
 	}
-	return nil
+	return g
 }

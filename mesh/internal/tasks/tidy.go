@@ -3,16 +3,19 @@ package tasks
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -138,4 +141,20 @@ func (svc *Service) rename(ctx context.Context, t state.Task, name string) error
 		}
 	}
 	return err
+}
+
+// MovePool points the tasks of the named pool at another file system, and returns those that changed.
+func MovePool(tx *state.Tx, pool string, disk btrfs.UUID) ([]state.Task, error) {
+	all, err := tx.Tasks()
+	if err != nil {
+		return nil, fmt.Errorf("read tasks: %w", err)
+	}
+	moved := seq.Filter(all, func(t state.Task) bool { return t.PoolName == pool && t.Pool != disk })
+	for i := range moved {
+		moved[i].Pool = disk
+		if err := tx.PutTask(moved[i]); err != nil {
+			return nil, err
+		}
+	}
+	return moved, nil
 }

@@ -1,0 +1,70 @@
+package api
+
+import (
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/runs"
+	"btrmesh/stream"
+	"btrmesh/stream/wire"
+)
+
+import membership "btrmesh/mesh/member"
+
+// explainJoin converts the failure of a join into an error for users.
+func (a *API) explainJoin(err error, address string) *control.Error {
+	host, _, noPort := net.SplitHostPort(address)
+	if noPort != nil {
+		host = address
+	}
+	wrong, other := errors.AsType[*certs.MismatchError](err)
+	if other && wrong.Shown == a.Me || a.Peers.ListensAt(address) {
+		return fail.InviterIsSelf(host, a.Name())
+	}
+	if other {
+		return fail.WrongInviter(host, wrong.Shown.Short(), wrong.Want)
+	}
+	if gone, ok := errors.AsType[*stream.UnreachableError](err); ok {
+		if slices.ContainsFunc(gone.Tried, func(a stream.Attempt) bool { return strings.Contains(a.Why, "not open") }) {
+			return fail.NoOpenInvite(host) // reachable, but it rejects non-members unless an invite is open
+		}
+		return fail.AddressUnreachable(host, runs.TriedOf(gone))
+	}
+	if refusal, ok := errors.AsType[*wire.Refusal](err); ok {
+		return a.explainRefusedJoin(refusal, host)
+	}
+	if half, ok := errors.AsType[*membership.UnconfirmedError](err); ok {
+		return fail.JoinUnconfirmed(half.Inviter, half.Err)
+	}
+	failure := runs.Explainer{Here: a.Name(), There: host}.Explain(err)
+	if errors.Is(err, stream.ErrLost) { // a protocol 1 inviter hangs up without giving a reason
+		return failure.Fact("if \"btrmesh version\" on %s shows protocol 1, upgrade btrmesh there first", host)
+	}
+	return failure
+}
+
+// explainRefusedJoin converts the inviter's refusal into a user-facing error. Like runs.Explainer,
+// it copies only the arguments that the messages need from the untrusted peer.
+func (a *API) explainRefusedJoin(refusal *wire.Refusal, host string) *control.Error {
+	args := []any{"from", host, "why", refusal.Text, "address", host, "inviter", host, "joiner", a.Name(), "name", a.Name()}
+	if ended, err := time.Parse(time.RFC3339, refusal.Args["ended"]); err == nil {
+		args = append(args, "ago", control.InWords(time.Since(ended)))
+	}
+	for _, arg := range []string{"by", "at", "place", "inviter", "members"} {
+		args = append(args, arg, refusal.Args[arg])
+	}
+	switch refusal.Code {
+	case wire.NotMember:
+		return control.Fail(control.CodePeerRemoved, append(args, "gone", refusal.Text)...)
+	case wire.InviteUnknown, wire.BadProof:
+		return control.Fail(control.CodeInviteRefused, args...)
+	default:
+		return control.Fail(refusal.Code.String(), args...)
+	}
+}
