@@ -151,6 +151,11 @@ func (s *sending) isRecordOutdated(ctx context.Context) (bool, error) {
 
 // provenance returns the record that travels with the snapshot of the run.
 func (s *sending) provenance(ctx context.Context) (model.Provenance, error) {
+	done, err := s.svc.setTurns.Take(ctx, s.pool.UUID) // see takeAndRecord
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	done()
 	pool := s.svc.Catalog.In(s.pool)
 	provenance, err := pool.ProvenanceOf(s.snap)
 	if err != nil {

@@ -131,25 +131,43 @@ func (svc *Service) snapshotSet(
 	}
 	err = svc.betweenHooks(ctx, members[0].tasks[0], members[0].share, func() error {
 		asOf = time.Now().UTC()
-		return pool.SnapshotAll(ctx, jobs, svc.Now())
+		return svc.takeAndRecord(ctx, pool, members, jobs)
 	})
 	if err != nil {
 		return snap, asOf, err
 	}
 	ctx = context.WithoutCancel(ctx)
-	taken := map[btrfs.UUID]btrfs.UUID{}
-	for _, job := range jobs {
-		taken[job.Share.UUID] = job.Snapshot.Origin
-	}
 	for i, job := range slices.Backward(jobs) { // parts first, so that they are sent first
 		if job.Err == nil { // a member that fails reports that in its own run
-			svc.record(ctx, pool, members[i].tasks[0], job.Share, job.Snapshot, taken)
 			job.Err = svc.distribute(ctx, pool, job.Snapshot, members[i].tasks)
 		}
 	}
 	snap = jobs[own].Snapshot
 	snap.Tasks = slices.Compact([]string{t.Name, firstHolder(t)})
 	return snap, asOf, jobs[own].Err
+}
+
+// takeAndRecord takes the snapshots of a set and records them. It has the turn of the pool meanwhile,
+// because the runs of the members can see a snapshot before it has its record.
+func (svc *Service) takeAndRecord(ctx context.Context, pool *pools.Pool, members []setMember, jobs []*btrfs.SnapshotJob) error {
+	done, err := svc.setTurns.Take(ctx, pool.UUID)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := pool.SnapshotAll(ctx, jobs, svc.Now()); err != nil {
+		return err
+	}
+	taken := map[btrfs.UUID]btrfs.UUID{}
+	for _, job := range jobs {
+		taken[job.Share.UUID] = job.Snapshot.Origin
+	}
+	for i, job := range jobs {
+		if job.Err == nil {
+			svc.record(context.WithoutCancel(ctx), pool, members[i].tasks[0], job.Share, job.Snapshot, taken)
+		}
+	}
+	return nil
 }
 
 // firstHolder returns the hold with which a snapshot of a set is created for a task.
