@@ -37,6 +37,7 @@ type Fake struct {
 	sources     []*btrfs.Snapshot
 	replicas    []*replica
 	incoming    map[string]*staging // keyed by staging name
+	assemblies  []*assembly
 	volumes     map[btrfs.UUID]*volume
 	meta        map[string][]byte // files in .btrmesh
 }

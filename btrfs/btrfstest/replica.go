@@ -180,6 +180,7 @@ func (r *replica) newest() btrfs.UUID {
 // Sweep removes the staging data of crashed runs, like [receive.Target.Sweep].
 func (f *Fake) Sweep(ctx context.Context) ([]string, error) {
 	return call(ctx, f, OpSweep, func() ([]string, error) {
+		f.discardAssemblies(func(a *assembly) bool { return a.crashes != f.crashes })
 		var done []string
 		for _, name := range slices.Sorted(maps.Keys(f.incoming)) {
 			if !f.incoming[name].running {

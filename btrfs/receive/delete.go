@@ -141,7 +141,7 @@ func (t *Target) discard(dir *os.File, name string) error {
 	if isSubvolume {
 		// Deletion fails with EDQUOT if the reserve predates the exhausted quota. A writable subvolume
 		// is then emptied first, which does not count against the quota.
-		if err := t.pool.DeleteByID(sub.ID); !errors.Is(err, unix.EDQUOT) {
+		if err := t.deleteSubvolume(entry, sub.ID); !errors.Is(err, unix.EDQUOT) {
 			return err
 		}
 	} else if !errors.Is(err, btrfs.ErrNotSubvolume) {
@@ -160,6 +160,18 @@ func (t *Target) discard(dir *os.File, name string) error {
 		return errors.Join(btrfs.SyncFS(entry), t.pool.DeleteByID(sub.ID))
 	}
 	return discardEntry(dir, name, unix.AT_REMOVEDIR)
+}
+
+// deleteSubvolume deletes an open subvolume with those that are nested in it.
+func (t *Target) deleteSubvolume(subvolume *os.File, id uint64) error {
+	err := t.pool.DeleteByID(id)
+	if !errors.Is(err, unix.ENOTEMPTY) {
+		return err
+	}
+	if err := t.discardNested(subvolume); err != nil {
+		return err
+	}
+	return t.pool.DeleteByID(id)
 }
 
 func discardEntry(dir *os.File, name string, flags int) error {

@@ -1,0 +1,37 @@
+package pools
+
+import (
+	"context"
+	"errors"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+)
+
+// assembler extends [Replicas], which is a released interface and cannot gain methods.
+type assembler interface {
+	Assemble() (receive.Assembly, error)
+	MarkPromoted(ctx context.Context, r receive.Replica, snap receive.Received, share btrfs.UUID, name string) (receive.Promotion, error)
+}
+
+var _ assembler = (*receive.Target)(nil)
+
+// Assemble calls [receive.Target.Assemble].
+func (p *Pool) Assemble() (receive.Assembly, error) {
+	target, ok := p.Replicas.(assembler)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	return target.Assemble()
+}
+
+// MarkPromoted calls [receive.Target.MarkPromoted].
+func (p *Pool) MarkPromoted(
+	ctx context.Context, r receive.Replica, snap receive.Received, share btrfs.UUID, name string,
+) (receive.Promotion, error) {
+	target, ok := p.Replicas.(assembler)
+	if !ok {
+		return receive.Promotion{}, errors.ErrUnsupported
+	}
+	return target.MarkPromoted(ctx, r, snap, share, name)
+}
