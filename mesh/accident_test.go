@@ -43,7 +43,9 @@ func TestDamage_OldSnapshotStaysMarkedAfterFullRun(t *testing.T) {
 		wantProtection("safe", a, b)
 		for i, snap := range b.committed(a, "photos") {
 			done, err := b.RestoreReplica(b.ctx(), control.RestoreReplica{Replica: "photos@nas-a", Snapshot: snap.Dir, As: snap.Dir})
-			if err != nil || (done.Warning != "") != (i == 0) {
+			if i == 0 {
+				wantCode(f.t, err, control.CodeSnapshotDamaged)
+			} else if err != nil || done.Warning != "" {
 				f.t.Errorf("snapshot %d: warning %q, error %v", i, done.Warning, err)
 			}
 		}
@@ -197,7 +199,9 @@ func TestHint_DeletedShareNamesWhatRemains(t *testing.T) {
 		a.fake.HideShare("photos")
 		a.wantFirstHint("task restore " + task + " --as photos")
 		b.eraseReplicas()
-		a.wantFirstHint("task restore " + task + " --snapshot ")
+		a.wantFirstHint("task restore " + task + " --as photos")
+		a.check(a.restoreFromTask(control.RestoreTask{Task: task, As: "local"}))
+		a.wantFile("local", "one", "1")
 		a.replaceDisk()
 		a.wantFirstHint("task disable " + task)
 		a.newShare("photos", nil)

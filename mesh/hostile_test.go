@@ -16,7 +16,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/remote"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
@@ -183,7 +183,7 @@ func (m *member) wantUnaffected(b *member, digest [32]byte) {
 		return err
 	})
 	pools, err := m.API.Pools(m.ctx(), control.Where{All: true})
-	if err != nil || len(pools) > 2+remote.MaxPages { // an endless list is truncated
+	if err != nil || len(pools) > 2+holder.MaxPages { // an endless list is truncated
 		m.t.Errorf("%d pools listed, %v", len(pools), err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/remote"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
@@ -137,11 +137,11 @@ func TestShares_PaginatesLargeAnswer(t *testing.T) {
 // hostileResponder is a node that gives arbitrary answers to status queries.
 type hostileResponder struct {
 	*Node
-	answer func(remote.Request) ([]byte, error)
+	answer func(holder.Request) ([]byte, error)
 }
 
 func (l hostileResponder) Answer(_ context.Context, _ certs.ID, q wire.Query) (wire.Answer, error) {
-	var req remote.Request
+	var req holder.Request
 	if err := json.Unmarshal(q.Body, &req); err != nil {
 		return wire.Answer{}, err
 	}
@@ -158,14 +158,14 @@ func TestStatus_BoundsHostileAnswers(t *testing.T) {
 		}
 		return fmt.Appendf(nil, `{"items":[%s],"more":%t}`, strings.Join(items, ","), more)
 	}
-	answers := map[string]func(remote.Request) ([]byte, error){
-		"garbage":          func(remote.Request) ([]byte, error) { return []byte(blob(1, body)), nil },
-		"nothing":          func(remote.Request) ([]byte, error) { return nil, nil },
-		"null":             func(remote.Request) ([]byte, error) { return []byte("null"), nil },
-		"deep":             func(remote.Request) ([]byte, error) { return []byte(strings.Repeat("[", body)), nil },
-		"items of no sort": func(remote.Request) ([]byte, error) { return page(`7`, false), nil },
-		"empty pages":      func(remote.Request) ([]byte, error) { return []byte(`{"items":[],"more":true}`), nil },
-		"endless pages":    func(remote.Request) ([]byte, error) { return page(`{}`, true), nil },
+	answers := map[string]func(holder.Request) ([]byte, error){
+		"garbage":          func(holder.Request) ([]byte, error) { return []byte(blob(1, body)), nil },
+		"nothing":          func(holder.Request) ([]byte, error) { return nil, nil },
+		"null":             func(holder.Request) ([]byte, error) { return []byte("null"), nil },
+		"deep":             func(holder.Request) ([]byte, error) { return []byte(strings.Repeat("[", body)), nil },
+		"items of no sort": func(holder.Request) ([]byte, error) { return page(`7`, false), nil },
+		"empty pages":      func(holder.Request) ([]byte, error) { return []byte(`{"items":[],"more":true}`), nil },
+		"endless pages":    func(holder.Request) ([]byte, error) { return page(`{}`, true), nil },
 	}
 	for name, answer := range answers {
 		t.Run(name, func(t *testing.T) {
@@ -179,7 +179,7 @@ func TestStatus_BoundsHostileAnswers(t *testing.T) {
 				if took := time.Since(asked); took > 2*time.Second {
 					t.Errorf("status took %s", took)
 				}
-				if len(st.Pools) > 2+remote.MaxItems || len(st.MeshTasks) > remote.MaxItems {
+				if len(st.Pools) > 2+holder.MaxItems || len(st.MeshTasks) > holder.MaxItems {
 					t.Errorf("%d pools and %d tasks of one appliance", len(st.Pools), len(st.MeshTasks))
 				}
 				if !slices.ContainsFunc(st.Pools, func(p control.Pool) bool { return p.Appliance == c.name }) {
@@ -191,7 +191,7 @@ func TestStatus_BoundsHostileAnswers(t *testing.T) {
 }
 
 // replaceResponder replaces m with an endpoint that responds to queries with answer. The returned function stops it.
-func (f *cluster) replaceResponder(m *member, answer func(remote.Request) ([]byte, error)) func() {
+func (f *cluster) replaceResponder(m *member, answer func(holder.Request) ([]byte, error)) func() {
 	f.t.Helper()
 	m.halt()
 	f.silence(m, false)

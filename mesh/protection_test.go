@@ -89,9 +89,8 @@ func TestProtection_DamagedReplica(t *testing.T) {
 		b.volume.corruptReads(overwrite("one"))
 		b.verify(control.VerifyReplica{Deep: true})
 		wantProtection("no_copy", a, b)
-		if warning := b.promote("photos@nas-a").Warning; !strings.Contains(warning, "damaged") {
-			f.t.Errorf("the promotion warns %q", warning)
-		}
+		_, err := b.PromoteReplica(b.ctx(), control.PromoteReplica{Replica: "photos@nas-a"})
+		wantError(f.t, err, control.CodeSnapshotDamaged, "damaged: one", "--skip-damaged")
 	})
 }
 

@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"os"
@@ -17,7 +18,7 @@ import (
 // verify verifies the replica of "photos" on m and returns the final state of the operation.
 func (m *member) verify(req control.VerifyReplica) (end control.Operation) {
 	m.t.Helper()
-	req.Replica = "photos@nas-a"
+	req.Replica = cmp.Or(req.Replica, "photos@nas-a")
 	if err := m.VerifyReplica(m.ctx(), req, func(o control.Operation) error { end = o; return nil }); err != nil {
 		m.t.Fatal(err)
 	}

@@ -17,6 +17,9 @@ type Policy struct {
 	ReplaceAfter time.Duration  `cbor:"6,keyasint,omitzero" json:"replace_after,omitzero"` // 0: only removed targets are replaced
 	Settings     task.Settings  `cbor:"7,keyasint,omitzero" json:"settings,omitzero"`      // of new tasks
 	Disabled     bool           `cbor:"8,keyasint,omitzero" json:"disabled,omitzero"`
+
+	// Recovered means that a recovery stored the policy, and may add further recovered shares to it.
+	Recovered bool `cbor:"20,keyasint,omitzero" json:"-"`
 }
 
 // PolicyTarget is a target that a policy names.

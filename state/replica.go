@@ -40,6 +40,8 @@ type Replica struct {
 	FirstReceived time.Time `cbor:"21,keyasint,omitzero"`
 	// Repairable means that the damage consists only of unreadable files.
 	Repairable bool `cbor:"70,keyasint,omitzero"`
+	// Heir may read a relayed replica, because it replaces the appliance whose share that is.
+	Heir certs.ID `cbor:"80,keyasint,omitzero"`
 }
 
 // MayBeDamaged reports whether damage that verification found may affect the snapshot

@@ -141,7 +141,8 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 	a.restoreFile("photos/dir/caf\xe9")
 	f.wantText("dir/caf\xe9", "latin\n")
 	f.shell(`test "$(stat -c %a:%u:%g dir)" = 750:7:8; rm same`)
-	a.restoreFile("photos", "--at", first, "--overwrite")
+	a.refuses(control.ExitFailure, "missing: nested", "file", "restore", "photos", "--at", first, "--overwrite")
+	a.restoreFile("photos", "--at", first, "--overwrite", "--allow-missing")
 	f.wantText("same", "same\n")
 	f.wantText("new", "new\n")
 

@@ -68,8 +68,9 @@ var layers = map[string][]string{
 	"btrfs":                   {"btrfs/internal/delta", "btrfs/internal/memo", "btrfs/sendstream"},
 	"btrfs/internal/memo":     {},
 	"btrfs/internal/property": {},
+	"internal/nesting":        {"btrfs"},
 	"internal/filetree":       {"btrfs"},
-	"internal/browse":         {"btrfs", "btrfs/receive", "certs", "internal/filetree", "mesh/control"},
+	"internal/browse":         {"btrfs", "btrfs/receive", "certs", "internal/filetree", "internal/nesting", "mesh/control"},
 	"btrfs/sendstream":        {},
 	"btrfs/digest":            {"btrfs", "btrfs/internal/property"},
 	"btrfs/image":             {},
@@ -96,14 +97,14 @@ var layers = map[string][]string{
 // serviceOrder lists the packages in mesh/internal from the bottom up. Each may import
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
-	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "usage", "contact", "clock", "catalog", "remote", "inventory", "health",
-	"guard", "source", "target", "placement", "view", "snapshots", "verify", "tasks", "policy", "manifest",
+	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "usage", "contact", "clock", "catalog", "inventory", "health",
+	"guard", "source", "target", "holder", "placement", "view", "snapshots", "verify", "tasks", "policy", "manifest",
 	"recovery", "monitor", "doctor", "roster", "storage", "files", "samba", "services",
 }
 
 var foundation = []string{
 	"btrfs", "btrfs/digest", "btrfs/receive", "btrfs/sendstream", "certs", "state", "state/task",
-	"stream", "stream/transfer", "stream/wire", "internal/browse", "internal/filetree",
+	"stream", "stream/transfer", "stream/wire", "internal/browse", "internal/filetree", "internal/nesting",
 	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say",
 }
 

@@ -28,6 +28,7 @@ func fileCommand() *cli.Command {
 			at(),
 			flagTo.define("restore to `PATH`, or into it if it ends with a slash (default: the original place)"),
 			flagOverwrite.define("replace existing files"),
+			allowMissingFlag(), skipDamagedFlag(),
 			fromDiskFlag(),
 		}})
 }

@@ -20,7 +20,7 @@ func runFileRestore(s *session) error {
 	}
 	req := control.RestoreFile{
 		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), To: apiPath(s.text(flagTo)),
-		Overwrite: s.has(flagOverwrite), Dry: s.dry,
+		Overwrite: s.has(flagOverwrite), Tolerance: s.tolerance(), Dry: s.dry,
 	}
 	if req.To == "." || req.To == ".." {
 		req.To += "/"

@@ -32,6 +32,8 @@ const (
 	flagNoHeader       boolFlag = "no-header"
 	flagNoWait         boolFlag = "no-wait"
 	flagNow            boolFlag = "now"
+	flagAllowMissing   boolFlag = "allow-missing"
+	flagSkipDamaged    boolFlag = "skip-damaged"
 	flagOverwrite      boolFlag = "overwrite"
 	flagQuiet          boolFlag = "quiet"
 	flagReceive        boolFlag = "receive"

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -43,12 +44,15 @@ func runApplianceReplace(s *session) error {
 func recoverCommand() *cli.Command {
 	return leaf{
 		name: "recover", dry: true, slow: true, run: runRecover,
-		flags: []cli.Flag{flagPool.define("restore into `POOL` if there is no pool with the old name (default: the only one)")},
+		flags: []cli.Flag{
+			flagPool.define("restore into `POOL` if there is no pool with the old name (default: the only one)"),
+			allowMissingFlag(), skipDamagedFlag(),
+		},
 	}.command()
 }
 
 func runRecover(s *session) error {
-	req := control.Recover{Pool: s.text(flagPool)}
+	req := control.Recover{Pool: s.text(flagPool), AllowMissing: s.has(flagAllowMissing), SkipDamaged: s.has(flagSkipDamaged)}
 	a, err := call(s, control.RouteRecoveryPlan, req)
 	if err != nil {
 		return err
@@ -58,8 +62,11 @@ func runRecover(s *session) error {
 	} else {
 		err = s.block(s.Recovery(a.Value)...)
 	}
-	if err != nil || s.dry.DryRun || len(a.Value.Shares) == 0 {
+	if err != nil {
 		return err
+	}
+	if s.dry.DryRun || len(a.Value.Shares) == 0 {
+		return unsearched(a.Value.Gaps)
 	}
 	if s.interactive() && !s.has(flagYes) {
 		if err := s.confirm("appliance", a.Appliance, "This restores the shares onto "+a.Appliance+"."); err != nil {
@@ -72,6 +79,22 @@ func runRecover(s *session) error {
 	if err != nil || s.json {
 		return err
 	}
+	warnings := say.NewerSnapshots(a.Value)
+	if done.Warning != "" {
+		warnings = append([]string{done.Warning}, warnings...)
+	}
 	return s.say("✓ Recovered %s. Replication resumes now.%s",
-		control.Count(int64(len(a.Value.Shares)), "share"), say.Prefixed(" Warning: ", done.Warning))
+		control.Count(int64(len(a.Value.Shares)), "share"), say.Prefixed(" Warning: ", strings.Join(warnings, "; ")))
+}
+
+// unsearched returns the error for a plan that does not cover every place, or nil.
+func unsearched(gaps []control.Silence) error {
+	if len(gaps) == 0 {
+		return nil
+	}
+	e := control.Errorf(control.CodeRestoreIncomplete, "the plan is incomplete, because not every place could be searched.")
+	for _, gap := range gaps {
+		e = e.Fact("%s%s: %s", gap.Appliance, say.Prefixed(":", gap.Pool), gap.Reason)
+	}
+	return e.Hint("btrmesh pool list --all")
 }

@@ -27,12 +27,13 @@ func replicaCommand() *cli.Command {
 			which, withDefault("24h", flagFor.define("keep retention from deleting the snapshot for `DURATION`, or off")),
 		}},
 		leaf{name: "restore", args: replica, dry: true, run: runReplicaRestore, flags: []cli.Flag{
-			as, which, fromDiskFlag(),
+			as, which, fromDiskFlag(), allowMissingFlag(), skipDamagedFlag(),
 			flagTest.define("restore to a temporary share, compare it with the source, then delete it"),
 		}},
 		leaf{name: "promote", args: replica, dry: true, slow: true, run: runReplicaPromote, flags: []cli.Flag{
 			flagAs.define("`NAME` of the new share (default: its name on the source)"),
 			flagReverseEvery.define("also replicate back to the source every `SECONDS`"),
+			allowMissingFlag(), skipDamagedFlag(),
 		}},
 		leaf{
 			name: "reverse", args: replica, dry: true, slow: true, run: runReplicaReverse,
@@ -150,7 +151,7 @@ func runReplicaRestore(s *session) error {
 	if err := checkRequired(s.line, flagAs); err != nil {
 		return err
 	}
-	req := control.RestoreReplica{Replica: s.arg(0), Snapshot: s.text(flagSnapshot), As: s.text(flagAs), Dry: s.dry}
+	req := control.RestoreReplica{Replica: s.arg(0), Snapshot: s.text(flagSnapshot), As: s.text(flagAs), Tolerance: s.tolerance(), Dry: s.dry}
 	return ask(s, control.RouteReplicaRestore, req, func(r control.RestoredShare) []string {
 		return []string{"✓ " + say.Restored(r)}
 	})
@@ -173,7 +174,7 @@ func testRestore(s *session) error {
 func runReplicaPromote(s *session) error {
 	back := s.number(flagReverseEvery)
 	req := func(dry control.Dry) control.PromoteReplica {
-		return control.PromoteReplica{Replica: s.arg(0), As: s.text(flagAs), Dry: dry}
+		return control.PromoteReplica{Replica: s.arg(0), As: s.text(flagAs), Tolerance: s.tolerance(), Dry: dry}
 	}
 	err := askConfirmed(s, control.RouteReplicaPromote, req, func(r control.RestoredShare) error {
 		return s.confirm("share", r.Share, s.Promotion(r, s.now)...)

@@ -74,7 +74,9 @@ func (s *session) restoreReplicaFromDisk() error {
 	if !path.IsAbs(s.text(flagAs)) || s.has(flagTest) {
 		return control.Usage("with --from-disk, give the absolute path of the new share with --as, and omit --test.")
 	}
-	req := control.RestoreFile{Path: apiPath(s.arg(0)), At: s.text(flagSnapshot), To: apiPath(path.Clean(s.text(flagAs))), Dry: s.dry}
+	req := control.RestoreFile{
+		Path: apiPath(s.arg(0)), At: s.text(flagSnapshot), To: apiPath(path.Clean(s.text(flagAs))), Tolerance: s.tolerance(), Dry: s.dry,
+	}
 	return s.restoreFile(req, func(
 		ctx context.Context, disk *browse.Disk, req control.RestoreFile, send func(control.FileRestore) error,
 	) error {

@@ -108,7 +108,7 @@ func await[Req any](
 }
 
 func runTaskRestore(s *session) error {
-	req := control.RestoreTask{Task: s.arg(0), As: s.text(flagAs), Snapshot: s.text(flagSnapshot)}
+	req := control.RestoreTask{Task: s.arg(0), As: s.text(flagAs), Snapshot: s.text(flagSnapshot), Tolerance: s.tolerance()}
 	done, err := await(s, control.RouteTaskRestore, req, func(string) string {
 		return "the restore continues in the background. Repeat the command to follow it."
 	})

@@ -62,7 +62,8 @@ func taskCommand() *cli.Command {
 			run: runTaskRestore, needs: []namedFlag{flagAs},
 			flags: []cli.Flag{
 				flagAs.define("`NAME` of the new share"),
-				flagSnapshot.define("`SNAPSHOT` to restore, by name or time (default: the newest on the target)"),
+				flagSnapshot.define("`SNAPSHOT` to restore, by name or time (default: the newest intact one)"),
+				allowMissingFlag(), skipDamagedFlag(),
 			},
 		},
 		leaf{name: "cancel", args: task, run: runTaskCancel},

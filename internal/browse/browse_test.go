@@ -259,10 +259,11 @@ func TestResolve_PrefersLongestAddress(t *testing.T) {
 		"home/": "home .", "home/media/x": "home/media x", "home/media2": "home media2", "home@a/x": "home@a x",
 		"docs/x": control.CodeAmbiguous, "hom/x": control.CodeShareNotFound,
 	} {
-		share, rel, err := b.resolve(given, "")
-		got := share.Name + " " + rel
-		if err != nil {
+		var got string
+		if places, err := b.resolve(given, ""); err != nil {
 			got = control.AsError(err).Code
+		} else {
+			got = places[0].share.Name + " " + places[0].path
 		}
 		if got != want {
 			t.Errorf("%s resolves to %q, want %q", given, got, want)

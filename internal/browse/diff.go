@@ -3,10 +3,12 @@ package browse
 import (
 	"context"
 	"crypto/sha256"
+	"path"
 	"slices"
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
 )
 
@@ -25,8 +27,11 @@ func (b *Browser) Diff(ctx context.Context, req control.DiffSnapshots) (control.
 		if to.name != "" {
 			diff.To = new(to.describe())
 		}
-		for _, p := range h.parts(ctx, true) {
-			h.noteOmission(ctx, "compare the nested subvolume "+control.EscapePath(p.share.Name)+" separately")
+		stored := slices.DeleteFunc([]*snapshot{from, to}, func(s *snapshot) bool { return s.name == "" })
+		for _, p := range h.parts(stored, true, nesting.Options{}) {
+			if p.State != nesting.Excluded {
+				h.noteOmission(ctx, "compare the nested subvolume "+control.EscapePath(path.Join(h.share.Name, p.Path))+" separately")
+			}
 		}
 		preferCommonHolder(from, to)
 		below := filetree.Range{Dir: h.path, Recursive: true, After: control.UnescapePath(req.After)}
@@ -98,14 +103,18 @@ func (h *history) changes(ctx context.Context, from, to *cursor, limit int) ([]c
 
 // differ compares two states of a path. It reads them only if their inodes leave doubt.
 func (h *history) differ(ctx context.Context, older, newer sighting) (bool, error) {
-	if older.snapshot.taken.After(newer.snapshot.taken) {
+	if older.snapshot.age < newer.snapshot.age {
 		older, newer = newer, older
 	}
 	a, b := older.Entry, newer.Entry
 	if a.IsDir() {
 		a.Modified = b.Modified // it only reflects changes that are listed themselves
 	}
-	untouchedSince := older.holder != newer.holder && b.Stamp.Changed.UTC().Before(older.snapshot.taken)
+	// The time of a change says nothing if a clock jumped between the snapshots.
+	isLive := newer.snapshot.name == ""
+	sameEra := isLive || older.snapshot.record.Provenance.Era == newer.snapshot.record.Provenance.Era
+	timesAgree := sameEra && !older.snapshot.taken.After(newer.snapshot.taken)
+	untouchedSince := older.holder != newer.holder && timesAgree && b.Stamp.Changed.UTC().Before(older.snapshot.taken)
 	switch {
 	case a.Metadata != b.Metadata:
 		return true, nil

@@ -3,18 +3,21 @@ package browse
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"path"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
 
@@ -26,6 +29,8 @@ const diskAppliance = "disk"
 type Disk struct {
 	Pool     *btrfs.Pool
 	Replicas []receive.Replica
+
+	target *receive.Target
 }
 
 // OpenDisk lists the replicas in the pool at dir, and reports unreadable ones with
@@ -39,7 +44,8 @@ func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
 	if err != nil {
 		return nil, explainDisk(dir, err)
 	}
-	replicas, err := receive.NewTarget(pool, slog.New(slog.DiscardHandler)).Replicas(ctx)
+	target := receive.NewTarget(pool, slog.New(slog.DiscardHandler))
+	replicas, err := target.Replicas(ctx)
 	if len(replicas) == 0 {
 		return nil, explainDisk(dir, errors.Join(err, pool.Close()))
 	}
@@ -47,7 +53,7 @@ func OpenDisk(ctx context.Context, dir string) (*Disk, error) {
 		reason := fmt.Sprintf("some replicas were not searched: %v", err)
 		control.NoteSilence(ctx, control.Silence{Appliance: diskAppliance, Pool: dir, Reason: reason})
 	}
-	return &Disk{Pool: pool, Replicas: replicas}, nil
+	return &Disk{Pool: pool, Replicas: replicas, target: target}, nil
 }
 
 // explainDisk says why dir yields no replicas. err is nil if it has none.
@@ -71,19 +77,18 @@ func (d *Disk) Close() error { return d.Pool.Close() }
 func (d *Disk) Browser(now time.Time) *Browser {
 	b := &Browser{Pools: []string{d.Pool.Path()}, Root: true, Now: now}
 	for _, r := range d.Replicas {
-		store := &Local{Open: d.Pool.OpenUUID}
-		for _, s := range r.Snapshots {
-			store.AddReceived(s, false)
-		}
-		share := Share{Name: r.Share + "@" + r.SourceName, Nickname: r.Share, Family: r.Source, Path: NestingPath(r)}
+		share := Share{Name: r.Share + "@" + r.SourceName, Nickname: r.Share, Family: r.Source, Path: NestingPath(r), Subvolumes: SubvolumesOf(r)}
 		if id, err := certs.ParseID(r.Source); err == nil {
 			share.Addresses = []string{r.Share + "@" + id.Short()}
 		}
 		share.Addresses = append(share.Addresses, share.Name, path.Join(r.Path, "latest"))
 		share.Locations = func(context.Context) []Location {
+			store := &Local{Open: d.Pool.OpenUUID}
+			for i, record := range d.Records(r) {
+				store.AddReceived(r.Snapshots[i], record)
+			}
 			return []Location{{Appliance: diskAppliance, Pool: d.Pool.Path(), Store: store}}
 		}
-		share.placeholders = store.placeholders
 		b.Shares = append(b.Shares, share)
 	}
 	return b
@@ -92,4 +97,57 @@ func (d *Disk) Browser(now time.Time) *Browser {
 // NestingPath returns the name that determines which other replicas r is nested in.
 func NestingPath(r receive.Replica) string {
 	return cmp.Or(r.Snapshots[len(r.Snapshots)-1].SetPath, r.Share)
+}
+
+// SubvolumesOf returns the subvolumes that the snapshots of r were taken of.
+func SubvolumesOf(r receive.Replica) []btrfs.UUID {
+	var shares []btrfs.UUID
+	for _, s := range r.Snapshots {
+		if !slices.Contains(shares, s.ShareUUID) {
+			shares = append(shares, s.ShareUUID)
+		}
+	}
+	return shares
+}
+
+// damageNote names the note in which verification marks a snapshot.
+const damageNote = "damage"
+
+// Records reads what the disk says about the snapshots of a replica. The result corresponds to r.Snapshots.
+func (d *Disk) Records(r receive.Replica) []model.Snapshot {
+	var records []model.Snapshot
+	marks := map[btrfs.UUID]model.Damage{} // by origin
+	for _, s := range r.Snapshots {
+		record := model.Snapshot{Origin: s.Snapshot, Local: s.UUID, Share: s.ShareUUID, Name: s.Dir, Taken: s.Taken, Problem: s.Problem}
+		record.Damage = d.markOf(r, s, marks[s.Parent])
+		marks[s.Snapshot] = record.Damage
+		provenance, err := model.ParseProvenance(s.Provenance)
+		switch {
+		case s.Problem != "":
+		case err != nil:
+			record.Problem = err.Error()
+		default:
+			record.Provenance = provenance
+			record.Condition = record.Damage.Condition()
+		}
+		records = append(records, record)
+	}
+	return records
+}
+
+// markOf reads the mark of a snapshot. One that was never examined shares the extents of its parent.
+func (d *Disk) markOf(r receive.Replica, s receive.Received, parent model.Damage) model.Damage {
+	unknown := model.Damage{Suspected: true, More: true} // the mark may have named damage
+	note, err := d.target.ReadNote(r, s, damageNote)
+	if err != nil {
+		return unknown
+	}
+	if note == nil {
+		return model.Damage{Suspected: parent.Condition() != model.Intact, Files: parent.Files, More: parent.More}
+	}
+	var mark model.Damage
+	if err := json.Unmarshal(note, &mark); err != nil {
+		return unknown
+	}
+	return mark
 }

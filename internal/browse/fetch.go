@@ -3,15 +3,23 @@ package browse
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"path"
 	"slices"
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
 )
+
+// maxStubs limits the placeholders that a peer can report for one tree.
+const maxStubs = 100_000
+
+var errMarked = errors.New("verification found the file damaged")
 
 // sourcesOf returns the copies from which chosen can be read, best first. A file may also come
 // from another snapshot in which it is identical, which can make a transfer unnecessary.
@@ -27,45 +35,163 @@ func sourcesOf(chosen sighting, all []sighting) []sighting {
 	slices.SortStableFunc(sources, func(a, b sighting) int { return a.holder.rank - b.holder.rank })
 	var trusted, suspect []sighting
 	for _, s := range slices.CompactFunc(sources, func(a, b sighting) bool { return a.inode() == b.inode() }) {
-		if s.holder.copies[s.Snapshot].Suspect {
-			suspect = append(suspect, s)
-		} else {
+		if s.holder.copies[s.Snapshot].IsIntact() {
 			trusted = append(trusted, s)
+		} else {
+			suspect = append(suspect, s)
 		}
 	}
 	return append(trusted, suspect...)
 }
 
-// fetched says where the data of a fetch came from.
+// fetched is the outcome of a fetch.
 type fetched struct {
-	holders  []*holder
+	holders  []*holder // that supplied data
 	failures []string
+	stubs    map[string]bool // the placeholders of nested subvolumes
+	Skipped
 }
 
-// fetch sends a file or tree to sink and calls progress after each step. When a copy fails, the
-// next continues at the same position, so the fetch fails only if all copies fail at one place.
-func (h *history) fetch(ctx context.Context, sources []sighting, sink filetree.Sink, progress func() error) (fetched, error) {
-	var result fetched
+// Skipped describes the damage that a restore left out.
+type Skipped struct {
+	Files []string // escaped as by control.EscapePath, and sorted
+	More  bool     // there is known damage that was not left out
+}
+
+// IsZero reports whether the restore was complete.
+func (s Skipped) IsZero() bool { return len(s.Files) == 0 && !s.More }
+
+// Paths returns Files without escapes.
+func (s Skipped) Paths() []string {
+	var paths []string
+	for _, file := range s.Files {
+		paths = append(paths, control.UnescapePath(file))
+	}
+	return paths
+}
+
+// Below returns s for a tree that was restored at dir.
+func (s Skipped) Below(dir string) Skipped {
+	moved := Skipped{More: s.More}
+	for _, file := range s.Files {
+		moved.Files = append(moved.Files, path.Join(control.EscapePath(dir), file))
+	}
+	return moved
+}
+
+// Add includes the damage of another part of the restore.
+func (s *Skipped) Add(other Skipped) {
+	s.Files = append(s.Files, other.Files...)
+	s.More = s.More || other.More
+}
+
+// fetch sends a file or tree to sink and calls progress after each step. When a copy fails, the next
+// continues at the same position. If all copies fail at one place, the fetch fails, unless discard is set
+// and the place is a damaged file. discard then removes the file that the sink has begun.
+func (s selection) fetch(ctx context.Context, sink filetree.Sink, progress, discard func() error) (fetched, error) {
 	output := &watchedSink{sink: sink, progress: progress}
-	validator := filetree.NewValidator(sources[0].Entry, output)
-	for turn, failedHere := 0, 0; failedHere < len(sources); turn++ {
-		source, from := sources[turn%len(sources)], validator.Position()
-		err := source.holder.Store.Read(ctx, ReadQuery{Snapshot: source.Snapshot, Path: h.path, From: from}, validator)
-		err = cmp.Or(err, validator.End())
-		reached := validator.Position()
+	filter := &damageFilter{
+		Validator: filetree.NewValidator(s.sources[0].Entry, output), stubs: map[string]bool{}, skipped: map[string]bool{},
+		refused: map[string]bool{}, root: s.history.path,
+	}
+	result := fetched{stubs: filter.stubs}
+	var failuresHere []string
+	damagedHere := false
+	for turn := 0; ; turn++ {
+		source := s.sources[turn%len(s.sources)]
+		from := filter.Position()
+		filter.marked, _ = s.history.damageOf(source)
+		query := ReadQuery{Snapshot: source.Snapshot, Path: s.history.path, From: from, Stubs: true}
+		err := cmp.Or(source.holder.Store.Read(ctx, query, filter), filter.End())
+		reached := filter.Position()
 		if reached != from {
-			failedHere = 0
+			failuresHere = nil
+			damagedHere = false
 		}
-		if suppliedData := reached != from && reached != (filetree.Position{Path: h.path}); suppliedData || err == nil {
+		if suppliedData := reached != from && reached != (filetree.Position{Path: s.history.path}); suppliedData || err == nil {
 			result.holders = append(result.holders, source.holder)
 		}
-		if fatal := cmp.Or(ctx.Err(), output.err); fatal != nil || err == nil {
-			return result, fatal
+		if fatal := cmp.Or(ctx.Err(), output.err); fatal != nil {
+			return fetched{}, fatal
 		}
-		failedHere++
-		result.failures = append(result.failures, control.EscapePath(fmt.Sprintf("the copy on %s failed: %v", source.holder, err)))
+		if err == nil {
+			result.Skipped = s.skipped(filter)
+			return result, nil
+		}
+		failure := control.EscapePath(fmt.Sprintf("the copy on %s failed: %v", source.holder, err))
+		failuresHere = append(failuresHere, failure)
+		result.failures = append(result.failures, failure)
+		damagedHere = damagedHere || errors.Is(err, errMarked) || errors.Is(err, filetree.ErrUnreadable)
+		if len(failuresHere) < len(s.sources) {
+			continue
+		}
+		canSkip := damagedHere && s.root.Entry.IsDir() && filter.InFile()
+		switch {
+		case !canSkip:
+			return fetched{}, fail.NoReadableCopy(s.history.subject(), failuresHere)
+		case discard == nil:
+			return fetched{}, fail.NoReadableCopy(s.history.subject(), failuresHere).
+				Fact("--skip-damaged restores the readable files and lists the rest")
+		}
+		if err := discard(); err != nil {
+			return fetched{}, err
+		}
+		filter.skipped[reached.Path] = true
+		filter.SkipFile()
+		result.failures = result.failures[:len(result.failures)-len(failuresHere)]
+		failuresHere = nil
+		damagedHere = false
 	}
-	return result, fail.NoReadableCopy(h.subject(), result.failures[len(result.failures)-len(sources):])
+}
+
+// skipped returns the damage that a complete fetch met.
+func (s selection) skipped(filter *damageFilter) Skipped {
+	result := Skipped{Files: s.escape(slices.Sorted(maps.Keys(filter.skipped)))}
+	if !s.isDamaged() {
+		return result
+	}
+	// A mark can also name what reading does not show, such as a lost file or a wrong owner.
+	best := s.sources[0]
+	marked, _ := s.history.damageOf(best)
+	mark := best.holder.copies[best.Snapshot]
+	isUnexplained := func(name string) bool { return !filter.refused[name] && !filter.skipped[name] }
+	isVague := mark.Condition == model.Damaged && len(marked) == 0
+	result.More = mark.Damage.More || isVague || slices.ContainsFunc(marked, isUnexplained)
+	return result
+}
+
+// damageFilter keeps the data of marked files from a validator, and collects the stubs of a tree.
+type damageFilter struct {
+	*filetree.Validator
+	root    string
+	marked  []string // in the copy that is being read
+	refused map[string]bool
+	skipped map[string]bool
+	stubs   map[string]bool
+}
+
+func (f *damageFilter) Entry(e filetree.Entry) error {
+	if f.skipped[e.HardLink] && filetree.ValidPath(e.Path) && len(f.skipped) < maxStubs {
+		f.skipped[e.Path] = true
+		return nil
+	}
+	return f.Validator.Entry(e)
+}
+
+func (f *damageFilter) Data(c filetree.Chunk) error {
+	if name := f.Position().Path; slices.Contains(f.marked, name) {
+		f.refused[name] = true
+		return fmt.Errorf("%s: %w", name, errMarked)
+	}
+	return f.Validator.Data(c)
+}
+
+func (f *damageFilter) Stub(name string) error {
+	if !filetree.ValidPath(name) || !nesting.Contains(f.root, name) || len(f.stubs) == maxStubs {
+		return fmt.Errorf("%w: placeholder %.200q", filetree.ErrInvalid, name)
+	}
+	f.stubs[name] = true
+	return nil
 }
 
 // watchedSink remembers the error of a sink, which another copy of the data would not fix.
@@ -83,41 +209,5 @@ func (w *watchedSink) step(err error) error {
 		err = w.progress()
 	}
 	w.err = err
-	return err
-}
-
-// baseName returns the last element of the requested path, which may be the share itself.
-func (h *history) baseName() string {
-	return path.Base(path.Join(cmp.Or(h.share.Nickname, h.share.Dir, h.share.Name), h.path))
-}
-
-// Download is a control.Downloader.
-func (b *Browser) Download(ctx context.Context, req control.DownloadFile, start func(control.Attachment) io.Writer) error {
-	_, err := withHistory(ctx, b, req.Path, "", func(h *history) (fetched, error) {
-		chosen, all, err := h.locate(ctx, req.At)
-		if err != nil {
-			return fetched{}, err
-		}
-		h.noteGaps(ctx)
-		var sink interface {
-			filetree.Sink
-			Finish() error
-		}
-		a := control.Attachment{Name: control.EscapePath(h.baseName()), SizeBytes: chosen.Entry.Size, Snapshot: chosen.snapshot.name}
-		if chosen.Entry.IsRegular() {
-			sink = filetree.NewContent(start(a))
-		} else {
-			a.Name, a.SizeBytes = a.Name+".tar", -1
-			sink = filetree.NewArchive(start(a), h.path, h.baseName())
-		}
-		result, err := h.fetch(ctx, sourcesOf(chosen, all), sink, ctx.Err)
-		if err == nil && chosen.Entry.IsDir() {
-			err = h.archiveParts(ctx, chosen.snapshot, sink)
-		}
-		if err != nil {
-			return result, err
-		}
-		return result, sink.Finish()
-	})
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -13,6 +14,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
 	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 )
@@ -32,22 +35,39 @@ type Browser struct {
 	Unavailable []string
 }
 
-// history is the merged view of a share's snapshots during one request.
+// history is the merged view of the snapshots that may have a path, during one request.
 type history struct {
 	browser   *Browser
+	library   *library
 	share     Share
 	path      string      // the requested path within the share
+	included  []inclusion // the shares that contribute snapshots
 	holders   []*holder   // cheapest first
 	snapshots []*snapshot // newest first
 	byOrigin  map[btrfs.UUID]*snapshot
+	standIns  map[string]nesting.Part // by the name of a snapshot, its part that contains the path
+}
+
+func newHistory(l *library, share Share, path string) *history {
+	return &history{
+		browser: l.browser, library: l, share: share, path: path,
+		byOrigin: map[btrfs.UUID]*snapshot{}, standIns: map[string]nesting.Part{},
+	}
 }
 
 // holder is a location during one request. Setting Err excludes it from further queries.
 type holder struct {
 	Location
 	rank    int // index in history.holders
-	copies  map[btrfs.UUID]Snapshot
+	shift   shift
+	copies  map[btrfs.UUID]model.Snapshot
 	skipped []string // reasons for leaving out single snapshots
+}
+
+// isInDoubt reports whether the copy of s may have damage that its mark does not name.
+func (h *holder) isInDoubt(s *snapshot) bool {
+	mark := h.copies[s.origin]
+	return !mark.IsIntact() && (mark.Damage.More || len(mark.Damage.Files) == 0)
 }
 
 func (h *holder) has(s *snapshot) bool {
@@ -55,9 +75,9 @@ func (h *holder) has(s *snapshot) bool {
 	return ok && h.Err == nil
 }
 
-func (h *holder) skip(name, reason string) {
-	h.skipped = append(h.skipped, fmt.Sprintf("snapshot %s: %.300s", name, reason))
-}
+func (h *holder) skip(name, reason string) { h.skipped = append(h.skipped, skipReason(name, reason)) }
+
+func skipReason(name, reason string) string { return fmt.Sprintf("snapshot %s: %.300s", name, reason) }
 
 // gap describes the part of h that was not searched, or returns "".
 func (h *holder) gap() string {
@@ -76,22 +96,22 @@ type snapshot struct {
 	origin  btrfs.UUID
 	name    string
 	taken   time.Time
+	record  model.Snapshot
+	age     int       // its position in the history, in which the newest has the lowest
 	holders []*holder // cheapest first
 }
 
-func newestFirst(a, b *snapshot) int {
-	return cmp.Or(b.taken.Compare(a.taken), strings.Compare(b.name, a.name), slices.Compare(b.origin[:], a.origin[:]))
-}
+func newestFirst(a, b *snapshot) int { return cmp.Compare(a.age, b.age) }
 
 // withHistory calls use with the history of a path, and then reports the gaps in it.
 func withHistory[T any](ctx context.Context, b *Browser, given, cwd string, use func(*history) (T, error)) (T, error) {
 	var none T
-	share, rel, err := b.resolve(given, cwd)
+	places, err := b.resolve(given, cwd)
 	if err != nil {
 		return none, err
 	}
-	h := &history{browser: b, share: share, path: rel, byOrigin: map[btrfs.UUID]*snapshot{}}
-	h.load(ctx)
+	h := newHistory(newLibrary(ctx, b), places[0].share, places[0].path)
+	h.span(ctx, places)
 	result, err := use(h)
 	if ctx.Err() != nil {
 		return none, ctx.Err()
@@ -101,19 +121,41 @@ func withHistory[T any](ctx context.Context, b *Browser, given, cwd string, use 
 		return result, nil
 	}
 	explained := control.AsError(err)
-	for _, at := range h.holders {
-		if gap := at.gap(); gap != "" {
-			explained = explained.Fact("%s: %s", at.Appliance, gap)
-		}
+	for _, gap := range h.gaps() {
+		explained = explained.Fact("%s", gap)
 	}
 	return none, explained
 }
 
-func (h *history) noteGaps(ctx context.Context) {
-	for _, at := range h.holders {
-		if gap := at.gap(); gap != "" {
-			control.NoteSilence(ctx, control.Silence{Appliance: at.Appliance, Pool: at.Pool, Reason: gap})
+// silences lists the places that were not searched for the path or for a subvolume below it.
+func (h *history) silences() []control.Silence {
+	holders := slices.Clone(h.holders)
+	for _, address := range slices.Sorted(maps.Keys(h.library.shelves)) {
+		for _, l := range h.library.shelves[address].listings {
+			holders = append(holders, &holder{Location: l.Location, skipped: l.skipped})
 		}
+	}
+	var list []control.Silence
+	for _, at := range holders {
+		one := control.Silence{Appliance: at.Appliance, Pool: at.Pool, Reason: at.gap()}
+		if one.Reason != "" && !slices.Contains(list, one) {
+			list = append(list, one)
+		}
+	}
+	return list
+}
+
+func (h *history) gaps() []string {
+	var gaps []string
+	for _, one := range h.silences() {
+		gaps = append(gaps, one.Appliance+": "+one.Reason)
+	}
+	return gaps
+}
+
+func (h *history) noteGaps(ctx context.Context) {
+	for _, one := range h.silences() {
+		control.NoteSilence(ctx, one)
 	}
 }
 
@@ -128,40 +170,22 @@ func (h *history) eachHolder(query func(*holder) error) {
 	all.Wait()
 }
 
-func (h *history) load(ctx context.Context) {
-	for i, l := range h.share.Locations(ctx) {
-		h.holders = append(h.holders, &holder{Location: l, rank: i, copies: map[btrfs.UUID]Snapshot{}})
-	}
-	h.eachHolder(func(at *holder) error {
-		list, err := at.Store.Snapshots(ctx)
-		for _, s := range list {
-			if s.Problem != "" {
-				at.skip(s.Name, s.Problem)
-			} else {
-				at.copies[s.Origin] = s
-			}
-		}
-		return err
-	})
-	for _, at := range h.holders {
-		for origin, c := range at.copies {
-			s := h.byOrigin[origin]
-			if s == nil {
-				s = &snapshot{origin: origin, name: c.Name, taken: c.Taken}
-				h.byOrigin[origin], h.snapshots = s, append(h.snapshots, s)
-			}
-			s.holders = append(s.holders, at)
-		}
-	}
-	slices.SortFunc(h.snapshots, newestFirst)
-}
-
 // snapshotName matches the names of snapshots.
 var snapshotName = regexp.MustCompile(`^\d{8}T\d{6}(\.\d{3})?Z$`)
 
-// choose returns the named snapshot, or the newest that is not after the given time. It never
-// substitutes another snapshot for one that was requested by name.
+// isLatest reports whether a user's text selects the newest snapshot, whatever its time.
+func isLatest(text string) bool { return text == "" || parse.IsLatest(text) }
+
+// choose returns the named snapshot, or the one with the latest time that is not after the given time. It
+// never substitutes another snapshot for one that was requested by name.
 func (h *history) choose(text string) (*snapshot, error) {
+	if part, isCovered := h.standIns[text]; isCovered {
+		if s := h.byOrigin[part.Snapshot.Origin]; s != nil {
+			return s, nil
+		}
+		return nil, control.Errorf(control.CodePartMissing, "no copy was found of the nested subvolume %s in snapshot %s.",
+			control.EscapePath(part.Path), text)
+	}
 	for _, s := range h.snapshots {
 		if slices.ContainsFunc(s.holders, func(at *holder) bool { return at.copies[s.origin].Name == text }) {
 			return s, nil
@@ -174,13 +198,17 @@ func (h *history) choose(text string) (*snapshot, error) {
 	if len(h.snapshots) == 0 {
 		return nil, h.notFound()
 	}
-	i := slices.IndexFunc(h.snapshots, func(s *snapshot) bool { return !s.taken.After(limit) })
+	if isLatest(text) {
+		return h.snapshots[0], nil
+	}
+	byTime := slices.SortedStableFunc(slices.Values(h.snapshots), func(a, b *snapshot) int { return b.taken.Compare(a.taken) })
+	i := slices.IndexFunc(byTime, func(s *snapshot) bool { return !s.taken.After(limit) })
 	if i < 0 || snapshotName.MatchString(text) {
 		local := func(s *snapshot) string { return s.taken.In(h.browser.Now.Location()).Format(time.DateTime) }
-		span := fmt.Sprintf("the snapshots range from %s to %s", local(h.snapshots[len(h.snapshots)-1]), local(h.snapshots[0]))
+		span := fmt.Sprintf("the snapshots range from %s to %s", local(byTime[len(byTime)-1]), local(byTime[0]))
 		return nil, fail.NoSnapshotAt(text, span)
 	}
-	return h.snapshots[i], nil
+	return byTime[i], nil
 }
 
 // subject returns the requested path as SHARE/PATH, for messages.

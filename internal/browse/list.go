@@ -2,9 +2,14 @@ package browse
 
 import (
 	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
 	"slices"
 
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
 )
 
@@ -36,12 +41,23 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 			found = []sighting{dir}
 		}
 		if err == nil && dir.Entry.IsDir() {
-			skip := func(p part) bool { return req.Deleted && (p.share.Dir != "" || h.share.Dir == "") }
-			parts := slices.DeleteFunc(h.parts(ctx, false), skip)
-			found, err = h.withParts(ctx, found, parts, snapshots, SearchQuery{Range: children})
+			parts := h.parts(snapshots, false, nesting.Options{Newest: isLatest(req.At) && !req.Deleted, AcceptDamage: true})
+			if req.Deleted {
+				parts = slices.DeleteFunc(parts, h.isPresent)
+			}
+			found, err = h.withParts(ctx, found, parts, SearchQuery{Range: children})
 		}
 		return h.page(found, limit, at), err
 	})
+}
+
+// isPresent reports whether the place of a part is occupied now, or cannot be checked.
+func (h *history) isPresent(p *part) bool {
+	if h.share.Dir == "" {
+		return true
+	}
+	_, err := os.Lstat(path.Join(h.share.Dir, p.Path))
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // deleted returns up to limit paths that the snapshots have and the present state lacks.
@@ -80,7 +96,7 @@ func (b *Browser) Find(ctx context.Context, req control.FindFiles) (control.File
 		}
 		found, err := h.search(ctx, h.snapshots, q)
 		if err == nil {
-			found, err = h.withParts(ctx, found, h.parts(ctx, true), h.snapshots, q)
+			found, err = h.withParts(ctx, found, h.parts(h.snapshots, true, nesting.Options{}), q)
 		}
 		return h.page(found, limit, nil), err
 	})

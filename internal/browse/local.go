@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/model"
 )
 
 // Local is a Store on a mounted file system. It validates queries, which may come from a peer.
@@ -33,9 +34,8 @@ type subvolume struct {
 func (l *Local) Add(s Snapshot, uuid btrfs.UUID) { l.add(s, subvolume{uuid: uuid}) }
 
 // AddReceived makes a snapshot of a replica available.
-func (l *Local) AddReceived(r receive.Received, suspect bool) {
-	s := Snapshot{Origin: r.Snapshot, Name: r.Dir, Taken: r.Taken, Suspect: suspect, Problem: r.Problem}
-	l.add(s, subvolume{r.UUID, r.Stubs})
+func (l *Local) AddReceived(r receive.Received, record model.Snapshot) {
+	l.add(SnapshotOf(record), subvolume{r.UUID, r.Stubs})
 }
 
 func (l *Local) add(s Snapshot, v subvolume) {
@@ -77,26 +77,6 @@ func (l *Local) withTree(origin btrfs.UUID, use func(*filetree.Tree) error) erro
 		return err
 	}
 	return again.Close()
-}
-
-// placeholders returns the empty directories that stand for nested subvolumes in a received snapshot.
-func (l *Local) placeholders(origin btrfs.UUID) (paths []string, err error) {
-	v := l.subvolumes[origin]
-	if v.firstStub == 0 {
-		return nil, nil
-	}
-	root, err := l.Open(v.uuid)
-	if err != nil {
-		return nil, err
-	}
-	defer root.Close() //nolint:errcheck // opened for reading
-	for path, err := range btrfs.DirsFrom(root, v.firstStub) {
-		if err != nil {
-			return nil, err
-		}
-		paths = append(paths, path)
-	}
-	return paths, nil
 }
 
 // Stat implements Store.

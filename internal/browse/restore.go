@@ -4,95 +4,90 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
+	"fmt"
+	"maps"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
 )
 
 const progressInterval = 500 * time.Millisecond
 
-// Restore restores a file or tree. It calls send with the plan, with progress, and with the
-// result. A dry run sends only the plan.
+// Restore restores a file or tree. It calls send with the plan, with progress, and with the result. A dry
+// run sends only the plan. A new tree appears at once, with its nested subvolumes. If damaged files were
+// left out, the error lists them.
 func (b *Browser) Restore(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
 	_, err := withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.None, error) {
-		r, err := b.restoreOne(ctx, h, req, send)
-		if err != nil || req.DryRun {
-			return control.None{}, err
-		}
-		if err := r.restoreParts(ctx); err != nil {
-			return control.None{}, err
-		}
-		r.status.Done = true
-		return control.None{}, send(r.status)
+		return control.None{}, b.restore(ctx, h, req, send)
 	})
 	return err
 }
 
-// restoreOne restores the requested path without its nested subvolumes.
-func (b *Browser) restoreOne(
-	ctx context.Context, h *history, req control.RestoreFile, send func(control.FileRestore) error,
-) (r restoring, err error) {
-	chosen, all, err := h.locate(ctx, req.At)
+func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFile, send func(control.FileRestore) error) error {
+	accept := tolerance{missing: req.AllowMissing, damage: req.SkipDamaged}
+	t, err := h.selectTree(ctx, req.At, accept)
 	if err != nil {
-		return r, err
+		return err
 	}
-	if to := control.UnescapePath(req.To); b.Subvolumes && h.path == "." && !req.DryRun && createSubvolume(to) {
-		req.Overwrite = true
-		defer func() {
-			if err != nil {
-				_ = os.Remove(to) // removes it only if it is still empty
-			}
-		}()
-	}
-	dest, err := b.destinationFor(h, chosen.Entry, req)
+	dest, err := b.destinationFor(h, t.root.Entry, req)
 	if err != nil {
-		return r, err
+		return err
 	}
 	defer dest.Close()
+	dest.Subvolume = b.Subvolumes && h.path == "."
 	h.noteGaps(ctx)
-	r = restoring{history: h, snapshot: chosen.snapshot, sources: sourcesOf(chosen, all), dest: dest, send: send}
+	r := restoring{tree: t, browser: b, accept: accept, dest: dest, send: send, stubs: map[string]bool{}}
 	r.status = control.FileRestore{
-		File: describeFile(chosen.Entry), FileSnapshot: chosen.snapshot.describe(), To: dest.name, Overwrites: dest.Exists,
+		File: describeFile(t.root.Entry), FileSnapshot: t.root.snapshot.describe(), To: dest.name, Overwrites: dest.Exists,
+		Warnings: t.warnings,
 	}
-	r.status.Locations = []string{r.sources[0].holder.String()}
+	r.status.Locations = []string{t.sources[0].holder.String()}
 	if before := h.share.BeforeMassChange; before != "" && req.At == "" {
-		r.status.Warnings = append(r.status.Warnings,
-			"many files of this share were deleted or rewritten; for the version from before that, use --at "+before)
+		r.warn("many files of this share were deleted or rewritten; for the version from before that, use --at " + before)
 	}
 	if err := r.report(filetree.Totals{}); err != nil || req.DryRun {
-		return r, err
+		return err
 	}
-	err = dest.explain(r.run(ctx))
-	return r, err
-}
-
-// createSubvolume reports whether it made a subvolume at name. If not, the restore makes a directory or reports the obstacle.
-func createSubvolume(name string) bool {
-	dir, err := filetree.OpenDir("/", cmp.Or(strings.TrimPrefix(path.Dir(name), "/"), ".")) // follows no links
-	if err != nil {
-		return false
+	if err := r.run(ctx); err != nil {
+		return dest.explain(err)
 	}
-	defer dir.Close() //nolint:errcheck // opened for reading
-	return btrfs.CreateSubvolume(dir, path.Base(name)) == nil
+	if !r.skipped.IsZero() {
+		incomplete := fail.FilesSkipped(dest.name, r.skipped.Files, r.skipped.More)
+		for _, warning := range r.status.Warnings {
+			incomplete = incomplete.Fact("warning: %s", warning)
+		}
+		return incomplete
+	}
+	r.status.Done = true
+	return send(r.status)
 }
 
 // restoring is a restore in progress.
 type restoring struct {
-	history  *history
-	snapshot *snapshot
-	sources  []sighting
-	dest     destination
+	tree
+	browser *Browser
+	accept  tolerance
+	dest    destination
+
+	stubs      map[string]bool // placeholders that no part has filled
+	knowsStubs bool            // an older release does not report them
+	skipped    Skipped
+	finished   filetree.Totals // of the subvolumes that are complete
 
 	send     func(control.FileRestore) error
 	status   control.FileRestore
 	reported time.Time
+}
+
+func (r *restoring) warn(warning string) {
+	if warning != "" && !slices.Contains(r.status.Warnings, warning) {
+		r.status.Warnings = append(r.status.Warnings, warning)
+	}
 }
 
 func (r *restoring) run(ctx context.Context) (err error) {
@@ -104,34 +99,163 @@ func (r *restoring) run(ctx context.Context) (err error) {
 	if err := r.createParents(ctx, w); err != nil {
 		return err
 	}
-	result, err := r.history.fetch(ctx, r.sources, w, func() error {
+	holders, err := r.stage(ctx, r.selection, w)
+	if err != nil {
+		return err
+	}
+	r.status.Locations = locationNames(holders)
+	r.knowsStubs = !slices.ContainsFunc(holders, func(at *holder) bool { return at.copies[r.root.Snapshot].Share.IsZero() })
+	if err := r.checkParts(r.accept, func(p *part) bool { return r.stubs[p.Path] }); err != nil {
+		return err
+	}
+	if !r.dest.Exists {
+		if err := r.restoreParts(ctx, w.OpenStaged); err != nil {
+			return err
+		}
+		return w.Commit()
+	}
+	// The live tree may have nested subvolumes, so each part is merged by itself.
+	if err := w.Commit(); err != nil {
+		return err
+	}
+	if err := r.restoreParts(ctx, r.openLive); err != nil {
+		return control.AsError(r.dest.explain(err)).Fact("%s was restored, but not all of its nested subvolumes", r.dest.name)
+	}
+	return nil
+}
+
+// stage writes one subvolume's files without committing them, and returns the holders that supplied them.
+func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Writer) ([]*holder, error) {
+	progress := func() error {
 		if time.Since(r.reported) < progressInterval {
 			return nil
 		}
 		return r.report(w.Totals)
-	})
+	}
+	var discard func() error
+	if r.accept.damage {
+		discard = w.DiscardFile
+	}
+	result, err := content.fetch(ctx, w, progress, discard)
+	if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(w.Finish(), ctx.Err()); err != nil {
+		return nil, err
+	}
+	r.skipped.Add(result.Skipped)
+	for _, stub := range slices.Sorted(maps.Keys(result.stubs)) {
+		at := path.Join(content.at, stub)
+		r.stubs[at] = true
+		isPart := slices.ContainsFunc(r.parts, func(p *part) bool { return p.Path == at })
+		if !isPart && !content.root.snapshot.record.Provenance.ListsParts {
+			r.warn("the nested subvolume " + control.EscapePath(at) + " is left empty, because no copy of it was found")
+		}
+	}
+	for _, failure := range result.failures {
+		r.warn(failure)
+	}
+	for _, source := range content.sources {
+		if slices.Contains(result.holders, source.holder) && source.holder.isInDoubt(source.snapshot) {
+			r.warn("verification found damage in the copy on " + source.holder.String() + " and did not name all of it")
+		}
+	}
+	r.warn(content.history.share.LostFlags)
+	if n := w.UnsupportedXattrs; n > 0 {
+		r.warn("the destination cannot store " + control.Count(n, "extended attribute"))
+	}
+	if err := r.report(w.Totals); err != nil {
+		return nil, err
+	}
+	r.finished = filetree.Totals{Entries: r.status.Entries, Bytes: r.status.DoneBytes, ClonedBytes: r.status.ClonedBytes}
+	return result.holders, nil
+}
+
+// opener opens the destination for a path of the share.
+type opener func(name string) (*filetree.Destination, error)
+
+func (r *restoring) openLive(name string) (*filetree.Destination, error) {
+	rel, _ := filetree.Rel(r.history.path, name)
+	dest, err := r.browser.openDestination(path.Join(control.UnescapePath(r.dest.name), rel))
+	if err != nil {
+		return nil, err
+	}
+	if dest.OtherMount && !r.browser.Root {
+		dest.Close()
+		return nil, fail.OutsidePool(dest.name)
+	}
+	return dest.Destination, nil
+}
+
+// restoreParts fills the placeholders of the restored tree. Those without a snapshot become empty directories.
+func (r *restoring) restoreParts(ctx context.Context, open opener) error {
+	for _, p := range r.parts {
+		if p.Tentative && !r.stubs[p.Path] {
+			if !r.knowsStubs {
+				r.warn(p.omission())
+			}
+			continue // it did not exist at the time
+		}
+		if p.State != nesting.Found && p.HasExactPath() {
+			r.stubs[p.Path] = true
+		}
+		switch {
+		case p.State == nesting.Missing && p.Tentative && !r.accept.missing:
+			return r.checkParts(r.accept, func(other *part) bool { return other == p })
+		case p.State == nesting.Missing:
+			r.warn("the nested subvolume " + control.EscapePath(p.Path) + " is left empty, because no copy of it was found")
+		case p.State == nesting.Found:
+			if err := r.restorePart(ctx, p, open); err != nil {
+				return err
+			}
+		}
+	}
+	for _, stub := range slices.Sorted(maps.Keys(r.stubs)) {
+		dest, err := open(stub)
+		if err != nil {
+			return err
+		}
+		err = dest.MakeDir()
+		dest.Close()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *restoring) restorePart(ctx context.Context, p *part, open opener) (err error) {
+	dest, err := open(p.Path)
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(w.Finish(), ctx.Err()); err != nil {
+	defer dest.Close()
+	if dest.MissingParents > 0 || dest.Exists != dest.IsDir {
+		return fmt.Errorf("%s: %w", p.Path, filetree.ErrConflict)
+	}
+	dest.Subvolume = r.browser.Subvolumes
+	w, err := filetree.NewWriter(dest)
+	if err != nil {
 		return err
 	}
-	if err := w.Commit(); err != nil {
+	defer func() { err = errors.Join(err, w.Close()) }()
+	delete(r.stubs, p.Path)
+	if _, err := r.stage(ctx, r.contents[p], w); err != nil {
 		return err
 	}
-	r.status.Locations = locationNames(result.holders)
-	r.status.Warnings = append(r.status.Warnings, result.failures...)
-	if lost := r.history.share.LostFlags; lost != "" {
-		r.status.Warnings = append(r.status.Warnings, lost)
+	if !p.Exact {
+		r.warn(control.EscapePath(p.Path) + " is from snapshot " + p.Snapshot.Name)
 	}
-	if n := w.UnsupportedXattrs; n > 0 {
-		r.status.Warnings = append(r.status.Warnings, "the destination cannot store "+control.Count(n, "extended attribute"))
+	if p.Passed != "" {
+		r.warn(control.EscapePath(p.Path) + ": " + passedOver(p.Passed))
 	}
-	return r.report(w.Totals)
+	return w.Commit()
 }
 
 func (r *restoring) report(t filetree.Totals) error {
-	r.status.Entries, r.status.DoneBytes, r.status.ClonedBytes = t.Entries, t.Bytes, t.ClonedBytes
+	r.status.Entries = r.finished.Entries + t.Entries
+	r.status.DoneBytes = r.finished.Bytes + t.Bytes
+	r.status.ClonedBytes = r.finished.ClonedBytes + t.ClonedBytes
 	r.reported = time.Now()
 	return r.send(r.status)
 }
@@ -144,7 +268,7 @@ func (r *restoring) createParents(ctx context.Context, w *filetree.Writer) error
 		parents = append(parents, dir)
 	}
 	for _, dir := range slices.Backward(parents) {
-		found := r.history.stat(ctx, StatQuery{Path: dir, Xattrs: true}, copiesOf(r.snapshot))
+		found := r.history.stat(ctx, StatQuery{Path: dir, Xattrs: true}, copiesOf(r.root.snapshot))
 		if len(found) == 0 || !found[0].Entry.IsDir() {
 			return fail.NoReadableCopy(control.EscapePath(dir), nil)
 		}

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
 
@@ -100,9 +101,9 @@ func (h *history) present() *snapshot {
 	store.Add(Snapshot{}, btrfs.UUID{})
 	at := &holder{
 		Location: Location{Appliance: "live share", Pool: h.share.Dir, Store: store},
-		rank:     len(h.holders), copies: map[btrfs.UUID]Snapshot{{}: {}},
+		rank:     len(h.holders), copies: map[btrfs.UUID]model.Snapshot{{}: {}}, shift: shift{".", "."},
 	}
-	live := &snapshot{taken: h.browser.Now, holders: []*holder{at}}
+	live := &snapshot{taken: h.browser.Now, age: -1, holders: []*holder{at}}
 	h.holders, h.snapshots = append(h.holders, at), append([]*snapshot{live}, h.snapshots...)
 	h.byOrigin[live.origin] = live
 	return live

@@ -25,6 +25,8 @@ type Share struct {
 	Dir       string // of the live share; empty if there is none
 	// Family is equal for shares that can be nested in each other, and Path is the name within it.
 	Family, Path string
+	// Subvolumes lists the subvolumes that its snapshots are known to be taken of.
+	Subvolumes []btrfs.UUID
 	// LostFlags is a warning about inode flags that a restore does not preserve, or "".
 	LostFlags string
 	// BeforeMassChange names the snapshot that precedes an unacknowledged mass change, or is "".
@@ -32,10 +34,6 @@ type Share struct {
 
 	// Locations lists the places that should have snapshots, cheapest first.
 	Locations func(context.Context) []Location
-
-	// placeholders returns the paths of the nested subvolumes that a snapshot had. It is set only for a
-	// Disk; a daemon reports nested subvolumes without a copy in its status.
-	placeholders func(origin btrfs.UUID) ([]string, error)
 }
 
 // Location is a pool that should have snapshots of a share.
@@ -47,11 +45,11 @@ type Location struct {
 
 func (l *Location) String() string { return l.Appliance + ":" + l.Pool }
 
-// resolve returns the share that a user's path names, and the path within it.
-func (b *Browser) resolve(given, cwd string) (Share, string, error) {
+// resolve returns the shares that contain a user's path, innermost first.
+func (b *Browser) resolve(given, cwd string) ([]place, error) {
 	name, cwd := control.UnescapePath(given), control.UnescapePath(cwd)
 	if name == "" {
-		return Share{}, "", control.Usage("a path is required.")
+		return nil, control.Usage("a path is required.")
 	}
 	first, _, _ := strings.Cut(name, "/")
 	var candidates []string
@@ -75,30 +73,47 @@ func (b *Browser) resolve(given, cwd string) (Share, string, error) {
 			for _, s := range shares {
 				choices = append(choices, s.Addresses[0])
 			}
-			return Share{}, "", fail.AmbiguousShare(given, choices)
+			return nil, fail.AmbiguousShare(given, choices)
 		case len(shares) == 1 && !filetree.ValidPath(rel):
-			return Share{}, "", control.Usage("%q is not a valid path.", given)
+			return nil, control.Usage("%q is not a valid path.", given)
 		case len(shares) == 1:
-			share, rel := b.innermost(shares[0], rel)
-			return share, rel, nil
+			return b.placesOf(shares[0], rel), nil
 		}
 	}
 	var known []string
 	for _, s := range b.Shares {
 		known = append(known, s.Name)
 	}
-	return Share{}, "", fail.PathOutsideShares(given, known, b.Unavailable)
+	return nil, fail.PathOutsideShares(given, known, b.Unavailable)
 }
 
-// innermost returns the nested share that contains a path of outer, or else outer, and the path within it.
-func (b *Browser) innermost(outer Share, rel string) (Share, string) {
-	whole := path.Join(outer.Path, rel)
+// placesOf returns the shares that contain a path of the named share, innermost first. The address of a
+// replica selects nothing around it.
+func (b *Browser) placesOf(named Share, rel string) []place {
+	places := []place{{named, rel}}
+	isReplica := named.Nickname != ""
 	for _, s := range b.Shares {
-		if rest, contains := filetree.Rel(s.Path, whole); contains && s.Family == outer.Family && len(s.Path) > len(outer.Path) {
-			outer, rel = s, rest
+		rest, contains := filetree.Rel(s.Path, path.Join(named.Path, rel))
+		isInner := len(s.Path) > len(named.Path)
+		isOuter := len(s.Path) < len(named.Path) && !isReplica
+		if contains && s.Path != "" && s.Family == named.Family && (isInner || isOuter) {
+			places = append(places, place{s, rest})
 		}
 	}
-	return outer, rel
+	slices.SortStableFunc(places, func(a, b place) int { return len(b.share.Path) - len(a.share.Path) })
+
+	// A subvolume that is gone may have left its place to an ordinary directory.
+	innermost := &places[0].share
+	for _, outer := range places[1:] {
+		if innermost.Dir != "" || outer.share.Dir == "" {
+			continue
+		}
+		dir := outer.share.Dir + strings.TrimPrefix(innermost.Path, outer.share.Path)
+		if info, err := os.Lstat(dir); err == nil && info.IsDir() {
+			innermost.Dir = dir
+		}
+	}
+	return places
 }
 
 // match returns the shares with the longest address that contains name, and the rest of name.

@@ -4,6 +4,7 @@
 package browse
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -13,6 +14,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
 
@@ -25,6 +27,7 @@ const (
 // Store reads the snapshots of one share in one pool. Queries identify snapshots by origin, and
 // each costs one round trip if the pool is remote.
 type Store interface {
+	// Snapshots returns them in the order of their commits, oldest first.
 	Snapshots(context.Context) ([]Snapshot, error)
 	// Stat returns a match for each snapshot that has the path or cannot be read.
 	Stat(context.Context, StatQuery) ([]Match, error)
@@ -40,6 +43,49 @@ type Snapshot struct {
 	Taken   time.Time  `cbor:"3,keyasint"`
 	Suspect bool       `cbor:"4,keyasint,omitzero"` // verification found damage that may affect it
 	Problem string     `cbor:"5,keyasint,omitzero"` // why it must not be read
+
+	// Older releases omit these fields. See model.Snapshot.
+	Share        btrfs.UUID `cbor:"6,keyasint,omitzero"`
+	Provenance   string     `cbor:"7,keyasint,omitzero"`
+	Damaged      bool       `cbor:"8,keyasint,omitzero"`
+	DamagedFiles []string   `cbor:"9,keyasint,omitempty"`
+	MoreDamage   bool       `cbor:"10,keyasint,omitzero"`
+}
+
+// SnapshotOf converts a record.
+func SnapshotOf(record model.Snapshot) Snapshot {
+	s := Snapshot{
+		Origin: record.Origin, Name: record.Name, Taken: record.Taken, Share: record.Share, Suspect: !record.IsIntact(),
+		Damaged: record.Condition == model.Damaged, DamagedFiles: record.Damage.Files, MoreDamage: record.Damage.More,
+	}
+	if !record.IsUnmodified() {
+		s.Problem = cmp.Or(record.Problem, "it was modified after it was taken")
+	}
+	if record.Provenance.Version == 0 {
+		return s
+	}
+	provenance, err := record.Provenance.Encode()
+	if err != nil {
+		s.Problem = err.Error()
+	}
+	s.Provenance = provenance
+	return s
+}
+
+// record validates s. It fails if s must not be read.
+func (s Snapshot) record() (model.Snapshot, error) {
+	if s.Problem != "" {
+		return model.Snapshot{}, errors.New(s.Problem)
+	}
+	provenance, err := model.ParseProvenance(s.Provenance)
+	if err != nil {
+		return model.Snapshot{}, err
+	}
+	damage := model.Damage{Confirmed: s.Damaged, Suspected: s.Suspect, Files: s.DamagedFiles, More: s.MoreDamage}
+	return model.Snapshot{
+		Origin: s.Origin, Share: s.Share, Name: s.Name, Taken: s.Taken, Provenance: provenance,
+		Condition: damage.Condition(), Damage: damage,
+	}, nil
 }
 
 // Match is a path in a snapshot.
@@ -71,6 +117,7 @@ type ReadQuery struct {
 	Snapshot btrfs.UUID        `cbor:"1,keyasint"`
 	Path     string            `cbor:"2,keyasint"`
 	From     filetree.Position `cbor:"3,keyasint,omitzero"`
+	Stubs    bool              `cbor:"4,keyasint,omitzero"` // the sink is a filetree.StubSink; older releases ignore it
 }
 
 var errBadQuery = errors.New("malformed query")

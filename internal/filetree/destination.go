@@ -25,6 +25,9 @@ type Destination struct {
 	MissingParents int
 	OtherMount     bool // the path leaves the mount of the base directory
 
+	// Subvolume makes a Writer create a new tree as a subvolume, if the destination is on btrfs.
+	Subvolume bool
+
 	node node
 }
 
@@ -96,6 +99,33 @@ func mountID(dir *os.File) (uint64, error) {
 	var st unix.Statx_t
 	err := unix.Statx(fd(dir), "", unix.AT_EMPTY_PATH, unix.STATX_MNT_ID, &st)
 	return st.Mnt_id, err
+}
+
+// MakeDir creates an empty directory with the owner and mode of its parent, whose times it keeps. It does
+// nothing if the destination exists or its parent does not.
+func (d *Destination) MakeDir() error {
+	if d.Exists || d.MissingParents > 0 {
+		return nil
+	}
+	parent, err := node{d.node.dir, "."}.stat()
+	if err != nil {
+		return err
+	}
+	if err := unix.Mkdirat(fd(d.node.dir), d.node.name, 0o700); err != nil {
+		return &fs.PathError{Op: "create", Path: d.node.name, Err: err}
+	}
+	dir, err := d.node.openDir()
+	if err != nil {
+		return err
+	}
+	defer release(dir)
+	if err := dir.Chown(int(parent.Uid), int(parent.Gid)); err != nil {
+		return err
+	}
+	if err := unix.Fchmod(fd(dir), parent.Mode&permissionBits); err != nil {
+		return &fs.PathError{Op: "set mode of", Path: d.node.name, Err: err}
+	}
+	return os.NewSyscallError("set times", unix.UtimesNanoAt(fd(d.node.dir), ".", []unix.Timespec{parent.Atim, parent.Mtim}, 0))
 }
 
 // Close releases the destination.

@@ -18,6 +18,29 @@ type Sink interface {
 	Data(Chunk) error
 }
 
+// StubSink is a Sink that also learns the placeholders of nested subvolumes, in any order and perhaps repeatedly.
+type StubSink interface {
+	Stub(path string) error
+}
+
+// ReportStub passes a placeholder to sink if it is a StubSink.
+func ReportStub(sink Sink, path string) error {
+	if wants, ok := sink.(StubSink); ok {
+		return wants.Stub(path)
+	}
+	return nil
+}
+
+// ErrUnreadable means that the data of the last entry cannot be read from the disk.
+var ErrUnreadable = errors.New("file data is unreadable")
+
+// Unreadable returns err marked as [ErrUnreadable], with its text unchanged.
+func Unreadable(err error) error { return unreadableError{err} }
+
+type unreadableError struct{ error }
+
+func (e unreadableError) Unwrap() []error { return []error{e.error, ErrUnreadable} }
+
 // Chunk is part of a file. It is valid only during the call that receives it.
 type Chunk struct {
 	Offset int64  `cbor:"1,keyasint,omitzero"`
@@ -46,7 +69,14 @@ func (t *Tree) Send(ctx context.Context, name string, from Position, sink Sink) 
 		return err
 	}
 	// The walk includes the omitted entries, because later ones may be hard links to them.
-	return t.Walk(ctx, Range{Dir: name, Recursive: true}, func(item Item) error { return s.send(ctx, item) })
+	visit := func(item Item) error { return s.send(ctx, item) }
+	return t.walk(ctx, Range{Dir: name, Recursive: true}, visit, func(item Item) error {
+		st, err := item.node.stat()
+		if err != nil || !t.isStub(st) {
+			return err
+		}
+		return ReportStub(sink, item.Path)
+	})
 }
 
 type sender struct {
@@ -110,7 +140,11 @@ func (s *sender) sendData(ctx context.Context, file *os.File, offset, size int64
 				return context.Cause(ctx)
 			}
 			chunk := Chunk{Offset: offset, Bytes: s.buffer[:min(end-offset, chunkSize)], source: file}
-			if _, err := file.ReadAt(chunk.Bytes, offset); err != nil {
+			_, err := file.ReadAt(chunk.Bytes, offset)
+			if errors.Is(err, unix.EIO) {
+				return Unreadable(err)
+			}
+			if err != nil {
 				return err
 			}
 			if err := s.sink.Data(chunk); err != nil {

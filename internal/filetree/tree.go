@@ -57,8 +57,11 @@ func (t *Tree) openDir(name string) (*os.File, error) {
 
 func (t *Tree) excludes(n node) bool {
 	st, err := n.stat()
-	isStub := st.Ino == btrfs.StubInode || t.firstStub != 0 && st.Ino >= t.firstStub
-	return err == nil && isDir(st) && (isStub || st.Dev != t.device || strings.HasPrefix(n.name, stagingPrefix))
+	return err == nil && isDir(st) && (t.isStub(st) || st.Dev != t.device || strings.HasPrefix(n.name, stagingPrefix))
+}
+
+func (t *Tree) isStub(st unix.Stat_t) bool {
+	return st.Ino == btrfs.StubInode || t.firstStub != 0 && st.Ino >= t.firstStub
 }
 
 // Stat describes one path. The error wraps fs.ErrNotExist if the tree does not contain it.
@@ -100,13 +103,14 @@ func (r Range) Contains(name string) bool {
 // Walk visits the paths of r in the order of [Compare], until visit returns an error or
 // fs.SkipAll. A directory that does not exist has no paths.
 func (t *Tree) Walk(ctx context.Context, r Range, visit func(Item) error) error {
-	if err := t.walk(ctx, r, visit); !errors.Is(err, fs.SkipAll) {
+	if err := t.walk(ctx, r, visit, func(Item) error { return nil }); !errors.Is(err, fs.SkipAll) {
 		return err
 	}
 	return nil
 }
 
-func (t *Tree) walk(ctx context.Context, r Range, visit func(Item) error) error {
+// walk calls omit for each directory that is not part of the tree.
+func (t *Tree) walk(ctx context.Context, r Range, visit, omit func(Item) error) error {
 	dir, err := t.openDir(r.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -127,14 +131,20 @@ func (t *Tree) walk(ctx context.Context, r Range, visit func(Item) error) error 
 		item := Item{path.Join(r.Dir, child.Name()), node{dir, child.Name()}}
 		selected := Compare(item.Path, r.After) > 0
 		_, leadsToStart := Rel(item.Path, r.After)
-		if !selected && !leadsToStart || child.IsDir() && t.excludes(item.node) {
+		if !selected && !leadsToStart {
+			continue
+		}
+		if child.IsDir() && t.excludes(item.node) {
+			if err := omit(item); err != nil {
+				return err
+			}
 			continue
 		}
 		if selected {
 			err = visit(item)
 		}
 		if err == nil && r.Recursive && child.IsDir() {
-			err = t.walk(ctx, Range{Dir: item.Path, Recursive: true, After: r.After}, visit)
+			err = t.walk(ctx, Range{Dir: item.Path, Recursive: true, After: r.After}, visit, omit)
 		}
 		if err != nil {
 			return err

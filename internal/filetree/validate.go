@@ -68,6 +68,12 @@ func (v *Validator) Data(c Chunk) error {
 	return v.sink.Data(c)
 }
 
+// InFile reports whether more data may follow for the last entry.
+func (v *Validator) InFile() bool { return v.last.hasData() && v.offset < v.last.Size }
+
+// SkipFile moves the position past the data of the last entry.
+func (v *Validator) SkipFile() { v.offset = v.last.Size }
+
 // End checks that the sequence was not empty.
 func (v *Validator) End() error {
 	if v.last.Path == "" {

@@ -7,6 +7,8 @@ import (
 	"path"
 
 	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
 )
 
 // Totals counts the work of a Writer.
@@ -73,7 +75,37 @@ func (w *Writer) createRoot(e Entry) (err error) {
 	if w.staging, err = newStaging(w.dest.node.dir); err != nil {
 		return err
 	}
-	return w.create(w.staging.content(), e)
+	root := w.staging.content()
+	// On another file system, a directory has to do.
+	if w.dest.Subvolume && e.IsDir() && btrfs.CreateSubvolume(root.dir, root.name) == nil {
+		dir, err := root.openDir()
+		if err != nil {
+			return fmt.Errorf("open the new subvolume: %w", err)
+		}
+		w.open = append(w.open, openEntry{e, dir, root})
+		return nil
+	}
+	return w.create(root, e)
+}
+
+// DiscardFile removes the regular file that is being filled, which must not be the root.
+func (w *Writer) DiscardFile() error {
+	last := w.open[len(w.open)-1]
+	w.open = w.open[:len(w.open)-1]
+	w.Entries--
+	release(last.file)
+	return os.NewSyscallError("unlink", unix.Unlinkat(fd(last.node.dir), last.node.name, 0))
+}
+
+// OpenStaged returns a destination inside a finished tree, for additions before Commit.
+func (w *Writer) OpenStaged(name string) (*Destination, error) {
+	root, err := w.staging.content().openDir()
+	if err != nil {
+		return nil, err
+	}
+	defer release(root)
+	rel, _ := Rel(w.root.Path, name)
+	return OpenDestination(root, rel)
 }
 
 func (w *Writer) create(n node, e Entry) (err error) {

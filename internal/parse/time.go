@@ -42,14 +42,20 @@ func Clock(text string) (int, error) {
 // endOfTime is later than any snapshot, even one from a clock that was ahead.
 var endOfTime = time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)
 
+// IsLatest reports whether text asks for the newest snapshot, whatever its time.
+func IsLatest(text string) bool {
+	text = Normalize(text)
+	return text == "latest" || text == "newest" || text == "now"
+}
+
 // Moment returns the last instant that text denotes in the time zone of now. The newest snapshot
 // that is not after that instant is the one meant. A date, "yesterday" and "3 days ago" denote a whole
 // day, and "14:00" a whole minute.
 func Moment(text string, now time.Time) (time.Time, error) {
-	text = Normalize(text)
-	if text == "latest" || text == "newest" || text == "now" {
+	if IsLatest(text) {
 		return endOfTime, nil
 	}
+	text = Normalize(text)
 	if age, ok := strings.CutSuffix(text, " ago"); ok {
 		return ago(age, now)
 	}

@@ -11,9 +11,9 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/monitor"
-	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/internal/services"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/plan"
@@ -37,8 +37,8 @@ type SectionRequest struct {
 //
 // Deprecated: only daemons exchange these lists.
 const (
-	MostPages = remote.MaxPages
-	MostItems = remote.MaxItems
+	MostPages = holder.MaxPages
+	MostItems = holder.MaxItems
 )
 
 // RunOperations executes verifications and restores until ctx is done.
@@ -72,7 +72,7 @@ func (a *API) TellDigests(ctx context.Context, peer certs.ID, q wire.DigestQuery
 //
 // Deprecated: the daemon calls its internal services directly.
 func (a *API) Awaits(from certs.ID, pool btrfs.UUID, share string) bool {
-	return a.svc.Recovery.Expected.Has(inventory.ReplicaID{
+	return a.svc.Holders.Expected.Has(inventory.ReplicaID{
 		Source: from, Holder: a.Me, Pool: pool, Key: inventory.ReplicaKey(share),
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/remote"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/storage"
 	"btrmesh/mesh/internal/usage"
@@ -24,7 +24,7 @@ import (
 
 // Pools lists the pools of this appliance, of another, or of all.
 func (a *API) Pools(ctx context.Context, req control.Where) ([]control.Pool, error) {
-	return overMesh(ctx, a, req, remote.Pools, a.LocalPools, markPool)
+	return overMesh(ctx, a, req, holder.Pools, a.LocalPools, markPool)
 }
 
 func markPool(p *control.Pool, of string, at time.Time) {
@@ -80,7 +80,7 @@ func (a *API) findPool(ctx context.Context, given string) (pools.View, error) {
 
 // Shares lists the shares of this appliance, of another, or of all.
 func (a *API) Shares(ctx context.Context, req control.Where) ([]control.Share, error) {
-	return overMesh(ctx, a, req, remote.Shares, a.localShares, func(s *control.Share, of string, at time.Time) {
+	return overMesh(ctx, a, req, holder.Shares, a.localShares, func(s *control.Share, of string, at time.Time) {
 		s.Appliance, s.Self, s.AsOf = of, false, at
 	})
 }

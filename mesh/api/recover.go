@@ -1,13 +1,18 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/recovery"
+	"btrmesh/mesh/say"
 	"btrmesh/state"
 )
 
@@ -24,7 +29,13 @@ func (a *API) ReplaceAppliance(ctx context.Context, req control.ReplaceAppliance
 	if err != nil {
 		return control.Replacement{}, err
 	}
-	return a.svc.Recovery.Replace(ctx, lost, successor, req.Dry)
+	shares, err := a.svc.Recovery.Replace(ctx, lost, successor, req.DryRun)
+	if err != nil {
+		return control.Replacement{}, err
+	}
+	plan := req.Would("remove %s from the mesh and give its grants and %s to %s",
+		lost.Name, control.Count(int64(len(shares)), "replica"), cmp.Or(successor.Name, "a new appliance"))
+	return control.Replacement{Appliance: lost.Name, ApplianceID: lost.ID.String(), Successor: successor.Name, Shares: shares, Plan: plan}, nil
 }
 
 // findLost resolves the whole name or the ID of a source of local replicas. It need not be a member,
@@ -50,6 +61,9 @@ func (a *API) findLost(ctx context.Context, given string, successor certs.ID) (s
 			lost, ids = state.Peer{ID: id, Name: name}, append(ids, id.Short())
 		}
 	}
+	if len(ids) == 0 {
+		lost, ids = a.findOrigin(replicas, given, successor)
+	}
 	switch len(ids) {
 	case 0:
 		return lost, control.Errorf(control.CodeReplicaNotFound, "%s has no replica from %.80q that it could pass on.", a.Name(), given).
@@ -61,17 +75,83 @@ func (a *API) findLost(ctx context.Context, given string, successor certs.ID) (s
 	return lost, fail.AmbiguousName(given, "appliance", ids)
 }
 
+// findOrigin is like findLost for an appliance of whose shares there are only relayed copies here. It also
+// returns the IDs of all appliances that match.
+func (a *API) findOrigin(replicas []inventory.Replica, given string, successor certs.ID) (lost state.Peer, ids []string) {
+	for _, r := range replicas {
+		candidates := []certs.ID{a.svc.Holders.OriginOf(r), r.Record.Heir}
+		for _, m := range a.Peers.Others() {
+			candidates = append(candidates, m.ID)
+		}
+		for _, id := range candidates {
+			peer := state.Peer{ID: id, Name: a.Peers.NameOf(id)}
+			named := strings.EqualFold(peer.Name, given) || namedByID(id.String(), given)
+			isOther := !id.IsZero() && id != successor && id != a.Me && !slices.Contains(ids, id.Short())
+			if named && isOther && a.svc.Recovery.IsRelayedFrom(r, peer) {
+				lost = peer
+				ids = append(ids, id.Short())
+			}
+		}
+	}
+	return lost, ids
+}
+
+func optionsOf(req control.Recover) recovery.Options {
+	return recovery.Options{Pool: req.Pool, Accept: recovery.Tolerance{Missing: req.AllowMissing, Damage: req.SkipDamaged}}
+}
+
 // RecoveryPlan returns the work that Recover would do.
 func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.RecoveryPlan, error) {
-	return a.svc.Recovery.Plan(ctx, req)
+	plan, err := a.svc.Recovery.Plan(ctx, optionsOf(req))
+	if err != nil {
+		return control.RecoveryPlan{}, err
+	}
+	shown := control.RecoveryPlan{Shares: []control.RecoveredShare{}}
+	for _, gap := range plan.Gaps {
+		silence := control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason}
+		control.NoteSilence(ctx, silence)
+		shown.Gaps = append(shown.Gaps, silence)
+		place := gap.Appliance + say.Prefixed(":", gap.Pool)
+		shown.Warnings = append(shown.Warnings, place+" was not searched, and may have other or newer copies: "+gap.Reason)
+	}
+	shown.Warnings = append(shown.Warnings, describeNotices(plan.Notices)...)
+	for _, s := range plan.Shares {
+		share := control.RecoveredShare{Share: s.Name, Pool: s.Pool, TakenAt: s.Taken, EstimateBytes: s.Bytes, Tasks: append([]string{}, s.Tasks...)}
+		if s.From != nil {
+			share.From = a.svc.View.Place(*s.From)
+		}
+		if s.Problem != nil {
+			share.Problem = recovery.Reason(s.Problem)
+		}
+		for _, newer := range s.Newer {
+			share.Newer = append(share.Newer, control.NewerSnapshot{Snapshot: newer.Name, From: a.svc.View.Place(newer.In), Task: newer.Task})
+		}
+		shown.Shares = append(shown.Shares, share)
+	}
+	for _, p := range plan.Policies {
+		shown.Policies = append(shown.Policies, p.Name)
+		shown.PolicyRules = append(shown.PolicyRules, a.describeRecoveredPolicy(p))
+	}
+	return shown, nil
+}
+
+func (a *API) describeRecoveredPolicy(p state.Policy) control.Policy {
+	shown := control.Policy{
+		Name: p.Name, Enabled: !p.Disabled, Shares: p.Shares, Exclude: p.Exclude, Copies: p.Copies,
+		ReplaceAfterSeconds: int64(p.ReplaceAfter / time.Second), TaskSettings: p.Settings, Selected: []control.PolicyShare{},
+	}
+	for _, to := range p.Targets {
+		shown.To = append(shown.To, a.Peers.NameOf(to.Appliance)+say.Prefixed(":", to.Pool))
+	}
+	return shown
 }
 
 // Recover restores the shares, tasks and policies of the appliance that this one replaces. It continues
 // if the client disconnects.
 func (a *API) Recover(ctx context.Context, req control.Recover, send func(control.Operation) error) error {
-	o, err := a.svc.Recovery.Recover(ctx, req)
+	o, err := a.svc.Recovery.Recover(ctx, optionsOf(req))
 	if err != nil {
 		return err
 	}
-	return o.Follow(ctx, send)
+	return follow(ctx, o, send)
 }

@@ -9,15 +9,15 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/verify"
 )
 
 // Replicas lists the replicas of this appliance, of another, or of all.
 func (a *API) Replicas(ctx context.Context, req control.Where) ([]control.Replica, error) {
-	return overMesh(ctx, a, req, remote.Replicas, a.localReplicas, func(*control.Replica, string, time.Time) {})
+	return overMesh(ctx, a, req, holder.Replicas, a.localReplicas, func(*control.Replica, string, time.Time) {})
 }
 
 func (a *API) localReplicas(ctx context.Context) ([]control.Replica, error) {
@@ -91,13 +91,13 @@ func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send
 			return fail.NotRunning("the verification of " + r.Address)
 		}
 		o.Cancel()
-		return o.Follow(ctx, send)
+		return follow(ctx, o, send)
 	case req.Deep:
 		o, err := a.svc.Verify.Start(ctx, r, req.Restored)
 		if err != nil {
 			return err
 		}
-		return o.Follow(ctx, send)
+		return follow(ctx, o, send)
 	}
 	result := control.Operation{Kind: "verify", Subject: r.Address, StartedAt: a.Now(), EndedAt: a.Now()}
 	if result.Verified, err = verify.Quick(r); err != nil {
@@ -116,48 +116,7 @@ func (a *API) RepairReplica(ctx context.Context, req control.RepairReplica, send
 	if err != nil {
 		return err
 	}
-	return o.Follow(ctx, send)
-}
-
-// Operations lists the running verifications and restores.
-func (a *API) Operations() []control.Operation { return a.svc.Operations.Running() }
-
-// RestoreReplica creates a writable share from a snapshot of a replica.
-func (a *API) RestoreReplica(ctx context.Context, req control.RestoreReplica) (control.RestoredShare, error) {
-	r, err := a.findReplica(ctx, req.Replica)
-	if err != nil {
-		return control.RestoredShare{}, err
-	}
-	snap, err := a.findSnapshot(r, req.Snapshot)
-	if err != nil {
-		return control.RestoredShare{}, err
-	}
-	return a.svc.Recovery.Restore(ctx, r, snap, req)
-}
-
-// PromoteReplica makes the newest snapshot of a replica the live share.
-func (a *API) PromoteReplica(ctx context.Context, req control.PromoteReplica) (control.RestoredShare, error) {
-	r, err := a.findReplica(ctx, req.Replica)
-	if err != nil {
-		return control.RestoredShare{}, err
-	}
-	return a.svc.Recovery.Promote(ctx, r, req)
-}
-
-// ReverseReplica adds a task that replicates a promoted share back to its source.
-func (a *API) ReverseReplica(ctx context.Context, req control.ReverseReplica) (control.ReversedReplica, error) {
-	r, err := a.findReplica(ctx, req.Replica)
-	if err != nil {
-		return control.ReversedReplica{}, err
-	}
-	if r.Promoted == nil {
-		return control.ReversedReplica{}, fail.NotPromoted(r.Address)
-	}
-	source, err := a.resolvePeer(r.From) // by name, because a reinstalled source has a new ID
-	if err != nil {
-		return control.ReversedReplica{}, err
-	}
-	return a.svc.Recovery.Reverse(ctx, r, source, req)
+	return follow(ctx, o, send)
 }
 
 // DeleteReplica deletes a replica. It does not accept a prefix of the name.

@@ -7,8 +7,8 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
@@ -62,7 +62,7 @@ func (a *API) History(ctx context.Context, req control.HistoryRequest) ([]contro
 	if err != nil || !req.All {
 		return list, err
 	}
-	there := remote.Request{Section: remote.History, History: req}
+	there := holder.Request{Section: holder.History, History: req}
 	list = append(list, survey(ctx, a, a.Peers.Others(), there, func(r *control.Run, of string, _ time.Time) {
 		r.Appliance, r.Self = of, false
 	})...)

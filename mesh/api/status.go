@@ -13,8 +13,8 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/monitor"
-	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
@@ -63,9 +63,9 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	var st control.Status
 	var there []control.Pool
 	var g sync.WaitGroup
-	g.Go(func() { there = survey(ctx, a, a.Peers.Others(), remote.Request{Section: remote.Pools}, markPool) })
+	g.Go(func() { there = survey(ctx, a, a.Peers.Others(), holder.Request{Section: holder.Pools}, markPool) })
 	g.Go(func() {
-		st.MeshTasks = survey(ctx, a, a.Peers.Others(), remote.Request{Section: remote.Tasks},
+		st.MeshTasks = survey(ctx, a, a.Peers.Others(), holder.Request{Section: holder.Tasks},
 			func(t *control.MeshTask, of string, at time.Time) {
 				t.Appliance, t.AsOf = of, at
 			})

@@ -9,8 +9,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/remote"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
 )
@@ -28,13 +29,13 @@ type memory struct {
 
 type memoryKey struct {
 	peer    certs.ID
-	section remote.Section
+	section holder.Section
 }
 
 type cached struct {
-	items  any               // []T of the section
-	silent []control.Silence // pools missing from items
-	at     time.Time
+	items any // []T of the section
+	gaps  []model.Gap
+	at    time.Time
 }
 
 func (m *memory) get(of memoryKey) cached {
@@ -55,7 +56,7 @@ func (m *memory) Forget(peer certs.ID) {
 // overMesh lists a section for this appliance, one peer or all members. The function here lists
 // the local items, and mark labels each remote item with its appliance and cache time.
 func overMesh[T any](
-	ctx context.Context, a *API, whose control.Where, s remote.Section, here func(context.Context) ([]T, error),
+	ctx context.Context, a *API, whose control.Where, s holder.Section, here func(context.Context) ([]T, error),
 	mark func(item *T, of string, at time.Time),
 ) ([]T, error) {
 	p := state.Peer{ID: a.Me}
@@ -68,7 +69,7 @@ func overMesh[T any](
 	if p.ID == a.Me {
 		list, err := here(ctx)
 		if whose.All && err == nil {
-			list = append(list, survey(ctx, a, a.Peers.Others(), remote.Request{Section: s}, mark)...)
+			list = append(list, survey(ctx, a, a.Peers.Others(), holder.Request{Section: s}, mark)...)
 		}
 		return list, err
 	}
@@ -80,14 +81,14 @@ func overMesh[T any](
 			return nil, err // no cached response to fall back on
 		}
 	}
-	return survey(ctx, a, []certs.Member{a.Members.Snapshot().Members[p.ID]}, remote.Request{Section: s}, mark), nil
+	return survey(ctx, a, []certs.Member{a.Members.Snapshot().Members[p.ID]}, holder.Request{Section: s}, mark), nil
 }
 
 // survey queries members concurrently and returns their current or cached items in member order.
 // mark labels each item with its appliance and cache time. Members that do not answer are recorded
 // in ctx with control.NoteSilence.
 func survey[T any](
-	ctx context.Context, a *API, asked []certs.Member, req remote.Request,
+	ctx context.Context, a *API, asked []certs.Member, req holder.Request,
 	mark func(item *T, of string, at time.Time),
 ) []T {
 	ctx, cancel := context.WithTimeout(ctx, peers.SurveyTime)
@@ -111,7 +112,7 @@ func survey[T any](
 
 // queryMember returns one member's items. If the member is known to be offline, or the query
 // fails, it returns the cached items and the time at which they were fetched.
-func queryMember[T any](ctx context.Context, a *API, m certs.Member, req remote.Request) (items []T, at time.Time) {
+func queryMember[T any](ctx context.Context, a *API, m certs.Member, req holder.Request) (items []T, at time.Time) {
 	why := control.Offline
 	if _, incompatible := a.Net.Incompatible(m.ID); incompatible {
 		why = "no common protocol"
@@ -135,9 +136,10 @@ func queryMember[T any](ctx context.Context, a *API, m certs.Member, req remote.
 
 // fetchCached queries a member unless its cached response is younger than cacheTTL. History
 // responses depend on a filter and are never cached.
-func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req remote.Request) ([]T, error) {
-	if req.Section == remote.History {
-		return remote.Fetch[T](ctx, a.svc.Contact, peer, req)
+func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req holder.Request) ([]T, error) {
+	if req.Section == holder.History {
+		listing, err := holder.Read[T](ctx, a.svc.Contact, peer, req)
+		return noteGaps(ctx, listing), err
 	}
 	key := memoryKey{peer, req.Section}
 	held, _ := a.Memory.turn.LoadOrStore(key, make(chan struct{}, 1))
@@ -150,17 +152,21 @@ func fetchCached[T any](ctx context.Context, a *API, peer certs.ID, req remote.R
 	}
 	last := a.Memory.get(key)
 	if time.Since(last.at) >= cacheTTL {
-		asked, silent := control.WithSilences(ctx)
-		items, err := remote.Fetch[T](asked, a.svc.Contact, peer, req)
+		listing, err := holder.Read[T](ctx, a.svc.Contact, peer, req)
 		if err != nil {
 			return nil, err
 		}
-		last = cached{items: items, silent: silent(), at: time.Now().UTC()}
+		last = cached{items: listing.Items, gaps: listing.Gaps, at: time.Now().UTC()}
 		a.Memory.cached.Store(key, last)
 	}
-	for _, one := range last.silent {
-		control.NoteSilence(ctx, one)
-	}
 	items, _ := last.items.([]T)
-	return items, nil
+	return noteGaps(ctx, model.Listing[T]{Items: items, Gaps: last.gaps}), nil
+}
+
+// noteGaps returns the items of a listing, and records its gaps for the head of the response.
+func noteGaps[T any](ctx context.Context, listing model.Listing[T]) []T {
+	for _, gap := range listing.Gaps {
+		control.NoteSilence(ctx, control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
+	}
+	return listing.Items
 }

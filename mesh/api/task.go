@@ -11,7 +11,6 @@ import (
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
@@ -157,7 +156,7 @@ func (a *API) CancelTask(ctx context.Context, req control.CancelTask) (control.T
 	}
 	if restore := a.svc.Recovery.RunningRestore(t); restore != nil {
 		restore.Cancel()
-		err := restore.Follow(ctx, func(control.Operation) error { return nil })
+		err := follow(ctx, restore, func(control.Operation) error { return nil })
 		return control.TaskChange{Task: new(a.svc.View.Task(t)), Cancelled: true}, err
 	}
 	return a.svc.Tasks.Cancel(t)
@@ -170,27 +169,6 @@ func (a *API) Conflicts(ctx context.Context, req control.TaskRequest) (control.C
 		return control.Conflicts{}, err
 	}
 	return a.svc.Tasks.Conflicts(ctx, t)
-}
-
-// RestoreTask creates a writable share from a snapshot of a task.
-func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send func(control.Operation) error) error {
-	t, err := a.resolveTask(req.Task)
-	if err != nil {
-		return err
-	}
-	if !snapshots.IsName(req.Snapshot) {
-		if req.Snapshot, err = a.svc.Snapshots.Resolve(ctx, t, req.Snapshot); err != nil {
-			return err
-		}
-	}
-	o, err := a.svc.Recovery.RestoreTask(ctx, t, req)
-	if err != nil {
-		return err
-	}
-	return o.Follow(ctx, func(progress control.Operation) error {
-		progress.Snapshot = req.Snapshot
-		return send(progress)
-	})
 }
 
 // Lags returns the lag samples of a task for the last day, in seconds, oldest first.

@@ -88,6 +88,10 @@ const (
 	CodeBadDestination = "bad_destination" // a restore cannot write to the destination
 	CodeNeedsRoot      = "needs_root"      // only root may restore outside a pool or read a disk directly
 
+	CodePartMissing       = "part_missing"       // a restore found no copy of a nested subvolume
+	CodeSnapshotDamaged   = "snapshot_damaged"   // a restore found no intact copy
+	CodeRestoreIncomplete = "restore_incomplete" // a restore left out files, or could not search every place
+
 	CodeDiscoverFailed = "discover_failed" // the local network cannot be searched
 
 	CodePortTaken    = "port_taken"         // another process uses the port

@@ -52,6 +52,17 @@ type DiffSnapshots struct {
 type DownloadFile struct {
 	Path string `query:"path"`
 	At   string `query:"at"`
+
+	AllowMissing bool `query:"allow_missing"` // omit nested subvolumes of which there is no copy
+}
+
+// Tolerance lists the shortfalls that a restore accepts. By default it fails before it creates anything.
+type Tolerance struct {
+	// AllowMissing leaves a nested subvolume empty if no copy of it is found.
+	AllowMissing bool `json:"allow_missing,omitempty"`
+	// SkipDamaged restores the readable files of a damaged snapshot. The restore then ends with the error
+	// CodeRestoreIncomplete, which lists the others.
+	SkipDamaged bool `json:"skip_damaged,omitempty"`
 }
 
 // RestoreFile requests the restore of a file or directory. Closing the connection cancels it.
@@ -64,6 +75,7 @@ type RestoreFile struct {
 	// original place.
 	To        string `json:"to,omitempty"`
 	Overwrite bool   `json:"overwrite,omitempty"`
+	Tolerance
 }
 
 // FileType is the type of a File.

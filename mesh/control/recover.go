@@ -23,6 +23,10 @@ type Replacement struct {
 type Recover struct {
 	// Pool receives the shares whose old pool has no namesake here. It is optional if there is only one.
 	Pool string `json:"-" query:"pool"`
+
+	// See Tolerance.
+	AllowMissing bool `json:"-" query:"allow_missing"`
+	SkipDamaged  bool `json:"-" query:"skip_damaged"`
 }
 
 // RecoveryPlan lists the work that remains to rebuild this appliance.
@@ -30,6 +34,16 @@ type RecoveryPlan struct {
 	Shares   []RecoveredShare `json:"shares"`
 	Policies []string         `json:"policies,omitempty"`
 	Warnings []string         `json:"warnings,omitempty"`
+
+	PolicyRules []Policy  `json:"policy_rules,omitempty"` // the Policies, as they will be stored
+	Gaps        []Silence `json:"gaps,omitempty"`         // places that were not searched; the recovery then ends with an error
+}
+
+// NewerSnapshot is a snapshot with work that an already recovered share lacks.
+type NewerSnapshot struct {
+	Snapshot string `json:"snapshot"`
+	From     string `json:"from"` // APPLIANCE:POOL
+	Task     string `json:"task"` // restores it
 }
 
 // RecoveredShare is one share of a RecoveryPlan.
@@ -41,4 +55,6 @@ type RecoveredShare struct {
 	EstimateBytes int64     `json:"estimate_bytes"`
 	Tasks         []string  `json:"tasks"`
 	Problem       string    `json:"problem,omitempty"` // why it cannot be recovered
+
+	Newer []NewerSnapshot `json:"newer,omitempty"`
 }

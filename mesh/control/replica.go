@@ -76,6 +76,7 @@ type RestoreReplica struct {
 	Replica  string `json:"-" query:"replica"`
 	Snapshot string `json:"snapshot,omitempty"`
 	As       string `json:"as"`
+	Tolerance
 	Dry
 }
 
@@ -83,6 +84,7 @@ type RestoreReplica struct {
 type PromoteReplica struct {
 	Replica string `json:"-" query:"replica"`
 	As      string `json:"as,omitempty"`
+	Tolerance
 	Dry
 }
 

@@ -141,11 +141,12 @@ type DisableTask struct {
 }
 
 // RestoreTask restores a snapshot of a task's share as the new writable share As. Snapshot defaults to the
-// newest on the target.
+// newest intact one in any place.
 type RestoreTask struct {
 	Task     string `json:"-" query:"task"`
 	As       string `json:"as"`
 	Snapshot string `json:"snapshot,omitempty"`
+	Tolerance
 }
 
 // CancelTask asks to cancel the running transfer of a task at a checkpoint.

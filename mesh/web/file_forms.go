@@ -27,8 +27,9 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 	}
 	return &form{
 		Title: "Restore " + at.Name(), Button: "Restore",
-		Intro:  []string{"This restores " + at.address() + " as it was at " + s.style().Moment(list.At.TakenAt) + "."},
-		Fields: []*field{destination, checkbox("overwrite", "Overwrite existing files", &req.Overwrite)},
+		Intro: []string{"This restores " + at.address() + " as it was at " + s.style().Moment(list.At.TakenAt) + "."},
+		Fields: withTolerance(&req.AllowMissing, &req.SkipDamaged,
+			destination, checkbox("overwrite", "Overwrite existing files", &req.Overwrite)),
 		submit: func(ctx context.Context) (outcome, error) {
 			check := req
 			check.Dry = dryRun // reports a bad destination in the form, however slow the copies are

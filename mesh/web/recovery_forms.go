@@ -65,7 +65,11 @@ func (s *Server) recoverShares(r *http.Request) (*form, error) {
 	var req control.Recover
 	plan := func(ctx context.Context) ([]control.Fact, error) {
 		p, err := s.API.RecoveryPlan(ctx, req)
-		if err == nil && len(p.Shares) == 0 {
+		switch {
+		case err != nil || len(p.Shares) > 0:
+		case len(p.Gaps) > 0:
+			err = control.Errorf(control.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
+		default:
 			err = control.Usage("there is nothing to recover. First choose Replace on each appliance that holds the replicas.")
 		}
 		return s.describeRecovery(p), err
@@ -76,10 +80,10 @@ func (s *Server) recoverShares(r *http.Request) (*form, error) {
 	return &form{
 		Title: "Recover onto " + s.API.Name(), Button: "Recover",
 		Intro: []string{"This restores the shares, tasks and policies of the appliance that this one replaces."},
-		Fields: []*field{{
+		Fields: withTolerance(&req.AllowMissing, &req.SkipDamaged, &field{
 			Name: "pool", Label: "Pool", Kind: selectField, Options: s.poolOptions("Automatic", pools),
 			Help: "Used if no pool here has the name of a share's old pool.", read: into(&req.Pool, verbatim),
-		}},
+		}),
 		preview: plan,
 		submit: func(ctx context.Context) (outcome, error) {
 			if _, err := plan(ctx); err != nil {

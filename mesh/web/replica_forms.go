@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"slices"
 	"time"
 
 	"btrmesh/internal/input"
@@ -22,6 +23,20 @@ func newShareField(proposal string, to *string) *field {
 	}
 }
 
+// restorePointField is a snapshotField that proposes the newest intact snapshot.
+func (s *Server) restorePointField(snapshots []control.Snapshot, to *string) *field {
+	f := s.snapshotField(snapshots, to)
+	f.Options = append([]option{{"", "Newest intact"}}, f.Options...)
+	return f
+}
+
+// withTolerance adds the options of a restore for missing parts and damaged files.
+func withTolerance(allowMissing, skipDamaged *bool, fields ...*field) []*field {
+	return append(fields,
+		checkbox("allow_missing", "Leave nested subvolumes empty if no copy is found", allowMissing),
+		checkbox("skip_damaged", "Skip damaged files and list them", skipDamaged))
+}
+
 func (s *Server) restoreReplica(r *http.Request) (*form, error) {
 	replica, err := s.replicaOf(r)
 	if err != nil {
@@ -31,8 +46,9 @@ func (s *Server) restoreReplica(r *http.Request) (*form, error) {
 	req := control.RestoreReplica{Replica: replica.Address}
 	return &form{
 		Title: "Restore " + replica.Name, Button: "Restore",
-		Intro:  []string{"This creates a writable copy in pool " + replica.Pool + ". It uses no extra space until you change it."},
-		Fields: []*field{s.snapshotField(snapshots, &req.Snapshot), newShareField(rescueName(replica.Share), &req.As)},
+		Intro: []string{"This creates a writable copy in pool " + replica.Pool + ". It uses no extra space until you change it."},
+		Fields: withTolerance(&req.AllowMissing, &req.SkipDamaged,
+			s.restorePointField(snapshots, &req.Snapshot), newShareField(rescueName(replica.Share), &req.As)),
 		submit: func(ctx context.Context) (outcome, error) {
 			made, err := s.API.RestoreReplica(ctx, req)
 			made.Snapshot = "the snapshot from " + s.style().Moment(made.TakenAt) // its name is in UTC
@@ -50,7 +66,7 @@ func (s *Server) promoteReplica(r *http.Request) (*form, error) {
 	name := newShareField(replica.Share, &req.As)
 	f := &form{
 		Title: "Promote " + replica.Share + " to a live share on " + s.API.Name() + "?", Button: "Promote", Danger: true,
-		Fields: []*field{name, confirmation(replica.Share)},
+		Fields: append(withTolerance(&req.AllowMissing, &req.SkipDamaged, name), confirmation(replica.Share)),
 		submit: func(ctx context.Context) (outcome, error) {
 			if !name.edited {
 				req.As = "" // the original name need not follow the rules for new names
@@ -66,6 +82,8 @@ func (s *Server) promoteReplica(r *http.Request) (*form, error) {
 	case control.AsError(err).Code == control.CodeShareExists:
 		f.Intro = []string{"Later changes on " + replica.Source + " will not be in it, and its runs will be refused."}
 		name.Help = "The original name is taken. Choose another, or rename the existing share first."
+	case slices.Contains([]string{control.CodePartMissing, control.CodeSnapshotDamaged}, control.AsError(err).Code):
+		f.Intro = append([]string{control.AsError(err).Msg}, control.AsError(err).Facts...)
 	default:
 		return nil, err
 	}

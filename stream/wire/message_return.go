@@ -1,6 +1,9 @@
 package wire
 
-import "btrmesh/btrfs"
+import (
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+)
 
 // Return is the body of QueryReturn, with which a source asks its target to send a snapshot back.
 // The target answers once it has accepted the request.
@@ -12,6 +15,10 @@ type Return struct {
 
 	// Increment allows a parent that the requester has. It is not set if that might be damaged.
 	Increment bool `cbor:"5,keyasint,omitempty"`
+
+	// Older releases ignore these fields.
+	Origin btrfs.UUID `cbor:"6,keyasint,omitzero"` // selects the snapshot instead of its name
+	Source certs.ID   `cbor:"7,keyasint,omitzero"` // the relay that wrote the replica; zero: the requester
 }
 
 // Returned is the body of the answer to QueryReturn.

@@ -12,10 +12,11 @@ import (
 	"btrmesh/state"
 )
 
-// NoteRestore durably describes the share that is about to be made from a snapshot, given its local
-// UUID. The note precedes the share, so that no interruption leaves a restored share without one.
-func (p *Pool) NoteRestore(from btrfs.UUID, restoration model.Restoration) error {
-	err := p.changeRecord(restoredPrefix+from.String(), true, func(r *record) { r.Restoration = &restoration })
+// NoteRestore durably describes a restored share, given its UUID. Given the local UUID of a snapshot
+// instead, it describes every share made from that. The note precedes the share's name, so that no
+// interruption leaves a restored share without one.
+func (p *Pool) NoteRestore(subvolume btrfs.UUID, restoration model.Restoration) error {
+	err := p.changeRecord(restoredPrefix+subvolume.String(), true, func(r *record) { r.Restoration = &restoration })
 	if err != nil {
 		return fmt.Errorf("record the restore: %w", err)
 	}
@@ -28,13 +29,15 @@ func (p *Pool) Restoration(share btrfs.Share) (model.Restoration, bool, error) {
 	if err != nil {
 		return model.Restoration{}, false, err
 	}
-	restoration, found := stored.restorationFrom(share.MadeFrom)
+	restoration, found := stored.restorationOf(share.UUID, share.MadeFrom)
 	return restoration, found, nil
 }
 
-func (all records) restorationFrom(snapshot btrfs.UUID) (model.Restoration, bool) {
-	if r := all[restoredPrefix+snapshot.String()]; r.Restoration != nil {
-		return *r.Restoration, true
+func (all records) restorationOf(share, madeFrom btrfs.UUID) (model.Restoration, bool) {
+	for _, subvolume := range []btrfs.UUID{share, madeFrom} {
+		if r := all[restoredPrefix+subvolume.String()]; r.Restoration != nil {
+			return *r.Restoration, true
+		}
 	}
 	return model.Restoration{}, false
 }
@@ -58,7 +61,7 @@ func (r reading) forksOf(share btrfs.UUID, history []Entry) (model.Forks, error)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	if restoration, restored := r.stored.restorationFrom(subvolume.ParentUUID); restored {
+	if restoration, restored := r.stored.restorationOf(share, subvolume.ParentUUID); restored {
 		return restoration.Forks, nil
 	}
 	for _, previous := range slices.Backward(history) {

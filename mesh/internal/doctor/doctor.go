@@ -8,8 +8,8 @@ import (
 
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/contact"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/monitor"
-	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
@@ -84,13 +84,13 @@ var checks = []check{
 func (svc *Service) RunOn(ctx context.Context, p state.Peer, req control.DoctorRequest) (found []control.Check) {
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
-	theirs, err := remote.Fetch[control.Check](ctx, svc.Contact, p.ID, remote.Request{Section: remote.Checks})
+	theirs, err := holder.Read[control.Check](ctx, svc.Contact, p.ID, holder.Request{Section: holder.Checks})
 	if err != nil {
 		return []control.Check{{
 			Appliance: p.Name, Name: "all", Result: control.CheckSkip, Text: "cannot query the appliance.",
 		}}
 	}
-	for _, c := range theirs {
+	for _, c := range theirs.Items {
 		known := slices.ContainsFunc(checks, func(k check) bool { return k.name == c.Name })
 		if !known || !wantsCheck(req, c.Name) {
 			continue

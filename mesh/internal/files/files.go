@@ -12,6 +12,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/contact"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
@@ -35,6 +36,7 @@ type Deps struct {
 	Zone    func() *time.Location
 
 	Inventory *inventory.Service
+	MayRead   func(ctx context.Context, reader certs.ID, replica holder.Selector) bool // the read rule
 }
 
 // Service is safe for concurrent use.
@@ -63,4 +65,10 @@ func (svc *Service) Browse(ctx context.Context, use func(*browse.Browser) error)
 		}
 	}
 	return use(b)
+}
+
+// Open returns the location of one replica, here or on a member. It is valid until release is called.
+func (svc *Service) Open(ctx context.Context, c inventory.Copy) (location browse.Location, release func()) {
+	index := &shareIndex{Service: svc}
+	return index.locationOf(ctx, c), index.close
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"syscall"
 	"testing"
 
@@ -12,6 +13,8 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/browse"
 	"btrmesh/internal/filetree"
+	"btrmesh/mesh/internal/holder"
+	"btrmesh/mesh/pools"
 	"btrmesh/stream/wire"
 )
 
@@ -21,7 +24,9 @@ func TestServeFiles_RefusesReplicaOfAnotherMember(t *testing.T) {
 		t.Fatal(err)
 	}
 	var response bytes.Buffer
-	err = new(Service).ServeFiles(t.Context(), certs.ID{2}, encoded, &response)
+	noRelay := func(context.Context, certs.ID, holder.Selector) bool { return false }
+	svc := New(Deps{Pools: pools.New(nil, slog.New(slog.DiscardHandler)), MayRead: noRelay})
+	err = svc.ServeFiles(t.Context(), certs.ID{2}, encoded, &response)
 	if !errors.Is(err, &wire.Refusal{Code: wire.NotGranted}) || response.Len() > 0 {
 		t.Errorf("answered with %d bytes, %v", response.Len(), err)
 	}

@@ -10,6 +10,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/browse"
 	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
@@ -98,14 +99,16 @@ func (c *shareIndex) shares() (list []browse.Share) {
 		byID, pool := r.Share+"@"+r.ID.Source.Short(), ":"+r.Pool.Name
 		list = append(list, browse.Share{
 			Name: r.Name + pool, Addresses: []string{byID + pool, r.Name + pool, path.Join(r.Path, "latest")},
-			Family: r.Source + pool, Path: browse.NestingPath(r.Replica), LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
+			Family: r.Source + pool, Path: browse.NestingPath(r.Replica), Subvolumes: browse.SubvolumesOf(r.Replica),
+			LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
 			Locations: c.replicaLocations([]replicaRef{refOf(r)}),
 		})
 		if !described[byID] {
 			described[byID] = true
 			list = append(list, browse.Share{
 				Name: r.Name, Addresses: []string{byID, r.Name}, Nickname: r.Share, Locations: c.replicaLocations(c.siblings(r)),
-				Family: r.Source, Path: browse.NestingPath(r.Replica), LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
+				Family: r.Source, Path: browse.NestingPath(r.Replica), Subvolumes: browse.SubvolumesOf(r.Replica),
+				LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
 			})
 		}
 	}
@@ -142,9 +145,10 @@ func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
 	share := browse.Share{
 		Name: s.Name, Dir: s.Path, Addresses: []string{qualified, s.Name, cmp.Or(s.Path, path.Join(s.pool.Path, s.Name))},
 		Locations: func(ctx context.Context) []browse.Location { return c.locationsOf(ctx, s) },
-		Family:    s.pool.UUID.String(), Path: s.Name,
+		Family:    s.pool.UUID.String(), Path: s.Name, Subvolumes: []btrfs.UUID{s.UUID},
 	}
 	for _, t := range s.tasks {
+		share.Subvolumes = append(share.Subvolumes, t.ShareUUID, t.Lineage)
 		share.LostFlags = cmp.Or(share.LostFlags, btrfs.InodeFlags(t.InodeFlags).Warning())
 	}
 	if slices.ContainsFunc(c.own, func(other *ownShare) bool { return other != s && other.Name == s.Name }) {
@@ -175,6 +179,12 @@ func (c *shareIndex) locationsOf(ctx context.Context, s *ownShare) []browse.Loca
 			remote = append(remote, c.remoteLocation(t.Target, ref))
 		}
 	}
+	inv := c.Inventory.Current()
+	for _, relayed := range inv.CopiesOf(s.UUID) {
+		if writer, _ := inv.Writer(relayed.Route()); writer.Kind == lifecycle.Relay {
+			remote = append(remote, c.locationOf(ctx, relayed))
+		}
+	}
 	return append(local, remote...)
 }
 
@@ -198,21 +208,34 @@ func (c *shareIndex) sourceStore(ctx context.Context, s *ownShare) (browse.Store
 	if err != nil {
 		return nil, err
 	}
-	all, err := pool.Snapshots.Snapshots(ctx)
-	for _, snap := range all {
-		if snap.ShareUUID != s.UUID && !slices.ContainsFunc(s.tasks, func(t state.Task) bool { return snap.HeldBy(t.Name) }) {
+	all, err := c.Catalog.In(pool).SourceSnapshots(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range all {
+		isHeld := func(t state.Task) bool { return e.Source.HeldBy(t.Name) || catalog.InBacklog(e.Source, t.Name) }
+		if e.Share != s.UUID && !slices.ContainsFunc(s.tasks, isHeld) {
 			continue
 		}
-		described := browse.Snapshot{Origin: snap.Origin, Name: snap.Name, Taken: snap.Time}
-		switch unmodified, err := pool.IsAsTaken(ctx, snap); {
+		described := browse.SnapshotOf(e.Snapshot)
+		switch unmodified, err := pool.IsAsTaken(ctx, e.Source); {
 		case err != nil:
 			described.Problem = err.Error()
 		case !unmodified:
 			described.Problem = "it was modified after it was taken"
 		}
-		store.Add(described, snap.UUID)
+		store.Add(described, e.Local)
 	}
-	return store, err
+	return store, nil
+}
+
+// locationOf returns the location of a replica, here or on a member.
+func (c *shareIndex) locationOf(ctx context.Context, replica inventory.Copy) browse.Location {
+	ref := replicaRef{Source: replica.ID.Source, Share: string(replica.ID.Key), Pool: replica.PoolName, Disk: replica.ID.Pool}
+	if replica.ID.Holder == c.Me {
+		return c.replicaLocation(ctx, ref)
+	}
+	return c.remoteLocation(replica.ID.Holder, ref)
 }
 
 func (c *shareIndex) replicaLocation(ctx context.Context, ref replicaRef) browse.Location {
@@ -220,25 +243,34 @@ func (c *shareIndex) replicaLocation(ctx context.Context, ref replicaRef) browse
 	return browse.Location{Appliance: c.Name(), Pool: ref.Pool, Store: store, Err: err}
 }
 
+// poolOf finds the pool of a replica, even if it was renamed or its disk was replaced.
+func (svc *Service) poolOf(ref replicaRef) pools.View {
+	view := svc.Pools.Of(ref.Disk, ref.Pool)
+	if named, ok := svc.Pools.Named(ref.Pool); ok && !view.Usable(false) {
+		return named
+	}
+	return view
+}
+
 // replicaStore returns the snapshots of a replica in a local pool.
 func (c *shareIndex) replicaStore(ctx context.Context, ref replicaRef) (browse.Store, error) {
-	view := c.Pools.Of(ref.Disk, ref.Pool)
-	if named, ok := c.Pools.Named(ref.Pool); ok && !view.Usable(false) {
-		view = named
-	}
-	pool, store, err := c.open(ctx, view)
+	pool, store, err := c.open(ctx, c.poolOf(ref))
 	if err != nil {
 		return nil, err
 	}
 	replica, found, err := pool.Find(ctx, ref.Source.String(), ref.Share)
-	if err != nil || !found {
-		return nil, cmp.Or(err, errors.New("it has no replica of this share"))
+	if err != nil {
+		return nil, err
 	}
-	return store, c.Store.View(func(tx *state.Tx) error {
-		record, _, err := tx.Replica(ref.Source, pool.UUID, ref.Share)
-		for _, s := range replica.Snapshots {
-			store.AddReceived(s, record.MayBeDamaged(s.Received))
-		}
-		return err
-	})
+	if !found {
+		return nil, errors.New("it has no replica of this share")
+	}
+	entries, err := c.Catalog.In(pool).ReplicaEntries(replica)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		store.AddReceived(e.Received, e.Snapshot)
+	}
+	return store, nil
 }

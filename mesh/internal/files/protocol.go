@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/fxamacker/cbor/v2"
 	"github.com/klauspost/compress/zstd"
@@ -51,6 +53,9 @@ type record struct {
 	Chunk    *filetree.Chunk  `cbor:"4,keyasint,omitempty"`
 	End      bool             `cbor:"5,keyasint,omitzero"`
 	Error    string           `cbor:"6,keyasint,omitzero"` // with End
+
+	Unreadable bool   `cbor:"7,keyasint,omitzero"` // Error is a filetree.ErrUnreadable
+	Stub       string `cbor:"8,keyasint,omitzero"` // only on request; see filetree.StubSink
 }
 
 var (
@@ -84,6 +89,22 @@ type recordWriter struct{ w io.Writer }
 func (r recordWriter) Entry(e filetree.Entry) error { return r.write(record{Entry: &e}) }
 func (r recordWriter) Data(c filetree.Chunk) error  { return r.write(record{Chunk: &c}) }
 
+// stubWriter is a recordWriter for a peer that asked for stubs.
+type stubWriter struct{ recordWriter }
+
+func (s stubWriter) Stub(path string) error { return s.write(record{Stub: path}) }
+
+// failure returns the error that a record reports.
+func (r record) failure() error {
+	err := errors.New(wire.Clip(r.Error, wire.MaxText))
+	// An older release sends only the text.
+	isReadError := strings.HasPrefix(r.Error, "read ") && strings.HasSuffix(r.Error, syscall.EIO.Error())
+	if r.Unreadable || isReadError {
+		return filetree.Unreadable(err)
+	}
+	return err
+}
+
 func (r recordWriter) write(rec record) error {
 	data, err := encode(rec)
 	if err == nil {
@@ -105,6 +126,7 @@ func writeResponse(w io.Writer, produce func(recordWriter) error) error {
 	records, last := recordWriter{compressed}, record{End: true}
 	if err := produce(records); err != nil {
 		last.Error = err.Error()
+		last.Unreadable = errors.Is(err, filetree.ErrUnreadable)
 	}
 	return errors.Join(records.write(last), compressed.Close())
 }
@@ -134,7 +156,7 @@ func readResponse(r io.Reader, handle func(rec record, size int) error) error {
 		case err != nil:
 			return fmt.Errorf("%w: %w", filetree.ErrInvalid, err)
 		case rec.Error != "":
-			return errors.New(wire.Clip(rec.Error, wire.MaxText))
+			return rec.failure()
 		case rec.End:
 			return nil
 		}

@@ -138,6 +138,8 @@ func (r *remoteStore) Read(ctx context.Context, q browse.ReadQuery, sink filetre
 			return sink.Entry(*rec.Entry)
 		case rec.Chunk != nil:
 			return sink.Data(*rec.Chunk)
+		case rec.Stub != "":
+			return filetree.ReportStub(sink, rec.Stub)
 		}
 		return errUnexpected
 	})

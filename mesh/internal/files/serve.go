@@ -8,19 +8,17 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/browse"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/stream/wire"
 )
 
 // maxServing limits the requests of peers that are served at once. Each takes a few MiB of memory.
 const maxServing = 16
 
-// mayRead is the read rule: it returns an error unless peer may read the files of a replica. It
-// is decided before the replica is looked up, so a refusal does not reveal whether that exists.
-func (svc *Service) mayRead(peer certs.ID, replica replicaRef) error {
-	if replica.Source != peer {
-		return &wire.Refusal{Code: wire.NotGranted, Text: "a member may read only the replicas of its own shares"}
-	}
-	return nil
+// mayRead applies the read rule to the replica that a request would open.
+func (svc *Service) mayRead(ctx context.Context, peer certs.ID, replica replicaRef) bool {
+	return replica.Source == peer ||
+		svc.MayRead(ctx, peer, holder.Selector{Pool: svc.poolOf(replica).Name, Key: replica.Share, Source: replica.Source})
 }
 
 // ServeFiles implements stream.FileHandler.
@@ -29,8 +27,8 @@ func (svc *Service) ServeFiles(ctx context.Context, peer certs.ID, encoded []byt
 	if err != nil {
 		return &wire.Refusal{Code: wire.BadStream, Text: err.Error()}
 	}
-	if err := svc.mayRead(peer, req.Replica); err != nil {
-		return err
+	if !svc.mayRead(ctx, peer, req.Replica) {
+		return holder.ErrNotReadable()
 	}
 	defer svc.serving.Add(-1)
 	if svc.serving.Add(1) > maxServing {
@@ -60,6 +58,8 @@ func answer(ctx context.Context, store browse.Store, req request, out recordWrit
 		matches, err = store.Stat(ctx, *req.Stat)
 	case req.Search != nil:
 		matches, err = store.Search(ctx, *req.Search)
+	case req.Read != nil && req.Read.Stubs:
+		return store.Read(ctx, *req.Read, stubWriter{out})
 	case req.Read != nil:
 		return store.Read(ctx, *req.Read, out)
 	default:

@@ -8,10 +8,10 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/protocol"
-	"btrmesh/mesh/internal/remote"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -20,16 +20,15 @@ import (
 // know wire.QueryInventory. That daemon also reads its replicas from disk, but it
 // reports neither snapshot UUIDs nor the state of its shares.
 func (svc *Service) fetchLegacy(ctx context.Context, peer certs.ID) (Report, error) {
-	ctx, unread := control.WithSilences(ctx)
 	info, err := svc.Peers.Info(ctx, peer)
 	if err != nil {
 		return Report{}, err
 	}
-	tasks, err := remote.Fetch[control.Task](ctx, svc.Contact, peer, remote.Request{Section: remote.Tasks})
+	tasks, err := svc.LegacyTasks(ctx, peer)
 	if err != nil {
 		return Report{}, err
 	}
-	replicas, err := remote.Fetch[control.Replica](ctx, svc.Contact, peer, remote.Request{Section: remote.Replicas})
+	replicas, err := svc.LegacyReplicas(ctx, peer)
 	if err != nil {
 		return Report{}, err
 	}
@@ -37,7 +36,7 @@ func (svc *Service) fetchLegacy(ctx context.Context, peer certs.ID) (Report, err
 	report := Report{At: info.Time}
 	poolIDs := map[string]btrfs.UUID{}
 	for _, p := range info.Pools {
-		failed := slices.ContainsFunc(unread(), func(s control.Silence) bool { return s.Pool == p.Name })
+		failed := slices.ContainsFunc(replicas.Gaps, func(gap model.Gap) bool { return gap.Pool == "" || gap.Pool == p.Name })
 		report.Pools = append(report.Pools, Pool{UUID: p.UUID, Name: p.Name, Complete: !failed})
 		poolIDs[p.Name] = p.UUID
 	}
@@ -45,13 +44,13 @@ func (svc *Service) fetchLegacy(ctx context.Context, peer certs.ID) (Report, err
 	for id, m := range svc.Members.Snapshot().Members {
 		memberIDs[m.Name] = id
 	}
-	for _, r := range replicas {
+	for _, r := range replicas.Items {
 		report.Copies = append(report.Copies, legacyCopy(r, poolIDs[r.Pool], report.At))
 	}
-	for _, t := range tasks {
+	for _, t := range tasks.Items {
 		converted := legacyTask(t, report.At)
 		converted.Pool, converted.Target = poolIDs[t.Pool], memberIDs[t.Target]
-		if slices.ContainsFunc(replicas, func(r control.Replica) bool { return r.Name == t.Share && r.Pool == t.Pool }) {
+		if slices.ContainsFunc(replicas.Items, func(r control.Replica) bool { return r.Name == t.Share && r.Pool == t.Pool }) {
 			converted.Kind = lifecycle.Relay
 		}
 		report.Tasks = append(report.Tasks, converted)

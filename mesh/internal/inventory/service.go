@@ -16,6 +16,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/clock"
 	"btrmesh/mesh/internal/contact"
@@ -47,6 +48,10 @@ type Deps struct {
 	Contact *contact.Service
 	Log     *slog.Logger
 	Now     func() time.Time // the wall clock
+
+	// These read the status lists of a member that cannot send a report.
+	LegacyTasks    func(context.Context, certs.ID) (model.Listing[control.Task], error)
+	LegacyReplicas func(context.Context, certs.ID) (model.Listing[control.Replica], error)
 }
 
 // Service keeps the inventory of one appliance. It is safe for concurrent use.

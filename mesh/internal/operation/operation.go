@@ -4,12 +4,10 @@ package operation
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"time"
 
 	"btrmesh/internal/fail"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/runs"
 )
 
@@ -17,12 +15,24 @@ import (
 type Job struct {
 	Kind        string
 	Subject     string // at most one operation runs on a subject
-	Description string // for users; includes every parameter
+	Description string // for users; names the main parameters
 	CancelHint  string
+	Options     any // comparable; the parameters that Description omits
 }
 
-// Work does a job. Only a verification returns a result.
-type Work func(context.Context, *Operation) (*control.Verification, error)
+// Work does a job. Its result may accompany an error.
+type Work func(context.Context, *Operation) (any, error)
+
+// Status is the progress or the end of an operation.
+type Status struct {
+	Kind, Subject      string
+	Step               string // the part that is in progress
+	StartedAt, EndedAt time.Time
+	DoneBytes          int64
+	BytesPerSecond     float64 // zero: unknown
+	Result             any
+	Err                error
+}
 
 // Operation is one execution of a job. It is safe for concurrent use.
 type Operation struct {
@@ -32,7 +42,7 @@ type Operation struct {
 	done   chan struct{}
 
 	mu     sync.Mutex
-	status control.Operation
+	status Status
 	bytes  func() int64 // nil until CountWith
 	meter  runs.RateMeter
 }
@@ -79,7 +89,7 @@ func (s *Set) Start(ctx context.Context, job Job, work Work) (*Operation, error)
 	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	o := &Operation{
 		job: job, now: s.now, cancel: cancel, done: make(chan struct{}),
-		status: control.Operation{Kind: job.Kind, Subject: job.Subject, StartedAt: s.now()},
+		status: Status{Kind: job.Kind, Subject: job.Subject, StartedAt: s.now()},
 	}
 	s.latest[job.Subject] = o
 	s.mu.Unlock()
@@ -105,10 +115,10 @@ func (s *Set) Latest(subject string) *Operation {
 }
 
 // Running returns the status of each running operation.
-func (s *Set) Running() []control.Operation {
+func (s *Set) Running() []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	list := []control.Operation{}
+	list := []Status{}
 	for _, o := range s.latest {
 		if o.Running() {
 			list = append(list, o.Status())
@@ -117,14 +127,13 @@ func (s *Set) Running() []control.Operation {
 	return list
 }
 
-func (o *Operation) end(result *control.Verification, err error) {
+func (o *Operation) end(result any, err error) {
 	o.cancel(nil)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.status.EndedAt, o.status.Verified = o.now(), result
-	if err != nil {
-		o.status.Error = control.AsError(err)
-	}
+	o.status.EndedAt = o.now()
+	o.status.Result = result
+	o.status.Err = err
 	close(o.done)
 }
 
@@ -139,13 +148,13 @@ func (o *Operation) CountWith(bytes func() int64) {
 }
 
 // Status returns the progress or the result.
-func (o *Operation) Status() control.Operation {
+func (o *Operation) Status() Status {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.bytes != nil {
 		o.status.DoneBytes = o.bytes()
 		if rate := o.meter.Rate(o.now(), o.status.DoneBytes); rate > 0 {
-			o.status.BytesPerSecond = &rate
+			o.status.BytesPerSecond = rate
 		}
 	}
 	return o.status
@@ -154,11 +163,8 @@ func (o *Operation) Status() control.Operation {
 // Cancel asks the operation to stop.
 func (o *Operation) Cancel() { o.cancel(runs.ErrCancelled) }
 
-// Follow sends the status of o until it ends. With a nil send it returns at once.
-func (o *Operation) Follow(ctx context.Context, send func(control.Operation) error) error {
-	if send == nil {
-		return nil
-	}
+// Follow sends the status of o until it ends.
+func (o *Operation) Follow(ctx context.Context, send func(Status) error) error {
 	return Poll(ctx, func() <-chan struct{} { return o.done }, func() (bool, error) {
 		status := o.Status()
 		return !status.EndedAt.IsZero(), send(status)
@@ -170,11 +176,4 @@ func (o *Operation) SetStep(step string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.status.Step = step
-}
-
-// Warn adds a warning to the result, unless it is empty.
-func (o *Operation) Warn(warning string) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.status.Warning = strings.Trim(o.status.Warning+"; "+warning, "; ")
 }

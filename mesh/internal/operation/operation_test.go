@@ -5,15 +5,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"btrmesh/mesh/control"
 )
 
 func TestStart_JoinsOnlyTheSameJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		set := NewSet(time.Now)
 		go set.Run(t.Context()) //nolint:errcheck // always nil
-		wait := func(ctx context.Context, _ *Operation) (*control.Verification, error) {
+		wait := func(ctx context.Context, _ *Operation) (any, error) {
 			<-ctx.Done()
 			return nil, context.Cause(ctx)
 		}
@@ -35,7 +33,7 @@ func TestStart_JoinsOnlyTheSameJob(t *testing.T) {
 
 		first.Cancel()
 		synctest.Wait()
-		if _, err := set.Start(t.Context(), b, wait); err != nil || first.Status().Error == nil {
+		if _, err := set.Start(t.Context(), b, wait); err != nil || first.Status().Err == nil {
 			t.Errorf("after cancelling: %v, %+v", err, first.Status())
 		}
 	})

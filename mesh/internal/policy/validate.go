@@ -20,7 +20,7 @@ import (
 // Limits and defaults of a policy.
 const (
 	maxCopies           = 16
-	maxPatterns         = 100
+	MaxPatterns         = 100 // of one policy
 	maxPatternBytes     = 512
 	defaultReplaceAfter = 3 * parse.Day
 )
@@ -91,8 +91,8 @@ func checkRequest(req Request) error {
 		return control.Usage("--copies and --to cannot be used together.")
 	case req.Copies < 0 || req.Copies > maxCopies || len(req.Targets) > maxCopies:
 		return control.Usage("a policy keeps 1 to %d copies.", maxCopies)
-	case len(patterns) > maxPatterns:
-		return control.Usage("a policy has at most %d patterns.", maxPatterns)
+	case len(patterns) > MaxPatterns:
+		return control.Usage("a policy has at most %d patterns.", MaxPatterns)
 	case after != nil && *after != 0 && (*after < task.MinEverySeconds || *after > setting.MaxEverySeconds):
 		return control.Usage("--replace-after must be between 1m and 366d, or off.")
 	}

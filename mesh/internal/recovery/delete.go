@@ -91,3 +91,7 @@ func (svc *Service) neededBy(r inventory.Replica, inv *inventory.Inventory, aske
 	}
 	return nil
 }
+
+func warningFacts(warning string) []control.Fact {
+	return []control.Fact{{Name: "warning", Text: warning}}
+}

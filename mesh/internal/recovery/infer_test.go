@@ -4,16 +4,17 @@ import (
 	"testing"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
 )
 
 func TestInferPolicies_OnlyWithinASet(t *testing.T) {
 	set := btrfs.UUID{1}
-	holdings := []Holding{
-		{Set: set, Guessed: true},
-		{Guessed: true},
-		{Set: set, Task: inventory.Task{Policy: "tree"}},
-		{Task: inventory.Task{Policy: "flat"}},
+	holdings := []*shelf{
+		{Replica: holder.Replica{Set: set, Guessed: true}},
+		{Replica: holder.Replica{Guessed: true}},
+		{Replica: holder.Replica{Set: set, Task: inventory.Task{Policy: "tree"}}},
+		{Replica: holder.Replica{Task: inventory.Task{Policy: "flat"}}},
 	}
 	inferPolicies(holdings)
 	if nested, single := holdings[0].Task.Policy, holdings[1].Task.Policy; nested != "tree" || single != "" {

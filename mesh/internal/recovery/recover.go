@@ -1,127 +1,255 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path"
 	"slices"
 	"strings"
 
-	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/browse"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/policy"
-	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/pools"
-	"btrmesh/mesh/say"
 	"btrmesh/state"
-	"btrmesh/stream/wire"
 )
 
 // Recover starts to restore the shares, tasks and policies that the holders of this appliance's replicas
-// know of. A share that fails does not stop the others.
-func (svc *Service) Recover(ctx context.Context, req control.Recover) (*operation.Operation, error) {
-	job := operation.Job{Kind: "recover", Subject: "recovery", Description: "the recovery" + say.Prefixed(" into pool ", req.Pool)}
-	return svc.Operations.Start(ctx, job, func(ctx context.Context, o *operation.Operation) (*control.Verification, error) {
-		p, err := svc.plan(ctx, req)
+// know of. A share that fails does not stop the others. The result of the operation is an Outcome.
+func (svc *Service) Recover(ctx context.Context, options Options) (*operation.Operation, error) {
+	job := operation.Job{Kind: "recover", Subject: "recovery", Description: "the recovery", Options: options}
+	if options.Pool != "" {
+		job.Description += " into pool " + options.Pool
+	}
+	return svc.Operations.Start(ctx, job, func(ctx context.Context, o *operation.Operation) (any, error) {
+		p, err := svc.plan(ctx, options)
 		if err != nil {
-			return nil, err
+			return Outcome{}, err
 		}
-		return nil, svc.execute(ctx, p, o)
+		r := &recovering{Service: svc, plan: p, operation: o}
+		err = r.run(ctx)
+		return Outcome{Notices: r.notices}, err
 	})
 }
 
-func (svc *Service) execute(ctx context.Context, p recoveryPlan, o *operation.Operation) error {
-	var failed []*lostShare
-	for _, s := range p.shares {
+// recovering is a recovery in progress.
+type recovering struct {
+	*Service
+	plan      *recoveryPlan
+	operation *operation.Operation
+
+	notices []Notice
+	skipped browse.Skipped
+}
+
+var errOuterFailed = errors.New("the share around it was not recovered")
+
+func (r *recovering) run(ctx context.Context) error {
+	var recovered, failed []*lostShare
+	for _, s := range r.plan.shares {
 		if slices.ContainsFunc(failed, func(outer *lostShare) bool { return strings.HasPrefix(s.name, outer.name+"/") }) {
-			s.problem = "the share around it was not recovered"
+			s.problem = errOuterFailed
 		}
-		if s.problem == "" {
-			o.SetStep(s.name)
-			if err := svc.recoverShare(ctx, s, o); err != nil {
-				s.problem = strings.TrimSuffix(control.AsError(err).Msg, ".")
-			}
+		if s.problem == nil {
+			r.operation.SetStep(s.name)
+			s.problem = r.recoverShare(ctx, s)
 		}
-		if s.problem != "" {
+		if s.problem != nil {
 			failed = append(failed, s)
+		} else {
+			recovered = append(recovered, s)
 		}
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
 	}
 	// Tasks start last, so that their first snapshots have the nested subvolumes.
-	err := cmp.Or(context.Cause(ctx), svc.restorePolicies(p.policies))
-	for _, s := range p.shares {
-		if err == nil && s.problem == "" {
-			err = svc.startTasks(s)
-		}
-	}
-	svc.WakeUp()
-	if err != nil || len(failed) == 0 {
+	policies, _ := r.plan.policiesFor(recovered)
+	if err := r.start(policies, recovered); err != nil {
 		return err
 	}
-	e := control.Errorf(control.CodeRunFailed, "%d of %s could not be recovered.",
-		len(failed), control.Count(int64(len(p.shares)), "share"))
-	for _, s := range failed {
-		e = e.Fact("%s: %s", s.name, s.problem)
+	r.WakeUp()
+	return r.shortfall(failed)
+}
+
+// shortfall returns the error for a recovery that has ended without everything, or nil.
+func (r *recovering) shortfall(failed []*lostShare) error {
+	var e *control.Error
+	switch {
+	case len(failed) > 0:
+		e = control.Errorf(control.CodeRunFailed, "%d of %s could not be recovered.", len(failed), countShares(len(r.plan.shares)))
+		for _, s := range failed {
+			e = e.Fact("%s: %s", s.name, Reason(s.problem))
+		}
+		for _, file := range r.skipped.Files {
+			e = e.Fact("skipped: %s", file)
+		}
+	case !r.skipped.IsZero():
+		return withGaps(fail.FilesSkipped("the data", r.skipped.Files, r.skipped.More), r.plan.gaps)
+	case len(r.plan.gaps) > 0:
+		e = control.Errorf(control.CodeRestoreIncomplete, "recovered %s, but other shares or newer snapshots may exist.",
+			countShares(len(r.plan.shares)))
+	default:
+		return nil
 	}
-	return e.Hint("to continue: sudo btrmesh recover")
+	return withGaps(e, r.plan.gaps).Hint("to continue: sudo btrmesh recover" + r.flagsFor(failed))
+}
+
+// flagsFor returns the options that a recovery needs to get past the problems of some shares.
+func (r *recovering) flagsFor(failed []*lostShare) string {
+	failedWith := func(code string) bool {
+		return slices.ContainsFunc(failed, func(s *lostShare) bool { return control.AsError(s.problem).Code == code })
+	}
+	flags := ""
+	if r.plan.accept.Missing || failedWith(control.CodePartMissing) {
+		flags += " --allow-missing"
+	}
+	if r.plan.accept.Damage || failedWith(control.CodeSnapshotDamaged) {
+		flags += " --skip-damaged"
+	}
+	return flags
+}
+
+func countShares(n int) string {
+	if n == 1 {
+		return "1 share"
+	}
+	return fmt.Sprint(n, " shares")
+}
+
+// Reason returns the problem of a share as one line.
+func Reason(problem error) string {
+	e, isExplained := errors.AsType[*control.Error](problem)
+	if !isExplained {
+		return problem.Error()
+	}
+	return strings.Join(append([]string{strings.TrimSuffix(e.Msg, ".")}, e.Facts...), "; ")
 }
 
 // recoverShare stores the tasks of s, disabled, restores the share, and gives each task a parent.
-func (svc *Service) recoverShare(ctx context.Context, s *lostShare, o *operation.Operation) error {
-	view, err := svc.Pools.Claim(ctx, s.pool, false)
+func (r *recovering) recoverShare(ctx context.Context, s *lostShare) error {
+	view, err := r.Pools.Claim(ctx, s.pool, false)
 	if err != nil {
 		return err
 	}
-	pool, leave, err := svc.Pools.Writable(ctx, view.UUID, view.Name)
+	pool, leave, err := r.Pools.Writable(ctx, view.UUID, view.Name)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	err = svc.Store.Update(func(tx *state.Tx) (err error) {
-		for i := range s.tasks {
-			if t := &s.tasks[i].Task; t.Recovering {
-				t.Pool, t.PoolName, t.Created, t.NextRun = pool.UUID, pool.Name, svc.Now(), max(t.NextRun, 1)
-				err = errors.Join(err, tx.PutTask(*t))
-			}
-		}
-		return err
-	})
-	if err == nil && s.present.IsZero() {
-		err = svc.restoreBest(ctx, pool, s, o)
-	}
-	for i := range s.tasks {
-		if t := &s.tasks[i]; err == nil && t.Recovering && !t.LocalOnly {
-			err = svc.provideParent(ctx, pool, s, t, o)
+	members := []*lostShare{s}
+	for _, inner := range r.plan.shares {
+		if inner.outer == s {
+			members = append(members, inner)
 		}
 	}
-	return err
-}
-
-// restoreBest restores the share from its best copy, or from another copy of the same snapshot.
-func (svc *Service) restoreBest(ctx context.Context, pool *pools.Pool, s *lostShare, o *operation.Operation) (err error) {
-	if err := makeParents(pool, s.name); err != nil {
-		return err
-	}
-	for _, t := range s.tasks {
-		if t.LocalOnly {
-			continue
-		}
-		best := s.holdings[0]
-		if t.holding.Snapshots[0].Origin != best.Snapshots[0].Origin || t.holding.Copy.State != best.Copy.State {
-			continue
-		}
-		err = svc.fetchBack(ctx, pool, t.Task, control.RestoreTask{Snapshot: t.holding.Snapshots[0].Name, As: s.name}, true, o)
-		if err == nil {
-			share, err := pool.Share(ctx, s.name)
-			s.present = share.UUID
+	for _, member := range members {
+		if err := r.storeTasks(member, view); err != nil {
 			return err
 		}
 	}
-	return err
+	if s.present.IsZero() {
+		if err := r.restore(ctx, pool, members); err != nil {
+			return err
+		}
+	}
+	for i := range s.tasks {
+		if t := &s.tasks[i]; t.Recovering && !t.LocalOnly {
+			if err := r.provideParent(ctx, pool, s, t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// restore creates the first of members with its parts, which include the others.
+func (r *recovering) restore(ctx context.Context, pool *pools.Pool, members []*lostShare) error {
+	s := members[0]
+	if err := makeParents(pool, s.name); err != nil {
+		return fmt.Errorf("create the directories above %s: %w", s.name, err)
+	}
+	if err := r.readOwn(ctx, r.plan.finder, pool); err != nil { // an interrupted recovery may have fetched parts
+		return err
+	}
+	defer func() { r.plan.finder.own = nil }()
+	b := &builder{
+		Service: r.Service, finder: r.plan.finder, pool: pool, as: s.name, subject: s.name, accept: r.plan.accept,
+		choose:   func() (choice, error) { return r.plan.choose(s) },
+		progress: func(_ string, bytes func() int64) { r.operation.CountWith(bytes) },
+		fetched: func(ctx context.Context, snap model.Snapshot, got receive.Received) error {
+			member := memberWith(members, snap)
+			if member == nil || len(member.tasks) == 0 || !member.tasks[0].Recovering {
+				return nil
+			}
+			return r.holdBase(ctx, pool, snap, got, member.tasks[0].Name)
+		},
+		beforePublish: func(_ context.Context, subvolumes []placed) error { return r.bind(members, subvolumes) },
+	}
+	result, err := b.build(ctx)
+	if err != nil {
+		return err
+	}
+	for _, one := range result.placed {
+		if member := memberWith(members, one.snapshot); member != nil {
+			member.present = one.uuid
+			member.salvaged = one.madeFrom.IsZero()
+			r.noteLostFlags(member)
+		}
+	}
+	for _, notice := range result.notices {
+		notice.Share = s.name
+		r.notices = append(r.notices, notice)
+	}
+	r.skipped.Add(result.skipped.Below(s.name))
+	return nil
+}
+
+func (r *recovering) noteLostFlags(s *lostShare) {
+	if flags := s.shelves[0].Task.InodeFlags; flags.Warning() != "" {
+		r.notices = append(r.notices, Notice{Kind: FlagsLost, Share: s.name, Flags: flags})
+	}
+}
+
+// memberWith returns the share whose history has a snapshot, or nil.
+func memberWith(members []*lostShare, snap model.Snapshot) *lostShare {
+	for _, s := range members {
+		if slices.ContainsFunc(s.history, func(other model.Snapshot) bool { return other.Origin == snap.Origin }) {
+			return s
+		}
+	}
+	return nil
+}
+
+// bind records the new subvolumes with their unfinished tasks, so that a repeated recovery recognises them.
+func (r *recovering) bind(members []*lostShare, subvolumes []placed) error {
+	return r.Store.Update(func(tx *state.Tx) error {
+		for _, one := range subvolumes {
+			member := memberWith(members, one.snapshot)
+			if member == nil {
+				continue
+			}
+			for i := range member.tasks {
+				t := &member.tasks[i]
+				if !t.Recovering {
+					continue
+				}
+				t.ShareUUID = one.uuid
+				t.Restored = one.madeFrom
+				if err := tx.PutTask(t.Task); err != nil {
+					return fmt.Errorf("update task %s: %w", t.Name, err)
+				}
+			}
+		}
+		return nil
+	})
 }
 
 // makeParents creates the plain directories above a share.
@@ -136,49 +264,43 @@ func makeParents(pool *pools.Pool, name string) error {
 	return errors.Join(root.MkdirAll(path.Dir(name), 0o755), root.Close())
 }
 
-// provideParent makes t hold a snapshot that its target has. If that target is behind, the holder of the
-// best copy sends such a snapshot as an increment. Without one, the first run of t has to be full.
-func (svc *Service) provideParent(ctx context.Context, pool *pools.Pool, s *lostShare, t *recoveredTask, o *operation.Operation) error {
-	local, err := pool.Snapshots.Snapshots(ctx)
+// provideParent makes t hold a snapshot that its target has. If that target is behind, another holder sends
+// such a snapshot as an increment. Without one, the first run of t has to be full.
+func (r *recovering) provideParent(ctx context.Context, pool *pools.Pool, s *lostShare, t *recoveredTask) error {
+	local, err := r.Catalog.In(pool).SourceSnapshots(ctx)
 	if err != nil {
-		return err
+		return fmt.Errorf("list the snapshots in pool %s: %w", pool.Name, err)
 	}
-	for _, wanted := range t.holding.Snapshots {
-		if i := slices.IndexFunc(local, func(snap btrfs.Snapshot) bool { return snap.Origin == wanted.Origin }); i >= 0 {
-			return pool.HoldSnapshot(ctx, local[i], t.Name)
+	for _, wanted := range slices.Backward(r.plan.finder.records(t.shelf)) {
+		if s.salvaged || !wanted.IsUnmodified() {
+			continue
 		}
-		if best := s.tasks[0]; best.Name != t.Name && slices.Contains(best.holding.Snapshots, wanted) {
-			increment := wire.Return{Snapshot: wanted.Name, Increment: true}
-			return svc.fetch(ctx, pool, best.Task, increment, o, func(got receive.Received) error {
-				return svc.holdBase(ctx, pool, t.Task, got)
-			})
+		if i := slices.IndexFunc(local, func(e catalog.Entry) bool { return e.Origin == wanted.Origin }); i >= 0 {
+			return pool.HoldSnapshot(ctx, local[i].Source, t.Name)
 		}
+		copies := r.plan.finder.copiesOf(wanted.Origin)
+		i := slices.IndexFunc(copies, func(c storedCopy) bool { return c.isIntact() && c.shelf != t.shelf && hasParentFor(c.shelf, local) })
+		if i < 0 {
+			continue
+		}
+		c := copies[i]
+		order := holder.Order{Replica: c.shelf.Replica, Name: c.Name, Origin: c.Origin, Into: pool, Increment: true, Progress: r.operation.CountWith}
+		err := r.Holders.Of(c.shelf.Copy.ID.Holder).Fetch(ctx, order, func(got receive.Received) error {
+			return r.holdBase(ctx, pool, c.Snapshot, got, t.Name)
+		})
+		if !errors.Is(err, holder.ErrUnreadable) {
+			return err
+		}
+		r.plan.finder.noteUnreadable(c)
 	}
 	t.FullRequested = true
-	o.Warn(t.Name + " has no snapshot in common with its target, so its first run is full")
+	r.notices = append(r.notices, Notice{Kind: NoCommonSnapshot, Task: t.Name})
 	return nil
 }
 
-func (svc *Service) restorePolicies(policies []state.Policy) error {
-	return svc.Store.Update(func(tx *state.Tx) (err error) {
-		for _, p := range policies {
-			err = errors.Join(err, policy.Check(p), tx.PutPolicy(p))
-		}
-		return err
-	})
-}
-
-// startTasks binds the tasks of s to the recovered share and enables those that were enabled.
-func (svc *Service) startTasks(s *lostShare) error {
-	return svc.Store.Update(func(tx *state.Tx) (err error) {
-		for _, planned := range seq.Filter(s.tasks, func(t recoveredTask) bool { return t.Recovering }) {
-			err = errors.Join(err, tx.ChangeTask(planned.Name, func(t *state.Task) {
-				t.ShareUUID, t.Recovering, t.FullRequested = s.present, false, planned.FullRequested
-				if planned.enable {
-					lifecycle.Record(t, lifecycle.Enable, svc.Now())
-				}
-			}))
-		}
-		return err
+// hasParentFor reports whether a replica has one of the local snapshots, so that it can send another as an increment.
+func hasParentFor(at *shelf, local []catalog.Entry) bool {
+	return slices.ContainsFunc(at.snapshots, func(s holder.Snapshot) bool {
+		return slices.ContainsFunc(local, func(e catalog.Entry) bool { return e.Origin == s.Origin })
 	})
 }

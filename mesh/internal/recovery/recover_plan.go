@@ -6,58 +6,101 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"path/filepath"
+	"reflect"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/setting"
-	"btrmesh/internal/shell"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/internal/tasks"
-	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
-// recoveryPlan is the work that remains. It is derived from the holders, the pools and the stored tasks, so a
-// recovery can be repeated after any interruption.
+// Options select the work of a recovery.
+type Options struct {
+	Pool   string // for the shares whose old pool has no namesake here
+	Accept Tolerance
+}
+
+// Plan is the work that remains to rebuild this appliance. It is derived from the holders, the pools and
+// the stored tasks, so a recovery can be repeated after any interruption.
+type Plan struct {
+	Shares   []PlannedShare // outer before nested
+	Policies []state.Policy // as they will be stored
+	Notices  []Notice
+	Gaps     []model.Gap
+}
+
+// PlannedShare is a share of a Plan.
+type PlannedShare struct {
+	Name, Pool string
+	From       *inventory.Copy // nil if the share is here already
+	Taken      time.Time
+	Bytes      int64
+	Tasks      []string
+	Problem    error           // why it cannot be recovered
+	Newer      []NewerSnapshot // than the share that is here
+}
+
+// NewerSnapshot is a snapshot with work that a recovered share lacks.
+type NewerSnapshot struct {
+	Name string
+	In   inventory.Copy
+	Task string // restores it
+}
+
+// recoveryPlan is a Plan with the means to execute it.
 type recoveryPlan struct {
+	finder   *finder
+	accept   Tolerance
 	shares   []*lostShare // outer before nested
-	policies []state.Policy
-	warnings []string
+	notices  []Notice
+	gaps     []model.Gap
+	policies []state.Policy // the stored ones
 }
 
 // lostShare is a share with at least one replica that no task continues.
 type lostShare struct {
-	holdings []Holding // best first
-	name     string
-	pool     pools.View
-	present  btrfs.UUID // the subvolume, if it is already here
-	tasks    []recoveredTask
-	problem  string
-}
+	shelves []*shelf         // best first
+	history []model.Snapshot // oldest first
+	name    string
+	pool    pools.View
+	present btrfs.UUID // the subvolume, if it is already here
+	chosen  model.Snapshot
+	parts   []nesting.Part // of chosen, unless the share is here or has an outer
+	outer   *lostShare     // restores this one as a part, or nil
+	tasks   []recoveredTask
+	newer   []NewerSnapshot
+	problem error
 
-// recoveredTask is a task of a lostShare. Those that are not Recovering are finished.
-type recoveredTask struct {
-	state.Task
-	holding Holding // zero for a local-only task
-	enable  bool
+	salvaged bool // its files were copied, so it descends from no snapshot
 }
 
 // Plan returns the work that Recover would do.
-func (svc *Service) Plan(ctx context.Context, req control.Recover) (control.RecoveryPlan, error) {
-	p, err := svc.plan(ctx, req)
-	shown := control.RecoveryPlan{Shares: []control.RecoveredShare{}, Warnings: p.warnings}
+func (svc *Service) Plan(ctx context.Context, options Options) (Plan, error) {
+	p, err := svc.plan(ctx, options)
+	if err != nil {
+		return Plan{}, err
+	}
+	policies, limited := p.policiesFor(p.shares)
+	shown := Plan{Policies: policies, Notices: append(p.notices, limited...), Gaps: p.gaps}
 	for _, s := range p.shares {
-		best := s.holdings[0]
-		one := control.RecoveredShare{Share: s.name, Pool: s.pool.Name, TakenAt: best.Copy.TakenAt, Problem: s.problem}
+		best := s.shelves[0]
+		one := PlannedShare{Name: s.name, Pool: s.pool.Name, Taken: s.chosen.Taken, Problem: s.problem, Newer: s.newer}
 		if s.present.IsZero() {
-			one.From, one.EstimateBytes = svc.Tasks.View.Place(best.Copy), best.Bytes
+			one.From = &best.Copy
+			one.Bytes = best.Bytes
 		}
 		for _, t := range s.tasks {
 			if t.Recovering {
@@ -66,172 +109,325 @@ func (svc *Service) Plan(ctx context.Context, req control.Recover) (control.Reco
 		}
 		shown.Shares = append(shown.Shares, one)
 	}
-	for _, policy := range p.policies {
-		shown.Policies = append(shown.Policies, policy.Name)
-	}
-	return shown, err
+	return shown, nil
 }
 
-func (svc *Service) plan(ctx context.Context, req control.Recover) (p recoveryPlan, err error) {
-	if _, known := svc.Pools.Named(req.Pool); req.Pool != "" && !known {
-		return p, fail.PoolNotFound(svc.Name(), req.Pool, svc.Pools.Names(ctx))
+func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, error) {
+	if _, known := svc.Pools.Named(options.Pool); options.Pool != "" && !known {
+		return nil, fail.PoolNotFound(svc.Name(), options.Pool, svc.Pools.Names(ctx))
 	}
-	holdings, warnings, err := svc.gatherHoldings(ctx)
-	known, tasksErr := state.Read(svc.Store, (*state.Tx).Tasks)
-	policies, policiesErr := state.Read(svc.Store, (*state.Tx).Policies)
-	if err := errors.Join(err, tasksErr, policiesErr); err != nil {
-		return p, err
+	known, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return nil, fmt.Errorf("read tasks: %w", err)
 	}
-	p.warnings = warnings
-	inferPolicies(holdings)
-	for _, s := range groupByShare(holdings) {
+	policies, err := state.Read(svc.Store, (*state.Tx).Policies)
+	if err != nil {
+		return nil, fmt.Errorf("read policies: %w", err)
+	}
+	p := &recoveryPlan{finder: svc.newFinder(ctx), accept: options.Accept, policies: policies}
+	svc.askAll(ctx, p)
+	inferPolicies(p.finder.shelves)
+	for _, s := range p.groupByShare(known) {
 		known = svc.planTasks(s, known)
-		if !slices.ContainsFunc(s.tasks, func(t recoveredTask) bool { return t.Recovering }) {
+		if !svc.needsRecovery(p, s, known) {
 			continue
 		}
-		if why := s.omission(); why != "" {
-			p.warn(s.name + " is left out: " + why)
+		s.problem = svc.locate(ctx, p, s, options.Pool)
+		if len(s.tasks) == 0 && errors.Is(s.problem, errNameTaken) { // no task tells whether that is the recovered share
+			p.note(Notice{Kind: LeftOutNameTaken, Share: s.name})
 			continue
 		}
-		s.problem = svc.locate(ctx, s, req.Pool)
+		if s.problem == nil {
+			s.problem = svc.chooseFor(ctx, p, s)
+		}
 		p.shares = append(p.shares, s)
-		svc.addWarnings(&p, s)
-		for _, h := range s.holdings {
-			if h.Policy != nil && !slices.ContainsFunc(policies, func(known state.Policy) bool { return known.Name == h.Policy.Name }) {
-				policies, p.policies = append(policies, *h.Policy), append(p.policies, *h.Policy)
-			}
+		svc.addNotices(p, s)
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	p.gaps = p.finder.allGaps()
+	return p, nil
+}
+
+// askAll lists the replicas of this appliance on all members.
+func (svc *Service) askAll(ctx context.Context, p *recoveryPlan) {
+	f := p.finder
+	appliances := []certs.ID{svc.Me}
+	for _, m := range svc.Peers.Others() {
+		appliances = append(appliances, m.ID)
+	}
+	svc.ask(ctx, f, appliances)
+	for _, s := range f.shelves {
+		// The removal of a replaced appliance may not have arrived here yet.
+		if replaced := cmp.Or(s.Sender, s.Task.Share.Appliance); s.Copy.ID.Source == svc.Me && replaced != svc.Me {
+			delete(f.gaps, replaced)
+		}
+		if s.Owner == svc.Me && s.Origin != svc.Me {
+			delete(f.gaps, s.Origin)
 		}
 	}
-	return p, nil
+	f.shelves = slices.DeleteFunc(f.shelves, func(s *shelf) bool {
+		// A relay of the replaced appliance forwarded a share that is still another member's.
+		isForeign := s.IsRelayed() && s.Owner != svc.Me && svc.Members.Has(s.Owner)
+		if isForeign && s.Copy.Inherited {
+			p.note(Notice{
+				Kind: RelayOfMember, Share: s.ShareName(), Appliance: svc.Peers.NameOf(s.Copy.ID.Holder), Lost: svc.Peers.NameOf(s.Owner),
+				Successor: svc.Name(),
+			})
+		}
+		return isForeign || (s.Task.Kind != lifecycle.Replicate && !s.IsRelayed())
+	})
 }
 
 // inferPolicies gives a task that its holder had not heard of yet the policy of its set. Without a
 // policy it would leave the set.
-func inferPolicies(holdings []Holding) {
+func inferPolicies(shelves []*shelf) {
 	bySet := map[btrfs.UUID]string{}
-	for _, h := range holdings {
-		bySet[h.Set] = cmp.Or(bySet[h.Set], h.Task.Policy)
+	for _, s := range shelves {
+		bySet[s.Set] = cmp.Or(bySet[s.Set], s.Task.Policy)
 	}
-	for i, h := range holdings {
-		if h.Guessed && !h.Set.IsZero() {
-			holdings[i].Task.Policy = bySet[h.Set]
+	for _, s := range shelves {
+		if s.Guessed && !s.Set.IsZero() {
+			s.Task.Policy = bySet[s.Set]
 		}
 	}
 }
 
-func (p *recoveryPlan) warn(warning string) {
-	if !slices.Contains(p.warnings, warning) {
-		p.warnings = append(p.warnings, warning)
+func (p *recoveryPlan) note(n Notice) {
+	if !slices.ContainsFunc(p.notices, func(other Notice) bool { return reflect.DeepEqual(other, n) }) {
+		p.notices = append(p.notices, n)
 	}
 }
 
-func (svc *Service) addWarnings(p *recoveryPlan, s *lostShare) {
-	best := s.holdings[0]
-	if best.Copy.State != inventory.Intact {
-		p.warn(fmt.Sprintf("the best copy of %s is %s", s.name, best.Copy.State))
-	}
-	for _, h := range s.holdings {
-		if before := h.Copy.MassChange.Snapshot; before != "" {
-			p.warn(fmt.Sprintf("many files of %s were deleted or rewritten after snapshot %s, and this restores the newest state; "+
-				"afterwards, status shows how to restore the earlier one", s.name, before))
+// groupByShare returns one lostShare for each lineage with a usable snapshot, sorted by name.
+func (p *recoveryPlan) groupByShare(known []state.Task) []*lostShare {
+	f := p.finder
+	var shares []*lostShare
+	for _, s := range f.shelves {
+		isContinued := slices.ContainsFunc(known, func(t state.Task) bool { return s.isWrittenBy(t) && !t.Recovering })
+		if (s.Unlisted && isContinued) || !slices.ContainsFunc(f.records(s), model.Snapshot.IsUnmodified) {
+			continue
 		}
-	}
-	for _, t := range s.tasks {
-		if t.Recovering && !t.enable {
-			p.warn(shell.Command("%s was not running and stays disabled. To start it: sudo btrmesh task enable %[1]s", t.Name))
+		i := slices.IndexFunc(shares, func(share *lostShare) bool { return share.shelves[0].Lineage == s.Lineage })
+		if i < 0 {
+			i = len(shares)
+			shares = append(shares, &lostShare{})
 		}
+		shares[i].shelves = append(shares[i].shelves, s)
 	}
-	if best.Guessed {
-		p.warn("the settings of " + s.name + " are only partly known; check its tasks afterwards, and add any policy again")
-	}
-	for _, t := range best.Siblings {
-		if svc.Members.Has(t.Target) && !slices.ContainsFunc(s.holdings, func(h Holding) bool { return h.Copy.ID.Holder == t.Target }) {
-			p.warn(shell.Command("%s has copies too. To use and continue them, run there: sudo btrmesh appliance replace %s %s",
-				svc.Peers.NameOf(t.Target), t.Share.Appliance.Short(), svc.Name()))
-		}
-	}
-}
-
-// groupByShare returns one lostShare for each lineage, sorted by name.
-func groupByShare(holdings []Holding) (shares []*lostShare) {
-	holdings = seq.Filter(holdings, func(h Holding) bool { return h.Task.Kind == lifecycle.Replicate && len(h.Snapshots) > 0 })
-	slices.SortStableFunc(holdings, func(a, b Holding) int { return b.Copy.TakenAt.Compare(a.Copy.TakenAt) })
-	byLineage := map[btrfs.UUID]*lostShare{}
-	for _, intact := range []bool{true, false} {
-		for _, h := range seq.Filter(holdings, func(h Holding) bool { return (h.Copy.State == inventory.Intact) == intact }) {
-			if byLineage[h.Lineage] == nil {
-				byLineage[h.Lineage] = &lostShare{name: h.Task.ShareName}
-				shares = append(shares, byLineage[h.Lineage])
-			}
-			byLineage[h.Lineage].holdings = append(byLineage[h.Lineage].holdings, h)
-		}
+	for _, s := range shares {
+		p.rank(s)
+		s.name = s.shelves[0].ShareName()
 	}
 	slices.SortStableFunc(shares, func(a, b *lostShare) int { return cmp.Compare(a.name, b.name) })
 	return shares
 }
 
-// omission returns why a share is not meant to come back, or "".
-func (s *lostShare) omission() string {
+// historyOf merges the snapshots of the lineage of s in some of its replicas.
+func (p *recoveryPlan) historyOf(shelves []*shelf) []model.Snapshot {
+	var histories [][]model.Snapshot
+	for _, s := range shelves {
+		isEarlierShare := func(snap model.Snapshot) bool { return snap.Lineage != s.Lineage && snap.Share != s.Copy.Share }
+		histories = append(histories, slices.DeleteFunc(p.finder.records(s), isEarlierShare))
+	}
+	return model.Merge(histories...)
+}
+
+// rank chooses the snapshot of s and orders its replicas: first those that have it intact, then by the
+// position of their newest snapshots. Direct copies precede relayed ones.
+func (p *recoveryPlan) rank(s *lostShare) {
+	s.history = p.historyOf(s.shelves)
+	s.chosen, _, _ = nesting.Newest(s.history, p.accept.Damage)
+	position := map[btrfs.UUID]int{}
+	for i, snap := range s.history {
+		position[snap.Origin] = i
+	}
+	hasChosen := func(at *shelf, intact bool) bool {
+		return slices.ContainsFunc(at.snapshots, func(snap holder.Snapshot) bool {
+			return snap.Origin == s.chosen.Origin && (snap.IsIntact() || !intact)
+		})
+	}
+	newest := func(at *shelf) int { return position[at.snapshots[len(at.snapshots)-1].Origin] }
+	slices.SortStableFunc(s.shelves, func(a, b *shelf) int {
+		return cmp.Or(
+			trueFirst(hasChosen(a, true), hasChosen(b, true)), trueFirst(hasChosen(a, false), hasChosen(b, false)),
+			trueFirst(!a.IsRelayed(), !b.IsRelayed()), cmp.Compare(newest(b), newest(a)))
+	})
+}
+
+// needsRecovery reports whether s has work left and is meant to come back.
+func (svc *Service) needsRecovery(p *recoveryPlan, s *lostShare, known []state.Task) bool {
+	lineage := s.shelves[0].Lineage
+	hasTask := slices.ContainsFunc(known, func(t state.Task) bool { return cmp.Or(t.Lineage, t.ShareUUID) == lineage })
+	isUnfinished := slices.ContainsFunc(s.tasks, func(t recoveredTask) bool { return t.Recovering })
+	if !isUnfinished && (hasTask || len(s.tasks) > 0) {
+		return false
+	}
+	direct := seq.Filter(s.shelves, func(at *shelf) bool { return !at.IsRelayed() })
+	if len(direct) == 0 {
+		direct = s.shelves
+	}
 	switch {
-	case slices.ContainsFunc(s.holdings, func(h Holding) bool { return h.Copy.State == inventory.Promoted }):
-		return "it was promoted on another appliance"
-	case !slices.ContainsFunc(s.holdings, func(h Holding) bool { return h.Task.Phase != task.Archived }):
-		return "its tasks were archived"
+	case slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.State == inventory.Promoted }):
+		p.note(Notice{Kind: LeftOutPromoted, Share: s.name})
+		return false
+	case !slices.ContainsFunc(direct, func(at *shelf) bool { return at.Task.Phase != task.Archived }):
+		p.note(Notice{Kind: LeftOutArchived, Share: s.name})
+		return false
 	}
-	return ""
+	return true
 }
 
-// planTasks sets s.tasks, in the order of its holdings, and returns known with the new ones.
-func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
-	add := func(old inventory.Task, h Holding, t state.Task) {
-		i := slices.IndexFunc(known, func(k state.Task) bool {
-			return k.Target == t.Target && k.TargetPool == t.TargetPool && k.Replica() == cmp.Or(t.ReplicaName, s.name)
-		})
-		if i < 0 {
-			taken := func(name string) bool {
-				return slices.ContainsFunc(known, func(k state.Task) bool { return k.Name == name })
-			}
-			t.Name, t.Share, t.Settings, t.Policy = old.Name, s.name, recoveredSettings(old.Settings), old.Policy
-			t.ShareUUID, t.Lineage, t.Recovering = s.holdings[0].Copy.Share, s.holdings[0].Lineage, true
-			t.InodeFlags = uint64(old.InodeFlags)
-			if tasks.CheckName(t.Name) != nil || taken(t.Name) {
-				t.Name = plan.TaskName(s.name, svc.Peers.NameOf(t.Target), taken)
-			}
-			i, known = len(known), append(known, t)
-		}
-		s.tasks = append(s.tasks, recoveredTask{Task: known[i], holding: h, enable: old.Phase.Runs()})
+// choose selects the newest intact state of s.
+func (p *recoveryPlan) choose(s *lostShare) (choice, error) {
+	c, found := p.finder.choose(p.historyOf(s.shelves), Selector{}, p.accept)
+	if !found {
+		return choice{}, fail.NoSnapshotsFound(s.name)
 	}
-	for _, h := range s.holdings {
-		id := h.Copy.ID
-		add(h.Task, h, state.Task{
-			Target: id.Holder, TargetPool: h.Copy.PoolName, TargetDisk: id.Pool, ReplicaName: string(id.Key), Set: h.Set,
-		})
-	}
-	for _, t := range s.holdings[0].Siblings {
-		if t.Kind == lifecycle.Local {
-			add(t, Holding{}, state.Task{LocalOnly: true})
-		}
-	}
-	return known
+	return c, nil
 }
 
-// recoveredSettings completes settings that came from another appliance. An unknown retention keeps everything.
-func recoveredSettings(s task.Settings) task.Settings {
-	fallback := setting.Defaults(false)
-	fallback.EverySeconds, fallback.KeepTarget = 3600, "last=9999"
-	s.KeepSource = cmp.Or(s.KeepSource, fallback.KeepSource)
-	if setting.Check(&s) != nil {
-		return fallback
+// chooseFor checks that s can be restored, or compares the share that is here with its replicas.
+func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare) error {
+	if !s.present.IsZero() {
+		return svc.findNewer(ctx, p, s)
 	}
-	return s
+	if s.outer != nil {
+		return nil
+	}
+	c, err := p.choose(s)
+	if err != nil {
+		return err
+	}
+	if err := p.finder.check(c, s.name, p.accept); err != nil {
+		return err
+	}
+	s.parts = c.parts
+	for _, notice := range c.notices(nil, nil) {
+		notice.Share = s.name
+		p.note(notice)
+	}
+	return nil
 }
+
+// restorerOf returns the planned share that has s as a part, or nil.
+func (p *recoveryPlan) restorerOf(s *lostShare) *lostShare {
+	for _, outer := range p.shares {
+		for _, part := range outer.parts {
+			isOwn := slices.ContainsFunc(s.history, func(snap model.Snapshot) bool { return snap.Origin == part.Snapshot.Origin })
+			if part.State == nesting.Found && isOwn && path.Join(outer.name, part.Path) == s.name {
+				return outer
+			}
+		}
+	}
+	return nil
+}
+
+// findNewer looks for work that a share which is already here lacks, in the replicas that no task continues yet.
+func (svc *Service) findNewer(ctx context.Context, p *recoveryPlan, s *lostShare) error {
+	pool, leave, err := svc.Pools.Look(ctx, s.pool)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	share, err := pool.ShareByUUID(ctx, s.present)
+	if err != nil {
+		return fmt.Errorf("inspect %s: %w", s.name, err)
+	}
+	restoration, _, err := svc.Catalog.In(pool).Restoration(share)
+	if err != nil {
+		return fmt.Errorf("read the origin of %s: %w", s.name, err)
+	}
+	var continued []*shelf
+	for _, t := range s.tasks {
+		if t.shelf != nil && !t.Recovering {
+			continued = append(continued, t.shelf)
+		}
+	}
+	known := p.historyOf(continued)
+	for _, t := range s.tasks {
+		if t.shelf == nil || !t.Recovering {
+			continue
+		}
+		newest, _, found := nesting.Newest(p.historyOf([]*shelf{t.shelf}), true)
+		if found && newest.Share != s.present && hasUnknownWork(newest, restoration.Forks, known, s.history) {
+			s.newer = append(s.newer, NewerSnapshot{Name: newest.Name, In: t.shelf.Copy, Task: t.Name})
+		}
+	}
+	return nil
+}
+
+// hasUnknownWork reports whether a share lacks the work in a snapshot. forks are those of the share, known
+// is the history of its continued replicas, and all is that of all replicas.
+func hasUnknownWork(s model.Snapshot, forks model.Forks, known, all []model.Snapshot) bool {
+	if len(forks) > 0 && s.Provenance.Sequence != 0 {
+		return !forks.Supersedes(s)
+	}
+	if len(known) == 0 {
+		return false
+	}
+	// Without records, only the order tells. A later snapshot of the same subvolume has the work too.
+	for _, later := range slices.Backward(all) {
+		isKnown := slices.ContainsFunc(known, func(k model.Snapshot) bool { return k.Origin == later.Origin })
+		if isKnown && later.Share == s.Share {
+			return false
+		}
+		if later.Origin == s.Origin {
+			break
+		}
+	}
+	return true
+}
+
+func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
+	best := s.shelves[0]
+	for _, at := range s.shelves {
+		if before := at.Copy.MassChange.Snapshot; before != "" {
+			p.note(Notice{Kind: PlannedAfterMassChange, Share: s.name, Snapshot: before})
+		}
+	}
+	for _, t := range s.tasks {
+		if t.Recovering && !t.enable {
+			p.note(Notice{Kind: StaysDisabled, Task: t.Name})
+		}
+	}
+	switch {
+	case len(s.tasks) == 0:
+		p.note(Notice{Kind: NoTask, Share: s.name})
+	case best.Guessed:
+		p.note(Notice{Kind: SettingsGuessed, Share: s.name})
+	}
+	for _, t := range best.Siblings {
+		isListed := slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Holder == t.Target })
+		if svc.Members.Has(t.Target) && !isListed {
+			p.note(Notice{Kind: OtherHolder, Appliance: svc.Peers.NameOf(t.Target), Lost: t.Share.Appliance.Short(), Successor: svc.Name()})
+		}
+	}
+	for _, c := range svc.Inventory.Current().CopiesOf(best.Copy.Share) {
+		isListed := slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Holder == c.ID.Holder })
+		lost := cmp.Or(best.Origin, best.Sender)
+		if !isListed && !lost.IsZero() && lost != svc.Me {
+			p.note(Notice{Kind: OtherHolder, Appliance: svc.Peers.NameOf(c.ID.Holder), Lost: lost.Short(), Successor: svc.Name()})
+		}
+	}
+}
+
+var errNameTaken = errors.New("another share has its name")
 
 // locate chooses the pool of s and looks for the share in it. It returns the obstacle, if there is one.
-func (svc *Service) locate(ctx context.Context, s *lostShare, fallback string) (problem string) {
+func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare, fallback string) error {
+	if s.outer = p.restorerOf(s); s.outer != nil {
+		s.pool = s.outer.pool
+		return nil
+	}
 	candidates := seq.Filter(svc.Pools.List(), func(v pools.View) bool {
-		return !slices.ContainsFunc(s.holdings, func(h Holding) bool { return h.Copy.ID.Pool == v.UUID })
+		return !slices.ContainsFunc(s.shelves, func(at *shelf) bool { return at.Copy.ID.Pool == v.UUID })
 	})
-	names := []string{s.holdings[0].Task.PoolName, fallback}
+	names := []string{s.shelves[0].Task.PoolName, fallback}
+	if s.shelves[0].IsRelayed() { // its task names the pool of the relay
+		slices.Reverse(names)
+	}
 	for _, t := range s.tasks { // a recovery that has begun stays in its pool
 		names = append([]string{t.PoolName}, names...)
 	}
@@ -244,13 +440,13 @@ func (svc *Service) locate(ctx context.Context, s *lostShare, fallback string) (
 			return svc.findPresent(ctx, s)
 		}
 	}
-	return "choose a pool for it with --pool"
+	return control.Usage("choose a pool for it with --pool")
 }
 
-func (svc *Service) findPresent(ctx context.Context, s *lostShare) (problem string) {
+func (svc *Service) findPresent(ctx context.Context, s *lostShare) error {
 	pool, leave, err := svc.Pools.Look(ctx, s.pool)
 	if err != nil {
-		return err.Error()
+		return err
 	}
 	defer leave()
 	named, nameErr := pool.Share(ctx, s.name)
@@ -264,9 +460,9 @@ func (svc *Service) findPresent(ctx context.Context, s *lostShare) (problem stri
 	switch {
 	case !s.present.IsZero():
 	case !filepath.IsLocal(s.name) || errors.Is(nameErr, fs.ErrInvalid):
-		return "its name is not valid"
+		return control.Usage("its name is not valid")
 	case nameErr == nil:
-		return "another share has its name; rename or delete " + named.Path
+		return fmt.Errorf("%w; rename or delete %s", errNameTaken, named.Path)
 	}
-	return ""
+	return nil
 }

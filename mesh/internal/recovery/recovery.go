@@ -3,22 +3,22 @@
 package recovery
 
 import (
+	"context"
 	"log/slog"
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/browse"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/contact"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
-	"btrmesh/mesh/internal/target"
-	"btrmesh/mesh/internal/tasks"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
-	"btrmesh/stream"
 )
 
 // Deps are the dependencies of a Service.
@@ -31,7 +31,6 @@ type Deps struct {
 	Runs    *runs.Set
 	Members *membership.Registry
 	Peers   *peers.Set
-	Net     *stream.Endpoint
 	Contact *contact.Service
 	Log     *slog.Logger
 	WakeUp  func()           // makes the scheduler plan again
@@ -39,8 +38,9 @@ type Deps struct {
 
 	Inventory  *inventory.Service
 	Operations *operation.Set
-	Tasks      *tasks.Service
-	Expected   *target.Expected
+	Holders    *holder.Service
+	// Files opens a replica for reading single files, until release is called.
+	Files func(ctx context.Context, c inventory.Copy) (location browse.Location, release func())
 }
 
 // Service is safe for concurrent use.

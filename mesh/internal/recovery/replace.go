@@ -1,10 +1,11 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
@@ -14,49 +15,81 @@ import (
 	"btrmesh/state"
 )
 
-// Replace removes a lost appliance from the mesh and, unless successor is zero, passes its local
-// replicas and grants on. Repeating it completes an interrupted call.
-func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dry control.Dry) (control.Replacement, error) {
-	done := control.Replacement{Appliance: lost.Name, ApplianceID: lost.ID.String(), Successor: successor.Name, Shares: []string{}}
+// Replace removes a lost appliance from the mesh and, unless successor is zero, passes its local replicas and
+// grants on. The successor may also read the relayed copies of its shares. Replace returns the names of the
+// replicas. Repeating it completes an interrupted call.
+func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dryRun bool) ([]string, error) {
 	isMember := svc.Members.Has(lost.ID)
 	if isMember && svc.Peers.Get(lost.ID).Online {
 		if _, err := svc.Contact.Ping(ctx, lost); err == nil {
-			return done, control.Usage("%s is online. Shut it down before you replace it.", lost.Name)
+			return nil, control.Usage("%s is online. Shut it down before you replace it.", lost.Name)
 		}
 	}
-	all, err := svc.Inventory.Replicas(ctx)
+	all, err := svc.Inventory.List(ctx)
 	if err != nil {
-		return done, err
+		return nil, fmt.Errorf("list replicas: %w", err)
 	}
-	replicas := seq.Filter(all, func(r inventory.Replica) bool { return r.ID.Source == lost.ID })
+	replicas := seq.Filter(all.Items, func(r inventory.Replica) bool { return r.ID.Source == lost.ID })
+	relayed := seq.Filter(all.Items, func(r inventory.Replica) bool { return r.ID.Source != lost.ID && svc.IsRelayedFrom(r, lost) })
+	names := []string{}
 	for _, r := range replicas {
-		done.Shares = append(done.Shares, r.Share)
 		renamed := r.ID
 		renamed.Source = successor.ID
-		if slices.ContainsFunc(all, func(other inventory.Replica) bool { return other.ID == renamed }) {
-			return done, control.Usage("%s already has its own replica called %s in pool %s.", successor.Name, r.Share, r.Pool.Name)
+		if slices.ContainsFunc(all.Items, func(other inventory.Replica) bool { return other.ID == renamed }) {
+			return nil, control.Usage("%s already has its own replica called %s in pool %s.", successor.Name, r.Share, r.Pool.Name)
 		}
 	}
-	if dry.DryRun {
-		done.Plan = dry.Would("remove %s from the mesh and give its grants and %s to %s",
-			lost.Name, control.Count(int64(len(replicas)), "replica"), cmp.Or(successor.Name, "a new appliance"))
-		return done, nil
+	for _, r := range slices.Concat(replicas, relayed) {
+		names = append(names, r.Share)
+	}
+	if dryRun {
+		return names, nil
 	}
 	if isMember {
 		event.ApplianceRemoved(lost.Name, lost.ID.Short(), true, nil).Publish(svc.Log)
 		if err := svc.Members.Remove(true, lost.ID); err != nil {
-			return done, err
+			return nil, err
 		}
 	}
 	if successor.ID.IsZero() {
-		return done, nil
+		return names, nil
 	}
 	for _, r := range replicas {
 		if err := svc.reassign(ctx, r, successor.ID); err != nil {
-			return done, err
+			return nil, err
 		}
 	}
-	return done, nil
+	for _, r := range relayed {
+		if err := svc.bequeath(r, successor.ID); err != nil {
+			return nil, err
+		}
+	}
+	return names, nil
+}
+
+// IsRelayedFrom reports whether r is a relayed copy of a share of the given appliance, or passed to it.
+func (svc *Service) IsRelayedFrom(r inventory.Replica, appliance state.Peer) bool {
+	origin := svc.Holders.OriginOf(r)
+	if origin.IsZero() && r.Record.Heir.IsZero() { // the relay never reported, so only the name tells
+		return strings.HasSuffix(r.Share, "@"+appliance.Name)
+	}
+	return origin == appliance.ID || r.Record.Heir == appliance.ID
+}
+
+// bequeath lets the successor of its origin read a relayed replica, which stays with the relay that writes it.
+func (svc *Service) bequeath(r inventory.Replica, successor certs.ID) error {
+	return svc.Store.Update(func(tx *state.Tx) error {
+		record, _, err := tx.Replica(r.ID.Source, r.ID.Pool, r.Share)
+		if err != nil {
+			return fmt.Errorf("read the record of %s: %w", r.Address, err)
+		}
+		record.Source = r.ID.Source
+		record.Pool = r.ID.Pool
+		record.PoolName = r.Pool.Name
+		record.Share = r.Share
+		record.Heir = successor
+		return tx.PutReplica(record)
+	})
 }
 
 // reassign copies the records of a replica before it changes the pool, so that known damage is not forgotten.

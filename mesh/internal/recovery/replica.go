@@ -4,277 +4,362 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io/fs"
-	"os"
+	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/certs"
+	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
-	"btrmesh/mesh/internal/tasks"
-	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
-	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
-// Restore makes a writable share of a snapshot of a replica.
-func (svc *Service) Restore(ctx context.Context, r inventory.Replica, snap receive.Received,
-	req control.RestoreReplica,
-) (control.RestoredShare, error) {
-	defer svc.Catalog.InUse.Acquire(snap.UUID)()
-	done := svc.restored(ctx, r, snap, req.As)
-	if done.Plan = req.Would("restore %s of %s", snap.Dir, r.Address); req.DryRun {
-		done.Plan.Facts = warningFacts(done.Warning)
-		done.Plan.Actions = []control.Action{{
-			Do: control.ActionCreate, Kind: "share",
-			Subject: done.Share + " in pool " + done.Pool, Note: "writable",
-		}}
-	}
-	err := svc.becomeShare(ctx, r, done, req.DryRun, event.ReplicaRestored, func(pool *pools.Pool) error {
-		if err := pool.Restore(ctx, snap, done.Share); err != nil {
-			return err
-		}
-		return svc.restoreNested(ctx, pool, r, snap, req.Snapshot == "", &done, func(inner nestedCopy, name string) error {
-			return pool.Restore(ctx, inner.snap, name)
-		})
-	})
-	return done, err
+// Restored describes the share that was made from a replica, or that a dry run would make.
+type Restored struct {
+	Snapshot model.Snapshot
+	Nested   int // subvolumes that were restored inside it
+	Notices  []Notice
 }
 
-// Promote makes the newest snapshot of a replica the live share here.
-func (svc *Service) Promote(ctx context.Context, r inventory.Replica, req control.PromoteReplica) (control.RestoredShare, error) {
+// Restore makes a writable share of a snapshot of a replica. req.Snapshot is a name or zero. If damaged
+// files were left out, the error lists them.
+func (svc *Service) Restore(ctx context.Context, r inventory.Replica, req Request, dryRun bool) (Restored, error) {
+	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
+	if err != nil {
+		return Restored{}, err
+	}
+	defer leave()
+	b, err := svc.builderFor(ctx, pool, r, req)
+	if err != nil {
+		return Restored{}, err
+	}
+	return svc.becomeShare(ctx, b, r, dryRun, event.ReplicaRestored)
+}
+
+// Promote makes the newest intact snapshot of a replica the live share here.
+func (svc *Service) Promote(ctx context.Context, r inventory.Replica, as string, accept Tolerance, dryRun bool) (Restored, error) {
 	if r.Promoted != nil {
-		return control.RestoredShare{}, svc.alreadyPromoted(r, *r.Promoted)
+		return Restored{}, alreadyPromoted(r, *r.Promoted)
 	}
-	if _, err := svc.Inventory.Refresh(ctx, peers.SurveyTime); err != nil { // to warn of other promotions
-		return control.RestoredShare{}, err
+	svc.Inventory.Expire()
+	if _, err := svc.Inventory.Refresh(ctx, peers.SurveyTime); err != nil { // to learn of handovers and other promotions
+		return Restored{}, err
 	}
-	snap := r.Newest()
-	done := svc.restored(ctx, r, snap, cmp.Or(req.As, r.Share))
-	if done.Plan = req.Would("promote %s", r.Address); req.DryRun {
-		done.Plan.Facts = warningFacts(done.Warning)
-		done.Plan.Actions = []control.Action{
-			{Do: control.ActionCreate, Kind: "share", Subject: done.Share + " in pool " + done.Pool, Note: "live, as of " + snap.Dir},
-			{Do: control.ActionRefuse, Kind: "refused", Subject: "runs of " + done.Task + " on " + done.Source, Note: "from then on"},
+	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
+	if err != nil {
+		return Restored{}, err
+	}
+	defer leave()
+	b, err := svc.builderFor(ctx, pool, r, Request{As: as, Accept: accept})
+	if err != nil {
+		return Restored{}, err
+	}
+	b.keepAncestry = true
+	b.beforePublish = func(ctx context.Context, subvolumes []placed) error { return markPromoted(ctx, b, r, subvolumes) }
+	c, err := b.plan(ctx)
+	if err != nil {
+		return Restored{}, err
+	}
+	handover, err := svc.checkParts(b.finder, r, c)
+	if err != nil {
+		return Restored{}, err
+	}
+	done, err := svc.becomeShare(ctx, b, r, dryRun, event.ReplicaPromoted)
+	if err != nil {
+		return Restored{}, err
+	}
+	done.Notices = append(done.Notices, handover...)
+	return done, nil
+}
+
+// markPromoted marks the replicas of a tree that is about to be published. If that never happens, the
+// marks lapse with the tree.
+func markPromoted(ctx context.Context, b *builder, root inventory.Replica, subvolumes []placed) error {
+	for _, one := range subvolumes {
+		r, found := root, true
+		if one.path != "." {
+			r, found = b.finder.storedReplica(root, one.snapshot.Share)
 		}
-	}
-	err := svc.becomeShare(ctx, r, done, req.DryRun, event.ReplicaPromoted, func(pool *pools.Pool) error {
-		mark, err := pool.Promote(ctx, r.Replica, snap, done.Share)
+		if !found { // it came from another pool
+			continue
+		}
+		snap := receive.Received{Sidecar: receive.Sidecar{Subject: receive.Subject{Snapshot: one.snapshot.Origin}}}
+		mark, err := b.pool.MarkPromoted(ctx, r.Replica, snap, one.uuid, path.Join(b.as, one.path))
 		if errors.Is(err, receive.ErrPromoted) {
-			return svc.alreadyPromoted(r, mark)
+			return alreadyPromoted(r, mark)
 		}
 		if err != nil {
 			return err
 		}
-		return svc.restoreNested(ctx, pool, r, snap, true, &done, func(inner nestedCopy, name string) error {
-			_, err := pool.Promote(ctx, inner.replica.Replica, inner.snap, name)
-			return err
-		})
-	})
-	return done, err
-}
-
-func (svc *Service) alreadyPromoted(r inventory.Replica, mark receive.Promotion) error {
-	return fail.AlreadyPromoted(r.Address, mark.At, mark.Share, cmp.Or(r.Record.EverySeconds, 300))
-}
-
-func (svc *Service) restored(ctx context.Context, r inventory.Replica, snap receive.Received, as string) control.RestoredShare {
-	done := control.RestoredShare{
-		Appliance: svc.Name(), Replica: r.Address, Source: r.From, Task: snap.Task, Snapshot: snap.Dir, TakenAt: snap.Taken,
-		Share: as, Pool: r.Pool.Name, Path: r.Pool.Path + "/" + as, EverySeconds: int64(cmp.Or(r.Record.EverySeconds, 300)),
 	}
-	done.Warning = svc.defects(ctx, r, snap)
-	peer := svc.Peers.Get(r.ID.Source)
-	done.SourceOnline, done.SourceSeenAt = peer.Online, peer.Seen
-	return done
+	return nil
+}
+
+// storedReplica returns the replica beside root that a subvolume is sent to.
+func (f *finder) storedReplica(root inventory.Replica, share btrfs.UUID) (inventory.Replica, bool) {
+	for _, s := range f.shelves {
+		if s.stored != nil && s.stored.ID.Source == root.ID.Source && s.Copy.Share == share {
+			return *s.stored, true
+		}
+	}
+	return inventory.Replica{}, false
+}
+
+// checkParts looks for parts that are promoted already, or whose handover has not finished. While their
+// source can still finish it, that is an error.
+func (svc *Service) checkParts(f *finder, r inventory.Replica, c choice) ([]Notice, error) {
+	inv := svc.Inventory.Current()
+	outer, _ := inv.Writer(r.Route())
+	var notices []Notice
+	for _, p := range c.parts {
+		inner, found := f.storedReplica(r, p.Share)
+		if p.State != nesting.Found || !found {
+			continue
+		}
+		if inner.Promoted != nil && !p.Tentative {
+			return nil, alreadyPromoted(inner, *inner.Promoted)
+		}
+		writer, known := inv.Writer(inner.Route())
+		isBehind := writer.Phase != task.HandedOver && (writer.Phase.InHandover() || (outer.Phase.InHandover() && writer.Phase.Runs()))
+		if !known || !isBehind {
+			continue
+		}
+		if svc.Peers.Get(r.ID.Source).Online {
+			return nil, control.Errorf(control.CodeShareInUse, "the handover of the nested subvolume %s has not finished.", p.Path).
+				Fact("%s may have changes that this replica lacks", r.From).
+				Hint(shell.Command("on %s: sudo btrmesh task handover %s", r.From, outer.Name))
+		}
+		notices = append(notices, Notice{Kind: PartInHandover, Part: p.Path, Appliance: r.From, Task: writer.Name})
+	}
+	return notices, nil
+}
+
+// DefaultEverySeconds is the interval that hints suggest for a replica whose task is unknown.
+const DefaultEverySeconds = 300
+
+func alreadyPromoted(r inventory.Replica, mark receive.Promotion) error {
+	return fail.AlreadyPromoted(r.Address, mark.At, mark.Share, cmp.Or(r.Record.EverySeconds, DefaultEverySeconds))
+}
+
+// findBeside returns a finder for the local replicas, and the shelf of r in it.
+func (svc *Service) findBeside(ctx context.Context, r inventory.Replica) (*finder, *shelf, error) {
+	all, err := svc.Inventory.List(ctx)
+	if err != nil {
+		return nil, nil, fmt.Errorf("list replicas: %w", err)
+	}
+	f := svc.newFinder(ctx)
+	f.gaps[svc.Me] = all.Gaps
+	own := svc.addLocal(f, r, r)
+	for _, other := range all.Items {
+		if other.ID != r.ID && other.ID.Source == r.ID.Source {
+			svc.addLocal(f, other, r)
+		}
+	}
+	return f, own, nil
+}
+
+// addLocal adds a local replica to the finder for a restore of root.
+func (svc *Service) addLocal(f *finder, r, root inventory.Replica) *shelf {
+	s := f.add(svc.Holders.Describe(r))
+	s.snapshots = holder.SnapshotsOf(r)
+	s.loaded = true
+	if r.ID.Pool == root.ID.Pool {
+		s.stored = &r
+	}
+	return s
+}
+
+// builderFor prepares the restore of a local replica.
+func (svc *Service) builderFor(ctx context.Context, pool *pools.Pool, r inventory.Replica, req Request) (*builder, error) {
+	f, own, err := svc.findBeside(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	b := &builder{Service: svc, finder: f, pool: pool, as: req.As, subject: r.Address, accept: req.Accept}
+	askedRelays := false
+	b.choose = func() (choice, error) {
+		c, err := chooseInReplica(b, own, req)
+		isFlawed := err == nil && (c.passed != "" || f.check(c, r.Address, Tolerance{}) != nil)
+		if !isFlawed || askedRelays {
+			return c, err
+		}
+		askedRelays = true
+		svc.askRelayTargets(ctx, f, r)
+		return chooseInReplica(b, own, req)
+	}
+	return b, nil
+}
+
+// askRelayTargets adds the copies that this appliance has passed on.
+func (svc *Service) askRelayTargets(ctx context.Context, f *finder, r inventory.Replica) {
+	var targets []certs.ID
+	for _, t := range svc.Inventory.ReportOf(svc.Me).Tasks {
+		isRelay := t.Kind == lifecycle.Relay && t.Pool == r.ID.Pool
+		if isRelay && !slices.Contains(targets, t.Target) && (t.Target == svc.Me || svc.Members.Has(t.Target)) {
+			targets = append(targets, t.Target)
+		}
+	}
+	svc.ask(ctx, f, targets)
+}
+
+// chooseInReplica selects a snapshot of one replica. Its copies in other places count towards its condition.
+func chooseInReplica(b *builder, own *shelf, req Request) (choice, error) {
+	f := b.finder
+	stored := own.stored.Snapshots
+	for _, share := range browse.SubvolumesOf(own.stored.Replica) {
+		f.history(share, nil) // lists the other copies
+	}
+	history := f.records(own)
+	for i, s := range history {
+		switch copies := f.copiesOf(s.Origin); {
+		case len(copies) == 0:
+		case len(f.intactCopiesOf(s)) > 0:
+			history[i].Condition = model.Intact
+		case !s.IsUnmodified():
+			history[i].Condition = copies[0].Condition
+		}
+	}
+	b.changed = nil
+	if c, found := f.choose(history, req.Snapshot, req.Accept); found {
+		return c, nil
+	}
+
+	// Only a snapshot that was modified here is left. It may hold work that the owner wants.
+	i := len(stored) - 1
+	if !req.Snapshot.IsNewest() {
+		i = slices.IndexFunc(stored, func(s receive.Received) bool { return s.Dir == req.Snapshot.Text })
+	}
+	if i < 0 {
+		return choice{}, fail.SnapshotNotFound(own.Task.Name, req.Snapshot.Text, newestNames(history))
+	}
+	if damage := history[i].Damage; damage.Condition() != model.Intact {
+		return choice{}, control.Errorf(control.CodeSnapshotDamaged, "snapshot %s of %s is damaged, and it changed after it was received.",
+			stored[i].Dir, b.subject)
+	}
+	b.changed = &stored[i]
+	c := choice{root: history[i], named: !req.Snapshot.IsNewest()}
+	c.parts = nesting.Parts(c.root, f, nesting.Options{Newest: !c.named, AcceptDamage: req.Accept.Damage})
+	return c, nil
 }
 
 // becomeShare makes a share of a replica unless this is a dry run.
-func (svc *Service) becomeShare(ctx context.Context, r inventory.Replica, done control.RestoredShare, dry bool,
-	announce func(replica, share, pool, snapshot string) event.Event, do func(*pools.Pool) error,
-) error {
-	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
+func (svc *Service) becomeShare(
+	ctx context.Context, b *builder, r inventory.Replica, dryRun bool, announce func(replica, share, pool, snapshot string) event.Event,
+) (Restored, error) {
+	if dryRun {
+		c, err := b.plan(ctx)
+		if err != nil {
+			return Restored{}, err
+		}
+		planned := built{choice: c, notices: c.notices(nil, nil)}
+		if b.changed != nil {
+			planned.notices = append(planned.notices, Notice{Kind: Modified, Problem: b.changed.Problem})
+		}
+		return svc.describeRestored(b.finder, r, planned), nil
+	}
+	result, err := b.build(ctx)
 	if err != nil {
-		return err
+		return Restored{}, err
 	}
-	defer leave()
-	err = makeShare(ctx, pool, done.Share, func() error {
-		if dry {
-			return nil
+	announce(r.Address, b.as, b.pool.Name, result.root.Name).Publish(svc.Log)
+	if err := result.incomplete(b.as); err != nil {
+		return Restored{}, err
+	}
+	return svc.describeRestored(b.finder, r, result), nil
+}
+
+func (svc *Service) describeRestored(f *finder, r inventory.Replica, result built) Restored {
+	done := Restored{Snapshot: result.root, Nested: max(len(result.placed)-1, 0)}
+	inv := svc.Inventory.Current()
+	for _, notice := range result.notices {
+		// The parts of a handover end with their own last snapshots.
+		if notice.Kind == PartOfOtherTime {
+			part := result.parts[slices.IndexFunc(result.parts, func(p nesting.Part) bool { return p.Path == notice.Part })]
+			inner, _ := f.storedReplica(r, part.Share)
+			if writer, _ := inv.Writer(inner.Route()); writer.Phase == task.HandedOver {
+				continue
+			}
 		}
-		return do(pool)
-	})
-	if err == nil && !dry {
-		announce(r.Address, done.Share, pool.Name, done.Snapshot).Publish(svc.Log)
+		done.Notices = append(done.Notices, notice)
 	}
-	return err
-}
-
-// makeShare calls do to create a share if its name is free. It converts errors about the name
-// to user errors.
-func makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error) error {
-	_, err := pool.Share(ctx, as)
-	inside, _ := os.ReadDir(path.Join(pool.Path, as)) // an empty directory may be replaced
-	if err == nil || errors.Is(err, btrfs.ErrNotSubvolume) && len(inside) > 0 {
-		err = fs.ErrExist
-	} else if errors.Is(err, fs.ErrNotExist) || errors.Is(err, btrfs.ErrNotSubvolume) {
-		err = do()
+	if newest := r.Newest(); !result.named && newest.Problem != "" && newest.Dir != result.root.Name {
+		done.Notices = append(done.Notices, Notice{Kind: PassedModified, Snapshot: newest.Dir})
 	}
-	switch {
-	case errors.Is(err, fs.ErrExist):
-		return fail.ShareExists(pool.Name, as, pool.Path+"/"+as)
-	case errors.Is(err, fs.ErrInvalid):
-		return control.Usage("%q cannot be a share.", as)
-	case errors.Is(err, fs.ErrNotExist):
-		return control.Usage("the parent directory of share %q does not exist in pool %s.", as, pool.Name)
-	}
-	return err
-}
-
-// promotedShare finds the share that was made from a replica, even if it was renamed.
-func (svc *Service) promotedShare(ctx context.Context, r inventory.Replica) (tasks.Ends, error) {
-	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
-	if err != nil {
-		return tasks.Ends{}, err
-	}
-	defer leave()
-	all, err := pool.Shares.Shares(ctx)
-	for _, share := range all {
-		if share.UUID == r.Promoted.UUID {
-			return tasks.Ends{Pool: pool, Share: share, Origin: share.UUID}, nil
+	done.Notices = append(done.Notices, svc.defects(r, result.root, "")...)
+	for _, one := range result.placed {
+		if inner, found := f.storedReplica(r, one.snapshot.Share); found && one.path != "." {
+			done.Notices = append(done.Notices, svc.defects(inner, one.snapshot, one.path)...)
 		}
 	}
-	return tasks.Ends{}, errors.Join(err, svc.explainNotLive(r))
+	if !result.named {
+		done.Notices = append(done.Notices, svc.newerElsewhere(r)...)
+	}
+	return done
 }
 
-// explainNotLive says why the share that was made from r is not among the writable shares.
-func (svc *Service) explainNotLive(r inventory.Replica) error {
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
-	for _, t := range all {
-		if t.ShareUUID != r.Promoted.UUID || !lifecycle.PhaseOf(t).InHandover() {
-			continue
-		}
-		obsolete := r.Newest().Task
-		return control.Errorf(control.CodeReplicaPromoted, "%s was handed over to %s, so there is nothing to send back.",
-			t.Share, svc.Peers.NameOf(t.Target)).
-			Fact("task %s on %s follows a share from before the promotion", obsolete, r.From).
-			Hint(svc.Tasks.View.On(r.ID.Source, shell.Command("sudo btrmesh task disable %s", obsolete)))
+// defects lists what the reports say against a subvolume that was made from a snapshot of r.
+func (svc *Service) defects(r inventory.Replica, s model.Snapshot, part string) []Notice {
+	var notices []Notice
+	if before := massChangeBefore(r, s); before != "" {
+		notices = append(notices, Notice{Kind: AfterMassChange, Part: part, Snapshot: before})
 	}
-	return errors.Join(err, fail.ShareGone(r.Promoted.Share, svc.Name()))
-}
-
-// defects describes what is known to be wrong with a share made from snap.
-func (svc *Service) defects(ctx context.Context, r inventory.Replica, snap receive.Received) string {
-	var found []string
-	if snap.Problem != "" {
-		found = append(found, "the snapshot changed after it was received: "+snap.Problem)
-	}
-	if warning := svc.damageWarning(ctx, r, snap); warning != "" {
-		found = append(found, warning)
-	}
-	if followsMassChange(r, snap) {
-		found = append(found, "many files were deleted or rewritten after the earlier snapshot "+r.MassChange.Snapshot)
-	}
-	if lost := svc.Inventory.InodeFlags(r).Warning(); lost != "" {
-		found = append(found, lost)
+	if flags := svc.Inventory.InodeFlags(r); flags.Warning() != "" {
+		notices = append(notices, Notice{Kind: FlagsLost, Part: part, Flags: flags})
 	}
 	inv := svc.Inventory.Current()
-	if t, _ := inv.Writer(r.Route()); len(t.Omits) > 0 {
-		found = append(found, "the replica omits the nested subvolumes "+btrfs.Some(t.Omits))
+	if t, _ := inv.Writer(r.Route()); len(t.Omits) > 0 && !s.Provenance.ListsParts {
+		notices = append(notices, Notice{Kind: Omitted, Part: part, Names: t.Omits})
 	}
-	for _, c := range inv.CopiesOf(snap.ShareUUID) {
+	for _, c := range inv.CopiesOf(s.Share) {
 		if c.State == inventory.Promoted && c.ID != r.ID {
-			found = append(found, "the share was already promoted on "+svc.Peers.NameOf(c.ID.Holder))
+			notices = append(notices, Notice{Kind: PromotedElsewhere, Part: part, Appliance: svc.Peers.NameOf(c.ID.Holder)})
 		}
 	}
-	return strings.Join(found, "; ")
+	return notices
 }
 
-// followsMassChange reports whether snap was received after an unacknowledged mass change.
-func followsMassChange(r inventory.Replica, snap receive.Received) bool {
-	index := func(dir string) int {
-		return slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return s.Dir == dir })
-	}
-	return r.MassChange.Snapshot != "" && index(snap.Dir) > index(r.MassChange.Snapshot)
-}
-
-func warningFacts(warning string) []control.Fact {
-	if warning == "" {
+// newerElsewhere names the holders that have received more from the source than r has.
+func (svc *Service) newerElsewhere(r inventory.Replica) []Notice {
+	inv := svc.Inventory.Current()
+	own, known := inv.Writer(r.Route())
+	if !known {
 		return nil
 	}
-	return []control.Fact{{Name: "warning", Text: warning}}
-}
-
-// reverse adds a task that replicates a promoted share back to source, with the
-// settings of the task that wrote the replica.
-func (svc *Service) reverse(
-	ctx context.Context, r inventory.Replica, source state.Peer, req control.ReverseReplica, set btrfs.UUID,
-) (control.ReversedReplica, error) {
-	ends, err := svc.promotedShare(ctx, r)
-	if err != nil {
-		return control.ReversedReplica{}, err
-	}
-	report, err := svc.Inventory.Ask(ctx, source.ID)
-	if err != nil {
-		return control.ReversedReplica{}, svc.Contact.Explainer(source.ID, state.Task{}).Explain(err)
-	}
-	existing, err := svc.Tasks.View.Tasks()
-	if err != nil {
-		return control.ReversedReplica{}, err
-	}
-	for _, t := range existing {
-		if t.Policy != "" && t.Enabled && t.ShareUUID == ends.Origin && t.Target == source.Name { // a policy was quicker
-			return control.ReversedReplica{Task: &t, Plan: req.Would("keep task %s", t.Name)}, nil
+	var notices []Notice
+	for _, c := range inv.CopiesOf(r.Newest().ShareUUID) {
+		other, _ := inv.Writer(c.Route())
+		isHere := slices.ContainsFunc(r.Snapshots, func(s receive.Received) bool { return s.Snapshot == c.Snapshot })
+		// Both times come from one report of the source.
+		isAhead := c.ID.Source == r.ID.Source && other.Base == c.Snapshot && other.AsOf.After(own.AsOf)
+		if isAhead && !isHere && c.State == inventory.Intact {
+			notices = append(notices, Notice{Kind: NewerElsewhere, Appliance: svc.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName})
 		}
 	}
-	add := control.AddTask{Pool: req.Pool, TaskSettings: control.TaskSettings{EverySeconds: req.EverySeconds}, Dry: req.Dry}
-	ends.Target, ends.Settings = source, r.Settings()
-	ends.Adjust = func(t *state.Task) { t.Set = set }
-	for _, t := range report.Tasks {
-		if t.Route() == r.Route() {
-			ends.Settings, add.Pool = t.Settings, cmp.Or(add.Pool, t.PoolName)
-		}
-	}
-	if add.Pool == "" {
-		return control.ReversedReplica{}, control.Usage("%s no longer has a task for %s: choose a pool with --pool.", r.From, r.Share).
-			Hint(shell.Command("btrmesh pool list --on %s", r.From))
-	}
-	change, first, err := svc.Tasks.Add(ctx, add, ends, true)
-	if err != nil {
-		return control.ReversedReplica{}, err
-	}
-	if !req.DryRun {
-		event.ReplicaReversed(r.Address, change.Task.Name).Publish(svc.Log)
-	}
-	return control.ReversedReplica{
-		Task: change.Task, Base: first.Base, Plan: change.Plan, EstimateBytes: view.UnlessZero(uint64(first.Bytes)),
-	}, nil
+	return notices
 }
 
-// damageWarning names the damaged files of a snapshot. It returns "" if none are known.
-func (svc *Service) damageWarning(_ context.Context, r inventory.Replica, snap receive.Received) string {
-	mark := r.Entries[slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return s.Dir == snap.Dir })].Damage
-	if mark.Condition() == model.Intact {
-		return ""
+// massChangeBefore names the snapshot of r that precedes both an unacknowledged mass change and s, or returns "".
+func massChangeBefore(r inventory.Replica, s model.Snapshot) string {
+	before := ""
+	for _, other := range holder.SnapshotsOf(r) {
+		if other.Name == s.Name {
+			return before
+		}
+		if pin, _ := other.Pin(model.PinGuard); pin.Alarm && before == "" {
+			before = other.Name
+		}
 	}
-	text := "verification found damaged files in this replica"
-	if mark.Confirmed {
-		text = "verification found damaged files in this snapshot"
-	}
-	if len(mark.Files) > 0 {
-		text += ": " + strings.Join(mark.Files, ", ")
-	}
-	if mark.More {
-		text += " (the list is incomplete)"
-	}
-	return text
+	return ""
 }

@@ -3,36 +3,52 @@ package recovery
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"path"
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/btrfs/digest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/pools"
-	"btrmesh/mesh/say"
 	"btrmesh/state"
-	"btrmesh/stream/wire"
+	"btrmesh/state/task"
 )
 
-// RestoreTask starts to create a writable share from a snapshot of a task. Without an intact
-// local snapshot, it fetches one from the target.
-func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req control.RestoreTask) (*operation.Operation, error) {
+// Request describes the share that a restore creates.
+type Request struct {
+	Snapshot Selector
+	As       string
+	Accept   Tolerance
+}
+
+// Outcome is the result of an operation of this package. It accompanies an error if shares were created.
+type Outcome struct {
+	Snapshot string // that a task restore used
+	Notices  []Notice
+}
+
+// RestoreTask starts to create a writable share from a snapshot of a task's share, wherever that is. The
+// result of the operation is an Outcome.
+func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) (*operation.Operation, error) {
 	if req.As == "" {
 		return nil, control.Usage("give the name of the restored share with --as.")
 	}
 	j := operation.Job{
-		Kind: "restore", Subject: restoreSubject(t),
-		Description: fmt.Sprintf("the restore of %s as %q", cmp.Or(req.Snapshot, "the newest snapshot"), req.As),
+		Kind: "restore", Subject: restoreSubject(t), Options: req.Accept,
+		Description: fmt.Sprintf("the restore of %s as %q", cmp.Or(req.Snapshot.Text, "the newest snapshot"), req.As),
 		CancelHint:  shell.Command("sudo btrmesh task cancel %s", t.Name),
 	}
-	return svc.Operations.Start(ctx, j, func(ctx context.Context, o *operation.Operation) (*control.Verification, error) {
-		return nil, svc.restoreTaskSet(ctx, t, req, o)
+	return svc.Operations.Start(ctx, j, func(ctx context.Context, o *operation.Operation) (any, error) {
+		return svc.restoreTask(ctx, t, req, o)
 	})
 }
 
@@ -46,119 +62,280 @@ func (svc *Service) RunningRestore(t state.Task) *operation.Operation {
 
 func restoreSubject(t state.Task) string { return "task " + t.Name }
 
-func (svc *Service) restoreTask(ctx context.Context, t state.Task, req control.RestoreTask, o *operation.Operation) error {
+func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, o *operation.Operation) (Outcome, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	pool, leave, err := svc.Pools.Use(ctx, svc.Pools.Of(t.Pool, t.PoolName), cancel)
 	if err != nil {
-		return err
+		return Outcome{}, err
 	}
 	defer leave()
-	if err := makeShare(ctx, pool, req.As, func() error { return nil }); err != nil { // check the name before the transfer
-		return err
+	if err := makeShare(ctx, pool, req.As, func() error { return nil }); err != nil { // before members are asked
+		return Outcome{}, err
 	}
-	wanted := cmp.Or(req.Snapshot, t.LastCommitted)
-	own, err := pool.Snapshots.Snapshots(ctx)
+	f, err := svc.findCopiesOf(ctx, pool, t)
 	if err != nil {
-		return err
+		return Outcome{}, err
 	}
-	own = slices.DeleteFunc(own, func(s btrfs.Snapshot) bool { return !s.HeldBy(t.Name) })
-	needsBase := len(own) == 0
-	for _, snap := range own {
-		if snap.Name != wanted {
+	f.wanted = req.Snapshot.Text
+	b := &builder{
+		Service: svc, finder: f, pool: pool, as: req.As, subject: t.Share, accept: req.Accept,
+		choose: func() (choice, error) { return svc.chooseForTask(f, t, req) },
+		fetched: func(ctx context.Context, s model.Snapshot, got receive.Received) error {
+			if !req.Snapshot.IsNewest() && !f.needsBase(s) {
+				return nil
+			}
+			return svc.keepAsBase(ctx, pool, f, t, s, got)
+		},
+		beforePublish: func(_ context.Context, subvolumes []placed) error { return svc.noteAncestors(f, subvolumes) },
+		progress: func(at string, bytes func() int64) {
+			if at != "." {
+				o.SetStep(path.Join(t.Share, at))
+			}
+			o.CountWith(bytes)
+		},
+	}
+	result, err := b.build(ctx)
+	if err != nil {
+		return Outcome{}, err
+	}
+	outcome := Outcome{Snapshot: result.root.Name, Notices: append(result.notices, taskNotices(f, result)...)}
+	if err := result.incomplete(req.As); err != nil {
+		return outcome, err
+	}
+	if gaps := svc.gapsHidingNewer(f, result); len(gaps) > 0 {
+		e := control.Errorf(control.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.", req.As, result.root.Name)
+		return outcome, withGaps(e, gaps).Hint(shell.Command("btrmesh snapshot list %s  # once it is available again", t.Name))
+	}
+	return outcome, nil
+}
+
+// findCopiesOf asks the places that should have copies of a task's share or of the subvolumes in it, and
+// all others that are online.
+func (svc *Service) findCopiesOf(ctx context.Context, pool *pools.Pool, t state.Task) (*finder, error) {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return nil, fmt.Errorf("read tasks: %w", err)
+	}
+	f := svc.newFinder(ctx)
+	f.tasks = []state.Task{t}
+	for _, other := range all {
+		if other.Name != t.Name && other.Pool == t.Pool && lifecycle.KindOf(other).OfShare() {
+			f.tasks = append(f.tasks, other)
+		}
+	}
+	if err := svc.readOwn(ctx, f, pool); err != nil {
+		return nil, err
+	}
+	expected := map[certs.ID]bool{}
+	for _, member := range f.tasksWhere(func(other state.Task) bool { return nesting.Contains(t.Share, other.Share) }) {
+		expected[member.Target] = true
+		for _, c := range svc.Inventory.Current().CopiesOf(member.ShareUUID) {
+			expected[c.ID.Holder] = true
+		}
+	}
+	appliances := []certs.ID{svc.Me}
+	for _, m := range svc.Peers.Others() {
+		if expected[m.ID] || svc.Peers.Get(m.ID).Online {
+			appliances = append(appliances, m.ID)
+		}
+	}
+	svc.ask(ctx, f, appliances)
+	// The task's own replica is tried first.
+	slices.SortStableFunc(f.shelves, func(a, b *shelf) int { return trueFirst(a.isWrittenBy(t), b.isWrittenBy(t)) })
+	return f, nil
+}
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	default:
+		return 1
+	}
+}
+
+func (f *finder) siblingsOf(t state.Task) []state.Task {
+	return f.tasksWhere(func(other state.Task) bool { return other.ShareUUID == t.ShareUUID })
+}
+
+func (svc *Service) chooseForTask(f *finder, t state.Task, req Request) (choice, error) {
+	history := f.history(t.ShareUUID, f.siblingsOf(t))
+	c, found := f.choose(history, req.Snapshot, req.Accept)
+	gaps := svc.gapsOfShare(f, f.siblingsOf(t), func(btrfs.UUID) bool { return false })
+	listHint := shell.Command("btrmesh snapshot list %s", t.Name)
+	switch {
+	case len(gaps) > 0 && !found:
+		e := control.Errorf(control.CodePeerUnreachable, "%s of %s was not found, and not every place could be searched.",
+			describeWanted(req.Snapshot), t.Share)
+		return choice{}, withGaps(e, gaps).Hint(listHint)
+	case len(gaps) > 0 && !req.Snapshot.Before.IsZero() && !followsBases(history, c.root, f.siblingsOf(t)):
+		e := control.Errorf(control.CodePeerUnreachable, "the snapshots on %s cannot be listed. Give a snapshot by name.", gaps[0].Appliance)
+		return choice{}, e.Hint(listHint)
+	case found:
+		return c, nil
+	case !req.Snapshot.Before.IsZero():
+		e := control.Errorf(control.CodeSnapshotNotFound, "there is no snapshot from %s or earlier.", req.Snapshot.Text)
+		if len(history) > 0 {
+			e = e.Fact("the oldest is %s", history[0].Name)
+		}
+		return choice{}, e
+	case t.LocalOnly:
+		return choice{}, control.Errorf(control.CodeRunFailed, "%s has no intact snapshot %s, and no target to fetch it from.",
+			t.Name, cmp.Or(req.Snapshot.Text, t.LastCommitted)).Hint(listHint)
+	default:
+		return choice{}, fail.SnapshotNotFound(t.Name, req.Snapshot.Text, newestNames(history))
+	}
+}
+
+func describeWanted(which Selector) string {
+	if which.IsNewest() {
+		return "a snapshot"
+	}
+	return "snapshot " + which.Text
+}
+
+// maxNamedSnapshots limits the snapshot names in an error.
+const maxNamedSnapshots = 40
+
+func newestNames(history []model.Snapshot) []string {
+	var names []string
+	for _, s := range slices.Backward(history) {
+		if s.IsUnmodified() && len(names) < maxNamedSnapshots {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+// followsBases reports whether no target has acknowledged a snapshot after s.
+func followsBases(history []model.Snapshot, s model.Snapshot, tasks []state.Task) bool {
+	position := func(origin btrfs.UUID) int {
+		return slices.IndexFunc(history, func(other model.Snapshot) bool { return other.Origin == origin })
+	}
+	return !slices.ContainsFunc(tasks, func(t state.Task) bool {
+		base := position(t.Base)
+		return !t.Base.IsZero() && (base < 0 || base > position(s.Origin))
+	})
+}
+
+// gapsOfShare returns the gaps in the places that have copies from the given tasks, except for the places
+// whose newest snapshot isKnown accepts.
+func (svc *Service) gapsOfShare(f *finder, tasks []state.Task, isKnown func(origin btrfs.UUID) bool) []model.Gap {
+	var gaps []model.Gap
+	inv := svc.Inventory.Current()
+	for _, t := range tasks {
+		hasNothingElse := t.Base.IsZero() || (isKnown(t.Base) && (t.Begun.IsZero() || isKnown(t.Begun)))
+		if !t.LocalOnly && !hasNothingElse {
+			gaps = append(gaps, f.gapsAt(t.Target, t.TargetPool)...)
+		}
+		for _, c := range inv.CopiesOf(t.ShareUUID) {
+			if c.ID.Source != svc.Me && !isKnown(c.Snapshot) {
+				gaps = append(gaps, f.gapsAt(c.ID.Holder, c.PoolName)...)
+			}
+		}
+	}
+	return sortGaps(gaps)
+}
+
+// gapsHidingNewer returns the places that were not searched and may have something newer than a restore of
+// the newest state used.
+func (svc *Service) gapsHidingNewer(f *finder, result built) []model.Gap {
+	if result.named {
+		return nil
+	}
+	var gaps []model.Gap
+	for _, one := range result.placed {
+		// The pool that takes the snapshots always keeps the newest, so nothing elsewhere is newer.
+		tasks := f.tasksOf(one.snapshot)
+		isNewestTaken := one.copy.shelf == nil && one.copy.Origin == one.copy.Local && result.passed == ""
+		if isNewestTaken {
 			continue
 		}
-		release, err := svc.Catalog.HoldForReading(ctx, pool, snap)
-		if err != nil {
-			return err
+		history := f.history(one.snapshot.Share, tasks)
+		isKnown := func(origin btrfs.UUID) bool {
+			return slices.ContainsFunc(history, func(s model.Snapshot) bool { return s.Origin == origin })
 		}
-		defer release()
-		intact, err := isIntact(ctx, pool, snap, o)
-		if err != nil {
-			return fmt.Errorf("check local snapshot %s: %w", snap.Name, err)
-		}
-		if intact {
-			return svc.restoreFrom(ctx, pool, t, receive.Received{ID: snap.ID, UUID: snap.UUID, Dir: snap.Name}, req.As)
-		}
-		event.SnapshotDamaged(t.Name, snap.Name).Publish(svc.Log)
-		needsBase = true
+		gaps = append(gaps, svc.gapsOfShare(f, tasks, isKnown)...)
 	}
-	if t.LocalOnly {
-		return control.Errorf(control.CodeRunFailed, "%s has no intact snapshot %s, and no target to fetch it from.", t.Name, wanted).
-			Hint(shell.Command("btrmesh snapshot list %s", t.Name))
-	}
-	return svc.fetchBack(ctx, pool, t, req, needsBase, o)
+	return sortGaps(gaps)
 }
 
-// isIntact reads a local snapshot and reports whether it is unmodified and readable.
-// It shares its extents with the share, so damage to one usually affects both.
-func isIntact(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, o *operation.Operation) (bool, error) {
-	unmodified, err := pool.IsAsTaken(ctx, snap)
-	if err != nil || !unmodified || !snap.ReadOnly {
-		return false, err
-	}
-	root, err := pool.OpenUUID(snap.UUID)
-	if err != nil {
-		return false, err
-	}
-	defer root.Close() //nolint:errcheck // opened for reading
-	tree := digest.New(root, 0)
-	o.CountWith(tree.Read)
-	for dir, err := range tree.Directories(ctx, ".") {
-		if err != nil || dir.Damaged {
-			return false, err
+// taskNotices returns what the tasks of a restored share add to its notices.
+func taskNotices(f *finder, result built) []Notice {
+	var notices []Notice
+	for _, one := range result.placed {
+		tasks := f.tasksOf(one.snapshot)
+		if len(tasks) == 0 {
+			continue
+		}
+		t := tasks[0]
+		if flags := btrfs.InodeFlags(t.InodeFlags); one.copy.shelf != nil && flags.Warning() != "" {
+			notices = append(notices, Notice{Kind: FlagsLost, Part: t.Share, Flags: flags})
+		}
+		if one.madeFrom.IsZero() {
+			notices = append(notices, Notice{Kind: NotAnAncestor, Task: t.Name})
 		}
 	}
-	return true, nil
+	return notices
 }
 
-// restoreFrom creates a share from snap. It first records snap with the tasks of
-// the original share, so that they recognise the new share if it replaces the original.
-func (svc *Service) restoreFrom(ctx context.Context, pool *pools.Pool, t state.Task, snap receive.Received, as string) error {
-	err := svc.Store.Update(func(tx *state.Tx) error {
-		tasks, err := tx.Tasks()
-		for _, other := range tasks {
-			if other.Pool == t.Pool && other.ShareUUID == t.ShareUUID {
-				other.Restored = snap.UUID
-				err = errors.Join(err, tx.PutTask(other))
+// noteAncestors records with the tasks of each original which snapshot it was restored from, so that they
+// recognise the new subvolume if it replaces the original.
+func (svc *Service) noteAncestors(f *finder, subvolumes []placed) error {
+	return svc.Store.Update(func(tx *state.Tx) error {
+		for _, one := range subvolumes {
+			if one.madeFrom.IsZero() {
+				continue
+			}
+			for _, t := range f.tasksOf(one.snapshot) {
+				if err := tx.ChangeTask(t.Name, func(t *state.Task) { t.Restored = one.madeFrom }); err != nil {
+					return fmt.Errorf("update task %s: %w", t.Name, err)
+				}
 			}
 		}
-		return err
+		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return makeShare(ctx, pool, as, func() error { return pool.Restore(ctx, snap, as) })
 }
 
-// fetchBack creates a share from a snapshot on the target.
-// If keepAsBase is set, it keeps the snapshot as the parent of the next run.
-func (svc *Service) fetchBack(ctx context.Context, pool *pools.Pool, t state.Task, req control.RestoreTask, keepAsBase bool,
-	o *operation.Operation,
+// needsBase reports whether the tasks of a fetched snapshot have no usable parent for their next runs.
+func (f *finder) needsBase(s model.Snapshot) bool {
+	tasks := f.tasksOf(s)
+	hasParent := len(tasks) > 0 && slices.ContainsFunc(f.own, func(e catalog.Entry) bool { return e.Source.HeldBy(tasks[0].Name) })
+	replacesDamaged := slices.ContainsFunc(f.own, func(e catalog.Entry) bool { return e.Origin == s.Origin })
+	return !hasParent || replacesDamaged
+}
+
+// keepAsBase makes the tasks of a fetched snapshot hold it as a parent, because their targets may have it
+// too. That also spares a repeated restore the transfer.
+func (svc *Service) keepAsBase(
+	ctx context.Context, pool *pools.Pool, f *finder, asked state.Task, s model.Snapshot, got receive.Received,
 ) error {
-	return svc.fetch(ctx, pool, t, wire.Return{Snapshot: req.Snapshot}, o, func(got receive.Received) error {
-		o.Warn(say.Prefixed(t.Share+": ", btrfs.InodeFlags(t.InodeFlags).Warning()))
-		if keepAsBase { // before the share exists, or a run could start without a parent
-			if err := svc.holdBase(ctx, pool, t, got); err != nil {
-				return err
-			}
+	tasks := slices.DeleteFunc(f.tasksOf(s), func(t state.Task) bool { return t.Phase == task.Archived && t.Name != asked.Name })
+	if len(tasks) == 0 {
+		return nil
+	}
+	names := []string{tasks[0].Name}
+	for _, t := range tasks[1:] {
+		if t.Enabled {
+			names = append(names, t.Name)
 		}
-		return svc.restoreFrom(ctx, pool, t, got, req.As)
-	})
+	}
+	return svc.holdBase(ctx, pool, s, got, names...)
 }
 
-// holdBase makes every enabled task of the share hold the fetched snapshot, because their
-// targets may have it too.
-func (svc *Service) holdBase(ctx context.Context, pool *pools.Pool, t state.Task, got receive.Received) error {
-	snap, err := pool.Snapshot(ctx, btrfs.Share{Name: got.Share, ID: got.ID, UUID: got.UUID, Received: true}, t.Name, got.Taken)
+// holdBase makes tasks hold a fetched snapshot.
+func (svc *Service) holdBase(ctx context.Context, pool *pools.Pool, s model.Snapshot, got receive.Received, tasks ...string) error {
+	snap, err := svc.Catalog.In(pool).HoldCopy(ctx, catalog.Entry{Snapshot: s, Received: got}, tasks[0])
 	if err != nil {
-		return err
+		return fmt.Errorf("keep snapshot %s: %w", s.Name, err)
 	}
-	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
-	for _, other := range tasks {
-		if other.Enabled && other.Pool == t.Pool && other.ShareUUID == t.ShareUUID {
-			err = errors.Join(err, pool.HoldSnapshot(ctx, snap, other.Name))
+	for _, name := range tasks[1:] {
+		if err := pool.HoldSnapshot(ctx, snap, name); err != nil {
+			return fmt.Errorf("keep snapshot %s for %s: %w", s.Name, name, err)
 		}
 	}
-	return err
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/clock"
@@ -15,6 +16,7 @@ import (
 	"btrmesh/mesh/internal/doctor"
 	"btrmesh/mesh/internal/files"
 	"btrmesh/mesh/internal/guard"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/operation"
@@ -81,6 +83,7 @@ type Set struct {
 	Guard      *guard.Service
 	Source     *source.Service
 	Target     *target.Service
+	Holders    *holder.Service
 	View       *view.Service
 	Monitor    *monitor.Service
 	Snapshots  *snapshots.Service
@@ -111,6 +114,7 @@ func New(a Appliance) *Set {
 		Catalog: s.Catalog, Clock: s.Clock,
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Log: a.Log, Now: a.Now,
+		LegacyTasks: holder.Reader[control.Task](s.Contact, holder.Tasks), LegacyReplicas: holder.Reader[control.Replica](s.Contact, holder.Replicas),
 	})
 	s.Guard = guard.New(guard.Deps{
 		Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
@@ -125,6 +129,10 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Started: a.Started, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools,
 		Catalog: s.Catalog, Runs: a.Runs, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now,
 		Expected: expected, Guard: s.Guard, Gate: gate, Inventory: s.Inventory, Ended: a.Ended,
+	})
+	s.Holders = holder.New(holder.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
+		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Expected: expected,
 	})
 	s.View = view.New(view.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Started: a.Started, Store: a.Store, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
@@ -154,15 +162,14 @@ func New(a Appliance) *Set {
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Gate: gate,
 	})
+	s.Files = files.New(files.Deps{
+		Me: a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
+		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead,
+	})
 	s.Recovery = recovery.New(recovery.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members,
-		Peers: a.Peers, Net: a.Net, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory,
-		Operations: s.Operations, Tasks: s.Tasks, Expected: expected,
-	})
-	s.Files = files.New(files.Deps{
-		Me: a.Me, Name: a.Name, Catalog: s.Catalog,
-		Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net, Contact: s.Contact, Now: a.Now,
-		Zone: a.Zone, Inventory: s.Inventory,
+		Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory,
+		Operations: s.Operations, Holders: s.Holders, Files: s.Files.Open,
 	})
 	s.Doctor = doctor.New(doctor.Deps{
 		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View,

@@ -11,8 +11,8 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
-	"btrmesh/mesh/internal/remote"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/plan"
@@ -107,7 +107,7 @@ func (svc *Service) listLocal(ctx context.Context, s Subject) ([]control.Snapsho
 
 // onTarget asks the target of t for its snapshots. If keep is set, their reasons are those of that policy.
 func (svc *Service) onTarget(ctx context.Context, t state.Task, keep string) ([]control.Snapshot, error) {
-	which := remote.Replica{Pool: t.TargetPool, Key: t.Replica(), Keep: keep}
+	which := holder.Selector{Pool: t.TargetPool, Key: t.Replica(), Keep: keep}
 	if t.Target == svc.Me {
 		return svc.HeldFor(ctx, svc.Me, which)
 	}
@@ -116,11 +116,14 @@ func (svc *Service) onTarget(ctx context.Context, t state.Task, keep string) ([]
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
-	list, err := remote.Fetch[control.Snapshot](ctx, svc.Contact, t.Target, remote.Request{Section: remote.Snapshots, Replica: which})
+	listing, err := holder.Read[control.Snapshot](ctx, svc.Contact, t.Target, holder.Request{Section: holder.Snapshots, Replica: which})
 	if runs.Refused(err, wire.UnknownQuery) {
 		return nil, errors.New("its version cannot list snapshots; run btrmesh replica snapshots there")
 	}
-	list = seq.Filter(list, func(s control.Snapshot) bool { return len(s.Copies) == 1 })
+	for _, gap := range listing.Gaps {
+		control.NoteSilence(ctx, control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
+	}
+	list := seq.Filter(listing.Items, func(s control.Snapshot) bool { return len(s.Copies) == 1 })
 	for _, s := range list {
 		s.Copies[0].Appliance, s.Copies[0].Self = svc.Peers.NameOf(t.Target), false
 	}
@@ -128,7 +131,7 @@ func (svc *Service) onTarget(ctx context.Context, t state.Task, keep string) ([]
 }
 
 // HeldFor lists the snapshots of a replica for its source.
-func (svc *Service) HeldFor(ctx context.Context, source certs.ID, which remote.Replica) ([]control.Snapshot, error) {
+func (svc *Service) HeldFor(ctx context.Context, source certs.ID, which holder.Selector) ([]control.Snapshot, error) {
 	ctx, unread := control.WithSilences(ctx)
 	replicas, err := svc.Inventory.Replicas(ctx)
 	for _, r := range replicas {

@@ -91,7 +91,7 @@ func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*op
 	case testRestore:
 		j.Description = "the test restore of " + r.Address
 	}
-	return svc.Operations.Start(ctx, j, func(ctx context.Context, o *operation.Operation) (*control.Verification, error) {
+	return svc.Operations.Start(ctx, j, func(ctx context.Context, o *operation.Operation) (any, error) {
 		result, err := svc.verifyAndRepair(ctx, r, o, m)
 		damaged, found := errors.AsType[*control.Error](err)
 		found = found && damaged.Code == control.CodeReplicaDamaged

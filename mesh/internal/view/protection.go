@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
 )
 
 // Level returns the condition level of a severity; it is empty for health.OK.
@@ -268,21 +269,26 @@ func (svc *Service) completeHint(p health.Protection, addTask func(share string)
 	return addTask(name)
 }
 
-// restoreHint returns the command that recovers a share from the best place that
-// still has it. If there is none, it ends the task.
+// restoreHint returns the command that recovers the newest state of a share. If no place has one, it
+// ends the task.
 func (svc *Service) restoreHint(p health.Protection) string {
-	t, best, source := mainTask(p), bestCopy(p), p.Share.Appliance
+	t := mainTask(p)
+	best := bestCopy(p)
+	source := p.Share.Appliance
 	as := p.Name
 	if t.Drift != inventory.Deleted {
 		as += "-restored"
 	}
-	local := slices.IndexFunc(p.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
+	// A task restore searches the local snapshots, the replicas of all tasks, and relayed copies.
+	restore := shell.Command("sudo btrmesh task restore %s --as %s", t.Name, as)
+	hasLocal := slices.ContainsFunc(p.Tasks, func(t inventory.Task) bool { return t.Remnant != "" })
+	writer, _ := svc.Inventory.Current().Writer(best.Route())
+	isSearched := best.ID.Source == source || writer.Kind == lifecycle.Relay
 	switch {
-	case best.State == inventory.Intact && best.Route() == t.Route():
-		return svc.On(source, shell.Command("sudo btrmesh task restore %s --as %s", t.Name, as))
-	case local >= 0:
-		t = p.Tasks[local]
-		return svc.On(source, shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, t.Remnant, as))
+	case hasLocal, isSearched && best.State == inventory.Intact:
+		return svc.On(source, restore)
+	case isSearched && best.State == inventory.Damaged:
+		return svc.On(source, restore+" --skip-damaged")
 	case len(p.Copies) > 0:
 		return svc.On(best.ID.Holder, shell.Command("sudo btrmesh replica restore %s --as %s-restored", best.Address, p.Name))
 	default:

@@ -1,0 +1,20 @@
+package main
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/mesh/control"
+)
+
+func allowMissingFlag() cli.Flag {
+	return flagAllowMissing.define("leave a nested subvolume empty if no copy of it is found")
+}
+
+func skipDamagedFlag() cli.Flag {
+	return flagSkipDamaged.define("restore the readable files of a damaged snapshot, list the rest and exit with 1")
+}
+
+// tolerance returns the shortfalls that the flags of a restore accept.
+func (s *session) tolerance() control.Tolerance {
+	return control.Tolerance{AllowMissing: s.has(flagAllowMissing), SkipDamaged: s.has(flagSkipDamaged)}
+}

@@ -1,0 +1,146 @@
+package browse
+
+import (
+	"context"
+	"path"
+	"slices"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/mesh/control"
+)
+
+// tolerance lists the shortfalls that the user accepts.
+type tolerance struct{ missing, damage bool }
+
+// selection is a file or tree that can be read, without its nested subvolumes.
+type selection struct {
+	history *history
+	at      string // for a nested subvolume, its path in the outer share
+	root    sighting
+	sources []sighting // best first
+}
+
+// tree is everything that a restore or download reads.
+type tree struct {
+	selection
+	parts    []*part
+	contents map[*part]selection // of the parts that were found
+	warnings []string
+}
+
+// selectTree chooses the snapshots for the requested path. It fails if the result would be incomplete or
+// damaged in a way that the user has not accepted.
+func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (tree, error) {
+	chosen, all, err := h.locate(ctx, at)
+	if err != nil {
+		return tree{}, err
+	}
+	t := tree{selection: selection{h, ".", chosen, sourcesOf(chosen, all)}, contents: map[*part]selection{}}
+	if isLatest(at) && !accept.damage && t.isDamaged() {
+		t.passOverDamage(all)
+	}
+	if err := t.checkDamage(accept); err != nil {
+		return tree{}, err
+	}
+	if !t.root.Entry.IsDir() {
+		return t, nil
+	}
+	t.parts = h.parts([]*snapshot{t.root.snapshot}, true, nesting.Options{Newest: isLatest(at), AcceptDamage: accept.damage})
+	if err := t.checkParts(accept, func(p *part) bool { return !p.Tentative }); err != nil {
+		return tree{}, err
+	}
+	for _, p := range t.parts {
+		if p.State != nesting.Found {
+			continue
+		}
+		copies := p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(p.own[0]))
+		if len(copies) == 0 {
+			return tree{}, fail.NoReadableCopy(p.history.subject(), p.history.gaps())
+		}
+		content := selection{p.history, p.Path, copies[0], sourcesOf(copies[0], copies)}
+		if err := content.checkDamage(accept); err != nil {
+			return tree{}, err
+		}
+		t.contents[p] = content
+	}
+	return t, nil
+}
+
+// passOverDamage selects the newest snapshot with an intact copy of the path, if there is one.
+func (t *tree) passOverDamage(all []sighting) {
+	for _, candidate := range all {
+		if _, affected := t.history.damageOf(candidate); affected {
+			continue
+		}
+		t.warnings = append(t.warnings, passedOver(t.root.snapshot.name))
+		t.root = candidate
+		t.sources = sourcesOf(candidate, all)
+		return
+	}
+}
+
+func passedOver(snapshot string) string {
+	return "the newer snapshot " + snapshot + " is damaged; --skip-damaged restores its readable files"
+}
+
+// checkParts fails if one of the parts that existed is missing.
+func (t *tree) checkParts(accept tolerance, existed func(*part) bool) error {
+	var missing []string
+	for _, p := range t.parts {
+		if p.State == nesting.Missing && existed(p) {
+			missing = append(missing, control.EscapePath(p.Path))
+		}
+	}
+	if len(missing) == 0 || accept.missing {
+		return nil
+	}
+	return fail.PartsMissing(t.history.subject(), t.root.snapshot.name, missing)
+}
+
+// damageOf returns the files at or below the requested path that the mark of a copy names, and whether the
+// copy is unfit for that path.
+func (h *history) damageOf(s sighting) (files []string, affected bool) {
+	mark := s.holder.copies[s.Snapshot]
+	if mark.IsIntact() {
+		return nil, false
+	}
+	for _, file := range mark.Damage.Files {
+		name, inside := s.holder.shift.fromStore(control.UnescapePath(file))
+		if inside && nesting.Contains(h.path, name) {
+			files = append(files, name)
+		}
+	}
+	within, _ := s.holder.shift.toStore(h.path)
+	return files, len(files) > 0 || (mark.Condition == model.Damaged && within == ".")
+}
+
+// isDamaged reports whether all copies are unfit.
+func (s selection) isDamaged() bool {
+	return !slices.ContainsFunc(s.sources, func(source sighting) bool {
+		_, affected := s.history.damageOf(source)
+		return !affected
+	})
+}
+
+func (s selection) checkDamage(accept tolerance) error {
+	canSkip := accept.damage && s.root.Entry.IsDir()
+	if canSkip || !s.isDamaged() {
+		return nil
+	}
+	files, _ := s.history.damageOf(s.sources[0])
+	if !s.root.Entry.IsDir() {
+		return fail.NoReadableCopy(s.history.subject(), []string{"verification found it damaged in snapshot " + s.root.snapshot.name})
+	}
+	return fail.SnapshotDamaged(s.history.subject(), s.root.snapshot.name, s.escape(files))
+}
+
+// escape returns paths of s as the user knows them.
+func (s selection) escape(paths []string) []string {
+	var escaped []string
+	for _, name := range paths {
+		escaped = append(escaped, control.EscapePath(path.Join(s.at, name)))
+	}
+	return escaped
+}

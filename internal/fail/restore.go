@@ -1,0 +1,43 @@
+package fail
+
+import "btrmesh/mesh/control"
+
+// maxNamedFiles limits the files that one error names.
+const maxNamedFiles = 2000
+
+// PartsMissing reports that a restore cannot find the nested subvolumes at the given paths.
+func PartsMissing(subject, snapshot string, paths []string) *control.Error {
+	e := control.Errorf(control.CodePartMissing, "no copy was found of %s in snapshot %s of %s.",
+		control.Count(int64(len(paths)), "nested subvolume"), snapshot, subject)
+	return naming(e, "missing", paths).Fact("nothing was restored; --allow-missing restores the rest and leaves them empty")
+}
+
+// SnapshotDamaged reports that a restore found no intact copy. files may be empty.
+func SnapshotDamaged(subject, snapshot string, files []string) *control.Error {
+	e := control.Errorf(control.CodeSnapshotDamaged, "no intact copy of %s in snapshot %s was found.", subject, snapshot)
+	return naming(e, "damaged", files).Fact("nothing was restored; --skip-damaged restores the readable files and lists the rest")
+}
+
+// FilesSkipped reports a restore that left out damaged files. With more, the result may contain others.
+func FilesSkipped(restored string, files []string, more bool) *control.Error {
+	e := control.Errorf(control.CodeRestoreIncomplete, "%s was restored without %s.",
+		restored, control.Count(int64(len(files)), "damaged file"))
+	if len(files) == 0 {
+		e = control.Errorf(control.CodeRestoreIncomplete, "%s was restored from a damaged snapshot.", restored)
+	}
+	e = naming(e, "skipped", files)
+	if more {
+		e = e.Fact("verification found further differences, so the restored files may be damaged too")
+	}
+	return e
+}
+
+func naming(e *control.Error, label string, paths []string) *control.Error {
+	for _, path := range paths[:min(len(paths), maxNamedFiles)] {
+		e = e.Fact("%s: %s", label, path)
+	}
+	if len(paths) > maxNamedFiles {
+		e = e.Fact("and %d more", len(paths)-maxNamedFiles)
+	}
+	return e
+}

@@ -1,0 +1,60 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/recovery"
+)
+
+// Operations lists the running verifications and restores.
+func (a *API) Operations() []control.Operation {
+	list := []control.Operation{}
+	for _, status := range a.svc.Operations.Running() {
+		list = append(list, describeOperation(status))
+	}
+	return list
+}
+
+// follow sends the status of an operation until it ends. With a nil send it returns at once.
+func follow(ctx context.Context, o *operation.Operation, send func(control.Operation) error) error {
+	if send == nil {
+		return nil
+	}
+	return o.Follow(ctx, func(status operation.Status) error { return send(describeOperation(status)) })
+}
+
+func describeOperation(status operation.Status) control.Operation {
+	shown := control.Operation{
+		Kind: status.Kind, Subject: status.Subject, Step: status.Step, StartedAt: status.StartedAt, EndedAt: status.EndedAt,
+		DoneBytes: status.DoneBytes,
+	}
+	if status.BytesPerSecond > 0 {
+		shown.BytesPerSecond = &status.BytesPerSecond
+	}
+	switch result := status.Result.(type) {
+	case *control.Verification:
+		shown.Verified = result
+	case recovery.Outcome:
+		shown.Snapshot = result.Snapshot
+		shown.Warning = joinNotices(result.Notices)
+	}
+	if status.Err == nil {
+		return shown
+	}
+	shown.Error = copyOfError(status.Err)
+	if shown.Warning != "" { // clients show only the error
+		shown.Error.Fact("warning: %s", shown.Warning)
+	}
+	return shown
+}
+
+// copyOfError returns an error that can be extended, although several followers share the original.
+func copyOfError(err error) *control.Error {
+	e := *control.AsError(err)
+	e.Facts = slices.Clone(e.Facts)
+	e.Hints = slices.Clone(e.Hints)
+	return &e
+}

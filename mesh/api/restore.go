@@ -1,0 +1,219 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/parse"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/recovery"
+	"btrmesh/mesh/internal/snapshots"
+	"btrmesh/mesh/internal/view"
+)
+
+func toleranceOf(t control.Tolerance) recovery.Tolerance {
+	return recovery.Tolerance{Missing: t.AllowMissing, Damage: t.SkipDamaged}
+}
+
+// suggestTolerance adds the command that accepts the shortfall for which a restore has failed. command is
+// the failed one without the options of given.
+func suggestTolerance(e *control.Error, command string, given control.Tolerance) *control.Error {
+	switch e.Code {
+	case control.CodePartMissing:
+		given.AllowMissing = true
+	case control.CodeSnapshotDamaged:
+		given.SkipDamaged = true
+	default:
+		return e
+	}
+	if given.AllowMissing {
+		command += " --allow-missing"
+	}
+	if given.SkipDamaged {
+		command += " --skip-damaged"
+	}
+	return e.Hint(command)
+}
+
+// option returns a flag with its quoted value, or "" if there is none.
+func option(flag, value string) string {
+	if value == "" {
+		return ""
+	}
+	return " " + flag + shell.Command(" %s", value)
+}
+
+// RestoreTask creates a writable share from a snapshot of a task.
+func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send func(control.Operation) error) error {
+	t, err := a.resolveTask(req.Task)
+	if err != nil {
+		return err
+	}
+	which, err := a.selectorOf(req.Snapshot)
+	if err != nil {
+		return err
+	}
+	o, err := a.svc.Recovery.RestoreTask(ctx, t, recovery.Request{Snapshot: which, As: req.As, Accept: toleranceOf(req.Tolerance)})
+	if err != nil {
+		return err
+	}
+	command := shell.Command("sudo btrmesh task restore %s", t.Name) + option("--snapshot", req.Snapshot) + option("--as", req.As)
+	return follow(ctx, o, func(progress control.Operation) error {
+		if which.Before.IsZero() {
+			progress.Snapshot = cmp.Or(progress.Snapshot, which.Text)
+		}
+		if progress.Error != nil {
+			progress.Error = suggestTolerance(progress.Error, command, req.Tolerance)
+		}
+		return send(progress)
+	})
+}
+
+// selectorOf reads the name or time of a snapshot.
+func (a *API) selectorOf(given string) (recovery.Selector, error) {
+	if given == "" || parse.IsLatest(given) {
+		return recovery.Selector{}, nil
+	}
+	if snapshots.IsName(given) {
+		return recovery.Selector{Text: given}, nil
+	}
+	before, err := parse.Moment(given, a.Now().In(a.Zone()))
+	if err != nil {
+		return recovery.Selector{}, fail.NoSnapshotAt(given, err.Error())
+	}
+	return recovery.Selector{Text: given, Before: before}, nil
+}
+
+// RestoreReplica creates a writable share from a snapshot of a replica.
+func (a *API) RestoreReplica(ctx context.Context, req control.RestoreReplica) (control.RestoredShare, error) {
+	r, err := a.findReplica(ctx, req.Replica)
+	if err != nil {
+		return control.RestoredShare{}, err
+	}
+	snap, err := a.findSnapshot(r, req.Snapshot)
+	if err != nil {
+		return control.RestoredShare{}, err
+	}
+	request := recovery.Request{As: req.As, Accept: toleranceOf(req.Tolerance)}
+	if req.Snapshot != "" && !parse.IsLatest(req.Snapshot) {
+		request.Snapshot.Text = snap.Dir
+	}
+	restored, err := a.svc.Recovery.Restore(ctx, r, request, req.DryRun)
+	if err != nil {
+		command := shell.Command("sudo btrmesh replica restore %s", r.Address) + option("--snapshot", req.Snapshot) + option("--as", req.As)
+		return control.RestoredShare{Plan: req.Would("restore %s of %s", snap.Dir, r.Address)}, withTolerance(err, command, req.Tolerance)
+	}
+	done := a.describeRestored(r, req.As, restored)
+	done.Plan = req.Would("restore %s of %s", done.Snapshot, r.Address)
+	if req.DryRun {
+		done.Plan.Facts = warningFacts(done.Warning)
+		done.Plan.Actions = []control.Action{
+			{Do: control.ActionCreate, Kind: "share", Subject: done.Share + " in pool " + done.Pool, Note: "writable"},
+		}
+	}
+	return done, nil
+}
+
+// withTolerance applies suggestTolerance to an error for users, and returns any other unchanged.
+func withTolerance(err error, command string, given control.Tolerance) error {
+	if e, isExplained := errors.AsType[*control.Error](err); isExplained {
+		return suggestTolerance(e, command, given)
+	}
+	return err
+}
+
+// PromoteReplica makes the newest intact snapshot of a replica the live share.
+func (a *API) PromoteReplica(ctx context.Context, req control.PromoteReplica) (control.RestoredShare, error) {
+	r, err := a.findReplica(ctx, req.Replica)
+	if err != nil {
+		return control.RestoredShare{}, err
+	}
+	as := cmp.Or(req.As, r.Share)
+	plan := req.Would("promote %s", r.Address)
+	restored, err := a.svc.Recovery.Promote(ctx, r, as, toleranceOf(req.Tolerance), req.DryRun)
+	if err != nil {
+		command := shell.Command("sudo btrmesh replica promote %s", r.Address) + option("--as", req.As)
+		return control.RestoredShare{Plan: plan}, withTolerance(err, command, req.Tolerance)
+	}
+	done := a.describeRestored(r, as, restored)
+	done.Plan = plan
+	if req.DryRun {
+		done.Plan.Facts = warningFacts(done.Warning)
+		done.Plan.Actions = []control.Action{
+			{Do: control.ActionCreate, Kind: "share", Subject: done.Share + " in pool " + done.Pool, Note: "live, as of " + done.Snapshot},
+			{Do: control.ActionRefuse, Kind: "refused", Subject: "runs of " + done.Task + " on " + done.Source, Note: "from then on"},
+		}
+	}
+	return done, nil
+}
+
+func (a *API) describeRestored(r inventory.Replica, as string, restored recovery.Restored) control.RestoredShare {
+	source := a.Peers.Get(r.ID.Source)
+	return control.RestoredShare{
+		Appliance: a.Name(), Replica: r.Address, Source: r.From, Task: r.Newest().Task,
+		Snapshot: restored.Snapshot.Name, TakenAt: restored.Snapshot.Taken,
+		Share: as, Pool: r.Pool.Name, Path: r.Pool.Path + "/" + as,
+		EverySeconds: int64(cmp.Or(r.Record.EverySeconds, recovery.DefaultEverySeconds)),
+		SourceOnline: source.Online, SourceSeenAt: source.Seen, Warning: joinNotices(restored.Notices), Nested: int64(restored.Nested),
+	}
+}
+
+func warningFacts(warning string) []control.Fact {
+	if warning == "" {
+		return nil
+	}
+	return []control.Fact{{Name: "warning", Text: warning}}
+}
+
+// ReverseReplica adds a task that replicates a promoted share back to its source.
+func (a *API) ReverseReplica(ctx context.Context, req control.ReverseReplica) (control.ReversedReplica, error) {
+	r, err := a.findReplica(ctx, req.Replica)
+	if err != nil {
+		return control.ReversedReplica{}, err
+	}
+	if r.Promoted == nil {
+		return control.ReversedReplica{}, fail.NotPromoted(r.Address)
+	}
+	source, err := a.resolvePeer(r.From) // by name, because a reinstalled source has a new ID
+	if err != nil {
+		return control.ReversedReplica{}, err
+	}
+	var last control.ReversedReplica // that of r itself
+	err = a.svc.Recovery.Reverse(ctx, r, source, func(reversal recovery.Reversal) (err error) {
+		last, err = a.addReversal(ctx, reversal, req)
+		return err
+	})
+	if err != nil {
+		return control.ReversedReplica{}, err
+	}
+	return last, nil
+}
+
+func (a *API) addReversal(ctx context.Context, reversal recovery.Reversal, req control.ReverseReplica) (control.ReversedReplica, error) {
+	r := reversal.Replica
+	if t := reversal.Existing; t != nil {
+		return control.ReversedReplica{Task: new(a.svc.View.Task(*t)), Plan: req.Would("keep task %s", t.Name)}, nil
+	}
+	add := control.AddTask{
+		Pool: cmp.Or(req.Pool, reversal.Pool), TaskSettings: control.TaskSettings{EverySeconds: req.EverySeconds}, Dry: req.Dry,
+	}
+	if add.Pool == "" {
+		return control.ReversedReplica{}, control.Usage("%s no longer has a task for %s: choose a pool with --pool.", r.From, r.Share).
+			Hint(shell.Command("btrmesh pool list --on %s", r.From))
+	}
+	change, first, err := a.svc.Tasks.Add(ctx, add, reversal.Ends, true)
+	if err != nil {
+		return control.ReversedReplica{}, err
+	}
+	if !req.DryRun {
+		event.ReplicaReversed(r.Address, change.Task.Name).Publish(a.Log)
+	}
+	return control.ReversedReplica{
+		Task: change.Task, Base: first.Base, Plan: change.Plan, EstimateBytes: view.UnlessZero(uint64(first.Bytes)),
+	}, nil
+}

@@ -1,0 +1,91 @@
+package api
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/internal/recovery"
+)
+
+// joinNotices returns the distinct notices of a restore as one line.
+func joinNotices(notices []recovery.Notice) string {
+	return strings.Join(describeNotices(notices), "; ")
+}
+
+func describeNotices(notices []recovery.Notice) []string {
+	var lines []string
+	for _, n := range notices {
+		if line := describeNotice(n); !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+func describeNotice(n recovery.Notice) string {
+	subject := path.Join(n.Share, n.Part)
+	about := func(text string) string {
+		if subject == "" {
+			return text
+		}
+		return subject + ": " + text
+	}
+	switch n.Kind {
+	case recovery.Modified:
+		return about("the snapshot changed after it was received: " + n.Problem)
+	case recovery.PassedOver:
+		return about("the newer snapshot " + n.Snapshot + " is damaged; --skip-damaged restores its readable files")
+	case recovery.PassedModified:
+		return about("the newer snapshot " + n.Snapshot + " changed after it was received; --snapshot restores it as it is")
+	case recovery.InDoubt:
+		return about("verification found damaged files in this replica, although all files of this snapshot could be read")
+	case recovery.AfterMassChange:
+		return about("many files were deleted or rewritten after the earlier snapshot " + n.Snapshot)
+	case recovery.FlagsLost:
+		return about(n.Flags.Warning())
+	case recovery.Omitted:
+		return about("the replica omits the nested subvolumes " + btrfs.Some(n.Names))
+	case recovery.PromotedElsewhere:
+		return about("the share was already promoted on " + n.Appliance)
+	case recovery.NewerElsewhere:
+		return about(n.Appliance + " has a newer snapshot")
+	case recovery.PartOfOtherTime:
+		return subject + " is from snapshot " + n.Snapshot
+	case recovery.PartLeftEmpty:
+		return "the nested subvolume " + subject + " is left empty, because no copy of it was found"
+	case recovery.PartInHandover:
+		return fmt.Sprintf("the handover of the nested subvolume %s had not finished, so %s may have later changes", subject, n.Appliance)
+	case recovery.NotAnAncestor:
+		return shell.Command("the files were copied one by one, so if this replaces the share, run: sudo btrmesh task run %s --full", n.Task)
+	case recovery.NoCommonSnapshot:
+		return n.Task + " has no snapshot in common with its target, so its first run is full"
+	case recovery.LeftOutPromoted:
+		return subject + " is left out: it was promoted on another appliance"
+	case recovery.LeftOutArchived:
+		return subject + " is left out: its tasks were archived"
+	case recovery.LeftOutNameTaken:
+		return subject + " is left out: only a relayed copy of it was found, and a share has its name already"
+	case recovery.PlannedAfterMassChange:
+		return fmt.Sprintf("many files of %s were deleted or rewritten after snapshot %s, and this restores the newest state; "+
+			"afterwards, status shows how to restore the earlier one", subject, n.Snapshot)
+	case recovery.StaysDisabled:
+		return shell.Command("%s was not running and stays disabled. To start it: sudo btrmesh task enable %[1]s", n.Task)
+	case recovery.SettingsGuessed:
+		return "the settings of " + subject + " are only partly known; check its tasks afterwards, and add any policy again"
+	case recovery.OtherHolder:
+		return shell.Command("%s has copies too. To use and continue them, run there: sudo btrmesh appliance replace %s %s",
+			n.Appliance, n.Lost, n.Successor)
+	case recovery.RelayOfMember:
+		return shell.Command("%s has a relayed copy of %s, which belongs to %s. If that is lost, run there: "+
+			"sudo btrmesh appliance replace %[3]s %[4]s", n.Appliance, subject, n.Lost, n.Successor)
+	case recovery.NoTask:
+		return subject + " comes from a relayed copy and gets no task; add one afterwards"
+	case recovery.PolicyLimited:
+		return shell.Command("policy %s covers only the recovered shares. To review it: btrmesh policy show %[1]s", n.Names[0])
+	}
+	return about(fmt.Sprintf("notice %d", n.Kind))
+}

@@ -1,0 +1,158 @@
+package holder
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs/receive"
+	"btrmesh/certs"
+	"btrmesh/internal/setting"
+	"btrmesh/mesh/internal/event"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/protocol"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// Return serves wire.QueryReturn. It creates a temporary task that sends one snapshot to an appliance
+// that may read it.
+func (svc *Service) Return(ctx context.Context, requester certs.ID, q wire.Query) (wire.Answer, error) {
+	r, err := wire.ParseBody[wire.Return](q.Body)
+	if err != nil {
+		return wire.Answer{}, err
+	}
+	r.Source = cmp.Or(r.Source, requester)
+	isPinnedDown := r.Source == requester || r.From != "" // the rule must judge the replica that is sent
+	if !isPinnedDown || !svc.MayRead(ctx, requester, Selector{Pool: r.From, Key: r.Share, Source: r.Source}) {
+		return wire.Answer{}, ErrNotReadable()
+	}
+	if on, err := svc.Store.ServiceOn(); err == nil && !on {
+		return wire.Answer{}, &wire.Refusal{Code: wire.ServiceOff}
+	}
+	if v, ok := svc.Pools.Named(r.From); ok && !v.Usable(true) {
+		return wire.Answer{}, &wire.Refusal{Code: wire.PoolAbsent, Text: v.Problem}
+	}
+	t, err := svc.returnTask(ctx, requester, r)
+	if err != nil {
+		return wire.Answer{}, err
+	}
+	if err := svc.stopAbandoned(ctx, t); err != nil {
+		return wire.Answer{}, err
+	}
+	if err := svc.Store.Update(func(tx *state.Tx) error { return svc.storeReturn(tx, &t) }); err != nil {
+		return wire.Answer{}, fmt.Errorf("store the task that returns %s: %w", r.Share, err)
+	}
+	event.RestoreRequested(t.Name, t.Returns).Publish(svc.Log)
+	svc.WakeUp()
+	body, err := wire.BodyOf(wire.Returned{Snapshot: t.Returns, Share: t.Replica(), Task: t.Name})
+	if err != nil {
+		return wire.Answer{}, err
+	}
+	return wire.Answer{Body: body}, nil
+}
+
+// abandonedBy returns the name of the task that an earlier request for the same destination left, or "".
+// Such a request cannot be waiting any more.
+func abandonedBy(t state.Task, all []state.Task) string {
+	for _, other := range all {
+		sameDestination := other.Target == t.Target && other.TargetPool == t.TargetPool && other.Replica() == t.Replica()
+		if sameDestination && lifecycle.KindOf(other) == lifecycle.Restore {
+			return other.Name
+		}
+	}
+	return ""
+}
+
+// stopAbandoned ends the run of an abandoned restore, which would end the new task when it finishes.
+func (svc *Service) stopAbandoned(ctx context.Context, t state.Task) error {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	name := abandonedBy(t, all)
+	if name == "" {
+		return nil
+	}
+	return operation.Poll(ctx, svc.Runs.Turned, func() (bool, error) {
+		live, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: name})
+		if running {
+			live.Cancel(runs.ErrCancelled)
+		}
+		return !running, nil
+	})
+}
+
+// storeReturn gives t a name that no other task uses, and stores it.
+func (svc *Service) storeReturn(tx *state.Tx, t *state.Task) error {
+	all, err := tx.Tasks()
+	if err != nil {
+		return err
+	}
+	isTaken := func(name string) bool {
+		_, isRunning := svc.Runs.Get(runs.Key{Side: state.Send, Task: name})
+		return isRunning || slices.ContainsFunc(all, func(other state.Task) bool { return other.Name == name })
+	}
+	t.Name = abandonedBy(*t, all)
+	if t.Name == "" {
+		t.Name = plan.TaskName(protocol.RestoreTaskPrefix+t.Received(), svc.Peers.NameOf(t.Target), isTaken)
+	}
+	last, _, err := tx.LastRun(t.Name) // continue the numbering of earlier restores
+	if err != nil {
+		return err
+	}
+	t.NextRun = last.Number + 1
+	return tx.PutTask(*t)
+}
+
+// maxListedSnapshots limits the snapshot names in a refusal, which lists the newest.
+const maxListedSnapshots = 40
+
+// returnTask builds the task that sends the requested snapshot. It has no name yet.
+func (svc *Service) returnTask(ctx context.Context, requester certs.ID, r wire.Return) (state.Task, error) {
+	var known []string
+	wanted := func(got receive.Received) bool {
+		known = append(known, got.Dir)
+		if !r.Origin.IsZero() {
+			return got.Snapshot == r.Origin
+		}
+		return r.Snapshot == "" || got.Dir == r.Snapshot
+	}
+	for _, p := range svc.Pools.All(ctx) {
+		if r.From != "" && r.From != p.Name {
+			continue
+		}
+		share, got, err := p.Received(ctx, r.Source.String(), r.Share, wanted)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return state.Task{}, &wire.Refusal{Code: wire.IO, Text: pools.Unreadable(p.Name, err)}
+		}
+		t := state.Task{
+			Share: share.Name + "@" + svc.Peers.NameOf(requester), ReceivedFrom: r.Source, Returns: got.Snapshot,
+			ReturnsIncrement: r.Increment, Pool: p.UUID, PoolName: p.Name, Target: requester, TargetPool: r.Pool, Enabled: true,
+			Created: svc.Now(), RunRequested: time.Now().UTC(),
+		}
+		if v, here := svc.Pools.Named(r.Pool); here && requester == svc.Me {
+			t.TargetDisk = v.UUID
+		}
+		t.EverySeconds = setting.MaxEverySeconds
+		t.KeepSource = 1
+		t.KeepTarget = "last=1"
+		return t, nil
+	}
+	return state.Task{}, &wire.Refusal{
+		Code: wire.SnapshotUnknown, Text: fmt.Sprintf("%s has no such snapshot of %s", svc.Name(), r.Share),
+		Args: map[string]string{"known": strings.Join(known[:min(len(known), maxListedSnapshots)], " ")},
+	}
+}

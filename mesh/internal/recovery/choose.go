@@ -1,0 +1,121 @@
+package recovery
+
+import (
+	"slices"
+	"time"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/mesh/control"
+)
+
+// Selector selects a snapshot. The zero value selects the newest intact one.
+type Selector struct {
+	Text   string    // as the user gave it; the name, if Before is zero
+	Before time.Time // the snapshot with the latest time that is not after this one
+}
+
+// IsNewest reports whether s is the zero value.
+func (s Selector) IsNewest() bool { return s.Text == "" }
+
+// Tolerance lists the shortfalls that the owner accepts.
+type Tolerance struct {
+	Missing bool // a nested subvolume without a copy stays empty
+	Damage  bool // damaged files are left out
+}
+
+// choice is a snapshot with its parts.
+type choice struct {
+	root   model.Snapshot
+	passed string // a newer snapshot that is damaged
+	parts  []nesting.Part
+	named  bool // the owner chose it over any newer one
+}
+
+// find returns the snapshot of a history that s selects by name or time.
+func (s Selector) find(history []model.Snapshot) (model.Snapshot, bool) {
+	var chosen model.Snapshot
+	found := false
+	for _, candidate := range history {
+		fits := candidate.Name == s.Text
+		if !s.Before.IsZero() {
+			fits = !candidate.Taken.After(s.Before) && (!found || !candidate.Taken.Before(chosen.Taken))
+		}
+		if fits && candidate.IsUnmodified() {
+			chosen = candidate
+			found = true
+		}
+	}
+	return chosen, found
+}
+
+// choose selects a snapshot of a history, and its parts.
+func (f *finder) choose(history []model.Snapshot, which Selector, accept Tolerance) (choice, bool) {
+	c := choice{named: !which.IsNewest()}
+	var found bool
+	if c.named {
+		c.root, found = which.find(history)
+	} else {
+		c.root, c.passed, found = nesting.Newest(history, accept.Damage)
+	}
+	if !found {
+		return choice{}, false
+	}
+	c.parts = nesting.Parts(c.root, f, nesting.Options{Newest: !c.named, AcceptDamage: accept.Damage})
+	return c, true
+}
+
+// check fails if the result of c would be incomplete or damaged in a way that the owner has not accepted.
+// subject names the share in errors.
+func (f *finder) check(c choice, subject string, accept Tolerance) error {
+	var missing []string
+	for _, p := range c.parts {
+		if p.State == nesting.Missing && !p.Tentative {
+			missing = append(missing, p.Path)
+		}
+	}
+	if len(missing) > 0 && !accept.Missing {
+		return withGaps(fail.PartsMissing(subject, c.root.Name, missing), f.allGaps())
+	}
+	if accept.Damage {
+		return nil
+	}
+	if err := f.checkIntact(c.root, subject); err != nil {
+		return err
+	}
+	for _, p := range c.parts {
+		if p.State != nesting.Found || p.Tentative {
+			continue
+		}
+		if err := f.checkIntact(p.Snapshot, subject+"/"+p.Path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *finder) checkIntact(s model.Snapshot, subject string) error {
+	copies := f.copiesOf(s.Origin)
+	if len(copies) == 0 || len(f.intactCopiesOf(s)) > 0 {
+		return nil
+	}
+	var files []string
+	for _, c := range copies {
+		files = append(files, c.Damage.Files...)
+	}
+	slices.Sort(files)
+	return withGaps(fail.SnapshotDamaged(subject, s.Name, slices.Compact(files)), f.allGaps())
+}
+
+// withGaps names the places that could not be searched.
+func withGaps(e *control.Error, gaps []model.Gap) *control.Error {
+	for _, gap := range gaps {
+		place := gap.Appliance
+		if gap.Pool != "" {
+			place += ":" + gap.Pool
+		}
+		e = e.Fact("%s was not searched: %s", place, gap.Reason)
+	}
+	return e
+}

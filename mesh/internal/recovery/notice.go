@@ -1,0 +1,48 @@
+package recovery
+
+import "btrmesh/btrfs"
+
+// NoticeKind says how a result falls short. The comments name the fields of Notice that each kind uses.
+type NoticeKind uint8
+
+// The kinds of Notice.
+const (
+	Modified          NoticeKind = iota + 1 // Problem: the restored snapshot changed after its commit
+	PassedOver                              // Snapshot is newer than the restored one, but damaged
+	PassedModified                          // Snapshot is newer than the restored one, but was modified
+	InDoubt                                 // the copy may share damage that reading it did not show
+	AfterMassChange                         // Snapshot precedes a mass change
+	FlagsLost                               // Flags
+	Omitted                                 // Names are nested subvolumes without a task
+	PromotedElsewhere                       // Appliance
+	NewerElsewhere                          // Appliance reported a snapshot that this replica has not received
+	PartOfOtherTime                         // Snapshot
+	PartLeftEmpty
+	PartInHandover // Task, on Appliance
+	NotAnAncestor  // the share was copied file by file, so Task cannot continue incrementally
+
+	// A recovery has these too. They use Share.
+	NoCommonSnapshot // Task
+	LeftOutPromoted
+	LeftOutArchived
+	LeftOutNameTaken
+	PlannedAfterMassChange // Snapshot
+	StaysDisabled          // Task
+	SettingsGuessed
+	OtherHolder   // Appliance has copies of the appliance Lost, which Successor replaces
+	RelayOfMember // the copy on Appliance is of the member Lost
+	NoTask
+	PolicyLimited // Names[0] selected more than the recovered shares
+)
+
+// Notice is a fact that the owner should know about a restore.
+type Notice struct {
+	Kind NoticeKind
+	Part string // the nested subvolume that it concerns, if any
+
+	Share, Snapshot, Task      string
+	Appliance, Lost, Successor string
+	Problem                    string
+	Names                      []string
+	Flags                      btrfs.InodeFlags
+}

@@ -1,0 +1,194 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/setting"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/policy"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// recoveredTask is a task of a lostShare. Those that are not Recovering are finished.
+type recoveredTask struct {
+	state.Task
+	shelf  *shelf // nil for a local-only task
+	enable bool
+}
+
+// planTasks sets s.tasks, in the order of its replicas, and returns known with the new ones. A copy that
+// another appliance relays has no task here.
+func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
+	best := s.shelves[0]
+	add := func(old inventory.Task, at *shelf, t state.Task) {
+		i := slices.IndexFunc(known, func(k state.Task) bool {
+			return k.Target == t.Target && k.TargetPool == t.TargetPool && k.Replica() == cmp.Or(t.ReplicaName, s.name)
+		})
+		if i < 0 {
+			taken := func(name string) bool {
+				return slices.ContainsFunc(known, func(k state.Task) bool { return k.Name == name })
+			}
+			t.Name = old.Name
+			t.Share = s.name
+			t.Settings = recoveredSettings(old.Settings)
+			t.Policy = old.Policy
+			t.ShareUUID = best.Copy.Share
+			t.Lineage = best.Lineage
+			t.Recovering = true
+			t.InodeFlags = uint64(old.InodeFlags)
+			if tasks.CheckName(t.Name) != nil || taken(t.Name) {
+				t.Name = plan.TaskName(s.name, svc.Peers.NameOf(t.Target), taken)
+			}
+			i = len(known)
+			known = append(known, t)
+		}
+		s.tasks = append(s.tasks, recoveredTask{Task: known[i], shelf: at, enable: old.Phase.Runs()})
+	}
+	for _, at := range s.shelves {
+		if id := at.Copy.ID; id.Source == svc.Me {
+			add(at.Task, at, state.Task{
+				Target: id.Holder, TargetPool: at.Copy.PoolName, TargetDisk: id.Pool, ReplicaName: string(id.Key), Set: at.Set,
+			})
+		}
+	}
+	for _, t := range best.Siblings {
+		if t.Kind == lifecycle.Local {
+			add(t, nil, state.Task{LocalOnly: true})
+		}
+	}
+	return known
+}
+
+// recoveredSettings completes settings that came from another appliance. An unknown retention keeps everything.
+func recoveredSettings(s task.Settings) task.Settings {
+	fallback := setting.Defaults(false)
+	fallback.EverySeconds = 3600
+	fallback.KeepTarget = "last=9999"
+	s.KeepSource = cmp.Or(s.KeepSource, fallback.KeepSource)
+	if setting.Check(&s) != nil {
+		return fallback
+	}
+	return s
+}
+
+// policiesFor returns the policies to store for the shares that have no problem. A holder's word must not
+// send it any other share, so each selects only those. A policy of this appliance's own is left as it is.
+func (p *recoveryPlan) policiesFor(shares []*lostShare) (policies []state.Policy, notices []Notice) {
+	listed := map[string][]*lostShare{} // by policy
+	for _, s := range shares {
+		for _, t := range s.tasks {
+			if s.problem != nil || t.shelf == nil || t.shelf.Policy == nil {
+				continue
+			}
+			reported := *t.shelf.Policy
+			isNamed := func(other state.Policy) bool { return other.Name == reported.Name }
+			i := slices.IndexFunc(policies, isNamed)
+			if i < 0 {
+				start, isRecovered := p.startOf(reported)
+				if !isRecovered {
+					continue
+				}
+				i = len(policies)
+				policies = append(policies, start)
+			}
+			// A pattern also selects the subvolumes inside its share.
+			isSelected := slices.ContainsFunc(listed[reported.Name], func(outer *lostShare) bool {
+				return outer.pool.UUID == s.pool.UUID && nesting.Contains(outer.name, s.name)
+			})
+			pattern := placement.Literal(s.pool.Name + ":" + s.name)
+			if !isSelected && !slices.Contains(policies[i].Shares, pattern) {
+				policies[i].Shares = append(policies[i].Shares, pattern)
+			}
+			listed[reported.Name] = append(listed[reported.Name], s)
+		}
+	}
+	for i, limited := range policies {
+		policies[i] = withinLimit(limited)
+		notices = append(notices, Notice{Kind: PolicyLimited, Names: []string{limited.Name}})
+	}
+	return policies, notices
+}
+
+// withinLimit shortens the patterns of a policy that has too many. It still covers the shares that lose their
+// patterns, because they have its tasks.
+func withinLimit(p state.Policy) state.Policy {
+	p.Exclude = p.Exclude[:min(len(p.Exclude), policy.MaxPatterns-1)]
+	p.Shares = p.Shares[:min(len(p.Shares), policy.MaxPatterns-len(p.Exclude))]
+	return p
+}
+
+// startOf returns the policy to which a recovery adds shares, or false if the owner has one of that name.
+func (p *recoveryPlan) startOf(reported state.Policy) (state.Policy, bool) {
+	i := slices.IndexFunc(p.policies, func(stored state.Policy) bool { return stored.Name == reported.Name })
+	if i < 0 {
+		reported.Shares = nil
+		reported.Recovered = true
+		return reported, true
+	}
+	stored := p.policies[i]
+	stored.Shares = slices.Clone(stored.Shares)
+	return stored, stored.Recovered && len(stored.Shares) > 0
+}
+
+// storeTasks stores the unfinished tasks of s, disabled.
+func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
+	return svc.Store.Update(func(tx *state.Tx) error {
+		for i := range s.tasks {
+			t := &s.tasks[i].Task
+			if !t.Recovering {
+				continue
+			}
+			t.Pool = pool.UUID
+			t.PoolName = pool.Name
+			t.Created = svc.Now()
+			t.NextRun = max(t.NextRun, 1)
+			if err := tx.PutTask(*t); err != nil {
+				return fmt.Errorf("store task %s: %w", t.Name, err)
+			}
+		}
+		return nil
+	})
+}
+
+// start stores the policies, binds the tasks to the recovered shares, and enables those that were enabled.
+func (svc *Service) start(policies []state.Policy, shares []*lostShare) error {
+	return svc.Store.Update(func(tx *state.Tx) error {
+		for _, p := range policies {
+			if err := policy.Check(p); err != nil {
+				return err
+			}
+			if err := tx.PutPolicy(p); err != nil {
+				return fmt.Errorf("store policy %s: %w", p.Name, err)
+			}
+		}
+		for _, s := range shares {
+			for _, planned := range s.tasks {
+				if !planned.Recovering {
+					continue
+				}
+				if err := tx.ChangeTask(planned.Name, func(t *state.Task) { svc.startTask(t, planned, s) }); err != nil {
+					return fmt.Errorf("start task %s: %w", planned.Name, err)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+func (svc *Service) startTask(t *state.Task, planned recoveredTask, s *lostShare) {
+	t.ShareUUID = s.present
+	t.Recovering = false
+	t.FullRequested = planned.FullRequested
+	if planned.enable {
+		lifecycle.Record(t, lifecycle.Enable, svc.Now())
+	}
+}
