@@ -98,8 +98,8 @@ var layers = map[string][]string{
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
 	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "usage", "contact", "clock", "catalog", "inventory", "health",
-	"guard", "source", "target", "holder", "placement", "view", "snapshots", "verify", "tasks", "policy", "manifest",
-	"recovery", "monitor", "doctor", "roster", "storage", "files", "samba", "services",
+	"guard", "source", "target", "holder", "placement", "view", "snapshots", "verify", "tasks", "policy", "storage", "manifest", "apply",
+	"recovery", "monitor", "doctor", "roster", "files", "samba", "services",
 }
 
 var foundation = []string{

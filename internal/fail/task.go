@@ -91,3 +91,8 @@ func OfRun(r control.Run) *control.Error {
 	}
 	return RunFailed(r.Task, r.Number, cmp.Or(r.Reason, string(r.Result)))
 }
+
+// PoolWithSpace describes a pool in the list of alternatives that an error offers.
+func PoolWithSpace(name string, freeBytes uint64) string {
+	return name + ", " + control.Size(freeBytes) + " free"
+}

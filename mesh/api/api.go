@@ -183,5 +183,15 @@ func goroutines(context.Context, control.None) (string, error) {
 
 // Service turns the replication service on or off. The setting survives a restart.
 func (a *API) Service(_ context.Context, req control.SetService) (control.ServiceChange, error) {
-	return a.svc.Tasks.SwitchService(req)
+	switched, err := a.svc.Tasks.SwitchService(req.On, req.Now, req.DryRun)
+	if err != nil {
+		return control.ServiceChange{}, err
+	}
+	plan := req.Would("switch the replication service off")
+	if req.On {
+		plan = req.Would("switch the replication service on")
+	}
+	return control.ServiceChange{
+		On: req.On, Unchanged: switched.Unchanged, CancelledRuns: int64(switched.Cancelled), RunningRuns: int64(switched.Running), Plan: plan,
+	}, nil
 }

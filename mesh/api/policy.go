@@ -40,21 +40,29 @@ func (a *API) Policy(ctx context.Context, req control.PolicyRequest) (control.Po
 	return control.Find("policy", req.Policy, all, func(p control.Policy) string { return p.Name })
 }
 
-// policyRequest resolves the targets of a request.
-func (a *API) policyRequest(req control.SetPolicy) (policy.Request, error) {
-	resolved := policy.Request{
-		Name: req.Name, All: req.All, Shares: req.Shares, Exclude: req.Exclude, Copies: req.Copies,
-		ReplaceAfterSeconds: req.ReplaceAfterSeconds, Enabled: req.Enabled, Set: req.Set,
-	}
-	for _, to := range req.To {
+// resolveTargets resolves names of the form APPLIANCE or APPLIANCE:POOL.
+func (a *API) resolveTargets(given []string) ([]state.PolicyTarget, error) {
+	var targets []state.PolicyTarget
+	for _, to := range given {
 		name, pool, _ := strings.Cut(to, ":")
 		peer, err := a.resolvePeer(name)
 		if err != nil {
-			return policy.Request{}, err
+			return nil, err
 		}
-		resolved.Targets = append(resolved.Targets, state.PolicyTarget{Appliance: peer.ID, Pool: pool})
+		targets = append(targets, state.PolicyTarget{Appliance: peer.ID, Pool: pool})
 	}
-	return resolved, nil
+	return targets, nil
+}
+
+func (a *API) policyRequest(req control.SetPolicy) (policy.Request, error) {
+	targets, err := a.resolveTargets(req.To)
+	if err != nil {
+		return policy.Request{}, err
+	}
+	return policy.Request{
+		Name: req.Name, All: req.All, Shares: req.Shares, Exclude: req.Exclude, Targets: targets, Copies: req.Copies,
+		ReplaceAfterSeconds: req.ReplaceAfterSeconds, Enabled: req.Enabled, Set: req.Set,
+	}, nil
 }
 
 // resolvePolicy returns the name of the policy that a name or unique prefix selects.

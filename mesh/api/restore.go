@@ -206,7 +206,7 @@ func (a *API) addReversal(ctx context.Context, reversal recovery.Reversal, req c
 		return control.ReversedReplica{}, control.Usage("%s no longer has a task for %s: choose a pool with --pool.", r.From, r.Share).
 			Hint(shell.Command("btrmesh pool list --on %s", r.From))
 	}
-	change, first, err := a.svc.Tasks.Add(ctx, add, reversal.Ends, true)
+	change, first, err := a.addTask(ctx, add, reversal.Ends, true)
 	if err != nil {
 		return control.ReversedReplica{}, err
 	}

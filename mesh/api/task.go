@@ -3,9 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
-	"strings"
 
-	"btrmesh/internal/setting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
@@ -14,6 +12,8 @@ import (
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
+	"btrmesh/mesh/say"
+	"btrmesh/state"
 )
 
 // Tasks lists the tasks of this appliance.
@@ -54,43 +54,49 @@ func (a *API) Task(ctx context.Context, req control.TaskRequest) (control.Task, 
 	return shown, err
 }
 
-// AddTask adds a task after checking that it can run.
-func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskChange, error) {
-	ends, err := a.resolveEnds(ctx, &req)
-	if err != nil {
-		return control.TaskChange{}, err
-	}
-	change, _, err := a.svc.Tasks.Add(ctx, req, ends, false)
-	return change, err
-}
-
-// resolveEnds finds the share and the target of a new task. It moves a pool in req.To to req.Pool.
-func (a *API) resolveEnds(ctx context.Context, req *control.AddTask) (tasks.Ends, error) {
-	ends, err := a.findSendable(ctx, req.Share)
-	if err != nil {
-		return ends, err
-	}
-	ends.Settings = setting.Defaults(req.LocalOnly)
-	to, pool, _ := strings.Cut(req.To, ":")
-	req.Pool = cmp.Or(req.Pool, pool)
-	switch {
-	case pool != "" && pool != req.Pool:
-		err = control.Usage("two target pools were given: %s and %s.", pool, req.Pool)
-	case !req.LocalOnly:
-		ends.Target, err = a.resolvePeer(to)
-	case to != "" || req.Pool != "" || !ends.From.IsZero():
-		err = control.Usage("a local-only task takes a share and no target.")
-	}
-	return ends, err
-}
-
 // EditTask changes the settings of a task.
 func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskChange, error) {
 	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	return a.svc.Tasks.Edit(ctx, t, req)
+	if len(req.Set) == 0 || string(req.Set) == "{}" {
+		return control.TaskChange{}, control.Usage("no setting to change was given.").Hint("btrmesh task edit --help")
+	}
+	patch, err := tasks.ParsePatch(req.Set)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	edited, err := a.svc.Tasks.Edit(ctx, t, patch, req.DryRun)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	change := a.showChange(edited.Change, req.Would("edit task %s", t.Name))
+	change.Prunes = (*control.Pruning)(edited.Prunes)
+	if req.DryRun {
+		change.Task = new(a.svc.View.Task(t))
+		change.Plan.Facts = editFacts(edited)
+	} else {
+		change.Changes = view.SettingChanges(edited.Old, edited.Task.Settings)
+	}
+	return change, nil
+}
+
+// editFacts lists the changed settings and the snapshots that they delete.
+func editFacts(edited tasks.Edited) []control.Fact {
+	facts := view.SettingChanges(edited.Old, edited.Task.Settings)
+	if edited.Prunes != nil {
+		facts = append(facts, control.Fact{Name: "snapshots", Text: say.Pruning(control.Pruning(*edited.Prunes))})
+	}
+	return facts
+}
+
+// showChange renders the result of a command. dryRun is nil for a real one.
+func (a *API) showChange(c tasks.Change, dryRun *control.Plan) control.TaskChange {
+	if dryRun != nil {
+		return control.TaskChange{Plan: dryRun}
+	}
+	return control.TaskChange{Task: new(a.svc.View.Task(c.Task)), Unchanged: c.Unchanged, Run: c.Run, Cancelled: c.Cancelled}
 }
 
 // EnableTask enables a task.
@@ -99,7 +105,11 @@ func (a *API) EnableTask(_ context.Context, req control.TaskRequest) (control.Ta
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	return a.svc.Tasks.Enable(t.Name, req.Dry)
+	change, err := a.svc.Tasks.Enable(t.Name, req.DryRun)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	return a.showChange(change, req.Would("enable task %s", t.Name)), nil
 }
 
 // DisableTask disables a task. Tasks are never deleted, so that their history stays.
@@ -108,7 +118,30 @@ func (a *API) DisableTask(ctx context.Context, req control.DisableTask) (control
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	return a.svc.Tasks.Disable(ctx, t, req)
+	if req.Release {
+		return a.releaseTask(ctx, t, req.Dry)
+	}
+	change, err := a.svc.Tasks.Disable(t.Name, req.Now, req.DryRun)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	return a.showChange(change, req.Would("disable task %s", t.Name)), nil
+}
+
+func (a *API) releaseTask(ctx context.Context, t state.Task, dry control.Dry) (control.TaskChange, error) {
+	released, err := a.svc.Tasks.Release(ctx, t, dry.DryRun)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	change := a.showChange(released.Change, dry.Would("disable task %s", t.Name))
+	if !dry.DryRun {
+		change.Released = new(int64(released.Count))
+		return change, nil
+	}
+	for _, name := range released.Doomed {
+		change.Plan.Actions = append(change.Plan.Actions, control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: name})
+	}
+	return change, nil
 }
 
 // RenameTask renames a task.
@@ -117,7 +150,14 @@ func (a *API) RenameTask(ctx context.Context, req control.RenameTask) (control.T
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	return a.svc.Tasks.Rename(ctx, t, req.Name, req.Dry)
+	change, err := a.svc.Tasks.Rename(ctx, t, req.Name, req.DryRun)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	if change.Unchanged {
+		return a.showChange(change, nil), nil
+	}
+	return a.showChange(change, req.Would("rename task %s to %s", t.Name, req.Name)), nil
 }
 
 // ArchiveTask stops a task and hides it from lists.
@@ -126,7 +166,11 @@ func (a *API) ArchiveTask(_ context.Context, req control.TaskRequest) (control.T
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	return a.svc.Tasks.Archive(t.Name, req.Dry)
+	change, err := a.svc.Tasks.Archive(t.Name, req.DryRun)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	return a.showChange(change, req.Would("archive task %s", t.Name)), nil
 }
 
 // RunTask requests a run as soon as possible.
@@ -159,7 +203,12 @@ func (a *API) CancelTask(ctx context.Context, req control.CancelTask) (control.T
 		err := follow(ctx, restore, func(control.Operation) error { return nil })
 		return control.TaskChange{Task: new(a.svc.View.Task(t)), Cancelled: true}, err
 	}
-	return a.svc.Tasks.Cancel(t)
+	before := a.svc.View.Task(t) // with the progress of the run
+	change, err := a.svc.Tasks.Cancel(t)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	return control.TaskChange{Task: &before, Run: change.Run, Cancelled: change.Cancelled}, nil
 }
 
 // Conflicts lists the files that changed since the last replicated snapshot.
@@ -168,7 +217,18 @@ func (a *API) Conflicts(ctx context.Context, req control.TaskRequest) (control.C
 	if err != nil {
 		return control.Conflicts{}, err
 	}
-	return a.svc.Tasks.Conflicts(ctx, t)
+	found, err := a.svc.Tasks.Conflicts(ctx, t)
+	if err != nil {
+		return control.Conflicts{}, err
+	}
+	shown := control.Conflicts{
+		Task: t.Name, Share: found.Share.Name, Path: found.Share.Path, Base: found.Base, Count: int64(found.Count),
+		Files: []control.ConflictFile{},
+	}
+	for _, f := range found.Files {
+		shown.Files = append(shown.Files, control.ConflictFile{Path: f.Path, New: f.New, Bytes: f.Size, ModifiedAt: f.Modified})
+	}
+	return shown, nil
 }
 
 // Lags returns the lag samples of a task for the last day, in seconds, oldest first.

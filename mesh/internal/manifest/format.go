@@ -12,7 +12,6 @@ import (
 	"btrmesh/internal/input"
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/internal/lifecycle"
-	"btrmesh/mesh/say"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -67,7 +66,11 @@ func (d *document) policy(p state.Policy, nameOf func(certs.ID) string) {
 	put(d, "exclude", append([]string{}, p.Exclude...))
 	var targets []string
 	for _, to := range p.Targets {
-		targets = append(targets, nameOf(to.Appliance)+say.Prefixed(":", to.Pool))
+		target := nameOf(to.Appliance)
+		if to.Pool != "" {
+			target += ":" + to.Pool
+		}
+		targets = append(targets, target)
 	}
 	if len(targets) > 0 {
 		put(d, "to", targets)

@@ -11,6 +11,8 @@ import (
 	"btrmesh/internal/parse"
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/policy"
+	"btrmesh/mesh/internal/storage"
 	"btrmesh/state/task"
 )
 
@@ -24,14 +26,16 @@ type Manifest struct {
 
 // Grant is a [[grant]] table.
 type Grant struct {
-	Line int
-	control.AllowPool
+	Line            int
+	Pool, Appliance string
+	storage.Terms
 }
 
 // Policy is a [[policy]] table.
 type Policy struct {
 	Line int
-	control.SetPolicy
+	To   []string // APPLIANCE or APPLIANCE:POOL
+	policy.Request
 }
 
 // Task is a [[task]] table.
@@ -108,29 +112,29 @@ func (f field) setting(patch *task.Patch, enabled **bool) error {
 	return f.unknown()
 }
 
-func (g *Grant) set(f field) (err error) {
-	clearIf := func(off bool, limit control.GrantLimit) {
-		if off {
-			g.Clear = append(g.Clear, limit)
-		}
+// optional parses a value into a new variable.
+func (f field) optional(read func(field, text string) (int64, error)) (*int64, error) {
+	value, err := read(f.key, f.text())
+	if err != nil {
+		return nil, err
 	}
+	return &value, nil
+}
+
+func (g *Grant) set(f field) (err error) {
 	switch f.key {
 	case "pool":
 		g.Pool = f.text()
 	case "appliance":
 		g.Appliance = f.text()
 	case "quota":
-		g.QuotaBytes, err = input.SizeOrOff(f.key, f.text())
-		clearIf(g.QuotaBytes == 0, control.GrantQuota)
+		g.QuotaBytes, err = f.optional(input.SizeOrOff)
 	case "min-keep":
-		g.MinKeepSeconds, err = input.SecondsOrOff(f.key, f.text())
-		clearIf(g.MinKeepSeconds == 0, control.GrantMinKeep)
+		g.MinKeepSeconds, err = f.optional(input.SecondsOrOff)
 	case "guard":
-		g.GuardPercent, err = input.PercentOrOff(f.key, f.text())
-		clearIf(g.GuardPercent == 0, control.GrantGuard)
+		g.GuardPercent, err = f.optional(input.PercentOrOff)
 	case "share", "shares":
 		g.Shares = f.values
-		clearIf(len(g.Shares) == 0, control.GrantShares)
 	default:
 		err = f.unknown()
 	}
@@ -145,7 +149,8 @@ func (t *Task) set(f field) (err error) {
 		t.Share = f.text()
 	case "to":
 		to, pool, _ := strings.Cut(f.text(), ":")
-		t.To, t.Pool = to, cmp.Or(t.Pool, pool)
+		t.To = to
+		t.Pool = cmp.Or(t.Pool, pool)
 	case "pool":
 		t.Pool = f.text()
 	case "local-only":
@@ -171,8 +176,7 @@ func (p *Policy) set(f field) (err error) {
 	case "copies":
 		p.Copies, err = input.Count(f.key, f.text())
 	case "replace-after":
-		p.ReplaceAfterSeconds = new(int64)
-		*p.ReplaceAfterSeconds, err = input.SecondsOrOff(f.key, f.text())
+		p.ReplaceAfterSeconds, err = f.optional(input.SecondsOrOff)
 	default:
 		err = f.setting(&p.Set, &p.Enabled)
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/placement"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/peers"
@@ -83,7 +82,7 @@ func (svc *Service) execute(ctx context.Context, r records, o *observation, c pl
 			Settings: r.settingsFor(c), Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces,
 		})
 	case placement.Archive:
-		_, err := svc.Tasks.Archive(c.Task.Name, control.Dry{})
+		_, err := svc.Tasks.Archive(c.Task.Name, false)
 		return err
 	case placement.Regroup:
 		return svc.Tasks.Regroup(c.Task.Name, c.Task.Set)

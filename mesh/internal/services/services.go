@@ -10,6 +10,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
+	"btrmesh/mesh/internal/apply"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/clock"
 	"btrmesh/mesh/internal/contact"
@@ -95,6 +96,7 @@ type Set struct {
 	Doctor     *doctor.Service
 	Roster     *roster.Service
 	Storage    *storage.Service
+	Apply      *apply.Service
 }
 
 // New builds the services, each after those that it depends on. It does no I/O.
@@ -150,7 +152,7 @@ func New(a Appliance) *Set {
 	s.Tasks = tasks.New(tasks.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
 		Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone,
-		Inventory: s.Inventory, View: s.View, Snapshots: s.Snapshots, Preview: s.Source.Preview,
+		Inventory: s.Inventory, Snapshots: s.Snapshots, Preview: s.Source.Preview,
 		MayTakeBack: s.Source.MayTakeBack,
 	})
 	s.Policies = policy.New(policy.Deps{
@@ -180,6 +182,10 @@ func New(a Appliance) *Set {
 	})
 	s.Storage = storage.New(storage.Deps{
 		Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Inventory: s.Inventory,
+	})
+	s.Apply = apply.New(apply.Deps{
+		Me: a.Me, Store: a.Store, Members: a.Members, Peers: a.Peers, Contact: s.Contact, Now: a.Now,
+		Storage: s.Storage, Tasks: s.Tasks, Policies: s.Policies,
 	})
 	return s
 }

@@ -9,7 +9,6 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/setting"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
@@ -45,7 +44,7 @@ func (svc *Service) Place(ctx context.Context, p Placement) error {
 	if i := slices.IndexFunc(all, p.revives); i >= 0 {
 		return svc.revive(all[i].Name, p)
 	}
-	_, _, err = svc.Add(ctx, control.AddTask{Pool: p.TargetPool}, Ends{
+	_, err = svc.Add(ctx, Request{Pool: p.TargetPool}, Ends{
 		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt,
 		Target: state.Peer{ID: p.Target, Name: svc.Peers.NameOf(p.Target)},
 	}, false)

@@ -18,38 +18,49 @@ import (
 	"btrmesh/state"
 )
 
-// release disables a task and deletes its local snapshots, unless they may be
+// Released is the result of Release.
+type Released struct {
+	Change
+	Count  int      // the snapshots that the task no longer holds
+	Doomed []string // in a dry run, the snapshots that would be deleted
+}
+
+// Release disables a task and deletes its local snapshots, unless they may be
 // the last copy of a share. It deletes all of them or none.
-func (svc *Service) release(ctx context.Context, t state.Task, dry control.Dry) (control.TaskChange, error) {
+func (svc *Service) Release(ctx context.Context, t state.Task, dry bool) (Released, error) {
 	pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
 	if err != nil {
-		return control.TaskChange{}, err
+		return Released{}, err
 	}
 	defer leave()
 	release, err := svc.planRelease(ctx, pool, t)
 	if err != nil {
-		return control.TaskChange{}, err
+		return Released{}, err
 	}
-	change, err := svc.setEnabled(t.Name, dry, "disable", lifecycle.Disable)
+	change, err := svc.setEnabled(t.Name, dry, lifecycle.Disable)
 	if err != nil {
-		return change, err
+		return Released{}, err
 	}
-	if dry.DryRun {
+	if dry {
+		preview := Released{Change: change}
 		for _, item := range release.Doomed() {
 			if catalog.HeldOnlyBy(item.Source, t.Name) {
-				change.Plan.Actions = append(change.Plan.Actions, control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: item.Name})
+				preview.Doomed = append(preview.Doomed, item.Name)
 			}
 		}
-		return change, nil
+		return preview, nil
 	}
 	released, err := svc.Catalog.In(pool).Execute(ctx, release)
 	if err != nil {
-		return control.TaskChange{}, catalog.Explain(t.Name, err)
+		return Released{}, catalog.Explain(t.Name, err)
 	}
-	change.Released = new(int64(len(released)))
-	return change, svc.Store.Update(func(tx *state.Tx) error {
+	err = svc.Store.Update(func(tx *state.Tx) error {
 		return tx.ChangeTask(t.Name, func(t *state.Task) { t.Base = btrfs.UUID{} })
 	})
+	if err != nil {
+		return Released{}, err
+	}
+	return Released{Change: change, Count: len(released)}, nil
 }
 
 // planRelease returns the plan that deletes all local snapshots of t, or the reason why one must stay.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"btrmesh/internal/fail"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
@@ -104,18 +103,23 @@ func numberOf(live *runs.Run, t state.Task) uint64 {
 }
 
 // Cancel cancels the running transfer, or withdraws a pending request for a full run.
-func (svc *Service) Cancel(t state.Task) (control.TaskChange, error) {
-	change := control.TaskChange{Task: new(svc.View.Task(t)), Cancelled: true}
+func (svc *Service) Cancel(t state.Task) (Change, error) {
 	if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); ok {
-		change.Run = numberOf(live, t)
+		number := numberOf(live, t)
 		live.Cancel(runs.ErrCancelled)
-		return change, nil
+		return Change{Task: t, Run: number, Cancelled: true}, nil
 	}
 	if !t.FullRequested {
-		return control.TaskChange{}, fail.NotRunning(t.Name)
+		return Change{}, fail.NotRunning(t.Name)
 	}
-	change.Run = max(t.NextRun, 1)
-	return change, svc.Store.Update(func(tx *state.Tx) error {
-		return tx.ChangeTask(t.Name, func(t *state.Task) { t.FullRequested, t.RunRequested = false, time.Time{} })
+	err := svc.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeTask(t.Name, func(t *state.Task) {
+			t.FullRequested = false
+			t.RunRequested = time.Time{}
+		})
 	})
+	if err != nil {
+		return Change{}, err
+	}
+	return Change{Task: t, Run: max(t.NextRun, 1), Cancelled: true}, nil
 }

@@ -7,12 +7,13 @@ import (
 
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
+	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
 // withDefaults fills the settings that a request omits.
-func withDefaults(req control.AddTask, defaults task.Settings) task.Settings {
-	given := req.TaskSettings
+func withDefaults(req Request, defaults task.Settings) task.Settings {
+	given := req.Settings
 	if req.NoVerify {
 		defaults.VerifyEverySeconds = 0
 	}
@@ -33,22 +34,32 @@ func withDefaults(req control.AddTask, defaults task.Settings) task.Settings {
 	return given
 }
 
-// merge applies a JSON merge patch to settings and validates the result.
-func merge(s *task.Settings, patch []byte) error {
-	d := json.NewDecoder(bytes.NewReader(patch))
-	d.DisallowUnknownFields()
-	var changes task.Patch
-	if err := d.Decode(&changes); err != nil {
-		return control.Usage("cannot parse the settings: %v.", err)
-	}
-	*s = changes.Apply(*s)
-	return setting.Check(s)
+// patched returns the validated settings that t has after a patch.
+func patched(t state.Task, patch task.Patch) (task.Settings, error) {
+	return validated(patch.Apply(t.Settings), t.LocalOnly)
 }
 
-// checkLocalOnly rejects settings that need a target if the task has none.
-func checkLocalOnly(localOnly bool, s task.Settings) error {
-	if !localOnly {
-		return nil
+// validated checks and normalises settings.
+func validated(s task.Settings, localOnly bool) (task.Settings, error) {
+	if err := setting.Check(&s); err != nil {
+		return task.Settings{}, err
 	}
-	return setting.CheckLocalOnly(s)
+	if !localOnly {
+		return s, nil
+	}
+	if err := setting.CheckLocalOnly(s); err != nil {
+		return task.Settings{}, err
+	}
+	return s, nil
+}
+
+// ParsePatch decodes a JSON merge patch for the settings of a task.
+func ParsePatch(text []byte) (task.Patch, error) {
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()
+	var patch task.Patch
+	if err := d.Decode(&patch); err != nil {
+		return task.Patch{}, control.Usage("cannot parse the settings: %v.", err)
+	}
+	return patch, nil
 }

@@ -5,7 +5,18 @@ import (
 	"testing"
 
 	"btrmesh/mesh/control"
+	"btrmesh/state"
+	"btrmesh/state/task"
 )
+
+func merge(s *task.Settings, text []byte) error {
+	patch, err := ParsePatch(text)
+	if err != nil {
+		return err
+	}
+	*s, err = patched(state.Task{Settings: *s}, patch)
+	return err
+}
 
 func TestMerge_ChangesOnlyNamedSettings(t *testing.T) {
 	before := control.TaskSettings{EverySeconds: 300, KeepSource: 7, KeepTarget: "last=500", Window: "22:00-06:00"}
@@ -27,7 +38,7 @@ func TestMerge_RejectsInvalidSettings(t *testing.T) {
 		`{"outside_bytes_per_second":2048}`: control.CodeBadWindow,
 		`{"limit_bytes_per_second":1}`:      control.CodeBadRate,
 	} {
-		settings := withDefaults(control.AddTask{TaskSettings: control.TaskSettings{EverySeconds: 60}}, control.TaskSettings{})
+		settings := withDefaults(Request{Settings: control.TaskSettings{EverySeconds: 60}}, control.TaskSettings{})
 		if err := merge(&settings, []byte(patch)); err == nil || control.AsError(err).Code != code {
 			t.Errorf("%s: got %v, want code %s", patch, err, code)
 		}
@@ -46,7 +57,7 @@ func TestWithDefaults_InheritsEverySetting(t *testing.T) {
 	want := inherited
 	want.EverySeconds = 60
 	want.Schedule = "" // the interval replaces it
-	if got := withDefaults(control.AddTask{TaskSettings: control.TaskSettings{EverySeconds: 60}}, inherited); got != want {
+	if got := withDefaults(Request{Settings: control.TaskSettings{EverySeconds: 60}}, inherited); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

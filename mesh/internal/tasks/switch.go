@@ -1,33 +1,39 @@
 package tasks
 
 import (
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
 
-// SwitchService turns the replication service on or off. The setting survives a restart.
-func (svc *Service) SwitchService(req control.SetService) (control.ServiceChange, error) {
-	change := control.ServiceChange{On: req.On}
-	err := svc.Store.Change(req.DryRun, func(tx *state.Tx) error {
-		return tx.ChangeAppliance(func(me *state.Appliance) {
-			change.Unchanged = me.ServiceOff == !req.On
-			me.ServiceOff = !req.On
-		})
-	})
-	change.Plan = req.Would("switch the replication service %s", onOff[req.On])
-	if err != nil || req.DryRun {
-		return change, err
-	}
-	if !req.On && req.Now {
-		change.CancelledRuns = int64(svc.Runs.CancelWhere(func(state.Run) bool { return true }, runs.ErrCancelled))
-	} else if !req.On {
-		change.RunningRuns = int64(len(svc.Runs.All()))
-	}
-	event.ServiceSwitched(req.On).Publish(svc.Log)
-	svc.WakeUp()
-	return change, nil
+// Switched is the result of SwitchService.
+type Switched struct {
+	Unchanged          bool
+	Cancelled, Running int // runs that were active when the service went off
 }
 
-var onOff = map[bool]string{true: "on", false: "off"}
+// SwitchService turns the replication service on or off. The setting survives a restart. Active runs
+// continue unless cancel is set.
+func (svc *Service) SwitchService(on, cancel, dry bool) (Switched, error) {
+	var result Switched
+	err := svc.Store.Change(dry, func(tx *state.Tx) error {
+		return tx.ChangeAppliance(func(me *state.Appliance) {
+			result.Unchanged = me.ServiceOff == !on
+			me.ServiceOff = !on
+		})
+	})
+	if err != nil {
+		return Switched{}, err
+	}
+	switch {
+	case dry:
+		return result, nil
+	case !on && cancel:
+		result.Cancelled = svc.Runs.CancelWhere(func(state.Run) bool { return true }, runs.ErrCancelled)
+	case !on:
+		result.Running = len(svc.Runs.All())
+	}
+	event.ServiceSwitched(on).Publish(svc.Log)
+	svc.WakeUp()
+	return result, nil
+}

@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/setting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
@@ -18,12 +19,10 @@ import (
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/turns"
-	"btrmesh/mesh/internal/view"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
-	"btrmesh/mesh/say"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -47,7 +46,6 @@ type Deps struct {
 	Zone    func() *time.Location
 
 	Inventory *inventory.Service
-	View      *view.Service
 	Snapshots *snapshots.Service
 	// Preview returns what the first run of a task that is not stored would send.
 	Preview func(context.Context, state.Task) (runs.Preview, error)
@@ -66,25 +64,32 @@ type Service struct {
 // New returns a Service.
 func New(d Deps) *Service { return &Service{Deps: d} }
 
-// modify changes one task and renders it. verb describes the change in a dry run.
-func (svc *Service) modify(
-	name string, dry control.Dry, verb string, change func(*state.Tx, *state.Task) (unchanged bool, err error),
-) (done control.TaskChange, err error) {
-	var t state.Task
-	err = svc.Store.Change(dry.DryRun, func(tx *state.Tx) (err error) {
-		if t, err = tx.NamedTask(name); err != nil {
+// Change is the result of a command on one task.
+type Change struct {
+	Task      state.Task // as the command leaves it, or would in a dry run
+	Unchanged bool
+	Run       uint64 // the number of its active run, if the command concerns that
+	Cancelled bool   // Run was told to stop
+}
+
+// modify changes one task in a transaction, which may be retried.
+func (svc *Service) modify(name string, dry bool, change func(*state.Tx, *state.Task) (unchanged bool, err error)) (Change, error) {
+	var done Change
+	err := svc.Store.Change(dry, func(tx *state.Tx) (err error) {
+		if done.Task, err = tx.NamedTask(name); err != nil {
 			return err
 		}
-		if done.Unchanged, err = change(tx, &t); err != nil {
+		if done.Unchanged, err = change(tx, &done.Task); err != nil {
 			return err
 		}
-		return tx.PutTask(t)
+		return tx.PutTask(done.Task)
 	})
-	if err != nil || dry.DryRun {
-		return control.TaskChange{Plan: dry.Would("%s task %s", verb, name)}, err
+	if err != nil {
+		return Change{}, err
 	}
-	done.Task = new(svc.View.Task(t))
-	svc.WakeUp()
+	if !dry {
+		svc.WakeUp()
+	}
 	return done, nil
 }
 
@@ -101,7 +106,8 @@ func (svc *Service) command(tx *state.Tx, t *state.Task, event lifecycle.Event) 
 	case errors.Is(err, lifecycle.ErrNotAShare):
 		return false, control.Usage("%s is a replica; only a share can be handed over.", t.Share)
 	case changed:
-		t.Failures, t.NextTry = 0, time.Time{}
+		t.Failures = 0
+		t.NextTry = time.Time{}
 		t.FullRequested = t.FullRequested && t.Enabled
 	}
 	return !changed, err
@@ -125,76 +131,67 @@ func (svc *Service) notRunnable(tx *state.Tx, t state.Task) error {
 	return fail.ShareHandedOver(t.Share, target, t.HandedOver, t.Name)
 }
 
+// Edited is the result of Edit.
+type Edited struct {
+	Change
+	Old    task.Settings
+	Prunes *Pruning // nil unless retention is reduced
+}
+
 // Edit changes the settings of a task. A new limit or window also applies to a running
 // transfer.
-func (svc *Service) Edit(ctx context.Context, old state.Task, req control.EditTask) (control.TaskChange, error) {
-	if len(req.Set) == 0 || string(req.Set) == "{}" {
-		return control.TaskChange{}, control.Usage("no setting to change was given.").Hint("btrmesh task edit --help")
-	}
-	settings := old.Settings
-	if err := merge(&settings, req.Set); err != nil {
-		return control.TaskChange{}, err
-	}
-	if err := checkLocalOnly(old.LocalOnly, settings); err != nil {
-		return control.TaskChange{}, err
-	}
-	prunes, err := svc.Snapshots.Pruning(ctx, old, settings)
+func (svc *Service) Edit(ctx context.Context, t state.Task, patch task.Patch, dry bool) (Edited, error) {
+	settings, err := patched(t, patch)
 	if err != nil {
-		return control.TaskChange{}, err
+		return Edited{}, err
 	}
-	var changes []control.Fact
-	change, err := svc.modify(old.Name, req.Dry, "edit", func(_ *state.Tx, t *state.Task) (unchanged bool, err error) {
-		before := t.Settings
-		if err := merge(&t.Settings, req.Set); err != nil {
+	prunes, err := svc.Pruning(ctx, t, settings)
+	if err != nil {
+		return Edited{}, err
+	}
+	var old task.Settings
+	change, err := svc.modify(t.Name, dry, func(_ *state.Tx, t *state.Task) (unchanged bool, err error) {
+		old = t.Settings
+		if t.Settings, err = patched(*t, patch); err != nil {
 			return false, err
 		}
-		changes = view.SettingChanges(before, t.Settings)
-		return len(changes) == 0, nil
+		return len(setting.Changed(old, t.Settings)) == 0, nil
 	})
 	if err != nil {
-		return change, err
+		return Edited{}, err
 	}
-	change.Prunes = prunes
-	if req.DryRun {
-		change.Task, change.Plan.Facts = new(svc.View.Task(old)), changes
-		if prunes != nil {
-			change.Plan.Facts = append(changes, control.Fact{Name: "snapshots", Text: say.Pruning(*prunes)})
+	if !dry {
+		if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); ok {
+			change.Run = live.Stored().Number
 		}
-		return change, nil
+		event.TaskEdited(t.Name, len(setting.Changed(old, change.Task.Settings))).Publish(svc.Log)
 	}
-	change.Changes = changes
-	if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: change.Task.Name}); ok {
-		change.Run = live.Stored().Number
-	}
-	event.TaskEdited(change.Task.Name, len(changes)).Publish(svc.Log)
-	return change, nil
+	return Edited{Change: change, Old: old, Prunes: prunes}, nil
 }
 
 // Enable enables a task.
-func (svc *Service) Enable(name string, dry control.Dry) (control.TaskChange, error) {
-	return svc.setEnabled(name, dry, "enable", lifecycle.Enable)
+func (svc *Service) Enable(name string, dry bool) (Change, error) {
+	return svc.setEnabled(name, dry, lifecycle.Enable)
 }
 
-// Disable disables a task. A running transfer continues unless req.Now is set.
-func (svc *Service) Disable(ctx context.Context, t state.Task, req control.DisableTask) (control.TaskChange, error) {
-	if req.Release {
-		return svc.release(ctx, t, req.Dry)
+// Disable disables a task. A running transfer continues unless cancel is set.
+func (svc *Service) Disable(name string, cancel, dry bool) (Change, error) {
+	change, err := svc.setEnabled(name, dry, lifecycle.Disable)
+	if err != nil {
+		return Change{}, err
 	}
-	change, err := svc.setEnabled(t.Name, req.Dry, "disable", lifecycle.Disable)
-	if err != nil || req.DryRun {
-		return change, err
-	}
-	if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name}); ok {
-		change.Run, change.Cancelled = live.Record().Number, req.Now
-		if req.Now {
+	if live, ok := svc.Runs.Get(runs.Key{Side: state.Send, Task: name}); ok && !dry {
+		change.Run = live.Record().Number
+		change.Cancelled = cancel
+		if cancel {
 			live.Cancel(runs.ErrCancelled)
 		}
 	}
 	return change, nil
 }
 
-func (svc *Service) setEnabled(name string, dry control.Dry, verb string, cmd lifecycle.Event) (control.TaskChange, error) {
-	change, err := svc.modify(name, dry, verb, func(tx *state.Tx, t *state.Task) (bool, error) {
+func (svc *Service) setEnabled(name string, dry bool, cmd lifecycle.Event) (Change, error) {
+	change, err := svc.modify(name, dry, func(tx *state.Tx, t *state.Task) (bool, error) {
 		if cmd == lifecycle.Enable && t.Phase == task.Archived {
 			if err := svc.checkNotReplaced(tx, *t); err != nil {
 				return false, err
@@ -202,8 +199,11 @@ func (svc *Service) setEnabled(name string, dry control.Dry, verb string, cmd li
 		}
 		return svc.command(tx, t, cmd)
 	})
-	if err == nil && !dry.DryRun && !change.Unchanged {
+	if err != nil {
+		return Change{}, err
+	}
+	if !dry && !change.Unchanged {
 		event.TaskSwitched(name, change.Task.Enabled).Publish(svc.Log)
 	}
-	return change, err
+	return change, nil
 }

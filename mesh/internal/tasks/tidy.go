@@ -23,24 +23,30 @@ import (
 )
 
 // Archive stops a task and hides it. It cancels a running transfer.
-func (svc *Service) Archive(name string, dry control.Dry) (control.TaskChange, error) {
-	change, err := svc.setEnabled(name, dry, "archive", lifecycle.Archive)
-	if live, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: name}); running && err == nil && !dry.DryRun {
-		live.Cancel(runs.ErrCancelled)
+func (svc *Service) Archive(name string, dry bool) (Change, error) {
+	change, err := svc.setEnabled(name, dry, lifecycle.Archive)
+	if err != nil {
+		return Change{}, err
 	}
-	return change, err
+	if !dry {
+		svc.cancelRun(name)
+	}
+	return change, nil
 }
 
 // checkNotReplaced returns an error if another task has taken the place of the archived task t.
 func (svc *Service) checkNotReplaced(tx *state.Tx, t state.Task) error {
 	all, err := tx.Tasks()
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
 	for _, other := range all {
 		sameTarget := other.Target == t.Target && other.TargetPool == t.TargetPool
 		if other.Phase != task.Archived && sameTarget && (other.Replica() == t.Replica() || other.ShareUUID == t.ShareUUID) {
 			return svc.exists(other)
 		}
 	}
-	return err
+	return nil
 }
 
 // exists returns the error for a request that conflicts with t.
@@ -55,24 +61,26 @@ func (svc *Service) exists(t state.Task) error {
 }
 
 // Rename gives a task a new name. An archived task of that name is renamed to make room.
-func (svc *Service) Rename(ctx context.Context, t state.Task, name string, dry control.Dry) (control.TaskChange, error) {
+func (svc *Service) Rename(ctx context.Context, t state.Task, name string, dry bool) (Change, error) {
 	if err := CheckName(name); err != nil {
-		return control.TaskChange{}, err
+		return Change{}, err
 	}
 	if lifecycle.KindOf(t) == lifecycle.Restore {
-		return control.TaskChange{}, control.Usage("%s belongs to a running restore.", t.Name)
+		return Change{}, control.Usage("%s belongs to a running restore.", t.Name)
 	}
 	if name == t.Name {
-		return control.TaskChange{Task: new(svc.View.Task(t)), Unchanged: true}, nil
+		return Change{Task: t, Unchanged: true}, nil
 	}
-	if err := svc.freeName(ctx, name, dry); err != nil || dry.DryRun {
-		return control.TaskChange{Plan: dry.Would("rename task %s to %s", t.Name, name)}, err
+	if err := svc.freeName(ctx, name, dry); err != nil {
+		return Change{}, err
 	}
-	if err := svc.rename(ctx, t, name); err != nil {
-		return control.TaskChange{}, err
+	if !dry {
+		if err := svc.rename(ctx, t, name); err != nil {
+			return Change{}, err
+		}
 	}
 	t.Name = name
-	return control.TaskChange{Task: new(svc.View.Task(t))}, nil
+	return Change{Task: t}, nil
 }
 
 // CheckName validates the name of a task. A leading dot marks temporary holders of snapshots.
@@ -84,15 +92,18 @@ func CheckName(name string) error {
 }
 
 // freeName renames the archived task with the given name, if there is one. It fails if another task has the name.
-func (svc *Service) freeName(ctx context.Context, name string, dry control.Dry) error {
+func (svc *Service) freeName(ctx context.Context, name string, dry bool) error {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
 	indexOf := func(name string) int { return slices.IndexFunc(all, func(t state.Task) bool { return t.Name == name }) }
 	switch i := indexOf(name); {
-	case err != nil || i < 0:
-		return err
+	case i < 0:
+		return nil
 	case all[i].Phase != task.Archived:
 		return control.Errorf(control.CodeTaskExists, "a task called %s already exists.", name).Hint("btrmesh task list")
-	case dry.DryRun:
+	case dry:
 		return nil
 	default:
 		return svc.rename(ctx, all[i], plan.TaskName(name, "archived", func(name string) bool { return indexOf(name) >= 0 }))

@@ -1,0 +1,128 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/setting"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+)
+
+// AddTask adds a task after checking that it can run.
+func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskChange, error) {
+	to, pool, _ := strings.Cut(req.To, ":")
+	req.Pool = cmp.Or(req.Pool, pool)
+	ends, err := a.resolveEnds(ctx, req.Share, to, req.Pool, req.LocalOnly)
+	if err != nil {
+		return control.TaskChange{}, err
+	}
+	if pool != "" && pool != req.Pool {
+		return control.TaskChange{}, control.Usage("two target pools were given: %s and %s.", pool, req.Pool)
+	}
+	change, _, err := a.addTask(ctx, req, ends, false)
+	return change, err
+}
+
+// resolveEnds finds the share and the target of a new task.
+func (a *API) resolveEnds(ctx context.Context, share, to, pool string, localOnly bool) (tasks.Ends, error) {
+	ends, err := a.findSendable(ctx, share)
+	if err != nil {
+		return tasks.Ends{}, err
+	}
+	ends.Settings = setting.Defaults(localOnly)
+	if localOnly && (to != "" || pool != "" || !ends.From.IsZero()) {
+		return tasks.Ends{}, control.Usage("a local-only task takes a share and no target.")
+	}
+	if localOnly {
+		return ends, nil
+	}
+	if ends.Target, err = a.resolvePeer(to); err != nil {
+		return tasks.Ends{}, err
+	}
+	return ends, nil
+}
+
+// addTask adds a task between resolved ends. With mustPreview, it fails unless it can return the first run.
+func (a *API) addTask(
+	ctx context.Context, req control.AddTask, ends tasks.Ends, mustPreview bool,
+) (control.TaskChange, runs.Preview, error) {
+	added, err := a.svc.Tasks.Add(ctx, tasks.Request{
+		Name: req.Name, Pool: req.Pool, Settings: req.TaskSettings, NoVerify: req.NoVerify, LocalOnly: req.LocalOnly,
+		MustPreview: mustPreview,
+	}, ends, req.DryRun)
+	if err != nil {
+		return control.TaskChange{}, runs.Preview{}, err
+	}
+	if req.DryRun {
+		return control.TaskChange{Plan: a.previewTask(added, ends)}, added.First, nil
+	}
+	change := control.TaskChange{Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: added.Warnings}
+	if req.LocalOnly {
+		change.Warnings = append(change.Warnings, "local snapshots are lost with their disk; they are not a backup")
+	}
+	return change, added.First, nil
+}
+
+// foreignBase names another tool's snapshot that serves as the first parent, if any.
+func foreignBase(added tasks.Added) string {
+	if !added.ForeignBase {
+		return ""
+	}
+	return added.First.Base
+}
+
+// previewTask returns the plan of a dry run.
+func (a *API) previewTask(added tasks.Added, ends tasks.Ends) *control.Plan {
+	t := added.Task
+	first := added.First
+	remote := added.TargetPool
+	if t.LocalOnly {
+		would := &control.Plan{Would: "add task " + t.Name}
+		for _, s := range seq.Filter(setting.All, func(s setting.Setting) bool { return s.Local }) {
+			would.Facts = append(would.Facts, control.Fact{Name: s.Name, Text: s.Show(t.Settings, control.IEC)})
+		}
+		return would
+	}
+	preview := control.TaskPreview{
+		Name: t.Name, Share: t.Share, Pool: t.PoolName, Source: a.Name(), Target: ends.Target.Name, TargetPool: t.TargetPool,
+		FreeBytes: view.Bytes(remote.Free), Granted: remote.Grant.Granted, QuotaBytes: view.UnlessZero(remote.Grant.Quota),
+		TaskSettings: t.Settings, FirstKind: "full", Starts: "at once", Base: foreignBase(added),
+		EstimateBytes: view.UnlessZero(uint64(first.Bytes)),
+	}
+	if hours := plan.HoursOf(t.Settings).At(time.Now(), a.Zone()); !hours.Run {
+		preview.Starts = "at " + hours.Until.In(a.Zone()).Format("15:04")
+	}
+	if ends.Share.Referenced >= 0 {
+		preview.ReferencedBytes = &ends.Share.Referenced
+	}
+	would := &control.Plan{Would: "add task " + t.Name, Task: &preview, Actions: []control.Action{
+		{Do: control.ActionCreate, Kind: "snapshot", Subject: fmt.Sprintf("%s on %s", t.Share, a.Name())},
+		{
+			Do: control.ActionFull, Kind: "replica",
+			Subject: fmt.Sprintf("%s@%s on %s", t.Replica(), a.Name(), ends.Target.Name), Note: "read-only, visible after the first run",
+		},
+	}}
+	if first.Kind == state.Incremental {
+		preview.FirstKind = "incremental"
+		would.Actions[1].Do = control.ActionIncremental
+	}
+	there := pools.Room{
+		Space: btrfs.Space{Total: remote.Size, Free: remote.Free}, Quota: remote.Grant.Quota,
+		Used: remote.Grant.Used,
+	}
+	if no := there.Refuse(first.Bytes); no != nil {
+		would.Refused = a.svc.Contact.Explainer(ends.Target.ID, t).Explain(no)
+	}
+	return would
+}

@@ -1,0 +1,141 @@
+package tasks
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/setting"
+	"btrmesh/mesh/internal/binding"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// nameTask chooses a name for the task, unless one was given, and an unused name for its
+// replica. It fails if the task name is taken or the share already has a task to that pool.
+func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
+	all, err := tx.Tasks()
+	if err != nil {
+		return err
+	}
+	taken := map[string]bool{}
+	for _, r := range nt.replicas {
+		taken[string(r.ID.Key)] = r.Share != nt.Task.ShareUUID
+	}
+	for _, t := range all {
+		there := t.Target == nt.Task.Target && t.TargetPool == nt.Task.TargetPool
+		if there && t.Phase == task.Archived && t.ShareUUID == nt.Task.ShareUUID {
+			nt.Task.LocalDays = t.LocalDays // other buckets would prune the history that it continues
+		}
+		switch {
+		case t.Phase == task.Archived && t.Name == nt.Task.Name:
+			nt.Task.NextRun = t.NextRun // the target's history has the earlier numbers
+		case t.Phase == task.Archived:
+		case there && nt.Task.Name == "" && nt.continues(t):
+			nt.takeOver(t)
+			return setting.Check(&nt.Task.Settings)
+		case t.Name == nt.Task.Name, there && nt.bound[t.Name]:
+			return svc.exists(t)
+		case there:
+			taken[t.Replica()] = true
+		}
+	}
+	if nt.Task.Name == "" {
+		nt.Task.Name = plan.TaskName(nt.Task.Share, nt.target.Name, func(name string) bool {
+			return slices.ContainsFunc(all, func(t state.Task) bool { return t.Name == name })
+		})
+	}
+	plain := nt.Task.PoolName + ":" + nt.Task.Share
+	for n := 2; taken[nt.Task.Replica()]; n++ { // on a collision, try POOL:SHARE and then a number
+		nt.Task.ReplicaName = plain
+		plain = fmt.Sprintf("%s:%s-%d", nt.Task.PoolName, nt.Task.Share, n)
+	}
+	for _, r := range nt.replicas {
+		if string(r.ID.Key) == nt.Task.Replica() { // the default must not prune an existing history
+			nt.Task.KeepTarget = cmp.Or(nt.given.Settings.KeepTarget, r.Settings.KeepTarget, nt.Task.KeepTarget)
+		}
+	}
+	return setting.Check(&nt.Task.Settings)
+}
+
+// takeOver makes the new task the continuation of old, with its name, history and settings.
+func (nt *newTask) takeOver(old state.Task) {
+	t := &nt.Task
+	t.Name = old.Name
+	t.ReplicaName = old.ReplicaName
+	t.Created = old.Created
+	t.NextRun = old.NextRun
+	t.Settings = withDefaults(nt.given, old.Settings)
+	t.Policy = old.Policy
+	t.LocalDays = old.LocalDays
+	t.Former = binding.Leaving(old, t.ShareUUID)
+	t.RunRequested = time.Now().UTC() // do not wait for the old task's schedule
+	if lifecycle.PhaseOf(old) != task.Disabled && nt.isFailbackOf(old) {
+		t.Lineage = cmp.Or(old.Lineage, old.ShareUUID) // the history is that of the same share
+	}
+}
+
+// boundTo returns the names of the tasks that send the same share or replica as added.
+func (svc *Service) boundTo(ctx context.Context, pool *pools.Pool, added state.Task) (map[string]bool, error) {
+	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return nil, fmt.Errorf("read tasks: %w", err)
+	}
+	bound := map[string]bool{}
+	for _, t := range all {
+		switch {
+		case t.Pool != added.Pool || t.ReceivedFrom != added.ReceivedFrom:
+		case !lifecycle.KindOf(t).OfShare():
+			bound[t.Name] = t.Received() == added.Received()
+		case t.Enabled && t.Share == added.Share: // it may rebind to the share at its next run
+			found, resolveErr := binding.Resolve(ctx, pool, svc.Store, t)
+			bound[t.Name] = resolveErr == nil && found.Share.UUID == added.ShareUUID
+		default:
+			bound[t.Name] = t.ShareUUID == added.ShareUUID
+		}
+	}
+	return bound, nil
+}
+
+// receivedParent returns the received snapshot that share was made from, or the zero value.
+func receivedParent(ctx context.Context, pool *pools.Pool, share btrfs.Share) (receive.Received, error) {
+	if share.MadeFrom.IsZero() {
+		return receive.Received{}, nil
+	}
+	replicas, err := pool.Replicas.Replicas(ctx)
+	for _, r := range replicas {
+		if i := slices.IndexFunc(r.Snapshots, func(s receive.Received) bool { return s.UUID == share.MadeFrom }); i >= 0 {
+			return r.Snapshots[i], nil
+		}
+	}
+	return receive.Received{}, err
+}
+
+// isFailbackOf reports whether the share descends from the promoted replica of old.
+// Without that proof, retention must leave the history of old alone.
+func (nt *newTask) isFailbackOf(old state.Task) bool {
+	return slices.ContainsFunc(nt.replicas, func(c inventory.Copy) bool {
+		promoted := c.Promotion.Subvolume
+		descends := promoted == nt.madeFrom.ShareUUID || promoted == nt.madeFrom.Lineage
+		return string(c.ID.Key) == old.Replica() && !promoted.IsZero() && descends
+	})
+}
+
+// continues reports whether the new task takes over an old one that has stopped,
+// because a copy of the old share has come back under the replica's name.
+func (nt *newTask) continues(old state.Task) bool {
+	phase := lifecycle.PhaseOf(old)
+	// After a quick failback, the old task may not have noticed the promotion yet.
+	stopped := !phase.Runs() || phase == task.TargetPromoted || nt.isFailbackOf(old)
+	samePlace := old.Pool == nt.Task.Pool && old.Replica() == nt.Task.Share && lifecycle.KindOf(old) == lifecycle.Replicate
+	isCopy := old.ShareUUID != nt.share.UUID && !nt.share.MadeFrom.IsZero()
+	return stopped && samePlace && isCopy
+}
