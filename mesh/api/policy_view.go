@@ -9,11 +9,13 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/input"
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/placement"
 	"btrmesh/mesh/internal/policy"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/say"
@@ -118,6 +120,24 @@ func (a *API) byProductNotes(shares []control.Share) []control.Condition {
 		}
 	}
 	return notes
+}
+
+// withoutNestedByProducts returns shares without the nested subvolumes that byProductNotes is responsible for.
+func (a *API) withoutNestedByProducts(shares []control.Share) []control.Share {
+	type name struct{ pool, share string }
+	noted := map[name]bool{}
+	for _, b := range a.svc.Policies.ByProducts() {
+		for _, s := range append([]placement.Share{b.Share}, b.Nested...) {
+			noted[name{s.PoolName, s.Name}] = true
+		}
+	}
+	shares = slices.Clone(shares)
+	for i, s := range shares {
+		shares[i].Nested = seq.Filter(s.Nested, func(path string) bool {
+			return !model.IsTransient(s.Name+"/"+path) && !noted[name{s.Pool, s.Name + "/" + path}]
+		})
+	}
+	return shares
 }
 
 // keepHint returns the command that names a by-product in a policy like the one that skips it.

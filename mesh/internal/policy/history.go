@@ -5,11 +5,9 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/certs"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/placement"
 	"btrmesh/mesh/internal/tasks"
-	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -18,14 +16,13 @@ import (
 type history struct {
 	inv      *inventory.Inventory
 	left     map[btrfs.UUID]bool         // a task has moved on from it
-	promoted map[btrfs.UUID]bool         // it was made by a promotion
 	archived map[btrfs.UUID][]state.Task // its archived tasks
 	names    map[btrfs.UUID]string       // the current name of the share that it is or was
 }
 
-func newHistory(pool *pools.Pool, me certs.ID, bound []state.Task, inv *inventory.Inventory) history {
+func newHistory(bound []state.Task, inv *inventory.Inventory) history {
 	h := history{
-		inv: inv, left: map[btrfs.UUID]bool{}, promoted: map[btrfs.UUID]bool{},
+		inv: inv, left: map[btrfs.UUID]bool{},
 		archived: map[btrfs.UUID][]state.Task{}, names: map[btrfs.UUID]string{},
 	}
 	for _, t := range bound {
@@ -39,11 +36,6 @@ func newHistory(pool *pools.Pool, me certs.ID, bound []state.Task, inv *inventor
 				h.left[former] = true
 				h.names[former] = cmp.Or(h.names[former], t.Share)
 			}
-		}
-	}
-	for _, c := range inv.Copies() {
-		if c.State == inventory.Promoted && c.ID.Holder == me && c.ID.Pool == pool.UUID {
-			h.promoted[c.Promotion.Subvolume] = true
 		}
 	}
 	return h
@@ -61,7 +53,7 @@ func (h history) byProduct(s localShare) placement.SkipReason {
 		return placement.MovedAside
 	case wasReplicated || tookPlace:
 		return placement.NotSkipped
-	case h.promoted[s.UUID]:
+	case s.promoted:
 		return placement.Promoted
 	case !s.original.IsZero():
 		return placement.Restored

@@ -33,6 +33,7 @@ type localShare struct {
 	btrfs.Share
 	pool     *pools.Pool // closed; only its name and UUID are used
 	original btrfs.UUID  // the subvolume that btrmesh restored it from, if any
+	promoted bool        // a replica in the pool says so
 }
 
 // observe gathers everything but sizes and free space, which need the disks and the network.
@@ -47,7 +48,7 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 		for _, s := range contents.shares {
 			o.shares[s.UUID] = s
 		}
-		o.Shares = append(o.Shares, contents.describeShares(svc.Me, inv)...)
+		o.Shares = append(o.Shares, contents.describeShares(inv)...)
 		o.ReadOnly = append(o.ReadOnly, contents.describeReadOnly()...)
 		for _, t := range contents.tasks {
 			if t.Phase != task.Archived {

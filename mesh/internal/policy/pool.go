@@ -11,7 +11,6 @@ import (
 	"syscall"
 
 	"btrmesh/btrfs"
-	"btrmesh/certs"
 	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
@@ -87,6 +86,16 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, shares []b
 	for _, t := range bound {
 		recovering[t.Share] = recovering[t.Share] || (t.Recovering && lifecycle.PhaseOf(t) == task.Disabled)
 	}
+	replicas, err := pool.Replicas.Replicas(ctx)
+	if err != nil {
+		return poolContents{}, fmt.Errorf("list replicas: %w", err)
+	}
+	promoted := map[btrfs.UUID]bool{}
+	for _, r := range replicas {
+		if r.Promoted != nil {
+			promoted[r.Promoted.UUID] = true
+		}
+	}
 	c := poolContents{pool: pool, tasks: bound, byName: make(map[string]btrfs.UUID, len(shares))}
 	for _, s := range shares {
 		if recovering[s.Name] {
@@ -97,7 +106,7 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, shares []b
 			return poolContents{}, fmt.Errorf("read the origin of %s: %w", s.Name, err)
 		}
 		c.byName[s.Name] = s.UUID
-		c.shares = append(c.shares, localShare{Share: s, pool: pool, original: restoration.Of})
+		c.shares = append(c.shares, localShare{Share: s, pool: pool, original: restoration.Of, promoted: promoted[s.UUID]})
 	}
 	for _, s := range c.shares {
 		for _, nested := range s.Nested {
@@ -135,15 +144,15 @@ func (c poolContents) describeReadOnly() []placement.Share {
 	return list
 }
 
-func (c poolContents) describeShares(me certs.ID, inv *inventory.Inventory) []placement.Share {
-	h := newHistory(c.pool, me, c.tasks, inv)
+func (c poolContents) describeShares(inv *inventory.Inventory) []placement.Share {
+	h := newHistory(c.tasks, inv)
 	swaps := swapFiles()
 	var list []placement.Share
 	for _, s := range c.shares {
 		share := c.describe(s.Share)
 		share.Swap = holdsAny(s.Share, swaps)
 		share.ByProduct = h.byProduct(s)
-		share.WasRestored = !s.original.IsZero() || h.promoted[s.UUID]
+		share.WasRestored = !s.original.IsZero() || s.promoted
 		share.Original = h.names[s.original]
 		for _, held := range inv.CopiesOf(s.UUID) {
 			if held.State == inventory.Intact {
