@@ -63,8 +63,9 @@ func ForksOfRestore(from Snapshot, declined []Snapshot) Forks {
 
 // Restoration describes a share that btrmesh made from a snapshot. It is stored as JSON.
 type Restoration struct {
-	Of    btrfs.UUID `json:"of"` // the subvolume that the snapshot was taken of
-	Forks Forks      `json:"forks,omitempty"`
+	Of       btrfs.UUID `json:"of"` // the subvolume that the snapshot was taken of
+	Forks    Forks      `json:"forks,omitempty"`
+	Promoted bool       `json:"promoted,omitempty"` // the share was made to be the live one
 }
 
 // AbandonedTips returns the indexes of the snapshots that end an abandoned branch: they have work that

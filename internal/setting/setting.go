@@ -3,7 +3,6 @@
 package setting
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 
@@ -32,6 +31,9 @@ type Setting struct {
 	fields []string                                  // of task.Settings
 	check  func(*task.Settings) error                // validates and normalises
 	show   func(task.Settings, control.Units) string // nil: Exact
+
+	// The defaults of its fields, for a task with and without a target.
+	standard, localStandard task.Settings
 }
 
 // Input is a flag, form field and file key.
@@ -43,16 +45,15 @@ type Input struct {
 	// Text returns a value that Read parses to exactly the setting in s, or "" if s needs another input.
 	Text func(s task.Settings) string
 
-	usage                   string
-	standard, localStandard string // the default as it is typed, with and without a target; empty: none
+	usage string
 }
 
 // Usage returns the help text of the flag.
 func (in Input) Usage() string {
-	if in.standard == "" {
-		return in.usage
+	if standard := in.Text(Defaults(false)); standard != "" {
+		return in.usage + " (default: " + standard + ")"
 	}
-	return in.usage + " (default: " + in.standard + ")"
+	return in.usage
 }
 
 // Inputs lists the inputs of all settings.
@@ -108,18 +109,13 @@ func Changed(a, b task.Settings) []Setting {
 
 // Defaults returns the settings of a new task, apart from its schedule.
 func Defaults(localOnly bool) task.Settings {
-	var patch task.Patch
-	for _, in := range Inputs() {
-		text := in.standard
+	var defaults task.Settings
+	for _, s := range All {
 		if localOnly {
-			text = in.localStandard
-		}
-		if text == "" {
-			continue
-		}
-		if err := in.Read(&patch, in.Name, text); err != nil {
-			panic(fmt.Sprintf("the default of %s is invalid: %v", in.Name, err))
+			s.Copy(&defaults, s.localStandard)
+		} else {
+			s.Copy(&defaults, s.standard)
 		}
 	}
-	return patch.Apply(task.Settings{})
+	return defaults
 }

@@ -27,21 +27,20 @@ var All = []Setting{{
 	}},
 }, {
 	Name: "keep here", Kind: Retention, Local: true, fields: []string{"KeepSource", "KeepSourcePolicy"},
-	check: checkKeepSource,
+	check:    checkKeepSource,
+	standard: task.Settings{KeepSource: 2}, localStandard: task.Settings{KeepSourcePolicy: plan.DefaultKeep().String()},
 	Inputs: []Input{{
 		Name: "keep-source", Read: readKeepSource, Text: task.Settings.SourceRetention,
 		usage: "retention `POLICY` on the source, like --keep-target",
 		Label: "Keep on the source", Help: "A number of snapshots, or rules such as last=2,daily=7.",
-		standard: "2", localStandard: plan.DefaultKeep().String(),
 	}},
 }, {
 	Name: "keep there", Kind: Retention, fields: []string{"KeepTarget"},
-	check: checkKeepTarget,
+	check: checkKeepTarget, standard: task.Settings{KeepTarget: plan.DefaultKeep().String()},
 	Inputs: []Input{{
 		Name: "keep-target", Read: readKeepTarget, Text: func(s task.Settings) string { return s.KeepTarget },
 		usage: "retention `POLICY` on the target: a count, or counts for last, hourly, daily, weekly, monthly and yearly",
 		Label: "Keep on the target", Help: "A number, or counts for last, hourly, daily, weekly, monthly and yearly.",
-		standard: plan.DefaultKeep().String(),
 	}},
 }, {
 	Name: "limit", Kind: Bound, fields: []string{"LimitBytesPerSecond"},
@@ -50,7 +49,6 @@ var All = []Setting{{
 		Name: "bwlimit", Read: readLimit, Text: func(s task.Settings) string { return input.SizeText(s.LimitBytesPerSecond) },
 		usage: "limit network traffic to `RATE` bytes per second (500K, 5M), or off",
 		Label: "Bandwidth limit", Help: "For example 500K, 10 MB/s or 100 Mbit/s.",
-		standard: "off",
 	}},
 }, {
 	Name: "window", Kind: Bound, fields: []string{"Window", "OutsideBytesPerSecond"},
@@ -59,16 +57,14 @@ var All = []Setting{{
 		Name: "window", Read: readWindow, Text: windowText,
 		usage: "send only during `HOURS` (22:00-06:00), or more slowly at other times (22:00-06:00,outside=2M), or off",
 		Label: "Time window", Help: "For example 22:00-06:00, or 22:00-06:00,outside=2M to go slowly at other times.",
-		standard: "off",
 	}},
 }, {
 	Name: "verify", Kind: Option, fields: []string{"VerifyEverySeconds"},
-	check: checkVerify, show: showVerify,
+	check: checkVerify, show: showVerify, standard: task.Settings{VerifyEverySeconds: 30 * 24 * 3600},
 	Inputs: []Input{{
 		Name: "verify-every", Read: readVerifyEvery, Text: func(s task.Settings) string { return input.SecondsText(s.VerifyEverySeconds) },
 		usage: "verify and repair the replica every `DURATION` (at least 1h), or off",
 		Label: "Verify every", Help: "How often to compare the replica with the source, or off.",
-		standard: "30d",
 	}},
 }, {
 	Name: "delta", Kind: Option, fields: []string{"Delta"},
@@ -77,6 +73,5 @@ var All = []Setting{{
 		Name: "delta", Read: readDelta, Text: func(s task.Settings) string { return string(s.Delta.OrDefault()) },
 		usage: "send only the changed parts of rewritten files; `MODE` is auto or off",
 		Label: "Delta transfer", Help: "auto sends only the changed parts of rewritten files; off disables this.",
-		standard: "auto",
 	}},
 }}

@@ -32,7 +32,7 @@ func DailyTime(s task.Settings) string {
 }
 
 func everyText(s task.Settings) string {
-	if s.Schedule != "" {
+	if s.Schedule != "" || s.EverySeconds == 0 {
 		return ""
 	}
 	return input.SecondsText(s.EverySeconds)

@@ -14,11 +14,11 @@ import (
 	"btrmesh/mesh/internal/storage"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/usage"
+	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
-
 
 // Deps are the dependencies of a Service.
 type Deps struct {

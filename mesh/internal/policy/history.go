@@ -55,7 +55,7 @@ func (h history) byProduct(s localShare) placement.SkipReason {
 		return placement.NotSkipped
 	case s.promoted:
 		return placement.Promoted
-	case !s.original.IsZero():
+	case !s.original.IsZero() && !s.live: // without its replica, nothing else would protect or report a live share
 		return placement.Restored
 	}
 	return placement.NotSkipped

@@ -106,7 +106,9 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, shares []b
 			return poolContents{}, fmt.Errorf("read the origin of %s: %w", s.Name, err)
 		}
 		c.byName[s.Name] = s.UUID
-		c.shares = append(c.shares, localShare{Share: s, pool: pool, original: restoration.Of, promoted: promoted[s.UUID]})
+		c.shares = append(c.shares, localShare{
+			Share: s, pool: pool, original: restoration.Of, promoted: promoted[s.UUID], live: restoration.Promoted,
+		})
 	}
 	for _, s := range c.shares {
 		for _, nested := range s.Nested {

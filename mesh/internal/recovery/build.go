@@ -39,6 +39,7 @@ type builder struct {
 	changed *receive.Received
 	// keepAncestry makes a salvaged subvolume a snapshot of the damaged one, even if other copies have more.
 	keepAncestry bool
+	promoting    bool
 
 	// These may be nil.
 	fetched       func(context.Context, model.Snapshot, receive.Received) error // while the received copy exists
@@ -347,7 +348,7 @@ func (a *assembling) noteRestorations() error {
 		if a.named {
 			declined = a.finder.history(one.snapshot.Share, a.finder.tasksOf(one.snapshot))
 		}
-		restoration := model.Restoration{Of: one.snapshot.Share, Forks: model.ForksOfRestore(one.snapshot, declined)}
+		restoration := model.Restoration{Of: one.snapshot.Share, Forks: model.ForksOfRestore(one.snapshot, declined), Promoted: a.promoting}
 		if err := a.Catalog.In(a.pool).NoteRestore(one.uuid, restoration); err != nil {
 			return err
 		}

@@ -67,6 +67,7 @@ func (svc *Service) Promote(ctx context.Context, r inventory.Replica, as string,
 		return Restored{}, err
 	}
 	b.keepAncestry = true
+	b.promoting = true
 	b.beforePublish = func(ctx context.Context, subvolumes []placed) error { return markPromoted(ctx, b, r, subvolumes) }
 	c, err := b.plan(ctx)
 	if err != nil {

@@ -1,7 +1,6 @@
 package tasks
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,21 +18,6 @@ import (
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
-
-// Nested returns the tasks that send the subvolumes inside the share of t, as part of its set, to the
-// same pool. Outer subvolumes come first.
-func (svc *Service) Nested(t state.Task) ([]state.Task, error) {
-	if t.Set.IsZero() {
-		return nil, nil
-	}
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
-	nested := seq.Filter(all, func(other state.Task) bool {
-		samePlace := other.Pool == t.Pool && other.Target == t.Target && other.TargetPool == t.TargetPool
-		return samePlace && !other.Set.IsZero() && strings.HasPrefix(other.Share, t.Share+"/")
-	})
-	slices.SortFunc(nested, func(a, b state.Task) int { return cmp.Compare(a.Share, b.Share) })
-	return nested, err
-}
 
 // sendsAlong reports whether other replicates another share of the pool of t to the same place.
 func sendsAlong(t, other state.Task) bool {
