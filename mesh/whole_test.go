@@ -73,23 +73,48 @@ func TestWhole_RelayCountsOnlyWithItsParts(t *testing.T) {
 	})
 }
 
-func TestWhole_PartWithoutARunningTaskIsReported(t *testing.T) {
-	for name, stop := range map[string]func(a, b *member){
+func TestWhole_PartWithoutACopyIsReported(t *testing.T) {
+	for name, change := range map[string]func(a, b *member){
 		"read-only": func(a, _ *member) { a.check(a.fake.Freeze(a.ctx(), btrfs.Share{Name: "photos/raw"})) },
-		"disabled": func(a, b *member) {
-			name := a.add("photos/raw", b, 60)
+		"replaced": func(a, b *member) {
+			a.add("photos/raw", b, 60)
 			time.Sleep(time.Minute)
-			_, err := a.DisableTask(a.ctx(), control.DisableTask{Task: name})
-			a.check(err)
+			a.fake.HideShare("photos/raw")
+			a.newShare("photos/raw", map[string]string{"negative": "unrelated"})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withNestedShare(t, func(a, b, _ *member) {
-				stop(a, b)
-				a.add("photos", b, 60)
-				time.Sleep(2 * time.Minute)
+				a.add("photos", b, 3600)
+				change(a, b)
+				time.Sleep(5 * time.Second)
 				if p := a.protectionOf("photos"); p.State != "incomplete" {
 					a.t.Errorf("photos is %s", p.State)
+				}
+			})
+		})
+	}
+}
+
+func TestWhole_DisablingItsTaskAcceptsAPart(t *testing.T) {
+	for name, hasCopy := range map[string]bool{"never copied": false, "copied before": true} {
+		t.Run(name, func(t *testing.T) {
+			withNestedShare(t, func(a, b, _ *member) {
+				outer := a.add("photos", b, 60)
+				time.Sleep(5 * time.Second)
+				a.switchService(hasCopy)
+				inner := a.add("photos/raw", b, 60)
+				time.Sleep(5 * time.Second)
+				_, err := a.DisableTask(a.ctx(), control.DisableTask{Task: inner})
+				a.check(err)
+				a.switchService(true)
+				time.Sleep(2 * time.Minute)
+				a.wantShare("photos", "safe", 1)
+
+				a.check(a.restoreFromTask(control.RestoreTask{Task: outer, As: "restored"}))
+				files, err := a.fake.Files("restored/raw")
+				if err != nil || (files["negative"] == "1") != hasCopy {
+					a.t.Errorf("raw came back as %v, %v", files, err)
 				}
 			})
 		})

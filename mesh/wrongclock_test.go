@@ -7,6 +7,7 @@ import (
 
 	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/control"
+	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
@@ -153,5 +154,17 @@ func TestRetention_CountsDaysInTheZoneOfTheSource(t *testing.T) {
 			a.editEachMinute(i+1, i+1)
 		}
 		b.wantVersions(a, "2 3")
+	})
+}
+
+func TestWrongClock_MakesNoOldCopyCurrent(t *testing.T) {
+	pairWithTask(t, 60, func(_ *cluster, a, b *member, _ string) {
+		a.setClock(tenYears)
+		a.editEachMinute(1, 1)
+		a.switchService(false)
+		a.setClock(0)
+		b.update(func(tx *state.Tx) error { return tx.DeleteReplica(a.identity.ID(), b.fake.UUID(), "photos") })
+		a.editEachMinute(2, 6)
+		wantProtection("late", a, b)
 	})
 }

@@ -50,6 +50,9 @@ type Part struct {
 	Snapshot btrfs.UUID `json:"snapshot,omitzero"`
 	// Excluded means that it is not meant to be copied. A restore recreates it empty.
 	Excluded bool `json:"excluded,omitempty"`
+	// Paused means that it is Excluded because the owner disabled its tasks. A restore of the newest state
+	// uses its last copy, if it has one.
+	Paused bool `json:"paused,omitempty"`
 }
 
 // RequiredParts returns the parts without which a copy is not whole.

@@ -113,7 +113,9 @@ func (r *resolver) descend(outer Part) {
 			continue
 		}
 		if recorded.Excluded {
-			part.State = Excluded
+			part.State = Excluded // unless choose finds a snapshot
+		}
+		if recorded.Excluded && !recorded.Paused {
 			r.add(part)
 			continue
 		}

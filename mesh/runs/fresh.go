@@ -28,10 +28,12 @@ type FreshKey struct {
 // Note records that a replica was up to date at the given time.
 func (f *Fresh) Note(of FreshKey, at time.Time) { f.at.Store(of, at.UTC()) }
 
-// Latest returns the later of stored and the time held in memory.
+// Latest returns the later of stored and the time held in memory. A stored time in the future comes from a
+// clock that was wrong, so the time in memory replaces it.
 func (f *Fresh) Latest(of FreshKey, stored time.Time) time.Time {
 	known, _ := f.at.Load(of)
-	if at, _ := known.(time.Time); at.After(stored) {
+	at, _ := known.(time.Time)
+	if at.After(stored) || (!at.IsZero() && stored.After(time.Now())) {
 		return at
 	}
 	return stored

@@ -92,3 +92,31 @@ func TestBranch_NothingIsAbandoned(t *testing.T) {
 		})
 	}
 }
+
+func TestBranch_IsKeptWhenEverySnapshotHasForks(t *testing.T) {
+	f := newFixture(t)
+	f.send("first")
+	f.restore(f.received()[0].Snapshot)
+	f.send("old")
+	f.pruneReplica()
+	f.send("new")
+	f.restore(f.received()[0].Snapshot)
+	f.send("restored")
+	f.pruneReplica()
+	f.want(f.received(), "new restored")
+}
+
+func TestBranch_UnsentWorkOutlivesTheRestoredShare(t *testing.T) {
+	f := newFixture(t)
+	f.send("old")
+	f.queue("new")
+	f.restore(f.received()[0].Snapshot)
+	if !f.history()[1].Abandoned {
+		t.Error("the work is not reported before the first run")
+	}
+	f.send("restored")
+	f.fake.HideShare("photos")
+	if !f.history()[1].Abandoned {
+		t.Error("the work is not reported once the share is gone")
+	}
+}

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -82,5 +83,48 @@ func TestMark_ShortensALongList(t *testing.T) {
 	f.check(f.Mark(f.replica(), got, model.Damage{Confirmed: true, Files: slices.Repeat([]string{strings.Repeat("x", 200)}, 100)}))
 	if mark := f.received()[0].Damage; !mark.More || len(mark.Files) == 0 || len(mark.Files) == 100 {
 		t.Errorf("the mark lists %d files, more: %v", len(mark.Files), mark.More)
+	}
+}
+
+func TestDamage_OfTheSourceIsNotInvented(t *testing.T) {
+	f := newFixture(t)
+	f.send("1")
+	f.send("2")
+	if damage := f.received()[1].Damage; damage.OnSource {
+		t.Errorf("the damage is %+v", damage)
+	}
+}
+
+func TestHoldCopy_KeepsTheRecordOfTheOriginal(t *testing.T) {
+	f := newFixture(t)
+	got := f.send("1", model.Part{Path: "raw"})
+	f.check(f.Mark(f.replica(), got, model.Damage{Confirmed: true}))
+	original := f.received()[0]
+	relay := state.Task{Name: "relay", ShareUUID: btrfs.UUID{9}}
+	_, err := f.HoldCopy(t.Context(), original, relay.Name)
+	f.check(err)
+	f.restart()
+	copies, err := f.History(t.Context(), relay)
+	f.check(err)
+	original.Local = copies[0].Local
+	if !reflect.DeepEqual(copies[0].Snapshot, original.Snapshot) {
+		t.Errorf("the copy is %+v, want %+v", copies[0].Snapshot, original.Snapshot)
+	}
+}
+
+func TestSequence_OfASnapshotOfAnEarlierRelease(t *testing.T) {
+	f := newFixture(t)
+	snap, err := f.fake.Snapshot(t.Context(), f.share("photos"), f.task.Name, start)
+	f.check(err)
+	if got := f.history()[0].Provenance.Sequence; got != snap.CTransID {
+		t.Errorf("on the source it is %d, want %d", got, snap.CTransID)
+	}
+	for key, want := range map[string]uint64{"photos": 7, "photos@nas-a": 0} {
+		got := receive.Received{UUID: btrfs.UUID{byte(len(key))}}
+		got.Share = key
+		got.CTransID = 7
+		if facts, err := f.receivedFacts(receive.Replica{}, got); err != nil || facts.provenance.Sequence != want {
+			t.Errorf("in the replica %s it is %d, %v, want %d", key, facts.provenance.Sequence, err, want)
+		}
 	}
 }

@@ -82,15 +82,11 @@ func (p *Pool) SourceSnapshots(ctx context.Context) ([]Entry, error) {
 
 // History lists the source snapshots that a task holds, oldest first.
 func (p *Pool) History(ctx context.Context, t state.Task) ([]Entry, error) {
-	r, err := p.read()
+	histories, err := p.Histories(ctx, []state.Task{t})
 	if err != nil {
 		return nil, err
 	}
-	all, err := p.disk.Snapshots.Snapshots(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return r.history(t, all)
+	return histories[0], nil
 }
 
 // Histories is like History for several tasks. The result corresponds to tasks.

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/plan"
+	"btrmesh/state"
 )
 
 // protectors protect the first snapshot of a replica in every way that stops an operator too.
@@ -139,4 +141,36 @@ func TestRelate_GroupsSetsOfEarlierReleasesByTime(t *testing.T) {
 			t.Errorf("%s protects an unrelated snapshot", c.kind)
 		}
 	}
+}
+
+func TestPlan_ListsWhyEachSnapshotIsKept(t *testing.T) {
+	f := newFixture(t)
+	raw := f.withNested("photos/raw")
+	for _, version := range []string{"1", "2"} {
+		f.send(version, model.Part{Path: "raw", Snapshot: raw.send(version).Snapshot})
+	}
+	raw.check(raw.AddPin(raw.send("3").UUID, model.Pin{Kind: model.PinManual}))
+	retention, err := raw.PlanReplicaRetention(t.Context(), raw.replica(), plan.Keep{Last: 2}, raw.task.Base)
+	f.check(err)
+	var reasons [][]string
+	for _, item := range retention.Items {
+		reasons = append(reasons, item.KeptBy)
+	}
+	if got, want := fmt.Sprint(reasons), "[[nested part] [last] [base last pinned]]"; got != want {
+		t.Errorf("the reasons are %s, want %s", got, want)
+	}
+}
+
+func TestPruneTask_ExtendsPinsToASetOfAnEarlierRelease(t *testing.T) {
+	f := newFixture(t)
+	raw := f.withNested("photos/raw") // with a clock of its own, which gives its snapshots the same times
+	for _, member := range []*fixture{f, raw} {
+		member.task.Set = f.task.ShareUUID
+		f.check(f.store.Update(func(tx *state.Tx) error { return tx.PutTask(member.task) }))
+		member.send("1")
+		member.send("2")
+	}
+	f.check(f.AddPin(f.history()[0].Local, model.Pin{Kind: model.PinManual}))
+	raw.pruneTask(TaskState{})
+	raw.want(raw.history(), "1 2")
 }

@@ -1,9 +1,12 @@
 package catalog
 
 import (
+	"slices"
 	"testing"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -98,5 +101,46 @@ func TestPlanReplicaDeletion_NamesTheLastCopyOfEachShare(t *testing.T) {
 	f.check(f.DeleteReplica(t.Context(), deletion))
 	if left := f.replica().Snapshots; len(left) > 0 {
 		t.Errorf("%d snapshots are left", len(left))
+	}
+}
+
+func TestPlanRelease_CoversAnInterruptedEnqueue(t *testing.T) {
+	f := newFixture(t)
+	f.check(f.fake.ReleaseSnapshot(t.Context(), f.queue("only in the backlog"), f.task.Name))
+	f.check(f.fake.HoldSnapshot(t.Context(), f.queue("shared"), "other"))
+	f.queue("own")
+	f.want(f.history(), "only in the backlog shared own")
+	release, err := f.PlanRelease(t.Context(), f.task, never)
+	f.check(err)
+	for i, item := range release.Items {
+		if got := HeldOnlyBy(item.Source, f.task.Name); got != (i != 1) {
+			t.Errorf("snapshot %d: HeldOnlyBy = %v", i, got)
+		}
+	}
+	_, err = f.Execute(t.Context(), release)
+	f.check(err)
+	f.want(f.history(), "")
+}
+
+func TestEnqueue_CompletesAnInterruptedCall(t *testing.T) {
+	f := newFixture(t)
+	snap := f.queue("1")
+	f.check(f.fake.ReleaseSnapshot(t.Context(), snap, f.task.Name))
+	f.check(Enqueue(t.Context(), f.disk, f.history()[0].Source, f.task))
+	if !f.history()[0].Source.HeldBy(f.task.Name) {
+		t.Error("the task does not hold the snapshot")
+	}
+}
+
+func TestRefusal_NamesTheSelectedSnapshotAndItsRemedy(t *testing.T) {
+	f := newFixture(t)
+	pinned := f.send("1")
+	f.check(f.AddPin(pinned.UUID, model.Pin{Kind: model.PinManual}))
+	f.send("2")
+	removal, err := f.PlanReplicaRemoval(t.Context(), f.replica(), func(e Entry) bool { return e.Local == pinned.UUID })
+	f.check(err)
+	hints := control.AsError(Explain("photos@nas-a", removal.Refusal())).Hints
+	if !slices.Contains(hints, "sudo btrmesh snapshot unpin photos@nas-a "+pinned.Dir) {
+		t.Errorf("the hints are %q", hints)
 	}
 }

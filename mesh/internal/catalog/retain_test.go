@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"btrmesh/state"
+	"btrmesh/state/task"
+
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/parse"
@@ -245,4 +248,41 @@ func TestPruneTask_LeavesMassChangesThatWereSentToTheTarget(t *testing.T) {
 	f.send("encrypted")
 	f.pruneTask(TaskState{})
 	f.want(f.history(), "encrypted")
+}
+
+func TestPruneTask_ReleasesAnEarlierShareThatTheTargetHasPartly(t *testing.T) {
+	s := TaskState{OnTarget: listed(1, 3)}
+	s.Task.ShareUUID = btrfs.UUID{9}
+	entries := numbered(1, 2, 3)
+	entries[2].Share = s.Task.ShareUUID
+	if got := expired(s, entries); got != "1 2" {
+		t.Errorf("%q expire", got)
+	}
+}
+
+func TestPlanTaskRetention_AssumesThatTheTargetHasWhatWasSent(t *testing.T) {
+	f := newFixture(t)
+	f.task.KeepSource = 2
+	f.send("1")
+	f.send("2")
+	f.send("3")
+	for _, version := range []string{"4", "5", "6"} {
+		f.queue(version)
+	}
+	retention, err := f.PlanTaskRetention(t.Context(), TaskState{Task: f.task})
+	f.wantRulings(retention, err, "x, -, -, x, -, -")
+}
+
+func TestTaskRetention_CountsLocalDaysOnlyForNewTasks(t *testing.T) {
+	entries := numbered(1, 2, 3)
+	for i, hour := range []time.Duration{23, 26, 33} { // 15:00, 18:00 and 01:00 in the source's zone
+		entries[i].Taken = start.Add((hour - 48) * time.Hour)
+		entries[i].Provenance.UTCOffset = -8 * 3600
+	}
+	for localDays, want := range map[bool]string{true: "1", false: "2"} {
+		s := TaskState{Task: state.Task{LocalOnly: true, LocalDays: localDays, Settings: task.Settings{KeepSourcePolicy: "daily=2"}}}
+		if got := expired(s, entries); got != want {
+			t.Errorf("with local days %v, %q expire, want %q", localDays, got, want)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -70,6 +71,26 @@ func (m *mesh) nest() *inventory.Copy {
 	return &m.b.Copies[1]
 }
 
+// addDailyCopy takes nas-b offline and gives nas-c an hour-old copy, whose task runs once a day.
+func (m *mesh) addDailyCopy(phase task.Phase) {
+	m.b.Online = false
+	m.copyToC(nasA).AsOf = now.Add(-time.Hour)
+	daily := *m.task
+	daily.Target, daily.Phase, daily.Settings.EverySeconds = nasC, phase, 86400
+	m.a.Tasks = append(m.a.Tasks, daily)
+}
+
+// promoteWithTask fails photos over to nas-b, where a task in the given phase sends it back.
+func (m *mesh) promoteWithTask(phase task.Phase) {
+	m.task.Phase = task.Retired
+	promote(m.copy)
+	m.copy.Promotion.Name = "photos"
+	m.b.Tasks = []inventory.Task{{
+		Kind: lifecycle.Replicate, Phase: phase, Share: inventory.ShareID{Appliance: nasB, Subvolume: m.copy.Promotion.Subvolume},
+		ShareName: "photos", PoolName: "tank", Target: nasA,
+	}}
+}
+
 // want gives photos a policy that asks for a number of copies.
 func (m *mesh) want(copies int) { m.a.Goals = []inventory.Goal{{Share: m.task.Share, Wanted: copies}} }
 
@@ -116,7 +137,8 @@ func TestAssess(t *testing.T) {
 		"part is late":                {func(m *mesh) { m.nest().AsOf = now.Add(-10 * time.Minute) }, "incomplete late"},
 		"part is in another pool":     {func(m *mesh) { m.nest().ID.Pool = btrfs.UUID{5} }, "incomplete safe"},
 		"part was deleted":            {func(m *mesh) { m.nest(); m.a.Tasks[1].Drift = inventory.Deleted }, "safe deleted!"},
-		"part is excluded":            {func(m *mesh) { m.requireRaw(); m.a.Excluded = []btrfs.UUID{raw} }, "safe"},
+		"part is excluded":            {func(m *mesh) { m.requireRaw(); m.a.Skipped = []btrfs.UUID{raw} }, "safe"},
+		"part is paused":              {func(m *mesh) { m.requireRaw(); m.a.Paused = []btrfs.UUID{raw} }, "safe"},
 		"part has no copy":            {func(m *mesh) { m.requireRaw() }, "incomplete"},
 		"part has no copy, offline":   {func(m *mesh) { m.requireRaw(); m.b.Online = false }, "incomplete"},
 		"part of a legacy copy":       {func(m *mesh) { m.task.Parts = []inventory.Part{{Path: "raw", Share: raw}} }, "incomplete"},
@@ -147,17 +169,25 @@ func TestAssess(t *testing.T) {
 		"source unreadable":          {func(m *mesh) { m.task.Drift = inventory.Unreadable }, "source_offline"},
 		"source was replaced":        {func(m *mesh) { m.a.Tasks, m.copy.Inherited = nil, true }, "orphaned"},
 		"relay of another snapshot":  {func(m *mesh) { m.copyToC(nasB).Snapshot = btrfs.UUID{7}; m.b.Online = false }, "offline"},
-		"share deleted":              {func(m *mesh) { m.task.Drift = inventory.Deleted }, "deleted!"},
-		"share displaced":            {func(m *mesh) { m.task.Drift = inventory.Displaced }, "displaced"},
-		"source damaged":             {func(m *mesh) { m.copy.SourceDamaged = true }, "source_damaged!"},
-		"legacy source":              {func(m *mesh) { m.task.Share.Subvolume = btrfs.UUID{} }, "safe"},
-		"source lost its task":       {func(m *mesh) { m.a.Tasks = nil; m.age(time.Hour) }, "late!"},
-		"source removed":             {func(m *mesh) { m.a = inventory.Member{} }, "orphaned"},
-		"orphan with two copies":     {func(m *mesh) { m.a = inventory.Member{}; m.copyToC(nasA) }, ""},
-		"orphan recovered":           {func(m *mesh) { m.a = inventory.Member{}; promote(m.copyToC(nasB)) }, "no_copy!"},
-		"promoted after handover":    {func(m *mesh) { m.task.Phase = task.HandedOver; promote(m.copy) }, "no_copy!"},
-		"promoted twice":             {func(m *mesh) { m.task.Phase = task.Retired; promote(m.copyToC(nasA)); promote(m.copy) }, "split! split!"},
-		"written after failover":     {func(m *mesh) { m.task.Phase, m.task.Drift = task.Retired, inventory.Diverged }, "diverged"},
+		"part has only a goal": {func(m *mesh) {
+			m.a.Goals = []inventory.Goal{{Share: inventory.ShareID{Appliance: nasA, Subvolume: raw}, Name: "photos/raw", Wanted: 1}}
+		}, "incomplete no_copy!"},
+		"copy of a daily task":            {func(m *mesh) { m.addDailyCopy(task.Active) }, "safe"},
+		"copy of a disabled daily task":   {func(m *mesh) { m.addDailyCopy(task.Disabled) }, "offline"},
+		"promoted, task disabled":         {func(m *mesh) { m.promoteWithTask(task.Disabled) }, ""},
+		"promoted, task runs":             {func(m *mesh) { m.promoteWithTask(task.Active) }, "pending"},
+		"legacy promotion, task disabled": {func(m *mesh) { m.promoteWithTask(task.Disabled); m.copy.Promotion.Subvolume = btrfs.UUID{} }, ""},
+		"share deleted":                   {func(m *mesh) { m.task.Drift = inventory.Deleted }, "deleted!"},
+		"share displaced":                 {func(m *mesh) { m.task.Drift = inventory.Displaced }, "displaced"},
+		"source damaged":                  {func(m *mesh) { m.copy.SourceDamaged = true }, "source_damaged!"},
+		"legacy source":                   {func(m *mesh) { m.task.Share.Subvolume = btrfs.UUID{} }, "safe"},
+		"source lost its task":            {func(m *mesh) { m.a.Tasks = nil; m.age(time.Hour) }, "late!"},
+		"source removed":                  {func(m *mesh) { m.a = inventory.Member{} }, "orphaned"},
+		"orphan with two copies":          {func(m *mesh) { m.a = inventory.Member{}; m.copyToC(nasA) }, ""},
+		"orphan recovered":                {func(m *mesh) { m.a = inventory.Member{}; promote(m.copyToC(nasB)) }, "no_copy!"},
+		"promoted after handover":         {func(m *mesh) { m.task.Phase = task.HandedOver; promote(m.copy) }, "no_copy!"},
+		"promoted twice":                  {func(m *mesh) { m.task.Phase = task.Retired; promote(m.copyToC(nasA)); promote(m.copy) }, "split! split!"},
+		"written after failover":          {func(m *mesh) { m.task.Phase, m.task.Drift = task.Retired, inventory.Diverged }, "diverged"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -185,17 +215,19 @@ func TestNeedsRun(t *testing.T) {
 		change func(*mesh)
 		want   bool
 	}{
-		"healthy":          {func(*mesh) {}, false},
-		"legacy target":    {func(m *mesh) { m.copy.Snapshot = btrfs.UUID{} }, false},
-		"replica deleted":  {func(m *mesh) { m.b.Copies = nil }, true},
-		"newest deleted":   {func(m *mesh) { m.copy.Snapshot = btrfs.UUID{7} }, true},
-		"rolled back":      {func(m *mesh) { m.task.Drift = inventory.RolledBack }, true},
-		"pool unavailable": {func(m *mesh) { m.b.Copies, m.b.Pools = nil, []inventory.Pool{{Name: "tank"}} }, false},
-		"still promoted":   {func(m *mesh) { m.task.Phase = task.TargetPromoted; promote(m.copy) }, false},
-		"promotion undone": {func(m *mesh) { m.task.Phase, m.task.CommittedAt = task.TargetPromoted, time.Time{} }, true},
-		"target still off": {func(m *mesh) { m.task.Failing, m.task.TargetOff = true, true }, false},
-		"target on again":  {func(m *mesh) { m.task.Failing, m.task.TargetOff, m.b.ServiceOn = true, true, true }, true},
-		"backing off":      {func(m *mesh) { m.b.Copies, m.task.Failing = nil, true }, false},
+		"healthy":            {func(*mesh) {}, false},
+		"legacy target":      {func(m *mesh) { m.copy.Snapshot = btrfs.UUID{} }, false},
+		"replica deleted":    {func(m *mesh) { m.b.Copies = nil }, true},
+		"newest deleted":     {func(m *mesh) { m.copy.Snapshot = btrfs.UUID{7} }, true},
+		"rolled back":        {func(m *mesh) { m.task.Drift = inventory.RolledBack }, true},
+		"pool unavailable":   {func(m *mesh) { m.b.Copies, m.b.Pools = nil, []inventory.Pool{{Name: "tank"}} }, false},
+		"still promoted":     {func(m *mesh) { m.task.Phase = task.TargetPromoted; promote(m.copy) }, false},
+		"promotion undone":   {func(m *mesh) { m.task.Phase, m.task.CommittedAt = task.TargetPromoted, time.Time{} }, true},
+		"promotion reversed": {func(m *mesh) { m.promoteWithTask(task.Active); m.task.Phase = task.TargetPromoted }, true},
+		"reversal disabled":  {func(m *mesh) { m.promoteWithTask(task.Disabled); m.task.Phase = task.TargetPromoted }, false},
+		"target still off":   {func(m *mesh) { m.task.Failing, m.task.TargetOff = true, true }, false},
+		"target on again":    {func(m *mesh) { m.task.Failing, m.task.TargetOff, m.b.ServiceOn = true, true, true }, true},
+		"backing off":        {func(m *mesh) { m.b.Copies, m.task.Failing = nil, true }, false},
 	}
 	for name, c := range cases {
 		m := newMesh()
@@ -242,5 +274,17 @@ func TestConfirmedElsewhere(t *testing.T) {
 		if got := ConfirmedElsewhere(m.inventory(), photos, except, now); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
+	}
+}
+
+func TestAssess_NamesEveryMissingPart(t *testing.T) {
+	m := newMesh()
+	inner := m.nest()
+	inner.Parts = []inventory.Part{{Path: "held", Share: photos}, {Path: "lost", Share: btrfs.UUID{8}}}
+	m.b.Copies[0].Parts = []inventory.Part{{Path: "raw", Share: raw}, {Path: "edits", Share: btrfs.UUID{9}}}
+	m.b.Copies = append(m.b.Copies, inventory.Copy{ID: inner.ID, State: inventory.Intact, Share: btrfs.UUID{7}})
+	m.b.Copies[1].Parts[0].Share = btrfs.UUID{7}
+	if got := Assess(m.inventory(), now)[0].Copies[0].Missing; !slices.Equal(got, []string{"raw/lost", "edits"}) {
+		t.Errorf("the missing parts are %q", got)
 	}
 }

@@ -100,9 +100,10 @@ func (c Copy) intactShares() []btrfs.UUID {
 	return append([]btrfs.UUID{c.Share}, c.EarlierShares...)
 }
 
-// Excludes reports whether the policies of a source leave out one of its shares on purpose.
+// Excludes reports whether the owner of a source leaves one of its shares without a copy on purpose.
 func (inv *Inventory) Excludes(source certs.ID, share btrfs.UUID) bool {
-	return slices.Contains(inv.members[source].Excluded, share)
+	report := inv.members[source].Report
+	return slices.Contains(report.Skipped, share) || slices.Contains(report.Paused, share)
 }
 
 // Copy returns the copy at the end of a route.

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -127,7 +128,7 @@ func assignAddresses(list []Replica) {
 // Describe returns the entry for r in a report made at the given time.
 func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	newest := r.NewestEntry()
-	taken := svc.Peers.ByOurClock(r.ID.Source, newest.Taken)
+	taken := svc.takenAt(r.ID.Source, newest, at)
 	sender := newest.Received.Source
 	c := Copy{
 		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, Share: newest.Share, Snapshot: newest.Origin,
@@ -145,7 +146,9 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		}
 	}
 	if r.Record.Snapshot == newest.Origin {
-		c.AsOf = svc.Fresh.Replica(r.Record)
+		if confirmed := svc.Fresh.Replica(r.Record); time.Until(confirmed) <= maxAhead {
+			c.AsOf = confirmed
+		}
 	}
 	switch {
 	case r.Promoted != nil:
@@ -159,6 +162,20 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		c.State = Damaged
 	}
 	return c
+}
+
+// takenAt returns when a snapshot was taken, by the local clock. Whatever the source's clock said, that was
+// before it arrived.
+func (svc *Service) takenAt(source certs.ID, e catalog.Entry, now time.Time) time.Time {
+	taken := e.Taken.Add(-svc.Peers.Get(source).Offset)
+	arrived := e.Received.Received
+	if arrived.After(now) { // commit times stay ahead after the local clock is corrected
+		arrived = cmp.Or(e.Received.Arrived, arrived)
+	}
+	if taken.After(arrived) {
+		return arrived
+	}
+	return taken
 }
 
 // IsSourceDamaged reports whether the last verification could not read files of the share on its source.

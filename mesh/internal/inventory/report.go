@@ -48,7 +48,8 @@ type Report struct {
 	ServiceOn bool           `json:"service_on,omitempty"` // false if unknown
 	Goals     []Goal         `json:"goals,omitempty"`
 	Policies  []state.Policy `json:"policies,omitempty"` // for the appliance that may replace this one
-	Excluded  []btrfs.UUID   `json:"excluded,omitempty"` // see Intent.Skipped
+	Skipped   []btrfs.UUID   `json:"skipped,omitempty"`  // see Intent
+	Paused    []btrfs.UUID   `json:"paused,omitempty"`   // shares whose tasks are all disabled
 }
 
 // Goal is the number of copies that the policies of the reporting appliance want of a share.
@@ -205,9 +206,29 @@ func (r Report) Covers(pool string) bool {
 	return !r.At.IsZero() && slices.ContainsFunc(r.Pools, isNamed) && !slices.ContainsFunc(r.Pools, isUnread)
 }
 
+// maxAhead is how far in the future a time may lie because of small corrections of a clock.
+const maxAhead = time.Minute
+
+// forgetFuture makes the times unknown at which copies were current, if they come from a clock that was ahead.
+func (r *Report) forgetFuture(now time.Time) {
+	forget := func(t *time.Time) {
+		if t.Sub(now) > maxAhead {
+			*t = time.Time{}
+		}
+	}
+	for i := range r.Tasks {
+		forget(&r.Tasks[i].AsOf)
+	}
+	for i := range r.Copies {
+		forget(&r.Copies[i].AsOf)
+		forget(&r.Copies[i].TakenAt)
+	}
+}
+
 // attribute makes r a report by the appliance from, requested at the local time
 // asked. An appliance cannot speak for another one or report the future.
 func (r *Report) attribute(from certs.ID, asked time.Time) {
+	r.forgetFuture(r.At)
 	toLocal := func(times ...*time.Time) {
 		for _, t := range times {
 			if !t.IsZero() {
@@ -276,5 +297,5 @@ func sameShape(a, b Report) bool {
 			len(a.Alarms) == len(b.Alarms) && a.MassChange.Snapshot == b.MassChange.Snapshot
 	}
 	return slices.EqualFunc(a.Tasks, b.Tasks, sameTask) && slices.EqualFunc(a.Copies, b.Copies, sameCopy) &&
-		reflect.DeepEqual(a.Policies, b.Policies) && slices.Equal(a.Excluded, b.Excluded)
+		reflect.DeepEqual(a.Policies, b.Policies) && slices.Equal(a.Skipped, b.Skipped)
 }

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"time"
@@ -28,7 +29,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Recovering && lifecycle.PhaseOf(t) == task.Disabled })
 	intent := svc.currentIntent()
 	report.Goals = followRollbacks(intent.Goals, tasks)
-	report.Excluded = intent.Skipped[:min(len(intent.Skipped), maxEntries)]
+	report.Skipped = intent.Skipped[:min(len(intent.Skipped), maxEntries)]
 	if report.ServiceOn, err = svc.Store.ServiceOn(); err != nil {
 		return Report{}, err
 	}
@@ -68,6 +69,8 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 			report.Tasks[i].Drift = Unreadable
 		}
 	}
+	slices.SortFunc(report.Paused, func(a, b btrfs.UUID) int { return bytes.Compare(a[:], b[:]) })
+	report.forgetFuture(time.Now())
 	return report, context.Cause(ctx)
 }
 

@@ -259,7 +259,7 @@ func (svc *Service) Load() {
 	svc.mu.Lock()
 	defer svc.mu.Unlock()
 	svc.reports = reports
-	svc.intent = Intent{Goals: reports[svc.Me].Goals, Skipped: reports[svc.Me].Excluded}
+	svc.intent = Intent{Goals: reports[svc.Me].Goals, Skipped: reports[svc.Me].Skipped}
 }
 
 // Save stores the current reports, including the times that Ask does not write.

@@ -40,7 +40,7 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 
 	resolved := map[int]btrfs.Share{}
 	hasTask := map[btrfs.UUID]bool{}  // or needs none
-	isCopied := map[btrfs.UUID]bool{} // it has a task that is not disabled
+	isCopied := map[btrfs.UUID]bool{} // by share with a task, whether one of them is not disabled
 	for _, skipped := range svc.currentIntent().Skipped {
 		hasTask[skipped] = true
 	}
@@ -57,12 +57,22 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 			entry.Remnant = svc.remnant(ctx, pool, t)
 		}
 		hasTask[share.UUID] = true
-		isCopied[share.UUID] = isCopied[share.UUID] || entry.Phase != task.Disabled
+		if entry.Drift != Replaced { // the task does not copy a namesake
+			isCopied[share.UUID] = isCopied[share.UUID] || entry.Phase != task.Disabled
+		}
 		if entry.Drift == "" {
 			entry.ShareName, resolved[i] = share.Name, share
 		}
 	}
 
+	// Policies learn only at their next reconciliation that a share is gone.
+	report.Goals = slices.DeleteFunc(report.Goals, func(g Goal) bool {
+		if g.PoolName != pool.Name || list()[g.Name].UUID == g.Share.Subvolume {
+			return false
+		}
+		_, err := pool.Subvolume(g.Share.Subvolume)
+		return errors.Is(err, fs.ErrNotExist)
+	})
 	if len(resolved) > 0 {
 		others := maps.Clone(list())
 		maps.DeleteFunc(others, func(_ string, share btrfs.Share) bool { return hasTask[share.UUID] })
@@ -72,6 +82,11 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 		}
 	}
 
+	for share, copied := range isCopied {
+		if !copied && !share.IsZero() {
+			report.Paused = append(report.Paused, share)
+		}
+	}
 	for i, c := range report.Copies {
 		if c.State != Promoted || c.ID.Pool != pool.UUID {
 			continue
@@ -202,8 +217,11 @@ func (svc *Service) inspectNested(
 				continue
 			}
 		}
+		copied, hasTask := isCopied[inner.UUID]
+		hasTask = hasTask && !inner.UUID.IsZero()
 		switch {
-		case isCopied[inner.UUID] && !inner.UUID.IsZero():
+		case hasTask && !copied: // the owner has accepted that it has no copy
+		case hasTask:
 			if _, isDirect := slices.BinarySearch(direct, rel); isDirect {
 				entry.Parts = append(entry.Parts, Part{Path: rel, Share: inner.UUID})
 			}

@@ -94,7 +94,8 @@ func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.S
 		part.Share = part.subvolume.UUID
 		part.tasks = seq.Filter(tasks, func(t state.Task) bool { return t.ShareUUID == part.Share })
 		isCopied := slices.ContainsFunc(part.tasks, func(t state.Task) bool { return lifecycle.PhaseOf(t) != task.Disabled })
-		part.Excluded = !isCopied && svc.Inventory.IsExcluded(part.Share)
+		part.Paused = len(part.tasks) > 0 && !isCopied
+		part.Excluded = part.Paused || (!isCopied && svc.Inventory.IsExcluded(part.Share))
 		parts = append(parts, part)
 	}
 	return parts, context.Cause(ctx)
