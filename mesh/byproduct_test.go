@@ -298,3 +298,17 @@ func TestTask_CountsLocalDaysUnlessItContinuesAnOlderOne(t *testing.T) {
 		}
 	})
 }
+
+func TestPolicy_DeletingShareThatHasMovedRaisesNothing(t *testing.T) {
+	withPolicy(t, func(f *cluster, a *member) {
+		b := f.nodes[1]
+		a.grant(b)
+		a.handOver("photos-nas-b")
+		b.failOver("photos@nas-a")
+		a.wantTasks("photos-nas-c")
+		a.deleteShares("photos")
+		time.Sleep(5 * time.Minute)
+		wantProtection("safe", a, b)
+		f.nodes[2].wantFile(f.nodes[2].newestPath("photos@nas-a"), "one", "1")
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"strings"
 
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
@@ -19,8 +20,12 @@ type shownPolicy struct {
 }
 
 func showPolicy(r *http.Request, p control.Policy) shownPolicy {
+	settings := describeSettings(p.TaskSettings, false)
+	if len(p.Holders) > 0 {
+		settings = append(settings, control.Fact{Name: "Holders", Text: strings.Join(p.Holders, ", ")})
+	}
 	return shownPolicy{
-		Policy: p, Selection: say.Selection(p), Targets: say.Targets(p), Settings: describeSettings(p.TaskSettings, false),
+		Policy: p, Selection: say.Selection(p), Targets: say.Targets(p), Settings: settings,
 		Complete: len(seq.Filter(p.Selected, func(share control.PolicyShare) bool {
 			return share.Copies >= p.Copies && share.Shortage == ""
 		})),

@@ -39,6 +39,9 @@ func Reconcile(policies []state.Policy, w World, tasks []Task) Result {
 		r.tasks[t.Share] = append(r.tasks[t.Share], t)
 	}
 	r.findByProducts()
+	for _, share := range w.MovedAway {
+		r.archive(Share{UUID: share}, func(t Task) bool { return t.Policy != "" })
+	}
 	for _, s := range w.Shares {
 		r.archive(s, r.lacksConsent)
 		for _, t := range r.tasks[s.UUID] {

@@ -17,7 +17,9 @@ type World struct {
 	Shares []Share // each after the share that contains it
 	// ReadOnly lists the read-only subvolumes inside Shares. They cannot be replicated.
 	ReadOnly []Share
-	Holders  []Holder // all members, including the source
+	// MovedAway lists the shares that were handed over and then deleted.
+	MovedAway []btrfs.UUID
+	Holders   []Holder // all members, including the source
 
 	// ConnectedFor is how long at least half of the other members have been online.
 	ConnectedFor time.Duration

@@ -51,6 +51,11 @@ func (svc *Service) observe(ctx context.Context, r records) *observation {
 		}
 		o.Shares = append(o.Shares, contents.describeShares(inv)...)
 		o.ReadOnly = append(o.ReadOnly, contents.describeReadOnly()...)
+		for share, deleted := range contents.deleted {
+			if deleted {
+				o.MovedAway = append(o.MovedAway, share)
+			}
+		}
 		for _, t := range contents.tasks {
 			if t.Phase != task.Archived {
 				o.tasks = append(o.tasks, svc.observeTask(t, inv))

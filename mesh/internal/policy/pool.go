@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
 	"slices"
@@ -30,7 +31,8 @@ type poolContents struct {
 	shares   []localShare
 	readOnly []btrfs.Share // nested in shares
 	byName   map[string]btrfs.UUID
-	tasks    []state.Task // that replicate shares, bound as their next runs will bind them
+	tasks    []state.Task        // that replicate shares, bound as their next runs will bind them
+	deleted  map[btrfs.UUID]bool // shares that were handed over and no longer exist
 }
 
 // readPool reads a pool until no subvolume moves meanwhile. Half of a rollback would look like lost shares.
@@ -96,7 +98,7 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, shares []b
 			promoted[r.Promoted.UUID] = true
 		}
 	}
-	c := poolContents{pool: pool, tasks: bound, byName: make(map[string]btrfs.UUID, len(shares))}
+	c := poolContents{pool: pool, tasks: bound, deleted: map[btrfs.UUID]bool{}, byName: make(map[string]btrfs.UUID, len(shares))}
 	for _, s := range shares {
 		if recovering[s.Name] {
 			continue
@@ -109,6 +111,12 @@ func (svc *Service) contentsOf(ctx context.Context, pool *pools.Pool, shares []b
 		c.shares = append(c.shares, localShare{
 			Share: s, pool: pool, original: restoration.Of, promoted: promoted[s.UUID], live: restoration.Promoted,
 		})
+	}
+	for _, t := range bound {
+		if lifecycle.PhaseOf(t) == task.HandedOver {
+			_, err := pool.Subvolume(t.ShareUUID)
+			c.deleted[t.ShareUUID] = errors.Is(err, fs.ErrNotExist)
+		}
 	}
 	for _, s := range c.shares {
 		for _, nested := range s.Nested {
