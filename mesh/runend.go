@@ -21,6 +21,9 @@ func (n *Node) ended(ctx context.Context, run *runs.Run) {
 	if rec.Side == state.Receive && rec.Kind == state.Full && rec.State == state.Done {
 		defer n.services.Inventory.LearnTask(ctx, rec.Peer, rec.Task)
 	}
+	if err := n.services.Verify.MarkUnreadable(ctx, rec); err != nil {
+		n.log.Warn("damage not marked", "task", rec.Task, "err", err)
+	}
 	n.services.Inventory.Expire()
 	peer := n.peers.NameOf(rec.Peer)
 	n.metrics.Ended(rec, peer)

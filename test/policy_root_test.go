@@ -209,8 +209,10 @@ func TestSet_RestoreFromDiskNamesSubvolumeWithoutReplica(t *testing.T) {
 	b.kill(syscall.SIGTERM)
 	disk := b.pool.Path()
 	mustRun(t, "mv", disk+"/.btrmesh/replicas/nas-a/photos%2Fraw%2F2026", disk+"/lost")
-	out := b.must("replica", "restore", "photos@nas-a", "--from-disk", disk, "--as", disk+"/rescued", "--json")
-	if !strings.Contains(out, "raw/2026 is left out") || strings.Contains(out, "raw is left out") {
+	restore := []string{"replica", "restore", "photos@nas-a", "--from-disk", disk, "--as", disk + "/rescued"}
+	b.refuses(control.ExitFailure, "missing: raw/2026", restore...)
+	out := b.must(append(restore, "--allow-missing", "--json")...)
+	if !strings.Contains(out, "raw/2026 is left empty") || strings.Contains(out, "raw is left") {
 		t.Errorf("restore: %s", out)
 	}
 }

@@ -110,9 +110,8 @@ func TestRepair_ReplacesDamagedRanges(t *testing.T) {
 			if got := strings.Join(problems, "|"); got != c.problems {
 				t.Errorf("problems, newest first: %q, want %q", got, c.problems)
 			}
-			if out := f.b.must("replica", "restore", "photos@nas-a", "--snapshot", older, "--as", "x"); !strings.Contains(out, c.named+", tool") {
-				t.Errorf("the restore does not name the files: %s", out)
-			}
+			restore := []string{"replica", "restore", "photos@nas-a", "--snapshot", older, "--as", "x", "--allow-missing"}
+			f.b.refuses(control.ExitFailure, "damaged: "+c.named+"\n  damaged: tool", restore...)
 		})
 	}
 }

@@ -45,10 +45,7 @@ func TestRestore_SkipsFileThatRottedInTheOnlyCopy(t *testing.T) {
 	a.loseShare("photos/cache", "photos")
 
 	for at, commands := range map[*appliance]map[string][]string{
-		a: {
-			"by-task": {"task", "restore", "photos-nas-b", "--as", "by-task"},
-			"by-file": {"file", "restore", "photos", "--to", filepath.Join(a.pool.Path(), "by-file")},
-		},
+		a: {"by-file": {"file", "restore", "photos", "--to", filepath.Join(a.pool.Path(), "by-file")}},
 		b: {"by-disk": {"replica", "restore", "photos@nas-a", "--from-disk", b.pool.Path(), "--as", filepath.Join(b.pool.Path(), "by-disk")}},
 	} {
 		for as, args := range commands {
@@ -59,6 +56,15 @@ func TestRestore_SkipsFileThatRottedInTheOnlyCopy(t *testing.T) {
 	}
 	b.wantSalvaged("by-replica", "replica", "restore", "photos@nas-a", "--as", "by-replica")
 	b.inPool("btrfs subvolume show by-disk")
+
+	// A failed transfer leaves a mark, so status does not suggest the same command again.
+	restore := []string{"task", "restore", "photos-nas-b", "--as", "by-task"}
+	a.refuses(control.ExitFailure, "--skip-damaged", append(restore, "--allow-missing")...)
+	a.eventually(patience, "status suggests --skip-damaged", func() bool {
+		status, _, _ := a.run("status")
+		return strings.Contains(status, "task restore photos-nas-b --as photos --skip-damaged")
+	})
+	a.wantSalvaged("by-task", restore...)
 }
 
 func TestRestore_ReadsTheMarkOfReadableDamage(t *testing.T) {
@@ -140,4 +146,29 @@ func TestRestore_NestedPartsAndStubsAreUsable(t *testing.T) {
 	b.inPool(`test ! -e lacking; test ! -e .btrmesh/incoming/assembly-left`)
 	b.must("replica", "restore", "photos@nas-a", "--as", "lacking", "--allow-missing")
 	b.inPool(`test $(cat lacking/dir/raw/file) = raw; touch lacking/dir/raw/year/usable`)
+}
+
+func TestRestore_FetchesFromEachRelease(t *testing.T) {
+	for _, old := range releases {
+		t.Run(old.commit, func(t *testing.T) {
+			t.Parallel()
+			l := newLab(t, "nas-a", "nas-b")
+			a, b := l.nodes[0], l.nodes[1]
+			a.start()
+			b.startRelease(old)
+			pair(a, b)
+			a.makeShares(nestedSet...)
+			a.must("policy", "add", "everything", "--all", "--exclude", "restored*", "--copies", "1", "--every", "1h", "--yes")
+			var names []string
+			for _, version := range []string{"first", "second"} {
+				a.stamp(version, nestedSet...)
+				a.runAll()
+				names = append(names, items[control.ReplicaSnapshot](b, "replica", "snapshots", "photos@nas-a")[0].Name)
+			}
+			a.loseShare("photos/raw", "photos")
+			a.wantRestored("second", "task", "restore", "photos-nas-b")
+			a.wantRestored("first", "task", "restore", "photos-nas-b", "--snapshot", names[0])
+			a.refuses(control.ExitNotFound, names[0], "task", "restore", "photos-nas-b", "--snapshot", "20010101T000000Z", "--as", "none")
+		})
+	}
 }

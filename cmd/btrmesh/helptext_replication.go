@@ -108,7 +108,7 @@ var replicationDocs = map[string]commandDoc{
 	},
 	"task restore": {
 		summary:  "Restore a snapshot as a new share on the source",
-		details:  "The snapshot is fetched from the target if the source no longer has it.",
+		details:  "By default it uses the newest intact snapshot, whether that is local, on a target or relayed.",
 		examples: []string{"sudo btrmesh task restore photos-nas-b --as photos-restored"},
 	},
 	"task cancel": {

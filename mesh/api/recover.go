@@ -121,7 +121,7 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 			share.From = a.svc.View.Place(*s.From)
 		}
 		if s.Problem != nil {
-			share.Problem = recovery.Reason(s.Problem)
+			share.Problem = describeProblem(s.Problem)
 		}
 		for _, newer := range s.Newer {
 			share.Newer = append(share.Newer, control.NewerSnapshot{Snapshot: newer.Name, From: a.svc.View.Place(newer.In), Task: newer.Task})
@@ -133,6 +133,14 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 		shown.PolicyRules = append(shown.PolicyRules, a.describeRecoveredPolicy(p))
 	}
 	return shown, nil
+}
+
+// describeProblem says why a share cannot be recovered. It names no files, because read-only clients see the plan.
+func describeProblem(problem error) string {
+	if e := control.AsError(problem); e.Code == control.CodeSnapshotDamaged {
+		return strings.TrimSuffix(e.Msg, ".") + "; --skip-damaged restores the readable files and lists the rest"
+	}
+	return recovery.Reason(problem)
 }
 
 func (a *API) describeRecoveredPolicy(p state.Policy) control.Policy {

@@ -137,7 +137,7 @@ func (svc *Service) checkSender(ctx context.Context, holder certs.ID, task strin
 		return failed
 	}
 	if silence > maxSilence {
-		return control.Errorf(control.CodeRunFailed, "%s has sent nothing for %s.", name, control.Duration(maxSilence)).Hint(hint)
+		return control.Errorf(control.CodeRunFailed, "%s has sent nothing for %dm.", name, int(maxSilence.Minutes())).Hint(hint)
 	}
 	return nil
 }
