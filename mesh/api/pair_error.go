@@ -10,12 +10,11 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
+	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/runs"
 	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
-
-import membership "btrmesh/mesh/member"
 
 // explainJoin converts the failure of a join into an error for users.
 func (a *API) explainJoin(err error, address string) *control.Error {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/btrfs"
@@ -143,15 +144,15 @@ func (a *API) withoutNestedByProducts(shares []control.Share) []control.Share {
 // keepHint returns the command that names a by-product in a policy like the one that skips it.
 func (a *API) keepHint(b policy.ByProduct) []string {
 	name := plan.TaskName(b.Share.Name, "kept", func(string) bool { return false })
-	hint := shell.Command("to keep it: sudo btrmesh policy add %s --share %s --every %s",
-		name, placement.Literal(b.Share.PoolName+":"+b.Share.Name), input.SecondsText(b.Policy.Settings.EverySeconds))
+	words := []string{shell.Command("to keep it: sudo btrmesh policy add %s --share %s --every %s",
+		name, placement.Literal(b.Share.PoolName+":"+b.Share.Name), input.SecondsText(b.Policy.Settings.EverySeconds))}
 	if len(b.Policy.Targets) == 0 {
-		hint += fmt.Sprintf(" --copies %d", b.Policy.Copies)
+		words = append(words, fmt.Sprintf("--copies %d", b.Policy.Copies))
 	}
 	for _, to := range b.Policy.Targets {
-		hint += shell.Command(" --to %s", a.svc.View.Target(to))
+		words = append(words, shell.Command("--to %s", a.svc.View.Target(to)))
 	}
-	return []string{hint}
+	return []string{strings.Join(words, " ")}
 }
 
 // deleteHint returns the command that deletes a by-product, or nothing if it is not mounted.
@@ -159,9 +160,9 @@ func deleteHint(b policy.ByProduct) []string {
 	if b.Share.Path == "" {
 		return nil
 	}
-	hint := "when you no longer need it: sudo btrfs subvolume delete"
+	var paths []string
 	for _, s := range slices.Backward(append([]placement.Share{b.Share}, b.Nested...)) {
-		hint += " " + shell.Operand(s.Path)
+		paths = append(paths, shell.Operand(s.Path))
 	}
-	return []string{hint}
+	return []string{"when you no longer need it: sudo btrfs subvolume delete " + strings.Join(paths, " ")}
 }
