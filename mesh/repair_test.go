@@ -7,9 +7,9 @@ import (
 
 func TestRepair_RunsWaitWithoutFailing(t *testing.T) {
 	pairWithTask(t, 60, func(f *cluster, a, b *member, task string) {
-		replicas, err := b.services.Inventory.Replicas(b.ctx())
+		replicas, err := b.services.Inventory.List(b.ctx())
 		b.check(err)
-		b.check(b.services.Verify.Gate.Exclude(b.ctx(), replicas[0].ID, func() error {
+		b.check(b.services.Verify.Gate.Exclude(b.ctx(), replicas.Items[0].ID, func() error {
 			a.editEachMinute(1, 1)
 			b.wantVersions(a, "-")
 			return nil

@@ -7,6 +7,8 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/recovery"
+	"btrmesh/mesh/internal/verify"
+	"btrmesh/mesh/internal/view"
 )
 
 // Operations lists the running verifications and restores.
@@ -35,8 +37,10 @@ func describeOperation(status operation.Status) control.Operation {
 		shown.BytesPerSecond = &status.BytesPerSecond
 	}
 	switch result := status.Result.(type) {
-	case *control.Verification:
-		shown.Verified = result
+	case *verify.Result:
+		if result != nil {
+			shown.Verified = view.Verification(*result)
+		}
 	case recovery.Outcome:
 		shown.Snapshot = result.Snapshot
 		shown.Warning = joinNotices(result.Notices)

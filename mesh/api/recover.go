@@ -41,7 +41,7 @@ func (a *API) ReplaceAppliance(ctx context.Context, req control.ReplaceAppliance
 // findLost resolves the whole name or the ID of a source of local replicas. It need not be a member,
 // and the successor may have the same name.
 func (a *API) findLost(ctx context.Context, given string, successor certs.ID) (state.Peer, error) {
-	replicas, err := a.svc.Inventory.Replicas(ctx)
+	replicas, err := a.listReplicas(ctx)
 	if err != nil {
 		return state.Peer{}, err
 	}

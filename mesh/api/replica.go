@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/verify"
+	"btrmesh/mesh/internal/view"
 )
 
 // Replicas lists the replicas of this appliance, of another, or of all.
@@ -20,8 +21,14 @@ func (a *API) Replicas(ctx context.Context, req control.Where) ([]control.Replic
 	return overMesh(ctx, a, req, holder.Replicas, a.localReplicas, func(*control.Replica, string, time.Time) {})
 }
 
+// listReplicas lists the local replicas, and notes the pools that cannot be read.
+func (a *API) listReplicas(ctx context.Context) ([]inventory.Replica, error) {
+	listing, err := a.svc.Inventory.List(ctx)
+	return noteGaps(ctx, listing), err
+}
+
 func (a *API) localReplicas(ctx context.Context) ([]control.Replica, error) {
-	all, err := a.svc.Inventory.Replicas(ctx)
+	all, err := a.listReplicas(ctx)
 	inv := a.svc.Inventory.Current()
 	list := []control.Replica{}
 	for _, r := range all {
@@ -71,11 +78,14 @@ func (a *API) ReplicaSnapshots(ctx context.Context, req control.SnapshotsRequest
 // copiesOf returns the state of each snapshot, by name.
 func (a *API) copiesOf(ctx context.Context, r inventory.Replica) (map[string]control.SnapshotCopy, error) {
 	list, err := a.svc.Snapshots.List(ctx, snapshots.OfReplica(r))
+	if err != nil {
+		return nil, err
+	}
 	copies := map[string]control.SnapshotCopy{}
-	for _, s := range list {
+	for _, s := range a.svc.View.Snapshots(list.Items) {
 		copies[s.Name] = s.Copies[0]
 	}
-	return copies, err
+	return copies, nil
 }
 
 // VerifyReplica checks that the snapshots of a replica are unmodified. With Deep it
@@ -100,8 +110,10 @@ func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send
 		return follow(ctx, o, send)
 	}
 	result := control.Operation{Kind: "verify", Subject: r.Address, StartedAt: a.Now(), EndedAt: a.Now()}
-	if result.Verified, err = verify.Quick(r); err != nil {
+	if checked, err := verify.Quick(r); err != nil {
 		result.Error = control.AsError(err)
+	} else {
+		result.Verified = view.Verification(*checked)
 	}
 	return send(result)
 }
@@ -131,7 +143,19 @@ func (a *API) DeleteReplica(ctx context.Context, req control.DeleteReplica) (con
 	if !hasAddress(r, req.Replica) {
 		return control.DeletedReplica{}, fail.ReplicaNotFound(req.Replica, r.Address)
 	}
-	return a.svc.Recovery.Delete(ctx, r, req.Dry)
+	isLastCopy, err := a.svc.Recovery.Delete(ctx, r, req.DryRun)
+	if err != nil {
+		return control.DeletedReplica{}, err
+	}
+	done := control.DeletedReplica{
+		Replica: r.Name, Source: r.From, Pool: r.Pool.Name, Snapshots: int64(len(r.Snapshots)), TakenAt: r.Newest().Taken,
+		LastCopy: isLastCopy,
+	}
+	done.Plan = req.Would("delete %s with %s", r.Address, control.Count(done.Snapshots, "snapshot"))
+	if req.DryRun && isLastCopy {
+		done.Plan.Facts = []control.Fact{{Name: "warning", Text: "this may be the last copy: neither the share nor another copy was found"}}
+	}
+	return done, nil
 }
 
 // AcknowledgeReplica ends one alarm of a replica, or all of its mass-change warnings.
@@ -140,8 +164,15 @@ func (a *API) AcknowledgeReplica(ctx context.Context, req control.AcknowledgeRep
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}
+	subject := snapshots.OfReplica(r)
 	if req.Snapshot != "" {
-		return a.svc.Snapshots.Acknowledge(ctx, snapshots.OfReplica(r), req.Snapshot, req.Dry)
+		return a.acknowledge(ctx, subject, req.Snapshot, req.Dry)
 	}
-	return a.svc.Snapshots.AcknowledgeMassChanges(ctx, snapshots.OfReplica(r), req.Dry)
+	change, err := a.svc.Snapshots.AcknowledgeMassChanges(ctx, subject, req.DryRun)
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	shown := a.svc.View.SnapshotChange(subject.Name, change)
+	shown.Plan = req.Would("acknowledge %s of %s", control.Count(int64(len(change.Snapshots)), "mass change"), subject.Name)
+	return shown, nil
 }

@@ -43,7 +43,7 @@ func (a *API) resolveTask(given string) (state.Task, error) {
 
 // findReplica resolves an address of a local replica, or a unique prefix of its name.
 func (a *API) findReplica(ctx context.Context, given string) (inventory.Replica, error) {
-	all, err := a.svc.Inventory.Replicas(ctx)
+	all, err := a.listReplicas(ctx)
 	if err != nil {
 		return inventory.Replica{}, err
 	}

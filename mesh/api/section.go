@@ -38,7 +38,8 @@ func (a *API) section(ctx context.Context, peer certs.ID, req holder.Request) (a
 	case holder.Replicas:
 		return a.localReplicas(ctx)
 	case holder.Snapshots:
-		return a.svc.Snapshots.HeldFor(ctx, peer, req.Replica)
+		list, err := a.svc.Snapshots.HeldFor(ctx, peer, req.Replica)
+		return a.svc.View.Snapshots(list), err
 	case holder.Holdings:
 		listing, err := a.svc.Holders.Holdings(ctx, peer, req.Brief)
 		return noteGaps(ctx, listing), err

@@ -6,11 +6,13 @@ import (
 	"strings"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/snapshots"
+	"btrmesh/mesh/internal/view"
 	"btrmesh/state"
 )
 
@@ -52,7 +54,11 @@ func (a *API) Snapshots(ctx context.Context, req control.ListSnapshots) ([]contr
 	if err != nil {
 		return nil, err
 	}
-	return a.svc.Snapshots.List(ctx, subject)
+	listing, err := a.svc.Snapshots.List(ctx, subject)
+	if err != nil {
+		return nil, err
+	}
+	return a.svc.View.Snapshots(noteGaps(ctx, listing)), nil
 }
 
 // CreateSnapshot takes a snapshot of a share now.
@@ -61,7 +67,15 @@ func (a *API) CreateSnapshot(ctx context.Context, req control.CreateSnapshot) (c
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}
-	return a.svc.Snapshots.Create(ctx, subject, req)
+	var terms *snapshots.PinTerms
+	if req.Pin || req.PinTerms != (control.PinTerms{}) {
+		terms = new(snapshots.PinTerms(req.PinTerms))
+	}
+	change, err := a.svc.Snapshots.Create(ctx, subject, terms)
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	return a.svc.View.SnapshotChange(subject.Name, change), nil
 }
 
 // PinSnapshot protects a local snapshot from deletion.
@@ -70,7 +84,15 @@ func (a *API) PinSnapshot(ctx context.Context, req control.PinSnapshot) (control
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}
-	return a.svc.Snapshots.Pin(ctx, subject, req)
+	kind := model.PinManual
+	if req.ForPath {
+		kind = model.PinPath
+	}
+	change, err := a.svc.Snapshots.Pin(ctx, subject, req.Snapshot, kind, snapshots.PinTerms(req.PinTerms))
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	return a.svc.View.SnapshotChange(subject.Name, change), nil
 }
 
 // UnpinSnapshot removes the pins of a local snapshot.
@@ -79,7 +101,13 @@ func (a *API) UnpinSnapshot(ctx context.Context, req control.UnpinSnapshot) (con
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}
-	return a.svc.Snapshots.Unpin(ctx, subject, req)
+	change, err := a.svc.Snapshots.Unpin(ctx, subject, req.Snapshot, req.DryRun)
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	shown := a.svc.View.SnapshotChange(subject.Name, change)
+	shown.Plan = req.Would("unpin snapshot %s of %s", change.Snapshots[0], subject.Name)
+	return shown, nil
 }
 
 // AcknowledgeSnapshot ends the alarm of a local snapshot.
@@ -88,7 +116,17 @@ func (a *API) AcknowledgeSnapshot(ctx context.Context, req control.AcknowledgeSn
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}
-	return a.svc.Snapshots.Acknowledge(ctx, subject, req.Snapshot, req.Dry)
+	return a.acknowledge(ctx, subject, req.Snapshot, req.Dry)
+}
+
+func (a *API) acknowledge(ctx context.Context, subject snapshots.Subject, snapshot string, dry control.Dry) (control.SnapshotChange, error) {
+	change, err := a.svc.Snapshots.Acknowledge(ctx, subject, snapshot, dry.DryRun)
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	shown := a.svc.View.SnapshotChange(subject.Name, change)
+	shown.Plan = dry.Would("acknowledge %s of %s", control.Count(int64(len(change.Snapshots)), "alarm"), subject.Name)
+	return shown, nil
 }
 
 // DeleteSnapshots deletes local snapshots.
@@ -97,5 +135,13 @@ func (a *API) DeleteSnapshots(ctx context.Context, req control.DeleteSnapshots) 
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}
-	return a.svc.Snapshots.Delete(ctx, subject, req)
+	change, err := a.svc.Snapshots.Delete(ctx, subject, snapshots.Selection{Snapshot: req.Snapshot, Before: req.Before}, req.DryRun)
+	if err != nil {
+		return control.SnapshotChange{}, err
+	}
+	shown := a.svc.View.SnapshotChange(subject.Name, change)
+	if req.DryRun {
+		shown.Plan = view.DeletionPlan(shown)
+	}
+	return shown, nil
 }

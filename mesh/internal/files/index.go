@@ -71,8 +71,12 @@ func (c *shareIndex) load(ctx context.Context) error {
 	if c.recorded, err = state.Read(c.Store, (*state.Tx).Replicas); err != nil {
 		return err
 	}
-	c.replicas, err = c.Inventory.Replicas(ctx)
-	return err
+	replicas, err := c.Inventory.List(ctx)
+	if err != nil {
+		return err
+	}
+	c.replicas = replicas.Items
+	return nil
 }
 
 func (c *shareIndex) addTask(t state.Task, share btrfs.Share) {

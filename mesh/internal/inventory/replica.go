@@ -10,7 +10,6 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/model"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -54,15 +53,6 @@ func (r Replica) Settings() task.Settings {
 	return task.Settings{
 		EverySeconds: int64(r.Record.EverySeconds), KeepTarget: r.Record.Keep, VerifyEverySeconds: int64(r.Record.VerifyEverySeconds),
 	}
-}
-
-// Replicas is like List, but notes the gaps with control.NoteSilence.
-func (svc *Service) Replicas(ctx context.Context) ([]Replica, error) {
-	listing, err := svc.List(ctx)
-	for _, gap := range listing.Gaps {
-		control.NoteSilence(ctx, control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
-	}
-	return listing.Items, err
 }
 
 // List lists the replicas in the local pools.

@@ -8,7 +8,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/health"
@@ -18,24 +17,21 @@ import (
 	"btrmesh/state"
 )
 
-// Delete deletes a replica that no task needs. The result says whether it is the
+// Delete deletes a replica that no task needs. It reports whether it is the
 // last copy of a share. btrfs frees the space within about a minute.
-func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry control.Dry) (control.DeletedReplica, error) {
-	done := control.DeletedReplica{
-		Replica: r.Name, Source: r.From, Pool: r.Pool.Name, Snapshots: int64(len(r.Snapshots)), TakenAt: r.Newest().Taken,
-	}
+func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry bool) (isLastCopy bool, err error) {
 	asked := time.Now()
 	svc.Inventory.Expire()
 	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
 	if err != nil {
-		return done, err
+		return false, err
 	}
 	if err := svc.neededBy(r, inv, asked); err != nil {
-		return done, err
+		return false, err
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, r.ID.Pool, r.Pool.Name)
 	if err != nil {
-		return done, err
+		return false, err
 	}
 	defer leave()
 	snapshots := svc.Catalog.In(pool)
@@ -43,24 +39,20 @@ func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry control
 		return health.ConfirmedElsewhere(inv, share, r.ID, asked)
 	})
 	if err != nil {
-		return done, err
+		return false, err
 	}
 	if refusal := deletion.Refusal(); refusal != nil {
-		return done, catalog.Explain(r.Address, refusal)
+		return false, catalog.Explain(r.Address, refusal)
 	}
-	done.LastCopy = slices.ContainsFunc(deletion.Items, func(item catalog.Item) bool { return item.Objection == catalog.LastCopy })
-	if dry.DryRun {
-		done.Plan = dry.Would("delete %s with %s", r.Address, control.Count(done.Snapshots, "snapshot"))
-		if done.LastCopy {
-			done.Plan.Facts = warningFacts("this may be the last copy: neither the share nor another copy was found")
-		}
-		return done, nil
+	isLastCopy = slices.ContainsFunc(deletion.Items, func(item catalog.Item) bool { return item.Objection == catalog.LastCopy })
+	if dry {
+		return isLastCopy, nil
 	}
 	if err := snapshots.DeleteReplica(ctx, deletion); err != nil {
-		return done, catalog.Explain(r.Address, err)
+		return false, catalog.Explain(r.Address, err)
 	}
-	event.ReplicaDeleted(r.Name, r.Pool.Name, done.Snapshots).Publish(svc.Log)
-	return done, svc.Store.Update(func(tx *state.Tx) error { return tx.DeleteReplica(r.ID.Source, r.ID.Pool, r.Share) })
+	event.ReplicaDeleted(r.Name, r.Pool.Name, int64(len(r.Snapshots))).Publish(svc.Log)
+	return isLastCopy, svc.Store.Update(func(tx *state.Tx) error { return tx.DeleteReplica(r.ID.Source, r.ID.Pool, r.Share) })
 }
 
 // neededBy returns an error that names what still needs a replica: a task that
@@ -90,8 +82,4 @@ func (svc *Service) neededBy(r inventory.Replica, inv *inventory.Inventory, aske
 		return fail.ReplicaIsParent(r.Address, r.Promoted.Share, r.From, cmp.Or(r.Record.EverySeconds, 300))
 	}
 	return nil
-}
-
-func warningFacts(warning string) []control.Fact {
-	return []control.Fact{{Name: "warning", Text: warning}}
 }

@@ -3,11 +3,9 @@ package snapshots
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
@@ -25,134 +23,140 @@ const (
 	maxPinSeconds = 100 * 365 * 24 * 3600
 )
 
-// change opens the pool of s and calls do with the local snapshots and the response to complete.
-func (svc *Service) change(
-	ctx context.Context, s Subject, do func(*pools.Pool, []catalog.Item, *control.SnapshotChange) error,
-) (control.SnapshotChange, error) {
-	result := control.SnapshotChange{Share: s.Name, Appliance: svc.Name(), Snapshots: []string{}}
-	view := svc.poolOf(s)
-	pool, leave, err := svc.Pools.Writable(ctx, view.UUID, view.Name)
+// Change is the result of creating, pinning, unpinning, acknowledging or deleting snapshots.
+type Change struct {
+	Snapshots  []string
+	Unchanged  bool
+	Pin        *model.Pin
+	Objections []Objection // to a deletion
+}
+
+// PinTerms are the options of a new pin.
+type PinTerms struct {
+	ForSeconds int64 // 0: no expiry
+	Note       string
+}
+
+// change opens the pool of s and calls do with the local snapshots.
+func (svc *Service) change(ctx context.Context, s Subject, do func(*pools.Pool, []catalog.Item) (Change, error)) (Change, error) {
+	at := svc.poolOf(s)
+	pool, leave, err := svc.Pools.Writable(ctx, at.UUID, at.Name)
 	if err != nil {
-		return result, err
+		return Change{}, err
 	}
 	defer leave()
 	list, err := svc.read(ctx, pool, s)
-	if err == nil {
-		err = do(pool, list, &result)
+	if err != nil {
+		return Change{}, err
 	}
-	return result, err
+	return do(pool, list)
 }
 
-// find returns the index in list of the snapshot that given selects among all snapshots of s. If only
-// a target has it, the error suggests running the command verb there.
-func (svc *Service) find(ctx context.Context, s Subject, list []catalog.Item, given, verb string) (int, error) {
+// find returns the item of list that given selects among all snapshots of s. If only a target has it, the
+// error suggests running the command verb there.
+func (svc *Service) find(ctx context.Context, s Subject, list []catalog.Item, given, verb string) (catalog.Item, error) {
 	all, err := svc.list(ctx, s)
 	if err != nil {
-		return 0, err
+		return catalog.Item{}, err
 	}
-	chosen, err := svc.choose(given, all)
+	chosen, err := svc.choose(given, all.Items)
 	if err != nil {
-		return 0, err
+		return catalog.Item{}, err
 	}
-	if i := slices.IndexFunc(list, func(l catalog.Item) bool { return l.Name == chosen.Name }); i >= 0 {
-		return i, nil
+	if i := slices.IndexFunc(list, func(item catalog.Item) bool { return item.Name == chosen.Name }); i >= 0 {
+		return list[i], nil
 	}
-	holder := chosen.Copies[0]
-	return 0, control.Errorf(control.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s:%s.",
-		chosen.Name, s.Name, holder.Appliance, holder.Pool).
-		Hint(shell.Command("on %s: sudo btrmesh snapshot %s %s %s", holder.Appliance, verb, holder.Replica, chosen.Name))
+	held := chosen.Copies[0]
+	holder := svc.Peers.NameOf(held.Holder)
+	return catalog.Item{}, control.Errorf(control.CodeSnapshotNotFound, "snapshot %s of %s is kept only on %s:%s.",
+		chosen.Name, s.Name, holder, held.Pool).
+		Hint(shell.Command("on %s: sudo btrmesh snapshot %s %s %s", holder, verb, held.Replica, chosen.Name))
 }
 
-func (svc *Service) newPin(terms control.PinTerms) (model.Pin, error) {
-	pin := model.Pin{Kind: model.PinManual, Note: terms.Note, CreatedAt: svc.Now()}
+func (svc *Service) newPin(kind model.PinKind, terms PinTerms) (model.Pin, error) {
+	pin := model.Pin{Kind: kind, Note: terms.Note, CreatedAt: svc.Now()}
 	switch {
 	case len(terms.Note) > maxNoteBytes:
-		return pin, control.Usage("the note is longer than %d bytes.", maxNoteBytes)
+		return model.Pin{}, control.Usage("the note is longer than %d bytes.", maxNoteBytes)
 	case terms.ForSeconds < 0 || terms.ForSeconds > maxPinSeconds:
-		return pin, control.Usage("a pin can expire after at most 100 years.")
+		return model.Pin{}, control.Usage("a pin can expire after at most 100 years.")
 	case terms.ForSeconds > 0:
 		pin.Until = pin.CreatedAt.Add(time.Duration(terms.ForSeconds) * time.Second)
 	}
 	return pin, nil
 }
 
-// Create takes a snapshot for the enabled tasks of a share and requests their runs.
-func (svc *Service) Create(ctx context.Context, s Subject, req control.CreateSnapshot) (control.SnapshotChange, error) {
-	pin, err := svc.newPin(req.PinTerms)
-	enabled := seq.Filter(s.Tasks, func(t state.Task) bool { return t.Enabled })
-	switch {
-	case err != nil:
-		return control.SnapshotChange{}, err
-	case s.Replica != nil || !lifecycle.KindOf(s.Tasks[0]).OfShare():
-		return control.SnapshotChange{}, control.Usage("%s is a replica. Create snapshots on its source.", s.Name)
-	case len(enabled) == 0:
-		return control.SnapshotChange{}, fail.TaskDisabled(s.Tasks[0].Name)
+// Create takes a snapshot for the enabled tasks of a share and requests their runs. It pins the snapshot
+// unless terms is nil.
+func (svc *Service) Create(ctx context.Context, s Subject, terms *PinTerms) (Change, error) {
+	var pin *model.Pin
+	if terms != nil {
+		wanted, err := svc.newPin(model.PinManual, *terms)
+		if err != nil {
+			return Change{}, err
+		}
+		pin = &wanted
 	}
-	return svc.change(ctx, s, func(pool *pools.Pool, before []catalog.Item, result *control.SnapshotChange) error {
+	if s.Replica != nil || !lifecycle.KindOf(s.Tasks[0]).OfShare() {
+		return Change{}, control.Usage("%s is a replica. Create snapshots on its source.", s.Name)
+	}
+	enabled := seq.Filter(s.Tasks, func(t state.Task) bool { return t.Enabled })
+	if len(enabled) == 0 {
+		return Change{}, fail.TaskDisabled(s.Tasks[0].Name)
+	}
+	return svc.change(ctx, s, func(pool *pools.Pool, before []catalog.Item) (Change, error) {
 		snap, err := svc.Capture(ctx, pool, enabled[0])
 		if err != nil {
-			return svc.Contact.Explainer(enabled[0].Target, enabled[0]).Explain(err)
+			return Change{}, svc.Contact.Explainer(enabled[0].Target, enabled[0]).Explain(err)
 		}
-		result.Snapshots = []string{snap.Name}
-		result.Unchanged = slices.ContainsFunc(before, func(l catalog.Item) bool { return l.Local == snap.UUID })
-		if req.Pin || req.PinTerms != (control.PinTerms{}) {
-			result.Pin = renderPin(pin)
-			err = svc.Catalog.In(pool).AddPin(snap.UUID, pin)
+		if pin != nil {
+			if err := svc.Catalog.In(pool).AddPin(snap.UUID, *pin); err != nil {
+				return Change{}, err
+			}
 		}
-		return errors.Join(err, svc.send(ctx, pool, snap, enabled))
+		if err := svc.Send(ctx, pool, snap, enabled); err != nil {
+			return Change{}, err
+		}
+		existed := slices.ContainsFunc(before, func(item catalog.Item) bool { return item.Local == snap.UUID })
+		return Change{Snapshots: []string{snap.Name}, Unchanged: existed, Pin: pin}, nil
 	})
 }
 
-// send adds a snapshot to the backlogs of tasks and requests their runs.
-func (svc *Service) send(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, tasks []state.Task) (err error) {
-	defer svc.WakeUp()
-	for _, t := range tasks {
-		err = errors.Join(err, catalog.Enqueue(ctx, pool, snap, t), svc.Store.Update(func(tx *state.Tx) error {
-			return tx.ChangeTask(t.Name, func(t *state.Task) { t.RunRequested = time.Now().UTC() })
-		}))
-	}
-	return err
-}
-
-// Pin pins the local copy of a snapshot.
-func (svc *Service) Pin(ctx context.Context, s Subject, req control.PinSnapshot) (control.SnapshotChange, error) {
-	pin, err := svc.newPin(req.PinTerms)
+// Pin pins the local copy of a snapshot. kind is model.PinManual or model.PinPath.
+func (svc *Service) Pin(ctx context.Context, s Subject, snapshot string, kind model.PinKind, terms PinTerms) (Change, error) {
+	pin, err := svc.newPin(kind, terms)
 	if err != nil {
-		return control.SnapshotChange{}, err
+		return Change{}, err
 	}
-	if req.ForPath {
-		pin.Kind = model.PinPath
-	}
-	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item, result *control.SnapshotChange) error {
-		i, err := svc.find(ctx, s, list, req.Snapshot, "pin")
+	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
+		item, err := svc.find(ctx, s, list, snapshot, "pin")
 		if err != nil {
-			return err
+			return Change{}, err
 		}
-		for _, old := range list[i].Pins {
-			if old.Kind == pin.Kind {
-				pin.Note = cmp.Or(pin.Note, old.Note)
-			}
-			if req.ForPath && old.Kind == pin.Kind && old.Until.After(pin.Until) { // another reader relies on it
-				pin.Until = old.Until
-			}
+		old, _ := item.Pin(kind)
+		pin.Note = cmp.Or(pin.Note, old.Note)
+		if kind == model.PinPath && old.Until.After(pin.Until) { // another reader relies on it
+			pin.CreatedAt = old.CreatedAt
+			pin.Until = old.Until
 		}
-		result.Snapshots, result.Pin = []string{list[i].Name}, renderPin(pin)
-		return svc.Catalog.In(pool).AddPin(list[i].Local, pin)
+		if err := svc.Catalog.In(pool).AddPin(item.Local, pin); err != nil {
+			return Change{}, err
+		}
+		return Change{Snapshots: []string{item.Name}, Pin: &pin}, nil
 	})
 }
 
 // Unpin removes all pins from the local copy of a snapshot.
-func (svc *Service) Unpin(ctx context.Context, s Subject, req control.UnpinSnapshot) (control.SnapshotChange, error) {
-	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item, result *control.SnapshotChange) error {
-		i, err := svc.find(ctx, s, list, req.Snapshot, "unpin")
+func (svc *Service) Unpin(ctx context.Context, s Subject, snapshot string, dry bool) (Change, error) {
+	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
+		item, err := svc.find(ctx, s, list, snapshot, "unpin")
 		if err != nil {
-			return err
+			return Change{}, err
 		}
-		result.Snapshots, result.Unchanged = []string{list[i].Name}, len(list[i].Pins) == 0
-		result.Plan = req.Would("unpin snapshot %s of %s", list[i].Name, s.Name)
-		if req.DryRun {
-			return nil
+		change := Change{Snapshots: []string{item.Name}, Unchanged: len(item.Pins) == 0}
+		if dry {
+			return change, nil
 		}
-		return svc.Catalog.In(pool).Unpin(list[i].Local)
+		return change, svc.Catalog.In(pool).Unpin(item.Local)
 	})
 }

@@ -2,7 +2,6 @@ package snapshots
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,59 +12,64 @@ import (
 	"btrmesh/mesh/pools"
 )
 
-// Delete deletes local snapshots. A protected snapshot is an error if it was named, and otherwise a warning.
-func (svc *Service) Delete(ctx context.Context, s Subject, req control.DeleteSnapshots) (control.SnapshotChange, error) {
-	isNamed := req.Snapshot != ""
-	if isNamed == (req.Before != "") {
-		return control.SnapshotChange{}, control.Usage("give either a snapshot or --before.")
+// Objection is a reason against deleting a selected snapshot.
+type Objection struct {
+	Snapshot  string
+	Reason    catalog.Objection
+	Overruled bool // the snapshot was named, and is deleted anyway
+}
+
+// Selection names one snapshot, or a time. The latter selects the snapshots before the one that was current then.
+type Selection struct{ Snapshot, Before string }
+
+// Delete deletes local snapshots. A protected snapshot is an error if it was named, and otherwise an objection.
+func (svc *Service) Delete(ctx context.Context, s Subject, which Selection, dry bool) (Change, error) {
+	isNamed := which.Snapshot != ""
+	if isNamed == (which.Before != "") {
+		return Change{}, control.Usage("give either a snapshot or --before.")
 	}
-	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item, result *control.SnapshotChange) error {
-		selected, err := svc.selectForDeletion(ctx, s, list, req)
+	return svc.change(ctx, s, func(pool *pools.Pool, list []catalog.Item) (Change, error) {
+		selected, err := svc.selectForDeletion(ctx, s, list, which)
 		if err != nil {
-			return err
+			return Change{}, err
 		}
 		removal, err := svc.planRemoval(ctx, pool, s, selected)
 		if err != nil {
-			return err
+			return Change{}, err
 		}
 		if refusal := removal.Refusal(); isNamed && refusal != nil {
-			return catalog.Explain(s.Name, refusal)
+			return Change{}, catalog.Explain(s.Name, refusal)
 		}
 		removal.Spare(func(item catalog.Item) bool { return !isNamed && item.Objection != "" })
+		var change Change
 		for _, item := range removal.Items {
-			switch {
-			case item.Delete && item.Objection == catalog.LastCopy:
-				result.Snapshots = append(result.Snapshots, item.Name)
-				result.Warnings = append(result.Warnings, item.Name+" may be the last copy of its share")
-			case item.Delete:
-				result.Snapshots = append(result.Snapshots, item.Name)
-			case item.Selected:
-				result.Warnings = append(result.Warnings, fmt.Sprintf("%s is kept: %s", item.Name, item.Objection))
+			if item.Delete {
+				change.Snapshots = append(change.Snapshots, item.Name)
+			}
+			if item.Objection != "" {
+				change.Objections = append(change.Objections, Objection{item.Name, item.Objection, item.Delete})
 			}
 		}
-		if req.DryRun {
-			result.Plan = deletionPlan(*result)
-			return nil
+		if dry {
+			return change, nil
 		}
 		deleted, err := svc.Catalog.In(pool).Execute(ctx, removal)
 		svc.announce(s, deleted)
-		return catalog.Explain(s.Name, err)
+		return change, catalog.Explain(s.Name, err)
 	})
 }
 
-// selectForDeletion returns the items of list that a request selects.
-func (svc *Service) selectForDeletion(
-	ctx context.Context, s Subject, list []catalog.Item, req control.DeleteSnapshots,
-) ([]catalog.Item, error) {
-	if req.Snapshot != "" {
-		i, err := svc.find(ctx, s, list, req.Snapshot, "delete")
+// selectForDeletion returns the items of list that which selects.
+func (svc *Service) selectForDeletion(ctx context.Context, s Subject, list []catalog.Item, which Selection) ([]catalog.Item, error) {
+	if which.Snapshot != "" {
+		item, err := svc.find(ctx, s, list, which.Snapshot, "delete")
 		if err != nil {
 			return nil, err
 		}
-		return list[i : i+1], nil
+		return []catalog.Item{item}, nil
 	}
 	nameAndTime := func(item catalog.Item) (string, time.Time) { return item.Name, item.Taken }
-	first, err := Choose(req.Before, list, nameAndTime, svc.Now().In(svc.Zone()))
+	first, err := Choose(which.Before, list, nameAndTime, svc.Now().In(svc.Zone()))
 	if err != nil {
 		return nil, err
 	}
@@ -82,18 +86,6 @@ func (svc *Service) planRemoval(ctx context.Context, pool *pools.Pool, s Subject
 		return svc.Catalog.In(pool).PlanReplicaRemoval(ctx, s.Replica.Replica, isSelected)
 	}
 	return svc.Catalog.In(pool).PlanSourceRemoval(ctx, s.Tasks, isSelected)
-}
-
-func deletionPlan(c control.SnapshotChange) *control.Plan {
-	count := control.Count(int64(len(c.Snapshots)), "snapshot")
-	p := &control.Plan{Would: fmt.Sprintf("delete %s of %s on %s", count, c.Share, c.Appliance)}
-	for _, name := range c.Snapshots {
-		p.Actions = append(p.Actions, control.Action{Do: control.ActionDelete, Kind: "snapshot", Subject: name})
-	}
-	for _, warning := range c.Warnings {
-		p.Facts = append(p.Facts, control.Fact{Name: "warning", Text: warning})
-	}
-	return p
 }
 
 // announce publishes the events for deleted snapshots.

@@ -6,180 +6,180 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"btrmesh/btrfs"
+
 	"btrmesh/certs"
 	"btrmesh/internal/model"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/peers"
-	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
-	"btrmesh/state/task"
 	"btrmesh/stream/wire"
 )
 
-// List returns the snapshots of s, newest first. For a share it includes those on its targets. Places that
-// cannot be read are noted with control.NoteSilence.
-func (svc *Service) List(ctx context.Context, s Subject) ([]control.Snapshot, error) {
-	list, err := svc.list(ctx, s)
-	if err == nil && s.Replica == nil {
-		if err := svc.countOnSource(ctx, s, list); err != nil {
-			svc.Log.Warn("changes not counted", "share", s.Name, "err", err)
-		}
+// Snapshot is one state of a share, with the places that keep it. Members send their lists in the format
+// of the local API, which the JSON names follow.
+type Snapshot struct {
+	Name    string         `json:"snapshot"`
+	Origin  btrfs.UUID     `json:"uuid"`
+	Taken   time.Time      `json:"taken_at"`
+	Changes *btrfs.Changes `json:"changes"` // since the snapshot taken before it; nil if unknown
+	Copies  []Copy         `json:"copies"`
+}
+
+// Copy is a snapshot in one pool.
+type Copy struct {
+	Holder    certs.ID        `json:"-"`
+	Pool      string          `json:"pool"`
+	Replica   string          `json:"replica"` // empty on the source
+	KeptBy    []string        `json:"kept_by"` // empty if retention is about to delete it
+	Pins      []model.Pin     `json:"pins"`
+	Alarm     model.AlarmKind `json:"alarm"`
+	Condition model.Condition `json:"-"` // Unknown on another appliance, whose Problem also covers damage
+	Problem   string          `json:"problem"`
+}
+
+// List returns the snapshots of s, newest first. For a share it includes those on its targets.
+func (svc *Service) List(ctx context.Context, s Subject) (model.Listing[Snapshot], error) {
+	listing, err := svc.list(ctx, s)
+	if err != nil || s.Replica != nil {
+		return listing, err
 	}
-	return list, err
+	if err := svc.countOnSource(ctx, s, listing.Items); err != nil {
+		svc.Log.Warn("changes not counted", "share", s.Name, "err", err)
+	}
+	return listing, nil
 }
 
 // list is like List, but does not count the changes of snapshots that no target has.
-func (svc *Service) list(ctx context.Context, s Subject) ([]control.Snapshot, error) {
-	list, err := svc.listLocal(ctx, s)
+func (svc *Service) list(ctx context.Context, s Subject) (model.Listing[Snapshot], error) {
+	local, err := svc.listLocal(ctx, s)
 	if s.Replica != nil {
-		return list, err
+		return model.Listing[Snapshot]{Items: local}, err
 	}
+	var listing model.Listing[Snapshot]
 	if err != nil {
-		control.NoteSilence(ctx, control.Silence{Appliance: svc.Name(), Pool: s.Tasks[0].PoolName, Reason: err.Error()})
+		listing.Gaps = []model.Gap{{Appliance: svc.Name(), Pool: s.Tasks[0].PoolName, Reason: err.Error()}}
 	}
-	onTargets := make([][]control.Snapshot, len(s.Tasks))
+	onTargets := make([]model.Listing[Snapshot], len(s.Tasks))
 	asked := map[inventory.Route]bool{}
 	var g sync.WaitGroup
 	for i, t := range s.Tasks {
 		route := svc.Inventory.Task(t).Route()
-		if t.LocalOnly || asked[route] || (t.Target != svc.Me && !svc.Members.Has(t.Target)) {
+		wasRemoved := t.Target != svc.Me && !svc.Members.Has(t.Target)
+		if t.LocalOnly || asked[route] || wasRemoved {
 			continue
 		}
 		asked[route] = true
-		g.Go(func() {
-			found, err := svc.onTarget(ctx, t, "")
-			if err != nil {
-				control.NoteSilence(ctx, control.Silence{Appliance: svc.Peers.NameOf(t.Target), Pool: t.TargetPool, Reason: err.Error()})
-			}
-			onTargets[i] = found
-		})
+		g.Go(func() { onTargets[i] = svc.onTarget(ctx, t, "") })
 	}
 	g.Wait()
-	return merge(append([][]control.Snapshot{list}, onTargets...)), nil
+	lists := [][]Snapshot{local}
+	for _, found := range onTargets {
+		lists = append(lists, found.Items)
+		listing.Gaps = append(listing.Gaps, found.Gaps...)
+	}
+	listing.Items = merge(lists)
+	return listing, nil
 }
 
 // merge combines the lists of several places. They and the result are ordered newest first.
-func merge(lists [][]control.Snapshot) []control.Snapshot {
+func merge(lists [][]Snapshot) []Snapshot {
 	histories := make([][]model.Snapshot, len(lists))
-	combined := map[btrfs.UUID]control.Snapshot{}
-	unidentified := []control.Snapshot{} // their snapshot.json is unreadable
+	combined := map[btrfs.Origin]Snapshot{}
+	unidentified := []Snapshot{} // their snapshot.json is unreadable
 	for i, list := range lists {
 		for _, s := range slices.Backward(list) {
-			if s.UUID.IsZero() {
+			if s.Origin.IsZero() {
 				unidentified = append(unidentified, s)
 				continue
 			}
-			if known, ok := combined[s.UUID]; ok {
+			if known, ok := combined[s.Origin]; ok {
 				known.Copies = append(known.Copies, s.Copies...)
 				known.Changes = cmp.Or(s.Changes, known.Changes)
 				s = known
 			}
-			combined[s.UUID] = s
-			histories[i] = append(histories[i], model.Snapshot{Origin: s.UUID, Taken: s.TakenAt})
+			combined[s.Origin] = s
+			histories[i] = append(histories[i], model.Snapshot{Origin: s.Origin, Taken: s.Taken})
 		}
 	}
-	merged := []control.Snapshot{}
+	merged := []Snapshot{}
 	for _, s := range slices.Backward(model.Merge(histories...)) {
 		merged = append(merged, combined[s.Origin])
 	}
 	return append(merged, unidentified...)
 }
 
-func (svc *Service) listLocal(ctx context.Context, s Subject) ([]control.Snapshot, error) {
+func (svc *Service) listLocal(ctx context.Context, s Subject) ([]Snapshot, error) {
 	pool, leave, err := svc.Pools.Look(ctx, svc.poolOf(s))
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
-	found, err := svc.read(ctx, pool, s)
-	list := make([]control.Snapshot, 0, len(found))
-	for _, one := range slices.Backward(found) {
-		list = append(list, svc.render(pool, s, one))
+	items, err := svc.read(ctx, pool, s)
+	if err != nil {
+		return nil, err
 	}
-	return list, err
+	list := make([]Snapshot, 0, len(items))
+	for _, item := range slices.Backward(items) {
+		list = append(list, svc.describe(pool, s, item))
+	}
+	return list, nil
 }
 
 // onTarget asks the target of t for its snapshots. If keep is set, their reasons are those of that policy.
-func (svc *Service) onTarget(ctx context.Context, t state.Task, keep string) ([]control.Snapshot, error) {
-	which := holder.Selector{Pool: t.TargetPool, Key: t.Replica(), Keep: keep}
-	if t.Target == svc.Me {
-		return svc.HeldFor(ctx, svc.Me, which)
+func (svc *Service) onTarget(ctx context.Context, t state.Task, keep string) model.Listing[Snapshot] {
+	listing, err := svc.askTarget(ctx, t.Target, holder.Selector{Pool: t.TargetPool, Key: t.Replica(), Keep: keep})
+	if err != nil {
+		listing.Gaps = append(listing.Gaps, model.Gap{Appliance: svc.Peers.NameOf(t.Target), Pool: t.TargetPool, Reason: err.Error()})
 	}
-	if !svc.Peers.Get(t.Target).Online && !svc.Peers.Connected(t.Target) {
-		return nil, errors.New("it is offline, so its snapshots are not listed")
+	return listing
+}
+
+func (svc *Service) askTarget(ctx context.Context, target certs.ID, which holder.Selector) (model.Listing[Snapshot], error) {
+	if target == svc.Me {
+		list, err := svc.HeldFor(ctx, svc.Me, which)
+		return model.Listing[Snapshot]{Items: list}, err
+	}
+	if !svc.Peers.Get(target).Online && !svc.Peers.Connected(target) {
+		return model.Listing[Snapshot]{}, errors.New("it is offline, so its snapshots are not listed")
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
-	listing, err := holder.Read[control.Snapshot](ctx, svc.Contact, t.Target, holder.Request{Section: holder.Snapshots, Replica: which})
+	listing, err := holder.Read[Snapshot](ctx, svc.Contact, target, holder.Request{Section: holder.Snapshots, Replica: which})
 	if runs.Refused(err, wire.UnknownQuery) {
-		return nil, errors.New("its version cannot list snapshots; run btrmesh replica snapshots there")
+		return model.Listing[Snapshot]{}, errors.New("its version cannot list snapshots; run btrmesh replica snapshots there")
 	}
-	for _, gap := range listing.Gaps {
-		control.NoteSilence(ctx, control.Silence{Appliance: gap.Appliance, Pool: gap.Pool, Reason: gap.Reason})
+	if err != nil {
+		return model.Listing[Snapshot]{}, err
 	}
-	list := seq.Filter(listing.Items, func(s control.Snapshot) bool { return len(s.Copies) == 1 })
-	for _, s := range list {
-		s.Copies[0].Appliance, s.Copies[0].Self = svc.Peers.NameOf(t.Target), false
+	listing.Items = seq.Filter(listing.Items, func(s Snapshot) bool { return len(s.Copies) == 1 })
+	for _, s := range listing.Items {
+		s.Copies[0].Holder = target
 	}
-	return list, err
+	return listing, nil
 }
 
 // HeldFor lists the snapshots of a replica for its source.
-func (svc *Service) HeldFor(ctx context.Context, source certs.ID, which holder.Selector) ([]control.Snapshot, error) {
-	ctx, unread := control.WithSilences(ctx)
-	replicas, err := svc.Inventory.Replicas(ctx)
-	for _, r := range replicas {
+func (svc *Service) HeldFor(ctx context.Context, source certs.ID, which holder.Selector) ([]Snapshot, error) {
+	replicas, err := svc.Inventory.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range replicas.Items {
 		if r.ID.Source == source && r.Pool.Name == which.Pool && r.Share == which.Key {
 			r.Record.Keep = cmp.Or(which.Keep, r.Record.Keep)
 			return svc.listLocal(ctx, OfReplica(r))
 		}
 	}
-	for _, silent := range unread() {
-		if silent.Pool == which.Pool {
-			return nil, &wire.Refusal{Code: wire.PoolAbsent, Text: silent.Reason}
+	for _, gap := range replicas.Gaps {
+		if gap.Pool == which.Pool {
+			return nil, &wire.Refusal{Code: wire.PoolAbsent, Text: gap.Reason}
 		}
 	}
-	return nil, err
-}
-
-// Pruning counts the snapshots that t would delete with other settings. It returns nil if these keep at
-// least as much.
-func (svc *Service) Pruning(ctx context.Context, t state.Task, settings task.Settings) (*control.Pruning, error) {
-	onSource, onTarget := keepsLess(settings.SourceRetention(), t.SourceRetention()), keepsLess(settings.KeepTarget, t.KeepTarget)
-	if !onSource && !onTarget {
-		return nil, nil
-	}
-	pruning := &control.Pruning{Target: new(int64)}
-	t.Settings = settings
-	if svc.Pools.Of(t.Pool, t.PoolName).Usable(false) {
-		list, err := svc.listLocal(ctx, Subject{Tasks: []state.Task{t}})
-		if err != nil {
-			return nil, err
-		}
-		pruning.Source = countUnkept(list)
-	}
-	if onTarget {
-		pruning.Target = nil
-		if list, err := svc.onTarget(ctx, t, t.KeepTarget); err == nil {
-			pruning.Target = new(countUnkept(list))
-		}
-	}
-	return pruning, nil
-}
-
-// keepsLess reports whether any count of a policy is lower than before.
-func keepsLess(policy, before string) bool {
-	a, _ := plan.ParseKeep(policy) // validated by the caller
-	b, unreadable := plan.ParseKeep(before)
-	return unreadable != nil || a.Union(b) != a
-}
-
-func countUnkept(list []control.Snapshot) int64 {
-	return int64(len(seq.Filter(list, func(s control.Snapshot) bool { return len(s.Copies[0].KeptBy) == 0 })))
+	return nil, nil
 }

@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
-	"btrmesh/internal/model"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/inventory"
@@ -73,37 +71,20 @@ func (svc *Service) readSource(ctx context.Context, pool *pools.Pool, tasks []st
 	return items, nil
 }
 
-// render converts a local snapshot for the API.
-func (svc *Service) render(pool *pools.Pool, s Subject, item catalog.Item) control.Snapshot {
-	held := control.SnapshotCopy{Appliance: svc.Name(), Self: true, Pool: pool.Name, KeptBy: item.KeptBy, Problem: item.Problem}
-	switch item.Condition {
-	case model.Damaged:
-		held.Problem = "damaged"
-	case model.Suspect:
-		held.Problem = "may be damaged"
-	default:
+// describe converts a local snapshot.
+func (svc *Service) describe(pool *pools.Pool, s Subject, item catalog.Item) Snapshot {
+	held := Copy{Holder: svc.Me, Pool: pool.Name, KeptBy: item.KeptBy, Pins: item.Pins, Problem: item.Problem, Condition: item.Condition}
+	for _, alarm := range alarmsOf(item) {
+		held.Alarm = alarm.Kind
 	}
-	for _, pin := range item.Pins {
-		held.Pins = append(held.Pins, *renderPin(pin))
-	}
-	for _, alarm := range model.Alarms([]model.Snapshot{item.Snapshot}) {
-		held.Alarm = string(alarm.Kind)
-	}
-	shown := control.Snapshot{Name: item.Name, UUID: item.Origin, TakenAt: item.Taken}
+	described := Snapshot{Name: item.Name, Origin: item.Origin, Taken: item.Taken}
 	if r := s.Replica; r != nil {
 		held.Replica = r.Address
-		changes, err := guard.Changes(pool, r.Replica, item.Received)
-		if err != nil {
+		var err error
+		if described.Changes, err = guard.Changes(pool, r.Replica, item.Received); err != nil {
 			svc.Log.Warn("change counts not read", "replica", r.Address, "err", err)
 		}
-		shown.Changes = (*control.Changes)(changes)
 	}
-	shown.Copies = []control.SnapshotCopy{held}
-	return shown
-}
-
-func renderPin(p model.Pin) *control.Pin {
-	return &control.Pin{
-		Kind: control.PinKind(p.Kind), Note: p.Note, CreatedAt: p.CreatedAt, Until: p.Until, Files: p.Files, Lost: p.Lost, Alarm: p.Alarm,
-	}
+	described.Copies = []Copy{held}
+	return described
 }

@@ -11,7 +11,6 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/parse"
-	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/contact"
@@ -33,13 +32,14 @@ type Deps struct {
 	Peers   *peers.Set
 	Contact *contact.Service
 	Log     *slog.Logger
-	WakeUp  func()           // makes the scheduler plan again
 	Now     func() time.Time // the wall clock
 	Zone    func() *time.Location
 
 	Inventory *inventory.Service
 	// Capture returns a snapshot of the current state of a task's share, which the task then holds.
 	Capture func(context.Context, *pools.Pool, state.Task) (btrfs.Snapshot, error)
+	// Send adds a snapshot to the backlogs of tasks and requests their runs.
+	Send func(context.Context, *pools.Pool, btrfs.Snapshot, []state.Task) error
 }
 
 // Service manages the snapshots on one appliance. It is safe for concurrent use.
@@ -101,31 +101,8 @@ func Choose[T any](given string, all []T, describe func(T) (name string, taken t
 func IsName(text string) bool { return strings.Trim(text, "0123456789TZ.tz") == "" }
 
 // choose calls Choose for a list that is ordered newest first.
-func (svc *Service) choose(given string, list []control.Snapshot) (control.Snapshot, error) {
+func (svc *Service) choose(given string, list []Snapshot) (Snapshot, error) {
 	oldestFirst := slices.Clone(list)
 	slices.Reverse(oldestFirst)
-	return Choose(given, oldestFirst, func(s control.Snapshot) (string, time.Time) { return s.Name, s.TakenAt }, svc.Now().In(svc.Zone()))
-}
-
-// Resolve returns the name of the snapshot of a task that was current at a time. It fails if an
-// unavailable target may hold a better match.
-func (svc *Service) Resolve(ctx context.Context, t state.Task, moment string) (string, error) {
-	ctx, unlisted := control.WithSilences(ctx)
-	list, err := svc.list(ctx, Subject{Name: t.Name, Tasks: []state.Task{t}})
-	if err != nil {
-		return "", err
-	}
-	chosen, err := svc.choose(moment, list)
-	if silent := unlisted(); len(silent) > 0 && chosen.Name != t.LastCommitted && !isNewerThan(list, chosen.Name, t.LastCommitted) {
-		return "", control.Errorf(control.CodePeerUnreachable,
-			"the snapshots on %s cannot be listed. Give a snapshot by name.", silent[0].Appliance).
-			Hint(shell.Command("btrmesh snapshot list %s", t.Name))
-	}
-	return chosen.Name, err
-}
-
-// isNewerThan reports whether a list, which is ordered newest first, has the snapshot name before other.
-func isNewerThan(list []control.Snapshot, name, other string) bool {
-	i := slices.IndexFunc(list, func(s control.Snapshot) bool { return s.Name == name })
-	return i >= 0 && (other == "" || slices.ContainsFunc(list[i+1:], func(s control.Snapshot) bool { return s.Name == other }))
+	return Choose(given, oldestFirst, func(s Snapshot) (string, time.Time) { return s.Name, s.Taken }, svc.Now().In(svc.Zone()))
 }

@@ -126,6 +126,23 @@ func (svc *Service) Capture(ctx context.Context, pool *pools.Pool, t state.Task)
 	return svc.capture(ctx, pool, t, svc.Now())
 }
 
+// Send adds a snapshot to the backlogs of tasks and requests their runs.
+func (svc *Service) Send(ctx context.Context, pool *pools.Pool, snap btrfs.Snapshot, tasks []state.Task) error {
+	defer svc.WakeUp()
+	for _, t := range tasks {
+		if err := catalog.Enqueue(ctx, pool, snap, t); err != nil {
+			return err
+		}
+		err := svc.Store.Update(func(tx *state.Tx) error {
+			return tx.ChangeTask(t.Name, func(t *state.Task) { t.RunRequested = time.Now().UTC() })
+		})
+		if err != nil {
+			return fmt.Errorf("request a run of %s: %w", t.Name, err)
+		}
+	}
+	return nil
+}
+
 func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task, since time.Time) (btrfs.Snapshot, error) {
 	found, err := binding.Resolve(ctx, pool, svc.Store, t)
 	if err != nil {

@@ -107,11 +107,12 @@ func (svc *Service) Deny(ctx context.Context, pool pools.View, peer state.Peer, 
 		}, runs.ErrDenied)
 		event.GrantWithdrawn(peer.Name, pool.Name).Publish(svc.Log)
 	}
-	replicas, err := svc.Inventory.Replicas(ctx)
+	replicas, err := svc.Inventory.List(ctx)
 	if err != nil {
 		return Denied{}, fmt.Errorf("list replicas: %w", err)
 	}
-	result.Replicas = len(seq.Filter(replicas, func(r inventory.Replica) bool { return r.ID.Source == peer.ID && r.Pool.UUID == pool.UUID }))
+	isOfPeer := func(r inventory.Replica) bool { return r.ID.Source == peer.ID && r.Pool.UUID == pool.UUID }
+	result.Replicas = len(seq.Filter(replicas.Items, isOfPeer))
 	return result, nil
 }
 

@@ -12,7 +12,6 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
@@ -58,8 +57,8 @@ func (svc *Service) StartRepair(ctx context.Context, r inventory.Replica) (*oper
 // replica counts as damaged until all of the repaired snapshot has been read.
 func (svc *Service) verifyAndRepair(
 	ctx context.Context, r inventory.Replica, o *operation.Operation, m mode,
-) (*control.Verification, error) {
-	var total control.Repair
+) (*Result, error) {
+	var total Repair
 	for round := 0; ; round++ {
 		result, found, err := svc.compare(ctx, r, o, m)
 		if err != nil {
@@ -106,8 +105,8 @@ func (svc *Service) withSnapshots(ctx context.Context, r inventory.Replica, list
 var errNothingFetched = errors.New("no file data could be replaced")
 
 // repair corrects the given files in the snapshot that is newest by now, and returns the resulting replica.
-func (svc *Service) repair(ctx context.Context, r inventory.Replica, found []digest.Difference) (receive.Replica, control.Repair, error) {
-	var done control.Repair
+func (svc *Service) repair(ctx context.Context, r inventory.Replica, found []digest.Difference) (receive.Replica, Repair, error) {
+	var done Repair
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	pool, leave, err := svc.Pools.Use(ctx, r.Pool, cancel)
@@ -147,29 +146,29 @@ func (svc *Service) repair(ctx context.Context, r inventory.Replica, found []dig
 }
 
 // correct patches the files in draft, which is the tree of c, and then checks them on the disk.
-func (c *comparison) correct(ctx context.Context, draft *receive.Draft, found []digest.Difference) (control.Repair, error) {
+func (c *comparison) correct(ctx context.Context, draft *receive.Draft, found []digest.Difference) (Repair, error) {
 	var patched []string
 	for _, d := range found {
 		before := draft.Written
 		if err := c.patch(ctx, draft, d); err != nil && !errors.Is(err, digest.ErrNotRegular) {
-			return control.Repair{}, err
+			return Repair{}, err
 		}
 		if draft.Written > before {
 			patched = append(patched, d.Path)
 		}
 	}
 	if len(patched) == 0 {
-		return control.Repair{}, errNothingFetched
+		return Repair{}, errNothingFetched
 	}
 	if err := draft.Freeze(); err != nil {
-		return control.Repair{}, err
+		return Repair{}, err
 	}
 	for _, file := range patched {
 		if err := c.confirm(ctx, file); err != nil {
-			return control.Repair{}, err
+			return Repair{}, err
 		}
 	}
-	return control.Repair{Files: int64(len(patched)), FetchedBytes: draft.Written}, nil
+	return Repair{Files: int64(len(patched)), FetchedBytes: draft.Written}, nil
 }
 
 // patch replaces the pieces of a file that are unreadable or, for a difference in content, unequal.

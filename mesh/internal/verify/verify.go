@@ -25,7 +25,6 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/target"
-	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -111,7 +110,7 @@ func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*op
 
 // Quick checks a replica without reading its files. It fails if the newest snapshot is modified or is known
 // to be damaged.
-func Quick(r inventory.Replica) (*control.Verification, error) {
+func Quick(r inventory.Replica) (*Result, error) {
 	v, err := checkUnmodified(r)
 	if err != nil {
 		return nil, err
@@ -137,16 +136,14 @@ func knownDamage(r inventory.Replica, s model.Snapshot) error {
 
 // checkUnmodified checks that each snapshot is read-only and unchanged since it was received. Only a
 // fault in the newest is an error, because later runs neither repair nor need older ones.
-func checkUnmodified(r inventory.Replica) (*control.Verification, error) {
-	v := new(control.Verification)
+func checkUnmodified(r inventory.Replica) (*Result, error) {
+	v := new(Result)
 	for _, s := range r.Snapshots {
 		if s.Problem == "" {
-			v.Snapshots++
+			v.Unmodified++
 			continue
 		}
-		v.Spoilt = append(v.Spoilt, view.Condition("replica.snapshot_spoilt", s.Dir, control.Note,
-			[]string{shell.Command("when you no longer need it: sudo btrfs subvolume delete %s", r.Path+"/"+s.Dir+"/data")},
-			"the older snapshot %s changed after it was received: %s. The newest is intact.", s.Dir, s.Problem))
+		v.Modified = append(v.Modified, ModifiedSnapshot{Name: s.Dir, Path: r.Path + "/" + s.Dir + "/data", Problem: s.Problem})
 	}
 	if newest := r.Newest(); newest.Problem != "" {
 		return nil, fail.SnapshotModified(r.Address, newest.Dir, newest.Problem, fullRunHint(r))
@@ -163,7 +160,7 @@ func fullRunHint(r inventory.Replica) string {
 // compare compares the newest snapshot of a replica with the source and records the differences.
 func (svc *Service) compare(
 	ctx context.Context, r inventory.Replica, o *operation.Operation, m mode,
-) (result *control.Verification, found []digest.Difference, err error) {
+) (result *Result, found []digest.Difference, err error) {
 	if result, err = checkUnmodified(r); err != nil {
 		return nil, nil, err
 	}

@@ -20,7 +20,7 @@ func TestQuick_OnlyNewestSnapshotMustBeIntact(t *testing.T) {
 	var r inventory.Replica
 	r.Address, r.Snapshots = "photos@nas-a", []receive.Received{{Dir: "old", Problem: "writable"}, {Dir: "new"}}
 	r.Entries = []catalog.Entry{{}, {Snapshot: model.Snapshot{Condition: model.Intact}}}
-	if got, err := Quick(r); err != nil || got.Snapshots != 1 || len(got.Spoilt) != 1 {
+	if got, err := Quick(r); err != nil || got.Unmodified != 1 || len(got.Modified) != 1 {
 		t.Errorf("with a modified old snapshot: %+v, %v", got, err)
 	}
 	slices.Reverse(r.Snapshots)
