@@ -98,14 +98,16 @@ var layers = map[string][]string{
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
 	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "usage", "contact", "clock", "catalog", "inventory", "health",
-	"guard", "source", "target", "holder", "placement", "view", "snapshots", "verify", "tasks", "policy", "storage", "manifest", "apply",
-	"recovery", "monitor", "doctor", "roster", "files", "samba", "services",
+	"guard", "source", "target", "holder", "placement", "snapshots", "verify", "tasks", "policy", "storage", "manifest", "apply",
+	"recovery", "roster", "files",
+	"view", // the packages from here on produce text
+	"monitor", "doctor", "samba", "services",
 }
 
 var foundation = []string{
 	"btrfs", "btrfs/digest", "btrfs/receive", "btrfs/sendstream", "certs", "state", "state/task",
 	"stream", "stream/transfer", "stream/wire", "internal/browse", "internal/filetree", "internal/nesting",
-	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say",
+	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs",
 }
 
 // allowedImports returns the packages that a package may import, or false if no table lists it.
@@ -114,6 +116,9 @@ func allowedImports(name string) (allowed []string, known bool) {
 	var below []string
 	if i := slices.Index(serviceOrder, strings.TrimPrefix(name, "mesh/internal/")); i >= 0 {
 		allowed, known, below = foundation, true, serviceOrder[:i]
+		if !returnsValues(name) {
+			allowed = append(slices.Clone(allowed), "mesh/say")
+		}
 	} else if slices.Contains([]string{"mesh", "mesh/api", "mesh/metrics", "mesh/web"}, name) {
 		below = serviceOrder
 	}

@@ -90,7 +90,7 @@ func (svc *Service) list(ctx context.Context, s Subject) (model.Listing[Snapshot
 // merge combines the lists of several places. They and the result are ordered newest first.
 func merge(lists [][]Snapshot) []Snapshot {
 	histories := make([][]model.Snapshot, len(lists))
-	combined := map[btrfs.Origin]Snapshot{}
+	combined := map[btrfs.UUID]Snapshot{}
 	unidentified := []Snapshot{} // their snapshot.json is unreadable
 	for i, list := range lists {
 		for _, s := range slices.Backward(list) {

@@ -239,8 +239,11 @@ func (svc *Service) shareHints(p health.Protection) []string {
 		return on(source,
 			shell.Command("sudo btrmesh task conflicts %s", t.Name),
 			shell.Command("sudo btrmesh task disable %s --release  # once you have saved the changes", t.Name))
-	case health.Deleted, health.SourceDamaged:
+	case health.Deleted:
 		return []string{svc.restoreHint(p)}
+	case health.SourceDamaged: // the verification names the files, and ends the warning once they are restored
+		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
+		return append([]string{svc.restoreHint(p)}, on(verified.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", verified.Address))...)
 	case health.Offline, health.SourceOffline:
 		return []string{"btrmesh pool list --all"}
 	default:

@@ -1,0 +1,37 @@
+//go:build root
+
+package btrfs_test
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"btrmesh/btrfs/btrfstest"
+)
+
+func TestRecord_IsReplacedAndRemoved(t *testing.T) {
+	pool := btrfstest.NewPool(t, btrfstest.PoolOptions{})
+	for _, content := range [][]byte{bytes.Repeat([]byte("0123456789"), 5000), []byte("short")} {
+		if err := pool.WriteRecord("one", content, len(content) < 100); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := pool.ReadRecord("one"); err != nil || !bytes.Equal(got, content) {
+			t.Errorf("read %d bytes, %v, want %d", len(got), err, len(content))
+		}
+	}
+	if err := pool.WriteRecord("one", make([]byte, 1<<20), false); err == nil {
+		t.Error("an oversize record was accepted")
+	}
+	if names, err := pool.RecordNames(); err != nil || !slices.Equal(names, []string{"one"}) {
+		t.Errorf("the records are %q, %v", names, err)
+	}
+	for range 2 {
+		if err := pool.RemoveRecord("one", true); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := pool.ReadRecord("one"); err != nil || got != nil {
+		t.Errorf("the removed record has %q, %v", got, err)
+	}
+}

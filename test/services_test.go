@@ -1,0 +1,84 @@
+package test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// returnsValues reports whether a package is a service below view, which must leave the wording of its
+// results to the layers above.
+func returnsValues(name string) bool {
+	i := slices.Index(serviceOrder, strings.TrimPrefix(name, "mesh/internal/"))
+	return i >= 0 && i < slices.Index(serviceOrder, "view")
+}
+
+// controlForErrors is the part of package control that any service may use: errors, their codes, and the
+// helpers that put names and quantities into them.
+var controlForErrors = []string{"Error", "Errorf", "Usage", "AsError", "Find", "Count", "Size", "Duration", "EscapePath"}
+
+// controlExceptions lists the further names that a service needs, because released daemons exchange their
+// lists in the types of the API.
+var controlExceptions = map[string][]string{
+	"mesh/internal/holder":    {"HistoryRequest", "Replica", "Silence", "Snapshot", "StateFailed"},
+	"mesh/internal/inventory": {"Replica", "Task", "Seconds", "StateFailed", "StatePromoted", "StateRefused"},
+	"mesh/internal/contact":   {"PoolReadOnly"}, // the state of a pools.View
+	"mesh/internal/files":     {"IsRoot"},       // the caller's role
+}
+
+func TestLayers_ServicesReturnValues(t *testing.T) {
+	for _, p := range packages(t) {
+		if !returnsValues(p.name()) {
+			continue
+		}
+		allowed := slices.Concat(controlForErrors, controlExceptions[p.name()])
+		eachSelector(t, p, func(file string, selector *ast.SelectorExpr) {
+			x, isName := selector.X.(*ast.Ident)
+			name := selector.Sel.Name
+			if isName && x.Name == "control" && !strings.HasPrefix(name, "Code") && !slices.Contains(allowed, name) {
+				t.Errorf("%s uses control.%s; return a value and render it in view or api", file, name)
+			}
+		})
+	}
+}
+
+func TestLayers_OnlyTheCatalogChangesSnapshots(t *testing.T) {
+	reserved := []string{"ReleaseSnapshot", "ReleaseAll", "DeleteAll", "WriteRecord", "RemoveRecord", "WriteMeta", "WriteNote"}
+	exceptions := map[string]string{
+		"mesh/internal/guard/tally.go":  "WriteNote", // its own change counts
+		"mesh/internal/holder/fetch.go": "DeleteAll", // the temporary replica of a restore
+	}
+	for _, p := range packages(t) {
+		if !strings.HasPrefix(p.name(), "mesh") || p.name() == "mesh/pools" || p.name() == "mesh/internal/catalog" {
+			continue
+		}
+		eachSelector(t, p, func(file string, selector *ast.SelectorExpr) {
+			name := selector.Sel.Name
+			x, isName := selector.X.(*ast.Ident)
+			deletesReceived := isName && x.Name == "pool" && name == "Delete"
+			if deletesReceived || (slices.Contains(reserved, name) && exceptions[file] != name) {
+				t.Errorf("%s calls %s; use package catalog", file, name)
+			}
+		})
+	}
+}
+
+// eachSelector calls visit for every selector expression in the files of p.
+func eachSelector(t *testing.T, p listed, visit func(file string, selector *ast.SelectorExpr)) {
+	t.Helper()
+	for _, name := range p.GoFiles {
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for node := range ast.Preorder(file) {
+			if selector, ok := node.(*ast.SelectorExpr); ok {
+				visit(p.name()+"/"+name, selector)
+			}
+		}
+	}
+}
