@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -104,7 +105,8 @@ func withPopulatedPages(t *testing.T, test func(a, b *browser)) {
 	withPair(t, 300, func(f *cluster, a, b *member, task string) {
 		a.newShare("music", nil)
 		time.Sleep(10 * time.Minute)
-		b.fake.Inject(fault(btrfstest.OpReceive))
+		// Failing before the first byte would leave it to the scheduler whether any was sent.
+		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.EIO, Bytes: 1})
 		a.write("photos", map[string]string{"new": "x"})
 		time.Sleep(10 * time.Minute)
 		test(a.browse(), b.browse())

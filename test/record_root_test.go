@@ -43,7 +43,7 @@ func TestFullPool_PinsAndAlarmsCanBeRemoved(t *testing.T) {
 	b.fillUp("other data")
 	b.must("replica", "acknowledge", "photos@nas-a")
 	b.must("snapshot", "unpin", "photos@nas-a", pinned)
-	b.must("snapshot", "delete", "photos@nas-a", pinned)
+	b.must("snapshot", "delete", "photos@nas-a", pinned, "--yes")
 	if left := items[control.ReplicaSnapshot](b, "replica", "snapshots", "photos@nas-a"); len(left) != 1 || left[0].Name == pinned {
 		t.Errorf("the snapshots are %+v", left)
 	}
