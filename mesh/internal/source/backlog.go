@@ -206,7 +206,7 @@ func (s *sending) failBacklog(t *state.Task, skip bool) {
 	switch {
 	case t.SkipBacklog:
 		t.RunRequested = time.Now().UTC()
-	case s.sendsBacklog() && !t.RunRequested.After(s.run.Stored().Started):
+	case s.sendsBacklog() && !isRequestedSince(*t, s.run.Stored().Started):
 		t.RunRequested = time.Time{} // an unfulfilled request would bypass the backoff
 	}
 }

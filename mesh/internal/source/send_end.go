@@ -50,9 +50,15 @@ func (s *sending) fulfil(t *state.Task, rec *state.Run) {
 	if t.FullRequested && !s.task.FullRequested {
 		return // asked for during this run, which may fail for want of it
 	}
-	if s.asOf.IsZero() || !t.RunRequested.After(s.asOf) {
+	if s.asOf.IsZero() || !isRequestedSince(*t, s.asOf) {
 		t.RunRequested = time.Time{}
 	}
+}
+
+// isRequestedSince reports whether a run of t was requested after since. A request that is dated in the future
+// precedes a correction of the clock. It must not count, or it would start runs until that date.
+func isRequestedSince(t state.Task, since time.Time) bool {
+	return t.RunRequested.After(since) && !t.RunRequested.After(time.Now())
 }
 
 // recheckShare checks whether the share still equals the sent snapshot. If so, this run also
