@@ -166,7 +166,7 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 	}
 	var body bytes.Buffer
 	// Passing a pointer makes the fields addressable for methods that take pointers.
-	if err := s.templates[name].ExecuteTemplate(&body, "frame", &p); err != nil {
+	if err := s.templates()[name].ExecuteTemplate(&body, "frame", &p); err != nil {
 		s.Log.Error("cannot render page", "page", name, "err", err)
 		http.Error(w, "Cannot render this page. See the daemon log for details.", http.StatusInternalServerError)
 		return

@@ -57,7 +57,7 @@ type Config struct {
 // Server serves the web UI of one appliance. It is safe for concurrent use.
 type Server struct {
 	Config
-	templates map[string]*template.Template // by the name of the view
+	templates func() map[string]*template.Template // by the name of the view; parsed for the first page
 	handler   http.Handler
 	pages     http.Handler // the views alone, for live updates
 	sessions  sessions
@@ -73,8 +73,9 @@ type Server struct {
 // New returns a Server. Call Run to start listening.
 func New(c Config) *Server {
 	s := &Server{
-		Config: c, templates: parseTemplates(c.Settings.BasePath), sessions: sessions{open: map[string]*session{}},
-		moves: make(chan chan error), started: make(chan struct{}),
+		Config: c, sessions: sessions{open: map[string]*session{}},
+		templates: sync.OnceValue(func() map[string]*template.Template { return parseTemplates(c.Settings.BasePath) }),
+		moves:     make(chan chan error), started: make(chan struct{}),
 	}
 	s.pages = s.loggedIn(s.viewRoutes())
 	s.handler = s.routes()
