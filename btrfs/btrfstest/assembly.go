@@ -96,6 +96,7 @@ func (a *assembly) Publish(ctx context.Context, name string) error {
 			a.fake.shares[path.Join(name, at)] = v
 		}
 		clear(a.volumes)
+		a.fake.touchOuter(name)
 		return struct{}{}, nil
 	})
 	return err

@@ -186,7 +186,19 @@ func (f *Fake) CreateShare(name string) error {
 		return &btrfs.Error{Op: "create share", Path: name, Err: fs.ErrExist}
 	}
 	f.shares[name] = f.add(&volume{files: files{}})
+	f.touchOuter(name)
 	return nil
+}
+
+// touchOuter notes a change of the share, if any, whose directory has the entry name. The caller must hold f.mu.
+func (f *Fake) touchOuter(name string) {
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		if outer := f.shares[dir]; outer != nil {
+			f.transaction++
+			outer.generation = f.transaction
+			return
+		}
+	}
 }
 
 // RenameShare renames a share and the shares nested in it, as mv does.
@@ -204,6 +216,8 @@ func (f *Fake) RenameShare(name, to string) error {
 		}
 	}
 	maps.Copy(f.shares, moved)
+	f.touchOuter(name)
+	f.touchOuter(to)
 	return nil
 }
 

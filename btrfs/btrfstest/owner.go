@@ -77,6 +77,7 @@ func (f *Fake) DeleteSubvolume(at string) error {
 	return f.edit("delete", at, func(v *volume) error {
 		delete(f.volumes, v.uuid)
 		delete(f.shares, at)
+		f.touchOuter(at)
 		f.sources = slices.DeleteFunc(f.sources, func(s *btrfs.Snapshot) bool { return s.UUID == v.uuid })
 		for _, r := range f.replicas {
 			r.snapshots = slices.DeleteFunc(r.snapshots, func(s receive.Received) bool { return s.UUID == v.uuid })
@@ -106,4 +107,14 @@ func (f *Fake) CorruptFile(at, name string) error {
 		v.files[name] = Unreadable
 		return nil
 	})
+}
+
+// SetFull leaves the pool without free space, as if other data filled it, or gives it the size of a new one.
+func (f *Fake) SetFull(full bool) error {
+	if full {
+		f.Resize(1)
+	} else {
+		f.Resize(fakeSize)
+	}
+	return nil
 }

@@ -32,6 +32,7 @@ func (f *Fake) restore(snap receive.Received, name string) (*volume, error) {
 		return nil, btrfs.ErrNotSubvolume
 	}
 	f.shares[name] = f.add(&volume{parent: from.uuid, files: maps.Clone(from.files)})
+	f.touchOuter(name)
 	return f.shares[name], nil
 }
 
