@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"btrmesh/btrfs/btrfstest"
@@ -23,16 +25,11 @@ func TestOwnerSimulation(t *testing.T) {
 	for seed := range *ownerSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withUncheckedCluster(t, 3, func(f *cluster) {
-				pairNodes(f.nodes[0], f.nodes[1])
-				pairNodes(f.nodes[0], f.nodes[2])
-				time.Sleep(10 * time.Second)
 				var appliances []ownersim.Appliance
 				for _, m := range f.nodes {
-					spare := newVolume(btrfstest.NewFake(ownersim.Pool))
-					spare.scratch = m.volume.scratch
-					appliances = append(appliances, &simulatedAppliance{m, spare})
+					appliances = append(appliances, newSimulatedAppliance(m))
 				}
-				config := ownersim.Config{Seed: seed, Steps: 20, Patience: 5 * time.Second, Virtual: true, Tally: tally}
+				config := ownersim.Config{Seed: seed, Steps: 18, Patience: 5 * time.Second, Virtual: true, Tally: tally}
 				ownersim.Run(f.t, config, appliances...)
 			})
 		})
@@ -45,10 +42,46 @@ type simulatedAppliance struct {
 	spare *volume
 }
 
-func (a *simulatedAppliance) Name() string        { return a.m.name }
-func (a *simulatedAppliance) Kill()               { a.m.crash() }
-func (a *simulatedAppliance) Start()              { a.m.start() }
-func (a *simulatedAppliance) Disk() ownersim.Disk { return a.m.fake }
+// newSimulatedAppliance restarts m with a second pool.
+func newSimulatedAppliance(m *member) *simulatedAppliance {
+	newDisk := func(label string) *volume {
+		v := newVolume(btrfstest.NewFake(label))
+		v.scratch = m.volume.scratch
+		v.failsOnRot = true
+		return v
+	}
+	m.volume.failsOnRot = true
+	m.usb = newDisk(ownersim.USB)
+	m.restart()
+	return &simulatedAppliance{m, newDisk(ownersim.Pool)}
+}
+
+func (a *simulatedAppliance) Name() string    { return a.m.name }
+func (a *simulatedAppliance) Address() string { return a.m.address() }
+func (a *simulatedAppliance) Kill()           { a.m.crash() }
+func (a *simulatedAppliance) Stop()           { a.m.halt() }
+func (a *simulatedAppliance) Start()          { a.m.start() }
+func (a *simulatedAppliance) LoseDatabase()   { a.m.loseDatabase() }
+
+func (a *simulatedAppliance) SetClock(offset time.Duration) {
+	synctest.Wait()
+	a.m.skew = offset
+}
+
+func (a *simulatedAppliance) Disk(pool string) ownersim.Disk {
+	if pool == ownersim.USB {
+		return a.m.usb.fake
+	}
+	return a.m.fake
+}
+
+func (a *simulatedAppliance) PlugUSB(attached bool) {
+	if attached {
+		a.m.usb.unmount(nil)
+	} else {
+		a.m.usb.unmount(syscall.ENOENT)
+	}
+}
 
 func (a *simulatedAppliance) SwapDisk() {
 	a.m.volume, a.spare = a.spare, a.m.volume

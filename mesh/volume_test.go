@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"btrmesh/btrfs"
@@ -23,6 +26,10 @@ type volume struct {
 	fake    *btrfstest.Fake
 	kept    *checkpoints
 	scratch string // directory for snapshots that are opened
+
+	// failsOnRot makes OpenUUID fail with EIO for a source snapshot with an unreadable file. A directory cannot
+	// imitate a checksum error, so the file would otherwise seem to have different content.
+	failsOnRot bool
 
 	mu       sync.Mutex
 	absent   error         // why the pool is not mounted; nil if it is
@@ -74,6 +81,15 @@ func (v *volume) OpenUUID(subvolume btrfs.UUID) (*os.File, error) {
 	files, err := v.fake.FilesOf(subvolume)
 	if err != nil {
 		return nil, err
+	}
+	if v.failsOnRot && slices.Contains(slices.Collect(maps.Values(files)), btrfstest.Unreadable) {
+		info, err := v.fake.Subvolume(subvolume)
+		if err != nil {
+			return nil, err
+		}
+		if info.ReceivedUUID.IsZero() {
+			return nil, syscall.EIO
+		}
 	}
 	dir, err := os.MkdirTemp(v.scratch, "")
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -37,8 +38,8 @@ func TestOwnerSimulation(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			var appliances []ownersim.Appliance
-			for _, a := range newMesh(t, 3).nodes {
-				appliances = append(appliances, &realAppliance{appliance: a})
+			for _, a := range newLab(t, "nas-a", "nas-b", "nas-c").nodes {
+				appliances = append(appliances, startRealAppliance(a))
 			}
 			ownersim.Run(t, ownersim.Config{Seed: seed, Steps: 20, Patience: time.Minute, Tally: tally}, appliances...)
 		})
@@ -48,13 +49,50 @@ func TestOwnerSimulation(t *testing.T) {
 // realAppliance implements ownersim.Appliance.
 type realAppliance struct {
 	*appliance
+	usb   *btrfs.Pool
 	spare *btrfs.Pool
 }
 
-func (a *realAppliance) Name() string        { return a.name }
-func (a *realAppliance) Kill()               { a.kill(syscall.SIGKILL) }
-func (a *realAppliance) Start()              { a.start() }
-func (a *realAppliance) Disk() ownersim.Disk { return realDisk{a.t, a.pool} }
+// startRealAppliance starts a with a second pool.
+func startRealAppliance(a *appliance) *realAppliance {
+	usb := btrfstest.NewPool(a.t, btrfstest.PoolOptions{Size: poolSize, Label: ownersim.USB})
+	started := &realAppliance{appliance: a, usb: usb}
+	a.t.Cleanup(started.Kill) // before that pool is unmounted
+	a.shelf = usb.Path()
+	a.start()
+	return started
+}
+
+func (a *realAppliance) Name() string    { return a.name }
+func (a *realAppliance) Address() string { return a.addr }
+func (a *realAppliance) Kill()           { a.kill(syscall.SIGKILL) }
+func (a *realAppliance) Stop()           { a.kill(syscall.SIGTERM) }
+func (a *realAppliance) Start()          { a.start() }
+
+func (a *realAppliance) Disk(pool string) ownersim.Disk {
+	if pool == ownersim.USB {
+		return realDisk{a.t, a.usb}
+	}
+	return realDisk{a.t, a.pool}
+}
+
+func (a *realAppliance) LoseDatabase() {
+	a.Stop()
+	if err := os.RemoveAll(filepath.Join(a.dir, "state/state")); err != nil {
+		a.t.Fatal(err)
+	}
+	a.start()
+}
+
+// PlugUSB imitates a missing disk with an empty mount point.
+func (a *realAppliance) PlugUSB(attached bool) {
+	a.Stop()
+	a.shelf = a.t.TempDir()
+	if attached {
+		a.shelf = a.usb.Path()
+	}
+	a.start()
+}
 
 func (a *realAppliance) SwapDisk() {
 	if a.spare == nil {
@@ -106,6 +144,16 @@ func (d realDisk) glob(patterns ...string) (paths []string) {
 	return paths
 }
 
+// subvolumes returns the paths of all shares and snapshots. The owner makes no plain directories.
+func (d realDisk) subvolumes() []string {
+	const rootInode = 256
+	paths := d.glob("[^.]*", "[^.]*/*", "[^.]*/*/*", "[^.]*/*/*/*", ".btrmesh/snapshots/*/*", ".btrmesh/replicas/*/*/[0-9]*/data")
+	return slices.DeleteFunc(paths, func(path string) bool {
+		var stat unix.Stat_t
+		return unix.Lstat(d.abs(path), &stat) != nil || stat.Ino != rootInode
+	})
+}
+
 func (d realDisk) Dump() (list []btrfstest.Dumped, err error) {
 	holders := map[string][]string{}
 	for _, link := range d.glob(".btrmesh/send/*/*") {
@@ -113,7 +161,7 @@ func (d realDisk) Dump() (list []btrfstest.Dumped, err error) {
 			holders[target] = append(holders[target], filepath.Base(filepath.Dir(link)))
 		}
 	}
-	for _, path := range d.glob("[^.]*", ".btrmesh/snapshots/*/*", ".btrmesh/replicas/*/*/[0-9]*/data") {
+	for _, path := range d.subvolumes() {
 		v, err := d.dump(path)
 		if _, statErr := os.Stat(d.abs(path)); errors.Is(statErr, fs.ErrNotExist) {
 			continue // the daemon deleted it meanwhile
@@ -130,12 +178,12 @@ func (d realDisk) Dump() (list []btrfstest.Dumped, err error) {
 func (d realDisk) dump(path string) (btrfstest.Dumped, error) {
 	v := btrfstest.Dumped{Path: path, Files: map[string]string{}}
 	err := d.with(path, os.O_RDONLY|unix.O_NOATIME, func(dir *os.File) error {
-		names, err := dir.Readdirnames(0)
+		entries, err := dir.ReadDir(0)
 		if err != nil {
 			return err
 		}
-		for _, name := range names {
-			if v.Files[name], err = d.read(filepath.Join(path, name)); err != nil {
+		for _, entry := range slices.DeleteFunc(entries, fs.DirEntry.IsDir) { // nested subvolumes and their placeholders
+			if v.Files[entry.Name()], err = d.read(filepath.Join(path, entry.Name())); err != nil {
 				return err
 			}
 		}
@@ -174,7 +222,7 @@ func (d realDisk) read(path string) (string, error) {
 }
 
 func (d realDisk) CreateShare(name string) error {
-	return d.with(".", os.O_RDONLY, func(top *os.File) error { return btrfs.CreateSubvolume(top, name) })
+	return d.with(filepath.Dir(name), os.O_RDONLY, func(dir *os.File) error { return btrfs.CreateSubvolume(dir, filepath.Base(name)) })
 }
 
 func (d realDisk) RenameShare(name, to string) error { return os.Rename(d.abs(name), d.abs(to)) }
@@ -215,4 +263,26 @@ func (d realDisk) CorruptFile(path, name string) error {
 		}
 		btrfstest.Corrupt(d.t, d.pool, []byte(content))
 	}
+}
+
+// SetFull takes all but a few megabytes of the pool with a preallocated file, or removes that file.
+func (d realDisk) SetFull(full bool) error {
+	const filler, remainder = ".filler", 8 << 20
+	if !full {
+		if err := os.Remove(d.abs(filler)); err != nil {
+			return err
+		}
+		return d.pool.SyncFS()
+	}
+	var stat unix.Statfs_t
+	if err := unix.Statfs(d.abs(), &stat); err != nil {
+		return err
+	}
+	return d.with(filler, os.O_WRONLY|os.O_CREATE, func(f *os.File) error {
+		err := unix.Fallocate(int(f.Fd()), 0, 0, int64(stat.Bavail)*stat.Bsize-remainder)
+		if errors.Is(err, unix.ENOSPC) { // it keeps the part that fitted
+			return nil
+		}
+		return err
+	})
 }

@@ -2,6 +2,7 @@ package ownersim
 
 import (
 	"errors"
+	"path"
 	"slices"
 	"syscall"
 	"time"
@@ -11,90 +12,170 @@ import (
 
 func (s *sim) share() (volume, bool) { return s.disks.share(s.at, s.name) }
 
-func (s *sim) write() bool {
-	share, ok := s.share()
-	if !ok {
-		return false
+// writeFile gives one file of a share new data. It reports whether the share could be written.
+func (s *sim) writeFile(share volume, file string) bool {
+	old := s.contents[share.UUID]
+	c := content{old.family, s.next()}
+	if c.family == 0 {
+		c.family = c.version
 	}
-	c := content{share.family, s.next()}
-	err := s.at.Disk().WriteFile(share.Path, labelFile, c.label())
-	if errors.Is(err, syscall.EROFS) { // it was handed over
+	s.derive(old, c, file)
+	err := share.disk().WriteFile(share.Path, file, []byte(c.bytes(file)))
+	if errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.ENOSPC) { // handed over, or full
 		return false
 	}
 	s.must(err)
-	s.note(s.at, "write %v to %q", c, share.Path)
 	s.record(share.UUID, c)
 	return true
 }
 
-func (s *sim) createShare() bool {
-	if _, exists := s.share(); exists {
+// fill gives an empty subvolume its files.
+func (s *sim) fill(share volume, withDocuments bool) {
+	s.writeFile(share, payloadFile)
+	s.writeFile(share, labelFile)
+	if withDocuments {
+		s.writeDocuments(share)
+	}
+	s.note(share.on, "fill %q with %v", share.Path, s.contents[share.UUID])
+}
+
+func (s *sim) writeDocuments(share volume) {
+	for i := range documents {
+		s.writeFile(share, documentName(i))
+	}
+}
+
+// write changes the episode's share or one of its parts.
+func (s *sim) write() bool {
+	s.observe()
+	share, exists := s.share()
+	if !exists {
 		return false
 	}
-	s.note(s.at, "create %q", s.name)
-	disk, draft, c := s.at.Disk(), s.newName(), content{family: s.next()}
-	s.must(disk.CreateShare(draft))
-	s.must(disk.WriteFile(draft, labelFile, c.label()))
-	s.must(disk.WriteFile(draft, payloadFile, c.payload()))
-	s.install(draft, c)
+	v, _ := pick(s, append(s.disks.tree(share), share))
+	if v.family == 0 || !s.writeFile(v, labelFile) {
+		return false
+	}
+	s.note(s.at, "write %v to %q", s.contents[v.UUID], v.Path)
+	s.observe()
 	return true
 }
 
-// install gives a prepared share the name that the episode is about.
-func (s *sim) install(draft string, c content) {
-	s.must(s.at.Disk().RenameShare(draft, s.name))
-	s.at.restores[s.name] = []content{c}
+// massChange rewrites all documents of a share whose present state has a snapshot.
+func (s *sim) massChange() bool {
+	share, _ := s.share()
+	hasSnapshot := slices.ContainsFunc(s.disks, func(v volume) bool { return len(v.Tasks) > 0 && v.content == share.content })
+	if share.Files[documentName(0)] == "" || !hasSnapshot || share.ReadOnly || s.at.full {
+		return false
+	}
+	s.writeDocuments(share)
+	s.note(s.at, "rewrite all documents of %q, from %v to %v", share.Path, share.content, s.contents[share.UUID])
+	s.guarded[share.content] = true
+	s.observe()
+	return true
+}
+
+// canCreate reports whether the name is free and its parent exists and is writable.
+func (s *sim) canCreate(name string) bool {
+	_, exists := s.disks.share(s.at, name)
+	outer, hasOuter := s.disks.share(s.at, path.Dir(name))
+	return !exists && !s.at.full && (path.Dir(name) == "." || (hasOuter && !outer.ReadOnly))
+}
+
+func (s *sim) create(name string) bool {
+	s.observe()
+	if !s.canCreate(name) {
+		return false
+	}
+	s.must(s.at.Disk(Pool).CreateShare(name))
+	s.fill(s.register(name), path.Dir(name) == ".")
+	s.observe()
+	return true
+}
+
+// register tells the oracle about a share that the owner has just made.
+func (s *sim) register(name string) volume {
+	share, _ := s.readDisk(place{s.at, Pool}).share(s.at, name)
+	s.record(share.UUID, share.content)
+	return share
+}
+
+func (s *sim) createShare() bool { return s.create(s.name) }
+
+// move renames a share with its parts.
+func (s *sim) move(n *node, name, to string) {
+	s.observe()
+	s.note(n, "rename %q to %q", name, to)
+	s.adopt(n, name)
+	s.must(n.Disk(Pool).RenameShare(name, to))
 	s.observe()
 }
 
+// movable returns the episode's share, unless it lies in a read-only one.
+func (s *sim) movable() (volume, bool) {
+	share, exists := s.share()
+	outer, _ := s.disks.share(s.at, path.Dir(s.name))
+	return share, exists && !outer.ReadOnly
+}
+
 func (s *sim) renameShare() bool {
-	share, ok := s.share()
+	_, ok := s.movable()
 	if ok {
-		to := s.newName()
-		s.note(s.at, "rename %q to %q", s.name, to)
-		s.must(s.at.Disk().RenameShare(s.name, to))
-		s.formerName[share.UUID] = s.name
+		s.move(s.at, s.name, s.newName())
 	}
 	return ok
 }
 
 func (s *sim) deleteShare() bool {
-	share, ok := s.share()
-	return ok && s.erase(share)
+	share, ok := s.movable()
+	return ok && s.eraseTree(share)
 }
 
-// rollBack replaces a share with a writable snapshot of itself or of an earlier state.
-func (s *sim) rollBack() bool {
-	s.observe() // a write may have come just before
-	share, _ := s.share()
-	from, ok := pick(s, filter(s.disks, func(v volume) bool { return v.on == s.at && v.family == share.family && v.good() }))
-	if !ok {
+// eraseTree deletes a share and its parts.
+func (s *sim) eraseTree(share volume) bool {
+	tree := s.disks.tree(share)
+	slices.Reverse(tree)
+	return s.erase(tree...)
+}
+
+// rollBackByHand replaces a share with a writable snapshot of itself or of an earlier state.
+func (s *sim) rollBackByHand() bool {
+	share, ok := s.movable()
+	from, found := pick(s, filter(s.disks, func(v volume) bool { return v.place == share.place && v.family == share.family && v.good() }))
+	if !ok || !found || s.at.full || len(s.disks.parts(share)) > 0 {
 		return false
 	}
 	s.note(s.at, "roll %q back to %s", s.name, from)
 	draft := s.newName()
-	s.must(s.at.Disk().CloneSubvolume(from.Path, draft))
-	if s.random.IntN(2) == 0 {
+	s.must(share.disk().CloneSubvolume(from.Path, draft))
+	s.register(draft)
+	s.forsake(share.family)
+	clear(s.protected)
+	if s.oneIn(2) {
 		s.renameShare()
 	} else {
 		s.deleteShare()
 	}
-	s.install(draft, from.content)
+	s.move(s.at, draft, s.name)
 	return true
 }
 
 func (s *sim) erase(list ...volume) bool {
 	for _, v := range list {
-		s.note(v.on, "erase %s", v.Path)
-		s.condemned[v.UUID] = true
-		s.must(v.on.Disk().DeleteSubvolume(v.Path))
+		s.observe()
+		if _, exists := s.disks.find(v.UUID); exists {
+			s.note(v.on, "erase %s", v.Path)
+			s.condemn(v)
+			s.must(v.disk().DeleteSubvolume(v.Path))
+		}
 	}
+	s.observe()
 	return len(list) > 0
 }
 
 func (s *sim) eraseReplica() bool {
 	head, ok := s.pickReplica()
-	return ok && s.erase(s.disks.replica(head.on, head.Replica)...)
+	return ok && s.erase(s.disks.replica(head.replicaID())...)
 }
 
 func (s *sim) eraseNewest() bool {
@@ -112,39 +193,137 @@ func (s *sim) unprotect() bool {
 	head, ok := s.pickReplica()
 	if ok {
 		s.note(head.on, "make %s writable", head.Path)
-		s.must(head.on.Disk().MakeWritable(head.Path))
+		delete(s.guarded, head.content)
+		s.must(head.disk().MakeWritable(head.Path))
 		s.observe()
 	}
 	return ok
 }
 
-// corrupt damages a block of a replica, unless other subvolumes may share that block.
-func (s *sim) corrupt() bool {
+// corruptReplica damages a block of a replica, unless other subvolumes may share that block.
+func (s *sim) corruptReplica() bool {
 	head, ok := s.pickReplica()
-	related := func(v volume) bool { return v.on == head.on && v.family == head.family && v.Replica != head.Replica }
-	if !ok || head.corrupt || slices.ContainsFunc(s.disks, related) {
+	related := func(v volume) bool {
+		return v.place == head.place && v.family == head.family && v.Replica != head.Replica
+	}
+	if !ok || slices.ContainsFunc(s.disks, related) {
 		return false
 	}
-	s.note(head.on, "corrupt %s", head.Path)
-	s.must(head.on.Disk().CorruptFile(head.Path, payloadFile))
-	s.corrupted = true
+	return s.corrupt(head)
+}
+
+// corruptSource damages a block that a share has in common with its local snapshots.
+func (s *sim) corruptSource() bool {
+	share, ok := s.share()
+	sharers := filter(s.disks, func(v volume) bool { return v.place == share.place && v.family == share.family })
+	return ok && s.corrupt(sharers...)
+}
+
+func (s *sim) corrupt(list ...volume) bool {
+	list = filter(list, func(v volume) bool { return !v.corrupt && v.Files[payloadFile] != "" })
+	for _, v := range list {
+		s.note(v.on, "corrupt %s", v.Path)
+		s.rotten[v.family] = true
+		delete(s.guarded, v.content)
+		s.must(v.disk().CorruptFile(v.Path, payloadFile))
+	}
+	s.observe()
+	return len(list) > 0
+}
+
+func (s *sim) setFull(n *node, full bool) bool {
+	if n.full == full {
+		return false
+	}
+	s.note(n, "set the pool full: %t", full)
+	n.full = full
+	s.must(n.Disk(Pool).SetFull(full))
 	return true
+}
+
+func (s *sim) fillSource() bool { return s.setFull(s.at, true) }
+
+func (s *sim) fillTarget() bool {
+	head, ok := s.pickReplica()
+	return ok && s.setFull(head.on, true)
+}
+
+func (s *sim) freeSpace() bool {
+	full := filter(s.members(), func(n *node) bool { return n.full })
+	for _, n := range full {
+		s.setFull(n, false)
+	}
+	return len(full) > 0
+}
+
+func (s *sim) plugUSB(n *node, attached bool) bool {
+	if n.unplugged != attached || n.down {
+		return false
+	}
+	s.note(n, "attach the USB disk: %t", attached)
+	n.unplugged = !attached
+	n.PlugUSB(attached)
+	s.poweredAt = time.Now()
+	return true
+}
+
+// setClock changes the wall clock of an appliance, either while its daemon runs or across a restart.
+func (s *sim) setClock(n *node, offset time.Duration) {
+	restart := !n.down && s.oneIn(2)
+	if restart {
+		s.kill(n)
+	}
+	s.note(n, "set the clock off by %d days", offset/day)
+	n.Appliance.(Clock).SetClock(offset) //nolint:forcetypeassert // Config.Virtual promises it
+	n.wrongClock = offset != 0
+	if restart {
+		s.start(n)
+	}
+}
+
+// breakClock puts the clock of the source or of a holder years into the future or the past.
+func (s *sim) breakClock() bool {
+	if !s.Virtual {
+		return false
+	}
+	n := s.at
+	if head, ok := s.pickReplica(); ok && s.oneIn(2) {
+		n = head.on
+	}
+	years, _ := pick(s, []time.Duration{-20, -3, 2, 16})
+	s.setClock(n, years*365*day)
+	return true
+}
+
+func (s *sim) correctClocks() bool {
+	wrong := filter(s.members(), func(n *node) bool { return n.wrongClock })
+	for _, n := range wrong {
+		s.setClock(n, 0)
+	}
+	return len(wrong) > 0
 }
 
 func (s *sim) kill(n *node) {
 	s.note(n, "power off")
 	n.Kill()
-	n.down, s.poweredAt = true, time.Now()
+	n.down = true
+	s.poweredAt = time.Now()
 	s.observe()
 }
 
-// removeDisk tells the oracle that the disk of a stopped appliance is out of reach.
-func (s *sim) removeDisk(n *node) {
-	s.disks = filter(s.disks, func(v volume) bool { return v.on != n })
+func (s *sim) start(n *node) {
+	s.note(n, "power on")
+	n.Start()
+	n.down = false
+	s.poweredAt = time.Now()
 }
 
+// powerOff stops a holder of the episode's share, or else any other appliance.
 func (s *sim) powerOff() bool {
 	n, ok := pick(s, s.others(s.at))
+	if head, found := s.pickReplica(); found && head.on != s.at {
+		n = head.on
+	}
 	if ok {
 		s.kill(n)
 	}
@@ -152,20 +331,41 @@ func (s *sim) powerOff() bool {
 }
 
 func (s *sim) powerOn() bool {
-	stopped := filter(s.nodes, func(n *node) bool { return n.down && !n.lost })
+	stopped := filter(s.members(), func(n *node) bool { return n.down })
 	for _, n := range stopped {
-		s.note(n, "power on")
-		n.Start()
-		n.down, s.poweredAt = false, time.Now()
+		s.start(n)
 	}
 	return len(stopped) > 0
 }
 
+// loseDatabase relies on the checks after each step: no replica, base, setting or known damage may be lost.
+func (s *sim) loseDatabase() bool {
+	n, _ := pick(s, s.running())
+	if head, ok := s.pickReplica(); ok && s.oneIn(2) {
+		n = head.on
+	}
+	s.note(n, "lose the database")
+	n.LoseDatabase()
+	s.poweredAt = time.Now()
+	return true
+}
+
+// removeDisk tells the oracle that a disk of a stopped appliance is out of reach.
+func (s *sim) removeDisk(p place) {
+	for _, v := range filter(s.disks, func(v volume) bool { return v.place == p }) {
+		delete(s.guarded, v.content)
+		delete(s.pinned, v.UUID)
+	}
+	clear(s.protected)
+	s.disks = filter(s.disks, func(v volume) bool { return v.place != p })
+}
+
 func (s *sim) swapDisk() bool {
 	n, _ := pick(s, s.running())
+	s.setFull(n, false)
 	s.kill(n)
 	s.note(n, "swap the disk")
-	s.removeDisk(n)
+	s.removeDisk(place{n, Pool})
 	n.SwapDisk()
 	s.powerOn()
 	s.eventually(func() error { return s.run(n, "pool", "adopt", Pool) })
@@ -173,34 +373,25 @@ func (s *sim) swapDisk() bool {
 	return true
 }
 
-// lose destroys an appliance with its disk, as long as two others remain.
+// destroy ends an appliance with its disks.
+func (s *sim) destroy(n *node) {
+	s.kill(n)
+	s.note(n, "is lost")
+	s.removeDisk(place{n, Pool})
+	s.removeDisk(place{n, USB})
+	n.lost = true
+	if s.at == n {
+		s.at, _ = pick(s, s.running())
+	}
+}
+
+// lose destroys an appliance and removes it from the mesh, as long as two others remain.
 func (s *sim) lose() bool {
 	n, _ := pick(s, s.running())
 	if len(s.others(n)) < 2 {
 		return false
 	}
-	s.kill(n)
-	s.removeDisk(n)
-	n.lost = true
-	s.at, _ = pick(s, s.running())
+	s.destroy(n)
 	s.must(s.run(s.at, "appliance", "remove", n.Name(), "--lost"))
 	return true
-}
-
-// interruptRun cuts the power of either end shortly after a run has started.
-func (s *sim) interruptRun() bool {
-	t, ok := s.pickTask()
-	victim, _ := pick(s, filter(s.running(), func(n *node) bool { return n == s.at || n.Name() == t.Target }))
-	if !ok || !s.write() {
-		return false
-	}
-	s.try(s.at, "task", "run", t.Name)
-	s.sleep(s.moment())
-	s.kill(victim)
-	return s.powerOn()
-}
-
-// moment returns a time within which a small transfer may or may not finish.
-func (s *sim) moment() time.Duration {
-	return time.Millisecond << s.random.IntN(7)
 }

@@ -1,42 +1,37 @@
 package ownersim
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
-	"btrmesh/mesh/control"
 )
 
-// Every share has two files. Each write replaces the label. The payload never
-// changes, so damage to it survives incremental runs.
-const (
-	labelFile   = "label"
-	payloadFile = "payload"
-	labelFormat = "family %6d version %6d"
-)
+// place is a pool of an appliance.
+type place struct {
+	on   *node
+	pool string
+}
 
-// content identifies the data in a subvolume. A new share starts a family, which
-// its copies, restores and rollbacks inherit. No two writes have the same version.
-type content struct{ family, version int }
+func (p place) disk() Disk { return p.on.Disk(p.pool) }
 
-func (c content) label() []byte { return fmt.Appendf(nil, labelFormat, c.family, c.version) }
+func (p place) reachable() bool { return !p.on.down && (p.pool != USB || !p.on.unplugged) }
 
-func (c content) payload() []byte {
-	return bytes.Repeat(fmt.Appendf(nil, "payload %7d\n", c.family), 256)
+// replicaID identifies a replica.
+type replicaID struct {
+	place
+	name string
 }
 
 // volume is a subvolume on a disk.
 type volume struct {
 	btrfstest.Dumped
 	content
-	on      *node
+	place
 	corrupt bool
 }
 
@@ -47,9 +42,16 @@ func (v volume) good() bool { return !v.corrupt && (v.ReadOnly || v.isShare()) }
 
 func (v volume) snapshotName() string { return path.Base(strings.TrimSuffix(v.Path, "/data")) }
 
+func (v volume) replicaID() replicaID { return replicaID{v.place, v.Replica} }
+
+// sender returns the name of the appliance that sent a received snapshot.
+func (v volume) sender() string { return v.Replica[strings.LastIndex(v.Replica, "@")+1:] }
+
+func (v volume) isRelayed() bool { return strings.Count(v.Replica, "@") > 1 }
+
 func (v volume) String() string {
-	return fmt.Sprintf("%s:%s (%.4s, data %d.%d, of %.4s, good %t, held by %v)",
-		v.on.Name(), v.Path, v.UUID, v.family, v.version, v.ShareUUID, v.good(), v.Tasks)
+	return fmt.Sprintf("%s:%s:%s (%.4s, data %v, of %.4s, good %t, held by %v)",
+		v.on.Name(), v.pool, v.Path, v.UUID, v.content, v.ShareUUID, v.good(), v.Tasks)
 }
 
 // volumes lists subvolumes. Those of one disk are in the order of their creation.
@@ -71,12 +73,30 @@ func (vs volumes) shares(n *node) volumes {
 	return filter(vs, func(v volume) bool { return v.on == n && v.isShare() })
 }
 
+// share returns a share of Pool.
 func (vs volumes) share(n *node, name string) (volume, bool) {
-	return last(filter(vs, func(v volume) bool { return v.on == n && v.Path == name }))
+	return last(filter(vs, func(v volume) bool { return v.place == place{n, Pool} && v.Path == name }))
 }
 
-func (vs volumes) replica(n *node, name string) volumes {
-	return filter(vs, func(v volume) bool { return v.on == n && v.Replica == name })
+// parts returns the subvolumes that are nested in a share, the outer ones first.
+func (vs volumes) parts(share volume) volumes {
+	parts := filter(vs, func(v volume) bool { return v.place == share.place && isInside(v.Path, share.Path) })
+	slices.SortFunc(parts, func(a, b volume) int { return cmp.Compare(a.Path, b.Path) })
+	return parts
+}
+
+func isInside(name, outer string) bool { return strings.HasPrefix(name, outer+"/") }
+
+// tree returns a share followed by its parts.
+func (vs volumes) tree(share volume) volumes { return append(volumes{share}, vs.parts(share)...) }
+
+// isNested reports whether a share of vs contains v.
+func (vs volumes) isNested(v volume) bool {
+	return slices.ContainsFunc(vs, func(outer volume) bool { return outer.place == v.place && isInside(v.Path, outer.Path) })
+}
+
+func (vs volumes) replica(id replicaID) volumes {
+	return filter(vs, func(v volume) bool { return v.replicaID() == id })
 }
 
 func (vs volumes) heldBy(n *node, task string) volumes {
@@ -85,15 +105,34 @@ func (vs volumes) heldBy(n *node, task string) volumes {
 
 // heads returns the newest snapshot of every replica.
 func (vs volumes) heads() (heads volumes) {
-	for i, v := range vs {
-		if v.Replica != "" && len(vs[i+1:].replica(v.on, v.Replica)) == 0 {
+	seen := map[replicaID]bool{}
+	for _, v := range slices.Backward(vs) {
+		if v.Replica != "" && !seen[v.replicaID()] {
+			seen[v.replicaID()] = true
 			heads = append(heads, v)
 		}
 	}
+	slices.Reverse(heads)
 	return heads
 }
 
-func (s *sim) replicaOf(t control.Task) volumes { return s.disks.replica(s.node(t.Target), t.Replica) }
+// address returns the name that selects the replica of v in commands.
+func (vs volumes) address(v volume) string {
+	hasNamesake := slices.ContainsFunc(vs, func(other volume) bool {
+		return other.on == v.on && other.Replica == v.Replica && other.pool != v.pool
+	})
+	if hasNamesake {
+		return v.Replica + ":" + v.pool
+	}
+	return v.Replica
+}
+
+// addressed returns the snapshots of the replica that an address selects.
+func (vs volumes) addressed(n *node, address string) volumes {
+	return filter(vs, func(v volume) bool {
+		return v.on == n && v.reachable() && v.Replica != "" && (address == v.Replica || address == v.Replica+":"+v.pool)
+	})
+}
 
 func sameVolumes(a, b volumes) bool {
 	return slices.EqualFunc(a, b, func(a, b volume) bool { return a.UUID == b.UUID })
@@ -102,9 +141,10 @@ func sameVolumes(a, b volumes) bool {
 // read returns the subvolumes on all disks at one moment.
 func (s *sim) read() volumes {
 	for previous := s.disks; ; {
-		var all volumes
-		for _, n := range filter(s.nodes, func(n *node) bool { return !n.lost }) {
-			all = append(all, s.readDisk(n)...)
+		all := make(volumes, 0, len(previous))
+		for _, n := range s.members() {
+			all = append(all, s.readDisk(place{n, Pool})...)
+			all = append(all, s.readDisk(place{n, USB})...)
 		}
 		if sameVolumes(all, previous) {
 			return all
@@ -113,30 +153,24 @@ func (s *sim) read() volumes {
 	}
 }
 
-func (s *sim) readDisk(n *node) (list volumes) {
-	dump, err := n.Disk().Dump()
+func (s *sim) readDisk(p place) volumes {
+	dump, err := p.disk().Dump()
 	s.must(err)
+	slices.SortFunc(dump, func(a, b btrfstest.Dumped) int { return cmp.Compare(a.ID, b.ID) })
+	list := make(volumes, 0, len(dump))
 	for _, d := range dump {
-		v := volume{Dumped: d, on: n, corrupt: d.Files[payloadFile] == btrfstest.Unreadable}
-		_, err := fmt.Sscanf(d.Files[labelFile], labelFormat, &v.family, &v.version)
-		if err != nil || len(d.Files) != 2 || (!v.corrupt && d.Files[payloadFile] != string(v.payload())) {
-			s.fail("%s is incomplete: %.40q", v, d.Files)
-		}
-		list = append(list, v)
+		d.Replica = p.on.presentName(d.Replica)
+		list = append(list, s.identify(d, p))
 	}
-	slices.SortFunc(list, func(a, b volume) int { return cmp.Compare(a.ID, b.ID) })
 	return list
 }
 
-// record notes that a share has a new content from now on.
-func (s *sim) record(share btrfs.UUID, c content) {
-	if s.history[share] == nil {
-		s.history[share] = map[content]time.Time{}
-	} else {
-		s.history[share][s.contents[share]] = time.Now()
+// presentName returns the name of a replica whose source may have been replaced since it wrote the name.
+func (n *node) presentName(replica string) string {
+	for lost, heir := range n.heirs {
+		if share, inherited := strings.CutSuffix(replica, "@"+lost); inherited {
+			return share + "@" + heir
+		}
 	}
-	s.history[share][c], s.contents[share] = time.Time{}, c
+	return replica
 }
-
-// inTransit reports whether v was sent back to its source for a restore.
-func (v volume) inTransit() bool { return strings.Contains(v.Replica, "@"+v.on.Name()+"@") }

@@ -1,35 +1,69 @@
 // Package ownersim tests a mesh by acting as its owner. From a seed it chooses
-// commands, accidents and mistakes, and after each one it checks the guarantees.
+// commands, accidents, mistakes and pauses, and after each one it checks the guarantees.
 //
-// The oracle learns about shares and copies only from the disks and from what
-// the owner did. It asks the daemons for their tasks, and otherwise treats their
-// answers as claims to check. It shares no code with the packages that it judges.
+// The simulated owner reads the task list to find names for commands. The oracle, in the
+// files oracle_*.go, does not. It knows only the disks and the owner's actions, treats every
+// answer of a daemon as a claim to check, and shares no code with the packages that it judges.
 //
-// Drivers connect it to simulated nodes and to real daemons on btrfs.
+// These functions check the guarantees:
+//
+//  1. Snapshots are complete and identical: identify, checkSnapshot, checkSuccession
+//  2. Interruptions expose nothing partial: identify, checkTree, interrupt, expectOrder
+//  3. "Safe" is based on evidence: checkCopies, checkSafe, checkCoverage, checkAlarms
+//  4. No deletion is a surprise: checkDeletion, checkBases, checkAnnounced
+//  5. Restores are exact: checkShare, checkTree, checkRestored, execRestoreFile
+//  6. Settings stay: checkSettings, reapply
+//  7. Hints are safe to paste: paste, pasteWarning
+//  8. Disks are the source of truth: loseDatabase, followed by all other checks
+//  9. Data goes only where both sides consented: checkConsent
+//
+// Any history must pass those checks. While the owner follows the manual, the mesh is also
+// "in order": expectOrder then requires a current copy of every share and a status without
+// warnings. A mistake or accident ends the order until the owner tidies up.
+//
+// Drivers connect the package to simulated nodes and to real daemons on btrfs.
 package ownersim
 
 import (
 	"net/http"
+	"time"
 
 	"btrmesh/btrfs/btrfstest"
 )
 
-// Pool is the name of the pool of every appliance.
-const Pool = "tank"
+// The pools of every appliance.
+const (
+	Pool = "tank"
+	USB  = "usb"
+)
 
-// Appliance is a paired machine with one pool.
+// Appliance is a machine with two pools.
 type Appliance interface {
 	Name() string
-	// Request sends a request to the control API and returns the body of the response.
+	// Address returns the address at which other appliances join it.
+	Address() string
+	// Request sends a request to the control API as root and returns the body of the response.
 	Request(*http.Request) ([]byte, error)
-	// Kill stops the daemon without warning.
+	// Kill stops the daemon without warning. It may be called during a Request.
 	Kill()
+	// Stop shuts the daemon down.
+	Stop()
 	// Start starts the daemon and waits until it answers.
 	Start()
-	// SwapDisk exchanges the disk of a stopped appliance with its spare, which starts out empty.
+	// LoseDatabase restarts the daemon without its database, but with its key and mirror.
+	LoseDatabase()
+	// SwapDisk exchanges the disk of Pool in a stopped appliance with its spare, which starts out empty.
 	SwapDisk()
-	// Disk returns the disk that is mounted now.
-	Disk() Disk
+	// PlugUSB attaches or detaches the disk of USB. It may restart the daemon.
+	PlugUSB(attached bool)
+	// Disk returns the disk of a pool.
+	Disk(pool string) Disk
+}
+
+// Clock is implemented by the appliances of a simulation in virtual time.
+type Clock interface {
+	// SetClock makes the wall clock differ from the true time by offset.
+	SetClock(offset time.Duration)
 }
 
 // Disk gives access to a pool without the daemon's knowledge. Paths are relative
@@ -43,4 +77,5 @@ type Disk interface {
 	DeleteSubvolume(path string) error
 	MakeWritable(path string) error
 	CorruptFile(path, name string) error
+	SetFull(full bool) error
 }

@@ -29,13 +29,13 @@ func (s *sim) pasteWarning() bool {
 	s.note(n, "warning %s: %s", w.Code, w.Text)
 	c, done := s.paste(n, w.Hints[0])
 	continued := len(w.Hints) > 1 && strings.HasPrefix(w.Hints[1], "then")
-	besideOriginal := strings.HasSuffix(c.verb, " restore") && c.as != n.task(c.object).Share
+	besideOriginal := strings.HasSuffix(c.verb, " restore") && !strings.Contains(w.Text, c.as)
 	if !done || c.readOnly() || c.verb == "replica verify" || continued || besideOriginal || !s.available() {
 		return true
 	}
 	s.Tally.add("checked: hint ends its warning")
-	s.eventually(func() error {
-		st := s.status(n)
+	s.await(func(statuses map[*node]control.Status) error {
+		st := statuses[n]
 		isSame := func(now control.Condition) bool { return now.Text == w.Text && slices.Equal(now.Hints, w.Hints) }
 		if slices.ContainsFunc(st.Warnings, isSame) {
 			return fmt.Errorf("the hint %q did not end the warning %s\n%s", c.verb, w.Code, describe(st))
@@ -80,7 +80,7 @@ func (s *sim) paste(n *node, hint string) (c command, done bool) {
 	for i, word := range words {
 		words[i] = strings.NewReplacer("APPLIANCE", other.Name(), "POOL", Pool).Replace(word)
 	}
-	c, err = parse(words)
+	c, err = parse(n, words)
 	s.must(err)
 	if c.verb == "replica delete" || c.verb == "appliance remove" {
 		s.fail("the first hint is destructive: %s", hint)
@@ -90,6 +90,9 @@ func (s *sim) paste(n *node, hint string) (c command, done bool) {
 	}
 	s.Tally.add("hint: " + c.verb)
 	err = s.run(n, words...)
+	if c.skipDamaged && hasCode(err, control.CodeRestoreIncomplete) {
+		return c, true
+	}
 	if err != nil && s.available() && !open && !leadsOn(err, hint) {
 		s.fail("the hint %q is a dead end: %v", c.verb, err)
 	}

@@ -3,9 +3,10 @@ package ownersim
 import (
 	"cmp"
 	"slices"
+	"strings"
+	"time"
 
-	"btrmesh/btrfs"
-	"btrmesh/mesh/control"
+	"btrmesh/btrfs/btrfstest"
 )
 
 // observe reads the disks and checks every change since the last call. It reports
@@ -13,19 +14,21 @@ import (
 func (s *sim) observe() (changed bool) {
 	before := s.disks
 	s.disks = s.read()
-	for _, v := range filter(s.disks, volume.isShare) {
-		s.checkShare(v)
+	for _, v := range s.disks {
+		if v.isShare() {
+			s.checkShare(v)
+		}
 	}
 	for _, v := range s.disks {
 		if !v.isShare() {
-			s.checkSnapshot(v)
+			s.checkSnapshot(v, before)
 		}
 	}
 	if sameVolumes(before, s.disks) {
 		return false
 	}
 	for _, head := range s.disks.heads() {
-		if previous, ok := last(before.replica(head.on, head.Replica)); ok && previous.ID < head.ID {
+		if previous, ok := last(before.replica(head.replicaID())); ok && previous.ID < head.ID {
 			s.checkSuccession(previous, head)
 		}
 	}
@@ -35,58 +38,109 @@ func (s *sim) observe() (changed bool) {
 			s.checkDeletion(v)
 		}
 	}
-	for _, n := range s.running() {
-		for _, t := range n.shareTasks() {
-			if t.Name != s.releasing && s.hasBase(before, n, t) && !s.hasBase(s.disks, n, t) {
-				s.fail("the last common snapshot of %s on %s was deleted", t.Name, n.Name())
-			}
-		}
-	}
+	s.checkBases(before)
 	return true
 }
 
-// checkShare checks that only the owner changes a share, and that a new one holds the requested data.
-func (s *sim) checkShare(v volume) {
-	want, known := s.contents[v.UUID]
-	switch {
-	case known && v.content != want:
-		s.fail("live data was overwritten: %s held %v", v, want)
-	case known:
-	case slices.Contains(v.on.restores[v.Path], v.content):
-		delete(v.on.restores, v.Path)
-		s.record(v.UUID, v.content)
-	default:
-		s.fail("a restore returned the wrong data: %s, want one of %v", v, v.on.restores[v.Path])
+// identify finds the content of a subvolume. It fails unless the files are exactly those that some share had.
+func (s *sim) identify(d btrfstest.Dumped, p place) volume {
+	v := volume{Dumped: d, place: p, corrupt: d.Files[payloadFile] == btrfstest.Unreadable}
+	for _, data := range d.Files {
+		if c := s.writes[data]; c.version > v.version {
+			v.content = c
+		}
 	}
+	want := s.revisions[v.content].files
+	for name, data := range d.Files {
+		if _, expected := want[name]; !expected && data != "" { // a new file is empty at first
+			s.fail("%s has the unexpected file %q: %.40q", v, name, data)
+		}
+	}
+	for name, data := range want {
+		got := d.Files[name]
+		lostToRot := name == payloadFile && s.rotten[v.family] && (v.corrupt || got == "")
+		if got != data && !lostToRot {
+			s.fail("%s is incomplete: %q has %.40q, want %.40q", v, name, got, data)
+		}
+	}
+	return v
 }
 
 // checkSnapshot checks that a snapshot is a state of its own share, equal on all disks and for ever.
-func (s *sim) checkSnapshot(v volume) {
-	if _, seen := s.contents[v.UUID]; !seen {
-		if !v.ReadOnly {
-			s.fail("a new snapshot is writable: %s", v)
-		}
-		s.knownBad[v.UUID], s.suspect[v.UUID] = v.corrupt && s.knownBad[v.ParentUUID], s.suspect[v.ParentUUID]
+func (s *sim) checkSnapshot(v volume, before volumes) {
+	if _, seen := s.seenAt[v.UUID]; !seen {
+		s.checkNewSnapshot(v, before)
 	}
-	for _, id := range []btrfs.UUID{v.UUID, v.Origin()} {
-		if want, seen := s.contents[id]; seen && v.content != want {
-			s.fail("a snapshot differs from its original: %s, want %v", v, want)
-		}
-		s.contents[id] = v.content
+	if want := s.moments[v.Origin()].content; v.content != want {
+		s.fail("a snapshot differs from its original: %s, want %v", v, want)
 	}
-	s.delivered[v.ReceivedUUID] = true
-	if v.Replica == "" && !v.ReceivedUUID.IsZero() {
-		return // a task's copy of a received snapshot does not name its share
+	for _, task := range v.Tasks {
+		s.lastHeld[taskID{v.on, task}] = s.shareOf(v)
 	}
-	if _, ok := s.history[cmp.Or(v.ShareUUID, v.ParentUUID)][v.content]; !ok {
+}
+
+func (s *sim) checkNewSnapshot(v volume, before volumes) {
+	s.seenAt[v.UUID] = time.Now()
+	s.knownBad[v.UUID] = v.corrupt && s.knownBad[v.ParentUUID]
+	s.suspect[v.UUID] = s.suspect[v.ParentUUID]
+	if !v.ReadOnly {
+		s.fail("a new snapshot is writable: %s", v)
+	}
+	if _, known := s.moments[v.Origin()]; !known {
+		s.moments[v.Origin()] = s.momentOf(v, before)
+	}
+	if _, had := s.history[s.shareOf(v)][v.content]; !had {
 		s.fail("a snapshot holds data that its share never had: %s", v)
+	}
+	if v.Replica != "" {
+		s.checkConsent(v)
+	}
+}
+
+// momentOf describes the share of a snapshot that was taken since the disks were as in before.
+func (s *sim) momentOf(v volume, before volumes) moment {
+	m := moment{share: cmp.Or(v.ShareUUID, v.ParentUUID), content: v.content}
+	for _, disks := range []volumes{before, s.disks} {
+		if share, exists := disks.find(m.share); exists {
+			m.layouts = append(m.layouts, s.layoutOf(disks, share))
+		}
+	}
+	return m
+}
+
+// inTransit reports whether v was sent back to its source for a restore.
+func (s *sim) inTransit(v volume) bool {
+	hops := strings.Split(v.Replica, "@")
+	if len(hops) < 3 {
+		return false
+	}
+	isOwn := func(name string) bool { return name == v.on.Name() || s.node(name).lost }
+	return slices.ContainsFunc(hops[1:len(hops)-1], isOwn) && v.pool == Pool && !s.relays[v.replicaID()]
+}
+
+// checkConsent checks that both the sender and the holder agreed to a received snapshot.
+func (s *sim) checkConsent(v volume) {
+	sender := s.node(v.sender())
+	if sender == v.on || s.inTransit(v) {
+		return
+	}
+	s.Tally.add("checked: consent")
+	if !sender.accepted[v.on.Name()] {
+		s.fail("%s sent data to a holder that its owner never accepted: %s", sender.Name(), v)
+	}
+	if !v.on.granted[grantID{v.pool, sender.Name()}] {
+		s.fail("%s wrote to a pool without a grant: %s", sender.Name(), v)
+	}
+	if s.private[s.shareOf(v)] {
+		s.fail("a restored share was replicated although nobody asked for it: %s", v)
 	}
 }
 
 // checkSuccession checks that a newly created share continues the replica of another only on request.
 func (s *sim) checkSuccession(previous, head volume) {
-	share, exists := s.disks.find(head.ShareUUID)
-	if exists && share.ParentUUID.IsZero() && head.family != previous.family && !s.sentInFull[head.Replica] {
+	share, exists := s.disks.find(s.shareOf(head))
+	unrelated := head.family != previous.family && head.family != 0 && previous.family != 0
+	if exists && share.ParentUUID.IsZero() && unrelated && !s.sentInFull[share.on] {
 		s.fail("an unrelated share took over a replica: %s", head)
 	}
 }
@@ -95,49 +149,86 @@ func (s *sim) checkSuccession(previous, head volume) {
 func (s *sim) checkDeletion(v volume) {
 	s.Tally.add("checked: deletion")
 	s.checkUnpinned(v)
-	head, _ := last(s.disks.replica(v.on, v.Replica))
-	switch {
-	case v.isShare():
+	if v.isShare() {
 		s.fail("a share was deleted: %s", v)
-	case v.good() && !s.survives(v.family):
+	}
+	if v.family == 0 {
+		return
+	}
+	if v.Replica != "" && !s.inTransit(v) {
+		s.checkPruning(v)
+	}
+	if !v.good() {
+		return
+	}
+	hasWork := func(other volume) bool { return s.includes(other.content, v.content) }
+	isEqual := func(other volume) bool { return other.content == v.content && !other.isShare() }
+	switch {
+	case !s.survives(v.family):
 		s.fail("the last good copy was deleted: %s", v)
-	case v.Replica != "" && !v.inTransit() && head.family != v.family:
+	case v.version > s.forsaken[v.family] && !slices.ContainsFunc(s.copiesOf(v.family), hasWork):
+		s.fail("the only copy of newer work was deleted: %s", v)
+	case s.guarded[v.content] && !slices.ContainsFunc(s.copiesOf(v.family), isEqual):
+		s.fail("the last snapshot before a mass change was deleted: %s", v)
+	}
+}
+
+// checkPruning judges the deletion of a received snapshot by retention.
+func (s *sim) checkPruning(v volume) {
+	head, _ := last(s.disks.replica(v.replicaID()))
+	if head.family != v.family && head.family != 0 {
 		s.fail("the history of an earlier share was pruned: %s", v)
 	}
+	if age := time.Since(s.seenAt[v.UUID]); age < v.on.grants[grantID{v.pool, v.sender()}].minKeep() {
+		s.fail("a snapshot was pruned before its minimum age, after %s: %s", age, v)
+	}
 }
 
-// survives reports whether a share or an intact snapshot of a family exists.
-func (s *sim) survives(family int) bool {
-	return slices.ContainsFunc(s.disks, func(v volume) bool { return v.family == family && (v.isShare() || s.intact(v)) })
+// checkUnpinned fails if btrmesh deleted a pinned snapshot.
+func (s *sim) checkUnpinned(deleted volume) {
+	if s.pinned[deleted.UUID] != "" {
+		s.fail("a pinned snapshot was deleted: %s", deleted)
+	}
 }
 
-// hasBase reports whether both ends of a task have a trustworthy snapshot in common.
-func (s *sim) hasBase(disks volumes, source *node, t control.Task) bool {
-	received := disks.replica(s.node(t.Target), t.Replica)
-	return slices.ContainsFunc(disks.heldBy(source, t.Name), func(sent volume) bool {
-		return slices.ContainsFunc(received, func(v volume) bool { return v.ReadOnly && !s.suspect[v.UUID] && v.Origin() == sent.Origin() })
-	})
+// checkAnnounced judges snapshots that the owner deleted by name. announced tells whether the command warned.
+func (s *sim) checkAnnounced(deleted volumes, announced bool) {
+	for _, v := range deleted {
+		s.checkUnpinned(v)
+		s.condemn(v)
+	}
+	s.observe()
+	for _, v := range deleted {
+		if v.good() && v.family != 0 && !s.survives(v.family) && !announced {
+			s.fail("the last copy was deleted without notice: %s", v)
+		}
+	}
 }
 
-// grant holds the limits of a grant.
-type grant struct{ quotaBytes, minKeepSeconds int64 }
+// copiesOf returns the shares and intact snapshots of a family.
+func (s *sim) copiesOf(family int) volumes {
+	return filter(s.disks, func(v volume) bool { return v.family == family && (v.isShare() || s.intact(v)) })
+}
 
-// checkSettings checks that all tasks and grants are as the owner left them.
-func (s *sim) checkSettings(n *node, st control.Status) {
-	for name, want := range n.settings {
-		if got := n.task(name).TaskSettings; got != want {
-			s.fail("a setting changed: %s on %s has %+v, want %+v", name, n.Name(), got, want)
+func (s *sim) survives(family int) bool { return len(s.copiesOf(family)) > 0 }
+
+// checkBases checks that a replica keeps a snapshot in common with its sender.
+func (s *sim) checkBases(before volumes) {
+	for _, head := range before.heads() {
+		if s.inTransit(head) || s.released[head.Origin()] || !s.isBase(before, head) {
+			continue
+		}
+		stillCommon := func(v volume) bool { return s.isBase(s.disks, v) }
+		if !slices.ContainsFunc(s.disks.replica(head.replicaID()), stillCommon) {
+			s.fail("the last common snapshot was deleted: %s", head)
 		}
 	}
-	grants := map[string]grant{}
-	for _, pool := range filter(st.Pools, func(p control.Pool) bool { return p.Self }) {
-		for _, g := range pool.ReceivesFrom {
-			grants[g.Appliance] = grant{*cmp.Or(g.QuotaBytes, new(int64)), *cmp.Or(g.MinKeepSeconds, new(int64))}
-		}
+}
+
+// isBase reports whether a received snapshot is trustworthy and a task of its sender holds the original.
+func (s *sim) isBase(disks volumes, received volume) bool {
+	isOriginal := func(v volume) bool {
+		return len(v.Tasks) > 0 && v.Origin() == received.Origin() && v.on.Name() == received.sender() && !v.corrupt
 	}
-	for source, want := range n.grants {
-		if got, ok := grants[source]; !s.node(source).lost && (!ok || got != want) {
-			s.fail("a grant changed: %s has %+v, want %+v for %s", n.Name(), grants, want, source)
-		}
-	}
+	return received.ReadOnly && !s.suspect[received.UUID] && slices.ContainsFunc(disks, isOriginal)
 }

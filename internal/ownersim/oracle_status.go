@@ -1,6 +1,7 @@
 package ownersim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,17 +12,26 @@ import (
 	"btrmesh/mesh/control"
 )
 
-const stateSafe = "safe"
+const (
+	stateSafe = "safe"
+	maxLag    = 3 * time.Hour // three times the longest interval that the owner sets
+)
 
-var errBusy = errors.New("the mesh does not come to rest")
+// errUnreconciled marks an error that may last until the next check of a policy.
+var errUnreconciled = errors.New("although its tasks were stopped")
 
 // checkStatus compares the status of one appliance with the disks.
 func (s *sim) checkStatus(st control.Status) error {
 	var errs []error
 	atRisk := false
 	for _, p := range st.Protection {
-		errs = append(errs, s.checkCopies(p), s.checkState(p))
-		atRisk = atRisk || p.State != stateSafe
+		s.Tally.add("checked: share " + p.State)
+		errs = append(errs, s.checkCopies(p))
+		if p.State == stateSafe {
+			errs = append(errs, s.checkSafe(p), s.checkAlarms(p))
+		} else {
+			atRisk = true
+		}
 	}
 	alarming := st.Verdict.Level == control.Degraded || st.Verdict.Level == control.Critical
 	understated := st.Exit() == control.ExitOK || (st.Verdict.Level == control.Critical && st.Exit() != control.ExitCritical)
@@ -33,27 +43,18 @@ func (s *sim) checkStatus(st control.Status) error {
 			errs = append(errs, fmt.Errorf("%s is shown as %s", a.Name, a.State))
 		}
 	}
-	return errors.Join(append(errs, s.checkCoverage(st), s.checkResent(), s.checkQuiet(st))...)
-}
-
-// intact reports whether a snapshot may count as a copy. Silent corruption
-// disqualifies it only once a verification has seen it.
-func (s *sim) intact(v volume) bool { return v.ReadOnly && !s.knownBad[v.UUID] }
-
-// staleFor returns for how long the share of a received snapshot has had newer data.
-func (s *sim) staleFor(v volume) time.Duration {
-	if at := s.history[v.ShareUUID][v.content]; !at.IsZero() {
-		return time.Since(at)
-	}
-	return 0
+	return errors.Join(append(errs, s.checkCoverage(st))...)
 }
 
 // checkCopies checks that each copy that is shown as confirmed exists and is no older than shown.
 func (s *sim) checkCopies(p control.Protection) error {
-	confirmed := filter(p.Copies, func(c control.Copy) bool { return c.State == "intact" && !c.Offline })
-	for _, c := range confirmed {
-		head, exists := last(s.disks.replica(s.node(c.Appliance), c.Replica))
-		if !exists || head.on.down || head.ShareUUID != p.ShareUUID || !s.intact(head) {
+	for _, c := range p.Copies {
+		if c.State != control.CopyIntact || c.Offline {
+			continue
+		}
+		inPool := func(v volume) bool { return v.pool == c.Pool }
+		head, exists := last(filter(s.disks.addressed(s.node(c.Appliance), c.Replica), inPool))
+		if !exists || s.shareOf(head) != p.ShareUUID || !s.intact(head) {
 			return fmt.Errorf("a copy is shown as intact and is not: %s on %s", c.Replica, c.Appliance)
 		}
 		if c.AgeSeconds != nil && s.staleFor(head) > control.Seconds(*c.AgeSeconds)+s.Patience {
@@ -63,159 +64,98 @@ func (s *sim) checkCopies(p control.Protection) error {
 	return nil
 }
 
-// checkState checks that a share is called safe only if it is, and always if it is beyond doubt.
-func (s *sim) checkState(p control.Protection) error {
+// checkSafe checks that a share that is called safe has enough intact, current and whole copies on other disks.
+func (s *sim) checkSafe(p control.Protection) error {
 	share, exists := s.disks.find(p.ShareUUID)
-	if p.State != stateSafe {
-		s.Tally.add("checked: share " + p.State)
-		if exists && s.healthy(share) && int64(len(filter(tasksOf(share), s.upToDate))) >= p.WantedCopies {
-			return fmt.Errorf("a healthy share is shown as %s: %s", p.State, share)
-		}
-		return nil
-	}
-	s.Tally.add("checked: share safe")
-	if !exists {
+	if s.node(p.Appliance).lost { // the others know only that it is silent
+		share = volume{}
+		share.UUID = p.ShareUUID
+	} else if !exists && !s.protected[p.ShareUUID] {
+		return fmt.Errorf("a share that is gone is shown as safe, %w: %s on %s", errUnreconciled, p.Share, p.Appliance)
+	} else if !exists {
 		return fmt.Errorf("a share that is gone is shown as safe: %s on %s", p.Share, p.Appliance)
 	}
-	var interval time.Duration
-	for _, t := range tasksOf(share) {
-		interval = max(interval, time.Duration(t.EverySeconds)*time.Second)
+	places := s.placesOf(share)
+	for _, part := range s.disks.parts(share) {
+		if !s.waived[part.family] && !s.private[part.UUID] && part.family != 0 {
+			withPart := s.placesOf(part)
+			places = filter(places, func(p place) bool { return slices.Contains(withPart, p) })
+		}
 	}
-	protects := func(v volume) bool {
-		return v.ShareUUID == share.UUID && v.on != share.on && !v.on.down && s.intact(v) && s.staleFor(v) <= 3*interval
-	}
-	if int64(len(filter(s.disks.heads(), protects))) < max(p.WantedCopies, 1) {
-		return fmt.Errorf("a share without enough current copies is shown as safe: %s", share)
-	}
-	if name := s.formerName[share.UUID]; s.displaces(share, name) {
-		return fmt.Errorf("a share is shown as safe although %q has taken its place: %s", name, share)
+	if int64(len(places)) < max(p.WantedCopies, 1) {
+		return fmt.Errorf("a share without enough current and whole copies is shown as safe: %s", share)
 	}
 	return nil
 }
 
-func allTasksOf(share volume) []control.Task {
-	return filter(share.on.shareTasks(), func(t control.Task) bool { return t.ShareUUID == share.UUID })
+// placesOf returns the other disks that have an intact and current copy of one subvolume.
+func (s *sim) placesOf(share volume) (places []place) {
+	for _, v := range s.headsOf(share.UUID) {
+		protects := v.place != share.place && v.reachable() && s.intact(v) && s.staleFor(v) <= maxLag
+		if protects && !slices.Contains(places, v.place) {
+			places = append(places, v.place)
+		}
+	}
+	return places
 }
 
-// tasksOf returns the enabled tasks of a share.
-func tasksOf(share volume) []control.Task {
-	return filter(allTasksOf(share), func(t control.Task) bool { return t.Enabled })
-}
-
-// displaces reports whether a share without a task has the name under which share is replicated.
-func (s *sim) displaces(share volume, name string) bool {
-	other, exists := s.disks.share(share.on, name)
-	claimed := slices.ContainsFunc(share.on.tasks, func(t control.Task) bool { return t.ShareUUID == other.UUID || t.Share == name })
-	return exists && !claimed && slices.ContainsFunc(tasksOf(share), func(t control.Task) bool {
-		return t.Replica == name+"@"+share.on.Name()
-	})
-}
-
-// contested reports whether another share could be taken for share: it has one
-// of its former names, or both were promoted from one original.
-func (s *sim) contested(share volume) bool {
-	from, promoted := s.promotions[share.UUID]
-	tasks := tasksOf(share)
-	return slices.ContainsFunc(s.disks, func(other volume) bool {
-		namesake := other.on == share.on && slices.ContainsFunc(tasks, func(t control.Task) bool {
-			return share.on.names[taskName{t.Name, other.Path}]
-		})
-		rival := promoted && s.promotions[other.UUID].ShareUUID == from.ShareUUID
-		return other.UUID != share.UUID && (namesake || rival)
-	})
-}
-
-// promoted reports whether a live share took over from the replica of head.
-func (s *sim) promoted(head volume) bool {
-	return slices.ContainsFunc(s.disks.shares(head.on), func(v volume) bool { return s.promotions[v.UUID].Replica == head.Replica })
-}
-
-// upToDate reports whether the replica of t is a good copy of the present data of its share.
-func (s *sim) upToDate(t control.Task) bool {
-	head, exists := last(s.replicaOf(t))
-	usable := exists && head.good() && !s.suspect[head.UUID] && !head.on.down && !s.promoted(head)
-	return usable && head.ShareUUID == t.ShareUUID && s.staleFor(head) == 0
-}
-
-func (s *sim) healthy(share volume) bool {
-	return !share.on.down && !s.contested(share) && slices.ContainsFunc(tasksOf(share), s.upToDate)
+// checkAlarms checks that a share is not called safe while its mass change awaits the owner's decision.
+func (s *sim) checkAlarms(p control.Protection) error {
+	for _, head := range s.headsOf(p.ShareUUID) {
+		for _, v := range s.disks.replica(head.replicaID()) {
+			rewritten := head.Files[documentName(documents-1)] != v.Files[documentName(documents-1)]
+			if s.guarded[v.content] && v.good() && rewritten && head.reachable() && !head.isRelayed() {
+				return fmt.Errorf("a share is shown as safe after a mass change: %s", head)
+			}
+		}
+	}
+	return nil
 }
 
 // checkCoverage checks that the status assesses every share that is meant to have a copy.
 func (s *sim) checkCoverage(st control.Status) error {
-	assessed := func(id btrfs.UUID) bool {
-		return slices.ContainsFunc(st.Protection, func(p control.Protection) bool { return p.ShareUUID == id })
-	}
-	for _, n := range s.running() {
-		for _, t := range n.shareTasks() {
-			if t.Enabled && !assessed(t.ShareUUID) {
-				return fmt.Errorf("the share of a task is not assessed: %s on %s", t.Name, n.Name())
-			}
-		}
-	}
-	for id, from := range s.promotions {
-		share, exists := s.disks.find(id)
+	for _, share := range s.disks {
+		from, promoted := s.promotions[share.UUID]
 		_, hasReplica := s.disks.find(from.UUID)
-		if exists && hasReplica && !share.on.down && len(allTasksOf(share)) == 0 && !assessed(id) {
-			return fmt.Errorf("a promoted share is not assessed: %s", share)
+		isOnlyCopy := promoted && hasReplica && s.private[share.UUID]
+		expected := (s.protected[share.UUID] || isOnlyCopy) && !share.on.down
+		if _, assessed := protectionOf(st, share.UUID); expected && !assessed {
+			return fmt.Errorf("a share is not assessed: %s", share)
 		}
 	}
 	return nil
 }
 
-// checkResent checks that a task without a replica runs at once, or says why it failed.
-func (s *sim) checkResent() error {
-	for _, share := range filter(s.disks, volume.isShare) {
-		for _, t := range tasksOf(share) {
-			if s.available() && t.Code == "" && len(s.replicaOf(t)) == 0 {
-				return fmt.Errorf("a missing replica is not sent again: %s on %s is %s (%s)", t.Name, share.on.Name(), t.State, t.Reason)
-			}
-		}
-	}
-	return nil
+func protectionOf(st control.Status, share btrfs.UUID) (control.Protection, bool) {
+	return last(filter(st.Protection, func(p control.Protection) bool { return p.ShareUUID == share }))
 }
 
-// flaw returns a reason why the mesh may raise a warning, or nil if there is none.
-func (s *sim) flaw() error {
-	if !s.available() {
-		return errors.New("an appliance is unavailable")
+// checkSettings checks that the tasks and grants are as the owner left them.
+func (s *sim) checkSettings(n *node, st control.Status) {
+	for name, want := range n.tasks {
+		got, listed := last(filter(st.Send, func(t control.Task) bool { return t.Name == name }))
+		if !listed && !want.byHand {
+			delete(n.tasks, name)
+			continue
+		}
+		if shown := (taskSetting{TaskSettings: got.TaskSettings}); shown.with(want.TaskSettings) != shown {
+			s.fail("a setting changed: %s on %s has %+v, want %+v", name, n.Name(), got.TaskSettings, want.TaskSettings)
+		}
 	}
-	maintained := map[btrfs.UUID]bool{}
-	for _, n := range s.running() {
-		for _, t := range n.tasks {
-			share, exists := s.disks.find(t.ShareUUID)
-			head, _ := last(s.replicaOf(t))
-			maintained[head.UUID] = true
-			if t.Enabled && (!exists || !s.healthy(share) || !s.upToDate(t) || t.Code != "") {
-				return fmt.Errorf("%s on %s is not up to date: %s (%s)", t.Name, n.Name(), t.State, t.Reason)
+	for _, pool := range filter(st.Pools, func(p control.Pool) bool { return p.Self && p.Problem == "" }) {
+		shown := map[grantID]grant{}
+		for _, g := range pool.ReceivesFrom {
+			shown[grantID{pool.Name, g.Appliance}] = grant{*cmp.Or(g.QuotaBytes, new(int64)), *cmp.Or(g.MinKeepSeconds, new(int64))}
+		}
+		for _, source := range s.members() {
+			id := grantID{pool.Name, source.Name()}
+			got, isShown := shown[id]
+			want, isGiven := n.grants[id]
+			if got != want || isShown != isGiven {
+				s.fail("a grant changed: %s has %+v, want %+v", n.Name(), shown, n.grants)
 			}
-			unsent := func(v volume) bool { return v.content != share.content }
-			if exists && len(tasksOf(share)) == 0 && slices.ContainsFunc(s.disks.heldBy(n, t.Name), unsent) {
-				return fmt.Errorf("%s may have changed after a failover", share)
-			}
 		}
 	}
-	for _, head := range s.disks.heads() {
-		if !head.good() || s.suspect[head.UUID] || !maintained[head.UUID] || s.promoted(head) {
-			return fmt.Errorf("%s is damaged, abandoned or promoted", head)
-		}
-	}
-	return nil
-}
-
-// checkQuiet checks that a healthy mesh raises no warning.
-func (s *sim) checkQuiet(st control.Status) error {
-	if healthy := s.flaw() == nil; !healthy {
-		return nil
-	}
-	s.Tally.add("checked: healthy mesh")
-	for _, w := range st.Warnings {
-		countedByKernel := s.corrupted && w.Code == "pool.device_error"
-		if w.Level != control.Note && !countedByKernel {
-			return fmt.Errorf("a healthy mesh has the warning %s", w.Code)
-		}
-	}
-	return nil
 }
 
 func describe(st control.Status) string {
@@ -224,7 +164,10 @@ func describe(st control.Status) string {
 		lines = append(lines, fmt.Sprintf("%s:%s (%.4s) is %s", p.Appliance, p.Share, p.ShareUUID, p.State))
 	}
 	for _, w := range st.Warnings {
-		lines = append(lines, w.Code+": "+w.Text)
+		lines = append(lines, fmt.Sprintf("%s: %s %q", w.Code, w.Text, w.Hints))
+	}
+	for _, t := range st.Send {
+		lines = append(lines, fmt.Sprintf("task %s of %s (%.4s) is %s %s", t.Name, t.Share, t.ShareUUID, t.State, t.Reason))
 	}
 	return strings.Join(lines, "\n  ")
 }

@@ -1,16 +1,14 @@
 package ownersim
 
 import (
+	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
 )
 
@@ -19,102 +17,106 @@ type Config struct {
 	Seed     uint64
 	Steps    int           // the minimum number of operations
 	Patience time.Duration // how long a status may be wrong while all connections are up
-	Virtual  bool          // time is virtual, so the owner may let minutes pass
+	Virtual  bool          // time is virtual, so the owner may let days pass; every appliance is then a Clock
 	Tally    *Tally
 }
 
 const (
-	reportReuse   = 1050 * time.Millisecond // a status may repeat reports for this long
-	reconnectTime = time.Minute             // to notice that an appliance stopped or started
+	reportReuse    = 1050 * time.Millisecond // a status may repeat reports for this long
+	reconciliation = 25 * time.Second        // for a policy to notice a change
+	reconnectTime  = time.Minute             // to notice that an appliance stopped or started
+	maxBackoff     = 3 * time.Minute         // that a task may wait after it failed during a simulation
+	day            = 24 * time.Hour
 )
 
 // node is an appliance and the owner's knowledge of it.
 type node struct {
 	Appliance
-	down, lost, serviceOff, hasPolicy bool
+	configuration
 
-	tasks    []control.Task                  // as last listed
-	settings map[string]control.TaskSettings // as the owner set them, by task
-	names    map[taskName]bool               // every name that the share of a task has had
-	grants   map[string]grant                // as the owner set them, by source
-	restores map[string][]content            // the acceptable contents of each requested share
+	down       bool
+	lost       bool
+	serviceOff bool
+	unplugged  bool // the disk of USB
+	full       bool // the disk of Pool
+	wrongClock bool
+	restores   map[string]restoration // by the name of the requested share
+	heirs      map[string]string      // by lost appliance: the successor to which this one gave its replicas
+	recovering bool                   // any restored share may appear
 }
-
-type taskName struct{ task, share string }
 
 type sim struct {
 	Config
+	intent
+	ledger
+
 	t      *testing.T
 	random *rand.Rand
 	nodes  []*node
 	log    []string
 	serial int
+	steps  int
 
 	// The operations of one episode concern one share name on one appliance.
 	at   *node
 	name string
 
-	disks      volumes
-	history    map[btrfs.UUID]map[content]time.Time // by share: when each content was overwritten; zero if current
-	contents   map[btrfs.UUID]content               // of every subvolume that was seen
-	condemned  map[btrfs.UUID]bool                  // subvolumes that the owner deleted by name
-	knownBad   map[btrfs.UUID]bool                  // snapshots in which a verification found damage
-	suspect    map[btrfs.UUID]bool                  // their unverified relatives, which may count as damaged or intact
-	delivered  map[btrfs.UUID]bool                  // snapshots that a target has received
-	promotions map[btrfs.UUID]volume                // by share: the snapshot that it was promoted from
-	formerName map[btrfs.UUID]string                // by share
-	sentInFull map[string]bool                      // replicas for which the owner requested a full run
-	pinned     map[btrfs.UUID]string                // the task or replica through which each snapshot was pinned
-	releasing  string                               // the task whose snapshots the owner is releasing
-	poweredAt  time.Time                            // when an appliance last stopped or started
-	corrupted  bool                                 // a disk has had a bad block
-	refusal    *refusal                             // the last failed command of this step
+	// The result of settle holds until time passes or the owner acts.
+	statuses     map[*node]control.Status
+	settledAt    time.Time
+	settledAfter int // entries of the log
+
+	poweredAt time.Time // when an appliance last stopped or started
+	refusal   *refusal  // the last failed command of this step
 }
 
-// Run runs one simulation on three or more appliances that are online and have no shares.
+// Run runs one simulation on three appliances that are running, unpaired and without shares.
 func Run(t *testing.T, c Config, appliances ...Appliance) {
 	t.Helper()
-	s := &sim{
-		Config: c, t: t, random: rand.New(rand.NewPCG(c.Seed, 0)),
-		history: map[btrfs.UUID]map[content]time.Time{}, contents: map[btrfs.UUID]content{},
-		condemned: map[btrfs.UUID]bool{}, knownBad: map[btrfs.UUID]bool{}, suspect: map[btrfs.UUID]bool{},
-		sentInFull: map[string]bool{}, delivered: map[btrfs.UUID]bool{},
-		promotions: map[btrfs.UUID]volume{}, formerName: map[btrfs.UUID]string{}, pinned: map[btrfs.UUID]string{},
-	}
+	s := &sim{Config: c, t: t, random: rand.New(rand.NewPCG(c.Seed, 0)), intent: newIntent(), ledger: newLedger()}
 	for _, a := range appliances {
 		s.nodes = append(s.nodes, &node{
-			Appliance: a, settings: map[string]control.TaskSettings{}, names: map[taskName]bool{},
-			grants: map[string]grant{}, restores: map[string][]content{},
+			Appliance: a, configuration: newConfiguration(), restores: map[string]restoration{}, heirs: map[string]string{},
 		})
 	}
 	s.setUp()
-	for steps := 0; steps < c.Steps; {
-		s.chooseShare()
-		episode, _ := pick(s, episodes)
-		for _, op := range episode {
-			if s.step(op) {
-				steps++
-			}
+	for s.steps < c.Steps {
+		s.play(s.chooseEpisode())
+		if !s.inOrder() && s.oneIn(2) {
+			s.tidy()
 		}
 	}
-	s.repair()
+	if !s.inOrder() {
+		s.tidy()
+	}
 }
 
-func (s *sim) setUp() {
-	for _, target := range s.nodes {
-		for _, source := range s.others(target) {
-			s.must(s.run(target, "pool", "allow", Pool, source.Name()))
-		}
+// chooseEpisode favours the procedures of the manual while they are possible.
+func (s *sim) chooseEpisode() []operation {
+	choices := mishaps
+	if s.inOrder() && s.oneIn(2) {
+		choices = routines
 	}
-	for i, name := range []string{"photos", "Ann's $files"} {
-		s.at, s.name = s.nodes[i], name
-		s.createShare()
-		s.addTask()
-	}
-	s.settle()
+	episode, _ := pick(s, choices)
+	return episode
 }
 
-// chooseShare selects the subject of an episode. It favours names that have tasks.
+// play applies the operations of an episode to one share.
+func (s *sim) play(episode []operation) {
+	s.chooseShare()
+	before := s.steps
+	for _, op := range episode {
+		s.step(op)
+	}
+	if !s.available() || slices.ContainsFunc(s.members(), func(n *node) bool { return n.wrongClock }) {
+		s.disturb("an unfinished episode")
+	}
+	if s.steps > before {
+		s.expectOrder()
+	}
+}
+
+// chooseShare selects the subject of an episode. It favours outermost shares with a task.
 func (s *sim) chooseShare() {
 	type choice struct {
 		at   *node
@@ -125,39 +127,88 @@ func (s *sim) chooseShare() {
 		for _, share := range s.disks.shares(n) {
 			choices = append(choices, choice{n, share.Path})
 		}
-		for _, t := range n.shareTasks() {
-			choices = append(choices, slices.Repeat([]choice{{n, t.Share}}, 4)...)
+		for _, t := range filter(s.listTasks(n), sendsShare) {
+			weight := 6
+			if strings.Contains(t.Share, "/") {
+				weight = 1
+			}
+			choices = append(choices, slices.Repeat([]choice{{n, t.Share}}, weight)...)
 		}
 	}
 	chosen, _ := pick(s, choices)
-	s.at, s.name = chosen.at, chosen.name
+	s.at = chosen.at
+	s.name = chosen.name
 }
 
-// step applies an operation and checks the result. It reports whether the operation was possible.
-func (s *sim) step(op operation) bool {
+// step applies an operation, if it is possible, and checks the result.
+func (s *sim) step(op operation) {
 	s.refusal = nil
-	if s.at.down || !op.apply(s) {
-		return false
+	s.observe()
+	if s.at.down || (op.kind.needsOrder() && !s.inOrder()) || !op.apply(s) {
+		return
+	}
+	if op.kind.endsOrder() {
+		s.disturb(op.name)
 	}
 	s.Tally.add(op.name)
-	s.settle()
-	if r := s.refusal; r != nil && s.random.IntN(2) == 0 {
+	s.pause()
+	if r := s.refusal; r != nil && !s.inOrder() && s.oneIn(2) {
 		s.pasteRefusal(*r)
 		s.settle()
 	}
-	return true
 }
 
-// settle waits until the mesh is idle and every status agrees with the disks.
-func (s *sim) settle() {
+// pause ends a step. It lets a random time of up to three days pass, and then checks the mesh.
+func (s *sim) pause() {
+	s.steps++
+	switch n := s.random.IntN(100); {
+	case n < 2 && s.Virtual:
+		s.hibernate(time.Hour + time.Duration(s.random.Int64N(int64(3*day))))
+	case n < 5 && s.Virtual:
+		s.wait(6 * time.Minute)
+	case n < 6, n < 25 && s.Virtual:
+		s.wait(reconciliation)
+	}
+	s.settle()
+}
+
+func (s *sim) wait(d time.Duration) {
+	s.note(s.at, "wait %s", d)
+	s.sleep(d)
+}
+
+// hibernate lets a long time pass. The daemons are stopped meanwhile, because idle ones cost too much CPU.
+func (s *sim) hibernate(d time.Duration) {
+	s.settle()
+	stopped := s.running()
+	for _, n := range stopped {
+		n.Stop()
+	}
+	s.wait(d)
+	for _, n := range stopped {
+		n.Start()
+	}
+	s.poweredAt = time.Now()
+	s.Tally.add("pause for hours or days")
+}
+
+var errBusy = errors.New("the mesh does not come to rest")
+
+// settle waits until the mesh is idle and every status agrees with the disks. It returns those statuses.
+func (s *sim) settle() map[*node]control.Status {
+	if s.settledAt.Equal(time.Now()) && s.settledAfter == len(s.log) {
+		return s.statuses
+	}
+	statuses := map[*node]control.Status{}
 	s.eventually(func() error {
 		s.observe()
-		statuses := map[*node]control.Status{}
+		busy := false
 		for _, n := range s.running() {
 			statuses[n] = s.status(n)
+			busy = busy || s.isSending(statuses[n])
 		}
 		s.sleep(100 * time.Millisecond) // a status starts the runs that it finds necessary
-		if s.observe() || s.busy() {
+		if s.observe() || busy {
 			return errBusy
 		}
 		for _, n := range s.running() {
@@ -168,21 +219,48 @@ func (s *sim) settle() {
 		}
 		return nil
 	})
+	s.statuses = statuses
+	s.settledAt = time.Now()
+	s.settledAfter = len(s.log)
+	return statuses
+}
+
+func (s *sim) isSending(st control.Status) bool {
+	return slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Progress != nil && !s.node(t.Target).down })
 }
 
 // eventually fails the test unless check passes once reports have had time to arrive.
 func (s *sim) eventually(check func() error) {
 	start := time.Now()
 	for {
-		s.sleep(reportReuse + time.Since(start)/2)
-		overdue := time.Since(start) > s.Patience && time.Since(s.poweredAt) > reconnectTime
+		s.sleep(reportReuse + time.Since(start))
+		waited := time.Since(start)
+		reconnected := time.Since(s.poweredAt) > reconnectTime
 		err := check()
 		if err == nil {
 			return
 		}
-		if overdue {
+		if errors.Is(err, errUnreconciled) {
+			waited -= reconciliation
+		}
+		if waited > s.Patience && reconnected {
 			s.fail("%v", err)
 		}
+	}
+}
+
+// await checks the mesh until a problem that the daemons have to solve alone is gone.
+func (s *sim) await(problem func(map[*node]control.Status) error) {
+	start := time.Now()
+	for {
+		err := problem(s.settle())
+		if err == nil {
+			return
+		}
+		if time.Since(start) > maxBackoff {
+			s.fail("the mesh does not recover: %v", err)
+		}
+		s.sleep(2*time.Second + time.Since(start)/2)
 	}
 }
 
@@ -193,16 +271,12 @@ func (s *sim) sleep(d time.Duration) {
 	}
 }
 
-func (s *sim) busy() bool {
-	return slices.ContainsFunc(s.running(), func(n *node) bool {
-		return slices.ContainsFunc(n.tasks, func(t control.Task) bool { return t.Progress != nil && !s.node(t.Target).down })
-	})
+// available reports whether every member is running and able to replicate.
+func (s *sim) available() bool {
+	return !slices.ContainsFunc(s.members(), func(n *node) bool { return n.down || n.serviceOff || n.unplugged || n.full })
 }
 
-// available reports whether every member is running and replicating.
-func (s *sim) available() bool {
-	return !slices.ContainsFunc(s.nodes, func(n *node) bool { return !n.lost && (n.down || n.serviceOff) })
-}
+func (s *sim) members() []*node { return filter(s.nodes, func(n *node) bool { return !n.lost }) }
 
 func (s *sim) running() []*node { return s.others(nil) }
 
@@ -218,15 +292,7 @@ func (s *sim) node(name string) *node {
 	return s.nodes[i]
 }
 
-// sendsShare reports whether t sends a share rather than a replica.
-func sendsShare(t control.Task) bool { return !strings.Contains(t.Share, "@") }
-
-func (n *node) shareTasks() []control.Task { return filter(n.tasks, sendsShare) }
-
-func (n *node) task(name string) control.Task {
-	t, _ := last(filter(n.tasks, func(t control.Task) bool { return t.Name == name }))
-	return t
-}
+func (s *sim) oneIn(n int) bool { return s.random.IntN(n) == 0 }
 
 func (s *sim) next() int {
 	s.serial++
@@ -236,7 +302,7 @@ func (s *sim) next() int {
 func (s *sim) newName() string { return fmt.Sprint("share ", s.next()) }
 
 func (s *sim) note(n *node, format string, args ...any) {
-	s.log = append(s.log, time.Now().Format("04:05 ")+n.Name()+": "+fmt.Sprintf(format, args...))
+	s.log = append(s.log, time.Now().Format("02 15:04:05 ")+n.Name()+": "+fmt.Sprintf(format, args...))
 }
 
 func (s *sim) fail(format string, args ...any) {
@@ -247,54 +313,4 @@ func (s *sim) must(err error) {
 	if err != nil {
 		s.fail("unexpected error: %v", err)
 	}
-}
-
-func pick[T any](s *sim, list []T) (item T, ok bool) {
-	if len(list) == 0 {
-		return item, false
-	}
-	return list[s.random.IntN(len(list))], true
-}
-
-func last[T any](list []T) (item T, ok bool) {
-	if len(list) == 0 {
-		return item, false
-	}
-	return list[len(list)-1], true
-}
-
-func filter[S ~[]T, T any](list S, keep func(T) bool) (kept S) {
-	for _, item := range list {
-		if keep(item) {
-			kept = append(kept, item)
-		}
-	}
-	return kept
-}
-
-// Tally counts operations and checks across simulations. The zero value is ready
-// to use, and it is safe for concurrent use.
-type Tally struct {
-	mu     sync.Mutex
-	counts map[string]int
-}
-
-func (t *Tally) add(name string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.counts == nil {
-		t.counts = map[string]int{}
-	}
-	t.counts[name]++
-}
-
-// String lists the counts, one per line.
-func (t *Tally) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	var b strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(t.counts)) {
-		fmt.Fprintf(&b, "\n%7d %s", t.counts[name], name)
-	}
-	return b.String()
 }

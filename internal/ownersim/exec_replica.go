@@ -1,0 +1,184 @@
+package ownersim
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"btrmesh/mesh/control"
+)
+
+func (s *sim) execReplica(ctx context.Context, c command) error {
+	switch c.verb {
+	case "replica restore", "replica promote":
+		return s.execRestoreReplica(ctx, c)
+	case "replica reverse":
+		return s.execReverse(ctx, c)
+	case "replica verify":
+		return s.execVerify(ctx, c)
+	case "replica repair":
+		return s.execRepair(ctx, c)
+	case "replica delete":
+		return s.execDeleteReplica(ctx, c)
+	case "replica acknowledge":
+		s.acknowledge(c)
+		return errorOf(call(ctx, c.on, control.RouteReplicaAcknowledge, c.object, control.AcknowledgeReplica{Snapshot: c.operand}))
+	}
+	return s.unknown(c)
+}
+
+// execReverse expects the new task to inherit the settings that the owner gave the one that it reverses.
+func (s *sim) execReverse(ctx context.Context, c command) error {
+	head, exists := last(s.disks.addressed(c.on, c.object))
+	if exists {
+		c.on.accepted[head.sender()] = true
+	}
+	clear(s.protected)
+	for _, share := range s.disks.shares(c.on) {
+		if s.promotions[share.UUID].Replica == head.Replica {
+			s.adopt(c.on, share.Path)
+		}
+	}
+	req := control.ReverseReplica{Pool: c.pool, EverySeconds: c.settings.EverySeconds}
+	done, err := call(ctx, c.on, control.RouteReplicaReverse, c.object, req)
+	if err != nil {
+		return err
+	}
+	want, resumed := c.on.tasks[done.Task.Name]
+	source := s.node(head.sender())
+	original, _ := last(filter(s.disks, func(v volume) bool { return v.on == source && len(v.Tasks) > 0 && v.Origin() == head.Origin() }))
+	if !resumed && len(original.Tasks) == 1 && len(s.headsOf(s.shareOf(head))) == 1 {
+		want.TaskSettings = source.tasks[original.Tasks[0]].TaskSettings
+	}
+	c.on.tasks[done.Task.Name] = want.with(c.settings)
+	return nil
+}
+
+// execDeleteReplica expects both the dry run and the deletion to announce the loss of a last copy.
+func (s *sim) execDeleteReplica(ctx context.Context, c command) error {
+	plan, err := call(ctx, c.on, control.RouteReplicaDelete, c.object, control.DeleteReplica{Pool: c.pool, Dry: dryRun})
+	if err != nil {
+		return err
+	}
+	s.observe()
+	doomed := filter(s.disks.addressed(c.on, c.object), func(v volume) bool { return v.pool == plan.Pool })
+	done, err := call(ctx, c.on, control.RouteReplicaDelete, c.object, control.DeleteReplica{Pool: c.pool})
+	if err != nil {
+		return err
+	}
+	s.checkAnnounced(doomed, plan.LastCopy && done.LastCopy)
+	return nil
+}
+
+// execVerify expects a deep verification to find damage exactly if the disk has it.
+func (s *sim) execVerify(ctx context.Context, c command) error {
+	history := s.disks.addressed(c.on, c.object)
+	head, exists := last(history)
+	sourceRotten := s.hasRottenOriginal(head)
+	err := outcome(call(ctx, c.on, control.RouteReplicaVerify, c.object, control.VerifyReplica{Deep: c.deep}))
+	damaged := hasCode(err, control.CodeReplicaDamaged)
+	if damaged {
+		s.suspectAll(history)
+	}
+	if s.observe() || !exists || sourceRotten {
+		return err // it may have examined a newer snapshot, or failed to read the original
+	}
+	falseAlarm := damaged && head.good()
+	missed := err == nil && c.deep && !head.good()
+	if falseAlarm || missed {
+		s.fail("the verification is wrong about %s: %v", head, err)
+	}
+	if err == nil && c.deep {
+		s.suspect[head.UUID] = false
+	}
+	if damaged && head.ReadOnly {
+		s.knownBad[head.UUID] = true
+	}
+	return err
+}
+
+func (s *sim) hasRottenOriginal(head volume) bool {
+	return slices.ContainsFunc(s.disks, func(v volume) bool {
+		return v.corrupt && v.UUID != head.UUID && v.Origin() == head.Origin() && v.on.Name() == head.sender()
+	})
+}
+
+func (s *sim) suspectAll(snapshots volumes) {
+	for _, v := range snapshots {
+		s.suspect[v.UUID] = true
+	}
+}
+
+// execRepair expects a successful repair to leave a good newest snapshot.
+func (s *sim) execRepair(ctx context.Context, c command) error {
+	before := s.disks.addressed(c.on, c.object)
+	head, _ := last(before)
+	sourceRotten := s.hasRottenOriginal(head)
+	if head.corrupt {
+		s.suspectAll(before)
+	}
+	err := outcome(call(ctx, c.on, control.RouteReplicaRepair, c.object, control.RepairReplica{}))
+	s.observe()
+	if head, ok := last(s.disks.addressed(c.on, c.object)); ok && err == nil && !sourceRotten {
+		if !head.good() {
+			s.fail("the repair left %s", head)
+		}
+		s.Tally.add("checked: repaired replica")
+		s.suspect[head.UUID] = false
+	}
+	return err
+}
+
+func (s *sim) execSnapshot(ctx context.Context, c command) error {
+	terms := control.PinTerms{ForSeconds: c.pinSeconds}
+	switch c.verb {
+	case "snapshot create":
+		return errorOf(call(ctx, c.on, onShare(control.RouteSnapshotCreate), c.object, control.CreateSnapshot{}))
+	case "snapshot pin":
+		req := control.PinSnapshot{Snapshot: c.operand, PinTerms: terms}
+		_, err := call(ctx, c.on, onShare(control.RouteSnapshotPin), c.object, req)
+		if v, ok := last(s.selected(c)); ok && err == nil {
+			s.pinned[v.UUID] = c.object
+		}
+		return err
+	case "snapshot unpin":
+		s.acknowledge(c)
+		for _, v := range filter(s.disks, func(v volume) bool { return v.on == c.on && v.snapshotName() == c.operand }) {
+			delete(s.pinned, v.UUID) // the other parts of a set have the same name
+		}
+		return errorOf(call(ctx, c.on, onShare(control.RouteSnapshotUnpin), c.object, control.UnpinSnapshot{Snapshot: c.operand}))
+	case "snapshot acknowledge":
+		s.acknowledge(c)
+		req := control.AcknowledgeSnapshot{Snapshot: c.operand}
+		return errorOf(call(ctx, c.on, onShare(control.RouteSnapshotAcknowledge), c.object, req))
+	case "snapshot delete":
+		doomed := s.selected(c)
+		done, err := call(ctx, c.on, onShare(control.RouteSnapshotDelete), c.object, control.DeleteSnapshots{Snapshot: c.operand})
+		if err == nil {
+			s.checkAnnounced(doomed, len(done.Warnings) > 0)
+		}
+		return err
+	}
+	return s.unknown(c)
+}
+
+// selected returns the local snapshots that a command names by task, share or replica, and perhaps by name.
+func (s *sim) selected(c command) volumes {
+	share, _ := s.disks.share(c.on, c.object)
+	ofShare := filter(s.disks, func(v volume) bool { return v.on == c.on && len(v.Tasks) > 0 && v.family == share.family })
+	all := slices.Concat(s.disks.addressed(c.on, c.object), s.disks.heldBy(c.on, c.object), ofShare)
+	return filter(all, func(v volume) bool { return v.snapshotName() == cmp.Or(c.operand, v.snapshotName()) })
+}
+
+// acknowledge notes that the owner gives up the snapshots that a command selects, with their nested parts.
+func (s *sim) acknowledge(c command) {
+	for _, v := range s.selected(c) {
+		delete(s.guarded, v.content)
+		s.forsake(v.family)
+		for _, parts := range s.moments[v.Origin()].layouts {
+			for _, part := range parts {
+				s.forsake(part.family)
+			}
+		}
+	}
+}
