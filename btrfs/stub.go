@@ -60,12 +60,27 @@ func isStub(snapshot *os.File, at string) (bool, error) {
 // OwnStubs returns the paths of all stubs in a locally taken snapshot. Unlike [Stubs], it does not
 // depend on the share, but it reads every directory entry.
 func OwnStubs(ctx context.Context, snapshot *os.File) ([]string, error) {
+	return subvolumeEntries(snapshot, func() error { return context.Cause(ctx) })
+}
+
+// NestedPaths returns the paths of the subvolumes and stubs that lie directly in a subvolume. It commits
+// the transaction, because a tree search does not see new directory entries before that.
+func NestedPaths(subvolume *os.File) ([]string, error) {
+	if err := Sync(subvolume); err != nil {
+		return nil, err
+	}
+	return subvolumeEntries(subvolume, func() error { return nil })
+}
+
+// subvolumeEntries returns the paths of the directory entries that refer to subvolumes. It stops when
+// interrupted returns an error.
+func subvolumeEntries(snapshot *os.File, interrupted func() error) ([]string, error) {
 	const own = 0            // the tree of snapshot
 	const dirItemHeader = 30 // size of struct btrfs_dir_item, which precedes the name
 	var paths []string
 	for it, err := range search(snapshot, own, key{id: rootInode}, key{id: lastFreeID}) {
-		if err == nil && ctx.Err() != nil {
-			err = context.Cause(ctx)
+		if err == nil {
+			err = interrupted()
 		}
 		if err != nil {
 			return nil, err

@@ -327,7 +327,9 @@ func TestRestore_NeverReturnsKnownDamageWithSuccess(t *testing.T) {
 		wantCode(f.t, err, control.CodeFileUnreadable)
 		a.wantNewestFile("photos/two", "", "2")
 
-		_, err = b.RestoreReplica(b.ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "copy", Tolerance: control.Tolerance{SkipDamaged: true}})
+		_, err = b.RestoreReplica(b.ctx(), control.RestoreReplica{
+			Replica: "photos@nas-a", As: "copy", Tolerance: control.Tolerance{SkipDamaged: true},
+		})
 		wantError(f.t, err, "restore_incomplete", "skipped: one")
 		b.wantFile("copy", "two", "2")
 		b.wantFile("copy", "one", "")

@@ -47,7 +47,9 @@ func withTree(t *testing.T, byPolicy bool, test func(f *cluster, a, b, c *member
 		time.Sleep(10 * time.Second)
 		a.newTree()
 		if byPolicy {
-			_, err := a.AddPolicy(a.ctx(), control.SetPolicy{Name: "everything", All: true, Copies: 1, Set: task.Patch{EverySeconds: new(int64(300))}})
+			_, err := a.AddPolicy(a.ctx(), control.SetPolicy{
+				Name: "everything", All: true, Copies: 1, Set: task.Patch{EverySeconds: new(int64(300))},
+			})
 			a.check(err)
 		} else {
 			for _, share := range treeShares {

@@ -279,10 +279,7 @@ func (a *assembly) Close() error {
 
 // discardNested deletes the subvolumes that are nested in an open subvolume.
 func (t *Target) discardNested(subvolume *os.File) error {
-	if err := btrfs.Sync(subvolume); err != nil { // a tree search does not see new directory entries before that
-		return err
-	}
-	nested, err := btrfs.OwnStubs(context.Background(), subvolume)
+	nested, err := btrfs.NestedPaths(subvolume)
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func describeOperation(status operation.Status) control.Operation {
 	}
 	shown.Error = copyOfError(status.Err)
 	if shown.Warning != "" { // clients show only the error
-		shown.Error.Fact("warning: %s", shown.Warning)
+		shown.Error = shown.Error.Fact("warning: %s", shown.Warning)
 	}
 	return shown
 }

@@ -116,7 +116,9 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 	}
 	shown.Warnings = append(shown.Warnings, describeNotices(plan.Notices)...)
 	for _, s := range plan.Shares {
-		share := control.RecoveredShare{Share: s.Name, Pool: s.Pool, TakenAt: s.Taken, EstimateBytes: s.Bytes, Tasks: append([]string{}, s.Tasks...)}
+		share := control.RecoveredShare{
+			Share: s.Name, Pool: s.Pool, TakenAt: s.Taken, EstimateBytes: s.Bytes, Tasks: append([]string{}, s.Tasks...),
+		}
 		if s.From != nil {
 			share.From = a.svc.View.Place(*s.From)
 		}

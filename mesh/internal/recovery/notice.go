@@ -18,11 +18,10 @@ const (
 	NewerElsewhere                          // Appliance reported a snapshot that this replica has not received
 	PartOfOtherTime                         // Snapshot
 	PartLeftEmpty
-	PartInHandover // Task, on Appliance
+	PartInHandover // on Appliance
 	NotAnAncestor  // the share was copied file by file, so Task cannot continue incrementally
 
-	// A recovery has these too. They use Share.
-	NoCommonSnapshot // Task
+	NoCommonSnapshot // Task; this and the following kinds belong to a recovery, and use Share
 	LeftOutPromoted
 	LeftOutArchived
 	LeftOutNameTaken

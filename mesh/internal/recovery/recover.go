@@ -284,7 +284,9 @@ func (r *recovering) provideParent(ctx context.Context, pool *pools.Pool, s *los
 			continue
 		}
 		c := copies[i]
-		order := holder.Order{Replica: c.shelf.Replica, Name: c.Name, Origin: c.Origin, Into: pool, Increment: true, Progress: r.operation.CountWith}
+		order := holder.Order{
+			Replica: c.shelf.Replica, Name: c.Name, Origin: c.Origin, Into: pool, Increment: true, Progress: r.operation.CountWith,
+		}
 		err := r.Holders.Of(c.shelf.Copy.ID.Holder).Fetch(ctx, order, func(got receive.Received) error {
 			return r.holdBase(ctx, pool, c.Snapshot, got, t.Name)
 		})

@@ -142,7 +142,7 @@ func (svc *Service) checkParts(f *finder, r inventory.Replica, c choice) ([]Noti
 				Fact("%s may have changes that this replica lacks", r.From).
 				Hint(shell.Command("on %s: sudo btrmesh task handover %s", r.From, outer.Name))
 		}
-		notices = append(notices, Notice{Kind: PartInHandover, Part: p.Path, Appliance: r.From, Task: writer.Name})
+		notices = append(notices, Notice{Kind: PartInHandover, Part: p.Path, Appliance: r.From})
 	}
 	return notices, nil
 }

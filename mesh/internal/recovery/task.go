@@ -104,7 +104,8 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 		return outcome, err
 	}
 	if gaps := svc.gapsHidingNewer(f, result); len(gaps) > 0 {
-		e := control.Errorf(control.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.", req.As, result.root.Name)
+		e := control.Errorf(control.CodeRestoreIncomplete, "%s was restored from snapshot %s, but a newer one may exist.",
+			req.As, result.root.Name)
 		return outcome, withGaps(e, gaps).Hint(shell.Command("btrmesh snapshot list %s  # once it is available again", t.Name))
 	}
 	return outcome, nil

@@ -116,7 +116,8 @@ func New(a Appliance) *Set {
 		Catalog: s.Catalog, Clock: s.Clock,
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Log: a.Log, Now: a.Now,
-		LegacyTasks: holder.Reader[control.Task](s.Contact, holder.Tasks), LegacyReplicas: holder.Reader[control.Replica](s.Contact, holder.Replicas),
+		LegacyTasks:    holder.Reader[control.Task](s.Contact, holder.Tasks),
+		LegacyReplicas: holder.Reader[control.Replica](s.Contact, holder.Replicas),
 	})
 	s.Guard = guard.New(guard.Deps{
 		Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
