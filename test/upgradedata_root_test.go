@@ -120,6 +120,9 @@ func writeMarkedHistory(a *appliance, holders ...*appliance) (h markedHistory) {
 	photos := filepath.Join(a.pool.Path(), "photos")
 	mustRun(a.t, "bash", "-ec", `cd "$0"; for i in $(seq $1); do echo -n $i >doc$i; done`, photos, fmt.Sprint(documents))
 	h.intact = a.replicateVersion("intact", holders[0])
+	for _, holder := range holders { // eca60df may prune this part before the guard has pinned the snapshot around it
+		holder.must("snapshot", "pin", "photos/raw@nas-a", h.intact)
+	}
 	mustRun(a.t, "bash", "-ec", `rm "$0"/doc*`, photos)
 	h.attacked = a.replicateVersion("attacked", holders[0])
 	for _, holder := range holders {
