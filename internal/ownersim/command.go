@@ -22,13 +22,13 @@ type command struct {
 	verb            string // such as "task add"
 	object, operand string // the positional arguments
 
-	as, to, pool, snapshot, schedule              string
-	full, release, deep, lost, all, undo, keep    bool
-	recursive, allowMissing, skipDamaged, pinning bool
-	shares, exclude                               []string
-	copies, pinSeconds                            int64
-	settings                                      control.TaskSettings
-	grant                                         grant
+	as, to, pool, snapshot, schedule           string
+	full, release, deep, lost, all, undo, keep bool
+	recursive, allowMissing, skipDamaged, wait bool
+	shares, exclude                            []string
+	copies, pinSeconds                         int64
+	settings                                   control.TaskSettings
+	grant                                      grant
 }
 
 // oneWordVerbs are the commands without a subcommand.
@@ -69,7 +69,7 @@ func (c *command) flags() *flag.FlagSet {
 	for name, value := range map[string]*bool{
 		"full": &c.full, "release": &c.release, "deep": &c.deep, "lost": &c.lost, "all": &c.all, "undo": &c.undo,
 		"keep-tasks": &c.keep, "recursive": &c.recursive, "allow-missing": &c.allowMissing, "skip-damaged": &c.skipDamaged,
-		"pin": &c.pinning, "wait": new(bool),
+		"wait": &c.wait,
 	} {
 		flags.BoolVar(value, name, false, "")
 	}

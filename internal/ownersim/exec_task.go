@@ -34,6 +34,9 @@ func (s *sim) execTask(ctx context.Context, c command) error {
 		return errorOf(call(ctx, n, control.RouteTaskArchive, c.object, control.TaskRequest{}))
 	case "task handover":
 		clear(s.protected)
+		if c.wait {
+			return errorOf(call(ctx, n, control.RouteTaskHandOverFollow, c.object, control.TaskRequest{}))
+		}
 		return errorOf(call(ctx, n, control.RouteTaskHandOver, c.object, control.TaskRequest{}))
 	case "task takeback":
 		return errorOf(call(ctx, n, control.RouteTaskTakeBack, c.object, control.TaskRequest{}))

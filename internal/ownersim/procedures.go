@@ -345,16 +345,14 @@ func (s *sim) failOverAndBack() bool {
 
 // handOver freezes the episode's share and waits until its holder has all of it.
 func (s *sim) handOver() {
-	s.complete(s.at, "", "task", "handover", s.mustPickTask().Name)
-	s.await(func(map[*node]control.Status) error {
-		share, _ := s.share()
-		for _, v := range s.disks.tree(share) {
-			if !v.ReadOnly || len(s.currentCopies(v)) == 0 {
-				return fmt.Errorf("the handover did not freeze and deliver %s\n%s", v, describe(s.status(s.at)))
-			}
+	s.complete(s.at, "", "task", "handover", s.mustPickTask().Name, "--wait")
+	s.observe()
+	share, _ := s.share()
+	for _, v := range s.disks.tree(share) {
+		if !v.ReadOnly || len(s.currentCopies(v)) == 0 {
+			s.fail("the handover did not freeze and deliver %s", v)
 		}
-		return nil
-	})
+	}
 	s.pause()
 }
 
