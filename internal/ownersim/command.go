@@ -47,6 +47,9 @@ func parse(n *node, words []string) (command, error) {
 			words = words[1:]
 		}
 	}
+	if c.readOnly() {
+		return c, nil // its options have no effect
+	}
 	flags := c.flags()
 	if err := flags.Parse(words); err != nil {
 		return c, err
@@ -62,7 +65,7 @@ func (c *command) flags() *flag.FlagSet {
 	flags.SetOutput(io.Discard)
 	for name, value := range map[string]*string{
 		"as": &c.as, "to": &c.to, "pool": &c.pool, "snapshot": &c.snapshot, "schedule": &c.schedule,
-		"keep-target": &c.settings.KeepTarget, "on": new(string), "task": new(string),
+		"keep-target": &c.settings.KeepTarget, 
 	} {
 		flags.StringVar(value, name, "", "")
 	}

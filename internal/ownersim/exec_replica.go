@@ -44,6 +44,11 @@ func (s *sim) execReverse(ctx context.Context, c command) error {
 	if err != nil {
 		return err
 	}
+	for name, setting := range c.on.tasks { // the interval also applies to resumed tasks of the parts
+		if slices.Contains(s.familiesIn(head), s.contents[s.lastHeld[taskID{c.on, name}]].family) {
+			c.on.tasks[name] = setting.with(c.settings)
+		}
+	}
 	want, resumed := c.on.tasks[done.Task.Name]
 	source := s.node(head.sender())
 	original, _ := last(filter(s.disks, func(v volume) bool { return v.on == source && len(v.Tasks) > 0 && v.Origin() == head.Origin() }))
@@ -52,6 +57,16 @@ func (s *sim) execReverse(ctx context.Context, c command) error {
 	}
 	c.on.tasks[done.Task.Name] = want.with(c.settings)
 	return nil
+}
+
+// familiesIn returns the families of the subvolumes that were nested in a snapshot.
+func (s *sim) familiesIn(snapshot volume) (families []int) {
+	for _, parts := range s.moments[snapshot.Origin()].layouts {
+		for _, part := range parts {
+			families = append(families, part.family)
+		}
+	}
+	return families
 }
 
 // execDeleteReplica expects both the dry run and the deletion to announce the loss of a last copy.
@@ -175,10 +190,8 @@ func (s *sim) acknowledge(c command) {
 	for _, v := range s.selected(c) {
 		delete(s.guarded, v.content)
 		s.forsake(v.family)
-		for _, parts := range s.moments[v.Origin()].layouts {
-			for _, part := range parts {
-				s.forsake(part.family)
-			}
+		for _, family := range s.familiesIn(v) {
+			s.forsake(family)
 		}
 	}
 }

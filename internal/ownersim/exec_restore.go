@@ -20,7 +20,7 @@ func (s *sim) execRestoreTask(ctx context.Context, c command) error {
 	id := taskID{c.on, c.object}
 	candidates := s.candidates(s.historyOfTask(id), s.lastHeld[id], c.snapshot)
 	req := control.RestoreTask{As: c.as, Snapshot: c.snapshot, Tolerance: c.tolerance()}
-	_, err := s.restore(c, place{c.on, Pool}, c.as, candidates, func() error {
+	_, err := s.restore(c, c.as, candidates, func() error {
 		return outcome(call(ctx, c.on, control.RouteTaskRestore, c.object, req))
 	})
 	return err
@@ -33,7 +33,7 @@ func (s *sim) execRestoreReplica(ctx context.Context, c command) error {
 	originalName, _, _ := strings.Cut(c.object, "@")
 	promote := c.verb == "replica promote"
 	var done control.RestoredShare
-	share, err := s.restore(c, head.place, cmp.Or(c.as, originalName), candidates, func() (err error) {
+	share, err := s.restore(c, cmp.Or(c.as, originalName), candidates, func() (err error) {
 		if promote {
 			done, err = call(ctx, c.on, control.RouteReplicaPromote, c.object, control.PromoteReplica{As: c.as, Tolerance: c.tolerance()})
 			return err
@@ -56,18 +56,16 @@ func (s *sim) execRestoreReplica(ctx context.Context, c command) error {
 }
 
 // restore expects do either to fail or to create a share from one of the candidates. It returns that share.
-func (s *sim) restore(c command, p place, name string, candidates volumes, do func() error) (volume, error) {
+func (s *sim) restore(c command, name string, candidates volumes, do func() error) (volume, error) {
 	before := s.disks
 	isNewName := !s.names[name] // so no task can follow it
-	if _, taken := before.share(c.on, name); !taken || p.pool != Pool {
-		c.on.restores[name] = restoration{candidates: candidates, newest: c.snapshot == "", allowMissing: c.allowMissing}
-	}
+	c.on.restores[name] = restoration{candidates: candidates, newest: c.snapshot == "", allowMissing: c.allowMissing}
 	err := do()
 	incomplete := hasCode(err, control.CodeRestoreIncomplete) // the share exists, and the error names its flaw
 	if err != nil && !incomplete {
 		return volume{}, err
 	}
-	share := s.checkRestored(p, name, before)
+	share := s.checkRestored(c.on, name, before)
 	for _, v := range s.disks.tree(share) {
 		if c.snapshot != "" {
 			s.forsake(v.family)

@@ -93,6 +93,9 @@ func (s *sim) paste(n *node, hint string) (c command, done bool) {
 	if c.skipDamaged && hasCode(err, control.CodeRestoreIncomplete) {
 		return c, true
 	}
+	if s.Virtual && c.skipDamaged && err != nil && strings.Contains(err.Error(), errors.ErrUnsupported.Error()) {
+		return c, false // a simulated pool cannot salvage files from another pool
+	}
 	if err != nil && s.available() && !open && !leadsOn(err, hint) {
 		s.fail("the hint %q is a dead end: %v", c.verb, err)
 	}

@@ -114,10 +114,13 @@ func (s *sim) historyOfTask(id taskID) volumes {
 }
 
 // checkRestored checks that a restore that reported success has created a share, and returns that share.
-func (s *sim) checkRestored(p place, name string, before volumes) volume {
+func (s *sim) checkRestored(n *node, name string, before volumes) volume {
 	s.observe()
-	share, exists := last(filter(s.disks, func(v volume) bool { return v.place == p && v.Path == name }))
-	if _, existed := before.find(share.UUID); existed || !exists {
+	share, created := last(filter(s.disks.shares(n), func(v volume) bool {
+		_, existed := before.find(v.UUID)
+		return v.Path == name && !existed
+	}))
+	if !created {
 		s.fail("a restore reported success without creating %q", name)
 	}
 	return share
