@@ -16,7 +16,8 @@ import (
 	"btrmesh/mesh/control"
 )
 
-// reader follows the manual on three appliances. Each test starts after the quick start.
+// reader follows the manual on three appliances. Each test starts after the quick start, with a
+// subvolume nested in photos.
 type reader struct {
 	*lab
 	a, b, c *appliance
@@ -31,15 +32,26 @@ func newReader(t *testing.T) *reader {
 		a.start()
 	}
 	r.a.share("photos")
+	mustRun(t, "btrfs", "subvolume", "create", filepath.Join(r.a.pool.Path(), "photos/raw"))
 	r.write(r.a, "first")
 	r.follow("../README.md", "Quick start")
 	return r
 }
 
-// withoutPolicy keeps the shares that a test restores or moves aside from getting tasks of their own.
-func (r *reader) withoutPolicy() *reader {
-	r.a.must("policy", "remove", "everything", "--keep-tasks")
-	return r
+// reconcile lets every enabled policy check its shares, as it would while a person reads the next command.
+// Enabling such a policy changes nothing else.
+func (r *reader) reconcile() {
+	r.t.Helper()
+	for _, a := range r.nodes {
+		if a.cmd == nil {
+			continue
+		}
+		for _, p := range items[control.Policy](a, "policy", "list") {
+			if p.Enabled {
+				a.must("policy", "enable", p.Name)
+			}
+		}
+	}
 }
 
 // follow runs the console commands of a section. It substitutes only what a user
@@ -65,13 +77,17 @@ func (r *reader) follow(page, heading string) {
 			r.t.Fatalf("%s, %s: %s: %v\n%s", page, heading, command[0], err, out)
 		}
 		r.invite = cmp.Or(string(regexp.MustCompile(`bm1-[\w-]+`).Find(out)), r.invite)
+		r.reconcile()
 	}
 }
 
+// write gives the photo in the share and the one in its nested subvolume a new content.
 func (r *reader) write(a *appliance, content string) {
 	r.t.Helper()
-	if err := os.WriteFile(filepath.Join(a.pool.Path(), "photos/beach.jpg"), []byte(content), 0o600); err != nil {
-		r.t.Fatal(err)
+	for _, dir := range []string{"photos", "photos/raw"} {
+		if err := os.WriteFile(filepath.Join(a.pool.Path(), dir, "beach.jpg"), []byte(content), 0o600); err != nil {
+			r.t.Fatal(err)
+		}
 	}
 }
 
@@ -82,12 +98,44 @@ func (r *reader) wantPhoto(a *appliance, dir, want string) {
 	}
 }
 
+func (r *reader) wantTree(a *appliance, share, want string) {
+	r.t.Helper()
+	r.wantPhoto(a, share, want)
+	r.wantPhoto(a, share+"/raw", want)
+}
+
+// deleteTree deletes a copy of photos that is no longer needed.
+func (r *reader) deleteTree(a *appliance, share string) {
+	r.t.Helper()
+	root := filepath.Join(a.pool.Path(), share)
+	mustRun(r.t, "btrfs", "property", "set", root, "ro", "false")
+	mustRun(r.t, "btrfs", "subvolume", "delete", root+"/raw", root)
+	r.reconcile()
+}
+
+// wantHealthy checks that new work on source reaches the only two replicas of nas-b, and that neither side warns.
+func (r *reader) wantHealthy(source *appliance, content string) {
+	r.t.Helper()
+	r.write(source, content)
+	source.must("task", "run", "photos-nas-b", "--wait")
+	source.must("task", "run", "photos-raw-nas-b", "--wait")
+	r.b.must("replica", "restore", "photos@"+source.name, "--as", "check")
+	r.wantTree(r.b, "check", content)
+	r.deleteTree(r.b, "check")
+	if replicas := items[control.Replica](r.b, "replica", "list"); len(replicas) != 2 {
+		r.t.Errorf("nas-b has the replicas %+v", replicas)
+	}
+	wantShares("safe safe", source, r.b)
+}
+
 func TestManual_Settings(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)
 	r.follow("networks.md", "Pair an appliance")
 	r.follow("networks.md", "Grants")
+	r.b.must("pool", "allow", "tank", "nas-a", "--add-share", "photos/raw")
 	r.follow("policies.md", "Add a policy")
+	r.follow("policies.md", "Trusted holders")
 	r.follow("policies.md", "Retire a target")
 	r.follow("policies.md", "Keep the configuration in a file")
 	r.follow("policies.md", "Change or remove a policy")
@@ -101,15 +149,16 @@ func TestManual_Settings(t *testing.T) {
 	if got := items[control.Task](r.a, "task", "list")[0]; got.KeepSourcePolicy != "last=2,daily=7" || got.OutsideBytesPerSecond != 2<<20 {
 		t.Errorf("the task is %+v", got)
 	}
+	r.wantHealthy(r.a, "second")
 	r.follow("tasks.md", "Rename, stop or archive a task")
-	if left := items[control.Replica](r.b, "replica", "list"); len(left) != 0 {
+	if left := items[control.Replica](r.b, "replica", "list"); len(left) != 1 || left[0].Share != "photos/raw" {
 		t.Errorf("replicas are left: %+v", left)
 	}
 }
 
 func TestManual_Restoring(t *testing.T) {
 	t.Parallel()
-	r := newReader(t).withoutPolicy()
+	r := newReader(t)
 	r.write(r.a, "overwritten")
 	r.follow("files.md", "Restore a file")
 	r.wantPhoto(r.a, ".", "first")
@@ -119,11 +168,14 @@ func TestManual_Restoring(t *testing.T) {
 	r.wantPhoto(r.b, ".", "first")
 	r.write(r.a, "overwritten")
 	r.follow("restoring.md", "Restore a share")
-	r.wantPhoto(r.a, "photos", "first")
-	r.wantPhoto(r.b, "photos-restored", "first")
+	r.wantTree(r.a, "photos", "first")
+	r.wantTree(r.a, "photos-old", "overwritten")
+	r.wantTree(r.b, "photos-restored", "first")
+	r.deleteTree(r.a, "photos-old")
+	r.wantHealthy(r.a, "second")
 	r.follow("restoring.md", "Restore from the backup disk alone")
-	r.wantPhoto(r.b, "rescued", "first")
-	r.wantPhoto(r.b, "by-hand", "first")
+	r.wantTree(r.b, "rescued", "second")
+	r.wantPhoto(r.b, "by-hand", "second")
 	r.follow("restoring.md", "Verify a replica")
 	r.follow("restoring.md", "Repair a replica")
 
@@ -131,13 +183,13 @@ func TestManual_Restoring(t *testing.T) {
 	r.a.pool = btrfstest.NewPool(t, btrfstest.PoolOptions{Size: poolSize})
 	r.a.start()
 	r.follow("restoring.md", "Replace a failed source disk")
-	r.wantPhoto(r.a, "photos", "first")
-	wantShares("safe", r.a, r.b)
+	r.wantTree(r.a, "photos", "second")
+	r.wantHealthy(r.a, "third")
 
 	r.a.kill(syscall.SIGKILL)
 	r.follow("restoring.md", "Replace a lost appliance")
-	r.wantPhoto(r.c, "photos", "first")
-	wantShares("safe", r.b, r.c)
+	r.wantTree(r.c, "photos", "third")
+	r.wantHealthy(r.c, "fourth")
 }
 
 func TestManual_Failover(t *testing.T) {
@@ -152,13 +204,17 @@ func TestManual_Failover(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newReader(t).withoutPolicy()
+			r := newReader(t)
 			failOver(r)
-			r.wantPhoto(r.b, "photos", "first")
+			r.wantTree(r.b, "photos", "first")
 			r.write(r.b, "second")
 			r.follow("failover.md", "Fail back")
-			r.wantPhoto(r.a, "photos", "second")
-			wantShares("safe", r.a, r.b)
+			r.wantTree(r.a, "photos", "second")
+			r.deleteTree(r.a, "photos.old")
+			r.deleteTree(r.b, "photos")
+			r.a.must("replica", "delete", "photos@nas-b", "--yes")
+			r.a.must("replica", "delete", "photos/raw@nas-b", "--yes")
+			r.wantHealthy(r.a, "third")
 		})
 	}
 }
