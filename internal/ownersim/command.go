@@ -65,7 +65,7 @@ func (c *command) flags() *flag.FlagSet {
 	flags.SetOutput(io.Discard)
 	for name, value := range map[string]*string{
 		"as": &c.as, "to": &c.to, "pool": &c.pool, "snapshot": &c.snapshot, "schedule": &c.schedule,
-		"keep-target": &c.settings.KeepTarget, 
+		"keep-target": &c.settings.KeepTarget,
 	} {
 		flags.StringVar(value, name, "", "")
 	}

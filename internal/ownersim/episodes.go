@@ -14,11 +14,11 @@ const (
 	mishap    kind = iota // ends the order
 	harmless              // keeps it, at least by the end of its episode
 	procedure             // needs it and keeps it
-	blow                  // needs it and ends it
+	incident              // needs it and ends it
 )
 
-func (k kind) needsOrder() bool { return k == procedure || k == blow }
-func (k kind) endsOrder() bool  { return k == mishap || k == blow }
+func (k kind) needsOrder() bool { return k == procedure || k == incident }
+func (k kind) endsOrder() bool  { return k == mishap || k == incident }
 
 var (
 	write        = operation{"write", mishap, (*sim).write}
@@ -26,7 +26,7 @@ var (
 	rename       = operation{"rename a share", mishap, (*sim).renameShare}
 	deleteShare  = operation{"delete a share", mishap, (*sim).deleteShare}
 	rollBack     = operation{"roll back by hand", mishap, (*sim).rollBackByHand}
-	massChange   = operation{"rewrite all documents", blow, (*sim).massChange}
+	massChange   = operation{"rewrite all documents", incident, (*sim).massChange}
 	eraseReplica = operation{"erase a replica", harmless, (*sim).eraseReplica}
 	eraseNewest  = operation{"erase the newest received snapshot", mishap, (*sim).eraseNewest}
 	eraseLocal   = operation{"erase a local snapshot", mishap, (*sim).eraseLocal}

@@ -215,7 +215,8 @@ func (s *sim) survives(family int) bool { return len(s.copiesOf(family)) > 0 }
 // checkBases checks that a replica keeps a snapshot in common with its sender.
 func (s *sim) checkBases(before volumes) {
 	for _, head := range before.heads() {
-		if s.inTransit(head) || s.released[head.Origin()] || !s.isBase(before, head) {
+		isExpendable := s.inTransit(head) || s.released[head.Origin()] || s.hasRottenOriginal(before, head)
+		if isExpendable || !s.isBase(before, head) {
 			continue
 		}
 		stillCommon := func(v volume) bool { return s.isBase(s.disks, v) }
@@ -228,7 +229,7 @@ func (s *sim) checkBases(before volumes) {
 // isBase reports whether a received snapshot is trustworthy and a task of its sender holds the original.
 func (s *sim) isBase(disks volumes, received volume) bool {
 	isOriginal := func(v volume) bool {
-		return len(v.Tasks) > 0 && v.Origin() == received.Origin() && v.on.Name() == received.sender() && !v.corrupt
+		return len(v.Tasks) > 0 && v.Origin() == received.Origin() && v.on.Name() == received.sender()
 	}
 	return received.ReadOnly && !s.suspect[received.UUID] && slices.ContainsFunc(disks, isOriginal)
 }

@@ -15,9 +15,9 @@ import (
 
 const (
 	// Tasks that are added by hand run too rarely for the schedule to hide a missing run.
-	hourly     = "3600"
-	fiveMinute = "300"
-	oneYear    = "31536000" // longer than any history
+	hourly      = "3600"
+	fiveMinutes = "300"
+	oneYear     = "31536000" // longer than any history
 )
 
 // listTasks reads the task list, as the owner does to find a name. The oracle must not use it.

@@ -46,7 +46,7 @@ func (s *sim) setUp() {
 // protectAll replicates all shares of the episode's appliance.
 func (s *sim) protectAll(byPolicy bool) {
 	if byPolicy {
-		s.must(s.run(s.at, "policy", "add", policyName, "--all", "--copies", "1", "--every", fiveMinute))
+		s.must(s.run(s.at, "policy", "add", policyName, "--all", "--copies", "1", "--every", fiveMinutes))
 		return
 	}
 	to, _ := pick(s, s.grantors(s.at))
@@ -365,7 +365,7 @@ func (s *sim) takeOver(replica replicaID) {
 	s.pause()
 	s.powerOn()
 	s.settle()
-	s.complete(s.at, "", "replica", "reverse", replica.name, "--every", fiveMinute)
+	s.complete(s.at, "", "replica", "reverse", replica.name, "--every", fiveMinutes)
 	s.pause()
 }
 

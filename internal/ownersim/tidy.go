@@ -25,7 +25,7 @@ func (s *sim) tidy() {
 		s.tidyTasks(n, targets)
 	}
 	s.settle()
-	s.tidyReplicas(targets)
+	s.tidyReplicas()
 	for _, n := range s.running() {
 		s.tidyRuns(n, targets)
 	}
@@ -146,7 +146,7 @@ func (s *sim) tidyTasks(n *node, targets map[btrfs.UUID]*node) {
 }
 
 // tidyReplicas deletes the replicas that no remaining task writes.
-func (s *sim) tidyReplicas(targets map[btrfs.UUID]*node) {
+func (s *sim) tidyReplicas() {
 	needed := map[replicaID]bool{}
 	for _, n := range s.running() {
 		for _, t := range s.listTasks(n) {
