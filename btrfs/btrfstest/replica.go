@@ -37,11 +37,12 @@ func (r *replica) find(snapshot btrfs.UUID) (receive.Received, bool) {
 	if r == nil {
 		return receive.Received{}, false
 	}
-	i := slices.IndexFunc(r.snapshots, func(s receive.Received) bool { return s.Snapshot == snapshot })
-	if i < 0 {
-		return receive.Received{}, false
+	for _, s := range slices.Backward(r.snapshots) { // a later copy supersedes an earlier one
+		if s.Snapshot == snapshot {
+			return s, true
+		}
 	}
-	return r.snapshots[i], true
+	return receive.Received{}, false
 }
 
 // after returns now, advanced if necessary to follow the receive time of every snapshot.

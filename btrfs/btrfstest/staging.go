@@ -60,7 +60,7 @@ func (f *Fake) stage(s *receive.Spec) (*staging, receive.Received, error) {
 	if old := f.incoming[name]; old != nil && old.running {
 		return nil, receive.Received{}, fmt.Errorf("run %d: %w", s.Run, receive.ErrBusy)
 	}
-	if have, err := existing(f.replica(s.Source, s.Share), s.Snapshot); err != nil {
+	if have, err := existing(f.replica(s.Source, s.Share), s); err != nil {
 		return nil, have, err
 	}
 	base, err := f.base(s)
@@ -72,10 +72,10 @@ func (f *Fake) stage(s *receive.Spec) (*staging, receive.Received, error) {
 	return stage, receive.Received{}, nil
 }
 
-func existing(r *replica, snapshot btrfs.UUID) (receive.Received, error) {
-	have, found := r.find(snapshot)
+func existing(r *replica, s *receive.Spec) (receive.Received, error) {
+	have, found := r.find(s.Snapshot)
 	switch {
-	case !found:
+	case !found, have.Modified && s.ReplaceModified:
 		return receive.Received{}, nil
 	case have.Problem != "":
 		return have, fmt.Errorf("%s: %w: %s", have.Dir, receive.ErrModified, have.Problem)
@@ -176,7 +176,7 @@ func (f *Fake) finish(s *receive.Spec, st *staging, tree files, bytes int64, err
 
 func (f *Fake) commit(s *receive.Spec, tree files, bytes int64) (receive.Received, error) {
 	r := f.replica(s.Source, s.Share)
-	if have, err := existing(r, s.Snapshot); err != nil {
+	if have, err := existing(r, s); err != nil {
 		return have, err
 	}
 	if r == nil {

@@ -59,7 +59,7 @@ func (t *Target) Repair(ctx context.Context, replica Replica, correct func(*Draf
 // conflict returns an error if the run may not commit to the replica in its current state.
 func (r *run) conflict(replica Replica) (Received, error) {
 	if r.supersedes.IsZero() {
-		return existing(replica, r.spec.Snapshot)
+		return existing(replica, r.spec)
 	}
 	if n := len(replica.Snapshots); n == 0 || replica.Snapshots[n-1].UUID != r.supersedes {
 		return Received{}, errors.New("the replica changed during the repair")

@@ -57,7 +57,7 @@ func (t *Target) receive(ctx context.Context, s *Spec, r io.Reader) (Received, e
 	if err != nil {
 		return Received{}, err
 	}
-	if got, err := existing(replica, s.Snapshot); err != nil {
+	if got, err := existing(replica, s); err != nil {
 		// The caller will treat the snapshot as durable, but an earlier process may have died between
 		// the rename and the transaction commit.
 		if err := t.pool.Sync(); err != nil {
@@ -119,11 +119,14 @@ func isFull(err error) bool {
 }
 
 // existing returns an error if the replica already has the snapshot: ErrExists if it is
-// intact, and otherwise ErrModified, because a second copy would hide the damage.
-func existing(replica Replica, snapshot btrfs.UUID) (Received, error) {
+// intact, and otherwise ErrModified, because a second copy would hide the damage unless s asks for one.
+func existing(replica Replica, s *Spec) (Received, error) {
 	for _, have := range slices.Backward(replica.Snapshots) {
-		if have.Snapshot != snapshot {
+		if have.Snapshot != s.Snapshot {
 			continue
+		}
+		if have.Modified && s.ReplaceModified {
+			return Received{}, nil
 		}
 		if have.Problem != "" {
 			return have, fmt.Errorf("%s: %w: %s", have.Dir, ErrModified, have.Problem)

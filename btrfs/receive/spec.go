@@ -68,6 +68,10 @@ type Spec struct {
 	// Delta is set if the source can repeat the stream as plain data; see [Options.ReadClones].
 	Delta bool
 
+	// ReplaceModified lets the stream add the snapshot again if the replica's copy of it was modified.
+	// That copy stays unchanged, and the new one supersedes it as a parent.
+	ReplaceModified bool
+
 	// From is the position of the checkpoint to resume from and must equal From in the
 	// [btrfs.SendRequest]. If it is zero, the stream starts from the beginning and the replica's
 	// staged data is removed.

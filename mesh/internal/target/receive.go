@@ -292,6 +292,7 @@ func (r *receiving) receive(ctx context.Context) error {
 	}
 	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
 	spec.ParentIsCopy, spec.Delta = b.ParentIsCopy, b.Delta
+	spec.ReplaceModified = r.offer.Full // a relay cannot take a new snapshot, so it sends the same one again
 	spec.Measure = r.grant.QuotaBytes > 0
 	got, err := r.pool.Receive(ctx, spec, data)
 	if errors.Is(err, receive.ErrExists) { // already committed: drain the stream, then acknowledge
