@@ -431,7 +431,7 @@ func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare, f
 	for _, t := range s.tasks { // a recovery that has begun stays in its pool
 		names = append([]string{t.PoolName}, names...)
 	}
-	if len(candidates) == 1 {
+	if len(candidates) == 1 && fallback == "" {
 		names = append(names, candidates[0].Name)
 	}
 	for _, name := range names {
@@ -439,6 +439,9 @@ func (svc *Service) locate(ctx context.Context, p *recoveryPlan, s *lostShare, f
 			s.pool = candidates[i]
 			return svc.findPresent(ctx, s)
 		}
+	}
+	if fallback != "" {
+		return control.Usage("pool %s holds its replica; choose another pool with --pool", fallback)
 	}
 	return control.Usage("choose a pool for it with --pool")
 }
