@@ -22,6 +22,9 @@ type Peer struct {
 	Draining bool `cbor:"20,keyasint,omitzero"` // this appliance moves its copies away from the peer
 
 	Trust Trust `cbor:"30,keyasint,omitzero"`
+	// NamedByRecovery means that tasks and policies name the peer only on the word of a holder, so they
+	// imply no trust. It is cleared when the owner names the peer.
+	NamedByRecovery bool `cbor:"31,keyasint,omitzero"`
 }
 
 // Trust says whether policies and drains may choose a peer to hold this appliance's data.

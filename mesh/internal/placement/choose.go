@@ -120,6 +120,8 @@ func (r *reconciler) addNamed(g *Goal, target state.PolicyTarget) {
 		g.Shortage = Shortage{Cause: TargetGone}
 	case i >= 0 && !existing[i].Phase.Runs():
 		g.Shortage = Shortage{Cause: TaskDisabled, Task: existing[i].Name}
+	case i < 0 && h.NamedByRecovery && h.Trust != state.TrustGiven:
+		g.Shortage = Shortage{Cause: Untrusted, Holder: h.ID}
 	case i < 0:
 		if c, ok := r.bestPool(g, &h, target.Pool); ok {
 			r.add(g, c, Task{}, Named)

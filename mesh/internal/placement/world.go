@@ -49,6 +49,7 @@ type Holder struct {
 	Site             string
 	Online, Draining bool
 	Trust            state.Trust // only a trusted holder is chosen; one that a policy names needs no trust
+	NamedByRecovery  bool        // the owner has not named it, so it needs trust even if a policy names it
 	Silent           bool        // it did not answer when it was asked for its Pools
 	LastSeen         time.Time
 	Pools            []Pool // usable and granted; needed only if a share lacks a copy

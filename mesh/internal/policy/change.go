@@ -56,6 +56,9 @@ func (svc *Service) Add(ctx context.Context, req Request, dry bool) (Change, err
 	if err != nil {
 		return Change{}, err
 	}
+	if err := svc.confirmTargets(&r, req.Targets, dry); err != nil {
+		return Change{}, err
+	}
 	accepted, err := svc.acceptGranters(ctx, &r, p, dry)
 	if err != nil {
 		return Change{}, err
@@ -88,6 +91,9 @@ func (svc *Service) Edit(ctx context.Context, req Request, dry bool) (Change, er
 		return svc.finish(ctx, r, p, change, dry), nil
 	}
 	if !sameRules(old, p) { // a script that repeats or pauses a policy must not accept anyone
+		if err := svc.confirmTargets(&r, req.Targets, dry); err != nil {
+			return Change{}, err
+		}
 		if change.Accepted, err = svc.acceptGranters(ctx, &r, p, dry); err != nil {
 			return Change{}, err
 		}

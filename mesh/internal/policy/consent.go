@@ -17,24 +17,28 @@ import (
 // the source give it.
 
 // trust returns the trust in each other member. Without a stored decision, a member is trusted if this
-// appliance paired with it, or if a policy or a task names it.
+// appliance paired with it, or if a policy or a task names it. What a recovery stored does not count.
 func (svc *Service) trust(r records) map[certs.ID]state.Trust {
-	implied := map[certs.ID]bool{svc.Members.Snapshot().Members[svc.Me].AdmittedBy: true} // we signed that admission too
+	inviter := svc.Members.Snapshot().Members[svc.Me].AdmittedBy // we signed that admission too
+	named := map[certs.ID]bool{}
 	for _, p := range r.policies {
 		for _, to := range p.Targets {
-			implied[to.Appliance] = true
+			named[to.Appliance] = true
 		}
 	}
 	for _, t := range r.tasks {
 		requestedByPeer := lifecycle.KindOf(t) == lifecycle.Restore
 		if t.Phase != task.Archived && !requestedByPeer {
-			implied[t.Target] = true
+			named[t.Target] = true
 		}
 	}
 	trust := map[certs.ID]state.Trust{}
 	for _, m := range svc.Peers.Others() {
-		trust[m.ID] = r.peer(m.ID).Trust
-		if trust[m.ID] == state.TrustUndecided && (implied[m.ID] || m.AdmittedBy == svc.Me) {
+		peer := r.peer(m.ID)
+		isPaired := m.ID == inviter || m.AdmittedBy == svc.Me
+		isNamedByOwner := named[m.ID] && !peer.NamedByRecovery
+		trust[m.ID] = peer.Trust
+		if peer.Trust == state.TrustUndecided && (isPaired || isNamedByOwner) {
 			trust[m.ID] = state.TrustGiven
 		}
 	}
@@ -48,6 +52,19 @@ func (svc *Service) storeConsent(r *records) error {
 			continue
 		}
 		if err := svc.changePeer(r, id, false, func(p *state.Peer) { p.Trust = trust }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// confirmTargets records that the owner has named the targets, if only a recovery had done so.
+func (svc *Service) confirmTargets(r *records, targets []state.PolicyTarget, dry bool) error {
+	for _, to := range targets {
+		if !r.peer(to.Appliance).NamedByRecovery {
+			continue
+		}
+		if err := svc.changePeer(r, to.Appliance, dry, func(p *state.Peer) { p.NamedByRecovery = false }); err != nil {
 			return err
 		}
 	}

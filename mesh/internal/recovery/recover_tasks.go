@@ -147,6 +147,9 @@ func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 			if !t.Recovering {
 				continue
 			}
+			if err := svc.withholdTrust(tx, t.Target); err != nil {
+				return err
+			}
 			t.Pool = pool.UUID
 			t.PoolName = pool.Name
 			t.Created = svc.Now()
@@ -165,6 +168,11 @@ func (svc *Service) start(policies []state.Policy, shares []*lostShare) error {
 		for _, p := range policies {
 			if err := policy.Check(p); err != nil {
 				return err
+			}
+			for _, to := range p.Targets {
+				if err := svc.withholdTrust(tx, to.Appliance); err != nil {
+					return err
+				}
 			}
 			if err := tx.PutPolicy(p); err != nil {
 				return fmt.Errorf("store policy %s: %w", p.Name, err)

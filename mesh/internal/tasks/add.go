@@ -3,6 +3,7 @@ package tasks
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -129,12 +130,30 @@ func (svc *Service) storeTask(asked newTask, adjust func(*state.Task), dry bool)
 		if adjust != nil {
 			adjust(&nt.Task)
 		}
+		if nt.Task.Policy == "" {
+			if err := confirmTarget(tx, nt.Task.Target); err != nil {
+				return err
+			}
+		}
 		return tx.PutTask(nt.Task)
 	})
 	if err != nil {
 		return state.Task{}, err
 	}
 	return nt.Task, nil
+}
+
+// confirmTarget records that the owner has named a target, if only a recovery had done so.
+func confirmTarget(tx *state.Tx, target certs.ID) error {
+	peer, _, err := tx.Peer(target)
+	if err != nil {
+		return fmt.Errorf("read peer %s: %w", target.Short(), err)
+	}
+	if !peer.NamedByRecovery {
+		return nil
+	}
+	peer.NamedByRecovery = false
+	return tx.PutPeer(peer)
 }
 
 // previewFirstRun estimates the first run of t if that is wanted, or if another tool has snapshots of its share.
