@@ -63,7 +63,8 @@ func ForksOfRestore(from Snapshot, declined []Snapshot) Forks {
 
 // Restoration describes a share that btrmesh made from a snapshot. It is stored as JSON.
 type Restoration struct {
-	Of       btrfs.UUID `json:"of"` // the subvolume that the snapshot was taken of
+	Of       btrfs.UUID `json:"of"`               // the subvolume that the snapshot was taken of
+	Lineage  btrfs.UUID `json:"lineage,omitzero"` // of that snapshot
 	Forks    Forks      `json:"forks,omitempty"`
 	Promoted bool       `json:"promoted,omitempty"` // the share was made to be the live one
 }

@@ -3,7 +3,7 @@
 // A task is bound to a subvolume by UUID and follows it through renames. A
 // rollback puts a different subvolume under the share's name, and so does
 // deleting and recreating the share. The ancestry of the new subvolume tells
-// the two apart.
+// the two apart. For a share that btrmesh restored, the record of that restore does.
 package binding
 
 import (
@@ -15,6 +15,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -46,16 +47,21 @@ type Result struct {
 	newest, lastChange uint64 // after a rename; see state.Task.NewestAtRename
 }
 
+// Origins tells whether btrmesh restored a share of one pool, and from which subvolume.
+type Origins interface {
+	Restoration(btrfs.Share) (model.Restoration, bool, error)
+}
+
 // Resolve finds the share of t. It returns an Unrelated subvolume only if the
 // bound one is gone. If no subvolume qualifies, the error is a
 // *runs.ShareGoneError.
-func Resolve(ctx context.Context, pool *pools.Pool, store *state.Store, t state.Task) (Result, error) {
-	found, err := resolveName(ctx, pool, store, t)
+func Resolve(ctx context.Context, pool *pools.Pool, store *state.Store, origins Origins, t state.Task) (Result, error) {
+	found, err := resolveName(ctx, pool, store, origins, t)
 	isGone := errors.Is(err, fs.ErrNotExist)
 	if (err != nil && !isGone) || found.Relation != Same {
 		return found, err
 	}
-	successor, ok, successorErr := findSuccessor(ctx, pool, store, t, found.Share)
+	successor, ok, successorErr := findSuccessor(ctx, pool, store, origins, t, found.Share)
 	switch {
 	case successorErr != nil:
 		return Result{}, fmt.Errorf("look for the successor of %s: %w", t.Share, successorErr)
@@ -68,7 +74,7 @@ func Resolve(ctx context.Context, pool *pools.Pool, store *state.Store, t state.
 }
 
 // resolveName chooses between the bound subvolume and the one that has its stored name.
-func resolveName(ctx context.Context, pool *pools.Pool, store *state.Store, t state.Task) (Result, error) {
+func resolveName(ctx context.Context, pool *pools.Pool, store *state.Store, origins Origins, t state.Task) (Result, error) {
 	named, nameErr := pool.Share(ctx, t.Share)
 	if nameErr == nil && (named.UUID == t.ShareUUID || t.ShareUUID.IsZero()) {
 		return Result{Share: named}, nil
@@ -92,7 +98,7 @@ func resolveName(ctx context.Context, pool *pools.Pool, store *state.Store, t st
 		return Result{}, &runs.ShareGoneError{Share: t.Share, Err: nameErr}
 	}
 
-	relation, err := relate(ctx, pool, store, t, named)
+	relation, err := relate(ctx, pool, store, origins, t, named)
 	if err != nil {
 		return Result{}, fmt.Errorf("trace the origin of %s: %w", named.Name, err)
 	}
@@ -135,7 +141,7 @@ func Leaving(t state.Task, next btrfs.UUID) (former [len(state.Task{}.Former)]bt
 }
 
 // relate follows the chain of snapshots that share was made from.
-func relate(ctx context.Context, pool *pools.Pool, store *state.Store, t state.Task, share btrfs.Share) (Relation, error) {
+func relate(ctx context.Context, pool *pools.Pool, store *state.Store, origins Origins, t state.Task, share btrfs.Share) (Relation, error) {
 	tasks, err := state.Read(store, (*state.Tx).Tasks)
 	if err != nil {
 		return 0, err
@@ -153,7 +159,15 @@ func relate(ctx context.Context, pool *pools.Pool, store *state.Store, t state.T
 		if err := ctx.Err(); err != nil {
 			return 0, err
 		}
+		restoration, isRestored, err := origins.Restoration(btrfs.Share{UUID: uuid})
+		if err != nil {
+			return 0, err
+		}
 		subvolume, err := pool.Subvolume(uuid)
+		isKnown := slices.Contains(t.Former[:], uuid) || (!t.Restored.IsZero() && subvolume.ParentUUID == t.Restored)
+		if isRestored && !isKnown && !isOfTask(restoration, t) {
+			return Unrelated, nil
+		}
 		if errors.Is(err, fs.ErrNotExist) || !subvolume.ReceivedUUID.IsZero() {
 			return Untraceable, nil
 		}
@@ -163,6 +177,14 @@ func relate(ctx context.Context, pool *pools.Pool, store *state.Store, t state.T
 		uuid = subvolume.ParentUUID
 	}
 	return Unrelated, nil
+}
+
+// isOfTask reports whether a share was restored from a subvolume in the history of t.
+func isOfTask(restoration model.Restoration, t state.Task) bool {
+	history := append([]btrfs.UUID{t.ShareUUID, t.Lineage}, t.Former[:]...)
+	inHistory := func(share btrfs.UUID) bool { return !share.IsZero() && slices.Contains(history, share) }
+	forksFromHistory := slices.ContainsFunc(restoration.Forks, func(fork model.Fork) bool { return inHistory(fork.Share) })
+	return inHistory(restoration.Of) || inHistory(restoration.Lineage) || forksFromHistory
 }
 
 // Related reports whether two shares have a common ancestor, as far as the

@@ -9,6 +9,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -33,6 +34,11 @@ func (d *disk) share(name string) btrfs.Share {
 	share, err := d.Share(d.t.Context(), name)
 	d.check(err)
 	return share
+}
+
+// Restoration implements Origins for a pool whose shares were all made by hand.
+func (d *disk) Restoration(btrfs.Share) (model.Restoration, bool, error) {
+	return model.Restoration{}, false, nil
 }
 
 // clone creates "photos" from a new snapshot of the named share.
@@ -86,7 +92,7 @@ func TestResolve(t *testing.T) {
 			d.task = state.Task{Share: "photos", ShareUUID: d.share("photos").UUID}
 			d.check(d.RenameShare("photos", "old"))
 			c.change(d)
-			got, err := Resolve(t.Context(), &pools.Pool{Shares: d.Fake}, store, d.task)
+			got, err := Resolve(t.Context(), &pools.Pool{Shares: d.Fake}, store, d, d.task)
 			if !errors.Is(err, c.err) || got.Share.Name != c.share || got.Relation != c.relation {
 				t.Errorf("got %q, relation %d, %v; want %q, %d, %v", got.Share.Name, got.Relation, err, c.share, c.relation, c.err)
 			}

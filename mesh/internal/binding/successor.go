@@ -37,7 +37,9 @@ func renamed(ctx context.Context, pool *pools.Pool, share btrfs.Share) (Result, 
 
 // findSuccessor returns the subvolume that has replaced the share of t under one of its former names.
 // bound is zero if that share is gone.
-func findSuccessor(ctx context.Context, pool *pools.Pool, store *state.Store, t state.Task, bound btrfs.Share) (Result, bool, error) {
+func findSuccessor(
+	ctx context.Context, pool *pools.Pool, store *state.Store, origins Origins, t state.Task, bound btrfs.Share,
+) (Result, bool, error) {
 	if t.PreviousName == "" || lifecycle.PhaseOf(t).InHandover() {
 		return Result{}, false, nil
 	}
@@ -49,14 +51,14 @@ func findSuccessor(ctx context.Context, pool *pools.Pool, store *state.Store, t 
 		if !exists || candidate.UUID == t.ShareUUID || candidate.ReadOnly || candidate.Elsewhere != t.Elsewhere {
 			continue
 		}
-		relation, err := relate(ctx, pool, store, t, candidate)
+		relation, err := relate(ctx, pool, store, origins, t, candidate)
 		if err != nil {
 			return Result{}, false, err
 		}
 		if relation == Unrelated {
 			continue
 		}
-		replaced, err := isReplaced(ctx, pool, store, t, bound, candidate)
+		replaced, err := isReplaced(ctx, pool, store, origins, t, bound, candidate)
 		if err != nil {
 			return Result{}, false, err
 		}
@@ -78,11 +80,13 @@ func shareAt(ctx context.Context, pool *pools.Pool, name string) (share btrfs.Sh
 
 // isReplaced tells a share that was moved aside for candidate from one that was renamed and is still in
 // use. The latter has changed since the rename, and candidate was made after that rename.
-func isReplaced(ctx context.Context, pool *pools.Pool, store *state.Store, t state.Task, bound, candidate btrfs.Share) (bool, error) {
+func isReplaced(
+	ctx context.Context, pool *pools.Pool, store *state.Store, origins Origins, t state.Task, bound, candidate btrfs.Share,
+) (bool, error) {
 	if bound.UUID.IsZero() {
 		return true, nil
 	}
-	if replaced, decided, err := isEnclosingReplaced(ctx, pool, store, bound, candidate); err != nil || decided {
+	if replaced, decided, err := isEnclosingReplaced(ctx, pool, store, origins, bound, candidate); err != nil || decided {
 		return replaced, err
 	}
 	subvolume, err := pool.Subvolume(bound.UUID)
@@ -97,7 +101,7 @@ func isReplaced(ctx context.Context, pool *pools.Pool, store *state.Store, t sta
 // isEnclosingReplaced decides for a share that moved together with an enclosing one, so that a tree is
 // never split. decided is false if no task knows such a share.
 func isEnclosingReplaced(
-	ctx context.Context, pool *pools.Pool, store *state.Store, bound, candidate btrfs.Share,
+	ctx context.Context, pool *pools.Pool, store *state.Store, origins Origins, bound, candidate btrfs.Share,
 ) (replaced, decided bool, err error) {
 	tasks, err := state.Read(store, (*state.Tx).Tasks)
 	if err != nil {
@@ -114,7 +118,7 @@ func isEnclosingReplaced(
 			case slices.Contains(outer.Former[:], enclosing.UUID):
 				return true, true, nil
 			case outer.ShareUUID == enclosing.UUID:
-				found, err := Resolve(ctx, pool, store, outer)
+				found, err := Resolve(ctx, pool, store, origins, outer)
 				if err != nil {
 					return false, false, err
 				}

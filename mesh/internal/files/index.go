@@ -55,7 +55,7 @@ func (c *shareIndex) load(ctx context.Context) error {
 			c.own = append(c.own, &ownShare{Share: share, pool: c.Pools.Of(p.UUID, p.Name)})
 		}
 		for _, t := range seq.Filter(tasks, func(t state.Task) bool { return t.Pool == p.UUID }) {
-			if found, lost := binding.Resolve(ctx, p, c.Store, t); lost == nil {
+			if found, lost := binding.Resolve(ctx, p, c.Store, c.Catalog.In(p), t); lost == nil {
 				bound[t.Name] = found.Share
 			}
 		}

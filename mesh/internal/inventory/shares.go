@@ -100,7 +100,7 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 }
 
 func (svc *Service) resolve(ctx context.Context, pool *pools.Pool, t state.Task) (btrfs.Share, Drift) {
-	found, err := binding.Resolve(ctx, pool, svc.Store, t)
+	found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, runs.ErrNamesake), errors.Is(err, btrfs.ErrNotSubvolume):
 		return btrfs.Share{}, Deleted

@@ -75,7 +75,7 @@ func (svc *Service) bindTasks(
 			continue
 		}
 		resolved = true
-		found, err := binding.Resolve(ctx, pool, svc.Store, t)
+		found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
 		if err == nil && (t.Enabled || found.Relation != binding.Unrelated) { // its runs report an error
 			found.Apply(&bound[i])
 		}

@@ -348,7 +348,10 @@ func (a *assembling) noteRestorations() error {
 		if a.named {
 			declined = a.finder.history(one.snapshot.Share, a.finder.tasksOf(one.snapshot))
 		}
-		restoration := model.Restoration{Of: one.snapshot.Share, Forks: model.ForksOfRestore(one.snapshot, declined), Promoted: a.promoting}
+		restoration := model.Restoration{
+			Of: one.snapshot.Share, Lineage: one.snapshot.Lineage,
+			Forks: model.ForksOfRestore(one.snapshot, declined), Promoted: a.promoting,
+		}
 		if err := a.Catalog.In(a.pool).NoteRestore(one.uuid, restoration); err != nil {
 			return err
 		}

@@ -144,7 +144,7 @@ func (svc *Service) Send(ctx context.Context, pool *pools.Pool, snap btrfs.Snaps
 }
 
 func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task, since time.Time) (btrfs.Snapshot, error) {
-	found, err := binding.Resolve(ctx, pool, svc.Store, t)
+	found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
 	if err != nil {
 		return btrfs.Snapshot{}, err
 	}

@@ -29,7 +29,7 @@ func (s *sending) locate(ctx context.Context) error {
 	if !lifecycle.KindOf(s.task).OfShare() {
 		return s.locateReplica(ctx)
 	}
-	found, err := binding.Resolve(ctx, s.pool, s.svc.Store, s.task)
+	found, err := binding.Resolve(ctx, s.pool, s.svc.Store, s.svc.Catalog.In(s.pool), s.task)
 	if err != nil {
 		return err
 	}

@@ -75,7 +75,7 @@ func (svc *Service) setOf(ctx context.Context, pool *pools.Pool, t state.Task) (
 		if other.Name != t.Name && !takesTogether(t, t.Share, other) {
 			continue
 		}
-		found, err := binding.Resolve(ctx, pool, svc.Store, other)
+		found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), other)
 		if err != nil || found.Relation == binding.Unrelated {
 			continue
 		}

@@ -96,7 +96,7 @@ func (svc *Service) boundTo(ctx context.Context, pool *pools.Pool, added state.T
 		case !lifecycle.KindOf(t).OfShare():
 			bound[t.Name] = t.Received() == added.Received()
 		case t.Enabled && t.Share == added.Share: // it may rebind to the share at its next run
-			found, resolveErr := binding.Resolve(ctx, pool, svc.Store, t)
+			found, resolveErr := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
 			bound[t.Name] = resolveErr == nil && found.Share.UUID == added.ShareUUID
 		default:
 			bound[t.Name] = t.ShareUUID == added.ShareUUID

@@ -45,7 +45,7 @@ func (svc *Service) treeOf(ctx context.Context, t state.Task) (tree, error) {
 		return tree{}, err
 	}
 	defer leave()
-	root, err := binding.Resolve(ctx, pool, svc.Store, t)
+	root, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
 	if errors.Is(err, fs.ErrNotExist) && lifecycle.PhaseOf(t).InHandover() {
 		return tree{tasks: []state.Task{t}}, nil
 	}
@@ -58,7 +58,7 @@ func (svc *Service) treeOf(ctx context.Context, t state.Task) (tree, error) {
 	}
 	byName := map[string]state.Task{root.Share.Name: t}
 	for _, other := range seq.Filter(all, func(other state.Task) bool { return sendsAlong(t, other) }) {
-		found, err := binding.Resolve(ctx, pool, svc.Store, other)
+		found, err := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), other)
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, btrfs.ErrNotSubvolume) || errors.Is(err, runs.ErrNamesake) {
 			continue
 		}
