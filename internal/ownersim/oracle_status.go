@@ -104,7 +104,8 @@ func (s *sim) checkAlarms(p control.Protection) error {
 	for _, head := range s.headsOf(p.ShareUUID) {
 		for _, v := range s.disks.replica(head.replicaID()) {
 			rewritten := head.Files[documentName(documents-1)] != v.Files[documentName(documents-1)]
-			if s.guarded[v.content] && v.good() && rewritten && head.reachable() && !head.isRelayed() {
+			isGuarded := s.guarded[v.content] && v.good() && s.shareOf(v) == p.ShareUUID
+			if isGuarded && rewritten && head.reachable() && !head.isRelayed() {
 				return fmt.Errorf("a share is shown as safe after a mass change: %s", head)
 			}
 		}
