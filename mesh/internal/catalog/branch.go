@@ -2,9 +2,7 @@ package catalog
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -12,11 +10,10 @@ import (
 	"btrmesh/state"
 )
 
-// NoteRestore durably describes a restored share, given its UUID. Given the local UUID of a snapshot
-// instead, it describes every share made from that. The note precedes the share's name, so that no
+// NoteRestore durably describes a restored share. The note precedes the share's name, so that no
 // interruption leaves a restored share without one.
-func (p *Pool) NoteRestore(subvolume btrfs.UUID, restoration model.Restoration) error {
-	err := p.changeRecord(restoredPrefix+subvolume.String(), true, func(r *record) { r.Restoration = &restoration })
+func (p *Pool) NoteRestore(share btrfs.UUID, restoration model.Restoration) error {
+	err := p.changeRecord(restoredPrefix+share.String(), true, func(r *record) { r.Restoration = &restoration })
 	if err != nil {
 		return fmt.Errorf("record the restore: %w", err)
 	}
@@ -29,15 +26,13 @@ func (p *Pool) Restoration(share btrfs.Share) (model.Restoration, bool, error) {
 	if err != nil {
 		return model.Restoration{}, false, err
 	}
-	restoration, found := stored.restorationOf(share.UUID, share.MadeFrom)
+	restoration, found := stored.restorationOf(share.UUID)
 	return restoration, found, nil
 }
 
-func (all records) restorationOf(share, madeFrom btrfs.UUID) (model.Restoration, bool) {
-	for _, subvolume := range []btrfs.UUID{share, madeFrom} {
-		if r := all[restoredPrefix+subvolume.String()]; r.Restoration != nil {
-			return *r.Restoration, true
-		}
+func (all records) restorationOf(share btrfs.UUID) (model.Restoration, bool) {
+	if r := all[restoredPrefix+share.String()]; r.Restoration != nil {
+		return *r.Restoration, true
 	}
 	return model.Restoration{}, false
 }
@@ -52,29 +47,24 @@ func (p *Pool) Forks(ctx context.Context, t state.Task) (model.Forks, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.forksOf(t.ShareUUID, r.sourceEntries(HeldBy(all, t.Name)))
+	return r.forksOf(t.ShareUUID, r.sourceEntries(HeldBy(all, t.Name))), nil
 }
 
 // forksOf returns the forks of a live share. history is the snapshots of its task.
-func (r reading) forksOf(share btrfs.UUID, history []Entry) (model.Forks, error) {
-	subvolume, err := r.disk.Subvolume(share)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	if restoration, restored := r.stored.restorationOf(share, subvolume.ParentUUID); restored {
-		return restoration.Forks, nil
+func (r reading) forksOf(share btrfs.UUID, history []Entry) model.Forks {
+	if restoration, restored := r.stored.restorationOf(share); restored {
+		return restoration.Forks
 	}
 	for _, previous := range slices.Backward(history) {
 		forks := previous.Provenance.Forks
-		switch {
-		case len(forks) == 0:
-		case previous.Share == share:
-			return forks, nil
-		default: // the owner rolled back by hand, which decides only about the subvolume that it replaced
-			return forks.Leaving(previous.Share), nil
+		if previous.Share != share { // the owner rolled back by hand, which decides only about the subvolume that it replaced
+			return forks.Leaving(previous.Share)
+		}
+		if len(forks) > 0 {
+			return forks
 		}
 	}
-	return nil, nil
+	return nil
 }
 
 // markAbandoned sets Abandoned in the entries of a replica.
@@ -98,7 +88,7 @@ func (r reading) markAbandoned(entries []Entry) {
 
 // markAbandonedOnSource sets Abandoned in the entries of a task. A snapshot that was sent is left to
 // its target, so that the owner decides only once.
-func (r reading) markAbandonedOnSource(t state.Task, entries []Entry) error {
+func (r reading) markAbandonedOnSource(t state.Task, entries []Entry) {
 	var branch []*Entry
 	for i, e := range entries {
 		if !e.isCopy() {
@@ -107,17 +97,13 @@ func (r reading) markAbandonedOnSource(t state.Task, entries []Entry) error {
 	}
 	isFormer := func(e *Entry) bool { return e.Share != t.ShareUUID }
 	if !slices.ContainsFunc(branch, isFormer) {
-		return nil
+		return
 	}
-	forks, err := r.forksOf(t.ShareUUID, entries)
-	if err != nil {
-		return err
-	}
+	forks := r.forksOf(t.ShareUUID, entries)
 	live := Entry{Snapshot: model.Snapshot{Share: t.ShareUUID, Provenance: model.Provenance{Forks: forks}}}
 	for _, tip := range r.undecidedTips(append(branch, &live)) {
 		tip.Abandoned = t.LocalOnly || InBacklog(tip.Source, t.Name)
 	}
-	return nil
 }
 
 func (r reading) undecidedTips(branch []*Entry) []*Entry {

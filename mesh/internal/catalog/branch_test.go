@@ -120,3 +120,17 @@ func TestBranch_UnsentWorkOutlivesTheRestoredShare(t *testing.T) {
 		t.Error("the work is not reported once the share is gone")
 	}
 }
+
+func TestBranch_RestoreRemembersAnEarlierRollbackByHand(t *testing.T) {
+	f := newFixture(t)
+	f.check(f.AddPin(f.send("first").UUID, model.Pin{Kind: model.PinManual}))
+	f.rollBack(f.parent.UUID)
+	f.send("rolled back")
+	f.restore(f.received()[1].Snapshot)
+	f.send("restored")
+	f.pruneReplica()
+	f.want(f.received(), "first restored")
+	if alarms := model.Alarms(Snapshots(f.received())); len(alarms) > 0 {
+		t.Errorf("the alarms are %+v", alarms)
+	}
+}

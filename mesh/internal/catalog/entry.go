@@ -109,21 +109,20 @@ func (p *Pool) Histories(ctx context.Context, tasks []state.Task) ([][]Entry, er
 	}
 	histories := make([][]Entry, len(tasks))
 	for i, t := range tasks {
-		if histories[i], err = r.history(t, byHolder[t.Name]); err != nil {
-			return nil, err
-		}
+		histories[i] = r.history(t, byHolder[t.Name])
 	}
 	return histories, nil
 }
 
-func (r reading) history(t state.Task, all []btrfs.Snapshot) ([]Entry, error) {
+func (r reading) history(t state.Task, all []btrfs.Snapshot) []Entry {
 	entries := r.sourceEntries(HeldBy(all, t.Name))
 	for i, e := range entries {
 		if !e.isCopy() {
 			entries[i].Lineage = cmp.Or(t.Lineage, t.ShareUUID)
 		}
 	}
-	return entries, r.markAbandonedOnSource(t, entries)
+	r.markAbandonedOnSource(t, entries)
+	return entries
 }
 
 func (r reading) sourceEntries(snapshots []btrfs.Snapshot) []Entry {

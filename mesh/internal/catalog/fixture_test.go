@@ -164,8 +164,8 @@ func (f *fixture) rollBack(to btrfs.UUID) {
 
 // restore is like rollBack, as btrmesh does it when it knows of no newer snapshot.
 func (f *fixture) restore(from model.Snapshot) {
-	f.check(f.NoteRestore(from.Local, model.Restoration{Of: from.Share, Forks: model.ForksOfRestore(from, nil)}))
 	f.rollBack(from.Local)
+	f.check(f.NoteRestore(f.task.ShareUUID, model.Restoration{Of: from.Share, Forks: model.ForksOfRestore(from, nil)}))
 }
 
 func (f *fixture) replica() receive.Replica {

@@ -42,7 +42,7 @@ type original struct {
 
 // Prefixes of the records that are not those of a snapshot. A UUID follows.
 const (
-	restoredPrefix = "restored-" // describes this share, or those that were made from this snapshot
+	restoredPrefix = "restored-" // describes this restored share
 	settledPrefix  = "settled-"  // the owner has given up the abandoned snapshots of this subvolume
 )
 

@@ -87,11 +87,7 @@ func (p *Pool) readTasks(ctx context.Context, tasks ...state.Task) (protectedHis
 	}
 	held := map[btrfs.UUID]Entry{}
 	for _, t := range tasks {
-		history, err := r.history(t, all)
-		if err != nil {
-			return protectedHistory{}, err
-		}
-		for _, e := range history {
+		for _, e := range r.history(t, all) {
 			e.Abandoned = e.Abandoned || held[e.Local].Abandoned
 			held[e.Local] = e
 		}
