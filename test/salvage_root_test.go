@@ -161,6 +161,7 @@ func TestRestore_FetchesFromEachRelease(t *testing.T) {
 			a.must("policy", "add", "everything", "--all", "--exclude", "restored*", "--copies", "1", "--every", "1h", "--yes")
 			var names []string
 			for _, version := range []string{"first", "second"} {
+				time.Sleep(time.Second) // 07e4518 gives one name to all snapshots of a second
 				a.stamp(version, nestedSet...)
 				a.runAll()
 				names = append(names, items[control.ReplicaSnapshot](b, "replica", "snapshots", "photos@nas-a")[0].Name)

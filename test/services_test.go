@@ -19,7 +19,7 @@ func returnsValues(name string) bool {
 
 // controlForErrors is the part of package control that any service may use: errors, their codes, and the
 // helpers that put names and quantities into them.
-var controlForErrors = []string{"Error", "Errorf", "Usage", "AsError", "Find", "Count", "Size", "Duration", "EscapePath"}
+var controlForErrors = []string{"Error", "Errorf", "Usage", "AsError", "Find", "Count", "Size", "Duration", "EscapePath", "UnescapePath"}
 
 // controlExceptions lists the further names that a service needs, because released daemons exchange their
 // lists in the types of the API.

@@ -71,7 +71,7 @@ var (
 	RouteTaskRun            = Route[RunTask, RunStarted]{"POST", "/v1/tasks/{task}/run", Change, "task.run"}
 	RouteTaskCancel         = Route[CancelTask, TaskChange]{"POST", "/v1/tasks/{task}/cancel", Change, "task.cancel"}
 	RouteTaskHandOver       = Route[TaskRequest, TaskChange]{"POST", "/v1/tasks/{task}/handover", Change, "task.handover"}
-	RouteTaskHandOverFollow = Route[TaskRequest, Handover]{"POST", "/v1/tasks/{task}/handover/follow", Change, "task.handover.follow"}
+	RouteTaskHandOverFollow = Route[TaskRequest, Handover]{"POST", "/v1/tasks/{task}/handover/follow", Change, "task.progress"}
 	RouteTaskTakeBack       = Route[TaskRequest, TaskChange]{"POST", "/v1/tasks/{task}/takeback", Change, "task.takeback"}
 	RouteTaskRestore        = Route[RestoreTask, Operation]{"POST", "/v1/tasks/{task}/restore", Change, "task.restore"}
 	RouteTaskHistory        = Route[HistoryRequest, []Run]{"GET", "/v1/tasks/{task}/history", Read, "task.history"}
