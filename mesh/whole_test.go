@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
 
@@ -142,6 +144,35 @@ func TestWhole_RetentionKeepsThePartsOfKeptSnapshots(t *testing.T) {
 		b.wantVersions(a, "3 4 5")
 		if !slices.Equal(got, []string{"3", "4", "5"}) {
 			b.t.Errorf("raw has the versions %v", got)
+		}
+	})
+}
+
+func TestWhole_TaskForAPartRenewsTheEnclosingSnapshot(t *testing.T) {
+	withNestedShare(t, func(a, b, _ *member) {
+		a.add("photos", b, 3600)
+		time.Sleep(5 * time.Second)
+		a.add("photos/raw", b, 3600)
+		time.Sleep(5 * time.Second)
+		outer := b.committed(a, "photos")
+		provenance, err := model.ParseProvenance(outer[len(outer)-1].Provenance)
+		b.check(err)
+		isRecorded := func(inner receive.Received) bool { return inner.Snapshot == provenance.Parts[0].Snapshot }
+		if !slices.ContainsFunc(b.committed(a, "photos/raw"), isRecorded) {
+			b.t.Errorf("the newest snapshot of photos has the parts %+v, which nas-b lacks", provenance.Parts)
+		}
+	})
+}
+
+func TestWhole_HintForADeletedPartRenewsTheSnapshot(t *testing.T) {
+	withNestedShare(t, func(a, b, _ *member) {
+		outer := a.add("photos", b, 3600)
+		time.Sleep(5 * time.Second)
+		a.fake.HideShare("photos/raw")
+		time.Sleep(time.Minute)
+		warnings := a.conditionsOf("share.incomplete")
+		if len(warnings) != 1 || warnings[0].Hints[0] != "sudo btrmesh task run "+outer {
+			a.t.Errorf("the warnings are %+v", warnings)
 		}
 	})
 }

@@ -76,7 +76,8 @@ func (s *sending) recheckShare(ctx context.Context) {
 	} else {
 		var changed uint64
 		changed, err = s.generation(ctx)
-		same = s.snap.ShareUUID == s.share.UUID && s.snap.OTransID >= changed
+		hasParts := len(s.share.Nested) > 0 // they or their tasks may have changed
+		same = s.snap.ShareUUID == s.share.UUID && s.snap.OTransID >= changed && !hasParts
 	}
 	if err == nil && same {
 		s.asOf = now

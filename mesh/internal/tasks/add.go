@@ -135,7 +135,10 @@ func (svc *Service) storeTask(asked newTask, adjust func(*state.Task), dry bool)
 				return err
 			}
 		}
-		return tx.PutTask(nt.Task)
+		if err := tx.PutTask(nt.Task); err != nil {
+			return err
+		}
+		return requestEnclosingRuns(tx, nt.Task)
 	})
 	if err != nil {
 		return state.Task{}, err

@@ -59,6 +59,28 @@ func (svc *Service) requestRuns(tasks []state.Task, full bool) ([]RunRequest, er
 	return requests, nil
 }
 
+// requestEnclosingRuns requests a run of the tasks whose snapshots lack the share of a new task. Until then,
+// no snapshot of theirs is whole. A policy's set needs no request: each member snapshots all of them.
+func requestEnclosingRuns(tx *state.Tx, added state.Task) error {
+	if !added.Enabled || !added.Set.IsZero() {
+		return nil
+	}
+	all, err := tx.Tasks()
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	for _, outer := range all {
+		if !outer.Enabled || !isNestedByName(outer, added) {
+			continue
+		}
+		outer.RunRequested = time.Now().UTC()
+		if err := tx.PutTask(outer); err != nil {
+			return fmt.Errorf("request a run of %s: %w", outer.Name, err)
+		}
+	}
+	return nil
+}
+
 // checkRunnable returns an error if no run of t would ever start.
 func (svc *Service) checkRunnable(tx *state.Tx, t state.Task) error {
 	if !t.Enabled {

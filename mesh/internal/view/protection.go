@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
@@ -257,6 +258,10 @@ func (svc *Service) completeHint(p health.Protection, addTask func(share string)
 	outer := mainTask(p)
 	if len(missing) == 0 {
 		return shell.Command("btrmesh task show %s", outer.Name)
+	}
+	isNested := func(part inventory.Part) bool { return nesting.Contains(part.Path, missing[0]) }
+	if len(p.Omits) == 0 && !slices.ContainsFunc(outer.Parts, isNested) { // it was deleted after the snapshot
+		return shell.Command("sudo btrmesh task run %s", outer.Name)
 	}
 	name := p.Name + "/" + missing[0]
 	for _, t := range svc.Inventory.ReportOf(p.Share.Appliance).Tasks {
