@@ -41,7 +41,9 @@ func withRecoveredHolder(t *testing.T, protect func(a, c *member), test func(c, 
 func protectByTask(a, c *member) { a.add("photos", c, 60) }
 
 func protectByPolicy(a, c *member) {
-	_, err := a.AddPolicy(a.ctx(), control.SetPolicy{Name: "old", All: true, To: []string{c.name}, Set: task.Patch{EverySeconds: new(int64(60))}})
+	_, err := a.AddPolicy(a.ctx(), control.SetPolicy{
+		Name: "old", All: true, To: []string{c.name}, Set: task.Patch{EverySeconds: new(int64(60))},
+	})
 	a.check(err)
 }
 

@@ -199,6 +199,29 @@ func (s *sending) followUp() time.Time {
 	return time.Now().UTC()
 }
 
+// requestNewBacklog requests a run if a snapshot has joined the backlog since this run found nothing to send.
+// Another member of the set may have taken one, and this run has then cleared the request for it.
+func (s *sending) requestNewBacklog(ctx context.Context) error {
+	all, err := s.pool.Snapshots.Snapshots(ctx)
+	if err != nil {
+		return fmt.Errorf("snapshots of %s: %w", s.share.Name, err)
+	}
+	i := slices.IndexFunc(all, func(snap btrfs.Snapshot) bool {
+		wasWaiting := func(seen btrfs.Snapshot) bool { return seen.UUID == snap.UUID && catalog.InBacklog(seen, s.task.Name) }
+		return catalog.InBacklog(snap, s.task.Name) && !slices.ContainsFunc(s.here, wasWaiting)
+	})
+	if i < 0 {
+		return nil
+	}
+	return s.svc.Store.Update(func(tx *state.Tx) error {
+		return s.change(tx, func(t *state.Task) {
+			if t.Enabled && t.RunRequested.IsZero() {
+				t.RunRequested = all[i].Time
+			}
+		})
+	})
+}
+
 // failBacklog updates a task after a run that did not succeed. With skip, the next run sends the current
 // state, because the snapshot may contain an unreadable or huge file that the share no longer has.
 func (s *sending) failBacklog(t *state.Task, skip bool) {

@@ -304,12 +304,19 @@ func (s *sending) confirm(ctx context.Context, d plan.Decision) error {
 		s.svc.Fresh.Note(runs.FreshKey{Task: s.task.Name}, s.asOf)
 		return nil
 	}
-	return s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
+	err := s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
 		rec.Kind = state.Unchanged
 		count(s.out.Stats(), rec)
 		return errors.Join(s.markFresh(tx, d.Snapshot, s.known(d.Snapshot).Name, s.asOf),
 			s.change(tx, func(t *state.Task) { s.handOver(t, true) }))
 	})
+	if err != nil {
+		return err
+	}
+	if err := s.requestNewBacklog(ctx); err != nil { // the run has succeeded, and the next one sends the snapshot
+		s.svc.Log.Warn("backlog not checked", "task", s.task.Name, "err", err)
+	}
+	return nil
 }
 
 // refuse returns the error for a replica without a common snapshot, with the size of a full
