@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
