@@ -149,8 +149,8 @@ func TestRetention_CountsDaysInTheZoneOfTheSource(t *testing.T) {
 			Share: "photos", To: b.name, TaskSettings: task.Settings{EverySeconds: 60, KeepTarget: "last=1,daily=2"},
 		})
 		start := time.Now().UTC().Truncate(24 * time.Hour)
-		for i, hour := range []time.Duration{23, 26, 33} { // 15:00, 18:00 and, the next day, 01:00 on the source
-			pause(time.Until(start.Add(hour*time.Hour)), a, b)
+		for i, hour := range []int{23, 26, 33} { // 15:00, 18:00 and, the next day, 01:00 on the source
+			pause(time.Until(start.Add(time.Duration(hour)*time.Hour)), a, b)
 			a.editEachMinute(i+1, i+1)
 		}
 		b.wantVersions(a, "2 3")

@@ -9,21 +9,21 @@ import (
 )
 
 // Writable opens a pool for writing until leave is called.
-func (s *Set) Writable(ctx context.Context, id btrfs.UUID, name string) (pool *Pool, leave func(), err error) {
-	return s.Use(ctx, s.Of(id, name), func(error) {})
+func (p *Set) Writable(ctx context.Context, id btrfs.UUID, name string) (pool *Pool, leave func(), err error) {
+	return p.Use(ctx, p.Of(id, name), func(error) {})
 }
 
 // Each calls do for every pool. It returns the pools that are unavailable or for which do failed.
 // The gaps do not name the appliance.
-func (s *Set) Each(ctx context.Context, do func(*Pool) error) []model.Gap {
+func (p *Set) Each(ctx context.Context, do func(*Pool) error) []model.Gap {
 	var gaps []model.Gap
-	for _, v := range s.List() {
-		p, leave, err := s.Look(ctx, v)
+	for _, v := range p.List() {
+		pool, leave, err := p.Look(ctx, v)
 		if err != nil {
 			gaps = append(gaps, model.Gap{Pool: v.Name, Reason: err.Error()})
 			continue
 		}
-		if err := do(p); err != nil {
+		if err := do(pool); err != nil {
 			gaps = append(gaps, model.Gap{Pool: v.Name, Reason: Unreadable(v.Name, err)})
 		}
 		leave()
@@ -33,15 +33,15 @@ func (s *Set) Each(ctx context.Context, do func(*Pool) error) []model.Gap {
 
 // Inspect returns the current state and btrfs health of a pool, and any read error. It calls also if the
 // pool can be opened.
-func (s *Set) Inspect(ctx context.Context, v View, also func(*Pool) error) (View, btrfs.Health, error) {
-	p, leave, absent := s.Look(ctx, v)
+func (p *Set) Inspect(ctx context.Context, v View, also func(*Pool) error) (View, btrfs.Health, error) {
+	pool, leave, absent := p.Look(ctx, v)
 	if now, ok := errors.AsType[*Error](absent); ok {
 		v = now.View
 	}
 	if absent != nil {
-		return v, btrfs.Health{}, nil //nolint:nilerr // the view has the reason
+		return v, btrfs.Health{}, nil // the view has the reason
 	}
 	defer leave()
-	health, healthErr := p.Health()
-	return v, health, errors.Join(healthErr, also(p))
+	health, healthErr := pool.Health()
+	return v, health, errors.Join(healthErr, also(pool))
 }

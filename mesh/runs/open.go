@@ -8,7 +8,7 @@ import (
 
 // Interrupted lists the runs that are neither running nor recorded as finished. An empty task selects
 // all tasks.
-func (s *Set) Interrupted(store *state.Store, side state.Side, task string) ([]state.Run, error) {
+func (rs *Set) Interrupted(store *state.Store, side state.Side, task string) ([]state.Run, error) {
 	var interrupted []state.Run
 	err := store.View(func(tx *state.Tx) error {
 		open, err := tx.OpenRuns()
@@ -16,7 +16,7 @@ func (s *Set) Interrupted(store *state.Store, side state.Side, task string) ([]s
 			return fmt.Errorf("read open runs: %w", err)
 		}
 		for _, r := range open {
-			_, running := s.Live(r)
+			_, running := rs.Live(r)
 			if !running && r.Side == side && (task == "" || r.Task == task) {
 				interrupted = append(interrupted, r)
 			}

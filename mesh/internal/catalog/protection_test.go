@@ -124,8 +124,11 @@ func TestRelate_GroupsSetsOfEarlierReleasesByTime(t *testing.T) {
 	outer, inner, later, unrelated, alone := btrfs.UUID{1}, btrfs.UUID{2}, btrfs.UUID{3}, btrfs.UUID{4}, btrfs.UUID{5}
 	set := btrfs.UUID{9}
 	nesting := relate([]nested{
-		{local: outer, set: set, taken: start}, {local: inner, set: set, taken: start},
-		{local: later, set: set, taken: start.Add(time.Second)}, {local: unrelated, taken: start}, {local: alone, taken: start},
+		{local: outer, set: set, taken: start},
+		{local: inner, set: set, taken: start},
+		{local: later, set: set, taken: start.Add(time.Second)},
+		{local: unrelated, taken: start},
+		{local: alone, taken: start},
 	})
 	for _, c := range []struct {
 		kind      model.PinKind

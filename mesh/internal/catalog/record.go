@@ -119,7 +119,7 @@ func (p *Pool) readRecord(name string) (record, error) {
 		r.err = fmt.Errorf("its version is %d, want %d", r.Version, recordVersion)
 	}
 	if r.err != nil {
-		return record{err: r.err}, nil
+		return record{err: r.err}, nil //nolint:nilerr // it protects this snapshot and must not affect the others
 	}
 	return r, nil
 }

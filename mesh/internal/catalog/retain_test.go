@@ -275,8 +275,8 @@ func TestPlanTaskRetention_AssumesThatTheTargetHasWhatWasSent(t *testing.T) {
 
 func TestTaskRetention_CountsLocalDaysOnlyForNewTasks(t *testing.T) {
 	entries := numbered(1, 2, 3)
-	for i, hour := range []time.Duration{23, 26, 33} { // 15:00, 18:00 and 01:00 in the source's zone
-		entries[i].Taken = start.Add((hour - 48) * time.Hour)
+	for i, hour := range []int{23, 26, 33} { // 15:00, 18:00 and 01:00 in the source's zone
+		entries[i].Taken = start.Add(time.Duration(hour-48) * time.Hour)
 		entries[i].Provenance.UTCOffset = -8 * 3600
 	}
 	for localDays, want := range map[bool]string{true: "1", false: "2"} {

@@ -142,12 +142,41 @@ func (s *sending) isRecordOutdated(ctx context.Context) (bool, error) {
 		hasTooManyToList := recorded.Version != 0
 		return !hasTooManyToList && len(parts) > 0, nil
 	}
-	return !slices.EqualFunc(recorded.RequiredParts(), parts, func(then model.Part, now livePart) bool {
-		wouldBeTaken := slices.ContainsFunc(now.tasks, func(t state.Task) bool {
-			return t.Failures == 0 && takesTogether(s.task, s.share.Name, t)
-		})
-		return then.Path == now.Path && then.Share == now.Share && (!then.Snapshot.IsZero() || !wouldBeTaken)
-	}), nil
+	isSame := func(then model.Part, now livePart) bool { return then.Path == now.Path && then.Share == now.Share }
+	if !slices.EqualFunc(recorded.RequiredParts(), parts, isSame) {
+		return true, nil
+	}
+	return s.wouldAddPart(recorded)
+}
+
+// wouldAddPart reports whether a new snapshot would have a part, at any depth, that the recorded one lacks.
+func (s *sending) wouldAddPart(recorded model.Provenance) (bool, error) {
+	tasks, err := state.Read(s.svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return false, fmt.Errorf("read tasks: %w", err)
+	}
+	wouldBeTaken := map[btrfs.UUID]bool{} // by share
+	for _, t := range tasks {
+		if t.Failures == 0 && takesTogether(s.task, s.share.Name, t) {
+			wouldBeTaken[t.ShareUUID] = true
+		}
+	}
+	for pending := recorded.RequiredParts(); len(pending) > 0; pending = pending[1:] {
+		part := pending[0]
+		if part.Snapshot.IsZero() && wouldBeTaken[part.Share] {
+			return true, nil
+		}
+		i := slices.IndexFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.Origin == part.Snapshot })
+		if i < 0 {
+			continue
+		}
+		inner, err := s.svc.Catalog.In(s.pool).ProvenanceOf(s.here[i])
+		if err != nil {
+			return false, err
+		}
+		pending = append(pending, inner.RequiredParts()...)
+	}
+	return false, nil
 }
 
 // provenance returns the record that travels with the snapshot of the run.
