@@ -130,6 +130,7 @@ func TestWhole_RetentionKeepsThePartsOfKeptSnapshots(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		outer := a.add("photos", b, 60)
 		a.set(outer, `{"keep_target":"3"}`)
+		time.Sleep(30 * time.Second) // write between the runs
 		for i := range 6 {
 			a.write("photos/raw", map[string]string{"negative": fmt.Sprint(i)})
 			a.editEachMinute(i, i)
