@@ -241,12 +241,20 @@ func (d realDisk) CloneSubvolume(path, share string) error {
 	})
 }
 
+// DeleteSubvolume makes the enclosing share writable if it must, as an owner does after a handover.
 func (d realDisk) DeleteSubvolume(path string) error {
 	v, err := d.dump(path)
 	if err != nil {
 		return err
 	}
-	return d.with(".", os.O_RDONLY, func(top *os.File) error { return btrfs.DeleteByID(top, v.ID) })
+	remove := func(top *os.File) error { return btrfs.DeleteByID(top, v.ID) }
+	if err := d.with(".", os.O_RDONLY, remove); !errors.Is(err, unix.EROFS) {
+		return err
+	}
+	if err := d.MakeWritable(filepath.Dir(path)); err != nil {
+		return err
+	}
+	return d.with(".", os.O_RDONLY, remove)
 }
 
 func (d realDisk) MakeWritable(path string) error {
