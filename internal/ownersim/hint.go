@@ -37,7 +37,9 @@ func (s *sim) pasteWarning() bool {
 	s.await(func(statuses map[*node]control.Status) error {
 		st := statuses[n]
 		isSame := func(now control.Condition) bool { return now.Text == w.Text && slices.Equal(now.Hints, w.Hints) }
-		if slices.ContainsFunc(st.Warnings, isSame) {
+		isDenial := func(now control.Condition) bool { return now.Code == "task.not_granted" }
+		needsGrantFirst := c.verb == "task run" && !isDenial(w) && slices.ContainsFunc(st.Warnings, isDenial)
+		if slices.ContainsFunc(st.Warnings, isSame) && !needsGrantFirst {
 			return fmt.Errorf("the hint %q did not end the warning %s\n%s", c.verb, w.Code, describe(st))
 		}
 		return nil

@@ -94,7 +94,25 @@ func (s *sim) candidates(history volumes, share btrfs.UUID, name string) volumes
 	if newest == 0 {
 		return history
 	}
-	return filter(s.disks, func(v volume) bool { return !v.isShare() && s.shareOf(v) == share && v.version >= newest })
+	continuing := s.continuationsOf(share)
+	return filter(s.disks, func(v volume) bool { return !v.isShare() && continuing[s.shareOf(v)] && v.version >= newest })
+}
+
+// continuationsOf returns a share and its relatives that were sent to one of its replicas.
+func (s *sim) continuationsOf(share btrfs.UUID) map[btrfs.UUID]bool {
+	families := map[replicaID]int{}
+	for _, v := range s.disks {
+		if v.Replica != "" && s.shareOf(v) == share {
+			families[v.replicaID()] = v.family
+		}
+	}
+	shares := map[btrfs.UUID]bool{share: true}
+	for _, v := range s.disks {
+		if family, found := families[v.replicaID()]; found && v.family == family {
+			shares[s.shareOf(v)] = true
+		}
+	}
+	return shares
 }
 
 // historyOfTask returns every snapshot that a restore through a task could use, in any place.
