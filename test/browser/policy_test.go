@@ -11,9 +11,12 @@ const showPolicy = "policy show everything"
 func (l lab) policies() {
 	page := l.left
 	page.click("Status", "Protect all shares")
-	page.waitForText("3 shares, 2 new tasks")
+	page.waitForText("2 shares, 1 new task")
+	page.waitForText("photos-rescue: it is a restored copy")
 	page.checkLayout("protect")
 	page.toggle("Advanced settings")
+	page.set("Exclude", "music")
+	page.waitForText("1 share")
 	page.set("Exclude", "*-rescue")
 	page.waitForText("2 shares, 1 new task")
 	page.waitForText("music → nas-b:tank")
