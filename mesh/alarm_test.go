@@ -16,6 +16,7 @@ func (m *member) conditionsOf(code string) []control.Condition {
 }
 
 func TestAlarm_NeverExpires(t *testing.T) {
+	skipIfRace(t)
 	withGuardedShare(t, func(a, b *member, _ string) {
 		a.rewrite(0, 100, "encrypted")
 		for range 20 {

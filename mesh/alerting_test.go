@@ -58,6 +58,7 @@ func (r *alertReceiver) during(d time.Duration) (alerts []string, heartbeats int
 // withAlerts runs a test with one appliance that reports to a receiver.
 func withAlerts(t *testing.T, test func(a *member, receiver *alertReceiver)) {
 	t.Helper()
+	skipIfRace(t) // the tests also reconfigure an appliance while it is idle, which the detector cannot know
 	receiver := new(alertReceiver)
 	server := httptest.NewServer(receiver)
 	t.Cleanup(server.Close)
