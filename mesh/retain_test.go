@@ -55,13 +55,14 @@ func TestRetention_KeepsBaseWhileTargetIsOffline(t *testing.T) {
 	withRetention(t, 1, "1", func(f *cluster, a, b *member, task string) {
 		t := f.t
 		time.Sleep(5 * time.Second)
+		before := a.sentRuns(task) // a restart may have interrupted the first
 		f.cut(a, b)
 		a.churn("photos", 10)
 		f.dropPackets(nil)
 		time.Sleep(2 * time.Minute)
 		b.wantReplicaOf(a, "photos")
 		for _, r := range a.sentRuns(task) {
-			if r.Number > 1 && r.Kind.String() == "full" {
+			if int(r.Number) > len(before) && r.Kind.String() == "full" {
 				t.Errorf("run %d was full", r.Number)
 			}
 		}

@@ -199,7 +199,7 @@ func (s *sending) followUp() time.Time {
 	return time.Now().UTC()
 }
 
-// requestNewBacklog requests a run if a snapshot has joined the backlog since this run found nothing to send.
+// requestNewBacklog requests a run if a snapshot has joined the backlog since this run listed it.
 // Another member of the set may have taken one, and this run has then cleared the request for it.
 func (s *sending) requestNewBacklog(ctx context.Context) error {
 	all, err := s.pool.Snapshots.Snapshots(ctx)
