@@ -77,7 +77,7 @@ func (s *sim) restore(c command, name string, candidates volumes, do func() erro
 		s.spare[v.UUID] = true
 		s.private[v.UUID] = isNewName
 	}
-	s.mend(share)
+	s.replaceLostFiles(share)
 	return share, err
 }
 
@@ -88,8 +88,8 @@ func (s *sim) wasSalvaged(v volume) bool {
 	})
 }
 
-// mend replaces the lost files of a restored share, and writes to its empty parts to see that they are usable.
-func (s *sim) mend(share volume) {
+// replaceLostFiles rewrites the lost files of a restored share, and writes to its empty parts to see that they are usable.
+func (s *sim) replaceLostFiles(share volume) {
 	for _, v := range s.disks.tree(share) {
 		payload := s.revisions[v.content].files[payloadFile]
 		switch {
@@ -126,7 +126,7 @@ func (s *sim) execRecover(ctx context.Context, c command) error {
 				s.fail("a recovery ignored the newer %s: %s", head, share)
 			}
 		}
-		s.mend(share)
+		s.replaceLostFiles(share)
 	}
 	return err
 }

@@ -190,7 +190,7 @@ func (s *sim) complete(n *node, creates string, words ...string) {
 			s.spare[v.UUID] = true
 			s.forsake(v.family)
 		}
-		s.mend(share)
+		s.replaceLostFiles(share)
 		return
 	}
 	s.must(err)
