@@ -114,7 +114,7 @@ func TestForest_SeparatesSharesFromSnapshots(t *testing.T) {
 	if diff := cmp.Diff(want, shares); diff != "" {
 		t.Errorf("shares (-want +got):\n%s", diff)
 	}
-	snapshots := snapshotsOf(f, paths, holders{samplePath + "20261123T100000Z": {"a", "b"}})
+	snapshots := snapshotsOf(f, paths, holders{samplePath + "20261123T100000Z": {{task: "b"}, {task: "a"}}})
 	if len(snapshots) != 2 || snapshots[0].ID != 258 ||
 		!slices.Equal(snapshots[0].Tasks, []string{"a", "b"}) || len(snapshots[1].Tasks) > 0 {
 		t.Errorf("snapshots are %+v", snapshots)

@@ -19,36 +19,69 @@ import (
 //	.btrmesh/snapshots/SHARE-UUID/TIME  the read-only subvolume
 //	.btrmesh/send/TASK/TIME             symbolic link, ../../snapshots/SHARE-UUID/TIME
 //
+// If the task already holds a snapshot of that name from another share, as it may after a failover,
+// the link is named TIME+SHARE-UUID.
+//
 // A link is created before its subvolume, and a subvolume is deleted before its last link. A crash
 // can therefore leave a dangling link, which SweepSnapshots removes, but never an unowned
 // subvolume. Links are read and compared, never followed.
 const sendPath = DirName + "/" + sendName
 
-// holders maps a snapshot's path in the pool to the sorted tasks that hold it.
-type holders map[string][]string
+// hold is a link in the directory of a task.
+type hold struct{ task, link string }
+
+// holders maps a snapshot's path in the pool to its holds.
+type holders map[string][]hold
+
+// tasks returns the sorted tasks that hold the snapshot at a path.
+func (all holders) tasks(at string) []string {
+	var tasks []string
+	for _, h := range all[at] {
+		tasks = append(tasks, h.task)
+	}
+	slices.Sort(tasks)
+	return tasks
+}
 
 // holdTarget returns the symbolic link target for a hold.
 func holdTarget(share UUID, name string) string {
 	return path.Join("../..", snapshotsName, share.String(), name)
 }
 
-// parseHold returns the pool-relative path of the snapshot held by the link name with target text.
-// It returns false unless holdTarget could have produced that target.
-func parseHold(name, text string) (string, bool) {
+// holdNames returns the names that a link to a snapshot can have, the usual one first.
+func holdNames(share UUID, name string) []string { return []string{name, name + "+" + share.String()} }
+
+// parseHold returns the pool-relative path of the snapshot held by the link with target text. It
+// returns false unless holdNames and holdTarget could have produced them.
+func parseHold(link, text string) (string, bool) {
 	rel, ok := strings.CutPrefix(text, "../../"+snapshotsName+"/")
-	share, snapshot, _ := strings.Cut(rel, "/")
-	id, err := ParseUUID(share)
+	dir, name, _ := strings.Cut(rel, "/")
+	share, err := ParseUUID(dir)
 	_, named := parseSnapshotName(name)
-	if !ok || !named || err != nil || snapshot != name || holdTarget(id, name) != text {
+	if !ok || !named || err != nil || !slices.Contains(holdNames(share, name), link) || holdTarget(share, name) != text {
 		return "", false
 	}
 	return snapshotsPath + "/" + rel, true
 }
 
-func addHold(dir *os.File, share UUID, name string) error {
-	err := unix.Symlinkat(holdTarget(share, name), int(dir.Fd()), name)
+func addHold(dir *os.File, link string, share UUID, name string) error {
+	err := unix.Symlinkat(holdTarget(share, name), int(dir.Fd()), link)
 	runtime.KeepAlive(dir)
-	return fail("hold snapshot", dir.Name()+"/"+name, err)
+	return fail("create link", dir.Name()+"/"+link, err)
+}
+
+// findHold returns the name of the link in dir that holds a snapshot, or "" if there is none.
+func findHold(dir *os.File, share UUID, name string) (string, error) {
+	for _, link := range holdNames(share, name) {
+		text, err := readHold(dir, link)
+		if err != nil {
+			return "", err
+		}
+		if text == holdTarget(share, name) {
+			return link, nil
+		}
+	}
+	return "", nil
 }
 
 // unlink removes .btrmesh/parent/dir/name, and then dir if it is empty. A missing entry is not an
@@ -93,8 +126,8 @@ func readHold(dir *os.File, name string) (text string, err error) {
 	return "", nil // removed concurrently
 }
 
-// holdersOf reads from disk which tasks hold s.
-func (p *Pool) holdersOf(s Snapshot) (tasks []string, err error) {
+// holdsOn reads from disk which links hold s.
+func (p *Pool) holdsOn(s Snapshot) (holds []hold, err error) {
 	err = eachName(p.dir, sendPath, func(send *os.File, task string) error {
 		dir, err := subdir(send, task)
 		if isNoDirectory(err) {
@@ -104,17 +137,17 @@ func (p *Pool) holdersOf(s Snapshot) (tasks []string, err error) {
 			return err
 		}
 		defer dir.Close() //nolint:errcheck // opened for reading
-		text, err := readHold(dir, s.Name)
-		if text == holdTarget(s.ShareUUID, s.Name) {
-			tasks = append(tasks, task)
+		link, err := findHold(dir, s.ShareUUID, s.Name)
+		if link != "" {
+			holds = append(holds, hold{task: task, link: link})
 		}
 		return err
 	})
-	return tasks, err
+	return holds, err
 }
 
 // HoldSnapshot durably adds a hold on s for task. It is idempotent. It returns ErrNotSubvolume if s
-// no longer exists, and EEXIST if the task holds another snapshot with the same name.
+// no longer exists.
 func (p *Pool) HoldSnapshot(ctx context.Context, s Snapshot, task string) (err error) {
 	defer wrapError("hold snapshot", path.Join(task, s.Name), &err)
 	p.holds.Lock()
@@ -127,13 +160,14 @@ func (p *Pool) HoldSnapshot(ctx context.Context, s Snapshot, task string) (err e
 		return err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	err = addHold(dir, s.ShareUUID, s.Name)
-	if errors.Is(err, unix.EEXIST) {
-		text, readErr := readHold(dir, s.Name)
-		if readErr != nil || text != holdTarget(s.ShareUUID, s.Name) {
-			return errors.Join(err, readErr)
+	existing, err := findHold(dir, s.ShareUUID, s.Name)
+	if err != nil || existing != "" {
+		return err
+	}
+	for _, link := range holdNames(s.ShareUUID, s.Name) {
+		if err = addHold(dir, link, s.ShareUUID, s.Name); !errors.Is(err, unix.EEXIST) {
+			break
 		}
-		return nil
 	}
 	if err != nil {
 		return err
@@ -163,19 +197,20 @@ func (p *Pool) ReleaseSnapshot(ctx context.Context, s Snapshot, task string) (er
 	defer wrapError("release snapshot", path.Join(task, s.Name), &err)
 	p.holds.Lock()
 	defer p.holds.Unlock()
-	tasks, err := p.holdersOf(s)
+	holds, err := p.holdsOn(s)
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(tasks, task) {
+	own := slices.IndexFunc(holds, func(h hold) bool { return h.task == task })
+	if own < 0 {
 		return nil
 	}
-	if len(tasks) == 1 {
+	if len(holds) == 1 {
 		if err := p.destroy(ctx, s); err != nil {
 			return err
 		}
 	}
-	return p.unlink(sendName, task, s.Name)
+	return p.unlink(sendName, task, holds[own].link)
 }
 
 // destroy deletes the subvolume of s if it still exists.
@@ -203,7 +238,7 @@ func (p *Pool) SweepSnapshots(ctx context.Context) (swept []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for at, tasks := range all {
+	for at, holds := range all {
 		if ctx.Err() != nil {
 			return swept, context.Cause(ctx)
 		}
@@ -215,11 +250,11 @@ func (p *Pool) SweepSnapshots(ctx context.Context) (swept []string, err error) {
 		} else if !errors.Is(err, unix.ENOENT) {
 			return swept, err
 		}
-		for _, task := range tasks {
-			if err := p.unlink(sendName, task, path.Base(at)); err != nil {
+		for _, h := range holds {
+			if err := p.unlink(sendName, h.task, h.link); err != nil {
 				return swept, err
 			}
-			swept = append(swept, path.Join(sendName, task, path.Base(at)))
+			swept = append(swept, path.Join(sendName, h.task, h.link))
 		}
 	}
 	slices.Sort(swept)
@@ -242,17 +277,14 @@ func (p *Pool) removeStub(at string) error {
 func (p *Pool) readHolds() (holders, error) {
 	all := holders{}
 	err := eachName(p.dir, sendPath, func(_ *os.File, task string) error {
-		return eachName(p.dir, sendPath+"/"+task, func(dir *os.File, name string) error {
-			text, err := readHold(dir, name)
-			if at, ok := parseHold(name, text); ok {
-				all[at] = append(all[at], task)
+		return eachName(p.dir, sendPath+"/"+task, func(dir *os.File, link string) error {
+			text, err := readHold(dir, link)
+			if at, ok := parseHold(link, text); ok {
+				all[at] = append(all[at], hold{task: task, link: link})
 			}
 			return err
 		})
 	})
-	for _, tasks := range all {
-		slices.Sort(tasks)
-	}
 	return all, err
 }
 

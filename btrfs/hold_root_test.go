@@ -102,10 +102,14 @@ func TestHolds_IgnoreForeignLinks(t *testing.T) {
 		t.Errorf("swept %q, %v", swept, err)
 	}
 	must(t, p.ReleaseSnapshot(t.Context(), snap, "evil"))
-	if err := p.HoldSnapshot(t.Context(), snap, "evil"); err == nil {
-		t.Error("a link to another target was accepted as a hold")
-	}
 	wantTasks(t, p, snap, "one")
+	must(t, p.HoldSnapshot(t.Context(), snap, "evil")) // with a link of its own
+	wantTasks(t, p, snap, "evil", "one")
+	must(t, p.ReleaseSnapshot(t.Context(), snap, "evil"))
+	wantTasks(t, p, snap, "one")
+	if target, err := os.Readlink(filepath.Join(evil, snap.Name)); err != nil || target != outside {
+		t.Errorf("the foreign link points to %q, %v", target, err)
+	}
 	if _, err := os.Stat(filepath.Join(outside, "file")); err != nil {
 		t.Error(err)
 	}

@@ -161,7 +161,7 @@ func snapshotsOf(f forest, paths map[uint64]string, holds holders) []Snapshot {
 			continue
 		}
 		if s, ok := snapshotAt(f[id].Subvolume, rel); ok {
-			s.Tasks = holds[s.Path()]
+			s.Tasks = holds.tasks(s.Path())
 			snapshots = append(snapshots, s)
 		}
 	}

@@ -91,7 +91,7 @@ func takeSnapshot(dir, holds, src *os.File, share Share, at time.Time, crowded b
 		if (crowded || share.Received) && when.Before(at.Truncate(time.Millisecond)) {
 			continue
 		}
-		err := addHold(holds, share.UUID, name)
+		err := addHold(holds, name, share.UUID, name)
 		if err == nil {
 			if err = CreateSnapshot(dir, name, src, true); err != nil {
 				err = errors.Join(err, unix.Unlinkat(int(holds.Fd()), name, 0))

@@ -61,6 +61,7 @@ func Suite(t *testing.T, open func(t *testing.T) Volumes) {
 		{"snapshot deletion is idempotent and spares others", snapshotIsDeleted},
 		{"a name denotes one snapshot on both sides", namesAreNotReused},
 		{"releasing the last hold deletes a snapshot", snapshotIsHeldByAll},
+		{"a task holds snapshots of two shares with one name", namesakesAreHeld},
 		{"holding a missing snapshot fails", holdMissingSnapshot},
 		{"a share is unchanged until something is written", generationTracksChanges},
 		{"a full stream makes a replica", fullStream},

@@ -117,6 +117,26 @@ func snapshotIsHeldByAll(b *fixture) {
 	}
 }
 
+func namesakesAreHeld(b *fixture) {
+	ctx := b.Context()
+	old, err := b.from.Snapshot(ctx, b.share("old"), "first", b.now)
+	b.noError("snapshot the old share", err)
+	current, err := b.from.Snapshot(ctx, b.share("current"), "second", b.now)
+	b.noError("snapshot the current share", err)
+	if old.Name != current.Name {
+		b.Fatalf("the snapshots are named %s and %s, want one name", old.Name, current.Name)
+	}
+	b.noError("hold the namesake", b.from.HoldSnapshot(ctx, current, "first"))
+	b.holders(old, "first")
+	b.holders(current, "first", "second")
+	b.noError("release the old one", b.from.ReleaseSnapshot(ctx, old, "first"))
+	b.holders(old)
+	b.noError("hold the namesake again", b.from.HoldSnapshot(ctx, current, "first"))
+	b.holders(current, "first", "second")
+	b.noError("release the namesake", b.from.ReleaseSnapshot(ctx, current, "first"))
+	b.holders(current, "second")
+}
+
 // holders checks which tasks hold snap. Pass no tasks for a deleted snapshot.
 func (b *fixture) holders(snap btrfs.Snapshot, want ...string) {
 	b.Helper()
