@@ -183,43 +183,53 @@ func (s *sending) sendsCurrentBacklog() bool {
 	return s.sendsBacklog() && s.snap.ShareUUID == s.share.UUID && s.changed <= s.snap.OTransID
 }
 
-// followUp returns the request for the run that continues after a snapshot of the backlog, or zero.
+// followUp returns the request for the run that sends the current state after an older one, or zero.
 func (s *sending) followUp() time.Time {
-	if !s.sendsBacklog() {
+	if !s.sendsBacklog() || s.sendsCurrentBacklog() {
 		return time.Time{}
 	}
-	for _, snap := range s.unmodified {
-		if catalog.InBacklog(snap, s.task.Name) && snap.ShareUUID == s.share.UUID && snap.OTransID > s.snap.OTransID {
-			return snap.Time
-		}
-	}
-	if s.sendsCurrentBacklog() || isInPolicySet(s.task) { // the members of a busy set would keep starting each other
+	if isInPolicySet(s.task) { // the members of a busy set would keep starting each other
 		return time.Time{}
 	}
 	return time.Now().UTC()
 }
 
-// requestNewBacklog requests a run if a snapshot has joined the backlog since this run listed it.
-// Another member of the set may have taken one, and this run has then cleared the request for it.
-func (s *sending) requestNewBacklog(ctx context.Context) error {
+// continueBacklog requests another run if a snapshot still waits behind base, which the target now has. A run
+// that succeeds and clears a request calls it afterwards, so it also sees a snapshot that another member of the
+// set has added meanwhile. A failure only delays that snapshot until the next scheduled run.
+func (s *sending) continueBacklog(ctx context.Context, base btrfs.Snapshot) {
 	all, err := s.pool.Snapshots.Snapshots(ctx)
 	if err != nil {
-		return fmt.Errorf("snapshots of %s: %w", s.share.Name, err)
+		s.svc.Log.Warn("backlog not checked", "task", s.task.Name, "err", err)
+		return
 	}
-	i := slices.IndexFunc(all, func(snap btrfs.Snapshot) bool {
-		wasWaiting := func(seen btrfs.Snapshot) bool { return seen.UUID == snap.UUID && catalog.InBacklog(seen, s.task.Name) }
-		return catalog.InBacklog(snap, s.task.Name) && !slices.ContainsFunc(s.here, wasWaiting)
-	})
+	i := slices.IndexFunc(all, func(snap btrfs.Snapshot) bool { return s.waitsBehind(snap, base) })
 	if i < 0 {
-		return nil
+		return
 	}
-	return s.svc.Store.Update(func(tx *state.Tx) error {
+	err = s.svc.Store.Update(func(tx *state.Tx) error {
 		return s.change(tx, func(t *state.Task) {
 			if t.Enabled && t.RunRequested.IsZero() {
-				t.RunRequested = all[i].Time
+				t.RunRequested = all[i].Time // sending this snapshot fulfils the request
 			}
 		})
 	})
+	if err != nil {
+		s.svc.Log.Warn("next run not requested", "task", s.task.Name, "err", err)
+	}
+}
+
+// waitsBehind reports whether the next run would send snap from the backlog, given that the target has base.
+func (s *sending) waitsBehind(snap, base btrfs.Snapshot) bool {
+	if !catalog.InBacklog(snap, s.task.Name) || snap.UUID == base.UUID {
+		return false
+	}
+	isWaiting := func(seen btrfs.Snapshot) bool { return seen.UUID == snap.UUID && catalog.InBacklog(seen, s.task.Name) }
+	if !slices.ContainsFunc(s.here, isWaiting) { // it joined during this run
+		return true
+	}
+	isNewer := snap.ShareUUID == s.share.UUID && snap.OTransID > base.OTransID
+	return isNewer && slices.ContainsFunc(s.unmodified, isWaiting)
 }
 
 // failBacklog updates a task after a run that did not succeed. With skip, the next run sends the current

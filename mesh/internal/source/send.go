@@ -313,9 +313,7 @@ func (s *sending) confirm(ctx context.Context, d plan.Decision) error {
 	if err != nil {
 		return err
 	}
-	if err := s.requestNewBacklog(ctx); err != nil { // the run has succeeded, and the next one sends the snapshot
-		s.svc.Log.Warn("backlog not checked", "task", s.task.Name, "err", err)
-	}
+	s.continueBacklog(ctx, s.known(d.Snapshot))
 	return nil
 }
 

@@ -101,7 +101,6 @@ func (s *sending) change(tx *state.Tx, change func(*state.Task)) error {
 
 // committed records the target's acknowledgement. The sent snapshot becomes the next parent.
 func (s *sending) committed(ctx context.Context) error {
-	isFirst := s.task.Base.IsZero()
 	noteFlags := s.findInodeFlags(ctx)
 	s.recheckShare(ctx)
 	err := s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
@@ -130,11 +129,7 @@ func (s *sending) committed(ctx context.Context) error {
 	}
 	s.have.Snapshots = slices.Insert(s.have.Snapshots, 0, wire.Held{UUID: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time})
 	s.here = append(slices.DeleteFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.UUID == s.snap.UUID }), s.snap)
-	if isFirst && !isInPolicySet(s.task) { // the enclosing share's task runs at the same time
-		if err := s.requestNewBacklog(ctx); err != nil {
-			s.svc.Log.Warn("backlog not checked", "task", s.task.Name, "err", err)
-		}
-	}
+	s.continueBacklog(ctx, s.snap)
 	err = s.clearSentBacklog(ctx)
 	s.prune(ctx, plan.Decision{})
 	return err
