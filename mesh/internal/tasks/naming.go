@@ -30,6 +30,7 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 	for _, r := range nt.replicas {
 		taken[string(r.ID.Key)] = r.Share != nt.Task.ShareUUID
 	}
+	predecessor := nt.predecessorAmong(all)
 	for _, t := range all {
 		there := t.Target == nt.Task.Target && t.TargetPool == nt.Task.TargetPool
 		if there && t.Phase == task.Archived && t.ShareUUID == nt.Task.ShareUUID {
@@ -39,7 +40,7 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 		case t.Phase == task.Archived && t.Name == nt.Task.Name:
 			nt.Task.NextRun = t.NextRun // the target's history has the earlier numbers
 		case t.Phase == task.Archived:
-		case there && nt.Task.Name == "" && nt.continues(t):
+		case there && nt.Task.Name == "" && t.Name == predecessor:
 			nt.takeOver(t)
 			return setting.Check(&nt.Task.Settings)
 		case t.Name == nt.Task.Name, there && nt.bound[t.Name]:
@@ -129,13 +130,22 @@ func (nt *newTask) isFailbackOf(old state.Task) bool {
 	})
 }
 
-// continues reports whether the new task takes over an old one that has stopped,
-// because a copy of the old share has come back under the replica's name.
-func (nt *newTask) continues(old state.Task) bool {
-	phase := lifecycle.PhaseOf(old)
-	// After a quick failback, the old task may not have noticed the promotion yet.
-	stopped := !phase.Runs() || phase == task.TargetPromoted || nt.isFailbackOf(old)
-	samePlace := old.Pool == nt.Task.Pool && old.Replica() == nt.Task.Share && lifecycle.KindOf(old) == lifecycle.Replicate
-	isCopy := old.ShareUUID != nt.share.UUID && !nt.share.MadeFrom.IsZero()
-	return stopped && samePlace && isCopy
+// predecessorAmong returns the name of the task that the new one takes over, or "". That is the task whose
+// share has come back in a failback, or else a stopped one under whose replica's name a copy has appeared.
+func (nt *newTask) predecessorAmong(all []state.Task) string {
+	namesake := ""
+	for _, old := range all {
+		phase := lifecycle.PhaseOf(old)
+		sameRoute := old.Pool == nt.Task.Pool && old.Target == nt.Task.Target && old.TargetPool == nt.Task.TargetPool
+		isCopy := old.ShareUUID != nt.share.UUID && !nt.share.MadeFrom.IsZero()
+		hasStopped := !phase.Runs() || phase == task.TargetPromoted
+		switch {
+		case !sameRoute, !isCopy, phase == task.Archived, lifecycle.KindOf(old) != lifecycle.Replicate:
+		case nt.isFailbackOf(old): // after a quick failback, it may not have noticed the promotion yet
+			return old.Name
+		case hasStopped && old.Replica() == nt.Task.Share:
+			namesake = cmp.Or(namesake, old.Name)
+		}
+	}
+	return namesake
 }
