@@ -69,6 +69,7 @@ func subjects(inv *inventory.Inventory) []Protection {
 				p := set.add(id, c.PoolName, c.Promotion.Name)
 				p.PromotedFrom, p.Rivals = &c, promotions
 			}
+		case c.Archived: // it was not assessed before its source was replaced either
 		case !hasWriter && !hasTask[c.Share] && len(promotions) == 0 && !c.ID.Source.IsZero():
 			set.add(inventory.ShareID{Appliance: c.ID.Source, Subvolume: c.Share}, "", string(c.ID.Key))
 		}

@@ -11,6 +11,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -126,6 +127,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		Inherited: sender != "" && sender != r.Source, SourceDamaged: r.IsSourceDamaged(), Settings: r.Settings(),
 		Alarms: model.Alarms(r.History()), MassChange: r.MassChange, Repairable: r.Record.Repairable,
 	}
+	c.Archived = c.Inherited && svc.wasArchived(c, sender)
 	c.setParts(newest.Provenance)
 	for _, s := range r.Entries {
 		switch {
@@ -152,6 +154,18 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 		c.State = Damaged
 	}
 	return c
+}
+
+// wasArchived reports whether the last report of the appliance that sent c has only archived tasks for it.
+func (svc *Service) wasArchived(c Copy, sender string) bool {
+	id, err := certs.ParseID(sender)
+	if err != nil {
+		return false
+	}
+	writers := seq.Filter(svc.ReportOf(id).Tasks, func(t Task) bool {
+		return t.Target == c.ID.Holder && t.TargetPool == c.PoolName && t.Key == c.ID.Key
+	})
+	return len(writers) > 0 && !slices.ContainsFunc(writers, func(t Task) bool { return t.Phase != task.Archived })
 }
 
 // takenAt returns when a snapshot was taken, by the local clock. Whatever the source's clock said, that was

@@ -103,6 +103,7 @@ type Copy struct {
 	DamagedShares []btrfs.UUID  `json:"damaged_shares,omitempty"` // subvolumes whose snapshots verification put in doubt
 	SourceDamaged bool          `json:"source_damaged,omitempty"` // verification could not read the source
 	Inherited     bool          `json:"inherited,omitempty"`      // its source was replaced and has sent nothing since
+	Archived      bool          `json:"archived,omitempty"`       // it is Inherited, and the replaced source had archived its task
 	Promotion     Promotion     `json:"promotion,omitzero"`
 	Settings      task.Settings `json:"settings,omitzero"` // as far as runs convey them
 

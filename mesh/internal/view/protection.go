@@ -211,7 +211,6 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	source := p.Share.Appliance
 	switch {
 	case p.Status == health.Orphaned && svc.Members.Has(source):
-		// recover leaves out a share whose tasks were archived.
 		return append(on(source, "sudo btrmesh recover"),
 			on(best.ID.Holder, shell.Command("sudo btrmesh replica promote %s", best.Address))...)
 	case p.Status == health.Orphaned:
