@@ -128,3 +128,18 @@ func TestSequence_OfASnapshotOfAnEarlierRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestReplicaEntries_ReadsTheProvenanceOnceTheSidecarIsReadableAgain(t *testing.T) {
+	f := newFixture(t)
+	got := f.send("1", model.Part{Path: "raw"})
+	replica := f.replica()
+	replica.Snapshots = []receive.Received{{Dir: got.Dir, ID: got.ID, UUID: got.UUID, Problem: "input/output error"}}
+	entries, err := f.ReplicaEntries(replica)
+	f.check(err)
+	if entries[0].Condition != model.Unknown {
+		t.Fatalf("without its sidecar, the snapshot is %v", entries[0].Condition)
+	}
+	if parts := f.received()[0].Provenance.Parts; len(parts) != 1 || parts[0].Path != "raw" {
+		t.Errorf("with its sidecar, the snapshot has the parts %+v", parts)
+	}
+}
