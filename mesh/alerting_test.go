@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,36 +56,50 @@ func (r *alertReceiver) during(d time.Duration) (alerts []string, heartbeats int
 	return alerts, heartbeats
 }
 
+// configCheck is the part of an appliance's checks that a test controls. It is safe for concurrent use.
+type configCheck struct {
+	condition atomic.Pointer[control.Condition]
+	resumed   atomic.Pointer[chan struct{}] // nil until the first hang
+}
+
+func (c *configCheck) run() *control.Condition {
+	if resumed := c.resumed.Load(); resumed != nil {
+		<-*resumed
+	}
+	return c.condition.Load()
+}
+
+// hang blocks every check of the appliance until resume is called.
+func (c *configCheck) hang() (resume func()) {
+	resumed := make(chan struct{})
+	c.resumed.Store(&resumed)
+	return sync.OnceFunc(func() { close(resumed) })
+}
+
 // withAlerts runs a test with one appliance that reports to a receiver.
-func withAlerts(t *testing.T, test func(a *member, receiver *alertReceiver)) {
+func withAlerts(t *testing.T, test func(a *member, check *configCheck, receiver *alertReceiver)) {
 	t.Helper()
-	skipIfRace(t) // the tests also reconfigure an appliance while it is idle, which the detector cannot know
 	receiver := new(alertReceiver)
 	server := httptest.NewServer(receiver)
 	t.Cleanup(server.Close)
 	withCluster(t, 1, func(f *cluster) {
 		a := f.nodes[0]
-		a.alerts.Config = alert.Config{Webhook: server.URL, Heartbeat: server.URL}
-		test(a, receiver)
+		check := new(configCheck)
+		a.configure = func(cfg *Config) {
+			cfg.Alerts = alert.Config{Webhook: server.URL, Heartbeat: server.URL}
+			cfg.Noted = check.run
+		}
+		a.restart()
+		test(a, check, receiver)
 	})
 }
 
-// hangChecks blocks every check of the appliance until resume is called.
-func (m *member) hangChecks() (resume func()) {
-	resumed := make(chan struct{})
-	m.cfg.Noted = func() *control.Condition {
-		<-resumed
-		return nil
-	}
-	return sync.OnceFunc(func() { close(resumed) })
-}
-
 func TestAlerts_HungCheckIsReportedAndStopsHeartbeat(t *testing.T) {
-	withAlerts(t, func(a *member, receiver *alertReceiver) {
+	withAlerts(t, func(a *member, check *configCheck, receiver *alertReceiver) {
 		if alerts, heartbeats := receiver.during(10 * time.Minute); len(alerts) > 0 || heartbeats != 10 {
 			a.t.Fatalf("while healthy: %q and %d heartbeats", alerts, heartbeats)
 		}
-		resume := a.hangChecks()
+		resume := check.hang()
 		defer resume()
 		if alerts, _ := receiver.during(5 * time.Minute); !slices.Equal(alerts, []string{"critical monitor.failed"}) {
 			a.t.Errorf("after the check hung: %q", alerts)
@@ -93,25 +108,25 @@ func TestAlerts_HungCheckIsReportedAndStopsHeartbeat(t *testing.T) {
 			a.t.Errorf("while the check hangs: %q and %d heartbeats", alerts, heartbeats)
 		}
 		resume()
-		if alerts, heartbeats := receiver.during(2 * time.Minute); !slices.Equal(alerts, []string{"resolved monitor.failed"}) || heartbeats == 0 {
+		alerts, heartbeats := receiver.during(2 * time.Minute)
+		if !slices.Equal(alerts, []string{"resolved monitor.failed"}) || heartbeats == 0 {
 			a.t.Errorf("after the check resumed: %q and %d heartbeats", alerts, heartbeats)
 		}
 	})
 }
 
 func TestAlerts_NothingIsResolvedBeforeTheFirstCheck(t *testing.T) {
-	withAlerts(t, func(a *member, receiver *alertReceiver) {
-		a.cfg.Noted = func() *control.Condition {
-			return &control.Condition{Code: "config.invalid", Level: control.Degraded, Text: "the configuration is invalid."}
-		}
+	withAlerts(t, func(a *member, check *configCheck, receiver *alertReceiver) {
+		check.condition.Store(&control.Condition{Code: "config.invalid", Level: control.Degraded, Text: "the configuration is invalid."})
 		if alerts, _ := receiver.during(10 * time.Minute); !slices.Equal(alerts, []string{"degraded config.invalid"}) {
 			a.t.Fatalf("before the restart: %q", alerts)
 		}
-		config := a.alerts.Config
-		a.restart()
-		a.alerts.Config = config
-		defer a.hangChecks()()
-		if alerts, heartbeats := receiver.during(10 * time.Minute); !slices.Equal(alerts, []string{"critical monitor.failed"}) || heartbeats > 0 {
+		a.halt()
+		check.condition.Store(nil)
+		defer check.hang()()
+		a.start()
+		alerts, heartbeats := receiver.during(10 * time.Minute)
+		if !slices.Equal(alerts, []string{"critical monitor.failed"}) || heartbeats > 0 {
 			a.t.Errorf("after the restart: %q and %d heartbeats", alerts, heartbeats)
 		}
 	})

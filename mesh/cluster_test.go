@@ -64,6 +64,7 @@ type member struct {
 	skew      time.Duration                 // wall-clock offset
 	zone      atomic.Pointer[time.Location] // time zone; nil means UTC
 	listen    string                        // configured address; empty means the actual one
+	configure func(*Config)                 // completes the configuration, if not nil; set it before start
 }
 
 func (f *cluster) SendPacket(p simnet.Packet) error {
@@ -252,6 +253,9 @@ func (m *member) start() {
 	cfg := Config{
 		Name: m.name, Listen: cmp.Or(m.listen, m.address()), Version: "test", Log: log,
 		Zone: func() *time.Location { return cmp.Or(m.zone.Load(), time.UTC) },
+	}
+	if m.configure != nil {
+		m.configure(&cfg)
 	}
 	node, err := newNode(cfg, parts{
 		identity: m.identity, local: m.cluster.localSocket, store: m.store, pools: found, conn: m.conn, streamVersion: 1,
