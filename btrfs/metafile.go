@@ -3,7 +3,9 @@ package btrfs
 import (
 	"errors"
 	"io"
+	"os"
 	"path"
+	"runtime"
 
 	"golang.org/x/sys/unix"
 )
@@ -14,15 +16,7 @@ const maxMetaFile = 16 << 20
 // ReadMeta returns the content of a file in .btrmesh, or nil if there is none.
 func (p *Pool) ReadMeta(name string) (content []byte, err error) {
 	defer wrapError("read", path.Join(p.path, DirName, name), &err)
-	dir, err := p.FindDir()
-	if errors.Is(err, unix.ENOENT) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer dir.Close() //nolint:errcheck // opened for reading
-	file, err := openBeneath(dir, name, unix.O_RDONLY|unix.O_NOATIME, 0)
+	file, err := p.openFile(nil, name)
 	if errors.Is(err, unix.ENOENT) {
 		return nil, nil
 	}
@@ -55,4 +49,46 @@ func (p *Pool) WriteMeta(name string, content []byte) (err error) {
 func (p *Pool) RemoveMeta(name string) (err error) {
 	defer wrapError("remove", path.Join(p.path, DirName, name), &err)
 	return p.removeFile(nil, name, true)
+}
+
+// openFile opens a file for reading in the directory below .btrmesh that parts names. The error is ENOENT if
+// either is missing.
+func (p *Pool) openFile(parts []string, name string) (*os.File, error) {
+	dir, err := p.FindDir(parts...)
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	return openBeneath(dir, name, unix.O_RDONLY|unix.O_NOATIME, 0)
+}
+
+// removeFile removes a file, if it exists, from the directory below .btrmesh that parts names.
+func (p *Pool) removeFile(parts []string, name string, durable bool) error {
+	dir, err := p.FindDir(parts...)
+	if errors.Is(err, unix.ENOENT) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	if err := unlinkIfPresent(dir, name); err != nil {
+		return err
+	}
+	if durable {
+		return dir.Sync()
+	}
+	return nil
+}
+
+func unlinkIfPresent(dir *os.File, name string) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	err := unix.Unlinkat(int(dir.Fd()), name, 0)
+	runtime.KeepAlive(dir)
+	if errors.Is(err, unix.ENOENT) {
+		return nil
+	}
+	return err
 }

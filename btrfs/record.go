@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path"
-	"runtime"
 	"strconv"
 	"strings"
 
@@ -47,15 +46,7 @@ func (p *Pool) RecordNames() (names []string, err error) {
 // ReadRecord returns the content of a record, or nil if there is none.
 func (p *Pool) ReadRecord(name string) (content []byte, err error) {
 	defer wrapError("read record", path.Join(p.path, DirName, recordsName, name), &err)
-	dir, err := p.FindDir(recordsName)
-	if errors.Is(err, unix.ENOENT) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	defer dir.Close() //nolint:errcheck // opened for reading
-	file, err := openBeneath(dir, name, unix.O_RDONLY|unix.O_NOATIME, 0)
+	file, err := p.openFile([]string{recordsName}, name)
 	if errors.Is(err, unix.ENOENT) {
 		return nil, nil
 	}
@@ -128,35 +119,4 @@ func createRecord(dir *os.File, name string, content []byte, durable bool) error
 func (p *Pool) RemoveRecord(name string, durable bool) (err error) {
 	defer wrapError("remove record", path.Join(p.path, DirName, recordsName, name), &err)
 	return p.removeFile([]string{recordsName}, name, durable)
-}
-
-// removeFile removes a file, if it exists, from the directory below .btrmesh that parts names.
-func (p *Pool) removeFile(parts []string, name string, durable bool) error {
-	dir, err := p.FindDir(parts...)
-	if errors.Is(err, unix.ENOENT) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer dir.Close() //nolint:errcheck // opened for reading
-	if err := unlinkIfPresent(dir, name); err != nil {
-		return err
-	}
-	if durable {
-		return dir.Sync()
-	}
-	return nil
-}
-
-func unlinkIfPresent(dir *os.File, name string) error {
-	if err := checkName(name); err != nil {
-		return err
-	}
-	err := unix.Unlinkat(int(dir.Fd()), name, 0)
-	runtime.KeepAlive(dir)
-	if errors.Is(err, unix.ENOENT) {
-		return nil
-	}
-	return err
 }
