@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -301,23 +300,9 @@ func (t *Target) discardNested(subvolume *os.File) error {
 // takes over from a replica. The mark lapses if that subvolume is deleted, as with an unfinished
 // Assembly. For an already promoted replica, it returns the existing Promotion and [ErrPromoted].
 func (t *Target) MarkPromoted(ctx context.Context, replica Replica, snap Received, share btrfs.UUID, name string) (Promotion, error) {
-	if err := t.lock(ctx); err != nil {
-		return Promotion{}, err
-	}
-	defer t.unlock()
-	now, found, err := t.Find(ctx, replica.Source, replica.Share)
-	switch {
-	case err != nil:
-		return Promotion{}, err
-	case !found:
-		return Promotion{}, fmt.Errorf("promote %s: %w", replica.Share, fs.ErrNotExist)
-	case now.Promoted != nil:
-		return *now.Promoted, ErrPromoted
-	}
-	newest := now.Snapshots[len(now.Snapshots)-1]
-	mark := Promotion{Share: name, UUID: share, Snapshot: snap.Snapshot, Of: newest.ShareUUID, At: time.Now().UTC()}
-	if err := t.mark(now, mark); err != nil {
-		return Promotion{}, fmt.Errorf("promote %s: %w", replica.Share, err)
+	mark, err := t.promote(ctx, replica, snap, name, func() (btrfs.UUID, error) { return share, nil })
+	if err != nil {
+		return mark, fmt.Errorf("promote %s: %w", replica.Share, err)
 	}
 	return mark, nil
 }

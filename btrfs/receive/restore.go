@@ -105,7 +105,7 @@ type Promotion struct {
 // completes the promotion. For an already promoted replica, it returns the existing Promotion
 // and [ErrPromoted].
 func (t *Target) Promote(ctx context.Context, replica Replica, snap Received, name string) (Promotion, error) {
-	mark, err := t.promote(ctx, replica, snap, name)
+	mark, err := t.promote(ctx, replica, snap, name, func() (btrfs.UUID, error) { return t.shareOf(ctx, snap, name) })
 	if err != nil {
 		return mark, fmt.Errorf("promote %s as %s: %w", replica.Share, name, err)
 	}
@@ -114,7 +114,11 @@ func (t *Target) Promote(ctx context.Context, replica Replica, snap Received, na
 	return mark, nil
 }
 
-func (t *Target) promote(ctx context.Context, replica Replica, snap Received, name string) (Promotion, error) {
+// promote marks a replica as promoted to the share that makeShare returns. It calls makeShare with the
+// target locked, and only if the replica exists and is not promoted yet.
+func (t *Target) promote(
+	ctx context.Context, replica Replica, snap Received, name string, makeShare func() (btrfs.UUID, error),
+) (Promotion, error) {
 	if err := t.lock(ctx); err != nil {
 		return Promotion{}, err
 	}
@@ -128,12 +132,7 @@ func (t *Target) promote(ctx context.Context, replica Replica, snap Received, na
 	case now.Promoted != nil:
 		return *now.Promoted, ErrPromoted
 	}
-	dir, entry, err := t.pool.Place(name)
-	if err != nil {
-		return Promotion{}, err
-	}
-	defer release(dir)
-	made, err := t.shareOf(ctx, snap, dir, entry)
+	made, err := makeShare()
 	if err != nil {
 		return Promotion{}, err
 	}
@@ -149,12 +148,17 @@ func (t *Target) promote(ctx context.Context, replica Replica, snap Received, na
 
 // shareOf creates a writable snapshot of snap, or reuses an existing unmodified one, and
 // returns its UUID.
-func (t *Target) shareOf(ctx context.Context, snap Received, dir *os.File, name string) (btrfs.UUID, error) {
-	copyErr := t.copyTo(ctx, snap, dir, name)
+func (t *Target) shareOf(ctx context.Context, snap Received, name string) (btrfs.UUID, error) {
+	dir, entry, err := t.pool.Place(name)
+	if err != nil {
+		return btrfs.UUID{}, err
+	}
+	defer release(dir)
+	copyErr := t.copyTo(ctx, snap, dir, entry)
 	if copyErr != nil && !errors.Is(copyErr, fs.ErrExist) {
 		return btrfs.UUID{}, copyErr
 	}
-	share, err := openDir(dir, name)
+	share, err := openDir(dir, entry)
 	if err != nil {
 		return btrfs.UUID{}, errors.Join(copyErr, err)
 	}
