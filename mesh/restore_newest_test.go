@@ -315,7 +315,8 @@ func TestRestore_NeverReturnsKnownDamageWithSuccess(t *testing.T) {
 		a.deleteSnapshots()
 		time.Sleep(time.Minute)
 		a.wantMention("task restore photos-nas-b --as photos --skip-damaged")
-		wantError(f.t, a.restoreFromTask(control.RestoreTask{Task: task, As: "photos"}), "snapshot_damaged", "damaged: one", "--skip-damaged")
+		wantError(f.t, a.restoreFromTask(control.RestoreTask{Task: task, As: "photos"}),
+			"snapshot_damaged", "damaged: one", "--skip-damaged")
 		a.wantNoShare("photos")
 		_, err := b.RestoreReplica(b.ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "copy"})
 		wantError(f.t, err, "snapshot_damaged", "replica restore photos@nas-a --as copy --skip-damaged")

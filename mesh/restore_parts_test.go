@@ -76,7 +76,9 @@ func TestRestore_ReturnsTheTreeOfTheSnapshot(t *testing.T) {
 				time.Sleep(11 * time.Minute)
 				a.switchService(false)
 				for version, snapshot := range map[string]string{"1": first, "2": ""} {
-					_, err := b.RestoreReplica(b.ctx(), control.RestoreReplica{Replica: "photos@nas-a", Snapshot: snapshot, As: "copy" + version})
+					_, err := b.RestoreReplica(b.ctx(), control.RestoreReplica{
+						Replica: "photos@nas-a", Snapshot: snapshot, As: "copy" + version,
+					})
 					b.check(err)
 					b.wantTree("copy"+version, version)
 				}

@@ -47,7 +47,9 @@ func TestRestore_SkipsFileThatRottedInTheOnlyCopy(t *testing.T) {
 
 	for at, commands := range map[*appliance]map[string][]string{
 		a: {"by-file": {"file", "restore", "photos", "--to", filepath.Join(a.pool.Path(), "by-file")}},
-		b: {"by-disk": {"replica", "restore", "photos@nas-a", "--from-disk", b.pool.Path(), "--as", filepath.Join(b.pool.Path(), "by-disk")}},
+		b: {"by-disk": {
+			"replica", "restore", "photos@nas-a", "--from-disk", b.pool.Path(), "--as", filepath.Join(b.pool.Path(), "by-disk"),
+		}},
 	} {
 		for as, args := range commands {
 			at.refuses(control.ExitFailure, "--skip-damaged", append(args, "--allow-missing")...)
@@ -91,7 +93,9 @@ func TestRestore_ReadsTheMarkOfReadableDamage(t *testing.T) {
 		},
 		b: {
 			"by-replica": {"replica", "restore", "photos@nas-a", "--as", "by-replica"},
-			"by-disk":    {"replica", "restore", "photos@nas-a", "--from-disk", b.pool.Path(), "--as", filepath.Join(b.pool.Path(), "by-disk")},
+			"by-disk": {
+				"replica", "restore", "photos@nas-a", "--from-disk", b.pool.Path(), "--as", filepath.Join(b.pool.Path(), "by-disk"),
+			},
 		},
 	} {
 		for as, args := range commands {
@@ -143,7 +147,8 @@ func TestRestore_NestedPartsAndStubsAreUsable(t *testing.T) {
 	b.start()
 	a.kill(syscall.SIGTERM)
 	b.refuses(control.ExitFailure, "missing: dir/raw/year", "replica", "restore", "photos@nas-a", "--as", "lacking")
-	b.refuses(control.ExitFailure, "missing: dir/raw/year", "file", "restore", "photos@nas-a", "--to", filepath.Join(b.pool.Path(), "lacking"))
+	b.refuses(control.ExitFailure, "missing: dir/raw/year",
+		"file", "restore", "photos@nas-a", "--to", filepath.Join(b.pool.Path(), "lacking"))
 	b.inPool(`test ! -e lacking; test ! -e .btrmesh/incoming/assembly-left`)
 	b.must("replica", "restore", "photos@nas-a", "--as", "lacking", "--allow-missing")
 	b.inPool(`test $(cat lacking/dir/raw/file) = raw; touch lacking/dir/raw/year/usable`)

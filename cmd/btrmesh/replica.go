@@ -151,7 +151,9 @@ func runReplicaRestore(s *session) error {
 	if err := checkRequired(s.line, flagAs); err != nil {
 		return err
 	}
-	req := control.RestoreReplica{Replica: s.arg(0), Snapshot: s.text(flagSnapshot), As: s.text(flagAs), Tolerance: s.tolerance(), Dry: s.dry}
+	req := control.RestoreReplica{
+		Replica: s.arg(0), Snapshot: s.text(flagSnapshot), As: s.text(flagAs), Tolerance: s.tolerance(), Dry: s.dry,
+	}
 	return ask(s, control.RouteReplicaRestore, req, func(r control.RestoredShare) []string {
 		return []string{"✓ " + say.Restored(r)}
 	})

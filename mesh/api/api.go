@@ -192,6 +192,7 @@ func (a *API) Service(_ context.Context, req control.SetService) (control.Servic
 		plan = req.Would("switch the replication service on")
 	}
 	return control.ServiceChange{
-		On: req.On, Unchanged: switched.Unchanged, CancelledRuns: int64(switched.Cancelled), RunningRuns: int64(switched.Running), Plan: plan,
+		On: req.On, Unchanged: switched.Unchanged, Plan: plan,
+		CancelledRuns: int64(switched.Cancelled), RunningRuns: int64(switched.Running),
 	}, nil
 }

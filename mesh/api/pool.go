@@ -165,7 +165,8 @@ func (a *API) AdoptPool(ctx context.Context, req control.AdoptPool) (control.Poo
 func (a *API) adoptionFacts(pool pools.View, adoption storage.Adoption) []control.Fact {
 	facts := []control.Fact{{Name: "disk", Text: a.describeDisk(adoption.Disk)}}
 	if pool.UUID != adoption.Disk.UUID {
-		facts = append(facts, control.Fact{Name: "instead of", Text: fmt.Sprintf("%s, which would no longer be pool %s", pool.UUID, pool.Name)})
+		replaced := fmt.Sprintf("%s, which would no longer be pool %s", pool.UUID, pool.Name)
+		facts = append(facts, control.Fact{Name: "instead of", Text: replaced})
 	}
 	for _, t := range adoption.Tasks {
 		text := shell.Command("%s would send from it; to restore %s from %s, run: sudo btrmesh task restore %s --as %s",

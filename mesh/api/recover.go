@@ -35,7 +35,9 @@ func (a *API) ReplaceAppliance(ctx context.Context, req control.ReplaceAppliance
 	}
 	plan := req.Would("remove %s from the mesh and give its grants and %s to %s",
 		lost.Name, control.Count(int64(len(shares)), "replica"), cmp.Or(successor.Name, "a new appliance"))
-	return control.Replacement{Appliance: lost.Name, ApplianceID: lost.ID.String(), Successor: successor.Name, Shares: shares, Plan: plan}, nil
+	return control.Replacement{
+		Appliance: lost.Name, ApplianceID: lost.ID.String(), Successor: successor.Name, Shares: shares, Plan: plan,
+	}, nil
 }
 
 // findLost resolves the whole name or the ID of a source of local replicas. It need not be a member,
@@ -126,7 +128,9 @@ func (a *API) RecoveryPlan(ctx context.Context, req control.Recover) (control.Re
 			share.Problem = describeProblem(s.Problem)
 		}
 		for _, newer := range s.Newer {
-			share.Newer = append(share.Newer, control.NewerSnapshot{Snapshot: newer.Name, From: a.svc.View.Place(newer.In), Task: newer.Task})
+			share.Newer = append(share.Newer, control.NewerSnapshot{
+				Snapshot: newer.Name, From: a.svc.View.Place(newer.In), Task: newer.Task,
+			})
 		}
 		shown.Shares = append(shown.Shares, share)
 	}

@@ -119,7 +119,9 @@ func (a *API) AcknowledgeSnapshot(ctx context.Context, req control.AcknowledgeSn
 	return a.acknowledge(ctx, subject, req.Snapshot, req.Dry)
 }
 
-func (a *API) acknowledge(ctx context.Context, subject snapshots.Subject, snapshot string, dry control.Dry) (control.SnapshotChange, error) {
+func (a *API) acknowledge(
+	ctx context.Context, subject snapshots.Subject, snapshot string, dry control.Dry,
+) (control.SnapshotChange, error) {
 	change, err := a.svc.Snapshots.Acknowledge(ctx, subject, snapshot, dry.DryRun)
 	if err != nil {
 		return control.SnapshotChange{}, err

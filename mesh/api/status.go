@@ -86,7 +86,8 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	}
 	shares := a.sharesWith(ctx, st.Send)
 	st.Verdict = verdict(checked.Shares, st, shares)
-	st.Warnings = slices.Concat(checked.Conditions, monitor.LeftOut(a.withoutNestedByProducts(shares), st.Send), a.untrustedNotes(), a.byProductNotes(shares))
+	leftOut := monitor.LeftOut(a.withoutNestedByProducts(shares), st.Send)
+	st.Warnings = slices.Concat(checked.Conditions, leftOut, a.untrustedNotes(), a.byProductNotes(shares))
 	for _, p := range here { // some conditions are detected only by reading the pool
 		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
 			st.Warnings = append(st.Warnings, monitor.Folders(p.Name, p.Path)...)

@@ -54,7 +54,8 @@ func archivedTasks(names []string) (facts []control.Fact) {
 func (s Style) TrustChange(c control.TrustChange) []control.Fact {
 	facts := slices.Concat([]control.Fact{{Name: "ID", Text: c.ID}}, s.placements(c.Placed), archivedTasks(c.Archived))
 	for _, name := range c.Remaining {
-		facts = append(facts, control.Fact{Name: "warning", Text: name + " still sends to " + c.Appliance + " because you named that target"})
+		warning := name + " still sends to " + c.Appliance + " because you named that target"
+		facts = append(facts, control.Fact{Name: "warning", Text: warning})
 	}
 	return facts
 }

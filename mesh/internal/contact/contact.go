@@ -113,7 +113,9 @@ func (svc *Service) poolFor(ctx context.Context, v pools.View, peer certs.ID, gr
 	}
 	defer leave()
 	space, err := p.Space()
-	info.Size, info.Free, info.Profile = space.Total, space.Free, space.Profile
+	info.Size = space.Total
+	info.Free = space.Free
+	info.Profile = space.Profile
 	if i >= 0 && err == nil {
 		var replicas []receive.Replica
 		replicas, err = p.Replicas.Replicas(ctx)

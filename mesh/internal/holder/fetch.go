@@ -80,7 +80,8 @@ func (svc *Service) request(ctx context.Context, ask asker, order Order) (wire.R
 		return wire.Returned{}, fmt.Errorf("read the answer about %s: %w", order.Name, err)
 	}
 	if !order.Origin.IsZero() && coming.Snapshot != order.Origin { // an older release selects by name
-		other := control.Errorf(control.CodeSnapshotNotFound, "%s has another snapshot called %s.", svc.Peers.NameOf(from.ID.Holder), order.Name)
+		other := control.Errorf(control.CodeSnapshotNotFound, "%s has another snapshot called %s.",
+			svc.Peers.NameOf(from.ID.Holder), order.Name)
 		return wire.Returned{}, errors.Join(other, ErrNoSnapshot)
 	}
 	return coming, nil

@@ -24,5 +24,6 @@ func (svc *Service) Join(ctx context.Context, inv certs.Invite, address string, 
 	}
 	svc.Peers.Gossip.Wake() // gossip may be backing off after an unconfirmed attempt
 	answered := asked.Add(svc.Now().Sub(asked) / 2)
-	return Joined{Inviter: state.Peer{ID: answer.Peer, Name: answer.Name}, ClockOffset: answer.Time.Sub(answered), Granted: answer.Granted}, nil
+	inviter := state.Peer{ID: answer.Peer, Name: answer.Name}
+	return Joined{Inviter: inviter, ClockOffset: answer.Time.Sub(answered), Granted: answer.Granted}, nil
 }

@@ -167,7 +167,8 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		return "has its copy on " + svc.Place(best.Copy) + ", which is " + offline
 	case health.Incomplete:
 		if len(p.Omits) == 0 {
-			return "is only partly replicated: its copy on " + svc.Place(best.Copy) + " lacks the nested subvolumes " + btrfs.Some(best.Missing)
+			return "is only partly replicated: its copy on " + svc.Place(best.Copy) +
+				" lacks the nested subvolumes " + btrfs.Some(best.Missing)
 		}
 		return "is only partly replicated: no task copies the nested subvolumes " + btrfs.Some(p.Omits)
 	case health.NewerWork:
@@ -243,7 +244,8 @@ func (svc *Service) shareHints(p health.Protection) []string {
 		return []string{svc.restoreHint(p)}
 	case health.SourceDamaged: // the verification names the files, and ends the warning once they are restored
 		verified := p.Copies[slices.IndexFunc(p.Copies, func(c health.Copy) bool { return c.SourceDamaged })]
-		return append([]string{svc.restoreHint(p)}, on(verified.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", verified.Address))...)
+		verify := shell.Command("sudo btrmesh replica verify %s --deep", verified.Address)
+		return append([]string{svc.restoreHint(p)}, on(verified.ID.Holder, verify)...)
 	case health.Offline, health.SourceOffline:
 		return []string{"btrmesh pool list --all"}
 	default:
