@@ -21,11 +21,31 @@ func (a *API) Operations() []control.Operation {
 }
 
 // follow sends the status of an operation until it ends. With a nil send it returns at once.
-func follow(ctx context.Context, o *operation.Operation, send func(control.Operation) error) error {
+func follow[R any](
+	ctx context.Context, o *operation.Handle[R], describe func(operation.Status, R) control.Operation, send func(control.Operation) error,
+) error {
 	if send == nil {
 		return nil
 	}
-	return o.Follow(ctx, func(status operation.Status) error { return send(describeOperation(status)) })
+	return o.Follow(ctx, func(status operation.Status, result R) error { return send(describe(status, result)) })
+}
+
+func describeVerification(status operation.Status, result *verify.Result) control.Operation {
+	shown := describeOperation(status)
+	if result != nil {
+		shown.Verified = view.Verification(*result)
+	}
+	return shown
+}
+
+func describeOutcome(status operation.Status, result recovery.Outcome) control.Operation {
+	shown := describeOperation(status)
+	shown.Snapshot = result.Snapshot
+	shown.Warning = joinNotices(result.Notices)
+	if shown.Error != nil && shown.Warning != "" { // clients show only the error
+		shown.Error = shown.Error.Fact("warning: %s", shown.Warning)
+	}
+	return shown
 }
 
 func describeOperation(status operation.Status) control.Operation {
@@ -36,21 +56,8 @@ func describeOperation(status operation.Status) control.Operation {
 	if status.BytesPerSecond > 0 {
 		shown.BytesPerSecond = &status.BytesPerSecond
 	}
-	switch result := status.Result.(type) {
-	case *verify.Result:
-		if result != nil {
-			shown.Verified = view.Verification(*result)
-		}
-	case recovery.Outcome:
-		shown.Snapshot = result.Snapshot
-		shown.Warning = joinNotices(result.Notices)
-	}
-	if status.Err == nil {
-		return shown
-	}
-	shown.Error = copyOfError(status.Err)
-	if shown.Warning != "" { // clients show only the error
-		shown.Error = shown.Error.Fact("warning: %s", shown.Warning)
+	if status.Err != nil {
+		shown.Error = copyOfError(status.Err)
 	}
 	return shown
 }

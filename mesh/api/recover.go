@@ -167,5 +167,5 @@ func (a *API) Recover(ctx context.Context, req control.Recover, send func(contro
 	if err != nil {
 		return err
 	}
-	return follow(ctx, o, send)
+	return follow(ctx, o, describeOutcome, send)
 }

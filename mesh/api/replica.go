@@ -96,18 +96,18 @@ func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send
 	case err != nil:
 		return err
 	case req.Cancel:
-		o := a.svc.Operations.Latest(r.Address)
-		if !o.Running() {
+		o := a.svc.Verify.Running(r)
+		if o == nil {
 			return fail.NotRunning("the verification of " + r.Address)
 		}
 		o.Cancel()
-		return follow(ctx, o, send)
+		return follow(ctx, o, describeVerification, send)
 	case req.Deep:
 		o, err := a.svc.Verify.Start(ctx, r, req.Restored)
 		if err != nil {
 			return err
 		}
-		return follow(ctx, o, send)
+		return follow(ctx, o, describeVerification, send)
 	}
 	result := control.Operation{Kind: "verify", Subject: r.Address, StartedAt: a.Now(), EndedAt: a.Now()}
 	if checked, err := verify.Quick(r); err != nil {
@@ -128,7 +128,7 @@ func (a *API) RepairReplica(ctx context.Context, req control.RepairReplica, send
 	if err != nil {
 		return err
 	}
-	return follow(ctx, o, send)
+	return follow(ctx, o, describeVerification, send)
 }
 
 // DeleteReplica deletes a replica. It does not accept a prefix of the name.

@@ -63,7 +63,7 @@ func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send fun
 		return err
 	}
 	command := shell.Command("sudo btrmesh task restore %s", t.Name) + option("--snapshot", req.Snapshot) + option("--as", req.As)
-	return follow(ctx, o, func(progress control.Operation) error {
+	return follow(ctx, o, describeOutcome, func(progress control.Operation) error {
 		if which.Before.IsZero() {
 			progress.Snapshot = cmp.Or(progress.Snapshot, which.Text)
 		}

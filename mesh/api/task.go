@@ -200,7 +200,7 @@ func (a *API) CancelTask(ctx context.Context, req control.CancelTask) (control.T
 	}
 	if restore := a.svc.Recovery.RunningRestore(t); restore != nil {
 		restore.Cancel()
-		err := follow(ctx, restore, func(control.Operation) error { return nil })
+		err := follow(ctx, restore, describeOutcome, func(control.Operation) error { return nil })
 		return control.TaskChange{Task: new(a.svc.View.Task(t)), Cancelled: true}, err
 	}
 	before := a.svc.View.Task(t) // with the progress of the run

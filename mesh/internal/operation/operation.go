@@ -21,7 +21,7 @@ type Job struct {
 }
 
 // Work does a job. Its result may accompany an error.
-type Work func(context.Context, *Operation) (any, error)
+type Work[R any] func(context.Context, *Operation) (R, error)
 
 // Status is the progress or the end of an operation.
 type Status struct {
@@ -30,7 +30,6 @@ type Status struct {
 	StartedAt, EndedAt time.Time
 	DoneBytes          int64
 	BytesPerSecond     float64 // zero: unknown
-	Result             any
 	Err                error
 }
 
@@ -47,18 +46,29 @@ type Operation struct {
 	meter  runs.RateMeter
 }
 
+// Handle is an operation whose work has a result of type R. It is safe for concurrent use.
+type Handle[R any] struct {
+	*Operation
+	result R // set before the operation ends
+}
+
+// handle is a Handle with any type of result.
+type handle interface{ operation() *Operation }
+
+func (h *Handle[R]) operation() *Operation { return h.Operation }
+
 // Set holds the operations of an appliance. It is safe for concurrent use.
 type Set struct {
 	now     func() time.Time
 	started chan func(context.Context)
 
 	mu     sync.Mutex
-	latest map[string]*Operation // by subject
+	latest map[string]handle // by subject
 }
 
 // NewSet returns an empty set. Operations start only while Run is running.
 func NewSet(now func() time.Time) *Set {
-	return &Set{now: now, started: make(chan func(context.Context)), latest: map[string]*Operation{}}
+	return &Set{now: now, started: make(chan func(context.Context)), latest: map[string]handle{}}
 }
 
 // Run executes operations until ctx is done, then cancels them and waits.
@@ -77,32 +87,36 @@ func (s *Set) Run(ctx context.Context) error {
 
 // Start starts a job, which outlives ctx. If the same job is running, Start
 // returns that operation. A different job on the same subject is an error.
-func (s *Set) Start(ctx context.Context, job Job, work Work) (*Operation, error) {
+func Start[R any](ctx context.Context, s *Set, job Job, work Work[R]) (*Handle[R], error) {
 	s.mu.Lock()
-	if other := s.latest[job.Subject]; other.Running() {
+	if latest, found := s.latest[job.Subject]; found && latest.operation().Running() {
 		s.mu.Unlock()
-		if other.job != job {
-			return nil, fail.OperationRunning(other.job.Description, other.job.CancelHint)
+		same, hasSameResult := latest.(*Handle[R])
+		if other := latest.operation().job; other != job || !hasSameResult {
+			return nil, fail.OperationRunning(other.Description, other.CancelHint)
 		}
-		return other, nil
+		return same, nil
 	}
 	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	o := &Operation{
 		job: job, now: s.now, cancel: cancel, done: make(chan struct{}),
 		status: Status{Kind: job.Kind, Subject: job.Subject, StartedAt: s.now()},
 	}
-	s.latest[job.Subject] = o
+	h := &Handle[R]{Operation: o}
+	s.latest[job.Subject] = h
 	s.mu.Unlock()
 
 	run := func(daemon context.Context) {
 		defer context.AfterFunc(daemon, func() { cancel(errors.New("the daemon is stopping")) })()
-		o.end(work(own, o))
+		result, err := work(own, o)
+		h.result = result
+		o.end(err)
 	}
 	select {
 	case s.started <- run:
-		return o, nil
+		return h, nil
 	case <-ctx.Done():
-		o.end(nil, context.Cause(ctx))
+		o.end(context.Cause(ctx))
 		return nil, context.Cause(ctx)
 	}
 }
@@ -111,7 +125,20 @@ func (s *Set) Start(ctx context.Context, job Job, work Work) (*Operation, error)
 func (s *Set) Latest(subject string) *Operation {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.latest[subject]
+	if latest, found := s.latest[subject]; found {
+		return latest.operation()
+	}
+	return nil
+}
+
+// Find returns the running operation on a subject if its result has the type R, and otherwise nil.
+func Find[R any](s *Set, subject string) *Handle[R] {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if h, found := s.latest[subject].(*Handle[R]); found && h.Running() {
+		return h
+	}
+	return nil
 }
 
 // Running returns the status of each running operation.
@@ -119,20 +146,19 @@ func (s *Set) Running() []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	list := []Status{}
-	for _, o := range s.latest {
-		if o.Running() {
-			list = append(list, o.Status())
+	for _, h := range s.latest {
+		if status := h.operation().Status(); status.EndedAt.IsZero() {
+			list = append(list, status)
 		}
 	}
 	return list
 }
 
-func (o *Operation) end(result any, err error) {
+func (o *Operation) end(err error) {
 	o.cancel(nil)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.status.EndedAt = o.now()
-	o.status.Result = result
 	o.status.Err = err
 	close(o.done)
 }
@@ -147,7 +173,7 @@ func (o *Operation) CountWith(bytes func() int64) {
 	o.bytes = bytes
 }
 
-// Status returns the progress or the result.
+// Status returns the progress or the end.
 func (o *Operation) Status() Status {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -163,11 +189,16 @@ func (o *Operation) Status() Status {
 // Cancel asks the operation to stop.
 func (o *Operation) Cancel() { o.cancel(runs.ErrCancelled) }
 
-// Follow sends the status of o until it ends.
-func (o *Operation) Follow(ctx context.Context, send func(Status) error) error {
-	return Poll(ctx, func() <-chan struct{} { return o.done }, func() (bool, error) {
-		status := o.Status()
-		return !status.EndedAt.IsZero(), send(status)
+// Follow sends the status of the operation until it ends. The result is zero until then.
+func (h *Handle[R]) Follow(ctx context.Context, send func(Status, R) error) error {
+	return Poll(ctx, func() <-chan struct{} { return h.done }, func() (bool, error) {
+		status := h.Status()
+		hasEnded := !status.EndedAt.IsZero()
+		var result R
+		if hasEnded {
+			result = h.result
+		}
+		return hasEnded, send(status, result)
 	})
 }
 

@@ -22,13 +22,13 @@ import (
 )
 
 // Recover starts to restore the shares, tasks and policies that the holders of this appliance's replicas
-// know of. A share that fails does not stop the others. The result of the operation is an Outcome.
-func (svc *Service) Recover(ctx context.Context, options Options) (*operation.Operation, error) {
+// know of. A share that fails does not stop the others.
+func (svc *Service) Recover(ctx context.Context, options Options) (*operation.Handle[Outcome], error) {
 	job := operation.Job{Kind: "recover", Subject: "recovery", Description: "the recovery", Options: options}
 	if options.Pool != "" {
 		job.Description += " into pool " + options.Pool
 	}
-	return svc.Operations.Start(ctx, job, func(ctx context.Context, o *operation.Operation) (any, error) {
+	return operation.Start(ctx, svc.Operations, job, func(ctx context.Context, o *operation.Operation) (Outcome, error) {
 		p, err := svc.plan(ctx, options)
 		if err != nil {
 			return Outcome{}, err

@@ -36,9 +36,8 @@ type Outcome struct {
 	Notices  []Notice
 }
 
-// RestoreTask starts to create a writable share from a snapshot of a task's share, wherever that is. The
-// result of the operation is an Outcome.
-func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) (*operation.Operation, error) {
+// RestoreTask starts to create a writable share from a snapshot of a task's share, wherever that is.
+func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) (*operation.Handle[Outcome], error) {
 	if req.As == "" {
 		return nil, control.Usage("give the name of the restored share with --as.")
 	}
@@ -47,17 +46,14 @@ func (svc *Service) RestoreTask(ctx context.Context, t state.Task, req Request) 
 		Description: fmt.Sprintf("the restore of %s as %q", cmp.Or(req.Snapshot.Text, "the newest snapshot"), req.As),
 		CancelHint:  shell.Command("sudo btrmesh task cancel %s", t.Name),
 	}
-	return svc.Operations.Start(ctx, j, func(ctx context.Context, o *operation.Operation) (any, error) {
+	return operation.Start(ctx, svc.Operations, j, func(ctx context.Context, o *operation.Operation) (Outcome, error) {
 		return svc.restoreTask(ctx, t, req, o)
 	})
 }
 
 // RunningRestore returns the running restore of a task, or nil.
-func (svc *Service) RunningRestore(t state.Task) *operation.Operation {
-	if o := svc.Operations.Latest(restoreSubject(t)); o.Running() {
-		return o
-	}
-	return nil
+func (svc *Service) RunningRestore(t state.Task) *operation.Handle[Outcome] {
+	return operation.Find[Outcome](svc.Operations, restoreSubject(t))
 }
 
 func restoreSubject(t state.Task) string { return "task " + t.Name }

@@ -49,7 +49,7 @@ func onTarget(found []digest.Difference) []digest.Difference {
 }
 
 // StartRepair starts to verify a replica and to replace its damaged data with the source's.
-func (svc *Service) StartRepair(ctx context.Context, r inventory.Replica) (*operation.Operation, error) {
+func (svc *Service) StartRepair(ctx context.Context, r inventory.Replica) (*operation.Handle[*Result], error) {
 	return svc.start(ctx, r, repairContent)
 }
 

@@ -71,14 +71,19 @@ func New(d Deps) *Service { return &Service{Deps: d, recheckedAt: map[inventory.
 
 // Start starts to compare a replica with its source. If restored is set, it compares a
 // temporary restore instead.
-func (svc *Service) Start(ctx context.Context, r inventory.Replica, restored bool) (*operation.Operation, error) {
+func (svc *Service) Start(ctx context.Context, r inventory.Replica, restored bool) (*operation.Handle[*Result], error) {
 	if restored {
 		return svc.start(ctx, r, testRestore)
 	}
 	return svc.start(ctx, r, compareOnly)
 }
 
-func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*operation.Operation, error) {
+// Running returns the running verification or repair of a replica, or nil.
+func (svc *Service) Running(r inventory.Replica) *operation.Handle[*Result] {
+	return operation.Find[*Result](svc.Operations, r.Address)
+}
+
+func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*operation.Handle[*Result], error) {
 	j := operation.Job{
 		Kind: "verify", Subject: r.Address, Description: "the verification of " + r.Address,
 		CancelHint: shell.Command("sudo btrmesh replica verify %s --cancel", r.Address),
@@ -86,11 +91,12 @@ func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*op
 	switch m {
 	case compareOnly, repairUnreadable:
 	case repairContent:
-		j.Kind, j.Description = "repair", "the repair of "+r.Address
+		j.Kind = "repair"
+		j.Description = "the repair of " + r.Address
 	case testRestore:
 		j.Description = "the test restore of " + r.Address
 	}
-	return svc.Operations.Start(ctx, j, func(ctx context.Context, o *operation.Operation) (any, error) {
+	return operation.Start(ctx, svc.Operations, j, func(ctx context.Context, o *operation.Operation) (*Result, error) {
 		result, err := svc.verifyAndRepair(ctx, r, o, m)
 		damaged, found := errors.AsType[*control.Error](err)
 		found = found && damaged.Code == control.CodeReplicaDamaged
