@@ -1,11 +1,11 @@
 package state
 
 import (
-	"slices"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 )
 
 // Grant allows a peer to write replicas into a local pool. There is at most one per peer and pool.
@@ -22,9 +22,9 @@ type Grant struct {
 	GuardOff     bool  `cbor:"71,keyasint,omitzero"`
 }
 
-// Allows reports whether the grant covers the named share.
+// Allows reports whether the grant covers the named share. A listed share includes the subvolumes inside it.
 func (g Grant) Allows(share string) bool {
-	return len(g.Shares) == 0 || slices.Contains(g.Shares, share)
+	return model.AllowedShares{Names: g.Shares}.Allows(share)
 }
 
 // Grant returns the grant for peer and pool, and whether it exists.

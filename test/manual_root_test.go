@@ -133,7 +133,6 @@ func TestManual_Settings(t *testing.T) {
 	r := newReader(t)
 	r.follow("networks.md", "Pair an appliance")
 	r.follow("networks.md", "Grants")
-	r.b.must("pool", "allow", "tank", "nas-a", "--add-share", "photos/raw")
 	r.follow("policies.md", "Add a policy")
 	r.follow("policies.md", "Trusted holders")
 	r.follow("policies.md", "Retire a target")

@@ -23,7 +23,7 @@ func poolCommand() *cli.Command {
 			name: "allow", args: grant, dry: true, run: runPoolAllow,
 			flags: []cli.Flag{
 				flagGrantQuota.define("limit its replicas to `SIZE` (500G, 2T), or off"),
-				flagShares.define("allow only this `SHARE` (repeatable), or off for all shares"),
+				flagShares.define("allow only this `SHARE` and the subvolumes inside it (repeatable), or off for all shares"),
 				flagAddShares.define("add `SHARE` to the allowed shares (repeatable)"),
 				flagMinKeep.define("keep its snapshots for at least `DURATION` (30d), or off"),
 				flagGuard.define("warn and pin when `PERCENT` of a share's files are lost in a day (initially 30), or off"),

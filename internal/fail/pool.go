@@ -26,6 +26,12 @@ func ShareNotGranted(target, source, pool, share string) *control.Error {
 	return control.Fail(control.CodeNotGranted, "target", target, "source", source, "pool", pool, "unlisted", share)
 }
 
+// PartNotGranted reports that the grant of an older release covers a share but not a subvolume inside it.
+func PartNotGranted(target, source, pool, part string) *control.Error {
+	return ShareNotGranted(target, source, pool, part).
+		Fact("%s runs an older release, whose grants do not include nested subvolumes; upgrade it, or list each one", target)
+}
+
 // RemotePoolAbsent reports that a pool of a peer is unavailable.
 func RemotePoolAbsent(from, reason string) *control.Error {
 	return control.Fail(control.CodePoolAbsent, "from", from, "why", reason)

@@ -67,6 +67,8 @@ type GrantInfo struct {
 	Shares  []string `cbor:"4,keyasint"` // <= 64; empty: any
 
 	Promoted []btrfs.UUID `cbor:"5,keyasint,omitempty"` // the requester's shares whose replicas were promoted
+
+	Nested bool `cbor:"6,keyasint,omitzero"` // Shares include the subvolumes inside them; older releases omit it
 }
 
 func (Query) frameType() frameType  { return typeQuery }

@@ -105,7 +105,7 @@ func (svc *Service) poolFor(ctx context.Context, v pools.View, peer certs.ID, gr
 	info.Grant.Granted = peer == svc.Me
 	i := slices.IndexFunc(grants, func(g state.Grant) bool { return g.Pool == v.UUID })
 	if i >= 0 {
-		info.Grant = wire.GrantInfo{Granted: true, Quota: grants[i].QuotaBytes, Shares: grants[i].Shares}
+		info.Grant = wire.GrantInfo{Granted: true, Quota: grants[i].QuotaBytes, Shares: grants[i].Shares, Nested: true}
 	}
 	p, leave, err := svc.Pools.Look(ctx, v)
 	if err != nil {

@@ -48,7 +48,7 @@ func (c candidate) reason() Reason {
 func (r *reconciler) bestPool(g *Goal, h *Holder, only string) (best candidate, found bool) {
 	s := g.Share
 	for _, p := range h.Pools {
-		if (only != "" && p.Name != only) || p.UUID == s.Pool || (len(p.Shares) > 0 && !slices.Contains(p.Shares, s.Name)) {
+		if (only != "" && p.Name != only) || p.UUID == s.Pool || !p.Shares.Allows(s.Name) {
 			continue
 		}
 		place := state.PolicyTarget{Appliance: h.ID, Pool: p.Name}
@@ -84,7 +84,7 @@ func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 		case h.Trust == state.TrustWithdrawn:
 			withdrawn = h
 		case !fits:
-			if unable == nil || h.Online {
+			if unable == nil || h.isBetterRemedyThan(unable) {
 				unable = h
 			}
 		case h.Trust != state.TrustGiven:
@@ -107,6 +107,12 @@ func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 	default:
 		g.Shortage = Shortage{Cause: NoAppliance}
 	}
+}
+
+// isBetterRemedyThan reports whether a shortage should name h, if neither holder can take a copy.
+func (h *Holder) isBetterRemedyThan(other *Holder) bool {
+	otherIsUsable := other.Online && other.Trust == state.TrustGiven
+	return h.Online && (h.Trust == state.TrustGiven || !otherIsUsable)
 }
 
 // addNamed adds a task to a target that the policy names, unless there is one.
@@ -151,7 +157,9 @@ func whyUnable(s Share, h *Holder, only string) Shortage {
 		return Shortage{Cause: Offline, Holder: h.ID}
 	case i < 0:
 		return Shortage{Cause: NotGranted, Holder: h.ID, Pool: only}
-	case len(h.Pools[i].Shares) > 0 && !slices.Contains(h.Pools[i].Shares, s.Name):
+	case h.Pools[i].Shares.RefusesPart(s.Name):
+		return Shortage{Cause: PartRefused, Holder: h.ID, Pool: h.Pools[i].Name}
+	case !h.Pools[i].Shares.Allows(s.Name):
 		return Shortage{Cause: ShareRefused, Holder: h.ID, Pool: h.Pools[i].Name}
 	default:
 		return Shortage{Cause: NoRoom, Holder: h.ID}

@@ -75,7 +75,7 @@ func TestReconcile_Cases(t *testing.T) {
 		{"default skips", "@swap docker/btrfs/subvolumes/1f swap", "swap:3", func(*mesh) {}},
 		{"too few appliances", "a", "a:3 a:2 a:1", func(m *mesh) { m.policy.Copies = 5 }},
 		{"named target", "a", "a:1", func(m *mesh) { m.policy.Targets = []state.PolicyTarget{{Appliance: appliance(1)}} }},
-		{"share list of a grant", "a", "a:2", func(m *mesh) { m.Holders[3].Pools[0].Shares = []string{"b"} }},
+		{"share list of a grant", "a", "a:2", func(m *mesh) { m.Holders[3].Pools[0].Shares.Names = []string{"b"} }},
 		{"no room", "a", "", func(m *mesh) { m.Shares[0].Size = 200 }},
 		{"manual task counts", "a", "a:1", func(m *mesh) {
 			m.tasks = []Task{{Name: "t", Share: m.Shares[0].UUID, Target: appliance(1), Phase: task.Active}}

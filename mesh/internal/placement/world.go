@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -59,8 +60,8 @@ type Holder struct {
 type Pool struct {
 	UUID   btrfs.UUID
 	Name   string
-	Room   int64    // bytes within both its free space and the quota
-	Shares []string // the only shares that it accepts; empty: any
+	Room   int64 // bytes within both its free space and the quota
+	Shares model.AllowedShares
 }
 
 // Task is a task that replicates a share and is not archived.
@@ -143,6 +144,7 @@ const (
 	Offline            // Holder
 	NotGranted         // Holder grants no usable pool, or not Pool if that is set
 	ShareRefused       // the grant for Pool of Holder lists other shares
+	PartRefused        // Holder runs an older release, and its grant for Pool lists only the enclosing share
 	NoRoom             // on Holder
 	Failed             // adding the task failed with Err; only the caller sets it
 )

@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -106,7 +107,9 @@ func usablePools(info wire.Info) []placement.Pool {
 		if quota := p.Grant.Quota; quota > 0 {
 			room = min(room, quota-min(quota, p.Grant.Used))
 		}
-		usable = append(usable, placement.Pool{UUID: p.UUID, Name: p.Name, Room: int64(min(room, math.MaxInt64)), Shares: p.Grant.Shares})
+		usable = append(usable, placement.Pool{
+			UUID: p.UUID, Name: p.Name, Room: int64(min(room, math.MaxInt64)), Shares: protocol.AllowedShares(p.Grant),
+		})
 	}
 	return usable
 }

@@ -3,6 +3,7 @@ package protocol
 
 import (
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -40,3 +41,8 @@ func Lost(rec state.Run) bool {
 
 // RestoreTaskPrefix starts the name of a task that sends a snapshot back to its source.
 const RestoreTaskPrefix = "return-"
+
+// AllowedShares returns the shares that a target accepts, according to its description of a grant.
+func AllowedShares(grant wire.GrantInfo) model.AllowedShares {
+	return model.AllowedShares{Names: grant.Shares, ExactOnly: !grant.Nested}
+}

@@ -16,6 +16,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -124,8 +125,8 @@ func (svc *Service) storeTask(asked newTask, adjust func(*state.Task), dry bool)
 		if receive.CheckShareName(nt.Task.Replica()) != nil {
 			return fail.ShareNameTooLong(nt.Task.Replica())
 		}
-		if only := nt.remote.Grant.Shares; len(only) > 0 && !slices.Contains(only, nt.Task.Replica()) {
-			return fail.ShareNotGranted(nt.target.Name, svc.Name(), nt.Task.TargetPool, nt.Task.Replica())
+		if err := svc.checkAllowed(nt); err != nil {
+			return err
 		}
 		if adjust != nil {
 			adjust(&nt.Task)
@@ -144,6 +145,19 @@ func (svc *Service) storeTask(asked newTask, adjust func(*state.Task), dry bool)
 		return state.Task{}, err
 	}
 	return nt.Task, nil
+}
+
+// checkAllowed fails if the grant does not cover the replica of a new task.
+func (svc *Service) checkAllowed(nt newTask) error {
+	allowed := protocol.AllowedShares(nt.remote.Grant)
+	replica := nt.Task.Replica()
+	switch {
+	case allowed.Allows(replica):
+		return nil
+	case allowed.RefusesPart(replica):
+		return fail.PartNotGranted(nt.target.Name, svc.Name(), nt.Task.TargetPool, replica)
+	}
+	return fail.ShareNotGranted(nt.target.Name, svc.Name(), nt.Task.TargetPool, replica)
 }
 
 // confirmTarget records that the owner has named a target, if only a recovery had done so.

@@ -43,6 +43,9 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 		return holder + " has not granted a usable pool", allow
 	case placement.ShareRefused:
 		return holder + " does not accept this share", allow + shell.Command(" --add-share %s", g.Share.Name)
+	case placement.PartRefused:
+		return holder + " runs an older release, whose grants do not include nested subvolumes; upgrade it, or list each one",
+			allow + shell.Command(" --add-share %s", g.Share.Name)
 	case placement.NoRoom:
 		return holder + " has no room for ~" + control.IEC.Size(g.Share.Size), shell.Command("btrmesh pool list --on %s", holder)
 	case placement.Failed:
