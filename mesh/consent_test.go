@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/url"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,6 +90,20 @@ func TestDrain_EarlierDrainDoesNotCountAsReplacement(t *testing.T) {
 		a.check(err)
 		a.drain(b, false)
 		a.wantTasks("photos-nas-c photos-nas-d")
+	})
+}
+
+func TestDrain_WarnsOfANewTaskToTheAppliance(t *testing.T) {
+	withUncheckedCluster(t, 2, func(f *cluster) {
+		a, b := f.nodes[0], f.nodes[1]
+		pairNodes(a, b)
+		small(a)
+		a.drain(b, false)
+		added, err := a.AddTask(a.ctx(), control.AddTask{Share: "photos", To: "nas-b", TaskSettings: control.TaskSettings{EverySeconds: 60}})
+		a.check(err)
+		if len(added.Warnings) != 1 || !strings.HasSuffix(added.Warnings[0], "sudo btrmesh appliance drain nas-b --undo") {
+			f.t.Errorf("warnings: %q", added.Warnings)
+		}
 	})
 }
 

@@ -63,7 +63,7 @@ func (s *sim) execAddTask(ctx context.Context, c command) error {
 	if err != nil {
 		return err
 	}
-	c.on.tasks[change.Task.Name] = taskSetting{byHand: true}.with(c.settings)
+	c.on.tasks[change.Task.Name] = taskSetting{byHand: !c.on.draining[change.Task.Target]}.with(c.settings)
 	return nil
 }
 

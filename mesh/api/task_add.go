@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/setting"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/tasks"
@@ -70,6 +71,11 @@ func (a *API) addTask(
 	change := control.TaskChange{Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: added.Warnings}
 	if req.LocalOnly {
 		change.Warnings = append(change.Warnings, "local snapshots are lost with their disk; they are not a backup")
+	}
+	if ends.Target.Draining && ends.From.IsZero() {
+		change.Warnings = append(change.Warnings, shell.Command(
+			"%s is being drained, so this task will be replaced and archived. To keep it: sudo btrmesh appliance drain %[1]s --undo",
+			ends.Target.Name))
 	}
 	return change, added.First, nil
 }
