@@ -10,6 +10,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
 	"btrmesh/state/task"
@@ -183,12 +184,16 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 // currentAsOf returns when c last equalled the share. A relay vouches only for
 // its own replica, so a relayed copy is as current as a direct copy of the same snapshot.
 func currentAsOf(inv *inventory.Inventory, share inventory.ShareID, c inventory.Copy, all []inventory.Copy) time.Time {
-	if c.ID.Source == share.Appliance {
+	isDirect := func(c inventory.Copy) bool {
+		writer, _ := inv.Writer(c.Route())
+		return c.ID.Source == share.Appliance && writer.Kind != lifecycle.Relay // the source can relay from its second pool
+	}
+	if isDirect(c) {
 		return inv.AsOf(c)
 	}
 	asOf := c.TakenAt
 	for _, direct := range all {
-		same := direct.ID.Source == share.Appliance && direct.Snapshot == c.Snapshot && !c.Snapshot.IsZero()
+		same := isDirect(direct) && direct.Snapshot == c.Snapshot && !c.Snapshot.IsZero()
 		if same && inv.AsOf(direct).After(asOf) {
 			asOf = inv.AsOf(direct)
 		}

@@ -80,6 +80,18 @@ func (m *mesh) addDailyCopy(phase task.Phase) {
 	m.a.Tasks = append(m.a.Tasks, daily)
 }
 
+// relayFromSource makes nas-a forward an hour-old snapshot from a second pool of its own to nas-c.
+func (m *mesh) relayFromSource() {
+	m.b.Online = false
+	relayed := m.copyToC(nasA)
+	relayed.Snapshot = btrfs.UUID{7}
+	relayed.TakenAt = now.Add(-time.Hour)
+	relay := *m.task
+	relay.Kind = lifecycle.Relay
+	relay.Target = nasC
+	m.a.Tasks = append(m.a.Tasks, relay)
+}
+
 // promoteWithTask fails photos over to nas-b, where a task in the given phase sends it back.
 func (m *mesh) promoteWithTask(phase task.Phase) {
 	m.task.Phase = task.Retired
@@ -128,6 +140,7 @@ func TestAssess(t *testing.T) {
 		"newest snapshot deleted":     {func(m *mesh) { m.age(time.Hour); m.task.AsOf, m.task.Base = now, btrfs.UUID{7} }, "late!"},
 		"relay of a stale replica":    {func(m *mesh) { m.copyToC(nasB); m.age(time.Hour) }, "late!"},
 		"relay of a fresh replica":    {func(m *mesh) { m.copyToC(nasB); m.b.Online = false }, "safe"},
+		"relay by the source":         {(*mesh).relayFromSource, "offline"},
 		"holder offline":              {func(m *mesh) { m.b.Online = false }, "offline"},
 		"old report":                  {func(m *mesh) { m.copy.ObservedAt = now.Add(-2 * time.Minute) }, "offline"},
 		"target removed":              {func(m *mesh) { m.b = inventory.Member{} }, "no_copy!"},

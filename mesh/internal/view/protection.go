@@ -188,6 +188,9 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	case health.Deleted:
 		return "was deleted or replaced by an unrelated subvolume"
 	case health.Orphaned:
+		if p.IntactCopies() > 1 {
+			return "was lost with its appliance; the newest copy is on " + svc.Place(best.Copy)
+		}
 		return "was lost with its appliance; the only copy is on " + svc.Place(best.Copy)
 	default:
 		return "has no intact copy"
