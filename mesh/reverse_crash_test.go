@@ -1,0 +1,176 @@
+package mesh
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/state"
+)
+
+const reverseEverySeconds = 120
+
+// reversal is the command "replica promote photos@SOURCE --reverse-every" for the tree of withTree.
+type reversal struct{ source, holder *member }
+
+func (r reversal) replica() string { return "photos@" + r.source.name }
+
+// run makes the calls of the command.
+func (r reversal) run(ctx context.Context) error {
+	if _, err := r.holder.PromoteReplica(ctx, control.PromoteReplica{Replica: r.replica()}); err != nil {
+		return err
+	}
+	return r.reverse(ctx)
+}
+
+func (r reversal) reverse(ctx context.Context) error {
+	_, err := r.holder.ReverseReplica(ctx, control.ReverseReplica{Replica: r.replica(), EverySeconds: reverseEverySeconds})
+	return err
+}
+
+// tasks returns the tasks of the promoted subvolumes, outer before nested.
+func (r reversal) tasks() (tasks []state.Task, promoted bool) {
+	stored := r.holder.recorded().tasks
+	for _, part := range treeShares {
+		share, err := r.holder.fake.Share(r.holder.ctx(), "photos"+part)
+		if err != nil {
+			return nil, false
+		}
+		if i := slices.IndexFunc(stored, func(t state.Task) bool { return t.ShareUUID == share.UUID }); i >= 0 {
+			tasks = append(tasks, stored[i])
+		}
+	}
+	return tasks, true
+}
+
+func (r reversal) hasAdded(count int) bool {
+	tasks, promoted := r.tasks()
+	return promoted && len(tasks) == count
+}
+
+// interrupt runs the command, and kills victim once the tree is promoted and has the given number of tasks.
+func (r reversal) interrupt(victim *member, added int) {
+	t := r.holder.t
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() { ended <- r.run(ctx) }()
+	for synctest.Wait(); !r.hasAdded(added); synctest.Wait() {
+		if len(ended) > 0 {
+			t.Fatalf("the command ended before the kill: %v", <-ended)
+		}
+		time.Sleep(500 * time.Microsecond) // each task takes at least a round trip of 2 ms
+	}
+	victim.crash()
+	if victim == r.holder {
+		cancel()
+	}
+	if err := <-ended; err == nil && added < len(treeShares) {
+		t.Fatal("the command succeeded despite the kill")
+	}
+	if !r.hasAdded(added) {
+		t.Fatal("the command went on after the kill")
+	}
+}
+
+// repeat runs the command again. The promotion is done, so it follows the hint of the refusal.
+func (r reversal) repeat() {
+	m := r.holder
+	m.t.Helper()
+	wasComplete := r.hasAdded(len(treeShares))
+	wantError(m.t, r.run(m.ctx()), control.CodeReplicaPromoted, "replica reverse "+r.replica())
+	err := r.reverse(m.ctx())
+	if wasComplete && err != nil && control.AsError(err).Code == control.CodeTaskExists {
+		return
+	}
+	m.check(err)
+}
+
+// wantTasks checks that each promoted subvolume has one task, and that the tasks form a set.
+func (r reversal) wantTasks() {
+	m := r.holder
+	m.t.Helper()
+	m.wantTasks(fmt.Sprintf("photos-%[1]s photos-raw-2026-%[1]s photos-raw-%[1]s", r.source.name))
+	tasks, _ := r.tasks()
+	if stored := m.recorded().tasks; len(tasks) != len(treeShares) || len(stored) != len(tasks) {
+		m.t.Fatalf("%d of %d tasks send the promoted subvolumes, want all of %d", len(tasks), len(stored), len(treeShares))
+	}
+	for _, t := range tasks {
+		if root := tasks[0].ShareUUID; t.Set != root {
+			m.t.Errorf("task %s is in set %s, want %s", t.Name, t.Set, root)
+		}
+		if t.Policy == "" && t.EverySeconds != reverseEverySeconds {
+			m.t.Errorf("task %s runs every %d s, want %d s", t.Name, t.EverySeconds, reverseEverySeconds)
+		}
+	}
+}
+
+// wantSentBack checks that the source can restore a version of the tree from its new replicas.
+func (r reversal) wantSentBack(version string) {
+	m := r.source
+	m.t.Helper()
+	_, err := m.RestoreReplica(m.ctx(), control.RestoreReplica{Replica: "photos@" + r.holder.name, As: "copy" + version})
+	m.check(err)
+	m.wantTree("copy"+version, version)
+}
+
+// failOver prepares the reversal of a tree whose source has not handed it over.
+func failOver(a, b *member) reversal {
+	a.grant(b)
+	return reversal{source: a, holder: b}
+}
+
+// failBack moves the tree to b, and prepares the reversal that continues the old tasks of a.
+func failBack(a, b *member) reversal {
+	a.handOver("photos-nas-b")
+	b.check(failOver(a, b).run(b.ctx()))
+	time.Sleep(time.Minute)
+	b.handOver("photos-nas-a")
+	a.move("photos", "photos.old")
+	return reversal{source: b, holder: a}
+}
+
+func TestReverse_RepeatedAfterAKillCompletesTheSet(t *testing.T) {
+	for name, c := range map[string]struct {
+		prepare    func(a, b *member) reversal
+		byPolicy   bool
+		killSource bool
+		pause      time.Duration // between the restart and the second command
+	}{
+		"failover":                {prepare: failOver, byPolicy: true},
+		"failover, source dies":   {prepare: failOver, killSource: true, pause: time.Minute},
+		"failback":                {prepare: failBack},
+		"failback under a policy": {prepare: failBack, byPolicy: true, pause: 11 * time.Minute},
+	} {
+		for added := range len(treeShares) + 1 {
+			t.Run(fmt.Sprintf("%s/after %d tasks", name, added), func(t *testing.T) {
+				withTree(t, c.byPolicy, func(_ *cluster, a, b, _ *member) {
+					r := c.prepare(a, b)
+					victim := r.holder
+					if c.killSource {
+						victim = r.source
+					}
+					r.interrupt(victim, added)
+					victim.start()
+					time.Sleep(c.pause)
+					r.repeat()
+					r.holder.wantTree("photos", "1")
+					time.Sleep(time.Minute) // for the first runs, and for a policy to regroup its tasks
+					r.wantTasks()
+					r.wantSentBack("1")
+
+					r.holder.writeTree("2")
+					time.Sleep(6 * time.Minute)
+					r.wantTasks()
+					r.wantSentBack("2")
+					r.source.wantTree("photos", "1")
+				})
+			})
+		}
+	}
+}
