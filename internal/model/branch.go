@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -12,6 +13,8 @@ import (
 type Fork struct {
 	Share    btrfs.UUID `json:"share"`
 	Sequence uint64     `json:"sequence"`
+	// DeclinedFrom is the first sequence whose work the owner chose to leave, or 0 if none is known.
+	DeclinedFrom uint64 `json:"declined_from,omitempty"`
 }
 
 // Forks lists the forks that led to a subvolume, oldest first, with one entry per subvolume.
@@ -26,6 +29,7 @@ func (f Forks) with(added Fork) Forks {
 	for _, fork := range f {
 		if fork.Share == added.Share {
 			added.Sequence = max(added.Sequence, fork.Sequence)
+			added.DeclinedFrom = cmp.Or(fork.DeclinedFrom, added.DeclinedFrom)
 		} else {
 			result = append(result, fork)
 		}
@@ -35,7 +39,9 @@ func (f Forks) with(added Fork) Forks {
 }
 
 // Leaving returns a copy of f that supersedes all snapshots of a subvolume, as a rollback by hand does.
-func (f Forks) Leaving(share btrfs.UUID) Forks { return f.with(Fork{share, math.MaxUint64}) }
+func (f Forks) Leaving(share btrfs.UUID) Forks {
+	return f.with(Fork{Share: share, Sequence: math.MaxUint64})
+}
 
 // Supersedes reports whether a history with these forks accounts for the work in s.
 func (f Forks) Supersedes(s Snapshot) bool {
@@ -44,18 +50,26 @@ func (f Forks) Supersedes(s Snapshot) bool {
 	})
 }
 
+// Declines reports whether the owner of a history with these forks rolled back past s.
+func (f Forks) Declines(s Snapshot) bool {
+	return slices.ContainsFunc(f, func(fork Fork) bool {
+		isInRange := fork.DeclinedFrom <= s.Provenance.Sequence && s.Provenance.Sequence <= fork.Sequence
+		return fork.Share == s.Share && fork.DeclinedFrom != 0 && isInRange
+	})
+}
+
 // ForksOfRestore returns the forks of a share that is restored from a snapshot. If the owner chose that
 // snapshot by name or time, declined lists the snapshots that the owner could have chosen instead,
 // oldest first. Otherwise it is nil, and any newer snapshot that turns up is kept and reported.
 func ForksOfRestore(from Snapshot, declined []Snapshot) Forks {
-	forks := from.Provenance.Forks.with(Fork{from.Share, from.Provenance.Sequence})
+	forks := from.Provenance.Forks.with(Fork{Share: from.Share, Sequence: from.Provenance.Sequence})
 	undecided := map[btrfs.UUID]bool{} // they have an alarm of their own
 	for _, i := range AbandonedTips(declined) {
 		undecided[declined[i].Share] = true
 	}
 	for _, s := range declined {
-		if !undecided[s.Share] {
-			forks = forks.with(Fork{s.Share, s.Provenance.Sequence})
+		if !undecided[s.Share] && !forks.Supersedes(s) {
+			forks = forks.with(Fork{Share: s.Share, Sequence: s.Provenance.Sequence, DeclinedFrom: s.Provenance.Sequence})
 		}
 	}
 	return forks

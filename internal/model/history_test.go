@@ -34,7 +34,9 @@ func names(list []Snapshot) string {
 	return strings.Join(words, " ")
 }
 
-func fork(share byte, sequence uint64) Fork { return Fork{btrfs.UUID{share}, sequence} }
+func fork(share byte, sequence uint64) Fork {
+	return Fork{Share: btrfs.UUID{share}, Sequence: sequence}
+}
 
 func TestMerge(t *testing.T) {
 	forks := map[byte]Forks{'c': {fork('a', 1)}}
@@ -91,7 +93,25 @@ func TestAbandonedTips(t *testing.T) {
 func TestForksOfRestore_ChoiceDoesNotSettleAnOpenAlarm(t *testing.T) {
 	all := history("a1 a2 b1 b2", map[byte]Forks{'b': {fork('a', 1)}})
 	got := ForksOfRestore(all[2], all)
-	if want := (Forks{fork('a', 1), fork('b', 2)}); !slices.Equal(got, want) {
+	if want := (Forks{fork('a', 1), {Share: btrfs.UUID{'b'}, Sequence: 2, DeclinedFrom: 2}}); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestForks_DeclinesOnlyWhatTheOwnerRolledBackPast(t *testing.T) {
+	all := history("a1 a2 a3 a4 b1 b2", map[byte]Forks{'b': {fork('a', 4)}})
+	for name, c := range map[string]struct {
+		forks Forks
+		want  string
+	}{
+		"within a subvolume": {ForksOfRestore(all[4], all), "b2"},
+		"across a restore":   {ForksOfRestore(all[1], all), "a3 a4 b1 b2"},
+		"to the newest":      {ForksOfRestore(all[5], all), ""},
+		"without a choice":   {ForksOfRestore(all[1], nil), ""},
+	} {
+		declined := slices.DeleteFunc(slices.Clone(all), func(s Snapshot) bool { return !c.forks.Declines(s) })
+		if got := names(declined); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
 	}
 }

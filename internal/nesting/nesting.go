@@ -70,11 +70,13 @@ func Parts(root model.Snapshot, library Library, options Options) []Part {
 }
 
 // Newest returns the newest intact snapshot of a history, or else the newest unmodified one. passed names
-// the newest damaged snapshot that follows it. With acceptDamage, none is passed over.
+// the newest damaged snapshot that follows it. With acceptDamage, none is passed over. It never falls back
+// to a snapshot that the owner rolled back past, which may hold the result of an attack.
 func Newest(history []model.Snapshot, acceptDamage bool) (chosen model.Snapshot, passed string, found bool) {
 	for _, s := range slices.Backward(history) {
 		switch {
 		case !s.IsUnmodified():
+		case found && chosen.Provenance.Forks.Declines(s):
 		case s.IsIntact() || acceptDamage:
 			return s, chosen.Name, true
 		case !found:

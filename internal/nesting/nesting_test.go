@@ -89,3 +89,19 @@ func TestParts(t *testing.T) {
 		}
 	}
 }
+
+func TestNewest_DoesNotFallBackToAStateThatWasRolledBack(t *testing.T) {
+	good := snapshot('a', 1, model.Intact)
+	good.Provenance.Sequence = 1
+	encrypted := snapshot('a', 2, model.Intact)
+	encrypted.Provenance.Sequence = 2
+	restored := snapshot('b', 3, model.Damaged)
+	restored.Provenance.Forks = model.ForksOfRestore(good, []model.Snapshot{good, encrypted})
+
+	if chosen, passed, _ := Newest([]model.Snapshot{good, encrypted, restored}, false); chosen.Name != "a1" || passed != "b3" {
+		t.Errorf("chose %s and passed %q, want a1 and b3", chosen.Name, passed)
+	}
+	if chosen, _, _ := Newest([]model.Snapshot{encrypted, restored}, false); chosen.Name != "b3" {
+		t.Errorf("without the good snapshot, chose %s, want the damaged b3", chosen.Name)
+	}
+}
