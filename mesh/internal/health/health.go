@@ -276,11 +276,14 @@ func NeedsRun(inv *inventory.Inventory, t inventory.Task) bool {
 	if t.Phase == task.TargetPromoted {
 		return target.Covers(t.TargetPool) && promotionSettled(inv, t)
 	}
-	if t.Phase != task.Active || t.Failing {
+	if t.Phase != task.Active {
 		return false
 	}
-	if t.Drift == inventory.RolledBack {
+	if t.Drift == inventory.RolledBack { // even if it is failing, as it does while its share is missing
 		return true
+	}
+	if t.Failing {
+		return false
 	}
 	c, exists := inv.Copy(t.Route())
 	lostNewest := !c.Snapshot.IsZero() && c.Snapshot != t.Base
