@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"syscall"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/digest"
@@ -283,6 +284,9 @@ func (a *assembling) checkReadable(ctx context.Context, c storedCopy, at string)
 		}
 	}
 	root, err := a.pool.OpenUUID(c.Local)
+	if errors.Is(err, syscall.EIO) {
+		return a.reportDamage(c)
+	}
 	if err != nil {
 		return fmt.Errorf("open local snapshot %s: %w", c.Name, err)
 	}
