@@ -137,3 +137,22 @@ func TestTakeBack_CompletesAfterInterruption(t *testing.T) {
 		})
 	}
 }
+
+func TestHandover_IsShownOnBothSidesUntilThePromotion(t *testing.T) {
+	withHandMadeTree(t, func(f *cluster, a, b *member) {
+		a.handOver("photos-nas-b")
+		time.Sleep(time.Minute)
+		for m, hint := range map[*member]string{
+			a: "on nas-b: sudo btrmesh replica promote photos@nas-a",
+			b: "sudo btrmesh replica promote photos@nas-a",
+		} {
+			if notes := m.conditionsOf("share.handed_over"); len(notes) != 1 || notes[0].Hints[0] != hint {
+				f.t.Errorf("%s shows %+v, want one note with the hint %q", m.name, notes, hint)
+			}
+		}
+		b.promote("photos@nas-a")
+		time.Sleep(time.Minute)
+		a.wantCondition("share.handed_over", false)
+		b.wantCondition("share.handed_over", false)
+	})
+}

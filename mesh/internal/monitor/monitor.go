@@ -120,7 +120,7 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 	for _, p := range r.Shares {
 		safe[p.Share.Subvolume] = p.Status == health.Safe
 	}
-	list = withTasks(slices.Concat(list, svc.unreachable(inv), svc.copyConditions(inv)), r.Tasks, safe)
+	list = withTasks(slices.Concat(list, svc.unreachable(inv), svc.copyConditions(inv), svc.handoverNotes(inv)), r.Tasks, safe)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
 	r.Conditions = WorstFirst(svc.withShares(list, r.Shares))
 	svc.publish(r.Conditions, r.Tasks)
