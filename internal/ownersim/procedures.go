@@ -122,11 +122,6 @@ func (s *sim) leaveToSchedule() bool {
 		return false
 	}
 	s.hibernate(day)
-	s.settle()
-	share, _ := s.share()
-	if slices.ContainsFunc(s.disks.tree(share), func(v volume) bool { return s.checkReplicated(v) != nil }) {
-		s.wait(5 * time.Minute) // the first run of a set may only deliver a snapshot from before the pause
-	}
 	return true
 }
 
