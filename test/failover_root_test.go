@@ -114,3 +114,21 @@ func TestTaskRestore_NextRunIsIncremental(t *testing.T) {
 		t.Errorf("the runs are %+v", runs)
 	}
 }
+
+func TestPromote_RepeatedCommandAddsTheReverseTasks(t *testing.T) {
+	t.Parallel()
+	_, a, b := newTreeLab(t, 2)
+	a.must("task", "handover", "photos-nas-b")
+	promote := []string{"replica", "promote", "photos@nas-a", "--reverse-every", "1h", "--yes"}
+	if out, _, code := b.run(promote...); code == 0 || !strings.Contains(out, "photos is live") {
+		t.Fatalf("without a grant, the command exits with %d and prints %q; want it to fail after the promotion", code, out)
+	}
+	a.must("pool", "allow", "tank", "nas-b")
+	b.refuses(control.ExitConflict, "already promoted", append(promote, "--as", "other")...)
+	b.must(promote...)
+
+	b.stamp("moved", tree...)
+	b.runAll()
+	a.must("replica", "restore", "photos@nas-b", "--as", "back")
+	a.wantSameTree("back", b)
+}

@@ -188,10 +188,25 @@ func runReplicaPromote(s *session) error {
 		}
 		return []string{live}
 	})
-	if err != nil || back == 0 || s.dry.DryRun {
+	if back == 0 || s.dry.DryRun {
 		return err
 	}
-	return s.reverse(control.ReverseReplica{Replica: s.arg(0), EverySeconds: back})
+	if err != nil && !isPromotedAs(err, s.text(flagAs)) {
+		return err
+	}
+	reverseErr := s.reverse(control.ReverseReplica{Replica: s.arg(0), EverySeconds: back})
+	if err != nil && reverseErr != nil && control.AsError(reverseErr).Code == control.CodeNotPromoted {
+		return err // it concerns a nested subvolume
+	}
+	return reverseErr
+}
+
+// isPromotedAs reports whether err says that the requested promotion is done, as it is after an interrupted
+// command. An empty share stands for any name.
+func isPromotedAs(err error, share string) bool {
+	e := control.AsError(err)
+	promoted := e.Args["share"]
+	return e.Code == control.CodeReplicaPromoted && promoted != "" && (share == "" || share == promoted)
 }
 
 func runReplicaDelete(s *session) error {
