@@ -38,6 +38,8 @@ func withLostSource(t *testing.T, test func(f *cluster, b, c, d *member)) {
 		wantCode(f.t, err, control.CodeUsage)
 		a.halt()
 		time.Sleep(time.Minute)
+		f.nodes[3].setTrust(f.nodes[1], true) // nas-d paired only with nas-a
+		f.nodes[3].setTrust(f.nodes[2], true)
 		test(f, f.nodes[1], f.nodes[2], f.nodes[3])
 	})
 }

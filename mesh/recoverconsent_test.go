@@ -1,11 +1,15 @@
 package mesh
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/state"
 	"btrmesh/state/task"
+	"btrmesh/stream/wire"
 )
 
 // withRecoveredHolder runs test after nas-d has recovered photos from nas-c, which its owner never named or
@@ -27,10 +31,15 @@ func withRecoveredHolder(t *testing.T, protect func(a, c *member), test func(c, 
 		a.halt()
 		time.Sleep(time.Minute)
 		c.replace("nas-a", d)
+		plan, err := d.RecoveryPlan(d.ctx(), control.Recover{})
+		d.check(err)
+		if !strings.Contains(strings.Join(plan.Warnings, "\n"), "sudo btrmesh appliance trust nas-c") {
+			f.t.Errorf("the plan warns of %q", plan.Warnings)
+		}
 		d.check(d.recoverAll())
 		d.write("photos", map[string]string{"one": "continued"})
 		time.Sleep(15 * time.Minute)
-		c.wantFile(c.newestPath("photos@nas-d"), "one", "continued")
+		c.wantFile(c.newestPath("photos@nas-d"), "one", "1")
 		if held := c.committed(d, "private"); len(held) > 0 {
 			f.t.Fatalf("nas-c holds %d snapshots of private", len(held))
 		}
@@ -73,6 +82,7 @@ func TestRecover_TrustsNoHolderUntilTheOwnerDoes(t *testing.T) {
 				test.consent(c, d)
 				time.Sleep(15 * time.Minute)
 				c.wantFile(c.newestPath("private@nas-d"), "secret", "1")
+				c.wantFile(c.newestPath("photos@nas-d"), "one", "continued")
 			})
 		})
 	}
@@ -90,4 +100,67 @@ func TestRecover_PolicySendsNoNewShareToUntrustedTarget(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		c.wantFile(c.newestPath("photos/raw@nas-d"), "negative", "1")
 	})
+}
+
+func TestRecover_SendsNothingToUntrustedHolder(t *testing.T) {
+	withRecoveredHolder(t, protectByPolicy, func(c, d *member) {
+		const hint = "sudo btrmesh appliance trust nas-c"
+		isReported := func(w control.Condition) bool {
+			return w.Level == control.Degraded && strings.Contains(w.Text, "photos-nas-c") && strings.Contains(w.Hints[0], hint)
+		}
+		if warnings := d.overview().Warnings; !slices.ContainsFunc(warnings, isReported) {
+			d.t.Errorf("the warnings are %+v", warnings)
+		}
+		_, err := d.EnableTask(d.ctx(), control.TaskRequest{Task: "photos-nas-c"})
+		wantError(d.t, err, control.CodeTaskDisabled, hint)
+		for _, enabled := range []bool{false, true} {
+			_, err := d.EditPolicy(d.ctx(), control.SetPolicy{Name: "old", Enabled: &enabled})
+			d.check(err)
+		}
+		d.restart()
+		time.Sleep(5 * time.Minute)
+		c.wantFile(c.newestPath("photos@nas-d"), "one", "1")
+
+		// A holder that only claims to have a snapshot must not obtain it as a repair.
+		query := wire.DigestQuery{Share: "photos", Snapshot: c.committed(d, "photos")[0].Snapshot}
+		compare := func() error {
+			return d.services.Verify.TellDigests(d.ctx(), c.identity.ID(), query, func(wire.Digests) error { return nil })
+		}
+		if compare() == nil {
+			d.t.Error("nas-d compares a snapshot with nas-c")
+		}
+
+		d.setTrust(c, true)
+		time.Sleep(5 * time.Minute)
+		c.wantFile(c.newestPath("photos@nas-d"), "one", "continued")
+		if first := d.sentRuns("photos-nas-c")[0]; first.Kind == state.Full {
+			d.t.Errorf("the first run was full: %+v", first)
+		}
+	})
+}
+
+func TestRecover_TrustLeavesStoppedTaskDisabled(t *testing.T) {
+	for name, stop := range map[string]func(d *member) error{
+		"task": func(d *member) error {
+			_, err := d.DisableTask(d.ctx(), control.DisableTask{Task: "photos-nas-c"})
+			return err
+		},
+		"policy": func(d *member) error {
+			_, err := d.EditPolicy(d.ctx(), control.SetPolicy{Name: "old", Enabled: new(false)})
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRecoveredHolder(t, protectByPolicy, func(c, d *member) {
+				d.check(stop(d))
+				d.setTrust(c, true)
+				time.Sleep(5 * time.Minute)
+				c.wantFile(c.newestPath("photos@nas-d"), "one", "1")
+				_, err := d.EnableTask(d.ctx(), control.TaskRequest{Task: "photos-nas-c"})
+				d.check(err)
+				time.Sleep(5 * time.Minute)
+				c.wantFile(c.newestPath("photos@nas-d"), "one", "continued")
+			})
+		})
+	}
 }

@@ -109,6 +109,10 @@ type Task struct {
 	ReturnsIncrement bool `cbor:"57,keyasint,omitzero"`
 	// Recovering is set while a recovery has created the task but not yet started it.
 	Recovering bool `cbor:"58,keyasint,omitzero"`
+	// Unconfirmed is set while a recovered task exists only on the word of a target that is not trusted. The
+	// task cannot be enabled, and gives the target no access. ResumeOnTrust enables it once that ends.
+	Unconfirmed   bool `cbor:"110,keyasint,omitzero"`
+	ResumeOnTrust bool `cbor:"111,keyasint,omitzero"`
 
 	// InodeFlags combines the btrfs.InodeFlags of the share's files up to the transaction FlagsChecked.
 	InodeFlags   uint64 `cbor:"59,keyasint,omitzero"`

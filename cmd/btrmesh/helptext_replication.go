@@ -36,12 +36,12 @@ var replicationDocs = map[string]commandDoc{
 	},
 
 	"export": {
-		summary:  "Print the policies, tasks and grants as TOML",
+		summary:  "Print the policies, tasks, grants and trusted holders as TOML",
 		examples: []string{"btrmesh export"},
 	},
 
 	"apply": {
-		summary:  "Add or change policies, tasks and grants from a TOML file",
+		summary:  "Add or change policies, tasks, grants and trust from a TOML file",
 		details:  "FILE has the format of btrmesh export, or is - for stdin. Nothing is removed.",
 		examples: []string{"sudo btrmesh apply nas-a.toml --dry-run"},
 	},

@@ -67,6 +67,11 @@ func TaskDisabled(task string) *control.Error {
 	return control.Fail(control.CodeTaskDisabled, "task", task)
 }
 
+// TargetNotTrusted reports that a recovered task cannot run before its target is trusted.
+func TargetNotTrusted(task, target string) *control.Error {
+	return control.Fail(control.CodeTaskDisabled, "task", task, "untrusted", target)
+}
+
 // TaskExists reports a duplicate task. disabledAt is zero if the existing one is enabled.
 func TaskExists(share, target, pool, task string, disabledAt time.Time) *control.Error {
 	return control.Fail(control.CodeTaskExists,

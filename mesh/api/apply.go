@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"btrmesh/mesh/control"
@@ -11,7 +12,7 @@ import (
 	"btrmesh/mesh/say"
 )
 
-// Export returns the policies, tasks and grants of this appliance as TOML.
+// Export returns the policies, tasks, grants and holders of this appliance as TOML.
 func (a *API) Export(context.Context, control.None) (string, error) { return a.svc.Apply.Export() }
 
 // Apply validates a whole document and then makes the changes that it describes. It leaves alone the
@@ -22,7 +23,7 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 		return control.Applied{}, err
 	}
 	names := apply.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: a.resolveEnds, Targets: a.resolveTargets}
-	changes, err := a.svc.Apply.Apply(ctx, m, names, req.DryRun)
+	result, err := a.svc.Apply.Apply(ctx, m, names, req.DryRun)
 	if partial, ok := errors.AsType[*apply.PartialError](err); ok {
 		done := control.Count(int64(partial.Done), "earlier change")
 		return control.Applied{}, control.AsError(partial.Err).Fact("%s applied; it is safe to apply the file again", done)
@@ -30,8 +31,12 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 	if err != nil {
 		return control.Applied{}, err
 	}
-	applied := control.Applied{Changed: len(changes) > 0, Changes: []control.Fact{}, Warnings: m.Warnings}
-	for _, c := range changes {
+	applied := control.Applied{Changed: len(result.Changes) > 0, Changes: []control.Fact{}, Warnings: m.Warnings}
+	for _, table := range result.Strangers {
+		applied.Warnings = append(applied.Warnings,
+			fmt.Sprintf("line %d: ignored, because %.64q with the ID %s is not another member", table.Line, table.Name, table.ID.Short()))
+	}
+	for _, c := range result.Changes {
 		applied.Changes = append(applied.Changes, a.describeApplied(c))
 	}
 	return applied, nil
@@ -42,11 +47,21 @@ func (a *API) describeApplied(c apply.Change) control.Fact {
 	case c.Grant != nil:
 		shown := a.svc.View.Grant(*c.Grant, nil)
 		return control.Fact{Name: "grant " + c.Grant.PoolName + " " + shown.Appliance, Text: new(say.Style).Terms(&shown)}
+	case c.Holder != nil:
+		return control.Fact{Name: "appliance " + a.Peers.NameOf(c.Holder.Appliance), Text: holderActions[c.Holder.Action]}
 	case c.Task != nil:
 		return control.Fact{Name: "task " + c.Task.Name, Text: describeAppliedTask(*c.Task)}
 	default:
 		return control.Fact{Name: "policy " + c.Policy.Name, Text: a.describeAppliedPolicy(*c.Policy)}
 	}
+}
+
+var holderActions = map[apply.HolderAction]string{
+	apply.GiveTrust:     "trust; its administrator can then read your files",
+	apply.WithdrawTrust: "stop trusting, and archive the tasks that policies chose for it",
+	apply.StartDrain:    "drain",
+	apply.EndDrain:      "end the drain",
+	apply.MarkRecovered: "send nothing until it is trusted",
 }
 
 func describeAppliedTask(c apply.TaskChange) string {

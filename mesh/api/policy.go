@@ -195,7 +195,7 @@ func (a *API) Trust(ctx context.Context, req control.TrustAppliance) (control.Tr
 	}
 	change := control.TrustChange{
 		Appliance: peer.Name, ID: peer.ID.String(), Trusted: !req.Undo, Unchanged: done.Unchanged,
-		Placed: a.showPlaced(done.Placed), Archived: done.Archived, Remaining: done.Remaining, Plan: plan,
+		Placed: a.showPlaced(done.Placed), Archived: done.Archived, Remaining: done.Remaining, Resumed: done.Resumed, Plan: plan,
 	}
 	if req.DryRun {
 		plan.Facts = new(say.Style).TrustChange(change)

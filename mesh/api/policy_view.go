@@ -90,16 +90,28 @@ func (a *API) showPlaced(placed []policy.Placed) []control.Placement {
 	return list
 }
 
-// untrustedNotes names the appliances that could take missing copies. The warning about the lost holder
-// would otherwise hide that remedy.
-func (a *API) untrustedNotes() []control.Condition {
-	var notes []control.Condition
-	for _, holder := range a.svc.Policies.Untrusted() {
-		problem, hint := a.svc.View.Shortage(placement.Goal{Shortage: placement.Shortage{Cause: placement.Untrusted, Holder: holder}})
-		notes = append(notes, view.Condition("policy.untrusted", a.Peers.NameOf(holder), control.Note, []string{hint},
-			"a copy cannot be placed: %s.", problem))
+// untrustedNotes names the appliances for whose trust recovered tasks wait, and those that could take missing
+// copies. The warning about the lost holder would otherwise hide that remedy.
+func (a *API) untrustedNotes() ([]control.Condition, error) {
+	standings, err := a.svc.Policies.Standings()
+	if err != nil {
+		return nil, err
 	}
-	return notes
+	couldHold := a.svc.Policies.Untrusted()
+	var notes []control.Condition
+	for _, m := range a.Peers.Others() {
+		problem, hint := a.svc.View.Shortage(placement.Goal{Shortage: placement.Shortage{Cause: placement.Untrusted, Holder: m.ID}})
+		name := a.Peers.NameOf(m.ID)
+		switch standing := standings[m.ID]; {
+		case len(standing.Waiting) > 0 && standing.Trust == state.TrustUndecided:
+			notes = append(notes, view.Condition("policy.untrusted", name, control.Degraded, []string{hint},
+				"%s cannot resume after the recovery: %s.", btrfs.Some(standing.Waiting), problem))
+		case slices.Contains(couldHold, m.ID):
+			notes = append(notes, view.Condition("policy.untrusted", name, control.Note, []string{hint},
+				"a copy cannot be placed: %s.", problem))
+		}
+	}
+	return notes, nil
 }
 
 // byProductNotes returns a note for each copy that policies leave out, and one per pool for container

@@ -84,6 +84,9 @@ func describeNotice(n recovery.Notice) string {
 			"sudo btrmesh appliance replace %[3]s %[4]s", n.Appliance, subject, n.Lost, n.Successor)
 	case recovery.NoTask:
 		return subject + " comes from a relayed copy and gets no task; add one afterwards"
+	case recovery.HolderUntrusted:
+		return fmt.Sprintf("%s is not trusted with this appliance's files, so its copies of %s do not continue. If it is your holder: %s",
+			n.Appliance, btrfs.Some(n.Names), shell.Command("sudo btrmesh appliance trust %s", n.Appliance))
 	case recovery.PolicyLimited:
 		return shell.Command("policy %s covers only the recovered shares. To review it: btrmesh policy show %[1]s", n.Names[0])
 	}

@@ -121,6 +121,7 @@ type TrustChange struct {
 	Placed    []Placement `json:"placed,omitempty"`    // the new tasks
 	Archived  []string    `json:"archived,omitempty"`  // names of tasks
 	Remaining []string    `json:"remaining,omitempty"` // tasks that still send to it because they or their policies name it
+	Resumed   []string    `json:"resumed,omitempty"`   // recovered tasks that waited for the trust
 	Plan      *Plan       `json:"plan,omitempty"`
 }
 

@@ -123,6 +123,8 @@ var table = []row{
 	{CodeTaskExists, ExitConflict, "{share} already replicates to {target}:{pool} (task {task}).\nhint: btrmesh task list"},
 	{CodePolicyExists, ExitConflict, "a policy called {policy} already exists.\nhint: btrmesh policy show {policy}"},
 	{CodeSnapshotProtected, ExitConflict, "the snapshot is protected."},
+	{CodeTaskDisabled, ExitConflict, "{task} was recovered from {untrusted}, which is not trusted with this appliance's files.\n" +
+		"hint: sudo btrmesh appliance trust {untrusted}  # its administrator can then read them"},
 	{CodeTaskDisabled, ExitConflict, "{task} is disabled.\nhint: sudo btrmesh task enable {task}"},
 	{CodeReplicaDamaged, ExitFailure, "{replica} differs from {source} in snapshot {snapshot}: {count}.\n{found}\n" +
 		"{fault}\nhint: {cures}\nhint: {file_hints}"},

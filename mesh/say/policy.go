@@ -53,6 +53,9 @@ func archivedTasks(names []string) (facts []control.Fact) {
 // TrustChange lists the effects of giving or withdrawing trust.
 func (s Style) TrustChange(c control.TrustChange) []control.Fact {
 	facts := slices.Concat([]control.Fact{{Name: "ID", Text: c.ID}}, s.placements(c.Placed), archivedTasks(c.Archived))
+	if len(c.Resumed) > 0 {
+		facts = append(facts, control.Fact{Name: "resume", Text: strings.Join(c.Resumed, ", ")})
+	}
 	for _, name := range c.Remaining {
 		warning := name + " still sends to " + c.Appliance + " because you named that target"
 		facts = append(facts, control.Fact{Name: "warning", Text: warning})

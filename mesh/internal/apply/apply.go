@@ -1,4 +1,4 @@
-// Package apply makes the grants, tasks and policies of an appliance match a manifest.
+// Package apply makes the grants, tasks, policies and holders of an appliance match a manifest.
 package apply
 
 import (
@@ -56,6 +56,13 @@ type Change struct {
 	Grant  *state.Grant
 	Task   *TaskChange
 	Policy *PolicyChange
+	Holder *HolderChange
+}
+
+// Result is the effect of a manifest.
+type Result struct {
+	Changes   []Change
+	Strangers []manifest.Appliance // the tables that were ignored, because no other member has their ID
 }
 
 // PolicyChange is the effect of a [[policy]] table.
@@ -73,7 +80,7 @@ type PartialError struct {
 func (e *PartialError) Error() string { return e.Err.Error() }
 func (e *PartialError) Unwrap() error { return e.Err }
 
-// Export returns the policies, tasks and grants of this appliance as TOML.
+// Export returns the policies, tasks, grants and holders of this appliance as TOML.
 func (svc *Service) Export() (string, error) {
 	u, err := state.Read(svc.Store, usage.Read)
 	if err != nil {
@@ -84,27 +91,31 @@ func (svc *Service) Export() (string, error) {
 		return "", fmt.Errorf("read policies: %w", err)
 	}
 	grants := seq.Filter(u.Grants, func(g state.Grant) bool { return svc.Members.Has(g.Peer) })
-	return manifest.Format(policies, u.Tasks, grants, svc.Peers.NameOf)
+	members, err := svc.Policies.Standings()
+	if err != nil {
+		return "", fmt.Errorf("read trust: %w", err)
+	}
+	return manifest.Format(policies, u.Tasks, grants, members, svc.Peers.NameOf)
 }
 
 // Apply validates a whole manifest and then makes the changes that it describes. It leaves alone the
 // objects and settings that the manifest does not mention. A change that fails yields a *PartialError.
-func (svc *Service) Apply(ctx context.Context, m manifest.Manifest, names Names, dry bool) ([]Change, error) {
+func (svc *Service) Apply(ctx context.Context, m manifest.Manifest, names Names, dry bool) (Result, error) {
 	p := planner{Service: svc, names: names, claimed: map[claim]int{}}
 	if err := p.plan(context.WithoutCancel(ctx), m); err != nil {
-		return nil, err
+		return Result{}, err
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, err
+		return Result{}, err
 	}
 	var changes []Change
 	for _, s := range p.steps {
 		if !dry {
 			if err := s.execute(); err != nil {
-				return nil, &PartialError{Done: len(changes), Err: manifest.At(s.line, err)}
+				return Result{}, &PartialError{Done: len(changes), Err: manifest.At(s.line, err)}
 			}
 		}
 		changes = append(changes, s.change)
 	}
-	return changes, nil
+	return Result{Changes: changes, Strangers: p.strangers}, nil
 }

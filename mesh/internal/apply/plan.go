@@ -35,10 +35,23 @@ type planner struct {
 	names   Names
 	claimed map[claim]int // the line of each
 	steps   []step
+
+	listsHolders bool       // the manifest has [[appliance]] tables, so its policies accept no others
+	unconfirmed  []certs.ID // of those with the key recovered
+	strangers    []manifest.Appliance
 }
 
-// plan orders tasks before policies, which count them as copies.
+// plan orders tasks before policies, which count them as copies. Every step takes effect at once, so holders are
+// restricted first, and admitted only after the existing policies have been edited.
 func (p *planner) plan(ctx context.Context, m manifest.Manifest) error {
+	p.listsHolders = len(m.Appliances) > 0
+	holders, err := p.resolveHolders(m.Appliances)
+	if err != nil {
+		return err
+	}
+	for _, h := range holders {
+		p.restrict(ctx, h)
+	}
 	for _, g := range m.Grants {
 		if err := p.add(g.Line, func() (step, error) { return p.planGrant(ctx, g) }); err != nil {
 			return err
@@ -49,8 +62,27 @@ func (p *planner) plan(ctx context.Context, m manifest.Manifest) error {
 			return err
 		}
 	}
-	for _, table := range m.Policies {
-		if err := p.add(table.Line, func() (step, error) { return p.planPolicy(ctx, table) }); err != nil {
+	if err := p.planPolicies(ctx, m.Policies, true); err != nil {
+		return err
+	}
+	for _, h := range holders {
+		p.admit(ctx, h)
+	}
+	return p.planPolicies(ctx, m.Policies, false)
+}
+
+// planPolicies plans either the tables of existing policies or those of new ones.
+func (p *planner) planPolicies(ctx context.Context, tables []manifest.Policy, existing bool) error {
+	stored, err := state.Read(p.Store, (*state.Tx).Policies)
+	if err != nil {
+		return fmt.Errorf("read policies: %w", err)
+	}
+	for _, table := range tables {
+		exists := slices.ContainsFunc(stored, func(other state.Policy) bool { return other.Name == table.Name })
+		if exists != existing {
+			continue
+		}
+		if err := p.add(table.Line, func() (step, error) { return p.planPolicy(ctx, table, exists) }); err != nil {
 			return err
 		}
 	}
@@ -64,15 +96,23 @@ func (p *planner) add(line int, plan func() (step, error)) error {
 		return manifest.At(line, err)
 	}
 	for _, c := range s.claims {
-		if earlier, taken := p.claimed[c]; taken {
-			return manifest.At(line, control.Usage("this repeats or conflicts with line %d.", earlier))
+		if err := p.claim(line, c); err != nil {
+			return err
 		}
-		p.claimed[c] = line
 	}
 	if !s.unchanged {
 		s.line = line
 		p.steps = append(p.steps, s)
 	}
+	return nil
+}
+
+// claim fails if an earlier table than the one at line defines the same object.
+func (p *planner) claim(line int, c claim) error {
+	if earlier, taken := p.claimed[c]; taken {
+		return manifest.At(line, control.Usage("this repeats or conflicts with line %d.", earlier))
+	}
+	p.claimed[c] = line
 	return nil
 }
 
@@ -102,16 +142,15 @@ func (p *planner) planGrant(ctx context.Context, g manifest.Grant) (step, error)
 	}, nil
 }
 
-func (p *planner) planPolicy(ctx context.Context, table manifest.Policy) (step, error) {
-	stored, err := state.Read(p.Store, (*state.Tx).Policies)
+func (p *planner) planPolicy(ctx context.Context, table manifest.Policy, exists bool) (step, error) {
+	targets, err := p.names.Targets(table.To)
 	if err != nil {
-		return step{}, fmt.Errorf("read policies: %w", err)
-	}
-	req := table.Request
-	if req.Targets, err = p.names.Targets(table.To); err != nil {
 		return step{}, err
 	}
-	exists := slices.ContainsFunc(stored, func(other state.Policy) bool { return other.Name == req.Name })
+	req := table.Request
+	req.Targets = targets
+	req.KeepHolders = p.listsHolders
+	req.Unconfirmed = p.unconfirmed
 	set := p.Policies.Add
 	if exists {
 		set = p.Policies.Edit

@@ -3,6 +3,8 @@ package manifest
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"btrmesh/internal/input"
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/policy"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -28,14 +31,17 @@ func put[T string | []string | bool | int64](d *document, key string, value T) {
 	d.err = cmp.Or(d.err, toml.NewEncoder(d).Encode(map[string]T{key: value}))
 }
 
-// Format returns the document for the stored state. It omits archived tasks and those that a policy maintains.
-func Format(policies []state.Policy, tasks []state.Task, grants []state.Grant, nameOf func(certs.ID) string) (string, error) {
+// Format returns the document for the stored state. It omits archived tasks, those that a policy maintains, and
+// recovered ones that wait for trust.
+func Format(
+	policies []state.Policy, tasks []state.Task, grants []state.Grant, members map[certs.ID]policy.Standing, nameOf func(certs.ID) string,
+) (string, error) {
 	d := new(document)
 	for _, p := range policies {
 		d.policy(p, nameOf)
 	}
 	for _, t := range tasks {
-		if t.Policy == "" && t.Phase != task.Archived && lifecycle.KindOf(t) != lifecycle.Restore {
+		if t.Policy == "" && !t.Unconfirmed && t.Phase != task.Archived && lifecycle.KindOf(t) != lifecycle.Restore {
 			d.task(t, nameOf)
 		}
 	}
@@ -52,7 +58,26 @@ func Format(policies []state.Policy, tasks []state.Task, grants []state.Grant, n
 		}
 		put(d, "share", append([]string{}, g.Shares...))
 	}
+	byName := func(a, b certs.ID) int { return cmp.Or(cmp.Compare(nameOf(a), nameOf(b)), a.Compare(b)) }
+	for _, id := range slices.SortedFunc(maps.Keys(members), byName) {
+		d.appliance(id, nameOf(id), members[id])
+	}
 	return strings.TrimPrefix(d.String(), "\n"), d.err
+}
+
+func (d *document) appliance(id certs.ID, name string, s policy.Standing) {
+	d.table("appliance")
+	put(d, "name", name)
+	put(d, "id", id.String())
+	if s.Trust != state.TrustUndecided {
+		put(d, "trusted", s.Trust == state.TrustGiven)
+	}
+	if s.Draining {
+		put(d, "drained", true)
+	}
+	if s.NamedByRecovery {
+		put(d, "recovered", true)
+	}
 }
 
 func (d *document) policy(p state.Policy, nameOf func(certs.ID) string) {

@@ -1,5 +1,5 @@
-// Package manifest converts between a TOML document and the requests for the policies, tasks and grants
-// that it describes. Keys and values are those of the corresponding flags.
+// Package manifest converts between a TOML document and the requests for the policies, tasks, grants and
+// holders that it describes. Keys and values are those of the corresponding flags.
 package manifest
 
 import (
@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/certs"
 	"btrmesh/internal/input"
 	"btrmesh/internal/parse"
 	"btrmesh/internal/setting"
@@ -18,10 +19,21 @@ import (
 
 // Manifest is a parsed document.
 type Manifest struct {
-	Grants   []Grant
-	Tasks    []Task
-	Policies []Policy
-	Warnings []string // about values that are likely mistakes
+	Grants     []Grant
+	Tasks      []Task
+	Policies   []Policy
+	Appliances []Appliance
+	Warnings   []string // about values that are likely mistakes
+}
+
+// Appliance is an [[appliance]] table: the owner's decisions about another member as a holder.
+type Appliance struct {
+	Line      int
+	Name      string
+	ID        certs.ID // zero if not given
+	Trusted   *bool    // nil if not given
+	Drained   *bool    // nil if not given
+	Recovered bool     // policies name it only because a recovery did, which implies no trust
 }
 
 // Grant is a [[grant]] table.
@@ -70,6 +82,9 @@ func Parse(text string) (Manifest, error) {
 		case "policy":
 			m.Policies = append(m.Policies, Policy{Line: t.line})
 			set = m.Policies[len(m.Policies)-1].set
+		case "appliance":
+			m.Appliances = append(m.Appliances, Appliance{Line: t.line})
+			set = m.Appliances[len(m.Appliances)-1].set
 		default:
 			return m, At(t.line, errUnknownTable())
 		}
@@ -119,6 +134,35 @@ func (f field) optional(read func(field, text string) (int64, error)) (*int64, e
 		return nil, err
 	}
 	return &value, nil
+}
+
+// optionalBoolean parses a switch into a new variable.
+func (f field) optionalBoolean() (*bool, error) {
+	value, err := f.boolean()
+	if err != nil {
+		return nil, err
+	}
+	return &value, nil
+}
+
+func (a *Appliance) set(f field) (err error) {
+	switch f.key {
+	case "name":
+		a.Name = f.text()
+	case "id":
+		if a.ID, err = certs.ParseID(f.text()); err != nil {
+			return input.Invalid(f.key, f.text(), "use the whole ID, as btrmesh export prints it")
+		}
+	case "trusted":
+		a.Trusted, err = f.optionalBoolean()
+	case "drained":
+		a.Drained, err = f.optionalBoolean()
+	case "recovered":
+		a.Recovered, err = f.boolean()
+	default:
+		err = f.unknown()
+	}
+	return err
 }
 
 func (g *Grant) set(f field) (err error) {

@@ -71,7 +71,9 @@ func readTables(content []byte) (tables []table, err error) {
 	return tables, nil
 }
 
-func errUnknownTable() error { return control.Usage("expected [[policy]], [[task]] or [[grant]].") }
+func errUnknownTable() error {
+	return control.Usage("expected [[policy]], [[task]], [[grant]] or [[appliance]].")
+}
 
 func (t *table) add(f field, value *unstable.Node) error {
 	if len(t.fields) == maxKeys {

@@ -124,11 +124,12 @@ func (r *reconciler) addNamed(g *Goal, target state.PolicyTarget) {
 	case (!isMember || h.Draining) && len(g.Tasks) >= g.Wanted:
 	case !isMember || h.Draining:
 		g.Shortage = Shortage{Cause: TargetGone}
-	case i >= 0 && !existing[i].Phase.Runs():
-		g.Shortage = Shortage{Cause: TaskDisabled, Task: existing[i].Name}
-	case i < 0 && h.NamedByRecovery && h.Trust != state.TrustGiven:
+	case i >= 0 && existing[i].Phase.Runs():
+	case h.NamedByRecovery && h.Trust != state.TrustGiven:
 		g.Shortage = Shortage{Cause: Untrusted, Holder: h.ID}
-	case i < 0:
+	case i >= 0:
+		g.Shortage = Shortage{Cause: TaskDisabled, Task: existing[i].Name}
+	default:
 		if c, ok := r.bestPool(g, &h, target.Pool); ok {
 			r.add(g, c, Task{}, Named)
 		} else {

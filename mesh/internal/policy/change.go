@@ -56,10 +56,7 @@ func (svc *Service) Add(ctx context.Context, req Request, dry bool) (Change, err
 	if err != nil {
 		return Change{}, err
 	}
-	if err := svc.confirmTargets(&r, req.Targets, dry); err != nil {
-		return Change{}, err
-	}
-	accepted, err := svc.acceptGranters(ctx, &r, p, dry)
+	accepted, err := svc.takeConsent(ctx, &r, req, p, dry)
 	if err != nil {
 		return Change{}, err
 	}
@@ -91,10 +88,7 @@ func (svc *Service) Edit(ctx context.Context, req Request, dry bool) (Change, er
 		return svc.finish(ctx, r, p, change, dry), nil
 	}
 	if !sameRules(old, p) { // a script that repeats or pauses a policy must not accept anyone
-		if err := svc.confirmTargets(&r, req.Targets, dry); err != nil {
-			return Change{}, err
-		}
-		if change.Accepted, err = svc.acceptGranters(ctx, &r, p, dry); err != nil {
+		if change.Accepted, err = svc.takeConsent(ctx, &r, req, p, dry); err != nil {
 			return Change{}, err
 		}
 	}
@@ -133,6 +127,7 @@ func follow(t state.Task, old, p state.Policy) tasks.Revision {
 	case phase != task.Active && phase != task.Disabled: // a failover is the operator's business
 	case deselected || retargeted:
 		return tasks.Revision{Task: t.Name, Commands: []lifecycle.Event{lifecycle.Archive}}
+	case t.Unconfirmed: // it follows the policy once its target is trusted
 	case p.Disabled && !old.Disabled:
 		revision.Commands = []lifecycle.Event{lifecycle.Disable}
 	case old.Disabled && !p.Disabled:

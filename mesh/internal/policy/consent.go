@@ -1,9 +1,11 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/placement"
@@ -58,10 +60,49 @@ func (svc *Service) storeConsent(r *records) error {
 	return nil
 }
 
+// confirmTasks lets the recovered tasks continue whose targets are trusted, in the store and in r.
+func (svc *Service) confirmTasks(r records) error {
+	trust := svc.trust(r)
+	sets := map[btrfs.UUID][]string{}
+	for _, t := range r.tasks {
+		if t.Unconfirmed && !t.Recovering && trust[t.Target] == state.TrustGiven {
+			set := cmp.Or(t.Set, t.ShareUUID)
+			sets[set] = append(sets[set], t.Name)
+		}
+	}
+	for _, names := range sets {
+		confirmed, err := svc.Tasks.Confirm(names, r.isPaused)
+		if err != nil {
+			return err
+		}
+		for _, t := range confirmed {
+			r.tasks[slices.IndexFunc(r.tasks, func(old state.Task) bool { return old.Name == t.Name })] = t
+		}
+	}
+	return nil
+}
+
+// isPaused reports whether t belongs to a disabled policy.
+func (r records) isPaused(t state.Task) bool {
+	i := r.indexOf(t.Policy)
+	return i >= 0 && r.policies[i].Disabled
+}
+
+// takeConsent records the trust that a request for p implies. It returns the granters that it has accepted.
+func (svc *Service) takeConsent(ctx context.Context, r *records, req Request, p state.Policy, dry bool) ([]certs.ID, error) {
+	if err := svc.confirmTargets(r, req, dry); err != nil {
+		return nil, err
+	}
+	if req.KeepHolders {
+		return nil, nil
+	}
+	return svc.acceptGranters(ctx, r, p, dry)
+}
+
 // confirmTargets records that the owner has named the targets, if only a recovery had done so.
-func (svc *Service) confirmTargets(r *records, targets []state.PolicyTarget, dry bool) error {
-	for _, to := range targets {
-		if !r.peer(to.Appliance).NamedByRecovery {
+func (svc *Service) confirmTargets(r *records, req Request, dry bool) error {
+	for _, to := range req.Targets {
+		if !r.peer(to.Appliance).NamedByRecovery || slices.Contains(req.Unconfirmed, to.Appliance) {
 			continue
 		}
 		if err := svc.changePeer(r, to.Appliance, dry, func(p *state.Peer) { p.NamedByRecovery = false }); err != nil {
@@ -119,6 +160,7 @@ type TrustChange struct {
 	Unchanged bool
 	Placed    []Placed
 	Archived  []string // the tasks that policies had chosen for the appliance
+	Resumed   []string // the recovered tasks that waited for the trust
 	Remaining []string // the tasks that still send to it because the owner named it
 }
 
@@ -130,11 +172,21 @@ func (svc *Service) SetTrust(ctx context.Context, holder certs.ID, trust state.T
 	}
 	defer done()
 	change := TrustChange{Unchanged: svc.trust(r)[holder] == trust}
+	for _, t := range r.tasks {
+		if trust == state.TrustGiven && t.Target == holder && t.ResumeOnTrust && !r.isPaused(t) {
+			change.Resumed = append(change.Resumed, t.Name)
+		}
+	}
 	if err := svc.changePeer(&r, holder, dry, func(p *state.Peer) { p.Trust = trust }); err != nil {
 		return TrustChange{}, err
 	}
 	if !dry && !change.Unchanged {
 		svc.Log.Info("trust changed", "peer", svc.Peers.NameOf(holder), "trusted", trust == state.TrustGiven)
+	}
+	if !dry {
+		if err := svc.confirmTasks(r); err != nil {
+			return TrustChange{}, err
+		}
 	}
 	result := svc.reconcile(ctx, r, dry)
 	change.Placed = placed(result)

@@ -23,6 +23,9 @@ func (svc *Service) Reconcile(ctx context.Context) error {
 	if err := svc.storeConsent(&r); err != nil {
 		return err
 	}
+	if err := svc.confirmTasks(r); err != nil {
+		return err
+	}
 	isDraining := slices.ContainsFunc(r.peers, func(p state.Peer) bool { return p.Draining })
 	hasReplacement := slices.ContainsFunc(r.tasks, func(t state.Task) bool { return t.Phase != task.Archived && !t.Replaces.IsZero() })
 	if len(r.policies) == 0 && !isDraining && !hasReplacement {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/input"
 	"btrmesh/internal/parse"
@@ -36,6 +37,9 @@ type Request struct {
 	ReplaceAfterSeconds *int64
 	Enabled             *bool
 	Set                 task.Patch
+
+	KeepHolders bool       // trust no appliance merely because it grants a pool
+	Unconfirmed []certs.ID // Targets that only a recovery has named, so that naming them implies no trust
 }
 
 // newPolicy returns the policy that a request adds.

@@ -10,6 +10,38 @@ import (
 	"btrmesh/state/task"
 )
 
+// lacksConsent reports whether a recovered task would send to an appliance that is not trusted. Any member can
+// claim to hold a replica of any share, even of one that is live here, so such a claim is no consent.
+func (svc *Service) lacksConsent(t state.Task) (bool, error) {
+	if t.LocalOnly || t.Target == svc.Me {
+		return false, nil
+	}
+	trusted, err := svc.Trusts(t.Target)
+	if err != nil {
+		return true, fmt.Errorf("read the trust in %s: %w", t.Target.Short(), err)
+	}
+	return !trusted, nil
+}
+
+// untrustedHolders returns a notice for each holder whose tasks will wait for the owner's trust.
+func untrustedHolders(shares []*lostShare) []Notice {
+	var notices []Notice
+	for _, s := range shares {
+		for _, t := range s.tasks {
+			if s.problem != nil || !t.Recovering || !t.Unconfirmed {
+				continue
+			}
+			i := slices.IndexFunc(notices, func(n Notice) bool { return n.Appliance == t.targetName })
+			if i < 0 {
+				i = len(notices)
+				notices = append(notices, Notice{Kind: HolderUntrusted, Appliance: t.targetName})
+			}
+			notices[i].Names = append(notices[i].Names, s.name)
+		}
+	}
+	return notices
+}
+
 // withholdTrust keeps a task or policy that is about to be stored from implying trust in its target, which
 // a holder has reported. It leaves alone a target that is already named.
 func (svc *Service) withholdTrust(tx *state.Tx, target certs.ID) error {

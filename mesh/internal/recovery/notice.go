@@ -31,7 +31,8 @@ const (
 	OtherHolder   // Appliance has copies of the appliance Lost, which Successor replaces
 	RelayOfMember // the copy on Appliance is of the member Lost
 	NoTask
-	PolicyLimited // Names[0] selected more than the recovered shares
+	PolicyLimited   // Names[0] selected more than the recovered shares
+	HolderUntrusted // the tasks that send the shares Names to Appliance stay disabled
 )
 
 // Notice is a fact that the owner should know about a restore.

@@ -76,6 +76,7 @@ func (r *recovering) run(ctx context.Context) error {
 		return err
 	}
 	r.WakeUp()
+	r.notices = append(r.notices, untrustedHolders(recovered)...)
 	return r.shortfall(failed)
 }
 

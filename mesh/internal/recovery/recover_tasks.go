@@ -21,8 +21,9 @@ import (
 // recoveredTask is a task of a lostShare. Those that are not Recovering are finished.
 type recoveredTask struct {
 	state.Task
-	shelf  *shelf // nil for a local-only task
-	enable bool
+	shelf      *shelf // nil for a local-only task
+	enable     bool
+	targetName string
 }
 
 // planTasks sets s.tasks, in the order of its replicas, and returns known with the new ones. A copy that
@@ -51,7 +52,11 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 			i = len(known)
 			known = append(known, t)
 		}
-		s.tasks = append(s.tasks, recoveredTask{Task: known[i], shelf: at, enable: old.Phase.Runs()})
+		planned := recoveredTask{Task: known[i], shelf: at, enable: old.Phase.Runs(), targetName: svc.Peers.NameOf(t.Target)}
+		if planned.Recovering {
+			planned.Unconfirmed, _ = svc.lacksConsent(planned.Task) // storeTasks decides again, and reports an error
+		}
+		s.tasks = append(s.tasks, planned)
 	}
 	for _, at := range s.shelves {
 		if id := at.Copy.ID; id.Source == svc.Me {
@@ -82,6 +87,7 @@ func recoveredSettings(s task.Settings) task.Settings {
 
 // policiesFor returns the policies to store for the shares that have no problem. A holder's word must not
 // send it any other share, so each selects only those. A policy of this appliance's own is left as it is.
+// The notices name all limits that a lack of consent puts on the recovery.
 func (p *recoveryPlan) policiesFor(shares []*lostShare) (policies []state.Policy, notices []Notice) {
 	listed := map[string][]*lostShare{} // by policy
 	for _, s := range shares {
@@ -115,7 +121,7 @@ func (p *recoveryPlan) policiesFor(shares []*lostShare) (policies []state.Policy
 		policies[i] = withinLimit(limited)
 		notices = append(notices, Notice{Kind: PolicyLimited, Names: []string{limited.Name}})
 	}
-	return policies, notices
+	return policies, append(notices, untrustedHolders(shares)...)
 }
 
 // withinLimit shortens the patterns of a policy that has too many. It still covers the shares that lose their
@@ -141,6 +147,17 @@ func (p *recoveryPlan) startOf(reported state.Policy) (state.Policy, bool) {
 
 // storeTasks stores the unfinished tasks of s, disabled.
 func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
+	for i := range s.tasks {
+		t := &s.tasks[i]
+		if !t.Recovering {
+			continue
+		}
+		unconfirmed, err := svc.lacksConsent(t.Task)
+		if err != nil {
+			return err
+		}
+		t.Unconfirmed = unconfirmed
+	}
 	return svc.Store.Update(func(tx *state.Tx) error {
 		for i := range s.tasks {
 			t := &s.tasks[i].Task
@@ -163,6 +180,7 @@ func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 }
 
 // start stores the policies, binds the tasks to the recovered shares, and enables those that were enabled.
+// A task whose target is not trusted waits for that instead.
 func (svc *Service) start(policies []state.Policy, shares []*lostShare) error {
 	return svc.Store.Update(func(tx *state.Tx) error {
 		for _, p := range policies {
@@ -196,7 +214,8 @@ func (svc *Service) startTask(t *state.Task, planned recoveredTask, s *lostShare
 	t.ShareUUID = s.present
 	t.Recovering = false
 	t.FullRequested = planned.FullRequested
-	if planned.enable {
+	t.ResumeOnTrust = planned.enable && t.Unconfirmed
+	if planned.enable && !t.Unconfirmed {
 		lifecycle.Record(t, lifecycle.Enable, svc.Now())
 	}
 }

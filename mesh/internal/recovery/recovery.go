@@ -39,6 +39,8 @@ type Deps struct {
 	Inventory  *inventory.Service
 	Operations *operation.Set
 	Holders    *holder.Service
+	// Trusts reports whether the owner consents to copies on another member.
+	Trusts func(member certs.ID) (bool, error)
 	// Files opens a replica for reading single files, until release is called.
 	Files func(ctx context.Context, c inventory.Copy) (location browse.Location, release func())
 }

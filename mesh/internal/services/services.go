@@ -172,7 +172,7 @@ func New(a Appliance) *Set {
 	s.Recovery = recovery.New(recovery.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members,
 		Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory,
-		Operations: s.Operations, Holders: s.Holders, Files: s.Files.Open,
+		Operations: s.Operations, Holders: s.Holders, Files: s.Files.Open, Trusts: s.Policies.Trusts,
 	})
 	s.Doctor = doctor.New(doctor.Deps{
 		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View,

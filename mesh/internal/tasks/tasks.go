@@ -95,6 +95,10 @@ func (svc *Service) modify(name string, dry bool, change func(*state.Tx, *state.
 
 // command applies an operator's command to t. A change ends any backoff.
 func (svc *Service) command(tx *state.Tx, t *state.Task, event lifecycle.Event) (unchanged bool, err error) {
+	if t.Unconfirmed && event == lifecycle.Enable {
+		return false, fail.TargetNotTrusted(t.Name, svc.Peers.NameOf(t.Target))
+	}
+	t.ResumeOnTrust = t.ResumeOnTrust && event != lifecycle.Disable && event != lifecycle.Archive
 	changed, err := lifecycle.Apply(t, event, svc.Now())
 	switch {
 	case errors.Is(err, lifecycle.ErrHandedOver), errors.Is(err, lifecycle.ErrDisabled):
@@ -115,6 +119,9 @@ func (svc *Service) command(tx *state.Tx, t *state.Task, event lifecycle.Event) 
 
 // notRunnable returns the error for a task that is disabled or handed over.
 func (svc *Service) notRunnable(tx *state.Tx, t state.Task) error {
+	if t.Unconfirmed {
+		return fail.TargetNotTrusted(t.Name, svc.Peers.NameOf(t.Target))
+	}
 	if !lifecycle.PhaseOf(t).InHandover() {
 		return fail.TaskDisabled(t.Name)
 	}

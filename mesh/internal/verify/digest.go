@@ -29,7 +29,7 @@ func (svc *Service) TellDigests(ctx context.Context, peer certs.ID, q wire.Diges
 		return err
 	}
 	for _, t := range tasks {
-		if t.Target != peer || t.Replica() != q.Share {
+		if t.Target != peer || t.Replica() != q.Share || t.Unconfirmed {
 			continue
 		}
 		pool, leave, err := svc.Pools.Use(ctx, svc.Pools.Of(t.Pool, t.PoolName), cancel)
