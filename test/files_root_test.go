@@ -167,7 +167,7 @@ func TestFile_HistoryOnSourceTargetAndDisk(t *testing.T) {
 	mustRun(t, "mount", "--bind", f.share, export)
 	t.Cleanup(func() { mustRun(t, "umount", export) })
 	a.start()
-	if out, notes, _ := a.run("file", "versions", export+"/note"); !strings.Contains(out, third) ||
+	if out, notes, code := a.run("file", "versions", export+"/note"); code != control.ExitFailure || !strings.Contains(out, third) ||
 		!strings.Contains(notes, "nas-b: pool tank was not searched") {
 		t.Errorf("with the target offline, versions printed:\n%s%s", out, notes)
 	}
@@ -250,6 +250,6 @@ func TestFile_NamesReleasedTargetAsNotSearched(t *testing.T) {
 	f.b.startRelease(release07e4518)
 	pair(f.a, f.b)
 	f.commit(`echo one >note`)
-	f.a.refuses(control.ExitNotFound, "nas-b: pool tank was not searched: its version", "file", "versions", "photos/other")
+	f.a.refuses(control.ExitUnreachable, "nas-b: pool tank was not searched: its version", "file", "versions", "photos/other")
 	wantIncrement(t, f.a, f.b, "photos-nas-b", f.share)
 }

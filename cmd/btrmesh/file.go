@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"btrmesh/internal/browse"
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 )
 
@@ -59,7 +60,7 @@ func runFileVersions(s *session) error {
 		return err
 	}
 	titles := []string{"=SNAPSHOT", "=MODIFIED", ">SIZE", "=LAST SEEN", "LOCATION"}
-	return s.list(a.Head, a.Raw, newTable(titles, a.Value, func(v control.FileVersion) row {
+	return s.listFiles(a.Head, a.Raw, newTable(titles, a.Value, func(v control.FileVersion) row {
 		return row{cells: []cell{
 			textCell(v.Snapshot), s.at(v.ModifiedAt), s.fileSize(v.File), s.ago(v.TakenAt),
 			textCell(strings.Join(v.Locations, ", ")),
@@ -93,7 +94,7 @@ func runFileList(s *session) error {
 		notes = append(notes, fmt.Sprintf("Using %s on %s.", s.snapshotLabel(*at), strings.Join(at.Locations, ", ")))
 	}
 	t := newTable(titles, a.Value.Entries, func(e control.FileEntry) row { return s.entryRow(e.Name, e) })
-	return s.list(a.Head, a.Raw, t, none, notes...)
+	return s.listFiles(a.Head, a.Raw, t, none, notes...)
 }
 
 func runFileFind(s *session) error {
@@ -108,7 +109,24 @@ func runFileFind(s *session) error {
 	t := newTable([]string{"=PATH", ">SIZE", "=MODIFIED", "=SNAPSHOT"}, a.Value.Entries, func(e control.FileEntry) row {
 		return s.entryRow(path.Join(a.Value.Share, e.Path), e)
 	})
-	return s.list(a.Head, a.Raw, t, "No matching files.")
+	return s.listFiles(a.Head, a.Raw, t, "No matching files.")
+}
+
+// listFiles is like list, but fails afterwards if a place that was not searched may change the result.
+func (s *session) listFiles(h control.Head, raw []byte, t *table, none string, notes ...string) error {
+	if err := s.list(h, raw, t, none, notes...); err != nil {
+		return err
+	}
+	var places []string
+	for _, gap := range h.Silent {
+		if place := gap.Appliance + ":" + gap.Pool; gap.Incomplete && !slices.Contains(places, place) {
+			places = append(places, place)
+		}
+	}
+	if len(places) > 0 {
+		return fail.SearchIncomplete(enumerate(places, "and"))
+	}
+	return nil
 }
 
 // allPages combines the pages of a list into one answer. fetch gets the pages so far, and join adds one to them.
@@ -121,8 +139,13 @@ func allPages[Page any](
 			return all, err
 		}
 		for _, gap := range all.Silent {
-			if !slices.Contains(page.Silent, gap) {
+			i := slices.IndexFunc(page.Silent, func(other control.Silence) bool {
+				return other.Appliance == gap.Appliance && other.Pool == gap.Pool && other.Reason == gap.Reason
+			})
+			if i < 0 {
 				page.Silent = append(page.Silent, gap)
+			} else if gap.Incomplete { // later pages name their snapshot
+				page.Silent[i] = gap
 			}
 		}
 		all.Head = page.Head

@@ -38,7 +38,7 @@ func runSnapshotDiff(s *session) error {
 	t := newTable([]string{"=CHANGE", "=PATH", ">SIZE"}, a.Value.Changes, func(c control.FileChange) row {
 		return row{cells: []cell{textCell(c.Change), fileCell(c.Path, c.File), s.fileSize(c.File)}}
 	})
-	return s.list(a.Head, a.Raw, t, "No differences.", "Comparing "+s.snapshotLabel(a.Value.From)+" with "+to+".")
+	return s.listFiles(a.Head, a.Raw, t, "No differences.", "Comparing "+s.snapshotLabel(a.Value.From)+" with "+to+".")
 }
 
 func appendChanges(previous, next control.SnapshotDiff) (control.SnapshotDiff, bool) {

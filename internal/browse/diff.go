@@ -1,6 +1,7 @@
 package browse
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"path"
@@ -49,10 +50,14 @@ func (h *history) chooseEnds(ctx context.Context, req control.DiffSnapshots) (fr
 	if from, err = h.choose(req.From); err != nil {
 		return nil, nil, err
 	}
+	h.needChoice(cmp.Or(req.From, "latest"), from)
 	if req.To == "" {
 		to = h.present()
 	} else if to, err = h.choose(req.To); err != nil {
 		return nil, nil, err
+	}
+	if isLive := to.name == ""; !isLive {
+		h.needChoice(cmp.Or(req.To, "latest"), to)
 	}
 	found := h.stat(ctx, StatQuery{Path: h.path}, func(_ *holder, s *snapshot) bool { return s == from || s == to })
 	switch {

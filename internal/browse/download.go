@@ -22,6 +22,9 @@ func (b *Browser) Download(ctx context.Context, req control.DownloadFile, start 
 		if err != nil {
 			return control.None{}, err
 		}
+		if h.isIncomplete() { // a download has no way to deliver both the data and an error
+			return control.None{}, t.refuseUncertain()
+		}
 		h.noteGaps(ctx)
 		a := control.Attachment{Name: control.EscapePath(h.baseName()), SizeBytes: t.root.Entry.Size, Snapshot: t.root.snapshot.name}
 		if t.root.Entry.IsRegular() {

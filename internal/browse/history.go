@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -61,7 +60,8 @@ type holder struct {
 	rank    int // index in history.holders
 	shift   shift
 	copies  map[btrfs.UUID]model.Snapshot
-	skipped []string // reasons for leaving out single snapshots
+	skipped []string    // reasons for leaving out single snapshots
+	unread  []*snapshot // those that it listed but could not read
 }
 
 // isInDoubt reports whether the copy of s may have damage that its mark does not name.
@@ -120,29 +120,7 @@ func withHistory[T any](ctx context.Context, b *Browser, given, cwd string, use 
 		h.noteGaps(ctx)
 		return result, nil
 	}
-	explained := control.AsError(err)
-	for _, gap := range h.gaps() {
-		explained = explained.Fact("%s", gap)
-	}
-	return none, explained
-}
-
-// silences lists the places that were not searched for the path or for a subvolume below it.
-func (h *history) silences() []control.Silence {
-	holders := slices.Clone(h.holders)
-	for _, address := range slices.Sorted(maps.Keys(h.library.shelves)) {
-		for _, l := range h.library.shelves[address].listings {
-			holders = append(holders, &holder{Location: l.Location, skipped: l.skipped})
-		}
-	}
-	var list []control.Silence
-	for _, at := range holders {
-		one := control.Silence{Appliance: at.Appliance, Pool: at.Pool, Reason: at.gap()}
-		if one.Reason != "" && !slices.Contains(list, one) {
-			list = append(list, one)
-		}
-	}
-	return list
+	return none, h.explain(err)
 }
 
 func (h *history) gaps() []string {
@@ -186,10 +164,8 @@ func (h *history) choose(text string) (*snapshot, error) {
 		return nil, control.Errorf(control.CodePartMissing, "no copy was found of the nested subvolume %s in snapshot %s.",
 			control.EscapePath(part.Path), text)
 	}
-	for _, s := range h.snapshots {
-		if slices.ContainsFunc(s.holders, func(at *holder) bool { return at.copies[s.origin].Name == text }) {
-			return s, nil
-		}
+	if s := h.named(text); s != nil {
+		return s, nil
 	}
 	limit, err := parse.Moment(text, h.browser.Now)
 	if err != nil {
@@ -206,15 +182,27 @@ func (h *history) choose(text string) (*snapshot, error) {
 	if i < 0 || snapshotName.MatchString(text) {
 		local := func(s *snapshot) string { return s.taken.In(h.browser.Now.Location()).Format(time.DateTime) }
 		span := fmt.Sprintf("the snapshots range from %s to %s", local(byTime[len(byTime)-1]), local(byTime[0]))
+		h.needAll()
 		return nil, fail.NoSnapshotAt(text, span)
 	}
 	return byTime[i], nil
+}
+
+// named returns the snapshot that has a name in one of its holders, or nil.
+func (h *history) named(name string) *snapshot {
+	for _, s := range h.snapshots {
+		if slices.ContainsFunc(s.holders, func(at *holder) bool { return at.copies[s.origin].Name == name }) {
+			return s
+		}
+	}
+	return nil
 }
 
 // subject returns the requested path as SHARE/PATH, for messages.
 func (h *history) subject() string { return control.EscapePath(path.Join(h.share.Name, h.path)) }
 
 func (h *history) notFound() error {
+	h.needAll()
 	if len(h.snapshots) == 0 {
 		return fail.NoSnapshotsFound(h.share.Name)
 	}
@@ -224,6 +212,7 @@ func (h *history) notFound() error {
 // Snapshots lists the snapshots of a share in all locations, newest first.
 func (b *Browser) Snapshots(ctx context.Context, req control.FileRequest) ([]control.FileSnapshot, error) {
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (list []control.FileSnapshot, _ error) {
+		h.needAll()
 		for _, s := range h.snapshots {
 			list = append(list, s.describe())
 		}

@@ -19,6 +19,7 @@ type library struct {
 	list    func(Share) []listing
 	shelves map[string]*shelf     // by the first address of the share
 	owners  map[btrfs.UUID]*shelf // by origin
+	hiding  map[string]bool       // the locations that were not searched and may change the answer
 }
 
 // shelf holds the snapshots of one share.
@@ -37,7 +38,7 @@ type listing struct {
 
 func newLibrary(ctx context.Context, b *Browser) *library {
 	return &library{
-		browser: b, shelves: map[string]*shelf{}, owners: map[btrfs.UUID]*shelf{},
+		browser: b, shelves: map[string]*shelf{}, owners: map[btrfs.UUID]*shelf{}, hiding: map[string]bool{},
 		list: func(s Share) []listing { return listAll(ctx, s.Locations(ctx)) },
 	}
 }

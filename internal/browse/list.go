@@ -47,6 +47,9 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 			}
 			found, err = h.withParts(ctx, found, parts, SearchQuery{Range: children})
 		}
+		if at == nil {
+			h.needAll()
+		}
 		return h.page(found, limit, at), err
 	})
 }
@@ -98,6 +101,7 @@ func (b *Browser) Find(ctx context.Context, req control.FindFiles) (control.File
 		if err == nil {
 			found, err = h.withParts(ctx, found, h.parts(h.snapshots, true, nesting.Options{}), q)
 		}
+		h.needAll()
 		return h.page(found, limit, nil), err
 	})
 }

@@ -61,6 +61,7 @@ func (h *history) stat(ctx context.Context, q StatQuery, wanted func(*holder, *s
 	for _, s := range h.gather(wanted, query) {
 		if s.Problem != "" {
 			s.holder.skip(s.snapshot.name, s.Problem)
+			s.holder.unread = append(s.holder.unread, s.snapshot)
 		} else {
 			found = append(found, s)
 		}
@@ -83,12 +84,16 @@ func (h *history) locate(ctx context.Context, at string) (chosen sighting, all [
 		}
 	}
 	all = h.stat(ctx, StatQuery{Path: h.path}, (*holder).has)
-	if len(all) == 0 {
+	i := slices.IndexFunc(all, func(s sighting) bool { return want == nil || s.snapshot == want })
+	if i >= 0 {
+		h.needChoice(at, all[i].snapshot)
+		return all[i], all, nil
+	}
+	searchedAll := !slices.ContainsFunc(h.holders, (*holder).mayHideSnapshots)
+	if want == nil || (len(all) == 0 && searchedAll) {
 		return sighting{}, nil, h.notFound()
 	}
-	i := slices.IndexFunc(all, func(s sighting) bool { return want == nil || s.snapshot == want })
-	if i < 0 {
-		return sighting{}, nil, fail.FileNotInSnapshot(h.subject(), want.name)
-	}
-	return all[i], all, nil
+	h.needChoice(at, want)
+	h.needSnapshot(want)
+	return sighting{}, nil, fail.FileNotInSnapshot(h.subject(), want.name)
 }

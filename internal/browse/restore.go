@@ -13,6 +13,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/filetree"
 	"btrmesh/internal/nesting"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -20,7 +21,8 @@ const progressInterval = 500 * time.Millisecond
 
 // Restore restores a file or tree. It calls send with the plan, with progress, and with the result. A dry
 // run sends only the plan. A new tree appears at once, with its nested subvolumes. If damaged files were
-// left out, the error lists them.
+// left out, the error lists them. If a place that was not searched may have a newer snapshot, it ends with an
+// error too; it then restores the newest that it found, unless that would replace anything or a time was given.
 func (b *Browser) Restore(ctx context.Context, req control.RestoreFile, send func(control.FileRestore) error) error {
 	_, err := withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.None, error) {
 		return control.None{}, b.restore(ctx, h, req, send)
@@ -39,6 +41,9 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 		return err
 	}
 	defer dest.Close()
+	if h.isIncomplete() && (dest.Exists || !isLatest(req.At)) {
+		return t.refuseUncertain()
+	}
 	dest.Subvolume = b.Subvolumes && h.path == "."
 	h.noteGaps(ctx)
 	r := restoring{tree: t, browser: b, accept: accept, dest: dest, send: send, stubs: map[string]bool{}}
@@ -50,21 +55,39 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 	if before := h.share.BeforeMassChange; before != "" && req.At == "" {
 		r.warn("many files of this share were deleted or rewritten; for the version from before that, use --at " + before)
 	}
-	if err := r.report(filetree.Totals{}); err != nil || req.DryRun {
+	if err := r.report(filetree.Totals{}); err != nil {
 		return err
+	}
+	if req.DryRun {
+		return r.shortfall("would be")
 	}
 	if err := r.run(ctx); err != nil {
 		return dest.explain(err)
 	}
-	if !r.skipped.IsZero() {
-		incomplete := fail.FilesSkipped(dest.name, r.skipped.Files, r.skipped.More)
-		for _, warning := range r.status.Warnings {
-			incomplete = incomplete.Fact("warning: %s", warning)
-		}
-		return incomplete
+	if err := r.shortfall("was"); err != nil {
+		return err
 	}
 	r.status.Done = true
 	return send(r.status)
+}
+
+// shortfall returns the error for a restore that lacks files or may not be the newest, or nil. tense precedes "restored".
+func (r *restoring) shortfall(tense string) error {
+	var e *control.Error
+	switch {
+	case !r.skipped.IsZero():
+		e = fail.FilesSkipped(r.dest.name, r.skipped.Files, r.skipped.More)
+	case r.history.isIncomplete():
+		e = control.Errorf(control.CodeRestoreIncomplete, "%s %s restored from snapshot %s, but a newer one may exist.",
+			r.dest.name, tense, r.root.snapshot.name).
+			Hint(shell.Command("sudo btrmesh file versions %s  # once every place is available again", r.history.subject()))
+	default:
+		return nil
+	}
+	for _, warning := range r.status.Warnings {
+		e = e.Fact("warning: %s", warning)
+	}
+	return e
 }
 
 // restoring is a restore in progress.

@@ -8,6 +8,7 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -40,6 +41,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	t := tree{selection: selection{h, ".", chosen, sourcesOf(chosen, all)}, contents: map[*part]selection{}}
 	if isLatest(at) && !accept.damage && t.isDamaged() {
 		t.passOverDamage(all)
+		h.needChoice(at, t.root.snapshot)
 	}
 	if err := t.checkDamage(accept); err != nil {
 		return tree{}, err
@@ -48,6 +50,9 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 		return t, nil
 	}
 	t.parts = h.parts([]*snapshot{t.root.snapshot}, true, nesting.Options{Newest: isLatest(at), AcceptDamage: accept.damage})
+	if isLatest(at) {
+		needNewestParts(t.parts)
+	}
 	if err := t.checkParts(accept, func(p *part) bool { return !p.Tentative }); err != nil {
 		return tree{}, err
 	}
@@ -66,6 +71,13 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 		t.contents[p] = content
 	}
 	return t, nil
+}
+
+// refuseUncertain returns the error for a request that must not proceed with a snapshot that may be the wrong one.
+func (t tree) refuseUncertain() *control.Error {
+	name := t.root.snapshot.name
+	return control.Errorf(control.CodePeerUnreachable, "%s was found in snapshot %s, but a newer one may exist. Nothing was restored.",
+		t.history.subject(), name).Hint(shell.Command("--at %s  # to use that snapshot anyway", name))
 }
 
 // passOverDamage selects the newest snapshot with an intact copy of the path, if there is one.

@@ -41,6 +41,16 @@ type Location struct {
 	Appliance, Pool string
 	Store           Store
 	Err             error // why there is no Store
+
+	Extent Extent // matters only if it cannot be searched
+	Takes  bool   // the share is in this pool, which always keeps the newest snapshot that it took
+}
+
+// Extent is what the last reports say about the snapshots in a location. The zero value means that it may have any.
+type Extent struct {
+	Empty   bool
+	Newest  []btrfs.UUID // origins; it has nothing newer than all of these, apart from Pending
+	Pending btrfs.UUID   // a snapshot that may have arrived since
 }
 
 func (l *Location) String() string { return l.Appliance + ":" + l.Pool }
@@ -80,11 +90,18 @@ func (b *Browser) resolve(given, cwd string) ([]place, error) {
 			return b.placesOf(shares[0], rel), nil
 		}
 	}
+	if len(b.Unavailable) > 0 {
+		e := notEverywhere("a share or replica with the path " + given)
+		for _, problem := range b.Unavailable {
+			e = e.Fact("%s", problem)
+		}
+		return nil, e
+	}
 	var known []string
 	for _, s := range b.Shares {
 		known = append(known, s.Name)
 	}
-	return nil, fail.PathOutsideShares(given, known, b.Unavailable)
+	return nil, fail.PathOutsideShares(given, known)
 }
 
 // placesOf returns the shares that contain a path of the named share, innermost first. The address of a

@@ -23,6 +23,7 @@ func (b *Browser) Versions(ctx context.Context, req control.FileRequest) ([]cont
 		if err != nil {
 			return nil, err
 		}
+		h.needAll()
 		for _, v := range h.mergeEqual(ctx, groupIdentical(all)) {
 			list = append(list, v.describe())
 		}

@@ -33,8 +33,8 @@ func OutsidePool(path string) *control.Error {
 }
 
 // PathOutsideShares reports that a path belongs to none of the known shares and replicas.
-func PathOutsideShares(path string, known, unread []string) *control.Error {
-	return control.Fail(control.CodeShareNotFound, "outside", path, "known", known, "unread", unread)
+func PathOutsideShares(path string, known []string) *control.Error {
+	return control.Fail(control.CodeShareNotFound, "outside", path, "known", known)
 }
 
 // NoSnapshotAt reports that no snapshot fits a name or time, and says which ones exist.
@@ -55,4 +55,9 @@ func NoSpaceToRestore(path, dir string) *control.Error {
 // DiskNeedsRoot reports that the user may not read a pool directly.
 func DiskNeedsRoot(dir string) *control.Error {
 	return control.Fail(control.CodeNeedsRoot, "disk", dir)
+}
+
+// SearchIncomplete reports that places which may change a list of files were not searched.
+func SearchIncomplete(places string) *control.Error {
+	return control.Fail(control.CodeSearchIncomplete, "places", places)
 }

@@ -82,11 +82,12 @@ const (
 	CodeNotAdmitted     = "not_admitted"      // the removed appliance did not invite that member
 	CodeAddressNotFound = "address_not_found" // the address was not added manually
 
-	CodeFileNotFound   = "file_not_found"  // the searched snapshots do not have the path
-	CodeFileExists     = "file_exists"     // the destination of a restore exists
-	CodeFileUnreadable = "file_unreadable" // no copy of the file can be read
-	CodeBadDestination = "bad_destination" // a restore cannot write to the destination
-	CodeNeedsRoot      = "needs_root"      // only root may restore outside a pool or read a disk directly
+	CodeFileNotFound     = "file_not_found"    // the searched snapshots do not have the path
+	CodeSearchIncomplete = "search_incomplete" // a list of files may lack entries from a place that was not searched
+	CodeFileExists       = "file_exists"       // the destination of a restore exists
+	CodeFileUnreadable   = "file_unreadable"   // no copy of the file can be read
+	CodeBadDestination   = "bad_destination"   // a restore cannot write to the destination
+	CodeNeedsRoot        = "needs_root"        // only root may restore outside a pool or read a disk directly
 
 	CodePartMissing       = "part_missing"       // a restore found no copy of a nested subvolume
 	CodeSnapshotDamaged   = "snapshot_damaged"   // a restore found no intact copy

@@ -106,6 +106,9 @@ type Silence struct {
 	Pool      string    `json:"pool,omitempty"`   // empty: the whole appliance
 	Reason    string    `json:"reason,omitempty"` // "offline", "no answer within 2s"
 	AsOf      time.Time `json:"as_of,omitzero"`   // time of the cached data shown; zero if there is none
+
+	// Incomplete is set by the file routes if the place may have snapshots that would change the answer.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // silencesKey is the context key of an answer's silences.
@@ -133,6 +136,11 @@ func NoteSilence(ctx context.Context, one Silence) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.list = append(s.list, one)
+	for i, other := range s.list { // only the first entry of a place is reported
+		if one.Incomplete && other.Appliance == one.Appliance && other.Pool == one.Pool {
+			s.list[i].Incomplete = true
+		}
+	}
 }
 
 // all returns the recorded values, sorted and deduplicated by appliance and pool.

@@ -162,13 +162,15 @@ var table = []row{
 	{CodeFileNotFound, ExitNotFound, "{path} is not in snapshot {snapshot}.\nhint: sudo btrmesh file versions {path}"},
 	{CodeFileNotFound, ExitNotFound, "{path} is in none of the snapshots that were searched.\n" +
 		"hint: sudo btrmesh file find {share} {name}"},
+	{CodeSearchIncomplete, ExitFailure, "the answer may be incomplete, because {places} could not be searched.\n" +
+		"hint: btrmesh pool list --all"},
 	{CodeFileExists, ExitConflict, "{path} already exists. Nothing was changed.\nhint: --to {beside}\nhint: --overwrite"},
 	{CodeFileUnreadable, ExitFailure, "no copy of {path} can be read.\n{reasons}"},
 	{CodeBadDestination, ExitConflict, "cannot restore to {path}: {why}."},
 	{CodeNeedsRoot, ExitNotAllowed, "{path} is outside the pools, where only root may restore files."},
 	{CodeNeedsRoot, ExitNotAllowed, "only root can read {disk} without the daemon; run the command with sudo."},
 	{CodeShareNotFound, ExitNotFound, "{outside} is not in a share or replica.\n" +
-		"give an absolute path or SHARE/PATH\nknown: {known}\n{unread}"},
+		"give an absolute path or SHARE/PATH\nknown: {known}"},
 	{CodeNoSpace, ExitTransfer, "there is not enough space to restore {restoring}.\nhint: df -h {dir}"},
 
 	// Pairing and the other appliances.

@@ -3,7 +3,6 @@ package files
 import (
 	"cmp"
 	"context"
-	"errors"
 	"path"
 	"slices"
 
@@ -138,7 +137,11 @@ func (c *shareIndex) siblings(r inventory.Replica) (refs []replicaRef) {
 func (c *shareIndex) replicaLocations(refs []replicaRef) func(context.Context) []browse.Location {
 	return func(ctx context.Context) (list []browse.Location) {
 		for _, ref := range refs {
-			list = append(list, c.replicaLocation(ctx, ref))
+			location := c.replicaLocation(ctx, ref)
+			if location.Err != nil {
+				location.Extent = c.extentOfLocal(ref)
+			}
+			list = append(list, location)
 		}
 		return list
 	}
@@ -164,7 +167,7 @@ func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
 // locationsOf lists the share's own pool, the replica from which it was promoted, and the targets
 // of its tasks, including disabled ones.
 func (c *shareIndex) locationsOf(ctx context.Context, s *ownShare) []browse.Location {
-	own := browse.Location{Appliance: c.Name(), Pool: s.pool.Name}
+	own := browse.Location{Appliance: c.Name(), Pool: s.pool.Name, Takes: true, Extent: extentOfSource(s.tasks)}
 	own.Store, own.Err = c.sourceStore(ctx, s)
 	local, remote := []browse.Location{own}, []browse.Location(nil)
 	for _, r := range c.replicas {
@@ -172,21 +175,23 @@ func (c *shareIndex) locationsOf(ctx context.Context, s *ownShare) []browse.Loca
 			local = append(local, c.replicaLocation(ctx, refOf(r)))
 		}
 	}
+	inv := c.Inventory.Current()
 	for _, t := range s.tasks {
 		if t.LocalOnly || (t.Phase == task.Archived && t.Target != c.Me && !c.Members.Has(t.Target)) {
 			continue
 		}
 		ref := replicaRef{Source: c.Me, Share: t.Replica(), Pool: t.TargetPool, Disk: t.TargetDisk}
+		reported, isReported := inv.Copy(c.Inventory.Task(t).Route())
+		extent := extentOfTarget(t, reported, isReported)
 		if t.Target == c.Me {
-			local = append(local, c.replicaLocation(ctx, ref))
+			local = append(local, withExtent(c.replicaLocation(ctx, ref), extent))
 		} else {
-			remote = append(remote, c.remoteLocation(t.Target, ref))
+			remote = append(remote, withExtent(c.remoteLocation(t.Target, ref), extent))
 		}
 	}
-	inv := c.Inventory.Current()
 	for _, relayed := range inv.CopiesOf(s.UUID) {
 		if writer, _ := inv.Writer(relayed.Route()); writer.Kind == lifecycle.Relay {
-			remote = append(remote, c.locationOf(ctx, relayed))
+			remote = append(remote, withExtent(c.locationOf(ctx, relayed), extentOfCopy(relayed)))
 		}
 	}
 	return append(local, remote...)
@@ -267,7 +272,7 @@ func (c *shareIndex) replicaStore(ctx context.Context, ref replicaRef) (browse.S
 		return nil, err
 	}
 	if !found {
-		return nil, errors.New("it has no replica of this share")
+		return nil, browse.ErrNoReplica
 	}
 	entries, err := c.Catalog.In(pool).ReplicaEntries(replica)
 	if err != nil {

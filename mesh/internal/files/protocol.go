@@ -96,6 +96,9 @@ func (s stubWriter) Stub(path string) error { return s.write(record{Stub: path})
 
 // failure returns the error that a record reports.
 func (r record) failure() error {
+	if r.Error == browse.ErrNoReplica.Error() { // older releases send the same text
+		return browse.ErrNoReplica
+	}
 	err := errors.New(wire.Clip(r.Error, wire.MaxText))
 	// An older release sends only the text.
 	isReadError := strings.HasPrefix(r.Error, "read ") && strings.HasSuffix(r.Error, syscall.EIO.Error())

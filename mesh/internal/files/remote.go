@@ -36,6 +36,7 @@ func (svc *Service) remoteLocation(holder certs.ID, replica replicaRef) browse.L
 	location := browse.Location{Appliance: peer.Name, Pool: replica.Pool}
 	if !svc.Members.Has(holder) {
 		location.Err = errors.New("the appliance is no longer a member")
+		location.Extent.Empty = true // it will never be searched again
 		return location
 	}
 	location.Store = &remoteStore{
