@@ -30,7 +30,9 @@ func TestRestore_ReportsPlaceThatMayHaveNewerVersion(t *testing.T) {
 		"it has nothing newer":    {known: upTo(2), want: "2"},
 		"it has nothing":          {known: Extent{Empty: true}, want: "2"},
 		"it was sent a known one": {known: Extent{Newest: []btrfs.UUID{{1}}, Pending: btrfs.UUID{3}}, want: "2"},
-		"it was sent another":     {known: Extent{Newest: []btrfs.UUID{{1}}, Pending: btrfs.UUID{9}}, code: control.CodeRestoreIncomplete, want: "2"},
+		"it was sent another": {
+			known: Extent{Newest: []btrfs.UUID{{1}}, Pending: btrfs.UUID{9}}, code: control.CodeRestoreIncomplete, want: "2",
+		},
 		"a named snapshot":        {req: control.RestoreFile{At: "20261201T120000Z"}, want: "1"},
 		"a time":                  {req: control.RestoreFile{At: "yesterday"}, code: control.CodePeerUnreachable},
 		"a time after its newest": {known: upTo(1), req: control.RestoreFile{At: "yesterday"}, want: "2"},
