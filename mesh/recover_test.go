@@ -38,8 +38,6 @@ func withLostSource(t *testing.T, test func(f *cluster, b, c, d *member)) {
 		wantCode(f.t, err, control.CodeUsage)
 		a.halt()
 		time.Sleep(time.Minute)
-		f.nodes[3].setTrust(f.nodes[1], true) // nas-d paired only with nas-a
-		f.nodes[3].setTrust(f.nodes[2], true)
 		test(f, f.nodes[1], f.nodes[2], f.nodes[3])
 	})
 }
@@ -84,7 +82,8 @@ func TestRecover_ContinuesAfterFailuresAndOverwritesNothing(t *testing.T) {
 
 		b.replace("nas-a", d)
 		d.check(d.recoverAll())
-		time.Sleep(10 * time.Second)
+		d.setTrust(b, true) // the share is live by now
+		time.Sleep(time.Minute)
 		d.wantHistory("photos-nas-b", "1 incremental ok")
 		b.wantReplicaOf(d, "photos")
 	})

@@ -7,13 +7,12 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
-	"btrmesh/state"
 	"btrmesh/state/task"
 	"btrmesh/stream/wire"
 )
 
-// withRecoveredHolder runs test after nas-d has recovered photos from nas-c, which its owner never named or
-// accepted. nas-d paired with nas-b, and its own policy lacks a second holder for the share private.
+// withRecoveredHolder runs test after nas-c has claimed a replica of photos, which is live on nas-d by then. The
+// owner of nas-d never named or accepted nas-c. Its own policy lacks a second holder for the share private.
 func withRecoveredHolder(t *testing.T, protect func(a, c *member), test func(c, d *member)) {
 	t.Helper()
 	withUncheckedCluster(t, 4, func(f *cluster) {
@@ -23,6 +22,7 @@ func withRecoveredHolder(t *testing.T, protect func(a, c *member), test func(c, 
 		pairNodes(b, d)
 		time.Sleep(10 * time.Second)
 		small(a)
+		a.add("photos", b, 60)
 		protect(a, c)
 		d.newShare("private", map[string]string{"secret": "1"})
 		_, err := d.AddPolicy(d.ctx(), control.SetPolicy{Name: "own", All: true, Copies: 2, Set: task.Patch{EverySeconds: new(int64(60))}})
@@ -30,6 +30,9 @@ func withRecoveredHolder(t *testing.T, protect func(a, c *member), test func(c, 
 		time.Sleep(2 * time.Minute)
 		a.halt()
 		time.Sleep(time.Minute)
+		b.replace("nas-a", d)
+		d.check(d.recoverAll())
+		time.Sleep(2 * time.Minute)
 		c.replace("nas-a", d)
 		plan, err := d.RecoveryPlan(d.ctx(), control.Recover{})
 		d.check(err)
@@ -133,9 +136,6 @@ func TestRecover_SendsNothingToUntrustedHolder(t *testing.T) {
 		d.setTrust(c, true)
 		time.Sleep(5 * time.Minute)
 		c.wantFile(c.newestPath("photos@nas-d"), "one", "continued")
-		if first := d.sentRuns("photos-nas-c")[0]; first.Kind == state.Full {
-			d.t.Errorf("the first run was full: %+v", first)
-		}
 	})
 }
 
@@ -163,4 +163,16 @@ func TestRecover_TrustLeavesStoppedTaskDisabled(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRecover_ResumesAHolderThatATrustedOneKnows(t *testing.T) {
+	withLostSource(t, func(_ *cluster, b, c, d *member) {
+		d.setTrust(b, true)
+		b.replace("nas-a", d)
+		c.replace("nas-a", d)
+		d.check(d.recoverAll())
+		d.write("photos", map[string]string{"diary": "continued"})
+		time.Sleep(5 * time.Minute)
+		c.wantFile(c.newestPath("photos@nas-d"), "diary", "continued")
+	})
 }

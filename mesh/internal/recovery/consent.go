@@ -6,21 +6,53 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/inventory"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
-// lacksConsent reports whether a recovered task would send to an appliance that is not trusted. Any member can
-// claim to hold a replica of any share, even of one that is live here, so such a claim is no consent.
-func (svc *Service) lacksConsent(t state.Task) (bool, error) {
-	if t.LocalOnly || t.Target == svc.Me {
-		return false, nil
-	}
-	trusted, err := svc.Trusts(t.Target)
+// checkConsent marks the new tasks of s whose targets have only their own word. Any member can claim to hold a
+// replica of any share, even of one that is live here, so a task needs a witness: either its target is one, or
+// a witness knows that the lost appliance sent the share there.
+func (svc *Service) checkConsent(s *lostShare) error {
+	witnesses, err := svc.witnessesOf(s)
 	if err != nil {
-		return true, fmt.Errorf("read the trust in %s: %w", t.Target.Short(), err)
+		return err
 	}
-	return !trusted, nil
+	for i := range s.tasks {
+		t := &s.tasks[i]
+		isStored := !t.Created.IsZero() // by an interrupted recovery, which has decided
+		if isStored || t.LocalOnly {
+			continue
+		}
+		t.Unconfirmed = !slices.ContainsFunc(witnesses, func(w *shelf) bool { return w.vouchesFor(t.Target) })
+	}
+	return nil
+}
+
+// witnessesOf returns the replicas of s whose holders are believed: the trusted ones, or else the one from which
+// the owner is about to restore the share.
+func (svc *Service) witnessesOf(s *lostShare) ([]*shelf, error) {
+	var witnesses []*shelf
+	for _, at := range s.shelves {
+		holder := at.Copy.ID.Holder
+		trusted, err := svc.Trusts(holder)
+		if err != nil {
+			return nil, fmt.Errorf("read the trust in %s: %w", holder.Short(), err)
+		}
+		if trusted || holder == svc.Me {
+			witnesses = append(witnesses, at)
+		}
+	}
+	if len(witnesses) == 0 && s.present.IsZero() {
+		return s.shelves[:1], nil
+	}
+	return witnesses, nil
+}
+
+// vouchesFor reports whether target holds s, or is known to its holder as another target of the share.
+func (s *shelf) vouchesFor(target certs.ID) bool {
+	return s.Copy.ID.Holder == target || slices.ContainsFunc(s.Siblings, func(t inventory.Task) bool { return t.Target == target })
 }
 
 // untrustedHolders returns a notice for each holder whose tasks will wait for the owner's trust.

@@ -124,6 +124,9 @@ func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, e
 		if s.problem == nil {
 			s.problem = svc.chooseFor(ctx, p, s)
 		}
+		if err := svc.checkConsent(s); err != nil {
+			return nil, err
+		}
 		p.shares = append(p.shares, s)
 		svc.addNotices(p, s)
 	}

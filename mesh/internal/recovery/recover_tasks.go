@@ -53,9 +53,6 @@ func (svc *Service) planTasks(s *lostShare, known []state.Task) []state.Task {
 			known = append(known, t)
 		}
 		planned := recoveredTask{Task: known[i], shelf: at, enable: old.Phase.Runs(), targetName: svc.Peers.NameOf(t.Target)}
-		if planned.Recovering {
-			planned.Unconfirmed, _ = svc.lacksConsent(planned.Task) // storeTasks decides again, and reports an error
-		}
 		s.tasks = append(s.tasks, planned)
 	}
 	for _, at := range s.shelves {
@@ -147,17 +144,6 @@ func (p *recoveryPlan) startOf(reported state.Policy) (state.Policy, bool) {
 
 // storeTasks stores the unfinished tasks of s, disabled.
 func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
-	for i := range s.tasks {
-		t := &s.tasks[i]
-		if !t.Recovering {
-			continue
-		}
-		unconfirmed, err := svc.lacksConsent(t.Task)
-		if err != nil {
-			return err
-		}
-		t.Unconfirmed = unconfirmed
-	}
 	return svc.Store.Update(func(tx *state.Tx) error {
 		for i := range s.tasks {
 			t := &s.tasks[i].Task
@@ -180,7 +166,7 @@ func (svc *Service) storeTasks(s *lostShare, pool pools.View) error {
 }
 
 // start stores the policies, binds the tasks to the recovered shares, and enables those that were enabled.
-// A task whose target is not trusted waits for that instead.
+// An unconfirmed task waits for the owner's trust instead.
 func (svc *Service) start(policies []state.Policy, shares []*lostShare) error {
 	return svc.Store.Update(func(tx *state.Tx) error {
 		for _, p := range policies {
