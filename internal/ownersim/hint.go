@@ -96,13 +96,19 @@ func (s *sim) paste(n *node, hint string) (c command, done bool) {
 	if c.skipDamaged && hasCode(err, control.CodeRestoreIncomplete) {
 		return c, true
 	}
-	if s.Virtual && c.skipDamaged && err != nil && strings.Contains(err.Error(), errors.ErrUnsupported.Error()) {
-		return c, false // a simulated pool cannot salvage files from another pool
+	if s.Virtual && c.skipDamaged && err != nil && isBeyondSimulatedSalvage(err) {
+		return c, false
 	}
 	if err != nil && s.available() && !open && !leadsOn(err, hint) {
 		s.fail("the hint %q is a dead end: %v", c.verb, err)
 	}
 	return c, err == nil
+}
+
+// isBeyondSimulatedSalvage reports whether a salvage failed only because of the limits of a simulated pool. It
+// cannot copy files from another pool, and one bad block makes a whole snapshot unreadable.
+func isBeyondSimulatedSalvage(err error) bool {
+	return strings.Contains(err.Error(), errors.ErrUnsupported.Error()) || strings.HasSuffix(err.Error(), " can be read.")
 }
 
 // leadsOn reports whether a hint failed because of a second problem, for which the error has another hint.
