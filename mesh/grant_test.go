@@ -165,3 +165,20 @@ func TestGrant_EnforcesMinimumRetention(t *testing.T) {
 		}
 	})
 }
+
+func TestGrant_EndsTheBackoffOfARefusedTask(t *testing.T) {
+	pairWithTask(t, 3600, func(f *cluster, a, b *member, task string) {
+		_, err := b.DenyPool(b.ctx(), control.DenyPool{Pool: "tank", Appliance: "nas-a"})
+		b.check(err)
+		a.write("photos", map[string]string{"one": "new"})
+		for range 10 { // the next retry is then minutes away
+			a.trigger(task, false)
+		}
+		for time.Until(a.shown(task).NextAt) < 2*time.Minute {
+			a.trigger(task, false)
+		}
+		allow(f.t, b, control.AllowPool{Appliance: "nas-a"})
+		time.Sleep(time.Minute)
+		b.wantReplicaOf(a, "photos")
+	})
+}

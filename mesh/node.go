@@ -123,7 +123,10 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.peers = peers.New(peers.Config{
 		Me: n.me, Name: n.name, Store: n.store, Log: n.log, Port: at.Port(), ListenHost: hostOf(cfg.Listen),
 		Interfaces: p.interfaces, Came: n.wakeUp,
-		Heard:  func(peer certs.ID, pools []wire.PoolInfo) { n.services.Source.NoticeDisks(peer, pools) },
+		Heard: func(peer certs.ID, pools []wire.PoolInfo) {
+			n.services.Source.NoticeDisks(peer, pools)
+			n.services.Source.NoticeGrants(peer, pools)
+		},
 		Looked: func() { n.heartbeat(&n.heartbeats.peers) },
 	})
 	if err := n.load(); err != nil {
