@@ -70,7 +70,8 @@ func TestHandover_IgnoresTaskOfDeletedSubvolume(t *testing.T) {
 
 func TestHandover_LeavesShareWritableIfTargetFails(t *testing.T) {
 	withHandMadeTree(t, func(f *cluster, a, b *member) {
-		allow(f.t, b, control.AllowPool{Shares: []string{"photos"}})
+		_, err := b.PromoteReplica(b.ctx(), control.PromoteReplica{Replica: "photos/raw@nas-a", As: "raw"})
+		b.check(err)
 		if _, err := a.HandOver(a.ctx(), control.TaskRequest{Task: "photos-nas-b"}); err == nil {
 			f.t.Error("the handover started although the target refuses a part")
 		}
@@ -87,7 +88,7 @@ func TestHandover_IsNotCompleteUntilEveryPartIs(t *testing.T) {
 	withHandMadeTree(t, func(f *cluster, a, b *member) {
 		a.startHandover("photos-nas-b", func() {
 			a.write("photos/raw", map[string]string{"last": "word"})
-			allow(f.t, b, control.AllowPool{Shares: []string{"photos"}})
+			b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpReceive, Err: syscall.EIO, Every: true}) // only the part has changes
 		})
 		time.Sleep(time.Minute)
 		a.crash()
@@ -106,7 +107,7 @@ func TestHandover_IsNotCompleteUntilEveryPartIs(t *testing.T) {
 			f.t.Fatalf("the repeated command did not wait: %v", err)
 		case <-time.After(time.Minute):
 		}
-		allow(f.t, b, control.AllowPool{AddShares: []string{"photos/raw"}})
+		b.fake.Heal()
 		a.check(<-repeated)
 		b.wantFile(b.newestPath("photos/raw@nas-a"), "last", "word")
 		a.wantWritable(false, "photos", "photos/raw")
