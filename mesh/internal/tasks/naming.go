@@ -131,17 +131,18 @@ func (nt *newTask) isFailbackOf(old state.Task) bool {
 }
 
 // predecessorAmong returns the name of the task that the new one takes over, or "". That is the task whose
-// share has come back in a failback, or else a stopped one under whose replica's name a copy has appeared.
+// share a failback has replaced, or else a stopped one under whose replica's name a copy has appeared.
 func (nt *newTask) predecessorAmong(all []state.Task) string {
 	namesake := ""
 	for _, old := range all {
 		phase := lifecycle.PhaseOf(old)
 		sameRoute := old.Pool == nt.Task.Pool && old.Target == nt.Task.Target && old.TargetPool == nt.Task.TargetPool
 		isCopy := old.ShareUUID != nt.share.UUID && !nt.share.MadeFrom.IsZero()
+		replaces := slices.Contains([]string{old.Replica(), old.Share, old.PreviousName}, nt.Task.Share)
 		hasStopped := !phase.Runs() || phase == task.TargetPromoted
 		switch {
 		case !sameRoute, !isCopy, phase == task.Archived, lifecycle.KindOf(old) != lifecycle.Replicate:
-		case nt.isFailbackOf(old): // after a quick failback, it may not have noticed the promotion yet
+		case replaces && nt.isFailbackOf(old): // after a quick failback, it may not have noticed the promotion yet
 			return old.Name
 		case hasStopped && old.Replica() == nt.Task.Share:
 			namesake = cmp.Or(namesake, old.Name)
