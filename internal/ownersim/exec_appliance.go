@@ -76,10 +76,15 @@ func (s *sim) execReplace(ctx context.Context, c command) error {
 	for _, pool := range []string{Pool, USB} {
 		heir := grantID{pool, c.operand}
 		inherited, had := c.on.grants[grantID{pool, c.object}]
-		if _, has := c.on.grants[heir]; had && !has && c.operand != c.on.Name() {
-			c.on.grants[heir] = inherited
-			c.on.granted[heir] = true
+		if !had || c.operand == c.on.Name() {
+			continue
 		}
+		if own, has := c.on.grants[heir]; has { // it keeps its terms, but cannot prune the history sooner
+			own.minKeepSeconds = max(own.minKeepSeconds, inherited.minKeepSeconds)
+			inherited = own
+		}
+		c.on.grants[heir] = inherited
+		c.on.granted[heir] = true
 	}
 	return nil
 }
