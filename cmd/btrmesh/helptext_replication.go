@@ -94,6 +94,7 @@ var replicationDocs = map[string]commandDoc{
 	},
 	"task run": {
 		summary:  "Run a task now",
+		details:  "It also runs the tasks that send nested subvolumes to the same pool. With --wait, it fails if any run fails.",
 		examples: []string{"sudo btrmesh task run photos-nas-b --wait"},
 	},
 	"task handover": {

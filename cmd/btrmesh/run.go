@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/shell"
@@ -13,33 +15,101 @@ import (
 
 func runTaskRun(s *session) error {
 	req := control.RunTask{Task: s.arg(0), Full: s.has(flagFull)}
-	waiting := func(r control.RunStarted) []string { // describes a queued run and how to start it
-		lines := []string{fmt.Sprintf("✓ %s run %d is queued: %s.", r.Task, r.Run, r.Waiting)}
-		if r.Cure != "" {
-			lines = append(lines, "  to start now: "+r.Cure)
-		}
-		return lines
-	}
 	if !s.has(flagWait) {
 		return ask(s, control.RouteTaskRun, req, func(r control.RunStarted) []string {
-			lines := []string{fmt.Sprintf("✓ %s run %d starts.", r.Task, r.Run)}
-			switch {
-			case r.Already:
-				lines = []string{fmt.Sprintf("%s run %d is already running.", r.Task, r.Run)}
-			case r.Waiting != "":
-				lines = waiting(r)
+			lines := startedLines(r)
+			if r.Nested != nil {
+				for _, inner := range *r.Nested {
+					lines = append(lines, startedLines(inner)...)
+				}
 			}
 			return append(lines, shell.Command("  follow it: sudo btrmesh task run %s --wait", r.Task))
 		})
 	}
 	a, err := call(s, control.RouteTaskRun, req)
-	if err == nil && a.Value.Waiting != "" {
-		err = s.note(waiting(a.Value)...)
-	}
 	if err != nil {
 		return err
 	}
-	return s.awaitRun(a.Value)
+	nested, err := s.nestedRuns(a.Value)
+	if err != nil {
+		return err
+	}
+	all := append([]control.RunStarted{a.Value}, nested...)
+	if s.json { // scripts take the last object for the result of the named task
+		slices.Reverse(all)
+	}
+	return s.awaitRuns(all)
+}
+
+// startedLines describes a requested run and, if it is queued, how to start it.
+func startedLines(r control.RunStarted) []string {
+	switch {
+	case r.Already:
+		return []string{fmt.Sprintf("%s run %d is already running.", r.Task, r.Run)}
+	case r.Waiting == "":
+		return []string{fmt.Sprintf("✓ %s run %d starts.", r.Task, r.Run)}
+	}
+	lines := []string{fmt.Sprintf("✓ %s run %d is queued: %s.", r.Task, r.Run, r.Waiting)}
+	if r.Cure != "" {
+		lines = append(lines, "  to start now: "+r.Cure)
+	}
+	return lines
+}
+
+// nestedRuns returns the runs of the subvolumes inside the share of outer. It requests them itself from a
+// daemon that has started only the named task.
+func (s *session) nestedRuns(outer control.RunStarted) ([]control.RunStarted, error) {
+	if outer.Nested != nil {
+		return *outer.Nested, nil
+	}
+	tasks, err := call(s, control.RouteTasks, control.TasksRequest{})
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(tasks.Value, func(t control.Task) bool { return t.Name == outer.Task })
+	if i < 0 {
+		return nil, nil
+	}
+	around := tasks.Value[i]
+	var nested []control.RunStarted
+	for _, t := range tasks.Value {
+		samePlace := t.Pool == around.Pool && t.Target == around.Target && t.TargetPool == around.TargetPool
+		if !t.Enabled || !samePlace || !strings.HasPrefix(t.Share, around.Share+"/") {
+			continue
+		}
+		started, err := call(s, control.RouteTaskRun, control.RunTask{Task: t.Name})
+		if err != nil {
+			return nil, err
+		}
+		nested = append(nested, started.Value)
+	}
+	return nested, nil
+}
+
+// awaitRuns follows each run to its end. It returns the first failure, which mentions the others.
+func (s *session) awaitRuns(all []control.RunStarted) error {
+	var first *control.Error
+	for _, started := range all {
+		if started.Waiting != "" {
+			if err := s.note(startedLines(started)...); err != nil {
+				return err
+			}
+		}
+		err := s.awaitRun(started)
+		switch {
+		case err == nil:
+		case len(all) == 1 || s.ctx.Err() != nil:
+			return err
+		case first == nil:
+			first = control.AsError(err).Fact("in task %s", started.Task)
+		default:
+			first = first.Fact("also in task %s: %s", started.Task, control.AsError(err).Msg)
+		}
+	}
+	if first != nil {
+		return first
+	}
+	return nil
 }
 
 // awaitRun follows a run and prints its result. It returns an error unless the replica is then up to date.

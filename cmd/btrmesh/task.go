@@ -51,7 +51,7 @@ func taskCommand() *cli.Command {
 		leaf{
 			name: "run", args: task, run: runTaskRun,
 			flags: []cli.Flag{
-				flagWait.define("show progress until the run ends"),
+				flagWait.define("show progress until the run and those of nested subvolumes end"),
 				flagFull.define("send the whole share again instead of the changes"),
 			},
 		},

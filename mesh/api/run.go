@@ -28,7 +28,8 @@ func (a *API) RunAt(task string, number uint64) (control.Run, error) {
 	}, err
 }
 
-// FollowRun sends the progress of a run until it ends. It waits for a run that has not started yet.
+// FollowRun sends the progress of a run until it ends. It waits for a run that has not started yet, unless
+// its task is stopped.
 func (a *API) FollowRun(ctx context.Context, req control.FollowRun, send func(control.Run) error) error {
 	task, err := a.resolveTask(req.Task)
 	if err != nil {
@@ -38,9 +39,13 @@ func (a *API) FollowRun(ctx context.Context, req control.FollowRun, send func(co
 		return fail.RunNotFound(task.Name, req.Run)
 	}
 	return operation.Poll(ctx, a.Runs.Turned, func() (bool, error) {
+		stopped := a.svc.Tasks.CheckQueued(task.Name) // first, so that a run that ends meanwhile is seen
 		run, err := a.RunAt(task.Name, req.Run)
 		if err != nil {
 			return false, err
+		}
+		if stopped != nil && !run.Result.Final() && run.Started.IsZero() {
+			return false, stopped
 		}
 		if !run.Result.Final() {
 			// If the answer to this run was lost, the next run asks for it. Report why that one failed.

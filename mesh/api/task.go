@@ -173,23 +173,33 @@ func (a *API) ArchiveTask(_ context.Context, req control.TaskRequest) (control.T
 	return a.showChange(change, req.Would("archive task %s", t.Name)), nil
 }
 
-// RunTask requests a run as soon as possible.
-func (a *API) RunTask(_ context.Context, req control.RunTask) (control.RunStarted, error) {
+// RunTask requests a run of a task, and of those for its nested subvolumes, as soon as possible.
+func (a *API) RunTask(ctx context.Context, req control.RunTask) (control.RunStarted, error) {
 	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.RunStarted{}, err
 	}
-	requested, err := a.svc.Tasks.Run(t, req.Full)
+	requests, err := a.svc.Tasks.Run(ctx, t, req.Full)
 	if err != nil {
 		return control.RunStarted{}, err
 	}
+	nested := []control.RunStarted{}
+	for _, inner := range requests[1:] {
+		nested = append(nested, describeRunRequest(inner))
+	}
+	started := describeRunRequest(requests[0])
+	started.Nested = &nested
+	return started, nil
+}
+
+func describeRunRequest(requested tasks.RunRequest) control.RunStarted {
 	started := control.RunStarted{
 		Task: requested.Task, Run: requested.Run, AskedAt: requested.AskedAt, Already: requested.Already, Waiting: requested.Waiting,
 	}
 	if requested.OutsideWindow {
 		started.Cure = shell.Command("sudo btrmesh task edit %s --window off", requested.Task)
 	}
-	return started, nil
+	return started
 }
 
 // CancelTask cancels the running restore of a task, or else its run.

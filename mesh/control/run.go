@@ -99,6 +99,9 @@ type RunStarted struct {
 	Already bool      `json:"already,omitempty"`
 	Waiting string    `json:"waiting,omitempty"`
 	Cure    string    `json:"cure,omitempty"` // a command
+	// Nested lists the runs of the nested subvolumes. It is nil in those entries, and from a daemon that starts
+	// only the named task. The pointer keeps the type comparable.
+	Nested *[]RunStarted `json:"nested,omitempty"`
 }
 
 // FollowRun asks for the progress of one run until it ends.

@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"time"
 
@@ -23,18 +24,46 @@ type RunRequest struct {
 	OutsideWindow bool
 }
 
-// Run asks for a run of a task, and of those for its nested subvolumes, as soon as possible. full applies only to t.
-func (svc *Service) Run(t state.Task, full bool) (RunRequest, error) {
+// Run asks for a run of a task, and of those for its nested subvolumes, as soon as possible. The request for
+// t comes first. full applies only to t.
+func (svc *Service) Run(ctx context.Context, t state.Task, full bool) ([]RunRequest, error) {
+	nested, err := svc.nestedTasks(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	return svc.requestRuns(append([]state.Task{t}, nested...), full)
+}
+
+// nestedTasks returns the enabled tasks of the subvolumes that are inside the share of t.
+func (svc *Service) nestedTasks(ctx context.Context, t state.Task) ([]state.Task, error) {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
-		return RunRequest{}, fmt.Errorf("read tasks: %w", err)
+		return nil, fmt.Errorf("read tasks: %w", err)
 	}
-	nested := seq.Filter(all, func(other state.Task) bool { return other.Enabled && isNestedByName(t, other) })
-	requests, err := svc.requestRuns(append([]state.Task{t}, nested...), full)
+	byName := seq.Filter(all, func(other state.Task) bool { return other.Enabled && isNestedByName(t, other) })
+	if len(byName) == 0 {
+		return nil, nil
+	}
+	set, err := svc.treeOf(ctx, t) // some may have been deleted or moved out
 	if err != nil {
-		return RunRequest{}, err
+		svc.Log.Info("nested subvolumes chosen by name", "task", t.Name, "err", err) // the runs report the cause
+		return byName, nil
 	}
-	return requests[0], nil
+	return seq.Filter(set.tasks[1:], func(other state.Task) bool { return other.Enabled }), nil
+}
+
+// CheckQueued returns an error if a run of the named task will never start, because the task was stopped.
+func (svc *Service) CheckQueued(name string) error {
+	return svc.Store.View(func(tx *state.Tx) error {
+		t, err := tx.NamedTask(name)
+		if err != nil {
+			return err
+		}
+		if _, isLive := svc.Runs.Get(runs.Key{Side: state.Send, Task: name}); t.Enabled || isLive {
+			return nil
+		}
+		return svc.notRunnable(tx, t)
+	})
 }
 
 // requestRuns requests a run of all tasks or of none. full applies only to the first.
