@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,18 +22,22 @@ import (
 type reader struct {
 	*lab
 	a, b, c *appliance
-	invite  string // the code that was printed last
+	parts   []string // the subvolumes inside photos, outermost first
+	invite  string   // the code that was printed last
 }
 
-func newReader(t *testing.T) *reader {
+// newReader runs the quick start. deeper names further subvolumes inside photos/raw.
+func newReader(t *testing.T, deeper ...string) *reader {
 	t.Helper()
 	l := newLab(t, "nas-a", "nas-b", "nas-c")
-	r := &reader{lab: l, a: l.nodes[0], b: l.nodes[1], c: l.nodes[2]}
+	r := &reader{lab: l, a: l.nodes[0], b: l.nodes[1], c: l.nodes[2], parts: append([]string{"raw"}, deeper...)}
 	for _, a := range l.nodes {
 		a.start()
 	}
 	r.a.share("photos")
-	mustRun(t, "btrfs", "subvolume", "create", filepath.Join(r.a.pool.Path(), "photos/raw"))
+	for _, part := range r.parts {
+		mustRun(t, "btrfs", "subvolume", "create", filepath.Join(r.a.pool.Path(), "photos", part))
+	}
 	r.write(r.a, "first")
 	r.follow("../README.md", "Quick start")
 	return r
@@ -81,11 +86,11 @@ func (r *reader) follow(page, heading string) {
 	}
 }
 
-// write gives the photo in the share and the one in its nested subvolume a new content.
+// write gives the photo in the share and those in its nested subvolumes a new content.
 func (r *reader) write(a *appliance, content string) {
 	r.t.Helper()
-	for _, dir := range []string{"photos", "photos/raw"} {
-		if err := os.WriteFile(filepath.Join(a.pool.Path(), dir, "beach.jpg"), []byte(content), 0o600); err != nil {
+	for _, dir := range append([]string{"."}, r.parts...) {
+		if err := os.WriteFile(filepath.Join(a.pool.Path(), "photos", dir, "beach.jpg"), []byte(content), 0o600); err != nil {
 			r.t.Fatal(err)
 		}
 	}
@@ -101,31 +106,34 @@ func (r *reader) wantPhoto(a *appliance, dir, want string) {
 func (r *reader) wantTree(a *appliance, share, want string) {
 	r.t.Helper()
 	r.wantPhoto(a, share, want)
-	r.wantPhoto(a, share+"/raw", want)
+	for _, part := range r.parts {
+		r.wantPhoto(a, share+"/"+part, want)
+	}
 }
 
-// deleteTree deletes a copy of photos that is no longer needed.
+// deleteTree deletes a writable copy of photos that is no longer needed.
 func (r *reader) deleteTree(a *appliance, share string) {
 	r.t.Helper()
 	root := filepath.Join(a.pool.Path(), share)
-	mustRun(r.t, "btrfs", "property", "set", root, "ro", "false")
-	mustRun(r.t, "btrfs", "subvolume", "delete", root+"/raw", root)
+	for _, part := range slices.Backward(r.parts) {
+		mustRun(r.t, "btrfs", "subvolume", "delete", filepath.Join(root, part))
+	}
+	mustRun(r.t, "btrfs", "subvolume", "delete", root)
 	r.reconcile()
 }
 
-// wantHealthy checks that new work on source reaches the only two replicas of nas-b, and that neither side warns.
+// wantHealthy checks that new work on source reaches the replicas of nas-b, that it has no others, and that neither side warns.
 func (r *reader) wantHealthy(source *appliance, content string) {
 	r.t.Helper()
 	r.write(source, content)
 	source.must("task", "run", "photos-nas-b", "--wait")
-	source.must("task", "run", "photos-raw-nas-b", "--wait")
 	r.b.must("replica", "restore", "photos@"+source.name, "--as", "check")
 	r.wantTree(r.b, "check", content)
 	r.deleteTree(r.b, "check")
-	if replicas := items[control.Replica](r.b, "replica", "list"); len(replicas) != 2 {
+	if replicas := items[control.Replica](r.b, "replica", "list"); len(replicas) != 1+len(r.parts) {
 		r.t.Errorf("nas-b has the replicas %+v", replicas)
 	}
-	wantShares("safe safe", source, r.b)
+	wantShares("safe"+strings.Repeat(" safe", len(r.parts)), source, r.b)
 }
 
 func TestManual_Settings(t *testing.T) {
@@ -203,17 +211,50 @@ func TestManual_Failover(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newReader(t)
+			r := newReader(t, "raw/2026")
 			failOver(r)
 			r.wantTree(r.b, "photos", "first")
 			r.write(r.b, "second")
 			r.follow("failover.md", "Fail back")
 			r.wantTree(r.a, "photos", "second")
-			r.deleteTree(r.a, "photos.old")
-			r.deleteTree(r.b, "photos")
-			r.a.must("replica", "delete", "photos@nas-b", "--yes")
-			r.a.must("replica", "delete", "photos/raw@nas-b", "--yes")
+			r.deleteHint(r.a)
+			r.follow("failover.md", "Clean up")
+			r.wantGone(r.a, "photos.old")
+			r.wantGone(r.b, "photos")
 			r.wantHealthy(r.a, "third")
 		})
+	}
+}
+
+// After the first failback, the parts of the share are themselves made from snapshots.
+func TestManual_NoticeDeletesOldShare(t *testing.T) {
+	t.Parallel()
+	r := newReader(t, "raw/2026")
+	for range 2 {
+		r.follow("failover.md", "Planned move")
+		r.follow("failover.md", "Fail back")
+		mustRun(t, "bash", "-c", `sudo() { "$@"; }; `+r.deleteHint(r.a))
+		r.wantGone(r.a, "photos.old")
+		r.wantTree(r.a, "photos", "first")
+		r.a.share("photos.old") // for the manual's commands, which also clear nas-b for the next round
+		r.follow("failover.md", "Clean up")
+	}
+}
+
+// deleteHint returns the command with which status offers to delete photos.old.
+func (r *reader) deleteHint(a *appliance) string {
+	r.t.Helper()
+	status := a.must("status")
+	found := regexp.MustCompile(`when you no longer need it: (.*photos\.old)\n`).FindStringSubmatch(status)
+	if found == nil {
+		r.t.Fatalf("status does not say how to delete photos.old:\n%s", status)
+	}
+	return found[1]
+}
+
+func (r *reader) wantGone(a *appliance, share string) {
+	r.t.Helper()
+	if _, err := os.Stat(filepath.Join(a.pool.Path(), share)); !os.IsNotExist(err) {
+		r.t.Errorf("%s still has %s: %v", a.name, share, err)
 	}
 }

@@ -91,7 +91,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	}
 	st.Verdict = verdict(checked.Shares, st, shares)
 	leftOut := monitor.LeftOut(a.withoutNestedByProducts(shares), st.Send)
-	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares))
+	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.frozenNotes(ctx))
 	for _, p := range here { // some conditions are detected only by reading the pool
 		if slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled && t.Pool == p.Name }) {
 			st.Warnings = append(st.Warnings, monitor.Folders(p.Name, p.Path)...)

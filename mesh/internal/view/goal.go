@@ -8,6 +8,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/internal/health"
+	"btrmesh/mesh/internal/inventory"
 )
 
 // goalProblem explains how a share falls short of its policy. It returns "" if its problem is a different one.
@@ -35,8 +36,24 @@ func (svc *Service) goalProblem(p health.Protection) (problem, hint string) {
 		if t.Target != svc.Me && !svc.Peers.Get(t.Target).Online {
 			return count + target + " is offline", shell.Command("btrmesh ping %s", target)
 		}
-		return count + cmp.Or(t.Failure, target+" has no current copy yet"),
+		return count + cmp.Or(copyDefect(p, t, target), t.Failure, target+" has no current copy yet"),
 			svc.On(p.Share.Appliance, shell.Command("btrmesh task show %s", t.Name))
 	}
 	return count + "one of its tasks is disabled", svc.On(p.Share.Appliance, "btrmesh task list --disabled")
+}
+
+// copyDefect says why the copy that t writes on target does not count, whatever its age. It may return "".
+func copyDefect(p health.Protection, t inventory.Task, target string) string {
+	for _, c := range p.Copies {
+		switch {
+		case c.Route() != t.Route():
+		case c.State == inventory.Damaged:
+			return "the copy on " + target + " is damaged"
+		case c.State == inventory.Modified:
+			return "the copy on " + target + " was modified"
+		case len(c.Missing) > 0:
+			return "the copy on " + target + " has missing or damaged nested subvolumes: " + btrfs.Some(c.Missing)
+		}
+	}
+	return ""
 }

@@ -229,6 +229,9 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	case p.Status == health.Split:
 		return []string{"btrmesh share list --all"}
 	case len(p.Tasks) == 0 && p.PromotedFrom != nil && svc.Members.Has(p.PromotedFrom.ID.Source):
+		if svc.isReversedWithOuter(*p.PromotedFrom) {
+			return nil
+		}
 		every := cmp.Or(p.PromotedFrom.Settings.EverySeconds, defaultEvery)
 		return on(source, shell.Command("sudo btrmesh replica reverse %s --every %s", p.PromotedFrom.Address, fmt.Sprint(every)))
 	case len(p.Tasks) == 0:
@@ -254,6 +257,24 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	default:
 		return on(source, shell.Command("btrmesh task show %s", t.Name))
 	}
+}
+
+// isReversedWithOuter reports whether the promoted replica inner is a part of another that still has to be
+// reversed. That command includes inner.
+func (svc *Service) isReversedWithOuter(inner inventory.Copy) bool {
+	inv := svc.Inventory.Current()
+	return slices.ContainsFunc(inv.Copies(), func(outer inventory.Copy) bool {
+		isBeside := outer.ID.Holder == inner.ID.Holder && outer.ID.Pool == inner.ID.Pool && outer.ID.Source == inner.ID.Source
+		if !isBeside || outer.State != inventory.Promoted {
+			return false
+		}
+		isPart := slices.ContainsFunc(outer.Parts, func(p inventory.Part) bool { return p.Share == inner.Share })
+		if !outer.ListsParts {
+			isPart = strings.HasPrefix(inner.Promotion.Name, outer.Promotion.Name+"/")
+		}
+		live := inventory.ShareID{Appliance: outer.ID.Holder, Subvolume: outer.Promotion.Subvolume}
+		return isPart && !slices.ContainsFunc(inv.Tasks(), func(t inventory.Task) bool { return t.Share == live })
+	})
 }
 
 // completeHint returns the command that gives an incomplete share's first missing part a copy.

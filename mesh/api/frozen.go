@@ -1,0 +1,57 @@
+package api
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/pools"
+)
+
+// frozenNotes returns a note for each read-only share that a failback has left behind.
+func (a *API) frozenNotes(ctx context.Context) []control.Condition {
+	var notes []control.Condition
+	gaps := a.Engine.Pools.Each(ctx, func(p *pools.Pool) error {
+		frozen, err := a.svc.Tasks.FrozenShares(ctx, p)
+		if err != nil {
+			return err
+		}
+		for _, s := range frozen {
+			notes = append(notes, view.Condition("share.by_product", p.Name+":"+s.Name, control.Note, thawAndDeleteHint(s),
+				"%s is read-only and is not replicated: %s.", s.Name, view.SkipReason(placement.MovedAside)))
+		}
+		return nil
+	})
+	for _, gap := range gaps { // status reports an unreadable pool by itself
+		a.Log.Debug("former shares not listed", "pool", gap.Pool, "reason", gap.Reason)
+	}
+	return notes
+}
+
+// thawAndDeleteHint returns the command that deletes a read-only share, or nothing if it is not mounted.
+// btrfs deletes a subvolume only if it has no others inside it and the one around it is writable.
+func thawAndDeleteHint(s btrfs.Share) []string {
+	if s.Path == "" {
+		return nil
+	}
+	paths := []string{s.Path}
+	for _, nested := range s.Nested {
+		paths = append(paths, path.Join(s.Path, nested))
+	}
+	var commands, operands []string
+	for _, dir := range paths {
+		if slices.ContainsFunc(paths, func(inner string) bool { return strings.HasPrefix(inner, dir+"/") }) {
+			commands = append(commands, shell.Command("sudo btrfs property set -ts %s ro false", dir))
+		}
+		operands = append(operands, shell.Operand(dir))
+	}
+	slices.Reverse(operands)
+	commands = append(commands, "sudo btrfs subvolume delete "+strings.Join(operands, " "))
+	return []string{"when you no longer need it: " + strings.Join(commands, " && ")}
+}
