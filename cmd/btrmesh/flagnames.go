@@ -30,6 +30,7 @@ const (
 	flagLost           boolFlag = "lost"
 	flagNoColor        boolFlag = "no-color"
 	flagNoHeader       boolFlag = "no-header"
+	flagNoNested       boolFlag = "no-nested"
 	flagNoWait         boolFlag = "no-wait"
 	flagNow            boolFlag = "now"
 	flagAllowMissing   boolFlag = "allow-missing"

@@ -118,13 +118,15 @@ var restoreDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh replica acknowledge photos@nas-a"},
 	},
 	"replica repair": {
-		summary:  "Fetch the damaged parts of a replica from its source",
-		details:  "It verifies the newest snapshot and adds a corrected copy. Existing snapshots are not changed.",
+		summary: "Fetch the damaged parts of a replica from its source",
+		details: "It verifies the newest snapshot, also of each nested subvolume, and adds a corrected copy. " +
+			"Existing snapshots are not changed.",
 		examples: []string{"sudo btrmesh replica repair photos@nas-a"},
 	},
 	"replica verify": {
-		summary:  "Check that a replica is intact",
-		details:  "Without --deep, it checks only that each snapshot is read-only and has the recorded UUID.",
+		summary: "Check that a replica is intact",
+		details: "It includes nested subvolumes. Without --deep, it checks only that each snapshot is read-only and has the " +
+			"recorded UUID, and that no damage is known.",
 		examples: []string{"btrmesh replica verify photos@nas-a --deep"},
 	},
 }

@@ -47,14 +47,14 @@ func replicaCommand() *cli.Command {
 			name: "delete", args: replica, dry: true, slow: true, run: runReplicaDelete,
 			flags: []cli.Flag{flagPool.define("select the replica in `POOL`")},
 		},
-		leaf{name: "repair", args: replica, run: runReplicaRepair},
+		leaf{name: "repair", args: replica, flags: verifyScopeFlags(), run: runReplicaRepair},
 		leaf{name: "acknowledge", args: []string{"REPLICA", "[SNAPSHOT]"}, dry: true, run: runReplicaAcknowledge},
 		leaf{
 			name: "verify", args: replica, run: runReplicaVerify,
-			flags: []cli.Flag{
+			flags: append([]cli.Flag{
 				flagDeep.define("compare the contents of the newest snapshot with the source"),
 				flagCancel.define("cancel the running verification or repair"),
-			},
+			}, verifyScopeFlags()...),
 		})
 }
 
@@ -161,16 +161,22 @@ func runReplicaRestore(s *session) error {
 
 // testRestore restores to a temporary share and verifies it. It changes no existing share or replica.
 func testRestore(s *session) error {
-	done, err := await(s, control.RouteReplicaVerify,
-		control.VerifyReplica{Replica: s.arg(0), Deep: true, Restored: true}, func(name string) string {
-			return shell.Command("the test continues in the background. Cancel it: sudo btrmesh replica verify %s --cancel", name)
-		})
+	scope := control.VerifyScope{AllowMissing: s.has(flagAllowMissing)}
+	req := control.VerifyReplica{Replica: s.arg(0), Deep: true, Restored: true, VerifyScope: scope}
+	done, err := await(s, control.RouteReplicaVerify, req, func(name string) string {
+		return shell.Command("the test continues in the background. Cancel it: sudo btrmesh replica verify %s --cancel", name)
+	})
 	if err != nil || s.json || done.Verified == nil {
 		return err
 	}
 	return s.say("✓ %s can be restored: a copy of %s equals the source (%s read in %s). The test copy was deleted.",
-		done.Subject, done.Verified.Compared,
+		withNested(done), done.Verified.Compared,
 		s.Units.Size(done.Verified.ReadBytes), control.Duration(done.EndedAt.Sub(done.StartedAt)))
+}
+
+// withNested names the replica of a successful verification and counts the nested ones.
+func withNested(done control.Operation) string {
+	return done.Subject + say.Prefixed(" with ", say.NestedReplicas(*done.Verified))
 }
 
 func runReplicaPromote(s *session) error {
@@ -246,7 +252,7 @@ func (s *session) reverse(req control.ReverseReplica) error {
 			first = "first run incremental" + s.Size(", ~%s", r.EstimateBytes) + ". "
 		}
 		return []string{
-			fmt.Sprintf("✓ task %s added: %s → %s:%s every %d s.%s", t.Name, t.Share, t.Target, t.TargetPool,
+			fmt.Sprintf("✓ task %s %s: %s → %s:%s every %d s.%s", t.Name, addedOrResumed(r.Resumed), t.Share, t.Target, t.TargetPool,
 				t.EverySeconds, base),
 			fmt.Sprintf("  %sIt arrives on %s as %s; the old share there is untouched.", first, t.Target, t.Replica),
 		}
@@ -255,7 +261,7 @@ func (s *session) reverse(req control.ReverseReplica) error {
 
 // runReplicaVerify follows a verification to its end. Ctrl-C does not cancel it.
 func runReplicaVerify(s *session) error {
-	req := control.VerifyReplica{Replica: s.arg(0), Deep: s.has(flagDeep), Cancel: s.has(flagCancel)}
+	req := control.VerifyReplica{Replica: s.arg(0), Deep: s.has(flagDeep), Cancel: s.has(flagCancel), VerifyScope: s.verifyScope()}
 	done, err := await(s, control.RouteReplicaVerify, req, func(name string) string {
 		return shell.Command("the verification continues in the background. "+
 			"Follow it: btrmesh replica verify %s --deep; stop it: sudo btrmesh replica verify %s --cancel", name, name)
@@ -281,7 +287,8 @@ func runReplicaAcknowledge(s *session) error {
 
 // runReplicaRepair follows a repair to its end. Ctrl-C does not cancel it.
 func runReplicaRepair(s *session) error {
-	done, err := await(s, control.RouteReplicaRepair, control.RepairReplica{Replica: s.arg(0)}, func(name string) string {
+	req := control.RepairReplica{Replica: s.arg(0), VerifyScope: s.verifyScope()}
+	done, err := await(s, control.RouteReplicaRepair, req, func(name string) string {
 		return shell.Command("the repair continues in the background. Cancel it: sudo btrmesh replica verify %s --cancel", name)
 	})
 	v := done.Verified
@@ -289,8 +296,19 @@ func runReplicaRepair(s *session) error {
 	case err != nil || s.json || v == nil:
 		return err
 	case v.Repair.Files == 0:
-		return s.say("✓ %s needs no repair: snapshot %s equals the source.", done.Subject, v.Compared)
+		return s.say("✓ %s needs no repair: snapshot %s equals the source.", withNested(done), v.Compared)
 	}
-	return s.say("✓ Repaired %s of %s (%s fetched). The new snapshot %s equals the source.",
-		control.Count(v.Repair.Files, "file"), done.Subject, s.Units.Size(v.Repair.FetchedBytes), v.Compared)
+	var lines []string
+	outer := control.NestedVerification{Replica: done.Subject, Compared: v.Compared, Repair: v.Repair}
+	for _, inner := range v.Nested {
+		outer.Repair.Files -= inner.Repair.Files
+		outer.Repair.FetchedBytes -= inner.Repair.FetchedBytes
+	}
+	for _, one := range append([]control.NestedVerification{outer}, v.Nested...) {
+		if one.Repair.Files > 0 {
+			lines = append(lines, fmt.Sprintf("✓ Repaired %s of %s (%s fetched). The new snapshot %s equals the source.",
+				control.Count(one.Repair.Files, "file"), one.Replica, s.Units.Size(one.Repair.FetchedBytes), one.Compared))
+		}
+	}
+	return s.block(lines...)
 }

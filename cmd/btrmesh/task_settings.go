@@ -72,13 +72,21 @@ func runTaskAdd(s *session) error {
 	return ask(s, control.RouteTaskAdd, req, addedLines)
 }
 
+func addedOrResumed(resumed bool) string {
+	if resumed {
+		return "resumed"
+	}
+	return "added"
+}
+
 func addedLines(c control.TaskChange) []string {
 	t, first := *c.Task, "Its first run starts now."
 	if t.Window != "" && t.OutsideBytesPerSecond == 0 {
 		first = "Its first run starts in its window, " + t.Window + "."
 	}
 	lines := []string{
-		fmt.Sprintf("✓ task %s added: %s → %s %s. %s", t.Name, t.Share, say.Destination(t), say.Schedule(t.TaskSettings), first),
+		fmt.Sprintf("✓ task %s %s: %s → %s %s. %s",
+			t.Name, addedOrResumed(c.Resumed), t.Share, say.Destination(t), say.Schedule(t.TaskSettings), first),
 	}
 	if c.Base != "" {
 		lines = append(lines, fmt.Sprintf("  It sends the changes made since %s, which %s has from another tool.", c.Base, t.Target))

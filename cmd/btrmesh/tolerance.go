@@ -18,3 +18,15 @@ func skipDamagedFlag() cli.Flag {
 func (s *session) tolerance() control.Tolerance {
 	return control.Tolerance{AllowMissing: s.has(flagAllowMissing), SkipDamaged: s.has(flagSkipDamaged)}
 }
+
+// verifyScopeFlags returns the flags that limit a verification or repair.
+func verifyScopeFlags() []cli.Flag {
+	return []cli.Flag{
+		flagNoNested.define("leave out the replicas of nested subvolumes"),
+		flagAllowMissing.define("do not fail if a nested subvolume has no replica"),
+	}
+}
+
+func (s *session) verifyScope() control.VerifyScope {
+	return control.VerifyScope{NoNested: s.has(flagNoNested), AllowMissing: s.has(flagAllowMissing)}
+}

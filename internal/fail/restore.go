@@ -1,6 +1,9 @@
 package fail
 
-import "btrmesh/mesh/control"
+import (
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+)
 
 // maxNamedFiles limits the files that one error names.
 const maxNamedFiles = 2000
@@ -10,6 +13,20 @@ func PartsMissing(subject, snapshot string, paths []string) *control.Error {
 	e := control.Errorf(control.CodePartMissing, "no copy was found of %s in snapshot %s of %s.",
 		control.Count(int64(len(paths)), "nested subvolume"), snapshot, subject)
 	return naming(e, "missing", paths).Fact("nothing was restored; --allow-missing restores the rest and leaves them empty")
+}
+
+// PartsUnverified reports that a verification found no replica of some nested subvolumes.
+func PartsUnverified(replica, snapshot string, count int, paths string) *control.Error {
+	e := control.Errorf(control.CodePartMissing, "this appliance has no copy of %s in snapshot %s of %s: %s.",
+		control.Count(int64(count), "nested subvolume"), snapshot, replica, paths)
+	return e.Fact("--allow-missing checks only the rest").Hint("btrmesh status")
+}
+
+// PartReplaced reports that the replica of a nested subvolume has moved on to another subvolume, so the
+// source has nothing to compare with.
+func PartReplaced(replica, path, source, task string) *control.Error {
+	return control.Errorf(control.CodePartMissing, "%s was replaced after the newest snapshot of %s, so it cannot be tested.", path, replica).
+		Hint(shell.Command("on %s: sudo btrmesh task run %s --wait", source, task))
 }
 
 // SnapshotDamaged reports that a restore found no intact copy. files may be empty.

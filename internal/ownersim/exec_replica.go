@@ -89,7 +89,8 @@ func (s *sim) execVerify(ctx context.Context, c command) error {
 	history := s.disks.addressed(c.on, c.object)
 	head, exists := last(history)
 	sourceRotten := s.hasRottenOriginal(s.disks, head)
-	err := outcome(call(ctx, c.on, control.RouteReplicaVerify, c.object, control.VerifyReplica{Deep: c.deep}))
+	req := control.VerifyReplica{Deep: c.deep, VerifyScope: control.VerifyScope{NoNested: true}} // the oracle judges one replica
+	err := outcome(call(ctx, c.on, control.RouteReplicaVerify, c.object, req))
 	damaged := hasCode(err, control.CodeReplicaDamaged)
 	if damaged {
 		s.suspectAll(history)
@@ -131,7 +132,8 @@ func (s *sim) execRepair(ctx context.Context, c command) error {
 	if head.corrupt {
 		s.suspectAll(before)
 	}
-	err := outcome(call(ctx, c.on, control.RouteReplicaRepair, c.object, control.RepairReplica{}))
+	req := control.RepairReplica{VerifyScope: control.VerifyScope{NoNested: true}}
+	err := outcome(call(ctx, c.on, control.RouteReplicaRepair, c.object, req))
 	s.observe()
 	if head, ok := last(s.disks.addressed(c.on, c.object)); ok && err == nil && !sourceRotten {
 		if !head.good() {

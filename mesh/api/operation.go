@@ -14,8 +14,17 @@ import (
 // Operations lists the running verifications and restores.
 func (a *API) Operations() []control.Operation {
 	list := []control.Operation{}
-	for _, status := range a.svc.Operations.Running() {
-		list = append(list, describeOperation(status))
+	running := a.svc.Operations.Running()
+	hasTree := map[string]bool{}
+	for _, status := range running {
+		if address, isTree := verify.ReplicaOf(status.Subject); isTree {
+			hasTree[address] = true
+		}
+	}
+	for _, status := range running {
+		if !hasTree[status.Subject] { // otherwise it is the first step of that operation
+			list = append(list, describeOperation(status))
+		}
 	}
 	return list
 }
@@ -49,8 +58,9 @@ func describeOutcome(status operation.Status, result recovery.Outcome) control.O
 }
 
 func describeOperation(status operation.Status) control.Operation {
+	subject, _ := verify.ReplicaOf(status.Subject)
 	shown := control.Operation{
-		Kind: status.Kind, Subject: status.Subject, Step: status.Step, StartedAt: status.StartedAt, EndedAt: status.EndedAt,
+		Kind: status.Kind, Subject: subject, Step: status.Step, StartedAt: status.StartedAt, EndedAt: status.EndedAt,
 		DoneBytes: status.DoneBytes,
 	}
 	if status.BytesPerSecond > 0 {

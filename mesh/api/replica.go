@@ -88,8 +88,8 @@ func (a *API) copiesOf(ctx context.Context, r inventory.Replica) (map[string]con
 	return copies, nil
 }
 
-// VerifyReplica checks that the snapshots of a replica are unmodified. With Deep it
-// also compares the newest one with the source.
+// VerifyReplica checks that the snapshots of a replica and its nested replicas are unmodified. With Deep it
+// also compares the newest ones with the source.
 func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send func(control.Operation) error) error {
 	r, err := a.findReplica(ctx, req.Replica)
 	switch {
@@ -103,14 +103,14 @@ func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send
 		o.Cancel()
 		return follow(ctx, o, describeVerification, send)
 	case req.Deep:
-		o, err := a.svc.Verify.Start(ctx, r, req.Restored)
+		o, err := a.svc.Verify.Start(ctx, r, req.Restored, verify.Scope(req.VerifyScope))
 		if err != nil {
 			return err
 		}
 		return follow(ctx, o, describeVerification, send)
 	}
 	result := control.Operation{Kind: "verify", Subject: r.Address, StartedAt: a.Now(), EndedAt: a.Now()}
-	if checked, err := verify.Quick(r); err != nil {
+	if checked, err := a.svc.Verify.Check(ctx, r, verify.Scope(req.VerifyScope)); err != nil {
 		result.Error = control.AsError(err)
 	} else {
 		result.Verified = view.Verification(*checked)
@@ -118,13 +118,13 @@ func (a *API) VerifyReplica(ctx context.Context, req control.VerifyReplica, send
 	return send(result)
 }
 
-// RepairReplica replaces the damaged data of a replica with the source's.
+// RepairReplica replaces the damaged data of a replica and its nested replicas with the source's.
 func (a *API) RepairReplica(ctx context.Context, req control.RepairReplica, send func(control.Operation) error) error {
 	r, err := a.findReplica(ctx, req.Replica)
 	if err != nil {
 		return err
 	}
-	o, err := a.svc.Verify.StartRepair(ctx, r)
+	o, err := a.svc.Verify.StartRepair(ctx, r, verify.Scope(req.VerifyScope))
 	if err != nil {
 		return err
 	}

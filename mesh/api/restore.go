@@ -197,7 +197,7 @@ func (a *API) ReverseReplica(ctx context.Context, req control.ReverseReplica) (c
 func (a *API) addReversal(ctx context.Context, reversal recovery.Reversal, req control.ReverseReplica) (control.ReversedReplica, error) {
 	r := reversal.Replica
 	if t := reversal.Existing; t != nil {
-		return control.ReversedReplica{Task: new(a.svc.View.Task(*t)), Plan: req.Would("keep task %s", t.Name)}, nil
+		return control.ReversedReplica{Task: new(a.svc.View.Task(*t)), Plan: req.Would("keep task %s", t.Name), Resumed: true}, nil
 	}
 	add := control.AddTask{
 		Pool: cmp.Or(req.Pool, reversal.Pool), TaskSettings: control.TaskSettings{EverySeconds: req.EverySeconds}, Dry: req.Dry,
@@ -214,6 +214,6 @@ func (a *API) addReversal(ctx context.Context, reversal recovery.Reversal, req c
 		event.ReplicaReversed(r.Address, change.Task.Name).Publish(a.Log)
 	}
 	return control.ReversedReplica{
-		Task: change.Task, Base: first.Base, Plan: change.Plan, EstimateBytes: view.UnlessZero(uint64(first.Bytes)),
+		Task: change.Task, Base: first.Base, Plan: change.Plan, EstimateBytes: view.UnlessZero(uint64(first.Bytes)), Resumed: change.Resumed,
 	}, nil
 }

@@ -121,6 +121,7 @@ type ReversedReplica struct {
 	Task          *Task  `json:"task,omitempty"`
 	Base          string `json:"base,omitempty"` // common snapshot; empty if there is none or it is not yet known
 	EstimateBytes *int64 `json:"estimate_bytes,omitempty"`
+	Resumed       bool   `json:"resumed,omitempty"` // the task existed before and continues with this share
 	Plan          *Plan  `json:"plan,omitempty"`
 }
 
@@ -179,14 +180,30 @@ type Operation struct {
 	Error          *Error        `json:"error,omitempty"` // why it failed, or what it found wrong
 }
 
-// Verification is the result of a successful verification.
+// Verification is the result of a successful verification. Its counts include the nested replicas.
 type Verification struct {
 	Snapshots int64  `json:"snapshots"`           // read-only, with the UUIDs that were recorded
 	Compared  string `json:"compared,omitempty"`  // snapshot whose contents match the source
-	ReadBytes int64  `json:"read_bytes,omitzero"` // bytes read from that snapshot
+	ReadBytes int64  `json:"read_bytes,omitzero"` // bytes read from the compared snapshots
 	// Spoilt lists older snapshots that changed after they were received.
 	Spoilt []Condition `json:"spoilt,omitempty"`
 	Repair Repair      `json:"repair,omitzero"` // zero if nothing was repaired
+	// Nested lists the replicas of nested subvolumes that were included.
+	Nested []NestedVerification `json:"nested,omitempty"`
+}
+
+// NestedVerification is the result for the replica of a nested subvolume.
+type NestedVerification struct {
+	Replica  string `json:"replica"`
+	Compared string `json:"compared,omitempty"`
+	Repair   Repair `json:"repair,omitzero"`
+}
+
+// VerifyScope limits a verification or repair. By default it covers each nested subvolume that a restore
+// would return, and fails if one has no replica.
+type VerifyScope struct {
+	NoNested     bool `json:"no_nested,omitempty"`     // cover only the given replica
+	AllowMissing bool `json:"allow_missing,omitempty"` // pass over nested subvolumes that have no replica
 }
 
 // Repair counts the data that was replaced with the source's.
@@ -199,6 +216,7 @@ type Repair struct {
 // damaged. It attaches to a repair in progress. VerifyReplica.Cancel stops it.
 type RepairReplica struct {
 	Replica string `json:"-" query:"replica"`
+	VerifyScope
 }
 
 // VerifyReplica starts verifying a local replica, or attaches to a verification in progress. Deep reads the
@@ -209,4 +227,5 @@ type VerifyReplica struct {
 	// Restored compares a temporary restored copy instead. It requires Deep.
 	Restored bool `json:"restored,omitempty"`
 	Cancel   bool `json:"cancel,omitempty"`
+	VerifyScope
 }

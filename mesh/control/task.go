@@ -164,6 +164,8 @@ type TaskChange struct {
 	Changes   []Fact `json:"changes,omitempty"`   // of an edit: "limit", "off → 5.0 MiB/s"
 	Plan      *Plan  `json:"plan,omitempty"`
 	Base      string `json:"base,omitempty"` // another tool's snapshot that a new task uses as its first parent
+	// Resumed is set if an added task continues a stopped one, as after a failback.
+	Resumed bool `json:"resumed,omitempty"`
 	// Nested lists the tasks of nested subvolumes that a handover or takeback includes.
 	Nested []Task `json:"nested,omitempty"`
 	// Prunes is set if an edit reduces retention.

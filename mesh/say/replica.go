@@ -53,7 +53,15 @@ func (s Style) Verified(o control.Operation) string {
 	if v.Repair.Files > 0 {
 		text += fmt.Sprintf("; repaired %s (%s fetched)", control.Count(v.Repair.Files, "file"), s.Units.Size(v.Repair.FetchedBytes))
 	}
-	return text
+	return text + Prefixed("; includes ", NestedReplicas(*v))
+}
+
+// NestedReplicas counts the nested replicas that a verification included. It returns "" for none.
+func NestedReplicas(v control.Verification) string {
+	if len(v.Nested) == 0 {
+		return ""
+	}
+	return control.Count(int64(len(v.Nested)), "nested subvolume")
 }
 
 func warning(r control.RestoredShare) string {

@@ -130,7 +130,15 @@ func (s *Server) compareReplica(r *http.Request) (*form, error) {
 	f := s.verificationForm(req)
 	f.Intro = []string{"This reads all data in the latest snapshot and compares it with the source, which must be online."}
 	f.Fields = []*field{checkbox("restored", "Test a restore, and compare the restored copy", &req.Restored)}
+	f.Fields = append(f.Fields, scopeFields(&req.VerifyScope)...)
 	return f, nil
+}
+
+func scopeFields(scope *control.VerifyScope) []*field {
+	return []*field{
+		checkbox("no_nested", "Leave out nested subvolumes", &scope.NoNested),
+		checkbox("allow_missing", "Do not fail if a nested subvolume has no replica", &scope.AllowMissing),
+	}
 }
 
 func (s *Server) verificationForm(req *control.VerifyReplica) *form {
@@ -141,9 +149,12 @@ func (s *Server) verificationForm(req *control.VerifyReplica) *form {
 
 func (s *Server) repairReplica(r *http.Request) (*form, error) {
 	req := control.RepairReplica{Replica: param(r, "replica")}
-	return &form{Title: "Repair " + req.Replica, Button: "Repair", submit: func(ctx context.Context) (outcome, error) {
-		return s.jobs.run(ctx, "Repairing "+req.Replica, verificationJob(s, req.Replica, s.API.RepairReplica, req))
-	}}, nil
+	return &form{
+		Title: "Repair " + req.Replica, Button: "Repair", Fields: scopeFields(&req.VerifyScope),
+		submit: func(ctx context.Context) (outcome, error) {
+			return s.jobs.run(ctx, "Repairing "+req.Replica, verificationJob(s, req.Replica, s.API.RepairReplica, req))
+		},
+	}, nil
 }
 
 // verificationJob follows an API call that verifies or repairs a replica.

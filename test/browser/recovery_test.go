@@ -143,6 +143,7 @@ func (l lab) repair() {
 	l.replicate("with a scan")
 	l.b.corrupt(l.t, scan[:32])
 	page.open(replicaPage)
+	page.click("Repair…")
 	page.submit("Repair")
 	page.waitForText("repaired 1 file")
 	page.waitFor(`document.querySelector(".timeline li.failed") !== null`) // the older snapshot

@@ -45,6 +45,7 @@ type Added struct {
 	TargetPool  wire.PoolInfo // zero if the target was not asked
 	First       runs.Preview  // zero unless a dry run, the request or another tool's snapshots called for it
 	ForeignBase bool          // First builds on a snapshot that another tool has replicated
+	Resumed     bool          // Task continues an earlier one, with its name and history
 	Warnings    []string      // of package btrfs, about the share; none in a dry run
 }
 
@@ -71,6 +72,7 @@ type newTask struct {
 	given    Request
 	replicas []inventory.Copy // of this appliance in the target pool
 	madeFrom receive.Received // the received snapshot that the share was made from, if any
+	resumed  bool             // it takes over an earlier task
 	bound    map[string]bool  // the existing tasks that resolve to the same share
 }
 
@@ -88,12 +90,12 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 	if err != nil {
 		return Added{}, err
 	}
-	added := Added{Task: planned, TargetPool: nt.remote}
+	added := Added{Task: planned.Task, TargetPool: nt.remote}
 	if !req.LocalOnly && !of.Offline {
-		added.First, added.ForeignBase, err = svc.previewFirstRun(ctx, nt, planned, req.MustPreview || dry)
+		added.First, added.ForeignBase, err = svc.previewFirstRun(ctx, nt, planned.Task, req.MustPreview || dry)
 	}
 	if err != nil && req.MustPreview {
-		return Added{}, svc.Contact.Explainer(nt.target.ID, planned).Explain(err)
+		return Added{}, svc.Contact.Explainer(nt.target.ID, planned.Task).Explain(err)
 	}
 	if err != nil {
 		svc.Log.Info("first run not previewed", "share", nt.share.Name, "err", err)
@@ -104,10 +106,13 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 	if err := svc.freeName(ctx, req.Name, false); err != nil {
 		return Added{}, err
 	}
-	nt.Task.NextRun = planned.NextRun // may come from the archived task that freeName has renamed
-	if added.Task, err = svc.storeTask(nt, of.Adjust, false); err != nil {
+	nt.Task.NextRun = planned.Task.NextRun // may come from the archived task that freeName has renamed
+	stored, err := svc.storeTask(nt, of.Adjust, false)
+	if err != nil {
 		return Added{}, err
 	}
+	added.Task = stored.Task
+	added.Resumed = stored.resumed
 	event.TaskAdded(added.Task.Name, nt.share.Name, nt.target.Name, added.Task.TargetPool, added.Task.EverySeconds).Publish(svc.Log)
 	added.Warnings = svc.shareWarnings(ctx, nt)
 	svc.WakeUp()
@@ -115,7 +120,7 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 }
 
 // storeTask names and stores a new task. adjust may be nil.
-func (svc *Service) storeTask(asked newTask, adjust func(*state.Task), dry bool) (state.Task, error) {
+func (svc *Service) storeTask(asked newTask, adjust func(*state.Task), dry bool) (newTask, error) {
 	var nt newTask
 	err := svc.Store.Change(dry, func(tx *state.Tx) error {
 		nt = asked // the transaction may be retried
@@ -142,9 +147,9 @@ func (svc *Service) storeTask(asked newTask, adjust func(*state.Task), dry bool)
 		return requestEnclosingRuns(tx, nt.Task)
 	})
 	if err != nil {
-		return state.Task{}, err
+		return newTask{}, err
 	}
-	return nt.Task, nil
+	return nt, nil
 }
 
 // checkAllowed fails if the grant does not cover the replica of a new task.

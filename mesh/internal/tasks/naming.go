@@ -69,6 +69,7 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 
 // takeOver makes the new task the continuation of old, with its name, history and settings.
 func (nt *newTask) takeOver(old state.Task) {
+	nt.resumed = true
 	t := &nt.Task
 	t.Name = old.Name
 	t.ReplicaName = old.ReplicaName

@@ -48,9 +48,9 @@ func onTarget(found []digest.Difference) []digest.Difference {
 	return seq.Filter(found, func(d digest.Difference) bool { return d.What != digest.DamagedThere })
 }
 
-// StartRepair starts to verify a replica and to replace its damaged data with the source's.
-func (svc *Service) StartRepair(ctx context.Context, r inventory.Replica) (*operation.Handle[*Result], error) {
-	return svc.start(ctx, r, repairContent)
+// StartRepair starts to verify a replica and its parts and to replace their damaged data with the source's.
+func (svc *Service) StartRepair(ctx context.Context, r inventory.Replica, scope Scope) (*operation.Handle[*Result], error) {
+	return svc.startTree(ctx, r, repairContent, scope)
 }
 
 // verifyAndRepair alternates between comparing and repairing. It always ends with a comparison, so the

@@ -1,12 +1,32 @@
 package verify
 
-// Result is the outcome of a verification.
+import "slices"
+
+// Result is the outcome of a verification. Its counts include the nested replicas.
 type Result struct {
 	Unmodified int64              // snapshots that are as they were received
 	Modified   []ModifiedSnapshot // older snapshots that are not
 	Compared   string             // the snapshot whose contents match the source, if any
-	ReadBytes  int64              // from that snapshot
+	ReadBytes  int64              // from the compared snapshots
 	Repair     Repair
+	Nested     []NestedResult
+}
+
+// NestedResult is the outcome for the replica of a nested subvolume.
+type NestedResult struct {
+	Replica  string
+	Compared string
+	Repair   Repair
+}
+
+// add includes the result of a nested replica.
+func (r *Result) add(address string, inner Result) {
+	r.Unmodified += inner.Unmodified
+	r.Modified = slices.Concat(r.Modified, inner.Modified)
+	r.ReadBytes += inner.ReadBytes
+	r.Repair.Files += inner.Repair.Files
+	r.Repair.FetchedBytes += inner.Repair.FetchedBytes
+	r.Nested = append(r.Nested, NestedResult{Replica: address, Compared: inner.Compared, Repair: inner.Repair})
 }
 
 // ModifiedSnapshot is a snapshot that changed after it was received.

@@ -69,21 +69,24 @@ type Service struct {
 // New returns a Service.
 func New(d Deps) *Service { return &Service{Deps: d, recheckedAt: map[inventory.ReplicaID]time.Time{}} }
 
-// Start starts to compare a replica with its source. If restored is set, it compares a
-// temporary restore instead.
-func (svc *Service) Start(ctx context.Context, r inventory.Replica, restored bool) (*operation.Handle[*Result], error) {
+// Start starts to compare a replica and its parts with their source. If restored is set, it compares
+// temporary restores instead.
+func (svc *Service) Start(ctx context.Context, r inventory.Replica, restored bool, scope Scope) (*operation.Handle[*Result], error) {
 	if restored {
-		return svc.start(ctx, r, testRestore)
+		return svc.startTree(ctx, r, testRestore, scope)
 	}
-	return svc.start(ctx, r, compareOnly)
+	return svc.startTree(ctx, r, compareOnly, scope)
 }
 
 // Running returns the running verification or repair of a replica, or nil.
 func (svc *Service) Running(r inventory.Replica) *operation.Handle[*Result] {
+	if tree := operation.Find[*Result](svc.Operations, r.Address+treeSuffix); tree != nil {
+		return tree
+	}
 	return operation.Find[*Result](svc.Operations, r.Address)
 }
 
-func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*operation.Handle[*Result], error) {
+func jobFor(r inventory.Replica, m mode) operation.Job {
 	j := operation.Job{
 		Kind: "verify", Subject: r.Address, Description: "the verification of " + r.Address,
 		CancelHint: shell.Command("sudo btrmesh replica verify %s --cancel", r.Address),
@@ -96,7 +99,12 @@ func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*op
 	case testRestore:
 		j.Description = "the test restore of " + r.Address
 	}
-	return operation.Start(ctx, svc.Operations, j, func(ctx context.Context, o *operation.Operation) (*Result, error) {
+	return j
+}
+
+// start starts the work of m on one replica.
+func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*operation.Handle[*Result], error) {
+	return operation.Start(ctx, svc.Operations, jobFor(r, m), func(ctx context.Context, o *operation.Operation) (*Result, error) {
 		result, err := svc.verifyAndRepair(ctx, r, o, m)
 		damaged, found := errors.AsType[*control.Error](err)
 		found = found && damaged.Code == control.CodeReplicaDamaged
@@ -114,7 +122,7 @@ func (svc *Service) start(ctx context.Context, r inventory.Replica, m mode) (*op
 	})
 }
 
-// Quick checks a replica without reading its files. It fails if the newest snapshot is modified or is known
+// Quick checks one replica without reading its files. It fails if the newest snapshot is modified or is known
 // to be damaged.
 func Quick(r inventory.Replica) (*Result, error) {
 	v, err := checkUnmodified(r)

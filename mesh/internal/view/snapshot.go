@@ -80,6 +80,11 @@ func DeletionPlan(c control.SnapshotChange) *control.Plan {
 // Verification renders the result of a verification.
 func Verification(r verify.Result) *control.Verification {
 	shown := &control.Verification{Snapshots: r.Unmodified, Compared: r.Compared, ReadBytes: r.ReadBytes, Repair: control.Repair(r.Repair)}
+	for _, inner := range r.Nested {
+		shown.Nested = append(shown.Nested, control.NestedVerification{
+			Replica: inner.Replica, Compared: inner.Compared, Repair: control.Repair(inner.Repair),
+		})
+	}
 	for _, s := range r.Modified {
 		shown.Spoilt = append(shown.Spoilt, Condition("replica.snapshot_spoilt", s.Name, control.Note,
 			[]string{shell.Command("when you no longer need it: sudo btrfs subvolume delete %s", s.Path)},
