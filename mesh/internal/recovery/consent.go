@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"btrmesh/certs"
-	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
