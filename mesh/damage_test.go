@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -100,5 +101,19 @@ func TestVerify_ScheduleGivesWayToRunsOnlyForAWhile(t *testing.T) {
 			f.t.Errorf("%d runs are active, and %s was verified at %v", len(b.runs.All()), replicas[0].Name, replicas[0].VerifiedAt)
 		}
 		pause(time.Hour, a)
+	})
+}
+
+func TestDamage_HidesFileNamesFromReadOnlyClients(t *testing.T) {
+	pairWithTask(t, daily, func(f *cluster, a, b *member, task string) {
+		a.write("photos", map[string]string{"secret-name": "1"})
+		a.trigger(task, false)
+		b.damageReplica("secret-name")
+		for role, wantName := range map[control.Access]bool{control.Read: false, control.Change: true} {
+			answer := b.request(role, "POST", "/v1/replicas/photos@nas-a/verify", "{}").Body.String()
+			if !strings.Contains(answer, control.CodeReplicaDamaged) || strings.Contains(answer, "secret-name") != wantName {
+				f.t.Errorf("role %v gets %s", role, answer)
+			}
+		}
 	})
 }

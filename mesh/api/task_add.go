@@ -68,7 +68,9 @@ func (a *API) addTask(
 	if req.DryRun {
 		return control.TaskChange{Plan: a.previewTask(added, ends)}, added.First, nil
 	}
-	change := control.TaskChange{Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: added.Warnings, Resumed: added.Resumed}
+	change := control.TaskChange{
+		Task: new(a.svc.View.Task(added.Task)), Base: foreignBase(added), Warnings: added.Warnings, Resumed: added.Resumed,
+	}
 	if req.LocalOnly {
 		change.Warnings = append(change.Warnings, "local snapshots are lost with their disk; they are not a backup")
 	}

@@ -89,11 +89,18 @@ func (r VerifyReplica) access() Access {
 type redacter interface{ redact() }
 
 func (o *Operation) redact() {
-	if o.Error == nil || o.Error.Code != CodeReplicaDamaged || o.Error.Args["found"] == "" {
+	const hidden = "file names are shown only to root and group " + changeGroup
+	if o.Error == nil || o.Error.Code != CodeReplicaDamaged || len(o.Error.Facts) == 0 {
+		return
+	}
+	if o.Error.Args["found"] == "" { // its facts list the files that an earlier verification has marked
+		redacted := *o.Error
+		redacted.Facts = []string{hidden}
+		o.Error = &redacted
 		return
 	}
 	args := maps.Clone(o.Error.Args)
-	args["found"] = "file names are shown only to root and group " + changeGroup
+	args["found"] = hidden
 	delete(args, "file_hints")
 	o.Error = Explain(o.Error.Code, args)
 }
