@@ -23,7 +23,7 @@ type Reversal struct {
 	Replica  inventory.Replica
 	Ends     tasks.Ends
 	Pool     string      // on the source; empty if that no longer has a task for the share
-	Existing *state.Task // that a policy has added already, or nil
+	Existing *state.Task // that a policy has added or that has resumed by itself, or nil
 }
 
 // Reverse calls add for a promoted share and for the subvolumes that were promoted inside it. The share
@@ -50,7 +50,16 @@ func (svc *Service) Reverse(ctx context.Context, r inventory.Replica, source sta
 			return err
 		}
 	}
-	return add(reversals[len(nested)])
+	err = add(reversals[len(nested)])
+	if err == nil || control.AsError(err).Code != control.CodeTaskExists {
+		return err
+	}
+	// The first run of a part may just have bound the original task to the share.
+	reversal, err := svc.planReversal(ctx, r, source, set)
+	if err != nil {
+		return err
+	}
+	return add(reversal)
 }
 
 // promotedParts returns the promoted replicas of the parts of a promoted replica.
@@ -91,7 +100,9 @@ func (svc *Service) planReversal(ctx context.Context, r inventory.Replica, sourc
 	ends.Adjust = func(t *state.Task) { t.Set = set }
 	reversal := Reversal{Replica: r, Ends: ends}
 	for _, t := range existing {
-		if t.Policy != "" && t.Enabled && t.ShareUUID == ends.Origin && t.Target == source.ID {
+		sendsBack := t.Enabled && t.ShareUUID == ends.Origin && t.Target == source.ID
+		isOriginal := t.Created.Before(r.Promoted.At)
+		if sendsBack && (t.Policy != "" || isOriginal) {
 			reversal.Existing = &t
 		}
 	}
