@@ -69,14 +69,16 @@ func (r *receiving) pruneParts(ctx context.Context, deleted []catalog.Entry) err
 	return nil
 }
 
-// pruneNested applies to a replica the policy of its last run. A run in progress prunes it anyway, and
+// pruneNested applies to a replica the policy of its last run. It leaves that to a run in progress, which
 // may build on an older snapshot.
 func (r *receiving) pruneNested(ctx context.Context, nested inventory.Replica) error {
 	keep, unknown := plan.ParseKeep(nested.Record.Keep)
+	r.svc.postponed.Store(nested.ID, true) // first, because the run may end at any moment
 	_, receiving := r.svc.Runs.Get(runs.Key{Side: state.Receive, Peer: nested.ID.Source, Task: nested.Record.Task})
 	if unknown != nil || receiving {
 		return nil //nolint:nilerr // nothing is deleted until the source sends a policy
 	}
+	r.svc.postponed.Delete(nested.ID)
 	keep.MinAge = r.grant.MinKeep
 	replica, err := r.svc.Guard.Review(ctx, r.pool, nested.ID)
 	if err != nil || len(replica.Snapshots) == 0 {

@@ -66,7 +66,9 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 		full = r.fail(ctx, err)
 	}
 	svc.Ended(ctx, r.run)
-	if full || err == nil && !r.begin.Unchanged {
+	_, postponed := svc.postponed.LoadAndDelete(r.replicaID())
+	hasSurplus := !r.begin.Unchanged || postponed
+	if full || (err == nil && hasSurplus) {
 		if err := r.prune(ctx); err != nil { // after Ended, so that the next run need not wait
 			svc.Log.Warn("replica not pruned", "task", r.offer.Task, "share", r.offer.Share, "err", err)
 		}
@@ -372,7 +374,7 @@ func (r *receiving) count(rec *state.Run) {
 // base returns the newest common snapshot: the one just received or, after a failure, its
 // parent, which may not be the replica's newest.
 func (r *receiving) base() btrfs.UUID {
-	if r.run.Stored().State == state.Done {
+	if r.run.Stored().State == state.Done || r.begin.Unchanged {
 		return r.begin.Snapshot
 	}
 	return r.begin.Parent

@@ -48,6 +48,8 @@ type Deps struct {
 // Service receives the runs of other appliances. It is safe for concurrent use.
 type Service struct {
 	Deps
+
+	postponed sync.Map // the keys are the inventory.ReplicaIDs that pruneNested has left to a run in progress
 }
 
 // New returns a Service.
