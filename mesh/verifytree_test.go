@@ -81,9 +81,12 @@ func TestVerifyTree_NamesMissingPart(t *testing.T) {
 		_, err = b.RestoreReplica(b.ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "copy"})
 		wantCode(b.t, err, control.CodePartMissing)
 		b.wantEnd(b.verify(control.VerifyReplica{Deep: true, Restored: true}), control.CodePartMissing, "raw/2026")
-		b.wantEnd(b.verify(control.VerifyReplica{}), control.CodePartMissing, "raw/2026")
+		if end := b.verify(control.VerifyReplica{}); end.Error != nil || len(end.Verified.Nested) != 1 {
+			b.t.Errorf("the replicas that exist were verified with %+v, %+v", end.Verified, end.Error)
+		}
 		for want, scope := range []control.VerifyScope{{NoNested: true}, {AllowMissing: true}} {
-			if end := b.verify(control.VerifyReplica{VerifyScope: scope}); end.Error != nil || len(end.Verified.Nested) != want {
+			end := b.verify(control.VerifyReplica{Deep: true, Restored: true, VerifyScope: scope})
+			if end.Error != nil || len(end.Verified.Nested) != want {
 				b.t.Errorf("with %+v, it ended with %+v, %+v", scope, end.Verified, end.Error)
 			}
 		}

@@ -21,12 +21,9 @@ func (s *session) tolerance() control.Tolerance {
 
 // verifyScopeFlags returns the flags that limit a verification or repair.
 func verifyScopeFlags() []cli.Flag {
-	return []cli.Flag{
-		flagNoNested.define("leave out the replicas of nested subvolumes"),
-		flagAllowMissing.define("do not fail if a nested subvolume has no replica"),
-	}
+	return []cli.Flag{flagNoNested.define("leave out the replicas of nested subvolumes")}
 }
 
 func (s *session) verifyScope() control.VerifyScope {
-	return control.VerifyScope{NoNested: s.has(flagNoNested), AllowMissing: s.has(flagAllowMissing)}
+	return control.VerifyScope{NoNested: s.has(flagNoNested)}
 }

@@ -200,10 +200,10 @@ type NestedVerification struct {
 }
 
 // VerifyScope limits a verification or repair. By default it covers each nested subvolume that a restore
-// would return, and fails if one has no replica.
+// would return. The test of a restore also fails if one has no replica.
 type VerifyScope struct {
 	NoNested     bool `json:"no_nested,omitempty"`     // cover only the given replica
-	AllowMissing bool `json:"allow_missing,omitempty"` // pass over nested subvolumes that have no replica
+	AllowMissing bool `json:"allow_missing,omitempty"` // that test passes over such subvolumes
 }
 
 // Repair counts the data that was replaced with the source's.

@@ -130,15 +130,13 @@ func (s *Server) compareReplica(r *http.Request) (*form, error) {
 	f := s.verificationForm(req)
 	f.Intro = []string{"This reads all data in the latest snapshot and compares it with the source, which must be online."}
 	f.Fields = []*field{checkbox("restored", "Test a restore, and compare the restored copy", &req.Restored)}
+	f.Fields = append(f.Fields, checkbox("allow_missing", "In that test, accept nested subvolumes without a replica", &req.AllowMissing))
 	f.Fields = append(f.Fields, scopeFields(&req.VerifyScope)...)
 	return f, nil
 }
 
 func scopeFields(scope *control.VerifyScope) []*field {
-	return []*field{
-		checkbox("no_nested", "Leave out nested subvolumes", &scope.NoNested),
-		checkbox("allow_missing", "Do not fail if a nested subvolume has no replica", &scope.AllowMissing),
-	}
+	return []*field{checkbox("no_nested", "Leave out nested subvolumes", &scope.NoNested)}
 }
 
 func (s *Server) verificationForm(req *control.VerifyReplica) *form {

@@ -19,7 +19,7 @@ import (
 // Scope selects the nested subvolumes that a command covers. The zero value demands all of them.
 type Scope struct {
 	NoNested     bool // only the given replica
-	AllowMissing bool // a nested subvolume without a replica is no error
+	AllowMissing bool // in the test of a restore, a nested subvolume without a replica is no error
 }
 
 // treeSuffix ends the subject of an operation on a replica and its parts. That operation starts one for each
@@ -40,7 +40,7 @@ func (svc *Service) Check(ctx context.Context, r inventory.Replica, scope Scope)
 
 // startTree starts the work of m on a replica and its parts.
 func (svc *Service) startTree(ctx context.Context, r inventory.Replica, m mode, scope Scope) (*operation.Handle[*Result], error) {
-	parts, err := svc.partsIn(ctx, r, scope)
+	parts, err := svc.partsIn(ctx, r, scope, m)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,8 @@ func (svc *Service) startTree(ctx context.Context, r inventory.Replica, m mode, 
 	})
 }
 
-func (svc *Service) partsIn(ctx context.Context, r inventory.Replica, scope Scope) ([]part, error) {
+// partsIn returns the parts that the work of m covers. Only a restore needs those that have no replica.
+func (svc *Service) partsIn(ctx context.Context, r inventory.Replica, scope Scope, m mode) ([]part, error) {
 	if scope.NoNested {
 		return nil, nil
 	}
@@ -65,7 +66,8 @@ func (svc *Service) partsIn(ctx context.Context, r inventory.Replica, scope Scop
 	if err != nil {
 		return nil, err
 	}
-	return seq.Filter(parts, func(p part) bool { return p.State == nesting.Found || !scope.AllowMissing }), nil
+	needsAll := m == testRestore && !scope.AllowMissing
+	return seq.Filter(parts, func(p part) bool { return p.State == nesting.Found || needsAll }), nil
 }
 
 // runWithin does the work of m on one replica as a step of tree. Ending ctx cancels it.
@@ -91,7 +93,7 @@ func (svc *Service) runWithin(ctx context.Context, tree *operation.Operation, r 
 func (svc *Service) eachReplica(
 	ctx context.Context, r inventory.Replica, scope Scope, m mode, do func(inventory.Replica) (*Result, error),
 ) (*Result, error) {
-	parts, err := svc.partsIn(ctx, r, scope)
+	parts, err := svc.partsIn(ctx, r, scope, m)
 	if err != nil {
 		return nil, err
 	}
