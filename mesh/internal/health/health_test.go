@@ -71,6 +71,13 @@ func (m *mesh) nest() *inventory.Copy {
 	return &m.b.Copies[1]
 }
 
+// gainRaw makes raw a part of the live share that is newer than the copy of photos.
+func (m *mesh) gainRaw() {
+	m.b.Copies[0].ListsParts = true
+	m.b.Copies[0].Parts = nil
+	m.a.Tasks[0].Parts = []inventory.Part{{Path: "raw", Share: raw}}
+}
+
 // addDailyCopy takes nas-b offline and gives nas-c an hour-old copy, whose task runs once a day.
 func (m *mesh) addDailyCopy(phase task.Phase) {
 	m.b.Online = false
@@ -119,43 +126,45 @@ func TestAssess(t *testing.T) {
 		change func(*mesh)
 		want   string // the status of each share; "!" marks Critical
 	}{
-		"healthy":                     {func(*mesh) {}, "safe"},
-		"renamed":                     {func(m *mesh) { m.task.ShareName = "other" }, "safe"},
-		"disabled":                    {func(m *mesh) { m.task.Phase = task.Disabled; m.age(time.Hour) }, ""},
-		"first run":                   {func(m *mesh) { m.b.Copies, m.task.CommittedAt = nil, time.Time{} }, "pending"},
-		"first run fails":             {func(m *mesh) { m.b.Copies, m.task.CommittedAt, m.task.Failing = nil, time.Time{}, true }, "no_copy!"},
-		"target never reported":       {func(m *mesh) { m.b.Report = inventory.Report{} }, "pending"},
-		"report predates commit":      {func(m *mesh) { m.b.Report = inventory.Report{At: now.Add(-time.Hour)} }, "pending"},
-		"replica deleted":             {func(m *mesh) { m.b.Copies = nil }, "no_copy!"},
-		"replica damaged":             {func(m *mesh) { m.copy.State = inventory.Damaged }, "no_copy!"},
-		"unknown state":               {func(m *mesh) { m.copy.State = "future" }, "no_copy!"},
-		"replica of another share":    {func(m *mesh) { m.copy.Share = btrfs.UUID{7} }, "pending"},
-		"copy on the same disk":       {func(m *mesh) { m.copy.ID.Holder = nasA }, "no_copy!"},
-		"one of two is damaged":       {func(m *mesh) { m.copyToC(nasA).State = inventory.Damaged }, "safe"},
-		"late":                        {func(m *mesh) { m.age(10 * time.Minute) }, "late"},
-		"very late":                   {func(m *mesh) { m.age(time.Hour) }, "late!"},
-		"outside its window":          {func(m *mesh) { m.age(time.Hour); m.task.Settings.Window = "02:00-03:00" }, "safe"},
-		"rescheduled":                 {func(m *mesh) { m.age(time.Hour); m.task.Settings.EverySeconds = 86400 }, "safe"},
-		"holder forgot a check":       {func(m *mesh) { m.age(time.Hour); m.task.AsOf = now }, "safe"},
-		"newest snapshot deleted":     {func(m *mesh) { m.age(time.Hour); m.task.AsOf, m.task.Base = now, btrfs.UUID{7} }, "late!"},
-		"relay of a stale replica":    {func(m *mesh) { m.copyToC(nasB); m.age(time.Hour) }, "late!"},
-		"relay of a fresh replica":    {func(m *mesh) { m.copyToC(nasB); m.b.Online = false }, "safe"},
-		"relay by the source":         {(*mesh).relayFromSource, "offline"},
-		"holder offline":              {func(m *mesh) { m.b.Online = false }, "offline"},
-		"old report":                  {func(m *mesh) { m.copy.ObservedAt = now.Add(-2 * time.Minute) }, "offline"},
-		"target removed":              {func(m *mesh) { m.b = inventory.Member{} }, "no_copy!"},
-		"nested subvolume":            {func(m *mesh) { m.task.Omits = []string{"raw"} }, "incomplete"},
-		"part is missing":             {func(m *mesh) { m.nest(); m.b.Copies = m.b.Copies[:1] }, "incomplete no_copy!"},
-		"part is whole":               {func(m *mesh) { m.nest() }, "safe safe"},
-		"part is late":                {func(m *mesh) { m.nest().AsOf = now.Add(-10 * time.Minute) }, "incomplete late"},
-		"part is in another pool":     {func(m *mesh) { m.nest().ID.Pool = btrfs.UUID{5} }, "incomplete safe"},
-		"part was deleted":            {func(m *mesh) { m.nest(); m.a.Tasks[1].Drift = inventory.Deleted }, "safe deleted!"},
-		"part is excluded":            {func(m *mesh) { m.requireRaw(); m.a.Skipped = []btrfs.UUID{raw} }, "safe"},
-		"part is paused":              {func(m *mesh) { m.requireRaw(); m.a.Paused = []btrfs.UUID{raw} }, "safe"},
-		"part has no copy":            {func(m *mesh) { m.requireRaw() }, "incomplete"},
-		"part has no copy, offline":   {func(m *mesh) { m.requireRaw(); m.b.Online = false }, "incomplete"},
-		"part of a legacy copy":       {func(m *mesh) { m.task.Parts = []inventory.Part{{Path: "raw", Share: raw}} }, "incomplete"},
-		"part is newer than the copy": {func(m *mesh) { m.copy.ListsParts, m.task.Parts = true, []inventory.Part{{Share: raw}} }, "safe"},
+		"healthy":                      {func(*mesh) {}, "safe"},
+		"renamed":                      {func(m *mesh) { m.task.ShareName = "other" }, "safe"},
+		"disabled":                     {func(m *mesh) { m.task.Phase = task.Disabled; m.age(time.Hour) }, ""},
+		"first run":                    {func(m *mesh) { m.b.Copies, m.task.CommittedAt = nil, time.Time{} }, "pending"},
+		"first run fails":              {func(m *mesh) { m.b.Copies, m.task.CommittedAt, m.task.Failing = nil, time.Time{}, true }, "no_copy!"},
+		"target never reported":        {func(m *mesh) { m.b.Report = inventory.Report{} }, "pending"},
+		"report predates commit":       {func(m *mesh) { m.b.Report = inventory.Report{At: now.Add(-time.Hour)} }, "pending"},
+		"replica deleted":              {func(m *mesh) { m.b.Copies = nil }, "no_copy!"},
+		"replica damaged":              {func(m *mesh) { m.copy.State = inventory.Damaged }, "no_copy!"},
+		"unknown state":                {func(m *mesh) { m.copy.State = "future" }, "no_copy!"},
+		"replica of another share":     {func(m *mesh) { m.copy.Share = btrfs.UUID{7} }, "pending"},
+		"copy on the same disk":        {func(m *mesh) { m.copy.ID.Holder = nasA }, "no_copy!"},
+		"one of two is damaged":        {func(m *mesh) { m.copyToC(nasA).State = inventory.Damaged }, "safe"},
+		"late":                         {func(m *mesh) { m.age(10 * time.Minute) }, "late"},
+		"very late":                    {func(m *mesh) { m.age(time.Hour) }, "late!"},
+		"outside its window":           {func(m *mesh) { m.age(time.Hour); m.task.Settings.Window = "02:00-03:00" }, "safe"},
+		"rescheduled":                  {func(m *mesh) { m.age(time.Hour); m.task.Settings.EverySeconds = 86400 }, "safe"},
+		"holder forgot a check":        {func(m *mesh) { m.age(time.Hour); m.task.AsOf = now }, "safe"},
+		"newest snapshot deleted":      {func(m *mesh) { m.age(time.Hour); m.task.AsOf, m.task.Base = now, btrfs.UUID{7} }, "late!"},
+		"relay of a stale replica":     {func(m *mesh) { m.copyToC(nasB); m.age(time.Hour) }, "late!"},
+		"relay of a fresh replica":     {func(m *mesh) { m.copyToC(nasB); m.b.Online = false }, "safe"},
+		"relay by the source":          {(*mesh).relayFromSource, "offline"},
+		"holder offline":               {func(m *mesh) { m.b.Online = false }, "offline"},
+		"old report":                   {func(m *mesh) { m.copy.ObservedAt = now.Add(-2 * time.Minute) }, "offline"},
+		"target removed":               {func(m *mesh) { m.b = inventory.Member{} }, "no_copy!"},
+		"nested subvolume":             {func(m *mesh) { m.task.Omits = []string{"raw"} }, "incomplete"},
+		"part is missing":              {func(m *mesh) { m.nest(); m.b.Copies = m.b.Copies[:1] }, "incomplete no_copy!"},
+		"part is whole":                {func(m *mesh) { m.nest() }, "safe safe"},
+		"part is late":                 {func(m *mesh) { m.nest().AsOf = now.Add(-10 * time.Minute) }, "incomplete late"},
+		"part is in another pool":      {func(m *mesh) { m.nest().ID.Pool = btrfs.UUID{5} }, "incomplete safe"},
+		"part was deleted":             {func(m *mesh) { m.nest(); m.a.Tasks[1].Drift = inventory.Deleted }, "safe deleted!"},
+		"part is excluded":             {func(m *mesh) { m.requireRaw(); m.a.Skipped = []btrfs.UUID{raw} }, "safe"},
+		"part is paused":               {func(m *mesh) { m.requireRaw(); m.a.Paused = []btrfs.UUID{raw} }, "safe"},
+		"part has no copy":             {func(m *mesh) { m.requireRaw() }, "incomplete"},
+		"part has no copy, offline":    {func(m *mesh) { m.requireRaw(); m.b.Online = false }, "incomplete"},
+		"part of a legacy copy":        {func(m *mesh) { m.task.Parts = []inventory.Part{{Path: "raw", Share: raw}} }, "incomplete"},
+		"new part is copied beside it": {func(m *mesh) { m.nest(); m.gainRaw() }, "safe safe"},
+		"new part is copied elsewhere": {func(m *mesh) { m.nest().ID.Pool = btrfs.UUID{5}; m.gainRaw() }, "incomplete safe"},
+		"new part, holder offline":     {func(m *mesh) { m.gainRaw(); m.b.Online = false }, "offline"},
 		"part of a part is missing": {func(m *mesh) {
 			m.nest().Parts = []inventory.Part{{Share: btrfs.UUID{8}}}
 			m.a.Tasks[1].Phase = task.Archived

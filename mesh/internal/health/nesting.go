@@ -1,22 +1,32 @@
 package health
 
 import (
+	"slices"
 	"strings"
 
 	"btrmesh/certs"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/seq"
 )
 
 // maxNestingDepth ends the search for parts in a report whose snapshots contain each other.
 const maxNestingDepth = 16
 
-// partsOf returns the nested subvolumes that c needs to be whole. If an earlier release stored c without
-// that list, they are those that the source has now.
-func partsOf(c inventory.Copy, tasks []inventory.Task) []inventory.Part {
-	if c.ListsParts || len(tasks) == 0 {
+// partsOf returns the nested subvolumes that c needs to be whole: those that its snapshot lists and, if it passes
+// for up to date, those that the share has gained since. If an earlier release stored c without that list, they
+// are those that the source has now.
+func partsOf(c Copy, tasks []inventory.Task) []inventory.Part {
+	if len(tasks) == 0 {
 		return c.Parts
 	}
-	return tasks[0].Parts
+	if !c.ListsParts {
+		return tasks[0].Parts
+	}
+	if c.Offline || c.Lateness != OK {
+		return c.Parts
+	}
+	gained := seq.Filter(tasks[0].Parts, func(live inventory.Part) bool { return !slices.Contains(c.Parts, live) })
+	return slices.Concat(c.Parts, gained)
 }
 
 // missingParts returns the paths of those parts of c, at any depth, of which its pool has no intact copy.
@@ -24,6 +34,9 @@ func missingParts(inv *inventory.Inventory, source certs.ID, c inventory.Copy, p
 	var missing []string
 	for _, part := range parts {
 		if inv.Excludes(source, part.Share) { // since the snapshot was taken
+			continue
+		}
+		if slices.Contains(missing, part.Path) { // a replaced subvolume and its successor have one path
 			continue
 		}
 		held, found := inv.IntactCopyIn(c.ID.Holder, c.ID.Pool, part.Share)
