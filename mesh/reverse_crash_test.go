@@ -78,7 +78,7 @@ func (r reversal) interrupt(victim *member, added int) {
 	}
 }
 
-// repeat makes the calls of the repeated command, which goes on after the promotion is refused.
+// repeat makes the calls of the repeated command, which continues after the promotion is refused.
 func (r reversal) repeat() {
 	m := r.holder
 	m.t.Helper()
