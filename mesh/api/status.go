@@ -53,10 +53,18 @@ func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.St
 		return st, err
 	}
 	st.Warnings, err = a.svc.Monitor.WithoutDismissed(st.Warnings)
-	if err != nil || req.Appliance == "" {
+	if err != nil {
 		return st, err
 	}
-	return filterStatus(st, req.Appliance)
+	if req.Appliance != "" {
+		if st, err = filterStatus(st, req.Appliance); err != nil {
+			return st, err
+		}
+	}
+	for _, w := range st.Warnings {
+		st.Causes = append(st.Causes, control.Cause{Code: w.Code, Subject: w.Subject, Level: w.Level, Since: w.Since, Text: w.Text, Hints: w.Hints})
+	}
+	return st, nil
 }
 
 func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {

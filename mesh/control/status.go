@@ -11,6 +11,7 @@ type Status struct {
 	Verdict    Verdict      `json:"verdict"`
 	Protection []Protection `json:"protection,omitempty"` // the shares behind Verdict
 	Warnings   []Condition  `json:"warnings"`             // about this appliance, the worst first
+	Causes     []Cause      `json:"causes,omitempty"`     // Warnings grouped by cause, the worst first
 
 	Pools      []Pool        `json:"pools,omitempty"`      // of the whole mesh, local ones first
 	MeshTasks  []MeshTask    `json:"mesh_tasks,omitempty"` // of other appliances
