@@ -33,6 +33,10 @@ const (
 	OpRestore         Op = "Restore"
 	OpPromote         Op = "Promote"
 	OpWriteMeta       Op = "WriteMeta"
+	OpPlanRevert      Op = "PlanRevert"
+	OpRevert          Op = "Revert"
+	OpCheckIdle       Op = "CheckIdle"
+	OpCreateNested    Op = "CreateNested"
 )
 
 // ErrCrashed is returned by calls that were in progress when a Fake crashed.
@@ -45,7 +49,7 @@ type Fault struct {
 
 	Nth   int   // fail the Nth call after injection; 0 and 1 both mean the next
 	Every bool  // also fail all later calls
-	Bytes int64 // Send and Receive only: fail after this many bytes; shorter streams succeed
+	Bytes int64 // Send, Receive and Revert only: fail after this many bytes; shorter ones succeed
 	Late  bool  // fail after doing the work, as if the reply were lost
 }
 

@@ -42,3 +42,47 @@ func (p *Pool) InodeFlags(ctx context.Context, s btrfs.Snapshot, since uint64) (
 	}
 	return reader.InodeFlags(ctx, s, since)
 }
+
+// reverter is implemented by pools that can revert a share in place.
+type reverter interface {
+	PlanRevert(context.Context, btrfs.RevertRequest) (btrfs.Reversion, error)
+	Revert(context.Context, btrfs.RevertRequest) (btrfs.Reversion, error)
+	CheckIdle(context.Context, btrfs.Share) error
+	CreateNested(context.Context, btrfs.Share, string) (btrfs.Share, error)
+}
+
+// PlanRevert calls [btrfs.Pool.PlanRevert].
+func (p *Pool) PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
+	pool, ok := p.Shares.(reverter)
+	if !ok {
+		return btrfs.Reversion{}, errors.ErrUnsupported
+	}
+	return pool.PlanRevert(ctx, r)
+}
+
+// Revert calls [btrfs.Pool.Revert].
+func (p *Pool) Revert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
+	pool, ok := p.Shares.(reverter)
+	if !ok {
+		return btrfs.Reversion{}, errors.ErrUnsupported
+	}
+	return pool.Revert(ctx, r)
+}
+
+// CheckIdle calls [btrfs.Pool.CheckIdle].
+func (p *Pool) CheckIdle(ctx context.Context, share btrfs.Share) error {
+	pool, ok := p.Shares.(reverter)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return pool.CheckIdle(ctx, share)
+}
+
+// CreateNested calls [btrfs.Pool.CreateNested].
+func (p *Pool) CreateNested(ctx context.Context, parent btrfs.Share, path string) (btrfs.Share, error) {
+	pool, ok := p.Shares.(reverter)
+	if !ok {
+		return btrfs.Share{}, errors.ErrUnsupported
+	}
+	return pool.CreateNested(ctx, parent, path)
+}

@@ -1,0 +1,183 @@
+package btrfstest
+
+import (
+	"context"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
+)
+
+// revertPlan lists the files that a revert changes.
+type revertPlan struct {
+	btrfs.Reversion
+	live    *volume
+	want    files
+	names   []string // removals first
+	crashes int
+}
+
+// PlanRevert mirrors [btrfs.Pool.PlanRevert].
+func (f *Fake) PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
+	plan, err := call(ctx, f, OpPlanRevert, func() (revertPlan, error) { return f.planRevert(r) })
+	return plan.Reversion, fail("plan revert of", r.Share.Name, err)
+}
+
+// planRevert compares the two subvolumes. The caller must hold f.mu.
+func (f *Fake) planRevert(r btrfs.RevertRequest) (revertPlan, error) {
+	live, err := f.share("open share", r.Share)
+	if err != nil {
+		return revertPlan{}, err
+	}
+	to, err := f.readOnly(r.To)
+	if err != nil {
+		return revertPlan{}, err
+	}
+	for _, kept := range r.Keep {
+		if !fs.ValidPath(kept) || kept == "." {
+			return revertPlan{}, fail("keep", kept, fs.ErrInvalid)
+		}
+	}
+	for _, nested := range append(f.nestedIn(f.nameOf(live)), r.Keep...) {
+		if to.files.occupies(nested) {
+			return revertPlan{}, &btrfs.NestedConflictError{Path: nested}
+		}
+	}
+	plan := revertPlan{live: live, want: to.files, crashes: f.crashes}
+	for _, name := range slices.Sorted(maps.Keys(live.files)) {
+		if _, wanted := to.files[name]; !wanted {
+			plan.Removed++
+			plan.names = append(plan.names, name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(to.files)) {
+		switch content, found := live.files[name]; {
+		case !found:
+			plan.Restored++
+		case content != to.files[name]:
+			plan.Replaced++
+		default:
+			continue
+		}
+		plan.Bytes += int64(len(to.files[name]))
+		plan.names = append(plan.names, name)
+	}
+	plan.Directories = int64(len(without(live.files.dirs(), to.files.dirs())) + len(without(to.files.dirs(), live.files.dirs())))
+	return plan, nil
+}
+
+// nameOf returns the current name of a share. The caller must hold f.mu.
+func (f *Fake) nameOf(share *volume) string {
+	for name, v := range f.shares {
+		if v == share {
+			return name
+		}
+	}
+	return ""
+}
+
+// occupies reports whether a file lies at dir, below it or on the way to it.
+func (f files) occupies(dir string) bool {
+	for name := range f {
+		if within(name, dir) || within(dir, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// Revert mirrors [btrfs.Pool.Revert]. It changes one file at a time and calls r.Progress after each,
+// so cancellation, a crash or a fault with Bytes leaves the share partly reverted.
+func (f *Fake) Revert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
+	done, err := f.revert(ctx, r, f.faults.next(OpRevert))
+	return done, fail("revert", r.Share.Name, err)
+}
+
+func (f *Fake) revert(ctx context.Context, r btrfs.RevertRequest, fault Fault) (btrfs.Reversion, error) {
+	if err := fault.early(); err != nil {
+		return btrfs.Reversion{}, err
+	}
+	if ctx.Err() != nil {
+		return btrfs.Reversion{}, context.Cause(ctx)
+	}
+	f.mu.Lock()
+	plan, err := f.planRevert(r)
+	if err == nil && (plan.live.frozen || plan.live.readOnly) {
+		err = unix.EROFS
+	}
+	f.mu.Unlock()
+	if err != nil {
+		return btrfs.Reversion{}, err
+	}
+	var restored int64
+	for i, name := range plan.names {
+		if ctx.Err() != nil {
+			return btrfs.Reversion{}, context.Cause(ctx)
+		}
+		restored += int64(len(plan.want[name]))
+		if fault.Bytes > 0 && restored > fault.Bytes {
+			return btrfs.Reversion{}, fault.Err
+		}
+		if err := f.revertFile(plan, name); err != nil {
+			return btrfs.Reversion{}, err
+		}
+		if r.Progress != nil {
+			r.Progress(int64(i+1), int64(len(plan.names)))
+		}
+	}
+	if err := fault.late(); err != nil {
+		return btrfs.Reversion{}, err
+	}
+	return plan.Reversion, nil
+}
+
+func (f *Fake) revertFile(plan revertPlan, name string) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.crashes != plan.crashes {
+		return ErrCrashed
+	}
+	if content, wanted := plan.want[name]; wanted {
+		plan.live.files[name] = content
+	} else {
+		delete(plan.live.files, name)
+	}
+	f.transaction++
+	plan.live.generation = f.transaction
+	return nil
+}
+
+// CheckIdle mirrors [btrfs.Pool.CheckIdle]. A Fake has no open files, so inject a fault to simulate them.
+func (f *Fake) CheckIdle(ctx context.Context, share btrfs.Share) error {
+	_, err := call(ctx, f, OpCheckIdle, func() (*volume, error) { return f.share("open share", share) })
+	return err
+}
+
+// CreateNested mirrors [btrfs.Pool.CreateNested].
+func (f *Fake) CreateNested(ctx context.Context, parent btrfs.Share, at string) (btrfs.Share, error) {
+	share, err := call(ctx, f, OpCreateNested, func() (btrfs.Share, error) {
+		outer, err := f.share("open share", parent)
+		if err != nil {
+			return btrfs.Share{}, err
+		}
+		name := path.Join(f.nameOf(outer), at)
+		switch {
+		case !fs.ValidPath(at) || at == ".":
+			return btrfs.Share{}, fs.ErrInvalid
+		case f.shares[name] != nil:
+			return f.shareOf(name, f.shares[name]), nil
+		case outer.frozen:
+			return btrfs.Share{}, unix.EROFS
+		case outer.files.occupies(at):
+			return btrfs.Share{}, fs.ErrExist
+		}
+		f.shares[name] = f.add(&volume{files: files{}})
+		f.touchOuter(name)
+		return f.shareOf(name, f.shares[name]), nil
+	})
+	return share, fail("create nested subvolume", path.Join(parent.Name, at), err)
+}
