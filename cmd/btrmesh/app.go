@@ -42,29 +42,30 @@ func newApp() *cli.App {
 // commands returns the top-level commands in the order that the help lists them.
 func commands() []*cli.Command {
 	tree := []*cli.Command{
+		pairCommand(),
+		alertCommand(),
+		webCommand(),
+		statusCommand().command(),
+		snapshotCommand(),
+		taskCommand(),
+		doctorCommand(),
+		recoverCommand(),
+
 		daemonCommand(),
 		initCommand(),
 		demoCommand(),
-		statusCommand().command(),
 		group("cluster", statusCommand()),
-		doctorCommand(),
 		pingCommand(),
 		serviceCommand(),
-		webCommand(),
-		pairCommand(),
 		applianceCommand(),
 		poolCommand(),
 		shareCommand(),
 		policyCommand(),
-		taskCommand(),
-		snapshotCommand(),
 		receiveCommand(),
 		replicaCommand(),
 		fileCommand(),
-		recoverCommand(),
 		historyCommand(),
 		eventsCommand(),
-		alertCommand(),
 		noticeCommand(),
 		metricsCommand(),
 		exportCommand(),
@@ -97,7 +98,7 @@ func group(name string, leaves ...leaf) *cli.Command {
 // leaf describes a runnable command. Its help text is in commandDocs.
 type leaf struct {
 	name  string
-	args  []string // argument names; optional ones come last, in brackets
+	args  []string // argument names; optional ones come last, in brackets; the last may end in "..."
 	flags []cli.Flag
 	needs []namedFlag              // flags that must be given
 	dry   bool                     // it has --dry-run
@@ -156,6 +157,16 @@ func (l leaf) action(c *cli.Context) error {
 	return l.run(s)
 }
 
+// isVariadic reports whether the last argument may be repeated, as in SHARE... or [SHARE...].
+func (l leaf) isVariadic() bool {
+	return len(l.args) > 0 && strings.Contains(l.args[len(l.args)-1], "...")
+}
+
+// argName returns the name of argument i, without brackets and dots.
+func (l leaf) argName(i int) string {
+	return strings.Trim(l.args[min(i, len(l.args)-1)], "[].")
+}
+
 // checkArgs rejects missing, extra or empty arguments and missing required flags.
 func (l leaf) checkArgs(c *cli.Context) error {
 	least := len(l.args)
@@ -165,13 +176,13 @@ func (l leaf) checkArgs(c *cli.Context) error {
 	given := c.Args().Slice()
 	switch {
 	case len(given) < least:
-		return withUsage(c, control.Usage("%s needs %s.", commandPath(c), l.args[len(given)]))
-	case len(given) > len(l.args):
+		return withUsage(c, control.Usage("%s needs %s.", commandPath(c), l.argName(len(given))))
+	case len(given) > len(l.args) && !l.isVariadic():
 		return withUsage(c, control.Usage("%s does not take %q.", commandPath(c), given[len(l.args)]))
 	}
 	for i, arg := range given {
 		if arg == "" {
-			return control.Usage("%s of %s is empty.", l.args[i], commandPath(c))
+			return control.Usage("%s of %s is empty.", l.argName(i), commandPath(c))
 		}
 	}
 	if err := checkRequired(c, l.needs...); err != nil || l.check == nil {

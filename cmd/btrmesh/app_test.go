@@ -66,7 +66,7 @@ func TestRun_ParsesCommandLines(t *testing.T) {
 		{[]string{"task", "history", "vm", "-n", "03", "--no-header"}, 0, "\n410\t", ""},
 		{[]string{"pool", "allow", "tank", "nas-a", "--share", "a,b"}, 0, "only a,b. To end", ""},
 		{[]string{"status", "-wq"}, 2, "", "error: status has no flag -wq.\n"},
-		{[]string{"help"}, 0, "Commands:", ""},
+		{[]string{"help"}, 0, "Every day:", ""},
 		{[]string{"h"}, 2, "", `no command "h"`},
 		{[]string{}, 2, "", "btrmesh needs a command."},
 		{[]string{"--version"}, 0, "btrmesh " + version, ""},
@@ -109,7 +109,9 @@ func walk(t *testing.T, path []string, children []*cli.Command) {
 		here := append(slices.Clip(path), c.Name)
 		t.Run(strings.Join(here, " "), func(t *testing.T) {
 			wantRefused(t, append(here, "--no-such-flag")...)
-			wantRefused(t, append(here, "no", "such", "arguments", "at-all")...)
+			if !strings.Contains(c.ArgsUsage, "...") {
+				wantRefused(t, append(here, "no", "such", "arguments", "at-all")...)
+			}
 			if len(c.Subcommands) > 0 {
 				wantRefused(t, here...)
 			}

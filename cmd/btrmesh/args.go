@@ -104,6 +104,9 @@ func needsCommand(c *cli.Context) error {
 		e := control.Usage("%s needs a command.", c.Command.HelpName)
 		e.Facts = each(c.Command.Subcommands,
 			func(child *cli.Command) string { return fmt.Sprintf("%-10s %s", child.Name, child.Usage) })
+		if commandPath(c) == "" {
+			e.Facts = rootTopic(c.Command.Subcommands).groupLines()
+		}
 		return e.Hint(hint)
 	}
 	if commandPath(c) == "task" && slices.Contains([]string{"remove", "rm", "delete"}, name) {

@@ -69,8 +69,8 @@ func (l leaf) complete(c *cli.Context) {
 	var words []string
 	if last := line[max(0, len(line)-2)]; strings.HasPrefix(last, "-") {
 		words = afterFlag(c.Command.Flags, strings.TrimLeft(last, "-"))
-	} else if c.NArg() < len(l.args) {
-		words = strings.Split(strings.Trim(l.args[c.NArg()], "[]"), "|")
+	} else if c.NArg() < len(l.args) || l.isVariadic() {
+		words = strings.Split(l.argName(c.NArg()), "|")
 	}
 	for _, word := range words {
 		if word == strings.ToLower(word) {

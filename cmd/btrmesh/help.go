@@ -59,6 +59,9 @@ func attachHelp(root topic) {
 	for _, t := range root.descendants() {
 		doc := commandDocs[t.path]
 		t.Usage, t.Description = doc.summary, doc.details
+		if doc.prefer != "" {
+			t.Description = strings.TrimSpace(t.Description + " The preferred command is btrmesh " + doc.prefer + ".")
+		}
 		if t.ArgsUsage == "REPLICA" || t.path == "replica" {
 			t.Description = strings.TrimSpace(t.Description + " " + replicaSyntax)
 		}
@@ -73,10 +76,7 @@ func (t topic) synopsis() string {
 }
 
 func (t topic) examples() []string {
-	switch {
-	case t.path == "":
-		return []string{"sudo btrmesh demo", "btrmesh status", "btrmesh help task add"}
-	case t.isGroup():
+	if t.isGroup() {
 		return t.child(t.Subcommands[0]).examples()
 	}
 	return commandDocs[t.path].examples
@@ -84,6 +84,12 @@ func (t topic) examples() []string {
 
 // helpEntry is a row in a list of commands or flags.
 type helpEntry struct{ term, text string }
+
+// line formats e with its term padded to width.
+func (e helpEntry) line(width int) string {
+	term := fmt.Sprintf("  %-*s  ", width, e.term)
+	return term + wrap(e.text, len(term))
+}
 
 // ownFlags describes the flags of t that are not global.
 func (t topic) ownFlags() []helpEntry {
@@ -118,13 +124,16 @@ func placeholder(usage string) string {
 
 // help returns the output of --help.
 func (t topic) help() string {
+	if t.path == "" {
+		return t.overview()
+	}
 	text := t.Usage + "\n\nUsage:\n  " + t.synopsis() + "\n"
 	if t.Description != "" {
 		text += "\n" + wrap(t.Description, 0) + "\n"
 	}
 	var subcommands []helpEntry
 	for _, c := range t.Subcommands {
-		subcommands = append(subcommands, helpEntry{strings.Join(c.Names(), ", "), c.Usage})
+		subcommands = append(subcommands, helpEntry{strings.Join(c.Names(), ", "), t.child(c).listedAs()})
 	}
 	return text + helpSection("Commands", subcommands) +
 		"\nExamples:\n  " + strings.Join(t.examples(), "\n  ") + "\n" +
@@ -141,10 +150,7 @@ func helpSection(title string, entries []helpEntry) string {
 	for _, e := range entries {
 		width = max(width, len(e.term))
 	}
-	lines := each(entries, func(e helpEntry) string {
-		term := fmt.Sprintf("  %-*s  ", width, e.term)
-		return term + wrap(e.text, len(term))
-	})
+	lines := each(entries, func(e helpEntry) string { return e.line(width) })
 	return "\n" + title + ":\n" + strings.Join(lines, "\n") + "\n"
 }
 
@@ -162,12 +168,15 @@ func wrap(text string, indent int) string {
 }
 
 func helpCommand() *cli.Command {
-	c := leaf{name: "help", args: []string{"[COMMAND]", "[SUBCOMMAND]"}, local: true, run: runHelp}.command()
+	c := leaf{
+		name: "help", args: []string{"[COMMAND]", "[SUBCOMMAND]"}, local: true, run: runHelp,
+		flags: []cli.Flag{flagAll.define("list all commands and the global flags")},
+	}.command()
 	c.BashComplete = completeHelp
 	return c
 }
 
-func runHelp(s *session) error { return printHelp(s.out.w, s.line.Args().Slice()) }
+func runHelp(s *session) error { return printHelp(s.out.w, s.args(), s.has(flagAll)) }
 
 // helpRequest reports whether a line returned by reorder asks for --help, and for which command.
 func helpRequest(args []string) (path []string, ok bool) {
@@ -178,12 +187,17 @@ func helpRequest(args []string) (path []string, ok bool) {
 	return words[:slices.IndexFunc(words, isFlag)], true
 }
 
-func printHelp(w io.Writer, path []string) error {
+// printHelp prints the help of the command at path. all selects the long form of the top-level help.
+func printHelp(w io.Writer, path []string, all bool) error {
 	t, err := rootTopic(commands()).find(path)
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(w, t.help())
+	text := t.help()
+	if all && t.path == "" {
+		text = t.fullHelp()
+	}
+	_, err = io.WriteString(w, text)
 	return err
 }
 

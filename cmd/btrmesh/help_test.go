@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,7 +13,7 @@ func TestHelp_CoversEveryCommand(t *testing.T) {
 	if got, want := len(commandDocs), len(root.descendants()); got != want {
 		t.Errorf("commandDocs has %d entries for %d commands", got, want)
 	}
-	for _, c := range append(root.descendants(), root) {
+	for _, c := range root.descendants() {
 		if c.Usage == "" || len(c.examples()) == 0 {
 			t.Fatalf("%s lacks a summary or an example", c.fullName())
 		}
@@ -53,4 +54,31 @@ func parseOnly(args []string) (path string, err error) {
 		err = app.Run(args)
 	}
 	return path, err
+}
+
+func TestHelp_FitsOneScreen(t *testing.T) {
+	_, short, _ := runArgs(t, "--help")
+	lines := strings.Split(strings.TrimSpace(short), "\n")
+	if len(lines) > 24 || slices.ContainsFunc(lines, func(line string) bool { return len(line) > helpWidth }) {
+		t.Errorf("--help does not fit 80x24:\n%s", short)
+	}
+	for _, name := range []string{"pair", "task", "status"} {
+		wantPart(t, "--help", short, "\n  "+name+" ")
+	}
+}
+
+func TestHelp_AllListsEveryCommand(t *testing.T) {
+	_, all, _ := runArgs(t, "help", "--all")
+	if _, byFlag, _ := runArgs(t, "--help", "--all"); byFlag != all {
+		t.Errorf("--help --all prints\n%s", byFlag)
+	}
+	root := rootTopic(commands())
+	for _, c := range root.descendants() {
+		if !c.isGroup() {
+			wantPart(t, "help --all", all, "\n  "+c.path+" ")
+		}
+		if _, err := root.find(strings.Fields(commandDocs[c.path].prefer)); err != nil {
+			t.Errorf("%s prefers an unknown command: %v", c.path, err)
+		}
+	}
 }

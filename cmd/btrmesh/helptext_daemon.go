@@ -21,11 +21,13 @@ var daemonDocs = map[string]commandDoc{
 	},
 
 	"status": {
+		group:    groupEveryDay,
 		summary:  "Show shares, appliances, tasks, replicas and warnings",
 		examples: []string{"btrmesh status", "btrmesh status --check"},
 	},
 
 	"doctor": {
+		group:   groupEveryDay,
 		summary: "Diagnose problems and suggest fixes",
 		details: "With APPLIANCE, that appliance also runs checks from its side. The exit code is 12 if a check " +
 			"fails.",
@@ -43,7 +45,7 @@ var daemonDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh service off --now"},
 	},
 
-	"web": {summary: "Configure access to the web UI"},
+	"web": {group: groupSetUp, summary: "Configure access to the web UI"},
 	"web url": {
 		summary:  "Print a single-use login link that is valid for one minute",
 		details:  "For a loopback address, it also explains how to connect from another machine.",
@@ -76,7 +78,7 @@ var daemonDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh notice dismiss pool.folders tank"},
 	},
 
-	"alert": {summary: "Test alert notifications"},
+	"alert": {group: groupSetUp, summary: "Test alert notifications"},
 	"alert test": {
 		summary:  "Send a test alert through each configured channel",
 		details:  "Also requests the heartbeat. Fails if any channel fails or none is configured.",
@@ -182,6 +184,6 @@ var daemonDocs = map[string]commandDoc{
 
 	"help": {
 		summary:  "Show help for a command",
-		examples: []string{"btrmesh help task add"},
+		examples: []string{"btrmesh help task add", "btrmesh help --all"},
 	},
 }

@@ -4,7 +4,8 @@ package main
 var meshDocs = map[string]commandDoc{
 	"cluster": {summary: "Inspect the whole mesh"},
 	"cluster status": {
-		summary:  "Show the status of the mesh (alias of status)",
+		prefer:   "status",
+		summary:  "Show the status of the mesh",
 		examples: []string{"btrmesh cluster status"},
 	},
 
@@ -13,7 +14,7 @@ var meshDocs = map[string]commandDoc{
 		examples: []string{"btrmesh ping nas-b", "sudo btrmesh ping nas-b --data"},
 	},
 
-	"pair": {summary: "Add appliances to the mesh"},
+	"pair": {group: groupSetUp, summary: "Add appliances to the mesh"},
 	"pair invite": {
 		summary:  "Create an invite and wait until it is used",
 		details:  "Run the printed command on the other appliance. Each invite works once.",

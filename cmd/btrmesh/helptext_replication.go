@@ -46,7 +46,7 @@ var replicationDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh apply nas-a.toml --dry-run"},
 	},
 
-	"task": {summary: "Manage the tasks that replicate shares from this appliance"},
+	"task": {group: groupEveryDay, summary: "Manage the tasks that replicate shares from this appliance"},
 	"task add": {
 		summary: "Replicate a share to another appliance or pool",
 		details: "The target must grant access first; see btrmesh pool allow. Give --to or --local-only, " +
@@ -129,6 +129,7 @@ var replicationDocs = map[string]commandDoc{
 
 	"receive": {summary: "Inspect incoming replication"},
 	"receive list": {
+		prefer:   "replica list",
 		summary:  "List local replicas and the tasks that update them",
 		examples: []string{"btrmesh receive list"},
 	},

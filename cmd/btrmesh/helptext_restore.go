@@ -3,12 +3,13 @@ package main
 // restoreDocs documents the commands for snapshots, files and replicas.
 var restoreDocs = map[string]commandDoc{
 	"recover": {
-		summary:  "Restore all shares and tasks of the appliance that this one replaces",
+		group:    groupGetBack,
+		summary:  "Restore all shares and tasks of a lost appliance on its successor",
 		details:  "It overwrites nothing. Repeat it to continue after an interruption.",
 		examples: []string{"sudo btrmesh recover --dry-run"},
 	},
 
-	"snapshot": {summary: "List, create, pin, compare and delete snapshots"},
+	"snapshot": {group: groupEveryDay, summary: "List, create, pin, compare and delete snapshots"},
 	"snapshot list": {
 		summary: "Show where each snapshot is, why it is kept and what changed",
 		details: "SHARE is a share or task on the source, or a replica on the target. FILES counts added (+), " +
@@ -82,6 +83,7 @@ var restoreDocs = map[string]commandDoc{
 		examples: []string{"btrmesh replica list --on nas-b"},
 	},
 	"replica snapshots": {
+		prefer:   "snapshot list",
 		summary:  "List the snapshots of a replica",
 		examples: []string{"btrmesh replica snapshots photos@nas-a"},
 	},

@@ -54,7 +54,7 @@ func execute(args []string, stdin io.Reader, stdout, stderr io.Writer) error {
 		return err
 	}
 	if path, ok := helpRequest(ordered); ok {
-		return printHelp(stdout, path)
+		return printHelp(stdout, path, slices.Contains(args, "--all"))
 	}
 	return app.RunContext(context.WithValue(context.Background(), lineKey{}, args), ordered)
 }

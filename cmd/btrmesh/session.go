@@ -69,6 +69,7 @@ func newSession(c *cli.Context, l leaf) (s *session, stop func(), err error) {
 }
 
 func (s *session) arg(i int) string { return s.line.Args().Get(i) }
+func (s *session) args() []string   { return s.line.Args().Slice() }
 
 // each maps items to strings.
 func each[Item any](items []Item, text func(Item) string) []string {
