@@ -16,14 +16,14 @@ func (n *Node) testAlerts(ctx context.Context, _ control.None) ([]string, error)
 	case err != nil:
 		failure = control.Errorf(control.CodeInternal, "the test alert failed: %v.", err)
 	case len(delivered) == 0:
-		failure = control.Usage("no alerts are configured.")
+		return nil, control.Usage("no alerts are configured.").Hint("sudo btrmesh alert add ntfy")
 	default:
 		return delivered, nil
 	}
 	if len(delivered) > 0 {
 		failure = failure.Fact("it was sent by %s", strings.Join(delivered, ", "))
 	}
-	failure.Hints = []string{"after editing [alerts] in the configuration file: sudo systemctl reload btrmesh"}
+	failure.Hints = []string{"btrmesh alert list", "after editing [alerts] in the configuration file: sudo systemctl reload btrmesh"}
 	return nil, failure
 }
 

@@ -160,17 +160,18 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	n.pools.Meant = n.referencedPools
 	n.pools.Moved = n.wakeUp
 	n.control = control.NewServer(control.Options{Appliance: n.name, Now: time.Now, Log: cfg.Log})
+	n.alerts = &alert.Teller{
+		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Causes: n.services.Monitor.Problems,
+		Stale: n.services.Monitor.Stale, Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log,
+	}
 	n.api = api.Over(api.Engine{
 		Me: n.me, StateDir: cfg.StateDir, KeyFile: filepath.Join(cfg.StateDir, keyName), Name: n.name, Rename: n.setName,
 		Store: n.store, Pools: n.pools, Wanted: cfg.Pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
 		Members: n.members, Peers: n.peers, Net: n.net, Events: n.events, Log: n.log, WakeUp: n.wakeUp, Now: n.now, Zone: cfg.Zone,
 		Noted: n.configConditions, Limitations: n.limitations, StreamVersion: n.streamVersion, Build: cfg.Version, Started: n.started,
+		Teller: n.alerts,
 	}, n.services)
 	n.api.Routes(n.control)
-	n.alerts = &alert.Teller{
-		Config: cfg.Alerts, Appliance: n.name, Zone: cfg.Zone, Conditions: n.services.Monitor.Conditions,
-		Stale: n.services.Monitor.Stale, Current: cfg.CurrentAlerts, Store: n.store, Log: cfg.Log,
-	}
 	control.Handle(n.control, control.RouteAlertTest, n.testAlerts)
 	n.metrics = metrics.New(n.api.Status)
 	n.metrics.Active = n.activeRuns

@@ -20,7 +20,18 @@ type AlertDelivery struct {
 	Resolved time.Time `cbor:"107,keyasint,omitzero"` // zero while the problem lasts
 	Pending  []string  `cbor:"108,keyasint,omitzero"` // channels that have not received the alert
 	Told     []string  `cbor:"109,keyasint,omitzero"` // channels that have received the alert, but not its resolution
+
+	Version      uint32   `cbor:"110,keyasint,omitzero"` // 0: it is about one warning, and lacks the fields below
+	SentCode     string   `cbor:"111,keyasint,omitzero"` // if not empty, messages carry it and SentSubject
+	SentSubject  string   `cbor:"112,keyasint,omitzero"`
+	Urgent       bool     `cbor:"113,keyasint,omitzero"`
+	Shares       []string `cbor:"114,keyasint,omitzero"` // that the message lists
+	ShareDigests []byte   `cbor:"115,keyasint,omitzero"` // of each share that needs no further alert, 4 bytes of its SHA-256
+	Snoozed      bool     `cbor:"116,keyasint,omitzero"` // it is sent again when its snooze ends
 }
+
+// AlertDeliveryVersion is the format of the AlertDelivery values that this release writes.
+const AlertDeliveryVersion = 1
 
 // alertPart follows kindAppliance in the key of an AlertDelivery.
 const alertPart = 0x01

@@ -19,6 +19,7 @@ type Appliance struct {
 	Alerts     []Alert   `cbor:"11,keyasint,omitzero"` // open alerts of earlier releases; see AlertDelivery
 	Dismissed  []Alert   `cbor:"20,keyasint,omitzero"` // notices that the operator has hidden
 	Site       string    `cbor:"21,keyasint,omitzero"` // names its location; policies spread copies over sites
+	Snoozes    []Snooze  `cbor:"25,keyasint,omitzero"` // may include ended ones
 
 	ClockSeen        time.Time `cbor:"30,keyasint,omitzero"` // the last stored reading of the wall clock
 	ClockSteadySince time.Time `cbor:"31,keyasint,omitzero"` // the first reading after its last jump
@@ -29,6 +30,18 @@ type Alert struct {
 	Code    string `cbor:"1,keyasint,omitzero"`
 	Subject string `cbor:"2,keyasint,omitzero"`
 	Text    string `cbor:"3,keyasint,omitzero"`
+}
+
+// Snooze silences the alerts about an appliance or a share, or all alerts if it names neither.
+type Snooze struct {
+	Appliance certs.ID  `cbor:"1,keyasint,omitzero"`
+	Share     string    `cbor:"2,keyasint,omitzero"`
+	Until     time.Time `cbor:"3,keyasint,omitzero"`
+}
+
+// HasSameSubject reports whether s and other silence the same alerts.
+func (s Snooze) HasSameSubject(other Snooze) bool {
+	return s.Appliance == other.Appliance && s.Share == other.Share
 }
 
 // Page holds the web UI settings.

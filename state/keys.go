@@ -16,6 +16,7 @@ import (
 //	00                                      schema number, uint32, without the value format below
 //	01                                      Appliance
 //	01 ‖ 01 ‖ hash                          AlertDelivery; SHA-256 of code ‖ 00 ‖ subject
+//	01 ‖ 02 ‖ name                          AlertChannel
 //	02 ‖ peer                               Peer
 //	03 ‖ peer ‖ pool                        Grant
 //	04 ‖ task                               Task

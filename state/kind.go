@@ -43,6 +43,9 @@ func formatOf(key []byte) format {
 		// Thousands of alerts would exceed the size limit of the mirror, and losing one only repeats it.
 		return format{"alert", func() any { return &AlertDelivery{} }, false}
 	}
+	if bytes.HasPrefix(key, channelPrefix()) {
+		return format{"alert channel", func() any { return &AlertChannel{} }, true}
+	}
 	return formats[key[0]]
 }
 

@@ -31,7 +31,7 @@ var layers = map[string][]string{
 	},
 	"mesh/alert": {"mesh/control", "mesh/plan", "state"},
 	"mesh/api": {
-		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "internal/browse", "mesh/control", "mesh/discover", "mesh/member",
+		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "internal/browse", "mesh/alert", "mesh/control", "mesh/discover", "mesh/member",
 		"mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state", "stream", "stream/transfer", "stream/wire",
 	},
 	"mesh/control":  {"btrfs", "certs", "state/task"},
@@ -51,7 +51,7 @@ var layers = map[string][]string{
 		"mesh/pools", "state", "stream", "stream/transfer", "stream/wire",
 	},
 	"mesh/say":                {"mesh/control"},
-	"mesh/web":                {"mesh/api", "mesh/control", "mesh/say", "state"},
+	"mesh/web":                {"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "state"},
 	"stream":                  {"btrfs", "certs", "stream/transfer", "stream/wire"},
 	"stream/transfer":         {"stream/wire"},
 	"stream/wire":             {"btrfs", "certs"},

@@ -78,7 +78,35 @@ var daemonDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh notice dismiss pool.folders tank"},
 	},
 
-	"alert": {group: groupSetUp, summary: "Test alert notifications"},
+	"alert": {group: groupSetUp, summary: "Set up, test or snooze alerts"},
+	"alert add": {
+		summary: "Add an alert channel",
+		details: "KIND is ntfy, mail, telegram, gotify, slack, discord, teams, webhook or heartbeat. For mail, DESTINATION lists the " +
+			"recipients, separated by commas. Otherwise it is a URL, such as https://ntfy.sh/TOPIC, https://HOST/message?token=TOKEN " +
+			"for Gotify, or https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT.\n\n" +
+			"Leave out the URL to keep it out of the shell history. It is then read from --file or stdin, like the password " +
+			"of a mail server's user. Neither is shown again. A command channel can be set only in the configuration file.",
+		examples: []string{
+			"sudo btrmesh alert add ntfy",
+			"sudo btrmesh alert add slack --file slack-url.txt",
+			"sudo btrmesh alert add mail me@example.org --server smtp://me@mail.example.org:587",
+		},
+	},
+	"alert list": {
+		summary:  "List alert channels and snoozes",
+		examples: []string{"btrmesh alert list"},
+	},
+	"alert remove": {
+		summary:  "Remove an alert channel",
+		details:  "A channel from the configuration file must be deleted there.",
+		examples: []string{"sudo btrmesh alert remove ntfy-1"},
+	},
+	"alert snooze": {
+		summary: "Silence alerts for a while",
+		details: "The status does not change, and problems that still last are sent when the snooze ends. " +
+			"The DURATION off ends the snooze that the flags select, or else all snoozes.",
+		examples: []string{"sudo btrmesh alert snooze 14d --appliance nas-b", "sudo btrmesh alert snooze off"},
+	},
 	"alert test": {
 		summary:  "Send a test alert through each configured channel",
 		details:  "Also requests the heartbeat. Fails if any channel fails or none is configured.",

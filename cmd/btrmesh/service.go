@@ -113,7 +113,7 @@ func webAddressLines(where, fingerprint string) []string {
 }
 
 func runWebPassword(s *session) error {
-	password, err := s.password()
+	password, err := s.hiddenInput("Password")
 	if err != nil {
 		return err
 	}
@@ -126,33 +126,18 @@ func runWebPassword(s *session) error {
 	})
 }
 
-// password reads a password from the terminal without echo, or from the first line of stdin.
-func (s *session) password() (string, error) {
+// hiddenInput reads a secret from the terminal without echo, or from the first line of stdin.
+func (s *session) hiddenInput(prompt string) (string, error) {
 	f, terminal := s.terminal()
 	if !terminal {
 		return s.typed()
 	}
-	if _, err := fmt.Fprint(s.err.w, "Password: "); err != nil {
+	if _, err := fmt.Fprint(s.err.w, prompt+": "); err != nil {
 		return "", err
 	}
 	typed, err := term.ReadPassword(int(f.Fd()))
 	fmt.Fprintln(s.err.w) //nolint:errcheck // the line break that was not echoed
 	return string(typed), err
-}
-
-func alertCommand() *cli.Command {
-	return group("alert",
-		leaf{name: "test", slow: true, run: runAlertTest})
-}
-
-func runAlertTest(s *session) error {
-	return ask(s, control.RouteAlertTest, control.None{}, func(ways []string) []string {
-		if len(ways) == 0 { // only an older daemon treats this as a success
-			return []string{"No alerts are configured. " +
-				"Set command, webhook or mail under [alerts], then run: sudo systemctl restart btrmesh"}
-		}
-		return []string{"✓ a test message was sent by " + strings.Join(ways, ", ") + "."}
-	})
 }
 
 func metricsCommand() *cli.Command {

@@ -79,6 +79,7 @@ var (
 	enablePolicy  = operation{"policy enable", mishap, policyCommand("enable")}
 	removePolicy  = operation{"policy remove", mishap, policyCommand("remove")}
 	dismiss       = operation{"notice dismiss", harmless, (*sim).dismissNotices}
+	manageAlerts  = operation{"alert add and snooze", harmless, (*sim).manageAlerts}
 
 	restoreTask    = operation{"task restore", mishap, (*sim).restoreTask}
 	restoreReplica = operation{"replica restore", mishap, (*sim).restoreReplica}
@@ -169,7 +170,7 @@ var mishaps = [][]operation{
 	{verify},
 	{deleteReplica},
 	{paste},
-	{dismiss, paste, paste},
+	{dismiss, manageAlerts, paste, paste},
 	{eraseNewest},
 	{eraseLocal, update, paste},
 	{unprotect, paste},

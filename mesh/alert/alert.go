@@ -10,10 +10,6 @@ import (
 	"btrmesh/state"
 )
 
-// gracePeriod is how long a non-critical condition must last to trigger an alert. It prevents
-// alerts for brief outages such as a reboot.
-const gracePeriod = 5 * time.Minute
-
 // codeFailed is the code of the condition that alerts cannot be delivered.
 const codeFailed = "alert.failed"
 
@@ -30,6 +26,10 @@ type Message struct {
 	Text      string    `json:"text"`
 	Hints     []string  `json:"hints,omitempty"`
 	Time      time.Time `json:"time"`
+	Shares    []string  `json:"shares,omitempty"` // that the problem affects
+	Urgent    bool      `json:"urgent,omitempty"` // it has a high priority although it is not critical
+
+	id control.CauseID
 }
 
 // Title returns one line that names the appliance and says whether the problem began or ended.
@@ -52,35 +52,53 @@ func (m Message) Body() string {
 	return strings.TrimSpace(strings.Join(lines, "\n")) + "\n"
 }
 
-// Due returns the messages to send, given the alerts already sent and the current conditions. If
-// quiet is true, it returns only critical alerts.
+// hasHighPriority reports whether m is sent during quiet hours and should wake its reader.
+func (m Message) hasHighPriority() bool { return m.Level == control.Critical || m.Urgent }
+
+// Due returns the messages to send, given the alerts already sent and the current conditions, each of which
+// counts as a cause of its own. If quiet is true, it returns only critical alerts.
 func Due(sent []state.Alert, now []control.Condition, at time.Time, quiet bool) []Message {
-	isSent := map[cause]bool{}
+	var open []state.AlertDelivery
 	for _, a := range sent {
-		isSent[cause{a.Code, a.Subject}] = true
+		open = append(open, adopted(a, at))
 	}
 	var due []Message
-	lasts := map[cause]bool{}
-	for _, c := range now {
-		key := cause{c.Code, c.Subject}
-		lasts[key] = true
-		isUrgent := c.Level == control.Critical
-		hasLasted := at.Sub(c.Since) >= gracePeriod
-		switch {
-		case c.Level == control.Note, isSent[key]:
-		case isUrgent, hasLasted && !quiet:
-			isSent[key] = true
-			due = append(due, Message{Code: c.Code, Subject: c.Subject, Level: c.Level, Text: c.Text, Hints: c.Hints, Time: at})
+	for _, c := range decide(open, ownCauses(now), moment{at: at, quiet: quiet}) {
+		switch c.kind {
+		case raised, escalated:
+			due = append(due, alertOf(c.delivery))
+		case resolved:
+			due = append(due, resolutionOf(c.delivery))
+		case followed:
 		}
-	}
-	for _, a := range sent {
-		if quiet || lasts[cause{a.Code, a.Subject}] {
-			continue
-		}
-		if a.Code == codeFailed {
-			a.Text = failedText // the text stored by an earlier release may quote a password
-		}
-		due = append(due, Message{Over: true, Code: a.Code, Subject: a.Subject, Text: a.Text, Time: at})
 	}
 	return due
+}
+
+// adopted converts an open alert of an earlier release, which recorded neither its level nor its channels.
+func adopted(a state.Alert, now time.Time) state.AlertDelivery {
+	if a.Code == codeFailed {
+		a.Text = failedText // the stored text may quote a password
+	}
+	return state.AlertDelivery{Code: a.Code, Subject: a.Subject, Level: control.Degraded, Text: a.Text, Raised: now}
+}
+
+func alertOf(d state.AlertDelivery) Message {
+	m := Message{
+		Code: d.Code, Subject: d.Subject, Level: d.Level, Urgent: d.Urgent, Text: d.Text, Hints: d.Hints, Shares: d.Shares,
+		Time: d.Raised, id: idOf(d),
+	}
+	if d.SentCode != "" {
+		m.Code = d.SentCode
+		m.Subject = d.SentSubject
+	}
+	return m
+}
+
+func resolutionOf(d state.AlertDelivery) Message {
+	m := alertOf(d)
+	if d.Code == codeFailed {
+		m.Text = failedText
+	}
+	return Message{Over: true, Code: m.Code, Subject: m.Subject, Text: m.Text, Shares: m.Shares, Time: d.Resolved, id: m.id}
 }

@@ -68,7 +68,36 @@ func putEntry(tx *state.Tx, e entry) error {
 	if e.isFinished() {
 		return tx.DeleteAlertDelivery(e.Code, e.Subject)
 	}
-	return tx.PutAlertDelivery(e.AlertDelivery)
+	return tx.PutAlertDelivery(clipped(e.AlertDelivery))
+}
+
+// These limits keep a delivery below the store's limit for one value. They apply only across a restart.
+const (
+	maxTextBytes   = 3 << 10
+	maxHintBytes   = 8 << 10 // of all hints together
+	maxShareBytes  = 4 << 10 // of all names together
+	maxDigestBytes = 8 << 10
+)
+
+func clipped(d state.AlertDelivery) state.AlertDelivery {
+	d.Text = truncate(d.Text, maxTextBytes)
+	d.Hints = leading(d.Hints, maxHintBytes)
+	d.Shares = leading(d.Shares, maxShareBytes)
+	d.ShareDigests = d.ShareDigests[:min(len(d.ShareDigests), maxDigestBytes)]
+	return d
+}
+
+// leading returns the first texts that fit into limit bytes. It cuts none, since each is a command or a name.
+func leading(texts []string, limit int) []string {
+	const overhead = 16 // bytes per text; also keeps their number within the store's limit
+	size := 0
+	for i, text := range texts {
+		size += len(text) + overhead
+		if size > limit {
+			return texts[:i]
+		}
+	}
+	return texts
 }
 
 func cleanUp(tx *state.Tx) error {

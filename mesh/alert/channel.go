@@ -16,15 +16,19 @@ import (
 // sendTimeout limits one delivery on one channel.
 const sendTimeout = 30 * time.Second
 
-// Names of the channels that programs read.
+// Kinds of channel that are treated specially.
 const (
-	commandChannel = "command"
-	webhookChannel = "webhook"
+	commandChannel   = "command"
+	webhookChannel   = "webhook"
+	mailChannel      = "mail"
+	heartbeatChannel = "heartbeat"
 )
 
 // channel is one destination for alerts.
 type channel struct {
-	name  string                               // unique within a Config
+	name  string                               // unique on an appliance
+	kind  string                               // its key in the configuration file
+	added string                               // the name under which it was added; empty for a channel of the file
 	check func() error                         // validates the settings without sending
 	send  func(context.Context, Message) error // requires that check succeeded
 }
@@ -32,25 +36,15 @@ type channel struct {
 func (c Config) channels() []channel {
 	var all []channel
 	if c.Command != "" {
-		all = append(all, channel{commandChannel, c.checkCommand, c.command})
+		all = append(all, channel{name: commandChannel, kind: commandChannel, check: c.checkCommand, send: c.command})
 	}
 	return slices.Concat(all, c.serviceChannels(), c.mailChannels())
 }
 
-// channelNames returns the sorted names of the channels.
-func (c Config) channelNames() []string {
-	var names []string
-	for _, ch := range c.channels() {
-		names = append(names, ch.name)
-	}
-	slices.Sort(names)
-	return names
-}
-
 // isReadByPeople reports whether the channel may receive summaries. A program needs one message per
-// problem, so that it can match each resolution to its alert.
+// cause, so that it can match each resolution to its alert.
 func (ch channel) isReadByPeople() bool {
-	return ch.name != commandChannel && ch.name != webhookChannel
+	return ch.kind != commandChannel && ch.kind != webhookChannel
 }
 
 func (ch channel) deliver(ctx context.Context, m Message) error {

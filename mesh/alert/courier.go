@@ -24,15 +24,15 @@ const (
 type courier struct {
 	channel   channel
 	log       *slog.Logger
-	notBefore time.Time     // the server asked for a pause until then
-	failures  map[cause]int // failed attempts since the last delivery
+	notBefore time.Time               // the server asked for a pause until then
+	failures  map[control.CauseID]int // failed attempts since the last delivery
 }
 
 // pass is one attempt to deliver everything that is owed.
 type pass struct {
 	ledger    *ledger
 	appliance string
-	quiet     bool // deliver only critical alerts
+	isHeld    func(Message) bool // selects the messages that wait for the end of quiet hours or of a snooze
 	deadline  time.Time
 	progress  func() // called after each delivery
 }
@@ -70,12 +70,11 @@ func (c *courier) run(ctx context.Context, p pass) report {
 // that the server always rejects cannot block the others.
 func (c *courier) plan(p pass, over bool) []batch {
 	messages := slices.DeleteFunc(p.ledger.owed(c.channel.name), func(m Message) bool {
-		mustWait := p.quiet && m.Level != control.Critical
-		return m.Over != over || mustWait
+		return m.Over != over || p.isHeld(m)
 	})
 	planned := batches(messages, c.channel.isReadByPeople())
 	slices.SortStableFunc(planned, func(a, b batch) int {
-		return cmp.Compare(c.failures[a.covers[0].cause()], c.failures[b.covers[0].cause()])
+		return cmp.Compare(c.failures[a.covers[0].id], c.failures[b.covers[0].id])
 	})
 	return planned
 }
@@ -85,12 +84,12 @@ func (c *courier) deliver(ctx context.Context, p pass, b batch) error {
 	m := b.message
 	m.Appliance = p.appliance
 	if err := c.send(ctx, m, p.deadline); err != nil {
-		c.failures[b.covers[0].cause()]++
+		c.failures[b.covers[0].id]++
 		c.log.Warn("alert not delivered", "channel", c.channel.name, "what", m.Text, "err", err)
 		return err
 	}
 	for _, covered := range b.covers {
-		delete(c.failures, covered.cause())
+		delete(c.failures, covered.id)
 	}
 	p.ledger.markDelivered(c.channel.name, b.covers)
 	p.progress()

@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-
-	"btrmesh/mesh/control"
 )
 
 // maxChatBytes keeps a message within the smallest limit of any service, Discord's 2,000 characters.
@@ -41,7 +39,7 @@ func encodeWebhook(u *url.URL, m Message) (payload, error) {
 
 func encodeNtfy(_ *url.URL, m Message) (payload, error) {
 	priority := "default"
-	if m.Level == control.Critical {
+	if m.hasHighPriority() {
 		priority = "high"
 	}
 	header := http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "Title": {m.heading()}, "Priority": {priority}}
@@ -51,7 +49,7 @@ func encodeNtfy(_ *url.URL, m Message) (payload, error) {
 func encodeGotify(_ *url.URL, m Message) (payload, error) {
 	const normal, high = 5, 8
 	priority := normal
-	if m.Level == control.Critical {
+	if m.hasHighPriority() {
 		priority = high
 	}
 	return jsonPayload(struct {

@@ -32,8 +32,7 @@ func (c Config) heartbeats() []channel {
 	if c.Heartbeat == "" {
 		return nil
 	}
-	const name = "heartbeat"
-	u, invalid := parseURL(name, c.Heartbeat)
+	u, invalid := parseURL(heartbeatChannel, c.Heartbeat)
 	send := func(ctx context.Context, _ Message) error {
 		reply, err := c.request(ctx, http.MethodGet, u, payload{})
 		if strings.TrimSpace(reply) == "OK (not found)" { // Healthchecks sends this with status 200
@@ -41,7 +40,7 @@ func (c Config) heartbeats() []channel {
 		}
 		return err
 	}
-	return []channel{{name, func() error { return invalid }, send}}
+	return []channel{{name: heartbeatChannel, kind: heartbeatChannel, check: func() error { return invalid }, send: send}}
 }
 
 // payload is the content of an HTTP request.

@@ -12,17 +12,6 @@ import (
 	"btrmesh/state"
 )
 
-// These limits keep a delivery below the store's limit for one value.
-const (
-	maxTextBytes = 4 << 10
-	maxHintBytes = 16 << 10 // of all hints together
-)
-
-// cause identifies a problem.
-type cause struct{ code, subject string }
-
-func (m Message) cause() cause { return cause{m.Code, m.Subject} }
-
 // entry is the state of one alert. Its slices are replaced, never modified, so a copy stays valid.
 type entry struct {
 	state.AlertDelivery
@@ -39,20 +28,20 @@ func (e entry) isFinished() bool { return e.isOver() && len(e.Pending) == 0 && l
 func (e entry) owed(channel string) (Message, bool) {
 	switch {
 	case slices.Contains(e.Pending, channel):
-		return Message{Code: e.Code, Subject: e.Subject, Level: e.Level, Text: e.Text, Hints: e.Hints, Time: e.Raised}, true
+		return alertOf(e.AlertDelivery), true
 	case e.isOver() && slices.Contains(e.Told, channel):
-		return Message{Over: true, Code: e.Code, Subject: e.Subject, Text: e.Text, Time: e.Resolved}, true
+		return resolutionOf(e.AlertDelivery), true
 	}
 	return Message{}, false
 }
 
-// countWaiting returns the number of deliveries that a channel is owed. It omits the alert about failed
-// deliveries, which would otherwise be its own cause.
-func countWaiting(deliveries []state.AlertDelivery, channel string) int {
+// countWaiting returns the number of deliveries that a channel is owed and that are not held back. It
+// omits the alert about failed deliveries, which would otherwise be its own cause.
+func countWaiting(deliveries []state.AlertDelivery, channel string, isHeld func(Message) bool) int {
 	count := 0
 	for _, d := range deliveries {
-		_, isOwed := entry{AlertDelivery: d}.owed(channel)
-		if isOwed && d.Code != codeFailed {
+		m, isOwed := entry{AlertDelivery: d}.owed(channel)
+		if isOwed && d.Code != codeFailed && !isHeld(m) {
 			count++
 		}
 	}
@@ -63,15 +52,15 @@ func countWaiting(deliveries []state.AlertDelivery, channel string) int {
 // delivery does not depend on the store. It is safe for concurrent use.
 type ledger struct {
 	mu      sync.Mutex
-	entries map[cause]entry
-	unsaved map[cause]bool
+	entries map[control.CauseID]entry
+	unsaved map[control.CauseID]bool
 	clock   uint64 // source of entry.order and entry.version
 }
 
 func newLedger(stored []state.AlertDelivery) *ledger {
-	l := &ledger{entries: map[cause]entry{}, unsaved: map[cause]bool{}}
+	l := &ledger{entries: map[control.CauseID]entry{}, unsaved: map[control.CauseID]bool{}}
 	for _, d := range stored {
-		l.entries[cause{d.Code, d.Subject}] = entry{AlertDelivery: d}
+		l.entries[idOf(d)] = entry{AlertDelivery: d}
 	}
 	return l
 }
@@ -81,42 +70,33 @@ func (l *ledger) put(e entry) {
 	l.clock++
 	e.version = l.clock
 	e.order = cmp.Or(e.order, l.clock)
-	key := cause{e.Code, e.Subject}
+	key := idOf(e.AlertDelivery)
 	l.entries[key] = e
 	l.unsaved[key] = true
 }
 
-// adopt adds the open alerts of an earlier release, which recorded neither their level nor their channels.
+// adopt adds the open alerts of an earlier release as delivered on all channels.
 func (l *ledger) adopt(alerts []state.Alert, channels []string, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, a := range alerts {
-		if a.Code == codeFailed {
-			a.Text = failedText // the stored text may quote a password
-		}
-		l.put(entry{AlertDelivery: state.AlertDelivery{
-			Code: a.Code, Subject: a.Subject, Level: control.Degraded, Text: a.Text, Raised: now, Told: channels,
-		}})
+		d := adopted(a, now)
+		d.Told = channels
+		l.put(entry{AlertDelivery: d})
 	}
 }
 
 // open returns the alerts whose problems have not ended.
-func (l *ledger) open() []state.Alert {
-	var open []state.Alert
-	for _, e := range l.sorted() {
-		if !e.isOver() {
-			open = append(open, state.Alert{Code: e.Code, Subject: e.Subject, Text: e.Text})
-		}
-	}
-	return open
+func (l *ledger) open() []state.AlertDelivery {
+	return slices.DeleteFunc(l.deliveries(), func(d state.AlertDelivery) bool { return !d.Resolved.IsZero() })
 }
 
-// record notes the problems that began or ended, and adapts all entries to the configured channels.
-func (l *ledger) record(changes []Message, channels []string) {
+// record applies changes, and adapts all entries to the configured channels.
+func (l *ledger) record(changes []change, channels []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, m := range changes {
-		l.put(l.entries[m.cause()].after(m))
+	for _, c := range changes {
+		l.put(l.entries[idOf(c.delivery)].after(c))
 	}
 	for _, e := range l.entries {
 		adapted := e.withChannels(channels)
@@ -126,19 +106,27 @@ func (l *ledger) record(changes []Message, channels []string) {
 	}
 }
 
-// after returns the entry once its problem has begun or ended. If a problem returns before a channel has
-// heard of its end, that channel needs no new message.
-func (e entry) after(m Message) entry {
-	if !m.Over {
-		e.AlertDelivery = state.AlertDelivery{
-			Code: m.Code, Subject: m.Subject, Level: m.Level, Text: truncate(m.Text, maxTextBytes), Hints: limitHints(m.Hints),
-			Raised: m.Time, Told: e.Told,
+// after returns the entry with a change applied.
+func (e entry) after(c change) entry {
+	before := e.AlertDelivery
+	e.AlertDelivery = c.delivery
+	switch c.kind {
+	case raised:
+		// If a problem returns before a channel has heard of its end, that channel needs no new message.
+		isWorse := e.Level == control.Critical && before.Level != control.Critical
+		if len(before.Told) > 0 && !isWorse && digestsOf(before).covers(e.Shares) {
+			e.Told = before.Told
 		}
-		return e
+		if len(before.Told) > 0 {
+			e.SentCode = before.SentCode
+			e.SentSubject = before.SentSubject
+		}
+	case escalated:
+	case followed, resolved:
+		e.Pending = before.Pending
+		e.Told = before.Told
 	}
-	e.Resolved = m.Time
-	e.Text = m.Text
-	if e.Code == codeFailed {
+	if c.kind == resolved && e.Code == codeFailed {
 		e.Pending = nil // a channel that works again gets the missed alerts instead
 	}
 	return e
@@ -161,14 +149,14 @@ func (e entry) withChannels(channels []string) entry {
 	return e
 }
 
-// owed returns the messages that a channel must receive, critical ones first.
+// owed returns the messages that a channel must receive, those of high priority first.
 func (l *ledger) owed(channel string) []Message {
 	var critical, others []Message
 	for _, e := range l.sorted() {
 		m, isOwed := e.owed(channel)
 		switch {
 		case !isOwed:
-		case m.Level == control.Critical:
+		case m.hasHighPriority():
 			critical = append(critical, m)
 		default:
 			others = append(others, m)
@@ -182,7 +170,7 @@ func (l *ledger) markDelivered(channel string, messages []Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range messages {
-		e := l.entries[m.cause()]
+		e := l.entries[m.id]
 		e.Pending = without(e.Pending, channel)
 		e.Told = without(e.Told, channel)
 		if !m.Over {
@@ -227,7 +215,7 @@ func (l *ledger) markSaved(saved []entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range saved {
-		key := cause{e.Code, e.Subject}
+		key := idOf(e.AlertDelivery)
 		if l.entries[key].version != e.version {
 			continue
 		}
@@ -250,17 +238,4 @@ func truncate(text string, limit int) string {
 		return text
 	}
 	return strings.ToValidUTF8(text[:limit-len(ellipsis)], "") + ellipsis
-}
-
-// limitHints returns the leading hints that fit into maxHintBytes. It cuts none, since each is a command.
-func limitHints(hints []string) []string {
-	const overhead = 32 // bytes per hint; also keeps their number within the store's limit
-	size := 0
-	for i, hint := range hints {
-		size += len(hint) + overhead
-		if size > maxHintBytes {
-			return hints[:i]
-		}
-	}
-	return hints
 }

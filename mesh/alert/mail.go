@@ -18,17 +18,17 @@ func (c Config) mailChannels() []channel {
 	}
 	recipients, err := parseRecipients(c.Mail)
 	if err != nil {
-		return []channel{{name: "mail", check: func() error { return err }}}
+		return []channel{{name: mailChannel, kind: mailChannel, check: func() error { return err }}}
 	}
 	from := cmp.Or(c.From, recipients[0].String())
 	var channels []channel
 	for i, to := range recipients {
-		name := "mail"
+		name := mailChannel
 		if len(recipients) > 1 {
 			name = fmt.Sprintf("mail to recipient %d", i+1)
 		}
 		send := func(ctx context.Context, m Message) error { return c.mail(ctx, from, to.String(), m) }
-		channels = append(channels, channel{name, c.checkMail, send})
+		channels = append(channels, channel{name: name, kind: mailChannel, check: c.checkMail, send: send})
 	}
 	return channels
 }

@@ -17,9 +17,8 @@ type service struct {
 	form   string              // describes a valid URL
 }
 
-func (c Config) serviceChannels() []channel {
-	var channels []channel
-	for _, s := range []service{
+func (c Config) services() []service {
+	return []service{
 		{name: webhookChannel, url: c.Webhook, encode: encodeWebhook},
 		{name: "slack", url: c.Slack, encode: encodeSlack},
 		{name: "discord", url: c.Discord, encode: encodeDiscord},
@@ -30,7 +29,12 @@ func (c Config) serviceChannels() []channel {
 			name: "telegram", url: c.Telegram, encode: encodeTelegram, valid: isTelegramURL,
 			form: "https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT",
 		},
-	} {
+	}
+}
+
+func (c Config) serviceChannels() []channel {
+	var channels []channel
+	for _, s := range c.services() {
 		if s.url != "" {
 			channels = append(channels, c.serviceChannel(s))
 		}
@@ -51,7 +55,7 @@ func (c Config) serviceChannel(s service) channel {
 		_, err = c.request(ctx, http.MethodPost, u, p)
 		return err
 	}
-	return channel{s.name, func() error { return invalid }, send}
+	return channel{name: s.name, kind: s.name, check: func() error { return invalid }, send: send}
 }
 
 func isNtfyURL(u *url.URL) bool { return strings.Trim(u.Path, "/") != "" }

@@ -13,8 +13,8 @@ import (
 // Failed returns a condition if the settings are invalid, the latest delivery on a channel failed, a channel
 // has undelivered alerts, or deliveries cannot be recorded. Otherwise it returns nil.
 func (t *Teller) Failed() *control.Condition {
-	c := t.config()
-	if err := c.Check(); err != nil {
+	c := t.settings()
+	if err := c.check(); err != nil {
 		return undeliverable(err)
 	}
 	if err := t.channelFailures(c).err(); err != nil {
@@ -37,7 +37,7 @@ func undeliverable(err error) *control.Condition {
 }
 
 // channelFailures returns the last error of each channel, with the number of alerts that wait for it.
-func (t *Teller) channelFailures(c Config) outcomes {
+func (t *Teller) channelFailures(c settings) outcomes {
 	failures := t.status.outcomes(c)
 	for _, name := range c.channelNames() {
 		count := t.waiting(name)
@@ -68,23 +68,24 @@ func (t *Teller) waiting(channel string) int {
 	if err != nil {
 		t.status.setStoreError(fmt.Errorf("read alerts: %w", err))
 	}
-	return countWaiting(stored, channel)
+	return countWaiting(stored, channel, func(Message) bool { return false })
 }
 
 // status holds the results of the latest deliveries. It is safe for concurrent use.
 type status struct {
 	mu       sync.Mutex
 	last     outcomes // of the latest delivery on each channel
-	config   Config   // the settings to which last applies
+	config   settings // the settings to which last applies
 	waiting  map[string]int
 	storeErr error
+	added    []state.AlertChannel // as last read
 }
 
 // record stores the result of a delivery with the settings c.
-func (s *status) record(c Config, result outcomes) {
+func (s *status) record(c settings, result outcomes) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.last == nil || s.config != c {
+	if s.last == nil || !s.config.equal(c) {
 		s.config = c
 		s.last = outcomes{}
 	}
@@ -92,11 +93,11 @@ func (s *status) record(c Config, result outcomes) {
 }
 
 // outcomes returns a copy of the results with the settings c.
-func (s *status) outcomes(c Config) outcomes {
+func (s *status) outcomes(c settings) outcomes {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	result := outcomes{}
-	if s.config == c {
+	if s.config.equal(c) {
 		maps.Copy(result, s.last)
 	}
 	return result
@@ -128,4 +129,15 @@ func (s *status) storeError() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.storeErr
+}
+
+// rememberAdded returns the added channels, given the result of reading them. If the store fails, the channels
+// that it returned earlier must still be told about that.
+func (s *status) rememberAdded(read []state.AlertChannel, err error) []state.AlertChannel {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err == nil || len(read) > len(s.added) {
+		s.added = read
+	}
+	return s.added
 }

@@ -31,7 +31,7 @@ func batches(messages []Message, summarize bool) []batch {
 		switch {
 		case !summarize, len(similar) < minSummarized:
 			all = append(all, batch{m, []Message{m}})
-		case m.cause() == similar[0].cause():
+		case m.id == similar[0].id:
 			all = append(all, batch{summary(similar), similar})
 		}
 	}

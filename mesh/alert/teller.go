@@ -20,8 +20,11 @@ type Teller struct {
 	Appliance  func() string
 	Zone       func() *time.Location
 	Conditions func() []control.Condition
-	Store      *state.Store // records deliveries across restarts
+	Store      *state.Store // holds the added channels, and records deliveries across restarts
 	Log        *slog.Logger
+
+	// Causes, if not nil, replaces Conditions with problems that are grouped by cause.
+	Causes func() (causes []control.Cause, allSnoozed bool)
 
 	// Stale, if not nil, reports whether Conditions may lack current problems. While it does, there is no
 	// heartbeat and no alert is resolved.
@@ -32,24 +35,24 @@ type Teller struct {
 	// Only Tell uses these.
 	archive       *archive
 	couriers      map[string]*courier // by channel
-	courierConfig Config              // the settings of couriers
+	courierConfig settings            // the settings of couriers
 }
 
-func (t *Teller) config() Config {
-	if t.Current != nil {
-		return t.Current()
+func (t *Teller) causes() (causes []control.Cause, allSnoozed bool) {
+	if t.Causes != nil {
+		return t.Causes()
 	}
-	return t.Config
+	return ownCauses(t.Conditions()), false
 }
 
 // Tell sends the heartbeat and the messages that are due. The next call retries each message on the
 // channels that have not accepted it. An error means that the deliveries could not be recorded; they took
 // place nevertheless.
 func (t *Teller) Tell(ctx context.Context) error {
-	c := t.config()
+	c := t.settings()
 	stale := t.Stale != nil && t.Stale()
-	conditions := t.Conditions()
-	isCritical := slices.ContainsFunc(conditions, func(c control.Condition) bool { return c.Level == control.Critical })
+	causes, allSnoozed := t.causes()
+	isCritical := slices.ContainsFunc(causes, func(c control.Cause) bool { return c.Level == control.Critical && !c.Expected })
 
 	var heartbeat sync.WaitGroup
 	defer heartbeat.Wait()
@@ -59,12 +62,12 @@ func (t *Teller) Tell(ctx context.Context) error {
 	if len(c.channels()) == 0 {
 		return nil
 	}
-	err := t.sendAlerts(ctx, c, conditions, stale)
+	err := t.sendAlerts(ctx, c, causes, stale, allSnoozed)
 	t.status.setStoreError(err)
 	return err
 }
 
-func (t *Teller) sendHeartbeat(ctx context.Context, c Config) {
+func (t *Teller) sendHeartbeat(ctx context.Context, c settings) {
 	result := broadcast(ctx, c.heartbeats(), Message{})
 	if err := result.err(); err != nil {
 		t.Log.Warn("heartbeat not delivered", "err", err)
@@ -72,27 +75,32 @@ func (t *Teller) sendHeartbeat(ctx context.Context, c Config) {
 	t.status.record(c, result)
 }
 
-func (t *Teller) sendAlerts(ctx context.Context, c Config, conditions []control.Condition, stale bool) error {
+func (t *Teller) sendAlerts(ctx context.Context, c settings, causes []control.Cause, stale, allSnoozed bool) error {
 	var loadErr error
 	if t.archive == nil {
 		t.archive, loadErr = openArchive(t.Store, c.channelNames())
 	}
 	quiet := false
-	if !c.Quiet.Always() {
-		quiet, _ = c.Quiet.At(time.Now(), t.Zone())
+	if !c.file.Quiet.Always() {
+		quiet, _ = c.file.Quiet.At(time.Now(), t.Zone())
 	}
 	ledger := t.archive.ledger
-	changes := Due(ledger.open(), conditions, time.Now().UTC(), quiet)
-	if stale {
-		changes = slices.DeleteFunc(changes, func(m Message) bool { return m.Over })
-	}
+	changes := decide(ledger.open(), causes, moment{at: time.Now().UTC(), quiet: quiet, holdEnds: stale || allSnoozed})
 	ledger.record(changes, c.channelNames())
-	return errors.Join(loadErr, t.runCouriers(ctx, c, quiet))
+	snoozed := map[control.CauseID]bool{}
+	for _, cause := range causes {
+		snoozed[cause.ID] = isSnoozed(cause)
+		for _, w := range cause.Warnings {
+			snoozed[w.ID()] = isSnoozed(cause)
+		}
+	}
+	isHeld := func(m Message) bool { return allSnoozed || snoozed[m.id] || quiet && !m.hasHighPriority() }
+	return errors.Join(loadErr, t.runCouriers(ctx, c, isHeld))
 }
 
 // runCouriers serves all channels at once and stores their progress meanwhile. No channel waits for another
 // one or for the store.
-func (t *Teller) runCouriers(ctx context.Context, c Config, quiet bool) error {
+func (t *Teller) runCouriers(ctx context.Context, c settings, isHeld func(Message) bool) error {
 	changed := make(chan struct{}, 1)
 	notify := func() {
 		select {
@@ -109,7 +117,7 @@ func (t *Teller) runCouriers(ctx context.Context, c Config, quiet bool) error {
 		}
 	})
 
-	p := pass{ledger: t.archive.ledger, appliance: t.Appliance(), quiet: quiet, deadline: time.Now().Add(passDuration), progress: notify}
+	p := pass{ledger: t.archive.ledger, appliance: t.Appliance(), isHeld: isHeld, deadline: time.Now().Add(passDuration), progress: notify}
 	var sending sync.WaitGroup
 	for name, courier := range t.couriersFor(c) {
 		sending.Go(func() {
@@ -117,7 +125,7 @@ func (t *Teller) runCouriers(ctx context.Context, c Config, quiet bool) error {
 			if r.attempted {
 				t.status.record(c, outcomes{name: r.err})
 			}
-			t.status.setWaiting(name, countWaiting(p.ledger.deliveries(), name))
+			t.status.setWaiting(name, countWaiting(p.ledger.deliveries(), name, isHeld))
 		})
 	}
 	sending.Wait()
@@ -127,14 +135,14 @@ func (t *Teller) runCouriers(ctx context.Context, c Config, quiet bool) error {
 }
 
 // couriersFor returns a courier for each channel. New settings end all pauses.
-func (t *Teller) couriersFor(c Config) map[string]*courier {
-	if t.couriers != nil && t.courierConfig == c {
+func (t *Teller) couriersFor(c settings) map[string]*courier {
+	if t.couriers != nil && t.courierConfig.equal(c) {
 		return t.couriers
 	}
 	t.courierConfig = c
 	t.couriers = map[string]*courier{}
 	for _, ch := range c.channels() {
-		t.couriers[ch.name] = &courier{channel: ch, log: t.Log, failures: map[cause]int{}}
+		t.couriers[ch.name] = &courier{channel: ch, log: t.Log, failures: map[control.CauseID]int{}}
 	}
 	return t.couriers
 }
@@ -142,7 +150,7 @@ func (t *Teller) couriersFor(c Config) map[string]*courier {
 // Test sends a test message on every channel and requests the heartbeat. It returns the names of the
 // channels that succeeded, and an error that names all others.
 func (t *Teller) Test(ctx context.Context) (channels []string, err error) {
-	c := t.config()
+	c := t.settings()
 	m := Message{Appliance: t.Appliance(), Code: "alert.test", Text: "this is a test.", Time: time.Now().UTC()}
 	result := broadcast(ctx, append(c.channels(), c.heartbeats()...), m)
 	t.status.record(c, result)

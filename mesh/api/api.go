@@ -10,6 +10,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/mesh/alert"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/services"
 	membership "btrmesh/mesh/member"
@@ -39,6 +40,7 @@ type Engine struct {
 	Peers         *peers.Set
 	Net           *stream.Endpoint
 	Events        *Events
+	Teller        *alert.Teller // may be nil
 	Log           *slog.Logger
 	WakeUp        func()                                  // wakes the scheduler
 	MayTakeBack   func(context.Context, state.Task) error // asks the target whether a handover can be undone
@@ -75,6 +77,10 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteService, a.Service)
 	control.Handle(s, control.RouteNotices, a.Notices)
 	control.Handle(s, control.RouteNoticeDismiss, a.DismissNotice)
+	control.Handle(s, control.RouteAlerts, a.Alerts)
+	control.Handle(s, control.RouteAlertAdd, a.AddAlertChannel)
+	control.Handle(s, control.RouteAlertRemove, a.RemoveAlertChannel)
+	control.Handle(s, control.RouteAlertSnooze, a.SnoozeAlerts)
 	control.Handle(s, control.RouteGoroutines, goroutines)
 
 	control.Handle(s, control.RouteInvite, a.Invite)

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"btrmesh/mesh/control"
 )
@@ -12,7 +13,11 @@ func (a *API) Notices(ctx context.Context, _ control.None) ([]control.Notice, er
 	if err != nil {
 		return nil, err
 	}
-	return a.svc.Monitor.Notices(st.Warnings)
+	snoozes, err := a.svc.Monitor.Snoozes()
+	if err != nil {
+		return nil, err
+	}
+	return a.svc.Monitor.Notices(slices.Concat(st.Warnings, a.alertNotices(snoozes)))
 }
 
 // DismissNotice hides or shows notices and returns them.

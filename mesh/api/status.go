@@ -61,10 +61,8 @@ func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.St
 			return st, err
 		}
 	}
-	for _, w := range st.Warnings {
-		st.Causes = append(st.Causes, control.Cause{Code: w.Code, Subject: w.Subject, Level: w.Level, Since: w.Since, Text: w.Text, Hints: w.Hints})
-	}
-	return st, nil
+	st.Causes, err = a.causes(st.Warnings)
+	return st, err
 }
 
 func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {

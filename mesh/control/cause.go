@@ -4,11 +4,51 @@ import "time"
 
 // Cause is one problem together with everything that it affects. It stands for one or more warnings.
 type Cause struct {
-	Code    string    `json:"code"`              // such as appliance.offline; Code and Subject identify the cause
-	Subject string    `json:"subject,omitempty"` // the appliance, pool or other object at fault
-	Level   string    `json:"level"`             // the worst level of its warnings: Note, Degraded or Critical
-	Since   time.Time `json:"since,omitzero"`    // when this appliance noticed it
-	Text    string    `json:"text"`              // names at most a few of the shares
-	Shares  []string  `json:"shares,omitempty"`  // the names of all affected shares, sorted
-	Hints   []string  `json:"hints,omitempty"`
+	Code         string    `json:"code"`                   // of its main warning, such as appliance.offline
+	Subject      string    `json:"subject,omitempty"`      // the appliance, pool or other object at fault
+	Level        string    `json:"level"`                  // the worst level of its warnings: Note, Degraded or Critical
+	Since        time.Time `json:"since,omitzero"`         // when this appliance noticed it
+	Text         string    `json:"text"`                   // names at most a few of the shares
+	Shares       []string  `json:"shares,omitempty"`       // the names of all affected shares and nested subvolumes, sorted
+	Hints        []string  `json:"hints,omitempty"`        // without duplicates
+	CanWait      bool      `json:"can_wait,omitempty"`     // true of all its warnings
+	Urgent       bool      `json:"urgent,omitempty"`       // it alerts at once, whatever its level
+	Expected     bool      `json:"expected,omitempty"`     // first copies are progressing; it sends no alert
+	SnoozedUntil time.Time `json:"snoozed_until,omitzero"` // it sends no alert before this time
+
+	// These are known only inside the daemon.
+	ID       CauseID     `json:"-"`
+	Warnings []Condition `json:"-"`
+}
+
+// CauseID identifies a cause for as long as it lasts, while Cause.Code and Cause.Subject follow its warnings.
+// Alerts are stored under it.
+type CauseID struct{ Code, Subject string }
+
+// Scope relates a condition to its cause. With the zero Scope, the condition is a cause of its own.
+type Scope struct {
+	Cause      CauseID  // zero if the condition is itself the cause
+	Shares     []string // that it affects
+	Appliances []string // that it is about; empty for this appliance
+
+	// These replace Text and Hints in a cause with several warnings or shares, unless they are empty.
+	Summary     string // names no share and has no full stop
+	CommonHints []string
+
+	Effect   bool // the other warnings of the cause explain it and have the hints
+	Symptom  bool // a copy is behind for no known reason
+	Incident bool // it is news even if its cause was already reported for other shares
+	Urgent   bool // see Cause
+	Expected bool // see Cause
+}
+
+// ID returns the identity that c has as a cause.
+func (c Condition) ID() CauseID { return CauseID{c.Code, c.Subject} }
+
+// CauseID returns the identity of the cause of c.
+func (c Condition) CauseID() CauseID {
+	if c.Scope.Cause == (CauseID{}) {
+		return c.ID()
+	}
+	return c.Scope.Cause
 }

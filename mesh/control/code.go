@@ -31,6 +31,7 @@ const (
 	CodeReplicaNotFound   = "replica_not_found"   // the replica does not exist
 	CodeSnapshotNotFound  = "snapshot_not_found"  // the snapshot does not exist
 	CodeInviteNotFound    = "invite_not_found"    // the invite does not exist
+	CodeChannelNotFound   = "channel_not_found"   // no alert channel has that name
 	CodeRunNotFound       = "run_not_found"       // the run does not exist
 
 	CodeNotASubvolume     = "not_a_subvolume"    // the path is not a btrfs subvolume

@@ -11,6 +11,11 @@ var (
 	RouteNotices       = Route[None, []Notice]{"GET", "/v1/notices", Read, "notice.list"}
 	RouteNoticeDismiss = Route[DismissNotice, []Notice]{"POST", "/v1/notices/dismiss", Change, "notice.dismiss"}
 
+	RouteAlerts      = Route[None, Alerts]{"GET", "/v1/alerts", Read, "alert.list"}
+	RouteAlertAdd    = Route[AddAlertChannel, AlertChannelChange]{"POST", "/v1/alerts/add", Change, "alert.add"}
+	RouteAlertRemove = Route[RemoveAlertChannel, AlertChannelChange]{"POST", "/v1/alerts/remove", Change, "alert.remove"}
+	RouteAlertSnooze = Route[SnoozeAlerts, SnoozeChange]{"POST", "/v1/alerts/snooze", Change, "alert.snooze"}
+
 	RouteAlertTest   = Route[None, []string]{"POST", "/v1/alerts/test", Change, "alert.test"}
 	RouteMetrics     = Route[None, string]{"GET", "/v1/metrics", Read, "metrics"}
 	RouteGoroutines  = Route[None, string]{"GET", "/v1/debug/goroutines", Change, "debug.goroutines"}

@@ -55,7 +55,7 @@ const (
 	Critical = "critical" // lag above 3 intervals, refused, no space
 )
 
-// Condition is an ongoing problem. There is one per root cause, and its text describes the consequences.
+// Condition is an ongoing problem with one object, such as a task or a pool. A Cause groups conditions.
 type Condition struct {
 	Code    string    `json:"code,omitempty"`    // such as task.late; Code and Subject identify the condition
 	Subject string    `json:"subject,omitempty"` // the task, pool or appliance that it is about
@@ -64,6 +64,7 @@ type Condition struct {
 	CanWait bool      `json:"can_wait,omitempty"`
 	Text    string    `json:"text"`
 	Hints   []string  `json:"hints,omitempty"`
+	Scope   Scope     `json:"-"` // known only inside the daemon
 }
 
 // Verdict summarizes whether all data is safe. A share with a task is safe if it has a complete copy on

@@ -103,6 +103,7 @@ var table = []row{
 	{CodeSnapshotNotFound, ExitNotFound, "there is no snapshot \"{snapshot}\".\n{known}"},
 	{CodeSnapshotNotFound, ExitNotFound, "{task} has replicated nothing yet.\nhint: sudo btrmesh task run {task} --wait"},
 	{CodeInviteNotFound, ExitNotFound, "there is no open invite {invite}.\nhint: btrmesh pair list"},
+	{CodeChannelNotFound, ExitNotFound, "no alert channel has that name.\nhint: btrmesh alert list"},
 	{CodeRunNotFound, ExitNotFound, "{task} has no run {run}.\nhint: btrmesh task history {task}"},
 	{CodeAddressNotFound, ExitNotFound, "{address} is not a manually added address of {appliance}.\nadded: {added}\n" +
 		"hint: btrmesh appliance show {appliance}"},

@@ -42,6 +42,7 @@ type Step struct {
 	ShareUUID btrfs.UUID // Start only
 	Until     time.Time  // Wait and Pause: when to plan again; zero to wait for an event
 	Limit     int64      // wire bytes per second for a starting or active run; 0 for no limit
+	Queued    bool       // Wait only: the task is due and waits for other runs to end
 	Reason    string     // human-readable, such as "next in 2m56s"
 }
 
@@ -79,7 +80,7 @@ func Plan(v View, now time.Time) []Step {
 	slots := newSlots(v, now)
 	for _, t := range due {
 		if busy := slots.refuse(t); busy != "" {
-			rest = append(rest, Step{Kind: Wait, Task: t.Name, Reason: busy})
+			rest = append(rest, Step{Kind: Wait, Task: t.Name, Queued: true, Reason: busy})
 			continue
 		}
 		slots.take(t)

@@ -18,6 +18,12 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"cancel-job": (*Server).cancelJob,
 	"close-job":  (*Server).closeJob,
 
+	"add-channel":      (*Server).addChannel,
+	"add-mail-channel": (*Server).addMailChannel,
+	"remove-channel":   (*Server).removeChannel,
+	"snooze":           (*Server).snooze,
+	"end-snooze":       (*Server).endSnooze,
+
 	"add":          (*Server).addTask,
 	"add-local":    (*Server).addLocalTask,
 	"edit":         withTask((*Server).editTask),

@@ -18,6 +18,7 @@ const (
 	selectField   fieldKind = "select"
 	checkboxField fieldKind = "checkbox"
 	linesField    fieldKind = "lines"
+	secretField   fieldKind = "secret" // its input is never sent back
 )
 
 // field is one input of a form.
@@ -31,9 +32,10 @@ type field struct {
 	Advanced    bool     // collapsed unless it needs attention
 	Error       *control.Error
 
-	read   reader
-	codes  []string // API errors that belong to this field
-	edited bool     // Value differs from the current setting
+	read    reader
+	conceal func(string) bool // reports whether input contains a secret; may be nil
+	codes   []string          // API errors that belong to this field
+	edited  bool              // Value differs from the current setting
 }
 
 type option struct{ Value, Label string }
@@ -45,6 +47,14 @@ func (f *field) Choices() []option {
 		return f.Options
 	}
 	return append([]option{{f.Value, f.Value + " (not found)"}}, f.Options...)
+}
+
+// Shown returns the input that the page may repeat.
+func (f *field) Shown() string {
+	if f.Kind == secretField || f.conceal != nil && f.conceal(f.Value) {
+		return ""
+	}
+	return f.Value
 }
 
 // fill takes the field's value from a request, if it has one.

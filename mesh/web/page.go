@@ -63,6 +63,7 @@ func (page) Tabs() []control.Fact {
 		{Name: "/receive", Text: "Receive"},
 		{Name: "/appliances", Text: "Appliances"},
 		{Name: "/pools", Text: "Pools"},
+		{Name: "/alerts", Text: "Alerts"},
 		{Name: "/doctor", Text: "Doctor"},
 	}
 }

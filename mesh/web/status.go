@@ -11,7 +11,7 @@ import (
 type overview struct {
 	control.Status
 	Copies      copies
-	Conditions  folded[control.Condition]
+	Causes      folded[control.Cause]
 	Unprotected folded[string]
 	Runs        folded[shownRun] // active runs, then waiting ones
 }
@@ -44,7 +44,7 @@ func overviewOf(r *http.Request, st control.Status) overview {
 		}
 	}
 	return overview{
-		Status: st, Copies: copiesIn(r, st), Conditions: fold(st.Warnings), Unprotected: fold(st.Verdict.WithoutTask),
+		Status: st, Copies: copiesIn(r, st), Causes: fold(st.Causes), Unprotected: fold(st.Verdict.WithoutTask),
 		Runs: fold(append(active, waiting...)),
 	}
 }

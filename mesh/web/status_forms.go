@@ -29,7 +29,7 @@ func (s *Server) sendTestAlert(*http.Request) (*form, error) {
 	}
 	return &form{
 		Title: "Send a test alert", Button: "Send test alert",
-		Intro: []string{"Alerts are configured under [alerts] in the configuration file."},
+		Intro: []string{"Every channel receives a message, even during a snooze."},
 		submit: func(ctx context.Context) (outcome, error) {
 			channels, err := s.TestAlerts(ctx, control.None{})
 			return done("Sent a test alert by %s.", strings.Join(channels, ", ")), err

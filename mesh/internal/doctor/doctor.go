@@ -77,7 +77,8 @@ var checks = []check{
 	},
 	{name: "late", codes: []string{"task."}},
 	{name: "replicas", codes: []string{"replica.", "restore."}},
-	{name: "protection"}, // see Run
+	{name: "alerts", codes: []string{"alert."}}, // see Run
+	{name: "protection"},                        // see Run
 }
 
 // RunOn asks a peer to run the checks from its side.
@@ -131,6 +132,9 @@ func (svc *Service) Run(ctx context.Context, req control.DoctorRequest, st contr
 		if c.name == "protection" {
 			own = protectionFindings(st)
 		}
+		if c.name == "alerts" { // its notices are not among the warnings
+			own = seq.Filter(causeWarnings(st.Causes), belongs)
+		}
 		if wantsCheck(req, c.name) {
 			found = append(found, c.run(ctx, svc, own, others)...)
 		}
@@ -153,6 +157,13 @@ func (c check) run(ctx context.Context, svc *Service, list []control.Condition, 
 		found = append(found, control.Check{Name: c.name, Result: result, Text: one.Text, Fixes: one.Hints})
 	}
 	return found
+}
+
+func causeWarnings(causes []control.Cause) (list []control.Condition) {
+	for _, c := range causes {
+		list = append(list, c.Warnings...)
+	}
+	return list
 }
 
 // protectionFindings returns the headline, unless all shares are safe, and the warnings about single shares.

@@ -173,6 +173,7 @@ type Task struct {
 	Failing     bool       `json:"failing,omitempty"`
 	Failure     string     `json:"failure,omitempty"`    // why, unless the connection was lost
 	TargetOff   bool       `json:"target_off,omitempty"` // it failed because the target's service was off
+	FirstCopy   FirstCopy  `json:"first_copy,omitempty"`
 
 	InodeFlags btrfs.InodeFlags `json:"inode_flags,omitempty"` // that its files have had
 

@@ -54,6 +54,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 		}
 		report.Tasks = append(report.Tasks, entry)
 	}
+	svc.markFirstCopies(report.Tasks, tasks)
 	inspected := map[btrfs.UUID]bool{}
 	svc.Pools.Each(ctx, func(p *pools.Pool) error {
 		svc.inspectShares(ctx, p, tasks, &report)

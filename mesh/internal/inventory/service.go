@@ -42,6 +42,8 @@ type Deps struct {
 	Catalog *catalog.Catalog
 	Clock   *clock.Watch
 	Fresh   *runs.Fresh
+	Runs    *runs.Set
+	Steps   *runs.Steps
 	Members *membership.Registry
 	Peers   *peers.Set
 	Net     *stream.Endpoint
@@ -57,6 +59,8 @@ type Deps struct {
 // Service keeps the inventory of one appliance. It is safe for concurrent use.
 type Service struct {
 	Deps
+
+	firstCopies firstCopies
 
 	requests singleflight.Group
 	mu       sync.Mutex

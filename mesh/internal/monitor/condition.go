@@ -21,6 +21,11 @@ const (
 	codeOffline    = "appliance.offline"
 	codePoolGone   = "pool.gone"
 	codeTaskLate   = "task.late"
+
+	codeUnreachable = "appliance.unreachable"
+	codeRejects     = "appliance.rejects"
+	codeStateFull   = "state.full"
+	codeBacklog     = "backlog.incomplete"
 )
 
 // conditions says what is not as it should be on this appliance, apart from its tasks. It
@@ -59,7 +64,7 @@ func WorstFirst(list []control.Condition) []control.Condition {
 func (svc *Service) storeConditions() (list []control.Condition) {
 	if full, ok := errors.AsType[*state.FullError](svc.Store.Writable()); ok {
 		e := runs.StateFull(full)
-		list = append(list, view.Condition("state.full", "", control.Critical, e.Hints, "%s", e.Msg))
+		list = append(list, view.Condition(codeStateFull, "", control.Critical, e.Hints, "%s", e.Msg))
 	}
 	if svc.StateDir == "" {
 		return list
@@ -94,11 +99,11 @@ func (svc *Service) rejections() (list []control.Condition) {
 		case v.Rejection != "":
 			// The hint uses the ID, because the name may have been reused.
 			hint := shell.Command("on %s: sudo btrmesh appliance keep %s", m.Name, svc.Me.Short())
-			list = append(list, view.Condition("appliance.rejects", m.Name, control.Critical, []string{hint},
+			list = append(list, view.Condition(codeRejects, m.Name, control.Critical, []string{hint},
 				"%s no longer accepts %s as a member: %.500q.", m.Name, svc.Name(), v.Rejection))
 		case time.Since(v.Rejected) > rejectionGrace:
 			hints := []string{"sudo btrmesh pair invite", shell.Command("on %s: sudo btrmesh pair join CODE", m.Name)}
-			list = append(list, view.Condition("appliance.rejects", m.Name, control.Critical, hints,
+			list = append(list, view.Condition(codeRejects, m.Name, control.Critical, hints,
 				"%s does not know %s as a member: it may have lost its state.", m.Name, svc.Name()))
 		}
 	}

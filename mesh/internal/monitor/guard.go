@@ -3,6 +3,7 @@ package monitor
 import (
 	"strings"
 
+	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -25,12 +26,14 @@ var alarmCodes = map[health.Status]string{health.MassChange: codeMassChange, hea
 func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Condition) {
 	for _, c := range inv.Copies() {
 		if err := svc.Guard.Failure(c.ID); err != nil {
-			list = append(list, view.Condition("guard.failed", c.Address, control.Degraded,
+			failed := view.Condition("guard.failed", c.Address, control.Degraded,
 				[]string{shell.Command("btrmesh snapshot list %s", c.Address)},
-				"retention of %s is suspended, because the mass-change guard failed: %v.", c.Address, err))
+				"retention of %s is suspended, because the mass-change guard failed: %v.", c.Address, err)
+			failed.Scope = svc.replicaScope(failed.Code, c.Route(), shareOf(inv, c), "are not pruned, because the mass-change guard failed")
+			list = append(list, failed)
 		}
 		if c.ID.Source == svc.Me || c.ID.Holder == svc.Me {
-			list = append(list, alarmConditions(svc.replicaAlarms(inv, c), c.Alarms)...)
+			list = append(list, svc.alarmConditions(svc.replicaAlarms(inv, c), c.Alarms)...)
 		}
 	}
 	type sourceAlarm struct {
@@ -43,7 +46,7 @@ func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Co
 		for _, a := range alarms {
 			reported[sourceAlarm{t.Share, a}] = true
 		}
-		list = append(list, alarmConditions(svc.sourceAlarms(t), alarms)...)
+		list = append(list, svc.alarmConditions(svc.sourceAlarms(t), alarms)...)
 	}
 	return list
 }
@@ -52,12 +55,14 @@ func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Co
 type alarmPlace struct {
 	subject     string // of its conditions
 	name, place string
+	source      certs.ID
+	share       string
 	// These return the commands for a snapshot.
 	restore, acknowledge func(snapshot string) string
 }
 
 // alarmConditions returns one condition for each alarm.
-func alarmConditions(at alarmPlace, alarms []model.Alarm) (list []control.Condition) {
+func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list []control.Condition) {
 	seen := map[model.AlarmKind]bool{}
 	for _, a := range alarms {
 		// Scripts know the only alarm of a replica by the replica's name.
@@ -67,24 +72,44 @@ func alarmConditions(at alarmPlace, alarms []model.Alarm) (list []control.Condit
 		}
 		seen[a.Kind] = true
 		hints := []string{at.restore(a.Snapshot), at.acknowledge(a.Snapshot)}
+		var c control.Condition
 		switch a.Kind {
 		case model.MassChange:
-			list = append(list, view.Condition(codeMassChange, subject, control.Degraded, hints,
+			c = view.Condition(codeMassChange, subject, control.Degraded, hints,
 				"%d of %d files in %s were deleted or rewritten. The earlier snapshot %s is pinned on %s until you acknowledge this.",
-				a.Lost, a.Files, at.name, a.Snapshot, at.place))
+				a.Lost, a.Files, at.name, a.Snapshot, at.place)
 		case model.AbandonedBranch:
-			list = append(list, view.Condition(codeAbandoned, subject, control.Degraded, hints,
+			c = view.Condition(codeAbandoned, subject, control.Degraded, hints,
 				"snapshot %s of %s has newer work that a restore left out. It is kept on %s until you acknowledge this.",
-				a.Snapshot, at.name, at.place))
+				a.Snapshot, at.name, at.place)
+		default: // a member reported a kind that this release does not know
+			continue
 		}
+		c.Scope = svc.alarmScope(c.Code, at.source, at.share)
+		list = append(list, c)
 	}
 	return list
+}
+
+// alarmScope groups the alarms with one code about the shares of a source, in whichever place they were
+// raised. Without CommonHints, the cause merges the hints of alarmConditions.
+func (svc *Service) alarmScope(code string, source certs.ID, share string) control.Scope {
+	name := svc.Peers.NameOf(source)
+	scope := control.Scope{
+		Cause: control.CauseID{Code: code, Subject: name}, Shares: []string{share}, Appliances: []string{name}, Incident: true,
+		Summary: "restores on " + name + " left out newer work, which is kept until you acknowledge this",
+	}
+	if code == codeMassChange {
+		scope.Summary = "many files on " + name + " were deleted or rewritten, and earlier snapshots are pinned until you acknowledge this"
+		scope.Urgent = true
+	}
+	return scope
 }
 
 func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) alarmPlace {
 	writer, hasWriter := inv.Writer(c.Route())
 	return alarmPlace{
-		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c),
+		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(inv, c),
 		restore: func(snapshot string) string {
 			as := restoredName(string(c.ID.Key), snapshot)
 			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
@@ -104,6 +129,7 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 func (svc *Service) sourceAlarms(t inventory.Task) alarmPlace {
 	return alarmPlace{
 		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
+		source: svc.Me, share: t.ShareName,
 		restore: func(snapshot string) string {
 			return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snapshot, restoredName(t.ShareName, snapshot))
 		},

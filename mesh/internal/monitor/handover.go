@@ -25,7 +25,9 @@ func (svc *Service) handoverNotes(inv *inventory.Inventory) (notes []control.Con
 		}
 		isPending := func(other inventory.Task) bool { return other.Phase == task.HandingOver && movesWith(other, t) }
 		complete := t.Phase == task.HandedOver && !slices.ContainsFunc(moving, isPending)
-		notes = append(notes, svc.handoverNote(inv, t, complete))
+		note := svc.handoverNote(inv, t, complete)
+		note.Scope = noteScope(note.Code, t.ShareName, "shares are read-only, because their handover has not ended in a promotion yet")
+		notes = append(notes, note)
 	}
 	return notes
 }

@@ -121,8 +121,10 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 		safe[p.Share.Subvolume] = p.Status == health.Safe
 	}
 	list = withTasks(slices.Concat(list, svc.unreachable(inv), svc.copyConditions(inv), svc.handoverNotes(inv)), r.Tasks, safe)
+	scopeAppliances(list)
+	svc.scopeTasks(list, r.Tasks)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
-	r.Conditions = WorstFirst(svc.withShares(list, r.Shares))
+	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.publish(r.Conditions, r.Tasks)
 	r.Conditions = svc.polls.withFailure(r.Conditions, time.Now())
 

@@ -27,8 +27,10 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 		t := all[at]
 		add := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", s.Pool+":"+s.Name+"/"+inside[0],
 			t.Target, t.TargetPool, fmt.Sprint(t.EverySeconds))
-		list = append(list, view.Condition("share.left_out", s.Name, control.Note, []string{add},
-			"%s: %s.", s.Name, btrfs.NestedWarning(inside)))
+		note := view.Condition("share.left_out", s.Name, control.Note, []string{add},
+			"%s: %s.", s.Name, btrfs.NestedWarning(inside))
+		note.Scope = noteScope(note.Code, s.Name, "nested subvolumes have no task and are not replicated")
+		list = append(list, note)
 	}
 	return list
 }

@@ -24,7 +24,7 @@ func (svc *Service) unreachable(inv *inventory.Inventory) (list []control.Condit
 		seen := svc.Peers.Get(m.ID)
 		silentFor := min(time.Since(member.At), time.Since(seen.Back))
 		if seen.Online && near(m.ID) && silentFor > unreachableAfter && !svc.Peers.Connected(m.ID) {
-			list = append(list, view.Condition("appliance.unreachable", m.Name, control.Degraded,
+			list = append(list, view.Condition(codeUnreachable, m.Name, control.Degraded,
 				[]string{shell.Command("btrmesh ping %s", m.Name)},
 				"%s answers other members but cannot be reached from %s.", m.Name, svc.Name()))
 		}
@@ -38,8 +38,11 @@ func (svc *Service) copyConditions(inv *inventory.Inventory) (list []control.Con
 		source := t.Share.Appliance
 		if (source == svc.Me || t.Target == svc.Me) && t.Phase.Runs() && inv.Missing(t) {
 			hint := svc.View.On(source, shell.Command("sudo btrmesh task run %s --wait", t.Name))
-			list = append(list, view.Condition("replica.missing", svc.replicaSubject(t.Route()), control.Degraded, []string{hint},
-				"the replica of %s is missing from %s:%s.", t.ShareName, svc.Peers.NameOf(t.Target), t.TargetPool))
+			missing := view.Condition("replica.missing", svc.replicaSubject(t.Route()), control.Degraded, []string{hint},
+				"the replica of %s is missing from %s:%s.", t.ShareName, svc.Peers.NameOf(t.Target), t.TargetPool)
+			missing.Scope = svc.replicaScope(missing.Code, t.Route(), t.ShareName, "are missing")
+			missing.Scope.CommonHints = []string{svc.View.On(source, syncHint)}
+			list = append(list, missing)
 		}
 	}
 	for _, c := range inv.Copies() {
@@ -56,8 +59,11 @@ func (svc *Service) copyConditions(inv *inventory.Inventory) (list []control.Con
 				svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica verify %s --deep", c.Address)))
 		}
 		hints = append(hints, svc.View.On(c.ID.Holder, shell.Command("btrmesh replica snapshots %s", c.Address)))
-		list = append(list, view.Condition("replica."+string(c.State), svc.copySubject(c), control.Critical, hints,
-			"%s on %s is %s and does not count as a copy.", c.Address, svc.View.Place(c), c.State))
+		unusable := view.Condition("replica."+string(c.State), svc.copySubject(c), control.Critical, hints,
+			"%s on %s is %s and does not count as a copy.", c.Address, svc.View.Place(c), c.State)
+		unusable.Scope = svc.replicaScope(unusable.Code, c.Route(), shareOf(inv, c), "are "+string(c.State)+" and do not count as copies")
+		unusable.Scope.Incident = true
+		list = append(list, unusable)
 	}
 	return list
 }
@@ -76,13 +82,16 @@ func (svc *Service) copySubject(c inventory.Copy) string {
 // withShares adds a condition for each share that is not safe. If the list already
 // has the cause, it raises that condition to the level of the share instead, so
 // that one offline appliance does not raise an alert for every share.
-func (svc *Service) withShares(list []control.Condition, shares []health.Protection) []control.Condition {
+func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventory, shares []health.Protection) []control.Condition {
 	causes := len(list)
+	var unsafe []unsafeShare
 	for _, p := range shares {
 		if p.Goal.Surplus != "" && p.CurrentCopies() > p.Goal.Wanted {
-			list = append(list, view.Condition("policy.surplus", p.Goal.Surplus, control.Note,
+			surplus := view.Condition("policy.surplus", p.Goal.Surplus, control.Note,
 				[]string{shell.Command("sudo btrmesh task archive %s", p.Goal.Surplus)},
-				"%s has %d copies, and policy %s wants %d.", p.Name, p.CurrentCopies(), p.Goal.Policy, p.Goal.Wanted))
+				"%s has %d copies, and policy %s wants %d.", p.Name, p.CurrentCopies(), p.Goal.Policy, p.Goal.Wanted)
+			surplus.Scope = noteScope(surplus.Code, p.Name, "shares have more copies than their policy wants")
+			list = append(list, surplus)
 		}
 		if p.Status == health.Safe {
 			continue
@@ -91,15 +100,23 @@ func (svc *Service) withShares(list []control.Condition, shares []health.Protect
 		if i < 0 {
 			c := svc.View.ShareCondition(p)
 			c.CanWait = p.Severity != health.Critical
+			c.Scope = svc.shareScope(list[:causes], inv, p)
+			unsafe = append(unsafe, unsafeShare{p, len(list)})
 			list = append(list, c)
-		} else if p.Severity == health.Critical {
+			continue
+		}
+		unsafe = append(unsafe, unsafeShare{p, i})
+		list[i].Scope.Shares = append(list[i].Scope.Shares, p.Name)
+		if p.Severity == health.Critical {
 			list[i].Level, list[i].CanWait = control.Critical, false
 		} else if p.Status == health.TooFewCopies { // shown, but only the cause raises an alert
 			c := svc.View.ShareCondition(p)
 			c.Level = control.Note
+			c.Scope = effectOf(list[i], control.Scope{})
 			list = append(list, c)
 		}
 	}
+	svc.scopeConsequences(list, unsafe)
 	return list
 }
 
@@ -110,7 +127,6 @@ func (svc *Service) explains(c control.Condition, p health.Protection) bool {
 		isOnSource := p.Share.Appliance == svc.Me && c.Subject == p.PoolName+":"+p.Name
 		return c.Code == code && (isOnSource || slices.ContainsFunc(p.Copies, isAboutCopy))
 	}
-	symptoms := []health.Status{health.Pending, health.NoCopy, health.Late, health.Offline, health.SourceOffline, health.TooFewCopies}
 	if c.Level == control.Note || !slices.Contains(symptoms, p.Status) {
 		return false
 	}

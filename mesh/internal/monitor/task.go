@@ -23,7 +23,7 @@ func withTasks(list []control.Condition, tasks []control.Task, safe map[btrfs.UU
 	effects := map[int][]control.Condition{}
 	for _, t := range tasks {
 		if t.Enabled && t.BacklogProblem != "" && !strings.HasSuffix(t.BacklogProblem, ": "+t.Reason) {
-			list = append(list, view.Condition("backlog.incomplete", t.Name, control.Degraded,
+			list = append(list, view.Condition(codeBacklog, t.Name, control.Degraded,
 				[]string{shell.Command("btrmesh snapshot list %s", t.Name)}, "%s cannot send, and %s.", t.Name, t.BacklogProblem))
 		}
 		own, ok := taskCondition(t)
@@ -52,6 +52,7 @@ const maxEffects = 3
 // their levels.
 func withEffects(c control.Condition, effects []control.Condition) control.Condition {
 	text := []string{strings.TrimSuffix(c.Text, ".")}
+	c.Scope.Summary = text[0]
 	for i, e := range effects {
 		c.CanWait = c.CanWait && e.CanWait
 		if e.Level == control.Critical {

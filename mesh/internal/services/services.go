@@ -113,7 +113,7 @@ func New(a Appliance) *Set {
 		Now: a.Now,
 	})
 	s.Inventory = inventory.New(inventory.Deps{
-		Catalog: s.Catalog, Clock: s.Clock,
+		Catalog: s.Catalog, Clock: s.Clock, Runs: a.Runs, Steps: a.Steps,
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Log: a.Log, Now: a.Now,
 		LegacyTasks:    holder.Reader[control.Task](s.Contact, holder.Tasks),

@@ -1,0 +1,170 @@
+package main
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/input"
+	"btrmesh/internal/parse"
+	"btrmesh/mesh/alert"
+	"btrmesh/mesh/control"
+)
+
+const (
+	flagAlertAppliance textFlag = "appliance"
+	flagAlertShare     textFlag = "share"
+	flagMailServer     textFlag = "server"
+	flagMailFrom       textFlag = "from"
+)
+
+// maxSecretBytes limits the file that --file names.
+const maxSecretBytes = 4 << 10
+
+func alertCommand() *cli.Command {
+	return group("alert",
+		leaf{
+			name: "add", args: []string{"KIND", "[DESTINATION]"}, dry: true, run: runAlertAdd,
+			flags: []cli.Flag{
+				flagName.define("call the channel `NAME` (default: its kind and a number)"),
+				flagFile.define("read the URL or the mail password from `FILE`"),
+				flagMailServer.define("send mail through `URL`: smtp[s]://[USER@]HOST[:PORT]"),
+				flagMailFrom.define("send mail as `ADDRESS` (default: the first recipient)"),
+			},
+		},
+		leaf{name: "list", run: runAlertList},
+		leaf{name: "remove", args: []string{"NAME"}, dry: true, run: runAlertRemove},
+		leaf{
+			name: "snooze", args: []string{"DURATION"}, dry: true, slow: true, run: runAlertSnooze,
+			flags: []cli.Flag{
+				flagAlertAppliance.define("only the alerts about `APPLIANCE`"),
+				flagAlertShare.define("only the alerts about `SHARE`"),
+			},
+		},
+		leaf{name: "test", slow: true, run: runAlertTest})
+}
+
+func runAlertAdd(s *session) error {
+	req := control.AddAlertChannel{
+		Kind: parse.Normalize(s.arg(0)), Name: s.text(flagName), Server: s.text(flagMailServer), From: s.text(flagMailFrom), Dry: s.dry,
+	}
+	err := alert.CheckKind(req.Kind)
+	if err != nil {
+		return err
+	}
+	destination := s.arg(1)
+	switch {
+	case req.Kind == "mail":
+		req.To = destination
+		if s.given(flagFile) || alert.NeedsPassword(req.Server) {
+			req.Password, err = s.secret("Password")
+		}
+	case destination == "" || destination == "-":
+		req.URL, err = s.secret("URL")
+	case s.given(flagFile):
+		err = control.Usage("give the URL as an argument or with --file, not both.")
+	default:
+		req.URL = destination
+	}
+	if err != nil {
+		return err
+	}
+	return ask(s, control.RouteAlertAdd, req, func(c control.AlertChannelChange) []string {
+		if c.Unchanged {
+			return []string{"✓ the channel " + c.Channel.Name + " already has these settings."}
+		}
+		return []string{"✓ added the channel " + c.Channel.Name + ". To try it: sudo btrmesh alert test"}
+	})
+}
+
+// secret reads one line from the file that --file names, or else from stdin. A terminal does not echo it.
+func (s *session) secret(prompt string) (string, error) {
+	path := s.text(flagFile)
+	if path == "" || path == "-" {
+		return s.hiddenInput(prompt)
+	}
+	content, err := readSecretFile(path)
+	if failure, ok := errors.AsType[*fs.PathError](err); ok {
+		err = failure.Err // the path may be a secret that was typed in the wrong place
+	}
+	if err != nil {
+		return "", control.Usage("cannot read --file: %v.", err)
+	}
+	line := strings.TrimRight(strings.TrimPrefix(string(content), "\ufeff"), "\r\n")
+	if len(content) > maxSecretBytes || strings.ContainsAny(line, "\r\n") {
+		return "", control.Usage("--file must contain one line of at most %d bytes.", maxSecretBytes)
+	}
+	return line, nil
+}
+
+func readSecretFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() //nolint:errcheck // only read
+	return io.ReadAll(io.LimitReader(f, maxSecretBytes+1))
+}
+
+func runAlertList(s *session) error {
+	a, err := call(s, control.RouteAlerts, control.None{})
+	if err != nil {
+		return err
+	}
+	channels := newTable([]string{"=NAME", "=KIND", "=ORIGIN", "PROBLEM"}, a.Value.Channels, func(c control.AlertChannel) row {
+		return row{false, []cell{textCell(c.Name), textCell(c.Kind), textCell(c.Origin), textCell(c.Problem)}}
+	})
+	const none = "No alert channel is set up. To add one: sudo btrmesh alert add ntfy"
+	return s.list(a.Head, a.Raw, channels, none, each(a.Value.Snoozes, s.snoozeLine)...)
+}
+
+func (s *session) snoozeLine(snooze control.Snooze) string {
+	return snooze.Subject() + " are snoozed for " + control.Duration(snooze.Until.Sub(s.now).Round(time.Minute)) + "."
+}
+
+func runAlertRemove(s *session) error {
+	req := control.RemoveAlertChannel{Name: s.arg(0), Dry: s.dry}
+	return ask(s, control.RouteAlertRemove, req, func(c control.AlertChannelChange) []string {
+		return []string{"✓ removed the channel " + c.Channel.Name + "."}
+	})
+}
+
+func runAlertSnooze(s *session) error {
+	req := control.SnoozeAlerts{Appliance: s.text(flagAlertAppliance), Share: s.text(flagAlertShare), Dry: s.dry}
+	// An empty variable in a script must not silence everything.
+	if s.given(flagAlertAppliance) && req.Appliance == "" || s.given(flagAlertShare) && req.Share == "" {
+		return control.Usage("--appliance and --share need a name.")
+	}
+	seconds, err := input.SecondsOrOff("DURATION", s.arg(0))
+	if err != nil {
+		return err
+	}
+	req.Seconds = seconds
+	req.End = seconds == 0
+	return ask(s, control.RouteAlertSnooze, req, func(c control.SnoozeChange) []string {
+		if len(c.Snoozes) == 0 {
+			return []string{"No such snooze is active."}
+		}
+		return each(c.Snoozes, func(snooze control.Snooze) string {
+			if req.End {
+				return "✓ ended the snooze of " + snooze.Subject() + "."
+			}
+			return "✓ " + s.snoozeLine(snooze)
+		})
+	})
+}
+
+func runAlertTest(s *session) error {
+	return ask(s, control.RouteAlertTest, control.None{}, func(ways []string) []string {
+		if len(ways) == 0 { // only an older daemon treats this as a success
+			return []string{"No alerts are configured. " +
+				"Set command, webhook or mail under [alerts], then run: sudo systemctl restart btrmesh"}
+		}
+		return []string{"✓ a test message was sent by " + strings.Join(ways, ", ") + "."}
+	})
+}

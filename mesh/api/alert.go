@@ -1,0 +1,156 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/mesh/alert"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/monitor"
+	"btrmesh/mesh/peers"
+	"btrmesh/state"
+)
+
+// teller returns the Teller of the appliance, or one that knows only the added channels.
+func (a *API) teller() *alert.Teller {
+	if a.Teller != nil {
+		return a.Teller
+	}
+	return &alert.Teller{Store: a.Store}
+}
+
+// Alerts lists the alert channels and the snoozes.
+func (a *API) Alerts(context.Context, control.None) (control.Alerts, error) {
+	channels, err := a.teller().Channels()
+	if err != nil {
+		return control.Alerts{}, err
+	}
+	snoozes, err := a.svc.Monitor.Snoozes()
+	if err != nil {
+		return control.Alerts{}, err
+	}
+	return control.Alerts{Channels: channels, Snoozes: snoozes}, nil
+}
+
+// AddAlertChannel adds a channel, which then receives the problems that still last.
+func (a *API) AddAlertChannel(_ context.Context, req control.AddAlertChannel) (control.AlertChannelChange, error) {
+	added, isNew, err := a.teller().Add(req)
+	if err != nil {
+		return control.AlertChannelChange{}, err
+	}
+	if !isNew {
+		return control.AlertChannelChange{Channel: added, Unchanged: true}, nil
+	}
+	return control.AlertChannelChange{Channel: added, Plan: req.Would("add the %s channel %s", added.Kind, added.Name)}, nil
+}
+
+// RemoveAlertChannel removes a channel that AddAlertChannel added.
+func (a *API) RemoveAlertChannel(_ context.Context, req control.RemoveAlertChannel) (control.AlertChannelChange, error) {
+	removed, err := a.teller().Remove(req)
+	if err != nil {
+		return control.AlertChannelChange{}, err
+	}
+	return control.AlertChannelChange{Channel: removed, Plan: req.Would("remove the %s channel %s", removed.Kind, removed.Name)}, nil
+}
+
+// SnoozeAlerts starts or ends a snooze. It changes no warning and no verdict.
+func (a *API) SnoozeAlerts(ctx context.Context, req control.SnoozeAlerts) (control.SnoozeChange, error) {
+	switch {
+	case req.Appliance != "" && req.Share != "":
+		return control.SnoozeChange{}, control.Usage("a snooze is for an appliance or for a share, not for both.")
+	case req.End && req.Seconds != 0:
+		return control.SnoozeChange{}, control.Usage("ending a snooze takes no duration.")
+	case req.End:
+		return a.endSnoozes(req)
+	case req.Seconds <= 0 || req.Seconds > int64(monitor.MaxSnooze/time.Second):
+		return control.SnoozeChange{}, control.Usage("a snooze lasts between one second and 365 days.")
+	}
+	length := time.Duration(req.Seconds) * time.Second
+	snooze := state.Snooze{Share: req.Share, Until: a.Now().Add(length).Truncate(time.Second)}
+	if req.Appliance != "" {
+		p, err := a.resolvePeer(req.Appliance)
+		if err != nil {
+			return control.SnoozeChange{}, err
+		}
+		snooze.Appliance = p.ID
+	}
+	if req.Share != "" {
+		if err := a.checkMonitored(ctx, req.Share); err != nil {
+			return control.SnoozeChange{}, err
+		}
+	}
+	started, err := a.svc.Monitor.Snooze(snooze, req.DryRun)
+	if err != nil {
+		return control.SnoozeChange{}, err
+	}
+	return control.SnoozeChange{Snoozes: started, Plan: req.Would("snooze %s for %s", started[0].Subject(), control.Duration(length))}, nil
+}
+
+// checkMonitored returns an error unless an alert can name the share.
+func (a *API) checkMonitored(ctx context.Context, share string) error {
+	inv, err := a.svc.Inventory.Refresh(ctx, peers.SurveyTime)
+	if err != nil {
+		return err
+	}
+	hasTask := slices.ContainsFunc(inv.Tasks(), func(t inventory.Task) bool { return t.ShareName == share })
+	hasGoal := slices.ContainsFunc(inv.Goals(), func(g inventory.Goal) bool { return g.Name == share })
+	hasCopy := slices.ContainsFunc(inv.Copies(), func(c inventory.Copy) bool { return string(c.ID.Key) == share })
+	if !hasTask && !hasGoal && !hasCopy {
+		return control.Errorf(control.CodeShareNotFound, "no replicated share is called %q.", share).Hint("btrmesh status")
+	}
+	return nil
+}
+
+func (a *API) endSnoozes(req control.SnoozeAlerts) (control.SnoozeChange, error) {
+	current, err := a.svc.Monitor.Snoozes()
+	if err != nil {
+		return control.SnoozeChange{}, err
+	}
+	appliance := req.Appliance
+	// The appliance of a snooze may have left the mesh since.
+	if appliance != "" && !slices.ContainsFunc(current, func(s control.Snooze) bool { return s.Appliance == appliance }) {
+		p, err := a.resolvePeer(appliance)
+		if err != nil {
+			return control.SnoozeChange{}, err
+		}
+		appliance = a.Peers.NameOf(p.ID)
+	}
+	endsAll := appliance == "" && req.Share == ""
+	ended, err := a.svc.Monitor.EndSnoozes(func(s control.Snooze) bool {
+		return endsAll || s.Appliance == appliance && s.Share == req.Share
+	}, req.DryRun)
+	if err != nil || len(ended) == 0 {
+		return control.SnoozeChange{Snoozes: ended}, err
+	}
+	var subjects []string
+	for _, s := range ended {
+		subjects = append(subjects, s.Subject())
+	}
+	return control.SnoozeChange{Snoozes: ended, Plan: req.Would("end the snooze of %s", strings.Join(subjects, ", "))}, nil
+}
+
+// alertNotices says that no channel exists and which alerts are snoozed. These notices are causes but not
+// warnings, so that `status --check` stays silent on a healthy appliance that cron watches.
+func (a *API) alertNotices(snoozes []control.Snooze) []control.Condition {
+	notices := a.svc.Monitor.SnoozeNotices(snoozes)
+	if unheard := a.teller().Unheard(); unheard != nil {
+		notices = append(notices, *unheard)
+	}
+	return notices
+}
+
+// causes returns the causes of warnings, followed by the notices about alerts.
+func (a *API) causes(warnings []control.Condition) ([]control.Cause, error) {
+	snoozes, err := a.svc.Monitor.Snoozes()
+	if err != nil {
+		return nil, err
+	}
+	notices, err := a.svc.Monitor.WithoutDismissed(a.alertNotices(snoozes))
+	if err != nil {
+		return nil, err
+	}
+	return a.svc.Monitor.Causes(slices.Concat(warnings, notices), snoozes), nil
+}
