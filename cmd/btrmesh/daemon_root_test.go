@@ -286,6 +286,9 @@ func TestBundle_OmitsDaemonSecrets(t *testing.T) {
 	if code != 0 || secret == "" {
 		t.Fatalf("no invite in %q", invite)
 	}
+	if code, _, errs := runArgs(t, "alert", "add", "ntfy", "http://127.0.0.1:1/canary-topic", "--socket", socket); code != 0 {
+		t.Fatal(errs)
+	}
 	runArgs(t, "alert", "test", "--socket", socket) // fails with an explanation
 	if code, _, errs := runArgs(t, "debug", "bundle", "--socket", socket, "--config", path, "-o", file); code != 0 {
 		t.Fatal(errs)

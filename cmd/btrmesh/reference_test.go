@@ -103,7 +103,7 @@ var settingDocs = map[string]struct{ byDefault, meaning string }{
 	"alerts.teams":     {"none", "URL of a Teams workflow."},
 	"alerts.ca":        {"none", "PEM file with additional certificates to trust for mail and HTTPS."},
 	"alerts.heartbeat": {"none", "Health-check URL, requested every minute unless a condition is critical."},
-	"alerts.quiet":     {"none", "Hours in which only critical alerts are sent, such as `22:00-07:00`."},
+	"alerts.quiet":     {"none", "Hours in which only critical problems and mass changes are reported, such as `22:00-07:00`."},
 }
 
 func settingRows(t *testing.T) string {

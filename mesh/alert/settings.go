@@ -89,9 +89,6 @@ func (s settings) channelNames() []string {
 
 // check returns an error for the first setting that cannot work.
 func (s settings) check() error {
-	if s.unread != nil {
-		return s.unread
-	}
 	for _, added := range s.added {
 		if err := checkAdded(added); err != nil {
 			return fmt.Errorf("%s: %w", added.Name, err)

@@ -26,6 +26,9 @@ func (t *Teller) Failed() *control.Condition {
 			Text: fmt.Sprintf("alerts cannot be recorded, so a restart may repeat or lose some: %s.", oneLine(err)),
 		}
 	}
+	if c.unread != nil {
+		return undeliverable(c.unread)
+	}
 	return nil
 }
 
