@@ -29,7 +29,7 @@ const maxSecretBytes = 4 << 10
 func alertCommand() *cli.Command {
 	return group("alert",
 		leaf{
-			name: "add", args: []string{"KIND", "[DESTINATION]"}, dry: true, run: runAlertAdd,
+			name: "add", args: []string{"KIND", "[DESTINATION]"}, dry: true, takesSecret: true, run: runAlertAdd,
 			flags: []cli.Flag{
 				flagName.define("call the channel `NAME` (default: its kind and a number)"),
 				flagFile.define("read the URL or the mail password from `FILE`"),

@@ -107,6 +107,8 @@ type leaf struct {
 	local bool                     // it works without a running daemon
 	check func(*cli.Context) error // validates combinations of flags; may be nil
 	run   func(*session) error
+
+	takesSecret bool // errors must not quote its arguments
 }
 
 // command converts l to a cli.Command and adds the global flags.
@@ -177,6 +179,8 @@ func (l leaf) checkArgs(c *cli.Context) error {
 	switch {
 	case len(given) < least:
 		return withUsage(c, control.Usage("%s needs %s.", commandPath(c), l.argName(len(given))))
+	case len(given) > len(l.args) && l.takesSecret:
+		return withUsage(c, control.Usage("%s has too many arguments.", commandPath(c)))
 	case len(given) > len(l.args) && !l.isVariadic():
 		return withUsage(c, control.Usage("%s does not take %q.", commandPath(c), given[len(l.args)]))
 	}

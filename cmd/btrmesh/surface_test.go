@@ -69,7 +69,10 @@ func currentSurface(t *testing.T) surface {
 	s.addOutput(t, "state.restore", restoreResult{})
 	s.addOutput(t, "debug.send", sendResult{})
 	s.addOutput(t, "debug.receive", receiveResult{})
-	s.addOutput(t, "webhook", alert.Message{Subject: "task", Level: control.Critical, Hints: []string{"hint"}})
+	s.addOutput(t, "webhook", alert.Message{
+		Subject: "task", Level: control.Critical, Hints: []string{"hint"},
+		Shares: []string{"photos"}, Urgent: true,
+	})
 	s.addMetrics(t)
 	return s
 }
