@@ -13,7 +13,8 @@ const cursorItems = 256
 // of one inode, whether they exist or not.
 type cursor struct {
 	subvolume   *os.File
-	first, last key // the range that items covers
+	readAhead   bool // also read the following inodes, for a caller that visits most of them
+	first, last key  // the range that items covers
 	items       []item
 	data        []byte // backs items
 }
@@ -37,7 +38,9 @@ func (c *cursor) find(k key) (item, error) {
 
 func (c *cursor) load(from key) error {
 	c.first, c.last, c.items, c.data = from, key{from.id, math.MaxUint8, math.MaxUint64}, c.items[:0], c.data[:0]
-	if from.kind == typeInodeItem { // often the only item needed, and a single key takes one system call
+	if c.readAhead {
+		c.last = lastKey()
+	} else if from.kind == typeInodeItem { // often the only item needed, and a single key takes one system call
 		c.last = from
 	}
 	for it, err := range search(c.subvolume, ownTree, from, c.last) {

@@ -2,6 +2,7 @@ package btrfs
 
 import (
 	"io/fs"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,23 +13,76 @@ import (
 // MountedSubvolumes returns the IDs of the pool's subvolumes that are mounted, whole or in part, in
 // the mount namespace of this process.
 func (p *Pool) MountedSubvolumes() (map[uint64]bool, error) {
-	table, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("btrfs"))
+	table, own, err := p.mountTable()
 	if err != nil {
-		return nil, fail("list mounts", mountTable, err)
-	}
-	ownID := p.MountID()
-	own := slices.IndexFunc(table, func(m *mountinfo.Info) bool { return uint64(m.ID) == ownID })
-	if own < 0 {
-		return nil, fail("find mount of", p.path, fs.ErrNotExist)
+		return nil, err
 	}
 	mounted := map[uint64]bool{}
 	for _, m := range table {
-		_, value, _ := strings.Cut(m.VFSOptions, ",subvolid=")
-		value, _, _ = strings.Cut(value, ",")
-		id, err := strconv.ParseUint(value, 10, 64)
-		if err == nil && m.Major == table[own].Major && m.Minor == table[own].Minor {
+		if id, ok := mountedSubvolume(m, own); ok {
 			mounted[id] = true
 		}
 	}
 	return mounted, nil
+}
+
+// mountTable returns the mounts of this process, and the one that the pool was opened on.
+func (p *Pool) mountTable() (table []*mountinfo.Info, own *mountinfo.Info, err error) {
+	table, err = mountinfo.GetMounts(nil)
+	if err != nil {
+		return nil, nil, fail("list mounts", mountTable, err)
+	}
+	ownID := p.MountID()
+	i := slices.IndexFunc(table, func(m *mountinfo.Info) bool { return uint64(m.ID) == ownID })
+	if i < 0 {
+		return nil, nil, fail("find mount of", p.path, fs.ErrNotExist)
+	}
+	return table, table[i], nil
+}
+
+// mountedSubvolume returns the ID of the subvolume that m shows, or false if m is not on the file system of own.
+func mountedSubvolume(m, own *mountinfo.Info) (uint64, bool) {
+	_, value, _ := strings.Cut(m.VFSOptions, ",subvolid=")
+	value, _, _ = strings.Cut(value, ",")
+	id, err := strconv.ParseUint(value, 10, 64)
+	return id, err == nil && m.Major == own.Major && m.Minor == own.Minor
+}
+
+// mountPointsIn returns the paths, relative to a subvolume, on which something is mounted through any
+// mount of the file system.
+func (p *Pool) mountPointsIn(subvolume uint64) ([]string, error) {
+	table, own, err := p.mountTable()
+	if err != nil {
+		return nil, err
+	}
+	prefix := "/"
+	if subvolume != treeTop {
+		f, err := readEnclosing(p.dir, subvolume)
+		if err != nil {
+			return nil, err
+		}
+		name, _, err := f.nameOf(location{tree: treeTop}, subvolume, findDir(p.dir))
+		if err != nil {
+			return nil, err
+		}
+		prefix = "/" + name + "/"
+	}
+	ofPool := map[int]*mountinfo.Info{}
+	for _, m := range table {
+		if _, ok := mountedSubvolume(m, own); ok {
+			ofPool[m.ID] = m
+		}
+	}
+	var paths []string
+	for _, m := range table {
+		parent := ofPool[m.Parent]
+		if parent == nil {
+			continue
+		}
+		fromTop := path.Join(parent.Root, strings.TrimPrefix(m.Mountpoint, parent.Mountpoint))
+		if inside, ok := strings.CutPrefix(fromTop, prefix); ok && inside != "" {
+			paths = append(paths, inside)
+		}
+	}
+	return paths, nil
 }

@@ -35,6 +35,11 @@ type Volumes interface {
 	Restore(ctx context.Context, snap receive.Received, name string) error
 	Promote(ctx context.Context, replica receive.Replica, snap receive.Received, name string) (receive.Promotion, error)
 
+	PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error)
+	Revert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error)
+	CreateNested(ctx context.Context, parent btrfs.Share, path string) (btrfs.Share, error)
+	Freeze(ctx context.Context, share btrfs.Share) error
+
 	// CreateShare makes an empty share.
 	CreateShare(name string) error
 	// WriteFile sets the content of a file and makes the directories it needs.
@@ -81,6 +86,11 @@ func Suite(t *testing.T, open func(t *testing.T) Volumes) {
 		{"a cascaded snapshot keeps its origin", cascadedSend},
 		{"a restored snapshot is a share", restored},
 		{"a promoted replica is marked and fails back incrementally", promoteAndFailBack},
+		{"a revert does what its plan says", revertFollowsPlan},
+		{"a cancelled revert can be finished", revertResumes},
+		{"a revert leaves nested shares alone", revertSparesNested},
+		{"invalid reverts fail", revertErrors},
+		{"a nested share is created once", nestedIsCreated},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(newFixture(t, open)) })
 	}

@@ -1,0 +1,58 @@
+package btrfs
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/moby/sys/mountinfo"
+	"golang.org/x/sys/unix"
+)
+
+// CheckIdle reports whether a share's files can be replaced. It returns a [*RootFileSystemError] if the
+// share holds the root directory of process 1 or of this process, and an [*InUseError] if a file is open
+// or mapped for writing. It needs the same privileges as [Pool.Freeze].
+func (p *Pool) CheckIdle(ctx context.Context, share Share) error {
+	dir, err := p.openKnown(share.ID, share.UUID)
+	if err != nil {
+		return fail("open share", p.path+"/"+share.Name, err)
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	isRoot, err := p.isRootFileSystem(dir, share.ID)
+	if err != nil {
+		return fmt.Errorf("check whether %s is the root file system: %w", share.Name, err)
+	}
+	if isRoot {
+		return &RootFileSystemError{Share: share.Name}
+	}
+	return checkNoWriters(ctx, dir, share.Name)
+}
+
+func (p *Pool) isRootFileSystem(subvolume *os.File, id uint64) (bool, error) {
+	var share, root unix.Stat_t
+	if err := unix.Fstat(int(subvolume.Fd()), &share); err != nil {
+		return false, err
+	}
+	if err := unix.Stat("/", &root); err != nil {
+		return false, err
+	}
+	if root.Dev == share.Dev { // each subvolume has its own device number
+		return true, nil
+	}
+	_, own, err := p.mountTable()
+	if err != nil {
+		return false, err
+	}
+	// Unlike /proc/1/root, the mount table is readable without the right to trace the process.
+	file, err := os.Open(process(1).path("mountinfo"))
+	if err != nil {
+		return false, err
+	}
+	defer file.Close() //nolint:errcheck // opened for reading
+	table, err := mountinfo.GetMountsFromReader(file, mountinfo.FSTypeFilter("btrfs"))
+	return slices.ContainsFunc(table, func(m *mountinfo.Info) bool {
+		mounted, ok := mountedSubvolume(m, own)
+		return m.Mountpoint == "/" && ok && mounted == id
+	}), err
+}

@@ -1,0 +1,340 @@
+package btrfs
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// revertPlan lists the steps that make a live subvolume equal to a snapshot.
+//
+// The plan pairs each inode of the snapshot with at most one live inode: with its twin, which is the same
+// inode in a subvolume of common ancestry, or else with an inode that has its name and type. Inodes without
+// a partner are created or removed. No step leaves a record, so an interrupted revert is just another state
+// to plan from.
+type revertPlan struct {
+	revertTrees
+	Reversion
+
+	partners   map[uint64]handle // the live inodes that the steps need, by their number in the snapshot
+	locked     map[handle]InodeFlags
+	rewrites   []uint64 // files of the snapshot whose partners have other content
+	placements []placement
+	removals   []removal             // a directory follows its entries
+	repairs    map[uint64]InodeFlags // inodes of the snapshot whose partners get its attributes and these flags
+}
+
+// placement gives a name to an inode of the snapshot, and creates the inode if it has no partner.
+type placement struct {
+	entryName           // in the snapshot
+	number    uint64    // in the snapshot, or subvolumeEntry for an empty directory
+	depth     int       // of the directory
+	occupant  uint64    // the live inode that has the name; 0 if none
+	from      *liveName // the current name of a directory that is moved
+}
+
+// liveName is a name in a live directory.
+type liveName struct {
+	dir  handle
+	name string
+}
+
+type removal struct {
+	liveName
+	isDir bool
+}
+
+// stepBytes estimates the metadata that one step writes, including its duplicate.
+const stepBytes = 2 << 10
+
+// revertPlanner builds a revertPlan.
+type revertPlanner struct {
+	*revertPlan
+	pins    pins
+	running map[uint64]bool // live files that cannot be written because they are being executed
+
+	related    bool            // inodes can have twins
+	candidates map[uint64]bool // see [Pool.candidates]
+	disowned   map[uint64]bool // inodes that are treated as having no twin
+	claimed    map[uint64]bool // hard-linked live files that were paired by name
+	replaced   map[uint64]bool // twins that count as replaced unless they also get a new name
+	depths     map[uint64]int  // of directories in the snapshot
+}
+
+func (p *Pool) planRevert(ctx context.Context, t revertTrees, keep []string, running map[uint64]bool) (*revertPlan, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if err := SyncFS(t.live.root); err != nil { // the tree search sees neither dirty data nor delayed items
+		return nil, err
+	}
+	pinned, err := p.pinRequestFor(t.live.id, keep)
+	if err != nil {
+		return nil, err
+	}
+	liveRoot, err := t.live.needInode(rootInode)
+	if err != nil {
+		return nil, err
+	}
+	toRoot, err := t.to.needInode(rootInode)
+	if err != nil {
+		return nil, err
+	}
+	planner := revertPlanner{
+		revertPlan: &revertPlan{
+			revertTrees: t, partners: map[uint64]handle{}, locked: map[handle]InodeFlags{}, repairs: map[uint64]InodeFlags{},
+		},
+		// Only a walk by name can leave out the private directory.
+		related: liveRoot.isSame(toRoot.fileInode) && pinned.private == "",
+		running: running, candidates: map[uint64]bool{}, disowned: map[uint64]bool{}, claimed: map[uint64]bool{},
+		replaced: map[uint64]bool{}, depths: map[uint64]int{rootInode: 0},
+	}
+	if planner.related {
+		planner.candidates, err = p.candidates(ctx, t)
+		if err != nil {
+			return nil, err
+		}
+	}
+	if err := planner.pinAll(pinned); err != nil {
+		return nil, err
+	}
+	if planner.related {
+		err = planner.compareCandidates(ctx)
+	} else {
+		err = planner.compareDirs(ctx, liveRoot, toRoot, 0)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return planner.finish()
+}
+
+func (p *revertPlanner) finish() (*revertPlan, error) {
+	// A directory can be moved into another once all ancestors of that one are in place.
+	slices.SortStableFunc(p.placements, func(a, b placement) int { return cmp.Compare(a.depth, b.depth) })
+	p.Replaced += int64(len(p.replaced))
+	p.NeedBytes += p.steps() * stepBytes
+	needsLocks := len(p.locked) > 0
+	for _, flags := range p.repairs {
+		needsLocks = needsLocks || flags&lockFlags != 0
+	}
+	if needsLocks {
+		return p.revertPlan, checkCanUnlock()
+	}
+	return p.revertPlan, nil
+}
+
+func (p *revertPlan) steps() int64 {
+	return int64(len(p.rewrites) + len(p.placements) + len(p.removals) + len(p.repairs))
+}
+
+// disown ends the pairing of an inode with its twin.
+func (p *revertPlanner) disown(inode fullInode) {
+	if inode.number > rootInode {
+		p.disowned[inode.number] = true
+		p.candidates[inode.number] = true
+	}
+}
+
+func (p *revertPlanner) areTwins(a, b fullInode) bool {
+	return p.related && a.exists() && a.isSame(b.fileInode) && a.format() == b.format() && !p.disowned[a.number]
+}
+
+// twinIn returns the twin of an inode in the other tree, or zero.
+func (p *revertPlanner) twinIn(other fileTree, inode fullInode) (fullInode, error) {
+	if !p.related {
+		return fullInode{}, nil
+	}
+	twin, err := other.findInode(inode.number)
+	if err != nil || !p.areTwins(inode, twin) {
+		return fullInode{}, err
+	}
+	return twin, nil
+}
+
+// compareCandidates compares the twins among the candidates. It reaches all other inodes through the
+// directories.
+func (p *revertPlanner) compareCandidates(ctx context.Context) error {
+	dirs := map[uint64]bool{}
+	for _, number := range slices.Sorted(maps.Keys(p.candidates)) {
+		live, to, err := p.versions(ctx, number)
+		if err != nil {
+			return err
+		}
+		if !live.exists() || !to.exists() {
+			continue
+		}
+		if p.areTwins(live, to) && to.isDir() {
+			dirs[number] = true
+			continue
+		}
+		if p.areTwins(live, to) {
+			if err := p.compareTwinFiles(ctx, live, to); err != nil {
+				return err
+			}
+		}
+		if !p.areTwins(live, to) { // entries with this number look equal, but are not
+			if err := p.addParents(dirs, number); err != nil {
+				return err
+			}
+		}
+	}
+	for _, number := range slices.Sorted(maps.Keys(dirs)) {
+		live, to, err := p.versions(ctx, number)
+		if err != nil {
+			return err
+		}
+		if !p.areTwins(live, to) {
+			continue
+		}
+		depth, err := p.depthOf(number)
+		if err != nil {
+			return err
+		}
+		if err := p.compareDirs(ctx, live, to, depth); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// versions returns the inodes that have a number in each tree.
+func (p *revertPlanner) versions(ctx context.Context, number uint64) (live, to fullInode, err error) {
+	if ctx.Err() != nil {
+		return live, to, context.Cause(ctx)
+	}
+	to, err = p.to.findInode(number)
+	if err != nil {
+		return live, to, err
+	}
+	live, err = p.live.findInode(number)
+	return live, to, err
+}
+
+// addParents adds the directories in which either tree has an inode number.
+func (p *revertPlanner) addParents(dirs map[uint64]bool, number uint64) error {
+	for _, t := range []fileTree{p.live, p.to} {
+		names, err := t.namesOf(number)
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			dirs[name.dir] = true
+		}
+	}
+	return nil
+}
+
+func (p *revertPlanner) depthOf(dir uint64) (int, error) {
+	if depth, known := p.depths[dir]; known {
+		return depth, nil
+	}
+	name, err := p.to.nameOf(dir)
+	if err != nil {
+		return 0, err
+	}
+	depth, err := p.depthOf(name.dir)
+	p.depths[dir] = depth + 1
+	return depth + 1, err
+}
+
+func (p *revertPlanner) compareTwinFiles(ctx context.Context, live, to fullInode) error {
+	verdict, err := p.compareFiles(ctx, live, to)
+	switch verdict {
+	case fileUnusable:
+		p.disown(live)
+	case fileRepaired:
+		p.replaced[to.number] = true
+	case fileEqual:
+	}
+	return err
+}
+
+// fileVerdict says whether a live file can be the partner of a file in the snapshot.
+type fileVerdict int
+
+const (
+	fileUnusable fileVerdict = iota
+	fileEqual
+	fileRepaired // in place
+)
+
+// compareFiles compares two inodes of one type other than directory, and plans the repair if there is one.
+func (p *revertPlanner) compareFiles(ctx context.Context, live, to fullInode) (fileVerdict, error) {
+	same, err := p.sameContent(ctx, live, to)
+	if err != nil {
+		return fileUnusable, p.to.failAt("compare", to.number, "", err)
+	}
+	if !same {
+		// Whoever planted another file under the name may still have it open.
+		isTrusted := p.areTwins(live, to) || live.uid == to.uid
+		isWritable := to.isRegular() && live.flags&flagVerity == 0 && !p.running[live.number]
+		if !isTrusted || !isWritable {
+			return fileUnusable, nil
+		}
+		p.rewrites = append(p.rewrites, to.number)
+		p.repair(live, to)
+		return fileRepaired, p.countData(to)
+	}
+	same, err = p.sameAttributes(live, to)
+	if err != nil || same && live.times[1] == to.times[1] {
+		return fileEqual, err
+	}
+	p.repair(live, to)
+	return fileRepaired, nil
+}
+
+// sameContent compares the parts of two inodes that restoreAttributes cannot change.
+func (p *revertPlanner) sameContent(ctx context.Context, live, to fullInode) (bool, error) {
+	switch to.format() {
+	case unix.S_IFREG:
+		if (live.flags^p.wantedFlags(live, to))&dataFlags != 0 {
+			return false, nil
+		}
+		return p.sameData(ctx, live, to)
+	case unix.S_IFLNK:
+		have, err := p.live.linkTarget(live.number)
+		if err != nil {
+			return false, err
+		}
+		want, err := p.to.linkTarget(to.number)
+		return have == want, err
+	}
+	return live.device == to.device, nil
+}
+
+// countData accounts for a file whose content is restored.
+func (p *revertPlanner) countData(to fullInode) error {
+	const extentBytes = 256 // a file extent item and its back reference, duplicated
+	if !to.isRegular() {
+		return nil
+	}
+	extents, err := p.to.dataExtents(to, p.blockSize)
+	p.Bytes += int64(to.size)
+	for _, e := range extents {
+		p.NeedBytes += extentBytes + 2*int64(len(e.inline))
+	}
+	if to.flags&(flagNoChecksums|flagNoCOW) == flagNoChecksums { // may have to be copied
+		p.NeedBytes += int64(to.allocated)
+	}
+	return err
+}
+
+// repair plans to give the attributes of to to its partner live, which is zero if it must be created.
+func (p *revertPlanner) repair(live, to fullInode) {
+	p.repairs[to.number] = p.wantedFlags(live, to)
+	if live.exists() {
+		p.partners[to.number] = live.handle()
+		p.unlock(live)
+	}
+}
+
+// unlock notes that a step changes a live inode or its names.
+func (p *revertPlanner) unlock(live fullInode) {
+	if live.flags&lockFlags != 0 {
+		p.locked[live.handle()] = live.flags
+	}
+}

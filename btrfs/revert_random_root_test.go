@@ -1,0 +1,312 @@
+//go:build root
+
+package btrfs_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"math"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/btrfs/receive"
+)
+
+var revertSeeds = flag.Uint64("revert.seeds", 4, "seeds for each ancestry in TestRevert_RandomTrees")
+
+// fuse is a context that kills the process at a given check for cancellation. Those occur between steps
+// and while a file is half restored.
+type fuse struct {
+	context.Context //nolint:containedctx // it is a context
+	left            int
+}
+
+func (f *fuse) Err() error {
+	if f.left--; f.left < 0 {
+		return unix.Kill(os.Getpid(), unix.SIGKILL)
+	}
+	return nil
+}
+
+// killedRevert describes a revert for a child process.
+type killedRevert struct {
+	Pool, Share string
+	To          btrfs.UUID
+	Checks      int // that succeed after the plan
+}
+
+const killedRevertVariable = "BTRMESH_TEST_KILLED_REVERT"
+
+// revertIfChild runs the revert that the parent asked for, if there is one.
+func revertIfChild(t *testing.T) (isChild bool) {
+	t.Helper()
+	text := os.Getenv(killedRevertVariable)
+	if text == "" {
+		return false
+	}
+	var job killedRevert
+	must(t, json.Unmarshal([]byte(text), &job))
+	p := openPool(t, job.Pool)
+	share, err := p.Share(t.Context(), job.Share)
+	must(t, err)
+	r := btrfs.RevertRequest{Share: share, To: job.To}
+	ctx := &fuse{t.Context(), math.MaxInt}
+	_, err = p.PlanRevert(ctx, r)
+	must(t, err)
+	ctx.left = math.MaxInt - ctx.left + job.Checks
+	_, err = p.Revert(ctx, r)
+	must(t, err)
+	return true
+}
+
+// revertAndKill runs a revert in a child process, and reports whether that was killed before it finished.
+func revertAndKill(t *testing.T, p *btrfs.Pool, r btrfs.RevertRequest, checks int) bool {
+	t.Helper()
+	job, err := json.Marshal(killedRevert{p.Path(), r.Share.Name, r.To, checks})
+	must(t, err)
+	child := exec.Command(os.Args[0], "-test.run=^TestRevert_RandomTrees$")
+	child.Env = append(os.Environ(), killedRevertVariable+"="+string(job))
+	out, err := child.CombinedOutput()
+	if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exit.Exited()) {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return err != nil
+}
+
+// sendTo receives a snapshot in dir, which it creates, and returns the path of the copy.
+func sendTo(t *testing.T, dir, snapshot string) string {
+	t.Helper()
+	must(t, os.MkdirAll(dir, 0o755))
+	stream := filepath.Join(t.TempDir(), "stream")
+	run(t, "btrfs", "send", "-q", "-f", stream, snapshot)
+	run(t, "btrfs", "receive", "-f", stream, dir)
+	return filepath.Join(dir, filepath.Base(snapshot))
+}
+
+// replicate sends a snapshot to another pool. If it has a parent, own is that snapshot in the other pool.
+func replicate(t *testing.T, from, to *btrfs.Pool, s btrfs.Snapshot, parent btrfs.UUID, own ...btrfs.Snapshot) receive.Received {
+	t.Helper()
+	stream, _ := send(t, from, btrfs.SendRequest{Snapshot: s.UUID, Parent: parent})
+	spec := receive.Spec{Own: own, Subject: receive.Subject{
+		Source: "SOURCEAAAAAAAAAAAAAAAAAAAA", SourceName: "attic", Share: "share", ShareUUID: s.ShareUUID, Task: "task", Run: 1,
+		Snapshot: s.Origin, CTransID: s.CTransID, Taken: s.Time,
+	}}
+	if len(own) > 0 {
+		spec.Parent = own[0].UUID
+	}
+	got, err := receive.NewTarget(to, slog.New(slog.DiscardHandler)).Receive(t.Context(), spec, bytes.NewReader(stream))
+	must(t, err)
+	return got
+}
+
+func snapshotAt(t *testing.T, from, to string, readOnly bool) string {
+	t.Helper()
+	source, err := os.Open(from)
+	must(t, err)
+	must(t, btrfs.CreateSnapshot(openDir(t, filepath.Dir(to)), filepath.Base(to), source, readOnly))
+	must(t, source.Close())
+	return to
+}
+
+func uuidAt(t *testing.T, path string) btrfs.UUID {
+	t.Helper()
+	s, err := btrfs.Info(openDir(t, path))
+	must(t, err)
+	return s.UUID
+}
+
+// ancestries holds functions that return the path of a snapshot to revert to. The share has files already,
+// and is changed afterwards. work is the path of the pool.
+var ancestries = map[string]func(t *testing.T, share, work string, seed uint64) string{
+	"own snapshot": func(t *testing.T, share, work string, _ uint64) string {
+		t.Helper()
+		return snapshotAt(t, share, work+"/to", true)
+	},
+	"received descendant": func(t *testing.T, share, work string, seed uint64) string {
+		t.Helper()
+		home, remote := openPool(t, work), newPool(t, "")
+		original, err := home.Share(t.Context(), share)
+		must(t, err)
+		base := snapshot(t, home, original, "task")
+		replica := replicate(t, home, remote, base, btrfs.UUID{})
+		must(t, receive.NewTarget(remote, slog.New(slog.DiscardHandler)).Restore(t.Context(), replica, "promoted"))
+		promoted, err := remote.Share(t.Context(), "promoted")
+		must(t, err)
+		must(t, btrfstest.Mutate(promoted.Path, seed+1000, 100))
+		replicate(t, remote, home, snapshot(t, remote, promoted, "task"), replica.UUID, base)
+		found, err := filepath.Glob(work + "/.btrmesh/replicas/*/*/*/data")
+		must(t, err)
+		return found[0]
+	},
+	"descendant of deleted snapshots": func(t *testing.T, share, work string, seed uint64) string {
+		t.Helper()
+		base := snapshotAt(t, share, work+"/base", true)
+		branch := snapshotAt(t, base, work+"/branch", false)
+		must(t, btrfstest.Mutate(branch, seed+1000, 100))
+		to := snapshotAt(t, branch, work+"/to", true)
+		run(t, "btrfs", "subvolume", "delete", base, branch)
+		return to
+	},
+	"unrelated copy": func(t *testing.T, share, work string, _ uint64) string {
+		t.Helper()
+		return sendTo(t, work+"/in", snapshotAt(t, share, work+"/to", true))
+	},
+	"unrelated tree with the same names": func(t *testing.T, _, work string, seed uint64) string {
+		t.Helper()
+		must(t, btrfs.CreateSubvolume(openDir(t, work), "other"))
+		must(t, btrfstest.Mutate(work+"/other", seed, 150))
+		must(t, btrfstest.Mutate(work+"/other", seed+1000, 100))
+		return snapshotAt(t, work+"/other", work+"/to", true)
+	},
+}
+
+func TestRevert_RandomTrees(t *testing.T) {
+	if revertIfChild(t) {
+		return
+	}
+	for name, makeSnapshot := range ancestries {
+		for seed := range *revertSeeds {
+			t.Run(fmt.Sprintf("%s/%d", name, seed), func(t *testing.T) {
+				p := newPool(t, []string{"", "compress=zstd"}[seed%2])
+				share := newShare(t, p, "share")
+				mounted := bind(t, share.Path)
+				must(t, btrfstest.Mutate(mounted, seed, 300))
+				to := makeSnapshot(t, share.Path, p.Path(), seed)
+				r := btrfs.RevertRequest{Share: share, To: uuidAt(t, to)}
+				rng := rand.New(rand.NewPCG(seed, 0))
+
+				// The second round starts from a share that has been reverted before.
+				for round := range uint64(2) {
+					must(t, btrfstest.Mutate(mounted, seed+2000+round, 150))
+					if rng.IntN(2) == 0 {
+						must(t, btrfstest.MutateRoot(mounted, seed))
+					}
+					killed := (seed+round)%2 == 0
+					for tries := 0; killed && tries < 8; tries++ {
+						killed = revertAndKill(t, p, r, rng.IntN(60))
+					}
+					revert(t, p, r)
+					wantSameTree(t, mounted, to)
+				}
+				before := identities(t, mounted)
+				if again := revert(t, p, r); again != (btrfs.Reversion{}) {
+					t.Errorf("the second revert changed %+v", again)
+				}
+				wantUntouched(t, mounted, before)
+			})
+		}
+	}
+}
+
+// revert runs a revert and checks that it matches its plan.
+func revert(t *testing.T, p *btrfs.Pool, r btrfs.RevertRequest) btrfs.Reversion {
+	t.Helper()
+	plan, err := p.PlanRevert(t.Context(), r)
+	must(t, err)
+	done, err := p.Revert(t.Context(), r)
+	must(t, err)
+	if done != plan {
+		t.Errorf("Revert() = %+v, but the plan was %+v", done, plan)
+	}
+	return done
+}
+
+func wantSameTree(t *testing.T, share, snapshot string) {
+	t.Helper()
+	dropCaches(t, share)
+	dropCaches(t, snapshot)
+	have, err := btrfstest.DigestSparse(share)
+	must(t, err)
+	want, err := btrfstest.DigestSparse(snapshot)
+	must(t, err)
+	if diff := btrfstest.Diff(want, have); diff != "" {
+		t.Fatalf("the share differs from the snapshot:\n%s", diff)
+	}
+}
+
+// dropCaches evicts the files below dir from the page cache, so that their extents are read.
+func dropCaches(t *testing.T, dir string) {
+	t.Helper()
+	must(t, filepath.WalkDir(dir, func(at string, e fs.DirEntry, err error) error {
+		if err != nil || !e.Type().IsRegular() {
+			return err
+		}
+		file, err := os.Open(at)
+		if err != nil {
+			return err
+		}
+		return errors.Join(unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_DONTNEED), file.Close())
+	}))
+}
+
+// identity changes whenever an inode is modified or replaced.
+type identity struct {
+	inode uint64
+	ctime unix.Timespec
+}
+
+func identityOf(t *testing.T, path string) identity {
+	t.Helper()
+	var st unix.Stat_t
+	must(t, unix.Lstat(path, &st))
+	return identity{st.Ino, st.Ctim}
+}
+
+func identities(t *testing.T, dir string) map[string]identity {
+	t.Helper()
+	all := map[string]identity{}
+	must(t, filepath.WalkDir(dir, func(at string, _ fs.DirEntry, err error) error {
+		all[at[len(dir):]] = identityOf(t, at)
+		return err
+	}))
+	return all
+}
+
+func wantUntouched(t *testing.T, dir string, before map[string]identity) {
+	t.Helper()
+	for name, was := range before {
+		if now := identityOf(t, dir+name); now != was {
+			t.Errorf("%q was touched: %+v, then %+v", name, was, now)
+		}
+	}
+}
+
+func TestRevert_LeavesUnchangedFilesAlone(t *testing.T) {
+	for _, name := range []string{"own snapshot", "descendant of deleted snapshots", "unrelated copy"} {
+		t.Run(name, func(t *testing.T) {
+			p := newPool(t, "")
+			share := newShare(t, p, "share")
+			must(t, btrfstest.Fill(share.Path, 600, 0, 20_000, 1))
+			original := identities(t, share.Path)
+			to := ancestries[name](t, share.Path, p.Path(), 1)
+			inSnapshot := identities(t, to)
+			must(t, btrfstest.Mutate(share.Path, 2, 100))
+			unchanged := map[string]identity{}
+			for at, now := range identities(t, share.Path) {
+				isFile := len(at) == len("/d0000/f000000")
+				if isFile && now == original[at] && (name == "unrelated copy" || now == inSnapshot[at]) {
+					unchanged[at] = now
+				}
+			}
+			if len(unchanged) < 50 {
+				t.Fatalf("only %d files are unchanged", len(unchanged))
+			}
+			revert(t, p, btrfs.RevertRequest{Share: share, To: uuidAt(t, to)})
+			wantSameTree(t, share.Path, to)
+			wantUntouched(t, share.Path, unchanged)
+		})
+	}
+}
