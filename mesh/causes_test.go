@@ -142,6 +142,56 @@ func TestCauses_FullPoolIsOneAlert(t *testing.T) {
 			m.t.Errorf("cause: %+v", cause)
 		}
 		m.b.onlyCause("share.late", 6)
+		if findings := m.a.failedChecks("late"); len(findings) != 1 {
+			m.t.Errorf("doctor finds %+v", findings)
+		}
+	})
+}
+
+func TestCauses_UnpluggedSourcePoolIsOneCause(t *testing.T) {
+	withAlertMesh(t, func(m *alertMesh) {
+		m.newShares(6, func(int) string { return "x" })
+		m.protect("nas-b", "nas-c")
+		m.wantAlerts(6 * time.Minute)
+		m.a.volume.unmount(syscall.ENOENT)
+		time.Sleep(30 * time.Minute)
+		m.a.onlyCause("pool.gone", 6)
+		m.b.onlyCause("share.late", 6)
+	})
+}
+
+func TestCauses_FullSourcePoolIsOneCause(t *testing.T) {
+	withAlertMesh(t, func(m *alertMesh) {
+		m.newShares(6, func(int) string { return "x" })
+		m.protect("nas-b", "nas-c")
+		m.wantAlerts(6 * time.Minute)
+		for i := range 6 {
+			m.a.write(fmt.Sprintf("share-%02d", i), map[string]string{"file": "changed"})
+		}
+		m.a.fake.Inject(btrfstest.Fault{Op: btrfstest.OpSnapshot, Err: syscall.ENOSPC, Every: true})
+		time.Sleep(20 * time.Minute)
+		if cause := m.a.onlyCause("task.no_space", 6); cause.Subject != "nas-a:tank" {
+			m.t.Errorf("cause: %+v", cause)
+		}
+		m.a.write("share-00", map[string]string{"big": blob(1, 2000)})
+		m.a.fake.Resize(1000)
+		m.a.onlyCause("pool.low_space", 6)
+	})
+}
+
+func TestCauses_FullTargetPoolIsOneCause(t *testing.T) {
+	withAlertMesh(t, func(m *alertMesh) {
+		m.newShares(6, func(int) string { return "x" })
+		m.protect("nas-b", "nas-c")
+		m.wantAlerts(6 * time.Minute)
+		m.b.newShare("big", map[string]string{"big": blob(1, 2000)})
+		m.b.fake.Resize(1000)
+		for i := range 6 {
+			m.a.write(fmt.Sprintf("share-%02d", i), map[string]string{"file": "changed"})
+		}
+		time.Sleep(30 * time.Minute)
+		m.a.onlyCause("task.no_space", 6)
+		m.b.onlyCause("pool.low_space", 6)
 	})
 }
 
@@ -184,9 +234,11 @@ func TestCauses_MassChangeAlertsAtOnceInQuietHours(t *testing.T) {
 
 func TestCauses_ProgressingFirstCopiesSendNoAlert(t *testing.T) {
 	withAlertMesh(t, func(m *alertMesh) {
-		m.newShares(8, func(i int) string { return blob(byte(i), 2<<20) })
+		m.newShares(6, func(i int) string { return blob(byte(i), 2<<20) })
+		m.a.newShare("share-00/nested", map[string]string{"file": blob(6, 4<<20)})
+		m.a.newShare("share-01/nested", map[string]string{"file": blob(7, 3<<20)})
 		m.a.volume.slow(2 << 10)
-		m.protect("nas-b")
+		m.protect("nas-b", "nas-c")
 		m.wantAlerts(12 * time.Minute)
 		for _, n := range m.nodes {
 			if cause := n.onlyCause("share.pending", 8); !cause.Expected {
@@ -251,7 +303,11 @@ func TestSnooze_CoversOnlyItsShare(t *testing.T) {
 		m.wantAlerts(7*time.Minute, "nas-a degraded guard.mass_change", "nas-b degraded guard.mass_change", "nas-c degraded share.mass_change")
 
 		for _, req := range []control.SnoozeAlerts{
-			{}, {Seconds: -1}, {Seconds: 1 << 62}, {Seconds: 60, Share: "typo"}, {Seconds: 60, Appliance: "typo"},
+			{},
+			{Seconds: -1},
+			{Seconds: 1 << 62},
+			{Seconds: 60, Share: "typo"},
+			{Seconds: 60, Appliance: "typo"},
 			{Seconds: 60, Share: "docs", Appliance: "nas-b"},
 		} {
 			if _, err := m.a.SnoozeAlerts(m.a.ctx(), req); err == nil {

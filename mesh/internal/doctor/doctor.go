@@ -127,7 +127,7 @@ func (svc *Service) Run(ctx context.Context, req control.DoctorRequest, st contr
 		belongs := func(k control.Condition) bool {
 			return slices.ContainsFunc(c.codes, func(code string) bool { return strings.HasPrefix(k.Code, code) })
 		}
-		own := seq.Filter(st.Warnings, belongs)
+		own := byCause(seq.Filter(st.Warnings, belongs))
 		st.Warnings = slices.DeleteFunc(st.Warnings, belongs)
 		if c.name == "protection" {
 			own = protectionFindings(st)
@@ -159,6 +159,14 @@ func (c check) run(ctx context.Context, svc *Service, list []control.Condition, 
 	return found
 }
 
+// byCause replaces the warnings of each cause with one finding.
+func byCause(warnings []control.Condition) (list []control.Condition) {
+	for _, c := range monitor.Group(warnings) {
+		list = append(list, control.Condition{Code: c.Code, Subject: c.Subject, Level: c.Level, Text: c.Text, Hints: c.Hints})
+	}
+	return list
+}
+
 func causeWarnings(causes []control.Cause) (list []control.Condition) {
 	for _, c := range causes {
 		list = append(list, c.Warnings...)
@@ -172,7 +180,7 @@ func protectionFindings(st control.Status) []control.Condition {
 		return nil
 	}
 	headline := control.Condition{Level: st.Verdict.Level, Text: st.Verdict.Text + ".", Hints: []string{"btrmesh status"}}
-	return append([]control.Condition{headline}, seq.Filter(st.Warnings, func(c control.Condition) bool {
+	return append([]control.Condition{headline}, byCause(seq.Filter(st.Warnings, func(c control.Condition) bool {
 		return strings.HasPrefix(c.Code, "share.") && c.Level != control.Note
-	})...)
+	}))...)
 }

@@ -50,9 +50,17 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 	cause.Hints = first.Hints
 	if len(main) > 1 {
 		cause.Subject = id.Subject
-		cause.Hints = commonHints(main)
+	}
+	if withHints := seq.Filter(warnings, func(w control.Condition) bool { return !w.Scope.Effect }); len(withHints) > 1 {
+		cause.Hints = commonHints(withHints)
 	}
 	isRoot := first.Scope.Cause == control.CauseID{}
+	if isRoot && len(main) > 1 { // several findings about one object
+		for _, w := range main[1:] {
+			cause.Text += " " + w.Text
+		}
+		return cause
+	}
 	if len(cause.Shares) > 0 && (isRoot || len(main) > 1 || len(cause.Shares) > 1 || cause.Expected) {
 		summary := cmp.Or(first.Scope.Summary, strings.TrimSuffix(first.Text, "."))
 		cause.Text = summary + "; this affects " + nameShares(cause.Shares) + "."
@@ -60,11 +68,11 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 	return cause
 }
 
-// mainWarnings returns the warnings that describe a cause: the one that is the cause itself, or else those that
+// mainWarnings returns the warnings that describe a cause: those that are the cause itself, or else those that
 // are no mere effects. The result is not empty.
 func mainWarnings(id control.CauseID, warnings []control.Condition) []control.Condition {
-	if i := slices.IndexFunc(warnings, func(w control.Condition) bool { return w.ID() == id }); i >= 0 {
-		return warnings[i : i+1]
+	if roots := seq.Filter(warnings, func(w control.Condition) bool { return w.ID() == id }); len(roots) > 0 {
+		return roots
 	}
 	if main := seq.Filter(warnings, func(w control.Condition) bool { return !w.Scope.Effect }); len(main) > 0 {
 		return main

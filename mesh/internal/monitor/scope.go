@@ -66,7 +66,8 @@ func (svc *Service) scopeTasks(list []control.Condition, tasks []control.Task) {
 		entry := entries[t.Name]
 		root := -1
 		if t.State != control.StateRefused || t.Code == control.CodeNoSpace {
-			root = svc.obstacle(list, entry, t.Code == control.CodeNoSpace)
+			isFullHere := t.Code == control.CodeNoSpace && (entry.Target == svc.Me || svc.lacksSpaceOnSource(t))
+			root = svc.obstacle(list, entry, isFullHere)
 		}
 		if root >= 0 {
 			list[root].Scope.Shares = append(list[root].Scope.Shares, t.Share)
@@ -78,6 +79,7 @@ func (svc *Service) scopeTasks(list []control.Condition, tasks []control.Task) {
 		}
 		if hasCondition && isListed && root >= 0 {
 			list[i].Scope = effectOf(list[root], list[i].Scope)
+			list[i].Scope.Effect = list[root].Code != codeLowSpace // the hints of the task say how to free space
 		}
 		if backlog, isListed := index[control.CauseID{Code: codeBacklog, Subject: t.Name}]; isListed {
 			list[backlog].Scope = control.Scope{
@@ -105,7 +107,7 @@ func (svc *Service) taskScope(t control.Task, entry inventory.Task) control.Scop
 	}
 	scope := control.Scope{
 		Cause: control.CauseID{Code: CodeOf(t.Code), Subject: place}, Shares: []string{t.Share}, Appliances: []string{t.Target},
-		Summary: "runs to " + place + " fail: " + t.Reason,
+		Summary: "runs to " + place + " fail: " + strings.TrimSuffix(t.Reason, "."),
 	}
 	if len(t.Hints) == 0 {
 		scope.CommonHints = []string{"btrmesh history --failed", syncHint}
@@ -119,7 +121,7 @@ func (svc *Service) taskScope(t control.Task, entry inventory.Task) control.Scop
 	case t.LocalOnly, svc.lacksSpaceOnSource(t):
 		scope.Cause.Subject = svc.Name() + ":" + t.Pool
 		scope.Appliances = nil
-		scope.Summary = "snapshots in pool " + t.Pool + " fail: " + t.Reason
+		scope.Summary = "snapshots in pool " + t.Pool + " fail: " + strings.TrimSuffix(t.Reason, ".")
 	case !slices.Contains(placeErrors, t.Code):
 		scope.Cause.Subject = svc.Name()
 		scope.Summary = "several tasks fail, such as " + t.Name + ": " + cmp.Or(t.Reason, t.Code)
@@ -210,6 +212,9 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 	place := svc.Peers.NameOf(behind[0].Target) + ":" + behind[0].TargetPool
 	scope.Cause = control.CauseID{Code: "share." + string(health.Late), Subject: name + " to " + place}
 	scope.Summary = "shares of " + name + " have no current copy on " + place
+	if failure := behind[0].Failure; failure != "" {
+		scope.Summary += ": " + strings.TrimSuffix(failure, ".")
+	}
 	if p.Status == health.Offline {
 		scope.Summary = "the copies from " + name + " on " + place + " are offline"
 	} else {
