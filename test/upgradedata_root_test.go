@@ -3,6 +3,7 @@
 package test
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -233,7 +234,7 @@ func TestUpgrade_KeepsPinsAlarmDamageAndHolders(t *testing.T) {
 	}
 }
 
-// storeAlert records an alert in the state of a stopped appliance, which takes a daemon minutes.
+// storeAlert records an alert and a channel in the state of a stopped appliance, which takes a daemon minutes.
 func (a *appliance) storeAlert() {
 	a.t.Helper()
 	dir := filepath.Join(a.dir, "state", "state")
@@ -245,7 +246,9 @@ func (a *appliance) storeAlert() {
 		a.t.Fatal(err)
 	}
 	alert := state.AlertDelivery{Code: "task.late", Subject: "photos-nas-b", Text: "photos is late.", Told: []string{"mail"}}
-	if err := store.Update(func(tx *state.Tx) error { return tx.PutAlertDelivery(alert) }); err != nil {
+	channel := state.AlertChannel{Version: state.AlertChannelVersion, Name: "ntfy-1", Kind: "ntfy", URL: "http://127.0.0.1:1/topic"}
+	err = store.Update(func(tx *state.Tx) error { return errors.Join(tx.PutAlertDelivery(alert), tx.PutAlertChannel(channel)) })
+	if err != nil {
 		a.t.Error(err)
 	}
 	if err := store.Close(); err != nil {

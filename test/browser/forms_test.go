@@ -51,6 +51,7 @@ func TestForms(t *testing.T) {
 		{"Repair", lab.repair},
 		{"LocalTask", lab.localTask},
 		{"Notices", lab.notices},
+		{"Alerts", lab.alertChannels},
 		{"Policies", lab.policies},
 		{"Apply", lab.apply},
 		{"DeleteReplica", lab.deleteReplica},
@@ -111,6 +112,26 @@ func (l lab) grant() {
 	}
 	page.submit("Save")
 	l.b.wantStored(l.t, "pool list", `"guard_percent":60`, "!guard_off", "!quota_bytes", "!min_keep", "!photos")
+}
+
+func (l lab) alertChannels() {
+	page := l.left
+	page.open("/")
+	page.click("Alerts", "Add channel")
+	page.set("URL", "http://127.0.0.1:1/canary")
+	page.checkLayout("add-channel")
+	page.submit("Add channel")
+	l.a.wantStored(l.t, "alert list", `"name":"ntfy-1"`, `"origin":"file"`, "!canary")
+
+	page.click("Snooze alerts…")
+	page.set("Only about this appliance", "nas-b")
+	page.submit("Snooze")
+	l.a.wantStored(l.t, "alert list", `"appliance":"nas-b"`)
+	page.checkLayout("alerts")
+	page.submit("End snooze")
+	page.click("Remove ntfy-1")
+	page.submit("Remove channel")
+	l.a.wantStored(l.t, "alert list", "!ntfy-1", `"snoozes":[]`)
 }
 
 func (l lab) notices() {
