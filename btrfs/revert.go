@@ -18,6 +18,9 @@ type RevertRequest struct {
 	// share's nested subvolumes stay whether or not they are listed.
 	Keep []string
 
+	// Verify makes PlanRevert read the data that would be restored. The error wraps EIO if some is damaged.
+	Verify bool
+
 	// Progress, if not nil, reports the steps that are done. It is called on the caller's goroutine.
 	Progress func(done, total int64)
 }
@@ -64,6 +67,11 @@ func (p *Pool) PlanRevert(ctx context.Context, r RevertRequest) (_ Reversion, er
 	plan, err := p.planRevert(ctx, trees, r.Keep, nil)
 	if err != nil {
 		return Reversion{}, err
+	}
+	if r.Verify {
+		if err := plan.verify(ctx, r.Progress); err != nil {
+			return Reversion{}, err
+		}
 	}
 	return plan.Reversion, nil
 }

@@ -21,7 +21,8 @@ type revertPlan struct {
 
 	partners   map[uint64]handle // the live inodes that the steps need, by their number in the snapshot
 	locked     map[handle]InodeFlags
-	rewrites   []uint64 // files of the snapshot whose partners have other content
+	rewrites   []uint64    // files of the snapshot whose partners have other content
+	restored   []fileInode // files of the snapshot whose data is restored, in place or not
 	placements []placement
 	removals   []removal             // a directory follows its entries
 	repairs    map[uint64]InodeFlags // inodes of the snapshot whose partners get its attributes and these flags
@@ -313,6 +314,7 @@ func (p *revertPlanner) countData(to fullInode) error {
 		return nil
 	}
 	extents, err := p.to.dataExtents(to, p.blockSize)
+	p.restored = append(p.restored, to.fileInode)
 	p.Bytes += int64(to.size)
 	for _, e := range extents {
 		p.NeedBytes += extentBytes + 2*int64(len(e.inline))

@@ -140,3 +140,16 @@ func (f *Fake) MarkPromoted(
 		return *r.promoted, nil
 	})
 }
+
+// EndPromotion mirrors [receive.Target.EndPromotion]. It counts as OpPromote.
+func (f *Fake) EndPromotion(ctx context.Context, of receive.Replica) error {
+	_, err := call(ctx, f, OpPromote, func() (struct{}, error) {
+		r := f.replica(of.Source, of.Share)
+		if r == nil {
+			return struct{}{}, fs.ErrNotExist
+		}
+		r.promoted = nil
+		return struct{}{}, nil
+	})
+	return err
+}

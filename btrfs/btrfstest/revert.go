@@ -63,6 +63,9 @@ func (f *Fake) planRevert(r btrfs.RevertRequest) (revertPlan, error) {
 		default:
 			continue
 		}
+		if r.Verify && to.files[name] == Unreadable {
+			return revertPlan{}, fail("read", name, unix.EIO)
+		}
 		plan.Bytes += int64(len(to.files[name]))
 		plan.names = append(plan.names, name)
 	}

@@ -18,8 +18,13 @@ func (t *Target) openParent(replica Replica, s *Spec) (parent *os.File, stubs ui
 	if s.Parent.IsZero() {
 		return nil, 0, nil
 	}
+	return t.openBase(replica, s, s.Parent)
+}
+
+// openBase is like openParent for any snapshot that a stream may clone from.
+func (t *Target) openBase(replica Replica, s *Spec, origin btrfs.UUID) (parent *os.File, stubs uint64, err error) {
 	for _, have := range slices.Backward(replica.Snapshots) {
-		if have.Snapshot == s.Parent {
+		if have.Snapshot == origin {
 			parent, err = t.openIntact(have.Dir, have.UUID, func(root *os.File, is btrfs.Subvolume) (string, error) {
 				return problemIn(root, is, have.identity())
 			})
@@ -30,7 +35,7 @@ func (t *Target) openParent(replica Replica, s *Spec) (parent *os.File, stubs ui
 		}
 	}
 	for _, own := range s.Own {
-		if own.Origin == s.Parent {
+		if own.Origin == origin {
 			parent, err = t.openIntact(own.Name, own.UUID, func(_ *os.File, is btrfs.Subvolume) (string, error) {
 				if is.ReadOnly {
 					return "", nil
@@ -40,7 +45,7 @@ func (t *Target) openParent(replica Replica, s *Spec) (parent *os.File, stubs ui
 			return parent, 0, err
 		}
 	}
-	return nil, 0, fmt.Errorf("%v: %w", s.Parent, ErrNoParent)
+	return nil, 0, fmt.Errorf("%v: %w", origin, ErrNoParent)
 }
 
 // openIntact opens a snapshot. It returns ErrModified if validate reports a problem.

@@ -184,6 +184,23 @@ func (t *Target) mark(replica Replica, mark Promotion) error {
 	return btrfs.ReplaceFile(dir, markName, append(text, '\n'))
 }
 
+// EndPromotion durably removes the mark of a promoted replica. The promoted share stays as it is.
+func (t *Target) EndPromotion(ctx context.Context, replica Replica) error {
+	if err := t.lock(ctx); err != nil {
+		return err
+	}
+	defer t.unlock()
+	dir, err := t.openPlace(replica.place)
+	if err != nil {
+		return err
+	}
+	defer release(dir)
+	if err := unix.Unlinkat(int(dir.Fd()), markName, 0); err != nil && !errors.Is(err, unix.ENOENT) {
+		return fmt.Errorf("remove %s: %w", markName, err)
+	}
+	return btrfs.SyncFS(dir)
+}
+
 // promotion reads the promotion marker in dir. It returns nil if there is none or if the
 // promoted share was deleted, which undoes the promotion.
 func (t *Target) promotion(dir *os.File) (*Promotion, error) {

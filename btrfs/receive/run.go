@@ -229,6 +229,19 @@ func (r *run) apply(ctx context.Context, replica Replica, stream io.Reader) erro
 		Base: r.base, From: r.spec.From, Checkpoint: r.checkpoint, pace: r.target.pace,
 		ReadClones: r.spec.Delta,
 	}
+	if origin := r.spec.CloneSource; !origin.IsZero() {
+		source, _, err := r.target.openBase(replica, r.spec, origin)
+		if err != nil {
+			return fmt.Errorf("clone source: %w", err)
+		}
+		defer release(source)
+		options.OpenClone = func(u btrfs.UUID) (*os.File, error) {
+			if u != origin {
+				return nil, ruleError(ruleSource, fmt.Errorf("%v is not the snapshot, its parent or its clone source", u))
+			}
+			return openDir(source, ".")
+		}
+	}
 	continuesReplica := parent != nil &&
 		slices.ContainsFunc(replica.Snapshots, func(s Received) bool { return s.Snapshot == r.spec.Parent })
 	if !continuesReplica {

@@ -61,6 +61,10 @@ type Spec struct {
 	// replica's. They are matched by Origin. This makes failback incremental. It is usually nil.
 	Own []btrfs.Snapshot
 
+	// CloneSource is the origin of a snapshot of the replica or in Own that the stream may clone from besides
+	// its parent, or zero.
+	CloneSource btrfs.UUID
+
 	// ParentIsCopy is set if the source received its parent too, as after a restore. That parent has
 	// real directories in place of nested subvolumes, so the stream expects them here as well.
 	ParentIsCopy bool

@@ -12,6 +12,7 @@ import (
 type assembler interface {
 	Assemble() (receive.Assembly, error)
 	MarkPromoted(ctx context.Context, r receive.Replica, snap receive.Received, share btrfs.UUID, name string) (receive.Promotion, error)
+	EndPromotion(ctx context.Context, r receive.Replica) error
 }
 
 var _ assembler = (*receive.Target)(nil)
@@ -34,4 +35,13 @@ func (p *Pool) MarkPromoted(
 		return receive.Promotion{}, errors.ErrUnsupported
 	}
 	return target.MarkPromoted(ctx, r, snap, share, name)
+}
+
+// EndPromotion calls [receive.Target.EndPromotion].
+func (p *Pool) EndPromotion(ctx context.Context, r receive.Replica) error {
+	target, ok := p.Replicas.(assembler)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return target.EndPromotion(ctx, r)
 }
