@@ -121,6 +121,13 @@ type Task struct {
 	// LocalDays makes retention count days, weeks, months and years in the source's time zone. Tasks of
 	// earlier releases count them in UTC.
 	LocalDays bool `cbor:"61,keyasint,omitzero"`
+
+	// StandIn is set if a failover started the task, so that its share belongs to another appliance.
+	StandIn bool `cbor:"74,keyasint,omitzero"`
+	// TookOverShare and TookOverSnapshot identify the last promotion of the replica that a failback or
+	// failover in place has ended; see wire.Promotion.
+	TookOverShare    btrfs.UUID `cbor:"75,keyasint,omitzero"`
+	TookOverSnapshot btrfs.UUID `cbor:"76,keyasint,omitzero"`
 }
 
 // Received returns the original share name of the replica that t relays.

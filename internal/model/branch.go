@@ -43,6 +43,14 @@ func (f Forks) Leaving(share btrfs.UUID) Forks {
 	return f.with(Fork{Share: share, Sequence: math.MaxUint64})
 }
 
+// Joining returns a copy of f for a history that continues with the state of s.
+func (f Forks) Joining(s Snapshot) Forks {
+	for _, fork := range ForksOfRestore(s, nil) {
+		f = f.with(fork)
+	}
+	return f
+}
+
 // Supersedes reports whether a history with these forks accounts for the work in s.
 func (f Forks) Supersedes(s Snapshot) bool {
 	return slices.ContainsFunc(f, func(fork Fork) bool {

@@ -48,6 +48,9 @@ type Alarm struct {
 	Files    int64     `json:"files,omitempty"` // as in Pin
 	Lost     int64     `json:"lost,omitempty"`
 	Until    time.Time `json:"until,omitzero"` // when the pin of a mass change ends, once it is acknowledged
+
+	// Reversed means that the share has since been rolled back to the snapshot, or further.
+	Reversed bool `json:"reversed,omitempty"`
 }
 
 // Alarms returns the alarms of a history, oldest first.
@@ -55,7 +58,11 @@ func Alarms(history []Snapshot) []Alarm {
 	var alarms []Alarm
 	for _, s := range history {
 		if pin, _ := s.Pin(PinGuard); pin.Alarm {
-			alarms = append(alarms, Alarm{Kind: MassChange, Snapshot: s.Name, Files: pin.Files, Lost: pin.Lost, Until: pin.Until})
+			newest := history[len(history)-1]
+			alarms = append(alarms, Alarm{
+				Kind: MassChange, Snapshot: s.Name, Files: pin.Files, Lost: pin.Lost, Until: pin.Until,
+				Reversed: newest.Provenance.Rollback.Reverses(newest.Share, s),
+			})
 		}
 		if s.Abandoned {
 			alarms = append(alarms, Alarm{Kind: AbandonedBranch, Snapshot: s.Name})

@@ -27,6 +27,8 @@ type Provenance struct {
 	Sequence uint64 `json:"sequence,omitempty"`
 	// Forks records the restores that led to the subvolume.
 	Forks Forks `json:"forks,omitempty"`
+	// Rollback is the last one that was made in place.
+	Rollback Rollback `json:"rollback,omitzero"`
 
 	// Era changes when the source's clock jumps. Times of different eras are not comparable.
 	Era int64 `json:"era,omitempty"`

@@ -76,7 +76,7 @@ func Newest(history []model.Snapshot, acceptDamage bool) (chosen model.Snapshot,
 	for _, s := range slices.Backward(history) {
 		switch {
 		case !s.IsUnmodified():
-		case found && chosen.Provenance.Forks.Declines(s):
+		case found && chosen.Declines(s):
 		case s.IsIntact() || acceptDamage:
 			return s, chosen.Name, true
 		case !found:

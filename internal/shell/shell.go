@@ -33,6 +33,15 @@ func Operand(name string) string {
 	return Quote(name)
 }
 
+// Words returns names as the operands of a command.
+func Words(names []string) string {
+	operands := make([]string, len(names))
+	for i, name := range names {
+		operands[i] = Operand(name)
+	}
+	return strings.Join(operands, " ")
+}
+
 // Quote returns word in a form that a shell reads as one literal argument.
 // The result is a single line without control characters.
 func Quote(word string) string {

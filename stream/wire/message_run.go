@@ -54,7 +54,16 @@ type Offer struct {
 	Set     btrfs.UUID `cbor:"20,keyasint,omitzero"`
 	SetPath string     `cbor:"21,keyasint,omitempty"`
 
+	// Ends is the last promotion of the replica from which the source has taken its share back, in place.
+	Ends Promotion `cbor:"22,keyasint,omitzero"`
+
 	Token Bytes16 `cbor:"16,keyasint"` // random session ID for data connections, set by Endpoint.Offer
+}
+
+// Promotion identifies one promotion of a replica.
+type Promotion struct {
+	Share    btrfs.UUID `cbor:"1,keyasint"` // the live subvolume on the target
+	Snapshot btrfs.UUID `cbor:"2,keyasint"` // the snapshot that it started from, by its UUID on the source
 }
 
 // Have answers an offer: target → source, <= 60 KiB.
@@ -72,6 +81,8 @@ type Have struct {
 	// Own lists the snapshots that the target itself replicates to the source, which make a failback
 	// incremental, and the snapshots in Offer.Known that it has. Newest first, <= 256.
 	Own []btrfs.UUID `cbor:"9,keyasint,omitempty"`
+
+	Clones bool `cbor:"10,keyasint,omitempty"` // the target understands Begin.CloneSource
 }
 
 // Partial is a partly received snapshot that the target can resume.
@@ -131,6 +142,8 @@ type Begin struct {
 	Delta         bool       `cbor:"90,keyasint,omitzero"`  // as in receive.Spec
 
 	Provenance string `cbor:"12,keyasint,omitempty"` // as in receive.Subject
+
+	CloneSource btrfs.UUID `cbor:"13,keyasint,omitzero"` // as in receive.Spec
 }
 
 // Progress reports how much the target has applied (target → source, <= 64 B). The first one tells

@@ -62,7 +62,11 @@ func (p *Pool) guardBacklog(ctx context.Context, plan Plan, task string) (raised
 		if next < 0 || stored.of(item.Local).Alarmed {
 			continue
 		}
-		pin, isMassChange, err := p.compare(ctx, item.Local, plan.Items[i+1+next].Local)
+		later := plan.Items[i+1+next]
+		if later.Declines(item.Snapshot) { // the owner made this change
+			continue
+		}
+		pin, isMassChange, err := p.compare(ctx, item.Local, later.Local)
 		if err != nil {
 			return false, fmt.Errorf("check %s for a mass change: %w", item.Name, err)
 		}

@@ -52,6 +52,9 @@ func (p *Pool) Forks(ctx context.Context, t state.Task) (model.Forks, error) {
 
 // forksOf returns the forks of a live share. history is the snapshots of its task.
 func (r reading) forksOf(share btrfs.UUID, history []Entry) model.Forks {
+	if last, reverted := r.stored.reversions().Last(share); reverted {
+		return last.Forks
+	}
 	if restoration, restored := r.stored.restorationOf(share); restored {
 		return restoration.Forks
 	}

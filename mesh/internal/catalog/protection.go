@@ -17,6 +17,7 @@ type protections struct {
 	pins    pins
 	mounted map[uint64]bool
 	inUse   *InUse
+	wanted  map[btrfs.UUID]bool // by an unfinished reversion
 	nesting nesting
 }
 
@@ -26,7 +27,7 @@ func (r reading) protections(nesting nesting) (protections, error) {
 	if err != nil {
 		return protections{}, err
 	}
-	return protections{pins: r.pins, mounted: mounted, inUse: &r.catalog.InUse, nesting: nesting}, nil
+	return protections{pins: r.pins, mounted: mounted, inUse: &r.catalog.InUse, wanted: r.stored.reversions().needed(), nesting: nesting}, nil
 }
 
 // of returns the strongest protection of a snapshot, or "".
@@ -40,7 +41,7 @@ func (p protections) of(e Entry) Objection {
 		return Abandoned
 	case p.mounted[e.subvolumeID()]:
 		return Mounted
-	case p.inUse != nil && p.inUse.Has(e.Local):
+	case p.wanted[e.Local], p.inUse != nil && p.inUse.Has(e.Local):
 		return BeingRead
 	case slices.ContainsFunc(p.nesting.together[e.Local], p.isPinned):
 		return SetPinned
@@ -107,7 +108,7 @@ func (p *Pool) currentProtection(e Entry, nesting nesting) (Objection, error) {
 	if err != nil {
 		return "", err
 	}
-	return protections{pins: r.pins, mounted: mounted, nesting: nesting}.of(e), nil
+	return protections{pins: r.pins, mounted: mounted, wanted: r.stored.reversions().needed(), nesting: nesting}.of(e), nil
 }
 
 // Explain converts a *ProtectedError into an error for users, who know the snapshot's share or replica as

@@ -29,6 +29,7 @@ type record struct {
 
 	Restoration *model.Restoration `json:"restoration,omitempty"` // see restoredPrefix
 	Settled     *model.Fork        `json:"settled,omitempty"`     // see settledPrefix
+	Reversion   *model.Reversion   `json:"reversion,omitempty"`   // see reversionPrefix
 
 	err error // why it cannot be read
 }
@@ -42,12 +43,13 @@ type original struct {
 
 // Prefixes of the records that are not those of a snapshot. A UUID follows.
 const (
-	restoredPrefix = "restored-" // describes this restored share
-	settledPrefix  = "settled-"  // the owner has given up the abandoned snapshots of this subvolume
+	restoredPrefix  = "restored-" // describes this restored share
+	settledPrefix   = "settled-"  // the owner has given up the abandoned snapshots of this subvolume
+	reversionPrefix = "reverted-" // the last reversion of this share, finished or not
 )
 
 func (r record) isEmpty() bool {
-	return len(r.Pins) == 0 && !r.Alarmed && r.Provenance == nil && r.Restoration == nil && r.Settled == nil
+	return len(r.Pins) == 0 && !r.Alarmed && r.Provenance == nil && r.Restoration == nil && r.Settled == nil && r.Reversion == nil
 }
 
 // records holds the records of a pool by name. It is immutable.

@@ -32,6 +32,13 @@ func (p *Pool) PlanTaskRetention(ctx context.Context, s TaskState) (Plan, error)
 	if err != nil {
 		return Plan{}, err
 	}
+	reversions, err := p.Reversions()
+	if err != nil {
+		return Plan{}, err
+	}
+	if origin, isNeeded := reversions.cloneSource(s.Task, h.entries); isNeeded {
+		s.Needed = append(slices.Clone(s.Needed), origin)
+	}
 	return taskRetention(s, h.entries, h.protections, h.clock.Now), nil
 }
 

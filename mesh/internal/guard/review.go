@@ -3,11 +3,13 @@ package guard
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/pools"
 )
@@ -91,7 +93,7 @@ func (r review) examine(ctx context.Context, earlier []receive.Received, snap re
 	for _, b := range baselines {
 		t.Lost[b.snapshot] = b.lost
 	}
-	return t, r.pin(baselines)
+	return t, r.pin(ctx, baselines, snap, t)
 }
 
 func lost(c btrfs.Changes) int64 { return c.Modified + c.Deleted }
@@ -136,7 +138,7 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 }
 
 // pin stores the decision about baselines and ends the watch of those that reached the threshold.
-func (r review) pin(baselines []baseline) error {
+func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Received, t tally) error {
 	pool := r.Catalog.In(r.pool)
 	entries, err := pool.ReplicaEntries(r.replica)
 	if err != nil {
@@ -150,7 +152,18 @@ func (r review) pin(baselines []baseline) error {
 			alarms++
 		}
 	}
-	for _, pin := range decide(r.threshold, baselines, alarms, r.Now()) {
+	pins := decide(r.threshold, baselines, alarms, r.Now())
+	if slices.ContainsFunc(pins, func(pin newPin) bool { return pin.Alarm }) {
+		position := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == snap.UUID })
+		recovered, err := r.isRecovery(ctx, entries[:position+1], t)
+		if err != nil {
+			return err
+		}
+		if recovered {
+			pins = withoutAlarm(pins)
+		}
+	}
+	for _, pin := range pins {
 		if _, exists := byLocal[pin.Snapshot].Pin(pin.Kind); exists { // a review is repeated after a crash
 			continue
 		}

@@ -33,6 +33,7 @@ const (
 	TooFewCopies  Status = "too_few_copies" // a policy wants more current copies
 	MassChange    Status = "mass_change"    // the copies are current, but may have replicated an attack or accident
 	NewerWork     Status = "newer_work"     // a restore left out work that only a snapshot still has
+	Restoring     Status = "restoring"      // a rollback or failback in place has not finished
 	Displaced     Status = "displaced"      // the data in use is in another subvolume
 	Diverged      Status = "diverged"       // the share has unreplicated changes after a failover
 	Split         Status = "split"          // several replicas of one share were promoted
@@ -214,6 +215,8 @@ func judge(inv *inventory.Inventory, p Protection) (Status, Severity) {
 		return SourceDamaged, Critical
 	case len(p.Rivals) > 0:
 		return Split, Critical
+	case drifts(inventory.Reverting):
+		return Restoring, Degraded
 	case drifts(inventory.Diverged):
 		return Diverged, Degraded
 	case severity == Critical:

@@ -47,8 +47,8 @@ func subjects(inv *inventory.Inventory) []Protection {
 		}
 	}
 	for _, t := range tasks {
-		abandonedWrites := t.Drift == inventory.Diverged && !hasRunningTask[t.Share.Subvolume]
-		if t.Phase.Runs() || abandonedWrites {
+		needsAttention := t.Drift == inventory.Diverged || t.Drift == inventory.Reverting
+		if t.Phase.Runs() || (needsAttention && !hasRunningTask[t.Share.Subvolume]) {
 			p := set.add(t.Share, t.PoolName, t.ShareName)
 			p.Tasks = append(p.Tasks, t)
 		}

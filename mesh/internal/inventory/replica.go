@@ -145,7 +145,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	switch {
 	case r.Promoted != nil:
 		c.State = Promoted
-		c.Promotion = Promotion{Subvolume: r.Promoted.UUID, Name: r.Promoted.Share}
+		c.Promotion = Promotion{Subvolume: r.Promoted.UUID, Name: r.Promoted.Share, Snapshot: r.Promoted.Snapshot}
 	case newest.Condition == model.Modified:
 		c.State = Modified
 	case newest.IsIntact():

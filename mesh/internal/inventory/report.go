@@ -134,6 +134,7 @@ type MassChange struct {
 type Promotion struct {
 	Subvolume btrfs.UUID `json:"subvolume,omitzero"` // zero in a legacy report
 	Name      string     `json:"name"`
+	Snapshot  btrfs.UUID `json:"snapshot,omitzero"` // that it started from; zero if its holder cannot end a promotion
 }
 
 // Drift says how the data in use differs from the subvolume that a task is
@@ -148,6 +149,7 @@ const (
 	RolledBack Drift = "rolled_back" // the next run binds the task to a new subvolume
 	Displaced  Drift = "displaced"   // a share without a task has its former name or is mounted instead
 	Diverged   Drift = "diverged"    // the share has changes that its promoted replica lacks
+	Reverting  Drift = "reverting"   // a rollback or failback in place has not finished
 )
 
 // Task is a task of the reporting appliance, with the state of its share.

@@ -28,7 +28,7 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	// A share counts as lost until its recovery is complete.
 	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Recovering && lifecycle.PhaseOf(t) == task.Disabled })
 	intent := svc.currentIntent()
-	report.Goals = followRollbacks(intent.Goals, tasks)
+	report.Goals = withoutMoved(followRollbacks(intent.Goals, tasks), tasks)
 	report.Skipped = intent.Skipped[:min(len(intent.Skipped), maxEntries)]
 	if report.ServiceOn, err = svc.Store.ServiceOn(); err != nil {
 		return Report{}, err
@@ -143,4 +143,15 @@ func (svc *Service) failure(t state.Task) (reason string, targetOff bool) {
 		return "", false
 	}
 	return runs.ReasonOf(last), last.Code == control.CodeServiceOff
+}
+
+// withoutMoved removes the goals of the shares that have moved to another appliance since the last reconciliation.
+func withoutMoved(goals []Goal, tasks []state.Task) []Goal {
+	moved := map[btrfs.UUID]bool{}
+	for _, t := range tasks {
+		if phase := lifecycle.PhaseOf(t); phase == task.HandedOver || phase == task.Retired {
+			moved[t.ShareUUID] = true
+		}
+	}
+	return slices.DeleteFunc(goals, func(g Goal) bool { return moved[g.Share.Subvolume] })
 }

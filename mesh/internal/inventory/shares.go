@@ -38,6 +38,7 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 		return byName
 	})
 
+	reversions, reversionsErr := svc.Catalog.In(pool).Reversions()
 	resolved := map[int]btrfs.Share{}
 	hasTask := map[btrfs.UUID]bool{}  // or needs none
 	isCopied := map[btrfs.UUID]bool{} // by share with a task, whether one of them is not disabled
@@ -55,6 +56,11 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 		}
 		if entry.Phase.Runs() && (entry.Drift == Deleted || entry.Drift == Replaced) {
 			entry.Remnant = svc.remnant(ctx, pool, t)
+		}
+		if _, isPending := reversions.Pending(share.UUID); isPending {
+			entry.ShareName, entry.Drift = share.Name, Reverting
+		} else if reversionsErr != nil {
+			entry.Drift = Unreadable
 		}
 		hasTask[share.UUID] = true
 		if entry.Drift != Replaced { // the task does not copy a namesake

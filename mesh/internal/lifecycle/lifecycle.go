@@ -40,6 +40,7 @@ const (
 	CommittedFinal // the target has everything in the read-only share
 	Promoted       // the target refused the run because the replica was promoted
 	Superseded     // the target replicates the share back, or no longer awaits the restore
+	Reclaimed      // a failback has taken the share back from the promoted replica
 )
 
 // Errors for commands that the phase or kind does not allow.
@@ -102,6 +103,10 @@ func Transition(kind Kind, from task.Phase, event Event) (task.Phase, error) {
 	case CommittedFinal:
 		if from == task.HandingOver {
 			return task.HandedOver, nil
+		}
+	case Reclaimed:
+		if from == task.TargetPromoted {
+			return task.Active, nil
 		}
 	case Promoted:
 		if from == task.Active {

@@ -108,7 +108,9 @@ func (svc *Service) maintainBacklog(ctx context.Context, job backlogJob) error {
 			pool.Name, control.Size(floor))
 	case job.snapshot:
 		problem = ""
-		if _, err := svc.capture(ctx, pool, t, job.since); err != nil && !errors.As(err, new(*runs.ShareGoneError)) {
+		_, err := svc.capture(ctx, pool, t, job.since)
+		hasOwnWarning := errors.As(err, new(*runs.ShareGoneError)) || errors.Is(err, errReverting)
+		if err != nil && !hasOwnWarning {
 			problem = "no snapshot could be taken: " + strings.TrimSuffix(svc.Contact.Explainer(t.Target, t).Explain(err).Msg, ".")
 		}
 	}

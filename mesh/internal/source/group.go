@@ -37,6 +37,7 @@ type groupSnapshot struct {
 // streamKey identifies a send stream. Streams with equal keys have the same bytes.
 type streamKey struct {
 	snapshot, parent btrfs.UUID
+	cloneSource      btrfs.UUID
 	version          uint32
 	from             string
 	delta            bool
@@ -95,7 +96,9 @@ func (g *group) ready(s *sending) {
 func (g *group) join(ctx context.Context, s *sending, r btrfs.SendRequest) *multicast {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	key := streamKey{snapshot: r.Snapshot, parent: r.Parent, version: r.Version, from: r.From.String(), delta: r.Delta != nil}
+	key := streamKey{
+		snapshot: r.Snapshot, parent: r.Parent, cloneSource: r.CloneSource, version: r.Version, from: r.From.String(), delta: r.Delta != nil,
+	}
 	t := g.transfers[key]
 	if t == nil || t.flowing {
 		ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))

@@ -35,6 +35,9 @@ func (s *sending) locate(ctx context.Context) error {
 		return err
 	}
 	s.share = found.Share
+	if err := s.svc.checkNotReverting(s.pool, s.share); err != nil {
+		return err
+	}
 	hasHistory := s.task.LastCommitted != "" && !s.task.LocalOnly
 	if found.Relation == binding.Unrelated && hasHistory && !s.task.FullRequested {
 		return fail.ShareReplaced(s.task.Share, s.task.Name, s.share.Path)

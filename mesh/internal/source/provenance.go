@@ -45,7 +45,12 @@ func (svc *Service) provenanceOf(
 	if err != nil {
 		return model.Provenance{}, err
 	}
-	provenance := model.Provenance{Forks: forks, ListsParts: true}
+	reversions, err := svc.Catalog.In(pool).Reversions()
+	if err != nil {
+		return model.Provenance{}, err
+	}
+	last, _ := reversions.Last(share.UUID)
+	provenance := model.Provenance{Forks: forks, Rollback: last.Rollback, ListsParts: true}
 	for _, part := range parts {
 		part.Snapshot = taken[part.Share]
 		if part.Snapshot.IsZero() && !part.Excluded {

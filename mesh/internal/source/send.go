@@ -43,6 +43,7 @@ type sending struct {
 	offered    []btrfs.UUID     // candidate parents named in the offer
 	foreign    []btrfs.Snapshot // possible parents outside .btrmesh; see negotiate
 	unmodified []btrfs.Snapshot // local snapshots that are not known to be modified
+	reverted   btrfs.Snapshot   // see revertedTo
 	out        *stream.Outbound
 	leave      func() // frees the connection of out
 	have       wire.Have
@@ -156,6 +157,9 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	default: // there is something to send
 	}
 	s.prune(ctx, d)
+	if s.reverted, err = s.revertedTo(ctx); err != nil { // it is released once the rollback has been sent
+		return err
+	}
 	if err := s.snapshot(ctx, d); err != nil {
 		return err
 	}
@@ -187,6 +191,7 @@ func (s *sending) ask(ctx context.Context) error {
 		offer.Open = append(offer.Open, rec.Number)
 	}
 	offer.Known = s.offered
+	offer.Ends = wire.Promotion{Share: s.task.TookOverShare, Snapshot: s.task.TookOverSnapshot}
 	// The conversation outlives ctx, so that the target can be told about a cancellation.
 	s.out, s.have, s.leave, err = s.svc.Offer(context.WithoutCancel(ctx), s.task.Target, offer)
 	if err != nil {
@@ -236,6 +241,12 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 		if slices.Contains(s.have.Own, origin) {
 			now.Own = append(now.Own, origin)
 		}
+	}
+	if s.reverted, err = s.revertedTo(ctx); err != nil {
+		return plan.Decision{}, err
+	}
+	if slices.Contains(s.have.Own, s.reverted.Origin) { // the parent, if the replica was deleted meanwhile
+		now.Own = append(now.Own, s.reverted.Origin)
 	}
 	s.unmodified = nil
 	inReplica := origins(s.have)

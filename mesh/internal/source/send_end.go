@@ -237,6 +237,8 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	switch {
 	case runs.Refused(err, wire.Busy) && rec.State == state.Planned:
 		return s.waitTurn(strings.TrimSuffix(failure.Msg, "."))
+	case errors.Is(err, errReverting) && rec.State == state.Planned:
+		return s.waitTurn(strings.TrimSuffix(errReverting.Msg, "."))
 	case rec.State != state.Committing || settles(err):
 		return s.become(next, end)
 	case errors.As(err, new(*wire.Refusal)):

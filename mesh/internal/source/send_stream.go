@@ -64,7 +64,7 @@ func (s *sending) request(d plan.Decision, from sendstream.Position) btrfs.SendR
 	version := max(min(s.svc.StreamVersion, s.have.StreamVersion), 1) // the newest that both kernels speak
 	r := btrfs.SendRequest{
 		Snapshot: s.snap.UUID, Parent: s.known(d.Parent).UUID, Version: version,
-		Compressed: version >= 2, From: from, Nested: true,
+		Compressed: version >= 2, From: from, Nested: true, CloneSource: s.cloneSource(s.known(d.Parent)),
 	}
 	if !r.Parent.IsZero() && s.usesDelta() {
 		r.Delta = new(btrfs.DeltaReport)
@@ -117,6 +117,9 @@ func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (est
 		Snapshot: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time,
 		Parent: d.Parent, From: d.At, EstimateBytes: estimate, StreamVersion: r.Version, Compressed: r.Compressed,
 		ParentIsCopy: r.Parent != d.Parent, Delta: r.Delta != nil, Provenance: provenance,
+	}
+	if !r.CloneSource.IsZero() {
+		begin.CloneSource = s.reverted.Origin
 	}
 	if (s.isForwarding() && d.Action != plan.Resume) || s.sendsCurrentBacklog() {
 		begin.AsOf = s.svc.Now()

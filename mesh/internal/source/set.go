@@ -155,6 +155,18 @@ func (svc *Service) takeAndRecord(ctx context.Context, pool *pools.Pool, members
 		return err
 	}
 	defer done()
+	shares := make([]btrfs.Share, len(members))
+	for i, m := range members {
+		shares[i] = m.share
+	}
+	if err := svc.checkNotReverting(pool, shares...); err != nil {
+		return err
+	}
+	return svc.takeTogether(ctx, pool, members, jobs)
+}
+
+// takeTogether is like takeAndRecord, for a caller that has the turn of the pool.
+func (svc *Service) takeTogether(ctx context.Context, pool *pools.Pool, members []setMember, jobs []*btrfs.SnapshotJob) error {
 	if err := pool.SnapshotAll(ctx, jobs, svc.Now()); err != nil {
 		return err
 	}

@@ -34,6 +34,14 @@ func (s *sending) take(ctx context.Context) (snap btrfs.Snapshot, err error) {
 
 // takeAlone takes and records a snapshot of one subvolume.
 func (svc *Service) takeAlone(ctx context.Context, pool *pools.Pool, t state.Task, share btrfs.Share) (btrfs.Snapshot, error) {
+	done, err := svc.setTurns.Take(ctx, pool.UUID)
+	if err != nil {
+		return btrfs.Snapshot{}, err
+	}
+	defer done()
+	if err := svc.checkNotReverting(pool, share); err != nil {
+		return btrfs.Snapshot{}, err
+	}
 	snap, err := pool.Snapshot(ctx, share, t.Name, svc.Now())
 	if err != nil {
 		return btrfs.Snapshot{}, err

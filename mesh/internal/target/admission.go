@@ -67,7 +67,7 @@ func (a admission) decide() *wire.Refusal {
 // refuses one whose newest snapshot was modified by hand, unless the operator requested a full
 // run.
 func (a admission) judge(r receive.Replica) *wire.Refusal {
-	if p := r.Promoted; p != nil && (p.Of == a.offer.ShareUUID || !a.promotedHasTask) {
+	if p := r.Promoted; p != nil && !endsPromotion(a.offer, *p) && (p.Of == a.offer.ShareUUID || !a.promotedHasTask) {
 		since := p.At.Format(time.DateOnly)
 		return &wire.Refusal{
 			Code: wire.ReplicaPromoted, Text: fmt.Sprintf("%s@%s was promoted on %s on %s", a.offer.Share, a.source, a.here, since),

@@ -40,7 +40,7 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	}
 	have := wire.Have{
 		Ended: ended, Snapshots: held, FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
-		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path,
+		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path, Clones: true,
 	}
 	for _, own := range r.own {
 		have.Own = append(have.Own, own.Origin)

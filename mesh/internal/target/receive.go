@@ -190,6 +190,9 @@ func (r *receiving) confirm(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.settlePromotion(ctx); err != nil {
+		return err
+	}
 	r.svc.Fresh.Note(runs.FreshKey{Source: r.in.Peer(), Pool: r.pool.UUID, Share: r.offer.Share}, now)
 	return r.in.Commit(ctx, wire.Committed{Snapshot: newest.Snapshot, Received: newest.Received})
 }
@@ -198,8 +201,10 @@ func (r *receiving) confirm(ctx context.Context) error {
 // refused run is not recorded, so that repeated refusals cannot fill the history.
 func (r *receiving) accept(ctx context.Context) error {
 	b := r.begin
-	if !b.Parent.IsZero() && !r.holds(b.Parent) {
-		return &wire.Refusal{Code: wire.NoParent, Text: fmt.Sprintf("snapshot %s is not in the replica", b.Parent)}
+	for _, base := range []btrfs.UUID{b.Parent, b.CloneSource} {
+		if !base.IsZero() && !r.holds(base) {
+			return &wire.Refusal{Code: wire.NoParent, Text: fmt.Sprintf("snapshot %s is not in the replica", base)}
+		}
 	}
 	if _, err := model.ParseProvenance(b.Provenance); err != nil {
 		return &wire.Refusal{Code: wire.BadStream, Text: err.Error()}
@@ -294,6 +299,7 @@ func (r *receiving) receive(ctx context.Context) error {
 	}
 	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
 	spec.ParentIsCopy, spec.Delta = b.ParentIsCopy, b.Delta
+	spec.CloneSource = b.CloneSource
 	spec.ReplaceModified = r.offer.Full // a relay cannot take a new snapshot, so it sends the same one again
 	spec.Measure = r.grant.QuotaBytes > 0
 	got, err := r.pool.Receive(ctx, spec, data)
@@ -305,6 +311,9 @@ func (r *receiving) receive(ctx context.Context) error {
 		return errors.Join(r.room.Exceeded(err), err)
 	}
 	if err != nil {
+		return err
+	}
+	if err := r.settlePromotion(ctx); err != nil {
 		return err
 	}
 	err = r.run.Become(state.Done, func(tx *state.Tx, rec *state.Run) error {

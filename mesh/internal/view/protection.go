@@ -175,6 +175,8 @@ func (svc *Service) shareProblem(p health.Protection) string {
 		return "was restored to a state that lacks newer work"
 	case health.MassChange:
 		return "had many of its files deleted or rewritten"
+	case health.Restoring:
+		return "is only partly restored: its rollback or failback has not finished"
 	case health.Displaced:
 		return "is replicated, but " + displacedBy(p) + " has taken its place and has no copy"
 	case health.Diverged:
@@ -240,6 +242,8 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	switch p.Status {
 	case health.Incomplete:
 		return on(source, svc.completeHint(p, addTask))
+	case health.Restoring:
+		return on(source, shell.Command("sudo btrmesh rollback %s --resume", p.PoolName+":"+p.Name))
 	case health.Displaced:
 		return on(source, addTask(displacedBy(p)))
 	case health.Diverged:

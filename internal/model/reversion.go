@@ -1,0 +1,106 @@
+package model
+
+import (
+	"time"
+
+	"btrmesh/btrfs"
+)
+
+// Rollback describes the last time that a subvolume was made equal to a snapshot, in place. Its later
+// snapshots carry it. The zero value means never.
+type Rollback struct {
+	// To is the origin of that snapshot. Share and Sequence give its position in the history.
+	To       btrfs.UUID `json:"to"`
+	Share    btrfs.UUID `json:"share"`
+	Sequence uint64     `json:"sequence,omitempty"`
+	// Left is the sequence of the state that the subvolume had before.
+	Left uint64 `json:"left"`
+}
+
+// Declines reports whether the rollback of the subvolume share gave up the work in s.
+func (r Rollback) Declines(share btrfs.UUID, s Snapshot) bool {
+	sequence := s.Provenance.Sequence
+	followsTarget := s.Share != r.Share || sequence > r.Sequence
+	precedesRollback := s.Share == r.Share || s.Share == share
+	if s.Share == share {
+		precedesRollback = sequence <= r.Left
+	}
+	return !r.To.IsZero() && s.Origin != r.To && followsTarget && precedesRollback
+}
+
+// Reverses reports whether the rollback of the subvolume share returned to s or an earlier state, and so
+// reversed whatever followed s.
+func (r Rollback) Reverses(share btrfs.UUID, s Snapshot) bool {
+	return !r.To.IsZero() && (s.Origin == r.To || r.Declines(share, s))
+}
+
+// Declines reports whether the owner of the history that leads to s rolled back past an earlier snapshot.
+func (s Snapshot) Declines(earlier Snapshot) bool {
+	return s.Provenance.Forks.Declines(earlier) || s.Provenance.Rollback.Declines(s.Share, earlier)
+}
+
+// ReversionKind is the command that a Reversion carries out.
+type ReversionKind string
+
+// The kinds of Reversion. The values are stored.
+const (
+	RolledBack ReversionKind = "rollback"
+	Undone     ReversionKind = "undo"
+	FailedOver ReversionKind = "failover"
+	FailedBack ReversionKind = "failback"
+)
+
+// IsTakeover reports whether the new state comes from the live share of another appliance.
+func (k ReversionKind) IsTakeover() bool { return k == FailedOver || k == FailedBack }
+
+// Reversion is the durable operation that makes a share and its nested subvolumes equal to snapshots, in
+// place. It is stored as JSON, so its fields may only be added to.
+type Reversion struct {
+	Kind     ReversionKind `json:"kind"`
+	Number   uint64        `json:"number"`   // orders the reversions of a pool
+	Snapshot string        `json:"snapshot"` // name of the snapshot that the share returns to
+	Taken    time.Time     `json:"taken"`
+	Saved    string        `json:"saved"`            // name of the snapshot of the previous state
+	Source   string        `json:"source,omitempty"` // of a takeover: the ID of the other appliance
+	Finished bool          `json:"finished,omitempty"`
+
+	Parts []RevertedPart `json:"parts"` // the share itself, then the others from the outside in
+}
+
+// RevertedPart is one subvolume of a Reversion.
+type RevertedPart struct {
+	Path  string     `json:"path"`           // relative to the share; "." for the share itself
+	Share btrfs.UUID `json:"share,omitzero"` // the live subvolume; zero if it has to be created
+
+	// To and Saved are the local UUIDs of the new and the previous state. To is zero if the subvolume stays
+	// as it is.
+	To    btrfs.UUID `json:"to,omitzero"`
+	Saved btrfs.UUID `json:"saved,omitzero"`
+
+	// The later snapshots of the subvolume carry these.
+	Rollback Rollback   `json:"rollback,omitzero"`
+	Forks    Forks      `json:"forks,omitempty"`
+	Lineage  btrfs.UUID `json:"lineage,omitzero"`
+
+	Replica string    `json:"replica,omitempty"` // of a takeover: the key of the local replica that is promoted
+	Ends    Promotion `json:"ends,omitzero"`     // of a takeover: on the other appliance
+}
+
+// Promotion identifies one promotion of a replica.
+type Promotion struct {
+	Share    btrfs.UUID `json:"share"`    // the live subvolume
+	Snapshot btrfs.UUID `json:"snapshot"` // the origin of the snapshot that it started from
+}
+
+// Root returns the live subvolume of the share itself.
+func (r Reversion) Root() btrfs.UUID { return r.Parts[0].Share }
+
+// Part returns the entry of a live subvolume.
+func (r Reversion) Part(share btrfs.UUID) (RevertedPart, bool) {
+	for _, part := range r.Parts {
+		if part.Share == share && !share.IsZero() {
+			return part, true
+		}
+	}
+	return RevertedPart{}, false
+}

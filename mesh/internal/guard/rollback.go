@@ -1,0 +1,51 @@
+package guard
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/seq"
+)
+
+// maxGuardPins limits the guard's pins in one replica, up to which a rollback is accepted without an alarm.
+const maxGuardPins = 4 * model.MaxAlarms
+
+// isRecovery reports whether the last snapshot of entries brings back the files of a snapshot that the guard
+// has pinned. The source must declare the rollback, and a comparison must confirm it.
+func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, t tally) (bool, error) {
+	snap := entries[len(entries)-1]
+	earlier := entries[:len(entries)-1]
+	rollback := snap.Provenance.Rollback
+	isNew := !slices.ContainsFunc(earlier, func(e catalog.Entry) bool { return e.Provenance.Rollback == rollback })
+	pinned := seq.Filter(earlier, func(e catalog.Entry) bool {
+		_, isPinned := e.Pin(model.PinGuard)
+		return isPinned && e.IsUnmodified()
+	})
+	if rollback.To.IsZero() || !isNew || len(pinned) >= maxGuardPins {
+		return false, nil
+	}
+	for _, e := range pinned {
+		then, err := r.tallyOf(ctx, e.Received)
+		if err != nil {
+			return false, err
+		}
+		changes, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: e.Local, After: snap.Local, Incremental: then.Chain == t.Chain})
+		if err != nil {
+			return false, err
+		}
+		if !r.threshold.IsReached(lost(changes), then.Files) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// withoutAlarm returns the pins for a recovery: only the state that it replaces is kept, in case the source lied.
+func withoutAlarm(pins []newPin) []newPin {
+	newest := pins[len(pins)-1]
+	newest.Alarm = false
+	return []newPin{newest}
+}

@@ -1,0 +1,108 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// While a share is being reverted in place, it is neither its old state nor its new one. No run or backlog takes
+// a snapshot of it then. Snapshots are taken, and reversions begin, only with the turn of the pool.
+
+// errReverting postpones a run.
+var errReverting = control.Errorf(control.CodeShareInUse, "the share is being restored in place.")
+
+// checkNotReverting returns errReverting if one of the shares has an unfinished reversion.
+func (svc *Service) checkNotReverting(pool *pools.Pool, shares ...btrfs.Share) error {
+	reversions, err := svc.Catalog.In(pool).Reversions()
+	if err != nil {
+		return fmt.Errorf("look for unfinished rollbacks: %w", err)
+	}
+	for _, share := range shares {
+		if _, isPending := reversions.Pending(share.UUID); isPending {
+			return errReverting
+		}
+	}
+	return nil
+}
+
+// Subvolume is a live subvolume with the task that holds its snapshot.
+type Subvolume struct {
+	Share btrfs.Share
+	Task  state.Task
+}
+
+// Save takes one snapshot of each subvolume, even during a reversion, and adds them to no backlog. It calls
+// keep with the snapshots before any other can be taken in the pool. Retention deletes them unless keep pins
+// or sends them.
+func (svc *Service) Save(ctx context.Context, pool *pools.Pool, tree []Subvolume, keep func([]btrfs.Snapshot) error) error {
+	members := make([]setMember, len(tree))
+	jobs := make([]*btrfs.SnapshotJob, len(tree))
+	for i, s := range tree {
+		members[i] = setMember{share: s.Share, tasks: []state.Task{s.Task}}
+		jobs[i] = &btrfs.SnapshotJob{Share: s.Share, Task: s.Task.Name}
+	}
+	return svc.betweenHooks(ctx, tree[0].Task, tree[0].Share, func() error {
+		done, err := svc.setTurns.Take(ctx, pool.UUID)
+		if err != nil {
+			return err
+		}
+		defer done()
+		if err := svc.takeTogether(ctx, pool, members, jobs); err != nil {
+			return err
+		}
+		var snapshots []btrfs.Snapshot
+		var failures []error
+		for _, job := range jobs {
+			defer svc.Catalog.InUse.Acquire(job.Snapshot.UUID)()
+			snapshots = append(snapshots, job.Snapshot)
+			failures = append(failures, job.Err)
+		}
+		if err := errors.Join(failures...); err != nil {
+			return err
+		}
+		return keep(snapshots)
+	})
+}
+
+// revertedTo returns the local copy of the snapshot that the share was last reverted to, if the target has that
+// snapshot too. Otherwise it returns zero.
+func (s *sending) revertedTo(ctx context.Context) (btrfs.Snapshot, error) {
+	reversions, err := s.svc.Catalog.In(s.pool).Reversions()
+	if err != nil {
+		return btrfs.Snapshot{}, err
+	}
+	last, _ := reversions.Last(s.share.UUID)
+	i := slices.IndexFunc(s.here, func(snap btrfs.Snapshot) bool { return snap.UUID == last.To })
+	if i < 0 {
+		return btrfs.Snapshot{}, nil
+	}
+	snap := s.here[i]
+	inReplica := slices.ContainsFunc(s.have.Snapshots, func(h wire.Held) bool { return h.UUID == snap.Origin })
+	if !snap.HeldBy(s.task.Name) || (!inReplica && !slices.Contains(s.have.Own, snap.Origin)) {
+		return btrfs.Snapshot{}, nil
+	}
+	unmodified, err := s.pool.IsAsTaken(ctx, snap)
+	if err != nil || !unmodified {
+		return btrfs.Snapshot{}, err
+	}
+	return snap, nil
+}
+
+// cloneSource returns the local UUID of a snapshot, besides the parent, whose data the stream may refer to
+// instead of sending it. After damage or a failed attempt, plain data is safer.
+func (s *sending) cloneSource(parent btrfs.Snapshot) btrfs.UUID {
+	isSafe := s.have.Clones && !s.task.DeltaFailed && !s.isReplicaDamaged()
+	isOther := s.reverted.Origin != parent.Origin && s.reverted.Origin != s.snap.Origin
+	if !isSafe || !isOther || parent.UUID.IsZero() {
+		return btrfs.UUID{}
+	}
+	return s.reverted.UUID
+}
