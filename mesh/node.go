@@ -260,6 +260,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll),
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile),
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),
+		n.atOnceAndPeriodic(time.Minute, "rollbacks", n.services.Recovery.ResumeReversions),
 		n.periodic(time.Minute, "state", n.store.Compact),
 		n.periodic(api.LagInterval, "lags", n.services.Monitor.NoteLags),
 		n.periodic(time.Minute, "alerts", n.alerts.Tell),
@@ -286,6 +287,16 @@ func (n *Node) periodic(interval time.Duration, what string, do func(context.Con
 				n.log.Error("periodic job failed", "what", what, "err", err)
 			}
 		})
+	}
+}
+
+// atOnceAndPeriodic is like periodic, but does not wait for the first interval.
+func (n *Node) atOnceAndPeriodic(interval time.Duration, what string, do func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := do(ctx); err != nil && ctx.Err() == nil {
+			n.log.Error("periodic job failed", "what", what, "err", err)
+		}
+		return n.periodic(interval, what, do)(ctx)
 	}
 }
 

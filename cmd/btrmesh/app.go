@@ -49,6 +49,10 @@ func commands() []*cli.Command {
 		snapshotCommand(),
 		taskCommand(),
 		doctorCommand(),
+		rollbackCommand(),
+		failoverCommand(),
+		handoverCommand(),
+		failbackCommand(),
 		recoverCommand(),
 
 		daemonCommand(),

@@ -2,6 +2,36 @@ package main
 
 // restoreDocs documents the commands for snapshots, files and replicas.
 var restoreDocs = map[string]commandDoc{
+	"rollback": {
+		group:   groupGetBack,
+		summary: "Return whole shares to an earlier time, in place",
+		details: "Files that the snapshot lacks are removed, and unchanged files are not touched. The present state is pinned first. " +
+			"Nested subvolumes are included. Stop the programs that write to the shares beforehand.",
+		examples: []string{
+			"sudo btrmesh rollback photos --to yesterday", "sudo btrmesh rollback --before-alarm", "sudo btrmesh rollback photos --undo",
+		},
+	},
+	"failover": {
+		group:   groupGetBack,
+		summary: "Make the copies of another appliance's shares live here",
+		details: "Run it on the appliance that has the copies. The shares are then replicated back. If the other appliance " +
+			"still works, run handover there first.",
+		examples: []string{"sudo btrmesh failover --all --from nas-a"},
+	},
+	"handover": {
+		group:   groupGetBack,
+		summary: "Stop writes and send the last changes, before a failover or failback",
+		details: "Run it on the appliance that has the live shares. It waits while a program has a file open for writing. " +
+			"Until the other appliance takes over, task takeback undoes it.",
+		examples: []string{"sudo btrmesh handover --all --to nas-a"},
+	},
+	"failback": {
+		group:   groupGetBack,
+		summary: "Take shares back after a failover, with their tasks and history",
+		details: "Run it on the original appliance, after a handover on the other one. The original shares are updated in place, " +
+			"and their present state is pinned first.",
+		examples: []string{"sudo btrmesh failback --all --from nas-b"},
+	},
 	"recover": {
 		group:    groupGetBack,
 		summary:  "Restore all shares and tasks of a lost appliance on its successor",

@@ -6,8 +6,6 @@ import (
 	"btrmesh/mesh/control"
 )
 
-const flagUndo boolFlag = "undo"
-
 func noticeCommand() *cli.Command {
 	return group("notice",
 		leaf{name: "list", slow: true, run: runNoticeList},

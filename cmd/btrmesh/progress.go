@@ -26,8 +26,18 @@ const eraseLine = "\r\x1b[K"
 // --quiet it prints nothing.
 type progressBar struct {
 	*session
-	printed time.Time // time of the last output
-	tenth   int       // tenths completed at that time
+	printed   time.Time // time of the last output
+	tenth     int       // tenths completed at that time
+	announced string    // see announce
+}
+
+// announce prints a note, unless it is the same as the last one.
+func (b *progressBar) announce(text string) error {
+	if text == b.announced {
+		return nil
+	}
+	b.announced = text
+	return b.note(text)
 }
 
 // show prints the progress of r if an update is due.

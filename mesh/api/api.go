@@ -112,6 +112,11 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteRecoveryPlan, a.RecoveryPlan)
 	control.HandleStream(s, control.RouteRecover, a.Recover)
 
+	control.HandleStream(s, control.RouteRollback, a.Rollback)
+	control.HandleStream(s, control.RouteHandOverShares, a.HandOverShares)
+	control.HandleStream(s, control.RouteFailover, a.Failover)
+	control.HandleStream(s, control.RouteFailback, a.Failback)
+
 	control.Handle(s, control.RoutePolicies, a.Policies)
 	control.Handle(s, control.RoutePolicy, a.Policy)
 	control.Handle(s, control.RoutePolicyAdd, a.AddPolicy)

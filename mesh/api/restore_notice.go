@@ -34,7 +34,10 @@ func describeNotice(n recovery.Notice) string {
 		}
 		return subject + ": " + text
 	}
-	switch n.Kind {
+	if text, isOfMove := describeMoveNotice(n); isOfMove {
+		return text
+	}
+	switch n.Kind { //nolint:exhaustive // describeMoveNotice has the others
 	case recovery.Modified:
 		return about("the snapshot changed after it was received: " + n.Problem)
 	case recovery.PassedOver:

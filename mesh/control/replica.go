@@ -167,7 +167,7 @@ type ConflictFile struct {
 // Operation is the progress of a long-running job other than a run, such as a verification. In a stream, only
 // the last item has EndedAt set.
 type Operation struct {
-	Kind           string        `json:"kind"`               // verify, repair or restore
+	Kind           string        `json:"kind"`               // such as verify, repair, restore or rollback
 	Subject        string        `json:"subject"`            // for example, the replica's name
 	Snapshot       string        `json:"snapshot,omitempty"` // that a restore was asked for
 	Warning        string        `json:"warning,omitempty"`  // how the result falls short

@@ -52,6 +52,11 @@ var (
 	RouteRecoveryPlan     = Route[Recover, RecoveryPlan]{"GET", "/v1/recover", Read, "recover.plan"}
 	RouteRecover          = Route[Recover, Operation]{"POST", "/v1/recover", Change, "recover"}
 
+	RouteRollback       = Route[Rollback, ShareOperation]{"POST", "/v1/rollback", Change, "rollback"}
+	RouteHandOverShares = Route[HandOverShares, ShareOperation]{"POST", "/v1/handover", Change, "handover"}
+	RouteFailover       = Route[TakeOver, ShareOperation]{"POST", "/v1/failover", Change, "failover"}
+	RouteFailback       = Route[TakeOver, ShareOperation]{"POST", "/v1/failback", Change, "failback"}
+
 	RoutePolicies      = Route[None, []Policy]{"GET", "/v1/policies", Read, "policy.list"}
 	RoutePolicy        = Route[PolicyRequest, Policy]{"GET", "/v1/policies/{policy}", Read, "policy.show"}
 	RoutePolicyAdd     = Route[SetPolicy, PolicyChange]{"POST", "/v1/policies", Change, "policy.add"}

@@ -73,8 +73,12 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"allow":  (*Server).allowPool,
 	"deny":   (*Server).denyPool,
 
-	"replace": (*Server).replaceAppliance,
-	"recover": (*Server).recoverShares,
+	"replace":         (*Server).replaceAppliance,
+	"recover":         (*Server).recoverShares,
+	"rollback":        (*Server).rollBack,
+	"failover":        (*Server).failOver,
+	"failback":        (*Server).failBack,
+	"handover-shares": (*Server).handOverShares,
 }
 
 // act shows the form of an action, or submits it. A form that fails is shown again with its input.

@@ -49,6 +49,12 @@ func GrantWithdrawn(peer, pool string) Event {
 	return newEvent(slog.LevelInfo, "grant.withdrawn", "grant withdrawn", "peer", peer, "pool", pool)
 }
 
+// ShareReverted returns a share.reverted event.
+func ShareReverted(share, pool, kind, snapshot, saved string) Event {
+	return newEvent(slog.LevelInfo, "share.reverted", "share restored in place",
+		"share", share, "pool", pool, "kind", kind, "snapshot", snapshot, "saved", saved)
+}
+
 // SnapshotPruned returns a snapshot.pruned event.
 func SnapshotPruned(task, share, snapshot string) Event {
 	return newEvent(slog.LevelInfo, "snapshot.pruned", "snapshot pruned",

@@ -186,6 +186,16 @@ func (o *Operation) Status() Status {
 	return o.status
 }
 
+// Wait returns the error of the operation once it has ended.
+func (o *Operation) Wait(ctx context.Context) error {
+	select {
+	case <-o.done:
+		return o.Status().Err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
 // Cancel asks the operation to stop.
 func (o *Operation) Cancel() { o.cancel(runs.ErrCancelled) }
 

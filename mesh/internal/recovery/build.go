@@ -283,22 +283,31 @@ func (a *assembling) checkReadable(ctx context.Context, c storedCopy, at string)
 			return a.reportDamage(c)
 		}
 	}
-	root, err := a.pool.OpenUUID(c.Local)
+	err := readAll(ctx, a.pool, c.Local, func(bytes func() int64) { a.report(at, bytes) })
 	if errors.Is(err, syscall.EIO) {
 		return a.reportDamage(c)
 	}
 	if err != nil {
-		return fmt.Errorf("open local snapshot %s: %w", c.Name, err)
+		return fmt.Errorf("check local snapshot %s: %w", c.Name, err)
+	}
+	return nil
+}
+
+// readAll reads every file of a local snapshot. The error wraps syscall.EIO if one is damaged.
+func readAll(ctx context.Context, pool *pools.Pool, snapshot btrfs.UUID, progress func(bytes func() int64)) error {
+	root, err := pool.OpenUUID(snapshot)
+	if err != nil {
+		return err
 	}
 	defer root.Close() //nolint:errcheck // opened for reading
 	tree := digest.New(root, 0)
-	a.report(at, tree.Read)
+	progress(tree.Read)
 	for dir, err := range tree.Directories(ctx, ".") {
 		if err != nil {
-			return fmt.Errorf("check local snapshot %s: %w", c.Name, err)
+			return err
 		}
 		if dir.Damaged {
-			return a.reportDamage(c)
+			return syscall.EIO
 		}
 	}
 	return nil

@@ -33,6 +33,20 @@ const (
 	NoTask
 	PolicyLimited   // Names[0] selected more than the recovered shares
 	HolderUntrusted // the tasks that send the shares Names to Appliance stay disabled
+
+	PartNotReverted   // no copy of Part was found; this and the following kinds belong to a ShareWork
+	PartIsNewer       // the snapshot lacks Part
+	EarlierAlarm      // Share also has an alarm, from an earlier incident, on Snapshot
+	UnsentWork        // Count files of Part never reached Appliance
+	SourceOffline     // Appliance may have later changes
+	SourceTooOld      // Appliance refuses runs until its share Names[0] is deleted
+	NotHandedOver     // Names are still in use on Appliance, and Successor takes them over
+	ReturnGranted     // Appliance may now write the shares Names into Pool
+	ReturnNotGranted  // Appliance does not let Successor write into Pool
+	HandoverUnsent    // the same, so the last changes wait for the failback
+	FirstRunFailed    // to Appliance, with Problem
+	HolderUnavailable // Appliance cannot get a copy, because of Problem
+	PoolUnread        // Pool, because of Problem
 )
 
 // Notice is a fact that the owner should know about a restore.
@@ -42,7 +56,8 @@ type Notice struct {
 
 	Share, Snapshot, Task      string
 	Appliance, Lost, Successor string
-	Problem                    string
+	Pool, Problem              string
+	Count                      int
 	Names                      []string
 	Flags                      btrfs.InodeFlags
 }

@@ -1,10 +1,11 @@
-// Package recovery turns snapshots back into shares, on either side of a task, and
+// Package recovery turns snapshots back into shares, new or in place, and moves shares between appliances. It also
 // deletes replicas that are no longer needed. It never modifies a received snapshot.
 package recovery
 
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"btrmesh/certs"
@@ -14,6 +15,10 @@ import (
 	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/source"
+	"btrmesh/mesh/internal/storage"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/internal/turns"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -39,6 +44,9 @@ type Deps struct {
 	Inventory  *inventory.Service
 	Operations *operation.Set
 	Holders    *holder.Service
+	Source     *source.Service
+	Tasks      *tasks.Service
+	Storage    *storage.Service
 	// Trusts reports whether the owner consents to copies on another member.
 	Trusts func(member certs.ID) (bool, error)
 	// Files opens a replica for reading single files, until release is called.
@@ -48,6 +56,9 @@ type Deps struct {
 // Service is safe for concurrent use.
 type Service struct {
 	Deps
+
+	reverting turns.Set // see takeTurn
+	attempted sync.Map  // the shares, by UUID, whose reversion this daemon has worked on
 }
 
 // New returns a Service.

@@ -29,6 +29,17 @@ type Reversal struct {
 // Reverse calls add for a promoted share and for the subvolumes that were promoted inside it. The share
 // comes last, so repeating an interrupted command completes it.
 func (svc *Service) Reverse(ctx context.Context, r inventory.Replica, source state.Peer, add func(Reversal) error) error {
+	if _, err := svc.promotedShare(ctx, r); err != nil {
+		return err
+	}
+	if _, err := svc.Inventory.Ask(ctx, source.ID); err != nil {
+		return svc.Contact.Explainer(source.ID, state.Task{}).Explain(err)
+	}
+	return svc.reverse(ctx, r, source, add)
+}
+
+// reverse is like Reverse, but relies on the last report of the source.
+func (svc *Service) reverse(ctx context.Context, r inventory.Replica, source state.Peer, add func(Reversal) error) error {
 	nested, err := svc.promotedParts(ctx, r)
 	if err != nil {
 		return err
@@ -87,10 +98,6 @@ func (svc *Service) planReversal(ctx context.Context, r inventory.Replica, sourc
 	if err != nil {
 		return Reversal{}, err
 	}
-	report, err := svc.Inventory.Ask(ctx, source.ID)
-	if err != nil {
-		return Reversal{}, svc.Contact.Explainer(source.ID, state.Task{}).Explain(err)
-	}
 	existing, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return Reversal{}, fmt.Errorf("read tasks: %w", err)
@@ -106,7 +113,7 @@ func (svc *Service) planReversal(ctx context.Context, r inventory.Replica, sourc
 			reversal.Existing = &t
 		}
 	}
-	for _, t := range report.Tasks {
+	for _, t := range svc.Inventory.ReportOf(source.ID).Tasks {
 		if t.Route() == r.Route() {
 			reversal.Ends.Settings = t.Settings
 			reversal.Pool = t.PoolName

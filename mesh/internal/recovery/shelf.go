@@ -16,6 +16,9 @@ import (
 	"btrmesh/state"
 )
 
+// snapshotLayout parses the name of a snapshot, with or without milliseconds.
+const snapshotLayout = "20060102T150405Z"
+
 // shelf is one replica.
 type shelf struct {
 	holder.Replica
@@ -72,7 +75,7 @@ func (f *finder) assume(s *shelf) []holder.Snapshot {
 	t := f.tasks[slices.IndexFunc(f.tasks, s.isWrittenBy)]
 	var assumed []holder.Snapshot
 	for _, name := range slices.Compact([]string{f.wanted, t.LastCommitted}) {
-		taken, err := time.Parse("20060102T150405Z", name) // accepts milliseconds too
+		taken, err := time.Parse(snapshotLayout, name)
 		if err != nil {
 			continue
 		}

@@ -74,24 +74,7 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 		return Outcome{}, err
 	}
 	f.wanted = req.Snapshot.Text
-	b := &builder{
-		Service: svc, finder: f, pool: pool, as: req.As, subject: t.Share, accept: req.Accept,
-		choose: func() (choice, error) { return svc.chooseForTask(f, t, req) },
-		fetched: func(ctx context.Context, s model.Snapshot, got receive.Received) error {
-			if !req.Snapshot.IsNewest() && !f.needsBase(s) {
-				return nil
-			}
-			return svc.keepAsBase(ctx, pool, f, t, s, got)
-		},
-		beforePublish: func(_ context.Context, subvolumes []placed) error { return svc.noteAncestors(f, subvolumes) },
-		progress: func(at string, bytes func() int64) {
-			if at != "." {
-				o.SetStep(path.Join(t.Share, at))
-			}
-			o.CountWith(bytes)
-		},
-	}
-	result, err := b.build(ctx)
+	result, err := svc.builderOfTask(pool, f, t, req, progress{o}).build(ctx)
 	if err != nil {
 		return Outcome{}, err
 	}
@@ -107,17 +90,39 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 	return outcome, nil
 }
 
-// findCopiesOf asks the places that should have copies of a task's share or of the subvolumes in it, and
-// all others that are online.
-func (svc *Service) findCopiesOf(ctx context.Context, pool *pools.Pool, t state.Task) (*finder, error) {
+// builderOfTask prepares the restore of a task's share from the copies that f knows.
+func (svc *Service) builderOfTask(pool *pools.Pool, f *finder, t state.Task, req Request, p progress) *builder {
+	return &builder{
+		Service: svc, finder: f, pool: pool, as: req.As, subject: t.Share, accept: req.Accept,
+		choose: func() (choice, error) { return svc.chooseForTask(f, t, req) },
+		fetched: func(ctx context.Context, s model.Snapshot, got receive.Received) error {
+			if !req.Snapshot.IsNewest() && !f.needsBase(s) {
+				return nil
+			}
+			return svc.keepAsBase(ctx, pool, f, t, s, got)
+		},
+		beforePublish: func(_ context.Context, subvolumes []placed) error { return svc.noteAncestors(f, subvolumes) },
+		progress: func(at string, bytes func() int64) {
+			if at != "." {
+				p.step("%s", path.Join(t.Share, at))
+			}
+			p.count(bytes)
+		},
+	}
+}
+
+// findCopiesOf asks the places that should have copies of the shares of some tasks, or of the subvolumes in them,
+// and all others that are online.
+func (svc *Service) findCopiesOf(ctx context.Context, pool *pools.Pool, asked ...state.Task) (*finder, error) {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return nil, fmt.Errorf("read tasks: %w", err)
 	}
 	f := svc.newFinder(ctx)
-	f.tasks = []state.Task{t}
+	f.tasks = slices.Clone(asked)
 	for _, other := range all {
-		if other.Name != t.Name && other.Pool == t.Pool && lifecycle.KindOf(other).OfShare() {
+		isAsked := slices.ContainsFunc(asked, func(t state.Task) bool { return t.Name == other.Name })
+		if !isAsked && other.Pool == asked[0].Pool && lifecycle.KindOf(other).OfShare() {
 			f.tasks = append(f.tasks, other)
 		}
 	}
@@ -125,7 +130,10 @@ func (svc *Service) findCopiesOf(ctx context.Context, pool *pools.Pool, t state.
 		return nil, err
 	}
 	expected := map[certs.ID]bool{}
-	for _, member := range f.tasksWhere(func(other state.Task) bool { return nesting.Contains(t.Share, other.Share) }) {
+	isInside := func(other state.Task) bool {
+		return slices.ContainsFunc(asked, func(t state.Task) bool { return nesting.Contains(t.Share, other.Share) })
+	}
+	for _, member := range f.tasksWhere(isInside) {
 		expected[member.Target] = true
 		for _, c := range svc.Inventory.Current().CopiesOf(member.ShareUUID) {
 			expected[c.ID.Holder] = true
@@ -138,8 +146,9 @@ func (svc *Service) findCopiesOf(ctx context.Context, pool *pools.Pool, t state.
 		}
 	}
 	svc.ask(ctx, f, appliances)
-	// The task's own replica is tried first.
-	slices.SortStableFunc(f.shelves, func(a, b *shelf) int { return trueFirst(a.isWrittenBy(t), b.isWrittenBy(t)) })
+	// The tasks' own replicas are tried first.
+	isOwn := func(s *shelf) bool { return slices.ContainsFunc(asked, s.isWrittenBy) }
+	slices.SortStableFunc(f.shelves, func(a, b *shelf) int { return trueFirst(isOwn(a), isOwn(b)) })
 	return f, nil
 }
 

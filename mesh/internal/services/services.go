@@ -169,10 +169,14 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead,
 	})
+	s.Storage = storage.New(storage.Deps{
+		Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Inventory: s.Inventory,
+	})
 	s.Recovery = recovery.New(recovery.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members,
 		Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory,
 		Operations: s.Operations, Holders: s.Holders, Files: s.Files.Open, Trusts: s.Policies.Trusts,
+		Source: s.Source, Tasks: s.Tasks, Storage: s.Storage,
 	})
 	s.Doctor = doctor.New(doctor.Deps{
 		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View,
@@ -180,9 +184,6 @@ func New(a Appliance) *Set {
 	s.Roster = roster.New(roster.Deps{
 		Me: a.Me, Name: a.Name, SetName: a.SetName, Store: a.Store, Runs: a.Runs, Limits: a.Limits,
 		Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now,
-	})
-	s.Storage = storage.New(storage.Deps{
-		Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Inventory: s.Inventory,
 	})
 	s.Apply = apply.New(apply.Deps{
 		Me: a.Me, Store: a.Store, Members: a.Members, Peers: a.Peers, Contact: s.Contact, Now: a.Now,

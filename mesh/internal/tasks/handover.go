@@ -45,13 +45,18 @@ func (svc *Service) HandOver(ctx context.Context, t state.Task, dry bool, watch 
 	if err := svc.catchUp(ctx, append([]state.Task{planned.Task}, planned.Nested...), watch); err != nil {
 		return Handover{}, err
 	}
+	return svc.BeginHandover(ctx, t) // subvolumes may have come or gone during the runs
+}
+
+// BeginHandover is like HandOver, but does not first show that the target works.
+func (svc *Service) BeginHandover(ctx context.Context, t state.Task) (Handover, error) {
 	done, err := svc.handovers.Take(ctx, btrfs.UUID{})
 	if err != nil {
 		return Handover{}, err
 	}
 	defer done()
 	defer svc.WakeUp()
-	return svc.beginHandover(ctx, t, false) // subvolumes may have come or gone during the runs
+	return svc.beginHandover(ctx, t, false)
 }
 
 func (svc *Service) beginHandover(ctx context.Context, t state.Task, dry bool) (Handover, error) {
@@ -119,6 +124,11 @@ func (svc *Service) enterHandover(tx *state.Tx, t *state.Task, id btrfs.UUID) (u
 		}
 	}
 	return false, nil
+}
+
+// CatchUp runs tasks and waits for them. It returns a *RunError if one fails.
+func (svc *Service) CatchUp(ctx context.Context, tasks []state.Task) error {
+	return svc.catchUp(ctx, tasks, func(string, uint64) error { return nil })
 }
 
 // catchUp runs the tasks that are not yet in a handover and waits for them to succeed.
@@ -232,4 +242,48 @@ func (svc *Service) AwaitHandover(ctx context.Context, h Handover, watch func(pe
 	h.Task = members[0]
 	h.Nested = members[1:]
 	return h, nil
+}
+
+// AwaitFrozen waits until every share in h is read-only. Meanwhile it calls watch with a task whose share is not.
+func (svc *Service) AwaitFrozen(ctx context.Context, h Handover, watch func(pending state.Task) error) error {
+	return operation.Poll(ctx, svc.Runs.Turned, func() (bool, error) {
+		for _, member := range append([]state.Task{h.Task}, h.Nested...) {
+			t, err := svc.read(member.Name)
+			if err != nil {
+				return false, err
+			}
+			if !lifecycle.PhaseOf(t).InHandover() {
+				return false, fail.NotHandedOver(t.Name)
+			}
+			frozen, err := svc.hasFrozen(ctx, t)
+			if err != nil {
+				return false, err
+			}
+			if !frozen {
+				return false, watch(t)
+			}
+		}
+		return true, nil
+	})
+}
+
+// hasFrozen reports whether a run has left the share of t read-only. A run that finds open files does so only briefly.
+func (svc *Service) hasFrozen(ctx context.Context, t state.Task) (bool, error) {
+	isRunning := func() bool {
+		_, running := svc.Runs.Get(runs.Key{Side: state.Send, Task: t.Name})
+		return running
+	}
+	if isRunning() {
+		return false, nil
+	}
+	pool, leave, err := svc.Pools.Writable(ctx, t.Pool, t.PoolName)
+	if err != nil {
+		return false, err
+	}
+	defer leave()
+	share, err := pool.ShareByUUID(ctx, t.ShareUUID)
+	if err != nil {
+		return false, fmt.Errorf("find %s: %w", t.Share, err)
+	}
+	return share.ReadOnly && !isRunning(), nil
 }

@@ -1,0 +1,160 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/fail"
+	"btrmesh/mesh/control"
+)
+
+func rollbackCommand() *cli.Command {
+	return leaf{
+		name: "rollback", args: []string{"[SHARE...]"}, dry: true, slow: true, run: runRollback,
+		flags: []cli.Flag{
+			flagTo.define("return to the newest snapshot up to `TIME`, or to the snapshot of that name"),
+			flagBeforeAlarm.define("return to the state before the last mass change"),
+			flagUndo.define("return to the state before the last rollback"),
+			flagResume.define("finish a rollback or failback that has stopped half-way"),
+			flagAllowMissing.define("leave a nested subvolume as it is if no copy of it is found"),
+		},
+	}.command()
+}
+
+func runRollback(s *session) error {
+	req := func(dry control.Dry) control.Rollback {
+		return control.Rollback{
+			Shares: s.args(), To: s.text(flagTo), BeforeAlarm: s.has(flagBeforeAlarm), Undo: s.has(flagUndo), Resume: s.has(flagResume),
+			AllowMissing: s.has(flagAllowMissing), Dry: dry,
+		}
+	}
+	if s.has(flagResume) { // it was confirmed when it began
+		return changeShares(s, control.RouteRollback, req(s.dry))
+	}
+	return confirmAndChangeShares(s, control.RouteRollback, req)
+}
+
+func takeOverCommand(name string, route control.Route[control.TakeOver, control.ShareOperation], all string) *cli.Command {
+	return leaf{
+		name: name, args: []string{"[SHARE...]"}, dry: true, slow: true,
+		flags: []cli.Flag{
+			flagAll.define(all),
+			flagFrom.define("the appliance `NAME` that has the shares now"),
+			allowMissingFlag(), skipDamagedFlag(),
+		},
+		run: func(s *session) error {
+			return confirmAndChangeShares(s, route, func(dry control.Dry) control.TakeOver {
+				return control.TakeOver{Shares: s.args(), All: s.has(flagAll), From: s.text(flagFrom), Tolerance: s.tolerance(), Dry: dry}
+			})
+		},
+	}.command()
+}
+
+func failoverCommand() *cli.Command {
+	return takeOverCommand("failover", control.RouteFailover, "all shares of that appliance that have a copy here")
+}
+
+func failbackCommand() *cli.Command {
+	return takeOverCommand("failback", control.RouteFailback, "all shares that the appliance has taken over from this one")
+}
+
+func handoverCommand() *cli.Command {
+	return leaf{
+		name: "handover", args: []string{"[SHARE...]"}, dry: true, slow: true, needs: []namedFlag{flagTo},
+		flags: []cli.Flag{
+			flagAll.define("the shares that came from that appliance in a failover, or else all that are replicated to it"),
+			flagTo.define("the appliance `NAME` that takes over"),
+		},
+		run: func(s *session) error {
+			req := control.HandOverShares{Shares: s.args(), All: s.has(flagAll), To: s.text(flagTo), Dry: s.dry}
+			return changeShares(s, control.RouteHandOverShares, req)
+		},
+	}.command()
+}
+
+// confirmAndChangeShares is like changeShares, but without --yes it first shows the plan and asks.
+func confirmAndChangeShares[Req any](s *session, route control.Route[Req, control.ShareOperation], req func(control.Dry) Req) error {
+	if s.dry.DryRun || s.has(flagYes) {
+		return changeShares(s, route, req(s.dry))
+	}
+	var plan control.ShareOperation
+	err := control.Follow(s.ctx, s.client, route, req(control.Dry{DryRun: true}), func(a control.Answer[control.ShareOperation]) error {
+		plan = a.Value
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	hasWork := slices.ContainsFunc(plan.Shares, func(c control.ShareChange) bool { return c.Error == nil && !c.Unchanged })
+	switch {
+	case hasWork:
+		if err := s.agree(s.ShareOperation(plan, true)...); err != nil {
+			return err
+		}
+	case plan.Error != nil:
+		return plan.Error
+	}
+	return changeShares(s, route, req(s.dry))
+}
+
+// agree shows lines and asks whether to go on.
+func (s *session) agree(lines ...string) error {
+	if !s.interactive() {
+		return fail.NeedsYes(s.line.Command.Name)
+	}
+	if _, err := s.err.w.Write([]byte(plain(lines...) + "Type yes to go on: ")); err != nil {
+		return err
+	}
+	typed, err := s.typed()
+	if err != nil {
+		return err
+	}
+	if !strings.EqualFold(strings.TrimSpace(typed), "yes") {
+		return fail.NotConfirmed("yes")
+	}
+	return nil
+}
+
+// changeShares follows an operation on shares, or its dry run, and prints the result.
+func changeShares[Req any](s *session, route control.Route[Req, control.ShareOperation], req Req) error {
+	bar := progressBar{session: s}
+	var last control.ShareOperation
+	err := control.Follow(s.ctx, s.client, route, req, func(a control.Answer[control.ShareOperation]) error {
+		before := last
+		last = a.Value
+		isWaiting := strings.Contains(last.Step, "waiting") && last.Step == before.Step
+		switch {
+		case s.json:
+			return s.raw(a.Raw)
+		case !last.EndedAt.IsZero() || s.dry.DryRun:
+			return nil
+		case isWaiting && !s.err.terminal:
+			return bar.announce(last.Step)
+		}
+		record := control.Record{Task: cmp.Or(last.Step, last.Subject), AppliedBytes: last.DoneBytes}
+		return bar.show(control.Run{Record: record, BytesPerSecond: last.BytesPerSecond}, a.Time)
+	})
+	err = errors.Join(err, bar.clear())
+	switch {
+	case s.ctx.Err() != nil && !s.dry.DryRun:
+		return s.interrupted("the " + s.line.Command.Name + " continues in the background. Repeat the command to follow it.")
+	case err != nil:
+		return err
+	case last.EndedAt.IsZero():
+		return control.Errorf(control.CodeInterrupted, "the daemon stopped before the %s ended.", s.line.Command.Name).
+			Fact("repeat the command to complete it")
+	}
+	if lines := s.ShareOperation(last, s.dry.DryRun); !s.json && len(lines) > 0 {
+		if err := s.block(lines...); err != nil {
+			return err
+		}
+	}
+	if last.Error != nil {
+		return last.Error
+	}
+	return nil
+}

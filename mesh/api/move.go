@@ -1,0 +1,306 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/recovery"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// maxNamedShares limits the shares that one request names.
+const maxNamedShares = 1000
+
+// Rollback returns shares to an earlier state, in place. It continues if the client disconnects.
+func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(control.ShareOperation) error) error {
+	modes := slices.DeleteFunc([]bool{req.To != "", req.BeforeAlarm, req.Undo, req.Resume}, func(set bool) bool { return !set })
+	switch {
+	case len(modes) != 1:
+		return control.Usage("choose the state to return to with one of --to, --before-alarm, --undo and --resume.")
+	case len(req.Shares) == 0 && !req.BeforeAlarm:
+		return control.Usage("name the shares to roll back.")
+	}
+	to, err := a.selectorOf(req.To)
+	if err != nil {
+		return err
+	}
+	shares, err := a.findTargets(ctx, req.Shares)
+	if err != nil {
+		return err
+	}
+	work := a.svc.Recovery.Rollback(recovery.RollbackRequest{
+		Shares: shares, To: to, BeforeAlarm: req.BeforeAlarm, Undo: req.Undo, Resume: req.Resume, AllowMissing: req.AllowMissing,
+	})
+	return a.doShareWork(ctx, work, control.KindRollback, req.Dry, send, func(o *control.ShareOperation, _ recovery.Changes) {
+		if o.Error != nil && o.Error.Code == control.CodePartMissing {
+			o.Error = o.Error.Fact("with --allow-missing, those subvolumes stay as they are")
+		}
+		changed := changedInPlace(o.Shares)
+		if len(changed) > 0 && !req.Undo && !req.Resume {
+			o.Next = append(o.Next, "to undo it: sudo btrmesh rollback "+shell.Words(changed)+" --undo")
+		}
+		if req.BeforeAlarm && o.Error == nil {
+			o.Next = append(o.Next, "btrmesh status  # shows how to acknowledge the alarm")
+		}
+	})
+}
+
+func changedInPlace(changes []control.ShareChange) []string {
+	var names []string
+	for _, c := range changes {
+		if c.InPlace && !c.Unchanged && c.Error == nil {
+			names = append(names, c.Share)
+		}
+	}
+	return names
+}
+
+// findTargets resolves the names of local shares. A share that was deleted is found through its tasks.
+func (a *API) findTargets(ctx context.Context, names []string) ([]recovery.Target, error) {
+	if len(names) > maxNamedShares {
+		return nil, control.Usage("at most %d shares can be named.", maxNamedShares)
+	}
+	all, err := state.Read(a.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return nil, fmt.Errorf("read tasks: %w", err)
+	}
+	var targets []recovery.Target
+	for _, name := range names {
+		pool, share, err := a.FindShare(ctx, name)
+		if err == nil {
+			targets = append(targets, recovery.Target{Pool: pool.UUID, PoolName: pool.Name, Share: share.Name})
+			continue
+		}
+		i := slices.IndexFunc(all, func(t state.Task) bool {
+			isNamed := t.Share == name || t.PoolName+":"+t.Share == name
+			return isNamed && t.Phase != task.Archived && lifecycle.KindOf(t).OfShare()
+		})
+		if i < 0 || control.AsError(err).Code == control.CodeAmbiguous {
+			return nil, a.explainForeignShare(ctx, name, err)
+		}
+		targets = append(targets, recovery.Target{Pool: all[i].Pool, PoolName: all[i].PoolName, Share: all[i].Share})
+	}
+	return targets, nil
+}
+
+// explainForeignShare adds to notFound that the share belongs to another appliance, if it does.
+func (a *API) explainForeignShare(ctx context.Context, name string, notFound error) error {
+	if e := control.AsError(notFound); e.Code == control.CodeShareNotFound {
+		if sources, err := a.sourcesOf(ctx, []string{name}); err == nil && len(sources) == 1 {
+			return e.Fact("%s keeps only a copy of it; run this command on %s", a.Name(), sources[0].Name)
+		}
+	}
+	return notFound
+}
+
+// sourcesOf returns the other appliances that have a local replica of one of the shares, or of any if none is named.
+func (a *API) sourcesOf(ctx context.Context, shares []string) ([]state.Peer, error) {
+	replicas, err := a.listReplicas(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var sources []state.Peer
+	for _, r := range replicas {
+		isNamed := len(shares) == 0 || slices.Contains(shares, a.svc.Holders.Describe(r).ShareName())
+		isListed := slices.ContainsFunc(sources, func(p state.Peer) bool { return p.ID == r.ID.Source })
+		if isNamed && !isListed && r.ID.Source != a.Me && !r.ID.Source.IsZero() {
+			sources = append(sources, state.Peer{ID: r.ID.Source, Name: r.From})
+		}
+	}
+	return sources, nil
+}
+
+func checkSelection(shares []string, all bool) error {
+	switch {
+	case all == (len(shares) > 0):
+		return control.Usage("either name the shares or give --all.")
+	case len(shares) > maxNamedShares:
+		return control.Usage("at most %d shares can be named.", maxNamedShares)
+	}
+	return nil
+}
+
+// Failover makes the replicas of another appliance's shares live, and starts protecting them.
+func (a *API) Failover(ctx context.Context, req control.TakeOver, send func(control.ShareOperation) error) error {
+	return a.takeOver(ctx, control.KindFailover, req, send)
+}
+
+// Failback takes shares back from the appliance that has stood in, with their original tasks.
+func (a *API) Failback(ctx context.Context, req control.TakeOver, send func(control.ShareOperation) error) error {
+	return a.takeOver(ctx, control.KindFailback, req, send)
+}
+
+func (a *API) takeOver(ctx context.Context, kind string, req control.TakeOver, send func(control.ShareOperation) error) error {
+	if err := checkSelection(req.Shares, req.All); err != nil {
+		return err
+	}
+	shares := make([]string, len(req.Shares))
+	for i, name := range req.Shares {
+		shares[i] = strings.TrimSuffix(name, "/")
+	}
+	source, err := a.findSource(ctx, req.From, shares)
+	if err != nil {
+		return err
+	}
+	work := a.svc.Recovery.Takeover(recovery.TakeoverRequest{
+		Source: source, Shares: shares, Back: kind == control.KindFailback, Accept: toleranceOf(req.Tolerance),
+	})
+	which := selection(shares)
+	return a.doShareWork(ctx, work, kind, req.Dry, send, func(o *control.ShareOperation, _ recovery.Changes) {
+		o.Peer = source.Name
+		if o.Error != nil {
+			o.Error = suggestTolerance(o.Error, "sudo btrmesh "+kind+" "+which+shell.Command(" --from %s", source.Name), req.Tolerance)
+			return
+		}
+		switch {
+		case kind == control.KindFailback:
+		case a.Members.Has(source.ID):
+			o.Next = append(o.Next, "to go back: sudo btrmesh handover "+which+shell.Command(" --to %s", source.Name))
+		case slices.ContainsFunc(o.Shares, func(c control.ShareChange) bool { return len(c.Targets) == 0 }):
+			o.Next = append(o.Next, "once there is a place for copies: sudo btrmesh protect "+shell.Words(shareNames(o.Shares)))
+		}
+	})
+}
+
+func shareNames(changes []control.ShareChange) []string {
+	names := make([]string, len(changes))
+	for i, c := range changes {
+		names[i] = c.Share
+	}
+	return names
+}
+
+// selection returns the arguments that select some shares, or all if there are none.
+func selection(shares []string) string {
+	if len(shares) == 0 {
+		return "--all"
+	}
+	return shell.Words(shares)
+}
+
+// findSource resolves the appliance that shares are taken from. It may have been removed from the mesh.
+func (a *API) findSource(ctx context.Context, given string, shares []string) (state.Peer, error) {
+	sources, err := a.sourcesOf(ctx, shares)
+	if err != nil {
+		return state.Peer{}, err
+	}
+	if given != "" {
+		sources = slices.DeleteFunc(sources, func(p state.Peer) bool {
+			return !strings.EqualFold(p.Name, given) && !namedByID(p.ID.String(), given)
+		})
+	}
+	switch {
+	case len(sources) == 1 && (given != "" || len(shares) > 0):
+		return sources[0], nil
+	case given != "":
+		return a.otherPeer(given)
+	}
+	e := control.Usage("name the appliance that has the shares now with --from.")
+	for _, source := range sources {
+		e = e.Fact("%s has replicas here", source.Name)
+	}
+	return state.Peer{}, e
+}
+
+// HandOverShares makes shares read-only and sends their last changes. It precedes a planned failover or a failback.
+func (a *API) HandOverShares(ctx context.Context, req control.HandOverShares, send func(control.ShareOperation) error) error {
+	if err := checkSelection(req.Shares, req.All); err != nil {
+		return err
+	}
+	if req.To == "" {
+		return control.Usage("name the appliance that takes over with --to.")
+	}
+	target, err := a.otherPeer(req.To)
+	if err != nil {
+		return err
+	}
+	shares, err := a.findTargets(ctx, req.Shares)
+	if err != nil {
+		return err
+	}
+	work := a.svc.Recovery.Handover(recovery.HandoverRequest{Target: target, Shares: shares})
+	return a.doShareWork(ctx, work, control.KindHandover, req.Dry, send, func(o *control.ShareOperation, result recovery.Changes) {
+		o.Peer = target.Name
+		if o.Error != nil {
+			return
+		}
+		next := control.KindFailover
+		if result.Returning {
+			next = control.KindFailback
+		}
+		which := shell.Words(shareNames(o.Shares))
+		if req.All {
+			which = selection(nil)
+		}
+		o.Next = []string{
+			shell.Command("next, on %s: sudo btrmesh ", target.Name) + next + " " + which + shell.Command(" --from %s", a.Name()),
+			shell.Command("to undo it, for each share: sudo btrmesh task takeback %s", o.Shares[0].Share),
+		}
+	})
+}
+
+// doShareWork previews work, or starts it and sends its progress. complete adds to the last item what only the
+// command knows.
+func (a *API) doShareWork(
+	ctx context.Context, work recovery.ShareWork, kind string, dry control.Dry,
+	send func(control.ShareOperation) error, complete func(*control.ShareOperation, recovery.Changes),
+) error {
+	sendStatus := func(status operation.Status, result recovery.Changes) error {
+		shown := describeShareOperation(status, result)
+		if !status.EndedAt.IsZero() {
+			complete(&shown, result)
+		}
+		if dry.DryRun {
+			shown.Next = nil
+		}
+		return send(shown)
+	}
+	if dry.DryRun {
+		status := operation.Status{Kind: kind, StartedAt: a.Now()}
+		if err := sendStatus(status, recovery.Changes{}); err != nil { // the client waits only briefly for a first answer
+			return err
+		}
+		result, err := work.Preview(ctx)
+		status.EndedAt = a.Now()
+		status.Err = err
+		return sendStatus(status, result)
+	}
+	o, err := work.Start(ctx)
+	if err != nil {
+		return err
+	}
+	return o.Follow(ctx, sendStatus)
+}
+
+func describeShareOperation(status operation.Status, result recovery.Changes) control.ShareOperation {
+	shown := control.ShareOperation{Operation: describeOperation(status), Warnings: describeNotices(result.Notices)}
+	if !status.EndedAt.IsZero() {
+		shown.Step = ""
+	}
+	for _, c := range result.Shares {
+		change := control.ShareChange{
+			Share: c.Share, Pool: c.Pool, Path: c.Path, Nested: int64(c.Nested), Unchanged: c.Unchanged,
+			Snapshot: c.Snapshot, TakenAt: c.Taken, FetchedFrom: c.From,
+			InPlace: c.InPlace, Saved: c.Saved, SavedUntil: c.SavedUntil, Targets: c.Targets,
+		}
+		for _, notice := range c.Notices {
+			notice.Share = c.Share
+			change.Warnings = append(change.Warnings, describeNotice(notice))
+		}
+		if f := c.Files; f != nil {
+			change.Files = &control.FileChanges{Restored: f.Restored, Replaced: f.Replaced, Removed: f.Removed, Bytes: f.Bytes}
+		}
+		if c.Err != nil {
+			change.Error = copyOfError(c.Err)
+		}
+		shown.Shares = append(shown.Shares, change)
+	}
+	return shown
+}

@@ -1,0 +1,50 @@
+package api
+
+import (
+	"fmt"
+	"path"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/recovery"
+)
+
+// describeMoveNotice is describeNotice for the kinds that belong to a rollback, handover, failover or failback.
+func describeMoveNotice(n recovery.Notice) (string, bool) {
+	subject := path.Join(n.Share, n.Part)
+	allow := shell.Command("on %s: sudo btrmesh pool allow %s %s", n.Appliance, n.Pool, n.Successor)
+	switch n.Kind { //nolint:exhaustive // describeNotice has the others
+	case recovery.PartNotReverted:
+		return "the nested subvolume " + subject + " stays as it is, because no copy of it was found", true
+	case recovery.PartIsNewer:
+		return "the nested subvolume " + subject + " stays as it is, because the snapshot does not include it", true
+	case recovery.EarlierAlarm:
+		return fmt.Sprintf("%s also has an alarm from an earlier incident, on snapshot %s, which this leaves alone", subject, n.Snapshot), true
+	case recovery.UnsentWork:
+		return fmt.Sprintf("%s had changes in %s that never reached %s; only the pinned previous state has them",
+			subject, control.Count(int64(n.Count), "file"), n.Appliance), true
+	case recovery.SourceOffline:
+		return n.Appliance + " cannot be reached; whatever was written there after the last snapshots stays there", true
+	case recovery.SourceTooOld:
+		return fmt.Sprintf("%s runs an older release, and refuses new copies of %s until you delete its read-only share %s",
+			n.Appliance, subject, n.Names[0]), true
+	case recovery.NotHandedOver:
+		return fmt.Sprintf("%s still has %s in use, and its latest changes stay there. To lose none, first run on %[1]s: ",
+			n.Appliance, btrfs.Some(n.Names)) + "sudo btrmesh handover " + shell.Words(n.Names) + shell.Command(" --to %s", n.Successor), true
+	case recovery.ReturnGranted:
+		return fmt.Sprintf("this lets %s write replicas of %s into pool %s", n.Appliance, btrfs.Some(n.Names), n.Pool), true
+	case recovery.ReturnNotGranted:
+		return fmt.Sprintf("the shares have no copy until %s grants a pool. Run %s", n.Appliance, allow), true
+	case recovery.HandoverUnsent:
+		return fmt.Sprintf("%s has not granted a pool, so the changes travel only during the failback. To send them earlier, run %s",
+			n.Appliance, allow), true
+	case recovery.FirstRunFailed:
+		return fmt.Sprintf("the first run to %s failed and will be retried: %s", n.Appliance, n.Problem), true
+	case recovery.HolderUnavailable:
+		return fmt.Sprintf("%s also kept copies of %s, but gets none from here: %s", n.Appliance, subject, n.Problem), true
+	case recovery.PoolUnread:
+		return fmt.Sprintf("pool %s was not searched, and may have other or newer copies: %s", n.Pool, n.Problem), true
+	}
+	return "", false
+}

@@ -1,0 +1,80 @@
+package control
+
+import "time"
+
+// Rollback returns shares to an earlier state, in place. Exactly one of To, BeforeAlarm, Undo and Resume is set.
+type Rollback struct {
+	Shares      []string `json:"shares,omitempty"`       // with BeforeAlarm, none means all that have an alarm
+	To          string   `json:"to,omitempty"`           // a time, or the name of a snapshot
+	BeforeAlarm bool     `json:"before_alarm,omitempty"` // the state before the last mass change
+	Undo        bool     `json:"undo,omitempty"`         // the state before the last rollback
+	Resume      bool     `json:"resume,omitempty"`       // finish a rollback or failback that has stopped half-way
+
+	AllowMissing bool `json:"allow_missing,omitempty"` // leave a nested subvolume as it is if it cannot be rolled back
+	Dry
+}
+
+// TakeOver makes the shares of another appliance live on this one, in a failover or a failback.
+type TakeOver struct {
+	Shares []string `json:"shares,omitempty"`
+	All    bool     `json:"all,omitempty"`  // instead of Shares
+	From   string   `json:"from,omitempty"` // optional if only one appliance has replicas of Shares here
+	Tolerance
+	Dry
+}
+
+// HandOverShares makes shares read-only and sends their last changes to another appliance.
+type HandOverShares struct {
+	Shares []string `json:"shares,omitempty"`
+	All    bool     `json:"all,omitempty"` // instead of Shares: those that came from To in a failover, or else all that go there
+	To     string   `json:"to"`
+	Dry
+}
+
+// The kinds of ShareOperation.
+const (
+	KindRollback = "rollback"
+	KindHandover = "handover"
+	KindFailover = "failover"
+	KindFailback = "failback"
+)
+
+// ShareOperation is the progress of a rollback, handover, failover or failback. The last item of its stream has
+// the results, or the plan of a dry run. Error is that of the first share that failed.
+type ShareOperation struct {
+	Operation
+	Peer     string        `json:"peer,omitempty"` // the other appliance
+	Shares   []ShareChange `json:"shares,omitempty"`
+	Warnings []string      `json:"warnings,omitempty"`
+	Next     []string      `json:"next,omitempty"` // commands that may follow
+}
+
+// ShareChange is what a ShareOperation did to one share, or would do.
+type ShareChange struct {
+	Share     string `json:"share"`
+	Pool      string `json:"pool,omitempty"`
+	Path      string `json:"path,omitempty"`
+	Nested    int64  `json:"nested,omitempty"`    // subvolumes inside it that are included
+	Unchanged bool   `json:"unchanged,omitempty"` // an earlier command has done it, or nothing differs
+
+	Snapshot    string    `json:"snapshot,omitempty"` // the state that the share has afterwards
+	TakenAt     time.Time `json:"taken_at,omitzero"`
+	FetchedFrom string    `json:"fetched_from,omitempty"` // if that state was not on this pool
+
+	InPlace    bool         `json:"in_place,omitempty"`
+	Files      *FileChanges `json:"files,omitempty"`      // unknown to a dry run that would have to fetch the snapshot
+	Saved      string       `json:"saved,omitempty"`      // the pinned snapshot of the previous state
+	SavedUntil time.Time    `json:"saved_until,omitzero"` // zero if that pin does not expire
+
+	Targets  []string `json:"targets,omitempty"` // where a failover or failback replicates it
+	Warnings []string `json:"warnings,omitempty"`
+	Error    *Error   `json:"error,omitempty"`
+}
+
+// FileChanges counts the files that a change in place touches.
+type FileChanges struct {
+	Restored int64 `json:"restored"` // that the share lacked
+	Replaced int64 `json:"replaced"`
+	Removed  int64 `json:"removed"`
+	Bytes    int64 `json:"bytes"` // of the restored content
+}

@@ -1,0 +1,283 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/protocol"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/state/task"
+	"btrmesh/stream/wire"
+)
+
+// HandoverRequest selects the shares of a handover.
+type HandoverRequest struct {
+	Target state.Peer
+	// Shares lists local shares. None means those that came from Target in a failover, or if there are no such
+	// shares, all that are replicated to it.
+	Shares []Target
+}
+
+// Handover returns the work of making shares read-only and sending their last changes.
+func (svc *Service) Handover(req HandoverRequest) ShareWork {
+	var names []string
+	for _, target := range req.Shares {
+		names = append(names, target.Share)
+	}
+	job := newJob("handover", names, req.Target.ID)
+	return ShareWork{svc: svc, job: job, do: func(ctx context.Context, p progress, dry bool) (Changes, error) {
+		h := &handingOver{Service: svc, req: req, progress: p, dry: dry}
+		err := h.run(ctx)
+		return h.result, err
+	}}
+}
+
+// handingOver is one execution of a HandoverRequest.
+type handingOver struct {
+	*Service
+	req      HandoverRequest
+	progress progress
+	dry      bool
+
+	replicas []inventory.Replica // local ones
+	result   Changes
+}
+
+func (h *handingOver) run(ctx context.Context) error {
+	replicas, err := h.Inventory.List(ctx)
+	if err != nil {
+		return fmt.Errorf("list replicas: %w", err)
+	}
+	h.replicas = replicas.Items
+	roots, err := h.selectTasks(ctx)
+	if err != nil {
+		return err
+	}
+	info, err := h.Contact.InfoOf(ctx, h.req.Target)
+	if err != nil {
+		return err
+	}
+	// The target of a failover has no grant on its source. The failback gives it, and the changes follow then.
+	unsent := make([]bool, len(roots))
+	for i, t := range roots {
+		unsent[i] = lifecycle.PhaseOf(t) != task.HandedOver && !allows(info.Pools, t)
+		if unsent[i] && !h.standsIn(t) {
+			return fail.NotGranted(h.req.Target.Name, h.Name(), t.TargetPool)
+		}
+	}
+	begun := make([]tasks.Handover, len(roots))
+	for i, t := range roots {
+		begun[i], err = h.begin(ctx, t, unsent[i])
+		change := Change{Share: t.Share, Pool: t.PoolName, Nested: len(begun[i].Nested), Err: err}
+		change.Unchanged = lifecycle.PhaseOf(t) == task.HandedOver && begun[i].Unchanged
+		if len(begun[i].Omitted) > 0 && !h.dry {
+			change.Notices = append(change.Notices, Notice{Kind: Omitted, Names: begun[i].Omitted})
+		}
+		h.result.Shares = append(h.result.Shares, change)
+	}
+	for i := range roots {
+		if change := &h.result.Shares[i]; change.Err == nil && !h.dry {
+			change.Err = h.await(ctx, begun[i], unsent[i], change)
+		}
+	}
+	if i := slices.Index(unsent, true); i >= 0 {
+		notice := Notice{Kind: HandoverUnsent, Appliance: h.req.Target.Name, Pool: roots[i].TargetPool, Successor: h.Name()}
+		h.result.Notices = append(h.result.Notices, notice)
+	}
+	h.result.Returning = slices.ContainsFunc(roots, h.standsIn)
+	return h.result.failure()
+}
+
+func allows(remote []wire.PoolInfo, t state.Task) bool {
+	return slices.ContainsFunc(remote, func(p wire.PoolInfo) bool {
+		return p.Name == t.TargetPool && p.Grant.Granted && protocol.AllowedShares(p.Grant).Allows(t.Replica())
+	})
+}
+
+// standsIn reports whether the share of t came from its target in a failover.
+func (h *handingOver) standsIn(t state.Task) bool {
+	return t.StandIn || slices.ContainsFunc(h.replicas, func(r inventory.Replica) bool {
+		return r.ID.Source == t.Target && r.Promoted != nil && r.Promoted.UUID == t.ShareUUID && !t.Created.Before(r.Promoted.At)
+	})
+}
+
+// selectTasks returns the task to the target of each outermost share.
+func (h *handingOver) selectTasks(ctx context.Context) ([]state.Task, error) {
+	byShare, err := h.tasksTo(ctx, h.req.Target.ID)
+	if err != nil {
+		return nil, err
+	}
+	wanted := h.req.Shares
+	if len(wanted) == 0 {
+		wanted = slices.Collect(maps.Keys(byShare))
+		returning := seq.Filter(wanted, func(share Target) bool { return h.standsIn(byShare[share]) })
+		if len(returning) > 0 {
+			wanted = returning
+		}
+	}
+	wanted = slices.SortedFunc(slices.Values(wanted), func(a, b Target) int {
+		return cmp.Or(cmp.Compare(a.Share, b.Share), cmp.Compare(a.PoolName, b.PoolName))
+	})
+	var roots []state.Task
+	for _, share := range wanted {
+		t, found := byShare[share]
+		if !found {
+			return nil, control.Errorf(control.CodeTaskNotFound, "%s is not replicated to %s.", share.Share, h.req.Target.Name).
+				Hint(shell.Command("sudo btrmesh protect %s --to %s", share.Share, h.req.Target.Name))
+		}
+		isIncluded := func(outer state.Task) bool {
+			return outer.Pool == t.Pool && outer.TargetPool == t.TargetPool && nesting.Contains(outer.Share, t.Share)
+		}
+		if !slices.ContainsFunc(roots, isIncluded) {
+			roots = append(roots, t)
+		}
+	}
+	if len(roots) == 0 {
+		return nil, control.Errorf(control.CodeTaskNotFound, "no share is replicated to %s.", h.req.Target.Name).Hint("btrmesh status")
+	}
+	return roots, nil
+}
+
+// tasksTo returns a task of each existing share that is replicated to a target. It prefers one that is in a handover.
+func (h *handingOver) tasksTo(ctx context.Context, target certs.ID) (map[Target]state.Task, error) {
+	report, err := h.Inventory.Ask(ctx, h.Me)
+	if err != nil {
+		return nil, err
+	}
+	byShare := map[Target]state.Task{}
+	for _, listed := range report.Tasks {
+		isUsable := listed.Phase == task.Active || listed.Phase.InHandover()
+		if listed.Target != target || listed.Kind != lifecycle.Replicate || !isUsable || listed.Drift == inventory.Deleted {
+			continue
+		}
+		t, err := state.Read(h.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(listed.Name) })
+		if err != nil {
+			return nil, err
+		}
+		t.Share = listed.ShareName
+		share := Target{Pool: t.Pool, PoolName: t.PoolName, Share: t.Share}
+		if _, known := byShare[share]; !known || listed.Phase.InHandover() {
+			byShare[share] = t
+		}
+	}
+	return byShare, nil
+}
+
+// begin starts the handover of a share with all of its nested subvolumes.
+func (h *handingOver) begin(ctx context.Context, t state.Task, unsent bool) (tasks.Handover, error) {
+	ignore := func(string, uint64) error { return nil }
+	planned, err := h.Tasks.HandOver(ctx, t, true, ignore)
+	if err != nil || h.dry {
+		return planned, err
+	}
+	for _, rel := range planned.Omitted {
+		if err := h.addPart(ctx, t, rel, unsent); err != nil {
+			return tasks.Handover{}, err
+		}
+	}
+	if unsent {
+		return h.Tasks.BeginHandover(ctx, t)
+	}
+	h.progress.step("%s: sending the changes", t.Share)
+	begun, err := h.Tasks.HandOver(ctx, t, false, ignore)
+	if failed, isRun := asRunError(err); isRun {
+		return tasks.Handover{}, runs.ToldOf(failed)
+	}
+	return begun, err
+}
+
+func asRunError(err error) (state.Run, bool) {
+	failed, isRun := errors.AsType[*tasks.RunError](err)
+	if !isRun {
+		return state.Run{}, false
+	}
+	return failed.Run, true
+}
+
+// addPart gives a nested subvolume a task like that of the share around it.
+func (h *handingOver) addPart(ctx context.Context, outer state.Task, rel string, unsent bool) error {
+	pool, leave, err := h.Pools.Writable(ctx, outer.Pool, outer.PoolName)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	share, err := pool.Share(ctx, path.Join(outer.Share, rel))
+	if err != nil {
+		return fmt.Errorf("find the nested subvolume %s: %w", rel, err)
+	}
+	ends := tasks.Ends{
+		Pool: pool, Share: share, Origin: share.UUID, Target: h.req.Target, Settings: outer.Settings, Offline: unsent,
+		Adjust: func(t *state.Task) { t.StandIn = h.standsIn(outer) },
+	}
+	_, err = h.Tasks.Add(ctx, tasks.Request{Pool: outer.TargetPool}, ends, false)
+	return err
+}
+
+// await waits until a share is read-only and, unless it is unsent, until the target has all of it.
+func (h *handingOver) await(ctx context.Context, begun tasks.Handover, unsent bool, change *Change) error {
+	report := func(pending state.Task) error {
+		h.progress.step("%s: %s", pending.Share, h.waitingFor(pending))
+		return nil
+	}
+	if unsent {
+		if err := h.Tasks.AwaitFrozen(ctx, begun, report); err != nil {
+			return err
+		}
+	} else {
+		done, err := h.Tasks.AwaitHandover(ctx, begun, report)
+		if err != nil {
+			return err
+		}
+		change.Snapshot = done.Task.LastCommitted
+	}
+	return h.endStandIns(append([]state.Task{begun.Task}, begun.Nested...))
+}
+
+// waitingFor says why a task has not finished its handover.
+func (h *handingOver) waitingFor(t state.Task) string {
+	last, err := state.Read(h.Store, func(tx *state.Tx) (state.Run, error) {
+		last, _, err := tx.LastRun(t.Name)
+		return last, err
+	})
+	if err != nil || t.Failures == 0 || last.Code == "" {
+		return "sending the last changes"
+	}
+	return "waiting, because " + Reason(runs.ToldOf(last))
+}
+
+// endStandIns archives the tasks with which a failover protected some shares while their appliance was away.
+func (h *handingOver) endStandIns(handedOver []state.Task) error {
+	shares := map[btrfs.UUID]bool{}
+	for _, t := range handedOver {
+		shares[t.ShareUUID] = h.standsIn(t)
+	}
+	all, err := state.Read(h.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	for _, t := range all {
+		if !t.StandIn || !shares[t.ShareUUID] || t.Target == h.req.Target.ID || t.Phase == task.Archived {
+			continue
+		}
+		if _, err := h.Tasks.Archive(t.Name, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,117 @@
+package say
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+)
+
+// ShareOperation describes the result of a rollback, handover, failover or failback, or with dry its plan.
+func (s Style) ShareOperation(o control.ShareOperation, dry bool) []string {
+	var lines []string
+	for _, c := range o.Shares {
+		lines = append(lines, s.shareChange(o, c, dry))
+		for _, warning := range c.Warnings {
+			lines = append(lines, "  warning: "+warning)
+		}
+	}
+	lines = append(lines, s.savedStates(o.Shares, dry)...)
+	for _, warning := range o.Warnings {
+		lines = append(lines, "Warning: "+warning+".")
+	}
+	for _, next := range o.Next {
+		lines = append(lines, "  "+next)
+	}
+	return lines
+}
+
+func (s Style) shareChange(o control.ShareOperation, c control.ShareChange, dry bool) string {
+	share := c.Share
+	if c.Nested > 0 {
+		share += " (with " + control.Count(c.Nested, "nested subvolume") + ")"
+	}
+	switch {
+	case c.Error != nil:
+		return "✗ " + c.Share + ": " + c.Error.Msg
+	case c.Unchanged:
+		return "✓ " + share + s.unchanged(o, c)
+	}
+	planned, done := s.shareAction(o, c, share)
+	line := "✓ " + done
+	if dry {
+		line = "Would " + planned
+	}
+	var details []string
+	if c.FetchedFrom != "" && c.Snapshot != "" {
+		details = append(details, "fetched from "+c.FetchedFrom)
+	}
+	if f := c.Files; f != nil {
+		details = append(details, fmt.Sprintf("%s brought back, %d replaced, %d removed", control.Count(f.Restored, "file"), f.Replaced, f.Removed))
+	}
+	if len(c.Targets) > 0 {
+		details = append(details, "replicated to "+strings.Join(c.Targets, " and "))
+	}
+	return line + Prefixed(": ", strings.Join(details, "; ")) + "."
+}
+
+func (s Style) unchanged(o control.ShareOperation, c control.ShareChange) string {
+	switch {
+	case o.Kind == control.KindHandover:
+		return " was already handed over to " + o.Peer + "."
+	case o.Kind != control.KindRollback:
+		return " is already live here."
+	case c.Snapshot == "":
+		return " needs no change."
+	default:
+		return " needs no change: it was returned to, or still has, its state of " + s.Moment(c.TakenAt) + "."
+	}
+}
+
+// shareAction returns the change of a share as a plan and as a result.
+func (s Style) shareAction(o control.ShareOperation, c control.ShareChange, share string) (planned, done string) {
+	state := "its state of " + s.Moment(c.TakenAt)
+	switch {
+	case o.Kind == control.KindHandover && c.Snapshot == "":
+		return "make " + share + " read-only and hand it over to " + o.Peer, share + " is read-only here now"
+	case o.Kind == control.KindHandover:
+		return "", share + " is read-only here now, and " + o.Peer + " has all of it"
+	case o.Kind == control.KindRollback && c.InPlace:
+		return "return " + share + " to " + state, "Returned " + share + " to " + state
+	case o.Kind == control.KindRollback:
+		return "recreate " + share + " in " + state, "Recreated " + share + " in " + state
+	case c.Snapshot == "":
+		return "receive the last changes of " + share + " from " + o.Peer + ", and make it live here", ""
+	case c.InPlace:
+		return "update " + share + " in place to " + state + " on " + o.Peer,
+			share + " is live" + Prefixed(" at ", c.Path) + " again, in " + state + " on " + o.Peer
+	default:
+		return "make " + share + " live at " + c.Path + ", in " + state, share + " is live at " + c.Path + ", in " + state
+	}
+}
+
+// savedStates says which snapshots have the states that were replaced. Shares with the same one get one line.
+func (s Style) savedStates(changes []control.ShareChange, dry bool) []string {
+	var lines []string
+	for _, c := range changes {
+		if !c.InPlace || c.Unchanged || c.Error != nil {
+			continue
+		}
+		until := " until you unpin it"
+		if !c.SavedUntil.IsZero() {
+			until = " until " + s.Day(c.SavedUntil)
+		}
+		line := "The previous state of " + c.Share + " is pinned as snapshot " + c.Saved + until + "."
+		switch {
+		case dry:
+			line = "The present state would first be pinned as a snapshot," + until + "."
+		case c.Files == nil: // it was resumed
+			line = "The previous state of " + c.Share + " is pinned as snapshot " + c.Saved + "."
+		}
+		if !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
