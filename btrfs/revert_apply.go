@@ -42,18 +42,21 @@ func runSteps[T any](ctx context.Context, progress *revertProgress, steps []T, d
 }
 
 // apply carries out the plan. It adds the files that are being executed to running, and then returns
-// errRunning before it changes any name.
+// errRunning before the placements.
 func (p *revertPlan) apply(ctx context.Context, progress *revertProgress, running map[uint64]bool) (err error) {
 	progress.total = progress.done + p.steps()
-	defer func() {
-		if lockErr := p.relock(); err == nil || errors.Is(err, errRunning) && lockErr != nil {
-			err = lockErr
-		}
-	}()
+	defer func() { err = errors.Join(err, p.relock()) }()
 	for live, flags := range p.locked {
 		if err := p.live.setAccessFlags(live, flags&^lockFlags); err != nil {
 			return p.live.failAt("unlock", live.number, "", err)
 		}
+	}
+	parked := map[liveName]string{}
+	remove := func(step removal) error {
+		return p.live.failAt("remove", step.dir.number, step.name, p.applyRemoval(step, parked))
+	}
+	if err := runSteps(ctx, progress, p.deletions, remove); err != nil {
+		return err
 	}
 	known := len(running)
 	err = runSteps(ctx, progress, p.rewrites, func(number uint64) error {
@@ -70,17 +73,13 @@ func (p *revertPlan) apply(ctx context.Context, progress *revertProgress, runnin
 	if len(running) > known {
 		return errRunning
 	}
-	parked := map[liveName]string{}
 	err = runSteps(ctx, progress, p.placements, func(step placement) error {
 		return p.to.failAt("restore", step.dir, step.name, p.applyPlacement(ctx, step, parked))
 	})
 	if err != nil {
 		return err
 	}
-	err = runSteps(ctx, progress, p.removals, func(step removal) error {
-		return p.live.failAt("remove", step.dir.number, step.name, p.applyRemoval(step, parked))
-	})
-	if err != nil {
+	if err := runSteps(ctx, progress, p.removals, remove); err != nil {
 		return err
 	}
 	return runSteps(ctx, progress, slices.Sorted(maps.Keys(p.repairs)), func(number uint64) error {
@@ -255,6 +254,7 @@ func (p *revertPlan) applyRemoval(step removal, parked map[liveName]string) erro
 		return err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
+	parked[step.liveName] = gone
 	if step.isDir {
 		return removePlainDir(dir, name)
 	}

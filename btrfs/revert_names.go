@@ -2,6 +2,9 @@ package btrfs
 
 import (
 	"context"
+	"errors"
+
+	"golang.org/x/sys/unix"
 )
 
 // dirPair is a live directory and its partner in the snapshot. live is zero if it must be created. to is
@@ -84,7 +87,7 @@ func (p *revertPlanner) compareEntry(ctx context.Context, dirs *dirPair, name st
 		return nil
 	}
 	live, err := p.live.entryInode(liveNumber)
-	if err != nil {
+	if err != nil && !errors.Is(err, unix.ENOENT) { // ENOENT: deleted while a busy share is planned
 		return err
 	}
 	to, err := p.to.entryInode(toNumber)
@@ -206,7 +209,7 @@ func (p *revertPlanner) evict(ctx context.Context, name liveName, live fullInode
 	if err := p.empty(ctx, live); err != nil {
 		return err
 	}
-	p.removals = append(p.removals, removal{name, !live.isFile()})
+	p.removals = append(p.removals, removal{name, live.number, !live.isFile()})
 	return nil
 }
 

@@ -3,6 +3,8 @@ package btrfs
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io"
 	"maps"
 	"slices"
 
@@ -21,6 +23,7 @@ type revertPlan struct {
 
 	partners   map[uint64]handle // the live inodes that the steps need, by their number in the snapshot
 	locked     map[handle]InodeFlags
+	deletions  []removal   // of files that get no other name; they come first, to stay within a quota
 	rewrites   []uint64    // files of the snapshot whose partners have other content
 	restored   []fileInode // files of the snapshot whose data is restored, in place or not
 	placements []placement
@@ -45,7 +48,8 @@ type liveName struct {
 
 type removal struct {
 	liveName
-	isDir bool
+	number uint64 // of the live inode
+	isDir  bool
 }
 
 // stepBytes estimates the metadata that one step writes, including its duplicate.
@@ -116,6 +120,7 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, keep []string, run
 func (p *revertPlanner) finish() (*revertPlan, error) {
 	// A directory can be moved into another once all ancestors of that one are in place.
 	slices.SortStableFunc(p.placements, func(a, b placement) int { return cmp.Compare(a.depth, b.depth) })
+	p.splitRemovals()
 	p.Replaced += int64(len(p.replaced))
 	p.NeedBytes += p.steps() * stepBytes
 	needsLocks := len(p.locked) > 0
@@ -128,8 +133,25 @@ func (p *revertPlanner) finish() (*revertPlan, error) {
 	return p.revertPlan, nil
 }
 
+// splitRemovals turns the removals that need not wait for the placements into deletions.
+func (p *revertPlan) splitRemovals() {
+	placed := map[uint64]bool{}
+	for _, step := range p.placements {
+		placed[p.partners[step.number].number] = true
+	}
+	all := p.removals
+	p.removals = nil
+	for _, step := range all {
+		if step.isDir || placed[step.number] {
+			p.removals = append(p.removals, step)
+		} else {
+			p.deletions = append(p.deletions, step)
+		}
+	}
+}
+
 func (p *revertPlan) steps() int64 {
-	return int64(len(p.rewrites) + len(p.placements) + len(p.removals) + len(p.repairs))
+	return int64(len(p.deletions) + len(p.rewrites) + len(p.placements) + len(p.removals) + len(p.repairs))
 }
 
 // disown ends the pairing of an inode with its twin.
@@ -266,6 +288,9 @@ const (
 // compareFiles compares two inodes of one type other than directory, and plans the repair if there is one.
 func (p *revertPlanner) compareFiles(ctx context.Context, live, to fullInode) (fileVerdict, error) {
 	same, err := p.sameContent(ctx, live, to)
+	if errors.Is(err, unix.ENOENT) || errors.Is(err, io.EOF) { // deleted or truncated while a busy share is planned
+		same, err = false, nil
+	}
 	if err != nil {
 		return fileUnusable, p.to.failAt("compare", to.number, "", err)
 	}

@@ -184,6 +184,9 @@ func TestRevert_RandomTrees(t *testing.T) {
 				share := newShare(t, p, "share")
 				mounted := bind(t, share.Path)
 				must(t, btrfstest.Mutate(mounted, seed, 300))
+				if seed%4 == 3 { // enough leaves for some to stay shared
+					must(t, btrfstest.Fill(mounted+"/bulk", 2000, 0, 3000, seed))
+				}
 				to := makeSnapshot(t, share.Path, p.Path(), seed)
 				r := btrfs.RevertRequest{Share: share, To: uuidAt(t, to)}
 				rng := rand.New(rand.NewPCG(seed, 0))

@@ -186,11 +186,16 @@ func TestPlanRevert_LockedFileNeedsCapability(t *testing.T) {
 	}
 }
 
-// onOwnThread calls do on a thread that ends afterwards.
+// onOwnThread calls do on a thread that ends afterwards and is not the main thread.
 func onOwnThread(do func() error) error {
 	result := make(chan error)
 	go func() {
 		runtime.LockOSThread()
+		if unix.Gettid() == os.Getpid() {
+			defer runtime.UnlockOSThread()
+			result <- onOwnThread(do)
+			return
+		}
 		result <- do()
 	}()
 	return <-result
@@ -315,6 +320,54 @@ func TestRevert_NextSendIsSmall(t *testing.T) {
 	}
 }
 
+func TestRevert_StaysWithinQuota(t *testing.T) {
+	const fill = "fill() { for i in $(seq 30); do head -c 1M /dev/urandom > $i.$1; done; sync -f .; }; "
+	c := newRevertCase(t, fill+"btrfs quota enable ..; btrfs quota rescan -w ..; fill doc",
+		fill+"rm *; fill locked; btrfs qgroup limit 40M .")
+	c.request.Progress = func(int64, int64) { must(t, c.pool.Sync()) } // quotas are updated at a commit
+	c.revertAndCompare()
+}
+
+// A deletion can drop whole leaves, so that no recent leaf of either tree has the lost items.
+func TestRevert_DroppedLeaves(t *testing.T) {
+	c := newRevertCase(t, "", "")
+	must(t, btrfstest.Fill(c.dir, 3000, 0, 1000, 1))
+	c.sh("truncate -s 16M fragmented")
+	scatter(t, c.dir+"/fragmented", 16<<20)
+	c.use(snapshotAt(t, c.dir, c.pool.Path()+"/filled", true))
+	c.sh("rm -r d001*; rm d0025/*; fallocate -p -o 1M -l 14M fragmented; touch -r ../filled/fragmented fragmented")
+	if done := c.revertAndCompare(); done.Restored != 1100 || done.Replaced != 1 {
+		t.Errorf("Revert() = %+v", done)
+	}
+}
+
+func TestPlanRevert_BusyShare(t *testing.T) {
+	c := newRevertCase(t, "mkdir d; for i in $(seq 200); do echo old > d/$i; done", "")
+	stop, stopped := make(chan struct{}), make(chan error)
+	go func() {
+		var err error
+		for i := 0; err == nil; i++ {
+			name := fmt.Sprint(c.dir, "/d/", i%200+1)
+			err = errors.Join(os.Remove(name), os.WriteFile(name, []byte("new\n"), 0o644))
+			select {
+			case <-stop:
+				stopped <- err
+				return
+			default:
+			}
+		}
+		<-stop
+		stopped <- err
+	}()
+	for range 20 {
+		if _, err := c.pool.PlanRevert(t.Context(), c.request); err != nil {
+			t.Error(err)
+		}
+	}
+	close(stop)
+	must(t, <-stopped)
+}
+
 func TestCheckIdle(t *testing.T) {
 	if !btrfstest.InPIDNamespace(t) {
 		return
@@ -342,6 +395,23 @@ func TestCheckIdle(t *testing.T) {
 	})
 	if _, ok := errors.AsType[*btrfs.RootFileSystemError](err); !ok {
 		t.Errorf("with the root directory in the share: CheckIdle() = %v", err)
+	}
+
+	// This is process 1. Move all of it into the share, except for the thread that checks.
+	mounted := bind(t, c.dir)
+	t.Chdir("/")
+	err = onOwnThread(func() error {
+		if err := unix.Unshare(unix.CLONE_FS); err != nil {
+			return err
+		}
+		if err := onOwnThread(func() error { return unix.Chroot(mounted) }); err != nil {
+			return err
+		}
+		return c.pool.CheckIdle(t.Context(), share)
+	})
+	must(t, unix.Chroot("."))
+	if _, ok := errors.AsType[*btrfs.RootFileSystemError](err); !ok {
+		t.Errorf("with process 1 in the share: CheckIdle() = %v", err)
 	}
 }
 

@@ -221,5 +221,5 @@ func (t fileTree) linkTarget(number uint64) (string, error) {
 			return unix.ByteSliceToString(it.data[inlineHeader:]), nil
 		}
 	}
-	return "", fmt.Errorf("read symbolic link %d: %w", number, errShortItem)
+	return "", fmt.Errorf("read symbolic link %d: %w", number, unix.ENOENT)
 }
