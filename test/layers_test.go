@@ -65,7 +65,7 @@ var layers = map[string][]string{
 	"internal/parse":          {},
 	"internal/shell":          {},
 	"internal/model":          {"btrfs"},
-	"btrfs":                   {"btrfs/internal/delta", "btrfs/internal/memo", "btrfs/sendstream"},
+	"btrfs":                   {"btrfs/internal/delta", "btrfs/internal/memo", "btrfs/internal/property", "btrfs/sendstream"},
 	"btrfs/internal/memo":     {},
 	"btrfs/internal/property": {},
 	"internal/nesting":        {"btrfs"},
