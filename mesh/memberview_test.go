@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
@@ -188,8 +189,8 @@ func (m *member) wantWarning(level, text string) {
 func (m *member) wantLate(task, level, cause string) {
 	m.t.Helper()
 	shown := m.shown(task)
-	late := fmt.Sprintf("; %s is late (lag %s, interval %ds).",
-		task, control.Duration(control.Seconds(*shown.LagSeconds).Round(time.Second)), shown.EverySeconds)
+	late := fmt.Sprintf("; %s is late (lag %s, interval %s).",
+		task, control.Duration(control.Seconds(*shown.LagSeconds).Round(time.Second)), input.SecondsText(shown.EverySeconds))
 	list := m.overview().Warnings
 	if len(list) != 1 || list[0].Level != level || !strings.HasPrefix(list[0].Text, cause) ||
 		!strings.HasSuffix(list[0].Text, late) {

@@ -48,7 +48,7 @@ func TestNewKey_ReusesReplicasAsBase(t *testing.T) {
 			t.Fatal(err)
 		}
 		lost, err := b.ShowAppliance(b.ctx(), control.ApplianceRequest{Appliance: a.name})
-		want := "sudo btrmesh task add photos --to nas-b --pool tank --every 3600"
+		want := "sudo btrmesh task add photos --to nas-b --pool tank --every 1h"
 		if err != nil ||
 			len(lost.AddTasks) != 1 || !strings.HasPrefix(lost.AddTasks[0], want) {
 			t.Errorf("AddTasks = %q, %v", lost.AddTasks, err)

@@ -268,7 +268,7 @@ func TestEditTask_ReportsChangesAndErrors(t *testing.T) {
 			Task: task,
 			Set:  json.RawMessage(`{"every_seconds": 600, "keep_source": 3, "keep_target": "7", "limit_bytes_per_second": 5242880}`),
 		})
-		want := "[{frequency 3600 s → 600 s} {keep here 2 → 3} {keep there last=24,hourly=24,daily=14,weekly=8,monthly=6 → last=7} {limit off → 5.0 MiB/s}]"
+		want := "[{frequency 1h → 10m} {keep here 2 → 3} {keep there last=24,hourly=24,daily=14,weekly=8,monthly=6 → last=7} {limit off → 5.0 MiB/s}]"
 		if got := fmt.Sprint(change.Changes); got != want {
 			t.Errorf("changes are %s", got)
 		}

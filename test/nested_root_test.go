@@ -35,7 +35,7 @@ func TestNestedSubvolume_EmptyInReplicaAndReported(t *testing.T) {
 		t.Errorf("the replica has %v there, %v, want an empty directory", inside, err)
 	}
 	const warning = "photos: nested subvolumes are not replicated, a replica has empty directories there: albums"
-	const hint = "btrmesh task add tank:photos/albums --to nas-b --pool tank --every 3600"
+	const hint = "btrmesh task add tank:photos/albums --to nas-b --pool tank --every 1h"
 	for _, command := range [][]string{{"status"}, {"task", "show", "photos-nas-b"}} {
 		if out := a.must(command...); !strings.Contains(out, warning) || !strings.Contains(out, hint) {
 			t.Errorf("%v lacks the warning %q or its hint:\n%s", command, warning, out)

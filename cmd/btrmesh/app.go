@@ -43,12 +43,15 @@ func newApp() *cli.App {
 func commands() []*cli.Command {
 	tree := []*cli.Command{
 		pairCommand(),
+		protectCommand(),
 		alertCommand(),
 		webCommand(),
 		statusCommand().command(),
+		syncCommand(),
 		snapshotCommand(),
 		taskCommand(),
 		doctorCommand(),
+		restoreCommand(),
 		rollbackCommand(),
 		failoverCommand(),
 		handoverCommand(),

@@ -50,10 +50,10 @@ func TestRun_ParsesCommandLines(t *testing.T) {
 		{
 			[]string{"task", "add", "photos", "--to", "nas-b", "--pool", "tank", "--every", "300"},
 			0,
-			"photos → nas-b:tank every 300 s", "",
+			"photos → nas-b:tank every 5m", "",
 		},
 		{[]string{"task", "add", "photos", "--to", "--every", "300"}, 2, "", "error: --to needs a value.\n"},
-		{[]string{"task", "add", "--every", "300", "photos", "--to", "nas-b", "--pool", "tank"}, 0, "every 300 s", ""},
+		{[]string{"task", "add", "--every", "300", "photos", "--to", "nas-b", "--pool", "tank"}, 0, "every 5m", ""},
 		{[]string{"tsak"}, 2, "", `error: there is no command "tsak". Did you mean task?` + "\n"},
 		{[]string{"task", "frob"}, 2, "", `error: there is no command "task frob".` + "\n"},
 		{[]string{"task"}, 2, "", "  add        Replicate a share"},

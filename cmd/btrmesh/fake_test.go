@@ -47,6 +47,7 @@ func newFake(ctx context.Context, socket string, access control.Access) (*fake, 
 		Socket:    socket,
 	})
 	f.register(s)
+	registerEveryday(s)
 	registerAlerts(s)
 	done := make(chan error, 1)
 	l, err := control.Listen(ctx, socket)

@@ -15,23 +15,18 @@ import (
 	"btrmesh/mesh/control"
 )
 
+func fileTimeFlag() cli.Flag {
+	return flagAt.define("use the newest snapshot not after `TIME` (default: the newest that has the path)")
+}
+
 func fileCommand() *cli.Command {
-	at := func() cli.Flag {
-		return flagAt.define("use the newest snapshot not after `TIME` (default: the newest that has the path)")
-	}
 	return group("file",
 		leaf{name: "versions", args: []string{"PATH"}, long: true, run: runFileVersions, flags: []cli.Flag{fromDiskFlag()}},
 		leaf{name: "ls", args: []string{"DIR"}, long: true, run: runFileList, flags: []cli.Flag{
-			at(), flagDeleted.define("list the entries that no longer exist"), fromDiskFlag(),
+			fileTimeFlag(), flagDeleted.define("list the entries that no longer exist"), fromDiskFlag(),
 		}},
 		leaf{name: "find", args: []string{"SHARE", "PATTERN"}, long: true, run: runFileFind, flags: []cli.Flag{fromDiskFlag()}},
-		leaf{name: "restore", args: []string{"PATH"}, long: true, dry: true, run: runFileRestore, flags: []cli.Flag{
-			at(),
-			flagTo.define("restore to `PATH`, or into it if it ends with a slash (default: the original place)"),
-			flagOverwrite.define("replace existing files"),
-			allowMissingFlag(), skipDamagedFlag(),
-			fromDiskFlag(),
-		}})
+		leaf{name: "restore", args: []string{"PATH"}, long: true, dry: true, run: runFileRestore, flags: fileRestoreFlags()})
 }
 
 // apiPath converts a path for the API. It accepts raw bytes as well as the escapes that btrmesh prints.

@@ -9,18 +9,40 @@ import (
 	"strings"
 	"time"
 
+	"github.com/urfave/cli/v2"
+
 	"btrmesh/internal/browse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
 
-func runFileRestore(s *session) error {
+// restoreCommand is file restore with safer defaults.
+func restoreCommand() *cli.Command {
+	return leaf{
+		name: "restore", args: []string{"PATH"}, long: true, dry: true, flags: fileRestoreFlags(),
+		run: func(s *session) error { return s.restorePath(control.RestoreFile{Missing: true, Undoable: true}) },
+	}.command()
+}
+
+func fileRestoreFlags() []cli.Flag {
+	return []cli.Flag{
+		fileTimeFlag(),
+		flagTo.define("restore to `PATH`, or into it if it ends with a slash (default: the original place)"),
+		flagOverwrite.define("replace existing files"),
+		allowMissingFlag(), skipDamagedFlag(), fromDiskFlag(),
+	}
+}
+
+func runFileRestore(s *session) error { return s.restorePath(control.RestoreFile{}) }
+
+// restorePath restores the path that the command line names, with the Missing and Undoable of mode.
+func (s *session) restorePath(mode control.RestoreFile) error {
 	if err := s.rejectEmpty(flagAt, flagTo); err != nil {
 		return err
 	}
 	req := control.RestoreFile{
 		Path: apiPath(s.arg(0)), Cwd: workingDir(), At: s.text(flagAt), To: apiPath(s.text(flagTo)),
-		Overwrite: s.has(flagOverwrite), Tolerance: s.tolerance(), Dry: s.dry,
+		Overwrite: s.has(flagOverwrite), Tolerance: s.tolerance(), Dry: s.dry, Missing: mode.Missing, Undoable: mode.Undoable,
 	}
 	if req.To == "." || req.To == ".." {
 		req.To += "/"
@@ -54,6 +76,10 @@ func restoreFromDisk(ctx context.Context, disk *browse.Disk, req control.Restore
 func (s *session) fileRestoreLines(r control.FileRestore) []string {
 	what := fmt.Sprintf("%s from %s on %s", r.To, s.snapshotLabel(r.FileSnapshot), enumerate(r.Locations, "and"))
 	switch {
+	case r.Unchanged:
+		return []string{say.FileRestored(r) + "."}
+	case r.MissingOnly:
+		return s.missingLines(r)
 	case !r.Done && r.Overwrites:
 		return []string{"Would overwrite " + what + " (nothing changed)"}
 	case !r.Done:
@@ -67,7 +93,30 @@ func (s *session) fileRestoreLines(r control.FileRestore) []string {
 		figures = append(figures, s.Units.Size(r.ClonedBytes)+" reflinked")
 	}
 	lines := []string{"✓ Restored " + what + ": " + strings.Join(figures, ", ") + "."}
-	return append(lines, each(r.Warnings, func(w string) string { return detail("warning", w) })...)
+	if r.SavedSnapshot != "" {
+		lines = append(lines, detail("undo", say.UndoRestore(r)))
+	}
+	return append(lines, restoreWarnings(r)...)
+}
+
+func restoreWarnings(r control.FileRestore) []string {
+	return each(r.Warnings, func(w string) string { return detail("warning", w) })
+}
+
+// missingLines describes a restore of the missing entries of a directory.
+func (s *session) missingLines(r control.FileRestore) []string {
+	lines := []string{"✓ " + say.FileRestored(r) + ", " + s.Units.Size(r.DoneBytes) + ":"}
+	switch {
+	case r.MissingPaths == 0:
+		lines = []string{say.FileRestored(r) + ". To replace changed files, add --at TIME --overwrite."}
+	case !r.Done:
+		lines = []string{fmt.Sprintf("Would restore %s in %s (nothing changed):", control.Count(r.MissingPaths, "missing path"), r.To)}
+	}
+	lines = append(lines, each(r.Missing, func(name string) string { return "  " + name })...)
+	if more := r.MissingPaths - int64(len(r.Missing)); more > 0 {
+		lines = append(lines, fmt.Sprintf("  and %d more", more))
+	}
+	return append(lines, restoreWarnings(r)...)
 }
 
 // restoreProgress shows a file restore as one repainted line on a terminal, and as occasional lines elsewhere.

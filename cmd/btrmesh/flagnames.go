@@ -45,6 +45,7 @@ const (
 	flagResume         boolFlag = "resume"
 	flagUndo           boolFlag = "undo"
 	flagUTC            boolFlag = "utc"
+	flagVerbose        boolFlag = "verbose"
 	flagWait           boolFlag = "wait"
 	flagWatch          boolFlag = "watch"
 	flagWithKey        boolFlag = "with-key"

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
@@ -72,7 +73,8 @@ func handedOverLines(c control.TaskChange) []string {
 	}
 	return []string{
 		summary,
-		shell.Command("  next, on %s: sudo btrmesh replica promote %s --reverse-every %s", t.Target, t.Replica, fmt.Sprint(t.EverySeconds)),
+		shell.Command("  next, on %s: sudo btrmesh replica promote %s --reverse-every %s",
+			t.Target, t.Replica, input.SecondsText(t.EverySeconds)),
 		shell.Command("  to undo: sudo btrmesh task takeback %s", t.Name),
 	}
 }

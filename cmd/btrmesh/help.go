@@ -62,6 +62,9 @@ func attachHelp(root topic) {
 		if doc.prefer != "" {
 			t.Description = strings.TrimSpace(t.Description + " The preferred command is btrmesh " + doc.prefer + ".")
 		}
+		if strings.HasPrefix(t.ArgsUsage, "TASK") || t.path == "task" {
+			t.Description = strings.TrimSpace(t.Description + " " + taskSyntax)
+		}
 		if t.ArgsUsage == "REPLICA" || t.path == "replica" {
 			t.Description = strings.TrimSpace(t.Description + " " + replicaSyntax)
 		}

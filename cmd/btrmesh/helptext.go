@@ -22,12 +22,14 @@ const (
 
 	timeSyntax = `A time is latest, 2026-12-22, "2026-12-22 14:00", yesterday, "3 days ago" or the name of a snapshot.`
 
+	taskSyntax = "TASK is the name of a task or of its share."
+
 	replicaSyntax = "REPLICA is SHARE@SOURCE, for example photos@nas-a. " +
-		"If several pools hold a replica of that name, write SHARE@SOURCE:POOL."
+		"The name of the share is enough if it has only one replica here. If several pools hold a replica of that name, write SHARE@SOURCE:POOL."
 )
 
 // commandDocs documents every command, keyed by its path.
-var commandDocs = mergeDocs(daemonDocs, meshDocs, replicationDocs, restoreDocs)
+var commandDocs = mergeDocs(daemonDocs, meshDocs, replicationDocs, restoreDocs, everydayDocs)
 
 func mergeDocs(groups ...map[string]commandDoc) map[string]commandDoc {
 	all := map[string]commandDoc{}

@@ -21,9 +21,11 @@ var daemonDocs = map[string]commandDoc{
 	},
 
 	"status": {
-		group:    groupEveryDay,
-		summary:  "Show shares, appliances, tasks, replicas and warnings",
-		examples: []string{"btrmesh status", "btrmesh status --check"},
+		group:   groupEveryDay,
+		summary: "Show whether your shares are safe, or the copies of one share",
+		details: "On a terminal it prints the verdict, one line per place and one entry per problem. With --verbose, or in a pipe, " +
+			"it prints tables of all shares, tasks and replicas. If a share is named like an appliance, write POOL:SHARE.",
+		examples: []string{"btrmesh status", "btrmesh status photos", "btrmesh status --check"},
 	},
 
 	"doctor": {

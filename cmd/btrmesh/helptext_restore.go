@@ -97,7 +97,7 @@ var restoreDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh file find photos beach"},
 	},
 	"file restore": {
-		summary: "Restore a file or directory",
+		summary: "Restore a file or directory", prefer: "restore",
 		details: "Nothing changes at the destination until all data has arrived. Overwriting a directory keeps " +
 			"the files that the snapshot does not have. " + pathSyntax + " " + timeSyntax,
 		examples: []string{

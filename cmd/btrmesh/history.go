@@ -20,7 +20,7 @@ func historyCommand() *cli.Command {
 			flagAll.define("include every appliance in the mesh"),
 			flagSend.define("show only sent runs"),
 			flagReceive.define("show only received runs"),
-			flagTask.define("show only runs of `TASK`"),
+			flagTask.define("show only runs of `TASK`, or of the share with that name"),
 		}, historyFlags()...),
 	}.command()
 }
@@ -49,6 +49,15 @@ func runHistory(s *session) error {
 }
 
 func runTaskHistory(s *session) error {
+	err := s.taskHistory()
+	if len(tasksOfShare(err)) == 0 {
+		return err
+	}
+	return s.history(control.RouteHistory, control.HistoryRequest{Task: s.arg(0), Send: true}, "No matching runs.",
+		[]string{"=RUN", "TASK", "WITH", "=STARTED", "?TOOK", "?KIND", "?STREAM", "?RATE", "RESULT"})
+}
+
+func (s *session) taskHistory() error {
 	return s.history(control.RouteTaskHistory, control.HistoryRequest{Task: s.arg(0)},
 		"No matching runs. Start one: sudo btrmesh task run TASK --wait",
 		[]string{"=RUN", "?SNAPSHOT", "=STARTED", "?TOOK", "=KIND", "=SENT", "?DATA", "?META", "?RATE", "RESULT", "?LANES"})

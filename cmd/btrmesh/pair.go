@@ -69,7 +69,7 @@ func runPairInvite(s *session) error {
 		who := last.Value.UsedBy
 		from := shortID(who.ID).text + say.Prefixed(", ", who.Address)
 		return s.block("✓ "+who.Name+" ("+from+") is paired"+say.Prefixed(" and may write into ", last.Value.ReceiveInto)+".",
-			shell.Command("  next: sudo btrmesh task add SHARE --to %s --pool POOL --every 300", who.Name))
+			"  next: sudo btrmesh protect")
 	})
 }
 

@@ -121,7 +121,7 @@ func runPolicyList(s *session) error {
 		[]string{"POLICY", "SHARES", "TARGETS", ">EVERY", "STATE"}, func(p control.Policy) row {
 			return row{false, []cell{
 				textCell(p.Name), textCell(say.Selection(p)), textCell(say.Targets(p)),
-				scheduleCell(p.TaskSettings), textCell(policyState(p)),
+				s.scheduleCell(p.TaskSettings), textCell(policyState(p)),
 			}}
 		})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -32,14 +33,14 @@ func replicaCommand() *cli.Command {
 		}},
 		leaf{name: "promote", args: replica, dry: true, slow: true, run: runReplicaPromote, flags: []cli.Flag{
 			flagAs.define("`NAME` of the new share (default: its name on the source)"),
-			flagReverseEvery.define("also replicate back to the source every `SECONDS`"),
+			flagReverseEvery.define("also replicate back to the source every `DURATION`"),
 			allowMissingFlag(), skipDamagedFlag(),
 		}},
 		leaf{
 			name: "reverse", args: replica, dry: true, slow: true, run: runReplicaReverse,
 			needs: []namedFlag{flagEvery},
 			flags: []cli.Flag{
-				flagEvery.define("replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60"),
+				flagEvery.define("replicate every `DURATION` (5m, 1h, 1d), at least 1m"),
 				flagPool.define("`POOL` on the old source (default: the pool of the old share)"),
 			},
 		},
@@ -190,7 +191,7 @@ func runReplicaPromote(s *session) error {
 		live := "✓ " + say.Promoted(r)
 		if back == 0 {
 			live += fmt.Sprintf(" When %s is back: %s", r.Source,
-				shell.Command("sudo btrmesh replica reverse %s --every %s", r.Replica, fmt.Sprint(r.EverySeconds)))
+				shell.Command("sudo btrmesh replica reverse %s --every %s", r.Replica, input.SecondsText(r.EverySeconds)))
 		}
 		return []string{live}
 	})
@@ -252,8 +253,8 @@ func (s *session) reverse(req control.ReverseReplica) error {
 			first = "first run incremental" + s.Size(", ~%s", r.EstimateBytes) + ". "
 		}
 		return []string{
-			fmt.Sprintf("✓ task %s %s: %s → %s:%s every %d s.%s", t.Name, addedOrResumed(r.Resumed), t.Share, t.Target, t.TargetPool,
-				t.EverySeconds, base),
+			fmt.Sprintf("✓ task %s %s: %s → %s:%s every %s.%s", t.Name, addedOrResumed(r.Resumed), t.Share, t.Target, t.TargetPool,
+				input.SecondsText(t.EverySeconds), base),
 			fmt.Sprintf("  %sIt arrives on %s as %s; the old share there is untouched.", first, t.Target, t.Replica),
 		}
 	})

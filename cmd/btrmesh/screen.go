@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/term"
 
+	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -114,8 +115,11 @@ func intervalCell(seconds int64) cell {
 }
 
 // scheduleCell shows the calendar schedule of a task on a terminal, and otherwise its interval.
-func scheduleCell(settings control.TaskSettings) cell {
+func (s *session) scheduleCell(settings control.TaskSettings) cell {
 	c := intervalCell(settings.EverySeconds)
+	if s.out.terminal && settings.EverySeconds > 0 { // the piped tables of status keep their seconds
+		c.text = input.SecondsText(settings.EverySeconds)
+	}
 	c.text = cmp.Or(say.Prefixed("at ", say.DailyTime(settings)), settings.Schedule, c.text)
 	return c
 }

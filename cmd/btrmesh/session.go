@@ -24,15 +24,16 @@ const maxInputLine = 4096 // bytes
 
 // session holds the arguments, standard streams and daemon client of one command.
 type session struct {
-	ctx    context.Context //nolint:containedctx // it lives as long as the one command it belongs to
-	line   *cli.Context
-	client *control.Client
-	in     io.Reader
-	lines  *bufio.Reader // reads in; see typed
-	out    screen
-	err    screen
-	json   bool
-	dry    control.Dry
+	ctx       context.Context //nolint:containedctx // it lives as long as the one command it belongs to
+	line      *cli.Context
+	arguments []string
+	client    *control.Client
+	in        io.Reader
+	lines     *bufio.Reader // reads in; see typed
+	out       screen
+	err       screen
+	json      bool
+	dry       control.Dry
 	say.Style
 
 	now time.Time // time of the last response; ages are relative to it
@@ -57,7 +58,7 @@ func newSession(c *cli.Context, l leaf) (s *session, stop func(), err error) {
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	plain := flagNoColor.value(c)
 	s = &session{
-		ctx: ctx, line: c, client: control.NewClient(flagSocket.value(c), timeout),
+		ctx: ctx, line: c, arguments: c.Args().Slice(), client: control.NewClient(flagSocket.value(c), timeout),
 		in: c.App.Reader, out: newScreen(c.App.Writer, plain), err: newScreen(c.App.ErrWriter, plain),
 		json: flagJSON.value(c), dry: control.Dry{DryRun: flagDryRun.value(c)},
 		Style: say.Style{Units: flagUnits.value(c), Zone: time.Local},
@@ -68,8 +69,15 @@ func newSession(c *cli.Context, l leaf) (s *session, stop func(), err error) {
 	return s, stop, nil
 }
 
-func (s *session) arg(i int) string { return s.line.Args().Get(i) }
-func (s *session) args() []string   { return s.line.Args().Slice() }
+// arg returns argument i, or "" if there are fewer.
+func (s *session) arg(i int) string {
+	if i >= len(s.arguments) {
+		return ""
+	}
+	return s.arguments[i]
+}
+
+func (s *session) args() []string { return s.arguments }
 
 // each maps items to strings.
 func each[Item any](items []Item, text func(Item) string) []string {

@@ -17,9 +17,10 @@ const watchInterval = 2 * time.Second
 
 func statusCommand() leaf {
 	return leaf{
-		name: "status", args: []string{"[APPLIANCE]"},
+		name: "status", args: []string{"[SHARE|APPLIANCE]"},
 		flags: []cli.Flag{
 			flagWatch.define("refresh every 2 seconds", "w"),
+			flagVerbose.define("print the tables of all shares, tasks, replicas and pools", "v"),
 			flagCheck.define("print warnings only; exit 10 when degraded, 11 when critical"),
 		},
 		run: runStatus,
@@ -61,6 +62,11 @@ func (s *session) status() error {
 		err = s.raw(a.Raw)
 	case s.has(flagCheck):
 		err = s.block(warningLines(a.Value.Warnings, "")...)
+	case len(a.Value.Shares) > 0 && !s.has(flagVerbose):
+		gaps := each(a.Silent, func(one control.Silence) string { return say.Silence(one, a.Time) })
+		err = cmp.Or(s.print(s.shareSummary(a.Value)), s.note(gaps...))
+	case s.out.terminal && !s.has(flagVerbose):
+		err = s.print(s.summary(a.Value))
 	default:
 		err = s.print(s.overview(a.Value, a.Silent))
 	}
@@ -101,7 +107,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 					durationCell(a.RTTSeconds), textCell(a.Version), s.ago(a.LastSeenAt),
 				}}
 			}), "")
-	first := "add one: sudo btrmesh task add SHARE --to APPLIANCE --pool POOL --every 300"
+	first := "add one: sudo btrmesh task add SHARE --to APPLIANCE --pool POOL --every 5m"
 	if len(st.Appliances) == 1 {
 		first = "pair another appliance first: sudo btrmesh pair invite"
 	}
@@ -109,7 +115,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 		newTable([]string{"TASK", "SHARE", "TARGET", ">EVERY", ">LAG", "STATE"}, st.Send, func(t control.Task) row {
 			state := strings.Join(append([]string{s.Outlook(t, s.now)}, s.Bounds(t.TaskSettings)...), ", ")
 			return row{false, []cell{
-				textCell(t.Name), textCell(t.Share), textCell(say.Destination(t)), scheduleCell(t.TaskSettings),
+				textCell(t.Name), textCell(t.Share), textCell(say.Destination(t)), s.scheduleCell(t.TaskSettings),
 				durationCell(t.LagSeconds), coloured(state, t.State),
 			}}
 		}), first)
@@ -135,7 +141,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 			newTable([]string{"APPLIANCE", "TASK", "TARGET", ">EVERY", ">LAG", "STATE", "=AS OF"}, st.MeshTasks,
 				func(t control.MeshTask) row {
 					return row{false, []cell{
-						textCell(t.Appliance), textCell(t.Name), textCell(say.Destination(t.Task)), scheduleCell(t.TaskSettings),
+						textCell(t.Appliance), textCell(t.Name), textCell(say.Destination(t.Task)), s.scheduleCell(t.TaskSettings),
 						durationCell(t.LagSeconds), coloured(s.Task(t.Task), t.State), s.asOf(t.AsOf),
 					}}
 				}), "")

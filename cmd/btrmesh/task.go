@@ -36,20 +36,23 @@ func taskCommand() *cli.Command {
 				flagArchived.define("show only archived tasks"),
 			},
 		},
-		leaf{name: "show", args: task, run: runTaskShow},
-		leaf{name: "edit", args: task, flags: settingFlags(), dry: true, slow: true, check: checkSettingFlags, run: runTaskEdit},
+		leaf{name: "show", args: task, run: forEachTask(runTaskShow)},
+		leaf{
+			name: "edit", args: task, flags: settingFlags(), dry: true, slow: true, check: checkSettingFlags,
+			run: forEachTask(runTaskEdit),
+		},
 		leaf{name: "rename", args: []string{"TASK", "NAME"}, dry: true, slow: true, run: runTaskRename},
 		leaf{name: "archive", args: task, dry: true, run: runTaskArchive},
-		leaf{name: "enable", args: task, dry: true, run: runTaskEnable},
+		leaf{name: "enable", args: task, dry: true, run: forEachTask(runTaskEnable)},
 		leaf{
-			name: "disable", args: task, dry: true, run: runTaskDisable,
+			name: "disable", args: task, dry: true, run: forEachTask(runTaskDisable, flagRelease),
 			flags: []cli.Flag{
 				flagNow.define("also cancel its running transfer"),
 				flagRelease.define("also delete its snapshots on the source; the next run is a full transfer"),
 			},
 		},
 		leaf{
-			name: "run", args: task, run: runTaskRun,
+			name: "run", args: task, run: forEachTask(runTaskRun, flagFull),
 			flags: []cli.Flag{
 				flagWait.define("show progress until the run and those of nested subvolumes end"),
 				flagFull.define("send the whole share again instead of the changes"),
@@ -66,7 +69,7 @@ func taskCommand() *cli.Command {
 				allowMissingFlag(), skipDamagedFlag(),
 			},
 		},
-		leaf{name: "cancel", args: task, run: runTaskCancel},
+		leaf{name: "cancel", args: task, run: forEachTask(runTaskCancel)},
 		leaf{name: "conflicts", args: task, slow: true, run: runTaskConflicts},
 		leaf{name: "history", args: task, flags: historyFlags(), run: runTaskHistory})
 }
@@ -96,12 +99,12 @@ func runTaskList(s *session) error {
 			limit = s.rate(new(float64(t.LimitBytesPerSecond)))
 		}
 		return row{false, []cell{
-			textCell(t.Name), textCell(t.Share), textCell(say.Destination(t)), scheduleCell(t.TaskSettings),
+			textCell(t.Name), textCell(t.Share), textCell(say.Destination(t)), s.scheduleCell(t.TaskSettings),
 			textCell(enabled),
 			s.last(t.Last), durationCell(t.LagSeconds), coloured(s.Task(t), t.State), limit, textCell(t.Window),
 		}}
 	})
-	return s.list(a.Head, a.Raw, t, "No tasks. Add one: sudo btrmesh task add SHARE --to APPLIANCE --pool POOL --every 300")
+	return s.list(a.Head, a.Raw, t, "No tasks. Add one: sudo btrmesh task add SHARE --to APPLIANCE --pool POOL --every 5m")
 }
 
 // last returns a cell for a task's last finished run, such as "ok 2m04s ago".

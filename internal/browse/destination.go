@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -21,7 +22,8 @@ type destination struct {
 	name string
 }
 
-// destinationFor opens the place to which req restores file, if the user may write there.
+// destinationFor opens the place to which req restores file, if the user may write there. It
+// leaves an existing file to the caller.
 func (b *Browser) destinationFor(h *history, file filetree.Entry, req control.RestoreFile) (destination, error) {
 	name, err := b.destinationPath(h, file, control.UnescapePath(req.To))
 	if err != nil {
@@ -38,8 +40,8 @@ func (b *Browser) destinationFor(h *history, file filetree.Entry, req control.Re
 		err = fail.BadDestination(dest.name, "the directory "+path.Dir(dest.name)+" does not exist")
 	case dest.Exists && dest.IsDir != file.IsDir():
 		err = fail.BadDestination(dest.name, filetree.ErrConflict.Error())
-	case dest.Exists && !req.Overwrite:
-		err = fail.FileExists(dest.name)
+	case dest.IsDir && !req.Overwrite && !req.Missing:
+		err = fail.FolderExists(dest.name, missingCommand(h, dest, req))
 	case slices.Contains(b.Pools, name): // a merge could reach the pool's private directory
 		err = fail.BadDestination(dest.name, "it is the top directory of a pool")
 	default:
@@ -47,6 +49,21 @@ func (b *Browser) destinationFor(h *history, file filetree.Entry, req control.Re
 	}
 	dest.Close()
 	return destination{}, err
+}
+
+// missingCommand returns the command that restores only the missing files of the requested directory.
+func missingCommand(h *history, dest destination, req control.RestoreFile) string {
+	command := shell.Command("sudo btrmesh restore %s", h.subject())
+	if req.At != "" {
+		command += shell.Command(" --at %s", req.At)
+	}
+	if req.To != "" {
+		command += shell.Command(" --to %s", dest.name)
+	}
+	if h.browser.Disk != "" {
+		command += shell.Command(" --from-disk %s", h.browser.Disk)
+	}
+	return command
 }
 
 func (b *Browser) destinationPath(h *history, file filetree.Entry, to string) (string, error) {

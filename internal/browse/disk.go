@@ -75,7 +75,7 @@ func (d *Disk) Close() error { return d.Pool.Close() }
 
 // Browser returns a browser for the replicas on d.
 func (d *Disk) Browser(now time.Time) *Browser {
-	b := &Browser{Pools: []string{d.Pool.Path()}, Root: true, Now: now}
+	b := &Browser{Pools: []string{d.Pool.Path()}, Root: true, Now: now, Disk: d.Pool.Path()}
 	for _, r := range d.Replicas {
 		share := Share{Name: r.Share + "@" + r.SourceName, Nickname: r.Share, Family: r.Source, Path: NestingPath(r), Subvolumes: SubvolumesOf(r)}
 		if id, err := certs.ParseID(r.Source); err == nil {

@@ -32,6 +32,13 @@ type Browser struct {
 
 	// Unavailable describes the pools whose shares and replicas may be missing from Shares.
 	Unavailable []string
+
+	// Disk is the pool's path if the browser works without a daemon. Hints repeat it.
+	Disk string
+	// Save keeps the present state of an absolute path in a snapshot, and returns its name. It may be nil.
+	Save func(ctx context.Context, path string) (string, error)
+	// Saved reports whether a listed snapshot exists only because of Save. It may be nil.
+	Saved func(origin btrfs.UUID) bool
 }
 
 // history is the merged view of the snapshots that may have a path, during one request.

@@ -41,15 +41,24 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 		return err
 	}
 	defer dest.Close()
-	if h.isIncomplete() && (dest.Exists || !isLatest(req.At)) {
+	unchanged, err := t.checkDiffers(ctx, dest, req)
+	if err != nil {
+		return err
+	}
+	missingOnly := dest.IsDir && !req.Overwrite
+	overwrites := dest.Exists && !missingOnly && !unchanged
+	if overwrites && !req.Overwrite {
+		return fail.FileExists(dest.name)
+	}
+	if h.isIncomplete() && (overwrites || !isLatest(req.At)) {
 		return t.refuseUncertain()
 	}
 	dest.Subvolume = b.Subvolumes && h.path == "."
 	h.noteGaps(ctx)
-	r := restoring{tree: t, browser: b, accept: accept, dest: dest, send: send, stubs: map[string]bool{}}
+	r := restoring{tree: t, browser: b, accept: accept, dest: dest, send: send, stubs: map[string]bool{}, undoable: req.Undoable}
 	r.status = control.FileRestore{
-		File: describeFile(t.root.Entry), FileSnapshot: t.root.snapshot.describe(), To: dest.name, Overwrites: dest.Exists,
-		Warnings: t.warnings,
+		File: describeFile(t.root.Entry), FileSnapshot: t.root.snapshot.describe(), To: dest.name, Overwrites: overwrites,
+		Warnings: t.warnings, Unchanged: unchanged, MissingOnly: missingOnly,
 	}
 	r.status.Locations = []string{t.sources[0].holder.String()}
 	if before := h.share.BeforeMassChange; before != "" && req.At == "" {
@@ -58,14 +67,20 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 	if err := r.report(filetree.Totals{}); err != nil {
 		return err
 	}
+	switch {
+	case missingOnly:
+		err = r.restoreMissing(ctx, req)
+	case !req.DryRun && !unchanged:
+		err = r.run(ctx)
+	}
+	if err != nil {
+		return r.withUndo(dest.explain(err))
+	}
 	if req.DryRun {
 		return r.shortfall("would be")
 	}
-	if err := r.run(ctx); err != nil {
-		return dest.explain(err)
-	}
 	if err := r.shortfall("was"); err != nil {
-		return err
+		return r.withUndo(err)
 	}
 	r.status.Done = true
 	return send(r.status)
@@ -77,6 +92,10 @@ func (r *restoring) shortfall(tense string) error {
 	switch {
 	case !r.skipped.IsZero():
 		e = fail.FilesSkipped(r.dest.name, r.skipped.Files, r.skipped.More)
+	case r.history.isIncomplete() && r.status.MissingOnly:
+		e = control.Errorf(control.CodeRestoreIncomplete, "%s in %s %s restored, but not every place could be searched.",
+			control.Count(r.status.MissingPaths, "missing path"), r.dest.name, pluralTense(tense, r.status.MissingPaths)).
+			Fact("repeat the command once every place is available again")
 	case r.history.isIncomplete():
 		e = control.Errorf(control.CodeRestoreIncomplete, "%s %s restored from snapshot %s, but a newer one may exist.",
 			r.dest.name, tense, r.root.snapshot.name).
@@ -90,12 +109,20 @@ func (r *restoring) shortfall(tense string) error {
 	return e
 }
 
+func pluralTense(tense string, count int64) string {
+	if tense == "was" && count != 1 {
+		return "were"
+	}
+	return tense
+}
+
 // restoring is a restore in progress.
 type restoring struct {
 	tree
-	browser *Browser
-	accept  tolerance
-	dest    destination
+	browser  *Browser
+	accept   tolerance
+	dest     destination
+	undoable bool // see control.RestoreFile
 
 	stubs      map[string]bool // placeholders that no part has filled
 	knowsStubs bool            // an older release does not report them
@@ -114,6 +141,11 @@ func (r *restoring) warn(warning string) {
 }
 
 func (r *restoring) run(ctx context.Context) (err error) {
+	if r.dest.Exists { // before the staging directory would become part of the snapshot
+		if err := r.saveDestination(ctx); err != nil {
+			return err
+		}
+	}
 	w, err := filetree.NewWriter(r.dest.Destination)
 	if err != nil {
 		return err

@@ -38,6 +38,10 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if err != nil {
 		return tree{}, err
 	}
+	if at == "" {
+		all = all[h.newestUnsaved(all):]
+		chosen = all[0]
+	}
 	t := tree{selection: selection{h, ".", chosen, sourcesOf(chosen, all)}, contents: map[*part]selection{}}
 	if isLatest(at) && !accept.damage && t.isDamaged() {
 		t.passOverDamage(all)
@@ -49,7 +53,7 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if !t.root.Entry.IsDir() {
 		return t, nil
 	}
-	t.parts = h.parts([]*snapshot{t.root.snapshot}, true, nesting.Options{Newest: isLatest(at), AcceptDamage: accept.damage})
+	t.parts = h.parts([]*snapshot{t.root.snapshot}, true, nesting.Options{Newest: isLatest(at) && !h.isSaved(h.snapshots[0]), AcceptDamage: accept.damage})
 	if isLatest(at) {
 		needNewestParts(t.parts)
 	}

@@ -17,6 +17,13 @@ func FileExists(path string) *control.Error {
 	return control.Fail(control.CodeFileExists, "path", path, "beside", path+".restored")
 }
 
+// FolderExists is like FileExists for a directory. restoreMissing is the command that restores only its missing files.
+func FolderExists(path, restoreMissing string) *control.Error {
+	e := FileExists(path)
+	e.Hints = append([]string{restoreMissing + "  # only the missing files"}, e.Hints...)
+	return e
+}
+
 // NoReadableCopy reports why each copy of a path could not be read.
 func NoReadableCopy(path string, reasons []string) *control.Error {
 	return control.Fail(control.CodeFileUnreadable, "path", path, "reasons", reasons)

@@ -128,5 +128,8 @@ func (d *Destination) MakeDir() error {
 	return os.NewSyscallError("set times", unix.UtimesNanoAt(fd(d.node.dir), ".", []unix.Timespec{parent.Atim, parent.Mtim}, 0))
 }
 
+// OpenDir opens a destination that is a directory.
+func (d *Destination) OpenDir() (*os.File, error) { return d.node.openDir() }
+
 // Close releases the destination.
 func (d *Destination) Close() { release(d.node.dir) }

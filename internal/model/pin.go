@@ -10,6 +10,7 @@ const (
 	PinManual   PinKind = "manual"
 	PinGuard    PinKind = "guard"    // set by the mass-change guard
 	PinPath     PinKind = "path"     // set when its path is printed; it stops only retention
+	PinUndo     PinKind = "undo"     // a restore of files has overwritten its state
 	PinBaseline PinKind = "baseline" // the guard compares new snapshots with it; it stops only retention
 )
 
@@ -24,6 +25,8 @@ type Pin struct {
 	Files int64 `json:"files,omitempty"` // in the snapshot
 	Lost  int64 `json:"lost,omitempty"`  // of those, deleted or rewritten when the pin was set
 	Alarm bool  `json:"alarm,omitempty"` // the warning has not been acknowledged
+
+	Extra bool `json:"extra,omitempty"` // of a PinUndo: the snapshot was taken only for it
 }
 
 // HasExpired reports whether p has ended. A pin with an unacknowledged alarm never does.

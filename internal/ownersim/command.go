@@ -32,7 +32,7 @@ type command struct {
 }
 
 // oneWordVerbs are the commands without a subcommand.
-var oneWordVerbs = []string{"ping", "status", "history", "doctor", "recover", "apply"}
+var oneWordVerbs = []string{"protect", "sync", "restore", "ping", "status", "history", "doctor", "recover", "apply"}
 
 func parse(n *node, words []string) (command, error) {
 	verbLength := 2
@@ -80,7 +80,10 @@ func (c *command) flags() *flag.FlagSet {
 		"every": &c.settings.EverySeconds, "keep-source": &c.settings.KeepSource, "bwlimit": &c.settings.LimitBytesPerSecond,
 		"quota": &c.grant.quotaBytes, "min-keep": &c.grant.minKeepSeconds, "copies": &c.copies, "for": &c.pinSeconds,
 	} {
-		flags.Int64Var(value, name, 0, "")
+		flags.Func(name, "", func(text string) (err error) {
+			*value, err = parseSeconds(text) // a plain number stays as it is
+			return err
+		})
 	}
 	for name, list := range map[string]*[]string{"share": &c.shares, "exclude": &c.exclude} {
 		flags.Func(name, "", func(value string) error {
@@ -176,6 +179,12 @@ func (s *sim) execute(ctx context.Context, c command) error {
 		return errorOf(call(ctx, c.on, onShare(control.RouteSnapshots), c.object, control.ListSnapshots{}))
 	case c.readOnly():
 		return nil
+	case c.verb == "protect":
+		return s.execProtect(ctx, c)
+	case c.verb == "sync":
+		return s.execSync(ctx, c)
+	case c.verb == "restore":
+		return s.execRestore(ctx, c)
 	case group == "task":
 		return s.execTask(ctx, c)
 	case group == "replica":

@@ -51,6 +51,7 @@ var (
 
 	update     = operation{"write and run", harmless, (*sim).update}
 	run        = operation{"task run", harmless, (*sim).runTasks}
+	syncShares = operation{"write and sync", harmless, (*sim).writeAndSync}
 	serviceOff = operation{"service off", harmless, func(s *sim) bool { return s.try(s.at, "service", "off") }}
 	serviceOn  = operation{"service on", harmless, func(s *sim) bool { return s.try(s.at, "service", "on") }}
 	addTask    = operation{"task add", mishap, (*sim).addTask}
@@ -103,6 +104,8 @@ var (
 	excludePart    = operation{"exclude a nested subvolume", procedure, (*sim).excludePart}
 	inspectRestore = operation{"restore beside the share", procedure, (*sim).inspectRestore}
 	restoreFile    = operation{"file restore", procedure, (*sim).restoreFile}
+	restoreMissing = operation{"restore missing files", procedure, (*sim).restoreMissing}
+	protectAgain   = operation{"protect a share again", procedure, (*sim).protectAgain}
 	restoreDeleted = operation{"restore a deleted share", procedure, (*sim).restoreDeleted}
 	swapRestored   = operation{"roll back as in the manual", procedure, (*sim).rollBack}
 	ransomware     = operation{"recover from ransomware", procedure, (*sim).surviveRansomware}
@@ -123,6 +126,8 @@ var routines = [][]operation{
 	{excludePart},
 	{inspectRestore},
 	{restoreFile, reapply},
+	{protectAgain, syncShares, restoreMissing},
+	{addPart, syncShares},
 	{restoreDeleted},
 	{shorten, restoreDeleted, update, update},
 	{swapRestored},
@@ -152,6 +157,7 @@ var routines = [][]operation{
 // reach states that independent choices would rarely produce.
 var mishaps = [][]operation{
 	{write},
+	{syncShares},
 	{update},
 	{rename},
 	{rollBack},

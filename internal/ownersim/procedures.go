@@ -44,6 +44,10 @@ func (s *sim) setUp() {
 
 // protectAll replicates all shares of the episode's appliance.
 func (s *sim) protectAll(byPolicy bool) {
+	if byPolicy && s.at.policy == nil && s.oneIn(2) {
+		s.must(s.run(s.at, "protect"))
+		return
+	}
 	if byPolicy {
 		s.must(s.run(s.at, "policy", "add", policyName, "--all", "--copies", "1", "--every", fiveMinutes))
 		return

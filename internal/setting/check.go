@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"btrmesh/internal/fail"
+	"btrmesh/internal/input"
 	"btrmesh/internal/parse"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/plan"
@@ -62,7 +63,8 @@ func checkSchedule(s *task.Settings) error {
 	case s.EverySeconds < task.MinEverySeconds:
 		return fail.IntervalTooShort(s.EverySeconds)
 	case s.EverySeconds > MaxEverySeconds:
-		return control.Usage("the interval is %d s; the maximum is %d s (one year).", s.EverySeconds, MaxEverySeconds)
+		return control.Usage("the interval is %s; the maximum is %s (one year).",
+			input.SecondsText(s.EverySeconds), input.SecondsText(MaxEverySeconds))
 	}
 	return nil
 }

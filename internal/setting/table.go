@@ -14,7 +14,7 @@ var All = []Setting{{
 	check: checkSchedule, show: showSchedule,
 	Inputs: []Input{{
 		Name: "every", Read: readEvery, Text: everyText,
-		usage: "replicate every `SECONDS` (300, 300s, 5m, 1h), at least 60",
+		usage: "replicate every `DURATION` (5m, 1h, 1d), at least 1m",
 		Label: "Interval", Help: "For example 5m, 1h30m or 1d. At least one minute.",
 	}, {
 		Name: "at", Read: readSchedule(input.At), Text: DailyTime,

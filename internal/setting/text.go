@@ -11,11 +11,11 @@ import (
 	"btrmesh/state/task"
 )
 
-// Schedule says when a task runs: "every 300 s", "daily at 02:00" or `on schedule "0 2 * * 1"`.
+// Schedule says when a task runs: "every 5m", "daily at 02:00" or `on schedule "0 2 * * 1"`.
 func Schedule(s task.Settings) string {
 	switch {
 	case s.Schedule == "":
-		return fmt.Sprintf("every %d s", s.EverySeconds)
+		return "every " + input.SecondsText(s.EverySeconds)
 	case DailyTime(s) != "":
 		return "daily at " + DailyTime(s)
 	}
@@ -72,5 +72,5 @@ func showVerify(s task.Settings, _ control.Units) string {
 	if s.VerifyEverySeconds == 0 {
 		return "never"
 	}
-	return "every " + control.Duration(time.Duration(s.VerifyEverySeconds)*time.Second)
+	return "every " + input.SecondsText(s.VerifyEverySeconds)
 }

@@ -116,6 +116,8 @@ func (a *API) Routes(s *control.Server) {
 	control.HandleStream(s, control.RouteHandOverShares, a.HandOverShares)
 	control.HandleStream(s, control.RouteFailover, a.Failover)
 	control.HandleStream(s, control.RouteFailback, a.Failback)
+	control.Handle(s, control.RouteProtect, a.Protect)
+	control.HandleStream(s, control.RouteSync, a.Sync)
 
 	control.Handle(s, control.RoutePolicies, a.Policies)
 	control.Handle(s, control.RoutePolicy, a.Policy)

@@ -3,12 +3,12 @@ package api
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/usage"
@@ -83,12 +83,12 @@ func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (command
 			continue
 		}
 		command := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
-			cmp.Or(r.Called, r.Share), a.Name(), r.PoolName, fmt.Sprint(r.EverySeconds))
+			cmp.Or(r.Called, r.Share), a.Name(), r.PoolName, input.SecondsText(int64(r.EverySeconds)))
 		if r.Keep != "" {
 			command += shell.Command(" --keep-target %s", r.Keep)
 		}
 		if r.VerifyEverySeconds > 0 {
-			command += fmt.Sprintf(" --verify-every %ds", r.VerifyEverySeconds)
+			command += " --verify-every " + input.SecondsText(int64(r.VerifyEverySeconds))
 		}
 		commands = append(commands, command)
 	}

@@ -23,7 +23,7 @@ import (
 	"btrmesh/state/task"
 )
 
-// findTask resolves the name, or a unique name prefix, of a task. An archived task needs its whole name.
+// findTask resolves the name of a task, that of its share, or a unique prefix of the former. An archived task needs its whole name.
 func (a *API) findTask(tx *state.Tx, given string) (state.Task, error) {
 	if t, found, err := tx.Task(given); found && err == nil {
 		return t, nil
@@ -33,6 +33,12 @@ func (a *API) findTask(tx *state.Tx, given string) (state.Task, error) {
 		return state.Task{}, err
 	}
 	all = slices.DeleteFunc(all, func(t state.Task) bool { return t.Phase == task.Archived })
+	switch own := tasksOfShare(all, given); {
+	case len(own) == 1:
+		return own[0], nil
+	case len(own) > 1:
+		return state.Task{}, severalTasks(given, own)
+	}
 	return control.Find("task", given, all, func(t state.Task) string { return t.Name })
 }
 
@@ -41,13 +47,16 @@ func (a *API) resolveTask(given string) (state.Task, error) {
 	return state.Read(a.Store, func(tx *state.Tx) (state.Task, error) { return a.findTask(tx, given) })
 }
 
-// findReplica resolves an address of a local replica, or a unique prefix of its name.
+// findReplica resolves an address of a local replica, the name of its share, or a unique prefix of its name.
 func (a *API) findReplica(ctx context.Context, given string) (inventory.Replica, error) {
 	all, err := a.listReplicas(ctx)
 	if err != nil {
 		return inventory.Replica{}, err
 	}
 	matches := seq.Filter(all, func(r inventory.Replica) bool { return hasAddress(r, given) })
+	if len(matches) == 0 {
+		matches = replicasOfShare(all, given)
+	}
 	if len(matches) == 0 {
 		first, err := control.Find("replica", given, all, func(r inventory.Replica) string { return r.Name })
 		if err != nil {

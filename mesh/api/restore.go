@@ -50,7 +50,7 @@ func option(flag, value string) string {
 
 // RestoreTask creates a writable share from a snapshot of a task.
 func (a *API) RestoreTask(ctx context.Context, req control.RestoreTask, send func(control.Operation) error) error {
-	t, err := a.resolveTask(req.Task)
+	t, err := a.resolveAnyTask(req.Task)
 	if err != nil {
 		return err
 	}

@@ -118,6 +118,12 @@ func (a *API) localHistory(req control.HistoryRequest) ([]control.Run, error) {
 	case req.Receive:
 		of.Side = state.Receive
 	}
+	list, err := a.recorded(req, of)
+	if err != nil || len(list) > 0 || req.Task == "" {
+		return list, err
+	}
+	of.Task = ""
+	of.Share = req.Task
 	return a.recorded(req, of)
 }
 

@@ -56,13 +56,20 @@ func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.St
 	if err != nil {
 		return st, err
 	}
-	if req.Appliance != "" {
+	shares, err := a.subjectOfStatus(ctx, st, req)
+	if err != nil {
+		return st, err
+	}
+	if req.Appliance != "" && len(shares) == 0 {
 		if st, err = filterStatus(st, req.Appliance); err != nil {
 			return st, err
 		}
 	}
 	st.Causes, err = a.causes(st.Warnings)
-	return st, err
+	if err != nil || len(shares) == 0 {
+		return st, err
+	}
+	return a.statusOfShares(ctx, st, shares)
 }
 
 func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {

@@ -61,6 +61,7 @@ const (
 	CodeNoSpace          = "no_space"           // the source or target pool is full
 	CodeNoCommonSnapshot = "no_common_snapshot" // an incremental transfer is impossible
 	CodeRunFailed        = "run_failed"         // the run failed for another reason
+	CodeSyncIncomplete   = "sync_incomplete"    // a sync left a copy out of date
 	CodeRunCancelled     = "run_cancelled"      // the run was cancelled
 	CodeRunPaused        = "run_paused"         // the run stopped at a checkpoint and will resume
 	CodeSwapFile         = "swap_file"          // an active swap file prevents snapshots
@@ -86,6 +87,7 @@ const (
 	CodeFileNotFound     = "file_not_found"    // the searched snapshots do not have the path
 	CodeSearchIncomplete = "search_incomplete" // a list of files may lack entries from a place that was not searched
 	CodeFileExists       = "file_exists"       // the destination of a restore exists
+	CodeFileUnchanged    = "file_unchanged"    // the live file equals its newest version, and an earlier one exists
 	CodeFileUnreadable   = "file_unreadable"   // no copy of the file can be read
 	CodeBadDestination   = "bad_destination"   // a restore cannot write to the destination
 	CodeNeedsRoot        = "needs_root"        // only root may restore outside a pool or read a disk directly

@@ -75,6 +75,11 @@ type RestoreFile struct {
 	// original place.
 	To        string `json:"to,omitempty"`
 	Overwrite bool   `json:"overwrite,omitempty"`
+	// Missing restores only the missing entries if the destination is a directory that exists. Without At, each comes
+	// from the newest snapshot that has it. Overwrite takes precedence.
+	Missing bool `json:"missing,omitempty"`
+	// Undoable refuses to overwrite anything that cannot be saved in a snapshot first. Otherwise that is a warning.
+	Undoable bool `json:"undoable,omitempty"`
 	Tolerance
 }
 
@@ -170,4 +175,11 @@ type FileRestore struct {
 	DoneBytes   int64    `json:"done_bytes"`   // without holes
 	ClonedBytes int64    `json:"cloned_bytes"` // the part of DoneBytes that was reflinked
 	Warnings    []string `json:"warnings,omitempty"`
+
+	Unchanged     bool   `json:"unchanged,omitempty"`      // the live file is the only version, so nothing was written
+	SavedSnapshot string `json:"saved_snapshot,omitempty"` // has To as it was before it was overwritten
+
+	MissingOnly  bool     `json:"missing_only,omitempty"`  // To exists, and only its missing entries are restored
+	MissingPaths int64    `json:"missing_paths,omitempty"` // the number of those; a directory stands for its contents
+	Missing      []string `json:"missing,omitempty"`       // the first 20 of them, relative to To
 }

@@ -56,6 +56,8 @@ var (
 	RouteHandOverShares = Route[HandOverShares, ShareOperation]{"POST", "/v1/handover", Change, "handover"}
 	RouteFailover       = Route[TakeOver, ShareOperation]{"POST", "/v1/failover", Change, "failover"}
 	RouteFailback       = Route[TakeOver, ShareOperation]{"POST", "/v1/failback", Change, "failback"}
+	RouteProtect        = Route[Protect, Protected]{"POST", "/v1/protect", Change, "protect"}
+	RouteSync           = Route[SyncShares, Sync]{"POST", "/v1/sync", Change, "sync"}
 
 	RoutePolicies      = Route[None, []Policy]{"GET", "/v1/policies", Read, "policy.list"}
 	RoutePolicy        = Route[PolicyRequest, Policy]{"GET", "/v1/policies/{policy}", Read, "policy.show"}

@@ -42,6 +42,7 @@ type PinKind string
 const (
 	PinManual PinKind = "manual"
 	PinGuard  PinKind = "guard" // set by the mass-change guard
+	PinUndo   PinKind = "undo"  // set before a restore overwrites files
 	PinPath   PinKind = "path"  // set when its path is printed; it stops only retention
 
 	// PinBaseline marks a snapshot with which the guard compares new ones. It stops only retention.

@@ -17,6 +17,8 @@ type Status struct {
 	MeshTasks  []MeshTask    `json:"mesh_tasks,omitempty"` // of other appliances
 	Held       []HeldRemoval `json:"held,omitempty"`
 	Duplicates []Duplicate   `json:"duplicates,omitempty"` // unresolved ones only
+
+	Shares []ShareStatus `json:"shares,omitempty"` // only if a share was requested; several sources may have its name
 }
 
 // Node is the running daemon.
@@ -29,9 +31,10 @@ type Node struct {
 	ServiceOn     bool    `json:"service_on"`
 }
 
-// StatusRequest asks for the overview, or for what concerns one appliance.
+// StatusRequest asks for the overview, or for what concerns one appliance or share.
 type StatusRequest struct {
-	Appliance string `query:"appliance"`
+	Appliance string `query:"appliance"` // taken as Share if no appliance has this name and a share does
+	Share     string `query:"share"`     // SHARE, POOL:SHARE, SHARE@SOURCE or a path
 }
 
 // Exit returns the exit code of `status --check`: that of the worst warning.

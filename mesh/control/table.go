@@ -21,13 +21,14 @@ var table = []row{
 	{CodeUnknownCommand, ExitUsage, "there is no command \"{command}\".\nhint: {cures}"},
 	{CodeUnknownFlag, ExitUsage, "{command} has no flag {flag}. Did you mean {near}?\nhint: {cures}"},
 	{CodeUnknownFlag, ExitUsage, "{command} has no flag {flag}.\nhint: {cures}"},
+	{CodeAmbiguous, ExitUsage, "\"{name}\" has several tasks: {tasks}."},
 	{CodeAmbiguous, ExitUsage, "\"{name}\" matches several {kind}s.\n{found}"},
 	{CodeAmbiguous, ExitUsage, "\"{share}\" matches several shares.\n{found}"},
 	{CodeBadName, ExitUsage, "\"{name}\" cannot be the name of {kind}.\n" +
 		"letters, digits, and . _ - are allowed, at most 63 of them\n{why}\nhint: {cures}"},
 	{CodeBadName, ExitUsage, "{kind} needs a name.\nhint: {cures}"},
 	{CodeBadFrequency, ExitUsage, "cannot read --every \"{text}\".\ngive seconds (300) or a duration (300s, 5m, 1h)"},
-	{CodeFrequencyTooSmall, ExitUsage, "the interval is {every} s; the minimum is 60 s.\nhint: --every 60"},
+	{CodeFrequencyTooSmall, ExitUsage, "the interval is {every} s; the minimum is 60 s.\nhint: --every 1m"},
 	{CodeBadWindow, ExitUsage, "cannot read --window \"{window}\": {why}.\n" +
 		"give a local time range (22:00-06:00), optionally with a limit for other times (22:00-06:00,outside=2M), or off"},
 	{CodeBadRate, ExitUsage, "cannot read {what} \"{text}\".\n" +
@@ -146,7 +147,7 @@ var table = []row{
 	{CodeServiceOff, ExitConflict, "the replication service is off on {target}.\nhint: on {target}: sudo btrmesh service on"},
 	{CodeShareHandedOver, ExitConflict, "{share} was handed over to {target} on {since} and is read-only here.\n" +
 		"hint: sudo btrmesh task takeback {task}\n" +
-		"if it came back and was promoted here: sudo btrmesh replica reverse {'share'}@{'target'} --every 300"},
+		"if it came back and was promoted here: sudo btrmesh replica reverse {'share'}@{'target'} --every 5m"},
 	{CodeNotHandedOver, ExitConflict, "the share of {task} was not handed over.\nhint: btrmesh task show {task}"},
 	{CodeShareInUse, ExitConflict, "files of {share} are open for writing by {by}, so it cannot be handed over yet.\n" +
 		"stop these programs and the handover continues automatically\nhint: sudo btrmesh task takeback {task}"},
@@ -165,6 +166,8 @@ var table = []row{
 		"hint: sudo btrmesh file find {share} {name}"},
 	{CodeSearchIncomplete, ExitFailure, "the answer may be incomplete, because {places} could not be searched.\n" +
 		"hint: btrmesh pool list --all"},
+	{CodeFileUnchanged, ExitConflict, "{text}"},
+	{CodeSyncIncomplete, ExitTransfer, "{text}"},
 	{CodeFileExists, ExitConflict, "{path} already exists. Nothing was changed.\nhint: --to {beside}\nhint: --overwrite"},
 	{CodeFileUnreadable, ExitFailure, "no copy of {path} can be read.\n{reasons}"},
 	{CodeBadDestination, ExitConflict, "cannot restore to {path}: {why}."},

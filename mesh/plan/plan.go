@@ -44,6 +44,7 @@ type Step struct {
 	Limit     int64      // wire bytes per second for a starting or active run; 0 for no limit
 	Queued    bool       // Wait only: the task is due and waits for other runs to end
 	Reason    string     // human-readable, such as "next in 2m56s"
+	Blocked   bool       // Wait only: the obstacle does not end by itself
 }
 
 // Plan returns one Step for each task in v. Start steps come first, in priority order: requested

@@ -49,7 +49,7 @@ func (t Task) idle(v View, now time.Time) (Step, bool) {
 		return t.runningStep(v, now), true
 	}
 	if why := t.blockedBy(v); why != "" {
-		return Step{Kind: Wait, Task: t.Name, Reason: why}, true
+		return Step{Kind: Wait, Task: t.Name, Reason: why, Blocked: true}, true
 	}
 	if !t.Enabled {
 		return Step{Kind: Rest, Task: t.Name, Reason: "disabled"}, true

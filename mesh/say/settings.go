@@ -15,7 +15,7 @@ func Destination(t control.Task) string {
 	return t.Target + ":" + t.TargetPool
 }
 
-// Schedule says when a task runs: "every 300 s", "daily at 02:00" or `on schedule "0 2 * * 1"`.
+// Schedule says when a task runs: "every 5m", "daily at 02:00" or `on schedule "0 2 * * 1"`.
 func Schedule(t control.TaskSettings) string { return setting.Schedule(t) }
 
 // DailyTime returns the time of day of a task that runs once every day, or "".

@@ -16,6 +16,8 @@ func (s Style) Pin(p control.Pin) string {
 		text = "pinned by the guard"
 	case control.PinBaseline:
 		text = "guard baseline"
+	case control.PinUndo:
+		text = "kept to undo a restore"
 	case control.PinPath:
 		text = "path in use"
 	case control.PinManual:

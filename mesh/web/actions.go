@@ -24,6 +24,9 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"snooze":           (*Server).snooze,
 	"end-snooze":       (*Server).endSnooze,
 
+	"protect": (*Server).protectShare,
+	"sync":    (*Server).syncShares,
+
 	"add":          (*Server).addTask,
 	"add-local":    (*Server).addLocalTask,
 	"edit":         withTask((*Server).editTask),

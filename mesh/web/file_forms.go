@@ -4,9 +4,11 @@ import (
 	"context"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 func (s *Server) restoreFile(r *http.Request) (*form, error) {
@@ -15,30 +17,61 @@ func (s *Server) restoreFile(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	req := control.RestoreFile{Path: at.address(), At: list.At.Snapshot}
+	req := control.RestoreFile{Path: at.address(), Missing: true, Undoable: true}
+	intro := "This restores the newest version of " + at.address() + "."
+	if at.At != "" {
+		req.At = list.At.Snapshot
+		intro = "This restores " + at.address() + " as it was at " + s.style().Moment(list.At.TakenAt) + "."
+	}
 	destination, err := s.destinationField(r.Context(), list, &req.To)
 	restore := func(ctx context.Context, j *job) (result outcome, err error) {
 		err = s.API.RestoreFile(ctx, req, func(progress control.FileRestore) error {
 			j.bytes.Store(progress.DoneBytes)
-			result = outcome{Notice: "Restored " + progress.To, Details: progress.Warnings}
+			result = restoredFiles(progress)
 			return nil
 		})
 		return result, err
 	}
 	return &form{
 		Title: "Restore " + at.Name(), Button: "Restore",
-		Intro: []string{"This restores " + at.address() + " as it was at " + s.style().Moment(list.At.TakenAt) + "."},
+		Intro: []string{intro, "In a folder that exists, only the missing files are restored unless you choose to overwrite."},
 		Fields: withTolerance(&req.AllowMissing, &req.SkipDamaged,
 			destination, checkbox("overwrite", "Overwrite existing files", &req.Overwrite)),
 		submit: func(ctx context.Context) (outcome, error) {
 			check := req
 			check.Dry = dryRun // reports a bad destination in the form, however slow the copies are
-			if err := s.API.RestoreFile(ctx, check, func(control.FileRestore) error { return nil }); err != nil {
+			if err := s.checkRestore(ctx, check); err != nil {
 				return outcome{}, err
 			}
 			return s.jobs.run(ctx, "Restoring "+at.address(), restore)
 		},
 	}, err
+}
+
+// checkRestore performs a dry run, but not the search for missing files, which may take long.
+func (s *Server) checkRestore(ctx context.Context, req control.RestoreFile) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	accepted := false
+	err := s.API.RestoreFile(ctx, req, func(plan control.FileRestore) error {
+		if plan.MissingOnly {
+			accepted = true
+			cancel()
+		}
+		return nil
+	})
+	if accepted {
+		return nil
+	}
+	return err
+}
+
+func restoredFiles(r control.FileRestore) outcome {
+	details := slices.Concat(r.Missing, r.Warnings)
+	if r.SavedSnapshot != "" {
+		details = append(details, "To undo this, restore it from snapshot "+r.SavedSnapshot+", which is kept for 7 days.")
+	}
+	return outcome{Notice: say.FileRestored(r), Details: details}
 }
 
 // destinationField proposes the original place of a file, if its share is live on this appliance.

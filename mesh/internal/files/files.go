@@ -4,9 +4,11 @@ package files
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/browse"
 	"btrmesh/mesh/control"
@@ -37,6 +39,8 @@ type Deps struct {
 
 	Inventory *inventory.Service
 	MayRead   func(ctx context.Context, reader certs.ID, replica holder.Selector) bool // the read rule
+	// Save takes and pins a snapshot of the share of some tasks, and returns its name.
+	Save func(context.Context, []state.Task) (string, error)
 }
 
 // Service is safe for concurrent use.
@@ -56,7 +60,8 @@ func (svc *Service) Browse(ctx context.Context, use func(*browse.Browser) error)
 	if err := c.load(ctx); err != nil {
 		return err
 	}
-	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone())}
+	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone()), Save: c.save}
+	b.Saved = func(origin btrfs.UUID) bool { return slices.Contains(c.saved, origin) }
 	for _, v := range svc.Pools.List() {
 		if v.Usable(false) {
 			b.Pools = append(b.Pools, v.Path)

@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/browse"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/inventory"
@@ -24,7 +25,8 @@ type shareIndex struct {
 	own      []*ownShare
 	replicas []inventory.Replica
 	recorded []state.Replica
-	leave    []func() // for the pools that stores use
+	saved    []btrfs.UUID // origins of the listed snapshots that were taken only to undo a restore
+	leave    []func()     // for the pools that stores use
 }
 
 // ownShare is a share of this appliance. If it is lost, its tasks remain and Path is empty.
@@ -225,6 +227,9 @@ func (c *shareIndex) sourceStore(ctx context.Context, s *ownShare) (browse.Store
 		isHeld := func(t state.Task) bool { return e.Source.HeldBy(t.Name) || catalog.InBacklog(e.Source, t.Name) }
 		if e.Share != s.UUID && !slices.ContainsFunc(s.tasks, isHeld) {
 			continue
+		}
+		if pin, _ := e.Pin(model.PinUndo); pin.Extra {
+			c.saved = append(c.saved, e.Origin)
 		}
 		described := browse.SnapshotOf(e.Snapshot)
 		switch unmodified, err := pool.IsAsTaken(ctx, e.Source); {

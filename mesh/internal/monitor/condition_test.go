@@ -29,26 +29,26 @@ func TestWithTasks_OneConditionPerCause(t *testing.T) {
 		"nothing follows": {[]control.Task{taskWithLag("photos", "c", 60)}, []string{"degraded, can wait: b has been offline for 9m."}},
 		"a late task": {
 			[]control.Task{lateTask("photos", "b", 700, "b did not answer")},
-			[]string{"degraded: b has been offline for 9m; photos-b is late (lag 11m40s, interval 300s)."},
+			[]string{"degraded: b has been offline for 9m; photos-b is late (lag 11m40s, interval 5m)."},
 		},
 		"with another copy": {
 			[]control.Task{lateTask("photos", "b", 700, "b did not answer"), taskWithLag("photos", "c", 60)},
-			[]string{"degraded, can wait: b has been offline for 9m; photos-b is late (lag 11m40s, interval 300s)."},
+			[]string{"degraded, can wait: b has been offline for 9m; photos-b is late (lag 11m40s, interval 5m)."},
 		},
 		"a very late one": {
 			[]control.Task{lateTask("photos", "b", 4000, "b did not answer")},
-			[]string{"critical: b has been offline for 9m; photos-b is late (lag 1h06m, interval 300s)."},
+			[]string{"critical: b has been offline for 9m; photos-b is late (lag 1h06m, interval 5m)."},
 		},
 		"for another reason": {
 			[]control.Task{lateTask("photos", "c", 700, "it is slow")},
-			[]string{"degraded, can wait: b has been offline for 9m.", "degraded: photos-c is late (lag 11m40s, interval 300s): it is slow."},
+			[]string{"degraded, can wait: b has been offline for 9m.", "degraded: photos-c is late (lag 11m40s, interval 5m): it is slow."},
 		},
 		"many": {
 			[]control.Task{
 				lateTask("a", "b", 700, ""), lateTask("b", "b", 700, ""), lateTask("c", "b", 700, ""),
 				lateTask("d", "b", 700, ""), lateTask("e", "b", 700, ""),
 			},
-			[]string{"degraded: b has been offline for 9m; a-b is late (lag 11m40s, interval 300s); b-b is late (lag 11m40s, interval 300s); c-b is late (lag 11m40s, interval 300s); 2 more tasks affected."},
+			[]string{"degraded: b has been offline for 9m; a-b is late (lag 11m40s, interval 5m); b-b is late (lag 11m40s, interval 5m); c-b is late (lag 11m40s, interval 5m); 2 more tasks affected."},
 		},
 	} {
 		var got []string

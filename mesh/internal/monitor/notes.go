@@ -1,11 +1,11 @@
 package monitor
 
 import (
-	"fmt"
 	"path/filepath"
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/view"
@@ -26,7 +26,7 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 		}
 		t := all[at]
 		add := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", s.Pool+":"+s.Name+"/"+inside[0],
-			t.Target, t.TargetPool, fmt.Sprint(t.EverySeconds))
+			t.Target, t.TargetPool, input.SecondsText(t.EverySeconds))
 		note := view.Condition("share.left_out", s.Name, control.Note, []string{add},
 			"%s: %s.", s.Name, btrfs.NestedWarning(inside))
 		note.Scope = noteScope(note.Code, s.Name, "nested subvolumes have no task and are not replicated")

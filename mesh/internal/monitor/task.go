@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
@@ -87,8 +88,8 @@ func taskCondition(t control.Task) (control.Condition, bool) {
 	}
 	lateness := view.Lateness(t)
 	if lateness != health.OK {
-		c.Text = fmt.Sprintf("%s is late (lag %s, interval %ds)", t.Name,
-			control.Duration(control.Seconds(*t.LagSeconds).Round(time.Second)), t.EverySeconds)
+		c.Text = fmt.Sprintf("%s is late (lag %s, interval %s)", t.Name,
+			control.Duration(control.Seconds(*t.LagSeconds).Round(time.Second)), input.SecondsText(t.EverySeconds))
 	}
 	switch {
 	case !t.Enabled:

@@ -49,6 +49,10 @@ func (svc *Service) Add(ctx context.Context, req Request, dry bool) (Change, err
 		return Change{}, err
 	}
 	defer done()
+	return svc.add(ctx, r, req, dry)
+}
+
+func (svc *Service) add(ctx context.Context, r records, req Request, dry bool) (Change, error) {
 	if r.indexOf(req.Name) >= 0 {
 		return Change{}, fail.PolicyExists(req.Name)
 	}
@@ -75,6 +79,10 @@ func (svc *Service) Edit(ctx context.Context, req Request, dry bool) (Change, er
 		return Change{}, err
 	}
 	defer done()
+	return svc.edit(ctx, r, req, dry)
+}
+
+func (svc *Service) edit(ctx context.Context, r records, req Request, dry bool) (Change, error) {
 	old, err := r.find(req.Name)
 	if err != nil {
 		return Change{}, err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/peers"
 	"btrmesh/state"
@@ -34,6 +35,23 @@ func (svc *Service) Reconcile(ctx context.Context) error {
 	}
 	svc.reconcile(ctx, r, false)
 	return nil
+}
+
+// Reconciled is the result of ReconcileNow.
+type Reconciled struct {
+	Placed []Placed
+	Short  []placement.Goal // the shares that still lack a copy
+}
+
+// ReconcileNow creates the tasks that the policies need, unless dry is set, and returns the outcome.
+func (svc *Service) ReconcileNow(ctx context.Context, dry bool) (Reconciled, error) {
+	r, done, err := svc.begin(ctx)
+	if err != nil {
+		return Reconciled{}, err
+	}
+	defer done()
+	result := svc.reconcile(ctx, r, dry)
+	return Reconciled{Placed: placed(result), Short: seq.Filter(result.Goals, placement.Goal.IsShort)}, nil
 }
 
 // decide returns the changes that r needs. It waits at most timeout for the free space of other members.

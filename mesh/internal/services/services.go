@@ -167,7 +167,7 @@ func New(a Appliance) *Set {
 	})
 	s.Files = files.New(files.Deps{
 		Me: a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
-		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead,
+		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead, Save: s.Snapshots.SaveForUndo,
 	})
 	s.Storage = storage.New(storage.Deps{
 		Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Inventory: s.Inventory,

@@ -11,6 +11,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/input"
 	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -212,7 +213,7 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	}
 	addTask := func(share string) string {
 		return shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s",
-			t.PoolName+":"+share, svc.Peers.NameOf(t.Target), t.TargetPool, fmt.Sprint(t.Settings.EverySeconds))
+			t.PoolName+":"+share, svc.Peers.NameOf(t.Target), t.TargetPool, input.SecondsText(t.Settings.EverySeconds))
 	}
 	source := p.Share.Appliance
 	switch {
@@ -222,7 +223,7 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	case p.Status == health.Orphaned:
 		return on(best.ID.Holder,
 			shell.Command("sudo btrmesh replica promote %s", best.Address),
-			shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every 3600", best.Address))
+			shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every 1h", best.Address))
 	case p.Status == health.MassChange, p.Status == health.NewerWork:
 		if i := slices.IndexFunc(p.Copies, func(c health.Copy) bool { return len(c.Alarms) > 0 }); i >= 0 {
 			return on(p.Copies[i].ID.Holder, "btrmesh status")
@@ -235,9 +236,9 @@ func (svc *Service) shareHints(p health.Protection) []string {
 			return nil
 		}
 		every := cmp.Or(p.PromotedFrom.Settings.EverySeconds, defaultEvery)
-		return on(source, shell.Command("sudo btrmesh replica reverse %s --every %s", p.PromotedFrom.Address, fmt.Sprint(every)))
+		return on(source, shell.Command("sudo btrmesh replica reverse %s --every %s", p.PromotedFrom.Address, input.SecondsText(every)))
 	case len(p.Tasks) == 0:
-		return on(source, shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every %s", p.Name, fmt.Sprint(defaultEvery)))
+		return on(source, shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every %s", p.Name, input.SecondsText(defaultEvery)))
 	}
 	switch p.Status {
 	case health.Incomplete:

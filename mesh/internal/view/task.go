@@ -1,11 +1,11 @@
 package view
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"btrmesh/internal/input"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
@@ -105,7 +105,7 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		shown.LagSeconds, shown.NextAt = nil, time.Time{}
 		shown.State, shown.Reason, shown.Code = control.StateRefused, shown.Target+" was "+how, control.CodePeerRemoved
 		shown.Hints = []string{
-			shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every %s", t.Share, fmt.Sprint(t.EverySeconds)),
+			shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every %s", t.Share, input.SecondsText(t.EverySeconds)),
 			shell.Command("then: sudo btrmesh task disable %s --release", t.Name),
 		}
 	}

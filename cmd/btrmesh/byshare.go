@@ -1,0 +1,78 @@
+package main
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+)
+
+// tasksOfShare returns the tasks of a share if err says that its name selects several.
+func tasksOfShare(err error) []string {
+	e, ok := errors.AsType[*control.Error](err)
+	if !ok || e.Code != control.CodeAmbiguous || e.Args["tasks"] == "" {
+		return nil
+	}
+	return strings.Split(e.Args["tasks"], "\n")
+}
+
+// forEachTask makes a command act on all tasks of a share. It stays ambiguous with any of the flags unless.
+func forEachTask(run func(*session) error, unless ...boolFlag) func(*session) error {
+	return func(s *session) error {
+		err := run(s)
+		tasks := tasksOfShare(err)
+		if len(tasks) == 0 || slices.ContainsFunc(unless, s.has) {
+			return err
+		}
+		var failures, idle []error
+		for _, task := range tasks {
+			s.arguments = []string{task}
+			switch err := run(s); {
+			case s.ctx.Err() != nil:
+				return err
+			case err != nil && control.AsError(err).Code == control.CodeNotRunning:
+				idle = append(idle, err)
+			case err != nil:
+				failures = append(failures, control.AsError(err).Fact("in task %s", task))
+			}
+		}
+		if len(idle) == len(tasks) {
+			return idle[0]
+		}
+		return firstOf(failures)
+	}
+}
+
+// firstOf returns the first error, which then mentions the others, or nil.
+func firstOf(failures []error) error {
+	if len(failures) == 0 {
+		return nil
+	}
+	first := control.AsError(failures[0])
+	for _, other := range failures[1:] {
+		first = first.Fact("also: %s", control.AsError(other).Msg)
+	}
+	return first
+}
+
+// withAlternatives adds a hint for each task or replica that an ambiguous argument may mean: the command
+// line with that name in its place.
+func withAlternatives(e *control.Error, line []string) *control.Error {
+	given := e.Args["name"]
+	choices := e.Args["found"]
+	isList := slices.Contains([]string{"task", "replica"}, e.Args["kind"]) && strings.Contains(choices, "\n")
+	at := slices.Index(line[1:], given) + 1
+	isRepeated := slices.Contains(line[at+1:], given) // then the argument cannot be told from a flag's value
+	if e.Code != control.CodeAmbiguous || !isList || at == 0 || isRepeated {
+		return e
+	}
+	for choice := range strings.SplitSeq(choices, "\n") {
+		words := each(line, shell.Quote)
+		words[0] = "sudo btrmesh"
+		words[at] = shell.Operand(choice)
+		e = e.Hint(strings.Join(words, " "))
+	}
+	return e
+}

@@ -1,0 +1,34 @@
+package main
+
+// everydayDocs documents the commands that take shares and find their tasks themselves.
+var everydayDocs = map[string]commandDoc{
+	"protect": {
+		group:   groupSetUp,
+		summary: "Keep copies of all shares, or of the named ones",
+		details: "It creates or extends a policy. A new one keeps one copy every 5 minutes, and an existing one keeps " +
+			"the settings that you omit. On a terminal it shows a preview and asks first.",
+		examples: []string{
+			"sudo btrmesh protect",
+			"sudo btrmesh protect photos documents --copies 2",
+			"sudo btrmesh protect --to nas-a:usb --at 02:00",
+		},
+	},
+	"sync": {
+		group:   groupEveryDay,
+		summary: "Copy the latest changes now and wait",
+		details: "It runs every enabled task of the shares and their nested subvolumes, or of all shares. " +
+			"It fails unless everything was copied, and names the places that are offline or unplugged.",
+		examples: []string{"sudo btrmesh sync", "sudo btrmesh sync photos"},
+	},
+	"restore": {
+		group:   groupGetBack,
+		summary: "Bring back a file, or the missing files of a folder",
+		details: "In a folder or share that exists, it restores only the missing files, each in its newest version " +
+			"unless you give --at. With --overwrite it saves the present state first and prints how to undo. " +
+			"To return a whole share to an earlier time, use btrmesh rollback. " + pathSyntax + " " + timeSyntax,
+		examples: []string{
+			"sudo btrmesh restore /tank/photos/2026",
+			"sudo btrmesh restore photos/beach.jpg --at yesterday --overwrite",
+		},
+	},
+}

@@ -1,0 +1,142 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+// The summary leaves out places to stay within summaryLines, but always shows minPlaces.
+const (
+	summaryLines = 39 // one more for the prompt
+	minPlaces    = 8
+)
+
+var levelStates = map[string]control.State{"": control.StateOK, control.Degraded: control.StateLate, control.Critical: control.StateFailed}
+
+// summary returns the short status: the verdict, one line per place and one entry per cause.
+func (s *session) summary(st control.Status) string {
+	head := s.verdictLines(st)
+	footer := fmt.Sprintf("%s, %s; %s. More: status --verbose", st.Node.Appliance, serviceWord(st.Node.ServiceOn), say.Members(st.Appliances))
+	tail := append(causeLines(st), "", footer)
+	places := say.Places(st)
+	if len(places) == 0 {
+		return s.headline(st, head) + plain(firstStep(st)...) + plain(tail...)
+	}
+	const framing = 2 // an empty line and the table's header
+	shown := places
+	if room := max(minPlaces, summaryLines-len(head)-len(tail)-framing); len(places) > room {
+		shown = places[:room-1] // the last line counts the others
+	}
+	table := newTable([]string{"PLACE", ">SHARES", ">LAG", ">FREE", "STATE"}, shown, func(p say.Place) row {
+		return row{false, []cell{textCell(p.Name), intCell(p.Shares), durationCell(p.LagSeconds), s.bytes(p.FreeBytes), coloured(p.Text, p.State)}}
+	})
+	text := s.headline(st, head) + "\n" + table.text(s.out, true)
+	if rest := places[len(shown):]; len(rest) > 0 {
+		states := each(rest, func(p say.Place) string { return string(p.State) })
+		text += plain(fmt.Sprintf("    and %d more: %s", len(rest), say.Counts(states)))
+	}
+	return text + plain(tail...)
+}
+
+// verdictLines returns at least one line.
+func (s *session) verdictLines(st control.Status) []string {
+	if lines := s.Verdict(st.Verdict, s.now); len(lines) > 0 {
+		return lines
+	}
+	return []string{control.Count(int64(len(st.Warnings)), "warning")}
+}
+
+// headline colours the first line of the verdict.
+func (s *session) headline(st control.Status, lines []string) string {
+	return s.out.paint(tones[string(levelStates[st.Verdict.Level])], control.Plain(lines[0])) + "\n" + plain(lines[1:]...)
+}
+
+func firstStep(st control.Status) []string {
+	switch {
+	case len(st.Send) > 0 || len(st.Receive) > 0:
+		return nil
+	case len(st.Appliances) <= 1:
+		return []string{"  pair another appliance first: sudo btrmesh pair invite"}
+	}
+	return []string{"  protect all shares: sudo btrmesh protect"}
+}
+
+// causeLines lists each cause with its hints, after an empty line.
+func causeLines(st control.Status) []string {
+	causes := st.Causes
+	if len(causes) == 0 { // an older daemon reports only warnings
+		for _, w := range st.Warnings {
+			causes = append(causes, control.Cause{Level: w.Level, Text: w.Text, Hints: w.Hints})
+		}
+	}
+	if len(causes) == 0 {
+		return nil
+	}
+	lines := []string{""}
+	for _, c := range causes {
+		lines = append(lines, c.Level+": "+c.Text)
+		lines = append(lines, each(c.Hints, func(hint string) string { return "  hint: " + hint })...)
+	}
+	return lines
+}
+
+// shareSummary returns the status of the shares that a name selects.
+func (s *session) shareSummary(st control.Status) string {
+	text := s.headline(st, s.verdictLines(st))
+	for _, share := range st.Shares {
+		title := share.Share + " on " + share.Appliance + say.Prefixed(":", share.Pool)
+		text += plain("", title+s.Size(", about %s", share.SizeBytes))
+		if len(share.Places) > 0 {
+			text += plain("  " + s.Span(share.Span))
+		}
+		var own control.Protection
+		var nested []string
+		for _, p := range st.Protection {
+			switch {
+			case p.Appliance != share.Appliance || p.Pool != share.Pool:
+			case p.Share == share.Share:
+				own = p
+			default:
+				nested = append(nested, p.State)
+			}
+		}
+		if len(nested) > 0 {
+			text += plain("  " + say.Tally(len(nested), "nested subvolume", nested))
+		}
+		if table := s.copiesTable(share, own.Copies); len(table.rows) > 0 {
+			text += "\n" + table.text(s.out, true)
+		}
+		if own.State == "" {
+			text += plain(shell.Command("  protect it: sudo btrmesh protect %s", share.Pool+":"+share.Share))
+		}
+	}
+	return text + plain(causeLines(st)...)
+}
+
+// copiesTable lists the copies of a share, and the snapshots on its source.
+func (s *session) copiesTable(share control.ShareStatus, copies []control.Copy) *table {
+	t := &table{titles: []string{"PLACE", ">AGE", ">SNAPSHOTS", "=OLDEST", "STATE"}}
+	add := func(appliance, pool string, age *float64, state cell) {
+		count, oldest := textCell(""), textCell("")
+		for _, p := range share.Places {
+			if p.Appliance == appliance && p.Pool == pool {
+				count = intCell(p.Snapshots)
+				oldest = s.at(p.OldestAt)
+			}
+		}
+		t.rows = append(t.rows, row{false, []cell{textCell(appliance + ":" + pool), durationCell(age), count, oldest, state}})
+	}
+	isSource := func(p control.PlaceSpan) bool { return p.Appliance == share.Appliance && p.Pool == share.Pool }
+	if slices.ContainsFunc(share.Places, isSource) {
+		add(share.Appliance, share.Pool, nil, textCell("source"))
+	}
+	for _, c := range copies {
+		add(c.Appliance, c.Pool, c.AgeSeconds, textCell(cmp.Or(say.CopyNote(c, s.now), c.State)))
+	}
+	return t
+}

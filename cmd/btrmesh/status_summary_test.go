@@ -1,0 +1,51 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"btrmesh/mesh/control"
+)
+
+// healthyMesh returns the status of nas-0, each of whose shares has copies in several other pools.
+func healthyMesh(members, pools, shares int) control.Status {
+	st := control.Status{
+		Node:    control.Node{Appliance: "nas-0", ServiceOn: true},
+		Verdict: control.Verdict{Text: fmt.Sprintf("all %d replicated shares are safe", shares), WithoutTask: []string{"tank:tmp"}},
+		Causes:  []control.Cause{{Level: control.Note, Text: "no alerts are set up.", Hints: []string{"btrmesh alert --help"}}},
+	}
+	for i := range members {
+		st.Appliances = append(st.Appliances, control.Appliance{Name: fmt.Sprint("nas-", i), State: control.Online})
+	}
+	for i := range shares {
+		p := control.Protection{Appliance: "nas-0", Pool: "tank", Share: fmt.Sprint("share-", i), State: "safe"}
+		for pool := range pools {
+			c := control.Copy{Appliance: fmt.Sprint("nas-", i%members), Pool: fmt.Sprint("pool", pool), State: control.CopyIntact}
+			p.Copies = append(p.Copies, c)
+			st.Send = append(st.Send, control.Task{
+				Share: p.Share, Pool: p.Pool, Target: c.Appliance, TargetPool: c.Pool, Enabled: true, State: control.StateOK,
+			})
+		}
+		st.Protection = append(st.Protection, p)
+	}
+	return st
+}
+
+func TestSummary_FitsFortyLines(t *testing.T) {
+	s := &session{out: screen{terminal: true, width: 80}}
+	for _, c := range []struct {
+		members, pools int
+		want           string
+	}{{2, 1, "nas-1:pool0     100"}, {30, 1, "nas-9:pool0"}, {30, 3, "more: "}} {
+		st := healthyMesh(c.members, c.pools, 200)
+		st.Protection[199].Copies[0].Offline = c.pools > 1
+		text := s.summary(st)
+		if strings.Count(text, "\n") >= 40 || !strings.HasPrefix(text, "all 200") || !strings.Contains(text, c.want) {
+			t.Errorf("%d members with %d pools:\n%s", c.members, c.pools, text)
+		}
+		if c.pools > 1 && !strings.Contains(text, "1 offline, 6 ok") {
+			t.Errorf("the place with a problem was left out:\n%s", text)
+		}
+	}
+}

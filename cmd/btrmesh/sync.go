@@ -1,0 +1,47 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/mesh/control"
+)
+
+func syncCommand() *cli.Command {
+	return leaf{name: "sync", args: []string{"[SHARE...]"}, dry: true, long: true, run: runSync}.command()
+}
+
+func runSync(s *session) error {
+	req := control.SyncShares{Shares: s.args(), Dry: s.dry}
+	last, err := follow(s, control.RouteSync, req, syncAsRun, func(control.Sync) string {
+		return "The copies continue in the background. Repeat the command to follow them."
+	})
+	switch {
+	case err != nil:
+		return err
+	case !last.Done && !s.dry.DryRun:
+		return control.Errorf(control.CodeDaemonUnreachable, "the daemon stopped before everything was copied.")
+	case !s.json:
+		if err := s.block(s.Synced(last)...); err != nil {
+			return err
+		}
+	}
+	if last.Error != nil {
+		return last.Error
+	}
+	return nil
+}
+
+// syncAsRun presents the overall progress as that of one run.
+func syncAsRun(p control.Sync) control.Run {
+	title := fmt.Sprintf("%d of %d done", p.EndedTasks, p.Tasks)
+	r := control.Run{Record: control.Record{Task: title, AppliedBytes: p.DoneBytes, EstimateBytes: p.EstimateBytes}, Reason: p.Waiting}
+	if p.BytesPerSecond > 0 {
+		r.BytesPerSecond = &p.BytesPerSecond
+	}
+	if p.Done || len(p.Copies) > 0 {
+		r.Result = control.ResultOK
+	}
+	return r
+}

@@ -1,0 +1,213 @@
+package browse
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"syscall"
+	"time"
+
+	"btrmesh/internal/filetree"
+	"btrmesh/internal/nesting"
+	"btrmesh/mesh/control"
+)
+
+// maxNamedPaths limits the paths that the result of a restore lists.
+const maxNamedPaths = 20
+
+// refilling restores the missing entries of a directory that exists. Each appears at once and replaces nothing,
+// so repeating an interrupted restore completes it.
+type refilling struct {
+	*restoring // of the directory itself, which is never run
+	req        control.RestoreFile
+	dir        *os.File // the destination
+
+	passed   map[string]bool // paths of the share that were dealt with but are still missing
+	failures []string
+}
+
+// restoreMissing restores the entries of the chosen snapshot that the destination lacks or, if no time was
+// given, those of all snapshots.
+func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile) error {
+	dir, err := r.dest.OpenDir()
+	if err != nil {
+		return err
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	f := refilling{restoring: r, req: req, dir: dir, passed: map[string]bool{}}
+	h := r.history
+	snapshots := []*snapshot{r.root.snapshot}
+	parts := r.parts
+	if req.At == "" {
+		snapshots = h.snapshots
+		parts = h.parts(snapshots, true, nesting.Options{AcceptDamage: true})
+		parts = append(slices.Clone(r.parts), parts...) // a part can have snapshots that are newer than the share's
+	}
+	if err := f.visitAll(ctx, h, ".", snapshots); err != nil {
+		return err
+	}
+	for _, p := range parts {
+		if err := f.visitPart(ctx, p); err != nil {
+			return err
+		}
+	}
+	if req.At == "" {
+		h.needAll()
+	}
+	return f.finish()
+}
+
+func (f *refilling) visitPart(ctx context.Context, p *part) error {
+	if p.State == nesting.Missing && !p.Tentative && slices.Contains(f.parts, p) {
+		f.warn("no copy was found of the nested subvolume " + control.EscapePath(p.Path))
+	}
+	if p.State != nesting.Found || len(p.own) == 0 {
+		return nil
+	}
+	roots := p.history.stat(ctx, StatQuery{Path: "."}, copiesOf(p.own[0]))
+	if len(roots) == 0 {
+		f.failures = append(f.failures, "no copy of the nested subvolume "+control.EscapePath(p.Path)+" can be read.")
+		return nil
+	}
+	if err := f.visit(ctx, p.Path, roots[0]); err != nil {
+		return err
+	}
+	return f.visitAll(ctx, p.history, p.Path, p.own)
+}
+
+// visitAll visits every entry below the path of h in some snapshots. at is the place of h's share in the outer one.
+func (f *refilling) visitAll(ctx context.Context, h *history, at string, snapshots []*snapshot) error {
+	below := SearchQuery{Range: filetree.Range{Dir: h.path, Recursive: true}, Limit: maxMatches}
+	for c := h.cursor(below, snapshots...); ; c.advance() {
+		next, err := c.peek(ctx)
+		if next == nil {
+			return err
+		}
+		if err := f.visit(ctx, path.Join(at, next.Entry.Path), *next); err != nil {
+			return err
+		}
+	}
+}
+
+// visit restores a path of the share if it is missing.
+func (f *refilling) visit(ctx context.Context, name string, seen sighting) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if time.Since(f.reported) >= progressInterval {
+		if err := f.report(filetree.Totals{}); err != nil {
+			return err
+		}
+	}
+	rel, _ := filetree.Rel(f.history.path, name)
+	dest, err := filetree.OpenDestination(f.dir, rel)
+	if errors.Is(err, filetree.ErrSymlink) || errors.Is(err, syscall.ENOTDIR) {
+		return nil // a directory above it was replaced, which was reported when it was visited
+	}
+	if err != nil {
+		return err
+	}
+	defer dest.Close()
+	switch {
+	case dest.Exists && seen.Entry.IsDir() && !dest.IsDir:
+		f.warn(control.EscapePath(rel) + " is no longer a directory, so its former contents were not restored")
+		return nil
+	case dest.Exists, dest.MissingParents > 0, f.passed[name]: // a missing parent stands for its contents
+		return nil
+	case dest.OtherMount && !f.browser.Root:
+		f.warn("paths in other mounts were not restored; only root may write there")
+		return nil
+	}
+	entry := destination{Destination: dest, name: path.Join(f.dest.name, control.EscapePath(rel))}
+	err = f.restoreEntry(ctx, name, seen, entry)
+	switch {
+	case errors.Is(err, fs.ErrExist): // someone has just created it
+		return nil
+	case isAboutOneEntry(err):
+		f.passed[name] = true
+		f.failures = append(f.failures, control.AsError(err).Msg)
+		return nil
+	case err != nil:
+		return entry.explain(err)
+	}
+	f.noteRestored(name, rel)
+	return nil
+}
+
+// isAboutOneEntry reports whether other entries may still be restored after err.
+func isAboutOneEntry(err error) bool {
+	e, ok := errors.AsType[*control.Error](err)
+	return ok && slices.Contains([]string{
+		control.CodeFileUnreadable, control.CodeSnapshotDamaged, control.CodePartMissing, control.CodeFileNotFound,
+		control.CodeSnapshotNotFound,
+	}, e.Code)
+}
+
+func (f *refilling) noteRestored(name, rel string) {
+	if f.req.DryRun {
+		f.passed[name] = true
+	}
+	f.status.MissingPaths++
+	if len(f.status.Missing) < maxNamedPaths {
+		f.status.Missing = append(f.status.Missing, control.EscapePath(rel))
+	}
+}
+
+// restoreEntry restores a file or tree from the snapshot in which it was seen or, if no time was given, from the
+// newest intact one.
+func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting, dest destination) error {
+	places := f.browser.placesOf(f.history.share, name)
+	h := newHistory(f.history.library, places[0].share, places[0].path)
+	h.span(ctx, places)
+	at := ""
+	if f.req.At != "" {
+		at = seen.snapshot.name
+	}
+	accept := tolerance{missing: f.req.AllowMissing, damage: f.req.SkipDamaged}
+	t, err := h.selectTree(ctx, at, accept)
+	if err != nil || f.req.DryRun {
+		return err
+	}
+	one := restoring{
+		tree: t, browser: f.browser, accept: accept, dest: dest, stubs: map[string]bool{}, finished: f.finished,
+		reported: f.reported,
+	}
+	one.send = func(progress control.FileRestore) error {
+		if time.Since(f.reported) < progressInterval {
+			return nil
+		}
+		shown := f.status
+		shown.Entries = progress.Entries
+		shown.DoneBytes = progress.DoneBytes
+		f.reported = time.Now()
+		return f.send(shown)
+	}
+	if err := one.run(ctx); err != nil {
+		return err
+	}
+	f.finished = one.finished
+	f.skipped.Add(one.skipped)
+	for _, warning := range slices.Concat(t.warnings, one.status.Warnings) {
+		f.warn(warning)
+	}
+	return nil
+}
+
+// finish reports the totals, and returns an error if something could not be restored.
+func (f *refilling) finish() error {
+	if err := f.report(filetree.Totals{}); err != nil {
+		return err
+	}
+	if len(f.failures) == 0 {
+		return nil
+	}
+	e := control.Errorf(control.CodeRestoreIncomplete, "%d of %s in %s cannot be restored.", len(f.failures),
+		control.Count(f.status.MissingPaths+int64(len(f.failures)), "missing path"), f.dest.name)
+	for _, failure := range f.failures[:min(len(f.failures), maxNamedPaths)] {
+		e = e.Fact("%s", failure)
+	}
+	return e.Fact("--skip-damaged restores the readable files of a damaged folder")
+}

@@ -1,0 +1,54 @@
+package browse
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+)
+
+// ErrNotSaved is the answer of Browser.Save for a path that no task takes snapshots of.
+var ErrNotSaved = errors.New("btrmesh takes no snapshots there")
+
+// saveDestination keeps the state that the restore is about to overwrite. If that is impossible, it fails or, if
+// the request does not insist, warns.
+func (r *restoring) saveDestination(ctx context.Context) error {
+	err := ErrNotSaved
+	if r.browser.Save != nil {
+		r.status.SavedSnapshot, err = r.browser.Save(ctx, control.UnescapePath(r.dest.name))
+	}
+	if err == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	reason := strings.TrimSuffix(err.Error(), ".")
+	if !r.undoable {
+		r.warn("this cannot be undone, because the previous state was not saved: " + reason)
+		return nil
+	}
+	return control.Errorf(control.CodeBadDestination, "cannot save %s before overwriting it: %s. Nothing was changed.", r.dest.name, reason).
+		Fact("restore to a new place with --to, or overwrite it for good with btrmesh file restore --overwrite")
+}
+
+// newestUnsaved returns the index of the sighting to restore by default. It passes over the snapshots that were
+// taken only to undo a restore, until an ordinary one follows them: they hold the state that the user rejected.
+func (h *history) newestUnsaved(all []sighting) int {
+	firstOrdinary := slices.IndexFunc(h.snapshots, func(s *snapshot) bool { return !h.isSaved(s) })
+	if firstOrdinary <= 0 {
+		return 0
+	}
+	return max(0, slices.IndexFunc(all, func(s sighting) bool { return s.snapshot.age >= h.snapshots[firstOrdinary].age }))
+}
+
+func (h *history) isSaved(s *snapshot) bool {
+	return h.browser.Saved != nil && h.browser.Saved(s.origin)
+}
+
+// withUndo adds the way back to the error of a restore that may have overwritten something.
+func (r *restoring) withUndo(err error) error {
+	if r.status.SavedSnapshot == "" {
+		return err
+	}
+	return control.AsError(err).Fact("the previous state of %s is in snapshot %s", r.dest.name, r.status.SavedSnapshot)
+}

@@ -1,0 +1,75 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"btrmesh/internal/setting"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/policy"
+	"btrmesh/mesh/say"
+)
+
+// Protect creates or extends a policy.
+func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protected, error) {
+	if req.Enabled != nil {
+		return control.Protected{}, control.Usage("protect cannot enable or disable a policy.")
+	}
+	resolved, err := a.policyRequest(req.SetPolicy)
+	if err != nil {
+		return control.Protected{}, err
+	}
+	var shares []placement.Share
+	for _, name := range req.Names {
+		pool, share, err := a.FindShare(ctx, name)
+		if err != nil {
+			return control.Protected{}, err
+		}
+		shares = append(shares, placement.Share{UUID: share.UUID, Name: share.Name, PoolName: pool.Name})
+	}
+	done, err := a.svc.Policies.Protect(ctx, shares, resolved, req.DryRun)
+	if err != nil {
+		return control.Protected{}, explainProtect(err)
+	}
+	shown := control.Protected{PolicyChange: a.showPolicyChange(done.Change, nil), Created: done.Created, OtherTasks: done.OtherTasks}
+	switch {
+	case done.Created:
+		shown.Plan = req.Would("add policy %s", done.Name)
+	case done.Unchanged:
+		shown.Plan = req.Would("leave policy %s as it is", done.Name)
+	default:
+		shown.Plan = req.Would("edit policy %s", done.Name)
+	}
+	if req.DryRun {
+		shown.Plan.Facts = new(say.Style).Protected(shown)
+	}
+	return shown, nil
+}
+
+func explainProtect(err error) error {
+	if disabled, ok := errors.AsType[*policy.DisabledError](err); ok {
+		return control.Errorf(control.CodeTaskDisabled, "%v. Nothing was changed.", disabled).
+			Hint(shell.Command("sudo btrmesh policy enable %s", disabled.Policy))
+	}
+	shared, ok := errors.AsType[*policy.SharedPolicyError](err)
+	if !ok {
+		return err
+	}
+	e := control.Errorf(control.CodePolicyExists, "%v, whose settings would change too. Nothing was changed.", shared)
+	var flags []string
+	for _, in := range setting.Inputs() {
+		text := in.Text(shared.Wanted.Settings)
+		if text != "" && text != in.Text(shared.Policy.Settings) {
+			flags = append(flags, "--"+in.Name, shell.Quote(text))
+		}
+	}
+	if len(flags) > 0 {
+		for _, s := range shared.Shares {
+			e = e.Hint(shell.Command("sudo btrmesh task edit %s ", s.PoolName+":"+s.Name) + strings.Join(flags, " "))
+		}
+	}
+	return e.Fact("to change the policy for all its shares, add --policy %s", shared.Policy.Name)
+}

@@ -1,0 +1,62 @@
+package api
+
+import (
+	"path"
+
+	"btrmesh/internal/browse"
+	"btrmesh/internal/fail"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// tasksOfShare returns the tasks, apart from archived ones, whose share is called SHARE or POOL:SHARE.
+func tasksOfShare(all []state.Task, given string) []state.Task {
+	name := path.Clean(given) // shell completion appends a slash
+	return seq.Filter(all, func(t state.Task) bool {
+		return t.Phase != task.Archived && (t.Share == name || t.PoolName+":"+t.Share == name)
+	})
+}
+
+// severalTasks returns the error for a name that selects all of tasks. If they belong to one share, the
+// argument "tasks" tells a client that it may repeat its request for each.
+func severalTasks(given string, tasks []state.Task) *control.Error {
+	var names []string
+	for _, t := range tasks {
+		names = append(names, t.Name)
+	}
+	if !isOneShare(tasks) {
+		return fail.AmbiguousName(given, "task", names)
+	}
+	return control.Fail(control.CodeAmbiguous, "name", given, "kind", "task", "found", names, "tasks", names)
+}
+
+func isOneShare(tasks []state.Task) bool {
+	others := seq.Filter(tasks, func(t state.Task) bool { return t.Pool != tasks[0].Pool || t.ShareUUID != tasks[0].ShareUUID })
+	return len(others) == 0
+}
+
+// resolveAnyTask is like resolveTask, for requests to which all tasks of a share give the same answer.
+func (a *API) resolveAnyTask(given string) (state.Task, error) {
+	t, notOne := a.resolveTask(given)
+	if notOne == nil || control.AsError(notOne).Code != control.CodeAmbiguous {
+		return t, notOne
+	}
+	all, err := state.Read(a.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return state.Task{}, err
+	}
+	own := tasksOfShare(all, given)
+	if len(own) == 0 || !isOneShare(own) {
+		return state.Task{}, notOne
+	}
+	return own[0], nil
+}
+
+// replicasOfShare returns the replicas of the shares with a name, from any source.
+func replicasOfShare(all []inventory.Replica, given string) []inventory.Replica {
+	name := path.Clean(given)
+	return seq.Filter(all, func(r inventory.Replica) bool { return r.Share == name || browse.NestingPath(r.Replica) == name })
+}

@@ -1,0 +1,33 @@
+package control
+
+// SyncShares runs the tasks of shares and of their nested subvolumes now. Without Shares it runs all enabled tasks.
+// Closing the connection ends the reports but not the runs.
+type SyncShares struct {
+	Shares []string `json:"shares,omitempty"` // by name or path
+	Dry
+}
+
+// Sync is the progress or, once Done is set, the result of SyncShares.
+type Sync struct {
+	Tasks          int64   `json:"tasks"`
+	EndedTasks     int64   `json:"ended_tasks"`
+	DoneBytes      int64   `json:"done_bytes"`
+	EstimateBytes  int64   `json:"estimate_bytes"` // of the runs that have started
+	BytesPerSecond float64 `json:"bytes_per_second"`
+	Waiting        string  `json:"waiting,omitempty"` // why no run is active
+
+	Done     bool       `json:"done"`
+	Copies   []SyncCopy `json:"copies,omitempty"`
+	Disabled []string   `json:"disabled,omitempty"` // the tasks that were left out
+	Error    *Error     `json:"error,omitempty"`    // nil if everything was copied
+}
+
+// SyncCopy is the outcome for one share in one place.
+type SyncCopy struct {
+	Share  string `json:"share"`
+	Place  string `json:"place,omitempty"` // APPLIANCE:POOL; empty if the share has no place or only local snapshots
+	Task   string `json:"task,omitempty"`
+	Result Result `json:"result,omitempty"` // empty in a dry run
+	Bytes  int64  `json:"bytes"`
+	Error  *Error `json:"error,omitempty"`
+}

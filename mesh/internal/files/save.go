@@ -1,0 +1,50 @@
+package files
+
+import (
+	"context"
+	"slices"
+
+	"btrmesh/internal/browse"
+	"btrmesh/internal/filetree"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/state"
+	"btrmesh/state/task"
+)
+
+// save snapshots the share that contains an absolute path, and the shares below that path. It returns the name
+// of the former's snapshot.
+func (c *shareIndex) save(ctx context.Context, name string) (string, error) {
+	var outer *ownShare
+	var below []*ownShare
+	for _, s := range seq.Filter(c.own, func(s *ownShare) bool { return s.Path != "" }) {
+		_, contains := filetree.Rel(s.Path, name)
+		_, isBelow := filetree.Rel(name, s.Path)
+		if contains && (outer == nil || len(s.Path) > len(outer.Path)) {
+			outer = s
+		}
+		if isBelow && !contains {
+			below = append(below, s)
+		}
+	}
+	if outer == nil {
+		return "", browse.ErrNotSaved
+	}
+	// A snapshot refers to the existing snapshots of its parts, so the innermost come first.
+	slices.SortFunc(below, func(a, b *ownShare) int { return len(b.Path) - len(a.Path) })
+	var snapshot string
+	for _, s := range append(below, outer) {
+		tasks := seq.Filter(s.tasks, func(t state.Task) bool { return t.Phase != task.Archived })
+		if len(tasks) == 0 && s != outer {
+			continue // without snapshots, nothing is restored into it
+		}
+		if len(tasks) == 0 {
+			return "", browse.ErrNotSaved
+		}
+		var err error
+		snapshot, err = c.Save(ctx, tasks)
+		if err != nil {
+			return "", err
+		}
+	}
+	return snapshot, nil
+}

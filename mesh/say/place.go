@@ -1,0 +1,125 @@
+package say
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+)
+
+// Place sums up the copies in one pool.
+type Place struct {
+	Name       string        // APPLIANCE:POOL
+	Shares     int64         // that have or should have a copy there
+	State      control.State // the worst of its copies, for colouring
+	Text       string        // "ok", "offline" or "10 ok, 2 sending"
+	LagSeconds *float64      // the age of its oldest copy
+	FreeBytes  *int64
+}
+
+const stateOffline control.State = "offline"
+
+// Places returns the places that hold copies or are the target of a local task, those with a problem first.
+func Places(st control.Status) []Place {
+	type share struct{ appliance, pool, name string }
+	states := map[string]map[share]control.State{}
+	lags := map[string]*float64{}
+	note := func(place string, of share, state control.State) {
+		if states[place] == nil {
+			states[place] = map[share]control.State{}
+		}
+		states[place][of] = state
+	}
+	for _, p := range st.Protection {
+		for _, c := range p.Copies {
+			place := c.Appliance + ":" + c.Pool
+			note(place, share{p.Appliance, p.Pool, p.Share}, copyState(c))
+			if c.AgeSeconds != nil && (lags[place] == nil || *c.AgeSeconds > *lags[place]) {
+				lags[place] = c.AgeSeconds
+			}
+		}
+	}
+	for _, t := range st.Send {
+		of := share{st.Node.Appliance, t.Pool, t.Share}
+		known := states[Destination(t)][of]
+		isRelay := strings.Contains(t.Share, "@") // its copy is listed under the original share
+		if t.Enabled && !t.LocalOnly && !isRelay && (known == "" || known == control.StateOK) {
+			note(Destination(t), of, t.State)
+		}
+	}
+	var places []Place
+	for name, ofShares := range states {
+		place := summarize(ofShares)
+		place.Name = name
+		place.LagSeconds = lags[name]
+		if i := slices.IndexFunc(st.Pools, func(p control.Pool) bool { return p.Appliance+":"+p.Name == name }); i >= 0 {
+			place.FreeBytes = st.Pools[i].FreeBytes
+		}
+		places = append(places, place)
+	}
+	slices.SortFunc(places, func(a, b Place) int { return cmp.Or(urgency(b.State)-urgency(a.State), cmp.Compare(a.Name, b.Name)) })
+	return places
+}
+
+func copyState(c control.Copy) control.State {
+	switch {
+	case c.Offline:
+		return stateOffline
+	case c.State != control.CopyIntact:
+		return control.State(c.State)
+	case c.Late:
+		return control.StateLate
+	}
+	return control.StateOK
+}
+
+func summarize[Share comparable](states map[Share]control.State) Place {
+	var words []string
+	for _, state := range states {
+		words = append(words, string(state))
+	}
+	slices.SortFunc(words, func(a, b string) int {
+		return cmp.Or(urgency(control.State(b))-urgency(control.State(a)), cmp.Compare(a, b))
+	})
+	place := Place{Shares: int64(len(words)), State: control.State(words[0]), Text: Counts(words)}
+	if words[0] == words[len(words)-1] {
+		place.Text = words[0]
+	}
+	return place
+}
+
+func urgency(state control.State) int {
+	switch state {
+	case control.StateOK:
+		return 0
+	case control.StateSending, control.StateWaiting, control.StatePaused, control.StatePromoted:
+		return 1
+	default:
+		return 2
+	}
+}
+
+// Span says how far back a share can be restored: "31 snapshots, back to 2026-11-23 10:00:00".
+func (s Style) Span(span control.Span) string {
+	if span.Snapshots == 0 {
+		return "no snapshots"
+	}
+	return control.Count(span.Snapshots, "snapshot") + ", back to " + s.Moment(span.OldestAt)
+}
+
+// Members counts the appliances by state, and names those that are not online.
+func Members(all []control.Appliance) string {
+	var states, absent []string
+	for _, a := range all {
+		states = append(states, a.State)
+		if a.State != control.Online {
+			absent = append(absent, a.Name)
+		}
+	}
+	text := Tally(len(all), "appliance", states)
+	if len(absent) > 0 {
+		text += " (" + firstNames(absent) + ")"
+	}
+	return text
+}

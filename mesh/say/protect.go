@@ -1,0 +1,51 @@
+package say
+
+import (
+	"fmt"
+	"slices"
+
+	"btrmesh/mesh/control"
+)
+
+// maxListedCopies is the number of new copies above which only their total is shown.
+const maxListedCopies = 12
+
+// Protected describes a policy and the effects of creating or extending it.
+func (s Style) Protected(p control.Protected) []control.Fact {
+	selected := control.Count(int64(len(p.Policy.Selected)), "share")
+	facts := []control.Fact{
+		{Name: "shares", Text: fmt.Sprintf("%s (%s now)", Selection(p.Policy), selected)},
+		{Name: "copies", Text: Targets(p.Policy) + ", " + Schedule(p.Policy.TaskSettings)},
+		{Name: "keep", Text: Retention(p.Policy.TaskSettings, false)},
+	}
+	change := p.PolicyChange
+	if len(change.Placed) > maxListedCopies {
+		facts = append(facts, s.placementTotals(change.Placed)...)
+		change.Placed = nil
+	}
+	facts = append(facts, s.PolicyChange(change)...)
+	if len(p.OtherTasks) > 0 {
+		facts = append(facts, control.Fact{Name: "warning", Text: "these tasks keep their own settings: " + firstNames(p.OtherTasks)})
+	}
+	return facts
+}
+
+// placementTotals sums up the new copies in each place.
+func (s Style) placementTotals(list []control.Placement) []control.Fact {
+	var places []string
+	counts := map[string]int64{}
+	bytes := map[string]int64{}
+	for _, p := range list {
+		if !slices.Contains(places, p.Target) {
+			places = append(places, p.Target)
+		}
+		counts[p.Target]++
+		bytes[p.Target] += p.EstimateBytes
+	}
+	var facts []control.Fact
+	for _, place := range places {
+		text := fmt.Sprintf("%s → %s, ~%s", control.Count(counts[place], "share"), place, s.Units.Size(bytes[place]))
+		facts = append(facts, control.Fact{Name: "copy", Text: text})
+	}
+	return facts
+}

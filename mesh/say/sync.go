@@ -1,0 +1,42 @@
+package say
+
+import (
+	"cmp"
+	"fmt"
+
+	"btrmesh/mesh/control"
+)
+
+// Synced sums up a sync, or its dry run, in one line per place. It leaves the failures to the error.
+func (s Style) Synced(result control.Sync) []string {
+	var places []string
+	shares := map[string][]string{}
+	bytes := map[string]int64{}
+	for _, c := range result.Copies {
+		if c.Error != nil {
+			continue
+		}
+		place := cmp.Or(c.Place, "local snapshots")
+		if shares[place] == nil {
+			places = append(places, place)
+		}
+		shares[place] = append(shares[place], c.Share)
+		bytes[place] += c.Bytes
+	}
+	var lines []string
+	for _, place := range places {
+		count := control.Count(int64(len(shares[place])), "share")
+		switch {
+		case !result.Done:
+			lines = append(lines, fmt.Sprintf("Would sync %s → %s (nothing changed)", firstNames(shares[place]), place))
+		case bytes[place] == 0:
+			lines = append(lines, fmt.Sprintf("✓ %s: %s up to date.", place, count))
+		default:
+			lines = append(lines, fmt.Sprintf("✓ %s: %s up to date, %s copied.", place, count, s.Units.Size(bytes[place])))
+		}
+	}
+	if len(result.Disabled) > 0 {
+		lines = append(lines, "Disabled tasks were left out: "+firstNames(result.Disabled))
+	}
+	return lines
+}
