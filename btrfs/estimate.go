@@ -9,7 +9,10 @@ import (
 func (s *sendPlan) Bytes(ctx context.Context) (bytes int64, err error) {
 	defer wrapError("estimate", s.sub.UUID.String(), &err)
 	t := sizeEstimator{since: s.since(), encoded: s.flags&sendCompressed != 0, seen: make([]uint64, seenExtents)}
-	err = s.walk(ctx, t.since, t.add)
+	err = s.walk(ctx, t.since, func(it item) error {
+		t.add(it)
+		return nil
+	})
 	return t.bytes, err
 }
 

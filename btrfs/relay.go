@@ -25,7 +25,12 @@ func (s *sendPlan) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pr
 	orphaned := &orphans{snapshot: s.snapshot, left: map[string]bool{}}
 	from, encoded := s.since(), s.flags&sendCompressed != 0
 	ahead := &readahead{snapshot: s.snapshot, tree: s.sub.ID, since: from, encoded: encoded, sent: sent}
-	if encoded {
+	isIncremental := s.parentDir != nil
+	grown := &regrown{
+		snapshot: s.snapshot, parent: cursor{subvolume: s.parentDir, readAhead: s.ownLeaf == 0}, since: s.ownLeaf, sector: lost.sector,
+		omitted: map[uint64][]byteSpan{},
+	}
+	if encoded || isIncremental {
 		from = min(from, s.ownLeaf) // any leaf not shared with the parent may have an omitted tail
 	}
 
@@ -35,11 +40,15 @@ func (s *sendPlan) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pr
 	var walker sync.WaitGroup
 	walker.Go(func() {
 		defer ahead.close()
-		walked <- s.walk(ctx, from, func(it item) {
+		walked <- s.walk(ctx, from, func(it item) error {
 			ahead.add(reading, it)
 			if encoded {
 				lost.add(it)
 			}
+			if isIncremental {
+				return grown.add(it)
+			}
+			return nil
 		})
 		<-reading.Done() // keep the prefetched data until the send ends
 	})
@@ -52,6 +61,7 @@ func (s *sendPlan) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pr
 			yield(nil, err)
 			return
 		}
+		lost.lost = append(lost.lost, grown.lost...)
 		for _, part := range []iter.Seq2[*sendstream.Command, error]{lost.commands, orphaned.commands, s.stubs(ctx)} {
 			for c, err := range part {
 				if !yield(c, err) {
@@ -68,7 +78,7 @@ func (s *sendPlan) relay(ctx context.Context, w io.Writer, r io.Reader, sent *pr
 }
 
 // walk visits the items in leaves written in transaction since or later.
-func (s *sendPlan) walk(ctx context.Context, since uint64, visit func(item)) error {
+func (s *sendPlan) walk(ctx context.Context, since uint64, visit func(item) error) error {
 	for it, err := range searchSince(s.snapshot, s.sub.ID, since, key{id: rootInode}, key{id: lastFreeID}) {
 		if err != nil {
 			return err
@@ -76,7 +86,9 @@ func (s *sendPlan) walk(ctx context.Context, since uint64, visit func(item)) err
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		visit(it)
+		if err := visit(it); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ type tails struct {
 	lost      []tail
 }
 
-// tail is a byte range of zeros that SEND omits from a file.
+// tail is a byte range within one block that SEND omits from a file.
 type tail struct{ ino, from, to uint64 }
 
 // add processes the next tree item.
@@ -87,9 +87,13 @@ func (t *tails) restore(one tail) ([]sendstream.Command, error) {
 	if err := unix.Fstat(int(file.Fd()), &st); err != nil {
 		return nil, err
 	}
+	data := make([]byte, one.to-one.from)
+	if _, err := file.ReadAt(data, int64(one.from)); err != nil {
+		return nil, err
+	}
 	name := []byte(path)
 	all := []sendstream.Command{
-		{Type: sendstream.CmdWrite, Path: name, FileOffset: one.from, Data: make([]byte, one.to-one.from)},
+		{Type: sendstream.CmdWrite, Path: name, FileOffset: one.from, Data: data},
 	}
 	var capability [64]byte
 	n, err := unix.Fgetxattr(int(file.Fd()), xattrCapability, capability[:])

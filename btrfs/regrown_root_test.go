@@ -1,0 +1,87 @@
+//go:build root
+
+package btrfs_test
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"testing"
+
+	"btrmesh/btrfs"
+	"btrmesh/btrfs/btrfstest"
+	"btrmesh/btrfs/receive"
+)
+
+// follower receives snapshots into a pool, and compares each with its original.
+type follower struct {
+	*testing.T
+	from, to *btrfs.Pool
+	name     string // of the replica
+}
+
+func (f follower) receive(s, parent, cloneSource btrfs.Snapshot) {
+	f.Helper()
+	stream, _ := send(f.T, f.from, btrfs.SendRequest{Snapshot: s.UUID, Parent: parent.UUID, CloneSource: cloneSource.UUID, Compressed: true})
+	spec := receive.Spec{CloneSource: cloneSource.Origin, Subject: receive.Subject{
+		Source: "SOURCEAAAAAAAAAAAAAAAAAAAA", SourceName: "attic", Share: f.name, ShareUUID: s.ShareUUID, Task: "task", Run: 1,
+		Snapshot: s.Origin, CTransID: s.CTransID, Taken: s.Time, Parent: parent.Origin,
+	}}
+	got, err := receive.NewTarget(f.to, slog.New(slog.DiscardHandler)).Receive(f.Context(), spec, bytes.NewReader(stream))
+	must(f.T, err)
+	want, err := btrfstest.Digest(fmt.Sprintf("%s/.btrmesh/snapshots/%s/%s", f.from.Path(), s.ShareUUID, s.Name))
+	must(f.T, err)
+	have, err := btrfstest.Digest(fmt.Sprintf("%s/.btrmesh/replicas/attic/%s/%s/data", f.to.Path(), f.name, got.Dir))
+	must(f.T, err)
+	if diff := btrfstest.Diff(want, have); diff != "" {
+		f.Errorf("replica %s differs:\n%s", f.name, diff)
+	}
+}
+
+// sendAroundRollback changes a share and rolls it back. It sends the old snapshot on top of the newer one, as a
+// fetch does, and the result on top of the newer one, as the next run does.
+func sendAroundRollback(t *testing.T, options string, before, after func(dir string)) {
+	t.Helper()
+	from, to := newPool(t, options), newPool(t, "")
+	share := newShare(t, from, "share")
+	before(share.Path)
+	old := snapshot(t, from, share, "task")
+	after(share.Path)
+	newer := snapshot(t, from, share, "task")
+	revert(t, from, btrfs.RevertRequest{Share: share, To: old.UUID})
+	result := snapshot(t, from, share, "task")
+
+	var none btrfs.Snapshot
+	backward := follower{t, from, to, "backward"}
+	backward.receive(newer, none, none)
+	backward.receive(old, newer, none)
+	plain := follower{t, from, to, "plain"}
+	plain.receive(newer, none, none)
+	plain.receive(result, newer, none)
+	cloned := follower{t, from, to, "cloned"}
+	cloned.receive(old, none, none)
+	cloned.receive(newer, old, none)
+	cloned.receive(result, newer, old)
+}
+
+func TestSend_RestoresTheEndOfATruncatedBlock(t *testing.T) {
+	sh := func(script string) func(string) {
+		return func(dir string) { run(t, "bash", "-ec", `cd "$0"; `+script, dir) }
+	}
+	for _, options := range []string{"", "compress-force=zstd"} {
+		sendAroundRollback(t, options,
+			sh("for size in 3000 5169 300000; do seq 100000 | head -c $size > $size; done; sync; cp --reflink 300000 clone"),
+			sh("rm clone; truncate -s 454 3000; truncate -s 4931 5169; truncate -s 131073 300000"))
+	}
+}
+
+func TestSend_RandomTreesAroundARollback(t *testing.T) {
+	for seed := range *revertSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			mutate := func(seed uint64) func(string) {
+				return func(dir string) { must(t, btrfstest.Mutate(dir, seed, 600)) }
+			}
+			sendAroundRollback(t, []string{"", "compress=zstd"}[seed%2], mutate(2*seed), mutate(2*seed+1))
+		})
+	}
+}
