@@ -56,7 +56,7 @@ func (e *RootFileSystemError) Error() string {
 }
 
 // PlanRevert returns the changes that [Pool.Revert] would make, or its reason to refuse. It changes
-// nothing and accepts a frozen share.
+// nothing, and accepts a frozen share or another read-only subvolume.
 func (p *Pool) PlanRevert(ctx context.Context, r RevertRequest) (_ Reversion, err error) {
 	defer wrapError("plan revert of", r.Share.Name, &err)
 	trees, err := p.openRevertTrees(r)

@@ -244,12 +244,6 @@ func TestRevert_NestedSubvolumes(t *testing.T) {
 	c.revert()
 	c.wantOutput("find * | LC_ALL=C sort", "a a/f a/vm b b/vm b/vm/disk deleted k k/kept new new/dir new/dir/empty plain stays stays/disk")
 	wantUntouched(t, c.dir+"/stays", before)
-
-	mtime := c.sh("stat -c %y .")
-	_, err := c.pool.CreateNested(t.Context(), c.request.Share, "deleted")
-	must(t, err)
-	c.wantOutput("stat -c %i deleted", "256")
-	c.wantOutput("stat -c %y .", strings.TrimSpace(mtime))
 }
 
 func TestRevert_StubsInShare(t *testing.T) {
@@ -262,9 +256,6 @@ func TestRevert_StubsInShare(t *testing.T) {
 	c.dir, c.request.Share, c.request.Keep = share.Path, share, []string{"kept"}
 	c.revert()
 	c.wantOutput("ls; cat file", "file kept same 1")
-	_, err = c.pool.CreateNested(t.Context(), share, "kept")
-	must(t, err)
-	c.wantOutput("stat -c %i kept", "256")
 }
 
 func TestRevert_RefusesToDisplaceSubvolume(t *testing.T) {

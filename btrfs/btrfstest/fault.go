@@ -36,7 +36,6 @@ const (
 	OpPlanRevert      Op = "PlanRevert"
 	OpRevert          Op = "Revert"
 	OpCheckIdle       Op = "CheckIdle"
-	OpCreateNested    Op = "CreateNested"
 )
 
 // ErrCrashed is returned by calls that were in progress when a Fake crashed.

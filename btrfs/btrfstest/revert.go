@@ -4,7 +4,6 @@ import (
 	"context"
 	"io/fs"
 	"maps"
-	"path"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -158,29 +157,4 @@ func (f *Fake) revertFile(plan revertPlan, name string) error {
 func (f *Fake) CheckIdle(ctx context.Context, share btrfs.Share) error {
 	_, err := call(ctx, f, OpCheckIdle, func() (*volume, error) { return f.share("open share", share) })
 	return err
-}
-
-// CreateNested mirrors [btrfs.Pool.CreateNested].
-func (f *Fake) CreateNested(ctx context.Context, parent btrfs.Share, at string) (btrfs.Share, error) {
-	share, err := call(ctx, f, OpCreateNested, func() (btrfs.Share, error) {
-		outer, err := f.share("open share", parent)
-		if err != nil {
-			return btrfs.Share{}, err
-		}
-		name := path.Join(f.nameOf(outer), at)
-		switch {
-		case !fs.ValidPath(at) || at == ".":
-			return btrfs.Share{}, fs.ErrInvalid
-		case f.shares[name] != nil:
-			return f.shareOf(name, f.shares[name]), nil
-		case outer.frozen:
-			return btrfs.Share{}, unix.EROFS
-		case outer.files.occupies(at):
-			return btrfs.Share{}, fs.ErrExist
-		}
-		f.shares[name] = f.add(&volume{files: files{}})
-		f.touchOuter(name)
-		return f.shareOf(name, f.shares[name]), nil
-	})
-	return share, fail("create nested subvolume", path.Join(parent.Name, at), err)
 }

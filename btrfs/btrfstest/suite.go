@@ -37,7 +37,6 @@ type Volumes interface {
 
 	PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error)
 	Revert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error)
-	CreateNested(ctx context.Context, parent btrfs.Share, path string) (btrfs.Share, error)
 	Freeze(ctx context.Context, share btrfs.Share) error
 
 	// CreateShare makes an empty share.
@@ -90,7 +89,6 @@ func Suite(t *testing.T, open func(t *testing.T) Volumes) {
 		{"a cancelled revert can be finished", revertResumes},
 		{"a revert leaves nested shares alone", revertSparesNested},
 		{"invalid reverts fail", revertErrors},
-		{"a nested share is created once", nestedIsCreated},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(newFixture(t, open)) })
 	}

@@ -107,21 +107,3 @@ func revertErrors(b *fixture) {
 	_, err = b.from.Revert(b.Context(), r)
 	b.wantError("revert a frozen share", err, unix.EROFS)
 }
-
-func nestedIsCreated(b *fixture) {
-	parent := b.share("photos")
-	made, err := b.from.CreateNested(b.Context(), parent, "a/b/vm")
-	b.noError("create", err)
-	b.write("photos/a/b/vm", "disk", "data")
-	again, err := b.from.CreateNested(b.Context(), parent, "a/b/vm")
-	b.noError("create again", err)
-	if made.Name != "photos/a/b/vm" || again.UUID != made.UUID {
-		b.Errorf("created %+v, then %+v", made, again)
-	}
-	for _, occupied := range []string{"dir", "dir/first", "dir/first/vm"} {
-		_, err = b.from.CreateNested(b.Context(), parent, occupied)
-		b.wantError("create at "+occupied, err, fs.ErrExist)
-	}
-	_, err = b.from.CreateNested(b.Context(), parent, "../vm")
-	b.wantError("create outside the share", err, fs.ErrInvalid)
-}

@@ -48,7 +48,6 @@ type reverter interface {
 	PlanRevert(context.Context, btrfs.RevertRequest) (btrfs.Reversion, error)
 	Revert(context.Context, btrfs.RevertRequest) (btrfs.Reversion, error)
 	CheckIdle(context.Context, btrfs.Share) error
-	CreateNested(context.Context, btrfs.Share, string) (btrfs.Share, error)
 }
 
 // PlanRevert calls [btrfs.Pool.PlanRevert].
@@ -76,13 +75,4 @@ func (p *Pool) CheckIdle(ctx context.Context, share btrfs.Share) error {
 		return errors.ErrUnsupported
 	}
 	return pool.CheckIdle(ctx, share)
-}
-
-// CreateNested calls [btrfs.Pool.CreateNested].
-func (p *Pool) CreateNested(ctx context.Context, parent btrfs.Share, path string) (btrfs.Share, error) {
-	pool, ok := p.Shares.(reverter)
-	if !ok {
-		return btrfs.Share{}, errors.ErrUnsupported
-	}
-	return pool.CreateNested(ctx, parent, path)
 }
