@@ -93,7 +93,7 @@ func (r review) examine(ctx context.Context, earlier []receive.Received, snap re
 	for _, b := range baselines {
 		t.Lost[b.snapshot] = b.lost
 	}
-	return t, r.pin(ctx, baselines, snap, t)
+	return t, r.pin(ctx, baselines, snap)
 }
 
 func lost(c btrfs.Changes) int64 { return c.Modified + c.Deleted }
@@ -138,7 +138,7 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 }
 
 // pin stores the decision about baselines and ends the watch of those that reached the threshold.
-func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Received, t tally) error {
+func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Received) error {
 	pool := r.Catalog.In(r.pool)
 	entries, err := pool.ReplicaEntries(r.replica)
 	if err != nil {
@@ -155,7 +155,7 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 	pins := decide(r.threshold, baselines, alarms, r.Now())
 	if slices.ContainsFunc(pins, func(pin newPin) bool { return pin.Alarm }) {
 		position := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == snap.UUID })
-		recovered, err := r.isRecovery(ctx, entries[:position+1], t)
+		recovered, err := r.isRecovery(ctx, entries[:position+1])
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ const maxGuardPins = 4 * model.MaxAlarms
 
 // isRecovery reports whether the last snapshot of entries brings back the files of a snapshot that the guard
 // has pinned. The source must declare the rollback, and a comparison must confirm it.
-func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, t tally) (bool, error) {
+func (r review) isRecovery(ctx context.Context, entries []catalog.Entry) (bool, error) {
 	snap := entries[len(entries)-1]
 	earlier := entries[:len(entries)-1]
 	rollback := snap.Provenance.Rollback
@@ -27,16 +27,18 @@ func (r review) isRecovery(ctx context.Context, entries []catalog.Entry, t tally
 	if rollback.To.IsZero() || !isNew || len(pinned) >= maxGuardPins {
 		return false, nil
 	}
+	received := btrfs.Share{Name: snap.Name, ID: snap.Received.ID, UUID: snap.Local}
 	for _, e := range pinned {
 		then, err := r.tallyOf(ctx, e.Received)
 		if err != nil {
 			return false, err
 		}
-		changes, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: e.Local, After: snap.Local, Incremental: then.Chain == t.Chain})
+		// A file that was brought back has a new inode, so only a comparison by name and content recognises it.
+		differences, err := r.pool.PlanRevert(ctx, btrfs.RevertRequest{Share: received, To: e.Local})
 		if err != nil {
 			return false, err
 		}
-		if !r.threshold.IsReached(lost(changes), then.Files) {
+		if !r.threshold.IsReached(differences.Restored+differences.Replaced, then.Files) {
 			return true, nil
 		}
 	}
