@@ -3,6 +3,7 @@
 package test
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -51,6 +52,10 @@ func TestRestore_MissingFilesPreviousVersionAndUndo(t *testing.T) {
 	done := f.paste(offer)
 	t.Log(offer, done)
 	f.wantText("report", "one")
+	f.b.eventually(patience, "the restored file is the newest on the target", func() bool {
+		content, err := os.ReadFile(filepath.Join(f.b.pool.Path(), ".btrmesh/replicas/nas-a/photos/latest/report"))
+		return err == nil && string(content) == "one"
+	})
 	f.paste(done)
 	f.wantText("report", "damaged")
 

@@ -170,6 +170,10 @@ func TestManual_Restoring(t *testing.T) {
 	r.follow("files.md", "Restore a file")
 	r.wantPhoto(r.a, ".", "first")
 	r.wantPhoto(r.a, "photos", "first")
+	r.write(r.a, "first") // the restore took snapshots, which have the overwritten photos of the nested subvolumes
+	r.follow("tasks.md", "Copy now")
+	r.follow("policies.md", "Protect shares")
+	r.follow("files.md", "Restore a folder")
 	r.follow("files.md", "Find a file")
 	r.follow("files.md", "When the source is down")
 	r.wantPhoto(r.b, ".", "first")

@@ -37,7 +37,10 @@ type Browser struct {
 	Disk string
 	// Save keeps the present state of an absolute path in a snapshot, and returns its name. It may be nil.
 	Save func(ctx context.Context, path string) (string, error)
-	// Saved reports whether a listed snapshot exists only because of Save. It may be nil.
+	// SaveResult takes another snapshot after a restore, so that the one from Save is not the newest. It must
+	// be set if Save is.
+	SaveResult func(ctx context.Context, path string) error
+	// Saved reports whether a listed snapshot was recently taken only by Save or SaveResult. It may be nil.
 	Saved func(origin btrfs.UUID) bool
 }
 

@@ -98,6 +98,7 @@ func TestRestore_UndoableOverwriteNeedsSavedState(t *testing.T) {
 		saved = f.shell(f.share, listFiles)
 		return "name", nil
 	}
+	f.SaveResult = func(context.Context, string) error { return nil }
 	if err := f.restore(t.Context(), req); err != nil || saved != "./file=mine" || f.shell(f.share, "cat file") != "old" {
 		t.Errorf("saved %q; error: %v", saved, err)
 	}

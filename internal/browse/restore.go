@@ -72,6 +72,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 		err = r.restoreMissing(ctx, req)
 	case !req.DryRun && !unchanged:
 		err = r.run(ctx)
+		r.saveResult(ctx)
 	}
 	if err != nil {
 		return r.withUndo(dest.explain(err))

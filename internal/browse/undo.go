@@ -31,8 +31,18 @@ func (r *restoring) saveDestination(ctx context.Context) error {
 		Fact("restore to a new place with --to, or overwrite it for good with btrmesh file restore --overwrite")
 }
 
+// saveResult keeps the rejected state from being the newest one, which a failover would use.
+func (r *restoring) saveResult(ctx context.Context) {
+	if r.status.SavedSnapshot == "" || ctx.Err() != nil {
+		return
+	}
+	if err := r.browser.SaveResult(ctx, control.UnescapePath(r.dest.name)); err != nil {
+		r.warn("the newest snapshot has the overwritten files until the next run: " + err.Error())
+	}
+}
+
 // newestUnsaved returns the index of the sighting to restore by default. It passes over the snapshots that were
-// taken only to undo a restore, until an ordinary one follows them: they hold the state that the user rejected.
+// taken only around a restore, until an ordinary one follows them: they hold files that the user rejects.
 func (h *history) newestUnsaved(all []sighting) int {
 	firstOrdinary := slices.IndexFunc(h.snapshots, func(s *snapshot) bool { return !h.isSaved(s) })
 	if firstOrdinary <= 0 {

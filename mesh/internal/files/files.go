@@ -40,7 +40,7 @@ type Deps struct {
 	Inventory *inventory.Service
 	MayRead   func(ctx context.Context, reader certs.ID, replica holder.Selector) bool // the read rule
 	// Save takes and pins a snapshot of the share of some tasks, and returns its name.
-	Save func(context.Context, []state.Task) (string, error)
+	Save func(ctx context.Context, tasks []state.Task, keep time.Duration) (string, error)
 }
 
 // Service is safe for concurrent use.
@@ -60,7 +60,12 @@ func (svc *Service) Browse(ctx context.Context, use func(*browse.Browser) error)
 	if err := c.load(ctx); err != nil {
 		return err
 	}
-	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone()), Save: c.save}
+	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone())}
+	b.Save = func(ctx context.Context, name string) (string, error) { return c.save(ctx, name, undoTime) }
+	b.SaveResult = func(ctx context.Context, name string) error {
+		_, err := c.save(ctx, name, repairTime)
+		return err
+	}
 	b.Saved = func(origin btrfs.UUID) bool { return slices.Contains(c.saved, origin) }
 	for _, v := range svc.Pools.List() {
 		if v.Usable(false) {

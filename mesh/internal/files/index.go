@@ -228,7 +228,7 @@ func (c *shareIndex) sourceStore(ctx context.Context, s *ownShare) (browse.Store
 		if e.Share != s.UUID && !slices.ContainsFunc(s.tasks, isHeld) {
 			continue
 		}
-		if pin, _ := e.Pin(model.PinUndo); pin.Extra {
+		if pin, _ := e.Pin(model.PinUndo); pin.Extra && c.Now().Sub(pin.CreatedAt) < repairTime {
 			c.saved = append(c.saved, e.Origin)
 		}
 		described := browse.SnapshotOf(e.Snapshot)

@@ -3,6 +3,7 @@ package files
 import (
 	"context"
 	"slices"
+	"time"
 
 	"btrmesh/internal/browse"
 	"btrmesh/internal/filetree"
@@ -11,9 +12,16 @@ import (
 	"btrmesh/state/task"
 )
 
+const (
+	undoTime = 7 * 24 * time.Hour
+	// repairTime is how long further restores pass over the snapshots that one has taken. Those still have
+	// the damage that the user is repairing.
+	repairTime = time.Hour
+)
+
 // save snapshots the share that contains an absolute path, and the shares below that path. It returns the name
 // of the former's snapshot.
-func (c *shareIndex) save(ctx context.Context, name string) (string, error) {
+func (c *shareIndex) save(ctx context.Context, name string, keep time.Duration) (string, error) {
 	var outer *ownShare
 	var below []*ownShare
 	for _, s := range seq.Filter(c.own, func(s *ownShare) bool { return s.Path != "" }) {
@@ -41,7 +49,7 @@ func (c *shareIndex) save(ctx context.Context, name string) (string, error) {
 			return "", browse.ErrNotSaved
 		}
 		var err error
-		snapshot, err = c.Save(ctx, tasks)
+		snapshot, err = c.Save(ctx, tasks, keep)
 		if err != nil {
 			return "", err
 		}
