@@ -3,6 +3,8 @@ package browse
 import (
 	"context"
 	"errors"
+	"os"
+	"path"
 	"slices"
 	"strings"
 
@@ -43,9 +45,10 @@ func (r *restoring) saveResult(ctx context.Context) {
 
 // newestUnsaved returns the index of the sighting to restore by default. It passes over the snapshots that were
 // taken only around a restore, until an ordinary one follows them: they hold files that the user rejects.
+// That does not apply to a path that has been deleted since.
 func (h *history) newestUnsaved(all []sighting) int {
 	firstOrdinary := slices.IndexFunc(h.snapshots, func(s *snapshot) bool { return !h.isSaved(s) })
-	if firstOrdinary <= 0 {
+	if firstOrdinary <= 0 || !h.isLive() {
 		return 0
 	}
 	return max(0, slices.IndexFunc(all, func(s sighting) bool { return s.snapshot.age >= h.snapshots[firstOrdinary].age }))
@@ -61,4 +64,13 @@ func (r *restoring) withUndo(err error) error {
 		return err
 	}
 	return control.AsError(err).Fact("the previous state of %s is in snapshot %s", r.dest.name, r.status.SavedSnapshot)
+}
+
+// isLive reports whether the live share has the requested path.
+func (h *history) isLive() bool {
+	if h.share.Dir == "" {
+		return false
+	}
+	_, err := os.Lstat(path.Join(h.share.Dir, h.path))
+	return err == nil
 }
