@@ -35,10 +35,8 @@ func (t topic) groupLines() []string {
 
 // fullHelp returns the output of help --all.
 func (t topic) fullHelp() string {
-	text := t.Usage + "\n\nUsage:\n  " + t.synopsis() + "\n\n" + wrap(t.Description, 0) + "\n"
-	for _, group := range mainGroups {
-		text += helpSection(string(group), t.commandsIn(group))
-	}
+	groups := each(mainGroups, func(group helpGroup) string { return helpSection(string(group), t.commandsIn(group)) })
+	text := t.Usage + "\n\nUsage:\n  " + t.synopsis() + "\n\n" + wrap(t.Description, 0) + "\n" + strings.Join(groups, "")
 	var all []helpEntry
 	for _, c := range t.descendants() {
 		if !c.isGroup() && commandDocs[c.path].group == groupOther {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -87,35 +88,38 @@ func causeLines(st control.Status) []string {
 
 // shareSummary returns the status of the shares that a name selects.
 func (s *session) shareSummary(st control.Status) string {
-	text := s.headline(st, s.verdictLines(st))
-	for _, share := range st.Shares {
-		title := share.Share + " on " + share.Appliance + say.Prefixed(":", share.Pool)
-		text += plain("", title+s.Size(", about %s", share.SizeBytes))
-		if len(share.Places) > 0 {
-			text += plain("  " + s.Span(share.Span))
-		}
-		var own control.Protection
-		var nested []string
-		for _, p := range st.Protection {
-			switch {
-			case p.Appliance != share.Appliance || p.Pool != share.Pool:
-			case p.Share == share.Share:
-				own = p
-			default:
-				nested = append(nested, p.State)
-			}
-		}
-		if len(nested) > 0 {
-			text += plain("  " + say.Tally(len(nested), "nested subvolume", nested))
-		}
-		if table := s.copiesTable(share, own.Copies); len(table.rows) > 0 {
-			text += "\n" + table.text(s.out, true)
-		}
-		if own.State == "" {
-			text += plain(shell.Command("  protect it: sudo btrmesh protect %s", share.Pool+":"+share.Share))
+	sections := each(st.Shares, func(share control.ShareStatus) string { return s.shareSection(share, st.Protection) })
+	return s.headline(st, s.verdictLines(st)) + strings.Join(sections, "") + plain(causeLines(st)...)
+}
+
+// shareSection describes one share. parts includes its assessment and those of its nested subvolumes.
+func (s *session) shareSection(share control.ShareStatus, parts []control.Protection) string {
+	title := share.Share + " on " + share.Appliance + say.Prefixed(":", share.Pool)
+	text := plain("", title+s.Size(", about %s", share.SizeBytes))
+	if len(share.Places) > 0 {
+		text += plain("  " + s.Span(share.Span))
+	}
+	var own control.Protection
+	var nested []string
+	for _, p := range parts {
+		switch {
+		case p.Appliance != share.Appliance || p.Pool != share.Pool:
+		case p.Share == share.Share:
+			own = p
+		default:
+			nested = append(nested, p.State)
 		}
 	}
-	return text + plain(causeLines(st)...)
+	if len(nested) > 0 {
+		text += plain("  " + say.Tally(len(nested), "nested subvolume", nested))
+	}
+	if table := s.copiesTable(share, own.Copies); len(table.rows) > 0 {
+		text += "\n" + table.text(s.out, true)
+	}
+	if own.State == "" {
+		text += plain(shell.Command("  protect it: sudo btrmesh protect %s", share.Pool+":"+share.Share))
+	}
+	return text
 }
 
 // copiesTable lists the copies of a share, and the snapshots on its source.
