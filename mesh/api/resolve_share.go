@@ -2,6 +2,7 @@ package api
 
 import (
 	"path"
+	"strings"
 
 	"btrmesh/internal/browse"
 	"btrmesh/internal/fail"
@@ -60,3 +61,6 @@ func replicasOfShare(all []inventory.Replica, given string) []inventory.Replica 
 	name := path.Clean(given)
 	return seq.Filter(all, func(r inventory.Replica) bool { return r.Share == name || browse.NestingPath(r.Replica) == name })
 }
+
+// isWithin reports whether the share called name is outer or nested in it.
+func isWithin(outer, name string) bool { return name == outer || strings.HasPrefix(name, outer+"/") }

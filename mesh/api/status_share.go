@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/seq"
@@ -77,7 +76,7 @@ func (a *API) findAnyShare(ctx context.Context, st control.Status, given string)
 }
 
 func contains(outer control.ShareStatus, appliance, pool, share string) bool {
-	return outer.Appliance == appliance && outer.Pool == pool && nesting.Contains(outer.Share, share)
+	return outer.Appliance == appliance && outer.Pool == pool && isWithin(outer.Share, share)
 }
 
 // statusOfShares returns the parts of st that concern some shares, with their sizes and histories.

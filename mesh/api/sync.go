@@ -9,7 +9,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/fail"
-	"btrmesh/internal/nesting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
@@ -80,7 +79,7 @@ type syncRoot struct {
 }
 
 func (r syncRoot) contains(pool, share string) bool {
-	return pool == r.pool && slices.ContainsFunc(r.names, func(name string) bool { return nesting.Contains(name, share) })
+	return pool == r.pool && slices.ContainsFunc(r.names, func(name string) bool { return isWithin(name, share) })
 }
 
 func (r syncRoot) is(pool, share string) bool {
