@@ -21,7 +21,7 @@ func (l lab) addTask() {
 	page.wantValue("Share", "tank:deleted") // not replaced by the first share
 	page.set("Share", "tank:photos")
 	page.set("Interval", "1h30m")
-	page.waitForText("5400 s") // in the preview
+	page.waitForText("90m") // in the preview
 	page.toggle("Advanced settings")
 	page.set("Bandwidth limit", "5000K")
 	page.set("Time window", "at night")
