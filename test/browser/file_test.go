@@ -150,7 +150,7 @@ func (l lab) snapshots() {
 	l.left.submit("Take snapshot")
 	l.left.waitForText("<b>before</b> the upgrade")
 	l.a.wantStored(l.t, "snapshot list photos", `"kind":"manual"`)
-	l.wantSnapshots(5) // two were taken around the restore that overwrote a file
+	l.wantSnapshots(4) // the restore that overwrote a file took two, and the newer is still current
 	l.left.checkLayout("snapshots")
 	l.left.click("Unpin…", "Unpin")
 	l.a.wantStored(l.t, "snapshot list photos", `!"kind":"manual"`)
@@ -170,8 +170,8 @@ func (l lab) snapshots() {
 	page.click("Delete old snapshots…")
 	page.set("Older than", "latest")
 	page.click("Delete")
-	page.waitForText("deletes 3 snapshots")
-	l.wantSnapshots(5)
+	page.waitForText("deletes 2 snapshots")
+	l.wantSnapshots(4)
 	page.submit("Confirm")
 	l.wantSnapshots(2)
 	page.click("Unpin…", "Unpin")
