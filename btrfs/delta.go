@@ -1,6 +1,7 @@
 package btrfs
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"sync/atomic"
@@ -29,10 +30,23 @@ func (s *sendPlan) copyStream(w io.Writer, r io.Reader, hooks sendstream.Limits)
 		return sendstream.Stats{}, fmt.Errorf("parent: %w", err)
 	}
 	defer parent.Close() //nolint:errcheck // opened for reading
+	var restored delta.Restored
+	if s.restored.ID != 0 {
+		dir, err := OpenByID(s.snapshot, s.restored.ID)
+		if err != nil {
+			return sendstream.Stats{}, fmt.Errorf("clone source: %w", err)
+		}
+		defer dir.Close() //nolint:errcheck // opened for reading
+		restored = delta.Restored{
+			Open: func(path string) (delta.Base, error) { return delta.OpenBase(dir, path) },
+			UUID: cmp.Or(s.restored.ReceivedUUID, s.restored.UUID), CTransID: s.restored.CTransID,
+		}
+	}
 	filter := delta.New(delta.Config{
-		Open:  func(path string) (delta.Base, error) { return delta.OpenBase(parent, path) },
-		Holes: s.version >= 2,
-		Saved: &s.delta.SavedBytes,
+		Restored: restored,
+		Open:     func(path string) (delta.Base, error) { return delta.OpenBase(parent, path) },
+		Holes:    s.version >= 2,
+		Saved:    &s.delta.SavedBytes,
 	})
 	defer filter.Close()
 	watch := hooks.Watch

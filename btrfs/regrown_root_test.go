@@ -4,9 +4,12 @@ package btrfs_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
@@ -18,16 +21,26 @@ type follower struct {
 	*testing.T
 	from, to *btrfs.Pool
 	name     string // of the replica
+	delta    bool
 }
 
-func (f follower) receive(s, parent, cloneSource btrfs.Snapshot) {
+func (f follower) receive(s, parent, cloneSource btrfs.Snapshot) (streamBytes int) {
 	f.Helper()
-	stream, _ := send(f.T, f.from, btrfs.SendRequest{Snapshot: s.UUID, Parent: parent.UUID, CloneSource: cloneSource.UUID, Compressed: true})
+	request := btrfs.SendRequest{Snapshot: s.UUID, Parent: parent.UUID, CloneSource: cloneSource.UUID, Compressed: true}
+	if f.delta {
+		request.Delta = new(btrfs.DeltaReport)
+	}
+	var stream bytes.Buffer
+	_, err := btrfstest.Send(f.Context(), f.from, &stream, request)
+	if s.OTransID < parent.OTransID && errors.Is(err, unix.ENOENT) { // a kernel bug, after which a fetch asks for a full stream
+		return f.receive(s, btrfs.Snapshot{}, btrfs.Snapshot{})
+	}
+	must(f.T, err)
 	spec := receive.Spec{CloneSource: cloneSource.Origin, Subject: receive.Subject{
 		Source: "SOURCEAAAAAAAAAAAAAAAAAAAA", SourceName: "attic", Share: f.name, ShareUUID: s.ShareUUID, Task: "task", Run: 1,
 		Snapshot: s.Origin, CTransID: s.CTransID, Taken: s.Time, Parent: parent.Origin,
 	}}
-	got, err := receive.NewTarget(f.to, slog.New(slog.DiscardHandler)).Receive(f.Context(), spec, bytes.NewReader(stream))
+	got, err := receive.NewTarget(f.to, slog.New(slog.DiscardHandler)).Receive(f.Context(), spec, bytes.NewReader(stream.Bytes()))
 	must(f.T, err)
 	want, err := btrfstest.Digest(fmt.Sprintf("%s/.btrmesh/snapshots/%s/%s", f.from.Path(), s.ShareUUID, s.Name))
 	must(f.T, err)
@@ -36,11 +49,12 @@ func (f follower) receive(s, parent, cloneSource btrfs.Snapshot) {
 	if diff := btrfstest.Diff(want, have); diff != "" {
 		f.Errorf("replica %s differs:\n%s", f.name, diff)
 	}
+	return stream.Len()
 }
 
 // sendAroundRollback changes a share and rolls it back. It sends the old snapshot on top of the newer one, as a
-// fetch does, and the result on top of the newer one, as the next run does.
-func sendAroundRollback(t *testing.T, options string, before, after func(dir string)) {
+// fetch does, and the result on top of the newer one, as the next run does. It returns the size of that stream.
+func sendAroundRollback(t *testing.T, options string, before, after func(dir string)) (streamBytes int) {
 	t.Helper()
 	from, to := newPool(t, options), newPool(t, "")
 	share := newShare(t, from, "share")
@@ -52,26 +66,41 @@ func sendAroundRollback(t *testing.T, options string, before, after func(dir str
 	result := snapshot(t, from, share, "task")
 
 	var none btrfs.Snapshot
-	backward := follower{t, from, to, "backward"}
+	backward := follower{t, from, to, "backward", false}
 	backward.receive(newer, none, none)
 	backward.receive(old, newer, none)
-	plain := follower{t, from, to, "plain"}
+	plain := follower{t, from, to, "plain", false}
 	plain.receive(newer, none, none)
 	plain.receive(result, newer, none)
-	cloned := follower{t, from, to, "cloned"}
-	cloned.receive(old, none, none)
-	cloned.receive(newer, old, none)
-	cloned.receive(result, newer, old)
+	for _, cloned := range []follower{{t, from, to, "cloned", false}, {t, from, to, "filtered", true}} {
+		cloned.receive(old, none, none)
+		cloned.receive(newer, old, none)
+		streamBytes = cloned.receive(result, newer, old)
+	}
+	return streamBytes
+}
+
+func shell(t *testing.T, script string) func(dir string) {
+	return func(dir string) { run(t, "bash", "-ec", `cd "$0"; `+script, dir) }
+}
+
+func TestSend_ClonesSmallFilesAfterARollback(t *testing.T) {
+	const files, size = 100, 2000 // stored in the metadata
+	for _, options := range []string{"", "compress=zstd"} {
+		sent := sendAroundRollback(t, options,
+			shell(t, fmt.Sprintf("for i in $(seq %d); do base64 /dev/urandom | head -c %d > $i; done", files, size)),
+			shell(t, "for f in *; do echo encrypted > $f; done"))
+		if sent > files*size/8 {
+			t.Errorf("with %q, the stream has %d bytes for %d restored ones", options, sent, files*size)
+		}
+	}
 }
 
 func TestSend_RestoresTheEndOfATruncatedBlock(t *testing.T) {
-	sh := func(script string) func(string) {
-		return func(dir string) { run(t, "bash", "-ec", `cd "$0"; `+script, dir) }
-	}
 	for _, options := range []string{"", "compress-force=zstd"} {
 		sendAroundRollback(t, options,
-			sh("for size in 3000 5169 300000; do seq 100000 | head -c $size > $size; done; sync; cp --reflink 300000 clone"),
-			sh("rm clone; truncate -s 454 3000; truncate -s 4931 5169; truncate -s 131073 300000"))
+			shell(t, "for size in 3000 5169 300000; do seq 100000 | head -c $size > $size; done; sync; cp --reflink 300000 clone"),
+			shell(t, "rm clone; truncate -s 454 3000; truncate -s 4931 5169; truncate -s 131073 300000"))
 	}
 }
 

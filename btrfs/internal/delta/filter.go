@@ -34,6 +34,8 @@ type Base interface {
 type Config struct {
 	// Open opens the base at a path. It returns nil and no error if there is no regular file.
 	Open func(path string) (Base, error)
+	// Restored is zero unless the share was rolled back since the parent.
+	Restored Restored
 	// Holes permits commands that punch holes, which need stream version 2.
 	Holes bool
 	// Saved is increased by the bytes of data that the filter removes from the stream.
@@ -97,6 +99,11 @@ func (f *Filter) Rewrite(c *sendstream.Command, emit func(*sendstream.Command) e
 	}
 	f.runEnd = end
 
+	if clone, isRestored := f.restoredClone(c); isRestored {
+		f.out.pass(clone)
+		f.config.Saved.Add(int64(len(c.Data)))
+		return f.out.err
+	}
 	switch {
 	case len(c.Data) == 0 || end-f.runStart < minRun:
 		f.out.pass(c)
