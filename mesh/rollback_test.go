@@ -126,6 +126,22 @@ func TestRollback_FetchesASnapshotThatOnlyTheTargetHas(t *testing.T) {
 	})
 }
 
+func TestRollback_FetchesInFullIfTheIncrementFails(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, b *member) {
+		good := spoilTree(a)
+		for range 4 {
+			a.write("photos", map[string]string{"later": time.Now().String()})
+			time.Sleep(6 * time.Minute)
+		}
+		b.fake.Inject(btrfstest.Fault{Op: btrfstest.OpSend, Err: syscall.ENOENT})
+		a.rollBack("photos", good)
+		a.wantGoodTree()
+		if !a.logContains("fetching the whole snapshot") {
+			a.t.Error("the first fetch did not fail")
+		}
+	})
+}
+
 func TestRollback_RecreatesDeletedSubvolumes(t *testing.T) {
 	for _, deleted := range [][]string{{"photos/raw"}, {"photos/raw", "photos"}} {
 		t.Run(strings.Join(deleted, " "), func(t *testing.T) {
@@ -221,8 +237,10 @@ func stopHalfWay(a *member, good string) {
 func TestRollback_HalfRestoredShareIsNeitherReplicatedNorSafe(t *testing.T) {
 	for name, finish := range map[string]func(a *member, good string){
 		"restart": func(a *member, _ string) { a.crash(); a.start() },
-		"resume":  func(a *member, _ string) { a.succeeds(a.tryRollback(control.Rollback{Shares: []string{"photos/raw"}, Resume: true})) },
-		"repeat":  func(a *member, good string) { a.rollBack("photos", good) },
+		"resume": func(a *member, _ string) {
+			a.succeeds(a.tryRollback(control.Rollback{Shares: []string{"photos/raw"}, Resume: true}))
+		},
+		"repeat": func(a *member, good string) { a.rollBack("photos", good) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withProtectedTree(t, func(_ *cluster, a, b *member) {

@@ -9,6 +9,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
 
@@ -62,6 +63,9 @@ func (a *API) Answer(ctx context.Context, peer certs.ID, q wire.Query) (wire.Ans
 		return a.svc.Holders.Return(ctx, peer, q)
 	case wire.QueryInventory:
 		return a.svc.Inventory.Answer(ctx, peer, q.Body)
+	case wire.QueryGranted:
+		_, err := a.svc.Contact.InfoOf(ctx, state.Peer{ID: peer, Name: a.Peers.NameOf(peer)}) // ends the backoff of refused tasks
+		return wire.Answer{}, err
 	case wire.QueryInfo:
 	default:
 		return wire.Answer{}, &wire.Refusal{Code: wire.UnknownQuery, Text: fmt.Sprintf("unknown query %d", q.Kind)}

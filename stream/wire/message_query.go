@@ -22,6 +22,7 @@ const (
 	QueryPing      uint8 = 3 // answered by the Endpoint itself; no bodies
 	QueryReturn    uint8 = 4 // requests a snapshot back; a Return, answered by a Returned
 	QueryInventory uint8 = 5 // an InventoryRequest, answered by an InventoryPage; older daemons refuse it as unknown
+	QueryGranted   uint8 = 6 // the sender has changed its grants, so its Info is worth asking for; no bodies
 )
 
 // Answer is the reply to a Query.

@@ -78,6 +78,14 @@ func (svc *Service) InfoOf(ctx context.Context, p state.Peer) (info wire.Info, e
 	return info, err
 }
 
+// AnnounceGrant tells a member that its grant has changed. A member that misses this notices within a minute.
+func (svc *Service) AnnounceGrant(ctx context.Context, p state.Peer) error {
+	return svc.AskPeer(ctx, p, func(ctx context.Context) error {
+		_, err := svc.Net.Query(ctx, p.ID, wire.Query{Kind: wire.QueryGranted})
+		return err
+	})
+}
+
 // InfoFor describes this appliance to a member. The result contains no secrets.
 func (svc *Service) InfoFor(ctx context.Context, peer certs.ID) (wire.Info, error) {
 	me, err := state.Read(svc.Store, (*state.Tx).Appliance)

@@ -63,6 +63,7 @@ func (p progress) percent(share, verb string) func(done, total int64) {
 	return func(done, total int64) {
 		if now := 100 * done / max(total, 1); now != last {
 			last = now
+			p.count(func() int64 { return 0 }) // a transfer before it has ended
 			p.step("%s: %d%% %s", share, now, verb)
 		}
 	}

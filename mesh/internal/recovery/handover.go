@@ -255,7 +255,7 @@ func (h *handingOver) waitingFor(t state.Task) string {
 		last, _, err := tx.LastRun(t.Name)
 		return last, err
 	})
-	if err != nil || t.Failures == 0 || last.Code == "" {
+	if err != nil || t.Failures == 0 || last.Code == "" || last.Code == control.CodeNotGranted {
 		return "sending the last changes"
 	}
 	return "waiting, because " + Reason(runs.ToldOf(last))

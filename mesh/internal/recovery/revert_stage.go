@@ -124,6 +124,10 @@ func (s *staging) stageStep(ctx context.Context, p *revertPlan, step *revertStep
 		}
 		s.progress.step("%s: reading snapshot %s", name, c.Name)
 		local, err := s.obtain(ctx, p, step, c, !foundDamage)
+		if mayNeedFullFetch := !c.isAtHand() && !foundDamage && isSendFailure(err); mayNeedFullFetch {
+			s.Log.Warn("incremental fetch failed; fetching the whole snapshot", "share", name, "snapshot", c.Name, "err", err)
+			local, err = s.obtain(ctx, p, step, c, false)
+		}
 		if err == nil {
 			err = s.compare(ctx, p, step, local)
 		}
@@ -141,6 +145,12 @@ func (s *staging) stageStep(ctx context.Context, p *revertPlan, step *revertStep
 		}
 	}
 	return cmp.Or(failure, p.finder.checkIntact(step.snapshot, name), error(fail.NoSnapshotsFound(name)))
+}
+
+// isSendFailure reports whether a holder could not produce a stream although it can read the snapshot. The kernel fails on
+// some series of directory renames, more often when the parent is the newer snapshot.
+func isSendFailure(err error) bool {
+	return err != nil && !errors.Is(err, holder.ErrUnreadable) && control.AsError(err).Code == control.CodeRunFailed
 }
 
 // obtain returns the local UUID of a subvolume in the pool that equals a copy, and that the tasks of the step hold.

@@ -78,6 +78,9 @@ func (t *takingOver) awaitSource(ctx context.Context) (unsent []Change, err erro
 		return nil, err
 	}
 	if !t.dry {
+		if err := t.Contact.AnnounceGrant(ctx, source); err != nil {
+			t.Log.Info("grant not announced", "peer", source.Name, "err", err)
+		}
 		return nil, t.awaitHandovers(ctx)
 	}
 	for _, name := range outermost(t.senders()) {
