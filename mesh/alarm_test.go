@@ -35,7 +35,7 @@ func TestAlarm_EachIsShown(t *testing.T) {
 		a.rewrite(0, 105, "encrypted")
 		for _, m := range []*member{a, b} {
 			alarms := m.conditionsOf("guard.mass_change")
-			if len(alarms) != 2 || alarms[0].Subject == alarms[1].Subject || alarms[0].Hints[1] == alarms[1].Hints[1] {
+			if len(alarms) != 2 || alarms[0].Subject == alarms[1].Subject || alarms[0].Hints[2] == alarms[1].Hints[2] {
 				m.t.Errorf("%s shows the alarms %+v", m.name, alarms)
 			}
 		}

@@ -184,3 +184,83 @@ func TestGuard_ThresholdIsAppliedAndExported(t *testing.T) {
 		}
 	})
 }
+
+// rotate adds and deletes a tenth of the files of docs in each of some runs.
+func (m *member) rotate(first, runs int) {
+	for run := first; run < first+runs; run++ {
+		for i := 10 * run; i < 10*run+10; i++ {
+			m.check(m.fake.RemoveFile("docs", fmt.Sprint(i)))
+		}
+		m.rewrite(100+10*run, 110+10*run, "good")
+	}
+}
+
+func TestGuard_RotationStopsAlarmingOnceDeclared(t *testing.T) {
+	withGuardedShare(t, func(a, b *member, _ string) {
+		a.rotate(0, 4)
+		b.wantCondition("guard.mass_change", true)
+		_, err := b.SetGuard(b.ctx(), control.SetGuard{Replica: "docs@nas-a", Guard: "rotating"})
+		b.check(err)
+		b.loseDatabase()
+		held := len(b.committed(a, "docs"))
+		a.rotate(4, 8)
+		b.wantCondition("guard.mass_change", false)
+		if now := len(b.committed(a, "docs")); now > held {
+			b.t.Errorf("the guard keeps %d snapshots, up from %d: %s", now, held, b.keptBy("docs@nas-a"))
+		}
+
+		a.rewrite(120, 220, "encrypted")
+		b.wantCondition("guard.mass_change", true)
+		b.wantGuarded(a, 100)
+	})
+}
+
+func TestGuard_SettingOfOneReplicaLeavesTheOthers(t *testing.T) {
+	withGuardedShare(t, func(a, b *member, _ string) {
+		a.newShare("cache", numberedFiles(0, 100, "good"))
+		a.add("cache", b, 60)
+		time.Sleep(time.Minute)
+		_, err := b.SetGuard(b.ctx(), control.SetGuard{Replica: "cache@nas-a", Guard: "off"})
+		b.check(err)
+		if _, err := b.SetGuard(b.ctx(), control.SetGuard{Replica: "docs@nas-a", Guard: "101"}); err == nil {
+			b.t.Error("101% was accepted")
+		}
+		a.write("cache", numberedFiles(0, 100, "new"))
+		a.rewrite(0, 100, "encrypted")
+		time.Sleep(time.Minute)
+		if alarms := b.alarms(); len(alarms) != 1 || !strings.HasPrefix(alarms[0], "docs@") {
+			b.t.Errorf("the alarms are %q, want one of docs", alarms)
+		}
+	})
+}
+
+func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, b *member) {
+		for _, content := range []string{"good", "encrypted"} {
+			a.write("photos", numberedFiles(0, 50, content))
+			a.write("photos/raw", numberedFiles(0, 50, content))
+			time.Sleep(6 * time.Minute)
+		}
+		wantHints := []string{"sudo btrmesh rollback --before-alarm", "on nas-b: sudo btrmesh acknowledge --from nas-a"}
+		if hints := a.onlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints, wantHints) {
+			a.t.Errorf("the hints are %q, want %q", hints, wantHints)
+		}
+		a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
+		time.Sleep(time.Minute)
+		if hints := a.onlyCause("guard.mass_change", 2).Hints; !slices.Equal(hints, wantHints[1:]) {
+			a.t.Errorf("the hints after the rollback are %q, want %q", hints, wantHints[1:])
+		}
+
+		done, err := a.Acknowledge(a.ctx(), control.Acknowledge{})
+		a.check(err)
+		if len(done.Changes) > 0 || !slices.Equal(done.Elsewhere, []string{"nas-b"}) {
+			a.t.Errorf("the source acknowledged %+v", done)
+		}
+		b.wantCondition("guard.mass_change", true)
+		_, err = b.Acknowledge(b.ctx(), control.Acknowledge{From: "nas-a"})
+		b.check(err)
+		time.Sleep(time.Minute)
+		a.wantQuiet()
+		b.wantQuiet()
+	})
+}

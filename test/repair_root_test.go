@@ -65,7 +65,7 @@ func TestGuard_HintsRestoreTheShareAfterAnAttack(t *testing.T) {
 			t.Errorf("%s restores the ruined version without a warning: %s", a.name, out)
 		}
 	}
-	f.b.pasteLast(f.a.awaitWarning("guard.mass_change").Hints[1])
+	f.b.pasteLast(f.a.awaitWarning("guard.mass_change").Hints[2])
 	if change := items[control.Replica](f.b, "replica", "list")[0].MassChange; change.Snapshot != "" {
 		t.Errorf("the alarm remains: %+v", change)
 	}

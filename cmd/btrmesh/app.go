@@ -73,6 +73,7 @@ func commands() []*cli.Command {
 		fileCommand(),
 		historyCommand(),
 		eventsCommand(),
+		acknowledgeCommand(),
 		noticeCommand(),
 		metricsCommand(),
 		exportCommand(),

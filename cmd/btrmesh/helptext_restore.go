@@ -143,6 +143,18 @@ var restoreDocs = map[string]commandDoc{
 		summary:  "Permanently delete a replica and all its snapshots",
 		examples: []string{"sudo btrmesh replica delete photos@nas-a --dry-run"},
 	},
+	"acknowledge": {
+		summary: "End the mass-change alarms of this appliance, for all shares of an incident",
+		details: "Run it on the appliance that has the copies; a source cannot end the alarms of its targets. " +
+			"The snapshots from before the changes stay pinned for at least a week.",
+		examples: []string{"sudo btrmesh acknowledge --from nas-a"},
+	},
+	"replica guard": {
+		summary: "Set the mass-change guard of one replica",
+		details: "SETTING is a percentage of the files, off, default (that of the grant) or rotating. Use rotating for a share " +
+			"that deletes its oldest files all the time, such as a camera's: only the loss within one run then counts.",
+		examples: []string{"sudo btrmesh replica guard camera@nas-a rotating"},
+	},
 	"replica acknowledge": {
 		summary: "End the warning about a mass change",
 		details: "Run it on the target. Without SNAPSHOT it ends all mass-change warnings of the replica. " +

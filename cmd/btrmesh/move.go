@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -134,8 +133,10 @@ func changeShares[Req any](s *session, route control.Route[Req, control.ShareOpe
 			return nil
 		case isWaiting && !s.err.terminal:
 			return bar.announce(last.Step)
+		case last.DoneBytes == 0:
+			return bar.showStep(last.Step)
 		}
-		record := control.Record{Task: cmp.Or(last.Step, last.Subject), AppliedBytes: last.DoneBytes}
+		record := control.Record{Task: last.Step, AppliedBytes: last.DoneBytes}
 		return bar.show(control.Run{Record: record, BytesPerSecond: last.BytesPerSecond}, a.Time)
 	})
 	err = errors.Join(err, bar.clear())

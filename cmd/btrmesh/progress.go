@@ -55,6 +55,16 @@ func (b *progressBar) show(r control.Run, now time.Time) error {
 	return err
 }
 
+// showStep displays work that has no byte count, on a terminal only.
+func (b *progressBar) showStep(step string) error {
+	if b.has(flagQuiet) || !b.err.terminal || step == "" {
+		return nil
+	}
+	b.printed = time.Now()
+	_, err := io.WriteString(b.err.w, eraseLine+control.Plain(shorten(step, b.err.width)))
+	return err
+}
+
 // clear removes the line from the terminal.
 func (b *progressBar) clear() error {
 	if !b.err.terminal || b.printed.IsZero() {

@@ -50,6 +50,7 @@ func replicaCommand() *cli.Command {
 		},
 		leaf{name: "repair", args: replica, flags: verifyScopeFlags(), run: runReplicaRepair},
 		leaf{name: "acknowledge", args: []string{"REPLICA", "[SNAPSHOT]"}, dry: true, run: runReplicaAcknowledge},
+		leaf{name: "guard", args: []string{"REPLICA", "SETTING"}, dry: true, run: runReplicaGuard},
 		leaf{
 			name: "verify", args: replica, run: runReplicaVerify,
 			flags: append([]cli.Flag{

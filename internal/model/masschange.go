@@ -21,3 +21,24 @@ type Threshold int64
 func (t Threshold) IsReached(lost, files int64) bool {
 	return t > 0 && lost >= MinLostFiles && lost*100 >= files*int64(t)
 }
+
+// GuardSetting is the owner's exception for one replica. The zero value leaves the guard to the replica's grant. It is
+// stored as JSON, so its fields may only be added to.
+type GuardSetting struct {
+	Threshold Threshold `json:"threshold,omitempty"` // zero: that of the grant
+	Off       bool      `json:"off,omitempty"`
+	// Rotating means that the share deletes its oldest files all the time, so losses of several runs do not add up.
+	Rotating bool `json:"rotating,omitempty"`
+}
+
+// Over returns the threshold of a replica whose grant has the given one.
+func (s GuardSetting) Over(granted Threshold) Threshold {
+	switch {
+	case s.Off:
+		return 0
+	case s.Threshold > 0:
+		return s.Threshold
+	default:
+		return granted
+	}
+}

@@ -177,6 +177,8 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteReplicaReverse, a.ReverseReplica)
 	control.Handle(s, control.RouteReplicaDelete, a.DeleteReplica)
 	control.Handle(s, control.RouteReplicaAcknowledge, a.AcknowledgeReplica)
+	control.Handle(s, control.RouteReplicaGuard, a.SetGuard)
+	control.Handle(s, control.RouteAcknowledge, a.Acknowledge)
 	control.Handle(s, control.RouteHistory, a.History)
 	control.Handle(s, control.RouteStateCheck, a.CheckState)
 	control.Handle(s, control.RouteStateBackup, a.BackUpState)

@@ -33,7 +33,7 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 		return fmt.Sprintf("%s still has %s in use, and its latest changes stay there. To lose none, first run on %[1]s: ",
 			n.Appliance, btrfs.Some(n.Names)) + "sudo btrmesh handover " + shell.Words(n.Names) + shell.Command(" --to %s", n.Successor), true
 	case recovery.ReturnGranted:
-		return fmt.Sprintf("this lets %s write replicas of %s into pool %s", n.Appliance, btrfs.Some(n.Names), n.Pool), true
+		return fmt.Sprintf("%s may from now on write replicas of %s into pool %s", n.Appliance, btrfs.Some(n.Names), n.Pool), true
 	case recovery.ReturnNotGranted:
 		return fmt.Sprintf("the shares have no copy until %s grants a pool. Run %s", n.Appliance, allow), true
 	case recovery.HandoverUnsent:

@@ -30,6 +30,7 @@ type Replica struct {
 	Progress       *Run      `json:"progress,omitempty"`        // the active run
 
 	MassChange MassChange `json:"mass_change,omitzero"` // the earliest that is not acknowledged
+	Guard      string     `json:"guard,omitempty"`      // as in SetGuard; empty if its grant decides
 
 	// Unlike names, these identifiers are never changed or reused.
 	SourceID  certs.ID   `json:"source_id,omitzero"`

@@ -122,5 +122,7 @@ var (
 	RouteReplicaReverse   = Route[ReverseReplica, ReversedReplica]{"POST", "/v1/replicas/{replica}/reverse", Change, "replica.reverse"}
 
 	RouteReplicaAcknowledge = Route[AcknowledgeReplica, SnapshotChange]{"POST", "/v1/replicas/{replica}/acknowledge", Change, "replica.acknowledge"}
+	RouteReplicaGuard       = Route[SetGuard, GuardChange]{"POST", "/v1/replicas/{replica}/guard", Change, "replica.guard"}
+	RouteAcknowledge        = Route[Acknowledge, Acknowledged]{"POST", "/v1/acknowledge", Change, "acknowledge"}
 	RouteReplicaRepair      = Route[RepairReplica, Operation]{"POST", "/v1/replicas/{replica}/repair", Change, "replica.repair"}
 )

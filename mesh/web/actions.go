@@ -59,6 +59,8 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"restore-file":    (*Server).restoreFile,
 
 	"acknowledge-snapshot": (*Server).acknowledgeSnapshot,
+	"acknowledge-all":      (*Server).acknowledgeAll,
+	"guard":                (*Server).setGuard,
 
 	"add-policy":    (*Server).addPolicy,
 	"edit-policy":   (*Server).editPolicy,

@@ -30,6 +30,7 @@ type record struct {
 	Restoration *model.Restoration `json:"restoration,omitempty"` // see restoredPrefix
 	Settled     *model.Fork        `json:"settled,omitempty"`     // see settledPrefix
 	Reversion   *model.Reversion   `json:"reversion,omitempty"`   // see reversionPrefix
+	Guard       model.GuardSetting `json:"guard,omitzero"`        // see guardPrefix
 
 	err error // why it cannot be read
 }
@@ -41,15 +42,18 @@ type original struct {
 	Damage  model.Damage `json:"damage,omitzero"`
 }
 
-// Prefixes of the records that are not those of a snapshot. A UUID follows.
+// Prefixes of the records that are not those of a snapshot. An identifier follows.
 const (
 	restoredPrefix  = "restored-" // describes this restored share
 	settledPrefix   = "settled-"  // the owner has given up the abandoned snapshots of this subvolume
 	reversionPrefix = "reverted-" // the last reversion of this share, finished or not
+	guardPrefix     = "guard-"    // the guard setting of a replica; see guardRecordName
 )
 
 func (r record) isEmpty() bool {
-	return len(r.Pins) == 0 && !r.Alarmed && r.Provenance == nil && r.Restoration == nil && r.Settled == nil && r.Reversion == nil
+	describesSnapshot := len(r.Pins) > 0 || r.Alarmed || r.Provenance != nil
+	describesShare := r.Restoration != nil || r.Settled != nil || r.Reversion != nil
+	return !describesSnapshot && !describesShare && r.Guard == model.GuardSetting{}
 }
 
 // records holds the records of a pool by name. It is immutable.

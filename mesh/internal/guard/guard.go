@@ -78,7 +78,12 @@ func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.R
 	if err != nil {
 		return receive.Replica{}, err
 	}
-	err = review{Deps: svc.Deps, pool: pool, replica: replica, threshold: limit}.run(ctx)
+	setting, err := svc.Catalog.In(pool).GuardSetting(replica)
+	if err != nil {
+		return receive.Replica{}, err
+	}
+	limit = setting.Over(limit)
+	err = review{Deps: svc.Deps, pool: pool, replica: replica, threshold: limit, rotating: setting.Rotating}.run(ctx)
 	if err != nil && limit == 0 {
 		svc.Log.Warn("changes not counted", "share", replica.Share, "err", err)
 		err = nil

@@ -20,6 +20,7 @@ type review struct {
 	pool      *pools.Pool
 	replica   receive.Replica
 	threshold model.Threshold
+	rotating  bool // only the previous snapshot is a baseline
 }
 
 // run reviews the snapshots that follow the last one with a tally, oldest first.
@@ -107,7 +108,7 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 	}
 	watchedSince := map[btrfs.UUID]time.Time{}
 	for _, e := range entries {
-		if pin, watched := e.Pin(model.PinBaseline); watched {
+		if pin, watched := e.Pin(model.PinBaseline); watched && !r.rotating {
 			watchedSince[e.Local] = pin.CreatedAt
 		}
 	}
@@ -164,6 +165,9 @@ func (r review) pin(ctx context.Context, baselines []baseline, snap receive.Rece
 		}
 	}
 	for _, pin := range pins {
+		if pin.Kind == model.PinBaseline && r.rotating {
+			continue
+		}
 		if _, exists := byLocal[pin.Snapshot].Pin(pin.Kind); exists { // a review is repeated after a crash
 			continue
 		}

@@ -29,6 +29,7 @@ type Replica struct {
 
 	Entries    []catalog.Entry // corresponds to Snapshots
 	MassChange MassChange
+	Guard      model.GuardSetting
 }
 
 // Newest returns the snapshot that was committed last.
@@ -79,6 +80,7 @@ func (svc *Service) List(ctx context.Context) (model.Listing[Replica], error) {
 			r.Record = records[r.ID]
 			r.Entries = describe(onDisk, r.Record)
 			r.MassChange = firstMassChange(model.Alarms(r.History()))
+			r.Guard, _ = svc.Catalog.In(p).GuardSetting(onDisk) // pinsErr has the error
 			list = append(list, r)
 		}
 		return errors.Join(unreadable, pinsErr)

@@ -59,6 +59,8 @@ type alarmPlace struct {
 	share       string
 	// These return the commands for a snapshot.
 	restore, acknowledge func(snapshot string) string
+	// These are empty if one of the appliances may run an earlier release.
+	rollBack, rollBackAll, acknowledgeAll, routine string
 }
 
 // alarmConditions returns one condition for each alarm.
@@ -71,28 +73,45 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 			subject += " " + a.Snapshot
 		}
 		seen[a.Kind] = true
-		hints := []string{at.restore(a.Snapshot), at.acknowledge(a.Snapshot)}
 		var c control.Condition
 		switch a.Kind {
 		case model.MassChange:
-			c = view.Condition(codeMassChange, subject, control.Degraded, hints,
-				"%d of %d files in %s were deleted or rewritten. The earlier snapshot %s is pinned on %s until you acknowledge this.",
-				a.Lost, a.Files, at.name, a.Snapshot, at.place)
+			c = massChangeCondition(at, subject, a)
 		case model.AbandonedBranch:
-			c = view.Condition(codeAbandoned, subject, control.Degraded, hints,
+			c = view.Condition(codeAbandoned, subject, control.Degraded, []string{at.restore(a.Snapshot), at.acknowledge(a.Snapshot)},
 				"snapshot %s of %s has newer work that a restore left out. It is kept on %s until you acknowledge this.",
 				a.Snapshot, at.name, at.place)
 		default: // a member reported a kind that this release does not know
 			continue
 		}
 		c.Scope = svc.alarmScope(c.Code, at.source, at.share)
+		if a.Kind == model.MassChange && at.acknowledgeAll != "" {
+			c.Scope.CommonHints = []string{at.rollBackAll, at.acknowledgeAll}
+		}
+		if a.Reversed && at.acknowledgeAll != "" {
+			c.Scope.CommonHints = []string{at.acknowledgeAll}
+			c.Scope.Summary = "a mass change on " + c.Scope.Cause.Subject + " was rolled back, and awaits your acknowledgement"
+		}
 		list = append(list, c)
 	}
 	return list
 }
 
+func massChangeCondition(at alarmPlace, subject string, a model.Alarm) control.Condition {
+	const text = "%d of %d files in %s were deleted or rewritten%s. The earlier snapshot %s is pinned on %s until you acknowledge this."
+	if a.Reversed {
+		return view.Condition(codeMassChange, subject, control.Degraded, []string{at.acknowledge(a.Snapshot)},
+			text, a.Lost, a.Files, at.name, ", and have since been rolled back", a.Snapshot, at.place)
+	}
+	hints := []string{at.restore(a.Snapshot), at.rollBack, at.acknowledge(a.Snapshot), at.routine}
+	return view.Condition(codeMassChange, subject, control.Degraded, seq.Filter(hints, func(hint string) bool { return hint != "" }),
+		text, a.Lost, a.Files, at.name, "", a.Snapshot, at.place)
+}
+
+const rollBackAll = "sudo btrmesh rollback --before-alarm"
+
 // alarmScope groups the alarms with one code about the shares of a source, in whichever place they were
-// raised. Without CommonHints, the cause merges the hints of alarmConditions.
+// raised.
 func (svc *Service) alarmScope(code string, source certs.ID, share string) control.Scope {
 	name := svc.Peers.NameOf(source)
 	scope := control.Scope{
@@ -108,7 +127,7 @@ func (svc *Service) alarmScope(code string, source certs.ID, share string) contr
 
 func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) alarmPlace {
 	writer, hasWriter := inv.Writer(c.Route())
-	return alarmPlace{
+	at := alarmPlace{
 		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(inv, c),
 		restore: func(snapshot string) string {
 			as := restoredName(string(c.ID.Key), snapshot)
@@ -124,12 +143,21 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s %s", c.Address, snapshot))
 		},
 	}
+	if isBetweenNewReleases := c.ListsParts; isBetweenNewReleases && hasWriter && writer.Kind.OfShare() {
+		at.rollBack = svc.View.On(c.ID.Source, shell.Command("sudo btrmesh rollback %s --before-alarm", writer.PoolName+":"+writer.ShareName))
+		at.rollBackAll = svc.View.On(c.ID.Source, rollBackAll)
+		at.acknowledgeAll = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh acknowledge --from %s", svc.Peers.NameOf(c.ID.Source)))
+		at.routine = svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica guard %s rotating  # if it always deletes old files", c.Address))
+	}
+	return at
 }
 
 func (svc *Service) sourceAlarms(t inventory.Task) alarmPlace {
 	return alarmPlace{
 		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
 		source: svc.Me, share: t.ShareName,
+		rollBack: shell.Command("sudo btrmesh rollback %s --before-alarm", t.PoolName+":"+t.ShareName), rollBackAll: rollBackAll,
+		acknowledgeAll: shell.Command("sudo btrmesh acknowledge --from %s", svc.Name()),
 		restore: func(snapshot string) string {
 			return shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, snapshot, restoredName(t.ShareName, snapshot))
 		},

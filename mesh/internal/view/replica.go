@@ -2,8 +2,10 @@ package view
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
@@ -28,6 +30,9 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 		EverySeconds: c.Settings.EverySeconds, KeepTarget: c.Settings.KeepTarget, EstimatedBytes: r.Usage(),
 		LastReceivedAt: newest.Received, VerifiedAt: r.Record.VerifiedAt, RestoredAt: r.Record.RestoredAt,
 		MassChange: control.MassChange(r.MassChange),
+	}
+	if r.Guard != (model.GuardSetting{}) {
+		shown.Guard = Guard(r.Guard)
 	}
 	if live, running := svc.Runs.Get(runs.Key{Side: state.Receive, Peer: r.ID.Source, Task: shown.Task}); running {
 		shown.Progress = new(svc.Run(live.Record()))
@@ -68,4 +73,18 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 		shown.Reason = "the share was renamed to " + r.Record.Called
 	}
 	return shown
+}
+
+// Guard renders the guard setting of a replica as it is typed.
+func Guard(s model.GuardSetting) string {
+	switch {
+	case s.Off:
+		return control.GuardOff
+	case s.Rotating:
+		return control.GuardRotating
+	case s.Threshold > 0:
+		return fmt.Sprintf("%d%%", s.Threshold)
+	default:
+		return control.GuardDefault
+	}
 }

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+)
+
+func acknowledgeCommand() *cli.Command {
+	return leaf{
+		name: "acknowledge", args: []string{"[SHARE...]"}, dry: true, slow: true, run: runAcknowledge,
+		flags: []cli.Flag{flagFrom.define("only the shares of the appliance `NAME`")},
+	}.command()
+}
+
+func runAcknowledge(s *session) error {
+	req := control.Acknowledge{Shares: s.args(), From: s.text(flagFrom), Dry: s.dry}
+	return ask(s, control.RouteAcknowledge, req, func(done control.Acknowledged) []string {
+		var lines []string
+		for _, change := range done.Changes {
+			lines = append(lines, s.acknowledged(change)...)
+		}
+		if len(lines) == 0 {
+			lines = []string{"This appliance has no such mass-change alarm; nothing changed."}
+		}
+		for _, holder := range done.Elsewhere {
+			lines = append(lines, shell.Command("  %s has its own alarm, which only it can end. On %[1]s: sudo btrmesh acknowledge", holder))
+		}
+		return lines
+	})
+}
+
+func runReplicaGuard(s *session) error {
+	req := control.SetGuard{Replica: s.arg(0), Guard: s.arg(1), Dry: s.dry}
+	return ask(s, control.RouteReplicaGuard, req, func(c control.GuardChange) []string {
+		lines := []string{fmt.Sprintf("✓ The guard of %s is %s.", c.Replica, describeGuard(c.Guard))}
+		if n := int64(len(c.Acknowledged)); n > 0 {
+			lines = append(lines, "  Acknowledged "+control.Count(n, "mass change")+"; snapshot list shows how long they stay pinned.")
+		}
+		return lines
+	})
+}
+
+func describeGuard(setting string) string {
+	switch setting {
+	case control.GuardDefault:
+		return "that of its grant"
+	case control.GuardOff:
+		return "off"
+	case control.GuardRotating:
+		return "set for rotating files: only a mass change within one run raises an alarm"
+	}
+	return "set to " + setting
+}

@@ -1,0 +1,144 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/certs"
+	"btrmesh/internal/input"
+	"btrmesh/internal/model"
+	"btrmesh/internal/nesting"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/snapshots"
+	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/peers"
+	"btrmesh/state"
+)
+
+// SetGuard sets the mass-change guard of one replica.
+func (a *API) SetGuard(ctx context.Context, req control.SetGuard) (control.GuardChange, error) {
+	setting, err := parseGuard(req.Guard)
+	if err != nil {
+		return control.GuardChange{}, err
+	}
+	r, err := a.findReplica(ctx, req.Replica)
+	if err != nil {
+		return control.GuardChange{}, err
+	}
+	change, err := a.svc.Snapshots.SetGuard(ctx, r, setting, req.DryRun)
+	if err != nil {
+		return control.GuardChange{}, err
+	}
+	shown := control.GuardChange{Replica: r.Address, Guard: view.Guard(setting), Acknowledged: change.Snapshots, Unchanged: change.Unchanged}
+	shown.Plan = req.Would("set the guard of %s to %s and acknowledge %s", r.Address, shown.Guard,
+		control.Count(int64(len(change.Snapshots)), "mass change"))
+	return shown, nil
+}
+
+func parseGuard(text string) (model.GuardSetting, error) {
+	switch strings.ToLower(strings.TrimSpace(text)) {
+	case control.GuardDefault:
+		return model.GuardSetting{}, nil
+	case control.GuardRotating:
+		return model.GuardSetting{Rotating: true}, nil
+	}
+	percent, err := input.PercentOrOff("the guard", text)
+	if err != nil {
+		return model.GuardSetting{}, input.Invalid("the guard", text, "give a percentage from 1 to 100, rotating, off or default")
+	}
+	return model.GuardSetting{Threshold: model.Threshold(percent), Off: percent == 0}, nil
+}
+
+// Acknowledge ends the local mass-change alarms of several shares.
+func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control.Acknowledged, error) {
+	isWanted, err := a.alarmFilter(req)
+	if err != nil {
+		return control.Acknowledged{}, err
+	}
+	a.svc.Inventory.Expire()
+	inv, err := a.svc.Inventory.Refresh(ctx, peers.SurveyTime)
+	if err != nil {
+		return control.Acknowledged{}, err
+	}
+	subjects, err := a.alarmedSubjects(ctx, isWanted)
+	if err != nil {
+		return control.Acknowledged{}, err
+	}
+	done := control.Acknowledged{Changes: []control.SnapshotChange{}}
+	var names []string
+	for _, subject := range subjects {
+		change, err := a.svc.Snapshots.AcknowledgeMassChanges(ctx, subject, req.DryRun)
+		if err != nil {
+			return control.Acknowledged{}, fmt.Errorf("acknowledge %s: %w", subject.Name, err)
+		}
+		if !change.Unchanged && !slices.Contains(names, subject.Name) {
+			done.Changes = append(done.Changes, a.svc.View.SnapshotChange(subject.Name, change))
+			names = append(names, subject.Name)
+		}
+	}
+	for _, c := range inv.Copies() {
+		writer, _ := inv.Writer(c.Route())
+		holder := a.Peers.NameOf(c.ID.Holder)
+		isOwnShare := c.ID.Source == a.Me && c.ID.Holder != a.Me && isWanted(a.Me, writer.ShareName)
+		if isOwnShare && hasMassChange(c.Alarms) && !slices.Contains(done.Elsewhere, holder) {
+			done.Elsewhere = append(done.Elsewhere, holder)
+		}
+	}
+	if len(names) > 0 {
+		done.Plan = req.Would("acknowledge the mass changes of %s", strings.Join(names, ", "))
+	}
+	return done, nil
+}
+
+func hasMassChange(alarms []model.Alarm) bool {
+	return slices.ContainsFunc(alarms, func(a model.Alarm) bool { return a.Kind == model.MassChange })
+}
+
+// alarmFilter returns a function that reports whether a request includes a share of a source.
+func (a *API) alarmFilter(req control.Acknowledge) (func(source certs.ID, share string) bool, error) {
+	if len(req.Shares) > maxNamedShares {
+		return nil, control.Usage("at most %d shares can be named.", maxNamedShares)
+	}
+	var from certs.ID
+	if req.From != "" {
+		peer, err := a.resolvePeer(req.From)
+		if err != nil {
+			return nil, err
+		}
+		from = peer.ID
+	}
+	return func(source certs.ID, share string) bool {
+		isNamed := slices.ContainsFunc(req.Shares, func(name string) bool {
+			return nesting.Contains(strings.TrimSuffix(name, "@"+a.Peers.NameOf(source)), share)
+		})
+		return (from.IsZero() || from == source) && (len(req.Shares) == 0 || isNamed)
+	}, nil
+}
+
+// alarmedSubjects returns the local replicas and shares whose snapshots have a mass-change alarm.
+func (a *API) alarmedSubjects(ctx context.Context, isWanted func(source certs.ID, share string) bool) ([]snapshots.Subject, error) {
+	replicas, err := a.listReplicas(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var subjects []snapshots.Subject
+	for _, r := range replicas {
+		if r.MassChange != (inventory.MassChange{}) && isWanted(r.ID.Source, a.svc.Holders.Describe(r).ShareName()) {
+			subjects = append(subjects, snapshots.OfReplica(r))
+		}
+	}
+	for _, reported := range a.svc.Inventory.ReportOf(a.Me).Tasks {
+		if !hasMassChange(reported.Alarms) || !isWanted(a.Me, reported.ShareName) {
+			continue
+		}
+		t, err := a.resolveTask(reported.Name)
+		if err != nil {
+			return nil, err
+		}
+		subjects = append(subjects, snapshots.Subject{Name: t.Share, Tasks: []state.Task{t}})
+	}
+	return subjects, nil
+}

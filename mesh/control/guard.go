@@ -1,0 +1,38 @@
+package control
+
+// The settings of a replica's guard that are not a percentage.
+const (
+	GuardDefault  = "default"  // that of its grant
+	GuardOff      = "off"      // no alarms
+	GuardRotating = "rotating" // only the loss within one run counts
+)
+
+// SetGuard sets the mass-change guard of one local replica.
+type SetGuard struct {
+	Replica string `json:"-" query:"replica"`
+	Guard   string `json:"guard"` // a percentage, or one of the Guard constants
+	Dry
+}
+
+// GuardChange is the response to SetGuard.
+type GuardChange struct {
+	Replica      string   `json:"replica"`
+	Guard        string   `json:"guard"`
+	Acknowledged []string `json:"acknowledged,omitempty"` // the snapshots whose alarms have ended
+	Unchanged    bool     `json:"unchanged,omitempty"`
+	Plan         *Plan    `json:"plan,omitempty"`
+}
+
+// Acknowledge ends the mass-change alarms that this appliance has raised. It cannot end those of another.
+type Acknowledge struct {
+	Shares []string `json:"shares,omitempty"` // with their nested subvolumes; none means all
+	From   string   `json:"from,omitempty"`   // only the shares of this appliance
+	Dry
+}
+
+// Acknowledged is the response to Acknowledge.
+type Acknowledged struct {
+	Changes   []SnapshotChange `json:"changes"`
+	Elsewhere []string         `json:"elsewhere,omitempty"` // the appliances that have alarms of their own about the shares
+	Plan      *Plan            `json:"plan,omitempty"`
+}
