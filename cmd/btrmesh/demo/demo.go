@@ -1,5 +1,5 @@
 // Package demo demonstrates btrmesh on one machine. It pairs three daemons on temporary btrfs images,
-// replicates a share and compares every copy with the original.
+// replicates a share, rolls back an attack, fails over and back, and compares every copy with the original.
 package demo
 
 import (
@@ -43,9 +43,9 @@ type demo struct {
 	appliances []*appliance            // nas-a first, which holds the share
 	died       context.CancelCauseFunc // aborts the demo when a daemon exits unexpectedly
 	began      time.Time
-	changed    time.Time // last change to the share; zero before the first
-	compared   int       // digests found equal
-	err        error     // first error, which stops the demo
+	healthy    string // digest of the share before the attack
+	compared   int    // digests found equal
+	err        error  // first error, which stops the demo
 }
 
 // Run runs the demo until it finishes or ctx is done. It requires root. It stops its daemons and unmounts its

@@ -30,14 +30,16 @@ func (d *demo) runSteps(ctx context.Context) error {
 	}{
 		{"Start three appliances, each with its own pool and daemon", d.introduce},
 		{"Pair nas-b and nas-c with nas-a, and grant it access to their pools", d.pair},
-		{"Replicate the share to both, every 60 seconds", d.replicate},
+		{"Protect the share with a copy on each", d.protect},
 		{"Compare the copies with the share, file by file", compare},
 		{"Change the share", d.change},
 		{"Replicate the changes now, ahead of the schedule", d.update},
 		{"Compare again", compare},
 		{"Delete a file, list its versions and restore it", d.restoreFile},
+		{"Ransomware encrypts the share, and the damage is replicated", d.attack},
+		{"Roll back to before the attack", d.rollBack},
 		{"nas-a fails. Fail over to nas-b and write to the share", d.failOver},
-		{"nas-a returns with an unreplicated change. Replicate the share back to it", d.failBack},
+		{"nas-a returns with an unreplicated change. Fail back to it", d.failBack},
 		{"Show the status", d.report},
 	} {
 		d.say("")
@@ -78,37 +80,27 @@ func (d *demo) pair(ctx context.Context) {
 	}
 }
 
-// replicate adds the tasks and waits for their first runs, which start automatically.
-func (d *demo) replicate(ctx context.Context) {
-	for _, target := range d.appliances[1:] {
-		d.command(ctx, d.appliances[0], "task add "+shareName+" --to "+target.name+" --pool "+poolName+" --every 60")
-	}
+// protect adds a policy and waits for the first copies.
+func (d *demo) protect(ctx context.Context) {
+	d.command(ctx, d.appliances[0], "protect --copies 2 --every 1m --yes")
 	d.update(ctx)
 }
 
 // update brings both replicas up to date and shows what was recorded.
 func (d *demo) update(ctx context.Context) {
+	source := d.appliances[0]
+	d.command(ctx, source, "sync")
 	for _, target := range d.appliances[1:] {
-		run := d.runTo(ctx, target)
-		if run.Started.Before(d.changed) { // a scheduled run started first and may lack the change
-			run = d.runTo(ctx, target)
-		}
+		sent, err := control.Call(ctx, source.client, control.RouteTaskHistory, control.HistoryRequest{Task: shareName + "-" + target.name})
+		d.check(err)
+		request := control.HistoryRequest{Replica: shareName + "@" + source.name}
+		received, err := control.Call(ctx, target.client, control.RouteReceiveHistory, request)
+		d.check(err)
+		run, err := newestOK(sent.Value, received.Value)
+		d.check(err)
 		d.say("both sides recorded: %s run %d, %s, %s in %s, %s over the network, %s", run.Task, run.Number, run.Kind,
-			d.Units.Size(run.StreamBytes),
-			say.Lasting(run.TookSeconds), d.Units.Size(run.DataBytes+run.MetaOutBytes), run.Result)
+			d.Units.Size(run.StreamBytes), say.Lasting(run.TookSeconds), d.Units.Size(run.DataBytes+run.MetaOutBytes), run.Result)
 	}
-}
-
-// runTo runs the task to a target and returns the newest run that sent something.
-func (d *demo) runTo(ctx context.Context, target *appliance) control.Run {
-	source, task := d.appliances[0], shareName+"-"+target.name
-	d.command(ctx, source, "task run "+task+" --wait")
-	sent, sentErr := control.Call(ctx, source.client, control.RouteTaskHistory, control.HistoryRequest{Task: task})
-	received, receivedErr := control.Call(ctx, target.client, control.RouteReceiveHistory,
-		control.HistoryRequest{Replica: shareName + "@" + source.name})
-	run, err := newestOK(sent.Value, received.Value)
-	d.check(cmp.Or(sentErr, receivedErr, err))
-	return run
 }
 
 // newestOK returns the newest run that sent data and checks that both sides recorded it as ok. Any failed run
@@ -186,7 +178,6 @@ func (d *demo) change(ctx context.Context) {
 		}
 		d.check(errors.Join(err, os.Remove(filepath.Join(share, deleted)), os.Rename(renamed, renamed+".renamed")))
 	}
-	d.changed = time.Now()
 }
 
 // restoreFile deletes a file, restores it, and checks its content.
@@ -198,14 +189,13 @@ func (d *demo) restoreFile(ctx context.Context) {
 	d.say("delete  %s", addedFile)
 	d.check(os.Remove(file))
 	d.command(ctx, source, "file versions "+shareName+"/"+addedFile)
-	d.command(ctx, source, "file restore "+shareName+"/"+addedFile)
+	d.command(ctx, source, "restore "+shareName+"/"+addedFile)
 	got, err := os.ReadFile(file)
 	if err == nil && !bytes.Equal(got, want) {
 		err = fmt.Errorf("the restored %s differs from the original", addedFile)
 	}
 	d.check(err)
 	d.paint(green, "%s is back, with the same %s.", addedFile, control.Count(int64(len(got)), "byte"))
-	d.runTo(ctx, d.appliances[1]) // otherwise the failback would list the restore as a conflict
 }
 
 func (d *demo) write(share, name, text string) {
@@ -213,30 +203,7 @@ func (d *demo) write(share, name, text string) {
 	d.check(os.WriteFile(filepath.Join(share, name), []byte(text), 0o644))
 }
 
-// failOver stops the daemon of the source, and makes the newest replica on a target the
-// live share.
-func (d *demo) failOver(ctx context.Context) {
-	lost, next := d.appliances[0], d.appliances[1]
-	d.check(lost.stop())
-	d.say("%s is down.", lost.name)
-	d.command(ctx, next, "replica promote "+shareName+"@"+lost.name+" --yes")
-	d.write(next.share(), "written-on-nas-b.txt", "Written after the failover.\n")
-	d.write(lost.share(), "written-on-nas-a.txt", "Nobody has a copy of this yet.\n")
-}
-
-// failBack incrementally replicates the promoted share back to its old source. The old share is not changed.
-func (d *demo) failBack(ctx context.Context) {
-	home, from := d.appliances[0], d.appliances[1]
-	home.start(ctx, d.died)
-	d.check(home.ready(ctx))
-	d.command(ctx, home, "pool allow "+poolName+" "+from.name)
-	d.command(ctx, from, "replica reverse "+shareName+"@"+home.name+" --every 60")
-	d.command(ctx, from, "task run "+shareName+"-"+home.name+" --wait")
-	d.compare(ctx, from, home)
-	d.command(ctx, home, "task conflicts "+shareName+"-"+from.name)
-}
-
-// report shows the overview, lag included, of the source and of a target.
+// report shows the status of the source and of a target.
 func (d *demo) report(ctx context.Context) {
 	d.command(ctx, d.appliances[0], "status")
 	d.say("")
@@ -256,11 +223,11 @@ func (d *demo) waitForUser(ctx context.Context) {
 	}
 	d.say("The daemons are still running. Try from another terminal:")
 	d.say("    sudo btrmesh status --socket %s", a.socket())
-	d.say("    sudo btrmesh receive list --socket %s", b.socket())
+	d.say("    sudo btrmesh replica list --socket %s", b.socket())
 	d.say("    sudo tail -f %s", a.log())
 	d.say("Changes to the share reach its replica within a minute:")
-	d.say("    share    %s", b.share())
-	if dir, err := a.replica(ctx); err == nil {
+	d.say("    share    %s", a.share())
+	if dir, err := b.replica(ctx); err == nil {
 		d.say("    replica  %s", dir)
 	}
 	afterwards := "removes everything"

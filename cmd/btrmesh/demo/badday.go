@@ -1,0 +1,110 @@
+package demo
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
+)
+
+// attack damages and renames every file of the share, and waits until both targets have raised the alarm.
+func (d *demo) attack(ctx context.Context) {
+	source := d.appliances[0]
+	for i := range model.MinLostFiles { // the guard ignores the loss of fewer
+		name := filepath.Join(source.share(), fmt.Sprintf("letter-%d.txt", i))
+		d.check(os.WriteFile(name, []byte("Written before the attack.\n"), 0o644))
+	}
+	d.command(ctx, source, "sync")
+	d.healthy = d.digest(ctx, "share   "+shareName+" on "+source.name, source.share(), "")
+
+	t, err := readTree(ctx, source.share(), 0)
+	d.check(err)
+	var count int64
+	for _, f := range t.files {
+		if f.info.Mode().IsRegular() && d.err == nil {
+			d.check(encrypt(filepath.Join(source.share(), f.path)))
+			count++
+		}
+	}
+	d.paint(red, "%s were encrypted and renamed to *.locked.", control.Count(count, "file"))
+	d.command(ctx, source, "sync")
+	if d.err == nil {
+		d.check(source.awaitAlarms(ctx, len(d.appliances)-1))
+	}
+	d.command(ctx, source, "status")
+}
+
+// encrypt overwrites only the start of a file, as fast ransomware does.
+func encrypt(name string) error {
+	const maxNameBytes = 255
+	f, err := os.OpenFile(name, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(rand.Text())
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	locked := name + ".locked"
+	if len(filepath.Base(locked)) > maxNameBytes {
+		return nil
+	}
+	return os.Rename(name, locked)
+}
+
+// awaitAlarms waits until some targets have reported a mass change. The guard reviews a snapshot after its run.
+func (a *appliance) awaitAlarms(ctx context.Context, want int) error {
+	ctx, stop := context.WithTimeoutCause(ctx, 5*time.Minute, errors.New("the targets raised no alarm"))
+	defer stop()
+	isOther := func(c control.Condition) bool { return c.Code != "guard.mass_change" }
+	for ctx.Err() == nil {
+		status, err := control.Call(ctx, a.client, control.RouteStatus, control.StatusRequest{})
+		if err == nil && len(slices.DeleteFunc(status.Value.Warnings, isOther)) >= want {
+			return nil
+		}
+		<-time.After(100 * time.Millisecond)
+	}
+	return context.Cause(ctx)
+}
+
+// rollBack reverses the attack, checks the share and its copies, and ends the alarms.
+func (d *demo) rollBack(ctx context.Context) {
+	source, targets := d.appliances[0], d.appliances[1:]
+	d.command(ctx, source, "rollback --before-alarm --yes")
+	d.digest(ctx, "share   "+shareName+" on "+source.name, source.share(), d.healthy)
+	d.update(ctx)
+	d.compare(ctx, source, targets...)
+	for _, target := range targets {
+		d.command(ctx, target, "acknowledge")
+	}
+}
+
+// failOver stops the daemon of the source, and makes the copy on a target the live share.
+func (d *demo) failOver(ctx context.Context) {
+	lost, next := d.appliances[0], d.appliances[1]
+	d.check(lost.stop())
+	d.say("%s is down.", lost.name)
+	d.command(ctx, next, "failover --all --from "+lost.name+" --yes")
+	d.write(next.share(), "written-on-nas-b.txt", "Written after the failover.\n")
+	d.write(lost.share(), "written-on-nas-a.txt", "Nobody has a copy of this yet.\n")
+}
+
+// failBack returns the share to its source, in place, and checks it and its copies.
+func (d *demo) failBack(ctx context.Context) {
+	home, from := d.appliances[0], d.appliances[1]
+	home.start(ctx, d.died)
+	d.check(home.ready(ctx))
+	d.command(ctx, from, "handover --all --to "+home.name)
+	d.command(ctx, home, "failback --all --from "+from.name+" --yes")
+	want := d.digest(ctx, "share   "+shareName+" on "+from.name, from.share(), "")
+	d.digest(ctx, "share   "+shareName+" on "+home.name, home.share(), want)
+	d.command(ctx, home, "sync")
+	d.compare(ctx, home, d.appliances[1:]...)
+}
