@@ -221,28 +221,58 @@ func TestManual_Failover(t *testing.T) {
 			r.write(r.b, "second")
 			r.follow("failover.md", "Fail back")
 			r.wantTree(r.a, "photos", "second")
-			r.deleteHint(r.a)
 			r.follow("failover.md", "Clean up")
-			r.wantGone(r.a, "photos.old")
 			r.wantGone(r.b, "photos")
 			r.wantHealthy(r.a, "third")
+
+			r.follow("failover.md", "Planned move") // also works after the clean-up
+			r.wantTree(r.b, "photos", "third")
+			r.follow("failover.md", "Fail back")
+			r.wantHealthy(r.a, "fourth")
 		})
 	}
 }
 
-// After the first failback, the parts of the share are themselves made from snapshots.
-func TestManual_NoticeDeletesOldShare(t *testing.T) {
+// The commands for single replicas swap subvolumes. After the first round, the parts of the share are themselves
+// made from snapshots.
+func TestPromote_NoticeDeletesOldShare(t *testing.T) {
 	t.Parallel()
 	r := newReader(t, "raw/2026")
+	r.a.must("pool", "allow", "tank", "nas-b")
 	for range 2 {
-		r.follow("failover.md", "Planned move")
-		r.follow("failover.md", "Fail back")
+		r.a.must("task", "handover", "photos-nas-b")
+		r.b.must("replica", "promote", "photos@nas-a", "--reverse-every", "5m", "--yes")
+		r.b.must("task", "handover", "photos-nas-a")
+		mustRun(t, "mv", filepath.Join(r.a.pool.Path(), "photos"), filepath.Join(r.a.pool.Path(), "photos.old"))
+		r.a.must("replica", "promote", "photos@nas-b", "--reverse-every", "5m", "--yes")
+		r.a.must("task", "run", "photos-nas-b", "--wait")
+		r.reconcile()
 		mustRun(t, "bash", "-c", `sudo() { "$@"; }; `+r.deleteHint(r.a))
 		r.wantGone(r.a, "photos.old")
 		r.wantTree(r.a, "photos", "first")
-		r.a.share("photos.old") // for the manual's commands, which also clear nas-b for the next round
 		r.follow("failover.md", "Clean up")
 	}
+}
+
+func TestManual_Rollback(t *testing.T) {
+	t.Parallel()
+	r := newReader(t)
+	r.write(r.a, "mistake")
+	r.follow("rollback.md", "Roll back a share")
+	r.wantTree(r.a, "photos", "first")
+	r.follow("rollback.md", "Undo a rollback")
+	r.wantTree(r.a, "photos", "mistake")
+
+	share := filepath.Join(r.a.pool.Path(), "photos")
+	fillDocuments(t, share, "")
+	r.a.must("sync")
+	fillDocuments(t, share, ".locked")
+	r.write(r.a, "encrypted")
+	r.a.must("sync")
+	r.a.awaitWarning("guard.mass_change")
+	r.follow("rollback.md", "After ransomware")
+	r.wantTree(r.a, "photos", "mistake")
+	r.wantHealthy(r.a, "second")
 }
 
 // deleteHint returns the command with which status offers to delete photos.old.
