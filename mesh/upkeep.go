@@ -17,6 +17,7 @@ const runsKept = 5000
 const flushInterval = 6 * time.Hour
 
 // flushLoop stores in-memory timestamps and the inventory periodically, and once more when ctx is done.
+// It samples the use of the pools at the same times, when the disk is awake anyway.
 func (n *Node) flushLoop(ctx context.Context) error {
 	write := func() {
 		if err := errors.Join(n.store.Update(n.flushTimestamps), n.services.Inventory.Save(), n.services.Clock.Save()); err != nil {
@@ -24,7 +25,12 @@ func (n *Node) flushLoop(ctx context.Context) error {
 		}
 	}
 	defer write()
-	return every(ctx, flushInterval, write)
+	return every(ctx, flushInterval, func() {
+		write()
+		if err := n.services.Space.Sample(ctx); err != nil {
+			n.log.Warn("cannot store the use of the pools", "err", err)
+		}
+	})
 }
 
 // flushTimestamps stores each freshness and last-seen time that is newer in memory.

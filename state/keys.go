@@ -17,6 +17,7 @@ import (
 //	01                                      Appliance
 //	01 ‖ 01 ‖ hash                          AlertDelivery; SHA-256 of code ‖ 00 ‖ subject
 //	01 ‖ 02 ‖ name                          AlertChannel
+//	01 ‖ 08 ‖ pool                          SpaceHistory
 //	02 ‖ peer                               Peer
 //	03 ‖ peer ‖ pool                        Grant
 //	04 ‖ task                               Task

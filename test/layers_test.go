@@ -99,7 +99,7 @@ var layers = map[string][]string{
 var serviceOrder = []string{
 	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "usage", "contact", "clock", "catalog", "inventory", "health",
 	"guard", "source", "target", "holder", "placement", "snapshots", "verify", "tasks", "policy", "storage", "manifest", "apply",
-	"recovery", "roster", "files",
+	"recovery", "roster", "files", "space",
 	"view", // the packages from here on produce text
 	"monitor", "doctor", "samba", "services",
 }

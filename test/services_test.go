@@ -47,7 +47,7 @@ func TestLayers_ServicesReturnValues(t *testing.T) {
 }
 
 func TestLayers_OnlyTheCatalogChangesSnapshots(t *testing.T) {
-	reserved := []string{"ReleaseSnapshot", "ReleaseAll", "DeleteAll", "WriteRecord", "RemoveRecord", "WriteMeta", "WriteNote"}
+	reserved := []string{"ReleaseSnapshot", "ReleaseAll", "DeleteAll", "WriteRecord", "RemoveRecord", "WriteMeta", "WriteNote", "ErasePrivateData"}
 	exceptions := map[string]string{
 		"mesh/internal/guard/tally.go":  "WriteNote", // its own change counts
 		"mesh/internal/holder/fetch.go": "DeleteAll", // the temporary replica of a restore

@@ -28,6 +28,20 @@ var daemonDocs = map[string]commandDoc{
 		examples: []string{"btrmesh status", "btrmesh status photos", "btrmesh status --check"},
 	},
 
+	"space": {
+		group:   groupEveryDay,
+		summary: "Show what uses the space, and how to free it",
+		details: "It covers the local pools and the copies that other appliances keep for this one, and needs no quotas. " +
+			"Sizes are estimates from a few seconds of sampling. With SHARE, it lists every way to free that share's space.",
+		examples: []string{"btrmesh space", "btrmesh space photos"},
+	},
+	"purge": {
+		summary: "Remove all of btrmesh's data from this appliance",
+		details: "It removes the policies and grants, archives the tasks, and deletes .btrmesh with all snapshots and replicas from " +
+			"each pool, including pinned ones. Shares and the copies on other appliances are not changed. " +
+			"If it is interrupted, run it again.",
+		examples: []string{"sudo btrmesh purge --dry-run", "sudo btrmesh purge"},
+	},
 	"doctor": {
 		group:   groupEveryDay,
 		summary: "Diagnose problems and suggest fixes",

@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // PinKind is the origin of a pin. A snapshot has at most one pin of each kind.
 type PinKind string
@@ -27,6 +30,17 @@ type Pin struct {
 	Alarm bool  `json:"alarm,omitempty"` // the warning has not been acknowledged
 
 	Extra bool `json:"extra,omitempty"` // of a PinUndo: the snapshot was taken only for it
+}
+
+// The notes of the manual pins that a rollback or failback sets start with these words.
+const (
+	NoteSavedState       = "state before the "
+	NoteInterruptedState = "state during the interrupted "
+)
+
+// SavesState reports whether p keeps the state that a rollback or failback has replaced.
+func (p Pin) SavesState() bool {
+	return strings.HasPrefix(p.Note, NoteSavedState) || strings.HasPrefix(p.Note, NoteInterruptedState)
 }
 
 // HasExpired reports whether p has ended. A pin with an unacknowledged alarm never does.

@@ -32,7 +32,7 @@ type command struct {
 }
 
 // oneWordVerbs are the commands without a subcommand.
-var oneWordVerbs = []string{"protect", "sync", "restore", "ping", "status", "history", "doctor", "recover", "apply"}
+var oneWordVerbs = []string{"protect", "sync", "restore", "ping", "status", "history", "doctor", "space", "recover", "apply"}
 
 func parse(n *node, words []string) (command, error) {
 	verbLength := 2
@@ -97,7 +97,7 @@ func (c *command) flags() *flag.FlagSet {
 // readOnly reports whether c only displays something.
 func (c *command) readOnly() bool {
 	action, _ := last(strings.Fields(c.verb))
-	return slices.Contains([]string{"list", "show", "history", "conflicts", "snapshots", "status", "ping", "doctor", "diff"}, action)
+	return slices.Contains([]string{"list", "show", "history", "conflicts", "snapshots", "status", "ping", "doctor", "diff", "space"}, action)
 }
 
 // run executes a command on an appliance and checks its effect.

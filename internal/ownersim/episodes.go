@@ -80,6 +80,8 @@ var (
 	enablePolicy  = operation{"policy enable", mishap, policyCommand("enable")}
 	removePolicy  = operation{"policy remove", mishap, policyCommand("remove")}
 	dismiss       = operation{"notice dismiss", harmless, (*sim).dismissNotices}
+	lookAtSpace   = operation{"space", harmless, (*sim).lookAtSpace}
+	purge         = operation{"purge", mishap, (*sim).purge}
 	manageAlerts  = operation{"alert add and snooze", harmless, (*sim).manageAlerts}
 
 	restoreTask    = operation{"task restore", mishap, (*sim).restoreTask}
@@ -143,7 +145,7 @@ var routines = [][]operation{
 	{renameTask, update, setSite},
 	{breakClock, update, correctClocks, update, restoreFile, inspectRestore},
 	{pin, shorten, breakClock, update, update, correctClocks, update, unpin},
-	{pin, fillTarget, update, unpin, freeSpace, run},
+	{pin, fillTarget, update, lookAtSpace, unpin, freeSpace, run},
 	{offerPool, expel},
 	{offerPool, drain},
 	{offerPool, drain, trust},
@@ -191,6 +193,7 @@ var mishaps = [][]operation{
 	{pin, release, deleteReplica, unpin},
 	{disablePolicy, update, enablePolicy},
 	{removePolicy, deleteReplica},
+	{pin, lookAtSpace, purge, update},
 	{update, update, abandonRestore},
 	{corrupt, verify, paste},
 	{corrupt, repairReplica, update},

@@ -107,6 +107,8 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RoutePoolDeny, a.DenyPool)
 	control.Handle(s, control.RoutePoolAdopt, a.AdoptPool)
 	control.Handle(s, control.RouteShares, a.Shares)
+	control.Handle(s, control.RouteSpace, a.Space)
+	control.Handle(s, control.RoutePurge, a.Purge)
 
 	control.Handle(s, control.RouteApplianceReplace, a.ReplaceAppliance)
 	control.Handle(s, control.RouteRecoveryPlan, a.RecoveryPlan)

@@ -46,6 +46,9 @@ func (a *API) section(ctx context.Context, peer certs.ID, req holder.Request) (a
 		return noteGaps(ctx, listing), err
 	case holder.Records:
 		return a.svc.Holders.Records(ctx, peer, req.Replica)
+	case holder.Space:
+		listing, err := a.svc.Space.HeldFor(ctx, peer, req.From == 0)
+		return noteGaps(ctx, listing), err
 	case holder.History:
 		return a.localHistory(req.History)
 	case holder.Checks:

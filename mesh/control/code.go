@@ -58,6 +58,7 @@ const (
 
 	CodeNotGranted       = "not_granted"        // the target has not granted access to the pool
 	CodeQuotaExceeded    = "quota_exceeded"     // a grant's quota or a btrfs quota is used up
+	CodePoolInUse        = "pool_in_use"        // an operation needs the snapshots that a purge would delete
 	CodeNoSpace          = "no_space"           // the source or target pool is full
 	CodeNoCommonSnapshot = "no_common_snapshot" // an incremental transfer is impossible
 	CodeRunFailed        = "run_failed"         // the run failed for another reason

@@ -48,6 +48,9 @@ var (
 	RoutePoolAdopt = Route[AdoptPool, PoolAdoption]{"POST", "/v1/pools/{pool}/adopt", Change, "pool.adopt"}
 	RouteShares    = Route[Where, []Share]{"GET", "/v1/shares", Read, "share.list"}
 
+	RouteSpace = Route[SpaceRequest, []PoolSpace]{"GET", "/v1/space", Read, "space"}
+	RoutePurge = Route[Purge, Purged]{"POST", "/v1/purge", Change, "purge"}
+
 	RouteApplianceReplace = Route[ReplaceAppliance, Replacement]{"POST", "/v1/appliances/{appliance}/replace", Change, "appliance.replace"}
 	RouteRecoveryPlan     = Route[Recover, RecoveryPlan]{"GET", "/v1/recover", Read, "recover.plan"}
 	RouteRecover          = Route[Recover, Operation]{"POST", "/v1/recover", Change, "recover"}

@@ -175,6 +175,7 @@ var table = []row{
 	{CodeNeedsRoot, ExitNotAllowed, "only root can read {disk} without the daemon; run the command with sudo."},
 	{CodeShareNotFound, ExitNotFound, "{outside} is not in a share or replica.\n" +
 		"give an absolute path or SHARE/PATH\nknown: {known}"},
+	{CodePoolInUse, ExitConflict, "{text}"},
 	{CodeNoSpace, ExitTransfer, "there is not enough space to restore {restoring}.\nhint: df -h {dir}"},
 
 	// Pairing and the other appliances.
@@ -285,13 +286,14 @@ var table = []row{
 // freeSourceSpace explains how to free space in a source pool.
 const freeSourceSpace = "--keep-source 1 keeps only the snapshot that the next run needs, " +
 	"which frees the space of deleted files\n" +
-	"hint: btrmesh pool list\nhint: sudo btrmesh task edit {task} --keep-source 1"
+	"hint: btrmesh space\nhint: sudo btrmesh task edit {task} --keep-source 1"
 
 // freeTargetSpace explains how to free space in a target pool.
 const freeTargetSpace = "replicas use {replicas}, including {own} from {source}; the rest is local data of {target}\n" +
-	"hint: on {target}: btrmesh replica list\n" +
-	"hint: on {target}, to free old snapshots: sudo btrmesh snapshot delete REPLICA --before '90 days ago' --dry-run\n" +
-	"hint: on {target}, if a replica is no longer needed: sudo btrmesh replica delete REPLICA"
+	"deleting the snapshots of {crowded} before {before} frees about {frees}\n" +
+	"hint: on {target}: btrmesh space\n" +
+	"hint: on {target}: sudo btrmesh snapshot delete {crowded} --before {before}\n" +
+	"hint: to keep fewer snapshots, on {source}: sudo btrmesh task edit {task} --keep-target last=12,daily=7 --dry-run"
 
 // resolveClone explains how to resolve a duplicate of this appliance's key.
 const resolveClone = "stop btrmesh on the clone, remove its state directory and pair it again\n" +

@@ -219,7 +219,7 @@ func (e Explainer) protocolMismatch(err *wire.ProtocolError) *control.Error {
 // inject a command into the hints.
 func (e Explainer) Refusal(refusal *wire.Refusal, from string) *control.Error {
 	args := []any{"from", from, "why", strings.TrimSuffix(refusal.Text, ".")}
-	for _, figure := range []string{"free", "need", "reserve", "used", "enough", "pools", "replicas", "own"} {
+	for _, figure := range []string{"free", "need", "reserve", "used", "enough", "pools", "replicas", "own", "crowded", "before", "frees"} {
 		args = append(args, figure, refusal.Args[figure])
 	}
 	if since, err := time.Parse(time.DateOnly, refusal.Args["since"]); err == nil {

@@ -17,6 +17,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"test-alert": (*Server).sendTestAlert,
 	"cancel-job": (*Server).cancelJob,
 	"close-job":  (*Server).closeJob,
+	"purge":      (*Server).purge,
 
 	"add-channel":      (*Server).addChannel,
 	"add-mail-channel": (*Server).addMailChannel,

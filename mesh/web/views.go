@@ -41,6 +41,7 @@ var views = []view{
 	{path: "/files/samba", name: "samba", tab: "/shares", data: (*Server).samba},
 	{path: "/appliances", name: "appliances", tab: "/appliances", data: (*Server).appliances, live: true},
 	{path: "/pools", name: "pools", tab: "/pools", data: (*Server).pools, live: true},
+	{path: "/space", name: "space", tab: "/pools", data: (*Server).space},
 	{path: "/alerts", name: "alerts", tab: "/alerts", data: (*Server).alerts},
 	{path: "/doctor", name: "doctor", tab: "/doctor", data: (*Server).doctor},
 }

@@ -21,8 +21,8 @@ type Entry struct {
 	recordErr error // its pins are unknown
 }
 
-// subvolumeID returns the ID by which mounts refer to e.
-func (e Entry) subvolumeID() uint64 { return cmp.Or(e.Source.ID, e.Received.ID) }
+// SubvolumeID returns the ID by which mounts refer to e.
+func (e Entry) SubvolumeID() uint64 { return cmp.Or(e.Source.ID, e.Received.ID) }
 
 // isCopy reports whether e is a source snapshot of a received snapshot, as a relay or a restore holds.
 func (e Entry) isCopy() bool { return e.Source.ID != 0 && e.Origin != e.Local }

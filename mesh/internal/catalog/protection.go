@@ -39,7 +39,7 @@ func (p protections) of(e Entry) Objection {
 		return Pinned
 	case e.Abandoned:
 		return Abandoned
-	case p.mounted[e.subvolumeID()]:
+	case p.mounted[e.SubvolumeID()]:
 		return Mounted
 	case p.wanted[e.Local], p.inUse != nil && p.inUse.Has(e.Local):
 		return BeingRead

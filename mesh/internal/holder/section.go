@@ -31,6 +31,7 @@ const (
 	Snapshots Section = "snapshots" // control.Snapshot, of one of the caller's replicas
 	Holdings  Section = "holdings"  // Replica, those that the caller may read
 	Records   Section = "records"   // Record, of one of those
+	Space     Section = "space"     // space.Pool, one for each of the caller's replicas
 )
 
 // Request is the JSON body of a wire.QueryStatus.

@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/space"
 	"btrmesh/mesh/internal/view"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
@@ -56,6 +57,7 @@ type Deps struct {
 	Config
 	View  *view.Service
 	Guard *guard.Service
+	Space *space.Service
 }
 
 // Service watches one appliance. It is safe for concurrent use.

@@ -43,7 +43,28 @@ func (svc *Service) PoolConditions(v pools.View, inUse bool, h btrfs.Health, unr
 	case v.Problem != "" && v.State != control.PoolReadOnly && isMissed: // healthConditions explains read-only pools
 		list = append(list, view.Condition(codePoolGone, v.Name, control.Degraded, v.Hints, "%s.", v.Problem))
 	}
-	return append(list, healthConditions(v.Name, v.Path, v.Mount, inUse, h)...)
+	list = append(list, healthConditions(v.Name, v.Path, v.Mount, inUse, h)...)
+	return svc.withShortage(list, v, h)
+}
+
+// withShortage adds the deletions that make room to the warning about low space. It also gives that warning
+// for a pool that has more than its reserve, but too little for a run.
+func (svc *Service) withShortage(list []control.Condition, v pools.View, h btrfs.Health) []control.Condition {
+	if h.ReadOnly || h.Total == 0 {
+		return list
+	}
+	missing := svc.Space.Missing(v.Name, h.Space)
+	if missing == 0 {
+		return list
+	}
+	hints := view.ReliefHints(svc.Space.KnownRelief(v.UUID))
+	i := slices.IndexFunc(list, func(c control.Condition) bool { return c.Code == codeLowSpace })
+	if i < 0 {
+		return append(list, view.Condition(codeLowSpace, v.Name, control.Degraded, hints,
+			"pool %s has %s free, and needs about %s more to receive a waiting run.", v.Name, control.Size(h.Free), control.Size(missing)))
+	}
+	list[i].Hints = append(hints, list[i].Hints...)
+	return list
 }
 
 // healthConditions converts the btrfs health of a pool to conditions. mount is the command

@@ -24,7 +24,7 @@ const savedPinDuration = 30 * 24 * time.Hour
 
 // savedPin returns the pin for the state that a plan replaces.
 func (svc *Service) savedPin(p *revertPlan) model.Pin {
-	pin := model.Pin{Kind: model.PinManual, Note: "state before the " + string(p.kind), CreatedAt: svc.Now()}
+	pin := model.Pin{Kind: model.PinManual, Note: model.NoteSavedState + string(p.kind), CreatedAt: svc.Now()}
 	if !p.keepSaved {
 		pin.Until = pin.CreatedAt.Add(savedPinDuration)
 	}
@@ -84,7 +84,7 @@ func (svc *Service) begin(ctx context.Context, p *revertPlan) (model.Reversion, 
 }
 
 func interruptedNote(r model.Reversion) string {
-	return "state during the interrupted " + describeKind(r.Kind)
+	return model.NoteInterruptedState + describeKind(r.Kind)
 }
 
 func (svc *Service) pinAll(pool *pools.Pool, snapshots []btrfs.Snapshot, pin model.Pin) error {

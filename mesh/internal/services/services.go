@@ -26,6 +26,7 @@ import (
 	"btrmesh/mesh/internal/roster"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/source"
+	"btrmesh/mesh/internal/space"
 	"btrmesh/mesh/internal/storage"
 	"btrmesh/mesh/internal/target"
 	"btrmesh/mesh/internal/tasks"
@@ -96,6 +97,7 @@ type Set struct {
 	Doctor     *doctor.Service
 	Roster     *roster.Service
 	Storage    *storage.Service
+	Space      *space.Service
 	Apply      *apply.Service
 }
 
@@ -132,6 +134,7 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Started: a.Started, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools,
 		Catalog: s.Catalog, Runs: a.Runs, Fresh: a.Fresh, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Now: a.Now,
 		Expected: expected, Guard: s.Guard, Gate: gate, Inventory: s.Inventory, Ended: a.Ended,
+		Relieve: func(ctx context.Context, pool *pools.Pool) (target.Relief, bool) { return s.Space.Relieve(ctx, pool) },
 	})
 	s.Holders = holder.New(holder.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
@@ -140,10 +143,6 @@ func New(a Appliance) *Set {
 	s.View = view.New(view.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Started: a.Started, Store: a.Store, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
 		Limits: a.Limits, Members: a.Members, Peers: a.Peers, Net: a.Net, Log: a.Log, Zone: a.Zone, Inventory: s.Inventory,
-	})
-	s.Monitor = monitor.New(monitor.Deps{
-		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
-		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard,
 	})
 	s.Snapshots = snapshots.New(snapshots.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Members: a.Members, Peers: a.Peers,
@@ -160,6 +159,14 @@ func New(a Appliance) *Set {
 		Members: a.Members, Catalog: s.Catalog, Explain: s.View.Shortage,
 		Me: a.Me, Name: a.Name, Started: a.Started, Store: a.Store, Pools: a.Pools, Peers: a.Peers, Contact: s.Contact,
 		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Placing: placing, Inventory: s.Inventory, Tasks: s.Tasks,
+	})
+	s.Space = space.New(space.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Contact: s.Contact,
+		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Policies: s.Policies, Target: s.Target,
+	})
+	s.Monitor = monitor.New(monitor.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
+		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space,
 	})
 	s.Verify = verify.New(verify.Deps{
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Net: a.Net,

@@ -64,6 +64,8 @@ func (svc *Service) Receive(ctx context.Context, in *stream.Inbound) {
 	full, err := false, r.converse(ctx)
 	if err != nil {
 		full = r.fail(ctx, err)
+	} else {
+		svc.shortages.Delete(r.route())
 	}
 	svc.Ended(ctx, r.run)
 	_, postponed := svc.postponed.LoadAndDelete(r.replicaID())
@@ -225,6 +227,7 @@ func (r *receiving) accept(ctx context.Context) error {
 	if no := r.room.Refuse(b.EstimateBytes); no != nil {
 		return no
 	}
+	r.svc.shortages.Delete(r.route())
 	rec := r.run.Stored()
 	rec.State, rec.Kind, rec.Parent, rec.EstimateBytes = state.Sending, protocol.KindOf(b.Parent), b.Parent, b.EstimateBytes
 	rec.Snapshot, rec.SnapshotUUID = btrfs.SnapshotName(b.Taken), b.Snapshot

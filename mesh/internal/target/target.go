@@ -41,6 +41,8 @@ type Deps struct {
 	Guard     *guard.Service
 	Gate      *Gate
 	Inventory *inventory.Service
+	// Relieve returns the first deletion that makes room in a full pool, or false if there is none.
+	Relieve func(context.Context, *pools.Pool) (Relief, bool)
 	// Ended is called when a run is over, whatever its result.
 	Ended func(context.Context, *runs.Run)
 }
@@ -49,6 +51,7 @@ type Deps struct {
 type Service struct {
 	Deps
 
+	shortages sync.Map // from inventory.Route to shortage
 	postponed sync.Map // the keys are the inventory.ReplicaIDs that pruneNested has left to a run in progress
 }
 
