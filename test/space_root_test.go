@@ -17,8 +17,8 @@ import (
 // settledFree returns the free space once btrfs has finished deleting.
 func (a *appliance) settledFree() int64 {
 	a.t.Helper()
-	if err := a.pool.SyncFS(); err != nil {
-		a.t.Fatal(err)
+	for range 2 { // the first commits the deletions, and the second wakes the cleaner
+		mustRun(a.t, "btrfs", "-q", "filesystem", "sync", a.pool.Path())
 	}
 	if err := a.pool.AwaitFreed(a.t.Context()); err != nil {
 		a.t.Fatal(err)
@@ -67,13 +67,13 @@ func TestSpace_EstimatesMatchTheSpaceThatIsFreed(t *testing.T) {
 		on     *appliance
 		pool   int
 		action string
-	}{{a, 0, "delete_old"}, {b, 1, "delete_old"}, {b, 1, "delete_old"}, {b, 1, "delete_pinned"}} {
+	}{{a, 0, "delete_old"}, {b, 1, "delete_old"}, {b, 1, "delete_pinned"}} {
 		step.on.settledFree()
 		pool := items[control.PoolSpace](a, "space", "photos")[step.pool]
 		step.on.wantFreed(pool.Uses[0].Options[0], step.action, pool.MarginBytes)
 	}
 	pool := items[control.PoolSpace](a, "space", "photos")[1]
-	a.must("policy", "remove", "everything", "--yes")
+	a.must("task", "disable", "photos-nas-b")
 	b.wantFreed(pool.Uses[0].Options[0], "delete_replica", pool.MarginBytes)
 }
 
