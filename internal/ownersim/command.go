@@ -19,12 +19,15 @@ const commandTimeout = 10 * time.Minute
 // become commands, so the same checks apply to them.
 type command struct {
 	on              *node
-	verb            string // such as "task add"
-	object, operand string // the positional arguments
+	verb            string   // such as "task add"
+	object, operand string   // the positional arguments
+	more            []string // further shares
 
 	as, to, pool, snapshot, schedule           string
 	full, release, deep, lost, all, undo, keep bool
 	recursive, allowMissing, skipDamaged, wait bool
+	from                                       string
+	beforeAlarm, resume, yes                   bool
 	shares, exclude                            []string
 	copies, pinSeconds                         int64
 	settings                                   control.TaskSettings
@@ -34,9 +37,12 @@ type command struct {
 // oneWordVerbs are the commands without a subcommand.
 var oneWordVerbs = []string{"protect", "sync", "restore", "ping", "status", "history", "doctor", "space", "recover", "apply"}
 
+// shareVerbs are the commands that take any number of shares.
+var shareVerbs = []string{"protect", "sync", "rollback", "handover", "failover", "failback", "acknowledge"}
+
 func parse(n *node, words []string) (command, error) {
 	verbLength := 2
-	if slices.Contains(oneWordVerbs, words[0]) {
+	if slices.Contains(oneWordVerbs, words[0]) || slices.Contains(shareVerbs, words[0]) {
 		verbLength = 1
 	}
 	c := command{on: n, verb: strings.Join(words[:verbLength], " ")}
@@ -46,6 +52,10 @@ func parse(n *node, words []string) (command, error) {
 			*argument = words[0]
 			words = words[1:]
 		}
+	}
+	for slices.Contains(shareVerbs, c.verb) && len(words) > 0 && !strings.HasPrefix(words[0], "--") {
+		c.more = append(c.more, words[0])
+		words = words[1:]
 	}
 	if c.readOnly() {
 		return c, nil // its options have no effect
@@ -65,14 +75,14 @@ func (c *command) flags() *flag.FlagSet {
 	flags.SetOutput(io.Discard)
 	for name, value := range map[string]*string{
 		"as": &c.as, "to": &c.to, "pool": &c.pool, "snapshot": &c.snapshot, "schedule": &c.schedule,
-		"keep-target": &c.settings.KeepTarget,
+		"keep-target": &c.settings.KeepTarget, "from": &c.from,
 	} {
 		flags.StringVar(value, name, "", "")
 	}
 	for name, value := range map[string]*bool{
 		"full": &c.full, "release": &c.release, "deep": &c.deep, "lost": &c.lost, "all": &c.all, "undo": &c.undo,
 		"keep-tasks": &c.keep, "recursive": &c.recursive, "allow-missing": &c.allowMissing, "skip-damaged": &c.skipDamaged,
-		"wait": &c.wait,
+		"wait": &c.wait, "before-alarm": &c.beforeAlarm, "resume": &c.resume, "yes": &c.yes,
 	} {
 		flags.BoolVar(value, name, false, "")
 	}
@@ -152,7 +162,9 @@ func (s *sim) interrupt(victim, n *node, words ...string) error {
 	}()
 	defer func() { <-killed }() // also if a check ends the test
 	s.note(victim, "power off in %s", delay)
+	s.killing = true
 	err := s.runIn(ctx, n, words...)
+	s.killing = false
 	<-killed
 	if err != nil {
 		s.Tally.add("checked: killed command")
@@ -185,6 +197,14 @@ func (s *sim) execute(ctx context.Context, c command) error {
 		return s.execSync(ctx, c)
 	case c.verb == "restore":
 		return s.execRestore(ctx, c)
+	case c.verb == "rollback":
+		return s.execRollback(ctx, c)
+	case c.verb == "handover":
+		return s.execHandOver(ctx, c)
+	case c.verb == "failover", c.verb == "failback":
+		return s.execTakeOver(ctx, c)
+	case c.verb == "acknowledge":
+		return s.execAcknowledge(ctx, c)
 	case group == "task":
 		return s.execTask(ctx, c)
 	case group == "replica":

@@ -33,6 +33,7 @@ type volume struct {
 	content
 	place
 	corrupt bool
+	torn    bool // it mixes the files of two states, and its content is zero
 }
 
 func (v volume) isShare() bool { return !strings.HasPrefix(v.Path, btrfs.DirName+"/") }

@@ -30,7 +30,7 @@ func parseSeconds(text string) (int64, error) {
 }
 
 func (c *command) shareNames() []string {
-	return filter([]string{c.object, c.operand}, func(name string) bool { return name != "" })
+	return filter(append([]string{c.object, c.operand}, c.more...), func(name string) bool { return name != "" })
 }
 
 // execProtect expects a repetition to change nothing.

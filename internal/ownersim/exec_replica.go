@@ -19,6 +19,8 @@ func (s *sim) execReplica(ctx context.Context, c command) error {
 		return s.execRepair(ctx, c)
 	case "replica delete":
 		return s.execDeleteReplica(ctx, c)
+	case "replica guard":
+		return s.execSetGuard(ctx, c)
 	case "replica acknowledge":
 		s.acknowledge(c)
 		return errorOf(call(ctx, c.on, control.RouteReplicaAcknowledge, c.object, control.AcknowledgeReplica{Snapshot: c.operand}))

@@ -120,7 +120,7 @@ func (s *sim) execRecover(ctx context.Context, c command) error {
 		}
 		s.Tally.add("checked: recovered share")
 		for _, head := range before.heads() {
-			isNewer := head.content != share.content && s.includes(head.content, share.content) && share.family != 0
+			isNewer := head.content != share.content && s.includes(head.content, share.content) && share.family != 0 && !s.revived[share.content]
 			isInherited := head.sender() == c.on.Name()
 			if isNewer && isInherited && err == nil && head.reachable() && s.trusted(head) {
 				s.fail("a recovery ignored the newer %s: %s", head, share)

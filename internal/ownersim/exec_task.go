@@ -69,7 +69,7 @@ func (s *sim) execAddTask(ctx context.Context, c command) error {
 
 // adopt notes that the owner has done something that may replicate the share with the given name.
 func (s *sim) adopt(n *node, name string) {
-	name = strings.TrimPrefix(strings.TrimPrefix(name, Pool+":"), USB+":")
+	name = withoutPool(name)
 	for _, share := range s.disks.shares(n) {
 		if share.Path == name || isInside(share.Path, name) {
 			delete(s.private, share.UUID)

@@ -81,12 +81,15 @@ type configuration struct {
 	granted  map[grantID]bool // now or earlier
 	accepted map[string]bool  // the appliances to which it may send
 	draining map[string]bool  // by holder
+
+	returning map[string]bool  // the appliances to which a failback may give a grant
+	limited   map[grantID]bool // the grants that a failback has given
 }
 
 func newConfiguration() configuration {
 	return configuration{
 		tasks: map[string]taskSetting{}, grants: map[grantID]grant{}, granted: map[grantID]bool{},
-		accepted: map[string]bool{}, draining: map[string]bool{},
+		accepted: map[string]bool{}, draining: map[string]bool{}, returning: map[string]bool{}, limited: map[grantID]bool{},
 	}
 }
 

@@ -54,6 +54,7 @@ type part struct {
 type moment struct {
 	share   btrfs.UUID
 	content content
+	order   uint64   // increases with each snapshot of the share
 	layouts []layout // one, or two if the owner changed the share at about that time
 }
 

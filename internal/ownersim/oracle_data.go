@@ -2,6 +2,7 @@ package ownersim
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -20,7 +21,7 @@ func (s *sim) observe() (changed bool) {
 		}
 	}
 	for _, v := range s.disks {
-		if !v.isShare() {
+		if !v.isShare() && !v.torn {
 			s.checkSnapshot(v, before)
 		}
 	}
@@ -50,20 +51,33 @@ func (s *sim) identify(d btrfstest.Dumped, p place) volume {
 			v.content = c
 		}
 	}
+	err := s.checkFiles(v)
+	if err != nil && s.mayBeTorn(v) {
+		s.torn[v.UUID] = !v.isShare()
+		return volume{Dumped: d, place: p, torn: true}
+	}
+	if err != nil {
+		s.fail("%v", err)
+	}
+	return v
+}
+
+// checkFiles returns an error unless the files of v are those of its content.
+func (s *sim) checkFiles(v volume) error {
 	want := s.revisions[v.content].files
-	for name, data := range d.Files {
+	for name, data := range v.Files {
 		if _, expected := want[name]; !expected && data != "" { // a new file is empty at first
-			s.fail("%s has the unexpected file %q: %.40q", v, name, data)
+			return fmt.Errorf("%s has the unexpected file %q: %.40q", v, name, data)
 		}
 	}
 	for name, data := range want {
-		got := d.Files[name]
+		got := v.Files[name]
 		lostToRot := name == payloadFile && s.rotten[v.family] && (v.corrupt || got == "")
 		if got != data && !lostToRot {
-			s.fail("%s is incomplete: %q has %.40q, want %.40q", v, name, got, data)
+			return fmt.Errorf("%s is incomplete: %q has %.40q, want %.40q", v, name, got, data)
 		}
 	}
-	return v
+	return nil
 }
 
 // checkSnapshot checks that a snapshot is a state of its own share, equal on all disks and for ever.
@@ -99,7 +113,16 @@ func (s *sim) checkNewSnapshot(v volume, before volumes) {
 
 // momentOf describes the share of a snapshot that was taken since the disks were as in before.
 func (s *sim) momentOf(v volume, before volumes) moment {
-	m := moment{share: cmp.Or(v.ShareUUID, v.ParentUUID), content: v.content}
+	m := moment{share: cmp.Or(v.ShareUUID, v.ParentUUID), content: v.content, order: 1}
+	if original, exists := s.disks.find(v.Origin()); exists {
+		m.order = original.ID
+	} else { // it was sent and deleted since the last look, so it follows all that were there
+		for _, earlier := range before {
+			if s.shareOf(earlier) == m.share {
+				m.order = max(m.order, s.moments[earlier.Origin()].order)
+			}
+		}
+	}
 	for _, disks := range []volumes{before, s.disks} {
 		if share, exists := disks.find(m.share); exists {
 			m.layouts = append(m.layouts, s.layoutOf(disks, share))
@@ -186,7 +209,7 @@ func (s *sim) checkPruning(v volume) {
 
 // checkUnpinned fails if btrmesh deleted a pinned snapshot.
 func (s *sim) checkUnpinned(deleted volume) {
-	if s.pinned[deleted.UUID] != "" {
+	if s.pinned[deleted.UUID] != "" && !s.hasPinExpired(deleted) {
 		s.fail("a pinned snapshot was deleted: %s", deleted)
 	}
 }

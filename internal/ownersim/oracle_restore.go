@@ -18,6 +18,9 @@ type restoration struct {
 // checkShare checks that only the owner changes a share, and that a new one holds the requested data.
 func (s *sim) checkShare(v volume) {
 	s.names[v.Path] = true
+	if s.followReversion(v) {
+		return
+	}
 	if want, known := s.contents[v.UUID]; known {
 		if v.content != want {
 			s.fail("live data was overwritten: %s held %v", v, want)
@@ -71,7 +74,7 @@ func (s *sim) matches(got, want layout, request restoration) bool {
 	for name, original := range want {
 		restored := got[name].content // zero for an empty subvolume or directory
 		mayBeEmpty := request.allowMissing || original.private || s.waived[original.family]
-		isNewer := request.newest && s.includes(restored, original.content)
+		isNewer := request.newest && s.follows(restored, original.content)
 		if restored != original.content && !isNewer && (restored != content{} || !mayBeEmpty) {
 			return false
 		}
@@ -84,6 +87,9 @@ func (s *sim) matches(got, want layout, request restoration) bool {
 func (s *sim) candidates(history volumes, share btrfs.UUID, name string) volumes {
 	if name != "" {
 		return filter(history, func(v volume) bool { return v.snapshotName() == name })
+	}
+	if s.reverted[share] {
+		return s.newestAfterReversion(history, share)
 	}
 	var newest int
 	for _, v := range history {

@@ -75,6 +75,9 @@ func (s *sim) checkSafe(p control.Protection) error {
 	} else if !exists {
 		return fmt.Errorf("a share that is gone is shown as safe: %s on %s", p.Share, p.Appliance)
 	}
+	if slices.ContainsFunc(s.disks.tree(share), func(v volume) bool { return v.torn }) {
+		return fmt.Errorf("a half-restored share is shown as safe: %s", share)
+	}
 	places := s.placesOf(share)
 	for _, part := range s.disks.parts(share) {
 		if !s.waived[part.family] && !s.private[part.UUID] && part.family != 0 {
@@ -151,6 +154,9 @@ func (s *sim) checkSettings(n *node, st control.Status) {
 		for _, source := range s.members() {
 			id := grantID{pool.Name, source.Name()}
 			got, isShown := shown[id]
+			if isShown {
+				n.noteReturnGrant(id)
+			}
 			want, isGiven := n.grants[id]
 			if got != want || isShown != isGiven {
 				s.fail("a grant changed: %s has %+v, want %+v", n.Name(), shown, n.grants)

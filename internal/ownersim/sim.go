@@ -42,6 +42,7 @@ type node struct {
 	wrongClock bool
 	restores   map[string]restoration // by the name of the requested share
 	heirs      map[string]string      // by lost appliance: the successor to which this one gave its replicas
+	reversion  *reversion             // the rollback, failover or failback that has not ended
 	recovering bool                   // any restored share may appear
 }
 
@@ -49,6 +50,7 @@ type sim struct {
 	Config
 	intent
 	ledger
+	reversions
 
 	t      *testing.T
 	random *rand.Rand
@@ -67,6 +69,7 @@ type sim struct {
 	settledAfter int // entries of the log
 
 	poweredAt time.Time // when an appliance last stopped or started
+	killing   bool      // a kill may interrupt the running command
 	refusal   *refusal  // the last failed command of this step
 }
 
@@ -74,6 +77,7 @@ type sim struct {
 func Run(t *testing.T, c Config, appliances ...Appliance) {
 	t.Helper()
 	s := &sim{Config: c, t: t, random: rand.New(rand.NewPCG(c.Seed, 0)), intent: newIntent(), ledger: newLedger()}
+	s.reversions = newReversions()
 	for _, a := range appliances {
 		s.nodes = append(s.nodes, &node{
 			Appliance: a, configuration: newConfiguration(), restores: map[string]restoration{}, heirs: map[string]string{},

@@ -14,6 +14,7 @@ func (s *sim) tidy() {
 	s.note(s.at, "tidy up after: %s", s.disorder)
 	s.Tally.add("tidy up")
 	s.restoreService()
+	s.widenGrants()
 	s.unpinAll()
 	s.acknowledgeAlarms()
 	targets := map[btrfs.UUID]*node{}
