@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -227,5 +228,36 @@ func TestPurge_ExplainsAHandedOverShare(t *testing.T) {
 		}
 		a.wantWritable(false, "photos")
 		a.wantOnlyShares(1)
+	})
+}
+
+func TestPurge_FailsUntilEveryPoolIsClean(t *testing.T) {
+	withProtectedPhotos(t, func(_, b *member) {
+		b.volume.unmount(syscall.ENOENT)
+		purged, err := b.Purge(b.ctx(), control.Purge{})
+		b.check(err)
+		if purged.Error == nil || purged.Blocked || len(purged.Grants) != 1 {
+			t.Fatalf("purged: %+v", purged)
+		}
+		b.volume.unmount(nil)
+		purged, err = b.Purge(b.ctx(), control.Purge{})
+		if err != nil || purged.Error != nil {
+			t.Fatalf("purged: %+v, %v", purged, err)
+		}
+		b.wantOnlyShares(0)
+	})
+}
+
+func TestPurge_KeepsTheSnapshotsOfAHalfRestoredShare(t *testing.T) {
+	withProtectedPhotos(t, func(a, b *member) {
+		first := b.newestName(a, "photos")
+		a.rewriteVideo("b")
+		a.fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Err: syscall.EIO, Every: true})
+		a.tryRollback(control.Rollback{Shares: []string{"photos"}, To: first})
+		_, err := a.Purge(a.ctx(), control.Purge{})
+		wantCode(t, err, control.CodePoolInUse)
+		a.fake.Heal()
+		a.rollBack("photos", first)
+		a.wantFile("photos", "video", strings.Repeat("a", 1000))
 	})
 }

@@ -49,6 +49,7 @@ func newFake(ctx context.Context, socket string, access control.Access) (*fake, 
 	f.register(s)
 	registerEveryday(s)
 	registerAlerts(s)
+	registerSpace(s)
 	done := make(chan error, 1)
 	l, err := control.Listen(ctx, socket)
 	if err != nil {
