@@ -37,6 +37,7 @@ func (m *member) rewriteVideo(letters string) {
 }
 
 func withProtectedPhotos(t *testing.T, test func(a, b *member)) {
+	t.Helper()
 	withUncheckedCluster(t, 2, func(f *cluster) {
 		a, b := f.nodes[0], f.nodes[1]
 		pairNodes(a, b)
