@@ -1,6 +1,8 @@
 package state
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
@@ -9,6 +11,7 @@ import (
 )
 
 // Grant allows a peer to write replicas into a local pool. There is at most one per peer and pool.
+// If Peer is AllMembers, each member gets the limits separately.
 type Grant struct {
 	Peer       certs.ID      `cbor:"1,keyasint,omitzero"`
 	Pool       btrfs.UUID    `cbor:"2,keyasint,omitzero"`
@@ -20,6 +23,70 @@ type Grant struct {
 
 	GuardPercent int64 `cbor:"70,keyasint,omitzero"` // threshold of the mass-change guard; 0: the default
 	GuardOff     bool  `cbor:"71,keyasint,omitzero"`
+
+	// Except lists the peers that a grant for all members leaves out. They are not grants of their own, which an
+	// earlier release would take for permissions.
+	Except []certs.ID `cbor:"130,keyasint,omitzero"`
+}
+
+// AllMembers returns the Peer of a grant for all members. It is a text rather than the ID of a key, so an
+// earlier release sees a grant to an appliance that does not exist.
+func AllMembers() (id certs.ID) {
+	copy(id[:], "all members")
+	return id
+}
+
+// IsForAll reports whether g is the grant for all members.
+func (g Grant) IsForAll() bool { return g.Peer == AllMembers() }
+
+// For returns a grant to one peer with the limits of g.
+func (g Grant) For(peer certs.ID) Grant {
+	g.Peer = peer
+	g.Except = nil
+	return g
+}
+
+// GrantFor returns the grant that applies to a peer in a pool: its own, or else the one for all members.
+// Every decision about access and limits uses it. The transport admits only members, so it does not check membership.
+func (tx *Tx) GrantFor(peer certs.ID, pool btrfs.UUID) (Grant, bool, error) {
+	own, exists, err := tx.Grant(peer, pool)
+	if err != nil || exists {
+		return own, exists, err
+	}
+	general, exists, err := tx.Grant(AllMembers(), pool)
+	if err != nil || !exists {
+		return Grant{}, false, err
+	}
+	me, err := tx.Appliance()
+	if err != nil {
+		return Grant{}, false, fmt.Errorf("read appliance: %w", err)
+	}
+	if peer == me.ID || slices.Contains(general.Except, peer) {
+		return Grant{}, false, nil
+	}
+	return general, true, nil
+}
+
+// GrantsFor returns the result of GrantFor for each pool in which a peer has one.
+func (tx *Tx) GrantsFor(peer certs.ID) ([]Grant, error) {
+	grants, err := tx.GrantsTo(peer)
+	if err != nil {
+		return nil, err
+	}
+	general, err := tx.GrantsTo(AllMembers())
+	if err != nil {
+		return nil, err
+	}
+	for _, candidate := range general {
+		g, applies, err := tx.GrantFor(peer, candidate.Pool)
+		if err != nil {
+			return nil, err
+		}
+		if applies && g.IsForAll() {
+			grants = append(grants, g)
+		}
+	}
+	return grants, nil
 }
 
 // Allows reports whether the grant covers the named share. A listed share includes the subvolumes inside it.
@@ -27,7 +94,7 @@ func (g Grant) Allows(share string) bool {
 	return model.AllowedShares{Names: g.Shares}.Allows(share)
 }
 
-// Grant returns the grant for peer and pool, and whether it exists.
+// Grant returns the grant that is stored for peer and pool, and whether it exists. See also GrantFor.
 func (tx *Tx) Grant(peer certs.ID, pool btrfs.UUID) (Grant, bool, error) {
 	return get[Grant](tx, keyOf(kindGrant, peer[:], pool[:]))
 }

@@ -19,7 +19,7 @@ import (
 //	01 ‖ 02 ‖ name                          AlertChannel
 //	01 ‖ 08 ‖ pool                          SpaceHistory
 //	02 ‖ peer                               Peer
-//	03 ‖ peer ‖ pool                        Grant
+//	03 ‖ peer ‖ pool                        Grant; see also AllMembers
 //	04 ‖ task                               Task
 //	05 ‖ 01 ‖ task ‖ 00 ‖ number            Run, sent; number is uint64
 //	05 ‖ 02 ‖ peer ‖ task ‖ 00 ‖ number     Run, received

@@ -112,12 +112,12 @@ var meshDocs = map[string]commandDoc{
 	},
 	"pool allow": {
 		summary:  "Allow an appliance to replicate into a pool",
-		details:  "Run it on the target. Limits that you omit keep their values.",
-		examples: []string{"sudo btrmesh pool allow tank nas-a --quota 2T --min-keep 30d"},
+		details:  "Run it on the target. Limits that you omit keep their values. A grant to one member takes precedence over --all-members.",
+		examples: []string{"sudo btrmesh pool allow tank nas-a --quota 2T --min-keep 30d", "sudo btrmesh pool allow tank --all-members --quota 500G"},
 	},
 	"pool deny": {
 		summary:  "Revoke an appliance's access to a pool",
-		details:  "Its transfers into the pool stop. Its replicas are kept.",
+		details:  "Its transfers into the pool stop, even if the pool is granted to all members. Its replicas are kept.",
 		examples: []string{"sudo btrmesh pool deny tank nas-a"},
 	},
 	"pool adopt": {

@@ -13,15 +13,18 @@ import (
 	"btrmesh/mesh/control"
 )
 
+const flagAllMembers boolFlag = "all-members"
+
 var flagGuard = newParsedFlag("guard", input.PercentOrOff)
 
 func poolCommand() *cli.Command {
-	grant := []string{"POOL", "APPLIANCE"}
+	grant := []string{"POOL", "[APPLIANCE]"}
 	return group("pool",
 		leaf{name: "list", flags: scopeFlags(), slow: true, run: runPoolList},
 		leaf{
 			name: "allow", args: grant, dry: true, run: runPoolAllow,
 			flags: []cli.Flag{
+				flagAllMembers.define("allow all present and future members instead of one; the limits apply to each"),
 				flagGrantQuota.define("limit its replicas to `SIZE` (500G, 2T), or off"),
 				flagShares.define("allow only this `SHARE` and the subvolumes inside it (repeatable), or off for all shares"),
 				flagAddShares.define("add `SHARE` to the allowed shares (repeatable)"),
@@ -29,7 +32,10 @@ func poolCommand() *cli.Command {
 				flagGuard.define("warn and pin when `PERCENT` of a share's files are lost in a day (initially 30), or off"),
 			},
 		},
-		leaf{name: "deny", args: grant, dry: true, run: runPoolDeny},
+		leaf{
+			name: "deny", args: grant, dry: true, run: runPoolDeny,
+			flags: []cli.Flag{flagAllMembers.define("end the grant for all members; grants to single members stay")},
+		},
 		leaf{
 			name: "adopt",
 			args: grant[:1], dry: true, run: runPoolAdopt,
@@ -72,7 +78,7 @@ func runPoolList(s *session) error {
 		notes = append(notes, poolNotes(p, "")...)
 		return row{p.Self, []cell{
 			textCell(p.Appliance), textCell(p.Name), textCell(p.Path), s.bytes(p.SizeBytes), s.bytes(p.FreeBytes),
-			textCell(p.Profile), textCell(s.Grants(p.ReceivesFrom)), intCell(p.Replicas),
+			textCell(p.Profile), textCell(s.Writers(p)), intCell(p.Replicas),
 		}}
 	})
 	return s.list(a.Head, a.Raw, t,
@@ -104,9 +110,28 @@ func runShareList(s *session) error {
 		})
 }
 
+// checkGrantee requires an appliance or --all-members.
+func (s *session) checkGrantee(command string) error {
+	if s.arg(1) == "" && !s.has(flagAllMembers) {
+		return control.Usage("%s needs APPLIANCE or --all-members.", command).Hint("btrmesh " + command + " --help")
+	}
+	return nil
+}
+
+// grantCommand returns the command, pool allow or pool deny, for the grant that c is about.
+func grantCommand(verb string, c control.GrantChange) string {
+	if g := cmp.Or(c.Grant, c.Withdrawn); g != nil && g.AllMembers {
+		return shell.Command("sudo btrmesh pool %s %s --all-members", verb, c.Pool)
+	}
+	return shell.Command("sudo btrmesh pool %s %s %s", verb, c.Pool, c.Appliance)
+}
+
 func runPoolAllow(s *session) error {
+	if err := s.checkGrantee("pool allow"); err != nil {
+		return err
+	}
 	req := control.AllowPool{
-		Pool: s.arg(0), Appliance: s.arg(1), Dry: s.dry,
+		Pool: s.arg(0), Appliance: s.arg(1), AllMembers: s.has(flagAllMembers), Dry: s.dry,
 		QuotaBytes: s.number(flagGrantQuota), MinKeepSeconds: s.number(flagMinKeep),
 		Shares: s.many(flagShares), AddShares: s.many(flagAddShares), GuardPercent: s.number(flagGuard),
 	}
@@ -128,14 +153,14 @@ func runPoolAllow(s *session) error {
 		}
 	}
 	return ask(s, control.RoutePoolAllow, req, func(c control.GrantChange) []string {
-		deny := shell.Command("sudo btrmesh pool deny %s %s", c.Pool, c.Appliance)
+		deny := grantCommand("deny", c)
 		return []string{fmt.Sprintf("✓ %s may write into %s, %s. To end its access: %s", c.Appliance, c.Pool, s.Terms(c.Grant), deny)}
 	})
 }
 
 // allowCommand returns the command that restores a withdrawn grant with its limits.
 func allowCommand(c control.GrantChange) string {
-	parts := []string{shell.Command("sudo btrmesh pool allow %s %s", c.Pool, c.Appliance)}
+	parts := []string{grantCommand("allow", c)}
 	g := cmp.Or(c.Withdrawn, &control.Grant{})
 	if g.QuotaBytes != nil {
 		parts = append(parts, fmt.Sprintf("--quota %dB", *g.QuotaBytes))
@@ -154,16 +179,28 @@ func allowCommand(c control.GrantChange) string {
 		}
 		parts = append(parts, shell.Command("--share %s", share))
 	}
+	for _, name := range g.Except {
+		parts = append(parts, shell.Command("&& sudo btrmesh pool deny %s %s", c.Pool, name))
+	}
 	return strings.Join(parts, " ")
 }
 
 func runPoolDeny(s *session) error {
-	req := control.DenyPool{Pool: s.arg(0), Appliance: s.arg(1), Dry: s.dry}
+	if err := s.checkGrantee("pool deny"); err != nil {
+		return err
+	}
+	req := control.DenyPool{Pool: s.arg(0), Appliance: s.arg(1), AllMembers: s.has(flagAllMembers), Dry: s.dry}
 	return ask(s, control.RoutePoolDeny, req, func(c control.GrantChange) []string {
+		if c.Unchanged && req.AllMembers {
+			return []string{c.Pool + " has no grant for all members; nothing changed."}
+		}
 		if c.Unchanged {
 			return []string{c.Appliance + " has no access to " + c.Pool + "; nothing changed."}
 		}
 		text := "✓ " + c.Appliance + " may no longer write into " + c.Pool + "."
+		if req.AllMembers {
+			text = "✓ Only members with a grant of their own may now write into " + c.Pool + "."
+		}
 		if c.StoppedRuns > 0 {
 			text += " " + control.Count(c.StoppedRuns, "incoming run") + " stopped."
 		}

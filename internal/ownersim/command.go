@@ -28,6 +28,7 @@ type command struct {
 	recursive, allowMissing, skipDamaged, wait bool
 	from                                       string
 	beforeAlarm, resume, yes                   bool
+	allMembers                                 bool
 	shares, exclude                            []string
 	copies, pinSeconds                         int64
 	settings                                   control.TaskSettings
@@ -83,6 +84,7 @@ func (c *command) flags() *flag.FlagSet {
 		"full": &c.full, "release": &c.release, "deep": &c.deep, "lost": &c.lost, "all": &c.all, "undo": &c.undo,
 		"keep-tasks": &c.keep, "recursive": &c.recursive, "allow-missing": &c.allowMissing, "skip-damaged": &c.skipDamaged,
 		"wait": &c.wait, "before-alarm": &c.beforeAlarm, "resume": &c.resume, "yes": &c.yes,
+		"all-members": &c.allMembers,
 	} {
 		flags.BoolVar(value, name, false, "")
 	}

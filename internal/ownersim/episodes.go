@@ -71,6 +71,8 @@ var (
 
 	editGrant     = operation{"pool allow", harmless, (*sim).editGrant}
 	denyGrant     = operation{"pool deny", mishap, (*sim).denyGrant}
+	openToAll     = operation{"pool allow --all-members", harmless, (*sim).openToAll}
+	closeToAll    = operation{"pool deny --all-members", mishap, (*sim).closeToAll}
 	offerPool     = operation{"grant a pool unasked", harmless, (*sim).offerPool}
 	trust         = operation{"appliance trust", harmless, (*sim).trust}
 	drain         = operation{"appliance drain", mishap, (*sim).drain}
@@ -146,6 +148,8 @@ var routines = [][]operation{
 	{breakClock, update, correctClocks, update, restoreFile, inspectRestore},
 	{pin, shorten, breakClock, update, update, correctClocks, update, unpin},
 	{pin, fillTarget, update, lookAtSpace, unpin, freeSpace, run},
+	{pin, fillTarget, update, unpin, freeSpace, run},
+	{openToAll, reapply, secondCopy},
 	{offerPool, expel},
 	{offerPool, drain},
 	{offerPool, drain, trust},
@@ -168,6 +172,8 @@ var mishaps = [][]operation{
 	{editTask, update},
 	{editGrant, editGrant, update},
 	{denyGrant, update, paste},
+	{openToAll, denyGrant, update, paste},
+	{openToAll, addTask, editGrant, closeToAll, update},
 	{runFull},
 	{disable},
 	{enable},

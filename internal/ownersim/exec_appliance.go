@@ -11,11 +11,17 @@ import (
 
 func (s *sim) execAppliance(ctx context.Context, c command) error {
 	n := c.on
+	if c.allMembers {
+		return s.execAllMembers(ctx, c)
+	}
 	switch c.verb {
 	case "pool allow":
 		return s.execAllow(ctx, c)
 	case "pool deny":
 		delete(n.grants, grantID{c.object, c.operand})
+		if pool := n.open[c.object]; pool != nil {
+			pool.denied[c.operand] = true
+		}
 		return errorOf(call(ctx, n, control.RoutePoolDeny, c.object, control.DenyPool{Appliance: c.operand}))
 	case "pool adopt":
 		return errorOf(call(ctx, n, control.RoutePoolAdopt, c.object, control.AdoptPool{}))
@@ -59,7 +65,10 @@ func (s *sim) execAllow(ctx context.Context, c command) error {
 		return err
 	}
 	s.observe()
-	old := c.on.grants[id]
+	old, _ := c.on.grantOf(id)
+	if pool := c.on.open[id.pool]; pool != nil {
+		delete(pool.denied, id.source)
+	}
 	c.on.grants[id] = grant{cmp.Or(c.grant.quotaBytes, old.quotaBytes), cmp.Or(c.grant.minKeepSeconds, old.minKeepSeconds)}
 	return nil
 }
@@ -75,8 +84,9 @@ func (s *sim) execReplace(ctx context.Context, c command) error {
 	}
 	for _, pool := range []string{Pool, USB} {
 		heir := grantID{pool, c.operand}
-		inherited, had := c.on.grants[grantID{pool, c.object}]
-		if !had || c.operand == c.on.Name() {
+		inherited, had := c.on.grantOf(grantID{pool, c.object})
+		bothCovered := c.on.isCovered(grantID{pool, c.object}) && c.on.isCovered(heir)
+		if !had || bothCovered || c.operand == c.on.Name() {
 			continue
 		}
 		if own, has := c.on.grants[heir]; has { // it keeps its terms, but cannot prune the history sooner

@@ -84,12 +84,15 @@ type configuration struct {
 
 	returning map[string]bool  // the appliances to which a failback may give a grant
 	limited   map[grantID]bool // the grants that a failback has given
+
+	open map[string]*openPool // by pool
 }
 
 func newConfiguration() configuration {
 	return configuration{
 		tasks: map[string]taskSetting{}, grants: map[grantID]grant{}, granted: map[grantID]bool{},
 		accepted: map[string]bool{}, draining: map[string]bool{}, returning: map[string]bool{}, limited: map[grantID]bool{},
+		open: map[string]*openPool{},
 	}
 }
 

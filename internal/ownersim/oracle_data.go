@@ -202,7 +202,8 @@ func (s *sim) checkPruning(v volume) {
 	if head.family != v.family && head.family != 0 {
 		s.fail("the history of an earlier share was pruned: %s", v)
 	}
-	if age := time.Since(s.seenAt[v.UUID]); age < v.on.grants[grantID{v.pool, v.sender()}].minKeep() {
+	terms, _ := v.on.grantOf(grantID{v.pool, v.sender()})
+	if age := time.Since(s.seenAt[v.UUID]); age < terms.minKeep() {
 		s.fail("a snapshot was pruned before its minimum age, after %s: %s", age, v)
 	}
 }

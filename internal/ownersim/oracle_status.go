@@ -154,10 +154,13 @@ func (s *sim) checkSettings(n *node, st control.Status) {
 		for _, source := range s.members() {
 			id := grantID{pool.Name, source.Name()}
 			got, isShown := shown[id]
-			if isShown {
+			if isShown && !n.isCovered(id) {
 				n.noteReturnGrant(id)
 			}
-			want, isGiven := n.grants[id]
+			want, isGiven := n.grantOf(id)
+			if source.lost && n.isCovered(id) { // it is listed until it is removed
+				continue
+			}
 			if got != want || isShown != isGiven {
 				s.fail("a grant changed: %s has %+v, want %+v", n.Name(), shown, n.grants)
 			}

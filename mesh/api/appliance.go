@@ -111,12 +111,12 @@ func (a *API) fillAppliance(shown *control.Appliance, m certs.Member, u usage.Us
 		}
 		return
 	}
-	for _, g := range u.Grants {
-		if g.Peer == m.ID {
-			shown.MayWrite = append(shown.MayWrite, control.PoolUse{
-				Pool: g.PoolName, QuotaBytes: view.UnlessZero(g.QuotaBytes),
-			})
-		}
+	grants, err := state.Read(a.Store, func(tx *state.Tx) ([]state.Grant, error) { return tx.GrantsFor(m.ID) })
+	if err != nil {
+		a.Log.Error("grants not read", "peer", m.Name, "err", err)
+	}
+	for _, g := range grants {
+		shown.MayWrite = append(shown.MayWrite, control.PoolUse{Pool: g.PoolName, QuotaBytes: view.UnlessZero(g.QuotaBytes)})
 	}
 	shown.Addresses = a.Peers.KnownAddresses(m.ID)
 	shown.Lanes = a.Peers.LanePolicy(m.ID).String()

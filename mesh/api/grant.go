@@ -2,10 +2,15 @@ package api
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
+	"btrmesh/btrfs/receive"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/storage"
+	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/pools"
+	"btrmesh/state"
 )
 
 // GrantPool resolves and claims the local pool for a grant. The pool need not be mounted if
@@ -24,15 +29,20 @@ func (a *API) AllowPool(ctx context.Context, req control.AllowPool) (control.Gra
 	if err != nil {
 		return control.GrantChange{}, err
 	}
-	peer, err := a.otherPeer(req.Appliance)
-	if err != nil {
-		return control.GrantChange{}, err
-	}
 	terms, err := termsOf(req)
 	if err != nil {
 		return control.GrantChange{}, err
 	}
-	allowed, err := a.svc.Storage.Allow(pool, peer, terms, req.DryRun)
+	peer, err := a.grantee(req.Appliance, req.AllMembers)
+	if err != nil {
+		return control.GrantChange{}, err
+	}
+	var allowed storage.Allowed
+	if req.AllMembers {
+		allowed, err = a.svc.Storage.AllowAll(pool, terms, nil, req.DryRun)
+	} else {
+		allowed, err = a.svc.Storage.Allow(pool, peer, terms, req.DryRun)
+	}
 	if err != nil {
 		return control.GrantChange{}, err
 	}
@@ -40,6 +50,49 @@ func (a *API) AllowPool(ctx context.Context, req control.AllowPool) (control.Gra
 		Pool: pool.Name, Appliance: peer.Name, Grant: new(a.svc.View.Grant(allowed.Grant, nil)), Unchanged: allowed.Unchanged,
 		Plan: req.Would("let %s write into %s", peer.Name, pool.Name),
 	}, nil
+}
+
+// grantee resolves the appliance of a grant. For all members, the result has only a name.
+func (a *API) grantee(given string, allMembers bool) (state.Peer, error) {
+	switch {
+	case !allMembers:
+		return a.otherPeer(given)
+	case given != "":
+		return state.Peer{}, control.Usage("give either an appliance or --all-members.")
+	}
+	return state.Peer{Name: control.AllMembers}, nil
+}
+
+// addGrants shows the stored grants of a pool, and those that follow from a grant for all members.
+func (a *API) addGrants(shown *control.Pool, stored []state.Grant, replicas []receive.Replica) error {
+	withUsage := func(g state.Grant) control.Grant {
+		return a.svc.View.Grant(g, view.Bytes(pools.UsedBy(replicas, g.Peer.String())))
+	}
+	i := slices.IndexFunc(stored, state.Grant.IsForAll)
+	for _, g := range stored {
+		if !g.IsForAll() {
+			shown.ReceivesFrom = append(shown.ReceivesFrom, withUsage(g))
+		}
+	}
+	if i < 0 {
+		return nil
+	}
+	shown.AllMembers = new(a.svc.View.Grant(stored[i], nil))
+	others := a.Peers.Others()
+	return a.Store.View(func(tx *state.Tx) error {
+		for _, m := range others {
+			g, granted, err := tx.GrantFor(m.ID, stored[i].Pool)
+			if err != nil {
+				return fmt.Errorf("read the grant of %s: %w", m.Name, err)
+			}
+			if granted && g.IsForAll() {
+				derived := withUsage(g.For(m.ID))
+				derived.AllMembers = true
+				shown.ReceivesFrom = append(shown.ReceivesFrom, derived)
+			}
+		}
+		return nil
+	})
 }
 
 // termsOf returns the limits that a request sets or clears.
@@ -80,11 +133,16 @@ func (a *API) DenyPool(ctx context.Context, req control.DenyPool) (control.Grant
 	if err != nil {
 		return control.GrantChange{}, err
 	}
-	peer, err := a.otherPeer(req.Appliance)
+	peer, err := a.grantee(req.Appliance, req.AllMembers)
 	if err != nil {
 		return control.GrantChange{}, err
 	}
-	denied, err := a.svc.Storage.Deny(ctx, pool, peer, req.DryRun)
+	var denied storage.Denied
+	if req.AllMembers {
+		denied, err = a.svc.Storage.DenyAll(ctx, pool, req.DryRun)
+	} else {
+		denied, err = a.svc.Storage.Deny(ctx, pool, peer, req.DryRun)
+	}
 	if err != nil {
 		return control.GrantChange{}, err
 	}

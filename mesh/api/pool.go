@@ -59,11 +59,7 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 		if unread != nil {
 			shown.State, shown.Problem = control.PoolFailed, pools.Unreadable(v.Name, unread)
 		}
-		for _, g := range u.Grants {
-			if g.Pool == v.UUID {
-				shown.ReceivesFrom = append(shown.ReceivesFrom, a.svc.View.Grant(g, view.Bytes(pools.UsedBy(replicas, g.Peer.String()))))
-			}
-		}
+		err = errors.Join(err, a.addGrants(&shown, seq.Filter(u.Grants, func(g state.Grant) bool { return g.Pool == v.UUID }), replicas))
 		list = append(list, shown)
 	}
 	return list, err
@@ -174,7 +170,11 @@ func (a *API) adoptionFacts(pool pools.View, adoption storage.Adoption) []contro
 		facts = append(facts, control.Fact{Name: "task", Text: text})
 	}
 	for _, g := range adoption.Grants {
-		facts = append(facts, control.Fact{Name: "grant", Text: a.Peers.NameOf(g.Peer) + " keeps its access and will send all data again"})
+		text := a.Peers.NameOf(g.Peer) + " keeps its access and will send all data again"
+		if g.IsForAll() {
+			text = "all members keep their access and will send all data again"
+		}
+		facts = append(facts, control.Fact{Name: "grant", Text: text})
 	}
 	return facts
 }

@@ -34,6 +34,8 @@ type AllowPool struct {
 	Clear     []GrantLimit `json:"clear,omitempty"`      // limits to remove
 
 	GuardPercent int64 `json:"guard_percent,omitempty"` // threshold of the mass-change guard, 1 to 100
+
+	AllMembers bool `json:"all_members,omitempty"` // instead of Appliance: present and future members, with limits for each
 }
 
 // UnmarshalJSON decodes a request. An explicit 0 or empty list clears a limit.

@@ -24,8 +24,9 @@ type Pool struct {
 	Path         string      `json:"path,omitempty"`    // where it is mounted, or should be
 	SizeBytes    *int64      `json:"size_bytes,omitempty"`
 	FreeBytes    *int64      `json:"free_bytes,omitempty"`
-	Profile      string      `json:"profile,omitempty"` // of the data block groups: single, raid1, …
-	ReceivesFrom []Grant     `json:"receives_from,omitempty"`
+	Profile      string      `json:"profile,omitempty"`       // of the data block groups: single, raid1, …
+	ReceivesFrom []Grant     `json:"receives_from,omitempty"` // one per appliance, including those that follow from AllMembers
+	AllMembers   *Grant      `json:"all_members,omitempty"`   // the grant for present and future members
 	Replicas     int64       `json:"replicas"`
 	Warnings     []Condition `json:"warnings,omitempty"`
 	AsOf         time.Time   `json:"as_of,omitzero"` // time of cached data; zero if current
@@ -41,7 +42,13 @@ type Grant struct {
 	GivenAt        time.Time `json:"given_at,omitzero"`
 	GuardPercent   int64     `json:"guard_percent,omitempty"` // 0: DefaultGuardPercent
 	GuardOff       bool      `json:"guard_off,omitempty"`
+
+	AllMembers bool     `json:"all_members,omitempty"` // it is the grant for all members, or follows from it
+	Except     []string `json:"except,omitempty"`      // the members that the grant for all members leaves out
 }
+
+// AllMembers takes the place of an appliance's name in the grant for all members.
+const AllMembers = "all members"
 
 // DenyPool revokes an appliance's grant. Its transfers into the pool stop immediately, and its replicas are
 // kept.
@@ -49,6 +56,8 @@ type DenyPool struct {
 	Pool      string `json:"-" query:"pool"`
 	Appliance string `json:"appliance"`
 	Dry
+
+	AllMembers bool `json:"all_members,omitempty"` // instead of Appliance; grants to single members stay
 }
 
 // AdoptPool accepts a pool that another appliance used last, or a disk that replaces a lost one.

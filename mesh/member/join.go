@@ -125,11 +125,12 @@ func remember(tx *state.Tx, peer state.Peer, grant state.Grant) error {
 	if err := tx.PutPeer(peer); err != nil || grant.Pool.IsZero() {
 		return err
 	}
-	stored, _, err := tx.Grant(peer.ID, grant.Pool)
+	stored, _, err := tx.GrantFor(peer.ID, grant.Pool)
 	if err != nil {
 		return err
 	}
-	stored.Peer, stored.Pool, stored.PoolName, stored.Given = peer.ID, grant.Pool, grant.PoolName, now
+	stored = stored.For(peer.ID)
+	stored.Pool, stored.PoolName, stored.Given = grant.Pool, grant.PoolName, now
 	stored.QuotaBytes = cmp.Or(grant.QuotaBytes, stored.QuotaBytes)
 	return tx.PutGrant(stored)
 }

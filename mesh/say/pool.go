@@ -3,6 +3,7 @@ package say
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"btrmesh/mesh/control"
@@ -15,6 +16,16 @@ func (s Style) Grants(list []control.Grant) string {
 		names = append(names, g.Appliance+s.quota(g.QuotaBytes))
 	}
 	return strings.Join(names, ", ")
+}
+
+// Writers is like Grants, but sums up the grant for all members: "all members except nas-d; nas-a (quota 2 TiB)".
+func (s Style) Writers(p control.Pool) string {
+	if p.AllMembers == nil {
+		return s.Grants(p.ReceivesFrom)
+	}
+	byName := slices.DeleteFunc(slices.Clone(p.ReceivesFrom), func(g control.Grant) bool { return g.AllMembers })
+	except := Prefixed(" except ", strings.Join(p.AllMembers.Except, ", "))
+	return s.Grants([]control.Grant{*p.AllMembers}) + except + Prefixed("; ", s.Grants(byName))
 }
 
 // PoolUses lists the pools that an appliance may write into, or says "no pool".
@@ -41,6 +52,9 @@ func (s Style) Terms(g *control.Grant) string {
 		text = "only " + strings.Join(g.Shares, ", ")
 	}
 	text += s.Size(", at most %s", g.QuotaBytes)
+	if g.AllMembers && g.QuotaBytes != nil {
+		text += " per member"
+	}
 	if g.GuardOff {
 		text += ", guard off"
 	} else if g.GuardPercent > 0 {
@@ -49,5 +63,5 @@ func (s Style) Terms(g *control.Grant) string {
 	if g.MinKeepSeconds != nil {
 		text += ", kept at least " + control.Duration(control.Seconds(float64(*g.MinKeepSeconds)))
 	}
-	return text
+	return text + Prefixed("; denied: ", strings.Join(g.Except, ", "))
 }

@@ -21,16 +21,24 @@ func (s *Server) poolOptions(none string, pools []control.Pool) []option {
 }
 
 func (s *Server) allowPool(r *http.Request) (*form, error) {
-	req := control.AllowPool{Pool: param(r, "pool"), Appliance: param(r, "appliance")}
+	req := control.AllowPool{Pool: param(r, "pool"), Appliance: param(r, "appliance"), AllMembers: param(r, "all-members") != ""}
+	grantee := req.Appliance
+	if req.AllMembers {
+		grantee = control.AllMembers
+	}
 	pools, err := s.API.LocalPools(r.Context())
 	var current control.Grant
 	for _, p := range pools {
-		if g := grantOf(p, req.Appliance); g != nil && p.Name == req.Pool {
+		g := grantOf(p, req.Appliance)
+		if req.AllMembers {
+			g = p.AllMembers
+		}
+		if g != nil && p.Name == req.Pool {
 			current = *g
 		}
 	}
 	return &form{
-		Title: "Access of " + req.Appliance + " to pool " + req.Pool, Button: "Save",
+		Title: "Access of " + grantee + " to pool " + req.Pool, Button: "Save",
 		Fields: []*field{{
 			Name: "quota", Label: "Quota", Value: input.SizeText(orZero(current.QuotaBytes)), Default: "off",
 			Help: "For example 500G or 2 TB.", read: into(&req.QuotaBytes, input.SizeOrOff),
@@ -46,7 +54,7 @@ func (s *Server) allowPool(r *http.Request) (*form, error) {
 		submit: func(ctx context.Context) (outcome, error) {
 			req.Clear = append(req.Clear, clearedLimits(current, req)...)
 			_, err := s.API.AllowPool(ctx, req)
-			return done("Saved the access of %s to pool %s.", req.Appliance, req.Pool), err
+			return done("Saved the access of %s to pool %s.", grantee, req.Pool), err
 		},
 	}, err
 }
@@ -94,5 +102,6 @@ func clearedLimits(current control.Grant, req control.AllowPool) (cleared []cont
 }
 
 func (s *Server) denyPool(r *http.Request) (*form, error) {
-	return button("Deny access", s.API.DenyPool, control.DenyPool{Pool: param(r, "pool"), Appliance: param(r, "appliance")}), nil
+	req := control.DenyPool{Pool: param(r, "pool"), Appliance: param(r, "appliance"), AllMembers: param(r, "all-members") != ""}
+	return button("Deny access", s.API.DenyPool, req), nil
 }

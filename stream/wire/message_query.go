@@ -70,6 +70,7 @@ type GrantInfo struct {
 	Promoted []btrfs.UUID `cbor:"5,keyasint,omitempty"` // the requester's shares whose replicas were promoted
 
 	Nested bool `cbor:"6,keyasint,omitzero"` // Shares include the subvolumes inside them; older releases omit it
+	ForAll bool `cbor:"7,keyasint,omitzero"` // the grant is for all members
 }
 
 func (Query) frameType() frameType  { return typeQuery }

@@ -90,7 +90,7 @@ func (svc *Service) Export() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("read policies: %w", err)
 	}
-	grants := seq.Filter(u.Grants, func(g state.Grant) bool { return svc.Members.Has(g.Peer) })
+	grants := seq.Filter(u.Grants, func(g state.Grant) bool { return g.IsForAll() || svc.Members.Has(g.Peer) })
 	members, err := svc.Policies.Standings()
 	if err != nil {
 		return "", fmt.Errorf("read trust: %w", err)

@@ -10,6 +10,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/manifest"
 	"btrmesh/mesh/internal/storage"
+	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
 
@@ -122,6 +123,12 @@ func (p *planner) planGrant(ctx context.Context, g manifest.Grant) (step, error)
 		if err != nil {
 			return storage.Allowed{}, err
 		}
+		if g.AllMembers {
+			return p.allowAll(pool, g, dry)
+		}
+		if len(g.Except) > 0 {
+			return storage.Allowed{}, control.Usage("except needs all-members = true.")
+		}
 		peer, err := p.names.OtherPeer(g.Appliance)
 		if err != nil {
 			return storage.Allowed{}, err
@@ -140,6 +147,21 @@ func (p *planner) planGrant(ctx context.Context, g manifest.Grant) (step, error)
 			return err
 		},
 	}, nil
+}
+
+func (p *planner) allowAll(pool pools.View, g manifest.Grant, dry bool) (storage.Allowed, error) {
+	if g.Appliance != "" {
+		return storage.Allowed{}, control.Usage("give either appliance or all-members.")
+	}
+	var denied []certs.ID
+	for _, name := range g.Except {
+		peer, err := p.names.OtherPeer(name)
+		if err != nil {
+			return storage.Allowed{}, err
+		}
+		denied = append(denied, peer.ID)
+	}
+	return p.Storage.AllowAll(pool, g.Terms, denied, dry)
 }
 
 func (p *planner) planPolicy(ctx context.Context, table manifest.Policy, exists bool) (step, error) {

@@ -92,7 +92,7 @@ func (svc *Service) InfoFor(ctx context.Context, peer certs.ID) (wire.Info, erro
 	if err != nil {
 		return wire.Info{}, fmt.Errorf("read appliance: %w", err)
 	}
-	grants, err := state.Read(svc.Store, func(tx *state.Tx) ([]state.Grant, error) { return tx.GrantsTo(peer) })
+	grants, err := state.Read(svc.Store, func(tx *state.Tx) ([]state.Grant, error) { return tx.GrantsFor(peer) })
 	if err != nil {
 		return wire.Info{}, fmt.Errorf("read grants: %w", err)
 	}
@@ -113,7 +113,9 @@ func (svc *Service) poolFor(ctx context.Context, v pools.View, peer certs.ID, gr
 	info.Grant.Granted = peer == svc.Me
 	i := slices.IndexFunc(grants, func(g state.Grant) bool { return g.Pool == v.UUID })
 	if i >= 0 {
-		info.Grant = wire.GrantInfo{Granted: true, Quota: grants[i].QuotaBytes, Shares: grants[i].Shares, Nested: true}
+		info.Grant = wire.GrantInfo{
+			Granted: true, Quota: grants[i].QuotaBytes, Shares: grants[i].Shares, Nested: true, ForAll: grants[i].IsForAll(),
+		}
 	}
 	p, leave, err := svc.Pools.Look(ctx, v)
 	if err != nil {

@@ -99,7 +99,7 @@ func (svc *Service) Review(ctx context.Context, pool *pools.Pool, id inventory.R
 
 func (svc *Service) thresholdOf(id inventory.ReplicaID) (model.Threshold, error) {
 	return state.Read(svc.Store, func(tx *state.Tx) (model.Threshold, error) {
-		grant, _, err := tx.Grant(id.Source, id.Pool)
+		grant, _, err := tx.GrantFor(id.Source, id.Pool)
 		if grant.GuardOff {
 			return 0, err
 		}

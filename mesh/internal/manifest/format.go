@@ -45,24 +45,45 @@ func Format(
 			d.task(t, nameOf)
 		}
 	}
-	for _, g := range grants {
-		d.table("grant")
-		put(d, "pool", g.PoolName)
-		put(d, "appliance", nameOf(g.Peer))
-		put(d, "quota", input.SizeText(int64(g.QuotaBytes)))
-		put(d, "min-keep", input.SecondsText(int64(g.MinKeep/time.Second)))
-		if g.GuardOff {
-			put(d, "guard", "off")
-		} else if g.GuardPercent > 0 {
-			put(d, "guard", fmt.Sprintf("%d%%", g.GuardPercent))
+	for _, forAll := range []bool{false, true} { // a new grant to one member would inherit from the one for all
+		for _, g := range grants {
+			if g.IsForAll() == forAll {
+				d.grant(g, members, nameOf)
+			}
 		}
-		put(d, "share", append([]string{}, g.Shares...))
 	}
 	byName := func(a, b certs.ID) int { return cmp.Or(cmp.Compare(nameOf(a), nameOf(b)), a.Compare(b)) }
 	for _, id := range slices.SortedFunc(maps.Keys(members), byName) {
 		d.appliance(id, nameOf(id), members[id])
 	}
 	return strings.TrimPrefix(d.String(), "\n"), d.err
+}
+
+func (d *document) grant(g state.Grant, members map[certs.ID]policy.Standing, nameOf func(certs.ID) string) {
+	d.table("grant")
+	put(d, "pool", g.PoolName)
+	if g.IsForAll() {
+		put(d, "all-members", true)
+	} else {
+		put(d, "appliance", nameOf(g.Peer))
+	}
+	var except []string
+	for _, id := range g.Except {
+		if _, isMember := members[id]; isMember {
+			except = append(except, nameOf(id))
+		}
+	}
+	if len(except) > 0 {
+		put(d, "except", except)
+	}
+	put(d, "quota", input.SizeText(int64(g.QuotaBytes)))
+	put(d, "min-keep", input.SecondsText(int64(g.MinKeep/time.Second)))
+	if g.GuardOff {
+		put(d, "guard", "off")
+	} else if g.GuardPercent > 0 {
+		put(d, "guard", fmt.Sprintf("%d%%", g.GuardPercent))
+	}
+	put(d, "share", append([]string{}, g.Shares...))
 }
 
 func (d *document) appliance(id certs.ID, name string, s policy.Standing) {

@@ -40,6 +40,8 @@ type Appliance struct {
 type Grant struct {
 	Line            int
 	Pool, Appliance string
+	AllMembers      bool
+	Except          []string // the members that a grant for all leaves out
 	storage.Terms
 }
 
@@ -171,6 +173,10 @@ func (g *Grant) set(f field) (err error) {
 		g.Pool = f.text()
 	case "appliance":
 		g.Appliance = f.text()
+	case "all-members":
+		g.AllMembers, err = f.boolean()
+	case "except":
+		g.Except = f.values
 	case "quota":
 		g.QuotaBytes, err = f.optional(input.SizeOrOff)
 	case "min-keep":

@@ -140,7 +140,7 @@ func (svc *Service) acceptGranters(ctx context.Context, r *records, p state.Poli
 	answers := svc.askHolders(ctx, o, peers.AskTimeout)
 	var accepted []certs.ID
 	for i, h := range o.Holders {
-		grants := answers[i] != nil && slices.ContainsFunc(answers[i].Pools, func(p wire.PoolInfo) bool { return p.Grant.Granted })
+		grants := answers[i] != nil && slices.ContainsFunc(answers[i].Pools, isGrantedByName)
 		if !grants {
 			continue
 		}
@@ -154,6 +154,9 @@ func (svc *Service) acceptGranters(ctx context.Context, r *records, p state.Poli
 	}
 	return accepted, nil
 }
+
+// isGrantedByName ignores a grant for all members, which nobody has arranged for this appliance.
+func isGrantedByName(p wire.PoolInfo) bool { return p.Grant.Granted && !p.Grant.ForAll }
 
 // TrustChange is the result of SetTrust.
 type TrustChange struct {

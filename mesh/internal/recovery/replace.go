@@ -115,15 +115,25 @@ func (svc *Service) reassign(ctx context.Context, r inventory.Replica, successor
 
 // passGrant gives the successor access to the pool of r, with the limits that its predecessor had.
 func (svc *Service) passGrant(tx *state.Tx, r inventory.Replica, successor certs.ID) error {
-	grant, inherited, err := tx.Grant(r.ID.Source, r.ID.Pool)
-	own, granted, ownErr := tx.Grant(successor, r.ID.Pool)
-	if err := errors.Join(err, ownErr); err != nil || successor == svc.Me || (granted && !inherited) {
+	if successor == svc.Me {
+		return nil
+	}
+	former, inherited, err := tx.GrantFor(r.ID.Source, r.ID.Pool)
+	if err != nil {
 		return err
 	}
-	grant.Peer, grant.Pool, grant.PoolName, grant.Given = successor, r.ID.Pool, r.Pool.Name, svc.Now()
-	if granted { // it keeps its own terms, but cannot prune the history sooner
-		own.MinKeep = max(own.MinKeep, grant.MinKeep)
-		grant = own
+	present, granted, err := tx.GrantFor(successor, r.ID.Pool)
+	if err != nil {
+		return err
+	}
+	if granted && (!inherited || former.IsForAll() && present.IsForAll()) {
+		return nil
+	}
+	grant := former.For(successor)
+	grant.Pool, grant.PoolName, grant.Given = r.ID.Pool, r.Pool.Name, svc.Now()
+	if granted && !present.IsForAll() { // it keeps its own terms, but cannot prune the history sooner
+		grant = present
+		grant.MinKeep = max(present.MinKeep, former.MinKeep)
 	}
 	return errors.Join(tx.PutGrant(grant), tx.DeleteGrant(r.ID.Source, r.ID.Pool))
 }

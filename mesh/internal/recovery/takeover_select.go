@@ -145,7 +145,7 @@ func (t *takingOver) grantReturn(senders []inventory.Task) error {
 		var terms storage.Terms
 		var isAllowed bool
 		err := t.Store.View(func(tx *state.Tx) error {
-			grant, hasGrant, err := tx.Grant(t.req.Source.ID, pool.UUID)
+			grant, hasGrant, err := tx.GrantFor(t.req.Source.ID, pool.UUID)
 			isAllowed = hasGrant && grant.Allows(key)
 			terms.AddShares = []string{key}
 			if !hasGrant {

@@ -177,7 +177,7 @@ func New(a Appliance) *Set {
 		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead, Save: s.Snapshots.SaveForUndo,
 	})
 	s.Storage = storage.New(storage.Deps{
-		Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Inventory: s.Inventory,
+		Me: a.Me, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Inventory: s.Inventory,
 	})
 	s.Recovery = recovery.New(recovery.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members,

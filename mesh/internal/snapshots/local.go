@@ -30,7 +30,7 @@ func (svc *Service) readReplica(ctx context.Context, pool *pools.Pool, r invento
 		keep.Last = len(r.Snapshots)
 	}
 	grant, err := state.Read(svc.Store, func(tx *state.Tx) (state.Grant, error) {
-		grant, _, err := tx.Grant(r.ID.Source, r.ID.Pool)
+		grant, _, err := tx.GrantFor(r.ID.Source, r.ID.Pool)
 		return grant, err
 	})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
@@ -21,6 +22,7 @@ import (
 
 // Deps are the dependencies of a Service.
 type Deps struct {
+	Me    certs.ID
 	Store *state.Store
 	Pools *pools.Set
 	Runs  *runs.Set
@@ -52,18 +54,25 @@ type Allowed struct {
 	Unchanged bool
 }
 
-// Allow grants an appliance write access to a local pool.
+// Allow grants an appliance write access to a local pool. If the grant for all members applies to it, its
+// own starts with the same limits.
 func (svc *Service) Allow(pool pools.View, peer state.Peer, terms Terms, dry bool) (Allowed, error) {
 	if err := terms.check(); err != nil {
 		return Allowed{}, err
 	}
 	var result Allowed
 	err := svc.Store.Change(dry, func(tx *state.Tx) error {
-		g, existed, err := tx.Grant(peer.ID, pool.UUID)
+		g, applied, err := tx.GrantFor(peer.ID, pool.UUID)
 		if err != nil {
 			return err
 		}
-		g.Peer = peer.ID
+		existed := applied && !g.IsForAll()
+		if !existed {
+			if err := readmit(tx, pool.UUID, peer.ID); err != nil {
+				return err
+			}
+		}
+		g = g.For(peer.ID)
 		g.Pool = pool.UUID
 		g.PoolName = pool.Name
 		g.Given = time.Now().UTC()
@@ -87,15 +96,19 @@ type Denied struct {
 	Replicas    int // of the appliance, which stay in the pool
 }
 
-// Deny revokes a grant and immediately cancels the incoming runs that use it.
+// Deny revokes the grant of an appliance, excepts it from the grant for all members, and immediately cancels
+// its incoming runs.
 func (svc *Service) Deny(ctx context.Context, pool pools.View, peer state.Peer, dry bool) (Denied, error) {
 	var result Denied
 	err := svc.Store.Change(dry, func(tx *state.Tx) error {
-		g, existed, err := tx.Grant(peer.ID, pool.UUID)
+		g, existed, err := tx.GrantFor(peer.ID, pool.UUID)
 		if err != nil || !existed {
 			return err
 		}
-		result.Withdrawn = &g
+		result.Withdrawn = new(g.For(peer.ID))
+		if err := except(tx, pool.UUID, peer.ID); err != nil {
+			return err
+		}
 		return tx.DeleteGrant(peer.ID, pool.UUID)
 	})
 	if err != nil {

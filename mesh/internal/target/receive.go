@@ -96,7 +96,7 @@ func (r *receiving) admit(ctx context.Context, cancel context.CancelCauseFunc) *
 		if err != nil || r.pool == nil {
 			return err
 		}
-		q.grant, q.granted, err = tx.Grant(r.in.Peer(), r.pool.UUID)
+		q.grant, q.granted, err = tx.GrantFor(r.in.Peer(), r.pool.UUID)
 		if r.in.Peer() == r.svc.Me || r.isExpected() { // a local administrator requested this run
 			q.grant, q.granted = state.Grant{}, true
 		}

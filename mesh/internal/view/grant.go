@@ -1,6 +1,7 @@
 package view
 
 import (
+	"slices"
 	"time"
 
 	"btrmesh/mesh/control"
@@ -9,9 +10,23 @@ import (
 
 // Grant renders a grant. usedBytes is nil if it was not measured.
 func (svc *Service) Grant(g state.Grant, usedBytes *int64) control.Grant {
-	return control.Grant{
-		Appliance: svc.Peers.NameOf(g.Peer), QuotaBytes: UnlessZero(g.QuotaBytes), UsedBytes: usedBytes,
+	shown := control.Grant{
+		Appliance: svc.Grantee(g), QuotaBytes: UnlessZero(g.QuotaBytes), UsedBytes: usedBytes,
 		Shares: g.Shares, GivenAt: g.Given, GuardPercent: g.GuardPercent, GuardOff: g.GuardOff,
-		MinKeepSeconds: UnlessZero(uint64(g.MinKeep / time.Second)),
+		MinKeepSeconds: UnlessZero(uint64(g.MinKeep / time.Second)), AllMembers: g.IsForAll(),
 	}
+	for _, m := range svc.Peers.Others() {
+		if slices.Contains(g.Except, m.ID) {
+			shown.Except = append(shown.Except, m.Name)
+		}
+	}
+	return shown
+}
+
+// Grantee names the appliance or appliances that a grant is for.
+func (svc *Service) Grantee(g state.Grant) string {
+	if g.IsForAll() {
+		return control.AllMembers
+	}
+	return svc.Peers.NameOf(g.Peer)
 }
