@@ -37,6 +37,7 @@ type cluster struct {
 	nodes    []*member
 	networks []*simnet.Simnet // one per address
 	delay    atomic.Int64     // extra latency per packet, in nanoseconds
+	locals   atomic.Int64     // sockets that localSocket has opened
 
 	mu     sync.Mutex
 	drop   func(simnet.Packet) bool // drop filter; nil delivers every packet
@@ -53,6 +54,7 @@ type member struct {
 	fake      *btrfstest.Fake
 	volume    *volume
 	usb       *volume // optional second pool; set it before start
+	usb2      *volume // optional third pool
 	identity  *certs.Identity
 	store     *state.Store
 	conn      net.PacketConn
@@ -168,10 +170,8 @@ func (f *cluster) newSocket(net4, host int) net.PacketConn {
 
 // localSocket opens a simulated socket for replication between two pools of one appliance.
 func (f *cluster) localSocket(context.Context) (net.PacketConn, error) {
-	f.mu.Lock()
-	host := len(f.networks) % 250
-	f.mu.Unlock()
-	return f.newSocket(1+len(f.networks)/250, 1+host), nil
+	n := int(f.locals.Add(1))
+	return f.newSocket(1+n/250, 1+n%250), nil
 }
 
 // shutdown stops all nodes and the network.
@@ -232,9 +232,11 @@ func (m *member) start() {
 	}
 	volumes := map[string]*volume{m.fake.Path(): m.volume}
 	want := []pools.Place{{Name: "tank", Path: m.fake.Path()}}
-	if m.usb != nil {
-		volumes[m.usb.fake.Path()] = m.usb
-		want = append(want, pools.Place{Name: m.usb.fake.Label(), Path: m.usb.fake.Path()})
+	for _, usb := range []*volume{m.usb, m.usb2} {
+		if usb != nil {
+			volumes[usb.fake.Path()] = usb
+			want = append(want, pools.Place{Name: usb.fake.Label(), Path: usb.fake.Path()})
+		}
 	}
 	found := pools.New(want, log)
 	if m.autoPools {

@@ -65,7 +65,7 @@ func (m *member) wantSynced(names ...string) control.Sync {
 	m.t.Helper()
 	result := m.syncShares(names...)
 	if result.Error != nil || !result.Done {
-		m.t.Fatalf("sync %v: %+v", names, result.Error)
+		m.t.Fatalf("sync %v: %s", names, result.Error.Text())
 	}
 	return result
 }

@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +23,8 @@ func withOpenPool(t *testing.T, terms control.AllowPool, test func(a, b, c *memb
 		terms.Pool, terms.AllMembers = "tank", true
 		_, err := b.AllowPool(b.ctx(), terms)
 		b.check(err)
-		pairNodes(c, a)
+		pairNodes(a, c)
+		allow(f.t, a, control.AllowPool{Appliance: "nas-c"})
 		time.Sleep(time.Minute)
 		small(a)
 		small(c)
@@ -146,5 +148,18 @@ func TestAllMembers_DenyStopsRuns(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "either") {
 			b.t.Errorf("an appliance together with all members: %v", err)
 		}
+	})
+}
+
+func TestAllMembers_InWebUI(t *testing.T) {
+	withOpenPool(t, control.AllowPool{QuotaBytes: 1 << 30}, func(a, b, c *member) {
+		page := b.browse()
+		page.wantText("/pools", "at most 1.0 GiB per member")
+		page.does("/pools", "deny", url.Values{"pool": {"tank"}, "appliance": {"nas-c"}})
+		page.wantText("/pools", "denied: nas-c")
+		page.does("/pools", "deny", url.Values{"pool": {"tank"}, "all-members": {"yes"}})
+		b.wantWriters("")
+		page.does("/pools", "allow", url.Values{"pool": {"tank"}, "all-members": {"yes"}, "quota": {"2G"}})
+		b.wantWriters("all members (quota 2 GiB)")
 	})
 }

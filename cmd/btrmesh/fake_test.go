@@ -200,7 +200,10 @@ func (f *fake) allow(_ context.Context, r control.AllowPool) (control.GrantChang
 	if r.DryRun {
 		return control.GrantChange{Plan: &control.Plan{Would: "let nas-b write into tank"}}, nil
 	}
-	g := &control.Grant{Appliance: r.Appliance, Shares: r.Shares}
+	g := &control.Grant{Appliance: r.Appliance, Shares: r.Shares, AllMembers: r.AllMembers}
+	if r.AllMembers {
+		r.Appliance = control.AllMembers
+	}
 	if r.QuotaBytes > 0 {
 		g.QuotaBytes = &r.QuotaBytes
 	}
@@ -213,6 +216,9 @@ func (f *fake) allow(_ context.Context, r control.AllowPool) (control.GrantChang
 func (f *fake) deny(_ context.Context, r control.DenyPool) (control.GrantChange, error) {
 	if r.DryRun {
 		return control.GrantChange{Plan: &control.Plan{Would: "no longer let nas-b write into tank"}}, nil
+	}
+	if r.AllMembers {
+		return control.GrantChange{Pool: r.Pool, Withdrawn: &control.Grant{AllMembers: true, Except: []string{"nas-c"}}}, nil
 	}
 	return control.GrantChange{
 		Pool: r.Pool, Appliance: r.Appliance, Unchanged: r.Appliance == "nas-c", StoppedRuns: 1,

@@ -108,7 +108,7 @@ func policyState(p control.Policy) string {
 	}
 	met := 0
 	for _, share := range p.Selected {
-		if share.Copies >= p.Copies && share.Shortage == "" {
+		if share.Copies >= p.WantedCopies() && share.Shortage == "" {
 			met++
 		}
 	}
@@ -134,7 +134,7 @@ func runPolicyShow(s *session) error {
 			{Name: "settings", Text: settings},
 		}
 		for _, share := range p.Selected {
-			text := fmt.Sprintf("%s: %d of %d copies", share.Share, share.Copies, p.Copies) +
+			text := fmt.Sprintf("%s: %d of %d copies", share.Share, share.Copies, p.WantedCopies()) +
 				say.Prefixed(" → ", strings.Join(share.Targets, ", "))
 			facts = append(facts, control.Fact{Name: "share", Text: text})
 		}

@@ -154,7 +154,11 @@ func runPoolAllow(s *session) error {
 	}
 	return ask(s, control.RoutePoolAllow, req, func(c control.GrantChange) []string {
 		deny := grantCommand("deny", c)
-		return []string{fmt.Sprintf("✓ %s may write into %s, %s. To end its access: %s", c.Appliance, c.Pool, s.Terms(c.Grant), deny)}
+		whose := "its"
+		if req.AllMembers {
+			whose = "their"
+		}
+		return []string{fmt.Sprintf("✓ %s may write into %s, %s. To end %s access: %s", c.Appliance, c.Pool, s.Terms(c.Grant), whose, deny)}
 	})
 }
 

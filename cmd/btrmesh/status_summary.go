@@ -23,7 +23,7 @@ var levelStates = map[string]control.State{"": control.StateOK, control.Degraded
 func (s *session) summary(st control.Status) string {
 	head := s.verdictLines(st)
 	footer := fmt.Sprintf("%s, %s; %s. More: status --verbose", st.Node.Appliance, serviceWord(st.Node.ServiceOn), say.Members(st.Appliances))
-	tail := append(causeLines(st), "", footer)
+	tail := slices.Concat(s.diskLines(st), causeLines(st), []string{"", footer})
 	places := say.Places(st)
 	if len(places) == 0 {
 		return s.headline(st, head) + plain(firstStep(st)...) + plain(tail...)
@@ -42,6 +42,14 @@ func (s *session) summary(st control.Status) string {
 		text += plain(fmt.Sprintf("    and %d more: %s", len(rest), say.Counts(states)))
 	}
 	return text + plain(tail...)
+}
+
+// diskLines describes the rotating disks, after an empty line.
+func (s *session) diskLines(st control.Status) []string {
+	if len(st.Disks) == 0 {
+		return nil
+	}
+	return append([]string{""}, say.Disks(st.Disks, s.now)...)
 }
 
 // verdictLines returns at least one line.

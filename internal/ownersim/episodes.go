@@ -115,6 +115,8 @@ var (
 	ransomware     = operation{"recover from ransomware", procedure, (*sim).surviveRansomware}
 	failOver       = operation{"fail over and back", procedure, (*sim).failOverAndBack}
 	secondCopy     = operation{"ask for two copies", procedure, (*sim).addSecondCopy}
+	rotateDisks    = operation{"rotate USB disks", procedure, (*sim).rotateDisks}
+	endRotation    = operation{"stop rotating USB disks", mishap, (*sim).endRotation}
 	schedule       = operation{"leave a run to the schedule", procedure, (*sim).leaveToSchedule}
 	outage         = operation{"write during an outage", procedure, (*sim).writeDuringOutage}
 	reapply        = operation{"export and apply", procedure, (*sim).reapply}
@@ -139,6 +141,7 @@ var routines = [][]operation{
 	{shorten, ransomware},
 	{failOver},
 	{secondCopy},
+	{rotateDisks, endRotation},
 	{schedule},
 	{outage},
 	{interruptRun},

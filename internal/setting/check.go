@@ -128,3 +128,11 @@ func checkDelta(s *task.Settings) error {
 	}
 	return nil
 }
+
+func checkAway(s *task.Settings) error {
+	inRange := s.AwaySeconds >= task.MinAwaySeconds && s.AwaySeconds <= MaxEverySeconds
+	if s.AwaySeconds != 0 && !inRange {
+		return control.Usage("--away must be between 1h and 366d, or off.")
+	}
+	return nil
+}

@@ -102,3 +102,12 @@ func readDelta(p *task.Patch, field, text string) error {
 	p.Delta = &mode
 	return nil
 }
+
+func readAway(p *task.Patch, field, text string) error {
+	seconds, err := input.SecondsOrOff(field, text)
+	if err != nil {
+		return err
+	}
+	p.AwaySeconds = &seconds
+	return nil
+}

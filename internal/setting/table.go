@@ -74,4 +74,12 @@ var All = []Setting{{
 		usage: "send only the changed parts of rewritten files; `MODE` is auto or off",
 		Label: "Delta transfer", Help: "auto sends only the changed parts of rewritten files; off disables this.",
 	}},
+}, {
+	Name: "away", Kind: Option, fields: []string{"AwaySeconds"},
+	check: checkAway, show: showAway,
+	Inputs: []Input{{
+		Name: "away", Read: readAway, Text: func(s task.Settings) string { return input.SecondsText(s.AwaySeconds) },
+		usage: "let the target disk be unplugged for `DURATION` (14d) without a warning, or off",
+		Label: "Disk may be away for", Help: "For USB disks that you rotate, for example 14d, or off.",
+	}},
 }}

@@ -74,3 +74,10 @@ func showVerify(s task.Settings, _ control.Units) string {
 	}
 	return "every " + input.SecondsText(s.VerifyEverySeconds)
 }
+
+func showAway(s task.Settings, _ control.Units) string {
+	if !s.MayBeAway() {
+		return "never"
+	}
+	return "up to " + input.SecondsText(s.AwaySeconds)
+}

@@ -31,6 +31,7 @@ func filterStatus(st control.Status, given string) (control.Status, error) {
 	st.Send = seq.Filter(st.Send, func(t control.Task) bool { return t.Target == name })
 	st.Receive = seq.Filter(st.Receive, func(r control.Replica) bool { return r.Source == name })
 	st.Pools = seq.Filter(st.Pools, func(p control.Pool) bool { return p.Appliance == name })
+	st.Disks = seq.Filter(st.Disks, func(d control.Disk) bool { return d.Appliance == name })
 	st.MeshTasks = seq.Filter(st.MeshTasks, func(t control.MeshTask) bool {
 		return t.Appliance == name || t.Target == name
 	})
@@ -96,6 +97,9 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	st.Held, st.Duplicates = a.HeldRemovals(), a.svc.View.Duplicates()
 	for _, p := range checked.Shares {
 		st.Protection = append(st.Protection, a.svc.View.Protection(p))
+	}
+	for _, d := range checked.Disks {
+		st.Disks = append(st.Disks, a.svc.View.Disk(d))
 	}
 	shares := a.sharesWith(ctx, st.Send)
 	untrusted, err := a.untrustedNotes()

@@ -40,6 +40,14 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 		return err
 	}
 
+	if slices.ContainsFunc(enabled, state.Task.MayBeAway) { // a disk may just have been swapped
+		a.Engine.Pools.Decide()
+		a.svc.Inventory.Expire()
+		if _, err := a.svc.Inventory.Refresh(ctx, peers.SurveyTime); err != nil {
+			return err
+		}
+	}
+
 	var ended []tasks.Syncing
 	if req.DryRun {
 		ended, err = a.svc.Tasks.PlanSync(enabled)
@@ -55,6 +63,7 @@ func (a *API) Sync(ctx context.Context, req control.SyncShares, send func(contro
 	for _, one := range ended {
 		result.Copies = append(result.Copies, a.syncCopy(one))
 	}
+	requireOneDisk(ended, result.Copies)
 	result.Copies = append(result.Copies, planned...)
 	if !req.DryRun {
 		omitted, err := a.omittedParts(ctx, scope)
@@ -251,10 +260,28 @@ func (a *API) syncCopy(one tasks.Syncing) control.SyncCopy {
 	case tasks.SyncBlocked:
 		shown.Error = control.Errorf(control.CodeSyncIncomplete, "%s.", strings.TrimSuffix(one.Reason, ".")).
 			Hint(shell.Command("btrmesh task show %s", t.Name))
+	case tasks.SyncAway:
+		shown.Result = control.ResultAway
 	case tasks.SyncRefused:
 		shown.Error = control.AsError(one.Err)
 	}
 	return shown
+}
+
+// requireOneDisk fails the copies of the shares whose places are all away. copies corresponds to all.
+func requireOneDisk(all []tasks.Syncing, copies []control.SyncCopy) {
+	hasPlace := map[btrfs.UUID]bool{}
+	for _, one := range all {
+		if one.State != tasks.SyncAway && !one.Task.LocalOnly {
+			hasPlace[one.Task.ShareUUID] = true
+		}
+	}
+	for i, one := range all {
+		if one.State == tasks.SyncAway && !hasPlace[one.Task.ShareUUID] {
+			copies[i].Error = control.Errorf(control.CodePoolAbsent, "the disk is not mounted, and no other place took the copy.").
+				Hint("plug in and mount a disk, then: sudo btrmesh sync")
+		}
+	}
 }
 
 // failsSync reports whether a copy makes the sync fail. It is the only place that decides this.

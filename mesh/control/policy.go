@@ -19,6 +19,14 @@ type Policy struct {
 	Unmatched []string       `json:"unmatched,omitempty"` // patterns that match no share at present
 }
 
+// WantedCopies returns how many copies must be current. Of rotating disks, one is enough.
+func (p Policy) WantedCopies() int64 {
+	if p.MayBeAway() {
+		return 1
+	}
+	return p.Copies
+}
+
 // PolicyShare is a share that a policy selects.
 type PolicyShare struct {
 	Share    string   `json:"share"`

@@ -32,6 +32,7 @@ type Copy struct {
 	AgeSeconds *float64  `json:"age_seconds,omitempty"`
 	Late       bool      `json:"late,omitempty"`
 	Offline    bool      `json:"offline,omitempty"` // the holder or its disk is unavailable
+	Away       bool      `json:"away,omitempty"`    // it is on a rotating disk that is unplugged; Late then means overdue
 	SeenAt     time.Time `json:"seen_at"`
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
 }

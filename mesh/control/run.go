@@ -18,6 +18,7 @@ const (
 	ResultCancelled Result = "cancelled"
 	ResultRefused   Result = "refused"
 	ResultPaused    Result = "paused" // its window closed; the next run resumes it
+	ResultAway      Result = "away"   // only in a sync: no run, because a rotating disk is unplugged
 )
 
 // Final reports whether the run has ended.

@@ -18,6 +18,8 @@ type Status struct {
 	Held       []HeldRemoval `json:"held,omitempty"`
 	Duplicates []Duplicate   `json:"duplicates,omitempty"` // unresolved ones only
 
+	Disks []Disk `json:"disks,omitempty"` // those that may be away
+
 	Shares []ShareStatus `json:"shares,omitempty"` // only if a share was requested; several sources may have its name
 }
 

@@ -31,6 +31,7 @@ const (
 	StatePaused    State = "paused"
 	StateDisabled  State = "disabled"
 	StatePromoted  State = "promoted" // Reason says to what
+	StateAway      State = "away"     // the target is a rotating disk that is unplugged
 )
 
 // TaskSettings are the user-configurable settings of a task.

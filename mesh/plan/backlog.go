@@ -12,7 +12,7 @@ const minBusyInterval = time.Hour
 // SnapshotDue returns when a task needs a snapshot that no run is going to take, or zero if its runs
 // take them. step is the task's current step, and covered is when its share last equalled a kept snapshot.
 func (t Task) SnapshotDue(v View, step Step, covered time.Time) time.Time {
-	blocked := !t.Sending && (t.Failures > 0 || step.Kind == Pause || t.PeerRemoved || t.PoolProblem != "")
+	blocked := !t.Sending && (t.Failures > 0 || step.Kind == Pause || t.PeerRemoved || t.PoolProblem != "" || t.Away)
 	busy := t.Sending || t.Busy != "" || (step.Kind == Wait && step.Until.IsZero() && !t.Running)
 	switch {
 	case !t.Enabled || !v.ServiceOn || t.Fault != "" || (!blocked && !busy):

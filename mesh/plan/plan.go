@@ -45,6 +45,7 @@ type Step struct {
 	Queued    bool       // Wait only: the task is due and waits for other runs to end
 	Reason    string     // human-readable, such as "next in 2m56s"
 	Blocked   bool       // Wait only: the obstacle does not end by itself
+	Away      bool       // Blocked only: the obstacle is a rotating disk that is unplugged
 }
 
 // Plan returns one Step for each task in v. Start steps come first, in priority order: requested

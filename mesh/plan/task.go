@@ -11,6 +11,9 @@ import (
 // LeastEvery is the minimum task interval. Plan rounds shorter intervals up to it.
 const LeastEvery = time.Minute
 
+// AwayReason says why a task waits for a rotating disk.
+const AwayReason = "its disk is not mounted"
+
 // Task is the scheduling state of a replication task. Times are wall-clock times, zero if the event
 // never happened.
 type Task struct {
@@ -41,6 +44,7 @@ type Task struct {
 	Fault                 string   // a problem that the operator must fix first; or empty
 	Sending               bool     // the target has accepted the run in progress
 	Calendar              Calendar // replaces Every as the schedule, unless it is zero
+	Away                  bool     // the target is a rotating disk that is unplugged
 }
 
 // idle returns the task's Step and true if the task cannot or need not start now.
@@ -53,6 +57,9 @@ func (t Task) idle(v View, now time.Time) (Step, bool) {
 	}
 	if !t.Enabled {
 		return Step{Kind: Rest, Task: t.Name, Reason: "disabled"}, true
+	}
+	if t.Away {
+		return Step{Kind: Wait, Task: t.Name, Reason: AwayReason, Blocked: true, Away: true}, true
 	}
 	d, allowed := t.due(now, v.zone()), t.Hours.At(now, v.zone())
 	switch {

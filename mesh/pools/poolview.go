@@ -31,6 +31,9 @@ func (v View) Usable(write bool) bool {
 	return v.State == control.PoolOpen || v.State == control.PoolReadOnly && !write
 }
 
+// IsUnplugged reports whether neither the pool nor another btrfs file system is mounted in its place.
+func (v View) IsUnplugged() bool { return v.State == control.PoolAbsent && v.There.UUID.IsZero() }
+
 // Obstacle returns the problem if the pool must be mounted or remounted before sending, and ""
 // otherwise. Other problems may be transient, so a run is still attempted.
 func (v View) Obstacle() string {

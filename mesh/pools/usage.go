@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
@@ -24,7 +25,36 @@ type poolUsage struct {
 // opened is an open pool and its users' cancel functions, which are called if it is unmounted.
 type opened struct {
 	*Pool
-	users map[*context.CancelCauseFunc]bool
+	users map[*context.CancelCauseFunc]use
+}
+
+// use describes one user of a pool.
+type use struct {
+	since  time.Time
+	writes bool
+}
+
+// glance is the time within which a reader counts as a listing rather than as work in progress.
+const glance = 2 * time.Second
+
+// IsBusy reports whether a run, a verification or a restore keeps a pool from being unmounted.
+func (p *Set) IsBusy(ctx context.Context, v View) bool {
+	l := p.poolUsage(v.UUID)
+	select {
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+	case <-ctx.Done():
+		return true
+	}
+	if l.open == nil {
+		return false
+	}
+	for _, u := range l.open.users {
+		if u.writes || time.Since(u.since) > glance {
+			return true
+		}
+	}
+	return false
 }
 
 // is reports whether o belongs to the given mount.
@@ -104,7 +134,7 @@ func (p *Set) enter(ctx context.Context, v View, gone context.CancelCauseFunc, w
 		}
 	}
 	pool := l.open
-	pool.users[&gone] = true
+	pool.users[&gone] = use{since: time.Now(), writes: write}
 	return pool.Pool, func() { p.leave(l, pool, &gone) }, nil
 }
 
@@ -116,7 +146,7 @@ func (p *Set) ensureOpen(l *poolUsage, v View) bool {
 			return false // the next Decide reports the cause
 		}
 		pool.spaceLock = make(chan struct{}, 1)
-		l.open = &opened{pool, map[*context.CancelCauseFunc]bool{}}
+		l.open = &opened{pool, map[*context.CancelCauseFunc]use{}}
 	}
 	return l.open.is(v.There) && l.open.ReadOnly() == v.There.ReadOnly
 }

@@ -64,6 +64,10 @@ func Places(st control.Status) []Place {
 
 func copyState(c control.Copy) control.State {
 	switch {
+	case c.Away && c.Late:
+		return control.StateLate
+	case c.Away:
+		return control.StateAway
 	case c.Offline:
 		return stateOffline
 	case c.State != control.CopyIntact:
@@ -93,7 +97,7 @@ func urgency(state control.State) int {
 	switch state {
 	case control.StateOK:
 		return 0
-	case control.StateSending, control.StateWaiting, control.StatePaused, control.StatePromoted:
+	case control.StateSending, control.StateWaiting, control.StatePaused, control.StatePromoted, control.StateAway:
 		return 1
 	default:
 		return 2

@@ -17,7 +17,9 @@ func CopyNote(c control.Copy, now time.Time) string {
 	} else if c.Late {
 		notes = append(notes, "late")
 	}
-	if c.Offline {
+	if c.Away {
+		notes = append(notes, "away, last seen "+control.Ago(now.Sub(c.SeenAt)))
+	} else if c.Offline {
 		notes = append(notes, "offline, last seen "+control.Ago(now.Sub(c.SeenAt)))
 	}
 	if c.State == control.CopyIntact && !c.VerifiedAt.IsZero() {

@@ -3,17 +3,22 @@ package say
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"btrmesh/mesh/control"
 )
 
 // Synced sums up a sync, or its dry run, in one line per place. It leaves the failures to the error.
 func (s Style) Synced(result control.Sync) []string {
-	var places []string
+	var places, away []string
 	shares := map[string][]string{}
 	bytes := map[string]int64{}
 	for _, c := range result.Copies {
 		if c.Error != nil {
+			continue
+		}
+		if c.Result == control.ResultAway {
+			away = append(away, c.Place)
 			continue
 		}
 		place := cmp.Or(c.Place, "local snapshots")
@@ -34,6 +39,10 @@ func (s Style) Synced(result control.Sync) []string {
 		default:
 			lines = append(lines, fmt.Sprintf("✓ %s: %s up to date, %s copied.", place, count, s.Units.Size(bytes[place])))
 		}
+	}
+	slices.Sort(away)
+	for _, place := range slices.Compact(away) {
+		lines = append(lines, place+" is away and catches up when it is back.")
 	}
 	if len(result.Disabled) > 0 {
 		lines = append(lines, "Disabled tasks were left out: "+firstNames(result.Disabled))

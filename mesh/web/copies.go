@@ -116,6 +116,8 @@ func copyState(c control.Copy) control.State {
 		return control.StateFailed
 	case c.Late:
 		return control.StateLate
+	case c.Away:
+		return control.StateAway
 	case c.Offline:
 		return control.Offline
 	default:

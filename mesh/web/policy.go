@@ -27,7 +27,7 @@ func showPolicy(r *http.Request, p control.Policy) shownPolicy {
 	return shownPolicy{
 		Policy: p, Selection: say.Selection(p), Targets: say.Targets(p), Settings: settings,
 		Complete: len(seq.Filter(p.Selected, func(share control.PolicyShare) bool {
-			return share.Copies >= p.Copies && share.Shortage == ""
+			return share.Copies >= p.WantedCopies() && share.Shortage == ""
 		})),
 		Page: paginate(r, p.Selected, func(share control.PolicyShare) string { return share.Share }),
 	}

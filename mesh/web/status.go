@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"time"
 
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
@@ -13,6 +14,7 @@ type overview struct {
 	Copies      copies
 	Causes      folded[control.Cause]
 	Unprotected folded[string]
+	DiskNotes   []string
 	Runs        folded[shownRun] // active runs, then waiting ones
 }
 
@@ -45,7 +47,7 @@ func overviewOf(r *http.Request, st control.Status) overview {
 	}
 	return overview{
 		Status: st, Copies: copiesIn(r, st), Causes: fold(st.Causes), Unprotected: fold(st.Verdict.WithoutTask),
-		Runs: fold(append(active, waiting...)),
+		Runs: fold(append(active, waiting...)), DiskNotes: say.Disks(st.Disks, time.Now()),
 	}
 }
 

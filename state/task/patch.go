@@ -17,7 +17,8 @@ type Patch struct {
 	Schedule              *string `json:"schedule,omitempty"`
 	KeepSourcePolicy      *string `json:"keep_source_policy,omitempty"`
 
-	Delta *DeltaMode `json:"delta,omitempty"`
+	Delta       *DeltaMode `json:"delta,omitempty"`
+	AwaySeconds *int64     `json:"away_seconds,omitempty"`
 }
 
 // fields yields each field of p with the field of s that has the same name.

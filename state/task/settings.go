@@ -10,6 +10,7 @@ import (
 const (
 	MinEverySeconds  = 60
 	MinVerifySeconds = 3600
+	MinAwaySeconds   = 3600
 	MinRate          = 1024 // bytes per second; a slower run would appear stalled
 )
 
@@ -34,7 +35,13 @@ type Settings struct {
 	KeepSourcePolicy string `cbor:"48,keyasint,omitzero" json:"keep_source_policy,omitempty"`
 
 	Delta DeltaMode `cbor:"90,keyasint,omitzero" json:"delta,omitempty"`
+
+	// AwaySeconds is how long the target's disk may be unplugged without a warning. 0 means not at all.
+	AwaySeconds int64 `cbor:"130,keyasint,omitzero" json:"away_seconds,omitempty"`
 }
+
+// MayBeAway reports whether the target is a disk that is unplugged at times.
+func (s Settings) MayBeAway() bool { return s.AwaySeconds > 0 }
 
 // DeltaMode selects how a task sends rewritten files. The zero value means DeltaAuto.
 type DeltaMode string

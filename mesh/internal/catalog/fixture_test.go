@@ -210,7 +210,7 @@ func (f *fixture) pruneTask(s TaskState) {
 
 func (f *fixture) thin(lowSpace bool) {
 	f.t.Helper()
-	_, err := f.ThinBacklog(f.t.Context(), f.task, lowSpace)
+	_, err := f.ThinBacklog(f.t.Context(), f.task, time.Time{}, lowSpace)
 	f.check(err)
 }
 

@@ -24,6 +24,9 @@ type TaskState struct {
 	// DamagedShares lists the subvolumes whose snapshots on the target are damaged. The local snapshots
 	// of an earlier, unrelated one may be its last good copy.
 	DamagedShares []btrfs.UUID
+	// CopiedUntil is the time up to which another place stands in for a target that is away. Snapshots
+	// until then are not kept for the target's sake. Zero means none.
+	CopiedUntil time.Time
 }
 
 // PlanTaskRetention applies the retention policies of a task to its local snapshots.
@@ -48,14 +51,14 @@ func (p *Pool) PruneTask(ctx context.Context, s TaskState) ([]Entry, error) {
 }
 
 // ThinBacklog deletes the waiting snapshots of a task that neither side would keep. If space is low, it
-// also deletes half of the rest. It returns the snapshots that it released.
-func (p *Pool) ThinBacklog(ctx context.Context, t state.Task, lowSpace bool) ([]Entry, error) {
+// also deletes half of the rest. It returns the snapshots that it released. See TaskState for copiedUntil.
+func (p *Pool) ThinBacklog(ctx context.Context, t state.Task, copiedUntil time.Time, lowSpace bool) ([]Entry, error) {
 	return p.pruneGuarded(ctx, t.Name, func() (Plan, error) {
 		h, err := p.readTasks(ctx, t)
 		if err != nil {
 			return Plan{}, err
 		}
-		s := TaskState{Task: t, Needed: []btrfs.UUID{t.Begun}}
+		s := TaskState{Task: t, Needed: []btrfs.UUID{t.Begun}, CopiedUntil: copiedUntil}
 		retention := taskRetention(s, h.entries, h.protections, h.clock.Now)
 		if lowSpace {
 			retention = backlogThinning(t, retention, h.protections, p.exists)
@@ -175,7 +178,7 @@ func taskRetention(s TaskState, entries []Entry, protections protections, now ti
 		if len(rules[i]) == 0 && len(parents[e.Origin]) > 0 {
 			rules[i] = []string{string(Needed)}
 		}
-		if waits && !onTarget[e.Origin] && len(wanted[e.Origin]) > 0 {
+		if waits && !onTarget[e.Origin] && len(wanted[e.Origin]) > 0 && e.Taken.After(s.CopiedUntil) {
 			rules[i] = append(rules[i], "not sent")
 		}
 		livesOn := e.Share == t.ShareUUID || e.Share == t.Lineage

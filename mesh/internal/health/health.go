@@ -73,6 +73,8 @@ type Copy struct {
 	inventory.Copy
 	Age      time.Duration
 	Lateness Severity
+	Away     bool     // its disk may be unplugged, and is
+	Overdue  bool     // it is Away and older than its task allows
 	Missing  []string // nested subvolumes of which its pool has no intact copy, relative to the share
 }
 
@@ -172,6 +174,8 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 		settings := c.Settings
 		if writer, ok := inv.Writer(c.Route()); ok && writer.Phase.Runs() {
 			settings = writer.Settings
+			c.Away = inv.IsAway(writer)
+			c.Overdue = c.Away && IsOverdue(c.Age, settings)
 		} else if len(p.Tasks) > 0 {
 			settings = p.Tasks[0].Settings
 		}

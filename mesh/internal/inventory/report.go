@@ -71,6 +71,9 @@ type Pool struct {
 	UUID     btrfs.UUID `json:"uuid,omitzero"` // zero if the pool has not been mounted since the daemon started
 	Name     string     `json:"name"`
 	Complete bool       `json:"complete,omitempty"` // all of its replicas were read
+
+	Unplugged bool `json:"unplugged,omitempty"` // earlier releases do not report it
+	Busy      bool `json:"busy,omitempty"`      // the daemon works on it
 }
 
 // CopyState is the condition of the newest snapshot of a replica.
@@ -177,6 +180,10 @@ type Task struct {
 	TargetOff   bool       `json:"target_off,omitempty"` // it failed because the target's service was off
 	FirstCopy   FirstCopy  `json:"first_copy,omitempty"`
 
+	// These are set only if the target may be away.
+	CreatedAt time.Time `json:"created_at,omitzero"`
+	Due       bool      `json:"due,omitempty"` // a run is in progress or about to start
+
 	InodeFlags btrfs.InodeFlags `json:"inode_flags,omitempty"` // that its files have had
 
 	Drift       Drift    `json:"drift,omitempty"`
@@ -222,6 +229,7 @@ func (r *Report) forgetFuture(now time.Time) {
 	}
 	for i := range r.Tasks {
 		forget(&r.Tasks[i].AsOf)
+		forget(&r.Tasks[i].CreatedAt)
 	}
 	for i := range r.Copies {
 		forget(&r.Copies[i].AsOf)
@@ -243,7 +251,7 @@ func (r *Report) attribute(from certs.ID, asked time.Time) {
 	for i := range r.Tasks {
 		t := &r.Tasks[i]
 		t.Share.Appliance = from
-		toLocal(&t.CommittedAt, &t.AsOf)
+		toLocal(&t.CommittedAt, &t.AsOf, &t.CreatedAt)
 	}
 	for i := range r.Goals {
 		r.Goals[i].Share.Appliance = from

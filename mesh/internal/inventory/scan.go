@@ -42,7 +42,9 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 	}
 	for _, v := range svc.Pools.List() {
 		failed := slices.ContainsFunc(replicas.Gaps, func(gap model.Gap) bool { return gap.Pool == v.Name })
-		report.Pools = append(report.Pools, Pool{UUID: v.UUID, Name: v.Name, Complete: !failed})
+		report.Pools = append(report.Pools, Pool{
+			UUID: v.UUID, Name: v.Name, Complete: !failed, Unplugged: v.IsUnplugged(), Busy: svc.Pools.IsBusy(ctx, v),
+		})
 	}
 	for _, r := range replicas.Items {
 		report.Copies = append(report.Copies, svc.Describe(r, report.At))
@@ -51,6 +53,10 @@ func (svc *Service) scan(ctx context.Context) (Report, error) {
 		entry := svc.Task(t)
 		if entry.Failing {
 			entry.Failure, entry.TargetOff = svc.failure(t)
+		}
+		if t.MayBeAway() {
+			entry.CreatedAt = t.Created
+			entry.Due = svc.isDue(t)
 		}
 		report.Tasks = append(report.Tasks, entry)
 	}

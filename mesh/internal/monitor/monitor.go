@@ -89,6 +89,7 @@ type Result struct {
 	Appliances []control.Appliance
 	Tasks      []control.Task
 	Shares     []health.Protection
+	Disks      []health.Disk
 	Conditions []control.Condition // worst first
 }
 
@@ -107,7 +108,7 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 	if err != nil {
 		return Result{}, err
 	}
-	r := Result{Shares: health.Assess(inv, time.Now())}
+	r := Result{Shares: health.Assess(inv, time.Now()), Disks: health.Disks(inv, time.Now())}
 	if r.Appliances, err = svc.View.Appliances(); err != nil {
 		return r, err
 	}
@@ -126,6 +127,7 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 	scopeAppliances(list)
 	svc.scopeTasks(list, r.Tasks)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait
+	list = slices.Concat(list, svc.overdueDisks(r.Disks, time.Now()), svc.allDisksAway(inv, r.Shares))
 	r.Conditions = WorstFirst(svc.withShares(list, inv, r.Shares))
 	svc.publish(r.Conditions, r.Tasks)
 	r.Conditions = svc.polls.withFailure(r.Conditions, time.Now())

@@ -40,6 +40,7 @@ func (svc *Service) PoolConditions(v pools.View, inUse bool, h btrfs.Health, unr
 	case unread != nil:
 		list = append(list, view.Condition("pool.unreadable", v.Name, control.Degraded, []string{pools.KernelLog},
 			"%s.", pools.Unreadable(v.Name, unread)))
+	case v.IsUnplugged() && svc.mayBeAway(v):
 	case v.Problem != "" && v.State != control.PoolReadOnly && isMissed: // healthConditions explains read-only pools
 		list = append(list, view.Condition(codePoolGone, v.Name, control.Degraded, v.Hints, "%s.", v.Problem))
 	}

@@ -191,7 +191,7 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 		scope.Incident = true
 		return scope
 	}
-	behind := tasksBehind(p)
+	behind := slices.DeleteFunc(tasksBehind(p), inv.IsAway) // the disk that is there should have had the copy
 	for _, t := range behind {
 		if root := svc.obstacle(list, t, t.Failing); root >= 0 {
 			return effectOf(list[root], scope)

@@ -96,7 +96,7 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 		if p.Status == health.Safe {
 			continue
 		}
-		i := slices.IndexFunc(list[:causes], func(c control.Condition) bool { return svc.explains(c, p) })
+		i := slices.IndexFunc(list[:causes], func(c control.Condition) bool { return svc.explains(c, inv, p) })
 		if i < 0 {
 			c := svc.View.ShareCondition(p)
 			c.CanWait = p.Severity != health.Critical
@@ -121,7 +121,7 @@ func (svc *Service) withShares(list []control.Condition, inv *inventory.Inventor
 }
 
 // explains reports whether c is a reason for the status of p.
-func (svc *Service) explains(c control.Condition, p health.Protection) bool {
+func (svc *Service) explains(c control.Condition, inv *inventory.Inventory, p health.Protection) bool {
 	isAboutCopy := func(held health.Copy) bool { return c.Subject == svc.copySubject(held.Copy) }
 	if code, isAlarm := alarmCodes[p.Status]; isAlarm {
 		isOnSource := p.Share.Appliance == svc.Me && c.Subject == p.PoolName+":"+p.Name
@@ -137,6 +137,8 @@ func (svc *Service) explains(c control.Condition, p health.Protection) bool {
 			return (local || t.Target == svc.Me) && (p.Status == health.Late || p.Status == health.Pending)
 		case c.Code == codePoolGone:
 			return (local && c.Subject == t.PoolName) || (t.Target == svc.Me && c.Subject == t.TargetPool)
+		case c.Code == codeAllAway:
+			return c.Subject == svc.Peers.NameOf(p.Share.Appliance) && hasOnlyDisksAway(inv, p)
 		case kind == "appliance":
 			return c.Subject == svc.Peers.NameOf(t.Target) || c.Subject == svc.Peers.NameOf(p.Share.Appliance)
 		case kind == "task":

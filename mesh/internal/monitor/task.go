@@ -87,6 +87,9 @@ func taskCondition(t control.Task) (control.Condition, bool) {
 		c.Hints = []string{shell.Command("btrmesh task history %s", t.Name)}
 	}
 	lateness := view.Lateness(t)
+	if t.MayBeAway() { // overdueDisks reports the disk as a whole
+		lateness = health.OK
+	}
 	if lateness != health.OK {
 		c.Text = fmt.Sprintf("%s is late (lag %s, interval %s)", t.Name,
 			control.Duration(control.Seconds(*t.LagSeconds).Round(time.Second)), input.SecondsText(t.EverySeconds))
@@ -100,7 +103,7 @@ func taskCondition(t control.Task) (control.Condition, bool) {
 		c.Level = control.Critical
 	case t.State == control.StateFailed:
 		c.Code, c.Text = "task.failed", t.Name+" failed"
-	case t.State != control.StateLate:
+	case t.State != control.StateLate || t.MayBeAway():
 		return c, false
 	}
 	return c, true

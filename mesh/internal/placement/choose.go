@@ -2,6 +2,7 @@ package placement
 
 import (
 	"slices"
+	"strings"
 
 	"btrmesh/state"
 	"btrmesh/state/task"
@@ -130,12 +131,35 @@ func (r *reconciler) addNamed(g *Goal, target state.PolicyTarget) {
 	case i >= 0:
 		g.Shortage = Shortage{Cause: TaskDisabled, Task: existing[i].Name}
 	default:
-		if c, ok := r.bestPool(g, &h, target.Pool); ok {
-			r.add(g, c, Task{}, Named)
-		} else {
-			g.Shortage = whyUnable(g.Share, &h, target.Pool)
-		}
+		r.addTo(g, &h, target.Pool)
 	}
+}
+
+// addTo adds a task to a named holder, optionally to one named pool. A rotating disk need not be there.
+func (r *reconciler) addTo(g *Goal, h *Holder, pool string) {
+	if c, ok := r.bestPool(g, h, pool); ok {
+		r.add(g, c, Task{}, Named)
+		return
+	}
+	disk, isUnplugged := r.unplugged(h, pool)
+	switch {
+	case !g.Rotates || !isUnplugged:
+		g.Shortage = whyUnable(g.Share, h, pool)
+	case !disk.Shares.Allows(g.Share.Name):
+		g.Shortage = Shortage{Cause: ShareRefused, Holder: h.ID, Pool: pool}
+	default:
+		r.add(g, candidate{holder: h, pool: pool}, Task{}, NamedButAway)
+	}
+}
+
+// unplugged returns the named pool if it is known not to be mounted. Another member lists the pools that
+// it has granted. The source may not list its own disk at all.
+func (r *reconciler) unplugged(h *Holder, name string) (Pool, bool) {
+	if i := slices.IndexFunc(h.Unplugged, func(p Pool) bool { return p.Name == name }); i >= 0 {
+		return h.Unplugged[i], true
+	}
+	isListed := slices.ContainsFunc(h.PoolNames, func(listed string) bool { return strings.EqualFold(listed, name) })
+	return Pool{Name: name}, h.ID == r.Source && len(h.PoolNames) > 0 && !isListed
 }
 
 func (r *reconciler) add(g *Goal, c candidate, replaced Task, reason Reason) {

@@ -117,14 +117,20 @@ func (r *reconciler) apply(p state.Policy) {
 	r.Goals = append(r.Goals, goals...)
 }
 
-// count sets the tasks that count as copies: one per appliance that is not given up. A task that the
-// operator has disabled keeps its place if the policy chose it.
+// count sets the tasks that count as copies: one per rotating disk, or else one per appliance that is not given up.
+// A task that the operator has disabled keeps its place if the policy chose it.
 func (r *reconciler) count(p state.Policy, g *Goal) {
+	g.Rotates = p.Settings.MayBeAway()
 	for _, t := range r.tasks[g.Share.UUID] {
 		holder, isMember := r.holders[t.Target]
 		_, replaced := r.replacement(t)
 		switch {
-		case !isMember || (holder.Draining && replaced) || hasTarget(g.Tasks, t.Target):
+		case !isMember || (holder.Draining && replaced):
+		case g.Rotates:
+			if t.Phase.Runs() && (slices.Contains(p.Targets, t.place()) || !t.Replaces.IsZero()) {
+				g.Tasks = append(g.Tasks, t)
+			}
+		case hasTarget(g.Tasks, t.Target):
 		case !t.Phase.Runs() && (t.Policy != p.Name || len(p.Targets) > 0):
 		case len(p.Targets) == 0 && (t.Target == r.Source || r.isGivenUp(t, p.ReplaceAfter)):
 		default:

@@ -53,7 +53,9 @@ type Holder struct {
 	NamedByRecovery  bool        // the owner has not named it, so it needs trust even if a policy names it
 	Silent           bool        // it did not answer when it was asked for its Pools
 	LastSeen         time.Time
-	Pools            []Pool // usable and granted; needed only if a share lacks a copy
+	Pools            []Pool   // usable and granted; needed only if a share lacks a copy
+	Unplugged        []Pool   // granted, but not mounted; known together with Pools
+	PoolNames        []string // of all its pools; empty until it is asked
 }
 
 // Pool is a pool that grants the source access.
@@ -103,8 +105,9 @@ const (
 	MostSpace Reason = iota
 	NewSite          // no other copy is at its site
 	HasSnapshot
-	HoldsParent // it receives the enclosing share
-	Named       // by the policy
+	HoldsParent  // it receives the enclosing share
+	Named        // by the policy
+	NamedButAway // the same, and the disk is unplugged
 )
 
 // Goal describes the copies of a share that a policy selects or a drain affects, after the changes.
@@ -113,6 +116,7 @@ type Goal struct {
 	Policy   string     // empty for a drain
 	Set      btrfs.UUID // see state.Task.Set
 	Wanted   int
+	Rotates  bool     // its targets may be away, so one current copy is enough
 	Tasks    []Task   // that count towards Wanted; there may be fewer or more
 	Shortage Shortage // why there are fewer
 	Surplus  string   // a task of the policy that is not needed

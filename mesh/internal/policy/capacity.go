@@ -64,6 +64,10 @@ func (svc *Service) addPools(ctx context.Context, o *observation, timeout time.D
 		h.Online = true
 		h.Site = info.Site
 		h.Pools = usablePools(*info)
+		h.Unplugged = unpluggedPools(*info)
+		for _, p := range info.Pools {
+			h.PoolNames = append(h.PoolNames, p.Name)
+		}
 	}
 }
 
@@ -112,6 +116,17 @@ func usablePools(info wire.Info) []placement.Pool {
 		})
 	}
 	return usable
+}
+
+// unpluggedPools returns the granted pools that cannot be opened. Their room is unknown.
+func unpluggedPools(info wire.Info) []placement.Pool {
+	var unplugged []placement.Pool
+	for _, p := range info.Pools {
+		if p.Grant.Granted && p.Problem != "" && p.Size == 0 {
+			unplugged = append(unplugged, placement.Pool{UUID: p.UUID, Name: p.Name, Shares: protocol.AllowedShares(p.Grant)})
+		}
+	}
+	return unplugged
 }
 
 func (svc *Service) measure(ctx context.Context, share localShare, known measuredSize) (measuredSize, error) {

@@ -129,6 +129,9 @@ func (svc *Service) goals(result placement.Result) []inventory.Goal {
 			Set: g.Set, Policy: g.Policy, Wanted: g.Wanted, Surplus: g.Surplus,
 			Local: slices.ContainsFunc(g.Tasks, func(t placement.Task) bool { return t.Target == svc.Me }),
 		}
+		if g.Rotates {
+			goal.Wanted = 1
+		}
 		if g.IsShort() {
 			goal.Shortage, goal.Hint = svc.Explain(g)
 			goal.Wanted = max(g.Wanted, len(g.Tasks)+1) // copies elsewhere do not make up for a named target

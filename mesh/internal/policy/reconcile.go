@@ -100,7 +100,7 @@ func (svc *Service) execute(ctx context.Context, r records, o *observation, c pl
 		share := o.shares[c.Task.Share]
 		return svc.Tasks.Place(ctx, tasks.Placement{
 			Pool: share.pool, Share: share.Share, Original: share.original, Target: c.Task.Target, TargetPool: c.Task.TargetPool,
-			Settings: r.settingsFor(c), Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces,
+			Settings: r.settingsFor(c), Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
 		})
 	case placement.Archive:
 		_, err := svc.Tasks.Archive(c.Task.Name, false)
@@ -116,7 +116,9 @@ func (svc *Service) execute(ctx context.Context, r records, o *observation, c pl
 // settingsFor returns the settings of the task that c adds.
 func (r records) settingsFor(c placement.Change) task.Settings {
 	if i := slices.IndexFunc(r.tasks, func(t state.Task) bool { return t.Name == c.Like }); i >= 0 {
-		return r.tasks[i].Settings
+		settings := r.tasks[i].Settings
+		settings.AwaySeconds = 0 // it applied to the drained disk
+		return settings
 	}
 	return r.policies[r.indexOf(c.Task.Policy)].Settings
 }

@@ -78,8 +78,14 @@ func edited(p state.Policy, req Request) (state.Policy, error) {
 	if req.Enabled != nil {
 		p.Disabled = !*req.Enabled
 	}
+	if req.Copies > 0 { // it applied to the targets that the policy no longer names
+		p.Settings.AwaySeconds = 0
+	}
 	p.Settings = req.Set.Apply(p.Settings)
 	if err := setting.Check(&p.Settings); err != nil {
+		return state.Policy{}, err
+	}
+	if err := checkTargets(p); err != nil {
 		return state.Policy{}, err
 	}
 	return p, nil
@@ -105,9 +111,26 @@ func checkRequest(req Request) error {
 			return input.Invalid("the pattern", pattern, "give a name from btrmesh share list, or a pattern such as 'home/*'")
 		}
 	}
-	for i, t := range req.Targets {
-		if slices.ContainsFunc(req.Targets[:i], func(other state.PolicyTarget) bool { return other.Appliance == t.Appliance }) {
-			return control.Usage("the targets of a policy must be different appliances.")
+	return nil
+}
+
+// checkTargets requires different appliances, or else different disks that may be away.
+func checkTargets(p state.Policy) error {
+	const example = "for example: sudo btrmesh protect --to APPLIANCE:usb1 --to APPLIANCE:usb2 --away 14d"
+	rotates := p.Settings.MayBeAway()
+	lacksPool := func(t state.PolicyTarget) bool { return t.Pool == "" }
+	if rotates && (len(p.Targets) == 0 || slices.ContainsFunc(p.Targets, lacksPool)) {
+		return control.Usage("--away needs each disk to be named with --to APPLIANCE:POOL.").Hint(example)
+	}
+	for i, t := range p.Targets {
+		for _, other := range p.Targets[:i] {
+			switch {
+			case other.Appliance != t.Appliance:
+			case !rotates:
+				return control.Usage("the targets of a policy must be different appliances, unless they are disks that you rotate.").Hint(example)
+			case strings.EqualFold(other.Pool, t.Pool):
+				return control.Usage("the pool %.63q is named twice.", t.Pool)
+			}
 		}
 	}
 	return nil

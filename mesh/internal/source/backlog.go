@@ -170,7 +170,11 @@ func (svc *Service) thinBacklog(ctx context.Context, pool *pools.Pool, task stri
 	if err != nil {
 		return err
 	}
-	released, err := svc.Catalog.In(pool).ThinBacklog(ctx, t, lowSpace)
+	copiedUntil, err := svc.copiedElsewhereUntil(t)
+	if err != nil {
+		return err
+	}
+	released, err := svc.Catalog.In(pool).ThinBacklog(ctx, t, copiedUntil, lowSpace)
 	for _, e := range released {
 		event.SnapshotReleased(task, e.Name).Publish(svc.Log)
 	}

@@ -37,6 +37,7 @@ type route struct {
 	target               certs.ID
 	pool, targetDisk     btrfs.UUID
 	poolName, targetPool string
+	mayBeAway            bool
 }
 
 // refresh reloads the tasks that changed since the last successful call.
@@ -96,7 +97,10 @@ func newRosterEntry(t state.Task, last state.Run) *rosterEntry {
 	return &rosterEntry{
 		hasBacklog:  lifecycle.KindOf(t) == lifecycle.Replicate && lifecycle.PhaseOf(t) == task.Active,
 		newlyPlaced: t.Policy != "" && last.Started.IsZero(),
-		route:       route{target: t.Target, pool: t.Pool, poolName: t.PoolName, targetDisk: t.TargetDisk, targetPool: t.TargetPool},
+		route: route{
+			target: t.Target, pool: t.Pool, poolName: t.PoolName, targetDisk: t.TargetDisk, targetPool: t.TargetPool,
+			mayBeAway: t.MayBeAway(),
+		},
 		task: plan.Task{
 			Name: t.Name, Share: t.Share, ShareUUID: t.ShareUUID, PoolName: t.PoolName, Peer: t.Target,
 			Every: time.Duration(t.EverySeconds) * time.Second, Hours: plan.HoursOf(t.Settings), Fault: invalidSetting(t),

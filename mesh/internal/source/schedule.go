@@ -158,6 +158,7 @@ func (svc *Service) view(tasks *roster) (plan.View, error) {
 		}
 		t := entry.task
 		t.PeerName, t.PeerRemoved, t.PeerBack, t.PoolProblem = r.peerName, r.peerRemoved, r.peerBack, r.obstacle
+		t.Away = r.away
 		runState, isRunning := running[t.Name]
 		t.Running, t.Sending = isRunning, isRunning && runState != state.Planned
 		key := runs.FreshKey{Task: t.Name}
@@ -179,6 +180,7 @@ type routeState struct {
 	peerRemoved bool
 	peerBack    time.Time
 	obstacle    string // why a pool cannot be used; empty if all can
+	away        bool   // the target is a rotating disk that is unplugged
 }
 
 func (svc *Service) inspectRoute(r route) routeState {
@@ -188,12 +190,20 @@ func (svc *Service) inspectRoute(r route) routeState {
 	}
 	switch {
 	case r.target.IsZero(): // a local-only task
+	case r.target == svc.Me && r.mayBeAway: // by name, as on another appliance: the disk may never have been seen
+		disk, isListed := svc.Pools.Named(r.targetPool)
+		s.away = !isListed || disk.IsUnplugged()
+		if !s.away {
+			s.obstacle = cmp.Or(s.obstacle, disk.Obstacle())
+		}
 	case r.target == svc.Me:
 		s.obstacle = cmp.Or(s.obstacle, svc.Pools.Of(r.targetDisk, r.targetPool).Obstacle())
 	case !svc.Members.Has(svc.Me) && !svc.Peers.Connected(r.target): // a peer that keeps this appliance stays connected
 		s.peerName, s.peerRemoved = svc.Name(), true
 	default:
 		s.peerRemoved = !svc.Members.Has(r.target)
+		disk, _ := svc.Inventory.ReportOf(r.target).Pool(r.targetPool)
+		s.away = r.mayBeAway && disk.Unplugged
 	}
 	return s
 }

@@ -137,6 +137,7 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	if s.task.LocalOnly {
 		return s.snapshotOnly(ctx)
 	}
+	s.noticeLocalDisk()
 	if err := s.freeze(ctx); err != nil {
 		return err
 	}

@@ -237,6 +237,8 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	switch {
 	case runs.Refused(err, wire.Busy) && rec.State == state.Planned:
 		return s.waitTurn(strings.TrimSuffix(failure.Msg, "."))
+	case rec.State == state.Planned && s.foundDiskAway(ctx, err):
+		return s.waitTurn(plan.AwayReason)
 	case errors.Is(err, errReverting) && rec.State == state.Planned:
 		return s.waitTurn(strings.TrimSuffix(errReverting.Msg, "."))
 	case rec.State != state.Committing || settles(err):

@@ -36,6 +36,9 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 		if there && t.Phase == task.Archived && t.ShareUUID == nt.Task.ShareUUID {
 			nt.Task.LocalDays = t.LocalDays // other buckets would prune the history that it continues
 		}
+		if there && nt.mayMeetReplicaOf(t) {
+			taken[t.Replica()] = true
+		}
 		switch {
 		case t.Phase == task.Archived && t.Name == nt.Task.Name:
 			nt.Task.NextRun = t.NextRun // the target's history has the earlier numbers
@@ -50,7 +53,11 @@ func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
 		}
 	}
 	if nt.Task.Name == "" {
-		nt.Task.Name = plan.TaskName(nt.Task.Share, nt.target.Name, func(name string) bool {
+		place := nt.target.Name
+		if nt.Task.MayBeAway() {
+			place = nt.Task.TargetPool
+		}
+		nt.Task.Name = plan.TaskName(nt.Task.Share, place, func(name string) bool {
 			return slices.ContainsFunc(all, func(t state.Task) bool { return t.Name == name })
 		})
 	}
@@ -150,4 +157,10 @@ func (nt *newTask) predecessorAmong(all []state.Task) string {
 		}
 	}
 	return namesake
+}
+
+// mayMeetReplicaOf reports whether the disk of a new task is away, and may have the replica of an unrelated, archived task.
+func (nt *newTask) mayMeetReplicaOf(t state.Task) bool {
+	isAway := nt.Task.MayBeAway() && nt.remote.Name == ""
+	return isAway && t.Phase == task.Archived && t.LastCommitted != "" && t.ShareUUID != nt.Task.ShareUUID
 }

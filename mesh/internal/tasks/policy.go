@@ -27,6 +27,7 @@ type Placement struct {
 
 	Target     certs.ID
 	TargetPool string
+	Unplugged  bool // the target pool is not mounted
 	Settings   task.Settings
 
 	// See state.Task.
@@ -45,7 +46,7 @@ func (svc *Service) Place(ctx context.Context, p Placement) error {
 		return svc.revive(all[i].Name, p)
 	}
 	_, err = svc.Add(ctx, Request{Pool: p.TargetPool}, Ends{
-		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt,
+		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt, Offline: p.Unplugged,
 		Target: state.Peer{ID: p.Target, Name: svc.Peers.NameOf(p.Target)},
 	}, false)
 	return err

@@ -28,6 +28,7 @@ const (
 	SyncUnreachable                  // Run is the failed attempt of another task to reach the same appliance
 	SyncBlocked                      // the scheduler does not start it; see Reason
 	SyncRefused                      // it cannot be requested, or was stopped; see Err
+	SyncAway                         // its disk may be unplugged, and is
 )
 
 // Syncing is one task during Sync.
@@ -73,6 +74,10 @@ func (svc *Service) PlanSync(tasks []state.Task) ([]Syncing, error) {
 	err := svc.Store.View(func(tx *state.Tx) error {
 		for i, t := range tasks {
 			all[i] = Syncing{Task: t}
+			if svc.Inventory.IsAway(t) {
+				all[i].State = SyncAway
+				continue
+			}
 			err := svc.checkRunnable(tx, t)
 			if _, isRefusal := errors.AsType[*control.Error](err); isRefusal {
 				all[i] = Syncing{Task: t, State: SyncRefused, Err: err}
@@ -139,6 +144,9 @@ func (svc *Service) advance(one *Syncing) error {
 	case stopped != nil:
 		one.State = SyncRefused
 		one.Err = stopped
+	case svc.Inventory.IsAway(one.Task):
+		one.State = SyncAway
+	case step.Away: // the disk has just come or gone, and the scheduler and the inventory do not agree yet
 	case one.request.OutsideWindow:
 		one.State = SyncBlocked
 		one.Reason = one.request.Waiting

@@ -61,6 +61,8 @@ func PlacementReason(r placement.Reason) string {
 	switch r {
 	case placement.Named:
 		return "the policy names it"
+	case placement.NamedButAway:
+		return "it is not mounted now; the copy starts when it is"
 	case placement.HoldsParent:
 		return "it holds the enclosing share"
 	case placement.HasSnapshot:

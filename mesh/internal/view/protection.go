@@ -82,6 +82,10 @@ func (svc *Service) Protection(p health.Protection) control.Protection {
 			Appliance: svc.Peers.NameOf(c.ID.Holder), Pool: c.PoolName, Replica: c.Address, State: string(c.State),
 			Late: c.Lateness != health.OK, Offline: c.Offline, SeenAt: c.ObservedAt, VerifiedAt: c.VerifiedAt,
 		}
+		if c.Away {
+			one.Away = true
+			one.Late = c.Overdue
+		}
 		if c.State == inventory.Intact && !c.IsWhole() {
 			one.State = control.CopyIncomplete
 		}

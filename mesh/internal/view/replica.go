@@ -64,6 +64,8 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 	case late && source.At.Before(svc.Started) && health.Lateness(now.Sub(svc.Started), c.Settings) == health.OK:
 		// After a crash, only the source knows about recent checks.
 		shown.State, shown.Reason = control.StateWaiting, "for "+r.From+" to report after the restart"
+	case late && c.Settings.MayBeAway() && !health.IsOverdue(lag, c.Settings):
+		shown.State, shown.Reason = control.StateWaiting, "for "+r.From+" to bring the disk up to date"
 	case late:
 		shown.State, shown.Reason = control.StateLate, "no recent run from "+r.From
 	default:

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -37,12 +38,20 @@ func (svc *Service) tasks(archived bool) ([]control.Task, error) {
 // Task renders one task.
 func (svc *Service) Task(t state.Task) control.Task { return svc.task(t, svc.Inventory.Current()) }
 
-// Lateness judges the lag of a task. One without a lag is not late.
+// Lateness judges the lag of a task. One without a lag is not late, and one to a rotating disk only if that is overdue.
 func Lateness(t control.Task) health.Severity {
 	if t.LagSeconds == nil {
 		return health.OK
 	}
-	return health.Lateness(control.Seconds(*t.LagSeconds), t.TaskSettings)
+	lag := control.Seconds(*t.LagSeconds)
+	switch {
+	case !t.MayBeAway():
+		return health.Lateness(lag, t.TaskSettings)
+	case health.IsOverdue(lag, t.TaskSettings):
+		return health.Degraded
+	default:
+		return health.OK
+	}
 }
 
 // task renders a task for a list.
@@ -88,6 +97,10 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		shown.NextAt = step.Until
 	}
 	shown.State, shown.Reason = TaskState(t, running, lag, known, last, step)
+	if !running && (step.Away || inv.IsAway(entry) && !step.Blocked) {
+		shown.State, shown.Reason = control.StateAway, plan.AwayReason
+		shown.Code, shown.Hints, shown.NextAt = "", nil, time.Time{}
+	}
 	if part, pending := svc.pendingPart(t); pending {
 		shown.Phase = task.HandingOver
 		shown.State = control.StateWaiting
@@ -170,6 +183,10 @@ func TaskState(t state.Task, running bool, lag time.Duration, known bool, last *
 		return control.StateRefused, why
 	case step.Kind == plan.Pause && (!known || !plan.Late(lag, every)):
 		return control.StatePaused, strings.TrimPrefix(step.Reason, "paused ")
+	case known && plan.Late(lag, every) && t.MayBeAway() && failed:
+		return control.StateFailed, why
+	case known && plan.Late(lag, every) && t.MayBeAway() && !health.IsOverdue(lag, t.Settings):
+		return control.StateWaiting, cmp.Or(why, "to catch up")
 	case known && plan.Late(lag, every):
 		return control.StateLate, why
 	case failed:

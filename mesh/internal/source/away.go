@@ -1,0 +1,78 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/mesh/peers"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// foundDiskAway reports whether err only means that a rotating disk was unplugged since the last report.
+// The target gives the same refusal for a broken pool, so it is asked for a new report.
+func (s *sending) foundDiskAway(ctx context.Context, err error) bool {
+	lacksPool := runs.Refused(err, wire.PoolAbsent) || runs.Refused(err, wire.PoolNotFound)
+	if !s.task.MayBeAway() || !lacksPool {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
+	defer cancel()
+	if _, err := s.svc.Inventory.Ask(ctx, s.task.Target); err != nil {
+		s.svc.Log.Debug("a target did not report", "task", s.task.Name, "err", err)
+	}
+	return s.svc.Inventory.IsAway(s.task)
+}
+
+// noticeLocalDisk records the file system of a rotating disk of this appliance, which may be new to the task.
+func (s *sending) noticeLocalDisk() {
+	if s.task.Target != s.svc.Me || !s.task.MayBeAway() {
+		return
+	}
+	if disk, _ := s.svc.Pools.Named(s.task.TargetPool); disk.IsOpen() && disk.UUID != s.task.TargetDisk {
+		s.svc.NoticeDisks(s.svc.Me, []wire.PoolInfo{{Name: disk.Name, UUID: disk.UUID}})
+	}
+}
+
+// copiedElsewhereUntil returns the time up to which another place has received the share of t, if the disk
+// of t is away. Otherwise it returns zero.
+func (svc *Service) copiedElsewhereUntil(t state.Task) (time.Time, error) {
+	if !svc.Inventory.IsAway(t) {
+		return time.Time{}, nil
+	}
+	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("read tasks: %w", err)
+	}
+	return newestElsewhere(t, tasks, time.Now()), nil
+}
+
+// newestElsewhere returns the time of the newest copy that another task has made. The members of a set get
+// one answer, so that they keep the same snapshots.
+func newestElsewhere(t state.Task, tasks []state.Task, now time.Time) (newest time.Time) {
+	type place struct {
+		target certs.ID
+		pool   string
+	}
+	times := map[place][]time.Time{}
+	for _, other := range tasks {
+		at := place{other.Target, other.TargetPool}
+		isRelated := other.ShareUUID == t.ShareUUID
+		if !t.Set.IsZero() {
+			isRelated = other.Set == t.Set
+		}
+		if isRelated && other.Enabled && !other.LocalOnly && at != (place{t.Target, t.TargetPool}) {
+			times[at] = append(times[at], other.FreshAt)
+		}
+	}
+	for _, ofPlace := range times {
+		if oldest := slices.MinFunc(ofPlace, time.Time.Compare); oldest.After(newest) && !oldest.After(now) {
+			newest = oldest
+		}
+	}
+	return newest
+}

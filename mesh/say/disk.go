@@ -1,0 +1,36 @@
+package say
+
+import (
+	"time"
+
+	"btrmesh/mesh/control"
+)
+
+// Disk says whether a rotating disk can be unplugged, or when it is due back.
+func Disk(d control.Disk, now time.Time) string {
+	name := d.Appliance + ":" + d.Pool
+	switch d.State {
+	case control.DiskReady:
+		return name + " can be unmounted and unplugged; it was updated " + control.Ago(now.Sub(d.AsOf)) + "."
+	case control.DiskInUse:
+		return name + " is in use; leave it plugged in."
+	case control.DiskUpdating:
+		return name + " is not up to date yet; leave it plugged in."
+	case control.DiskAway:
+		if d.Overdue {
+			return name + " is away and overdue."
+		}
+		return name + " is away; it is due back within " + control.Duration(d.DueAt.Sub(now).Truncate(time.Minute)) + "."
+	default:
+		return "The state of " + name + " is unknown, because " + d.Appliance + " does not report."
+	}
+}
+
+// Disks describes each rotating disk in one line.
+func Disks(disks []control.Disk, now time.Time) []string {
+	var lines []string
+	for _, d := range disks {
+		lines = append(lines, Disk(d, now))
+	}
+	return lines
+}
