@@ -194,6 +194,22 @@ func TestRotation_WarnsOnceAboutOverdueDisk(t *testing.T) {
 	})
 }
 
+func TestRotation_ReturningDiskDoesNotWaitForSchedule(t *testing.T) {
+	withRotation(t, func(r *rotation) {
+		r.plugIn(r.usb2)
+		r.a.editPolicy(control.SetPolicy{Set: task.Patch{EverySeconds: new(int64(86400))}})
+		r.a.wantSynced()
+		r.usb2.unmount(fs.ErrNotExist)
+		time.Sleep(time.Minute)
+		r.a.write("photos", map[string]string{"note": "meanwhile"})
+		r.a.restart()
+		r.plugIn(r.usb2)
+		time.Sleep(90 * time.Second)
+		r.wantOnDisk(r.usb2, "meanwhile")
+		r.wantWell("ready ready")
+	})
+}
+
 func TestRotation_NoDiskIsNotSafe(t *testing.T) {
 	withRotation(t, func(r *rotation) {
 		r.usb1.unmount(fs.ErrNotExist)

@@ -151,7 +151,6 @@ var routines = [][]operation{
 	{breakClock, update, correctClocks, update, restoreFile, inspectRestore},
 	{pin, shorten, breakClock, update, update, correctClocks, update, unpin},
 	{pin, fillTarget, update, lookAtSpace, unpin, freeSpace, run},
-	{pin, fillTarget, update, unpin, freeSpace, run},
 	{openToAll, reapply, secondCopy},
 	{offerPool, expel},
 	{offerPool, drain},

@@ -8,10 +8,26 @@ import (
 
 	"btrmesh/certs"
 	"btrmesh/mesh/peers"
+	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
+
+// requestCatchUps requests a run of each task whose disk is away, so that it starts when the disk returns.
+func (svc *Service) requestCatchUps(tasks []plan.Task) {
+	for _, t := range tasks {
+		if !t.Away || !t.Enabled || t.Requested || t.Fault != "" {
+			continue
+		}
+		err := svc.Store.Update(func(tx *state.Tx) error {
+			return tx.ChangeTask(t.Name, func(t *state.Task) { t.RunRequested = time.Now().UTC() })
+		})
+		if err != nil {
+			svc.Log.Warn("run not requested", "task", t.Name, "err", err)
+		}
+	}
+}
 
 // foundDiskAway reports whether err only means that a rotating disk was unplugged since the last report.
 // The target gives the same refusal for a broken pool, so it is asked for a new report.

@@ -54,6 +54,7 @@ func (svc *Service) Schedule(ctx context.Context) error {
 		for _, starts := range plan.Groups(steps) {
 			g.Go(svc.prepare(ctx, starts))
 		}
+		svc.requestCatchUps(view.Tasks)
 		jobs, nextSnapshot := tasks.dueBacklogs(view, steps, now)
 		for _, ofShare := range jobs {
 			g.Go(func() { svc.maintainBacklogs(ctx, ofShare) })
