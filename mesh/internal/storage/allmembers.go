@@ -9,7 +9,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
@@ -17,6 +16,9 @@ import (
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 )
+
+// allMembers takes the place of a name in events.
+const allMembers = "all members"
 
 // AllowAll grants present and future members write access to a local pool. It adds denied to the members that
 // the grant leaves out.
@@ -48,7 +50,7 @@ func (svc *Service) AllowAll(pool pools.View, terms Terms, denied []certs.ID, dr
 	if dry {
 		return result, nil
 	}
-	event.GrantGiven(control.AllMembers, pool.Name, int64(result.Grant.QuotaBytes)).Publish(svc.Log)
+	event.GrantGiven(allMembers, pool.Name, int64(result.Grant.QuotaBytes)).Publish(svc.Log)
 	if before != nil {
 		if _, err := svc.cancelRevoked(pool, *before); err != nil {
 			return Allowed{}, err
@@ -89,7 +91,7 @@ func (svc *Service) DenyAll(ctx context.Context, pool pools.View, dry bool) (Den
 	if dry || result.Withdrawn == nil {
 		return result, nil
 	}
-	event.GrantWithdrawn(control.AllMembers, pool.Name).Publish(svc.Log)
+	event.GrantWithdrawn(allMembers, pool.Name).Publish(svc.Log)
 	result.StoppedRuns, err = svc.cancelRevoked(pool, *result.Withdrawn)
 	return result, err
 }
