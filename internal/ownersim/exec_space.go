@@ -48,6 +48,7 @@ func (s *sim) purge() bool {
 	n.policy = nil
 	clear(n.tasks)
 	clear(n.grants)
+	clear(n.open)
 	done, err := call(ctx, n, control.RoutePurge, "", control.Purge{})
 	s.must(err)
 

@@ -13,7 +13,7 @@ func (svc *Service) Purged(p space.Purge) control.Purged {
 		Pools: []control.PurgedPool{}, Losses: []control.PurgeLoss{}, ReadOnlyShares: []control.ReadOnlyShare{},
 	}
 	for _, g := range p.Grants {
-		shown.Grants = append(shown.Grants, svc.Peers.NameOf(g.Peer)+" in "+g.PoolName)
+		shown.Grants = append(shown.Grants, svc.Grantee(g)+" in "+g.PoolName)
 	}
 	for _, pool := range p.Pools {
 		shown.Pools = append(shown.Pools, control.PurgedPool{
