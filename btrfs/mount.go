@@ -29,6 +29,9 @@ type Mount struct {
 	Err       error  // an *UnmountedError, a *ForeignError or another failure
 }
 
+// IsForeign reports whether an appliance other than the one with the given ID last used the pool.
+func (m Mount) IsForeign(id string) bool { return m.Owner != "" && m.Owner != id }
+
 // MountAt inspects the mount at path without writing to it.
 func MountAt(path string) Mount {
 	p, err := OpenMounted(path)

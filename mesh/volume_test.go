@@ -40,6 +40,8 @@ type volume struct {
 	sending  int           // streams being sent
 	most     int           // peak of sending
 	owner    string
+	partial  bool // a subvolume is mounted, not the top level
+	readOnly bool
 	corrupt  func(dir string) error // if set, alters the files of each opened snapshot
 }
 
@@ -66,7 +68,10 @@ func (v *volume) mount(path string) btrfs.Mount {
 	if v.absent != nil {
 		return btrfs.Mount{Path: path, Err: v.absent}
 	}
-	return btrfs.Mount{Path: path, ID: v.MountID(), UUID: v.fake.UUID(), Label: v.fake.Label(), Top: true, Used: true, Owner: v.owner}
+	return btrfs.Mount{
+		Path: path, ID: v.MountID(), UUID: v.fake.UUID(), Label: v.fake.Label(), Used: true, Owner: v.owner,
+		Top: !v.partial, ReadOnly: v.readOnly,
+	}
 }
 
 func (v *volume) Claim(id string) error {

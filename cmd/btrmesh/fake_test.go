@@ -162,7 +162,7 @@ func errorRow(name string) error {
 			"task", "photos-nas-b"),
 		"28": control.Fail(control.CodeReplicaPromoted, "replica", "photos@nas-a", "target", "nas-b", "source", "nas-a",
 			"since", time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC), "every", 300),
-		"29": control.Fail(control.CodeShareExists, "share", "photos", "pool", "tank"),
+		"29": control.Fail(control.CodeShareExists, "share", "photos", "pool", "tank", "free", "photos-2"),
 		"30": control.Fail(control.CodeSelfTarget, "appliance", "nas-a"),
 
 		"clone":    control.Fail(control.CodeClonedIdentity, "here", "nas-a", "addresses", []string{"192.168.1.50:7945"}),

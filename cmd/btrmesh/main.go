@@ -26,7 +26,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if silent, ok := errors.AsType[exitError](err); ok {
 		return int(silent)
 	}
-	e := withAlternatives(control.AsError(err), args)
+	e := withWholeCommands(withAlternatives(control.AsError(err), args), args)
 	if e.Code == control.CodeReadOnlyUser || e.Code == control.CodeSocketDenied { // the daemon does not know the line to suggest
 		e = control.Fail(e.Code, "socket", e.Args["socket"], "cures", withSudo(args))
 	}

@@ -190,9 +190,15 @@ func runReplicaPromote(s *session) error {
 		return s.confirm("share", r.Share, s.Promotion(r, s.now)...)
 	}, func(r control.RestoredShare) []string {
 		live := "✓ " + say.Promoted(r)
-		if back == 0 {
-			live += fmt.Sprintf(" When %s is back: %s", r.Source,
-				shell.Command("sudo btrmesh replica reverse %s --every %s", r.Replica, input.SecondsText(r.EverySeconds)))
+		reverse := shell.Command("sudo btrmesh replica reverse %s --every %s", r.Replica, input.SecondsText(r.EverySeconds))
+		switch {
+		case back != 0:
+		case r.SourceRemoved:
+			live += shell.Command(" To give it a copy: sudo btrmesh protect %s", r.Pool+":"+r.Share)
+		case r.SourceOnline:
+			live += fmt.Sprintf(" To replicate it back to %s: %s", r.Source, reverse)
+		default:
+			live += fmt.Sprintf(" When %s is back: %s", r.Source, reverse)
 		}
 		return []string{live}
 	})

@@ -76,7 +76,11 @@ func runSnapshotCreate(s *session) error {
 			text = fmt.Sprintf("%s has not changed since snapshot %s.", c.Share, c.Snapshots[0])
 		}
 		if c.Pin != nil {
-			return []string{text + " On " + c.Appliance + " it is " + s.Pin(*c.Pin) + "."}
+			lines := []string{text + " On " + c.Appliance + " it is " + s.Pin(*c.Pin) + "."}
+			if len(c.Hints) > 0 {
+				lines = append(lines, "  A target keeps its copy only if you pin it there too, once it has arrived:")
+			}
+			return append(lines, each(c.Hints, func(hint string) string { return "  " + hint })...)
 		}
 		return []string{text, shell.Command("  keep it from retention: sudo btrmesh snapshot pin %s %s", c.Share, c.Snapshots[0])}
 	})

@@ -107,7 +107,7 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 					durationCell(a.RTTSeconds), textCell(a.Version), s.ago(a.LastSeenAt),
 				}}
 			}), "")
-	first := "add one: sudo btrmesh task add SHARE --to APPLIANCE --pool POOL --every 5m"
+	first := "to protect your shares: sudo btrmesh protect"
 	if len(st.Appliances) == 1 {
 		first = "pair another appliance first: sudo btrmesh pair invite"
 	}
@@ -152,7 +152,20 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 	if len(st.Warnings) > 0 {
 		text += plain("", "# Warnings") + plain(warningLines(st.Warnings, "#   ")...)
 	}
+	if notes := alertNotes(st.Causes); len(notes) > 0 {
+		text += plain("", "# Alerts") + plain(warningLines(notes, "#   ")...)
+	}
 	return text
+}
+
+// alertNotes returns the notices that alerts reach nobody or are snoozed. They are not among a status's warnings.
+func alertNotes(causes []control.Cause) (notes []control.Condition) {
+	for _, c := range causes {
+		if c.Level == control.Note && strings.HasPrefix(c.Code, "alert.") {
+			notes = append(notes, control.Condition{Code: c.Code, Level: c.Level, Text: c.Text, Hints: c.Hints})
+		}
+	}
+	return notes
 }
 
 // remoteProblems lists unreachable appliances without cached data, and problems with remote pools. Problems with

@@ -52,9 +52,10 @@ func SamePool(share, pool string, pools []string) *control.Error {
 	return control.Fail(control.CodeSelfTarget, "share", share, "pool", pool, "pools", pools)
 }
 
-// ShareExists reports that the name for a new share is taken.
-func ShareExists(pool, share, path string) *control.Error {
-	return control.Fail(control.CodeShareExists, "pool", pool, "share", share, "path", path)
+// ShareExists reports that the name for a new share is taken. aside is an unused path for the existing share,
+// and free an unused name for the new one.
+func ShareExists(pool, share, path, aside, free string) *control.Error {
+	return control.Fail(control.CodeShareExists, "pool", pool, "share", share, "path", path, "aside", aside, "free", free)
 }
 
 // ShareGone reports that a share no longer exists.

@@ -86,7 +86,16 @@ func (a *API) localShares(ctx context.Context) ([]control.Share, error) {
 		return nil, err
 	}
 	tasks, err := a.Tasks(ctx, control.TasksRequest{})
-	return a.sharesWith(ctx, tasks), err
+	if err != nil {
+		return nil, err
+	}
+	shares := a.sharesWith(ctx, tasks)
+	for _, v := range a.Engine.Pools.List() {
+		if len(shares) == 0 && v.IsOpen() && !v.There.Top {
+			control.NoteSilence(ctx, control.Silence{Appliance: a.Name(), Pool: v.Name, Reason: v.PartlyMounted()})
+		}
+	}
+	return shares, nil
 }
 
 // sharesWith lists the local shares and attaches the matching tasks to each.

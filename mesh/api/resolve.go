@@ -79,13 +79,20 @@ func hasAddress(r inventory.Replica, given string) bool {
 }
 
 // explainMissingReplica returns the pool's error if the replica is recorded in an unusable pool,
-// and notFound otherwise.
+// and notFound otherwise, with a hint for each disk of another appliance.
 func (a *API) explainMissingReplica(replica string, notFound error) error {
 	index, err := state.Read(a.Store, (*state.Tx).Replicas)
 	for _, r := range index {
 		v := a.Engine.Pools.Of(r.Pool, r.PoolName)
 		if r.Share+"@"+a.Peers.NameOf(r.Source) == replica && !v.Usable(false) {
 			return &pools.Error{View: v}
+		}
+	}
+	for _, v := range a.Engine.Pools.List() {
+		if v.There.IsForeign(a.Engine.Pools.Me) {
+			notFound = control.AsError(notFound).
+				Fact("pool %s belongs to another appliance; add --from-disk %s to read it", v.Name, control.Quote(v.Path)).
+				Hint(v.ListFromDisk())
 		}
 	}
 	return errors.Join(err, notFound)

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/recovery"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/view"
+	"btrmesh/state/task"
 )
 
 func toleranceOf(t control.Tolerance) recovery.Tolerance {
@@ -154,12 +155,14 @@ func (a *API) PromoteReplica(ctx context.Context, req control.PromoteReplica) (c
 
 func (a *API) describeRestored(r inventory.Replica, as string, restored recovery.Restored) control.RestoredShare {
 	source := a.Peers.Get(r.ID.Source)
+	writer, _ := a.svc.Inventory.Current().Writer(r.Route())
 	return control.RestoredShare{
 		Appliance: a.Name(), Replica: r.Address, Source: r.From, Task: r.Newest().Task,
 		Snapshot: restored.Snapshot.Name, TakenAt: restored.Snapshot.Taken,
 		Share: as, Pool: r.Pool.Name, Path: r.Pool.Path + "/" + as,
 		EverySeconds: int64(cmp.Or(r.Record.EverySeconds, recovery.DefaultEverySeconds)),
 		SourceOnline: source.Online, SourceSeenAt: source.Seen, Warning: joinNotices(restored.Notices), Nested: int64(restored.Nested),
+		SourceRemoved: !a.Members.Has(r.ID.Source), HandedOver: writer.Phase == task.HandedOver,
 	}
 }
 

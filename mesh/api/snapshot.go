@@ -75,7 +75,11 @@ func (a *API) CreateSnapshot(ctx context.Context, req control.CreateSnapshot) (c
 	if err != nil {
 		return control.SnapshotChange{}, err
 	}
-	return a.svc.View.SnapshotChange(subject.Name, change), nil
+	shown := a.svc.View.SnapshotChange(subject.Name, change)
+	if terms != nil {
+		shown.Hints = a.svc.View.PinHints(subject.Tasks[0].ShareUUID, change.Snapshots[0], req.PinTerms)
+	}
+	return shown, nil
 }
 
 // PinSnapshot protects a local snapshot from deletion.

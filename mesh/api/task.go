@@ -50,7 +50,7 @@ func (a *API) Task(ctx context.Context, req control.TaskRequest) (control.Task, 
 	its := seq.Filter(a.sharesWith(ctx, nil), func(s control.Share) bool {
 		return s.Pool == shown.Pool && s.Name == shown.Share
 	})
-	shown.Warnings = monitor.LeftOut(its, append([]control.Task{shown}, all...))
+	shown.Warnings = monitor.LeftOut(a.withoutNestedByProducts(its), append([]control.Task{shown}, all...))
 	return shown, err
 }
 

@@ -144,6 +144,9 @@ type RestoredShare struct {
 	Warning      string    `json:"warning,omitempty"`       // known defects of the snapshot
 	Nested       int64     `json:"nested,omitempty"`        // number of nested subvolumes that it includes
 	Plan         *Plan     `json:"plan,omitempty"`
+
+	SourceRemoved bool `json:"source_removed,omitempty"` // the source is no longer a member
+	HandedOver    bool `json:"handed_over,omitempty"`    // the source has stopped writes and sent its last changes
 }
 
 // Conflicts lists the files of a share that changed since the newest common snapshot. Files may be truncated;

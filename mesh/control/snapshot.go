@@ -121,5 +121,6 @@ type SnapshotChange struct {
 	Unchanged bool     `json:"unchanged,omitempty"` // the snapshot already existed, or had no pin
 	Pin       *Pin     `json:"pin,omitempty"`
 	Warnings  []string `json:"warnings,omitempty"`
+	Hints     []string `json:"hints,omitempty"` // commands that pin a new snapshot on the targets too
 	Plan      *Plan    `json:"plan,omitempty"`
 }

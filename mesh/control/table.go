@@ -112,14 +112,14 @@ var table = []row{
 	// Conflicts with the current state.
 	{CodeNotASubvolume, ExitConflict, "{path} is a directory, not a btrfs subvolume, so it cannot be snapshotted.\n" +
 		"to convert it: sudo btrfs subvolume create {'path'}.new && sudo cp -a --reflink {'path'}/. {'path'}.new/\n" +
-		"then: sudo mv {'path'} {'path'}.old && sudo mv {'path'}.new {'path'}"},
+		"then: sudo mv -T {'path'} {'path'}.old && sudo mv -T {'path'}.new {'path'}"},
 	{CodeNotBtrfs, ExitConflict, "{path} is {type}; a pool must be a mounted btrfs file system.\nbtrfs mounts: {mounts}"},
 	{CodePoolAbsent, ExitConflict, "pool {pool} is not mounted at {path} ({there}). Nothing was written.\n" +
 		"hint: sudo mount {path}"},
 	{CodePoolAbsent, ExitConflict, "{from}: {why}.\nhint: btrmesh pool list --on {from}"},
 	{CodePoolAbsent, ExitConflict, "{why}.\nhint: {cures}"},
 	{CodeShareExists, ExitConflict, "pool {pool} already has a share \"{share}\".\n" +
-		"to use that name, rename the existing share first: sudo mv {'path'} {'path'}.old\nhint: --as {share}-2"},
+		"to use that name, rename the existing share first: sudo mv -T {'path'} {'aside'}\nhint: --as {free}"},
 	{CodeTaskExists, ExitConflict, "{share} already replicates to {target}:{pool} (task {task}, " +
 		"disabled since {since}).\nhint: sudo btrmesh task enable {task}"},
 	{CodeTaskExists, ExitConflict, "{share} already replicates to {target}:{pool} (task {task}).\nhint: btrmesh task list"},
@@ -218,7 +218,9 @@ var table = []row{
 		"hint: on {from}: sudo btrmesh appliance keep {source}"},
 	{CodePeerRemoved, ExitNotAllowed, "{appliance} was removed from the mesh by {by} on {since}.\n" +
 		"hint: sudo btrmesh appliance keep {appliance}"},
-	{CodePeerRemoved, ExitNotAllowed, "{appliance} was {gone}.\nhint: sudo btrmesh task disable {task} --release"},
+	{CodePeerRemoved, ExitNotAllowed, "{appliance} was {gone}.\n" +
+		"hint: if that was a mistake: sudo btrmesh appliance keep {appliance}\n" +
+		"hint: otherwise: sudo btrmesh task disable {task} --release"},
 	{CodePeerRemoved, ExitNotAllowed, "{appliance} was removed from the mesh.\nhint: btrmesh appliance list --all"},
 	{CodePeerRemoved, ExitNotAllowed, "{joiner} was {gone}.\n" +
 		"to rejoin, it needs a new identity: stop btrmesh, remove its state directory, start it, and use a new invite\n" +

@@ -241,11 +241,15 @@ func (f Facts) classify(at Place, m btrfs.Mount) View {
 		return v.Absent(fmt.Sprintf("a different subvolume is mounted at %s, or %s was deleted there", v.Path,
 			btrfs.DirName),
 			f.mountWhole(v), "to use the current mount as the pool: "+adoptCommand(v))
-	case m.Owner != "" && m.Owner != f.Me: // possibly this appliance under a lost key
+	case m.IsForeign(f.Me) && m.ReadOnly:
+		return v.Failed("it was last used by another appliance and is mounted read-only; --from-disk reads its replicas",
+			v.ListFromDisk(), shell.Command("to take it over: sudo mount -o remount,rw %s && ", path)+adoptCommand(v))
+	case m.IsForeign(f.Me): // possibly this appliance under a lost key
 		return v.Failed("it was last used by another appliance, so nothing is written to it",
 			shell.Command("if the disk that holds %s is not mounted: sudo mount -a && sudo systemctl restart btrmesh",
 				f.stateDir),
-			"if this is a new appliance, or the pool came from another one: "+adoptCommand(v))
+			"if this is a new appliance, or the pool came from another one: "+adoptCommand(v),
+			"to only read it: "+v.ListFromDisk())
 	case m.ReadOnly:
 		v.State = control.PoolReadOnly
 		v.Problem = fmt.Sprintf("pool %s is read-only: it can neither receive nor take snapshots", v.Name)
@@ -314,6 +318,17 @@ func (v View) Failed(why string, hints ...string) View {
 // degraded returns a hint for mounting a pool with a missing disk.
 func (v View) degraded() string {
 	return "if that fails because a disk is missing: " + strings.Replace(v.Mount, "mount ", "mount -o degraded ", 1)
+}
+
+// ListFromDisk returns the command that lists the pool's replicas without the daemon.
+func (v View) ListFromDisk() string {
+	return shell.Command("sudo btrmesh replica list --from-disk %s", v.Path)
+}
+
+// PartlyMounted explains why a pool that is the mount of one subvolume has no shares.
+func (v View) PartlyMounted() string {
+	return fmt.Sprintf("pool %s has no shares, because only one subvolume of its btrfs is mounted at %s; "+
+		"mount the whole file system and use that as the pool: %s", v.Name, v.Path, mountTop(v.UUID, "DIRECTORY"))
 }
 
 func adoptCommand(v View) string { return shell.Command("sudo btrmesh pool adopt %s", v.Name) }

@@ -10,8 +10,13 @@ import (
 
 // Promotion describes the effects of a promotion, for the confirmation prompt.
 func (s Style) Promotion(r control.RestoredShare, now time.Time) []string {
+	effect := "Promoting makes " + r.Share + " a live share in pool " + r.Pool + " here, as of " + s.Moment(r.TakenAt) + "."
 	seen := r.Source + " was last seen " + control.Ago(now.Sub(r.SourceSeenAt)) + "."
 	switch {
+	case r.HandedOver:
+		return []string{r.Source + " has handed the share over, so no writes are lost. " + effect + warning(r)}
+	case r.SourceRemoved:
+		return []string{r.Source + " is no longer a member. " + effect + warning(r)}
 	case r.SourceOnline:
 		seen = shell.Command("%s is online. To avoid losing writes, run sudo btrmesh task handover %s there first.",
 			r.Source, r.Task)
@@ -19,7 +24,7 @@ func (s Style) Promotion(r control.RestoredShare, now time.Time) []string {
 		seen = r.Source + " has not been seen since this daemon started."
 	}
 	return []string{
-		seen + " Promoting makes " + r.Share + " a live share in pool " + r.Pool + " here, as of " + s.Moment(r.TakenAt) + ".",
+		seen + " " + effect,
 		"Later changes on " + r.Source + " will not be in it, and its task " + r.Task + " will be refused." + warning(r),
 	}
 }

@@ -21,8 +21,10 @@ func ConfirmedElsewhere(inv *inventory.Inventory, share btrfs.UUID, except inven
 	for _, t := range inv.Tasks() {
 		source, _ := inv.Member(t.Share.Appliance)
 		exists := t.Drift == "" || t.Drift == inventory.Displaced || t.Drift == inventory.Diverged
-		inspected := t.Kind == lifecycle.Replicate && t.Phase != task.Archived
-		if inspected && t.Share.Subvolume == share && exists && !source.At.Before(since) {
+		if t.Phase == task.Archived {
+			exists = t.ShareExists
+		}
+		if t.Kind == lifecycle.Replicate && t.Share.Subvolume == share && exists && !source.At.Before(since) {
 			return true
 		}
 	}

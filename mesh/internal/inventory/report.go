@@ -191,6 +191,9 @@ type Task struct {
 	Omits       []string `json:"omits,omitempty"`        // nested subvolumes without a task, relative to the share
 	Remnant     string   `json:"remnant,omitempty"`      // if the share is gone, the newest local snapshot
 
+	// ShareExists is set for an archived task whose share is still there. Such a task has no Drift.
+	ShareExists bool `json:"share_exists,omitempty"`
+
 	Parts  []Part        `json:"parts,omitempty"`  // the nested subvolumes that have a task
 	Alarms []model.Alarm `json:"alarms,omitempty"` // of the local snapshots that it has not sent
 }

@@ -47,10 +47,15 @@ func (svc *Service) inspectShares(ctx context.Context, pool *pools.Pool, tasks [
 	}
 	for i, t := range tasks {
 		entry := &report.Tasks[i]
-		if t.Pool != pool.UUID || entry.Kind != lifecycle.Replicate || entry.Phase == task.Archived {
+		if t.Pool != pool.UUID || entry.Kind != lifecycle.Replicate {
 			continue
 		}
 		share, ok := list()[t.Share]
+		if entry.Phase == task.Archived {
+			_, isReverting := reversions.Pending(t.ShareUUID)
+			entry.ShareExists = ok && share.UUID == t.ShareUUID && !isReverting && reversionsErr == nil
+			continue
+		}
 		if !ok || share.UUID != t.ShareUUID || t.PreviousName != "" {
 			share, entry.Drift = svc.resolve(ctx, pool, t)
 		}

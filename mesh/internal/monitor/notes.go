@@ -43,7 +43,7 @@ func Folders(pool, path string) []control.Condition {
 		return nil
 	}
 	first := filepath.Join(path, names[0])
-	share := shell.Command("sudo mv %s %[1]s.old && sudo btrfs subvolume create %[1]s && "+
+	share := shell.Command("sudo mv -T %s %[1]s.old && sudo btrfs subvolume create %[1]s && "+
 		"sudo cp -a --reflink=always %[1]s.old/. %[1]s/", first)
 	return []control.Condition{view.Condition("pool.folders", pool, control.Note, []string{share},
 		"these folders are not subvolumes and cannot be replicated: %s (pool %s).", btrfs.Some(names), pool)}

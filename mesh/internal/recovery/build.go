@@ -386,7 +386,7 @@ func makeShare(ctx context.Context, pool *pools.Pool, as string, do func() error
 	}
 	switch {
 	case errors.Is(err, fs.ErrExist):
-		return fail.ShareExists(pool.Name, as, pool.Path+"/"+as)
+		return shareExists(ctx, pool, as)
 	case errors.Is(err, fs.ErrInvalid):
 		return control.Usage("%q cannot be a share.", as)
 	case errors.Is(err, fs.ErrNotExist):

@@ -24,7 +24,7 @@ type Adoption struct {
 // a lost pool.
 func (svc *Service) Adopt(ctx context.Context, v pools.View, dry bool) (Adoption, error) {
 	disk, found := svc.Pools.Instead(v)
-	if !found || v.IsReadOnly() {
+	if !found || v.IsReadOnly() || v.There.ReadOnly {
 		return Adoption{}, &pools.Error{View: v}
 	}
 	if v.IsOpen() {

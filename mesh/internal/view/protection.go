@@ -221,13 +221,8 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	}
 	source := p.Share.Appliance
 	switch {
-	case p.Status == health.Orphaned && svc.Members.Has(source):
-		return append(on(source, "sudo btrmesh recover"),
-			on(best.ID.Holder, shell.Command("sudo btrmesh replica promote %s", best.Address))...)
 	case p.Status == health.Orphaned:
-		return on(best.ID.Holder,
-			shell.Command("sudo btrmesh replica promote %s", best.Address),
-			shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every 1h", best.Address))
+		return svc.orphanHints(source, best.ID.Holder)
 	case p.Status == health.MassChange, p.Status == health.NewerWork:
 		if i := slices.IndexFunc(p.Copies, func(c health.Copy) bool { return len(c.Alarms) > 0 }); i >= 0 {
 			return on(p.Copies[i].ID.Holder, "btrmesh status")
@@ -242,7 +237,7 @@ func (svc *Service) shareHints(p health.Protection) []string {
 		every := cmp.Or(p.PromotedFrom.Settings.EverySeconds, defaultEvery)
 		return on(source, shell.Command("sudo btrmesh replica reverse %s --every %s", p.PromotedFrom.Address, input.SecondsText(every)))
 	case len(p.Tasks) == 0:
-		return on(source, shell.Command("sudo btrmesh task add %s --to APPLIANCE --pool POOL --every %s", p.Name, input.SecondsText(defaultEvery)))
+		return on(source, shell.Command("sudo btrmesh protect %s", p.PoolName+":"+p.Name))
 	}
 	switch p.Status {
 	case health.Incomplete:
@@ -266,6 +261,41 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	default:
 		return on(source, shell.Command("btrmesh task show %s", t.Name))
 	}
+}
+
+// orphanHints returns the ways to bring back the shares of a lost appliance. They name no share, so that the
+// warnings of all its shares have the same hints.
+func (svc *Service) orphanHints(source, holder certs.ID) []string {
+	name := svc.Peers.NameOf(source)
+	failover := svc.On(holder, shell.Command("sudo btrmesh failover --all --from %s  # to use the shares there instead", name))
+	if svc.Members.Has(source) { // it is the successor
+		return []string{svc.On(source, "sudo btrmesh recover"), failover}
+	}
+	replace := shell.Command("sudo btrmesh appliance replace %s", name)
+	if successor, hasJoined := svc.namesakeOf(source); hasJoined {
+		return []string{
+			svc.On(holder, replace+" "+shell.Quote(svc.Peers.NameOf(successor))), svc.On(successor, "sudo btrmesh recover"), failover,
+		}
+	}
+	return []string{
+		svc.On(holder, replace+"  # prints an invite for its successor"),
+		"then, on the successor: sudo btrmesh recover",
+		failover,
+	}
+}
+
+// namesakeOf returns the member that now has the name of a removed appliance.
+func (svc *Service) namesakeOf(removed certs.ID) (id certs.ID, found bool) {
+	name := strings.TrimSuffix(svc.Peers.NameOf(removed), "-"+removed.Short()) // the suffix tells namesakes apart
+	if name == svc.Name() {
+		return svc.Me, true
+	}
+	for _, other := range svc.Peers.Others() {
+		if other.ID != removed && other.Name == name {
+			return other.ID, true
+		}
+	}
+	return certs.ID{}, false
 }
 
 // isReversedWithOuter reports whether the promoted replica inner is a part of another that still has to be

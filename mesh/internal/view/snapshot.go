@@ -1,11 +1,15 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 
+	"btrmesh/btrfs"
+	"btrmesh/internal/input"
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/verify"
 )
@@ -62,6 +66,26 @@ func (svc *Service) SnapshotChange(subject string, c snapshots.Change) control.S
 		shown.Warnings = append(shown.Warnings, warning)
 	}
 	return shown
+}
+
+// PinHints returns, for each target of a local share, the command that pins a snapshot there.
+func (svc *Service) PinHints(share btrfs.UUID, snapshot string, terms control.PinTerms) (hints []string) {
+	inv := svc.Inventory.Current()
+	for _, t := range svc.Inventory.ReportOf(svc.Me).Tasks {
+		if t.Share.Subvolume != share || t.Kind != lifecycle.Replicate || !t.Phase.Runs() {
+			continue
+		}
+		replica, _ := inv.Copy(t.Route())
+		command := shell.Command("sudo btrmesh snapshot pin %s %s", cmp.Or(replica.Address, t.ShareName+"@"+svc.Name()), snapshot)
+		if terms.ForSeconds > 0 {
+			command += " --for " + input.SecondsText(terms.ForSeconds)
+		}
+		if terms.Note != "" {
+			command += shell.Command(" --note %s", terms.Note)
+		}
+		hints = append(hints, svc.On(t.Target, command))
+	}
+	return hints
 }
 
 // DeletionPlan renders the dry run of a deletion.
