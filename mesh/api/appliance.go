@@ -62,7 +62,7 @@ func (a *API) ShowAppliance(ctx context.Context, req control.ApplianceRequest) (
 		if p.ID != a.Me {
 			shown = a.svc.View.Appliance(m, u)
 		}
-		a.fillAppliance(&shown, m, u)
+		a.fillAppliance(&shown, m)
 	}
 	shown.AddTasks = a.lostTasks(shown, u.Replicas)
 	return shown, err
@@ -96,7 +96,7 @@ func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (command
 }
 
 // fillAppliance adds the details that only "appliance show" displays.
-func (a *API) fillAppliance(shown *control.Appliance, m certs.Member, u usage.Usage) {
+func (a *API) fillAppliance(shown *control.Appliance, m certs.Member) {
 	now := a.Members.Snapshot()
 	shown.Admitted = NamesOf(now.AdmittedBy(m.ID))
 	if !m.AdmittedBy.IsZero() {
