@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
@@ -30,6 +31,7 @@ type Member struct {
 // Options select the snapshots of the parts. The zero value selects those that were taken with the root.
 type Options struct {
 	Newest       bool                   // use the newest intact snapshot of each part instead
+	Until        time.Time              // without Newest, use the last snapshot of each part up to this time, if that is a later one
 	AcceptDamage bool                   // with Newest, do not pass over damaged snapshots
 	Wanted       func(path string) bool // nil: all parts; the parts of an unwanted part are omitted too
 }
@@ -171,6 +173,9 @@ func (r *resolver) choose(part Part, history []model.Snapshot, exact btrfs.UUID)
 			candidates = append(candidates, history[i])
 		}
 	}
+	if !r.Newest && len(candidates) == 1 {
+		candidates = append(candidates, r.successors(candidates[0], history)...)
+	}
 	chosen, passed, found := Newest(candidates, r.AcceptDamage)
 	if !found || r.used[chosen.Origin] {
 		return part
@@ -181,6 +186,24 @@ func (r *resolver) choose(part Part, history []model.Snapshot, exact btrfs.UUID)
 	part.Passed = passed
 	part.Exact = chosen.Origin == exact
 	return part
+}
+
+// successors returns the snapshots of the same subvolume that follow first in a history, up to r.Until. A subvolume
+// that does not change gets no new snapshots, so its last one can be much older than those of its parts.
+func (r *resolver) successors(first model.Snapshot, history []model.Snapshot) (later []model.Snapshot) {
+	start := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == first.Origin })
+	previous := first
+	for _, s := range history[start+1:] {
+		if s.Share != first.Share {
+			continue
+		}
+		if clockWentBack := s.Taken.Before(previous.Taken); clockWentBack || s.Taken.After(r.Until) {
+			break
+		}
+		later = append(later, s)
+		previous = s
+	}
+	return later
 }
 
 func (r *resolver) add(part Part) {

@@ -123,7 +123,8 @@ func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, e
 	for _, p := range r.Shares {
 		safe[p.Share.Subvolume] = p.Status == health.Safe
 	}
-	list = withTasks(slices.Concat(list, svc.unreachable(inv), svc.copyConditions(inv), svc.handoverNotes(inv)), r.Tasks, safe)
+	moves := slices.Concat(svc.handoverNotes(inv), svc.takeoverNotes(inv))
+	list = withTasks(slices.Concat(list, svc.unreachable(inv), svc.copyConditions(inv), moves), r.Tasks, safe)
 	scopeAppliances(list)
 	svc.scopeTasks(list, r.Tasks)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait

@@ -14,6 +14,8 @@ import (
 type Selector struct {
 	Text   string    // as the user gave it; the name, if Before is zero
 	Before time.Time // the snapshot with the latest time that is not after this one
+
+	partsUntil time.Time // see nesting.Options.Until
 }
 
 // IsNewest reports whether s is the zero value.
@@ -62,7 +64,7 @@ func (f *finder) choose(history []model.Snapshot, which Selector, accept Toleran
 	if !found {
 		return choice{}, false
 	}
-	c.parts = nesting.Parts(c.root, f, nesting.Options{Newest: !c.named, AcceptDamage: accept.Damage})
+	c.parts = nesting.Parts(c.root, f, nesting.Options{Newest: !c.named, Until: which.partsUntil, AcceptDamage: accept.Damage})
 	return c, true
 }
 

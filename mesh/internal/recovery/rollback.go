@@ -208,6 +208,7 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, share stri
 		return true, r.planUndo(in, live)
 	}
 	which := r.req.To
+	which.partsUntil = which.Before
 	if r.req.BeforeAlarm {
 		var isOpen bool
 		if which, isOpen, err = r.beforeAlarm(in, share, t); err != nil || !isOpen {

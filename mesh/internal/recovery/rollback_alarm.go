@@ -55,7 +55,7 @@ func (svc *Service) alarmedShares(ctx context.Context) ([]Target, error) {
 func (r *rollingBack) beforeAlarm(in rollbackPool, share string, t state.Task) (which Selector, isOpen bool, err error) {
 	inv := r.Inventory.Current()
 	isNamed := len(r.req.Shares) > 0
-	var open []model.Alarm
+	var open, nested []model.Alarm
 	var ownOpen, anyAlarm bool
 	for _, inner := range r.Inventory.ReportOf(r.Me).Tasks {
 		if inner.Pool != in.UUID || !inner.Kind.OfShare() || inner.Phase == task.Archived || !nesting.Contains(share, inner.ShareName) {
@@ -63,9 +63,14 @@ func (r *rollingBack) beforeAlarm(in rollbackPool, share string, t state.Task) (
 		}
 		for _, alarm := range massChanges(inv, inner) {
 			anyAlarm = true
-			if !in.hasReversed(inner, alarm) {
-				open = append(open, alarm)
-				ownOpen = ownOpen || inner.ShareName == share
+			if in.hasReversed(inner, alarm) {
+				continue
+			}
+			open = append(open, alarm)
+			if inner.ShareName == share {
+				ownOpen = true
+			} else {
+				nested = append(nested, alarm)
 			}
 		}
 	}
@@ -84,14 +89,42 @@ func (r *rollingBack) beforeAlarm(in rollbackPool, share string, t state.Task) (
 	}
 	which = Selector{Text: first}
 	history := in.finder.history(t.ShareUUID, in.finder.siblingsOf(t))
-	if _, found := which.find(history); found {
+	if root, found := which.find(history); found {
+		which.partsUntil = lastGoodMoment(root, history, open, nested)
 		return which, true, nil
 	}
 	// The alarm belongs to a nested subvolume with its own schedule.
 	if which.Before, err = time.Parse(snapshotLayout, first); err != nil {
 		return Selector{}, false, control.Errorf(control.CodeSnapshotNotFound, "%s has no snapshot %.40q.", share, first)
 	}
+	which.partsUntil = which.Before
 	return which, true, nil
+}
+
+// lastGoodMoment returns the time up to which the parts of a share are presumed good, if root is its last good
+// snapshot. That ends with its next snapshot, with the raising of one of the alarms, or with the snapshot that the
+// guard has pinned for a part. nested is the subset of alarms that belongs to parts.
+func lastGoodMoment(root model.Snapshot, history []model.Snapshot, alarms, nested []model.Alarm) time.Time {
+	i := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == root.Origin })
+	if i+1 == len(history) {
+		return time.Time{}
+	}
+	limits := []time.Time{history[i+1].Taken.Add(-time.Nanosecond)}
+	for _, alarm := range alarms {
+		if raised := alarm.Until.Add(-model.GuardPinDuration); raised.After(root.Taken) {
+			limits = append(limits, raised)
+		}
+	}
+	for _, alarm := range nested {
+		pinned, err := time.Parse(snapshotLayout, alarm.Snapshot)
+		if err != nil {
+			return time.Time{}
+		}
+		if alarm.Snapshot >= root.Name { // an earlier one belongs to another incident
+			limits = append(limits, pinned)
+		}
+	}
+	return slices.MinFunc(limits, time.Time.Compare)
 }
 
 // hasReversed reports whether the share of t has been rolled back past the mass change of an alarm.
