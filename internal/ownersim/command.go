@@ -128,6 +128,7 @@ func (s *sim) runIn(ctx context.Context, n *node, words ...string) error {
 	s.note(n, "%q", words)
 	c, err := parse(n, words)
 	s.must(err)
+	s.shortened = s.shortened || c.settings.KeepTarget != ""
 	s.observe()
 	err = s.execute(ctx, c)
 	if err != nil {

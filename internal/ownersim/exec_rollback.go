@@ -71,7 +71,7 @@ func (s *sim) expectRollback(c command) func(*reversion, volume) error {
 	}
 	return func(r *reversion, share volume) error {
 		old, existed := r.before.find(share.UUID)
-		request := restoration{candidates: snapshots, allowMissing: c.allowMissing, newest: c.to == "latest"}
+		request := restoration{candidates: snapshots, allowMissing: c.allowMissing, newest: c.to == "latest" || c.beforeAlarm}
 		switch {
 		case c.beforeAlarm:
 			request.candidates = filter(snapshots, func(v volume) bool { return !sameDocuments(v, old) || !r.isChanged(share) })

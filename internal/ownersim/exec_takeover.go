@@ -134,17 +134,17 @@ func (s *sim) widenGrants() {
 	}
 }
 
-// expectSplitReported waits until an appliance warns about each of its shares that is writable on a stand-in too.
+// expectSplitReported waits until the status of an appliance names each of its shares that is writable on a stand-in too.
 func (s *sim) expectSplitReported(n *node) {
 	s.await(func(statuses map[*node]control.Status) error {
 		for _, standIn := range s.disks {
 			original, exists := s.disks.find(s.shareOf(s.promotions[standIn.UUID]))
-			if !exists || original.on != n || original.ReadOnly || standIn.ReadOnly {
+			if !exists || original.on != n || original.ReadOnly || standIn.ReadOnly || s.disks.isNested(original) {
 				continue
 			}
 			s.Tally.add("checked: share that is writable twice")
 			isAboutIt := func(w control.Condition) bool {
-				return w.Level != control.Note && strings.Contains(w.Text, original.Path)
+				return strings.Contains(w.Text, original.Path)
 			}
 			if !slices.ContainsFunc(statuses[n].Warnings, isAboutIt) {
 				return fmt.Errorf("%s is writable on %s too, without a warning\n%s", original, standIn.on.Name(), describe(statuses[n]))

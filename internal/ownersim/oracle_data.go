@@ -163,7 +163,8 @@ func (s *sim) checkConsent(v volume) {
 func (s *sim) checkSuccession(previous, head volume) {
 	share, exists := s.disks.find(s.shareOf(head))
 	unrelated := head.family != previous.family && head.family != 0 && previous.family != 0
-	if exists && share.ParentUUID.IsZero() && unrelated && !s.sentInFull[share.on] {
+	isRequested := s.sentInFull[share.on] || s.overwritten[previous.family]
+	if exists && share.ParentUUID.IsZero() && unrelated && !isRequested {
 		s.fail("an unrelated share took over a replica: %s", head)
 	}
 }
@@ -187,7 +188,7 @@ func (s *sim) checkDeletion(v volume) {
 	hasWork := func(other volume) bool { return s.includes(other.content, v.content) }
 	isEqual := func(other volume) bool { return other.content == v.content && !other.isShare() }
 	switch {
-	case !s.survives(v.family):
+	case !s.survives(v.family) && !s.overwritten[v.family]:
 		s.fail("the last good copy was deleted: %s", v)
 	case v.version > s.forsaken[v.family] && !slices.ContainsFunc(s.copiesOf(v.family), hasWork):
 		s.fail("the only copy of newer work was deleted: %s", v)
@@ -199,7 +200,7 @@ func (s *sim) checkDeletion(v volume) {
 // checkPruning judges the deletion of a received snapshot by retention.
 func (s *sim) checkPruning(v volume) {
 	head, _ := last(s.disks.replica(v.replicaID()))
-	if head.family != v.family && head.family != 0 {
+	if head.family != v.family && head.family != 0 && !s.overwritten[v.family] {
 		s.fail("the history of an earlier share was pruned: %s", v)
 	}
 	terms, _ := v.on.grantOf(grantID{v.pool, v.sender()})

@@ -34,17 +34,18 @@ type undoable struct {
 
 // reversions is the oracle's record of the changes in place.
 type reversions struct {
-	torn      map[btrfs.UUID]bool      // local snapshots of half-restored shares
-	reverted  map[btrfs.UUID]bool      // shares that were changed in place
-	revived   map[content]bool         // states that a share has returned to
-	undoables map[btrfs.UUID]undoable  // by share
-	pinEnds   map[btrfs.UUID]time.Time // of the saved states that need not stay for ever
+	torn        map[btrfs.UUID]bool      // local snapshots of half-restored shares
+	reverted    map[btrfs.UUID]bool      // shares that were changed in place
+	revived     map[content]bool         // states that a share has returned to
+	overwritten map[int]bool             // families that the owner replaced in place with another, so that their snapshots age out
+	undoables   map[btrfs.UUID]undoable  // by share
+	pinEnds     map[btrfs.UUID]time.Time // of the saved states that need not stay for ever
 }
 
 func newReversions() reversions {
 	return reversions{
 		torn: map[btrfs.UUID]bool{}, reverted: map[btrfs.UUID]bool{}, revived: map[content]bool{},
-		undoables: map[btrfs.UUID]undoable{}, pinEnds: map[btrfs.UUID]time.Time{},
+		overwritten: map[int]bool{}, undoables: map[btrfs.UUID]undoable{}, pinEnds: map[btrfs.UUID]time.Time{},
 	}
 }
 
@@ -153,6 +154,9 @@ func (s *sim) checkSaved(r *reversion, old volume) {
 	}
 	s.reverted[old.UUID] = true
 	s.revived[now.content] = true
+	if now.family != old.family {
+		s.overwritten[old.family] = true
+	}
 	s.forgetUnsentMassChange(old)
 	s.forsake(old.family)
 	s.keepSaved(saved, r.takeover == nil || s.includes(now.content, old.content))

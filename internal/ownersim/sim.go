@@ -69,6 +69,7 @@ type sim struct {
 	settledAfter int // entries of the log
 
 	poweredAt time.Time // when an appliance last stopped or started
+	shortened bool      // some command has set a retention
 	killing   bool      // a kill may interrupt the running command
 	refusal   *refusal  // the last failed command of this step
 }
@@ -97,9 +98,9 @@ func Run(t *testing.T, c Config, appliances ...Appliance) {
 
 // chooseEpisode favours the procedures of the manual while they are possible.
 func (s *sim) chooseEpisode() []operation {
-	choices := mishaps
+	choices := slices.Concat(mishaps, inPlaceMishaps)
 	if s.inOrder() && s.oneIn(2) {
-		choices = routines
+		choices = slices.Concat(routines, inPlaceRoutines)
 	}
 	episode, _ := pick(s, choices)
 	return episode
