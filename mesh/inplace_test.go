@@ -1,9 +1,11 @@
 package mesh
 
 import (
+	"syscall"
 	"testing"
 	"time"
 
+	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
 )
 
@@ -51,5 +53,52 @@ func TestFailover_SourceReportsItsWritableShare(t *testing.T) {
 		a.succeeds(a.tryFailback(b))
 		time.Sleep(time.Minute)
 		a.wantQuiet()
+	})
+}
+
+// stopTwice leaves photos half restored, with a pinned snapshot of that state as its newest.
+func stopTwice(a *member) {
+	a.t.Helper()
+	good := spoilTree(a)
+	stopHalfWay(a, good)
+	time.Sleep(time.Minute)
+	a.fake.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Err: syscall.ENOSPC})
+	a.wantRefusal(a.tryRollback(control.Rollback{Shares: []string{"photos"}, Resume: true}), control.CodeRestoreIncomplete)
+	time.Sleep(time.Minute)
+}
+
+func TestSnapshotCreate_DoesNotSendAHalfRestoredState(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, _ *member) {
+		stopTwice(a)
+		_, err := a.CreateSnapshot(a.ctx(), control.CreateSnapshot{Share: "photos"})
+		if err == nil || control.AsError(err).Code != control.CodeShareInUse {
+			a.t.Errorf("the snapshot ended with %v, want %s", err, control.CodeShareInUse)
+		}
+	})
+}
+
+func TestRollback_DoesNotChooseAHalfRestoredState(t *testing.T) {
+	for _, to := range []string{"latest", "a time"} {
+		t.Run(to, func(t *testing.T) {
+			withProtectedTree(t, func(_ *cluster, a, _ *member) {
+				stopTwice(a)
+				if to == "a time" {
+					to = time.Now().Format(time.RFC3339)
+				}
+				a.rollBack("photos", to)
+				a.wantFile("photos", "one", "bad")
+				a.wantFile("photos/raw", "two", "bad")
+			})
+		})
+	}
+}
+
+func TestRollback_RefusesTheFormerNameOfAShare(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, _ *member) {
+		good := spoilTree(a)
+		a.check(a.fake.RenameShare("photos", "pictures"))
+		a.wantRefusal(a.tryRollback(control.Rollback{Shares: []string{"photos"}, To: good}), control.CodeShareNotFound)
+		a.rollBack("pictures", good)
+		a.wantFile("pictures/raw", "two", "good")
 	})
 }

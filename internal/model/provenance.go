@@ -29,6 +29,9 @@ type Provenance struct {
 	Forks Forks `json:"forks,omitempty"`
 	// Rollback is the last one that was made in place.
 	Rollback Rollback `json:"rollback,omitzero"`
+	// Unfinished means that the subvolume was being reverted, so its tree may mix two states. Such a snapshot is
+	// never sent, and is restored only by name.
+	Unfinished bool `json:"unfinished,omitempty"`
 
 	// Era changes when the source's clock jumps. Times of different eras are not comparable.
 	Era int64 `json:"era,omitempty"`

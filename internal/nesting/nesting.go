@@ -73,8 +73,14 @@ func Parts(root model.Snapshot, library Library, options Options) []Part {
 
 // Newest returns the newest intact snapshot of a history, or else the newest unmodified one. passed names
 // the newest damaged snapshot that follows it. With acceptDamage, none is passed over. It never falls back
-// to a snapshot that the owner rolled back past, which may hold the result of an attack.
+// to a snapshot that the owner rolled back past, which may hold the result of an attack, or to a half-restored one.
 func Newest(history []model.Snapshot, acceptDamage bool) (chosen model.Snapshot, passed string, found bool) {
+	return newest(slices.DeleteFunc(slices.Clone(history), isUnfinished), acceptDamage)
+}
+
+func isUnfinished(s model.Snapshot) bool { return s.Provenance.Unfinished }
+
+func newest(history []model.Snapshot, acceptDamage bool) (chosen model.Snapshot, passed string, found bool) {
 	for _, s := range slices.Backward(history) {
 		switch {
 		case !s.IsUnmodified():
@@ -169,14 +175,14 @@ func (r *resolver) choose(part Part, history []model.Snapshot, exact btrfs.UUID)
 	var candidates []model.Snapshot
 	for i := range history {
 		isExact := !exact.IsZero() && history[i].Origin == exact
-		if isExact || (r.Newest && history[i].Share == part.Share) {
+		if isExact || (r.Newest && history[i].Share == part.Share && !isUnfinished(history[i])) {
 			candidates = append(candidates, history[i])
 		}
 	}
 	if !r.Newest && len(candidates) == 1 {
 		candidates = append(candidates, r.successors(candidates[0], history)...)
 	}
-	chosen, passed, found := Newest(candidates, r.AcceptDamage)
+	chosen, passed, found := newest(candidates, r.AcceptDamage)
 	if !found || r.used[chosen.Origin] {
 		return part
 	}
@@ -194,7 +200,7 @@ func (r *resolver) successors(first model.Snapshot, history []model.Snapshot) (l
 	start := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == first.Origin })
 	previous := first
 	for _, s := range history[start+1:] {
-		if s.Share != first.Share {
+		if s.Share != first.Share || isUnfinished(s) {
 			continue
 		}
 		if clockWentBack := s.Taken.Before(previous.Taken); clockWentBack || s.Taken.After(r.Until) {

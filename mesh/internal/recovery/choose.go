@@ -42,7 +42,8 @@ func (s Selector) find(history []model.Snapshot) (model.Snapshot, bool) {
 	for _, candidate := range history {
 		fits := candidate.Name == s.Text
 		if !s.Before.IsZero() {
-			fits = !candidate.Taken.After(s.Before) && (!found || !candidate.Taken.Before(chosen.Taken))
+			isLatest := !candidate.Taken.After(s.Before) && (!found || !candidate.Taken.Before(chosen.Taken))
+			fits = isLatest && !candidate.Provenance.Unfinished
 		}
 		if fits && candidate.IsUnmodified() {
 			chosen = candidate

@@ -188,9 +188,16 @@ func (r *rollingBack) taskOf(in rollbackPool, share string) (state.Task, error) 
 		return state.Task{}, fmt.Errorf("read tasks: %w", err)
 	}
 	for _, t := range all {
-		if t.Pool == in.UUID && t.Share == share && t.Phase != task.Archived && lifecycle.KindOf(t).OfShare() {
-			return t, nil
+		if t.Pool != in.UUID || t.Share != share || t.Phase == task.Archived || !lifecycle.KindOf(t).OfShare() {
+			continue
 		}
+		for name, live := range in.shares {
+			if live.UUID == t.ShareUUID { // no run has noticed it yet
+				return state.Task{}, control.Errorf(control.CodeShareNotFound, "%s has been renamed to %s.", share, name).
+					Hint(shell.Command("btrmesh snapshot list %s", t.Name))
+			}
+		}
+		return t, nil
 	}
 	return state.Task{}, control.Errorf(control.CodeSnapshotNotFound, "%s is not protected, so it has no snapshots to return to.", share).
 		Hint(shell.Command("sudo btrmesh protect %s", share))

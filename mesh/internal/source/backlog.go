@@ -153,6 +153,9 @@ func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task,
 	if found.Relation == binding.Unrelated {
 		return btrfs.Snapshot{}, &runs.ShareGoneError{Share: t.Share, Err: fs.ErrNotExist}
 	}
+	if err := svc.checkNotReverting(pool, found.Share); err != nil { // its newest snapshot may equal it
+		return btrfs.Snapshot{}, err
+	}
 	if t, err = svc.bind(t, found); err != nil {
 		return btrfs.Snapshot{}, err
 	}

@@ -50,7 +50,8 @@ func (svc *Service) provenanceOf(
 		return model.Provenance{}, err
 	}
 	last, _ := reversions.Last(share.UUID)
-	provenance := model.Provenance{Forks: forks, Rollback: last.Rollback, ListsParts: true}
+	_, isPending := reversions.Pending(share.UUID)
+	provenance := model.Provenance{Forks: forks, Rollback: last.Rollback, Unfinished: isPending, ListsParts: true}
 	for _, part := range parts {
 		part.Snapshot = taken[part.Share]
 		if part.Snapshot.IsZero() && !part.Excluded {
