@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"syscall"
+	"time"
 
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
@@ -108,41 +109,77 @@ type injector interface{ Inject(btrfstest.Fault) }
 // stopRollbackHalfWay lets a rollback fail after its first file. The owner finishes it later, or gives it up.
 func (s *sim) stopRollbackHalfWay() bool {
 	share, ok := s.outermost()
-	disk, canFail := s.at.Disk(Pool).(injector)
-	if !ok || !canFail || share.Files[documentName(0)] == "" {
+	if !ok || !s.canStopHalfWay(share) {
 		return false
 	}
 	good := s.pinPresentState()
 	want := s.state()
-	s.writeFile(share, labelFile) // in this order, so that the share has never had the mixture
 	s.saveWork()
-	s.writeFile(share, documentName(0))
-	s.writeFile(share, labelFile)
+	s.writeTwoFiles(share)
 	previous := s.state()
-	disk.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Err: syscall.ENOSPC, Bytes: int64(len(content{}.bytes(labelFile)))})
 	words := []string{"rollback", s.shareArgument(), "--to", good.snapshotName()}
-	if err := s.run(s.at, words...); !hasCode(err, control.CodeRestoreIncomplete) {
-		s.fail("a rollback that ran out of space ended with %v", err)
+	s.stopHalfWay(words...)
+	if s.oneIn(2) {
+		s.inspectRestore()
+	} else if s.oneIn(2) {
+		s.wait(6 * time.Minute)
 	}
-	s.runTasks()
-	s.try(s.at, "snapshot", "create", s.mustPickTask().Name)
-	s.pause()
-	switch s.random.IntN(4) {
-	case 0:
+	if s.oneIn(4) && s.isHalfRestored() {
 		words = []string{"rollback", s.shareArgument(), "--undo"}
 		want = previous
-	case 1:
+	}
+	s.finishHalfWay(words...)
+	s.expectState(want)
+	s.pause()
+	return true
+}
+
+func (s *sim) isHalfRestored() bool {
+	share, _ := s.share()
+	return share.torn
+}
+
+func (s *sim) canStopHalfWay(share volume) bool {
+	_, canFail := s.at.Disk(Pool).(injector)
+	return canFail && share.Files[documentName(0)] != ""
+}
+
+// writeTwoFiles changes a share so that reverting only its first file gives a state that it never had.
+func (s *sim) writeTwoFiles(share volume) {
+	s.writeFile(share, documentName(0))
+	s.writeFile(share, labelFile)
+}
+
+// stopHalfWay lets a command run out of space after it has restored one file. Its repetition may fail too.
+func (s *sim) stopHalfWay(words ...string) {
+	disk, _ := s.at.Disk(Pool).(injector)
+	oneFile := int64(len(content{}.bytes(labelFile)))
+	for _, bytes := range []int64{oneFile, 1}[:1+s.random.IntN(2)] {
+		disk.Inject(btrfstest.Fault{Op: btrfstest.OpRevert, Err: syscall.ENOSPC, Bytes: bytes})
+		if err := s.run(s.at, words...); !hasCode(err, control.CodeRestoreIncomplete) {
+			s.fail("a %s that ran out of space ended with %v", words[0], err)
+		}
+		s.runTasks()
+		if t, found := s.pickTask(); found {
+			s.try(s.at, "snapshot", "create", t.Name)
+		}
+		s.settle() // a long pause would restart the daemon, which resumes
+	}
+}
+
+// finishHalfWay ends a change that has stopped: with the given command, with --resume, or with a restart.
+func (s *sim) finishHalfWay(words ...string) {
+	switch choice := s.random.IntN(3); {
+	case slices.Contains(words, "--undo"):
+	case choice == 0:
 		s.kill(s.at)
 		s.start(s.at)
 		s.pause()
 		fallthrough
-	case 2:
+	case choice == 1:
 		words = []string{"rollback", s.shareArgument(), "--resume"}
 	}
 	s.must(s.attempt(s.at, words...))
-	s.expectState(want)
-	s.pause()
-	return true
 }
 
 // reverseRansomware replicates a mass change and rolls back to the guard's snapshot, which must raise no new alarm.

@@ -115,11 +115,22 @@ func (s *sim) failOverTo(m relocation) {
 
 // failBackFrom returns the shares to their original subvolumes.
 func (s *sim) failBackFrom(m relocation) {
+	standIn, _ := s.share()
+	stops := len(m.shares) == 1 && s.canStopHalfWay(standIn) && s.oneIn(4)
+	if stops {
+		s.writeTwoFiles(standIn)
+	}
 	want := s.state()
 	s.must(s.attempt(m.standIn, m.command("handover", "--to", m.home)...))
 	s.at = m.home
 	s.pause()
-	s.must(s.attempt(m.home, m.command("failback", "--from", m.standIn)...))
+	failback := m.command("failback", "--from", m.standIn)
+	if stops {
+		s.stopHalfWay(failback...)
+		s.finishHalfWay(failback...)
+	} else {
+		s.must(s.attempt(m.home, failback...))
+	}
 	s.expectState(want)
 	for _, share := range m.shares {
 		leftOver, _ := s.disks.share(m.standIn, share.Path)
