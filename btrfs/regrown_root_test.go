@@ -81,6 +81,7 @@ func sendAroundRollback(t *testing.T, options string, before, after func(dir str
 }
 
 func shell(t *testing.T, script string) func(dir string) {
+	t.Helper()
 	return func(dir string) { run(t, "bash", "-ec", `cd "$0"; `+script, dir) }
 }
 

@@ -176,6 +176,7 @@ const (
 )
 
 func fillDocuments(tb testing.TB, dir, suffix string) {
+	tb.Helper()
 	for i := range attackedFiles {
 		if err := os.RemoveAll(filepath.Join(dir, fmt.Sprint("doc", i))); err != nil {
 			tb.Fatal(err)

@@ -31,8 +31,9 @@ var layers = map[string][]string{
 	},
 	"mesh/alert": {"mesh/control", "mesh/plan", "state"},
 	"mesh/api": {
-		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "internal/browse", "mesh/alert", "mesh/control", "mesh/discover", "mesh/member",
-		"mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state", "stream", "stream/transfer", "stream/wire",
+		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "internal/browse", "internal/nesting", "mesh/alert", "mesh/control",
+		"mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state",
+		"stream", "stream/transfer", "stream/wire",
 	},
 	"mesh/control":  {"btrfs", "certs", "state/task"},
 	"mesh/discover": {"certs"},

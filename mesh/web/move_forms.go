@@ -60,8 +60,10 @@ func (s *Server) rollBack(*http.Request) (*form, error) {
 		Fields: []*field{
 			sharesField(&req.Shares, "Before a mass change, none means all that have an alarm."),
 			{Name: "state", Label: "Return to", Kind: selectField, read: into(&state, verbatim), Options: []option{
-				{stateAtTime, "The time below"}, {stateBeforeAlarm, "Before the last mass change"},
-				{stateUndo, "Before the last rollback"}, {stateResume, "Finish an interrupted rollback"},
+				{stateAtTime, "The time below"},
+				{stateBeforeAlarm, "Before the last mass change"},
+				{stateUndo, "Before the last rollback"},
+				{stateResume, "Finish an interrupted rollback"},
 			}},
 			{Name: "to", Label: "Time", Help: "Such as yesterday, 2026-12-22 14:00 or the name of a snapshot.", read: into(&when, trimmed)},
 			checkbox("allow_missing", "Leave a nested subvolume as it is if no copy of it is found", &req.AllowMissing),

@@ -148,7 +148,7 @@ func (svc *Service) carryOut(ctx context.Context, pool *pools.Pool, r model.Reve
 	}
 	event.ShareReverted(root.Name, pool.Name, string(r.Kind), r.Snapshot, r.Saved).Publish(svc.Log)
 	if err := svc.sendResult(ctx, pool, root.Name, r); err != nil { // the next run takes a snapshot instead
-		svc.Log.Warn("no snapshot taken after the "+describeKind(r.Kind), "share", root.Name, "err", err)
+		svc.Log.Warn("no snapshot taken of the restored share", "kind", r.Kind, "share", root.Name, "err", err)
 	}
 	return nil
 }
