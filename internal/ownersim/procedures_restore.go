@@ -3,6 +3,7 @@ package ownersim
 import (
 	"maps"
 	"path"
+	"strings"
 )
 
 // inspectRestore restores the newest snapshot beside the share, on either side, and deletes the result.
@@ -32,8 +33,10 @@ func (s *sim) succeed(original volumes, restored volume) {
 	}
 	for _, v := range s.disks.tree(restored) {
 		delete(s.spare, v.UUID)
-		for _, old := range original {
-			if old.family == v.family && old.on == v.on {
+		related := filter(original, func(old volume) bool { return old.family == v.family && old.on == v.on })
+		for _, old := range related {
+			isSamePart := strings.TrimPrefix(old.Path, original[0].Path) == strings.TrimPrefix(v.Path, restored.Path)
+			if isSamePart || len(related) == 1 { // a part may be a restored copy of another
 				s.homes[v.UUID] = s.homes[old.UUID]
 			}
 		}
