@@ -62,6 +62,9 @@ type Run struct {
 	Code string            `cbor:"20,keyasint,omitzero"`
 	Args map[string]string `cbor:"40,keyasint,omitzero"`
 
+	// Skipped is set if the run failed to send an earlier snapshot, and the next one sends the current state instead.
+	Skipped bool `cbor:"150,keyasint,omitzero"`
+
 	// Only runs recorded by release 999400e have the remaining fields.
 	Message    string   `cbor:"21,keyasint,omitzero"` // failure text, in place of Args
 	Hints      []string `cbor:"22,keyasint,omitzero"` // commands that accompany Message

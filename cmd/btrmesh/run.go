@@ -130,6 +130,11 @@ func (s *session) awaitRun(started control.RunStarted) error {
 		started.Run++
 		note := fmt.Sprintf("%s run %d sent an earlier snapshot; run %d sends the changes made since.", task, run, started.Run)
 		return errors.Join(s.note(note), s.awaitRun(started))
+	case r.Skipped:
+		started.Run++
+		note := fmt.Sprintf("%s run %d could not send an earlier snapshot (%s); run %d sends the current state.",
+			task, run, r.Reason, started.Run)
+		return errors.Join(s.note(note), s.awaitRun(started))
 	case succeeded:
 		if s.json {
 			return nil // the last progress object is the result

@@ -50,6 +50,7 @@ type Run struct {
 	Reason              string   `json:"reason,omitempty"`     // why it did not succeed, or what it waits for, in a few words
 	Error               *Error   `json:"error,omitempty"`      // the full error, with hints
 	MadeUpBy            uint64   `json:"made_up_by,omitempty"` // later run that brought the replica up to date
+	Skipped             bool     `json:"skipped,omitempty"`    // it failed on an earlier snapshot; the next run sends the current state
 
 	// Only runs recorded by release 999400e have these figures.
 	ApartBytes int64  `json:"apart_bytes,omitempty"` // stream offset at which the run left a shared send

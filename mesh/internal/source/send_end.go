@@ -227,6 +227,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 			}
 			s.svc.reschedule(t, next)
 			s.failBacklog(t, next == state.Failed && mayDependOnContent(err, resumes))
+			rec.Skipped = t.SkipBacklog
 			if isOver {
 				lifecycle.Record(t, lifecycle.Superseded, time.Now().UTC())
 			} else if runs.Refused(err, wire.ReplicaPromoted) {

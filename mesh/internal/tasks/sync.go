@@ -131,7 +131,7 @@ func (svc *Service) advance(one *Syncing) error {
 	one.Run = run
 	one.Reason = step.Reason
 	switch {
-	case run.State == state.Done && run.AsOf.Before(one.request.AskedAt):
+	case run.State == state.Done && run.AsOf.Before(one.request.AskedAt), run.State == state.Failed && run.Skipped:
 		one.EarlierBytes += run.AppliedBytes
 		one.Run = state.Run{}
 		one.request.Run++

@@ -16,7 +16,7 @@ func (svc *Service) Run(rec state.Run) control.Run {
 	}
 	shown := control.Run{
 		Record: rec.Record, Appliance: svc.Name(), Self: true, Side: rec.Side.String(),
-		Peer: svc.Peers.NameOf(rec.Peer), Result: ResultOf(rec),
+		Peer: svc.Peers.NameOf(rec.Peer), Result: ResultOf(rec), Skipped: rec.Skipped,
 		ApartBytes: rec.ApartBytes, WireBytes: rec.WireBytes, Chunks: control.Chunks(rec.Chunks),
 	}
 	if rec.Kind != state.Unchanged {
