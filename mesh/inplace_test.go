@@ -9,12 +9,16 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func TestRollback_KeepsWorkInAPartOfAShareThatDidNotChange(t *testing.T) {
+func TestRollback_KeepsWorkInAPartWithItsOwnSchedule(t *testing.T) {
 	for _, way := range []string{"to a time", "before the alarm", "before the alarms of both"} {
 		t.Run(way, func(t *testing.T) {
-			withProtectedTree(t, func(_ *cluster, a, _ *member) {
-				a.write("photos", numberedFiles(0, 50, "good"))
-				a.write("photos/raw", numberedFiles(0, 50, "good"))
+			withUncheckedCluster(t, 2, func(f *cluster) {
+				a, b := f.nodes[0], f.nodes[1]
+				pairNodes(a, b)
+				a.newShare("photos", numberedFiles(0, 50, "good"))
+				a.newShare("photos/raw", numberedFiles(0, 50, "good"))
+				a.addWith(control.AddTask{Share: "photos/raw", To: b.name, TaskSettings: control.TaskSettings{EverySeconds: 300}})
+				outer := a.addWith(control.AddTask{Share: "photos", To: b.name, TaskSettings: control.TaskSettings{EverySeconds: 86400}})
 				time.Sleep(11 * time.Minute)
 				a.write("photos/raw", map[string]string{"two": "honest work"})
 				time.Sleep(11 * time.Minute)
@@ -29,6 +33,7 @@ func TestRollback_KeepsWorkInAPartOfAShareThatDidNotChange(t *testing.T) {
 				}
 				a.write("photos", numberedFiles(0, 50, "encrypted"))
 				a.write("photos/raw", map[string]string{"two": "encrypted"})
+				a.trigger(outer, false)
 				time.Sleep(11 * time.Minute)
 
 				a.succeeds(a.tryRollback(req))

@@ -194,8 +194,8 @@ func (r *resolver) choose(part Part, history []model.Snapshot, exact btrfs.UUID)
 	return part
 }
 
-// successors returns the snapshots of the same subvolume that follow first in a history, up to r.Until. A subvolume
-// that does not change gets no new snapshots, so its last one can be much older than those of its parts.
+// successors returns the snapshots of the same subvolume that follow first in a history, up to r.Until. A part
+// with its own task can have many snapshots between two of the subvolume around it.
 func (r *resolver) successors(first model.Snapshot, history []model.Snapshot) (later []model.Snapshot) {
 	start := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == first.Origin })
 	previous := first

@@ -38,7 +38,7 @@ func (s *sim) pasteWarning() bool {
 		st := statuses[n]
 		isSame := func(now control.Condition) bool { return now.Text == w.Text && slices.Equal(now.Hints, w.Hints) }
 		isDenial := func(now control.Condition) bool { return now.Code == "task.not_granted" }
-		needsGrantFirst := c.verb == "task run" && !isDenial(w) && slices.ContainsFunc(st.Warnings, isDenial)
+		needsGrantFirst := c.verb == "task run" && !isDenial(w) && slices.ContainsFunc(statuses[c.on].Warnings, isDenial)
 		needsRepairFirst := c.verb == "task run" && slices.ContainsFunc(s.disks.shares(n), func(v volume) bool { return v.corrupt })
 		if slices.ContainsFunc(st.Warnings, isSame) && !needsGrantFirst && !needsRepairFirst {
 			return fmt.Errorf("the hint %q did not end the warning %s\n%s", c.verb, w.Code, describe(st))
