@@ -107,3 +107,17 @@ func TestRollback_RefusesTheFormerNameOfAShare(t *testing.T) {
 		a.wantFile("pictures/raw", "two", "good")
 	})
 }
+
+func TestFailover_HintsAtPromoteIfTheNameIsTaken(t *testing.T) {
+	withQuickStart(t, func(_ *cluster, a, b *member) {
+		b.newShare("docs", map[string]string{"letter": "own"})
+		a.crash()
+		done := b.tryFailover(a)
+		b.wantRefusal(done, control.CodeShareExists)
+		const want = "to use another name: sudo btrmesh replica promote docs@nas-a --as docs-2"
+		if hints := done.Error.Hints; len(hints) != 1 || hints[0] != want {
+			b.t.Errorf("the hints are %q, want %q", hints, want)
+		}
+		b.wantFile("docs", "letter", "own")
+	})
+}

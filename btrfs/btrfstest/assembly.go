@@ -89,7 +89,7 @@ func (a *assembly) Publish(ctx context.Context, name string) error {
 		switch {
 		case a.crashes != a.fake.crashes:
 			return struct{}{}, ErrCrashed
-		case a.fake.shares[name] != nil:
+		case a.fake.shares[name] != nil, len(a.fake.nestedIn(name)) > 0: // or a directory that is not empty
 			return struct{}{}, fs.ErrExist
 		}
 		for at, v := range a.volumes {

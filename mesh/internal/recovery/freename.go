@@ -5,8 +5,10 @@ import (
 	"errors"
 	"io/fs"
 	"strconv"
+	"strings"
 
 	"btrmesh/internal/fail"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/pools"
 )
 
@@ -20,6 +22,26 @@ func shareExists(ctx context.Context, pool *pools.Pool, name string) error {
 		aside = numbered(ctx, pool, aside)
 	}
 	return fail.ShareExists(pool.Name, name, pool.Path+"/"+name, pool.Path+"/"+aside, numbered(ctx, pool, name))
+}
+
+// withoutOtherName adapts an error of shareExists to a command that has no --as. The hint moves to the command
+// instead, unless that is empty.
+func withoutOtherName(err error, instead string) error {
+	e, isKnown := errors.AsType[*control.Error](err)
+	if !isKnown || e.Code != control.CodeShareExists {
+		return err
+	}
+	adapted := *e
+	adapted.Hints = nil
+	for _, hint := range e.Hints {
+		switch {
+		case !strings.HasPrefix(hint, "--as "):
+			adapted.Hints = append(adapted.Hints, hint)
+		case instead != "":
+			adapted.Hints = append(adapted.Hints, instead+" "+hint)
+		}
+	}
+	return &adapted
 }
 
 // numbered returns the first unused one of name-2, name-3 and so on.

@@ -13,6 +13,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
@@ -147,7 +148,7 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (Change,
 		Share: b.as, Path: path.Join(pool.Path, b.as), Nested: countFound(c.parts),
 		Snapshot: promoted.Snapshot.Name, Taken: promoted.Snapshot.Taken, Notices: promoted.Notices,
 	}
-	return change, err
+	return change, withoutOtherName(err, shell.Command("to use another name: sudo btrmesh replica promote %s", r.Address))
 }
 
 func countFound(parts []nesting.Part) int {
