@@ -88,7 +88,8 @@ func (s *sim) paste(n *node, hint string) (c command, done bool) {
 	if c.verb == "replica delete" || c.verb == "appliance remove" {
 		s.fail("the first hint is destructive: %s", hint)
 	}
-	if c.verb == "appliance keep" || c.verb == "pair invite" { // the appliance is lost for good
+	invitesSuccessor := c.verb == "pair invite" || (c.verb == "appliance replace" && c.operand == "")
+	if c.verb == "appliance keep" || invitesSuccessor { // the appliance is lost for good
 		return c, false
 	}
 	s.Tally.add("hint: " + c.verb)
