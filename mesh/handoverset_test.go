@@ -144,8 +144,8 @@ func TestHandover_IsShownOnBothSidesUntilThePromotion(t *testing.T) {
 		a.handOver("photos-nas-b")
 		time.Sleep(time.Minute)
 		for m, hint := range map[*member]string{
-			a: "on nas-b: sudo btrmesh replica promote photos@nas-a",
-			b: "sudo btrmesh replica promote photos@nas-a",
+			a: "on nas-b: sudo btrmesh failover photos --from nas-a",
+			b: "sudo btrmesh failover photos --from nas-a",
 		} {
 			if notes := m.conditionsOf("share.handed_over"); len(notes) != 1 || notes[0].Hints[0] != hint {
 				f.t.Errorf("%s shows %+v, want one note with the hint %q", m.name, notes, hint)

@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
+	"btrmesh/state/task"
 )
 
 // The summary leaves out places to stay within summaryLines, but always shows minPlaces.
@@ -96,12 +97,12 @@ func causeLines(st control.Status) []string {
 
 // shareSummary returns the status of the shares that a name selects.
 func (s *session) shareSummary(st control.Status) string {
-	sections := each(st.Shares, func(share control.ShareStatus) string { return s.shareSection(share, st.Protection) })
+	sections := each(st.Shares, func(share control.ShareStatus) string { return s.shareSection(share, st) })
 	return s.headline(st, s.verdictLines(st)) + strings.Join(sections, "") + plain(causeLines(st)...)
 }
 
-// shareSection describes one share. parts includes its assessment and those of its nested subvolumes.
-func (s *session) shareSection(share control.ShareStatus, parts []control.Protection) string {
+// shareSection describes one share of st, with its nested subvolumes.
+func (s *session) shareSection(share control.ShareStatus, st control.Status) string {
 	title := share.Share + " on " + share.Appliance + say.Prefixed(":", share.Pool)
 	text := plain("", title+s.Size(", about %s", share.SizeBytes))
 	if len(share.Places) > 0 {
@@ -109,13 +110,13 @@ func (s *session) shareSection(share control.ShareStatus, parts []control.Protec
 	}
 	var own control.Protection
 	var nested []string
-	for _, p := range parts {
+	for _, p := range st.Protection {
 		switch {
 		case p.Appliance != share.Appliance || p.Pool != share.Pool:
 		case p.Share == share.Share:
 			own = p
 		default:
-			nested = append(nested, p.State)
+			nested = append(nested, strings.ReplaceAll(p.State, "_", " "))
 		}
 	}
 	if len(nested) > 0 {
@@ -124,7 +125,10 @@ func (s *session) shareSection(share control.ShareStatus, parts []control.Protec
 	if table := s.copiesTable(share, own.Copies); len(table.rows) > 0 {
 		text += "\n" + table.text(s.out, true)
 	}
-	if own.State == "" {
+	hasMoved := slices.ContainsFunc(st.Send, func(t control.Task) bool {
+		return t.Pool == share.Pool && t.Share == share.Share && (t.Phase == task.Retired || t.Phase.InHandover())
+	})
+	if own.State == "" && !hasMoved {
 		text += plain(shell.Command("  protect it: sudo btrmesh protect %s", share.Pool+":"+share.Share))
 	}
 	return text

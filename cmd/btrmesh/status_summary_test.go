@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"btrmesh/mesh/control"
+	"btrmesh/state/task"
 )
 
 // healthyMesh returns the status of nas-0, each of whose shares has copies in several other pools.
@@ -46,6 +47,19 @@ func TestSummary_FitsFortyLines(t *testing.T) {
 		}
 		if c.pools > 1 && !strings.Contains(text, "1 offline, 6 ok") {
 			t.Errorf("the place with a problem was left out:\n%s", text)
+		}
+	}
+}
+
+func TestShareSummary_OffersProtectionOnlyForAShareThatHasNotMoved(t *testing.T) {
+	s := &session{out: screen{terminal: true, width: 80}}
+	for phase, want := range map[task.Phase]bool{task.Disabled: true, task.Retired: false, task.HandedOver: false} {
+		text := s.shareSummary(control.Status{
+			Shares: []control.ShareStatus{{Appliance: "nas-a", Pool: "tank", Share: "photos"}},
+			Send:   []control.Task{{Pool: "tank", Share: "photos", Phase: phase}},
+		})
+		if strings.Contains(text, "btrmesh protect") != want {
+			t.Errorf("a share whose task is %s:\n%s", phase, text)
 		}
 	}
 }

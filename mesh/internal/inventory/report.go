@@ -162,6 +162,7 @@ type Task struct {
 	Phase    task.Phase     `json:"phase"`
 	Settings task.Settings  `json:"settings"`
 	Policy   string         `json:"policy,omitempty"`
+	StandIn  bool           `json:"stand_in,omitempty"` // a failover added it
 
 	Share     ShareID    `json:"share"`
 	ShareName string     `json:"share_name"`

@@ -128,7 +128,7 @@ func (svc *Service) Task(t state.Task) Task {
 		Name: t.Name, Kind: lifecycle.KindOf(t), Phase: lifecycle.PhaseOf(t), Settings: t.Settings, Policy: t.Policy,
 		Share: ShareID{svc.Me, t.ShareUUID}, ShareName: t.Share, Pool: t.Pool, PoolName: t.PoolName,
 		Target: t.Target, TargetPool: t.TargetPool, Key: ReplicaKey(t.Replica()), InodeFlags: btrfs.InodeFlags(t.InodeFlags),
-		Base: t.Base, CommittedAt: t.CommittedAt, AsOf: svc.Fresh.Task(t), Failing: t.Failures > 0,
+		Base: t.Base, CommittedAt: t.CommittedAt, AsOf: svc.Fresh.Task(t), Failing: t.Failures > 0, StandIn: t.StandIn,
 	}
 	if entry.CommittedAt.IsZero() { // a record from before the field existed
 		entry.CommittedAt = t.FreshAt

@@ -19,17 +19,58 @@ func (svc *Service) handoverNotes(inv *inventory.Inventory) (notes []control.Con
 		involved := t.Share.Appliance == svc.Me || t.Target == svc.Me
 		return involved && t.Phase.InHandover() && t.Drift == "" && exists && replica.State != inventory.Promoted
 	})
-	for _, t := range moving {
-		if slices.ContainsFunc(moving, func(outer inventory.Task) bool { return movesWith(t, outer) }) {
-			continue
-		}
+	roots := outermost(moving)
+	isComplete := func(t inventory.Task) bool {
 		isPending := func(other inventory.Task) bool { return other.Phase == task.HandingOver && movesWith(other, t) }
-		complete := t.Phase == task.HandedOver && !slices.ContainsFunc(moving, isPending)
-		note := svc.handoverNote(inv, t, complete)
-		note.Scope = noteScope(note.Code, t.ShareName, "shares are read-only, because their handover has not ended in a promotion yet")
+		return t.Phase == task.HandedOver && !slices.ContainsFunc(moving, isPending)
+	}
+	for _, t := range roots {
+		note := svc.handoverNote(inv, t, isComplete(t))
+		note.Scope = noteScope(note.Code, t.ShareName, "shares are read-only, because their handover has not ended in a failover or failback yet")
+		if isComplete(t) && canMoveShares(inv, t) {
+			together := seq.Filter(roots, func(other inventory.Task) bool {
+				sameWay := other.Share.Appliance == t.Share.Appliance && other.Target == t.Target && other.StandIn == t.StandIn
+				return sameWay && isComplete(other)
+			})
+			note.Scope.CommonHints = []string{svc.takeOverHint(t, shareNames(together)), note.Hints[1]}
+		}
 		notes = append(notes, note)
 	}
 	return notes
+}
+
+// outermost returns the tasks whose shares do not move as a part of another one.
+func outermost(tasks []inventory.Task) []inventory.Task {
+	return seq.Filter(tasks, func(t inventory.Task) bool {
+		return !slices.ContainsFunc(tasks, func(outer inventory.Task) bool { return movesWith(t, outer) })
+	})
+}
+
+// shareNames returns the shares of tasks as operands of a command. Hints name the shares, because --all may
+// include others.
+func shareNames(tasks []inventory.Task) string {
+	var names []string
+	for _, t := range tasks {
+		names = append(names, t.ShareName)
+	}
+	slices.Sort(names)
+	return shell.Words(slices.Compact(names))
+}
+
+// canMoveShares reports whether both ends of t have the commands handover, failover and failback. Earlier releases
+// lack them, and do not list the parts of a replica either.
+func canMoveShares(inv *inventory.Inventory, t inventory.Task) bool {
+	replica, _ := inv.Copy(t.Route())
+	return replica.ListsParts
+}
+
+// takeOverHint returns the command that makes shares live on the target of t. shares is already quoted.
+func (svc *Service) takeOverHint(t inventory.Task, shares string) string {
+	verb := control.KindFailover
+	if t.StandIn {
+		verb = control.KindFailback
+	}
+	return svc.View.On(t.Target, "sudo btrmesh "+verb+" "+shares+shell.Command(" --from %s", svc.Peers.NameOf(t.Share.Appliance)))
 }
 
 // movesWith reports whether the share of inner is nested in that of outer and goes to the same place.
@@ -52,7 +93,10 @@ func (svc *Service) handoverNote(inv *inventory.Inventory, t inventory.Task, com
 			"the handover of %s from %s to %s is not complete.", t.ShareName, from, to)
 	}
 	replica, _ := inv.Copy(t.Route())
-	promote := svc.View.On(t.Target, shell.Command("sudo btrmesh replica promote %s", replica.Address))
-	return view.Condition(code, subject, control.Note, []string{promote, undo},
-		"%s is read-only on %s: it was handed over to %s, which has not promoted it yet.", t.ShareName, from, to)
+	takeOver := svc.View.On(t.Target, shell.Command("sudo btrmesh replica promote %s", replica.Address))
+	if canMoveShares(inv, t) {
+		takeOver = svc.takeOverHint(t, shell.Operand(t.ShareName))
+	}
+	return view.Condition(code, subject, control.Note, []string{takeOver, undo},
+		"%s is read-only on %s: it was handed over to %s, which has not taken it over yet.", t.ShareName, from, to)
 }

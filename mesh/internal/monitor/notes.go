@@ -9,6 +9,7 @@ import (
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/view"
+	"btrmesh/state/task"
 )
 
 // LeftOut returns a note for each replicated share with nested subvolumes that have no enabled
@@ -25,6 +26,9 @@ func LeftOut(shares []control.Share, all []control.Task) (list []control.Conditi
 			continue
 		}
 		t := all[at]
+		if hasMoved := t.Phase == task.Retired || t.Phase == task.HandedOver; hasMoved {
+			continue
+		}
 		add := shell.Command("sudo btrmesh task add %s --to %s --pool %s --every %s", s.Pool+":"+s.Name+"/"+inside[0],
 			t.Target, t.TargetPool, input.SecondsText(t.EverySeconds))
 		note := view.Condition("share.left_out", s.Name, control.Note, []string{add},

@@ -12,26 +12,42 @@ import (
 )
 
 // takeoverNotes reports the local shares that another appliance has taken over without a handover, so that clients
-// can still write to them. Once one does, the share has diverged, which has its own warning.
+// can still write to them. A share that has diverged also has its own warning.
 func (svc *Service) takeoverNotes(inv *inventory.Inventory) (notes []control.Condition) {
-	left := seq.Filter(inv.Tasks(), func(t inventory.Task) bool {
+	left := outermost(seq.Filter(inv.Tasks(), func(t inventory.Task) bool {
 		replica, _ := inv.Copy(t.Route())
 		isPromoted := replica.State == inventory.Promoted && replica.Share == t.Share.Subvolume
-		return t.Share.Appliance == svc.Me && t.Target != svc.Me && t.Phase == task.Retired && t.Drift == "" && isPromoted
-	})
+		hasShare := t.Drift == "" || t.Drift == inventory.Diverged
+		return t.Share.Appliance == svc.Me && t.Target != svc.Me && t.Phase == task.Retired && hasShare && isPromoted
+	}))
 	for _, t := range left {
-		if slices.ContainsFunc(left, func(outer inventory.Task) bool { return movesWith(t, outer) }) {
-			continue
-		}
-		standIn := svc.Peers.NameOf(t.Target)
-		hints := []string{
-			"to take it back, first " + svc.View.On(t.Target, shell.Command("sudo btrmesh handover %s --to %s", t.ShareName, svc.Name())),
-			shell.Command("then: sudo btrmesh failback %s --from %s", t.ShareName, standIn),
-		}
-		note := view.Condition("share.taken_over", t.PoolName+":"+t.ShareName, control.Note, hints,
-			"%s is live on %s, which took it over without a handover. Keep clients away from the old share here.", t.ShareName, standIn)
+		note := view.Condition("share.taken_over", t.PoolName+":"+t.ShareName, control.Note, svc.failbackHints(inv, []inventory.Task{t}),
+			"%s is live on %s, which took it over without a handover. Keep clients away from the old share here.",
+			t.ShareName, svc.Peers.NameOf(t.Target))
 		note.Scope = noteScope(note.Code, t.ShareName, "shares are live on another appliance, so keep clients away from the old ones here")
+		note.Scope.CommonHints = svc.failbackHints(inv, seq.Filter(left, func(other inventory.Task) bool { return other.Target == t.Target }))
 		notes = append(notes, note)
 	}
 	return notes
+}
+
+// failbackHints returns the remaining steps that bring back the shares of retired tasks, which have the same target.
+func (svc *Service) failbackHints(inv *inventory.Inventory, retired []inventory.Task) []string {
+	standIn := retired[0].Target
+	shares := shareNames(retired)
+	failback := "sudo btrmesh failback " + shares + shell.Command(" --from %s", svc.Peers.NameOf(standIn))
+	if !slices.ContainsFunc(retired, func(t inventory.Task) bool { return !isHandedBack(inv, t) }) {
+		return []string{failback}
+	}
+	handover := "sudo btrmesh handover " + shares + shell.Command(" --to %s", svc.Name())
+	return []string{"to fail back, first " + svc.View.On(standIn, handover), "then: " + failback}
+}
+
+// isHandedBack reports whether the share that was promoted from the replica of t is in a handover to the source of t.
+func isHandedBack(inv *inventory.Inventory, t inventory.Task) bool {
+	replica, _ := inv.Copy(t.Route())
+	promoted := inventory.ShareID{Appliance: t.Target, Subvolume: replica.Promotion.Subvolume}
+	return slices.ContainsFunc(inv.Tasks(), func(back inventory.Task) bool {
+		return back.Share == promoted && back.Target == t.Share.Appliance && back.Phase.InHandover()
+	})
 }
