@@ -11,9 +11,7 @@ import (
 // Run renders a run, with live progress if it is running.
 func (svc *Service) Run(rec state.Run) control.Run {
 	live, ok := svc.Runs.Live(rec)
-	if ok {
-		rec = live.Record()
-	}
+	rec = latestRecord(rec, live, ok)
 	shown := control.Run{
 		Record: rec.Record, Appliance: svc.Name(), Self: true, Side: rec.Side.String(),
 		Peer: svc.Peers.NameOf(rec.Peer), Result: ResultOf(rec), Skipped: rec.Skipped,
@@ -51,6 +49,15 @@ func (svc *Service) Run(rec state.Run) control.Run {
 		}
 	}
 	return shown
+}
+
+// latestRecord returns the stored record of a run, or that of the live run if it is more recent. The end of a run
+// is stored before the live run has it.
+func latestRecord(stored state.Run, live *runs.Run, isLive bool) state.Run {
+	if !isLive || stored.State.Final() {
+		return stored
+	}
+	return live.Record()
 }
 
 // unsettledResult returns the result to show for a run whose outcome was lost in a crash or outage. The
