@@ -39,6 +39,11 @@ func TestStatus_LeadsThroughAFailback(t *testing.T) {
 				a.wantCauseHints("share.taken_over",
 					"to fail back, first on nas-b: sudo btrmesh handover docs photos --to nas-a", "then: "+failback)
 				a.wantCondition("share.left_out", false)
+				photos, err := a.Status(a.ctx(), control.StatusRequest{Share: "photos"})
+				a.check(err)
+				if !slices.ContainsFunc(photos.Causes, func(c control.Cause) bool { return c.Code == "share.taken_over" }) {
+					a.t.Errorf("the status of photos does not mention the failover: %+v", photos.Causes)
+				}
 
 				b.handOverAll(a)
 				time.Sleep(time.Minute)

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/internal/view"
+	"btrmesh/state/task"
 )
 
 // measureTime limits the time that the status of a share spends on its size.
@@ -93,7 +94,10 @@ func (a *API) statusOfShares(ctx context.Context, st control.Status, shares []co
 	st.Warnings = seq.Filter(st.Warnings, func(w control.Condition) bool { return concerns(w.Subject, w.Level) })
 	st.Causes = seq.Filter(st.Causes, func(c control.Cause) bool {
 		isAffected := func(p control.Protection) bool { return slices.Contains(c.Shares, p.Share) }
-		return concerns(c.Subject, c.Level) || slices.ContainsFunc(st.Protection, isAffected)
+		hasMoved := func(t control.Task) bool { // such a share is not assessed
+			return (t.Phase == task.Retired || t.Phase.InHandover()) && slices.Contains(c.Shares, t.Share)
+		}
+		return concerns(c.Subject, c.Level) || slices.ContainsFunc(st.Protection, isAffected) || slices.ContainsFunc(st.Send, hasMoved)
 	})
 	st.Verdict = view.Verdict(seq.Filter(health.Assess(a.svc.Inventory.Current(), time.Now()), func(p health.Protection) bool {
 		return has(a.Peers.NameOf(p.Share.Appliance), p.PoolName, p.Name)
