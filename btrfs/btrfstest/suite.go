@@ -35,10 +35,6 @@ type Volumes interface {
 	Restore(ctx context.Context, snap receive.Received, name string) error
 	Promote(ctx context.Context, replica receive.Replica, snap receive.Received, name string) (receive.Promotion, error)
 
-	PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error)
-	Revert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error)
-	Freeze(ctx context.Context, share btrfs.Share) error
-
 	// CreateShare makes an empty share.
 	CreateShare(name string) error
 	// WriteFile sets the content of a file and makes the directories it needs.

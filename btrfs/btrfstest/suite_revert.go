@@ -38,7 +38,7 @@ func (b *fixture) hasFiles(share string, want map[string]string) bool {
 
 func revertFollowsPlan(b *fixture) {
 	r, files := b.changedShare()
-	plan, err := b.from.PlanRevert(b.Context(), r)
+	plan, err := b.reverter().PlanRevert(b.Context(), r)
 	b.noError("plan", err)
 	want := btrfs.Reversion{Restored: 1, Replaced: 1, Removed: 2, Directories: 2, Bytes: 16, NeedBytes: plan.NeedBytes}
 	if plan != want {
@@ -46,12 +46,12 @@ func revertFollowsPlan(b *fixture) {
 	}
 	var left int64 = -1
 	r.Progress = func(done, total int64) { left = total - done }
-	done, err := b.from.Revert(b.Context(), r)
+	done, err := b.reverter().Revert(b.Context(), r)
 	b.noError("revert", err)
 	if done != plan || left != 0 || !b.hasFiles("photos", files) {
 		b.Errorf("Revert() = %+v with %d steps left, want %+v and the old files", done, left, plan)
 	}
-	again, err := b.from.Revert(b.Context(), r)
+	again, err := b.reverter().Revert(b.Context(), r)
 	b.noError("revert again", err)
 	if again != (btrfs.Reversion{}) {
 		b.Errorf("the second revert changed %+v", again)
@@ -63,12 +63,12 @@ func revertResumes(b *fixture) {
 	ctx, cancel := context.WithCancel(b.Context())
 	defer cancel()
 	r.Progress = func(int64, int64) { cancel() }
-	_, err := b.from.Revert(ctx, r)
+	_, err := b.reverter().Revert(ctx, r)
 	b.wantError("cancelled revert", err, context.Canceled)
 	if b.hasFiles("photos", files) {
 		b.Error("the cancelled revert went on to the end")
 	}
-	_, err = b.from.Revert(b.Context(), r)
+	_, err = b.reverter().Revert(b.Context(), r)
 	b.noError("resume", err)
 	if !b.hasFiles("photos", files) {
 		b.Error("the share differs from the snapshot")
@@ -79,7 +79,7 @@ func revertSparesNested(b *fixture) {
 	r, _ := b.changedShare()
 	b.noError("create nested share", b.from.CreateShare("photos/new/vm"))
 	b.write("photos/new/vm", "disk", "data")
-	_, err := b.from.Revert(b.Context(), r)
+	_, err := b.reverter().Revert(b.Context(), r)
 	b.noError("revert", err)
 	if !b.hasFiles("photos/new/vm", map[string]string{"disk": "data"}) {
 		b.Error("the nested share was changed")
@@ -87,7 +87,7 @@ func revertSparesNested(b *fixture) {
 
 	b.noError("remove", b.from.RemoveFile("photos", "old/deleted"))
 	b.noError("create nested share", b.from.CreateShare("photos/old"))
-	_, err = b.from.PlanRevert(b.Context(), r)
+	_, err = b.reverter().PlanRevert(b.Context(), r)
 	if conflict, ok := errors.AsType[*btrfs.NestedConflictError](err); !ok || conflict.Path != "old" {
 		b.Errorf("PlanRevert() = %v, want a conflict at old", err)
 	}
@@ -95,15 +95,35 @@ func revertSparesNested(b *fixture) {
 
 func revertErrors(b *fixture) {
 	r, _ := b.changedShare()
-	_, err := b.from.Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: b.share("other").UUID})
+	_, err := b.reverter().Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: b.share("other").UUID})
 	b.wantError("revert to a writable subvolume", err, btrfs.ErrNotReadOnly)
-	_, err = b.from.Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: newUUID()})
+	_, err = b.reverter().Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: newUUID()})
 	b.wantError("revert to a missing subvolume", err, btrfs.ErrNotSubvolume)
-	_, err = b.from.Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: r.To, Keep: []string{"../x"}})
+	_, err = b.reverter().Revert(b.Context(), btrfs.RevertRequest{Share: r.Share, To: r.To, Keep: []string{"../x"}})
 	b.wantError("keep a path outside the share", err, fs.ErrInvalid)
-	b.noError("freeze", b.from.Freeze(b.Context(), r.Share))
-	_, err = b.from.PlanRevert(b.Context(), r)
+	b.noError("freeze", b.reverter().Freeze(b.Context(), r.Share))
+	_, err = b.reverter().PlanRevert(b.Context(), r)
 	b.noError("plan for a frozen share", err)
-	_, err = b.from.Revert(b.Context(), r)
+	_, err = b.reverter().Revert(b.Context(), r)
 	b.wantError("revert a frozen share", err, unix.EROFS)
+}
+
+// Reverter is an optional extension of Volumes. Suite skips its cases for an implementation that lacks it.
+type Reverter interface {
+	PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error)
+	Revert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error)
+	Freeze(ctx context.Context, share btrfs.Share) error
+}
+
+var (
+	_ Reverter = (*Fake)(nil)
+	_ Reverter = (*btrfs.Pool)(nil)
+)
+
+func (b *fixture) reverter() Reverter {
+	reverter, ok := b.from.(Reverter)
+	if !ok {
+		b.Skip("the implementation cannot revert shares")
+	}
+	return reverter
 }

@@ -22,6 +22,8 @@ type realPool struct {
 	*receive.Target
 }
 
+var _ Reverter = realPool{}
+
 func newRealPool(t *testing.T) Volumes {
 	t.Helper()
 	pool := NewPool(t, PoolOptions{})

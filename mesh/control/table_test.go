@@ -72,7 +72,7 @@ func renderLike(code, sentence string) *Error {
 		}
 		args := map[string]string{
 			"cures": "sudo btrmesh task list", "enough": "3T", "every": "300",
-			"task": "photos-nas-b", "target": "nas-b", "source": "nas-a", "inviter": "nas-a", "share": "photos",
+			"task": "photos-nas-b", "target": "nas-b", "source": "nas-a", "inviter": "nas-a", "share": "photos", "free": "photos-2",
 		}
 		for i, name := range namesIn(message) {
 			args[name] = found[i+1]

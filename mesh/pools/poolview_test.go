@@ -114,7 +114,8 @@ func TestDecide_ConfiguredPool(t *testing.T) {
 		"another appliance used it last": {there: mounted("aa x /mnt2/tank top theirs"), want: `tank failed /mnt2/tank
   pool tank cannot be used: it was last used by another appliance, so nothing is written to it
   if the disk that holds /var/lib/btrmesh is not mounted: sudo mount -a && sudo systemctl restart btrmesh
-  if this is a new appliance, or the pool came from another one: sudo btrmesh pool adopt tank`},
+  if this is a new appliance, or the pool came from another one: sudo btrmesh pool adopt tank
+  to only read it: sudo btrmesh replica list --from-disk /mnt2/tank`},
 		"it cannot be read": {there: empty("/mnt2/tank", syscall.EIO), want: `tank failed /mnt2/tank
   pool tank cannot be used: input/output error
   sudo dmesg | grep BTRFS`},
