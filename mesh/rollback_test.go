@@ -317,31 +317,6 @@ func TestRollback_BeforeAlarmReturnsOnlyTheAttackedSubvolumes(t *testing.T) {
 	})
 }
 
-func TestRollback_BeforeAlarmChangesNothingWhenRepeated(t *testing.T) {
-	withProtectedTree(t, func(_ *cluster, a, _ *member) {
-		step := func(share string, files map[string]string) {
-			a.write(share, files)
-			time.Sleep(11 * time.Minute)
-		}
-		a.write("photos", numberedFiles(0, 50, "good"))
-		step("photos/raw", numberedFiles(0, 50, "good"))
-		step("photos/raw", numberedFiles(0, 50, "encrypted"))
-		a.write("photos/raw", numberedFiles(0, 50, "good"))
-		step("photos", map[string]string{"honest": "work"})
-		a.write("photos/raw", numberedFiles(0, 50, "encrypted again"))
-		step("photos", numberedFiles(0, 50, "encrypted"))
-
-		a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
-		a.wantFile("photos", "7", "good")
-		a.wantFile("photos/raw", "7", "good")
-		a.write("photos/raw", map[string]string{"new": "work"})
-		step("photos", map[string]string{"new": "work"})
-		a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
-		a.wantFile("photos", "new", "work")
-		a.wantFile("photos/raw", "new", "work")
-	})
-}
-
 func TestRollback_ToAnUnguardedSnapshotRaisesTheAlarm(t *testing.T) {
 	withProtectedTree(t, func(_ *cluster, a, b *member) {
 		early := a.shown("photos-nas-b").Base

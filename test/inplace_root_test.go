@@ -278,3 +278,28 @@ func TestRollback_StopsForAnOpenWriter(t *testing.T) {
 		t.Error("the file is still there")
 	}
 }
+
+// The outer subvolume does not change between the first alarm and the second.
+func TestRollback_BeforeTwoAlarmsChangesNothingWhenRepeated(t *testing.T) {
+	t.Parallel()
+	a, _, mount := newInPlaceLab(t)
+	change := func(script string) {
+		mustRun(t, "bash", "-ec", `cd "$0"; `+script, a.pool.Path())
+		a.must("sync")
+	}
+	change(`mkdir photos/raw/sub; for i in $(seq 900); do seq $i >photos/raw/sub/$i; seq $i >photos/$i; done`)
+	change(`mv photos/raw/sub .`)
+	change(`mv sub photos/raw; echo work >photos/raw/honest`)
+	change(`for file in photos/[0-9]* photos/raw/sub/*; do echo encrypted >$file; done`)
+	a.eventually(patience, "the alarms of both subvolumes", func() bool {
+		return strings.Count(a.must("status"), "mass change") >= len(inPlaceTree)
+	})
+	a.must("rollback", "--before-alarm", "--yes")
+	if text := readText(t, filepath.Join(mount, "raw", "sub", "2")); text != "1\n2\n" {
+		t.Fatalf("a file of the nested subvolume has %q after the rollback", text)
+	}
+	change(`echo work >photos/later`)
+	want := digestOf(t, mount)
+	a.must("rollback", "--before-alarm", "--yes")
+	wantDigest(t, "a repeated rollback", mount, want)
+}

@@ -31,7 +31,8 @@ func (r Rollback) Declines(share btrfs.UUID, s Snapshot) bool {
 // Reverses reports whether the rollback of the subvolume share returned to s or an earlier state, and so
 // reversed whatever followed s.
 func (r Rollback) Reverses(share btrfs.UUID, s Snapshot) bool {
-	return !r.To.IsZero() && (s.Origin == r.To || r.Declines(share, s))
+	equalsTarget := s.Share == r.Share && r.Sequence != 0 && s.Provenance.Sequence == r.Sequence
+	return !r.To.IsZero() && (s.Origin == r.To || equalsTarget || r.Declines(share, s))
 }
 
 // Declines reports whether the owner of the history that leads to s rolled back past an earlier snapshot.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"btrmesh/internal/model"
@@ -120,7 +121,7 @@ func lastGoodMoment(root model.Snapshot, history []model.Snapshot, alarms, neste
 		if err != nil {
 			return time.Time{}
 		}
-		if alarm.Snapshot >= root.Name { // an earlier one belongs to another incident
+		if !isNamedBefore(alarm.Snapshot, root.Name) { // an earlier one belongs to another incident
 			limits = append(limits, pinned)
 		}
 	}
@@ -151,7 +152,15 @@ func lastIncident(alarms []model.Alarm) (first, earlier string) {
 		if alarms[i].Until.Sub(alarm.Until) > incidentGap {
 			return first, alarm.Snapshot
 		}
-		first = min(first, alarm.Snapshot)
+		if isNamedBefore(alarm.Snapshot, first) {
+			first = alarm.Snapshot
+		}
 	}
 	return first, ""
+}
+
+// isNamedBefore reports whether the name of a snapshot denotes an earlier time than another. Within a second,
+// the first name has no fraction.
+func isNamedBefore(name, other string) bool {
+	return strings.TrimSuffix(name, "Z") < strings.TrimSuffix(other, "Z")
 }
