@@ -196,3 +196,32 @@ func TestCreateSnapshot_SaysHowToPinItOnEachTarget(t *testing.T) {
 		b.check(err)
 	})
 }
+
+func TestHints_LeadFromARefusedRunToFailback(t *testing.T) {
+	withQuickStart(t, func(_ *cluster, a, b *member) {
+		a.halt()
+		time.Sleep(time.Minute)
+		b.succeeds(b.tryFailover(a))
+		a.start()
+		a.write("docs", map[string]string{"letter": "late"})
+		time.Sleep(11 * time.Minute)
+		runs, err := a.TaskHistory(a.ctx(), control.HistoryRequest{Task: "docs-nas-b", Failed: true})
+		a.check(err)
+		want := []string{"on nas-b: sudo btrmesh handover docs --to nas-a", "on nas-a: sudo btrmesh failback docs --from nas-b"}
+		if len(runs) == 0 || !slices.Equal(runs[0].Error.Hints, want) {
+			t.Errorf("the failed runs are %+v, want the hints %q", runs, want)
+		}
+	})
+}
+
+func TestStatus_SaysThatAllSharesAreHandedOver(t *testing.T) {
+	withQuickStart(t, func(_ *cluster, a, b *member) {
+		a.handOverAll(b)
+		time.Sleep(time.Minute)
+		for _, m := range []*member{a, b} {
+			if got := m.overview().Verdict.Text; !strings.Contains(got, "read-only until a failover") {
+				t.Errorf("the verdict on %s is %q", m.name, got)
+			}
+		}
+	})
+}

@@ -106,7 +106,7 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 	if err != nil {
 		return st, err
 	}
-	st.Verdict = verdict(checked.Shares, st, shares)
+	st.Verdict = verdict(checked.Shares, checked.Conditions, st, shares)
 	leftOut := monitor.LeftOut(a.withoutNestedByProducts(shares), st.Send)
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.frozenNotes(ctx))
 	for _, p := range here { // some conditions are detected only by reading the pool
@@ -134,8 +134,11 @@ func (a *API) Node() (control.Node, error) {
 }
 
 // verdict adds the facts about this appliance to the headline.
-func verdict(assessed []health.Protection, st control.Status, shares []control.Share) control.Verdict {
+func verdict(assessed []health.Protection, conditions []control.Condition, st control.Status, shares []control.Share) control.Verdict {
 	v := view.Verdict(assessed)
+	if len(assessed) == 0 && slices.ContainsFunc(conditions, func(c control.Condition) bool { return c.Code == monitor.CodeHandedOver }) {
+		v.Text = "the replicated shares are read-only until a failover or failback completes their handover"
+	}
 	v.WorstLagSeconds = worstLag(st.Send)
 	for _, r := range st.Receive {
 		if r.RestoredAt.After(v.RestoreTestedAt) {

@@ -261,6 +261,11 @@ var table = []row{
 		"a full transfer creates a new copy next to it\n" +
 		"hint: on {target}: sudo btrmesh replica restore {replica} --as {share}-kept\n" +
 		"hint: on {source}: sudo btrmesh task run {task} --full"},
+	{CodeReplicaPromoted, ExitConflict, "{replica} was promoted on {target} on {since}; runs from {source} are refused, " +
+		"and task {homeward} replicates it back.\n" +
+		"to use the share on {source} again, hand it over and fail back\n" +
+		"hint: on {target}: sudo btrmesh handover {share} --to {source}\n" +
+		"hint: on {source}: sudo btrmesh failback {share} --from {target}"},
 	{CodeReplicaPromoted, ExitConflict, "{replica} was promoted on {target} on {since}; runs from {source} are refused.\n" +
 		"reverse the replication to keep the changes made on {target}\n" +
 		"to discard those changes and resume this task instead, delete the promoted share on {target}\n" +

@@ -225,6 +225,9 @@ func (e Explainer) Refusal(refusal *wire.Refusal, from string) *control.Error {
 	if since, err := time.Parse(time.DateOnly, refusal.Args["since"]); err == nil {
 		args = append(args, "since", since)
 	}
+	if reverse := refusal.Args["homeward"]; state.CheckTask(reverse) == nil {
+		args = append(args, "homeward", reverse)
+	}
 	if refusal.Args["unlisted"] != "" {
 		args = append(args, "unlisted", e.Task.Replica())
 	}

@@ -12,6 +12,9 @@ import (
 	"btrmesh/state/task"
 )
 
+// CodeHandedOver is the code of the note about a share that is writable nowhere.
+const CodeHandedOver = "share.handed_over"
+
 // handoverNotes reports the shares that are between a handover and its promotion, and therefore writable nowhere.
 func (svc *Service) handoverNotes(inv *inventory.Inventory) (notes []control.Condition) {
 	moving := seq.Filter(inv.Tasks(), func(t inventory.Task) bool {
@@ -81,7 +84,6 @@ func movesWith(inner, outer inventory.Task) bool {
 }
 
 func (svc *Service) handoverNote(inv *inventory.Inventory, t inventory.Task, complete bool) control.Condition {
-	const code = "share.handed_over"
 	source := t.Share.Appliance
 	from := svc.Peers.NameOf(source)
 	to := svc.Peers.NameOf(t.Target)
@@ -89,7 +91,7 @@ func (svc *Service) handoverNote(inv *inventory.Inventory, t inventory.Task, com
 	undo := "to undo it: " + svc.View.On(source, shell.Command("sudo btrmesh task takeback %s", t.Name))
 	if !complete {
 		finish := svc.View.On(source, shell.Command("sudo btrmesh task handover %s", t.Name))
-		return view.Condition(code, subject, control.Note, []string{finish, undo},
+		return view.Condition(CodeHandedOver, subject, control.Note, []string{finish, undo},
 			"the handover of %s from %s to %s is not complete.", t.ShareName, from, to)
 	}
 	replica, _ := inv.Copy(t.Route())
@@ -97,6 +99,6 @@ func (svc *Service) handoverNote(inv *inventory.Inventory, t inventory.Task, com
 	if canMoveShares(inv, t) {
 		takeOver = svc.takeOverHint(t, shell.Operand(t.ShareName))
 	}
-	return view.Condition(code, subject, control.Note, []string{takeOver, undo},
+	return view.Condition(CodeHandedOver, subject, control.Note, []string{takeOver, undo},
 		"%s is read-only on %s: it was handed over to %s, which has not taken it over yet.", t.ShareName, from, to)
 }
