@@ -151,7 +151,8 @@ func TestDemo_ReplicatesAndCleansUp(t *testing.T) {
 	}
 	text := string(out)
 	for part, count := range map[string]int{
-		"  equal\n": 5, "DIFFERENT": 0, ", full, ": 2, "both sides recorded: ": 4, addedFile + " is back": 1,
+		"  equal\n": 10, "DIFFERENT": 0, ", full, ": 2, "both sides recorded: ": 6, addedFile + " is back": 1,
+		"were encrypted": 1, "✓ Returned photos": 1,
 	} {
 		if got := strings.Count(text, part); got != count {
 			t.Errorf("%q stands there %d times, want %d\n%s", part, got, count, text)
@@ -177,7 +178,7 @@ func TestDemo_WaitsForInterrupt(t *testing.T) {
 
 func TestDemo_CleansUpAfterInterrupt(t *testing.T) {
 	s := newTestEnv(t)
-	for _, part := range []string{"Copying", "1. ", "nas-b$ btrmesh pair join", "nas-a$ btrmesh task run"} {
+	for _, part := range []string{"Copying", "1. ", "nas-b$ btrmesh pair join", "nas-a$ btrmesh sync", "nas-a$ btrmesh rollback"} {
 		c := s.demo(t, "--from", sampleTree(t))
 		out := start(t, c)
 		readUntil(t, out, part)
