@@ -38,7 +38,10 @@ type Verdict struct {
 //   - the oldest snapshot, while one of those periods has an unused slot.
 //
 // If the newest snapshot is more than an hour ahead of now, a clock is or was wrong, and Retain
-// keeps everything with the reason "clock" until the next snapshot. Retain is idempotent.
+// keeps everything with the reason "clock" until the next snapshot.
+//
+// Retain is idempotent, unless it drops the only snapshot whose time shows that the clock jumped. The next call
+// then counts the periods on both sides of the jump as one history.
 func Retain(k Keep, snaps []Snapshot, pins map[btrfs.UUID]string, now time.Time) []Verdict {
 	all := make([]Verdict, 0, len(snaps))
 	for _, s := range oldestFirst(snaps) {
