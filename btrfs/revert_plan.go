@@ -295,7 +295,7 @@ func (p *revertPlanner) compareFiles(ctx context.Context, live, to fullInode) (f
 		return fileUnusable, p.to.failAt("compare", to.number, "", err)
 	}
 	if !same {
-		// Whoever planted another file under the name may still have it open.
+		// The program that put another file under this name may still have it open.
 		isTrusted := p.areTwins(live, to) || live.uid == to.uid
 		isWritable := to.isRegular() && live.flags&flagVerity == 0 && !p.running[live.number]
 		if !isTrusted || !isWritable {

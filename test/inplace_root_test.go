@@ -128,7 +128,7 @@ func TestRollback_SurvivesKillsAndShowsThroughASeparateMount(t *testing.T) {
 			a.runTree("photos-nas-b")
 		}
 		a.mutateTree(100*round + 20)
-		spoilt := digestOf(t, mount)
+		changed := digestOf(t, mount)
 
 		k.complete("rollback", "rollback", "photos", "--to", good)
 		wantDigest(t, "the rollback", mount, before)
@@ -136,7 +136,7 @@ func TestRollback_SurvivesKillsAndShowsThroughASeparateMount(t *testing.T) {
 		wantSame(t, filepath.Join(mount, "files"), filepath.Join(b.newest("nas-a", "photos"), "files"))
 
 		k.complete("undo", "rollback", "photos", "--undo")
-		wantDigest(t, "the undo", mount, spoilt)
+		wantDigest(t, "the undo", mount, changed)
 	}
 }
 

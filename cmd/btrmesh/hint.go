@@ -16,12 +16,12 @@ func withWholeCommands(e *control.Error, line []string) *control.Error {
 			continue
 		}
 		flag, _, hasValue := strings.Cut(hint, " ")
-		flags, operands := line, []string(nil)
-		if end := slices.Index(line, "--"); end >= 0 {
-			flags, operands = line[:end], line[end:]
+		end := slices.Index(line, "--")
+		if end < 0 {
+			end = len(line)
 		}
-		words := []string{withSudo(withoutFlag(flags, flag, hasValue)), hint}
-		e.Hints[i] = strings.Join(append(words, each(operands, shell.Quote)...), " ")
+		words := []string{withSudo(withoutFlag(line[:end], flag, hasValue)), hint}
+		e.Hints[i] = strings.Join(append(words, each(line[end:], shell.Quote)...), " ")
 	}
 	return e
 }

@@ -53,7 +53,8 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if !t.root.Entry.IsDir() {
 		return t, nil
 	}
-	t.parts = h.parts([]*snapshot{t.root.snapshot}, true, nesting.Options{Newest: isLatest(at) && !h.isSaved(h.snapshots[0]), AcceptDamage: accept.damage})
+	wantsNewest := isLatest(at) && !h.isSaved(h.snapshots[0])
+	t.parts = h.parts([]*snapshot{t.root.snapshot}, true, nesting.Options{Newest: wantsNewest, AcceptDamage: accept.damage})
 	if isLatest(at) {
 		needNewestParts(t.parts)
 	}
