@@ -206,6 +206,32 @@ func TestPurge_NamesLossesAndNothingReturns(t *testing.T) {
 	})
 }
 
+func TestPurge_ArchivedTasksCanReturn(t *testing.T) {
+	for name, resume := range map[string]func(*member){
+		"by a policy": func(a *member) { a.protectAll() },
+		"by name": func(a *member) {
+			_, err := a.EnableTask(a.ctx(), control.TaskRequest{Task: "photos-nas-b"})
+			a.check(err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withProtectedPhotos(t, func(a, b *member) {
+				_, err := a.Purge(a.ctx(), control.Purge{})
+				a.check(err)
+				_, err = a.Service(a.ctx(), control.SetService{}) // so that no run claims the pool
+				a.check(err)
+				resume(a)
+				a.restart()
+				_, err = a.Service(a.ctx(), control.SetService{On: true})
+				a.check(err)
+				a.rewriteVideo("b")
+				a.wantSynced()
+				b.wantReplicaOf(a, "photos")
+			})
+		})
+	}
+}
+
 func TestPurge_DoesNotCountItsOwnCopies(t *testing.T) {
 	withProtectedPhotos(t, func(a, b *member) {
 		a.deleteShares("photos")

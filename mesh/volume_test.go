@@ -40,6 +40,7 @@ type volume struct {
 	sending  int           // streams being sent
 	most     int           // peak of sending
 	owner    string
+	erased   bool // purged and not claimed since
 	partial  bool // a subvolume is mounted, not the top level
 	readOnly bool
 	corrupt  func(dir string) error // if set, alters the files of each opened snapshot
@@ -56,7 +57,7 @@ func (v *volume) open(at pools.Place) (*pools.Pool, error) {
 		return nil, v.absent
 	}
 	return &pools.Pool{
-		Name: at.Name, Path: at.Path, UUID: v.fake.UUID(), Opened: v, Shares: v.fake,
+		Name: at.Name, Path: at.Path, UUID: v.fake.UUID(), Opened: v, Shares: erasable{v.fake, v},
 		Snapshots: slowSource{v.fake, v}, Source: slowSource{v.fake, v}, Replicas: slowTarget{v.fake, v}, Checkpoints: v.kept,
 	}, nil
 }
@@ -69,7 +70,7 @@ func (v *volume) mount(path string) btrfs.Mount {
 		return btrfs.Mount{Path: path, Err: v.absent}
 	}
 	return btrfs.Mount{
-		Path: path, ID: v.MountID(), UUID: v.fake.UUID(), Label: v.fake.Label(), Used: true, Owner: v.owner,
+		Path: path, ID: v.MountID(), UUID: v.fake.UUID(), Label: v.fake.Label(), Used: !v.erased, Owner: v.owner,
 		Top: !v.partial, ReadOnly: v.readOnly,
 	}
 }
@@ -78,7 +79,26 @@ func (v *volume) Claim(id string) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.owner = id
+	v.erased = false
 	return v.fake.Lock()
+}
+
+// erasable lets a volume lose its owner together with its private data.
+type erasable struct {
+	*btrfstest.Fake
+
+	v *volume
+}
+
+func (e erasable) ErasePrivateData(ctx context.Context) error {
+	if err := e.Fake.ErasePrivateData(ctx); err != nil {
+		return err
+	}
+	e.v.mu.Lock()
+	defer e.v.mu.Unlock()
+	e.v.owner = ""
+	e.v.erased = true
+	return nil
 }
 
 // OpenUUID writes the files of a snapshot to a directory of its own, and opens that.

@@ -100,12 +100,12 @@ func (a *API) showChange(c tasks.Change, dryRun *control.Plan) control.TaskChang
 }
 
 // EnableTask enables a task.
-func (a *API) EnableTask(_ context.Context, req control.TaskRequest) (control.TaskChange, error) {
+func (a *API) EnableTask(ctx context.Context, req control.TaskRequest) (control.TaskChange, error) {
 	t, err := a.resolveTask(req.Task)
 	if err != nil {
 		return control.TaskChange{}, err
 	}
-	change, err := a.svc.Tasks.Enable(t.Name, req.DryRun)
+	change, err := a.svc.Tasks.Enable(ctx, t.Name, req.DryRun)
 	if err != nil {
 		return control.TaskChange{}, err
 	}

@@ -95,13 +95,14 @@ func (p *Set) Decide() {
 	p.scans++
 	turn, before := p.scans, p.views
 	p.mu.Unlock()
+	meant := p.Meant() // first, because a pool is claimed before anything refers to it
 	mounts, err := p.See(p.Want)
 	if err != nil {
 		p.Log.Error("mounts not listed", "err", err)
 		return
 	}
 	now := Decide(Facts{
-		Me: p.Me, stateDir: p.StateDir, Want: p.Want, Mounts: mounts, meant: p.Meant(), before: before, Fstab: Fstab(),
+		Me: p.Me, stateDir: p.StateDir, Want: p.Want, Mounts: mounts, meant: meant, before: before, Fstab: Fstab(),
 	})
 	p.mu.Lock()
 	newest := turn > p.decided

@@ -107,7 +107,7 @@ func (p *planner) editTask(ctx context.Context, t manifest.Task, old state.Task,
 	case t.Enabled == nil || *t.Enabled == old.Enabled:
 		return change, nil
 	case *t.Enabled:
-		_, err = p.Tasks.Enable(old.Name, dry)
+		_, err = p.Tasks.Enable(ctx, old.Name, dry)
 	default:
 		_, err = p.Tasks.Disable(old.Name, false, dry)
 	}

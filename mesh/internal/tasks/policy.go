@@ -43,7 +43,7 @@ func (svc *Service) Place(ctx context.Context, p Placement) error {
 		return fmt.Errorf("read tasks: %w", err)
 	}
 	if i := slices.IndexFunc(all, p.revives); i >= 0 {
-		return svc.revive(all[i].Name, p)
+		return svc.revive(ctx, all[i], p)
 	}
 	_, err = svc.Add(ctx, Request{Pool: p.TargetPool}, Ends{
 		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt, Offline: p.Unplugged,
@@ -73,7 +73,11 @@ func (p Placement) adopt(t *state.Task) {
 	t.KeepTarget = keepBoth(p.Settings.KeepTarget, existing) // a policy must not prune a history that it finds
 }
 
-func (svc *Service) revive(name string, p Placement) error {
+func (svc *Service) revive(ctx context.Context, archived state.Task, p Placement) error {
+	if err := svc.claimPool(ctx, archived); err != nil {
+		return err
+	}
+	name := archived.Name
 	err := svc.Store.Update(func(tx *state.Tx) error {
 		t, err := tx.NamedTask(name)
 		if err != nil {

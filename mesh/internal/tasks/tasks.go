@@ -4,6 +4,7 @@ package tasks
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -177,8 +178,30 @@ func (svc *Service) Edit(ctx context.Context, t state.Task, patch task.Patch, dr
 }
 
 // Enable enables a task.
-func (svc *Service) Enable(name string, dry bool) (Change, error) {
+func (svc *Service) Enable(ctx context.Context, name string, dry bool) (Change, error) {
+	t, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) { return tx.NamedTask(name) })
+	if err != nil {
+		return Change{}, err
+	}
+	if t.Phase == task.Archived && !dry {
+		if err := svc.claimPool(ctx, t); err != nil {
+			return Change{}, err
+		}
+	}
 	return svc.setEnabled(name, dry, lifecycle.Enable)
+}
+
+// claimPool claims the pool of an archived task, which a purge may have given up. Once the task is active
+// again, an unclaimed pool would be taken for the wrong mount. A pool that is not usable is left alone.
+func (svc *Service) claimPool(ctx context.Context, t state.Task) error {
+	view := svc.Pools.Of(t.Pool, t.PoolName)
+	if !view.IsOpen() {
+		return nil
+	}
+	if _, err := svc.Pools.Claim(ctx, view, false); err != nil {
+		return fmt.Errorf("claim pool %s: %w", view.Name, err)
+	}
+	return nil
 }
 
 // Disable disables a task. A running transfer continues unless cancel is set.
