@@ -33,7 +33,7 @@ import (
 //	0d                                      change counter of mirrored data, raw uint64
 //	0e                                      the appliance's key file, raw; only in backups
 //	0f                                      source schema of an unfinished migration, uint32
-//	10 ‖ appliance ‖ part                   a part of a Report; part is uint32, from 1
+//	10 ‖ appliance ‖ part                   a part of a Report; part is uint32 and not 0
 //	11 ‖ name                               Policy
 const (
 	kindSchema    = 0x00

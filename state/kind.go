@@ -32,7 +32,7 @@ var formats = map[byte]format{
 	kindInvite:    {"invite", func() any { return &Invite{} }, false},
 	kindChanges:   {"changes", nil, true},
 	kindIdentity:  {"key", nil, false},
-	kindReport:    {"report", func() any { return &Report{} }, false},
+	kindReport:    {"report", func() any { return &reportPart{} }, false},
 	kindPolicy:    {"policy", func() any { return &Policy{} }, true},
 	kindMigration: {"migration", nil, false},
 }

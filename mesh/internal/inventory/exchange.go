@@ -20,7 +20,7 @@ import (
 const (
 	maxEntries       = 16 << 10       // pools, tasks or copies
 	maxNestedEntries = 8 * maxEntries // parts and alarms of all tasks and copies
-	maxReportBytes   = 16 << 20       // as JSON
+	maxReportBytes   = 32 << 20       // as JSON; a task and a copy take about 1.3 kB together
 	pageBytes        = 48 << 10
 	maxOutgoing      = 4 // concurrent reads by one member
 )

@@ -63,6 +63,7 @@ type Service struct {
 	firstCopies firstCopies
 
 	requests singleflight.Group
+	saving   chan struct{} // semaphore that orders the writes of reports
 	mu       sync.Mutex
 	reports  map[certs.ID]Report
 	expired  time.Time                    // reports requested before this time are not reused
@@ -99,6 +100,7 @@ func (svc *Service) currentIntent() Intent {
 func New(d Deps) *Service {
 	return &Service{
 		Deps: d, reports: map[certs.ID]Report{}, outgoing: map[certs.ID][]encodedReport{}, changes: map[string]changeCheck{},
+		saving: make(chan struct{}, 1),
 	}
 }
 
@@ -241,7 +243,7 @@ func (svc *Service) saveIfChanged(id certs.ID, previous, report Report) {
 	if sameShape(previous, report) {
 		return
 	}
-	if err := svc.Store.Update(func(tx *state.Tx) error { return svc.save(tx, id) }); err != nil {
+	if err := svc.save(id); err != nil {
 		svc.Log.Warn("report not stored", "peer", id.Short(), "err", err)
 	}
 }
@@ -273,15 +275,17 @@ func (svc *Service) Save() error {
 	svc.mu.Unlock()
 	var err error
 	for _, id := range ids {
-		err = errors.Join(err, svc.Store.Update(func(tx *state.Tx) error { return svc.save(tx, id) }))
+		err = errors.Join(err, svc.save(id))
 	}
 	return err
 }
 
-func (svc *Service) save(tx *state.Tx, id certs.ID) error {
+func (svc *Service) save(id certs.ID) error {
+	svc.saving <- struct{}{}
+	defer func() { <-svc.saving }()
 	data, err := encode(svc.ReportOf(id))
 	if err != nil {
 		return err
 	}
-	return tx.PutReport(state.Report{Appliance: id, Data: data})
+	return svc.Store.SaveReport(state.Report{Appliance: id, Data: data})
 }
