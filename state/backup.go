@@ -14,8 +14,8 @@ func (s *Store) Backup(identity []byte) ([]byte, error) {
 		for _, key := range tx.mirroredKeys() {
 			value, err := tx.value(key)
 			errs = append(errs, err)
-			if tx.check(key, value) == nil { // a corrupt value cannot be restored
-				values[string(key)] = tx.mirrored(key, value)
+			if mirrored, err := tx.mirrored(key, value); err == nil { // a corrupt value cannot be restored
+				values[string(key)] = mirrored
 			}
 		}
 		return errors.Join(errs...)

@@ -9,23 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
 
 	"btrmesh/btrfs"
 )
-
-// mirror is a file with a second copy of the state that cannot be recovered from pools or peers:
-// the appliance record, membership, peer addresses, grants and tasks. The zero value disables
-// mirroring.
-type mirror struct {
-	stale atomic.Bool
-	mu    sync.Mutex // held while the file is replaced
-	path  string
-}
 
 // Restored counts the entries restored from a mirror. It is zero if no restore was needed.
 type Restored struct {
@@ -121,25 +110,7 @@ func (tx *Tx) mirroredKeys() (keys [][]byte) {
 	return slices.DeleteFunc(keys, func(key []byte) bool { return !formatOf(key).mirrored })
 }
 
-// writeMirror updates the mirror. It only logs errors, because the commit is already durable and
-// the next change retries.
-func (s *Store) writeMirror() {
-	s.mirror.stale.Store(true)
-	s.mirror.mu.Lock()
-	defer s.mirror.mu.Unlock()
-	if s.mirror.path == "" || !s.mirror.stale.Swap(false) {
-		return // there is no mirror, or a concurrent call included this commit
-	}
-	text, err := s.Backup(nil)
-	if err == nil {
-		err = replaceFile(s.mirror.path, text)
-	}
-	if err != nil {
-		s.log.Error("state not mirrored", "err", err)
-	}
-}
-
-// changes returns the number of transactions that changed mirrored data.
+// changes returns the number of transactions that changed settings.
 func (tx *Tx) changes() (uint64, error) {
 	value, err := tx.value(keyOf(kindChanges))
 	return changesOf(value), err
@@ -152,8 +123,7 @@ func changesOf(value []byte) uint64 {
 	return binary.BigEndian.Uint64(value)
 }
 
-// countChange increments the change counter. Every transaction that changes mirrored data must call
-// it.
+// countChange increments the change counter. Every transaction that changes settings must call it.
 func (tx *Tx) countChange() error {
 	n, err := tx.changes()
 	if err != nil {
@@ -162,34 +132,61 @@ func (tx *Tx) countChange() error {
 	return tx.txn.Set(keyOf(kindChanges), binary.BigEndian.AppendUint64(nil, n+1))
 }
 
-// noteMirrored records whether writing value at key changes the mirror. Call it before the write.
+// noteMirrored records how writing value at key changes the mirror. Call it before the write.
 func (tx *Tx) noteMirrored(key, value []byte) error {
-	if tx.mirrorChanged || !formatOf(key).mirrored {
+	if tx.settingsChanged || !formatOf(key).mirrored {
 		return nil
 	}
 	before, err := tx.value(key)
-	tx.mirrorChanged = !bytes.Equal(tx.mirrored(key, before), tx.mirrored(key, value))
-	return err
+	if err != nil {
+		return err
+	}
+	if key[0] != kindTask {
+		tx.settingsChanged = !bytes.Equal(before, value)
+		return nil
+	}
+	old, oldErr := tx.decodeTask(key, before)
+	now, nowErr := tx.decodeTask(key, value)
+	if oldErr != nil || nowErr != nil { // the task is new, deleted or corrupt
+		tx.settingsChanged = !bytes.Equal(before, value)
+		return nil
+	}
+	old, now = old.withoutProgress(), now.withoutProgress()
+	tx.settingsChanged = old.withoutFindings() != now.withoutFindings()
+	tx.findingsChanged = tx.findingsChanged || old != now
+	return nil
 }
 
 // runNumberStep is the multiple to which the mirror rounds up NextRun, so that a restored task never
 // reuses a run number that its target has seen.
 const runNumberStep = 1000
 
-// mirrored returns value as the mirror stores it. For a task it omits the run progress, which the
-// pools and the target can supply, and returns nil if the task is corrupt.
-func (c codec) mirrored(key, value []byte) []byte {
-	var t Task
+// mirrored returns value as the mirror stores it, or an error if it is corrupt.
+func (c codec) mirrored(key, value []byte) ([]byte, error) {
 	if key[0] != kindTask {
-		return value
+		return value, c.check(key, value)
 	}
-	if c.decode(value, &t) != nil {
-		return nil
+	t, err := c.decodeTask(key, value)
+	if err != nil {
+		return nil, err
 	}
+	return c.encode(t.withoutProgress())
+}
+
+// withoutProgress returns t as the mirror stores it. The pools and the target can supply the rest.
+func (t Task) withoutProgress() Task {
 	t.FreshAt, t.LastCommitted, t.Base, t.Took, t.ReplicaPath = time.Time{}, "", btrfs.UUID{}, 0, ""
 	t.Failures, t.Stalled, t.NextTry, t.Busy = 0, 0, time.Time{}, ""
 	t.RunRequested, t.FullRequested, t.CommittedAt = time.Time{}, false, time.Time{}
 	t.NextRun = (t.NextRun/runNumberStep + 1) * runNumberStep
-	value, _ = c.encode(t) // no larger than the stored value
-	return value
+	return t
+}
+
+// withoutFindings clears the fields that runs maintain. They are mirrored, but no run waits for that.
+func (t Task) withoutFindings() Task {
+	t.Begun, t.TargetDisk = btrfs.UUID{}, btrfs.UUID{}
+	t.InodeFlags, t.FlagsChecked = 0, 0
+	t.DeltaFailed, t.FailingSince = false, time.Time{}
+	t.SkipBacklog, t.BacklogProblem = false, ""
+	return t
 }

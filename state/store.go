@@ -107,6 +107,7 @@ func open(o badger.Options, log *slog.Logger) (*Store, error) {
 // concurrently with a transaction or Compact. On a full disk it fails, and the next Open recovers
 // as after a crash.
 func (s *Store) Close() error {
+	s.FlushMirror()
 	err := s.spaceGuard.check()
 	if err == nil {
 		err = s.db.Close()
@@ -139,7 +140,7 @@ func (s *Store) View(fn func(*Tx) error) error {
 }
 
 // Update calls fn in a transaction and commits it. If Update returns nil, the changes are on stable
-// storage. If fn fails, Update discards the changes and returns its error.
+// storage, and changed settings are in the mirror too. If fn fails, Update discards the changes and returns its error.
 //
 // After a conflict with another update, fn runs again in a new transaction, up to 100 times in all,
 // so it must have no side effects. On a full disk Update returns a *FullError without calling fn.
@@ -160,7 +161,7 @@ func (s *Store) attempt(fn func(*Tx) error) error {
 	tx := &Tx{codec: s.codec, tasks: new([]string)}
 	err := s.db.Update(func(txn *badger.Txn) error {
 		tx.txn = txn
-		if err := fn(tx); err != nil || !tx.mirrorChanged {
+		if err := fn(tx); err != nil || !tx.settingsChanged {
 			return err
 		}
 		return tx.countChange()
@@ -170,8 +171,11 @@ func (s *Store) attempt(fn func(*Tx) error) error {
 	}
 	s.updates.Add(1)
 	s.changes.note(*tx.tasks)
-	if tx.mirrorChanged {
+	switch {
+	case tx.settingsChanged && !tx.mirrorDeferred:
 		s.writeMirror()
+	case tx.settingsChanged || tx.findingsChanged:
+		s.writeMirrorLater()
 	}
 	return nil
 }

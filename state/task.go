@@ -163,7 +163,9 @@ func (tx *Tx) ChangeTask(name string, change func(*Task)) error {
 // DeleteTask deletes a one-off task and keeps its history.
 func (tx *Tx) DeleteTask(name string) error {
 	tx.noteTask(name)
-	return tx.drop(keyOf(kindTask, []byte(name)))
+	key := keyOf(kindTask, []byte(name))
+	defer tx.cache.forget(key)
+	return tx.drop(key)
 }
 
 // PutTask adds or replaces a task. Its name must pass [CheckTask].

@@ -15,10 +15,13 @@ import (
 // A value that does not decode yields a *CorruptError naming its key. List methods return the
 // readable values together with the joined errors.
 type Tx struct {
-	txn           *badger.Txn
-	writes        bool      // the transaction wrote or deleted a key
-	mirrorChanged bool      // the transaction changed mirrored data
-	tasks         *[]string // see noteTask; nil outside Update. A pointer keeps Tx comparable.
+	txn    *badger.Txn
+	writes bool      // the transaction wrote or deleted a key
+	tasks  *[]string // see noteTask; nil outside Update. A pointer keeps Tx comparable.
+
+	settingsChanged bool // the transaction changed mirrored data other than the findings of runs
+	findingsChanged bool // see Task.withoutFindings
+	mirrorDeferred  bool
 	codec
 }
 
@@ -47,7 +50,13 @@ func (tx *Tx) item(key []byte) (*badger.Item, error) {
 // read decodes the value of item. On an error it returns the zero T.
 func read[T any](tx *Tx, item *badger.Item) (T, error) {
 	var v T
-	err := item.Value(func(value []byte) error { return tx.decode(value, &v) })
+	err := item.Value(func(value []byte) (err error) {
+		if t, isTask := any(&v).(*Task); isTask {
+			*t, err = tx.decodeTask(item.Key(), value)
+			return err
+		}
+		return tx.decode(value, &v)
+	})
 	if err != nil {
 		var none T
 		return none, &CorruptError{Key: keyName(item.Key()), Err: err}

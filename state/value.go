@@ -19,6 +19,8 @@ const maxValue = 32 << 10
 type codec struct {
 	enc cbor.EncMode
 	dec cbor.DecMode
+
+	cache *taskCache
 }
 
 func newCodec() (codec, error) {
@@ -39,7 +41,7 @@ func newCodec() (codec, error) {
 	if err != nil {
 		return codec{}, fmt.Errorf("prepare decoder: %w", err)
 	}
-	return codec{enc: enc, dec: dec}, nil
+	return codec{enc: enc, dec: dec, cache: &taskCache{byKey: map[string]*decodedTask{}}}, nil
 }
 
 func (c codec) encode(v any) ([]byte, error) {

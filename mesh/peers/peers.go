@@ -268,6 +268,7 @@ func (s *Set) reportPeer(m certs.Member, before, now View) {
 // rememberPeer stores a peer's name, version, address and last-seen time.
 func (s *Set) rememberPeer(m certs.Member, view View) {
 	err := s.Store.Update(func(tx *state.Tx) error {
+		tx.DeferMirror() // many peers come and go together
 		p, _, err := tx.Peer(m.ID)
 		if err != nil {
 			return err

@@ -108,6 +108,7 @@ func (svc *Service) Apply(ctx context.Context, m manifest.Manifest, names Names,
 	if err := ctx.Err(); err != nil {
 		return Result{}, err
 	}
+	defer svc.Store.FlushMirror()
 	var changes []Change
 	for _, s := range p.steps {
 		if !dry {

@@ -35,6 +35,7 @@ func (p *planner) planTask(ctx context.Context, t manifest.Task) (step, error) {
 		return step{}, unresolved
 	}
 	ends.Offline = !t.LocalOnly && ends.Target.ID != p.Me && !p.reachable(ctx, ends.Target)
+	ends.InBatch = true
 	if t.Enabled != nil && !*t.Enabled {
 		ends.Adjust = func(stored *state.Task) { lifecycle.Record(stored, lifecycle.Disable, p.Now()) }
 	}

@@ -172,6 +172,7 @@ func (svc *Service) reviseTasks(r records, policy string, revisionOf func(state.
 		set := cmp.Or(t.Set, t.ShareUUID)
 		sets[set] = append(sets[set], revisionOf(t))
 	}
+	defer svc.Store.FlushMirror()
 	revised := map[string]state.Task{}
 	for _, revisions := range sets {
 		members, err := svc.Tasks.Revise(revisions, dry)

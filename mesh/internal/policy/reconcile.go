@@ -89,6 +89,9 @@ func (svc *Service) reconcile(ctx context.Context, r records, dry bool) placemen
 		}
 		done = append(done, c)
 	}
+	if len(done) > 0 {
+		svc.Store.FlushMirror()
+	}
 	result.Changes = done
 	svc.publish(r, result)
 	return result

@@ -60,6 +60,7 @@ type Ends struct {
 
 	Offline bool              // do not ask the target; the request must name the pool
 	Adjust  func(*state.Task) // if set, completes the task before it is stored
+	InBatch bool              // the caller calls Store.FlushMirror after its last task
 }
 
 // newTask is a requested task with the facts gathered to validate it.
@@ -86,7 +87,7 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 	if err != nil {
 		return Added{}, err
 	}
-	planned, err := svc.storeTask(nt, of.Adjust, true) // fail before the slow preview
+	planned, err := svc.storeTask(nt, of, true) // fail before the slow preview
 	if err != nil {
 		return Added{}, err
 	}
@@ -107,7 +108,7 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 		return Added{}, err
 	}
 	nt.Task.NextRun = planned.Task.NextRun // may come from the archived task that freeName has renamed
-	stored, err := svc.storeTask(nt, of.Adjust, false)
+	stored, err := svc.storeTask(nt, of, false)
 	if err != nil {
 		return Added{}, err
 	}
@@ -119,8 +120,8 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 	return added, nil
 }
 
-// storeTask names and stores a new task. adjust may be nil.
-func (svc *Service) storeTask(asked newTask, adjust func(*state.Task), dry bool) (newTask, error) {
+// storeTask names and stores a new task.
+func (svc *Service) storeTask(asked newTask, of Ends, dry bool) (newTask, error) {
 	var nt newTask
 	err := svc.Store.Change(dry, func(tx *state.Tx) error {
 		nt = asked // the transaction may be retried
@@ -133,8 +134,11 @@ func (svc *Service) storeTask(asked newTask, adjust func(*state.Task), dry bool)
 		if err := svc.checkAllowed(nt); err != nil {
 			return err
 		}
-		if adjust != nil {
-			adjust(&nt.Task)
+		if of.Adjust != nil {
+			of.Adjust(&nt.Task)
+		}
+		if of.InBatch {
+			tx.DeferMirror()
 		}
 		if nt.Task.Policy == "" {
 			if err := confirmTarget(tx, nt.Task.Target); err != nil {

@@ -37,6 +37,8 @@ type Placement struct {
 }
 
 // Place adds the task for a placement, or revives an archived one for the same copy.
+//
+// Place, Regroup and Revise are steps of a batch, which the caller ends with Store.FlushMirror.
 func (svc *Service) Place(ctx context.Context, p Placement) error {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
@@ -46,7 +48,7 @@ func (svc *Service) Place(ctx context.Context, p Placement) error {
 		return svc.revive(ctx, all[i], p)
 	}
 	_, err = svc.Add(ctx, Request{Pool: p.TargetPool}, Ends{
-		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt, Offline: p.Unplugged,
+		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt, Offline: p.Unplugged, InBatch: true,
 		Target: state.Peer{ID: p.Target, Name: svc.Peers.NameOf(p.Target)},
 	}, false)
 	return err
@@ -79,6 +81,7 @@ func (svc *Service) revive(ctx context.Context, archived state.Task, p Placement
 	}
 	name := archived.Name
 	err := svc.Store.Update(func(tx *state.Tx) error {
+		tx.DeferMirror()
 		t, err := tx.NamedTask(name)
 		if err != nil {
 			return err
@@ -113,6 +116,7 @@ func keepBoth(a, b string) string {
 // Regroup moves a task to another set; see state.Task.Set.
 func (svc *Service) Regroup(name string, set btrfs.UUID) error {
 	return svc.Store.Update(func(tx *state.Tx) error {
+		tx.DeferMirror()
 		return tx.ChangeTask(name, func(t *state.Task) { t.Set = set })
 	})
 }
@@ -145,6 +149,7 @@ func (r Revision) SettingsOf(t state.Task) task.Settings {
 func (svc *Service) Revise(revisions []Revision, dry bool) ([]state.Task, error) {
 	revised := make([]state.Task, len(revisions))
 	err := svc.Store.Change(dry, func(tx *state.Tx) error {
+		tx.DeferMirror()
 		for i, r := range revisions {
 			t, err := tx.NamedTask(r.Task)
 			if err != nil {
