@@ -90,7 +90,7 @@ func (b *Browser) Find(ctx context.Context, req control.FindFiles) (control.File
 		return control.FileList{}, control.Usage("a pattern is required.")
 	}
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.FileList, error) {
-		if _, _, err := h.locate(ctx, ""); err != nil {
+		if err := h.checkExists(ctx); err != nil {
 			return control.FileList{}, err
 		}
 		q := SearchQuery{

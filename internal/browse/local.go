@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -51,32 +50,62 @@ func (l *Local) add(s Snapshot, v subvolume) {
 // Snapshots implements Store.
 func (l *Local) Snapshots(context.Context) ([]Snapshot, error) { return l.snapshots, nil }
 
-func (l *Local) withTree(origin btrfs.UUID, use func(*filetree.Tree) error) error {
+// openSnapshot is a snapshot that is being read.
+type openSnapshot struct {
+	*filetree.Tree
+	root    *os.File
+	uuid    btrfs.UUID
+	release func()
+}
+
+// open returns a snapshot that the caller must close.
+func (l *Local) open(origin btrfs.UUID) (*openSnapshot, error) {
 	v, ok := l.subvolumes[origin]
 	if !ok {
-		return fmt.Errorf("snapshot %s is no longer available", origin)
+		return nil, fmt.Errorf("snapshot %s is no longer available", origin)
 	}
+	release := func() {}
 	if l.Acquire != nil {
-		defer l.Acquire(v.uuid)()
+		release = l.Acquire(v.uuid)
 	}
 	root, err := l.Open(v.uuid)
 	if err != nil {
-		return err
+		release()
+		return nil, err
 	}
-	defer root.Close() //nolint:errcheck // opened for reading
-	tree, err := filetree.New(root, v.firstStub)
-	if err == nil {
-		err = use(tree)
-	}
+	s := &openSnapshot{root: root, uuid: v.uuid, release: release}
+	s.Tree, err = filetree.New(root, v.firstStub)
 	if err != nil {
-		return err
+		s.close()
+		return nil, err
 	}
-	// A subvolume that was deleted with btrfs(8) meanwhile may have appeared to be empty.
-	again, err := l.Open(v.uuid)
+	return s, nil
+}
+
+func (s *openSnapshot) close() {
+	_ = s.root.Close() // opened for reading
+	s.release()
+}
+
+// confirm fails if a snapshot was deleted with btrfs(8) while it was read, because it may have appeared to be empty.
+func (l *Local) confirm(s *openSnapshot) error {
+	again, err := l.Open(s.uuid)
 	if err != nil {
 		return err
 	}
 	return again.Close()
+}
+
+func (l *Local) withTree(origin btrfs.UUID, use func(*filetree.Tree) error) error {
+	s, err := l.open(origin)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	if err := use(s.Tree); err != nil {
+		return err
+	}
+	return l.confirm(s)
 }
 
 // Stat implements Store.
@@ -132,61 +161,6 @@ func (i interruptible) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return i.w.Write(p)
-}
-
-// Search implements Store.
-func (l *Local) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
-	if !filetree.ValidPath(q.Range.Dir) || len(q.Snapshots) > maxSnapshots || q.Limit < 1 || q.Limit > maxMatches {
-		return nil, errBadQuery
-	}
-	var found []Match
-	listed := map[filetree.Stamp]bool{}
-	for _, origin := range q.Snapshots {
-		err := l.withTree(origin, func(tree *filetree.Tree) error {
-			dir, err := tree.Stat(q.Range.Dir)
-			if errors.Is(err, fs.ErrNotExist) {
-				return nil
-			}
-			if sameNames := !q.Range.Recursive && listed[dir.Stamp]; err != nil || sameNames {
-				return err
-			}
-			listed[dir.Stamp] = true
-			found, err = extendSearch(ctx, tree, origin, q, found)
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return found, nil
-}
-
-// extendSearch merges the matches of one snapshot into found.
-func extendSearch(
-	ctx context.Context, tree *filetree.Tree, origin btrfs.UUID, q SearchQuery, found []Match,
-) ([]Match, error) {
-	var added []Match
-	matches := matcher(q.Pattern)
-	err := tree.Walk(ctx, q.Range, func(item filetree.Item) error {
-		preceding, known := slices.BinarySearchFunc(found, item.Path, func(m Match, path string) int {
-			return filetree.Compare(m.Entry.Path, path)
-		})
-		if preceding+len(added) >= q.Limit {
-			return fs.SkipAll
-		}
-		if known || !matches(item.Path) {
-			return nil
-		}
-		e, err := item.Stat()
-		if errors.Is(err, fs.ErrNotExist) { // just deleted from a live share
-			return nil
-		}
-		added = append(added, Match{Snapshot: origin, Entry: e})
-		return err
-	})
-	found = append(found, added...)
-	slices.SortFunc(found, func(a, b Match) int { return filetree.Compare(a.Entry.Path, b.Entry.Path) })
-	return found[:min(len(found), q.Limit)], err
 }
 
 // Read implements Store.

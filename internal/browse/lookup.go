@@ -97,3 +97,15 @@ func (h *history) locate(ctx context.Context, at string) (chosen sighting, all [
 	h.needSnapshot(want)
 	return sighting{}, nil, fail.FileNotInSnapshot(h.subject(), want.name)
 }
+
+// checkExists fails unless a snapshot has the requested path. It usually reads only the newest one.
+func (h *history) checkExists(ctx context.Context) error {
+	if len(h.snapshots) > 0 && len(h.stat(ctx, StatQuery{Path: h.path}, copiesOf(h.snapshots[0]))) > 0 {
+		return nil
+	}
+	inOlder := func(at *holder, s *snapshot) bool { return s != h.snapshots[0] && at.has(s) }
+	if len(h.stat(ctx, StatQuery{Path: h.path}, inOlder)) == 0 {
+		return h.notFound()
+	}
+	return nil
+}

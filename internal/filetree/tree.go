@@ -109,6 +109,59 @@ func (t *Tree) Walk(ctx context.Context, r Range, visit func(Item) error) error 
 	return nil
 }
 
+// WalkBelow is like Walk, but visits only the given paths and those below them. It ignores the roots that do
+// not lie below r.Dir, and sorts roots.
+func (t *Tree) WalkBelow(ctx context.Context, r Range, roots []string, visit func(Item) error) error {
+	slices.SortFunc(roots, Compare)
+	previous := ""
+	for _, root := range roots {
+		_, isCovered := Rel(previous, root)
+		if isCovered || !r.reaches(root) {
+			continue
+		}
+		previous = root
+		err := t.walkFrom(ctx, r, root, visit)
+		if errors.Is(err, fs.SkipAll) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reaches reports whether a walk of r passes a path, even if it starts only below it.
+func (r Range) reaches(name string) bool {
+	rel, _ := Rel(r.Dir, path.Dir(name))
+	if strings.Contains("/"+rel, "/"+stagingPrefix) {
+		return false
+	}
+	_, leadsToStart := Rel(name, r.After)
+	return r.Contains(name) || (leadsToStart && Range{Dir: r.Dir, Recursive: r.Recursive}.Contains(name))
+}
+
+// walkFrom visits the paths of r at and below root.
+func (t *Tree) walkFrom(ctx context.Context, r Range, root string, visit func(Item) error) error {
+	n, err := t.find(root)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer release(n.dir)
+	if r.Contains(root) {
+		if err := visit(Item{root, n}); err != nil {
+			return err
+		}
+	}
+	if !r.Recursive {
+		return nil
+	}
+	return t.walk(ctx, Range{Dir: root, Recursive: true, After: r.After}, visit, func(Item) error { return nil })
+}
+
 // walk calls omit for each directory that is not part of the tree.
 func (t *Tree) walk(ctx context.Context, r Range, visit, omit func(Item) error) error {
 	dir, err := t.openDir(r.Dir)

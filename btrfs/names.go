@@ -1,0 +1,300 @@
+package btrfs
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"maps"
+	"math"
+	"os"
+	"path"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// ErrIncomparable means that the names in two trees cannot be compared by their changes, or not within the
+// allowed effort. Only a walk tells them apart.
+var ErrIncomparable = errors.New("the trees cannot be compared by their changes")
+
+// NameTree is a read-only subvolume whose names can be compared with those of a related one.
+type NameTree struct {
+	tree fileTree
+	info Subvolume
+	top  fileInode
+}
+
+// NewNameTree returns the tree below root, which the caller closes after the last use. It fails with
+// ErrIncomparable unless root is a read-only subvolume and the caller has CAP_SYS_ADMIN.
+func NewNameTree(root *os.File) (*NameTree, error) {
+	info, err := Info(root)
+	if errors.Is(err, ErrNotBtrfs) || errors.Is(err, ErrNotSubvolume) {
+		return nil, ErrIncomparable
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !info.ReadOnly {
+		return nil, ErrIncomparable
+	}
+	tree := fileTree{root, ownTree}
+	top, err := tree.inode(rootInode)
+	if errors.Is(err, unix.EPERM) {
+		return nil, ErrIncomparable
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &NameTree{tree, info, top}, nil
+}
+
+// NameQuery selects the work of [NameTree.PathsNotIn].
+type NameQuery struct {
+	// Wanted reports whether the entries of a directory matter. The top directory is ".".
+	Wanted func(dir string) bool
+	// MaxItems limits the tree items that are read. A file has about five.
+	MaxItems int
+}
+
+// PathsNotIn returns paths of t, in no order, such that every path that t has and other lacks is one of
+// them or lies below one. It may also return paths that both have. It reads only the tree leaves that were
+// written since the two trees forked.
+func (t *NameTree) PathsNotIn(ctx context.Context, other *NameTree, q NameQuery) ([]string, error) {
+	if !t.top.isSame(other.top) {
+		return nil, ErrIncomparable
+	}
+	c := &nameComparison{own: t, other: other, remaining: q.MaxItems, interrupted: ctx.Err}
+	fork, err := c.fork()
+	if err != nil {
+		return nil, err
+	}
+	changes := map[uint64]*directoryChange{}
+	if err := c.scanOther(fork, changes); err != nil {
+		return nil, err
+	}
+	if err := c.scanOwn(fork, changes); err != nil {
+		return nil, err
+	}
+	var paths []string
+	for _, number := range slices.Sorted(maps.Keys(changes)) {
+		more, err := c.pathsIn(number, changes[number], q.Wanted)
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, more...)
+	}
+	return paths, nil
+}
+
+// nameComparison holds the state of one call of PathsNotIn.
+type nameComparison struct {
+	own, other  *NameTree
+	remaining   int // items that may still be read
+	interrupted func() error
+}
+
+// read calls visit with the items of a tree from first to last that lie in leaves written after a
+// transaction, until visit returns false.
+func (c *nameComparison) read(t *NameTree, after uint64, first, last key, visit func(item) bool) error {
+	for it, err := range searchSince(t.tree.root, ownTree, after+1, first, last) {
+		if err != nil {
+			return err
+		}
+		c.remaining--
+		if c.remaining < 0 {
+			return ErrIncomparable
+		}
+		if !visit(it) {
+			break
+		}
+	}
+	return c.interrupted()
+}
+
+// fork returns a transaction up to which both trees have the same history.
+func (c *nameComparison) fork() (uint64, error) {
+	own, other := c.own.info, c.other.info
+	switch {
+	case other.ParentUUID == own.UUID:
+		return other.OTransID, nil
+	case own.ParentUUID == other.UUID:
+		return own.OTransID, nil
+	case own.ParentUUID == other.ParentUUID && !own.ParentUUID.IsZero():
+		return min(own.OTransID, other.OTransID), nil
+	}
+	// Retention has deleted the snapshots in between. An inode that is identical in both trees was last
+	// changed before they forked, so the search is for the latest such change. It is usually in own's last one.
+	low, high := uint64(0), max(own.CTransID, own.OTransID)
+	for probe := own.OTransID; low < high; probe = low + (high-low)/2 {
+		changed, err := c.commonChange(probe)
+		switch {
+		case err != nil:
+			return 0, err
+		case changed == 0:
+			high = probe
+		default:
+			low = changed
+		}
+	}
+	return low, nil
+}
+
+// commonChange returns the transaction of a change to an inode that both trees have and that is later than
+// after. It returns 0 if there is none.
+func (c *nameComparison) commonChange(after uint64) (changed uint64, err error) {
+	others := cursor{subvolume: c.other.tree.root}
+	var lookupErr error
+	err = c.read(c.own, after, key{id: rootInode}, key{id: lastFreeID}, func(it item) bool {
+		inode, isInode := inodeItemOf(it)
+		if !isInode || inode.changed <= after {
+			return true
+		}
+		var counterpart item
+		counterpart, lookupErr = others.find(it.key)
+		if bytes.Equal(counterpart.data, it.data) {
+			changed = inode.changed
+		}
+		return changed == 0 && lookupErr == nil
+	})
+	return changed, cmp.Or(err, lookupErr)
+}
+
+// directoryChange describes a directory that has changed since the fork in at least one tree.
+type directoryChange struct {
+	inOwn bool // it has changed in own
+
+	// The rest describes it in the other tree, if it has changed there.
+	inode     fileInode
+	addedSize uint64       // the part of its size that is due to entries from after the fork
+	nearby    []indexRange // around the entries in rewritten leaves, in ascending order
+}
+
+// indexRange is an inclusive range of positions in a directory.
+type indexRange struct{ first, last uint64 }
+
+// entrySize returns the contribution of a name to the size of its directory.
+func entrySize(name string) uint64 { return 2 * uint64(len(name)) }
+
+// changedDirectory returns the directory that an item describes, if that was changed after a transaction.
+func changedDirectory(it item, after uint64) (fileInode, bool) {
+	const transID = 8 // offset in struct btrfs_inode_item
+	if it.kind != typeInodeItem || len(it.data) < inodeItemSize || binary.LittleEndian.Uint64(it.data[transID:]) <= after {
+		return fileInode{}, false
+	}
+	inode := fileInodeOf(it)
+	return inode, inode.isDir()
+}
+
+func (c *nameComparison) scanOwn(fork uint64, changes map[uint64]*directoryChange) error {
+	return c.read(c.own, fork, key{id: rootInode}, key{id: lastFreeID}, func(it item) bool {
+		if _, changed := changedDirectory(it, fork); changed {
+			changes[it.id] = &directoryChange{inOwn: true}
+		}
+		return true
+	})
+}
+
+func (c *nameComparison) scanOther(fork uint64, changes map[uint64]*directoryChange) error {
+	var last *directoryChange
+	return c.read(c.other, fork, key{id: rootInode}, key{id: lastFreeID}, func(it item) bool {
+		if inode, changed := changedDirectory(it, fork); changed {
+			last = &directoryChange{inode: inode}
+			changes[it.id] = last
+		}
+		if it.kind == typeDirIndex && last != nil && it.id == last.inode.number {
+			last.addEntry(it, fork)
+		}
+		return true
+	})
+}
+
+// addEntry records an entry in a rewritten leaf.
+func (d *directoryChange) addEntry(it item, fork uint64) {
+	const transID, header = 17, 30 // in struct btrfs_dir_item
+	const margin = 16              // covers the entries that were removed from the edge of a leaf
+	if len(it.data) >= header && binary.LittleEndian.Uint64(it.data[transID:]) > fork {
+		d.addedSize += 2 * uint64(len(it.data)-header)
+	}
+	around := indexRange{it.offset - min(it.offset, margin), it.offset + margin}
+	if n := len(d.nearby); n > 0 && around.first <= d.nearby[n-1].last {
+		d.nearby[n-1].last = around.last
+	} else {
+		d.nearby = append(d.nearby, around)
+	}
+}
+
+// pathsIn returns the entries of a directory in own that the other tree lacks.
+func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted func(string) bool) ([]string, error) {
+	own, err := c.own.tree.inode(number)
+	if err != nil {
+		return nil, err
+	}
+	// A directory that only one tree has is covered by the entry that leads to it.
+	if !own.isDir() || (!change.inOwn && !own.isSame(change.inode)) {
+		return nil, nil
+	}
+	removedSize := own.size + change.addedSize - change.inode.size
+	if !change.inOwn && removedSize == 0 {
+		return nil, nil
+	}
+	dir, err := findDir(c.own.tree.root)(inode{ownTree, number})
+	if errors.Is(err, unix.ENAMETOOLONG) {
+		return nil, ErrIncomparable
+	}
+	if err != nil || !wanted(cmp.Or(dir, ".")) {
+		return nil, err
+	}
+
+	var names []string
+	var foundSize uint64
+	for _, r := range change.nearby {
+		more, err := c.namesIn(number, r)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range more {
+			foundSize += entrySize(name)
+		}
+		names = append(names, more...)
+	}
+	// A removal can drop whole leaves, which leaves no trace but the size.
+	if change.inOwn || foundSize != removedSize {
+		names, err = c.namesIn(number, indexRange{0, math.MaxUint64})
+		if err != nil {
+			return nil, err
+		}
+	}
+	for i, name := range names {
+		names[i] = path.Join(dir, name)
+	}
+	return names, nil
+}
+
+// namesIn returns the entries in a range of a directory that own has and the other tree lacks.
+func (c *nameComparison) namesIn(dir uint64, r indexRange) ([]string, error) {
+	first, last := key{dir, typeDirIndex, r.first}, key{dir, typeDirIndex, r.last}
+	var others []item
+	var data []byte // backs others
+	err := c.read(c.other, 0, first, last, func(it item) bool {
+		data = append(data, it.data...)
+		others = append(others, item{it.key, data[len(data)-len(it.data):]})
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	err = c.read(c.own, 0, first, last, func(it item) bool {
+		for len(others) > 0 && others[0].offset < it.offset {
+			others = others[1:]
+		}
+		if len(others) == 0 || others[0].offset != it.offset || !bytes.Equal(others[0].data, it.data) {
+			name, _ := dirEntryOf(it)
+			names = append(names, name)
+		}
+		return true
+	})
+	return names, err
+}
