@@ -58,10 +58,16 @@ type NameQuery struct {
 	MaxItems int
 }
 
+// NamedPath is a path relative to the top of a subvolume.
+type NamedPath struct {
+	Path  string
+	IsDir bool
+}
+
 // PathsNotIn returns paths of t, in no order, such that every path that t has and other lacks is one of
 // them or lies below one. It may also return paths that both have. It reads only the tree leaves that were
 // written since the two trees forked.
-func (t *NameTree) PathsNotIn(ctx context.Context, other *NameTree, q NameQuery) ([]string, error) {
+func (t *NameTree) PathsNotIn(ctx context.Context, other *NameTree, q NameQuery) ([]NamedPath, error) {
 	if !t.top.isSame(other.top) {
 		return nil, ErrIncomparable
 	}
@@ -77,7 +83,7 @@ func (t *NameTree) PathsNotIn(ctx context.Context, other *NameTree, q NameQuery)
 	if err := c.scanOwn(fork, changes); err != nil {
 		return nil, err
 	}
-	var paths []string
+	var paths []NamedPath
 	for _, number := range slices.Sorted(maps.Keys(changes)) {
 		more, err := c.pathsIn(number, changes[number], q.Wanted)
 		if err != nil {
@@ -226,7 +232,7 @@ func (d *directoryChange) addEntry(it item, fork uint64) {
 }
 
 // pathsIn returns the entries of a directory in own that the other tree lacks.
-func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted func(string) bool) ([]string, error) {
+func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted func(string) bool) ([]NamedPath, error) {
 	own, err := c.own.tree.inode(number)
 	if err != nil {
 		return nil, err
@@ -247,7 +253,7 @@ func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted 
 		return nil, err
 	}
 
-	var names []string
+	var names []NamedPath
 	var foundSize uint64
 	for _, r := range change.nearby {
 		more, err := c.namesIn(number, r)
@@ -255,7 +261,7 @@ func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted 
 			return nil, err
 		}
 		for _, name := range more {
-			foundSize += entrySize(name)
+			foundSize += entrySize(name.Path)
 		}
 		names = append(names, more...)
 	}
@@ -267,13 +273,14 @@ func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted 
 		}
 	}
 	for i, name := range names {
-		names[i] = path.Join(dir, name)
+		names[i].Path = path.Join(dir, name.Path)
 	}
 	return names, nil
 }
 
 // namesIn returns the entries in a range of a directory that own has and the other tree lacks.
-func (c *nameComparison) namesIn(dir uint64, r indexRange) ([]string, error) {
+func (c *nameComparison) namesIn(dir uint64, r indexRange) ([]NamedPath, error) {
+	const fileType, directory = 29, 2 // offset in struct btrfs_dir_item, and BTRFS_FT_DIR
 	first, last := key{dir, typeDirIndex, r.first}, key{dir, typeDirIndex, r.last}
 	var others []item
 	var data []byte // backs others
@@ -285,14 +292,14 @@ func (c *nameComparison) namesIn(dir uint64, r indexRange) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var names []string
+	var names []NamedPath
 	err = c.read(c.own, 0, first, last, func(it item) bool {
 		for len(others) > 0 && others[0].offset < it.offset {
 			others = others[1:]
 		}
 		if len(others) == 0 || others[0].offset != it.offset || !bytes.Equal(others[0].data, it.data) {
 			name, _ := dirEntryOf(it)
-			names = append(names, name)
+			names = append(names, NamedPath{name, len(it.data) > fileType && it.data[fileType] == directory})
 		}
 		return true
 	})

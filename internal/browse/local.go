@@ -19,6 +19,7 @@ import (
 type Local struct {
 	Open    func(subvolume btrfs.UUID) (*os.File, error)
 	Acquire func(subvolume btrfs.UUID) (release func()) // prevents its deletion; may be nil
+	Changes *ChangeCache                                // may be nil
 
 	snapshots  []Snapshot
 	subvolumes map[btrfs.UUID]subvolume // the readable snapshots, by origin

@@ -13,7 +13,7 @@ import (
 // A comparison with the previous snapshot gives way to a walk when it would cost more.
 const (
 	minComparedItems = 8192
-	itemsPerPath     = 8 // tree items that cost as much to read as a path costs to walk
+	itemsPerPath     = 6 // tree items that cost as much to read as a path costs to walk
 )
 
 // Search implements Store. It walks the first snapshot. Of each later one it visits only the paths that the
@@ -22,74 +22,114 @@ func (l *Local) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
 	if !filetree.ValidPath(q.Range.Dir) || len(q.Snapshots) > maxSnapshots || q.Limit < 1 || q.Limit > maxMatches {
 		return nil, errBadQuery
 	}
-	s := localSearch{store: l, query: q, matches: matcher(q.Pattern), listed: map[filetree.Stamp]bool{}}
-	defer s.replacePrevious(nil, nil)
+	s := localSearch{query: q, matches: matcher(q.Pattern), cache: l.Changes, listed: map[filetree.Stamp]bool{}}
+	var previous *searched
 	for _, origin := range q.Snapshots {
-		if err := s.add(ctx, origin); err != nil {
+		current := &searched{store: l, origin: origin}
+		err := s.add(ctx, current, previous)
+		if err := errors.Join(err, previous.finish()); err != nil {
+			current.close()
 			return nil, err
 		}
+		previous = current
 	}
-	if err := s.confirmPrevious(); err != nil {
+	if err := previous.finish(); err != nil {
 		return nil, err
 	}
 	return s.found, nil
 }
 
-// localSearch is a search in progress.
-type localSearch struct {
-	store   *Local
-	query   SearchQuery
-	matches func(string) bool
-	found   []Match // in walk order
-
-	listed        map[filetree.Stamp]bool // the states of the directory that a search without recursion has seen
-	walked        int                     // paths in the last complete walk
-	previous      *openSnapshot           // nil at first
-	previousNames *btrfs.NameTree         // nil if previous cannot be compared
+// searched is a snapshot of a search. It is opened on first use.
+type searched struct {
+	store  *Local
+	origin btrfs.UUID
+	opened *openSnapshot
+	names  *btrfs.NameTree
 }
 
-func (s *localSearch) confirmPrevious() error {
-	if s.previous == nil {
+func (s *searched) tree() (*filetree.Tree, error) {
+	if s.opened == nil {
+		opened, err := s.store.open(s.origin)
+		if err != nil {
+			return nil, err
+		}
+		s.opened = opened
+	}
+	return s.opened.Tree, nil
+}
+
+func (s *searched) nameTree() (*btrfs.NameTree, error) {
+	_, err := s.tree()
+	if err == nil && s.names == nil {
+		s.names, err = btrfs.NewNameTree(s.opened.root)
+	}
+	return s.names, err
+}
+
+func (s *searched) close() {
+	if s.opened != nil {
+		s.opened.close()
+	}
+}
+
+// finish closes s, which may be nil, and fails if it was deleted while it was read.
+func (s *searched) finish() error {
+	if s == nil || s.opened == nil {
 		return nil
 	}
-	return s.store.confirm(s.previous)
+	defer s.close()
+	return s.store.confirm(s.opened)
 }
 
-func (s *localSearch) replacePrevious(next *openSnapshot, names *btrfs.NameTree) {
-	if s.previous != nil {
-		s.previous.close()
+// localSearch is a search in progress.
+type localSearch struct {
+	query   SearchQuery
+	matches func(string) bool
+	cache   *ChangeCache
+	found   []Match // in walk order
+
+	listed map[filetree.Stamp]bool // the states of the directory that a search without recursion has seen
+	walked int                     // paths in the last walk
+}
+
+// add merges the matches of one snapshot into the result. previous is nil for the first.
+func (s *localSearch) add(ctx context.Context, current, previous *searched) error {
+	if isListed, err := s.isListed(current); isListed || err != nil {
+		return err
 	}
-	s.previous = next
-	s.previousNames = names
-}
-
-// add merges the matches of one snapshot into the result.
-func (s *localSearch) add(ctx context.Context, origin btrfs.UUID) error {
-	snapshot, err := s.store.open(origin)
+	roots, err := s.rootsOf(ctx, current, previous)
+	needsWalk := errors.Is(err, btrfs.ErrIncomparable)
+	if !needsWalk && (err != nil || len(roots) == 0) {
+		return err
+	}
+	tree, err := current.tree()
 	if err != nil {
 		return err
 	}
-	names, err := btrfs.NewNameTree(snapshot.root)
-	defer s.replacePrevious(snapshot, names)
-	if err != nil && !errors.Is(err, btrfs.ErrIncomparable) {
+	c := collector{localSearch: s, origin: current.origin}
+	if needsWalk {
+		err = s.walk(ctx, tree, c.visit)
+		s.walked = c.visited
+	} else {
+		err = tree.WalkBelow(ctx, s.query.Range, roots, c.visit)
+	}
+	if err != nil || len(c.added) == 0 {
 		return err
 	}
-	isListed, err := s.isListed(snapshot.Tree)
-	if err != nil {
-		return err
-	}
-	if !isListed {
-		if err := s.visitNewPaths(ctx, origin, snapshot.Tree, names); err != nil {
-			return err
-		}
-	}
-	return s.confirmPrevious()
+	s.found = append(s.found, c.added...)
+	slices.SortFunc(s.found, func(a, b Match) int { return filetree.Compare(a.Entry.Path, b.Entry.Path) })
+	s.found = s.found[:min(len(s.found), s.query.Limit)]
+	return nil
 }
 
-// isListed reports whether a search without recursion has nothing to learn from a tree.
-func (s *localSearch) isListed(tree *filetree.Tree) (bool, error) {
+// isListed reports whether a search without recursion has nothing to learn from a snapshot.
+func (s *localSearch) isListed(current *searched) (bool, error) {
 	if s.query.Range.Recursive {
 		return false, nil
+	}
+	tree, err := current.tree()
+	if err != nil {
+		return false, err
 	}
 	dir, err := tree.Stat(s.query.Range.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -103,44 +143,6 @@ func (s *localSearch) isListed(tree *filetree.Tree) (bool, error) {
 	return wasListed, nil
 }
 
-func (s *localSearch) visitNewPaths(ctx context.Context, origin btrfs.UUID, tree *filetree.Tree, names *btrfs.NameTree) error {
-	var added []Match
-	visited := 0
-	visit := func(item filetree.Item) error {
-		visited++
-		preceding, known := slices.BinarySearchFunc(s.found, item.Path, func(m Match, path string) int {
-			return filetree.Compare(m.Entry.Path, path)
-		})
-		if preceding+len(added) >= s.query.Limit {
-			return fs.SkipAll
-		}
-		if known || !s.matches(item.Path) {
-			return nil
-		}
-		e, err := item.Stat()
-		if errors.Is(err, fs.ErrNotExist) { // just deleted from a live share
-			return nil
-		}
-		added = append(added, Match{Snapshot: origin, Entry: e})
-		return err
-	}
-	roots, err := s.compare(ctx, names)
-	switch {
-	case errors.Is(err, btrfs.ErrIncomparable):
-		err = s.walk(ctx, tree, visit)
-		s.walked = visited
-	case err == nil:
-		err = tree.WalkBelow(ctx, s.query.Range, roots, visit)
-	}
-	if err != nil || len(added) == 0 {
-		return err
-	}
-	s.found = append(s.found, added...)
-	slices.SortFunc(s.found, func(a, b Match) int { return filetree.Compare(a.Entry.Path, b.Entry.Path) })
-	s.found = s.found[:min(len(s.found), s.query.Limit)]
-	return nil
-}
-
 func (s *localSearch) walk(ctx context.Context, tree *filetree.Tree, visit func(filetree.Item) error) error {
 	_, err := tree.Stat(s.query.Range.Dir) // it may be the placeholder of a nested subvolume
 	if errors.Is(err, fs.ErrNotExist) {
@@ -152,27 +154,78 @@ func (s *localSearch) walk(ctx context.Context, tree *filetree.Tree, visit func(
 	return tree.Walk(ctx, s.query.Range, visit)
 }
 
-// compare returns the paths at and below which a snapshot may have more than the previous one.
-func (s *localSearch) compare(ctx context.Context, names *btrfs.NameTree) ([]string, error) {
-	if names == nil || s.previousNames == nil {
+// rootsOf returns the paths at and below which a snapshot may have matches that the previous one lacks. It
+// fails with btrfs.ErrIncomparable if they may be anywhere.
+func (s *localSearch) rootsOf(ctx context.Context, current, previous *searched) ([]string, error) {
+	if previous == nil {
 		return nil, btrfs.ErrIncomparable
 	}
-	r := s.query.Range
+	paths, err := s.compare(ctx, current, previous)
+	if err != nil {
+		return nil, err
+	}
+	var roots []string
+	for _, p := range paths {
+		if _, replacesDir := filetree.Rel(p.Path, s.query.Range.Dir); replacesDir {
+			return nil, btrfs.ErrIncomparable
+		}
+		if p.IsDir || s.matches(p.Path) {
+			roots = append(roots, p.Path)
+		}
+	}
+	return roots, nil
+}
+
+func (s *localSearch) compare(ctx context.Context, current, previous *searched) ([]btrfs.NamedPath, error) {
+	r, subvolumes := s.query.Range, current.store.subvolumes
+	key := changeKey{subvolumes[current.origin].uuid, subvolumes[previous.origin].uuid, r.Dir, r.Recursive}
+	if paths, found := s.cache.get(key); found {
+		return paths, nil
+	}
+	own, err := current.nameTree()
+	if err != nil {
+		return nil, err
+	}
+	other, err := previous.nameTree()
+	if err != nil {
+		return nil, err
+	}
 	wanted := func(dir string) bool {
 		_, isAbove := filetree.Rel(dir, r.Dir)
 		_, isBelow := filetree.Rel(r.Dir, dir)
 		return isAbove || (isBelow && r.Recursive)
 	}
-	roots, err := names.PathsNotIn(ctx, s.previousNames, btrfs.NameQuery{Wanted: wanted, MaxItems: minComparedItems + itemsPerPath*s.walked})
+	paths, err := own.PathsNotIn(ctx, other, btrfs.NameQuery{Wanted: wanted, MaxItems: minComparedItems + itemsPerPath*s.walked})
 	if err != nil {
 		return nil, err
 	}
-	leadsToDir := func(root string) bool {
-		_, isAbove := filetree.Rel(root, r.Dir)
-		return isAbove
+	s.cache.put(key, paths)
+	return paths, nil
+}
+
+// collector gathers the matches of one snapshot that a search does not have yet.
+type collector struct {
+	*localSearch
+	origin  btrfs.UUID
+	added   []Match
+	visited int
+}
+
+func (c *collector) visit(item filetree.Item) error {
+	c.visited++
+	preceding, known := slices.BinarySearchFunc(c.found, item.Path, func(m Match, path string) int {
+		return filetree.Compare(m.Entry.Path, path)
+	})
+	if preceding+len(c.added) >= c.query.Limit {
+		return fs.SkipAll
 	}
-	if slices.ContainsFunc(roots, leadsToDir) { // another directory has taken its place
-		return nil, btrfs.ErrIncomparable
+	if known || !c.matches(item.Path) {
+		return nil
 	}
-	return roots, nil
+	e, err := item.Stat()
+	if errors.Is(err, fs.ErrNotExist) { // just deleted from a live share
+		return nil
+	}
+	c.added = append(c.added, Match{Snapshot: c.origin, Entry: e})
+	return err
 }

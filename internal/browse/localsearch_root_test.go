@@ -28,7 +28,7 @@ type searchLab struct {
 func newSearchLab(tb testing.TB) *searchLab {
 	tb.Helper()
 	pool := btrfstest.NewPool(tb, btrfstest.PoolOptions{})
-	l := &searchLab{tb: tb, pool: pool, store: &Local{Open: pool.OpenUUID}}
+	l := &searchLab{tb: tb, pool: pool, store: &Local{Open: pool.OpenUUID, Changes: &ChangeCache{}}}
 	l.shell("btrfs subvolume create share")
 	return l
 }
@@ -190,7 +190,11 @@ func TestPathsNotIn_ReadsOnlyChanges(t *testing.T) {
 		{"replica/s1", "replica/s3", []string{"big/10002", "big/10003"}},
 	} {
 		q := btrfs.NameQuery{Wanted: func(string) bool { return true }, MaxItems: minComparedItems} // of 80,000
-		got, err := open(c.older).PathsNotIn(t.Context(), open(c.newer), q)
+		paths, err := open(c.older).PathsNotIn(t.Context(), open(c.newer), q)
+		var got []string
+		for _, p := range paths {
+			got = append(got, p.Path)
+		}
 		if err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%s has %q beyond %s, %v; want %q", c.older, got, c.newer, err, c.want)
 		}

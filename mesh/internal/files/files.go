@@ -48,6 +48,7 @@ type Service struct {
 	Deps
 
 	serving atomic.Int32 // requests from peers
+	changes browse.ChangeCache
 }
 
 // New returns a Service.

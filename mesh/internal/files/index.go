@@ -210,7 +210,7 @@ func (c *shareIndex) open(ctx context.Context, v pools.View) (*pools.Pool, *brow
 		return nil, nil, err
 	}
 	c.leave = append(c.leave, leave)
-	return pool, &browse.Local{Open: pool.OpenUUID, Acquire: c.Catalog.InUse.Acquire}, nil
+	return pool, &browse.Local{Open: pool.OpenUUID, Acquire: c.Catalog.InUse.Acquire, Changes: &c.changes}, nil
 }
 
 // sourceStore returns the snapshots of a share in its own pool, including those from before a rollback.
