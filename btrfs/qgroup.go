@@ -32,6 +32,13 @@ func (id qgroupID) String() string {
 	return fmt.Sprintf("%d/%d", uint64(id/firstHigherQgroup), uint64(id%firstHigherQgroup))
 }
 
+// isForOneShare reports whether id is on the level where Rockstor makes a group for each share. Rockstor
+// adds a new share to a group of its own, and destroys a group together with its share.
+func (id qgroupID) isForOneShare() bool {
+	const rockstorLevel = 2015
+	return id/firstHigherQgroup == rockstorLevel
+}
+
 // quotaStatus holds the BTRFS_QGROUP_STATUS_FLAG_* bits. It is zero without quotas.
 type quotaStatus uint64
 

@@ -4,7 +4,9 @@ package btrfs_test
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
 )
 
 // quotaShare returns a pool with consistent quotas and a share that is in the given groups.
@@ -127,5 +130,43 @@ func TestQuotaConflict_PredictsInconsistency(t *testing.T) {
 				t.Errorf("conflict %q and quota health %d, want conflict %q", reason, got, c.want)
 			}
 		})
+	}
+}
+
+// restoreAs makes the share name from a snapshot, as a restore does.
+func restoreAs(t *testing.T, p *btrfs.Pool, snap btrfs.Snapshot, name string) btrfs.Share {
+	t.Helper()
+	must(t, receive.NewTarget(p, slog.New(slog.DiscardHandler)).Restore(t.Context(), receive.Received{UUID: snap.UUID}, name))
+	shares, err := p.Shares(t.Context())
+	must(t, err)
+	return shares[slices.IndexFunc(shares, func(s btrfs.Share) bool { return s.Name == name })]
+}
+
+func TestQgroups_RockstorImportsRestoredShare(t *testing.T) {
+	p, old := quotaShare(t, "2015/1")
+	snap := snapshot(t, p, old, "task")
+	restored := restoreAs(t, p, snap, "restored")
+	run(t, "btrfs", "qgroup", "create", "2015/2", p.Path())
+	run(t, "btrfs", "qgroup", "assign", "--no-rescan", fmt.Sprint("0/", restored.ID), "2015/2", p.Path())
+
+	must(t, p.ReleaseSnapshot(t.Context(), snap, "task"))
+	run(t, "btrfs", "subvolume", "delete", old.Path)
+	awaitCleaner(t, p)
+	rescan(t, p)
+	snapshot(t, p, restored, "task")
+	if got := health(t, p).Quotas; got != btrfs.QuotasValid {
+		t.Errorf("Quotas = %d after a snapshot of the restored share, want valid", got)
+	}
+	_, err := p.SweepSnapshots(t.Context()) // an old kernel leaves the groups of deleted subvolumes
+	must(t, err)
+	run(t, "btrfs", "qgroup", "destroy", "2015/1", p.Path())
+}
+
+func TestQgroups_RestoredShareStaysInCommonGroup(t *testing.T) {
+	p, share := quotaShare(t, "1/1")
+	restoreAs(t, p, snapshot(t, p, share, "task"), "restored")
+	snapshot(t, p, share, "task")
+	if got := health(t, p).Quotas; got != btrfs.QuotasValid {
+		t.Errorf("Quotas = %d, want valid", got)
 	}
 }

@@ -157,6 +157,16 @@ func CreateSubvolume(dir *os.File, name string) error {
 // durable when CreateSnapshot returns. The snapshot joins the quota group of src
 // if that can keep quotas consistent; see [Pool.QuotaConflict].
 func CreateSnapshot(dir *os.File, name string, src *os.File, readOnly bool) error {
+	return createSnapshot(dir, name, src, readOnly, func(qgroupID) bool { return true })
+}
+
+// CreateShareFrom is like [CreateSnapshot] for a writable snapshot that becomes a share of its own. It
+// stays out of a quota group that stands for one other share.
+func CreateShareFrom(dir *os.File, name string, src *os.File) error {
+	return createSnapshot(dir, name, src, false, func(group qgroupID) bool { return !group.isForOneShare() })
+}
+
+func createSnapshot(dir *os.File, name string, src *os.File, readOnly bool, mayJoin func(qgroupID) bool) error {
 	if err := checkName(name); err != nil {
 		return fail("create snapshot", name, err)
 	}
@@ -168,7 +178,7 @@ func CreateSnapshot(dir *os.File, name string, src *os.File, readOnly bool) erro
 	if err != nil {
 		return fail("create snapshot", dir.Name()+"/"+name, err)
 	}
-	if inherit != nil {
+	if inherit != nil && mayJoin(inherit.group) {
 		args.flags |= volInherit
 		args.inherit, args.size = inherit, uint64(unsafe.Sizeof(*inherit))
 	}

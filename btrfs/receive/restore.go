@@ -87,7 +87,7 @@ func (t *Target) copyTo(ctx context.Context, snap Received, dir *os.File, name s
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return btrfs.CreateSnapshot(dir, name, data, false)
+	return btrfs.CreateShareFrom(dir, name, data)
 }
 
 // Promotion records that a replica was promoted to a live local share. It is stored in a
