@@ -35,6 +35,7 @@ type applier struct {
 
 	readClones bool   // see Options
 	cloned     int64  // bytes read or copied for clones since the last checkpoint
+	sector     uint64 // sector size of the file system; 0 until it is needed
 	copyBuffer []byte // for copyRange; nil until it is needed
 
 	held sendstream.Command // create command awaiting its rename; Type is 0 if there is none

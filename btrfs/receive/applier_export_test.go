@@ -41,3 +41,16 @@ func ApplyDraining(ctx context.Context, dir *os.File, rd *sendstream.Reader, o O
 	}
 	return errors.Join(ctx.Err(), a.drain())
 }
+
+// CloneWithSectors applies a clone within root as if its file system had the given sector size. It returns
+// the number of bytes that were copied.
+func CloneWithSectors(root *os.File, sector uint64, c *sendstream.Command) (copied uint64, err error) {
+	a := newApplier(root, nil, Identity{}, func(n uint64) error {
+		copied += n
+		return nil
+	})
+	defer a.close()
+	a.sector = sector
+	err = errors.Join(a.apply(c), a.drain())
+	return copied, err
+}

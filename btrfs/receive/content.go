@@ -112,12 +112,26 @@ func (a *applier) clone(c *sendstream.Command) error {
 	if err != nil {
 		return err
 	}
-	// The kernel refuses unaligned offsets too, but only after it has written the file's dirty data
+	if a.sector == 0 {
+		if a.sector, err = sectorSizeOf(a.root); err != nil {
+			return err
+		}
+	}
+	for _, part := range splitAtSectors(c, a.sector) {
+		if err := a.cloneOrCopy(file, source, &part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *applier) cloneOrCopy(file *openFile, source *os.File, c *sendstream.Command) error {
+	// The kernel refuses an unaligned range too, but only after it has written the file's dirty data
 	// and waited for the disk.
-	if c.FileOffset%sectorSize != 0 || c.CloneOffset%sectorSize != 0 {
+	if !fitsSectors(c, source, a.sector) {
 		return a.copyRange(file, source, c)
 	}
-	err = btrfs.CloneRange(file.File, int64(c.FileOffset), source, int64(c.CloneOffset), int64(c.CloneLen))
+	err := btrfs.CloneRange(file.File, int64(c.FileOffset), source, int64(c.CloneOffset), int64(c.CloneLen))
 	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EOPNOTSUPP) {
 		return a.copyRange(file, source, c)
 	}
