@@ -128,6 +128,13 @@ func (r *run) publish(at place) (Received, error) {
 		return Received{}, err
 	}
 	r.committed = true
+	if r.supersedes != nil {
+		if err := takeOverName(share, name, *r.supersedes); err != nil {
+			r.target.log.Warn("repaired snapshot not renamed", "dir", at.path(r.target.pool.Path()), "error", err)
+		} else {
+			name = r.supersedes.Dir
+		}
+	}
 	if err := setLatest(share, name); err != nil {
 		r.target.log.Warn("latest not replaced", "dir", at.path(r.target.pool.Path()), "error", err)
 	}

@@ -54,7 +54,7 @@ func (t *Target) delete(ctx context.Context, replica Replica, snap Received, new
 		return nil
 	}
 	onDisk := readReceived(dir, snap.Dir)
-	if onDisk.Snapshot != snap.Snapshot {
+	if !onDisk.isSameCopy(&snap) {
 		return nil
 	}
 	if !newestToo {

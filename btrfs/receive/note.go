@@ -54,5 +54,5 @@ func (t *Target) openSnapshotDir(replica Replica, snap Received) (*os.File, erro
 		return nil, err
 	}
 	defer release(dir)
-	return openDir(dir, snap.Dir)
+	return openCopy(dir, snap)
 }

@@ -12,8 +12,8 @@ import (
 )
 
 // Repair commits a corrected copy of the newest snapshot of a replica. The copy has the same identity
-// and supersedes the original as a parent. The original stays unchanged. If correct fails, nothing is
-// committed.
+// and supersedes the original as a parent. It also takes over the original's directory name, so the replica
+// must be listed again. The original's data stays unchanged. If correct fails, nothing is committed.
 //
 // The caller must keep the replica from receiving meanwhile. Its checkpoints are removed, because they
 // share the damage.
@@ -30,7 +30,7 @@ func (t *Target) Repair(ctx context.Context, replica Replica, correct func(*Draf
 		return Received{}, err
 	}
 	defer r.close()
-	r.supersedes = damaged.UUID
+	r.supersedes = &damaged
 
 	original, stubs, err := t.openParent(replica, &spec)
 	if err != nil {
@@ -58,10 +58,10 @@ func (t *Target) Repair(ctx context.Context, replica Replica, correct func(*Draf
 
 // conflict returns an error if the run may not commit to the replica in its current state.
 func (r *run) conflict(replica Replica) (Received, error) {
-	if r.supersedes.IsZero() {
+	if r.supersedes == nil {
 		return existing(replica, r.spec)
 	}
-	if n := len(replica.Snapshots); n == 0 || replica.Snapshots[n-1].UUID != r.supersedes {
+	if n := len(replica.Snapshots); n == 0 || replica.Snapshots[n-1].UUID != r.supersedes.UUID {
 		return Received{}, errors.New("the replica changed during the repair")
 	}
 	return Received{}, nil

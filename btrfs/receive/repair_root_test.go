@@ -49,3 +49,27 @@ func TestRepair_FailureCommitsNothing(t *testing.T) {
 		wantSame(t, s.at(snap), s.data(t, original))
 	}
 }
+
+func TestRepair_TakesOverName(t *testing.T) {
+	s := newSite(t, btrfstest.PoolOptions{}, btrfstest.PoolOptions{})
+	s.shell(t, "echo text >file")
+	snap := s.snapshot(t)
+	original := s.receive(t, formatV2, snap, btrfs.Snapshot{})
+	stale := s.replica(t)
+	repaired, err := s.target.Repair(t.Context(), stale, func(d *receive.Draft) error { return d.Overwrite("file", 0, []byte("t")) })
+	must(t, err)
+	s.receive(t, formatV2, s.snapshot(t), snap)
+
+	// A listing from before the repair must not reach the repaired copy through its name.
+	must(t, s.target.WriteNote(stale, original, "damage", []byte("marked")))
+	must(t, s.target.Delete(t.Context(), stale, original))
+	now := s.replica(t)
+	if len(now.Snapshots) != 3 || now.Snapshots[1].UUID != repaired.UUID || now.Snapshots[1].Dir != original.Dir {
+		t.Fatalf("the snapshots are %+v, want the repaired one second and called %s", now.Snapshots, original.Dir)
+	}
+	for i, want := range []string{"marked", ""} {
+		if note, err := s.target.ReadNote(now, now.Snapshots[i], "damage"); err != nil || string(note) != want {
+			t.Errorf("the note of copy %d is %q, %v; want %q", i, note, err, want)
+		}
+	}
+}

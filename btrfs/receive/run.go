@@ -150,7 +150,7 @@ type run struct {
 	size     int64    // snapshot size; see Sidecar.SizeBytes
 	sidecar  Sidecar  // as written to dir; zero until then
 
-	supersedes btrfs.UUID // local UUID of the snapshot that the run repairs, or zero
+	supersedes *Received // the snapshot that the run repairs, or nil
 
 	committed bool
 	keep      bool // keep the newest checkpoint on close

@@ -102,7 +102,10 @@ func (svc *Service) withSnapshots(ctx context.Context, r inventory.Replica, list
 	return r, nil
 }
 
-var errNothingFetched = errors.New("no file data could be replaced")
+var (
+	errNothingFetched = errors.New("no file data could be replaced")
+	errReplicaDeleted = errors.New("the replica was deleted")
+)
 
 // repair corrects the given files in the snapshot that is newest by now, and returns the resulting replica.
 func (svc *Service) repair(ctx context.Context, r inventory.Replica, found []digest.Difference) (receive.Replica, Repair, error) {
@@ -117,7 +120,7 @@ func (svc *Service) repair(ctx context.Context, r inventory.Replica, found []dig
 	err = svc.Gate.Exclude(ctx, r.ID, func() error {
 		current, exists, err := pool.Find(ctx, r.Source, r.Share)
 		if err != nil || !exists {
-			return cmp.Or(err, errors.New("the replica was deleted"))
+			return cmp.Or(err, errReplicaDeleted)
 		}
 		r.Replica = current
 		entries, err := svc.Catalog.In(pool).ReplicaEntries(current)
@@ -135,11 +138,17 @@ func (svc *Service) repair(ctx context.Context, r inventory.Replica, found []dig
 		if err != nil {
 			return err
 		}
-		r.Snapshots = append(r.Snapshots, repaired)
 		event.ReplicaRepaired(r.Address, r.Pool.Name, repaired.Dir, done.Files, done.FetchedBytes).Publish(svc.Log)
 		if pin, pinned := damaged.Pin(model.PinManual); pinned { // the operator meant the state, not the copy
-			return svc.Catalog.In(pool).AddPin(repaired.UUID, pin)
+			if err := svc.Catalog.In(pool).AddPin(repaired.UUID, pin); err != nil {
+				return err
+			}
 		}
+		renamed, exists, err := pool.Find(ctx, r.Source, r.Share)
+		if err != nil || !exists {
+			return cmp.Or(err, errReplicaDeleted)
+		}
+		r.Replica = renamed
 		return nil
 	})
 	return r.Replica, done, err
