@@ -12,8 +12,24 @@ const maxChatBytes = 2000
 
 // chatText returns the body of m as valid UTF-8 of at most maxChatBytes.
 func (m Message) chatText() string {
-	text := strings.ToValidUTF8(strings.TrimSpace(m.Body()), "\uFFFD")
-	return truncate(text, maxChatBytes)
+	return m.fit(func(title string) string { return title }, func(hint string) string { return "  " + hint })
+}
+
+// fit formats the title and the hints as valid UTF-8 of at most maxChatBytes. It omits the hints that
+// do not fit, because a part of a command is not safe to paste.
+func (m Message) fit(formatTitle, formatHint func(string) string) string {
+	const omitted = "\n…"
+	valid := func(text string) string { return strings.ToValidUTF8(strings.TrimSpace(text), "\uFFFD") }
+	text := truncate(formatTitle(valid(m.Title())), maxChatBytes-len(omitted))
+	separator := "\n\n"
+	for _, hint := range m.Hints {
+		longer := text + separator + formatHint(valid(hint))
+		if len(longer) > maxChatBytes-len(omitted) {
+			return text + omitted
+		}
+		text, separator = longer, "\n"
+	}
+	return text
 }
 
 // heading returns the short title of a push notification.
@@ -30,11 +46,15 @@ func encodeWebhook(u *url.URL, m Message) (payload, error) {
 	if strings.EqualFold(u.Hostname(), "hooks.slack.com") && strings.HasPrefix(u.Path, "/services/") {
 		return encodeSlack(u, m)
 	}
+	content := m.chatText()
+	if isDiscord(u) {
+		content = m.discordText()
+	}
 	return jsonPayload(struct {
 		Message
 		discordMessage
 		FullText string `json:"message"`
-	}{m, newDiscordMessage(m), m.chatText()})
+	}{m, discordMessage{Content: content}, m.chatText()})
 }
 
 func encodeNtfy(_ *url.URL, m Message) (payload, error) {
@@ -75,9 +95,9 @@ type discordMessage struct {
 	} `json:"allowed_mentions"`
 }
 
-func newDiscordMessage(m Message) discordMessage { return discordMessage{Content: m.chatText()} }
-
-func encodeDiscord(_ *url.URL, m Message) (payload, error) { return jsonPayload(newDiscordMessage(m)) }
+func encodeDiscord(_ *url.URL, m Message) (payload, error) {
+	return jsonPayload(discordMessage{Content: m.discordText()})
+}
 
 func encodeTelegram(u *url.URL, m Message) (payload, error) {
 	return jsonPayload(struct {
@@ -86,12 +106,16 @@ func encodeTelegram(u *url.URL, m Message) (payload, error) {
 	}{u.Query().Get("chat_id"), m.chatText()})
 }
 
-// encodeTeams returns an Adaptive Card, which Teams workflows require, with one block per line.
+// encodeTeams returns an Adaptive Card, which Teams workflows require, with one block per line. Unlike a
+// TextBlock, a TextRun is not read as Markdown.
 func encodeTeams(_ *url.URL, m Message) (payload, error) {
-	type block struct {
+	type run struct {
 		Type string `json:"type"`
 		Text string `json:"text"`
-		Wrap bool   `json:"wrap"`
+	}
+	type block struct {
+		Type    string `json:"type"`
+		Inlines []run  `json:"inlines"`
 	}
 	type card struct {
 		Type    string  `json:"type"`
@@ -105,7 +129,7 @@ func encodeTeams(_ *url.URL, m Message) (payload, error) {
 	content := card{Type: "AdaptiveCard", Version: "1.2"}
 	for line := range strings.Lines(m.chatText()) {
 		if text := strings.TrimSpace(line); text != "" {
-			content.Body = append(content.Body, block{Type: "TextBlock", Text: text, Wrap: true})
+			content.Body = append(content.Body, block{"RichTextBlock", []run{{"TextRun", text}}})
 		}
 	}
 	return jsonPayload(struct {

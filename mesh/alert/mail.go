@@ -63,20 +63,29 @@ func (c Config) mail(ctx context.Context, from, to string, m Message) error {
 	if err != nil {
 		return err
 	}
+	password, challenge := server.passwordLogin(), server.challengeLogin()
+	err = c.mailWith(ctx, server, password, from, to, m)
+	if password.mayRetryWith(challenge, err) { // only once, because servers lock out after a few failures
+		err = c.mailWith(ctx, server, challenge, from, to, m)
+	}
+	return redact(err, server.password)
+}
+
+func (c Config) mailWith(ctx context.Context, server mailServer, login *mailLogin, from, to string, m Message) error {
 	config, err := c.tlsConfig()
 	if err != nil {
 		return err
 	}
-	client, err := server.client(config)
+	client, err := server.client(config, login)
 	if err != nil {
 		return err
 	}
 	err = submit(ctx, client, from, to, m)
 	// Many providers accept only the account as the sender. Others have accounts that cannot be senders.
 	if isRejection(err) && c.From == "" && isAddress(server.user) {
-		err = submit(ctx, client, server.user, to, m)
+		return submit(ctx, client, server.user, to, m)
 	}
-	return redact(err, server.password)
+	return err
 }
 
 // isRejection reports whether a server refused a mail permanently.

@@ -74,8 +74,8 @@ func decodeCredential(text string) string {
 	return decoded
 }
 
-// client returns a mail client for s. It modifies config.
-func (s mailServer) client(config *tls.Config) (*mail.Client, error) {
+// client returns a mail client for s. It modifies config, and uses login if s has a user.
+func (s mailServer) client(config *tls.Config, login *mailLogin) (*mail.Client, error) {
 	config.ServerName = s.host
 	options := []mail.Option{mail.WithTimeout(sendTimeout), mail.WithPort(int(s.port)), mail.WithTLSConfig(config)}
 	switch {
@@ -90,8 +90,7 @@ func (s mailServer) client(config *tls.Config) (*mail.Client, error) {
 		options = append(options, mail.WithTLSPolicy(mail.TLSOpportunistic))
 	}
 	if s.login {
-		options = append(options,
-			mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover), mail.WithUsername(s.user), mail.WithPassword(s.password))
+		options = append(options, mail.WithSMTPAuthCustom(login))
 	}
 	return mail.NewClient(s.host, options...)
 }

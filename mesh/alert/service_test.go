@@ -20,7 +20,7 @@ func TestServices_ReportBeginningAndEnd(t *testing.T) {
 		{Telegram: url + "/bot1:t/sendMessage?chat_id=-7"}: `{"chat_id":"-7","text":%q}`,
 		{Webhook: url}: `"content":%[1]q,"allowed_mentions":{"parse":[]},"message":%[1]q}`,
 		{Teams: url}: `{"type":"message","attachments":[{"contentType":"application/vnd.microsoft.card.adaptive",` +
-			`"content":{"type":"AdaptiveCard","version":"1.2","body":[{"type":"TextBlock","text":%q,"wrap":true}]}}]}`,
+			`"content":{"type":"AdaptiveCard","version":"1.2","body":[{"type":"RichTextBlock","inlines":[{"type":"TextRun","text":%q}]}]}}]}`,
 	} {
 		teller.Config = c
 		tell(t, teller, poolFull)

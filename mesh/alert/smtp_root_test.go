@@ -59,6 +59,7 @@ func TestMail_RealServer(t *testing.T) {
 	dir := t.TempDir()
 	relay, submission, implicit := startAiosmtpd(t, dir)
 	ca := filepath.Join(dir, "cert.pem")
+	as := func(login string) string { return strings.Replace(implicit, "account@example.org:p#/ w", login, 1) }
 	for name, c := range map[string]struct {
 		config alert.Config
 		sender string // empty if no mail may arrive
@@ -69,6 +70,8 @@ func TestMail_RealServer(t *testing.T) {
 		"list":               {alert.Config{Server: relay, Mail: "a@example.org; unknown@example.org, "}, "a@", "recipient 2"},
 		"starttls":           {alert.Config{Server: submission, CA: ca}, "account@", ""},
 		"implicit":           {alert.Config{Server: implicit, CA: ca}, "account@", ""},
+		"challenge":          {alert.Config{Server: as("challenge:secret"), CA: ca, From: "account@example.org"}, "account@", ""},
+		"wrong-password":     {alert.Config{Server: as("challenge:wrong"), CA: ca}, "", "535"},
 		"foreign-sender":     {alert.Config{Server: submission, CA: ca, From: "nas@example.org"}, "", "553"},
 		"untrusted-starttls": {alert.Config{Server: submission}, "", "certificate"},
 		"untrusted-implicit": {alert.Config{Server: implicit}, "", "certificate"},

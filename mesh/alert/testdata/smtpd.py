@@ -2,8 +2,10 @@
 
 Runs aiosmtpd on loopback with DIR/cert.pem and DIR/key.pem, and appends each mail to DIR/RECIPIENT.
 Prints the ports of a relay, a STARTTLS submission service and an implicit TLS service.
+ACCOUNT can log in only with PLAIN or LOGIN, and the user "challenge" only with CRAM-MD5.
 """
 import asyncio
+import hmac
 import os
 import ssl
 import sys
@@ -18,6 +20,14 @@ def authenticate(server, session, envelope, mechanism, data):
 
 
 class Handler:
+    async def auth_NTLM(self, server, args):
+        return AuthResult(success=False, handled=False)
+
+    async def auth_CRAM__MD5(self, server, args):
+        challenge = b"<1@localhost>"
+        want = b"challenge " + hmac.new(b"secret", challenge, "md5").hexdigest().encode()
+        return AuthResult(success=await server.challenge_auth(challenge) == want, handled=False)
+
     async def handle_RCPT(self, server, session, envelope, address, options):
         if session.authenticated and envelope.mail_from != ACCOUNT:
             return "553 the sender is not the account"
@@ -46,7 +56,7 @@ async def main():
     tls.load_cert_chain("cert.pem", "key.pem")
     print(await listen(tls_context=tls, require_starttls=True),
           await listen(tls_context=tls, require_starttls=True, auth_required=True),
-          await listen(implicit_tls=tls, auth_required=True, auth_require_tls=False),
+          await listen(implicit_tls=tls, auth_required=True, auth_require_tls=False, auth_exclude_mechanism=["NTLM"]),
           flush=True)
     await asyncio.Event().wait()
 
