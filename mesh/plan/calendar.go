@@ -3,6 +3,8 @@ package plan
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -40,18 +42,41 @@ func ParseCalendar(text string) (Calendar, error) {
 	return Calendar{spec}, nil
 }
 
-// withSundayAsZero rewrites weekday 7, which crontab(5) allows and the library does not.
+// withSundayAsZero rewrites Sunday as weekday 7 and as the end of a range, which the library does not allow.
 func withSundayAsZero(text string) string {
 	start := strings.LastIndexByte(text, ' ') + 1
-	days := strings.Split(text[start:], ",")
-	for i, day := range days {
-		if from, ok := strings.CutSuffix(day, "-7"); ok {
-			days[i] = from + "-6,0"
-		} else if day == "7" {
-			days[i] = "0"
+	items := strings.Split(text[start:], ",")
+	for i, item := range items {
+		if item == "7" {
+			items[i] = "0"
+		} else if days, ok := daysUntilSunday(item); ok {
+			items[i] = strings.Join(days, ",")
 		}
 	}
-	return text[:start] + strings.Join(days, ",")
+	return text[:start] + strings.Join(items, ",")
+}
+
+// daysUntilSunday lists the weekdays of a range such as sat-sun or 1-7/2. It returns false for any other text.
+func daysUntilSunday(item string) (days []string, ok bool) {
+	const sunday = 7
+	span, stepText, hasStep := strings.Cut(item, "/")
+	step, err := strconv.Atoi(stepText)
+	if !hasStep {
+		step, err = 1, nil
+	}
+	from, to, _ := strings.Cut(span, "-")
+	first := slices.Index([]string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}, from)
+	if number, err := strconv.Atoi(from); err == nil {
+		first = number
+	}
+	endsWeek := to == "7" || to == "sun" && first > 0 // sun-sun is one day
+	if err != nil || step < 1 || first < 0 || first > sunday || !endsWeek {
+		return nil, false
+	}
+	for day := first; day <= sunday; day += min(step, sunday+1) {
+		days = append(days, strconv.Itoa(day%sunday))
+	}
+	return days, true
 }
 
 // IsZero reports whether c is no schedule.
@@ -63,7 +88,7 @@ func (c Calendar) IsZero() bool { return c.spec == nil }
 func (c Calendar) Next(t time.Time) time.Time {
 	const allHours = 1<<24 - 1
 	if c.spec.Hour&allHours == allHours {
-		return c.spec.Next(t)
+		return c.nextShown(t)
 	}
 	for wall := c.spec.Next(wallClock(t)); !wall.IsZero(); wall = c.spec.Next(wall) {
 		if next := firstReaching(wall, t.Location()); next.After(t) {
@@ -71,6 +96,26 @@ func (c Calendar) Next(t time.Time) time.Time {
 		}
 	}
 	return time.Time{}
+}
+
+// nextShown returns the first instant after t at which the clocks show a scheduled time. It examines one
+// UTC offset at a time, because the library skips a day that does not begin at midnight.
+func (c Calendar) nextShown(t time.Time) time.Time {
+	for from := t.Truncate(time.Second).Add(time.Second); ; {
+		wall := c.spec.Next(wallClock(from).Add(-time.Second))
+		if wall.IsZero() {
+			return wall
+		}
+		next := from.Add(wall.Sub(wallClock(from)))
+		_, offsetChanges := from.ZoneBounds()
+		if !offsetChanges.IsZero() && !offsetChanges.After(from) { // as Go reports on the last day of a leap year
+			offsetChanges = from.Add(time.Hour)
+		}
+		if offsetChanges.IsZero() || next.Before(offsetChanges) {
+			return next
+		}
+		from = offsetChanges
+	}
 }
 
 // wallClock returns the UTC time that has the same date and time of day as t.

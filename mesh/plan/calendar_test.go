@@ -67,3 +67,44 @@ func TestPlan_MissedCalendarTimesRunOnce(t *testing.T) {
 		t.Errorf("after catching up: %+v", step)
 	}
 }
+
+func TestCalendar_HourlyRunsWheneverTheClockShowsIt(t *testing.T) {
+	calendar := mustCalendar(t, "30 * * * sun")
+	for _, name := range []string{"Asia/Beirut", "America/Havana", "America/Santiago", "Europe/Berlin", "Australia/Lord_Howe", "UTC"} {
+		zone, err := time.LoadLocation(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		last := time.Date(2040, 1, 2, 0, 0, 0, 0, zone) // a leap year
+		for at := last; at.Year() < 2042; at = at.Add(30 * time.Minute) {
+			if at.Weekday() != time.Sunday || at.Minute() != 30 {
+				continue
+			}
+			if next := calendar.Next(last); !next.Equal(at) {
+				t.Fatalf("%s: the run after %v is at %v, want %v", name, last, next, at)
+			}
+			last = at
+		}
+	}
+}
+
+func TestCalendar_Days(t *testing.T) {
+	for days, want := range map[string]string{ // in the week that begins on Monday the 1st
+		"* * sat-sun": "67", "* * Mon-Sun": "1234567", "* * 1-7/2": "1357", "* * 2-7/2": "246", "* * fri-7,tue": "2567",
+		"* * 7-7": "7", "* * sun-sun": "7", "* * 0-7": "1234567", "* * */2": "2467", "* * 1-7/9223372036854775807": "1",
+		"*/2 * tue": "12357", // as in POSIX, either field selects a day unless one is *
+	} {
+		calendar, got := mustCalendar(t, "0 2 "+days), ""
+		for at := calendar.Next(time.Date(2027, 2, 1, 0, 0, 0, 0, time.UTC)); at.Day() <= 7; at = calendar.Next(at) {
+			got += fmt.Sprint(at.Day())
+		}
+		if got != want {
+			t.Errorf("%s: runs on days %s, want %s", days, got, want)
+		}
+	}
+	for _, weekday := range []string{"8", "8-7", "1-7/0", "1-7/", "1-7/x", "x-7", "-7", "fri-mon", "1-7/2/2"} {
+		if _, err := ParseCalendar("0 2 * * " + weekday); err == nil {
+			t.Errorf("weekday %s is accepted", weekday)
+		}
+	}
+}
