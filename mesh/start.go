@@ -209,7 +209,7 @@ func (p *parts) listen(ctx context.Context, cfg Config) error {
 		return fail.PortTaken(addr.Port)
 	}
 	if err != nil {
-		return fmt.Errorf("listen on udp %s: %w", cfg.Listen, err)
+		return fail.Listen(err)
 	}
 	p.conn, p.interfaces, p.opened = conn, net.InterfaceAddrs, append(p.opened, conn)
 	if p.tcp, err = open.Listen(ctx, "tcp", conn.LocalAddr().String()); err != nil {

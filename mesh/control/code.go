@@ -100,6 +100,7 @@ const (
 	CodeDiscoverFailed = "discover_failed" // the local network cannot be searched
 
 	CodePortTaken    = "port_taken"         // another process uses the port
+	CodePortDenied   = "port_denied"        // the daemon lacks the capability for a port below 1024
 	CodeSecondDaemon = "second_daemon"      // another daemon uses the state directory or socket
 	CodeStateFull    = "state_full"         // the disk of the state directory is full
 	CodeForeignState = "foreign_state"      // the database and the key belong to different appliances

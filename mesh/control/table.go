@@ -57,6 +57,9 @@ var table = []row{
 	{CodeNoSuchRequest, ExitNotFound, "this daemon does not support {request}.\n" +
 		"the daemon and the command may be different versions"},
 	{CodePortTaken, ExitFailure, "udp {port} is in use. Set port in /etc/btrmesh/config.toml.\nit is held by {holder}"},
+	{CodePortDenied, ExitFailure, "cannot listen on {address}: a port below 1024 needs CAP_NET_BIND_SERVICE.\n" +
+		"hint: sudo systemctl edit btrmesh, [Service], CapabilityBoundingSet=CAP_NET_BIND_SERVICE\n" +
+		"hint: in a container: --cap-add CAP_NET_BIND_SERVICE"},
 	{CodeSecondDaemon, ExitConflict, "another btrmesh daemon uses {dir} (pid {pid})."},
 	{CodeSecondDaemon, ExitConflict, "another btrmesh daemon uses {dir}."},
 	{CodeSecondDaemon, ExitConflict, "another btrmesh daemon serves {socket}.\nhint: --socket PATH"},

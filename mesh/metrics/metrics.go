@@ -24,6 +24,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/prometheus/common/expfmt"
 
+	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/view"
@@ -153,7 +154,7 @@ func (m *Metrics) Serve(ctx context.Context, address string, log *slog.Logger) e
 	}
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
-		log.Error("cannot serve metrics", "err", err)
+		log.Error("cannot serve metrics", "err", fail.Listen(err))
 		return nil
 	}
 	mux := http.NewServeMux()

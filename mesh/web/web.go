@@ -127,7 +127,7 @@ func (s *Server) listen(ctx context.Context) (net.Listener, error) {
 	}
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
-		return nil, err
+		return nil, fail.Listen(err)
 	}
 	l = netutil.LimitListener(l, maxClients) // below TLS: the server needs a *tls.Conn to detect HTTP/2
 	if s.Settings.usesTLS(l.Addr().String()) {
@@ -200,7 +200,11 @@ func (s *Server) SetListen(ctx context.Context, req control.SetWebListen) (contr
 		return control.WebAccess{}, fail.WebPasswordNeeded(req.Listen)
 	}
 	if err := s.move(ctx, req.Listen); err != nil {
-		return control.WebAccess{}, fail.WebOff(errors.Join(err, s.move(ctx, set.Listen)).Error())
+		undoErr := s.move(ctx, set.Listen)
+		if _, explained := errors.AsType[*control.Error](err); explained && undoErr == nil {
+			return control.WebAccess{}, err
+		}
+		return control.WebAccess{}, fail.WebOff(errors.Join(err, undoErr).Error())
 	}
 	s.Log.Info("web UI address changed", "listen", req.Listen)
 	return s.access()
