@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"btrmesh/btrfs/btrfstest"
 )
 
 // openToAll lets every user pass through the test's directories down to dir.
@@ -26,8 +28,9 @@ func openToAll(t *testing.T, dir string) {
 func (a *appliance) installView(share, root string) string {
 	a.t.Helper()
 	const systemctl = `systemctl() { eval "$(grep -E '^(What|Where|Options)=' "$3")"; mkdir -p "$Where"; mount -o "$Options" "$What" "$Where"; }`
-	script := strings.NewReplacer("/srv/btrmesh", root, "/etc/systemd/system", root).Replace(a.must("generate", "samba", share))
-	cmd := exec.Command("sh", "-c", systemctl+"\n"+script)
+	const testparm = `testparm() { command testparm "$@" smb.conf; }`
+	script := strings.NewReplacer("/srv/btrmesh", root, "/etc/systemd/system", root, "/etc/samba", root).Replace(a.must("generate", "samba", share))
+	cmd := exec.Command("sh", "-c", systemctl+"\n"+testparm+"\n"+script)
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -70,17 +73,36 @@ func TestSamba_ServesPreviousVersions(t *testing.T) {
 	openToAll(t, share)
 	mustRun(t, "chmod", "755", root, share)
 	a.stamp("1", "photos")
-	mustRun(t, "chmod", "644", share+"/version")
+	content := strings.Repeat("more than an inline extent\n", 400)
+	if err := os.WriteFile(share+"/large", []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	mustRun(t, "chmod", "644", share+"/version", share+"/large")
 	a.must("task", "add", "photos", "--to", "nas-b", "--every", "1h", "--keep-target", "2")
 	a.runAll()
-	smb := a.startSamba(root, a.installView("photos", root)+b.installView("photos@nas-a", root))
+	existing := "vfs objects = acl_xattr, streams_xattr\n####BEGIN: Rockstor SAMBA CONFIG####\n" +
+		"[photos]\npath = " + share + "\nvfs objects = catia shadow_copy2\n"
+	if err := os.WriteFile(root+"/smb.conf", []byte("[global]\n"+existing), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	settings := a.installView("photos", root) + b.installView("photos@nas-a", root)
+	if !strings.Contains(settings, "custom configuration") {
+		t.Errorf("the script does not say where Rockstor keeps settings:\n%s", settings)
+	}
+	smb := a.startSamba(root, existing+settings)
+	for name, want := range map[string]string{"photos": "catia shadow_copy2", "photos-nas-a": "acl_xattr streams_xattr shadow_copy2"} {
+		got, err := exec.Command("testparm", "-s", "--section-name", name, "--parameter-name", "vfs objects", root+"/smb.conf").Output()
+		if err != nil || strings.TrimSpace(string(got)) != want {
+			t.Errorf("%s has the modules %q, %v; want %q", name, got, err, want)
+		}
+	}
 	for _, version := range []string{"2", "3"} {
 		time.Sleep(time.Second) // Previous Versions have a resolution of one second
 		a.stamp(version, "photos")
 		a.runAll()
 	}
+	var versions []string
 	for _, name := range []string{"photos", "photos-nas-a"} {
-		var versions []string
 		a.eventually(3*time.Minute, name+" lists two versions", func() bool {
 			time.Sleep(200 * time.Millisecond)
 			out, _ := smb(name, "allinfo version")
@@ -90,5 +112,11 @@ func TestSamba_ServesPreviousVersions(t *testing.T) {
 		if old, err := smb(name, "get "+versions[0]+"/version -"); err != nil || !strings.HasPrefix(old, "photos 2") {
 			t.Errorf("%s: the older version is %q, %v", name, old, err)
 		}
+	}
+
+	btrfstest.CorruptAt(t, b.pool, b.newest("nas-a", "photos")+"/large", 0)
+	b.must("replica", "repair", "photos@nas-a")
+	if got, err := smb("photos-nas-a", "get "+versions[1]+"/large -"); err != nil || !strings.HasPrefix(got, content) {
+		t.Errorf("the repaired version is %.80q, %v", got, err)
 	}
 }

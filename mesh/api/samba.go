@@ -14,7 +14,7 @@ func (a *API) Samba(ctx context.Context, req control.SambaRequest) (control.Samb
 		return control.SambaView{}, err
 	}
 	if r := subject.Replica; r != nil {
-		return samba.ForReplica(r.Address, r.Path)
+		return samba.ForReplica(r.Pool.Path, r.Address, r.Path)
 	}
 	t := subject.Tasks[0]
 	pool, share, err := a.FindShare(ctx, t.PoolName+":"+t.Share)

@@ -7,9 +7,10 @@ type SambaRequest struct {
 
 // SambaView describes how to show snapshots as Previous Versions in Windows. The daemon changes nothing.
 type SambaView struct {
-	Setup  []string    `json:"setup"` // shell commands that make the snapshots readable
-	Units  []MountUnit `json:"units"`
-	Config string      `json:"config"` // a section of smb.conf
+	Setup   []string    `json:"setup"` // shell commands that make the snapshots readable
+	Units   []MountUnit `json:"units"`
+	Config  string      `json:"config"`  // a section of smb.conf; its "vfs objects" must be added to the modules in use
+	Section string      `json:"section"` // the name of that section
 }
 
 // MountUnit is a systemd unit for a bind mount.

@@ -20,6 +20,7 @@ import (
 // viewRoot contains the mount points.
 const viewRoot = "/srv/btrmesh"
 
+// shadowCopy replaces the server's list of VFS modules. The script of say.SambaScript adds them again.
 const shadowCopy = `	vfs objects = shadow_copy2
 	shadow:format = %Y%m%dT%H%M%SZ
 	shadow:localtime = no
@@ -35,19 +36,24 @@ func ForShare(poolPath string, share btrfs.Share) (control.SambaView, error) {
 	}
 	return control.SambaView{
 		// The marker keeps the directory from being removed with its last snapshot.
-		Setup:  []string{shell.Command("chmod 755 %[1]s && touch %[1]s/.view", dir)},
-		Units:  []control.MountUnit{bindMount(dir, view)},
-		Config: fmt.Sprintf("[%s]\n\tpath = %s\n%s\tshadow:snapdir = %s\n", sectionName(share.Name), share.Path, shadowCopy, view),
+		Setup:   []string{shell.Command("chmod 755 %[1]s && touch %[1]s/.view", dir)},
+		Units:   []control.MountUnit{bindMount(poolPath, dir, ".view", view)},
+		Section: sectionName(share.Name),
+		Config:  fmt.Sprintf("[%s]\n\tpath = %s\n%s\tshadow:snapdir = %s\n", sectionName(share.Name), share.Path, shadowCopy, view),
 	}, checkPrintable(dir + share.Path)
 }
 
-// ForReplica returns the view of the replica in dir. It has two mounts, because Samba returns the newest
-// content for every version if the share's path lies inside shadow:snapdir.
-func ForReplica(name, dir string) (control.SambaView, error) {
+// ForReplica returns the view of the replica in dir, in the pool at poolPath. It has two mounts, because
+// Samba returns the newest content for every version if the share's path lies inside shadow:snapdir.
+func ForReplica(poolPath, name, dir string) (control.SambaView, error) {
 	view := fmt.Sprintf("%s/%08x", viewRoot, crc32.ChecksumIEEE([]byte(dir)))
 	return control.SambaView{
 		Setup: []string{shell.Command("chmod 755 %[1]s && chmod 711 %[1]s/*Z", dir)},
-		Units: []control.MountUnit{bindMount(dir, view+"/current"), bindMount(dir, view+"/versions")},
+		Units: []control.MountUnit{
+			bindMount(poolPath, dir, "latest", view+"/current"),
+			bindMount(poolPath, dir, "latest", view+"/versions"),
+		},
+		Section: sectionName(name),
 		Config: fmt.Sprintf("[%s]\n\tpath = %s/current/latest\n\tread only = yes\n%s"+
 			"\tshadow:snapdir = %[2]s/versions\n\tshadow:snapsharepath = data\n",
 			sectionName(name), view, shadowCopy),
@@ -74,18 +80,24 @@ func sectionName(name string) string {
 	}, name)
 }
 
-// bindMount returns a mount unit. systemd orders it after the mount of the pool by itself.
-func bindMount(what, where string) control.MountUnit {
-	return control.MountUnit{Name: unit.UnitNamePathEscape(where) + ".mount", Text: fmt.Sprintf(`[Unit]
+// bindMount returns a mount unit for the directory what, which contains the entry marker.
+//
+// A pool that is not in fstab may be mounted at any time. The unit is therefore also started by that
+// mount, and does nothing before it: systemd would create the missing directory and bind that.
+func bindMount(poolPath, what, marker, where string) control.MountUnit {
+	return control.MountUnit{Name: mountUnitName(where), Text: fmt.Sprintf(`[Unit]
 Description=Read-only view of btrmesh snapshots
+ConditionPathExists=%[1]s/%[2]s
 
 [Mount]
-What=%s
-Where=%s
+What=%[1]s
+Where=%[3]s
 Type=none
 Options=bind,ro,nosuid,nodev,noexec,nofail
 
 [Install]
-WantedBy=multi-user.target
-`, strings.ReplaceAll(what, "%", "%%"), where)}
+WantedBy=multi-user.target %[4]s
+`, strings.ReplaceAll(what, "%", "%%"), marker, where, mountUnitName(poolPath))}
 }
+
+func mountUnitName(mountPoint string) string { return unit.UnitNamePathEscape(mountPoint) + ".mount" }
