@@ -3,10 +3,15 @@ package browse
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
+	"maps"
 	"path"
+	"slices"
+	"strings"
 
 	"btrmesh/internal/filetree"
+	"btrmesh/internal/nesting"
 	"btrmesh/mesh/control"
 )
 
@@ -27,6 +32,7 @@ func (b *Browser) Download(ctx context.Context, req control.DownloadFile, start 
 		}
 		h.noteGaps(ctx)
 		a := control.Attachment{Name: control.EscapePath(h.baseName()), SizeBytes: t.root.Entry.Size, Snapshot: t.root.snapshot.name}
+		a.Warnings = t.knownWarnings()
 		if t.root.Entry.IsRegular() {
 			return control.None{}, t.copyContent(ctx, start(a))
 		}
@@ -45,23 +51,63 @@ func (t tree) copyContent(ctx context.Context, w io.Writer) error {
 	return content.Finish()
 }
 
+// warningsSuffix ends the name of the file that lists the warnings about an archive. A browser shows no headers.
+const warningsSuffix = ".WARNINGS.txt"
+
+// knownWarnings returns the shortfalls of t that are known before it is read.
+func (t tree) knownWarnings() []string {
+	warnings := slices.Clone(t.warnings)
+	for _, p := range t.parts {
+		if p.State != nesting.Found && !p.Tentative {
+			warnings = append(warnings, leftEmpty(p.Path))
+		}
+	}
+	return warnings
+}
+
 func (t tree) archive(ctx context.Context, w io.Writer) error {
 	archive := filetree.NewArchive(w, t.history.path, t.history.baseName())
 	result, err := t.fetch(ctx, archive, ctx.Err, nil)
 	if err != nil {
 		return err
 	}
+	warnings := slices.Clone(t.warnings)
+	empty := result.stubs
 	for _, p := range t.parts {
 		content, found := t.contents[p]
-		if !found || (p.Tentative && !result.stubs[p.Path]) {
-			continue
+		switch {
+		case p.Tentative && !empty[p.Path]:
+			if !t.reportsStubs(result.holders) {
+				warnings = append(warnings, p.omission())
+			}
+		case found:
+			inner, err := content.fetch(ctx, shiftedSink{archive, shift{here: p.Path, there: "."}}, ctx.Err, nil)
+			if err != nil {
+				return err
+			}
+			delete(empty, p.Path)
+			for stub := range inner.stubs {
+				empty[path.Join(p.Path, stub)] = true
+			}
+			warnings = append(warnings, p.warnings()...)
+		case p.HasExactPath():
+			empty[p.Path] = true
+		default:
+			warnings = append(warnings, leftEmpty(p.Path))
 		}
-		inner, err := content.fetch(ctx, shiftedSink{archive, shift{here: p.Path, there: "."}}, ctx.Err, nil)
-		if err != nil {
+	}
+	top := t.root.Entry
+	for _, name := range slices.Sorted(maps.Keys(empty)) {
+		placeholder := filetree.Metadata{Mode: top.Mode &^ 0o077, UID: top.UID, GID: top.GID, Modified: top.Modified}
+		if err := archive.Entry(filetree.Entry{Path: name, Metadata: placeholder}); err != nil {
 			return err
 		}
-		for stub := range inner.stubs {
-			result.stubs[path.Join(p.Path, stub)] = true
+		warnings = append(warnings, leftEmpty(name))
+	}
+	if len(warnings) > 0 {
+		text := fmt.Sprintf("Warnings about %s from snapshot %s:\n- %s\n", t.history.subject(), t.root.snapshot.name, strings.Join(warnings, "\n- "))
+		if err := archive.AddNote(warningsSuffix, text, t.history.browser.Now); err != nil {
+			return err
 		}
 	}
 	return archive.Finish()

@@ -77,6 +77,28 @@ func (p *part) omission() string {
 	return "the nested subvolume " + control.EscapePath(p.Path) + " is left out, because it has no snapshot of the same time"
 }
 
+// leftEmpty is the warning for a nested subvolume that becomes an empty directory.
+func leftEmpty(name string) string {
+	return "the nested subvolume " + control.EscapePath(name) + " is left empty, because no copy of it was found"
+}
+
+// warnings says how the snapshot of a part that was found differs from the expected one.
+func (p *part) warnings() []string {
+	var list []string
+	if !p.Exact {
+		list = append(list, control.EscapePath(p.Path)+" is from snapshot "+p.Snapshot.Name)
+	}
+	if p.Passed != "" {
+		list = append(list, control.EscapePath(p.Path)+": "+passedOver(p.Passed))
+	}
+	return list
+}
+
+// reportsStubs reports whether all holders name the placeholders in s. An older release does not.
+func (s selection) reportsStubs(holders []*holder) bool {
+	return !slices.ContainsFunc(holders, func(at *holder) bool { return at.copies[s.root.Snapshot].Share.IsZero() })
+}
+
 func (h *history) noteOmission(ctx context.Context, reason string) {
 	control.NoteSilence(ctx, control.Silence{Appliance: h.holders[0].Appliance, Pool: h.holders[0].Pool, Reason: reason})
 }

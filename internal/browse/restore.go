@@ -160,7 +160,7 @@ func (r *restoring) run(ctx context.Context) (err error) {
 		return err
 	}
 	r.status.Locations = locationNames(holders)
-	r.knowsStubs = !slices.ContainsFunc(holders, func(at *holder) bool { return at.copies[r.root.Snapshot].Share.IsZero() })
+	r.knowsStubs = r.reportsStubs(holders)
 	if err := r.checkParts(r.accept, func(p *part) bool { return r.stubs[p.Path] }); err != nil {
 		return err
 	}
@@ -205,7 +205,7 @@ func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Wr
 		r.stubs[at] = true
 		isPart := slices.ContainsFunc(r.parts, func(p *part) bool { return p.Path == at })
 		if !isPart && !content.root.snapshot.record.Provenance.ListsParts {
-			r.warn("the nested subvolume " + control.EscapePath(at) + " is left empty, because no copy of it was found")
+			r.warn(leftEmpty(at))
 		}
 	}
 	for _, failure := range result.failures {
@@ -259,7 +259,7 @@ func (r *restoring) restoreParts(ctx context.Context, open opener) error {
 		case p.State == nesting.Missing && p.Tentative && !r.accept.missing:
 			return r.checkParts(r.accept, func(other *part) bool { return other == p })
 		case p.State == nesting.Missing:
-			r.warn("the nested subvolume " + control.EscapePath(p.Path) + " is left empty, because no copy of it was found")
+			r.warn(leftEmpty(p.Path))
 		case p.State == nesting.Found:
 			if err := r.restorePart(ctx, p, open); err != nil {
 				return err
@@ -299,11 +299,8 @@ func (r *restoring) restorePart(ctx context.Context, p *part, open opener) (err 
 	if _, err := r.stage(ctx, r.contents[p], w); err != nil {
 		return err
 	}
-	if !p.Exact {
-		r.warn(control.EscapePath(p.Path) + " is from snapshot " + p.Snapshot.Name)
-	}
-	if p.Passed != "" {
-		r.warn(control.EscapePath(p.Path) + ": " + passedOver(p.Passed))
+	for _, warning := range p.warnings() {
+		r.warn(warning)
 	}
 	return w.Commit()
 }

@@ -89,6 +89,10 @@ type Entry struct {
 
 	Xattrs   []Xattr `cbor:"6,keyasint,omitempty"`
 	HardLink string  `cbor:"7,keyasint,omitzero"` // in [Tree.Send], an earlier entry with the same inode
+
+	// Holes lists large holes, for a sink that must know them in advance. Only [Tree.Send] sets it, and older
+	// releases do not.
+	Holes []Extent `cbor:"8,keyasint,omitempty"`
 }
 
 func (e Entry) hasData() bool { return e.IsRegular() && e.HardLink == "" }
@@ -113,6 +117,8 @@ func (e Entry) Check() error {
 		return invalid(e.Path, "malformed link target")
 	case e.IsDir() && (e.Linked || e.HardLink != ""):
 		return invalid(e.Path, "hard link to a directory")
+	case !validHoles(e.Holes, e.Size):
+		return invalid(e.Path, "impossible holes")
 	}
 	for _, x := range e.Xattrs {
 		if !validText(x.Name, maxName) || !strings.Contains(x.Name, ".") || len(x.Value) > maxXattrValue {

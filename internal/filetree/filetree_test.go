@@ -44,6 +44,7 @@ func TestValidator_RejectsMalformedTrees(t *testing.T) {
 		"foreign hard link": {root, link, file("d/m", func(e *Entry) { e.HardLink = "d/l/x" })},
 		"negative size":     {root, file("d/a", func(e *Entry) { e.Size = -1 })},
 		"no owner":          {root, file("d/a", func(e *Entry) { e.UID = math.MaxUint32 })},
+		"hole beyond end":   {root, file("d/a", func(e *Entry) { e.Holes = []Extent{{0, 512}} })},
 		"special time":      {root, file("d/a", func(e *Entry) { e.Modified.Nsec = unix.UTIME_NOW })},
 		"unnamed xattr":     {root, file("d/a", func(e *Entry) { e.Xattrs = []Xattr{{}} })},
 	} {

@@ -96,24 +96,42 @@ func (s *sender) send(ctx context.Context, item Item) error {
 		s.firstNames[e.Stamp.Inode] = e.Path
 	}
 	var offset int64
-	switch order := Compare(e.Path, s.from.Path); {
+	order := Compare(e.Path, s.from.Path)
+	switch {
 	case order < 0:
 		return nil
 	case order == 0:
 		offset = s.from.Offset
-	default:
-		err = s.sink.Entry(e)
 	}
-	if err != nil || !e.hasData() || offset >= e.Size {
-		return err
+	var file *os.File
+	if e.hasData() && offset < e.Size {
+		// In a live share, the file may have become a FIFO, which must not block the open.
+		file, err = openBeneath(item.node.dir, item.node.name, unix.O_RDONLY|unix.O_NONBLOCK)
+		if err != nil {
+			return err
+		}
+		defer release(file)
 	}
-	// In a live share, the file may have become a FIFO, which must not block the open.
-	file, err := openBeneath(item.node.dir, item.node.name, unix.O_RDONLY|unix.O_NONBLOCK)
+	if order > 0 {
+		if err := s.sendEntry(e, file); err != nil {
+			return err
+		}
+	}
+	if file == nil {
+		return nil
+	}
+	return s.sendData(ctx, file, offset, e.Size)
+}
+
+// sendEntry sends an entry with the holes of its file, which is nil if it has no data.
+func (s *sender) sendEntry(e Entry, file *os.File) (err error) {
+	if file != nil {
+		e.Holes, err = findHoles(file, e.Size)
+	}
 	if err != nil {
 		return err
 	}
-	defer release(file)
-	return s.sendData(ctx, file, offset, e.Size)
+	return s.sink.Entry(e)
 }
 
 // sendData reads all data, even if the sink clones it, because reading verifies the checksums.

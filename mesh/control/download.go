@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"mime"
 	"net/http"
@@ -13,11 +14,17 @@ import (
 // downloadStall is how long a client may stop reading a download, which holds a snapshot.
 const downloadStall = 5 * time.Minute
 
+// maxWarningHeaders keeps the headers within the 4 KiB that nginx accepts by default.
+const maxWarningHeaders = 5
+
 // Attachment describes a download. It is sent in HTTP headers, and the body is the content.
 type Attachment struct {
 	Name      string `json:"-"`
 	SizeBytes int64  `json:"-"` // -1 for an archive
 	Snapshot  string `json:"-"`
+	// Warnings are those that are known at the start, such as a nested subvolume that is left empty. An
+	// archive ends with a file that has all of them.
+	Warnings []string `json:"-"`
 }
 
 // Downloader calls start once and writes the requested content to the result.
@@ -69,15 +76,17 @@ type attachmentWriter struct {
 
 func (a *attachmentWriter) begin() {
 	a.begun = true
-	name := strings.ToValidUTF8(UnescapePath(a.attachment.Name), "_")
 	h := a.w.Header()
 	h.Set("Content-Type", "application/octet-stream")
-	h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": Plain(name)}))
+	h.Set("Content-Disposition", disposition(a.attachment.Name))
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", "no-store")
 	h.Set("Btrmesh-Snapshot", a.attachment.Snapshot)
 	for _, one := range a.silent() {
 		h.Add("Btrmesh-Not-Searched", one.Appliance+":"+one.Pool)
+	}
+	for _, warning := range a.attachment.Warnings[:min(len(a.attachment.Warnings), maxWarningHeaders)] {
+		h.Add("Btrmesh-Warning", fmt.Sprintf("%.200s", toASCII(warning)))
 	}
 	if a.attachment.SizeBytes >= 0 {
 		h.Set("Content-Length", strconv.FormatInt(a.attachment.SizeBytes, 10))
@@ -90,4 +99,26 @@ func (a *attachmentWriter) Write(p []byte) (int, error) {
 	}
 	_ = http.NewResponseController(a.w).SetWriteDeadline(time.Now().Add(downloadStall)) // recorders have none
 	return a.w.Write(p)
+}
+
+// disposition returns the Content-Disposition for an escaped file name. It always has an ASCII name, which is
+// the only one that curl reads.
+func disposition(escaped string) string {
+	name := Plain(strings.ToValidUTF8(UnescapePath(escaped), "_"))
+	format := func(name string) string {
+		return mime.FormatMediaType("attachment", map[string]string{"filename": name})
+	}
+	if toASCII(name) == name {
+		return format(name)
+	}
+	return format(toASCII(name)) + strings.TrimPrefix(format(name), "attachment")
+}
+
+func toASCII(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' {
+			return '_'
+		}
+		return r
+	}, text)
 }

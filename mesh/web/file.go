@@ -151,11 +151,20 @@ func (s *Server) changes(r *http.Request) (any, error) {
 	}}, err
 }
 
+// otherWay is a button on an error page.
+type otherWay struct{ Label, URL string }
+
 func (s *Server) download(w http.ResponseWriter, r *http.Request) {
 	at := locationOf(r)
 	disableProxyBuffering(w)
-	req := control.DownloadFile{Path: at.address(), At: at.At}
-	if err := control.ServeDownload(r.Context(), w, req, s.API.DownloadFile); err != nil {
-		s.fail(w, r, control.AsError(err))
+	req := control.DownloadFile{Path: at.address(), At: at.At, AllowMissing: r.FormValue("allow_missing") == "true"}
+	err := control.ServeDownload(r.Context(), w, req, s.API.DownloadFile)
+	if err == nil {
+		return
 	}
+	failure := page{Tab: r.URL.Path, Fault: control.AsError(err)}
+	if failure.Fault.Code == control.CodePartMissing && !req.AllowMissing {
+		failure.Data = otherWay{Label: "Download the rest", URL: at.URL("/files/download") + "&allow_missing=true"}
+	}
+	s.write(w, r, "fault", failure.Fault.Status(), failure)
 }
