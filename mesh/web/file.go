@@ -164,7 +164,7 @@ func (s *Server) download(w http.ResponseWriter, r *http.Request) {
 	}
 	failure := page{Tab: r.URL.Path, Fault: control.AsError(err)}
 	if failure.Fault.Code == control.CodePartMissing && !req.AllowMissing {
-		failure.Data = otherWay{Label: "Download the rest", URL: at.URL("/files/download") + "&allow_missing=true"}
+		failure.OtherWay = &otherWay{Label: "Download the rest", URL: at.URL("/files/download") + "&allow_missing=true"}
 	}
 	s.write(w, r, "fault", failure.Fault.Status(), failure)
 }

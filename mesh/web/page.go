@@ -48,6 +48,8 @@ type page struct {
 	Outcome *outcome       // of the last action
 	Jobs    []*job
 	Silent  []control.Silence // copies that could not be searched
+
+	OtherWay *otherWay // to get around Fault, if there is one
 }
 
 // UpdatedFrom returns the page that supplies live updates.
