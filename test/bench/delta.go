@@ -77,7 +77,7 @@ func (b *deltaBench) open(ctx context.Context) error {
 		}
 	}
 	if b.rate == 0 {
-		return b.transfer.open(ctx, false)
+		return b.transfer.open(ctx, options{})
 	}
 	return b.openLine(ctx, false)
 }

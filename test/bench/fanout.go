@@ -29,7 +29,7 @@ func benchFanout(ctx context.Context, o options, stdout, stderr io.Writer) error
 		}
 		w := &transfer{workspace: g}
 		defer func() { err = errors.Join(err, w.close(ctx)) }()
-		if err := w.open(ctx, false); err != nil {
+		if err := w.open(ctx, options{}); err != nil {
 			return err
 		}
 		results, err := w.fanOut(ctx, set, o.runs, stderr)

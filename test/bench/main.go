@@ -2,7 +2,8 @@
 // images and network namespaces, which it removes on exit:
 //
 //	sudo go run ./test/bench receive     send and receive in one process, versus btrfs-progs
-//	sudo go run ./test/bench transfer    two daemons over loopback, versus btrfs-progs, zstd and ssh
+//	sudo go run ./test/bench transfer    two daemons over loopback or -mbit 1000, versus btrfs-progs, zstd and ssh
+//	sudo go run ./test/bench round       50 shares of which 5 changed, versus btrbk
 //	sudo go run ./test/bench wan         the same over a lossy, high-latency link
 //	sudo go run ./test/bench delta       traffic for rewritten files, versus rsync
 //	sudo go run ./test/bench fanout      one share to one, two and three targets
@@ -29,8 +30,8 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) } //nolint:forbidi
 func run(args []string, stdout, stderr io.Writer) int {
 	measure := benchOf(args)
 	if measure == nil {
-		const synopsis = "usage: bench receive|transfer|wan|delta|fanout|growth " +
-			"[-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-dir DIR] [-tree DIR]"
+		const synopsis = "usage: bench receive|transfer|round|wan|delta|fanout|growth " +
+			"[-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-release COMMIT] [-dir DIR] [-tree DIR]"
 		fmt.Fprintln(stderr, synopsis) //nolint:errcheck // stderr is the last resort
 		return 2
 	}
@@ -62,6 +63,8 @@ func benchOf(args []string) func(ctx context.Context, o options, stdout, stderr 
 		return benchReceive
 	case "transfer":
 		return benchTransfer
+	case "round":
+		return benchRound
 	case "wan":
 		return benchWAN
 	case "delta":
@@ -84,6 +87,8 @@ type options struct {
 	ssh   bool    // also measure ssh
 	mbit  uint    // link rate in Mbit/s; 0 means loopback
 	loss  float64 // packet loss, 0 to 1; negative means the defaults of wanLosses
+
+	release string // commit whose btrmesh is measured too; empty means none
 }
 
 func parseOptions(args []string, stderr io.Writer) (options, error) {
@@ -95,8 +100,14 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f.Float64Var(&o.scale, "scale", 1, "multiply the sizes of the data sets by `F`")
 	f.StringVar(&o.dir, "dir", "", "put the images into `DIR` (default: /dev/shm if it has room, else TMPDIR)")
 	f.StringVar(&o.tree, "tree", "", "copy the source tree `DIR` (default: GOROOT)")
-	if args[0] != "receive" && args[0] != "growth" && args[0] != "delta" {
+	if args[0] != "receive" && args[0] != "growth" && args[0] != "delta" && args[0] != "round" {
 		f.BoolVar(&o.ssh, "ssh", true, "also measure ssh")
+	}
+	if args[0] == "transfer" || args[0] == "round" {
+		f.UintVar(&o.mbit, "mbit", 0, "use a link of `N` Mbit/s instead of loopback")
+	}
+	if args[0] == "transfer" {
+		f.StringVar(&o.release, "release", "", "also measure the btrmesh of `COMMIT`")
 	}
 	maximum := 1.0
 	if args[0] == "wan" {

@@ -20,7 +20,7 @@ import (
 type method struct {
 	name  string // row label; the receive benchmark uses part instead
 	part  part
-	stock bool // uses btrfs-progs rather than btrmesh
+	stock bool // a baseline rather than the present btrmesh
 	ready func(ctx context.Context, s *source, target *volume) (*trial, error)
 }
 

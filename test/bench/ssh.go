@@ -17,6 +17,9 @@ import (
 // cipher is OpenSSH's fastest cipher, which makes a tougher baseline than the default.
 const cipher = "aes128-gcm@openssh.com"
 
+// sshPatience limits the wait for a first login.
+const sshPatience = 20 * time.Second
+
 // privsepDir is the privilege separation directory that sshd requires.
 const privsepDir = "/run/sshd"
 
@@ -71,7 +74,7 @@ func (g *workspace) startSSH(ctx context.Context, at endpoint) (*sshServer, erro
 		return s, err
 	}
 	s.cmd = cmd
-	err = waitFor(ctx, 20*time.Second, "sshd answers", func() (bool, error) {
+	err = waitFor(ctx, sshPatience, "sshd answers", func() (bool, error) {
 		return s.command(ctx, s.netns, "true").Run() == nil, nil
 	})
 	return s, err
@@ -90,8 +93,9 @@ func (s *sshServer) prepare(ctx context.Context) error {
 		}
 	}
 	config := fmt.Sprintf("ListenAddress %s\nHostKey %s\nAuthorizedKeysFile %s\n"+
-		"PidFile none\nStrictModes no\nUsePAM no\nPasswordAuthentication no\n",
-		s.address, s.file("host"), s.file("client.pub"))
+		"PidFile none\nStrictModes no\nUsePAM no\nPasswordAuthentication no\n"+
+		"SetEnv HOME=%s\n", // the shell would otherwise run the .bashrc of root, which may be slow
+		s.address, s.file("host"), s.file("client.pub"), s.dir)
 	if err := os.WriteFile(s.file("config"), []byte(config), 0o600); err != nil {
 		return err
 	}
@@ -105,9 +109,15 @@ func (s *sshServer) prepare(ctx context.Context) error {
 
 // command returns an ssh command that runs a shell command line on the server.
 func (s *sshServer) command(ctx context.Context, from *netns, line string) *exec.Cmd {
-	return from.command(ctx, "ssh", "-F", "/dev/null", "-c", cipher, "-i", s.file("client"), "-o", "BatchMode=yes",
-		"-o", "LogLevel=ERROR",
-		"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "root@"+s.address, line)
+	return from.command(ctx, "ssh", append(s.options(), "root@"+s.address, line)...)
+}
+
+// options returns the arguments with which ssh logs in to the server.
+func (s *sshServer) options() []string {
+	return []string{
+		"-F", "/dev/null", "-c", cipher, "-i", s.file("client"), "-o", "BatchMode=yes", "-o", "LogLevel=ERROR",
+		"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null",
+	}
 }
 
 // waitIdle waits until sshd has reaped its children, so that their CPU time is counted.

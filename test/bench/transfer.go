@@ -24,7 +24,9 @@ func (s *netns) loopbacks(n int) []endpoint {
 type transfer struct {
 	workspace *workspace
 	program   string
+	release   string // the program of an earlier commit to compare with, or ""
 	netns     *netns
+	linked    *netns     // the target's namespace if a wired link leads to it; otherwise nil
 	endpoints []endpoint // source, then target
 	ssh       *sshServer
 }
@@ -34,13 +36,13 @@ func benchTransfer(ctx context.Context, o options, stdout, stderr io.Writer) err
 	return overDatasets(ctx, o, func(g *workspace, sets []dataset, machine string) (err error) {
 		w := &transfer{workspace: g}
 		defer func() { err = errors.Join(err, w.close(ctx)) }()
-		if err := w.open(ctx, o.ssh); err != nil {
+		if err := w.open(ctx, o); err != nil {
 			return err
 		}
 		t := table{w: stdout}
-		t.transferHead(machine, toolVersions(ctx), g.dir, o.runs)
+		t.transferHead(machine, toolVersions(ctx), g.dir, o)
 		for i := range sets {
-			r := comparison{workspace: g, set: &sets[i], candidates: w.methods(), runs: o.runs, log: stderr}
+			r := comparison{workspace: g, set: &sets[i], candidates: w.methods(o.release), runs: o.runs, log: stderr}
 			if err := r.all(ctx); err != nil {
 				return fmt.Errorf("%s: %w", sets[i].name, err)
 			}
@@ -57,20 +59,40 @@ func benchTransfer(ctx context.Context, o options, stdout, stderr io.Writer) err
 }
 
 // open sets up the resources that all runs share.
-func (w *transfer) open(ctx context.Context, ssh bool) (err error) {
-	if err := findTools(ssh); err != nil {
+func (w *transfer) open(ctx context.Context, o options) (err error) {
+	if err := findTools(o.ssh); err != nil {
 		return err
 	}
 	if w.program, err = buildProgram(ctx, w.workspace.dir); err != nil {
 		return err
 	}
+	if o.release != "" {
+		if w.release, err = buildRelease(ctx, w.workspace.dir, o.release); err != nil {
+			return err
+		}
+	}
+	if err := w.openNetwork(ctx, o.mbit); err != nil {
+		return err
+	}
+	if o.ssh {
+		w.ssh, err = w.workspace.startSSH(ctx, w.endpoints[1])
+	}
+	return err
+}
+
+// openNetwork creates the endpoints: on a link of the given rate, or on loopback if it is zero.
+func (w *transfer) openNetwork(ctx context.Context, mbit uint) (err error) {
 	if w.netns, err = newNetns(ctx, ""); err != nil {
 		return err
 	}
-	w.endpoints = w.netns.loopbacks(2)
-	if ssh {
-		w.ssh, err = w.workspace.startSSH(ctx, w.endpoints[1])
+	if mbit == 0 {
+		w.endpoints = w.netns.loopbacks(2)
+		return nil
 	}
+	if w.linked, err = newNetns(ctx, "b"); err != nil {
+		return err
+	}
+	w.endpoints, err = connect(ctx, w.netns, w.linked, mbit)
 	return err
 }
 
@@ -79,17 +101,24 @@ func (w *transfer) close(ctx context.Context) error {
 	if w.ssh != nil {
 		errs = append(errs, w.ssh.stop())
 	}
-	if w.netns != nil {
-		errs = append(errs, w.netns.close(ctx))
+	for _, space := range []*netns{w.netns, w.linked} {
+		if space != nil {
+			errs = append(errs, space.close(ctx))
+		}
 	}
 	return errors.Join(errs...)
 }
 
 // methods returns the methods to compare, with btrmesh last.
-func (w *transfer) methods() []method {
+func (w *transfer) methods(release string) []method {
 	all := []method{snapshotting(method{name: "send | receive", stock: true, ready: onVolume(stockPipe)})}
 	if w.ssh != nil {
 		all = append(all, snapshotting(method{name: "send | zstd | ssh", stock: true, ready: w.readySSH}))
+	}
+	if w.release != "" {
+		earlier := *w
+		earlier.program = w.release
+		all = append(all, method{name: "btrmesh " + release, stock: true, ready: earlier.readyDaemons})
 	}
 	return append(all, method{name: "btrmesh", ready: w.readyDaemons})
 }
@@ -118,8 +147,13 @@ func snapshotting(m method) method {
 	return m
 }
 
-// wire returns the number of bytes sent over loopback so far.
-func (w *transfer) wire(ctx context.Context) (int64, error) { return w.netns.sent(ctx, "lo") }
+// wire returns the number of bytes sent over the network so far.
+func (w *transfer) wire(ctx context.Context) (int64, error) {
+	if w.linked != nil {
+		return sentOverLink(ctx, w.endpoints)
+	}
+	return w.netns.sent(ctx, "lo")
+}
 
 // readySSH prepares `btrfs send | zstd -1 | ssh | zstd -d | btrfs receive`, followed by a sync.
 func (w *transfer) readySSH(ctx context.Context, s *source, target *volume) (*trial, error) {

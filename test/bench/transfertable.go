@@ -8,9 +8,9 @@ import (
 
 const transferFormat = "%-10s  %10s  %-18s %22s  %5s  %10s  %8s  %8s"
 
-func (t *table) transferHead(machine, tools, dir string, runs int) {
+func (t *table) transferHead(machine, tools, dir string, o options) {
 	t.line("%s; %s; images in %s", machine, tools, dir)
-	t.line("end to end over loopback: medians of %d interleaved runs (min to max)\n", runs)
+	t.line("end to end over %s: medians of %d interleaved runs (min to max)\n", describeLink(o.mbit), o.runs)
 	t.line(transferFormat, "DATA SET", "STREAM", "METHOD", "SECONDS", "RATIO", "WIRE", "CPU", "MACHINE")
 }
 
