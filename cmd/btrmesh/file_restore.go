@@ -89,6 +89,9 @@ func (s *session) fileRestoreLines(r control.FileRestore) []string {
 	if r.Type == control.FileDirectory {
 		figures = append(figures, control.Count(r.Entries, "path"))
 	}
+	if r.ResumedBytes > 0 {
+		figures = append(figures, s.Units.Size(r.ResumedBytes)+" kept from an interrupted restore")
+	}
 	if r.ClonedBytes > 0 {
 		figures = append(figures, s.Units.Size(r.ClonedBytes)+" reflinked")
 	}

@@ -50,6 +50,8 @@ type fetched struct {
 	failures []string
 	stubs    map[string]bool // the placeholders of nested subvolumes
 	Skipped
+
+	interrupted bool // the fetch failed, but not because of damage or the sink
 }
 
 // Skipped describes the damage that a restore left out.
@@ -94,6 +96,7 @@ func (s selection) fetch(ctx context.Context, sink filetree.Sink, progress, disc
 		Validator: filetree.NewValidator(s.sources[0].Entry, output), stubs: map[string]bool{}, skipped: map[string]bool{},
 		refused: map[string]bool{}, root: s.history.path,
 	}
+	filter.resuming, _ = sink.(resumingSink)
 	result := fetched{stubs: filter.stubs}
 	var failuresHere []string
 	damagedHere := false
@@ -114,6 +117,10 @@ func (s selection) fetch(ctx context.Context, sink filetree.Sink, progress, disc
 		if fatal := cmp.Or(ctx.Err(), output.err); fatal != nil {
 			return fetched{}, fatal
 		}
+		if errors.Is(err, errHaveData) {
+			turn-- // the same copy continues
+			continue
+		}
 		if err == nil {
 			result.Skipped = s.skipped(filter)
 			return result, nil
@@ -128,7 +135,7 @@ func (s selection) fetch(ctx context.Context, sink filetree.Sink, progress, disc
 		canSkip := damagedHere && s.root.Entry.IsDir() && filter.InFile()
 		switch {
 		case !canSkip:
-			return fetched{}, fail.NoReadableCopy(s.history.subject(), failuresHere)
+			return fetched{interrupted: !damagedHere}, fail.NoReadableCopy(s.history.subject(), failuresHere)
 		case discard == nil:
 			return fetched{}, fail.NoReadableCopy(s.history.subject(), failuresHere).
 				Fact("--skip-damaged restores the readable files and lists the rest")
@@ -168,6 +175,8 @@ type damageFilter struct {
 	refused map[string]bool
 	skipped map[string]bool
 	stubs   map[string]bool
+
+	resuming resumingSink // the final sink, or nil
 }
 
 func (f *damageFilter) Entry(e filetree.Entry) error {
@@ -175,7 +184,14 @@ func (f *damageFilter) Entry(e filetree.Entry) error {
 		f.skipped[e.Path] = true
 		return nil
 	}
-	return f.Validator.Entry(e)
+	if err := f.Validator.Entry(e); err != nil {
+		return err
+	}
+	if f.resuming != nil && f.resuming.Have() > 0 {
+		f.SkipTo(f.resuming.Have())
+		return errHaveData
+	}
+	return nil
 }
 
 func (f *damageFilter) Data(c filetree.Chunk) error {

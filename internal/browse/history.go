@@ -33,6 +33,8 @@ type Browser struct {
 	// Unavailable describes the pools whose shares and replicas may be missing from Shares.
 	Unavailable []string
 
+	Sandbox Sandbox
+
 	// Disk is the pool's path if the browser works without a daemon. Hints repeat it.
 	Disk string
 	// Save keeps the present state of an absolute path in a snapshot, and returns its name. It may be nil.

@@ -126,6 +126,10 @@ func (f *refilling) visit(ctx context.Context, name string, seen sighting) error
 	switch {
 	case errors.Is(err, fs.ErrExist): // someone has just created it
 		return nil
+	case errors.Is(err, filetree.ErrCannotStore):
+		f.passed[name] = true
+		f.failures = append(f.failures, control.EscapePath(rel)+": "+filetree.ErrCannotStore.Error()+".")
+		return nil
 	case isAboutOneEntry(err):
 		f.passed[name] = true
 		f.failures = append(f.failures, control.AsError(err).Msg)
@@ -173,7 +177,7 @@ func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting
 	}
 	one := restoring{
 		tree: t, browser: f.browser, accept: accept, dest: dest, stubs: map[string]bool{}, finished: f.finished,
-		reported: f.reported,
+		reported: f.reported, room: f.room,
 	}
 	one.send = func(progress control.FileRestore) error {
 		if time.Since(f.reported) < progressInterval {
@@ -189,6 +193,7 @@ func (f *refilling) restoreEntry(ctx context.Context, name string, seen sighting
 		return err
 	}
 	f.finished = one.finished
+	f.lost.Add(one.lost)
 	f.skipped.Add(one.skipped)
 	for _, warning := range slices.Concat(t.warnings, one.status.Warnings) {
 		f.warn(warning)

@@ -53,9 +53,17 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 	if h.isIncomplete() && (overwrites || !isLatest(req.At)) {
 		return t.refuseUncertain()
 	}
+	var space room
+	if !unchanged {
+		space, err = t.checkSandbox(dest, req)
+	}
+	if err != nil {
+		return err
+	}
 	dest.Subvolume = b.Subvolumes && h.path == "."
 	h.noteGaps(ctx)
 	r := restoring{tree: t, browser: b, accept: accept, dest: dest, send: send, stubs: map[string]bool{}, undoable: req.Undoable}
+	r.room = space
 	r.status = control.FileRestore{
 		File: describeFile(t.root.Entry), FileSnapshot: t.root.snapshot.describe(), To: dest.name, Overwrites: overwrites,
 		Warnings: t.warnings, Unchanged: unchanged, MissingOnly: missingOnly,
@@ -74,6 +82,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 		err = r.run(ctx)
 		r.saveResult(ctx)
 	}
+	r.warn(describeLosses(r.lost))
 	if err != nil {
 		return r.withUndo(dest.explain(err))
 	}
@@ -124,6 +133,11 @@ type restoring struct {
 	accept   tolerance
 	dest     destination
 	undoable bool // see control.RestoreFile
+	room     room
+
+	kept        *filetree.Kept // of the destination
+	interrupted bool           // the restore failed, and repeating it may succeed
+	lost        filetree.Losses
 
 	stubs      map[string]bool // placeholders that no part has filled
 	knowsStubs bool            // an older release does not report them
@@ -141,21 +155,26 @@ func (r *restoring) warn(warning string) {
 	}
 }
 
-func (r *restoring) run(ctx context.Context) (err error) {
+func (r *restoring) run(ctx context.Context) error {
 	if r.dest.Exists { // before the staging directory would become part of the snapshot
 		if err := r.saveDestination(ctx); err != nil {
 			return err
 		}
 	}
+	return r.runResuming(ctx, r.write)
+}
+
+func (r *restoring) write(ctx context.Context) (err error) {
 	w, err := filetree.NewWriter(r.dest.Destination)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, w.Close()) }()
+	r.kept = filetree.NewKept(r.dest.Destination, ctx.Err)
+	defer func() { err = r.settleKept(ctx, r.kept, errors.Join(err, w.Close())) }()
 	if err := r.createParents(ctx, w); err != nil {
 		return err
 	}
-	holders, err := r.stage(ctx, r.selection, w)
+	holders, err := r.stage(ctx, r.selection, w, r.kept)
 	if err != nil {
 		return err
 	}
@@ -168,21 +187,36 @@ func (r *restoring) run(ctx context.Context) (err error) {
 		if err := r.restoreParts(ctx, w.OpenStaged); err != nil {
 			return err
 		}
-		return w.Commit()
+		return commit(w, r.kept)
 	}
 	// The live tree may have nested subvolumes, so each part is merged by itself.
-	if err := w.Commit(); err != nil {
+	if err := commit(w, r.kept); err != nil {
 		return err
 	}
-	if err := r.restoreParts(ctx, r.openLive); err != nil {
+	err = r.restoreParts(ctx, r.openLive)
+	if err != nil && !errors.Is(err, errKeptData) {
 		return control.AsError(r.dest.explain(err)).Fact("%s was restored, but not all of its nested subvolumes", r.dest.name)
 	}
-	return nil
+	return err
+}
+
+// commit moves a tree to the destination whose kept files are given.
+func commit(w *filetree.Writer, kept *filetree.Kept) error {
+	if err := kept.Remove(); err != nil {
+		return err
+	}
+	return w.Commit()
 }
 
 // stage writes one subvolume's files without committing them, and returns the holders that supplied them.
-func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Writer) ([]*holder, error) {
+func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Writer, kept *filetree.Kept) ([]*holder, error) {
+	if content.sources[0].holder.Remote && r.room.exceeded == nil {
+		w.KeepIn(kept, content.at)
+	}
 	progress := func() error {
+		if r.room.exceeded != nil && r.finished.Bytes+w.Bytes > r.room.bytes {
+			return r.room.exceeded
+		}
 		if time.Since(r.reported) < progressInterval {
 			return nil
 		}
@@ -193,12 +227,20 @@ func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Wr
 		discard = w.DiscardFile
 	}
 	result, err := content.fetch(ctx, w, progress, discard)
+	if kept.Err != nil {
+		r.warn("an interruption would have lost the fetched data: " + control.EscapePath(kept.Err.Error()))
+	}
 	if err != nil {
+		r.interrupted = r.interrupted || result.interrupted
 		return nil, err
 	}
 	if err := cmp.Or(w.Finish(), ctx.Err()); err != nil {
 		return nil, err
 	}
+	if err := r.verifyReused(ctx, content, w.Reused()); err != nil {
+		return nil, err
+	}
+	r.lost.Add(w.Lost)
 	r.skipped.Add(result.Skipped)
 	for _, stub := range slices.Sorted(maps.Keys(result.stubs)) {
 		at := path.Join(content.at, stub)
@@ -217,13 +259,12 @@ func (r *restoring) stage(ctx context.Context, content selection, w *filetree.Wr
 		}
 	}
 	r.warn(content.history.share.LostFlags)
-	if n := w.UnsupportedXattrs; n > 0 {
-		r.warn("the destination cannot store " + control.Count(n, "extended attribute"))
-	}
 	if err := r.report(w.Totals); err != nil {
 		return nil, err
 	}
-	r.finished = filetree.Totals{Entries: r.status.Entries, Bytes: r.status.DoneBytes, ClonedBytes: r.status.ClonedBytes}
+	r.finished = filetree.Totals{
+		Entries: r.status.Entries, Bytes: r.status.DoneBytes, ClonedBytes: r.status.ClonedBytes, ResumedBytes: r.status.ResumedBytes,
+	}
 	return result.holders, nil
 }
 
@@ -294,13 +335,21 @@ func (r *restoring) restorePart(ctx context.Context, p *part, open opener) (err 
 	if err != nil {
 		return err
 	}
+	kept := r.kept
+	if r.dest.Exists { // it goes straight into the live tree
+		kept = filetree.NewKept(dest, ctx.Err)
+		defer func() { err = r.settleKept(ctx, kept, err) }()
+	}
 	defer func() { err = errors.Join(err, w.Close()) }()
 	delete(r.stubs, p.Path)
-	if _, err := r.stage(ctx, r.contents[p], w); err != nil {
+	if _, err := r.stage(ctx, r.contents[p], w, kept); err != nil {
 		return err
 	}
 	for _, warning := range p.warnings() {
 		r.warn(warning)
+	}
+	if r.dest.Exists {
+		return commit(w, kept)
 	}
 	return w.Commit()
 }
@@ -309,8 +358,11 @@ func (r *restoring) report(t filetree.Totals) error {
 	r.status.Entries = r.finished.Entries + t.Entries
 	r.status.DoneBytes = r.finished.Bytes + t.Bytes
 	r.status.ClonedBytes = r.finished.ClonedBytes + t.ClonedBytes
+	r.status.ResumedBytes = r.finished.ResumedBytes + t.ResumedBytes
 	r.reported = time.Now()
-	return r.send(r.status)
+	err := r.send(r.status)
+	r.interrupted = err != nil // the client has gone
+	return err
 }
 
 // createParents recreates the deleted directories above the path with their old attributes.

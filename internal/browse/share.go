@@ -41,6 +41,7 @@ type Location struct {
 	Appliance, Pool string
 	Store           Store
 	Err             error // why there is no Store
+	Remote          bool  // it is on another appliance
 
 	Extent Extent // matters only if it cannot be searched
 	Takes  bool   // the share is in this pool, which always keeps the newest snapshot that it took

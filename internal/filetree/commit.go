@@ -16,12 +16,16 @@ import (
 func (w *Writer) Commit() error {
 	staged, live := w.staging.content(), w.dest.node
 	if !w.dest.IsDir {
-		if err := rename(staged, live, w.dest.Exists); err != nil {
+		err := rename(staged, live, w.dest.Exists)
+		if w.fidelity.refusesName(err) && !errors.Is(err, fs.ErrExist) {
+			return fmt.Errorf("%w: %w", ErrCannotStore, err)
+		}
+		if err != nil {
 			return err
 		}
-		return errors.Join(w.Close(), live.dir.Sync())
+		return errors.Join(w.Close(), w.syncDir(live.dir))
 	}
-	for _, m := range []merger{{checkOnly: true}, {}} {
+	for _, m := range []merger{{checkOnly: true}, {fidelity: w.fidelity}} {
 		if err := m.merge(staged, live, w.root.Path); err != nil {
 			return err
 		}
@@ -29,10 +33,28 @@ func (w *Writer) Commit() error {
 	if err := w.Close(); err != nil {
 		return err
 	}
-	if _, err := live.apply(w.root); err != nil { // removing the staging directory changed its time
+	if _, err := live.apply(w.root, w.fidelity); err != nil { // removing the staging directory changed its time
 		return err
 	}
-	return os.NewSyscallError("syncfs", unix.Syncfs(fd(live.dir)))
+	return w.syncTree(live.dir)
+}
+
+// syncTree flushes the file system of a directory.
+func (w *Writer) syncTree(dir *os.File) error {
+	if err := unix.Syncfs(fd(dir)); err != nil {
+		return os.NewSyscallError("syncfs", err)
+	}
+	if w.fidelity == exact {
+		return nil
+	}
+	return w.syncDir(dir) // FUSE does not pass syncfs on
+}
+
+func (w *Writer) syncDir(dir *os.File) error {
+	if err := dir.Sync(); !w.fidelity.tolerates(err) {
+		return err
+	}
+	return nil
 }
 
 func rename(from, to node, replace bool) error {
@@ -40,14 +62,32 @@ func rename(from, to node, replace bool) error {
 	if !replace {
 		flags = unix.RENAME_NOREPLACE
 	}
-	if err := unix.Renameat2(fd(from.dir), from.name, fd(to.dir), to.name, flags); err != nil {
+	err := unix.Renameat2(fd(from.dir), from.name, fd(to.dir), to.name, flags)
+	if errors.Is(err, unix.EINVAL) && !replace { // NFS and many FUSE file systems lack the flag
+		err = renameIfFree(from, to)
+	}
+	if err != nil {
 		return fmt.Errorf("move %s into place: %w", to.name, err)
 	}
 	return nil
 }
 
+func renameIfFree(from, to node) error {
+	_, err := to.stat()
+	if err == nil {
+		return unix.EEXIST
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return unix.Renameat(fd(from.dir), from.name, fd(to.dir), to.name)
+}
+
 // merger moves a staged tree into a live one.
-type merger struct{ checkOnly bool }
+type merger struct {
+	checkOnly bool
+	fidelity  fidelity
+}
 
 func (m merger) merge(staged, live node, name string) error {
 	from, err := staged.stat()
@@ -96,7 +136,7 @@ func (m merger) mergeDir(staged, live node, name string) error {
 		}
 	}
 	if !m.checkOnly {
-		_, err = node{to, "."}.apply(e)
+		_, err = node{to, "."}.apply(e, m.fidelity)
 	}
 	return err
 }

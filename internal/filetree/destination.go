@@ -101,6 +101,28 @@ func mountID(dir *os.File) (uint64, error) {
 	return st.Mnt_id, err
 }
 
+// FileSystem describes the mount that a Destination is on.
+type FileSystem struct {
+	ReadOnly bool
+	InMemory bool
+	fidelity fidelity
+}
+
+// FileSystem describes the mount to which a Writer would write.
+func (d *Destination) FileSystem() (FileSystem, error) {
+	var st unix.Statfs_t
+	if err := unix.Fstatfs(fd(d.node.dir), &st); err != nil {
+		return FileSystem{}, os.NewSyscallError("statfs", err)
+	}
+	system := FileSystem{
+		ReadOnly: st.Flags&unix.ST_RDONLY != 0, InMemory: st.Type == unix.TMPFS_MAGIC || st.Type == unix.RAMFS_MAGIC, fidelity: partial,
+	}
+	if st.Type == unix.BTRFS_SUPER_MAGIC {
+		system.fidelity = exact
+	}
+	return system, nil
+}
+
 // MakeDir creates an empty directory with the owner and mode of its parent, whose times it keeps. It does
 // nothing if the destination exists or its parent does not.
 func (d *Destination) MakeDir() error {
@@ -119,10 +141,14 @@ func (d *Destination) MakeDir() error {
 		return err
 	}
 	defer release(dir)
-	if err := dir.Chown(int(parent.Uid), int(parent.Gid)); err != nil {
+	system, err := d.FileSystem()
+	if err != nil {
 		return err
 	}
-	if err := unix.Fchmod(fd(dir), parent.Mode&permissionBits); err != nil {
+	if err := dir.Chown(int(parent.Uid), int(parent.Gid)); err != nil && !system.fidelity.tolerates(err) {
+		return err
+	}
+	if err := unix.Fchmod(fd(dir), parent.Mode&permissionBits); err != nil && !system.fidelity.tolerates(err) {
 		return &fs.PathError{Op: "set mode of", Path: d.node.name, Err: err}
 	}
 	return os.NewSyscallError("set times", unix.UtimesNanoAt(fd(d.node.dir), ".", []unix.Timespec{parent.Atim, parent.Mtim}, 0))

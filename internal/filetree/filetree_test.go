@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -109,5 +110,40 @@ func TestSweepStaging_RemovesOnlyAbandonedDirectories(t *testing.T) {
 	}
 	if left, err := filepath.Glob(dir + "/*"); err != nil || !slices.Equal(left, []string{dir + "/" + active.at.name}) {
 		t.Errorf("left %q, %v; want only the active directory", left, err)
+	}
+}
+
+func TestExpireKept_RemovesOnlyOldFiles(t *testing.T) {
+	dir := t.TempDir()
+	parent, err := os.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release(parent)
+	at := node{parent, keptPrefix + "x"}
+	file := filepath.Join(dir, at.name, strings.Repeat("ab", 32))
+	if err := errors.Join(os.Mkdir(filepath.Dir(file), 0o700), os.WriteFile(file, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for _, age := range []time.Duration{keptLifetime - time.Hour, keptLifetime + time.Hour} {
+		err := expireKept(at, time.Now().Add(age))
+		if _, gone := at.stat(); err != nil || (gone != nil) != (age > keptLifetime) {
+			t.Errorf("after %s, stat returns %v, error %v", age, gone, err)
+		}
+	}
+}
+
+func TestLockStaging_RefusesOpenDirectory(t *testing.T) {
+	dir := t.TempDir()
+	parent, err := os.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release(parent)
+	if err := errors.Join(os.Mkdir(dir+"/open", 0o700), os.Chmod(dir+"/open", 0o777)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := lockStaging(node{parent, "open"}); err == nil {
+		t.Error("a directory that others can write to was accepted on a file system with modes")
 	}
 }

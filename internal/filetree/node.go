@@ -2,7 +2,6 @@ package filetree
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"slices"
@@ -34,7 +33,7 @@ func procPath(f *os.File) string { return "/proc/self/fd/" + strconv.Itoa(fd(f))
 // openBeneath opens a path below dir. It fails with ELOOP or ENOTDIR at a symbolic link.
 func openBeneath(dir *os.File, path string, flags int) (*os.File, error) {
 	how := unix.OpenHow{Flags: uint64(flags | unix.O_CLOEXEC), Resolve: unix.RESOLVE_BENEATH | unix.RESOLVE_NO_SYMLINKS}
-	if flags&unix.O_WRONLY != 0 { // files are written only when they are created
+	if flags&(unix.O_WRONLY|unix.O_CREAT) != 0 { // O_WRONLY alone is used only with O_TMPFILE
 		how.Mode = 0o600
 	}
 	for {
@@ -129,44 +128,3 @@ func sumXattrs(all []Xattr) (sum uint64) {
 
 // isProperty reports whether x is a storage setting of btrfs, such as compression.
 func isProperty(x Xattr) bool { return strings.HasPrefix(x.Name, "btrfs.") }
-
-// clearACLs removes the ACLs that n may have inherited.
-func (n node) clearACLs() error {
-	for _, name := range []string{xattrACL, xattrDefaultACL} {
-		err := unix.Lremovexattr(n.path(), name)
-		if err != nil && !errors.Is(err, unix.ENODATA) && !errors.Is(err, unix.EOPNOTSUPP) {
-			return fmt.Errorf("remove inherited ACL: %w", err)
-		}
-	}
-	return nil
-}
-
-// apply gives n the attributes of e and returns the number of extended attributes that the file
-// system does not support. No other user may be able to replace n meanwhile.
-func (n node) apply(e Entry) (unsupported int64, err error) {
-	// The owner comes first, because changing it clears capabilities and the set-uid bit.
-	if err := unix.Fchownat(fd(n.dir), n.name, int(e.UID), int(e.GID), unix.AT_SYMLINK_NOFOLLOW); err != nil {
-		return 0, fmt.Errorf("set owner: %w", err)
-	}
-	if err := n.clearACLs(); err != nil {
-		return 0, err
-	}
-	for _, x := range e.Xattrs {
-		switch err := unix.Lsetxattr(n.path(), x.Name, x.Value, 0); {
-		case errors.Is(err, unix.EOPNOTSUPP), errors.Is(err, unix.EINVAL) && isProperty(x):
-			unsupported++
-		case err != nil:
-			return 0, fmt.Errorf("set attribute %q: %w", x.Name, err)
-		}
-	}
-	times := []unix.Timespec{unix.Timespec(e.Accessed), unix.Timespec(e.Modified)}
-	if err := unix.UtimesNanoAt(fd(n.dir), n.name, times, unix.AT_SYMLINK_NOFOLLOW); err != nil {
-		return 0, fmt.Errorf("set times: %w", err)
-	}
-	if !e.IsSymlink() {
-		if err := unix.Fchmodat(fd(n.dir), n.name, e.Permissions(), 0); err != nil {
-			return 0, fmt.Errorf("set mode: %w", err)
-		}
-	}
-	return unsupported, nil
-}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -20,6 +21,8 @@ const (
 type staging struct {
 	at  node
 	dir *os.File
+
+	ownerless bool // its file system cannot make it private
 }
 
 func newStaging(parent *os.File) (*staging, error) {
@@ -42,8 +45,9 @@ func lockStaging(at node) (*staging, error) {
 		return nil, err
 	}
 	st, err := node{dir, "."}.stat()
-	if err == nil && (int(st.Uid) != os.Geteuid() || st.Mode&0o077 != 0) {
-		err = errors.New("it is not private; the file system must support owners and modes")
+	ownerless := err == nil && !isPrivate(st)
+	if ownerless {
+		err = checkOwnerless(dir)
 	}
 	if err == nil {
 		err = unix.Flock(fd(dir), unix.LOCK_EX|unix.LOCK_NB)
@@ -52,7 +56,16 @@ func lockStaging(at node) (*staging, error) {
 		release(dir)
 		return nil, fmt.Errorf("lock staging directory: %w", err)
 	}
-	return &staging{at, dir}, nil
+	return &staging{at, dir, ownerless}, nil
+}
+
+// checkOwnerless fails if the file system could have made dir private.
+func checkOwnerless(dir *os.File) error {
+	couldBePrivate, err := keepsOwners(dir)
+	if err == nil && couldBePrivate {
+		return errors.New("it is not private")
+	}
+	return err
 }
 
 // content returns the root of the staged tree.
@@ -70,7 +83,7 @@ func (s *staging) remove() error {
 	return nil
 }
 
-// sweepStaging removes the staging directories that a crash left in parent.
+// sweepStaging removes the staging directories that a crash left in parent, and expired kept files.
 func sweepStaging(parent *os.File) error {
 	dir, err := node{parent, "."}.openDir()
 	if err != nil {
@@ -80,6 +93,10 @@ func sweepStaging(parent *os.File) error {
 	names, err := dir.Readdirnames(-1)
 	for _, name := range names {
 		if !strings.HasPrefix(name, stagingPrefix) {
+			continue
+		}
+		if strings.HasPrefix(name, keptPrefix) {
+			err = errors.Join(err, expireKept(node{dir, name}, time.Now()))
 			continue
 		}
 		if _, err := (node{dir, name + "/" + stagedName}).stat(); err != nil {

@@ -74,6 +74,9 @@ func (v *Validator) InFile() bool { return v.last.hasData() && v.offset < v.last
 // SkipFile moves the position past the data of the last entry.
 func (v *Validator) SkipFile() { v.offset = v.last.Size }
 
+// SkipTo moves the position forward within the last entry.
+func (v *Validator) SkipTo(offset int64) { v.offset = max(v.offset, min(offset, v.last.Size)) }
+
 // End checks that the sequence was not empty.
 func (v *Validator) End() error {
 	if v.last.Path == "" {

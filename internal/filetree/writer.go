@@ -1,6 +1,7 @@
 package filetree
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -13,21 +14,30 @@ import (
 
 // Totals counts the work of a Writer.
 type Totals struct {
-	Entries           int64
-	Bytes             int64 // of data, without holes
-	ClonedBytes       int64 // the part of Bytes that shares space with the snapshot
-	UnsupportedXattrs int64 // attributes that the destination cannot store
+	Entries      int64
+	Bytes        int64 // of data, without holes
+	ClonedBytes  int64 // the part of Bytes that shares space with the snapshot
+	ResumedBytes int64 // the part of Bytes that an interrupted restore had kept, with its holes
 }
 
 // Writer is a Sink that restores a tree, whose root is the first entry. The destination does not
 // change before Commit. Untrusted input must pass through a [Validator].
 type Writer struct {
 	Totals
+	Lost Losses
 
 	dest    *Destination
 	root    Entry
 	staging *staging    // nil until it is needed
 	open    []openEntry // the unfinished entries, from the root downwards
+
+	fidelity fidelity
+	renamed  map[string]string // by path, the names that differ in the staged tree
+
+	kept   *Kept // nil if no files are kept
+	scope  string
+	have   int64 // bytes of the last entry
+	reused []ReusedFile
 }
 
 // openEntry is a directory or regular file that is being filled.
@@ -35,17 +45,25 @@ type openEntry struct {
 	Entry
 	file *os.File
 	node node // zero for a file that has no name yet
+
+	kept     node // if set, the file is there, and node is yet to be created
+	isReused bool
 }
 
 // NewWriter returns a writer that replaces dest if it existed when it was opened. The caller must
 // call Close.
 func NewWriter(dest *Destination) (*Writer, error) {
-	return &Writer{dest: dest}, sweepStaging(dest.node.dir)
+	system, err := dest.FileSystem()
+	if err != nil {
+		return nil, err
+	}
+	return &Writer{dest: dest, fidelity: system.fidelity, renamed: map[string]string{}}, sweepStaging(dest.node.dir)
 }
 
 // Entry implements Sink.
 func (w *Writer) Entry(e Entry) error {
 	w.Entries++
+	w.have = 0
 	if w.Entries == 1 {
 		return w.createRoot(e)
 	}
@@ -60,9 +78,9 @@ func (w *Writer) Entry(e Entry) error {
 	return invalid(e.Path, "no parent directory")
 }
 
-func (w *Writer) createRoot(e Entry) (err error) {
+func (w *Writer) createRoot(e Entry) error {
 	w.root = e
-	if e.IsRegular() {
+	if e.IsRegular() && !w.kept.accepts(e) {
 		// A file without a name leaves nothing behind, even after a power failure.
 		file, err := openBeneath(w.dest.node.dir, ".", unix.O_TMPFILE|unix.O_WRONLY)
 		if err == nil {
@@ -72,7 +90,7 @@ func (w *Writer) createRoot(e Entry) (err error) {
 			return err
 		}
 	}
-	if w.staging, err = newStaging(w.dest.node.dir); err != nil {
+	if err := w.openStaging(); err != nil {
 		return err
 	}
 	root := w.staging.content()
@@ -82,10 +100,18 @@ func (w *Writer) createRoot(e Entry) (err error) {
 		if err != nil {
 			return fmt.Errorf("open the new subvolume: %w", err)
 		}
-		w.open = append(w.open, openEntry{e, dir, root})
+		w.open = append(w.open, openEntry{Entry: e, file: dir, node: root})
 		return nil
 	}
 	return w.create(root, e)
+}
+
+func (w *Writer) openStaging() (err error) {
+	w.staging, err = newStaging(w.dest.node.dir)
+	if err == nil && w.staging.ownerless {
+		w.fidelity = ownerless
+	}
+	return err
 }
 
 // DiscardFile removes the regular file that is being filled, which must not be the root.
@@ -94,7 +120,8 @@ func (w *Writer) DiscardFile() error {
 	w.open = w.open[:len(w.open)-1]
 	w.Entries--
 	release(last.file)
-	return os.NewSyscallError("unlink", unix.Unlinkat(fd(last.node.dir), last.node.name, 0))
+	at := cmp.Or(last.kept, last.node)
+	return os.NewSyscallError("unlink", unix.Unlinkat(fd(at.dir), at.name, 0))
 }
 
 // OpenStaged returns a destination inside a finished tree, for additions before Commit.
@@ -104,52 +131,100 @@ func (w *Writer) OpenStaged(name string) (*Destination, error) {
 		return nil, err
 	}
 	defer release(root)
-	rel, _ := Rel(w.root.Path, name)
-	return OpenDestination(root, rel)
+	return OpenDestination(root, w.stagedPath(name))
 }
 
-func (w *Writer) create(n node, e Entry) (err error) {
-	var file *os.File
+func (w *Writer) create(n node, e Entry) error {
 	switch {
 	case e.HardLink != "":
-		return w.link(n, e.HardLink)
+		return w.link(n, e)
+	case w.kept.accepts(e):
+		return w.createKept(n, e)
 	case e.IsRegular():
-		file, err = openBeneath(n.dir, n.name, unix.O_CREAT|unix.O_EXCL|unix.O_WRONLY)
+		return w.createFile(n, e)
 	case e.IsDir():
-		if err = unix.Mkdirat(fd(n.dir), n.name, 0o700); err == nil {
-			file, err = n.openDir()
-		}
-	case e.IsSymlink():
-		err = unix.Symlinkat(e.Target, fd(n.dir), n.name)
-	default:
-		err = unix.Mknodat(fd(n.dir), n.name, e.format()|0o600, int(e.Device))
+		return w.createDir(n, e)
 	}
+	return w.createSpecial(n, e)
+}
+
+func (w *Writer) createFile(n node, e Entry) error {
+	var file *os.File
+	n, err := w.place(n, e, func(n node) (err error) {
+		file, err = openBeneath(n.dir, n.name, unix.O_CREAT|unix.O_EXCL|unix.O_WRONLY)
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("create %s: %w", e.Path, err)
 	}
-	if file == nil {
-		return w.apply(n, e)
-	}
-	w.open = append(w.open, openEntry{e, file, n})
+	w.open = append(w.open, openEntry{Entry: e, file: file, node: n})
 	return nil
 }
 
-func (w *Writer) link(n node, existing string) error {
-	rel, _ := Rel(w.root.Path, existing)
+func (w *Writer) createDir(n node, e Entry) error {
+	n, err := w.place(n, e, func(n node) error { return unix.Mkdirat(fd(n.dir), n.name, 0o700) })
+	if err != nil {
+		return fmt.Errorf("create %s: %w", e.Path, err)
+	}
+	dir, err := n.openDir()
+	if err != nil {
+		return fmt.Errorf("create %s: %w", e.Path, err)
+	}
+	w.open = append(w.open, openEntry{Entry: e, file: dir, node: n})
+	return nil
+}
+
+// createSpecial creates a symbolic link, device, FIFO or socket.
+func (w *Writer) createSpecial(n node, e Entry) error {
+	n, err := w.place(n, e, func(n node) error {
+		switch {
+		case e.IsSymlink():
+			return unix.Symlinkat(e.Target, fd(n.dir), n.name)
+		case w.fidelity == ownerless: // everyone could use a device
+			return unix.EPERM
+		}
+		err := unix.Mknodat(fd(n.dir), n.name, e.format()|0o600, int(e.Device))
+		// exfat-fuse creates a regular file instead, which the kernel reports as an I/O error.
+		if w.fidelity != exact && errors.Is(err, unix.EIO) && unix.Unlinkat(fd(n.dir), n.name, 0) == nil {
+			return unix.EPERM
+		}
+		return err
+	})
+	switch {
+	case w.fidelity.tolerates(err) && e.Path == w.root.Path:
+		return ErrCannotStore
+	case w.fidelity.tolerates(err):
+		w.Entries--
+		w.Lost.Omitted.add(onePath(e.Path))
+		return nil
+	case err != nil:
+		return fmt.Errorf("create %s: %w", e.Path, err)
+	}
+	return w.apply(n, e)
+}
+
+func (w *Writer) link(n node, e Entry) error {
+	rel := w.stagedPath(e.HardLink)
 	dir, err := openBeneath(w.open[0].file, path.Dir(rel), unix.O_DIRECTORY)
 	if err != nil {
 		return err
 	}
 	defer release(dir)
-	return os.NewSyscallError("link", unix.Linkat(fd(dir), path.Base(rel), fd(n.dir), n.name, 0))
+	existing := node{dir, path.Base(rel)}
+	_, err = w.place(n, e, func(n node) error { return unix.Linkat(fd(dir), existing.name, fd(n.dir), n.name, 0) })
+	wasOmitted := w.fidelity != exact && errors.Is(err, unix.ENOENT)
+	if w.fidelity.tolerates(err) || wasOmitted {
+		return w.copyInsteadOfLink(n, existing, e)
+	}
+	return os.NewSyscallError("link", err)
 }
 
 func (w *Writer) apply(n node, e Entry) error {
-	unsupported, err := n.apply(e)
+	lost, err := n.apply(e, w.fidelity)
 	if err != nil {
 		return fmt.Errorf("%s: %w", e.Path, err)
 	}
-	w.UnsupportedXattrs += unsupported
+	w.Lost.Add(lost)
 	return nil
 }
 
@@ -182,17 +257,21 @@ func (w *Writer) finishLast() (err error) {
 			return err
 		}
 	}
-	if last.node.dir == nil {
-		if last.node, err = w.stageUnnamed(last.file); err != nil {
-			return err
-		}
+	switch {
+	case last.kept.dir != nil:
+		last.node, err = w.stageKept(last)
+	case last.node.dir == nil:
+		last.node, err = w.stageUnnamed(last.file)
+	}
+	if err != nil {
+		return err
 	}
 	if err := w.apply(last.node, last.Entry); err != nil || len(w.open) > 0 {
 		return err
 	}
 	// The tree must be durable before it replaces anything.
 	if last.IsDir() {
-		return os.NewSyscallError("syncfs", unix.Syncfs(fd(last.file)))
+		return w.syncTree(last.file)
 	}
 	return last.file.Sync()
 }
@@ -201,7 +280,7 @@ func (w *Writer) stageUnnamed(file *os.File) (n node, err error) {
 	if err := file.Sync(); err != nil { // the slow part happens while a crash still leaves nothing
 		return node{}, err
 	}
-	if w.staging, err = newStaging(w.dest.node.dir); err != nil {
+	if err := w.openStaging(); err != nil {
 		return node{}, err
 	}
 	n = w.staging.content()

@@ -176,6 +176,8 @@ type FileRestore struct {
 	ClonedBytes int64    `json:"cloned_bytes"` // the part of DoneBytes that was reflinked
 	Warnings    []string `json:"warnings,omitempty"`
 
+	ResumedBytes int64 `json:"resumed_bytes,omitempty"` // the part of DoneBytes that an interrupted restore had fetched
+
 	Unchanged     bool   `json:"unchanged,omitempty"`      // the live file is the only version, so nothing was written
 	SavedSnapshot string `json:"saved_snapshot,omitempty"` // has To as it was before it was overwritten
 

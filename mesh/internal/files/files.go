@@ -61,7 +61,7 @@ func (svc *Service) Browse(ctx context.Context, use func(*browse.Browser) error)
 	if err := c.load(ctx); err != nil {
 		return err
 	}
-	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone())}
+	b := &browse.Browser{Shares: c.shares(), Root: control.IsRoot(ctx), Now: svc.Now().In(svc.Zone()), Sandbox: sandbox()}
 	b.Save = func(ctx context.Context, name string) (string, error) { return c.save(ctx, name, undoTime) }
 	b.SaveResult = func(ctx context.Context, name string) error {
 		_, err := c.save(ctx, name, repairTime)

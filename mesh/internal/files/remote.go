@@ -33,7 +33,7 @@ type remoteStore struct {
 
 func (svc *Service) remoteLocation(holder certs.ID, replica replicaRef) browse.Location {
 	peer := state.Peer{ID: holder, Name: svc.Peers.NameOf(holder)}
-	location := browse.Location{Appliance: peer.Name, Pool: replica.Pool}
+	location := browse.Location{Appliance: peer.Name, Pool: replica.Pool, Remote: true}
 	if !svc.Members.Has(holder) {
 		location.Err = errors.New("the appliance is no longer a member")
 		location.Extent.Empty = true // it will never be searched again
