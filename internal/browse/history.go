@@ -113,6 +113,9 @@ type snapshot struct {
 	holders []*holder // cheapest first
 }
 
+// isUnfinished reports whether s may mix two states of the share. Only its name selects it.
+func (s *snapshot) isUnfinished() bool { return s.record.Provenance.Unfinished }
+
 func newestFirst(a, b *snapshot) int { return cmp.Compare(a.age, b.age) }
 
 // withHistory calls use with the history of a path, and then reports the gaps in it.
@@ -186,10 +189,14 @@ func (h *history) choose(text string) (*snapshot, error) {
 	if len(h.snapshots) == 0 {
 		return nil, h.notFound()
 	}
-	if isLatest(text) {
-		return h.snapshots[0], nil
+	finished := h.finishedSnapshots()
+	if len(finished) == 0 {
+		return nil, onlyUnfinished(h.subject(), h.snapshots[0])
 	}
-	byTime := slices.SortedStableFunc(slices.Values(h.snapshots), func(a, b *snapshot) int { return b.taken.Compare(a.taken) })
+	if isLatest(text) {
+		return finished[0], nil
+	}
+	byTime := slices.SortedStableFunc(slices.Values(finished), func(a, b *snapshot) int { return b.taken.Compare(a.taken) })
 	i := slices.IndexFunc(byTime, func(s *snapshot) bool { return !s.taken.After(limit) })
 	if i < 0 || snapshotName.MatchString(text) {
 		local := func(s *snapshot) string { return s.taken.In(h.browser.Now.Location()).Format(time.DateTime) }
@@ -198,6 +205,11 @@ func (h *history) choose(text string) (*snapshot, error) {
 		return nil, fail.NoSnapshotAt(text, span)
 	}
 	return byTime[i], nil
+}
+
+// finishedSnapshots returns the snapshots that may be restored without being named, newest first.
+func (h *history) finishedSnapshots() []*snapshot {
+	return slices.DeleteFunc(slices.Clone(h.snapshots), (*snapshot).isUnfinished)
 }
 
 // named returns the snapshot that has a name in one of its holders, or nil.

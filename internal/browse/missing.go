@@ -42,7 +42,7 @@ func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile)
 	snapshots := []*snapshot{r.root.snapshot}
 	parts := r.parts
 	if req.At == "" {
-		snapshots = h.snapshots
+		snapshots = h.finishedSnapshots()
 		parts = h.parts(snapshots, true, nesting.Options{AcceptDamage: true})
 		parts = append(slices.Clone(r.parts), parts...) // a part can have snapshots that are newer than the share's
 	}

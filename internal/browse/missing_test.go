@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
 
@@ -110,5 +111,24 @@ func TestRestore_ExistingFolderHintsAtMissingFiles(t *testing.T) {
 	err := f.restore(t.Context(), control.RestoreFile{Path: "photos/a b"})
 	if err == nil || !strings.HasPrefix(control.AsError(err).Hints[0], "sudo btrmesh restore 'photos/a b'") {
 		t.Errorf("error: %+v", err)
+	}
+}
+
+func TestRestore_UsesUnfinishedSnapshotOnlyByName(t *testing.T) {
+	f := newFixture(t, "echo whole >file", "echo mixed | tee file stray")
+	f.setProvenance(1, model.Provenance{Unfinished: true})
+	for at, want := range map[string]string{"": "whole", "latest": "whole", "2026-12-03": "whole", "20261202T120000Z": "mixed"} {
+		err := f.restore(t.Context(), control.RestoreFile{Path: "photos/file", At: at})
+		if got := f.shell(f.share, "cat file; rm file"); err != nil || got != want {
+			t.Errorf("at %q: restored %q, %v", at, got, err)
+		}
+	}
+	err := f.restore(t.Context(), control.RestoreFile{Path: "photos/stray"})
+	if err == nil || !strings.Contains(control.AsError(err).Text(), "--at 20261202T120000Z") {
+		t.Errorf("a file that only the unfinished snapshot has: %v", err)
+	}
+	err = f.restore(t.Context(), control.RestoreFile{Path: "photos", Missing: true})
+	if got := f.shell(f.share, "ls; cat file"); err != nil || got != "file whole" {
+		t.Errorf("the missing files are %q, %v", got, err)
 	}
 }

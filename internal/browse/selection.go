@@ -38,7 +38,14 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 	if err != nil {
 		return tree{}, err
 	}
+	if !h.isName(at) {
+		all = slices.DeleteFunc(all, func(s sighting) bool { return s.snapshot.isUnfinished() })
+	}
+	if len(all) == 0 {
+		return tree{}, onlyUnfinished(h.subject(), chosen.snapshot)
+	}
 	if at == "" {
+		h.needChoice(at, all[0].snapshot)
 		all = all[h.newestUnsaved(all):]
 		chosen = all[0]
 	}
@@ -76,6 +83,12 @@ func (h *history) selectTree(ctx context.Context, at string, accept tolerance) (
 		t.contents[p] = content
 	}
 	return t, nil
+}
+
+// onlyUnfinished returns the error for a path that no snapshot but an unfinished one has.
+func onlyUnfinished(subject string, s *snapshot) *control.Error {
+	return control.Errorf(control.CodeFileNotFound, "%s is only in snapshot %s, which was taken during an unfinished rollback.",
+		subject, s.name).Hint(shell.Command("--at %s  # to use that snapshot anyway", s.name))
 }
 
 // refuseUncertain returns the error for a request that must not proceed with a snapshot that may be the wrong one.

@@ -41,7 +41,7 @@ func (s selection) previousVersion(ctx context.Context) *snapshot {
 	h := s.history
 	isSelected := func(one sighting) bool { return one.snapshot == s.root.snapshot }
 	for _, v := range h.mergeEqual(ctx, groupIdentical(h.stat(ctx, StatQuery{Path: h.path}, (*holder).has))) {
-		if !slices.ContainsFunc(v, isSelected) && v[0].snapshot.age > s.root.snapshot.age {
+		if !slices.ContainsFunc(v, isSelected) && v[0].snapshot.age > s.root.snapshot.age && !v[0].snapshot.isUnfinished() {
 			return v[0].snapshot
 		}
 	}
@@ -82,7 +82,7 @@ func (t tree) checkDiffers(ctx context.Context, dest destination, req control.Re
 // the newest earlier snapshot that may change something, or nil.
 func (t tree) compareDir(ctx context.Context) (unchanged bool, previous *snapshot, err error) {
 	h := t.history
-	earlier := slices.Clone(h.snapshots[slices.Index(h.snapshots, t.root.snapshot)+1:])
+	earlier := slices.DeleteFunc(slices.Clone(h.snapshots[slices.Index(h.snapshots, t.root.snapshot)+1:]), (*snapshot).isUnfinished)
 	for _, content := range t.contents {
 		if content.history.share.Dir == "" {
 			return false, nil, nil
