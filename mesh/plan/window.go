@@ -120,6 +120,12 @@ func (h Hours) At(now time.Time, zone *time.Location) Allowance {
 	return Allowance{Until: until, Reason: "paused until " + until.In(zone).Format("15:04")}
 }
 
+// LimitAt returns the bandwidth limit at now in zone. A closed window without an outside rate does not lower it,
+// because that pauses runs but not restores.
+func (h Hours) LimitAt(now time.Time, zone *time.Location) int64 {
+	return cmp.Or(h.At(now, zone).Limit, h.Limit)
+}
+
 // HoursOf returns the Hours for the given settings. It ignores an invalid window.
 func HoursOf(s control.TaskSettings) Hours {
 	w, err := ParseWindow(s.Window)

@@ -155,3 +155,19 @@ func TestHours(t *testing.T) {
 		}
 	}
 }
+
+func TestHours_LimitAtAppliesOutsideRate(t *testing.T) {
+	window, err := ParseWindow("22:00-06:00")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		hour          int
+		outside, want int64
+	}{{23, 0, 500}, {23, 100, 500}, {12, 0, 500}, {12, 100, 100}} {
+		hours := Hours{Limit: 500, Window: window, Outside: c.outside}
+		if got := hours.LimitAt(time.Date(2026, 12, 1, c.hour, 0, 0, 0, time.UTC), time.UTC); got != c.want {
+			t.Errorf("at %d:00 with outside=%d, the limit is %d, want %d", c.hour, c.outside, got, c.want)
+		}
+	}
+}

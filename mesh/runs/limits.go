@@ -11,8 +11,8 @@ import (
 )
 
 // Limits holds the bandwidth limits of outgoing runs: one per task, and one per target that all
-// runs to that target share. Changes apply to active runs immediately. It is safe for concurrent
-// use, and the zero value limits nothing.
+// runs to that target share. Restores and repairs use them too. Changes apply to active runs immediately.
+// It is safe for concurrent use, and the zero value limits nothing.
 type Limits struct{ all sync.Map } // *rate.Limiter by the name of a task, or the ID of a target
 
 // Task returns the limiter of a task, which is initially unlimited.
@@ -58,4 +58,22 @@ func (l *Limits) Load(tx *state.Tx) error {
 // Lowest returns the lower of a run's task and target limits, in bytes per second; 0 means unlimited.
 func (l *Limits) Lowest(rec state.Run) int64 {
 	return BytesOf(min(l.Task(rec.Task).Limit(), l.Peer(rec.Peer).Limit()))
+}
+
+// Between returns the limiters for a restore or repair between this appliance and a peer. task names the task of
+// this appliance that writes the replica, or is "".
+func (l *Limits) Between(peer certs.ID, task string) []*rate.Limiter {
+	if task == "" {
+		return []*rate.Limiter{l.Peer(peer)}
+	}
+	return []*rate.Limiter{l.Peer(peer), l.Task(task)}
+}
+
+// LowestBetween returns the lowest of the limits of Between in bytes per second; 0 means unlimited.
+func (l *Limits) LowestBetween(peer certs.ID, task string) int64 {
+	lowest := rate.Inf
+	for _, limiter := range l.Between(peer, task) {
+		lowest = min(lowest, limiter.Limit())
+	}
+	return BytesOf(lowest)
 }

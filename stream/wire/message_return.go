@@ -17,8 +17,9 @@ type Return struct {
 	Increment bool `cbor:"5,keyasint,omitempty"`
 
 	// Older releases ignore these fields.
-	Origin btrfs.UUID `cbor:"6,keyasint,omitzero"` // selects the snapshot instead of its name
-	Source certs.ID   `cbor:"7,keyasint,omitzero"` // the relay that wrote the replica; zero: the requester
+	Origin btrfs.UUID `cbor:"6,keyasint,omitzero"`  // selects the snapshot instead of its name
+	Source certs.ID   `cbor:"7,keyasint,omitzero"`  // the relay that wrote the replica; zero: the requester
+	Limit  int64      `cbor:"8,keyasint,omitempty"` // bytes per second on the wire; 0: none
 }
 
 // Returned is the body of the answer to QueryReturn.

@@ -19,6 +19,7 @@ import (
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
+	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream"
 )
@@ -31,6 +32,7 @@ type Deps struct {
 	Store   *state.Store
 	Pools   *pools.Set
 	Members *membership.Registry
+	Limits  *runs.Limits
 	Peers   *peers.Set
 	Net     *stream.Endpoint
 	Contact *contact.Service

@@ -188,7 +188,7 @@ func (c *shareIndex) locationsOf(ctx context.Context, s *ownShare) []browse.Loca
 		if t.Target == c.Me {
 			local = append(local, withExtent(c.replicaLocation(ctx, ref), extent))
 		} else {
-			remote = append(remote, withExtent(c.remoteLocation(t.Target, ref), extent))
+			remote = append(remote, withExtent(c.remoteLocation(t.Target, ref, t.Name), extent))
 		}
 	}
 	for _, relayed := range inv.CopiesOf(s.UUID) {
@@ -249,7 +249,11 @@ func (c *shareIndex) locationOf(ctx context.Context, replica inventory.Copy) bro
 	if replica.ID.Holder == c.Me {
 		return c.replicaLocation(ctx, ref)
 	}
-	return c.remoteLocation(replica.ID.Holder, ref)
+	writer, _ := c.Inventory.Current().Writer(replica.Route())
+	if replica.ID.Source != c.Me {
+		writer.Name = ""
+	}
+	return c.remoteLocation(replica.ID.Holder, ref, writer.Name)
 }
 
 func (c *shareIndex) replicaLocation(ctx context.Context, ref replicaRef) browse.Location {

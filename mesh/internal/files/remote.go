@@ -7,6 +7,8 @@ import (
 	"io"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/browse"
@@ -27,11 +29,13 @@ var errUnexpected = fmt.Errorf("%w: the answer does not fit the request", filetr
 // The entries and chunks of Read are left to a filetree.Validator.
 type remoteStore struct {
 	replica  replicaRef
+	limits   []*rate.Limiter             // apply to file data, not to lists
 	reach    func(context.Context) error // fails quickly if the peer is offline
 	exchange func(ctx context.Context, request []byte, read func(io.Reader) error) error
 }
 
-func (svc *Service) remoteLocation(holder certs.ID, replica replicaRef) browse.Location {
+// remoteLocation returns a replica on a member. task names the task of this appliance that writes it, or is "".
+func (svc *Service) remoteLocation(holder certs.ID, replica replicaRef, task string) browse.Location {
 	peer := state.Peer{ID: holder, Name: svc.Peers.NameOf(holder)}
 	location := browse.Location{Appliance: peer.Name, Pool: replica.Pool, Remote: true}
 	if !svc.Members.Has(holder) {
@@ -40,7 +44,7 @@ func (svc *Service) remoteLocation(holder certs.ID, replica replicaRef) browse.L
 		return location
 	}
 	location.Store = &remoteStore{
-		replica: replica,
+		replica: replica, limits: svc.Limits.Between(holder, task),
 		reach: func(ctx context.Context) error {
 			_, err := svc.Contact.Ping(ctx, peer)
 			return err
@@ -59,6 +63,9 @@ func (r *remoteStore) call(ctx context.Context, req request, handle func(record)
 		return err
 	}
 	return r.exchange(ctx, encoded, func(response io.Reader) error {
+		if req.Read != nil {
+			response = pacedReader(ctx, response, r.limits)
+		}
 		total := 0
 		return readResponse(response, func(rec record, size int) error {
 			total += size

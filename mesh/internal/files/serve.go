@@ -34,6 +34,9 @@ func (svc *Service) ServeFiles(ctx context.Context, peer certs.ID, encoded []byt
 	if svc.serving.Add(1) > maxServing {
 		return &wire.Refusal{Code: wire.Busy, Text: "too many files are being read"}
 	}
+	if req.Read != nil {
+		response = pacedWriter{ctx, response, svc.Limits.Between(peer, "")}
+	}
 	return writeResponse(response, func(out recordWriter) error {
 		if on, err := svc.Store.ServiceOn(); err != nil || !on {
 			return cmp.Or(err, errors.New("its replication service is off"))

@@ -61,6 +61,9 @@ func (svc *Service) request(ctx context.Context, ask asker, order Order) (wire.R
 	if from.ID.Source != svc.Me {
 		req.Source = from.ID.Source
 	}
+	if from.ID.Holder != svc.Me {
+		req.Limit = svc.Limits.LowestBetween(from.ID.Holder, svc.ownTask(order.Replica))
+	}
 	body, err := wire.BodyOf(req)
 	if err != nil {
 		return wire.Returned{}, fmt.Errorf("encode the request for %s: %w", order.Name, err)
@@ -85,6 +88,14 @@ func (svc *Service) request(ctx context.Context, ask asker, order Order) (wire.R
 		return wire.Returned{}, errors.Join(other, ErrNoSnapshot)
 	}
 	return coming, nil
+}
+
+// ownTask returns the name of the task of this appliance that writes a replica, or "".
+func (svc *Service) ownTask(r Replica) string {
+	if r.Copy.ID.Source != svc.Me {
+		return ""
+	}
+	return r.Task.Name
 }
 
 // While a requested snapshot is not arriving, the holder is asked for the reason

@@ -118,6 +118,7 @@ type Deps struct {
 	Store     *state.Store
 	Pools     *pools.Set
 	Runs      *runs.Set
+	Limits    *runs.Limits
 	Peers     *peers.Set
 	Net       *stream.Endpoint
 	Contact   *contact.Service

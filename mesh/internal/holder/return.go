@@ -147,6 +147,7 @@ func (svc *Service) returnTask(ctx context.Context, requester certs.ID, r wire.R
 			t.TargetDisk = v.UUID
 		}
 		t.EverySeconds = setting.MaxEverySeconds
+		t.LimitBytesPerSecond = max(r.Limit, 0)
 		t.KeepSource = 1
 		t.KeepTarget = "last=1"
 		return t, nil

@@ -137,7 +137,8 @@ func New(a Appliance) *Set {
 		Relieve: func(ctx context.Context, pool *pools.Pool) (target.Relief, bool) { return s.Space.Relieve(ctx, pool) },
 	})
 	s.Holders = holder.New(holder.Deps{
-		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
+		Limits: a.Limits,
+		Me:     a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
 		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Expected: expected,
 	})
 	s.View = view.New(view.Deps{
@@ -169,11 +170,13 @@ func New(a Appliance) *Set {
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space,
 	})
 	s.Verify = verify.New(verify.Deps{
-		Me: a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Net: a.Net,
+		Limits: a.Limits,
+		Me:     a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Gate: gate,
 	})
 	s.Files = files.New(files.Deps{
-		Me: a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
+		Limits: a.Limits,
+		Me:     a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead, Save: s.Snapshots.SaveForUndo,
 	})
 	s.Storage = storage.New(storage.Deps{

@@ -44,9 +44,10 @@ func (svc *Service) Schedule(ctx context.Context) error {
 		for _, step := range steps {
 			if step.Kind == plan.Pause {
 				svc.pause(step)
-			} else {
-				runs.SetRate(svc.Limits.Task(step.Task), step.Limit)
 			}
+		}
+		for _, t := range view.Tasks { // also idle ones, whose limits apply to restores and repairs
+			runs.SetRate(svc.Limits.Task(t.Name), t.Hours.LimitAt(now, view.Zone))
 		}
 		if wasPlacing || svc.Placing.Load() { // the view may have only some of the new tasks
 			steps = slices.DeleteFunc(slices.Clone(steps), tasks.isNewlyPlaced)

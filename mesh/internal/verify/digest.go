@@ -57,7 +57,7 @@ func (svc *Service) TellDigests(ctx context.Context, peer certs.ID, q wire.Diges
 			}
 			defer root.Close() //nolint:errcheck // opened for reading
 			if len(q.File) > 0 {
-				return sendPieces(root, q, send)
+				return sendPieces(root, q, svc.paced(ctx, peer, t.Name, send))
 			}
 			return svc.sendDigests(ctx, digest.New(root, 0), q, send)
 		}

@@ -4,15 +4,34 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 
 	"btrmesh/btrfs/digest"
+	"btrmesh/certs"
+	"btrmesh/stream/transfer"
 	"btrmesh/stream/wire"
 )
 
 // errOldSource means that the source does not know wire.DigestQuery.File.
 var errOldSource = errors.New("the source cannot send parts of files")
+
+// paced returns pass, slowed so that the data of a repair obeys the bandwidth limits for a peer and a task.
+func (svc *Service) paced(ctx context.Context, peer certs.ID, task string, pass func(wire.Digests) error) func(wire.Digests) error {
+	if peer == svc.Me {
+		return pass
+	}
+	return func(d wire.Digests) error {
+		if d.Part == nil {
+			return pass(d)
+		}
+		if _, err := transfer.Paced(ctx, io.Discard, svc.Limits.Between(peer, task), d.Part.Data); err != nil {
+			return err
+		}
+		return pass(d)
+	}
+}
 
 // sendPieces sends the pieces of a file that differ from the target's, except those that are unreadable
 // here too.

@@ -44,6 +44,7 @@ type Deps struct {
 	Pools   *pools.Set
 	Catalog *catalog.Catalog
 	Runs    *runs.Set
+	Limits  *runs.Limits
 	Peers   *peers.Set
 	Net     *stream.Endpoint
 	Contact *contact.Service
@@ -275,12 +276,17 @@ func (svc *Service) newComparison(r inventory.Replica, root *os.File) *compariso
 	newest := r.Newest()
 	c := &comparison{tree: digest.New(root, newest.Stubs), of: wire.DigestQuery{Share: r.Share, Snapshot: newest.Snapshot}}
 	c.ask = func(ctx context.Context, q wire.DigestQuery, hear func(wire.Digests) error) error {
-		if r.ID.Source == svc.Me { // a copy on another disk
-			return svc.TellDigests(ctx, r.ID.Source, q, hear)
-		}
-		return svc.Net.Digests(ctx, r.ID.Source, q, hear)
+		return svc.AskSource(ctx, r.ID.Source, q, hear)
 	}
 	return c
+}
+
+// AskSource requests digests or pieces of a file from the source of a replica, and calls hear with each message.
+func (svc *Service) AskSource(ctx context.Context, source certs.ID, q wire.DigestQuery, hear func(wire.Digests) error) error {
+	if source == svc.Me { // a copy on another disk
+		return svc.TellDigests(ctx, source, q, hear)
+	}
+	return svc.Net.Digests(ctx, source, q, svc.paced(ctx, source, "", hear))
 }
 
 func (svc *Service) runComparison(ctx context.Context, r inventory.Replica, c *comparison) error {
