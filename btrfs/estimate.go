@@ -8,7 +8,23 @@ import (
 // Bytes implements Plan.
 func (s *sendPlan) Bytes(ctx context.Context) (bytes int64, err error) {
 	defer wrapError("estimate", s.sub.UUID.String(), &err)
-	t := sizeEstimator{since: s.since(), encoded: s.flags&sendCompressed != 0, seen: make([]uint64, seenExtents)}
+	if !s.surveyFollowsChange() {
+		return s.estimate(ctx)
+	}
+	found, err := s.survey(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return found.bytes, nil
+}
+
+func (s *sendPlan) newEstimator() *sizeEstimator {
+	return &sizeEstimator{since: s.since(), encoded: s.isEncoded(), seen: make([]uint64, seenExtents)}
+}
+
+// estimate reads only the leaves that are newer than the parent. The subvolume may be writable.
+func (s *sendPlan) estimate(ctx context.Context) (bytes int64, err error) {
+	t := s.newEstimator()
 	err = s.walk(ctx, t.since, func(it item) error {
 		t.add(it)
 		return nil
@@ -120,5 +136,6 @@ func (p *Pool) Estimate(ctx context.Context, share Share, parent UUID) (int64, e
 			return 0, err
 		}
 	}
-	return plan.Bytes(ctx)
+	bytes, err := plan.estimate(ctx)
+	return bytes, fail("estimate", share.UUID.String(), err)
 }

@@ -1,6 +1,7 @@
 package btrfs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -24,13 +25,10 @@ type readahead struct {
 	snapshot *os.File
 	tree     uint64 // subvolume ID of snapshot
 	since    uint64 // first transaction after the parent; 0 for a full send
-	encoded  bool   // compressed extents are sent as stored, bypassing the page cache
 	sent     *progress
 
-	created uint64      // transaction that created the current inode
-	queue   []fileRange // prefetched ranges that are not yet sent
-	bytes   int64       // total length of the ranges in queue
-	stopped bool        // prefetching failed or the send ended
+	queue []fileRange // prefetched ranges that are not yet sent
+	bytes int64       // total length of the ranges in queue
 
 	path  string // last path seen in an incremental stream
 	inode uint64 // inode at path; 0 if the snapshot has no such path
@@ -39,6 +37,7 @@ type readahead struct {
 // fileRange is a byte range of a file. Consecutive ranges of one file share a descriptor.
 type fileRange struct {
 	inode          uint64
+	created        uint64 // transaction that created the inode
 	offset, length int64
 	fd             int
 }
@@ -50,21 +49,77 @@ const (
 	maxRangeBytes  = 1 << 20 // bytes read at once
 )
 
-// add prefetches the data of the next tree item, blocking while the queue is full. ctx must be
-// canceled when the send ends.
-func (r *readahead) add(ctx context.Context, it item) {
+// dataFinder picks the ranges that SEND reads through the page cache from tree items, which must come in key order.
+type dataFinder struct {
+	since   uint64 // first transaction after the parent; 0 for a full send
+	encoded bool   // compressed extents are sent as stored, bypassing the page cache
+	created uint64 // transaction that created the current inode
+}
+
+func (s *sendPlan) newDataFinder() *dataFinder {
+	return &dataFinder{since: s.since(), encoded: s.isEncoded()}
+}
+
+// next returns the range of the next item, if it has one.
+func (f *dataFinder) next(it item) (fileRange, bool) {
 	if i, ok := inodeItemOf(it); ok {
-		r.created = i.created
+		f.created = i.created
 	}
 	e, ok := fileExtentOf(it)
 	hasBlocks := ok && e.kind == extentRegular && e.disk != 0
-	bypassesCache := e.compressed && r.encoded
-	if !hasBlocks || e.generation < r.since || bypassesCache {
-		return
+	bypassesCache := e.compressed && f.encoded
+	if !hasBlocks || e.generation < f.since || bypassesCache {
+		return fileRange{}, false
 	}
-	for at, end := int64(e.offset), int64(e.offset+e.length); at < end && !r.stopped; at += maxRangeBytes {
-		r.stopped = r.read(ctx, fileRange{inode: it.id, offset: at, length: min(maxRangeBytes, end-at)}) != nil
+	return fileRange{inode: it.id, created: f.created, offset: int64(e.offset), length: int64(e.length)}, true
+}
+
+// prefetchesFromSurvey reports whether the survey is likely to be short enough to wait for.
+func (s *sendPlan) prefetchesFromSurvey() bool { return s.parent.ID != 0 && s.surveyFollowsChange() }
+
+// prefetch stays ahead of the send until ctx is cancelled, which the caller must do when the send ends.
+func (s *sendPlan) prefetch(ctx context.Context, sent *progress) {
+	ahead := &readahead{snapshot: s.snapshot, tree: s.sub.ID, since: s.since(), sent: sent}
+	defer ahead.close()
+	_ = s.eachExtent(ctx, func(extent fileRange) error { return ahead.add(ctx, extent) }) // a failure only costs time
+	<-ctx.Done()                                                                          // keep the prefetched data
+}
+
+// eachExtent visits the ranges that SEND will read, in its order.
+func (s *sendPlan) eachExtent(ctx context.Context, visit func(fileRange) error) error {
+	found := &survey{}
+	if s.prefetchesFromSurvey() {
+		var err error
+		if found, err = s.survey(ctx); err != nil {
+			return err
+		}
 	}
+	if !found.listsAll {
+		reads := s.newDataFinder()
+		return s.walk(ctx, reads.since, func(it item) error {
+			if extent, ok := reads.next(it); ok {
+				return visit(extent)
+			}
+			return nil
+		})
+	}
+	for _, extent := range found.extents {
+		if err := cmp.Or(context.Cause(ctx), visit(extent)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add prefetches an extent, blocking while the queue is full.
+func (r *readahead) add(ctx context.Context, extent fileRange) error {
+	for end := extent.offset + extent.length; extent.offset < end; extent.offset += maxRangeBytes {
+		extent.length = min(maxRangeBytes, end-extent.offset)
+		if err := r.read(ctx, extent); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *readahead) read(ctx context.Context, p fileRange) error {
@@ -84,7 +139,7 @@ func (r *readahead) read(ctx context.Context, p fileRange) error {
 		p.fd = r.queue[n-1].fd
 	} else {
 		var err error
-		if p.fd, err = openInode(r.snapshot, r.tree, p.inode, r.created, unix.O_RDONLY); err != nil {
+		if p.fd, err = openInode(r.snapshot, r.tree, p.inode, p.created, unix.O_RDONLY); err != nil {
 			return err
 		}
 	}

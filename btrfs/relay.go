@@ -14,54 +14,26 @@ import (
 	"btrmesh/btrfs/sendstream"
 )
 
-// relay copies the stream from r to w. A concurrent walk of the items newer than the parent runs
-// slightly ahead of SEND. It prefetches file data and finds the file tails that SEND omits.
+// relay copies the stream from r to w. Meanwhile it prefetches file data, and finds the file tails that SEND omits.
 func (s *sendPlan) relay(ctx context.Context, w io.Writer, r io.Reader, sent *progress) (sendstream.Stats, error) {
-	info, err := readFSInfo(s.snapshot)
-	if err != nil {
-		return sendstream.Stats{}, err
-	}
-	lost := &tails{fs: s.snapshot, since: s.ownLeaf, sector: uint64(info.sectorSize)}
 	orphaned := &orphans{snapshot: s.snapshot, left: map[string]bool{}}
-	from, encoded := s.since(), s.flags&sendCompressed != 0
-	ahead := &readahead{snapshot: s.snapshot, tree: s.sub.ID, since: from, encoded: encoded, sent: sent}
-	isIncremental := s.parentDir != nil
-	grown := &regrown{
-		snapshot: s.snapshot, parent: cursor{subvolume: s.parentDir, readAhead: s.ownLeaf == 0}, since: s.ownLeaf, sector: lost.sector,
-		omitted: map[uint64][]byteSpan{},
-	}
-	if encoded || isIncremental {
-		from = min(from, s.ownLeaf) // any leaf not shared with the parent may have an omitted tail
-	}
-
+	var beside sync.WaitGroup
+	defer beside.Wait()
 	ctx, stop := context.WithCancel(ctx)
-	reading, atEnd := context.WithCancel(ctx)
-	walked := make(chan error, 1)
-	var walker sync.WaitGroup
-	walker.Go(func() {
-		defer ahead.close()
-		walked <- s.walk(ctx, from, func(it item) error {
-			ahead.add(reading, it)
-			if encoded {
-				lost.add(it)
-			}
-			if isIncremental {
-				return grown.add(it)
-			}
-			return nil
-		})
-		<-reading.Done() // keep the prefetched data until the send ends
-	})
-	defer walker.Wait()
 	defer stop()
+	reading, atEnd := context.WithCancel(ctx)
+	defer atEnd()
+	beside.Go(func() { _, _ = s.survey(ctx) }) // the end of the stream repeats a failed survey
+	beside.Go(func() { s.prefetch(reading, sent) })
 
 	more, done := iter.Pull2(func(yield func(*sendstream.Command, error) bool) {
 		atEnd()
-		if err := <-walked; err != nil {
+		found, err := s.survey(ctx)
+		if err != nil {
 			yield(nil, err)
 			return
 		}
-		lost.lost = append(lost.lost, grown.lost...)
+		lost := &tails{fs: s.snapshot, lost: found.lost}
 		for _, part := range []iter.Seq2[*sendstream.Command, error]{lost.commands, orphaned.commands, s.stubs(ctx)} {
 			for c, err := range part {
 				if !yield(c, err) {
@@ -105,6 +77,9 @@ func (s *sendPlan) since() uint64 {
 	}
 	return max(s.parent.CTransID, s.parent.OTransID) + 1
 }
+
+// isEncoded reports whether compressed extents are sent as they are stored.
+func (s *sendPlan) isEncoded() bool { return s.flags&sendCompressed != 0 }
 
 // pipeSize is the largest pipe buffer available without privilege. It minimizes stalls in SEND.
 const pipeSize = 1 << 20

@@ -22,7 +22,7 @@ func normalize(text string, size int, skip string) (string, error) {
 	b := make([]byte, 0, size)
 	n := 0
 	for i, r := range text {
-		if strings.ContainsRune(skip, r) {
+		if skip != "" && strings.ContainsRune(skip, r) {
 			continue
 		}
 		c, ok := digit(r)
@@ -56,7 +56,9 @@ func digit(r rune) (byte, bool) {
 	case 'I', 'L':
 		r = '1'
 	}
-	return byte(r), strings.ContainsRune(alphabet, r)
+	isDigit := r >= '0' && r <= '9'
+	isLetter := r >= 'A' && r != 'U'
+	return byte(r), isDigit || isLetter
 }
 
 // checksum returns the c in [0, prime) for which (b<<shift + c) mod prime is 1, reading

@@ -147,7 +147,8 @@ type multicast struct {
 	delta    btrfs.DeltaReport
 	feed     *transfer.Feed
 	cancel   context.CancelCauseFunc
-	estimate atomic.Int64  // bytes of the stream; 0: not known
+	estimate atomic.Int64 // bytes of the stream; 0: not known
+	surveyor atomic.Pointer[flagSurveyor]
 	measured chan struct{} // closed when the estimate is known, or will not be
 	followed chan struct{} // closed when the first run subscribes
 	over     chan struct{} // closed when sending has ended
@@ -190,6 +191,9 @@ func (t *multicast) send(ctx context.Context, from pools.View) error {
 		return err
 	}
 	defer p.Close() //nolint:errcheck // opened for reading
+	if surveyor, ok := p.(flagSurveyor); ok {
+		t.surveyor.Store(&surveyor)
+	}
 	var beside sync.WaitGroup
 	defer beside.Wait()
 	measuring, stop := context.WithCancel(ctx)

@@ -100,8 +100,8 @@ func (s *sending) change(tx *state.Tx, change func(*state.Task)) error {
 }
 
 // committed records the target's acknowledgement. The sent snapshot becomes the next parent.
-func (s *sending) committed(ctx context.Context) error {
-	noteFlags := s.findInodeFlags(ctx)
+func (s *sending) committed(ctx context.Context, sent *multicast) error {
+	noteFlags := s.findInodeFlags(ctx, sent)
 	s.recheckShare(ctx)
 	err := s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
 		rec.AppliedBytes = rec.StreamBytes

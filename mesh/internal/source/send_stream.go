@@ -57,7 +57,7 @@ func (s *sending) send(ctx context.Context, d plan.Decision) error {
 	if _, err := s.out.End(ctx); err != nil {
 		return err
 	}
-	return s.committed(ctx)
+	return s.committed(ctx, t)
 }
 
 func (s *sending) request(d plan.Decision, from sendstream.Position) btrfs.SendRequest {
