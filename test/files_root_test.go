@@ -198,13 +198,20 @@ func TestFileRestore_ReproducesTree(t *testing.T) {
 		t.Errorf("the restored file shares %d bytes, %v", shared, err)
 	}
 
+	unpacked := f.a.share("unpacked")
 	err := f.a.downloadFile("photos/tree", first, func(archive io.Reader) error {
-		compare := exec.Command("tar", "--compare", "-C", f.share)
-		compare.Stdin, compare.Stdout, compare.Stderr = archive, t.Output(), t.Output()
-		return compare.Run()
+		unpack := exec.Command("tar", "-x", "--acls", "--xattrs", "--xattrs-include=*", "--numeric-owner", "--delay-directory-restore",
+			"--warning=no-unknown-keyword", "-C", unpacked)
+		unpack.Stdin, unpack.Stdout, unpack.Stderr = archive, t.Output(), t.Output()
+		return unpack.Run()
 	})
 	if err != nil {
-		t.Errorf("compare the download: %v", err)
+		t.Errorf("unpack the download: %v", err)
+	}
+	// rsync lists every difference in content or attributes. An archive has no sockets.
+	f.shell(`rsync -n -aHAXc --numeric-ids --no-specials --info=nonreg0 --delete -i tree/ ` + unpacked + `/tree/ >../differences`)
+	if differences := readText(t, f.a.pool.Path()+"/differences"); differences != "" {
+		t.Errorf("the download differs:\n%s", differences)
 	}
 
 	mustRun(t, "btrfs", "subvolume", "delete", f.share)

@@ -244,6 +244,12 @@ func (w *Writer) stageKept(last openEntry) (node, error) {
 		}
 		w.reused = append(w.reused, ReusedFile{last.Path, sum})
 	}
+	if last.node.dir == nil { // it is the root
+		if err := w.openStaging(); err != nil {
+			return node{}, err
+		}
+		last.node = w.staging.content()
+	}
 	n, err := w.place(last.node, last.Entry, func(n node) error {
 		err := unix.Linkat(fd(last.kept.dir), last.kept.name, fd(n.dir), n.name, 0)
 		if w.fidelity.tolerates(err) {

@@ -80,7 +80,10 @@ func (w *Writer) Entry(e Entry) error {
 
 func (w *Writer) createRoot(e Entry) error {
 	w.root = e
-	if e.IsRegular() && !w.kept.accepts(e) {
+	if w.kept.accepts(e) { // a crash would leave an empty staging directory, so that comes last
+		return w.createKept(node{}, e)
+	}
+	if e.IsRegular() {
 		// A file without a name leaves nothing behind, even after a power failure.
 		file, err := openBeneath(w.dest.node.dir, ".", unix.O_TMPFILE|unix.O_WRONLY)
 		if err == nil {
