@@ -135,7 +135,7 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	endpoint, err := stream.Listen(stream.Config{
 		Identity: p.identity, Conn: p.conn, Name: n.name, Version: cfg.Version, Instance: n.instance,
 		Member: n.members.Has, Removed: n.members.Removed, Refused: n.peers.HearRejection, Records: n.members,
-		Pairing: n.members.Pairing, Addresses: n.peers.Addresses, Hold: n.peers.Hold, LanePolicy: n.peers.LanePolicy,
+		Pairing: n.members.Pairing, Addresses: n.peers.Addresses, Quiet: n.peers.IsQuiet, LanePolicy: n.peers.LanePolicy,
 		Handler: n, TCP: p.tcp, Log: cfg.Log,
 	})
 	if err != nil {
@@ -257,7 +257,7 @@ func (n *Node) work(ctx context.Context) error {
 	for _, part := range []func(context.Context) error{
 		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.services.Source.Schedule, n.flushLoop,
 		n.services.Operations.Run, n.peers.ReverseNATLinks,
-		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll),
+		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll), n.services.Monitor.FollowChanges, n.services.Inventory.Watch,
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile),
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),
 		n.atOnceAndPeriodic(time.Minute, "rollbacks", n.services.Recovery.ResumeReversions),

@@ -15,7 +15,7 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// Config configures an Endpoint. Removed, Refused, Hold, TCP, DialTCP and LanePolicy are optional;
+// Config configures an Endpoint. Removed, Refused, Hold, Quiet, TCP, DialTCP and LanePolicy are optional;
 // the other fields are required. The functions are called concurrently and must not block.
 type Config struct {
 	Identity *certs.Identity
@@ -41,6 +41,9 @@ type Config struct {
 	// dialling. Without keep-alives, the connection closes after 15 s of silence, even during a
 	// query, and is redialled on demand. If Hold is nil, all connections are kept alive.
 	Hold func(certs.ID) bool
+	// Quiet reports whether a control connection that is dialled now sends a keep-alive only after
+	// SlowKeepAlive. It then outlasts 45 s of silence, unless the caller ends it with Abandon.
+	Quiet func() bool
 	// TCP listens on the same port as Conn. It accepts data connections and, where UDP is blocked,
 	// tunnelled control connections. The Endpoint closes it before Run returns. If TCP is nil, the
 	// Endpoint neither accepts nor dials TCP connections.
@@ -109,12 +112,17 @@ func (c Config) check() error {
 	return nil
 }
 
+// SlowKeepAlive is the longest silence on a working control connection. NAT routers and firewalls forget an
+// idle UDP flow after 30 s or more.
+const SlowKeepAlive = 20 * time.Second
+
 // Connection timeouts and limits.
 const (
 	handshakeTimeout = 5 * time.Second  // applies to the handshake, and again to the greeting
 	headerTimeout    = 10 * time.Second // for a peer to send the header of a stream
 	meshIdle         = 15 * time.Second // exceeds the 7 s stall that a 4 s outage causes
 	meshKeepAlive    = 7 * time.Second  // needed only when there are no gossip probes
+	slowIdle         = 45 * time.Second // goes with SlowKeepAlive
 	dataIdle         = 30 * time.Second
 	dataKeepAlive    = 10 * time.Second
 	pairTimeout      = time.Minute // lifetime of a pairing connection
@@ -144,7 +152,7 @@ func baseConfig() *quic.Config {
 // only it sends keep-alives, and the shorter of the two idle timeouts applies.
 func acceptConfig() *quic.Config {
 	c := baseConfig()
-	c.MaxIdleTimeout, c.EnableDatagrams = dataIdle, true
+	c.MaxIdleTimeout, c.EnableDatagrams = slowIdle, true
 	c.DisablePathMTUDiscovery = true // the acceptor sends no bulk data
 	return c
 }
@@ -157,6 +165,14 @@ func meshConfig(hold bool) *quic.Config {
 	if hold {
 		c.KeepAlivePeriod = meshKeepAlive
 	}
+	return c
+}
+
+// quietConfig is like meshConfig with rare keep-alives. Earlier releases accept an idle timeout of only 30 s,
+// and quic-go then sends a keep-alive after half of that.
+func quietConfig() *quic.Config {
+	c := meshConfig(false)
+	c.MaxIdleTimeout, c.KeepAlivePeriod = slowIdle, SlowKeepAlive
 	return c
 }
 

@@ -144,7 +144,7 @@ func (e *Endpoint) dialAddresses(ctx context.Context, peer certs.ID, addresses [
 // dialLink connects and exchanges greetings. A TLS 1.3 client finishes its handshake before the
 // server does, so only the peer's greeting proves that it accepts us as a member.
 func (e *Endpoint) dialLink(ctx context.Context, over *quic.Transport, peer certs.ID, addr net.Addr) (*link, error) {
-	conn, err := over.Dial(ctx, addr, e.c.Identity.Client(peer, e.c.Member), meshConfig(e.holds(peer)))
+	conn, err := over.Dial(ctx, addr, e.c.Identity.Client(peer, e.c.Member), e.controlConfig(peer))
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +162,13 @@ func (e *Endpoint) dialLink(ctx context.Context, over *quic.Transport, peer cert
 	return l, nil
 }
 
-func (e *Endpoint) holds(peer certs.ID) bool { return e.c.Hold == nil || e.c.Hold(peer) }
+func (e *Endpoint) controlConfig(peer certs.ID) *quic.Config {
+	hold := e.c.Hold == nil || e.c.Hold(peer)
+	if hold && e.c.Quiet != nil && e.c.Quiet() {
+		return quietConfig()
+	}
+	return meshConfig(hold)
+}
 
 func (e *Endpoint) greeting() wire.Hello {
 	return wire.Hello{

@@ -208,6 +208,16 @@ func (e *Endpoint) Disconnect(peer certs.ID, code uint64, why string) {
 	}
 }
 
+// Abandon closes the control connection in use for a peer that has stopped answering. Its requests fail with ErrLost.
+func (e *Endpoint) Abandon(peer certs.ID) {
+	if l := e.conns.best(peer); l != nil {
+		l.close(wire.CodeCancelled, "no answer")
+	}
+}
+
+// Connected reports whether a control connection to peer is open.
+func (e *Endpoint) Connected(peer certs.ID) bool { return e.conns.best(peer) != nil }
+
 // Links returns the control connection in use for each connected peer, sorted by peer.
 func (e *Endpoint) Links() []Link {
 	return e.list(func(l *link) bool { return e.conns.best(l.peer) == l })

@@ -64,6 +64,7 @@ func (g *Gossip) Run(ctx context.Context) error {
 	work, ctx := errgroup.WithContext(ctx)
 	work.Go(func() error { return g.mergeRecords(ctx) })
 	work.Go(func() error { return g.reconnect(ctx, list) })
+	work.Go(func() error { return g.exchangeStates(ctx, list) })
 	for range syncWorkers {
 		work.Go(func() error { return g.syncRecords(ctx) })
 	}

@@ -3,13 +3,23 @@ package gossip
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 	"golang.org/x/sync/errgroup"
+
+	"btrmesh/certs"
 )
 
-const maxConcurrentJoins = 8
+const (
+	maxConcurrentJoins = 8
+
+	// retriesPerRound is the number of unreachable members that all reachable ones together try in a round. One
+	// success ends a partition, and a member that starts contacts the others itself.
+	retriesPerRound = 4
+)
 
 // Bounds of the exponential backoff between attempts to contact unreachable members.
 const (
@@ -21,7 +31,7 @@ const (
 // nodes that it considers alive, so without this loop a partition longer than
 // GossipToTheDeadTime would never heal. Each delay is random, up to the current
 // backoff, so that members do not all reconnect at once. An appliance that has just
-// joined a mesh does not wait.
+// joined a mesh does not wait. Only the first round after a wake-up tries all of them.
 func (g *Gossip) reconnect(ctx context.Context, list *memberlist.Memberlist) error {
 	within := func(backoff time.Duration) time.Time {
 		return time.Now().Add(time.Duration(g.c.Random() * float64(backoff)))
@@ -30,7 +40,11 @@ func (g *Gossip) reconnect(ctx context.Context, list *memberlist.Memberlist) err
 	for {
 		select {
 		case <-time.After(time.Until(next)):
-			g.joinUnreachable(list)
+			unreachable, reachable := g.unreachable()
+			if backoff > initialBackoff {
+				unreachable = g.sample(unreachable, float64(retriesPerRound)/float64(reachable))
+			}
+			g.join(list, unreachable)
 			backoff = min(2*backoff, maxBackoff)
 			next = within(backoff)
 		case <-g.wakes:
@@ -49,21 +63,50 @@ func (g *Gossip) reconnect(ctx context.Context, list *memberlist.Memberlist) err
 	}
 }
 
-// joinUnreachable attempts a state exchange with each unreachable member. An attempt
-// ends after twice streamTimeout, or when the transport stops.
-func (g *Gossip) joinUnreachable(list *memberlist.Memberlist) {
+// unreachable returns the members that do not answer, and the number of those that do, including this one.
+func (g *Gossip) unreachable() (ids []certs.ID, reachable int) {
 	answering := g.Answering()
+	for _, m := range g.c.Members() {
+		if !answering[m.ID] {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids, len(answering) + 1
+}
+
+// sample returns a random subset of ids whose average size is want.
+func (g *Gossip) sample(ids []certs.ID, want float64) []certs.ID {
+	share := want / float64(len(ids))
+	return slices.DeleteFunc(ids, func(certs.ID) bool { return g.c.Random() >= share })
+}
+
+// join attempts a state exchange with each member. An attempt ends after twice
+// streamTimeout, or when the transport stops.
+func (g *Gossip) join(list *memberlist.Memberlist, ids []certs.ID) {
 	var work errgroup.Group
 	work.SetLimit(maxConcurrentJoins)
-	for _, m := range g.c.Members() {
-		if answering[m.ID] {
-			continue
-		}
+	for _, id := range ids {
 		work.Go(func() error {
 			// Failures are expected, and Answering reflects the outcome.
-			_, _ = list.Join([]string{fmt.Sprintf("%s/%s:%d", m.ID, placeholderHost, placeholderPort)})
+			_, _ = list.Join([]string{fmt.Sprintf("%s/%s:%d", id, placeholderHost, placeholderPort)})
 			return nil
 		})
 	}
 	_ = work.Wait()
+}
+
+// exchangeStates repairs lost broadcasts by a state exchange with a random member, until ctx is done. A state
+// lists all members, so the interval grows with their number.
+func (g *Gossip) exchangeStates(ctx context.Context, list *memberlist.Memberlist) error {
+	for {
+		interval := max(minExchangeInterval, time.Duration(list.NumMembers())*exchangeTimePerMember)
+		select {
+		case <-time.After(time.Duration((0.5 + g.c.Random()) * float64(interval))):
+		case <-ctx.Done():
+			return nil
+		}
+		if ids := slices.Collect(maps.Keys(g.Answering())); len(ids) > 0 {
+			g.join(list, []certs.ID{ids[int(g.c.Random()*float64(len(ids)))]})
+		}
+	}
 }

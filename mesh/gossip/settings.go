@@ -25,6 +25,9 @@ const (
 	// also probed through other members and over a stream.
 	ProbeTimeout = 500 * time.Millisecond
 
+	minExchangeInterval   = 30 * time.Second // see exchangeStates
+	exchangeTimePerMember = 6 * time.Second
+
 	// delegateVersion is the version of the record and digest formats. Members with
 	// incompatible versions do not join each other.
 	delegateVersion = 1
@@ -68,6 +71,7 @@ func settings(tr *transport, d *delegate, log *slog.Logger) *memberlist.Config {
 	c.GossipInterval = gossipInterval         // default 0.2 s
 	c.RetransmitMult = livenessRetransmitMult // default 4
 	c.TCPTimeout = streamTimeout              // default 10 s; reconnect retries unreachable members
+	c.PushPullInterval = 0                    // default 30 s; exchangeStates does that
 
 	c.UDPBufferSize = packetBuffer // default 1400; see MaxPacket
 	c.EnableCompression = false    // LZW costs more than it saves, and receivers reject it

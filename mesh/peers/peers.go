@@ -3,12 +3,10 @@ package peers
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"slices"
 	"sync"
 	"time"
 
@@ -38,8 +36,8 @@ const (
 	infoInterval = time.Minute
 	// AskTimeout is the timeout of a query to one peer.
 	AskTimeout = 4 * time.Second
-	// maxFullMesh is the largest mesh in which all members stay connected; see [Set.Near].
-	maxFullMesh = 32
+	// abandonAfter is the silence after which a failed ping ends the connection, so that it is dialled anew.
+	abandonAfter = 20 * time.Second
 )
 
 // View is the last known status of a peer. It is advisory and never decides whether to delete,
@@ -59,8 +57,9 @@ type View struct {
 	Rejected   time.Time     // when the peer began rejecting us as a non-member; zero if it has not
 	Rejection  string        // the peer's reason; empty if it does not know us
 
-	received   uint64    // bytes received on the connection
-	receivedAt time.Time // when received last changed
+	Linked   time.Time // when the last connection began
+	Heard    time.Time // when a poll last found new traffic on a connection
+	received uint64    // bytes received on the connection
 }
 
 // Config holds the dependencies and callbacks of a Set.
@@ -84,6 +83,7 @@ type Set struct {
 	Net     *stream.Endpoint
 	Gossip  *gossip.Gossip
 	poll    chan struct{} // requests an immediate poll
+	targets targetSet
 
 	mu    sync.Mutex
 	views map[certs.ID]View
@@ -146,28 +146,47 @@ func (s *Set) pollAll(ctx context.Context, queries *errgroup.Group) {
 		links[l.Peer] = l
 	}
 	members, now := s.Others(), time.Now()
-	near, answering := s.Near(), s.Gossip.Answering()
+	answering := s.Gossip.Answering()
 	for _, m := range members {
 		l, linked := links[m.ID]
 		before, view := s.Change(m.ID, func(v *View) {
 			v.poll(l, linked, answering[m.ID], now)
 		})
 		s.reportPeer(m, before, view)
-		if linked && now.Sub(view.receivedAt) >= quietAfter && now.Sub(view.pinged) >= pingTimeout && near(m.ID) {
+		silence := now.Sub(view.Heard)
+		inDoubt := !answering[m.ID] || view.pingFailed
+		isQuiet := silence >= pingAfter(len(members)) || (inDoubt && silence >= quietAfter)
+		switch {
+		case !linked:
+		case view.pingFailed && silence >= abandonAfter:
+			s.Net.Abandon(m.ID)
+		case isQuiet && now.Sub(view.pinged) >= pingTimeout:
 			s.Change(m.ID, func(v *View) { v.pinged = now })
 			queries.TryGo(func() error {
 				s.pingQuiet(ctx, m)
 				return nil
 			})
 		}
-		if view.Online && now.Sub(view.asked) >= infoInterval && near(m.ID) {
-			s.Change(m.ID, func(v *View) { v.asked = now })
-			queries.TryGo(func() error {
+		if view.Online && s.needsInfo(m.ID, view, len(members), now) {
+			started := queries.TryGo(func() error {
 				s.refreshInfo(ctx, m)
 				return nil
 			})
+			if started {
+				s.Change(m.ID, func(v *View) { v.asked = now })
+			}
 		}
 	}
+}
+
+// needsInfo reports whether the status of one of so many peers is stale.
+func (s *Set) needsInfo(id certs.ID, v View, peers int, now time.Time) bool {
+	age := now.Sub(v.asked)
+	if age < infoInterval {
+		return false
+	}
+	isNew := v.Info.Time.IsZero() || v.asked.Before(v.Back)
+	return isNew || age >= infoAfter(peers) || s.isTarget(id)
 }
 
 // pingQuiet checks whether an idle peer is alive. Gossip would also detect a failure, but it
@@ -185,12 +204,12 @@ func (s *Set) pingQuiet(ctx context.Context, m certs.Member) {
 // poll updates a peer's liveness from the traffic on its connection and from whether it answers gossip.
 func (v *View) poll(l stream.Link, linked, answers bool, now time.Time) {
 	if linked && l.Received != v.received {
-		v.received, v.receivedAt = l.Received, now
+		v.received, v.Heard = l.Received, now
 	}
 	if linked {
 		v.linked(l)
 	}
-	fresh := linked && now.Sub(v.receivedAt) < quietAfter
+	fresh := linked && now.Sub(v.Heard) < quietAfter
 	if fresh {
 		v.Rejected, v.Rejection, v.pingFailed = time.Time{}, "", false
 	}
@@ -207,7 +226,7 @@ func (v *View) poll(l stream.Link, linked, answers bool, now time.Time) {
 
 // linked copies the properties of a connection into v.
 func (v *View) linked(l stream.Link) {
-	v.RTT, v.TCP = l.RTT, l.TCP
+	v.RTT, v.TCP, v.Linked = l.RTT, l.TCP, l.Since
 	if dialable(l) {
 		v.Address = l.Addr
 	}
@@ -218,36 +237,7 @@ func (v *View) linked(l stream.Link) {
 func dialable(l stream.Link) bool { return l.Dialled || !l.TCP }
 
 // Connected reports whether a connection to the peer exists.
-func (s *Set) Connected(id certs.ID) bool {
-	return slices.ContainsFunc(s.Net.Links(), func(l stream.Link) bool { return l.Peer == id })
-}
-
-// Hold reports whether to keep an idle connection to the peer alive.
-func (s *Set) Hold(id certs.ID) bool { return s.Near()(id) }
-
-// Near returns a predicate for the peers to stay connected to and query regularly. In a small mesh
-// it accepts all peers; in a large one, only targets of local tasks and sources of local replicas.
-func (s *Set) Near() func(certs.ID) bool {
-	if len(s.Members.Snapshot().Members) <= maxFullMesh {
-		return func(certs.ID) bool { return true }
-	}
-	partners := map[certs.ID]bool{}
-	err := s.Store.View(func(tx *state.Tx) error {
-		tasks, err := tx.Tasks()
-		for _, t := range tasks {
-			partners[t.Target] = true
-		}
-		replicas, more := tx.Replicas()
-		for _, r := range replicas {
-			partners[r.Source] = true
-		}
-		return errors.Join(err, more)
-	})
-	if err != nil {
-		s.Log.Error("cannot list replication partners", "err", err)
-	}
-	return func(id certs.ID) bool { return partners[id] }
-}
+func (s *Set) Connected(id certs.ID) bool { return s.Net.Connected(id) }
 
 // reportPeer logs and stores a change in a peer's reachability or address.
 func (s *Set) reportPeer(m certs.Member, before, now View) {

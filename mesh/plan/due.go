@@ -28,6 +28,8 @@ func (t Task) due(now time.Time, zone *time.Location) due {
 		return due{at: now, why: "resuming after a pause"}
 	case failing && t.isBack(now):
 		return due{at: t.PeerBack.Add(reconnectDelay), why: t.PeerName + " is back", retry: t.failure()}
+	case failing && t.awaitsPeer(now):
+		return due{at: t.LastEnd.Add(maxBackoff), retry: t.failure()}
 	case failing && ahead <= longestBackoff(t.Every):
 		return due{at: t.NextTry, retry: t.failure()}
 	case failing || t.Busy != "" || t.LastStart.After(now):
@@ -42,6 +44,14 @@ func (t Task) due(now time.Time, zone *time.Location) due {
 // has been seen since.
 func (t Task) isBack(now time.Time) bool {
 	return t.Lost && t.PeerBack.After(t.LastEnd) && !t.PeerBack.After(now)
+}
+
+// maxOfflineRetries is the number of failures after which a task stops dialling an offline target at its usual pace.
+const maxOfflineRetries = 3
+
+// awaitsPeer reports whether t waits for its target to come back, which starts it at once.
+func (t Task) awaitsPeer(now time.Time) bool {
+	return t.Lost && t.PeerOffline && t.Failures >= maxOfflineRetries && !t.LastEnd.After(now)
 }
 
 // reconnectDelay delays the retry after a target reconnects, so that it first learns of changes it

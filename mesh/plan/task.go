@@ -36,6 +36,7 @@ type Task struct {
 	LastEnd               time.Time     // of the last run
 	Lost                  bool          // the last run could not reach the target or lost the connection
 	PeerBack              time.Time     // when the target last came online; zero while offline
+	PeerOffline           bool          // the target is another member and does not answer
 	Busy                  string        // why the target deferred the last run until NextTry; or empty
 	Paused                bool          // the last run paused at the end of the window and will resume
 	Replicated            bool          // at least one snapshot was committed

@@ -55,6 +55,9 @@ func Late(lag, every time.Duration) bool {
 	return lag-every > max(every/2, minSlack)
 }
 
+// LateAfter returns the longest lag that is not Late.
+func LateAfter(every time.Duration) time.Duration { return every + max(every/2, minSlack) }
+
 // Critical reports whether lag exceeds three intervals. It implies Late for intervals of 30 s or
 // more, and so for all tasks.
 func Critical(lag, every time.Duration) bool {

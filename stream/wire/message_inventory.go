@@ -17,3 +17,20 @@ func (InventoryRequest) Check() error { return nil }
 
 // Check accepts every page; the size of an answer limits it.
 func (InventoryPage) Check() error { return nil }
+
+// WatchRequest asks a member to answer when its report no longer has a version. It replaces the sender's
+// previous request.
+type WatchRequest struct {
+	Version uint64 `cbor:"1,keyasint"`
+}
+
+// WatchResult ends a watch.
+type WatchResult struct {
+	Changed bool `cbor:"1,keyasint"` // otherwise the member cannot vouch for the version any longer
+}
+
+// Check accepts every request.
+func (WatchRequest) Check() error { return nil }
+
+// Check accepts every result.
+func (WatchResult) Check() error { return nil }

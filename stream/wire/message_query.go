@@ -23,6 +23,7 @@ const (
 	QueryReturn    uint8 = 4 // requests a snapshot back; a Return, answered by a Returned
 	QueryInventory uint8 = 5 // an InventoryRequest, answered by an InventoryPage; older daemons refuse it as unknown
 	QueryGranted   uint8 = 6 // the sender has changed its grants, so its Info is worth asking for; no bodies
+	QueryWatch     uint8 = 7 // a WatchRequest, answered by a WatchResult; sent only to members whose reports have a version
 )
 
 // Answer is the reply to a Query.

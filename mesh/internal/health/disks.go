@@ -106,7 +106,7 @@ func diskState(inv *inventory.Inventory, holder inventory.Member, tasks []invent
 	}
 	pool, _ := holder.Pool(tasks[0].TargetPool)
 	switch {
-	case !holder.Online || now.Sub(holder.At) > MaxReportAge:
+	case !holder.Online || now.Sub(holder.KnownAt()) > MaxReportAge:
 		return DiskUnknown
 	case slices.ContainsFunc(tasks, inv.IsAway):
 		return DiskAway

@@ -109,6 +109,9 @@ func (svc *Service) reportFor(ctx context.Context, peer certs.ID, token uint64) 
 		if err != nil {
 			return encodedReport{}, err
 		}
+		if report.Version, err = versionOf(report); err != nil {
+			return encodedReport{}, err
+		}
 		data, err := encode(report)
 		return encodedReport{token: rand.Uint64() | 1, data: data}, err
 	}

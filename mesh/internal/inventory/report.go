@@ -2,7 +2,7 @@
 // reported them, and when.
 //
 // Each appliance reads its own disks into a Report and asks the other members
-// for theirs. A copy is in the inventory only if its holder reported it. Reports
+// for theirs when they announce a change. A copy is in the inventory only if its holder reported it. Reports
 // are exchanged and stored as JSON, so their fields may only be added to.
 package inventory
 
@@ -44,6 +44,9 @@ type Report struct {
 	Pools  []Pool    `json:"pools,omitempty"`
 	Tasks  []Task    `json:"tasks,omitempty"`
 	Copies []Copy    `json:"copies,omitempty"`
+
+	Version     uint64    `json:"version,omitempty"` // see versionOf; zero if the report cannot be watched
+	ConfirmedAt time.Time `json:"-"`                 // see KnownAt
 
 	ServiceOn bool           `json:"service_on,omitempty"` // false if unknown
 	Goals     []Goal         `json:"goals,omitempty"`

@@ -20,7 +20,6 @@ import (
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/clock"
 	"btrmesh/mesh/internal/contact"
-	"btrmesh/mesh/internal/seq"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -61,6 +60,9 @@ type Service struct {
 	Deps
 
 	firstCopies firstCopies
+	watchers    watchers
+	changed     chan struct{} // see Changed
+	fetched     chan struct{} // signals an addition to unwatched
 
 	requests singleflight.Group
 	saving   chan struct{} // semaphore that orders the writes of reports
@@ -70,6 +72,9 @@ type Service struct {
 	outgoing map[certs.ID][]encodedReport // long reports that members are reading page by page
 	changes  map[string]changeCheck       // by task
 	intent   Intent
+
+	watches   map[certs.ID]*watch
+	unwatched map[certs.ID]bool // members whose report has just been fetched
 }
 
 // Intent is the part of the local report that comes from policies.
@@ -100,27 +105,17 @@ func (svc *Service) currentIntent() Intent {
 func New(d Deps) *Service {
 	return &Service{
 		Deps: d, reports: map[certs.ID]Report{}, outgoing: map[certs.ID][]encodedReport{}, changes: map[string]changeCheck{},
-		saving: make(chan struct{}, 1),
+		saving: make(chan struct{}, 1), changed: make(chan struct{}, 1), fetched: make(chan struct{}, 1),
+		watches: map[certs.ID]*watch{}, unwatched: map[certs.ID]bool{},
 	}
 }
 
 // Current returns the last report of every member without any I/O on pools or
-// the network. In a large mesh it covers only the partners of this appliance.
+// the network.
 func (svc *Service) Current() *Inventory {
-	near := svc.Peers.Near()
-	distant := func(id certs.ID) bool { return id != svc.Me && !near(id) && svc.Members.Has(id) }
 	members := []Member{{ID: svc.Me, Online: true, Report: svc.ReportOf(svc.Me)}}
 	for _, m := range svc.Peers.Others() {
-		member := Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online}
-		if near(m.ID) {
-			member.Report = svc.ReportOf(m.ID)
-			if slices.ContainsFunc(member.Tasks, func(t Task) bool { return distant(t.Target) }) {
-				member.Goals = nil // not all of its copies can be counted here
-			}
-			member.Tasks = seq.Filter(member.Tasks, func(t Task) bool { return !distant(t.Target) })
-			member.Copies = seq.Filter(member.Copies, func(c Copy) bool { return !distant(c.ID.Source) })
-		}
-		members = append(members, member)
+		members = append(members, Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online, Report: svc.latest(m.ID)})
 	}
 	return Of(members...)
 }
@@ -147,30 +142,50 @@ func (svc *Service) Refresh(ctx context.Context, timeout time.Duration) (*Invent
 	if _, err := svc.Ask(ctx, svc.Me); err != nil {
 		return nil, err
 	}
+	svc.askMembers(asking, timeout, svc.Peers.Others())
+	return svc.Current(), nil
+}
+
+// Update is like Refresh, but does not read the local pools, and asks only the members whose reports no
+// watch confirms.
+func (svc *Service) Update(ctx context.Context, timeout time.Duration) *Inventory {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	unconfirmed := slices.DeleteFunc(svc.Peers.Others(), func(m certs.Member) bool {
+		_, isWatched := svc.watchedReport(m.ID)
+		return isWatched
+	})
+	if len(unconfirmed) > 0 {
+		svc.Expire()
+		svc.askMembers(ctx, timeout, unconfirmed)
+	}
+	return svc.Current()
+}
+
+// askMembers asks the reachable members that have not just reported. ctx ends after timeout.
+func (svc *Service) askMembers(ctx context.Context, timeout time.Duration, members []certs.Member) {
 	svc.mu.Lock()
 	expired := svc.expired
 	svc.mu.Unlock()
 
 	var g errgroup.Group
 	g.SetLimit(peers.SurveyWidth)
-	near := svc.Peers.Near()
-	for _, m := range svc.Peers.Others() {
+	for _, m := range members {
 		at := svc.ReportOf(m.ID).At
 		recent := at.After(expired) && time.Since(at).Abs() < reuseFor
 		reachable := svc.Peers.Get(m.ID).Online || svc.Peers.Connected(m.ID)
-		if recent || !reachable || !near(m.ID) {
+		if recent || !reachable {
 			continue
 		}
 		g.Go(func() error {
 			// Callers with different timeouts do not share a request: a page must not wait for the monitor.
-			_, err, _ := svc.requests.Do(fmt.Sprint(m.ID, timeout, expired), func() (any, error) { return svc.Ask(asking, m.ID) })
+			_, err, _ := svc.requests.Do(fmt.Sprint(m.ID, timeout, expired), func() (any, error) { return svc.Ask(ctx, m.ID) })
 			return err
 		})
 	}
 	if err := g.Wait(); err != nil {
 		svc.Log.Debug("a member did not report", "err", err)
 	}
-	return svc.Current(), nil
 }
 
 // Ask has an appliance, which may be this one, read its pools now. It records and
@@ -191,6 +206,10 @@ func (svc *Service) Ask(ctx context.Context, id certs.ID) (report Report, err er
 	overtaken := previous.At.After(report.At) && !previous.At.After(time.Now())
 	if !overtaken {
 		svc.reports[id] = report
+	}
+	if report.Version != 0 {
+		svc.unwatched[id] = true
+		notify(svc.fetched)
 	}
 	svc.mu.Unlock()
 
@@ -221,6 +240,7 @@ func (svc *Service) NoteCommit(t state.Task, sent model.Provenance) {
 	svc.mu.Lock()
 	previous := svc.reports[t.Target]
 	report := previous
+	report.Version = 0 // the target has not sent this
 	report.Copies = slices.Clone(report.Copies)
 	i := slices.IndexFunc(report.Copies, func(c Copy) bool { return c.ID == id })
 	if i < 0 {
@@ -283,7 +303,7 @@ func (svc *Service) Save() error {
 func (svc *Service) save(id certs.ID) error {
 	svc.saving <- struct{}{}
 	defer func() { <-svc.saving }()
-	data, err := encode(svc.ReportOf(id))
+	data, err := encode(svc.latest(id))
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,9 @@ const (
 	backgroundTimeout = 15 * time.Second
 )
 
+// changePause is the least time between two extra checks, which collects the changes of many members.
+const changePause = 5 * time.Second
+
 // Config describes the machine and its configuration.
 type Config struct {
 	StateDir    string
@@ -93,21 +96,50 @@ type Result struct {
 	Conditions []control.Condition // worst first
 }
 
-// Poll is the background check.
+// Poll is the background check. It asks only the members whose reports may have changed.
 func (svc *Service) Poll(ctx context.Context) error {
 	svc.polls.begin(time.Now())
-	_, err := svc.Check(ctx, backgroundTimeout)
+	err := svc.View.Inventory.Announce(ctx)
+	if err == nil {
+		_, err = svc.judge(ctx, svc.View.Inventory.Update(ctx, backgroundTimeout))
+	}
 	svc.polls.end(err)
 	return err
 }
 
-// Check refreshes the inventory, waiting at most timeout for other members, and
-// updates the conditions. It requests a run of each task whose replica needs one.
+// FollowChanges makes an extra check when a member announces a change, until ctx is done.
+func (svc *Service) FollowChanges(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-svc.View.Inventory.Changed():
+		}
+		_, err := svc.View.Inventory.Ask(ctx, svc.Me)
+		if err == nil {
+			_, err = svc.judge(ctx, svc.View.Inventory.Update(ctx, backgroundTimeout))
+		}
+		if err != nil && ctx.Err() == nil {
+			svc.Log.Warn("change of a member not checked", "err", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(changePause):
+		}
+	}
+}
+
+// Check refreshes the inventory, waiting at most timeout for other members, and judges it.
 func (svc *Service) Check(ctx context.Context, timeout time.Duration) (Result, error) {
 	inv, err := svc.View.Inventory.Refresh(ctx, timeout)
 	if err != nil {
 		return Result{}, err
 	}
+	return svc.judge(ctx, inv)
+}
+
+// judge updates the conditions. It requests a run of each task whose replica needs one.
+func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Result, err error) {
 	r := Result{Shares: health.Assess(inv, time.Now()), Disks: health.Disks(inv, time.Now())}
 	if r.Appliances, err = svc.View.Appliances(); err != nil {
 		return r, err

@@ -18,12 +18,11 @@ const unreachableAfter = 40 * time.Second
 
 // unreachable reports the members that are online only according to third members.
 func (svc *Service) unreachable(inv *inventory.Inventory) (list []control.Condition) {
-	near := svc.Peers.Near()
 	for _, m := range svc.Peers.Others() {
 		member, _ := inv.Member(m.ID)
 		seen := svc.Peers.Get(m.ID)
-		silentFor := min(time.Since(member.At), time.Since(seen.Back))
-		if seen.Online && near(m.ID) && silentFor > unreachableAfter && !svc.Peers.Connected(m.ID) {
+		silentFor := min(time.Since(member.KnownAt()), time.Since(seen.Back))
+		if seen.Online && silentFor > unreachableAfter && !svc.Peers.Connected(m.ID) {
 			list = append(list, view.Condition(codeUnreachable, m.Name, control.Degraded,
 				[]string{shell.Command("btrmesh ping %s", m.Name)},
 				"%s answers other members but cannot be reached from %s.", m.Name, svc.Name()))

@@ -160,6 +160,7 @@ func (svc *Service) view(tasks *roster) (plan.View, error) {
 		}
 		t := entry.task
 		t.PeerName, t.PeerRemoved, t.PeerBack, t.PoolProblem = r.peerName, r.peerRemoved, r.peerBack, r.obstacle
+		t.PeerOffline = r.peerOffline
 		t.Away = r.away
 		runState, isRunning := running[t.Name]
 		t.Running, t.Sending = isRunning, isRunning && runState != state.Planned
@@ -181,6 +182,7 @@ type routeState struct {
 	peerName    string
 	peerRemoved bool
 	peerBack    time.Time
+	peerOffline bool
 	obstacle    string // why a pool cannot be used; empty if all can
 	away        bool   // the target is a rotating disk that is unplugged
 }
@@ -204,6 +206,7 @@ func (svc *Service) inspectRoute(r route) routeState {
 		s.peerName, s.peerRemoved = svc.Name(), true
 	default:
 		s.peerRemoved = !svc.Members.Has(r.target)
+		s.peerOffline = s.peerBack.IsZero()
 		disk, _ := svc.Inventory.ReportOf(r.target).Pool(r.targetPool)
 		s.away = r.mayBeAway && disk.Unplugged
 	}

@@ -1,0 +1,138 @@
+package inventory
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"btrmesh/certs"
+	"btrmesh/stream/wire"
+)
+
+// maxWatch is how long a report is used before it is fetched again even if its version is unchanged.
+const maxWatch = time.Hour
+
+// watch is a request to a member that stays unanswered while its report keeps a version.
+type watch struct {
+	version uint64
+	started time.Time // with a monotonic reading
+	cancel  context.CancelFunc
+}
+
+// Changed receives a value when a member has announced a new version of its report. Update fetches it.
+func (svc *Service) Changed() <-chan struct{} { return svc.changed }
+
+// Watch keeps a watch on each member that has sent a versioned report, until ctx is done. A watch that ends is
+// replaced after the next report.
+func (svc *Service) Watch(ctx context.Context) error {
+	svc.watchers.expectScan(maxScanAge)
+	defer svc.watchers.stall()
+	var g sync.WaitGroup
+	defer g.Wait()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-svc.fetched:
+		}
+		svc.mu.Lock()
+		fetched := svc.unwatched
+		svc.unwatched = map[certs.ID]bool{}
+		svc.mu.Unlock()
+		for id := range fetched {
+			if _, isWatched := svc.watchedReport(id); isWatched {
+				continue
+			}
+			watching, cancel := context.WithTimeout(ctx, maxWatch)
+			w := &watch{version: svc.ReportOf(id).Version, started: time.Now(), cancel: cancel}
+			if w.version == 0 {
+				cancel()
+				continue
+			}
+			svc.replaceWatch(id, w)
+			g.Go(func() { svc.await(watching, id, w) })
+		}
+	}
+}
+
+func (svc *Service) replaceWatch(id certs.ID, w *watch) {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	if previous := svc.watches[id]; previous != nil {
+		previous.cancel()
+	}
+	svc.watches[id] = w
+}
+
+// await returns when w ends. The report keeps the times up to which w has confirmed it.
+func (svc *Service) await(ctx context.Context, id certs.ID, w *watch) {
+	defer w.cancel()
+	result, err := svc.askWatch(ctx, id, w.version)
+	if err != nil && ctx.Err() == nil {
+		svc.Log.Debug("watch of a report ended", "peer", id.Short(), "err", err)
+	}
+	seen := svc.Peers.Get(id)
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	if svc.watches[id] != w {
+		return
+	}
+	delete(svc.watches, id)
+	if report := svc.reports[id]; w.confirms(report, seen.Linked) {
+		svc.reports[id] = report.confirmed(seen.Heard, time.Now())
+	}
+	if result.Changed {
+		notify(svc.changed)
+	}
+}
+
+func (svc *Service) askWatch(ctx context.Context, id certs.ID, version uint64) (wire.WatchResult, error) {
+	body, err := wire.BodyOf(wire.WatchRequest{Version: version})
+	if err != nil {
+		return wire.WatchResult{}, err
+	}
+	answer, err := svc.Net.Query(ctx, id, wire.Query{Kind: wire.QueryWatch, Body: body})
+	if err != nil {
+		return wire.WatchResult{}, err
+	}
+	return wire.ParseBody[wire.WatchResult](answer.Body)
+}
+
+// confirms reports whether the silence of w says anything about r. linked is when the present connection to
+// the member began: an answer could be lost with an earlier one. A jump of the clock spoils the times of r.
+func (w *watch) confirms(r Report, linked time.Time) bool {
+	if w == nil {
+		return false
+	}
+	now := time.Now()
+	jump := now.Round(0).Sub(w.started.Round(0)) - now.Sub(w.started)
+	return w.version == r.Version && !linked.After(w.started) && jump.Abs() < maxAhead
+}
+
+// watchedReport returns the last report of a member and whether a watch confirms it.
+func (svc *Service) watchedReport(id certs.ID) (r Report, isWatched bool) {
+	linked := svc.Peers.Get(id).Linked
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return svc.reports[id], svc.watches[id].confirms(svc.reports[id], linked)
+}
+
+// latest is like ReportOf, with the times up to which a watch confirms the report.
+func (svc *Service) latest(id certs.ID) Report {
+	if id == svc.Me {
+		return svc.ReportOf(id)
+	}
+	report, isWatched := svc.watchedReport(id)
+	if !isWatched {
+		return report
+	}
+	return report.confirmed(svc.Peers.Get(id).Heard, time.Now())
+}
+
+// notify signals c without blocking. c must have a buffer of one.
+func notify(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
