@@ -8,6 +8,8 @@
 //	sudo go run ./test/bench delta       traffic for rewritten files, versus rsync
 //	sudo go run ./test/bench fanout      one share to one, two and three targets
 //	sudo go run ./test/bench growth      CPU time with ten times the snapshots, tasks and files
+//	sudo go run ./test/bench policy      CPU time of a policy over ten times the shares
+//	sudo go run ./test/bench idle        traffic and CPU time of idle meshes of several sizes
 //
 // Measurements are interleaved and last until all data is on disk. The tables show the median,
 // minimum and maximum.
@@ -21,6 +23,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 )
 
@@ -30,7 +33,7 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) } //nolint:forbidi
 func run(args []string, stdout, stderr io.Writer) int {
 	measure := benchOf(args)
 	if measure == nil {
-		const synopsis = "usage: bench receive|transfer|round|wan|delta|fanout|growth " +
+		const synopsis = "usage: bench receive|transfer|round|wan|delta|fanout|growth|policy|idle " +
 			"[-runs N] [-only NAME] [-scale F] [-loss F] [-mbit N] [-release COMMIT] [-dir DIR] [-tree DIR]"
 		fmt.Fprintln(stderr, synopsis) //nolint:errcheck // stderr is the last resort
 		return 2
@@ -73,6 +76,10 @@ func benchOf(args []string) func(ctx context.Context, o options, stdout, stderr 
 		return benchFanout
 	case "growth":
 		return benchGrowth
+	case "policy":
+		return benchPolicy
+	case "idle":
+		return benchIdle
 	}
 	return nil
 }
@@ -89,6 +96,8 @@ type options struct {
 	loss  float64 // packet loss, 0 to 1; negative means the defaults of wanLosses
 
 	release string // commit whose btrmesh is measured too; empty means none
+
+	idle idleOptions
 }
 
 func parseOptions(args []string, stderr io.Writer) (options, error) {
@@ -100,7 +109,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	f.Float64Var(&o.scale, "scale", 1, "multiply the sizes of the data sets by `F`")
 	f.StringVar(&o.dir, "dir", "", "put the images into `DIR` (default: /dev/shm if it has room, else TMPDIR)")
 	f.StringVar(&o.tree, "tree", "", "copy the source tree `DIR` (default: GOROOT)")
-	if args[0] != "receive" && args[0] != "growth" && args[0] != "delta" && args[0] != "round" {
+	if !slices.Contains([]string{"receive", "growth", "delta", "round", "policy", "idle"}, args[0]) {
 		f.BoolVar(&o.ssh, "ssh", true, "also measure ssh")
 	}
 	if args[0] == "transfer" || args[0] == "round" {
@@ -108,6 +117,9 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	}
 	if args[0] == "transfer" {
 		f.StringVar(&o.release, "release", "", "also measure the btrmesh of `COMMIT`")
+	}
+	if args[0] == "idle" {
+		o.idle.register(f)
 	}
 	maximum := 1.0
 	if args[0] == "wan" {
