@@ -101,13 +101,14 @@ func (svc *Service) Export() (string, error) {
 // Apply validates a whole manifest and then makes the changes that it describes. It leaves alone the
 // objects and settings that the manifest does not mention. A change that fails yields a *PartialError.
 func (svc *Service) Apply(ctx context.Context, m manifest.Manifest, names Names, dry bool) (Result, error) {
-	p := planner{Service: svc, names: names, claimed: map[claim]int{}}
+	p := planner{Service: svc, names: names, claimed: map[claim]int{}, batch: new(tasks.Batch), answers: map[certs.ID]bool{}}
 	if err := p.plan(context.WithoutCancel(ctx), m); err != nil {
 		return Result{}, err
 	}
 	if err := ctx.Err(); err != nil {
 		return Result{}, err
 	}
+	p.batch = new(tasks.Batch) // planning took time
 	defer svc.Store.FlushMirror()
 	var changes []Change
 	for _, s := range p.steps {

@@ -3,13 +3,15 @@ package apply
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/manifest"
+	"btrmesh/mesh/internal/policy"
 	"btrmesh/mesh/internal/storage"
+	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/internal/usage"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -37,6 +39,11 @@ type planner struct {
 	claimed map[claim]int // the line of each
 	steps   []step
 
+	preview  *policy.Preview
+	existing existingTasks
+	batch    *tasks.Batch
+	answers  map[certs.ID]bool // by target; see reachable
+
 	listsHolders bool       // the manifest has [[appliance]] tables, so its policies accept no others
 	unconfirmed  []certs.ID // of those with the key recovered
 	strangers    []manifest.Appliance
@@ -46,6 +53,9 @@ type planner struct {
 // restricted first, and admitted only after the existing policies have been edited.
 func (p *planner) plan(ctx context.Context, m manifest.Manifest) error {
 	p.listsHolders = len(m.Appliances) > 0
+	if err := p.readState(ctx); err != nil {
+		return err
+	}
 	holders, err := p.resolveHolders(m.Appliances)
 	if err != nil {
 		return err
@@ -72,14 +82,23 @@ func (p *planner) plan(ctx context.Context, m manifest.Manifest) error {
 	return p.planPolicies(ctx, m.Policies, false)
 }
 
+// readState reads once what all tables are compared with.
+func (p *planner) readState(ctx context.Context) (err error) {
+	if p.preview, err = p.Policies.Preview(ctx); err != nil {
+		return err
+	}
+	u, err := state.Read(p.Store, usage.Read)
+	if err != nil {
+		return fmt.Errorf("read tasks: %w", err)
+	}
+	p.existing = indexTasks(u.Tasks)
+	return nil
+}
+
 // planPolicies plans either the tables of existing policies or those of new ones.
 func (p *planner) planPolicies(ctx context.Context, tables []manifest.Policy, existing bool) error {
-	stored, err := state.Read(p.Store, (*state.Tx).Policies)
-	if err != nil {
-		return fmt.Errorf("read policies: %w", err)
-	}
 	for _, table := range tables {
-		exists := slices.ContainsFunc(stored, func(other state.Policy) bool { return other.Name == table.Name })
+		exists := p.preview.Has(table.Name)
 		if exists != existing {
 			continue
 		}
@@ -177,7 +196,7 @@ func (p *planner) planPolicy(ctx context.Context, table manifest.Policy, exists 
 	if exists {
 		set = p.Policies.Edit
 	}
-	would, err := set(ctx, req, true)
+	would, err := p.preview.Set(ctx, req)
 	if err != nil {
 		return step{}, err
 	}

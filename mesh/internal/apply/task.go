@@ -1,14 +1,14 @@
 package apply
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/manifest"
 	"btrmesh/mesh/internal/tasks"
-	"btrmesh/mesh/internal/usage"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -21,21 +21,43 @@ type TaskChange struct {
 	Enabled *bool         // nil unless the task is switched on or off
 }
 
+// existingTasks finds stored tasks by their share.
+type existingTasks struct {
+	byName map[string][]state.Task // SHARE and POOL:SHARE
+	byUUID map[btrfs.UUID][]state.Task
+}
+
+func indexTasks(all []state.Task) existingTasks {
+	e := existingTasks{byName: map[string][]state.Task{}, byUUID: map[btrfs.UUID][]state.Task{}}
+	for _, t := range all {
+		for _, name := range []string{t.Share, t.PoolName + ":" + t.Share} {
+			e.byName[name] = append(e.byName[name], t)
+		}
+		e.byUUID[t.ShareUUID] = append(e.byUUID[t.ShareUUID], t)
+	}
+	return e
+}
+
+// candidates returns the tasks that match either the name or the UUID of a share, by name.
+func (e existingTasks) candidates(share string, origin btrfs.UUID) []state.Task {
+	found := slices.Concat(e.byName[share], e.byUUID[origin])
+	slices.SortFunc(found, func(a, b state.Task) int { return cmp.Compare(a.Name, b.Name) })
+	return found
+}
+
 // planTask adds the task that a table describes, or edits the one with the same share and target.
 func (p *planner) planTask(ctx context.Context, t manifest.Task) (step, error) {
-	u, err := state.Read(p.Store, usage.Read)
-	if err != nil {
-		return step{}, fmt.Errorf("read tasks: %w", err)
-	}
 	ends, unresolved := p.names.Ends(ctx, t.Share, t.To, t.Pool, t.LocalOnly) // an existing task may have lost its share or target
-	if i := slices.IndexFunc(u.Tasks, func(old state.Task) bool { return p.describes(t, ends, old) }); i >= 0 {
-		return p.planTaskEdit(ctx, t, u.Tasks[i])
+	for _, old := range p.existing.candidates(t.Share, ends.Origin) {
+		if p.describes(t, ends, old) {
+			return p.planTaskEdit(ctx, t, old)
+		}
 	}
 	if unresolved != nil {
 		return step{}, unresolved
 	}
 	ends.Offline = !t.LocalOnly && ends.Target.ID != p.Me && !p.reachable(ctx, ends.Target)
-	ends.InBatch = true
+	ends.Batch = p.batch
 	if t.Enabled != nil && !*t.Enabled {
 		ends.Adjust = func(stored *state.Task) { lifecycle.Record(stored, lifecycle.Disable, p.Now()) }
 	}
@@ -54,6 +76,7 @@ func (p *planner) planTask(ctx context.Context, t manifest.Task) (step, error) {
 		},
 		change: Change{Task: &TaskChange{Name: added.Name, Added: true}},
 		execute: func() error {
+			ends.Batch = p.batch
 			_, err := p.Tasks.Add(ctx, req, ends, false)
 			return err
 		},
@@ -73,8 +96,11 @@ func (p *planner) reachable(ctx context.Context, peer state.Peer) bool {
 	if !p.Peers.Get(peer.ID).Online && !p.Peers.Connected(peer.ID) {
 		return false
 	}
-	_, err := p.Contact.Ping(ctx, peer)
-	return err == nil
+	if _, wasAsked := p.answers[peer.ID]; !wasAsked {
+		_, err := p.Contact.Ping(ctx, peer)
+		p.answers[peer.ID] = err == nil
+	}
+	return p.answers[peer.ID]
 }
 
 func (p *planner) planTaskEdit(ctx context.Context, t manifest.Task, old state.Task) (step, error) {

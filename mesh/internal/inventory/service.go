@@ -127,6 +127,17 @@ func (svc *Service) ReportOf(id certs.ID) Report {
 	return svc.reports[id]
 }
 
+// CopyAt returns the last report of the copy at the end of a route. It is cheaper than indexing Current.
+func (svc *Service) CopyAt(r Route) (Copy, bool) {
+	copies := svc.ReportOf(r.Target).Copies
+	for i := range slices.Backward(copies) { // as in Inventory.Copy, the last one counts
+		if copies[i].ID.Key == r.Key && copies[i].Route() == r {
+			return copies[i], true
+		}
+	}
+	return Copy{}, false
+}
+
 // Expire makes the next Refresh ask every member again.
 func (svc *Service) Expire() {
 	svc.mu.Lock()

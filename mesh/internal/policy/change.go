@@ -53,6 +53,15 @@ func (svc *Service) Add(ctx context.Context, req Request, dry bool) (Change, err
 }
 
 func (svc *Service) add(ctx context.Context, r records, req Request, dry bool) (Change, error) {
+	change, err := svc.storeNew(ctx, &r, req, dry)
+	if err != nil {
+		return Change{}, err
+	}
+	return svc.finish(ctx, r, change.Policy, change, dry), nil
+}
+
+// storeNew adds a policy to r and, unless dry is set, to the store. It does not reconcile.
+func (svc *Service) storeNew(ctx context.Context, r *records, req Request, dry bool) (Change, error) {
 	if r.indexOf(req.Name) >= 0 {
 		return Change{}, fail.PolicyExists(req.Name)
 	}
@@ -60,7 +69,7 @@ func (svc *Service) add(ctx context.Context, r records, req Request, dry bool) (
 	if err != nil {
 		return Change{}, err
 	}
-	accepted, err := svc.takeConsent(ctx, &r, req, p, dry)
+	accepted, err := svc.takeConsent(ctx, r, req, p, dry)
 	if err != nil {
 		return Change{}, err
 	}
@@ -68,7 +77,7 @@ func (svc *Service) add(ctx context.Context, r records, req Request, dry bool) (
 		return Change{}, fmt.Errorf("store policy: %w", err)
 	}
 	r.policies = append(r.policies, p)
-	return svc.finish(ctx, r, p, Change{Accepted: accepted}, dry), nil
+	return Change{Status: Status{Policy: p}, Accepted: accepted}, nil
 }
 
 // Edit changes a policy. The changed settings also apply to its tasks, and the tasks of shares or targets
@@ -83,6 +92,15 @@ func (svc *Service) Edit(ctx context.Context, req Request, dry bool) (Change, er
 }
 
 func (svc *Service) edit(ctx context.Context, r records, req Request, dry bool) (Change, error) {
+	change, err := svc.storeEdit(ctx, &r, req, dry)
+	if err != nil {
+		return Change{}, err
+	}
+	return svc.finish(ctx, r, change.Policy, change, dry), nil
+}
+
+// storeEdit changes a policy and its tasks in r and, unless dry is set, in the store. It does not reconcile.
+func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry bool) (Change, error) {
 	old, err := r.find(req.Name)
 	if err != nil {
 		return Change{}, err
@@ -91,20 +109,20 @@ func (svc *Service) edit(ctx context.Context, r records, req Request, dry bool) 
 	if err != nil {
 		return Change{}, err
 	}
-	change := Change{Unchanged: sameRules(old, p) && old.Disabled == p.Disabled}
+	change := Change{Status: Status{Policy: p}, Unchanged: sameRules(old, p) && old.Disabled == p.Disabled}
 	if change.Unchanged {
-		return svc.finish(ctx, r, p, change, dry), nil
+		return change, nil
 	}
 	if !sameRules(old, p) { // a script that repeats or pauses a policy must not accept anyone
-		if change.Accepted, err = svc.takeConsent(ctx, &r, req, p, dry); err != nil {
+		if change.Accepted, err = svc.takeConsent(ctx, r, req, p, dry); err != nil {
 			return Change{}, err
 		}
 	}
 	revisionOf := func(t state.Task) tasks.Revision { return follow(t, old, p) }
-	if change.Prunes, err = svc.pruning(ctx, r, p.Name, revisionOf); err != nil {
+	if change.Prunes, err = svc.pruning(ctx, *r, p.Name, revisionOf); err != nil {
 		return Change{}, err
 	}
-	if change.Archived, err = svc.reviseTasks(r, p.Name, revisionOf, dry); err != nil {
+	if change.Archived, err = svc.reviseTasks(*r, p.Name, revisionOf, dry); err != nil {
 		return Change{}, err
 	}
 	// The policy is stored last, so that repeating an interrupted edit completes it.
@@ -112,7 +130,7 @@ func (svc *Service) edit(ctx context.Context, r records, req Request, dry bool) 
 		return Change{}, fmt.Errorf("store policy: %w", err)
 	}
 	r.policies[r.indexOf(p.Name)] = p
-	return svc.finish(ctx, r, p, change, dry), nil
+	return change, nil
 }
 
 // sameRules reports whether two policies are equal apart from being enabled.

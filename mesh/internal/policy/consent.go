@@ -137,10 +137,21 @@ func (svc *Service) acceptGranters(ctx context.Context, r *records, p state.Poli
 	}
 	o := svc.observeMembers(*r)
 	o.Holders = slices.DeleteFunc(o.Holders, func(h placement.Holder) bool { return h.Trust != state.TrustUndecided })
-	answers := svc.askHolders(ctx, o, peers.AskTimeout)
+	undecided := slices.Clone(o.Holders)
+	answers := r.answers
+	if answers == nil {
+		answers = map[certs.ID]*wire.Info{}
+	}
+	o.Holders = slices.DeleteFunc(o.Holders, func(h placement.Holder) bool {
+		_, wasAsked := answers[h.ID]
+		return wasAsked
+	})
+	for i, info := range svc.askHolders(ctx, o, peers.AskTimeout) {
+		answers[o.Holders[i].ID] = info
+	}
 	var accepted []certs.ID
-	for i, h := range o.Holders {
-		grants := answers[i] != nil && slices.ContainsFunc(answers[i].Pools, isGrantedByName)
+	for _, h := range undecided {
+		grants := answers[h.ID] != nil && slices.ContainsFunc(answers[h.ID].Pools, isGrantedByName)
 		if !grants {
 			continue
 		}

@@ -23,6 +23,7 @@ import (
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
+	"btrmesh/stream/wire"
 )
 
 // Interval is the time between two reconciliations.
@@ -71,6 +72,8 @@ type records struct {
 	policies []state.Policy
 	tasks    []state.Task
 	peers    []state.Peer
+
+	answers map[certs.ID]*wire.Info // if not nil, acceptGranters asks each member once; see askHolders
 }
 
 func readRecords(tx *state.Tx) (records, error) {

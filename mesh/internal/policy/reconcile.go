@@ -78,11 +78,12 @@ func (svc *Service) reconcile(ctx context.Context, r records, dry bool) placemen
 		defer svc.Placing.Store(false)
 	}
 	var done []placement.Change
+	batch := new(tasks.Batch)
 	for _, c := range result.Changes {
 		if ctx.Err() != nil {
 			break
 		}
-		if err := svc.execute(ctx, r, o, c); err != nil {
+		if err := svc.execute(ctx, batch, r, o, c); err != nil {
 			noteFailure(result.Goals, c, err)
 			svc.Log.Warn("policy not applied", "policy", c.Task.Policy, "err", err)
 			continue
@@ -97,11 +98,11 @@ func (svc *Service) reconcile(ctx context.Context, r records, dry bool) placemen
 	return result
 }
 
-func (svc *Service) execute(ctx context.Context, r records, o *observation, c placement.Change) error {
+func (svc *Service) execute(ctx context.Context, batch *tasks.Batch, r records, o *observation, c placement.Change) error {
 	switch c.Action {
 	case placement.Add:
 		share := o.shares[c.Task.Share]
-		return svc.Tasks.Place(ctx, tasks.Placement{
+		return svc.Tasks.Place(ctx, batch, tasks.Placement{
 			Pool: share.pool, Share: share.Share, Original: share.original, Target: c.Task.Target, TargetPool: c.Task.TargetPool,
 			Settings: r.settingsFor(c), Policy: c.Task.Policy, Set: c.Task.Set, Replaces: c.Task.Replaces, Unplugged: c.Reason == placement.NamedButAway,
 		})

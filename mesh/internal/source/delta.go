@@ -31,7 +31,7 @@ func (s *sending) isReplicaDamaged() bool {
 	if slices.ContainsFunc(s.have.Snapshots, func(h wire.Held) bool { return h.Damaged }) {
 		return true
 	}
-	replica, known := s.svc.Inventory.Current().Copy(s.svc.Inventory.Task(s.task).Route())
+	replica, known := s.svc.Inventory.CopyAt(s.svc.Inventory.Task(s.task).Route())
 	return known && replica.State == inventory.Damaged
 }
 

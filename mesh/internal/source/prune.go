@@ -13,7 +13,7 @@ import (
 // prune releases the snapshots that the task no longer needs. It runs only when
 // the target has said what it holds. The snapshots that d names are kept.
 func (s *sending) prune(ctx context.Context, d plan.Decision) {
-	replica, _ := s.svc.Inventory.Current().Copy(s.svc.Inventory.Task(s.task).Route())
+	replica, _ := s.svc.Inventory.CopyAt(s.svc.Inventory.Task(s.task).Route())
 	released, err := s.svc.Catalog.In(s.pool).PruneTask(context.WithoutCancel(ctx), catalog.TaskState{
 		Task: s.task, Asked: true, OnTarget: s.have.Snapshots, Needed: []btrfs.UUID{d.Snapshot, d.Parent},
 		DamagedShares: replica.DamagedShares,

@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,7 +61,7 @@ type Ends struct {
 
 	Offline bool              // do not ask the target; the request must name the pool
 	Adjust  func(*state.Task) // if set, completes the task before it is stored
-	InBatch bool              // the caller calls Store.FlushMirror after its last task
+	Batch   *Batch            // nil for a single task
 }
 
 // newTask is a requested task with the facts gathered to validate it.
@@ -92,7 +93,7 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 		return Added{}, err
 	}
 	added := Added{Task: planned.Task, TargetPool: nt.remote}
-	if !req.LocalOnly && !of.Offline {
+	if !req.LocalOnly && !of.Offline && of.Batch == nil {
 		added.First, added.ForeignBase, err = svc.previewFirstRun(ctx, nt, planned.Task, req.MustPreview || dry)
 	}
 	if err != nil && req.MustPreview {
@@ -115,7 +116,9 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 	added.Task = stored.Task
 	added.Resumed = stored.resumed
 	event.TaskAdded(added.Task.Name, nt.share.Name, nt.target.Name, added.Task.TargetPool, added.Task.EverySeconds).Publish(svc.Log)
-	added.Warnings = svc.shareWarnings(ctx, nt)
+	if of.Batch == nil {
+		added.Warnings = svc.shareWarnings(ctx, nt)
+	}
 	svc.WakeUp()
 	return added, nil
 }
@@ -137,7 +140,7 @@ func (svc *Service) storeTask(asked newTask, of Ends, dry bool) (newTask, error)
 		if of.Adjust != nil {
 			of.Adjust(&nt.Task)
 		}
-		if of.InBatch {
+		if of.Batch != nil {
 			tx.DeferMirror()
 		}
 		if nt.Task.Policy == "" {
@@ -221,7 +224,7 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 		Pool: of.Pool.UUID, PoolName: of.Pool.Name, LocalOnly: req.LocalOnly,
 		ReceivedFrom: of.From, Enabled: true, Created: time.Now().UTC(), NextRun: 1, LocalDays: true,
 	}}
-	if err := svc.checkTarget(ctx, &nt, req, of.Offline); err != nil {
+	if err := svc.checkTarget(ctx, &nt, req, of); err != nil {
 		return nt, err
 	}
 	pool, leave, err := svc.Pools.Writable(ctx, of.Pool.UUID, of.Pool.Name)
@@ -242,7 +245,7 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 
 // checkTarget asks the target whether it has and grants the pool, and which replicas it holds
 // there.
-func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req Request, offline bool) (err error) {
+func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req Request, of Ends) (err error) {
 	if err := CheckName(req.Name); req.Name != "" && err != nil {
 		return err
 	}
@@ -250,15 +253,16 @@ func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req Request, o
 		nt.target.Name = "local"
 		return nil
 	}
-	if offline && req.Pool == "" {
+	if of.Offline && req.Pool == "" {
 		return control.Usage("%s is offline, so its pool must be given.", nt.target.Name)
 	}
-	if offline {
+	if of.Offline {
 		nt.Task.Target = nt.target.ID
 		nt.Task.TargetPool = req.Pool
 		return nil
 	}
-	info, err := svc.Contact.InfoOf(ctx, nt.target)
+	batch := cmp.Or(of.Batch, new(Batch))
+	info, err := svc.targetInfo(ctx, batch, nt.target)
 	if err != nil {
 		return err
 	}
@@ -285,11 +289,12 @@ func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req Request, o
 	case !nt.remote.Grant.Granted:
 		return fail.NotGranted(nt.target.Name, svc.Name(), req.Pool)
 	}
-	return svc.Contact.AskPeer(ctx, nt.target, func(ctx context.Context) error {
-		report, err := svc.Inventory.Ask(ctx, nt.target.ID)
-		nt.replicas = seq.Filter(report.Copies, func(c inventory.Copy) bool { return c.ID.Source == svc.Me && c.ID.Pool == nt.remote.UUID })
+	copies, err := svc.targetCopies(ctx, batch, nt.target)
+	if err != nil {
 		return err
-	})
+	}
+	nt.replicas = seq.Filter(copies, func(c inventory.Copy) bool { return c.ID.Source == svc.Me && c.ID.Pool == nt.remote.UUID })
+	return nil
 }
 
 // choosePool returns the name of the target pool. Without a given name, that is the only granted pool.

@@ -39,7 +39,7 @@ type Placement struct {
 // Place adds the task for a placement, or revives an archived one for the same copy.
 //
 // Place, Regroup and Revise are steps of a batch, which the caller ends with Store.FlushMirror.
-func (svc *Service) Place(ctx context.Context, p Placement) error {
+func (svc *Service) Place(ctx context.Context, batch *Batch, p Placement) error {
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return fmt.Errorf("read tasks: %w", err)
@@ -48,7 +48,7 @@ func (svc *Service) Place(ctx context.Context, p Placement) error {
 		return svc.revive(ctx, all[i], p)
 	}
 	_, err = svc.Add(ctx, Request{Pool: p.TargetPool}, Ends{
-		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt, Offline: p.Unplugged, InBatch: true,
+		Pool: p.Pool, Share: p.Share, Origin: p.Share.UUID, Settings: p.Settings, Adjust: p.adopt, Offline: p.Unplugged, Batch: batch,
 		Target: state.Peer{ID: p.Target, Name: svc.Peers.NameOf(p.Target)},
 	}, false)
 	return err
