@@ -59,7 +59,7 @@ func samplePolicy(ctx context.Context, site *workspace, program string, shares i
 	}
 	source := f.members[0] // it trusts the others, because it invited them
 	cost.add, err = f.cost(ctx, func() error {
-		if err := source.run(ctx, "policy", "add", "all", "--all", "--copies", strconv.Itoa(copies)); err != nil {
+		if err := source.run(ctx, "policy", "add", "all", "--all", "--copies", strconv.Itoa(copies), "--every", "1h"); err != nil {
 			return err
 		}
 		return f.awaitCopies(ctx, source, shares*copies)
