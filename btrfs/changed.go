@@ -157,16 +157,28 @@ func IsAsMade(fs *os.File, s Subvolume) (bool, error) {
 // Foreign lists, newest first, the read-only subvolumes that users or other tools took or received
 // anywhere on the pool's file system. It returns only unmodified ones for which want returns true.
 // Name is relative to the pool's path or, for a subvolume outside it, to the top level. The caller
-// may send these snapshots and use them as parents, but must not hold or delete them.
+// may send these snapshots and use them as parents, but must not hold or delete them. The argument
+// of want has no Name, which is costly to find.
 func (p *Pool) Foreign(ctx context.Context, want func(Snapshot) bool) ([]Snapshot, error) {
-	f, paths, unread := p.readSubvolumes(ctx)
+	base, err := locationOf(p.dir)
+	if err != nil {
+		return nil, fail("list foreign snapshots", p.path, err)
+	}
+	f, err := readForest(ctx, p.dir)
+	if err != nil {
+		return nil, fail("list foreign snapshots", p.path, err)
+	}
+	isWanted := func(t *tree) bool {
+		return t.linked && t.ReadOnly && want(snapshotOf(t.Subvolume, "", t.OTime))
+	}
+	paths, unread := f.selectBelow(base, findDir(p.dir), isWanted)
 	var errs []error
 	var found []Snapshot
 	for id, t := range f {
-		s := snapshotOf(t.Subvolume, paths[id], t.OTime)
-		if !t.linked || !t.ReadOnly || isPrivate(s.Name) || !want(s) {
+		if !isWanted(t) || isPrivate(paths[id]) {
 			continue
 		}
+		s := snapshotOf(t.Subvolume, paths[id], t.OTime)
 		s.Foreign = true
 		if s.Name == "" {
 			name, _, err := f.nameOf(location{tree: treeTop}, id, findDir(p.dir))

@@ -273,21 +273,6 @@ func (p *Pool) removeStub(at string) error {
 	return fail("remove placeholder", at, err)
 }
 
-// readHolds reads the holds of all tasks.
-func (p *Pool) readHolds() (holders, error) {
-	all := holders{}
-	err := eachName(p.dir, sendPath, func(_ *os.File, task string) error {
-		return eachName(p.dir, sendPath+"/"+task, func(dir *os.File, link string) error {
-			text, err := readHold(dir, link)
-			if at, ok := parseHold(link, text); ok {
-				all[at] = append(all[at], hold{task: task, link: link})
-			}
-			return err
-		})
-	})
-	return all, err
-}
-
 // eachName calls do for each entry of the directory at, relative to top. A path that is missing or
 // not a directory counts as empty.
 func eachName(top *os.File, at string, do func(dir *os.File, name string) error) error {

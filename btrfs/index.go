@@ -15,6 +15,7 @@ type Index struct {
 	idle      atomic.Pointer[Version] // the last version that was seen committed
 	forest    memo.Value[Version, forest]
 	snapshots memo.Value[Version, []Snapshot]
+	holds     atomic.Pointer[map[string]*taskHolds] // by task
 	shares    memo.Value[sharesKey, []Share]
 
 	described   idleCache[uint64, Share] // by subvolume ID

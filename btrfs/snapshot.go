@@ -161,14 +161,16 @@ func snapshotsOf(f forest, paths map[uint64]string, holds holders) []Snapshot {
 			continue
 		}
 		if s, ok := snapshotAt(f[id].Subvolume, rel); ok {
-			s.Tasks = holds.tasks(s.Path())
+			s.Tasks = holds.tasks(full)
 			snapshots = append(snapshots, s)
 		}
 	}
-	slices.SortFunc(snapshots, func(a, b Snapshot) int {
-		return cmp.Or(cmp.Compare(a.OTransID, b.OTransID), cmp.Compare(a.ID, b.ID))
-	})
+	slices.SortFunc(snapshots, takenOrder)
 	return snapshots
+}
+
+func takenOrder(a, b Snapshot) int {
+	return cmp.Or(cmp.Compare(a.OTransID, b.OTransID), cmp.Compare(a.ID, b.ID))
 }
 
 // snapshotAt converts the subvolume at rel, a path below snapshotsPath, and reports whether it is a

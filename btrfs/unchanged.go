@@ -48,13 +48,13 @@ func (c *comparisons) store(mount uint64, share UUID, results map[UUID]compariso
 // oldest source snapshot from which the share differs only in access times. It must be the oldest,
 // because each task compares the result with its own snapshot.
 func (p *Pool) discountReads(ctx context.Context, share Share, version Version, touched uint64) (uint64, error) {
-	all, err := p.snapshotsAt(ctx, version)
+	all, err := p.snapshotsOfAt(ctx, version, share.UUID)
 	if err != nil {
 		return 0, err
 	}
 	var older []Snapshot
 	for _, s := range all {
-		if s.ShareUUID == share.UUID && s.OTransID < touched && s.CTransID <= s.OTransID {
+		if s.OTransID < touched && s.CTransID <= s.OTransID {
 			older = append(older, s)
 		}
 	}

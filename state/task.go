@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -178,4 +179,7 @@ func (tx *Tx) PutTask(t Task) error {
 }
 
 // Tasks returns all tasks by name. See [Tx] for corrupt entries.
-func (tx *Tx) Tasks() ([]Task, error) { return list[Task](tx, []byte{kindTask}) }
+func (tx *Tx) Tasks() ([]Task, error) {
+	var all []Task
+	return appendList(slices.Grow(all, tx.cache.size()), tx, []byte{kindTask})
+}

@@ -45,3 +45,10 @@ func (c *taskCache) forget(key []byte) {
 	defer c.mu.Unlock()
 	delete(c.byKey, string(key))
 }
+
+// size estimates the number of tasks.
+func (c *taskCache) size() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.byKey) + 1
+}

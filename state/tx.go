@@ -50,33 +50,45 @@ func (tx *Tx) item(key []byte) (*badger.Item, error) {
 // read decodes the value of item. On an error it returns the zero T.
 func read[T any](tx *Tx, item *badger.Item) (T, error) {
 	var v T
-	err := item.Value(func(value []byte) (err error) {
-		if t, isTask := any(&v).(*Task); isTask {
-			*t, err = tx.decodeTask(item.Key(), value)
-			return err
-		}
-		return tx.decode(value, &v)
-	})
-	if err != nil {
+	if err := tx.readInto(item, &v); err != nil {
 		var none T
-		return none, &CorruptError{Key: keyName(item.Key()), Err: err}
+		return none, err
 	}
 	return v, nil
 }
 
+// readInto decodes the value of item into the zero value that v points to.
+func (tx *Tx) readInto(item *badger.Item, v any) error {
+	err := item.Value(func(value []byte) (err error) {
+		if t, isTask := v.(*Task); isTask {
+			*t, err = tx.decodeTask(item.Key(), value)
+			return err
+		}
+		return tx.decode(value, v)
+	})
+	if err != nil {
+		return &CorruptError{Key: keyName(item.Key()), Err: err}
+	}
+	return nil
+}
+
 // list returns the values of all keys that begin with prefix, in key order.
-func list[T any](tx *Tx, prefix []byte) ([]T, error) {
+func list[T any](tx *Tx, prefix []byte) ([]T, error) { return appendList[T](nil, tx, prefix) }
+
+func appendList[T any](all []T, tx *Tx, prefix []byte) ([]T, error) {
 	it := tx.within(prefix)
 	defer it.Close()
-	var all []T
 	var errs []error
 	for it.Rewind(); it.Valid(); it.Next() {
-		v, err := read[T](tx, it.Item())
-		if err != nil {
+		var zero T
+		all = append(all, zero)
+		if err := tx.readInto(it.Item(), &all[len(all)-1]); err != nil {
 			errs = append(errs, err)
-			continue
+			all = all[:len(all)-1]
 		}
-		all = append(all, v)
+	}
+	if len(all) == 0 {
+		all = nil
 	}
 	return all, errors.Join(errs...)
 }

@@ -56,10 +56,11 @@ type Step struct {
 // Only the end of its window interrupts a running task. A task whose last start is in the future is
 // due now, so setting the clock back cannot stall it.
 func Plan(v View, now time.Time) []Step {
-	var due, soon []Task
+	var due, soon []*Task
 	var starts []Step
 	rest := make([]Step, 0, len(v.Tasks))
-	for _, t := range v.Tasks {
+	for i := range v.Tasks {
+		t := &v.Tasks[i]
 		step, idle := t.idle(v, now)
 		switch {
 		case !idle:
@@ -71,21 +72,21 @@ func Plan(v View, now time.Time) []Step {
 		}
 	}
 	for _, t := range soon { // start early to read the share only once
-		if slices.ContainsFunc(due, t.sameShare) {
+		if slices.ContainsFunc(due, func(other *Task) bool { return t.sameShare(*other) }) {
 			due = append(due, t)
 		} else {
 			step, _ := t.idle(v, now)
 			rest = append(rest, step)
 		}
 	}
-	slices.SortStableFunc(due, func(a, b Task) int { return a.compareUrgency(b, now) })
+	sortByUrgency(due, now)
 	slots := newSlots(v, now)
 	for _, t := range due {
-		if busy := slots.refuse(t); busy != "" {
+		if busy := slots.refuse(*t); busy != "" {
 			rest = append(rest, Step{Kind: Wait, Task: t.Name, Queued: true, Reason: busy})
 			continue
 		}
-		slots.take(t)
+		slots.take(*t)
 		starts = append(starts, Step{
 			Kind: Start, Task: t.Name, Share: t.PoolName + ":" + t.Share, ShareUUID: t.ShareUUID,
 			Limit: t.Hours.At(now, v.zone()).Limit, Reason: "runs now: " + t.due(now, v.zone()).cause(now),
@@ -118,13 +119,30 @@ func Groups(steps []Step) [][]Step {
 	return groups
 }
 
-// compareUrgency sorts the task that should start first to the front.
-func (t Task) compareUrgency(u Task, now time.Time) int {
+// sortByUrgency sorts the task that should start first to the front.
+func sortByUrgency(due []*Task, now time.Time) {
+	all := make([]urgency, len(due))
+	for i, t := range due {
+		all[i] = urgency{t, t.overdue(now)}
+	}
+	slices.SortFunc(all, urgency.compare)
+	for i, u := range all {
+		due[i] = u.Task
+	}
+}
+
+// urgency is a task with its sort key.
+type urgency struct {
+	*Task
+	lateness float64
+}
+
+func (t urgency) compare(u urgency) int {
 	if t.Requested != u.Requested {
 		if t.Requested {
 			return -1
 		}
 		return 1
 	}
-	return cmp.Or(cmp.Compare(u.overdue(now), t.overdue(now)), cmp.Compare(t.Name, u.Name))
+	return cmp.Or(cmp.Compare(u.lateness, t.lateness), cmp.Compare(t.Name, u.Name))
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+
+	"btrmesh/certs"
 )
 
 // LongRun is the duration above which a run counts as long. Long runs must not block short ones.
@@ -24,12 +26,14 @@ type resource struct {
 	limit   int    // 0: none
 	what    string // message suffix, such as " to nas-b"
 	running []string
-	long    int // number of long runs in running
-	waiting int // tasks that were refused
+	long    int    // number of long runs in running
+	waiting int    // tasks that were refused
+	reason  string // the part of a refusal that depends on running; empty until needed
 }
 
 func (r *resource) take(name string, long bool) {
 	r.running = append(r.running, name)
+	r.reason = ""
 	if long {
 		r.long++
 	}
@@ -45,13 +49,15 @@ func (r *resource) full(long bool) bool {
 // refuse counts another waiting task and returns the reason for its wait.
 func (r *resource) refuse() string {
 	r.waiting++
-	run := "run"
-	if len(r.running) > 1 {
-		run = "runs"
+	if r.reason == "" {
+		run := "run"
+		if len(r.running) > 1 {
+			run = "runs"
+		}
+		names := strings.Join(slices.Sorted(slices.Values(r.running)), ", ")
+		r.reason = fmt.Sprintf("waits for %s of %s%s (%d at a time), ", run, names, r.what, r.limit)
 	}
-	names := strings.Join(slices.Sorted(slices.Values(r.running)), ", ")
-	return fmt.Sprintf("waits for %s of %s%s (%d at a time), %s in line", run, names, r.what, r.limit,
-		humanize.Ordinal(r.waiting))
+	return r.reason + humanize.Ordinal(r.waiting) + " in line"
 }
 
 // slots counts runs against the limits of a View.
@@ -59,11 +65,18 @@ type slots struct {
 	view      View
 	now       time.Time
 	resources map[any]*resource // keyed by peer ID, pool name, or nil for the appliance
+	needed    map[way][]*resource
+}
+
+// way determines the resources of a run.
+type way struct {
+	peer certs.ID
+	pool string
 }
 
 // newSlots returns the slots with the running tasks of v in them.
 func newSlots(v View, now time.Time) *slots {
-	s := &slots{view: v, now: now, resources: map[any]*resource{}}
+	s := &slots{view: v, now: now, resources: map[any]*resource{}, needed: map[way][]*resource{}}
 	for _, t := range v.Tasks {
 		if t.Running {
 			s.take(t)
@@ -75,11 +88,16 @@ func newSlots(v View, now time.Time) *slots {
 // of returns the resources in which a run of t needs a slot. The most specific comes first, since
 // it gives the most useful reason for a wait.
 func (s *slots) of(t Task) []*resource {
-	return []*resource{
+	key := way{t.Peer, t.PoolName}
+	if known := s.needed[key]; known != nil {
+		return known
+	}
+	s.needed[key] = []*resource{
 		s.resource(t.Peer, s.view.MaxPerPeer, " to "+t.PeerName),
 		s.resource(t.PoolName, s.view.MaxPerPool, " from pool "+t.PoolName),
 		s.resource(nil, s.view.MaxRunning, ""),
 	}
+	return s.needed[key]
 }
 
 func (s *slots) resource(key any, limit int, what string) *resource {

@@ -24,3 +24,11 @@ func (m *Value[K, V]) Get(key K, read func() (V, error)) (V, error) {
 	}
 	return value, err
 }
+
+// Peek returns the result for key if it is remembered.
+func (m *Value[K, V]) Peek(key K) (value V, isKnown bool) {
+	if last := m.last.Load(); last != nil && last.key == key {
+		return last.value, true
+	}
+	return value, false
+}

@@ -109,6 +109,7 @@ func (svc *Service) Apply(ctx context.Context, m manifest.Manifest, names Names,
 		return Result{}, err
 	}
 	p.batch = new(tasks.Batch) // planning took time
+	defer svc.Tasks.WakeUp()
 	defer svc.Store.FlushMirror()
 	var changes []Change
 	for _, s := range p.steps {

@@ -43,11 +43,11 @@ func (p *Pool) Forks(ctx context.Context, t state.Task) (model.Forks, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := p.disk.Snapshots.Snapshots(ctx)
+	held, err := p.disk.SnapshotsHeldBy(ctx, t.Name, BacklogHolder(t.Name))
 	if err != nil {
 		return nil, err
 	}
-	return r.forksOf(t.ShareUUID, r.sourceEntries(HeldBy(all, t.Name))), nil
+	return r.forksOf(t.ShareUUID, r.sourceEntries(held)), nil
 }
 
 // forksOf returns the forks of a live share. history is the snapshots of its task.

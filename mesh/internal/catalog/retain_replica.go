@@ -26,6 +26,9 @@ func (p *Pool) PruneReplica(ctx context.Context, replica receive.Replica, keep p
 	if err := p.MarkInherited(replica); err != nil { // a parent's mark is deleted with it
 		return nil, err
 	}
+	if len(replica.Snapshots) == 1 && replica.Snapshots[0].Snapshot == base { // a plan would read all replicas
+		return nil, nil
+	}
 	retention, err := p.PlanReplicaRetention(ctx, replica, keep, base)
 	if err != nil {
 		return nil, err

@@ -47,7 +47,21 @@ func (p *Pool) PlanTaskRetention(ctx context.Context, s TaskState) (Plan, error)
 
 // PruneTask applies the retention policies of a task, and returns the snapshots that it released.
 func (p *Pool) PruneTask(ctx context.Context, s TaskState) ([]Entry, error) {
+	held, err := p.disk.SnapshotsHeldBy(ctx, s.Task.Name, BacklogHolder(s.Task.Name))
+	if err != nil {
+		return nil, err
+	}
+	if len(held) == 0 || (len(held) == 1 && s.keepsAlone(held[0])) { // a plan would read the whole pool
+		return nil, nil
+	}
 	return p.pruneGuarded(ctx, s.Task.Name, func() (Plan, error) { return p.PlanTaskRetention(ctx, s) })
+}
+
+// keepsAlone reports whether retention certainly keeps snap if the task has no other: a run uses it, or it is
+// the parent of the next one.
+func (s TaskState) keepsAlone(snap btrfs.Snapshot) bool {
+	isOnTarget := slices.ContainsFunc(s.OnTarget, func(held wire.Held) bool { return held.UUID == snap.Origin })
+	return slices.Contains(s.Needed, snap.Origin) || (s.Asked && isOnTarget)
 }
 
 // ThinBacklog deletes the waiting snapshots of a task that neither side would keep. If space is low, it

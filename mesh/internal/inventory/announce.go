@@ -122,5 +122,6 @@ func (svc *Service) Announce(ctx context.Context) error {
 	}
 	svc.watchers.announce(version)
 	svc.watchers.expectScan(maxScanAge - time.Since(began))
+	svc.saveCommits()
 	return nil
 }

@@ -311,10 +311,11 @@ func sameShape(a, b Report) bool {
 	sameTask := func(a, b Task) bool {
 		return a.Share == b.Share && a.Phase == b.Phase && a.Settings == b.Settings && a.InodeFlags == b.InodeFlags
 	}
-	sameCopy := func(a, b Copy) bool {
-		return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline &&
-			len(a.Alarms) == len(b.Alarms) && a.MassChange.Snapshot == b.MassChange.Snapshot
-	}
-	return slices.EqualFunc(a.Tasks, b.Tasks, sameTask) && slices.EqualFunc(a.Copies, b.Copies, sameCopy) &&
+	return slices.EqualFunc(a.Tasks, b.Tasks, sameTask) && slices.EqualFunc(a.Copies, b.Copies, sameCopyShape) &&
 		reflect.DeepEqual(a.Policies, b.Policies) && slices.Equal(a.Skipped, b.Skipped)
+}
+
+func sameCopyShape(a, b Copy) bool {
+	return a.ID == b.ID && a.Share == b.Share && a.State == b.State && a.Offline == b.Offline &&
+		len(a.Alarms) == len(b.Alarms) && a.MassChange.Snapshot == b.MassChange.Snapshot
 }

@@ -75,6 +75,7 @@ type Service struct {
 
 	watches   map[certs.ID]*watch
 	unwatched map[certs.ID]bool // members whose report has just been fetched
+	unsaved   map[certs.ID]bool // see saveCommits
 }
 
 // Intent is the part of the local report that comes from policies.
@@ -106,7 +107,7 @@ func New(d Deps) *Service {
 	return &Service{
 		Deps: d, reports: map[certs.ID]Report{}, outgoing: map[certs.ID][]encodedReport{}, changes: map[string]changeCheck{},
 		saving: make(chan struct{}, 1), changed: make(chan struct{}, 1), fetched: make(chan struct{}, 1),
-		watches: map[certs.ID]*watch{}, unwatched: map[certs.ID]bool{},
+		watches: map[certs.ID]*watch{}, unwatched: map[certs.ID]bool{}, unsaved: map[certs.ID]bool{},
 	}
 }
 
@@ -245,7 +246,7 @@ func (svc *Service) LearnTask(ctx context.Context, source certs.ID, task string)
 }
 
 // NoteCommit records the acknowledgement of a run in the report of its target. It
-// is the holder's own statement, and the last one if the holder goes offline now.
+// is the holder's own statement, and the last one if the holder goes offline now. The next Announce stores it.
 func (svc *Service) NoteCommit(t state.Task, sent model.Provenance) {
 	id := ReplicaID{Source: svc.Me, Holder: t.Target, Pool: t.TargetDisk, Key: ReplicaKey(t.Replica())}
 	svc.mu.Lock()
@@ -266,8 +267,23 @@ func (svc *Service) NoteCommit(t state.Task, sent model.Provenance) {
 	c.Offline = false
 	c.setParts(sent)
 	svc.reports[t.Target] = report
+	isNew := i == len(previous.Copies)
+	if isNew || !sameCopyShape(previous.Copies[i], *c) {
+		svc.unsaved[t.Target] = true
+	}
 	svc.mu.Unlock()
-	svc.saveIfChanged(t.Target, previous, report)
+}
+
+// saveCommits stores the reports whose shape NoteCommit has changed.
+func (svc *Service) saveCommits() {
+	svc.mu.Lock()
+	ids := slices.Collect(maps.Keys(svc.unsaved))
+	svc.mu.Unlock()
+	for _, id := range ids {
+		if err := svc.save(id); err != nil {
+			svc.Log.Warn("report not stored", "peer", id.Short(), "err", err)
+		}
+	}
 }
 
 func (svc *Service) saveIfChanged(id certs.ID, previous, report Report) {
@@ -314,6 +330,9 @@ func (svc *Service) Save() error {
 func (svc *Service) save(id certs.ID) error {
 	svc.saving <- struct{}{}
 	defer func() { <-svc.saving }()
+	svc.mu.Lock()
+	delete(svc.unsaved, id)
+	svc.mu.Unlock()
 	data, err := encode(svc.latest(id))
 	if err != nil {
 		return err

@@ -207,7 +207,7 @@ func (s *sending) followUp() time.Time {
 // that succeeds and clears a request calls it afterwards, so it also sees a snapshot that another member of the
 // set has added meanwhile. A failure only delays that snapshot until the next scheduled run.
 func (s *sending) continueBacklog(ctx context.Context, base btrfs.Snapshot) {
-	all, err := s.pool.Snapshots.Snapshots(ctx)
+	all, err := s.pool.SnapshotsHeldBy(ctx, catalog.BacklogHolder(s.task.Name))
 	if err != nil {
 		s.svc.Log.Warn("backlog not checked", "task", s.task.Name, "err", err)
 		return

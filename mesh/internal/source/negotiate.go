@@ -54,7 +54,7 @@ func (s *sending) negotiate(ctx context.Context) (plan.Decision, error) {
 func (s *sending) findBases(ctx context.Context) []btrfs.UUID {
 	inReplica := origins(s.have)
 	ofShare := func(snap btrfs.Snapshot) bool { return snap.ShareUUID == s.share.UUID && !s.share.Received }
-	own, ownErr := s.pool.Snapshots.Snapshots(ctx)
+	own, ownErr := s.pool.SnapshotsOf(ctx, s.share.UUID)
 	foreign, err := s.pool.Foreign(ctx, func(snap btrfs.Snapshot) bool { return ofShare(snap) || inReplica[snap.Origin] })
 	ancestors, ancestorsErr := s.ancestors(ctx)
 	if err := errors.Join(ownErr, ancestorsErr, err); err != nil { // the others can still serve

@@ -23,7 +23,7 @@ func (r *receiving) findForeign(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	replicas, err := r.pool.Replicas.Replicas(ctx)
+	replicas, err := r.replicasWithKnown(ctx)
 	if err != nil {
 		return err
 	}
@@ -45,6 +45,15 @@ func (r *receiving) findForeign(ctx context.Context) error {
 	r.own = slices.Concat(found, r.own) // the limit must not cut off the answer to the offer
 	r.own = r.own[:min(len(r.own), wire.MaxOwn)]
 	return nil
+}
+
+// replicasWithKnown returns at least the replicas that have a snapshot that the offer names.
+func (r *receiving) replicasWithKnown(ctx context.Context) ([]receive.Replica, error) {
+	mayHave, err := r.pool.MayHaveReceived(ctx, r.offer.Known)
+	if err != nil || !mayHave {
+		return nil, err
+	}
+	return r.pool.Replicas.Replicas(ctx)
 }
 
 // mayBuildOn reports whether the source may use a snapshot of another replica as a parent. That lets it

@@ -88,6 +88,9 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 	if err != nil {
 		return Added{}, err
 	}
+	if of.Batch != nil && req.Name == "" && !dry { // there is neither a preview nor a name to free
+		return svc.addPrepared(ctx, nt, of, Added{TargetPool: nt.remote})
+	}
 	planned, err := svc.storeTask(nt, of, true) // fail before the slow preview
 	if err != nil {
 		return Added{}, err
@@ -109,6 +112,11 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 		return Added{}, err
 	}
 	nt.Task.NextRun = planned.Task.NextRun // may come from the archived task that freeName has renamed
+	return svc.addPrepared(ctx, nt, of, added)
+}
+
+// addPrepared stores a new task and returns added, completed.
+func (svc *Service) addPrepared(ctx context.Context, nt newTask, of Ends, added Added) (Added, error) {
 	stored, err := svc.storeTask(nt, of, false)
 	if err != nil {
 		return Added{}, err
@@ -118,8 +126,8 @@ func (svc *Service) Add(ctx context.Context, req Request, of Ends, dry bool) (Ad
 	event.TaskAdded(added.Task.Name, nt.share.Name, nt.target.Name, added.Task.TargetPool, added.Task.EverySeconds).Publish(svc.Log)
 	if of.Batch == nil {
 		added.Warnings = svc.shareWarnings(ctx, nt)
+		svc.WakeUp()
 	}
-	svc.WakeUp()
 	return added, nil
 }
 
@@ -128,7 +136,11 @@ func (svc *Service) storeTask(asked newTask, of Ends, dry bool) (newTask, error)
 	var nt newTask
 	err := svc.Store.Change(dry, func(tx *state.Tx) error {
 		nt = asked // the transaction may be retried
-		if err := svc.nameTask(tx, &nt); err != nil {
+		all, err := svc.tasksIn(tx, of.Batch, dry)
+		if err != nil {
+			return err
+		}
+		if err := svc.nameTask(all, &nt); err != nil {
 			return err
 		}
 		if receive.CheckShareName(nt.Task.Replica()) != nil {
@@ -151,7 +163,7 @@ func (svc *Service) storeTask(asked newTask, of Ends, dry bool) (newTask, error)
 		if err := tx.PutTask(nt.Task); err != nil {
 			return err
 		}
-		return requestEnclosingRuns(tx, nt.Task)
+		return requestEnclosingRunsAmong(tx, all, nt.Task)
 	})
 	if err != nil {
 		return newTask{}, err
@@ -236,7 +248,7 @@ func (svc *Service) prepareTask(ctx context.Context, req Request, of Ends, dry b
 	if nt.madeFrom, err = receivedParent(ctx, pool, nt.share); err != nil {
 		return nt, err
 	}
-	nt.bound, err = svc.boundTo(ctx, pool, nt.Task)
+	nt.bound, err = svc.boundTo(ctx, cmp.Or(of.Batch, new(Batch)), pool, nt.Task)
 	if err != nil || dry {
 		return nt, err
 	}

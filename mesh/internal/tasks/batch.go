@@ -1,7 +1,9 @@
 package tasks
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"btrmesh/certs"
 	"btrmesh/mesh/internal/inventory"
@@ -10,11 +12,14 @@ import (
 )
 
 // Batch is shared by tasks that are added together. Each target is asked once, and the results of Add have no
-// preview and no warnings. The caller ends a batch with Store.FlushMirror. The zero value is ready to use. A
+// preview and no warnings. The caller ends a batch with Store.FlushMirror and WakeUp. The zero value is ready to use. A
 // Batch is not safe for concurrent use.
 type Batch struct {
 	infos  map[certs.ID]answer[wire.Info]
 	copies map[certs.ID]answer[[]inventory.Copy]
+
+	tasks    []state.Task // by name; nil until read
+	revision uint64       // of tasks
 }
 
 // answer includes a failure, so that a silent target costs one timeout.
@@ -50,4 +55,46 @@ func (svc *Service) targetCopies(ctx context.Context, b *Batch, target state.Pee
 		})
 		return copies, err
 	})
+}
+
+// storedTasks returns all tasks, reading only those that have changed since the last call. The result is valid
+// until the next call.
+func (svc *Service) storedTasks(b *Batch) ([]state.Task, error) {
+	changed, revision := svc.Store.ChangedTasks(b.revision)
+	err := svc.Store.View(func(tx *state.Tx) (err error) {
+		if b.tasks == nil {
+			b.tasks, err = tx.Tasks()
+			return err
+		}
+		for _, name := range changed {
+			t, exists, err := tx.Task(name)
+			if err != nil {
+				return err
+			}
+			i, isListed := slices.BinarySearchFunc(b.tasks, name, func(t state.Task, name string) int { return cmp.Compare(t.Name, name) })
+			switch {
+			case exists && isListed:
+				b.tasks[i] = t
+			case exists:
+				b.tasks = slices.Insert(b.tasks, i, t)
+			case isListed:
+				b.tasks = slices.Delete(b.tasks, i, i+1)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		b.tasks = nil
+		return nil, err
+	}
+	b.revision = revision
+	return b.tasks, nil
+}
+
+// tasksIn returns all tasks. A transaction that is to be committed reads them itself, so that it notices a conflict.
+func (svc *Service) tasksIn(tx *state.Tx, b *Batch, dry bool) ([]state.Task, error) {
+	if b != nil && dry {
+		return svc.storedTasks(b)
+	}
+	return tx.Tasks()
 }

@@ -21,11 +21,7 @@ import (
 
 // nameTask chooses a name for the task, unless one was given, and an unused name for its
 // replica. It fails if the task name is taken or the share already has a task to that pool.
-func (svc *Service) nameTask(tx *state.Tx, nt *newTask) error {
-	all, err := tx.Tasks()
-	if err != nil {
-		return err
-	}
+func (svc *Service) nameTask(all []state.Task, nt *newTask) error {
 	taken := map[string]bool{}
 	for _, r := range nt.replicas {
 		taken[string(r.ID.Key)] = r.Share != nt.Task.ShareUUID
@@ -93,8 +89,8 @@ func (nt *newTask) takeOver(old state.Task) {
 }
 
 // boundTo returns the names of the tasks that send the same share or replica as added.
-func (svc *Service) boundTo(ctx context.Context, pool *pools.Pool, added state.Task) (map[string]bool, error) {
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+func (svc *Service) boundTo(ctx context.Context, batch *Batch, pool *pools.Pool, added state.Task) (map[string]bool, error) {
+	all, err := svc.storedTasks(batch)
 	if err != nil {
 		return nil, fmt.Errorf("read tasks: %w", err)
 	}
@@ -107,8 +103,8 @@ func (svc *Service) boundTo(ctx context.Context, pool *pools.Pool, added state.T
 		case t.Enabled && t.Share == added.Share: // it may rebind to the share at its next run
 			found, resolveErr := binding.Resolve(ctx, pool, svc.Store, svc.Catalog.In(pool), t)
 			bound[t.Name] = resolveErr == nil && found.Share.UUID == added.ShareUUID
-		default:
-			bound[t.Name] = t.ShareUUID == added.ShareUUID
+		case t.ShareUUID == added.ShareUUID:
+			bound[t.Name] = true
 		}
 	}
 	return bound, nil
@@ -141,11 +137,14 @@ func (nt *newTask) isFailbackOf(old state.Task) bool {
 // predecessorAmong returns the name of the task that the new one takes over, or "". That is the task whose
 // share a failback has replaced, or else a stopped one under whose replica's name a copy has appeared.
 func (nt *newTask) predecessorAmong(all []state.Task) string {
+	if nt.share.MadeFrom.IsZero() {
+		return ""
+	}
 	namesake := ""
 	for _, old := range all {
 		phase := lifecycle.PhaseOf(old)
 		sameRoute := old.Pool == nt.Task.Pool && old.Target == nt.Task.Target && old.TargetPool == nt.Task.TargetPool
-		isCopy := old.ShareUUID != nt.share.UUID && !nt.share.MadeFrom.IsZero()
+		isCopy := old.ShareUUID != nt.share.UUID
 		replaces := slices.Contains([]string{old.Replica(), old.Share, old.PreviousName}, nt.Task.Share)
 		hasStopped := !phase.Runs() || phase == task.TargetPromoted
 		switch {

@@ -40,7 +40,7 @@ type Placement struct {
 //
 // Place, Regroup and Revise are steps of a batch, which the caller ends with Store.FlushMirror.
 func (svc *Service) Place(ctx context.Context, batch *Batch, p Placement) error {
-	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	all, err := svc.storedTasks(batch)
 	if err != nil {
 		return fmt.Errorf("read tasks: %w", err)
 	}

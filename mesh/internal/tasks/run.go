@@ -91,15 +91,19 @@ func (svc *Service) requestRuns(tasks []state.Task, full bool) ([]RunRequest, er
 // requestEnclosingRuns requests a run of the tasks whose snapshots lack the share of a new task. Until then,
 // no snapshot of theirs is whole. A policy's set needs no request: each member snapshots all of them.
 func requestEnclosingRuns(tx *state.Tx, added state.Task) error {
-	if !added.Enabled || !added.Set.IsZero() {
-		return nil
-	}
 	all, err := tx.Tasks()
 	if err != nil {
 		return fmt.Errorf("read tasks: %w", err)
 	}
+	return requestEnclosingRunsAmong(tx, all, added)
+}
+
+func requestEnclosingRunsAmong(tx *state.Tx, all []state.Task, added state.Task) error {
+	if !added.Enabled || !added.Set.IsZero() {
+		return nil
+	}
 	for _, outer := range all {
-		if !outer.Enabled || !isNestedByName(outer, added) {
+		if !outer.Enabled || outer.Name == added.Name || !isNestedByName(outer, added) {
 			continue
 		}
 		outer.RunRequested = time.Now().UTC()

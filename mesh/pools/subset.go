@@ -1,0 +1,42 @@
+package pools
+
+import (
+	"context"
+
+	"btrmesh/btrfs"
+)
+
+// subsets are the listings that do not read the whole pool. Snapshots may implement them.
+type subsets interface {
+	SnapshotsOf(ctx context.Context, share btrfs.UUID) ([]btrfs.Snapshot, error)
+	SnapshotsHeldBy(ctx context.Context, tasks ...string) ([]btrfs.Snapshot, error)
+	HasReceived(ctx context.Context, origins []btrfs.UUID) (bool, error)
+}
+
+var _ subsets = (*btrfs.Pool)(nil)
+
+// SnapshotsOf lists the source snapshots of one share, without their holders.
+func (p *Pool) SnapshotsOf(ctx context.Context, share btrfs.UUID) ([]btrfs.Snapshot, error) {
+	if direct, ok := p.Snapshots.(subsets); ok {
+		return direct.SnapshotsOf(ctx, share)
+	}
+	all, err := p.Snapshots.Snapshots(ctx)
+	return btrfs.OfShare(all, share), err
+}
+
+// SnapshotsHeldBy lists the source snapshots that any of the tasks holds, without their other holders.
+func (p *Pool) SnapshotsHeldBy(ctx context.Context, tasks ...string) ([]btrfs.Snapshot, error) {
+	if direct, ok := p.Snapshots.(subsets); ok {
+		return direct.SnapshotsHeldBy(ctx, tasks...)
+	}
+	all, err := p.Snapshots.Snapshots(ctx)
+	return btrfs.OfTasks(all, tasks...), err
+}
+
+// MayHaveReceived reports false if no replica has an intact snapshot with one of the origins.
+func (p *Pool) MayHaveReceived(ctx context.Context, origins []btrfs.UUID) (bool, error) {
+	if direct, ok := p.Snapshots.(subsets); ok {
+		return direct.HasReceived(ctx, origins)
+	}
+	return true, nil
+}
