@@ -55,7 +55,7 @@ func taskOf(t *testing.T, line string) Task {
 		PeerRemoved: is("removed"), Created: noon.Add(-time.Hour), LastStart: relative("started"),
 		FreshAt: relative("fresh"), Failures: number(t, args["failed"]), NextTry: relative("try"),
 		LastError: strings.ReplaceAll(args["error"], "_", " "), Busy: strings.ReplaceAll(args["busy"], "_", " "),
-		Lost: is("lost"), LastEnd: relative("ended"), PeerBack: relative("back"), Replicated: is("replicated"),
+		PeerOffline: is("offline"), Lost: is("lost"), LastEnd: relative("ended"), PeerBack: relative("back"), Replicated: is("replicated"),
 		Hours: Hours{Limit: int64(number(t, args["limit"])), Outside: int64(number(t, args["outside"]))},
 	}
 	if is("window") {
