@@ -70,17 +70,7 @@ func (svc *Service) List(ctx context.Context) (model.Listing[Replica], error) {
 		describe, pinsErr := svc.Catalog.In(p).Describer()
 		found, unreadable := p.Replicas.Replicas(ctx) // the others are still listed
 		for _, onDisk := range found {
-			r := Replica{Replica: onDisk, From: onDisk.Source, Pool: view}
-			r.ID = ReplicaID{Holder: svc.Me, Pool: p.UUID, Key: ReplicaKey(r.Share)}
-			if id, err := certs.ParseID(r.Source); err == nil {
-				r.ID.Source = id
-				r.From = svc.Peers.NameOf(id)
-			}
-			r.Name = r.Share + "@" + r.From
-			r.Record = records[r.ID]
-			r.Entries = describe(onDisk, r.Record)
-			r.MassChange = firstMassChange(model.Alarms(r.History()))
-			r.Guard, _ = svc.Catalog.In(p).GuardSetting(onDisk) // pinsErr has the error
+			r := svc.replicaOf(p, view, onDisk, describe, func(id ReplicaID) state.Replica { return records[id] })
 			list = append(list, r)
 		}
 		return errors.Join(unreadable, pinsErr)
@@ -90,6 +80,55 @@ func (svc *Service) List(ctx context.Context) (model.Listing[Replica], error) {
 	}
 	assignAddresses(list)
 	return model.Listing[Replica]{Items: list, Gaps: gaps}, err
+}
+
+func (svc *Service) replicaOf(
+	p *pools.Pool, view pools.View, onDisk receive.Replica,
+	describe func(receive.Replica, state.Replica) []catalog.Entry, recordOf func(ReplicaID) state.Replica,
+) Replica {
+	r := Replica{Replica: onDisk, From: onDisk.Source, Pool: view}
+	r.ID = ReplicaID{Holder: svc.Me, Pool: p.UUID, Key: ReplicaKey(r.Share)}
+	if id, err := certs.ParseID(r.Source); err == nil {
+		r.ID.Source = id
+		r.From = svc.Peers.NameOf(id)
+	}
+	r.Name = r.Share + "@" + r.From
+	r.Record = recordOf(r.ID)
+	r.Entries = describe(onDisk, r.Record)
+	r.MassChange = firstMassChange(model.Alarms(r.History()))
+	r.Guard, _ = svc.Catalog.In(p).GuardSetting(onDisk) // Describer reports the error
+	return r
+}
+
+// Find is like List for the replica at the end of a route. The result may have other replicas too.
+func (svc *Service) Find(ctx context.Context, route Route) (model.Listing[Replica], error) {
+	reported, _ := svc.CopyAt(route)
+	var list []Replica
+	var recordErr error
+	recordOf := func(id ReplicaID) (record state.Replica) {
+		recordErr = svc.Store.View(func(tx *state.Tx) (err error) {
+			record, _, err = tx.Replica(id.Source, id.Pool, string(id.Key))
+			return err
+		})
+		return record
+	}
+	gaps := svc.Pools.Each(ctx, func(p *pools.Pool) error {
+		if p.Name != route.Pool {
+			return nil
+		}
+		describe, pinsErr := svc.Catalog.In(p).Describer()
+		onDisk, found, err := p.Replicas.Find(ctx, route.Source.String(), string(route.Key))
+		if found {
+			r := svc.replicaOf(p, svc.Pools.Of(p.UUID, p.Name), onDisk, describe, recordOf)
+			r.Address = reported.Address
+			list = append(list, r)
+		}
+		return errors.Join(err, pinsErr)
+	})
+	if len(list) > 0 && !slices.Contains(list[0].Addresses(), reported.Address) { // the shortest depends on all others
+		return svc.List(ctx)
+	}
+	return model.Listing[Replica]{Items: list, Gaps: gaps}, recordErr
 }
 
 func firstMassChange(alarms []model.Alarm) MassChange {

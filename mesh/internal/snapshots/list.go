@@ -166,12 +166,13 @@ func (svc *Service) askTarget(ctx context.Context, target certs.ID, which holder
 
 // HeldFor lists the snapshots of a replica for its source.
 func (svc *Service) HeldFor(ctx context.Context, source certs.ID, which holder.Selector) ([]Snapshot, error) {
-	replicas, err := svc.Inventory.List(ctx)
+	route := inventory.Route{Source: source, Target: svc.Me, Pool: which.Pool, Key: inventory.ReplicaKey(which.Key)}
+	replicas, err := svc.Inventory.Find(ctx, route)
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range replicas.Items {
-		if r.ID.Source == source && r.Pool.Name == which.Pool && r.Share == which.Key {
+		if r.Route() == route {
 			r.Record.Keep = cmp.Or(which.Keep, r.Record.Keep)
 			return svc.listLocal(ctx, OfReplica(r))
 		}

@@ -224,7 +224,7 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	if s.changed, err = s.generation(ctx); err != nil {
 		return plan.Decision{}, err
 	}
-	if s.here, err = s.pool.Snapshots.Snapshots(ctx); err != nil {
+	if s.here, err = s.relevantSnapshots(ctx); err != nil {
 		return plan.Decision{}, fmt.Errorf("snapshots of %s: %w", s.share.Name, err)
 	}
 	now := plan.Situation{Generation: s.changed, There: held(s.have), Stalled: int(s.task.Stalled), Full: s.task.FullRequested}
@@ -287,6 +287,28 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	}
 	s.hasParent = now.HasParent()
 	return plan.Next(now), nil
+}
+
+// relevantSnapshots lists the source snapshots that the run may use. If neither the target nor the task has any,
+// those of a plain share suffice, without their holders.
+func (s *sending) relevantSnapshots(ctx context.Context) ([]btrfs.Snapshot, error) {
+	isFirst := len(s.have.Snapshots) == 0 && len(s.have.Partial) == 0
+	isPlain := s.share.MadeFrom.IsZero() && len(s.share.Nested) == 0 && !s.isForwarding()
+	if !isFirst || !isPlain {
+		return s.pool.Snapshots.Snapshots(ctx)
+	}
+	ofShare, err := s.pool.SnapshotsOf(ctx, s.share.UUID)
+	if err != nil {
+		return nil, err
+	}
+	list, err := s.pool.SnapshotsHeldBy(ctx, s.task.Name, catalog.BacklogHolder(s.task.Name))
+	if err != nil {
+		return nil, err
+	}
+	if len(list) > 0 {
+		return s.pool.Snapshots.Snapshots(ctx)
+	}
+	return ofShare, nil
 }
 
 // planned converts a source snapshot for package plan.
