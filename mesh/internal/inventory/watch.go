@@ -101,9 +101,6 @@ func (svc *Service) askWatch(ctx context.Context, id certs.ID, version uint64) (
 // confirms reports whether the silence of w says anything about r. linked is when the present connection to
 // the member began: an answer could be lost with an earlier one. A jump of the clock spoils the times of r.
 func (w *watch) confirms(r Report, linked time.Time) bool {
-	if w == nil {
-		return false
-	}
 	now := time.Now()
 	jump := now.Round(0).Sub(w.started.Round(0)) - now.Sub(w.started)
 	return w.version == r.Version && !linked.After(w.started) && jump.Abs() < maxAhead
@@ -111,17 +108,14 @@ func (w *watch) confirms(r Report, linked time.Time) bool {
 
 // watchedReport returns the last report of a member and whether a watch confirms it.
 func (svc *Service) watchedReport(id certs.ID) (r Report, isWatched bool) {
-	linked := svc.Peers.Get(id).Linked
 	svc.mu.Lock()
-	defer svc.mu.Unlock()
-	return svc.reports[id], svc.watches[id].confirms(svc.reports[id], linked)
+	r, w := svc.reports[id], svc.watches[id]
+	svc.mu.Unlock()
+	return r, w != nil && w.confirms(r, svc.Peers.Get(id).Linked)
 }
 
 // latest is like ReportOf, with the times up to which a watch confirms the report.
 func (svc *Service) latest(id certs.ID) Report {
-	if id == svc.Me {
-		return svc.ReportOf(id)
-	}
 	report, isWatched := svc.watchedReport(id)
 	if !isWatched {
 		return report
