@@ -123,7 +123,7 @@ func Groups(steps []Step) [][]Step {
 func sortByUrgency(due []*Task, now time.Time) {
 	all := make([]urgency, len(due))
 	for i, t := range due {
-		all[i] = urgency{t, t.overdue(now)}
+		all[i] = urgencyOf(t, now)
 	}
 	slices.SortFunc(all, urgency.compare)
 	for i, u := range all {
@@ -136,6 +136,8 @@ type urgency struct {
 	*Task
 	lateness float64
 }
+
+func urgencyOf(t *Task, now time.Time) urgency { return urgency{t, t.overdue(now)} }
 
 func (t urgency) compare(u urgency) int {
 	if t.Requested != u.Requested {

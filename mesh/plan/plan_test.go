@@ -238,7 +238,7 @@ func TestPlan_MostOverdueFirst(t *testing.T) {
 			}
 			for _, o := range started {
 				same := o.Peer == task.Peer && o.PoolName == task.PoolName && o.long(noon) == task.long(noon)
-				if strings.Contains(s.Reason, "in line") && same && task.compareUrgency(o, noon) < 0 {
+				if strings.Contains(s.Reason, "in line") && same && urgencyOf(&task, noon).compare(urgencyOf(new(o), noon)) < 0 {
 					rt.Errorf("%s starts before %s", o.Name, task.Name)
 				}
 			}
