@@ -72,6 +72,8 @@ func (s *sendPlan) since() uint64 {
 	switch {
 	case s.parent.ID == 0:
 		return 0
+	case s.forked != 0:
+		return s.forked + 1
 	case !s.parent.ReceivedUUID.IsZero():
 		return s.parent.CTransID + 1
 	}

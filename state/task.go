@@ -93,6 +93,8 @@ type Task struct {
 	SkipBacklog bool `cbor:"50,keyasint,omitzero"`
 	// Begun is the snapshot that the last run began to send. The target may have all or part of it.
 	Begun btrfs.UUID `cbor:"52,keyasint,omitzero"`
+	// Relative is the snapshot of another share that the first copy last began to build on.
+	Relative btrfs.UUID `cbor:"160,keyasint,omitzero"`
 	// BacklogProblem says why snapshots that wait for the target were not taken or kept.
 	BacklogProblem string `cbor:"51,keyasint,omitzero"`
 

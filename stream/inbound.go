@@ -35,6 +35,7 @@ type Inbound struct {
 	rest       []byte        // unread part of the current chunk
 	readErr    error         // sticky; io.EOF once the totals are verified
 	applied    atomic.Int64
+	checked    atomic.Int64
 	refused    atomic.Bool // Refuse was called, so further data is useless
 }
 
@@ -220,6 +221,10 @@ func (in *Inbound) refill() (err error) {
 // value is sent to the source within a second.
 func (in *Inbound) Progress(applied int64) { in.applied.Store(applied) }
 
+// Checking records how many bytes have been read back after the stream, so that the source does not take a long
+// check for a hang. It is safe for concurrent use.
+func (in *Inbound) Checking(bytes int64) { in.checked.Store(bytes) }
+
 // Applied returns the value last passed to Progress.
 func (in *Inbound) Applied() int64 { return in.applied.Load() }
 
@@ -291,5 +296,5 @@ func (in *Inbound) report() {
 
 func (in *Inbound) progress() wire.Progress {
 	taken, starved, received := in.chunks.State()
-	return wire.Progress{Applied: in.applied.Load(), Chunks: taken, Starved: starved, Bytes: received}
+	return wire.Progress{Applied: in.applied.Load(), Chunks: taken, Starved: starved, Bytes: received, Checked: in.checked.Load()}
 }

@@ -34,7 +34,7 @@ type watchdog struct {
 // the run should be aborted, and nil if the run is advancing or no data is pending.
 func (m *watchdog) stuck(now time.Time, p wire.Progress, pending bool) error {
 	m.applied.Store(p.Applied)
-	advanced := p.Applied > m.last.Applied || p.Chunks > m.last.Chunks || p.Bytes-m.last.Bytes >= stallBytes
+	advanced := p.Applied > m.last.Applied || p.Chunks > m.last.Chunks || p.Checked > m.last.Checked || p.Bytes-m.last.Bytes >= stallBytes
 	if advanced || !pending || m.at.IsZero() {
 		m.last, m.at = p, now
 	}

@@ -20,6 +20,8 @@ func TestWatchdog_Stuck(t *testing.T) {
 	starved.Starved, header.Starved = true, true
 	header.Bytes += chunkHead
 	slow.Bytes += stallBytes
+	checking := starved
+	checking.Checked = 1
 	for name, c := range map[string]struct {
 		then  wire.Progress
 		after time.Duration
@@ -33,6 +35,7 @@ func TestWatchdog_Stuck(t *testing.T) {
 		"nothing was sent":        {starved, time.Hour, true, nil},
 		"slow target":             {moving, hangAfter - 1, false, nil},
 		"hung target":             {moving, hangAfter, false, ErrHung},
+		"target reads back":       {checking, hangAfter, false, nil},
 		"target advances":         {wire.Progress{Applied: 2 << 20, Chunks: 3, Bytes: 4 << 20}, hangAfter, false, nil},
 	} {
 		var m watchdog

@@ -49,6 +49,7 @@ type volume struct {
 	parent     btrfs.UUID // the subvolume that this is a snapshot of
 	received   btrfs.UUID // the source subvolume, if this was received
 	ctransid   uint64     // the source's value, if this was received
+	created    uint64     // transaction
 	generation uint64
 	frozen     bool // a share that is read-only
 	readOnly   bool
@@ -171,6 +172,7 @@ func (f *Fake) add(v *volume) *volume {
 	f.transaction++
 	f.lastID++
 	v.id, v.uuid, v.generation = f.lastID, newUUID(), f.transaction
+	v.created = v.generation
 	f.volumes[v.uuid] = v
 	return v
 }

@@ -94,6 +94,9 @@ func (f *Fake) base(s *receive.Spec) (files, error) {
 		}
 		return f.volumes[have.UUID].files, nil
 	}
+	if rel := s.Relative; rel != nil && rel.Snapshot == s.Parent && f.volumes[rel.UUID] != nil {
+		return f.volumes[rel.UUID].files, nil
+	}
 	for _, own := range s.Own {
 		if v := f.volumes[own.UUID]; v != nil && v.readOnly && own.Origin == s.Parent {
 			return v.files, nil

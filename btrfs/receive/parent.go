@@ -23,7 +23,7 @@ func (t *Target) openParent(replica Replica, s *Spec) (parent *os.File, stubs ui
 
 // openBase is like openParent for any snapshot that a stream may clone from.
 func (t *Target) openBase(replica Replica, s *Spec, origin btrfs.UUID) (parent *os.File, stubs uint64, err error) {
-	for _, have := range slices.Backward(replica.Snapshots) {
+	for _, have := range slices.Backward(s.bases(replica)) {
 		if have.Snapshot == origin {
 			parent, err = t.openIntact(have.Dir, have.UUID, func(root *os.File, is btrfs.Subvolume) (string, error) {
 				return problemIn(root, is, have.identity())

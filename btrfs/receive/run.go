@@ -98,6 +98,9 @@ func (r *run) execute(ctx context.Context, replica Replica, stream io.Reader) (R
 	if err == nil {
 		err = r.persist(ctx, replica)
 	}
+	if err == nil {
+		err = r.checkShared(ctx)
+	}
 	if err != nil {
 		return Received{}, err
 	}

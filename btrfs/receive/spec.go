@@ -65,6 +65,12 @@ type Spec struct {
 	// its parent, or zero.
 	CloneSource btrfs.UUID
 
+	// Relative is a snapshot of another replica that is the parent or the clone source, or nil. The caller decides
+	// whether the source may read it. All data of the result is then read before the commit, and Checking, if not
+	// nil, is called with the number of bytes read.
+	Relative *Received
+	Checking func(bytes int64)
+
 	// ParentIsCopy is set if the source received its parent too, as after a restore. That parent has
 	// real directories in place of nested subvolumes, so the stream expects them here as well.
 	ParentIsCopy bool

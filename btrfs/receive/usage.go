@@ -36,7 +36,7 @@ const (
 // inferSize returns an upper bound for the size of the snapshot that a stream
 // produced. It returns false if the snapshot has to be measured.
 func inferSize(r Replica, s *Spec, streamBytes int64) (int64, bool) {
-	if s.Parent.IsZero() {
+	if s.Parent.IsZero() && s.Relative == nil {
 		return streamBytes, true
 	}
 	var parentSize int64

@@ -14,6 +14,9 @@ const MaxHeld = 448
 // MaxOpen limits the open runs one offer asks about.
 const MaxOpen = 64
 
+// MaxRelatives limits the snapshots of other shares that one offer may name.
+const MaxRelatives = 32
+
 // MaxKnown limits the candidate bases that one offer may name. A source with more
 // cancels the conversation and names the next ones in a new offer.
 const MaxKnown = 64
@@ -57,6 +60,10 @@ type Offer struct {
 	// Ends is the last promotion of the replica from which the source has taken its share back, in place.
 	Ends Promotion `cbor:"22,keyasint,omitzero"`
 
+	// Relatives lists snapshots of other shares that have data in common with this one, <= 32. A first copy can
+	// build on one that the source has sent to the same pool.
+	Relatives []btrfs.UUID `cbor:"60,keyasint,omitempty"`
+
 	Token Bytes16 `cbor:"16,keyasint"` // random session ID for data connections, set by Endpoint.Offer
 }
 
@@ -83,6 +90,10 @@ type Have struct {
 	Own []btrfs.UUID `cbor:"9,keyasint,omitempty"`
 
 	Clones bool `cbor:"10,keyasint,omitempty"` // the target understands Begin.CloneSource
+
+	// Relatives lists the snapshots in Offer.Relatives that may be Begin.Parent or Begin.CloneSource. It is empty
+	// unless Snapshots is.
+	Relatives []btrfs.UUID `cbor:"60,keyasint,omitempty"`
 }
 
 // Partial is a partly received snapshot that the target can resume.
@@ -153,6 +164,8 @@ type Progress struct {
 	Chunks  uint64 `cbor:"2,keyasint"` // chunks consumed in order; the send window starts here
 	Starved bool   `cbor:"3,keyasint"` // the target waits for a chunk
 	Bytes   int64  `cbor:"5,keyasint"` // received on data connections so far
+
+	Checked int64 `cbor:"6,keyasint,omitzero"` // bytes read back after the stream; see receive.Spec.Relative
 }
 
 // End closes the raw stream: source → target, after the last chunk, <= 64 B.
@@ -190,7 +203,8 @@ func (Abort) frameType() frameType     { return TypeAbort }
 func (o Offer) Check() error {
 	return errors.Join(checkNames(o.Task, o.Keep, o.FullKeep, o.Share, o.Called, o.SetPath, o.Pool),
 		named("task", o.Task), named("share", o.Share),
-		Within("open runs", len(o.Open), MaxOpen), Within("known snapshots", len(o.Known), MaxKnown))
+		Within("open runs", len(o.Open), MaxOpen), Within("known snapshots", len(o.Known), MaxKnown),
+		Within("related snapshots", len(o.Relatives), MaxRelatives))
 }
 
 // Check validates the decoded fields.
@@ -202,7 +216,7 @@ func (h Have) Check() error {
 	}
 	return errors.Join(Within("snapshots", len(h.Snapshots), MaxHeld), Within("path", len(h.ReplicaPath), maxPath),
 		Within("ended runs", len(h.Ended), MaxOpen), Within("checkpoints", len(h.Partial), MaxPartial),
-		Within("own snapshots", len(h.Own), MaxOwn), h.checkPositions())
+		Within("own snapshots", len(h.Own), MaxOwn), Within("related snapshots", len(h.Relatives), MaxRelatives), h.checkPositions())
 }
 
 func (h Have) checkPositions() error {

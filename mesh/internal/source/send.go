@@ -44,6 +44,7 @@ type sending struct {
 	foreign    []btrfs.Snapshot // possible parents outside .btrmesh; see negotiate
 	unmodified []btrfs.Snapshot // local snapshots that are not known to be modified
 	reverted   btrfs.Snapshot   // see revertedTo
+	relatives  relatives
 	out        *stream.Outbound
 	leave      func() // frees the connection of out
 	have       wire.Have
@@ -99,6 +100,7 @@ func (s *sending) execute(ctx context.Context) error {
 	defer s.svc.WakeUp()
 	defer s.svc.Ended(ctx, s.run)
 	defer s.group.ready(s)
+	defer s.leaveRelatives()
 	err := s.converse(ctx)
 	if errors.Is(err, sendstream.ErrDiverged) && ctx.Err() == nil {
 		err = s.restart(ctx)
@@ -138,6 +140,9 @@ func (s *sending) converse(ctx context.Context) (err error) {
 		return s.snapshotOnly(ctx)
 	}
 	s.noticeLocalDisk()
+	if err := s.findRelatives(ctx); err != nil {
+		return err
+	}
 	if err := s.freeze(ctx); err != nil {
 		return err
 	}
@@ -162,6 +167,9 @@ func (s *sending) converse(ctx context.Context) (err error) {
 		return err
 	}
 	if err := s.snapshot(ctx, d); err != nil {
+		return err
+	}
+	if d, err = s.buildOnRelative(ctx, d); err != nil {
 		return err
 	}
 	return s.send(ctx, d)
@@ -192,6 +200,7 @@ func (s *sending) ask(ctx context.Context) error {
 		offer.Open = append(offer.Open, rec.Number)
 	}
 	offer.Known = s.offered
+	offer.Relatives = s.relatives.origins()
 	offer.Ends = wire.Promotion{Share: s.task.TookOverShare, Snapshot: s.task.TookOverSnapshot}
 	// The conversation outlives ctx, so that the target can be told about a cancellation.
 	s.out, s.have, s.leave, err = s.svc.Offer(context.WithoutCancel(ctx), s.task.Target, offer)
@@ -279,7 +288,7 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 	s.useForeign(&now, inReplica)
 	for _, p := range s.have.Partial {
 		if !s.isRestore() || p.Snapshot == s.task.Returns { // not that of an abandoned restore
-			now.Partial = append(now.Partial, plan.Partial(p))
+			now.Partial = append(now.Partial, s.plannedPartial(p))
 		}
 	}
 	if s.task.SkipBacklog {

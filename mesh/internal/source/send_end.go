@@ -212,7 +212,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	failure := s.svc.Contact.Explainer(s.task.Target, s.task).Explain(why)
 	rec := s.run.Record()
 	resumes := stalled(s.task.Stalled, rec, err)
-	deltaFailed := mayBeDeltaFailure(rec, err)
+	deltaFailed := mayBeDeltaFailure(rec, err) || s.mayBeRelativeFailure(ctx, err)
 	isOver := s.isRestoreFinished(err)
 	if no, ok := errors.AsType[*wire.Refusal](err); ok && no.Code == wire.ReplicaPromoted && no.Args[protocol.ArgReverseTask] != "" {
 		isOver = true
@@ -240,6 +240,8 @@ func (s *sending) finish(ctx context.Context, err error) error {
 		return s.waitTurn(strings.TrimSuffix(failure.Msg, "."))
 	case rec.State == state.Planned && s.foundDiskAway(ctx, err):
 		return s.waitTurn(plan.AwayReason)
+	case errors.As(err, new(*awaitsRelativeError)):
+		return s.waitTurn(err.Error())
 	case errors.Is(err, errReverting) && rec.State == state.Planned:
 		return s.waitTurn(strings.TrimSuffix(errReverting.Msg, "."))
 	case rec.State != state.Committing || settles(err):

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -65,6 +66,7 @@ func (s *sending) request(d plan.Decision, from sendstream.Position) btrfs.SendR
 	r := btrfs.SendRequest{
 		Snapshot: s.snap.UUID, Parent: s.known(d.Parent).UUID, Version: version,
 		Compressed: version >= 2, From: from, Nested: true, CloneSource: s.cloneSource(s.known(d.Parent)),
+		Forked: s.relatives.forked,
 	}
 	if !r.Parent.IsZero() && s.usesDelta() {
 		r.Delta = new(btrfs.DeltaReport)
@@ -119,7 +121,7 @@ func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (est
 		ParentIsCopy: r.Parent != d.Parent, Delta: r.Delta != nil, Provenance: provenance,
 	}
 	if !r.CloneSource.IsZero() {
-		begin.CloneSource = s.reverted.Origin
+		begin.CloneSource = cmp.Or(s.relatives.cloneSource, s.reverted.Origin)
 	}
 	if (s.isForwarding() && d.Action != plan.Resume) || s.sendsCurrentBacklog() {
 		begin.AsOf = s.svc.Now()

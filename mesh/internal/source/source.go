@@ -63,6 +63,8 @@ type Service struct {
 
 	hookTurns turns.Set // by share
 	setTurns  turns.Set // by set
+
+	firstCopies firstCopies
 }
 
 // New returns a Service.

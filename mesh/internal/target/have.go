@@ -40,7 +40,7 @@ func (r *receiving) have(ctx context.Context) (wire.Have, error) {
 	}
 	have := wire.Have{
 		Ended: ended, Snapshots: held, FreeBytes: space.Free, ReserveBytes: pools.Reserve(space),
-		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path, Clones: true,
+		StreamVersion: r.svc.StreamVersion, ReplicaPath: r.replica.Path, Clones: true, Relatives: r.findRelatives(ctx),
 	}
 	for _, own := range r.own {
 		have.Own = append(have.Own, own.Origin)
@@ -130,6 +130,7 @@ func (r *receiving) findOwn(ctx context.Context) error {
 
 func (r *receiving) holds(snapshot btrfs.UUID) bool {
 	return slices.ContainsFunc(r.own, func(own btrfs.Snapshot) bool { return own.Origin == snapshot }) ||
+		slices.ContainsFunc(r.relatives, func(rel relative) bool { return rel.Snapshot == snapshot }) ||
 		slices.ContainsFunc(r.replica.Snapshots,
 			func(s receive.Received) bool { return s.Snapshot == snapshot && !s.Modified && s.Problem == "" })
 }

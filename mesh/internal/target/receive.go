@@ -41,6 +41,8 @@ type receiving struct {
 	begin   wire.Begin          // zero before it is known
 	from    sendstream.Position // where the source begins its stream
 	room    pools.Room          // the space available when the run was accepted
+
+	relatives []relative // see findRelatives
 }
 
 // Receive serves one run of a source.
@@ -132,6 +134,7 @@ func (r *receiving) converse(ctx context.Context) (err error) {
 	if no := a.judge(r.replica); no != nil {
 		return no
 	}
+	defer r.releaseRelatives(nil)
 	have, err := r.have(ctx)
 	if err != nil {
 		return err
@@ -142,6 +145,7 @@ func (r *receiving) converse(ctx context.Context) (err error) {
 	if r.begin, err = r.in.Begin(ctx); err != nil {
 		return err
 	}
+	r.releaseRelatives(r.usedRelative())
 	if r.begin.Unchanged {
 		return r.confirm(ctx)
 	}
@@ -285,6 +289,7 @@ func (r *receiving) measure(ctx context.Context) error {
 		return fmt.Errorf("replicas of pool %s: %w", r.pool.Name, err)
 	}
 	r.room.Used, r.room.All = pools.UsedBy(replicas, r.in.Peer().String()), pools.UsedBy(replicas, "")
+	r.room.Used += r.inheritedBytes()
 	return nil
 }
 
@@ -303,6 +308,7 @@ func (r *receiving) receive(ctx context.Context) error {
 	spec := receive.Spec{Subject: about, Own: r.own, From: r.from, MaxSpace: r.room.Most(), Progress: r.in.Progress}
 	spec.ParentIsCopy, spec.Delta = b.ParentIsCopy, b.Delta
 	spec.CloneSource = b.CloneSource
+	spec.Relative, spec.Checking = r.usedRelative(), r.in.Checking
 	spec.ReplaceModified = r.offer.Full // a relay cannot take a new snapshot, so it sends the same one again
 	spec.Measure = r.grant.QuotaBytes > 0
 	got, err := r.pool.Receive(ctx, spec, data)
