@@ -155,6 +155,25 @@ func TestLocalSearch_EqualsWalkOfEachSnapshot(t *testing.T) {
 	}
 }
 
+func TestLocalSearch_RepeatOpensOnlySnapshotsWithMatches(t *testing.T) {
+	l := newSearchLab(t)
+	l.shell(`cd share; seq -f file%%g 10 | xargs touch; for n in $(seq 10); do btrfs subvolume snapshot -r . ../s$n; rm file$n; done`)
+	for n := range 10 {
+		l.add(fmt.Sprint("s", n+1))
+	}
+	q := SearchQuery{Snapshots: l.origins, Range: filetree.Range{Dir: ".", Recursive: true}, Pattern: "file2", Limit: 10}
+	l.search(q)
+	opened := map[btrfs.UUID]bool{}
+	l.store.Open = func(uuid btrfs.UUID) (*os.File, error) {
+		opened[uuid] = true
+		return l.pool.OpenUUID(uuid)
+	}
+	q.Pattern = "file5"
+	if found := l.search(q); len(found) != 1 || found[0].Snapshot != l.origins[5] || len(opened) != 2 {
+		t.Errorf("found %+v in %d snapshots", found, len(opened))
+	}
+}
+
 func pick[T any](random *rand.Rand, values ...T) T { return values[random.IntN(len(values))] }
 
 func TestPathsNotIn_ReadsOnlyChanges(t *testing.T) {
