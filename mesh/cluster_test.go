@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -28,6 +29,13 @@ import (
 	"btrmesh/state"
 	"btrmesh/test/journal"
 )
+
+// Every node allocates megabytes of buffers and lives only briefly, so the default setting would collect garbage
+// most of the time.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(300)
+	m.Run()
+}
 
 // cluster is a set of complete nodes on a simulated network, with real QUIC and in-memory stores and
 // pools. It runs in a synctest bubble, so time is virtual and a leaked goroutine fails the test.

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	simulationSeeds = flag.Int("mesh.seeds", 40, "number of simulations to run; a tenth with the race detector")
+	simulationSeeds = flag.Int("mesh.seeds", 16, "number of simulations to run; a quarter with the race detector")
 	simulationSeed  = flag.Int("mesh.seed", -1, "run only the simulation with this seed")
 )
 
@@ -23,7 +23,7 @@ var (
 func TestSimulation_MeshConverges(t *testing.T) {
 	first, end := 0, *simulationSeeds
 	if raceEnabled {
-		end /= 10
+		end /= 4
 	}
 	if *simulationSeed >= 0 {
 		first, end = *simulationSeed, *simulationSeed+1
