@@ -177,6 +177,27 @@ func TestRelatives_InterruptedFirstCopyResumes(t *testing.T) {
 	}
 }
 
+// The only common snapshot is of a share that was written at the same time as the one that replaces it.
+func TestRun_ReplacedShareIsNoBlindParent(t *testing.T) {
+	t.Parallel()
+	a, b, share := twoPaired(t)
+	fill(t, share, "large", 8<<20)
+	mustRun(t, "btrfs", "subvolume", "snapshot", share, a.pool.Path()+"/trial")
+	a.linkInEach("photos", "trial")
+	a.must("task", "add", "photos", "--to", "nas-b", "--every", "1h")
+	a.awaitCopies(1)
+	mustRun(t, "btrfs", "subvolume", "delete", share)
+	mustRun(t, "mv", a.pool.Path()+"/trial", share)
+	a.must("task", "run", "photos-nas-b", "--wait")
+	if target, err := os.Readlink(b.newest("nas-a", "photos") + "/link"); err != nil || target != "trial" {
+		t.Errorf("the replica's link points to %q, %v", target, err)
+	}
+	wantEqual(a, b, "photos-nas-b", "photos")
+	if sent := b.replicaSidecar("photos").StreamBytes; sent > 2<<20 {
+		t.Errorf("%d bytes were sent", sent)
+	}
+}
+
 func (a *appliance) replicaSidecar(share string) (s receive.Sidecar) {
 	a.t.Helper()
 	text, err := os.ReadFile(a.pool.Path() + "/.btrmesh/replicas/nas-a/" + share + "/latest/../snapshot.json")

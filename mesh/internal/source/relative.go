@@ -29,7 +29,8 @@ type relative struct {
 	release func() // allows its deletion again
 }
 
-// relatives is the part of a run's state that concerns relatives. It is zero except in a first copy.
+// relatives is the part of a run's state that concerns relatives. It is zero except in a first copy, and
+// after avoidDivergedParent.
 type relatives struct {
 	offered     []relative // closest first
 	cloneSource btrfs.UUID // the relative that the stream clones from, or zero

@@ -172,6 +172,9 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	if d, err = s.buildOnRelative(ctx, d); err != nil {
 		return err
 	}
+	if d, err = s.avoidDivergedParent(ctx, d); err != nil {
+		return err
+	}
 	return s.send(ctx, d)
 }
 
