@@ -125,19 +125,12 @@ func (p *Pool) subsetAt(ctx context.Context, version Version, find func() (holde
 	return list, nil
 }
 
-// HasReceived reports whether a subvolume in .btrmesh may be a received copy of one of the origins.
-func (p *Pool) HasReceived(ctx context.Context, origins []UUID) (bool, error) {
-	version, err := p.Version()
-	if err != nil {
-		return false, err
-	}
-	f, err := p.forestAt(ctx, version)
-	if err != nil {
-		return false, err
-	}
-	for _, t := range f {
-		if t.linked && slices.Contains(origins, t.ReceivedUUID) {
-			return true, nil
+// HasReceived reports whether a subvolume anywhere on the file system was received from one of the origins.
+func (p *Pool) HasReceived(origins []UUID) (bool, error) {
+	for _, origin := range origins {
+		ids, err := FindReceived(p.dir, origin)
+		if err != nil || len(ids) > 0 {
+			return len(ids) > 0, fail("find received subvolumes", p.path, err)
 		}
 	}
 	return false, nil

@@ -1,6 +1,7 @@
 package receive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -28,6 +29,7 @@ type catalog struct {
 	version  btrfs.Version
 	complete bool    // every directory could be listed
 	places   []place // sorted
+	partial  bool    // places has only some directories; see catalogOfShare
 	listings map[place]*atomic.Pointer[listing]
 }
 
@@ -37,7 +39,12 @@ type listing struct {
 	complete bool // no read failed with a transient error
 	replica  Replica
 	intact   map[string]*stamped // by directory
+
+	unstamped bool // all snapshots were read, so intact is empty and the listing is not worth storing
 }
+
+// maxUnstamped is the number of snapshots up to which reading each is cheaper than the stamps of a whole pool.
+const maxUnstamped = 2
 
 // stamped is an intact snapshot with the stamps its subvolume and sidecar had before they were
 // read.
@@ -72,8 +79,7 @@ func (t *Target) catalog(ctx context.Context) (*catalog, error) {
 	err = t.places(ctx, func(at place) error {
 		slot := last.listings[at]
 		if slot == nil {
-			slot = new(atomic.Pointer[listing])
-			slot.Store(&listing{})
+			slot = emptySlot()
 		}
 		next.places = append(next.places, at)
 		next.listings[at] = slot
@@ -84,14 +90,67 @@ func (t *Target) catalog(ctx context.Context) (*catalog, error) {
 	return next, err
 }
 
+// catalogOfShare returns at least the directories that have the given name under any source. Unless the
+// whole catalog is current, it does not list the others.
+func (t *Target) catalogOfShare(ctx context.Context, share string) (*catalog, error) {
+	c, isCurrent, err := t.lastCatalog()
+	if err != nil || isCurrent {
+		return c, err
+	}
+	replicas, err := t.pool.FindDir(replicasName)
+	if err != nil {
+		return t.catalog(ctx) // it tells a missing directory from a failure
+	}
+	defer release(replicas)
+	sources, err := subdirs(replicas)
+	if err != nil {
+		return &catalog{}, err
+	}
+	known := c.listings
+	c = &catalog{version: c.version, partial: true, listings: map[place]*atomic.Pointer[listing]{}}
+	for _, source := range sources {
+		at := place{source, share}
+		dir, err := t.openPlace(at)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return t.catalog(ctx)
+		}
+		release(dir)
+		c.places = append(c.places, at)
+		c.listings[at] = cmp.Or(known[at], emptySlot())
+	}
+	return c, nil
+}
+
+// lastCatalog returns the directories that were last listed, to be read at the present version of the pool.
+func (t *Target) lastCatalog() (c *catalog, isCurrent bool, err error) {
+	version, err := t.pool.Version()
+	if err != nil {
+		return &catalog{}, false, err
+	}
+	last := cmp.Or(t.index.last.Load(), &catalog{})
+	if last.complete && last.version == version {
+		return last, true, nil
+	}
+	return &catalog{version: version, partial: true, places: last.places, listings: last.listings}, false, nil
+}
+
+func emptySlot() *atomic.Pointer[listing] {
+	slot := new(atomic.Pointer[listing])
+	slot.Store(&listing{})
+	return slot
+}
+
 // read returns a copy of the replica in one directory of c. A directory without
 // snapshots gives the zero Replica.
 func (t *Target) read(ctx context.Context, c *catalog, at place) (Replica, error) {
 	var err error
 	l := c.listings[at].Load()
 	if !l.complete || l.version != c.version {
-		l, err = t.relist(ctx, at, c.version, l.intact)
-		if err == nil {
+		l, err = t.relist(ctx, at, c, l.intact)
+		if err == nil && !l.unstamped {
 			c.listings[at].Store(l)
 		}
 	}
@@ -105,7 +164,8 @@ func (t *Target) read(ctx context.Context, c *catalog, at place) (Replica, error
 
 // relist reads a replica directory and reuses the known snapshots that are
 // unchanged. The listing is never nil.
-func (t *Target) relist(ctx context.Context, at place, v btrfs.Version, known map[string]*stamped) (*listing, error) {
+func (t *Target) relist(ctx context.Context, at place, c *catalog, known map[string]*stamped) (*listing, error) {
+	v := c.version
 	l := &listing{version: v, complete: true, intact: make(map[string]*stamped, len(known))}
 	dir, err := t.openPlace(at)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -115,13 +175,16 @@ func (t *Target) relist(ctx context.Context, at place, v btrfs.Version, known ma
 		return l, err
 	}
 	defer release(dir)
-	stampOf, err := t.pool.Stamps(ctx, v)
-	if err != nil {
-		return l, err
-	}
 	names, err := subdirs(dir)
 	if err != nil {
 		return l, err
+	}
+	stampOf := func(uint64) btrfs.Stamp { return btrfs.Stamp{} }
+	l.unstamped = c.partial && len(names) <= maxUnstamped
+	if !l.unstamped {
+		if stampOf, err = t.pool.Stamps(ctx, v); err != nil {
+			return l, err
+		}
 	}
 	found := make([]*Received, 0, len(names)) // pointers are much cheaper to sort
 	for _, name := range names {

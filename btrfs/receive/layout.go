@@ -112,7 +112,21 @@ func (t *Target) locate(ctx context.Context, replica Replica, found bool, s *Spe
 
 // owner returns the ID of the source that replicas/name belongs to, or "" if it is free.
 func (t *Target) owner(ctx context.Context, name string) (string, error) {
+	known, _, err := t.lastCatalog()
+	if err != nil {
+		return "", err
+	}
+	if source, err := t.ownerIn(ctx, known, name); err == nil && source != "" { // any of its replicas tells
+		return source, nil
+	}
 	c, listErr := t.catalog(ctx)
+	if source, err := t.ownerIn(ctx, c, name); err != nil || source != "" {
+		return source, err
+	}
+	return "", listErr
+}
+
+func (t *Target) ownerIn(ctx context.Context, c *catalog, name string) (string, error) {
 	for _, at := range c.places {
 		if at.source != name {
 			continue
@@ -121,7 +135,7 @@ func (t *Target) owner(ctx context.Context, name string) (string, error) {
 			return r.Source, err
 		}
 	}
-	return "", listErr
+	return "", nil
 }
 
 // setLatest atomically points the replica's latest symlink to the data of the named snapshot.

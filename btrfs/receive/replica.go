@@ -52,7 +52,9 @@ func (t *Target) Replicas(ctx context.Context) ([]Replica, error) {
 // It reads only directories with the name of that share.
 func (t *Target) Find(ctx context.Context, source, share string) (Replica, bool, error) {
 	name := escape(share)
-	candidates, err := t.list(ctx, func(at place) bool { return at.share == name })
+	c, listErr := t.catalogOfShare(ctx, name)
+	candidates, err := t.listIn(ctx, c, func(at place) bool { return at.share == name })
+	err = errors.Join(listErr, err)
 	for _, r := range candidates {
 		if r.Source == source && r.Share == share {
 			return r, true, nil
@@ -66,8 +68,15 @@ func (t *Target) Find(ctx context.Context, source, share string) (Replica, bool,
 
 // list returns the readable replicas in the directories that want accepts.
 func (t *Target) list(ctx context.Context, want func(place) bool) ([]Replica, error) {
-	c, failed := t.catalog(ctx)
-	var all []Replica
+	c, listErr := t.catalog(ctx)
+	all, err := t.listIn(ctx, c, want)
+	if listErr != nil {
+		err = errors.Join(listErr, err)
+	}
+	return all, err
+}
+
+func (t *Target) listIn(ctx context.Context, c *catalog, want func(place) bool) (all []Replica, failed error) {
 	for _, at := range c.places {
 		if !want(at) {
 			continue

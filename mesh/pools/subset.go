@@ -10,7 +10,7 @@ import (
 type subsets interface {
 	SnapshotsOf(ctx context.Context, share btrfs.UUID) ([]btrfs.Snapshot, error)
 	SnapshotsHeldBy(ctx context.Context, tasks ...string) ([]btrfs.Snapshot, error)
-	HasReceived(ctx context.Context, origins []btrfs.UUID) (bool, error)
+	HasReceived(origins []btrfs.UUID) (bool, error)
 }
 
 var _ subsets = (*btrfs.Pool)(nil)
@@ -33,10 +33,10 @@ func (p *Pool) SnapshotsHeldBy(ctx context.Context, tasks ...string) ([]btrfs.Sn
 	return btrfs.OfTasks(all, tasks...), err
 }
 
-// MayHaveReceived reports false if no replica has an intact snapshot with one of the origins.
-func (p *Pool) MayHaveReceived(ctx context.Context, origins []btrfs.UUID) (bool, error) {
+// MayHaveReceived reports false if neither btrmesh nor another tool has received one of the origins here.
+func (p *Pool) MayHaveReceived(origins []btrfs.UUID) (bool, error) {
 	if direct, ok := p.Snapshots.(subsets); ok {
-		return direct.HasReceived(ctx, origins)
+		return direct.HasReceived(origins)
 	}
 	return true, nil
 }

@@ -19,11 +19,14 @@ func (r *receiving) findForeign(ctx context.Context) error {
 	if len(r.offer.Known) == 0 {
 		return nil
 	}
+	if mayHave, err := r.pool.MayHaveReceived(r.offer.Known); err != nil || !mayHave {
+		return err
+	}
 	found, err := r.pool.ForeignReceived(ctx, r.offer.Known)
 	if err != nil {
 		return err
 	}
-	replicas, err := r.replicasWithKnown(ctx)
+	replicas, err := r.pool.Replicas.Replicas(ctx)
 	if err != nil {
 		return err
 	}
@@ -45,15 +48,6 @@ func (r *receiving) findForeign(ctx context.Context) error {
 	r.own = slices.Concat(found, r.own) // the limit must not cut off the answer to the offer
 	r.own = r.own[:min(len(r.own), wire.MaxOwn)]
 	return nil
-}
-
-// replicasWithKnown returns at least the replicas that have a snapshot that the offer names.
-func (r *receiving) replicasWithKnown(ctx context.Context) ([]receive.Replica, error) {
-	mayHave, err := r.pool.MayHaveReceived(ctx, r.offer.Known)
-	if err != nil || !mayHave {
-		return nil, err
-	}
-	return r.pool.Replicas.Replicas(ctx)
 }
 
 // mayBuildOn reports whether the source may use a snapshot of another replica as a parent. That lets it
