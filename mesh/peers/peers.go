@@ -7,7 +7,9 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -84,6 +86,7 @@ type Set struct {
 	Gossip  *gossip.Gossip
 	poll    chan struct{} // requests an immediate poll
 	targets targetSet
+	others  atomic.Pointer[sortedMembers]
 
 	mu    sync.Mutex
 	views map[certs.ID]View
@@ -303,7 +306,20 @@ func (s *Set) ByOurClock(peer certs.ID, peerTime time.Time) time.Time {
 }
 
 // Others lists all members except this appliance, sorted by name.
-func (s *Set) Others() []certs.Member { return s.Members.Snapshot().But(s.Me) }
+func (s *Set) Others() []certs.Member {
+	now, known := s.Members.Snapshot(), s.others.Load()
+	if known == nil || known.of != now {
+		known = &sortedMembers{of: now, list: now.But(s.Me)}
+		s.others.Store(known)
+	}
+	return slices.Clone(known.list)
+}
+
+// sortedMembers saves sorting the members for every poll and gossip packet.
+type sortedMembers struct {
+	of   *member.Snapshot
+	list []certs.Member
+}
 
 // Connect attaches the network endpoint and sets up gossip. Call it once, before any query.
 func (s *Set) Connect(net *stream.Endpoint) {

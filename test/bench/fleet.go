@@ -41,6 +41,9 @@ func (f *fleet) open(ctx context.Context, site *workspace, program, name string,
 		if err != nil {
 			return fmt.Errorf("join %s: %w", a.name, err)
 		}
+		if err := f.awaitCalm(ctx); err != nil {
+			return err
+		}
 	}
 	for _, a := range f.members {
 		if err := a.awaitMembers(ctx, size); err != nil {
@@ -64,6 +67,21 @@ func (f *fleet) add(ctx context.Context, site *workspace, program, name string, 
 		return err
 	}
 	return a.run(ctx, "pool", "allow", poolName, "--all-members")
+}
+
+// awaitCalm waits until the daemons of a large mesh use less than one core together. Every member reacts to a
+// change, and members that starve take each other for dead, which adds to the load.
+func (f *fleet) awaitCalm(ctx context.Context) error {
+	const small, window = 10, 200 * time.Millisecond
+	if len(f.members) <= small {
+		return nil
+	}
+	var used time.Duration
+	return pollEvery(ctx, window, "the daemons are calm", func() (_ bool, err error) {
+		last := used
+		used, err = f.cpu()
+		return last > 0 && used-last < window, err
+	})
 }
 
 func (a *appliance) awaitMembers(ctx context.Context, size int) error {

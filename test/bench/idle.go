@@ -129,6 +129,9 @@ func (f *fleet) replicateAll(ctx context.Context) error {
 		if err := f.awaitCopies(ctx, a, idleShares*idleCopies); err != nil {
 			return err
 		}
+		if err := f.awaitCalm(ctx); err != nil {
+			return err
+		}
 	}
 	return nil
 }
