@@ -4,11 +4,11 @@ package test
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"btrmesh/mesh/control"
 )
@@ -51,12 +51,13 @@ func (f *fileLab) findCPU(dir string) (first, again float64) {
 	used := func() time.Duration {
 		var sum time.Duration
 		for _, a := range []*appliance{f.a, f.b} {
-			var t unix.Timespec
-			clock := int32(^a.cmd.Process.Pid<<3 | 2) // as from clock_getcpuclockid(3)
-			if err := unix.ClockGettime(clock, &t); err != nil {
-				f.tb.Fatal(err)
+			threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", a.cmd.Process.Pid))
+			if err != nil || len(threads) == 0 {
+				f.tb.Fatalf("found no scheduler statistics: %v", err)
 			}
-			sum += time.Duration(t.Nano())
+			for _, name := range threads { // the ticks in /proc/PID/stat are too coarse
+				sum += time.Duration(number(f.tb, strings.Fields(readText(f.tb, name))[0]))
+			}
 		}
 		return sum
 	}
