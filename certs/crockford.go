@@ -69,8 +69,11 @@ func digit(r rune) (byte, bool) {
 func checksum(b []byte, shift uint, prime uint32) uint32 {
 	var r uint64
 	for _, x := range b {
-		r = (r<<8 | uint64(x)) % uint64(prime)
+		if r >= 1<<56 { // divide only before an overflow, because IDs are formatted for every packet of gossip
+			r %= uint64(prime)
+		}
+		r = r<<8 | uint64(x)
 	}
-	r = (r << shift) % uint64(prime)
+	r = (r % uint64(prime) << shift) % uint64(prime)
 	return uint32((uint64(prime) + 1 - r) % uint64(prime))
 }

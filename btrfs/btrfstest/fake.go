@@ -151,15 +151,15 @@ func (f *Fake) Health() (btrfs.Health, error) {
 
 // free returns the number of unused bytes. The caller must hold f.mu.
 func (f *Fake) free() uint64 {
-	seen := map[string]bool{}
+	seen := map[int][]string{} // by length, because hashing large files on every call is slow
 	var used uint64
 	for _, s := range f.incoming {
 		used += uint64(s.taken.Load())
 	}
 	for _, v := range f.volumes {
 		for _, content := range v.files {
-			if !seen[content] {
-				seen[content] = true
+			if !slices.Contains(seen[len(content)], content) {
+				seen[len(content)] = append(seen[len(content)], content)
 				used += uint64(len(content))
 			}
 		}
