@@ -95,20 +95,6 @@ func (p *Pool) readShares(ctx context.Context, mounted map[uint64]string) ([]Sha
 	return shares, errors.Join(pathErr, usedErr, elseErr)
 }
 
-// readSubvolumes returns all subvolumes, and the relative paths of those under the pool's path.
-func (p *Pool) readSubvolumes(ctx context.Context) (forest, map[uint64]string, error) {
-	base, err := locationOf(p.dir)
-	if err != nil {
-		return nil, nil, err
-	}
-	f, err := readForest(ctx, p.dir)
-	if err != nil {
-		return nil, nil, err
-	}
-	paths, err := f.below(base, findDir(p.dir))
-	return f, paths, err
-}
-
 func sharesOf(f forest, paths map[uint64]string, used map[uint64]int64) []Share {
 	var shares []Share
 	for id, name := range paths {

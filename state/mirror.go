@@ -147,7 +147,8 @@ func (tx *Tx) noteMirrored(key, value []byte) error {
 	}
 	old, oldErr := tx.decodeTask(key, before)
 	now, nowErr := tx.decodeTask(key, value)
-	if oldErr != nil || nowErr != nil { // the task is new, deleted or corrupt
+	isEdit := oldErr == nil && nowErr == nil
+	if !isEdit { // the task is new, deleted or corrupt
 		tx.settingsChanged = !bytes.Equal(before, value)
 		return nil
 	}

@@ -50,6 +50,7 @@ func TestMirror_BatchIsWrittenOnce(t *testing.T) {
 		"flush": func(_ *testing.T, s *Store) { s.FlushMirror() },
 		"close": closed,
 		"another change": func(t *testing.T, s *Store) {
+			t.Helper()
 			update(t, s, func(tx *Tx) error { return tx.ChangeTask("photos", func(p *Task) { p.KeepTarget = "7" }) })
 		},
 	}

@@ -20,8 +20,8 @@ const (
 
 // pingAfter returns the silence after which one of so many peers is pinged.
 func pingAfter(peers int) time.Duration {
-	beyond := time.Duration(max(0, peers-pacePeers))
-	return min(quietAfter*(1+2*beyond), maxQuiet)
+	factor := 1 + 2*max(0, peers-pacePeers)
+	return min(quietAfter*time.Duration(factor), maxQuiet)
 }
 
 // infoAfter returns the time between status queries to one of so many peers, unless it is a target.

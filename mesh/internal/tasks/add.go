@@ -163,7 +163,7 @@ func (svc *Service) storeTask(asked newTask, of Ends, dry bool) (newTask, error)
 		if err := tx.PutTask(nt.Task); err != nil {
 			return err
 		}
-		return requestEnclosingRunsAmong(tx, all, nt.Task)
+		return requestEnclosingRuns(tx, all, nt.Task)
 	})
 	if err != nil {
 		return newTask{}, err

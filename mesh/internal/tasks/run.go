@@ -90,15 +90,7 @@ func (svc *Service) requestRuns(tasks []state.Task, full bool) ([]RunRequest, er
 
 // requestEnclosingRuns requests a run of the tasks whose snapshots lack the share of a new task. Until then,
 // no snapshot of theirs is whole. A policy's set needs no request: each member snapshots all of them.
-func requestEnclosingRuns(tx *state.Tx, added state.Task) error {
-	all, err := tx.Tasks()
-	if err != nil {
-		return fmt.Errorf("read tasks: %w", err)
-	}
-	return requestEnclosingRunsAmong(tx, all, added)
-}
-
-func requestEnclosingRunsAmong(tx *state.Tx, all []state.Task, added state.Task) error {
+func requestEnclosingRuns(tx *state.Tx, all []state.Task, added state.Task) error {
 	if !added.Enabled || !added.Set.IsZero() {
 		return nil
 	}
