@@ -19,7 +19,7 @@ func (s *sendPlan) Bytes(ctx context.Context) (bytes int64, err error) {
 }
 
 func (s *sendPlan) newEstimator() *sizeEstimator {
-	return &sizeEstimator{since: s.since(), encoded: s.isEncoded(), seen: make([]uint64, seenExtents)}
+	return &sizeEstimator{since: s.since(), encoded: s.isEncoded()}
 }
 
 // estimate reads only the leaves that are newer than the parent. The subvolume may be writable.
@@ -37,7 +37,7 @@ func (s *sendPlan) estimate(ctx context.Context) (bytes int64, err error) {
 // metadata and needs CAP_SYS_ADMIN.
 func Size(ctx context.Context, subvolume *os.File) (int64, error) {
 	const own = 0 // the tree of subvolume
-	t := sizeEstimator{encoded: true, seen: make([]uint64, seenExtents)}
+	t := sizeEstimator{encoded: true}
 	for it, err := range search(subvolume, own, key{}, lastKey()) {
 		if err != nil {
 			return 0, err
@@ -50,15 +50,6 @@ func Size(ctx context.Context, subvolume *os.File) (int64, error) {
 	return t.bytes, nil
 }
 
-// seenExtents is the length of sizeEstimator.seen.
-const seenExtents = 1 << seenBits
-
-// Parameters of the multiplicative hash that indexes sizeEstimator.seen.
-const (
-	seenBits       = 19
-	seenMultiplier = 0x9e3779b97f4a7c15
-)
-
 // sizeEstimator estimates the size of a send stream from a snapshot's tree items, which must be
 // added in key order.
 type sizeEstimator struct {
@@ -66,9 +57,9 @@ type sizeEstimator struct {
 	encoded bool   // compressed extents are sent without decompression
 	bytes   int64
 
-	size  uint64   // size of the current inode
-	isNew bool     // the current inode is not in the parent
-	seen  []uint64 // hash table of recent extent addresses; collisions overwrite
+	size  uint64 // size of the current inode
+	isNew bool   // the current inode is not in the parent
+	seen  extentSet
 }
 
 // Approximate sizes of stream commands in bytes, assuming typical path lengths.
@@ -103,23 +94,13 @@ func (t *sizeEstimator) extent(it item) {
 	isHole := e.kind == extentRegular && e.disk == 0
 	switch {
 	case !ok, e.kind == extentPrealloc, isHole, isOld && !t.isNew:
-	case e.kind == extentRegular && (isOld || t.checkSeen(e)):
+	case e.kind == extentRegular && (isOld || t.seen.add(e.disk+e.decodedOffset)):
 		t.bytes += costOfClone
 	case e.compressed && t.encoded:
 		t.bytes += costOfWrite + int64(e.stored)
 	case e.offset < t.size:
 		t.bytes += costOfWrite + int64(min(e.length, t.size-e.offset))
 	}
-}
-
-// checkSeen records e and reports whether it was already recorded, which means that it is shared.
-// It may miss a duplicate if many other extents were recorded in between.
-func (t *sizeEstimator) checkSeen(e fileExtent) bool {
-	part := e.disk + e.decodedOffset
-	at := &t.seen[part*seenMultiplier>>(64-seenBits)]
-	same := *at == part
-	*at = part
-	return same
 }
 
 // Estimate returns the size that [Plan.Bytes] would report for a new snapshot of share, without taking

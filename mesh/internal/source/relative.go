@@ -113,6 +113,9 @@ type relatedTask struct {
 
 // family returns the related tasks, closest first.
 func (s *sending) family(ancestry btrfs.Ancestry) ([]relatedTask, error) {
+	if ancestry.IsAlone(s.share.UUID) { // the usual case, which should not cost a pass over all tasks
+		return nil, nil
+	}
 	tasks, err := state.Read(s.svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return nil, fmt.Errorf("read tasks: %w", err)
