@@ -32,7 +32,9 @@ func (b *Browser) Download(ctx context.Context, req control.DownloadFile, start 
 		}
 		h.noteGaps(ctx)
 		a := control.Attachment{Name: control.EscapePath(h.baseName()), SizeBytes: t.root.Entry.Size, Snapshot: t.root.snapshot.name}
-		a.Warnings = t.knownWarnings()
+		for _, warning := range t.knownWarnings() {
+			a.WarningLines += control.Plain(warning) + "\n"
+		}
 		if t.root.Entry.IsRegular() {
 			return control.None{}, t.copyContent(ctx, start(a))
 		}

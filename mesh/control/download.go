@@ -6,6 +6,7 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,9 +23,9 @@ type Attachment struct {
 	Name      string `json:"-"`
 	SizeBytes int64  `json:"-"` // -1 for an archive
 	Snapshot  string `json:"-"`
-	// Warnings are those that are known at the start, such as a nested subvolume that is left empty. An
-	// archive ends with a file that has all of them.
-	Warnings []string `json:"-"`
+	// WarningLines has one line for each warning that is known at the start, such as a nested subvolume that is
+	// left empty. An archive ends with a file that has all warnings. It is text so that the type stays comparable.
+	WarningLines string `json:"-"`
 }
 
 // Downloader calls start once and writes the requested content to the result.
@@ -85,8 +86,9 @@ func (a *attachmentWriter) begin() {
 	for _, one := range a.silent() {
 		h.Add("Btrmesh-Not-Searched", one.Appliance+":"+one.Pool)
 	}
-	for _, warning := range a.attachment.Warnings[:min(len(a.attachment.Warnings), maxWarningHeaders)] {
-		h.Add("Btrmesh-Warning", fmt.Sprintf("%.200s", toASCII(warning)))
+	warnings := slices.Collect(strings.Lines(a.attachment.WarningLines))
+	for _, warning := range warnings[:min(len(warnings), maxWarningHeaders)] {
+		h.Add("Btrmesh-Warning", fmt.Sprintf("%.200s", toASCII(strings.TrimSuffix(warning, "\n"))))
 	}
 	if a.attachment.SizeBytes >= 0 {
 		h.Set("Content-Length", strconv.FormatInt(a.attachment.SizeBytes, 10))
