@@ -42,8 +42,15 @@ func TestRotation_UnmountsAndCatchesUp(t *testing.T) {
 	mustRun(t, "mount", d.device, a.shelf)
 	a.must("sync")
 	wantSame(t, path, a.shelf+"/.btrmesh/replicas/nas-a/photos/latest/")
-	if last := jsonOf[control.Status](t, a.must("status", "--json")).Send[1].Last; last.Kind != "incremental" {
-		t.Errorf("the last run was %+v", last)
+	// Mounting starts a run by itself, so the one that sync requests may find nothing left to send.
+	var copies []string
+	for _, run := range items[control.Run](a, "task", "history", "photos-usb") {
+		if run.Result == control.ResultOK {
+			copies = append(copies, run.Kind)
+		}
+	}
+	if got := strings.Join(copies, " "); got != "incremental full" {
+		t.Errorf("the runs that sent data were %q, newest first", got)
 	}
 	a.unmountWhenReady()
 }
