@@ -19,7 +19,7 @@ func withQuietMesh(t *testing.T, every int64, test func(f *cluster, source, hold
 		source, holder, bystander := f.nodes[0], f.nodes[5], f.nodes[4]
 		_, err := holder.AllowPool(holder.ctx(), control.AllowPool{Pool: "tank", Appliance: source.name})
 		holder.check(err)
-		holder.restart() // its connections are dialled anew, and its scans are out of step with the others'
+		holder.restart() // its connections are dialled again, and its scans are out of step with the others'
 		f.wantSeen(recoveryTimeout, control.Online, f.nodes, f.nodes)
 		small(source)
 		source.add("photos", holder, every)

@@ -38,7 +38,7 @@ const (
 	infoInterval = time.Minute
 	// AskTimeout is the timeout of a query to one peer.
 	AskTimeout = 4 * time.Second
-	// abandonAfter is the silence after which a failed ping ends the connection, so that it is dialled anew.
+	// abandonAfter is the silence after which a failed ping ends the connection, so that it is dialled again.
 	abandonAfter = 20 * time.Second
 )
 
