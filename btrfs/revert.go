@@ -86,7 +86,7 @@ func (p *Pool) PlanRevert(ctx context.Context, r RevertRequest) (_ Reversion, er
 // mount point.
 //
 // A received snapshot does not know the flags of chattr(1), so files keep the ones they have. The exception
-// is +C, which must match the snapshot's file for a reflink.
+// is +C, which must match the snapshot's file for a reflink. Likewise, files with equal content keep their holes.
 //
 // If the subvolumes have a common ancestor, Revert reads only the tree leaves written since, and the
 // directories and extent lists that changed. Otherwise it reads all metadata. It reads file data only to
@@ -152,6 +152,8 @@ func (p *Pool) openRevertTrees(r RevertRequest) (revertTrees, error) {
 		liveInfo: liveInfo, toInfo: toInfo, blockSize: uint64(fs.sectorSize),
 	}, nil
 }
+
+func (t revertTrees) isToReceived() bool { return !t.toInfo.ReceivedUUID.IsZero() }
 
 func (t revertTrees) close() {
 	_ = t.live.root.Close() // opened for reading

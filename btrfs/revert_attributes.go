@@ -125,7 +125,7 @@ func (t revertTrees) xattrsOfBoth(live, to uint64) (have, want xattrSet, err err
 // wantedFlags returns the flags that a live inode should have. live is zero for a new inode.
 func (t revertTrees) wantedFlags(live, to fullInode) InodeFlags {
 	canChange := to.isDir() || to.isRegular()
-	isKnown := t.toInfo.ReceivedUUID.IsZero() // a send stream has no flags
+	isKnown := !t.isToReceived() // a send stream has no flags
 	if !canChange || !isKnown && live.exists() {
 		return live.flags & restoredFlags
 	}

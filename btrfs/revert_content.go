@@ -91,7 +91,8 @@ func unsharedRanges(a, b []dataExtent) (ranges []byteRange, sameHoles bool) {
 }
 
 // sameData reports whether two regular files have the same content and holes. It never trusts their times.
-// A range that cannot be read in either file counts as different.
+// A range that cannot be read in either file counts as different. In a received snapshot, holes equal zeros,
+// because a send stream may turn either into the other.
 func (t revertTrees) sameData(ctx context.Context, live, to fullInode) (bool, error) {
 	if live.size != to.size {
 		return false, nil
@@ -105,8 +106,11 @@ func (t revertTrees) sameData(ctx context.Context, live, to fullInode) (bool, er
 		return false, err
 	}
 	ranges, sameHoles := unsharedRanges(have, want)
-	if !sameHoles || len(ranges) == 0 {
-		return sameHoles, nil
+	if !sameHoles && !t.isToReceived() {
+		return false, nil
+	}
+	if len(ranges) == 0 {
+		return true, nil
 	}
 	liveFile, err := t.live.openHandle(live.handle(), unix.O_RDONLY|unix.O_NOATIME)
 	if err != nil {

@@ -231,9 +231,15 @@ func wantSameTree(t *testing.T, share, snapshot string) {
 	t.Helper()
 	dropCaches(t, share)
 	dropCaches(t, snapshot)
-	have, err := btrfstest.DigestSparse(share)
+	info, err := btrfs.Info(openDir(t, snapshot))
 	must(t, err)
-	want, err := btrfstest.DigestSparse(snapshot)
+	digest := btrfstest.DigestSparse
+	if !info.ReceivedUUID.IsZero() { // see TestRevert_ReceivedZerosEqualHoles
+		digest = btrfstest.Digest
+	}
+	have, err := digest(share)
+	must(t, err)
+	want, err := digest(snapshot)
 	must(t, err)
 	if diff := btrfstest.Diff(want, have); diff != "" {
 		t.Fatalf("the share differs from the snapshot:\n%s", diff)

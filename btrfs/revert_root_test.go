@@ -167,6 +167,17 @@ func TestRevert_ReceivedSnapshotKeepsFlags(t *testing.T) {
 	c.wantOutput("lsattr -l changed same", "changed Immutable same Immutable")
 }
 
+func TestRevert_ReceivedZerosEqualHoles(t *testing.T) {
+	c := newRevertCase(t, "head -c 1M /dev/zero > thinned; truncate -s 1M filled spoiled",
+		`fallocate --dig-holes thinned; head -c 1M /dev/zero > filled; printf X | dd of=spoiled seek=9 conv=notrunc
+		for f in *; do touch -r ../to/$f $f; done`)
+	c.use(sendTo(t, c.pool.Path()+"/in", c.to))
+	if done := c.revert(); done.Replaced != 1 {
+		t.Errorf("Revert() = %+v, want one replaced file", done)
+	}
+	c.wantOutput("cmp spoiled ../to/spoiled; stat -c %b thinned", "0")
+}
+
 func TestPlanRevert_LockedFileNeedsCapability(t *testing.T) {
 	c := newRevertCase(t, "echo 1 > f", "echo 2 > f; chattr +i f")
 	err := onOwnThread(func() error {

@@ -134,6 +134,8 @@ func TestRollback_SurvivesKillsAndShowsThroughASeparateMount(t *testing.T) {
 		wantDigest(t, "the rollback", mount, before)
 		a.runTree("photos-nas-b")
 		wantSame(t, filepath.Join(mount, "files"), filepath.Join(b.newest("nas-a", "photos"), "files"))
+		// By now the local snapshot is pruned. A second rollback to the target's copy would be the one to undo.
+		a.must("rollback", "photos", "--to", good, "--yes")
 
 		k.complete("undo", "rollback", "photos", "--undo")
 		wantDigest(t, "the undo", mount, changed)
