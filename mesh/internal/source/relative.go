@@ -11,9 +11,7 @@ import (
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/plan"
-	"btrmesh/mesh/runs"
 	"btrmesh/state"
-	"btrmesh/stream"
 	"btrmesh/stream/wire"
 )
 
@@ -29,15 +27,11 @@ type relative struct {
 	release func() // allows its deletion again
 }
 
-// relatives is the part of a run's state that concerns relatives. It is zero except in a first copy, and
-// after avoidDivergedParent.
+// relatives is the part of a run's state that concerns relatives. It is zero except in a first copy.
 type relatives struct {
-	offered     []relative // closest first
-	cloneSource btrfs.UUID // the relative that the stream clones from, or zero
-	forked      uint64     // of the relative that is the stream's parent, or 0
+	offered []relative // closest first
+	forked  uint64     // of the relative that is the stream's parent, or 0
 }
-
-func (r *relatives) isUsed() bool { return !r.cloneSource.IsZero() || r.forked != 0 }
 
 func (r *relatives) origins() (origins []btrfs.UUID) {
 	for _, rel := range r.offered {
@@ -218,7 +212,7 @@ func (s *sending) buildOnRelative(ctx context.Context, d plan.Decision) (plan.De
 		s.relatives.forked = base.Forked
 		s.unmodified = append(s.unmodified, base.Snapshot)
 	} else {
-		s.relatives.cloneSource = base.UUID
+		s.cloneFrom = base.Snapshot
 	}
 	if base.Origin == s.task.Relative {
 		return d, nil
@@ -261,15 +255,4 @@ func (s *sending) resumedRelative(d plan.Decision, usable []relative) (base rela
 		return usable[i], isParent
 	}
 	return relative{}, false
-}
-
-// mayBeRelativeFailure reports whether a run that failed with err might succeed without its relative.
-func (s *sending) mayBeRelativeFailure(ctx context.Context, err error) bool {
-	if !s.relatives.isUsed() || ctx.Err() != nil {
-		return false
-	}
-	if errors.As(err, new(*wire.Refusal)) {
-		return runs.Refused(err, wire.IO) || runs.Refused(err, wire.BadStream) || runs.Refused(err, wire.NoParent)
-	}
-	return !errors.Is(err, stream.ErrLost) && !errors.Is(err, stream.ErrGoodbye) && !errors.Is(err, stream.ErrStalled)
 }

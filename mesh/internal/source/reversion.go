@@ -95,21 +95,3 @@ func (s *sending) revertedTo(ctx context.Context) (btrfs.Snapshot, error) {
 	}
 	return snap, nil
 }
-
-// cloneSource returns the local UUID of a snapshot, besides the parent, whose data the stream may refer to
-// instead of sending it.
-func (s *sending) cloneSource(parent btrfs.Snapshot) btrfs.UUID {
-	if s.relatives.isUsed() {
-		return s.relatives.cloneSource
-	}
-	isOther := s.reverted.Origin != parent.Origin && s.reverted.Origin != s.snap.Origin
-	if !s.mayClone() || !isOther || parent.UUID.IsZero() {
-		return btrfs.UUID{}
-	}
-	return s.reverted.UUID
-}
-
-// mayClone reports whether the stream may have a clone source. After damage or a failed attempt, plain data is safer.
-func (s *sending) mayClone() bool {
-	return s.have.Clones && !s.task.DeltaFailed && !s.isReplicaDamaged()
-}

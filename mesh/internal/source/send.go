@@ -1,12 +1,9 @@
 package source
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
 	"time"
 
 	"btrmesh/btrfs"
@@ -43,8 +40,8 @@ type sending struct {
 	offered    []btrfs.UUID     // candidate parents named in the offer
 	foreign    []btrfs.Snapshot // possible parents outside .btrmesh; see negotiate
 	unmodified []btrfs.Snapshot // local snapshots that are not known to be modified
-	reverted   btrfs.Snapshot   // see revertedTo
 	relatives  relatives
+	cloneFrom  btrfs.Snapshot // besides the parent, the stream may refer to its data; zero if there is none
 	out        *stream.Outbound
 	leave      func() // frees the connection of out
 	have       wire.Have
@@ -163,179 +160,13 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	default: // there is something to send
 	}
 	s.prune(ctx, d)
-	if s.reverted, err = s.revertedTo(ctx); err != nil { // it is released once the rollback has been sent
-		return err
-	}
 	if err := s.snapshot(ctx, d); err != nil {
 		return err
 	}
-	if d, err = s.buildOnRelative(ctx, d); err != nil {
-		return err
-	}
-	if d, err = s.avoidDivergedParent(ctx, d); err != nil {
+	if d, err = s.chooseBase(ctx, d); err != nil {
 		return err
 	}
 	return s.send(ctx, d)
-}
-
-// ask sends the offer. The target answers with its snapshots and with the outcomes of earlier
-// runs that the source did not see finish.
-func (s *sending) ask(ctx context.Context) error {
-	open, err := s.svc.Runs.Interrupted(s.svc.Store, state.Send, s.task.Name)
-	if err != nil {
-		return err
-	}
-	offer := wire.Offer{
-		Task: s.task.Name, Run: s.run.Stored().Number, Every: uint32(s.task.EverySeconds), Keep: s.task.KeepTarget,
-		Share: s.task.Replica(), ShareUUID: s.shareUUID(), Pool: s.task.TargetPool, Full: s.task.FullRequested,
-		VerifySeconds: uint32(s.task.VerifyEverySeconds), Lineage: cmp.Or(s.received.Received.Lineage, s.task.Lineage),
-	}
-	if keep, err := plan.ParseKeep(offer.Keep); err == nil && keep.Yearly > 0 {
-		offer.Keep, offer.FullKeep = keep.WithoutYearly().String(), offer.Keep
-	}
-	if !s.task.Set.IsZero() {
-		offer.Set, offer.SetPath = s.task.Set, s.task.Share
-	}
-	if s.task.Share != offer.Share {
-		offer.Called = s.task.Share
-	}
-	for _, rec := range open[:min(len(open), wire.MaxOpen)] {
-		offer.Open = append(offer.Open, rec.Number)
-	}
-	offer.Known = s.offered
-	offer.Relatives = s.relatives.origins()
-	offer.Ends = wire.Promotion{Share: s.task.TookOverShare, Snapshot: s.task.TookOverSnapshot}
-	// The conversation outlives ctx, so that the target can be told about a cancellation.
-	s.out, s.have, s.leave, err = s.svc.Offer(context.WithoutCancel(ctx), s.task.Target, offer)
-	if err != nil {
-		return err
-	}
-	if s.ignoreCheckpoints {
-		s.have.Partial = nil
-	}
-	if err := s.settle(open); err != nil {
-		s.hangUp(ctx, err)
-		return err
-	}
-	return nil
-}
-
-// hangUp ends the conversation. It sends err to the target, so that both histories record the
-// same result.
-func (s *sending) hangUp(ctx context.Context, err error) {
-	if err != nil {
-		s.out.Abort(runs.AbortOf(ctx, err))
-	}
-	s.out.Close()
-	s.leave()
-}
-
-// decide compares the snapshots on both sides and returns the action to take.
-func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
-	var err error
-	if s.changed, err = s.generation(ctx); err != nil {
-		return plan.Decision{}, err
-	}
-	if s.here, err = s.relevantSnapshots(ctx); err != nil {
-		return plan.Decision{}, fmt.Errorf("snapshots of %s: %w", s.share.Name, err)
-	}
-	now := plan.Situation{Generation: s.changed, There: held(s.have), Stalled: int(s.task.Stalled), Full: s.task.FullRequested}
-	outdated, err := s.isRecordOutdated(ctx)
-	if err != nil {
-		return plan.Decision{}, err
-	}
-	if outdated {
-		now.Generation = math.MaxUint64
-	}
-	if now.Own, err = s.failbackParent(ctx); err != nil {
-		return plan.Decision{}, err
-	}
-	for _, origin := range s.offered {
-		if slices.Contains(s.have.Own, origin) {
-			now.Own = append(now.Own, origin)
-		}
-	}
-	if s.reverted, err = s.revertedTo(ctx); err != nil {
-		return plan.Decision{}, err
-	}
-	if slices.Contains(s.have.Own, s.reverted.Origin) { // the parent, if the replica was deleted meanwhile
-		now.Own = append(now.Own, s.reverted.Origin)
-	}
-	s.unmodified = nil
-	inReplica := origins(s.have)
-	for _, snap := range s.here {
-		if s.share.MadeFrom == snap.UUID || s.share.MadeFrom == snap.ShareUUID && snap.Origin != snap.UUID {
-			now.MadeFrom = snap.Origin
-		}
-		onTarget := inReplica[snap.Origin] || slices.Contains(now.Own, snap.Origin)
-		begun := slices.ContainsFunc(s.have.Partial, func(p wire.Partial) bool { return p.Snapshot == snap.Origin })
-		waiting := catalog.InBacklog(snap, s.task.Name) && !s.task.SkipBacklog
-		if !onTarget && !begun && !waiting {
-			continue
-		}
-		one := planned(snap)
-		one.Former = snap.ShareUUID != s.share.UUID
-		one.Waiting = waiting && !onTarget
-		if onTarget || waiting {
-			same, err := s.pool.IsAsTaken(ctx, snap)
-			if err != nil {
-				return plan.Decision{}, err
-			}
-			one.Modified = !same
-		}
-		if !one.Modified {
-			s.unmodified = append(s.unmodified, snap)
-		}
-		now.Here = append(now.Here, one)
-	}
-	s.useForeign(&now, inReplica)
-	for _, p := range s.have.Partial {
-		if !s.isRestore() || p.Snapshot == s.task.Returns { // not that of an abandoned restore
-			now.Partial = append(now.Partial, s.plannedPartial(p))
-		}
-	}
-	if s.task.SkipBacklog {
-		now.Partial = nil
-	}
-	s.hasParent = now.HasParent()
-	return plan.Next(now), nil
-}
-
-// relevantSnapshots lists the source snapshots that the run may use. If neither the target nor the task has any,
-// those of a plain share suffice, without their holders.
-func (s *sending) relevantSnapshots(ctx context.Context) ([]btrfs.Snapshot, error) {
-	isFirst := len(s.have.Snapshots) == 0 && len(s.have.Partial) == 0
-	isPlain := s.share.MadeFrom.IsZero() && len(s.share.Nested) == 0 && !s.isForwarding()
-	if !isFirst || !isPlain {
-		return s.pool.Snapshots.Snapshots(ctx)
-	}
-	ofShare, err := s.pool.SnapshotsOf(ctx, s.share.UUID)
-	if err != nil {
-		return nil, err
-	}
-	list, err := s.pool.SnapshotsHeldBy(ctx, s.task.Name, catalog.BacklogHolder(s.task.Name))
-	if err != nil {
-		return nil, err
-	}
-	if len(list) > 0 {
-		return s.pool.Snapshots.Snapshots(ctx)
-	}
-	return ofShare, nil
-}
-
-// planned converts a source snapshot for package plan.
-func planned(snap btrfs.Snapshot) plan.Snapshot {
-	return plan.Snapshot{
-		UUID: snap.Origin, CTransID: snap.CTransID, OTransID: snap.OTransID, Taken: snap.Time, Name: snap.Name, ReadOnly: snap.ReadOnly,
-	}
-}
-
-func held(have wire.Have) []plan.Snapshot {
-	list := make([]plan.Snapshot, 0, len(have.Snapshots))
-	for _, h := range have.Snapshots {
-		list = append(list, plan.Snapshot{UUID: h.UUID, CTransID: h.CTransID, Taken: h.Taken, Received: h.Received, ReadOnly: true})
-	}
-	return list
 }
 
 // confirm tells the target that its newest snapshot still equals the share.
@@ -397,23 +228,4 @@ func (s *sending) snapshot(ctx context.Context, d plan.Decision) error {
 		s.snap, err = s.group.snapshot(ctx, s)
 	}
 	return err
-}
-
-// known returns the local snapshot that the target knows by origin, or the zero
-// snapshot. A restore can leave several copies of one snapshot. The copy that
-// shares its extents with the share is the best parent, then one that the task holds.
-func (s *sending) known(origin btrfs.UUID) (found btrfs.Snapshot) {
-	for _, snap := range s.unmodified {
-		if snap.Origin != origin {
-			continue
-		}
-		sharesExtents := snap.ShareUUID == s.share.UUID || snap.ShareUUID == s.share.MadeFrom
-		if sharesExtents && snap.HeldBy(s.task.Name) {
-			return snap
-		}
-		if !found.HeldBy(s.task.Name) {
-			found = snap
-		}
-	}
-	return found
 }

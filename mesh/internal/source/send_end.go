@@ -212,7 +212,7 @@ func (s *sending) finish(ctx context.Context, err error) error {
 	failure := s.svc.Contact.Explainer(s.task.Target, s.task).Explain(why)
 	rec := s.run.Record()
 	resumes := stalled(s.task.Stalled, rec, err)
-	deltaFailed := mayBeDeltaFailure(rec, err) || s.mayBeRelativeFailure(ctx, err)
+	deltaFailed := mayBeDeltaFailure(rec, err) || s.mayBeBaseFailure(ctx, err)
 	isOver := s.isRestoreFinished(err)
 	if no, ok := errors.AsType[*wire.Refusal](err); ok && no.Code == wire.ReplicaPromoted && no.Args[protocol.ArgReverseTask] != "" {
 		isOver = true

@@ -1,7 +1,6 @@
 package source
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -65,8 +64,7 @@ func (s *sending) request(d plan.Decision, from sendstream.Position) btrfs.SendR
 	version := max(min(s.svc.StreamVersion, s.have.StreamVersion), 1) // the newest that both kernels speak
 	r := btrfs.SendRequest{
 		Snapshot: s.snap.UUID, Parent: s.known(d.Parent).UUID, Version: version,
-		Compressed: version >= 2, From: from, Nested: true, CloneSource: s.cloneSource(s.known(d.Parent)),
-		Forked: s.relatives.forked,
+		Compressed: version >= 2, From: from, Nested: true, CloneSource: s.cloneFrom.UUID, Forked: s.relatives.forked,
 	}
 	if !r.Parent.IsZero() && s.usesDelta() {
 		r.Delta = new(btrfs.DeltaReport)
@@ -118,10 +116,7 @@ func (s *sending) begin(ctx context.Context, d plan.Decision, t *multicast) (est
 	begin := wire.Begin{
 		Snapshot: s.snap.Origin, CTransID: s.snap.CTransID, Taken: s.snap.Time,
 		Parent: d.Parent, From: d.At, EstimateBytes: estimate, StreamVersion: r.Version, Compressed: r.Compressed,
-		ParentIsCopy: r.Parent != d.Parent, Delta: r.Delta != nil, Provenance: provenance,
-	}
-	if !r.CloneSource.IsZero() {
-		begin.CloneSource = cmp.Or(s.relatives.cloneSource, s.reverted.Origin)
+		ParentIsCopy: r.Parent != d.Parent, Delta: r.Delta != nil, CloneSource: s.cloneFrom.Origin, Provenance: provenance,
 	}
 	if (s.isForwarding() && d.Action != plan.Resume) || s.sendsCurrentBacklog() {
 		begin.AsOf = s.svc.Now()

@@ -1,0 +1,63 @@
+package source
+
+import (
+	"cmp"
+	"context"
+
+	"btrmesh/mesh/plan"
+	"btrmesh/mesh/runs"
+	"btrmesh/state"
+	"btrmesh/stream/wire"
+)
+
+// ask sends the offer. The target answers with its snapshots and with the outcomes of earlier
+// runs that the source did not see finish.
+func (s *sending) ask(ctx context.Context) error {
+	open, err := s.svc.Runs.Interrupted(s.svc.Store, state.Send, s.task.Name)
+	if err != nil {
+		return err
+	}
+	offer := wire.Offer{
+		Task: s.task.Name, Run: s.run.Stored().Number, Every: uint32(s.task.EverySeconds), Keep: s.task.KeepTarget,
+		Share: s.task.Replica(), ShareUUID: s.shareUUID(), Pool: s.task.TargetPool, Full: s.task.FullRequested,
+		VerifySeconds: uint32(s.task.VerifyEverySeconds), Lineage: cmp.Or(s.received.Received.Lineage, s.task.Lineage),
+	}
+	if keep, err := plan.ParseKeep(offer.Keep); err == nil && keep.Yearly > 0 {
+		offer.Keep, offer.FullKeep = keep.WithoutYearly().String(), offer.Keep
+	}
+	if !s.task.Set.IsZero() {
+		offer.Set, offer.SetPath = s.task.Set, s.task.Share
+	}
+	if s.task.Share != offer.Share {
+		offer.Called = s.task.Share
+	}
+	for _, rec := range open[:min(len(open), wire.MaxOpen)] {
+		offer.Open = append(offer.Open, rec.Number)
+	}
+	offer.Known = s.offered
+	offer.Relatives = s.relatives.origins()
+	offer.Ends = wire.Promotion{Share: s.task.TookOverShare, Snapshot: s.task.TookOverSnapshot}
+	// The conversation outlives ctx, so that the target can be told about a cancellation.
+	s.out, s.have, s.leave, err = s.svc.Offer(context.WithoutCancel(ctx), s.task.Target, offer)
+	if err != nil {
+		return err
+	}
+	if s.ignoreCheckpoints {
+		s.have.Partial = nil
+	}
+	if err := s.settle(open); err != nil {
+		s.hangUp(ctx, err)
+		return err
+	}
+	return nil
+}
+
+// hangUp ends the conversation. It sends err to the target, so that both histories record the
+// same result.
+func (s *sending) hangUp(ctx context.Context, err error) {
+	if err != nil {
+		s.out.Abort(runs.AbortOf(ctx, err))
+	}
+	s.out.Close()
+	s.leave()
+}
