@@ -66,3 +66,27 @@ func TestStatus_LeadsThroughAFailback(t *testing.T) {
 		})
 	}
 }
+
+func TestStatus_IgnoresAFailedBackShareThatARestoreReplaced(t *testing.T) {
+	skipIfRace(t)
+	withQuickStart(t, func(_ *cluster, a, b *member) {
+		a.grant(b)
+		a.handOverAll(b)
+		b.succeeds(b.tryFailover(a))
+		time.Sleep(time.Minute)
+		b.handOverAll(a)
+		a.succeeds(a.tryFailback(b))
+		time.Sleep(6 * time.Minute)
+
+		a.check(a.restoreFromTask(control.RestoreTask{Task: "docs-nas-b", As: "restored"}))
+		a.check(a.fake.RenameShare("docs", "old"))
+		a.check(a.fake.RenameShare("restored", "docs"))
+		time.Sleep(11 * time.Minute)
+		a.wantCondition("share.no_copy", false)
+
+		a.fake.HideShare("old")
+		time.Sleep(11 * time.Minute)
+		a.wantQuiet()
+		b.wantQuiet()
+	})
+}

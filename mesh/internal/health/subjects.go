@@ -1,6 +1,8 @@
 package health
 
 import (
+	"slices"
+
 	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
@@ -77,7 +79,8 @@ func subjects(inv *inventory.Inventory) []Protection {
 	return set.list
 }
 
-// promotedShare identifies the share that c became and reports whether it has a task.
+// promotedShare identifies the share that c became and reports whether it has a task, or had one that
+// moved on to its successor.
 func promotedShare(tasks []inventory.Task, c inventory.Copy) (inventory.ShareID, bool) {
 	id := inventory.ShareID{Appliance: c.ID.Holder, Subvolume: c.Promotion.Subvolume}
 	for _, t := range tasks {
@@ -89,5 +92,5 @@ func promotedShare(tasks []inventory.Task, c inventory.Copy) (inventory.ShareID,
 			return t.Share, true
 		}
 	}
-	return id, false
+	return id, slices.ContainsFunc(tasks, func(t inventory.Task) bool { return slices.Contains(t.Former, id.Subvolume) })
 }

@@ -172,6 +172,9 @@ type Task struct {
 	Pool      btrfs.UUID `json:"pool,omitzero"`
 	PoolName  string     `json:"pool_name"`
 
+	Former   []btrfs.UUID `json:"former,omitempty"`   // the subvolumes that the share has replaced
+	TookOver btrfs.UUID   `json:"took_over,omitzero"` // the target's subvolume whose state it last took over in place
+
 	Target     certs.ID   `json:"target,omitzero"`
 	TargetPool string     `json:"target_pool"`
 	Key        ReplicaKey `json:"key"`

@@ -129,6 +129,12 @@ func (svc *Service) Task(t state.Task) Task {
 		Share: ShareID{svc.Me, t.ShareUUID}, ShareName: t.Share, Pool: t.Pool, PoolName: t.PoolName,
 		Target: t.Target, TargetPool: t.TargetPool, Key: ReplicaKey(t.Replica()), InodeFlags: btrfs.InodeFlags(t.InodeFlags),
 		Base: t.Base, CommittedAt: t.CommittedAt, AsOf: svc.Fresh.Task(t), Failing: t.Failures > 0, StandIn: t.StandIn,
+		TookOver: t.TookOverShare,
+	}
+	for _, former := range t.Former {
+		if !former.IsZero() {
+			entry.Former = append(entry.Former, former)
+		}
 	}
 	if entry.CommittedAt.IsZero() { // a record from before the field existed
 		entry.CommittedAt = t.FreshAt

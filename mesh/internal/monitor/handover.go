@@ -18,9 +18,8 @@ const CodeHandedOver = "share.handed_over"
 // handoverNotes reports the shares that are between a handover and its promotion, and therefore writable nowhere.
 func (svc *Service) handoverNotes(inv *inventory.Inventory) (notes []control.Condition) {
 	moving := seq.Filter(inv.Tasks(), func(t inventory.Task) bool {
-		replica, exists := inv.Copy(t.Route())
 		involved := t.Share.Appliance == svc.Me || t.Target == svc.Me
-		return involved && t.Phase.InHandover() && t.Drift == "" && exists && replica.State != inventory.Promoted
+		return involved && t.Phase.InHandover() && t.Drift == "" && awaitsTakeover(inv, t)
 	})
 	roots := outermost(moving)
 	isComplete := func(t inventory.Task) bool {
@@ -40,6 +39,19 @@ func (svc *Service) handoverNotes(inv *inventory.Inventory) (notes []control.Con
 		notes = append(notes, note)
 	}
 	return notes
+}
+
+// awaitsTakeover reports whether the target of t has a replica of the share, and has not made it live.
+func awaitsTakeover(inv *inventory.Inventory, t inventory.Task) bool {
+	replica, exists := inv.Copy(t.Route())
+	if !exists || replica.State == inventory.Promoted {
+		return false
+	}
+	// A promotion ends with its subvolume, but a restored share may have taken the place of that one.
+	return !slices.ContainsFunc(inv.Tasks(), func(back inventory.Task) bool {
+		hasTakenOver := back.Share.Appliance == t.Target && !back.TookOver.IsZero() && back.TookOver == t.Share.Subvolume
+		return hasTakenOver && back.Phase.Runs() && back.Drift == ""
+	})
 }
 
 // outermost returns the tasks whose shares do not move as a part of another one.
