@@ -54,6 +54,9 @@ func NewNameTree(root *os.File) (*NameTree, error) {
 type NameQuery struct {
 	// Wanted reports whether the entries of a directory matter. The top directory is ".".
 	Wanted func(dir string) bool
+	// Dirs holds, in ascending order, the inode numbers of at least the wanted directories of the other tree.
+	// It may be nil. Otherwise the comparison skips the changes to all other inodes without reading them.
+	Dirs []uint64
 	// MaxItems limits the tree items that are read. A file has about five.
 	MaxItems int
 }
@@ -71,7 +74,7 @@ func (t *NameTree) PathsNotIn(ctx context.Context, other *NameTree, q NameQuery)
 	if !t.top.isSame(other.top) {
 		return nil, ErrIncomparable
 	}
-	c := &nameComparison{own: t, other: other, remaining: q.MaxItems, interrupted: ctx.Err}
+	c := &nameComparison{own: t, other: other, dirs: q.Dirs, remaining: q.MaxItems, interrupted: ctx.Err}
 	fork, err := c.fork()
 	if err != nil {
 		return nil, err
@@ -97,7 +100,8 @@ func (t *NameTree) PathsNotIn(ctx context.Context, other *NameTree, q NameQuery)
 // nameComparison holds the state of one call of PathsNotIn.
 type nameComparison struct {
 	own, other  *NameTree
-	remaining   int // items that may still be read
+	dirs        []uint64 // see NameQuery
+	remaining   int      // items that may still be read
 	interrupted func() error
 }
 
@@ -117,6 +121,45 @@ func (c *nameComparison) read(t *NameTree, after uint64, first, last key, visit 
 		}
 	}
 	return c.interrupted()
+}
+
+// readDirectories is like read for a whole tree, but may omit everything except the inodes and entries of the
+// wanted directories that changed after the transaction.
+func (c *nameComparison) readDirectories(t *NameTree, after uint64, visit func(item) bool) error {
+	if c.dirs == nil {
+		return c.read(t, after, key{id: rootInode}, key{id: lastFreeID}, visit)
+	}
+	for dirs := c.dirs; len(dirs) > 0; {
+		// One item shows how many of the directories lie in old leaves.
+		it, found, err := t.firstSince(after+1, key{dirs[0], typeInodeItem, 0}, key{dirs[len(dirs)-1], typeInodeItem, 0})
+		if err != nil {
+			return err
+		}
+		if !found {
+			break
+		}
+		passed, isWanted := slices.BinarySearch(dirs, it.id)
+		if isWanted {
+			passed++
+		}
+		dirs = dirs[passed:]
+		if _, changed := changedDirectory(it, after); !changed || !isWanted {
+			continue
+		}
+		visit(it)
+		if err := c.read(t, after, key{it.id, typeDirIndex, 0}, key{it.id, typeDirIndex, math.MaxUint64}, visit); err != nil {
+			return err
+		}
+	}
+	return c.interrupted()
+}
+
+// firstSince returns the first item of a range that lies in a leaf of transaction since or later.
+func (t *NameTree) firstSince(since uint64, first, last key) (_ item, found bool, _ error) {
+	for it, err := range searchInBatches(t.tree.root, t.tree.id, since, first, last, 1) {
+		return item{it.key, bytes.Clone(it.data)}, err == nil, err
+	}
+	return item{}, false, nil
 }
 
 // fork returns a transaction up to which both trees have the same history.
@@ -194,7 +237,7 @@ func changedDirectory(it item, after uint64) (fileInode, bool) {
 }
 
 func (c *nameComparison) scanOwn(fork uint64, changes map[uint64]*directoryChange) error {
-	return c.read(c.own, fork, key{id: rootInode}, key{id: lastFreeID}, func(it item) bool {
+	return c.readDirectories(c.own, fork, func(it item) bool {
 		if _, changed := changedDirectory(it, fork); changed {
 			changes[it.id] = &directoryChange{inOwn: true}
 		}
@@ -204,7 +247,7 @@ func (c *nameComparison) scanOwn(fork uint64, changes map[uint64]*directoryChang
 
 func (c *nameComparison) scanOther(fork uint64, changes map[uint64]*directoryChange) error {
 	var last *directoryChange
-	return c.read(c.other, fork, key{id: rootInode}, key{id: lastFreeID}, func(it item) bool {
+	return c.readDirectories(c.other, fork, func(it item) bool {
 		if inode, changed := changedDirectory(it, fork); changed {
 			last = &directoryChange{inode: inode}
 			changes[it.id] = last

@@ -113,6 +113,15 @@ func search(fs *os.File, tree uint64, first, last key) iter.Seq2[item, error] {
 
 // searchSince is like search but skips leaves older than transaction since.
 func searchSince(fs *os.File, tree, since uint64, first, last key) iter.Seq2[item, error] {
+	batch := uint32(math.MaxUint32)
+	if first == last {
+		batch = 1 // otherwise the kernel goes on to compare every later key of the leaf
+	}
+	return searchInBatches(fs, tree, since, first, last, batch)
+}
+
+// searchInBatches is like searchSince, but the kernel copies at most batch items ahead of the caller.
+func searchInBatches(fs *os.File, tree, since uint64, first, last key, batch uint32) iter.Seq2[item, error] {
 	return func(yield func(item, error) bool) {
 		args, ok := searchBuffers.Get().(*searchArgs)
 		if !ok {
@@ -121,6 +130,7 @@ func searchSince(fs *os.File, tree, since uint64, first, last key) iter.Seq2[ite
 		defer searchBuffers.Put(args)
 		for from, more := first, true; more && !last.less(from); {
 			args.setRange(tree, since, from, last)
+			args.items, args.bufSize = batch, searchBuffer
 			if err := ioctl(fs, iocTreeSearchV2, unsafe.Pointer(args)); err != nil {
 				yield(item{}, failIoctl("search tree", fs.Name(), err))
 				return
@@ -142,7 +152,6 @@ func (a *searchArgs) setRange(tree, since uint64, first, last key) {
 	a.minID, a.minKind, a.minOffset = first.id, first.kind, first.offset
 	a.maxID, a.maxKind, a.maxOffset = last.id, last.kind, last.offset
 	a.minTransID, a.maxTransID = since, math.MaxUint64
-	a.items, a.bufSize = math.MaxUint32, searchBuffer
 }
 
 // eachItem yields count items from buf and returns the last key. It returns false after an error or
