@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"path"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -45,21 +46,26 @@ type searched struct {
 	origin btrfs.UUID
 	opened *openSnapshot
 	names  *btrfs.NameTree
+	isRead bool // through its paths, and not only as a NameTree
+}
+
+func (s *searched) open() (err error) {
+	if s.opened == nil {
+		s.opened, err = s.store.open(s.origin)
+	}
+	return err
 }
 
 func (s *searched) tree() (*filetree.Tree, error) {
-	if s.opened == nil {
-		opened, err := s.store.open(s.origin)
-		if err != nil {
-			return nil, err
-		}
-		s.opened = opened
+	if err := s.open(); err != nil {
+		return nil, err
 	}
+	s.isRead = true
 	return s.opened.Tree, nil
 }
 
 func (s *searched) nameTree() (*btrfs.NameTree, error) {
-	_, err := s.tree()
+	err := s.open()
 	if err == nil && s.names == nil {
 		s.names, err = btrfs.NewNameTree(s.opened.root)
 	}
@@ -72,12 +78,16 @@ func (s *searched) close() {
 	}
 }
 
-// finish closes s, which may be nil, and fails if it was deleted while it was read.
+// finish closes s, which may be nil, and fails if it was deleted while its paths were read. A deletion does not
+// affect a NameTree, because the kernel keeps the tree of an open subvolume.
 func (s *searched) finish() error {
 	if s == nil || s.opened == nil {
 		return nil
 	}
 	defer s.close()
+	if !s.isRead {
+		return nil
+	}
 	return s.store.confirm(s.opened)
 }
 
@@ -90,6 +100,10 @@ type localSearch struct {
 
 	listed map[filetree.Stamp]bool // the states of the directory that a search without recursion has seen
 	walked int                     // paths in the last walk
+
+	// dirs holds the inode numbers of all directories above and in the range that the previous snapshot has, in
+	// ascending order, and possibly others. It is nil unless a walk has seen them all.
+	dirs []uint64
 }
 
 // add merges the matches of one snapshot into the result. previous is nil for the first.
@@ -113,8 +127,13 @@ func (s *localSearch) add(ctx context.Context, current, previous *searched) erro
 	} else {
 		err = tree.WalkBelow(ctx, s.query.Range, roots, c.visit)
 	}
-	if err != nil || len(c.added) == 0 {
+	if err != nil {
 		return err
+	}
+	slices.Sort(s.dirs)
+	s.dirs = slices.Compact(s.dirs)
+	if len(c.added) == 0 {
+		return nil
 	}
 	s.found = append(s.found, c.added...)
 	slices.SortFunc(s.found, func(a, b Match) int { return filetree.Compare(a.Entry.Path, b.Entry.Path) })
@@ -144,6 +163,7 @@ func (s *localSearch) isListed(current *searched) (bool, error) {
 }
 
 func (s *localSearch) walk(ctx context.Context, tree *filetree.Tree, visit func(filetree.Item) error) error {
+	s.dirs = nil
 	_, err := tree.Stat(s.query.Range.Dir) // it may be the placeholder of a nested subvolume
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -151,7 +171,31 @@ func (s *localSearch) walk(ctx context.Context, tree *filetree.Tree, visit func(
 	if err != nil {
 		return err
 	}
+	if r := s.query.Range; r.Recursive && r.After == "" {
+		s.dirs, err = inodesUpFrom(tree, r.Dir)
+		if err != nil {
+			return err
+		}
+	}
 	return tree.Walk(ctx, s.query.Range, visit)
+}
+
+// inodesUpFrom returns the inode numbers of a directory and of those above it, or nil if the tree omits one.
+func inodesUpFrom(tree *filetree.Tree, dir string) ([]uint64, error) {
+	var inodes []uint64
+	for ; ; dir = path.Dir(dir) {
+		e, err := tree.Stat(dir)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		inodes = append(inodes, e.Stamp.Inode)
+		if dir == "." {
+			return inodes, nil
+		}
+	}
 }
 
 // rootsOf returns the paths at and below which a snapshot may have matches that the previous one lacks. It
@@ -195,7 +239,7 @@ func (s *localSearch) compare(ctx context.Context, current, previous *searched) 
 		_, isBelow := filetree.Rel(r.Dir, dir)
 		return isAbove || (isBelow && r.Recursive)
 	}
-	paths, err := own.PathsNotIn(ctx, other, btrfs.NameQuery{Wanted: wanted, MaxItems: minComparedItems + itemsPerPath*s.walked})
+	paths, err := own.PathsNotIn(ctx, other, btrfs.NameQuery{Wanted: wanted, Dirs: s.dirs, MaxItems: minComparedItems + itemsPerPath*s.walked})
 	if err != nil {
 		return nil, err
 	}
@@ -217,7 +261,11 @@ func (c *collector) visit(item filetree.Item) error {
 		return filetree.Compare(m.Entry.Path, path)
 	})
 	if preceding+len(c.added) >= c.query.Limit {
+		c.dirs = nil
 		return fs.SkipAll
+	}
+	if err := c.noteDir(item); err != nil {
+		return err
 	}
 	if known || !c.matches(item.Path) {
 		return nil
@@ -227,5 +275,19 @@ func (c *collector) visit(item filetree.Item) error {
 		return nil
 	}
 	c.added = append(c.added, Match{Snapshot: c.origin, Entry: e})
+	return err
+}
+
+func (c *collector) noteDir(item filetree.Item) error {
+	if c.dirs == nil {
+		return nil
+	}
+	inode, err := item.DirInode()
+	if errors.Is(err, fs.ErrNotExist) { // just deleted from a live share
+		return nil
+	}
+	if inode != 0 {
+		c.dirs = append(c.dirs, inode)
+	}
 	return err
 }

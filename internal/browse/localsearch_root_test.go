@@ -81,11 +81,15 @@ func (l *searchLab) walkEach(q SearchQuery) []Match {
 
 func (l *searchLab) wantSameAsWalks(q SearchQuery) {
 	l.tb.Helper()
-	got, want := l.search(q), l.walkEach(q)
-	for i := range max(len(got), len(want)) {
-		if i >= len(got) || i >= len(want) || !reflect.DeepEqual(got[i], want[i]) {
-			l.tb.Fatalf("%+v, pattern %q, limit %d: match %d is\n%+v, want\n%+v", q.Range, q.Pattern, q.Limit, i,
-				got[i:min(i+1, len(got))], want[i:min(i+1, len(want))])
+	want := l.walkEach(q)
+	for _, cache := range []*ChangeCache{nil, l.store.Changes} {
+		l.store.Changes = cache
+		got := l.search(q)
+		for i := range max(len(got), len(want)) {
+			if i >= len(got) || i >= len(want) || !reflect.DeepEqual(got[i], want[i]) {
+				l.tb.Fatalf("%+v, pattern %q, limit %d, cached %t: match %d is\n%+v, want\n%+v", q.Range, q.Pattern, q.Limit,
+					cache != nil, i, got[i:min(i+1, len(got))], want[i:min(i+1, len(want))])
+			}
 		}
 	}
 }
@@ -171,6 +175,66 @@ func TestLocalSearch_RepeatOpensOnlySnapshotsWithMatches(t *testing.T) {
 	q.Pattern = "file5"
 	if found := l.search(q); len(found) != 1 || found[0].Snapshot != l.origins[5] || len(opened) != 2 {
 		t.Errorf("found %+v in %d snapshots", found, len(opened))
+	}
+}
+
+// A page visits only some directories. What it leaves in the cache must still serve other searches.
+func TestLocalSearch_PageDoesNotHideLaterMatches(t *testing.T) {
+	l := newSearchLab(t)
+	l.shell(`cd share; mkdir -p a/old b c; touch a/old/{1,2} b/{1,2} c/{1,2}; btrfs subvolume snapshot -r . ../s1
+		rm a/old/1 b/1 c/1; btrfs subvolume snapshot -r . ../s2
+		rm -r a/old; btrfs subvolume snapshot -r . ../s3`)
+	for n := range 3 {
+		l.add(fmt.Sprint("s", n+1))
+	}
+	everything := SearchQuery{Snapshots: l.origins, Range: filetree.Range{Dir: ".", Recursive: true}, Limit: maxMatches}
+	for _, after := range []string{"", "a/old", "b/2"} {
+		for limit := 1; limit <= 5; limit++ {
+			l.store.Changes = &ChangeCache{}
+			page := everything
+			page.Range.After = after
+			page.Limit = limit
+			l.wantSameAsWalks(page)
+			l.wantSameAsWalks(everything)
+		}
+	}
+}
+
+func TestLocalSearch_IgnoresChangesInOtherDirectories(t *testing.T) {
+	l := newSearchLab(t)
+	l.shell(`cd share; mkdir -p still/deep busy; touch still/deep/file; seq -f busy/%%g 4000 | xargs touch
+		for n in 1 2 3; do touch busy/*; rm busy/$n; btrfs subvolume snapshot -r . ../s$n; done`)
+	for n := range 3 {
+		l.add(fmt.Sprint("s", n+1))
+	}
+	opens := 0
+	l.store.Open = func(uuid btrfs.UUID) (*os.File, error) {
+		opens++
+		return l.pool.OpenUUID(uuid)
+	}
+	found := l.search(SearchQuery{Snapshots: l.origins, Range: filetree.Range{Dir: "still", Recursive: true}, Pattern: "file", Limit: 10})
+	// A snapshot that is walked is opened a second time, to confirm that it still exists.
+	if walks := opens - len(l.origins); len(found) != 1 || walks != 1 {
+		t.Errorf("found %+v in %d walks", found, walks)
+	}
+}
+
+func TestLocalSearch_SurvivesDeletionOfComparedSnapshot(t *testing.T) {
+	l := newSearchLab(t)
+	l.shell(`cd share; touch 1 2 3; for n in 1 2 3; do btrfs subvolume snapshot -r . ../s$n; rm $n; done`)
+	for n := range 3 {
+		l.add(fmt.Sprint("s", n+1))
+	}
+	oldest := l.origins[2]
+	l.store.Open = func(uuid btrfs.UUID) (*os.File, error) {
+		if uuid == oldest { // s2 is open, and is compared with it next
+			l.shell("if [ -e s2 ]; then btrfs subvolume delete -c s2; btrfs filesystem sync .; fi")
+		}
+		return l.pool.OpenUUID(uuid)
+	}
+	found := l.search(SearchQuery{Snapshots: l.origins, Range: filetree.Range{Dir: ".", Recursive: true}, Pattern: "1", Limit: 10})
+	if len(found) != 1 || found[0].Snapshot != oldest {
+		t.Errorf("found %+v", found)
 	}
 }
 

@@ -65,7 +65,7 @@ func (t *Tree) Send(ctx context.Context, name string, from Position, sink Sink) 
 	}
 	defer release(n.dir)
 	s := sender{sink: sink, from: from, firstNames: map[uint64]string{}}
-	if err := s.send(ctx, Item{name, n}); err != nil {
+	if err := s.send(ctx, Item{Path: name, node: n}); err != nil {
 		return err
 	}
 	// The walk includes the omitted entries, because later ones may be hard links to them.

@@ -76,8 +76,24 @@ func (t *Tree) Stat(name string) (Entry, error) {
 
 // Item is a path that a walk has reached. It is valid only during the visit.
 type Item struct {
-	Path string
-	node node
+	Path   string
+	node   node
+	notDir bool // known without a system call
+}
+
+// DirInode returns the inode number of a directory, and 0 for any other item.
+func (i Item) DirInode() (uint64, error) {
+	if i.notDir {
+		return 0, nil
+	}
+	st, err := i.node.stat()
+	if err != nil {
+		return 0, &fs.PathError{Op: "stat", Path: i.Path, Err: err}
+	}
+	if !isDir(st) {
+		return 0, nil
+	}
+	return st.Ino, nil
 }
 
 // Stat describes the item, without its extended attributes.
@@ -152,7 +168,7 @@ func (t *Tree) walkFrom(ctx context.Context, r Range, root string, visit func(It
 	}
 	defer release(n.dir)
 	if r.Contains(root) {
-		if err := visit(Item{root, n}); err != nil {
+		if err := visit(Item{Path: root, node: n}); err != nil {
 			return err
 		}
 	}
@@ -181,7 +197,7 @@ func (t *Tree) walk(ctx context.Context, r Range, visit, omit func(Item) error) 
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		item := Item{path.Join(r.Dir, child.Name()), node{dir, child.Name()}}
+		item := Item{Path: path.Join(r.Dir, child.Name()), node: node{dir, child.Name()}, notDir: !child.IsDir()}
 		selected := Compare(item.Path, r.After) > 0
 		_, leadsToStart := Rel(item.Path, r.After)
 		if !selected && !leadsToStart {
