@@ -299,6 +299,9 @@ func (c *nameComparison) pathsIn(number uint64, change *directoryChange, wanted 
 	var names []NamedPath
 	var foundSize uint64
 	for _, r := range change.nearby {
+		if change.inOwn || foundSize == removedSize {
+			break
+		}
 		more, err := c.namesIn(number, r)
 		if err != nil {
 			return nil, err
