@@ -159,14 +159,20 @@ func IsAsMade(fs *os.File, s Subvolume) (bool, error) {
 // Name is relative to the pool's path or, for a subvolume outside it, to the top level. The caller
 // may send these snapshots and use them as parents, but must not hold or delete them. The argument
 // of want has no Name, which is costly to find.
-func (p *Pool) Foreign(ctx context.Context, want func(Snapshot) bool) ([]Snapshot, error) {
-	base, err := locationOf(p.dir)
-	if err != nil {
-		return nil, fail("list foreign snapshots", p.path, err)
-	}
+func (p *Pool) Foreign(ctx context.Context, want func(Snapshot) bool) (_ []Snapshot, err error) {
+	defer wrapError("list foreign snapshots", p.path, &err)
 	f, err := readForest(ctx, p.dir)
 	if err != nil {
-		return nil, fail("list foreign snapshots", p.path, err)
+		return nil, err
+	}
+	return p.foreignIn(f, want)
+}
+
+// foreignIn is like Foreign for the subvolumes in f, which must include those that enclose them.
+func (p *Pool) foreignIn(f forest, want func(Snapshot) bool) ([]Snapshot, error) {
+	base, err := locationOf(p.dir)
+	if err != nil {
+		return nil, err
 	}
 	isWanted := func(t *tree) bool {
 		return t.linked && t.ReadOnly && want(snapshotOf(t.Subvolume, "", t.OTime))
@@ -191,5 +197,5 @@ func (p *Pool) Foreign(ctx context.Context, want func(Snapshot) bool) ([]Snapsho
 		}
 	}
 	slices.SortFunc(found, func(a, b Snapshot) int { return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(b.ID, a.ID)) })
-	return found, fail("list foreign snapshots", p.path, errors.Join(unread, errors.Join(errs...)))
+	return found, errors.Join(unread, errors.Join(errs...))
 }

@@ -33,10 +33,13 @@ type tree struct {
 type forest map[uint64]*tree
 
 // readForest reads the root items and back references of all subvolumes.
-func readForest(ctx context.Context, fs *os.File) (forest, error) {
+func readForest(ctx context.Context, fs *os.File) (forest, error) { return readForestSince(ctx, fs, 0) }
+
+// readForestSince is like readForest, but may omit items that were last written before transaction since.
+func readForestSince(ctx context.Context, fs *os.File, since uint64) (forest, error) {
 	f := forest{}
 	last := key{lastFreeID, typeRootBackref, ^uint64(0)}
-	for it, err := range search(fs, treeRoots, key{id: treeTop, kind: typeRootItem}, last) {
+	for it, err := range searchSince(fs, treeRoots, since, key{id: treeTop, kind: typeRootItem}, last) {
 		if err != nil {
 			return nil, err
 		}
@@ -51,16 +54,24 @@ func readForest(ctx context.Context, fs *os.File) (forest, error) {
 // readEnclosing reads one subvolume and those that enclose it, which is enough to name it.
 func readEnclosing(fs *os.File, id uint64) (forest, error) {
 	f := forest{}
+	if err := f.readEnclosing(fs, id); err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// readEnclosing adds one subvolume and those that enclose it, unless f has them.
+func (f forest) readEnclosing(fs *os.File, id uint64) error {
 	for id >= rootInode && f[id] == nil {
 		for it, err := range search(fs, treeRoots, key{id, typeRootItem, 0}, key{id, typeRootBackref, ^uint64(0)}) {
 			if err != nil {
-				return nil, err
+				return err
 			}
 			f.add(it)
 		}
 		id = f.at(id).ParentID
 	}
-	return f, nil
+	return nil
 }
 
 // defaultSubvolume returns the ID of the subvolume that a mount without options shows.

@@ -16,6 +16,7 @@ type Index struct {
 	forest    memo.Value[Version, forest]
 	snapshots memo.Value[Version, []Snapshot]
 	holds     atomic.Pointer[map[string]*taskHolds] // by task
+	parentage atomic.Pointer[parentage]
 	shares    memo.Value[sharesKey, []Share]
 
 	described   idleCache[uint64, Share] // by subvolume ID

@@ -55,21 +55,6 @@ func (a Ancestry) IsAncestor(ancestor, x UUID) bool {
 	return ancestor != x && slices.Contains(a.line(x), ancestor)
 }
 
-// IsAlone reports whether x has no ancestor, and no descendants but its own read-only snapshots.
-func (a Ancestry) IsAlone(x UUID) bool {
-	if !a[x].ParentUUID.IsZero() {
-		return false
-	}
-	for _, other := range a {
-		isWritableChild := other.ParentUUID == x && !other.ReadOnly
-		isGrandchild := a[other.ParentUUID].ParentUUID == x
-		if isWritableChild || isGrandchild {
-			return false
-		}
-	}
-	return true
-}
-
 // line returns u and its known ancestors. The walk is bounded because a corrupt file system could contain a cycle.
 func (a Ancestry) line(u UUID) (line []UUID) {
 	for ; !u.IsZero() && len(line) <= len(a); u = a[u].ParentUUID {

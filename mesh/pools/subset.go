@@ -11,6 +11,8 @@ type subsets interface {
 	SnapshotsOf(ctx context.Context, share btrfs.UUID) ([]btrfs.Snapshot, error)
 	SnapshotsHeldBy(ctx context.Context, tasks ...string) ([]btrfs.Snapshot, error)
 	HasReceived(origins []btrfs.UUID) (bool, error)
+	ForeignOf(ctx context.Context, share btrfs.UUID) ([]btrfs.Snapshot, error)
+	IsAlone(ctx context.Context, subvolume btrfs.UUID) (bool, error)
 }
 
 var _ subsets = (*btrfs.Pool)(nil)
@@ -39,4 +41,31 @@ func (p *Pool) MayHaveReceived(origins []btrfs.UUID) (bool, error) {
 		return direct.HasReceived(origins)
 	}
 	return true, nil
+}
+
+// MayHaveRelatives reports false if a share has no ancestor, and no descendants but its own read-only snapshots.
+func (p *Pool) MayHaveRelatives(ctx context.Context, share btrfs.UUID) (bool, error) {
+	direct, ok := p.Snapshots.(subsets)
+	if !ok {
+		return true, nil
+	}
+	isAlone, err := direct.IsAlone(ctx, share)
+	return !isAlone, err
+}
+
+// versioned extends [Shares].
+type versioned interface {
+	Version() (btrfs.Version, error)
+}
+
+var _ versioned = (*btrfs.Pool)(nil)
+
+// Version calls [btrfs.Pool.Version]. It returns false for a pool without that method.
+func (p *Pool) Version() (_ btrfs.Version, isVersioned bool, _ error) {
+	v, ok := p.Shares.(versioned)
+	if !ok {
+		return btrfs.Version{}, false, nil
+	}
+	version, err := v.Version()
+	return version, true, err
 }

@@ -52,10 +52,8 @@ func (s *sending) negotiate(ctx context.Context) (plan.Decision, error) {
 // findBases sets s.foreign and returns the snapshots of the share to offer to the
 // target, newest first.
 func (s *sending) findBases(ctx context.Context) []btrfs.UUID {
-	inReplica := origins(s.have)
-	ofShare := func(snap btrfs.Snapshot) bool { return snap.ShareUUID == s.share.UUID && !s.share.Received }
 	own, ownErr := s.pool.SnapshotsOf(ctx, s.share.UUID)
-	foreign, err := s.pool.Foreign(ctx, func(snap btrfs.Snapshot) bool { return ofShare(snap) || inReplica[snap.Origin] })
+	foreign, err := s.findForeign(ctx)
 	ancestors, ancestorsErr := s.ancestors(ctx)
 	if err := errors.Join(ownErr, ancestorsErr, err); err != nil { // the others can still serve
 		s.svc.Log.Warn("not all snapshots of a share found", "task", s.task.Name, "err", err)
@@ -66,7 +64,7 @@ func (s *sending) findBases(ctx context.Context) []btrfs.UUID {
 	slices.SortStableFunc(all, func(a, b btrfs.Snapshot) int { return cmp.Compare(b.OTransID, a.OTransID) })
 	var candidates []btrfs.UUID
 	for _, snap := range all {
-		if ofShare(snap) {
+		if s.isOfShare(snap) {
 			candidates = append(candidates, snap.Origin)
 		}
 	}
@@ -74,6 +72,19 @@ func (s *sending) findBases(ctx context.Context) []btrfs.UUID {
 		candidates = append(candidates, got.Origin)
 	}
 	return candidates
+}
+
+// findForeign lists the foreign snapshots that are of the share or in the replica.
+func (s *sending) findForeign(ctx context.Context) ([]btrfs.Snapshot, error) {
+	inReplica := origins(s.have)
+	if len(inReplica) == 0 && !s.share.Received { // a first run should not read all subvolumes
+		return s.pool.ForeignOf(ctx, s.share.UUID)
+	}
+	return s.pool.Foreign(ctx, func(snap btrfs.Snapshot) bool { return s.isOfShare(snap) || inReplica[snap.Origin] })
+}
+
+func (s *sending) isOfShare(snap btrfs.Snapshot) bool {
+	return snap.ShareUUID == s.share.UUID && !s.share.Received
 }
 
 // useForeign adds the foreign snapshots that the target has to the possible parents.

@@ -76,6 +76,13 @@ func (s *sending) findRelatives(ctx context.Context) error {
 }
 
 func (s *sending) searchRelatives(ctx context.Context) error {
+	mayHave, err := s.pool.MayHaveRelatives(ctx, s.share.UUID)
+	if err != nil {
+		return err
+	}
+	if !mayHave { // the usual case, which should not cost a pass over all subvolumes and tasks
+		return s.svc.firstCopies.begin(s.task.Name, nil, nil)
+	}
 	ancestry, err := s.pool.Ancestry(ctx)
 	if err != nil {
 		return err
@@ -107,9 +114,6 @@ type relatedTask struct {
 
 // family returns the related tasks, closest first.
 func (s *sending) family(ancestry btrfs.Ancestry) ([]relatedTask, error) {
-	if ancestry.IsAlone(s.share.UUID) { // the usual case, which should not cost a pass over all tasks
-		return nil, nil
-	}
 	tasks, err := state.Read(s.svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return nil, fmt.Errorf("read tasks: %w", err)
