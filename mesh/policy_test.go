@@ -9,6 +9,8 @@ import (
 
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/say"
 	"btrmesh/state/task"
 )
 
@@ -121,6 +123,34 @@ func TestPolicy_EditsReachTasksAndDeleteNothing(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.wantTasks("")
 		f.nodes[1].wantReplicaOf(a, "photos")
+	})
+}
+
+func TestPolicy_EditCountsSnapshotsOfAllTasks(t *testing.T) {
+	withPolicy(t, func(f *cluster, a *member) {
+		a.editEachMinute(1, 2)
+		change, err := a.EditPolicy(a.ctx(), control.SetPolicy{
+			Name: "everything", Set: task.Patch{KeepSource: new(int64(1)), KeepTarget: new("1")}, Dry: control.Dry{DryRun: true},
+		})
+		a.check(err)
+		if got := say.Pruning(*change.Prunes); !strings.Contains(got, "2 snapshots on the source and 4 snapshots on the target") {
+			f.t.Error(got)
+		}
+	})
+}
+
+// A policy edit asks about every replica, so those that the last report lacks must not each cost a listing of all.
+func TestFind_RenewsAReportThatLacksTheReplica(t *testing.T) {
+	pairWithTask(t, 3600, func(f *cluster, a, b *member, _ string) {
+		a.newShare("music", nil)
+		a.add("music", b, 3600)
+		time.Sleep(time.Second)
+		route := inventory.Route{Source: a.services.Inventory.Me, Target: b.services.Inventory.Me, Pool: "tank", Key: "music"}
+		found, err := b.services.Inventory.Find(b.ctx(), route)
+		b.check(err)
+		if len(found.Items) != 1 || found.Items[0].Address != "music@nas-a" {
+			f.t.Errorf("found %+v, want only music@nas-a", found.Items)
+		}
 	})
 }
 

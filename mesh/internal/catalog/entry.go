@@ -99,19 +99,25 @@ func (p *Pool) Histories(ctx context.Context, tasks []state.Task) ([][]Entry, er
 	if err != nil {
 		return nil, err
 	}
-	byHolder := map[string][]btrfs.Snapshot{}
+	held := byHolder(all)
+	histories := make([][]Entry, len(tasks))
+	for i, t := range tasks {
+		histories[i] = r.history(t, held[t.Name])
+	}
+	return histories, nil
+}
+
+// byHolder returns the result of HeldBy for every task.
+func byHolder(all []btrfs.Snapshot) map[string][]btrfs.Snapshot {
+	held := map[string][]btrfs.Snapshot{}
 	for _, snap := range all {
 		for _, holder := range snap.Tasks {
 			if name, isBacklog := strings.CutSuffix(holder, backlogSuffix); !isBacklog || !snap.HeldBy(name) {
-				byHolder[name] = append(byHolder[name], snap)
+				held[name] = append(held[name], snap)
 			}
 		}
 	}
-	histories := make([][]Entry, len(tasks))
-	for i, t := range tasks {
-		histories[i] = r.history(t, byHolder[t.Name])
-	}
-	return histories, nil
+	return held
 }
 
 func (r reading) history(t state.Task, all []btrfs.Snapshot) []Entry {

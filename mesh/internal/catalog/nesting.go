@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
 	"btrmesh/internal/model"
 	"btrmesh/state"
 )
@@ -48,14 +49,34 @@ func (r reading) sourceNesting(all []btrfs.Snapshot) (nesting, error) {
 	return relate(list), nil
 }
 
+// knownNesting is the nesting of the replicas of one source at one version of the pool. It is immutable.
+type knownNesting struct {
+	nesting
+	version btrfs.Version
+	source  string
+}
+
 // replicaNesting relates the snapshots that one source has sent. A source cannot refer to those of another.
+//
+// A source asks about its replicas one by one. The result depends only on their listing, so it is remembered
+// for as long as the pool remembers that.
 func (r reading) replicaNesting(ctx context.Context, source string) (nesting, error) {
-	replicas, _ := r.disk.Replicas.Replicas(ctx) // one unreadable replica must not stop the retention of all
+	version, isVersioned, err := r.disk.Version()
+	if err != nil {
+		return nesting{}, err
+	}
+	if known := r.cache.nesting.Load(); known != nil && known.version == version && known.source == source {
+		return known.nesting, nil
+	}
+	replicas, unreadable := r.disk.Replicas.Replicas(ctx) // one unreadable replica must not stop the retention of all
 	if ctx.Err() != nil {
 		return nesting{}, context.Cause(ctx)
 	}
+	isComplete := unreadable == nil
 	var list []nested
 	for _, replica := range replicas {
+		hasProblem := slices.ContainsFunc(replica.Snapshots, func(got receive.Received) bool { return got.Problem != "" })
+		isComplete = isComplete && !hasProblem // it may be a failed read, which also hides the source
 		if replica.Source != source {
 			continue
 		}
@@ -64,7 +85,11 @@ func (r reading) replicaNesting(ctx context.Context, source string) (nesting, er
 			list = append(list, nested{got.UUID, got.Snapshot, facts.provenance.Parts, got.Set, got.Taken})
 		}
 	}
-	return relate(list), nil
+	n := relate(list)
+	if isVersioned && isComplete {
+		r.cache.nesting.Store(&knownNesting{n, version, source})
+	}
+	return n, nil
 }
 
 // relate finds the parts of each snapshot, and the groups that they form.

@@ -67,6 +67,7 @@ type cache struct {
 	mountID uint64
 	writer  chan struct{} // held by the one goroutine that loads or changes records
 	records atomic.Pointer[records]
+	nesting atomic.Pointer[knownNesting]
 
 	mu       sync.Mutex
 	received map[btrfs.UUID]receivedFacts // by local UUID

@@ -31,18 +31,31 @@ type TaskState struct {
 
 // PlanTaskRetention applies the retention policies of a task to its local snapshots.
 func (p *Pool) PlanTaskRetention(ctx context.Context, s TaskState) (Plan, error) {
-	h, err := p.readTasks(ctx, s.Task)
+	plans, err := p.PlanTaskRetentions(ctx, []TaskState{s})
 	if err != nil {
 		return Plan{}, err
 	}
-	reversions, err := p.Reversions()
+	return plans[0], nil
+}
+
+// PlanTaskRetentions is like PlanTaskRetention for several tasks, and reads the pool once. The result
+// corresponds to states.
+func (p *Pool) PlanTaskRetentions(ctx context.Context, states []TaskState) ([]Plan, error) {
+	r, err := p.readSource(ctx)
 	if err != nil {
-		return Plan{}, err
+		return nil, err
 	}
-	if origin, isNeeded := reversions.cloneSource(s.Task, h.entries); isNeeded {
-		s.Needed = append(slices.Clone(s.Needed), origin)
+	reversions := r.stored.reversions()
+	held := byHolder(r.all)
+	plans := make([]Plan, len(states))
+	for i, s := range states {
+		entries := r.history(s.Task, held[s.Task.Name])
+		if origin, isNeeded := reversions.cloneSource(s.Task, entries); isNeeded {
+			s.Needed = append(slices.Clone(s.Needed), origin)
+		}
+		plans[i] = taskRetention(s, entries, r.protected, r.clock.Now)
 	}
-	return taskRetention(s, h.entries, h.protections, h.clock.Now), nil
+	return plans, nil
 }
 
 // PruneTask applies the retention policies of a task, and returns the snapshots that it released.
@@ -99,35 +112,51 @@ func (p *Pool) pruneGuarded(ctx context.Context, task string, makePlan func() (P
 	}
 }
 
-// readTasks reads the snapshots that any of the tasks holds.
-func (p *Pool) readTasks(ctx context.Context, tasks ...state.Task) (protectedHistory, error) {
+// sourceReading is a reading with all source snapshots and their protections.
+type sourceReading struct {
+	reading
+	all       []btrfs.Snapshot
+	protected protections
+}
+
+func (p *Pool) readSource(ctx context.Context) (sourceReading, error) {
 	r, err := p.read()
 	if err != nil {
-		return protectedHistory{}, err
+		return sourceReading{}, err
 	}
 	all, err := p.disk.Snapshots.Snapshots(ctx)
+	if err != nil {
+		return sourceReading{}, err
+	}
+	nesting, err := r.sourceNesting(all)
+	if err != nil {
+		return sourceReading{}, err
+	}
+	protected, err := r.protections(nesting)
+	if err != nil {
+		return sourceReading{}, err
+	}
+	return sourceReading{r, all, protected}, nil
+}
+
+// readTasks reads the snapshots that any of the tasks holds.
+func (p *Pool) readTasks(ctx context.Context, tasks ...state.Task) (protectedHistory, error) {
+	r, err := p.readSource(ctx)
 	if err != nil {
 		return protectedHistory{}, err
 	}
 	held := map[btrfs.UUID]Entry{}
 	for _, t := range tasks {
-		for _, e := range r.history(t, all) {
+		for _, e := range r.history(t, r.all) {
 			e.Abandoned = e.Abandoned || held[e.Local].Abandoned
 			held[e.Local] = e
 		}
 	}
-	h := protectedHistory{clock: r.clock}
-	for _, snap := range all {
+	h := protectedHistory{protections: r.protected, clock: r.clock}
+	for _, snap := range r.all {
 		if e, isHeld := held[snap.UUID]; isHeld {
 			h.entries = append(h.entries, e)
 		}
-	}
-	nesting, err := r.sourceNesting(all)
-	if err != nil {
-		return protectedHistory{}, err
-	}
-	if h.protections, err = r.protections(nesting); err != nil {
-		return protectedHistory{}, err
 	}
 	return h, nil
 }

@@ -102,7 +102,6 @@ func (svc *Service) replicaOf(
 
 // Find is like List for the replica at the end of a route. The result may have other replicas too.
 func (svc *Service) Find(ctx context.Context, route Route) (model.Listing[Replica], error) {
-	reported, _ := svc.CopyAt(route)
 	var list []Replica
 	var recordErr error
 	recordOf := func(id ReplicaID) (record state.Replica) {
@@ -119,16 +118,31 @@ func (svc *Service) Find(ctx context.Context, route Route) (model.Listing[Replic
 		describe, pinsErr := svc.Catalog.In(p).Describer()
 		onDisk, found, err := p.Replicas.Find(ctx, route.Source.String(), string(route.Key))
 		if found {
-			r := svc.replicaOf(p, svc.Pools.Of(p.UUID, p.Name), onDisk, describe, recordOf)
-			r.Address = reported.Address
-			list = append(list, r)
+			list = append(list, svc.replicaOf(p, svc.Pools.Of(p.UUID, p.Name), onDisk, describe, recordOf))
 		}
 		return errors.Join(err, pinsErr)
 	})
-	if len(list) > 0 && !slices.Contains(list[0].Addresses(), reported.Address) { // the shortest depends on all others
-		return svc.List(ctx)
+	if len(list) > 0 {
+		address, isReported := svc.reportedAddress(ctx, list[0])
+		if !isReported {
+			return svc.List(ctx)
+		}
+		list[0].Address = address
 	}
 	return model.Listing[Replica]{Items: list, Gaps: gaps}, recordErr
+}
+
+// reportedAddress returns the address of r, which depends on all other replicas, from the local report. It
+// renews a report that is older than r, so that many new replicas cost one listing.
+func (svc *Service) reportedAddress(ctx context.Context, r Replica) (address string, isReported bool) {
+	reported, _ := svc.CopyAt(r.Route())
+	if !slices.Contains(r.Addresses(), reported.Address) {
+		if _, err := svc.Ask(ctx, svc.Me); err != nil {
+			svc.Log.Debug("local report not renewed", "err", err)
+		}
+		reported, _ = svc.CopyAt(r.Route())
+	}
+	return reported.Address, slices.Contains(r.Addresses(), reported.Address)
 }
 
 func firstMassChange(alarms []model.Alarm) MassChange {

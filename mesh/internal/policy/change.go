@@ -119,7 +119,7 @@ func (svc *Service) storeEdit(ctx context.Context, r *records, req Request, dry 
 		}
 	}
 	revisionOf := func(t state.Task) tasks.Revision { return follow(t, old, p) }
-	if change.Prunes, err = svc.pruning(ctx, *r, p.Name, revisionOf); err != nil {
+	if change.Prunes, err = svc.Tasks.Pruning(ctx, r.tasksOf(p.Name), revisionOf); err != nil {
 		return Change{}, err
 	}
 	if change.Archived, err = svc.reviseTasks(*r, p.Name, revisionOf, dry); err != nil {
@@ -165,21 +165,6 @@ func follow(t state.Task, old, p state.Policy) tasks.Revision {
 // tasksOf returns the tasks of a policy that are not archived.
 func (r records) tasksOf(policy string) []state.Task {
 	return seq.Filter(r.tasks, func(t state.Task) bool { return t.Policy == policy && t.Phase != task.Archived })
-}
-
-// pruning sums up the snapshots that revisions make the tasks of a policy delete.
-func (svc *Service) pruning(
-	ctx context.Context, r records, policy string, revisionOf func(state.Task) tasks.Revision,
-) (*tasks.Pruning, error) {
-	var sum *tasks.Pruning
-	for _, t := range r.tasksOf(policy) {
-		one, err := svc.Tasks.Pruning(ctx, t, revisionOf(t).SettingsOf(t))
-		if err != nil {
-			return nil, err
-		}
-		sum = sum.Plus(one)
-	}
-	return sum, nil
 }
 
 // reviseTasks revises the tasks of a policy, in the store and in r, and returns those that it archived.

@@ -46,13 +46,13 @@ func (svc *Service) readReplica(ctx context.Context, pool *pools.Pool, r invento
 
 // readSource combines the reasons of all tasks that hold a snapshot.
 func (svc *Service) readSource(ctx context.Context, pool *pools.Pool, tasks []state.Task) ([]catalog.Item, error) {
+	plans, err := svc.planRetentions(ctx, pool, tasks)
+	if err != nil {
+		return nil, err
+	}
 	var items []catalog.Item
 	index := map[btrfs.UUID]int{}
-	for _, t := range tasks {
-		retention, err := svc.Catalog.In(pool).PlanTaskRetention(ctx, catalog.TaskState{Task: t})
-		if err != nil {
-			return nil, err
-		}
+	for _, retention := range plans {
 		for _, item := range retention.Items {
 			i, known := index[item.Local]
 			if !known {
@@ -69,6 +69,15 @@ func (svc *Service) readSource(ctx context.Context, pool *pools.Pool, tasks []st
 		return cmp.Or(cmp.Compare(a.Source.OTransID, b.Source.OTransID), cmp.Compare(a.Source.ID, b.Source.ID))
 	})
 	return items, nil
+}
+
+// planRetentions returns a plan for each task, without asking its target.
+func (svc *Service) planRetentions(ctx context.Context, pool *pools.Pool, tasks []state.Task) ([]catalog.Plan, error) {
+	states := make([]catalog.TaskState, len(tasks))
+	for i, t := range tasks {
+		states[i].Task = t
+	}
+	return svc.Catalog.In(pool).PlanTaskRetentions(ctx, states)
 }
 
 // describe converts a local snapshot.

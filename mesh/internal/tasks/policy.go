@@ -1,7 +1,6 @@
 package tasks
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/internal/snapshots"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -206,21 +206,17 @@ type Pruning struct {
 	Target *int64 // nil if the target could not be asked
 }
 
-// Plus returns the sum of two counts. Nil means that retention is not reduced.
-func (p *Pruning) Plus(other *Pruning) *Pruning {
-	if p == nil || other == nil {
-		return cmp.Or(p, other)
+// Pruning counts the snapshots that revisions make tasks delete. It returns nil unless they reduce retention.
+func (svc *Service) Pruning(ctx context.Context, tasks []state.Task, revisionOf func(state.Task) Revision) (*Pruning, error) {
+	changes := make([]snapshots.Edit, len(tasks))
+	for i, t := range tasks {
+		changes[i] = snapshots.Edit{Task: t, Settings: revisionOf(t).SettingsOf(t)}
 	}
-	sum := &Pruning{Source: p.Source + other.Source}
-	if p.Target != nil && other.Target != nil {
-		sum.Target = new(*p.Target + *other.Target)
-	}
-	return sum
+	return svc.pruning(ctx, changes...)
 }
 
-// Pruning counts the snapshots that new settings make t delete. It returns nil unless they reduce retention.
-func (svc *Service) Pruning(ctx context.Context, t state.Task, settings task.Settings) (*Pruning, error) {
-	counts, err := svc.Snapshots.Pruning(ctx, t, settings)
+func (svc *Service) pruning(ctx context.Context, changes ...snapshots.Edit) (*Pruning, error) {
+	counts, err := svc.Snapshots.Pruning(ctx, changes)
 	if err != nil {
 		return nil, err
 	}

@@ -153,7 +153,7 @@ func (svc *Service) Edit(ctx context.Context, t state.Task, patch task.Patch, dr
 	if err != nil {
 		return Edited{}, err
 	}
-	prunes, err := svc.Pruning(ctx, t, settings)
+	prunes, err := svc.pruning(ctx, snapshots.Edit{Task: t, Settings: settings})
 	if err != nil {
 		return Edited{}, err
 	}
