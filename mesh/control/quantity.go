@@ -3,6 +3,7 @@ package control
 import (
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -103,13 +104,18 @@ func Duration(d time.Duration) string {
 	return twoUnits(d, 24*time.Hour, "d", time.Hour, "h")
 }
 
-// twoUnits writes d in a major and, unless zero, a two-digit minor unit.
+// twoUnits writes d in a major and, unless zero, a two-digit minor unit. It avoids fmt because every pass of
+// the scheduler calls it for every waiting task.
 func twoUnits(d, major time.Duration, majorName string, minor time.Duration, minorName string) string {
-	text := fmt.Sprintf("%d%s", d/major, majorName)
-	if rest := d % major / minor; rest > 0 {
-		text += fmt.Sprintf("%02d%s", rest, minorName)
+	count := strconv.Itoa(int(d / major))
+	switch rest := int(d % major / minor); {
+	case rest == 0:
+		return count + majorName
+	case rest < 10:
+		return count + majorName + "0" + strconv.Itoa(rest) + minorName
+	default:
+		return count + majorName + strconv.Itoa(rest) + minorName
 	}
-	return text
 }
 
 // Seconds returns the duration of a JSON number of seconds; one too long for a

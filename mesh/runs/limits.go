@@ -22,7 +22,10 @@ func (l *Limits) Task(name string) *rate.Limiter { return l.of(name) }
 func (l *Limits) Peer(id certs.ID) *rate.Limiter { return l.of(id) }
 
 func (l *Limits) of(key any) *rate.Limiter {
-	known, _ := l.all.LoadOrStore(key, transfer.NewLimit())
+	known, isKnown := l.all.Load(key)
+	if !isKnown {
+		known, _ = l.all.LoadOrStore(key, transfer.NewLimit())
+	}
 	limit, _ := known.(*rate.Limiter)
 	return limit
 }
