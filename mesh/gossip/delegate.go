@@ -56,7 +56,7 @@ func (d *delegate) MergeRemoteState(b []byte, _ bool) {
 // NotifyAlive implements memberlist.AliveDelegate. It filters every claim that a node
 // is alive, including relayed ones, and accepts only well-formed claims about members.
 func (d *delegate) NotifyAlive(n *memberlist.Node) error {
-	id, ok := idOf(n.Name)
+	id, ok := d.transport.names.idOf(n.Name)
 	isMember := ok && (id == d.c.Self || d.c.IsMember(id))
 	hasPlaceholderAddr := n.Addr.Equal(placeholderIP()) && n.Port == placeholderPort
 	if isMember && hasPlaceholderAddr && len(n.Meta) <= memberlist.MetaMaxSize {
@@ -72,7 +72,7 @@ func (d *delegate) NotifyUpdate(_ *memberlist.Node) {}
 
 func (d *delegate) changed(n *memberlist.Node, answers bool) {
 	d.Wake() // if one member is back, others may be too
-	if id, ok := idOf(n.Name); ok && d.isPeer(id) {
+	if id, ok := d.transport.names.idOf(n.Name); ok && d.isPeer(id) {
 		d.c.Changed(id, answers)
 	}
 }
@@ -85,7 +85,7 @@ func (d *delegate) AckPayload() []byte {
 
 // NotifyPingComplete implements memberlist.PingDelegate.
 func (d *delegate) NotifyPingComplete(n *memberlist.Node, _ time.Duration, payload []byte) {
-	if id, ok := idOf(n.Name); ok && len(payload) >= len(shortDigest{}) {
+	if id, ok := d.transport.names.idOf(n.Name); ok && len(payload) >= len(shortDigest{}) {
 		d.detector.observe(id, shortDigest(payload), settleTime)
 	}
 }

@@ -94,7 +94,7 @@ func (g *Gossip) Answering() map[certs.ID]bool {
 		return answering
 	}
 	for _, n := range list.Members() {
-		if id, ok := idOf(n.Name); ok && g.isPeer(id) {
+		if id, ok := g.transport.names.idOf(n.Name); ok && g.isPeer(id) {
 			answering[id] = true
 		}
 	}

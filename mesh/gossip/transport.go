@@ -37,6 +37,7 @@ type transport struct {
 	streams     chan net.Conn
 	streamSlots chan struct{} // semaphore that limits incoming streams
 	ended       atomic.Bool
+	names       names
 }
 
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
@@ -148,7 +149,7 @@ func (c *conn) Close() error {
 // WriteToAddress implements memberlist.NodeAwareTransport. It never returns an error,
 // because memberlist would treat that as a local fault and never declare the peer dead.
 func (t *transport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
-	if id, ok := idOf(to.Name); ok && !t.ended.Load() && t.c.IsMember(id) {
+	if id, ok := t.names.idOf(to.Name); ok && !t.ended.Load() && t.c.IsMember(id) {
 		t.c.Network.SendPacket(id, slices.Concat(t.prefix(), b))
 	}
 	return time.Now(), nil
@@ -156,7 +157,7 @@ func (t *transport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, 
 
 // DialAddressTimeout implements memberlist.NodeAwareTransport.
 func (t *transport) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	if id, ok := idOf(to.Name); ok && t.c.IsMember(id) {
+	if id, ok := t.names.idOf(to.Name); ok && t.c.IsMember(id) {
 		return t.dial(id, timeout)
 	}
 	return nil, fmt.Errorf("dial %q: %w", to.Name, errForeign)

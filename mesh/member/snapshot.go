@@ -15,18 +15,24 @@ type Snapshot struct {
 	certs.Membership // computed from the records and the rulings
 
 	records *certs.RecordSet
-	digest  [32]byte      // of the records
-	rulings certs.Rulings // local overrides of the records
+	digest  [32]byte       // of the records
+	rulings certs.Rulings  // local overrides of the records
+	sorted  []certs.Member // by name
 }
 
 // compute derives the digest and membership from the records and local overrides.
 func (s *Snapshot) compute() {
 	s.digest, s.Membership = s.records.Digest(), certs.Fold(s.records, s.rulings)
+	s.sorted = slices.SortedFunc(maps.Values(s.Members), func(a, b certs.Member) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), a.ID.Compare(b.ID))
+	})
 }
 
 // clone returns a mutable copy of s. Call compute after changing it.
 func (s *Snapshot) clone() *Snapshot {
-	return &Snapshot{Membership: s.Membership, records: s.records.Clone(), digest: s.digest, rulings: maps.Clone(s.rulings)}
+	return &Snapshot{
+		Membership: s.Membership, records: s.records.Clone(), digest: s.digest, rulings: maps.Clone(s.rulings), sorted: s.sorted,
+	}
 }
 
 // Name returns the name of an appliance, or its short ID if the name is unknown. A removed
@@ -47,10 +53,7 @@ func (s *Snapshot) Name(id certs.ID) string {
 
 // But lists all members except id, sorted by name.
 func (s *Snapshot) But(id certs.ID) []certs.Member {
-	list := slices.SortedFunc(maps.Values(s.Members), func(a, b certs.Member) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), a.ID.Compare(b.ID))
-	})
-	return slices.DeleteFunc(list, func(m certs.Member) bool { return m.ID == id })
+	return slices.DeleteFunc(slices.Clone(s.sorted), func(m certs.Member) bool { return m.ID == id })
 }
 
 // AdmittedBy lists the members that id admitted, sorted by name.
