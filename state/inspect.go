@@ -159,7 +159,7 @@ func checkLog(data []byte) error {
 	for size, next := logEntry(data); size > 0; size, next = logEntry(data) {
 		data, version = data[size:], next
 	}
-	data = bytes.TrimRight(data, "\x00")
+	data = trimZeros(data)
 	for i := range data {
 		size, later := logEntry(data[i:])
 		switch {
@@ -198,4 +198,13 @@ func logEntry(data []byte) (size int, version uint64) {
 		return 0, 0
 	}
 	return end + crc32.Size, math.MaxUint64 - binary.BigEndian.Uint64(data[at+int(key)-8:])
+}
+
+// trimZeros returns b without its trailing zeros. A log ends in megabytes of them, so it compares whole pages first.
+func trimZeros(b []byte) []byte {
+	var page [4096]byte
+	for bytes.HasSuffix(b, page[:]) {
+		b = b[:len(b)-len(page)]
+	}
+	return bytes.TrimRight(b, "\x00")
 }

@@ -107,7 +107,7 @@ func copyDir(t *testing.T, from string) (to string) {
 // write writes a file, storing trailing zeros as a hole.
 func write(t *testing.T, path string, data []byte) {
 	t.Helper()
-	err := os.WriteFile(path, bytes.TrimRight(data, "\x00"), 0o600)
+	err := os.WriteFile(path, trimZeros(data), 0o600)
 	if err = errors.Join(err, os.Truncate(path, int64(len(data)))); err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +125,7 @@ func corruptions() map[string]func([]byte) []byte {
 	}
 	for i := range 5 {
 		all[fmt.Sprintf("flipped at %d/5", i)] = func(b []byte) []byte {
-			if used := bytes.TrimRight(b, "\x00"); len(used) > 0 {
+			if used := trimZeros(b); len(used) > 0 {
 				used[len(used)*i/5] ^= 0x15
 			}
 			return b
