@@ -4,6 +4,7 @@ package test
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"sync"
@@ -28,17 +29,21 @@ func newRelease(commit string) release {
 
 // buildRelease builds a release from git history and returns the path of its binary.
 func buildRelease(commit string) (string, error) {
-	parent := filepath.Join(filepath.Dir(program), "releases")
-	dir := filepath.Join(parent, commit)
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	sources := filepath.Join(cache, "btrmesh-releases") // as in .ci/apidiff, so that both use the same compiled packages
+	binary := filepath.Join(filepath.Dir(program), "releases", commit, "btrmesh")
 	for _, step := range []*exec.Cmd{
-		exec.Command("./unpack-release", parent, commit),
-		exec.Command("go", "-C", dir, "build", "-buildvcs=false", "./cmd/btrmesh"),
+		exec.Command("./unpack-release", sources, commit),
+		exec.Command("go", "-C", filepath.Join(sources, commit), "build", "-buildvcs=false", "-o", binary, "./cmd/btrmesh"),
 	} {
 		if out, err := step.CombinedOutput(); err != nil {
 			return "", fmt.Errorf("%s: %w\n%s", step, err, out)
 		}
 	}
-	return filepath.Join(dir, "btrmesh"), nil
+	return binary, nil
 }
 
 // startRelease starts the appliance with the daemon and the client of a release.
