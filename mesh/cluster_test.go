@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -30,22 +29,14 @@ import (
 	"btrmesh/test/journal"
 )
 
-// Every node allocates megabytes of buffers and lives only briefly, so the default setting would collect garbage
-// most of the time.
-func TestMain(m *testing.M) {
-	debug.SetGCPercent(300)
-	m.Run()
-}
-
 // cluster is a set of complete nodes on a simulated network, with real QUIC and in-memory stores and
 // pools. It runs in a synctest bubble, so time is virtual and a leaked goroutine fails the test.
 type cluster struct {
-	simnet.PerfectRouter
-	t        *testing.T
-	nodes    []*member
-	networks []*simnet.Simnet // one per address
-	delay    atomic.Int64     // extra latency per packet, in nanoseconds
-	locals   atomic.Int64     // sockets that localSocket has opened
+	t      *testing.T
+	router simnet.PerfectRouter
+	nodes  []*member
+	delay  atomic.Int64 // extra latency per packet, in nanoseconds
+	locals atomic.Int64 // sockets that localSocket has opened
 
 	mu     sync.Mutex
 	drop   func(simnet.Packet) bool // drop filter; nil delivers every packet
@@ -77,15 +68,16 @@ type member struct {
 	configure func(*Config)                 // completes the configuration, if not nil; set it before start
 }
 
-func (f *cluster) SendPacket(p simnet.Packet) error {
+// route passes p to its receiver, unless the test drops it.
+func (f *cluster) route(p simnet.Packet) {
 	f.mu.Lock()
-	drop, silent := f.drop, f.silent[p.From.String()] || f.silent[p.To.String()]
+	drop := f.drop
+	silent := len(f.silent) > 0 && (f.silent[p.From.String()] || f.silent[p.To.String()])
 	f.mu.Unlock()
 	if silent || drop != nil && drop(p) {
-		return nil
+		return
 	}
-	_ = f.PerfectRouter.SendPacket(p) // packets to unknown addresses are dropped
-	return nil
+	_ = f.router.SendPacket(p) // packets to unknown addresses are dropped
 }
 
 // dropPackets sets the drop filter. A nil filter delivers every packet.
@@ -106,7 +98,11 @@ func (f *cluster) cut(a, b *member) {
 func (f *cluster) silence(m *member, off bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.silent[m.address()] = off
+	if off {
+		f.silent[m.address()] = true
+	} else {
+		delete(f.silent, m.address())
+	}
 }
 
 // withCluster runs test on n started, unpaired nodes and then checks that their records are consistent.
@@ -161,19 +157,10 @@ func skipIfRace(t *testing.T) {
 
 // newSocket opens a simulated socket at 10.0.net4.host, which must be unused.
 func (f *cluster) newSocket(net4, host int) net.PacketConn {
-	f.t.Helper()
-	network := &simnet.Simnet{Router: f}
 	addr := &net.UDPAddr{IP: net.IPv4(10, 0, byte(net4), byte(host)).To4(), Port: peers.DefaultPort}
-	conn := network.NewEndpoint(addr, simnet.NodeBiDiLinkSettings{LatencyFunc: func(simnet.Packet) time.Duration {
-		return time.Millisecond + time.Duration(f.delay.Load())
-	}})
-	if err := network.Start(); err != nil {
-		f.t.Fatal(err)
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.networks = append(f.networks, network)
-	return conn
+	s := &socket{cluster: f, addr: addr, due: time.NewTimer(0), changed: make(chan struct{}, 1)}
+	f.router.AddNode(addr, s)
+	return s
 }
 
 // localSocket opens a simulated socket for replication between two pools of one appliance.
@@ -182,7 +169,7 @@ func (f *cluster) localSocket(context.Context) (net.PacketConn, error) {
 	return f.newSocket(1+n/250, 1+n%250), nil
 }
 
-// shutdown stops all nodes and the network.
+// shutdown stops all nodes.
 func (f *cluster) shutdown() {
 	for _, m := range f.nodes {
 		m.halt()
@@ -192,11 +179,6 @@ func (f *cluster) shutdown() {
 		}
 	}
 	time.Sleep(time.Minute) // drain pending packets and timers
-	for _, network := range f.networks {
-		if err := network.Close(); err != nil {
-			f.t.Error(err)
-		}
-	}
 }
 
 func (f *cluster) build(name string, id *certs.Identity, conn net.PacketConn) *member {
@@ -259,6 +241,7 @@ func (m *member) start() {
 		}
 		return mounts, nil
 	}
+	found.Fstab = func() []string { return nil }
 	found.Watch = func(ctx context.Context, changed func()) error { return every(ctx, 10*time.Second, changed) }
 	cfg := Config{
 		Name: m.name, Listen: cmp.Or(m.listen, m.address()), Version: "test", Log: log,

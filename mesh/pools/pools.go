@@ -34,6 +34,7 @@ type Set struct {
 	See   func([]Place) ([]btrfs.Mount, error)
 	Open  func(Place) (*Pool, error)
 	Watch func(ctx context.Context, changed func()) error // watches the mount table
+	Fstab func() []string                                 // lists the mount points in /etc/fstab
 	Meant func() []Meant                                  // lists the pools that tasks and grants refer to
 	Ready func(context.Context, *Pool)                    // called with a pool that was mounted, before it is used
 	Moved func()                                          // called when a pool appears or disappears
@@ -54,7 +55,7 @@ type Set struct {
 // mounts.
 func New(want []Place, log *slog.Logger) *Set {
 	set := &Set{
-		Log: log, Want: want, See: listMounts, Watch: btrfs.WatchMounts,
+		Log: log, Want: want, See: listMounts, Watch: btrfs.WatchMounts, Fstab: Fstab,
 		Meant: func() []Meant { return nil }, Ready: func(context.Context, *Pool) {}, Moved: func() {},
 		usages: map[btrfs.UUID]*poolUsage{},
 	}
@@ -102,7 +103,7 @@ func (p *Set) Decide() {
 		return
 	}
 	now := Decide(Facts{
-		Me: p.Me, stateDir: p.StateDir, Want: p.Want, Mounts: mounts, meant: meant, before: before, Fstab: Fstab(),
+		Me: p.Me, stateDir: p.StateDir, Want: p.Want, Mounts: mounts, meant: meant, before: before, Fstab: p.Fstab(),
 	})
 	p.mu.Lock()
 	newest := turn > p.decided
