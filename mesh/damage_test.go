@@ -89,6 +89,7 @@ func TestDamage_IsNotRelayed(t *testing.T) {
 }
 
 func TestVerify_ScheduleGivesWayToRunsOnlyForAWhile(t *testing.T) {
+	skipIfRace(t)
 	pairWithTask(t, 60, func(f *cluster, a, b *member, task string) {
 		a.set(task, `{"verify_every_seconds":3600}`)
 		a.newShare("video", map[string]string{"film": blob(1, 1<<20)})

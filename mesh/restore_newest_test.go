@@ -174,6 +174,7 @@ func TestRecover_UsesRelayedCopyOfSurvivingRelay(t *testing.T) {
 }
 
 func TestRecover_ReportsNewerSnapshotOfLateHolder(t *testing.T) {
+	skipIfRace(t)
 	withLostSource(t, func(f *cluster, b, c, d *member) {
 		c.halt()
 		time.Sleep(time.Minute)

@@ -149,6 +149,9 @@ func TestReverse_RepeatedAfterAKillCompletesTheSet(t *testing.T) {
 	} {
 		for added := range len(treeShares) + 1 {
 			t.Run(fmt.Sprintf("%s/after %d tasks", name, added), func(t *testing.T) {
+				if added != 1 { // all cases together simulate six hours
+					skipIfRace(t)
+				}
 				withTree(t, c.byPolicy, func(_ *cluster, a, b, _ *member) {
 					r := c.prepare(a, b)
 					victim := r.holder

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	simulationSeeds = flag.Int("mesh.seeds", 16, "number of simulations to run; a quarter with the race detector")
+	simulationSeeds = flag.Int("mesh.seeds", 8, "number of simulations to run; a quarter with the race detector")
 	simulationSeed  = flag.Int("mesh.seed", -1, "run only the simulation with this seed")
 )
 

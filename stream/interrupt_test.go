@@ -102,14 +102,15 @@ func TestOutbound_CancelAbortsTarget(t *testing.T) {
 		if err := out.Begin(ctx, wire.Begin{}); err != nil {
 			t.Fatal(err)
 		}
-		time.AfterFunc(time.Second, cancel)
+		const cancelAfter = 250 * time.Millisecond // about 20 MiB
+		time.AfterFunc(cancelAfter, cancel)
 		start := time.Now()
 		for err == nil {
 			_, err = out.Write(randomBytes(mib))
 			time.Sleep(10 * time.Millisecond)
 		}
 		out.Close()
-		if !errors.Is(err, context.Canceled) || time.Since(start) > 2*time.Second {
+		if !errors.Is(err, context.Canceled) || time.Since(start) > cancelAfter+time.Second {
 			t.Errorf("source got %v after %v", err, time.Since(start))
 		}
 		if err := <-result; !errors.Is(err, &wire.Refusal{Code: wire.Cancelled}) {

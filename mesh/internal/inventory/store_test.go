@@ -1,3 +1,7 @@
+//go:build !race
+
+// This test encodes megabytes in a single goroutine.
+
 package inventory
 
 import (
