@@ -22,7 +22,7 @@ func prepareDir(dir string, m *Mended) error {
 		return err
 	}
 	defer lock.Close() //nolint:errcheck // nothing was written
-	err = inspect(dir)
+	err = inspect(dir, checkLog)
 	if damaged, ok := errors.AsType[*DamagedError](err); ok {
 		err = m.setAside(damaged)
 	}

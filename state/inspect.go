@@ -26,7 +26,7 @@ const (
 //
 // It returns a *DamagedError for damaged files and another error for inaccessible ones. An open
 // store may delete a file during the check, so callers should then retry once.
-func inspect(dir string) error {
+func inspect(dir string, logCheck func([]byte) error) error {
 	logs, err := filepath.Glob(filepath.Join(dir, "*"+logExt))
 	tables, err1 := filepath.Glob(filepath.Join(dir, "*"+tableExt))
 	if err = errors.Join(err, err1); err != nil || len(logs)+len(tables) == 0 {
@@ -40,7 +40,7 @@ func inspect(dir string) error {
 		found.Files[filepath.Base(path)] = checkFile(path, checkTable)
 	}
 	for _, path := range logs {
-		found.Files[filepath.Base(path)] = checkFile(path, checkLog)
+		found.Files[filepath.Base(path)] = checkFile(path, logCheck)
 	}
 	maps.DeleteFunc(found.Files, func(_ string, err error) bool { return err == nil })
 	for _, err := range found.Files {
@@ -52,6 +52,14 @@ func inspect(dir string) error {
 		return nil
 	}
 	return found
+}
+
+// checkOpenLog is checkLog for an open store, in which a log is empty while Badger creates or deletes it.
+func checkOpenLog(data []byte) error {
+	if len(data) == 0 {
+		return nil
+	}
+	return checkLog(data)
 }
 
 func checkFile(path string, check func([]byte) error) error {

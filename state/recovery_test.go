@@ -273,3 +273,19 @@ func wantRecovered(t *testing.T, above string, minRuns int) {
 		t.Errorf("moved aside: %q, %v", aside, err)
 	}
 }
+
+// Badger empties a log before it deletes the file.
+func TestCheck_AcceptsLogThatIsBeingDeleted(t *testing.T) {
+	above := t.TempDir()
+	s, _ := openWithMirror(t, above)
+	defer closed(t, s)
+	log := filepath.Join(above, "state", "00000"+logExt)
+	write(t, log, nil)
+	if _, err := s.Check(); err != nil {
+		t.Errorf("with an empty log: %v", err)
+	}
+	write(t, log, []byte("short"))
+	if _, err := s.Check(); !errors.As(err, new(*DamagedError)) {
+		t.Errorf("with a truncated log: %v, want damage", err)
+	}
+}

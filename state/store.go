@@ -192,8 +192,8 @@ func (s *Store) Check() (Checked, error) {
 	var done Checked
 	_, readErr := s.readMirror(s.mirror.path)
 	errs := []error{readErr}
-	if s.spaceGuard != nil && inspect(s.spaceGuard.dir) != nil { // retry, since Badger may have just deleted a file
-		errs = append(errs, inspect(s.spaceGuard.dir))
+	if s.spaceGuard != nil && inspect(s.spaceGuard.dir, checkOpenLog) != nil { // retry, since Badger may have just deleted a file
+		errs = append(errs, inspect(s.spaceGuard.dir, checkOpenLog))
 	}
 	err := s.View(func(tx *Tx) error {
 		it := tx.txn.NewIterator(badger.IteratorOptions{})
