@@ -187,6 +187,9 @@ func (f *Fake) commit(s *receive.Spec, tree files, bytes int64) (receive.Receive
 		f.replicas = append(f.replicas, r)
 	}
 	parent, _ := r.find(s.Parent)
+	if s.Relative != nil && s.Relative.Snapshot == s.Parent {
+		parent = *s.Relative
+	}
 	v := f.add(&volume{parent: parent.UUID, received: s.Snapshot, ctransid: s.CTransID, readOnly: true, files: tree})
 	about := s.Subject
 	about.Taken = about.Taken.UTC()
