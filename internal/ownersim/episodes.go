@@ -104,6 +104,7 @@ var (
 	paste          = operation{"paste the hint of a warning", mishap, (*sim).pasteWarning}
 
 	addPart        = operation{"add a nested subvolume", procedure, (*sim).addPart}
+	cloneShare     = operation{"clone a share", procedure, (*sim).cloneShare}
 	replacePart    = operation{"replace a nested subvolume", procedure, (*sim).replacePart}
 	excludePart    = operation{"exclude a nested subvolume", procedure, (*sim).excludePart}
 	inspectRestore = operation{"restore beside the share", procedure, (*sim).inspectRestore}

@@ -106,7 +106,11 @@ func (s *sim) checkTakenOver(r *reversion, share volume, allowMissing bool) erro
 func (s *sim) noteTakeover(r *reversion, share volume) {
 	_, existed := r.before.find(share.UUID)
 	delete(s.undoables, share.UUID)
-	head, found := last(filter(r.takeover.heads, func(v volume) bool { return v.family == share.family && !v.isRelayed() }))
+	heads := filter(r.takeover.heads, func(v volume) bool { return v.family == share.family && !v.isRelayed() })
+	if named := filter(heads, func(v volume) bool { return strings.HasPrefix(v.Replica, share.Path+"@") }); len(named) > 0 {
+		heads = named // the others may be clones
+	}
+	head, found := last(heads)
 	if found && (!existed || !r.takeover.back) {
 		s.promotions[share.UUID] = head
 	}

@@ -85,6 +85,9 @@ func Run(t *testing.T, c Config, appliances ...Appliance) {
 		})
 	}
 	s.setUp()
+	if c.Seed%4 == 3 { // every fourth history has related shares from the start
+		s.play([]operation{cloneShare})
+	}
 	for s.steps < c.Steps {
 		s.play(s.chooseEpisode())
 		if !s.inOrder() && s.oneIn(2) {
