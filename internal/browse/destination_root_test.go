@@ -39,14 +39,14 @@ func TestRestore_WritesToExFAT(t *testing.T) {
 			}
 			for _, want := range []string{
 				"the owner of 7 files", "the mode of ", "2 extended attributes", "1 hard link (copied instead)",
-				"2 names (changed: d/a:b, d/name.txt)", "3 special files", "left out: d/fifo, d/symlink, d/z)",
+				"2 names (stored as d/a_b~6783a3, d/name~c308ce.txt)", "3 special files", "left out: d/fifo, d/symlink, d/z)",
 			} {
 				if !strings.Contains(result.Warnings[0], want) {
 					t.Errorf("the warning lacks %q: %s", want, result.Warnings[0])
 				}
 			}
-			const check = `ls -A . d | LC_ALL=C sort; cd d; cat a_b/file link NAME.txt 'name (2).txt'; stat -c '%s %.10y' holes`
-			const want = ".: NAME.txt a_b d d: holes link name (2).txt one one upper lower 1048576 2020-02-02"
+			const check = `ls -A . d | LC_ALL=C sort; cd d; cat a_b~*/file link NAME.txt name~*.txt; stat -c '%s %.10y' holes`
+			const want = ".: NAME.txt a_b~6783a3 d d: holes link name~c308ce.txt one one upper lower 1048576 2020-02-02"
 			if got := f.shell(usb, check); got != want {
 				t.Errorf("the stick has %q", got)
 			}
@@ -66,6 +66,27 @@ func TestRestore_WritesToExFAT(t *testing.T) {
 				t.Errorf("after more restores, the stick has %q", got)
 			}
 		})
+	}
+}
+
+func TestRestore_RefillsExFAT(t *testing.T) {
+	f := newFixture(t, `mkdir -p d/x:y; cd d; echo colon >a:b; echo plain >a_b; echo upper >NAME; echo lower >name
+		echo inner >x:y/file; ln -s a_b link`)
+	usb := f.mountExFAT("umask=0")
+	req := control.RestoreFile{Path: "photos/d", To: usb + "/", Missing: true}
+	const check = `cd d; cat a_b a_b~* NAME name~* x_y~*/file; find . -type f | wc -l`
+	for _, step := range []struct {
+		script  string
+		missing int64
+	}{{"true", 0}, {"true", 0}, {"rm d/name~* d/x_y~*/file", 2}, {"rm -r d/*", 5}, {"true", 0}} {
+		f.shell(usb, step.script)
+		result, err := f.restoreOver(t.Context(), &link{}, req)
+		if err != nil || result.MissingPaths != step.missing || !strings.Contains(strings.Join(result.Warnings, " "), "left out: d/link") {
+			t.Fatalf("after %q: the result is %+v, %v", step.script, result, err)
+		}
+		if got := f.shell(usb, check); got != "plain colon upper lower inner 5" {
+			t.Fatalf("after %q: the stick has %q", step.script, got)
+		}
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"path"
 	"slices"
 	"syscall"
@@ -23,10 +22,11 @@ const maxNamedPaths = 20
 type refilling struct {
 	*restoring // of the directory itself, which is never run
 	req        control.RestoreFile
-	dir        *os.File // the destination
+	spelling   *spelling // of the destination
 
-	passed   map[string]bool // paths of the share that were dealt with but are still missing
-	failures []string
+	passed    map[string]bool // paths of the share that were dealt with but are still missing
+	failures  []string
+	hasDamage bool // a failure is due to unreadable data
 }
 
 // restoreMissing restores the entries of the chosen snapshot that the destination lacks or, if no time was
@@ -37,7 +37,11 @@ func (r *restoring) restoreMissing(ctx context.Context, req control.RestoreFile)
 		return err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	f := refilling{restoring: r, req: req, dir: dir, passed: map[string]bool{}}
+	system, err := r.dest.FileSystem()
+	if err != nil {
+		return err
+	}
+	f := refilling{restoring: r, req: req, spelling: newSpelling(dir, system), passed: map[string]bool{}}
 	h := r.history
 	snapshots := []*snapshot{r.root.snapshot}
 	parts := r.parts
@@ -103,7 +107,7 @@ func (f *refilling) visit(ctx context.Context, name string, seen sighting) error
 		}
 	}
 	rel, _ := filetree.Rel(f.history.path, name)
-	dest, err := filetree.OpenDestination(f.dir, rel)
+	dest, err := f.spelling.open(rel)
 	if errors.Is(err, filetree.ErrSymlink) || errors.Is(err, syscall.ENOTDIR) {
 		return nil // a directory above it was replaced, which was reported when it was visited
 	}
@@ -121,23 +125,35 @@ func (f *refilling) visit(ctx context.Context, name string, seen sighting) error
 		f.warn("paths in other mounts were not restored; only root may write there")
 		return nil
 	}
-	entry := destination{Destination: dest, name: path.Join(f.dest.name, control.EscapePath(rel))}
+	stored := f.spelling.stored(rel)
+	entry := destination{Destination: dest, name: path.Join(f.dest.name, control.EscapePath(stored))}
 	err = f.restoreEntry(ctx, name, seen, entry)
 	switch {
 	case errors.Is(err, fs.ErrExist): // someone has just created it
 		return nil
+	case errors.Is(err, filetree.ErrCannotStore) && !seen.Entry.IsRegular() && !seen.Entry.IsDir():
+		f.passed[name] = true
+		f.lost.Add(filetree.Losses{Omitted: filetree.OnePath(name)})
+		return nil
+	case errors.Is(err, filetree.ErrCannotStore) && f.spelling.substitute(rel):
+		return f.visit(ctx, name, seen)
 	case errors.Is(err, filetree.ErrCannotStore):
 		f.passed[name] = true
 		f.failures = append(f.failures, control.EscapePath(rel)+": "+filetree.ErrCannotStore.Error()+".")
 		return nil
 	case isAboutOneEntry(err):
 		f.passed[name] = true
-		f.failures = append(f.failures, control.AsError(err).Msg)
+		failure := control.AsError(err)
+		f.failures = append(f.failures, failure.Msg)
+		f.hasDamage = f.hasDamage || failure.Code == control.CodeFileUnreadable || failure.Code == control.CodeSnapshotDamaged
 		return nil
 	case err != nil:
 		return entry.explain(err)
 	}
-	f.noteRestored(name, rel)
+	if base := path.Base(stored); base != path.Base(rel) {
+		f.lost.Add(filetree.Losses{Renamed: filetree.OnePath(path.Join(path.Dir(name), base))})
+	}
+	f.noteRestored(name, stored)
 	return nil
 }
 
@@ -214,5 +230,8 @@ func (f *refilling) finish() error {
 	for _, failure := range f.failures[:min(len(f.failures), maxNamedPaths)] {
 		e = e.Fact("%s", failure)
 	}
-	return e.Fact("--skip-damaged restores the readable files of a damaged folder")
+	if f.hasDamage {
+		e = e.Fact("--skip-damaged restores the readable files of a damaged folder")
+	}
+	return e
 }

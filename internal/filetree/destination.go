@@ -108,6 +108,9 @@ type FileSystem struct {
 	fidelity fidelity
 }
 
+// StoresAnyName reports whether the file system is known to accept every name and to tell all names apart.
+func (s FileSystem) StoresAnyName() bool { return s.fidelity == exact }
+
 // FileSystem describes the mount to which a Writer would write.
 func (d *Destination) FileSystem() (FileSystem, error) {
 	var st unix.Statfs_t

@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path"
 	"slices"
-	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -49,7 +47,7 @@ type Losses struct {
 	Xattrs               int64 // counts attributes, including ACLs
 	HardLinks            int64 // stored as separate files
 	Omitted              Paths // symbolic links and special files
-	Renamed              Paths
+	Renamed              Paths // as they are stored; see SubstituteName
 }
 
 // Paths is a number of paths with the first few of them.
@@ -60,7 +58,8 @@ type Paths struct {
 
 const maxExamples = 3
 
-func onePath(name string) Paths { return Paths{1, []string{name}} }
+// OnePath returns the Paths that consists of name.
+func OnePath(name string) Paths { return Paths{1, []string{name}} }
 
 func (p *Paths) add(other Paths) {
 	p.Count += other.Count
@@ -76,58 +75,6 @@ func (l *Losses) Add(other Losses) {
 	l.HardLinks += other.HardLinks
 	l.Omitted.add(other.Omitted)
 	l.Renamed.add(other.Renamed)
-}
-
-// maxRenames limits the other names that are tried for one entry.
-const maxRenames = 100
-
-// place calls create with n, or else with other names until the file system accepts one. It returns that node.
-func (w *Writer) place(n node, e Entry, create func(node) error) (node, error) {
-	original := n.name
-	err := create(n)
-	for try := 1; try <= maxRenames && w.fidelity.refusesName(err); try++ {
-		n.name = portableName(original, try)
-		err = create(n)
-	}
-	if err == nil && n.name != original {
-		w.renamed[e.Path] = n.name
-		w.Lost.Renamed.add(onePath(e.Path))
-	}
-	return n, err
-}
-
-// portableName returns a name that Windows file systems accept. From the second try on, it includes a number,
-// because they do not tell names apart by case.
-func portableName(name string, try int) string {
-	name = strings.Map(func(r rune) rune {
-		if r < ' ' || strings.ContainsRune(`"*:<>?\|`, r) {
-			return '_'
-		}
-		return r
-	}, strings.ToValidUTF8(name, "_"))
-	if try == 1 {
-		return name
-	}
-	number := fmt.Sprintf(" (%d)", try)
-	extension := path.Ext(name)
-	if len(extension)+len(number) >= maxName {
-		extension = ""
-	}
-	stem := strings.TrimSuffix(name, extension)
-	stem = strings.ToValidUTF8(stem[:min(len(stem), maxName-len(number)-len(extension))], "")
-	return stem + number + extension
-}
-
-// stagedPath returns the place of an entry, relative to the root of the staged tree.
-func (w *Writer) stagedPath(name string) string {
-	if name == w.root.Path || name == "." {
-		return "."
-	}
-	base, isRenamed := w.renamed[name]
-	if !isRenamed {
-		base = path.Base(name)
-	}
-	return path.Join(w.stagedPath(path.Dir(name)), base)
 }
 
 // copyInsteadOfLink creates a further name of a file as a file of its own.
