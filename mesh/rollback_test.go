@@ -280,6 +280,31 @@ func TestRollback_UndoEndsAHalfFinishedOne(t *testing.T) {
 	})
 }
 
+func TestRollback_UndoNamesTheStateBeforeASeries(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, _ *member) {
+		good := spoilTree(a)
+		original := a.rollBack("photos", good).Saved
+		for range 2 {
+			a.write("photos", map[string]string{"stray": "file"})
+			time.Sleep(time.Minute)
+			a.rollBack("photos", good)
+		}
+		undo := control.Rollback{Shares: []string{"photos"}, Undo: true}
+		for range 2 {
+			done := a.succeeds(a.tryRollback(undo))
+			if len(done.Warnings) != 1 || len(done.Next) != 1 || !strings.HasSuffix(done.Next[0], "sudo btrmesh rollback photos --to "+original) {
+				a.t.Fatalf("the undo says %q and %q, want a way to snapshot %s", done.Warnings, done.Next, original)
+			}
+			a.wantFile("photos", "stray", "file")
+		}
+		a.rollBack("photos", original)
+		a.wantExactly("photos", map[string]string{"one": "bad"})
+		if warnings := a.succeeds(a.tryRollback(undo)).Warnings; len(warnings) > 0 {
+			a.t.Errorf("the undo after the series warns %q", warnings)
+		}
+	})
+}
+
 func (m *member) alarms() (names []string) {
 	for _, c := range m.conditionsOf("guard.mass_change") {
 		names = append(names, c.Subject)

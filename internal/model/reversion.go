@@ -65,6 +65,10 @@ type Reversion struct {
 	Source   string        `json:"source,omitempty"` // of a takeover: the ID of the other appliance
 	Finished bool          `json:"finished,omitempty"`
 
+	// FirstSaved is the Saved of the first rollback in a series, which an undo does not reach. It is empty
+	// unless this reversion continues such a series.
+	FirstSaved string `json:"first_saved,omitempty"`
+
 	Parts []RevertedPart `json:"parts"` // the share itself, then the others from the outside in
 }
 
@@ -91,6 +95,18 @@ type RevertedPart struct {
 type Promotion struct {
 	Share    btrfs.UUID `json:"share"`    // the live subvolume
 	Snapshot btrfs.UUID `json:"snapshot"` // the origin of the snapshot that it started from
+}
+
+// FirstSavedAfter returns the FirstSaved of r, if last is the previous reversion of its share or zero.
+func (r Reversion) FirstSavedAfter(last Reversion) string {
+	first := last.FirstSaved
+	if first == "" && r.Kind == RolledBack && last.Kind == RolledBack {
+		first = last.Saved
+	}
+	if r.Kind.IsTakeover() || first == r.Snapshot || first == r.Saved {
+		return ""
+	}
+	return first
 }
 
 // Root returns the live subvolume of the share itself.

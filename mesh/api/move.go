@@ -38,13 +38,18 @@ func (a *API) Rollback(ctx context.Context, req control.Rollback, send func(cont
 	work := a.svc.Recovery.Rollback(recovery.RollbackRequest{
 		Shares: shares, To: to, BeforeAlarm: req.BeforeAlarm, Undo: req.Undo, Resume: req.Resume, AllowMissing: req.AllowMissing,
 	})
-	return a.doShareWork(ctx, work, control.KindRollback, req.Dry, send, func(o *control.ShareOperation, _ recovery.Changes) {
+	return a.doShareWork(ctx, work, control.KindRollback, req.Dry, send, func(o *control.ShareOperation, result recovery.Changes) {
 		if o.Error != nil && o.Error.Code == control.CodePartMissing {
 			o.Error = o.Error.Fact("with --allow-missing, those subvolumes stay as they are")
 		}
 		changed := changedInPlace(o.Shares)
 		if len(changed) > 0 && !req.Undo && !req.Resume {
 			o.Next = append(o.Next, "to undo it: sudo btrmesh rollback "+shell.Words(changed)+" --undo")
+		}
+		for _, n := range result.Notices {
+			if n.Kind == recovery.EarlierRollback {
+				o.Next = append(o.Next, shell.Command("for the state before the first: sudo btrmesh rollback %s --to %s", n.Share, n.Snapshot))
+			}
 		}
 		if req.BeforeAlarm && o.Error == nil {
 			o.Next = append(o.Next, "btrmesh status  # shows how to acknowledge the alarm")

@@ -21,6 +21,8 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 		return "the nested subvolume " + subject + " stays as it is, because the snapshot does not include it", true
 	case recovery.EarlierAlarm:
 		return fmt.Sprintf("%s also has an alarm from an earlier incident, on snapshot %s, which this leaves alone", subject, n.Snapshot), true
+	case recovery.EarlierRollback:
+		return fmt.Sprintf("%s was rolled back several times, and an undo reverses only the last time", subject), true
 	case recovery.UnsentWork:
 		return fmt.Sprintf("%s had changes in %s that never reached %s; only the pinned previous state has them",
 			subject, control.Count(int64(n.Count), "file"), n.Appliance), true

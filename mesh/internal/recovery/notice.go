@@ -37,6 +37,7 @@ const (
 	PartNotReverted   // no copy of Part was found; this and the following kinds belong to a ShareWork
 	PartIsNewer       // the snapshot lacks Part
 	EarlierAlarm      // Share also has an alarm, from an earlier incident, on Snapshot
+	EarlierRollback   // Snapshot is the state of Share before the first of several rollbacks
 	UnsentWork        // Count files of Part never reached Appliance
 	SourceOffline     // Appliance may have later changes
 	SourceTooOld      // Appliance refuses runs until its share Names[0] is deleted

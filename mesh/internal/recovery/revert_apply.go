@@ -74,6 +74,12 @@ func (svc *Service) begin(ctx context.Context, p *revertPlan) (model.Reversion, 
 		if p.replaces != nil {
 			r = keepingSaved(r, *p.replaces)
 		}
+		reversions, err := snapshots.Reversions()
+		if err != nil {
+			return err
+		}
+		last, _ := reversions.Of(r.Root())
+		r.FirstSaved = r.FirstSavedAfter(last)
 		return snapshots.NoteReversion(r)
 	})
 	if err != nil {

@@ -161,6 +161,11 @@ func (f *finder) ownByLocal(local btrfs.UUID) (catalog.Entry, bool) {
 	return f.own[i], true
 }
 
+// hasOwn reports whether the pool has a source snapshot of a share with the given name.
+func (f *finder) hasOwn(share btrfs.UUID, name string) bool {
+	return slices.ContainsFunc(f.own, func(e catalog.Entry) bool { return e.Share == share && e.Name == name })
+}
+
 // holders returns the tasks that keep the snapshot of a step.
 func (p *revertPlan) holders(step *revertStep) []state.Task {
 	if step.isLive() {

@@ -266,6 +266,9 @@ func (r *rollingBack) addUnchanged(in rollbackPool, live boundShare) {
 // planUndo plans the return to the state that the last rollback of a share has pinned.
 func (r *rollingBack) planUndo(in rollbackPool, live boundShare) error {
 	last, found := in.reversions.Of(live.UUID)
+	if in.finder.hasOwn(live.UUID, last.FirstSaved) {
+		r.result.Notices = append(r.result.Notices, Notice{Kind: EarlierRollback, Share: live.Name, Snapshot: last.FirstSaved})
+	}
 	switch {
 	case !found:
 		return control.Errorf(control.CodeSnapshotNotFound, "%s has no rollback to undo.", live.Name).
