@@ -68,7 +68,8 @@ func (p *Pool) Close() error {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	if p.locked != nil {
-		_ = p.locked.Close() // opened for reading
+		_ = unix.Flock(int(p.locked.Fd()), unix.LOCK_UN) // a forked child shares the lock until it calls exec
+		_ = p.locked.Close()                             // opened for reading
 		p.locked = nil
 	}
 	return errors.Join(err, p.dir.Close())

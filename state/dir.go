@@ -21,7 +21,7 @@ func prepareDir(dir string, m *Mended) error {
 	if err != nil {
 		return err
 	}
-	defer lock.Close() //nolint:errcheck // nothing was written
+	defer unlockDir(lock)
 	err = inspect(dir, checkLog)
 	if damaged, ok := errors.AsType[*DamagedError](err); ok {
 		err = m.setAside(damaged)
@@ -61,7 +61,7 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// lockDir prevents Badger from opening dir until the returned file is closed. It returns a
+// lockDir prevents Badger from opening dir until unlockDir is called. It returns a
 // *LockedError if the store is already open.
 func lockDir(dir string) (*os.File, error) {
 	d, err := os.Open(dir)
@@ -75,6 +75,12 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
+}
+
+// unlockDir ends a lockDir. Closing alone would leave the lock to a child process that has not called exec yet.
+func unlockDir(lock *os.File) {
+	_ = syscall.Flock(int(lock.Fd()), syscall.LOCK_UN) // cannot fail on an open file
+	_ = lock.Close()                                   // opened for reading
 }
 
 // lockHolder returns the process ID in Badger's LOCK file, or 0 if it is unreadable.

@@ -114,7 +114,7 @@ func copyStore(dst, src string) error {
 	if err != nil {
 		return err
 	}
-	defer lock.Close() //nolint:errcheck // opened for reading
+	defer unlockDir(lock)
 	partial := dst + ".partial"
 	if err := errors.Join(os.RemoveAll(partial), os.Mkdir(partial, 0o700)); err != nil {
 		return err

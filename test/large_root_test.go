@@ -5,6 +5,7 @@ package test
 import (
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -110,19 +111,33 @@ func (a *appliance) page(path, cookie string) string {
 	return string(answer)
 }
 
+// openStore opens the database of a stopped daemon. Closing it waits for the children that other tests have
+// forked, because they share Badger's lock until they call exec.
+func (a *appliance) openStore() (store *state.Store, closeStore func()) {
+	a.t.Helper()
+	dir := filepath.Join(a.dir, "state", "state")
+	if _, err := os.Stat(dir); err != nil {
+		a.t.Fatal(err)
+	}
+	store, _, err := state.Open(dir, "", slog.New(slog.DiscardHandler))
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return store, func() {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+		if err := store.Close(); err != nil {
+			a.t.Error(err)
+		}
+	}
+}
+
 // seedHistory adds rows runs to the first task's history and a tenth as many to each other task's. The
 // daemon must be stopped.
 func (a *appliance) seedHistory(tasks, rows int) {
 	a.t.Helper()
-	store, _, err := state.Open(filepath.Join(a.dir, "state", "state"), "", slog.New(slog.DiscardHandler))
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	defer func() {
-		if err := store.Close(); err != nil {
-			a.t.Error(err)
-		}
-	}()
+	store, closeStore := a.openStore()
+	defer closeStore()
 	for i := range tasks {
 		if i == 1 {
 			rows /= 10 // only the first task gets the full history

@@ -5,9 +5,7 @@ package test
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -237,22 +235,13 @@ func TestUpgrade_KeepsPinsAlarmDamageAndHolders(t *testing.T) {
 // storeAlert records an alert and a channel in the state of a stopped appliance, which takes a daemon minutes.
 func (a *appliance) storeAlert() {
 	a.t.Helper()
-	dir := filepath.Join(a.dir, "state", "state")
-	if _, err := os.Stat(dir); err != nil {
-		a.t.Fatal(err)
-	}
-	store, _, err := state.Open(dir, "", slog.New(slog.DiscardHandler))
-	if err != nil {
-		a.t.Fatal(err)
-	}
+	store, closeStore := a.openStore()
+	defer closeStore()
 	alert := state.AlertDelivery{Code: "task.late", Subject: "photos-nas-b", Text: "photos is late.", Told: []string{"mail"}}
 	channel := state.AlertChannel{Version: state.AlertChannelVersion, Name: "ntfy-1", Kind: "ntfy", URL: "http://127.0.0.1:1/topic"}
-	err = store.Update(func(tx *state.Tx) error { return errors.Join(tx.PutAlertDelivery(alert), tx.PutAlertChannel(channel)) })
+	err := store.Update(func(tx *state.Tx) error { return errors.Join(tx.PutAlertDelivery(alert), tx.PutAlertChannel(channel)) })
 	if err != nil {
 		a.t.Error(err)
-	}
-	if err := store.Close(); err != nil {
-		a.t.Fatal(err)
 	}
 }
 

@@ -154,7 +154,7 @@ func (k *Kept) Close() (size int64, err error) {
 }
 
 func (k *Kept) unlock() {
-	release(k.locked.dir)
+	k.locked.unlock()
 	k.locked = nil
 }
 

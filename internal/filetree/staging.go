@@ -71,8 +71,14 @@ func checkOwnerless(dir *os.File) error {
 // content returns the root of the staged tree.
 func (s *staging) content() node { return node{s.dir, stagedName} }
 
+// unlock closes the directory. Closing alone would leave the lock to a child process that has not called exec yet.
+func (s *staging) unlock() {
+	_ = unix.Flock(fd(s.dir), unix.LOCK_UN) // closing ends the lock too
+	release(s.dir)
+}
+
 func (s *staging) remove() error {
-	defer release(s.dir)
+	defer s.unlock()
 	err := os.RemoveAll(s.content().path())
 	if err == nil {
 		err = unix.Unlinkat(fd(s.at.dir), s.at.name, unix.AT_REMOVEDIR)
