@@ -50,10 +50,25 @@ func (f *Fresh) Replica(r state.Replica) time.Time {
 }
 
 // Steps holds the latest plan for status reports. It is safe for concurrent use.
-type Steps struct{ newest atomic.Pointer[[]plan.Step] }
+type Steps struct {
+	newest          atomic.Pointer[[]plan.Step]
+	begun, finished atomic.Uint64 // passes of the scheduler
+}
 
-// Set replaces the plan.
-func (b *Steps) Set(steps []plan.Step) { b.newest.Store(&steps) }
+// Begin announces that the scheduler is about to read the facts for its next plan.
+func (b *Steps) Begin() { b.begun.Add(1) }
+
+// Set replaces the plan, and ends the pass that Begin announced.
+func (b *Steps) Set(steps []plan.Step) {
+	b.newest.Store(&steps)
+	b.finished.Store(b.begun.Load())
+}
+
+// Await returns a function that reports whether the plan accounts for everything that happened before the call.
+func (b *Steps) Await() (isCurrent func() bool) {
+	earlier := b.begun.Load()
+	return func() bool { return b.finished.Load() > earlier }
+}
 
 // Get returns the step of a task, the zero Step before it was planned.
 func (b *Steps) Get(task string) plan.Step {

@@ -33,6 +33,7 @@ func (svc *Service) Schedule(ctx context.Context) error {
 	defer g.Wait()
 	var tasks roster
 	for ctx.Err() == nil {
+		svc.Steps.Begin()
 		wasPlacing := svc.Placing.Load()
 		view, err := svc.view(&tasks)
 		if err != nil {

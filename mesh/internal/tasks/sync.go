@@ -53,9 +53,11 @@ func (svc *Service) Sync(ctx context.Context, tasks []state.Task, report func([]
 	if err := svc.requestPending(all); err != nil {
 		return nil, err
 	}
+	isPlanCurrent := svc.Steps.Await()
+	svc.WakeUp()
 	err = operation.Poll(ctx, svc.Runs.Turned, func() (bool, error) {
 		for _, one := range pending(all) {
-			if err := svc.advance(one); err != nil {
+			if err := svc.advance(one, isPlanCurrent()); err != nil {
 				return false, err
 			}
 		}
@@ -117,8 +119,8 @@ func (svc *Service) requestPending(all []Syncing) error {
 	return nil
 }
 
-// advance updates a pending task.
-func (svc *Service) advance(one *Syncing) error {
+// advance updates a pending task. A plan from before the request may name an obstacle that is gone.
+func (svc *Service) advance(one *Syncing, isPlanCurrent bool) error {
 	name := one.Task.Name
 	// These are read before the run, so that a run that ends meanwhile is seen.
 	stopped := svc.CheckQueued(name)
@@ -135,7 +137,7 @@ func (svc *Service) advance(one *Syncing) error {
 		one.EarlierBytes += run.AppliedBytes
 		one.Run = state.Run{}
 		one.request.Run++
-		return svc.advance(one)
+		return svc.advance(one, isPlanCurrent)
 	case run.State == state.Done:
 		one.State = SyncCopied
 	case run.State.Final():
@@ -150,7 +152,7 @@ func (svc *Service) advance(one *Syncing) error {
 	case one.request.OutsideWindow:
 		one.State = SyncBlocked
 		one.Reason = one.request.Waiting
-	case step.Blocked || step.Kind == plan.Pause:
+	case isPlanCurrent && (step.Blocked || step.Kind == plan.Pause):
 		one.State = SyncBlocked
 	}
 	return nil
