@@ -114,7 +114,7 @@ func withPopulatedPages(t *testing.T, test func(a, b *browser)) {
 }
 
 // changes matches values that vary between test runs, such as IDs and durations.
-var changes = regexp.MustCompile(`\b[0-9A-HJKMNP-TV-Z]{7}\b|\b\d+(\.\d+)?(ms|s|m|h|d)(\d\d[smh])?\b|\d+(\.\d+)? [KMGT]?i?B(/s)?|\d\.\d\d×|\d\d:\d\d:\d\d|\d{8}T\d{6}Z|points="[^"]*"`)
+var changes = regexp.MustCompile(`\b[0-9A-HJKMNP-TV-Z]{7}\b|\b\d+(\.\d+)?(ms|s|m|h|d)(\d\d[smh])?\b|\d+(\.\d+)? [kKMGT]?i?B(/s)?|\d\.\d\d×|\d\d:\d\d:\d\d|\d{8}T\d{6}Z|points="[^"]*"`)
 
 // TestPages compares each view with its golden file.
 func TestPages(t *testing.T) {
@@ -144,6 +144,8 @@ func TestPages_UnpairedAppliance(t *testing.T) {
 
 func wantPage(t *testing.T, name, page string) {
 	t.Helper()
+	_, page, _ = strings.Cut(page, `<main id="main">`) // the frame is the same for all
+	page, _, _ = strings.Cut(page, "</main>")
 	page = changes.ReplaceAllString(page, "…")
 	golden := filepath.Join("web", "testdata", name+".html")
 	if *updatePages {
@@ -361,7 +363,7 @@ func TestWeb_EscapesShareNames(t *testing.T) {
 		} {
 			for _, path := range paths {
 				page := user.get(path).Body.String()
-				if strings.Contains(page, "<img") || !strings.Contains(text(t, page), evil) {
+				if strings.Contains(page, "<img src=x") || !strings.Contains(text(t, page), evil) {
 					f.t.Errorf("%s of %s: %s", path, user.name, page)
 				}
 			}

@@ -2,7 +2,6 @@ package web
 
 import (
 	"context"
-	"embed"
 	"net"
 	"net/http"
 	"net/url"
@@ -14,9 +13,6 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 )
-
-//go:embed files
-var files embed.FS
 
 // ServeHTTP implements http.Handler. It sets the security headers, checks the host name and limits
 // the body size for every request.
@@ -57,11 +53,7 @@ func (s *Server) allowsHost(host string) bool {
 
 func (s *Server) routes() http.Handler {
 	open, closed := http.NewServeMux(), s.viewRoutes()
-	for _, name := range []string{"/style.css", "/live.js", "/icon.svg"} {
-		open.HandleFunc("GET "+name, func(w http.ResponseWriter, r *http.Request) {
-			http.ServeFileFS(w, r, files, "files"+name)
-		})
-	}
+	handleAssets(open)
 	open.HandleFunc("GET /healthz", s.health)
 	open.HandleFunc("GET /login", s.login)
 	open.HandleFunc("POST /login", s.login)

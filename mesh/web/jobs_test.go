@@ -41,7 +41,7 @@ func TestJobs_SlowJobOutlivesRequest(t *testing.T) {
 			}
 			leave()
 			synctest.Wait()
-			wantInOrder(t, render(t, "jobs", page{Jobs: js.list()}), "Restoring", "1.0 KiB so far")
+			wantInOrder(t, render(t, "jobs", page{Jobs: js.list()}), "Restoring", "1 kB so far")
 			end(&js)
 			synctest.Wait()
 			wantInOrder(t, render(t, "jobs", page{Jobs: js.list()}), want)

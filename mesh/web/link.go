@@ -30,6 +30,9 @@ func relink(r *http.Request, name, value string) string {
 	return withQuery(r.URL.EscapedPath(), query)
 }
 
+// shareURL returns the page of a share, given as POOL:NAME, or of a replica, given by its address.
+func shareURL(address string) string { return "/shares/" + url.PathEscape(address) }
+
 func taskURL(name string) string { return "/tasks/" + url.PathEscape(name) }
 
 func replicaURL(address string) string { return "/receive/" + url.PathEscape(address) }

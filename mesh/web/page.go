@@ -6,6 +6,7 @@ import (
 	"embed"
 	"fmt"
 	"html/template"
+	"io/fs"
 	"net"
 	"net/http"
 	"path"
@@ -22,25 +23,25 @@ var templates embed.FS
 // parseTemplates returns the template of each view, combined with the layout and the shared parts.
 func parseTemplates(basePath string) map[string]*template.Template {
 	frame := template.Must(template.New("").Funcs(template.FuncMap{
-		"url":     func(path string, query ...string) string { return basePath + link(path, query...) },
-		"taskURL": taskURL, "replicaURL": replicaURL, "policyURL": policyURL,
+		"url":      func(path string, query ...string) string { return basePath + link(path, query...) },
+		"shareURL": shareURL, "taskURL": taskURL, "replicaURL": replicaURL, "policyURL": policyURL,
+		"icon": icon, "mark": mark, "state": markState,
 		"schedule": say.Schedule, "destination": say.Destination, "silence": say.Silence,
 		"headline": headline, "sentence": sentence, "capital": capital, "commands": commands, "join": strings.Join,
-	}).ParseFS(templates, "templates/frame.html", "templates/parts.html"))
+	}).ParseFS(templates, "templates/frame.html", "templates/parts/*.html"))
 	all := map[string]*template.Template{}
-	names, _ := templates.ReadDir("templates")
+	names, _ := fs.Glob(templates, "templates/*.html") // fails only for a malformed pattern
 	for _, file := range names {
-		name := strings.TrimSuffix(file.Name(), path.Ext(file.Name()))
-		all[name] = template.Must(template.Must(frame.Clone()).ParseFS(templates, "templates/"+file.Name()))
+		name := strings.TrimSuffix(path.Base(file), ".html")
+		all[name] = template.Must(template.Must(frame.Clone()).ParseFS(templates, file))
 	}
 	return all
 }
 
 // page is the data passed to a template.
 type page struct {
-	say.Style
+	locale
 	Node    control.Node
-	Now     time.Time
 	Tab     string         // path of the active navigation tab
 	Data    any            // result of view.data
 	Live    string         // URL from which to update the page; empty if only its jobs are updated
@@ -55,31 +56,8 @@ type page struct {
 // UpdatedFrom returns the page that supplies live updates.
 func (p page) UpdatedFrom() string { return cmp.Or(p.Live, jobsPath) }
 
-// Tabs returns the path and label of each navigation tab.
-func (page) Tabs() []control.Fact {
-	return []control.Fact{
-		{Name: "/", Text: "Status"},
-		{Name: "/shares", Text: "Files"},
-		{Name: "/policies", Text: "Policies"},
-		{Name: "/send", Text: "Send"},
-		{Name: "/receive", Text: "Receive"},
-		{Name: "/appliances", Text: "Appliances"},
-		{Name: "/pools", Text: "Pools"},
-		{Name: "/alerts", Text: "Alerts"},
-		{Name: "/doctor", Text: "Doctor"},
-	}
-}
-
 // Lasting formats a duration in seconds; nil means unknown.
 func (page) Lasting(seconds *float64) string { return say.Lasting(seconds) }
-
-// Ago formats the time since t. It returns "-" for the zero time.
-func (p page) Ago(t time.Time) string {
-	if t.IsZero() {
-		return say.Unknown
-	}
-	return control.Ago(p.Now.Sub(t))
-}
 
 // In formats the time until t.
 func (p page) In(t time.Time) string {
@@ -95,7 +73,12 @@ func (p page) Clock(t time.Time) string {
 }
 
 // Bytes formats a size. It returns "-" if n is nil.
-func (p page) Bytes(n *int64) string { return cmp.Or(p.Size("%s", n), say.Unknown) }
+func (p page) Bytes(n *int64) string {
+	if n == nil {
+		return say.Unknown
+	}
+	return p.Amount(*n)
+}
 
 // Word returns the result of a finished run, or "sending" for an active one.
 func (page) Word(r control.Run) string {
@@ -148,15 +131,13 @@ func (page) Home(address string) string {
 // Offset formats how far a peer's clock is ahead of the local one.
 func (page) Offset(seconds float64) string { return say.Offset(seconds) }
 
-func (s *Server) style() say.Style { return say.Style{Zone: s.Zone()} }
-
 func (s *Server) fail(w http.ResponseWriter, r *http.Request, fault *control.Error) {
 	s.write(w, r, "fault", fault.Status(), page{Tab: r.URL.Path, Fault: fault})
 }
 
 // write fills in the fields common to all pages and renders the named template.
 func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, status int, p page) {
-	p.Zone, p.Now = s.Zone(), time.Now()
+	p.locale = s.locale()
 	var err error
 	if p.Node, err = s.API.Node(); err != nil {
 		s.Log.Error("cannot render page", "page", name, "err", err)

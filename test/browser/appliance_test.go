@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -130,6 +131,23 @@ func start(t *testing.T, name string, settings ...string) *appliance {
 		a.run(t, "web", "listen", free(t))
 	}
 	return a
+}
+
+// paired starts nas-a and nas-b, each of which accepts replicas from the other.
+func paired(t *testing.T) (a, b *appliance) {
+	t.Helper()
+	a = start(t, "nas-a")
+	b = start(t, "nas-b")
+	a.invite(t, b)
+	return a, b
+}
+
+// invite pairs other with the appliance. Each accepts replicas from the other.
+func (a *appliance) invite(t *testing.T, other *appliance) {
+	t.Helper()
+	code := regexp.MustCompile(`bm1-[A-Za-z0-9-]+`).FindString(a.run(t, "pair", "invite", "--no-wait", "--receive-into", "tank"))
+	other.run(t, "pair", "join", code, "--at", a.address, "--receive-into", "tank")
+	a.wantStored(t, "pool list", `"appliance":"`+other.name+`"`)
 }
 
 // run executes a btrmesh command against the appliance and returns its output.

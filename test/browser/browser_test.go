@@ -8,7 +8,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -210,61 +209,6 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 func (b *tab) withoutScripts(off bool) {
 	b.Helper()
 	if _, err := chromedp.Call(b.ctx, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: off}); err != nil {
-		b.Fatal(err)
-	}
-}
-
-// unreadable lists texts whose contrast is too low for WCAG 2.2, 1.4.3.
-const unreadable = `(() => {
-	const rgb = text => text.match(/[\d.]+/g).map(Number);
-	const light = ([r, g, b]) => [r, g, b].map(c => (c /= 255) <= .04045 ? c / 12.92 : ((c + .055) / 1.055) ** 2.4).reduce((sum, c, i) => sum + c * [.2126, .7152, .0722][i], 0);
-	const ground = e => { for (; e; e = e.parentElement) { const c = rgb(getComputedStyle(e).backgroundColor); if (c[3] !== 0) return c; } return rgb(getComputedStyle(document.body).backgroundColor); };
-	return [...document.querySelectorAll("body *")].filter(e => e.checkVisibility() && [...e.childNodes].some(n => n.nodeType === 3 && n.data.trim())).filter(e => {
-		const a = light(rgb(getComputedStyle(e).color)), b = light(ground(e));
-		return (Math.max(a, b) + .05) / (Math.min(a, b) + .05) < 4.5;
-	}).map(e => e.innerText).join("; ");
-})()`
-
-// checkLayout checks links, and contrast and horizontal overflow at desktop and phone widths, in light and
-// dark mode. It takes a screenshot of each combination.
-func (b *tab) checkLayout(name string) {
-	b.Helper()
-	const outside = `[...document.querySelectorAll("[href], [src], [action]")].map(e => e.href || e.src || e.action)
-		.filter(url => url.startsWith(location.origin) && !url.startsWith(%q)).join()`
-	if links := evaluate[string](b, outside, b.at+"/"); links != "" {
-		b.Errorf("%s: links without the base path: %s", name, links)
-	}
-	for _, scheme := range []string{"light", "dark"} {
-		if _, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
-			Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
-		}); err != nil {
-			b.Fatal(err)
-		}
-		if text := evaluate[string](b, "%s", unreadable); text != "" {
-			b.Errorf("%s, %s: hard to read: %s", name, scheme, text)
-		}
-		for _, width := range []int64{390, 1280} {
-			b.do(chromedp.EmulateViewport(width, 900))
-			if over := evaluate[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
-				b.Errorf("%s is %d pixels wider than %d", name, over, width)
-			}
-			b.screenshot(fmt.Sprintf("%s-%s-%d", name, scheme, width))
-		}
-	}
-}
-
-// screenshot saves an image of the page in the directory BTRMESH_PICTURES, if that variable is set.
-func (b *tab) screenshot(name string) {
-	b.Helper()
-	dir := os.Getenv("BTRMESH_PICTURES")
-	if dir == "" {
-		return
-	}
-	image, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
-	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, name+".png"), image, 0o644)
-	}
-	if err != nil {
 		b.Fatal(err)
 	}
 }

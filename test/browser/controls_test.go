@@ -83,7 +83,7 @@ func (b *tab) wantValue(field, want string) {
 func (b *tab) wantError(field, want string) {
 	b.Helper()
 	b.focus("main", field)
-	got := evaluate[string](b, `document.activeElement.parentElement.querySelector(".failed")?.innerText ?? ""`)
+	got := evaluate[string](b, `document.activeElement.parentElement.querySelector(".problem")?.innerText ?? ""`)
 	if !strings.Contains(got, want) {
 		b.Fatalf("the error of %s is %q, want %q; the page is %s", field, got, want, b.text("main"))
 	}

@@ -38,7 +38,7 @@ func (l lab) download() {
 	check(l.t, os.RemoveAll(filepath.Join(l.a.pool, "photos/trip")))
 	l.replicate("newest")
 	page := l.left
-	page.click("Files")
+	page.click("Shares")
 	page.checkLayout("shares")
 	page.click("tank:photos")
 	page.checkLayout("files")
@@ -96,7 +96,7 @@ func (l lab) restoreFiles() {
 	l.a.wantFile(l.t, "photos/note", "oldest")
 
 	page = l.right
-	page.click("Files", "photos@nas-a")
+	page.click("Shares", "photos@nas-a")
 	page.set("Find in all snapshots", "*IMG*")
 	page.click("Find", "Restore "+oddLabel)
 	page.set("Restore to", filepath.Join(l.t.TempDir(), "found.jpg"))

@@ -10,7 +10,7 @@ const showPolicy = "policy show everything"
 
 func (l lab) policies() {
 	page := l.left
-	page.click("Status", "Protect all shares")
+	page.click("Overview", "Protect all shares")
 	page.waitForText("2 shares, 1 new task")
 	page.waitForText("photos-rescue: it is a restored copy")
 	page.checkLayout("protect")
@@ -36,7 +36,7 @@ func (l lab) policies() {
 	l.a.wantStored(l.t, showPolicy, `"copies":2`, `"shares":["music"]`, `!"exclude"`, `"replace_after_seconds":0`)
 	l.a.wantStored(l.t, "task show music-nas-b", `"every_seconds":86400`)
 	page.checkLayout("policy")
-	page.click("Status")
+	page.click("Overview")
 	page.waitFor(`/music\s+1 of 2 copies/.test(document.querySelector(".copies tbody tr").innerText)`)
 	page.checkLayout("status")
 

@@ -31,7 +31,7 @@ func (l lab) massChange() {
 	l.b.wantStored(l.t, "replica list", "mass_change")
 
 	page := l.right
-	page.click("Status", "Review photos@nas-a")
+	page.click("Overview", "Review photos@nas-a")
 	page.waitForText("20 deleted")
 	page.checkLayout("mass-change")
 	page.click("See the changes")
@@ -51,7 +51,7 @@ func (l lab) transfers() {
 	page.set("Type the name to confirm: photos", "photos")
 	page.submit("Hand over")
 	page.checkLayout("job")
-	page.click("Files", "Cancel job")
+	page.click("Shares", "Cancel job")
 	page.waitForText("it was cancelled")
 	page.clickIn("#jobs .critical", "Close")
 	page.waitFor(`!document.querySelector("#jobs .critical")`)
@@ -82,7 +82,7 @@ func (l lab) replaceAndRecover() {
 	if got := holder.download("main", "Download letter", "letter"); string(got) != photo {
 		l.t.Errorf("while the source is down, the download differs: %d bytes", len(got))
 	}
-	holder.click("Files", "tank:photos") // its copy is on the stopped appliance
+	holder.click("Shares", "tank:photos") // its copy is on the stopped appliance
 	holder.waitForText("This page may be incomplete")
 
 	replace := func(successor string) {

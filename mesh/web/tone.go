@@ -1,0 +1,67 @@
+package web
+
+import (
+	"fmt"
+	"html/template"
+
+	"btrmesh/mesh/control"
+)
+
+// tone is the CSS class that colours a state.
+type tone string
+
+const (
+	good tone = "good"
+	busy tone = "busy"
+	warn tone = "warn"
+	bad  tone = "bad"
+	idle tone = "idle"
+)
+
+// Icon returns the name of the icon that tells the tone apart without its colour.
+func (t tone) Icon() string {
+	switch t {
+	case good:
+		return "check"
+	case busy:
+		return "sync"
+	case warn:
+		return "alert"
+	case bad:
+		return "cross"
+	case idle:
+	}
+	return "minus"
+}
+
+// stateTones colours the states of tasks, replicas and appliances, and the results of runs. The others
+// are idle.
+var stateTones = map[control.State]tone{
+	control.StateOK: good, control.Online: good,
+	control.StateSending: busy, control.StateReceiving: busy, control.State(control.ResultRunning): busy,
+	control.StateLate: warn, control.Offline: warn, control.Incompatible: warn,
+	control.StateFailed: bad, control.StateRefused: bad,
+}
+
+// icon draws a symbol of the sprite.
+func icon(name string) template.HTML {
+	const markup = `<svg class="i" aria-hidden="true"><use href="#i-%s"/></svg>`
+	return template.HTML(fmt.Sprintf(markup, template.HTMLEscapeString(name))) //nolint:gosec // escaped
+}
+
+// mark shows text with the icon and colour of a tone.
+func mark(t tone, text string) template.HTML {
+	const markup = `<span class="state %s">%s%s</span>`
+	escape := template.HTMLEscapeString
+	return template.HTML(fmt.Sprintf(markup, escape(string(t)), icon(t.Icon()), escape(text))) //nolint:gosec // escaped
+}
+
+// markState shows a state or result by its name. Templates pass several string types.
+func markState(state any) template.HTML {
+	name := fmt.Sprint(state)
+	t, known := stateTones[control.State(name)]
+	if !known {
+		t = idle
+	}
+	return mark(t, name)
+}

@@ -1,0 +1,80 @@
+//go:build root
+
+package browser
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+)
+
+// axePath is where test/setup installs axe-core.
+const axePath = "/var/cache/btrmesh-test/axe-core/package/axe.min.js"
+
+// startAxe runs the rules that its argument selects and stores a description of the violations.
+const startAxe = `window.violations = undefined, axe.run({...%s, resultTypes: ["violations"], preload: false}).then(
+	result => window.violations = result.violations.map(v => v.id + ": " + v.nodes.map(n => n.html + " " + n.failureSummary).join("; ")).join("\n"),
+	error => window.violations = String(error)), true`
+
+// Options of axe-core. Only the contrast depends on the colour scheme.
+const (
+	allRules     = `{rules: {"target-size": {enabled: true}}}`
+	contrastRule = `{runOnly: ["color-contrast", "link-in-text-block"]}`
+)
+
+// checkLayout checks links, accessibility and horizontal overflow at desktop and phone widths, in light
+// and dark mode. It takes a screenshot of each combination.
+func (b *tab) checkLayout(name string) {
+	b.Helper()
+	const outside = `[...document.querySelectorAll("a[href], link, [src], [action]")].map(e => e.href || e.src || e.action)
+		.filter(url => url.startsWith(location.origin) && !url.startsWith(%q)).join()`
+	if links := evaluate[string](b, outside, b.at+"/"); links != "" {
+		b.Errorf("%s: links without the base path: %s", name, links)
+	}
+	axe, err := os.ReadFile(axePath)
+	if err != nil {
+		b.Fatalf("%v; run test/setup tests", err)
+	}
+	evaluate[bool](b, "%s; true", axe)
+	for _, width := range []int64{390, 1280} {
+		b.do(chromedp.EmulateViewport(width, 900))
+		if over := evaluate[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); over > 0 {
+			b.Errorf("%s is %d pixels wider than %d", name, over, width)
+		}
+		b.checkScheme(fmt.Sprintf("%s-dark-%d", name, width), "dark", contrastRule)
+		b.checkScheme(fmt.Sprintf("%s-light-%d", name, width), "light", allRules)
+	}
+}
+
+func (b *tab) checkScheme(name, scheme, rules string) {
+	b.Helper()
+	if _, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
+	}); err != nil {
+		b.Fatal(err)
+	}
+	evaluate[bool](b, startAxe, rules)
+	b.waitFor("window.violations !== undefined")
+	if found := evaluate[string](b, "window.violations"); found != "" {
+		b.Errorf("%s: axe-core found %s", name, found)
+	}
+	b.screenshot(name)
+}
+
+// screenshot saves an image of the page in the directory BTRMESH_PICTURES, if that variable is set.
+func (b *tab) screenshot(name string) {
+	b.Helper()
+	dir := os.Getenv("BTRMESH_PICTURES")
+	if dir == "" {
+		return
+	}
+	image, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
+	if err != nil {
+		b.Fatal(err)
+	}
+	check(b.T, os.MkdirAll(dir, 0o755))
+	check(b.T, os.WriteFile(filepath.Join(dir, name+".png"), image, 0o644))
+}
