@@ -184,6 +184,7 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	}
 	n.web = web.New(web.Config{
 		API: n.api, Certificate: certificate, Zone: cfg.Zone, Log: cfg.Log, Settings: cfg.Web, TestAlerts: n.testAlerts,
+		Announce: n.peers.SetWebURL,
 	})
 	control.Handle(n.control, control.RouteWebLink, n.web.Link)
 	control.Handle(n.control, control.RouteWebPassword, n.web.SetPassword)
@@ -256,7 +257,7 @@ func (n *Node) work(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
 		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.services.Source.Schedule, n.flushLoop,
-		n.services.Operations.Run, n.peers.ReverseNATLinks,
+		n.services.Operations.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll), n.services.Monitor.FollowChanges, n.services.Inventory.Watch,
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile),
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),

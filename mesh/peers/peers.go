@@ -62,6 +62,7 @@ type View struct {
 	Linked   time.Time // when the last connection began
 	Heard    time.Time // when a poll last found new traffic on a connection
 	received uint64    // bytes received on the connection
+	webURL   string    // as announced; see Set.WebURL
 }
 
 // Config holds the dependencies and callbacks of a Set.
@@ -81,20 +82,22 @@ type Config struct {
 // Set tracks the reachability, addresses and status of peers. It is safe for concurrent use.
 type Set struct {
 	Config
-	Members *member.Registry
-	Net     *stream.Endpoint
-	Gossip  *gossip.Gossip
-	poll    chan struct{} // requests an immediate poll
-	targets targetSet
-	others  atomic.Pointer[sortedMembers]
+	Members  *member.Registry
+	Net      *stream.Endpoint
+	Gossip   *gossip.Gossip
+	poll     chan struct{} // requests an immediate poll
+	webMoved chan struct{} // signals a change of webURL
+	targets  targetSet
+	others   atomic.Pointer[sortedMembers]
 
-	mu    sync.Mutex
-	views map[certs.ID]View
+	mu     sync.Mutex
+	views  map[certs.ID]View
+	webURL string // of this appliance
 }
 
 // New returns an empty Set. Set Members and call Connect before using it.
 func New(c Config) *Set {
-	return &Set{Config: c, poll: make(chan struct{}, 1), views: map[certs.ID]View{}}
+	return &Set{Config: c, poll: make(chan struct{}, 1), webMoved: make(chan struct{}, 1), views: map[certs.ID]View{}}
 }
 
 // Get returns the view of a peer, or the zero View if the peer is unknown.

@@ -73,6 +73,7 @@ func (s *Set) Info(ctx context.Context, peer certs.ID) (wire.Info, error) {
 	}
 	info, err := wire.ParseBody[wire.Info](answer.Body)
 	if err == nil {
+		s.Change(peer, func(v *View) { v.webURL = info.WebURL })
 		s.Heard(peer, info.Pools)
 	}
 	return info, err

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"html/template"
 	"io/fs"
-	"net"
 	"net/http"
 	"path"
 	"strings"
@@ -118,14 +117,6 @@ func (page) Checked(all []control.Check) string {
 		results = append(results, c.Result)
 	}
 	return say.Tally(len(all), "check", results)
-}
-
-// Home returns the web UI URL of the appliance at address, assuming the default port.
-func (page) Home(address string) string {
-	if host, _, err := net.SplitHostPort(address); err == nil {
-		address = host
-	}
-	return "https://" + net.JoinHostPort(address, defaultPort) + "/"
 }
 
 // Offset formats how far a peer's clock is ahead of the local one.

@@ -48,6 +48,23 @@ func hostName(host string) string {
 // usesTLS reports whether the server speaks HTTPS on a listen address.
 func (c Settings) usesTLS(address string) bool { return c.Certificate != "" || !isLocal(address) }
 
+// announcedURL returns the URL that other appliances link to, or "" if l is nil. They replace an unspecified
+// host with the address at which they reach this appliance.
+func (c Settings) announcedURL(l net.Listener) string {
+	if l == nil {
+		return ""
+	}
+	at := l.Addr().String()
+	if !c.usesTLS(at) {
+		return "http://" + at + c.BasePath + "/"
+	}
+	if names := c.hosts(); len(names) > 0 && !isLocal(at) {
+		_, port, _ := net.SplitHostPort(at)
+		at = net.JoinHostPort(hostName(names[0]), port)
+	}
+	return "https://" + at + c.BasePath + "/"
+}
+
 // tlsConfig returns the TLS configuration. It reads a configured certificate for each handshake, so
 // that a renewal needs no restart.
 func (s *Server) tlsConfig() (*tls.Config, error) {

@@ -50,6 +50,8 @@ type Config struct {
 	Zone        func() *time.Location
 	Log         *slog.Logger
 	Settings    Settings
+	// Announce receives the URL for other appliances after each change of the listen address. It may be nil.
+	Announce func(url string)
 	// TestAlerts sends a test alert and returns the channels that took it. It may be nil.
 	TestAlerts func(context.Context, control.None) ([]string, error)
 }
@@ -93,6 +95,9 @@ func (s *Server) Run(ctx context.Context) error {
 			s.Log.Warn("cannot start web UI", "why", err)
 		}
 		s.setListener(l, err)
+		if s.Announce != nil {
+			s.Announce(s.Settings.announcedURL(l))
+		}
 		announce()
 		answer <- err
 		answer = s.serve(ctx, l)

@@ -22,7 +22,7 @@ const (
 	QueryPing      uint8 = 3 // answered by the Endpoint itself; no bodies
 	QueryReturn    uint8 = 4 // requests a snapshot back; a Return, answered by a Returned
 	QueryInventory uint8 = 5 // an InventoryRequest, answered by an InventoryPage; older daemons refuse it as unknown
-	QueryGranted   uint8 = 6 // the sender has changed its grants, so its Info is worth asking for; no bodies
+	QueryGranted   uint8 = 6 // the sender's grants or web URL changed, so its Info is worth asking for; no bodies
 	QueryWatch     uint8 = 7 // a WatchRequest, answered by a WatchResult; sent only to members whose reports have a version
 )
 
@@ -41,6 +41,7 @@ type Info struct {
 	Pools     []PoolInfo `cbor:"6,keyasint"`            // <= 64
 	Machines  []Machine  `cbor:"7,keyasint"`            // set if several machines use the requester's key; <= 64
 	Site      string     `cbor:"20,keyasint,omitempty"` // the responder's location
+	WebURL    string     `cbor:"21,keyasint,omitempty"` // of its web UI; the requester ignores a malformed one
 }
 
 // Machine identifies one daemon process among several that may share a key.

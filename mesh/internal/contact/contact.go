@@ -98,7 +98,7 @@ func (svc *Service) InfoFor(ctx context.Context, peer certs.ID) (wire.Info, erro
 	}
 	info := wire.Info{
 		Name: svc.Name(), Version: svc.Build, Protocol: wire.Protocol(), ServiceOn: !me.ServiceOff, Site: me.Site, Time: svc.Now(),
-		Machines: svc.Members.Duplicates(peer),
+		Machines: svc.Members.Duplicates(peer), WebURL: svc.Peers.AnnouncedWebURL(),
 	}
 	for _, v := range svc.Pools.List() {
 		info.Pools = append(info.Pools, svc.poolFor(ctx, v, peer, grants))
