@@ -102,6 +102,10 @@ func TestEditTask_CountsSnapshotsToDelete(t *testing.T) {
 		if got := say.Pruning(*a.edit(req).Prunes); !strings.Contains(got, "1 snapshot on the source and 5 snapshots on the target") {
 			f.t.Error(got)
 		}
+		listed := a.edit(req).Prunes.Listed.Oldest
+		if len(listed) != 6 || listed[0].Appliance != "nas-b" || listed[0].Share != "photos" || !listed[0].TakenAt.Before(listed[5].TakenAt) {
+			f.t.Errorf("listed %+v", listed)
+		}
 		b.halt()
 		if got := say.Pruning(*a.edit(req).Prunes); !strings.Contains(got, "unknown number") {
 			f.t.Error(got)

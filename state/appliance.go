@@ -23,6 +23,25 @@ type Appliance struct {
 
 	ClockSeen        time.Time `cbor:"30,keyasint,omitzero"` // the last stored reading of the wall clock
 	ClockSteadySince time.Time `cbor:"31,keyasint,omitzero"` // the first reading after its last jump
+
+	RestoreTest RestoreTest `cbor:"32,keyasint,omitzero"` // the last one that succeeded
+	AlertTests  []AlertTest `cbor:"33,keyasint,omitzero"` // the channels that passed the last test
+}
+
+// RestoreTest records a file that was restored from a copy and matched its original. Paths are escaped.
+type RestoreTest struct {
+	At        time.Time `cbor:"1,keyasint,omitzero"`
+	Path      string    `cbor:"2,keyasint,omitzero"` // POOL:SHARE/PATH
+	To        string    `cbor:"3,keyasint,omitzero"`
+	Location  string    `cbor:"4,keyasint,omitzero"` // APPLIANCE:POOL
+	SizeBytes int64     `cbor:"5,keyasint,omitzero"`
+	Taken     time.Time `cbor:"6,keyasint,omitzero"` // of the snapshot
+}
+
+// AlertTest records that a channel accepted a test message.
+type AlertTest struct {
+	Channel string    `cbor:"1,keyasint,omitzero"`
+	At      time.Time `cbor:"2,keyasint,omitzero"`
 }
 
 // Alert is a problem that was reported to the operator and not yet reported as resolved.
@@ -48,6 +67,9 @@ func (s Snooze) HasSameSubject(other Snooze) bool {
 type Page struct {
 	Listen   string   `cbor:"1,keyasint,omitzero"` // HOST:PORT or "off"; empty for the default
 	Password Password `cbor:"2,keyasint,omitzero"` // zero if not set
+
+	SetupStarted bool     `cbor:"10,keyasint,omitzero"` // the guided set-up was used
+	SetupSkipped []string `cbor:"11,keyasint,omitzero"` // names of its steps
 }
 
 // Password is a salted password hash.

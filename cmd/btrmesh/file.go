@@ -26,7 +26,8 @@ func fileCommand() *cli.Command {
 			fileTimeFlag(), flagDeleted.define("list the entries that no longer exist"), fromDiskFlag(),
 		}},
 		leaf{name: "find", args: []string{"SHARE", "PATTERN"}, long: true, run: runFileFind, flags: []cli.Flag{fromDiskFlag()}},
-		leaf{name: "restore", args: []string{"PATH"}, long: true, dry: true, run: runFileRestore, flags: fileRestoreFlags()})
+		leaf{name: "restore", args: []string{"PATH"}, long: true, dry: true, run: runFileRestore, flags: fileRestoreFlags()},
+		fileTestLeaf())
 }
 
 // apiPath converts a path for the API. It accepts raw bytes as well as the escapes that btrmesh prints.

@@ -96,6 +96,12 @@ var restoreDocs = map[string]commandDoc{
 			"Give SHARE/DIR to search only that directory.",
 		examples: []string{"sudo btrmesh file find photos beach"},
 	},
+	"file test": {
+		summary: "Restore one file from a copy and compare it with the original",
+		details: "The file has up to 64 MiB and gets a new name, such as beach.restore-test.jpg. Nothing is overwritten. " +
+			"PATH is a share, directory or file of this appliance; by default, btrmesh chooses one.",
+		examples: []string{"sudo btrmesh file test", "sudo btrmesh file test photos --to /tank"},
+	},
 	"file restore": {
 		summary: "Restore a file or directory", prefer: "restore",
 		details: "Nothing changes at the destination until all data has arrived. Overwriting a directory keeps " +

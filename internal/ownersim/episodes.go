@@ -109,6 +109,7 @@ var (
 	excludePart    = operation{"exclude a nested subvolume", procedure, (*sim).excludePart}
 	inspectRestore = operation{"restore beside the share", procedure, (*sim).inspectRestore}
 	restoreFile    = operation{"file restore", procedure, (*sim).restoreFile}
+	testRestore    = operation{"file test", procedure, (*sim).testRestore}
 	restoreMissing = operation{"restore missing files", procedure, (*sim).restoreMissing}
 	protectAgain   = operation{"protect a share again", procedure, (*sim).protectAgain}
 	restoreDeleted = operation{"restore a deleted share", procedure, (*sim).restoreDeleted}
@@ -132,7 +133,7 @@ var routines = [][]operation{
 	{addPart, replacePart, inspectRestore},
 	{excludePart},
 	{inspectRestore},
-	{restoreFile, reapply},
+	{restoreFile, testRestore, reapply},
 	{protectAgain, syncShares, restoreMissing},
 	{addPart, syncShares},
 	{restoreDeleted},

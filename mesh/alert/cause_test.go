@@ -2,6 +2,7 @@ package alert_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -156,8 +157,11 @@ func TestTeller_AddedChannelsWorkBesideThoseOfTheFile(t *testing.T) {
 	added.setRefuse(refuseAll)
 	tell(t, teller)
 	channels, err := teller.Channels()
-	const want = "[{ntfy ntfy file } {ntfy-1 ntfy added the server answered 500 Internal Server Error (1 alert is waiting)}]"
-	if err != nil || fmt.Sprint(channels) != want {
+	want := []control.AlertChannel{
+		{Name: "ntfy", Kind: "ntfy", Origin: "file"},
+		{Name: "ntfy-1", Kind: "ntfy", Origin: "added", Problem: "the server answered 500 Internal Server Error (1 alert is waiting)"},
+	}
+	if err != nil || !slices.Equal(channels, want) {
 		t.Errorf("Channels() = %v, %v", channels, err)
 	}
 	if _, err := teller.Remove(control.RemoveAlertChannel{Name: "ntfy"}); err == nil {

@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -59,7 +60,11 @@ func (t *Teller) Channels() ([]control.AlertChannel, error) {
 		}
 		list = append(list, describe(added.Name, added.Kind, control.ChannelAdded, failure))
 	}
-	return list, s.unread
+	tested, err := t.testTimes()
+	for i := range list {
+		list[i].TestedAt = tested[list[i].Name]
+	}
+	return list, cmp.Or(s.unread, err)
 }
 
 func describe(name, kind, origin string, failure error) control.AlertChannel {
@@ -151,7 +156,12 @@ func (t *Teller) Remove(req control.RemoveAlertChannel) (control.AlertChannel, e
 		return c, control.Usage("%s is set in the configuration file.", c.Name).
 			Hint("delete alerts." + c.Kind + " there, then: sudo systemctl reload btrmesh")
 	}
-	return c, t.Store.Change(req.DryRun, func(tx *state.Tx) error { return tx.DeleteAlertChannel(c.Name) })
+	return c, t.Store.Change(req.DryRun, func(tx *state.Tx) error {
+		if err := forgetTest(tx, c.Name); err != nil {
+			return err
+		}
+		return tx.DeleteAlertChannel(c.Name)
+	})
 }
 
 // CheckKind returns an error unless a channel of that kind can be added.

@@ -152,7 +152,11 @@ func (t *Teller) couriersFor(c settings) map[string]*courier {
 func (t *Teller) Test(ctx context.Context) (channels []string, err error) {
 	c := t.settings()
 	m := Message{Appliance: t.Appliance(), Code: "alert.test", Text: "this is a test.", Time: time.Now().UTC()}
-	result := broadcast(ctx, append(c.channels(), c.heartbeats()...), m)
+	all := append(c.channels(), c.heartbeats()...)
+	result := broadcast(ctx, all, m)
 	t.status.record(c, result)
+	if err := t.recordTest(all, result, m.Time.Truncate(time.Second)); err != nil {
+		t.Log.Warn("alert test not recorded", "err", err)
+	}
 	return result.delivered(), result.err()
 }

@@ -158,6 +158,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteFileList, a.ListFiles)
 	control.Handle(s, control.RouteFileFind, a.FindFiles)
 	control.HandleStream(s, control.RouteFileRestore, a.RestoreFile)
+	control.Handle(s, control.RouteFileTest, a.TestRestore)
 	control.HandleDownload(s, control.RouteFileDownload, a.DownloadFile)
 	control.Handle(s, control.RouteSnapshotDiff, a.DiffSnapshots)
 

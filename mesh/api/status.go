@@ -107,6 +107,13 @@ func (a *API) unfilteredStatus(ctx context.Context) (control.Status, error) {
 		return st, err
 	}
 	st.Verdict = verdict(checked.Shares, checked.Conditions, st, shares)
+	tested, err := a.LastRestoreTest()
+	if err != nil {
+		return st, err
+	}
+	if tested.TestedAt.After(st.Verdict.RestoreTestedAt) {
+		st.Verdict.RestoreTestedAt = tested.TestedAt
+	}
 	leftOut := monitor.LeftOut(a.withoutNestedByProducts(shares), st.Send)
 	st.Warnings = slices.Concat(checked.Conditions, leftOut, untrusted, a.byProductNotes(shares), a.frozenNotes(ctx))
 	for _, p := range here { // some conditions are detected only by reading the pool

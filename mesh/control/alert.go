@@ -20,6 +20,8 @@ type AlertChannel struct {
 	Kind    string `json:"kind"`              // such as mail or ntfy
 	Origin  string `json:"origin"`            // ChannelInFile or ChannelAdded
 	Problem string `json:"problem,omitempty"` // why it does not work
+
+	TestedAt time.Time `json:"tested_at,omitzero"` // of the last test, if the channel accepted its message
 }
 
 // AddAlertChannel adds a channel. Mail needs To and Server; every other kind needs URL.

@@ -99,6 +99,7 @@ var (
 	RouteFileList      = Route[ListFiles, FileList]{"GET", "/v1/files", Change, "file.ls"}
 	RouteFileFind      = Route[FindFiles, FileList]{"GET", "/v1/files/find", Change, "file.find"}
 	RouteFileRestore   = Route[RestoreFile, FileRestore]{"POST", "/v1/files/restore", Change, "file.restore"}
+	RouteFileTest      = Route[TestRestore, RestoreTest]{"POST", "/v1/files/test", Change, "file.test"}
 	RouteFileDownload  = Route[DownloadFile, Attachment]{"GET", "/v1/files/download", Change, "file.download"}
 	RouteSnapshotDiff  = Route[DiffSnapshots, SnapshotDiff]{"GET", "/v1/files/diff", Change, "snapshot.diff"}
 

@@ -78,7 +78,7 @@ type Verdict struct {
 	Level           string    `json:"level,omitempty"`             // empty: all is safe
 	Text            string    `json:"text"`                        // "all 3 replicated shares are safe"
 	WithoutTask     []string  `json:"without_task,omitempty"`      // local shares without a task, as POOL:SHARE
-	RestoreTestedAt time.Time `json:"restore_tested_at,omitzero"`  // last restore test of a local replica
+	RestoreTestedAt time.Time `json:"restore_tested_at,omitzero"`  // last restore test of a local replica or of a file
 	WorstLagSeconds *float64  `json:"worst_lag_seconds,omitempty"` // among enabled local tasks
 }
 

@@ -188,6 +188,25 @@ type Handover struct {
 type Pruning struct {
 	Source int64  `json:"source"`
 	Target *int64 `json:"target,omitempty"` // nil if the target could not be asked
+
+	Listed *PrunedSnapshots `json:"listed,omitempty"` // nil if none is known
+}
+
+// MaxPrunedSnapshots limits the snapshots that a Pruning names.
+const MaxPrunedSnapshots = 100
+
+// PrunedSnapshots names the oldest of the snapshots that a Pruning counts.
+type PrunedSnapshots struct {
+	Oldest []PrunedSnapshot `json:"oldest"` // oldest first
+}
+
+// PrunedSnapshot is a snapshot that retention would delete in one place.
+type PrunedSnapshot struct {
+	Share     string    `json:"share"`
+	Snapshot  string    `json:"snapshot"`
+	TakenAt   time.Time `json:"taken_at"`
+	Appliance string    `json:"appliance"`
+	Pool      string    `json:"pool"`
 }
 
 // MayDelete reports whether snapshots will or might be deleted. p may be nil.

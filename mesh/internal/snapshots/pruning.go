@@ -1,9 +1,12 @@
 package snapshots
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
@@ -15,6 +18,7 @@ import (
 type Pruning struct {
 	Source int64
 	Target *int64 // nil if the target cannot be asked
+	Listed *control.PrunedSnapshots
 }
 
 // Edit is a task with the settings that it is about to get.
@@ -43,50 +47,68 @@ func (svc *Service) Pruning(ctx context.Context, changes []Edit) (*Pruning, erro
 	if len(byPool) == 0 {
 		return nil, nil
 	}
-	pruning := &Pruning{}
+	var unkept []control.PrunedSnapshot
 	for _, tasks := range byPool {
-		count, err := svc.countUnkeptOnSource(ctx, tasks)
+		list, err := svc.unkeptOnSource(ctx, tasks)
 		if err != nil {
 			return nil, err
 		}
-		pruning.Source += count
+		unkept = append(unkept, list...)
 	}
-	pruning.Target = svc.countUnkeptOnTargets(ctx, onTargets)
+	pruning := &Pruning{Source: int64(len(unkept))}
+	held, complete := svc.unkeptOnTargets(ctx, onTargets)
+	if complete {
+		pruning.Target = new(int64(len(held)))
+	}
+	unkept = append(unkept, held...)
+	slices.SortStableFunc(unkept, func(a, b control.PrunedSnapshot) int {
+		return cmp.Or(a.TakenAt.Compare(b.TakenAt), cmp.Compare(a.Share, b.Share))
+	})
+	if len(unkept) > 0 {
+		pruning.Listed = &control.PrunedSnapshots{Oldest: unkept[:min(len(unkept), control.MaxPrunedSnapshots)]}
+	}
 	return pruning, nil
 }
 
-// countUnkeptOnSource adds up the snapshots that each of the tasks of one pool would release.
-func (svc *Service) countUnkeptOnSource(ctx context.Context, tasks []state.Task) (int64, error) {
+// unkeptOnSource lists the snapshots that each of the tasks of one pool would release.
+func (svc *Service) unkeptOnSource(ctx context.Context, tasks []state.Task) ([]control.PrunedSnapshot, error) {
 	if !svc.Pools.Of(tasks[0].Pool, tasks[0].PoolName).Usable(false) {
-		return 0, nil
+		return nil, nil
 	}
 	pool, leave, err := svc.Pools.Look(ctx, svc.poolOf(Subject{Tasks: tasks}))
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer leave()
 	plans, err := svc.planRetentions(ctx, pool, tasks)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	var count int64
-	for _, retention := range plans {
-		count += int64(len(seq.Filter(retention.Items, func(item catalog.Item) bool { return len(item.KeptBy) == 0 })))
+	var unkept []control.PrunedSnapshot
+	for i, retention := range plans {
+		for _, item := range seq.Filter(retention.Items, func(item catalog.Item) bool { return len(item.KeptBy) == 0 }) {
+			unkept = append(unkept, control.PrunedSnapshot{
+				Share: tasks[i].Share, Snapshot: item.Name, TakenAt: item.Taken.UTC(), Appliance: svc.Peers.NameOf(svc.Me), Pool: pool.Name,
+			})
+		}
 	}
-	return count, nil
+	return unkept, nil
 }
 
-// countUnkeptOnTargets returns nil if any target cannot be asked.
-func (svc *Service) countUnkeptOnTargets(ctx context.Context, tasks []state.Task) *int64 {
-	var count int64
+// unkeptOnTargets lists the snapshots that the targets would delete. It stops at a target that cannot be asked.
+func (svc *Service) unkeptOnTargets(ctx context.Context, tasks []state.Task) (unkept []control.PrunedSnapshot, complete bool) {
 	for _, t := range tasks {
 		listing := svc.onTarget(ctx, t, t.KeepTarget)
 		if len(listing.Gaps) > 0 {
-			return nil
+			return unkept, false
 		}
-		count += int64(len(seq.Filter(listing.Items, func(s Snapshot) bool { return len(s.Copies[0].KeptBy) == 0 })))
+		for _, s := range seq.Filter(listing.Items, func(s Snapshot) bool { return len(s.Copies[0].KeptBy) == 0 }) {
+			unkept = append(unkept, control.PrunedSnapshot{
+				Share: t.Share, Snapshot: s.Name, TakenAt: s.Taken.UTC(), Appliance: svc.Peers.NameOf(t.Target), Pool: t.TargetPool,
+			})
+		}
 	}
-	return &count
+	return unkept, true
 }
 
 // keepsLess reports whether any count of a policy is lower than before.
