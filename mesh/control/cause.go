@@ -15,10 +15,25 @@ type Cause struct {
 	Urgent       bool      `json:"urgent,omitempty"`       // it alerts at once, whatever its level
 	Expected     bool      `json:"expected,omitempty"`     // first copies are progressing; it sends no alert
 	SnoozedUntil time.Time `json:"snoozed_until,omitzero"` // it sends no alert before this time
+	Alarms       []Alarm   `json:"alarms,omitempty"`       // of a mass change
 
 	// These are known only inside the daemon.
 	ID       CauseID     `json:"-"`
 	Warnings []Condition `json:"-"`
+}
+
+// Alarm is a mass change in one share, as one appliance has detected it.
+type Alarm struct {
+	Source   string    `json:"source"`
+	Pool     string    `json:"pool,omitempty"` // on the source; empty if not known
+	Share    string    `json:"share"`
+	Holder   string    `json:"holder"`            // the appliance that raised it, and the only one that can end it
+	Replica  string    `json:"replica,omitempty"` // on the holder; empty for the share's own snapshots
+	Snapshot string    `json:"snapshot"`          // from before the change
+	TakenAt  time.Time `json:"taken_at,omitzero"`
+	Files    int64     `json:"files"`              // in that snapshot
+	Lost     int64     `json:"lost"`               // of those, deleted or rewritten
+	Reversed bool      `json:"reversed,omitempty"` // the share has since been rolled back
 }
 
 // CauseID identifies a cause for as long as it lasts, while Cause.Code and Cause.Subject follow its warnings.
@@ -34,6 +49,8 @@ type Scope struct {
 	// These replace Text and Hints in a cause with several warnings or shares, unless they are empty.
 	Summary     string // names no share and has no full stop
 	CommonHints []string
+
+	Alarm *Alarm // of a mass change
 
 	Effect   bool // the other warnings of the cause explain it and have the hints
 	Symptom  bool // a copy is behind for no known reason

@@ -35,6 +35,7 @@ type Copy struct {
 	Away       bool      `json:"away,omitempty"`    // it is on a rotating disk that is unplugged; Late then means overdue
 	SeenAt     time.Time `json:"seen_at"`
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
+	OldestAt   time.Time `json:"oldest_at,omitzero"` // of its oldest intact snapshot; earlier releases do not report it
 }
 
 // CopyIntact is the state of a Copy that protects its share.

@@ -20,6 +20,8 @@ type Status struct {
 
 	Disks []Disk `json:"disks,omitempty"` // those that may be away
 
+	Progress *Progress `json:"progress,omitempty"` // nil if no run is active
+
 	Shares []ShareStatus `json:"shares,omitempty"` // only if a share was requested; several sources may have its name
 }
 

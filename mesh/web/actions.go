@@ -75,6 +75,8 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"remove": (*Server).removeAppliance,
 	"site":   (*Server).setSite,
 	"drain":  (*Server).drain,
+	"keep":   (*Server).keepAppliance,
+	"adopt":  (*Server).adoptPool,
 	"trust":  (*Server).trust,
 	"allow":  (*Server).allowPool,
 	"deny":   (*Server).denyPool,
@@ -100,10 +102,11 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 		return
 	}
 	f := &formState{form: built, Action: actionURL(r, built), Back: v.url(r)}
-	ctx, status := r.Context(), http.StatusOK
+	status := http.StatusOK
 	submitted := r.Method == http.MethodPost && !r.PostForm.Has("preview")
 	renameDeprecatedFields(r.Form)
 	invalid := f.parse(r.Form, r.Method == http.MethodPost)
+	ctx := withFormURL(r.Context(), r, built)
 	if submitted && invalid != nil {
 		status = http.StatusBadRequest
 	} else if submitted {
@@ -129,7 +132,13 @@ func actionURL(r *http.Request, f *form) string {
 	query.Del("preview")
 	query.Del("confirmed")
 	for _, one := range f.Fields {
-		query.Del(one.Name)
+		if !one.Advanced || f.explain == nil || one.Kind == checkboxField { // otherwise a link has chosen it
+			query.Del(one.Name)
+		}
+	}
+	if f.explain != nil {
+		query.Del(sharesParam)
+		query.Del(offeredParam)
 	}
 	return withQuery(r.URL.EscapedPath(), query)
 }

@@ -26,15 +26,18 @@ type form struct {
 	// preview, if not nil, describes the effects without causing them.
 	preview func(context.Context) ([]control.Fact, error)
 	// warn, if not nil, returns effects that the user must confirm before submit runs.
-	warn   func(context.Context) ([]string, error)
-	submit func(context.Context) (outcome, error)
+	warn func(context.Context) ([]string, error)
+	// explain, if not nil, takes the place of preview and warn in a form that changes live data.
+	explain explainFunc
+	submit  func(context.Context) (outcome, error)
 }
 
 // outcome is the result of an action.
 type outcome struct {
 	Notice  string // shown once; may be empty
 	Details []string
-	next    string // page to show; empty for the one that offered the action
+	Hints   []string // what may follow
+	next    string   // page to show; empty for the one that offered the action
 }
 
 func done(format string, args ...any) outcome { return outcome{Notice: fmt.Sprintf(format, args...)} }
@@ -65,6 +68,9 @@ type formState struct {
 	Warnings []string       // await confirmation
 	Preview  []control.Fact
 	Refusal  *control.Error // why there is no preview, or why the action would fail
+
+	Consequences *consequences
+	IsStale      bool // the user has confirmed other consequences, or none
 }
 
 // parse reads every field and returns the first error. Fields display their errors once the form is posted.
@@ -89,6 +95,9 @@ func (f *formState) loadPreview(ctx context.Context, err error) {
 	if f.preview != nil && err == nil {
 		f.Preview, err = f.preview(ctx)
 	}
+	if f.explain != nil && err == nil && f.Consequences == nil {
+		f.Consequences, err = f.explain(ctx)
+	}
 	if err != nil {
 		f.Refusal = control.AsError(err)
 	}
@@ -99,6 +108,9 @@ var errUnconfirmed = errors.New("confirmation required")
 // run submits a parsed form. If there are warnings, confirmed must equal their Token. An error is
 // also recorded in f for display.
 func (f *formState) run(ctx context.Context, confirmed string) (outcome, error) {
+	if err := f.checkConsequences(ctx, confirmed); err != nil {
+		return outcome{}, err
+	}
 	warnings, err := f.warnings(ctx)
 	if err != nil {
 		return outcome{}, f.record(err)
@@ -109,9 +121,25 @@ func (f *formState) run(ctx context.Context, confirmed string) (outcome, error) 
 	}
 	result, err := f.submit(ctx)
 	if err != nil {
+		f.Consequences = nil // a part may have been done
 		return outcome{}, f.record(err)
 	}
 	return result, nil
+}
+
+// checkConsequences returns an error unless the user has seen what the form would do now.
+func (f *formState) checkConsequences(ctx context.Context, confirmed string) (err error) {
+	if f.explain == nil {
+		return nil
+	}
+	if f.Consequences, err = f.explain(ctx); err != nil {
+		f.Refusal = control.AsError(err)
+		return err
+	}
+	if f.IsStale = confirmed != f.Token(); f.IsStale {
+		return errUnconfirmed
+	}
+	return nil
 }
 
 func (f *formState) warnings(ctx context.Context) (list []string, err error) {
@@ -140,6 +168,9 @@ func (f *formState) record(err error) error {
 // Token identifies the input and its warnings, so that a confirmation covers only what the user saw.
 func (f *formState) Token() string {
 	seen := slices.Clone(f.Warnings)
+	if f.Consequences != nil {
+		seen = append(seen, f.Consequences.identity...)
+	}
 	for _, one := range f.Fields {
 		seen = append(seen, one.Value)
 	}
@@ -148,6 +179,9 @@ func (f *formState) Token() string {
 
 // HasPreview reports whether the form has a dry run.
 func (f *formState) HasPreview() bool { return f.preview != nil }
+
+// Explains reports whether the form shows consequences.
+func (f *formState) Explains() bool { return f.explain != nil }
 
 // Section returns the advanced fields or the others.
 func (f *formState) Section(advanced bool) []*field {

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"context"
 	"net"
 	"net/http"
 	"net/url"
@@ -11,7 +10,6 @@ import (
 
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/event"
 )
 
 // ServeHTTP implements http.Handler. It sets the security headers, checks the host name and limits
@@ -113,72 +111,4 @@ func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	w.Write([]byte("ok\n")) //nolint:errcheck,gosec // a write error means that the client is gone
-}
-
-type sessionKey struct{}
-
-func sessionOf(ctx context.Context) *session {
-	one, _ := ctx.Value(sessionKey{}).(*session)
-	return one
-}
-
-// cookie returns the name of the session cookie. It includes the appliance ID because appliances
-// reached through SSH tunnels share one host name.
-func (s *Server) cookie() string { return "btrmesh-" + s.API.Me.String()[:7] }
-
-func (s *Server) loggedIn(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var one *session
-		if c, err := r.Cookie(s.cookie()); err == nil {
-			one = s.sessions.find(c.Value)
-		}
-		switch {
-		case one != nil:
-			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), sessionKey{}, one)))
-		case r.Method == http.MethodGet && r.URL.Path != "/events":
-			s.redirect(w, r, "/login")
-		default:
-			http.Error(w, "log in first", http.StatusUnauthorized)
-		}
-	})
-}
-
-// login starts a session for a valid one-time link or password. Otherwise it shows the login form.
-func (s *Server) login(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
-	var how string
-	var fault *control.Error
-	switch link := r.FormValue("link"); {
-	case r.Method == http.MethodGet && link != "" && s.sessions.useLink(link):
-		how = "link"
-	case r.Method == http.MethodGet && link != "":
-		fault = control.Usage("this link has expired or was already used.")
-	case r.Method == http.MethodPost:
-		set, err := s.stored()
-		if err == nil {
-			err = s.sessions.checkPassword(r.PostFormValue("password"), set.Password)
-		}
-		how = "password"
-		if err != nil {
-			how, fault = "", control.AsError(err)
-			event.LoginRefused(r.RemoteAddr).Publish(s.Log)
-		}
-	}
-	if how == "" {
-		s.write(w, r, "login", http.StatusOK, page{Fault: fault})
-		return
-	}
-	event.Login(how, r.RemoteAddr).Publish(s.Log)
-	http.SetCookie(w, &http.Cookie{
-		Name: s.cookie(), Value: s.sessions.begin(how + " from " + r.RemoteAddr), Path: s.Settings.BasePath + "/",
-		HttpOnly: true, Secure: overHTTPS(r), SameSite: http.SameSiteStrictMode,
-	})
-	s.redirect(w, r, "/")
-}
-
-func (s *Server) logout(w http.ResponseWriter, r *http.Request) {
-	if c, err := r.Cookie(s.cookie()); err == nil {
-		s.sessions.end(c.Value)
-	}
-	s.redirect(w, r, "/login")
 }

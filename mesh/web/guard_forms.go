@@ -22,15 +22,19 @@ func (s *Server) setGuard(r *http.Request) (*form, error) {
 	}, nil
 }
 
-func (s *Server) acknowledgeAll(*http.Request) (*form, error) {
+func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
+	req := control.Acknowledge{From: param(r, "from")}
 	return &form{
-		Title: "Acknowledge all mass changes?", Button: "Acknowledge all",
-		Intro: []string{"This ends the mass-change alarms of this appliance. Their snapshots stay pinned for at least a week."},
+		Title: "End the warning on " + s.API.Name() + "?", Button: "This was me",
+		Intro: []string{
+			"Do this if you made the mass change yourself, or have rolled it back. The restore points from before it stay pinned for at least a week.",
+			"Other appliances keep their warnings and pins until you end them there, so that an intruder on one cannot silence the rest.",
+		},
 		submit: func(ctx context.Context) (outcome, error) {
-			ended, err := s.API.Acknowledge(ctx, control.Acknowledge{})
-			result := done("Acknowledged the alarms of %s.", control.Count(int64(len(ended.Changes)), "share"))
+			ended, err := s.API.Acknowledge(ctx, req)
+			result := done("Ended the warning about %s.", control.Count(int64(len(ended.Changes)), "share"))
 			for _, holder := range ended.Elsewhere {
-				result.Details = append(result.Details, holder+" has its own alarm, which only it can end.")
+				result.Details = append(result.Details, holder+" has its own warning, which only it can end.")
 			}
 			return result, err
 		},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"log/slog"
 	"net/http"
 	"slices"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"btrmesh/mesh/control"
+	"btrmesh/state"
 )
 
 // jobWait is how long a request waits for a job before the job moves to the background.
@@ -22,16 +24,18 @@ const jobWait = 2 * time.Second
 type job struct {
 	ID, Title   string
 	Cancellable bool
+	Form        string // URL of the form that repeats it
 
-	cancel  context.CancelCauseFunc
-	bytes   atomic.Int64
-	result  atomic.Pointer[jobResult]
-	warning string // of the operation that it follows; used only by its goroutine
+	cancel    context.CancelCauseFunc
+	bytes     atomic.Int64
+	result    atomic.Pointer[jobResult]
+	operation atomic.Pointer[control.Operation] // that it follows
 }
 
 type jobResult struct {
 	outcome
-	Error *control.Error
+	Error       *control.Error
+	Interrupted bool // by a restart
 }
 
 // DoneBytes returns the progress.
@@ -40,10 +44,27 @@ func (j *job) DoneBytes() int64 { return j.bytes.Load() }
 // Result returns nil while the job is running.
 func (j *job) Result() *jobResult { return j.result.Load() }
 
+// Operation returns the last progress of the operation that the job follows, or the zero value.
+func (j *job) Operation() control.Operation { return *cmp.Or(j.operation.Load(), &control.Operation{}) }
+
+// Tone returns the colour of the job's state.
+func (j *job) Tone() tone {
+	switch result := j.Result(); {
+	case result == nil:
+		return busy
+	case result.Interrupted:
+		return warn
+	case result.Error != nil:
+		return bad
+	default:
+		return good
+	}
+}
+
 // follow records the progress of an operation and returns its error.
 func (j *job) follow(o control.Operation) error {
 	j.bytes.Store(o.DoneBytes)
-	j.warning = o.Warning
+	j.operation.Store(&o)
 	if o.Error != nil {
 		return o.Error
 	}
@@ -52,11 +73,14 @@ func (j *job) follow(o control.Operation) error {
 
 // jobs holds the jobs of all sessions. It is safe for concurrent use.
 type jobs struct {
+	store   *state.Store
+	log     *slog.Logger
 	running sync.WaitGroup
 
 	mu      sync.Mutex
 	all     []*job
 	stopped bool
+	daemon  func() error // see watch
 }
 
 var (
@@ -78,13 +102,24 @@ func (js *jobs) run(ctx context.Context, title string, work jobFunc) (outcome, e
 // an empty outcome.
 func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (outcome, error) {
 	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
-	j.ID, j.cancel = rand.Text(), cancel
+	j.ID = rand.Text()
+	j.Form = formURL(ctx)
+	j.cancel = cancel
+	for _, earlier := range js.list() {
+		if result := earlier.Result(); result != nil && result.Interrupted && earlier.Title == j.Title {
+			js.close(earlier.ID)
+		}
+	}
 	ended := make(chan error, 1)
 	err := js.start(j, func() {
 		defer cancel(nil)
+		js.record(j)
 		out, err := work(own, j)
-		if j.warning != "" {
-			out.Details = append(out.Details, "Warning: "+j.warning)
+		if err == nil || !js.isStopping() {
+			js.forget(j.ID)
+		}
+		if warning := j.Operation().Warning; warning != "" {
+			out.Details = append(out.Details, "Warning: "+warning)
 		}
 		result := &jobResult{outcome: out}
 		if err != nil {
@@ -125,9 +160,27 @@ func (js *jobs) list() []*job {
 
 // close forgets a job if it has ended.
 func (js *jobs) close(id string) {
+	isClosed := func(j *job) bool { return j.ID == id && j.Result() != nil }
+	if slices.ContainsFunc(js.list(), func(j *job) bool { return isClosed(j) && j.Result().Interrupted }) {
+		js.forget(id)
+	}
 	js.mu.Lock()
 	defer js.mu.Unlock()
-	js.all = slices.DeleteFunc(js.all, func(j *job) bool { return j.ID == id && j.Result() != nil })
+	js.all = slices.DeleteFunc(js.all, isClosed)
+}
+
+// isStopping reports whether the daemon is stopping, which may end an operation before stop is called.
+func (js *jobs) isStopping() bool {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	return js.stopped || js.daemon != nil && js.daemon() != nil
+}
+
+// watch gives js the function that returns an error once the daemon is stopping.
+func (js *jobs) watch(daemon func() error) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	js.daemon = daemon
 }
 
 func (js *jobs) cancel(id string) {
@@ -144,7 +197,9 @@ func (js *jobs) stop() {
 	js.stopped = true
 	js.mu.Unlock()
 	for _, j := range js.list() {
-		j.cancel(errStopping)
+		if j.Result() == nil {
+			j.cancel(errStopping)
+		}
 	}
 	js.running.Wait()
 }

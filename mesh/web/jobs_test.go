@@ -4,14 +4,73 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"btrmesh/state"
 )
+
+func newStore(t *testing.T) *state.Store {
+	t.Helper()
+	store, err := state.OpenMemory()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := store.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return store
+}
+
+// newJobs returns the jobs of a daemon that starts with store.
+func newJobs(t *testing.T, store *state.Store) *jobs {
+	t.Helper()
+	stored, err := state.Read(store, (*state.Tx).Web)
+	if err != nil {
+		t.Fatal(err)
+	}
+	js := &jobs{store: store, log: slog.New(slog.DiscardHandler)}
+	js.load(stored.Jobs)
+	return js
+}
+
+func TestJobs_InterruptedJobIsOfferedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newStore(t)
+		js := newJobs(t, store)
+		request := httptest.NewRequest(http.MethodGet, "/?do=restore&as=rescue&password=secret", nil)
+		if err := request.ParseForm(); err != nil {
+			t.Fatal(err)
+		}
+		ctx := withFormURL(t.Context(), request, &form{Fields: []*field{{Name: "password", Kind: secretField, Value: "secret"}}})
+		if _, err := js.run(ctx, "Restoring", func(ctx context.Context, _ *job) (outcome, error) {
+			<-ctx.Done()
+			return outcome{}, ctx.Err()
+		}); err != nil {
+			t.Fatal(err)
+		}
+		js.stop()
+
+		js = newJobs(t, store)
+		wantInOrder(t, render(t, "jobs", page{Jobs: js.list()}), "Restoring was interrupted", `href="/?as=rescue&amp;do=restore"`)
+		if _, err := js.run(ctx, "Restoring", func(context.Context, *job) (outcome, error) { return outcome{}, nil }); err != nil {
+			t.Fatal(err)
+		}
+		if left := len(js.list()) + len(newJobs(t, store).list()); left > 0 {
+			t.Errorf("%d jobs are listed after the repetition", left)
+		}
+	})
+}
 
 func TestJobs_QuickResultGoesToForm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var js jobs
+		js := newJobs(t, newStore(t))
 		_, err := js.run(t.Context(), "", func(context.Context, *job) (outcome, error) { return outcome{}, io.EOF })
 		if !errors.Is(err, io.EOF) || len(js.list()) > 0 {
 			t.Errorf("got %v and %d jobs, want the error and no job", err, len(js.list()))
@@ -26,7 +85,7 @@ func TestJobs_SlowJobOutlivesRequest(t *testing.T) {
 		"Restoring failed: the daemon is stopping": (*jobs).stop,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var js jobs
+			js := newJobs(t, newStore(t))
 			request, leave := context.WithCancel(t.Context())
 			_, err := js.run(request, "Restoring", func(ctx context.Context, j *job) (outcome, error) {
 				j.bytes.Store(1024)
@@ -42,7 +101,7 @@ func TestJobs_SlowJobOutlivesRequest(t *testing.T) {
 			leave()
 			synctest.Wait()
 			wantInOrder(t, render(t, "jobs", page{Jobs: js.list()}), "Restoring", "1 kB so far")
-			end(&js)
+			end(js)
 			synctest.Wait()
 			wantInOrder(t, render(t, "jobs", page{Jobs: js.list()}), want)
 			js.close(js.list()[0].ID)

@@ -5,13 +5,9 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
-	"maps"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/argon2"
-	"golang.org/x/sync/singleflight"
 
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
@@ -19,9 +15,8 @@ import (
 )
 
 const (
-	linkLifetime      = time.Minute    // of a one-time login link
-	sessionTimeout    = 24 * time.Hour // idle time after which a session ends
-	minLoginDelay     = time.Second    // delay after a wrong password; doubles with each failure
+	linkLifetime      = time.Minute // of a one-time login link
+	minLoginDelay     = time.Second // delay after a wrong password; doubles with each failure
 	maxLoginDelay     = time.Minute
 	minPasswordLength = 8 // in bytes
 )
@@ -31,25 +26,6 @@ const (
 	argonMemory = 19 << 10 // KiB
 	argonPasses = 2
 )
-
-// session is one browser that is logged in.
-type session struct {
-	name       string                         // login method and client address, for the log
-	used       time.Time                      // time of the last request; guarded by sessions.mu
-	outcome    atomic.Pointer[outcome]        // result of the last action, shown once
-	invite     atomic.Pointer[control.Invite] // last invite created, including its code; may be nil
-	renderings singleflight.Group             // shares page renderings between tabs
-}
-
-// sessions holds the login state in memory. Restarting the daemon ends all sessions.
-type sessions struct {
-	mu    sync.Mutex
-	link  string              // secret of the one-time login link, if any
-	until time.Time           // expiry of link
-	open  map[string]*session // by cookie value
-	wrong int                 // consecutive wrong passwords
-	next  time.Time           // earliest time for the next password attempt
-}
 
 // Link creates a one-time login link, replacing any previous one.
 func (s *Server) Link(context.Context, control.None) (control.WebLink, error) {
@@ -85,9 +61,9 @@ func (s *Server) SetPassword(ctx context.Context, req control.SetWebPassword) (c
 	if err != nil {
 		return control.WebAccess{}, err
 	}
-	s.sessions.mu.Lock()
-	clear(s.sessions.open)
-	s.sessions.mu.Unlock()
+	if err := s.sessions.end(func(*session) bool { return true }); err != nil {
+		return control.WebAccess{}, err
+	}
 	s.Log.Info("web UI password changed")
 	if _, err := s.access(); err != nil { // the configured address may have been waiting for a password
 		if err := s.restart(ctx); err != nil {
@@ -128,31 +104,4 @@ func (s *sessions) checkPassword(password string, set state.Password) error {
 	pause := min(minLoginDelay<<min(s.wrong, 10), maxLoginDelay)
 	s.wrong, s.next = s.wrong+1, time.Now().Add(pause)
 	return control.Usage("wrong password. Try again in %s.", control.Duration(pause))
-}
-
-// begin starts a session and returns the value for its cookie.
-func (s *sessions) begin(name string) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	secret := rand.Text()
-	s.open[secret] = &session{name: name, used: time.Now()}
-	return secret
-}
-
-// find returns the session for a cookie value, or nil if it is unknown or expired.
-func (s *sessions) find(secret string) *session {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	maps.DeleteFunc(s.open, func(_ string, one *session) bool { return time.Since(one.used) > sessionTimeout })
-	one := s.open[secret]
-	if one != nil {
-		one.used = time.Now()
-	}
-	return one
-}
-
-func (s *sessions) end(secret string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.open, secret)
 }

@@ -1,46 +1,59 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"net/http"
+	"slices"
+	"strings"
 
 	"btrmesh/mesh/control"
 )
 
-// shareWork is an API method that changes shares, with its request apart from the dry run.
-type shareWork func(ctx context.Context, dry control.Dry, send func(control.ShareOperation) error) error
+// shareWork is an API method that changes shares. No shares select its default.
+type shareWork func(ctx context.Context, shares []string, dry control.Dry, send func(control.ShareOperation) error) error
 
 // result does the work and returns its last item. watch sees every item.
-func (work shareWork) result(ctx context.Context, dry control.Dry, watch func(control.Operation) error) (control.ShareOperation, error) {
+func (work shareWork) result(
+	ctx context.Context, shares []string, dry control.Dry, watch func(control.Operation) error,
+) (control.ShareOperation, error) {
 	var last control.ShareOperation
-	err := work(ctx, dry, func(o control.ShareOperation) error {
+	err := work(ctx, shares, dry, func(o control.ShareOperation) error {
 		last = o
 		return watch(o.Operation)
 	})
 	return last, err
 }
 
-// shareForm completes a form that shows the plan of work for confirmation, and then does it as a job.
-func (s *Server) shareForm(f *form, title string, work shareWork) *form {
-	f.Danger = true
-	f.warn = func(ctx context.Context) ([]string, error) {
-		plan, err := work.result(ctx, dryRun, func(control.Operation) error { return nil })
+// shareForm completes a form that shows the consequences of work, and then does it as a job.
+func (s *Server) shareForm(f *form, title, notice string, selection shareSelection, work shareWork) *form {
+	describe := func(o control.ShareOperation) movePlan { return movePlan{s.locale(), o, s.API.Name()} }
+	f.explain = func(ctx context.Context) (*consequences, error) {
+		if selection.isEmpty() {
+			return &consequences{Shares: selection.choices(nil)}, control.Usage("choose at least one share.")
+		}
+		plan, err := work.result(ctx, selection.chosen, dryRun, func(control.Operation) error { return nil })
 		if err == nil && plan.Error != nil && len(plan.Shares) <= 1 {
 			err = plan.Error
 		}
-		return s.style().ShareOperation(plan, true), err
+		return describe(plan).consequences(selection), err
 	}
 	f.submit = func(ctx context.Context) (outcome, error) {
 		return s.jobs.runAs(ctx, &job{Title: title}, func(ctx context.Context, j *job) (outcome, error) {
-			last, err := work.result(ctx, control.Dry{}, j.follow)
-			return outcome{Notice: "The " + last.Kind + " is complete.", Details: s.style().ShareOperation(last, false)}, err
+			last, err := work.result(ctx, selection.chosen, control.Dry{}, j.follow)
+			if err != nil && len(last.Shares) > 1 { // the others may have succeeded
+				failure := control.AsError(err)
+				for _, line := range describe(last).outcome().Details {
+					failure = failure.Fact("%s", line)
+				}
+				return outcome{}, failure
+			}
+			result := describe(last).outcome()
+			result.Notice = notice
+			return result, err
 		})
 	}
 	return f
-}
-
-func sharesField(to *[]string, help string) *field {
-	return &field{Name: "shares", Label: "Shares", Kind: linesField, Help: "One per line. " + help, read: into(to, lines)}
 }
 
 // The states that the rollback form offers.
@@ -51,43 +64,78 @@ const (
 	stateResume      = "resume"
 )
 
-func (s *Server) rollBack(*http.Request) (*form, error) {
-	var req control.Rollback
-	var state, when string
-	f := &form{
-		Title: "Roll back shares", Button: "Roll back",
-		Intro: []string{"The shares return to an earlier state in place. Their present state is pinned first, so this can be undone."},
-		Fields: []*field{
-			sharesField(&req.Shares, "Before a mass change, none means all that have an alarm."),
-			{Name: "state", Label: "Return to", Kind: selectField, read: into(&state, verbatim), Options: []option{
-				{stateAtTime, "The time below"},
-				{stateBeforeAlarm, "Before the last mass change"},
-				{stateUndo, "Before the last rollback"},
-				{stateResume, "Finish an interrupted rollback"},
-			}},
-			{Name: "to", Label: "Time", Help: "Such as yesterday, 2026-12-22 14:00 or the name of a snapshot.", read: into(&when, trimmed)},
-			checkbox("allow_missing", "Leave a nested subvolume as it is if no copy of it is found", &req.AllowMissing),
-		},
-	}
-	return s.shareForm(f, "Rolling back", func(ctx context.Context, dry control.Dry, send func(control.ShareOperation) error) error {
-		asked := req
-		asked.Dry = dry
-		asked.BeforeAlarm = state == stateBeforeAlarm
-		asked.Undo = state == stateUndo
-		asked.Resume = state == stateResume
-		if state == stateAtTime {
-			asked.To = when
-		}
-		if state == stateAtTime && when == "" {
-			return control.Usage("give the time to return to.")
-		}
-		return s.API.Rollback(ctx, asked, send)
-	}), nil
+// rollbackTexts has the texts of the rollback form for each state.
+var rollbackTexts = map[string]struct{ title, intro, button, job, notice string }{
+	stateAtTime: {
+		title: "Roll back to an earlier time?", intro: "The shares return to that state in place. You can undo this.",
+		button: "Roll back", job: "Rolling back", notice: "The rollback is complete.",
+	},
+	stateBeforeAlarm: {
+		title:  "Roll back to before the mass change?",
+		intro:  "First disconnect the computer that did it, or it can happen again. You can undo the rollback.",
+		button: "Roll back", job: "Rolling back", notice: "The rollback is complete.",
+	},
+	stateUndo: {
+		title: "Undo the rollback?", intro: "The shares return to their state before the last rollback.",
+		button: "Undo rollback", job: "Undoing the rollback", notice: "The rollback was undone.",
+	},
+	stateResume: {
+		title: "Finish the rollback?", intro: "This completes a rollback or failback that stopped half-way.",
+		button: "Finish", job: "Finishing the rollback", notice: "The rollback is complete.",
+	},
 }
 
-// applianceField selects another member by its ID.
-func (s *Server) applianceField(ctx context.Context, name, label string, to *string) (*field, error) {
-	options, _, err := s.replacementOptions(ctx) // the sources of replicas, which may have left the mesh
+func (s *Server) rollBack(r *http.Request) (*form, error) {
+	state := cmp.Or(r.FormValue("state"), stateAtTime)
+	texts, isKnown := rollbackTexts[state]
+	if !isKnown {
+		return nil, control.Usage("unknown state %q.", control.Plain(state))
+	}
+	req := control.Rollback{BeforeAlarm: state == stateBeforeAlarm, Undo: state == stateUndo, Resume: state == stateResume}
+	f := &form{Title: texts.title, Intro: []string{texts.intro}, Button: texts.button}
+	if state == stateAtTime {
+		given := r.URL.Query().Get("to") // a link has chosen it
+		f.Fields = append(f.Fields, &field{
+			Name: "to", Label: "Time", Value: given, Advanced: given != "", read: into(&req.To, required),
+			Help: "Such as yesterday or 2026-12-22 14:00.",
+		})
+	}
+	missing := checkbox("allow_missing", "Leave a nested subvolume as it is if no copy of it is found", &req.AllowMissing)
+	missing.Advanced = true
+	f.Fields = append(f.Fields, missing)
+	selection := selectionOf(r.Form)
+	if len(selection.chosen) == 0 && len(selection.offered) == 0 && !req.BeforeAlarm {
+		var err error
+		if selection.offered, err = s.replicatedShares(r.Context()); err != nil {
+			return nil, err
+		}
+	}
+	work := func(ctx context.Context, shares []string, dry control.Dry, send func(control.ShareOperation) error) error {
+		asked := req
+		asked.Shares = shares
+		asked.Dry = dry
+		return s.API.Rollback(ctx, asked, send)
+	}
+	return s.shareForm(f, texts.job, texts.notice, selection, work), nil
+}
+
+// replicatedShares returns the local shares that have an enabled task, as POOL:SHARE.
+func (s *Server) replicatedShares(ctx context.Context) ([]string, error) {
+	tasks, err := s.API.Tasks(ctx, control.TasksRequest{Enabled: true})
+	if err != nil {
+		return nil, err
+	}
+	var shares []string
+	for _, t := range tasks {
+		shares = append(shares, t.Pool+":"+t.Share)
+	}
+	slices.Sort(shares)
+	return slices.Compact(shares), nil
+}
+
+// otherEnds lists the appliances that shares can move from or to. The values are IDs.
+func (s *Server) otherEnds(ctx context.Context) ([]option, error) {
+	sources, _, err := s.replacementOptions(ctx) // they may have left the mesh
 	if err != nil {
 		return nil, err
 	}
@@ -95,64 +143,90 @@ func (s *Server) applianceField(ctx context.Context, name, label string, to *str
 	if err != nil {
 		return nil, err
 	}
-	listed := map[string]bool{}
-	for _, o := range options {
-		listed[o.Value] = true
-	}
+	var options []option
 	for _, a := range others {
-		if !listed[a.ID] {
-			options = append(options, option{a.ID, a.Name})
+		options = append(options, option{a.ID, a.Name})
+	}
+	for _, source := range sources {
+		if source.Value != "" && !slices.ContainsFunc(options, func(o option) bool { return o.Value == source.Value }) {
+			options = append(options, source)
 		}
 	}
-	return &field{Name: name, Label: label, Kind: selectField, Options: options, read: into(to, required)}, nil
+	return options, nil
+}
+
+// otherEndField selects the other appliance of a move. It is collapsed if there is no choice, or a link has
+// made it.
+func (s *Server) otherEndField(r *http.Request, name, label string, to *string) (*field, error) {
+	options, err := s.otherEnds(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	f := &field{Name: name, Label: label, Kind: selectField, Options: options, read: into(to, required)}
+	given := r.URL.Query().Get(name)
+	switch i := slices.IndexFunc(options, func(o option) bool { return o.Value == given || strings.EqualFold(o.Label, given) }); {
+	case i >= 0:
+		f.Options[i].Value = given
+		f.Value = given
+		f.Advanced = true
+	case len(options) != 1:
+		f.Options = append([]option{{"", "Choose…"}}, options...)
+	}
+	return f, nil
 }
 
 type takeOverMethod func(context.Context, control.TakeOver, func(control.ShareOperation) error) error
 
-func (s *Server) takeOverForm(ctx context.Context, f *form, title string, call takeOverMethod) (*form, error) {
+func (s *Server) takeOverForm(r *http.Request, f *form, title, notice string, call takeOverMethod) (*form, error) {
 	var req control.TakeOver
-	from, err := s.applianceField(ctx, "from", "From", &req.From)
+	from, err := s.otherEndField(r, "from", "From", &req.From)
 	if err != nil {
 		return nil, err
 	}
-	f.Fields = withTolerance(&req.AllowMissing, &req.SkipDamaged, from, sharesField(&req.Shares, "None means all."))
-	return s.shareForm(f, title, func(ctx context.Context, dry control.Dry, send func(control.ShareOperation) error) error {
+	f.Fields = withTolerance(&req.AllowMissing, &req.SkipDamaged, from)
+	for _, tolerance := range f.Fields[1:] {
+		tolerance.Advanced = true
+	}
+	work := func(ctx context.Context, shares []string, dry control.Dry, send func(control.ShareOperation) error) error {
 		asked := req
-		asked.All = len(req.Shares) == 0
+		asked.Shares = shares
+		asked.All = len(shares) == 0
 		asked.Dry = dry
 		return call(ctx, asked, send)
-	}), nil
+	}
+	return s.shareForm(f, title, notice, selectionOf(r.Form), work), nil
 }
 
 func (s *Server) failOver(r *http.Request) (*form, error) {
-	return s.takeOverForm(r.Context(), &form{
-		Title: "Fail over to " + s.API.Name(), Button: "Fail over",
-		Intro: []string{"The copies of another appliance's shares become live shares here. If that appliance still works, hand them over there first."},
-	}, "Failing over", s.API.Failover)
+	return s.takeOverForm(r, &form{
+		Title: "Fail over to " + s.API.Name() + "?", Button: "Fail over",
+		Intro: []string{"The copies of another appliance's shares become live shares here."},
+	}, "Failing over", "The failover is complete.", s.API.Failover)
 }
 
 func (s *Server) failBack(r *http.Request) (*form, error) {
-	return s.takeOverForm(r.Context(), &form{
-		Title: "Fail back to " + s.API.Name(), Button: "Fail back",
-		Intro: []string{"This takes shares back from the appliance that has stood in. Hand them over there first."},
-	}, "Failing back", s.API.Failback)
+	return s.takeOverForm(r, &form{
+		Title: "Fail back to " + s.API.Name() + "?", Button: "Fail back",
+		Intro: []string{"This takes shares back from the appliance that has stood in."},
+	}, "Failing back", "The failback is complete.", s.API.Failback)
 }
 
 func (s *Server) handOverShares(r *http.Request) (*form, error) {
 	var req control.HandOverShares
-	to, err := s.applianceField(r.Context(), "to", "To", &req.To)
+	to, err := s.otherEndField(r, "to", "To", &req.To)
 	if err != nil {
 		return nil, err
 	}
 	f := &form{
-		Title: "Hand over shares", Button: "Hand over",
-		Intro:  []string{"The shares become read-only here, and their last changes are sent. Then fail over or back on the other appliance."},
-		Fields: []*field{to, sharesField(&req.Shares, "None means those that came from there in a failover, or else all.")},
+		Title: "Hand shares over?", Button: "Hand over", Fields: []*field{to},
+		Intro: []string{"This is the first step of a planned failover or a failback. It makes sure that no change is lost."},
 	}
-	return s.shareForm(f, "Handing over", func(ctx context.Context, dry control.Dry, send func(control.ShareOperation) error) error {
+	work := func(ctx context.Context, shares []string, dry control.Dry, send func(control.ShareOperation) error) error {
 		asked := req
-		asked.All = len(req.Shares) == 0
+		asked.Shares = shares
+		asked.All = len(shares) == 0
 		asked.Dry = dry
 		return s.API.HandOverShares(ctx, asked, send)
-	}), nil
+	}
+	return s.shareForm(f, "Handing over", "The handover is complete.", selectionOf(r.Form), work), nil
 }

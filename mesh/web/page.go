@@ -20,13 +20,13 @@ import (
 var templates embed.FS
 
 // parseTemplates returns the template of each view, combined with the layout and the shared parts.
-func parseTemplates(basePath string) map[string]*template.Template {
+func parseTemplates(basePath string, roots webRoots) map[string]*template.Template {
 	frame := template.Must(template.New("").Funcs(template.FuncMap{
 		"url":      func(path string, query ...string) string { return basePath + link(path, query...) },
 		"shareURL": shareURL, "taskURL": taskURL, "replicaURL": replicaURL, "policyURL": policyURL,
-		"icon": icon, "mark": mark, "state": markState,
+		"remedies": roots.remedies, "pair": pair, "icon": icon, "mark": mark, "state": markState,
 		"schedule": say.Schedule, "destination": say.Destination, "silence": say.Silence,
-		"headline": headline, "sentence": sentence, "capital": capital, "commands": commands, "join": strings.Join,
+		"headline": headline, "sentence": sentence, "capital": capital, "join": strings.Join,
 	}).ParseFS(templates, "templates/frame.html", "templates/parts/*.html"))
 	all := map[string]*template.Template{}
 	names, _ := fs.Glob(templates, "templates/*.html") // fails only for a malformed pattern
@@ -49,8 +49,18 @@ type page struct {
 	Jobs    []*job
 	Silent  []control.Silence // copies that could not be searched
 
+	Operations []control.Operation // running, and not among Jobs
+
 	OtherWay *otherWay // to get around Fault, if there is one
 }
+
+// onPage is the argument of a template that shows an item and needs the page's formatting.
+type onPage struct {
+	Page *page
+	Item any
+}
+
+func pair(p *page, item any) onPage { return onPage{p, item} }
 
 // UpdatedFrom returns the page that supplies live updates.
 func (p page) UpdatedFrom() string { return cmp.Or(p.Live, jobsPath) }
@@ -138,6 +148,7 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, name string, stat
 	}
 	if p.Tab != "" {
 		p.Jobs = s.jobs.list()
+		p.Operations = s.otherOperations(p.Jobs)
 	}
 	var body bytes.Buffer
 	// Passing a pointer makes the fields addressable for methods that take pointers.

@@ -3,8 +3,6 @@ package web
 import (
 	"slices"
 	"strings"
-
-	"btrmesh/mesh/internal/seq"
 )
 
 // openers are first words of messages that are not names.
@@ -27,9 +25,4 @@ func capital(label string) string {
 		return ""
 	}
 	return strings.ToUpper(label[:1]) + label[1:]
-}
-
-// commands omits the hints that only name a command-line flag.
-func commands(hints []string) []string {
-	return seq.Filter(hints, func(hint string) bool { return !strings.HasPrefix(hint, "--") })
 }

@@ -75,10 +75,16 @@ type Server struct {
 // New returns a Server. Call Run to start listening.
 func New(c Config) *Server {
 	s := &Server{
-		Config: c, sessions: sessions{open: map[string]*session{}},
-		templates: sync.OnceValue(func() map[string]*template.Template { return parseTemplates(c.Settings.BasePath) }),
-		moves:     make(chan chan error), started: make(chan struct{}),
+		Config: c, sessions: sessions{store: c.API.Store}, jobs: jobs{store: c.API.Store, log: c.Log},
+		moves: make(chan chan error), started: make(chan struct{}),
 	}
+	s.templates = sync.OnceValue(func() map[string]*template.Template { return parseTemplates(c.Settings.BasePath, s.webRoot) })
+	stored, err := state.Read(c.API.Store, (*state.Tx).Web)
+	if err != nil {
+		c.Log.Warn("web UI sessions and jobs not read", "err", err)
+	}
+	s.sessions.load(stored.Sessions)
+	s.jobs.load(stored.Jobs)
 	s.pages = s.loggedIn(s.viewRoutes())
 	s.handler = s.routes()
 	return s
@@ -87,6 +93,7 @@ func New(c Config) *Server {
 // Run serves the web UI on the configured address until ctx is done. A failure to listen is not
 // fatal: it is logged, and Link returns it.
 func (s *Server) Run(ctx context.Context) error {
+	s.jobs.watch(ctx.Err)
 	defer s.jobs.stop()
 	announce := sync.OnceFunc(func() { close(s.started) })
 	for answer := make(chan error, 1); answer != nil; {

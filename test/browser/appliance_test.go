@@ -103,10 +103,21 @@ func start(t *testing.T, name string, settings ...string) *appliance {
 	command(t, "mkdir", a.pool)
 	command(t, "mount", "-o", "loop", image, a.pool)
 	t.Cleanup(func() { command(t, "umount", a.pool) })
+	a.launch(t)
+	if !strings.Contains(config, "web.listen") {
+		a.run(t, "web", "listen", free(t))
+	}
+	return a
+}
+
+// launch starts the daemon, also after stop.
+func (a *appliance) launch(t *testing.T) {
+	t.Helper()
+	dir := filepath.Dir(a.pool)
 	daemon := exec.Command("../as-service", program, "daemon", "--config", a.config,
 		"--state", filepath.Join(dir, "state"), "--socket", a.socket, "--listen", a.address,
-		"--discover", "off", "--name", name, "--pool", "tank="+a.pool)
-	log, err := os.Create(filepath.Join(dir, "log"))
+		"--discover", "off", "--name", a.name, "--pool", "tank="+a.pool)
+	log, err := os.CreateTemp(dir, "log")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +129,7 @@ func start(t *testing.T, name string, settings ...string) *appliance {
 	t.Cleanup(func() {
 		a.stop()
 		if text, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("log of %s:\n%s", name, text)
+			t.Logf("log of %s:\n%s", a.name, text)
 		}
 	})
 	for end := time.Now().Add(stepTimeout); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
@@ -127,10 +138,6 @@ func start(t *testing.T, name string, settings ...string) *appliance {
 			break
 		}
 	}
-	if !strings.Contains(config, "web.listen") {
-		a.run(t, "web", "listen", free(t))
-	}
-	return a
 }
 
 // paired starts nas-a and nas-b, each of which accepts replicas from the other.

@@ -64,10 +64,17 @@ func newTab(t *testing.T, browser context.Context, of *appliance, expected ...st
 	if _, err := chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, focus); err != nil {
 		t.Fatal(err)
 	}
-	link := of.link(t)
-	b := &tab{T: t, ctx: ctx, at: link[:strings.Index(link, "/login")]}
-	b.do(chromedp.Navigate(strings.TrimSpace(link)))
+	b := &tab{T: t, ctx: ctx}
+	b.logIn(of)
 	return b
+}
+
+// logIn opens the web UI of an appliance. The tab's other logins stay valid.
+func (b *tab) logIn(to *appliance) {
+	b.Helper()
+	link := to.link(b.T)
+	b.at = link[:strings.Index(link, "/login")]
+	b.do(chromedp.Navigate(link))
 }
 
 func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {

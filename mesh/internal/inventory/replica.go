@@ -185,6 +185,9 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	c.Archived = c.Inherited && svc.wasArchived(c, sender)
 	c.setParts(newest.Provenance)
 	for _, s := range r.Entries {
+		if s.IsIntact() && (c.OldestAt.IsZero() || s.Taken.Before(c.OldestAt)) {
+			c.OldestAt = s.Taken
+		}
 		switch {
 		case s.Damage.Condition() != model.Intact && !slices.Contains(c.DamagedShares, s.Share):
 			c.DamagedShares = append(c.DamagedShares, s.Share)

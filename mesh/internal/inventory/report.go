@@ -105,6 +105,8 @@ type Copy struct {
 	ObservedAt time.Time `json:"observed_at"`
 	Offline    bool      `json:"offline,omitempty"` // its pool is unavailable; the rest is as of ObservedAt
 
+	OldestAt time.Time `json:"oldest_at,omitzero"` // the earliest time of an intact snapshot, by its source's clock
+
 	EarlierShares []btrfs.UUID  `json:"earlier_shares,omitempty"` // other subvolumes of which it has an intact snapshot
 	DamagedShares []btrfs.UUID  `json:"damaged_shares,omitempty"` // subvolumes whose snapshots verification put in doubt
 	SourceDamaged bool          `json:"source_damaged,omitempty"` // verification could not read the source

@@ -37,6 +37,9 @@ func causeOf(id control.CauseID, warnings []control.Condition) control.Cause {
 		cause.CanWait = cause.CanWait && (w.CanWait || w.Level == control.Note && cause.Level != control.Note)
 		cause.Expected = cause.Expected && w.Scope.Expected
 		cause.Urgent = cause.Urgent || w.Scope.Urgent
+		if w.Scope.Alarm != nil {
+			cause.Alarms = append(cause.Alarms, *w.Scope.Alarm)
+		}
 	}
 	slices.Sort(cause.Shares)
 	cause.Shares = slices.Compact(cause.Shares)

@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"strings"
+	"time"
 
 	"btrmesh/certs"
 	"btrmesh/internal/model"
@@ -53,10 +54,12 @@ func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Co
 
 // alarmPlace describes the replica or local share whose snapshots have alarms.
 type alarmPlace struct {
-	subject     string // of its conditions
-	name, place string
-	source      certs.ID
-	share       string
+	subject         string // of its conditions
+	name, place     string
+	source          certs.ID
+	share           string
+	pool            string // of the share
+	holder, replica string // replica is empty for a local share
 	// These return the commands for a snapshot.
 	restore, acknowledge func(snapshot string) string
 	// These are empty if one of the appliances may run an earlier release.
@@ -85,6 +88,9 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 			continue
 		}
 		c.Scope = svc.alarmScope(c.Code, at.source, at.share)
+		if a.Kind == model.MassChange {
+			c.Scope.Alarm = svc.describeAlarm(at, a)
+		}
 		if a.Kind == model.MassChange && at.acknowledgeAll != "" {
 			c.Scope.CommonHints = []string{at.rollBackAll, at.acknowledgeAll}
 		}
@@ -95,6 +101,15 @@ func (svc *Service) alarmConditions(at alarmPlace, alarms []model.Alarm) (list [
 		list = append(list, c)
 	}
 	return list
+}
+
+func (svc *Service) describeAlarm(at alarmPlace, a model.Alarm) *control.Alarm {
+	const nameLayout = "20060102T150405Z"
+	taken, _ := time.Parse(nameLayout, a.Snapshot) // zero if a member reports another name
+	return &control.Alarm{
+		Source: svc.Peers.NameOf(at.source), Pool: at.pool, Share: at.share, Holder: at.holder, Replica: at.replica,
+		Snapshot: a.Snapshot, TakenAt: taken, Files: a.Files, Lost: a.Lost, Reversed: a.Reversed,
+	}
 }
 
 func massChangeCondition(at alarmPlace, subject string, a model.Alarm) control.Condition {
@@ -129,6 +144,7 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 	writer, hasWriter := inv.Writer(c.Route())
 	at := alarmPlace{
 		subject: svc.copySubject(c), name: c.Address, place: svc.View.Place(c), source: c.ID.Source, share: shareOf(inv, c),
+		pool: writer.PoolName, holder: svc.Peers.NameOf(c.ID.Holder), replica: c.Address,
 		restore: func(snapshot string) string {
 			as := restoredName(string(c.ID.Key), snapshot)
 			if hasWriter && c.ID.Source == svc.Me && writer.Kind.OfShare() {
@@ -155,7 +171,7 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 func (svc *Service) sourceAlarms(t inventory.Task) alarmPlace {
 	return alarmPlace{
 		subject: t.PoolName + ":" + t.ShareName, name: t.ShareName, place: svc.Name() + ":" + t.PoolName,
-		source: svc.Me, share: t.ShareName,
+		source: svc.Me, share: t.ShareName, pool: t.PoolName, holder: svc.Name(),
 		rollBack: shell.Command("sudo btrmesh rollback %s --before-alarm", t.PoolName+":"+t.ShareName), rollBackAll: rollBackAll,
 		acknowledgeAll: shell.Command("sudo btrmesh acknowledge --from %s", svc.Name()),
 		restore: func(snapshot string) string {

@@ -86,6 +86,9 @@ func (svc *Service) addSizes(ctx context.Context, o *observation, goals []placem
 	sizes := map[btrfs.UUID]measuredSize{}
 	for i, s := range o.Shares {
 		if !needed[s.UUID] {
+			if size, isKnown := known[s.UUID]; isKnown {
+				sizes[s.UUID] = size
+			}
 			continue
 		}
 		size, err := svc.measure(ctx, o.shares[s.UUID], known[s.UUID])
@@ -116,6 +119,13 @@ func usablePools(info wire.Info) []placement.Pool {
 		})
 	}
 	return usable
+}
+
+// KnownSize returns the size that a share had when it last needed a place for a copy, or 0. It reads no disk.
+func (svc *Service) KnownSize(share btrfs.UUID) int64 {
+	svc.mu.Lock()
+	defer svc.mu.Unlock()
+	return svc.sizes[share].bytes
 }
 
 // unpluggedPools returns the granted pools that cannot be opened. Their room is unknown.

@@ -1,0 +1,71 @@
+package web
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/web/internal/remedy"
+)
+
+// shownRemedy is a hint on a page: a link if the web UI can do it, and otherwise a command.
+type shownRemedy struct {
+	remedy.Remedy
+	URL string // empty without a link
+}
+
+// IsOutOfReach reports whether the link would lead to a web UI that this appliance knows no address of.
+func (r shownRemedy) IsOutOfReach() bool { return r.Label != "" && r.URL == "" }
+
+// webRoots returns the URL of the web UI of an appliance, ending in a slash, or "" if it is not known. The
+// empty name stands for this appliance.
+type webRoots func(appliance string) string
+
+func (s *Server) webRoot(appliance string) string {
+	if appliance == "" || appliance == s.API.Name() {
+		return s.Settings.BasePath + "/"
+	}
+	all, err := s.API.Appliances(context.Background(), control.AppliancesRequest{}) // asks no other appliance
+	if err != nil {
+		s.Log.Warn("cannot link to another appliance", "appliance", appliance, "err", err)
+	}
+	if i := slices.IndexFunc(all, func(a control.Appliance) bool { return a.Name == appliance }); i >= 0 {
+		return all[i].WebURL
+	}
+	return ""
+}
+
+// remedies translates hints. It omits those that only name a flag or lead to the local overview.
+func (roots webRoots) remedies(hints []string) (list []shownRemedy) {
+	for _, hint := range hints {
+		r := shownRemedy{Remedy: remedy.Of(hint)}
+		if strings.HasPrefix(hint, "--") || r.Label == remedy.Overview && r.On == "" {
+			continue
+		}
+		if r.Label != "" {
+			if root := roots(r.On); root != "" {
+				r.URL = root + strings.TrimPrefix(r.Path, "/")
+			}
+		}
+		if r.URL == "" || !slices.ContainsFunc(list, func(other shownRemedy) bool { return other.URL == r.URL }) {
+			list = append(list, r)
+		}
+	}
+	return withSubjects(list)
+}
+
+// withSubjects keeps the subjects only of the links that would otherwise look the same.
+func withSubjects(list []shownRemedy) []shownRemedy {
+	type look struct{ label, on string }
+	count := map[look]int{}
+	for _, r := range list {
+		count[look{r.Label, r.On}]++
+	}
+	for i, r := range list {
+		if count[look{r.Label, r.On}] == 1 {
+			list[i].Subject = ""
+		}
+	}
+	return list
+}

@@ -1,0 +1,148 @@
+// Package remedy turns hints into links to the forms of the web UI.
+//
+// The daemon states each remedy once, as a btrmesh command, and commands keep their syntax in every
+// release. Translating them gives the web UI the same remedies in the same order as the command line, also
+// for the errors that another appliance reports. A link only opens a form; it changes nothing.
+package remedy
+
+import (
+	"cmp"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/shell"
+)
+
+// Remedy is a hint in a form that a page can show.
+type Remedy struct {
+	Text    string // what the hint says apart from its command
+	Command string // empty if the hint has none
+	On      string // the appliance that the command is for; empty for this one
+
+	Label   string // of the link; empty if the web UI cannot do what Command does
+	Subject string // tells links with the same Label apart
+	Path    string // with its query, from the root of the web UI
+}
+
+// hintSyntax splits a hint into its introduction, the appliance and the command.
+var hintSyntax = regexp.MustCompile(`(?s)^(?:(.*?)(?:(?:^| )on (\S+))?: )??(sudo .*|btrmesh .*|timedatectl.*)$`)
+
+// Of translates one hint.
+func Of(hint string) Remedy {
+	match := hintSyntax.FindStringSubmatch(hint)
+	if match == nil {
+		return Remedy{Text: hint}
+	}
+	r := Remedy{Text: match[1], On: match[2], Command: match[3]}
+	words, comment, isSimple := shell.Split(strings.TrimPrefix(r.Command, "sudo "))
+	if !isSimple || len(words) == 0 || words[0] != "btrmesh" {
+		return r
+	}
+	c, to, found := find(words[1:])
+	if !found {
+		return r
+	}
+	r.Label = to.label
+	r.Path = to.path(c)
+	r.Subject = cmp.Or(c.lookUp("1"), c.lookUp("from"))
+	for _, verb := range []string{" run there", " run", " Run", ",", ":"} { // a link is not run
+		r.Text = strings.TrimSuffix(r.Text, verb)
+	}
+	r.Text = cmp.Or(r.Text, comment)
+	return r
+}
+
+// command is the arguments of a btrmesh command.
+type command struct {
+	operands []string
+	flags    map[string]string // a switch has an empty value
+}
+
+// switches are the flags of hints that take no value.
+var switches = strings.Fields("all before-alarm cancel check deep disabled dry-run failed full help late local-only lost " +
+	"overwrite release resume skip-damaged allow-missing test undo wait")
+
+// placeholders stand for values that the user chooses.
+var placeholders = strings.Fields("APPLIANCE CODE HOST NEW OLD POOL REPLICA")
+
+func parse(words []string) command {
+	c := command{flags: map[string]string{}}
+	for i := 0; i < len(words); i++ {
+		name, isFlag := strings.CutPrefix(words[i], "--")
+		switch {
+		case !isFlag:
+			c.operands = append(c.operands, value(words[i]))
+		case slices.Contains(switches, name) || i+1 == len(words):
+			c.flags[name] = ""
+		default:
+			i++
+			c.flags[name] = value(words[i])
+		}
+	}
+	return c
+}
+
+func value(word string) string {
+	if slices.Contains(placeholders, word) {
+		return ""
+	}
+	if strings.HasPrefix(word, "./-") { // see shell.Operand
+		return word[2:]
+	}
+	return word
+}
+
+// find returns the first route that matches a command.
+func find(words []string) (command, route, bool) {
+	for _, r := range routes {
+		name, flag, needsFlag := strings.Cut(r.command, " --")
+		verbs := strings.Fields(name)
+		if len(words) < len(verbs) || !slices.Equal(words[:len(verbs)], verbs) {
+			continue
+		}
+		c := parse(words[len(verbs):])
+		if _, hasFlag := c.flags[flag]; needsFlag && !hasFlag {
+			continue
+		}
+		if lacksOperand := strings.Contains(r.url, "{1}") && c.lookUp("1") == ""; r.label == "" || lacksOperand {
+			return command{}, route{}, false
+		}
+		return c, r, true
+	}
+	return command{}, route{}, false
+}
+
+// lookUp returns the value of a variable of a route.
+func (c command) lookUp(variable string) string {
+	switch variable {
+	case "*":
+		return strings.Join(c.operands, "\n")
+	case "1", "2":
+		if i := int(variable[0] - '1'); i < len(c.operands) {
+			return c.operands[i]
+		}
+		return ""
+	default:
+		return c.flags[variable]
+	}
+}
+
+var variableSyntax = regexp.MustCompile(`\{[^}]+\}`)
+
+// path returns the URL of the route for c. It omits empty parameters.
+func (r route) path(c command) string {
+	expand := func(text string, escape func(string) string) string {
+		return variableSyntax.ReplaceAllStringFunc(text, func(v string) string { return escape(c.lookUp(v[1 : len(v)-1])) })
+	}
+	path, query, _ := strings.Cut(r.url, "?")
+	path = expand(path, url.PathEscape)
+	params := slices.DeleteFunc(strings.Split(expand(query, url.QueryEscape), "&"), func(param string) bool {
+		return param == "" || strings.HasSuffix(param, "=")
+	})
+	if len(params) == 0 {
+		return path
+	}
+	return path + "?" + strings.Join(params, "&")
+}

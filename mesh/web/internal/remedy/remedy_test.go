@@ -1,0 +1,40 @@
+package remedy
+
+import "testing"
+
+func TestOf(t *testing.T) {
+	for hint, want := range map[string]Remedy{
+		"wait a minute": {Text: "wait a minute"},
+		"on nas-b: sudo btrmesh acknowledge --from nas-a": {
+			On: "nas-b", Label: Acknowledge, Subject: "nas-a", Path: "/?do=acknowledge-all&from=nas-a",
+		},
+		"to undo it: sudo btrmesh rollback 'my docs' ./-x --undo": {
+			Text: "to undo it", Label: "Undo rollback…", Subject: "my docs", Path: "/?do=rollback&state=undo&shares=my+docs%0A-x",
+		},
+		"next, on nas-b: sudo btrmesh failover --all --from nas-a": {
+			Text: "next", On: "nas-b", Label: "Fail over…", Subject: "nas-a", Path: "/?do=failover&from=nas-a",
+		},
+		"to undo it: on nas-a: sudo btrmesh task takeback t": {
+			Text: "to undo it", On: "nas-a", Label: "Take back…", Subject: "t", Path: "/?do=takeback&task=t",
+		},
+		"sudo btrmesh replica promote 'a/b?c@nas-a'  # if it is lost": {
+			Text: "if it is lost", Label: "Make the copy live…", Subject: "a/b?c@nas-a", Path: "/receive/a%2Fb%3Fc@nas-a?do=promote",
+		},
+		"sudo btrmesh task run 'x: on evil: sudo btrmesh sync&do=purge'": {
+			Label: "Copy now…", Subject: "x: on evil: sudo btrmesh sync&do=purge",
+			Path: "/?do=run&task=x%3A+on+evil%3A+sudo+btrmesh+sync%26do%3Dpurge",
+		},
+		"on nas-b: sudo btrmesh pool allow POOL nas-a":                 {On: "nas-b"},
+		"if it has failed: sudo btrfs scrub start /tank":               {Text: "if it has failed"},
+		"sudo btrmesh snapshot unpin a b && sudo btrmesh task run a b": {},
+	} {
+		got := Of(hint)
+		if (got.Command == "") != (got.Text == hint) {
+			t.Errorf("%s: the command is %q", hint, got.Command)
+		}
+		got.Command = ""
+		if got != want {
+			t.Errorf("%s:\n got %+v\nwant %+v", hint, got, want)
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package remedy
+
+// route leads from a command to the page that does the same.
+type route struct {
+	command string // its name, and optionally one flag that it must have
+	label   string // empty for a command that needs a terminal
+	// url may contain {1} and {2} for operands, {*} for all of them on separate lines, and {NAME} for the
+	// value of a flag.
+	url string
+}
+
+// Acknowledge is the label of the links that end an alarm.
+const Acknowledge = "This was me…"
+
+// Overview is the label of the link to an appliance's first page.
+const Overview = "Open the overview"
+
+// routes is searched in order.
+var routes = []route{
+	{"status", Overview, "/"},
+	{"sync", "Sync now…", "/?do=sync"},
+	{"service on", "Turn replication on…", "/?do=service&on=yes"},
+	{"space", "See what uses the space", "/space"},
+	{"doctor", "Run the checks", "/doctor"},
+	{"ping", "Check the connection", "/doctor"},
+	{"history", "See the history", "/activity"},
+	{"notice list", "See dismissed notices", "/doctor"},
+	{"version", "See the appliances", "/appliances"},
+	{"share list", "See the shares", "/shares"},
+	{"protect --to", "Protect shares…", "/policies?do=add-policy"},
+	{"protect", "Protect…", "/?do=protect&share={*}"},
+
+	{"acknowledge", Acknowledge, "/?do=acknowledge-all&from={from}"},
+	{"rollback --before-alarm", "Roll back…", "/?do=rollback&state=alarm&shares={*}"},
+	{"rollback --undo", "Undo rollback…", "/?do=rollback&state=undo&shares={*}"},
+	{"rollback --resume", "Finish the rollback…", "/?do=rollback&state=resume&shares={*}"},
+	{"rollback --to", "Roll back to it…", "/?do=rollback&state=time&to={to}&shares={*}"},
+	{"handover", "Hand over…", "/?do=handover-shares&to={to}&shares={*}"},
+	{"failover", "Fail over…", "/?do=failover&from={from}&shares={*}"},
+	{"failback", "Fail back…", "/?do=failback&from={from}&shares={*}"},
+	{"recover", "Recover…", "/?do=recover"},
+
+	{"alert add", "Set up alerts", "/alerts"},
+	{"alert test", "Send a test alert…", "/alerts?do=test-alert"},
+	{"alert", "See the alerts", "/alerts"},
+	{"web", "Open Access", "/access"},
+
+	{"appliance keep", "Keep the appliance…", "/appliances?do=keep&appliance={1}"},
+	{"appliance remove", "Remove the appliance…", "/appliances?do=remove&appliance={1}"},
+	{"appliance replace", "Replace the lost appliance…", "/appliances?do=replace"},
+	{"appliance trust", "Trust it…", "/?do=trust&appliance={1}"},
+	{"appliance drain --undo", "Stop draining…", "/?do=drain&undo=yes&appliance={1}"},
+	{"appliance list", "See the appliances", "/appliances"},
+	{"appliance show", "See the appliances", "/appliances"},
+	{"appliance lanes", "", ""},
+	{"appliance rename", "", ""},
+	{"pair invite", "Invite…", "/appliances?do=invite"},
+	{"pair join", "Join…", "/appliances?do=join"},
+	{"pair", "See the appliances", "/appliances"},
+
+	{"pool allow", "Give access…", "/pools?do=allow&pool={1}&appliance={2}&quota={quota}"},
+	{"pool adopt", "Use this disk…", "/?do=adopt&pool={1}"},
+	{"pool list", "See the places", "/places"},
+
+	{"policy add", "Add a policy…", "/policies?do=add-policy"},
+	{"policy edit --help", "See the policies", "/policies"},
+	{"policy edit", "Change the policy…", "/policies/{1}?do=edit-policy&copies={copies}"},
+	{"policy enable", "Enable the policy…", "/?do=switch-policy&on=yes&policy={1}"},
+	{"policy show", "See the policy", "/policies/{1}"},
+	{"policy list", "See the policies", "/policies"},
+
+	{"task add --local-only", "Keep local snapshots…", "/send?do=add-local&share={1}"},
+	{"task add", "Add a copy…", "/tasks/new?share={1}&to={to}&pool={pool}&every={every}"},
+	{"task archive", "Archive the task…", "/?do=archive&task={1}"},
+	{"task cancel", "Cancel the run…", "/?do=cancel&task={1}"},
+	{"task conflicts", "See the conflicting files", "/tasks/{1}/conflicts"},
+	{"task disable --release", "Disable and delete local snapshots…", "/?do=release&task={1}"},
+	{"task disable", "Disable the task…", "/?do=disable&task={1}"},
+	{"task edit --help", "See the tasks", "/send"},
+	{"task edit", "Change the settings…", "/tasks/{1}?do=edit"},
+	{"task enable", "Enable the task…", "/?do=enable&task={1}"},
+	{"task handover", "Hand over…", "/?do=handover&task={1}"},
+	{"task history", "See the history", "/tasks/{1}"},
+	{"task list", "See the tasks", "/send"},
+	{"task restore", "Restore as a new share…", "/?do=restore-task&task={1}&snapshot={snapshot}&as={as}"},
+	{"task run --full", "Copy everything again…", "/?do=run-full&task={1}"},
+	{"task run", "Copy now…", "/?do=run&task={1}"},
+	{"task show", "See the task", "/tasks/{1}"},
+	{"task takeback", "Take back…", "/?do=takeback&task={1}"},
+
+	{"receive list", "See the copies here", "/receive"},
+	{"replica acknowledge", Acknowledge, "/?do=acknowledge&replica={1}&alarm={2}"},
+	{"replica delete", "Delete the copy…", "/receive/{1}?do=delete-replica"},
+	{"replica guard", "Change the guard…", "/?do=guard&replica={1}&guard={2}"},
+	{"replica list --from-disk", "", ""},
+	{"replica list", "See the copies here", "/receive"},
+	{"replica promote", "Make the copy live…", "/receive/{1}?do=promote"},
+	{"replica repair", "Repair…", "/?do=repair&replica={1}"},
+	{"replica restore --test", "Choose a copy to test", "/receive"},
+	{"replica restore", "Restore as a new share…", "/receive/{1}?do=restore&snapshot={snapshot}&as={as}"},
+	{"replica reverse", "Send it back…", "/receive/{1}?do=reverse&every={every}"},
+	{"replica snapshots", "See the restore points", "/snapshots?share={1}"},
+	{"replica verify --cancel", "", ""},
+	{"replica verify", "Verify…", "/?do=compare&replica={1}"},
+
+	{"snapshot acknowledge", Acknowledge, "/?do=acknowledge-snapshot&share={1}&snapshot={2}"},
+	{"snapshot delete --before", "Delete old restore points…", "/?do=delete-older&share={1}&before={before}"},
+	{"snapshot delete", "Delete the restore point…", "/?do=delete-snapshot&share={1}&snapshot={2}"},
+	{"snapshot list", "See the restore points", "/snapshots?share={1}"},
+	{"snapshot pin", "Pin…", "/?do=pin&share={1}&snapshot={2}"},
+	{"snapshot unpin", "Unpin…", "/?do=unpin&share={1}&snapshot={2}"},
+}

@@ -1,0 +1,201 @@
+package web
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+)
+
+// movePlan describes the plan or the result of a rollback, handover, failover or failback.
+type movePlan struct {
+	locale
+	control.ShareOperation
+	self string
+}
+
+// changed returns the shares that the operation changes.
+func (p movePlan) changed() []control.ShareChange {
+	return seq.Filter(p.Shares, func(c control.ShareChange) bool { return c.Error == nil && !c.Unchanged })
+}
+
+// address returns the name by which a request selects a share.
+func (p movePlan) address(c control.ShareChange) string {
+	isLocal := p.Kind == control.KindRollback || p.Kind == control.KindHandover
+	if isLocal && c.Pool != "" {
+		return c.Pool + ":" + c.Share
+	}
+	return c.Share
+}
+
+func (p movePlan) consequences(selection shareSelection) *consequences {
+	result := consequences{Cautions: p.cautions()}
+	var planned []shareChoice
+	for _, c := range p.Shares {
+		address := p.address(c)
+		planned = append(planned, shareChoice{Value: address, Label: address, Checked: true, Note: p.note(c), Failed: c.Error != nil})
+		result.identity = append(result.identity, fmt.Sprintf("%q %s %t", address, p.stateIdentity(c), c.Error == nil))
+	}
+	slices.Sort(result.identity)
+	result.identity = append(result.identity, fmt.Sprint(len(result.Cautions)))
+	result.Shares = selection.choices(planned)
+	if len(p.changed()) > 0 {
+		result.Changes = p.changes()
+		result.Kept = p.kept()
+		result.Undo = p.undo()
+	}
+	return &result
+}
+
+// stateIdentity names the state that the user agrees to. The other operations take the latest one.
+func (p movePlan) stateIdentity(c control.ShareChange) string {
+	if p.Kind == control.KindRollback {
+		return c.Snapshot
+	}
+	return ""
+}
+
+func (p movePlan) cautions() []string {
+	list := slices.Clone(p.Warnings)
+	for _, c := range p.Shares {
+		list = append(list, c.Warnings...)
+	}
+	return list
+}
+
+// note describes the change of one share.
+func (p movePlan) note(c control.ShareChange) string {
+	switch {
+	case c.Error != nil:
+		return sentence(c.Error.Msg)
+	case c.Unchanged:
+		return "Needs no change"
+	}
+	var parts []string
+	if !c.TakenAt.IsZero() {
+		parts = append(parts, "as of "+p.When(c.TakenAt))
+	}
+	if f := c.Files; f != nil {
+		parts = append(parts, p.Count(f.Restored+f.Replaced+f.Removed, "file")+" changed")
+	}
+	if c.Nested > 0 {
+		parts = append(parts, "with "+p.Count(c.Nested, "nested subvolume"))
+	}
+	return capital(strings.Join(parts, ", "))
+}
+
+func (p movePlan) changes() []string {
+	switch p.Kind {
+	case control.KindHandover:
+		return []string{
+			"The shares become read-only on " + p.self + ", and their last changes go to " + p.Peer + ".",
+			"Nobody can write to them until you take them over on " + p.Peer + ".",
+		}
+	case control.KindRollback:
+		return append(p.fileChanges(), "Every edit since that time is undone too. Close any files that are open in these shares.")
+	}
+	list := append([]string{"The shares become live on " + p.self + ". Point their clients there afterwards."}, p.fileChanges()...)
+	var targets []string
+	for _, c := range p.changed() {
+		targets = append(targets, c.Targets...)
+	}
+	if slices.Sort(targets); len(targets) > 0 {
+		list = append(list, "From then on they are copied to "+strings.Join(slices.Compact(targets), " and ")+".")
+	}
+	return list
+}
+
+// fileChanges sums up the changes in place.
+func (p movePlan) fileChanges() (list []string) {
+	var sum control.FileChanges
+	isCounted := false
+	for _, c := range p.changed() {
+		switch {
+		case c.Files != nil:
+			isCounted = true
+			sum.Restored += c.Files.Restored
+			sum.Replaced += c.Files.Replaced
+			sum.Removed += c.Files.Removed
+		case p.Kind != control.KindRollback:
+		case !c.InPlace:
+			list = append(list, c.Share+" is created again.")
+		case c.FetchedFrom != "":
+			list = append(list, c.Share+" is first fetched from "+c.FetchedFrom+", so its files are not counted here.")
+		}
+	}
+	if !isCounted {
+		return list
+	}
+	return append([]string{fmt.Sprintf("Files: %s brought back, %s replaced and %s removed.",
+		p.Number(sum.Restored), p.Number(sum.Replaced), p.Number(sum.Removed))}, list...)
+}
+
+// savedUntil returns when the first pin of a previous state ends, and whether there is such a pin.
+func (p movePlan) savedUntil() (until time.Time, isSaved bool) {
+	for _, c := range p.changed() {
+		isSaved = isSaved || c.InPlace
+		if c.InPlace && !c.SavedUntil.IsZero() && (until.IsZero() || c.SavedUntil.Before(until)) {
+			until = c.SavedUntil
+		}
+	}
+	return until, isSaved
+}
+
+// pin says how long the state before the operation is kept. It is empty if nothing is replaced.
+func (p movePlan) pin() string {
+	switch until, isSaved := p.savedUntil(); {
+	case !isSaved:
+		return ""
+	case until.IsZero():
+		return "pinned until you unpin it"
+	default:
+		return "pinned until " + p.Date(until)
+	}
+}
+
+func (p movePlan) kept() (list []string) {
+	if pin := p.pin(); pin != "" {
+		list = append(list, "The shares as they are now on "+p.self+", in a restore point that is "+pin+". You can get single files from it.")
+	}
+	if p.Kind == control.KindFailover || p.Kind == control.KindFailback {
+		list = append(list, "Whatever is on "+p.Peer+".")
+	}
+	if p.Kind == control.KindHandover {
+		return append(list, "All files and restore points.")
+	}
+	return append(list, "All other restore points.")
+}
+
+func (p movePlan) undo() string {
+	switch p.Kind {
+	case control.KindHandover:
+		return "Choose Take back on the overview, as long as " + p.Peer + " has not taken the shares over."
+	case control.KindFailover:
+		return "Hand the shares over to " + p.Peer + " once it works, and fail back there."
+	case control.KindFailback:
+		return "Hand the shares over to " + p.Peer + " again, and fail over there."
+	}
+	if p.pin() == "" {
+		return "Nothing is overwritten. Delete the share if you do not want it."
+	}
+	return "Choose Undo rollback on the page of a share, as long as that restore point is kept."
+}
+
+// outcome describes the result, apart from its notice.
+func (p movePlan) outcome() outcome {
+	result := outcome{Hints: slices.Concat(p.cautions(), p.Next)}
+	for _, c := range p.Shares {
+		what := p.note(c)
+		if p.Kind != control.KindRollback && p.Kind != control.KindHandover && c.Error == nil && c.Path != "" {
+			what += ". It is live at " + c.Path
+		}
+		result.Details = append(result.Details, c.Share+": "+strings.TrimPrefix(strings.TrimSuffix(what, ".")+".", ". "))
+	}
+	if pin := p.pin(); pin != "" {
+		result.Details = append(result.Details, "The previous state is a restore point that is "+pin+".")
+	}
+	return result
+}

@@ -1,0 +1,117 @@
+package web
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+)
+
+// overview is the data of the first page.
+type overview struct {
+	IsNew    bool // nothing is copied to or from this appliance
+	Verdict  verdict
+	CanSync  bool
+	Progress *overallProgress
+	Causes   folded[causeCard]
+	Shares   shareTable
+}
+
+// verdict is the first line of the overview.
+type verdict struct {
+	Tone           tone
+	Title, Summary string
+}
+
+// Icon returns the name of the verdict's icon.
+func (v verdict) Icon() string {
+	if v.Tone == good {
+		return "shield"
+	}
+	return v.Tone.Icon()
+}
+
+func (s *Server) overview(r *http.Request) (any, error) {
+	st, err := s.API.Status(r.Context(), control.StatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	return s.locale().overviewOf(st), nil
+}
+
+func (l locale) overviewOf(st control.Status) overview {
+	o := overview{
+		IsNew:    len(st.Send) == 0 && len(st.Receive) == 0 && len(st.Protection) == 0,
+		Verdict:  l.verdictOf(st),
+		CanSync:  slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled }),
+		Progress: l.progressOf(st),
+		Shares:   l.shareTableOf(st),
+	}
+	var cards []causeCard
+	for _, c := range st.Causes {
+		isPartOfSetUp := o.IsNew && c.Code == codeNoChannel
+		if !c.Expected && !isPartOfSetUp { // the verdict describes first copies
+			cards = append(cards, l.causeCardOf(c, st.Node.Appliance))
+		}
+	}
+	o.Causes = fold(cards)
+	return o
+}
+
+// levelTones colours the levels of verdicts, causes and shares.
+var levelTones = map[string]tone{"": good, control.Note: idle, control.Degraded: warn, control.Critical: bad}
+
+func (l locale) verdictOf(st control.Status) verdict {
+	problems := seq.Filter(st.Causes, func(c control.Cause) bool { return c.Level != control.Note })
+	isUnexpected := func(c control.Cause) bool { return !c.Expected }
+	if st.Verdict.Level != "" && len(problems) > 0 && !slices.ContainsFunc(problems, isUnexpected) {
+		return verdict{
+			Tone: busy, Title: "Making the first copies",
+			Summary: "A share is safe once its first copy is complete. Later copies send only the changes.",
+		}
+	}
+	v := verdict{Tone: levelTones[st.Verdict.Level], Title: headline(st.Verdict.Text)}
+	if st.Verdict.Level == "" {
+		v.Title = capital(v.Title)
+		v.Summary = l.safeSummary(st)
+	} else if title, names, hasNames := strings.Cut(v.Title, ": "); hasNames {
+		v.Title = title
+		v.Summary = "This concerns " + names + "."
+	}
+	if slices.ContainsFunc(problems, func(c control.Cause) bool { return c.Urgent }) {
+		v.Tone = bad
+	}
+	return v
+}
+
+// safeSummary says how many copies the shares have, when the next one is due, and what is left out.
+func (l locale) safeSummary(st control.Status) string {
+	var sentences []string
+	if len(st.Protection) > 0 {
+		fewest := slices.MinFunc(st.Protection, func(a, b control.Protection) int { return int(a.IntactCopies - b.IntactCopies) })
+		sentences = append(sentences, "Each has at least "+l.copiesText(fewest.IntactCopies)+" on another disk.")
+	}
+	var next time.Time
+	for _, t := range st.Send {
+		if t.Enabled && !t.LocalOnly && t.NextAt.After(l.Now) && (next.IsZero() || t.NextAt.Before(next)) {
+			next = t.NextAt
+		}
+	}
+	if !next.IsZero() {
+		sentences = append(sentences, "The next copy starts "+l.When(next)+".")
+	}
+	if n := len(unprotectedShares(st)); n > 0 {
+		sentences = append(sentences, "Not protected: "+l.Count(int64(n), "other share")+".")
+	}
+	return strings.Join(sentences, " ")
+}
+
+func (l locale) copiesText(n int64) string {
+	if n == 1 {
+		return "1 copy"
+	}
+	return l.Number(n) + " copies"
+}

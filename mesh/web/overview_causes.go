@@ -1,0 +1,129 @@
+package web
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+)
+
+const codeNoChannel = "alert.no_channel"
+
+// Limits of a card.
+const (
+	maxEvidence = 5
+	maxFindings = 10
+)
+
+// causeCard is one cause with its remedies.
+type causeCard struct {
+	control.Cause
+	Tone       tone
+	Title      string
+	Advice     string
+	Findings   []control.Condition // if there are several
+	MassChange *massChange         // nil for other causes
+}
+
+// massChange is the evidence of a mass change.
+type massChange struct {
+	Worst      []lostFiles
+	More       int    // shares that Worst omits
+	Safe       string // what the owner still has
+	ChangesURL string // empty if no snapshot is in reach
+}
+
+// lostFiles is the extent of a mass change in one share.
+type lostFiles struct {
+	control.Alarm
+	Percent int64
+	URL     string // of the share's page; may be empty
+}
+
+func (l locale) causeCardOf(c control.Cause, self string) causeCard {
+	card := causeCard{Cause: c, Tone: levelTones[c.Level], Title: headline(c.Text)}
+	if len(c.Warnings) > 1 {
+		card.Findings = c.Warnings[:min(len(c.Warnings), maxFindings)]
+	}
+	switch {
+	case !c.SnoozedUntil.IsZero():
+		card.Advice = "Its alert is snoozed until " + l.When(c.SnoozedUntil) + "."
+	case c.CanWait && c.Level != control.Note:
+		card.Advice = "This is not urgent, but check it if it persists."
+	}
+	if len(c.Alarms) > 0 {
+		l.describeMassChange(&card, self)
+	}
+	return card
+}
+
+func (l locale) describeMassChange(card *causeCard, self string) {
+	pending := seq.Filter(card.Alarms, func(a control.Alarm) bool { return !a.Reversed })
+	source := card.Alarms[0].Source
+	if len(pending) == 0 {
+		card.Title = "The mass change on " + source + " was rolled back"
+		card.Advice = "Check the shares, then end the warning on each appliance that raised it. No appliance can end another's warning."
+		return
+	}
+	shares := worstPerShare(pending, self)
+	first := slices.MinFunc(pending, func(a, b control.Alarm) int { return a.TakenAt.Compare(b.TakenAt) })
+	which := l.Count(int64(len(shares)), "share")
+	if len(shares) == 1 {
+		which = shares[0].Share
+	}
+	if source != self {
+		which += " on " + source
+	}
+	card.Tone = bad
+	card.Title = "Many files in " + which + " were rewritten or deleted"
+	card.Advice = "If you did not do this, it may be ransomware: disconnect the computers that use these shares."
+	var holders []string
+	for _, a := range pending {
+		holders = append(holders, a.Holder)
+	}
+	slices.Sort(holders)
+	card.MassChange = &massChange{
+		Worst: shares[:min(len(shares), maxEvidence)], More: max(0, len(shares)-maxEvidence),
+		Safe: "The restore points from before the change are pinned on " + strings.Join(slices.Compact(holders), " and ") +
+			". The earliest is from " + l.When(first.TakenAt) + ".",
+	}
+	if address := alarmAddress(shares[0].Alarm, self); address != "" {
+		card.MassChange.ChangesURL = link("/files/changes", "share", address, "from", shares[0].Snapshot)
+	}
+}
+
+// worstPerShare returns the largest alarm of each share, largest first.
+func worstPerShare(alarms []control.Alarm, self string) (list []lostFiles) {
+	alarms = slices.Clone(alarms)
+	slices.SortStableFunc(alarms, func(a, b control.Alarm) int {
+		return cmp.Or(cmp.Compare(b.Lost, a.Lost), cmp.Compare(a.Share, b.Share))
+	})
+	type shareID struct{ pool, name string }
+	listed := map[shareID]bool{}
+	for _, a := range alarms {
+		if listed[shareID{a.Pool, a.Share}] {
+			continue
+		}
+		listed[shareID{a.Pool, a.Share}] = true
+		one := lostFiles{Alarm: a, Percent: min(100, 100*a.Lost/max(1, a.Files))}
+		if address := alarmAddress(a, self); address != "" {
+			one.URL = shareURL(address)
+		}
+		list = append(list, one)
+	}
+	return list
+}
+
+// alarmAddress returns the local share or replica that an alarm is about, or "".
+func alarmAddress(a control.Alarm, self string) string {
+	switch {
+	case a.Source == self && a.Pool != "":
+		return a.Pool + ":" + a.Share
+	case a.Holder == self:
+		return a.Replica
+	default:
+		return ""
+	}
+}

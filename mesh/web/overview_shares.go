@@ -1,0 +1,311 @@
+package web
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/state/task"
+)
+
+// Limits of the overview's table.
+const (
+	maxOverviewRows  = 12 // above this, safe shares are summed up
+	maxProblemRows   = 10
+	maxPlaceColumns  = 5
+	maxGroupRows     = 10
+	reachSpan        = 365 * day // the width of the "Restore back to" bar
+	minReachPercent  = 2
+	unprotectedGroup = "Not protected"
+)
+
+// shareTable is the table of shares by place.
+type shareTable struct {
+	Columns []placeColumn // empty if they would not fit
+	Rows    []overviewRow
+	Groups  []shareGroup // the shares that Rows omits
+	Omitted int          // shares in neither
+}
+
+// placeColumn is a pool that holds copies.
+type placeColumn struct{ Appliance, Pool string }
+
+// overviewRow is a share or a nested subvolume.
+type overviewRow struct {
+	Name       string
+	Outer      string // the row above that it is nested in, with a slash; may be empty
+	URL        string // empty if this appliance has neither the share nor a copy
+	Source     string // empty for a local share
+	Problem    string // empty if it is safe
+	Tone       tone
+	ProtectURL string // only if it is not protected
+	Cells      []copyCell
+	Oldest     time.Time // zero if not known
+	ReachFrom  int       // where Oldest lies in the last year, in percent
+}
+
+// copyCell is the state of a share in one place.
+type copyCell struct {
+	placeColumn
+	Tone tone
+	Text string
+}
+
+// At returns the cell of a column, or nil.
+func (r overviewRow) At(column placeColumn) *copyCell {
+	if i := slices.IndexFunc(r.Cells, func(c copyCell) bool { return c.placeColumn == column }); i >= 0 {
+		return &r.Cells[i]
+	}
+	return nil
+}
+
+// Exceptions returns the cells that are not current.
+func (r overviewRow) Exceptions() []copyCell {
+	return seq.Filter(r.Cells, func(c copyCell) bool { return c.Tone != good })
+}
+
+// Current counts the cells that are current.
+func (r overviewRow) Current() int { return len(r.Cells) - len(r.Exceptions()) }
+
+// shareGroup sums up the shares of one policy or source.
+type shareGroup struct {
+	Name, URL string
+	Shares    int64
+	NotSafe   int64
+	Tone      tone
+}
+
+// overviewShare is a share with its tasks. Its State is empty if it is not protected.
+type overviewShare struct {
+	control.Protection
+	tasks []control.Task
+}
+
+func (l locale) shareTableOf(st control.Status) (table shareTable) {
+	shares := overviewShares(st)
+	shown := shares
+	if len(shares) > maxOverviewRows {
+		var rest []overviewShare
+		shown, rest = worstShares(shares)
+		table.Groups = groupShares(rest, st.Node.Appliance)
+		for _, g := range table.Groups[min(len(table.Groups), maxGroupRows):] {
+			table.Omitted += int(g.Shares)
+		}
+		table.Groups = table.Groups[:min(len(table.Groups), maxGroupRows)]
+	}
+	for i, share := range shown {
+		row := l.overviewRowOf(share, st.Node.Appliance)
+		row.Outer = outerRow(shown[:i], share)
+		row.Name = strings.TrimPrefix(share.Share, row.Outer)
+		table.Rows = append(table.Rows, row)
+		for _, c := range row.Cells {
+			table.Columns = append(table.Columns, c.placeColumn)
+		}
+	}
+	slices.SortFunc(table.Columns, func(a, b placeColumn) int {
+		return cmp.Or(cmp.Compare(a.Appliance, b.Appliance), cmp.Compare(a.Pool, b.Pool))
+	})
+	if table.Columns = slices.Compact(table.Columns); len(table.Columns) > maxPlaceColumns {
+		table.Columns = nil
+	}
+	return table
+}
+
+// unprotectedShares lists the local shares that are meant to have no copy.
+func unprotectedShares(st control.Status) (list []control.Protection) {
+	isListed := map[string]bool{}
+	for _, p := range st.Protection {
+		isListed[p.Pool+":"+p.Share] = isListed[p.Pool+":"+p.Share] || p.Appliance == st.Node.Appliance
+	}
+	for _, t := range st.Send { // a cause describes a share that has moved
+		isListed[t.Pool+":"+t.Share] = isListed[t.Pool+":"+t.Share] || hasMoved(t)
+	}
+	for _, address := range st.Verdict.WithoutTask {
+		if pool, name, _ := strings.Cut(address, ":"); !isListed[address] {
+			list = append(list, control.Protection{Appliance: st.Node.Appliance, Pool: pool, Share: name})
+		}
+	}
+	return list
+}
+
+// overviewShares lists the local shares and then those of other appliances, each before its nested subvolumes.
+func overviewShares(st control.Status) (list []overviewShare) {
+	type shareID struct{ appliance, pool, name string }
+	tasks := map[shareID][]control.Task{}
+	all := slices.Clone(st.MeshTasks)
+	for _, t := range st.Send {
+		all = append(all, control.MeshTask{Appliance: st.Node.Appliance, Task: t})
+	}
+	for _, t := range all {
+		if id := (shareID{t.Appliance, t.Pool, t.Share}); t.Enabled && !t.LocalOnly {
+			tasks[id] = append(tasks[id], t.Task)
+		}
+	}
+	for _, p := range slices.Concat(st.Protection, unprotectedShares(st)) {
+		list = append(list, overviewShare{p, tasks[shareID{p.Appliance, p.Pool, p.Share}]})
+	}
+	order := func(s overviewShare) string {
+		source := s.Appliance
+		if source == st.Node.Appliance {
+			source = ""
+		}
+		return source + "\x00" + s.Pool + "\x00" + strings.ReplaceAll(s.Share, "/", "\x00")
+	}
+	slices.SortStableFunc(list, func(a, b overviewShare) int { return cmp.Compare(order(a), order(b)) })
+	return list
+}
+
+// worstShares splits off the shares with the worst problems. Both results keep their order.
+func worstShares(all []overviewShare) (worst, rest []overviewShare) {
+	chosen := map[int]bool{}
+	for _, level := range []string{control.Critical, control.Degraded} {
+		for i, s := range all {
+			if s.Level == level && len(chosen) < maxProblemRows {
+				chosen[i] = true
+			}
+		}
+	}
+	for i, s := range all {
+		if chosen[i] {
+			worst = append(worst, s)
+		} else {
+			rest = append(rest, s)
+		}
+	}
+	return worst, rest
+}
+
+// groupShares sums up shares by policy or source, those with problems first.
+func groupShares(shares []overviewShare, self string) []shareGroup {
+	groups := map[string]shareGroup{}
+	for _, s := range shares {
+		g := shareGroup{Name: "Without a policy", URL: "/shares", Tone: good}
+		switch {
+		case s.Appliance != self:
+			g.Name = "From " + s.Appliance
+		case s.State == "":
+			g.Name = unprotectedGroup
+			g.Tone = idle
+		case len(s.tasks) > 0 && s.tasks[0].Policy != "":
+			g.Name = "Policy " + s.tasks[0].Policy
+			g.URL = policyURL(s.tasks[0].Policy)
+		}
+		g = cmp.Or(groups[g.Name], g)
+		g.Shares++
+		if s.Level != "" {
+			g.NotSafe++
+			g.Tone = warn
+		}
+		groups[g.Name] = g
+	}
+	return slices.SortedFunc(maps.Values(groups), func(a, b shareGroup) int {
+		return cmp.Or(cmp.Compare(min(1, b.NotSafe), min(1, a.NotSafe)), cmp.Compare(a.Name, b.Name))
+	})
+}
+
+// outerRow returns the name of the outermost share among above that s is nested in, with a slash, or "".
+func outerRow(above []overviewShare, s overviewShare) string {
+	for _, outer := range above {
+		if outer.Appliance == s.Appliance && outer.Pool == s.Pool && strings.HasPrefix(s.Share, outer.Share+"/") {
+			return outer.Share + "/"
+		}
+	}
+	return ""
+}
+
+func (l locale) overviewRowOf(s overviewShare, self string) overviewRow {
+	row := overviewRow{Tone: levelTones[s.Level]}
+	if s.Appliance == self {
+		row.URL = shareURL(s.Pool + ":" + s.Share)
+	} else {
+		row.Source = s.Appliance
+	}
+	if s.State == "" {
+		row.ProtectURL = link("/", "do", "protect", "share", s.Pool+":"+s.Share)
+	}
+	if s.Level != "" {
+		row.Problem, row.Tone = problemOf(s.Protection)
+	}
+	for _, c := range s.Copies {
+		row.Cells = append(row.Cells, l.copyCellOf(c))
+		if row.URL == "" && c.Appliance == self {
+			row.URL = shareURL(c.Replica)
+		}
+		if !c.OldestAt.IsZero() && (row.Oldest.IsZero() || c.OldestAt.Before(row.Oldest)) {
+			row.Oldest = c.OldestAt
+		}
+	}
+	for _, t := range s.tasks {
+		if column := (placeColumn{t.Target, t.TargetPool}); row.At(column) == nil {
+			row.Cells = append(row.Cells, l.missingCopyCell(column, t))
+		}
+	}
+	row.ReachFrom = 100 - max(minReachPercent, int(100*min(1, float64(l.Now.Sub(row.Oldest))/float64(reachSpan))))
+	return row
+}
+
+// problemWords names the states of shares whose codes are not plain words.
+var problemWords = map[string]string{
+	"pending": "First copy", "incomplete": "Partly copied", "displaced": "Replaced", "diverged": "Changed after failover",
+	"split": "Live in two places", "source_offline": "Pool unavailable", "source_damaged": "Damaged files",
+	"orphaned": "Appliance lost", "restoring": "Partly restored", "offline": "Copy offline",
+}
+
+// problemOf returns the badge of a share that is not safe.
+func problemOf(p control.Protection) (word string, t tone) {
+	word = cmp.Or(problemWords[p.State], capital(strings.ReplaceAll(p.State, "_", " ")))
+	if p.State == "pending" && p.Level != control.Critical {
+		return word, busy
+	}
+	return word, levelTones[p.Level]
+}
+
+func (l locale) copyCellOf(c control.Copy) copyCell {
+	cell := copyCell{placeColumn: placeColumn{c.Appliance, c.Pool}, Tone: warn}
+	age := "age unknown"
+	if c.AgeSeconds != nil {
+		age = l.Ago(l.Now.Add(-control.Seconds(*c.AgeSeconds)))
+	}
+	switch {
+	case c.State == string(control.StatePromoted):
+		cell.Tone = idle
+		cell.Text = "Live there"
+	case c.State == control.CopyIncomplete:
+		cell.Text = "Incomplete"
+	case c.State != control.CopyIntact:
+		cell.Tone = bad
+		cell.Text = capital(c.State)
+	case c.Late:
+		cell.Text = "Late, " + age
+	case c.Away:
+		cell.Tone = idle
+		cell.Text = "Away, " + age
+	case c.Offline:
+		cell.Text = "Offline, " + age
+	default:
+		cell.Tone = good
+		cell.Text = age
+	}
+	return cell
+}
+
+// missingCopyCell describes a task that has no copy in its place.
+func (l locale) missingCopyCell(column placeColumn, t control.Task) copyCell {
+	switch {
+	case t.Progress != nil:
+		if done, isKnown := t.Progress.Fraction(); isKnown {
+			return copyCell{column, busy, "Copying, " + l.Number(int64(100*done)) + "%"}
+		}
+		return copyCell{column, busy, "Copying"}
+	case t.State == control.StateFailed || t.State == control.StateRefused:
+		return copyCell{column, bad, capital(string(t.State))}
+	default:
+		return copyCell{column, idle, "No copy yet"}
+	}
+}
+
+func hasMoved(t control.Task) bool { return t.Phase == task.Retired || t.Phase.InHandover() }

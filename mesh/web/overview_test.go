@@ -1,0 +1,76 @@
+package web
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/mesh/control"
+)
+
+func renderOverview(t *testing.T, st control.Status) string {
+	t.Helper()
+	st.Node.Appliance = "nas-a"
+	l := locale{Now: time.Date(2026, 12, 17, 15, 0, 0, 0, time.UTC)}
+	return render(t, "status", page{locale: l, Data: l.overviewOf(st)})
+}
+
+// statusOf returns the status of shares that each have a current copy in some places.
+func statusOf(shares, places int) (st control.Status) {
+	for i := range shares {
+		name := fmt.Sprintf("share-%03d", i)
+		p := control.Protection{Appliance: "nas-a", Pool: "tank", Share: name, State: "safe"}
+		for place := range places {
+			p.Copies = append(p.Copies, control.Copy{Appliance: fmt.Sprint("nas-", place), State: control.CopyIntact, AgeSeconds: new(300.0)})
+		}
+		st.Protection = append(st.Protection, p)
+		st.Send = append(st.Send, control.Task{Pool: "tank", Share: name, Target: "nas-0", Enabled: true, Policy: "everything"})
+	}
+	return st
+}
+
+func TestOverview_SumsUpManyShares(t *testing.T) {
+	for _, places := range []int{2, 30} {
+		st := statusOf(500, places)
+		for i := 480; i < 500; i++ {
+			st.Protection[i].State = "late"
+			st.Protection[i].Level = control.Degraded
+			st.Protection[i].Copies[1].Late = true
+		}
+		st.Protection[499].Level = control.Critical
+		got := renderOverview(t, st)
+		wantInOrder(t, got, "share-480", "Late, 5 min ago", "share-499", "Policy everything", "490 shares, 10 not safe")
+		if len(got) > 30<<10 {
+			t.Errorf("%d places: the page has %d bytes", places, len(got))
+		}
+	}
+}
+
+func TestOverview_FirstCopyIsNoWarning(t *testing.T) {
+	st := statusOf(1, 0)
+	st.Verdict = control.Verdict{Level: control.Degraded, Text: "1 of 1 replicated share without an up-to-date copy: share-000"}
+	st.Causes = []control.Cause{{Level: control.Degraded, Expected: true, Text: "first copies are in progress."}}
+	st.Progress = &control.Progress{FirstCopy: true, Running: 1, Waiting: 2, DoneBytes: 1e12, TotalBytes: 4e12, BytesPerSecond: 1e8}
+	got := renderOverview(t, st)
+	wantInOrder(t, got, `class="verdict busy"`, "Making the first copies", "About 8 h left", "25%", "1 TB of 4 TB", "today at 23:20")
+	if strings.Contains(got, `class="card cause`) {
+		t.Error("the first copy has a card")
+	}
+
+	st.Causes = append(st.Causes, control.Cause{Level: control.Degraded, Text: "nas-b is offline."})
+	wantInOrder(t, renderOverview(t, st), `class="verdict warn"`, "without an up-to-date copy", "nas-b is offline")
+}
+
+func TestOverview_RemediesLeadToTheirAppliance(t *testing.T) {
+	st := statusOf(1, 1)
+	alarm := control.Alarm{Source: "nas-a", Pool: "tank", Share: "docs", Holder: "nas-b", Snapshot: "S", Files: 2000, Lost: 1500}
+	st.Causes = []control.Cause{{Level: control.Degraded, Alarms: []control.Alarm{alarm}, Hints: []string{
+		"sudo btrmesh rollback --before-alarm",
+		"on nas-b: sudo btrmesh acknowledge --from nas-a",
+		"on nas-c: sudo btrmesh acknowledge --from nas-a",
+	}}}
+	wantInOrder(t, renderOverview(t, st), "Many files in docs were", "1,500", "pinned on nas-b", "/files/changes?from=S",
+		`href="/?do=rollback&amp;state=alarm"`, `href="https://b.example:8443/backup/?do=acknowledge-all&amp;from=nas-a"`,
+		"The web UI of nas-c cannot be opened from here", "sudo btrmesh acknowledge")
+}

@@ -1,0 +1,48 @@
+package web
+
+import (
+	"context"
+	"net/http"
+
+	"btrmesh/mesh/control"
+)
+
+// These forms are offered only as remedies.
+
+func (s *Server) keepAppliance(r *http.Request) (*form, error) {
+	req := control.KeepAppliance{Appliance: param(r, "appliance")}
+	would, err := s.API.KeepAppliance(r.Context(), control.KeepAppliance{Appliance: req.Appliance, Dry: dryRun})
+	if err != nil {
+		return nil, err
+	}
+	return &form{
+		Title: "Keep " + would.Appliance + " in the mesh?", Button: "Keep", Intro: plannedEffect(would.Plan),
+		submit: func(ctx context.Context) (outcome, error) {
+			_, err := s.API.KeepAppliance(ctx, req)
+			return done("Kept %s.", would.Appliance), err
+		},
+	}, nil
+}
+
+func (s *Server) adoptPool(r *http.Request) (*form, error) {
+	req := control.AdoptPool{Pool: param(r, "pool")}
+	would, err := s.API.AdoptPool(r.Context(), control.AdoptPool{Pool: req.Pool, Dry: dryRun})
+	if err != nil {
+		return nil, err
+	}
+	return &form{
+		Title: "Use the present disk as pool " + req.Pool + "?", Button: "Use this disk", Intro: plannedEffect(would.Plan),
+		submit: func(ctx context.Context) (outcome, error) {
+			_, err := s.API.AdoptPool(ctx, req)
+			return done("The disk is now pool %s.", req.Pool), err
+		},
+	}, nil
+}
+
+// plannedEffect describes the plan of a dry run, which is nil if there is nothing to do.
+func plannedEffect(plan *control.Plan) []string {
+	if plan == nil {
+		return []string{"This changes nothing."}
+	}
+	return []string{"This will " + plan.Would + "."}
+}

@@ -1,0 +1,52 @@
+//go:build root
+
+package browser
+
+import (
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+func TestJourney_FailOverAndBack(t *testing.T) {
+	a, b := paired(t)
+	a.share(t, "home")
+	a.share(t, "home/kids")
+	a.write(t, "home/kids/essay", "first draft")
+	a.protectAll(t)
+	page := newTab(t, newBrowser(t), a)
+	source := page.at
+	page.logIn(b)
+	a.stop()
+
+	page.open("/?do=failover")
+	page.waitForText("nas-a cannot be reached")
+	page.checkLayout("failover")
+	page.press("Fail over")
+	page.waitForText("The failover is complete")
+	b.wantFile(t, "home/kids/essay", "first draft")
+	b.write(t, "home/kids/essay", "written on the stand-in")
+
+	a.launch(t) // its login survives the restart
+	page.do(chromedp.Navigate(source))
+	page.waitForText("Hand over…")
+	page.screenshot("overview-taken-over")
+	page.click("Hand over… on nas-b")
+	page.waitForText("The shares become read-only on nas-b")
+	page.press("Hand over")
+	page.waitForText("The handover is complete")
+	page.screenshot("handed-over")
+	page.click("Fail back… on nas-a")
+	page.waitForText("How to undo")
+	page.screenshot("failback")
+	page.press("Fail back")
+	page.waitForText("The failback is complete")
+	a.wantFile(t, "home/kids/essay", "written on the stand-in")
+
+	a.write(t, "home/kids/essay", "finished at home")
+	page.press("Sync all now")
+	page.waitForText("Everything was copied")
+	page.waitForText("Both replicated shares are safe")
+	page.screenshot("failed-back")
+	a.wantFile(t, "home/kids/essay", "finished at home")
+}
