@@ -68,7 +68,7 @@ type Page struct {
 	Listen   string   `cbor:"1,keyasint,omitzero"` // HOST:PORT or "off"; empty for the default
 	Password Password `cbor:"2,keyasint,omitzero"` // zero if not set
 
-	SetupStarted bool     `cbor:"10,keyasint,omitzero"` // the guided set-up was used
+	SetupStarted bool     `cbor:"10,keyasint,omitzero"` // the guided set-up was begun and not finished
 	SetupSkipped []string `cbor:"11,keyasint,omitzero"` // names of its steps
 }
 

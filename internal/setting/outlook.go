@@ -112,7 +112,7 @@ func (r pastRuns) before(end time.Time) time.Time {
 		if r.last.Before(end) {
 			return r.last
 		}
-		return r.last.Add(-(r.last.Sub(end)/r.interval + 1) * r.interval)
+		return r.last.Add(-r.last.Sub(end).Truncate(r.interval) - r.interval)
 	}
 	// A calendar only looks forward, so bisect for the latest time whose next run is still before end.
 	const clockChange = 2 * time.Hour

@@ -15,7 +15,7 @@ var All = []Setting{{
 	Inputs: []Input{{
 		Name: "every", Read: readEvery, Text: everyText,
 		usage: "replicate every `DURATION` (5m, 1h, 1d), at least 1m",
-		Label: "Interval", Help: "For example 5m, 1h30m or 1d. At least one minute.",
+		Label: "Interval", Help: "For example 5 minutes, 1 hour or 1 day. At least one minute.",
 	}, {
 		Name: "at", Read: readSchedule(input.At), Text: DailyTime,
 		usage: "replicate daily at `TIME` (02:00), local time",
@@ -32,7 +32,7 @@ var All = []Setting{{
 	Inputs: []Input{{
 		Name: "keep-source", Read: readKeepSource, Text: task.Settings.SourceRetention,
 		usage: "retention `POLICY` on the source, like --keep-target",
-		Label: "Keep on the source", Help: "A number of snapshots, or rules such as last=2,daily=7.",
+		Label: "Restore points on this appliance", Help: "They take space beside the share, and restore fastest.",
 	}},
 }, {
 	Name: "keep there", Kind: Retention, fields: []string{"KeepTarget"},
@@ -40,7 +40,7 @@ var All = []Setting{{
 	Inputs: []Input{{
 		Name: "keep-target", Read: readKeepTarget, Text: func(s task.Settings) string { return s.KeepTarget },
 		usage: "retention `POLICY` on the target: a count, or counts for last, hourly, daily, weekly, monthly and yearly",
-		Label: "Keep on the target", Help: "A number, or counts for last, hourly, daily, weekly, monthly and yearly.",
+		Label: "Restore points in each copy", Help: "Daily 14 keeps the last restore point of each of 14 days.",
 	}},
 }, {
 	Name: "limit", Kind: Bound, fields: []string{"LimitBytesPerSecond"},
@@ -64,7 +64,7 @@ var All = []Setting{{
 	Inputs: []Input{{
 		Name: "verify-every", Read: readVerifyEvery, Text: func(s task.Settings) string { return input.SecondsText(s.VerifyEverySeconds) },
 		usage: "verify and repair the replica every `DURATION` (at least 1h), or off",
-		Label: "Verify every", Help: "How often to compare the replica with the source, or off.",
+		Label: "Verify every", Help: "How often to compare the copy with the original, or off.",
 	}},
 }, {
 	Name: "delta", Kind: Option, fields: []string{"Delta"},
@@ -80,6 +80,6 @@ var All = []Setting{{
 	Inputs: []Input{{
 		Name: "away", Read: readAway, Text: func(s task.Settings) string { return input.SecondsText(s.AwaySeconds) },
 		usage: "let the target disk be unplugged for `DURATION` (14d) without a warning, or off",
-		Label: "Disk may be away for", Help: "For USB disks that you rotate, for example 14d, or off.",
+		Label: "Disk may be away for", Help: "For USB disks that you rotate, for example 14 days, or off.",
 	}},
 }}

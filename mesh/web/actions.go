@@ -19,6 +19,13 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"close-job":  (*Server).closeJob,
 	"purge":      (*Server).purge,
 
+	"skip-step":     (*Server).skipStep,
+	"accept-copies": (*Server).acceptCopies,
+	"test-restore":  (*Server).testRestore,
+	"password":      (*Server).changePassword,
+	"listen":        (*Server).changeListen,
+	"logout-others": (*Server).logOutOthers,
+
 	"add-channel":      (*Server).addChannel,
 	"add-mail-channel": (*Server).addMailChannel,
 	"remove-channel":   (*Server).removeChannel,
@@ -101,6 +108,10 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 		s.fail(w, r, control.AsError(err))
 		return
 	}
+	if v.path == setupPath {
+		s.inSetup(built)
+	}
+	joinGroups(r.Form, built.Fields)
 	f := &formState{form: built, Action: actionURL(r, built), Back: v.url(r)}
 	status := http.StatusOK
 	submitted := r.Method == http.MethodPost && !r.PostForm.Has("preview")

@@ -1,29 +1,29 @@
 package web
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"net/http"
+	"slices"
 
 	"btrmesh/internal/input"
 	"btrmesh/mesh/alert"
 	"btrmesh/mesh/control"
 )
 
-func (s *Server) alerts(r *http.Request) (any, error) {
-	return s.API.Alerts(r.Context(), control.None{})
-}
-
 func (s *Server) addChannel(*http.Request) (*form, error) {
 	req := new(control.AddAlertChannel)
 	kind := &field{Name: "kind", Label: "Service", Kind: selectField, read: into(&req.Kind, required)}
 	for _, name := range alert.Kinds() {
 		if name != "mail" {
-			kind.Options = append(kind.Options, option{name, name})
+			kind.Options = append(kind.Options, option{name, cmp.Or(channelKinds[name], name)})
 		}
 	}
 	url := &field{
 		Name: "url", Label: "URL", Kind: secretField, read: into(&req.URL, required),
-		Help: "For ntfy: https://ntfy.sh/TOPIC, with a topic that nobody can guess. The URL is never shown again.",
+		Help: "For ntfy, install its app, subscribe to a topic that nobody can guess, and give https://ntfy.sh/TOPIC. " +
+			"For the others, paste the URL that the service gives you. The URL is never shown again.",
 	}
 	return s.channelForm("Add an alert channel", req, kind, url), nil
 }
@@ -68,7 +68,11 @@ func (s *Server) removeChannel(r *http.Request) (*form, error) {
 	return f, nil
 }
 
-func (s *Server) snooze(*http.Request) (*form, error) {
+func (s *Server) snooze(r *http.Request) (*form, error) {
+	appliances, shares, err := s.snoozeSubjects(r.Context())
+	if err != nil {
+		return nil, err
+	}
 	var req control.SnoozeAlerts
 	seconds := func(what, text string) (int64, error) {
 		length, err := input.Duration(what, text)
@@ -78,12 +82,16 @@ func (s *Server) snooze(*http.Request) (*form, error) {
 		Title: "Snooze alerts", Button: "Snooze",
 		Intro: []string{"The status does not change. Problems that still last are sent when the snooze ends."},
 		Fields: []*field{
-			{Name: "for", Label: "Duration", Default: "1d", read: into(&req.Seconds, seconds)},
+			{Name: "for", Label: "Duration", Default: "1 day", Help: "For example 2 hours or 1 week.", read: into(&req.Seconds, seconds)},
 			{
-				Name: "only-appliance", Label: "Only about this appliance", Help: "Leave this and the share empty to snooze all alerts.",
+				Name: "only-appliance", Label: "Only about this appliance", Kind: selectField, Options: appliances,
 				read: into(&req.Appliance, trimmed), codes: []string{control.CodeApplianceNotFound},
 			},
-			{Name: "only-share", Label: "Only about this share", read: into(&req.Share, verbatim), codes: []string{control.CodeShareNotFound}},
+			{
+				Name: "only-share", Label: "Only about this share", Kind: selectField, Options: shares,
+				Help: "Choose an appliance or a share, or neither to snooze all alerts.",
+				read: into(&req.Share, verbatim), codes: []string{control.CodeShareNotFound},
+			},
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			change, err := s.API.SnoozeAlerts(ctx, req)
@@ -93,6 +101,30 @@ func (s *Server) snooze(*http.Request) (*form, error) {
 			return done("Snoozed %s", change.Snoozes[0].Subject()), nil
 		},
 	}, nil
+}
+
+// snoozeSubjects lists the appliances and shares that alerts can be about, each after an empty choice.
+func (s *Server) snoozeSubjects(ctx context.Context) (appliances, shares []option, err error) {
+	st, err := s.API.Status(ctx, control.StatusRequest{})
+	if err != nil {
+		return nil, nil, err
+	}
+	appliances = []option{{"", "Any appliance"}}
+	for _, a := range st.Appliances {
+		appliances = append(appliances, option{a.Name, a.Name})
+	}
+	names := map[string]bool{}
+	for _, p := range st.Protection {
+		names[p.Share] = true
+	}
+	for _, t := range st.Send {
+		names[t.Share] = true
+	}
+	shares = []option{{"", "Any share"}}
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		shares = append(shares, option{name, name})
+	}
+	return appliances, shares, nil
 }
 
 func (s *Server) endSnooze(r *http.Request) (*form, error) {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -8,20 +9,25 @@ import (
 	"btrmesh/mesh/control"
 )
 
-func (s *Server) receiveIntoField(ctx context.Context, to *string) (*field, error) {
-	pools, err := s.API.LocalPools(ctx)
-	return &field{
-		Name: "receive_into", Label: "Accept replicas into pool", Kind: selectField, Options: s.poolOptions("None", pools),
-		Help: "Lets the other appliance store its copies here.", read: into(to, verbatim),
+// receiveIntoField proposes a pool. A request that names none grants nothing, because nobody saw the proposal.
+func (s *Server) receiveIntoField(r *http.Request, to *string) (*field, error) {
+	pools, err := s.API.LocalPools(r.Context())
+	f := &field{
+		Name: "receive_into", Label: "Accept copies into pool", Kind: selectField, Options: s.poolOptions("Accept no copies", pools),
+		Help: "Lets the other appliance keep its copies here. It cannot read your shares.", read: into(to, verbatim),
 		codes: []string{control.CodePoolNotFound, control.CodePoolAbsent},
-	}, err
+	}
+	if r.Method == http.MethodGet {
+		f.Value = roomiestPool(pools)
+	}
+	return f, err
 }
 
 func (s *Server) invite(r *http.Request) (*form, error) {
 	var req control.CreateInvite
-	pool, err := s.receiveIntoField(r.Context(), &req.ReceiveInto)
+	pool, err := s.receiveIntoField(r, &req.ReceiveInto)
 	return &form{
-		Title: "Invite an appliance", Button: "Create invite", Fields: []*field{pool},
+		Title: "Invite an appliance", Button: "Create invitation", Fields: []*field{pool},
 		submit: func(ctx context.Context) (outcome, error) {
 			made, err := s.API.Invite(ctx, req)
 			if err == nil {
@@ -39,22 +45,26 @@ func (s *Server) revokeInvite(r *http.Request) (*form, error) {
 
 func (s *Server) join(r *http.Request) (*form, error) {
 	var req control.JoinMesh
-	var pasted string
-	pool, err := s.receiveIntoField(r.Context(), &req.ReceiveInto)
+	var pasted, address string
+	pool, err := s.receiveIntoField(r, &req.ReceiveInto)
 	return &form{
-		Title: "Join with an invite", Button: "Join",
+		Title: "Join with an invitation", Button: "Join",
 		Fields: []*field{{
-			Name: "line", Label: "Invite command", Kind: linesField, Help: "Paste the command that the other appliance shows.",
+			Name: "line", Label: "Invitation", Kind: linesField, Help: "Paste the line that the other appliance shows.",
 			read: into(&pasted, required),
 			codes: []string{
 				control.CodeUsage, control.CodeBadAddress, control.CodePeerUnreachable, control.CodeInviteMismatch,
 				control.CodeInviteExpired, control.CodeInviteRefused, control.CodeInviteUsed,
 			},
-		}, pool},
+		}, pool, {
+			Name: "address", Label: "Address of the other appliance", Advanced: true, read: into(&address, trimmed),
+			Help: "Replaces the address in the invitation, for example with a VPN name. Give HOST or HOST:PORT.",
+		}},
 		submit: func(ctx context.Context) (outcome, error) {
 			req.Code, req.Address = input.Invite(pasted)
-			_, err := s.API.Join(ctx, req)
-			return done("Joined the mesh."), err
+			req.Address = cmp.Or(address, req.Address)
+			joined, err := s.API.Join(ctx, req)
+			return done("Paired with %s.", joined.Inviter), err
 		},
 	}, err
 }

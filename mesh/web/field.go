@@ -31,6 +31,8 @@ type field struct {
 	Options     []option // of a selectField
 	Advanced    bool     // collapsed unless it needs attention
 	Error       *control.Error
+	Group       fieldGroup  // of a field with several inputs
+	Login       *loginInput // of a secretField for the password of the web UI
 
 	read    reader
 	conceal func(string) bool // reports whether input contains a secret; may be nil

@@ -18,6 +18,7 @@ type overview struct {
 	Progress *overallProgress
 	Causes   folded[causeCard]
 	Shares   shareTable
+	Setup    *setupProgress // nil unless the owner has left it unfinished
 }
 
 // verdict is the first line of the overview.
@@ -39,7 +40,9 @@ func (s *Server) overview(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.locale().overviewOf(st), nil
+	o := s.locale().overviewOf(st)
+	o.Setup = s.unfinishedSetup(r.Context(), st)
+	return o, nil
 }
 
 func (l locale) overviewOf(st control.Status) overview {

@@ -2,10 +2,13 @@ package web
 
 import (
 	"io"
+	"maps"
 	"mime"
 	"net/http"
+	"slices"
 	"strings"
 
+	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/say"
@@ -14,37 +17,121 @@ import (
 type shownPolicy struct {
 	control.Policy
 	Selection, Targets string
-	Complete           int // selected shares that have all their copies
-	Settings           []control.Fact
-	Page               paged[control.PolicyShare]
+	Tone               tone
+	Word               string
 }
 
-func showPolicy(r *http.Request, p control.Policy) shownPolicy {
-	settings := describeSettings(p.TaskSettings, false)
+// shownPolicyPage adds the details of the page of one policy.
+type shownPolicyPage struct {
+	shownPolicy
+	Shortages []shortage
+	Keeps     []keptPoints
+	Settings  []control.Fact
+	Page      paged[control.PolicyShare]
+}
+
+// shortage is one reason for which shares have too few copies.
+type shortage struct {
+	Reason, Shares string
+	Hints          []string
+}
+
+// keptPoints describes the retention in one kind of place.
+type keptPoints struct{ Where, Outlook, Rules string }
+
+// IsComplete reports whether a share has all the copies that the policy wants.
+func (p shownPolicy) IsComplete(share control.PolicyShare) bool { return hasAllCopies(p.Policy, share) }
+
+func hasAllCopies(p control.Policy, share control.PolicyShare) bool {
+	return share.Copies >= p.WantedCopies() && share.Shortage == ""
+}
+
+func completeShares(p control.Policy) int {
+	return len(seq.Filter(p.Selected, func(share control.PolicyShare) bool { return hasAllCopies(p, share) }))
+}
+
+func (l locale) showPolicy(p control.Policy) shownPolicy {
+	shown := shownPolicy{Policy: p, Selection: "All shares", Targets: "Copied to " + someNames(p.To)}
+	if len(p.Shares) > 0 {
+		shown.Selection = "Only " + someNames(p.Shares)
+	}
+	shown.Selection += say.Prefixed(" except ", someNames(p.Exclude))
+	if len(p.To) == 0 {
+		shown.Targets = "Copied to " + l.Count(p.Copies, "other appliance")
+	}
+	selected := int64(len(p.Selected))
+	switch lacking := selected - int64(completeShares(p)); {
+	case !p.Enabled:
+		shown.Tone, shown.Word = idle, "Not copying"
+	case selected == 0:
+		shown.Tone, shown.Word = idle, "No shares"
+	case lacking > 0:
+		shown.Tone, shown.Word = warn, l.Count(lacking, "share")+" with too few copies"
+	default:
+		shown.Tone, shown.Word = good, l.Count(selected, "share")+" with all copies"
+	}
+	return shown
+}
+
+// shortagesOf groups the shares that have too few places by the reason.
+func shortagesOf(p control.Policy) (list []shortage) {
+	byReason := map[string][]control.PolicyShare{}
+	for _, share := range seq.Filter(p.Selected, func(share control.PolicyShare) bool { return share.Shortage != "" }) {
+		byReason[share.Shortage] = append(byReason[share.Shortage], share)
+	}
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		var names, hints []string
+		for _, share := range byReason[reason] {
+			names = append(names, share.Share)
+			if share.Hint != "" && len(hints) < maxNamed && !slices.Contains(hints, share.Hint) {
+				hints = append(hints, share.Hint)
+			}
+		}
+		list = append(list, shortage{Reason: reason, Shares: someNames(names), Hints: hints})
+	}
+	return list
+}
+
+// otherSettings lists the settings of a policy apart from its schedule and retention.
+func otherSettings(p control.Policy) (facts []control.Fact) {
+	e := editSettings(p.TaskSettings, false)
+	for _, f := range e.fields {
+		if f.Kind != keepField && !slices.Contains(e.schedules, f) {
+			facts = append(facts, control.Fact{Name: f.Label, Text: f.Value})
+		}
+	}
+	if len(p.To) == 0 {
+		facts = append(facts, control.Fact{Name: "Replace a place after", Text: spellDuration(input.SecondsText(p.ReplaceAfterSeconds))})
+	}
 	if len(p.Holders) > 0 {
-		settings = append(settings, control.Fact{Name: "Holders", Text: strings.Join(p.Holders, ", ")})
+		facts = append(facts, control.Fact{Name: "Trusted appliances", Text: strings.Join(p.Holders, ", ")})
 	}
-	return shownPolicy{
-		Policy: p, Selection: say.Selection(p), Targets: say.Targets(p), Settings: settings,
-		Complete: len(seq.Filter(p.Selected, func(share control.PolicyShare) bool {
-			return share.Copies >= p.WantedCopies() && share.Shortage == ""
-		})),
-		Page: paginate(r, p.Selected, func(share control.PolicyShare) string { return share.Share }),
-	}
+	return facts
 }
 
 func (s *Server) policies(r *http.Request) (any, error) {
 	all, err := s.API.Policies(r.Context(), control.None{})
 	var shown []shownPolicy
 	for _, p := range all {
-		shown = append(shown, showPolicy(r, p))
+		shown = append(shown, s.locale().showPolicy(p))
 	}
 	return shown, err
 }
 
 func (s *Server) policy(r *http.Request) (any, error) {
 	p, err := s.API.Policy(r.Context(), control.PolicyRequest{Policy: param(r, "policy")})
-	return showPolicy(r, p), err
+	if err != nil {
+		return nil, err
+	}
+	l := s.locale()
+	return shownPolicyPage{
+		shownPolicy: l.showPolicy(p), Shortages: shortagesOf(p), Settings: otherSettings(p),
+		Keeps: []keptPoints{
+			{"In each copy", l.outlook(p.KeepTarget, p.TaskSettings), describeKeep(p.KeepTarget)},
+			{"On this appliance", l.outlook(p.SourceRetention(), p.TaskSettings), describeKeep(p.SourceRetention())},
+		},
+		Page: paginate(r, p.Selected, func(share control.PolicyShare) string { return share.Share }),
+	}, nil
 }
 
 // export serves the policies, tasks and grants as a TOML attachment.

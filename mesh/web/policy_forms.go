@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 
 	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
@@ -26,30 +25,37 @@ type policyEditor struct {
 	copies   int64 // before the edit
 }
 
-func newPolicyEditor(p control.Policy) (*policyEditor, []*field) {
+func newPolicyEditor(p control.Policy, choices policyChoices) (*policyEditor, []*field) {
 	e := &policyEditor{
 		req:      control.SetPolicy{Name: p.Name, ReplaceAfterSeconds: new(int64)},
 		settings: editSettings(p.TaskSettings, false),
 		copies:   p.Copies,
 	}
-	return e, append([]*field{{
+	const patterns = "Other names or patterns, such as home/*"
+	shares := newPickField("shares", "Shares", &pickGroup{
+		Any: "All shares, also those created later", Some: "Only some shares", Other: patterns,
+		options: choices.shareOptions(p.Shares), current: p.Shares, parseNames: lines,
+	}, &e.req.Shares)
+	places := newPickField("targets", "Places", &pickGroup{
+		Any: "Let btrmesh choose the appliances", Some: "Only some places", Other: "Other places, such as nas-c:usb",
+		options: choices.placeOptions(p.To), current: p.To, parseNames: words,
+	}, &e.req.To)
+	places.codes = []string{control.CodeApplianceNotFound, control.CodeSelfTarget}
+	copies := &field{
 		Name: "copies", Label: "Copies", Value: strconv.FormatInt(p.Copies, 10), Default: strconv.FormatInt(p.Copies, 10),
 		Help: "Each copy is on a different appliance.", read: into(&e.req.Copies, input.Count),
-	}, {
-		Name: "targets", Label: "Fixed targets", Value: strings.Join(p.To, ", "), read: into(&e.req.To, words),
-		Help:  "For example nas-b, nas-c:tank. Replaces the number of copies.",
-		codes: []string{control.CodeApplianceNotFound, control.CodeSelfTarget},
-	}, {
-		Name: "shares", Label: "Shares", Kind: linesField, Value: strings.Join(p.Shares, "\n"), read: into(&e.req.Shares, lines),
-		Help: "One name or pattern per line, such as home/*. Leave empty for all shares.",
-	}, {
-		Name: "exclude", Label: "Exclude", Kind: linesField, Value: strings.Join(p.Exclude, "\n"),
-		Help: "One name or pattern per line.", read: into(&e.req.Exclude, lines),
-	}, {
-		Name: "replace-after", Label: "Replace a target after", Value: input.SecondsText(p.ReplaceAfterSeconds),
-		Default: input.SecondsText(proposedReplaceAfterSeconds), Help: "How long a target may be offline or full, or off.",
+	}
+	exclude := newPickField("exclude", "Leave out", &pickGroup{
+		Other: patterns, options: choices.shareOptions(p.Exclude), current: p.Exclude, parseNames: lines,
+	}, &e.req.Exclude)
+	exclude.Advanced = len(p.Exclude) == 0
+	replace := &field{
+		Name: "replace-after", Label: "Replace a place after", Value: spellDuration(input.SecondsText(p.ReplaceAfterSeconds)),
+		Default: spellDuration(input.SecondsText(proposedReplaceAfterSeconds)), Advanced: true,
+		Help: "How long an appliance may be offline or full before another one gets the copy, or off.",
 		read: into(e.req.ReplaceAfterSeconds, input.SecondsOrOff),
-	}}, e.settings.fields...)
+	}
+	return e, slices.Concat([]*field{shares, exclude, places, copies}, e.settings.collapsed(), []*field{replace})
 }
 
 func (e *policyEditor) request(dry control.Dry) control.SetPolicy {
@@ -64,22 +70,26 @@ func (e *policyEditor) request(dry control.Dry) control.SetPolicy {
 func (e *policyEditor) warnings() []string {
 	list := commaWarnings(slices.Concat(e.req.Shares, e.req.Exclude))
 	if fixed := int64(len(e.req.To)); fixed > 0 && e.req.Copies != e.copies && e.req.Copies != fixed {
-		list = append(list, "The number of copies has no effect unless you clear the fixed targets.")
+		list = append(list, "The number of copies has no effect unless btrmesh chooses the appliances.")
 	}
 	return list
 }
 
 func (s *Server) addPolicy(r *http.Request) (*form, error) {
-	others, err := s.otherAppliances(r.Context())
-	e, fields := newPolicyEditor(control.Policy{
-		Copies:              int64(max(1, min(len(others), proposedCopies))),
-		ReplaceAfterSeconds: proposedReplaceAfterSeconds, TaskSettings: defaultSettings(false),
-	})
-	for _, f := range fields {
-		f.Advanced = f.Name != "copies" && f.Name != "every"
+	choices, err := s.policyChoices(r.Context())
+	if err != nil {
+		return nil, err
 	}
+	existing, err := s.API.Policies(r.Context(), control.None{})
+	if err != nil {
+		return nil, err
+	}
+	e, fields := newPolicyEditor(control.Policy{
+		Copies:              int64(max(1, min(choices.acceptingAppliances(), proposedCopies))),
+		ReplaceAfterSeconds: proposedReplaceAfterSeconds, TaskSettings: defaultSettings(false),
+	}, choices)
 	name := &field{
-		Name: "name", Label: "Policy name", Value: "everything", read: into(&e.req.Name, required),
+		Name: "name", Label: "Policy name", Value: proposedPolicyName(existing), Advanced: len(existing) == 0, read: into(&e.req.Name, required),
 		codes: []string{control.CodeBadName, control.CodePolicyExists},
 	}
 	add := func(ctx context.Context, dry control.Dry) (control.PolicyChange, error) {
@@ -91,7 +101,7 @@ func (s *Server) addPolicy(r *http.Request) (*form, error) {
 	}
 	return &form{
 		Title: "Protect shares", Button: "Protect shares", Fields: append([]*field{name}, fields...),
-		Intro: []string{"A policy copies all shares to other appliances, including nested shares and those you create later."},
+		Intro: []string{"A policy keeps copies of your shares up to date, including the shares nested in them."},
 		preview: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := add(ctx, dryRun)
 			return s.describePolicyChange(change), err
@@ -101,46 +111,55 @@ func (s *Server) addPolicy(r *http.Request) (*form, error) {
 			change, err := add(ctx, control.Dry{})
 			return policyAdded(change), err
 		},
-	}, err
+	}, nil
+}
+
+// proposedPolicyName returns a name that no policy has.
+func proposedPolicyName(existing []control.Policy) string {
+	name := "everything"
+	for n := 2; slices.ContainsFunc(existing, func(p control.Policy) bool { return p.Name == name }); n++ {
+		name = fmt.Sprint("policy-", n)
+	}
+	return name
 }
 
 func policyAdded(change control.PolicyChange) outcome {
 	return outcome{Notice: "Added policy " + change.Policy.Name, next: policyURL(change.Policy.Name)}
 }
 
-// describePolicyChange lists the effects of a change after their total.
-func (s *Server) describePolicyChange(change control.PolicyChange) []control.Fact {
-	if change.Policy.Name == "" { // the request failed
-		return nil
-	}
-	var bytes int64
-	for _, p := range change.Placed {
-		bytes += p.EstimateBytes
-	}
-	total := fmt.Sprintf("%s, %s, about %s to send", control.Count(int64(len(change.Policy.Selected)), "share"),
-		control.Count(int64(len(change.Placed)), "new task"), s.style().Units.Size(bytes))
-	return append([]control.Fact{{Name: "total", Text: total}}, s.style().PolicyChange(change)...)
-}
-
 func (s *Server) editPolicy(r *http.Request) (*form, error) {
 	p, err := s.API.Policy(r.Context(), control.PolicyRequest{Policy: param(r, "policy")})
-	e, fields := newPolicyEditor(p)
+	if err != nil {
+		return nil, err
+	}
+	choices, err := s.policyChoices(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	e, fields := newPolicyEditor(p, choices)
 	return &form{
 		Title: "Settings of " + p.Name, Button: "Save", Fields: fields,
-		Intro: []string{"Changes also apply to the tasks of this policy. Clear a field to return to its default."},
+		Intro: []string{"Changes apply to all shares of this policy."},
 		preview: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := s.API.EditPolicy(ctx, e.request(dryRun))
-			return s.describePolicyChange(change), err
+			return append(s.describePolicyChange(change), s.locale().pruningFacts(change.Prunes)...), err
 		},
 		warn: func(ctx context.Context) ([]string, error) {
 			change, err := s.API.EditPolicy(ctx, e.request(dryRun))
-			return append(e.warnings(), say.PolicyLosses(change)...), err
+			return append(e.warnings(), s.policyLosses(change)...), err
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			_, err := s.API.EditPolicy(ctx, e.request(control.Dry{}))
 			return done("Saved the settings."), err
 		},
-	}, err
+	}, nil
+}
+
+// policyLosses describes the effects of an edit that need confirmation.
+func (s *Server) policyLosses(change control.PolicyChange) []string {
+	pruning := s.locale().pruningWarnings(change.Prunes)
+	change.Prunes = nil
+	return append(say.PolicyLosses(change), pruning...)
 }
 
 func (s *Server) switchPolicy(r *http.Request) (*form, error) {
@@ -155,7 +174,10 @@ func (s *Server) removePolicy(r *http.Request) (*form, error) {
 	req := control.RemovePolicy{Policy: param(r, "policy")}
 	return &form{
 		Title: "Remove policy " + req.Policy + "?", Button: "Remove policy", Danger: true,
-		Intro:  []string{"Its tasks are archived unless you keep them. No replica or snapshot is deleted."},
+		Intro: []string{
+			"Its shares are no longer copied, unless you keep its tasks. No copy or restore point is deleted.",
+			"To undo this, add the policy again.",
+		},
 		Fields: []*field{checkbox("keep-tasks", "Keep its tasks running", &req.KeepTasks)},
 		submit: func(ctx context.Context) (outcome, error) {
 			_, err := s.API.RemovePolicy(ctx, req)
@@ -168,7 +190,7 @@ func (s *Server) apply(*http.Request) (*form, error) {
 	var document string
 	return &form{
 		Title: "Apply a configuration", Button: "Apply",
-		Intro: []string{"Paste policies, tasks and grants in the format of Export. You will be asked to confirm the changes."},
+		Intro: []string{"Paste the content of an exported file. You see the changes before they apply, and nothing is removed."},
 		Fields: []*field{{
 			Name: "toml", Label: "Configuration", Kind: linesField, read: into(&document, verbatim),
 			codes: []string{control.CodeUsage},

@@ -1,9 +1,7 @@
 package web
 
 import (
-	"context"
 	"net/http"
-	"strings"
 
 	"btrmesh/mesh/control"
 )
@@ -21,18 +19,4 @@ func (s *Server) dismissNotice(r *http.Request) (*form, error) {
 		return button("Show the notice again", s.API.DismissNotice, req), nil
 	}
 	return button("Dismiss the notice", s.API.DismissNotice, req), nil
-}
-
-func (s *Server) sendTestAlert(*http.Request) (*form, error) {
-	if s.TestAlerts == nil {
-		return nil, control.Usage("no alerts are configured.")
-	}
-	return &form{
-		Title: "Send a test alert", Button: "Send test alert",
-		Intro: []string{"Every channel receives a message, even during a snooze."},
-		submit: func(ctx context.Context) (outcome, error) {
-			channels, err := s.TestAlerts(ctx, control.None{})
-			return done("Sent a test alert by %s.", strings.Join(channels, ", ")), err
-		},
-	}, nil
 }

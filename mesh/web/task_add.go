@@ -77,7 +77,8 @@ func (s *Server) previewTask(ctx context.Context, n *newTask) ([]control.Fact, e
 	if err != nil {
 		return nil, err
 	}
-	return s.describePlan(change.Plan)
+	facts, err := s.describePlan(change.Plan)
+	return append(facts, s.locale().retentionFacts(n.settings.settings(), n.LocalOnly)...), err
 }
 
 func (s *Server) createTask(ctx context.Context, n *newTask) (outcome, error) {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"btrmesh/mesh/control"
+	"btrmesh/state/task"
 )
 
 // withTask looks up the task of a request for a form that shows its details.
@@ -51,6 +52,9 @@ func (s *Server) takeBack(r *http.Request) (*form, error) {
 func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
 	settings := editSettings(t.TaskSettings, t.LocalOnly)
 	edit := func(ctx context.Context, dry control.Dry) (control.TaskChange, error) {
+		if settings.patch == (task.Patch{}) {
+			return control.TaskChange{Unchanged: true}, nil
+		}
 		patch, err := json.Marshal(settings.patch)
 		if err != nil {
 			return control.TaskChange{}, err
@@ -59,10 +63,15 @@ func (s *Server) editTask(_ context.Context, t control.Task) (*form, error) {
 	}
 	return &form{
 		Title: "Settings of " + t.Name, Button: "Save", Fields: settings.fields,
-		Intro: []string{"Clear a field to return to its default."},
+		Intro: []string{"Clear a text field to return to its default."},
+		preview: func(ctx context.Context) ([]control.Fact, error) {
+			change, err := edit(ctx, dryRun)
+			l := s.locale()
+			return append(l.retentionFacts(settings.settings(), t.LocalOnly), l.pruningFacts(change.Prunes)...), err
+		},
 		warn: func(ctx context.Context) ([]string, error) {
 			change, err := edit(ctx, dryRun)
-			return pruningWarnings(change.Prunes), err
+			return s.locale().pruningWarnings(change.Prunes), err
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			change, err := edit(ctx, control.Dry{})

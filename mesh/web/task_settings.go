@@ -2,11 +2,11 @@ package web
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/say"
 	"btrmesh/state/task"
 )
 
@@ -23,24 +23,29 @@ func defaultSettings(localOnly bool) task.Settings {
 type settingsEditor struct {
 	fields    []*field
 	schedules []*field
+	current   task.Settings
+	localOnly bool
 	patch     task.Patch // the settings that the user changed, once the fields are read
 }
 
 // editSettings returns an editor that shows current. Clearing a field restores its default.
 func editSettings(current task.Settings, localOnly bool) *settingsEditor {
-	e := new(settingsEditor)
+	e := &settingsEditor{current: current, localOnly: localOnly}
 	for _, s := range setting.All {
 		if localOnly && !s.Local {
 			continue
 		}
 		for _, in := range s.Inputs {
-			f := &field{Name: in.Name, Label: in.Label, Help: in.Help, Value: in.Text(current)}
+			f := &field{Name: in.Name, Label: in.Label, Help: in.Help, Value: spellOut(in.Name, in.Text(current))}
 			if s.Kind == setting.When {
 				e.schedules = append(e.schedules, f)
 			} else {
-				f.Default = in.Text(defaultSettings(localOnly))
+				f.Default = spellOut(in.Name, in.Text(defaultSettings(localOnly)))
 			}
 			f.read = func(what, text string) error { return e.read(in, f, what, text) }
+			if s.Kind == setting.Retention {
+				asKeepField(f)
+			}
 			e.fields = append(e.fields, f)
 		}
 	}
@@ -50,7 +55,7 @@ func editSettings(current task.Settings, localOnly bool) *settingsEditor {
 func (e *settingsEditor) read(in setting.Input, f *field, what, text string) error {
 	scheduled := slices.ContainsFunc(e.schedules, func(f *field) bool { return f.text() != "" })
 	switch {
-	case !f.edited, text == "" && scheduled:
+	case !f.edited, text != "" && text == in.Text(e.current), text == "" && scheduled:
 		return nil
 	case text == "":
 		return control.Usage("give an interval, a time of day or a cron schedule.")
@@ -74,29 +79,54 @@ func withoutFlag(err error, flag, what string) error {
 	return &e
 }
 
-// collapsed returns the fields, with all but the interval marked as advanced.
+// collapsed returns the fields, with all but the schedule and the main retention marked as advanced.
 func (e *settingsEditor) collapsed() []*field {
-	for _, f := range e.fields[1:] {
-		f.Advanced = true
+	main := "keep-target"
+	if e.localOnly {
+		main = "keep-source"
+	}
+	for _, f := range e.fields {
+		isSchedule := f.Name == "every" || slices.Contains(e.schedules, f) && f.Value != ""
+		f.Advanced = !isSchedule && f.Name != main
 	}
 	return e.fields
+}
+
+// durationInputs are the settings whose text is a duration.
+var durationInputs = []string{"every", "verify-every", "away"}
+
+// spellOut returns the text of a setting with the unit of a duration in words.
+func spellOut(name, text string) string {
+	if !slices.Contains(durationInputs, name) {
+		return text
+	}
+	return spellDuration(text)
+}
+
+// spellDuration turns "5m" into "5 minutes". It returns any other text unchanged.
+func spellDuration(text string) string {
+	for suffix, unit := range map[string]string{"s": "second", "m": "minute", "h": "hour", "d": "day"} {
+		number, hasUnit := strings.CutSuffix(text, suffix)
+		if n, err := strconv.ParseInt(number, 10, 64); hasUnit && err == nil {
+			return control.Count(n, unit)
+		}
+	}
+	return text
 }
 
 // describeSettings lists the settings other than the schedule.
 func describeSettings(settings task.Settings, localOnly bool) (facts []control.Fact) {
 	e := editSettings(settings, localOnly)
 	for _, f := range e.fields {
-		if !slices.Contains(e.schedules, f) {
+		switch {
+		case f.Kind == keepField:
+			facts = append(facts, control.Fact{Name: f.Label, Text: describeKeep(f.Value)})
+		case !slices.Contains(e.schedules, f):
 			facts = append(facts, control.Fact{Name: f.Label, Text: strings.ReplaceAll(f.Value, ",", ", ")})
 		}
 	}
 	return facts
 }
 
-// pruningWarnings returns a warning if a change of retention may delete snapshots. p may be nil.
-func pruningWarnings(p *control.Pruning) []string {
-	if !p.MayDelete() {
-		return nil
-	}
-	return []string{say.Pruning(*p)}
-}
+// settings returns the settings after the edit, once the fields are read.
+func (e *settingsEditor) settings() task.Settings { return e.patch.Apply(e.current) }

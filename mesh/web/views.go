@@ -44,8 +44,9 @@ var views = []view{
 	{path: "/appliances", name: "appliances", tab: "/appliances", data: (*Server).appliances, live: true},
 	{path: "/pools", name: "pools", tab: "/pools", data: (*Server).pools, live: true},
 	{path: "/space", name: "space", tab: "/pools", data: (*Server).space},
-	{path: "/settings", name: "alerts", tab: "/settings", data: (*Server).alerts},
-	{path: "/access", name: "alerts", tab: "/access", data: (*Server).alerts},
+	{path: "/settings", name: "settings", tab: "/settings", data: (*Server).settings},
+	{path: "/access", name: "access", tab: "/access", data: (*Server).showAccess},
+	{path: setupPath, name: "setup", tab: "/settings", data: (*Server).setup, live: true},
 	{path: "/alerts", name: "alerts", tab: "/alerts", data: (*Server).alerts},
 	{path: "/doctor", name: "doctor", tab: "/doctor", data: (*Server).doctor},
 }

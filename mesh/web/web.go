@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/netutil"
@@ -66,6 +67,8 @@ type Server struct {
 	jobs      jobs
 	moves     chan chan error // asks Run to apply a new listen address and reply with the result
 	started   chan struct{}   // closed after the first attempt to listen
+
+	nextURL atomic.Pointer[string] // of the address that the web UI is about to move to; may be nil
 
 	mu      sync.Mutex
 	address string // current listen address; empty if not listening
@@ -201,15 +204,8 @@ func (s *Server) SetListen(ctx context.Context, req control.SetWebListen) (contr
 	if err != nil {
 		return control.WebAccess{}, err
 	}
-	if s.Settings.Listen != "" {
-		return control.WebAccess{}, control.Usage("the configuration file sets web.listen to %s.", s.Settings.Listen).
-			Hint("after changing it: sudo systemctl restart btrmesh")
-	}
-	if _, _, err := net.SplitHostPort(req.Listen); req.Listen != off && err != nil {
-		return control.WebAccess{}, fail.BadAddress(req.Listen)
-	}
-	if req.Listen != off && !isLocal(req.Listen) && set.Password.Hash == nil {
-		return control.WebAccess{}, fail.WebPasswordNeeded(req.Listen)
+	if err := s.checkListen(req.Listen); err != nil {
+		return control.WebAccess{}, err
 	}
 	if err := s.move(ctx, req.Listen); err != nil {
 		undoErr := s.move(ctx, set.Listen)
@@ -220,6 +216,25 @@ func (s *Server) SetListen(ctx context.Context, req control.SetWebListen) (contr
 	}
 	s.Log.Info("web UI address changed", "listen", req.Listen)
 	return s.access()
+}
+
+// checkListen returns an error unless SetListen may try an address.
+func (s *Server) checkListen(address string) error {
+	set, err := s.stored()
+	if err != nil {
+		return err
+	}
+	if s.Settings.Listen != "" {
+		return control.Usage("the configuration file sets web.listen to %s.", s.Settings.Listen).
+			Hint("after changing it: sudo systemctl restart btrmesh")
+	}
+	if _, _, err := net.SplitHostPort(address); address != off && err != nil {
+		return fail.BadAddress(address)
+	}
+	if address != off && !isLocal(address) && set.Password.Hash == nil {
+		return fail.WebPasswordNeeded(address)
+	}
+	return nil
 }
 
 // move stores and applies a listen address.
@@ -246,7 +261,6 @@ func (s *Server) access() (control.WebAccess, error) {
 	s.mu.Lock()
 	at, problem := s.address, s.problem
 	s.mu.Unlock()
-	root := s.Settings.BasePath + "/"
 	_, explained := errors.AsType[*control.Error](problem)
 	switch {
 	case explained:
@@ -255,8 +269,19 @@ func (s *Server) access() (control.WebAccess, error) {
 		return control.WebAccess{}, fail.WebOff(problem.Error())
 	case at == "":
 		return control.WebAccess{Listen: off}, nil
-	case !s.Settings.usesTLS(at):
-		return control.WebAccess{Listen: at, URL: "http://" + at + root}, nil
+	}
+	access := control.WebAccess{Listen: at, URL: s.urlOf(at)}
+	if s.Settings.usesTLS(at) && s.Settings.Certificate == "" {
+		access.Fingerprint = strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(s.Certificate.Certificate[0])), " ", ":")
+	}
+	return access, nil
+}
+
+// urlOf returns the URL of the web UI on a listen address.
+func (s *Server) urlOf(at string) string {
+	root := s.Settings.BasePath + "/"
+	if !s.Settings.usesTLS(at) {
+		return "http://" + at + root
 	}
 	host, port, _ := net.SplitHostPort(at)
 	if names := s.Settings.hosts(); len(names) > 0 && !isLocal(at) {
@@ -264,9 +289,5 @@ func (s *Server) access() (control.WebAccess, error) {
 	} else if net.ParseIP(host).IsUnspecified() {
 		host = cmp.Or(hostName(s.API.Address()), s.API.Name())
 	}
-	access := control.WebAccess{Listen: at, URL: "https://" + net.JoinHostPort(host, port) + root}
-	if s.Settings.Certificate == "" {
-		access.Fingerprint = strings.ReplaceAll(fmt.Sprintf("% X", sha256.Sum256(s.Certificate.Certificate[0])), " ", ":")
-	}
-	return access, nil
+	return "https://" + net.JoinHostPort(host, port) + root
 }

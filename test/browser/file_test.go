@@ -182,12 +182,12 @@ func (l lab) snapshots() {
 	l.replicate("another")
 	page = l.left
 	page.open(taskPage + "?do=edit")
-	page.set("Keep on the source", "2")
+	page.set("Latest: Restore points on this appliance", "2")
 	page.click("Save")
-	page.waitForText("2 snapshots on the source")
-	page.set("Keep on the source", "1")
+	page.waitForText("2 restore points on this appliance will be deleted")
+	page.set("Latest: Restore points on this appliance", "1")
 	page.click("Confirm") // does not cover the new value
-	page.waitForText("3 snapshots on the source")
+	page.waitForText("3 restore points on this appliance will be deleted")
 	l.a.wantStored(l.t, showTask, `"keep_source":10,`)
 	page.submit("Confirm")
 	l.a.wantStored(l.t, showTask, `"keep_source":1,`)

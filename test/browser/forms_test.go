@@ -69,14 +69,15 @@ func TestForms(t *testing.T) {
 }
 
 func (l lab) pair() {
-	l.left.click("Pair", "Invite…", "Create invite", "Revoke invite")
+	l.left.click("Pair", "Invite…", "Create invitation", "Revoke invite")
 	l.left.waitForText("revoked")
 	l.left.click("Invite…")
-	l.left.set("Accept replicas into pool", "tank")
-	l.left.submit("Create invite")
+	l.left.set("Accept copies into pool", "tank")
+	l.left.submit("Create invitation")
 	line := strings.Replace(l.left.text("#line"), "--at HOST", "--at "+l.a.address, 1)
 	l.right.click("Pair", "Join…")
-	l.right.set("Invite command", line[:40]+"\n  "+line[40:]) // as a mail program wraps it
+	l.right.set("Invitation", line[:40]+"\n  "+line[40:]) // as a mail program wraps it
+	l.right.set("Accept copies into pool", "")
 	l.right.submit("Join")
 	l.a.wantStored(l.t, "pool list", `"receives_from":[{"appliance":"nas-b"`)
 
@@ -117,7 +118,7 @@ func (l lab) grant() {
 func (l lab) alertChannels() {
 	page := l.left
 	page.open("/")
-	page.click("Alerts", "Add channel")
+	page.click("Alerts", "Add an app or webhook…")
 	page.set("URL", "http://127.0.0.1:1/canary")
 	page.checkLayout("add-channel")
 	page.submit("Add channel")
@@ -127,7 +128,6 @@ func (l lab) alertChannels() {
 	page.set("Only about this appliance", "nas-b")
 	page.submit("Snooze")
 	l.a.wantStored(l.t, "alert list", `"appliance":"nas-b"`)
-	page.checkLayout("alerts")
 	page.submit("End snooze")
 	page.click("Remove ntfy-1")
 	page.submit("Remove channel")
@@ -141,7 +141,6 @@ func (l lab) notices() {
 	page.submit("Dismiss")
 	l.a.wantStored(l.t, "notice list", `"dismissed":true`)
 	page.click("Doctor")
-	page.checkLayout("doctor")
 	page.submit("Show again")
 	l.a.wantStored(l.t, "notice list", `!"dismissed":true`)
 

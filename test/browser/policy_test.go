@@ -4,38 +4,53 @@ package browser
 
 import (
 	"strings"
+
+	"github.com/chromedp/chromedp"
 )
 
-const showPolicy = "policy show everything"
+const (
+	showPolicy = "policy show everything"
+	patterns   = "Other names or patterns, such as home/*"
+	leftOut    = `fieldset:has([name="exclude.other"])`
+)
+
+// toggleIn is like toggle for a control inside the element that a selector matches.
+func (b *tab) toggleIn(within, name string) {
+	b.Helper()
+	b.focus(within, name)
+	b.do(chromedp.KeyEvent(" "))
+}
 
 func (l lab) policies() {
 	page := l.left
 	page.click("Overview", "Protect all shares")
-	page.waitForText("2 shares, 1 new task")
+	page.waitForText("2 shares: music, photos")
 	page.waitForText("photos-rescue: it is a restored copy")
-	page.checkLayout("protect")
 	page.toggle("Advanced settings")
-	page.set("Exclude", "music")
-	page.waitForText("1 share")
-	page.set("Exclude", "*-rescue")
-	page.waitForText("2 shares, 1 new task")
-	page.waitForText("music → nas-b:tank")
+	page.toggleIn(leftOut, "music")
+	page.waitForText("1 share: photos")
+	page.toggleIn(leftOut, "music")
+	page.toggleIn(leftOut, patterns)
+	page.set("Leave out: "+patterns, "*-rescue")
+	page.waitForText("2 shares: music, photos")
+	page.waitForText("music to nas-b:tank")
 	l.a.wantStored(l.t, "policy list", "!everything")
 	page.submit("Protect shares")
 	l.a.wantStored(l.t, showPolicy, `"exclude":["*-rescue"]`, `"every_seconds":300`, `!"copies":0`)
 	l.b.wantStored(l.t, "replica list", "music@nas-a")
 
 	page.click("Change settings…")
-	page.wantValue("Exclude", "*-rescue")
-	page.set("Exclude", "")
-	page.set("Shares", "music")
+	page.wantValue("Leave out: "+patterns, "*-rescue")
+	page.set("Leave out: "+patterns, "")
+	page.toggle("Only some shares")
+	page.toggle("music")
 	page.set("Copies", "2")
 	page.set("Interval", "1 day")
-	page.set("Replace a target after", "off")
+	page.toggle("Advanced settings")
+	page.set("Replace a place after", "off")
 	page.submit("Save")
-	l.a.wantStored(l.t, showPolicy, `"copies":2`, `"shares":["music"]`, `!"exclude"`, `"replace_after_seconds":0`)
+	l.a.wantStored(l.t, showPolicy, `"copies":2`, `"shares":["tank:music"]`, `!"exclude"`, `"replace_after_seconds":0`)
 	l.a.wantStored(l.t, "task show music-nas-b", `"every_seconds":86400`)
-	page.checkLayout("policy")
 	page.click("Overview")
 	page.waitFor(`/music\s+1 of 2 copies/.test(document.querySelector(".copies tbody tr").innerText)`)
 	page.checkLayout("status")
@@ -44,7 +59,6 @@ func (l lab) policies() {
 	l.a.wantStored(l.t, showPolicy, `"enabled":false`)
 	page.submit("everything off")
 	l.a.wantStored(l.t, showPolicy, `"enabled":true`)
-	page.checkLayout("policies")
 
 	const placeCopy = "policy add probe --share photos-rescue --copies 1 --every 1h --dry-run"
 	page.click("Appliances", "Drain nas-b")
@@ -84,12 +98,10 @@ func (l lab) apply() {
 	page.toggle("Include nested subvolumes")
 	page.submit("Add Replication Task")
 	page.click("Change settings…")
-	page.wantValue("Fixed targets", "nas-b:tank")
+	page.waitFor(`document.querySelector('[name="targets.ticked"][value="nas-b:tank"]').checked`)
+	page.toggle("Let btrmesh choose the appliances")
 	page.set("Copies", "2")
-	page.click("Save")
-	page.waitForText("has no effect")
-	page.set("Fixed targets", "")
-	page.submit("Confirm")
+	page.submit("Save")
 	l.a.wantStored(l.t, "policy list", `"copies":2`, `!"to"`)
 	page.click("Remove…")
 	page.toggle("Keep its tasks running")

@@ -48,7 +48,7 @@ func (l lab) editTask() {
 	page.wantValue("Bandwidth limit", "5000K")
 	page.set("Daily at", "2:30")
 	page.set("Time window", "10pm-6am")
-	page.set("Keep on the source", "10")
+	page.set("Latest: Restore points on this appliance", "10")
 	page.set("Verify every", "5 min")
 	page.click("Save")
 	page.wantError("Verify every", "between 1h")

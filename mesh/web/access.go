@@ -1,0 +1,214 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"btrmesh/internal/fail"
+	"btrmesh/mesh/control"
+)
+
+// moveDelay lets a browser load the page that announces a new address before the old one closes.
+const moveDelay = 3 * time.Second
+
+// Hosts that the address form offers.
+const (
+	loopbackHost = "127.0.0.1"
+	anyHost      = "0.0.0.0"
+)
+
+type shownAccess struct {
+	control.WebAccess
+	HasPassword    bool
+	IsLocal        bool
+	IsConfigured   bool   // the configuration file sets the address
+	OwnCertificate bool   // the configuration file names one
+	Others         int64  // sessions
+	MovesTo        string // URL that is about to replace the present one
+}
+
+func (s *Server) showAccess(r *http.Request) (any, error) { return s.accessState(r.Context()) }
+
+func (s *Server) accessState(ctx context.Context) (shownAccess, error) {
+	access, err := s.access()
+	if err != nil {
+		return shownAccess{}, err
+	}
+	stored, err := s.stored()
+	if err != nil {
+		return shownAccess{}, err
+	}
+	shown := shownAccess{
+		WebAccess: access, HasPassword: stored.Password.Hash != nil, IsLocal: isLocal(access.Listen),
+		IsConfigured: s.Settings.Listen != "", OwnCertificate: s.Settings.Certificate != "", Others: s.sessions.countOthers(sessionOf(ctx)),
+	}
+	if next := s.nextURL.Load(); next != nil {
+		shown.MovesTo = *next
+	}
+	return shown, nil
+}
+
+// countOthers counts the sessions other than own that have not expired.
+func (s *sessions) countOthers(own *session) (count int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, one := range s.open {
+		if one != own && time.Since(one.used) <= sessionTimeout {
+			count++
+		}
+	}
+	return count
+}
+
+func (s *Server) logOutOthers(*http.Request) (*form, error) {
+	return &form{Title: "Log out all other browsers", Button: "Log out others", submit: func(ctx context.Context) (outcome, error) {
+		own := sessionOf(ctx)
+		err := s.sessions.end(func(one *session) bool { return one != own })
+		return done("Logged out all other browsers."), err
+	}}, nil
+}
+
+// loginInput tells a password manager what a field is for.
+type loginInput struct {
+	Autocomplete string
+	User         string // as in the login form; only one field of a form has it
+}
+
+func (s *Server) changePassword(*http.Request) (*form, error) {
+	stored, err := s.stored()
+	if err != nil {
+		return nil, err
+	}
+	var req control.SetWebPassword
+	var current string
+	wanted := &field{
+		Name: "new-password", Label: "New password", Kind: secretField, Login: &loginInput{"new-password", s.API.Name()},
+		Help: "At least " + strconv.Itoa(minPasswordLength) + " characters.", read: into(&req.Password, verbatim), codes: []string{control.CodeUsage},
+	}
+	repeated := &field{Name: "repeated-password", Label: "Repeat the new password", Kind: secretField, Login: &loginInput{Autocomplete: "new-password"}}
+	repeated.read = func(_, text string) error {
+		if text != req.Password {
+			return control.Usage("the passwords differ.")
+		}
+		return nil
+	}
+	f := &form{
+		Title: "Set a password", Button: "Save password", Fields: []*field{wanted, repeated},
+		Intro: []string{"This logs out every browser, including this one. You then log in with the new password."},
+	}
+	if stored.Password.Hash != nil {
+		f.Title = "Change the password"
+		f.Fields = slices.Insert(f.Fields, 0, &field{
+			Name: "current-password", Label: "Current password", Kind: secretField, Login: &loginInput{Autocomplete: "current-password"},
+			read: into(&current, verbatim),
+			Help: "If you forgot it, root can set a new one with: btrmesh web password", codes: []string{control.CodeNeedsRoot},
+		})
+	}
+	f.submit = func(ctx context.Context) (outcome, error) {
+		if stored.Password.Hash != nil {
+			if err := s.sessions.checkPassword(current, stored.Password); err != nil {
+				return outcome{}, control.Errorf(control.CodeNeedsRoot, "%s", control.AsError(err).Msg)
+			}
+		}
+		_, err := s.SetPassword(ctx, req)
+		return outcome{next: "/login"}, err
+	}
+	return f, nil
+}
+
+func (s *Server) changeListen(r *http.Request) (*form, error) {
+	access, err := s.accessState(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	host, port, _ := net.SplitHostPort(access.Listen) // both stay empty while the web UI is off
+	if net.ParseIP(host).IsUnspecified() {
+		host = anyHost
+	}
+	hosts := []option{{loopbackHost, "This appliance only"}, {anyHost, "Every network of this appliance"}}
+	for _, own := range []string{host, hostName(s.API.Address())} {
+		if own != "" && !slices.ContainsFunc(hosts, func(o option) bool { return o.Value == own }) {
+			hosts = append(hosts, option{own, "Only the address " + own})
+		}
+	}
+	fields := []*field{{
+		Name: "host", Label: "Reachable from", Kind: selectField, Options: append(hosts, option{off, "Nowhere: turn the web UI off"}),
+		Value: host, read: into(&host, required), Help: "On a network, the web UI needs a password and uses HTTPS.",
+	}, {
+		Name: "port", Label: "Port", Value: port, Default: defaultPort, read: into(&port, parsePort),
+	}}
+	address := func() string {
+		if host == off {
+			return off
+		}
+		return net.JoinHostPort(host, port)
+	}
+	before := net.JoinHostPort(host, port)
+	return &form{
+		Title: "Change the address of the web UI", Button: "Change address", Fields: fields,
+		warn: func(context.Context) ([]string, error) {
+			if address() == before {
+				return nil, nil
+			}
+			return s.listenWarnings(address(), access)
+		},
+		submit: func(ctx context.Context) (outcome, error) {
+			if address() == before {
+				return done("Nothing changed."), nil
+			}
+			return s.moveSoon(ctx, address())
+		},
+	}, nil
+}
+
+func parsePort(_, text string) (string, error) {
+	text, _ = trimmed("", text)
+	if n, err := strconv.ParseUint(text, 10, 16); err != nil || n == 0 {
+		return "", control.Usage("give a number from 1 to 65535.")
+	}
+	return text, nil
+}
+
+// listenWarnings says who loses access with a new address, and how to get it back.
+func (s *Server) listenWarnings(address string, now shownAccess) ([]string, error) {
+	if address != off && !isLocal(address) && !now.HasPassword {
+		return nil, control.Errorf(fail.WebPasswordNeeded(address).Code, "the web UI needs a password first. Set one under Access.")
+	}
+	if err := s.checkListen(address); err != nil {
+		return nil, err
+	}
+	undo := "If you are locked out, run this in a terminal on the appliance: sudo btrmesh web listen " + now.Listen
+	switch {
+	case address == off:
+		return []string{"This locks everyone out of the web UI, including you. Copying and alerts continue.", undo}, nil
+	case isLocal(address) && !now.IsLocal:
+		return []string{"This locks out every other computer, probably including yours. The new address is " + s.urlOf(address), undo}, nil
+	}
+	return []string{"The present address stops working, also for a proxy or tunnel. The new one is " + s.urlOf(address), undo}, nil
+}
+
+// moveSoon changes the address in the background, because that ends all requests.
+func (s *Server) moveSoon(ctx context.Context, address string) (outcome, error) {
+	if address != off {
+		s.nextURL.Store(new(s.urlOf(address)))
+	}
+	move := func(ctx context.Context, _ *job) (outcome, error) {
+		defer s.nextURL.Store(nil)
+		select {
+		case <-time.After(moveDelay):
+		case <-ctx.Done():
+			return outcome{}, context.Cause(ctx)
+		}
+		access, err := s.SetListen(ctx, control.SetWebListen{Listen: address})
+		return done("The address of the web UI is now %s", cmp.Or(access.URL, off)), err
+	}
+	withoutWaiting, cancel := context.WithCancel(ctx)
+	cancel()
+	_, err := s.jobs.runAs(withoutWaiting, &job{Title: "Changing the address of the web UI"}, move)
+	return outcome{next: "/access"}, err
+}

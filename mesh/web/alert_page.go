@@ -1,0 +1,81 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+)
+
+const heartbeatKind = "heartbeat"
+
+// channelKinds names the kinds of channel for people.
+var channelKinds = map[string]string{
+	"ntfy": "ntfy", "mail": "Mail", "telegram": "Telegram", "gotify": "Gotify", "slack": "Slack", "discord": "Discord",
+	"teams": "Microsoft Teams", "webhook": "Webhook", "command": "Program", heartbeatKind: "Heartbeat for an outside monitor",
+}
+
+type shownAlerts struct {
+	Channels []shownChannel
+	Snoozes  []control.Snooze
+	IsHeard  bool // a channel receives messages
+}
+
+type shownChannel struct {
+	control.AlertChannel
+	Service string
+	Tone    tone
+}
+
+func (s *Server) alerts(r *http.Request) (any, error) {
+	alerts, err := s.API.Alerts(r.Context(), control.None{})
+	if err != nil {
+		return nil, err
+	}
+	shown := shownAlerts{Snoozes: alerts.Snoozes, IsHeard: len(messageChannels(alerts.Channels)) > 0}
+	for _, c := range alerts.Channels {
+		shown.Channels = append(shown.Channels, shownChannel{c, cmp.Or(channelKinds[c.Kind], c.Kind), channelTone(c)})
+	}
+	return shown, nil
+}
+
+// messageChannels omits the heartbeats, which tell nobody what is wrong.
+func messageChannels(all []control.AlertChannel) []control.AlertChannel {
+	return seq.Filter(all, func(c control.AlertChannel) bool { return c.Kind != heartbeatKind })
+}
+
+// channelTone is good only for a channel that has passed a test.
+func channelTone(c control.AlertChannel) tone {
+	switch {
+	case c.Problem != "":
+		return bad
+	case c.TestedAt.IsZero():
+		return idle
+	}
+	return good
+}
+
+func (s *Server) sendTestAlert(*http.Request) (*form, error) {
+	if s.TestAlerts == nil {
+		return nil, control.Usage("no alerts are configured.")
+	}
+	return &form{
+		Title: "Send a test alert", Button: "Send test alert",
+		Intro: []string{"Every channel receives a message, even during a snooze."},
+		submit: func(ctx context.Context) (outcome, error) {
+			channels, err := s.TestAlerts(ctx, control.None{})
+			if err == nil {
+				return outcome{Notice: "Sent a test alert by " + strings.Join(channels, ", "), Details: []string{"Check that it arrived."}}, nil
+			}
+			alerts, listErr := s.API.Alerts(ctx, control.None{})
+			if listErr == nil && slices.ContainsFunc(alerts.Channels, func(c control.AlertChannel) bool { return c.Problem != "" }) {
+				return outcome{next: "/alerts"}, nil // it shows the result of each channel
+			}
+			return outcome{}, err
+		},
+	}, nil
+}

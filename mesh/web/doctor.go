@@ -1,0 +1,71 @@
+package web
+
+import (
+	"cmp"
+	"slices"
+
+	"btrmesh/mesh/control"
+)
+
+// checkTitles names the checks for people. A check without an entry keeps its name.
+var checkTitles = map[string]string{
+	"daemon": "Automatic restart", "kernel": "Kernel", "privileges": "Privileges", "state": "Database", "pools": "Pools",
+	"udp-buffers": "Network buffers", "clock": "Clock", "port": "Network address", "service": "Replication switch",
+	"members": "Pairing", "reach": "Connections", "data": "Data transfer", "version": "Versions",
+	"grants": "Access to other pools", "base": "Common restore points", "late": "Schedules", "replicas": "Copies kept here",
+	"alerts": "Alerts", "protection": "Safety of shares",
+}
+
+// finding is the result of a check on the Doctor page.
+type finding struct {
+	control.Check
+	Title string
+	Tone  tone
+	Word  string
+}
+
+func findingOf(c control.Check) finding {
+	f := finding{Check: c, Title: cmp.Or(checkTitles[c.Name], c.Name), Tone: good, Word: "Passed"}
+	switch {
+	case c.Result == control.CheckFail:
+		f.Tone, f.Word = bad, "Failed"
+	case c.Result == control.CheckWarn:
+		f.Tone, f.Word = warn, "Warning"
+	case c.Result == control.CheckSkip:
+		f.Tone, f.Word = idle, "Not checked"
+	case c.Text != "":
+		f.Tone, f.Word = idle, "Note"
+	}
+	return f
+}
+
+func (d shownDoctor) withTones(tones ...tone) (list []finding) {
+	for _, t := range tones {
+		for _, c := range d.Checks {
+			if f := findingOf(c); f.Tone == t {
+				list = append(list, f)
+			}
+		}
+	}
+	return list
+}
+
+// Findings returns the checks that have something to say, the worst first.
+func (d shownDoctor) Findings() []finding { return d.withTones(bad, warn, idle) }
+
+// Passed returns the other checks.
+func (d shownDoctor) Passed() []finding { return d.withTones(good) }
+
+// Problems counts the failures and warnings.
+func (d shownDoctor) Problems() int64 { return int64(len(d.withTones(bad, warn))) }
+
+// Tone returns the colour of the worst result.
+func (d shownDoctor) Tone() tone {
+	switch {
+	case slices.ContainsFunc(d.Checks, func(c control.Check) bool { return c.Result == control.CheckFail }):
+		return bad
+	case d.Problems() > 0:
+		return warn
+	}
+	return good
+}

@@ -1,0 +1,129 @@
+package web
+
+import (
+	"net/url"
+	"strconv"
+	"strings"
+
+	"btrmesh/internal/parse"
+	"btrmesh/internal/setting"
+	"btrmesh/mesh/control"
+)
+
+// keepField shows a retention policy as one number per rule.
+const keepField fieldKind = "keep"
+
+const maxKeepCount = 9999
+
+// keepRules lists the rules that the form has inputs for.
+var keepRules = []keepInput{
+	{Rule: "last", Label: "Latest"},
+	{Rule: "hourly", Label: "Hourly"},
+	{Rule: "daily", Label: "Daily"},
+	{Rule: "weekly", Label: "Weekly"},
+	{Rule: "monthly", Label: "Monthly"},
+	{Rule: "yearly", Label: "Yearly"},
+}
+
+// keepInput is the input for one rule of a retention policy.
+type keepInput struct {
+	Rule, Label, Value string
+	Invalid            bool
+}
+
+// keepGroup is the fieldGroup of a keepField.
+type keepGroup struct {
+	posted []keepInput // nil if the request gave no numbers
+	err    error       // why they are no policy
+}
+
+func (g *keepGroup) join(inputs url.Values) string {
+	var rules []string
+	for _, in := range keepRules {
+		in.Value = inputs.Get(in.Rule)
+		count, isValid := parseKeepCount(in.Value)
+		in.Invalid = !isValid
+		g.posted = append(g.posted, in)
+		switch {
+		case in.Invalid:
+			g.err = control.Usage("%s must be a whole number from 0 to %d.", in.Label, maxKeepCount)
+		case count > 0:
+			rules = append(rules, in.Rule+"="+strconv.Itoa(count))
+		}
+	}
+	if g.err == nil && len(rules) == 0 {
+		g.err = control.Usage("give at least one number above 0.")
+		g.posted[0].Invalid = true
+	}
+	return strings.Join(rules, ",")
+}
+
+// parseKeepCount takes a blank input for 0.
+func parseKeepCount(text string) (count int, isValid bool) {
+	text = parse.Normalize(text)
+	if text == "" {
+		return 0, true
+	}
+	count, err := strconv.Atoi(text)
+	return count, err == nil && count >= 0 && count <= maxKeepCount
+}
+
+// Inputs returns the numbers for the text of a field. It returns nil if they cannot express the text, which the form
+// then shows as it is.
+func (g *keepGroup) Inputs(text string) []keepInput {
+	if g.posted != nil {
+		return g.posted
+	}
+	return keepInputs(text)
+}
+
+func keepInputs(policy string) []keepInput {
+	counts, err := setting.KeepCounts(policy)
+	if err != nil || len(counts) != len(keepRules) {
+		return nil
+	}
+	inputs := make([]keepInput, len(counts))
+	for i, c := range counts {
+		inputs[i] = keepRules[i]
+		if c.Count > 0 {
+			inputs[i].Value = strconv.Itoa(c.Count)
+		}
+	}
+	return inputs
+}
+
+// asKeepField turns a field for the text of a retention policy into a keepField.
+func asKeepField(f *field) {
+	group := new(keepGroup)
+	if inputs := keepInputs(f.Value); inputs != nil { // so that unchanged numbers are no edit
+		values := url.Values{}
+		for _, in := range inputs {
+			values.Set(in.Rule, in.Value)
+		}
+		f.Value = new(keepGroup).join(values)
+	}
+	readText := f.read
+	f.Kind = keepField
+	f.Group = group
+	f.read = func(what, text string) error {
+		if group.err != nil {
+			return group.err
+		}
+		return readText(what, text)
+	}
+}
+
+// describeKeep returns a policy in words, such as "24 latest, 14 daily".
+func describeKeep(policy string) string {
+	inputs := keepInputs(policy)
+	if inputs == nil {
+		return policy
+	}
+	var rules []string
+	for _, in := range inputs {
+		if in.Value != "" {
+			rules = append(rules, in.Value+" "+strings.ToLower(in.Label))
+		}
+	}
+	return strings.Join(rules, ", ")
+}

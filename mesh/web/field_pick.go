@@ -1,0 +1,85 @@
+package web
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+)
+
+// pickField shows a list of names as checkboxes. Names without a checkbox, such as patterns, stay text.
+const pickField fieldKind = "pick"
+
+// pickGroup is the fieldGroup of a pickField.
+type pickGroup struct {
+	// Any and Some label the choice between an empty list and the ticked names. They are empty if there is no such choice.
+	Any, Some string
+	Other     string // labels the text
+
+	options    []option
+	current    []string
+	wantsSome  bool // the request chose Some
+	parseNames func(what, text string) ([]string, error)
+}
+
+// newPickField returns a field that edits the names in current and stores them in to.
+func newPickField(name, label string, g *pickGroup, to *[]string) *field {
+	return &field{
+		Name: name, Label: label, Kind: pickField, Group: g, Value: strings.Join(g.current, "\n"),
+		read: func(what, text string) error {
+			names, err := g.parseNames(what, text)
+			if err == nil && g.wantsSome && len(names) == 0 {
+				return control.Usage("nothing is ticked. Tick at least one, or choose “%s”.", g.Any)
+			}
+			*to = names
+			return err
+		},
+	}
+}
+
+func (g *pickGroup) join(inputs url.Values) string {
+	if inputs.Get("mode") == "any" {
+		return ""
+	}
+	g.wantsSome = inputs.Get("mode") == "some"
+	names := slices.Concat(inputs["ticked"], g.split(inputs.Get("other")))
+	// The order of the checkboxes is no edit.
+	position := func(name string) int {
+		if i := slices.Index(g.current, name); i >= 0 {
+			return i
+		}
+		return len(g.current)
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return position(a) - position(b) })
+	return strings.Join(slices.Compact(names), "\n")
+}
+
+func (g *pickGroup) split(text string) []string {
+	names, _ := g.parseNames("", text) // the parsers of lists accept all text
+	return names
+}
+
+// picked is the state of the inputs of a pickField.
+type picked struct {
+	IsSome  bool
+	Options []pickedOption
+	Other   string
+}
+
+type pickedOption struct {
+	option
+	Ticked bool
+}
+
+// Picked returns the state of the inputs for the text of a field.
+func (g *pickGroup) Picked(text string) picked {
+	names := g.split(text)
+	p := picked{IsSome: g.wantsSome || len(names) > 0}
+	for _, o := range g.options {
+		p.Options = append(p.Options, pickedOption{o, slices.Contains(names, o.Value)})
+		names = slices.DeleteFunc(names, func(name string) bool { return name == o.Value })
+	}
+	p.Other = strings.Join(names, "\n")
+	return p
+}

@@ -1,0 +1,104 @@
+package web
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"btrmesh/internal/setting"
+	"btrmesh/mesh/control"
+	"btrmesh/state/task"
+)
+
+// maxNamedPoints limits the restore points that a preview names for one share in one place.
+const maxNamedPoints = 5
+
+// retentionFacts says how often a task runs and what it keeps once it has run for long enough.
+func (l locale) retentionFacts(settings task.Settings, localOnly bool) []control.Fact {
+	facts := []control.Fact{{Name: "schedule", Text: capital(l.Every(settings)) + ", if something changed"}}
+	if !localOnly {
+		facts = append(facts, control.Fact{Name: "kept in each copy", Text: l.outlook(settings.KeepTarget, settings)})
+	}
+	return append(facts, control.Fact{Name: "kept here", Text: l.outlook(settings.SourceRetention(), settings)})
+}
+
+// outlook describes what a retention policy keeps, such as "About 62 restore points, going back 5 months".
+func (l locale) outlook(policy string, settings task.Settings) string {
+	history, err := setting.Outlook(policy, settings, l.Local(l.Now))
+	points := l.Count(int64(history.Snapshots), "restore point")
+	switch {
+	case err != nil:
+		return "Unknown: " + err.Error()
+	case history.Truncated:
+		return "More than " + points + ", going back over 100 years"
+	case history.Snapshots == 1:
+		return "Only the latest restore point"
+	}
+	if policy != strconv.Itoa(history.Snapshots) && policy != "last="+strconv.Itoa(history.Snapshots) {
+		points = "About " + points // periods overlap differently from day to day
+	}
+	return points + ", going back " + l.Span(l.Now.Sub(history.Oldest))
+}
+
+// pruningFacts names the restore points that a change of retention deletes. p is nil if it keeps at least as many.
+func (l locale) pruningFacts(p *control.Pruning) []control.Fact {
+	if !p.MayDelete() {
+		return []control.Fact{{Name: "deleted", Text: "No existing restore point"}}
+	}
+	facts := []control.Fact{{Name: "deleted", Text: l.pruningTotal(*p)}}
+	if p.Listed == nil {
+		return facts
+	}
+	var places []string
+	times := map[string][]time.Time{}
+	for _, s := range p.Listed.Oldest {
+		place := s.Share + " on " + s.Appliance
+		if times[place] == nil {
+			places = append(places, place)
+		}
+		times[place] = append(times[place], s.TakenAt)
+	}
+	slices.Sort(places)
+	for _, place := range places {
+		facts = append(facts, control.Fact{Text: place + ": " + l.someTimes(times[place])})
+	}
+	if more := p.Source + orZero(p.Target) - int64(len(p.Listed.Oldest)); more > 0 {
+		facts = append(facts, control.Fact{Text: "These are the oldest. There are " + l.Number(more) + " more."})
+	}
+	return facts
+}
+
+// someTimes lists times, or gives their range if there are many. They are sorted.
+func (l locale) someTimes(times []time.Time) string {
+	if len(times) > maxNamedPoints {
+		return fmt.Sprintf("%d, from %s to %s", len(times), l.When(times[0]), l.When(times[len(times)-1]))
+	}
+	names := make([]string, len(times))
+	for i, t := range times {
+		names[i] = l.When(t)
+	}
+	return strings.Join(names, ", ")
+}
+
+func (l locale) pruningTotal(p control.Pruning) string {
+	var places []string
+	if p.Source > 0 {
+		places = append(places, l.Count(p.Source, "restore point")+" on this appliance")
+	}
+	if p.Target == nil {
+		places = append(places, "an unknown number of restore points in a copy that cannot be reached")
+	} else if *p.Target > 0 {
+		places = append(places, l.Count(*p.Target, "restore point")+" in the copies")
+	}
+	return capital(strings.Join(places, " and "))
+}
+
+// pruningWarnings returns a warning if a change of retention may delete restore points. p may be nil.
+func (l locale) pruningWarnings(p *control.Pruning) []string {
+	if !p.MayDelete() {
+		return nil
+	}
+	return []string{l.pruningTotal(*p) + " will be deleted when the next change is copied. This cannot be undone. Pinned restore points are kept."}
+}

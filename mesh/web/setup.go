@@ -1,0 +1,149 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/state"
+)
+
+const setupPath = "/setup"
+
+// setupProgress is the state of the guided set-up.
+type setupProgress struct {
+	Steps []setupStep
+}
+
+// Open counts the steps that remain.
+func (p setupProgress) Open() int {
+	return len(seq.Filter(p.Steps, func(s setupStep) bool { return s.State.IsOpen() }))
+}
+
+// Closed counts the other steps.
+func (p setupProgress) Closed() int { return len(p.Steps) - p.Open() }
+
+// Skipped counts the steps that were skipped.
+func (p setupProgress) Skipped() int {
+	return len(seq.Filter(p.Steps, func(s setupStep) bool { return s.State == stepSkipped }))
+}
+
+// Current returns the first open step, or nil.
+func (p setupProgress) Current() *setupStep {
+	if i := slices.IndexFunc(p.Steps, func(s setupStep) bool { return s.IsCurrent }); i >= 0 {
+		return &p.Steps[i]
+	}
+	return nil
+}
+
+// setupProgress derives the steps from the status and the other state of the daemon.
+func (s *Server) setupProgress(ctx context.Context, st control.Status) (setupProgress, error) {
+	alerts, err := s.API.Alerts(ctx, control.None{})
+	if err != nil {
+		return setupProgress{}, err
+	}
+	restored, err := s.API.LastRestoreTest()
+	if err != nil {
+		return setupProgress{}, err
+	}
+	stored, err := s.stored()
+	if err != nil {
+		return setupProgress{}, err
+	}
+	facts := setupFacts{locale: s.locale(), status: st, channels: alerts.Channels, restored: restored, skipped: stored.SetupSkipped}
+	return setupProgress{Steps: facts.steps()}, nil
+}
+
+// unfinishedSetup returns the set-up if the owner has started and not finished it, and otherwise nil. It logs errors,
+// which must not hide the status.
+func (s *Server) unfinishedSetup(ctx context.Context, st control.Status) *setupProgress {
+	stored, err := s.stored()
+	if err != nil {
+		s.Log.Warn("set-up not read", "err", err)
+	}
+	if !stored.SetupStarted {
+		return nil
+	}
+	progress, err := s.setupProgress(ctx, st)
+	if err != nil {
+		s.Log.Warn("set-up not read", "err", err)
+		return nil
+	}
+	if progress.Open() > 0 {
+		return &progress
+	}
+	// A later fault, such as a channel that fails, is a problem and no unfinished set-up.
+	if err := s.change(func(p *state.Page) { p.SetupStarted = false }); err != nil {
+		s.Log.Warn("end of the set-up not recorded", "err", err)
+	}
+	return nil
+}
+
+type shownSetup struct {
+	setupProgress
+	Invite     *control.Invite // created in this session and not used; may be nil
+	Invitation string          // the text to paste on the other appliance
+}
+
+func (s *Server) setup(r *http.Request) (any, error) {
+	st, err := s.API.Status(r.Context(), control.StatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	progress, err := s.setupProgress(r.Context(), st)
+	if err != nil {
+		return nil, err
+	}
+	shown := shownSetup{setupProgress: progress}
+	made := sessionOf(r.Context()).invite.Load()
+	if made == nil {
+		return shown, nil
+	}
+	invite, err := s.API.InviteNumber(made.Number)
+	if err != nil {
+		return nil, err
+	}
+	if invite.State != control.UsedInvite {
+		asBrowsed := net.JoinHostPort(hostName(r.Host), strconv.FormatInt(st.Node.Port, 10))
+		shown.Invite = &invite
+		shown.Invitation = made.Code + " --at " + cmp.Or(invite.Address, asBrowsed)
+	}
+	return shown, nil
+}
+
+// inSetup makes a form return to the set-up, and records that the set-up is in use.
+func (s *Server) inSetup(f *form) {
+	submit := f.submit
+	f.submit = func(ctx context.Context) (outcome, error) {
+		if err := s.change(func(p *state.Page) { p.SetupStarted = true }); err != nil {
+			return outcome{}, err
+		}
+		result, err := submit(ctx)
+		result.next = setupPath
+		return result, err
+	}
+}
+
+// skipStep skips one step of the set-up, or all that remain.
+func (s *Server) skipStep(r *http.Request) (*form, error) {
+	names := stepNames
+	if name := stepName(param(r, "step")); slices.Contains(stepNames, name) {
+		names = []stepName{name}
+	} else if name != "" {
+		return nil, control.Usage("unknown step %q.", control.Plain(string(name)))
+	}
+	return &form{Title: "Skip the set-up", Button: "Skip", submit: func(context.Context) (outcome, error) {
+		return outcome{}, s.change(func(p *state.Page) {
+			for _, name := range names {
+				if !slices.Contains(p.SetupSkipped, string(name)) {
+					p.SetupSkipped = append(p.SetupSkipped, string(name))
+				}
+			}
+		})
+	}}, nil
+}

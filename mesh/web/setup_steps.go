@@ -1,0 +1,262 @@
+package web
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+)
+
+// stepName identifies a step of the set-up. The names of skipped steps are stored.
+type stepName string
+
+const (
+	pairStep    stepName = "pair"
+	poolStep    stepName = "pool"
+	protectStep stepName = "protect"
+	alertStep   stepName = "alert"
+	restoreStep stepName = "restore"
+)
+
+var stepNames = []stepName{pairStep, poolStep, protectStep, alertStep, restoreStep}
+
+// stepState is the word for the state of a step.
+type stepState string
+
+const (
+	stepToDo      stepState = "To do"
+	stepWaiting   stepState = "Waiting" // for an earlier step or another appliance
+	stepDone      stepState = "Done"
+	stepSkipped   stepState = "Skipped"
+	stepNotNeeded stepState = "Not needed"
+)
+
+// Tone returns the colour of the state.
+func (s stepState) Tone() tone {
+	if s == stepDone {
+		return good
+	}
+	return idle
+}
+
+// IsOpen reports whether the step keeps the set-up from being finished.
+func (s stepState) IsOpen() bool { return s == stepToDo || s == stepWaiting }
+
+// setupStep is one step of the set-up.
+type setupStep struct {
+	Name        stepName
+	Title, Icon string
+	State       stepState
+	Text        string
+	Problem     string // may be empty
+	Actions     []stepAction
+	IsCurrent   bool // the first open step
+}
+
+// stepAction is a button of a step. It has either Do or URL.
+type stepAction struct {
+	Label  string
+	Do     string // an action on the set-up page
+	Posts  bool   // Do needs no form
+	URL    string // of a page of this appliance
+	Remote string // instead of URL, the address of another appliance's page
+}
+
+// setupFacts is the state of the daemon from which the steps follow.
+type setupFacts struct {
+	locale
+	status   control.Status
+	channels []control.AlertChannel
+	restored control.RestoreTest
+	skipped  []string
+}
+
+// steps returns all steps in order.
+func (f setupFacts) steps() []setupStep {
+	steps := []setupStep{f.pair(), f.pool(), f.protect(), f.alert(), f.restore()}
+	for i := range steps {
+		if steps[i].State.IsOpen() && slices.Contains(f.skipped, string(steps[i].Name)) {
+			steps[i].State = stepSkipped
+		}
+	}
+	if i := slices.IndexFunc(steps, func(s setupStep) bool { return s.State.IsOpen() }); i >= 0 {
+		steps[i].IsCurrent = true
+	}
+	return steps
+}
+
+func (f setupFacts) others() []control.Appliance {
+	return seq.Filter(f.status.Appliances, func(a control.Appliance) bool { return !a.Self })
+}
+
+// copying returns the tasks that copy a share to another place.
+func (f setupFacts) copying() []control.Task {
+	return seq.Filter(f.status.Send, func(t control.Task) bool { return t.Enabled && !t.LocalOnly })
+}
+
+func (f setupFacts) hasShares() bool {
+	return len(f.status.Verdict.WithoutTask) > 0 || len(f.copying()) > 0
+}
+
+func (f setupFacts) pair() setupStep {
+	step := setupStep{Name: pairStep, Title: "Pair with another appliance", Icon: "nas", State: stepToDo}
+	var names []string
+	for _, a := range f.others() {
+		names = append(names, a.Name)
+	}
+	if len(names) > 0 {
+		step.State = stepDone
+		step.Text = "Paired with " + someNames(names) + "."
+		return step
+	}
+	step.Text = "Open this page on both appliances. Create an invitation on one, and paste it on the other."
+	step.Actions = []stepAction{{Label: "Create an invitation…", Do: "invite"}, {Label: "Paste an invitation…", Do: "join"}}
+	return step
+}
+
+// grants describes the pools that accept copies from this appliance, and its own that accept copies.
+func (f setupFacts) grants() (outgoing, incoming []string) {
+	for _, p := range f.status.Pools {
+		if !p.Self && grantOf(p, f.status.Node.Appliance) != nil {
+			outgoing = append(outgoing, p.Name+" on "+p.Appliance)
+		}
+		for _, g := range p.ReceivesFrom {
+			if p.Self && g.Appliance != p.Appliance {
+				incoming = append(incoming, g.Appliance+" in "+p.Name)
+			}
+		}
+	}
+	return outgoing, incoming
+}
+
+func (f setupFacts) pool() setupStep {
+	step := setupStep{Name: poolStep, Title: "Choose a pool for the copies", Icon: "folder", State: stepDone}
+	others := f.others()
+	if len(others) == 0 {
+		step.State = stepWaiting
+		step.Text = "Each appliance decides which of its pools holds the copies of the other one."
+		if slices.Contains(f.skipped, string(pairStep)) {
+			step.State = stepNotNeeded
+		}
+		return step
+	}
+	outgoing, incoming := f.grants()
+	var sentences []string
+	switch {
+	case len(outgoing) > 0:
+		sentences = append(sentences, "Your copies can go to "+someNames(outgoing)+".")
+	case f.hasShares():
+		step.State = stepWaiting
+		other := others[0]
+		sentences = append(sentences, other.Name+" accepts no copies from here yet. Choose a pool in its set-up.")
+		if other.WebURL != "" {
+			step.Actions = append(step.Actions, stepAction{Label: "Open " + other.Name, Remote: other.WebURL + strings.TrimPrefix(setupPath, "/")})
+		}
+	case len(incoming) == 0:
+		step.State = stepToDo
+	}
+	if len(incoming) > 0 {
+		sentences = append(sentences, "This appliance accepts copies from "+someNames(incoming)+".")
+	} else {
+		sentences = append(sentences, "This appliance accepts no copies.")
+		step.Actions = append(step.Actions, stepAction{Label: "Accept copies here…", Do: "accept-copies"})
+	}
+	step.Text = strings.Join(sentences, " ")
+	return step
+}
+
+// ownCopies counts the shares of this appliance that have a task or policy, and those of them that have an intact copy.
+func (f setupFacts) ownCopies() (shares, copied int64) {
+	for _, p := range f.status.Protection {
+		if p.Appliance != f.status.Node.Appliance {
+			continue
+		}
+		shares++
+		if p.IntactCopies > 0 {
+			copied++
+		}
+	}
+	return shares, copied
+}
+
+func (f setupFacts) protect() setupStep {
+	step := setupStep{Name: protectStep, Title: "Protect your shares", Icon: "shield", State: stepToDo}
+	unprotected := int64(len(f.status.Verdict.WithoutTask))
+	shares, copied := f.ownCopies()
+	switch {
+	case !f.hasShares():
+		step.State = stepNotNeeded
+		step.Text = "This appliance has no shares of its own."
+	case len(f.copying()) == 0 && shares > 0:
+		step.State = stepWaiting
+		step.Text = "The shares are chosen, but nothing copies them yet."
+		step.Actions = []stepAction{{Label: "See the policies", URL: "/policies"}}
+	case len(f.copying()) == 0 && len(f.others()) == 0 && !slices.Contains(f.skipped, string(pairStep)):
+		step.State = stepWaiting
+		step.Text = "After pairing, choose the shares to copy and how long to keep their restore points."
+	case len(f.copying()) == 0:
+		step.Text = "Choose how often to copy " + f.Count(unprotected, "share") + ", and how long to keep the restore points."
+		step.Actions = []stepAction{{Label: "Protect shares…", Do: "add-policy"}}
+	default:
+		step.State = stepDone
+		step.Text = fmt.Sprintf("First copy complete for %d of %s.", copied, f.Count(shares, "share"))
+		if unprotected > 0 {
+			step.Text += " Not protected: " + someNames(f.status.Verdict.WithoutTask) + "."
+		}
+		if copied < shares {
+			step.Actions = []stepAction{{Label: "See the progress", URL: "/"}}
+		}
+	}
+	return step
+}
+
+func (f setupFacts) alert() setupStep {
+	step := setupStep{Name: alertStep, Title: "Hear about problems", Icon: "bell", State: stepToDo}
+	channels := messageChannels(f.channels)
+	if i := slices.IndexFunc(channels, func(c control.AlertChannel) bool { return channelTone(c) == good }); i >= 0 {
+		step.State = stepDone
+		step.Text = channels[i].Name + " accepted a test alert " + f.When(channels[i].TestedAt) + "."
+		return step
+	}
+	if len(channels) == 0 {
+		step.Text = "Get a message on your phone or by mail when a share is not safe."
+		step.Actions = []stepAction{{Label: "Add an app or webhook…", Do: "add-channel"}, {Label: "Add mail…", Do: "add-mail-channel"}}
+		return step
+	}
+	step.Text = "Send a test alert, and check that it arrives."
+	step.Actions = []stepAction{{Label: "Send test alert", Do: "test-alert", Posts: true}, {Label: "Change channels", URL: "/alerts"}}
+	if i := slices.IndexFunc(channels, func(c control.AlertChannel) bool { return c.Problem != "" }); i >= 0 {
+		step.Problem = channels[i].Name + " failed: " + channels[i].Problem
+	}
+	return step
+}
+
+func (f setupFacts) restore() setupStep {
+	step := setupStep{Name: restoreStep, Title: "Restore a test file", Icon: "back", State: stepToDo}
+	step.Text = "Get one file back from its copy under a new name. Nothing is overwritten."
+	_, copied := f.ownCopies()
+	switch {
+	case !f.restored.TestedAt.IsZero():
+		step.State = stepDone
+		step.Text = f.describeRestoreTest(f.restored)
+	case !f.hasShares():
+		step.State = stepNotNeeded
+		step.Text = "Test this on the appliance that has the shares."
+	case len(f.copying()) == 0 && slices.Contains(f.skipped, string(protectStep)):
+		step.State = stepNotNeeded
+		step.Text = "No share has a copy to restore from."
+	case copied == 0:
+		step.State = stepWaiting
+		step.Text = "Once the first copy is complete, get one file back from it."
+	default:
+		step.Actions = []stepAction{{Label: "Restore a test file…", Do: "test-restore"}}
+	}
+	return step
+}
+
+func (l locale) describeRestoreTest(t control.RestoreTest) string {
+	appliance, _, _ := strings.Cut(t.Location, ":")
+	return fmt.Sprintf("Restored %s from %s %s. It matches the original, and you can delete it.", t.To, appliance, l.When(t.TestedAt))
+}
