@@ -24,6 +24,7 @@ import (
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/policy"
 	"btrmesh/mesh/internal/services"
+	"btrmesh/mesh/internal/traffic"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/metrics"
 	"btrmesh/mesh/peers"
@@ -246,6 +247,11 @@ func (n *Node) run(ctx context.Context) error {
 		defer closeNet() // close the network last so that services can notify peers
 		return n.work(ctx)
 	})
+	defer func() { // after the last run has ended
+		if err := n.services.Traffic.Flush(ctx); err != nil {
+			n.log.Warn("totals not stored", "err", err)
+		}
+	}()
 	if err := g.Wait(); !errors.Is(err, context.Canceled) {
 		return err
 	}
@@ -259,7 +265,7 @@ func (n *Node) work(ctx context.Context) error {
 		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.services.Source.Schedule, n.flushLoop,
 		n.services.Operations.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll), n.services.Monitor.FollowChanges, n.services.Inventory.Watch,
-		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile),
+		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile), n.services.Policies.FollowDrains,
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),
 		n.atOnceAndPeriodic(time.Minute, "rollbacks", n.services.Recovery.ResumeReversions),
 		n.periodic(time.Minute, "state", n.store.Compact),
@@ -267,7 +273,8 @@ func (n *Node) work(ctx context.Context) error {
 		n.periodic(time.Minute, "alerts", n.alerts.Tell),
 		n.periodic(time.Minute, "verification", n.services.Verify.StartDue),
 		n.periodic(time.Minute, "guard", n.services.Guard.CatchUp),
-		n.periodic(time.Minute, "space", n.services.Space.PlanReliefs),
+		n.periodic(time.Minute, "space", n.services.Space.PlanReliefs), n.services.Space.ServeRecent,
+		n.periodic(traffic.FlushInterval, "totals", n.services.Traffic.Flush),
 		n.periodic(time.Hour, "history", func(context.Context) error { return n.store.TrimRuns(runsKept) }),
 	} {
 		g.Go(func() error { return part(ctx) })

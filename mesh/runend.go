@@ -25,6 +25,15 @@ func (n *Node) ended(ctx context.Context, run *runs.Run) {
 		n.log.Warn("damage not marked", "task", rec.Task, "err", err)
 	}
 	n.services.Inventory.Expire()
+	n.services.Traffic.Count(rec)
+	if rec.StreamBytes > 0 {
+		n.services.Space.Outdate()
+	}
+	if rec.Side == state.Send && rec.State == state.Done && rec.Kind != state.Unchanged {
+		if err := n.services.Policies.NoteCopy(rec.Task); err != nil {
+			n.log.Warn("drain not continued", "err", err)
+		}
+	}
 	peer := n.peers.NameOf(rec.Peer)
 	n.metrics.Ended(rec, peer)
 	at := map[state.RunState]hook.Moment{state.Done: hook.AfterSuccess, state.Failed: hook.AfterFailure}[rec.State]

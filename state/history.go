@@ -52,19 +52,25 @@ func (f RunFilter) prefix() []byte {
 func (f RunFilter) full(n int) bool { return f.Limit > 0 && n >= f.Limit }
 
 // Runs returns the runs that match f, newest first. It stops reading a task's history once it has
-// f.Limit matches. See [Tx] for corrupt entries.
+// f.Limit matches, or reaches runs that are too old to be among them. See [Tx] for corrupt entries.
 func (tx *Tx) Runs(f RunFilter) ([]Run, error) {
 	it := tx.txn.NewIterator(badger.IteratorOptions{Reverse: true})
 	defer it.Close()
 	var runs []Run
 	var errs []error
-	var task []byte // key prefix of the current task
-	found := 0      // matches in the current task
+	var task []byte      // key prefix of the current task
+	found := 0           // matches in the current task
+	var oldest time.Time // f.Limit matches started at this time or later
 	prefix := f.prefix()
 	for it.Seek(after(prefix)); it.ValidForPrefix(prefix); {
 		key := it.Item().Key()
 		if of := key[:max(len(prefix), len(key)-numberSize)]; !bytes.Equal(of, task) {
 			task, found = bytes.Clone(of), 0
+			if !f.Each && f.full(len(runs)/2) {
+				slices.SortStableFunc(runs, newestFirst)
+				runs = runs[:f.Limit]
+				oldest = runs[f.Limit-1].Started
+			}
 		}
 		r, err := read[Run](tx, it.Item())
 		if err != nil {
@@ -76,7 +82,7 @@ func (tx *Tx) Runs(f RunFilter) ([]Run, error) {
 		if f.full(found) && bytes.Equal(task, prefix) {
 			break // seeking further would step through every old version of the preceding key
 		}
-		if f.full(found) {
+		if isTooOld := err == nil && r.Started.Before(oldest); f.full(found) || isTooOld {
 			it.Seek(task) // all keys of the task are greater
 		} else {
 			it.Next()

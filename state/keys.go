@@ -18,6 +18,7 @@ import (
 //	01 ‖ 01 ‖ hash                          AlertDelivery; SHA-256 of code ‖ 00 ‖ subject
 //	01 ‖ 02 ‖ name                          AlertChannel
 //	01 ‖ 08 ‖ pool                          SpaceHistory
+//	01 ‖ 0c ‖ day                           Traffic; day is Unix time, uint64
 //	01 ‖ 10                                 Web
 //	02 ‖ peer                               Peer
 //	03 ‖ peer ‖ pool                        Grant; see also AllMembers

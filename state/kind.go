@@ -49,6 +49,9 @@ func formatOf(key []byte) format {
 	if bytes.HasPrefix(key, spacePrefix()) {
 		return format{"space history", func() any { return &SpaceHistory{} }, false}
 	}
+	if bytes.HasPrefix(key, trafficPrefix()) {
+		return format{"traffic", func() any { return &Traffic{} }, false}
+	}
 	if bytes.HasPrefix(key, webKey()) {
 		return format{"web UI", func() any { return &Web{} }, false}
 	}

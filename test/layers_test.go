@@ -98,7 +98,7 @@ var layers = map[string][]string{
 // serviceOrder lists the packages in mesh/internal from the bottom up. Each may import
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
-	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "usage", "contact", "clock", "catalog", "inventory", "health",
+	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "traffic", "usage", "contact", "clock", "catalog", "inventory", "health",
 	"guard", "source", "target", "holder", "placement", "snapshots", "verify", "tasks", "policy", "storage", "manifest", "apply",
 	"recovery", "roster", "files", "space",
 	"view", // the packages from here on produce text

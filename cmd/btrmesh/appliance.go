@@ -46,7 +46,7 @@ func applianceCommand() *cli.Command {
 		leaf{name: "site", args: []string{"[NAME|off]"}, run: runApplianceSite},
 		leaf{
 			name: "drain", args: one, dry: true, long: true, run: runApplianceDrain,
-			flags: []cli.Flag{flagUndo.define("allow copies on it again")},
+			flags: []cli.Flag{flagTo.define("move the copies to the appliance `NAME`"), flagUndo.define("allow copies on it again")},
 		},
 		leaf{
 			name: "trust", args: one, dry: true, long: true, run: runApplianceTrust,

@@ -74,6 +74,7 @@ const (
 	flagState       textFlag = "state"
 	flagTask        textFlag = "task"
 	flagTo          textFlag = "to"
+	flagTotals      textFlag = "totals"
 	flagType        textFlag = "type"
 	flagWrite       textFlag = "write"
 )

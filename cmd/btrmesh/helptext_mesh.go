@@ -90,7 +90,7 @@ var meshDocs = map[string]commandDoc{
 	"appliance drain": {
 		summary:  "Move the copies of local shares away from an appliance",
 		details:  "Replacement copies are made first. Nothing is deleted.",
-		examples: []string{"sudo btrmesh appliance drain nas-b"},
+		examples: []string{"sudo btrmesh appliance drain nas-b", "sudo btrmesh appliance drain nas-b --to nas-c"},
 	},
 	"appliance trust": {
 		summary: "Let policies put copies of local shares on an appliance",

@@ -140,6 +140,6 @@ var replicationDocs = map[string]commandDoc{
 
 	"history": {
 		summary:  "List sent and received runs of all tasks",
-		examples: []string{"btrmesh history --all --failed --since 24h"},
+		examples: []string{"btrmesh history --all --failed --since 24h", "btrmesh history --totals month"},
 	},
 }

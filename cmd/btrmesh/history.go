@@ -21,6 +21,7 @@ func historyCommand() *cli.Command {
 			flagSend.define("show only sent runs"),
 			flagReceive.define("show only received runs"),
 			flagTask.define("show only runs of `TASK`, or of the share with that name"),
+			flagTotals.define("sum up the local runs of the last `RANGE`: day, month or year"),
 		}, historyFlags()...),
 	}.command()
 }
@@ -33,7 +34,27 @@ func historyFlags() []cli.Flag {
 	}
 }
 
+func runTotals(s *session) error {
+	isFiltered := s.has(flagAll) || s.has(flagSend) || s.has(flagReceive) || s.has(flagFailed) ||
+		s.text(flagTask) != "" || s.seconds(flagSince) != 0 || s.number(flagLimit) != 0
+	if isFiltered {
+		return control.Usage("--totals covers all local runs, and cannot be used with a filter.")
+	}
+	req := control.TotalsRequest{Range: control.Range(s.text(flagTotals))}
+	return list(s, control.RouteTotals, req, "", []string{"=FROM", ">SENT", ">RECEIVED", ">SUCCEEDED", ">FAILED"}, func(t control.Total) row {
+		return row{false, []cell{
+			s.at(t.StartAt), s.bytes(&t.SentBytes), s.bytes(&t.ReceivedBytes), intCell(t.Succeeded), intCell(t.Failed),
+		}}
+	})
+}
+
 func runHistory(s *session) error {
+	if err := s.rejectEmpty(flagTotals); err != nil {
+		return err
+	}
+	if s.text(flagTotals) != "" {
+		return runTotals(s)
+	}
 	req := control.HistoryRequest{
 		All: s.has(flagAll), Send: s.has(flagSend), Receive: s.has(flagReceive),
 		Task: s.text(flagTask),

@@ -21,7 +21,10 @@ func runApplianceSite(s *session) error {
 }
 
 func runApplianceDrain(s *session) error {
-	req := control.DrainAppliance{Appliance: s.arg(0), Undo: s.has(flagUndo), Dry: s.dry}
+	if err := s.rejectEmpty(flagTo); err != nil {
+		return err
+	}
+	req := control.DrainAppliance{Appliance: s.arg(0), To: s.text(flagTo), Undo: s.has(flagUndo), Dry: s.dry}
 	return ask(s, control.RouteDrain, req, func(d control.Drain) []string {
 		first := "✓ This appliance no longer sends to " + d.Appliance + ". The replicas there are kept, with their history."
 		switch {

@@ -183,6 +183,7 @@ func (a *API) Routes(s *control.Server) {
 	control.Handle(s, control.RouteReplicaGuard, a.SetGuard)
 	control.Handle(s, control.RouteAcknowledge, a.Acknowledge)
 	control.Handle(s, control.RouteHistory, a.History)
+	control.Handle(s, control.RouteTotals, a.Totals)
 	control.Handle(s, control.RouteStateCheck, a.CheckState)
 	control.Handle(s, control.RouteStateBackup, a.BackUpState)
 	control.HandleStream(s, control.RouteEvents, a.TellEvents)

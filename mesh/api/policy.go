@@ -162,19 +162,53 @@ func (a *API) Drain(ctx context.Context, req control.DrainAppliance) (control.Dr
 	if err != nil {
 		return control.Drain{}, err
 	}
-	progress, err := a.svc.Policies.Drain(ctx, peer.ID, !req.Undo, req.DryRun)
+	successor, err := a.successorIn(req, peer)
+	if err != nil {
+		return control.Drain{}, err
+	}
+	progress, err := a.svc.Policies.Drain(ctx, peer.ID, successor.ID, !req.Undo, req.DryRun)
 	if err != nil {
 		return control.Drain{}, err
 	}
 	drain := control.Drain{
 		Appliance: peer.Name, Placed: a.showPlaced(progress.Placed), Blocked: a.showGoals(progress.Blocked),
 		Remaining: append([]string{}, progress.Remaining...), Dependants: a.sortedNames(progress.Dependants),
-		Plan: req.Would("drain %s", peer.Name),
+		Plan: req.Would("drain %s", peer.Name), Complete: progress.IsComplete(),
+	}
+	if !progress.Successor.IsZero() {
+		drain.Successor = a.Peers.NameOf(progress.Successor)
+	}
+	for _, m := range progress.Moves {
+		share := control.DrainedShare{Share: m.Share, Pool: m.Pool, State: control.DrainState(m.State), Task: m.Task}
+		if !m.To.IsZero() {
+			share.To = a.Peers.NameOf(m.To)
+		}
+		drain.Shares = append(drain.Shares, share)
 	}
 	if req.DryRun {
 		drain.Plan.Facts = new(say.Style).Drain(drain)
 	}
 	return drain, nil
+}
+
+// successorIn returns the appliance that req chooses in place of drained, or the zero Peer.
+func (a *API) successorIn(req control.DrainAppliance, drained state.Peer) (state.Peer, error) {
+	if req.To == "" {
+		return state.Peer{}, nil
+	}
+	if req.Undo {
+		return state.Peer{}, control.Usage("--to and --undo cannot be used together.")
+	}
+	successor, err := a.otherPeer(req.To)
+	switch {
+	case err != nil:
+		return state.Peer{}, err
+	case successor.ID == drained.ID:
+		return state.Peer{}, control.Usage("%s cannot take its own place.", drained.Name)
+	case successor.Draining:
+		return state.Peer{}, control.Usage("%s is drained and takes no new copies.", successor.Name)
+	}
+	return successor, nil
 }
 
 // Trust gives or withdraws the consent that policies and drains may put copies on another appliance.

@@ -55,6 +55,7 @@ func (a *API) LocalPools(ctx context.Context) ([]control.Pool, error) {
 		}
 		if health.Total > 0 {
 			shown.SizeBytes, shown.FreeBytes, shown.Profile = view.Bytes(health.Total), view.Bytes(health.Free), health.Profile
+			err = errors.Join(err, a.addForecast(&shown, v.UUID, btrfs.Space{Total: health.Total, Free: health.Free}))
 		}
 		if unread != nil {
 			shown.State, shown.Problem = control.PoolFailed, pools.Unreadable(v.Name, unread)

@@ -2,8 +2,11 @@ package api
 
 import (
 	"context"
+	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/space"
 )
 
 // Space describes what uses the local pools, and the space of this appliance's replicas on other members.
@@ -29,6 +32,30 @@ func (a *API) Space(ctx context.Context, req control.SpaceRequest) ([]control.Po
 		list = append(list, a.svc.View.PoolSpace(pool, a.Now()))
 	}
 	return list, nil
+}
+
+// recentSpaceWait is long enough to measure small pools, and short enough for a page.
+const recentSpaceWait = 500 * time.Millisecond
+
+// RecentSpace is like Space for all shares, but does not wait for the disks. It returns the last measurement of
+// each pool, and reports whether a new one is under way.
+func (a *API) RecentSpace(ctx context.Context) (list []control.PoolSpace, measuring bool) {
+	pools, measuring := a.svc.Space.Recent(ctx, recentSpaceWait)
+	for _, pool := range pools {
+		list = append(list, a.svc.View.PoolSpace(pool.Pool, pool.At))
+	}
+	return list, measuring
+}
+
+func (a *API) addForecast(shown *control.Pool, pool btrfs.UUID, size btrfs.Space) error {
+	forecast, err := a.svc.Space.Forecast(pool, size)
+	if err != nil || forecast.Trend == space.TrendUnknown {
+		return err
+	}
+	shown.Trend = string(forecast.Trend)
+	shown.GrowthBytesPerDay = forecast.BytesPerDay
+	shown.FullAt = forecast.FullAt(a.Now())
+	return nil
 }
 
 // Purge removes all snapshots, replicas, policies, tasks and grants from this appliance.

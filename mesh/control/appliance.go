@@ -33,6 +33,7 @@ type Appliance struct {
 	Sends              int64     `json:"sends"`              // its tasks that target us; if Self, all local tasks
 	Receives           int64     `json:"receives"`           // its replicas of our shares; if Self, all local replicas
 	Removal            *Removal  `json:"removal,omitempty"`  // nil unless it was removed
+	Site               string    `json:"site,omitempty"`     // as it last reported
 	WebURL             string    `json:"web_url,omitempty"`  // of its web UI, ending in a slash; empty if none works from here
 	Draining           bool      `json:"draining,omitempty"` // this appliance moves its copies away from it
 	Trusted            bool      `json:"trusted,omitempty"`  // the policies of this appliance may choose it

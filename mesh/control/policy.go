@@ -100,6 +100,7 @@ type Site struct {
 type DrainAppliance struct {
 	Appliance string `json:"-" query:"appliance"`
 	Undo      bool   `json:"undo,omitempty"` // allow copies there again
+	To        string `json:"to,omitempty"`   // the appliance that takes its place; empty keeps an earlier choice
 	Dry
 }
 
@@ -111,6 +112,30 @@ type Drain struct {
 	Blocked    []PolicyShare `json:"blocked,omitempty"` // shares for which no other place was found
 	Dependants []string      `json:"dependants"`        // other sources that still rely on it, or may
 	Plan       *Plan         `json:"plan,omitempty"`
+
+	Successor string         `json:"successor,omitempty"` // the appliance that was chosen to take its place
+	Shares    []DrainedShare `json:"shares,omitempty"`    // that this appliance sends to it or has a copy of there
+	Complete  bool           `json:"complete"`            // every share is DrainMoved, and there are no Dependants
+}
+
+// DrainState says how far the copy of a share has moved away from a drained appliance.
+type DrainState string
+
+// The states.
+const (
+	DrainCopying  DrainState = "copying"   // its replacement is not confirmed yet
+	DrainBlocked  DrainState = "blocked"   // it still has its task, and no replacement
+	DrainMoved    DrainState = "moved"     // its task has stopped, and another place has an intact copy that is as new
+	DrainOnlyCopy DrainState = "only_copy" // no task sends it, and no other place has such a copy
+)
+
+// DrainedShare is the progress of one share in a drain.
+type DrainedShare struct {
+	Share string     `json:"share"`
+	Pool  string     `json:"pool,omitempty"`
+	State DrainState `json:"state"`
+	To    string     `json:"to,omitempty"`   // the appliance with the new copy
+	Task  string     `json:"task,omitempty"` // that makes the new copy
 }
 
 // TrustAppliance lets policies and drains put copies of this appliance's shares on another one.

@@ -30,7 +30,19 @@ type Pool struct {
 	Replicas     int64       `json:"replicas"`
 	Warnings     []Condition `json:"warnings,omitempty"`
 	AsOf         time.Time   `json:"as_of,omitzero"` // time of cached data; zero if current
+
+	// The forecast is as in PoolSpace. Trend is empty if it is unknown.
+	Trend             string    `json:"trend,omitempty"`
+	GrowthBytesPerDay int64     `json:"growth_bytes_per_day,omitempty"`
+	FullAt            time.Time `json:"full_at,omitzero"`
 }
+
+// The trends of a pool.
+const (
+	TrendSteady  = "steady" // it will not be full within five years
+	TrendGrowing = "growing"
+	TrendFull    = "full"
+)
 
 // Grant is a target's permission for one appliance to write into one pool.
 type Grant struct {

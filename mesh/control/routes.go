@@ -113,6 +113,7 @@ var (
 	RouteReplicas       = Route[Where, []Replica]{"GET", "/v1/receive", Read, "receive.list"}
 	RouteReceiveHistory = Route[HistoryRequest, []Run]{"GET", "/v1/receive/{replica}/history", Read, "receive.history"}
 	RouteHistory        = Route[HistoryRequest, []Run]{"GET", "/v1/history", Read, "history"}
+	RouteTotals         = Route[TotalsRequest, []Total]{"GET", "/v1/history/totals", Read, "history.totals"}
 	RouteReplicaVerify  = Route[VerifyReplica, Operation]{"POST", "/v1/replicas/{replica}/verify", Read, "replica.verify"}
 	RouteStateCheck     = Route[None, StateCheck]{"GET", "/v1/state/check", Read, "state.check"}
 	RouteStateBackup    = Route[BackUpState, StateBackup]{"POST", "/v1/state/backup", Change, "state.backup"}

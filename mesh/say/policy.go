@@ -88,6 +88,11 @@ func (s Style) Drain(d control.Drain) []control.Fact {
 	} else {
 		facts = append(facts, control.Fact{Name: "to replace", Text: "nothing; no task of this appliance sends to " + d.Appliance})
 	}
+	for _, share := range d.Shares {
+		if share.State == control.DrainOnlyCopy {
+			facts = append(facts, control.Fact{Name: "warning", Text: "no other place has confirmed a copy of " + share.Share + " that is as new"})
+		}
+	}
 	others := "no other source depends on " + d.Appliance
 	if len(d.Dependants) > 0 {
 		others = d.Appliance + " is still needed by " + strings.Join(d.Dependants, ", ") + "; drain it there too"

@@ -120,7 +120,7 @@ func (svc *Service) changeHolder(ctx context.Context, c HolderChange) (err error
 	case WithdrawTrust:
 		_, err = svc.Policies.SetTrust(ctx, c.Appliance, state.TrustWithdrawn, false)
 	case StartDrain, EndDrain:
-		_, err = svc.Policies.Drain(ctx, c.Appliance, c.Action == StartDrain, false)
+		_, err = svc.Policies.Drain(ctx, c.Appliance, certs.ID{}, c.Action == StartDrain, false)
 	case MarkRecovered:
 		err = svc.Policies.MarkNamedByRecovery(ctx, c.Appliance)
 	}

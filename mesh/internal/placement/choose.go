@@ -69,14 +69,16 @@ func (r *reconciler) bestPool(g *Goal, h *Holder, only string) (best candidate, 
 }
 
 // addAnywhere adds a task to the best trusted appliance that has none for the share. replaced is zero
-// except in a drain.
+// except in a drain, which prefers the chosen successor to all others unless that has the share already.
 func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 	var best candidate
 	var undecided, withdrawn, unable, drained *Holder
 	existing := r.tasks[g.Share.UUID]
+	successor, isChosen := r.holders[r.holders[replaced.Target].Successor]
+	onlySuccessor := isChosen && !successor.Draining && !hasTarget(existing, successor.ID)
 	for i := range r.Holders {
 		h := &r.Holders[i]
-		if h.ID == r.Source || hasTarget(existing, h.ID) {
+		if h.ID == r.Source || hasTarget(existing, h.ID) || (onlySuccessor && h.ID != successor.ID) {
 			continue
 		}
 		switch c, fits := r.bestPool(g, h, ""); {
@@ -95,6 +97,8 @@ func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 		}
 	}
 	switch {
+	case best.holder != nil && onlySuccessor:
+		r.add(g, best, replaced, Successor)
 	case best.holder != nil:
 		r.add(g, best, replaced, best.reason())
 	case undecided != nil:

@@ -49,6 +49,7 @@ type Holder struct {
 	ID               certs.ID
 	Site             string
 	Online, Draining bool
+	Successor        certs.ID    // chosen for its copies if it is Draining; may be zero
 	Trust            state.Trust // only a trusted holder is chosen; one that a policy names needs no trust
 	NamedByRecovery  bool        // the owner has not named it, so it needs trust even if a policy names it
 	Silent           bool        // it did not answer when it was asked for its Pools
@@ -108,6 +109,7 @@ const (
 	HoldsParent  // it receives the enclosing share
 	Named        // by the policy
 	NamedButAway // the same, and the disk is unplugged
+	Successor    // the owner chose it for a drain
 )
 
 // Goal describes the copies of a share that a policy selects or a drain affects, after the changes.

@@ -20,10 +20,18 @@ type Drain struct {
 	Blocked    []placement.Goal // shares for which no other place was found
 	Remaining  []string         // the tasks that still send to the appliance
 	Dependants []certs.ID       // other sources that still rely on it, or may
+	Successor  certs.ID         // may be zero
+	Moves      []Move
 }
 
-// Drain starts, continues or ends the move of this appliance's copies away from a holder.
-func (svc *Service) Drain(ctx context.Context, holder certs.ID, draining, dry bool) (Drain, error) {
+// IsComplete reports whether no copy depends on the appliance any more.
+func (d Drain) IsComplete() bool {
+	return len(d.Dependants) == 0 && !slices.ContainsFunc(d.Moves, func(m Move) bool { return m.State != Moved })
+}
+
+// Drain starts, continues or ends the move of this appliance's copies away from a holder. A successor that
+// is not zero receives them, and is trusted unless the owner has withdrawn that. Otherwise an earlier choice stays.
+func (svc *Service) Drain(ctx context.Context, holder, successor certs.ID, draining, dry bool) (Drain, error) {
 	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
 	if err != nil {
 		return Drain{}, err
@@ -33,12 +41,17 @@ func (svc *Service) Drain(ctx context.Context, holder certs.ID, draining, dry bo
 		return Drain{}, err
 	}
 	defer done()
-	if err := svc.changePeer(&r, holder, dry, func(p *state.Peer) { p.Draining = draining }); err != nil {
+	if err := svc.setDraining(&r, holder, successor, draining, dry); err != nil {
 		return Drain{}, err
 	}
 	result := svc.reconcile(ctx, r, dry)
+	if !dry {
+		if err := svc.nameSuccessors(r); err != nil {
+			return Drain{}, err
+		}
+	}
 	drain := Drain{
-		Placed: placed(result), Dependants: svc.dependants(inv, holder),
+		Placed: placed(result), Dependants: svc.dependants(inv, holder), Successor: r.peer(holder).Successor,
 		Blocked: seq.Filter(result.Goals, func(g placement.Goal) bool { return g.Policy == "" && g.IsShort() }),
 	}
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
@@ -50,7 +63,22 @@ func (svc *Service) Drain(ctx context.Context, holder certs.ID, draining, dry bo
 			drain.Remaining = append(drain.Remaining, t.Name)
 		}
 	}
+	drain.Moves = svc.moves(inv, holder, all, result.Changes)
 	return drain, nil
+}
+
+func (svc *Service) setDraining(r *records, holder, successor certs.ID, draining, dry bool) error {
+	if !successor.IsZero() && r.peer(successor).Trust == state.TrustUndecided {
+		if err := svc.changePeer(r, successor, dry, func(p *state.Peer) { p.Trust = state.TrustGiven }); err != nil {
+			return err
+		}
+	}
+	return svc.changePeer(r, holder, dry, func(p *state.Peer) {
+		p.Draining = draining
+		if !draining || !successor.IsZero() {
+			p.Successor = successor
+		}
+	})
 }
 
 // dependants returns the other sources with a running task to holder, or with a replica there whose task is unknown.

@@ -78,8 +78,8 @@ func (svc *Service) observeMembers(r records) *observation {
 		stored := r.peer(m.ID)
 		h := placement.Holder{
 			ID: m.ID, Online: seen.Online || svc.Peers.Connected(m.ID), Draining: stored.Draining, Trust: trust[m.ID],
-			NamedByRecovery: stored.NamedByRecovery,
-			LastSeen:        cmp.Or(seen.Seen, stored.LastSeen, svc.Started),
+			NamedByRecovery: stored.NamedByRecovery, Successor: stored.Successor,
+			LastSeen: cmp.Or(seen.Seen, stored.LastSeen, svc.Started),
 		}
 		if h.Online {
 			online++

@@ -55,7 +55,8 @@ type Deps struct {
 type Service struct {
 	Deps
 
-	turn turns.Set // makes changes run one at a time; it is held across network calls
+	turn     turns.Set     // makes changes run one at a time; it is held across network calls
+	replaced chan struct{} // see NoteCopy
 
 	mu             sync.Mutex
 	connectedSince time.Time // zero while this appliance is cut off
@@ -65,7 +66,7 @@ type Service struct {
 }
 
 // New returns a Service.
-func New(d Deps) *Service { return &Service{Deps: d} }
+func New(d Deps) *Service { return &Service{Deps: d, replaced: make(chan struct{}, 1)} }
 
 // records is the stored state that reconciliation depends on. A dry run changes it in memory.
 type records struct {

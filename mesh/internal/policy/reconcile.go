@@ -34,7 +34,7 @@ func (svc *Service) Reconcile(ctx context.Context) error {
 		return nil
 	}
 	svc.reconcile(ctx, r, false)
-	return nil
+	return svc.nameSuccessors(r)
 }
 
 // Reconciled is the result of ReconcileNow.

@@ -30,6 +30,7 @@ import (
 	"btrmesh/mesh/internal/storage"
 	"btrmesh/mesh/internal/target"
 	"btrmesh/mesh/internal/tasks"
+	"btrmesh/mesh/internal/traffic"
 	"btrmesh/mesh/internal/verify"
 	"btrmesh/mesh/internal/view"
 	membership "btrmesh/mesh/member"
@@ -99,6 +100,7 @@ type Set struct {
 	Storage    *storage.Service
 	Space      *space.Service
 	Apply      *apply.Service
+	Traffic    *traffic.Service
 }
 
 // New builds the services, each after those that it depends on. It does no I/O.
@@ -107,7 +109,7 @@ func New(a Appliance) *Set {
 	gate := new(target.Gate)
 	expected := new(target.Expected)
 
-	s := &Set{Operations: operation.NewSet(a.Now)}
+	s := &Set{Operations: operation.NewSet(a.Now), Traffic: traffic.New(traffic.Deps{Store: a.Store})}
 	s.Clock = clock.New(clock.Deps{Store: a.Store, Log: a.Log, Now: a.Now})
 	s.Catalog = catalog.New(catalog.Deps{Store: a.Store, Log: a.Log, Clock: s.Clock.Read})
 	s.Contact = contact.New(contact.Deps{

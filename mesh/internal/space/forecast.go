@@ -77,6 +77,23 @@ func forecast(samples []state.SpaceSample, space btrfs.Space, now time.Time) For
 	return Forecast{Trend: TrendGrowing, BytesPerDay: int64(perDay), FullInDays: int64(room / perDay)}
 }
 
+// FullAt returns when a growing pool will be full, and the zero time for the other trends.
+func (f Forecast) FullAt(now time.Time) time.Time {
+	if f.Trend != TrendGrowing {
+		return time.Time{}
+	}
+	return now.AddDate(0, 0, int(f.FullInDays))
+}
+
+// Forecast returns the forecast of a local pool from its stored samples. It reads no disk of the pool.
+func (svc *Service) Forecast(pool btrfs.UUID, space btrfs.Space) (Forecast, error) {
+	histories, err := svc.histories()
+	if err != nil {
+		return Forecast{}, err
+	}
+	return forecast(histories[pool].Samples, space, svc.Now()), nil
+}
+
 // current omits the samples that are too old, and those from a clock that was ahead.
 func current(samples []state.SpaceSample, now time.Time) []state.SpaceSample {
 	return seq.Filter(samples, func(s state.SpaceSample) bool { return !s.At.After(now) && now.Sub(s.At) <= maxSampleAge })

@@ -48,6 +48,7 @@ type Service struct {
 	Deps
 
 	measuring chan struct{} // held during a measurement, so that callers cannot multiply the load on the disks
+	survey    survey
 
 	mu       sync.Mutex
 	measured map[btrfs.UUID]measurement // by pool
@@ -58,6 +59,7 @@ type Service struct {
 func New(d Deps) *Service {
 	return &Service{
 		Deps: d, measuring: make(chan struct{}, 1), measured: map[btrfs.UUID]measurement{}, reliefs: map[btrfs.UUID]Relief{},
+		survey: survey{requests: make(chan struct{}, 1)},
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 // Usage is the stored state that refers to appliances and pools.
 type Usage struct {
+	Site     string // of this appliance
 	Peers    []state.Peer
 	Tasks    []state.Task // without the archived ones
 	Replicas []state.Replica
@@ -21,12 +22,14 @@ type Usage struct {
 // Read reads a Usage. One corrupt record must not hide the status of the others, so it returns the
 // readable records beside any error.
 func Read(tx *state.Tx) (Usage, error) {
+	me, meErr := tx.Appliance()
 	peers, peersErr := tx.Peers()
 	tasks, tasksErr := tx.Tasks()
 	replicas, replicasErr := tx.Replicas()
 	grants, grantsErr := tx.Grants()
 	tasks = slices.DeleteFunc(tasks, func(t state.Task) bool { return t.Phase == task.Archived })
-	return Usage{Peers: peers, Tasks: tasks, Replicas: replicas, Grants: grants}, errors.Join(peersErr, tasksErr, replicasErr, grantsErr)
+	u := Usage{Site: me.Site, Peers: peers, Tasks: tasks, Replicas: replicas, Grants: grants}
+	return u, errors.Join(meErr, peersErr, tasksErr, replicasErr, grantsErr)
 }
 
 // UsesPool reports whether a grant or an enabled task refers to a pool.

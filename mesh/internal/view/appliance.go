@@ -47,7 +47,7 @@ func (svc *Service) Address() string {
 func (svc *Service) Self(u usage.Usage) control.Appliance {
 	return control.Appliance{
 		Name: svc.Name(), ID: svc.Me.String(), Self: true, State: control.Online, Version: svc.Build,
-		Protocol: int64(wire.Protocol().Max), Address: svc.Address(), WebURL: svc.Peers.WebURL(svc.Me),
+		Protocol: int64(wire.Protocol().Max), Address: svc.Address(), WebURL: svc.Peers.WebURL(svc.Me), Site: u.Site,
 		LastSeenAt: time.Now().UTC(), Sends: int64(len(u.Tasks)), Receives: int64(len(u.Replicas)), Removal: svc.Removal(svc.Me),
 	}
 }
@@ -63,7 +63,7 @@ func (svc *Service) Appliance(m certs.Member, u usage.Usage) control.Appliance {
 		Name: m.Name, ID: m.ID.String(), State: control.Offline, Address: WithoutPort(cmp.Or(seen.Address, p.LastAddress)),
 		Version: cmp.Or(m.Description.Version, p.Version), Protocol: int64(m.Description.ProtocolMax), LastSeenAt: p.LastSeen,
 		PairedAt: m.Admitted, Removal: svc.Removal(m.ID), Draining: p.Draining, Trusted: p.Trust == state.TrustGiven,
-		WebURL:   svc.Peers.WebURL(m.ID),
+		WebURL: svc.Peers.WebURL(m.ID), Site: control.Plain(seen.Info.Site),
 		Sends:    int64(len(seq.Filter(u.Replicas, func(r state.Replica) bool { return r.Source == m.ID }))),
 		Receives: int64(len(seq.Filter(u.Tasks, func(t state.Task) bool { return t.Target == m.ID }))),
 	}

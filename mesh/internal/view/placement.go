@@ -63,6 +63,8 @@ func PlacementReason(r placement.Reason) string {
 		return "the policy names it"
 	case placement.NamedButAway:
 		return "it is not mounted now; the copy starts when it is"
+	case placement.Successor:
+		return "you chose it"
 	case placement.HoldsParent:
 		return "it holds the enclosing share"
 	case placement.HasSnapshot:

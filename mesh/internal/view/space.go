@@ -18,9 +18,7 @@ func (svc *Service) PoolSpace(p space.Pool, now time.Time) control.PoolSpace {
 		MarginBytes: int64(p.Margin), OtherBytes: int64(p.Other), Trend: string(p.Forecast.Trend),
 		GrowthBytesPerDay: p.Forecast.BytesPerDay, MissingBytes: int64(p.Relief.Missing), Uses: []control.SpaceUse{},
 	}
-	if p.Forecast.Trend == space.TrendGrowing {
-		shown.FullAt = now.AddDate(0, 0, int(p.Forecast.FullInDays))
-	}
+	shown.FullAt = p.Forecast.FullAt(now)
 	for _, step := range p.Relief.Steps {
 		shown.Relief = append(shown.Relief, svc.spaceOption(step.Subject, step.Option))
 	}

@@ -1,0 +1,96 @@
+package mesh
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"btrmesh/mesh/control"
+	"btrmesh/state/task"
+)
+
+// withNamedTarget runs test on four appliances, of which the first has a policy that names the second.
+func withNamedTarget(t *testing.T, test func(f *cluster, a *member)) {
+	t.Helper()
+	withUncheckedCluster(t, 4, func(f *cluster) {
+		a := f.nodes[0]
+		for _, m := range f.nodes[1:] {
+			pairNodes(a, m)
+		}
+		time.Sleep(10 * time.Second)
+		small(a)
+		_, err := a.AddPolicy(a.ctx(), control.SetPolicy{
+			Name: "everything", All: true, To: []string{"nas-b"}, Set: task.Patch{EverySeconds: new(int64(60))},
+		})
+		a.check(err)
+		time.Sleep(5 * time.Second)
+		test(f, a)
+	})
+}
+
+func (m *member) wantDrain(req control.DrainAppliance, state control.DrainState, to string) {
+	m.t.Helper()
+	req.Appliance = "nas-b"
+	drain, err := m.Drain(m.ctx(), req)
+	m.check(err)
+	isComplete := state == control.DrainMoved
+	if len(drain.Shares) != 1 || drain.Shares[0].State != state || drain.Shares[0].To != to || drain.Complete != isComplete {
+		m.t.Errorf("drain = %+v, want photos %s to %q", drain, state, to)
+	}
+}
+
+func TestDrain_SuccessorTakesThePlaceInThePolicy(t *testing.T) {
+	withNamedTarget(t, func(f *cluster, a *member) {
+		progress := control.DrainAppliance{Dry: control.Dry{DryRun: true}}
+		a.wantDrain(progress, control.DrainCopying, "nas-c")
+		a.wantDrain(control.DrainAppliance{To: "nas-d"}, control.DrainCopying, "nas-d")
+		time.Sleep(3 * time.Second) // less than the interval of the policies
+		a.wantTasks("photos-nas-d")
+		a.wantDrain(progress, control.DrainMoved, "nas-d")
+
+		a.newShare("music", nil)
+		time.Sleep(time.Minute)
+		a.wantTasks("music-nas-d photos-nas-d")
+
+		f.nodes[3].halt()
+		time.Sleep(time.Minute)
+		a.wantDrain(progress, control.DrainOnlyCopy, "")
+	})
+}
+
+func TestDrain_WaitsForSuccessorAndCanBeUndone(t *testing.T) {
+	withNamedTarget(t, func(f *cluster, a *member) {
+		f.nodes[3].halt()
+		time.Sleep(time.Minute)
+		a.wantDrain(control.DrainAppliance{To: "nas-d"}, control.DrainBlocked, "")
+		a.drain(f.nodes[1], false) // keeps the choice
+		a.wantTasks("photos-nas-b")
+
+		a.drain(f.nodes[1], true)
+		policies, err := a.Policies(a.ctx(), control.None{})
+		a.check(err)
+		if !slices.Equal(policies[0].To, []string{"nas-b"}) {
+			a.t.Errorf("the policy names %v, want nas-b", policies[0].To)
+		}
+		for _, bad := range []control.DrainAppliance{{To: "nas-b"}, {To: "nas-a"}, {To: "none"}, {To: "nas-c", Undo: true}} {
+			bad.Appliance = "nas-b"
+			if _, err := a.Drain(a.ctx(), bad); err == nil {
+				a.t.Errorf("%+v was accepted", bad)
+			}
+		}
+	})
+}
+
+func TestTotals_SurviveRestart(t *testing.T) {
+	withNamedTarget(t, func(f *cluster, a *member) {
+		a.halt()
+		a.start()
+		sent, err := a.Totals(a.ctx(), control.TotalsRequest{Range: control.RangeYear})
+		a.check(err)
+		received, err := f.nodes[1].Totals(a.ctx(), control.TotalsRequest{Range: control.RangeYear})
+		a.check(err)
+		if now := sent[11]; now.Succeeded != 1 || now.SentBytes == 0 || received[11].ReceivedBytes != now.SentBytes {
+			a.t.Errorf("the source has %+v, and the target %+v", now, received[11])
+		}
+	})
+}

@@ -1,0 +1,161 @@
+package policy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"btrmesh/btrfs"
+	"btrmesh/certs"
+	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/placement"
+	"btrmesh/state"
+)
+
+// MoveState says how far a copy has moved away from a drained appliance.
+type MoveState string
+
+// The states. The values appear in JSON.
+const (
+	Copying  MoveState = "copying"   // its replacement is not confirmed yet
+	Stuck    MoveState = "blocked"   // it still has its task, and no replacement
+	Moved    MoveState = "moved"     // its task has stopped, and another place has an intact copy
+	OnlyCopy MoveState = "only_copy" // no task sends it, and no other place has an intact copy
+)
+
+// Move is the progress of one share in a drain.
+type Move struct {
+	Share, Pool string // Pool is empty if no task remembers it
+	State       MoveState
+	To          certs.ID // the place of the new copy, for Copying and Moved
+	Task        string   // that makes the new copy; empty in a dry run that would add it
+}
+
+// moves describes each share that this appliance sends to holder or has a copy of there.
+func (svc *Service) moves(inv *inventory.Inventory, holder certs.ID, tasks []state.Task, changes []placement.Change) []Move {
+	replacements := map[btrfs.UUID]Move{}
+	for _, c := range changes {
+		if c.Action == placement.Add && c.Task.Replaces == holder {
+			replacements[c.Task.Share] = Move{To: c.Task.Target}
+		}
+	}
+	for _, t := range tasks {
+		if t.Enabled && t.Replaces == holder {
+			replacements[t.ShareUUID] = Move{To: t.Target, Task: t.Name}
+		}
+	}
+	var moves []Move
+	listed := map[inventory.Route]bool{}
+	for _, t := range tasks {
+		if !t.Enabled || t.Target != holder {
+			continue
+		}
+		listed[svc.Inventory.Task(t).Route()] = true
+		move, isReplaced := replacements[t.ShareUUID]
+		move.Share = t.Share
+		move.Pool = t.PoolName
+		move.State = Stuck
+		if isReplaced {
+			move.State = Copying
+		}
+		moves = append(moves, move)
+	}
+	for _, c := range inv.Copies() {
+		if c.ID.Source == svc.Me && c.ID.Holder == holder && !listed[c.Route()] {
+			moves = append(moves, leftBehind(inv, c))
+		}
+	}
+	slices.SortStableFunc(moves, func(a, b Move) int { return cmp.Compare(a.Share, b.Share) })
+	return moves
+}
+
+// leftBehind describes a copy that no task updates.
+func leftBehind(inv *inventory.Inventory, left inventory.Copy) Move {
+	writer, _ := inv.Writer(left.Route())
+	move := Move{Share: cmp.Or(writer.ShareName, string(left.ID.Key)), Pool: writer.PoolName, State: OnlyCopy}
+	for _, c := range inv.CopiesOf(cmp.Or(writer.Share.Subvolume, left.Share)) {
+		keeper, _ := inv.Member(c.ID.Holder)
+		isElsewhere := c.ID.Holder != left.ID.Holder && keeper.Online && !c.Offline
+		if isElsewhere && c.State == inventory.Intact && !inv.AsOf(c).Before(inv.AsOf(left)) {
+			move.State = Moved
+			move.To = c.ID.Holder
+		}
+	}
+	return move
+}
+
+// NoteCopy ends the drain of a share soon, if the task that has just made a copy replaces another.
+func (svc *Service) NoteCopy(task string) error {
+	t, err := state.Read(svc.Store, func(tx *state.Tx) (state.Task, error) {
+		t, _, err := tx.Task(task)
+		return t, err
+	})
+	if err != nil {
+		return fmt.Errorf("read task %s: %w", task, err)
+	}
+	if !t.Replaces.IsZero() {
+		select {
+		case svc.replaced <- struct{}{}:
+		default: // a reconciliation is already due
+		}
+	}
+	return nil
+}
+
+// FollowDrains reconciles after the copies that NoteCopy reports, at most once a second, until ctx is done.
+func (svc *Service) FollowDrains(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-svc.replaced:
+		}
+		if err := svc.Reconcile(ctx); err != nil && ctx.Err() == nil {
+			svc.Log.Error("drain not continued", "err", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+// nameSuccessors makes the policies that name a drained appliance name its successor, once no task sends to
+// it. Until then, ending the drain restores everything. Policies of rotating disks keep their targets.
+func (svc *Service) nameSuccessors(r records) error {
+	members := svc.Members.Snapshot()
+	for _, old := range r.peers {
+		if !old.Draining || !members.Has(old.Successor) {
+			continue
+		}
+		err := svc.Store.Update(func(tx *state.Tx) error { return nameSuccessor(tx, old) })
+		if err != nil {
+			return fmt.Errorf("name the successor of %s in the policies: %w", svc.Peers.NameOf(old.ID), err)
+		}
+	}
+	return nil
+}
+
+func nameSuccessor(tx *state.Tx, old state.Peer) error {
+	r, err := readRecords(tx)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(r.tasks, func(t state.Task) bool { return t.Enabled && t.Target == old.ID }) {
+		return nil
+	}
+	for _, p := range r.policies {
+		i := slices.IndexFunc(p.Targets, func(to state.PolicyTarget) bool { return to.Appliance == old.ID })
+		isNamed := slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool { return to.Appliance == old.Successor })
+		if i < 0 || isNamed || p.Settings.MayBeAway() {
+			continue
+		}
+		p.Targets[i] = state.PolicyTarget{Appliance: old.Successor}
+		if err := tx.PutPolicy(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
