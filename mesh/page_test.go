@@ -129,6 +129,7 @@ func TestPages(t *testing.T) {
 			"new":     {a, "/tasks/new?share=tank:music&to=nas-b:tank&every=30"},
 			"receive": {b, "/receive"}, "replica": {b, "/receive/photos@nas-a"}, "appliances": {a, "/appliances"},
 			"pools": {b, "/pools"}, "receive-empty": {a, "/receive"}, "unknown": {a, "/tasks/none"},
+			"places": {a, "/places"}, "replace": {a, "/places/nas-b/replace"}, "activity": {a, "/activity"},
 			"edit": {a, "/tasks/photos-nas-b?do=edit"}, "snapshots": {a, "/snapshots?share=tank:photos"},
 		} {
 			wantPage(a.t, name, page.of.get(page.path).Body.String())
@@ -246,7 +247,7 @@ func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
 		a.newShare("photos", map[string]string{"one": "1"})
 		left, right := a.browse(), b.browse()
 		left.does("/appliances", "invite", url.Values{"receive_into": {"tank"}})
-		line := regexp.MustCompile(`sudo btrmesh pair join bm1-\S+ --at \S+`).FindString(text(t,
+		line := regexp.MustCompile(`bm1-\S+ --at [^<\s]+`).FindString(text(t,
 			left.get("/appliances").Body.String()))
 		line = strings.Replace(line, "--at HOST", "--at "+a.address(), 1)
 		right.does("/appliances", "join", url.Values{"line": {line}, "receive_into": {"tank"}})

@@ -52,7 +52,7 @@ var layers = map[string][]string{
 		"mesh/pools", "state", "stream", "stream/transfer", "stream/wire",
 	},
 	"mesh/say":                {"mesh/control"},
-	"mesh/web":                {"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "state"},
+	"mesh/web":                {"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "mesh/web/internal/columns", "mesh/web/internal/placemap", "state"},
 	"stream":                  {"btrfs", "certs", "stream/transfer", "stream/wire"},
 	"stream/transfer":         {"stream/wire"},
 	"stream/wire":             {"btrfs", "certs"},
@@ -87,6 +87,9 @@ var layers = map[string][]string{
 
 	"btrfs/internal/decompress": {"btrfs/sendstream"},
 	"btrfs/internal/delta":      {"btrfs/internal/decompress", "btrfs/sendstream"},
+
+	"mesh/web/internal/columns":  {},
+	"mesh/web/internal/placemap": {},
 
 	"test/internal/formats": {},
 	"internal/ownersim":     {"btrfs", "btrfs/btrfstest", "mesh/control"},

@@ -38,6 +38,15 @@ type SpaceUse struct {
 	Options     []SpaceOption `json:"options"` // least destructive first
 }
 
+// UseReplica is the Kind of a SpaceUse that is a replica.
+const UseReplica = "replica"
+
+// Two of the actions of a SpaceOption.
+const (
+	DeleteOld          = "delete_old"
+	DeleteWholeReplica = "delete_replica"
+)
+
 // SpaceHold is the data that one reason keeps.
 type SpaceHold struct {
 	// Reason is live, other_subvolume, newest, pinned, before_rollback, guard, protected, unsent or retention.
@@ -49,6 +58,7 @@ type SpaceHold struct {
 type SpaceOption struct {
 	Action     string `json:"action"`             // delete_old, delete_pinned, delete_replica or delete_share
 	Snapshot   string `json:"snapshot,omitempty"` // the oldest one that stays, or the pinned one
+	Subject    string `json:"-"`                  // the Name of its SpaceUse
 	Snapshots  int64  `json:"snapshots"`          // that it deletes
 	FreesBytes int64  `json:"frees_bytes"`
 	Text       string `json:"text"`

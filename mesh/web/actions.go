@@ -88,6 +88,9 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"allow":  (*Server).allowPool,
 	"deny":   (*Server).denyPool,
 
+	"add-disk":       (*Server).addDisk,
+	"replace-target": (*Server).replaceTarget,
+
 	"replace":         (*Server).replaceAppliance,
 	"recover":         (*Server).recoverShares,
 	"rollback":        (*Server).rollBack,

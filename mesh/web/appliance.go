@@ -2,30 +2,37 @@ package web
 
 import (
 	"context"
-	"errors"
+	"net"
 	"net/http"
 	"slices"
+	"strconv"
 
 	"btrmesh/mesh/control"
 )
 
 type shownAppliances struct {
 	All    []control.Appliance
-	Site   string
 	Invite *control.Invite // created in this session; includes the code
 }
 
 func (s *Server) appliances(r *http.Request) (any, error) {
 	all, err := s.API.Appliances(r.Context(), control.AppliancesRequest{})
-	site, siteErr := s.API.Site(r.Context(), control.None{})
-	shown := shownAppliances{All: all, Site: site.Site}
-	if made := sessionOf(r.Context()).invite.Load(); made != nil {
-		if now, err := s.API.InviteNumber(made.Number); err == nil {
-			now.Code = made.Code
-			shown.Invite = &now
-		}
+	if err != nil {
+		return nil, err
 	}
-	return shown, errors.Join(err, siteErr)
+	shown := shownAppliances{All: all}
+	made := sessionOf(r.Context()).invite.Load()
+	if made == nil {
+		return shown, nil
+	}
+	if now, err := s.API.InviteNumber(made.Number); err == nil {
+		now.Code = made.Code
+		if now.Address == "" { // the other appliance may reach this one as the browser does
+			now.Address = net.JoinHostPort(hostName(r.Host), strconv.Itoa(int(s.API.Peers.Port)))
+		}
+		shown.Invite = &now
+	}
+	return shown, nil
 }
 
 // otherAppliances lists the members except this appliance.

@@ -40,7 +40,7 @@ func (s *Server) invite(r *http.Request) (*form, error) {
 
 func (s *Server) revokeInvite(r *http.Request) (*form, error) {
 	number, err := input.Count("the invite", param(r, "invite"))
-	return button("Revoke invite", s.API.RevokeInvite, control.InviteRequest{Number: uint64(number)}), err
+	return button("Revoke invitation", s.API.RevokeInvite, control.InviteRequest{Number: uint64(number)}), err
 }
 
 func (s *Server) join(r *http.Request) (*form, error) {
@@ -72,15 +72,19 @@ func (s *Server) join(r *http.Request) (*form, error) {
 func (s *Server) removeAppliance(r *http.Request) (*form, error) {
 	req := control.RemoveAppliance{Appliance: param(r, "appliance")}
 	return &form{
-		Title: "Remove " + req.Appliance + " from the mesh?", Button: "Remove " + req.Appliance, Danger: true,
+		Title: "Remove " + req.Appliance + "?", Button: "Remove " + req.Appliance, Danger: true,
 		Intro: []string{
-			"All appliances disconnect from it within seconds, and tasks that replicate to it stop. Its replicas remain on its disks.",
+			"All appliances disconnect from it within seconds, and tasks that copy to it stop. Its copies remain on its disks, but you can no longer restore from them here.",
 			"Removal is permanent: to rejoin, it needs a new identity and a new invite.",
 		},
 		Fields: []*field{checkbox("lost", "It is lost or stolen", &req.Lost), confirmation(req.Appliance)},
 		submit: func(ctx context.Context) (outcome, error) {
 			_, err := s.API.RemoveAppliance(ctx, req)
-			return done("Removed %s.", req.Appliance), err
+			removed := done("Removed %s.", req.Appliance)
+			if r.PathValue("appliance") != "" { // its own page is gone
+				removed.next = "/places"
+			}
+			return removed, err
 		},
 	}, nil
 }
@@ -108,22 +112,21 @@ func (s *Server) drain(r *http.Request) (*form, error) {
 		if req.Undo {
 			return []control.Fact{{Name: "copies", Text: "allowed on " + req.Appliance + " again"}}, err
 		}
-		return s.style().Drain(progress), err
+		return s.locale().describeMoves(progress), err
 	}
 	return &form{
 		Title: "Drain " + req.Appliance, Button: "Apply",
 		Intro: []string{
-			"This appliance copies its shares elsewhere, then stops sending to " + req.Appliance + ". No replica is deleted. " +
-				"Return here to see the progress.",
+			"This appliance copies its shares elsewhere, then stops sending to " + req.Appliance + ". No copy is deleted.",
 		},
 		Fields:  []*field{checkbox("undo", "Stop draining and allow copies there again", &req.Undo)},
 		preview: func(ctx context.Context) ([]control.Fact, error) { return drain(ctx, dryRun) },
 		submit: func(ctx context.Context) (outcome, error) {
-			facts, err := drain(ctx, control.Dry{})
+			_, err := drain(ctx, control.Dry{})
 			if req.Undo {
 				return done("Stopped draining %s.", req.Appliance), err
 			}
-			return outcome{Notice: "Draining " + req.Appliance, Details: factLines(facts)}, err
+			return outcome{Notice: "Draining " + req.Appliance, next: replaceURL(req.Appliance)}, err
 		},
 	}, nil
 }
@@ -152,7 +155,7 @@ func (s *Server) trust(r *http.Request) (*form, error) {
 		notice = "Policies no longer choose " + req.Appliance
 		f.Title = "Stop trusting " + req.Appliance + "?"
 		f.Button = "Stop trusting"
-		f.Intro = []string{"The tasks that policies chose for it stop at once. It keeps the replicas that it has."}
+		f.Intro = []string{"The tasks that policies chose for it stop at once. It keeps the copies that it has."}
 	}
 	return f, nil
 }

@@ -19,6 +19,8 @@ type overview struct {
 	Causes   folded[causeCard]
 	Shares   shareTable
 	Setup    *setupProgress // nil unless the owner has left it unfinished
+	Space    capacityCard
+	History  []happening
 }
 
 // verdict is the first line of the overview.
@@ -42,7 +44,8 @@ func (s *Server) overview(r *http.Request) (any, error) {
 	}
 	o := s.locale().overviewOf(st)
 	o.Setup = s.unfinishedSetup(r.Context(), st)
-	return o, nil
+	o.History, err = s.recentActivity(r, st)
+	return o, err
 }
 
 func (l locale) overviewOf(st control.Status) overview {
@@ -52,6 +55,7 @@ func (l locale) overviewOf(st control.Status) overview {
 		CanSync:  slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled }),
 		Progress: l.progressOf(st),
 		Shares:   l.shareTableOf(st),
+		Space:    l.capacityCardOf(st),
 	}
 	var cards []causeCard
 	for _, c := range st.Causes {

@@ -23,7 +23,7 @@ var templates embed.FS
 func parseTemplates(basePath string, roots webRoots) map[string]*template.Template {
 	frame := template.Must(template.New("").Funcs(template.FuncMap{
 		"url":      func(path string, query ...string) string { return basePath + link(path, query...) },
-		"shareURL": shareURL, "taskURL": taskURL, "replicaURL": replicaURL, "policyURL": policyURL,
+		"shareURL": shareURL, "taskURL": taskURL, "replicaURL": replicaURL, "policyURL": policyURL, "replaceURL": replaceURL,
 		"remedies": roots.remedies, "pair": pair, "icon": icon, "mark": mark, "state": markState,
 		"schedule": say.Schedule, "destination": say.Destination, "silence": say.Silence,
 		"headline": headline, "sentence": sentence, "capital": capital, "join": strings.Join,

@@ -43,8 +43,8 @@ func (s *Server) allowPool(r *http.Request) (*form, error) {
 			Name: "quota", Label: "Quota", Value: input.SizeText(orZero(current.QuotaBytes)), Default: "off",
 			Help: "For example 500G or 2 TB.", read: into(&req.QuotaBytes, input.SizeOrOff),
 		}, {
-			Name: "min-keep", Label: "Keep snapshots for at least", Value: input.SecondsText(orZero(current.MinKeepSeconds)),
-			Default: "off", Help: "For example 30d. The source cannot shorten this.",
+			Name: "min-keep", Label: "Keep restore points for at least", Value: input.SecondsText(orZero(current.MinKeepSeconds)),
+			Default: "off", Help: "For example 30d. The other appliance cannot shorten this.",
 			read: into(&req.MinKeepSeconds, input.SecondsOrOff),
 		}, {
 			Name: "shares", Label: "Allowed shares", Kind: linesField, Value: strings.Join(current.Shares, "\n"),
@@ -64,7 +64,7 @@ func guardField(current control.Grant, req *control.AllowPool) *field {
 	f := &field{
 		Name: "guard", Label: "Mass-change guard", Default: fmt.Sprint(control.DefaultGuardPercent, "%"),
 		Value: fmt.Sprint(cmp.Or(current.GuardPercent, control.DefaultGuardPercent), "%"),
-		Help:  "Warn and pin a snapshot when this part of a share's files is lost in a day, or off.",
+		Help:  "Warn and pin a restore point when this part of a share's files is lost in a day, or off.",
 	}
 	if current.GuardOff {
 		f.Value = off

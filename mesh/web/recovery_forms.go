@@ -15,10 +15,10 @@ func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
 	var req control.ReplaceAppliance
 	return &form{
 		Title: "Replace a lost appliance", Button: "Replace", Danger: true,
-		Intro: []string{"Do this on each appliance that holds its replicas. You will be asked to confirm."},
+		Intro: []string{"Do this on each appliance that holds its copies. You will be asked to confirm."},
 		Fields: []*field{{
 			Name: "lost", Label: "Lost appliance", Kind: selectField, Options: sources, read: into(&req.Appliance, required),
-			Help: "Appliances that have replicas here.", codes: []string{control.CodeReplicaNotFound},
+			Help: "Appliances that have copies here.", codes: []string{control.CodeReplicaNotFound},
 		}, {
 			Name: "successor", Label: "Successor", Kind: selectField, Options: successors, read: into(&req.Successor, verbatim),
 			Help: "To reuse the old name, first replace without a successor. Then pair it and return here.",
@@ -37,7 +37,7 @@ func (s *Server) replaceAppliance(r *http.Request) (*form, error) {
 			if made.Successor == "" {
 				return done("Removed %s. Pair its successor, then choose Replace again.", made.Appliance), err
 			}
-			return done("Replaced %s. Next, choose Recover on the Appliances page of %s.", made.Appliance, made.Successor), err
+			return done("Replaced %s. Next, choose Recover on the Places page of %s.", made.Appliance, made.Successor), err
 		},
 	}, err
 }
@@ -70,7 +70,7 @@ func (s *Server) recoverShares(r *http.Request) (*form, error) {
 		case len(p.Gaps) > 0:
 			err = control.Errorf(control.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
 		default:
-			err = control.Usage("there is nothing to recover. First choose Replace on each appliance that holds the replicas.")
+			err = control.Usage("there is nothing to recover. First choose Replace on each appliance that holds the copies.")
 		}
 		return s.describeRecovery(p), err
 	}

@@ -51,7 +51,7 @@ func (s *Server) restoreReplica(r *http.Request) (*form, error) {
 			s.restorePointField(snapshots, &req.Snapshot), newShareField(rescueName(replica.Share), &req.As)),
 		submit: func(ctx context.Context) (outcome, error) {
 			made, err := s.API.RestoreReplica(ctx, req)
-			made.Snapshot = "the snapshot from " + s.style().Moment(made.TakenAt) // its name is in UTC
+			made.Snapshot = "the restore point of " + s.locale().When(made.TakenAt) // its name is in UTC
 			return outcome{Notice: say.Restored(made)}, err
 		},
 	}, err
@@ -128,9 +128,9 @@ func (s *Server) verifyReplica(r *http.Request) (*form, error) {
 func (s *Server) compareReplica(r *http.Request) (*form, error) {
 	req := &control.VerifyReplica{Replica: param(r, "replica"), Deep: true}
 	f := s.verificationForm(req)
-	f.Intro = []string{"This reads all data in the latest snapshot and compares it with the source, which must be online."}
+	f.Intro = []string{"This reads all data in the newest restore point and compares it with the share's appliance, which must be online."}
 	f.Fields = []*field{checkbox("restored", "Test a restore, and compare the restored copy", &req.Restored)}
-	f.Fields = append(f.Fields, checkbox("allow_missing", "In that test, accept nested subvolumes without a replica", &req.AllowMissing))
+	f.Fields = append(f.Fields, checkbox("allow_missing", "In that test, accept nested subvolumes without a copy", &req.AllowMissing))
 	f.Fields = append(f.Fields, scopeFields(&req.VerifyScope)...)
 	return f, nil
 }
@@ -184,12 +184,12 @@ func (s *Server) deleteReplica(r *http.Request) (*form, error) {
 		return nil, err
 	}
 	intro := []string{fmt.Sprintf("This permanently deletes %s from pool %s. The newest is from %s.",
-		control.Count(would.Snapshots, "snapshot"), would.Pool, s.style().Moment(would.TakenAt))}
+		control.Count(would.Snapshots, "restore point"), would.Pool, s.locale().When(would.TakenAt))}
 	if would.LastCopy {
 		intro = append(intro, "Warning: neither the share nor another copy of it was found.")
 	}
 	return &form{
-		Title: "Delete " + address + "?", Intro: intro, Button: "Delete replica", Danger: true,
+		Title: "Delete " + address + "?", Intro: intro, Button: "Delete copy", Danger: true,
 		Fields: []*field{confirmation(address)},
 		submit: func(ctx context.Context) (outcome, error) {
 			_, err := s.API.DeleteReplica(ctx, control.DeleteReplica{Replica: address})

@@ -2,10 +2,12 @@ package web
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 	"btrmesh/state/task"
 )
 
@@ -35,7 +37,7 @@ func (s *Server) addTask(r *http.Request) (*form, error) {
 		codes: []string{control.CodeSelfTarget, control.CodePeerUnreachable, control.CodePoolNotFound, control.CodeNotGranted},
 	}
 	nested := checkbox("recursive", "Include nested subvolumes", &n.recursive)
-	return s.newTaskForm(r.Context(), "Add Replication Task", n, target, nested)
+	return s.newTaskForm(r.Context(), "Add replication task", n, target, nested)
 }
 
 func (s *Server) addLocalTask(r *http.Request) (*form, error) {
@@ -43,7 +45,7 @@ func (s *Server) addLocalTask(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.Intro = []string{"Local snapshots undo mistakes, but they are lost with the pool. They are not a backup."}
+	f.Intro = []string{"Local restore points undo mistakes, but they are lost with the pool. They are not a backup."}
 	return f, nil
 }
 
@@ -99,7 +101,7 @@ func (s *Server) describePlan(plan *control.Plan) (facts []control.Fact, err err
 	case plan == nil:
 		return nil, nil
 	case plan.Task != nil:
-		facts = s.style().Preview(*plan.Task)
+		facts = s.locale().describeNewTask(*plan.Task)
 	default:
 		facts = []control.Fact{{Name: "action", Text: plan.Would}}
 	}
@@ -107,6 +109,43 @@ func (s *Server) describePlan(plan *control.Plan) (facts []control.Fact, err err
 		err = plan.Refused
 	}
 	return append(facts, plan.Facts...), err
+}
+
+// describeNewTask words the dry run of a new task.
+func (l locale) describeNewTask(t control.TaskPreview) []control.Fact {
+	size := func(format string, bytes *int64) string {
+		if bytes == nil {
+			return ""
+		}
+		return fmt.Sprintf(format, l.Amount(*bytes))
+	}
+	access := size(", with a quota of %s", t.QuotaBytes)
+	if !t.Granted {
+		access = "; " + t.Source + " has no access to it"
+	}
+	facts := []control.Fact{
+		{Name: "share", Text: t.Share + " in pool " + t.Pool + size(", %s", t.ReferencedBytes)},
+		{Name: "place", Text: t.Target + ", pool " + t.TargetPool + size(", %s free", t.FreeBytes) + access},
+		{Name: "schedule", Text: l.Every(t.TaskSettings)},
+	}
+	if t.LimitBytesPerSecond > 0 {
+		facts = append(facts, control.Fact{Name: "speed", Text: "at most " + l.Rate(float64(t.LimitBytesPerSecond))})
+	}
+	if t.Window != "" {
+		facts = append(facts, control.Fact{Name: "time window", Text: t.Window})
+	}
+	if t.Base != "" {
+		facts = append(facts, control.Fact{Name: "builds on", Text: t.Base + ", which another tool has copied"})
+	}
+	if t.FirstKind == "" {
+		return facts
+	}
+	first := "only the changes"
+	if t.FirstKind == control.ActionFull {
+		first = "the whole share"
+	}
+	first += size(", about %s", t.EstimateBytes) + say.Prefixed(", starts ", t.Starts)
+	return append(facts, control.Fact{Name: "first copy", Text: first})
 }
 
 // shareOptions lists the local shares and, if withReplicas is set, the replicas that can be forwarded.
@@ -125,7 +164,7 @@ func (s *Server) shareOptions(ctx context.Context, withReplicas bool) (options [
 	}
 	replicas, err := s.API.Replicas(ctx, control.Where{})
 	for _, replica := range replicas {
-		options = append(options, option{replica.Address, replica.Address + " (replica)"})
+		options = append(options, option{replica.Address, replica.Address + " (a copy held here)"})
 	}
 	return options, err
 }

@@ -101,16 +101,16 @@ func (s *Server) renameTask(_ context.Context, t control.Task) (*form, error) {
 func (s *Server) archiveTask(_ context.Context, t control.Task) (*form, error) {
 	f := button("Archive", s.API.ArchiveTask, control.TaskRequest{Task: t.Name})
 	f.Title = "Archive " + t.Name + "?"
-	f.Intro = []string{"The task stops and is hidden. Its history, snapshots and replica are kept. Enable it to bring it back."}
+	f.Intro = []string{"The task stops and is hidden. Its history, restore points and copy are kept. Enable it to bring it back."}
 	return f, nil
 }
 
 func (s *Server) releaseTask(_ context.Context, t control.Task) (*form, error) {
-	f := button("Delete local snapshots", s.API.DisableTask, control.DisableTask{Task: t.Name, Now: true, Release: true})
-	f.Title, f.Danger, f.Fields = "Disable "+t.Name+" and delete its local snapshots?", true, []*field{confirmation(t.Name)}
-	f.Intro = []string{"The replica is not changed. If you enable the task again, it needs a full transfer."}
+	f := button("Delete local restore points", s.API.DisableTask, control.DisableTask{Task: t.Name, Now: true, Release: true})
+	f.Title, f.Danger, f.Fields = "Disable "+t.Name+" and delete its local restore points?", true, []*field{confirmation(t.Name)}
+	f.Intro = []string{"The copy is not changed. If you enable the task again, it sends the whole share."}
 	if t.LocalOnly {
-		f.Intro = []string{"This task has no replica, so its snapshots are lost."}
+		f.Intro = []string{"This task makes no copy, so its restore points are lost."}
 	}
 	return f, nil
 }
@@ -156,7 +156,7 @@ func (s *Server) handOver(ctx context.Context, t control.Task) (*form, error) {
 		if err != nil {
 			return outcome{}, err
 		}
-		return outcome{Notice: "Handed over " + t.Share, Details: append(warnings, "Promote the replica on "+t.Target+".")}, nil
+		return outcome{Notice: "Handed over " + t.Share, Details: append(warnings, "Fail over on "+t.Target+".")}, nil
 	}
 	return &form{
 		Title: "Hand " + t.Share + " over to " + t.Target + "?", Button: "Hand over", Danger: true,

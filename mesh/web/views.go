@@ -26,7 +26,6 @@ var views = []view{
 	{path: jobsPath, name: "jobs", tab: "/", data: func(s *Server, _ *http.Request) (any, error) { return s.jobs.list(), nil }},
 	{path: "/policies", name: "policies", tab: "/policies", data: (*Server).policies, live: true},
 	{path: "/policies/{policy}", name: "policy", tab: "/policies", data: (*Server).policy, live: true},
-	{path: "/activity", name: "send", tab: "/activity", data: (*Server).tasks, live: true},
 	{path: "/send", name: "send", tab: "/send", data: (*Server).tasks, live: true},
 	{path: "/tasks/new", tab: "/send", action: "add"},
 	{path: "/tasks/{task}", name: "task", tab: "/send", data: (*Server).task, live: true},
@@ -40,7 +39,9 @@ var views = []view{
 	{path: "/files/versions", name: "versions", tab: "/shares", data: (*Server).versions},
 	{path: "/files/changes", name: "changes", tab: "/shares", data: (*Server).changes},
 	{path: "/files/samba", name: "samba", tab: "/shares", data: (*Server).samba},
-	{path: "/places", name: "appliances", tab: "/places", data: (*Server).appliances, live: true},
+	{path: "/places", name: "places", tab: "/places", data: (*Server).places, live: true},
+	{path: "/places/{appliance}/replace", name: "replace", tab: "/places", data: (*Server).replaceGuide, live: true},
+	{path: "/activity", name: "activity", tab: "/activity", data: (*Server).activity, live: true},
 	{path: "/appliances", name: "appliances", tab: "/appliances", data: (*Server).appliances, live: true},
 	{path: "/pools", name: "pools", tab: "/pools", data: (*Server).pools, live: true},
 	{path: "/space", name: "space", tab: "/pools", data: (*Server).space},
@@ -52,7 +53,7 @@ var views = []view{
 }
 
 // viewParams are the query parameters that select the content of a page, rather than an action.
-var viewParams = []string{"share", "path", "at", "deleted", "find", "from", "to", "archived", "q", "page"}
+var viewParams = []string{"share", "path", "at", "deleted", "find", "from", "to", "archived", "range", "q", "page"}
 
 // url returns the page to go back to after the action that r requests.
 func (v view) url(r *http.Request) string {

@@ -145,7 +145,7 @@ func (l lab) wantSnapshots(n int) {
 }
 
 func (l lab) snapshots() {
-	l.left.click("Snapshots", "Take snapshot…")
+	l.left.click("Restore points", "Take snapshot…")
 	l.left.set("Note on the pin", "<b>before</b> the upgrade")
 	l.left.submit("Take snapshot")
 	l.left.waitForText("<b>before</b> the upgrade")

@@ -69,12 +69,12 @@ func TestForms(t *testing.T) {
 }
 
 func (l lab) pair() {
-	l.left.click("Pair", "Invite…", "Create invitation", "Revoke invite")
+	l.left.click("Pair", "Invite…", "Create invitation", "Revoke invitation")
 	l.left.waitForText("revoked")
 	l.left.click("Invite…")
 	l.left.set("Accept copies into pool", "tank")
 	l.left.submit("Create invitation")
-	line := strings.Replace(l.left.text("#line"), "--at HOST", "--at "+l.a.address, 1)
+	line := l.left.text("#line")
 	l.right.click("Pair", "Join…")
 	l.right.set("Invitation", line[:40]+"\n  "+line[40:]) // as a mail program wraps it
 	l.right.set("Accept copies into pool", "")
@@ -93,7 +93,7 @@ func (l lab) grant() {
 	page.click("Pools", "Allow access…")
 	page.set("Quota", "500")
 	page.set("Mass-change guard", "off")
-	page.set("Keep snapshots for at least", "30 days")
+	page.set("Keep restore points for at least", "30 days")
 	page.set("Allowed shares", "photos\nmy music")
 	page.click("Save")
 	page.waitForText("500 means 500 bytes")
@@ -105,10 +105,10 @@ func (l lab) grant() {
 	page.checkLayout("pools")
 
 	page.click("Limits of nas-a")
-	page.wantValue("Keep snapshots for at least", "30d")
+	page.wantValue("Keep restore points for at least", "30d")
 	page.wantValue("Mass-change guard", "off")
 	page.set("Mass-change guard", "60 %")
-	for _, field := range []string{"Quota", "Keep snapshots for at least", "Allowed shares"} {
+	for _, field := range []string{"Quota", "Keep restore points for at least", "Allowed shares"} {
 		page.set(field, "")
 	}
 	page.submit("Save")

@@ -64,8 +64,7 @@ func (l lab) policies() {
 	page.click("Appliances", "Drain nas-b")
 	page.submit("Apply")
 	l.a.wantStored(l.t, placeCopy, `!"placed"`)
-	page.click("Drain nas-b")
-	page.toggle("Stop draining and allow copies there again")
+	page.click("Keep using nas-b…")
 	page.submit("Apply")
 	l.a.wantStored(l.t, placeCopy, `"placed"`)
 }
@@ -96,7 +95,7 @@ func (l lab) apply() {
 	l.a.share(l.t, "home/inner")
 	page.open("/tasks/new?share=tank:home")
 	page.toggle("Include nested subvolumes")
-	page.submit("Add Replication Task")
+	page.submit("Add replication task")
 	page.click("Change settings…")
 	page.waitFor(`document.querySelector('[name="targets.ticked"][value="nas-b:tank"]').checked`)
 	page.toggle("Let btrmesh choose the appliances")

@@ -64,7 +64,7 @@ func (l lab) transfers() {
 	l.replicate("with a movie")
 	l.a.write(l.t, "photos/movie", movie+"credits")
 	l.replicate("with a longer movie")
-	page.waitForText("delta saved")
+	page.waitForText("of unchanged data")
 	page.click("Change settings…")
 	page.set("Delta transfer", "off")
 	page.submit("Save")

@@ -21,16 +21,16 @@ func (l lab) addTask() {
 	page.wantValue("Share", "tank:deleted") // not replaced by the first share
 	page.set("Share", "tank:photos")
 	page.set("Interval", "1h30m")
-	page.waitForText("90m") // in the preview
+	page.waitForText("every 90 minutes") // in the preview
 	page.toggle("Advanced settings")
 	page.set("Bandwidth limit", "5000K")
 	page.set("Time window", "at night")
-	page.click("Add Replication Task")
+	page.click("Add replication task")
 	page.wantError("Time window", "at night")
 	page.checkLayout("task-new")
 	l.a.wantStored(l.t, "task list", "!photos")
 	page.set("Time window", "")
-	page.submit("Add Replication Task")
+	page.submit("Add replication task")
 	l.a.wantStored(l.t, "task show photos-nas-b", `"every_seconds":5400`, `"limit_bytes_per_second":5120000`, `"state":"ok"`)
 
 	page.click("Rename…")
@@ -89,9 +89,9 @@ func (l lab) localTask() {
 	page.click("Current tasks")
 	page.checkLayout("send")
 
-	page.click("undo", "Delete local snapshots…")
+	page.click("undo", "Delete local restore points…")
 	page.set("Type the name to confirm: undo", "undo")
-	page.submit("Delete local snapshots")
+	page.submit("Delete local restore points")
 	l.a.wantStored(l.t, "snapshot list music", "!taken_at")
 	page.click("Archive…", "Archive")
 }
@@ -102,13 +102,13 @@ func (l lab) deleteReplica() {
 	page.click("Receive")
 	page.checkLayout("receive")
 	page.open("/receive/music@nas-a")
-	page.click("Delete replica…")
+	page.click("Delete copy…")
 	page.set(confirm, "photos@nas-a")
-	page.click("Delete replica")
+	page.click("Delete copy")
 	page.wantError(confirm, "does not match")
 	l.b.wantStored(l.t, "replica list", "music@nas-a")
 	page.set(confirm, "music@nas-a")
-	page.submit("Delete replica")
+	page.submit("Delete copy")
 	l.b.wantStored(l.t, "replica list", "!music@nas-a", "photos@nas-a")
 }
 

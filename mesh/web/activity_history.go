@@ -1,0 +1,181 @@
+package web
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"btrmesh/mesh/control"
+)
+
+// batchGap is the longest pause between two runs that one sentence describes.
+const batchGap = 45 * time.Second
+
+// happening is one line of the history.
+type happening struct {
+	At         time.Time
+	Tone       tone
+	Icon       string
+	Text, Note string
+	URL        string // may be empty
+}
+
+// runBatch is runs that ended together in the same way, newest first.
+type runBatch []control.Run
+
+// happenings describes runs and events, newest first. isCut says that older runs exist, in which case the
+// oldest batch may be incomplete.
+func (l locale) happenings(self string, runs []control.Run, isCut bool, events []control.Event) []happening {
+	batches := batchRuns(self, runs)
+	var since time.Time
+	if isCut && len(batches) > 1 {
+		since = batches[len(batches)-1][0].Ended
+		batches = batches[:len(batches)-1]
+	}
+	var all []happening
+	for _, b := range batches {
+		all = append(all, l.describeBatch(self, b))
+	}
+	for _, e := range events {
+		if h, isNotable := describeEvent(e); isNotable && e.Time.After(since) {
+			all = append(all, h)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b happening) int { return b.At.Compare(a.At) })
+	return all
+}
+
+// batchRuns groups the finished runs that copied something or failed to. Repeated failures form one batch.
+func batchRuns(self string, runs []control.Run) (batches []runBatch) {
+	type outcome struct {
+		side, reason string
+		result       control.Result
+		isLocalOnly  bool
+	}
+	open := map[outcome]int{}
+	for _, r := range slices.SortedStableFunc(slices.Values(runs), func(a, b control.Run) int { return b.Ended.Compare(a.Ended) }) {
+		isEcho := r.Side == control.ReceiveSide && r.Peer == self // the sending side describes it
+		if !r.Result.Final() || r.Result == control.ResultUnchanged || isEcho {
+			continue
+		}
+		key := outcome{r.Side, r.Reason, r.Result, r.Kind == control.RunLocal}
+		i, isOpen := open[key]
+		if isOpen {
+			isRepeat := r.Result != control.ResultOK && i == len(batches)-1
+			isOpen = isRepeat || batches[i][len(batches[i])-1].Ended.Sub(r.Ended) <= batchGap
+		}
+		if !isOpen {
+			i = len(batches)
+			open[key] = i
+			batches = append(batches, nil)
+		}
+		batches[i] = append(batches[i], r)
+	}
+	return batches
+}
+
+func (l locale) describeBatch(self string, b runBatch) happening {
+	bytes, peers := map[string]int64{}, map[string]bool{}
+	attempts := map[string]int64{}
+	for _, r := range b {
+		bytes[r.Share] += r.StreamBytes
+		attempts[r.Task]++
+		if r.Peer == self {
+			peers[r.Pool] = true
+		} else {
+			peers[r.Peer] = true
+		}
+	}
+	newest := b[0]
+	shares := newest.Share
+	if len(bytes) > 1 {
+		shares = l.Count(int64(len(bytes)), "share")
+	}
+	places := somePlaces(slices.Sorted(maps.Keys(peers)))
+	h := happening{At: newest.Ended, Text: runSentence(newest, shares, places), Note: l.describeAmounts(bytes), URL: "/send"}
+	h.Tone, _ = taskStanding(control.State(newest.Result))
+	h.Icon = h.Tone.Icon()
+	if newest.Result != control.ResultOK {
+		h.Note = sentence(newest.Reason)
+		if n := attempts[newest.Task]; n > 1 {
+			h.Note += " (" + l.Count(n, "attempt") + ")"
+		}
+	}
+	switch {
+	case newest.Side == control.ReceiveSide:
+		h.URL = "/receive"
+	case len(attempts) == 1:
+		h.URL = fmt.Sprint(taskURL(newest.Task), "/runs/", newest.Number)
+	}
+	return h
+}
+
+func runSentence(r control.Run, shares, places string) string {
+	done, do, doing := "Copied", "copy", "copying"
+	object := shares + " to " + places
+	switch {
+	case r.Kind == control.RunLocal:
+		done, do, doing = "Saved", "save", "saving"
+		object = "a restore point of " + shares
+	case r.Side == control.ReceiveSide:
+		done, do, doing = "Received", "receive", "receiving"
+		object = shares + " from " + places
+	}
+	switch {
+	case r.Result == control.ResultOK:
+		return done + " " + object
+	case r.Result == control.ResultCancelled:
+		return "Stopped " + doing + " " + object
+	case r.Result == control.ResultPaused:
+		return "Paused " + doing + " " + object
+	}
+	return "Could not " + do + " " + object
+}
+
+// describeAmounts sums up the bytes of some shares, and names one that has most of them.
+func (l locale) describeAmounts(bytes map[string]int64) string {
+	var total int64
+	for _, n := range bytes {
+		total += n
+	}
+	if total == 0 {
+		return ""
+	}
+	for share, n := range bytes {
+		if len(bytes) > 1 && 2*n > total {
+			return l.Amount(total) + ", mostly in " + share
+		}
+	}
+	return l.Amount(total)
+}
+
+// describeEvent words the events that an owner would look for among the runs.
+func describeEvent(e control.Event) (happening, bool) {
+	notable := func(t tone, icon, text string) (happening, bool) {
+		return happening{At: e.Time, Tone: t, Icon: icon, Text: text}, true
+	}
+	replica, share := e.Fields["replica"], e.Fields["share"]
+	switch e.Type {
+	case "replica.verified":
+		return notable(good, "shield", "Verified the copy "+replica)
+	case "replica.damaged":
+		return notable(bad, "alert", "Found damage in the copy "+replica)
+	case "replica.repaired":
+		return notable(good, "shield", "Repaired the copy "+replica)
+	case "replica.deleted":
+		return notable(idle, "trash", "Deleted the copy "+replica)
+	case "replica.restored":
+		return notable(idle, "back", "Restored "+replica+" as "+share)
+	case "replica.promoted":
+		return notable(idle, "swap", "Made "+share+" a live share here")
+	case "share.reverted":
+		return notable(idle, "back", "Restored "+share+" in place")
+	case "appliance.paired":
+		return notable(idle, "nas", "Paired with "+cmp.Or(e.Fields["name"], e.Fields["peer"]))
+	case "appliance.removed":
+		return notable(idle, "nas", "Removed the appliance "+e.Fields["peer"])
+	}
+	return happening{}, false
+}

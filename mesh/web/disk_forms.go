@@ -1,0 +1,79 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/input"
+	"btrmesh/mesh/control"
+)
+
+// addDisk copies all shares to a local pool that may be unplugged. If there are such disks already, it
+// joins their policy, so that they take turns.
+func (s *Server) addDisk(r *http.Request) (*form, error) {
+	pools, err := s.API.LocalPools(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	rotation, err := s.diskRotation(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	address := func(pool string) string { return s.API.Name() + ":" + pool }
+	pools = slices.DeleteFunc(pools, func(p control.Pool) bool {
+		return p.State != control.PoolOpen || slices.Contains(rotation.To, address(p.Name))
+	})
+	var pool string
+	var awaySeconds int64
+	f := &form{
+		Title: "Add a USB disk", Button: "Add disk",
+		Intro: []string{"Format the disk with btrfs, give it a label of its own, and mount it. btrmesh never formats or mounts disks."},
+		Fields: []*field{{
+			Name: "pool", Label: "Disk", Kind: selectField, Options: s.poolOptions("Choose…", pools), read: into(&pool, required),
+			Help: "If it is missing, mount it and reload this page.", codes: []string{control.CodePoolNotFound},
+		}},
+	}
+	if rotation.Name == "" {
+		f.Fields = append(f.Fields, &field{
+			Name: "away", Label: "It may be unplugged for", Value: "14d", Default: "14d", read: into(&awaySeconds, input.SecondsOrOff),
+			Help: "You get a warning after this time. Enter off for a disk that stays plugged in.",
+		})
+	} else {
+		f.Intro = append(f.Intro, "It will take turns with "+somePlaces(rotation.To)+", under the policy "+rotation.Name+".")
+	}
+	add := func(ctx context.Context, dry control.Dry) (control.PolicyChange, error) {
+		req := control.SetPolicy{Name: rotation.Name, To: slices.Concat(rotation.To, []string{address(pool)}), Dry: dry}
+		if rotation.Name != "" {
+			return s.API.EditPolicy(ctx, req)
+		}
+		req.Set.AwaySeconds = &awaySeconds
+		protected, err := s.API.Protect(ctx, control.Protect{SetPolicy: req})
+		return protected.PolicyChange, err
+	}
+	f.preview = func(ctx context.Context) ([]control.Fact, error) {
+		change, err := add(ctx, dryRun)
+		return s.describePolicyChange(change), err
+	}
+	f.submit = func(ctx context.Context) (outcome, error) {
+		change, err := add(ctx, control.Dry{})
+		return outcome{Notice: "Added " + pool + " to the policy " + change.Policy.Name, next: "/places"}, err
+	}
+	return f, nil
+}
+
+// diskRotation returns the enabled policy for local disks that may be away, or the zero Policy.
+func (s *Server) diskRotation(ctx context.Context) (control.Policy, error) {
+	policies, err := s.API.Policies(ctx, control.None{})
+	if err != nil {
+		return control.Policy{}, err
+	}
+	isLocal := func(target string) bool { return strings.HasPrefix(target, s.API.Name()+":") }
+	for _, p := range policies {
+		if p.Enabled && p.MayBeAway() && slices.ContainsFunc(p.To, isLocal) {
+			return p, nil
+		}
+	}
+	return control.Policy{}, nil
+}

@@ -1,0 +1,180 @@
+package web
+
+import (
+	"cmp"
+	"html/template"
+	"slices"
+
+	"btrmesh/mesh/control"
+)
+
+// placeKind says what a place is.
+type placeKind uint8
+
+const (
+	appliancePlace placeKind = iota
+	diskPlace                // a pool that is plugged in to take copies
+)
+
+// storagePlace is somewhere that holds shares or copies of them.
+type storagePlace struct {
+	Kind placeKind
+	Name string
+	Host control.Appliance // the appliance itself, or the one that a disk belongs to
+	Disk control.Disk      // of a disk that may be away
+
+	Tone   tone
+	State  string
+	Absent bool
+	Pools  []control.Pool
+	Out    int // shares that this appliance sends to it
+	In     int // shares that this appliance holds for it
+}
+
+// IsAppliance reports whether the place is a member of the mesh.
+func (p storagePlace) IsAppliance() bool { return p.Kind == appliancePlace }
+
+// Icon returns the symbol of the place's kind.
+func (p storagePlace) Icon() string {
+	if p.Kind == diskPlace {
+		return "usb"
+	}
+	return "nas"
+}
+
+// Anchor returns the id of the place's row.
+func (p storagePlace) Anchor() string {
+	if p.Kind == diskPlace {
+		return "place-" + p.Host.Name + ":" + p.Name
+	}
+	return "place-" + p.Name
+}
+
+// poolName identifies a pool in the mesh.
+type poolName struct{ appliance, pool string }
+
+// placesIn lists each appliance, followed by its disks.
+func placesIn(st control.Status) []storagePlace {
+	disks := disksIn(st)
+	var places []storagePlace
+	for _, a := range st.Appliances {
+		first := len(places)
+		places = append(places, appliancePlaceOf(a))
+		for _, d := range disks {
+			if d.Appliance == a.Name {
+				places = append(places, diskPlaceOf(a, d))
+			}
+		}
+		own := places[first:]
+		find := func(pool string) *storagePlace {
+			return &own[max(0, slices.IndexFunc(own, func(p storagePlace) bool { return p.Kind == diskPlace && p.Name == pool }))]
+		}
+		for _, pool := range st.Pools {
+			if pool.Appliance == a.Name {
+				find(pool.Name).addPool(pool)
+			}
+		}
+		for _, t := range st.Send {
+			if t.Enabled && t.Target == a.Name {
+				find(t.TargetPool).Out++
+			}
+		}
+		for _, r := range st.Receive {
+			if r.Source == a.Name && !a.Self {
+				own[0].In++
+			}
+		}
+	}
+	return places
+}
+
+// disksIn returns the disks that may be away, and the local pools that only take copies of local shares.
+func disksIn(st control.Status) []control.Disk {
+	disks := slices.Clone(st.Disks)
+	known := map[poolName]bool{}
+	for _, d := range disks {
+		known[poolName{d.Appliance, d.Pool}] = true
+	}
+	for _, t := range st.Send {
+		known[poolName{st.Node.Appliance, t.Pool}] = true
+	}
+	for _, t := range st.Send {
+		target := poolName{t.Target, t.TargetPool}
+		if t.Enabled && t.Target == st.Node.Appliance && !known[target] {
+			known[target] = true
+			disks = append(disks, control.Disk{Appliance: t.Target, Pool: t.TargetPool})
+		}
+	}
+	return disks
+}
+
+func appliancePlaceOf(a control.Appliance) storagePlace {
+	p := storagePlace{Kind: appliancePlace, Name: a.Name, Host: a, Tone: good, State: capital(a.State)}
+	if a.State != control.Online {
+		p.Tone = warn
+		p.Absent = true
+	}
+	return p
+}
+
+func diskPlaceOf(host control.Appliance, d control.Disk) storagePlace {
+	p := storagePlace{Kind: diskPlace, Name: d.Pool, Host: host, Disk: d}
+	p.Tone, p.State = diskState(d)
+	p.Absent = d.State == control.DiskAway || d.State == control.DiskUnknown || d.State == ""
+	return p
+}
+
+func diskState(d control.Disk) (tone, string) {
+	switch {
+	case d.Overdue:
+		return warn, "Overdue"
+	case d.State == control.DiskAway:
+		return idle, "Away"
+	case d.State == control.DiskUpdating:
+		return busy, "Catching up"
+	case d.State == control.DiskReady, d.State == control.DiskInUse:
+		return good, "Plugged in"
+	case d.State == "": // addPool corrects this if it is there
+		return warn, "Not mounted"
+	}
+	return warn, "Unknown"
+}
+
+func (p *storagePlace) addPool(pool control.Pool) {
+	p.Pools = append(p.Pools, pool)
+	isAway := p.Disk.State == control.DiskAway
+	switch {
+	case p.Kind == diskPlace && p.Disk.State == "" && pool.State == control.PoolOpen:
+		p.Tone, p.State = diskState(control.Disk{State: control.DiskReady})
+		p.Absent = false
+	case pool.Problem != "" && !isAway && !p.Absent:
+		p.Tone = warn
+		p.State = "Pool problem"
+	}
+}
+
+// bySiteAndUrgency sorts places into sites, with the sites and places that have problems first.
+func bySiteAndUrgency(places []storagePlace) []storagePlace {
+	troubled := map[string]bool{}
+	for _, p := range places {
+		troubled[p.Host.Site] = troubled[p.Host.Site] || p.Tone == warn
+	}
+	first := func(is bool) int {
+		if is {
+			return 0
+		}
+		return 1
+	}
+	return slices.SortedStableFunc(slices.Values(places), func(a, b storagePlace) int {
+		return cmp.Or(
+			cmp.Compare(first(troubled[a.Host.Site]), first(troubled[b.Host.Site])),
+			cmp.Compare(a.Host.Site, b.Host.Site),
+			cmp.Compare(first(a.Tone == warn), first(b.Tone == warn)))
+	})
+}
+
+// ApplianceMark shows the state of an appliance with its icon.
+func (locale) ApplianceMark(a control.Appliance) template.HTML {
+	p := appliancePlaceOf(a)
+	return mark(p.Tone, p.State)
+}

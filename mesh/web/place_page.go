@@ -1,0 +1,220 @@
+package web
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/web/internal/placemap"
+)
+
+// placesPage is the data of /places.
+type placesPage struct {
+	Summary    string
+	Wide, Tree *placemap.Map // nil if there is no map
+	MapText    string        // the map in words
+	Groups     []placeGroup
+	Measuring  bool // the sizes of the shares are being measured
+}
+
+// placeGroup is the places at one site, or all of them if Site is empty.
+type placeGroup struct {
+	Site string
+	Rows []placeRow
+}
+
+type placeRow struct {
+	storagePlace
+	Notes []string
+	Uses  []poolUse
+}
+
+func (s *Server) places(r *http.Request) (any, error) {
+	st, err := s.API.Status(r.Context(), control.StatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	measured, measuring := s.API.RecentSpace(r.Context())
+	shown := s.locale().placesPageOf(st, measured)
+	shown.Measuring = measuring
+	return shown, nil
+}
+
+func (l locale) placesPageOf(st control.Status, measured []control.PoolSpace) placesPage {
+	places := placesIn(st)
+	links := peerLinksIn(st)
+	shown := placesPage{Summary: summarizePlaces(places), MapText: l.describeMap(places, links)}
+	shown.Wide = mapOf(placemap.Wide, places, links)
+	shown.Tree = mapOf(placemap.Tree, places, links)
+
+	isGrouped := len(places) > placemap.MaxRows+1
+	if isGrouped {
+		places = bySiteAndUrgency(places)
+	}
+	split := splitByShare(st.Node.Appliance, measured)
+	for _, p := range places {
+		site := ""
+		if isGrouped {
+			site = cmp.Or(p.Host.Site, "Site unknown")
+		}
+		if len(shown.Groups) == 0 || shown.Groups[len(shown.Groups)-1].Site != site {
+			shown.Groups = append(shown.Groups, placeGroup{Site: site})
+		}
+		group := &shown.Groups[len(shown.Groups)-1]
+		group.Rows = append(group.Rows, placeRow{p, l.placeNotes(p, links), l.poolUses(p, split)})
+	}
+	return shown
+}
+
+func summarizePlaces(places []storagePlace) string {
+	var away, missing []string
+	for _, p := range places {
+		switch {
+		case p.Absent && p.Tone == idle:
+			away = append(away, p.Name)
+		case p.Absent:
+			missing = append(missing, p.Name)
+		}
+	}
+	connected := len(places) - len(away) - len(missing)
+	switch {
+	case len(places) == 1:
+		return "This appliance is the only place. Add another to keep copies there."
+	case connected == len(places):
+		return fmt.Sprintf("All %d places are connected.", connected)
+	}
+	text := fmt.Sprintf("%d of %d places are connected.", connected, len(places))
+	if len(missing) > 0 {
+		text += " Not connected: " + somePlaces(missing) + "."
+	}
+	if len(away) > 0 {
+		text += " Away as planned: " + somePlaces(away) + "."
+	}
+	return text
+}
+
+// somePlaces joins up to three names and counts the rest.
+func somePlaces(names []string) string {
+	const most = 3
+	last := len(names) - 1
+	switch {
+	case len(names) > most:
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most-1], ", "), len(names)-most+1)
+	case last > 0:
+		return strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+	return strings.Join(names, "")
+}
+
+// peerLink counts the shares that one of the other appliances sends to another.
+type peerLink struct {
+	placemap.Link // by name
+	shares        int64
+}
+
+func peerLinksIn(st control.Status) (links []peerLink) {
+	counts := map[placemap.Link]int64{}
+	for _, t := range st.MeshTasks {
+		if t.Enabled && t.Target != st.Node.Appliance && t.Target != t.Appliance {
+			counts[placemap.Link{From: t.Appliance, To: t.Target}]++
+		}
+	}
+	for _, l := range slices.SortedFunc(maps.Keys(counts), func(a, b placemap.Link) int {
+		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To))
+	}) {
+		links = append(links, peerLink{l, counts[l]})
+	}
+	return links
+}
+
+// mapOf returns the map of places, of which this appliance is the first, or nil.
+func mapOf(shape placemap.Shape, places []storagePlace, links []peerLink) *placemap.Map {
+	nodes := make([]placemap.Place, len(places))
+	for i, p := range places {
+		nodes[i] = placemap.Place{Name: p.Name, Note: p.State, Icon: p.Icon(), Site: p.Host.Site, Absent: p.Absent, Out: p.Out, In: p.In}
+		switch {
+		case p.IsAppliance():
+			nodes[i].ID = p.Name
+		case p.Disk.State == control.DiskAway:
+			nodes[i].Site = "Away"
+		case !p.Host.Self:
+			nodes[i].Note = "Disk of " + p.Host.Name
+		}
+	}
+	nodes[0].Note = "This appliance"
+	var arcs []placemap.Link
+	for _, l := range links {
+		arcs = append(arcs, l.Link)
+	}
+	m, isDrawn := placemap.Lay(shape, nodes[0], nodes[1:], arcs)
+	if !isDrawn {
+		return nil
+	}
+	return &m
+}
+
+func (l locale) describeMap(places []storagePlace, links []peerLink) string {
+	var sentences []string
+	add := func(from, to string, shares int64) {
+		if shares > 0 {
+			sentences = append(sentences, fmt.Sprintf("%s copies %s to %s.", from, l.Count(shares, "share"), to))
+		}
+	}
+	for _, p := range places[1:] {
+		add(places[0].Name, p.Name, int64(p.Out))
+		add(p.Name, places[0].Name, int64(p.In))
+	}
+	for _, link := range links {
+		add(link.From, link.To, link.shares)
+	}
+	return cmp.Or(strings.Join(sentences, " "), "Nothing is copied between these places yet.")
+}
+
+func (l locale) placeNotes(p storagePlace, links []peerLink) []string {
+	if p.Kind == diskPlace {
+		return l.diskNotes(p)
+	}
+	kind := "Appliance"
+	if p.Host.Self {
+		kind = "This appliance"
+	}
+	if p.Host.Site != "" {
+		kind += " at " + p.Host.Site
+	}
+	notes := []string{kind}
+	if p.Absent && !p.Host.LastSeenAt.IsZero() {
+		notes = append(notes, "Last seen "+l.Ago(p.Host.LastSeenAt))
+	}
+	if p.Host.Draining {
+		notes = append(notes, "Being replaced; takes no new copies")
+	}
+	var targets []string
+	for _, link := range links {
+		if link.From == p.Name {
+			targets = append(targets, link.To)
+		}
+	}
+	if len(targets) > 0 {
+		notes = append(notes, "Copies its shares to "+somePlaces(targets))
+	}
+	return notes
+}
+
+func (l locale) diskNotes(p storagePlace) []string {
+	notes := []string{"Disk of " + p.Host.Name}
+	switch d := p.Disk; {
+	case d.State == control.DiskReady:
+		return append(notes, "Safe to unmount and unplug")
+	case d.State == control.DiskInUse, d.State == control.DiskUpdating:
+		return append(notes, "In use; leave it plugged in")
+	case d.Overdue:
+		return append(notes, "Was due back on "+l.Date(d.DueAt))
+	case d.State == control.DiskAway:
+		return append(notes, "Due back by "+l.Date(d.DueAt))
+	}
+	return notes
+}

@@ -1,0 +1,174 @@
+package web
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"btrmesh/mesh/control"
+)
+
+// replaceURL returns the page that guides the replacement of a target.
+func replaceURL(appliance string) string { return "/places/" + url.PathEscape(appliance) + "/replace" }
+
+// replacePage is the data of that page.
+type replacePage struct {
+	Old        control.Appliance
+	Candidates []control.Appliance
+	Drain      control.Drain     // zero until the replacement has started
+	New        control.Appliance // zero unless one was chosen
+	Moves      paged[drainRow]
+	Moved      int
+	IsBlocked  bool
+}
+
+// drainRow is the progress of one share.
+type drainRow struct {
+	control.DrainedShare
+	Tone       tone
+	Word, Note string
+	Progress   *control.Run
+}
+
+func (s *Server) replaceGuide(r *http.Request) (any, error) {
+	old, candidates, err := s.replacementCandidates(r)
+	if err != nil {
+		return nil, err
+	}
+	shown := replacePage{Old: old, Candidates: candidates}
+	if !old.Draining {
+		return shown, nil
+	}
+	shown.Drain, err = s.API.Drain(r.Context(), control.DrainAppliance{Appliance: old.ID, Dry: dryRun})
+	if err != nil {
+		return nil, err
+	}
+	tasks, err := s.API.Tasks(r.Context(), control.TasksRequest{Enabled: true})
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(candidates, func(a control.Appliance) bool { return a.Name == shown.Drain.Successor }); i >= 0 {
+		shown.New = candidates[i]
+	}
+	var moves []drainRow
+	for _, share := range shown.Drain.Shares {
+		moves = append(moves, drainRowOf(share, shown.Drain, tasks))
+		shown.IsBlocked = shown.IsBlocked || share.State == control.DrainBlocked
+		if share.State == control.DrainMoved {
+			shown.Moved++
+		}
+	}
+	shown.Moves = paginate(r, moves, func(m drainRow) string { return m.Share + " " + m.Word })
+	return shown, nil
+}
+
+// replacementCandidates returns the appliance that r names, and those that could take its place.
+func (s *Server) replacementCandidates(r *http.Request) (old control.Appliance, candidates []control.Appliance, err error) {
+	others, err := s.otherAppliances(r.Context())
+	if err != nil {
+		return old, nil, err
+	}
+	old, err = control.Find("appliance", param(r, "appliance"), others, func(a control.Appliance) string { return a.Name })
+	if err != nil {
+		return old, nil, err
+	}
+	return old, slices.DeleteFunc(others, func(a control.Appliance) bool { return a.ID == old.ID || a.Draining }), nil
+}
+
+func drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control.Task) drainRow {
+	switch share.State {
+	case control.DrainMoved:
+		return drainRow{DrainedShare: share, Tone: good, Word: "Moved", Note: share.To + " has confirmed its copy."}
+	case control.DrainOnlyCopy:
+		return drainRow{DrainedShare: share, Tone: warn, Word: "Not moved", Note: fmt.Sprintf(
+			"No task sends it, and no connected place has a copy as new as the one on %s.", drain.Appliance)}
+	case control.DrainBlocked:
+		return drainRow{DrainedShare: share, Tone: warn, Word: "Cannot move", Note: whyUnmoved(share, drain)}
+	case control.DrainCopying:
+	}
+	move := drainRow{DrainedShare: share, Tone: idle, Word: "Waiting"}
+	if i := slices.IndexFunc(tasks, func(t control.Task) bool { return t.Name == share.Task }); i >= 0 {
+		move.Tone, move.Word = taskStanding(tasks[i].State)
+		move.Note = plainReason(tasks[i].Reason)
+		move.Progress = tasks[i].Progress
+	}
+	if move.Tone == good {
+		move.Tone = busy
+		move.Word = "Confirming"
+	}
+	return move
+}
+
+func whyUnmoved(share control.DrainedShare, drain control.Drain) string {
+	for _, blocked := range drain.Blocked {
+		if blocked.Share == share.Share && blocked.Pool == share.Pool {
+			return sentence(blocked.Shortage) + "."
+		}
+	}
+	return "Its task is not moved automatically. Add one to another place, and archive this one."
+}
+
+// replaceTarget starts to move this appliance's copies from one target to another.
+func (s *Server) replaceTarget(r *http.Request) (*form, error) {
+	old, candidates, err := s.replacementCandidates(r)
+	if err != nil {
+		return nil, err
+	}
+	req := control.DrainAppliance{Appliance: old.ID}
+	to := &field{
+		Name: "successor", Label: "New place", Kind: selectField, read: into(&req.To, required),
+		Help: "Its administrator can read the copies.", codes: []string{control.CodeUsage},
+	}
+	for _, a := range candidates {
+		to.Options = append(to.Options, option{a.Name, a.Name})
+	}
+	return &form{
+		Title: "Replace " + old.Name, Button: "Start copying", Fields: []*field{to},
+		Intro: []string{
+			"Each share is copied to the new place first. " + old.Name + " keeps receiving it until that copy is confirmed.",
+			"Nothing is deleted, and you can stop at any time. The new copies start from the present state: " +
+				"older restore points stay on " + old.Name + ".",
+		},
+		preview: func(ctx context.Context) ([]control.Fact, error) {
+			trial := req
+			trial.Dry = dryRun
+			drain, err := s.API.Drain(ctx, trial)
+			if err != nil {
+				return nil, err
+			}
+			return s.locale().describeMoves(drain), nil
+		},
+		submit: func(ctx context.Context) (outcome, error) {
+			_, err := s.API.Drain(ctx, req)
+			return outcome{next: replaceURL(old.Name)}, err
+		},
+	}, nil
+}
+
+// describeMoves sums up the dry run of a drain, and lists its first problems and shares.
+func (l locale) describeMoves(drain control.Drain) []control.Fact {
+	const listed = 10
+	var total int64
+	var moves, problems []control.Fact
+	for _, share := range drain.Shares {
+		if share.State == control.DrainBlocked {
+			problems = append(problems, control.Fact{Name: "cannot move", Text: share.Share + ": " + whyUnmoved(share, drain)})
+		}
+	}
+	for _, p := range drain.Placed {
+		total += p.EstimateBytes
+		moves = append(moves, control.Fact{Name: "moves", Text: fmt.Sprintf("%s to %s, about %s", p.Share, p.Target, l.Amount(p.EstimateBytes))})
+	}
+	details := slices.Concat(problems, moves)
+	facts := []control.Fact{{Name: "to copy", Text: l.Count(int64(len(moves)), "share") + ", about " + l.Amount(total)}}
+	facts = append(facts, details[:min(len(details), listed)]...)
+	if len(details) > listed {
+		facts = append(facts, control.Fact{Text: fmt.Sprintf("And %d more.", len(details)-listed)})
+	}
+	if len(drain.Dependants) > 0 {
+		facts = append(facts, control.Fact{Name: "still needed by", Text: somePlaces(drain.Dependants)})
+	}
+	return facts
+}

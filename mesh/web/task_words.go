@@ -1,0 +1,137 @@
+package web
+
+import (
+	"html/template"
+	"strings"
+	"time"
+
+	"btrmesh/mesh/control"
+)
+
+// taskStanding translates the state of a task or replica.
+func taskStanding(state control.State) (tone, string) {
+	t, isKnown := stateTones[state]
+	if !isKnown {
+		t = idle
+	}
+	words := map[control.State]string{
+		control.StateOK: "Up to date", control.StateSending: "Copying", control.StateDisabled: "Off", control.StatePromoted: "Live here",
+	}
+	if word, isListed := words[state]; isListed {
+		return t, word
+	}
+	return t, capital(string(state))
+}
+
+// TaskMark shows the state of a task or replica with its icon.
+func (locale) TaskMark(state control.State) template.HTML { return mark(taskStanding(state)) }
+
+// RunMark shows the result of a run with its icon.
+func (locale) RunMark(r control.Run) template.HTML {
+	switch {
+	case !r.Result.Final():
+		return mark(busy, "Copying")
+	case r.Result == control.ResultOK:
+		return mark(good, "Copied")
+	}
+	return mark(taskStanding(control.State(r.Result)))
+}
+
+// plainReason shortens the reason of a task that waits for its turn, which names the tasks ahead of it.
+func plainReason(reason string) string {
+	if strings.HasSuffix(reason, " in line") {
+		return reason[strings.LastIndex(reason, ", ")+1:]
+	}
+	return sentence(reason)
+}
+
+// TaskNote explains the state of a task, and says when it runs next.
+func (l locale) TaskNote(t control.Task) string {
+	if t.Progress != nil {
+		return l.RunAdvance(*t.Progress)
+	}
+	reason := strings.TrimSpace(plainReason(t.Reason))
+	hasNoPlan := t.NextAt.IsZero() || !t.Enabled || t.State == control.StatePaused
+	switch {
+	case hasNoPlan || strings.Contains(reason, "next try"):
+		return reason
+	case reason == "":
+		return "Next copy in " + l.Span(t.NextAt.Sub(l.Now))
+	}
+	return reason + "; next try in " + l.Span(t.NextAt.Sub(l.Now))
+}
+
+// RunAdvance says how far an active run has come.
+func (l locale) RunAdvance(r control.Run) string {
+	if r.Reason != "" {
+		return plainReason(r.Reason)
+	}
+	text := l.Amount(r.AppliedBytes)
+	if r.EstimateBytes > 0 {
+		text += " of about " + l.Amount(max(r.AppliedBytes, r.EstimateBytes))
+	}
+	if r.BytesPerSecond != nil {
+		text += " at " + l.Amount(int64(*r.BytesPerSecond)) + "/s"
+	}
+	if r.AtLimit {
+		text += " (the limit)"
+	}
+	if left, isKnown := r.Remaining(); isKnown {
+		text += ", " + l.Span(left) + " left"
+	}
+	return text
+}
+
+// RunNote adds the details to the result of a run.
+func (l locale) RunNote(r control.Run) string {
+	if !r.Result.Final() {
+		return l.RunAdvance(r)
+	}
+	var notes []string
+	if r.Reason != "" {
+		notes = append(notes, sentence(r.Reason))
+	}
+	if r.Result == control.ResultOK && r.Kind == control.ActionFull {
+		notes = append(notes, "The whole share")
+	}
+	if r.Result == control.ResultOK && r.SavedBytes > 0 {
+		notes = append(notes, "Skipped "+l.Amount(r.SavedBytes)+" of unchanged data")
+	}
+	if r.ResumedBytes > 0 {
+		notes = append(notes, "Resumed after "+l.Amount(r.ResumedBytes))
+	}
+	if r.MadeUpBy != 0 {
+		notes = append(notes, "A later run made up for it")
+	}
+	return strings.Join(notes, ". ")
+}
+
+// SpanOfSeconds is like Span. It returns "-" for nil.
+func (l locale) SpanOfSeconds(seconds *float64) string {
+	switch {
+	case seconds == nil:
+		return "-"
+	case *seconds < 1:
+		return "under 1 s"
+	}
+	return l.Span(control.Seconds(*seconds))
+}
+
+// AgoInSeconds is like Ago for an age. It returns "Not yet" for nil.
+func (l locale) AgoInSeconds(seconds *float64) string {
+	if seconds == nil {
+		return "Not yet"
+	}
+	return l.Ago(l.Now.Add(-control.Seconds(*seconds)))
+}
+
+// Rate formats bytes per second.
+func (l locale) Rate(bytesPerSecond float64) string { return l.Amount(int64(bytesPerSecond)) + "/s" }
+
+// ShortTime formats t for a list of events: the time if it was today, and otherwise the day.
+func (l locale) ShortTime(t time.Time) string {
+	if l.Day(t) == l.Day(l.Now) {
+		return l.Local(t).Format("15:04")
+	}
+	return capital(l.When(t))
+}
