@@ -20,7 +20,7 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 		return control.FileList{}, err
 	}
 	return withHistory(ctx, b, req.Path, req.Cwd, func(h *history) (control.FileList, error) {
-		dir, _, err := h.locate(ctx, req.At)
+		dir, err := h.locateOne(ctx, req.At)
 		if err != nil {
 			return control.FileList{}, err
 		}
@@ -43,23 +43,27 @@ func (b *Browser) List(ctx context.Context, req control.ListFiles) (control.File
 		if err == nil && dir.Entry.IsDir() {
 			parts := h.parts(snapshots, false, nesting.Options{Newest: isLatest(req.At) && !req.Deleted, AcceptDamage: true})
 			if req.Deleted {
-				parts = slices.DeleteFunc(parts, h.isPresent)
+				parts = slices.DeleteFunc(parts, func(p *part) bool { return h.isPresent(p.Path) })
 			}
 			found, err = h.withParts(ctx, found, parts, SearchQuery{Range: children})
 		}
 		if at == nil {
 			h.needAll()
 		}
-		return h.page(found, limit, at), err
+		list := h.page(found, limit, at)
+		if err == nil && req.Compare && dir.Entry.IsDir() {
+			h.markSince(ctx, list.Entries, found, children)
+		}
+		return list, err
 	})
 }
 
 // isPresent reports whether the place of a part is occupied now, or cannot be checked.
-func (h *history) isPresent(p *part) bool {
+func (h *history) isPresent(name string) bool {
 	if h.share.Dir == "" {
 		return true
 	}
-	_, err := os.Lstat(path.Join(h.share.Dir, p.Path))
+	_, err := os.Lstat(path.Join(h.share.Dir, name))
 	return !errors.Is(err, fs.ErrNotExist)
 }
 

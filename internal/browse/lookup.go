@@ -59,11 +59,12 @@ func (h *history) stat(ctx context.Context, q StatQuery, wanted func(*holder, *s
 		return store.Stat(ctx, StatQuery{Snapshots: origins, Path: q.Path, Digest: q.Digest, Xattrs: q.Xattrs})
 	}
 	for _, s := range h.gather(wanted, query) {
-		if s.Problem != "" {
+		switch {
+		case s.Problem == "":
+			found = append(found, s)
+		case !slices.Contains(s.holder.unread, s.snapshot):
 			s.holder.skip(s.snapshot.name, s.Problem)
 			s.holder.unread = append(s.holder.unread, s.snapshot)
-		} else {
-			found = append(found, s)
 		}
 	}
 	return found
@@ -96,6 +97,26 @@ func (h *history) locate(ctx context.Context, at string) (chosen sighting, all [
 	h.needChoice(at, want)
 	h.needSnapshot(want)
 	return sighting{}, nil, fail.FileNotInSnapshot(h.subject(), want.name)
+}
+
+// locateOne is like locate, but usually reads only one snapshot.
+func (h *history) locateOne(ctx context.Context, at string) (sighting, error) {
+	var likely *snapshot
+	if at != "" {
+		var err error
+		if likely, err = h.choose(at); err != nil {
+			return sighting{}, err
+		}
+	} else if len(h.snapshots) > 0 {
+		likely = h.snapshots[0]
+	}
+	isCopy := func(in *holder, s *snapshot) bool { return s == likely && in.has(s) }
+	if found := h.stat(ctx, StatQuery{Path: h.path}, isCopy); len(found) > 0 {
+		h.needChoice(at, likely)
+		return found[0], nil
+	}
+	chosen, _, err := h.locate(ctx, at)
+	return chosen, err
 }
 
 // checkExists fails unless a snapshot has the requested path. It usually reads only the newest one.

@@ -27,6 +27,8 @@ type ListFiles struct {
 	Deleted bool   `query:"deleted"`
 	After   string `query:"after"` // Next of the previous page
 	Limit   int    `query:"limit"` // 0: DefaultFilePage
+
+	Compare bool `query:"compare"` // set Since in the entries of a directory
 }
 
 // FindFiles requests one page of the matching names below Path in all snapshots.
@@ -126,6 +128,9 @@ type FileVersion struct {
 type FileEntry struct {
 	File
 	FileSnapshot
+	// Since compares its metadata with the live share, or else with the newest snapshot. It is set only on request,
+	// and not for a directory that still exists.
+	Since FileChangeKind `json:"since,omitempty"`
 }
 
 // FileList is a page of entries, sorted by path.
@@ -146,6 +151,8 @@ const (
 	FileAdded    FileChangeKind = "added"
 	FileModified FileChangeKind = "modified"
 	FileDeleted  FileChangeKind = "deleted"
+
+	FileUnchanged FileChangeKind = "unchanged" // only in FileEntry.Since
 )
 
 // FileChange is a changed path in its new state, or in its old state if it was deleted.

@@ -48,6 +48,8 @@ var (
 	RoutePoolAdopt = Route[AdoptPool, PoolAdoption]{"POST", "/v1/pools/{pool}/adopt", Change, "pool.adopt"}
 	RouteShares    = Route[Where, []Share]{"GET", "/v1/shares", Read, "share.list"}
 
+	RouteShareOverviews = Route[None, []ShareOverview]{"GET", "/v1/shares/overview", Read, "share.overview"}
+
 	RouteSpace = Route[SpaceRequest, []PoolSpace]{"GET", "/v1/space", Read, "space"}
 	RoutePurge = Route[Purge, Purged]{"POST", "/v1/purge", Change, "purge"}
 
