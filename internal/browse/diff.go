@@ -25,6 +25,7 @@ func (b *Browser) Diff(ctx context.Context, req control.DiffSnapshots) (control.
 			return diff, err
 		}
 		diff.Share, diff.From = control.EscapePath(h.share.Name), from.describe()
+		diff.Path = control.EscapePath(h.path)
 		if to.name != "" {
 			diff.To = new(to.describe())
 		}

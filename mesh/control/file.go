@@ -168,6 +168,7 @@ type SnapshotDiff struct {
 	To      *FileSnapshot `json:"to,omitempty"` // absent for the live share
 	Changes []FileChange  `json:"changes"`
 	Next    string        `json:"next,omitempty"`
+	Path    string        `json:"path,omitempty"` // the compared directory, relative to Share
 }
 
 // FileRestore is the progress or, once Done is set, the result of a restore. Locations lists the copies that

@@ -65,6 +65,7 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"delete-snapshot": (*Server).deleteSnapshot,
 	"delete-older":    (*Server).deleteOlderSnapshots,
 	"restore-file":    (*Server).restoreFile,
+	"restore-files":   (*Server).restoreFiles,
 
 	"acknowledge-snapshot": (*Server).acknowledgeSnapshot,
 	"acknowledge-all":      (*Server).acknowledgeAll,

@@ -5,12 +5,10 @@ import (
 	"net/http"
 	"path"
 	"slices"
-	"strings"
+	"time"
 
 	"btrmesh/mesh/control"
 )
-
-const filesPerPage = 200
 
 // location is a path in a share or replica.
 type location struct {
@@ -20,18 +18,18 @@ type location struct {
 }
 
 func locationOf(r *http.Request) location {
-	return location{Share: param(r, "share"), Path: param(r, "path"), At: param(r, "at")}
+	return location{Share: param(r, "share"), Path: cleanPath(param(r, "path")), At: param(r, "at")}
 }
+
+// cleanPath returns the Path of a location, which cannot lead out of its share.
+func cleanPath(given string) string { return path.Clean("/" + given)[1:] }
 
 // address returns the path for the API.
 func (l location) address() string { return path.Join(control.EscapePath(l.Share), l.Path) }
 
 // In returns the location of another path or snapshot of the share.
 func (l location) In(file, at string) location {
-	if file == "." {
-		file = ""
-	}
-	return location{Share: l.Share, Path: file, At: at}
+	return location{Share: l.Share, Path: cleanPath(file), At: at}
 }
 
 // URL returns the address of a page about l.
@@ -39,8 +37,8 @@ func (l location) URL(page string) string {
 	return link(page, "share", l.Share, "path", l.Path, "at", l.At)
 }
 
-// RestoreURL returns the address of the form that restores l.
-func (l location) RestoreURL() string { return l.URL("/files/versions") + "&do=restore-file" }
+// BrowseURL returns the address of l on the page of its share.
+func (l location) BrowseURL() string { return link(shareURL(l.Share), "path", l.Path, "at", l.At) }
 
 // Name returns the last element of the path.
 func (l location) Name() string {
@@ -52,7 +50,7 @@ func (l location) Name() string {
 
 // Parents lists the directories above l, starting with the share.
 func (l location) Parents() (parents []location) {
-	for l.Path != "" && l.Path != "/" {
+	for l.Path != "" {
 		l = l.In(path.Dir(l.Path), l.At)
 		parents = append(parents, l)
 	}
@@ -61,94 +59,88 @@ func (l location) Parents() (parents []location) {
 }
 
 // snapshotSelector returns a selector for the parameter name. empty labels the choice of no snapshot.
-func (s *Server) snapshotSelector(all []control.FileSnapshot, name, label, value, empty string) *field {
+func (l locale) snapshotSelector(all []control.FileSnapshot, name, label, value, empty string) *field {
 	f := &field{Name: name, Label: label, Kind: selectField, Value: value}
 	if empty != "" {
 		f.Options = []option{{"", empty}}
 	}
-	for _, snap := range all {
-		f.Options = append(f.Options, option{snap.Snapshot, s.style().Moment(snap.TakenAt)})
+	for i, snap := range all {
+		when := l.whenAmong(len(all), i, func(i int) time.Time { return all[i].TakenAt })
+		f.Options = append(f.Options, option{snap.Snapshot, capital(when)})
 	}
 	return f
 }
 
-// nextPage returns the URL of the entries that follow a cursor, or "" if there is none.
-func nextPage(r *http.Request, after string) string {
-	if after == "" {
-		return ""
-	}
-	return relink(r, "after", after)
+// versionsPage lists the distinct versions of a file.
+type versionsPage struct {
+	Share    subject
+	File     location
+	Versions []shownVersion
 }
 
-type shownDirectory struct {
-	location
-	List     control.FileList
-	Selector *field
-	Deleted  bool
-	Pattern  string
-	Next     string
-	Error    *control.Error // shown below the selector, so that another snapshot can be chosen
-}
-
-func (s *Server) directory(r *http.Request) (any, error) {
-	ctx, at, after := r.Context(), locationOf(r), r.FormValue("after")
-	snapshots, err := s.API.FileSnapshots(ctx, control.FileRequest{Path: at.address()})
-	if err != nil {
-		return nil, err
-	}
-	d := shownDirectory{
-		location: at, Selector: s.snapshotSelector(snapshots, "at", "Snapshot", at.At, "Newest"),
-		Deleted: r.FormValue("deleted") != "", Pattern: strings.TrimSpace(r.FormValue("find")),
-	}
-	if d.Pattern != "" {
-		d.List, err = s.API.FindFiles(ctx, control.FindFiles{
-			Path: at.address(), Pattern: d.Pattern, After: after, Limit: filesPerPage,
-		})
-	} else {
-		d.List, err = s.API.ListFiles(ctx, control.ListFiles{
-			Path: at.address(), At: at.At, Deleted: d.Deleted, After: after, Limit: filesPerPage,
-		})
-	}
-	if err != nil {
-		d.Error = control.AsError(err)
-	}
-	d.Next = nextPage(r, d.List.Next)
-	return d, nil
-}
-
-type shownVersions struct {
-	location
-	Versions []control.FileVersion
+type shownVersion struct {
+	control.FileVersion
+	At         location
+	RestoreURL string
 }
 
 func (s *Server) versions(r *http.Request) (any, error) {
-	at := locationOf(r)
-	versions, err := s.API.FileVersions(r.Context(), control.FileRequest{Path: at.address()})
-	return shownVersions{at, versions}, err
-}
-
-type shownChanges struct {
-	location
-	Diff      control.SnapshotDiff
-	Selectors []*field
-	Next      string
-}
-
-func (s *Server) changes(r *http.Request) (any, error) {
-	at := locationOf(r)
-	snapshots, err := s.API.FileSnapshots(r.Context(), control.FileRequest{Path: at.address()})
+	of, err := s.subjectNamed(r.Context(), param(r, "share"))
 	if err != nil {
 		return nil, err
 	}
-	req := control.DiffSnapshots{
-		Path: at.address(), From: cmp.Or(r.FormValue("from"), at.At, "latest"), To: r.FormValue("to"),
-		After: r.FormValue("after"), Limit: filesPerPage,
+	shown := versionsPage{Share: of, File: location{Share: of.Address}.In(r.FormValue("path"), "")}
+	versions, err := s.API.FileVersions(r.Context(), control.FileRequest{Path: shown.File.address()})
+	for _, v := range versions {
+		query := []string{"share", of.Address, "path", shown.File.Path, "do", "restore-file", "snapshot", v.Snapshot}
+		if of.Path != "" && v.Type != control.FileDirectory {
+			query = append(query, "overwrite", "yes")
+		}
+		shown.Versions = append(shown.Versions, shownVersion{v, shown.File.In(shown.File.Path, v.Snapshot), link("/files/versions", query...)})
 	}
+	return shown, err
+}
+
+// changesPage lists the differences between two times.
+type changesPage struct {
+	Share     subject
+	Files     fileBrowser
+	Selectors []*field
+}
+
+func (s *Server) changes(r *http.Request) (any, error) {
+	of, err := s.subjectNamed(r.Context(), param(r, "share"))
+	if err != nil {
+		return nil, err
+	}
+	from := cmp.Or(r.FormValue("from"), r.FormValue("at"), "latest")
+	files := fileBrowser{of: of, browseRequest: browseRequest{Path: cleanPath(r.FormValue("path")), At: from, Changed: true}}
+	address := files.Folder().address()
+	snapshots, err := s.API.FileSnapshots(r.Context(), control.FileRequest{Path: address})
+	if err != nil {
+		return nil, err
+	}
+	req := control.DiffSnapshots{Path: address, From: from, To: r.FormValue("to"), After: r.FormValue("after"), Limit: filesPerPage}
 	diff, err := s.API.DiffSnapshots(r.Context(), req)
-	return shownChanges{location: at, Diff: diff, Next: nextPage(r, diff.Next), Selectors: []*field{
-		s.snapshotSelector(snapshots, "from", "From", diff.From.Snapshot, ""),
-		s.snapshotSelector(snapshots, "to", "To", req.To, "Current state"),
-	}}, err
+	if err != nil {
+		return nil, err
+	}
+	files.Snapshot = &diff.From
+	files.Rows = files.changeRows(diff)
+	if diff.Next != "" {
+		files.Next = relink(r, "after", diff.Next)
+	}
+	to, now := "", "Now"
+	if req.To != "" && diff.To != nil {
+		to = diff.To.Snapshot
+	}
+	if of.Path == "" {
+		now = "Newest restore point"
+	}
+	l := s.locale()
+	return changesPage{of, files, []*field{
+		l.snapshotSelector(snapshots, "from", "From", diff.From.Snapshot, ""), l.snapshotSelector(snapshots, "to", "To", to, now),
+	}}, nil
 }
 
 // otherWay is a button on an error page.

@@ -45,10 +45,15 @@ func (b *buffer) Header() http.Header { return b.header }
 
 func (b *buffer) WriteHeader(status int) { b.status = status }
 
+type liveUpdateKey struct{}
+
+// isLiveUpdate reports whether r renders a page that is already open.
+func isLiveUpdate(r *http.Request) bool { return r.Context().Value(liveUpdateKey{}) != nil }
+
 // rendering renders page for the session of r. It ignores the cancellation of r because other tabs
 // may be waiting for the same result.
 func (s *Server) rendering(r *http.Request, page string) (rendering, error) {
-	r = r.Clone(context.WithoutCancel(r.Context()))
+	r = r.Clone(context.WithValue(context.WithoutCancel(r.Context()), liveUpdateKey{}, true))
 	var err error
 	if r.URL, err = url.Parse(page); err != nil {
 		return rendering{}, err

@@ -1,104 +1,40 @@
 package web
 
 import (
-	"cmp"
-	"context"
-	"errors"
-	"maps"
-	"math"
 	"net/http"
 	"slices"
+	"strings"
+	"time"
 
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
 
-// subject is a share or a replica that has snapshots.
-type subject struct {
-	Address string           // POOL:SHARE, or the address of a replica
-	Tasks   []control.Task   // that send it
-	Replica *control.Replica // nil for a share
+// restorePoints describes the history of a subject, which is ordered newest first.
+type restorePoints struct {
+	of      subject
+	history []control.Snapshot
+	locale
 }
 
-// subjectOf returns the address of the share that a task sends, or of the replica that it forwards.
-func subjectOf(t control.Task, replicas []control.Replica) string {
-	for _, r := range replicas {
-		if r.Pool == t.Pool && r.Name == t.Share {
-			return r.Address
-		}
-	}
-	return t.Pool + ":" + t.Share
-}
-
-// subjects lists the replicas, and the shares that have a task, even if they were deleted.
-func (s *Server) subjects(ctx context.Context) (map[string]subject, error) {
-	current, err := s.API.Tasks(ctx, control.TasksRequest{})
-	archived, archivedErr := s.API.Tasks(ctx, control.TasksRequest{Archived: true})
-	replicas, replicasErr := s.API.Replicas(ctx, control.Where{})
-	all := map[string]subject{}
-	for _, r := range replicas {
-		all[r.Address] = subject{Address: r.Address, Replica: &r}
-	}
-	for _, t := range slices.Concat(current, archived) {
-		address := subjectOf(t, replicas)
-		all[address] = subject{address, append(all[address].Tasks, t), all[address].Replica}
-	}
-	return all, errors.Join(err, archivedErr, replicasErr)
-}
-
-func (s *Server) shares(r *http.Request) (any, error) {
-	all, err := s.subjects(r.Context())
-	sorted := slices.SortedFunc(maps.Values(all), func(a, b subject) int { return cmp.Compare(a.Address, b.Address) })
-	return paginate(r, sorted, func(one subject) string { return one.Address }), err
-}
-
-// restoreURL leads to the form that restores a snapshot, through a task whose target has it if possible.
-func (of subject) restoreURL(snap control.Snapshot) string {
-	if of.Replica != nil {
-		return link(replicaURL(of.Address), "do", "restore", "snapshot", snap.Name)
-	}
-	if len(of.Tasks) == 0 {
-		return ""
-	}
-	i := slices.IndexFunc(of.Tasks, func(t control.Task) bool {
-		return slices.ContainsFunc(snap.Copies, func(c control.SnapshotCopy) bool {
-			return c.Appliance == t.Target && c.Pool == t.TargetPool && c.Problem == ""
-		})
-	})
-	return link(taskURL(of.Tasks[max(i, 0)].Name), "do", "restore-task", "snapshot", snap.Name)
-}
-
-// timeline is the history of a subject, newest first.
-type timeline struct {
-	subject
-	paged[timelineEntry]
-}
-
-type timelineEntry struct {
+// restorePoint is a snapshot in the owner's words.
+type restorePoint struct {
 	control.Snapshot
-	Older      string // name of the snapshot before it
-	Percent    int    // its new data, relative to the largest change
-	Local      bool   // it can be pinned and deleted from this page
-	Pinned     bool   // on this appliance
-	Alarm      string // of the copy on this appliance
-	Damaged    bool   // in any location
-	RestoreURL string
+	When         string // such as "today at 14:05"
+	Summary      string // of its changes
+	Notes        []string
+	Older, Newer string // the names of its neighbours
+	Local        bool   // it can be pinned and deleted from this page
+	Pinned       bool   // on this appliance
+	Alarm        bool   // the copy on this appliance has one to acknowledge
+	Badges       []standing
+	RestoreURL   string
 }
 
-func (s *Server) snapshots(r *http.Request) (any, error) {
-	all, err := s.subjects(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	of := all[param(r, "share")]
-	of.Address = param(r, "share") // the API also accepts other names, and explains unknown ones
-	history, err := s.timelineOf(r, of)
-	return struct{ Timeline timeline }{history}, err
-}
+const massChangeAlarm = "mass_change"
 
-func (s *Server) timelineOf(r *http.Request, of subject) (timeline, error) {
-	snapshots, err := s.API.Snapshots(r.Context(), control.ListSnapshots{Share: of.Address})
-	return timeline{of, paginate(r, timelineEntries(of, snapshots), func(e timelineEntry) string { return e.Name })}, err
+func precedesMassChange(snap control.Snapshot) bool {
+	return slices.ContainsFunc(snap.Copies, func(c control.SnapshotCopy) bool { return c.Alarm == massChangeAlarm })
 }
 
 // blocksDeletion reports whether a pin binds the user as well as retention.
@@ -106,36 +42,158 @@ func blocksDeletion(p control.Pin) bool {
 	return p.Kind != control.PinPath && p.Kind != control.PinBaseline
 }
 
-func timelineEntries(of subject, snapshots []control.Snapshot) (entries []timelineEntry) {
-	largest := int64(1)
-	for _, snap := range snapshots {
-		if snap.Changes != nil {
-			largest = max(largest, snap.Changes.Bytes)
+func (points restorePoints) at(i int) restorePoint {
+	snap := points.history[i]
+	p := restorePoint{
+		Snapshot: snap, Summary: points.changeSummary(snap.Changes), RestoreURL: points.of.restoreURL(snap),
+		When: points.whenAmong(len(points.history), i, func(i int) time.Time { return points.history[i].TakenAt }),
+	}
+	if i > 0 {
+		p.Newer = points.history[i-1].Name
+	}
+	if i+1 < len(points.history) {
+		p.Older = points.history[i+1].Name
+	}
+	for _, c := range snap.Copies {
+		if c.Self && (c.Replica != "") == (points.of.Replica != nil) {
+			p.Local = true
+			p.Pinned = slices.ContainsFunc(c.Pins, blocksDeletion)
+			p.Alarm = c.Alarm != ""
+		}
+		points.addMarks(&p, c)
+	}
+	return p
+}
+
+// addMarks describes the damage, alarm and pins of one copy.
+func (points restorePoints) addMarks(p *restorePoint, c control.SnapshotCopy) {
+	addBadge := func(t tone, word string) {
+		if badge := (standing{t, word}); !slices.Contains(p.Badges, badge) {
+			p.Badges = append(p.Badges, badge)
 		}
 	}
-	for i, snap := range snapshots {
-		e := timelineEntry{Snapshot: snap, RestoreURL: of.restoreURL(snap)}
-		if i+1 < len(snapshots) {
-			e.Older = snapshots[i+1].Name
-		}
-		if snap.Changes != nil {
-			e.Percent = int(math.Ceil(100 * float64(snap.Changes.Bytes) / float64(largest)))
-		}
-		for _, c := range snap.Copies {
-			own := c.Self && (c.Replica != "") == (of.Replica != nil)
-			e.Local = e.Local || own
-			e.Pinned = e.Pinned || own && slices.ContainsFunc(c.Pins, blocksDeletion)
-			if own {
-				e.Alarm = c.Alarm
-			}
-			e.Damaged = e.Damaged || c.Problem != ""
-		}
-		entries = append(entries, e)
+	if c.Problem != "" {
+		addBadge(bad, "Damaged")
+		p.Notes = append(p.Notes, "On "+c.Appliance+": "+c.Problem)
 	}
-	return entries
+	switch c.Alarm {
+	case "":
+	case massChangeAlarm:
+		addBadge(warn, "Before a mass change")
+	default:
+		addBadge(warn, "Has newer work")
+	}
+	for _, pin := range c.Pins {
+		if blocksDeletion(pin) {
+			p.Notes = append(p.Notes, points.describePin(c.Appliance, pin))
+		}
+	}
+}
+
+func (l locale) describePin(place string, pin control.Pin) string {
+	text := "Pinned on " + place
+	if !pin.Until.IsZero() {
+		text += " until " + l.Date(pin.Until)
+	}
+	switch {
+	case pin.Note != "":
+		return text + ": " + pin.Note
+	case pin.Kind == control.PinGuard:
+		return text + " because of a mass change"
+	case pin.Kind == control.PinUndo:
+		return text + " to undo a restore"
+	default:
+		return text
+	}
+}
+
+func (l locale) changeSummary(c *control.Changes) string {
+	if c == nil {
+		return "Changes not counted"
+	}
+	var counts []string
+	for _, kind := range []struct {
+		files int64
+		verb  string
+	}{{c.Added, "added"}, {c.Modified, "changed"}, {c.Deleted, "deleted"}} {
+		switch {
+		case kind.files > 0 && len(counts) == 0:
+			counts = append(counts, l.Count(kind.files, "file")+" "+kind.verb)
+		case kind.files > 0:
+			counts = append(counts, l.Number(kind.files)+" "+kind.verb)
+		}
+	}
+	if c.Bytes > 0 {
+		counts = append(counts, l.Amount(c.Bytes)+" of new data")
+	}
+	if len(counts) == 0 {
+		return "No files changed"
+	}
+	return strings.Join(counts, ", ")
+}
+
+// whenAmong is like When for item i of a list of n times. It adds the seconds if a neighbour has the same minute.
+func (l locale) whenAmong(n, i int, timeOf func(int) time.Time) string {
+	t := timeOf(i)
+	for _, j := range []int{i - 1, i + 1} {
+		if j >= 0 && j < n && timeOf(j).Truncate(time.Minute).Equal(t.Truncate(time.Minute)) {
+			return l.When(t) + l.Local(t).Format(":05")
+		}
+	}
+	return l.When(t)
+}
+
+// timeline is a page of the restore points of a subject, newest first.
+type timeline struct {
+	subject
+	paged[restorePoint]
+	Partial bool // the parameters "from" and "to" select a range
+}
+
+type snapshotsPage struct{ Timeline timeline }
+
+func (s *Server) snapshots(r *http.Request) (any, error) {
+	of, err := s.subjectNamed(r.Context(), param(r, "share"))
+	if err != nil {
+		return nil, err
+	}
+	list, err := s.timelineOf(r, of)
+	return snapshotsPage{list}, err
+}
+
+func (s *Server) timelineOf(r *http.Request, of subject) (timeline, error) {
+	history, err := s.historyOf(r.Context(), of)
+	return listPoints(r, restorePoints{of, history, s.locale()}), err
+}
+
+func listPoints(r *http.Request, points restorePoints) timeline {
+	first, last := 0, len(points.history)-1
+	for i, snap := range points.history {
+		if snap.Name == r.FormValue("to") {
+			first = i
+		}
+		if snap.Name == r.FormValue("from") {
+			last = i
+		}
+	}
+	var rows []restorePoint
+	for i := first; i <= last; i++ {
+		rows = append(rows, points.at(i))
+	}
+	text := func(p restorePoint) string { return strings.Join(append([]string{p.Name, p.When}, p.Notes...), "\n") }
+	return timeline{points.of, paginate(r, rows, text), len(rows) < len(points.history)}
+}
+
+type sambaPage struct {
+	subject
+	Script string
 }
 
 func (s *Server) samba(r *http.Request) (any, error) {
-	setup, err := s.API.Samba(r.Context(), control.SambaRequest{Share: param(r, "share")})
-	return say.SambaScript(setup), err
+	of, err := s.subjectNamed(r.Context(), param(r, "share"))
+	if err != nil {
+		return nil, err
+	}
+	setup, err := s.API.Samba(r.Context(), control.SambaRequest{Share: of.Address})
+	return sambaPage{of, say.SambaScript(setup)}, err
 }

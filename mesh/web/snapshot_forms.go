@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"time"
 
 	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
@@ -13,11 +14,12 @@ import (
 // snapshotField offers a choice of snapshots by their local time.
 func (s *Server) snapshotField(snapshots []control.Snapshot, to *string) *field {
 	f := &field{
-		Name: "snapshot", Label: "Snapshot", Kind: selectField, read: into(to, verbatim),
+		Name: "snapshot", Label: "Restore point", Kind: selectField, read: into(to, verbatim),
 		codes: []string{control.CodeSnapshotNotFound},
 	}
-	for _, snap := range snapshots {
-		label := s.style().Moment(snap.TakenAt)
+	l := s.locale()
+	for i, snap := range snapshots {
+		label := capital(l.whenAmong(len(snapshots), i, func(i int) time.Time { return snapshots[i].TakenAt }))
 		if slices.ContainsFunc(snap.Copies, hasGuardPin) {
 			label += " (before a mass change)"
 		}
@@ -36,10 +38,10 @@ func (s *Server) describeSnapshot(r *http.Request) (string, error) {
 	all, err := s.API.Snapshots(r.Context(), control.ListSnapshots{Share: share})
 	for _, snap := range all {
 		if snap.Name == name {
-			return "the snapshot of " + share + " from " + s.style().Moment(snap.TakenAt), nil
+			return "the restore point from " + s.locale().When(snap.TakenAt), nil
 		}
 	}
-	return "", cmp.Or[error](err, control.Errorf(control.CodeSnapshotNotFound, "there is no snapshot %q.", name))
+	return "", cmp.Or[error](err, control.Errorf(control.CodeSnapshotNotFound, "the restore point %q no longer exists.", name))
 }
 
 func pinFields(terms *control.PinTerms) []*field {
@@ -53,16 +55,21 @@ func pinFields(terms *control.PinTerms) []*field {
 }
 
 func (s *Server) createSnapshot(r *http.Request) (*form, error) {
-	req := control.CreateSnapshot{Share: param(r, "share")}
+	of, err := s.subjectNamed(r.Context(), param(r, "share"))
+	if err != nil {
+		return nil, err
+	}
+	req := control.CreateSnapshot{Share: of.Address}
 	return &form{
-		Title: "Take a snapshot of " + req.Share, Button: "Take snapshot",
-		Fields: append([]*field{checkbox("pin", "Pin it, so that retention keeps it", &req.Pin)}, pinFields(&req.PinTerms)...),
+		Title: "Take a snapshot of " + of.Share, Button: "Take snapshot",
+		Intro: []string{"This adds a restore point now and starts copying it."},
+		Fields: append([]*field{checkbox("pin", "Pin it, so that it is not deleted automatically", &req.Pin)}, pinFields(&req.PinTerms)...),
 		submit: func(ctx context.Context) (outcome, error) {
 			change, err := s.API.CreateSnapshot(ctx, req)
 			if change.Unchanged {
-				return outcome{Notice: "The share has not changed since its newest snapshot", Details: change.Warnings}, err
+				return outcome{Notice: "The share has not changed since its newest restore point", Details: change.Warnings}, err
 			}
-			return outcome{Notice: "Took a snapshot", Details: change.Warnings}, err
+			return outcome{Notice: "Added a restore point", Details: change.Warnings}, err
 		},
 	}, nil
 }
@@ -72,7 +79,7 @@ func (s *Server) pinSnapshot(r *http.Request) (*form, error) {
 	req := control.PinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
 	return &form{
 		Title: "Pin " + what, Button: "Pin", Fields: pinFields(&req.PinTerms),
-		Intro: []string{"A pin protects only the copy on this appliance."},
+		Intro: []string{"A pinned restore point is not deleted automatically. This pins it only on " + s.API.Name() + "."},
 		submit: func(ctx context.Context) (outcome, error) {
 			change, err := s.API.PinSnapshot(ctx, req)
 			return outcome{Notice: "Pinned " + what, Details: change.Warnings}, err
@@ -83,7 +90,7 @@ func (s *Server) pinSnapshot(r *http.Request) (*form, error) {
 func (s *Server) unpinSnapshot(r *http.Request) (*form, error) {
 	what, err := s.describeSnapshot(r)
 	f := button("Unpin", s.API.UnpinSnapshot, control.UnpinSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")})
-	f.Title, f.Intro = "Unpin "+what+"?", []string{"Retention may then delete it."}
+	f.Title, f.Intro = "Unpin "+what+"?", []string{"It may then be deleted automatically. Until then, you can pin it again."}
 	return f, err
 }
 
@@ -95,7 +102,7 @@ func (s *Server) acknowledgeSnapshot(r *http.Request) (*form, error) {
 	req := control.AcknowledgeSnapshot{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
 	f := button("Acknowledge", s.API.AcknowledgeSnapshot, req)
 	f.Title = "Acknowledge " + what + "?"
-	f.Intro = []string{"This ends its warning, and retention may later delete it. Restore what you need from it first."}
+	f.Intro = []string{"This ends its warning, and it may later be deleted automatically. Restore what you need from it first."}
 	return f, nil
 }
 
@@ -103,25 +110,29 @@ func (s *Server) deleteSnapshot(r *http.Request) (*form, error) {
 	what, err := s.describeSnapshot(r)
 	req := control.DeleteSnapshots{Share: param(r, "share"), Snapshot: param(r, "snapshot")}
 	return &form{
-		Title: "Delete " + what + "?", Button: "Delete snapshot", Danger: true,
-		Intro:  []string{"This permanently deletes the copy on this appliance."},
+		Title: "Delete " + what + "?", Button: "Delete restore point", Danger: true,
+		Intro:  []string{"This deletes it on " + s.API.Name() + " and cannot be undone. The other places keep theirs."},
 		submit: func(ctx context.Context) (outcome, error) { return s.deleteSnapshots(ctx, req) },
 	}, err
 }
 
 func (s *Server) deleteOlderSnapshots(r *http.Request) (*form, error) {
-	req := control.DeleteSnapshots{Share: param(r, "share")}
+	of, err := s.subjectNamed(r.Context(), param(r, "share"))
+	if err != nil {
+		return nil, err
+	}
+	req := control.DeleteSnapshots{Share: of.Address}
 	return &form{
-		Title: "Delete old snapshots of " + req.Share, Button: "Delete", Danger: true,
-		Intro: []string{"Pinned snapshots and those that replication needs are kept. You will be asked to confirm."},
+		Title: "Delete old restore points of " + of.Share, Button: "Delete", Danger: true,
+		Intro: []string{"Pinned restore points stay, and so do those that the next copy needs. You will be asked to confirm."},
 		Fields: []*field{{
 			Name: "before", Label: "Older than", Help: "For example 90 days ago or 2026-12-22.",
 			read: into(&req.Before, required), codes: []string{control.CodeUsage, control.CodeSnapshotNotFound},
 		}},
 		warn: func(ctx context.Context) ([]string, error) {
 			would, err := s.API.DeleteSnapshots(ctx, control.DeleteSnapshots{Share: req.Share, Before: req.Before, Dry: dryRun})
-			count := control.Count(int64(len(would.Snapshots)), "snapshot")
-			return []string{"This permanently deletes " + count + " on this appliance."}, err
+			count := control.Count(int64(len(would.Snapshots)), "restore point")
+			return []string{"This deletes " + count + " on " + s.API.Name() + " and cannot be undone."}, err
 		},
 		submit: func(ctx context.Context) (outcome, error) { return s.deleteSnapshots(ctx, req) },
 	}, nil
@@ -129,5 +140,5 @@ func (s *Server) deleteOlderSnapshots(r *http.Request) (*form, error) {
 
 func (s *Server) deleteSnapshots(ctx context.Context, req control.DeleteSnapshots) (outcome, error) {
 	change, err := s.API.DeleteSnapshots(ctx, req)
-	return outcome{Notice: "Deleted " + control.Count(int64(len(change.Snapshots)), "snapshot"), Details: change.Warnings}, err
+	return outcome{Notice: "Deleted " + control.Count(int64(len(change.Snapshots)), "restore point"), Details: change.Warnings}, err
 }

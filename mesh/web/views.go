@@ -33,9 +33,10 @@ var views = []view{
 	{path: "/tasks/{task}/conflicts", name: "conflicts", tab: "/send", data: (*Server).conflicts},
 	{path: "/receive", name: "receive", tab: "/receive", data: (*Server).replicas, live: true},
 	{path: "/receive/{replica}", name: "replica", tab: "/receive", data: (*Server).replica, live: true},
-	{path: "/shares", name: "shares", tab: "/shares", data: (*Server).shares},
+	{path: "/shares", name: "shares", tab: "/shares", data: (*Server).shares, live: true},
+	{path: "/shares/{share...}", name: "share", tab: "/shares", data: (*Server).share, live: true},
 	{path: "/snapshots", name: "snapshots", tab: "/shares", data: (*Server).snapshots},
-	{path: "/files", name: "files", tab: "/shares", data: (*Server).directory},
+	{path: "/files", name: "share", tab: "/shares", data: (*Server).share, live: true},
 	{path: "/files/versions", name: "versions", tab: "/shares", data: (*Server).versions},
 	{path: "/files/changes", name: "changes", tab: "/shares", data: (*Server).changes},
 	{path: "/files/samba", name: "samba", tab: "/shares", data: (*Server).samba},
@@ -53,7 +54,7 @@ var views = []view{
 }
 
 // viewParams are the query parameters that select the content of a page, rather than an action.
-var viewParams = []string{"share", "path", "at", "deleted", "find", "from", "to", "archived", "range", "q", "page"}
+var viewParams = []string{"share", "path", "at", "deleted", "changed", "show", "find", "from", "to", "archived", "range", "q", "page"}
 
 // url returns the page to go back to after the action that r requests.
 func (v view) url(r *http.Request) string {

@@ -68,7 +68,8 @@ type Server struct {
 	moves     chan chan error // asks Run to apply a new listen address and reply with the result
 	started   chan struct{}   // closed after the first attempt to listen
 
-	nextURL atomic.Pointer[string] // of the address that the web UI is about to move to; may be nil
+	nextURL    atomic.Pointer[string] // of the address that the web UI is about to move to; may be nil
+	openShares openShares
 
 	mu      sync.Mutex
 	address string // current listen address; empty if not listening

@@ -1,0 +1,224 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"btrmesh/mesh/control"
+)
+
+const filesPerPage = 100
+
+// browseRequest selects the content of the file browser.
+type browseRequest struct {
+	Path    string // as in location
+	At      string
+	Deleted bool
+	Changed bool
+	Find    string
+	after   string
+}
+
+func browseRequestOf(r *http.Request) browseRequest {
+	req := browseRequest{Path: cleanPath(r.FormValue("path")), At: r.FormValue("at"), after: r.FormValue("after")}
+	switch find := strings.TrimSpace(r.FormValue("find")); {
+	case find != "":
+		req.Find = find
+	case r.FormValue("deleted") != "":
+		req.Deleted = true
+	default:
+		req.Changed = r.FormValue("changed") != ""
+	}
+	return req
+}
+
+// fileBrowser is a folder at one time, its deleted or changed files, or the result of a search.
+type fileBrowser struct {
+	browseRequest
+	of       subject
+	Snapshot *control.FileSnapshot // nil if all were searched
+	Rows     []fileRow
+	Folders  []location // in which more files may have been deleted
+	Next     string     // URL of the following rows
+	Error    *control.Error
+}
+
+// fileRow is a path in the snapshot from which it can be restored.
+type fileRow struct {
+	location
+	Label     string
+	File      control.File
+	Since     control.FileChangeKind
+	LastSeen  time.Time // zero unless all snapshots were searched
+	FolderURL string    // empty unless it is a folder
+
+	RestoreURL string // empty if it did not exist then
+	IsDirect   bool   // it replaces nothing, so the restore needs no form
+}
+
+// Key identifies the row, so that a live update cannot move a tick to another file.
+func (r fileRow) Key() string { return elementKey(r.Path) }
+
+// elementKey returns a short form of text that is valid in the ID of an element.
+func elementKey(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
+
+func (s *Server) browse(ctx context.Context, of subject, req browseRequest) fileBrowser {
+	b := fileBrowser{browseRequest: req, of: of}
+	load := s.listFiles
+	if req.Changed {
+		load = s.listChanges
+	}
+	after, err := load(ctx, &b)
+	if err != nil {
+		b.Error = control.AsError(err)
+	}
+	if after != "" {
+		b.Next = b.url("after", after)
+	}
+	return b
+}
+
+func (s *Server) listFiles(ctx context.Context, b *fileBrowser) (after string, err error) {
+	var list control.FileList
+	address := b.Folder().address()
+	if b.Find != "" {
+		list, err = s.API.FindFiles(ctx, control.FindFiles{Path: address, Pattern: b.Find, After: b.after, Limit: filesPerPage})
+	} else {
+		list, err = s.API.ListFiles(ctx, control.ListFiles{
+			Path: address, At: b.At, Deleted: b.Deleted, Compare: !b.Deleted, After: b.after, Limit: filesPerPage,
+		})
+	}
+	if err != nil {
+		return "", err
+	}
+	b.Snapshot = list.At
+	for _, entry := range list.Entries {
+		if b.Deleted {
+			entry.Since = control.FileDeleted
+		}
+		row := b.rowOf(list.Path, entry.File, entry.Snapshot, entry.Since)
+		if list.At == nil {
+			row.LastSeen = entry.TakenAt
+		}
+		b.Rows = append(b.Rows, row)
+	}
+	if b.Deleted {
+		b.Folders, err = s.remainingFolders(ctx, b.Folder())
+	}
+	return list.Next, err
+}
+
+// remainingFolders lists the subfolders that still exist, among the first entries of a folder.
+func (s *Server) remainingFolders(ctx context.Context, in location) (folders []location, err error) {
+	list, err := s.API.ListFiles(ctx, control.ListFiles{Path: in.address(), At: in.At, Compare: true})
+	for _, entry := range list.Entries {
+		if entry.Type == control.FileDirectory && entry.Since != control.FileDeleted && len(folders) < filesPerPage {
+			folders = append(folders, in.In(path.Join(in.Path, entry.Name), in.At))
+		}
+	}
+	return folders, err
+}
+
+func (s *Server) listChanges(ctx context.Context, b *fileBrowser) (after string, err error) {
+	diff, err := s.API.DiffSnapshots(ctx, control.DiffSnapshots{
+		Path: b.Folder().address(), From: cmp.Or(b.At, "latest"), After: b.after, Limit: filesPerPage,
+	})
+	if err != nil {
+		return "", err
+	}
+	b.Snapshot = &diff.From
+	b.Rows = b.changeRows(diff)
+	return diff.Next, nil
+}
+
+func (b fileBrowser) changeRows(diff control.SnapshotDiff) (rows []fileRow) {
+	for _, change := range diff.Changes {
+		rows = append(rows, b.rowOf(diff.Path, change.File, diff.From.Snapshot, change.Change))
+	}
+	return rows
+}
+
+// rowOf describes a file of a listing. The API gives paths relative to the innermost subvolume, in which the
+// listed folder is dir.
+func (b fileBrowser) rowOf(dir string, file control.File, snapshot string, since control.FileChangeKind) fileRow {
+	row := fileRow{Label: strings.TrimPrefix(file.Path, dir+"/"), File: file, Since: since}
+	row.location = b.Folder().In(path.Join(b.Path, row.Label), snapshot)
+	if file.Path == dir {
+		row.Label = file.Name
+		row.Path = b.Path
+	}
+	if since == control.FileAdded {
+		return row
+	}
+	isFolder := file.Type == control.FileDirectory
+	if isFolder {
+		row.FolderURL = b.of.URL("path", row.Path, "at", b.At)
+	}
+	query := []string{"do", "restore-file", "file", row.Path, "snapshot", snapshot}
+	if isFolder && b.Snapshot == nil {
+		query = query[:4] // each missing file then comes from the newest snapshot that has it
+	}
+	if b.IsLive() && since == control.FileModified && !isFolder {
+		query = append(query, "overwrite", "yes")
+	}
+	row.RestoreURL = b.url(query...)
+	row.IsDirect = b.IsLive() && since == control.FileDeleted
+	return row
+}
+
+// IsLive reports whether files can be restored to their original places.
+func (b fileBrowser) IsLive() bool { return b.of.Path != "" }
+
+// Folder returns the requested location.
+func (b fileBrowser) Folder() location { return location{Share: b.of.Address, Path: b.Path, At: b.At} }
+
+// query returns the parameters of the browser as alternating names and values.
+func (b fileBrowser) query() []string {
+	yes := map[bool]string{true: "yes"}
+	return []string{"path", b.Path, "at", b.At, "deleted", yes[b.Deleted], "changed", yes[b.Changed], "find", b.Find}
+}
+
+// url returns the address of the browser with further parameters.
+func (b fileBrowser) url(query ...string) string { return b.of.URL(append(b.query(), query...)...) }
+
+// timeURL returns the address of the same folder in another snapshot, or "" if there is none.
+func (b fileBrowser) timeURL(snapshot string) string {
+	if snapshot == "" {
+		return ""
+	}
+	b.Find = ""
+	return b.url("at", snapshot)
+}
+
+// InFolder returns the address of the same view of another folder.
+func (b fileBrowser) InFolder(dir string) string {
+	b.Path = dir
+	b.Find = ""
+	return b.url()
+}
+
+// RestoreFolderURL leads to the form that restores the folder itself.
+func (b fileBrowser) RestoreFolderURL() string {
+	return b.url("do", "restore-file", "file", cmp.Or(b.Path, "."))
+}
+
+// selectedIn returns the index of the requested time in a history, or -1 if it has none of that name.
+func (b fileBrowser) selectedIn(history []control.Snapshot) int {
+	if i := slices.IndexFunc(history, func(s control.Snapshot) bool { return s.Name == b.At }); i >= 0 {
+		return i
+	}
+	if b.Snapshot != nil && (b.At != "" || b.Path != "") {
+		return slices.IndexFunc(history, func(s control.Snapshot) bool { return !s.TakenAt.After(b.Snapshot.TakenAt) })
+	}
+	if b.At == "" {
+		return 0
+	}
+	return -1
+}

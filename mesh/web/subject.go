@@ -1,0 +1,178 @@
+package web
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/fail"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/state/task"
+)
+
+// subject is a share of this appliance, or a replica that it holds.
+type subject control.ShareOverview
+
+// subjectOf returns the address of the share that a task sends, or of the replica that it forwards.
+func subjectOf(t control.Task, replicas []control.Replica) string {
+	for _, r := range replicas {
+		if r.Pool == t.Pool && r.Name == t.Share {
+			return r.Address
+		}
+	}
+	return t.Pool + ":" + t.Share
+}
+
+// subjects lists the shares and replicas. Each is followed by those nested in it.
+func (s *Server) subjects(ctx context.Context) ([]subject, error) {
+	overviews, err := s.API.ShareOverviews(ctx, control.None{})
+	all := make([]subject, len(overviews))
+	for i, one := range overviews {
+		all[i] = subject(one)
+	}
+	return all, err
+}
+
+// subjectNamed returns the subject that an address or another name selects.
+func (s *Server) subjectNamed(ctx context.Context, name string) (subject, error) {
+	all, err := s.subjects(ctx)
+	if err != nil {
+		return subject{}, err
+	}
+	return s.chooseSubject(all, name)
+}
+
+func (s *Server) chooseSubject(all []subject, name string) (subject, error) {
+	for _, selects := range []func(subject) bool{
+		func(of subject) bool { return of.Address == name },
+		func(of subject) bool { return slices.Contains(of.otherNames(), name) },
+		func(of subject) bool { return of.Share == name },
+	} {
+		found := seq.Filter(all, selects)
+		if len(found) == 0 {
+			continue
+		}
+		var addresses []string
+		isOneShare := true
+		for _, of := range found {
+			addresses = append(addresses, of.Address)
+			isOneShare = isOneShare && of.Replica != nil && of.SourceID == found[0].SourceID
+		}
+		if len(found) > 1 && !isOneShare {
+			return subject{}, fail.AmbiguousShare(name, addresses)
+		}
+		return found[0], nil
+	}
+	return subject{}, control.Errorf(control.CodeShareNotFound, "there is no share %q on %s.", name, s.API.Name())
+}
+
+// otherNames returns the names that commands accept besides the address.
+func (of subject) otherNames() (names []string) {
+	for _, t := range of.Tasks {
+		names = append(names, t.Name)
+	}
+	if r := of.Replica; r != nil {
+		byID := r.Share + "@" + r.SourceID.Short()
+		return append(names, r.Name, r.Name+":"+r.Pool, byID, byID+":"+r.Pool)
+	}
+	if of.Path != "" {
+		names = append(names, of.Path)
+	}
+	return append(names, of.Share)
+}
+
+// URL returns the page of the subject, with a query of alternating names and values.
+func (of subject) URL(query ...string) string { return link(shareURL(of.Address), query...) }
+
+func (of subject) hasHistory() bool { return of.Replica != nil || len(of.Tasks) > 0 }
+
+func (of subject) tasksIn(phases ...task.Phase) []control.Task {
+	return seq.Filter(of.Tasks, func(t control.Task) bool { return slices.Contains(phases, t.Phase) })
+}
+
+// currentTasks omits the archived tasks.
+func (of subject) currentTasks() []control.Task {
+	return seq.Filter(of.Tasks, func(t control.Task) bool { return t.Phase != task.Archived })
+}
+
+// movedTasks returns the tasks whose targets have taken over the share, or are about to.
+func (of subject) movedTasks() []control.Task {
+	return of.tasksIn(task.HandingOver, task.HandedOver, task.TargetPromoted, task.Retired)
+}
+
+// standing is a state in the owner's words.
+type standing struct {
+	Tone tone
+	Word string
+}
+
+// protectionWords names the states of control.Protection that are not words already.
+var protectionWords = map[string]string{
+	"no_copy": "No intact copy", "offline": "Copies offline", "incomplete": "Partly copied", "newer_work": "Newer work left out",
+	"restoring": "Partly restored", "displaced": "Replaced", "diverged": "Changed after a failover", "split": "Live in two places",
+	"source_offline": "Pool unavailable", "source_damaged": "Damaged", "orphaned": "Source lost",
+}
+
+// Standing says how well the subject is protected.
+func (of subject) Standing() standing {
+	p, moved := of.Protection, of.movedTasks()
+	switch {
+	case p != nil && p.State == "pending":
+		return standing{busy, "First copy"}
+	case p != nil && p.Level != "":
+		return problemStanding(*p)
+	case of.Replica != nil && of.Replica.State == control.StatePromoted:
+		return standing{idle, "Failed over"}
+	case len(moved) > 0 && len(of.tasksIn(task.Active)) == 0:
+		return standing{idle, "Handed over to " + moved[0].Target}
+	case p != nil:
+		return standing{good, "Safe"}
+	case of.Replica != nil:
+		return standing{idle, "Not updated"}
+	case of.Path == "":
+		return standing{idle, "Unavailable"}
+	case len(of.tasksIn(task.Active)) > 0:
+		return standing{warn, "Local snapshots only"}
+	case len(of.currentTasks()) > 0:
+		return standing{warn, "Paused"}
+	case of.Excluded:
+		return standing{idle, "Left out"}
+	default:
+		return standing{warn, "Not protected"}
+	}
+}
+
+func problemStanding(p control.Protection) standing {
+	word, isKnown := protectionWords[p.State]
+	if !isKnown {
+		word = capital(strings.ReplaceAll(p.State, "_", " "))
+	}
+	if p.Level == control.Critical {
+		return standing{bad, word}
+	}
+	return standing{warn, word}
+}
+
+// CanProtect reports whether the subject is a live share that no task copies.
+func (of subject) CanProtect() bool {
+	copies := func(t control.Task) bool { return !t.LocalOnly }
+	hasPolicy := of.Protection != nil && of.Protection.WantedCopies > 0
+	return of.Path != "" && !hasPolicy && !slices.ContainsFunc(of.currentTasks(), copies)
+}
+
+// restoreURL leads to the form that restores a snapshot, through a task whose target has it if possible.
+func (of subject) restoreURL(snap control.Snapshot) string {
+	if of.Replica != nil {
+		return of.URL("do", "restore", "replica", of.Address, "snapshot", snap.Name)
+	}
+	if len(of.Tasks) == 0 {
+		return ""
+	}
+	i := slices.IndexFunc(of.Tasks, func(t control.Task) bool {
+		return slices.ContainsFunc(snap.Copies, func(c control.SnapshotCopy) bool {
+			return c.Appliance == t.Target && c.Pool == t.TargetPool && c.Problem == ""
+		})
+	})
+	return of.URL("do", "restore-task", "task", of.Tasks[max(i, 0)].Name, "snapshot", snap.Name)
+}
