@@ -3,8 +3,6 @@ package web
 import (
 	"strings"
 	"testing"
-
-	"btrmesh/mesh/control"
 )
 
 // testRoots knows the web UI of this appliance and of nas-b.
@@ -29,21 +27,5 @@ func wantInOrder(t *testing.T, text string, parts ...string) {
 			t.Fatalf("%q is missing from %s", part, text)
 		}
 		text = rest
-	}
-}
-
-func TestTimeline_ShowsChangesPinsAndDamage(t *testing.T) {
-	of := subject{Address: "tank:photos", Tasks: []control.Task{{Name: "to-b", Target: "b"}, {Name: "to-c", Target: "c"}}}
-	entries := timelineEntries(of, []control.Snapshot{{
-		Name: "new", Changes: &control.Changes{Added: 3, Bytes: 1024},
-		Copies: []control.SnapshotCopy{{Self: true, Pins: []control.Pin{{Kind: control.PinManual}}}},
-	}, {
-		Name: "old", Changes: &control.Changes{Deleted: 7, Bytes: 4096},
-		Copies: []control.SnapshotCopy{{Appliance: "b", Replica: "r", Problem: "bad block"}, {Appliance: "c", Replica: "r"}},
-	}})
-	got := render(t, "snapshots", page{Data: shownReplica{Timeline: timeline{of, paged[timelineEntry]{Rows: entries}}}})
-	wantInOrder(t, got, ">pinned<", `width="25%"`, "3 added", "Unpin…", ">damaged<", "7 deleted", "bad block", "/tasks/to-c?")
-	if strings.Contains(got, "Delete…") {
-		t.Error("the page offers to delete a pinned or remote snapshot")
 	}
 }

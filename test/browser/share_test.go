@@ -1,0 +1,82 @@
+//go:build root
+
+package browser
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestJourney_RestoreDeletedFile(t *testing.T) {
+	a, b := paired(t)
+	for _, share := range []string{"documents", "documents/scans"} {
+		a.share(t, share)
+	}
+	a.write(t, "documents/letter.txt", "first draft")
+	a.write(t, "documents/Household/"+oddName, photo)
+	a.write(t, "documents/scans/2026/passport.pdf", "scanned")
+	a.write(t, "documents/scans/2026/visa.pdf", "stamped")
+	a.run(t, "policy", "add", "everything", "--all", "--copies", "1", "--every", "5m")
+	a.run(t, "sync")
+	chromium := newBrowser(t)
+	page := newTab(t, chromium, a)
+
+	page.click("Shares")
+	page.checkLayout("shares")
+	page.click("documents")
+	page.waitForText("1 restore point, back to")
+	for _, name := range []string{"Household/" + oddName, "scans/2026/passport.pdf", "scans/2026/visa.pdf"} {
+		check(t, os.Remove(filepath.Join(a.pool, "documents", name)))
+	}
+	a.write(t, "documents/letter.txt", "second draft, which is worse")
+
+	// The page of the copy has no reason to reload, so it shows the new restore point through a live update.
+	holder := newTab(t, chromium, b)
+	holder.click("Shares", "documents from nas-a")
+	holder.waitForText("1 restore point, back to")
+	page.submit("Sync now")
+	holder.waitForText("2 restore points, back to")
+	page.waitForText("2 restore points, back to")
+
+	page.click("Household", "Deleted")
+	page.submit("Restore " + oddLabel)
+	page.waitForText("Restored " + a.pool)
+	a.wantFile(t, "documents/Household/"+oddName, photo)
+
+	page.clickIn("#files", "documents")
+	page.clickIn("#files", "scans")
+	page.click("2026")
+	page.toggle("Select passport.pdf")
+	page.toggle("Select visa.pdf")
+	page.click("Restore selected")
+	page.submit("Restore")
+	page.waitForText("Restored 2 of 2 items")
+	a.wantFile(t, "documents/scans/2026/passport.pdf", "scanned")
+	a.wantFile(t, "documents/scans/2026/visa.pdf", "stamped")
+
+	page.click("Shares", "documents", "Earlier restore point")
+	if row := page.text("#files tbody"); !strings.Contains(row, "Changed") {
+		t.Errorf("the edited letter is not marked: %s", row)
+	}
+	page.checkLayout("share")
+	page.click("Restore letter.txt")
+	a.wantFile(t, "documents/letter.txt", "second draft, which is worse")
+	page.submit("Restore")
+	page.waitForText("To undo this")
+	a.wantFile(t, "documents/letter.txt", "first draft")
+
+	a.stop()
+	holder.click("Shares", "documents from nas-a")
+	holder.fill("Find a file at any time", "passport")
+	holder.enter()
+	if got := holder.download("#files", "Download scans/2026/passport.pdf", "passport.pdf"); string(got) != "scanned" {
+		t.Errorf("without the source, the download is %q", got)
+	}
+	holder.click("Restore scans/2026/passport.pdf")
+	holder.submit("Restore")
+	holder.waitForText("Restored " + b.pool)
+	b.wantFile(t, "restored-passport.pdf", "scanned")
+	holder.checkLayout("share-copy")
+}
