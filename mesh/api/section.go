@@ -39,7 +39,7 @@ func (a *API) section(ctx context.Context, peer certs.ID, req holder.Request) (a
 	case holder.Replicas:
 		return a.localReplicas(ctx)
 	case holder.Snapshots:
-		list, err := a.svc.Snapshots.HeldFor(ctx, peer, req.Replica)
+		list, err := a.svc.Snapshots.PagedFor(ctx, peer, req.Replica, req.From == 0)
 		return a.svc.View.Snapshots(list), err
 	case holder.Holdings:
 		listing, err := a.svc.Holders.Holdings(ctx, peer, req.Brief)

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -158,19 +159,19 @@ func readPage[T any](ctx context.Context, c *contact.Service, peer certs.ID, req
 	return page, nil
 }
 
-// Answer returns the page of a list that a request asks for. list must encode as a JSON array.
+// Answer returns the page of a list that a request asks for. list must be a slice.
 func Answer(req Request, list any, unread []control.Silence) (wire.Answer, error) {
-	text, err := json.Marshal(list)
-	if err != nil {
-		return wire.Answer{}, fmt.Errorf("encode %s: %w", req.Section, err)
-	}
-	var items []json.RawMessage
-	if err := json.Unmarshal(text, &items); err != nil {
-		return wire.Answer{}, fmt.Errorf("split %s: %w", req.Section, err)
+	items := reflect.ValueOf(list)
+	if items.Kind() != reflect.Slice {
+		return wire.Answer{}, fmt.Errorf("encode %s: %T is not a list", req.Section, list)
 	}
 	page := Page[json.RawMessage]{Items: []json.RawMessage{}, Silent: unread, Stamp: stampOf(list)}
 	size := 0
-	for _, item := range items[min(req.From, len(items)):] {
+	for i := req.From; i < items.Len(); i++ {
+		item, err := json.Marshal(items.Index(i).Addr().Interface())
+		if err != nil {
+			return wire.Answer{}, fmt.Errorf("encode %s: %w", req.Section, err)
+		}
 		size += len(item)
 		if size > pageBytes {
 			page.More = true

@@ -7,29 +7,54 @@ import (
 	"sync"
 
 	"btrmesh/btrfs"
+	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/guard"
+	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/pools"
 )
 
-// changeCache remembers the changes of source snapshots. The zero value is empty. It is safe for
-// concurrent use.
-type changeCache struct {
+// changeCache remembers the changes of the snapshots of each share or replica. The zero value is empty. It is
+// safe for concurrent use.
+type changeCache[Owner comparable] struct {
 	mu      sync.Mutex
-	byShare map[btrfs.UUID]map[btrfs.UUID]btrfs.Changes // the inner maps are by snapshot
+	byOwner map[Owner]map[btrfs.UUID]btrfs.Changes // the inner maps are by the local UUID of a snapshot
 }
 
-func (c *changeCache) load(share btrfs.UUID) map[btrfs.UUID]btrfs.Changes {
+func (c *changeCache[Owner]) load(owner Owner) map[btrfs.UUID]btrfs.Changes {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return maps.Clone(c.byShare[share])
+	return maps.Clone(c.byOwner[owner])
 }
 
-func (c *changeCache) store(share btrfs.UUID, counts map[btrfs.UUID]btrfs.Changes) {
+func (c *changeCache[Owner]) store(owner Owner, counts map[btrfs.UUID]btrfs.Changes) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.byShare == nil {
-		c.byShare = map[btrfs.UUID]map[btrfs.UUID]btrfs.Changes{}
+	if c.byOwner == nil {
+		c.byOwner = map[Owner]map[btrfs.UUID]btrfs.Changes{}
 	}
-	c.byShare[share] = counts
+	c.byOwner[owner] = counts
+}
+
+// receivedChanges returns the changes that the guard has counted in a replica, by local UUID.
+func (svc *Service) receivedChanges(pool *pools.Pool, r inventory.Replica, items []catalog.Item) map[btrfs.UUID]btrfs.Changes {
+	known := svc.received.load(r.ID)
+	counts := make(map[btrfs.UUID]btrfs.Changes, len(items))
+	for _, item := range items {
+		if changes, isKnown := known[item.Local]; isKnown {
+			counts[item.Local] = changes
+			continue
+		}
+		changes, err := guard.Changes(pool, r.Replica, item.Received)
+		if err != nil {
+			svc.Log.Warn("change counts not read", "replica", r.Address, "err", err)
+		}
+		if changes != nil && !item.Local.IsZero() {
+			counts[item.Local] = *changes
+		}
+	}
+	svc.received.store(r.ID, counts)
+	return counts
 }
 
 // countOnSource fills in the changes that no target has reported. It compares a local snapshot with the

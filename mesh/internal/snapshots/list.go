@@ -124,9 +124,17 @@ func (svc *Service) listLocal(ctx context.Context, s Subject) ([]Snapshot, error
 	if err != nil {
 		return nil, err
 	}
+	var counts map[btrfs.UUID]btrfs.Changes
+	if s.Replica != nil {
+		counts = svc.receivedChanges(pool, *s.Replica, items)
+	}
 	list := make([]Snapshot, 0, len(items))
 	for _, item := range slices.Backward(items) {
-		list = append(list, svc.describe(pool, s, item))
+		described := svc.describe(pool, s, item)
+		if changes, isKnown := counts[item.Local]; isKnown {
+			described.Changes = &changes
+		}
+		list = append(list, described)
 	}
 	return list, nil
 }

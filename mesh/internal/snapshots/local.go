@@ -8,7 +8,6 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/mesh/internal/catalog"
-	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
@@ -89,10 +88,6 @@ func (svc *Service) describe(pool *pools.Pool, s Subject, item catalog.Item) Sna
 	described := Snapshot{Name: item.Name, Origin: item.Origin, Taken: item.Taken}
 	if r := s.Replica; r != nil {
 		held.Replica = r.Address
-		var err error
-		if described.Changes, err = guard.Changes(pool, r.Replica, item.Received); err != nil {
-			svc.Log.Warn("change counts not read", "replica", r.Address, "err", err)
-		}
 	}
 	described.Copies = []Copy{held}
 	return described

@@ -46,7 +46,9 @@ type Deps struct {
 type Service struct {
 	Deps
 
-	changes changeCache
+	changes  changeCache[btrfs.UUID] // by share
+	received changeCache[inventory.ReplicaID]
+	paged    pagedLists
 }
 
 // New returns a Service.
