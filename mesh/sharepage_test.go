@@ -65,6 +65,7 @@ func TestWeb_SharePageOffersUndoOnlyAfterRollback(t *testing.T) {
 			}
 			time.Sleep(10 * time.Minute)
 		}
+		time.Sleep(time.Minute)
 		a.write("photos", map[string]string{"new": "x"})
 		wantUndo("at first", false)
 		rollBack(control.Rollback{To: "latest"})

@@ -51,8 +51,11 @@ var layers = map[string][]string{
 		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/control", "mesh/hook", "mesh/plan",
 		"mesh/pools", "state", "stream", "stream/transfer", "stream/wire",
 	},
-	"mesh/say":                {"mesh/control"},
-	"mesh/web":                {"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "mesh/web/internal/columns", "mesh/web/internal/placemap", "state"},
+	"mesh/say": {"mesh/control"},
+	"mesh/web": {
+		"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "state", "state/task",
+		"mesh/web/internal/columns", "mesh/web/internal/placemap", "mesh/web/internal/timeline",
+	},
 	"stream":                  {"btrfs", "certs", "stream/transfer", "stream/wire"},
 	"stream/transfer":         {"stream/wire"},
 	"stream/wire":             {"btrfs", "certs"},
@@ -90,6 +93,7 @@ var layers = map[string][]string{
 
 	"mesh/web/internal/columns":  {},
 	"mesh/web/internal/placemap": {},
+	"mesh/web/internal/timeline": {},
 
 	"test/internal/formats": {},
 	"internal/ownersim":     {"btrfs", "btrfs/btrfstest", "mesh/control"},

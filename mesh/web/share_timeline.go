@@ -47,7 +47,7 @@ type timelineSlot struct {
 
 // FlagX keeps the label of the selected time inside its zone.
 func (s timelineSlot) FlagX() int {
-	const width = 96
+	const width = 108
 	return -int(s.Middle()*(width-8)/100) - 4
 }
 
@@ -154,7 +154,9 @@ func layoutPoints(history []control.Snapshot, places []sharePlace) []layout.Poin
 	return points
 }
 
-func (p sharePlace) holds(c control.SnapshotCopy) bool { return c.Appliance == p.Appliance && c.Pool == p.Pool }
+func (p sharePlace) holds(c control.SnapshotCopy) bool {
+	return c.Appliance == p.Appliance && c.Pool == p.Pool
+}
 
 func (p sharePlace) has(snap control.Snapshot) bool { return slices.ContainsFunc(snap.Copies, p.holds) }
 

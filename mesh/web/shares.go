@@ -17,7 +17,9 @@ type shareFilter struct {
 
 var shareFilters = []shareFilter{
 	{"", "All", func(subject) bool { return true }},
-	{"problems", "Problems", func(of subject) bool { return of.Protection != nil && slices.Contains([]tone{warn, bad}, of.Standing().Tone) }},
+	{"problems", "Problems", func(of subject) bool {
+		return of.Protection != nil && slices.Contains([]tone{warn, bad}, of.Standing().Tone)
+	}},
 	{"unprotected", "Unprotected", subject.CanProtect},
 	{"held", "Held here", func(of subject) bool { return of.Replica != nil }},
 }

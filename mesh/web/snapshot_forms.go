@@ -62,7 +62,7 @@ func (s *Server) createSnapshot(r *http.Request) (*form, error) {
 	req := control.CreateSnapshot{Share: of.Address}
 	return &form{
 		Title: "Take a snapshot of " + of.Share, Button: "Take snapshot",
-		Intro: []string{"This adds a restore point now and starts copying it."},
+		Intro:  []string{"This adds a restore point now and starts copying it."},
 		Fields: append([]*field{checkbox("pin", "Pin it, so that it is not deleted automatically", &req.Pin)}, pinFields(&req.PinTerms)...),
 		submit: func(ctx context.Context) (outcome, error) {
 			change, err := s.API.CreateSnapshot(ctx, req)

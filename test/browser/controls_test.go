@@ -18,7 +18,7 @@ import (
 // focusScript focuses the first control with an accessible name inside the element that a selector matches.
 const focusScript = `((within, name) => {
 	const controls = [...document.querySelector(within).querySelectorAll("a, button, input, select, textarea, summary")];
-	const text = e => (e.getAttribute("aria-label") || e.labels?.[0]?.innerText || e.innerText).trim().replace(/\s+/g, " ");
+	const text = e => (e.getAttribute("aria-label") || e.labels?.[0]?.innerText || e.innerText || "").trim().replace(/\s+/g, " ");
 	const found = controls.find(e => text(e) === name);
 	found?.focus();
 	return document.readyState === "complete" && found === document.activeElement;

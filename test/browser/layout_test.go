@@ -30,6 +30,7 @@ const (
 func (b *tab) checkLayout(name string) {
 	b.Helper()
 	const outside = `[...document.querySelectorAll("a[href], link, [src], [action]")].map(e => e.href || e.src || e.action)
+		.map(url => url.baseVal ? new URL(url.baseVal, location).href : url) // a link in an SVG
 		.filter(url => url.startsWith(location.origin) && !url.startsWith(%q)).join()`
 	if links := evaluate[string](b, outside, b.at+"/"); links != "" {
 		b.Errorf("%s: links without the base path: %s", name, links)

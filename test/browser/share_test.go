@@ -21,7 +21,7 @@ func TestJourney_RestoreDeletedFile(t *testing.T) {
 	a.run(t, "policy", "add", "everything", "--all", "--copies", "1", "--every", "5m")
 	a.run(t, "sync")
 	chromium := newBrowser(t)
-	page := newTab(t, chromium, a)
+	page := newTab(t, chromium, a, "net::ERR_") // it stays open while its daemon stops
 
 	page.click("Shares")
 	page.checkLayout("shares")
