@@ -93,32 +93,13 @@ func (of subject) ReplicaIn(p sharePlace) string {
 
 // CopyStanding describes the copy in a place, usually by its age.
 func (l locale) CopyStanding(p sharePlace) standing {
-	c := p.Copy
-	switch {
-	case c == nil && p.Task != nil && p.Task.Progress != nil:
-		return standing{busy, "Copying"}
-	case c == nil && p.Task != nil && p.Task.Enabled:
-		return standing{idle, "No copy yet"}
-	case c == nil:
-		return standing{idle, "Not updated"}
-	case c.State == string(control.StatePromoted):
-		return standing{idle, "Failed over"}
-	case c.State != control.CopyIntact:
-		return standing{bad, capital(c.State)}
-	case c.AgeSeconds == nil:
-		return standing{warn, "Age unknown"}
+	cell := copyCell{Tone: idle, Text: "Not updated"}
+	if p.Copy != nil {
+		cell = l.copyCellOf(*p.Copy)
+	} else if p.Task != nil && p.Task.Enabled {
+		cell = l.missingCopyCell(placeColumn{p.Appliance, p.Pool}, *p.Task)
 	}
-	age := l.Ago(l.Now.Add(-control.Seconds(*c.AgeSeconds)))
-	switch {
-	case c.Late:
-		return standing{warn, "Late, " + age}
-	case c.Away:
-		return standing{idle, "Away, " + age}
-	case c.Offline:
-		return standing{warn, "Offline, " + age}
-	default:
-		return standing{good, age}
-	}
+	return standing{cell.Tone, cell.Text}
 }
 
 // spaceCard shows what a share and its nested subvolumes use in each place.

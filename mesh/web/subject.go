@@ -3,7 +3,6 @@ package web
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"btrmesh/internal/fail"
 	"btrmesh/mesh/control"
@@ -107,21 +106,13 @@ type standing struct {
 	Word string
 }
 
-// protectionWords names the states of control.Protection that are not words already.
-var protectionWords = map[string]string{
-	"no_copy": "No intact copy", "offline": "Copies offline", "incomplete": "Partly copied", "newer_work": "Newer work left out",
-	"restoring": "Partly restored", "displaced": "Replaced", "diverged": "Changed after a failover", "split": "Live in two places",
-	"source_offline": "Pool unavailable", "source_damaged": "Damaged", "orphaned": "Source lost",
-}
-
 // Standing says how well the subject is protected.
 func (of subject) Standing() standing {
 	p, moved := of.Protection, of.movedTasks()
 	switch {
-	case p != nil && p.State == "pending":
-		return standing{busy, "First copy"}
 	case p != nil && p.Level != "":
-		return problemStanding(*p)
+		word, t := problemOf(*p)
+		return standing{t, word}
 	case of.Replica != nil && of.Replica.State == control.StatePromoted:
 		return standing{idle, "Failed over"}
 	case len(moved) > 0 && len(of.tasksIn(task.Active)) == 0:
@@ -141,17 +132,6 @@ func (of subject) Standing() standing {
 	default:
 		return standing{warn, "Not protected"}
 	}
-}
-
-func problemStanding(p control.Protection) standing {
-	word, isKnown := protectionWords[p.State]
-	if !isKnown {
-		word = capital(strings.ReplaceAll(p.State, "_", " "))
-	}
-	if p.Level == control.Critical {
-		return standing{bad, word}
-	}
-	return standing{warn, word}
 }
 
 // CanProtect reports whether the subject is a live share that no task copies.
