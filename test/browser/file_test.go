@@ -23,7 +23,7 @@ const (
 var photo = strings.Repeat("\x00\xff\r\n"+rand.Text(), 20_000)
 
 const (
-	oldestSnapshot = ".timeline li:last-child"
+	oldestSnapshot = ".points tbody tr:last-child"
 	lastRow        = "tbody tr:last-child"
 )
 
@@ -39,14 +39,12 @@ func (l lab) download() {
 	l.replicate("newest")
 	page := l.left
 	page.click("Shares")
-	page.checkLayout("shares")
-	page.click("tank:photos")
-	page.checkLayout("files")
+	page.click("photos")
 	if got := page.download("main", "Download note", "note"); string(got) != "newest" {
 		l.t.Errorf("downloaded %q, want the newest version", got)
 	}
-	page.set("Snapshot", evaluate[string](page, `document.querySelector("option:last-child").value`))
-	page.click("Show")
+	page.click("Show as a list")
+	page.clickIn(oldestSnapshot, page.text(oldestSnapshot+" a.name"))
 	if got := page.download("main", "Download note", "note"); string(got) != "oldest" {
 		l.t.Errorf("downloaded %q, want the oldest version", got)
 	}
@@ -65,21 +63,21 @@ func (l lab) download() {
 		l.t.Errorf("the archived photo differs: %d bytes, %v", len(got), err)
 	}
 
-	page.click("Changes", "Compare")
-	page.waitForText("note\tmodified")
-	page.waitForText(oddLabel + "\tdeleted")
+	page.click("Compare two times", "Compare")
+	changes := strings.Join(strings.Fields(page.text("tbody")), " ")
+	if !strings.Contains(changes, "note 6 B Changed") || !strings.Contains(changes, oddLabel+" 600 kB Deleted") {
+		l.t.Errorf("the changes are %s", changes)
+	}
 	page.checkLayout("changes")
 }
 
 func (l lab) restoreFiles() {
 	page := l.left
-	page.click("Browse files")
-	page.toggle("Only deleted files")
-	page.click("Show")
+	page.click("photos", "Deleted")
 	if listed := page.text("tbody"); strings.Contains(listed, "note") {
 		l.t.Errorf("the deleted files are %s", listed)
 	}
-	page.click("trip/", "Restore "+oddLabel, "Restore")
+	page.click("trip", "Restore "+oddLabel)
 	page.waitForText("Restored ")
 	l.a.wantFile(l.t, "photos/trip/"+oddName, photo)
 
@@ -87,6 +85,7 @@ func (l lab) restoreFiles() {
 	page.click("Versions of note")
 	page.checkLayout("versions")
 	page.clickIn(lastRow, "Restore note")
+	page.toggle("Overwrite existing files") // the link has ticked it
 	page.click("Restore")
 	page.wantError("Restore to", "already exists")
 	l.a.wantFile(l.t, "photos/note", "newest")
@@ -96,9 +95,10 @@ func (l lab) restoreFiles() {
 	l.a.wantFile(l.t, "photos/note", "oldest")
 
 	page = l.right
-	page.click("Shares", "photos@nas-a")
-	page.set("Find in all snapshots", "*IMG*")
-	page.click("Find", "Restore "+oddLabel)
+	page.click("Shares", "photos from nas-a")
+	page.fill("Find a file at any time", "*IMG*")
+	page.enter()
+	page.click("Restore trip/" + oddLabel)
 	page.set("Restore to", filepath.Join(l.t.TempDir(), "found.jpg"))
 	page.click("Restore")
 	page.wantError("Restore to", "outside the pools")
@@ -127,7 +127,7 @@ func (l lab) restoreShares() {
 	page.open(replicaPage + "?do=restore&snapshot=20200101T000000Z")
 	page.set("Name of the new share", "missing")
 	page.click("Restore")
-	page.wantError("Snapshot", "20200101T000000Z")
+	page.wantError("Restore point", "20200101T000000Z")
 	l.b.wantStored(l.t, "share list", "!missing")
 
 	page.click("Cancel")
@@ -167,16 +167,16 @@ func (l lab) snapshots() {
 	page.submit("Pin")
 	l.b.wantStored(l.t, "snapshot list photos@nas-a", `"kind":"manual"`, `"until"`)
 	page.checkLayout("replica")
-	page.click("Delete old snapshots…")
+	page.click("Delete old restore points…")
 	page.set("Older than", "latest")
 	page.click("Delete")
-	page.waitForText("deletes 2 snapshots")
+	page.waitForText("deletes 2 restore points")
 	l.wantSnapshots(4)
 	page.submit("Confirm")
 	l.wantSnapshots(2)
 	page.click("Unpin…", "Unpin")
 	page.clickIn(oldestSnapshot, "Delete…")
-	page.submit("Delete snapshot")
+	page.submit("Delete restore point")
 	l.wantSnapshots(1)
 
 	l.replicate("another")

@@ -82,7 +82,7 @@ func (l lab) replaceAndRecover() {
 	if got := holder.download("main", "Download letter", "letter"); string(got) != photo {
 		l.t.Errorf("while the source is down, the download differs: %d bytes", len(got))
 	}
-	holder.click("Shares", "tank:photos") // its copy is on the stopped appliance
+	holder.click("Shares", "photos") // its copy is on the stopped appliance
 	holder.waitForText("This page may be incomplete")
 
 	replace := func(successor string) {
@@ -146,7 +146,7 @@ func (l lab) repair() {
 	page.click("Repair…")
 	page.submit("Repair")
 	page.waitForText("repaired 1 file")
-	page.waitFor(`document.querySelector(".timeline li.failed") !== null`) // the older snapshot
+	page.waitFor(`document.querySelector(".points .badge.bad") !== null`) // the older snapshot
 	page.checkLayout("repaired")
 	page.click("Browse files")
 	if got := page.download("main", "Download scan", "scan"); string(got) != scan {
