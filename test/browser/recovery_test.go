@@ -35,7 +35,7 @@ func (l lab) massChange() {
 	page.waitForText("20 deleted")
 	page.checkLayout("mass-change")
 	page.click("See the changes")
-	page.waitForText("album/19\tdeleted")
+	page.focus("#files", "Download album/19")
 	page.open(replicaPage)
 	page.submit("Acknowledge")
 	l.b.wantStored(l.t, "replica list", "!mass_change")
