@@ -2,7 +2,6 @@ package web
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 
 	"btrmesh/mesh/control"
@@ -17,9 +16,7 @@ type shareFilter struct {
 
 var shareFilters = []shareFilter{
 	{"", "All", func(subject) bool { return true }},
-	{"problems", "Problems", func(of subject) bool {
-		return of.Protection != nil && slices.Contains([]tone{warn, bad}, of.Standing().Tone)
-	}},
+	{"problems", "Problems", subject.hasProblem},
 	{"unprotected", "Unprotected", subject.CanProtect},
 	{"held", "Held here", func(of subject) bool { return of.Replica != nil }},
 }

@@ -134,6 +134,12 @@ func (of subject) Standing() standing {
 	}
 }
 
+// hasProblem reports whether a subject that is meant to be protected is not safe.
+func (of subject) hasProblem() bool {
+	t := of.Standing().Tone
+	return (t == warn || t == bad) && (of.Protection != nil || !of.CanProtect())
+}
+
 // CanProtect reports whether the subject is a live share that no task copies.
 func (of subject) CanProtect() bool {
 	copies := func(t control.Task) bool { return !t.LocalOnly }

@@ -194,7 +194,7 @@ func slotsOf(points []Point, first, end, selected int) []Slot {
 		slot := Slot{
 			First: first, Last: first + size - 1, Extent: Extent{round(float64(i) * width), round(width)},
 			Selected: first <= selected && selected < first+size,
-			Tick:     i%tickEvery == tickEvery/2 && i+tickEvery/2 < len(slots),
+			Tick:     i%tickEvery == tickEvery/2 && i+(tickEvery-1)/2 < len(slots),
 		}
 		for _, p := range points[first : first+size] {
 			slot.Bytes += max(p.Bytes, 0)
