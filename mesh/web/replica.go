@@ -28,7 +28,7 @@ func (s *Server) replicaOf(r *http.Request) (control.Replica, error) {
 
 type shownReplica struct {
 	control.Replica
-	Timeline   timeline
+	Timeline   pointList
 	Operations []control.Operation
 }
 

@@ -9,12 +9,12 @@ import (
 
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
-	layout "btrmesh/mesh/web/internal/timeline"
+	"btrmesh/mesh/web/internal/timeline"
 )
 
 // timelineCard shows the restore points of a share.
 type timelineCard struct {
-	layout.Chart
+	timeline.Chart
 	Count          int64
 	Oldest         time.Time
 	Labels         []laneLabel
@@ -33,14 +33,14 @@ type laneLabel struct {
 }
 
 type timelineZone struct {
-	layout.Zone
+	timeline.Zone
 	Title, Short string
 	Columns      []timelineSlot
 	Shown        bool // on a narrow screen
 }
 
 type timelineSlot struct {
-	layout.Slot
+	timeline.Slot
 	URL, Title, Label string
 	Flag              string // the selected time
 }
@@ -73,7 +73,7 @@ func timelineCardOf(points restorePoints, places []sharePlace, files fileBrowser
 		places = seq.Filter(places, func(p sharePlace) bool { return p.IsLocal && p.Pool == points.of.Pool })
 	}
 	last := len(history) - 1 // the layout counts from the oldest
-	card.Chart = layout.Lay(layoutPoints(history, places), len(places), last-selected, points.Now)
+	card.Chart = timeline.Lay(layoutPoints(history, places), len(places), last-selected, points.Now)
 	for i, p := range places {
 		isUnlisted := p.Copy != nil && p.Copy.Offline && !slices.ContainsFunc(history, p.has)
 		card.Labels = append(card.Labels, laneLabel{card.Lanes[i], shortened(p.Name, maxLaneLabel), isUnlisted})
@@ -97,8 +97,8 @@ func timelineCardOf(points restorePoints, places []sharePlace, files fileBrowser
 }
 
 // periodNames has the heading of each zone and the label of its button.
-var periodNames = map[layout.Period][2]string{
-	layout.Months: {"Earlier", "Earlier"}, layout.Days: {"Last 30 days", "30 days"}, layout.Hours: {"Last 24 hours", "24 hours"},
+var periodNames = map[timeline.Period][2]string{
+	timeline.Months: {"Earlier", "Earlier"}, timeline.Days: {"Last 30 days", "30 days"}, timeline.Hours: {"Last 24 hours", "24 hours"},
 }
 
 // addZone also notes what the legend must explain, and removes repeated time labels.
@@ -114,15 +114,15 @@ func (c *timelineCard) addZone(zone timelineZone) {
 	}
 	for _, lane := range zone.Lanes {
 		c.HasGaps = c.HasGaps || len(lane.Gaps) > 0
-		c.HasDamage = c.HasDamage || slices.ContainsFunc(lane.Dots, func(d layout.Dot) bool { return d.Damaged })
+		c.HasDamage = c.HasDamage || slices.ContainsFunc(lane.Dots, func(d timeline.Dot) bool { return d.Damaged })
 	}
 	c.Periods = append(c.Periods, zone)
 }
 
-func slotOf(points restorePoints, files fileBrowser, period layout.Period, slot layout.Slot) timelineSlot {
+func slotOf(points restorePoints, files fileBrowser, period timeline.Period, slot timeline.Slot) timelineSlot {
 	last := len(points.history) - 1
 	oldest, newest := points.at(last-slot.First), points.at(last-slot.Last)
-	format := map[layout.Period]string{layout.Months: "Jan 2006", layout.Days: "2 Jan", layout.Hours: "15:04"}[period]
+	format := map[timeline.Period]string{timeline.Months: "Jan 2006", timeline.Days: "2 Jan", timeline.Hours: "15:04"}[period]
 	shown := timelineSlot{Slot: slot, Label: points.Local(newest.TakenAt).Format(format)}
 	if slot.First == slot.Last {
 		shown.URL = files.timeURL(newest.Name)
@@ -135,10 +135,10 @@ func slotOf(points restorePoints, files fileBrowser, period layout.Period, slot 
 	return shown
 }
 
-func layoutPoints(history []control.Snapshot, places []sharePlace) []layout.Point {
-	points := make([]layout.Point, 0, len(history))
+func layoutPoints(history []control.Snapshot, places []sharePlace) []timeline.Point {
+	points := make([]timeline.Point, 0, len(history))
 	for _, snap := range slices.Backward(history) {
-		p := layout.Point{Taken: snap.TakenAt, Copies: make([]layout.Copy, len(places))}
+		p := timeline.Point{Taken: snap.TakenAt, Copies: make([]timeline.Copy, len(places))}
 		if snap.Changes != nil {
 			p.Bytes = snap.Changes.Bytes
 		}
@@ -165,10 +165,10 @@ var retentionSpacing = map[string]time.Duration{
 	"hourly": time.Hour, "daily": day + time.Hour, "weekly": 7*day + time.Hour, "monthly": 32 * day, "yearly": 367 * day,
 }
 
-func (p sharePlace) layoutCopy(c control.SnapshotCopy) layout.Copy {
-	shown := layout.Copy{State: layout.Held}
+func (p sharePlace) layoutCopy(c control.SnapshotCopy) timeline.Copy {
+	shown := timeline.Copy{State: timeline.Held}
 	if c.Problem != "" {
-		shown.State = layout.Damaged
+		shown.State = timeline.Damaged
 	}
 	if p.Task == nil { // nothing says how often this place should receive one
 		return shown

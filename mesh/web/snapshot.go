@@ -143,14 +143,14 @@ func (l locale) whenAmong(n, i int, timeOf func(int) time.Time) string {
 	return l.When(t)
 }
 
-// timeline is a page of the restore points of a subject, newest first.
-type timeline struct {
+// pointList is a page of the restore points of a subject, newest first.
+type pointList struct {
 	subject
 	paged[restorePoint]
 	Partial bool // the parameters "from" and "to" select a range
 }
 
-type snapshotsPage struct{ Timeline timeline }
+type snapshotsPage struct{ Timeline pointList }
 
 func (s *Server) snapshots(r *http.Request) (any, error) {
 	of, err := s.subjectNamed(r.Context(), param(r, "share"))
@@ -161,12 +161,12 @@ func (s *Server) snapshots(r *http.Request) (any, error) {
 	return snapshotsPage{list}, err
 }
 
-func (s *Server) timelineOf(r *http.Request, of subject) (timeline, error) {
+func (s *Server) timelineOf(r *http.Request, of subject) (pointList, error) {
 	history, err := s.historyOf(r.Context(), of)
 	return listPoints(r, restorePoints{of, history, s.locale()}), err
 }
 
-func listPoints(r *http.Request, points restorePoints) timeline {
+func listPoints(r *http.Request, points restorePoints) pointList {
 	first, last := 0, len(points.history)-1
 	for i, snap := range points.history {
 		if snap.Name == r.FormValue("to") {
@@ -181,7 +181,7 @@ func listPoints(r *http.Request, points restorePoints) timeline {
 		rows = append(rows, points.at(i))
 	}
 	text := func(p restorePoint) string { return strings.Join(append([]string{p.Name, p.When}, p.Notes...), "\n") }
-	return timeline{points.of, paginate(r, rows, text), len(rows) < len(points.history)}
+	return pointList{points.of, paginate(r, rows, text), len(rows) < len(points.history)}
 }
 
 type sambaPage struct {
