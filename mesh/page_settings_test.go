@@ -37,6 +37,22 @@ func TestWeb_SetupSurvivesRestart(t *testing.T) {
 	})
 }
 
+func TestWeb_OverviewOffersUnfinishedSetup(t *testing.T) {
+	withPair(t, 300, func(_ *cluster, a, _ *member, _ string) {
+		user := a.browse()
+		wantOffer := func(want bool, when string) {
+			if got := strings.Contains(user.get("/").Body.String(), "Continue set-up"); got != want {
+				a.t.Errorf("%s: offered = %t", when, got)
+			}
+		}
+		wantOffer(false, "before its first use")
+		user.does("/setup", "skip-step", url.Values{"step": {"alert"}})
+		wantOffer(true, "with one step left")
+		user.does("/", "skip-step", url.Values{})
+		wantOffer(false, "after skipping the rest")
+	})
+}
+
 func TestWeb_RetentionNamesWhatItDeletes(t *testing.T) {
 	pairWithTask(t, 60, func(_ *cluster, a, _ *member, task string) {
 		a.editEachMinute(1, 3)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
 )
 
 // checkTitles names the checks for people. A check without an entry keeps its name.
@@ -16,16 +17,17 @@ var checkTitles = map[string]string{
 	"alerts": "Alerts", "protection": "Safety of shares",
 }
 
-// finding is the result of a check on the Doctor page.
+// finding holds the results of a check that are equally bad.
 type finding struct {
-	control.Check
+	Texts []string
+	Fixes []string
 	Title string
 	Tone  tone
 	Word  string
 }
 
 func findingOf(c control.Check) finding {
-	f := finding{Check: c, Title: cmp.Or(checkTitles[c.Name], c.Name), Tone: good, Word: "Passed"}
+	f := finding{Title: cmp.Or(checkTitles[c.Name], c.Name), Tone: good, Word: "Passed"}
 	switch {
 	case c.Result == control.CheckFail:
 		f.Tone, f.Word = bad, "Failed"
@@ -42,9 +44,17 @@ func findingOf(c control.Check) finding {
 func (d shownDoctor) withTones(tones ...tone) (list []finding) {
 	for _, t := range tones {
 		for _, c := range d.Checks {
-			if f := findingOf(c); f.Tone == t {
+			f := findingOf(c)
+			if f.Tone != t {
+				continue
+			}
+			i := slices.IndexFunc(list, func(other finding) bool { return other.Title == f.Title && other.Tone == t })
+			if i < 0 {
+				i = len(list)
 				list = append(list, f)
 			}
+			list[i].Texts = append(list[i].Texts, c.Text)
+			list[i].Fixes = append(list[i].Fixes, seq.Filter(c.Fixes, func(fix string) bool { return !slices.Contains(list[i].Fixes, fix) })...)
 		}
 	}
 	return list
