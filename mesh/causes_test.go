@@ -349,8 +349,8 @@ func TestAlertChannels_AreManagedWithoutShowingSecrets(t *testing.T) {
 
 		list, err := a.Alerts(a.ctx(), control.None{})
 		a.check(err)
-		want := []control.AlertChannel{{Name: "home", Kind: "webhook", Origin: control.ChannelAdded}}
-		if !slices.Equal(list.Channels, want) || a.hasCause("alert.no_channel") {
+		want := []control.AlertChannel{{Name: "home", Kind: "webhook", Origin: control.ChannelAdded, TestedAt: list.Channels[0].TestedAt}}
+		if !slices.Equal(list.Channels, want) || want[0].TestedAt.IsZero() || a.hasCause("alert.no_channel") {
 			m.t.Errorf("channels: %+v", list.Channels)
 		}
 		exported, err := a.Export(a.ctx(), control.None{})

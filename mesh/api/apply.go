@@ -50,7 +50,7 @@ func (a *API) describeApplied(c apply.Change) control.Fact {
 	case c.Holder != nil:
 		return control.Fact{Name: "appliance " + a.Peers.NameOf(c.Holder.Appliance), Text: holderActions[c.Holder.Action]}
 	case c.Task != nil:
-		return control.Fact{Name: "task " + c.Task.Name, Text: describeAppliedTask(*c.Task)}
+		return control.Fact{Name: "task " + c.Task.Name, Text: a.describeAppliedTask(*c.Task)}
 	default:
 		return control.Fact{Name: "policy " + c.Policy.Name, Text: a.describeAppliedPolicy(*c.Policy)}
 	}
@@ -64,13 +64,13 @@ var holderActions = map[apply.HolderAction]string{
 	apply.MarkRecovered: "send nothing until it is trusted",
 }
 
-func describeAppliedTask(c apply.TaskChange) string {
+func (a *API) describeAppliedTask(c apply.TaskChange) string {
 	if c.Added {
 		return "add"
 	}
 	var parts []string
 	if c.Edit != nil {
-		for _, f := range editFacts(*c.Edit) {
+		for _, f := range a.editFacts(*c.Edit) {
 			parts = append(parts, f.Name+" "+f.Text)
 		}
 	}
@@ -91,7 +91,7 @@ func (a *API) describeAppliedPolicy(c apply.PolicyChange) string {
 	}
 	text += say.Prefixed("; trust ", strings.Join(a.sortedNames(c.Accepted), ", "))
 	text += say.Prefixed("; archive ", strings.Join(c.Archived, ", "))
-	if prunes := (*control.Pruning)(c.Prunes); prunes.MayDelete() {
+	if prunes := a.showPruning(c.Prunes); prunes.MayDelete() {
 		text += ". " + say.Pruning(*prunes)
 	}
 	return text

@@ -72,10 +72,10 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 		return control.TaskChange{}, err
 	}
 	change := a.showChange(edited.Change, req.Would("edit task %s", t.Name))
-	change.Prunes = (*control.Pruning)(edited.Prunes)
+	change.Prunes = a.showPruning(edited.Prunes)
 	if req.DryRun {
 		change.Task = new(a.svc.View.Task(t))
-		change.Plan.Facts = editFacts(edited)
+		change.Plan.Facts = a.editFacts(edited)
 	} else {
 		change.Changes = view.SettingChanges(edited.Old, edited.Task.Settings)
 	}
@@ -83,10 +83,10 @@ func (a *API) EditTask(ctx context.Context, req control.EditTask) (control.TaskC
 }
 
 // editFacts lists the changed settings and the snapshots that they delete.
-func editFacts(edited tasks.Edited) []control.Fact {
+func (a *API) editFacts(edited tasks.Edited) []control.Fact {
 	facts := view.SettingChanges(edited.Old, edited.Task.Settings)
-	if edited.Prunes != nil {
-		facts = append(facts, control.Fact{Name: "snapshots", Text: say.Pruning(control.Pruning(*edited.Prunes))})
+	if prunes := a.showPruning(edited.Prunes); prunes != nil {
+		facts = append(facts, control.Fact{Name: "snapshots", Text: say.Pruning(*prunes)})
 	}
 	return facts
 }

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
-	"btrmesh/mesh/control"
+	"btrmesh/certs"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
@@ -17,8 +18,16 @@ import (
 // Pruning counts the snapshots that a change of retention deletes.
 type Pruning struct {
 	Source int64
-	Target *int64 // nil if the target cannot be asked
-	Listed *control.PrunedSnapshots
+	Target *int64   // nil if the target cannot be asked
+	Unkept []Unkept // oldest first
+}
+
+// Unkept is a snapshot that retention would delete in one pool.
+type Unkept struct {
+	Share, Name string
+	Taken       time.Time
+	Holder      certs.ID
+	Pool        string
 }
 
 // Edit is a task with the settings that it is about to get.
@@ -47,7 +56,7 @@ func (svc *Service) Pruning(ctx context.Context, changes []Edit) (*Pruning, erro
 	if len(byPool) == 0 {
 		return nil, nil
 	}
-	var unkept []control.PrunedSnapshot
+	var unkept []Unkept
 	for _, tasks := range byPool {
 		list, err := svc.unkeptOnSource(ctx, tasks)
 		if err != nil {
@@ -61,17 +70,15 @@ func (svc *Service) Pruning(ctx context.Context, changes []Edit) (*Pruning, erro
 		pruning.Target = new(int64(len(held)))
 	}
 	unkept = append(unkept, held...)
-	slices.SortStableFunc(unkept, func(a, b control.PrunedSnapshot) int {
-		return cmp.Or(a.TakenAt.Compare(b.TakenAt), cmp.Compare(a.Share, b.Share))
+	slices.SortStableFunc(unkept, func(a, b Unkept) int {
+		return cmp.Or(a.Taken.Compare(b.Taken), cmp.Compare(a.Share, b.Share))
 	})
-	if len(unkept) > 0 {
-		pruning.Listed = &control.PrunedSnapshots{Oldest: unkept[:min(len(unkept), control.MaxPrunedSnapshots)]}
-	}
+	pruning.Unkept = unkept
 	return pruning, nil
 }
 
 // unkeptOnSource lists the snapshots that each of the tasks of one pool would release.
-func (svc *Service) unkeptOnSource(ctx context.Context, tasks []state.Task) ([]control.PrunedSnapshot, error) {
+func (svc *Service) unkeptOnSource(ctx context.Context, tasks []state.Task) ([]Unkept, error) {
 	if !svc.Pools.Of(tasks[0].Pool, tasks[0].PoolName).Usable(false) {
 		return nil, nil
 	}
@@ -84,11 +91,11 @@ func (svc *Service) unkeptOnSource(ctx context.Context, tasks []state.Task) ([]c
 	if err != nil {
 		return nil, err
 	}
-	var unkept []control.PrunedSnapshot
+	var unkept []Unkept
 	for i, retention := range plans {
 		for _, item := range seq.Filter(retention.Items, func(item catalog.Item) bool { return len(item.KeptBy) == 0 }) {
-			unkept = append(unkept, control.PrunedSnapshot{
-				Share: tasks[i].Share, Snapshot: item.Name, TakenAt: item.Taken.UTC(), Appliance: svc.Peers.NameOf(svc.Me), Pool: pool.Name,
+			unkept = append(unkept, Unkept{
+				Share: tasks[i].Share, Name: item.Name, Taken: item.Taken, Holder: svc.Me, Pool: pool.Name,
 			})
 		}
 	}
@@ -96,15 +103,15 @@ func (svc *Service) unkeptOnSource(ctx context.Context, tasks []state.Task) ([]c
 }
 
 // unkeptOnTargets lists the snapshots that the targets would delete. It stops at a target that cannot be asked.
-func (svc *Service) unkeptOnTargets(ctx context.Context, tasks []state.Task) (unkept []control.PrunedSnapshot, complete bool) {
+func (svc *Service) unkeptOnTargets(ctx context.Context, tasks []state.Task) (unkept []Unkept, complete bool) {
 	for _, t := range tasks {
 		listing := svc.onTarget(ctx, t, t.KeepTarget)
 		if len(listing.Gaps) > 0 {
 			return unkept, false
 		}
 		for _, s := range seq.Filter(listing.Items, func(s Snapshot) bool { return len(s.Copies[0].KeptBy) == 0 }) {
-			unkept = append(unkept, control.PrunedSnapshot{
-				Share: t.Share, Snapshot: s.Name, TakenAt: s.Taken.UTC(), Appliance: svc.Peers.NameOf(t.Target), Pool: t.TargetPool,
+			unkept = append(unkept, Unkept{
+				Share: t.Share, Name: s.Name, Taken: s.Taken, Holder: t.Target, Pool: t.TargetPool,
 			})
 		}
 	}

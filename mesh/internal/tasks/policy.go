@@ -8,7 +8,6 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/setting"
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/lifecycle"
@@ -205,7 +204,7 @@ func (svc *Service) cancelRun(name string) {
 type Pruning struct {
 	Source int64
 	Target *int64 // nil if the target could not be asked
-	Listed *control.PrunedSnapshots
+	Unkept []snapshots.Unkept
 }
 
 // Pruning counts the snapshots that revisions make tasks delete. It returns nil unless they reduce retention.
