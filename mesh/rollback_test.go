@@ -280,6 +280,21 @@ func TestRollback_UndoEndsAHalfFinishedOne(t *testing.T) {
 	})
 }
 
+// A run that finds a half-restored share waits up to 30 s. If the nested task waited longer than the outer one,
+// the target would hold the outer snapshot without its part.
+func TestRollback_ResultIsSentAtOnceAfterAnInterruption(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, b *member) {
+		good := spoilTree(a)
+		stopHalfWay(a, good)
+		_, err := a.RunTask(a.ctx(), control.RunTask{Task: "photos-raw-nas-b"})
+		a.check(err)
+		time.Sleep(time.Second)
+		a.rollBack("photos", good)
+		time.Sleep(time.Second)
+		b.wantExactly(b.newestPath("photos/raw@nas-a"), map[string]string{"two": "good"})
+	})
+}
+
 func TestRollback_UndoNamesTheStateBeforeASeries(t *testing.T) {
 	withProtectedTree(t, func(_ *cluster, a, _ *member) {
 		good := spoilTree(a)

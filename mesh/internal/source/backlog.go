@@ -136,7 +136,12 @@ func (svc *Service) Send(ctx context.Context, pool *pools.Pool, snap btrfs.Snaps
 			return err
 		}
 		err := svc.Store.Update(func(tx *state.Tx) error {
-			return tx.ChangeTask(t.Name, func(t *state.Task) { t.RunRequested = time.Now().UTC() })
+			return tx.ChangeTask(t.Name, func(t *state.Task) {
+				t.RunRequested = time.Now().UTC()
+				if t.Busy != "" { // it may be waiting for the restore that led to this snapshot
+					t.NextTry = t.RunRequested
+				}
+			})
 		})
 		if err != nil {
 			return fmt.Errorf("request a run of %s: %w", t.Name, err)
