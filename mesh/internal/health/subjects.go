@@ -92,5 +92,7 @@ func promotedShare(tasks []inventory.Task, c inventory.Copy) (inventory.ShareID,
 			return t.Share, true
 		}
 	}
-	return id, slices.ContainsFunc(tasks, func(t inventory.Task) bool { return slices.Contains(t.Former, id.Subvolume) })
+	return id, slices.ContainsFunc(tasks, func(t inventory.Task) bool {
+		return t.Share.Appliance == id.Appliance && slices.Contains(t.Former, id.Subvolume)
+	})
 }
