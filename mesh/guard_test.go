@@ -256,7 +256,18 @@ func TestAcknowledge_EndsAnIncidentOnlyOnItsTarget(t *testing.T) {
 		if len(done.Changes) > 0 || !slices.Equal(done.Elsewhere, []string{"nas-b"}) {
 			a.t.Errorf("the source acknowledged %+v", done)
 		}
+		a.restart()
+		time.Sleep(time.Minute)
+		a.wantCondition("guard.mass_change", false)
+		a.wantCondition("guard.accepted", true)
 		b.wantCondition("guard.mass_change", true)
+		if len(b.alarms()) != 2 {
+			b.t.Errorf("the target's alarms are %q, want both", b.alarms())
+		}
+
+		a.write("photos", numberedFiles(0, 50, "encrypted again"))
+		time.Sleep(6 * time.Minute)
+		a.wantCondition("guard.mass_change", true)
 		_, err = b.Acknowledge(b.ctx(), control.Acknowledge{From: "nas-a"})
 		b.check(err)
 		time.Sleep(time.Minute)

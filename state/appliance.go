@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 )
 
@@ -26,6 +27,17 @@ type Appliance struct {
 
 	RestoreTest RestoreTest `cbor:"32,keyasint,omitzero"` // the last one that succeeded
 	AlertTests  []AlertTest `cbor:"33,keyasint,omitzero"` // the channels that passed the last test
+
+	Accepted []AcceptedAlarm `cbor:"40,keyasint,omitzero"` // may include ended ones
+}
+
+// AcceptedAlarm is another appliance's mass-change alarm that the owner has acknowledged on the source.
+type AcceptedAlarm struct {
+	Holder   certs.ID   `cbor:"1,keyasint,omitzero"`
+	Pool     btrfs.UUID `cbor:"2,keyasint,omitzero"`
+	Key      string     `cbor:"3,keyasint,omitzero"` // of the replica
+	Snapshot string     `cbor:"4,keyasint,omitzero"`
+	Until    int64      `cbor:"5,keyasint,omitzero"` // end of its pin in Unix seconds; tells alarms on one snapshot apart
 }
 
 // RestoreTest records a file that was restored from a copy and matched its original. Paths are escaped.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -22,6 +23,9 @@ func runAcknowledge(s *session) error {
 		var lines []string
 		for _, change := range done.Changes {
 			lines = append(lines, s.acknowledged(change)...)
+		}
+		if len(done.Accepted) > 0 {
+			lines = append(lines, "✓ Ended this appliance's warning about "+strings.Join(done.Accepted, ", ")+".")
 		}
 		if len(lines) == 0 {
 			lines = []string{"This appliance has no such mass-change alarm; nothing changed."}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -79,18 +80,41 @@ func (a *API) Acknowledge(ctx context.Context, req control.Acknowledge) (control
 			names = append(names, subject.Name)
 		}
 	}
-	for _, c := range inv.Copies() {
-		writer, _ := inv.Writer(c.Route())
-		holder := a.Peers.NameOf(c.ID.Holder)
-		isOwnShare := c.ID.Source == a.Me && c.ID.Holder != a.Me && isWanted(a.Me, writer.ShareName)
-		if isOwnShare && hasMassChange(c.Alarms) && !slices.Contains(done.Elsewhere, holder) {
-			done.Elsewhere = append(done.Elsewhere, holder)
-		}
+	done.Accepted, done.Elsewhere, err = a.acceptAlarms(inv, isWanted, req.Dry)
+	if err != nil {
+		return control.Acknowledged{}, err
 	}
-	if len(names) > 0 {
+	if names = append(names, done.Accepted...); len(names) > 0 {
 		done.Plan = req.Would("acknowledge the mass changes of %s", strings.Join(names, ", "))
 	}
 	return done, nil
+}
+
+// acceptAlarms ends this appliance's warnings about the alarms that others have raised for its shares. It
+// returns those shares, and the appliances whose alarms remain.
+func (a *API) acceptAlarms(
+	inv *inventory.Inventory, isWanted func(source certs.ID, share string) bool, dry control.Dry,
+) (shares, holders []string, err error) {
+	var accepted []inventory.Copy
+	for _, c := range inv.Copies() {
+		writer, _ := inv.Writer(c.Route())
+		isOwnShare := c.ID.Source == a.Me && c.ID.Holder != a.Me && isWanted(a.Me, writer.ShareName)
+		if isOwnShare && (hasMassChange(c.Alarms) || len(c.Accepted) > 0) {
+			holders = append(holders, a.Peers.NameOf(c.ID.Holder))
+		}
+		if isOwnShare && c.CanAccept(a.Me) {
+			accepted = append(accepted, c)
+			shares = append(shares, cmp.Or(writer.ShareName, string(c.ID.Key)))
+		}
+	}
+	if len(accepted) > 0 && !dry.DryRun {
+		if err := a.svc.Inventory.Accept(inv, accepted); err != nil {
+			return nil, nil, err
+		}
+	}
+	slices.Sort(shares)
+	slices.Sort(holders)
+	return slices.Compact(shares), slices.Compact(holders), nil
 }
 
 func hasMassChange(alarms []model.Alarm) bool {

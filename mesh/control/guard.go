@@ -23,7 +23,8 @@ type GuardChange struct {
 	Plan         *Plan    `json:"plan,omitempty"`
 }
 
-// Acknowledge ends the mass-change alarms that this appliance has raised. It cannot end those of another.
+// Acknowledge ends the mass-change alarms that this appliance has raised, and its own warnings about those
+// that others have raised for its shares. It cannot end the alarms of another appliance.
 type Acknowledge struct {
 	Shares []string `json:"shares,omitempty"` // with their nested subvolumes; none means all
 	From   string   `json:"from,omitempty"`   // only the shares of this appliance
@@ -33,6 +34,7 @@ type Acknowledge struct {
 // Acknowledged is the response to Acknowledge.
 type Acknowledged struct {
 	Changes   []SnapshotChange `json:"changes"`
+	Accepted  []string         `json:"accepted,omitempty"`  // local shares whose alarms elsewhere no longer cause a warning here
 	Elsewhere []string         `json:"elsewhere,omitempty"` // the appliances that have alarms of their own about the shares
 	Plan      *Plan            `json:"plan,omitempty"`
 }

@@ -119,6 +119,7 @@ type Copy struct {
 	Parts      []Part `json:"parts,omitempty"`       // that the newest snapshot needs to be whole
 
 	Alarms     []model.Alarm `json:"alarms,omitempty"`
+	Accepted   []model.Alarm `json:"-"` // alarms that no longer count on this appliance, their source
 	MassChange MassChange    `json:"mass_change,omitzero"`
 	Repairable bool          `json:"repairable,omitempty"` // its damage consists only of unreadable files
 }

@@ -116,7 +116,7 @@ func New(d Deps) *Service {
 func (svc *Service) Current() *Inventory {
 	members := []Member{{ID: svc.Me, Online: true, Report: svc.ReportOf(svc.Me)}}
 	for _, m := range svc.Peers.Others() {
-		members = append(members, Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online, Report: svc.latest(m.ID)})
+		members = append(members, Member{ID: m.ID, Online: svc.Peers.Get(m.ID).Online, Report: svc.withAccepted(svc.latest(m.ID))})
 	}
 	return Of(members...)
 }

@@ -1,6 +1,8 @@
 package monitor
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,6 +38,9 @@ func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Co
 		if c.ID.Source == svc.Me || c.ID.Holder == svc.Me {
 			list = append(list, svc.alarmConditions(svc.replicaAlarms(inv, c), c.Alarms)...)
 		}
+		if len(c.Accepted) > 0 {
+			list = append(list, svc.acceptedNote(inv, c))
+		}
 	}
 	type sourceAlarm struct {
 		share inventory.ShareID
@@ -50,6 +55,15 @@ func (svc *Service) guardConditions(inv *inventory.Inventory) (list []control.Co
 		list = append(list, svc.alarmConditions(svc.sourceAlarms(t), alarms)...)
 	}
 	return list
+}
+
+// acceptedNote says that a holder still has the alarms that this appliance has accepted.
+func (svc *Service) acceptedNote(inv *inventory.Inventory, c inventory.Copy) control.Condition {
+	at := svc.replicaAlarms(inv, c)
+	note := view.Condition("guard.accepted", at.subject, control.Note, []string{cmp.Or(at.acknowledgeAll, at.acknowledge(c.Accepted[0].Snapshot))},
+		"%s keeps its own warning about the mass change in %s until you end it there.", at.holder, at.share)
+	note.Scope = noteScope(note.Code, at.share, "other appliances keep their own warnings about a mass change until you end them there")
+	return note
 }
 
 // alarmPlace describes the replica or local share whose snapshots have alarms.
@@ -153,7 +167,7 @@ func (svc *Service) replicaAlarms(inv *inventory.Inventory, c inventory.Copy) al
 			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica restore %s --snapshot %s --as %s", c.Address, snapshot, as))
 		},
 		acknowledge: func(snapshot string) string {
-			if len(c.Alarms) == 1 && c.Alarms[0].Kind == model.MassChange { // the holder may run an earlier release
+			if all := slices.Concat(c.Alarms, c.Accepted); len(all) == 1 && all[0].Kind == model.MassChange { // the holder may run an earlier release
 				return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s", c.Address))
 			}
 			return svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica acknowledge %s %s", c.Address, snapshot))
