@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"btrmesh/mesh/control"
 )
@@ -28,7 +29,11 @@ func (s *Server) syncShares(r *http.Request) (*form, error) {
 		if last.Error != nil {
 			return outcome{}, last.Error
 		}
-		return outcome{Notice: "Everything was copied", Details: s.style().Synced(last)}, nil
+		result := outcome{Notice: "Everything was copied"}
+		for _, line := range s.style().Synced(last) {
+			result.Details = append(result.Details, strings.TrimPrefix(line, "✓ "))
+		}
+		return result, nil
 	}
 	return &form{
 		Title: "Sync " + which, Button: "Sync now", Intro: []string{"This copies the latest changes of " + which + " now."},

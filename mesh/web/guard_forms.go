@@ -25,14 +25,14 @@ func (s *Server) setGuard(r *http.Request) (*form, error) {
 func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
 	req := control.Acknowledge{From: param(r, "from")}
 	return &form{
-		Title: "End the warning on " + s.API.Name() + "?", Button: "This was me",
+		Title: "End the warning on " + s.API.Name() + "?", Button: "End the warning",
 		Intro: []string{
 			"Do this if you made the mass change yourself, or have rolled it back. The restore points from before it stay pinned for at least a week.",
 			"Other appliances keep their warnings and pins until you end them there, so that an intruder on one cannot silence the rest.",
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
-			result := done("Ended the warning about %s.", control.Count(int64(len(ended.Changes)), "share"))
+			result := done("Ended the warning about %s.", control.Count(int64(max(len(ended.Changes), len(ended.Accepted))), "share"))
 			for _, holder := range ended.Elsewhere {
 				result.Details = append(result.Details, holder+" has its own warning, which only it can end.")
 			}

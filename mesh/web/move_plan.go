@@ -8,6 +8,7 @@ import (
 
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/say"
 )
 
 // movePlan describes the plan or the result of a rollback, handover, failover or failback.
@@ -188,14 +189,26 @@ func (p movePlan) undo() string {
 func (p movePlan) outcome() outcome {
 	result := outcome{Hints: slices.Concat(p.cautions(), p.Next)}
 	for _, c := range p.Shares {
-		what := p.note(c)
-		if p.Kind != control.KindRollback && p.Kind != control.KindHandover && c.Error == nil && c.Path != "" {
-			what += ". It is live at " + c.Path
-		}
-		result.Details = append(result.Details, c.Share+": "+strings.TrimPrefix(strings.TrimSuffix(what, ".")+".", ". "))
+		result.Details = append(result.Details, p.result(c))
 	}
 	if pin := p.pin(); pin != "" {
 		result.Details = append(result.Details, "The previous state is a restore point that is "+pin+".")
 	}
 	return result
+}
+
+// result says what has happened to one share.
+func (p movePlan) result(c control.ShareChange) string {
+	switch {
+	case c.Error != nil:
+		return c.Share + ": " + c.Error.Msg
+	case c.Unchanged:
+		return c.Share + " needed no change."
+	case p.Kind == control.KindHandover:
+		return c.Share + " is read-only here."
+	case p.Kind == control.KindRollback:
+		return c.Share + " is as it was " + p.When(c.TakenAt) + "."
+	default:
+		return c.Share + " is live" + say.Prefixed(" at ", c.Path) + ", as it was on " + p.Peer + " " + p.When(c.TakenAt) + "."
+	}
 }

@@ -61,10 +61,13 @@ func (l locale) overviewOf(st control.Status) overview {
 	for _, c := range st.Causes {
 		isPartOfSetUp := o.IsNew && c.Code == codeNoChannel
 		if !c.Expected && !isPartOfSetUp { // the verdict describes first copies
-			cards = append(cards, l.causeCardOf(c, st.Node.Appliance))
+			cards = append(cards, l.causeCardOf(c, st))
 		}
 	}
 	o.Causes = fold(cards)
+	if slices.ContainsFunc(cards, func(c causeCard) bool { return c.Tone == bad }) && st.Verdict.Level != "" {
+		o.Verdict.Tone = bad
+	}
 	return o
 }
 
@@ -87,9 +90,6 @@ func (l locale) verdictOf(st control.Status) verdict {
 	} else if title, names, hasNames := strings.Cut(v.Title, ": "); hasNames {
 		v.Title = title
 		v.Summary = "This concerns " + names + "."
-	}
-	if slices.ContainsFunc(problems, func(c control.Cause) bool { return c.Urgent }) {
-		v.Tone = bad
 	}
 	return v
 }

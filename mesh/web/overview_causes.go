@@ -5,11 +5,18 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/web/internal/remedy"
 )
 
-const codeNoChannel = "alert.no_channel"
+// Codes of the causes that the overview treats specially.
+const (
+	codeNoChannel = "alert.no_channel"
+	codeOffline   = "appliance.offline"
+	codeAccepted  = "guard.accepted"
+)
 
 // Limits of a card.
 const (
@@ -23,9 +30,13 @@ type causeCard struct {
 	Tone       tone
 	Title      string
 	Advice     string
+	IsResolved bool                // only its warning remains to be ended
+	Links      []causeLink         // remedies that have no hint
 	Findings   []control.Condition // if there are several
 	MassChange *massChange         // nil for other causes
 }
+
+type causeLink struct{ Label, URL string }
 
 // massChange is the evidence of a mass change.
 type massChange struct {
@@ -42,8 +53,8 @@ type lostFiles struct {
 	URL     string // of the share's page; may be empty
 }
 
-func (l locale) causeCardOf(c control.Cause, self string) causeCard {
-	card := causeCard{Cause: c, Tone: levelTones[c.Level], Title: headline(c.Text)}
+func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
+	card := causeCard{Cause: c, Tone: levelTones[c.Level], Title: headline(c.Text), IsResolved: c.Code == codeAccepted}
 	if len(c.Warnings) > 1 {
 		card.Findings = c.Warnings[:min(len(c.Warnings), maxFindings)]
 	}
@@ -54,15 +65,31 @@ func (l locale) causeCardOf(c control.Cause, self string) causeCard {
 		card.Advice = "This is not urgent, but check it if it persists."
 	}
 	if len(c.Alarms) > 0 {
-		l.describeMassChange(&card, self)
+		l.describeMassChange(&card, st.Node.Appliance)
+	}
+	if c.Code == codeOffline {
+		card.Links = offlineLinks(c.Subject, st)
 	}
 	return card
+}
+
+// offlineLinks returns what the owner can do about an appliance that is off on purpose, or for good.
+func offlineLinks(appliance string, st control.Status) []causeLink {
+	links := []causeLink{{"Snooze its alerts…", link("/alerts", "do", "snooze", "only-appliance", appliance)}}
+	if slices.ContainsFunc(st.Receive, func(r control.Replica) bool { return r.Source == appliance && r.State != control.StatePromoted }) {
+		links = append(links, causeLink{"Fail over…", link("/", "do", "failover", "from", appliance)})
+	}
+	return links
 }
 
 func (l locale) describeMassChange(card *causeCard, self string) {
 	pending := seq.Filter(card.Alarms, func(a control.Alarm) bool { return !a.Reversed })
 	source := card.Alarms[0].Source
+	if source == self && !slices.ContainsFunc(card.Alarms, func(a control.Alarm) bool { return a.Holder == self }) {
+		card.Hints = slices.Insert(slices.Clone(card.Hints), firstAcknowledgement(card.Hints), shell.Command("sudo btrmesh acknowledge --from %s", self))
+	}
 	if len(pending) == 0 {
+		card.IsResolved = true
 		card.Title = "The mass change on " + source + " was rolled back"
 		card.Advice = "Check the shares, then end the warning on each appliance that raised it. No appliance can end another's warning."
 		return
@@ -92,6 +119,22 @@ func (l locale) describeMassChange(card *causeCard, self string) {
 	if address := alarmAddress(shares[0].Alarm, self); address != "" {
 		card.MassChange.ChangesURL = link("/files/changes", "share", address, "from", shares[0].Snapshot)
 	}
+}
+
+// firstAcknowledgement returns the index of the first hint that ends an alarm, or else the number of hints.
+func firstAcknowledgement(hints []string) int {
+	if i := slices.IndexFunc(hints, func(hint string) bool { return remedy.Of(hint).Label == remedy.Acknowledge }); i >= 0 {
+		return i
+	}
+	return len(hints)
+}
+
+// Labelled gives a remedy the label that suits the card.
+func (c causeCard) Labelled(r shownRemedy) shownRemedy {
+	if r.Label == remedy.Acknowledge && (c.IsResolved || r.On != "") {
+		r.Label = "End the warning…"
+	}
+	return r
 }
 
 // worstPerShare returns the largest alarm of each share, largest first.

@@ -19,7 +19,7 @@ func TestJourney_FailOverAndBack(t *testing.T) {
 	page.logIn(b)
 	a.stop()
 
-	page.open("/?do=failover")
+	page.click("Fail over…") // appears once nas-a counts as offline
 	page.waitForText("nas-a cannot be reached")
 	page.checkLayout("failover")
 	page.press("Fail over")
@@ -27,7 +27,8 @@ func TestJourney_FailOverAndBack(t *testing.T) {
 	b.wantFile(t, "home/kids/essay", "first draft")
 	b.write(t, "home/kids/essay", "written on the stand-in")
 
-	a.launch(t) // its login survives the restart
+	a.launch(t)
+	a.link(t) // waits for the web UI; the earlier login survives the restart
 	page.do(chromedp.Navigate(source))
 	page.waitForText("Hand over…")
 	page.screenshot("overview-taken-over")

@@ -82,11 +82,15 @@ func TestJourney_RollBackAfterMassChange(t *testing.T) {
 		a.wantNoFile(t, name)
 	})
 
-	// The source can only send the owner to the target, which ends its own warning.
-	page.click("This was me… on nas-b")
+	// The source ends only its own warning, and links to the target.
+	page.click("Sync all now")
+	page.waitForText("Everything was copied")
+	page.click("This was me…", "End the warning")
+	page.waitForText("All 5 replicated shares are safe")
+	page.click("End the warning… on nas-b")
 	page.waitForText("End the warning on nas-b?")
 	b.wantStored(t, "replica list", "mass_change")
-	page.press("This was me")
+	page.press("End the warning")
 	page.waitForText("Ended the warning about 4 shares")
 	b.wantStored(t, "replica list", "!mass_change")
 }
