@@ -1,8 +1,10 @@
 package mesh
 
 import (
+	"html"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -72,5 +74,42 @@ func TestWeb_SharePageOffersUndoOnlyAfterRollback(t *testing.T) {
 		wantUndo("after a rollback", true)
 		rollBack(control.Rollback{Undo: true})
 		wantUndo("after the undo", false)
+	})
+}
+
+// move follows a button of a share's page and submits its form as it is.
+func (b *browser) move(page, label string) {
+	b.t.Helper()
+	found := regexp.MustCompile(`href="([^"]+)"><svg[^>]*><use[^>]*></svg>` + label + `…`).FindStringSubmatch(b.get(page).Body.String())
+	if found == nil {
+		b.t.Fatalf("%s of %s does not offer %s: %s", page, b.name, label, text(b.t, b.get(page).Body.String()))
+	}
+	target := html.UnescapeString(found[1])
+	values := url.Values{}
+	if token := regexp.MustCompile(`name="confirmed" value="(\w+)"`).FindStringSubmatch(b.get(target).Body.String()); token != nil {
+		values.Set("confirmed", token[1])
+	}
+	if answer := b.post(target, values); answer.Code != http.StatusSeeOther {
+		b.t.Fatalf("%s on %s: %s", label, b.name, text(b.t, answer.Body.String()))
+	}
+	time.Sleep(2 * time.Minute)
+}
+
+func TestWeb_SharePageLeadsThroughFailoverAndBack(t *testing.T) {
+	withPair(t, 300, func(f *cluster, a, b *member, _ string) {
+		const own, held = "/shares/tank:photos", "/shares/photos@nas-a"
+		time.Sleep(time.Minute)
+		left, right := a.browse(), b.browse()
+		left.move(own, "Hand over")
+		left.wantText(own, "Handed over to nas-b")
+		right.move(held, "Fail over")
+		b.write("photos", map[string]string{"new": "made on nas-b"})
+		right.move(own, "Hand over")
+		left.move(own, "Fail back")
+		if files, err := a.fake.Files(a.fake.Path() + "/photos"); err != nil || files["new"] != "made on nas-b" {
+			f.t.Errorf("after the failback, the share has %v, %v", files, err)
+		}
+		left.wantText(own, "Hand over…")
+		left.wantText(own, "Safe")
 	})
 }

@@ -131,24 +131,22 @@ func (s *Server) revisionOf(family []subject) string {
 
 // movesOf returns the handover, failover or failback that applies to a subject.
 func movesOf(all []subject, of subject) []shareMove {
-	takeOver := func(label, action string, replica subject) []shareMove {
-		return []shareMove{{label, of.URL("do", action, "from", replica.SourceID.String(), "shares", replica.Share)}}
-	}
-	for _, other := range all {
-		if of.returnsThrough(other) {
-			return takeOver("Fail back", "failback", other)
-		}
-		if other.returnsThrough(of) {
-			return takeOver("Fail back", "failback", of)
-		}
+	takeOver := func(label, action, from string) []shareMove {
+		return []shareMove{{label, of.URL("do", action, "from", from, "shares", of.Share)}}
 	}
 	isSent := func(t control.Task) bool { return !t.LocalOnly && t.Target != of.Source }
 	isOwn := func(other subject) bool { return other.Replica == nil && other.SourceID == of.SourceID }
+	isWaiting := func(other subject) bool { return other.returnsThrough(of) }
+	moved := of.movedTasks()
 	switch {
+	case of.Replica == nil && len(moved) > 0 && moved[0].Phase != task.HandingOver:
+		return takeOver("Fail back", "failback", moved[0].Target)
 	case of.Path != "" && slices.ContainsFunc(of.tasksIn(task.Active), isSent):
 		return []shareMove{{"Hand over", of.URL("do", "handover-shares", "shares", of.Address)}}
+	case slices.ContainsFunc(all, isWaiting):
+		return takeOver("Fail back", "failback", of.SourceID.String())
 	case of.canTakeOver() && !slices.ContainsFunc(all, isOwn):
-		return takeOver("Fail over", "failover", of)
+		return takeOver("Fail over", "failover", of.SourceID.String())
 	default:
 		return nil
 	}

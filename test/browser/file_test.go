@@ -110,7 +110,7 @@ func (l lab) restoreFiles() {
 
 func (l lab) restoreShares() {
 	l.left.open(taskPage)
-	l.left.click("Snapshots")
+	l.left.click("Restore points", "Show as a list")
 	l.left.clickIn(oldestSnapshot, "Restore…")
 	l.left.submit("Restore")
 	l.left.waitForText("Restored photos as photos-rescue")
@@ -145,7 +145,7 @@ func (l lab) wantSnapshots(n int) {
 }
 
 func (l lab) snapshots() {
-	l.left.click("Restore points", "Take snapshot…")
+	l.left.click("Show as a list", "Take snapshot…")
 	l.left.set("Note on the pin", "<b>before</b> the upgrade")
 	l.left.submit("Take snapshot")
 	l.left.waitForText("<b>before</b> the upgrade")
