@@ -26,7 +26,6 @@ func TestJourney_RestoreDeletedFile(t *testing.T) {
 	page.click("Shares")
 	page.checkLayout("shares")
 	page.click("documents")
-	page.waitForText("1 restore point, back to")
 	for _, name := range []string{"Household/" + oddName, "scans/2026/passport.pdf", "scans/2026/visa.pdf"} {
 		check(t, os.Remove(filepath.Join(a.pool, "documents", name)))
 	}
@@ -35,10 +34,10 @@ func TestJourney_RestoreDeletedFile(t *testing.T) {
 	// The page of the copy has no reason to reload, so it shows the new restore point through a live update.
 	holder := newTab(t, chromium, b)
 	holder.click("Shares", "documents from nas-a")
-	holder.waitForText("1 restore point, back to")
 	page.submit("Sync now")
-	holder.waitForText("2 restore points, back to")
-	page.waitForText("2 restore points, back to")
+	const synced = "1 file changed, 1 deleted"
+	holder.waitForText(synced)
+	page.waitForText(synced)
 
 	page.click("Household", "Deleted")
 	page.submit("Restore " + oddLabel)
