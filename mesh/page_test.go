@@ -247,9 +247,9 @@ func TestWeb_TaskLifecycleAndRestore(t *testing.T) {
 		a.newShare("photos", map[string]string{"one": "1"})
 		left, right := a.browse(), b.browse()
 		left.does("/appliances", "invite", url.Values{"receive_into": {"tank"}})
-		line := regexp.MustCompile(`bm1-\S+ --at [^<\s]+`).FindString(text(t,
+		line := regexp.MustCompile(`bm1-\S+ --at `).FindString(text(t,
 			left.get("/appliances").Body.String()))
-		line = strings.Replace(line, "--at HOST", "--at "+a.address(), 1)
+		line += a.address()
 		right.does("/appliances", "join", url.Values{"line": {line}, "receive_into": {"tank"}})
 		time.Sleep(10 * time.Second)
 
