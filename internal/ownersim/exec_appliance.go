@@ -38,7 +38,7 @@ func (s *sim) execAppliance(ctx context.Context, c command) error {
 	case "appliance drain":
 		n.draining[c.object] = !c.undo
 		n.releaseTasks()
-		return errorOf(call(ctx, n, control.RouteDrain, c.object, control.DrainAppliance{Undo: c.undo}))
+		return errorOf(call(ctx, n, control.RouteDrain, c.object, control.DrainAppliance{To: c.to, Undo: c.undo}))
 	case "appliance site":
 		return errorOf(call(ctx, n, control.RouteSiteSet, "", control.Site{Site: c.object}))
 	case "recover":

@@ -215,7 +215,15 @@ func (s *sim) trust() bool {
 
 func (s *sim) drain() bool {
 	head, ok := s.pickReplica()
-	return ok && s.try(s.at, "appliance", "drain", head.on.Name())
+	if !ok {
+		return false
+	}
+	for _, n := range s.others(s.at) {
+		if n != head.on && s.at.accepted[n.Name()] && !s.at.draining[n.Name()] {
+			return s.try(s.at, "appliance", "drain", head.on.Name(), "--to", n.Name())
+		}
+	}
+	return s.try(s.at, "appliance", "drain", head.on.Name())
 }
 
 // expelHolder has a third member remove the holder of the episode's share from the mesh.

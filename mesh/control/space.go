@@ -41,9 +41,10 @@ type SpaceUse struct {
 // UseReplica is the Kind of a SpaceUse that is a replica.
 const UseReplica = "replica"
 
-// Two of the actions of a SpaceOption.
+// Some of the actions of a SpaceOption.
 const (
 	DeleteOld          = "delete_old"
+	DeletePinned       = "delete_pinned"
 	DeleteWholeReplica = "delete_replica"
 )
 
@@ -58,11 +59,15 @@ type SpaceHold struct {
 type SpaceOption struct {
 	Action     string `json:"action"`             // delete_old, delete_pinned, delete_replica or delete_share
 	Snapshot   string `json:"snapshot,omitempty"` // the oldest one that stays, or the pinned one
-	Subject    string `json:"-"`                  // the Name of its SpaceUse
 	Snapshots  int64  `json:"snapshots"`          // that it deletes
 	FreesBytes int64  `json:"frees_bytes"`
 	Text       string `json:"text"`
 	Command    string `json:"command"` // to run on the appliance of the pool
+
+	// The web UI words the option from these.
+	Subject string    `json:"-"` // the Name of its SpaceUse
+	TakenAt time.Time `json:"-"` // of Snapshot
+	Unsent  int64     `json:"-"` // of the Snapshots
 }
 
 // Purge asks to remove all of btrmesh's data from the appliance.

@@ -44,7 +44,9 @@ func (l locale) happenings(self string, runs []control.Run, isCut bool, events [
 		}
 	}
 	slices.SortStableFunc(all, func(a, b happening) int { return b.At.Compare(a.At) })
-	return all
+	return slices.CompactFunc(all, func(a, b happening) bool { // a removal has two events
+		return a.Text == b.Text && a.At.Sub(b.At).Abs() < batchGap
+	})
 }
 
 // batchRuns groups the finished runs that copied something or failed to. Repeated failures form one batch.

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -17,6 +18,41 @@ func (s *Server) space(r *http.Request) (any, error) {
 func (l locale) SpaceOutlook(p control.PoolSpace) string {
 	text, _ := l.fillOutlook(p.Trend, p.FullAt)
 	return text
+}
+
+// holdWords translates the reasons for which data is kept.
+var holdWords = map[string]string{
+	"live": "current files", "other_subvolume": "snapshots of other tools", "newest": "the newest restore point",
+	"pinned": "pinned restore points", "before_rollback": "the state before a rollback", "guard": "the state before a mass change",
+	"protected": "restore points in use", "unsent": "restore points not yet copied", "retention": "older restore points",
+}
+
+// KeptAs lists what the data of a share or copy consists of.
+func (l locale) KeptAs(use control.SpaceUse) (parts []string) {
+	for _, hold := range use.HeldBy {
+		parts = append(parts, l.Amount(hold.Bytes)+": "+cmp.Or(holdWords[hold.Reason], hold.Reason))
+	}
+	if use.SharedBytes > 0 {
+		parts = append(parts, "Also uses "+l.Amount(use.SharedBytes)+" that is counted for others")
+	}
+	return parts
+}
+
+// Freeing says what a deletion removes, and how much space that frees.
+func (l locale) Freeing(o control.SpaceOption) string {
+	what := "the read-only share " + o.Subject + " and its restore points"
+	switch o.Action {
+	case control.DeleteOld:
+		what = l.Count(o.Snapshots, "old restore point") + " of " + o.Subject
+		if o.Unsent > 0 {
+			what += ", " + l.Number(o.Unsent) + " not yet copied"
+		}
+	case control.DeletePinned:
+		what = "the pinned restore point of " + o.Subject + " from " + l.When(o.TakenAt)
+	case control.DeleteWholeReplica:
+		what = "the whole copy " + o.Subject
+	}
+	return l.Amount(o.FreesBytes) + ": " + what
 }
 
 // FreeingURL returns the page on which a deletion can be reviewed.

@@ -40,7 +40,6 @@ func TestJourney_ReplaceTarget(t *testing.T) {
 	page.waitForText("No other appliance can take the copies")
 	page.click("Pair an appliance", "Invite…")
 	page.submit("Create invitation")
-	page.checkLayout("appliances")
 	other.click("Places", "Pair an appliance", "Join…")
 	other.set("Invitation", page.text("#line"))
 	other.set("Accept copies into pool", "tank")
@@ -66,7 +65,7 @@ func TestJourney_ReplaceTarget(t *testing.T) {
 	page.set("Type the name to confirm: nas-b", "nas-b")
 	page.submit("Remove nas-b")
 	page.waitForText("All 2 places are connected")
-	old.wantCopy(t, "documents", "letter", "draft")
+	old.wantCopy(t, "photos", "album", album) // nothing was deleted
 
 	source.write(t, "photos/album", "after the move")
 	page.click("Send", "Run now photos-nas-c")
@@ -77,7 +76,7 @@ func TestJourney_ReplaceTarget(t *testing.T) {
 	page.checkLayout("activity")
 }
 
-// TestLayout_ActivityAndPools checks the pages below Activity and Places that no journey visits.
+// TestLayout_ActivityAndPools checks the pages below Activity and Places that no other test checks.
 func TestLayout_ActivityAndPools(t *testing.T) {
 	a, b := paired(t)
 	a.share(t, "photos")
@@ -95,12 +94,6 @@ func TestLayout_ActivityAndPools(t *testing.T) {
 		{source, "conflicts", "/tasks/photos-nas-b/conflicts", "unsent"},
 		{source, "disk", "/places?do=add-disk", "Add a USB disk"},
 		{holder, "space", "/space", "photos@nas-a"},
-		{source, "overview", "/", "Recent activity"},
-		{source, "task", "/tasks/photos-nas-b", "Up to date"},
-		{source, "send", "/send", "every hour"},
-		{holder, "receive", "/receive", "photos"},
-		{holder, "replica", "/receive/photos@nas-a", "Check the copy"},
-		{holder, "pools", "/pools", "all shares"},
 	} {
 		view.page.open(view.path)
 		view.page.waitForText(view.text)

@@ -2,6 +2,7 @@ package view
 
 import (
 	"cmp"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -15,6 +16,9 @@ import (
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
+
+// maxSite limits the letters of a site that another member reports.
+const maxSite = 63
 
 // Appliances renders the members of the mesh, this appliance first.
 func (svc *Service) Appliances() ([]control.Appliance, error) {
@@ -63,7 +67,7 @@ func (svc *Service) Appliance(m certs.Member, u usage.Usage) control.Appliance {
 		Name: m.Name, ID: m.ID.String(), State: control.Offline, Address: WithoutPort(cmp.Or(seen.Address, p.LastAddress)),
 		Version: cmp.Or(m.Description.Version, p.Version), Protocol: int64(m.Description.ProtocolMax), LastSeenAt: p.LastSeen,
 		PairedAt: m.Admitted, Removal: svc.Removal(m.ID), Draining: p.Draining, Trusted: p.Trust == state.TrustGiven,
-		WebURL: svc.Peers.WebURL(m.ID), Site: control.Plain(seen.Info.Site),
+		WebURL: svc.Peers.WebURL(m.ID), Site: control.Plain(fmt.Sprintf("%.*s", maxSite, seen.Info.Site)),
 		Sends:    int64(len(seq.Filter(u.Replicas, func(r state.Replica) bool { return r.Source == m.ID }))),
 		Receives: int64(len(seq.Filter(u.Tasks, func(t state.Task) bool { return t.Target == m.ID }))),
 	}

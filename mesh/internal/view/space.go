@@ -44,6 +44,8 @@ func (svc *Service) PoolSpace(p space.Pool, now time.Time) control.PoolSpace {
 func (svc *Service) spaceOption(subject string, o space.Option) control.SpaceOption {
 	shown := control.SpaceOption{Action: string(o.Action), Snapshot: o.Snapshot, Snapshots: int64(o.Snapshots), FreesBytes: int64(o.Frees)}
 	shown.Subject = subject
+	shown.TakenAt = o.Taken
+	shown.Unsent = int64(o.Unsent)
 	taken := o.Taken.In(svc.Zone()).Format("2006-01-02 15:04")
 	switch o.Action {
 	case space.DeleteOld:
