@@ -125,15 +125,16 @@ func runSentence(r control.Run, shares, places string) string {
 		done, do, doing = "Received", "receive", "receiving"
 		object = shares + " from " + places
 	}
-	switch {
-	case r.Result == control.ResultOK:
+	switch r.Result {
+	case control.ResultOK:
 		return done + " " + object
-	case r.Result == control.ResultCancelled:
+	case control.ResultCancelled:
 		return "Stopped " + doing + " " + object
-	case r.Result == control.ResultPaused:
+	case control.ResultPaused:
 		return "Paused " + doing + " " + object
+	default:
+		return "Could not " + do + " " + object
 	}
-	return "Could not " + do + " " + object
 }
 
 // describeAmounts sums up the bytes of some shares, and names one that has most of them.

@@ -29,8 +29,14 @@ func TestLay_PutsEachNodeInItsSite(t *testing.T) {
 		home                 string
 		places, sites, nodes int
 	}{
-		{"site 0", 1, 1, 2}, {"home", 1, 1, 2}, {"", 3, 2, 4}, {"site 0", 8, 3, 9},
-		{"site 0", 30, 3, 4}, {"site 0", 30, 8, 9}, {"site 0", 30, 9, 0}, {"site 0", 0, 1, 0},
+		{"site 0", 1, 1, 2},
+		{"home", 1, 1, 2},
+		{"", 3, 2, 4},
+		{"site 0", 8, 3, 9},
+		{"site 0", 30, 3, 4},
+		{"site 0", 30, 8, 9},
+		{"site 0", 30, 9, 0},
+		{"site 0", 0, 1, 0},
 	} {
 		for _, shape := range []Shape{Wide, Tree} {
 			m, isDrawn := Lay(shape, Place{Site: c.home}, spread(c.places, c.sites), nil)
