@@ -13,7 +13,7 @@ func TestJourney_Settings(t *testing.T) {
 	a.share(t, "photos")
 	a.share(t, "music")
 	a.run(t, "policy", "add", "family", "--share", "photos", "--share", "home/*", "--copies", "2", "--every", "1h")
-	page := newTab(t, newBrowser(t), a, "net::ERR_") // the old address closes at the end
+	page := newTab(t, newBrowser(t), a, "status of 40", "net::ERR_") // the old address closes at the end
 
 	page.click("Settings")
 	page.checkLayout("settings")
@@ -38,7 +38,14 @@ func TestJourney_Settings(t *testing.T) {
 	page.submit("Save")
 	a.wantStored(t, "policy show family", `"shares":["photos","home/*","tank:music"]`, `monthly=6,yearly=3"`)
 
-	page.click("Access", "Set a password…")
+	page.click("Access", "Change address…")
+	page.set("Reachable from", "0.0.0.0")
+	page.click("Change address")
+	page.waitForText("needs a password first")
+	page.set("Reachable from", "off")
+	page.click("Change address")
+	page.waitForText("This locks everyone out")
+	page.click("Cancel", "Set a password…")
 	page.set("New password", "correct horse")
 	page.set("Repeat the new password", "correct horse")
 	page.submit("Save password")
