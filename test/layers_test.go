@@ -54,7 +54,7 @@ var layers = map[string][]string{
 	"mesh/say": {"mesh/control"},
 	"mesh/web": {
 		"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "state", "state/task",
-		"mesh/web/internal/columns", "mesh/web/internal/placemap", "mesh/web/internal/timeline",
+		"mesh/web/internal/columns", "mesh/web/internal/placemap", "mesh/web/internal/remedy", "mesh/web/internal/timeline",
 	},
 	"stream":                  {"btrfs", "certs", "stream/transfer", "stream/wire"},
 	"stream/transfer":         {"stream/wire"},
@@ -93,6 +93,7 @@ var layers = map[string][]string{
 
 	"mesh/web/internal/columns":  {},
 	"mesh/web/internal/placemap": {},
+	"mesh/web/internal/remedy":   {},
 	"mesh/web/internal/timeline": {},
 
 	"test/internal/formats": {},

@@ -28,6 +28,16 @@ func (a *API) Appliances(_ context.Context, req control.AppliancesRequest) ([]co
 	return list, err
 }
 
+// WebURL returns the URL of the web UI of the member with a name. It is empty if none works from here.
+func (a *API) WebURL(appliance string) string {
+	for _, m := range a.Peers.Others() {
+		if m.Name == appliance {
+			return a.Peers.WebURL(m.ID)
+		}
+	}
+	return ""
+}
+
 // removedAppliances lists the former members, sorted by name.
 func (a *API) removedAppliances() []control.Appliance {
 	now := a.Members.Snapshot()

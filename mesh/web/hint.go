@@ -1,11 +1,9 @@
 package web
 
 import (
-	"context"
 	"slices"
 	"strings"
 
-	"btrmesh/mesh/control"
 	"btrmesh/mesh/web/internal/remedy"
 )
 
@@ -26,14 +24,7 @@ func (s *Server) webRoot(appliance string) string {
 	if appliance == "" || appliance == s.API.Name() {
 		return s.Settings.BasePath + "/"
 	}
-	all, err := s.API.Appliances(context.Background(), control.AppliancesRequest{}) // asks no other appliance
-	if err != nil {
-		s.Log.Warn("cannot link to another appliance", "appliance", appliance, "err", err)
-	}
-	if i := slices.IndexFunc(all, func(a control.Appliance) bool { return a.Name == appliance }); i >= 0 {
-		return all[i].WebURL
-	}
-	return ""
+	return s.API.WebURL(appliance)
 }
 
 // remedies translates hints. It omits those that only name a flag or lead to the local overview.
