@@ -154,7 +154,7 @@ func TestAllMembers_DenyStopsRuns(t *testing.T) {
 func TestAllMembers_InWebUI(t *testing.T) {
 	withOpenPool(t, control.AllowPool{QuotaBytes: 1 << 30}, func(a, b, c *member) {
 		page := b.browse()
-		page.wantText("/pools", "at most 1.0 GiB per member")
+		page.wantText("/pools", "at most 1.1 GB per member")
 		page.does("/pools", "deny", url.Values{"pool": {"tank"}, "appliance": {"nas-c"}})
 		page.wantText("/pools", "denied: nas-c")
 		page.does("/pools", "deny", url.Values{"pool": {"tank"}, "all-members": {"yes"}})

@@ -114,7 +114,7 @@ func withPopulatedPages(t *testing.T, test func(a, b *browser)) {
 }
 
 // changes matches values that vary between test runs, such as IDs and durations.
-var changes = regexp.MustCompile(`\b[0-9A-HJKMNP-TV-Z]{7}\b|\b\d+(\.\d+)?(ms|s|m|h|d)(\d\d[smh])?\b|\d+(\.\d+)? [kKMGT]?i?B(/s)?|\b\d+ s\b|\d\.\d\d×|\d\d:\d\d:\d\d|\d{8}T\d{6}Z|\b\d+ s\b|y="[\d.]+" height="[\d.]+" rx="1"`)
+var changes = regexp.MustCompile(`\b[0-9A-HJKMNP-TV-Z]{7}\b|\b\d+(\.\d+)?(ms|s|m|h|d)(\d\d[smh])?\b|\d+(\.\d+)? [kKMGT]?i?B(/s)?|\b\d+ s\b|\d\.\d\d×|\d\d:\d\d:\d\d|\d{8}T\d{6}Z|y="[\d.]+" height="[\d.]+" rx="1"`)
 
 // TestPages compares each view with its golden file.
 func TestPages(t *testing.T) {

@@ -184,10 +184,10 @@ func TestDrain_CopiesFirstAndNamesOtherSources(t *testing.T) {
 		d.wantReplicaOf(a, "photos")
 
 		web := a.browse()
-		web.wantText("/appliances", "takes no new copies")
-		web.wantText("/appliances?do=drain&appliance=nas-b", "no task of this appliance sends to nas-b")
+		web.wantText("/appliances", "Takes no new copies")
+		web.wantText("/places/nas-b/replace", "1 of 1 moved")
 		a.editPolicy(control.SetPolicy{Copies: 3})
-		web.wantText("/policies/everything", "appliance drain nas-b --undo")
+		web.wantText("/policies/everything", "Stop draining…")
 	})
 }
 

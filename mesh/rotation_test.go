@@ -133,7 +133,7 @@ func TestRotation_SwapsQuietly(t *testing.T) {
 		r.wantWell("ready away")
 		a.wantApplied(control.Apply{TOML: a.export()}, 0)
 		page := a.browse()
-		page.wantText("/", r.targets()[0]+" can be unmounted and unplugged")
+		page.wantText("/places", "Safe to unmount and unplug")
 		page.wantText("/policies/everything", "1 of 1")
 		here, away := r.usb1, r.usb2
 		for round, states := range []string{"away ready", "ready away", "away ready"} {

@@ -37,7 +37,7 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 	}
 	if rotation.Name == "" {
 		f.Fields = append(f.Fields, &field{
-			Name: "away", Label: "It may be unplugged for", Value: "14d", Default: "14d", read: into(&awaySeconds, input.SecondsOrOff),
+			Name: "away", Label: "It may be unplugged for", Value: "14 days", Default: "14 days", read: into(&awaySeconds, input.SecondsOrOff),
 			Help: "You get a warning after this time. Enter off for a disk that stays plugged in.",
 		})
 	} else {
