@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"btrmesh/mesh/control"
 )
@@ -39,12 +40,17 @@ func BenchmarkSharePage(b *testing.B) {
 		b.Fatalf("there are only %d snapshots", n)
 	}
 	cookie := source.logIn()
-	var page string
+	load := func() string { return source.page("/shares/tank:photos", cookie) }
+	began := time.Now()
+	page := load() // parses the templates, reads all change counts and starts measuring the pools
+	first := time.Since(began)
+	source.eventually(patience, "the pools are measured", func() bool { return !strings.Contains(load(), "Measuring…") })
 	for b.Loop() {
-		page = source.page("/shares/tank:photos", cookie)
+		page = load()
 	}
 	if !strings.Contains(page, "Held on nas-a, nas-b, nas-c") || !strings.Contains(page, "Download file40") {
 		b.Fatalf("the page is incomplete: %s", page)
 	}
+	b.ReportMetric(float64(first.Milliseconds()), "first-ms")
 	b.ReportMetric(float64(len(page)), "page-B")
 }

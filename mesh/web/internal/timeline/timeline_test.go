@@ -53,17 +53,17 @@ func TestLay_Lane(t *testing.T) {
 func TestLay_Zones(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		ages []time.Duration // in hours
-		want []Period        // of each point
+		ages []int    // in hours
+		want []Period // of each point
 	}{
 		{"empty", nil, nil},
-		{"boundaries", []time.Duration{721, 720, 25, 24, 0}, []Period{Months, Days, Days, Hours, Hours}},
-		{"idle share", []time.Duration{900, 800}, []Period{Months, Months}},
-		{"clock was ahead", []time.Duration{50, -900, 30, 1}, []Period{Days, Days, Days, Hours}},
+		{"boundaries", []int{721, 720, 25, 24, 0}, []Period{Months, Days, Days, Hours, Hours}},
+		{"idle share", []int{900, 800}, []Period{Months, Months}},
+		{"clock was ahead", []int{50, -900, 30, 1}, []Period{Days, Days, Days, Hours}},
 	} {
 		var points []Point
 		for _, age := range c.ages {
-			points = append(points, Point{Taken: now.Add(-age * time.Hour)})
+			points = append(points, Point{Taken: now.Add(-time.Duration(age) * time.Hour)})
 		}
 		var got []Period
 		for _, zone := range Lay(points, 0, -1, now).Zones {
