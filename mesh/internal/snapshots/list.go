@@ -57,13 +57,9 @@ func (svc *Service) List(ctx context.Context, s Subject) (model.Listing[Snapshot
 
 // list is like List, but does not count the changes of snapshots that no target has.
 func (svc *Service) list(ctx context.Context, s Subject) (model.Listing[Snapshot], error) {
-	local, err := svc.listLocal(ctx, s)
 	if s.Replica != nil {
+		local, err := svc.listLocal(ctx, s)
 		return model.Listing[Snapshot]{Items: local}, err
-	}
-	var listing model.Listing[Snapshot]
-	if err != nil {
-		listing.Gaps = []model.Gap{{Appliance: svc.Name(), Pool: s.Tasks[0].PoolName, Reason: err.Error()}}
 	}
 	onTargets := make([]model.Listing[Snapshot], len(s.Tasks))
 	asked := map[inventory.Route]bool{}
@@ -77,7 +73,12 @@ func (svc *Service) list(ctx context.Context, s Subject) (model.Listing[Snapshot
 		asked[route] = true
 		g.Go(func() { onTargets[i] = svc.onTarget(ctx, t, "") })
 	}
+	local, err := svc.listLocal(ctx, s)
 	g.Wait()
+	var listing model.Listing[Snapshot]
+	if err != nil {
+		listing.Gaps = []model.Gap{{Appliance: svc.Name(), Pool: s.Tasks[0].PoolName, Reason: err.Error()}}
+	}
 	lists := [][]Snapshot{local}
 	for _, found := range onTargets {
 		lists = append(lists, found.Items)
