@@ -117,7 +117,7 @@ func TestCauses_OfflineTargetIsOneAlert(t *testing.T) {
 			}
 		}
 		m.a.onlyCause("appliance.offline", 20)
-		if page := m.a.browse().get("/").Body.String(); strings.Count(page, `<section class="notice`) != 1 {
+		if page := m.a.browse().get("/").Body.String(); strings.Count(page, `<section class="card cause`) != 1 {
 			m.t.Errorf("the status page does not have one card:\n%s", text(m.t, page))
 		}
 		m.a.restart()
@@ -276,7 +276,7 @@ func TestSnooze_HoldsAlertsUntilItEnds(t *testing.T) {
 		}
 		m.wantAlerts(4*time.Minute, "nas-a critical appliance.offline")
 
-		m.c.browse().wantText("/alerts", "All alerts are snoozed until")
+		m.c.browse().wantText("/alerts", "Snoozed until")
 		m.c.browse().does("/alerts", "end-snooze", url.Values{})
 		m.wantAlerts(2*time.Minute, "nas-c critical appliance.offline")
 

@@ -201,5 +201,8 @@ func (s *Server) deleteReplica(r *http.Request) (*form, error) {
 // acknowledge ends the alarm that the page shows, which is the earliest.
 func (s *Server) acknowledge(r *http.Request) (*form, error) {
 	req := control.AcknowledgeReplica{Replica: param(r, "replica"), Snapshot: r.FormValue("alarm")}
-	return button("Acknowledge", s.API.AcknowledgeReplica, req), nil
+	f := button("End the warning", s.API.AcknowledgeReplica, req)
+	f.Title = "End the warning about " + req.Replica + " on " + s.API.Name() + "?"
+	f.Intro = []string{"Restore what you need first. A restore point from before a mass change stays pinned for at least a week."}
+	return f, nil
 }

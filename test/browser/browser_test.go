@@ -161,7 +161,7 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	browser := newBrowser(t)
 	left, right := newTab(t, browser, a, "status of 400"), newTab(t, browser, b)
 	left.waitForText("Your data is on this appliance only")
-	left.press("Pair")
+	left.press("Appliances")
 	left.press("Invite…")
 	left.press("Create invitation")
 	left.waitForText("Waiting for the other appliance")

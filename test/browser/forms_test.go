@@ -69,13 +69,13 @@ func TestForms(t *testing.T) {
 }
 
 func (l lab) pair() {
-	l.left.click("Pair", "Invite…", "Create invitation", "Revoke invitation")
+	l.left.click("Appliances", "Invite…", "Create invitation", "Revoke invitation")
 	l.left.waitForText("revoked")
 	l.left.click("Invite…")
 	l.left.set("Accept copies into pool", "tank")
 	l.left.submit("Create invitation")
 	line := l.left.text("#line")
-	l.right.click("Pair", "Join…")
+	l.right.click("Appliances", "Join…")
 	l.right.set("Invitation", line[:40]+"\n  "+line[40:]) // as a mail program wraps it
 	l.right.set("Accept copies into pool", "")
 	l.right.submit("Join")

@@ -23,7 +23,7 @@ func (b *tab) toggleIn(within, name string) {
 
 func (l lab) policies() {
 	page := l.left
-	page.click("Overview", "Protect all shares")
+	page.click("Policies", "Protect all shares")
 	page.waitForText("2 shares: music, photos")
 	page.waitForText("photos-rescue: it is a restored copy")
 	page.toggle("Advanced settings")
@@ -52,7 +52,7 @@ func (l lab) policies() {
 	l.a.wantStored(l.t, showPolicy, `"copies":2`, `"shares":["tank:music"]`, `!"exclude"`, `"replace_after_seconds":0`)
 	l.a.wantStored(l.t, "task show music-nas-b", `"every_seconds":86400`)
 	page.click("Overview")
-	page.waitFor(`/music\s+1 of 2 copies/.test(document.querySelector(".copies tbody tr").innerText)`)
+	page.waitFor(`/music\s+Too few copies/.test(document.querySelector("#copies").innerText)`)
 	page.checkLayout("status")
 
 	page.click("Policies", "everything on")

@@ -31,13 +31,15 @@ func (l lab) massChange() {
 	l.b.wantStored(l.t, "replica list", "mass_change")
 
 	page := l.right
-	page.click("Overview", "Review photos@nas-a")
-	page.waitForText("20 deleted")
-	page.checkLayout("mass-change")
-	page.click("See the changes")
-	page.focus("#files", "Download album/19")
 	page.open(replicaPage)
-	page.submit("Acknowledge")
+	page.waitForText("were deleted or rewritten")
+	page.click("Overview")
+	page.waitForText("Many files in photos on nas-a")
+	page.checkLayout("mass-change")
+	page.click("See what changed")
+	page.focus("#files", "Download album/19")
+	page.click("Overview", "This was me…")
+	page.submit("End the warning")
 	l.b.wantStored(l.t, "replica list", "!mass_change")
 }
 
@@ -53,8 +55,8 @@ func (l lab) transfers() {
 	page.checkLayout("job")
 	page.click("Shares", "Cancel job")
 	page.waitForText("it was cancelled")
-	page.clickIn("#jobs .critical", "Close")
-	page.waitFor(`!document.querySelector("#jobs .critical")`)
+	page.clickIn("#jobs .bad", "Close")
+	page.waitFor(`!document.querySelector("#jobs .bad")`)
 	l.a.wantStored(l.t, showTask, `"phase":"active"`)
 	page.open(taskPage)
 	page.submit("Cancel")
