@@ -110,7 +110,7 @@ func (l lab) restoreFiles() {
 
 func (l lab) restoreShares() {
 	l.left.open(taskPage)
-	l.left.click("Restore points", "Show as a list")
+	l.left.click("Restore points")
 	l.left.clickIn(oldestSnapshot, "Restore…")
 	l.left.submit("Restore")
 	l.left.waitForText("Restored photos as photos-rescue")
