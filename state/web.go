@@ -25,6 +25,8 @@ type WebJob struct {
 	ID    string `cbor:"1,keyasint,omitzero"`
 	Title string `cbor:"2,keyasint,omitzero"`
 	Form  string `cbor:"3,keyasint,omitzero"` // URL of the form that repeats it
+
+	Started time.Time `cbor:"4,keyasint,omitzero"`
 }
 
 // webPart follows kindAppliance in the key of the Web value.

@@ -121,7 +121,7 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	submitted := r.Method == http.MethodPost && !r.PostForm.Has("preview")
 	renameDeprecatedFields(r.Form)
 	invalid := f.parse(r.Form, r.Method == http.MethodPost)
-	ctx := withFormURL(r.Context(), r, built)
+	ctx := withOrigin(r.Context(), r, built)
 	if submitted && invalid != nil {
 		status = http.StatusBadRequest
 	} else if submitted {

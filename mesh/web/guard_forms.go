@@ -3,7 +3,10 @@ package web
 import (
 	"context"
 	"net/http"
+	"slices"
+	"strings"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -26,17 +29,53 @@ func (s *Server) acknowledgeAll(r *http.Request) (*form, error) {
 	req := control.Acknowledge{From: param(r, "from")}
 	return &form{
 		Title: "End the warning on " + s.API.Name() + "?", Button: "End the warning",
-		Intro: []string{
-			"Do this if you made the mass change yourself, or have rolled it back. The restore points from before it stay pinned for at least a week.",
-			"Other appliances keep their warnings and pins until you end them there, so that an intruder on one cannot silence the rest.",
+		Intro: []string{"Do this if you made the mass change yourself, or have rolled it back."},
+		explain: func(ctx context.Context) (*consequences, error) {
+			would, err := s.API.Acknowledge(ctx, control.Acknowledge{From: req.From, Dry: dryRun})
+			if err != nil {
+				return nil, err
+			}
+			return s.acknowledgementPlan(would)
 		},
 		submit: func(ctx context.Context) (outcome, error) {
 			ended, err := s.API.Acknowledge(ctx, req)
-			result := done("Ended the warning about %s.", control.Count(int64(max(len(ended.Changes), len(ended.Accepted))), "share"))
-			for _, holder := range ended.Elsewhere {
-				result.Details = append(result.Details, holder+" has its own warning, which only it can end.")
-			}
+			result := done("Ended the warning about %s.", control.Count(int64(len(acknowledgedShares(ended))), "share"))
+			result.Details = remainingWarnings(ended)
 			return result, err
 		},
 	}, nil
+}
+
+func (s *Server) acknowledgementPlan(would control.Acknowledged) (*consequences, error) {
+	shares := acknowledgedShares(would)
+	if len(shares) == 0 {
+		refusal := control.Usage("there is no such warning that %s can end.", s.API.Name())
+		for _, holder := range would.Elsewhere {
+			refusal = refusal.Hint(shell.Command("on %s: sudo btrmesh acknowledge --from %s", holder, s.API.Name()))
+		}
+		return nil, refusal
+	}
+	return &consequences{
+		Changes: []string{s.API.Name() + " stops warning about " + strings.Join(shares, ", ") + "."},
+		Kept: append([]string{"The restore points from before the change stay pinned for at least a week."},
+			remainingWarnings(would)...),
+		Undo:     "The warning does not return, but you can still roll a share back from its page.",
+		identity: shares,
+	}, nil
+}
+
+func acknowledgedShares(a control.Acknowledged) []string {
+	shares := slices.Clone(a.Accepted)
+	for _, change := range a.Changes {
+		shares = append(shares, change.Share)
+	}
+	slices.Sort(shares)
+	return slices.Compact(shares)
+}
+
+func remainingWarnings(a control.Acknowledged) (list []string) {
+	for _, holder := range a.Elsewhere {
+		list = append(list, holder+" keeps its own warning and pins until you end the warning there.")
+	}
+	return list
 }

@@ -1,7 +1,9 @@
 package web
 
 import (
+	"fmt"
 	"io/fs"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -15,12 +17,12 @@ import (
 
 // terminalOnly lists the commands in hints that the web UI does not offer.
 var terminalOnly = []string{
-	"appliance lanes", "appliance rename", "state check", "replica list --from-disk", "replica verify x --cancel", // maintenance
+	"appliance lanes", "appliance rename", "state check", "replica list --from-disk", "replica verify x1 --cancel", // maintenance
 	"file ", "restore ", // their errors arise on the pages that offer these functions
 	"pool allow POOL", "snapshot x", // a user or the code fills in a word
 }
 
-// hintsInSource returns the commands in the daemon's source code, with x for each variable.
+// hintsInSource returns the commands in the daemon's source code, with x1, x2 and so on for each variable.
 func hintsInSource(t *testing.T) (hints []string) {
 	t.Helper()
 	command := regexp.MustCompile(`sudo btrmesh [a-z][^"\\]*`)
@@ -34,7 +36,11 @@ func hintsInSource(t *testing.T) (hints []string) {
 			source, err := fs.ReadFile(root, name)
 			for _, found := range command.FindAllString(string(source), -1) {
 				if isFragment := strings.HasSuffix(found, " "); !isFragment && !strings.Contains(found, "&&") {
-					hints = append(hints, variable.ReplaceAllString(found, "x"))
+					number := 0
+					hints = append(hints, variable.ReplaceAllStringFunc(found, func(string) string {
+						number++
+						return fmt.Sprint("x", number)
+					}))
 				}
 			}
 			return err
@@ -44,6 +50,13 @@ func hintsInSource(t *testing.T) (hints []string) {
 		}
 	}
 	return hints
+}
+
+// valuedFlag matches a flag with a value that is no placeholder.
+var valuedFlag = regexp.MustCompile(`--[a-z-]+ ([a-z0-9]\S*)`)
+
+func hasValue(value string) func([]string) bool {
+	return func(values []string) bool { return slices.Contains(values, value) }
 }
 
 func TestHints_LeadToExistingForms(t *testing.T) {
@@ -63,6 +76,11 @@ func TestHints_LeadToExistingForms(t *testing.T) {
 		request := httptest.NewRequest(http.MethodGet, r.Path, nil)
 		if _, pattern := pages.Handler(request); pattern == "" {
 			t.Errorf("%q leads to the unknown page %s", hint, r.Path)
+		}
+		for _, flag := range valuedFlag.FindAllStringSubmatch(hint, -1) {
+			if r.Label != "Protect shares…" && !slices.ContainsFunc(slices.Collect(maps.Values(request.URL.Query())), hasValue(flag[1])) {
+				t.Errorf("%q leads to %s, which lacks %s", hint, r.Path, flag[0])
+			}
 		}
 		if do := request.FormValue("do"); do != "" && actions[do] == nil {
 			t.Errorf("%q leads to the unknown action %s", hint, do)

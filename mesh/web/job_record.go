@@ -13,36 +13,50 @@ import (
 // A running job is stored with the URL of its form. If a restart interrupts it, the pages say so and
 // offer the form again, because repeating an operation completes it.
 
-type formURLKey struct{}
+// jobOrigin is the request that starts a job.
+type jobOrigin struct {
+	form      string // URL that shows the form again with its input, apart from secrets
+	continues string // ID of the interrupted job that it repeats, if any
+}
 
-// withFormURL adds to ctx the URL that shows the form of r again with its input, apart from secrets.
-func withFormURL(ctx context.Context, r *http.Request, f *form) context.Context {
+type originKey struct{}
+
+const continuesParam = "continues"
+
+// withOrigin adds to ctx the origin of a job that r may start with the form f.
+func withOrigin(ctx context.Context, r *http.Request, f *form) context.Context {
 	query := maps.Clone(r.Form)
 	query.Del("confirmed")
+	query.Del(continuesParam)
 	for _, one := range f.Fields {
 		if one.Shown() == "" {
 			query.Del(one.Name)
 		}
 	}
-	return context.WithValue(ctx, formURLKey{}, withQuery(r.URL.EscapedPath(), query))
+	return context.WithValue(ctx, originKey{}, jobOrigin{withQuery(r.URL.EscapedPath(), query), r.FormValue(continuesParam)})
 }
 
-func formURL(ctx context.Context) string {
-	found, _ := ctx.Value(formURLKey{}).(string)
+func originOf(ctx context.Context) jobOrigin {
+	found, _ := ctx.Value(originKey{}).(jobOrigin)
 	return found
 }
+
+// RepeatURL returns the form that repeats an interrupted job. Its URL always has a query, which names the action.
+func (j *job) RepeatURL() string { return j.Form + "&" + continuesParam + "=" + j.ID }
 
 // load lists the jobs that were running when the daemon stopped. It precedes any other use of js.
 func (js *jobs) load(stored []state.WebJob) {
 	for _, one := range stored {
-		j := &job{ID: one.ID, Title: one.Title, Form: one.Form}
+		j := &job{ID: one.ID, Title: one.Title, Form: one.Form, Started: one.Started}
 		j.result.Store(&jobResult{Interrupted: true})
 		js.all = append(js.all, j)
 	}
 }
 
 func (js *jobs) record(j *job) {
-	js.changeRecords(func(w *state.Web) { w.Jobs = append(w.Jobs, state.WebJob{ID: j.ID, Title: j.Title, Form: j.Form}) })
+	js.changeRecords(func(w *state.Web) {
+		w.Jobs = append(w.Jobs, state.WebJob{ID: j.ID, Title: j.Title, Form: j.Form, Started: j.Started.UTC()})
+	})
 }
 
 func (js *jobs) forget(id string) {

@@ -25,6 +25,7 @@ type job struct {
 	ID, Title   string
 	Cancellable bool
 	Form        string // URL of the form that repeats it
+	Started     time.Time
 
 	cancel    context.CancelCauseFunc
 	bytes     atomic.Int64
@@ -103,13 +104,11 @@ func (js *jobs) run(ctx context.Context, title string, work jobFunc) (outcome, e
 func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (outcome, error) {
 	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	j.ID = rand.Text()
-	j.Form = formURL(ctx)
+	from := originOf(ctx)
+	j.Form = from.form
+	j.Started = time.Now()
 	j.cancel = cancel
-	for _, earlier := range js.list() {
-		if result := earlier.Result(); result != nil && result.Interrupted && earlier.Title == j.Title {
-			js.close(earlier.ID)
-		}
-	}
+	js.close(from.continues)
 	ended := make(chan error, 1)
 	err := js.start(j, func() {
 		defer cancel(nil)
@@ -123,7 +122,7 @@ func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (outcome, error
 		}
 		result := &jobResult{outcome: out}
 		if err != nil {
-			result = &jobResult{Error: control.AsError(cmp.Or(context.Cause(own), err))}
+			result.Error = control.AsError(cmp.Or(context.Cause(own), err))
 		}
 		j.result.Store(result)
 		ended <- err

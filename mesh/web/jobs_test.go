@@ -48,7 +48,7 @@ func TestJobs_InterruptedJobIsOfferedAgain(t *testing.T) {
 		if err := request.ParseForm(); err != nil {
 			t.Fatal(err)
 		}
-		ctx := withFormURL(t.Context(), request, &form{Fields: []*field{{Name: "password", Kind: secretField, Value: "secret"}}})
+		ctx := withOrigin(t.Context(), request, &form{Fields: []*field{{Name: "password", Kind: secretField, Value: "secret"}}})
 		if _, err := js.run(ctx, "Restoring", func(ctx context.Context, _ *job) (outcome, error) {
 			<-ctx.Done()
 			return outcome{}, ctx.Err()
@@ -58,12 +58,19 @@ func TestJobs_InterruptedJobIsOfferedAgain(t *testing.T) {
 		js.stop()
 
 		js = newJobs(t, store)
-		wantInOrder(t, render(t, "jobs", page{Jobs: js.list()}), "Restoring was interrupted", `href="/?as=rescue&amp;do=restore"`)
-		if _, err := js.run(ctx, "Restoring", func(context.Context, *job) (outcome, error) { return outcome{}, nil }); err != nil {
-			t.Fatal(err)
-		}
-		if left := len(js.list()) + len(newJobs(t, store).list()); left > 0 {
-			t.Errorf("%d jobs are listed after the repetition", left)
+		wantInOrder(t, render(t, "jobs", page{Jobs: js.list()}), "Restoring was interrupted", `href="/?as=rescue&amp;do=restore&amp;continues=`)
+		for _, next := range []struct {
+			url  string
+			left int
+		}{{"/?do=restore&as=other", 1}, {js.list()[0].RepeatURL(), 0}} {
+			request = httptest.NewRequest(http.MethodGet, next.url, nil)
+			quick := func(context.Context, *job) (outcome, error) { return outcome{}, nil }
+			if _, err := js.run(withOrigin(t.Context(), request, &form{}), "Restoring", quick); err != nil {
+				t.Fatal(err)
+			}
+			if listed, stored := len(js.list()), len(newJobs(t, store).list()); listed != next.left || stored != next.left {
+				t.Errorf("after %s, %d jobs are listed and %d stored, want %d", next.url, listed, stored, next.left)
+			}
 		}
 	})
 }

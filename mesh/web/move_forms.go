@@ -50,7 +50,10 @@ func (s *Server) shareForm(f *form, title, notice string, selection shareSelecti
 			}
 			result := describe(last).outcome()
 			result.Notice = notice
-			return result, err
+			if err != nil {
+				return outcome{}, err
+			}
+			return result, nil
 		})
 	}
 	return f

@@ -2,6 +2,7 @@ package web
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +33,9 @@ func (p movePlan) address(c control.ShareChange) string {
 	return c.Share
 }
 
+// figures matches the numbers in a text that are not part of a name.
+var figures = regexp.MustCompile(`(^| )\d[\d.]*`)
+
 func (p movePlan) consequences(selection shareSelection) *consequences {
 	result := consequences{Cautions: p.cautions()}
 	var planned []shareChoice
@@ -40,8 +44,10 @@ func (p movePlan) consequences(selection shareSelection) *consequences {
 		planned = append(planned, shareChoice{Value: address, Label: address, Checked: true, Note: p.note(c), Failed: c.Error != nil})
 		result.identity = append(result.identity, fmt.Sprintf("%q %s %t", address, p.stateIdentity(c), c.Error == nil))
 	}
+	for _, caution := range result.Cautions {
+		result.identity = append(result.identity, figures.ReplaceAllString(caution, ""))
+	}
 	slices.Sort(result.identity)
-	result.identity = append(result.identity, fmt.Sprint(len(result.Cautions)))
 	result.Shares = selection.choices(planned)
 	if len(p.changed()) > 0 {
 		result.Changes = p.changes()

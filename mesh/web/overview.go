@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
 )
@@ -87,9 +88,19 @@ func (l locale) verdictOf(st control.Status) verdict {
 	if st.Verdict.Level == "" {
 		v.Title = capital(v.Title)
 		v.Summary = l.safeSummary(st)
-	} else if title, names, hasNames := strings.Cut(v.Title, ": "); hasNames {
-		v.Title = title
-		v.Summary = "This concerns " + names + "."
+	}
+	var unsafe []string
+	for _, p := range st.Protection {
+		if p.Level != "" {
+			unsafe = append(unsafe, p.Share)
+		}
+	}
+	switch {
+	case len(unsafe) == 1:
+		v.Title = unsafe[0] + " is at risk"
+	case len(unsafe) > 1:
+		v.Title = l.Number(int64(len(unsafe))) + " of " + l.Count(int64(len(st.Protection)), "share") + " are at risk"
+		v.Summary = "This concerns " + btrfs.Some(unsafe) + "."
 	}
 	return v
 }

@@ -50,6 +50,7 @@ func TestOverview_SumsUpManyShares(t *testing.T) {
 func TestOverview_FirstCopyIsNoWarning(t *testing.T) {
 	st := statusOf(1, 0)
 	st.Verdict = control.Verdict{Level: control.Degraded, Text: "1 of 1 replicated share without an up-to-date copy: share-000"}
+	st.Protection[0].Level = control.Degraded
 	st.Causes = []control.Cause{{Level: control.Degraded, Expected: true, Text: "first copies are in progress."}}
 	st.Progress = &control.Progress{FirstCopy: true, Running: 1, Waiting: 2, DoneBytes: 1e12, TotalBytes: 4e12, BytesPerSecond: 1e8}
 	got := renderOverview(t, st)
@@ -59,7 +60,7 @@ func TestOverview_FirstCopyIsNoWarning(t *testing.T) {
 	}
 
 	st.Causes = append(st.Causes, control.Cause{Level: control.Degraded, Text: "nas-b is offline."})
-	wantInOrder(t, renderOverview(t, st), `class="verdict warn"`, "without an up-to-date copy", "nas-b is offline")
+	wantInOrder(t, renderOverview(t, st), `class="verdict warn"`, "share-000 is at risk", "nas-b is offline")
 }
 
 func TestOverview_RemediesLeadToTheirAppliance(t *testing.T) {

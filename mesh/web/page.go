@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"embed"
-	"fmt"
 	"html/template"
 	"io/fs"
 	"net/http"
 	"path"
 	"strings"
-	"time"
 
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
@@ -24,8 +22,8 @@ func parseTemplates(basePath string, roots webRoots) map[string]*template.Templa
 	frame := template.Must(template.New("").Funcs(template.FuncMap{
 		"url":      func(path string, query ...string) string { return basePath + link(path, query...) },
 		"shareURL": shareURL, "taskURL": taskURL, "replicaURL": replicaURL, "policyURL": policyURL, "replaceURL": replaceURL,
-		"remedies": roots.remedies, "pair": pair, "icon": icon, "mark": mark, "state": markState,
-		"schedule": say.Schedule, "destination": say.Destination, "silence": say.Silence,
+		"remedies": roots.remedies, "pair": pair, "icon": icon, "mark": mark,
+		"destination": say.Destination, "silence": say.Silence,
 		"headline": headline, "sentence": sentence, "capital": capital, "join": strings.Join,
 	}).ParseFS(templates, "templates/frame.html", "templates/parts/*.html"))
 	all := map[string]*template.Template{}
@@ -68,19 +66,6 @@ func (p page) UpdatedFrom() string { return cmp.Or(p.Live, jobsPath) }
 // Lasting formats a duration in seconds; nil means unknown.
 func (page) Lasting(seconds *float64) string { return say.Lasting(seconds) }
 
-// In formats the time until t.
-func (p page) In(t time.Time) string {
-	return control.Duration(max(0, t.Sub(p.Now)).Truncate(time.Second))
-}
-
-// Clock formats t without the year, such as "11-23 10:00".
-func (p page) Clock(t time.Time) string {
-	if t.IsZero() {
-		return say.Unknown
-	}
-	return p.Local(t).Format("01-02 15:04")
-}
-
 // Bytes formats a size. It returns "-" if n is nil.
 func (p page) Bytes(n *int64) string {
 	if n == nil {
@@ -89,44 +74,21 @@ func (p page) Bytes(n *int64) string {
 	return p.Amount(*n)
 }
 
-// Word returns the result of a finished run, or "sending" for an active one.
-func (page) Word(r control.Run) string {
-	if !r.Result.Final() {
-		return string(control.StateSending)
-	}
-	return string(r.Result)
-}
-
-// After strips the leading state name from sentence, because templates show the state separately.
-func (page) After(state any, sentence string) string {
-	return strings.TrimLeft(strings.TrimPrefix(sentence, fmt.Sprint(state)), ":;, ")
-}
-
 // runProgress is the data of a progress bar.
 type runProgress struct {
 	Percent int // -1 if unknown
-	Figures []string
 }
 
 // Progress returns the progress of r, or nil if r is nil.
-func (p page) Progress(r *control.Run) *runProgress {
+func (page) Progress(r *control.Run) *runProgress {
 	if r == nil {
 		return nil
 	}
-	m := runProgress{Percent: -1, Figures: p.Figures(*r)}
+	m := runProgress{Percent: -1}
 	if done, ok := r.Fraction(); ok {
 		m.Percent = int(100 * done)
 	}
 	return &m
-}
-
-// Checked summarises the doctor's results, such as "13 checks: 12 ok, 1 WARN".
-func (page) Checked(all []control.Check) string {
-	var results []string
-	for _, c := range all {
-		results = append(results, c.Result)
-	}
-	return say.Tally(len(all), "check", results)
 }
 
 // Offset formats how far a peer's clock is ahead of the local one.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"btrmesh/internal/input"
@@ -37,6 +38,10 @@ func (s *Server) allowPool(r *http.Request) (*form, error) {
 			current = *g
 		}
 	}
+	shares := current.Shares
+	if more := r.FormValue("add-share"); more != "" && len(shares) > 0 && !slices.Contains(shares, more) {
+		shares = append(slices.Clone(shares), more)
+	}
 	return &form{
 		Title: "Access of " + grantee + " to pool " + req.Pool, Button: "Save",
 		Fields: []*field{{
@@ -47,7 +52,7 @@ func (s *Server) allowPool(r *http.Request) (*form, error) {
 			Default: "off", Help: "For example 30d. The other appliance cannot shorten this.",
 			read: into(&req.MinKeepSeconds, input.SecondsOrOff),
 		}, {
-			Name: "shares", Label: "Allowed shares", Kind: linesField, Value: strings.Join(current.Shares, "\n"),
+			Name: "shares", Label: "Allowed shares", Kind: linesField, Value: strings.Join(shares, "\n"),
 			Help: "One per line. Leave empty to allow all.", read: into(&req.Shares, lines),
 		}, guardField(current, &req)},
 		warn: func(context.Context) ([]string, error) { return commaWarnings(req.Shares), nil },

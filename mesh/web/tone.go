@@ -55,13 +55,3 @@ func mark(t tone, text string) template.HTML {
 	escape := template.HTMLEscapeString
 	return template.HTML(fmt.Sprintf(markup, escape(string(t)), icon(t.Icon()), escape(text))) //nolint:gosec // escaped
 }
-
-// markState shows a state or result by its name. Templates pass several string types.
-func markState(state any) template.HTML {
-	name := fmt.Sprint(state)
-	t, known := stateTones[control.State(name)]
-	if !known {
-		t = idle
-	}
-	return mark(t, name)
-}

@@ -57,7 +57,7 @@ func Of(hint string) Remedy {
 // command is the arguments of a btrmesh command.
 type command struct {
 	operands []string
-	flags    map[string]string // a switch has an empty value
+	flags    map[string]string // a switch has the value of a ticked checkbox
 }
 
 // switches are the flags of hints that take no value.
@@ -74,7 +74,9 @@ func parse(words []string) command {
 		switch {
 		case !isFlag:
 			c.operands = append(c.operands, value(words[i]))
-		case slices.Contains(switches, name) || i+1 == len(words):
+		case slices.Contains(switches, name):
+			c.flags[name] = "yes"
+		case i+1 == len(words): // the user supplies the value
 			c.flags[name] = ""
 		default:
 			i++

@@ -15,6 +15,9 @@ const Acknowledge = "This was me…"
 // Overview is the label of the link to an appliance's first page.
 const Overview = "Open the overview"
 
+// tolerance is the options of a restore for missing parts and damaged files.
+const tolerance = "&allow_missing={allow-missing}&skip_damaged={skip-damaged}"
+
 // routes is searched in order.
 var routes = []route{
 	{"status", Overview, "/"},
@@ -36,9 +39,9 @@ var routes = []route{
 	{"rollback --resume", "Finish the rollback…", "/?do=rollback&state=resume&shares={*}"},
 	{"rollback --to", "Roll back to it…", "/?do=rollback&state=time&to={to}&shares={*}"},
 	{"handover", "Hand over…", "/?do=handover-shares&to={to}&shares={*}"},
-	{"failover", "Fail over…", "/?do=failover&from={from}&shares={*}"},
-	{"failback", "Fail back…", "/?do=failback&from={from}&shares={*}"},
-	{"recover", "Recover…", "/?do=recover"},
+	{"failover", "Fail over…", "/?do=failover&from={from}&shares={*}" + tolerance},
+	{"failback", "Fail back…", "/?do=failback&from={from}&shares={*}" + tolerance},
+	{"recover", "Recover…", "/?do=recover&pool={pool}" + tolerance},
 
 	{"alert add", "Set up alerts", "/alerts"},
 	{"alert test", "Send a test alert…", "/alerts?do=test-alert"},
@@ -46,7 +49,7 @@ var routes = []route{
 	{"web", "Open Access", "/access"},
 
 	{"appliance keep", "Keep the appliance…", "/appliances?do=keep&appliance={1}"},
-	{"appliance remove", "Remove the appliance…", "/appliances?do=remove&appliance={1}"},
+	{"appliance remove", "Remove the appliance…", "/appliances?do=remove&appliance={1}&lost={lost}"},
 	{"appliance replace", "Replace the lost appliance…", "/appliances?do=replace"},
 	{"appliance trust", "Trust it…", "/?do=trust&appliance={1}"},
 	{"appliance drain --undo", "Stop draining…", "/?do=drain&undo=yes&appliance={1}"},
@@ -58,10 +61,11 @@ var routes = []route{
 	{"pair join", "Join…", "/appliances?do=join"},
 	{"pair", "See the appliances", "/appliances"},
 
-	{"pool allow", "Give access…", "/pools?do=allow&pool={1}&appliance={2}&quota={quota}"},
+	{"pool allow", "Give access…", "/pools?do=allow&pool={1}&appliance={2}&quota={quota}&add-share={add-share}"},
 	{"pool adopt", "Use this disk…", "/?do=adopt&pool={1}"},
 	{"pool list", "See the places", "/places"},
 
+	{"policy add --share", "Protect…", "/?do=protect&share={share}&every={every}"},
 	{"policy add", "Add a policy…", "/policies?do=add-policy"},
 	{"policy edit --help", "See the policies", "/policies"},
 	{"policy edit", "Change the policy…", "/policies/{1}?do=edit-policy&copies={copies}"},
@@ -69,7 +73,7 @@ var routes = []route{
 	{"policy show", "See the policy", "/policies/{1}"},
 	{"policy list", "See the policies", "/policies"},
 
-	{"task add --local-only", "Keep local snapshots…", "/send?do=add-local&share={1}"},
+	{"task add --local-only", "Keep local snapshots…", "/send?do=add-local&share={1}&every={every}"},
 	{"task add", "Add a copy…", "/tasks/new?share={1}&to={to}&pool={pool}&every={every}"},
 	{"task archive", "Archive the task…", "/?do=archive&task={1}"},
 	{"task cancel", "Cancel the run…", "/?do=cancel&task={1}"},
@@ -77,12 +81,12 @@ var routes = []route{
 	{"task disable --release", "Disable and delete local snapshots…", "/?do=release&task={1}"},
 	{"task disable", "Disable the task…", "/?do=disable&task={1}"},
 	{"task edit --help", "See the tasks", "/send"},
-	{"task edit", "Change the settings…", "/tasks/{1}?do=edit"},
+	{"task edit", "Change the settings…", "/tasks/{1}?do=edit&window={window}&keep-source={keep-source}&keep-target={keep-target}"},
 	{"task enable", "Enable the task…", "/?do=enable&task={1}"},
 	{"task handover", "Hand over…", "/?do=handover&task={1}"},
 	{"task history", "See the history", "/tasks/{1}"},
 	{"task list", "See the tasks", "/send"},
-	{"task restore", "Restore as a new share…", "/?do=restore-task&task={1}&snapshot={snapshot}&as={as}"},
+	{"task restore", "Restore as a new share…", "/?do=restore-task&task={1}&snapshot={snapshot}&as={as}" + tolerance},
 	{"task run --full", "Copy everything again…", "/?do=run-full&task={1}"},
 	{"task run", "Copy now…", "/?do=run&task={1}"},
 	{"task show", "See the task", "/tasks/{1}"},
@@ -94,10 +98,10 @@ var routes = []route{
 	{"replica guard", "Change the guard…", "/?do=guard&replica={1}&guard={2}"},
 	{"replica list --from-disk", "", ""},
 	{"replica list", "See the copies here", "/receive"},
-	{"replica promote", "Make the copy live…", "/receive/{1}?do=promote"},
+	{"replica promote", "Make the copy live…", "/receive/{1}?do=promote&as={as}" + tolerance},
 	{"replica repair", "Repair…", "/?do=repair&replica={1}"},
 	{"replica restore --test", "Choose a copy to test", "/receive"},
-	{"replica restore", "Restore as a new share…", "/receive/{1}?do=restore&snapshot={snapshot}&as={as}"},
+	{"replica restore", "Restore as a new share…", "/receive/{1}?do=restore&snapshot={snapshot}&as={as}" + tolerance},
 	{"replica reverse", "Send it back…", "/receive/{1}?do=reverse&every={every}"},
 	{"replica snapshots", "See the restore points", "/snapshots?share={1}"},
 	{"replica verify --cancel", "", ""},
