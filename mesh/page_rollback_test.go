@@ -26,7 +26,7 @@ func TestWeb_RollbackDoesOnlyWhatItHasShown(t *testing.T) {
 		offered := []string{"tank:photos"}
 		for want, form := range map[string]url.Values{
 			"Nothing has changed yet":   {"shares": offered, "offered": offered, "confirmed": {"another plan"}},
-			"choose at least one share": {"offered": offered, "confirmed": {token[1]}},
+			"Choose at least one share": {"offered": offered, "confirmed": {token[1]}},
 		} {
 			answer := user.post(dialog, form)
 			if got := text(a.t, answer.Body.String()); answer.Code == http.StatusSeeOther || !strings.Contains(got, want) {

@@ -198,7 +198,7 @@ var table = []row{
 		"it may have been revoked or used; each invite works once"},
 	{CodeInviteRefused, ExitNotAllowed, "invite {invite} is {state}.\nhint: sudo btrmesh pair invite"},
 	{CodeOtherMesh, ExitConflict, "{joiner} already belongs to a mesh of {members} appliances, {inviter} to another.\n" +
-		"only an unpaired appliance can join"},
+		"only an unpaired appliance can join; to add one, create the invite on {joiner}"},
 	{CodeNameTaken, ExitConflict, "the mesh already has an appliance called {name}.\n" +
 		"hint: sudo btrmesh appliance rename {name}2\n" +
 		"hint: if that appliance is permanently lost, run on a member: sudo btrmesh appliance remove {name} --lost\n" +

@@ -109,7 +109,8 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 	}
 	built, err := build(s, r)
 	if err != nil {
-		s.fail(w, r, control.AsError(err))
+		fault := control.AsError(err)
+		s.write(w, r, "fault", fault.Status(), page{Tab: v.tab, Fault: fault, OtherWay: &otherWay{Label: "Go back", URL: v.url(r)}})
 		return
 	}
 	if v.path == setupPath {

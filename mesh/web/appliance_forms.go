@@ -75,7 +75,7 @@ func (s *Server) removeAppliance(r *http.Request) (*form, error) {
 		Title: "Remove " + req.Appliance + "?", Button: "Remove " + req.Appliance, Danger: true,
 		Intro: []string{
 			"All appliances disconnect from it within seconds, and tasks that copy to it stop. Its copies remain on its disks, but you can no longer restore from them here.",
-			"Removal is permanent: to rejoin, it needs a new identity and a new invite.",
+			"To rejoin the mesh, it needs a new identity and a new invitation.",
 		},
 		Fields: []*field{checkbox("lost", "It is lost or stolen", &req.Lost), confirmation(req.Appliance)},
 		submit: func(ctx context.Context) (outcome, error) {

@@ -24,7 +24,8 @@ const jobWait = 2 * time.Second
 type job struct {
 	ID, Title   string
 	Cancellable bool
-	Form        string // URL of the form that repeats it
+	Resumes     bool   // the daemon finishes it after a restart, and repeating it would undo later work
+	Form        string // URL of the form that repeats it; empty if it resumes
 	Started     time.Time
 
 	cancel    context.CancelCauseFunc
@@ -105,7 +106,9 @@ func (js *jobs) runAs(ctx context.Context, j *job, work jobFunc) (outcome, error
 	own, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	j.ID = rand.Text()
 	from := originOf(ctx)
-	j.Form = from.form
+	if !j.Resumes {
+		j.Form = from.form
+	}
 	j.Started = time.Now()
 	j.cancel = cancel
 	js.close(from.continues)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -71,6 +72,25 @@ func TestJobs_InterruptedJobIsOfferedAgain(t *testing.T) {
 			if listed, stored := len(js.list()), len(newJobs(t, store).list()); listed != next.left || stored != next.left {
 				t.Errorf("after %s, %d jobs are listed and %d stored, want %d", next.url, listed, stored, next.left)
 			}
+		}
+	})
+}
+
+func TestJobs_InterruptedRollbackIsNotOfferedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newStore(t)
+		js := newJobs(t, store)
+		ctx := context.WithValue(t.Context(), originKey{}, jobOrigin{form: "/?do=rollback"})
+		if _, err := js.runAs(ctx, &job{Title: "Rolling back", Resumes: true}, func(ctx context.Context, _ *job) (outcome, error) {
+			<-ctx.Done()
+			return outcome{}, ctx.Err()
+		}); err != nil {
+			t.Fatal(err)
+		}
+		js.stop()
+		got := render(t, "jobs", page{Jobs: newJobs(t, store).list()})
+		if !strings.Contains(got, "finished automatically") || strings.Contains(got, "do=rollback") {
+			t.Errorf("after the restart: %s", got)
 		}
 	})
 }

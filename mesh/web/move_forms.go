@@ -25,9 +25,16 @@ func (work shareWork) result(
 	return last, err
 }
 
+// move describes the job of a form that changes shares.
+type move struct {
+	title, notice string // while it runs, and when it has ended
+	isRollback    bool
+	isUndo        bool
+}
+
 // shareForm completes a form that shows the consequences of work, and then does it as a job.
-func (s *Server) shareForm(f *form, title, notice string, selection shareSelection, work shareWork) *form {
-	describe := func(o control.ShareOperation) movePlan { return movePlan{s.locale(), o, s.API.Name()} }
+func (s *Server) shareForm(f *form, m move, selection shareSelection, work shareWork) *form {
+	describe := func(o control.ShareOperation) movePlan { return movePlan{s.locale(), o, s.API.Name(), m.isUndo} }
 	f.explain = func(ctx context.Context) (*consequences, error) {
 		if selection.isEmpty() {
 			return &consequences{Shares: selection.choices(nil)}, control.Usage("choose at least one share.")
@@ -39,7 +46,7 @@ func (s *Server) shareForm(f *form, title, notice string, selection shareSelecti
 		return describe(plan).consequences(selection), err
 	}
 	f.submit = func(ctx context.Context) (outcome, error) {
-		return s.jobs.runAs(ctx, &job{Title: title}, func(ctx context.Context, j *job) (outcome, error) {
+		return s.jobs.runAs(ctx, &job{Title: m.title, Resumes: m.isRollback}, func(ctx context.Context, j *job) (outcome, error) {
 			last, err := work.result(ctx, selection.chosen, control.Dry{}, j.follow)
 			if err != nil && len(last.Shares) > 1 { // the others may have succeeded
 				failure := control.AsError(err)
@@ -49,7 +56,7 @@ func (s *Server) shareForm(f *form, title, notice string, selection shareSelecti
 				return outcome{}, failure
 			}
 			result := describe(last).outcome()
-			result.Notice = notice
+			result.Notice = m.notice
 			if err != nil {
 				return outcome{}, err
 			}
@@ -119,7 +126,7 @@ func (s *Server) rollBack(r *http.Request) (*form, error) {
 		asked.Dry = dry
 		return s.API.Rollback(ctx, asked, send)
 	}
-	return s.shareForm(f, texts.job, texts.notice, selection, work), nil
+	return s.shareForm(f, move{title: texts.job, notice: texts.notice, isRollback: true, isUndo: req.Undo}, selection, work), nil
 }
 
 // replicatedShares returns the local shares that have an enabled task, as POOL:SHARE.
@@ -180,7 +187,7 @@ func (s *Server) otherEndField(r *http.Request, name, label string, to *string) 
 
 type takeOverMethod func(context.Context, control.TakeOver, func(control.ShareOperation) error) error
 
-func (s *Server) takeOverForm(r *http.Request, f *form, title, notice string, call takeOverMethod) (*form, error) {
+func (s *Server) takeOverForm(r *http.Request, f *form, m move, call takeOverMethod) (*form, error) {
 	var req control.TakeOver
 	from, err := s.otherEndField(r, "from", "From", &req.From)
 	if err != nil {
@@ -197,21 +204,21 @@ func (s *Server) takeOverForm(r *http.Request, f *form, title, notice string, ca
 		asked.Dry = dry
 		return call(ctx, asked, send)
 	}
-	return s.shareForm(f, title, notice, selectionOf(r.Form), work), nil
+	return s.shareForm(f, m, selectionOf(r.Form), work), nil
 }
 
 func (s *Server) failOver(r *http.Request) (*form, error) {
 	return s.takeOverForm(r, &form{
 		Title: "Fail over to " + s.API.Name() + "?", Button: "Fail over",
 		Intro: []string{"The copies of another appliance's shares become live shares here."},
-	}, "Failing over", "The failover is complete.", s.API.Failover)
+	}, move{title: "Failing over", notice: "The failover is complete."}, s.API.Failover)
 }
 
 func (s *Server) failBack(r *http.Request) (*form, error) {
 	return s.takeOverForm(r, &form{
 		Title: "Fail back to " + s.API.Name() + "?", Button: "Fail back",
 		Intro: []string{"This takes shares back from the appliance that has stood in."},
-	}, "Failing back", "The failback is complete.", s.API.Failback)
+	}, move{title: "Failing back", notice: "The failback is complete."}, s.API.Failback)
 }
 
 func (s *Server) handOverShares(r *http.Request) (*form, error) {
@@ -231,5 +238,5 @@ func (s *Server) handOverShares(r *http.Request) (*form, error) {
 		asked.Dry = dry
 		return s.API.HandOverShares(ctx, asked, send)
 	}
-	return s.shareForm(f, "Handing over", "The handover is complete.", selectionOf(r.Form), work), nil
+	return s.shareForm(f, move{title: "Handing over", notice: "The handover is complete."}, selectionOf(r.Form), work), nil
 }

@@ -16,7 +16,8 @@ import (
 type movePlan struct {
 	locale
 	control.ShareOperation
-	self string
+	self   string
+	isUndo bool
 }
 
 // changed returns the shares that the operation changes.
@@ -159,7 +160,7 @@ func (p movePlan) pin() string {
 	case until.IsZero():
 		return "pinned until you unpin it"
 	default:
-		return "pinned until " + p.Date(until)
+		return "pinned at least until " + p.Date(until)
 	}
 }
 
@@ -187,6 +188,9 @@ func (p movePlan) undo() string {
 	}
 	if p.pin() == "" {
 		return "Nothing is overwritten. Delete the share if you do not want it."
+	}
+	if p.isUndo {
+		return "On the page of a share, choose that restore point and roll back to it."
 	}
 	return "Choose Undo rollback on the page of a share, as long as that restore point is kept."
 }

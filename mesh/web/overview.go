@@ -108,9 +108,12 @@ func (l locale) verdictOf(st control.Status) verdict {
 // safeSummary says how many copies the shares have, when the next one is due, and what is left out.
 func (l locale) safeSummary(st control.Status) string {
 	var sentences []string
-	if len(st.Protection) > 0 {
-		fewest := slices.MinFunc(st.Protection, func(a, b control.Protection) int { return int(a.IntactCopies - b.IntactCopies) })
-		sentences = append(sentences, "Each has at least "+l.copiesText(fewest.IntactCopies)+" on another disk.")
+	var counts []int
+	for _, p := range st.Protection {
+		counts = append(counts, len(seq.Filter(p.Copies, isUpToDate)))
+	}
+	if len(counts) > 0 && slices.Min(counts) > 0 {
+		sentences = append(sentences, "Each has at least "+l.copiesText(int64(slices.Min(counts)))+" on another disk.")
 	}
 	var next time.Time
 	for _, t := range st.Send {
@@ -132,4 +135,8 @@ func (l locale) copiesText(n int64) string {
 		return "1 copy"
 	}
 	return l.Number(n) + " copies"
+}
+
+func isUpToDate(c control.Copy) bool {
+	return c.State == control.CopyIntact && !c.Late && !c.Stopped && (c.Away || !c.Offline)
 }

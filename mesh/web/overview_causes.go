@@ -40,17 +40,16 @@ type causeLink struct{ Label, URL string }
 
 // massChange is the evidence of a mass change.
 type massChange struct {
-	Worst      []lostFiles
-	More       int    // shares that Worst omits
-	Safe       string // what the owner still has
-	ChangesURL string // empty if no snapshot is in reach
+	Worst []lostFiles
+	More  int    // shares that Worst omits
+	Safe  string // what the owner still has
 }
 
 // lostFiles is the extent of a mass change in one share.
 type lostFiles struct {
 	control.Alarm
 	Percent int64
-	URL     string // of the share's page; may be empty
+	URL     string // of the list of changes; may be empty
 }
 
 func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
@@ -61,8 +60,8 @@ func (l locale) causeCardOf(c control.Cause, st control.Status) causeCard {
 	switch {
 	case !c.SnoozedUntil.IsZero():
 		card.Advice = "Its alert is snoozed until " + l.When(c.SnoozedUntil) + "."
-	case c.CanWait && c.Level != control.Note:
-		card.Advice = "This is not urgent, but check it if it persists."
+	case c.Level != control.Note && st.Verdict.Level == "" && len(st.Protection) > 0:
+		card.Advice = "The shares are safe for now, but will not stay so if this persists."
 	}
 	if len(c.Alarms) > 0 {
 		l.describeMassChange(&card, st.Node.Appliance)
@@ -116,9 +115,6 @@ func (l locale) describeMassChange(card *causeCard, self string) {
 		Safe: "The restore points from before the change are pinned on " + strings.Join(slices.Compact(holders), " and ") +
 			". The earliest is from " + l.When(first.TakenAt) + ".",
 	}
-	if address := alarmAddress(shares[0].Alarm, self); address != "" {
-		card.MassChange.ChangesURL = link("/files/changes", "share", address, "from", shares[0].Snapshot)
-	}
 }
 
 // firstAcknowledgement returns the index of the first hint that ends an alarm, or else the number of hints.
@@ -152,7 +148,7 @@ func worstPerShare(alarms []control.Alarm, self string) (list []lostFiles) {
 		listed[shareID{a.Pool, a.Share}] = true
 		one := lostFiles{Alarm: a, Percent: min(100, 100*a.Lost/max(1, a.Files))}
 		if address := alarmAddress(a, self); address != "" {
-			one.URL = shareURL(address)
+			one.URL = link("/files/changes", "share", address, "from", a.Snapshot)
 		}
 		list = append(list, one)
 	}

@@ -279,13 +279,16 @@ func (l locale) copyCellOf(c control.Copy) copyCell {
 	case c.State != control.CopyIntact:
 		cell.Tone = bad
 		cell.Text = capital(c.State)
+	case c.Stopped:
+		cell.Tone = idle
+		cell.Text = "Stopped, as of " + age
 	case c.Late:
 		cell.Text = "Late, " + age
 	case c.Away:
 		cell.Tone = idle
-		cell.Text = "Away, " + age
+		cell.Text = "Away, as of " + age
 	case c.Offline:
-		cell.Text = "Offline, " + age
+		cell.Text = "Offline, as of " + age
 	default:
 		cell.Tone = good
 		cell.Text = age

@@ -108,5 +108,16 @@ func clearedLimits(current control.Grant, req control.AllowPool) (cleared []cont
 
 func (s *Server) denyPool(r *http.Request) (*form, error) {
 	req := control.DenyPool{Pool: param(r, "pool"), Appliance: param(r, "appliance"), AllMembers: param(r, "all-members") != ""}
-	return button("Deny access", s.API.DenyPool, req), nil
+	who := req.Appliance
+	if req.AllMembers {
+		who = "the members without their own access"
+	}
+	return &form{
+		Title: "Stop accepting copies from " + who + "?", Button: "Deny access", Danger: true,
+		Intro: []string{"Pool " + req.Pool + " refuses new copies at once. The existing ones stay, and you can allow access again."},
+		submit: func(ctx context.Context) (outcome, error) {
+			_, err := s.API.DenyPool(ctx, req)
+			return done("Pool %s no longer accepts copies from %s.", req.Pool, who), err
+		},
+	}, nil
 }

@@ -186,6 +186,7 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 
 	right.open("/pools")
 	right.press("Deny nas-a")
+	right.press("Deny access")
 	right.waitForText("No other appliance has access to this pool")
 	left.press("Run now")
 	left.waitForText("Refused")

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/peers"
 	"btrmesh/state"
 	"btrmesh/stream/transfer"
 	"btrmesh/stream/wire"
@@ -33,7 +37,7 @@ func (svc *Service) checkReach(ctx context.Context, others []control.Appliance) 
 		if err == nil || svc.View.WithProtocol(p).State == control.Incompatible {
 			return nil
 		}
-		open := fmt.Sprintf("sudo firewall-cmd --permanent --add-port=%d/udp && sudo firewall-cmd --reload", svc.Peers.Port)
+		open := fmt.Sprintf("sudo firewall-cmd --permanent --add-port=%s/udp && sudo firewall-cmd --reload", portOf(p.Address))
 		return &control.Condition{Level: control.Critical, Text: control.AsError(err).Msg, Hints: []string{
 			"on " + p.Name + ": sudo btrmesh status",
 			"if a firewall blocks the port, on " + p.Name + ": " + open,
@@ -140,4 +144,12 @@ func versionConditions(svc *Service, _ context.Context, others []control.Applian
 		}
 	}
 	return list
+}
+
+// portOf returns the port of an appliance's address, which omits the default one.
+func portOf(address string) string {
+	if _, port, err := net.SplitHostPort(address); err == nil && strings.Trim(port, "0123456789") == "" {
+		return port
+	}
+	return strconv.Itoa(peers.DefaultPort)
 }

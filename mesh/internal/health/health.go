@@ -74,6 +74,7 @@ type Copy struct {
 	Age      time.Duration
 	Lateness Severity
 	Away     bool     // its disk may be unplugged, and is
+	Stopped  bool     // its task no longer runs, while the share has others
 	Overdue  bool     // it is Away and older than its task allows
 	Missing  []string // nested subvolumes of which its pool has no intact copy, relative to the share
 }
@@ -177,6 +178,7 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 			c.Away = inv.IsAway(writer)
 			c.Overdue = c.Away && IsOverdue(c.Age, settings)
 		} else if len(p.Tasks) > 0 {
+			c.Stopped = ok
 			settings = p.Tasks[0].Settings
 		}
 		c.Lateness = Lateness(c.Age, settings)

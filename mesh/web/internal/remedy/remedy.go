@@ -35,7 +35,7 @@ func Of(hint string) Remedy {
 	if match == nil {
 		return Remedy{Text: hint}
 	}
-	r := Remedy{Text: match[1], On: match[2], Command: match[3]}
+	r := Remedy{Text: strings.TrimRight(match[1], ",:"), On: match[2], Command: match[3]}
 	words, comment, isSimple := shell.Split(strings.TrimPrefix(r.Command, "sudo "))
 	if !isSimple || len(words) == 0 || words[0] != "btrmesh" {
 		return r
@@ -47,7 +47,7 @@ func Of(hint string) Remedy {
 	r.Label = to.label
 	r.Path = to.path(c)
 	r.Subject = cmp.Or(c.lookUp("1"), c.lookUp("from"))
-	for _, verb := range []string{" run there", " run", " Run", ",", ":"} { // a link is not run
+	for _, verb := range []string{" run there", " run", " Run", ","} { // a link is not run
 		r.Text = strings.TrimSuffix(r.Text, verb)
 	}
 	r.Text = cmp.Or(r.Text, comment)

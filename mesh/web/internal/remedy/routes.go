@@ -61,7 +61,7 @@ var routes = []route{
 	{"pair join", "Join…", "/appliances?do=join"},
 	{"pair", "See the appliances", "/appliances"},
 
-	{"pool allow", "Give access…", "/pools?do=allow&pool={1}&appliance={2}&quota={quota}&add-share={add-share}"},
+	{"pool allow", "Change the access…", "/pools?do=allow&pool={1}&appliance={2}&quota={quota}&add-share={add-share}"},
 	{"pool adopt", "Use this disk…", "/?do=adopt&pool={1}"},
 	{"pool list", "See the places", "/places"},
 
