@@ -109,7 +109,7 @@ func New(a Appliance) *Set {
 	gate := new(target.Gate)
 	expected := new(target.Expected)
 
-	s := &Set{Operations: operation.NewSet(a.Now), Traffic: traffic.New(traffic.Deps{Store: a.Store})}
+	s := &Set{Operations: operation.NewSet(a.Now), Traffic: traffic.New(traffic.Deps{Store: a.Store, Log: a.Log})}
 	s.Clock = clock.New(clock.Deps{Store: a.Store, Log: a.Log, Now: a.Now})
 	s.Catalog = catalog.New(catalog.Deps{Store: a.Store, Log: a.Log, Clock: s.Clock.Read})
 	s.Contact = contact.New(contact.Deps{

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -38,6 +39,7 @@ func (t *Total) add(other Total) {
 // Deps are the dependencies of a Service.
 type Deps struct {
 	Store *state.Store
+	Log   *slog.Logger
 }
 
 // Service counts runs in memory and stores the totals in batches, so that runs do not compete for one
@@ -45,7 +47,8 @@ type Deps struct {
 type Service struct {
 	Deps
 
-	storing chan struct{} // held while totals move to the store, so that readers count them once
+	storing chan struct{}      // held while totals move to the store, so that readers count them once
+	damaged map[time.Time]bool // the days that were logged as damaged; guarded by storing
 
 	mu      sync.Mutex
 	pending map[time.Time]Total // by hour, in UTC
@@ -53,7 +56,7 @@ type Service struct {
 
 // New returns a Service.
 func New(d Deps) *Service {
-	return &Service{Deps: d, storing: make(chan struct{}, 1), pending: map[time.Time]Total{}}
+	return &Service{Deps: d, storing: make(chan struct{}, 1), damaged: map[time.Time]bool{}, pending: map[time.Time]Total{}}
 }
 
 // Count adds a run that has ended. A run that had nothing to send does not count.
@@ -159,7 +162,7 @@ func (svc *Service) Totals(bounds []time.Time) ([]Total, error) {
 	return totals, nil
 }
 
-// hours returns the pending totals, and the stored ones of the days from first to last.
+// hours returns the pending totals, and the stored ones of the days from first to last. It skips a damaged day.
 func (svc *Service) hours(first, last time.Time) ([]Total, error) {
 	svc.storing <- struct{}{}
 	defer func() { <-svc.storing }()
@@ -169,6 +172,10 @@ func (svc *Service) hours(first, last time.Time) ([]Total, error) {
 	err := svc.Store.View(func(tx *state.Tx) error {
 		for at := first.UTC().Truncate(day); at.Before(last); at = at.Add(day) {
 			stored, _, err := tx.Traffic(at)
+			if _, isDamaged := errors.AsType[*state.CorruptError](err); isDamaged {
+				svc.noteDamage(at, err)
+				continue
+			}
 			if err != nil {
 				return err
 			}
@@ -185,6 +192,14 @@ func (svc *Service) hours(first, last time.Time) ([]Total, error) {
 		return nil
 	})
 	return hours, err
+}
+
+// noteDamage logs a day once, because an open page reads the totals repeatedly.
+func (svc *Service) noteDamage(at time.Time, err error) {
+	if !svc.damaged[at] {
+		svc.damaged[at] = true
+		svc.Log.Warn("damaged totals skipped", "day", at.Format(time.DateOnly), "err", err)
+	}
 }
 
 // LastHours returns the bounds of n hours, the last of which contains now. They are hours of UTC, as the

@@ -1,8 +1,16 @@
 package traffic
 
 import (
+	"bytes"
+	"encoding/binary"
+	"log/slog"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4/options"
 
 	"btrmesh/state"
 )
@@ -18,12 +26,12 @@ func newService(t *testing.T) *Service {
 			t.Error(err)
 		}
 	})
-	return New(Deps{Store: store})
+	return New(Deps{Store: store, Log: slog.New(slog.DiscardHandler)})
 }
 
-func run(side state.Side, end state.RunState, kind state.Kind, bytes int64, ended time.Time) state.Run {
+func run(side state.Side, end state.RunState, kind state.Kind, size int64, ended time.Time) state.Run {
 	r := state.Run{Side: side, State: end, Kind: kind}
-	r.StreamBytes = bytes
+	r.StreamBytes = size
 	r.Ended = ended
 	return r
 }
@@ -85,5 +93,54 @@ func TestFlush_KeepsBoundedHistory(t *testing.T) {
 	flush(t, svc)
 	if svc.Store.Updates() != writes {
 		t.Error("a flush without new runs wrote to the store")
+	}
+}
+
+// storeWithDamagedDay returns a store whose totals of a day cannot be decoded.
+func storeWithDamagedDay(t *testing.T, at time.Time) *state.Store {
+	t.Helper()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir := filepath.Join(t.TempDir(), "state")
+	store, _, err := state.Open(dir, "", slog.New(slog.DiscardHandler))
+	check(err)
+	check(store.Update(func(tx *state.Tx) error { return tx.PutTraffic(state.Traffic{Version: state.TrafficVersion, Day: at}) }))
+	check(store.Close())
+
+	db, err := badger.Open(badger.DefaultOptions(dir).WithCompression(options.None).WithLogger(nil))
+	check(err)
+	check(db.Update(func(tx *badger.Txn) error {
+		keys := tx.NewIterator(badger.IteratorOptions{})
+		defer keys.Close()
+		for keys.Rewind(); keys.Valid(); keys.Next() {
+			if bytes.HasSuffix(keys.Item().Key(), binary.BigEndian.AppendUint64(nil, uint64(at.Unix()))) {
+				return tx.Set(keys.Item().KeyCopy(nil), []byte("damaged"))
+			}
+		}
+		return badger.ErrKeyNotFound
+	}))
+	check(db.Close())
+
+	store, _, err = state.Open(dir, "", slog.New(slog.DiscardHandler))
+	check(err)
+	t.Cleanup(func() { check(store.Close()) })
+	return store
+}
+
+func TestTotals_SkipsDamagedDay(t *testing.T) {
+	now := time.Date(2027, time.March, 2, 12, 0, 0, 0, time.UTC)
+	var log strings.Builder
+	svc := New(Deps{Store: storeWithDamagedDay(t, now.Truncate(day).Add(-day)), Log: slog.New(slog.NewTextHandler(&log, nil))})
+	svc.Count(run(state.Send, state.Done, state.Full, 100, now))
+	flush(t, svc)
+
+	wantTotal(t, svc, LastDays(now, 2), 0, Total{})
+	wantTotal(t, svc, LastDays(now, 2), 1, Total{SentBytes: 100, Succeeded: 1})
+	if strings.Count(log.String(), "2027-03-01") != 1 {
+		t.Errorf("log = %q, want the day once", log.String())
 	}
 }
