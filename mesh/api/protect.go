@@ -22,6 +22,7 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 	if err != nil {
 		return control.Protected{}, err
 	}
+	resolved.JoinRotation = req.JoinRotation
 	var shares []placement.Share
 	for _, name := range req.Names {
 		pool, share, err := a.FindShare(ctx, name)
@@ -47,6 +48,20 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		shown.Plan.Facts = new(say.Style).Protected(shown)
 	}
 	return shown, nil
+}
+
+// DiskRotation returns the policy that Protect extends with JoinRotation, or the zero Policy.
+func (a *API) DiskRotation(ctx context.Context) (control.Policy, error) {
+	all, err := a.svc.Policies.List(ctx)
+	if err != nil {
+		return control.Policy{}, err
+	}
+	for _, status := range all {
+		if a.svc.Policies.RotatesLocalDisks(status.Policy) {
+			return a.showPolicy(status), nil
+		}
+	}
+	return control.Policy{}, nil
 }
 
 func explainProtect(err error) error {

@@ -6,6 +6,9 @@ package control
 type Protect struct {
 	SetPolicy
 	Names []string `json:"names,omitempty"` // existing shares, by name or path
+	// JoinRotation adds To to the targets of the enabled policy that rotates local disks, if there is one. It
+	// cannot be used with a selection of shares or a Name.
+	JoinRotation bool `json:"join_rotation,omitempty"`
 }
 
 // Protected is the response to Protect.

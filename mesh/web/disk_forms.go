@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"slices"
-	"strings"
 
 	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
@@ -17,7 +16,7 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	rotation, err := s.diskRotation(r.Context())
+	rotation, err := s.API.DiskRotation(r.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +25,7 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 		return p.State != control.PoolOpen || slices.Contains(rotation.To, address(p.Name))
 	})
 	var pool string
-	var awaySeconds int64
+	req := control.Protect{JoinRotation: true}
 	f := &form{
 		Title: "Add a USB disk", Button: "Add disk",
 		Intro: []string{"Format the disk with btrfs, give it a label of its own, and mount it. btrmesh never formats or mounts disks."},
@@ -36,20 +35,18 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 		}},
 	}
 	if rotation.Name == "" {
+		req.Set.AwaySeconds = new(int64)
 		f.Fields = append(f.Fields, &field{
-			Name: "away", Label: "It may be unplugged for", Value: "14 days", Default: "14 days", read: into(&awaySeconds, input.SecondsOrOff),
+			Name: "away", Label: "It may be unplugged for", Value: "14 days", Default: "14 days", read: into(req.Set.AwaySeconds, input.SecondsOrOff),
 			Help: "You get a warning after this time. Enter off for a disk that stays plugged in.",
 		})
 	} else {
-		f.Intro = append(f.Intro, "It will take turns with "+somePlaces(rotation.To)+", under the policy "+rotation.Name+".")
+		f.Intro = append(f.Intro, "It will take turns with "+someNames(rotation.To)+", under the policy "+rotation.Name+".")
 	}
 	add := func(ctx context.Context, dry control.Dry) (control.PolicyChange, error) {
-		req := control.SetPolicy{Name: rotation.Name, To: slices.Concat(rotation.To, []string{address(pool)}), Dry: dry}
-		if rotation.Name != "" {
-			return s.API.EditPolicy(ctx, req)
-		}
-		req.Set.AwaySeconds = &awaySeconds
-		protected, err := s.API.Protect(ctx, control.Protect{SetPolicy: req})
+		req.To = []string{address(pool)}
+		req.Dry = dry
+		protected, err := s.API.Protect(ctx, req)
 		return protected.PolicyChange, err
 	}
 	f.preview = func(ctx context.Context) ([]control.Fact, error) {
@@ -61,19 +58,4 @@ func (s *Server) addDisk(r *http.Request) (*form, error) {
 		return outcome{Notice: "Added " + pool + " to the policy " + change.Policy.Name, next: "/places"}, err
 	}
 	return f, nil
-}
-
-// diskRotation returns the enabled policy for local disks that may be away, or the zero Policy.
-func (s *Server) diskRotation(ctx context.Context) (control.Policy, error) {
-	policies, err := s.API.Policies(ctx, control.None{})
-	if err != nil {
-		return control.Policy{}, err
-	}
-	isLocal := func(target string) bool { return strings.HasPrefix(target, s.API.Name()+":") }
-	for _, p := range policies {
-		if p.Enabled && p.MayBeAway() && slices.ContainsFunc(p.To, isLocal) {
-			return p, nil
-		}
-	}
-	return control.Policy{}, nil
 }

@@ -52,6 +52,10 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	if req.All && len(shares) > 0 {
 		return Protected{}, control.Usage("--all cannot be used with the names of shares.")
 	}
+	selects := len(shares) > 0 || len(req.Shares) > 0 || req.Exclude != nil || req.Name != ""
+	if req.JoinRotation && (selects || len(req.Targets) == 0) {
+		return Protected{}, control.Usage("joining a rotation needs a disk, and takes no shares and no policy name.")
+	}
 	if err := checkRequest(req); err != nil {
 		return Protected{}, err
 	}
@@ -62,6 +66,9 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	defer done()
 	o := svc.observe(ctx, r)
 	w := wish{Request: req, shares: shares, policies: r.policies, present: placement.Reconcile(r.policies, o.World, o.tasks)}
+	if i := slices.IndexFunc(r.policies, svc.RotatesLocalDisks); i >= 0 && req.JoinRotation {
+		w.rotation = &r.policies[i]
+	}
 	chosen, err := w.choose()
 	if err != nil {
 		return Protected{}, err
@@ -77,6 +84,12 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	}
 	result.OtherTasks = r.tasksThatDiffer(result.Status, req)
 	return result, nil
+}
+
+// RotatesLocalDisks reports whether p is enabled and sends to a disk of this appliance that may be away.
+func (svc *Service) RotatesLocalDisks(p state.Policy) bool {
+	isLocal := func(to state.PolicyTarget) bool { return to.Appliance == svc.Me }
+	return !p.Disabled && p.Settings.MayBeAway() && slices.ContainsFunc(p.Targets, isLocal)
 }
 
 // tasksThatDiffer returns the tasks that count towards p without belonging to it, and lack a setting of req.
@@ -102,12 +115,17 @@ type wish struct {
 	shares   []placement.Share
 	policies []state.Policy
 	present  placement.Result
+	rotation *state.Policy // that the targets join; usually nil
 }
 
 func (w wish) isForAll() bool { return len(w.shares) == 0 && len(w.Shares) == 0 }
 
 // choose returns the request that edits the best policy, or adds one.
 func (w wish) choose() (Request, error) {
+	if w.rotation != nil {
+		targets := appendNew(slices.Clone(w.rotation.Targets), w.Targets)
+		return Request{Name: w.rotation.Name, Targets: targets, ReplaceAfterSeconds: w.ReplaceAfterSeconds, Set: w.Set}, nil
+	}
 	if w.Name != "" {
 		if i := slices.IndexFunc(w.policies, func(p state.Policy) bool { return p.Name == w.Name }); i >= 0 {
 			return w.extendNamed(w.policies[i])
@@ -260,7 +278,7 @@ func (w wish) extend(p state.Policy) (Request, error) {
 	return req, nil
 }
 
-func appendNew(list, more []string) []string {
+func appendNew[T comparable](list, more []T) []T {
 	for _, item := range more {
 		if !slices.Contains(list, item) {
 			list = append(list, item)

@@ -40,6 +40,8 @@ type Request struct {
 
 	KeepHolders bool       // trust no appliance merely because it grants a pool
 	Unconfirmed []certs.ID // Targets that only a recovery has named, so that naming them implies no trust
+
+	JoinRotation bool // for Protect: add Targets to the first policy that RotatesLocalDisks accepts, if any
 }
 
 // newPolicy returns the policy that a request adds.
