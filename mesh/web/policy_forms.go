@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
@@ -36,9 +37,10 @@ func newPolicyEditor(p control.Policy, choices policyChoices) (*policyEditor, []
 		Any: "All shares, also those created later", Some: "Only some shares", Other: patterns,
 		options: choices.shareOptions(p.Shares), current: p.Shares, parseNames: lines,
 	}, &e.req.Shares)
+	placeOptions := choices.placeOptions(p.To)
 	places := newPickField("targets", "Places", &pickGroup{
 		Any: "Let btrmesh choose the appliances", Some: "Only some places", Other: "Other places, such as nas-c:usb",
-		options: choices.placeOptions(p.To), current: p.To, parseNames: words,
+		options: placeOptions, current: p.To, parseNames: placeNames(placeOptions, p.To),
 	}, &e.req.To)
 	places.codes = []string{control.CodeApplianceNotFound, control.CodeSelfTarget}
 	copies := &field{
@@ -56,6 +58,27 @@ func newPolicyEditor(p control.Policy, choices policyChoices) (*policyEditor, []
 		read: into(e.req.ReplaceAfterSeconds, input.SecondsOrOff),
 	}
 	return e, slices.Concat([]*field{shares, exclude, places, copies}, e.settings.collapsed(), []*field{replace})
+}
+
+// placeNames returns a parser that splits text into words, but keeps a line whole if it is an offered or
+// current place. The label of a pool may contain spaces and commas.
+func placeNames(options []option, current []string) func(what, text string) ([]string, error) {
+	known := slices.Clone(current)
+	for _, o := range options {
+		known = append(known, o.Value)
+	}
+	return func(_, text string) ([]string, error) {
+		names := []string{}
+		for line := range strings.Lines(text) {
+			line = strings.TrimSpace(line)
+			if slices.Contains(known, line) {
+				names = append(names, line)
+			} else {
+				names = append(names, splitWords(line)...)
+			}
+		}
+		return names, nil
+	}
 }
 
 func (e *policyEditor) request(dry control.Dry) control.SetPolicy {
