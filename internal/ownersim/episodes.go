@@ -76,6 +76,7 @@ var (
 	offerPool     = operation{"grant a pool unasked", harmless, (*sim).offerPool}
 	trust         = operation{"appliance trust", harmless, (*sim).trust}
 	drain         = operation{"appliance drain", mishap, (*sim).drain}
+	drainTo       = operation{"appliance drain --to", mishap, (*sim).drainTo}
 	expel         = operation{"remove a holder", mishap, (*sim).expelHolder}
 	setSite       = operation{"appliance site", harmless, func(s *sim) bool { return s.try(s.at, "appliance", "site", "office") }}
 	disablePolicy = operation{"policy disable", mishap, policyCommand("disable")}
@@ -157,6 +158,8 @@ var routines = [][]operation{
 	{offerPool, expel},
 	{offerPool, drain},
 	{offerPool, drain, trust},
+	{offerPool, drainTo, update},
+	{drainTo, drainTo, offerPool, update},
 	{offerPool, powerOff, outwait, powerOn},
 	{shorten, massChange, run, breakClock, update, leave, update},
 	{powerOff, createSnapshot, massChange, createSnapshot, fillSource, leave, freeSpace, powerOn, run},

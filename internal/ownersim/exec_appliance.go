@@ -37,6 +37,9 @@ func (s *sim) execAppliance(ctx context.Context, c command) error {
 		return errorOf(call(ctx, n, control.RouteTrust, c.object, control.TrustAppliance{Undo: c.undo}))
 	case "appliance drain":
 		n.draining[c.object] = !c.undo
+		if c.to != "" {
+			n.accepted[c.to] = true
+		}
 		n.releaseTasks()
 		return errorOf(call(ctx, n, control.RouteDrain, c.object, control.DrainAppliance{To: c.to, Undo: c.undo}))
 	case "appliance site":

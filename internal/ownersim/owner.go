@@ -226,6 +226,13 @@ func (s *sim) drain() bool {
 	return s.try(s.at, "appliance", "drain", head.on.Name())
 }
 
+// drainTo chooses any other member as the successor, even one that is not trusted or grants no pool.
+func (s *sim) drainTo() bool {
+	head, ok := s.pickReplica()
+	successor, found := pick(s, filter(s.others(s.at), func(n *node) bool { return n != head.on }))
+	return ok && found && s.try(s.at, "appliance", "drain", head.on.Name(), "--to", successor.Name())
+}
+
 // expelHolder has a third member remove the holder of the episode's share from the mesh.
 func (s *sim) expelHolder() bool {
 	head, ok := s.pickReplica()
