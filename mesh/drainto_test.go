@@ -67,17 +67,86 @@ func TestDrain_WaitsForSuccessorAndCanBeUndone(t *testing.T) {
 		a.wantTasks("photos-nas-b")
 
 		a.drain(f.nodes[1], true)
-		policies, err := a.Policies(a.ctx(), control.None{})
-		a.check(err)
-		if !slices.Equal(policies[0].To, []string{"nas-b"}) {
-			a.t.Errorf("the policy names %v, want nas-b", policies[0].To)
-		}
+		a.wantPolicyTarget("nas-b")
 		for _, bad := range []control.DrainAppliance{{To: "nas-b"}, {To: "nas-a"}, {To: "none"}, {To: "nas-c", Undo: true}} {
 			bad.Appliance = "nas-b"
 			if _, err := a.Drain(a.ctx(), bad); err == nil {
 				a.t.Errorf("%+v was accepted", bad)
 			}
 		}
+	})
+}
+
+func (m *member) wantPolicyTarget(want string) {
+	m.t.Helper()
+	policies, err := m.Policies(m.ctx(), control.None{})
+	m.check(err)
+	if !slices.Equal(policies[0].To, []string{want}) {
+		m.t.Errorf("the policy names %v, want %s", policies[0].To, want)
+	}
+}
+
+func TestDrain_SendsNothingToSuccessorWithoutTrust(t *testing.T) {
+	withNamedTarget(t, func(f *cluster, a *member) {
+		f.nodes[3].halt()
+		time.Sleep(time.Minute)
+		a.wantDrain(control.DrainAppliance{To: "nas-d"}, control.DrainBlocked, "")
+		_, err := a.Trust(a.ctx(), control.TrustAppliance{Appliance: "nas-d", Undo: true})
+		a.check(err)
+		if _, err := a.Drain(a.ctx(), control.DrainAppliance{Appliance: "nas-b", To: "nas-d"}); err == nil {
+			a.t.Error("a successor whose trust was withdrawn was accepted")
+		}
+
+		_, err = a.ArchiveTask(a.ctx(), control.TaskRequest{Task: "photos-nas-b"})
+		a.check(err)
+		f.nodes[3].start()
+		time.Sleep(2 * time.Minute)
+		a.wantPolicyTarget("nas-b")
+		a.wantTasks("")
+	})
+}
+
+func TestDrain_DisabledPolicyKeepsItsTargetUntilItHasMoved(t *testing.T) {
+	withNamedTarget(t, func(_ *cluster, a *member) {
+		_, err := a.EditPolicy(a.ctx(), control.SetPolicy{Name: "everything", Enabled: new(false)})
+		a.check(err)
+		_, err = a.Drain(a.ctx(), control.DrainAppliance{Appliance: "nas-b", To: "nas-d"})
+		a.check(err)
+		a.wantPolicyTarget("nas-b")
+
+		_, err = a.EditPolicy(a.ctx(), control.SetPolicy{Name: "everything", Enabled: new(true)})
+		a.check(err)
+		time.Sleep(2 * time.Minute)
+		a.wantPolicyTarget("nas-d")
+		a.wantTasks("photos-nas-d")
+	})
+}
+
+func TestDrain_AnotherSuccessorTakesTheUnconfirmedShares(t *testing.T) {
+	withNamedTarget(t, func(f *cluster, a *member) {
+		a.switchService(false)
+		a.wantDrain(control.DrainAppliance{To: "nas-c"}, control.DrainCopying, "nas-c")
+		f.nodes[2].halt()
+		a.switchService(true)
+		time.Sleep(time.Minute)
+		a.wantTasks("photos-nas-b photos-nas-c")
+
+		a.wantDrain(control.DrainAppliance{To: "nas-d", Dry: control.Dry{DryRun: true}}, control.DrainCopying, "nas-d")
+		a.wantDrain(control.DrainAppliance{To: "nas-d"}, control.DrainCopying, "nas-d")
+		time.Sleep(time.Minute)
+		a.wantTasks("photos-nas-d")
+		a.wantPolicyTarget("nas-d")
+	})
+}
+
+func TestDrain_CopyOnDrainedApplianceDoesNotCount(t *testing.T) {
+	withNamedTarget(t, func(f *cluster, a *member) {
+		a.wantDrain(control.DrainAppliance{To: "nas-c"}, control.DrainCopying, "nas-c")
+		f.nodes[3].halt()
+		time.Sleep(time.Minute)
+		_, err := a.Drain(a.ctx(), control.DrainAppliance{Appliance: "nas-c", To: "nas-d"})
+		a.check(err)
+		a.wantDrain(control.DrainAppliance{Dry: control.Dry{DryRun: true}}, control.DrainOnlyCopy, "")
 	})
 }
 

@@ -2,6 +2,8 @@ package mesh
 
 import (
 	"net/url"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,5 +56,33 @@ func TestWeb_ReplaceTargetSaysWhyAShareCannotMove(t *testing.T) {
 		time.Sleep(time.Minute)
 		a.browse().wantText(guide, "No current copy depends on nas-b")
 		a.wantTasks("photos-nas-d")
+	})
+}
+
+func TestWeb_ReplaceTargetNamesItsLastingEffects(t *testing.T) {
+	withUncheckedCluster(t, 3, func(f *cluster) {
+		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
+		pairNodes(a, b)
+		pairNodes(b, c)
+		time.Sleep(10 * time.Second)
+		c.grant(a)
+		small(a)
+		_, err := a.Protect(a.ctx(), control.Protect{SetPolicy: control.SetPolicy{To: []string{"nas-b"}}})
+		a.check(err)
+		time.Sleep(5 * time.Second)
+
+		const guide = "/places/nas-b/replace"
+		would, err := a.Drain(a.ctx(), control.DrainAppliance{Appliance: "nas-b", To: "nas-c", Dry: control.Dry{DryRun: true}})
+		a.check(err)
+		page := a.browse()
+		for _, effect := range []string{"all policies may then put copies on nas-c", "nas-c replaces nas-b in everything"} {
+			page.wantText(guide+"?do=replace-target", effect)
+			if !slices.ContainsFunc(would.Plan.Facts, func(f control.Fact) bool { return strings.Contains(f.Text, effect) }) {
+				a.t.Errorf("the dry run lacks %q: %+v", effect, would.Plan.Facts)
+			}
+		}
+		page.does(guide, "replace-target", url.Values{"successor": {"nas-c"}})
+		time.Sleep(time.Minute)
+		page.wantText(guide, "Allow copies on nas-b again")
 	})
 }

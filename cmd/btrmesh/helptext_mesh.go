@@ -88,8 +88,9 @@ var meshDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh appliance site office"},
 	},
 	"appliance drain": {
-		summary:  "Move the copies of local shares away from an appliance",
-		details:  "Replacement copies are made first. Nothing is deleted.",
+		summary: "Move the copies of local shares away from an appliance",
+		details: "Replacement copies are made first. Nothing is deleted. --to also trusts the successor, and puts it into the " +
+			"policies that name the drained appliance. --undo reverts neither.",
 		examples: []string{"sudo btrmesh appliance drain nas-b", "sudo btrmesh appliance drain nas-b --to nas-c"},
 	},
 	"appliance trust": {

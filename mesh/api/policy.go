@@ -3,9 +3,11 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 
 	"btrmesh/internal/parse"
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/placement"
 	"btrmesh/mesh/internal/policy"
@@ -167,6 +169,10 @@ func (a *API) Drain(ctx context.Context, req control.DrainAppliance) (control.Dr
 		return control.Drain{}, err
 	}
 	progress, err := a.svc.Policies.Drain(ctx, peer.ID, successor.ID, !req.Undo, req.DryRun)
+	if errors.Is(err, policy.ErrTrustWithdrawn) {
+		return control.Drain{}, control.Usage("the trust in %s was withdrawn, so it cannot take the copies.", successor.Name).
+			Hint(shell.Command("sudo btrmesh appliance trust %s  # its administrator can then read them", successor.Name))
+	}
 	if err != nil {
 		return control.Drain{}, err
 	}
@@ -174,6 +180,7 @@ func (a *API) Drain(ctx context.Context, req control.DrainAppliance) (control.Dr
 		Appliance: peer.Name, Placed: a.showPlaced(progress.Placed), Blocked: a.showGoals(progress.Blocked),
 		Remaining: append([]string{}, progress.Remaining...), Dependants: a.sortedNames(progress.Dependants),
 		Plan: req.Would("drain %s", peer.Name), Complete: progress.IsComplete(),
+		TrustsSuccessor: progress.TrustsSuccessor, Policies: progress.Policies, Superseded: progress.Superseded,
 	}
 	if !progress.Successor.IsZero() {
 		drain.Successor = a.Peers.NameOf(progress.Successor)

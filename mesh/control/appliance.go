@@ -30,13 +30,14 @@ type Appliance struct {
 	LastSeenAt         time.Time `json:"last_seen_at,omitzero"`
 	ClockOffsetSeconds *float64  `json:"clock_offset_seconds,omitempty"` // its clock minus ours
 	PairedAt           time.Time `json:"paired_at,omitzero"`
-	Sends              int64     `json:"sends"`              // its tasks that target us; if Self, all local tasks
-	Receives           int64     `json:"receives"`           // its replicas of our shares; if Self, all local replicas
-	Removal            *Removal  `json:"removal,omitempty"`  // nil unless it was removed
-	Site               string    `json:"site,omitempty"`     // as it last reported
-	WebURL             string    `json:"web_url,omitempty"`  // of its web UI, ending in a slash; empty if none works from here
-	Draining           bool      `json:"draining,omitempty"` // this appliance moves its copies away from it
-	Trusted            bool      `json:"trusted,omitempty"`  // the policies of this appliance may choose it
+	Sends              int64     `json:"sends"`                     // its tasks that target us; if Self, all local tasks
+	Receives           int64     `json:"receives"`                  // its replicas of our shares; if Self, all local replicas
+	Removal            *Removal  `json:"removal,omitempty"`         // nil unless it was removed
+	Site               string    `json:"site,omitempty"`            // as it last reported
+	WebURL             string    `json:"web_url,omitempty"`         // of its web UI, ending in a slash; empty if none works from here
+	Draining           bool      `json:"draining,omitempty"`        // this appliance moves its copies away from it
+	Trusted            bool      `json:"trusted,omitempty"`         // the policies of this appliance may choose it
+	TrustWithdrawn     bool      `json:"trust_withdrawn,omitempty"` // by the owner, so it cannot be the successor in a drain
 
 	ServiceOn  *bool     `json:"service_on,omitempty"`
 	Addresses  []Address `json:"addresses,omitempty"`   // where it may be reached, best first

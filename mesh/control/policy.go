@@ -116,6 +116,11 @@ type Drain struct {
 	Successor string         `json:"successor,omitempty"` // the appliance that was chosen to take its place
 	Shares    []DrainedShare `json:"shares,omitempty"`    // that this appliance sends to it or has a copy of there
 	Complete  bool           `json:"complete"`            // every share is DrainMoved, and there are no Dependants
+
+	// Ending the drain reverts neither of the next two effects.
+	TrustsSuccessor bool     `json:"trusts_successor,omitempty"` // this request lets all policies choose Successor
+	Policies        []string `json:"policies,omitempty"`         // in which Successor replaces it once no task sends there
+	Superseded      []string `json:"superseded,omitempty"`       // unconfirmed replacements to other places that this request archives
 }
 
 // DrainState says how far the copy of a share has moved away from a drained appliance.
@@ -126,7 +131,7 @@ const (
 	DrainCopying  DrainState = "copying"   // its replacement is not confirmed yet
 	DrainBlocked  DrainState = "blocked"   // it still has its task, and no replacement
 	DrainMoved    DrainState = "moved"     // its task has stopped, and another place has an intact copy that is as new
-	DrainOnlyCopy DrainState = "only_copy" // no task sends it, and no other place has such a copy
+	DrainOnlyCopy DrainState = "only_copy" // no task sends it, and only drained places have such a copy, if any
 )
 
 // DrainedShare is the progress of one share in a drain.

@@ -82,7 +82,7 @@ func PolicyLosses(c control.PolicyChange) (losses []string) {
 
 // Drain lists the progress of a drain.
 func (s Style) Drain(d control.Drain) []control.Fact {
-	facts := append(s.placements(d.Placed), Shortages(d.Blocked)...)
+	facts := slices.Concat(s.placements(d.Placed), Shortages(d.Blocked), SuccessorEffects(d))
 	if len(d.Remaining) > 0 {
 		facts = append(facts, control.Fact{Name: "to replace", Text: strings.Join(d.Remaining, ", ")})
 	} else {
@@ -90,7 +90,7 @@ func (s Style) Drain(d control.Drain) []control.Fact {
 	}
 	for _, share := range d.Shares {
 		if share.State == control.DrainOnlyCopy {
-			facts = append(facts, control.Fact{Name: "warning", Text: "no other place has confirmed a copy of " + share.Share + " that is as new"})
+			facts = append(facts, control.Fact{Name: "warning", Text: "no place that stays has confirmed a copy of " + share.Share + " that is as new"})
 		}
 	}
 	others := "no other source depends on " + d.Appliance
@@ -98,6 +98,23 @@ func (s Style) Drain(d control.Drain) []control.Fact {
 		others = d.Appliance + " is still needed by " + strings.Join(d.Dependants, ", ") + "; drain it there too"
 	}
 	return append(facts, control.Fact{Name: "others", Text: others})
+}
+
+// SuccessorEffects lists what the choice of a successor changes besides adding tasks.
+func SuccessorEffects(d control.Drain) (facts []control.Fact) {
+	const lasting = ", even if you stop the drain later"
+	if d.TrustsSuccessor {
+		facts = append(facts, control.Fact{Name: "trust", Text: "all policies may then put copies on " + d.Successor + lasting})
+	}
+	if len(d.Policies) > 0 {
+		facts = append(facts, control.Fact{Name: "policy", Text: fmt.Sprintf(
+			"%s replaces %s in %s once no task sends to %[2]s; only an edit changes that back",
+			d.Successor, d.Appliance, strings.Join(d.Policies, ", "))})
+	}
+	if len(d.Superseded) > 0 {
+		facts = append(facts, control.Fact{Name: "stops", Text: strings.Join(d.Superseded, ", ") + ", in favour of " + d.Successor})
+	}
+	return facts
 }
 
 func (s Style) placements(list []control.Placement) (facts []control.Fact) {

@@ -118,7 +118,7 @@ func (s *Server) drain(r *http.Request) (*form, error) {
 		Title: "Drain " + req.Appliance, Button: "Apply",
 		Intro: []string{
 			"This appliance copies its shares elsewhere, then stops sending to " + req.Appliance + ". No copy is deleted.",
-			"If you stop draining, the shares that have already moved stay at their new place.",
+			"If you stop draining, nothing moves back: the new tasks continue, and policies that name the new place keep it.",
 		},
 		Fields:  []*field{checkbox("undo", "Stop draining and allow copies there again", &req.Undo)},
 		preview: func(ctx context.Context) ([]control.Fact, error) { return drain(ctx, dryRun) },

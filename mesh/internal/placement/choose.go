@@ -74,8 +74,7 @@ func (r *reconciler) addAnywhere(g *Goal, replaced Task) {
 	var best candidate
 	var undecided, withdrawn, unable, drained *Holder
 	existing := r.tasks[g.Share.UUID]
-	successor, isChosen := r.holders[r.holders[replaced.Target].Successor]
-	onlySuccessor := isChosen && !successor.Draining && !hasTarget(existing, successor.ID)
+	successor, onlySuccessor := r.successorFor(g.Share.UUID, r.holders[replaced.Target])
 	for i := range r.Holders {
 		h := &r.Holders[i]
 		if h.ID == r.Source || hasTarget(existing, h.ID) || (onlySuccessor && h.ID != successor.ID) {

@@ -3,12 +3,16 @@ package placement
 import (
 	"slices"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/state/task"
 )
 
 // drain replaces the tasks of s whose target is drained, and archives them once the new copy is confirmed.
 func (r *reconciler) drain(s Share) {
+	superseded := seq.Filter(r.tasks[s.UUID], r.isSuperseded)
+	r.archive(s, func(t Task) bool { return slices.Contains(superseded, t) })
 	var drained []string
 	for _, t := range r.tasks[s.UUID] {
 		if t.Phase != task.Active || !r.holders[t.Target].Draining {
@@ -26,6 +30,25 @@ func (r *reconciler) drain(s Share) {
 	}
 	r.archive(s, func(t Task) bool { return slices.Contains(drained, t.Name) })
 	r.settle(s)
+}
+
+// isSuperseded reports whether t is an unconfirmed replacement, and the owner has since chosen another successor
+// that lacks the share.
+func (r *reconciler) isSuperseded(t Task) bool {
+	drained := r.holders[t.Replaces]
+	_, isChosen := r.successorFor(t.Share, drained)
+	isDone := t.Confirmed && t.Phase == task.Active
+	return drained.Draining && isChosen && !isDone && !r.isNamed(t) && r.hasActiveTask(t.Share, drained.ID)
+}
+
+// successorFor returns the holder that must take a share from a drained one, if there is one.
+func (r *reconciler) successorFor(share btrfs.UUID, drained Holder) (Holder, bool) {
+	successor, isChosen := r.holders[drained.Successor]
+	return successor, isChosen && !successor.Draining && !hasTarget(r.tasks[share], successor.ID)
+}
+
+func (r *reconciler) hasActiveTask(share btrfs.UUID, target certs.ID) bool {
+	return slices.ContainsFunc(r.tasks[share], func(t Task) bool { return t.Target == target && t.Phase == task.Active })
 }
 
 // settle ends the role of each replacement whose drain is complete or undone. A later drain of the same

@@ -77,10 +77,12 @@ func (r *reconciler) policyOf(t Task) state.Policy {
 
 // lacksConsent reports whether a policy chose the target of t, and the owner no longer trusts it.
 func (r *reconciler) lacksConsent(t Task) bool {
-	if t.Policy == "" || r.holders[t.Target].Trust != state.TrustWithdrawn {
-		return false
-	}
-	return !slices.ContainsFunc(r.policyOf(t).Targets, func(to state.PolicyTarget) bool { return to.Appliance == t.Target })
+	return t.Policy != "" && r.holders[t.Target].Trust == state.TrustWithdrawn && !r.isNamed(t)
+}
+
+// isNamed reports whether the policy of t names its target.
+func (r *reconciler) isNamed(t Task) bool {
+	return slices.ContainsFunc(r.policyOf(t).Targets, func(to state.PolicyTarget) bool { return to.Appliance == t.Target })
 }
 
 // archive archives the tasks of s that isUnwanted accepts, except those in a failover.

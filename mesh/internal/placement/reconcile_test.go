@@ -113,6 +113,19 @@ func TestReconcile_Cases(t *testing.T) {
 			m.policy.Copies, m.Holders[3].Draining, m.tasks[1].Confirmed = 1, true, true
 		}},
 		{"draining", "a", "a:3 a:2", func(m *mesh) { m.step(); m.Holders[3].Draining = true }},
+		{"another successor", "a", "a:3 a:1", func(m *mesh) {
+			m.step()
+			m.Holders[3].Draining = true
+			m.step()
+			m.Holders[3].Successor = appliance(1)
+		}},
+		{"another successor after the copy", "a", "a:2", func(m *mesh) {
+			m.step()
+			m.Holders[3].Draining = true
+			m.step()
+			m.tasks[1].Confirmed = true
+			m.Holders[3].Successor = appliance(1)
+		}},
 		{"drained", "a", "a:2", func(m *mesh) { m.step(); m.Holders[3].Draining = true; m.step(); m.tasks[1].Confirmed = true }},
 	} {
 		m := newMesh(4, strings.Fields(c.shares)...)

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,6 +23,10 @@ type Drain struct {
 	Dependants []certs.ID       // other sources that still rely on it, or may
 	Successor  certs.ID         // may be zero
 	Moves      []Move
+
+	TrustsSuccessor bool     // it was not trusted before
+	Policies        []string // in which the successor replaces the appliance once no task sends there
+	Superseded      []string // the archived tasks that were making a replacement elsewhere
 }
 
 // IsComplete reports whether no copy depends on the appliance any more.
@@ -29,8 +34,11 @@ func (d Drain) IsComplete() bool {
 	return len(d.Dependants) == 0 && !slices.ContainsFunc(d.Moves, func(m Move) bool { return m.State != Moved })
 }
 
+// ErrTrustWithdrawn means that the owner has withdrawn the trust in the successor of a drain.
+var ErrTrustWithdrawn = errors.New("the trust in the successor was withdrawn")
+
 // Drain starts, continues or ends the move of this appliance's copies away from a holder. A successor that
-// is not zero receives them, and is trusted unless the owner has withdrawn that. Otherwise an earlier choice stays.
+// is not zero receives them, and becomes trusted. Otherwise an earlier choice stays.
 func (svc *Service) Drain(ctx context.Context, holder, successor certs.ID, draining, dry bool) (Drain, error) {
 	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
 	if err != nil {
@@ -41,6 +49,10 @@ func (svc *Service) Drain(ctx context.Context, holder, successor certs.ID, drain
 		return Drain{}, err
 	}
 	defer done()
+	if r.peer(successor).Trust == state.TrustWithdrawn {
+		return Drain{}, ErrTrustWithdrawn
+	}
+	trustsSuccessor := !successor.IsZero() && svc.trust(r)[successor] != state.TrustGiven
 	if err := svc.setDraining(&r, holder, successor, draining, dry); err != nil {
 		return Drain{}, err
 	}
@@ -53,17 +65,28 @@ func (svc *Service) Drain(ctx context.Context, holder, successor certs.ID, drain
 	drain := Drain{
 		Placed: placed(result), Dependants: svc.dependants(inv, holder), Successor: r.peer(holder).Successor,
 		Blocked: seq.Filter(result.Goals, func(g placement.Goal) bool { return g.Policy == "" && g.IsShort() }),
+
+		TrustsSuccessor: trustsSuccessor,
+	}
+	for _, p := range svc.retargeted(r, r.peer(holder)) {
+		drain.Policies = append(drain.Policies, p.Name)
+	}
+	for _, c := range result.Changes {
+		if c.Action == placement.Archive && c.Task.Replaces == holder {
+			drain.Superseded = append(drain.Superseded, c.Task.Name)
+		}
 	}
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return Drain{}, fmt.Errorf("read tasks: %w", err)
 	}
+	all = slices.DeleteFunc(all, func(t state.Task) bool { return slices.Contains(drain.Superseded, t.Name) })
 	for _, t := range all {
 		if t.Enabled && t.Target == holder {
 			drain.Remaining = append(drain.Remaining, t.Name)
 		}
 	}
-	drain.Moves = svc.moves(inv, holder, all, result.Changes)
+	drain.Moves = svc.moves(r, inv, holder, all, result.Changes)
 	return drain, nil
 }
 

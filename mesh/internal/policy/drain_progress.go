@@ -11,6 +11,7 @@ import (
 	"btrmesh/certs"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/placement"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/state"
 )
 
@@ -22,7 +23,7 @@ const (
 	Copying  MoveState = "copying"   // its replacement is not confirmed yet
 	Stuck    MoveState = "blocked"   // it still has its task, and no replacement
 	Moved    MoveState = "moved"     // its task has stopped, and another place has an intact copy
-	OnlyCopy MoveState = "only_copy" // no task sends it, and no other place has an intact copy
+	OnlyCopy MoveState = "only_copy" // no task sends it, and no place that stays has an intact copy
 )
 
 // Move is the progress of one share in a drain.
@@ -34,7 +35,7 @@ type Move struct {
 }
 
 // moves describes each share that this appliance sends to holder or has a copy of there.
-func (svc *Service) moves(inv *inventory.Inventory, holder certs.ID, tasks []state.Task, changes []placement.Change) []Move {
+func (svc *Service) moves(r records, inv *inventory.Inventory, holder certs.ID, tasks []state.Task, changes []placement.Change) []Move {
 	replacements := map[btrfs.UUID]Move{}
 	for _, c := range changes {
 		if c.Action == placement.Add && c.Task.Replaces == holder {
@@ -64,21 +65,22 @@ func (svc *Service) moves(inv *inventory.Inventory, holder certs.ID, tasks []sta
 	}
 	for _, c := range inv.Copies() {
 		if c.ID.Source == svc.Me && c.ID.Holder == holder && !listed[c.Route()] {
-			moves = append(moves, leftBehind(inv, c))
+			moves = append(moves, leftBehind(r, inv, c))
 		}
 	}
 	slices.SortStableFunc(moves, func(a, b Move) int { return cmp.Compare(a.Share, b.Share) })
 	return moves
 }
 
-// leftBehind describes a copy that no task updates.
-func leftBehind(inv *inventory.Inventory, left inventory.Copy) Move {
+// leftBehind describes a copy that no task updates. A copy on another drained appliance does not replace it.
+func leftBehind(r records, inv *inventory.Inventory, left inventory.Copy) Move {
 	writer, _ := inv.Writer(left.Route())
 	move := Move{Share: cmp.Or(writer.ShareName, string(left.ID.Key)), Pool: writer.PoolName, State: OnlyCopy}
 	for _, c := range inv.CopiesOf(cmp.Or(writer.Share.Subvolume, left.Share)) {
 		keeper, _ := inv.Member(c.ID.Holder)
 		isElsewhere := c.ID.Holder != left.ID.Holder && keeper.Online && !c.Offline
-		if isElsewhere && c.State == inventory.Intact && !inv.AsOf(c).Before(inv.AsOf(left)) {
+		stays := !r.peer(c.ID.Holder).Draining
+		if isElsewhere && stays && c.State == inventory.Intact && !inv.AsOf(c).Before(inv.AsOf(left)) {
 			move.State = Moved
 			move.To = c.ID.Holder
 		}
@@ -122,12 +124,10 @@ func (svc *Service) FollowDrains(ctx context.Context) error {
 	}
 }
 
-// nameSuccessors makes the policies that name a drained appliance name its successor, once no task sends to
-// it. Until then, ending the drain restores everything. Policies of rotating disks keep their targets.
+// nameSuccessors makes the policies that name a drained appliance name its successor, once no task sends to it.
 func (svc *Service) nameSuccessors(r records) error {
-	members := svc.Members.Snapshot()
 	for _, old := range r.peers {
-		if !old.Draining || !members.Has(old.Successor) {
+		if len(svc.retargeted(r, old)) == 0 {
 			continue
 		}
 		err := svc.Store.Update(func(tx *state.Tx) error { return nameSuccessor(tx, old) })
@@ -138,6 +138,26 @@ func (svc *Service) nameSuccessors(r records) error {
 	return nil
 }
 
+// retargeted returns the policies in which the successor of old is to take its place. A named target needs no
+// trust, so a successor that has lost it is never named.
+func (svc *Service) retargeted(r records, old state.Peer) []state.Policy {
+	if !old.Draining || !svc.Members.Has(old.Successor) || r.peer(old.Successor).Trust == state.TrustWithdrawn {
+		return nil
+	}
+	return seq.Filter(r.policies, func(p state.Policy) bool { return replacedTarget(p, old) >= 0 })
+}
+
+// replacedTarget returns the index of the target of p that the successor of old replaces, or -1. Policies of
+// rotating disks keep their targets.
+func replacedTarget(p state.Policy, old state.Peer) int {
+	isNamed := slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool { return to.Appliance == old.Successor })
+	if isNamed || p.Settings.MayBeAway() {
+		return -1
+	}
+	return slices.IndexFunc(p.Targets, func(to state.PolicyTarget) bool { return to.Appliance == old.ID })
+}
+
+// nameSuccessor skips a disabled policy, because its tasks have stopped without having moved.
 func nameSuccessor(tx *state.Tx, old state.Peer) error {
 	r, err := readRecords(tx)
 	if err != nil {
@@ -147,9 +167,8 @@ func nameSuccessor(tx *state.Tx, old state.Peer) error {
 		return nil
 	}
 	for _, p := range r.policies {
-		i := slices.IndexFunc(p.Targets, func(to state.PolicyTarget) bool { return to.Appliance == old.ID })
-		isNamed := slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool { return to.Appliance == old.Successor })
-		if i < 0 || isNamed || p.Settings.MayBeAway() {
+		i := replacedTarget(p, old)
+		if i < 0 || p.Disabled {
 			continue
 		}
 		p.Targets[i] = state.PolicyTarget{Appliance: old.Successor}

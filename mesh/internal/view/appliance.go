@@ -67,7 +67,8 @@ func (svc *Service) Appliance(m certs.Member, u usage.Usage) control.Appliance {
 		Name: m.Name, ID: m.ID.String(), State: control.Offline, Address: WithoutPort(cmp.Or(seen.Address, p.LastAddress)),
 		Version: cmp.Or(m.Description.Version, p.Version), Protocol: int64(m.Description.ProtocolMax), LastSeenAt: p.LastSeen,
 		PairedAt: m.Admitted, Removal: svc.Removal(m.ID), Draining: p.Draining, Trusted: p.Trust == state.TrustGiven,
-		WebURL: svc.Peers.WebURL(m.ID), Site: control.Plain(fmt.Sprintf("%.*s", maxSite, seen.Info.Site)),
+		TrustWithdrawn: p.Trust == state.TrustWithdrawn,
+		WebURL:         svc.Peers.WebURL(m.ID), Site: control.Plain(fmt.Sprintf("%.*s", maxSite, seen.Info.Site)),
 		Sends:    int64(len(seq.Filter(u.Replicas, func(r state.Replica) bool { return r.Source == m.ID }))),
 		Receives: int64(len(seq.Filter(u.Tasks, func(t state.Task) bool { return t.Target == m.ID }))),
 	}
