@@ -62,6 +62,10 @@ type Task struct {
 	Policy         string     `json:"policy,omitempty"`          // that maintains it
 	LocalOnly      bool       `json:"local_only,omitempty"`      // it has no target and makes no copy
 
+	// These describe Reason, so that the web UI need not parse it.
+	QueuePosition   int  `json:"-"` // from 1, if the task waits for other runs to end
+	ReasonHasNextAt bool `json:"-"` // Reason says when the task runs next
+
 	CreatedAt   time.Time   `json:"created_at,omitzero"`
 	Base        string      `json:"base,omitempty"`         // newest snapshot on both sides
 	Replica     string      `json:"replica,omitempty"`      // SHARE@SOURCE

@@ -43,6 +43,7 @@ type Step struct {
 	Until     time.Time  // Wait and Pause: when to plan again; zero to wait for an event
 	Limit     int64      // wire bytes per second for a starting or active run; 0 for no limit
 	Queued    bool       // Wait only: the task is due and waits for other runs to end
+	Position  int        // Queued only: its place in line, from 1
 	Reason    string     // human-readable, such as "next in 2m56s"
 	Blocked   bool       // Wait only: the obstacle does not end by itself
 	Away      bool       // Blocked only: the obstacle is a rotating disk that is unplugged
@@ -82,8 +83,8 @@ func Plan(v View, now time.Time) []Step {
 	sortByUrgency(due, now)
 	slots := newSlots(v, now)
 	for _, t := range due {
-		if busy := slots.refuse(*t); busy != "" {
-			rest = append(rest, Step{Kind: Wait, Task: t.Name, Queued: true, Reason: busy})
+		if busy, position := slots.refuse(*t); busy != "" {
+			rest = append(rest, Step{Kind: Wait, Task: t.Name, Queued: true, Position: position, Reason: busy})
 			continue
 		}
 		slots.take(*t)

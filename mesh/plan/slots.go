@@ -46,8 +46,8 @@ func (r *resource) full(long bool) bool {
 	return r.limit > 0 && n >= r.limit && !express
 }
 
-// refuse counts another waiting task and returns the reason for its wait.
-func (r *resource) refuse() string {
+// refuse counts another waiting task and returns the reason for its wait, and its position in line.
+func (r *resource) refuse() (reason string, position int) {
 	r.waiting++
 	if r.reason == "" {
 		run := "run"
@@ -57,7 +57,7 @@ func (r *resource) refuse() string {
 		names := strings.Join(slices.Sorted(slices.Values(r.running)), ", ")
 		r.reason = fmt.Sprintf("waits for %s of %s%s (%d at a time), ", run, names, r.what, r.limit)
 	}
-	return r.reason + humanize.Ordinal(r.waiting) + " in line"
+	return r.reason + humanize.Ordinal(r.waiting) + " in line", r.waiting
 }
 
 // slots counts runs against the limits of a View.
@@ -113,14 +113,14 @@ func (s *slots) take(t Task) {
 	}
 }
 
-// refuse returns why t must wait, or "" if every resource has a free slot.
-func (s *slots) refuse(t Task) string {
+// refuse returns why t must wait and its position in line, or "" if every resource has a free slot.
+func (s *slots) refuse(t Task) (reason string, position int) {
 	for _, r := range s.of(t) {
 		if r.full(t.long(s.now)) {
 			return r.refuse()
 		}
 	}
-	return ""
+	return "", 0
 }
 
 // Incoming is a run that a pool receives.

@@ -95,7 +95,7 @@ func (l locale) describeBatch(self string, b runBatch) happening {
 	if len(bytes) > 1 {
 		shares = l.Count(int64(len(bytes)), "share")
 	}
-	places := somePlaces(slices.Sorted(maps.Keys(peers)))
+	places := someNames(slices.Sorted(maps.Keys(peers)))
 	h := happening{At: newest.Ended, Text: runSentence(newest, shares, places), Note: l.describeAmounts(bytes), URL: "/send"}
 	h.Tone, _ = taskStanding(control.State(newest.Result))
 	h.Icon = h.Tone.Icon()

@@ -38,7 +38,7 @@ func (l locale) progressOf(st control.Status) *overallProgress {
 			shown.Ready = "Not every share is measured yet"
 		}
 	}
-	runs := []string{l.Number(p.Running) + " running at " + l.Amount(int64(p.BytesPerSecond)) + "/s"}
+	runs := []string{l.Number(p.Running) + " running at " + l.Rate(p.BytesPerSecond)}
 	if p.Waiting > 0 {
 		runs = append(runs, l.Number(p.Waiting)+" waiting")
 	}

@@ -89,25 +89,12 @@ func summarizePlaces(places []storagePlace) string {
 	}
 	text := fmt.Sprintf("%d of %d places are connected.", connected, len(places))
 	if len(missing) > 0 {
-		text += " Not connected: " + somePlaces(missing) + "."
+		text += " Not connected: " + someNames(missing) + "."
 	}
 	if len(away) > 0 {
-		text += " Away as planned: " + somePlaces(away) + "."
+		text += " Away as planned: " + someNames(away) + "."
 	}
 	return text
-}
-
-// somePlaces joins up to three names and counts the rest.
-func somePlaces(names []string) string {
-	const most = 3
-	last := len(names) - 1
-	switch {
-	case len(names) > most:
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most-1], ", "), len(names)-most+1)
-	case last > 0:
-		return strings.Join(names[:last], ", ") + " and " + names[last]
-	}
-	return strings.Join(names, "")
 }
 
 // peerLink counts the shares that one of the other appliances sends to another.
@@ -199,7 +186,7 @@ func (l locale) placeNotes(p storagePlace, links []peerLink) []string {
 		}
 	}
 	if len(targets) > 0 {
-		notes = append(notes, "Copies its shares to "+somePlaces(targets))
+		notes = append(notes, "Copies its shares to "+someNames(targets))
 	}
 	return notes
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
 )
 
 // replaceURL returns the page that guides the replacement of a target.
@@ -74,7 +75,8 @@ func (s *Server) replacementCandidates(r *http.Request) (old control.Appliance, 
 	if err != nil {
 		return old, nil, err
 	}
-	return old, slices.DeleteFunc(others, func(a control.Appliance) bool { return a.ID == old.ID || a.Draining }), nil
+	isUnfit := func(a control.Appliance) bool { return a.ID == old.ID || a.Draining || a.TrustWithdrawn }
+	return old, slices.DeleteFunc(others, isUnfit), nil
 }
 
 func drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control.Task) drainRow {
@@ -83,7 +85,7 @@ func drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control
 		return drainRow{DrainedShare: share, Tone: good, Word: "Moved", Note: share.To + " has confirmed its copy."}
 	case control.DrainOnlyCopy:
 		return drainRow{DrainedShare: share, Tone: warn, Word: "Not moved", Note: fmt.Sprintf(
-			"No task sends it, and no connected place has a copy as new as the one on %s.", drain.Appliance)}
+			"No task sends it, and no connected place that stays has a copy as new as the one on %s.", drain.Appliance)}
 	case control.DrainBlocked:
 		return drainRow{DrainedShare: share, Tone: warn, Word: "Cannot move", Note: whyUnmoved(share, drain)}
 	case control.DrainCopying:
@@ -91,7 +93,7 @@ func drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control
 	move := drainRow{DrainedShare: share, Tone: idle, Word: "Waiting"}
 	if i := slices.IndexFunc(tasks, func(t control.Task) bool { return t.Name == share.Task }); i >= 0 {
 		move.Tone, move.Word = taskStanding(tasks[i].State)
-		move.Note = plainReason(tasks[i].Reason)
+		move.Note = plainReason(tasks[i])
 		move.Progress = tasks[i].Progress
 	}
 	if move.Tone == good {
@@ -128,8 +130,8 @@ func (s *Server) replaceTarget(r *http.Request) (*form, error) {
 		Title: "Replace " + old.Name, Button: "Start copying", Fields: []*field{to},
 		Intro: []string{
 			"Each share is copied to the new place first. " + old.Name + " keeps receiving it until that copy is confirmed.",
-			"Nothing is deleted, and you can stop at any time. The new copies start from the present state: " +
-				"older restore points stay on " + old.Name + ".",
+			"Nothing is deleted. The new copies start from the present state: older restore points stay on " + old.Name + ".",
+			"If you stop later, the new place keeps receiving its shares and stays trusted.",
 		},
 		preview: func(ctx context.Context) ([]control.Fact, error) {
 			trial := req
@@ -163,12 +165,13 @@ func (l locale) describeMoves(drain control.Drain) []control.Fact {
 	}
 	details := slices.Concat(problems, moves)
 	facts := []control.Fact{{Name: "to copy", Text: l.Count(int64(len(moves)), "share") + ", about " + l.Amount(total)}}
+	facts = append(facts, say.SuccessorEffects(drain)...)
 	facts = append(facts, details[:min(len(details), listed)]...)
 	if len(details) > listed {
 		facts = append(facts, control.Fact{Text: fmt.Sprintf("And %d more.", len(details)-listed)})
 	}
 	if len(drain.Dependants) > 0 {
-		facts = append(facts, control.Fact{Name: "still needed by", Text: somePlaces(drain.Dependants)})
+		facts = append(facts, control.Fact{Name: "still needed by", Text: someNames(drain.Dependants)})
 	}
 	return facts
 }

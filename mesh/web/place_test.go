@@ -120,7 +120,7 @@ func TestHappenings_DescribeBatchesOfRuns(t *testing.T) {
 		got = append(got, h.Text+"|"+h.Note)
 	}
 	want := []string{
-		"Copied 2 shares to nas-b and nas-c|10 MB, mostly in photos", "Received cameras from nas-b|", "Verified the copy cameras@nas-b|",
+		"Copied 2 shares to nas-b, nas-c|10 MB, mostly in photos", "Received cameras from nas-b|", "Verified the copy cameras@nas-b|",
 		"Could not copy photos to nas-b|No space (2 attempts)", "Copied photos to usb1|2 kB",
 	}
 	if !slices.Equal(got, want) {

@@ -48,21 +48,20 @@ func hostName(host string) string {
 // usesTLS reports whether the server speaks HTTPS on a listen address.
 func (c Settings) usesTLS(address string) bool { return c.Certificate != "" || !isLocal(address) }
 
-// announcedURL returns the URL that other appliances link to, or "" if l is nil. They replace an unspecified
-// host with the address at which they reach this appliance.
-func (c Settings) announcedURL(l net.Listener) string {
-	if l == nil {
-		return ""
-	}
-	at := l.Addr().String()
+// urlOf returns the URL of the web UI on a listen address. Unless a host name is configured, the URL has
+// fallback in place of an unspecified host. An empty fallback leaves that host as it is.
+func (c Settings) urlOf(at, fallback string) string {
+	root := c.BasePath + "/"
 	if !c.usesTLS(at) {
-		return "http://" + at + c.BasePath + "/"
+		return "http://" + at + root
 	}
+	host, port, _ := net.SplitHostPort(at)
 	if names := c.hosts(); len(names) > 0 && !isLocal(at) {
-		_, port, _ := net.SplitHostPort(at)
-		at = net.JoinHostPort(hostName(names[0]), port)
+		host = hostName(names[0])
+	} else if net.ParseIP(host).IsUnspecified() {
+		host = cmp.Or(fallback, host)
 	}
-	return "https://" + at + c.BasePath + "/"
+	return "https://" + net.JoinHostPort(host, port) + root
 }
 
 // tlsConfig returns the TLS configuration. It reads a configured certificate for each handshake, so

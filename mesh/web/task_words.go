@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"btrmesh/mesh/control"
 )
 
@@ -38,11 +40,11 @@ func (locale) RunMark(r control.Run) template.HTML {
 }
 
 // plainReason shortens the reason of a task that waits for its turn, which names the tasks ahead of it.
-func plainReason(reason string) string {
-	if strings.HasSuffix(reason, " in line") {
-		return reason[strings.LastIndex(reason, ", ")+1:]
+func plainReason(t control.Task) string {
+	if t.QueuePosition > 0 {
+		return humanize.Ordinal(t.QueuePosition) + " in line"
 	}
-	return sentence(reason)
+	return sentence(t.Reason)
 }
 
 // TaskNote explains the state of a task, and says when it runs next.
@@ -50,10 +52,10 @@ func (l locale) TaskNote(t control.Task) string {
 	if t.Progress != nil {
 		return l.RunAdvance(*t.Progress)
 	}
-	reason := strings.TrimSpace(plainReason(t.Reason))
+	reason := strings.TrimSpace(plainReason(t))
 	hasNoPlan := t.NextAt.IsZero() || !t.Enabled || t.State == control.StatePaused
 	switch {
-	case hasNoPlan || strings.Contains(reason, "next try"):
+	case hasNoPlan || t.ReasonHasNextAt:
 		return reason
 	case reason == "":
 		return "Next copy in " + l.Span(t.NextAt.Sub(l.Now))
@@ -64,14 +66,14 @@ func (l locale) TaskNote(t control.Task) string {
 // RunAdvance says how far an active run has come.
 func (l locale) RunAdvance(r control.Run) string {
 	if r.Reason != "" {
-		return plainReason(r.Reason)
+		return sentence(r.Reason)
 	}
 	text := l.Amount(r.AppliedBytes)
 	if r.EstimateBytes > 0 {
 		text += " of about " + l.Amount(max(r.AppliedBytes, r.EstimateBytes))
 	}
 	if r.BytesPerSecond != nil {
-		text += " at " + l.Amount(int64(*r.BytesPerSecond)) + "/s"
+		text += " at " + l.Rate(*r.BytesPerSecond)
 	}
 	if r.AtLimit {
 		text += " (the limit)"

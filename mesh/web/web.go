@@ -107,7 +107,7 @@ func (s *Server) Run(ctx context.Context) error {
 		}
 		s.setListener(l, err)
 		if s.Announce != nil {
-			s.Announce(s.Settings.announcedURL(l))
+			s.announce(l)
 		}
 		announce()
 		answer <- err
@@ -278,17 +278,17 @@ func (s *Server) access() (control.WebAccess, error) {
 	return access, nil
 }
 
-// urlOf returns the URL of the web UI on a listen address.
+// urlOf returns the URL to show for a listen address.
 func (s *Server) urlOf(at string) string {
-	root := s.Settings.BasePath + "/"
-	if !s.Settings.usesTLS(at) {
-		return "http://" + at + root
+	return s.Settings.urlOf(at, cmp.Or(hostName(s.API.Address()), s.API.Name()))
+}
+
+// announce tells the other appliances the URL to link to, or that there is none if l is nil. They replace an
+// unspecified host with the address at which they reach this appliance.
+func (s *Server) announce(l net.Listener) {
+	if l == nil {
+		s.Announce("")
+		return
 	}
-	host, port, _ := net.SplitHostPort(at)
-	if names := s.Settings.hosts(); len(names) > 0 && !isLocal(at) {
-		host = hostName(names[0])
-	} else if net.ParseIP(host).IsUnspecified() {
-		host = cmp.Or(hostName(s.API.Address()), s.API.Name())
-	}
-	return "https://" + net.JoinHostPort(host, port) + root
+	s.Announce(s.Settings.urlOf(l.Addr().String(), ""))
 }

@@ -122,6 +122,10 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 			shell.Command("then: sudo btrmesh task disable %s --release", t.Name),
 		}
 	}
+	if reasonIsStep := shown.Reason != "" && shown.Reason == step.Reason; reasonIsStep {
+		shown.QueuePosition = step.Position
+		shown.ReasonHasNextAt = step.Kind == plan.Wait && !step.Until.IsZero()
+	}
 	return shown
 }
 
