@@ -105,8 +105,18 @@ func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Sh
 	gaps := a.Engine.Pools.Each(ctx, func(p *pools.Pool) error {
 		found, err := p.Shares.Shares(ctx)
 		snaps, unread := p.Snapshots.Snapshots(ctx)
+		snapshots := map[btrfs.UUID]int64{}
+		for _, snap := range snaps {
+			snapshots[snap.ShareUUID]++
+		}
+		tasksOf := map[string][]control.Task{}
+		for _, t := range tasks {
+			if t.Pool == p.Name {
+				tasksOf[t.Share] = append(tasksOf[t.Share], t)
+			}
+		}
 		for _, s := range found {
-			list = append(list, a.share(p, s, snaps, tasks))
+			list = append(list, a.share(p, s, snapshots[s.UUID], tasksOf[s.Name]))
 		}
 		return errors.Join(err, unread)
 	})
@@ -116,12 +126,10 @@ func (a *API) sharesWith(ctx context.Context, tasks []control.Task) []control.Sh
 	return list
 }
 
-func (a *API) share(p *pools.Pool, s btrfs.Share, snaps []btrfs.Snapshot, tasks []control.Task) control.Share {
-	its := seq.Filter(tasks, func(t control.Task) bool { return t.Share == s.Name && t.Pool == p.Name })
+func (a *API) share(p *pools.Pool, s btrfs.Share, snapshots int64, its []control.Task) control.Share {
 	shown := control.Share{
 		Appliance: a.Name(), Self: true, Name: s.Name, Pool: p.Name, Path: s.Path, Nested: s.Nested,
-		WorstLagSeconds: worstLag(its),
-		Snapshots:       int64(len(seq.Filter(snaps, func(snap btrfs.Snapshot) bool { return snap.ShareUUID == s.UUID }))),
+		WorstLagSeconds: worstLag(its), Snapshots: snapshots,
 	}
 	if s.Referenced >= 0 {
 		shown.ReferencedBytes = &s.Referenced
