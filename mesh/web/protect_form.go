@@ -22,7 +22,7 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 	}
 	settings := editSettings(current, false)
 	protect := func(ctx context.Context, dry control.Dry) (control.Protected, error) {
-		req.Set = settings.patch
+		req.Set = settings.settings().FullPatch() // an edit may lead to another policy, with other defaults
 		req.Dry = dry
 		return s.API.Protect(ctx, req)
 	}

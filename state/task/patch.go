@@ -71,12 +71,15 @@ func (p Patch) Changing(s Settings) Patch {
 }
 
 // Patch returns the patch that sets the fields of s that are not zero.
-func (s Settings) Patch() Patch {
+func (s Settings) Patch() Patch { return s.FullPatch().Changing(Settings{}) }
+
+// FullPatch returns the patch that turns any settings into s.
+func (s Settings) FullPatch() Patch {
 	var p Patch
 	for change, setting := range p.fields(&s) {
 		change.Set(setting.Addr())
 	}
-	return p.Changing(Settings{})
+	return p
 }
 
 // DisablesVerify reports whether p turns scheduled verification off.
