@@ -128,19 +128,17 @@ func (r pastRuns) before(end time.Time) time.Time {
 	return r.calendar.Next(low)
 }
 
-// KeepCount is one rule of a retention policy.
-type KeepCount struct {
-	Rule  string // its name in the text form, such as daily
-	Count int    // 0 if the policy lacks the rule
-}
+// MaxKeepCount limits the count of each rule of a retention policy.
+const MaxKeepCount = plan.MaxKeepCount
 
-// KeepCounts returns all rules of a policy, from the shortest period to the longest.
-func KeepCounts(policy string) ([]KeepCount, error) {
+// KeepRules returns the rules that a retention policy can have, from the shortest period to the longest.
+func KeepRules() []plan.KeepRule { return plan.Keep{}.Rules() }
+
+// KeepCounts returns KeepRules with the counts of a policy.
+func KeepCounts(policy string) ([]plan.KeepRule, error) {
 	k, err := plan.ParseKeep(policy)
 	if err != nil {
 		return nil, err
 	}
-	return []KeepCount{
-		{"last", k.Last}, {"hourly", k.Hourly}, {"daily", k.Daily}, {"weekly", k.Weekly}, {"monthly", k.Monthly}, {"yearly", k.Yearly},
-	}, nil
+	return k.Rules(), nil
 }

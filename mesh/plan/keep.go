@@ -13,8 +13,8 @@ import (
 	"btrmesh/internal/parse"
 )
 
-// maxKeepCount limits each count in a Keep. More snapshots of one share slow btrfs down.
-const maxKeepCount = 9999
+// MaxKeepCount limits each count in a Keep. More snapshots of one share slow btrfs down.
+const MaxKeepCount = 9999
 
 // Keep is the retention policy for a share's snapshots. The zero value keeps only the newest.
 type Keep struct {
@@ -80,15 +80,15 @@ func (k Keep) Union(other Keep) Keep {
 // WithoutYearly returns a policy that keeps at least the snapshots of k and has no yearly rule, for
 // targets that do not know that rule.
 func (k Keep) WithoutYearly() Keep {
-	k.Monthly, k.Yearly = min(max(k.Monthly, 12*k.Yearly), maxKeepCount), 0
+	k.Monthly, k.Yearly = min(max(k.Monthly, 12*k.Yearly), MaxKeepCount), 0
 	return k
 }
 
 // parseCount reads plain digits: signs and leading zeros are typing errors.
 func parseCount(s string) (int, error) {
 	n, err := strconv.Atoi(s)
-	if err != nil || strconv.Itoa(n) != s || n < 1 || n > maxKeepCount {
-		return 0, fmt.Errorf("%q is not a number from 1 to %d", s, maxKeepCount)
+	if err != nil || strconv.Itoa(n) != s || n < 1 || n > MaxKeepCount {
+		return 0, fmt.Errorf("%q is not a number from 1 to %d", s, MaxKeepCount)
 	}
 	return n, nil
 }
@@ -112,6 +112,7 @@ type rule struct {
 	name   string
 	count  *int                  // points into a Keep
 	bucket func(Snapshot) string // nil: each snapshot is a bucket of its own
+	period time.Duration         // of the longest bucket
 }
 
 // isNamed reports whether name is the name of r or of its period.
@@ -120,14 +121,31 @@ func (r rule) isNamed(name string) bool {
 }
 
 func (k *Keep) rules() []rule {
+	const day = 24 * time.Hour
 	return []rule{
-		{"last", &k.Last, nil},
-		{"hourly", &k.Hourly, utcHour},
-		{"daily", &k.Daily, layout("20060102")},
-		{"weekly", &k.Weekly, isoWeek},
-		{"monthly", &k.Monthly, layout("200601")},
-		{"yearly", &k.Yearly, layout("2006")},
+		{"last", &k.Last, nil, 0},
+		{"hourly", &k.Hourly, utcHour, time.Hour},
+		{"daily", &k.Daily, layout("20060102"), day + time.Hour},
+		{"weekly", &k.Weekly, isoWeek, 7*day + time.Hour},
+		{"monthly", &k.Monthly, layout("200601"), 32 * day},
+		{"yearly", &k.Yearly, layout("2006"), 367 * day},
 	}
+}
+
+// KeepRule describes one rule of a Keep.
+type KeepRule struct {
+	Name   string        // in the text form, such as daily
+	Count  int           // 0 if the policy lacks the rule
+	Period time.Duration // at least the longest period that keeps one snapshot; 0 for the rule that keeps the most recent
+}
+
+// Rules returns all rules, from the shortest period to the longest.
+func (k Keep) Rules() []KeepRule {
+	var list []KeepRule
+	for _, r := range k.rules() {
+		list = append(list, KeepRule{Name: r.name, Count: *r.count, Period: r.period})
+	}
+	return list
 }
 
 // utcHour ignores the time zone, in which an hour repeats when daylight saving time ends.

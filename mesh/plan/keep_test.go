@@ -42,7 +42,7 @@ func TestParseKeep_Errors(t *testing.T) {
 }
 
 func TestParseKeep_RoundTrip(t *testing.T) {
-	count := rapid.IntRange(0, maxKeepCount)
+	count := rapid.IntRange(0, MaxKeepCount)
 	rapid.Check(t, func(rt *rapid.T) {
 		k := Keep{
 			Last: count.Draw(rt, "last"), Hourly: count.Draw(rt, "hourly"), Daily: count.Draw(rt, "daily"),

@@ -13,22 +13,17 @@ import (
 // keepField shows a retention policy as one number per rule.
 const keepField fieldKind = "keep"
 
-const maxKeepCount = 9999
-
-// keepRules lists the rules that the form has inputs for.
-var keepRules = []keepInput{
-	{Rule: "last", Label: "Latest"},
-	{Rule: "hourly", Label: "Hourly"},
-	{Rule: "daily", Label: "Daily"},
-	{Rule: "weekly", Label: "Weekly"},
-	{Rule: "monthly", Label: "Monthly"},
-	{Rule: "yearly", Label: "Yearly"},
-}
-
 // keepInput is the input for one rule of a retention policy.
 type keepInput struct {
 	Rule, Label, Value string
 	Invalid            bool
+}
+
+func newKeepInput(rule string) keepInput {
+	if rule == "last" {
+		return keepInput{Rule: rule, Label: "Latest"}
+	}
+	return keepInput{Rule: rule, Label: capital(rule)}
 }
 
 // keepGroup is the fieldGroup of a keepField.
@@ -39,14 +34,15 @@ type keepGroup struct {
 
 func (g *keepGroup) join(inputs url.Values) string {
 	var rules []string
-	for _, in := range keepRules {
+	for _, rule := range setting.KeepRules() {
+		in := newKeepInput(rule.Name)
 		in.Value = inputs.Get(in.Rule)
 		count, isValid := parseKeepCount(in.Value)
 		in.Invalid = !isValid
 		g.posted = append(g.posted, in)
 		switch {
 		case in.Invalid:
-			g.err = control.Usage("%s must be a whole number from 0 to %d.", in.Label, maxKeepCount)
+			g.err = control.Usage("%s must be a whole number from 0 to %d.", in.Label, setting.MaxKeepCount)
 		case count > 0:
 			rules = append(rules, in.Rule+"="+strconv.Itoa(count))
 		}
@@ -65,7 +61,7 @@ func parseKeepCount(text string) (count int, isValid bool) {
 		return 0, true
 	}
 	count, err := strconv.Atoi(text)
-	return count, err == nil && count >= 0 && count <= maxKeepCount
+	return count, err == nil && count >= 0 && count <= setting.MaxKeepCount
 }
 
 // Inputs returns the numbers for the text of a field. It returns nil if they cannot express the text, which the form
@@ -79,12 +75,12 @@ func (g *keepGroup) Inputs(text string) []keepInput {
 
 func keepInputs(policy string) []keepInput {
 	counts, err := setting.KeepCounts(policy)
-	if err != nil || len(counts) != len(keepRules) {
+	if err != nil {
 		return nil
 	}
 	inputs := make([]keepInput, len(counts))
 	for i, c := range counts {
-		inputs[i] = keepRules[i]
+		inputs[i] = newKeepInput(c.Name)
 		if c.Count > 0 {
 			inputs[i].Value = strconv.Itoa(c.Count)
 		}

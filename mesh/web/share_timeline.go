@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/web/internal/timeline"
@@ -160,11 +161,6 @@ func (p sharePlace) holds(c control.SnapshotCopy) bool {
 
 func (p sharePlace) has(snap control.Snapshot) bool { return slices.ContainsFunc(snap.Copies, p.holds) }
 
-// retentionSpacing is the longest time between two restore points that a retention rule keeps.
-var retentionSpacing = map[string]time.Duration{
-	"hourly": time.Hour, "daily": day + time.Hour, "weekly": 7*day + time.Hour, "monthly": 32 * day, "yearly": 367 * day,
-}
-
 func (p sharePlace) layoutCopy(c control.SnapshotCopy) timeline.Copy {
 	shown := timeline.Copy{State: timeline.Held}
 	if c.Problem != "" {
@@ -174,9 +170,9 @@ func (p sharePlace) layoutCopy(c control.SnapshotCopy) timeline.Copy {
 		return shown
 	}
 	interval := time.Duration(max(p.Task.EverySeconds, p.Task.AwaySeconds)) * time.Second
-	for _, rule := range c.KeptBy {
-		if spacing, isRule := retentionSpacing[rule]; isRule || rule == "last" {
-			spacing = max(spacing, interval)
+	for _, rule := range setting.KeepRules() {
+		if slices.Contains(c.KeptBy, rule.Name) {
+			spacing := max(rule.Period, interval)
 			shown.Spacing = min(spacing, cmp.Or(shown.Spacing, spacing))
 		}
 	}
