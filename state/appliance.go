@@ -25,8 +25,10 @@ type Appliance struct {
 	ClockSeen        time.Time `cbor:"30,keyasint,omitzero"` // the last stored reading of the wall clock
 	ClockSteadySince time.Time `cbor:"31,keyasint,omitzero"` // the first reading after its last jump
 
-	RestoreTest RestoreTest `cbor:"32,keyasint,omitzero"` // the last one that succeeded
+	RestoreTest RestoreTest `cbor:"32,keyasint,omitzero"` // the last one that succeeded, unless one has failed since
 	AlertTests  []AlertTest `cbor:"33,keyasint,omitzero"` // the channels that passed the last test
+
+	FailedRestoreTest RestoreTest `cbor:"34,keyasint,omitzero"` // zero once a later test has settled it
 
 	Accepted []AcceptedAlarm `cbor:"40,keyasint,omitzero"` // may include ended ones
 }
@@ -40,7 +42,7 @@ type AcceptedAlarm struct {
 	Until    int64      `cbor:"5,keyasint,omitzero"` // end of its pin in Unix seconds; tells alarms on one snapshot apart
 }
 
-// RestoreTest records a file that was restored from a copy and matched its original. Paths are escaped.
+// RestoreTest records a file that was restored from a copy and compared with its original. Paths are escaped.
 type RestoreTest struct {
 	At        time.Time `cbor:"1,keyasint,omitzero"`
 	Path      string    `cbor:"2,keyasint,omitzero"` // POOL:SHARE/PATH
@@ -54,6 +56,7 @@ type RestoreTest struct {
 type AlertTest struct {
 	Channel string    `cbor:"1,keyasint,omitzero"`
 	At      time.Time `cbor:"2,keyasint,omitzero"`
+	Digest  []byte    `cbor:"3,keyasint,omitzero"` // of the channel's settings, salted with At
 }
 
 // Alert is a problem that was reported to the operator and not yet reported as resolved.

@@ -31,12 +31,14 @@ type channel struct {
 	added string                               // the name under which it was added; empty for a channel of the file
 	check func() error                         // validates the settings without sending
 	send  func(context.Context, Message) error // requires that check succeeded
+
+	destination []string // the settings that decide where a message goes; may be secret
 }
 
 func (c Config) channels() []channel {
 	var all []channel
 	if c.Command != "" {
-		all = append(all, channel{name: commandChannel, kind: commandChannel, check: c.checkCommand, send: c.command})
+		all = append(all, channel{name: commandChannel, kind: commandChannel, check: c.checkCommand, send: c.command, destination: []string{c.Command}})
 	}
 	return slices.Concat(all, c.serviceChannels(), c.mailChannels())
 }

@@ -40,7 +40,8 @@ func (c Config) heartbeats() []channel {
 		}
 		return err
 	}
-	return []channel{{name: heartbeatChannel, kind: heartbeatChannel, check: func() error { return invalid }, send: send}}
+	check := func() error { return invalid }
+	return []channel{{name: heartbeatChannel, kind: heartbeatChannel, check: check, send: send, destination: []string{c.Heartbeat}}}
 }
 
 // payload is the content of an HTTP request.

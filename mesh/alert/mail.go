@@ -28,7 +28,8 @@ func (c Config) mailChannels() []channel {
 			name = fmt.Sprintf("mail to recipient %d", i+1)
 		}
 		send := func(ctx context.Context, m Message) error { return c.mail(ctx, from, to.String(), m) }
-		channels = append(channels, channel{name: name, kind: mailChannel, check: c.checkMail, send: send})
+		destination := []string{from, to.String(), c.Server, c.Password}
+		channels = append(channels, channel{name: name, kind: mailChannel, check: c.checkMail, send: send, destination: destination})
 	}
 	return channels
 }

@@ -60,7 +60,7 @@ func (t *Teller) Channels() ([]control.AlertChannel, error) {
 		}
 		list = append(list, describe(added.Name, added.Kind, control.ChannelAdded, failure))
 	}
-	tested, err := t.testTimes()
+	tested, err := t.testTimes(all)
 	for i := range list {
 		list[i].TestedAt = tested[list[i].Name]
 	}

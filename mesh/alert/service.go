@@ -55,7 +55,7 @@ func (c Config) serviceChannel(s service) channel {
 		_, err = c.request(ctx, http.MethodPost, u, p)
 		return err
 	}
-	return channel{name: s.name, kind: s.name, check: func() error { return invalid }, send: send}
+	return channel{name: s.name, kind: s.name, check: func() error { return invalid }, send: send, destination: []string{s.url}}
 }
 
 func isNtfyURL(u *url.URL) bool { return strings.Trim(u.Path, "/") != "" }

@@ -1,8 +1,12 @@
 package alert
 
 import (
+	"bytes"
 	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"btrmesh/state"
@@ -22,7 +26,9 @@ func (t *Teller) recordTest(channels []channel, result outcomes, at time.Time) e
 		failed := slices.ContainsFunc(channels, func(other channel) bool {
 			return other.listedName() == test.Channel && result[other.name] != nil
 		})
-		if !failed && !slices.Contains(passed, test) {
+		isListed := slices.ContainsFunc(passed, func(other state.AlertTest) bool { return other.Channel == test.Channel })
+		if !failed && !isListed {
+			test.Digest = digestOf(channels, test)
 			passed = append(passed, test)
 		}
 	}
@@ -31,15 +37,29 @@ func (t *Teller) recordTest(channels []channel, result outcomes, at time.Time) e
 	})
 }
 
-// testTimes returns the time of the last test by channel, for the channels that passed it.
-func (t *Teller) testTimes() (map[string]time.Time, error) {
+// digestOf identifies the destination of the tested channel without revealing it.
+func digestOf(channels []channel, test state.AlertTest) []byte {
+	salted := strconv.AppendInt(nil, test.At.Unix(), 10)
+	for _, ch := range channels {
+		if ch.listedName() == test.Channel {
+			salted = fmt.Appendf(salted, "%q", ch.destination)
+		}
+	}
+	sum := sha256.Sum256(salted)
+	return sum[:]
+}
+
+// testTimes returns the time of the last test by channel, for the channels that passed it and have not changed since.
+func (t *Teller) testTimes(channels []channel) (map[string]time.Time, error) {
 	times := map[string]time.Time{}
 	if t.Store == nil {
 		return times, nil
 	}
 	me, err := state.Read(t.Store, (*state.Tx).Appliance)
 	for _, test := range me.AlertTests {
-		times[test.Channel] = test.At
+		if bytes.Equal(test.Digest, digestOf(channels, test)) {
+			times[test.Channel] = test.At
+		}
 	}
 	return times, err
 }
