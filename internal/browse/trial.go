@@ -35,8 +35,18 @@ type trial struct {
 	source  *holder
 }
 
-// TestRestore restores one file from a copy to a new name, and fails unless it equals the file in the source's
-// snapshot. A file that differs is left for inspection.
+// TrialError means that the copy failed a test restore: its file differs or cannot be read.
+type TrialError struct {
+	Test control.RestoreTest
+	Err  error
+}
+
+func (e *TrialError) Error() string { return e.Err.Error() }
+
+func (e *TrialError) Unwrap() error { return e.Err }
+
+// TestRestore restores one file from a copy to a new name, and returns a TrialError unless it equals the file in the
+// source's snapshot. A file that differs is left for inspection.
 func (b *Browser) TestRestore(ctx context.Context, req control.TestRestore) (control.RestoreTest, error) {
 	if req.To != "" && !path.IsAbs(req.To) {
 		return control.RestoreTest{}, control.Usage("the destination %q is not an absolute path.", req.To)
@@ -61,6 +71,9 @@ func (b *Browser) TestRestore(ctx context.Context, req control.TestRestore) (con
 		result.To = progress.To
 		return nil
 	})
+	if err != nil && ctx.Err() == nil && blamesCopy(err) {
+		return control.RestoreTest{}, &TrialError{Test: result, Err: err}
+	}
 	if err != nil {
 		return control.RestoreTest{}, err
 	}
@@ -69,12 +82,19 @@ func (b *Browser) TestRestore(ctx context.Context, req control.TestRestore) (con
 		return control.RestoreTest{}, fmt.Errorf("read %s: %w", result.To, err)
 	}
 	if got != want {
-		return control.RestoreTest{}, control.Errorf(control.CodeReplicaDamaged,
+		differs := control.Errorf(control.CodeReplicaDamaged,
 			"%s, restored from %s, differs from the original.", result.To, result.Location).
 			Fact("verify the copy on %s to find and repair all damage", t.file.holder.Appliance)
+		return control.RestoreTest{}, &TrialError{Test: result, Err: differs}
 	}
 	result.TestedAt = b.Now.UTC()
 	return result, nil
+}
+
+// blamesCopy reports whether a restore failed because of the copy, and not of its destination.
+func blamesCopy(err error) bool {
+	code := control.AsError(err).Code
+	return code == control.CodeFileUnreadable || code == control.CodeReplicaDamaged
 }
 
 // chooseTrial plans a test of the requested path, or else of the first share that allows one.
@@ -132,18 +152,29 @@ func (h *history) planTrial(ctx context.Context, dir string) (trial, error) {
 	candidates = slices.DeleteFunc(candidates, func(c sighting) bool { return !suitsTrial(c.Entry) })
 	slices.SortStableFunc(candidates, func(a, b sighting) int { return trialRank(a.Entry) - trialRank(b.Entry) })
 	for _, file := range candidates {
-		into := dir
-		if into == "" {
-			into = path.Join(h.share.Dir, path.Dir(file.Entry.Path))
-			if info, err := os.Lstat(into); h.share.Dir == "" || err != nil || !info.IsDir() {
-				continue // its directory was deleted since
-			}
+		original := path.Join(h.share.Dir, file.Entry.Path)
+		isWanted := isNamed && dir != ""
+		if !isWanted && !h.hasLiveFile(original) {
+			continue // a test must not bring back a file that the user has deleted
 		}
+		into := cmp.Or(dir, path.Dir(original))
 		to := unusedTrialName(into, path.Base(file.Entry.Path))
 		return trial{address: path.Join(h.share.Addresses[0], file.Entry.Path), to: to, file: file, source: source}, nil
 	}
-	return trial{}, control.Errorf(control.CodeFileNotFound, "the copy of %s on %s has no file of up to %s to test with.",
+	return trial{}, control.Errorf(control.CodeFileNotFound, "the copy of %s on %s has no file of up to %s that is still in the share.",
 		h.subject(), held, control.IEC.Size(maxTrialBytes))
+}
+
+// hasLiveFile reports whether an absolute path is a regular file in a real directory of the live share.
+func (h *history) hasLiveFile(name string) bool {
+	if h.share.Dir == "" {
+		return false
+	}
+	if dir, err := os.Lstat(path.Dir(name)); err != nil || !dir.IsDir() {
+		return false
+	}
+	file, err := os.Lstat(name)
+	return err == nil && file.Mode().IsRegular()
 }
 
 // newestCopied returns the newest snapshot that is both on the source and in a copy. It prefers a copy on another appliance.

@@ -2,6 +2,7 @@ package browse
 
 import (
 	"context"
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -27,8 +28,9 @@ func (f *fixture) withCopy(script string) *fixture {
 
 func TestTestRestore_ReportsCopyThatDiffers(t *testing.T) {
 	f := newFixture(t, "echo sand >beach.jpg; touch -d @1 beach.jpg").withCopy("echo sanD >beach.jpg; touch -d @1 beach.jpg")
+	f.shell(f.share, "echo edited >beach.jpg")
 	_, err := f.TestRestore(t.Context(), control.TestRestore{})
-	if err == nil || control.AsError(err).Code != control.CodeReplicaDamaged {
+	if _, failed := errors.AsType[*TrialError](err); !failed || control.AsError(err).Code != control.CodeReplicaDamaged {
 		t.Errorf("error %v", err)
 	}
 	if got := f.shell(f.share, "cat beach.restore-test.jpg"); got != "sanD" {
@@ -39,13 +41,15 @@ func TestTestRestore_ReportsCopyThatDiffers(t *testing.T) {
 func TestTestRestore_ChoosesFile(t *testing.T) {
 	for _, c := range []struct{ snapshot, live, path, want string }{
 		{"echo 1 >.a.txt; echo 1 >b.sh; chmod +x b.sh; : >c.txt; echo 1 >d.txt", "true", "", "d.restore-test.txt"},
-		{"mkdir a; echo 1 >a/gone.txt; echo 1 >b", "true", "photos", "b.restore-test"},
-		{"mkdir a; echo 1 >a/x.txt; echo 1 >b.txt", `ln -s "$OUTSIDE" a`, "", "b.restore-test.txt"},
+		{"mkdir a; echo 1 >a/gone.txt; echo 1 >b", "rm -r a", "photos", "b.restore-test"},
+		{"echo 1 >a.txt; echo 1 >b.txt", "rm a.txt", "", "b.restore-test.txt"},
+		{"echo 1 >a.txt", "rm a.txt", "photos/a.txt", ""},
+		{"mkdir a; echo 1 >a/x.txt; echo 1 >b.txt", `mv a/x.txt "$OUTSIDE"; rmdir a; ln -s "$OUTSIDE" a`, "", "b.restore-test.txt"},
 		{"echo 1 >a.txt; echo 1 >b.txt", "ln -s nowhere b.restore-test.txt", "photos/b.txt", "b.restore-test-2.txt"},
 		{"truncate -s 65M large.iso; ln -s large.iso link.txt", "true", "", ""},
 	} {
 		f := newFixture(t, c.snapshot).withCopy(c.snapshot)
-		f.shell(f.share, c.live)
+		f.shell(f.share, c.snapshot+"; "+c.live)
 		test, err := f.TestRestore(t.Context(), control.TestRestore{Path: c.path})
 		if c.want == "" {
 			if err == nil || !strings.Contains(err.Error(), "no file of up to") {

@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"btrmesh/internal/browse"
@@ -9,9 +11,19 @@ import (
 	"btrmesh/state"
 )
 
-// TestRestore restores one file from a copy to a new name, compares it with the original, and records a success.
+// TestRestore restores one file from a copy to a new name, compares it with the original, and records the result.
+// A failure is a condition until its file passes, or can no longer be tested and another one passes. A request
+// without a path repeats the failed test.
 func (a *API) TestRestore(ctx context.Context, req control.TestRestore) (control.RestoreTest, error) {
+	unsettled, err := a.repeatableFailure(ctx)
+	if err != nil {
+		return control.RestoreTest{}, err
+	}
+	req.Path = cmp.Or(req.Path, unsettled)
 	test, err := askBrowser(ctx, a, (*browse.Browser).TestRestore, req)
+	if failure, failed := errors.AsType[*browse.TrialError](err); failed {
+		a.recordFailedTest(failure.Test)
+	}
 	if err != nil {
 		return control.RestoreTest{}, err
 	}
@@ -19,20 +31,57 @@ func (a *API) TestRestore(ctx context.Context, req control.TestRestore) (control
 		test.Plan = req.Would("restore %s from %s as %s", test.Path, test.Location, test.To)
 		return test, nil
 	}
-	record := state.RestoreTest{
-		At: test.TestedAt, Path: test.Path, To: test.To, Location: test.Location, SizeBytes: test.SizeBytes, Taken: test.TakenAt,
+	a.Log.Info("restore tested", "to", test.To, "from", test.Location)
+	if unsettled != "" && unsettled != test.Path {
+		return test, nil
 	}
-	err = a.Store.Update(func(tx *state.Tx) error {
-		return tx.ChangeAppliance(func(me *state.Appliance) { me.RestoreTest = record })
-	})
-	if err != nil {
+	if err := a.storeRestoreTests(restoreTestRecord(test), state.RestoreTest{}); err != nil {
 		return control.RestoreTest{}, fmt.Errorf("record the test of %s: %w", test.To, err)
 	}
-	a.Log.Info("restore tested", "to", test.To, "from", test.Location)
 	return test, nil
 }
 
-// LastRestoreTest returns the last successful TestRestore. Its TestedAt is zero if there was none.
+// repeatableFailure returns the path of the file that failed its test, or "" if there is none or it cannot be tested now.
+func (a *API) repeatableFailure(ctx context.Context) (string, error) {
+	me, err := state.Read(a.Store, (*state.Tx).Appliance)
+	if err != nil {
+		return "", fmt.Errorf("read appliance: %w", err)
+	}
+	again := control.TestRestore{Path: me.FailedRestoreTest.Path, Dry: control.Dry{DryRun: true}}
+	if again.Path == "" {
+		return "", nil
+	}
+	if _, err := askBrowser(ctx, a, (*browse.Browser).TestRestore, again); err != nil {
+		return "", ctx.Err()
+	}
+	return again.Path, nil
+}
+
+// recordFailedTest logs its error, which must not hide the result of the test.
+func (a *API) recordFailedTest(test control.RestoreTest) {
+	test.TestedAt = a.Now().UTC()
+	if err := a.storeRestoreTests(state.RestoreTest{}, restoreTestRecord(test)); err != nil {
+		a.Log.Error("failed restore test not recorded", "err", err)
+	}
+}
+
+func (a *API) storeRestoreTests(passed, failed state.RestoreTest) error {
+	return a.Store.Update(func(tx *state.Tx) error {
+		return tx.ChangeAppliance(func(me *state.Appliance) {
+			me.RestoreTest = passed
+			me.FailedRestoreTest = failed
+		})
+	})
+}
+
+func restoreTestRecord(test control.RestoreTest) state.RestoreTest {
+	return state.RestoreTest{
+		At: test.TestedAt, Path: test.Path, To: test.To, Location: test.Location, SizeBytes: test.SizeBytes, Taken: test.TakenAt,
+	}
+}
+
+// LastRestoreTest returns the last successful TestRestore. Its TestedAt is zero if there was none, or if one has
+// failed since.
 func (a *API) LastRestoreTest() (control.RestoreTest, error) {
 	me, err := state.Read(a.Store, (*state.Tx).Appliance)
 	if err != nil {

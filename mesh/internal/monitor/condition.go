@@ -130,13 +130,26 @@ func restoreTestOverdue(all []state.Replica, now time.Time) (list []control.Cond
 	return list
 }
 
-// restoreTests reminds the operator to test a restore.
+// restoreTestFailed reports the test restore that a copy failed, if there is one.
+func restoreTestFailed(test state.RestoreTest) []control.Condition {
+	if test.Path == "" {
+		return nil
+	}
+	return []control.Condition{view.Condition("restore.test_failed", "", control.Degraded, []string{"sudo btrmesh file test"},
+		"the copy on %s failed the test restore of %s. Repair that copy there, and repeat the test.", test.Location, control.Plain(test.Path))}
+}
+
+// restoreTests reports a failed test restore, and reminds the operator to test a restore.
 func (svc *Service) restoreTests() []control.Condition {
 	all, err := state.Read(svc.Store, (*state.Tx).Replicas)
 	if err != nil {
 		svc.Log.Error("replicas not read", "err", err)
 	}
-	return restoreTestOverdue(all, svc.Now())
+	me, err := state.Read(svc.Store, (*state.Tx).Appliance)
+	if err != nil {
+		svc.Log.Error("appliance not read", "err", err)
+	}
+	return append(restoreTestFailed(me.FailedRestoreTest), restoreTestOverdue(all, svc.Now())...)
 }
 
 // maxClockOffset is the clock difference that causes a warning, because it shifts task windows
