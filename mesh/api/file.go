@@ -46,6 +46,39 @@ func (a *API) RestoreFile(ctx context.Context, req control.RestoreFile, send fun
 	})
 }
 
+// RestoreFiles performs several restores in order, and passes over those that would overwrite a file without
+// permission. It stops at any other error, and then also returns what it has done. progress receives the total of
+// restored bytes.
+func (a *API) RestoreFiles(ctx context.Context, reqs []control.RestoreFile, progress func(doneBytes int64)) (control.FileRestores, error) {
+	return restoreInOrder(ctx, a.RestoreFile, reqs, progress)
+}
+
+type restoreFunc func(context.Context, control.RestoreFile, func(control.FileRestore) error) error
+
+func restoreInOrder(ctx context.Context, restore restoreFunc, reqs []control.RestoreFile, progress func(int64)) (control.FileRestores, error) {
+	var result control.FileRestores
+	var doneBytes int64
+	for _, req := range reqs {
+		var last *control.FileRestore
+		err := restore(ctx, req, func(r control.FileRestore) error {
+			progress(doneBytes + r.DoneBytes)
+			last = &r
+			return nil
+		})
+		switch {
+		case err == nil:
+			doneBytes += last.DoneBytes
+			result.Restored = append(result.Restored, *last)
+		case control.AsError(err).Code == control.CodeFileExists:
+			result.Existing = append(result.Existing, req.Path)
+		default:
+			result.Unfinished = last
+			return result, err
+		}
+	}
+	return result, nil
+}
+
 // DownloadFile streams a file or an archive. Pass it to control.ServeDownload.
 func (a *API) DownloadFile(ctx context.Context, req control.DownloadFile, start func(control.Attachment) io.Writer) error {
 	return a.svc.Files.Browse(ctx, func(b *browse.Browser) error { return b.Download(ctx, req, start) })

@@ -63,8 +63,8 @@ type fileRow struct {
 	IsDirect   bool   // it replaces nothing, so the restore needs no form
 }
 
-// Key identifies the row, so that a live update cannot move a tick to another file.
-func (r fileRow) Key() string { return elementKey(r.Path) }
+// Key identifies the row, so that a live update cannot move a tick to another file or restore point.
+func (r fileRow) Key() string { return elementKey(r.At + "/" + r.Path) }
 
 // elementKey returns a short form of text that is valid in the ID of an element.
 func elementKey(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }

@@ -72,60 +72,76 @@ func overwriteField(to *bool) *field {
 // restoreFiles restores each value of the parameter "select", which is SNAPSHOT/PATH, to its original place.
 func (s *Server) restoreFiles(r *http.Request) (*form, error) {
 	var files []location
-	var names []string
 	for _, value := range r.Form["select"] {
 		snapshot, file, _ := strings.Cut(value, "/")
 		files = append(files, locationOf(r).In(file, snapshot))
-		names = append(names, cleanPath(file))
 	}
 	if len(files) == 0 {
 		return nil, control.Usage("no file is selected. Go back and tick the files to restore.")
 	}
+	intro, err := s.describeSelection(r.Context(), files)
+	if err != nil {
+		return nil, err
+	}
 	var overwrite bool
 	count := s.locale().Count(int64(len(files)), "item")
-	restore := func(ctx context.Context, j *job) (outcome, error) { return s.restoreEach(ctx, j, files, overwrite) }
+	restore := func(ctx context.Context, j *job) (outcome, error) {
+		var reqs []control.RestoreFile
+		for _, file := range files {
+			reqs = append(reqs, control.RestoreFile{Path: file.address(), At: file.At, Missing: true, Undoable: true, Overwrite: overwrite})
+		}
+		result, err := s.API.RestoreFiles(ctx, reqs, j.bytes.Store)
+		details := describeRestores(result)
+		if err != nil {
+			return outcome{Details: details}, err
+		}
+		return outcome{Notice: "Restored " + s.locale().Number(int64(len(result.Restored))) + " of " + count, Details: details}, nil
+	}
 	return &form{
 		Title: "Restore " + count, Button: "Restore", Fields: []*field{overwriteField(&overwrite)},
-		Intro: []string{
-			"This restores " + strings.Join(names, ", ") + " to the original place.",
-			"Files that exist stay as they are unless you choose to overwrite.",
-		},
+		Intro:  append(intro, "Each goes to its original place. Files that exist stay as they are unless you choose to overwrite."),
 		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Restoring "+count, restore) },
 	}, nil
 }
 
-// restoreEach stops at the first error, which then lists what was restored.
-func (s *Server) restoreEach(ctx context.Context, j *job, files []location, overwrite bool) (outcome, error) {
-	var details []string
-	var restored int64
-	var canUndo bool
+// describeSelection returns one sentence for each restore point that files come from.
+func (s *Server) describeSelection(ctx context.Context, files []location) (sentences []string, err error) {
+	var firsts []location
+	names := map[string][]string{}
 	for _, file := range files {
-		var last control.FileRestore
-		before := j.DoneBytes()
-		req := control.RestoreFile{Path: file.address(), At: file.At, Missing: true, Undoable: true, Overwrite: overwrite}
-		err := s.API.RestoreFile(ctx, req, func(progress control.FileRestore) error {
-			j.bytes.Store(before + progress.DoneBytes)
-			last = progress
-			return nil
-		})
-		switch {
-		case err == nil:
-			restored++
-			canUndo = canUndo || last.SavedSnapshot != ""
-			details = slices.Concat(details, []string{say.FileRestored(last)}, last.Warnings)
-		case control.AsError(err).Code == control.CodeFileExists:
-			details = append(details, file.Path+" exists and was not overwritten")
-		default:
-			failure := *control.AsError(err)
-			failure.Facts = slices.Concat(failure.Facts, details)
-			return outcome{}, &failure
+		if names[file.At] == nil {
+			firsts = append(firsts, file)
 		}
+		names[file.At] = append(names[file.At], file.Path)
 	}
-	if canUndo {
+	for _, file := range firsts {
+		list, err := s.API.ListFiles(ctx, control.ListFiles{Path: file.address(), At: file.At, Limit: 1})
+		if err != nil {
+			return nil, err
+		}
+		origin := "the newest restore point"
+		if file.At != "" {
+			origin = "the restore point of " + s.locale().When(list.At.TakenAt)
+		}
+		sentences = append(sentences, "This restores "+strings.Join(names[file.At], ", ")+" from "+origin+".")
+	}
+	return sentences, nil
+}
+
+func describeRestores(result control.FileRestores) (details []string) {
+	for _, r := range result.Restored {
+		details = slices.Concat(details, []string{say.FileRestored(r)}, r.Warnings)
+	}
+	for _, name := range result.Existing {
+		details = append(details, name+" exists and was not overwritten")
+	}
+	if result.Unfinished != nil {
+		details = append(details, "The restore of "+result.Unfinished.To+" did not finish")
+	}
+	if result.CanUndo() {
 		details = append(details, undoOverwrite)
 	}
-	l := s.locale()
-	return outcome{Notice: "Restored " + l.Number(restored) + " of " + l.Count(int64(len(files)), "item"), Details: details}, nil
+	return details
 }
 
 // checkRestore performs a dry run, but not the search for missing files, which may take long.

@@ -23,6 +23,9 @@ type form struct {
 	Button string
 	Danger bool
 
+	// Previewed is a choice that preview has made. The browser posts it back as previewedParam.
+	Previewed string
+
 	// preview, if not nil, describes the effects without causing them.
 	preview func(context.Context) ([]control.Fact, error)
 	// warn, if not nil, returns effects that the user must confirm before submit runs.
@@ -31,6 +34,8 @@ type form struct {
 	explain explainFunc
 	submit  func(context.Context) (outcome, error)
 }
+
+const previewedParam = "previewed"
 
 // outcome is the result of an action.
 type outcome struct {
@@ -122,7 +127,9 @@ func (f *formState) run(ctx context.Context, confirmed string) (outcome, error) 
 	result, err := f.submit(ctx)
 	if err != nil {
 		f.Consequences = nil // a part may have been done
-		return outcome{}, f.record(err)
+		failure := *control.AsError(err)
+		failure.Facts = slices.Concat(failure.Facts, result.Details)
+		return outcome{}, f.record(&failure)
 	}
 	return result, nil
 }

@@ -65,24 +65,41 @@ func (s *Server) testRestore(r *http.Request) (*form, error) {
 			share.Options = append(share.Options, option{control.EscapePath(one.Pool + ":" + one.Name), one.Name})
 		}
 	}
-	restore := func(ctx context.Context, _ *job) (outcome, error) {
-		test, err := s.API.TestRestore(ctx, req)
-		return outcome{Notice: "The restored file matches the original", Details: []string{"You can delete " + test.To + "."}}, err
+	var planned control.RestoreTest
+	plan := func(ctx context.Context) (err error) {
+		req.Dry = dryRun
+		planned, err = s.API.TestRestore(ctx, req)
+		return err
 	}
-	return &form{
+	restore := func(ctx context.Context, _ *job) (outcome, error) {
+		test, err := s.API.TestRestore(ctx, control.TestRestore{Path: planned.Path})
+		if err != nil {
+			return outcome{}, err
+		}
+		return outcome{Notice: "The restored file matches the original", Details: []string{"You can delete " + test.To + "."}}, nil
+	}
+	f := &form{
 		Title: "Restore a test file", Button: "Restore and compare", Fields: []*field{share},
-		Intro: []string{"This fetches one small file from its copy, saves it under a new name and compares it with the original. Nothing is overwritten."},
-		preview: func(ctx context.Context) ([]control.Fact, error) {
-			plan := req
-			plan.Dry = dryRun
-			test, err := s.API.TestRestore(ctx, plan)
-			l := s.locale()
-			return []control.Fact{
-				{Name: "file", Text: test.Path + ", " + l.Amount(test.SizeBytes)},
-				{Name: "from", Text: test.Location + ", as it was " + l.When(test.TakenAt)},
-				{Name: "saved as", Text: test.To},
-			}, err
-		},
+		Intro:  []string{"This fetches one small file from its copy, saves it under a new name and compares it with the original. Nothing is overwritten."},
 		submit: func(ctx context.Context) (outcome, error) { return s.jobs.run(ctx, "Restoring a test file", restore) },
-	}, nil
+	}
+	f.preview = func(ctx context.Context) ([]control.Fact, error) {
+		if err := plan(ctx); err != nil {
+			return nil, err
+		}
+		f.Previewed = planned.To
+		l := s.locale()
+		return []control.Fact{
+			{Name: "file", Text: planned.Path + ", " + l.Amount(planned.SizeBytes)},
+			{Name: "from", Text: planned.Location + ", as it was " + l.When(planned.TakenAt)},
+			{Name: "saved as", Text: planned.To},
+		}, nil
+	}
+	f.warn = func(ctx context.Context) ([]string, error) {
+		if err := plan(ctx); err != nil || planned.To == r.PostFormValue(previewedParam) {
+			return nil, err
+		}
+		return []string{"the test would write " + planned.To + ", which the preview did not show."}, nil
+	}
+	return f, nil
 }

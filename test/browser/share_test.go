@@ -50,6 +50,7 @@ func TestJourney_RestoreDeletedFile(t *testing.T) {
 	page.toggle("Select passport.pdf")
 	page.toggle("Select visa.pdf")
 	page.click("Restore selected")
+	page.waitForText("from the restore point of")
 	page.submit("Restore")
 	page.waitForText("Restored 2 of 2 items")
 	a.wantFile(t, "documents/scans/2026/passport.pdf", "scanned")
