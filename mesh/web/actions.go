@@ -129,6 +129,9 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request, v view, action stri
 		result, err := f.run(ctx, r.PostFormValue("confirmed"))
 		s.Log.Info("web UI action", "do", action, "path", r.URL.Path, "login", sessionOf(ctx).name, "err", err)
 		if err == nil {
+			if err := s.recordEndOfSetup(ctx); err != nil {
+				s.Log.Warn("end of the set-up not recorded", "err", err)
+			}
 			sessionOf(ctx).outcome.Store(&result)
 			s.redirect(w, r, cmp.Or(result.next, f.Back))
 			return
@@ -147,6 +150,7 @@ func actionURL(r *http.Request, f *form) string {
 	query := maps.Clone(r.Form)
 	query.Del("preview")
 	query.Del("confirmed")
+	query.Del(previewedParam)
 	for _, one := range f.Fields {
 		if !one.Advanced || f.explain == nil || one.Kind == checkboxField { // otherwise a link has chosen it
 			query.Del(one.Name)

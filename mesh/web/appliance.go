@@ -20,19 +20,29 @@ func (s *Server) appliances(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := shownAppliances{All: all}
+	invite, err := s.sessionInvite(r)
+	return shownAppliances{All: all, Invite: invite}, err
+}
+
+// sessionInvite returns the invite that this session has created, with its code and an address. It returns nil if there
+// is none, or if the daemon has forgotten it.
+func (s *Server) sessionInvite(r *http.Request) (*control.Invite, error) {
 	made := sessionOf(r.Context()).invite.Load()
 	if made == nil {
-		return shown, nil
+		return nil, nil
 	}
-	if now, err := s.API.InviteNumber(made.Number); err == nil {
-		now.Code = made.Code
-		if now.Address == "" { // the other appliance may reach this one as the browser does
-			now.Address = net.JoinHostPort(hostName(r.Host), strconv.Itoa(int(s.API.Peers.Port)))
-		}
-		shown.Invite = &now
+	invite, err := s.API.InviteNumber(made.Number)
+	if err != nil && control.AsError(err).Code == control.CodeInviteNotFound {
+		return nil, nil
 	}
-	return shown, nil
+	if err != nil {
+		return nil, err
+	}
+	invite.Code = made.Code
+	if invite.Address == "" { // the other appliance may reach this one as the browser does
+		invite.Address = net.JoinHostPort(hostName(r.Host), strconv.Itoa(int(s.API.Peers.Port)))
+	}
+	return &invite, nil
 }
 
 // otherAppliances lists the members except this appliance.

@@ -59,18 +59,29 @@ func (l locale) showPolicy(p control.Policy) shownPolicy {
 	if len(p.To) == 0 {
 		shown.Targets = "Copied to " + l.Count(p.Copies, "other appliance")
 	}
-	selected := int64(len(p.Selected))
-	switch lacking := selected - int64(completeShares(p)); {
-	case !p.Enabled:
-		shown.Tone, shown.Word = idle, "Not copying"
-	case selected == 0:
-		shown.Tone, shown.Word = idle, "No shares"
-	case lacking > 0:
-		shown.Tone, shown.Word = warn, l.Count(lacking, "share")+" with too few copies"
-	default:
-		shown.Tone, shown.Word = good, l.Count(selected, "share")+" with all copies"
-	}
+	shown.Tone, shown.Word = l.policyStanding(p)
 	return shown
+}
+
+// policyStanding returns the state of one or more policies together.
+func (l locale) policyStanding(policies ...control.Policy) (tone, string) {
+	enabled := seq.Filter(policies, func(p control.Policy) bool { return p.Enabled })
+	var selected, lacking int64
+	for _, p := range enabled {
+		selected += int64(len(p.Selected))
+		lacking += int64(len(p.Selected) - completeShares(p))
+	}
+	switch {
+	case len(policies) == 0:
+		return idle, "None"
+	case len(enabled) == 0:
+		return idle, "Not copying"
+	case selected == 0:
+		return idle, "No shares"
+	case lacking > 0:
+		return warn, l.Count(lacking, "share") + " with too few copies"
+	}
+	return good, l.Count(selected, "share") + " with all copies"
 }
 
 // shortagesOf groups the shares that have too few places by the reason.

@@ -73,22 +73,7 @@ func (l locale) alertsEntry(alerts control.Alerts) settingsEntry {
 
 func (l locale) policiesEntry(policies []control.Policy) settingsEntry {
 	e := settingsEntry{Path: "/policies", Title: "Policies", Icon: "shield", Purpose: "Which shares are copied, where to, and for how long."}
-	enabled := seq.Filter(policies, func(p control.Policy) bool { return p.Enabled })
-	var selected, lacking int64
-	for _, p := range enabled {
-		selected += int64(len(p.Selected))
-		lacking += int64(len(p.Selected) - completeShares(p))
-	}
-	switch {
-	case len(policies) == 0:
-		e.Tone, e.Word = idle, "None"
-	case len(enabled) == 0:
-		e.Tone, e.Word = idle, "Off"
-	case lacking > 0:
-		e.Tone, e.Word = warn, l.Count(lacking, "share")+" with too few copies"
-	default:
-		e.Tone, e.Word = good, l.Count(selected, "share")+" with all copies"
-	}
+	e.Tone, e.Word = l.policyStanding(policies...)
 	return e
 }
 

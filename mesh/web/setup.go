@@ -1,12 +1,9 @@
 package web
 
 import (
-	"cmp"
 	"context"
-	"net"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
@@ -74,20 +71,33 @@ func (s *Server) unfinishedSetup(ctx context.Context, st control.Status) *setupP
 		s.Log.Warn("set-up not read", "err", err)
 		return nil
 	}
-	if progress.Open() > 0 {
-		return &progress
+	if progress.Open() == 0 {
+		return nil
 	}
-	// A later fault, such as a channel that fails, is a problem and no unfinished set-up.
-	if err := s.change(func(p *state.Page) { p.SetupStarted = false }); err != nil {
-		s.Log.Warn("end of the set-up not recorded", "err", err)
+	return &progress
+}
+
+// recordEndOfSetup follows each action. Once the set-up is finished, a later fault, such as a channel that fails, is a
+// problem and no unfinished set-up.
+func (s *Server) recordEndOfSetup(ctx context.Context) error {
+	stored, err := s.stored()
+	if err != nil || !stored.SetupStarted {
+		return err
 	}
-	return nil
+	st, err := s.API.Status(ctx, control.StatusRequest{})
+	if err != nil {
+		return err
+	}
+	progress, err := s.setupProgress(ctx, st)
+	if err != nil || progress.Open() > 0 {
+		return err
+	}
+	return s.change(func(p *state.Page) { p.SetupStarted = false })
 }
 
 type shownSetup struct {
 	setupProgress
-	Invite     *control.Invite // created in this session and not used; may be nil
-	Invitation string          // the text to paste on the other appliance
+	Invite *control.Invite // created in this session and not used; may be nil
 }
 
 func (s *Server) setup(r *http.Request) (any, error) {
@@ -99,21 +109,14 @@ func (s *Server) setup(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := shownSetup{setupProgress: progress}
-	made := sessionOf(r.Context()).invite.Load()
-	if made == nil {
-		return shown, nil
-	}
-	invite, err := s.API.InviteNumber(made.Number)
+	invite, err := s.sessionInvite(r)
 	if err != nil {
 		return nil, err
 	}
-	if invite.State != control.UsedInvite {
-		asBrowsed := net.JoinHostPort(hostName(r.Host), strconv.FormatInt(st.Node.Port, 10))
-		shown.Invite = &invite
-		shown.Invitation = made.Code + " --at " + cmp.Or(invite.Address, asBrowsed)
+	if invite != nil && invite.State == control.UsedInvite {
+		invite = nil
 	}
-	return shown, nil
+	return shownSetup{setupProgress: progress, Invite: invite}, nil
 }
 
 // inSetup makes a form return to the set-up, and records that the set-up is in use.

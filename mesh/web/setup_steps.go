@@ -215,20 +215,27 @@ func (f setupFacts) protect() setupStep {
 func (f setupFacts) alert() setupStep {
 	step := setupStep{Name: alertStep, Title: "Hear about problems", Icon: "bell", State: stepToDo}
 	channels := messageChannels(f.channels)
-	if i := slices.IndexFunc(channels, func(c control.AlertChannel) bool { return channelTone(c) == good }); i >= 0 {
+	var failures []string
+	for _, c := range f.channels {
+		if c.Problem != "" {
+			failures = append(failures, c.Name+" failed: "+c.Problem)
+		}
+	}
+	step.Problem = strings.Join(failures, "; ")
+	testAgain := []stepAction{{Label: "Send test alert", Do: "test-alert", Posts: true}, {Label: "Change channels", URL: "/alerts"}}
+	switch i := slices.IndexFunc(channels, func(c control.AlertChannel) bool { return channelTone(c) == good }); {
+	case i >= 0:
 		step.State = stepDone
 		step.Text = channels[i].Name + " accepted a test alert " + f.When(channels[i].TestedAt) + "."
-		return step
-	}
-	if len(channels) == 0 {
+		if step.Problem != "" {
+			step.Actions = testAgain
+		}
+	case len(channels) == 0:
 		step.Text = "Get a message on your phone or by mail when a share is not safe."
 		step.Actions = []stepAction{{Label: "Add an app or webhook…", Do: "add-channel"}, {Label: "Add mail…", Do: "add-mail-channel"}}
-		return step
-	}
-	step.Text = "Send a test alert, and check that it arrives."
-	step.Actions = []stepAction{{Label: "Send test alert", Do: "test-alert", Posts: true}, {Label: "Change channels", URL: "/alerts"}}
-	if i := slices.IndexFunc(channels, func(c control.AlertChannel) bool { return c.Problem != "" }); i >= 0 {
-		step.Problem = channels[i].Name + " failed: " + channels[i].Problem
+	default:
+		step.Text = "Send a test alert, and check that it arrives."
+		step.Actions = testAgain
 	}
 	return step
 }

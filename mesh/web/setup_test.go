@@ -65,3 +65,23 @@ func TestSetupSteps(t *testing.T) {
 		}
 	}
 }
+
+func TestSetupSteps_ShowFailedChannelBesideWorkingOne(t *testing.T) {
+	now := time.Date(2026, 12, 17, 15, 9, 0, 0, time.UTC)
+	f := setupFacts{
+		locale:   locale{Style: say.Style{Zone: time.UTC}, Now: now},
+		channels: []control.AlertChannel{{Name: "ntfy", TestedAt: now}, {Name: "mail", Problem: "refused"}},
+	}
+	if step := f.alert(); step.Problem != "mail failed: refused" || len(step.Actions) == 0 {
+		t.Errorf("%+v", step)
+	}
+}
+
+func TestPoliciesEntry_AgreesWithThePolicy(t *testing.T) {
+	var l locale
+	for _, p := range []control.Policy{{}, {Enabled: true}} {
+		if entry, shown := l.policiesEntry([]control.Policy{p}), l.showPolicy(p); entry.Tone != shown.Tone || entry.Word != shown.Word {
+			t.Errorf("the settings say %q, and the policy %q", entry.Word, shown.Word)
+		}
+	}
+}
