@@ -79,7 +79,7 @@ func TestJourney_FirstSetUp(t *testing.T) {
 	source.set("Share", "tank:documents/2026")
 	source.waitForText("2026/letter.restore-test.txt")
 	a.write(t, "documents/2026/letter.restore-test.txt", "written after the preview")
-	source.submit("Restore and compare")
+	source.click("Restore and compare")
 	source.waitForText("letter.restore-test-2.txt, which the preview did not show")
 	source.submit("Confirm")
 	source.waitForText("nas-a is set up")
