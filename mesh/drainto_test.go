@@ -150,6 +150,24 @@ func TestDrain_CopyOnDrainedApplianceDoesNotCount(t *testing.T) {
 	})
 }
 
+func TestRelease_OlderCopyOnDrainedApplianceIsNotEnough(t *testing.T) {
+	withNamedTarget(t, func(f *cluster, a *member) {
+		const task = "photos-nas-c"
+		a.wantDrain(control.DrainAppliance{To: "nas-c"}, control.DrainCopying, "nas-c")
+		time.Sleep(time.Minute)
+		a.write("photos", map[string]string{"newer": "2"})
+		time.Sleep(2 * time.Minute)
+		stop(a, task)
+		f.nodes[2].eraseReplicas()
+		a.fake.HideShare("photos")
+
+		_, err := a.DisableTask(a.ctx(), control.DisableTask{Task: task, Release: true})
+		wantCode(f.t, err, control.CodeUsage)
+		a.check(a.restoreFromTask(control.RestoreTask{Task: task, As: "photos"}))
+		a.wantFile("photos", "newer", "2")
+	})
+}
+
 func TestTotals_SurviveRestart(t *testing.T) {
 	withNamedTarget(t, func(f *cluster, a *member) {
 		a.halt()

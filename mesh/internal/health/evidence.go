@@ -12,8 +12,13 @@ import (
 // ConfirmedElsewhere reports whether, at or after the given time, a share was seen
 // by its source or an intact copy of it by its holder. It ignores the replica except.
 func ConfirmedElsewhere(inv *inventory.Inventory, share btrfs.UUID, except inventory.ReplicaID, since time.Time) bool {
+	return ConfirmedBy(inv, share, since, func(c inventory.Copy) bool { return c.ID != except })
+}
+
+// ConfirmedBy is like ConfirmedElsewhere, but an intact copy counts only if counts accepts it.
+func ConfirmedBy(inv *inventory.Inventory, share btrfs.UUID, since time.Time, counts func(inventory.Copy) bool) bool {
 	for _, c := range inv.CopiesOf(share) {
-		usable := c.State == inventory.Promoted || (c.State == inventory.Intact && c.ID != except)
+		usable := c.State == inventory.Promoted || (c.State == inventory.Intact && counts(c))
 		if usable && !c.Offline && !c.ObservedAt.Before(since) {
 			return true
 		}

@@ -76,10 +76,16 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 			Hint(shell.Command("sudo btrmesh task cancel %s", t.Name))
 	}
 	replica, _ := inv.Copy(svc.Inventory.Task(t).Route())
+	history, err := svc.Catalog.In(pool).History(ctx, t)
+	if err != nil {
+		return catalog.Plan{}, err
+	}
+	// The replica of another task may have stopped long ago, as after a drain.
+	hasTheWork := func(c inventory.Copy) bool { return c.ID == replica.ID || !isBehind(inv, c, history) }
 	release, err := svc.Catalog.In(pool).PlanRelease(ctx, t, func(share btrfs.UUID) bool {
 		// The snapshots of an earlier subvolume stay in the replica when the task moves on.
 		archived := slices.Contains(replica.EarlierShares, share) && !replica.ObservedAt.Before(asked)
-		return archived || health.ConfirmedElsewhere(inv, share, inventory.ReplicaID{}, asked)
+		return archived || health.ConfirmedBy(inv, share, asked, hasTheWork)
 	})
 	if err != nil {
 		return catalog.Plan{}, err
@@ -96,6 +102,13 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 		as += "-restored"
 	}
 	return catalog.Plan{}, control.Usage("%s is gone, and the snapshots of %s may be its only copy.", t.Share, t.Name).
-		Fact("no appliance confirmed an intact copy just now").
+		Fact("no appliance confirmed an intact copy of its newest state just now").
 		Hint(shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, refusal.Snapshot, as))
+}
+
+// isBehind reports whether history has a snapshot of the share of c that was taken after c last matched it.
+func isBehind(inv *inventory.Inventory, c inventory.Copy, history []catalog.Entry) bool {
+	return slices.ContainsFunc(history, func(e catalog.Entry) bool {
+		return e.Share == c.Share && e.Origin != c.Snapshot && e.Taken.After(inv.AsOf(c))
+	})
 }
