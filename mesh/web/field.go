@@ -111,8 +111,6 @@ func lines(_, text string) ([]string, error) {
 	return list, nil
 }
 
-func words(_, text string) ([]string, error) { return splitWords(text), nil }
-
 func splitWords(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }
 
 func checkbox(name, label string, to *bool) *field {

@@ -162,36 +162,45 @@ func (svc *Service) Totals(bounds []time.Time) ([]Total, error) {
 	return totals, nil
 }
 
-// hours returns the pending totals, and the stored ones of the days from first to last. It skips a damaged day.
+// hours returns the pending totals, and the stored ones of the days from first to last.
 func (svc *Service) hours(first, last time.Time) ([]Total, error) {
 	svc.storing <- struct{}{}
 	defer func() { <-svc.storing }()
 	svc.mu.Lock()
 	hours := slices.Collect(maps.Values(svc.pending))
 	svc.mu.Unlock()
-	err := svc.Store.View(func(tx *state.Tx) error {
-		for at := first.UTC().Truncate(day); at.Before(last); at = at.Add(day) {
-			stored, _, err := tx.Traffic(at)
-			if _, isDamaged := errors.AsType[*state.CorruptError](err); isDamaged {
-				svc.noteDamage(at, err)
-				continue
-			}
-			if err != nil {
-				return err
-			}
-			if stored.Version != state.TrafficVersion {
-				continue
-			}
-			for _, h := range stored.Hours {
-				hours = append(hours, Total{
-					Start:     at.Add(time.Duration(h.Hour) * time.Hour),
-					SentBytes: h.SentBytes, ReceivedBytes: h.ReceivedBytes, Succeeded: h.Succeeded, Failed: h.Failed,
-				})
-			}
+	stored, err := state.Read(svc.Store, func(tx *state.Tx) ([]Total, error) { return svc.storedHours(tx, first, last) })
+	return append(hours, stored...), err
+}
+
+// dayReader is the part of a *state.Tx that reads totals.
+type dayReader interface {
+	Traffic(day time.Time) (state.Traffic, bool, error)
+}
+
+// storedHours returns the stored totals of the days from first to last. It skips a damaged day.
+func (svc *Service) storedHours(days dayReader, first, last time.Time) ([]Total, error) {
+	var hours []Total
+	for at := first.UTC().Truncate(day); at.Before(last); at = at.Add(day) {
+		stored, _, err := days.Traffic(at)
+		if _, isDamaged := errors.AsType[*state.CorruptError](err); isDamaged {
+			svc.noteDamage(at, err)
+			continue
 		}
-		return nil
-	})
-	return hours, err
+		if err != nil {
+			return nil, err
+		}
+		if stored.Version != state.TrafficVersion {
+			continue
+		}
+		for _, h := range stored.Hours {
+			hours = append(hours, Total{
+				Start:     at.Add(time.Duration(h.Hour) * time.Hour),
+				SentBytes: h.SentBytes, ReceivedBytes: h.ReceivedBytes, Succeeded: h.Succeeded, Failed: h.Failed,
+			})
+		}
+	}
+	return hours, nil
 }
 
 // noteDamage logs a day once, because an open page reads the totals repeatedly.

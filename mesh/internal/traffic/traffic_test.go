@@ -1,16 +1,11 @@
 package traffic
 
 import (
-	"bytes"
-	"encoding/binary"
+	"io"
 	"log/slog"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/dgraph-io/badger/v4"
-	"github.com/dgraph-io/badger/v4/options"
 
 	"btrmesh/state"
 )
@@ -96,50 +91,26 @@ func TestFlush_KeepsBoundedHistory(t *testing.T) {
 	}
 }
 
-// storeWithDamagedDay returns a store whose totals of a day cannot be decoded.
-func storeWithDamagedDay(t *testing.T, at time.Time) *state.Store {
-	t.Helper()
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+// damagedOn has one run on each day, except that its own day cannot be decoded.
+type damagedOn time.Time
+
+func (d damagedOn) Traffic(at time.Time) (state.Traffic, bool, error) {
+	if at.Equal(time.Time(d)) {
+		return state.Traffic{}, false, &state.CorruptError{Key: "traffic", Err: io.ErrUnexpectedEOF}
 	}
-	dir := filepath.Join(t.TempDir(), "state")
-	store, _, err := state.Open(dir, "", slog.New(slog.DiscardHandler))
-	check(err)
-	check(store.Update(func(tx *state.Tx) error { return tx.PutTraffic(state.Traffic{Version: state.TrafficVersion, Day: at}) }))
-	check(store.Close())
-
-	db, err := badger.Open(badger.DefaultOptions(dir).WithCompression(options.None).WithLogger(nil))
-	check(err)
-	check(db.Update(func(tx *badger.Txn) error {
-		keys := tx.NewIterator(badger.IteratorOptions{})
-		defer keys.Close()
-		for keys.Rewind(); keys.Valid(); keys.Next() {
-			if bytes.HasSuffix(keys.Item().Key(), binary.BigEndian.AppendUint64(nil, uint64(at.Unix()))) {
-				return tx.Set(keys.Item().KeyCopy(nil), []byte("damaged"))
-			}
-		}
-		return badger.ErrKeyNotFound
-	}))
-	check(db.Close())
-
-	store, _, err = state.Open(dir, "", slog.New(slog.DiscardHandler))
-	check(err)
-	t.Cleanup(func() { check(store.Close()) })
-	return store
+	return state.Traffic{Version: state.TrafficVersion, Day: at, Hours: []state.TrafficHour{{Succeeded: 1}}}, true, nil
 }
 
-func TestTotals_SkipsDamagedDay(t *testing.T) {
-	now := time.Date(2027, time.March, 2, 12, 0, 0, 0, time.UTC)
+func TestStoredHours_SkipsDamagedDayAndLogsItOnce(t *testing.T) {
+	first := time.Date(2027, time.March, 1, 0, 0, 0, 0, time.UTC)
 	var log strings.Builder
-	svc := New(Deps{Store: storeWithDamagedDay(t, now.Truncate(day).Add(-day)), Log: slog.New(slog.NewTextHandler(&log, nil))})
-	svc.Count(run(state.Send, state.Done, state.Full, 100, now))
-	flush(t, svc)
-
-	wantTotal(t, svc, LastDays(now, 2), 0, Total{})
-	wantTotal(t, svc, LastDays(now, 2), 1, Total{SentBytes: 100, Succeeded: 1})
+	svc := New(Deps{Log: slog.New(slog.NewTextHandler(&log, nil))})
+	for range 2 {
+		hours, err := svc.storedHours(damagedOn(first), first, first.Add(2*day))
+		if want := (Total{Start: first.Add(day), Succeeded: 1}); err != nil || len(hours) != 1 || hours[0] != want {
+			t.Errorf("hours = %+v, %v; want only %+v", hours, err, want)
+		}
+	}
 	if strings.Count(log.String(), "2027-03-01") != 1 {
 		t.Errorf("log = %q, want the day once", log.String())
 	}
