@@ -168,6 +168,29 @@ func TestRelease_OlderCopyOnDrainedApplianceIsNotEnough(t *testing.T) {
 	})
 }
 
+func TestDeleteReplica_OlderCopyElsewhereDoesNotSilenceTheWarning(t *testing.T) {
+	withNamedTarget(t, func(f *cluster, a *member) {
+		a.wantDrain(control.DrainAppliance{To: "nas-c"}, control.DrainCopying, "nas-c")
+		time.Sleep(time.Minute)
+		a.write("photos", map[string]string{"newer": "2"})
+		time.Sleep(2 * time.Minute)
+		stop(a, "photos-nas-c")
+		a.fake.HideShare("photos")
+		time.Sleep(time.Minute)
+
+		for holder, isLast := range map[*member]bool{f.nodes[1]: false, f.nodes[2]: true} {
+			dry := control.Dry{DryRun: true}
+			would, err := holder.DeleteReplica(holder.ctx(), control.DeleteReplica{Replica: "photos@nas-a", Dry: dry})
+			holder.check(err)
+			purge, err := holder.Purge(holder.ctx(), control.Purge{Dry: dry})
+			holder.check(err)
+			if would.LastCopy != isLast || (len(purge.Losses) > 0) != isLast {
+				f.t.Errorf("%s: last copy %t, losses %+v; want a warning: %t", holder.name, would.LastCopy, purge.Losses, isLast)
+			}
+		}
+	})
+}
+
 func TestTotals_SurviveRestart(t *testing.T) {
 	withNamedTarget(t, func(f *cluster, a *member) {
 		a.halt()

@@ -241,7 +241,7 @@ func lastCopyWarning(r control.DeletedReplica) string {
 	if !r.LastCopy {
 		return ""
 	}
-	return " Warning: neither the share nor another copy of it was found."
+	return " Warning: neither the share nor another copy that is as new was found."
 }
 
 func runReplicaReverse(s *session) error {

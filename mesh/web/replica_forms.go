@@ -186,7 +186,7 @@ func (s *Server) deleteReplica(r *http.Request) (*form, error) {
 	intro := []string{fmt.Sprintf("This permanently deletes %s from pool %s. The newest is from %s.",
 		control.Count(would.Snapshots, "restore point"), would.Pool, s.locale().When(would.TakenAt))}
 	if would.LastCopy {
-		intro = append(intro, "Warning: neither the share nor another copy of it was found.")
+		intro = append(intro, "Warning: neither the share nor another copy that is as new was found.")
 	}
 	return &form{
 		Title: "Delete " + address + "?", Intro: intro, Button: "Delete copy", Danger: true,

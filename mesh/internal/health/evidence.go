@@ -1,6 +1,7 @@
 package health
 
 import (
+	"slices"
 	"time"
 
 	"btrmesh/btrfs"
@@ -9,10 +10,15 @@ import (
 	"btrmesh/state/task"
 )
 
-// ConfirmedElsewhere reports whether, at or after the given time, a share was seen
-// by its source or an intact copy of it by its holder. It ignores the replica except.
-func ConfirmedElsewhere(inv *inventory.Inventory, share btrfs.UUID, except inventory.ReplicaID, since time.Time) bool {
-	return ConfirmedBy(inv, share, since, func(c inventory.Copy) bool { return c.ID != except })
+// ConfirmedElsewhere reports whether, at or after the given time, a share was seen by its source, or an intact
+// copy of it by its holder. That copy must not be among doomed, nor older than one of them.
+func ConfirmedElsewhere(inv *inventory.Inventory, share btrfs.UUID, doomed []inventory.Copy, since time.Time) bool {
+	return ConfirmedBy(inv, share, since, func(c inventory.Copy) bool {
+		return !slices.ContainsFunc(doomed, func(d inventory.Copy) bool {
+			hasNewerWork := d.Share == share && d.Snapshot != c.Snapshot && d.TakenAt.After(inv.AsOf(c))
+			return d.ID == c.ID || hasNewerWork
+		})
+	})
 }
 
 // ConfirmedBy is like ConfirmedElsewhere, but an intact copy counts only if counts accepts it.

@@ -293,7 +293,7 @@ func TestConfirmedElsewhere(t *testing.T) {
 		for _, change := range c.changes {
 			change(m)
 		}
-		if got := ConfirmedElsewhere(m.inventory(), photos, except, now); got != c.want {
+		if got := ConfirmedElsewhere(m.inventory(), photos, []inventory.Copy{{ID: except}}, now); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

@@ -35,8 +35,9 @@ func (svc *Service) Delete(ctx context.Context, r inventory.Replica, dry bool) (
 	}
 	defer leave()
 	snapshots := svc.Catalog.In(pool)
+	doomed := []inventory.Copy{svc.Inventory.Describe(r, asked)}
 	deletion, err := snapshots.PlanReplicaDeletion(ctx, r.Replica, func(share btrfs.UUID) bool {
-		return health.ConfirmedElsewhere(inv, share, r.ID, asked)
+		return health.ConfirmedElsewhere(inv, share, doomed, asked)
 	})
 	if err != nil {
 		return false, err

@@ -117,8 +117,9 @@ func (svc *Service) evidenceElsewhere(ctx context.Context) (catalog.Evidence, er
 		}
 	}
 	others := inventory.Of(members...)
+	doomed := svc.Inventory.ReportOf(svc.Me).Copies
 	return func(share btrfs.UUID) bool {
-		return health.ConfirmedElsewhere(others, share, inventory.ReplicaID{}, asked)
+		return health.ConfirmedElsewhere(others, share, doomed, asked)
 	}, nil
 }
 
