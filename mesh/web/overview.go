@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
 )
@@ -100,7 +99,7 @@ func (l locale) verdictOf(st control.Status) verdict {
 		v.Title = unsafe[0] + " is at risk"
 	case len(unsafe) > 1:
 		v.Title = l.Number(int64(len(unsafe))) + " of " + l.Count(int64(len(st.Protection)), "share") + " are at risk"
-		v.Summary = "This concerns " + btrfs.Some(unsafe) + "."
+		v.Summary = "This concerns " + someNames(unsafe) + "."
 	}
 	return v
 }

@@ -85,7 +85,7 @@ func drainRowOf(share control.DrainedShare, drain control.Drain, tasks []control
 		return drainRow{DrainedShare: share, Tone: good, Word: "Moved", Note: share.To + " has confirmed its copy."}
 	case control.DrainOnlyCopy:
 		return drainRow{DrainedShare: share, Tone: warn, Word: "Not moved", Note: fmt.Sprintf(
-			"No task sends it, and no connected place that stays has a copy as new as the one on %s.", drain.Appliance)}
+			"No other place that is online has confirmed a copy as new as the one on %s.", drain.Appliance)}
 	case control.DrainBlocked:
 		return drainRow{DrainedShare: share, Tone: warn, Word: "Cannot move", Note: whyUnmoved(share, drain)}
 	case control.DrainCopying:

@@ -45,7 +45,7 @@ func fetch(t *testing.T, c *http.Client, at string) string {
 
 const (
 	loginPage = `name="password"`
-	inside    = `aria-label="Pages"`
+	inside    = `aria-label="Main"`
 )
 
 func TestLogin_LinkAndPassword(t *testing.T) {

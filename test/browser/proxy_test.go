@@ -100,7 +100,7 @@ func TestNginx_LoginAndLiveUpdates(t *testing.T) {
 		page.open("/")
 		page.set("Password", "correct horse")
 		page.click("Log in", "Send")
-		page.waitFor(`document.getElementById("live").innerText === "live"`)
+		page.waitFor(`document.getElementById("live").innerText === "This page is live."`)
 		a.run(t, "service", "off")
 		page.waitForText("service is off")
 		page.submit("Turn it on")
