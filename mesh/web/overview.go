@@ -3,6 +3,7 @@ package web
 import (
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -111,8 +112,12 @@ func (l locale) safeSummary(st control.Status) string {
 	for _, p := range st.Protection {
 		counts = append(counts, len(seq.Filter(p.Copies, isUpToDate)))
 	}
-	if len(counts) > 0 && slices.Min(counts) > 0 {
-		sentences = append(sentences, "Each has at least "+l.copiesText(int64(slices.Min(counts)))+" on another disk.")
+	switch {
+	case len(counts) == 0 || slices.Min(counts) == 0:
+	case len(counts) == 1:
+		sentences = append(sentences, "It has "+currentCopies(counts[0])+".")
+	default:
+		sentences = append(sentences, "Each has at least "+currentCopies(slices.Min(counts))+".")
 	}
 	var next time.Time
 	for _, t := range st.Send {
@@ -129,11 +134,11 @@ func (l locale) safeSummary(st control.Status) string {
 	return strings.Join(sentences, " ")
 }
 
-func (l locale) copiesText(n int64) string {
+func currentCopies(n int) string {
 	if n == 1 {
-		return "1 copy"
+		return "1 current copy"
 	}
-	return l.Number(n) + " copies"
+	return strconv.Itoa(n) + " current copies"
 }
 
 func isUpToDate(c control.Copy) bool {
