@@ -110,6 +110,14 @@ func (l locale) When(t time.Time) string {
 	return date + " at " + l.Local(t).Format("15:04")
 }
 
+// Exactly is like When, with seconds. It tells restore points and versions apart.
+func (l locale) Exactly(t time.Time) string {
+	if t.IsZero() {
+		return say.Unknown
+	}
+	return l.When(t) + l.Local(t).Format(":05")
+}
+
 // Every formats a schedule, such as "every hour", "every 5 minutes" or "daily at 02:00".
 func (l locale) Every(t control.TaskSettings) string {
 	if t.Schedule != "" {

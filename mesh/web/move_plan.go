@@ -84,7 +84,7 @@ func (p movePlan) note(c control.ShareChange) string {
 	}
 	var parts []string
 	if !c.TakenAt.IsZero() {
-		parts = append(parts, "as of "+p.When(c.TakenAt))
+		parts = append(parts, "as of "+p.Exactly(c.TakenAt))
 	}
 	if f := c.Files; f != nil {
 		parts = append(parts, p.Count(f.Restored+f.Replaced+f.Removed, "file")+" changed")

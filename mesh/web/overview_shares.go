@@ -31,9 +31,6 @@ type shareTable struct {
 	Omitted int          // shares in neither
 }
 
-// placeColumn is a pool that holds copies.
-type placeColumn struct{ Appliance, Pool string }
-
 // overviewRow is a share or a nested subvolume.
 type overviewRow struct {
 	Name       string
@@ -46,13 +43,6 @@ type overviewRow struct {
 	Cells      []copyCell
 	Oldest     time.Time // zero if not known
 	ReachFrom  int       // where Oldest lies in the last year, in percent
-}
-
-// copyCell is the state of a share in one place.
-type copyCell struct {
-	placeColumn
-	Tone tone
-	Text string
 }
 
 // At returns the cell of a column, or nil.
@@ -246,69 +236,6 @@ func (l locale) overviewRowOf(s overviewShare, self string) overviewRow {
 	}
 	row.ReachFrom = 100 - max(minReachPercent, int(100*min(1, float64(l.Now.Sub(row.Oldest))/float64(reachSpan))))
 	return row
-}
-
-// problemWords names the states of shares whose codes are not plain words.
-var problemWords = map[string]string{
-	"pending": "First copy", "incomplete": "Partly copied", "displaced": "Replaced", "diverged": "Changed after failover",
-	"split": "Live in two places", "source_offline": "Pool unavailable", "source_damaged": "Damaged files",
-	"orphaned": "Appliance lost", "restoring": "Partly restored", "offline": "Copy offline",
-}
-
-// problemOf returns the badge of a share that is not safe.
-func problemOf(p control.Protection) (word string, t tone) {
-	word = cmp.Or(problemWords[p.State], capital(strings.ReplaceAll(p.State, "_", " ")))
-	if p.State == "pending" && p.Level != control.Critical {
-		return word, busy
-	}
-	return word, levelTones[p.Level]
-}
-
-func (l locale) copyCellOf(c control.Copy) copyCell {
-	cell := copyCell{placeColumn: placeColumn{c.Appliance, c.Pool}, Tone: warn}
-	age := "age unknown"
-	if c.AgeSeconds != nil {
-		age = l.Ago(l.Now.Add(-control.Seconds(*c.AgeSeconds)))
-	}
-	switch {
-	case c.State == string(control.StatePromoted):
-		cell.Tone = idle
-		cell.Text = "Live there"
-	case c.State == control.CopyIncomplete:
-		cell.Text = "Incomplete"
-	case c.State != control.CopyIntact:
-		cell.Tone = bad
-		cell.Text = capital(c.State)
-	case c.Stopped:
-		cell.Tone = idle
-		cell.Text = "Stopped, as of " + age
-	case c.Late:
-		cell.Text = "Late, " + age
-	case c.Away:
-		cell.Tone = idle
-		cell.Text = "Away, as of " + age
-	case c.Offline:
-		cell.Text = "Offline, as of " + age
-	default:
-		cell.Tone = good
-		cell.Text = age
-	}
-	return cell
-}
-
-// missingCopyCell describes a task that has no copy in its place.
-func (l locale) missingCopyCell(column placeColumn, t control.Task) copyCell {
-	switch {
-	case t.Progress != nil:
-		if done, isKnown := t.Progress.Fraction(); isKnown {
-			return copyCell{column, busy, "Copying, " + l.Number(int64(100*done)) + "%"}
-		}
-		return copyCell{column, busy, "Copying"}
-	case t.State == control.StateFailed || t.State == control.StateRefused:
-		return copyCell{column, bad, capital(string(t.State))}
-	default:
-		return copyCell{column, idle, "No copy yet"}
-	}
 }
 
 func hasMoved(t control.Task) bool { return t.Phase == task.Retired || t.Phase.InHandover() }

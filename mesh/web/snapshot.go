@@ -137,7 +137,7 @@ func (l locale) whenAmong(n, i int, timeOf func(int) time.Time) string {
 	t := timeOf(i)
 	for _, j := range []int{i - 1, i + 1} {
 		if j >= 0 && j < n && timeOf(j).Truncate(time.Minute).Equal(t.Truncate(time.Minute)) {
-			return l.When(t) + l.Local(t).Format(":05")
+			return l.Exactly(t)
 		}
 	}
 	return l.When(t)

@@ -159,8 +159,9 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	a, b := start(t, "nas-a"), start(t, "nas-b")
 	a.share(t, "photos")
 	browser := newBrowser(t)
-	left, right := newTab(t, browser, a, "status of 400"), newTab(t, browser, b)
+	left, right := newTab(t, browser, a, "status of 400"), newTab(t, browser, b, "status of 40")
 	left.waitForText("Your data is on this appliance only")
+	left.checkLayout("overview-new")
 	left.press("Appliances")
 	left.press("Invite…")
 	left.press("Create invitation")
@@ -211,6 +212,11 @@ func TestKeyboard_PairReplicateAndRecover(t *testing.T) {
 	left.open("/tasks/new")
 	left.press("Add replication task")
 	left.waitForText("music@nas-a on nas-b")
+
+	right.open("/tasks/unknown")
+	right.checkLayout("error")
+	right.press("Log out")
+	right.checkLayout("login")
 }
 
 // withoutScripts disables JavaScript if off is true, and enables it otherwise.

@@ -1,0 +1,81 @@
+package web
+
+import (
+	"cmp"
+	"strings"
+
+	"btrmesh/mesh/control"
+)
+
+// placeColumn is a pool that holds copies.
+type placeColumn struct{ Appliance, Pool string }
+
+// copyCell is the state of a share in one place.
+type copyCell struct {
+	placeColumn
+	Tone tone
+	Text string
+}
+
+// problemWords names the states of shares whose codes are not plain words.
+var problemWords = map[string]string{
+	"pending": "First copy", "incomplete": "Partly copied", "displaced": "Replaced", "diverged": "Changed after failover",
+	"split": "Live in two places", "source_offline": "Pool unavailable", "source_damaged": "Damaged files",
+	"orphaned": "Appliance lost", "restoring": "Partly restored", "offline": "Copy offline",
+}
+
+// problemOf returns the badge of a share that is not safe.
+func problemOf(p control.Protection) (word string, t tone) {
+	word = cmp.Or(problemWords[p.State], capital(strings.ReplaceAll(p.State, "_", " ")))
+	if p.State == "pending" && p.Level != control.Critical {
+		return word, busy
+	}
+	return word, levelTones[p.Level]
+}
+
+func (l locale) copyCellOf(c control.Copy) copyCell {
+	cell := copyCell{placeColumn: placeColumn{c.Appliance, c.Pool}, Tone: warn}
+	age := "age unknown"
+	if c.AgeSeconds != nil {
+		age = l.Ago(l.Now.Add(-control.Seconds(*c.AgeSeconds)))
+	}
+	switch {
+	case c.State == string(control.StatePromoted):
+		cell.Tone = idle
+		cell.Text = "Live there"
+	case c.State == control.CopyIncomplete:
+		cell.Text = "Incomplete"
+	case c.State != control.CopyIntact:
+		cell.Tone = bad
+		cell.Text = capital(c.State)
+	case c.Stopped:
+		cell.Tone = idle
+		cell.Text = "Stopped, as of " + age
+	case c.Late:
+		cell.Text = "Late, " + age
+	case c.Away:
+		cell.Tone = idle
+		cell.Text = "Away, as of " + age
+	case c.Offline:
+		cell.Text = "Offline, as of " + age
+	default:
+		cell.Tone = good
+		cell.Text = age
+	}
+	return cell
+}
+
+// missingCopyCell describes a task that has no copy in its place.
+func (l locale) missingCopyCell(column placeColumn, t control.Task) copyCell {
+	switch {
+	case t.Progress != nil:
+		if done, isKnown := t.Progress.Fraction(); isKnown {
+			return copyCell{column, busy, "Copying, " + l.Number(int64(100*done)) + "%"}
+		}
+		return copyCell{column, busy, "Copying"}
+	case t.State == control.StateFailed || t.State == control.StateRefused:
+		return copyCell{column, bad, capital(string(t.State))}
+	default:
+		return copyCell{column, idle, "No copy yet"}
+	}
+}
