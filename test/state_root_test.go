@@ -27,7 +27,12 @@ func TestState_RunIsIncrementalAfterCorruption(t *testing.T) {
 			return code == 0
 		})
 		a.must("task", "run", "photos-nas-b", "--wait")
-		last := items[control.Run](a, "task", "history", "photos-nas-b", "-n", "1")[0]
+		// A daemon without history runs the task at its start, and that run may already have sent the change.
+		runs := items[control.Run](a, "task", "history", "photos-nas-b", "-n", "2")
+		last := runs[0]
+		if last.Result == control.ResultUnchanged {
+			last = runs[len(runs)-1]
+		}
 		if last.Kind != "incremental" || last.Result != control.ResultOK || last.StreamBytes > size/2 {
 			t.Errorf("after %s the run is %s %s of %d bytes: %s",
 				after, last.Kind, last.Result, last.StreamBytes, last.Reason)
