@@ -163,6 +163,11 @@ func TestRelease_OlderCopyOnDrainedApplianceIsNotEnough(t *testing.T) {
 
 		_, err := a.DisableTask(a.ctx(), control.DisableTask{Task: task, Release: true})
 		wantCode(f.t, err, control.CodeUsage)
+		purge, err := a.Purge(a.ctx(), control.Purge{Dry: control.Dry{DryRun: true}})
+		a.check(err)
+		if len(purge.Losses) == 0 {
+			f.t.Error("a purge names no loss")
+		}
 		a.check(a.restoreFromTask(control.RestoreTask{Task: task, As: "photos"}))
 		a.wantFile("photos", "newer", "2")
 	})

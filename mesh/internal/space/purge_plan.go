@@ -102,8 +102,11 @@ func (svc *Service) planPurge(ctx context.Context) (Purge, error) {
 	return plan, nil
 }
 
+// survival reports whether the share of a snapshot, or a copy that is at least as new, exists elsewhere.
+type survival func(catalog.Entry) bool
+
 // evidenceElsewhere asks the other members what they have. The copies on this appliance do not count.
-func (svc *Service) evidenceElsewhere(ctx context.Context) (catalog.Evidence, error) {
+func (svc *Service) evidenceElsewhere(ctx context.Context) (survival, error) {
 	asked := time.Now()
 	svc.Inventory.Expire()
 	inv, err := svc.Inventory.Refresh(ctx, peers.AskTimeout)
@@ -117,14 +120,14 @@ func (svc *Service) evidenceElsewhere(ctx context.Context) (catalog.Evidence, er
 		}
 	}
 	others := inventory.Of(members...)
-	doomed := svc.Inventory.ReportOf(svc.Me).Copies
-	return func(share btrfs.UUID) bool {
-		return health.ConfirmedElsewhere(others, share, doomed, asked)
+	return func(e catalog.Entry) bool {
+		doomed := inventory.Copy{Share: e.Share, Snapshot: e.Origin, TakenAt: e.Taken}
+		return health.ConfirmedElsewhere(others, e.Share, []inventory.Copy{doomed}, asked)
 	}, nil
 }
 
 // planPool adds one pool to plan.
-func (svc *Service) planPool(ctx context.Context, plan *Purge, view pools.View, elsewhere catalog.Evidence) error {
+func (svc *Service) planPool(ctx context.Context, plan *Purge, view pools.View, elsewhere survival) error {
 	disk, leave, err := svc.Pools.Look(ctx, view)
 	if err != nil {
 		return err
@@ -197,10 +200,10 @@ func snapshotIDs(subjects []subject) map[uint64]bool {
 }
 
 // lossesOf returns the losses in one pool.
-func lossesOf(subjects []subject, subvolumes []btrfs.PrivateSubvolume, elsewhere catalog.Evidence) []Loss {
+func lossesOf(subjects []subject, subvolumes []btrfs.PrivateSubvolume, elsewhere survival) []Loss {
 	survives := func(e catalog.Entry) bool {
 		isLive := func(s subject) bool { return s.live.ID != 0 && (s.live.UUID == e.Share || s.live.MadeFrom == e.Local) }
-		return slices.ContainsFunc(subjects, isLive) || elsewhere(e.Share)
+		return slices.ContainsFunc(subjects, isLive) || elsewhere(e)
 	}
 	var losses []Loss
 	for _, s := range subjects {
