@@ -61,12 +61,14 @@ func TestRestore_MissingFilesPreviousVersionAndUndo(t *testing.T) {
 
 	// The state that an overwrite has saved must not become the version that the next one restores.
 	f.sync("printf synced | tee 2026/edited raw/s")
+	f.a.must("service", "off") // otherwise a run that follows the sync can send the unsent state
 	f.shell("printf unsent | tee 2026/edited raw/s")
 	f.a.must("restore", "photos/2026/edited", "--overwrite")
 	f.shell("printf later >2026/edited")
 	done = f.a.must("restore", "photos", "--overwrite")
 	f.wantText("2026/edited", "synced")
 	f.wantText("raw/s", "synced")
+	f.a.must("service", "on")
 	f.sync("printf three >other")
 	f.sync("printf four >other")
 	f.paste(done)
