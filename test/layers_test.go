@@ -96,6 +96,8 @@ var layers = map[string][]string{
 	"mesh/web/internal/remedy":   {},
 	"mesh/web/internal/timeline": {},
 
+	"internal/vault/backend": {},
+
 	"test/internal/formats": {},
 	"internal/ownersim":     {"btrfs", "btrfs/btrfstest", "mesh/control"},
 

@@ -1,0 +1,69 @@
+// Package backend stores the files of a vault. A backend sees only names and encrypted bytes.
+package backend
+
+import (
+	"context"
+	"errors"
+	"path"
+)
+
+// Kind is a kind of file in a repository. The value is the name of its directory.
+type Kind string
+
+// The kinds of file.
+const (
+	Config   Kind = "config" // the only file of this kind has no name
+	Key      Kind = "keys"
+	Lock     Kind = "locks"
+	Snapshot Kind = "snapshots"
+	Index    Kind = "index"
+	Pack     Kind = "data"
+)
+
+// Handle identifies a file.
+type Handle struct {
+	Kind Kind
+	Name string // the SHA-256 of the content, in hexadecimal
+}
+
+// Path returns the location of the file in restic's layout, relative to the repository.
+func (h Handle) Path() string {
+	const fanOut = 2 // characters of the name that select the subdirectory of a pack
+	if h.Kind == Pack && len(h.Name) > fanOut {
+		return path.Join(string(h.Kind), h.Name[:fanOut], h.Name)
+	}
+	return path.Join(string(h.Kind), h.Name)
+}
+
+// Info describes a file in a listing.
+type Info struct {
+	Name string
+	Size int64
+}
+
+// Backend is a place for files. It is safe for concurrent use, and retries temporary failures itself.
+//
+// An error for a missing file wraps fs.ErrNotExist, but only if the place itself was reached. Other errors wrap one
+// of this package's errors where one applies, and never contain a secret.
+type Backend interface {
+	// Save stores a file atomically and durably. It replaces a file of the same name, which may be damaged.
+	Save(ctx context.Context, h Handle, content []byte) error
+	// Load fills buf with the bytes from offset on, bypassing any cache that could hide damage. The error wraps
+	// io.ErrUnexpectedEOF if the file is too short.
+	Load(ctx context.Context, h Handle, offset int64, buf []byte) error
+	// Size returns the length of a file.
+	Size(ctx context.Context, h Handle) (int64, error)
+	// List calls visit once for each file of a kind, in any order, until visit fails. It returns nil only if the
+	// listing was complete.
+	List(ctx context.Context, kind Kind, visit func(Info) error) error
+	// Remove deletes a file durably. A missing file is not an error.
+	Remove(ctx context.Context, h Handle) error
+}
+
+// Errors of a Backend.
+var (
+	ErrUnavailable = errors.New("the storage is unavailable") // not mounted, or not reachable after retries
+	ErrDenied      = errors.New("the storage denied access")
+	ErrReadOnly    = errors.New("the storage is read-only")
+	ErrFull        = errors.New("the storage is full")
+)
