@@ -96,7 +96,10 @@ var layers = map[string][]string{
 	"mesh/web/internal/remedy":   {},
 	"mesh/web/internal/timeline": {},
 
-	"internal/vault/backend": {},
+	"internal/vault/backend":             {},
+	"internal/vault/backend/backendtest": {"internal/vault/backend"},
+	"internal/vault/format":              {},
+	"internal/vault/repo":                {"internal/vault/backend", "internal/vault/format"},
 
 	"test/internal/formats": {},
 	"internal/ownersim":     {"btrfs", "btrfs/btrfstest", "mesh/control"},
@@ -168,9 +171,11 @@ var owners = map[string][]string{
 	"github.com/dgraph-io/badger/v4":   {"state"},
 	"github.com/urfave/cli/v2":         {"cmd/btrmesh"},
 	"github.com/cpuguy83/go-md2man/v2": {"cmd/btrmesh"},
+	"github.com/restic/chunker":        {"internal/vault/format", "internal/vault/repo", "internal/vault/backup"},
 	"golang.org/x/sys/unix": {
 		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "btrfs/internal/delta", "internal/filetree",
 		"cmd/btrmesh", "cmd/btrmesh/demo", "cmd/btrmesh/internal/unpack", "stream", "test/bench", "test/shaper",
+		"internal/vault/backend", "internal/vault/repo",
 	},
 }
 

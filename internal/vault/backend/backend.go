@@ -66,4 +66,5 @@ var (
 	ErrDenied      = errors.New("the storage denied access")
 	ErrReadOnly    = errors.New("the storage is read-only")
 	ErrFull        = errors.New("the storage is full")
+	ErrCorrupt     = errors.New("the storage cannot read the file") // a bad sector or checksum; other files are readable
 )

@@ -1,0 +1,55 @@
+package backend
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// reserveName is the file that holds the reserve. restic ignores unknown files at the top of a repository.
+const reserveName = "btrmesh-reserve"
+
+// Space implements Disk.
+func (d *Dir) Space() (free, total int64, err error) {
+	root, err := d.open()
+	if err != nil {
+		return 0, 0, err
+	}
+	defer root.Close() //nolint:errcheck // read-only descriptor
+	var stat unix.Statfs_t
+	if err := unix.Statfs(d.path, &stat); err != nil {
+		return 0, 0, classify(&os.PathError{Op: "statfs", Path: d.path, Err: err})
+	}
+	return int64(stat.Bavail * uint64(stat.Bsize)), int64(stat.Blocks * uint64(stat.Bsize)), nil
+}
+
+// Reserve implements Disk. It writes random bytes, because not every file system can preallocate, and some compress.
+func (d *Dir) Reserve(ctx context.Context, size int64) error {
+	return d.with(ctx, func(root *os.Root) error {
+		file, err := root.OpenFile(reserveName, os.O_WRONLY|os.O_CREATE|unix.O_NONBLOCK, fileMode)
+		if err != nil {
+			return err
+		}
+		return errors.Join(extend(file, size), file.Close())
+	})
+}
+
+func extend(file *os.File, size int64) error {
+	end, err := file.Seek(0, io.SeekEnd)
+	if err != nil || end >= size {
+		return err
+	}
+	if _, err := io.CopyN(file, rand.Reader, size-end); err != nil {
+		return err
+	}
+	return file.Sync()
+}
+
+// Release implements Disk.
+func (d *Dir) Release(ctx context.Context) error {
+	return d.with(ctx, func(root *os.Root) error { return removeFile(root, reserveName) })
+}
