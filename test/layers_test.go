@@ -67,6 +67,7 @@ var layers = map[string][]string{
 	"internal/input":          {"mesh/control", "mesh/plan", "state/task"},
 	"internal/setting":        {"mesh/control", "mesh/plan", "state/task"},
 	"internal/parse":          {},
+	"internal/inodes":         {},
 	"internal/shell":          {},
 	"internal/model":          {"btrfs"},
 	"btrfs":                   {"btrfs/internal/delta", "btrfs/internal/memo", "btrfs/internal/property", "btrfs/sendstream"},
@@ -218,6 +219,7 @@ func TestLayers(t *testing.T) {
 			continue
 		}
 		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model") // any package may use these
+		allowed = append(allowed, "internal/inodes")
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/fail", "internal/input", "internal/setting", "state/task")
 		}

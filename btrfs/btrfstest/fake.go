@@ -55,6 +55,7 @@ type volume struct {
 	readOnly   bool
 	sending    int // sends in progress
 	files      files
+	nested     []string // in a source snapshot: the sorted paths of the shares that were inside its share
 	notes      map[string][]byte
 }
 

@@ -23,6 +23,7 @@ const (
 	OpSweepSnapshots  Op = "SweepSnapshots"
 	OpEstimate        Op = "Estimate"
 	OpSend            Op = "Send"
+	OpOpenSource      Op = "OpenSource"
 	OpLock            Op = "Lock"
 	OpReceive         Op = "Receive"
 	OpReplicas        Op = "Replicas"

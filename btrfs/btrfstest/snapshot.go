@@ -20,7 +20,7 @@ func (f *Fake) Snapshot(ctx context.Context, share btrfs.Share, task string, at 
 			return btrfs.Snapshot{}, err
 		}
 		name, at := f.snapshotName(share, task, at.UTC())
-		copied := f.add(&volume{parent: v.uuid, readOnly: true, files: maps.Clone(v.files)})
+		copied := f.add(&volume{parent: v.uuid, readOnly: true, files: maps.Clone(v.files), nested: f.nestedIn(f.nameOf(v))})
 		if share.Received {
 			copied.received = v.origin()
 		}
