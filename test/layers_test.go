@@ -101,6 +101,7 @@ var layers = map[string][]string{
 	"internal/vault/backend/backendtest": {"internal/vault/backend"},
 	"internal/vault/format":              {},
 	"internal/vault/repo":                {"internal/vault/backend", "internal/vault/format"},
+	"internal/vault/tree":                {"btrfs", "btrfs/sendstream", "internal/filetree", "internal/vault/format", "internal/vault/repo"},
 
 	"test/internal/formats": {},
 	"internal/ownersim":     {"btrfs", "btrfs/btrfstest", "mesh/control"},

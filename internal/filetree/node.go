@@ -81,7 +81,7 @@ func (n node) describe(path string) (Entry, error) {
 	if err != nil {
 		return Entry{}, &fs.PathError{Op: "read attributes of", Path: path, Err: err}
 	}
-	e.XattrSum = sumXattrs(e.Xattrs)
+	e.XattrSum = SumXattrs(e.Xattrs)
 	return e, nil
 }
 
@@ -116,8 +116,8 @@ func readSized(read func([]byte) (int, error)) ([]byte, error) {
 	return value[:max(size, 0)], err
 }
 
-// sumXattrs hashes the attributes, except for those that the holder's system may set by itself.
-func sumXattrs(all []Xattr) (sum uint64) {
+// SumXattrs hashes the attributes, except for those that the holder's system may set by itself.
+func SumXattrs(all []Xattr) (sum uint64) {
 	for _, x := range all {
 		if !isProperty(x) && x.Name != "security.selinux" {
 			sum += xxhash.Sum64String(x.Name + "\x00" + string(x.Value))
