@@ -188,6 +188,10 @@ func (f *nodeFields) scanExtension(s *scanner, key []byte) {
 			offset, length := s.pair()
 			f.Holes = append(f.Holes, filetree.Extent{Offset: offset, Length: length})
 		}
+	case "btrmesh_sizes":
+		for range s.elements() {
+			f.Sizes = append(f.Sizes, s.uint32())
+		}
 	case "btrmesh_mtime":
 		f.exactModified.Sec, f.exactModified.Nsec = s.pair()
 	case "btrmesh_ctime":

@@ -5,6 +5,7 @@
 //
 //	btrmesh_generation  the generation of the inode, which tells a reused inode number from the original
 //	btrmesh_holes       the holes of a file as [offset, length]; blobs of zeros cover them too
+//	btrmesh_sizes       the length of each blob of a file, which the index forgets when it loses the blob
 //	btrmesh_mtime       [seconds, nanoseconds] of a time outside the years 0 to 9999
 //	btrmesh_ctime       likewise
 //	btrmesh_name        within an extended attribute, its name in Base64 if that is not UTF-8

@@ -128,6 +128,9 @@ func appendExtensions(b []byte, n *Node) []byte {
 	if len(n.Holes) > 0 {
 		b = appendList(append(b, `,"btrmesh_holes":`...), n.Holes, appendExtent)
 	}
+	if len(n.Sizes) > 0 {
+		b = appendList(append(b, `,"btrmesh_sizes":`...), n.Sizes, appendSize)
+	}
 	if clamp(n.Modified) != n.Modified {
 		b = appendPair(append(b, `,"btrmesh_mtime":`...), n.Modified.Sec, n.Modified.Nsec)
 	}
@@ -215,6 +218,8 @@ func appendXattr(b []byte, x filetree.Xattr) []byte {
 	b = appendText(b, `{"name":`, `,"btrmesh_name":`, x.Name)
 	return append(appendBytes(append(b, `,"value":`...), x.Value), '}')
 }
+
+func appendSize(b []byte, size uint32) []byte { return strconv.AppendUint(b, uint64(size), 10) }
 
 func appendExtent(b []byte, e filetree.Extent) []byte { return appendPair(b, e.Offset, e.Length) }
 

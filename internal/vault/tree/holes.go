@@ -25,7 +25,7 @@ type Zeros struct {
 // NewZeros returns a Zeros that stores its blobs through saver.
 func NewZeros(saver Saver) *Zeros { return &Zeros{saver: saver} }
 
-// AppendHole adds a hole to the Content and Holes of n. The content so far must end at the hole's offset.
+// AppendHole adds a hole to the Content, Sizes and Holes of n. The content so far must end at the hole's offset.
 func (z *Zeros) AppendHole(ctx context.Context, n *Node, hole filetree.Extent) error {
 	for done := int64(0); done < hole.Length; {
 		size := zeroBlobSize(done, hole.Length-done)
@@ -33,7 +33,7 @@ func (z *Zeros) AppendHole(ctx context.Context, n *Node, hole filetree.Extent) e
 		if err != nil {
 			return err
 		}
-		n.Content = append(n.Content, id)
+		n.AppendBlob(id, int(size))
 		done += size
 	}
 	n.Holes = append(n.Holes, hole)

@@ -44,6 +44,7 @@ type Node struct {
 	Xattrs []filetree.Xattr // sorted by name
 
 	Content []format.ID       // of a regular file, including the blobs of zeros that cover its holes
+	Sizes   []uint32          // the length of each blob of Content, or empty
 	Holes   []filetree.Extent // ascending; each begins and ends at a blob boundary. See [Zeros.AppendHole].
 
 	Subtree format.ID // of a directory
@@ -126,6 +127,8 @@ func (n *Node) check() error {
 		return invalid("%q has an impossible device number", n.Name)
 	case n.IsDir() == n.Subtree.IsZero(), n.IsStub && !n.IsDir():
 		return invalid("%q: each directory, and nothing else, must have a subtree", n.Name)
+	case len(n.Sizes) > 0 && len(n.Sizes) != len(n.Content):
+		return invalid("%q has %d blobs, but %d sizes", n.Name, len(n.Content), len(n.Sizes))
 	case len(n.Content) > 0 && !n.IsRegular(), n.Size > 0 && len(n.Content) == 0:
 		return invalid("%q: its content disagrees with its type or size", n.Name)
 	}

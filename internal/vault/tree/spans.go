@@ -26,21 +26,44 @@ type Span struct {
 
 func (s Span) end() int64 { return s.Offset + s.Length }
 
+// AppendBlob adds a blob to the Content and Sizes of n.
+func (n *Node) AppendBlob(id format.ID, size int) {
+	n.Content = append(n.Content, id)
+	n.Sizes = append(n.Sizes, uint32(size))
+}
+
 // Spans returns the layout of a regular file without loading a blob. It fails with a [*MissingBlobError] if the
 // index lacks one, and with [ErrInvalid] if their sizes disagree with the node.
 func (n *Node) Spans(index Sizer) ([]Span, error) {
+	sizes := make([]uint32, len(n.Content))
+	for i, id := range n.Content {
+		if i > 0 && id == n.Content[i-1] { // a large hole repeats one blob
+			sizes[i] = sizes[i-1]
+			continue
+		}
+		size, found := index.Size(format.Blob{Type: format.DataBlob, ID: id})
+		if !found {
+			return nil, &MissingBlobError{id}
+		}
+		sizes[i] = uint32(size)
+	}
+	return n.spans(sizes)
+}
+
+// Layout is like [Node.Spans], but prefers the Sizes of n to the index. It then succeeds even if blobs are lost.
+func (n *Node) Layout(index Sizer) ([]Span, error) {
+	if len(n.Sizes) == len(n.Content) {
+		return n.spans(n.Sizes)
+	}
+	return n.Spans(index)
+}
+
+func (n *Node) spans(sizes []uint32) ([]Span, error) {
 	var spans []Span
-	var offset, size int64
+	var offset int64
 	holes := n.Holes
 	for i, id := range n.Content {
-		if i == 0 || id != n.Content[i-1] { // a large hole repeats one blob
-			bytes, found := index.Size(format.Blob{Type: format.DataBlob, ID: id})
-			if !found {
-				return nil, &MissingBlobError{id}
-			}
-			size = int64(bytes)
-		}
-		span := Span{Extent: filetree.Extent{Offset: offset, Length: size}, Blob: id}
+		span := Span{Extent: filetree.Extent{Offset: offset, Length: int64(sizes[i])}, Blob: id}
 		offset = span.end()
 		if len(holes) == 0 || span.end() <= holes[0].Offset {
 			spans = append(spans, span)
