@@ -15,7 +15,7 @@ import (
 )
 
 // MaxBlobSize limits a tree blob, in bytes. It allows about 3,000,000 entries in one directory.
-const MaxBlobSize = 1 << 30
+const MaxBlobSize = format.MaxBlobSize
 
 // ErrInvalid marks a tree or node that no file system can have.
 var ErrInvalid = errors.New("invalid tree")
