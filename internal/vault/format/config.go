@@ -35,7 +35,7 @@ func NewConfig() (Config, error) {
 
 // EncodeConfig returns the config file, which is never compressed.
 func EncodeConfig(key *Key, config Config) ([]byte, error) {
-	plaintext, err := json.Marshal(&config) // Pol marshals only through a pointer
+	plaintext, err := json.Marshal(config)
 	if err != nil {
 		return nil, fmt.Errorf("encode config: %w", err)
 	}

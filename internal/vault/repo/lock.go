@@ -1,0 +1,289 @@
+package repo
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"time"
+
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/format"
+)
+
+const (
+	ledgerName     = "locks-v1"
+	settleDelay    = 10 * time.Millisecond // between writing a lock and looking for others
+	cleanUpTimeout = 10 * time.Second      // for requests that outlive a cancelled session
+	maxLockFiles   = 1024
+	maxLockListing = 5 // attempts to get a listing whose files all still exist
+)
+
+var errLocksChanged = errors.New("the lock files keep changing")
+
+// lockLedger remembers lock files across restarts.
+type lockLedger map[format.ID]sighting
+
+type sighting struct {
+	Since time.Time `json:"since"`
+	Ours  bool      `json:"ours"`
+}
+
+// lease is a lock that we hold. Its fields belong to the locker's turn.
+type lease struct {
+	exclusive bool
+	file      format.ID // zero if the storage took no lock file
+	written   time.Time
+	sessions  int
+	lost      bool
+}
+
+// locker takes and keeps restic's locks. Concurrent sessions share one lease.
+type locker struct {
+	store   backend.Backend
+	cache   cache
+	key     *format.Key
+	options Options
+	mark    string
+
+	turn    turn
+	ledger  lockLedger
+	current *lease
+}
+
+func newLocker(store backend.Backend, local cache, key *format.Key, options Options) *locker {
+	ledger := lockLedger{}
+	maps.Copy(ledger, readState[lockLedger](local, key, ledgerName))
+	mark := ownerMark(options, rand.Text())
+	return &locker{store: store, cache: local, key: key, options: options, mark: mark, turn: newTurn(), ledger: ledger}
+}
+
+// acquire returns a lease for a session that has passed the gate.
+func (l *locker) acquire(ctx context.Context, purpose access) (*lease, error) {
+	if err := l.turn.take(ctx); err != nil {
+		return nil, err
+	}
+	defer l.turn.end()
+	if l.current != nil && !l.current.lost {
+		// The lease may be a reader's, which is less strict about old locks.
+		if err := l.inspect(ctx, purpose, l.current.file); err != nil {
+			return nil, err
+		}
+		l.current.sessions++
+		return l.current, nil
+	}
+	if purpose.isExclusive() {
+		// Even a short exclusive lock could make another program fail.
+		if err := l.inspect(ctx, purpose, format.ID{}); err != nil {
+			return nil, err
+		}
+	}
+	held := &lease{exclusive: purpose.isExclusive(), sessions: 1}
+	if err := l.write(ctx, held); err != nil && !purpose.toleratesUnlocked(err) {
+		return nil, err
+	}
+	err := sleep(ctx, settleDelay)
+	if err == nil {
+		err = l.inspect(ctx, purpose, held.file)
+	}
+	if err != nil {
+		l.discard(ctx, held.file)
+		return nil, err
+	}
+	if !held.file.IsZero() {
+		l.current = held
+	}
+	return held, nil
+}
+
+func (l *locker) release(ctx context.Context, held *lease) {
+	l.turn.wait()
+	defer l.turn.end()
+	held.sessions--
+	if held.sessions > 0 {
+		return
+	}
+	if l.current == held {
+		l.current = nil
+	}
+	l.discard(ctx, held.file)
+}
+
+// keep refreshes a lease until ctx ends or the lease is lost. It retries other failures: the lock holds for as long
+// as its file exists, because restic and btrmesh both remove a stale lock before they delete data.
+func (l *locker) keep(ctx context.Context, held *lease) error {
+	for sleep(ctx, time.Minute) == nil {
+		if err := l.refreshIfDue(ctx, held); errors.Is(err, ErrLockLost) {
+			return err
+		}
+	}
+	return nil
+}
+
+// refreshIfDue makes requests only if the lock file is old, as it also is after a suspend.
+func (l *locker) refreshIfDue(ctx context.Context, held *lease) error {
+	if err := l.turn.take(ctx); err != nil {
+		return err
+	}
+	defer l.turn.end()
+	if held.lost {
+		return ErrLockLost
+	}
+	if held.file.IsZero() || l.options.now().Sub(held.written).Abs() < refreshEvery {
+		return nil
+	}
+	next := *held
+	if err := l.write(ctx, &next); err != nil && !errors.Is(err, backend.ErrFull) {
+		return err
+	}
+	obsolete := next.file
+	err := l.verify(ctx, held)
+	if next.file == held.file {
+		return err
+	}
+	if err == nil {
+		obsolete = held.file
+		*held = next
+	}
+	l.discard(ctx, obsolete)
+	return err
+}
+
+// confirm fails if the lock file is gone.
+func (l *locker) confirm(ctx context.Context, held *lease) error {
+	if err := l.turn.take(ctx); err != nil {
+		return err
+	}
+	defer l.turn.end()
+	return l.verify(ctx, held)
+}
+
+func (l *locker) verify(ctx context.Context, held *lease) error {
+	if !held.lost {
+		found, err := exists(ctx, l.store, handle(backend.Lock, held.file))
+		if err != nil {
+			return err
+		}
+		held.lost = !found
+	}
+	if held.lost {
+		return ErrLockLost
+	}
+	return nil
+}
+
+// write stores a new lock file for a lease.
+func (l *locker) write(ctx context.Context, held *lease) error {
+	now := l.options.now()
+	lock := format.Lock{Time: now, Exclusive: held.exclusive, Hostname: l.options.Host, Username: "btrmesh", PID: os.Getpid(), Owner: l.mark}
+	content, err := format.NewCodec(l.key).EncodeLock(lock)
+	if err != nil {
+		return err
+	}
+	id := format.Hash(content)
+	l.ledger[id] = sighting{Since: now, Ours: true}
+	writeState(l.cache, l.key, ledgerName, l.ledger)
+	store := l.store
+	if held.exclusive {
+		store = spendingReserve{store}
+	}
+	if _, err := saveFile(ctx, store, backend.Lock, content); err != nil {
+		delete(l.ledger, id) // if the file was stored after all, the mark identifies it
+		return err
+	}
+	held.file = id
+	held.written = now
+	return nil
+}
+
+// discard removes a lock file of ours, even after ctx has ended. If that fails, the next session removes it.
+func (l *locker) discard(ctx context.Context, file format.ID) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpTimeout)
+	defer cancel()
+	if !file.IsZero() && l.store.Remove(ctx, handle(backend.Lock, file)) == nil {
+		delete(l.ledger, file)
+	}
+}
+
+// inspect fails if a lock other than own conflicts with the purpose. It removes abandoned locks.
+func (l *locker) inspect(ctx context.Context, purpose access, own format.ID) error {
+	others, err := l.loadOthers(ctx, own)
+	for attempt := 1; errors.Is(err, errLocksChanged) && attempt < maxLockListing; attempt++ {
+		others, err = l.loadOthers(ctx, own)
+	}
+	if err != nil {
+		return err
+	}
+	var conflict error
+	for id, other := range others {
+		switch judgeLock(other, purpose, l.options.now()) {
+		case leftOver:
+			l.discard(ctx, id)
+		case stale:
+			if err := removeFile(ctx, l.store, handle(backend.Lock, id)); err != nil {
+				return err
+			}
+		case conflicting:
+			conflict = &LockedError{Host: other.Hostname, PID: other.PID, Time: other.Time, Exclusive: other.Exclusive}
+		case compatible:
+		}
+	}
+	return conflict
+}
+
+func (l *locker) loadOthers(ctx context.Context, own format.ID) (map[format.ID]otherLock, error) {
+	files, err := list(ctx, l.store, backend.Lock)
+	if err != nil {
+		return nil, err
+	}
+	if len(files) > maxLockFiles {
+		return nil, fmt.Errorf("the repository has %d lock files; the limit is %d", len(files), maxLockFiles)
+	}
+	l.recordSightings(files, own)
+	delete(files, own)
+	codec := format.NewCodec(l.key)
+	others := map[format.ID]otherLock{}
+	for id, size := range files {
+		content, err := loadFile(ctx, l.store, handle(backend.Lock, id), size)
+		if isMissing(err) {
+			return nil, errLocksChanged // its successor may be missing from the listing
+		}
+		if err != nil && !isDamage(err) {
+			return nil, err
+		}
+		lock, _ := codec.DecodeLock(content) // the zero value stands for an unreadable lock
+		others[id] = otherLock{
+			Lock:       lock,
+			ours:       l.ledger[id].Ours || lock.Owner == l.mark,
+			holderDied: holderDied(lock),
+			watched:    l.options.now().Sub(l.ledger[id].Since),
+		}
+	}
+	return others, nil
+}
+
+func (l *locker) recordSightings(files listing, own format.ID) {
+	maps.DeleteFunc(l.ledger, func(id format.ID, _ sighting) bool { return id != own && !files.has(id) })
+	known := len(l.ledger)
+	for id := range files {
+		if _, found := l.ledger[id]; !found {
+			l.ledger[id] = sighting{Since: l.options.now()}
+		}
+	}
+	if len(l.ledger) > known {
+		writeState(l.cache, l.key, ledgerName, l.ledger)
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

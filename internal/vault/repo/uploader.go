@@ -1,0 +1,219 @@
+package repo
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+
+	"btrmesh/internal/vault/format"
+)
+
+// A kill wastes the packs that no index file lists yet: less than maxUnindexedBytes, and one more pack for each
+// upload. That is under 52 MiB.
+const (
+	parallelUploads   = 2
+	maxUnindexedBytes = 20 << 20
+	maxUnindexedBlobs = 2 * maxPackBlobs
+
+	readBackBlobs = 3
+)
+
+// uploader stores the packs of a Writer in the background and indexes them. A failure ends the session.
+type uploader struct {
+	session *Reader
+	pace    pace
+	queue   chan *outgoingPack
+	buffers bufferPool
+	sent    []*outgoingPack // uploads that may be running; guarded by the Writer's turn
+
+	turn     turn          // for the fields below
+	uploaded []format.Pack // not indexed yet
+	samples  []location    // blobs to read back, each from another pack
+	sampled  int           // packs that samples was drawn from
+}
+
+func newUploader(s *Reader) *uploader {
+	return &uploader{session: s, queue: make(chan *outgoingPack), buffers: make(bufferPool, parallelUploads), turn: newTurn()}
+}
+
+// run serves uploads while work runs. If work fails, it abandons the running uploads and indexes the finished ones.
+func (u *uploader) run(ctx context.Context, work func() error) error {
+	uploadCtx, cancel := context.WithCancel(ctx)
+	var workers sync.WaitGroup
+	stop := func() {
+		cancel()
+		workers.Wait()
+	}
+	defer stop()
+	for range parallelUploads {
+		workers.Go(func() { u.serve(uploadCtx) })
+	}
+	err := work()
+	stop()
+	if len(u.uploaded) > 0 {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpTimeout)
+		defer cancel()
+		_ = u.index(ctx) // this only saves the next run some uploads
+	}
+	return err
+}
+
+func (u *uploader) serve(ctx context.Context) {
+	for {
+		select {
+		case pack := <-u.queue:
+			if err := u.upload(ctx, pack); err != nil && ctx.Err() == nil {
+				u.session.fail(err)
+			}
+			close(pack.uploaded)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (u *uploader) newPack(kind format.BlobType) *outgoingPack {
+	pack := &outgoingPack{packer: packer{kind: kind}, uploaded: make(chan struct{})}
+	if kind == format.DataBlob {
+		pack.body = u.buffers.take()
+	}
+	return pack
+}
+
+func (u *uploader) send(ctx context.Context, pack *outgoingPack) error {
+	select {
+	case u.queue <- pack:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-u.session.done:
+		return u.stopped()
+	}
+	u.sent = append(slices.DeleteFunc(u.sent, (*outgoingPack).hasEnded), pack)
+	return nil
+}
+
+func (p *outgoingPack) hasEnded() bool {
+	select {
+	case <-p.uploaded:
+		return true
+	default:
+		return false
+	}
+}
+
+// stopped returns the reason if the session has ended, in which case an upload may have been abandoned.
+func (u *uploader) stopped() error {
+	if err := u.session.failure(); err != nil {
+		return err
+	}
+	select {
+	case <-u.session.done:
+		return context.Canceled
+	default:
+		return nil
+	}
+}
+
+func (u *uploader) upload(ctx context.Context, p *outgoingPack) error {
+	if err := u.pace.admit(ctx, int(p.size)+format.EmptyPackSize); err != nil {
+		return err
+	}
+	pack, _, err := u.session.repo.savePack(ctx, u.session.repo.store, &p.packer)
+	if err != nil {
+		return err
+	}
+	if body := u.session.unindexed.stored(p, pack.ID); p.kind == format.DataBlob {
+		u.buffers.put(body)
+	}
+	u.turn.wait()
+	defer u.turn.end()
+	u.uploaded = append(u.uploaded, pack)
+	u.sample(pack)
+	var bytes int64
+	var blobs int
+	for _, pack := range u.uploaded {
+		bytes += pack.Size()
+		blobs += len(pack.Blobs)
+	}
+	if bytes < maxUnindexedBytes && blobs < maxUnindexedBlobs {
+		return nil
+	}
+	if err := u.index(ctx); err != nil {
+		return err
+	}
+	return u.session.repo.growReserve(ctx)
+}
+
+// sample gives each pack the same chance of being read back.
+func (u *uploader) sample(pack format.Pack) {
+	where := location{Entry: pack.Blobs[rand.N(len(pack.Blobs))], pack: pack.ID}
+	u.sampled++
+	if len(u.samples) < readBackBlobs {
+		u.samples = append(u.samples, where)
+	} else if i := rand.N(u.sampled); i < readBackBlobs {
+		u.samples[i] = where
+	}
+}
+
+// index writes an index file for the uploaded packs. Without the lock, another program may have pruned them.
+func (u *uploader) index(ctx context.Context) error {
+	r := u.session.repo
+	if err := r.locker.confirm(ctx, u.session.lease); err != nil {
+		return err
+	}
+	if _, err := r.index.save(ctx, u.session.codec, r.store, u.uploaded); err != nil {
+		return err
+	}
+	u.session.unindexed.drop(u.uploaded)
+	u.uploaded = nil
+	return nil
+}
+
+// drain waits for the uploads and indexes them.
+func (u *uploader) drain(ctx context.Context) error {
+	for _, pack := range u.sent {
+		select {
+		case <-pack.uploaded:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	if len(u.sent) > 0 {
+		if err := u.stopped(); err != nil {
+			return err
+		}
+	}
+	u.sent = nil
+	if err := u.turn.take(ctx); err != nil {
+		return err
+	}
+	defer u.turn.end()
+	if len(u.uploaded) == 0 {
+		return nil
+	}
+	return u.index(ctx)
+}
+
+// readBack authenticates some blobs that were uploaded since its last call.
+func (u *uploader) readBack(ctx context.Context) error {
+	if err := u.turn.take(ctx); err != nil {
+		return err
+	}
+	samples := u.samples
+	u.samples = nil
+	u.sampled = 0
+	u.turn.end()
+	for _, where := range samples {
+		_, err := u.session.loadStored(ctx, where)
+		if isDamage(err) {
+			u.session.repo.health.alarm(where.pack)
+			return fmt.Errorf("read back a new pack: %w", &DamageError{Blob: where.Blob()})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
