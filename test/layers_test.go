@@ -97,6 +97,8 @@ var layers = map[string][]string{
 	"mesh/web/internal/remedy":   {},
 	"mesh/web/internal/timeline": {},
 
+	"internal/vault":                     {},
+	"internal/vault/backup":              {"btrfs", "internal/filetree", "internal/vault/format", "internal/vault/repo", "internal/vault/tree"},
 	"internal/vault/backend":             {},
 	"internal/vault/backend/backendtest": {"internal/vault/backend"},
 	"internal/vault/format":              {},
@@ -219,8 +221,7 @@ func TestLayers(t *testing.T) {
 			t.Errorf("package %s has no line in the layer table", p.name())
 			continue
 		}
-		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model") // any package may use these
-		allowed = append(allowed, "internal/inodes")
+		allowed = append(allowed, "internal/shell", "internal/parse", "internal/model", "internal/inodes") // any package may use these
 		if slices.Contains(allowed, "mesh/control") {
 			allowed = append(allowed, "internal/fail", "internal/input", "internal/setting", "state/task")
 		}

@@ -1,0 +1,230 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/filetree"
+	"btrmesh/internal/inodes"
+	"btrmesh/internal/vault/format"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/tree"
+)
+
+// maxListed limits each list of paths in Differences.
+const maxListed = 100
+
+// Differences is the result of a comparison.
+type Differences struct {
+	// Paths lists at most 100 paths that differ, that only one side has, or of which the vault has lost a blob. It omits
+	// the contents of a directory that one side lacks.
+	Paths []string
+	Count int // of all such paths
+
+	Unreadable   []string // at most 100 paths that are damaged in the source, and were not compared
+	Files, Bytes int64    // the regular files that were compared, and their sizes
+}
+
+// Compare hashes a snapshot against the stored trees at path below root. It downloads no file data. It ignores inode numbers
+// and change times, so source may be a restored copy. progress, if not nil, receives the number of bytes read so far.
+func Compare(
+	ctx context.Context, from *repo.Reader, source Source, root format.ID, path string, progress func(bytesRead int64),
+) (Differences, error) {
+	c := comparer{
+		source: source, index: from, stored: newStoredTrees(from), meter: &meter{report: progress},
+		storedOf: map[uint64]linkedNode{}, isPaired: map[uint64]bool{},
+	}
+	top, err := c.stored.open(ctx, Parent{Root: root, Path: path})
+	if err != nil {
+		return Differences{}, fmt.Errorf("read the stored snapshot: %w", err)
+	}
+	if err := c.compare(ctx, ".", inodes.Entry{Number: inodes.Root, IsDir: true}, top); err != nil {
+		return Differences{}, err
+	}
+	return c.found, nil
+}
+
+// comparer holds the state of one comparison.
+type comparer struct {
+	source Source
+	index  tree.Sizer
+	stored *storedTrees
+	meter  *meter
+	found  Differences
+
+	storedOf map[uint64]linkedNode // for the hard-linked inodes of the source whose first name was found equal
+	isPaired map[uint64]bool       // the stored inode numbers in storedOf
+}
+
+// linkedNode identifies a stored inode with several names, and its content.
+type linkedNode struct {
+	number uint64
+	stamp  filetree.Stamp
+}
+
+func (c *comparer) differs(at string) {
+	c.found.Count++
+	if len(c.found.Paths) < maxListed {
+		c.found.Paths = append(c.found.Paths, at)
+	}
+}
+
+// compare records the differences at and below one entry. stored may be nil.
+func (c *comparer) compare(ctx context.Context, at string, entry inodes.Entry, stored *tree.Node) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	isEqual, err := c.isEqual(ctx, at, entry, stored)
+	if _, isUnreadable := errors.AsType[*btrfs.UnreadableError](err); isUnreadable {
+		if len(c.found.Unreadable) < maxListed {
+			c.found.Unreadable = append(c.found.Unreadable, at)
+		}
+		return nil
+	}
+	if err == nil && !isEqual {
+		c.differs(at)
+	}
+	return err
+}
+
+// isEqual compares one entry. For a directory it also records the differences below.
+func (c *comparer) isEqual(ctx context.Context, at string, entry inodes.Entry, stored *tree.Node) (bool, error) {
+	if stored == nil {
+		return false, nil
+	}
+	if stored.IsStub || entry.Number == inodes.Stub {
+		return c.isEqualStub(at, entry, stored)
+	}
+	inode, err := c.source.Inode(entry.Number)
+	if err != nil {
+		return false, readError(c.source, at, 0, err)
+	}
+	node := nodeOf(inode, entry.Name)
+	switch {
+	case node.IsDir() && stored.IsDir():
+		isIntact, err := c.compareEntries(ctx, at, entry.Number, stored)
+		return isIntact && sameAttributes(&node, stored), err
+	case !sameAttributes(&node, stored):
+		return false, nil
+	case inode.Links > 1:
+		return c.isEqualLink(ctx, at, inode, stored)
+	}
+	return c.sameContent(ctx, at, inode, stored)
+}
+
+// isEqualStub accepts an empty directory for a stored placeholder, because a restored copy has one there.
+func (c *comparer) isEqualStub(at string, entry inodes.Entry, stored *tree.Node) (bool, error) {
+	if !stored.IsStub || !entry.IsDir || entry.Number == inodes.Stub {
+		return stored.IsStub && entry.IsDir, nil
+	}
+	entries, err := listSorted(c.source, entry.Number, at)
+	return len(entries) == 0, err
+}
+
+// compareEntries compares the contents of a directory. It returns false if the stored listing is lost.
+func (c *comparer) compareEntries(ctx context.Context, at string, dir uint64, stored *tree.Node) (bool, error) {
+	listed, err := c.stored.list(ctx, stored)
+	if err != nil {
+		return false, fmt.Errorf("read the stored directory %.200q: %w", at, err)
+	}
+	if !listed.isIntact {
+		return false, nil
+	}
+	entries, err := listSorted(c.source, dir, at)
+	if err != nil {
+		return false, err
+	}
+	rest := listed.nodes
+	for _, entry := range entries {
+		for ; len(rest) > 0 && rest[0].Name <= entry.Name; rest = rest[1:] {
+			if rest[0].Name != entry.Name {
+				c.differs(path.Join(at, rest[0].Name))
+			}
+		}
+		if err := c.compare(ctx, path.Join(at, entry.Name), entry, listed.decode(entry.Name)); err != nil {
+			return false, err
+		}
+	}
+	for _, extra := range rest {
+		c.differs(path.Join(at, extra.Name))
+	}
+	return true, nil
+}
+
+// isEqualLink compares a file with several names. The same names must share an inode on both sides.
+func (c *comparer) isEqualLink(ctx context.Context, at string, inode inodes.Inode, stored *tree.Node) (bool, error) {
+	this := linkedNode{number: stored.Inode, stamp: stored.Entry(at).Stamp}
+	first, isKnown := c.storedOf[inode.Number]
+	switch {
+	case first == this:
+		return true, nil
+	case isKnown && first.number != this.number, !isKnown && c.isPaired[this.number]:
+		return false, nil
+	}
+	isEqual, err := c.sameContent(ctx, at, inode, stored)
+	if isEqual {
+		c.storedOf[inode.Number] = this
+		c.isPaired[this.number] = true
+	}
+	return isEqual, err
+}
+
+func sameAttributes(a, b *tree.Node) bool {
+	sameOwner := a.Mode == b.Mode && a.UID == b.UID && a.GID == b.GID
+	sameKind := a.Size == b.Size && a.Device == b.Device && a.Target == b.Target && (a.IsDir() || a.Links == b.Links)
+	sameXattrs := slices.EqualFunc(a.Xattrs, b.Xattrs, func(x, y filetree.Xattr) bool {
+		return x.Name == y.Name && bytes.Equal(x.Value, y.Value)
+	})
+	return sameOwner && sameKind && sameXattrs && a.Modified == b.Modified
+}
+
+// sameContent hashes each blob's range of a file. A lost blob counts as a difference.
+func (c *comparer) sameContent(ctx context.Context, at string, inode inodes.Inode, stored *tree.Node) (bool, error) {
+	if !stored.IsRegular() {
+		return true, nil
+	}
+	c.found.Files++
+	c.found.Bytes += inode.Size
+	spans, err := stored.Spans(c.index)
+	if err != nil {
+		return false, nil //nolint:nilerr // the file cannot be restored, which is the finding
+	}
+	reader := &fileReader{source: c.source, meter: c.meter, path: at, inode: inode}
+	defer reader.close()
+	for _, span := range spans {
+		if span.IsHole {
+			continue
+		}
+		holds, err := reader.holds(ctx, rangeOf(span.Extent), span.Blob)
+		if err != nil || !holds {
+			return false, err
+		}
+	}
+	return isZeroIn(ctx, reader, stored.Holes)
+}
+
+// isZeroIn reports whether a file has only zeros in the given ranges. It reads only the parts that are not holes.
+func isZeroIn(ctx context.Context, reader *fileReader, ranges []filetree.Extent) (bool, error) {
+	if len(ranges) == 0 {
+		return true, nil
+	}
+	holes, err := reader.source.Holes(ctx, reader.inode)
+	if err != nil {
+		return false, readError(reader.source, reader.path, 0, err)
+	}
+	isZero := true
+	for _, r := range ranges {
+		for _, data := range uncovered(holes, rangeOf(r)) {
+			err := reader.scan(ctx, data, func(piece []byte) { isZero = isZero && bytes.Count(piece, []byte{0}) == len(piece) })
+			if err != nil || !isZero {
+				return false, err
+			}
+		}
+	}
+	return true, nil
+}

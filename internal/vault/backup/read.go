@@ -1,0 +1,98 @@
+package backup
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"syscall"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/inodes"
+	"btrmesh/internal/vault/format"
+)
+
+// readSize is the number of bytes read at once where the length of a blob is not known or not needed.
+const readSize = 128 << 10
+
+// meter counts the bytes read from a snapshot, and holds the buffer for data that is only inspected.
+type meter struct {
+	bytes   int64
+	report  func(bytes int64) // may be nil
+	scratch []byte
+}
+
+func (m *meter) add(bytes int64) {
+	m.bytes += bytes
+	if m.report != nil {
+		m.report(m.bytes)
+	}
+}
+
+// fileReader reads one regular file. It opens the file only when data is needed.
+type fileReader struct {
+	source Source
+	meter  *meter
+	path   string
+	inode  inodes.Inode
+	file   inodes.File
+}
+
+func (r *fileReader) close() {
+	if r.file != nil {
+		_ = r.file.Close() // opened for reading
+	}
+}
+
+// readAt fills buffer. It does not count the bytes.
+func (r *fileReader) readAt(ctx context.Context, buffer []byte, offset int64) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if r.file == nil {
+		file, err := r.source.Open(r.inode)
+		if err != nil {
+			return readError(r.source, r.path, offset, err)
+		}
+		r.file = file
+	}
+	n, err := r.file.ReadAt(buffer, offset)
+	if n < len(buffer) {
+		return readError(r.source, r.path, offset+int64(n), err)
+	}
+	return nil
+}
+
+// scan passes a range to visit in pieces, each of which is valid only during the call.
+func (r *fileReader) scan(ctx context.Context, part inodes.Range, visit func([]byte)) error {
+	if need := min(part.Len(), readSize); int64(len(r.meter.scratch)) < need {
+		r.meter.scratch = make([]byte, need)
+	}
+	for at := part.Start; at < part.End; at += readSize {
+		piece := r.meter.scratch[:min(part.End-at, readSize)]
+		if err := r.readAt(ctx, piece, at); err != nil {
+			return err
+		}
+		r.meter.add(int64(len(piece)))
+		visit(piece)
+	}
+	return nil
+}
+
+// holds reports whether a range has the content of a blob.
+func (r *fileReader) holds(ctx context.Context, part inodes.Range, blob format.ID) (bool, error) {
+	sum := sha256.New()
+	if err := r.scan(ctx, part, func(piece []byte) { _, _ = sum.Write(piece) }); err != nil {
+		return false, err
+	}
+	return format.ID(sum.Sum(nil)) == blob, nil
+}
+
+// readError adds the path to an error of a Source, and marks damage on the disk.
+func readError(source Source, path string, offset int64, err error) error {
+	if errors.Is(err, syscall.EIO) {
+		snapshot, _ := source.UUIDs()
+		return &btrfs.UnreadableError{Snapshot: snapshot, Path: path, Offset: offset}
+	}
+	return fmt.Errorf("read %.200q: %w", path, err)
+}
