@@ -111,7 +111,7 @@ func (l *Local) withTree(origin btrfs.UUID, use func(*filetree.Tree) error) erro
 
 // Stat implements Store.
 func (l *Local) Stat(ctx context.Context, q StatQuery) ([]Match, error) {
-	if !filetree.ValidPath(q.Path) || len(q.Snapshots) > maxSnapshots || q.Xattrs && len(q.Snapshots) > 1 {
+	if !q.isValid() {
 		return nil, errBadQuery
 	}
 	var matches []Match
@@ -141,7 +141,12 @@ func (l *Local) Stat(ctx context.Context, q StatQuery) ([]Match, error) {
 	return matches, nil
 }
 
-func digest(ctx context.Context, tree *filetree.Tree, path string) ([sha256.Size]byte, error) {
+// sender is the tree of a snapshot in a pool or a vault.
+type sender interface {
+	Send(ctx context.Context, name string, from filetree.Position, sink filetree.Sink) error
+}
+
+func digest(ctx context.Context, tree sender, path string) ([sha256.Size]byte, error) {
 	hash := sha256.New()
 	content := filetree.NewContent(interruptible{hash, ctx.Err})
 	err := tree.Send(ctx, path, filetree.Position{}, content)

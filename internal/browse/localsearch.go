@@ -20,7 +20,7 @@ const (
 // Search implements Store. It walks the first snapshot. Of each later one it visits only the paths that the
 // previous one lacks, if the two have a common history.
 func (l *Local) Search(ctx context.Context, q SearchQuery) ([]Match, error) {
-	if !filetree.ValidPath(q.Range.Dir) || len(q.Snapshots) > maxSnapshots || q.Limit < 1 || q.Limit > maxMatches {
+	if !q.isValid() {
 		return nil, errBadQuery
 	}
 	s := localSearch{query: q, matches: matcher(q.Pattern), cache: l.Changes, listed: map[filetree.Stamp]bool{}}
@@ -132,12 +132,7 @@ func (s *localSearch) add(ctx context.Context, current, previous *searched) erro
 	}
 	slices.Sort(s.dirs)
 	s.dirs = slices.Compact(s.dirs)
-	if len(c.added) == 0 {
-		return nil
-	}
-	s.found = append(s.found, c.added...)
-	slices.SortFunc(s.found, func(a, b Match) int { return filetree.Compare(a.Entry.Path, b.Entry.Path) })
-	s.found = s.found[:min(len(s.found), s.query.Limit)]
+	s.found = mergeMatches(s.found, c.added, s.query.Limit)
 	return nil
 }
 
@@ -257,9 +252,7 @@ type collector struct {
 
 func (c *collector) visit(item filetree.Item) error {
 	c.visited++
-	preceding, known := slices.BinarySearchFunc(c.found, item.Path, func(m Match, path string) int {
-		return filetree.Compare(m.Entry.Path, path)
-	})
+	preceding, known := findMatch(c.found, item.Path)
 	if preceding+len(c.added) >= c.query.Limit {
 		c.dirs = nil
 		return fs.SkipAll

@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -96,6 +97,21 @@ type Match struct {
 	Problem  string            `cbor:"4,keyasint,omitzero"` // why there is no Entry
 }
 
+// findMatch returns the position of a path among matches in walk order, and whether one has that path.
+func findMatch(matches []Match, path string) (int, bool) {
+	return slices.BinarySearchFunc(matches, path, func(m Match, path string) int { return filetree.Compare(m.Entry.Path, path) })
+}
+
+// mergeMatches combines two lists in walk order, and returns the first limit matches.
+func mergeMatches(found, added []Match, limit int) []Match {
+	if len(added) == 0 {
+		return found
+	}
+	found = append(found, added...)
+	slices.SortFunc(found, func(a, b Match) int { return filetree.Compare(a.Entry.Path, b.Entry.Path) })
+	return found[:min(len(found), limit)]
+}
+
 // StatQuery looks up one path in several snapshots.
 type StatQuery struct {
 	Snapshots []btrfs.UUID `cbor:"1,keyasint"`
@@ -104,12 +120,20 @@ type StatQuery struct {
 	Xattrs    bool         `cbor:"4,keyasint,omitzero"` // include the extended attributes; for one snapshot only
 }
 
+func (q StatQuery) isValid() bool {
+	return filetree.ValidPath(q.Path) && len(q.Snapshots) <= maxSnapshots && (!q.Xattrs || len(q.Snapshots) <= 1)
+}
+
 // SearchQuery lists a range of paths in several snapshots.
 type SearchQuery struct {
 	Snapshots []btrfs.UUID   `cbor:"1,keyasint"`
 	Range     filetree.Range `cbor:"2,keyasint"`
 	Pattern   string         `cbor:"3,keyasint,omitzero"` // see control.FindFiles; empty matches all
 	Limit     int            `cbor:"4,keyasint"`
+}
+
+func (q SearchQuery) isValid() bool {
+	return filetree.ValidPath(q.Range.Dir) && len(q.Snapshots) <= maxSnapshots && q.Limit >= 1 && q.Limit <= maxMatches
 }
 
 // ReadQuery requests a file or tree.

@@ -24,9 +24,8 @@ func (e Extent) end() int64 { return e.Offset + e.Length }
 
 // findHoles returns the large holes of a file. If there are too many, it omits the smaller ones.
 func findHoles(file *os.File, size int64) ([]Extent, error) {
-	var holes []Extent
-	smallest := int64(minHole)
-	for offset := int64(0); size-offset >= smallest; {
+	list := holeList{fileSize: size, smallest: minHole}
+	for offset := int64(0); size-offset >= list.smallest; {
 		start, err := file.Seek(offset, unix.SEEK_HOLE)
 		if errors.Is(err, unix.ENXIO) || (err == nil && start >= size) { // a live file can shrink
 			break
@@ -40,15 +39,35 @@ func findHoles(file *os.File, size int64) ([]Extent, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		if hole := (Extent{start, min(offset, size) - start}); hole.Length >= smallest && hole.isAligned(size) {
-			holes = append(holes, hole)
-		}
-		for len(holes) > maxHoles {
-			smallest *= 2
-			holes = slices.DeleteFunc(holes, func(hole Extent) bool { return hole.Length < smallest })
-		}
+		list.add(Extent{start, min(offset, size) - start})
 	}
-	return holes, nil
+	return list.holes, nil
+}
+
+// LargeHoles selects the holes of a file that belong in [Entry.Holes].
+func LargeHoles(all []Extent, fileSize int64) []Extent {
+	list := holeList{fileSize: fileSize, smallest: minHole}
+	for _, hole := range all {
+		list.add(hole)
+	}
+	return list.holes
+}
+
+// holeList collects the largest holes of a file.
+type holeList struct {
+	fileSize int64
+	smallest int64 // length of a hole that is still wanted
+	holes    []Extent
+}
+
+func (l *holeList) add(hole Extent) {
+	if hole.Length >= l.smallest && hole.isAligned(l.fileSize) {
+		l.holes = append(l.holes, hole)
+	}
+	for len(l.holes) > maxHoles {
+		l.smallest *= 2
+		l.holes = slices.DeleteFunc(l.holes, func(hole Extent) bool { return hole.Length < l.smallest })
+	}
 }
 
 // isAligned reports whether the data around a hole consists of whole blocks, as tar requires.

@@ -11,6 +11,9 @@ import (
 // chunkSize is a multiple of every block size, so that chunks can be cloned.
 const chunkSize = 1 << 20
 
+// MaxChunk is the largest number of bytes in a [Chunk].
+const MaxChunk = chunkSize
+
 // Sink receives entries in the order of [Compare]. The chunks of a regular file follow its entry
 // in ascending order, and the gaps between them are holes.
 type Sink interface {

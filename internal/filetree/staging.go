@@ -16,6 +16,9 @@ const (
 	stagedName    = "incomplete"
 )
 
+// IsStagingName reports whether a directory of this name holds an unfinished restore, which a [Tree] omits.
+func IsStagingName(name string) bool { return strings.HasPrefix(name, stagingPrefix) }
+
 // staging is a private directory that hides a restored tree until it is complete. It lies at the
 // destination, because a rename cannot cross subvolumes. It is locked while in use.
 type staging struct {

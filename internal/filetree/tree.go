@@ -57,7 +57,7 @@ func (t *Tree) openDir(name string) (*os.File, error) {
 
 func (t *Tree) excludes(n node) bool {
 	st, err := n.stat()
-	return err == nil && isDir(st) && (t.isStub(st) || st.Dev != t.device || strings.HasPrefix(n.name, stagingPrefix))
+	return err == nil && isDir(st) && (t.isStub(st) || st.Dev != t.device || IsStagingName(n.name))
 }
 
 func (t *Tree) isStub(st unix.Stat_t) bool {

@@ -238,6 +238,8 @@ func (s *scanner) xattrs() (all []filetree.Xattr) {
 		}
 		all = append(all, x)
 	}
-	slices.SortFunc(all, func(a, b filetree.Xattr) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, compareXattrs)
 	return all
 }
+
+func compareXattrs(a, b filetree.Xattr) int { return strings.Compare(a.Name, b.Name) }

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +18,8 @@ const (
 	blobPrefix = `{"nodes":[`
 	blobSuffix = "]}\n"
 	hexDigits  = "0123456789abcdef"
+
+	usualNodeSize = 512 // bytes
 )
 
 // The times that RFC 3339 can express, in seconds since 1970.
@@ -64,6 +67,9 @@ func (e *Encoder) Finish() []byte {
 func (e *Encoder) separated() []byte {
 	if e.last == "" {
 		return append(e.blob[:0], blobPrefix...)
+	}
+	if cap(e.blob)-len(e.blob) < usualNodeSize { // append would grow a large blob in many small steps
+		e.blob = slices.Grow(e.blob, len(e.blob))
 	}
 	return append(e.blob, ',')
 }
