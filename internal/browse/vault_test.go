@@ -81,6 +81,7 @@ func withoutIdentity(matches []Match) []Match {
 }
 
 func newVaultFixture(t *testing.T) *fixture {
+	t.Helper()
 	const shared, settle = "mkdir -p d/same; echo s >d/same/s.txt; ", "; find . -exec touch -d @1000 {} +"
 	return newFixture(t,
 		shared+"echo 1 >d/a.txt; echo k >kind; echo z >z.txt"+settle,

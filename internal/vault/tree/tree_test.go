@@ -31,8 +31,14 @@ func sampleTrees(t *testing.T) (*filetree.Tree, *Tree) {
 func TestTree_SendEqualsLocal(t *testing.T) {
 	local, stored := sampleTrees(t)
 	positions := []filetree.Position{
-		{}, {Path: "."}, {Path: "a/b/c", Offset: 2}, {Path: "a/gone"}, {Path: "large", Offset: 1_600_000}, {Path: "large", Offset: 2_500_000},
-		{Path: "sparse", Offset: 5 << 20}, {Path: "z/link"},
+		{},
+		{Path: "."},
+		{Path: "a/b/c", Offset: 2},
+		{Path: "a/gone"},
+		{Path: "large", Offset: 1_600_000},
+		{Path: "large", Offset: 2_500_000},
+		{Path: "sparse", Offset: 5 << 20},
+		{Path: "z/link"},
 	}
 	for _, name := range []string{".", "a", "z", "sparse", "z/link", "symlink"} {
 		for _, from := range positions {
