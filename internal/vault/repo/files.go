@@ -20,6 +20,13 @@ type listing map[format.ID]int64
 
 func (l listing) sorted() []format.ID { return slices.SortedFunc(maps.Keys(l), format.ID.Compare) }
 
+func (l listing) total() (bytes int64) {
+	for _, size := range l {
+		bytes += size
+	}
+	return bytes
+}
+
 func (l listing) has(id format.ID) bool {
 	_, found := l[id]
 	return found

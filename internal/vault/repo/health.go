@@ -14,7 +14,7 @@ const (
 // healthState tells Check where to look. The zero value, as after the loss of the cache, trusts no snapshot.
 type healthState struct {
 	NeedsCheck bool        `json:"needs_check"`
-	Suspects   []format.ID `json:"suspects"` // packs that failed a read, until they pass or leave the index
+	Suspects   []format.ID `json:"suspects"` // files that failed a read, until they pass one or are deleted
 	Complete   []format.ID `json:"complete"` // snapshots whose blobs are all in the index
 	Intact     bool        `json:"intact"`   // no snapshot lacks a blob, so a new one cannot inherit a gap
 	Alarms     int         `json:"-"`        // counts the signs of damage, so that Check notices those that overtake it
@@ -50,20 +50,34 @@ func (h *health) update(change func(*healthState)) {
 	}
 }
 
-// alarm records a sign of damage, and the packs involved.
-func (h *health) alarm(packs ...format.ID) {
-	h.update(func(s *healthState) {
-		s.Alarms++
-		s.NeedsCheck = true
-		s.Intact = false
-		s.Complete = nil
-		for _, pack := range packs {
-			if len(s.Suspects) < maxSuspects && !slices.Contains(s.Suspects, pack) {
-				s.Suspects = append(s.Suspects, pack)
-			}
+func (s *healthState) addSuspects(files []format.ID) {
+	for _, id := range files {
+		if len(s.Suspects) < maxSuspects && !slices.Contains(s.Suspects, id) {
+			s.Suspects = append(s.Suspects, id)
 		}
+	}
+}
+
+func (s *healthState) distrust() {
+	s.Alarms++
+	s.Intact = false
+	s.Complete = nil
+}
+
+// alarm records a sign of damage, and the files involved.
+func (h *health) alarm(files ...format.ID) {
+	h.update(func(s *healthState) {
+		s.NeedsCheck = true
+		s.distrust()
+		s.addSuspects(files)
 	})
 }
+
+// distrust makes the next Check walk all trees.
+func (h *health) distrust() { h.update((*healthState).distrust) }
+
+// suspect makes the next Check read files.
+func (h *health) suspect(files ...format.ID) { h.update(func(s *healthState) { s.addSuspects(files) }) }
 
 // committed records a snapshot that we wrote.
 func (h *health) committed(snapshot format.ID) {

@@ -42,9 +42,12 @@ func loadIndex(store backend.Backend, local cache, health *health) *index {
 	var segments []*segment
 	for _, name := range local.names(segmentDir) {
 		s, err := openSegment(local, path.Join(segmentDir, name))
-		if err == nil {
-			segments = append(segments, s)
+		if err != nil {
+			health.distrust()
+			local.remove(path.Join(segmentDir, name))
+			continue
 		}
+		segments = append(segments, s)
 	}
 	slices.SortFunc(segments, func(a, b *segment) int { return cmp.Compare(b.weight(), a.weight()) })
 	covered := listing{}
@@ -125,9 +128,6 @@ func (x *index) synchronize(ctx context.Context, codec *format.Codec, fromScratc
 		return err
 	}
 	known := x.current.files()
-	if len(known) == 0 {
-		x.health.retain(func(format.ID) bool { return false }) // a loss since the last Check would go unnoticed
-	}
 	shrunk := false
 	for id := range known {
 		if !stored.has(id) {
@@ -150,6 +150,9 @@ func (x *index) synchronize(ctx context.Context, codec *format.Codec, fromScratc
 		}
 	}
 	maps.DeleteFunc(stored, func(id format.ID, _ int64) bool { return known.has(id) || x.unreadable.has(id) })
+	if len(stored) > 0 || x.current.records == 0 {
+		x.health.distrust() // a part of the cache may be missing, and with it the sign of a lost index file
+	}
 	if err := x.download(ctx, codec, stored, &next); err != nil {
 		return err
 	}
@@ -208,37 +211,37 @@ func loadSome(ctx context.Context, store backend.Backend, kind backend.Kind, ids
 }
 
 // save stores an index file for packs and adds it to the current view.
-func (x *index) save(ctx context.Context, codec *format.Codec, store backend.Backend, packs []format.Pack) (fileRow, error) {
+func (x *index) save(ctx context.Context, codec *format.Codec, store backend.Backend, packs []format.Pack) error {
 	decoded := format.Index{Packs: packs}
 	content, err := codec.EncodeIndex(decoded)
 	if err != nil {
-		return fileRow{}, err
+		return err
 	}
 	id, err := saveFile(ctx, store, backend.Index, content)
 	if err != nil {
-		return fileRow{}, err
+		return err
 	}
 	file := fileRow{id: id, size: int64(len(content))}
 	if err := x.turn.take(ctx); err != nil {
-		return fileRow{}, err
+		return err
 	}
 	defer x.turn.end()
 	for _, s := range x.current.segments {
 		if slices.Contains(s.files, file) {
-			return file, nil // a concurrent refresh was faster
+			return nil // a concurrent refresh was faster
 		}
 	}
 	next := draft{cache: x.cache, segments: slices.Clone(x.current.segments)}
 	defer next.abandon()
 	err = next.add(file, decoded)
 	if errors.Is(err, errCacheDamaged) {
-		return file, x.synchronize(ctx, codec, true)
+		return x.synchronize(ctx, codec, true)
 	}
 	if err != nil {
-		return fileRow{}, err
+		return err
 	}
 	x.publish(next.segments)
-	return file, nil
+	return nil
 }
 
 // retire announces that we are about to delete an index file, so that its absence raises no alarm.

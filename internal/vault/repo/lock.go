@@ -98,6 +98,20 @@ func (l *locker) acquire(ctx context.Context, purpose access) (*lease, error) {
 	return held, nil
 }
 
+// retry tries again to write the file of a lease that found the storage full. It fails if another lock has appeared.
+func (l *locker) retry(ctx context.Context, held *lease) (locked bool, err error) {
+	if err := l.turn.take(ctx); err != nil {
+		return false, err
+	}
+	defer l.turn.end()
+	if held.file.IsZero() {
+		if err := l.write(ctx, held); err != nil && !errors.Is(err, backend.ErrFull) {
+			return false, err
+		}
+	}
+	return !held.file.IsZero(), l.inspect(ctx, makingRoom, held.file)
+}
+
 func (l *locker) release(ctx context.Context, held *lease) {
 	l.turn.wait()
 	defer l.turn.end()

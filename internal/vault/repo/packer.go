@@ -50,9 +50,9 @@ func (p *packer) add(e format.Entry, sealed []byte) format.Entry {
 }
 
 // savePack finishes a pack and stores it. It does not change the packer, and returns the content of the file.
-func (r *Repository) savePack(ctx context.Context, store backend.Backend, p *packer) (format.Pack, []byte, error) {
+func (r *Repository) savePack(ctx context.Context, p *packer) (format.Pack, []byte, error) {
 	content := format.FinishPack(r.key, p.body, p.entries)
-	id, err := saveFile(ctx, store, backend.Pack, content)
+	id, err := saveFile(ctx, r.store, backend.Pack, content)
 	if err != nil {
 		return format.Pack{}, nil, err
 	}

@@ -49,6 +49,32 @@ func (r *Repository) growReserve(ctx context.Context) error {
 	return nil
 }
 
+// shrinkReserve leaves only the room to rewrite index files.
+func (r *Repository) shrinkReserve(ctx context.Context) error {
+	const blockSlack, diskShare = 64 << 10, 64
+	disk, ok := r.store.(backend.Disk)
+	if !ok {
+		return nil
+	}
+	_, total, err := disk.Space()
+	if err != nil {
+		return fmt.Errorf("measure free space: %w", err)
+	}
+	v := r.index.acquire()
+	defer v.release()
+	var largest int64
+	for _, size := range v.files() {
+		largest = max(largest, size)
+	}
+	if err := disk.Release(ctx); err != nil {
+		return fmt.Errorf("release the reserve: %w", err)
+	}
+	if err := disk.Reserve(ctx, 2*largest+min(blockSlack, total/diskShare)); err != nil {
+		return fmt.Errorf("reserve space for the index: %w", err)
+	}
+	return nil
+}
+
 // spendingReserve is a backend that gives up the reserve when a file does not fit.
 type spendingReserve struct {
 	backend.Backend

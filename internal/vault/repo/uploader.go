@@ -120,7 +120,7 @@ func (u *uploader) upload(ctx context.Context, p *outgoingPack) error {
 	if err := u.pace.admit(ctx, int(p.size)+format.EmptyPackSize); err != nil {
 		return err
 	}
-	pack, _, err := u.session.repo.savePack(ctx, u.session.repo.store, &p.packer)
+	pack, _, err := u.session.repo.savePack(ctx, &p.packer)
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (u *uploader) index(ctx context.Context) error {
 	if err := r.locker.confirm(ctx, u.session.lease); err != nil {
 		return err
 	}
-	if _, err := r.index.save(ctx, u.session.codec, r.store, u.uploaded); err != nil {
+	if err := r.index.save(ctx, u.session.codec, r.store, u.uploaded); err != nil {
 		return err
 	}
 	u.session.unindexed.drop(u.uploaded)

@@ -39,10 +39,8 @@ func newView(segments []*segment) *view {
 		v.records += s.records
 	}
 	v.users.Store(1)
-	v.storedBytes = sync.OnceValue(func() (total int64) {
-		for _, size := range v.files() {
-			total += size
-		}
+	v.storedBytes = sync.OnceValue(func() int64 {
+		total := v.files().total()
 		for _, pack := range v.packs() {
 			total += pack.size
 		}
