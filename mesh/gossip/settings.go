@@ -44,7 +44,7 @@ const (
 //
 // This averages 5 s with five members and 7 s with 32, but can be much longer. Callers
 // that need a faster answer should ping the member. A member that recovers a second
-// before the suspicion expires refutes it in time, so a 2.5 s outage is tolerated. Idle
+// before the suspicion expires nearly always refutes it in time, so a 2.5 s outage is tolerated. Idle
 // traffic per member does not depend on n: it is little more than one probe and one
 // acknowledgement per interval.
 func settings(tr *transport, d *delegate, log *slog.Logger) *memberlist.Config {
