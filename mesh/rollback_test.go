@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"sync"
 	"testing"
 	"time"
 
@@ -365,5 +366,25 @@ func TestRollback_ToAnUnguardedSnapshotRaisesTheAlarm(t *testing.T) {
 		a.rollBack("photos", early)
 		time.Sleep(time.Minute)
 		b.wantCondition("guard.mass_change", true)
+	})
+}
+
+func TestRollback_RunDoesNotPruneTheStateThatIsBeingSaved(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, _ *member) {
+		good := spoilTree(a)
+		a.write("photos", map[string]string{"one": "unsent"})
+		a.fake.Inject(btrfstest.Fault{Op: btrfstest.OpSnapshot, Pause: 10 * time.Second})
+		var running sync.WaitGroup
+		running.Go(func() {
+			time.Sleep(time.Second)
+			_, err := a.RunTask(a.ctx(), control.RunTask{Task: "photos-nas-b"})
+			if err != nil {
+				a.t.Error(err)
+			}
+		})
+		a.rollBack("photos", good)
+		running.Wait()
+		a.undoRollback("photos")
+		a.wantFile("photos", "one", "unsent")
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -331,6 +332,7 @@ func call[T any](ctx context.Context, f *Fake, op Op, do func() (T, error)) (T, 
 	if ctx.Err() != nil {
 		return none, context.Cause(ctx)
 	}
+	defer time.Sleep(fault.Pause)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	result, err := do()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 )
 
 // Op is a method of a Fake that can be made to fail.
@@ -51,6 +52,8 @@ type Fault struct {
 	Every bool  // also fail all later calls
 	Bytes int64 // Send, Receive and Revert only: fail after this many bytes; shorter ones succeed
 	Late  bool  // fail after doing the work, as if the reply were lost
+
+	Pause time.Duration // not for Send, Receive and Revert: wait after the work, so that others see its result first
 }
 
 // faults counts calls and matches them against injected faults. It is safe for concurrent use. The

@@ -164,6 +164,11 @@ func (svc *Service) capture(ctx context.Context, pool *pools.Pool, t state.Task,
 	if t, err = svc.bind(t, found); err != nil {
 		return btrfs.Snapshot{}, err
 	}
+	done, err := svc.holdTurn(ctx, t.Name)
+	if err != nil {
+		return btrfs.Snapshot{}, err
+	}
+	defer done()
 	snap, err := svc.snapshotSince(ctx, pool, t, found.Share, since)
 	if err != nil {
 		return snap, err

@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"crypto/sha256"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -10,9 +11,21 @@ import (
 	"btrmesh/mesh/plan"
 )
 
+// holdTurn keeps the runs of a task from pruning until done is called. A command needs that between taking a snapshot
+// and pinning or enqueuing it, because retention would mistake the snapshot for one that a failed run has left.
+func (svc *Service) holdTurn(ctx context.Context, task string) (done func(), err error) {
+	key := sha256.Sum256([]byte(task))
+	return svc.holdTurns.Take(ctx, btrfs.UUID(key[:]))
+}
+
 // prune releases the snapshots that the task no longer needs. It runs only when
 // the target has said what it holds. The snapshots that d names are kept.
 func (s *sending) prune(ctx context.Context, d plan.Decision) {
+	done, err := s.svc.holdTurn(ctx, s.task.Name)
+	if err != nil {
+		return // the run is ending, and the next one prunes
+	}
+	defer done()
 	replica, _ := s.svc.Inventory.CopyAt(s.svc.Inventory.Task(s.task).Route())
 	released, err := s.svc.Catalog.In(s.pool).PruneTask(context.WithoutCancel(ctx), catalog.TaskState{
 		Task: s.task, Asked: true, OnTarget: s.have.Snapshots, Needed: []btrfs.UUID{d.Snapshot, d.Parent},

@@ -46,6 +46,11 @@ func (svc *Service) Save(ctx context.Context, pool *pools.Pool, tree []Subvolume
 	members := make([]setMember, len(tree))
 	jobs := make([]*btrfs.SnapshotJob, len(tree))
 	for i, s := range tree {
+		done, err := svc.holdTurn(ctx, s.Task.Name)
+		if err != nil {
+			return err
+		}
+		defer done()
 		members[i] = setMember{share: s.Share, tasks: []state.Task{s.Task}}
 		jobs[i] = &btrfs.SnapshotJob{Share: s.Share, Task: s.Task.Name}
 	}

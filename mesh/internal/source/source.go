@@ -63,6 +63,7 @@ type Service struct {
 
 	hookTurns turns.Set // by share
 	setTurns  turns.Set // by set
+	holdTurns turns.Set // by task; see holdTurn
 
 	firstCopies firstCopies
 }
