@@ -31,26 +31,31 @@ func (i fullInode) handle() handle { return handle{i.number, i.created} }
 // handle identifies an inode within a subvolume, even if its number is reused.
 type handle struct{ number, created uint64 }
 
-// findInode returns the inode with a number, or zero if there is none.
-func (t fileTree) findInode(number uint64) (fullInode, error) {
+// fullInodeOf decodes an inode item. It returns zero for other items.
+func fullInodeOf(it item) fullInode {
 	const uid, gid, rdev, atime, mtime = 44, 48, 56, 112, 136 // offsets in struct btrfs_inode_item
 	const minorBits = 20                                      // of the kernel's dev_t
+	file := fileInodeOf(it)
+	if file.number == 0 {
+		return fullInode{}
+	}
+	b, le := it.data, binary.LittleEndian
+	at := func(i int) unix.Timespec {
+		return unix.Timespec{Sec: int64(le.Uint64(b[i:])), Nsec: int64(le.Uint32(b[i+8:]))}
+	}
+	device := le.Uint32(b[rdev:])
+	return fullInode{
+		fileInode: file, uid: le.Uint32(b[uid:]), gid: le.Uint32(b[gid:]),
+		device: unix.Mkdev(device>>minorBits, device&(1<<minorBits-1)),
+		times:  [2]unix.Timespec{at(atime), at(mtime)},
+	}
+}
+
+// findInode returns the inode with a number, or zero if there is none.
+func (t fileTree) findInode(number uint64) (fullInode, error) {
 	k := key{id: number, kind: typeInodeItem}
 	for it, err := range search(t.root, t.id, k, k) {
-		file := fileInodeOf(it)
-		if err != nil || file.number == 0 {
-			return fullInode{}, err
-		}
-		b, le := it.data, binary.LittleEndian
-		at := func(i int) unix.Timespec {
-			return unix.Timespec{Sec: int64(le.Uint64(b[i:])), Nsec: int64(le.Uint32(b[i+8:]))}
-		}
-		device := le.Uint32(b[rdev:])
-		return fullInode{
-			fileInode: file, uid: le.Uint32(b[uid:]), gid: le.Uint32(b[gid:]),
-			device: unix.Mkdev(device>>minorBits, device&(1<<minorBits-1)),
-			times:  [2]unix.Timespec{at(atime), at(mtime)},
-		}, nil
+		return fullInodeOf(it), err
 	}
 	return fullInode{}, nil
 }

@@ -1,10 +1,9 @@
 package btrfs
 
 import (
+	"bytes"
 	"context"
 	"errors"
-	"slices"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -63,46 +62,6 @@ func (s *inodeSource) Close() error {
 	return errors.Join(s.now.root.Close(), s.old.root.Close())
 }
 
-func (s *inodeSource) Inode(number uint64) (inodes.Inode, error) {
-	const noCOW InodeFlags = 1 << 1 // BTRFS_INODE_NODATACOW
-	found, err := s.now.needInode(number)
-	if err != nil {
-		return inodes.Inode{}, err
-	}
-	file := inodes.Inode{
-		Number: number, Generation: found.created, Mode: found.mode, UID: found.uid, GID: found.gid, Links: uint64(found.links),
-		Modified: inodes.Time(found.times[1]),
-		Changed:  inodes.Time{Sec: found.ctime.Unix(), Nsec: int64(found.ctime.Nanosecond())},
-		NoCOW:    found.flags&noCOW != 0,
-	}
-	switch found.format() {
-	case unix.S_IFREG:
-		file.Size = int64(found.size)
-	case unix.S_IFCHR, unix.S_IFBLK:
-		file.Device = found.device
-	case unix.S_IFLNK:
-		file.Target, err = s.now.linkTarget(number)
-		if err != nil {
-			return inodes.Inode{}, err
-		}
-	}
-	file.Xattrs, err = s.xattrs(number)
-	return file, err
-}
-
-func (s *inodeSource) xattrs(number uint64) ([]inodes.Xattr, error) {
-	items, err := collectNamed(s.now.items(number, typeXattr))
-	if err != nil {
-		return nil, err
-	}
-	var list []inodes.Xattr
-	for _, x := range items {
-		list = append(list, inodes.Xattr{Name: x.name, Value: x.value})
-	}
-	slices.SortFunc(list, func(a, b inodes.Xattr) int { return strings.Compare(a.Name, b.Name) })
-	return list, nil
-}
-
 func (s *inodeSource) List(dir uint64) ([]inodes.Entry, error) {
 	const fileType, directory = 29, 2 // offset in struct btrfs_dir_item, and BTRFS_FT_DIR
 	var list []inodes.Entry
@@ -122,7 +81,15 @@ func (s *inodeSource) List(dir uint64) ([]inodes.Entry, error) {
 	return list, nil
 }
 
+// inlineFile is a file whose data came with its inode.
+type inlineFile struct{ *bytes.Reader }
+
+func (inlineFile) Close() error { return nil }
+
 func (s *inodeSource) Open(file inodes.Inode) (inodes.File, error) {
+	if file.Inline != nil {
+		return inlineFile{bytes.NewReader(file.Inline)}, nil
+	}
 	// A read-only subvolume keeps its access times without O_NOATIME.
 	opened, err := s.now.openHandle(handle{file.Number, file.Generation}, unix.O_RDONLY)
 	if err != nil {

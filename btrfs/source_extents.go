@@ -25,11 +25,16 @@ type dataPlace struct {
 	inline     string // the whole item of an inline extent
 }
 
+// isHole reports whether the extent reads as zeros without having been written.
+func (e fileExtent) isHole() bool {
+	return e.kind == extentPrealloc || e.kind == extentRegular && e.disk == 0
+}
+
 func placeOf(e fileExtent, it item) dataPlace {
 	switch {
 	case e.kind == extentInline:
 		return dataPlace{inline: string(it.data)}
-	case e.kind == extentPrealloc, e.disk == 0:
+	case e.isHole():
 		return dataPlace{}
 	}
 	return dataPlace{disk: e.disk, shift: int64(e.decodedOffset) - int64(e.offset), generation: e.generation}
@@ -73,6 +78,9 @@ func (t fileTree) mappings(ctx context.Context, number uint64, size int64) iter.
 // Holes includes preallocated space. Like SEEK_HOLE, it counts the whole block of an inline extent as data.
 func (s *inodeSource) Holes(ctx context.Context, file inodes.Inode) ([]inodes.Range, error) {
 	const minBlock = 4096
+	if file.IsDense {
+		return nil, nil
+	}
 	var holes []inodes.Range
 	for m, err := range s.now.mappings(ctx, file.Number, file.Size) {
 		if err != nil {

@@ -67,6 +67,10 @@ type Inode struct {
 	Changed    Time
 	Xattrs     []Xattr // sorted by name
 	NoCOW      bool    // the file is marked for writes in place, as databases and disk images are
+
+	// Shortcuts for the Source that returned the inode. Either may be unset although it would apply.
+	Inline  []byte // the whole content of a small regular file
+	IsDense bool   // the file has no hole
 }
 
 // Time is a file timestamp.
