@@ -192,7 +192,7 @@ func (c *comparer) sameContent(ctx context.Context, at string, inode inodes.Inod
 	c.found.Bytes += inode.Size
 	spans, err := stored.Spans(c.index)
 	if err != nil {
-		return false, nil //nolint:nilerr // the file cannot be restored, which is the finding
+		return false, nil // the file cannot be restored, which is the finding
 	}
 	reader := &fileReader{source: c.source, meter: c.meter, path: at, inode: inode}
 	defer reader.close()
