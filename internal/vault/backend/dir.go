@@ -91,21 +91,30 @@ func (d *Dir) Load(ctx context.Context, h Handle, offset int64, buf []byte) erro
 	})
 }
 
-// blameMedium tells a bad sector from a disk that has failed or was pulled out, which can read no file at all.
+// blameMedium tells a bad file from a disk that has failed or was pulled out, which can read no file at all.
 func blameMedium(root *os.Root, readErr error) error {
-	if !errors.Is(readErr, unix.EIO) && !errors.Is(readErr, unix.EBADMSG) {
-		return readErr
+	notRegular := errors.Is(readErr, unix.EISDIR) || errors.Is(readErr, unix.ESPIPE)
+	ioFailed := errors.Is(readErr, unix.EIO) || errors.Is(readErr, unix.EBADMSG)
+	if notRegular || ioFailed && diskResponds(root) {
+		return fmt.Errorf("%w: %w", ErrCorrupt, readErr)
 	}
-	config, err := root.OpenFile(string(Config), os.O_RDONLY|unix.O_NONBLOCK, 0)
+	return readErr
+}
+
+// diskResponds reads a byte from the disk. It prefers the reserve, because a small file may live in cached metadata.
+func diskResponds(root *os.Root) bool {
+	name := string(Config)
+	if info, err := root.Stat(reserveName); err == nil && info.Size() > 0 {
+		name = reserveName
+	}
+	file, err := root.OpenFile(name, os.O_RDONLY|unix.O_NONBLOCK, 0)
 	if err != nil {
-		return readErr
+		return false
 	}
-	defer config.Close() //nolint:errcheck // read-only descriptor
-	bypassCache(config)
-	if _, err := config.Read(make([]byte, 1)); err != nil {
-		return readErr
-	}
-	return fmt.Errorf("%w: %w", ErrCorrupt, readErr)
+	defer file.Close() //nolint:errcheck // read-only descriptor
+	bypassCache(file)
+	_, err = file.Read(make([]byte, 1))
+	return err == nil
 }
 
 // Size implements Backend.

@@ -2,7 +2,6 @@ package format
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -123,18 +122,17 @@ func openFile[T Index | Snapshot | Lock](c *Codec, content []byte, limit int) (T
 
 // decompressFile decodes a frame that need not state its size.
 func (c *Codec) decompressFile(frame []byte, limit int) ([]byte, error) {
-	const growth = 4
-	size := min(growth*len(frame)+minCompressFile, limit)
 	var header zstd.Header
 	if header.Decode(frame) == nil && header.HasFCS {
-		size = int(min(max(header.FrameContentSize, 1), uint64(limit)))
+		return c.decompress(frame, make([]byte, 0, min(max(header.FrameContentSize, 1), uint64(limit))))
 	}
-	for {
+	// The decoder has no single error for a buffer that is too small.
+	const growth = 4
+	for size := min(growth*len(frame)+minCompressFile, limit); ; size = min(growth*size, limit) {
 		document, err := c.decompress(frame, make([]byte, 0, size))
-		if size == limit || !errors.Is(err, zstd.ErrDecoderSizeExceeded) {
+		if err == nil || size == limit {
 			return document, err
 		}
-		size = min(growth*size, limit)
 	}
 }
 
