@@ -97,19 +97,27 @@ func TestWrite_AfterRecoveryLinksOnlyRelatedFiles(t *testing.T) {
 	addPairs("old")
 	f.check(os.RemoveAll(f.path("deleted")))
 	parent := f.recoverShare(f.store(stored{}, backup.Request{}))
+	equals := []snapshot{parent.local, f.snapshot()} // the received copy, and a snapshot of the restored share
 	addPairs("new")
-	last := f.store(parent, backup.Request{})
-	if last.ReadBytes != 20*100 {
-		t.Errorf("read %d bytes, want only the 2000 new ones", last.ReadBytes)
+	for _, local := range equals {
+		parent.local = local
+		last := f.store(parent, backup.Request{})
+		if last.ReadBytes != 20*100 {
+			t.Errorf("read %d bytes, want only the 2000 new ones", last.ReadBytes)
+		}
+		f.wantRestores(last)
 	}
-	f.wantRestores(last)
 }
 
+// The parent was given the new extents after it had been stored.
 func TestWrite_IgnoresModifiedParent(t *testing.T) {
 	f := newFixture(t, btrfstest.PoolOptions{})
 	f.write("file", 0, 100*kib)
 	first := f.store(stored{}, backup.Request{})
-	f.write("file", 0, 100*kib)
+	f.keepingTimes("file", func(file *os.File) error {
+		_, err := file.Write(f.randomBytes(100 * kib))
+		return err
+	})
 	f.with(first.local.path, os.O_RDONLY, func(dir *os.File) error {
 		f.check(btrfs.SetReadOnly(dir, false))
 		f.run("cp", "--reflink=always", f.path("file"), first.local.path)

@@ -41,10 +41,9 @@ func (f *fixture) packs() []string {
 	return packs
 }
 
-// repair checks and repairs the vault, without help from the cache.
+// repair checks and repairs the vault.
 func (f *fixture) repair() repo.Findings {
 	f.Helper()
-	f.loseCache()
 	findings, err := f.vault.Check(f.Context(), repo.CheckOptions{})
 	f.check(err)
 	remaining, err := f.vault.Repair(f.Context(), findings)
@@ -65,7 +64,7 @@ func (f *fixture) wantHealed(snapshots ...stored) {
 	}
 }
 
-// The lost blobs have boundaries that a fresh chunker would not choose.
+// The lost blobs have boundaries that a fresh chunker would not choose. Repair takes the trees from the cache.
 func TestDistrust_HealsOlderSnapshots(t *testing.T) {
 	f := newFixture(t, btrfstest.PoolOptions{})
 	f.write("dir/large", 0, 6*mib)
@@ -82,9 +81,7 @@ func TestDistrust_HealsOlderSnapshots(t *testing.T) {
 	third := f.store(second, backup.Request{})
 
 	for _, pack := range f.packs() {
-		if isData := f.sizeOf(pack) > 64*kib; isData {
-			f.check(os.Remove(pack))
-		}
+		f.check(os.Remove(pack))
 	}
 	if remaining := f.repair(); len(remaining.Damaged) != 2 {
 		t.Fatalf("after the repair: %+v, want two damaged snapshots", remaining)
@@ -103,6 +100,7 @@ func TestDistrust_RebuildsLostTrees(t *testing.T) {
 	for _, pack := range f.packs() {
 		f.check(os.Remove(pack))
 	}
+	f.loseCache()
 	if remaining := f.repair(); len(remaining.Damaged) != 1 {
 		t.Fatalf("after the repair: %+v, want a damaged snapshot", remaining)
 	}
