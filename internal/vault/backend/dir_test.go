@@ -99,7 +99,8 @@ func TestDir_StrangeFiles(t *testing.T) {
 		t.Error("Save followed a link out of the directory")
 	}
 	must(t, syscall.Mkfifo(filepath.Join(path, "index", name), 0o600))
-	if err := dir.Load(t.Context(), backend.Handle{Kind: backend.Index, Name: name}, 0, make([]byte, 1)); !errors.Is(err, backend.ErrCorrupt) {
+	err := dir.Load(t.Context(), backend.Handle{Kind: backend.Index, Name: name}, 0, make([]byte, 1))
+	if !errors.Is(err, backend.ErrCorrupt) {
 		t.Errorf("a FIFO gave %v", err)
 	}
 	must(t, dir.List(t.Context(), backend.Index, func(backend.Info) error { return fs.ErrExist }))

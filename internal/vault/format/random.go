@@ -44,11 +44,11 @@ func hasRepeats(data []byte) bool {
 			return len(data) > maxGap
 		}
 		word := binary.LittleEndian.Uint64(data[gap+1:])
-		slot := &seen[word%uint64(len(seen))]
-		if gap > maxGap || *slot == word {
+		slot := word % uint64(len(seen))
+		if gap > maxGap || seen[slot] == word {
 			return true
 		}
-		*slot = word
+		seen[slot] = word
 		data = data[gap+1:]
 	}
 	return false

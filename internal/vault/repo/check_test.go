@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
@@ -92,7 +93,8 @@ var accidents = map[string]struct {
 func TestRepair_MendsWhatCheckFinds(t *testing.T) {
 	for name, accident := range accidents {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *testing.T, f *fixture) {
+			synctest.Test(t, func(t *testing.T) {
+				f := inMemory(t)
 				s := newScene(f)
 				accident.strike(s)
 				s.restart()
@@ -125,7 +127,8 @@ func TestRepair_MendsWhatCheckFinds(t *testing.T) {
 }
 
 func TestRepair_SurvivesKillAtEveryRequest(t *testing.T) {
-	simulate(t, func(t *testing.T, base *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		base := inMemory(t)
 		s := newScene(base)
 		s.damageAt(s.data)
 		s.memory.Damage(s.index, 50)
@@ -148,7 +151,8 @@ func TestRepair_SurvivesKillAtEveryRequest(t *testing.T) {
 }
 
 func TestRepair_ReadsAgainBeforeItDeletes(t *testing.T) {
-	simulate(t, func(_ *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		s := newScene(f)
 		s.loseCache()
 		s.repair(Findings{
@@ -161,7 +165,8 @@ func TestRepair_ReadsAgainBeforeItDeletes(t *testing.T) {
 }
 
 func TestCheck_FailureIsNoFinding(t *testing.T) {
-	simulate(t, func(t *testing.T, base *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		base := inMemory(t)
 		newScene(base)
 		for _, options := range []CheckOptions{sampled, full} {
 			for point, done := 0, false; !done; point++ {
@@ -181,7 +186,8 @@ func TestCheck_FailureIsNoFinding(t *testing.T) {
 }
 
 func TestCheck_NoticesSnapshotThatCameBack(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		s := newScene(f)
 		h := handle(backend.Snapshot, s.snapshot)
 		file := s.memory.Get(h)
@@ -195,7 +201,8 @@ func TestCheck_NoticesSnapshotThatCameBack(t *testing.T) {
 }
 
 func TestCheck_SkipsTreesWithoutCause(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		s := newScene(f)
 		s.backup(20)
 		s.must(os.RemoveAll(s.cache.path(treeDir)))

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"btrmesh/internal/vault/backend"
@@ -29,10 +28,10 @@ type fixture struct {
 	expected map[format.ID][]int // the seeds of each snapshot's files
 }
 
-// simulate runs a test in virtual time, on a new repository in memory.
-func simulate(t *testing.T, test func(t *testing.T, f *fixture)) {
+// inMemory returns a new repository. Tests that use it run in virtual time, so that locks cost no waiting.
+func inMemory(t *testing.T) *fixture {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) { test(t, newFixture(t, backendtest.NewMemory())) })
+	return newFixture(t, backendtest.NewMemory())
 }
 
 func newFixture(tb testing.TB, storage backend.Backend) *fixture {

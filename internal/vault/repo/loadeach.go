@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"time"
 
 	"btrmesh/internal/vault/format"
 )
@@ -15,6 +16,7 @@ const (
 	batchesAhead   = 3
 	parallelReads  = 4 // requests of one batch
 	decoderPadding = 16
+	stallDelay     = time.Millisecond
 )
 
 // LoadEach loads data blobs and visits them in order, on the caller's goroutine. It reads ahead by at most four
@@ -61,10 +63,8 @@ type loader struct {
 // next returns the next fetched batch, or nil at the end. While it waits, it collects IDs for later batches.
 func (l *loader) next(ctx context.Context) (*batch, error) {
 	for {
-		// ids may be waiting for a visit, so a partial batch must start once nothing else is under way.
-		starved := len(l.running) == 0 && len(l.wanted) == 0
 		hasRoom := len(l.running) < batchesAhead
-		if len(l.open.order) > 0 && hasRoom && (l.open.isFull() || l.wanted == nil || starved) {
+		if len(l.open.order) > 0 && hasRoom && (l.open.isFull() || l.wanted == nil) {
 			l.start(ctx)
 			continue
 		}
@@ -79,7 +79,14 @@ func (l *loader) next(ctx context.Context) (*batch, error) {
 		if len(l.running) > 0 && len(wanted) == 0 {
 			done = l.running[0].done
 		}
+		// ids may be waiting for a visit, so a partial batch must start if nothing else is under way.
+		var stalled <-chan time.Time
+		if len(l.open.order) > 0 && len(l.running) == 0 && len(wanted) == 0 {
+			stalled = time.After(stallDelay)
+		}
 		select {
+		case <-stalled:
+			l.start(ctx)
 		case id, more := <-wanted:
 			if !more {
 				l.wanted = nil

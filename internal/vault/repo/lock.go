@@ -191,7 +191,9 @@ func (l *locker) verify(ctx context.Context, held *lease) error {
 // write stores a new lock file for a lease.
 func (l *locker) write(ctx context.Context, held *lease) error {
 	now := l.options.now()
-	lock := format.Lock{Time: now, Exclusive: held.exclusive, Hostname: l.options.Host, Username: "btrmesh", PID: os.Getpid(), Owner: l.mark}
+	lock := format.Lock{
+		Time: now, Exclusive: held.exclusive, Hostname: l.options.Host, Username: "btrmesh", PID: os.Getpid(), Owner: l.mark,
+	}
 	content, err := format.NewCodec(l.key).EncodeLock(lock)
 	if err != nil {
 		return err

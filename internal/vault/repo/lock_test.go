@@ -63,7 +63,8 @@ func TestJudgeLock(t *testing.T) {
 
 func TestLock_LiveHolderWithWrongClockKeepsIt(t *testing.T) {
 	for _, skew := range []time.Duration{0, -48 * time.Hour, 48 * time.Hour} {
-		simulate(t, func(t *testing.T, f *fixture) {
+		synctest.Test(t, func(t *testing.T) {
+			f := inMemory(t)
 			holder := f.client(f.memory, "")
 			holder.options.Now = func() time.Time { return time.Now().Add(skew) }
 			holder.restart()
@@ -81,7 +82,8 @@ func TestLock_LiveHolderWithWrongClockKeepsIt(t *testing.T) {
 }
 
 func TestLock_StaleLockIsRemoved(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.backup(1)
 		f.plantLock(format.Lock{Time: time.Now().Add(-time.Hour), Exclusive: true, Hostname: "elsewhere", PID: 1})
 		f.expectRestores()
@@ -96,7 +98,8 @@ func TestLock_StaleLockIsRemoved(t *testing.T) {
 }
 
 func TestLock_ProcessOnThisHost(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		const impossiblePID = 1<<22 + 1
 		host, err := os.Hostname()
 		f.must(err)
@@ -109,7 +112,8 @@ func TestLock_ProcessOnThisHost(t *testing.T) {
 
 func TestLock_OwnLeftoverDoesNotBlock(t *testing.T) {
 	for _, loss := range []string{"cache", "boot"} {
-		simulate(t, func(t *testing.T, f *fixture) {
+		synctest.Test(t, func(t *testing.T) {
+			f := inMemory(t)
 			f.must(f.session(t.Context(), deleting, func(context.Context, *Reader) error {
 				f.memory.KillAfter(0)
 				return nil
@@ -142,7 +146,8 @@ func TestLock_LossEndsTheSession(t *testing.T) {
 		},
 	}
 	for _, work := range works {
-		simulate(t, func(t *testing.T, f *fixture) {
+		synctest.Test(t, func(t *testing.T) {
+			f := inMemory(t)
 			err := f.Write(t.Context(), func(ctx context.Context, w *Writer) error {
 				f.memory.Delete(f.memory.Handles(backend.Lock)[0])
 				return work(ctx, w)
@@ -157,7 +162,8 @@ func TestLock_LossEndsTheSession(t *testing.T) {
 }
 
 func TestPrune_WaitsForSessions(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		pruned := make(chan error, 1)
 		f.read(func(context.Context, *Reader) error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)

@@ -43,7 +43,8 @@ func TestPlanPrune(t *testing.T) {
 }
 
 func TestPrune_Reclaims(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.litter()
 		before := f.memory.Clone()
 		estimate, err := f.Prune(t.Context(), PruneOptions{DryRun: true})
@@ -75,7 +76,8 @@ func TestPrune_Reclaims(t *testing.T) {
 }
 
 func TestPrune_MergesSmallPacks(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		for seed := range maxSmallPacks {
 			f.backup(seed)
 		}
@@ -99,7 +101,8 @@ func TestPrune_SurvivesFailureAtEveryRequest(t *testing.T) {
 	}
 	for name, fail := range failures {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *testing.T, base *fixture) {
+			synctest.Test(t, func(t *testing.T) {
+				base := inMemory(t)
 				base.litter()
 				clean := base.client(base.memory.Clone(), "")
 				clean.memory.TakeCounts()
@@ -140,7 +143,8 @@ func failOnce(m *backendtest.Memory, point int, err error) {
 
 func TestPrune_WorksOnFullStorage(t *testing.T) {
 	t.Run("every pack is partly used", func(t *testing.T) {
-		simulate(t, func(t *testing.T, f *fixture) {
+		synctest.Test(t, func(t *testing.T) {
+			f := inMemory(t)
 			f.memory.SetCapacity(1 << 20)
 			for first := 0; ; first += 40 {
 				_, err := f.tryBackup(seeds(first, first+40, 2)...)
@@ -206,7 +210,8 @@ func TestPrune_DeletesNothingWhenInDoubt(t *testing.T) {
 	}
 	for name, accident := range accidents {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *testing.T, f *fixture) {
+			synctest.Test(t, func(t *testing.T) {
+				f := inMemory(t)
 				f.litter()
 				accident(f, f.backup(7, 8))
 				f.must(os.RemoveAll(f.options.CacheDir))
@@ -223,7 +228,8 @@ func TestPrune_DeletesNothingWhenInDoubt(t *testing.T) {
 
 func TestPrune_KeepsTheGoodCopy(t *testing.T) {
 	for bad := range 2 {
-		simulate(t, func(_ *testing.T, f *fixture) {
+		synctest.Test(t, func(t *testing.T) {
+			f := inMemory(t)
 			f.duplicate(2, 4)
 			f.read(func(_ context.Context, s *Reader) error {
 				copies, err := s.find(dataBlob(2), true)
@@ -237,7 +243,8 @@ func TestPrune_KeepsTheGoodCopy(t *testing.T) {
 }
 
 func TestPrune_KeepsPackWithBadBlob(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.litter()
 		where := f.where(dataBlob(6))
 		intact := f.memory.Get(handle(backend.Pack, where.pack))
@@ -254,7 +261,8 @@ func TestPrune_KeepsPackWithBadBlob(t *testing.T) {
 }
 
 func TestPrune_KeepsOldPacksIfNewOneIsBad(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.litter()
 		old := f.memory.Handles(backend.Pack)
 		f.memory.SetHook(func(_ context.Context, op backendtest.Op, h backend.Handle) error {
@@ -269,7 +277,8 @@ func TestPrune_KeepsOldPacksIfNewOneIsBad(t *testing.T) {
 }
 
 func TestPrune_StopsWithoutItsLock(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.litter()
 		before := f.memory.Used()
 		f.memory.SetHook(func(_ context.Context, op backendtest.Op, h backend.Handle) error {
@@ -285,7 +294,8 @@ func TestPrune_StopsWithoutItsLock(t *testing.T) {
 }
 
 func TestPrune_WithLostData(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.litter()
 		before := f.memory.Handles(backend.Index)
 		f.must(f.Write(t.Context(), func(ctx context.Context, w *Writer) error {

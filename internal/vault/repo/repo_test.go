@@ -26,7 +26,8 @@ func expectError(t *testing.T, err, want error) {
 }
 
 func TestOpen_Errors(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		for _, options := range []Options{{}, f.options} {
 			_, err := Open(t.Context(), f.memory, "wrong", options)
 			expectError(t, err, ErrWrongKey)
@@ -70,7 +71,8 @@ func TestCreate_RepeatsAfterKill(t *testing.T) {
 }
 
 func TestWriter_FindsItsOwnBlobs(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		files := append(seeds(0, 20, 1), seeds(6<<20, 6<<20+12, 2)...)
 		f.must(f.Write(t.Context(), func(ctx context.Context, w *Writer) error {
 			var savers sync.WaitGroup
@@ -101,7 +103,8 @@ func TestWriter_FindsItsOwnBlobs(t *testing.T) {
 }
 
 func TestWrite_SurvivesKillAtEveryRequest(t *testing.T) {
-	simulate(t, func(t *testing.T, base *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		base := inMemory(t)
 		base.backup(1, 2)
 		for point, done := 0, false; !done; point++ {
 			f := base.client(base.memory.Clone(), t.TempDir())
@@ -119,7 +122,8 @@ func TestWrite_SurvivesKillAtEveryRequest(t *testing.T) {
 }
 
 func TestWrite_RepeatsLittleAfterKill(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		var mu sync.Mutex
 		var worst int64
 		// With the index file held back for as long as possible, the most data is uploaded in vain.
@@ -140,7 +144,8 @@ func TestWrite_RepeatsLittleAfterKill(t *testing.T) {
 }
 
 func TestWrite_IndexesUploadsAfterCancellation(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		err := f.Write(ctx, func(ctx context.Context, w *Writer) error {
 			for seed := 0; len(f.memory.Handles(backend.Pack)) == 0; seed++ {
@@ -160,7 +165,8 @@ func TestWrite_IndexesUploadsAfterCancellation(t *testing.T) {
 
 func TestCommit_RefusesWhatDoesNotReadBack(t *testing.T) {
 	for _, kind := range []backend.Kind{backend.Pack, backend.Snapshot} {
-		simulate(t, func(t *testing.T, f *fixture) {
+		synctest.Test(t, func(t *testing.T) {
+			f := inMemory(t)
 			f.memory.SetHook(func(_ context.Context, op backendtest.Op, h backend.Handle) error {
 				if op == backendtest.Load && h.Kind == kind {
 					f.memory.Put(h, make([]byte, len(f.memory.Get(h))))
@@ -177,7 +183,8 @@ func TestCommit_RefusesWhatDoesNotReadBack(t *testing.T) {
 }
 
 func TestSessions_Requests(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		expect := func(name string, limit int) {
 			t.Helper()
 			counts := f.memory.TakeCounts()
@@ -194,7 +201,7 @@ func TestSessions_Requests(t *testing.T) {
 		f.backup(seeds(1, 201, 1)...)
 		expect("increment", 14)
 		f.expectRestores()
-		expect("two restores", 20)
+		expect("two restores", 9)
 		f.check(CheckOptions{SampleBlobs: 100})
 		expect("daily check", 112)
 		f.forget(first)
@@ -206,7 +213,8 @@ func TestSessions_Requests(t *testing.T) {
 }
 
 func TestLoad_TriesOtherCopies(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.duplicate(2, 4)
 		f.damageAt(f.where(dataBlob(2)))
 		f.expectRestores()
@@ -221,7 +229,8 @@ func TestLoad_TriesOtherCopies(t *testing.T) {
 }
 
 func TestLoadEach_Errors(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.backup(2, 4, 6)
 		f.damageAt(f.where(dataBlob(4)))
 		f.read(func(ctx context.Context, s *Reader) error {
@@ -249,7 +258,8 @@ func TestLoadEach_Errors(t *testing.T) {
 }
 
 func TestLoadEach_ProducerMayWaitForVisits(t *testing.T) {
-	simulate(t, func(_ *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.backup(1, 2, 3)
 		visited := make(chan struct{})
 		ids := func(yield func(format.ID) bool) {
@@ -267,7 +277,8 @@ func TestLoadEach_ProducerMayWaitForVisits(t *testing.T) {
 }
 
 func TestLoad_CachesTrees(t *testing.T) {
-	simulate(t, func(t *testing.T, base *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		base := inMemory(t)
 		var trees []format.ID
 		base.must(base.Write(t.Context(), func(ctx context.Context, w *Writer) error {
 			for seed := range 100 {
@@ -295,7 +306,8 @@ func TestLoad_CachesTrees(t *testing.T) {
 }
 
 func TestRead_WithoutLockFile(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.backup(1, 2)
 		f.memory.Fill()
 		f.expectRestores()
@@ -349,7 +361,8 @@ func TestCache_IsDisposable(t *testing.T) {
 		"backup":  func(f *fixture) { f.backup(2, 4, 5000) },
 		"prune":   func(f *fixture) { f.prune() },
 	}
-	simulate(t, func(t *testing.T, base *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		base := inMemory(t)
 		base.backup(2, 4)
 		// Enough blobs for a segment that is read from its file.
 		base.must(base.Write(t.Context(), func(ctx context.Context, w *Writer) error {
@@ -381,7 +394,8 @@ func TestCache_IsDisposable(t *testing.T) {
 }
 
 func TestCache_HoldsNoPlaintext(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.backup(1, 3)
 		f.expectRestores()
 		f.changeCache(func(path string, content []byte) error {
@@ -396,7 +410,8 @@ func TestCache_HoldsNoPlaintext(t *testing.T) {
 }
 
 func TestWrite_ForgetsRolledBackBlobs(t *testing.T) {
-	simulate(t, func(t *testing.T, f *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		f := inMemory(t)
 		f.backup(1, 2)
 		earlier := f.memory.Clone()
 		lost := f.backup(3, 4)

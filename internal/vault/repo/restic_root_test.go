@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/format"
@@ -122,7 +123,8 @@ func TestRestic_HonoursLocksBothWays(t *testing.T) {
 }
 
 func TestRestic_AcceptsEveryStateOfPrune(t *testing.T) {
-	simulate(t, func(t *testing.T, base *fixture) {
+	synctest.Test(t, func(t *testing.T) {
+		base := inMemory(t)
 		base.litter()
 		checked := map[string]bool{}
 		for point, done := 0, false; !done; point++ {

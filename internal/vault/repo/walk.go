@@ -55,7 +55,10 @@ func (d *damage) spares(where location) bool {
 }
 
 func newWalker(s *Reader, v *view, known *damage) *walker {
-	return &walker{session: s, view: v, damage: known, reached: v.newOrdinals(), incomplete: v.newOrdinals(), lost: map[format.Blob]struct{}{}}
+	return &walker{
+		session: s, view: v, damage: known,
+		reached: v.newOrdinals(), incomplete: v.newOrdinals(), lost: map[format.Blob]struct{}{},
+	}
 }
 
 // walk reports whether the storage has every blob of a tree.
