@@ -106,6 +106,8 @@ var layers = map[string][]string{
 	"internal/vault/backend/backendtest": {"internal/vault/backend"},
 	"internal/vault/format":              {},
 	"internal/vault/repo":                {"internal/vault/backend", "internal/vault/format"},
+	"internal/vault/s3":                  {"internal/vault/backend"},
+	"internal/vault/s3/s3test":           {"internal/vault/s3"},
 	"internal/vault/tree":                {"btrfs", "btrfs/sendstream", "internal/filetree", "internal/vault/format", "internal/vault/repo"},
 
 	"test/internal/formats": {},
@@ -178,6 +180,7 @@ var owners = map[string][]string{
 	"github.com/dgraph-io/badger/v4":   {"state"},
 	"github.com/urfave/cli/v2":         {"cmd/btrmesh"},
 	"github.com/cpuguy83/go-md2man/v2": {"cmd/btrmesh"},
+	"github.com/minio/minio-go/v7":     {"internal/vault/s3", "internal/vault/s3/s3test"},
 	"github.com/restic/chunker":        {"internal/vault/format", "internal/vault/repo", "internal/vault/backup"},
 	"golang.org/x/sys/unix": {
 		"btrfs", "btrfs/digest", "btrfs/image", "btrfs/receive", "btrfs/btrfstest", "btrfs/internal/delta", "internal/filetree",
