@@ -249,7 +249,9 @@ func (b *Bucket) canDeleteVersions(ctx context.Context, lock LockMode) (Answer, 
 		return Unknown, b.hideProbe(ctx)
 	}
 	// A lock is reported as AccessDenied by S3 and as InvalidRequest by MinIO.
-	isRefused := func(err error) bool { return isUnanswered(err) || hasCode(err, "InvalidRequest", "InvalidArgument", "ObjectLocked") }
+	isRefused := func(err error) bool {
+		return isUnanswered(err) || hasCode(err, "InvalidRequest", "InvalidArgument", "ObjectLocked")
+	}
 	err = b.remove(ctx, probePath, minio.RemoveObjectOptions{VersionID: probe.version})
 	if isRefused(err) && lock != LockNone {
 		err = b.remove(ctx, probePath, minio.RemoveObjectOptions{VersionID: probe.version, GovernanceBypass: true})

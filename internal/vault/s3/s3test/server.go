@@ -1,0 +1,141 @@
+// Package s3test starts S3 servers for tests.
+package s3test
+
+import (
+	"context"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"btrmesh/internal/vault/s3"
+)
+
+const (
+	bucketName = "bucket"
+	prefix     = "vault"
+	region     = "us-east-1"
+
+	// SecretKey is the secret key of both accounts. It must not appear in any output.
+	SecretKey = "s3test/Secret+Key"
+
+	adminKey  = "S3TESTADMIN"
+	writerKey = "S3TESTWRITER"
+)
+
+// minimalPolicy allows everything that package s3 does, and nothing that destroys a version.
+const minimalPolicy = `{
+  "Version": "2012-10-17",
+  "Statement": [
+    {
+      "Effect": "Allow",
+      "Action": ["s3:ListBucket", "s3:ListBucketVersions", "s3:GetBucketLocation", "s3:GetBucketVersioning",
+                 "s3:GetBucketObjectLockConfiguration", "s3:GetLifecycleConfiguration"],
+      "Resource": "arn:aws:s3:::bucket"
+    },
+    {
+      "Effect": "Allow",
+      "Action": ["s3:GetObject", "s3:GetObjectVersion", "s3:PutObject", "s3:DeleteObject",
+                 "s3:GetObjectRetention", "s3:PutObjectRetention"],
+      "Resource": "arn:aws:s3:::bucket/vault/*"
+    }
+  ]
+}`
+
+// Options configure the bucket of a server.
+type Options struct {
+	Versioning bool
+	Lock       s3.LockMode // s3.LockGovernance or s3.LockCompliance; implies Versioning
+	LockDays   int         // the default retention
+	Restricted bool        // the credentials have the minimal policy, and so cannot delete versions
+}
+
+// Server is an S3 server with one empty bucket. It stops at the end of the test.
+type Server struct {
+	Location    s3.Location
+	Credentials string    // the text of a credentials file
+	Dial        s3.Dialer // nil unless the server is in memory
+}
+
+func newServer(host string, options Options) Server {
+	key := adminKey
+	if options.Restricted {
+		key = writerKey
+	}
+	return Server{
+		Location:    s3.Location{Host: host, Bucket: bucketName, Prefix: prefix, PlainHTTP: true},
+		Credentials: "AWS_ACCESS_KEY_ID=" + key + "\nAWS_SECRET_ACCESS_KEY=" + SecretKey + "\nAWS_DEFAULT_REGION=" + region + "\n",
+	}
+}
+
+// StartReal starts SeaweedFS if the environment variable BTRMESH_TEST_WEED names its program, which requires root.
+// Otherwise it starts the server of Start.
+func StartReal(t testing.TB, options Options) *Server {
+	t.Helper()
+	program := os.Getenv("BTRMESH_TEST_WEED")
+	if program == "" {
+		t.Log("S3 server: gofakes3; set BTRMESH_TEST_WEED to use SeaweedFS")
+		return &Start(t, options).Server
+	}
+	t.Log("S3 server: SeaweedFS,", program)
+	return startWeed(t, program, options)
+}
+
+// Open returns a backend for the server's location.
+func (s *Server) Open(t testing.TB) *s3.Bucket {
+	t.Helper()
+	login, err := s3.ParseCredentials([]byte(s.Credentials))
+	if err != nil {
+		t.Fatal(err)
+	}
+	bucket, err := s3.NewWithDialer(s.Location, login, s.Dial)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = bucket.Close() })
+	return bucket
+}
+
+// Env returns the credentials as environment variables, for restic.
+func (s *Server) Env() []string { return strings.Fields(s.Credentials) }
+
+// DeleteAll deletes every object in the bucket, as an attacker would. Versions remain.
+func (s *Server) DeleteAll(t testing.TB) {
+	t.Helper()
+	s.asAdmin(t, func(ctx context.Context, client *minio.Client) error {
+		for object := range client.ListObjectsIter(ctx, bucketName, minio.ListObjectsOptions{Recursive: true}) {
+			if object.Err != nil {
+				return object.Err
+			}
+			if err := client.RemoveObject(ctx, bucketName, object.Key, minio.RemoveObjectOptions{}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// Admin returns a client that may do everything.
+func (s *Server) Admin(t testing.TB) *minio.Client {
+	t.Helper()
+	client, err := minio.New(s.Location.Host, &minio.Options{
+		Creds:      credentials.NewStaticV4(adminKey, SecretKey, ""),
+		Region:     region,
+		Transport:  &http.Transport{DialContext: s.Dial, DisableKeepAlives: true},
+		MaxRetries: 1,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return client
+}
+
+func (s *Server) asAdmin(t testing.TB, work func(context.Context, *minio.Client) error) {
+	t.Helper()
+	if err := work(t.Context(), s.Admin(t)); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,145 @@
+package s3test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// weedScript runs SeaweedFS with only a loopback interface of its own, so its ports collide with nothing and it can
+// reach nothing. It creates sockets in /tmp, so the test's directory is mounted there.
+const weedScript = `
+exec 3<"$1"
+ip link set lo up
+mount --bind "$2" /tmp
+cd /tmp
+exec /proc/self/fd/3 -logtostderr server -dir=/tmp -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false \
+  -master.port=9001 -volume.port=9002 -filer.port=9003 -s3.port=9004 -s3.port.iceberg=0 \
+  -master.raftHashicorp -master.electionTimeout=1s -master.volumeSizeLimitMB=1024 -volume.max=32 -volume.minFreeSpace=10MiB \
+  -s3 -s3.config=/tmp/s3.json -s3.localSocket=/tmp/s3.sock
+`
+
+const weedAccounts = `{
+  "identities": [
+    {"name": "admin", "credentials": [{"accessKey": %[1]q, "secretKey": %[3]q}], "actions": ["Admin"]},
+    {"name": "writer", "credentials": [{"accessKey": %[2]q, "secretKey": %[3]q}], "policyNames": ["minimal"]}
+  ],
+  "policies": [{"name": "minimal", "content": %[4]q}]
+}`
+
+func startWeed(t testing.TB, program string, options Options) *Server {
+	t.Helper()
+	dir := shortTempDir(t)
+	accounts := fmt.Sprintf(weedAccounts, adminKey, writerKey, SecretKey, minimalPolicy)
+	if err := os.WriteFile(filepath.Join(dir, "s3.json"), []byte(accounts), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	exited := runWeed(t, program, dir)
+	listener := listenOnLoopback(t)
+	serve(t, listener, proxyTo(filepath.Join(dir, "s3.sock")))
+	server := newServer(listener.Addr().String(), options)
+	server.asAdmin(t, func(ctx context.Context, client *minio.Client) error {
+		if err := awaitWeed(ctx, client, exited); err != nil {
+			return err
+		}
+		return createBucket(ctx, client, options)
+	})
+	return &server
+}
+
+// shortTempDir returns a directory whose path fits into the address of a socket.
+func shortTempDir(t testing.TB) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "weed") //nolint:usetesting // t.TempDir includes the name of the test
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
+
+// runWeed starts the program, and returns a channel that is closed when it exits.
+func runWeed(t testing.TB, program, dir string) <-chan struct{} {
+	t.Helper()
+	var output strings.Builder
+	cmd := exec.CommandContext(t.Context(), "unshare", "--net", "--mount", "--propagation", "private",
+		"sh", "-ec", weedScript, "sh", program, dir)
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH") + ":/usr/sbin:/sbin", "HOME=/tmp"}
+	cmd.Stdout = &output
+	cmd.Stderr = &output
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	exited := make(chan struct{})
+	go func() {
+		defer close(exited)
+		_ = cmd.Wait() // the end of the test kills it
+	}()
+	t.Cleanup(func() {
+		<-exited
+		if log := output.String(); t.Failed() {
+			t.Logf("end of the log of SeaweedFS:\n%s", log[max(0, len(log)-8000):])
+		}
+	})
+	return exited
+}
+
+// proxyTo forwards requests unchanged, so that their signatures stay valid.
+func proxyTo(socket string) http.Handler {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", socket)
+	}
+	return &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme = "http"
+			r.Out.URL.Host = r.In.Host
+		},
+		Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true, DisableCompression: true},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+			http.Error(w, err.Error(), http.StatusBadGateway)
+		},
+	}
+}
+
+func awaitWeed(ctx context.Context, client *minio.Client, exited <-chan struct{}) error {
+	timeout := time.After(5 * time.Minute)
+	for {
+		_, err := client.ListBuckets(ctx)
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-exited:
+			return fmt.Errorf("SeaweedFS exited: %w", err)
+		case <-timeout:
+			return fmt.Errorf("SeaweedFS did not start: %w", err)
+		}
+	}
+}
+
+func createBucket(ctx context.Context, client *minio.Client, options Options) error {
+	if err := client.MakeBucket(ctx, bucketName, minio.MakeBucketOptions{ObjectLocking: options.LockDays > 0}); err != nil {
+		return err
+	}
+	if options.LockDays > 0 {
+		mode := minio.RetentionMode(strings.ToUpper(string(options.Lock)))
+		return client.SetObjectLockConfig(ctx, bucketName, &mode, new(uint(options.LockDays)), new(minio.Days))
+	}
+	if options.Versioning {
+		return client.EnableVersioning(ctx, bucketName)
+	}
+	return nil
+}

@@ -1,0 +1,85 @@
+//go:build root
+
+package s3_test
+
+import (
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/backend/backendtest"
+	"btrmesh/internal/vault/s3"
+	"btrmesh/internal/vault/s3/s3test"
+)
+
+func TestRealServer_Unversioned(t *testing.T) {
+	t.Parallel()
+	server := s3test.StartReal(t, s3test.Options{})
+	backendtest.Suite(t, func(t *testing.T) backend.Backend {
+		t.Helper()
+		own := *server
+		own.Location.Prefix = t.Name() + " ä+%"
+		return own.Open(t)
+	})
+	testEmptyFile(t, server.Open(t))
+	expectReason(t, server.Open(t), false, s3.ReasonVersioningOff)
+
+	missing := *server
+	missing.Location.Bucket = "missing"
+	_, err := missing.Open(t).Size(t.Context(), configFile)
+	expectError(t, err, backend.ErrUnavailable, "the bucket missing does not exist")
+	_, err = countFiles(t.Context(), missing.Open(t), backend.Pack)
+	expectError(t, err, backend.ErrUnavailable, "the bucket missing does not exist")
+	_, err = server.Open(t).Size(t.Context(), configFile)
+	expectError(t, err, fs.ErrNotExist, "")
+}
+
+func TestRealServer_Versioned(t *testing.T) {
+	t.Parallel()
+	server := s3test.StartReal(t, versioned)
+	testRecovery(t, server)
+	expectReason(t, server.Open(t), true, s3.ReasonCannotDelete)
+	expectLifecycle(t, server, s3.Lifecycle{IsKnown: true, NoncurrentDays: 30}, expiry("vault/", 30))
+
+	server.Location.Prefix += "/restic ä"
+	bucket := server.Open(t)
+	want := writeRepository(t, bucket)
+	at := moment()
+	server.DeleteAll(t)
+	files{named(backend.Index, "bogus"): "bogus", named(backend.Key, "bogus"): "bogus"}.save(t, bucket)
+	expectRepository(t, asOf(t, bucket, at), want)
+	_, err := bucket.Revive(t.Context(), at, nil)
+	check(t, err)
+	expectReason(t, bucket, true, s3.ReasonCannotDelete) // restic must ignore the probe
+
+	restic(t, server, "check", "--read-data")
+	target := t.TempDir()
+	restic(t, server, "restore", "latest", "--target", target)
+	if got, err := os.ReadFile(filepath.Join(target, "file")); err != nil || string(got) != string(want) {
+		t.Errorf("restic restored %d of %d bytes: %v", len(got), len(want), err)
+	}
+}
+
+func TestRealServer_Locked(t *testing.T) {
+	t.Parallel()
+	options := s3test.Options{Lock: s3.LockCompliance, LockDays: 2, Restricted: true}
+	server := s3test.StartReal(t, options)
+	testRecovery(t, server)
+	if got := expectReason(t, server.Open(t), true, s3.ReasonComplianceLock); got.LockDays != options.LockDays {
+		t.Errorf("got %+v, want a retention of %d days", got, options.LockDays)
+	}
+	server.Location.Prefix += "/renewed"
+	testRenewLocks(t, server, options.LockDays)
+}
+
+func restic(t *testing.T, server *s3test.Server, args ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "restic", append([]string{"--no-cache", "--repo", server.Location.String()}, args...)...)
+	cmd.Env = append(server.Env(), "RESTIC_PASSWORD="+password, "TMPDIR="+t.TempDir())
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("restic %v: %v\n%s", args, err, output)
+	}
+}
