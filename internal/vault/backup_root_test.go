@@ -106,6 +106,7 @@ func TestWrite_AfterRecoveryLinksOnlyRelatedFiles(t *testing.T) {
 			t.Errorf("read %d bytes, want only the 2000 new ones", last.ReadBytes)
 		}
 		f.wantRestores(last)
+		f.wantResticRestores(last)
 	}
 }
 

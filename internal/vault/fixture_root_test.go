@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -314,6 +315,32 @@ func (f *fixture) wantRestores(s stored) {
 	}
 	if diff := cmp.Diff(f.writtenRanges(s.local.path), f.writtenRanges(restored.path)); diff != "" {
 		f.Errorf("%s was restored with other holes (-want +got):\n%s", filepath.Base(s.local.path), diff)
+	}
+}
+
+// regularFile matches the digest line of a regular file. It omits the time and the extended attributes, which
+// restic does not restore in every case.
+var regularFile = regexp.MustCompile(`^(".*" -\d{4} \d+:\d+) \S+( .*size=\d+ sha256=[0-9a-f]{64})`)
+
+// wantResticRestores checks the bytes, owners, modes and hard links of the regular files that stock restic restores.
+func (f *fixture) wantResticRestores(s stored) {
+	f.Helper()
+	regularFiles := func(dir string) (files []string) {
+		for _, line := range f.digest(dir, nil) {
+			if match := regularFile.FindStringSubmatch(line); match != nil {
+				files = append(files, match[1]+match[2])
+			}
+		}
+		return files
+	}
+	target := filepath.Join(f.pool.Path(), f.uniqueName("restic"))
+	f.restic("restore", "--no-lock", s.id.String(), "--target", target)
+	want := regularFiles(s.local.path)
+	if len(want) == 0 {
+		f.Error("the snapshot has no regular file")
+	}
+	if diff := cmp.Diff(want, regularFiles(filepath.Join(target, sharePath))); diff != "" {
+		f.Errorf("restic restored other files (-want +got):\n%s", diff)
 	}
 }
 

@@ -12,11 +12,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
@@ -247,30 +244,5 @@ func (h *history) wantIntact() {
 	last := h.kept[len(h.kept)-1]
 	if found := h.compare(last.local, last); found.Count > 0 || len(found.Unreadable) > 0 {
 		h.Errorf("Compare found differences: %+v", found)
-	}
-}
-
-// regularFile matches the digest line of a regular file. It omits the time and the extended attributes, which
-// restic does not restore in every case.
-var regularFile = regexp.MustCompile(`^(".*" -\d{4} \d+:\d+) \S+( .*size=\d+ sha256=[0-9a-f]{64})`)
-
-// wantResticRestores checks the bytes, owners, modes and hard links of the regular files that stock restic restores.
-func (h *history) wantResticRestores(s stored) {
-	regularFiles := func(dir string) (files []string) {
-		for _, line := range h.digest(dir, nil) {
-			if match := regularFile.FindStringSubmatch(line); match != nil {
-				files = append(files, match[1]+match[2])
-			}
-		}
-		return files
-	}
-	target := filepath.Join(h.pool.Path(), "restic")
-	h.restic("restore", "--no-lock", s.id.String(), "--target", target)
-	want := regularFiles(s.local.path)
-	if len(want) == 0 {
-		h.Error("the snapshot has no regular file")
-	}
-	if diff := cmp.Diff(want, regularFiles(filepath.Join(target, sharePath))); diff != "" {
-		h.Errorf("restic restored other files (-want +got):\n%s", diff)
 	}
 }
