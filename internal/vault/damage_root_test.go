@@ -106,3 +106,20 @@ func TestDistrust_RebuildsLostTrees(t *testing.T) {
 	}
 	f.wantHealed(first, f.store(first, backup.Request{Distrust: true}))
 }
+
+// Nothing has noticed the loss before the run, so the index still lists the trees.
+func TestWrite_ParentWithUnreadableTrees(t *testing.T) {
+	f := newFixture(t, btrfstest.PoolOptions{})
+	f.write("dir/file", 0, mib)
+	first := f.store(stored{}, backup.Request{})
+	for _, pack := range f.packs() {
+		if holdsTrees := f.sizeOf(pack) < 64*kib; holdsTrees {
+			f.check(os.Remove(pack))
+		}
+	}
+	f.loseCache()
+	f.write("new", 0, 10)
+	second := f.store(first, backup.Request{})
+	f.loseCache()
+	f.wantRestores(second)
+}

@@ -75,6 +75,9 @@ func (w *Writer) Forget(ctx context.Context, ids ...format.ID) error { return w.
 func (w *Writer) Save(ctx context.Context, kind format.BlobType, data []byte) (format.ID, error) {
 	blob := format.Blob{Type: kind, ID: format.Hash(data)}
 	_, known := w.Size(blob)
+	if known && kind == format.TreeBlob {
+		known = !w.isInDoubt(blob)
+	}
 	if err := w.status(ctx); err != nil {
 		return format.ID{}, err
 	}
@@ -91,6 +94,21 @@ func (w *Writer) Save(ctx context.Context, kind format.BlobType, data []byte) (f
 		return format.ID{}, err
 	}
 	return blob.ID, nil
+}
+
+// isInDoubt reports whether every stored copy of a blob lies in a pack that has failed a read. A backup rebuilds the
+// unreadable trees of its parent byte for byte, and must not point at the bad copies again.
+func (w *Writer) isInDoubt(blob format.Blob) bool {
+	suspects := w.repo.health.get().Suspects
+	if len(suspects) == 0 {
+		return false
+	}
+	copies, err := w.find(blob, true)
+	if err != nil {
+		w.fail(err)
+	}
+	isTrusted := func(where location) bool { return !slices.Contains(suspects, where.pack) }
+	return len(copies) > 0 && !slices.ContainsFunc(copies, isTrusted)
 }
 
 func (w *Writer) status(ctx context.Context) error {
