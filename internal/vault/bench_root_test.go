@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/internal/vault/backup"
 )
@@ -224,16 +226,27 @@ func BenchmarkFirstCopy(b *testing.B) {
 	})
 }
 
-// BenchmarkFullRestore measures both programs until the files are on the disk.
+// evictPacks removes the packs of a vault from the page cache.
+func (r *race) evictPacks(vault string) {
+	packs, err := filepath.Glob(filepath.Join(vault, "data", "*", "*"))
+	r.check(err)
+	for _, pack := range packs {
+		r.with(pack, os.O_RDONLY, func(file *os.File) error { return unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_DONTNEED) })
+	}
+}
+
+// BenchmarkFullRestore measures both programs from packs on the disk until the files are on the disk.
 func BenchmarkFullRestore(b *testing.B) {
 	forEachDataSet(b, func(r *race) {
 		r.storeBoth()
 		r.resetCosts()
 		for r.b.Loop() {
+			r.evictPacks(r.dir)
 			r.measure(&r.ours, r.dir, func() {
 				r.restart()
 				r.receive(r.last)
 			})
+			r.evictPacks(r.resticDir)
 			r.measure(&r.theirs, r.resticDir, func() {
 				r.runRestic("/", "restore", r.resticLast, "--target", filepath.Join(r.pool.Path(), r.uniqueName("restic")))
 				r.check(r.pool.SyncFS())
