@@ -86,7 +86,7 @@ func (p *pager) fetch(x *exchange, connections http.RoundTripper, request *http.
 		return nil, errRepeatedPage
 	}
 	p.seen[query] = true
-	pauses := backoff{patience: p.patience}
+	pauses := backoff{patience: min(p.patience, maxClockSkew/2)} // the signature of the request must not expire
 	for {
 		response, err := x.send(connections, request)
 		if err == nil && response.StatusCode == http.StatusOK && !request.URL.Query().Has("location") {

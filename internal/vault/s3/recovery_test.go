@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -137,6 +138,7 @@ func TestRevive_ResumesAfterEveryStep(t *testing.T) {
 				}
 			})
 			cancel()
+			synctest.Wait() // for requests that the server had already received
 			if _, hasConfig := download(t, bucket)[configFile]; hasConfig || !errors.Is(err, context.Canceled) {
 				t.Fatalf("after %d steps: error %v, config present: %t", steps, err, hasConfig)
 			}

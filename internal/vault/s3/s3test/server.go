@@ -26,18 +26,21 @@ const (
 	writerKey = "S3TESTWRITER"
 )
 
-// minimalPolicy allows everything that package s3 does, and nothing that destroys a version.
+// minimalPolicy is a bucket policy that allows the writer everything that package s3 does, and nothing that destroys a version.
+// SeaweedFS checks a listing against its prefix, so the first statement also names the objects.
 const minimalPolicy = `{
   "Version": "2012-10-17",
   "Statement": [
     {
       "Effect": "Allow",
+      "Principal": "arn:aws:iam::*:user/writer",
       "Action": ["s3:ListBucket", "s3:ListBucketVersions", "s3:GetBucketLocation", "s3:GetBucketVersioning",
                  "s3:GetBucketObjectLockConfiguration", "s3:GetLifecycleConfiguration"],
-      "Resource": "arn:aws:s3:::bucket"
+      "Resource": ["arn:aws:s3:::bucket", "arn:aws:s3:::bucket/vault/*"]
     },
     {
       "Effect": "Allow",
+      "Principal": "arn:aws:iam::*:user/writer",
       "Action": ["s3:GetObject", "s3:GetObjectVersion", "s3:PutObject", "s3:DeleteObject",
                  "s3:GetObjectRetention", "s3:PutObjectRetention"],
       "Resource": "arn:aws:s3:::bucket/vault/*"
@@ -67,8 +70,12 @@ func newServer(host string, options Options) Server {
 	}
 	return Server{
 		Location:    s3.Location{Host: host, Bucket: bucketName, Prefix: prefix, PlainHTTP: true},
-		Credentials: "AWS_ACCESS_KEY_ID=" + key + "\nAWS_SECRET_ACCESS_KEY=" + SecretKey + "\nAWS_DEFAULT_REGION=" + region + "\n",
+		Credentials: credentialsOf(key),
 	}
+}
+
+func credentialsOf(accessKey string) string {
+	return "AWS_ACCESS_KEY_ID=" + accessKey + "\nAWS_SECRET_ACCESS_KEY=" + SecretKey + "\nAWS_DEFAULT_REGION=" + region + "\n"
 }
 
 // StartReal starts SeaweedFS if the environment variable BTRMESH_TEST_WEED names its program, which requires root.
@@ -99,8 +106,9 @@ func (s *Server) Open(t testing.TB) *s3.Bucket {
 	return bucket
 }
 
-// Env returns the credentials as environment variables, for restic.
-func (s *Server) Env() []string { return strings.Fields(s.Credentials) }
+// Env returns the administrator's credentials as environment variables, for restic. SeaweedFS refuses restic's
+// streamed uploads from an account whose rights come only from a bucket policy.
+func (*Server) Env() []string { return strings.Fields(credentialsOf(adminKey)) }
 
 // DeleteAll deletes every object in the bucket, as an attacker would. Versions remain.
 func (s *Server) DeleteAll(t testing.TB) {

@@ -33,15 +33,14 @@ exec /proc/self/fd/3 -logtostderr server -dir=/tmp -ip=127.0.0.1 -ip.bind=127.0.
 const weedAccounts = `{
   "identities": [
     {"name": "admin", "credentials": [{"accessKey": %[1]q, "secretKey": %[3]q}], "actions": ["Admin"]},
-    {"name": "writer", "credentials": [{"accessKey": %[2]q, "secretKey": %[3]q}], "policyNames": ["minimal"]}
-  ],
-  "policies": [{"name": "minimal", "content": %[4]q}]
+    {"name": "writer", "credentials": [{"accessKey": %[2]q, "secretKey": %[3]q}]}
+  ]
 }`
 
 func startWeed(t testing.TB, program string, options Options) *Server {
 	t.Helper()
 	dir := shortTempDir(t)
-	accounts := fmt.Sprintf(weedAccounts, adminKey, writerKey, SecretKey, minimalPolicy)
+	accounts := fmt.Sprintf(weedAccounts, adminKey, writerKey, SecretKey)
 	if err := os.WriteFile(filepath.Join(dir, "s3.json"), []byte(accounts), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +89,7 @@ func runWeed(t testing.TB, program, dir string) <-chan struct{} {
 	t.Cleanup(func() {
 		<-exited
 		if log := output.String(); t.Failed() {
-			t.Logf("end of the log of SeaweedFS:\n%s", log[max(0, len(log)-8000):])
+			t.Logf("end of the log of SeaweedFS:\n%s", log[max(0, len(log)-4000):])
 		}
 	})
 	return exited
@@ -132,6 +131,9 @@ func awaitWeed(ctx context.Context, client *minio.Client, exited <-chan struct{}
 
 func createBucket(ctx context.Context, client *minio.Client, options Options) error {
 	if err := client.MakeBucket(ctx, bucketName, minio.MakeBucketOptions{ObjectLocking: options.LockDays > 0}); err != nil {
+		return err
+	}
+	if err := client.SetBucketPolicy(ctx, bucketName, minimalPolicy); err != nil {
 		return err
 	}
 	if options.LockDays > 0 {
