@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/state/task"
 )
 
@@ -36,3 +37,12 @@ func (tx *Tx) PutPolicy(p Policy) error { return tx.put(p, kindPolicy, []byte(p.
 
 // DeletePolicy deletes a policy if it exists.
 func (tx *Tx) DeletePolicy(name string) error { return tx.drop(keyOf(kindPolicy, []byte(name))) }
+
+// Holder returns t without the name of a btrfs pool. Copies are independent of each other if their holders differ: the
+// pools of one appliance count once, and each vault counts by itself.
+func (t PolicyTarget) Holder() PolicyTarget {
+	if !model.IsVault(t.Pool) {
+		t.Pool = ""
+	}
+	return t
+}

@@ -332,7 +332,7 @@ func call[T any](ctx context.Context, f *Fake, op Op, do func() (T, error)) (T, 
 	if ctx.Err() != nil {
 		return none, context.Cause(ctx)
 	}
-	defer time.Sleep(fault.Pause)
+	defer time.Sleep(fault.Pause) //nolint:forbidigo // the delay is the fault
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	result, err := do()

@@ -16,8 +16,13 @@ func (p *Set) Writable(ctx context.Context, id btrfs.UUID, name string) (pool *P
 // Each calls do for every pool. It returns the pools that are unavailable or for which do failed.
 // The gaps do not name the appliance.
 func (p *Set) Each(ctx context.Context, do func(*Pool) error) []model.Gap {
+	return p.EachOf(ctx, p.List(), do)
+}
+
+// EachOf is like Each for the given pools, which may include vaults.
+func (p *Set) EachOf(ctx context.Context, views []View, do func(*Pool) error) []model.Gap {
 	var gaps []model.Gap
-	for _, v := range p.List() {
+	for _, v := range views {
 		pool, leave, err := p.Look(ctx, v)
 		if err != nil {
 			gaps = append(gaps, model.Gap{Pool: v.Name, Reason: err.Error()})

@@ -20,6 +20,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
 )
@@ -41,6 +42,7 @@ type Set struct {
 
 	Me       string // ID of this appliance
 	StateDir string // directory of the appliance's key
+	Vaults   Vaults // may be nil
 
 	indexes indexes
 
@@ -152,6 +154,9 @@ func Fstab() (paths []string) {
 // that this appliance owns.
 func (p *Set) Scan(ctx context.Context) {
 	p.Decide()
+	if p.Vaults != nil {
+		p.Vaults.Remounted()
+	}
 	for _, v := range p.List() {
 		p.release(v)
 		if v.State != control.PoolOpen || v.There.Owner != p.Me {
@@ -191,8 +196,11 @@ func (p *Set) Named(name string) (View, bool) {
 }
 
 // Of returns the view of a task's pool. Pools can be renamed, so it matches on name only if id is
-// zero.
+// zero. A vault is found by its name.
 func (p *Set) Of(id btrfs.UUID, name string) View {
+	if model.IsVault(name) {
+		return p.vault(name)
+	}
 	list := p.Last()
 	i := slices.IndexFunc(list, func(v View) bool {
 		return v.State != LeftOut && v.UUID == id && (v.Name == name || !id.IsZero())

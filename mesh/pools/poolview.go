@@ -24,6 +24,8 @@ type View struct {
 	Mount   string   // the command that mounts it
 
 	There btrfs.Mount // the mount at Path, which may be a different file system
+
+	Evidence VaultEvidence // zero for a btrfs pool
 }
 
 // Usable reports whether the pool can be opened, for writing if write is set.

@@ -39,6 +39,9 @@ const glance = 2 * time.Second
 
 // IsBusy reports whether a run, a verification or a restore keeps a pool from being unmounted.
 func (p *Set) IsBusy(ctx context.Context, v View) bool {
+	if v.IsVault() {
+		return p.Vaults.IsBusy(v)
+	}
 	l := p.poolUsage(v.UUID)
 	select {
 	case l.turn <- struct{}{}:
@@ -106,6 +109,9 @@ func (p *Set) Claim(ctx context.Context, v View, dry bool) (View, error) {
 
 // enter opens the pool and registers a user. It refreshes v once if v is out of date.
 func (p *Set) enter(ctx context.Context, v View, gone context.CancelCauseFunc, write bool) (*Pool, func(), error) {
+	if v.IsVault() {
+		return p.openVault(ctx, v, write)
+	}
 	if !v.Usable(write) {
 		return nil, nil, &Error{v}
 	}
