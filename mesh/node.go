@@ -76,7 +76,8 @@ type parts struct {
 	streamVersion uint32                                        // the kernel's newest send stream version
 	limitations   []control.Condition                           // see Limitations
 	clock         func() time.Time
-	opened        []io.Closer // resources to close, in the order they were opened
+	dialBucket    func(ctx context.Context, network, address string) (net.Conn, error) // nil outside simulations
+	opened        []io.Closer                                                          // resources to close, in the order they were opened
 }
 
 // Node is a running appliance.
@@ -148,10 +149,14 @@ func newNode(cfg Config, p parts) (*Node, error) {
 		Me: n.me, Name: n.name, SetName: n.setName, Build: cfg.Version, Started: n.started, StreamVersion: n.streamVersion,
 		Machine: monitor.Config{StateDir: cfg.StateDir, Wanted: cfg.Pools, Limitations: n.limitations, Noted: n.configConditions},
 		Store:   n.store, Pools: n.pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
-		Members: n.members, Peers: n.peers, Net: n.net, Hooks: n.hooks, Log: n.log, Now: n.now, Zone: cfg.Zone,
+		Members: n.members, Peers: n.peers, Net: n.net, Hooks: n.hooks, Log: n.log, Now: n.now, Zone: cfg.Zone, DialBucket: p.dialBucket,
 		WakeUp: n.wakeUp, Wake: n.wake, Offer: n.offer, Ended: n.ended, Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
 	})
 	n.services.Inventory.Load()
+	if err := n.services.Vaults.Load(); err != nil {
+		return nil, err
+	}
+	n.pools.Vaults = n.services.Vaults
 	n.pools.Me = n.me.String()
 	n.pools.StateDir = cfg.StateDir
 	n.pools.Ready = func(ctx context.Context, pool *pools.Pool) {
@@ -251,6 +256,9 @@ func (n *Node) run(ctx context.Context) error {
 		if err := n.services.Traffic.Flush(ctx); err != nil {
 			n.log.Warn("totals not stored", "err", err)
 		}
+		if err := n.services.Vaults.Close(); err != nil {
+			n.log.Warn("vaults not closed", "err", err)
+		}
 	}()
 	if err := g.Wait(); !errors.Is(err, context.Canceled) {
 		return err
@@ -263,7 +271,7 @@ func (n *Node) work(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
 		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.services.Source.Schedule, n.flushLoop,
-		n.services.Operations.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL,
+		n.services.Operations.Run, n.services.Offsite.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll), n.services.Monitor.FollowChanges, n.services.Inventory.Watch,
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile), n.services.Policies.FollowDrains,
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),

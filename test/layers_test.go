@@ -22,7 +22,7 @@ var layers = map[string][]string{
 	"cmd/btrmesh": {
 		"cmd/btrmesh/demo", "cmd/btrmesh/internal/conf", "cmd/btrmesh/internal/unpack", "btrfs",
 		"btrfs/receive", "btrfs/sendstream", "certs", "mesh", "mesh/alert", "mesh/api", "mesh/control", "mesh/peers",
-		"mesh/plan", "mesh/pools", "mesh/say", "internal/browse", "stream", "stream/transfer", "stream/wire",
+		"mesh/plan", "mesh/pools", "mesh/say", "internal/browse", "internal/vault/recoverykey", "stream", "stream/transfer", "stream/wire",
 	},
 	"mesh": {
 		"btrfs", "btrfs/receive", "btrfs/sendstream", "certs", "mesh/alert", "mesh/api", "mesh/control",
@@ -33,7 +33,7 @@ var layers = map[string][]string{
 	"mesh/api": {
 		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "internal/browse", "internal/nesting", "mesh/alert", "mesh/control",
 		"mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state",
-		"stream", "stream/transfer", "stream/wire",
+		"stream", "stream/transfer", "stream/wire", "internal/vault/recoverykey", "internal/vault/repo",
 	},
 	"mesh/control":  {"btrfs", "certs", "state/task"},
 	"mesh/discover": {"certs"},
@@ -110,6 +110,8 @@ var layers = map[string][]string{
 	"internal/vault/s3/s3test":           {"internal/vault/s3"},
 	"internal/vault/tree":                {"btrfs", "btrfs/sendstream", "internal/filetree", "internal/vault/format", "internal/vault/repo"},
 
+	"internal/vault/recoverykey": {},
+
 	"test/internal/formats": {},
 	"internal/ownersim":     {"btrfs", "btrfs/btrfstest", "mesh/control"},
 
@@ -121,7 +123,7 @@ var layers = map[string][]string{
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
 	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "traffic", "usage", "contact", "clock", "catalog", "inventory", "health",
-	"guard", "source", "target", "holder", "placement", "snapshots", "verify", "tasks", "policy", "storage", "manifest", "apply",
+	"guard", "vaults", "offsite", "source", "target", "holder", "placement", "snapshots", "verify", "tasks", "policy", "storage", "manifest", "apply",
 	"recovery", "roster", "files", "space",
 	"view", // the packages from here on produce text
 	"monitor", "doctor", "samba", "services",
@@ -131,6 +133,8 @@ var foundation = []string{
 	"btrfs", "btrfs/digest", "btrfs/receive", "btrfs/sendstream", "certs", "state", "state/task",
 	"stream", "stream/transfer", "stream/wire", "internal/browse", "internal/filetree", "internal/nesting",
 	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs",
+	"internal/vault/backend", "internal/vault/backup", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo",
+	"internal/vault/s3", "internal/vault/tree",
 }
 
 // allowedImports returns the packages that a package may import, or false if no table lists it.

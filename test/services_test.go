@@ -26,8 +26,9 @@ var controlForErrors = []string{"Error", "Errorf", "Usage", "AsError", "Find", "
 var controlExceptions = map[string][]string{
 	"mesh/internal/holder":    {"HistoryRequest", "Replica", "Silence", "Snapshot", "StateFailed"},
 	"mesh/internal/inventory": {"Replica", "Task", "Seconds", "StateFailed", "StatePromoted", "StateRefused"},
-	"mesh/internal/contact":   {"PoolReadOnly"}, // the state of a pools.View
-	"mesh/internal/files":     {"IsRoot"},       // the caller's role
+	"mesh/internal/contact":   {"PoolReadOnly"},                           // the state of a pools.View
+	"mesh/internal/vaults":    {"PoolOpen", "PoolAbsent", "PoolReadOnly"}, // the same
+	"mesh/internal/files":     {"IsRoot"},                                 // the caller's role
 }
 
 func TestLayers_ServicesReturnValues(t *testing.T) {

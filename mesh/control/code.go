@@ -32,6 +32,7 @@ const (
 	CodeSnapshotNotFound  = "snapshot_not_found"  // the snapshot does not exist
 	CodeInviteNotFound    = "invite_not_found"    // the invite does not exist
 	CodeChannelNotFound   = "channel_not_found"   // no alert channel has that name
+	CodeVaultNotFound     = "vault_not_found"     // no vault has that name, or none is at that location
 	CodeRunNotFound       = "run_not_found"       // the run does not exist
 
 	CodeNotASubvolume     = "not_a_subvolume"    // the path is not a btrfs subvolume
@@ -96,6 +97,11 @@ const (
 	CodePartMissing       = "part_missing"       // a restore found no copy of a nested subvolume
 	CodeSnapshotDamaged   = "snapshot_damaged"   // a restore found no intact copy
 	CodeRestoreIncomplete = "restore_incomplete" // a restore left out files, or could not search every place
+
+	CodeVaultExists = "vault_exists" // the name or the location belongs to another vault or appliance
+	CodeVaultLocked = "vault_locked" // another program, such as restic, has locked the vault
+	CodeKeyNeeded   = "key_needed"   // the location holds a vault, whose recovery key must be given
+	CodeWrongKey    = "wrong_key"    // the recovery key is malformed or does not open the vault
 
 	CodeDiscoverFailed = "discover_failed" // the local network cannot be searched
 

@@ -181,6 +181,8 @@ type Operation struct {
 	DoneBytes      int64         `json:"done_bytes"`
 	BytesPerSecond *float64      `json:"bytes_per_second,omitempty"` // over about 10 s
 	Verified       *Verification `json:"verified,omitempty"`
+	Checked        *VaultCheck   `json:"checked,omitempty"`
+	Pruned         *VaultPrune   `json:"pruned,omitempty"`
 	Error          *Error        `json:"error,omitempty"` // why it failed, or what it found wrong
 }
 

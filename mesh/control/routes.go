@@ -48,6 +48,14 @@ var (
 	RoutePoolAdopt = Route[AdoptPool, PoolAdoption]{"POST", "/v1/pools/{pool}/adopt", Change, "pool.adopt"}
 	RouteShares    = Route[Where, []Share]{"GET", "/v1/shares", Read, "share.list"}
 
+	RouteVaults       = Route[None, []Vault]{"GET", "/v1/vaults", Read, "vault.list"}
+	RouteVaultAdd     = Route[AddVault, VaultChange]{"POST", "/v1/vaults", Change, "vault.add"}
+	RouteVaultConfirm = Route[ConfirmVault, VaultChange]{"POST", "/v1/vaults/{vault}/confirm", Change, "vault.confirm"}
+	RouteVaultSheet   = Route[VaultRequest, VaultSheet]{"GET", "/v1/vaults/{vault}/sheet", Change, "vault.sheet"}
+	RouteVaultCheck   = Route[CheckVault, Operation]{"POST", "/v1/vaults/{vault}/check", Change, "vault.check"}
+	RouteVaultPrune   = Route[PruneVault, Operation]{"POST", "/v1/vaults/{vault}/prune", Change, "vault.prune"}
+	RouteVaultRemove  = Route[RemoveVault, VaultChange]{"POST", "/v1/vaults/{vault}/remove", Change, "vault.remove"}
+
 	RouteShareOverviews = Route[None, []ShareOverview]{"GET", "/v1/shares/overview", Read, "share.overview"}
 
 	RouteSpace = Route[SpaceRequest, []PoolSpace]{"GET", "/v1/space", Read, "space"}

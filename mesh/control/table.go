@@ -108,6 +108,7 @@ var table = []row{
 	{CodeSnapshotNotFound, ExitNotFound, "{task} has replicated nothing yet.\nhint: sudo btrmesh task run {task} --wait"},
 	{CodeInviteNotFound, ExitNotFound, "there is no open invite {invite}.\nhint: btrmesh pair list"},
 	{CodeChannelNotFound, ExitNotFound, "no alert channel has that name.\nhint: btrmesh alert list"},
+	{CodeVaultNotFound, ExitNotFound, "there is no vault called {vault}.\nhint: btrmesh vault list"},
 	{CodeRunNotFound, ExitNotFound, "{task} has no run {run}.\nhint: btrmesh task history {task}"},
 	{CodeAddressNotFound, ExitNotFound, "{address} is not a manually added address of {appliance}.\nadded: {added}\n" +
 		"hint: btrmesh appliance show {appliance}"},
@@ -179,6 +180,13 @@ var table = []row{
 	{CodeShareNotFound, ExitNotFound, "{outside} is not in a share or replica.\n" +
 		"give an absolute path or SHARE/PATH\nknown: {known}"},
 	{CodePoolInUse, ExitConflict, "{text}"},
+	{CodeVaultExists, ExitConflict, "{text}"},
+	{CodeVaultLocked, ExitConflict, "vault {vault} has been locked by a program on {host} since {since}.\n" +
+		"work continues when that program ends; the lock of one that has crashed expires after 30 minutes"},
+	{CodeKeyNeeded, ExitUsage, "{text}"},
+	{CodeWrongKey, ExitNotAllowed, "{text}"},
+	{CodeNoSpace, ExitTransfer, "vault {vault} is full. Keep fewer snapshots with --keep-target, or give it more room.\n" +
+		"hint: btrmesh vault list\nhint: sudo btrmesh vault prune {vault}"},
 	{CodeNoSpace, ExitTransfer, "there is not enough space to restore {restoring}.\nhint: df -h {dir}"},
 
 	// Pairing and the other appliances.

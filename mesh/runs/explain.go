@@ -123,6 +123,12 @@ func (e Explainer) failure(code string, args ...any) *control.Error {
 	return control.Fail(code, append(names, args...)...)
 }
 
+// selfExplained is an error whose cause, such as a full disk, is not about the task's own pool.
+type selfExplained interface {
+	error
+	Explanation() *control.Error
+}
+
 // Explain converts err into a user-facing error with hints.
 func (e Explainer) Explain(err error) *control.Error {
 	var (
@@ -138,6 +144,9 @@ func (e Explainer) Explain(err error) *control.Error {
 		hooked  *hook.Error
 		damaged *btrfs.UnreadableError
 	)
+	if self, ok := errors.AsType[selfExplained](err); ok {
+		return self.Explanation()
+	}
 	switch {
 	case errors.As(err, &refused):
 		return e.Refusal(refused, e.There)

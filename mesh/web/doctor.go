@@ -27,7 +27,7 @@ func (s *Server) doctor(r *http.Request) (any, error) {
 var checkTitles = map[string]string{
 	"daemon": "Automatic restart", "kernel": "Kernel", "privileges": "Privileges", "state": "Database", "pools": "Pools",
 	"udp-buffers": "Network buffers", "clock": "Clock", "port": "Network address", "service": "Replication switch",
-	"members": "Pairing", "reach": "Connections", "data": "Data transfer", "version": "Versions",
+	"vaults": "Vaults", "members": "Pairing", "reach": "Connections", "data": "Data transfer", "version": "Versions",
 	"grants": "Access to other pools", "base": "Common restore points", "late": "Schedules", "replicas": "Copies kept here",
 	"alerts": "Alerts", "protection": "Safety of shares",
 }

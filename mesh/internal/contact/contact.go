@@ -100,7 +100,10 @@ func (svc *Service) InfoFor(ctx context.Context, peer certs.ID) (wire.Info, erro
 		Name: svc.Name(), Version: svc.Build, Protocol: wire.Protocol(), ServiceOn: !me.ServiceOff, Site: me.Site, Time: svc.Now(),
 		Machines: svc.Members.Duplicates(peer), WebURL: svc.Peers.AnnouncedWebURL(),
 	}
-	for _, v := range svc.Pools.List() {
+	for _, v := range svc.Pools.Places() {
+		if v.IsVault() && peer != svc.Me { // only this appliance writes to it
+			continue
+		}
 		info.Pools = append(info.Pools, svc.poolFor(ctx, v, peer, grants))
 	}
 	return info, nil

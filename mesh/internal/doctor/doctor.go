@@ -11,6 +11,7 @@ import (
 	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/internal/vaults"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
@@ -26,7 +27,8 @@ type Deps struct {
 	Net     *stream.Endpoint
 	Contact *contact.Service
 
-	View *view.Service
+	View   *view.Service
+	Vaults *vaults.Set
 }
 
 // Service runs the checks.
@@ -53,6 +55,7 @@ var checks = []check{
 	{name: "privileges", codes: []string{"daemon."}},
 	{name: "state", codes: []string{"state."}},
 	{name: "pools", codes: []string{"pool."}},
+	{name: "vaults", codes: []string{"vault."}, probe: (*Service).checkVaults},
 	{name: "udp-buffers", probe: checkBuffers},
 	{name: "clock", codes: []string{"clock."}, probe: checkClock},
 	{name: "port", codes: []string{"address."}},

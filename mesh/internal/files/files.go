@@ -16,6 +16,7 @@ import (
 	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/vaults"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
@@ -40,6 +41,7 @@ type Deps struct {
 	Zone    func() *time.Location
 
 	Inventory *inventory.Service
+	Vaults    *vaults.Set
 	MayRead   func(ctx context.Context, reader certs.ID, replica holder.Selector) bool // the read rule
 	// Save takes and pins a snapshot of the share of some tasks, and returns its name.
 	Save func(ctx context.Context, tasks []state.Task, keep time.Duration) (string, error)

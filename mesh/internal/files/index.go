@@ -171,7 +171,8 @@ func (c *shareIndex) describeOwn(s *ownShare) browse.Share {
 func (c *shareIndex) locationsOf(ctx context.Context, s *ownShare) []browse.Location {
 	own := browse.Location{Appliance: c.Name(), Pool: s.pool.Name, Takes: true, Extent: extentOfSource(s.tasks)}
 	own.Store, own.Err = c.sourceStore(ctx, s)
-	local, remote := []browse.Location{own}, []browse.Location(nil)
+	local := []browse.Location{own}
+	var remote, inVaults []browse.Location
 	for _, r := range c.replicas {
 		if r.Promoted != nil && r.Promoted.UUID == s.UUID {
 			local = append(local, c.replicaLocation(ctx, refOf(r)))
@@ -179,13 +180,15 @@ func (c *shareIndex) locationsOf(ctx context.Context, s *ownShare) []browse.Loca
 	}
 	inv := c.Inventory.Current()
 	for _, t := range s.tasks {
-		if t.LocalOnly || (t.Phase == task.Archived && t.Target != c.Me && !c.Members.Has(t.Target)) {
+		if t.LocalOnly || (t.Phase == task.Archived && !c.hasPlace(t)) {
 			continue
 		}
 		ref := replicaRef{Source: c.Me, Share: t.Replica(), Pool: t.TargetPool, Disk: t.TargetDisk}
 		reported, isReported := inv.Copy(c.Inventory.Task(t).Route())
 		extent := extentOfTarget(t, reported, isReported)
-		if t.Target == c.Me {
+		if model.IsVault(t.TargetPool) { // last, because downloads from a bucket are billed
+			inVaults = append(inVaults, withExtent(c.replicaLocation(ctx, ref), extent))
+		} else if t.Target == c.Me {
 			local = append(local, withExtent(c.replicaLocation(ctx, ref), extent))
 		} else {
 			remote = append(remote, withExtent(c.remoteLocation(t.Target, ref, t.Name), extent))
@@ -196,7 +199,16 @@ func (c *shareIndex) locationsOf(ctx context.Context, s *ownShare) []browse.Loca
 			remote = append(remote, withExtent(c.locationOf(ctx, relayed), extentOfCopy(relayed)))
 		}
 	}
-	return append(local, remote...)
+	return slices.Concat(local, remote, inVaults)
+}
+
+// hasPlace reports whether the target of t is still a member, or its vault still one of this appliance.
+func (c *shareIndex) hasPlace(t state.Task) bool {
+	if model.IsVault(t.TargetPool) {
+		_, exists := c.Pools.Place(t.TargetPool)
+		return exists
+	}
+	return t.Target == c.Me || c.Members.Has(t.Target)
 }
 
 func refOf(r inventory.Replica) replicaRef {
@@ -287,8 +299,23 @@ func (c *shareIndex) replicaStore(ctx context.Context, ref replicaRef) (browse.S
 	if err != nil {
 		return nil, err
 	}
+	if model.IsVault(pool.Name) {
+		return c.vaultStore(pool.Name, entries)
+	}
 	for _, e := range entries {
 		store.AddReceived(e.Received, e.Snapshot)
 	}
 	return store, nil
+}
+
+// vaultStore returns the snapshots of a replica in a vault. Retention spares them until the request ends.
+func (c *shareIndex) vaultStore(pool string, entries []catalog.Entry) (browse.Store, error) {
+	v, err := c.Vaults.OfPool(pool)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		c.leave = append(c.leave, c.Catalog.InUse.Acquire(e.Local))
+	}
+	return v.Files(catalog.Snapshots(entries)), nil
 }

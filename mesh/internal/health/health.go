@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/certs"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/plan"
+	"btrmesh/state"
 	"btrmesh/state/task"
 )
 
@@ -84,13 +84,13 @@ func (p Protection) IntactCopies() int {
 	return len(seq.Filter(p.Copies, Copy.IsWhole))
 }
 
-// CurrentCopies counts the appliances that confirm an intact, current copy.
+// CurrentCopies counts the appliances and vaults that confirm an intact, current copy.
 func (p Protection) CurrentCopies() int {
-	holders := map[certs.ID]bool{}
+	holders := map[state.PolicyTarget]bool{}
 	for _, c := range p.Copies {
 		counts := c.ID.Holder != p.Share.Appliance || p.Goal.Local || p.Goal.Wanted == 0
 		if counts && c.IsCurrent() {
-			holders[c.ID.Holder] = true
+			holders[state.PolicyTarget{Appliance: c.ID.Holder, Pool: c.PoolName}.Holder()] = true
 		}
 	}
 	return len(holders)
@@ -271,7 +271,7 @@ func judgeCopies(inv *inventory.Inventory, p Protection) (Status, Severity) {
 func awaitsCopy(inv *inventory.Inventory, t inventory.Task) bool {
 	_, targetIsMember := inv.Member(t.Target)
 	c, exists := inv.Copy(t.Route())
-	unusable := exists && c.Share == t.Share.Subvolume
+	unusable := exists && c.Share == t.Share.Subvolume && c.State != inventory.Unconfirmed
 	return targetIsMember && !t.Failing && !unusable && !inv.Missing(t)
 }
 
@@ -296,7 +296,8 @@ func NeedsRun(inv *inventory.Inventory, t inventory.Task) bool {
 	}
 	c, exists := inv.Copy(t.Route())
 	lostNewest := !c.Snapshot.IsZero() && c.Snapshot != t.Base
-	return inv.Checked(t) && (!exists || lostNewest || c.State == inventory.Modified || c.State == inventory.Promoted)
+	isRepairedByRun := c.State == inventory.Damaged && model.IsVault(t.TargetPool)
+	return inv.Checked(t) && (!exists || lostNewest || isRepairedByRun || c.State == inventory.Modified || c.State == inventory.Promoted)
 }
 
 // promotionSettled reports whether the promotion that blocks t was undone or

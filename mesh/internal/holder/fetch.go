@@ -49,7 +49,12 @@ func (svc *Service) fetch(ctx context.Context, ask asker, order Order, use func(
 	if err != nil {
 		return err
 	}
-	return errors.Join(use(got), order.Into.DeleteAll(context.WithoutCancel(ctx), replica))
+	return useOnce(ctx, order.Into, replica, got, use)
+}
+
+// useOnce calls use with a fetched snapshot, and deletes its temporary replica.
+func useOnce(ctx context.Context, in *pools.Pool, temporary receive.Replica, got receive.Received, use func(receive.Received) error) error {
+	return errors.Join(use(got), in.DeleteAll(context.WithoutCancel(ctx), temporary))
 }
 
 func (svc *Service) request(ctx context.Context, ask asker, order Order) (wire.Returned, error) {

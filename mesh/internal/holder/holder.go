@@ -1,4 +1,4 @@
-// Package holder gives one interface to the places that keep copies: the local pools and the members.
+// Package holder gives one interface to the places that keep copies: the local pools, the members and the vaults.
 // It also serves the local replicas to the members that may read them.
 package holder
 
@@ -14,10 +14,12 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/model"
+	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/target"
+	"btrmesh/mesh/internal/vaults"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -127,6 +129,8 @@ type Deps struct {
 	Now       func() time.Time // the wall clock
 	Inventory *inventory.Service
 	Expected  *target.Expected
+	Catalog   *catalog.Catalog
+	Vaults    *vaults.Set
 }
 
 // Service opens holders and answers the requests of members. It is safe for concurrent use.
@@ -141,4 +145,12 @@ func (svc *Service) Of(appliance certs.ID) Holder {
 		return local{svc}
 	}
 	return member{svc, state.Peer{ID: appliance, Name: svc.Peers.NameOf(appliance)}}
+}
+
+// OfCopy returns the holder that has a copy.
+func (svc *Service) OfCopy(c inventory.Copy) Holder {
+	if c.ID.Holder == svc.Me && model.IsVault(c.PoolName) {
+		return vault{local{svc}}
+	}
+	return svc.Of(c.ID.Holder)
 }

@@ -196,7 +196,7 @@ func (svc *Service) Describe(r inventory.Replica) Replica {
 			ShareName: cmp.Or(r.Record.Called, newest.SetPath, r.Share),
 		},
 	}
-	described.complete(svc.Inventory.ReportOf(described.Sender))
+	described.complete(svc.reportFor(r, described.Sender))
 	if !described.Owner.IsZero() {
 		described.Task.Kind = lifecycle.Relay
 	}

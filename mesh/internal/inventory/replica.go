@@ -57,7 +57,7 @@ func (r Replica) Settings() task.Settings {
 	}
 }
 
-// List lists the replicas in the local pools.
+// List lists the replicas in the local pools and in the vaults.
 func (svc *Service) List(ctx context.Context) (model.Listing[Replica], error) {
 	stored, err := state.Read(svc.Store, (*state.Tx).Replicas)
 	records := make(map[ReplicaID]state.Replica, len(stored))
@@ -65,7 +65,7 @@ func (svc *Service) List(ctx context.Context) (model.Listing[Replica], error) {
 		records[ReplicaID{r.Source, svc.Me, r.Pool, ReplicaKey(r.Share)}] = r
 	}
 	var list []Replica
-	gaps := svc.Pools.Each(ctx, func(p *pools.Pool) error {
+	gaps := svc.Pools.EachOf(ctx, svc.Pools.Places(), func(p *pools.Pool) error {
 		view := svc.Pools.Of(p.UUID, p.Name)
 		describe, pinsErr := svc.Catalog.In(p).Describer()
 		found, unreadable := p.Replicas.Replicas(ctx) // the others are still listed
@@ -111,7 +111,7 @@ func (svc *Service) Find(ctx context.Context, route Route) (model.Listing[Replic
 		})
 		return record
 	}
-	gaps := svc.Pools.Each(ctx, func(p *pools.Pool) error {
+	gaps := svc.Pools.EachOf(ctx, svc.Pools.Places(), func(p *pools.Pool) error {
 		if p.Name != route.Pool {
 			return nil
 		}
@@ -211,7 +211,20 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	default:
 		c.State = Damaged
 	}
+	c.discount(r.Pool.Evidence)
 	return c
+}
+
+// discount keeps a copy in a vault from counting while evidence is lacking.
+func (c *Copy) discount(lacking pools.VaultEvidence) {
+	c.Offline = c.Offline || lacking.Unchecked
+	if !lacking.Unconfirmed {
+		return
+	}
+	c.EarlierShares = nil
+	if c.State == Intact {
+		c.State = Unconfirmed
+	}
 }
 
 // wasArchived reports whether the last report of the appliance that sent c has only archived tasks for it.

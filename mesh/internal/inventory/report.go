@@ -88,6 +88,8 @@ const (
 	Damaged  CopyState = "damaged"  // unreadable, or verification found a difference
 	Modified CopyState = "modified" // made writable or changed after it was received
 	Promoted CopyState = "promoted" // a live share took over from it
+
+	Unconfirmed CopyState = "unconfirmed" // intact, but in a vault whose key the owner has not entered
 )
 
 // Copy is a replica as its holder found it on disk.
@@ -299,7 +301,8 @@ func (r *Report) carryOver(earlier Report, isWritten func(Route) bool) {
 			return same && !p.Complete
 		})
 		unplugged := !slices.ContainsFunc(r.Pools, func(p Pool) bool { return p.UUID == c.ID.Pool || p.Name == c.PoolName })
-		if unreadable || (unplugged && isWritten(c.Route())) {
+		isRemovedVault := unplugged && model.IsVault(c.PoolName)
+		if unreadable || (unplugged && !isRemovedVault && isWritten(c.Route())) {
 			c.Offline = true
 			r.Copies = append(r.Copies, c)
 		}

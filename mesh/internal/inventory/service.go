@@ -249,6 +249,10 @@ func (svc *Service) LearnTask(ctx context.Context, source certs.ID, task string)
 // is the holder's own statement, and the last one if the holder goes offline now. The next Announce stores it.
 func (svc *Service) NoteCommit(t state.Task, sent model.Provenance) {
 	id := ReplicaID{Source: svc.Me, Holder: t.Target, Pool: t.TargetDisk, Key: ReplicaKey(t.Replica())}
+	var lacking pools.VaultEvidence
+	if t.Target == svc.Me {
+		lacking = svc.Pools.Of(t.TargetDisk, t.TargetPool).Evidence
+	}
 	svc.mu.Lock()
 	previous := svc.reports[t.Target]
 	report := previous
@@ -266,6 +270,7 @@ func (svc *Service) NoteCommit(t state.Task, sent model.Provenance) {
 	c.ObservedAt = t.CommittedAt
 	c.Offline = false
 	c.setParts(sent)
+	c.discount(lacking)
 	svc.reports[t.Target] = report
 	isNew := i == len(previous.Copies)
 	if isNew || !sameCopyShape(previous.Copies[i], *c) {

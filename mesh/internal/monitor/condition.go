@@ -38,7 +38,7 @@ func (svc *Service) conditions(ctx context.Context, appliances []control.Applian
 			"the replication service is off on %s.", svc.Name()))
 	}
 	disks, more := svc.poolConditions(ctx)
-	list = append(list, disks...)
+	list = slices.Concat(list, disks, svc.vaultConditions())
 	for _, d := range svc.View.Duplicates() {
 		list = append(list, d.Condition())
 	}

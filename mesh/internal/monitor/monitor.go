@@ -15,6 +15,7 @@ import (
 	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/offsite"
 	"btrmesh/mesh/internal/space"
 	"btrmesh/mesh/internal/view"
 	membership "btrmesh/mesh/member"
@@ -61,6 +62,8 @@ type Deps struct {
 	View  *view.Service
 	Guard *guard.Service
 	Space *space.Service
+
+	Offsite *offsite.Service
 }
 
 // Service watches one appliance. It is safe for concurrent use.

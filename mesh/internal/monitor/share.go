@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
@@ -50,7 +51,11 @@ func (svc *Service) copyConditions(inv *inventory.Inventory) (list []control.Con
 			continue
 		}
 		var hints []string
-		if t, ok := inv.Writer(c.Route()); ok && t.Phase.Runs() && t.Drift == "" && !c.SourceDamaged {
+		t, hasWriter := inv.Writer(c.Route())
+		canSend := hasWriter && t.Phase.Runs() && t.Drift == "" && !c.SourceDamaged
+		if canSend && model.IsVault(c.PoolName) {
+			hints = append(hints, shell.Command("sudo btrmesh task run %s --wait", t.Name))
+		} else if canSend {
 			if c.State == inventory.Damaged && c.Repairable {
 				hints = append(hints, svc.View.On(c.ID.Holder, shell.Command("sudo btrmesh replica repair %s", c.Address)))
 			}
@@ -136,6 +141,8 @@ func (svc *Service) explains(c control.Condition, inv *inventory.Inventory, p he
 			return (local || t.Target == svc.Me) && (p.Status == health.Late || p.Status == health.Pending)
 		case c.Code == codePoolGone:
 			return (local && c.Subject == t.PoolName) || (t.Target == svc.Me && c.Subject == t.TargetPool)
+		case c.Code == codeVaultUnconfirmed, c.Code == codeVaultUnchecked:
+			return local && c.Subject == t.TargetPool
 		case c.Code == codeAllAway:
 			return c.Subject == svc.Peers.NameOf(p.Share.Appliance) && hasOnlyDisksAway(inv, p)
 		case kind == "appliance":

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/model"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -49,7 +50,8 @@ func (c candidate) reason() Reason {
 func (r *reconciler) bestPool(g *Goal, h *Holder, only string) (best candidate, found bool) {
 	s := g.Share
 	for _, p := range h.Pools {
-		if (only != "" && p.Name != only) || p.UUID == s.Pool || !p.Shares.Allows(s.Name) {
+		isWanted := p.Name == only || (only == "" && !model.IsVault(p.Name)) // a vault is never chosen
+		if !isWanted || p.UUID == s.Pool || !p.Shares.Allows(s.Name) {
 			continue
 		}
 		place := state.PolicyTarget{Appliance: h.ID, Pool: p.Name}
@@ -123,7 +125,7 @@ func (h *Holder) isBetterRemedyThan(other *Holder) bool {
 func (r *reconciler) addNamed(g *Goal, target state.PolicyTarget) {
 	h, isMember := r.holders[target.Appliance]
 	existing := r.tasks[g.Share.UUID]
-	i := slices.IndexFunc(existing, func(t Task) bool { return t.Target == h.ID && (target.Pool == "" || t.TargetPool == target.Pool) })
+	i := slices.IndexFunc(existing, func(t Task) bool { return t.place() == target || t.place().Holder() == target })
 	switch {
 	case (!isMember || h.Draining) && len(g.Tasks) >= g.Wanted:
 	case !isMember || h.Draining:

@@ -6,6 +6,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/state"
 	"btrmesh/state/task"
 )
@@ -132,7 +133,9 @@ func (r *reconciler) count(p state.Policy, g *Goal) {
 			if t.Phase.Runs() && (slices.Contains(p.Targets, t.place()) || !t.Replaces.IsZero()) {
 				g.Tasks = append(g.Tasks, t)
 			}
-		case hasTarget(g.Tasks, t.Target):
+		case hasHolder(g.Tasks, t.place()):
+		case model.IsVault(t.TargetPool) && !slices.Contains(p.Targets, t.place()): // it stands in for no other place
+		case namesOnlyVaults(p) && !model.IsVault(t.TargetPool):
 		case !t.Phase.Runs() && (t.Policy != p.Name || len(p.Targets) > 0):
 		case len(p.Targets) == 0 && (t.Target == r.Source || r.isGivenUp(t, p.ReplaceAfter)):
 		default:
@@ -163,6 +166,15 @@ func surplus(p state.Policy, g Goal) string {
 
 func hasTarget(tasks []Task, target certs.ID) bool {
 	return slices.ContainsFunc(tasks, func(t Task) bool { return t.Target == target })
+}
+
+// hasHolder reports whether one of the tasks sends to the appliance or the vault of a place.
+func hasHolder(tasks []Task, place state.PolicyTarget) bool {
+	return slices.ContainsFunc(tasks, func(t Task) bool { return t.place().Holder() == place.Holder() })
+}
+
+func namesOnlyVaults(p state.Policy) bool {
+	return len(p.Targets) > 0 && !slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool { return !model.IsVault(to.Pool) })
 }
 
 // tidy archives the policy's tasks to removed appliances and keeps the others in their set. The last

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/placement"
 	"btrmesh/mesh/internal/protocol"
 	"btrmesh/mesh/peers"
@@ -111,6 +112,9 @@ func usablePools(info wire.Info) []placement.Pool {
 			continue
 		}
 		room := p.Free - min(p.Free, pools.Reserve(btrfs.Space{Total: p.Size}))
+		if model.IsVault(p.Name) { // what a share takes there is known only afterwards
+			room = math.MaxInt64
+		}
 		if quota := p.Grant.Quota; quota > 0 {
 			room = min(room, quota-min(quota, p.Grant.Used))
 		}

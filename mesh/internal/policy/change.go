@@ -144,9 +144,8 @@ func sameRules(a, b state.Policy) bool {
 func follow(t state.Task, old, p state.Policy) tasks.Revision {
 	share := placement.Share{Name: t.Share, PoolName: t.PoolName}
 	deselected := placement.Selects(old, share) && !placement.Selects(p, share)
-	isNamed := slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool {
-		return to.Appliance == t.Target && (to.Pool == "" || to.Pool == t.TargetPool)
-	})
+	place := state.PolicyTarget{Appliance: t.Target, Pool: t.TargetPool}
+	isNamed := slices.Contains(p.Targets, place) || slices.Contains(p.Targets, place.Holder())
 	retargeted := len(p.Targets) > 0 && !slices.Equal(old.Targets, p.Targets) && !isNamed
 	revision := tasks.Revision{Task: t.Name, Changed: setting.Changed(old.Settings, p.Settings), Settings: p.Settings}
 	switch phase := lifecycle.PhaseOf(t); {

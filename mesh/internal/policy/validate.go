@@ -127,9 +127,9 @@ func checkTargets(p state.Policy) error {
 	for i, t := range p.Targets {
 		for _, other := range p.Targets[:i] {
 			switch {
-			case other.Appliance != t.Appliance:
+			case other.Holder() != t.Holder():
 			case !rotates:
-				return control.Usage("the targets of a policy must be different appliances, unless they are disks that you rotate.").Hint(example)
+				return control.Usage("the targets of a policy must be different appliances or vaults, unless they are disks that you rotate.").Hint(example)
 			case strings.EqualFold(other.Pool, t.Pool):
 				return control.Usage("the pool %.63q is named twice.", t.Pool)
 			}

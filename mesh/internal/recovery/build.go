@@ -334,7 +334,7 @@ func (a *assembling) fetch(ctx context.Context, c storedCopy, at string) error {
 	if c.assumed {
 		order.Origin = btrfs.UUID{}
 	}
-	return a.Holders.Of(c.shelf.Copy.ID.Holder).Fetch(ctx, order, func(got receive.Received) error {
+	return a.Holders.OfCopy(c.shelf.Copy).Fetch(ctx, order, func(got receive.Received) error {
 		if a.fetched != nil {
 			if err := a.fetched(ctx, c.Snapshot, got); err != nil {
 				return err

@@ -35,7 +35,7 @@ func (svc *Service) newFinder(ctx context.Context) *finder {
 	return &finder{
 		me: svc.Me, gaps: map[certs.ID][]model.Gap{}, unreadable: map[btrfs.UUID]bool{},
 		list: func(r holder.Replica) model.Listing[holder.Snapshot] {
-			return svc.Holders.Of(r.Copy.ID.Holder).Snapshots(ctx, r)
+			return svc.Holders.OfCopy(r.Copy).Snapshots(ctx, r)
 		},
 	}
 }

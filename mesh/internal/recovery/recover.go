@@ -75,6 +75,9 @@ func (r *recovering) run(ctx context.Context) error {
 	if err := r.start(policies, recovered); err != nil {
 		return err
 	}
+	if err := r.Offsite.NotePoliciesRecovered(); err != nil {
+		return err
+	}
 	r.WakeUp()
 	r.notices = append(r.notices, untrustedHolders(recovered)...)
 	return r.shortfall(failed)
@@ -288,7 +291,7 @@ func (r *recovering) provideParent(ctx context.Context, pool *pools.Pool, s *los
 		order := holder.Order{
 			Replica: c.shelf.Replica, Name: c.Name, Origin: c.Origin, Into: pool, Increment: true, Progress: r.operation.CountWith,
 		}
-		err := r.Holders.Of(c.shelf.Copy.ID.Holder).Fetch(ctx, order, func(got receive.Received) error {
+		err := r.Holders.OfCopy(c.shelf.Copy).Fetch(ctx, order, func(got receive.Received) error {
 			return r.holdBase(ctx, pool, c.Snapshot, got, t.Name)
 		})
 		if !errors.Is(err, holder.ErrUnreadable) {

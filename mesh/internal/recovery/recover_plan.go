@@ -14,6 +14,7 @@ import (
 	"btrmesh/internal/model"
 	"btrmesh/internal/nesting"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/seq"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
 )
@@ -52,6 +53,8 @@ type recoveryPlan struct {
 	notices  []Notice
 	gaps     []model.Gap
 	policies []state.Policy // the stored ones
+	// inherited are the policies from vaults that this appliance lacks. Only the owner's key can have written them.
+	inherited []state.Policy
 }
 
 // lostShare is a share with at least one replica that no task continues.
@@ -109,6 +112,9 @@ func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, e
 		return nil, fmt.Errorf("read policies: %w", err)
 	}
 	p := &recoveryPlan{finder: svc.newFinder(ctx), accept: options.Accept, policies: policies}
+	p.inherited = seq.Filter(svc.Offsite.InheritedPolicies(), func(other state.Policy) bool {
+		return !slices.ContainsFunc(policies, func(own state.Policy) bool { return own.Name == other.Name && !own.Recovered })
+	})
 	svc.askAll(ctx, p)
 	inferPolicies(p.finder.shelves)
 	for _, s := range p.groupByShare(known) {

@@ -83,7 +83,8 @@ func recoveredSettings(s task.Settings) task.Settings {
 }
 
 // policiesFor returns the policies to store for the shares that have no problem. A holder's word must not
-// send it any other share, so each selects only those. A policy of this appliance's own is left as it is.
+// send it any other share, so each selects only those. A policy of this appliance's own is left as it is,
+// and one from a vault is restored whole.
 // The notices name all limits that a lack of consent puts on the recovery.
 func (p *recoveryPlan) policiesFor(shares []*lostShare) (policies []state.Policy, notices []Notice) {
 	listed := map[string][]*lostShare{} // by policy
@@ -94,6 +95,9 @@ func (p *recoveryPlan) policiesFor(shares []*lostShare) (policies []state.Policy
 			}
 			reported := *t.shelf.Policy
 			isNamed := func(other state.Policy) bool { return other.Name == reported.Name }
+			if slices.ContainsFunc(p.inherited, isNamed) {
+				continue
+			}
 			i := slices.IndexFunc(policies, isNamed)
 			if i < 0 {
 				start, isRecovered := p.startOf(reported)
@@ -118,7 +122,7 @@ func (p *recoveryPlan) policiesFor(shares []*lostShare) (policies []state.Policy
 		policies[i] = withinLimit(limited)
 		notices = append(notices, Notice{Kind: PolicyLimited, Names: []string{limited.Name}})
 	}
-	return policies, append(notices, untrustedHolders(shares)...)
+	return append(policies, p.inherited...), append(notices, untrustedHolders(shares)...)
 }
 
 // withinLimit shortens the patterns of a policy that has too many. It still covers the shares that lose their

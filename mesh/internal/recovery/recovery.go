@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/offsite"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/source"
 	"btrmesh/mesh/internal/storage"
@@ -43,6 +44,7 @@ type Deps struct {
 
 	Inventory  *inventory.Service
 	Operations *operation.Set
+	Offsite    *offsite.Service
 	Holders    *holder.Service
 	Source     *source.Service
 	Tasks      *tasks.Service

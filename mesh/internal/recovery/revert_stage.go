@@ -183,7 +183,7 @@ func (s *staging) obtain(ctx context.Context, p *revertPlan, step *revertStep, c
 		order.Origin = btrfs.UUID{}
 	}
 	var local btrfs.UUID
-	err := s.Holders.Of(c.shelf.Copy.ID.Holder).Fetch(ctx, order, func(got receive.Received) (err error) {
+	err := s.Holders.OfCopy(c.shelf.Copy).Fetch(ctx, order, func(got receive.Received) (err error) {
 		local, err = s.holdCopy(ctx, p.pool, catalog.Entry{Snapshot: c.Snapshot, Received: got}, names)
 		return err
 	})

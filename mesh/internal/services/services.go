@@ -4,10 +4,13 @@ package services
 import (
 	"context"
 	"log/slog"
+	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
 	"btrmesh/mesh/internal/apply"
@@ -20,6 +23,7 @@ import (
 	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/monitor"
+	"btrmesh/mesh/internal/offsite"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/policy"
 	"btrmesh/mesh/internal/recovery"
@@ -31,6 +35,7 @@ import (
 	"btrmesh/mesh/internal/target"
 	"btrmesh/mesh/internal/tasks"
 	"btrmesh/mesh/internal/traffic"
+	"btrmesh/mesh/internal/vaults"
 	"btrmesh/mesh/internal/verify"
 	"btrmesh/mesh/internal/view"
 	membership "btrmesh/mesh/member"
@@ -65,6 +70,8 @@ type Appliance struct {
 	Hooks   hook.Set
 	Log     *slog.Logger
 
+	DialBucket s3.Dialer // nil outside simulations
+
 	Now  func() time.Time      // the wall clock
 	Zone func() *time.Location // the time zone of schedules and retention
 
@@ -84,6 +91,8 @@ type Set struct {
 	Inventory  *inventory.Service
 	Operations *operation.Set
 	Guard      *guard.Service
+	Vaults     *vaults.Set
+	Offsite    *offsite.Service
 	Source     *source.Service
 	Target     *target.Service
 	Holders    *holder.Service
@@ -126,11 +135,22 @@ func New(a Appliance) *Set {
 	s.Guard = guard.New(guard.Deps{
 		Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Log: a.Log, Now: a.Now, Inventory: s.Inventory,
 	})
+	s.Vaults = vaults.New(vaults.Deps{
+		Me: a.Me, Name: a.Name, Build: a.Build, Dir: filepath.Join(a.Machine.StateDir, "vaults"), Log: a.Log, Now: a.Now, Changed: a.WakeUp,
+		Dial: a.DialBucket,
+	})
+	s.Offsite = offsite.New(offsite.Deps{
+		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Fresh: a.Fresh, Limits: a.Limits, Log: a.Log, Now: a.Now,
+		WakeUp: a.WakeUp, Vaults: s.Vaults, Guard: s.Guard, Inventory: s.Inventory, Operations: s.Operations,
+		IsAppliance: func(name string) bool {
+			return name == a.Name() || slices.ContainsFunc(a.Peers.Others(), func(m certs.Member) bool { return m.Name == name })
+		},
+	})
 	s.Source = source.New(source.Deps{
 		Me: a.Me, Name: a.Name, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs,
 		Steps: a.Steps, Fresh: a.Fresh, Limits: a.Limits, Members: a.Members, Peers: a.Peers, Contact: s.Contact, Log: a.Log,
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Placing: placing, Inventory: s.Inventory, Hooks: a.Hooks, Offer: a.Offer,
-		Ended: a.Ended, Planned: a.Planned, Wake: a.Wake,
+		Ended: a.Ended, Planned: a.Planned, Wake: a.Wake, Offsite: s.Offsite,
 	})
 	s.Target = target.New(target.Deps{
 		Me: a.Me, Name: a.Name, Started: a.Started, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools,
@@ -141,7 +161,7 @@ func New(a Appliance) *Set {
 	s.Holders = holder.New(holder.Deps{
 		Limits: a.Limits,
 		Me:     a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Peers: a.Peers, Net: a.Net, Contact: s.Contact,
-		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Expected: expected,
+		Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory, Expected: expected, Catalog: s.Catalog, Vaults: s.Vaults,
 	})
 	s.View = view.New(view.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Started: a.Started, Store: a.Store, Runs: a.Runs, Steps: a.Steps, Fresh: a.Fresh,
@@ -169,17 +189,18 @@ func New(a Appliance) *Set {
 	})
 	s.Monitor = monitor.New(monitor.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
-		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space,
+		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, Offsite: s.Offsite,
 	})
 	s.Verify = verify.New(verify.Deps{
 		Limits: a.Limits,
 		Me:     a.Me, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Peers: a.Peers, Net: a.Net,
-		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Gate: gate,
+		Contact: s.Contact, Log: a.Log, Now: a.Now, Inventory: s.Inventory, Operations: s.Operations, Gate: gate, Vaults: s.Vaults,
 	})
 	s.Files = files.New(files.Deps{
 		Limits: a.Limits,
 		Me:     a.Me, Name: a.Name, Catalog: s.Catalog, Store: a.Store, Pools: a.Pools, Members: a.Members, Peers: a.Peers, Net: a.Net,
 		Contact: s.Contact, Now: a.Now, Zone: a.Zone, Inventory: s.Inventory, MayRead: s.Holders.MayRead, Save: s.Snapshots.SaveForUndo,
+		Vaults: s.Vaults,
 	})
 	s.Storage = storage.New(storage.Deps{
 		Me: a.Me, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Log: a.Log, Inventory: s.Inventory,
@@ -188,10 +209,10 @@ func New(a Appliance) *Set {
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs, Members: a.Members,
 		Peers: a.Peers, Contact: s.Contact, Log: a.Log, WakeUp: a.WakeUp, Now: a.Now, Inventory: s.Inventory,
 		Operations: s.Operations, Holders: s.Holders, Files: s.Files.Open, Trusts: s.Policies.Trusts,
-		Source: s.Source, Tasks: s.Tasks, Storage: s.Storage,
+		Source: s.Source, Tasks: s.Tasks, Storage: s.Storage, Offsite: s.Offsite,
 	})
 	s.Doctor = doctor.New(doctor.Deps{
-		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View,
+		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View, Vaults: s.Vaults,
 	})
 	s.Roster = roster.New(roster.Deps{
 		Me: a.Me, Name: a.Name, SetName: a.SetName, Store: a.Store, Runs: a.Runs, Limits: a.Limits,

@@ -2,13 +2,16 @@ package source
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"btrmesh/certs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/plan"
+	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -32,7 +35,8 @@ func (svc *Service) requestCatchUps(tasks []plan.Task) {
 // foundDiskAway reports whether err only means that a rotating disk was unplugged since the last report.
 // The target gives the same refusal for a broken pool, so it is asked for a new report.
 func (s *sending) foundDiskAway(ctx context.Context, err error) bool {
-	lacksPool := runs.Refused(err, wire.PoolAbsent) || runs.Refused(err, wire.PoolNotFound)
+	lacksPool := runs.Refused(err, wire.PoolAbsent) || runs.Refused(err, wire.PoolNotFound) ||
+		(model.IsVault(s.task.TargetPool) && errors.As(err, new(*pools.Error)))
 	if !s.task.MayBeAway() || !lacksPool {
 		return false
 	}
@@ -44,12 +48,14 @@ func (s *sending) foundDiskAway(ctx context.Context, err error) bool {
 	return s.svc.Inventory.IsAway(s.task)
 }
 
-// noticeLocalDisk records the file system of a rotating disk of this appliance, which may be new to the task.
+// noticeLocalDisk records the file system of a rotating disk of this appliance, or the identity of a vault. Either may
+// be new to the task.
 func (s *sending) noticeLocalDisk() {
-	if s.task.Target != s.svc.Me || !s.task.MayBeAway() {
+	mayChange := s.task.MayBeAway() || model.IsVault(s.task.TargetPool)
+	if s.task.Target != s.svc.Me || !mayChange {
 		return
 	}
-	if disk, _ := s.svc.Pools.Named(s.task.TargetPool); disk.IsOpen() && disk.UUID != s.task.TargetDisk {
+	if disk, _ := s.svc.Pools.Place(s.task.TargetPool); disk.IsOpen() && disk.UUID != s.task.TargetDisk {
 		s.svc.NoticeDisks(s.svc.Me, []wire.PoolInfo{{Name: disk.Name, UUID: disk.UUID}})
 	}
 }

@@ -29,6 +29,9 @@ func (s *sending) findInodeFlags(ctx context.Context, sent *multicast) func(*sta
 
 // inodeFlagsSince reads the snapshot only if the stream has not covered everything since that transaction.
 func (s *sending) inodeFlagsSince(ctx context.Context, sent *multicast, since uint64) (btrfs.InodeFlags, error) {
+	if sent == nil { // a vault takes no stream
+		return s.pool.InodeFlags(ctx, s.snap, since)
+	}
 	if surveyor := sent.surveyor.Load(); surveyor != nil {
 		if flags, isCovered := (*surveyor).InodeFlags(since); isCovered {
 			return flags, nil

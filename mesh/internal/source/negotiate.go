@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/plan"
+	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
 
@@ -21,15 +23,16 @@ import (
 // otherwise be refused. An offer has room for wire.MaxKnown candidates, so the
 // search can take several conversations.
 func (s *sending) negotiate(ctx context.Context) (plan.Decision, error) {
+	s.to = destinationOf(s)
 	var candidates []btrfs.UUID
-	searched := s.task.LastCommitted == "" && !s.task.FullRequested && !s.isForwarding()
+	searched := s.task.LastCommitted == "" && !s.task.FullRequested && !s.isForwarding() && !model.IsVault(s.task.TargetPool)
 	if searched {
 		candidates = s.findBases(ctx)
 	}
 	for {
 		n := min(len(candidates), wire.MaxKnown)
 		s.offered, candidates = candidates[:n], candidates[n:]
-		if err := s.ask(ctx); err != nil {
+		if err := s.survey(ctx); err != nil {
 			return plan.Decision{}, err
 		}
 		s.asOf = time.Now().UTC()
@@ -39,14 +42,33 @@ func (s *sending) negotiate(ctx context.Context) (plan.Decision, error) {
 			d, err = s.decide(ctx)
 		}
 		if err != nil {
-			s.hangUp(ctx, err)
+			s.to.hangUp(ctx, err)
 			return plan.Decision{}, err
 		}
 		if s.hasParent || len(candidates) == 0 {
 			return d, nil
 		}
-		s.hangUp(ctx, &wire.Refusal{Code: wire.Cancelled, Text: "the source has more snapshots to offer"})
+		s.to.hangUp(ctx, &wire.Refusal{Code: wire.Cancelled, Text: "the source has more snapshots to offer"})
 	}
+}
+
+// survey learns what the target holds, and closes the earlier runs that the source did not see finish.
+func (s *sending) survey(ctx context.Context) error {
+	open, err := s.svc.Runs.Interrupted(s.svc.Store, state.Send, s.task.Name)
+	if err != nil {
+		return err
+	}
+	if s.have, err = s.to.ask(ctx, open); err != nil {
+		return err
+	}
+	if s.ignoreCheckpoints {
+		s.have.Partial = nil
+	}
+	if err := s.settle(open); err != nil {
+		s.to.hangUp(ctx, err)
+		return err
+	}
+	return nil
 }
 
 // findBases sets s.foreign and returns the snapshots of the share to offer to the

@@ -34,7 +34,7 @@ func (svc *Service) Preview(ctx context.Context, task state.Task) (first runs.Pr
 	}
 	defer func() {
 		cancel(runs.ErrCancelled)
-		s.hangUp(ctx, runs.ErrCancelled)
+		s.to.hangUp(ctx, runs.ErrCancelled)
 	}()
 	first = runs.Preview{Kind: protocol.KindOf(d.Parent), Base: s.known(d.Parent).Name}
 	if first.Bytes, err = pool.Estimate(ctx, s.share, s.known(d.Parent).UUID); err != nil {

@@ -196,7 +196,7 @@ func (svc *Service) inspectRoute(r route) routeState {
 	switch {
 	case r.target.IsZero(): // a local-only task
 	case r.target == svc.Me && r.mayBeAway: // by name, as on another appliance: the disk may never have been seen
-		disk, isListed := svc.Pools.Named(r.targetPool)
+		disk, isListed := svc.Pools.Place(r.targetPool)
 		s.away = !isListed || disk.IsUnplugged()
 		if !s.away {
 			s.obstacle = cmp.Or(s.obstacle, disk.Obstacle())

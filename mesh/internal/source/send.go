@@ -42,8 +42,9 @@ type sending struct {
 	unmodified []btrfs.Snapshot // local snapshots that are not known to be modified
 	relatives  relatives
 	cloneFrom  btrfs.Snapshot // besides the parent, the stream may refer to its data; zero if there is none
-	out        *stream.Outbound
-	leave      func() // frees the connection of out
+	to         destination
+	out        *stream.Outbound // of a toPool
+	leave      func()           // frees the connection of out
 	have       wire.Have
 	hasParent  bool             // an incremental run is possible
 	frozen     bool             // the share is read-only for a handover
@@ -137,8 +138,10 @@ func (s *sending) converse(ctx context.Context) (err error) {
 		return s.snapshotOnly(ctx)
 	}
 	s.noticeLocalDisk()
-	if err := s.findRelatives(ctx); err != nil {
-		return err
+	if !model.IsVault(s.task.TargetPool) { // a vault finds the data of related shares by itself
+		if err := s.findRelatives(ctx); err != nil {
+			return err
+		}
 	}
 	if err := s.freeze(ctx); err != nil {
 		return err
@@ -147,7 +150,7 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { s.hangUp(ctx, err) }()
+	defer func() { s.to.hangUp(ctx, err) }()
 	s.svc.Log.Debug("run decided", "task", s.task.Name, "action", string(d.Action), "reason", d.Reason)
 	if err := s.clearSentBacklog(ctx); err != nil {
 		return err
@@ -163,27 +166,22 @@ func (s *sending) converse(ctx context.Context) (err error) {
 	if err := s.snapshot(ctx, d); err != nil {
 		return err
 	}
-	if d, err = s.chooseBase(ctx, d); err != nil {
-		return err
-	}
-	return s.send(ctx, d)
+	return s.to.send(ctx, d)
 }
 
 // confirm tells the target that its newest snapshot still equals the share.
 func (s *sending) confirm(ctx context.Context, d plan.Decision) error {
-	if err := s.out.Begin(ctx, wire.Begin{Snapshot: d.Snapshot, Unchanged: true}); err != nil {
-		return err
-	}
-	if _, err := s.out.End(ctx); err != nil {
+	countTraffic, err := s.to.confirm(ctx, d.Snapshot)
+	if err != nil {
 		return err
 	}
 	if s.run.Quiet.Load() && s.task.Base == d.Snapshot {
 		s.svc.Fresh.Note(runs.FreshKey{Task: s.task.Name}, s.asOf)
 		return nil
 	}
-	err := s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
+	err = s.become(state.Done, func(tx *state.Tx, rec *state.Run) error {
 		rec.Kind = state.Unchanged
-		count(s.out.Stats(), rec)
+		countTraffic(rec)
 		return errors.Join(s.markFresh(tx, d.Snapshot, s.known(d.Snapshot).Name, s.asOf),
 			s.change(tx, func(t *state.Task) { s.handOver(t, true) }))
 	})

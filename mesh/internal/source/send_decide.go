@@ -81,7 +81,7 @@ func (s *sending) decide(ctx context.Context) (plan.Decision, error) {
 		now.Partial = nil
 	}
 	s.hasParent = now.HasParent()
-	return plan.Next(now), nil
+	return s.to.adapt(plan.Next(now)), nil
 }
 
 // relevantSnapshots lists the source snapshots that the run may use. If neither the target nor the task has any,

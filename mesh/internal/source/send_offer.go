@@ -12,11 +12,7 @@ import (
 
 // ask sends the offer. The target answers with its snapshots and with the outcomes of earlier
 // runs that the source did not see finish.
-func (s *sending) ask(ctx context.Context) error {
-	open, err := s.svc.Runs.Interrupted(s.svc.Store, state.Send, s.task.Name)
-	if err != nil {
-		return err
-	}
+func (s toPool) ask(ctx context.Context, open []state.Run) (have wire.Have, err error) {
 	offer := wire.Offer{
 		Task: s.task.Name, Run: s.run.Stored().Number, Every: uint32(s.task.EverySeconds), Keep: s.task.KeepTarget,
 		Share: s.task.Replica(), ShareUUID: s.shareUUID(), Pool: s.task.TargetPool, Full: s.task.FullRequested,
@@ -38,23 +34,13 @@ func (s *sending) ask(ctx context.Context) error {
 	offer.Relatives = s.relatives.origins()
 	offer.Ends = wire.Promotion{Share: s.task.TookOverShare, Snapshot: s.task.TookOverSnapshot}
 	// The conversation outlives ctx, so that the target can be told about a cancellation.
-	s.out, s.have, s.leave, err = s.svc.Offer(context.WithoutCancel(ctx), s.task.Target, offer)
-	if err != nil {
-		return err
-	}
-	if s.ignoreCheckpoints {
-		s.have.Partial = nil
-	}
-	if err := s.settle(open); err != nil {
-		s.hangUp(ctx, err)
-		return err
-	}
-	return nil
+	s.out, have, s.leave, err = s.svc.Offer(context.WithoutCancel(ctx), s.task.Target, offer)
+	return have, err
 }
 
 // hangUp ends the conversation. It sends err to the target, so that both histories record the
 // same result.
-func (s *sending) hangUp(ctx context.Context, err error) {
+func (s toPool) hangUp(ctx context.Context, err error) {
 	if err != nil {
 		s.out.Abort(runs.AbortOf(ctx, err))
 	}

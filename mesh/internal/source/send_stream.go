@@ -16,8 +16,8 @@ import (
 	"btrmesh/stream/wire"
 )
 
-// send sends the snapshot and waits for the target to commit it.
-func (s *sending) send(ctx context.Context, d plan.Decision) error {
+// sendStream sends the snapshot and waits for the target to commit it.
+func (s *sending) sendStream(ctx context.Context, d plan.Decision) error {
 	var from sendstream.Position
 	if d.Action == plan.Resume {
 		at, err := sendstream.ParsePosition(d.At)

@@ -14,6 +14,7 @@ import (
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/offsite"
 	"btrmesh/mesh/internal/turns"
 	membership "btrmesh/mesh/member"
 	"btrmesh/mesh/peers"
@@ -46,6 +47,7 @@ type Deps struct {
 	Placing       *atomic.Bool // set while policies add tasks, whose first runs wait so that they start from one snapshot
 
 	Inventory *inventory.Service
+	Offsite   *offsite.Service
 	Hooks     hook.Set
 	// Offer opens a run with a target, which may be this appliance. leave frees the connection.
 	Offer func(ctx context.Context, target certs.ID, o wire.Offer) (out *stream.Outbound, have wire.Have, leave func(), err error)

@@ -13,6 +13,7 @@ import (
 	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/event"
@@ -265,6 +266,9 @@ func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req Request, o
 		nt.target.Name = "local"
 		return nil
 	}
+	if vault, isVault := model.VaultOf(req.Pool); isVault && (!of.From.IsZero() || nt.target.ID != svc.Me) {
+		return control.Usage("vault %s stores only the shares of the appliance that has added it.", vault)
+	}
 	if of.Offline && req.Pool == "" {
 		return control.Usage("%s is offline, so its pool must be given.", nt.target.Name)
 	}
@@ -313,7 +317,7 @@ func (svc *Service) checkTarget(ctx context.Context, nt *newTask, req Request, o
 func (svc *Service) choosePool(nt *newTask, all []wire.PoolInfo, given string) (string, error) {
 	var candidates []string
 	for _, p := range all {
-		usable := (p.Grant.Granted || len(all) == 1) && p.UUID != nt.Task.Pool
+		usable := (p.Grant.Granted || len(all) == 1) && p.UUID != nt.Task.Pool && !model.IsVault(p.Name)
 		if strings.EqualFold(p.Name, given) || (given == "" && usable) {
 			candidates = append(candidates, p.Name)
 		}

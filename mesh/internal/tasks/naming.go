@@ -9,6 +9,7 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
+	"btrmesh/internal/model"
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/internal/binding"
 	"btrmesh/mesh/internal/inventory"
@@ -52,6 +53,9 @@ func (svc *Service) nameTask(all []state.Task, nt *newTask) error {
 		place := nt.target.Name
 		if nt.Task.MayBeAway() {
 			place = nt.Task.TargetPool
+		}
+		if vault, isVault := model.VaultOf(nt.Task.TargetPool); isVault {
+			place = vault
 		}
 		nt.Task.Name = plan.TaskName(nt.Task.Share, place, func(name string) bool {
 			return slices.ContainsFunc(all, func(t state.Task) bool { return t.Name == name })

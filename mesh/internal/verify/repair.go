@@ -58,6 +58,9 @@ func (svc *Service) StartRepair(ctx context.Context, r inventory.Replica, scope 
 func (svc *Service) verifyAndRepair(
 	ctx context.Context, r inventory.Replica, o *operation.Operation, m mode,
 ) (*Result, error) {
+	if r.Pool.IsVault() {
+		return svc.verifyInVault(ctx, r, o, m)
+	}
 	var total Repair
 	for round := 0; ; round++ {
 		result, found, err := svc.compare(ctx, r, o, m)

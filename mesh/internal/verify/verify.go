@@ -25,6 +25,7 @@ import (
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/target"
+	"btrmesh/mesh/internal/vaults"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/pools"
 	"btrmesh/mesh/runs"
@@ -54,6 +55,7 @@ type Deps struct {
 	Inventory  *inventory.Service
 	Operations *operation.Set
 	Gate       *target.Gate
+	Vaults     *vaults.Set
 }
 
 // Service verifies the replicas of an appliance. It is safe for concurrent use.
@@ -145,6 +147,9 @@ func knownDamage(r inventory.Replica, s model.Snapshot) error {
 	}
 	for _, file := range s.Damage.Files {
 		e = e.Fact("%s", file)
+	}
+	if r.Pool.IsVault() {
+		return e.Hint(shell.Command("sudo btrmesh task run %s --wait", r.Newest().Task))
 	}
 	return e.Hint(shell.Command("sudo btrmesh replica repair %s", r.Address))
 }

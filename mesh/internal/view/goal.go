@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
@@ -33,6 +34,9 @@ func (svc *Service) goalProblem(p health.Protection) (problem, hint string) {
 			continue
 		}
 		target := svc.Peers.NameOf(t.Target)
+		if vault, isVault := model.VaultOf(t.TargetPool); isVault {
+			target = "vault " + vault
+		}
 		if t.Target != svc.Me && !svc.Peers.Get(t.Target).Online {
 			return count + target + " is offline", shell.Command("btrmesh ping %s", target)
 		}
@@ -49,6 +53,8 @@ func copyDefect(p health.Protection, t inventory.Task, target string) string {
 		case c.Route() != t.Route():
 		case c.State == inventory.Damaged:
 			return "the copy on " + target + " is damaged"
+		case c.State == inventory.Unconfirmed:
+			return "the recovery key of " + target + " is not confirmed"
 		case c.State == inventory.Modified:
 			return "the copy on " + target + " was modified"
 		case len(c.Missing) > 0:

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/placement"
@@ -25,6 +26,9 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 	}
 	holder := svc.Peers.NameOf(s.Holder)
 	allow := shell.Command("on %s: sudo btrmesh pool allow %s %s", holder, cmp.Or(s.Pool, "POOL"), svc.Name())
+	if vault, isVault := model.VaultOf(s.Pool); isVault && s.Cause == placement.NotGranted {
+		return "vault " + vault + " is not available", "btrmesh vault list"
+	}
 	switch s.Cause {
 	case placement.Drained:
 		return "no further appliance is available, and " + holder + " is drained",

@@ -1,0 +1,26 @@
+package fail
+
+import (
+	"time"
+
+	"btrmesh/mesh/control"
+)
+
+// VaultOnSource reports that the directory of a vault is on the disks that it is meant to protect.
+func VaultOnSource(location, pool string) *control.Error {
+	return control.Errorf(control.CodeSelfTarget, "%s is in pool %s, so a vault there would be lost together with that pool's shares.",
+		location, pool).Fact("choose a directory on another disk, or a bucket")
+}
+
+// VaultNotFound reports an unknown vault.
+func VaultNotFound(vault string) *control.Error {
+	return control.Fail(control.CodeVaultNotFound, "vault", vault)
+}
+
+// VaultLocked reports that another program holds a lock that excludes the work.
+func VaultLocked(vault, host string, since time.Time) *control.Error {
+	return control.Fail(control.CodeVaultLocked, "vault", vault, "host", host, "since", since.UTC().Format(time.RFC3339))
+}
+
+// VaultFull reports that the storage of a vault has no room.
+func VaultFull(vault string) *control.Error { return control.Fail(control.CodeNoSpace, "vault", vault) }

@@ -1,0 +1,127 @@
+package control
+
+import "time"
+
+// VaultState summarises a vault.
+type VaultState string
+
+// The states of a vault. Its copies count only in VaultOK.
+const (
+	VaultOK          VaultState = "ok"
+	VaultUnavailable VaultState = "unavailable" // not mounted, not reachable, or access is denied
+	VaultTakenOver   VaultState = "taken_over"  // another appliance writes it
+	VaultUnconfirmed VaultState = "unconfirmed" // the owner has not entered its key
+	VaultUnchecked   VaultState = "unchecked"   // its files have not been checked in the last two days
+)
+
+// Vault is an encrypted repository in restic's format, in a directory or a bucket.
+type Vault struct {
+	Name      string     `json:"name"`
+	Pool      string     `json:"pool"` // stands for the vault wherever a task, a copy or a run names a pool
+	Location  string     `json:"location"`
+	IsBucket  bool       `json:"is_bucket"`
+	State     VaultState `json:"state"`
+	Confirmed bool       `json:"confirmed"`
+	ReadData  bool       `json:"read_data"` // scheduled checks read all of its data
+
+	Shares           []string `json:"shares"`
+	Snapshots        int64    `json:"snapshots"`
+	DamagedSnapshots int64    `json:"damaged_snapshots"`
+	StoredBytes      int64    `json:"stored_bytes"`
+	SizeBytes        *int64   `json:"size_bytes,omitempty"` // of its disk
+	FreeBytes        *int64   `json:"free_bytes,omitempty"`
+
+	CreatedAt time.Time `json:"created_at"`
+	CheckedAt time.Time `json:"checked_at,omitzero"`
+	ReadAt    time.Time `json:"read_at,omitzero"` // when a check last read all of its data, or it was added
+	PrunedAt  time.Time `json:"pruned_at,omitzero"`
+
+	Warnings []Condition `json:"warnings,omitempty"`
+}
+
+// AddVault creates a vault or opens an existing one. With the name of a known vault, it changes that one's location,
+// credentials or ReadData.
+type AddVault struct {
+	Name        string `json:"name,omitempty"` // with MustExist, the default is its name on its last appliance
+	Location    string `json:"location"`
+	Credentials string `json:"credentials,omitempty"` // the content of the file
+	Key         string `json:"key,omitempty"`         // confirms a new vault; empty: one is generated
+	ReadData    *bool  `json:"read_data,omitempty"`
+	MustExist   bool   `json:"must_exist,omitempty"`
+	TakeOver    bool   `json:"take_over,omitempty"` // from the appliance that writes it
+	AsOf        string `json:"as_of,omitempty"`     // first return a versioned bucket to its state at this time
+	Dry
+}
+
+// VaultChange is the response to a change of a vault.
+type VaultChange struct {
+	Vault     Vault       `json:"vault"` // in the dry run of an addition, only the name, the location and the shares are set
+	Created   bool        `json:"created,omitempty"`
+	Known     bool        `json:"known,omitempty"` // this appliance had it already
+	Unchanged bool        `json:"unchanged,omitempty"`
+	Sheet     *VaultSheet `json:"sheet,omitempty"` // of a new vault, or of one that is not confirmed yet
+
+	PreviousOwner string    `json:"previous_owner,omitempty"` // from which it is taken over
+	LastWrittenAt time.Time `json:"last_written_at,omitzero"` // the time of its newest snapshot
+
+	Warnings []string `json:"warnings,omitempty"`
+	Plan     *Plan    `json:"plan,omitempty"`
+}
+
+// VaultSheet has all that a recovery needs, apart from the credentials of a bucket.
+type VaultSheet struct {
+	Vault     string `json:"vault"`
+	Appliance string `json:"appliance"`
+	Location  string `json:"location"`
+	IsBucket  bool   `json:"is_bucket"`
+	Key       string `json:"key,omitempty"` // omitted if the request gave it
+}
+
+// VaultRequest selects a vault.
+type VaultRequest struct {
+	Vault string `json:"-" query:"vault"`
+}
+
+// ConfirmVault shows that the owner has the key of a vault.
+type ConfirmVault struct {
+	Vault string `json:"-" query:"vault"`
+	Key   string `json:"key"`
+	Dry
+}
+
+// RemoveVault makes the appliance forget a vault and its key. The repository stays.
+type RemoveVault struct {
+	Vault string `json:"-" query:"vault"`
+	Dry
+}
+
+// CheckVault checks the files of a vault and repairs what it can.
+type CheckVault struct {
+	Vault    string `json:"-" query:"vault"`
+	ReadData bool   `json:"read_data,omitempty"` // read everything instead of a sample
+	Cancel   bool   `json:"cancel,omitempty"`
+}
+
+// PruneVault reclaims the space of deleted snapshots.
+type PruneVault struct {
+	Vault  string `json:"-" query:"vault"`
+	Cancel bool   `json:"cancel,omitempty"`
+	Dry
+}
+
+// VaultCheck is the result of a check.
+type VaultCheck struct {
+	ReadAll          bool  `json:"read_all"`
+	ReadBytes        int64 `json:"read_bytes"`
+	HarmedFiles      int64 `json:"harmed_files"`      // missing or altered
+	PutBackSnapshots int64 `json:"put_back"`          // whose files had disappeared
+	LostSnapshots    int64 `json:"lost_snapshots"`    // that disappeared with their data
+	DamagedSnapshots int64 `json:"damaged_snapshots"` // that lack data now
+}
+
+// VaultPrune is the result of a prune, or what it would be.
+type VaultPrune struct {
+	FreedBytes    int64 `json:"freed_bytes"`
+	RepackedBytes int64 `json:"repacked_bytes"` // downloaded and uploaded again
+	StoredBytes   int64 `json:"stored_bytes"`
+}

@@ -1,0 +1,134 @@
+package offsite
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/fail"
+	"btrmesh/internal/nesting"
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/vaults"
+	"btrmesh/mesh/pools"
+	"btrmesh/state"
+)
+
+// mountParents are the directories below which a path is meant to be on another disk.
+var mountParents = []string{"/mnt", "/mnt2", "/media", "/run/media"}
+
+// harmlessEntries may be in the directory of a new vault. An interrupted creation leaves all but the first.
+var harmlessEntries = []string{"lost+found", "data", "index", "keys", "locks", "snapshots"}
+
+// checkNewLocation fails if a new vault would be no copy at a location, or would mix with other files.
+func (svc *Service) checkNewLocation(at vaults.Location) error {
+	if !at.IsDirectory() {
+		return nil
+	}
+	dir := string(at)
+	parent, err := filepath.EvalSymlinks(filepath.Dir(dir))
+	if err != nil {
+		return errNotMounted(dir, "the directory "+filepath.Dir(dir)+" does not exist")
+	}
+	if err := svc.checkMounted(filepath.Join(parent, filepath.Base(dir))); err != nil {
+		return err
+	}
+	if err := svc.checkNotOnSource(at); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return control.Errorf(control.CodeBadDestination, "%v.", err)
+	}
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !isHarmless(dir, e) }) {
+		return control.Errorf(control.CodeBadDestination, "%s is not empty, and holds no vault. Choose a new or empty directory.", dir)
+	}
+	return nil
+}
+
+// isHarmless reports whether an entry of dir is one that a new vault can take over. Anything in it could be mistaken
+// for a damaged file of the vault, apart from the key of an interrupted creation.
+func isHarmless(dir string, e fs.DirEntry) bool {
+	if !e.IsDir() || !slices.Contains(harmlessEntries, e.Name()) {
+		return false
+	}
+	inside, err := os.ReadDir(filepath.Join(dir, e.Name()))
+	return e.Name() == "lost+found" || e.Name() == "keys" || (err == nil && len(inside) == 0)
+}
+
+func errNotMounted(dir, why string) *control.Error {
+	return control.Errorf(control.CodePoolAbsent, "the disk for %s does not seem to be mounted: %s. Nothing was written.", dir, why)
+}
+
+// checkMounted fails if dir is meant to be on a disk that is not mounted. Its mount point looks like an empty directory.
+func (svc *Service) checkMounted(dir string) error {
+	for _, point := range svc.Pools.Fstab() {
+		isAbove := point != "/" && nesting.Contains(point, dir)
+		if isAbove && isOnSameDevice(point, filepath.Dir(point)) {
+			return errNotMounted(dir, "nothing is mounted at "+point).Hint(shell.Command("sudo mount %s", point))
+		}
+	}
+	for _, parent := range mountParents {
+		if nesting.Contains(parent, dir) && isOnSameDevice(dir, parent) && isOnSameDevice(parent, "/") {
+			return errNotMounted(dir, "it would be on the system's own disk")
+		}
+	}
+	return nil
+}
+
+// checkNotOnSource fails if a directory is in the only pool, or in one whose shares are protected.
+// A run checks the same for its share.
+func (svc *Service) checkNotOnSource(at vaults.Location) error {
+	disk, isOnPool := svc.poolUnder(at)
+	if !isOnPool {
+		return nil
+	}
+	tasks, err := state.Read(svc.Store, (*state.Tx).Tasks)
+	if err != nil {
+		return err
+	}
+	isSource := slices.ContainsFunc(tasks, func(t state.Task) bool { return t.Pool == disk.UUID })
+	if isSource || len(svc.Pools.List()) == 1 {
+		return fail.VaultOnSource(string(at), disk.Name)
+	}
+	return nil
+}
+
+// poolUnder returns the pool that contains the directory of a vault, if there is one.
+func (svc *Service) poolUnder(at vaults.Location) (pools.View, bool) {
+	if !at.IsDirectory() {
+		return pools.View{}, false
+	}
+	disk, notBtrfs := btrfs.OpenPool(existingAncestor(string(at)))
+	if notBtrfs != nil {
+		return pools.View{}, false
+	}
+	defer disk.Close() //nolint:errcheck // opened for reading
+	view := svc.Pools.Of(disk.UUID(), "")
+	return view, view.Usable(false)
+}
+
+func isOnSystemDisk(at vaults.Location) bool {
+	return at.IsDirectory() && isOnSameDevice(string(at), "/")
+}
+
+// isOnSameDevice reports whether two paths are, or would be, on one file system.
+func isOnSameDevice(a, b string) bool {
+	var first, second syscall.Stat_t
+	return syscall.Stat(existingAncestor(a), &first) == nil && syscall.Stat(existingAncestor(b), &second) == nil && first.Dev == second.Dev
+}
+
+// existingAncestor returns the longest part of an absolute path that exists.
+func existingAncestor(path string) string {
+	for path != "/" {
+		if _, err := os.Stat(path); err == nil {
+			break
+		}
+		path = filepath.Dir(path)
+	}
+	return path
+}

@@ -1,0 +1,195 @@
+package vaults
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"btrmesh/btrfs"
+	"btrmesh/internal/model"
+	"btrmesh/internal/shell"
+	"btrmesh/internal/vault/format"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/tree"
+	"btrmesh/mesh/control"
+)
+
+const (
+	// sampleBlobs is enough to find a loss of 5% with a probability of 99%.
+	sampleBlobs = 100
+	// maxUnusedPercent is the share of unused data that a prune leaves, because rewriting packs costs traffic.
+	maxUnusedPercent = 5
+	maxDamagedFiles  = 20
+)
+
+// Findings is the result of Check.
+type Findings struct {
+	repo.Findings
+	Affected []btrfs.UUID // the local UUIDs of the snapshots that have lost data
+}
+
+// HarmedFiles counts the files of the repository that are missing or altered.
+func (f Findings) HarmedFiles() int { return len(f.MissingPacks) + len(f.BadPacks) + len(f.BadFiles) }
+
+// Check compares the vault's files with its index and with the local record, and reads a sample of its data or all of it.
+// It changes nothing in the vault.
+func (v *Vault) Check(ctx context.Context, readAll bool, progress func(readBytes int64)) (found Findings, err error) {
+	err = v.use(ctx, func(r *repo.Repository) (err error) {
+		if err := r.Read(ctx, v.reconcile); err != nil {
+			return err
+		}
+		found.Findings, err = r.Check(ctx, repo.CheckOptions{SampleBlobs: sampleBlobs, ReadAll: readAll, Progress: progress})
+		return err
+	})
+	found.Affected = v.localsOf(found.Damaged)
+	return found, err
+}
+
+// localsOf returns the local UUIDs of the snapshots that have the given files.
+func (v *Vault) localsOf(files []format.ID) []btrfs.UUID {
+	var locals []btrfs.UUID
+	for _, s := range v.allSnapshots() {
+		if slices.Contains(files, s.File) {
+			locals = append(locals, s.Facts.Local)
+		}
+	}
+	return locals
+}
+
+// Repair salvages what it can of the files that a check found damaged, and returns the local UUIDs of the snapshots
+// that still lack data. The next run uploads that again if the share has it.
+func (v *Vault) Repair(ctx context.Context, found Findings) (affected []btrfs.UUID, err error) {
+	if found.IsClean() {
+		return nil, nil
+	}
+	err = v.use(ctx, func(r *repo.Repository) error {
+		remaining, err := r.Repair(ctx, found.Findings)
+		affected = v.localsOf(remaining.Damaged)
+		return err
+	})
+	return affected, err
+}
+
+// Restored counts the snapshots whose files had disappeared.
+type Restored struct {
+	PutBack int
+	Lost    int // their data is gone too
+}
+
+// RestoreMissing writes the files of the snapshots that have disappeared again, if the vault still has their data.
+func (v *Vault) RestoreMissing(ctx context.Context) (result Restored, err error) {
+	isMissing := func(s snapshot) bool { return s.Presence == missing }
+	if err := v.read(ctx, v.reconcile); err != nil || !slices.ContainsFunc(v.allSnapshots(), isMissing) {
+		return Restored{}, err
+	}
+	err = v.write(ctx, func(ctx context.Context, w *repo.Writer) error {
+		for _, s := range v.allSnapshots() {
+			if !isMissing(s) {
+				continue
+			}
+			isBack, err := v.putBack(ctx, w, s)
+			if err != nil {
+				return fmt.Errorf("put back snapshot %s of %s: %w", s.received().Dir, s.Facts.Share, err)
+			}
+			if isBack {
+				result.PutBack++
+			} else {
+				result.Lost++
+			}
+		}
+		return nil
+	})
+	return result, err
+}
+
+func (v *Vault) putBack(ctx context.Context, w *repo.Writer, s snapshot) (isBack bool, err error) {
+	damage, err := damageOf(ctx, w.Reader, s)
+	if err != nil {
+		return false, err
+	}
+	if damage.Confirmed {
+		return false, v.dropSnapshot(s)
+	}
+	file, err := v.commit(ctx, w, s, nil)
+	if err != nil {
+		return false, err
+	}
+	return true, v.markPresent(s.Facts, file)
+}
+
+// Damage returns the present damage of a snapshot, as far as the index and verification know it.
+func (v *Vault) Damage(ctx context.Context, local btrfs.UUID) (damage model.Damage, err error) {
+	s, err := v.presentSnapshot(local)
+	if err != nil {
+		return model.Damage{}, err
+	}
+	err = v.read(ctx, func(ctx context.Context, r *repo.Reader) (err error) {
+		damage, err = damageOf(ctx, r, s)
+		return err
+	})
+	return damage, err
+}
+
+// Differs reports whether verification found a snapshot, or one that it was built on, to be unlike its source.
+func (v *Vault) Differs(local btrfs.UUID) bool {
+	s, _ := v.snapshot(local)
+	history := v.history(s.Facts.Share)
+	i := slices.IndexFunc(history, func(other snapshot) bool { return other.Facts.Local == local })
+	return i >= 0 && differing(history)[i]
+}
+
+// differing reports for each snapshot of a history whether it differs from its source. A difference passes to the
+// snapshots that are built on it.
+func differing(history []snapshot) []bool {
+	differs := make([]bool, len(history))
+	byOrigin := map[btrfs.UUID]bool{}
+	for i, s := range history {
+		differs[i] = s.Differs || byOrigin[s.Facts.Parent]
+		byOrigin[s.Facts.Snapshot] = differs[i]
+	}
+	return differs
+}
+
+func damageOf(ctx context.Context, r *repo.Reader, s snapshot) (model.Damage, error) {
+	t, err := tree.Open(ctx, r, s.Tree, s.Facts.Path)
+	if IsDamage(err) {
+		return model.Damage{Confirmed: true, More: true}, nil
+	}
+	if err != nil {
+		return model.Damage{}, err
+	}
+	paths, more, err := t.DamagedFiles(ctx, maxDamagedFiles)
+	if err != nil {
+		return model.Damage{}, err
+	}
+	damage := model.Damage{Confirmed: len(paths) > 0, More: more}
+	for _, path := range paths {
+		damage.Files = append(damage.Files, control.EscapePath(path))
+	}
+	return damage, nil
+}
+
+// Prune reclaims the space of deleted snapshots. It waits for the sessions that are in progress.
+func (v *Vault) Prune(ctx context.Context, dry bool) (result repo.PruneResult, err error) {
+	err = v.use(ctx, func(r *repo.Repository) (err error) {
+		if err := r.Read(ctx, v.reconcile); err != nil {
+			return err
+		}
+		// The data of a snapshot whose file has disappeared looks unused.
+		if slices.ContainsFunc(v.allSnapshots(), func(s snapshot) bool { return s.Presence == missing }) {
+			return control.Errorf(control.CodeReplicaDamaged, "snapshots are missing from vault %s, so it is not pruned.", v.name).
+				Hint(shell.Command("sudo btrmesh vault check %s", v.name))
+		}
+		result, err = r.Prune(ctx, repo.PruneOptions{DryRun: dry, MaxUnusedPercent: maxUnusedPercent})
+		return err
+	})
+	if err != nil || dry {
+		return result, err
+	}
+	v.measureSpace()
+	return result, v.Update(func(s *State) {
+		s.PrunedAt = v.set.Now()
+		s.NeedsPrune = false
+		s.HasDeleted = false
+	})
+}

@@ -1,0 +1,56 @@
+package view
+
+import (
+	"btrmesh/internal/vault/repo"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/offsite"
+	"btrmesh/mesh/internal/vaults"
+)
+
+// Vault describes a vault, without its warnings and its damage.
+func Vault(v *vaults.Vault) control.Vault {
+	state, status := v.State(), v.Status()
+	shown := control.Vault{
+		Name: v.Name(), Pool: v.PoolName(), Location: string(state.Location), IsBucket: !state.Location.IsDirectory(),
+		State: vaultState(v), Confirmed: !state.ConfirmedAt.IsZero(), ReadData: state.ReadData || state.Location.IsDirectory(),
+		Shares: []string{}, StoredBytes: status.StoredBytes,
+		CreatedAt: state.CreatedAt, CheckedAt: state.CheckedAt, ReadAt: state.ReadAt, PrunedAt: state.PrunedAt,
+	}
+	if status.Space.Total > 0 && status.Problem == nil {
+		shown.SizeBytes = &status.Space.Total
+		shown.FreeBytes = &status.Space.Free
+	}
+	for _, replica := range v.Replicas() {
+		shown.Shares = append(shown.Shares, replica.Share)
+		shown.Snapshots += int64(len(replica.Snapshots))
+	}
+	return shown
+}
+
+func vaultState(v *vaults.Vault) control.VaultState {
+	switch pool := v.View(); {
+	case pool.IsReadOnly():
+		return control.VaultTakenOver
+	case !pool.IsOpen():
+		return control.VaultUnavailable
+	case pool.Evidence.Unconfirmed:
+		return control.VaultUnconfirmed
+	case pool.Evidence.Unchecked:
+		return control.VaultUnchecked
+	default:
+		return control.VaultOK
+	}
+}
+
+// VaultCheck converts the result of a check.
+func VaultCheck(c offsite.Checked) *control.VaultCheck {
+	return &control.VaultCheck{
+		ReadAll: c.ReadAll, ReadBytes: c.ReadBytes, HarmedFiles: int64(c.HarmedFiles), PutBackSnapshots: int64(c.PutBack),
+		LostSnapshots: int64(c.LostSnapshots), DamagedSnapshots: int64(c.DamagedSnapshots),
+	}
+}
+
+// VaultPrune converts the result of a prune.
+func VaultPrune(r repo.PruneResult) *control.VaultPrune {
+	return &control.VaultPrune{FreedBytes: r.FreedBytes, RepackedBytes: r.RepackedBytes, StoredBytes: r.StoredBytes}
+}
