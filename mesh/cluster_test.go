@@ -21,6 +21,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/certs"
+	"btrmesh/internal/vault/s3/s3test"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/peers"
@@ -37,6 +38,8 @@ type cluster struct {
 	nodes  []*member
 	delay  atomic.Int64 // extra latency per packet, in nanoseconds
 	locals atomic.Int64 // sockets that localSocket has opened
+
+	bucket atomic.Pointer[s3test.Fake] // the only S3 server that the nodes can reach; nil if there is none
 
 	mu     sync.Mutex
 	drop   func(simnet.Packet) bool // drop filter; nil delivers every packet
@@ -64,6 +67,7 @@ type member struct {
 	autoPools bool                          // find the pools by their labels; set it before start
 	skew      time.Duration                 // wall-clock offset
 	zone      atomic.Pointer[time.Location] // time zone; nil means UTC
+	stateDir  string                        // holds the vaults
 	listen    string                        // configured address; empty means the actual one
 	configure func(*Config)                 // completes the configuration, if not nil; set it before start
 }
@@ -169,6 +173,15 @@ func (f *cluster) localSocket(context.Context) (net.PacketConn, error) {
 	return f.newSocket(1+n/250, 1+n%250), nil
 }
 
+// dialBucket connects to the simulated S3 server, whatever the address.
+func (f *cluster) dialBucket(ctx context.Context, network, address string) (net.Conn, error) {
+	server := f.bucket.Load()
+	if server == nil {
+		return nil, syscall.ENETUNREACH
+	}
+	return server.Dial(ctx, network, address)
+}
+
 // shutdown stops all nodes.
 func (f *cluster) shutdown() {
 	for _, m := range f.nodes {
@@ -190,7 +203,7 @@ func (f *cluster) build(name string, id *certs.Identity, conn net.PacketConn) *m
 	fake := btrfstest.NewFake("tank")
 	m := &member{
 		t: f.t, cluster: f, name: name, fake: fake, volume: newVolume(fake), identity: id, store: store, conn: conn,
-		log: &logBuffer{},
+		log: &logBuffer{}, stateDir: f.t.TempDir(),
 	}
 	m.volume.scratch = f.t.TempDir()
 	return m
@@ -244,7 +257,7 @@ func (m *member) start() {
 	found.Fstab = func() []string { return nil }
 	found.Watch = func(ctx context.Context, changed func()) error { return every(ctx, 10*time.Second, changed) }
 	cfg := Config{
-		Name: m.name, Listen: cmp.Or(m.listen, m.address()), Version: "test", Log: log,
+		Name: m.name, Listen: cmp.Or(m.listen, m.address()), Version: "test", Log: log, StateDir: m.stateDir,
 		Zone: func() *time.Location { return cmp.Or(m.zone.Load(), time.UTC) },
 	}
 	if m.configure != nil {
@@ -252,7 +265,7 @@ func (m *member) start() {
 	}
 	node, err := newNode(cfg, parts{
 		identity: m.identity, local: m.cluster.localSocket, store: m.store, pools: found, conn: m.conn, streamVersion: 1,
-		clock: func() time.Time { return time.Now().Add(m.skew) },
+		clock: func() time.Time { return time.Now().Add(m.skew) }, dialBucket: m.cluster.dialBucket,
 	})
 	if err != nil {
 		m.t.Fatal(err)

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"syscall"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 

@@ -2,9 +2,7 @@ package main
 
 import (
 	"errors"
-	"io"
 	"io/fs"
-	"os"
 	"strings"
 	"time"
 
@@ -88,7 +86,7 @@ func (s *session) secret(prompt string) (string, error) {
 	if path == "" || path == "-" {
 		return s.hiddenInput(prompt)
 	}
-	content, err := readSecretFile(path)
+	content, err := readAtMost(path, maxSecretBytes+1)
 	if failure, ok := errors.AsType[*fs.PathError](err); ok {
 		err = failure.Err // the path may be a secret that was typed in the wrong place
 	}
@@ -100,15 +98,6 @@ func (s *session) secret(prompt string) (string, error) {
 		return "", control.Usage("--file must contain one line of at most %d bytes.", maxSecretBytes)
 	}
 	return line, nil
-}
-
-func readSecretFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close() //nolint:errcheck // only read
-	return io.ReadAll(io.LimitReader(f, maxSecretBytes+1))
 }
 
 func runAlertList(s *session) error {

@@ -44,6 +44,7 @@ func commands() []*cli.Command {
 	tree := []*cli.Command{
 		pairCommand(),
 		protectCommand(),
+		vaultCommand(),
 		alertCommand(),
 		webCommand(),
 		statusCommand().command(),

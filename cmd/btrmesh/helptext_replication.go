@@ -46,7 +46,7 @@ var replicationDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh apply nas-a.toml --dry-run"},
 	},
 
-	"task": {group: groupEveryDay, summary: "Manage the tasks that replicate shares from this appliance"},
+	"task": {summary: "Manage the tasks that replicate shares from this appliance"},
 	"task add": {
 		summary: "Replicate a share to another appliance or pool",
 		details: "The target must grant access first; see btrmesh pool allow. Give --to or --local-only, " +

@@ -33,10 +33,11 @@ var restoreDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh failback --all --from nas-b"},
 	},
 	"recover": {
-		group:    groupGetBack,
-		summary:  "Restore all shares and tasks of a lost appliance on its successor",
-		details:  "It overwrites nothing. Repeat it to continue after an interruption.",
-		examples: []string{"sudo btrmesh recover --dry-run"},
+		group:   groupGetBack,
+		summary: "Restore all shares and tasks of a lost appliance on its successor",
+		details: "It overwrites nothing. Repeat it to continue after an interruption.\n\n" +
+			"With --from, it first takes over a vault, and asks for its recovery key. The appliance that wrote the vault then stops doing so.",
+		examples: []string{"sudo btrmesh recover --dry-run", "sudo btrmesh recover --from /mnt/usb/vault"},
 	},
 
 	"snapshot": {group: groupEveryDay, summary: "List, create, pin, compare and delete snapshots"},

@@ -43,15 +43,66 @@ func runApplianceReplace(s *session) error {
 
 func recoverCommand() *cli.Command {
 	return leaf{
-		name: "recover", dry: true, slow: true, run: runRecover,
+		name: "recover", dry: true, long: true, run: runRecover,
 		flags: []cli.Flag{
 			flagPool.define("restore into `POOL` if there is no pool with the old name (default: the only one)"),
 			allowMissingFlag(), skipDamagedFlag(),
+			flagFrom.define("take over the vault at `LOCATION`, and recover from it"),
+			flagKeyFile.define("read the recovery key of that vault from `FILE` instead of stdin"),
+			credentialsFlag(),
+			flagAsOf.define("first return a versioned bucket to its state at `TIME`, before it was attacked"),
 		},
 	}.command()
 }
 
+// openVault takes over the vault that --from names. It reports whether the daemon now has the vault, which a dry run
+// leaves as it is.
+func (s *session) openVault() (isOpen bool, err error) {
+	req := control.AddVault{MustExist: true, TakeOver: true, AsOf: s.text(flagAsOf), Dry: control.Dry{DryRun: true}}
+	if req.Location, err = locationOf(s.text(flagFrom)); err != nil {
+		return false, err
+	}
+	if req.Credentials, err = s.credentials(); err != nil {
+		return false, err
+	}
+	if req.Key, err = s.recoveryKey(); err != nil {
+		return false, err
+	}
+	a, err := call(s, control.RouteVaultAdd, req)
+	if err != nil {
+		return false, err
+	}
+	found := a.Value
+	if found.Known && found.PreviousOwner == "" && req.AsOf == "" && s.dry.DryRun {
+		return true, nil
+	}
+	facts := factLines(s.VaultContents(found))
+	switch {
+	case s.dry.DryRun && s.json:
+		return false, s.raw(a.Raw)
+	case s.dry.DryRun:
+		return false, s.block(append([]string{"Would " + found.Plan.Would + ", and recover from it (nothing changed):"}, facts...)...)
+	case s.interactive() && !s.has(flagYes) && (found.PreviousOwner != "" || req.AsOf != ""):
+		if err := s.confirm("vault", found.Vault.Name, append([]string{"This will " + found.Plan.Would + "."}, facts...)...); err != nil {
+			return false, err
+		}
+	}
+	req.DryRun = false
+	if a, err = call(s, control.RouteVaultAdd, req); err != nil {
+		return false, err
+	}
+	return true, s.note(s.addedVaultLines(a.Value)...)
+}
+
 func runRecover(s *session) error {
+	if !s.given(flagFrom) && (s.given(flagKeyFile) || s.given(flagCredentials) || s.given(flagAsOf)) {
+		return control.Usage("--key-file, --credentials and --as-of need --from.")
+	}
+	if s.given(flagFrom) {
+		if isOpen, err := s.openVault(); err != nil || !isOpen {
+			return err
+		}
+	}
 	req := control.Recover{Pool: s.text(flagPool), AllowMissing: s.has(flagAllowMissing), SkipDamaged: s.has(flagSkipDamaged)}
 	a, err := call(s, control.RouteRecoveryPlan, req)
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strings"
 
 	"btrmesh/internal/parse"
 	"btrmesh/internal/shell"
@@ -42,11 +41,11 @@ func (a *API) Policy(ctx context.Context, req control.PolicyRequest) (control.Po
 	return control.Find("policy", req.Policy, all, func(p control.Policy) string { return p.Name })
 }
 
-// resolveTargets resolves names of the form APPLIANCE or APPLIANCE:POOL.
+// resolveTargets resolves names of the form APPLIANCE, APPLIANCE:POOL or VAULT.
 func (a *API) resolveTargets(given []string) ([]state.PolicyTarget, error) {
 	var targets []state.PolicyTarget
 	for _, to := range given {
-		name, pool, _ := strings.Cut(to, ":")
+		name, pool := a.splitTarget(to)
 		peer, err := a.resolvePeer(name)
 		if err != nil {
 			return nil, err
@@ -118,7 +117,7 @@ func (a *API) AddRecursive(ctx context.Context, req control.AddTask) (control.Po
 	if err != nil {
 		return control.PolicyChange{}, err
 	}
-	to, targetPool, _ := strings.Cut(req.To, ":")
+	to, targetPool := a.splitTarget(req.To)
 	patch := req.Patch()
 	if req.NoVerify {
 		patch.VerifyEverySeconds = new(int64)

@@ -65,7 +65,9 @@ func (a *API) ReplicaSnapshots(ctx context.Context, req control.SnapshotsRequest
 	for _, s := range slices.Backward(r.Snapshots) {
 		one := control.ReplicaSnapshot{
 			Name: s.Dir, TakenAt: s.Taken, CommittedAt: s.Received, Run: s.Run, KeptBy: held[s.Dir].KeptBy, Problem: held[s.Dir].Problem,
-			Path: r.Path + "/" + s.Dir + "/data",
+		}
+		if !r.Pool.IsVault() {
+			one.Path = r.Path + "/" + s.Dir + "/data"
 		}
 		if bytes, known := sizes[s.ID]; known {
 			one.ReferencedBytes = &bytes

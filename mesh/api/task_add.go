@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"btrmesh/btrfs"
+	"btrmesh/internal/model"
 	"btrmesh/internal/setting"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
@@ -22,7 +22,7 @@ import (
 
 // AddTask adds a task after checking that it can run.
 func (a *API) AddTask(ctx context.Context, req control.AddTask) (control.TaskChange, error) {
-	to, pool, _ := strings.Cut(req.To, ":")
+	to, pool := a.splitTarget(req.To)
 	req.Pool = cmp.Or(req.Pool, pool)
 	ends, err := a.resolveEnds(ctx, req.Share, to, req.Pool, req.LocalOnly)
 	if err != nil {
@@ -129,7 +129,7 @@ func (a *API) previewTask(added tasks.Added, ends tasks.Ends) *control.Plan {
 		Space: btrfs.Space{Total: remote.Size, Free: remote.Free}, Quota: remote.Grant.Quota,
 		Used: remote.Grant.Used,
 	}
-	if no := there.Refuse(first.Bytes); no != nil {
+	if no := there.Refuse(first.Bytes); no != nil && !model.IsVault(t.TargetPool) { // a vault compresses and deduplicates
 		would.Refused = a.svc.Contact.Explainer(ends.Target.ID, t).Explain(no)
 	}
 	return would

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+func vaultCommand() *cli.Command {
+	cancel := flagCancel.define("stop the check or prune that is running")
+	return group("vault",
+		leaf{
+			name: "add", args: []string{"NAME", "LOCATION"}, dry: true, long: true, takesSecret: true, run: runVaultAdd,
+			flags: []cli.Flag{
+				credentialsFlag(),
+				flagKeyFile.define("read the recovery key from `FILE`, or create FILE with a new key; this confirms the key"),
+				flagReadData.define("let scheduled checks download everything from a bucket, which is billed"),
+				flagTakeOver.define("open a vault that another appliance writes, which then stops"),
+			},
+		},
+		leaf{
+			name: "confirm", args: []string{"NAME"}, dry: true, slow: true, takesSecret: true, run: runVaultConfirm,
+			flags: []cli.Flag{flagKeyFile.define("read the recovery key from `FILE` instead of stdin")},
+		},
+		leaf{name: "list", run: runVaultList},
+		leaf{name: "sheet", args: []string{"NAME"}, run: runVaultSheet},
+		leaf{
+			name: "check", args: []string{"NAME"}, long: true, run: runVaultCheck,
+			flags: []cli.Flag{flagReadData.define("read all data instead of a sample"), cancel},
+		},
+		leaf{name: "prune", args: []string{"NAME"}, dry: true, long: true, run: runVaultPrune, flags: []cli.Flag{cancel}},
+		leaf{name: "remove", args: []string{"NAME"}, dry: true, slow: true, run: runVaultRemove})
+}
+
+// locationOf makes a relative path absolute, because the daemon has another working directory.
+func locationOf(given string) (string, error) {
+	if strings.HasPrefix(given, "./") || strings.HasPrefix(given, "../") {
+		return filepath.Abs(given)
+	}
+	return given, nil
+}
+
+func runVaultAdd(s *session) (err error) {
+	req := control.AddVault{Name: s.arg(0), TakeOver: s.has(flagTakeOver), Dry: control.Dry{DryRun: true}}
+	if s.given(flagReadData) {
+		req.ReadData = new(s.has(flagReadData))
+	}
+	if req.Location, err = locationOf(s.arg(1)); err != nil {
+		return err
+	}
+	if req.Credentials, err = s.credentials(); err != nil {
+		return err
+	}
+	if req.Key, err = s.keyForAdding(req); err != nil {
+		return err
+	}
+	req.Dry = s.dry
+	var added control.VaultChange
+	err = ask(s, control.RouteVaultAdd, req, func(c control.VaultChange) []string {
+		added = c
+		return s.addedVaultLines(c)
+	})
+	if err != nil || s.dry.DryRun || s.json {
+		return err
+	}
+	if !added.Vault.Confirmed {
+		return s.offerConfirmation(added.Vault.Name)
+	}
+	return s.block(nextAfterAdding(added)...)
+}
+
+func (s *session) addedVaultLines(c control.VaultChange) []string {
+	v := c.Vault
+	headline := "✓ Opened vault " + v.Name + ", which has " + control.Count(int64(len(v.Shares)), "share") + "."
+	switch {
+	case c.Created:
+		headline = "✓ Created vault " + v.Name + "."
+	case c.PreviousOwner != "":
+		headline = "✓ Took over vault " + v.Name + " from " + c.PreviousOwner + "."
+	case c.Known:
+		headline = "✓ Updated vault " + v.Name + "."
+	}
+	lines := slices.Concat([]string{headline}, each(c.Warnings, func(w string) string { return "  Warning: " + w }))
+	if c.Sheet != nil {
+		lines = slices.Concat(lines, []string{""}, say.VaultSheet(*c.Sheet, s.text(flagKeyFile)), []string{""})
+	}
+	return lines
+}
+
+func nextAfterAdding(c control.VaultChange) []string {
+	switch {
+	case len(c.Vault.Shares) == 0:
+		return []string{protectHint(c.Vault.Name)}
+	case !c.Known:
+		return []string{"To restore its shares: sudo btrmesh recover"}
+	}
+	return nil
+}
+
+func protectHint(vault string) string {
+	return shell.Command("Next: sudo btrmesh protect --to %s --every 1h", vault)
+}
+
+// offerConfirmation asks for the key that has just been printed, if someone is there to type it.
+func (s *session) offerConfirmation(vault string) error {
+	later := shell.Command("The vault counts as a copy once you have entered the key: sudo btrmesh vault confirm %s", vault)
+	if !s.interactive() {
+		return s.block(later, protectHint(vault))
+	}
+	key, err := s.hiddenInput("Print or write down the sheet, then type the key from it (Enter: later)")
+	if err != nil {
+		return err
+	}
+	if strings.TrimSpace(key) == "" {
+		return s.block(later, protectHint(vault))
+	}
+	if err := s.confirmVault(vault, key); err != nil {
+		return control.AsError(err).Hint(shell.Command("sudo btrmesh vault confirm %s", vault))
+	}
+	return s.block(protectHint(vault))
+}
+
+func runVaultConfirm(s *session) error {
+	key, err := s.recoveryKey()
+	if err != nil {
+		return err
+	}
+	return s.confirmVault(s.arg(0), key)
+}
+
+func (s *session) confirmVault(vault, key string) error {
+	return ask(s, control.RouteVaultConfirm, control.ConfirmVault{Vault: vault, Key: key, Dry: s.dry}, func(c control.VaultChange) []string {
+		return []string{"✓ The key is right. Vault " + c.Vault.Name + " counts as a copy."}
+	})
+}
+
+func runVaultList(s *session) error {
+	a, err := call(s, control.RouteVaults, control.None{})
+	if err != nil {
+		return err
+	}
+	var notes []string
+	titles := []string{"=NAME", "LOCATION", "=STATE", ">SHARES", ">SNAPSHOTS", ">DAMAGED", ">STORED", ">FREE", ">CHECKED"}
+	t := newTable(titles, a.Value, func(v control.Vault) row {
+		for _, w := range v.Warnings {
+			notes = slices.Concat(notes, []string{w.Text}, each(w.Hints, func(hint string) string { return "  hint: " + hint }))
+		}
+		return row{false, []cell{
+			textCell(v.Name), textCell(v.Location), textCell(string(v.State)), intCell(int64(len(v.Shares))), intCell(v.Snapshots),
+			intCell(v.DamagedSnapshots), s.bytes(&v.StoredBytes), s.bytes(v.FreeBytes), s.ago(v.CheckedAt),
+		}}
+	})
+	return s.list(a.Head, a.Raw, t, "There is no vault. To add one: sudo btrmesh vault add NAME LOCATION", notes...)
+}
+
+func runVaultSheet(s *session) error {
+	return ask(s, control.RouteVaultSheet, control.VaultRequest{Vault: s.arg(0)}, func(sheet control.VaultSheet) []string {
+		return say.VaultSheet(sheet, "")
+	})
+}
+
+func continuesInBackground(string) string {
+	return "the work continues in the background. Repeat the command to follow it, or add --cancel to stop it."
+}
+
+func runVaultCheck(s *session) error {
+	req := control.CheckVault{Vault: s.arg(0), ReadData: s.has(flagReadData), Cancel: s.has(flagCancel)}
+	done, err := await(s, control.RouteVaultCheck, req, continuesInBackground)
+	if err != nil || s.json {
+		return err
+	}
+	if done.Checked == nil {
+		return s.say("✓ Stopped the %s of vault %s.", done.Kind, req.Vault)
+	}
+	return s.say("✓ %s", s.VaultCheck(req.Vault, *done.Checked))
+}
+
+func runVaultPrune(s *session) error {
+	req := control.PruneVault{Vault: s.arg(0), Cancel: s.has(flagCancel), Dry: s.dry}
+	if req.Cancel && req.DryRun {
+		return control.Usage("--cancel and --dry-run cannot be used together.")
+	}
+	done, err := await(s, control.RouteVaultPrune, req, continuesInBackground)
+	switch {
+	case err != nil || s.json:
+		return err
+	case done.Pruned == nil:
+		return s.say("✓ Stopped the %s of vault %s.", done.Kind, req.Vault)
+	case req.DryRun:
+		return s.block(s.VaultPrune(req.Vault, *done.Pruned, true))
+	}
+	return s.say("✓ %s", s.VaultPrune(req.Vault, *done.Pruned, false))
+}
+
+func runVaultRemove(s *session) error {
+	req := func(dry control.Dry) control.RemoveVault { return control.RemoveVault{Vault: s.arg(0), Dry: dry} }
+	confirm := func(c control.VaultChange) error {
+		warnings := each(c.Warnings, func(w string) string { return "Warning: " + w + "." })
+		return s.confirm("vault", c.Vault.Name, append([]string{"This will " + c.Plan.Would + "."}, warnings...)...)
+	}
+	return askConfirmed(s, control.RouteVaultRemove, req, confirm, func(c control.VaultChange) []string {
+		return []string{"✓ Removed vault " + c.Vault.Name + " and its key. Its files are still at " + c.Vault.Location + "."}
+	})
+}

@@ -1,0 +1,132 @@
+package main
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/vault/recoverykey"
+	"btrmesh/mesh/control"
+)
+
+const (
+	flagCredentials textFlag = "credentials"
+	flagKeyFile     textFlag = "key-file"
+	flagAsOf        textFlag = "as-of"
+	flagReadData    boolFlag = "read-data"
+	flagTakeOver    boolFlag = "take-over"
+)
+
+// maxCredentialsBytes limits the files that --credentials and --key-file name.
+const maxCredentialsBytes = 16 << 10
+
+func credentialsFlag() cli.Flag {
+	return flagCredentials.define("read AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=... for a bucket from `FILE`")
+}
+
+// fileOf returns the content of the file that a flag names. An error omits the path, which may be a secret that was
+// typed in its place, and wraps fs.ErrNotExist if the file is missing.
+func (s *session) fileOf(flag textFlag) (string, error) {
+	content, err := readAtMost(s.text(flag), maxCredentialsBytes+1)
+	if failure, ok := errors.AsType[*fs.PathError](err); ok {
+		err = failure.Err
+	}
+	switch {
+	case err != nil:
+		return "", errors.Join(control.Usage("cannot read --%s: %v.", flag, err), err)
+	case len(content) == 0:
+		return "", control.Usage("the file of --%s is empty.", flag)
+	case len(content) > maxCredentialsBytes:
+		return "", control.Usage("the file of --%s is larger than %d bytes.", flag, maxCredentialsBytes)
+	}
+	return strings.TrimPrefix(string(content), "\ufeff"), nil
+}
+
+func readAtMost(path string, limit int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() //nolint:errcheck // only read
+	return io.ReadAll(io.LimitReader(f, limit))
+}
+
+// credentials returns the content of --credentials, or "".
+func (s *session) credentials() (string, error) {
+	if !s.given(flagCredentials) {
+		return "", nil
+	}
+	return s.fileOf(flagCredentials)
+}
+
+// recoveryKey reads a key from --key-file, or else from stdin.
+func (s *session) recoveryKey() (string, error) {
+	if s.given(flagKeyFile) {
+		return s.fileOf(flagKeyFile)
+	}
+	key, err := s.hiddenInput("Recovery key")
+	if err == nil && strings.TrimSpace(key) == "" {
+		return "", control.Errorf(control.CodeKeyNeeded, "no recovery key was given. Type it, or use --key-file.")
+	}
+	return key, err
+}
+
+// keyForAdding returns the key that goes with a request to add a vault, or "" to let the daemon choose. The request must
+// be a dry run, which tells whether the vault is new.
+func (s *session) keyForAdding(dry control.AddVault) (string, error) {
+	if s.given(flagKeyFile) {
+		key, err := s.fileOf(flagKeyFile)
+		if !errors.Is(err, fs.ErrNotExist) {
+			return key, err
+		}
+		return s.createKeyFile(dry, err)
+	}
+	if !s.interactive() {
+		return "", nil
+	}
+	if _, err := call(s, control.RouteVaultAdd, dry); err == nil || control.AsError(err).Code != control.CodeKeyNeeded {
+		return "", err
+	}
+	return s.recoveryKey()
+}
+
+// createKeyFile writes a new key before the vault exists. If the vault is not new, it returns missing instead.
+func (s *session) createKeyFile(dry control.AddVault, missing error) (string, error) {
+	a, err := call(s, control.RouteVaultAdd, dry)
+	switch {
+	case err != nil && control.AsError(err).Code != control.CodeKeyNeeded:
+		return "", err
+	case !a.Value.Created:
+		return "", missing
+	}
+	key := recoverykey.New().Text()
+	if s.dry.DryRun {
+		return key, nil
+	}
+	if err := writeNewFile(s.text(flagKeyFile), key+"\n"); err != nil {
+		return "", control.Usage("cannot create --key-file: %v.", err)
+	}
+	return key, nil
+}
+
+// writeNewFile durably creates a file that only its owner can read.
+func writeNewFile(path, content string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(content)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}

@@ -1,0 +1,274 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/internal/parse"
+	"btrmesh/internal/vault/recoverykey"
+	"btrmesh/internal/vault/repo"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/monitor"
+	"btrmesh/mesh/internal/offsite"
+	"btrmesh/mesh/internal/operation"
+	"btrmesh/mesh/internal/vaults"
+	"btrmesh/mesh/internal/view"
+)
+
+// Vaults lists the vaults of this appliance. It sends no request to a bucket.
+func (a *API) Vaults(context.Context, control.None) ([]control.Vault, error) {
+	list := []control.Vault{}
+	for _, v := range a.svc.Vaults.All() {
+		shown, err := a.showVault(v)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, shown)
+	}
+	for _, broken := range a.svc.Vaults.Broken() {
+		list = append(list, control.Vault{
+			Name: broken.Name, Pool: model.VaultPool(broken.Name), State: control.VaultUnavailable, Shares: []string{},
+			Warnings: []control.Condition{monitor.BrokenVault(broken)},
+		})
+	}
+	return list, nil
+}
+
+func (a *API) showVault(v *vaults.Vault) (control.Vault, error) {
+	damaged, err := a.svc.Offsite.CountDamaged(v)
+	if err != nil {
+		return control.Vault{}, err
+	}
+	shown := view.Vault(v)
+	shown.DamagedSnapshots = int64(damaged)
+	shown.Warnings = a.svc.Monitor.VaultConditions(v)
+	return shown, nil
+}
+
+// findVault resolves the name of a vault, or its pool name.
+func (a *API) findVault(given string) (*vaults.Vault, error) {
+	name, _ := model.VaultOf(given)
+	return a.svc.Vaults.OfPool(model.VaultPool(parse.Normalize(name)))
+}
+
+// splitTarget separates a target into its appliance and its pool, which may be empty. The name of a vault stands for
+// this appliance and the vault's pool. It takes precedence over an appliance of that name, which its ID still selects.
+func (a *API) splitTarget(given string) (appliance, pool string) {
+	appliance, pool, _ = strings.Cut(given, ":")
+	if v, err := a.findVault(given); err == nil {
+		return a.Me.String(), v.PoolName()
+	}
+	return appliance, pool
+}
+
+func parseKey(text string) (recoverykey.Key, error) {
+	key, err := recoverykey.Parse(text)
+	if err != nil {
+		return recoverykey.Key{}, control.Errorf(control.CodeWrongKey, "%v.", err)
+	}
+	return key, nil
+}
+
+// AddVault creates a vault, opens an existing one, or changes a known one.
+func (a *API) AddVault(ctx context.Context, req control.AddVault) (control.VaultChange, error) {
+	resolved, err := a.vaultRequest(req)
+	if err != nil {
+		return control.VaultChange{}, err
+	}
+	added, err := a.svc.Offsite.Add(ctx, resolved)
+	if err != nil {
+		return control.VaultChange{}, err
+	}
+	change := control.VaultChange{
+		Vault:   control.Vault{Name: added.Name, Location: string(resolved.Location), Shares: append([]string{}, added.Shares...)},
+		Created: added.Created, Known: added.Known, PreviousOwner: added.PreviousOwner, LastWrittenAt: added.LastWritten,
+		Warnings: addWarnings(added), Plan: req.Would("%s", describeAddition(added, resolved)),
+	}
+	if req.DryRun {
+		return change, nil
+	}
+	if change.Vault, err = a.showVault(added.Vault); err != nil {
+		return control.VaultChange{}, err
+	}
+	if added.Created || !change.Vault.Confirmed {
+		change.Sheet = new(a.sheetOf(added.Vault))
+	}
+	if change.Sheet != nil && req.Key != "" { // the output of a script often goes to a log
+		change.Sheet.Key = ""
+	}
+	return change, nil
+}
+
+func (a *API) vaultRequest(req control.AddVault) (resolved vaults.Request, err error) {
+	resolved = vaults.Request{Name: req.Name, ReadData: req.ReadData, MustExist: req.MustExist, TakeOver: req.TakeOver, DryRun: req.DryRun}
+	if req.Name == "" && !req.MustExist {
+		return vaults.Request{}, control.Usage("give the vault a name.")
+	}
+	if resolved.Location, err = vaults.ParseLocation(req.Location); err != nil {
+		return vaults.Request{}, err
+	}
+	if req.Credentials != "" {
+		resolved.Credentials = []byte(req.Credentials)
+	}
+	if req.Key != "" {
+		if resolved.Key, err = parseKey(req.Key); err != nil {
+			return vaults.Request{}, err
+		}
+	}
+	if req.AsOf != "" {
+		if resolved.AsOf, err = parse.Moment(req.AsOf, a.Now().In(a.Zone())); err != nil {
+			return vaults.Request{}, control.Usage("--as-of: %v.", err)
+		}
+	}
+	return resolved, nil
+}
+
+func describeAddition(added offsite.Added, req vaults.Request) string {
+	at := added.Name + " at " + string(req.Location)
+	text := "open vault " + at
+	switch {
+	case added.Created:
+		text = "create vault " + at
+	case added.PreviousOwner != "":
+		text = "take over vault " + at + " from " + added.PreviousOwner + ", which then stops writing to it"
+	case added.Known:
+		text = "update vault " + at
+	}
+	if !req.AsOf.IsZero() {
+		text = "return the bucket to its state of " + req.AsOf.Format("2006-01-02 15:04 MST") + ", and " + text
+	}
+	return text
+}
+
+func addWarnings(added offsite.Added) (warnings []string) {
+	if added.IsOnSystemDisk {
+		warnings = append(warnings, "the vault is on the system's own disk, so it is not safe from theft or fire")
+	}
+	if added.ManifestErr != nil {
+		warnings = append(warnings, "the vault can be read, but not written now: "+strings.TrimSuffix(added.ManifestErr.Error(), "."))
+	}
+	return warnings
+}
+
+func (a *API) sheetOf(v *vaults.Vault) control.VaultSheet {
+	location := v.State().Location
+	return control.VaultSheet{
+		Vault: v.Name(), Appliance: a.Name(), Location: string(location), IsBucket: !location.IsDirectory(), Key: v.Key().Text(),
+	}
+}
+
+// VaultSheet returns the recovery sheet of a vault, with its key.
+func (a *API) VaultSheet(_ context.Context, req control.VaultRequest) (control.VaultSheet, error) {
+	v, err := a.findVault(req.Vault)
+	if err != nil {
+		return control.VaultSheet{}, err
+	}
+	return a.sheetOf(v), nil
+}
+
+// ConfirmVault makes a vault count as a copy, if the key is right.
+func (a *API) ConfirmVault(ctx context.Context, req control.ConfirmVault) (control.VaultChange, error) {
+	v, err := a.findVault(req.Vault)
+	if err != nil {
+		return control.VaultChange{}, err
+	}
+	key, err := parseKey(req.Key)
+	if err != nil {
+		return control.VaultChange{}, err
+	}
+	change := control.VaultChange{Known: true, Plan: req.Would("count vault %s as a copy", v.Name())}
+	if change.Unchanged, err = a.svc.Offsite.Confirm(ctx, v, key, req.DryRun); err != nil {
+		return control.VaultChange{}, err
+	}
+	change.Vault, err = a.showVault(v)
+	return change, err
+}
+
+// RemoveVault makes this appliance forget a vault and its key.
+func (a *API) RemoveVault(ctx context.Context, req control.RemoveVault) (control.VaultChange, error) {
+	all, err := a.Vaults(ctx, control.None{})
+	if err != nil {
+		return control.VaultChange{}, err
+	}
+	i := slices.IndexFunc(all, func(v control.Vault) bool { return v.Name == req.Vault })
+	if i < 0 {
+		return control.VaultChange{}, fail.VaultNotFound(req.Vault)
+	}
+	v := all[i]
+	if err := a.svc.Offsite.Remove(ctx, v.Name, req.DryRun); err != nil {
+		return control.VaultChange{}, err
+	}
+	change := control.VaultChange{Vault: v, Known: true, Plan: req.Would("forget vault %s and its recovery key; its files stay", v.Name)}
+	if v.Snapshots > 0 {
+		change.Warnings = []string{"only the recovery sheet opens its " + control.Count(v.Snapshots, "snapshot") + " afterwards"}
+	}
+	return change, nil
+}
+
+// CheckVault checks and repairs a vault. It continues if the client disconnects.
+func (a *API) CheckVault(ctx context.Context, req control.CheckVault, send func(control.Operation) error) error {
+	v, err := a.findVault(req.Vault)
+	if err != nil {
+		return err
+	}
+	if req.Cancel {
+		return a.cancelVaultWork(ctx, v, send)
+	}
+	o, err := a.svc.Offsite.StartCheck(ctx, v, offsite.CheckRequest{ReadAll: req.ReadData, ByOwner: true})
+	if err != nil {
+		return err
+	}
+	return follow(ctx, o, func(status operation.Status, result offsite.Checked) control.Operation {
+		shown := describeOperation(status)
+		if !status.EndedAt.IsZero() && status.Err == nil {
+			shown.Checked = view.VaultCheck(result)
+			shown.Error = errOfCheck(v.Name(), result)
+		}
+		return shown
+	}, send)
+}
+
+// errOfCheck returns the error for a vault that lacks data after its repair, or nil.
+func errOfCheck(vault string, c offsite.Checked) *control.Error {
+	if c.DamagedSnapshots+c.LostSnapshots == 0 {
+		return nil
+	}
+	e := control.Errorf(control.CodeReplicaDamaged, "vault %s has lost data: %s damaged, and %d disappeared.",
+		vault, control.Count(int64(c.DamagedSnapshots), "snapshot"), c.LostSnapshots)
+	return e.Fact("the next run uploads whatever the shares still have; a snapshot that stays damaged can be deleted").
+		Hint("sudo btrmesh sync").Hint("btrmesh snapshot list SHARE")
+}
+
+// PruneVault reclaims the space of deleted snapshots. It continues if the client disconnects.
+func (a *API) PruneVault(ctx context.Context, req control.PruneVault, send func(control.Operation) error) error {
+	v, err := a.findVault(req.Vault)
+	if err != nil {
+		return err
+	}
+	if req.Cancel {
+		return a.cancelVaultWork(ctx, v, send)
+	}
+	o, err := a.svc.Offsite.StartPrune(ctx, v, req.DryRun)
+	if err != nil {
+		return err
+	}
+	return follow(ctx, o, func(status operation.Status, result repo.PruneResult) control.Operation {
+		shown := describeOperation(status)
+		if !status.EndedAt.IsZero() && status.Err == nil {
+			shown.Pruned = view.VaultPrune(result)
+		}
+		return shown
+	}, send)
+}
+
+func (a *API) cancelVaultWork(ctx context.Context, v *vaults.Vault, send func(control.Operation) error) error {
+	status, err := a.svc.Offsite.Cancel(ctx, v)
+	if err != nil || send == nil {
+		return err
+	}
+	status.Err = nil // the request has succeeded
+	return send(describeOperation(status))
+}

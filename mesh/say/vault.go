@@ -1,0 +1,76 @@
+package say
+
+import (
+	"fmt"
+	"strings"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+)
+
+// VaultSheet returns the lines of a recovery sheet. keyFile says where the key is, if the sheet omits it.
+func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
+	key := sheet.Key
+	if key == "" {
+		key = "(in " + keyFile + ")"
+	}
+	recoverCommand := shell.Command("sudo btrmesh recover --from %s", sheet.Location)
+	if sheet.IsBucket {
+		recoverCommand += " --credentials FILE"
+	}
+	lines := []string{
+		fmt.Sprintf("RECOVERY SHEET for vault %s of %s", sheet.Vault, sheet.Appliance),
+		"Keep this away from the appliance. Without the key, nobody can read the vault.",
+		"",
+		"  Location      " + sheet.Location,
+		"  Recovery key  " + key,
+		"",
+		"To restore all shares on a new appliance:",
+		"  " + recoverCommand,
+		"Without btrmesh, use restic 0.18 or newer, with the key as its password:",
+		"  " + shell.Command("restic -r %s snapshots", sheet.Location),
+		"  " + shell.Command("sudo restic -r %s restore latest --path /SHARE --sparse --target /POOL", sheet.Location),
+		"A nested subvolume has a path of its own. Restore it before the share around it.",
+	}
+	if sheet.IsBucket {
+		lines = append(lines, "Also note the login of the S3 account. restic needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")
+	}
+	return lines
+}
+
+// VaultCheck summarises a check that left no damage.
+func (s Style) VaultCheck(vault string, c control.VaultCheck) string {
+	extent := "its file lists and a sample of its data"
+	if c.ReadAll {
+		extent = "all of its data"
+	}
+	var repairs []string
+	if c.HarmedFiles > 0 {
+		repairs = append(repairs, "repaired "+control.Count(c.HarmedFiles, "missing or altered file"))
+	}
+	if c.PutBackSnapshots > 0 {
+		repairs = append(repairs, "put back "+control.Count(c.PutBackSnapshots, "snapshot"))
+	}
+	return fmt.Sprintf("Vault %s is intact. Checked %s%s%s.", vault, extent, s.Size(" (%s read)", &c.ReadBytes),
+		Prefixed("; ", strings.Join(repairs, " and ")))
+}
+
+// VaultPrune summarises a prune, or its dry run.
+func (s Style) VaultPrune(vault string, p control.VaultPrune, isDry bool) string {
+	if isDry {
+		return fmt.Sprintf("Would free %s in vault %s, and rewrite %s (nothing changed).",
+			s.Size("%s", &p.FreedBytes), vault, s.Size("%s", &p.RepackedBytes))
+	}
+	return fmt.Sprintf("Freed %s in vault %s, which now holds %s.", s.Size("%s", &p.FreedBytes), vault, s.Size("%s", &p.StoredBytes))
+}
+
+// VaultContents describes an existing vault that is about to be opened.
+func (Style) VaultContents(c control.VaultChange) []control.Fact {
+	if len(c.Vault.Shares) == 0 {
+		return []control.Fact{{Name: "shares", Text: "none"}}
+	}
+	return []control.Fact{
+		{Name: "shares", Text: strings.Join(c.Vault.Shares, ", ")},
+		{Name: "newest", Text: c.LastWrittenAt.Local().Format("2006-01-02 15:04 MST")},
+	}
+}
