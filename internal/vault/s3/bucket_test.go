@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"btrmesh/internal/vault/backend"
@@ -58,7 +59,7 @@ func writeRepository(t *testing.T, store backend.Backend) []byte {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(content)
 	repository, err := repo.Create(t.Context(), store, password, repo.Options{CacheDir: t.TempDir()})
 	check(t, err)
-	defer repository.Close()
+	defer func() { check(t, repository.Close()) }()
 	check(t, repository.Write(t.Context(), func(ctx context.Context, w *repo.Writer) error {
 		blob, err := w.Save(ctx, format.DataBlob, content)
 		check(t, err)
@@ -76,7 +77,7 @@ func expectRepository(t *testing.T, store backend.Backend, want []byte) {
 	t.Helper()
 	repository, err := repo.Open(t.Context(), store, password, repo.Options{CacheDir: t.TempDir()})
 	check(t, err)
-	defer repository.Close()
+	defer func() { check(t, repository.Close()) }()
 	check(t, repository.Read(t.Context(), func(ctx context.Context, r *repo.Reader) error {
 		got, err := r.Load(ctx, format.Blob{Type: format.DataBlob, ID: format.Hash(want)})
 		if !bytes.Equal(got, want) {
@@ -87,7 +88,8 @@ func expectRepository(t *testing.T, store backend.Backend, want []byte) {
 }
 
 func TestBucket_HoldsARepository(t *testing.T) {
-	inVirtualTime(t, "", versioned, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
+	synctest.Test(t, func(t *testing.T) {
+		server, bucket := startInMemory(t, versioned)
 		server.Inject(s3test.Every(3, s3test.Cut()))
 		want := writeRepository(t, bucket)
 		at := moment()
@@ -128,15 +130,18 @@ func TestBucket_RetriesTemporaryFailures(t *testing.T) {
 		"StallInBody":     stallInBody,
 	}
 	for name, fault := range faults {
-		inVirtualTime(t, name, versioned, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
-			server.SetPageSize(1)
-			server.Inject(s3test.Every(2, fault))
-			smallVault().save(t, bucket)
-			smallVault().expect(t, bucket)
-			smallVault().expect(t, asOf(t, bucket, moment()))
-			check(t, bucket.Remove(t.Context(), configFile))
-			_, err := bucket.Size(t.Context(), configFile)
-			expectError(t, err, fs.ErrNotExist, "")
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server, bucket := startInMemory(t, versioned)
+				server.SetPageSize(1)
+				server.Inject(s3test.Every(2, fault))
+				smallVault().save(t, bucket)
+				smallVault().expect(t, bucket)
+				smallVault().expect(t, asOf(t, bucket, moment()))
+				check(t, bucket.Remove(t.Context(), configFile))
+				_, err := bucket.Size(t.Context(), configFile)
+				expectError(t, err, fs.ErrNotExist, "")
+			})
 		})
 	}
 }
@@ -179,15 +184,18 @@ func TestBucket_ExplainsPermanentFailures(t *testing.T) {
 		{redirect, backend.ErrUnavailable, "redirects to another address"},
 	}
 	for _, test := range tests {
-		inVirtualTime(t, test.text, s3test.Options{}, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
-			server.Inject(test.fault)
-			errs := everyOperation(t.Context(), bucket)
-			for _, err := range errs {
-				expectError(t, err, test.class, test.text)
-			}
-			if server.Requests() != len(errs) {
-				t.Errorf("%d operations made %d requests", len(errs), server.Requests())
-			}
+		t.Run(test.text, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server, bucket := startInMemory(t, s3test.Options{})
+				server.Inject(test.fault)
+				errs := everyOperation(t.Context(), bucket)
+				for _, err := range errs {
+					expectError(t, err, test.class, test.text)
+				}
+				if server.Requests() != len(errs) {
+					t.Errorf("%d operations made %d requests", len(errs), server.Requests())
+				}
+			})
 		})
 	}
 }
@@ -195,25 +203,28 @@ func TestBucket_ExplainsPermanentFailures(t *testing.T) {
 func TestBucket_GivesUpAfterItsPatience(t *testing.T) {
 	tests := map[string]s3test.Fault{"fewer requests": s3test.Throttle(), "connection to": s3test.Cut(), "stalled": s3test.Stall()}
 	for text, fault := range tests {
-		inVirtualTime(t, text, s3test.Options{}, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
-			const patience = 30 * time.Second
-			server.Inject(fault)
-			start := time.Now()
-			errs := everyOperation(t.Context(), bucket.WithPatience(patience))
-			for _, err := range errs {
-				expectError(t, err, backend.ErrUnavailable, text)
-				if errors.Is(err, io.ErrUnexpectedEOF) {
-					t.Errorf("%v looks like a damaged file", err)
+		t.Run(text, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server, bucket := startInMemory(t, s3test.Options{})
+				const patience = 30 * time.Second
+				server.Inject(fault)
+				start := time.Now()
+				errs := everyOperation(t.Context(), bucket.WithPatience(patience))
+				for _, err := range errs {
+					expectError(t, err, backend.ErrUnavailable, text)
+					if errors.Is(err, io.ErrUnexpectedEOF) {
+						t.Errorf("%v looks like a damaged file", err)
+					}
 				}
-			}
-			if each := time.Since(start) / time.Duration(len(errs)); each < patience || each > 3*patience || server.Requests() > 100 {
-				t.Errorf("gave up after %v per operation and %d requests", each, server.Requests())
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			defer cancel()
-			for _, err := range everyOperation(ctx, bucket) {
-				expectError(t, err, context.DeadlineExceeded, "")
-			}
+				if each := time.Since(start) / time.Duration(len(errs)); each < patience || each > 3*patience || server.Requests() > 100 {
+					t.Errorf("gave up after %v per operation and %d requests", each, server.Requests())
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				for _, err := range everyOperation(ctx, bucket) {
+					expectError(t, err, context.DeadlineExceeded, "")
+				}
+			})
 		})
 	}
 }
@@ -227,7 +238,8 @@ func (r slowReader) Read(p []byte) (int, error) {
 }
 
 func TestBucket_WaitsForASlowUpload(t *testing.T) {
-	inVirtualTime(t, "", s3test.Options{}, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
+	synctest.Test(t, func(t *testing.T) {
+		server, bucket := startInMemory(t, s3test.Options{})
 		server.Inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			r.Body = slowReader{r.Body}
 			next.ServeHTTP(w, r)
@@ -240,7 +252,8 @@ func TestBucket_WaitsForASlowUpload(t *testing.T) {
 }
 
 func TestBucket_RepeatsADamagedUpload(t *testing.T) {
-	inVirtualTime(t, "", s3test.Options{}, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
+	synctest.Test(t, func(t *testing.T) {
+		server, bucket := startInMemory(t, s3test.Options{})
 		server.Inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			server.Inject(nil)
 			r.Body = io.NopCloser(strings.NewReader("CONFIG"))
@@ -253,7 +266,8 @@ func TestBucket_RepeatsADamagedUpload(t *testing.T) {
 }
 
 func TestBucket_RejectsAWrongRange(t *testing.T) {
-	inVirtualTime(t, "", s3test.Options{}, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
+	synctest.Test(t, func(t *testing.T) {
+		server, bucket := startInMemory(t, s3test.Options{})
 		smallVault().save(t, bucket)
 		server.Inject(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			r.Header.Del("Range")
@@ -274,29 +288,36 @@ func TestList_IsNeverTruncatedSilently(t *testing.T) {
 		"should have continuation token": reply(http.StatusOK, "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>"),
 	}
 	for text, fault := range tests {
-		inVirtualTime(t, text, s3test.Options{}, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
-			smallVault().save(t, bucket)
-			server.SetPageSize(1)
-			server.Inject(s3test.When(func(r *http.Request) bool { return r.URL.Query().Has("continuation-token") }, fault))
-			_, err := countFiles(t.Context(), bucket, backend.Pack)
-			expectError(t, err, backend.ErrUnavailable, text)
+		t.Run(text, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server, bucket := startInMemory(t, s3test.Options{})
+				smallVault().save(t, bucket)
+				server.SetPageSize(1)
+				server.Inject(s3test.When(func(r *http.Request) bool { return r.URL.Query().Has("continuation-token") }, fault))
+				_, err := countFiles(t.Context(), bucket, backend.Pack)
+				expectError(t, err, backend.ErrUnavailable, text)
+			})
 		})
 	}
-	inVirtualTime(t, "cancelled", s3test.Options{}, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
-		smallVault().save(t, bucket)
-		server.SetPageSize(1)
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		err := bucket.List(ctx, backend.Pack, func(backend.Info) error {
-			cancel()
-			return nil
+	t.Run("cancelled", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			server, bucket := startInMemory(t, s3test.Options{})
+			smallVault().save(t, bucket)
+			server.SetPageSize(1)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			err := bucket.List(ctx, backend.Pack, func(backend.Info) error {
+				cancel()
+				return nil
+			})
+			expectError(t, err, context.Canceled, "")
 		})
-		expectError(t, err, context.Canceled, "")
 	})
 }
 
 func TestList_OmitsForeignObjects(t *testing.T) {
-	inVirtualTime(t, "", s3test.Options{}, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
+	synctest.Test(t, func(t *testing.T) {
+		server, bucket := startInMemory(t, s3test.Options{})
 		smallVault().save(t, bucket)
 		for i, prefix := range []string{"vault2", "vault/data", "vault/config.old"} {
 			other := server.Server

@@ -127,7 +127,7 @@ func (b *Bucket) explainReply(reply minio.ErrorResponse, serverTime time.Time) *
 	case isRedirect:
 		return failf(backend.ErrUnavailable, "%s redirects to another address; use the bucket's own host as the location", host)
 	case isWrongRegion:
-		return failf(backend.ErrUnavailable, "%s does not accept the region; set AWS_DEFAULT_REGION to the bucket's (%s)", host, b.detail(reply))
+		return failf(backend.ErrUnavailable, "%s does not accept the region; check AWS_DEFAULT_REGION (%s)", host, b.detail(reply))
 	case isForbidden:
 		return failf(backend.ErrDenied, "%s denied access to the bucket %s (%s)", host, bucket, b.detail(reply))
 	}

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"btrmesh/internal/vault/backend"
@@ -18,15 +17,10 @@ import (
 
 var configFile = backend.Handle{Kind: backend.Config}
 
-// inVirtualTime runs a subtest against a server in memory.
-func inVirtualTime(t *testing.T, name string, options s3test.Options, test func(*testing.T, *s3test.Fake, *s3.Bucket)) {
+func startInMemory(t *testing.T, options s3test.Options) (*s3test.Fake, *s3.Bucket) {
 	t.Helper()
-	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			server := s3test.StartInMemory(t, options)
-			test(t, server, server.Open(t))
-		})
-	})
+	server := s3test.StartInMemory(t, options)
+	return server, server.Open(t)
 }
 
 func check(t *testing.T, err error) {

@@ -50,7 +50,7 @@ func (b *Bucket) read(ctx context.Context, o object, offset int64, buf []byte) e
 		if err != nil {
 			return err
 		}
-		defer body.Close()
+		defer func() { _ = body.Close() }()
 		if info.Size-offset < int64(len(buf)) {
 			return errTooShort
 		}
@@ -73,7 +73,7 @@ func (b *Bucket) stat(ctx context.Context, o object) (minio.ObjectInfo, error) {
 		if err != nil {
 			return err
 		}
-		defer body.Close()
+		defer func() { _ = body.Close() }()
 		info = found
 		_, err = io.CopyN(io.Discard, body, min(info.Size, 1)) // keeps the connection usable
 		return err

@@ -3,6 +3,7 @@ package s3
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -96,7 +97,8 @@ func TestParseCredentials(t *testing.T) {
 	}
 	for text, want := range invalid {
 		_, err := ParseCredentials([]byte(text))
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(strings.ReplaceAll(err.Error(), "_SECRET_", ""), "SECRET") {
+		message := strings.ReplaceAll(fmt.Sprint(err), "AWS_SECRET_", "")
+		if !strings.Contains(fmt.Sprint(err), want) || strings.Contains(message, "SECRET") {
 			t.Errorf("%.80q gives error %v, want %q", text, err, want)
 		}
 	}
@@ -143,6 +145,18 @@ func TestHistory_OrdersVersionsOfOneSecond(t *testing.T) {
 		}
 		if h.then != newer || h.latest != later {
 			t.Errorf("a listing that begins with %s gives %s then and %s now", listing[0].id, h.then.id, h.latest.id)
+		}
+	}
+}
+
+func TestTimeInVersionID(t *testing.T) {
+	want := time.Date(2025, 6, 1, 0, 0, 0, 1, time.UTC)
+	if got, ok := timeInVersionID(fmt.Sprintf("%016x%016x", math.MaxInt64-want.UnixNano(), 7)); !ok || !got.Equal(want) {
+		t.Errorf("got %v (%t), want %v", got, ok, want)
+	}
+	for _, id := range []string{"null", strings.Repeat("0", 32), strings.Repeat("7", 32), strings.Repeat("f", 32)} {
+		if got, ok := timeInVersionID(id); ok {
+			t.Errorf("%s gives the time %v", id, got)
 		}
 	}
 }

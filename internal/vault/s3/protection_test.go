@@ -3,8 +3,10 @@ package s3_test
 import (
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/lifecycle"
 
 	"btrmesh/internal/vault/backend"
@@ -36,19 +38,23 @@ func TestProtection(t *testing.T) {
 		{s3test.Options{Lock: s3.LockCompliance, LockDays: 8}, true, s3.ReasonComplianceLock},
 	}
 	for _, test := range tests {
-		inVirtualTime(t, string(test.reason), test.options, func(t *testing.T, _ *s3test.Fake, bucket *s3.Bucket) {
-			smallVault().save(t, bucket)
-			protection := expectReason(t, bucket, test.resists, test.reason)
-			if got, want := protection.RenewEvery(), time.Duration(test.options.LockDays)*6*time.Hour; got != want {
-				t.Errorf("renew every %v, want %v", got, want)
-			}
-			smallVault().expect(t, bucket)
+		t.Run(string(test.reason), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				_, bucket := startInMemory(t, test.options)
+				smallVault().save(t, bucket)
+				protection := expectReason(t, bucket, test.resists, test.reason)
+				if got, want := protection.RenewEvery(), time.Duration(test.options.LockDays)*6*time.Hour; got != want {
+					t.Errorf("renew every %v, want %v", got, want)
+				}
+				smallVault().expect(t, bucket)
+			})
 		})
 	}
 }
 
 func TestProtection_Refused(t *testing.T) {
-	inVirtualTime(t, "", versioned, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
+	synctest.Test(t, func(t *testing.T) {
+		server, bucket := startInMemory(t, versioned)
 		denied := s3test.Refuse(http.StatusForbidden, "AccessDenied", "")
 		server.Inject(denied)
 		want := s3.Protection{Versioning: s3.VersioningUnknown, Lock: s3.LockUnknown, CanDeleteVersions: s3.Unknown}
@@ -87,7 +93,8 @@ func TestProtection_Lifecycle(t *testing.T) {
 	tagged.RuleFilter.Tag = lifecycle.Tag{Key: "kind", Value: "log"}
 	current := expiry("", 0)
 	current.Expiration.Days = 90
-	inVirtualTime(t, "", versioned, func(t *testing.T, fake *s3test.Fake, _ *s3.Bucket) {
+	synctest.Test(t, func(t *testing.T) {
+		fake, _ := startInMemory(t, versioned)
 		server := &fake.Server
 		expectLifecycle(t, server, s3.Lifecycle{IsKnown: true}, disabled, tagged, expiry("vault2/", 3), expiry("vault/locks/", 4))
 		expectLifecycle(t, server, s3.Lifecycle{IsKnown: true, NoncurrentDays: 30}, expiry("", 60), expiry("vault/", 30))
@@ -118,28 +125,54 @@ func testRenewLocks(t *testing.T, server *s3test.Server, lockDays int) {
 
 func TestRenewLocks(t *testing.T) {
 	locked := s3test.Options{Lock: s3.LockCompliance, LockDays: 30, Restricted: true}
-	inVirtualTime(t, "Locked", locked, func(t *testing.T, server *s3test.Fake, _ *s3.Bucket) {
-		testRenewLocks(t, &server.Server, locked.LockDays)
+	t.Run("Locked", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			server, _ := startInMemory(t, locked)
+			testRenewLocks(t, &server.Server, locked.LockDays)
+		})
 	})
-	inVirtualTime(t, "Unlocked", versioned, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
-		if renewed, err := bucket.RenewLocks(t.Context(), time.Now()); err != nil || renewed != 0 || server.Requests() != 1 {
-			t.Errorf("renewed %d locks with %d requests: %v", renewed, server.Requests(), err)
-		}
+	governed := s3test.Options{Lock: s3.LockGovernance, LockDays: 30}
+	t.Run("OtherMode", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			server, bucket := startInMemory(t, governed)
+			files{configFile: "config"}.save(t, bucket)
+			stricter := minio.PutObjectRetentionOptions{
+				Mode: new(minio.Compliance), RetainUntilDate: new(time.Now().Add(time.Hour)), GovernanceBypass: true,
+			}
+			check(t, server.Admin(t).PutObjectRetention(t.Context(), server.Location.Bucket, "vault/config", stricter))
+			if renewed, err := bucket.RenewLocks(t.Context(), time.Now()); err != nil || renewed != 1 {
+				t.Errorf("renewed %d locks: %v", renewed, err)
+			}
+		})
 	})
-	inVirtualTime(t, "Denied", locked, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
-		isRenewal := func(r *http.Request) bool { return r.Method == http.MethodPut && r.URL.Query().Has("retention") }
-		server.Inject(s3test.When(isRenewal, s3test.Refuse(http.StatusForbidden, "AccessDenied", "")))
-		_, err := bucket.RenewLocks(t.Context(), time.Now())
-		expectError(t, err, backend.ErrDenied, "renew the lock")
+	t.Run("Unlocked", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			server, bucket := startInMemory(t, versioned)
+			if renewed, err := bucket.RenewLocks(t.Context(), time.Now()); err != nil || renewed != 0 || server.Requests() != 1 {
+				t.Errorf("renewed %d locks with %d requests: %v", renewed, server.Requests(), err)
+			}
+		})
 	})
-	inVirtualTime(t, "ResetsTimes", locked, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
-		smallVault().save(t, bucket)
-		isDownload := func(r *http.Request) bool { return r.Header.Get("Range") != "" }
-		server.Inject(s3test.When(isDownload, func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
-			w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
-			_, _ = w.Write([]byte("probe"))
-		}))
-		_, err := bucket.RenewLocks(t.Context(), time.Now())
-		expectError(t, err, s3.ErrRenewalResetsTimes, "")
+	t.Run("Denied", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			server, bucket := startInMemory(t, locked)
+			isRenewal := func(r *http.Request) bool { return r.Method == http.MethodPut && r.URL.Query().Has("retention") }
+			server.Inject(s3test.When(isRenewal, s3test.Refuse(http.StatusForbidden, "AccessDenied", "")))
+			_, err := bucket.RenewLocks(t.Context(), time.Now())
+			expectError(t, err, backend.ErrDenied, "renew the lock")
+		})
+	})
+	t.Run("ResetsTimes", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			server, bucket := startInMemory(t, locked)
+			smallVault().save(t, bucket)
+			isDownload := func(r *http.Request) bool { return r.Header.Get("Range") != "" }
+			server.Inject(s3test.When(isDownload, func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+				w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
+				_, _ = w.Write([]byte("probe"))
+			}))
+			_, err := bucket.RenewLocks(t.Context(), time.Now())
+			expectError(t, err, s3.ErrRenewalResetsTimes, "")
+		})
 	})
 }

@@ -89,15 +89,19 @@ func testRecovery(t *testing.T, server *s3test.Server) {
 func TestRecovery(t *testing.T) {
 	locked := s3test.Options{Lock: s3.LockCompliance, LockDays: 1}
 	for name, options := range map[string]s3test.Options{"Versioned": versioned, "Locked": locked} {
-		inVirtualTime(t, name, options, func(t *testing.T, server *s3test.Fake, _ *s3.Bucket) {
-			server.SetPageSize(2)
-			testRecovery(t, &server.Server)
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server, _ := startInMemory(t, options)
+				server.SetPageSize(2)
+				testRecovery(t, &server.Server)
+			})
 		})
 	}
 }
 
 func TestAsOf_IsReadOnly(t *testing.T) {
-	inVirtualTime(t, "", versioned, func(t *testing.T, _ *s3test.Fake, bucket *s3.Bucket) {
+	synctest.Test(t, func(t *testing.T) {
+		_, bucket := startInMemory(t, versioned)
 		smallVault().save(t, bucket)
 		view := asOf(t, bucket, moment())
 		expectError(t, view.Save(t.Context(), configFile, []byte("other")), backend.ErrReadOnly, "")
@@ -107,26 +111,33 @@ func TestAsOf_IsReadOnly(t *testing.T) {
 }
 
 func TestRecovery_NeedsVersioning(t *testing.T) {
-	inVirtualTime(t, "Off", s3test.Options{}, func(t *testing.T, _ *s3test.Fake, bucket *s3.Bucket) {
-		smallVault().save(t, bucket)
-		_, err := bucket.AsOf(t.Context(), moment())
-		expectError(t, err, s3.ErrNotVersioned, "")
-		_, err = bucket.Revive(t.Context(), moment(), nil)
-		expectError(t, err, s3.ErrNotVersioned, "")
+	t.Run("Off", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			_, bucket := startInMemory(t, s3test.Options{})
+			smallVault().save(t, bucket)
+			_, err := bucket.AsOf(t.Context(), moment())
+			expectError(t, err, s3.ErrNotVersioned, "")
+			_, err = bucket.Revive(t.Context(), moment(), nil)
+			expectError(t, err, s3.ErrNotVersioned, "")
+		})
 	})
-	inVirtualTime(t, "Suspended", versioned, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
-		smallVault().save(t, bucket)
-		at := moment()
-		check(t, server.Admin(t).SuspendVersioning(t.Context(), server.Location.Bucket))
-		server.DeleteAll(t)
-		smallVault().expect(t, asOf(t, bucket, at))
-		_, err := bucket.Revive(t.Context(), at, nil)
-		expectError(t, err, s3.ErrNotVersioned, "")
+	t.Run("Suspended", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			server, bucket := startInMemory(t, versioned)
+			smallVault().save(t, bucket)
+			at := moment()
+			check(t, server.Admin(t).SuspendVersioning(t.Context(), server.Location.Bucket))
+			server.DeleteAll(t)
+			smallVault().expect(t, asOf(t, bucket, at))
+			_, err := bucket.Revive(t.Context(), at, nil)
+			expectError(t, err, s3.ErrNotVersioned, "")
+		})
 	})
 }
 
 func TestRevive_ResumesAfterEveryStep(t *testing.T) {
-	inVirtualTime(t, "", versioned, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
+	synctest.Test(t, func(t *testing.T) {
+		server, bucket := startInMemory(t, versioned)
 		smallVault().save(t, bucket)
 		at := moment()
 		for steps := 1; steps < len(smallVault()); steps++ {
@@ -150,7 +161,8 @@ func TestRevive_ResumesAfterEveryStep(t *testing.T) {
 }
 
 func TestRevive_RetriesAnErrorWithStatusOK(t *testing.T) {
-	inVirtualTime(t, "", versioned, func(t *testing.T, server *s3test.Fake, bucket *s3.Bucket) {
+	synctest.Test(t, func(t *testing.T) {
+		server, bucket := startInMemory(t, versioned)
 		smallVault().save(t, bucket)
 		at := moment()
 		server.DeleteAll(t)

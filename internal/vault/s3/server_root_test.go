@@ -53,6 +53,7 @@ func TestRealServer_Versioned(t *testing.T) {
 	expectRepository(t, asOf(t, bucket, at), want)
 	_, err := bucket.Revive(t.Context(), at, nil)
 	check(t, err)
+	expectRepository(t, bucket, want)
 	expectReason(t, bucket, true, s3.ReasonCannotDelete) // restic must ignore the probe
 
 	restic(t, server, "check", "--read-data")

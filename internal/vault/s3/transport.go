@@ -89,7 +89,7 @@ func (x *exchange) send(connections http.RoundTripper, request *http.Request) (*
 	request = request.WithContext(ctx)
 	if request.Body != nil {
 		upload := &requestBody{source: request.Body, dog: dog}
-		defer upload.Close()
+		defer func() { _ = upload.Close() }()
 		request.Body = upload
 	}
 	response, err := connections.RoundTrip(request)
@@ -114,7 +114,7 @@ func (x *exchange) send(connections http.RoundTripper, request *http.Request) (*
 
 // readDocument returns the body of a response, and replaces it with a copy in memory.
 func readDocument(response *http.Response) ([]byte, error) {
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }()
 	document, err := io.ReadAll(io.LimitReader(response.Body, maxDocumentSize+1))
 	if err != nil {
 		return nil, err

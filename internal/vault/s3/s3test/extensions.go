@@ -157,7 +157,7 @@ func (e *extensions) copyVersion(w http.ResponseWriter, from, version, to string
 		writeError(w, http.StatusNotFound, "NoSuchVersion", err.Error())
 		return
 	}
-	defer source.Contents.Close()
+	defer func() { _ = source.Contents.Close() }()
 	metadata := map[string]string{"Last-Modified": time.Now().UTC().Format(http.TimeFormat)}
 	stored, err := e.store.PutObject(bucketName, to, metadata, source.Contents, source.Size, nil)
 	if err != nil {

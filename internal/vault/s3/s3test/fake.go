@@ -24,56 +24,56 @@ type Fake struct {
 }
 
 // Start starts a Fake on the loopback interface.
-func Start(t testing.TB, options Options) *Fake {
-	t.Helper()
-	return serveFake(t, listenOnLoopback(t), options)
+func Start(tb testing.TB, options Options) *Fake {
+	tb.Helper()
+	return serveFake(tb, listenOnLoopback(tb), options)
 }
 
 // StartInMemory starts a Fake that works under testing/synctest. Only Dial reaches it.
-func StartInMemory(t testing.TB, options Options) *Fake {
-	t.Helper()
+func StartInMemory(tb testing.TB, options Options) *Fake {
+	tb.Helper()
 	listener := newPipeListener()
-	fake := serveFake(t, listener, options)
+	fake := serveFake(tb, listener, options)
 	fake.Dial = listener.dial
 	return fake
 }
 
-func listenOnLoopback(t testing.TB) net.Listener {
-	t.Helper()
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+func listenOnLoopback(tb testing.TB) net.Listener {
+	tb.Helper()
+	listener, err := new(net.ListenConfig).Listen(tb.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	return listener
 }
 
-func serveFake(t testing.TB, listener net.Listener, options Options) *Fake {
-	t.Helper()
+func serveFake(tb testing.TB, listener net.Listener, options Options) *Fake {
+	tb.Helper()
 	store := s3mem.New()
 	if err := store.CreateBucket(bucketName); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	if options.Versioning || options.LockDays > 0 {
 		err := store.SetVersioningConfiguration(bucketName, gofakes3.VersioningConfiguration{Status: gofakes3.VersioningEnabled})
 		if err != nil {
-			t.Fatal(err)
+			tb.Fatal(err)
 		}
 	}
 	handler := &extensions{options: options, store: store, next: gofakes3.New(store).Server(), locks: map[string]lock{}}
 	fake := &Fake{Server: newServer(listener.Addr().String(), options)}
-	serve(t, listener, fake.withFaults(handler))
+	serve(tb, listener, fake.withFaults(handler))
 	return fake
 }
 
-func serve(t testing.TB, listener net.Listener, handler http.Handler) {
-	t.Helper()
+func serve(tb testing.TB, listener net.Listener, handler http.Handler) {
+	tb.Helper()
 	server := &http.Server{Handler: handler}
 	stopped := make(chan error, 1)
 	go func() { stopped <- server.Serve(listener) }()
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		_ = server.Close()
 		if err := <-stopped; !errors.Is(err, http.ErrServerClosed) {
-			t.Error(err)
+			tb.Error(err)
 		}
 	})
 }

@@ -80,29 +80,29 @@ func credentialsOf(accessKey string) string {
 
 // StartReal starts SeaweedFS if the environment variable BTRMESH_TEST_WEED names its program, which requires root.
 // Otherwise it starts the server of Start.
-func StartReal(t testing.TB, options Options) *Server {
-	t.Helper()
+func StartReal(tb testing.TB, options Options) *Server {
+	tb.Helper()
 	program := os.Getenv("BTRMESH_TEST_WEED")
 	if program == "" {
-		t.Log("S3 server: gofakes3; set BTRMESH_TEST_WEED to use SeaweedFS")
-		return &Start(t, options).Server
+		tb.Log("S3 server: gofakes3; set BTRMESH_TEST_WEED to use SeaweedFS")
+		return &Start(tb, options).Server
 	}
-	t.Log("S3 server: SeaweedFS,", program)
-	return startWeed(t, program, options)
+	tb.Log("S3 server: SeaweedFS,", program)
+	return startWeed(tb, program, options)
 }
 
 // Open returns a backend for the server's location.
-func (s *Server) Open(t testing.TB) *s3.Bucket {
-	t.Helper()
+func (s *Server) Open(tb testing.TB) *s3.Bucket {
+	tb.Helper()
 	login, err := s3.ParseCredentials([]byte(s.Credentials))
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	bucket, err := s3.NewWithDialer(s.Location, login, s.Dial)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(func() { _ = bucket.Close() })
+	tb.Cleanup(func() { _ = bucket.Close() })
 	return bucket
 }
 
@@ -111,9 +111,9 @@ func (s *Server) Open(t testing.TB) *s3.Bucket {
 func (*Server) Env() []string { return strings.Fields(credentialsOf(adminKey)) }
 
 // DeleteAll deletes every object in the bucket, as an attacker would. Versions remain.
-func (s *Server) DeleteAll(t testing.TB) {
-	t.Helper()
-	s.asAdmin(t, func(ctx context.Context, client *minio.Client) error {
+func (s *Server) DeleteAll(tb testing.TB) {
+	tb.Helper()
+	s.asAdmin(tb, func(ctx context.Context, client *minio.Client) error {
 		for object := range client.ListObjectsIter(ctx, bucketName, minio.ListObjectsOptions{Recursive: true}) {
 			if object.Err != nil {
 				return object.Err
@@ -127,8 +127,8 @@ func (s *Server) DeleteAll(t testing.TB) {
 }
 
 // Admin returns a client that may do everything.
-func (s *Server) Admin(t testing.TB) *minio.Client {
-	t.Helper()
+func (s *Server) Admin(tb testing.TB) *minio.Client {
+	tb.Helper()
 	client, err := minio.New(s.Location.Host, &minio.Options{
 		Creds:      credentials.NewStaticV4(adminKey, SecretKey, ""),
 		Region:     region,
@@ -136,14 +136,14 @@ func (s *Server) Admin(t testing.TB) *minio.Client {
 		MaxRetries: 1,
 	})
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	return client
 }
 
-func (s *Server) asAdmin(t testing.TB, work func(context.Context, *minio.Client) error) {
-	t.Helper()
-	if err := work(t.Context(), s.Admin(t)); err != nil {
-		t.Fatal(err)
+func (s *Server) asAdmin(tb testing.TB, work func(context.Context, *minio.Client) error) {
+	tb.Helper()
+	if err := work(tb.Context(), s.Admin(tb)); err != nil {
+		tb.Fatal(err)
 	}
 }

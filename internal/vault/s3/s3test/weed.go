@@ -37,18 +37,18 @@ const weedAccounts = `{
   ]
 }`
 
-func startWeed(t testing.TB, program string, options Options) *Server {
-	t.Helper()
-	dir := shortTempDir(t)
+func startWeed(tb testing.TB, program string, options Options) *Server {
+	tb.Helper()
+	dir := shortTempDir(tb)
 	accounts := fmt.Sprintf(weedAccounts, adminKey, writerKey, SecretKey)
 	if err := os.WriteFile(filepath.Join(dir, "s3.json"), []byte(accounts), 0o600); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	exited := runWeed(t, program, dir)
-	listener := listenOnLoopback(t)
-	serve(t, listener, proxyTo(filepath.Join(dir, "s3.sock")))
+	exited := runWeed(tb, program, dir)
+	listener := listenOnLoopback(tb)
+	serve(tb, listener, proxyTo(filepath.Join(dir, "s3.sock")))
 	server := newServer(listener.Addr().String(), options)
-	server.asAdmin(t, func(ctx context.Context, client *minio.Client) error {
+	server.asAdmin(tb, func(ctx context.Context, client *minio.Client) error {
 		if err := awaitWeed(ctx, client, exited); err != nil {
 			return err
 		}
@@ -58,38 +58,38 @@ func startWeed(t testing.TB, program string, options Options) *Server {
 }
 
 // shortTempDir returns a directory whose path fits into the address of a socket.
-func shortTempDir(t testing.TB) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "weed") //nolint:usetesting // t.TempDir includes the name of the test
+func shortTempDir(tb testing.TB) string {
+	tb.Helper()
+	dir, err := os.MkdirTemp("", "weed") //nolint:usetesting // tb.TempDir includes the name of the test
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	tb.Cleanup(func() { _ = os.RemoveAll(dir) })
 	return dir
 }
 
 // runWeed starts the program, and returns a channel that is closed when it exits.
-func runWeed(t testing.TB, program, dir string) <-chan struct{} {
-	t.Helper()
+func runWeed(tb testing.TB, program, dir string) <-chan struct{} {
+	tb.Helper()
 	var output strings.Builder
-	cmd := exec.CommandContext(t.Context(), "unshare", "--net", "--mount", "--propagation", "private",
+	cmd := exec.CommandContext(tb.Context(), "unshare", "--net", "--mount", "--propagation", "private",
 		"sh", "-ec", weedScript, "sh", program, dir)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH") + ":/usr/sbin:/sbin", "HOME=/tmp"}
 	cmd.Stdout = &output
 	cmd.Stderr = &output
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 	exited := make(chan struct{})
 	go func() {
 		defer close(exited)
 		_ = cmd.Wait() // the end of the test kills it
 	}()
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		<-exited
-		if log := output.String(); t.Failed() {
-			t.Logf("end of the log of SeaweedFS:\n%s", log[max(0, len(log)-4000):])
+		if log := output.String(); tb.Failed() {
+			tb.Logf("end of the log of SeaweedFS:\n%s", log[max(0, len(log)-4000):])
 		}
 	})
 	return exited
