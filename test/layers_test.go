@@ -113,7 +113,10 @@ var layers = map[string][]string{
 	"internal/vault/recoverykey": {},
 
 	"test/internal/formats": {},
-	"internal/ownersim":     {"btrfs", "btrfs/btrfstest", "mesh/control"},
+	"internal/ownersim": {
+		"btrfs", "btrfs/btrfstest", "mesh/control",
+		"internal/vault/backend", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo", "internal/vault/tree",
+	},
 
 	"cmd/btrmesh/internal/conf":   {"mesh/alert", "mesh/plan", "mesh/web"},
 	"cmd/btrmesh/internal/unpack": {"btrfs", "btrfs/receive", "btrfs/sendstream"},

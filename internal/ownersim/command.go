@@ -26,7 +26,8 @@ type command struct {
 	as, to, pool, snapshot, schedule           string
 	full, release, deep, lost, all, undo, keep bool
 	recursive, allowMissing, skipDamaged, wait bool
-	from                                       string
+	from, keyFile                              string
+	readData                                   bool
 	beforeAlarm, resume, yes                   bool
 	allMembers                                 bool
 	shares, exclude                            []string
@@ -76,7 +77,7 @@ func (c *command) flags() *flag.FlagSet {
 	flags.SetOutput(io.Discard)
 	for name, value := range map[string]*string{
 		"as": &c.as, "to": &c.to, "pool": &c.pool, "snapshot": &c.snapshot, "schedule": &c.schedule,
-		"keep-target": &c.settings.KeepTarget, "from": &c.from,
+		"keep-target": &c.settings.KeepTarget, "from": &c.from, "key-file": &c.keyFile,
 	} {
 		flags.StringVar(value, name, "", "")
 	}
@@ -84,7 +85,7 @@ func (c *command) flags() *flag.FlagSet {
 		"full": &c.full, "release": &c.release, "deep": &c.deep, "lost": &c.lost, "all": &c.all, "undo": &c.undo,
 		"keep-tasks": &c.keep, "recursive": &c.recursive, "allow-missing": &c.allowMissing, "skip-damaged": &c.skipDamaged,
 		"wait": &c.wait, "before-alarm": &c.beforeAlarm, "resume": &c.resume, "yes": &c.yes,
-		"all-members": &c.allMembers,
+		"all-members": &c.allMembers, "read-data": &c.readData,
 	} {
 		flags.BoolVar(value, name, false, "")
 	}
@@ -214,6 +215,8 @@ func (s *sim) execute(ctx context.Context, c command) error {
 		return s.execReplica(ctx, c)
 	case group == "snapshot":
 		return s.execSnapshot(ctx, c)
+	case group == "vault":
+		return s.execVault(ctx, c)
 	case group == "policy":
 		return s.execPolicy(ctx, c)
 	default:

@@ -11,7 +11,7 @@ import (
 	"btrmesh/btrfs/btrfstest"
 )
 
-// place is a pool of an appliance.
+// place is a pool or the vault of an appliance.
 type place struct {
 	on   *node
 	pool string
@@ -19,7 +19,15 @@ type place struct {
 
 func (p place) disk() Disk { return p.on.Disk(p.pool) }
 
-func (p place) reachable() bool { return !p.on.down && (p.pool != USB || !p.on.unplugged) }
+func (p place) isVault() bool { return isVault(p.pool) }
+
+func (p place) reachable() bool {
+	isUnplugged := (p.pool == USB && p.on.unplugged) || (p.isVault() && (p.on.vault == nil || p.on.vault.unplugged))
+	return !p.on.down && !isUnplugged
+}
+
+// isLocked reports whether p is a vault whose key the owner may not have.
+func (p place) isLocked() bool { return p.isVault() && !p.on.vault.confirmed }
 
 // replicaID identifies a replica.
 type replicaID struct {
@@ -146,6 +154,9 @@ func (s *sim) read() volumes {
 		for _, n := range s.members() {
 			all = append(all, s.readDisk(place{n, Pool})...)
 			all = append(all, s.readDisk(place{n, USB})...)
+		}
+		if n, exists := s.vaultOwner(); exists {
+			all = append(all, s.readVault(n, all)...)
 		}
 		if sameVolumes(all, previous) {
 			return all

@@ -17,6 +17,9 @@
 //  8. Disks are the source of truth: loseDatabase, followed by all other checks
 //  9. Data goes only where both sides consented: checkConsent
 //
+// Some histories have a vault. The oracle reads it with the key from its sheet, through the packages of the
+// repository format, and applies the same checks as to a pool.
+//
 // Any history must pass those checks. While the owner follows the manual, the mesh is also
 // "in order": expectOrder then requires a current copy of every share and a status without
 // warnings. A mistake or accident ends the order until the owner tidies up.

@@ -37,6 +37,9 @@ func (c *command) shareNames() []string {
 func (s *sim) execProtect(ctx context.Context, c command) error {
 	n := c.on
 	req := control.Protect{Names: c.shareNames(), SetPolicy: control.SetPolicy{Copies: c.copies, Set: patchOf(c)}}
+	if c.to != "" {
+		req.To = []string{c.to}
+	}
 	s.acceptGrantors(n)
 	for _, name := range req.Names {
 		s.adopt(n, name)

@@ -116,7 +116,7 @@ func (s *sim) execVerify(ctx context.Context, c command) error {
 
 func (s *sim) hasRottenOriginal(disks volumes, head volume) bool {
 	return slices.ContainsFunc(disks, func(v volume) bool {
-		return v.corrupt && v.UUID != head.UUID && v.Origin() == head.Origin() && v.on.Name() == head.sender()
+		return v.corrupt && !v.isVault() && v.UUID != head.UUID && v.Origin() == head.Origin() && v.on.Name() == head.sender()
 	})
 }
 

@@ -105,6 +105,11 @@ func (s *sim) replaceLostFiles(share volume) {
 
 // execRecover expects every recovered share to come from the newest snapshot that is within reach.
 func (s *sim) execRecover(ctx context.Context, c command) error {
+	if c.from != "" {
+		if err := s.takeOverVault(ctx, c); err != nil {
+			return err
+		}
+	}
 	before := s.disks
 	route := control.RouteRecover
 	route.Path += "?" + url.Values{"pool": {cmp.Or(c.pool, Pool)}}.Encode()

@@ -52,7 +52,7 @@ func (s *sim) purge() bool {
 	done, err := call(ctx, n, control.RoutePurge, "", control.Purge{})
 	s.must(err)
 
-	isDoomed := func(v volume) bool { return v.on == n && !v.isShare() && v.reachable() }
+	isDoomed := func(v volume) bool { return v.on == n && !v.isShare() && !v.isVault() && v.reachable() }
 	for _, v := range filter(s.disks, isDoomed) {
 		isAnnounced := func(l control.PurgeLoss) bool { return l.Kind == "last_copy" }
 		isOtherCopy := func(other volume) bool { return other.family == v.family && !isDoomed(other) }

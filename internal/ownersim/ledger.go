@@ -130,8 +130,13 @@ func (l *ledger) staleFor(v volume) time.Duration {
 }
 
 // intact reports whether a snapshot may count as a copy. Silent corruption
-// disqualifies it only once a verification has seen it.
-func (l *ledger) intact(v volume) bool { return v.ReadOnly && !l.knownBad[v.UUID] }
+// disqualifies it only once a verification has seen it. The accidents of a vault last until they must be known.
+func (l *ledger) intact(v volume) bool {
+	if v.isVault() {
+		return !v.corrupt
+	}
+	return v.ReadOnly && !l.knownBad[v.UUID]
+}
 
 // trusted reports whether a snapshot must count as a copy.
 func (l *ledger) trusted(v volume) bool { return v.good() && !l.suspect[v.UUID] }

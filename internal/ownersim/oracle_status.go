@@ -54,7 +54,7 @@ func (s *sim) checkCopies(p control.Protection) error {
 		}
 		inPool := func(v volume) bool { return v.pool == c.Pool }
 		head, exists := last(filter(s.disks.addressed(s.node(c.Appliance), c.Replica), inPool))
-		if !exists || s.shareOf(head) != p.ShareUUID || !s.intact(head) {
+		if !exists || s.shareOf(head) != p.ShareUUID || !s.intact(head) || head.isLocked() {
 			return fmt.Errorf("a copy is shown as intact and is not: %s on %s", c.Replica, c.Appliance)
 		}
 		if c.AgeSeconds != nil && s.staleFor(head) > control.Seconds(*c.AgeSeconds)+s.Patience {
@@ -94,7 +94,7 @@ func (s *sim) checkSafe(p control.Protection) error {
 // placesOf returns the other disks that have an intact and current copy of one subvolume.
 func (s *sim) placesOf(share volume) (places []place) {
 	for _, v := range s.headsOf(share.UUID) {
-		protects := v.place != share.place && v.reachable() && s.intact(v) && s.staleFor(v) <= maxLag
+		protects := v.place != share.place && v.reachable() && !v.isLocked() && s.intact(v) && s.staleFor(v) <= maxLag
 		if protects && !slices.Contains(places, v.place) {
 			places = append(places, v.place)
 		}

@@ -50,7 +50,13 @@ func (s *sim) episodeReplicas() volumes {
 	return all
 }
 
-func (s *sim) pickReplica() (head volume, ok bool) { return pick(s, s.episodeReplicas()) }
+// pickReplica returns the newest snapshot of a replica in a pool.
+func (s *sim) pickReplica() (head volume, ok bool) {
+	return pick(s, filter(s.episodeReplicas(), func(v volume) bool { return !v.isVault() }))
+}
+
+// pickCopy is like pickReplica, but the replica may be in a vault.
+func (s *sim) pickCopy() (head volume, ok bool) { return pick(s, s.episodeReplicas()) }
 
 func taskCommand(verb string, options ...string) func(*sim) bool {
 	return func(s *sim) bool {
@@ -61,7 +67,7 @@ func taskCommand(verb string, options ...string) func(*sim) bool {
 
 func replicaCommand(verb string, options ...string) func(*sim) bool {
 	return func(s *sim) bool {
-		head, ok := s.pickReplica()
+		head, ok := s.pickCopy()
 		return ok && s.try(head.on, append([]string{"replica", verb, s.disks.address(head)}, options...)...)
 	}
 }
@@ -268,7 +274,7 @@ func (s *sim) restoreTask() bool {
 }
 
 func (s *sim) restoreReplica() bool {
-	head, ok := s.pickReplica()
+	head, ok := s.pickCopy()
 	if !ok {
 		return false
 	}

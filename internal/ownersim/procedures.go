@@ -81,6 +81,11 @@ func (s *sim) mustPickTask() control.Task {
 	return t
 }
 
+// pickPeerTask returns a task that sends the episode's share to another appliance.
+func (s *sim) pickPeerTask() (control.Task, bool) {
+	return pick(s, filter(s.episodeTasks(), func(t control.Task) bool { return t.Enabled && !isVault(t.TargetPool) }))
+}
+
 // saveWork writes to the episode's share and waits for its copies.
 func (s *sim) saveWork() {
 	s.update()
@@ -135,7 +140,10 @@ func (s *sim) writeDuringOutage() bool {
 	if !ok {
 		return false
 	}
-	t := s.mustPickTask()
+	t, ok := s.pickPeerTask()
+	if !ok {
+		return false
+	}
 	target := s.node(t.Target)
 	s.must(s.run(target, "service", "off"))
 	s.must(s.run(s.at, "task", "edit", t.Name, "--keep-target", "last=3"))

@@ -273,7 +273,7 @@ func rollbackCommand(option string) func(*sim) bool {
 
 // setGuard gives a replica a guard that still detects the rewriting of all documents.
 func (s *sim) setGuard() bool {
-	head, ok := s.pickReplica()
+	head, ok := s.pickCopy()
 	setting, _ := pick(s, []string{"50", "default"})
 	return ok && s.try(head.on, "replica", "guard", s.disks.address(head), setting)
 }

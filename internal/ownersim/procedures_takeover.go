@@ -20,7 +20,10 @@ func (s *sim) planRelocation() (m relocation, ok bool) {
 	if !ok {
 		return m, false
 	}
-	replica, _ := pick(s, s.homes[share.UUID])
+	replica, ok := pick(s, filter(s.homes[share.UUID], func(id replicaID) bool { return !id.isVault() }))
+	if !ok {
+		return m, false
+	}
 	m = relocation{home: s.at, standIn: replica.on, shares: volumes{share}, selection: []string{s.name}}
 	canMove := func(share volume) bool {
 		leftOver, isTaken := s.disks.share(m.standIn, share.Path)

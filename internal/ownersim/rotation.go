@@ -18,7 +18,11 @@ func (s *sim) rotateDisks() bool {
 	if !ok || slices.ContainsFunc(s.disks.tree(share), isLeftOut) {
 		return false
 	}
-	here, away := s.at, s.node(s.mustPickTask().Target)
+	t, ok := s.pickPeerTask()
+	if !ok {
+		return false
+	}
+	here, away := s.at, s.node(t.Target)
 	s.must(s.run(away, "pool", "allow", USB, s.at.Name()))
 	req := control.SetPolicy{Name: rotationPolicy, Shares: []string{share.Path}, To: []string{here.Name() + ":" + USB, away.Name() + ":" + USB}}
 	req.Set.EverySeconds = new(int64(300))

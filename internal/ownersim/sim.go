@@ -43,6 +43,7 @@ type node struct {
 	restores   map[string]restoration // by the name of the requested share
 	heirs      map[string]string      // by lost appliance: the successor to which this one gave its replicas
 	reversion  *reversion             // the rollback, failover or failback that has not ended
+	vault      *vault                 // nil unless it writes one
 	recovering bool                   // any restored share may appear
 }
 
@@ -86,10 +87,10 @@ func Run(t *testing.T, c Config, appliances ...Appliance) {
 	}
 	s.setUp()
 	if c.Seed%4 == 3 { // every fourth history has related shares from the start
-		s.play([]operation{cloneShare})
+		s.play([]operation{cloneShare}, s.running())
 	}
 	for s.steps < c.Steps {
-		s.play(s.chooseEpisode())
+		s.playNext()
 		if !s.inOrder() && s.oneIn(2) {
 			s.tidy()
 		}
@@ -99,19 +100,33 @@ func Run(t *testing.T, c Config, appliances ...Appliance) {
 	}
 }
 
+// playNext plays one episode. Every fifth history gets a vault whenever it is in order without one.
+func (s *sim) playNext() {
+	owner, hasVault := s.vaultOwner()
+	switch {
+	case s.Seed%5 == 2 && !hasVault && s.inOrder():
+		episode, _ := pick(s, vaultStarts)
+		s.play(episode, s.running())
+	case hasVault && !owner.down && s.oneIn(2):
+		s.play(s.chooseEpisode(vaultRoutines, vaultMishaps), []*node{owner})
+	default:
+		s.play(s.chooseEpisode(slices.Concat(routines, inPlaceRoutines), slices.Concat(mishaps, inPlaceMishaps)), s.running())
+	}
+}
+
 // chooseEpisode favours the procedures of the manual while they are possible.
-func (s *sim) chooseEpisode() []operation {
-	choices := slices.Concat(mishaps, inPlaceMishaps)
+func (s *sim) chooseEpisode(routines, mishaps [][]operation) []operation {
+	choices := mishaps
 	if s.inOrder() && s.oneIn(2) {
-		choices = slices.Concat(routines, inPlaceRoutines)
+		choices = routines
 	}
 	episode, _ := pick(s, choices)
 	return episode
 }
 
-// play applies the operations of an episode to one share.
-func (s *sim) play(episode []operation) {
-	s.chooseShare()
+// play applies the operations of an episode to one share on one of the appliances.
+func (s *sim) play(episode []operation, on []*node) {
+	s.chooseShare(on)
 	before := s.steps
 	for _, op := range episode {
 		s.step(op)
@@ -125,13 +140,13 @@ func (s *sim) play(episode []operation) {
 }
 
 // chooseShare selects the subject of an episode. It favours outermost shares with a task.
-func (s *sim) chooseShare() {
+func (s *sim) chooseShare(on []*node) {
 	type choice struct {
 		at   *node
 		name string
 	}
-	choices := []choice{{s.running()[0], "photos"}}
-	for _, n := range s.running() {
+	choices := []choice{{on[0], "photos"}}
+	for _, n := range on {
 		for _, share := range s.disks.shares(n) {
 			choices = append(choices, choice{n, share.Path})
 		}
@@ -188,6 +203,10 @@ func (s *sim) wait(d time.Duration) {
 // hibernate lets a long time pass. The daemons are stopped meanwhile, because idle ones cost too much CPU.
 func (s *sim) hibernate(d time.Duration) {
 	s.settle()
+	s.stopFor(d)
+}
+
+func (s *sim) stopFor(d time.Duration) {
 	stopped := s.running()
 	for _, n := range stopped {
 		n.Stop()
@@ -281,7 +300,9 @@ func (s *sim) sleep(d time.Duration) {
 
 // available reports whether every member is running and able to replicate.
 func (s *sim) available() bool {
-	return !slices.ContainsFunc(s.members(), func(n *node) bool { return n.down || n.serviceOff || n.unplugged || n.full })
+	return !slices.ContainsFunc(s.members(), func(n *node) bool {
+		return n.down || n.serviceOff || n.unplugged || n.full || (n.vault != nil && n.vault.unplugged)
+	})
 }
 
 func (s *sim) members() []*node { return filter(s.nodes, func(n *node) bool { return !n.lost }) }

@@ -26,6 +26,7 @@ func (s *sim) tidy() {
 		s.tidyTasks(n, targets)
 	}
 	s.settle()
+	s.tidyVault()
 	s.tidyReplicas()
 	for _, n := range s.running() {
 		s.tidyRuns(n, targets)
@@ -60,6 +61,7 @@ func (s *sim) restoreService() {
 	s.correctClocks()
 	for _, n := range s.running() {
 		s.plugUSB(n, true)
+		s.plugVault(n, true)
 		if n.serviceOff {
 			s.must(s.run(n, "service", "on"))
 		}
@@ -101,7 +103,7 @@ func (s *sim) tidyShares(n *node, targets map[btrfs.UUID]*node) {
 	policies, err := call(s.t.Context(), n, control.RoutePolicies, "", control.None{})
 	s.must(err)
 	for _, p := range policies {
-		if p.Name != policyName || !p.Enabled || len(p.Exclude) > 0 || p.Copies != 1 || len(p.Shares) > 0 {
+		if p.Name != policyName || !p.Enabled || len(p.Exclude) > 0 || p.Copies != 1 || len(p.Shares) > 0 || len(p.To) > 0 {
 			s.must(s.run(n, "policy", "remove", p.Name, "--keep-tasks"))
 		}
 	}
