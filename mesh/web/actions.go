@@ -92,6 +92,15 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"add-disk":       (*Server).addDisk,
 	"replace-target": (*Server).replaceTarget,
 
+	"add-vault":     (*Server).addVault,
+	"confirm-vault": withVault((*Server).confirmVault),
+	"change-vault":  withVault((*Server).changeVault),
+	"check-vault":   withVault((*Server).checkVault),
+	"prune-vault":   withVault((*Server).pruneVault),
+	"stop-vault":    withVault((*Server).stopVaultWork),
+	"remove-vault":  (*Server).removeVault,
+	"recover-vault": (*Server).recoverFromVault,
+
 	"replace":         (*Server).replaceAppliance,
 	"recover":         (*Server).recoverShares,
 	"rollback":        (*Server).rollBack,

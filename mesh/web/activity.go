@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
 
@@ -77,7 +78,7 @@ func (s *Server) activity(r *http.Request) (any, error) {
 
 func (l locale) workOfTasks(tasks []control.Task) (running, waiting []activeWork) {
 	for _, t := range tasks {
-		w := activeWork{Text: t.Share + " to " + t.Target, Note: l.TaskNote(t), URL: taskURL(t.Name), Progress: t.Progress}
+		w := activeWork{Text: t.Share + " to " + l.Place(t.Target, t.TargetPool), Note: l.TaskNote(t), URL: taskURL(t.Name), Progress: t.Progress}
 		if t.LocalOnly {
 			w.Text = "a restore point of " + t.Share
 		}
@@ -109,7 +110,8 @@ func (l locale) incomingWork(self string, replicas []control.Replica, operations
 	for _, o := range operations {
 		if o.EndedAt.IsZero() {
 			work = append(work, activeWork{
-				Tone: busy, Text: capital(o.Kind) + ": " + o.Subject, Note: l.Amount(o.DoneBytes) + " so far", Progress: &control.Run{},
+				Tone: busy, Text: capital(o.Kind) + ": " + subjectName(o),
+				Note: l.Amount(o.DoneBytes) + " so far", Progress: &control.Run{},
 			})
 		}
 	}
@@ -149,4 +151,12 @@ func (s *Server) recentActivity(r *http.Request, st control.Status) ([]happening
 	events, _ := s.API.Events.After(0)
 	all := s.locale().happenings(st.Node.Appliance, runs, false, events)
 	return all[:min(len(all), overviewEvents)], nil
+}
+
+// subjectName names the share, the copy or the vault that an operation works on.
+func subjectName(o control.Operation) string {
+	if model.IsVault(o.Subject) {
+		return poolPhrase(o.Subject)
+	}
+	return o.Subject
 }

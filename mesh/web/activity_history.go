@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
 
@@ -84,9 +85,12 @@ func (l locale) describeBatch(self string, b runBatch) happening {
 	for _, r := range b {
 		bytes[r.Share] += r.StreamBytes
 		attempts[r.Task]++
-		if r.Peer == self {
+		switch {
+		case model.IsVault(r.Pool):
+			peers[l.Place(r.Peer, r.Pool)] = true
+		case r.Peer == self:
 			peers[r.Pool] = true
-		} else {
+		default:
 			peers[r.Peer] = true
 		}
 	}

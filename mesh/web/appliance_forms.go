@@ -11,7 +11,7 @@ import (
 
 // receiveIntoField proposes a pool. A request that names none grants nothing, because nobody saw the proposal.
 func (s *Server) receiveIntoField(r *http.Request, to *string) (*field, error) {
-	pools, err := s.API.LocalPools(r.Context())
+	pools, err := withoutVaults(s.API.LocalPools(r.Context()))
 	f := &field{
 		Name: "receive_into", Label: "Accept copies into pool", Kind: selectField, Options: s.poolOptions("Accept no copies", pools),
 		Help: "Lets the other appliance keep its copies here. It cannot read your shares.", read: into(to, verbatim),

@@ -188,9 +188,9 @@ type capacityCardRow struct {
 }
 
 // capacityCardOf shows the pools that fill soonest. They keep the order of the places, so that an update moves no row.
-func (l locale) capacityCardOf(st control.Status) capacityCard {
+func (l locale) capacityCardOf(st control.Status, vaults []control.Vault) capacityCard {
 	var rows []capacityCardRow
-	for _, p := range placesIn(st) {
+	for _, p := range placesIn(st, vaults) {
 		for _, pool := range p.Pools {
 			row := capacityCardRow{p, p.Name, l.PoolUse(pool)}
 			if len(p.Pools) > 1 {

@@ -12,7 +12,7 @@ import (
 // addDisk copies all shares to a local pool that may be unplugged. If there are such disks already, it
 // joins their policy, so that they take turns.
 func (s *Server) addDisk(r *http.Request) (*form, error) {
-	pools, err := s.API.LocalPools(r.Context())
+	pools, err := withoutVaults(s.API.LocalPools(r.Context()))
 	if err != nil {
 		return nil, err
 	}

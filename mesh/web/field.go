@@ -23,16 +23,17 @@ const (
 
 // field is one input of a form.
 type field struct {
-	Name, Label string
-	Kind        fieldKind
-	Value       string // the current setting, until the user's input replaces it
-	Default     string // stands in for empty input
-	Help        string
-	Options     []option // of a selectField
-	Advanced    bool     // collapsed unless it needs attention
-	Error       *control.Error
-	Group       fieldGroup  // of a field with several inputs
-	Login       *loginInput // of a secretField for the password of the web UI
+	Name, Label  string
+	Kind         fieldKind
+	Value        string // the current setting, until the user's input replaces it
+	Default      string // stands in for empty input
+	Help         string
+	Options      []option // of a selectField
+	Advanced     bool     // collapsed unless it needs attention
+	Error        *control.Error
+	Group        fieldGroup  // of a field with several inputs
+	Login        *loginInput // of a secretField for the password of the web UI
+	OneOfSeveral bool        // of a secretField that is next to others, so it gets no user name of its own for password managers
 
 	read    reader
 	conceal func(string) bool // reports whether input contains a secret; may be nil

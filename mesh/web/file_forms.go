@@ -173,7 +173,7 @@ func restoredFiles(r control.FileRestore) outcome {
 // destinationField proposes the original place of a file, if its share is live on this appliance, or else a
 // new name in a pool.
 func (s *Server) destinationField(ctx context.Context, list control.FileList, name string, to *string) (*field, error) {
-	pools, err := s.API.LocalPools(ctx)
+	pools, err := withoutVaults(s.API.LocalPools(ctx))
 	var dirs []string
 	for _, p := range pools {
 		dirs = append(dirs, p.Path)

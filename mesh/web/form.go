@@ -43,6 +43,7 @@ type outcome struct {
 	Details []string
 	Hints   []string // what may follow
 	next    string   // page to show; empty for the one that offered the action
+	leadsOn bool     // next is a further step, which the set-up must not skip
 }
 
 func done(format string, args ...any) outcome { return outcome{Notice: fmt.Sprintf(format, args...)} }

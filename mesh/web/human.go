@@ -16,12 +16,15 @@ const day = 24 * time.Hour
 // locale formats sizes in rounded decimal units, and times in the appliance's zone relative to Now.
 type locale struct {
 	say.Style
-	Now time.Time
+	Now  time.Time
+	Self string // the name of this appliance
 }
 
 func (s *Server) style() say.Style { return say.Style{Zone: s.Zone(), Units: control.SI} }
 
-func (s *Server) locale() locale { return locale{Style: s.style(), Now: time.Now()} }
+func (s *Server) locale() locale {
+	return locale{Style: s.style(), Now: time.Now(), Self: s.API.Name()}
+}
 
 // Amount formats a size, such as "840 kB", "1.5 TB" or "22 GB".
 func (locale) Amount(bytes int64) string {

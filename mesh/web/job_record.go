@@ -77,7 +77,7 @@ func (js *jobs) changeRecords(change func(*state.Web)) {
 func (s *Server) otherOperations(jobs []*job) []control.Operation {
 	list := slices.DeleteFunc(s.API.Operations(), func(o control.Operation) bool {
 		isFollowed := slices.ContainsFunc(jobs, func(j *job) bool { return j.Result() == nil && j.Operation().Subject == o.Subject })
-		return isFollowed || o.Kind == kindVerify
+		return isFollowed || o.Kind == kindVerify || isVaultWork(o)
 	})
 	slices.SortFunc(list, func(a, b control.Operation) int { return a.StartedAt.Compare(b.StartedAt) })
 	return list

@@ -39,6 +39,10 @@ func replicaURL(address string) string { return "/receive/" + url.PathEscape(add
 
 func policyURL(name string) string { return "/policies/" + url.PathEscape(name) }
 
+func vaultURL(name string) string { return "/vaults/" + url.PathEscape(name) }
+
+func sheetURL(vault string) string { return vaultURL(vault) + "/sheet" }
+
 func (s *Server) redirect(w http.ResponseWriter, r *http.Request, to string) {
 	http.Redirect(w, r, s.Settings.BasePath+to, http.StatusSeeOther)
 }

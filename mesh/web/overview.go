@@ -43,20 +43,25 @@ func (s *Server) overview(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := s.locale().overviewOf(st)
+	vaults, err := s.API.Vaults(r.Context(), control.None{})
+	if err != nil {
+		return nil, err
+	}
+	o := s.locale().overviewOf(st, vaults)
+	s.checkPins(r.Context(), slices.Concat(o.Causes.Head, o.Causes.Tail))
 	o.Setup = s.unfinishedSetup(r.Context(), st)
 	o.History, err = s.recentActivity(r, st)
 	return o, err
 }
 
-func (l locale) overviewOf(st control.Status) overview {
+func (l locale) overviewOf(st control.Status, vaults []control.Vault) overview {
 	o := overview{
 		IsNew:    len(st.Send) == 0 && len(st.Receive) == 0 && len(st.Protection) == 0,
 		Verdict:  l.verdictOf(st),
 		CanSync:  slices.ContainsFunc(st.Send, func(t control.Task) bool { return t.Enabled }),
 		Progress: l.progressOf(st),
 		Shares:   l.shareTableOf(st),
-		Space:    l.capacityCardOf(st),
+		Space:    l.capacityCardOf(st, vaults),
 	}
 	var cards []causeCard
 	for _, c := range st.Causes {

@@ -42,7 +42,11 @@ type causeLink struct{ Label, URL string }
 type massChange struct {
 	Worst []lostFiles
 	More  int    // shares that Worst omits
-	Safe  string // what the owner still has
+	Safe  string // where the earlier restore points are pinned
+
+	pending []control.Alarm
+	pins    pinState // zero until judge has run
+	damaged []string // shares
 }
 
 // lostFiles is the extent of a mass change in one share.
@@ -111,7 +115,7 @@ func (l locale) describeMassChange(card *causeCard, self string) {
 	}
 	slices.Sort(holders)
 	card.MassChange = &massChange{
-		Worst: shares[:min(len(shares), maxEvidence)], More: max(0, len(shares)-maxEvidence),
+		Worst: shares[:min(len(shares), maxEvidence)], More: max(0, len(shares)-maxEvidence), pending: pending,
 		Safe: "The restore points from before the change are pinned on " + strings.Join(slices.Compact(holders), " and ") +
 			". The earliest is from " + l.When(first.TakenAt) + ".",
 	}

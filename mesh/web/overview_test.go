@@ -12,8 +12,8 @@ import (
 func renderOverview(t *testing.T, st control.Status) string {
 	t.Helper()
 	st.Node.Appliance = "nas-a"
-	l := locale{Now: time.Date(2026, 12, 17, 15, 0, 0, 0, time.UTC)}
-	return render(t, "status", page{locale: l, Data: l.overviewOf(st)})
+	l := locale{Now: time.Date(2026, 12, 17, 15, 0, 0, 0, time.UTC), Self: "nas-a"}
+	return render(t, "status", page{locale: l, Data: l.overviewOf(st, nil)})
 }
 
 // statusOf returns the status of shares that each have a current copy in some places.
@@ -74,4 +74,27 @@ func TestOverview_RemediesLeadToTheirAppliance(t *testing.T) {
 	wantInOrder(t, renderOverview(t, st), "Many files in docs were", "1,500", "pinned on nas-b", "/files/changes?from=S",
 		`href="/?do=rollback&amp;state=alarm"`, `href="https://b.example:8443/backup/?do=acknowledge-all&amp;from=nas-a"`,
 		"The web UI of nas-c cannot be opened from here", "sudo btrmesh acknowledge")
+}
+
+func TestMassChange_PromisesOnlyIntactRestorePoints(t *testing.T) {
+	pinned := control.SnapshotCopy{Alarm: massChangeAlarm}
+	modified := control.SnapshotCopy{Alarm: massChangeAlarm, Problem: "modified"}
+	for name, c := range map[string]struct {
+		copies []control.SnapshotCopy
+		want   tone
+	}{
+		"intact":                       {[]control.SnapshotCopy{pinned}, good},
+		"modified":                     {[]control.SnapshotCopy{modified}, bad},
+		"intact on another holder":     {[]control.SnapshotCopy{modified, pinned}, good},
+		"the intact one is not pinned": {[]control.SnapshotCopy{modified, {}}, bad},
+		"its holder does not answer":   {nil, idle},
+	} {
+		m := massChange{pending: []control.Alarm{{Share: "docs", Snapshot: "S"}, {Share: "music", Snapshot: "T"}}}
+		m.judge(func(control.Alarm) []control.Snapshot {
+			return []control.Snapshot{{Name: "T", Copies: []control.SnapshotCopy{pinned}}, {Name: "S", Copies: c.copies}}
+		})
+		if got := m.Assurance(); got.Tone != c.want || strings.Contains(got.Word, "music") {
+			t.Errorf("%s: got %v, want the tone %s", name, got, c.want)
+		}
+	}
 }

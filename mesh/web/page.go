@@ -10,6 +10,7 @@ import (
 	"path"
 	"strings"
 
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -22,6 +23,7 @@ func parseTemplates(basePath string, roots webRoots) map[string]*template.Templa
 	frame := template.Must(template.New("").Funcs(template.FuncMap{
 		"url":      func(path string, query ...string) string { return basePath + link(path, query...) },
 		"shareURL": shareURL, "taskURL": taskURL, "replicaURL": replicaURL, "policyURL": policyURL, "replaceURL": replaceURL,
+		"vaultURL": vaultURL, "sheetURL": sheetURL, "isVault": model.IsVault, "poolPhrase": poolPhrase,
 		"remedies": roots.remedies, "pair": pair, "icon": icon, "mark": mark,
 		"destination": say.Destination, "silence": say.Silence,
 		"headline": headline, "sentence": sentence, "capital": capital, "join": strings.Join,

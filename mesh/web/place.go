@@ -5,6 +5,7 @@ import (
 	"html/template"
 	"slices"
 
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
 
@@ -14,14 +15,17 @@ type placeKind uint8
 const (
 	appliancePlace placeKind = iota
 	diskPlace                // a pool that is plugged in to take copies
+	vaultPlace
 )
 
 // storagePlace is somewhere that holds shares or copies of them.
 type storagePlace struct {
-	Kind placeKind
-	Name string
-	Host control.Appliance // the appliance itself, or the one that a disk belongs to
-	Disk control.Disk      // of a disk that may be away
+	Kind  placeKind
+	Name  string
+	Host  control.Appliance // the appliance itself, or the one that a disk or a vault belongs to
+	Disk  control.Disk      // of a disk that may be away
+	Vault *control.Vault    // of a vault of this appliance
+	pool  string            // of a disk or a vault
 
 	Tone   tone
 	State  string
@@ -34,18 +38,25 @@ type storagePlace struct {
 // IsAppliance reports whether the place is a member of the mesh.
 func (p storagePlace) IsAppliance() bool { return p.Kind == appliancePlace }
 
+// IsVault reports whether the place is a vault of any member.
+func (p storagePlace) IsVault() bool { return p.Kind == vaultPlace }
+
 // Icon returns the symbol of the place's kind.
 func (p storagePlace) Icon() string {
-	if p.Kind == diskPlace {
+	switch p.Kind {
+	case diskPlace:
 		return "usb"
+	case vaultPlace:
+		return "vault"
+	case appliancePlace:
 	}
 	return "nas"
 }
 
 // Anchor returns the id of the place's row.
 func (p storagePlace) Anchor() string {
-	if p.Kind == diskPlace {
-		return "place-" + p.Host.Name + ":" + p.Name
+	if !p.IsAppliance() {
+		return "place-" + p.Host.Name + ":" + p.pool
 	}
 	return "place-" + p.Name
 }
@@ -53,8 +64,8 @@ func (p storagePlace) Anchor() string {
 // poolName identifies a pool in the mesh.
 type poolName struct{ appliance, pool string }
 
-// placesIn lists each appliance, followed by its disks.
-func placesIn(st control.Status) []storagePlace {
+// placesIn lists each appliance, followed by its disks and its vaults. vaults lists those of this appliance.
+func placesIn(st control.Status, vaults []control.Vault) []storagePlace {
 	disks := disksIn(st)
 	var places []storagePlace
 	for _, a := range st.Appliances {
@@ -65,12 +76,13 @@ func placesIn(st control.Status) []storagePlace {
 				places = append(places, diskPlaceOf(a, d))
 			}
 		}
+		places = append(places, vaultPlacesOf(a, st, vaults)...)
 		own := places[first:]
 		find := func(pool string) *storagePlace {
-			return &own[max(0, slices.IndexFunc(own, func(p storagePlace) bool { return p.Kind == diskPlace && p.Name == pool }))]
+			return &own[max(0, slices.IndexFunc(own, func(p storagePlace) bool { return !p.IsAppliance() && p.pool == pool }))]
 		}
 		for _, pool := range st.Pools {
-			if pool.Appliance == a.Name {
+			if pool.Appliance == a.Name && !model.IsVault(pool.Name) {
 				find(pool.Name).addPool(pool)
 			}
 		}
@@ -105,7 +117,7 @@ func disksIn(st control.Status) []control.Disk {
 			disks = append(disks, control.Disk{Appliance: t.Target, Pool: t.TargetPool})
 		}
 	}
-	return disks
+	return slices.DeleteFunc(disks, func(d control.Disk) bool { return model.IsVault(d.Pool) })
 }
 
 func appliancePlaceOf(a control.Appliance) storagePlace {
@@ -118,7 +130,7 @@ func appliancePlaceOf(a control.Appliance) storagePlace {
 }
 
 func diskPlaceOf(host control.Appliance, d control.Disk) storagePlace {
-	p := storagePlace{Kind: diskPlace, Name: d.Pool, Host: host, Disk: d}
+	p := storagePlace{Kind: diskPlace, Name: d.Pool, Host: host, Disk: d, pool: d.Pool}
 	p.Tone, p.State = diskState(d)
 	p.Absent = d.State == control.DiskAway || d.State == control.DiskUnknown || d.State == ""
 	return p

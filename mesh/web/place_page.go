@@ -38,14 +38,18 @@ func (s *Server) places(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	vaults, err := s.API.Vaults(r.Context(), control.None{})
+	if err != nil {
+		return nil, err
+	}
 	measured, measuring := s.API.RecentSpace(r.Context())
-	shown := s.locale().placesPageOf(st, measured)
+	shown := s.locale().placesPageOf(st, vaults, measured)
 	shown.Measuring = measuring
 	return shown, nil
 }
 
-func (l locale) placesPageOf(st control.Status, measured []control.PoolSpace) placesPage {
-	places := placesIn(st)
+func (l locale) placesPageOf(st control.Status, vaults []control.Vault, measured []control.PoolSpace) placesPage {
+	places := placesIn(st, vaults)
 	links := peerLinksIn(st)
 	shown := placesPage{Summary: summarizePlaces(places), MapText: l.describeMap(places, links)}
 	shown.Wide = mapOf(placemap.Wide, places, links)
@@ -128,6 +132,9 @@ func mapOf(shape placemap.Shape, places []storagePlace, links []peerLink) *place
 			nodes[i].ID = p.Name
 		case p.Disk.State == control.DiskAway:
 			nodes[i].Site = "Away"
+		case p.Vault != nil && p.Vault.IsBucket:
+			nodes[i].Site = "Internet"
+		case p.IsVault():
 		case !p.Host.Self:
 			nodes[i].Note = "Disk of " + p.Host.Name
 		}
@@ -164,6 +171,9 @@ func (l locale) describeMap(places []storagePlace, links []peerLink) string {
 func (l locale) placeNotes(p storagePlace, links []peerLink) []string {
 	if p.Kind == diskPlace {
 		return l.diskNotes(p)
+	}
+	if p.IsVault() {
+		return l.vaultNotes(p)
 	}
 	kind := "Appliance"
 	if p.Host.Self {

@@ -33,7 +33,7 @@ func TestPlaces_ListsDisksAfterTheirAppliance(t *testing.T) {
 		st.Send = append(st.Send, control.Task{Enabled: true, Pool: "tank", Target: target.appliance, TargetPool: target.pool})
 	}
 	var got []string
-	for _, p := range placesIn(st) {
+	for _, p := range placesIn(st, nil) {
 		got = append(got, fmt.Sprintf("%s %s %d", p.Anchor(), p.State, p.Out))
 	}
 	want := []string{
@@ -44,7 +44,7 @@ func TestPlaces_ListsDisksAfterTheirAppliance(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	const summary = "3 of 5 places are connected. Not connected: gone. Away as planned: usb1."
-	if got := summarizePlaces(placesIn(st)); got != summary {
+	if got := summarizePlaces(placesIn(st, nil)); got != summary {
 		t.Errorf("got %q, want %q", got, summary)
 	}
 }
@@ -52,7 +52,7 @@ func TestPlaces_ListsDisksAfterTheirAppliance(t *testing.T) {
 func TestPlaces_GroupsManyBySiteWithProblemsFirst(t *testing.T) {
 	st := meshOfPlaces(30)
 	st.Appliances[29].State = control.Offline
-	shown := placesLocale.placesPageOf(st, nil)
+	shown := placesLocale.placesPageOf(st, nil, nil)
 	if first := shown.Groups[0]; len(shown.Groups) != 3 || first.Site != "site 2" || first.Rows[0].Name != "nas-29" {
 		t.Errorf("%d groups, of which the first is %s with %s", len(shown.Groups), first.Site, first.Rows[0].Name)
 	}
@@ -71,7 +71,7 @@ func TestPlaces_ShareKeepsItsColour(t *testing.T) {
 		}},
 		{Appliance: "nas-1", Pool: "tank", Uses: []control.SpaceUse{copyOf("photos@nas-0", 700)}},
 	}
-	rows := placesLocale.placesPageOf(meshOfPlaces(2), measured).Groups[0].Rows
+	rows := placesLocale.placesPageOf(meshOfPlaces(2), nil, measured).Groups[0].Rows
 	for i, want := range [][]useSegment{
 		{{"photos", 300, 1, 0, 30}, {"photos from nas-1", 50, 2, 30, 5}, {"other", 250, 6, 35, 25}},
 		{{"photos", 600, 1, 0, 60}}, // cut to the present use
@@ -83,7 +83,7 @@ func TestPlaces_ShareKeepsItsColour(t *testing.T) {
 }
 
 func TestCapacityCard_ShowsThoseThatFillSoonest(t *testing.T) {
-	card := placesLocale.capacityCardOf(meshOfPlaces(30))
+	card := placesLocale.capacityCardOf(meshOfPlaces(30), nil)
 	first := card.Rows[0]
 	if len(card.Rows) != 6 || card.Omitted != 24 || first.Name != "nas-24" {
 		t.Errorf("%d rows from %s, and %d omitted", len(card.Rows), first.Name, card.Omitted)

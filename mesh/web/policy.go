@@ -51,7 +51,7 @@ func completeShares(p control.Policy) int {
 }
 
 func (l locale) showPolicy(p control.Policy) shownPolicy {
-	shown := shownPolicy{Policy: p, Selection: "All shares", Targets: "Copied to " + someNames(p.To)}
+	shown := shownPolicy{Policy: p, Selection: "All shares", Targets: "Copied to " + someNames(l.Targets(p.To))}
 	if len(p.Shares) > 0 {
 		shown.Selection = "Only " + someNames(p.Shares)
 	}

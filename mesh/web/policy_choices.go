@@ -13,6 +13,7 @@ type policyChoices struct {
 	locale
 	shares []control.Share
 	pools  []control.Pool // of the whole mesh
+	vaults []control.Vault
 	me     string
 }
 
@@ -21,11 +22,15 @@ func (s *Server) policyChoices(ctx context.Context) (policyChoices, error) {
 	if err != nil {
 		return policyChoices{}, err
 	}
-	pools, err := s.API.Pools(ctx, control.Where{All: true})
+	pools, err := withoutVaults(s.API.Pools(ctx, control.Where{All: true}))
 	if err != nil {
 		return policyChoices{}, err
 	}
-	return policyChoices{locale: s.locale(), shares: shares, pools: pools, me: s.API.Name()}, nil
+	vaults, err := s.API.Vaults(ctx, control.None{})
+	if err != nil {
+		return policyChoices{}, err
+	}
+	return policyChoices{locale: s.locale(), shares: shares, pools: pools, vaults: vaults, me: s.API.Name()}, nil
 }
 
 // shareOptions returns one option per share. Its value is the spelling that current has, if it has one.
@@ -48,7 +53,7 @@ func (c policyChoices) shareOptions(current []string) []option {
 	return options
 }
 
-// placeOptions returns the pools that can hold copies: those of other appliances, and the local ones if there are several.
+// placeOptions returns the places for copies: the pools of other appliances, the vaults, and the local pools if there are several.
 func (c policyChoices) placeOptions(current []string) []option {
 	count := map[string]int{}
 	for _, p := range c.pools {
@@ -72,7 +77,21 @@ func (c policyChoices) placeOptions(current []string) []option {
 			local = append(local, o)
 		}
 	}
-	return append(remote, local...)
+	vaults := c.vaultOptions(c.vaults)
+	for i, v := range c.vaults {
+		if slices.Contains(current, v.Name) {
+			vaults[i].Value = v.Name
+		}
+	}
+	return slices.Concat(remote, vaults, local)
+}
+
+// proposedTargets returns the first vault if no other appliance accepts copies, because a policy never chooses a vault itself.
+func (c policyChoices) proposedTargets() []string {
+	if len(c.vaults) == 0 || c.acceptingAppliances() > 0 {
+		return nil
+	}
+	return []string{c.vaultOptions(c.vaults)[0].Value}
 }
 
 // acceptingAppliances counts the other appliances that accept copies from this one.

@@ -108,6 +108,7 @@ func (s *Server) addPolicy(r *http.Request) (*form, error) {
 		return nil, err
 	}
 	e, fields := newPolicyEditor(control.Policy{
+		To:                  choices.proposedTargets(),
 		Copies:              int64(max(1, min(choices.acceptingAppliances(), proposedCopies))),
 		ReplaceAfterSeconds: proposedReplaceAfterSeconds, TaskSettings: defaultSettings(false),
 	}, choices)

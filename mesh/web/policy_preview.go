@@ -62,7 +62,7 @@ func (l locale) placementFacts(placed []control.Placement) (facts []control.Fact
 		bytes[p.Target] += p.EstimateBytes
 	}
 	for _, place := range slices.Sorted(maps.Keys(shares)) {
-		text := fmt.Sprintf("%s to %s, about %s", someNames(shares[place]), place, l.Amount(bytes[place]))
+		text := fmt.Sprintf("%s to %s, about %s", someNames(shares[place]), l.Target(place), l.Amount(bytes[place]))
 		facts = append(facts, control.Fact{Name: "new copies", Text: text})
 	}
 	return facts

@@ -15,7 +15,7 @@ type shownPools struct {
 }
 
 func (s *Server) pools(r *http.Request) (any, error) {
-	pools, err := s.API.LocalPools(r.Context())
+	pools, err := withoutVaults(s.API.LocalPools(r.Context()))
 	shares, sharesErr := s.API.Shares(r.Context(), control.Where{})
 	others, othersErr := s.otherAppliances(r.Context())
 	rows := paginate(r, shares, func(share control.Share) string { return share.Pool + ":" + share.Name })

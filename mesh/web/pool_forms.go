@@ -27,7 +27,7 @@ func (s *Server) allowPool(r *http.Request) (*form, error) {
 	if req.AllMembers {
 		grantee = control.AllMembers
 	}
-	pools, err := s.API.LocalPools(r.Context())
+	pools, err := withoutVaults(s.API.LocalPools(r.Context()))
 	var current control.Grant
 	for _, p := range pools {
 		g := grantOf(p, req.Appliance)

@@ -17,17 +17,27 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 	req := control.Protect{SetPolicy: control.SetPolicy{Dry: dryRun}, Names: names}
 	// The share may join a policy, whose settings the form then starts with. The preview reports a refusal.
 	current := defaultSettings(false)
+	hasPolicy := false
 	if proposal, err := s.API.Protect(r.Context(), req); err == nil {
 		current = proposal.Policy.TaskSettings
+		hasPolicy = !proposal.Created
 	}
 	settings := editSettings(current, false)
+	fields := settings.collapsed()
+	choices, err := s.policyChoices(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	if len(choices.vaults) > 0 {
+		fields = slices.Insert(fields, 0, protectTargetField(choices, hasPolicy, &req.To))
+	}
 	protect := func(ctx context.Context, dry control.Dry) (control.Protected, error) {
 		req.Set = settings.settings().FullPatch() // an edit may lead to another policy, with other defaults
 		req.Dry = dry
 		return s.API.Protect(ctx, req)
 	}
 	return &form{
-		Title: "Protect " + share, Button: "Protect", Fields: settings.collapsed(),
+		Title: "Protect " + share, Button: "Protect", Fields: fields,
 		preview: func(ctx context.Context) ([]control.Fact, error) {
 			change, err := protect(ctx, dryRun)
 			if err != nil {
@@ -51,4 +61,18 @@ func (s *Server) protectShare(r *http.Request) (*form, error) {
 			return outcome{Notice: "Policy " + change.Policy.Name + " protects " + share, next: policyURL(change.Policy.Name)}, err
 		},
 	}, nil
+}
+
+// protectTargetField lets the user name a place. It is needed once there is a vault, which btrmesh never chooses itself.
+func protectTargetField(choices policyChoices, hasPolicy bool, to *[]string) *field {
+	automatic := option{"", "Let btrmesh choose the appliances"}
+	if hasPolicy {
+		automatic.Label = "The places of the present policy"
+	}
+	options := append([]option{automatic}, choices.placeOptions(nil)...)
+	f := &field{Name: "to", Label: "Copy to", Kind: selectField, Options: options, read: into(to, lines)}
+	if proposed := choices.proposedTargets(); len(proposed) > 0 && !hasPolicy {
+		f.Value = proposed[0]
+	}
+	return f
 }

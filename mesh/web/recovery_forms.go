@@ -61,7 +61,7 @@ func (s *Server) replacementOptions(ctx context.Context) (sources, successors []
 }
 
 func (s *Server) recoverShares(r *http.Request) (*form, error) {
-	pools, err := s.API.LocalPools(r.Context())
+	pools, err := withoutVaults(s.API.LocalPools(r.Context()))
 	var req control.Recover
 	plan := func(ctx context.Context) ([]control.Fact, error) {
 		p, err := s.API.RecoveryPlan(ctx, req)
@@ -70,7 +70,8 @@ func (s *Server) recoverShares(r *http.Request) (*form, error) {
 		case len(p.Gaps) > 0:
 			err = control.Errorf(control.CodeRestoreIncomplete, "nothing to recover was found, but %s.", strings.Join(p.Warnings, "; "))
 		default:
-			err = control.Usage("there is nothing to recover. First choose Replace on each appliance that holds the copies.")
+			err = control.Usage("there is nothing to recover. First choose Replace on each appliance that holds the copies, " +
+				"or choose Recover from a vault.")
 		}
 		return s.describeRecovery(p), err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"btrmesh/internal/input"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -44,17 +45,25 @@ func (s *Server) restoreReplica(r *http.Request) (*form, error) {
 	}
 	snapshots, err := s.API.Snapshots(r.Context(), control.ListSnapshots{Share: replica.Address})
 	req := control.RestoreReplica{Replica: replica.Address}
-	return &form{
+	restore := func(ctx context.Context, _ *job) (outcome, error) {
+		made, err := s.API.RestoreReplica(ctx, req)
+		made.Snapshot = "the restore point of " + s.locale().When(made.TakenAt) // its name is in UTC
+		return outcome{Notice: say.Restored(made)}, err
+	}
+	f := &form{
 		Title: "Restore " + replica.Name, Button: "Restore",
 		Intro: []string{"This creates a writable copy in pool " + replica.Pool + ". It uses no extra space until you change it."},
 		Fields: withTolerance(&req.AllowMissing, &req.SkipDamaged,
 			s.restorePointField(snapshots, &req.Snapshot), newShareField(rescueName(replica.Share), &req.As)),
-		submit: func(ctx context.Context) (outcome, error) {
-			made, err := s.API.RestoreReplica(ctx, req)
-			made.Snapshot = "the restore point of " + s.locale().When(made.TakenAt) // its name is in UTC
-			return outcome{Notice: say.Restored(made)}, err
-		},
-	}, err
+		submit: func(ctx context.Context) (outcome, error) { return restore(ctx, nil) },
+	}
+	if model.IsVault(replica.Pool) {
+		f.Intro = []string{"This reads the files from " + poolPhrase(replica.Pool) + " into a new share."}
+		f.submit = func(ctx context.Context) (outcome, error) {
+			return s.jobs.runAs(ctx, &job{Title: "Restoring " + replica.Share}, restore)
+		}
+	}
+	return f, err
 }
 
 func (s *Server) promoteReplica(r *http.Request) (*form, error) {
@@ -95,7 +104,7 @@ func (s *Server) reverseReplica(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	pools, err := s.API.Pools(r.Context(), control.Where{On: replica.Source})
+	pools, err := withoutVaults(s.API.Pools(r.Context(), control.Where{On: replica.Source}))
 	if err != nil { // the default pool needs no list
 		s.Log.Debug("cannot list the source's pools", "source", replica.Source, "err", err)
 	}
@@ -183,8 +192,8 @@ func (s *Server) deleteReplica(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	intro := []string{fmt.Sprintf("This permanently deletes %s from pool %s. The newest is from %s.",
-		control.Count(would.Snapshots, "restore point"), would.Pool, s.locale().When(would.TakenAt))}
+	intro := []string{fmt.Sprintf("This permanently deletes %s from %s. The newest is from %s.",
+		control.Count(would.Snapshots, "restore point"), poolPhrase(would.Pool), s.locale().When(would.TakenAt))}
 	if would.LastCopy {
 		intro = append(intro, "Warning: neither the share nor another copy that is as new was found.")
 	}

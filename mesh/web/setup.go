@@ -52,7 +52,13 @@ func (s *Server) setupProgress(ctx context.Context, st control.Status) (setupPro
 	if err != nil {
 		return setupProgress{}, err
 	}
-	facts := setupFacts{locale: s.locale(), status: st, channels: alerts.Channels, restored: restored, skipped: stored.SetupSkipped}
+	vaults, err := s.API.Vaults(ctx, control.None{})
+	if err != nil {
+		return setupProgress{}, err
+	}
+	facts := setupFacts{
+		locale: s.locale(), status: st, vaults: vaults, channels: alerts.Channels, restored: restored, skipped: stored.SetupSkipped,
+	}
 	return setupProgress{Steps: facts.steps()}, nil
 }
 
@@ -127,7 +133,9 @@ func (s *Server) inSetup(f *form) {
 			return outcome{}, err
 		}
 		result, err := submit(ctx)
-		result.next = setupPath
+		if !result.leadsOn {
+			result.next = setupPath
+		}
 		return result, err
 	}
 }

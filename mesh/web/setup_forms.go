@@ -25,7 +25,7 @@ func (s *Server) acceptCopies(r *http.Request) (*form, error) {
 	if err != nil {
 		return nil, err
 	}
-	pools, err := s.API.LocalPools(r.Context())
+	pools, err := withoutVaults(s.API.LocalPools(r.Context()))
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (s *Server) testRestore(r *http.Request) (*form, error) {
 		l := s.locale()
 		return []control.Fact{
 			{Name: "file", Text: planned.Path + ", " + l.Amount(planned.SizeBytes)},
-			{Name: "from", Text: planned.Location + ", as it was " + l.When(planned.TakenAt)},
+			{Name: "from", Text: l.Target(planned.Location) + ", as it was " + l.When(planned.TakenAt)},
 			{Name: "saved as", Text: planned.To},
 		}, nil
 	}

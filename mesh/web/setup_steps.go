@@ -68,6 +68,7 @@ type stepAction struct {
 type setupFacts struct {
 	locale
 	status   control.Status
+	vaults   []control.Vault
 	channels []control.AlertChannel
 	restored control.RestoreTest
 	skipped  []string
@@ -101,7 +102,7 @@ func (f setupFacts) hasShares() bool {
 }
 
 func (f setupFacts) pair() setupStep {
-	step := setupStep{Name: pairStep, Title: "Pair with another appliance", Icon: "nas", State: stepToDo}
+	step := setupStep{Name: pairStep, Title: "Pair with another appliance or add a vault", Icon: "nas", State: stepToDo}
 	var names []string
 	for _, a := range f.others() {
 		names = append(names, a.Name)
@@ -111,9 +112,32 @@ func (f setupFacts) pair() setupStep {
 		step.Text = "Paired with " + someNames(names) + "."
 		return step
 	}
-	step.Text = "Open this page on both appliances. Create an invitation on one, and paste it on the other."
-	step.Actions = []stepAction{{Label: "Create an invitation…", Do: "invite"}, {Label: "Paste an invitation…", Do: "join"}}
+	if i := slices.IndexFunc(f.vaults, func(v control.Vault) bool { return v.Confirmed }); i >= 0 {
+		step.State = stepDone
+		step.Icon = "vault"
+		step.Text = "Your copies can go to vault " + f.vaults[i].Name + "."
+		return step
+	}
+	if len(f.vaults) > 0 {
+		name := f.vaults[0].Name
+		step.Icon = "vault"
+		step.Text = "Vault " + name + " counts once you have typed the key from its recovery sheet."
+		step.Actions = []stepAction{
+			{Label: "Show the recovery sheet", URL: sheetURL(name)}, {Label: "Confirm key…", URL: link(vaultURL(name), "do", "confirm-vault")},
+		}
+		return step
+	}
+	step.Text = "Open this page on both appliances. Create an invitation on one, and paste it on the other. " +
+		"With only one appliance, keep encrypted copies in a vault on a disk or in an S3 bucket."
+	step.Actions = []stepAction{
+		{Label: "Create an invitation…", Do: "invite"}, {Label: "Paste an invitation…", Do: "join"}, {Label: "Add a vault…", Do: "add-vault"},
+	}
 	return step
+}
+
+// isAlone reports whether the first step has yet to provide a place for copies.
+func (f setupFacts) isAlone() bool {
+	return len(f.others()) == 0 && len(f.vaults) == 0 && !slices.Contains(f.skipped, string(pairStep))
 }
 
 // grants describes the pools that accept copies from this appliance, and its own that accept copies.
@@ -137,7 +161,7 @@ func (f setupFacts) pool() setupStep {
 	if len(others) == 0 {
 		step.State = stepWaiting
 		step.Text = "Each appliance decides which of its pools holds the copies of the other one."
-		if slices.Contains(f.skipped, string(pairStep)) {
+		if !f.isAlone() {
 			step.State = stepNotNeeded
 		}
 		return step
@@ -193,9 +217,9 @@ func (f setupFacts) protect() setupStep {
 		step.State = stepWaiting
 		step.Text = "The shares are chosen, but nothing copies them yet."
 		step.Actions = []stepAction{{Label: "See the policies", URL: "/policies"}}
-	case len(f.copying()) == 0 && len(f.others()) == 0 && !slices.Contains(f.skipped, string(pairStep)):
+	case len(f.copying()) == 0 && f.isAlone():
 		step.State = stepWaiting
-		step.Text = "After pairing, choose the shares to copy and how long to keep their restore points."
+		step.Text = "After the first step, choose the shares to copy and how long to keep their restore points."
 	case len(f.copying()) == 0:
 		step.Text = "Choose how often to copy " + f.Count(unprotected, "share") + ", and how long to keep the restore points."
 		step.Actions = []stepAction{{Label: "Protect shares…", Do: "add-policy"}}
@@ -264,6 +288,7 @@ func (f setupFacts) restore() setupStep {
 }
 
 func (l locale) describeRestoreTest(t control.RestoreTest) string {
-	appliance, _, _ := strings.Cut(t.Location, ":")
-	return fmt.Sprintf("Restored %s from %s %s. It matches the original, and you can delete it.", t.To, appliance, l.When(t.TestedAt))
+	appliance, pool, _ := strings.Cut(t.Location, ":")
+	place := l.Place(appliance, pool)
+	return fmt.Sprintf("Restored %s from %s %s. It matches the original, and you can delete it.", t.To, place, l.When(t.TestedAt))
 }

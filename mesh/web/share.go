@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/state/task"
 )
@@ -61,7 +62,7 @@ func (s *Server) share(r *http.Request) (any, error) {
 }
 
 func sharePageOf(l locale, all []subject, of subject, content shareContent) sharePage {
-	shown := sharePage{subject: of, shareContent: content, Moves: movesOf(all, of), Places: placesOf(of, content.history)}
+	shown := sharePage{subject: of, shareContent: content, Moves: movesOf(all, of), Places: l.placesOf(of, content.history)}
 	if i := slices.IndexFunc(all, func(other subject) bool { return other.Address == of.Outer }); i >= 0 {
 		shown.Around = &all[i]
 	}
@@ -152,9 +153,10 @@ func movesOf(all []subject, of subject) []shareMove {
 	}
 }
 
-// canTakeOver reports whether the subject is a replica that its source has written directly.
+// canTakeOver reports whether the subject is a replica that its source has written directly, into a btrfs pool.
 func (of subject) canTakeOver() bool {
-	return of.Replica != nil && of.Replica.State != control.StatePromoted && !strings.Contains(of.Replica.Share, "@")
+	return of.Replica != nil && !model.IsVault(of.Replica.Pool) &&
+		of.Replica.State != control.StatePromoted && !strings.Contains(of.Replica.Share, "@")
 }
 
 // returnsThrough reports whether the share has moved to the source of a replica of the same name.

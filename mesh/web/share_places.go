@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/seq"
 )
@@ -22,8 +23,11 @@ type sharePlace struct {
 	RemoteURL       string        // of the replica in the web UI of its holder
 }
 
+// IsVault reports whether the place is a vault.
+func (p sharePlace) IsVault() bool { return model.IsVault(p.Pool) }
+
 // placesOf lists the places of a subject, starting with the one in which the subject itself is.
-func placesOf(of subject, history []control.Snapshot) []sharePlace {
+func (l locale) placesOf(of subject, history []control.Snapshot) []sharePlace {
 	var list []sharePlace
 	at := func(appliance, pool string) *sharePlace {
 		i := slices.IndexFunc(list, func(p sharePlace) bool { return p.Appliance == appliance && p.Pool == pool })
@@ -54,9 +58,9 @@ func placesOf(of subject, history []control.Snapshot) []sharePlace {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Appliance, b.Appliance), cmp.Compare(a.Pool, b.Pool))
 	})
 	for i, p := range list {
-		list[i].Name = p.Appliance
-		isShared := len(seq.Filter(list, func(other sharePlace) bool { return other.Appliance == p.Appliance })) > 1
-		if isShared && !p.IsSource {
+		list[i].Name = l.Place(p.Appliance, p.Pool)
+		isShared := len(seq.Filter(list, func(other sharePlace) bool { return other.Appliance == p.Appliance && !other.IsVault() })) > 1
+		if isShared && !p.IsSource && !p.IsVault() {
 			list[i].Name += ":" + p.Pool
 		}
 	}
@@ -74,9 +78,9 @@ func withRemoteLinks(places []sharePlace, appliances []control.Appliance) []shar
 	return places
 }
 
-// Copies returns the places of a subject other than its source.
-func (of subject) Copies() []sharePlace {
-	return seq.Filter(placesOf(of, nil), func(p sharePlace) bool { return !p.IsSource })
+// CopiesOf returns the places of a subject other than its source.
+func (l locale) CopiesOf(of subject) []sharePlace {
+	return seq.Filter(l.placesOf(of, nil), func(p sharePlace) bool { return !p.IsSource })
 }
 
 // ReplicaIn returns the address of the copy in a place of this appliance, or "".

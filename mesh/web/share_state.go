@@ -13,9 +13,13 @@ type placeColumn struct{ Appliance, Pool string }
 // copyCell is the state of a share in one place.
 type copyCell struct {
 	placeColumn
-	Tone tone
-	Text string
+	Place string // its name
+	Tone  tone
+	Text  string
 }
+
+// copyUnconfirmed is the state of an intact copy in a vault whose key the owner has not entered.
+const copyUnconfirmed = "unconfirmed"
 
 // problemWords names the states of shares whose codes are not plain words.
 var problemWords = map[string]string{
@@ -34,7 +38,7 @@ func problemOf(p control.Protection) (word string, t tone) {
 }
 
 func (l locale) copyCellOf(c control.Copy) copyCell {
-	cell := copyCell{placeColumn: placeColumn{c.Appliance, c.Pool}, Tone: warn}
+	cell := copyCell{placeColumn: placeColumn{c.Appliance, c.Pool}, Place: l.Place(c.Appliance, c.Pool), Tone: warn}
 	age := "age unknown"
 	if c.AgeSeconds != nil {
 		age = l.Ago(l.Now.Add(-control.Seconds(*c.AgeSeconds)))
@@ -45,6 +49,8 @@ func (l locale) copyCellOf(c control.Copy) copyCell {
 		cell.Text = "Live there"
 	case c.State == control.CopyIncomplete:
 		cell.Text = "Incomplete"
+	case c.State == copyUnconfirmed:
+		cell.Text = vaultStanding(control.VaultUnconfirmed).Word
 	case c.State != control.CopyIntact:
 		cell.Tone = bad
 		cell.Text = capital(c.State)
@@ -67,15 +73,16 @@ func (l locale) copyCellOf(c control.Copy) copyCell {
 
 // missingCopyCell describes a task that has no copy in its place.
 func (l locale) missingCopyCell(column placeColumn, t control.Task) copyCell {
+	place := l.Place(column.Appliance, column.Pool)
 	switch {
 	case t.Progress != nil:
 		if done, isKnown := t.Progress.Fraction(); isKnown {
-			return copyCell{column, busy, "Copying, " + l.Number(int64(100*done)) + "%"}
+			return copyCell{column, place, busy, "Copying, " + l.Number(int64(100*done)) + "%"}
 		}
-		return copyCell{column, busy, "Copying"}
+		return copyCell{column, place, busy, "Copying"}
 	case t.State == control.StateFailed || t.State == control.StateRefused:
-		return copyCell{column, bad, capital(string(t.State))}
+		return copyCell{column, place, bad, capital(string(t.State))}
 	default:
-		return copyCell{column, idle, "No copy yet"}
+		return copyCell{column, place, idle, "No copy yet"}
 	}
 }

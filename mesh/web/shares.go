@@ -140,3 +140,6 @@ func (p sharesPage) Own() []shareRow {
 func (p sharesPage) Held() []shareRow {
 	return seq.Filter(p.Rows, func(row shareRow) bool { return row.Replica != nil })
 }
+
+// Subject returns the share or the replica of the row.
+func (r shareRow) Subject() subject { return r.subject }

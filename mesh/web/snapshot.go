@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 )
@@ -74,7 +75,7 @@ func (points restorePoints) addMarks(p *restorePoint, c control.SnapshotCopy) {
 	}
 	if c.Problem != "" {
 		addBadge(bad, "Damaged")
-		p.Notes = append(p.Notes, "On "+c.Appliance+": "+c.Problem)
+		p.Notes = append(p.Notes, "On "+points.Place(c.Appliance, c.Pool)+": "+c.Problem)
 	}
 	switch c.Alarm {
 	case "":
@@ -85,7 +86,7 @@ func (points restorePoints) addMarks(p *restorePoint, c control.SnapshotCopy) {
 	}
 	for _, pin := range c.Pins {
 		if blocksDeletion(pin) {
-			p.Notes = append(p.Notes, points.describePin(c.Appliance, pin))
+			p.Notes = append(p.Notes, points.describePin(points.Place(c.Appliance, c.Pool), pin))
 		}
 	}
 }
@@ -149,6 +150,9 @@ type pointList struct {
 	paged[restorePoint]
 	Partial bool // the parameters "from" and "to" select a range
 }
+
+// InVault reports whether the subject is a copy in a vault, which has no directory to serve.
+func (l pointList) InVault() bool { return l.Replica != nil && model.IsVault(l.Replica.Pool) }
 
 type snapshotsPage struct{ Timeline pointList }
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/say"
 	"btrmesh/state/task"
@@ -123,9 +124,13 @@ func (l locale) describeNewTask(t control.TaskPreview) []control.Fact {
 	if !t.Granted {
 		access = "; " + t.Source + " has no access to it"
 	}
+	place := t.Target + ", pool " + t.TargetPool + size(", %s free", t.FreeBytes) + access
+	if model.IsVault(t.TargetPool) {
+		place = poolPhrase(t.TargetPool) + size(", %s free", t.FreeBytes)
+	}
 	facts := []control.Fact{
 		{Name: "share", Text: t.Share + " in pool " + t.Pool + size(", %s", t.ReferencedBytes)},
-		{Name: "place", Text: t.Target + ", pool " + t.TargetPool + size(", %s free", t.FreeBytes) + access},
+		{Name: "place", Text: place},
 		{Name: "schedule", Text: l.Every(t.TaskSettings)},
 	}
 	if t.LimitBytesPerSecond > 0 {
@@ -164,14 +169,23 @@ func (s *Server) shareOptions(ctx context.Context, withReplicas bool) (options [
 	}
 	replicas, err := s.API.Replicas(ctx, control.Where{})
 	for _, replica := range replicas {
-		options = append(options, option{replica.Address, replica.Address + " (a copy held here)"})
+		if !model.IsVault(replica.Pool) {
+			options = append(options, option{replica.Address, replica.Address + " (a copy held here)"})
+		}
 	}
 	return options, err
 }
 
-// targetOptions lists the pools that accept our replicas, then the other remote pools, then the local ones.
+// targetOptions lists the pools that accept our replicas, the vaults, the other remote pools and the local ones.
 func (s *Server) targetOptions(ctx context.Context) ([]option, error) {
-	pools, err := s.API.Pools(ctx, control.Where{All: true})
+	pools, err := withoutVaults(s.API.Pools(ctx, control.Where{All: true}))
+	if err != nil {
+		return nil, err
+	}
+	vaults, err := s.API.Vaults(ctx, control.None{})
+	if err != nil {
+		return nil, err
+	}
 	var granted, closed, local []option
 	for _, p := range pools {
 		address := p.Appliance + ":" + p.Name
@@ -185,5 +199,5 @@ func (s *Server) targetOptions(ctx context.Context) ([]option, error) {
 			granted = append(granted, option{address, label})
 		}
 	}
-	return slices.Concat(granted, closed, local), err
+	return slices.Concat(granted, s.locale().vaultOptions(vaults), closed, local), nil
 }

@@ -62,10 +62,10 @@ type command struct {
 
 // switches are the flags of hints that take no value.
 var switches = strings.Fields("all before-alarm cancel check deep disabled dry-run failed full help late local-only lost " +
-	"overwrite release resume skip-damaged allow-missing test undo wait")
+	"overwrite read-data release resume skip-damaged allow-missing take-over test undo wait")
 
 // placeholders stand for values that the user chooses.
-var placeholders = strings.Fields("APPLIANCE CODE HOST NEW OLD POOL REPLICA")
+var placeholders = strings.Fields("APPLIANCE CODE HOST LOCATION NEW OLD POOL REPLICA")
 
 func parse(words []string) command {
 	c := command{flags: map[string]string{}}

@@ -41,6 +41,7 @@ var routes = []route{
 	{"handover", "Hand over…", "/?do=handover-shares&to={to}&shares={*}"},
 	{"failover", "Fail over…", "/?do=failover&from={from}&shares={*}" + tolerance},
 	{"failback", "Fail back…", "/?do=failback&from={from}&shares={*}" + tolerance},
+	{"recover --from", "Recover from the vault…", "/?do=recover-vault&location={from}"},
 	{"recover", "Recover…", "/?do=recover&pool={pool}" + tolerance},
 
 	{"alert add", "Set up alerts", "/alerts"},
@@ -64,6 +65,19 @@ var routes = []route{
 	{"pool allow", "Change the access…", "/pools?do=allow&pool={1}&appliance={2}&quota={quota}&add-share={add-share}"},
 	{"pool adopt", "Use this disk…", "/?do=adopt&pool={1}"},
 	{"pool list", "See the places", "/places"},
+
+	{"vault add --help", "Add a vault…", "/places?do=add-vault"},
+	{"vault add OTHER-NAME", "Add it under another name…", "/places?do=add-vault&location={1}&take-over={take-over}"},
+	{"vault add --take-over", "Take the vault over…", "/vaults/{1}?do=change-vault&location={2}&take-over=yes"},
+	{"vault add", "Change credentials or location…", "/vaults/{1}?do=change-vault&location={2}"},
+	{"vault check --cancel", "Stop the check…", "/vaults/{1}?do=stop-vault"},
+	{"vault check", "Check the vault…", "/vaults/{1}?do=check-vault&read-data={read-data}"},
+	{"vault confirm", "Confirm the key…", "/vaults/{1}?do=confirm-vault"},
+	{"vault list", "See the places", "/places"},
+	{"vault prune --cancel", "Stop the prune…", "/vaults/{1}?do=stop-vault"},
+	{"vault prune", "Prune the vault…", "/vaults/{1}?do=prune-vault&dry-run={dry-run}"},
+	{"vault remove", "Remove the vault…", "/vaults/{1}?do=remove-vault"},
+	{"vault sheet", "Show the recovery sheet", "/vaults/{1}/sheet"},
 
 	{"policy add --share", "Protect…", "/?do=protect&share={share}&every={every}"},
 	{"policy add", "Add a policy…", "/policies?do=add-policy"},

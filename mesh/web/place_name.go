@@ -1,0 +1,74 @@
+package web
+
+import (
+	"html/template"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
+)
+
+// The daemon reports a vault as a pool of the appliance that writes it. The pages show it as a place of its own.
+
+// Place names the holder of the copies in a pool: its appliance, or the vault that the pool stands for.
+func (l locale) Place(appliance, pool string) string {
+	vault, isVault := model.VaultOf(pool)
+	switch {
+	case !isVault:
+		return appliance
+	case appliance == l.Self:
+		return vault
+	}
+	return vault + " of " + appliance
+}
+
+// PlaceMark is like Place, and adds the icon of a vault.
+func (l locale) PlaceMark(appliance, pool string) template.HTML {
+	name := template.HTML(template.HTMLEscapeString(l.Place(appliance, pool))) //nolint:gosec // escaped
+	if !model.IsVault(pool) {
+		return name
+	}
+	return `<span class="vault-name">` + icon("vault") + name + `</span>`
+}
+
+// Target names a place that is given as APPLIANCE or APPLIANCE:POOL.
+func (l locale) Target(address string) string {
+	if appliance, pool, _ := strings.Cut(address, ":"); model.IsVault(pool) {
+		return l.Place(appliance, pool)
+	}
+	return address
+}
+
+// Targets applies Target to a list.
+func (l locale) Targets(addresses []string) (names []string) {
+	for _, address := range addresses {
+		names = append(names, l.Target(address))
+	}
+	return names
+}
+
+// poolPhrase returns "pool NAME" or "vault NAME".
+func poolPhrase(pool string) string {
+	if vault, isVault := model.VaultOf(pool); isVault {
+		return "vault " + vault
+	}
+	return "pool " + pool
+}
+
+// withoutVaults returns the btrfs pools in the result of a call.
+func withoutVaults(pools []control.Pool, err error) ([]control.Pool, error) {
+	return slices.DeleteFunc(pools, func(p control.Pool) bool { return model.IsVault(p.Name) }), err
+}
+
+// vaultOptions offers the vaults of this appliance as targets.
+func (l locale) vaultOptions(vaults []control.Vault) (options []option) {
+	for _, v := range vaults {
+		label := v.Name + " (vault)"
+		if v.State != control.VaultOK {
+			label = v.Name + " (vault, " + strings.ToLower(vaultStanding(v.State).Word) + ")"
+		}
+		options = append(options, option{l.Self + ":" + v.Pool, label})
+	}
+	return options
+}

@@ -1,0 +1,126 @@
+package web
+
+import (
+	"slices"
+
+	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
+)
+
+// vaultStanding translates the state of a vault.
+func vaultStanding(state control.VaultState) standing {
+	switch state {
+	case control.VaultOK:
+		return standing{good, "Reachable"}
+	case control.VaultUnconfirmed:
+		return standing{warn, "Key not confirmed"}
+	case control.VaultUnchecked:
+		return standing{warn, "Not checked"}
+	case control.VaultTakenOver:
+		return standing{warn, "Taken over"}
+	case control.VaultUnavailable:
+	}
+	return standing{warn, "Unavailable"}
+}
+
+// vaultPlacesOf returns the vaults that an appliance writes. local lists those of this appliance.
+func vaultPlacesOf(host control.Appliance, st control.Status, local []control.Vault) (places []storagePlace) {
+	if host.Self {
+		for _, v := range local {
+			places = append(places, localVaultPlace(host, v))
+		}
+	} else {
+		for _, pool := range remoteVaultPools(host.Name, st) {
+			places = append(places, remoteVaultPlace(host, pool, st))
+		}
+	}
+	for i, p := range places {
+		isAway := func(d control.Disk) bool {
+			return d.Appliance == host.Name && d.Pool == p.pool && d.State == control.DiskAway
+		}
+		if j := slices.IndexFunc(st.Disks, isAway); j >= 0 {
+			places[i].Disk = st.Disks[j]
+			places[i].Tone, places[i].State = diskState(st.Disks[j])
+			places[i].Absent = true
+		}
+	}
+	return places
+}
+
+func localVaultPlace(host control.Appliance, v control.Vault) storagePlace {
+	state := vaultStanding(v.State)
+	p := storagePlace{
+		Kind: vaultPlace, Name: v.Name, Host: host, Vault: &v, pool: v.Pool,
+		Tone: state.Tone, State: state.Word, Absent: v.State == control.VaultUnavailable,
+	}
+	if v.SizeBytes != nil {
+		p.Pools = []control.Pool{{Appliance: host.Name, Name: v.Pool, SizeBytes: v.SizeBytes, FreeBytes: v.FreeBytes}}
+	}
+	return p
+}
+
+// remoteVaultPools returns the pool names of the vaults that another appliance reports, or copies to.
+func remoteVaultPools(appliance string, st control.Status) (pools []string) {
+	for _, p := range st.Pools {
+		if p.Appliance == appliance && model.IsVault(p.Name) {
+			pools = append(pools, p.Name)
+		}
+	}
+	for _, t := range st.MeshTasks {
+		if t.Appliance == appliance && t.Enabled && model.IsVault(t.TargetPool) {
+			pools = append(pools, t.TargetPool)
+		}
+	}
+	slices.Sort(pools)
+	return slices.Compact(pools)
+}
+
+// remoteVaultPlace describes a vault of another appliance by the copies that it reports there.
+func remoteVaultPlace(host control.Appliance, pool string, st control.Status) storagePlace {
+	p := storagePlace{Kind: vaultPlace, Name: locale{}.Place(host.Name, pool), Host: host, pool: pool}
+	var copies []control.Copy
+	for _, share := range st.Protection {
+		for _, c := range share.Copies {
+			if c.Appliance == host.Name && c.Pool == pool {
+				copies = append(copies, c)
+			}
+		}
+	}
+	state := standing{idle, "No copy yet"}
+	switch {
+	case host.State != control.Online:
+		state = standing{idle, "Unknown"}
+	case slices.ContainsFunc(copies, func(c control.Copy) bool { return c.Offline }):
+		state = vaultStanding(control.VaultUnavailable)
+		p.Absent = true
+	case slices.ContainsFunc(copies, func(c control.Copy) bool { return c.State == copyUnconfirmed }):
+		state = vaultStanding(control.VaultUnconfirmed)
+	case len(copies) > 0:
+		state = vaultStanding(control.VaultOK)
+	}
+	p.Tone = state.Tone
+	p.State = state.Word
+	return p
+}
+
+// vaultKind says what a vault is stored in.
+func vaultKind(v control.Vault) string {
+	if v.IsBucket {
+		return "Encrypted vault in an S3 bucket"
+	}
+	return "Encrypted vault in a directory"
+}
+
+func (l locale) vaultNotes(p storagePlace) []string {
+	if p.Vault == nil {
+		return []string{"Encrypted vault that " + p.Host.Name + " writes"}
+	}
+	notes := []string{vaultKind(*p.Vault)}
+	if p.Vault.Confirmed {
+		notes = append(notes, "Recovery key confirmed")
+	}
+	if p.Disk.State == control.DiskAway {
+		notes = append(notes, "Due back by "+l.Date(p.Disk.DueAt))
+	}
+	return notes
+}

@@ -1,0 +1,103 @@
+package web
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/seq"
+	"btrmesh/mesh/say"
+)
+
+// vaultOf returns the vault with exactly the name that a request gives.
+func (s *Server) vaultOf(r *http.Request) (control.Vault, error) {
+	all, err := s.API.Vaults(r.Context(), control.None{})
+	if err != nil {
+		return control.Vault{}, err
+	}
+	name := param(r, "vault")
+	i := slices.IndexFunc(all, func(v control.Vault) bool { return v.Name == name })
+	if i < 0 {
+		return control.Vault{}, fail.VaultNotFound(name)
+	}
+	return all[i], nil
+}
+
+// withVault adapts a form that acts on the vault of a request.
+func withVault(build func(*Server, control.Vault) *form) func(*Server, *http.Request) (*form, error) {
+	return func(s *Server, r *http.Request) (*form, error) {
+		v, err := s.vaultOf(r)
+		if err != nil {
+			return nil, err
+		}
+		return build(s, v), nil
+	}
+}
+
+// vaultPage is the data of the page of a vault.
+type vaultPage struct {
+	control.Vault
+	Kind       string
+	Standing   standing
+	Target     string // selects the vault in the forms that choose a place
+	Copies     paged[control.Replica]
+	Foreign    []string // the shares of another appliance, which a recovery restores
+	Operations []control.Operation
+}
+
+func (s *Server) vault(r *http.Request) (any, error) {
+	v, err := s.vaultOf(r)
+	if err != nil {
+		return nil, err
+	}
+	replicas, err := s.API.Replicas(r.Context(), control.Where{})
+	if err != nil {
+		return nil, err
+	}
+	replicas = slices.DeleteFunc(replicas, func(one control.Replica) bool { return one.Pool != v.Pool })
+	subjects, err := s.subjects(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	shown := vaultPage{
+		Vault: v, Kind: vaultKind(v), Standing: vaultStanding(v.State), Target: s.API.Name() + ":" + v.Pool,
+		Copies: paginate(r, replicas, func(one control.Replica) string { return one.Share }),
+	}
+	isHere := map[string]bool{}
+	for _, of := range subjects {
+		isHere[of.Share] = isHere[of.Share] || of.Replica == nil
+	}
+	shown.Foreign = seq.Filter(v.Shares, func(share string) bool { return !isHere[share] })
+	for _, o := range s.API.Operations() {
+		if o.Subject == v.Pool && o.EndedAt.IsZero() {
+			shown.Operations = append(shown.Operations, o)
+		}
+	}
+	return shown, nil
+}
+
+// isVaultWork reports whether an operation checks or prunes a vault.
+func isVaultWork(o control.Operation) bool { return model.IsVault(o.Subject) }
+
+// sheetPage is the data of a recovery sheet. The page is never live, so no event stream carries the key.
+type sheetPage struct {
+	control.Vault
+	Before, Key, After string // together, the text that the command line prints
+}
+
+func (s *Server) recoverySheet(r *http.Request) (any, error) {
+	v, err := s.vaultOf(r)
+	if err != nil {
+		return nil, err
+	}
+	sheet, err := s.API.VaultSheet(r.Context(), control.VaultRequest{Vault: v.Name})
+	if err != nil {
+		return nil, err
+	}
+	s.Log.Info("recovery sheet shown", "vault", v.Name, "login", sessionOf(r.Context()).name)
+	before, after, _ := strings.Cut(strings.Join(say.VaultSheet(sheet, ""), "\n"), sheet.Key)
+	return sheetPage{Vault: v, Before: before, Key: sheet.Key, After: after}, nil
+}

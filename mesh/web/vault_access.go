@@ -1,0 +1,109 @@
+package web
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"unicode"
+
+	"btrmesh/mesh/control"
+)
+
+// vaultAccess is the input of the forms that create or open a vault. Its secrets are in secretFields, which no page,
+// URL or job record repeats.
+type vaultAccess struct {
+	control.AddVault
+	accessKey, secretKey, region string
+	knownLocation                string // for which the daemon has credentials; may be empty
+}
+
+func (a *vaultAccess) isBucket() bool { return strings.HasPrefix(a.Location, "s3:") }
+
+// locationField must precede the credentialFields, whose rules depend on it.
+func (a *vaultAccess) locationField() *field {
+	return &field{
+		Name: "location", Label: "Location", Value: a.knownLocation, read: into(&a.Location, required),
+		Help:  "A directory, such as /mnt/usb/vault, or a bucket, such as s3:https://s3.example.org/bucket.",
+		codes: []string{control.CodeVaultNotFound, control.CodePoolAbsent},
+		// A URL may have been typed with a login in it.
+		conceal: func(text string) bool { return !strings.HasPrefix(text, "/") && strings.Contains(text, "@") },
+	}
+}
+
+func (a *vaultAccess) credentialFields() []*field {
+	help := "Only for a bucket."
+	if a.knownLocation != "" {
+		help = "Only for a bucket. Leave both empty to keep the credentials of the present location."
+	}
+	return []*field{
+		{Name: "access-key", Label: "Access key", Kind: secretField, OneOfSeveral: true, Help: help, read: into(&a.accessKey, credential)},
+		{Name: "secret-key", Label: "Secret key", Kind: secretField, OneOfSeveral: true, read: a.readSecretKey},
+		{
+			Name: "region", Label: "Region", Advanced: true, read: a.readRegion,
+			Help: "Of a bucket, if its provider requires one.",
+		},
+	}
+}
+
+func (a *vaultAccess) readSecretKey(what, text string) (err error) {
+	if a.secretKey, err = credential(what, text); err != nil {
+		return err
+	}
+	hasAny := a.accessKey != "" || a.secretKey != ""
+	hasBoth := a.accessKey != "" && a.secretKey != ""
+	keepsStored := !hasAny && a.Location == a.knownLocation
+	if a.isBucket() && !hasBoth && !keepsStored {
+		return control.Usage("a bucket needs an access key and a secret key. Enter both.")
+	}
+	return nil
+}
+
+func (a *vaultAccess) readRegion(what, text string) (err error) {
+	if a.region, err = credential(what, text); err != nil {
+		return err
+	}
+	if a.region != "" && a.accessKey == "" {
+		return control.Usage("the region is stored with the access key and the secret key. Enter them too.")
+	}
+	return nil
+}
+
+// credential parses a value that can stand between single quotes on one line. Its error does not repeat the value.
+func credential(_, text string) (string, error) {
+	text = strings.TrimSpace(text)
+	if strings.ContainsFunc(text, func(r rune) bool { return r == '\'' || unicode.IsControl(r) }) {
+		return "", control.Usage("this must be one line without an apostrophe.")
+	}
+	return text, nil
+}
+
+func keyField(help string, read reader) *field {
+	return &field{
+		Name: "key", Label: "Recovery key", Kind: secretField, OneOfSeveral: true, Help: help, read: read,
+		codes: []string{control.CodeKeyNeeded, control.CodeWrongKey},
+	}
+}
+
+// request returns the API request, with the credentials in the form of a credentials file.
+func (a *vaultAccess) request() control.AddVault {
+	req := a.AddVault
+	if a.accessKey == "" && a.secretKey == "" {
+		return req
+	}
+	req.Credentials = "AWS_ACCESS_KEY_ID='" + a.accessKey + "'\nAWS_SECRET_ACCESS_KEY='" + a.secretKey + "'\n"
+	if a.region != "" {
+		req.Credentials += "AWS_REGION='" + a.region + "'\n"
+	}
+	return req
+}
+
+// sendVaultAccess submits the input. Its error omits the advice about flags, for which the forms have fields.
+func (s *Server) sendVaultAccess(ctx context.Context, a *vaultAccess) (control.VaultChange, error) {
+	change, err := s.API.AddVault(ctx, a.request())
+	if err == nil {
+		return change, nil
+	}
+	failure := *control.AsError(err)
+	failure.Facts = slices.DeleteFunc(slices.Clone(failure.Facts), func(fact string) bool { return strings.Contains(fact, " --") })
+	return control.VaultChange{}, &failure
+}

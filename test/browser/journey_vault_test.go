@@ -1,0 +1,57 @@
+//go:build root
+
+package browser
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestJourney_VaultAndRecovery(t *testing.T) {
+	a := start(t, "nas-a")
+	spare := start(t, "nas-b")
+	const letter = "Dear Ada, the roof is fixed.\n"
+	a.share(t, "documents")
+	a.write(t, "documents/letter.txt", letter)
+	location := filepath.Join(filepath.Dir(a.pool), "usb")
+	owner := newTab(t, newBrowser(t), a)
+
+	owner.click("Set up btrmesh", "Add a vault…")
+	owner.set("Name", "usb")
+	owner.set("Location", location)
+	owner.submit("Add vault")
+	key := owner.text("#key")
+	owner.checkLayout("vault-sheet")
+	owner.click("Next: confirm the key")
+	if strings.Contains(evaluate[string](owner, "document.documentElement.outerHTML"), key) {
+		t.Error("the page that asks for the key shows it")
+	}
+	owner.fill("Recovery key", key)
+	owner.submit("Confirm key")
+	owner.waitForText("documents to usb")
+	owner.submit("Protect")
+	owner.waitForText("First copy complete for 1 of 1 share")
+	owner.click("Overview")
+	owner.screenshot("vault-overview")
+	owner.click("Places")
+	owner.checkLayout("vault-places")
+	owner.click("Manage usb")
+	owner.checkLayout("vault")
+
+	owner.logIn(spare)
+	a.stop()
+	owner.click("Recover from a vault…")
+	owner.checkLayout("vault-recover")
+	owner.set("Location", location)
+	owner.set("Recovery key", key)
+	owner.submit("Take over the vault")
+	owner.waitForText("Took over vault usb from nas-a")
+	if owner.text("h1") != "Recover onto nas-b" { // on a busy machine, the job has moved to the background
+		owner.clickIn("#jobs", "Recover…")
+	}
+	owner.submit("Recover")
+	owner.waitForText("Recovered the shares")
+	spare.wantFile(t, "documents/letter.txt", letter)
+	spare.wantFile(t, "documents/one.jpg", string(make([]byte, 1<<20)))
+}
