@@ -286,6 +286,9 @@ func (s *Set) deactivate(ctx context.Context, name string) error {
 		s.drop(name) // it may be broken
 		return nil
 	}
+	if err := v.awaitIdle(ctx); err != nil {
+		return err
+	}
 	done, err := await(ctx, v.probing)
 	if err != nil {
 		return err
@@ -297,6 +300,19 @@ func (s *Set) deactivate(ctx context.Context, name string) error {
 	s.drop(name)
 	s.Changed()
 	return v.close()
+}
+
+// awaitIdle gives brief work time to end. Upkeep rewrites the manifest after the very commands that precede a removal.
+func (v *Vault) awaitIdle(ctx context.Context) error {
+	const patience, interval = 10 * time.Second, 100 * time.Millisecond
+	for start := time.Now(); v.checkIdle() != nil && time.Since(start) < patience; {
+		select {
+		case <-time.After(interval):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return v.checkIdle()
 }
 
 func (v *Vault) checkIdle() error {
