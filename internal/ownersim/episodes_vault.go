@@ -41,6 +41,10 @@ var vaultRoutines = [][]operation{
 	{deleteInVault, healVault, restoreTask},
 	{alterInVault, healVault, pruneVault, restoreReplica},
 	{rollBackVault, healVault, rollbackTo},
+	{shorten, reverseRansomware, pruneVault},
+	{breakClock, update, shorten, update, pruneVault, correctClocks, update, restoreFile},
+	{replacePart, rollBackDeleted},
+	{failBackInPlace, checkVault},
 }
 
 var vaultMishaps = [][]operation{
@@ -53,4 +57,8 @@ var vaultMishaps = [][]operation{
 	{unplugVault, createSnapshot, deleteShare, plugVault, paste},
 	{deleteShare, deleteInVault, restoreTask},
 	{archive, removeVault, paste},
+	{rotSource, update, checkVault, paste, restoreTask},
+	{deleteShare, create, update, paste, pruneVault},
+	{rename, update, verify, deleteReplica, run},
+	{addPart, deleteInVault, rollbackTo, paste},
 }

@@ -114,6 +114,7 @@ func (s *sim) execRecover(ctx context.Context, c command) error {
 	route := control.RouteRecover
 	route.Path += "?" + url.Values{"pool": {cmp.Or(c.pool, Pool)}}.Encode()
 	c.on.recovering = true
+	c.on.recoverable = before
 	for _, n := range s.members() {
 		c.on.accepted[n.Name()] = true // the plan lists the holders
 	}
@@ -127,7 +128,10 @@ func (s *sim) execRecover(ctx context.Context, c command) error {
 		for _, head := range before.heads() {
 			isNewer := head.content != share.content && s.includes(head.content, share.content) && share.family != 0 && !s.revived[share.content]
 			isInherited := head.sender() == c.on.Name()
-			if isNewer && isInherited && err == nil && head.reachable() && s.trusted(head) {
+			name, _, _ := strings.Cut(head.Replica, "@")
+			own, _ := s.disks.share(c.on, name)
+			isOfClone := own.UUID != share.UUID && own.content == head.content // and recovered under its own name
+			if isNewer && isInherited && !isOfClone && err == nil && head.reachable() && s.trusted(head) {
 				s.fail("a recovery ignored the newer %s: %s", head, share)
 			}
 		}

@@ -73,6 +73,11 @@ func (s *sim) wanted() volumes {
 	return filter(s.disks, func(v volume) bool { return v.isShare() && !s.spare[v.UUID] && !v.on.excludes(v.Path) })
 }
 
+// homesInPools returns the replicas of a share that are not in a vault. A policy makes the tasks of a vault.
+func (i *intent) homesInPools(share volume) []replicaID {
+	return filter(i.homes[share.UUID], func(id replicaID) bool { return !id.isVault() })
+}
+
 // configuration holds the settings that the owner gave an appliance.
 type configuration struct {
 	policy   *policy                // the one named policyName

@@ -32,7 +32,8 @@ func (s *sim) checkShare(v volume) {
 		return // checked with that share
 	}
 	if !requested && v.on.recovering {
-		request = restoration{candidates: filter(s.disks, func(v volume) bool { return v.Replica != "" }), newest: true}
+		copies := slices.Concat(v.on.recoverable, s.disks) // the first run of a recovered share may have pruned its origin
+		request = restoration{candidates: filter(copies, func(v volume) bool { return v.Replica != "" }), newest: true}
 	}
 	delete(v.on.restores, v.Path)
 	s.checkTree(v, request)

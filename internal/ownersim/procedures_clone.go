@@ -19,7 +19,7 @@ func (s *sim) cloneShare() bool {
 	}
 	if s.at.policy == nil {
 		for _, name := range names {
-			for _, home := range s.homes[share.UUID] {
+			for _, home := range s.homesInPools(share) {
 				s.must(s.run(s.at, addTaskCommand(name, home.place)...))
 			}
 		}

@@ -22,7 +22,7 @@ func (s *sim) createPart(name string, share volume) bool {
 	}
 	s.pause()
 	if s.at.policy == nil {
-		for _, home := range s.homes[share.UUID] {
+		for _, home := range s.homesInPools(share) {
 			s.must(s.run(s.at, addTaskCommand(name, home.place)...))
 		}
 	}

@@ -15,7 +15,7 @@ func (s *sim) inspectRestore() bool {
 	name := s.newName()
 	n := s.at
 	words := []string{"task", "restore", s.mustPickTask().Name, "--as", name}
-	if home, _ := pick(s, s.homes[share.UUID]); s.oneIn(2) {
+	if home, _ := pick(s, s.homes[share.UUID]); s.oneIn(2) && !home.isVault() { // only a task restores from a vault
 		n = home.on
 		words = []string{"replica", "restore", home.name, "--as", name}
 	}

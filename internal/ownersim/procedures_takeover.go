@@ -20,7 +20,7 @@ func (s *sim) planRelocation() (m relocation, ok bool) {
 	if !ok {
 		return m, false
 	}
-	replica, ok := pick(s, filter(s.homes[share.UUID], func(id replicaID) bool { return !id.isVault() }))
+	replica, ok := pick(s, s.homesInPools(share))
 	if !ok {
 		return m, false
 	}

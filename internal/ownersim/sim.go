@@ -34,17 +34,18 @@ type node struct {
 	Appliance
 	configuration
 
-	down       bool
-	lost       bool
-	serviceOff bool
-	unplugged  bool // the disk of USB
-	full       bool // the disk of Pool
-	wrongClock bool
-	restores   map[string]restoration // by the name of the requested share
-	heirs      map[string]string      // by lost appliance: the successor to which this one gave its replicas
-	reversion  *reversion             // the rollback, failover or failback that has not ended
-	vault      *vault                 // nil unless it writes one
-	recovering bool                   // any restored share may appear
+	down        bool
+	lost        bool
+	serviceOff  bool
+	unplugged   bool // the disk of USB
+	full        bool // the disk of Pool
+	wrongClock  bool
+	restores    map[string]restoration // by the name of the requested share
+	heirs       map[string]string      // by lost appliance: the successor to which this one gave its replicas
+	reversion   *reversion             // the rollback, failover or failback that has not ended
+	recoverable volumes                // the disks when its last recovery began
+	vault       *vault                 // nil unless it writes one
+	recovering  bool                   // any restored share may appear
 }
 
 type sim struct {
@@ -107,6 +108,10 @@ func (s *sim) playNext() {
 	case s.Seed%5 == 2 && !hasVault && s.inOrder():
 		episode, _ := pick(s, vaultStarts)
 		s.play(episode, s.running())
+		if owner, hasVault = s.vaultOwner(); hasVault {
+			episode, _ = pick(s, vaultRoutines)
+			s.play(episode, []*node{owner})
+		}
 	case hasVault && !owner.down && s.oneIn(2):
 		s.play(s.chooseEpisode(vaultRoutines, vaultMishaps), []*node{owner})
 	default:
