@@ -1,5 +1,6 @@
 // Package demo demonstrates btrmesh on one machine. It pairs three daemons on temporary btrfs images,
-// replicates a share, rolls back an attack, fails over and back, and compares every copy with the original.
+// replicates a share, rolls back an attack, fails over and back, recovers from a vault, and
+// compares every copy with the original.
 package demo
 
 import (
@@ -41,6 +42,7 @@ type demo struct {
 	Config
 	dir        string
 	appliances []*appliance            // nas-a first, which holds the share
+	spare      *appliance              // runs only to recover from the vault
 	died       context.CancelCauseFunc // aborts the demo when a daemon exits unexpectedly
 	began      time.Time
 	healthy    string // digest of the share before the attack
@@ -53,7 +55,7 @@ type demo struct {
 func Run(ctx context.Context, c Config) (err error) {
 	if os.Geteuid() != 0 {
 		e := control.Errorf(codeNeeds,
-			"the demo needs root, since it mounts three file systems of its own.").Hint("sudo btrmesh demo")
+			"the demo needs root, since it mounts file systems of its own.").Hint("sudo btrmesh demo")
 		e.Exit = control.ExitNotAllowed
 		return e
 	}
@@ -102,7 +104,7 @@ func (d *demo) prepare(ctx context.Context) error {
 	}
 	const block, item = 4096, 2048 // worst-case overhead per path, with duplicated metadata
 	onDisk := from.bytes + int64(len(from.files))*(block+item)
-	if err := d.checkFree(from, 3*(onDisk+256<<20)); err != nil {
+	if err := d.checkFree(from, 5*(onDisk+256<<20)); err != nil {
 		return err
 	}
 	size := max(4<<30, 2*onDisk+1<<30) &^ (1<<20 - 1) // sparse, with room for the user's own files
@@ -112,6 +114,9 @@ func (d *demo) prepare(ctx context.Context) error {
 			return err
 		}
 		d.appliances = append(d.appliances, a)
+	}
+	if d.spare, err = newAppliance(ctx, d.dir, "nas-d", size); err != nil {
+		return err
 	}
 	d.say("Copying %s, %s, from %s into the share %s of nas-a ...",
 		control.Count(int64(len(from.files)), "path"), d.Units.Size(from.bytes), from.dir, shareName)
@@ -139,7 +144,7 @@ func (d *demo) checkFree(from tree, need int64) error {
 	if free >= need {
 		return nil
 	}
-	return control.Errorf(codeNoSpace, "%s has %s free, and three copies of %s need ~%s.", d.dir, d.Units.Size(free),
+	return control.Errorf(codeNoSpace, "%s has %s free, and five copies of %s need ~%s.", d.dir, d.Units.Size(free),
 		from.dir, d.Units.Size(need)).
 		Fact("choose a smaller directory with --from DIR, or a larger disk with --keep DIR or TMPDIR")
 }
@@ -152,11 +157,15 @@ func (d *demo) end(ctx context.Context, err error) error {
 	} else if err != nil && ctx.Err() != nil {
 		err = control.Errorf(control.CodeInterrupted, "interrupted.")
 	}
+	all := d.appliances
+	if d.spare != nil {
+		all = append(all, d.spare)
+	}
 	var ended, left error
-	for _, a := range d.appliances {
+	for _, a := range all {
 		ended = errors.Join(ended, a.stop())
 	}
-	for _, a := range d.appliances {
+	for _, a := range all {
 		left = errors.Join(left, a.mounted.Close())
 	}
 	if left != nil {

@@ -41,6 +41,8 @@ func (d *demo) runSteps(ctx context.Context) error {
 		{"nas-a fails. Fail over to nas-b and write to the share", d.failOver},
 		{"nas-a returns with an unreplicated change. Fail back to it", d.failBack},
 		{"Show the status", d.report},
+		{"Add an encrypted vault in a plain directory, as on a USB disk", d.addVault},
+		{"Every appliance is lost. A new one recovers from the vault", d.recoverFromVault},
 	} {
 		d.say("")
 		d.paint(cyan, "%d. %s", i+1, step.title)
@@ -52,6 +54,10 @@ func (d *demo) runSteps(ctx context.Context) error {
 	d.say("")
 	d.paint(green, "All runs ok, all %d digests equal, total time %s.", d.compared, control.Duration(time.Since(d.began)))
 	if !d.Once {
+		d.restartMesh(ctx)
+		if d.err != nil {
+			return d.err
+		}
 		d.waitForUser(ctx)
 	}
 	if d.Keep == "" {
@@ -240,16 +246,20 @@ func (d *demo) waitForUser(ctx context.Context) {
 
 // command prints a command with a prompt and runs it on an appliance. It returns the output of pair commands.
 func (d *demo) command(ctx context.Context, on *appliance, line string) string {
-	d.paint(faint, "%s$ btrmesh %s", on.name, line)
+	return d.commandOf(ctx, on, strings.Fields(line)...)
+}
+
+// commandOf is like command for arguments that may contain spaces.
+func (d *demo) commandOf(ctx context.Context, on *appliance, words ...string) string {
+	d.paint(faint, "%s$ btrmesh %s", on.name, strings.Join(words, " "))
 	if d.err != nil {
 		return ""
 	}
 	var output bytes.Buffer
 	out := d.Out
-	if strings.HasPrefix(line, "pair") { // other commands need the real terminal to show progress
+	if words[0] == "pair" { // other commands need the real terminal to show progress
 		out = io.MultiWriter(d.Out, &output)
 	}
-	words := strings.Fields(line)
 	if err := on.run(ctx, out, words...); err != nil {
 		d.err = fmt.Errorf("%s on %s: %w", strings.Join(words[:min(2, len(words))], " "), on.name, err)
 	}
