@@ -63,6 +63,9 @@ const shownOptions = 3
 
 // poolSpace formats one pool for a terminal.
 func (s *session) poolSpace(p control.PoolSpace, allOptions bool) string {
+	if p.StoredBytes != nil {
+		return s.vaultSpace(p)
+	}
 	text := plain(p.Appliance + ":" + p.Pool + "   " + s.PoolSpace(p))
 	if len(p.Uses) > 0 {
 		text += newTable([]string{"=NAME", "?KIND", ">SNAPSHOTS", ">USED", "HELD BY"}, p.Uses, func(u control.SpaceUse) row {
@@ -90,6 +93,21 @@ func (s *session) poolSpace(p control.PoolSpace, allOptions bool) string {
 		text += plain("  To free space, delete:") + s.spaceOptions(p, options)
 	}
 	return text
+}
+
+// vaultSpace formats a vault for a terminal.
+func (s *session) vaultSpace(p control.PoolSpace) string {
+	heading := p.Appliance + ":" + p.Pool + s.Size("   %s stored", p.StoredBytes)
+	if p.SizeBytes > 0 {
+		heading += s.Size(", %s free", &p.FreeBytes)
+	}
+	if len(p.Uses) == 0 {
+		return plain(heading)
+	}
+	uses := newTable([]string{"=NAME", ">SNAPSHOTS", ">USED"}, p.Uses, func(u control.SpaceUse) row {
+		return row{false, []cell{textCell(u.Name), intCell(u.Snapshots), textCell(s.Estimate(u.UsedBytes))}}
+	})
+	return plain(heading) + uses.text(s.out, !s.has(flagNoHeader))
 }
 
 // bestOptions returns the largest deletions of old snapshots, followed by the largest of the others.

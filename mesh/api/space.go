@@ -9,7 +9,7 @@ import (
 	"btrmesh/mesh/internal/space"
 )
 
-// Space describes what uses the local pools, and the space of this appliance's replicas on other members.
+// Space describes what uses the local pools and the vaults, and the space of this appliance's replicas on other members.
 func (a *API) Space(ctx context.Context, req control.SpaceRequest) ([]control.PoolSpace, error) {
 	name := req.Share
 	var notFound error
@@ -24,14 +24,15 @@ func (a *API) Space(ctx context.Context, req control.SpaceRequest) ([]control.Po
 	if err != nil {
 		return nil, err
 	}
-	if len(listing.Items) == 0 && notFound != nil {
+	inVaults := a.vaultSpaces(name)
+	if len(listing.Items)+len(inVaults) == 0 && notFound != nil {
 		return nil, notFound
 	}
 	list := []control.PoolSpace{}
 	for _, pool := range noteGaps(ctx, listing) {
 		list = append(list, a.svc.View.PoolSpace(pool, a.Now()))
 	}
-	return list, nil
+	return append(list, inVaults...), nil
 }
 
 // recentSpaceWait is long enough to measure small pools, and short enough for a page.

@@ -53,6 +53,9 @@ func (a *API) Status(ctx context.Context, req control.StatusRequest) (control.St
 	if err != nil {
 		return st, err
 	}
+	if st.Vaults, err = a.Vaults(ctx, control.None{}); err != nil {
+		return st, err
+	}
 	st.Warnings, err = a.svc.Monitor.WithoutDismissed(st.Warnings)
 	if err != nil {
 		return st, err

@@ -18,6 +18,8 @@ type PoolSpace struct {
 	MarginBytes int64  `json:"margin_bytes"`
 	OtherBytes  int64  `json:"other_bytes"` // metadata, and data that belongs to no share or replica
 
+	StoredBytes *int64 `json:"stored_bytes,omitempty"` // only for a vault; a bucket has no size
+
 	Trend             string    `json:"trend"` // unknown, steady, growing or full
 	GrowthBytesPerDay int64     `json:"growth_bytes_per_day"`
 	FullAt            time.Time `json:"full_at,omitzero"` // only if it is growing

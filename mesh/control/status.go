@@ -21,6 +21,7 @@ type Status struct {
 	Disks []Disk `json:"disks,omitempty"` // those that may be away
 
 	Progress *Progress `json:"progress,omitempty"` // nil if no run is active
+	Vaults   []Vault   `json:"vaults,omitempty"`   // of this appliance
 
 	Shares []ShareStatus `json:"shares,omitempty"` // only if a share was requested; several sources may have its name
 }

@@ -218,6 +218,7 @@ func gauges(st control.Status, now time.Time) *prometheus.Registry {
 	gaugeTasks(gauge, st.Send, now)
 	gaugeReplicas(gauge, st.Receive, now)
 	gaugePools(gauge, st.Pools)
+	gaugeVaults(gauge, st.Vaults)
 	return r
 }
 
@@ -277,6 +278,23 @@ func gaugePools(gauge gaugeFactory, pools []control.Pool) {
 		for _, g := range p.ReceivesFrom {
 			setIfKnown(quota, g.QuotaBytes, g.Appliance, p.Name)
 			setIfKnown(used, g.UsedBytes, g.Appliance, p.Name)
+		}
+	}
+}
+
+func gaugeVaults(gauge gaugeFactory, vaults []control.Vault) {
+	ok := gauge("vault_ok", "Whether a vault is available, confirmed and recently checked.", "vault")
+	stored := gauge("vault_stored_bytes", "Size of a vault's files.", "vault")
+	free := gauge("vault_free_bytes", "Free space on the disk of a vault.", "vault")
+	damaged := gauge("vault_damaged_snapshots", "Snapshots in a vault that lack data.", "vault")
+	checked := gauge("vault_checked_timestamp_seconds", "End time of a vault's last complete check.", "vault")
+	for _, v := range vaults {
+		ok(boolValue(v.State == control.VaultOK), v.Name)
+		stored(float64(v.StoredBytes), v.Name)
+		setIfKnown(free, v.FreeBytes, v.Name)
+		damaged(float64(v.DamagedSnapshots), v.Name)
+		if !v.CheckedAt.IsZero() {
+			checked(seconds(v.CheckedAt), v.Name)
 		}
 	}
 }
