@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -117,4 +118,21 @@ func TestDoctor_SaysWhetherABucketResistsAnAttacker(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestBucket_RecoversWithReadOnlyCredentials(t *testing.T) {
+	withBucket(t, s3test.Options{}, func(a, spare *member, server *s3test.Fake, add control.AddVault) {
+		a.halt()
+		isWrite := func(r *http.Request) bool { return r.Method != http.MethodGet && r.Method != http.MethodHead }
+		server.Inject(s3test.When(isWrite, s3test.Refuse(http.StatusForbidden, "AccessDenied", "Access Denied")))
+		add.TakeOver = true
+		added, err := spare.AddVault(spare.ctx(), add)
+		spare.check(err)
+		if len(added.Warnings) != 1 {
+			a.t.Errorf("the warnings are %q, want one about writing", added.Warnings)
+		}
+		time.Sleep(10 * time.Minute)
+		spare.check(spare.recoverAll())
+		spare.wantFile("photos", "one", "good")
+	})
 }

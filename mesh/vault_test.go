@@ -34,6 +34,14 @@ func (m *member) skipDays(days int) {
 	time.Sleep(65 * time.Minute)
 }
 
+func (m *member) keepInVault(policy string) {
+	m.t.Helper()
+	edit := control.SetPolicy{Name: "usb"}
+	edit.Set.KeepTarget = &policy
+	_, err := m.EditPolicy(m.ctx(), edit)
+	m.check(err)
+}
+
 func hourlyTo(targets ...string) control.SetPolicy {
 	req := control.SetPolicy{To: targets}
 	req.Set.EverySeconds = new(int64(3600))
@@ -342,9 +350,7 @@ func TestVault_NoticesThatItWasRolledBack(t *testing.T) {
 
 func TestVault_RetentionAndPruneReclaimSpace(t *testing.T) {
 	withVault(t, func(a, _ *member, _ testVault) {
-		edit := control.SetPolicy{Name: "everything"}
-		edit.Set.KeepTarget = new("last=2")
-		a.editPolicy(edit)
+		a.keepInVault("last=2")
 		for range 8 {
 			a.write("photos/raw", map[string]string{"two": randomText(200_000)})
 			time.Sleep(time.Second)
@@ -371,9 +377,7 @@ func randomText(n int) string {
 
 func TestVault_GuardKeepsTheStateBeforeAnAttack(t *testing.T) {
 	withVault(t, func(a, _ *member, _ testVault) {
-		edit := control.SetPolicy{Name: "everything"}
-		edit.Set.KeepTarget = new("last=1")
-		a.editPolicy(edit)
+		a.keepInVault("last=1")
 		a.newShare("docs", numberedFiles(0, 50, "good"))
 		time.Sleep(time.Hour)
 		for _, content := range []string{"encrypted", "again", "and again", "once more"} {
@@ -405,5 +409,155 @@ func TestVault_StandsInForNoPeer(t *testing.T) {
 		a.wantTasks("docs-nas-b docs-second docs-usb photos-nas-b photos-raw-nas-b photos-raw-second photos-raw-usb photos-second photos-usb")
 		a.wantShare("docs", "safe", 3)
 		b.wantShare("docs", "safe", 3)
+	})
+}
+
+func TestVault_KeepsWhatIsLeftOfAPinnedSnapshotThatDisappeared(t *testing.T) {
+	withVault(t, func(a, _ *member, v testVault) {
+		before := v.files(a.t, "data/*/*")
+		a.write("photos", map[string]string{"one": randomText(50_000)})
+		a.wantSynced()
+		packs := slices.DeleteFunc(v.files(a.t, "data/*/*"), func(path string) bool { return slices.Contains(before, path) })
+		pinned := forgetLocally(a)
+		dataPack := slices.MaxFunc(packs, func(x, y string) int { return int(sizeOf(a.t, x) - sizeOf(a.t, y)) })
+		for _, path := range append(v.files(a.t, "snapshots/*"), dataPack) {
+			must(a.t, os.Remove(path))
+		}
+		a.skipDays(1)
+		if got := a.vault("usb").DamagedSnapshots; got != 1 {
+			a.t.Errorf("the vault has %d damaged snapshots, want the one whose data is gone", got)
+		}
+		if got, err := a.restoredFile(control.RestoreFile{Path: "photos/dir/deep", At: pinned}); got != "good" {
+			a.t.Errorf("an intact file of the damaged snapshot contains %q, %v", got, err)
+		}
+	})
+}
+
+func sizeOf(t *testing.T, path string) int64 {
+	t.Helper()
+	info, err := os.Stat(path)
+	must(t, err)
+	return info.Size()
+}
+
+func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
+	withVault(t, func(a, spare *member, v testVault) {
+		before := v.files(a.t, "snapshots/*")
+		a.write("photos", map[string]string{"one": "newer"})
+		a.wantSynced()
+		a.halt()
+		for _, path := range v.files(a.t, "snapshots/*") {
+			if !slices.Contains(before, path) {
+				must(a.t, os.WriteFile(path, []byte(strings.Repeat("rot", 100)), 0o600))
+			}
+		}
+		_, err := spare.AddVault(spare.ctx(), control.AddVault{Location: v.dir, Key: v.key, MustExist: true, TakeOver: true})
+		spare.check(err)
+		time.Sleep(5 * time.Minute) // the first check deletes the files
+		wantCode(a.t, spare.recoverAll(), control.CodeRestoreIncomplete)
+		spare.wantFile("photos", "one", "good")
+	})
+}
+
+func TestVault_FormerOwnerDeletesNothing(t *testing.T) {
+	withVault(t, func(a, spare *member, v testVault) {
+		first := a.shown("photos-usb").Base
+		a.write("photos", map[string]string{"one": "newer"})
+		a.wantSynced()
+		spare.recoverFrom(v)
+		if _, err := a.DeleteSnapshots(a.ctx(), control.DeleteSnapshots{Share: "photos@nas-a", Snapshot: first}); err == nil {
+			a.t.Error("the former owner has deleted a snapshot")
+		}
+		_, err := spare.PinSnapshot(spare.ctx(), control.PinSnapshot{Share: "photos@nas-b", Snapshot: first})
+		spare.check(err)
+		time.Sleep(time.Minute)
+		spare.halt()
+		_, err = a.AddVault(a.ctx(), control.AddVault{Name: "usb", Location: v.dir, TakeOver: true})
+		a.check(err)
+		if kept := a.keptBy("photos@nas-a"); !strings.Contains(kept, "pinned") {
+			a.t.Errorf("taking the vault back has lost the other owner's pin: %s", kept)
+		}
+	})
+}
+
+func TestVault_KeepsItsKeyWhenItsSettingsAreUnreadable(t *testing.T) {
+	withVault(t, func(a, _ *member, v testVault) {
+		a.halt()
+		must(a.t, os.WriteFile(filepath.Join(a.stateDir, "vaults", "usb", "vault.json"), []byte("{"), 0o600))
+		a.start()
+		a.wantCondition("pool.gone", true)
+		_, err := a.AddVault(a.ctx(), control.AddVault{Name: "usb", Location: filepath.Join(a.t.TempDir(), "typo")})
+		wantCode(a.t, err, control.CodeVaultNotFound)
+		_, err = a.AddVault(a.ctx(), control.AddVault{Name: "usb", Location: v.dir})
+		a.check(err)
+		time.Sleep(time.Minute)
+		a.wantShare("photos", "safe", 1)
+	})
+}
+
+func TestVault_UnpluggedDiskIsNoGapForAPeer(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, b *member) {
+		b.addVault("usb").unplug(b.t)
+		time.Sleep(time.Minute)
+		plan, err := a.RecoveryPlan(a.ctx(), control.Recover{})
+		if err != nil || len(plan.Gaps) > 0 {
+			a.t.Errorf("the plan has the gaps %+v, %v; want none", plan.Gaps, err)
+		}
+	})
+}
+
+func TestVault_RefusesWhatNeedsBtrfs(t *testing.T) {
+	withVault(t, func(a, _ *member, _ testVault) {
+		ctx, replica := a.ctx(), "photos@"+a.name
+		all, err := a.Tasks(ctx, control.TasksRequest{})
+		a.check(err)
+		_, promote := a.PromoteReplica(ctx, control.PromoteReplica{Replica: replica, As: "copy"})
+		_, samba := a.Samba(ctx, control.SambaRequest{Share: replica})
+		_, relay := a.AddTask(ctx, control.AddTask{Share: replica, To: "usb"})
+		_, handover := a.HandOver(ctx, control.TaskRequest{Task: all[0].Name})
+		for name, err := range map[string]error{"promote": promote, "samba": samba, "relay": relay, "handover": handover} {
+			if err == nil || !strings.Contains(err.Error(), "the copy is in vault usb") {
+				a.t.Errorf("%s: %v; want a refusal that names the vault", name, err)
+			}
+		}
+	})
+}
+
+func TestVault_ExportAppliesWithoutChangeOrSecret(t *testing.T) {
+	withVault(t, func(a, _ *member, v testVault) {
+		a.newShare("docs", map[string]string{"one": "good"})
+		second := a.addVault("second")
+		const task = "\n[[task]]\nshare = 'docs'\nto = 'second'\nevery = '1h'\n"
+		applied, err := a.Apply(a.ctx(), control.Apply{TOML: a.export() + task})
+		if err != nil || !applied.Changed {
+			a.t.Fatalf("applying a task to a vault: %+v, %v", applied, err)
+		}
+		text := a.export()
+		if strings.Contains(text, v.key) || strings.Contains(text, second.key) {
+			a.t.Errorf("the export has a key:\n%s", text)
+		}
+		if again, err := a.Apply(a.ctx(), control.Apply{TOML: text}); err != nil || again.Changed {
+			a.t.Errorf("applying the export: %+v, %v; want no change\n%s", again, err, text)
+		}
+	})
+}
+
+func TestVault_RestoresSharesWhoseTasksWereArchived(t *testing.T) {
+	withVault(t, func(a, spare *member, v testVault) {
+		_, err := a.Purge(a.ctx(), control.Purge{})
+		a.check(err)
+		a.skipDays(2)
+		spare.recoverFrom(v)
+		restore := control.RestoreReplica{Replica: "photos", As: "photos", Pool: "missing"}
+		if _, err := spare.RestoreReplica(spare.ctx(), restore); control.AsError(err).Code != control.CodePoolNotFound {
+			a.t.Errorf("restoring into an unknown pool: %v", err)
+		}
+		restore.Pool = ""
+		done, err := spare.RestoreReplica(spare.ctx(), restore)
+		if err != nil || done.Path != "/fake/tank/photos" || done.Warning != "" {
+			a.t.Fatalf("restored %+v, %v", done, err)
+		}
+		spare.wantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
+		spare.wantExactly("photos/raw", map[string]string{"two": "good"})
 	})
 }

@@ -62,7 +62,7 @@ func TestHelp_FitsOneScreen(t *testing.T) {
 	if len(lines) > 24 || slices.ContainsFunc(lines, func(line string) bool { return len(line) > helpWidth }) {
 		t.Errorf("--help does not fit 80x24:\n%s", short)
 	}
-	for _, name := range []string{"pair", "task", "status"} {
+	for _, name := range []string{"pair", "protect", "status"} {
 		wantPart(t, "--help", short, "\n  "+name+" ")
 	}
 }

@@ -29,6 +29,7 @@ func replicaCommand() *cli.Command {
 		}},
 		leaf{name: "restore", args: replica, dry: true, run: runReplicaRestore, flags: []cli.Flag{
 			as, which, fromDiskFlag(), allowMissingFlag(), skipDamagedFlag(),
+			flagPool.define("`POOL` for the new share, if the replica is in a vault"),
 			flagTest.define("restore to a temporary share, compare it with the source, then delete it"),
 		}},
 		leaf{name: "promote", args: replica, dry: true, slow: true, run: runReplicaPromote, flags: []cli.Flag{
@@ -118,6 +119,10 @@ func runReplicaPath(s *session) error {
 	if err != nil {
 		return err
 	}
+	if a.Value[0].Path == "" {
+		return control.Usage("%s is in a vault, so its snapshots have no path.", s.arg(0)).
+			Fact("file ls and file restore can read from a vault")
+	}
 	if err := s.protectPath(a.Value[0].Name); err != nil {
 		return err
 	}
@@ -154,7 +159,8 @@ func runReplicaRestore(s *session) error {
 		return err
 	}
 	req := control.RestoreReplica{
-		Replica: s.arg(0), Snapshot: s.text(flagSnapshot), As: s.text(flagAs), Tolerance: s.tolerance(), Dry: s.dry,
+		Replica: s.arg(0), Snapshot: s.text(flagSnapshot), As: s.text(flagAs), Pool: s.text(flagPool),
+		Tolerance: s.tolerance(), Dry: s.dry,
 	}
 	return ask(s, control.RouteReplicaRestore, req, func(r control.RestoredShare) []string {
 		return []string{"✓ " + say.Restored(r)}

@@ -24,3 +24,9 @@ func VaultLocked(vault, host string, since time.Time) *control.Error {
 
 // VaultFull reports that the storage of a vault has no room.
 func VaultFull(vault string) *control.Error { return control.Fail(control.CodeNoSpace, "vault", vault) }
+
+// NeedsBtrfs reports that the copy in a vault cannot be used in the requested way.
+func NeedsBtrfs(vault string) *control.Error {
+	return control.Usage("this needs a copy in a btrfs pool, but the copy is in vault %s.", vault).
+		Fact("file restore, replica restore, rollback and recover can read from a vault")
+}

@@ -22,6 +22,11 @@ func (a *API) Apply(ctx context.Context, req control.Apply) (control.Applied, er
 	if err != nil {
 		return control.Applied{}, err
 	}
+	for i, t := range m.Tasks {
+		if v, err := a.findVault(t.To); err == nil && t.Pool == "" {
+			m.Tasks[i].To, m.Tasks[i].Pool = a.Name(), v.PoolName()
+		}
+	}
 	names := apply.Names{Pool: a.GrantPool, OtherPeer: a.otherPeer, Ends: a.resolveEnds, Targets: a.resolveTargets}
 	result, err := a.svc.Apply.Apply(ctx, m, names, req.DryRun)
 	if partial, ok := errors.AsType[*apply.PartialError](err); ok {

@@ -52,6 +52,9 @@ func (a *API) beginHandover(ctx context.Context, req control.TaskRequest, watch 
 	if err != nil {
 		return tasks.Handover{}, err
 	}
+	if err := requireBtrfs(t.TargetPool); err != nil {
+		return tasks.Handover{}, err
+	}
 	h, err := a.svc.Tasks.HandOver(ctx, t, req.DryRun, watch)
 	if failed, ok := errors.AsType[*tasks.RunError](err); ok {
 		return tasks.Handover{}, fail.OfRun(a.svc.View.Run(failed.Run))

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"btrmesh/internal/model"
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
@@ -119,6 +120,9 @@ func (a *API) findSendable(ctx context.Context, given string) (tasks.Ends, error
 	if notFound != nil || r.ID.Source.IsZero() {
 		return tasks.Ends{}, err
 	}
+	if err := requireBtrfs(r.Pool.Name); err != nil {
+		return tasks.Ends{}, err
+	}
 	pool, leave, err := a.Engine.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
 	if err != nil {
 		return tasks.Ends{}, err
@@ -127,6 +131,22 @@ func (a *API) findSendable(ctx context.Context, given string) (tasks.Ends, error
 	share, got, err := pool.Received(ctx, r.Source, r.Share, pools.Any)
 	share.Name = r.Name
 	return tasks.Ends{Pool: pool, Share: share, Origin: got.ShareUUID, From: r.ID.Source}, err
+}
+
+// findReplicaInPool is like findReplica, but refuses a replica in a vault.
+func (a *API) findReplicaInPool(ctx context.Context, given string) (inventory.Replica, error) {
+	r, err := a.findReplica(ctx, given)
+	if err != nil {
+		return inventory.Replica{}, err
+	}
+	return r, requireBtrfs(r.Pool.Name)
+}
+
+func requireBtrfs(pool string) error {
+	if vault, isVault := model.VaultOf(pool); isVault {
+		return fail.NeedsBtrfs(vault)
+	}
+	return nil
 }
 
 // FindShare finds a share by name, by path, or as POOL:NAME if the name is ambiguous. It does not

@@ -104,9 +104,10 @@ func (a *API) RestoreReplica(ctx context.Context, req control.RestoreReplica) (c
 	if req.Snapshot != "" && !parse.IsLatest(req.Snapshot) {
 		request.Snapshot.Text = snap.Dir
 	}
-	restored, err := a.svc.Recovery.Restore(ctx, r, request, req.DryRun)
+	restored, err := a.svc.Recovery.Restore(ctx, r, request, req.Pool, req.DryRun)
 	if err != nil {
-		command := shell.Command("sudo btrmesh replica restore %s", r.Address) + option("--snapshot", req.Snapshot) + option("--as", req.As)
+		command := shell.Command("sudo btrmesh replica restore %s", r.Address) +
+			option("--snapshot", req.Snapshot) + option("--as", req.As) + option("--pool", req.Pool)
 		return control.RestoredShare{Plan: req.Would("restore %s of %s", snap.Dir, r.Address)}, withTolerance(err, command, req.Tolerance)
 	}
 	done := a.describeRestored(r, req.As, restored)
@@ -130,7 +131,7 @@ func withTolerance(err error, command string, given control.Tolerance) error {
 
 // PromoteReplica makes the newest intact snapshot of a replica the live share.
 func (a *API) PromoteReplica(ctx context.Context, req control.PromoteReplica) (control.RestoredShare, error) {
-	r, err := a.findReplica(ctx, req.Replica)
+	r, err := a.findReplicaInPool(ctx, req.Replica)
 	if err != nil {
 		return control.RestoredShare{}, err
 	}
@@ -159,7 +160,7 @@ func (a *API) describeRestored(r inventory.Replica, as string, restored recovery
 	return control.RestoredShare{
 		Appliance: a.Name(), Replica: r.Address, Source: r.From, Task: r.Newest().Task,
 		Snapshot: restored.Snapshot.Name, TakenAt: restored.Snapshot.Taken,
-		Share: as, Pool: r.Pool.Name, Path: r.Pool.Path + "/" + as,
+		Share: as, Pool: restored.Pool.Name, Path: restored.Pool.Path + "/" + as,
 		EverySeconds: int64(cmp.Or(r.Record.EverySeconds, recovery.DefaultEverySeconds)),
 		SourceOnline: source.Online, SourceSeenAt: source.Seen, Warning: joinNotices(restored.Notices), Nested: int64(restored.Nested),
 		SourceRemoved: !a.Members.Has(r.ID.Source), HandedOver: writer.Phase == task.HandedOver,
@@ -175,7 +176,7 @@ func warningFacts(warning string) []control.Fact {
 
 // ReverseReplica adds a task that replicates a promoted share back to its source.
 func (a *API) ReverseReplica(ctx context.Context, req control.ReverseReplica) (control.ReversedReplica, error) {
-	r, err := a.findReplica(ctx, req.Replica)
+	r, err := a.findReplicaInPool(ctx, req.Replica)
 	if err != nil {
 		return control.ReversedReplica{}, err
 	}

@@ -69,7 +69,7 @@ func describeNotice(n recovery.Notice) string {
 	case recovery.LeftOutPromoted:
 		return subject + " is left out: it was promoted on another appliance"
 	case recovery.LeftOutArchived:
-		return subject + " is left out: its tasks were archived"
+		return subject + " is left out: its tasks were archived. replica restore can still make a share of its copy"
 	case recovery.LeftOutNameTaken:
 		return subject + " is left out: only a relayed copy of it was found, and a share has its name already"
 	case recovery.PlannedAfterMassChange:

@@ -14,6 +14,9 @@ func (a *API) Samba(ctx context.Context, req control.SambaRequest) (control.Samb
 		return control.SambaView{}, err
 	}
 	if r := subject.Replica; r != nil {
+		if err := requireBtrfs(r.Pool.Name); err != nil {
+			return control.SambaView{}, err
+		}
 		return samba.ForReplica(r.Pool.Path, r.Address, r.Path)
 	}
 	t := subject.Tasks[0]

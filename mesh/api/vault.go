@@ -202,8 +202,9 @@ func (a *API) RemoveVault(ctx context.Context, req control.RemoveVault) (control
 		return control.VaultChange{}, err
 	}
 	change := control.VaultChange{Vault: v, Known: true, Plan: req.Would("forget vault %s and its recovery key; its files stay", v.Name)}
-	if v.Snapshots > 0 {
-		change.Warnings = []string{"only the recovery sheet opens its " + control.Count(v.Snapshots, "snapshot") + " afterwards"}
+	change.Warnings = []string{"afterwards, only the recovery sheet opens it"}
+	if !v.Confirmed {
+		change.Warnings = append(change.Warnings, "its key has not been confirmed, so you may not have that sheet")
 	}
 	return change, nil
 }

@@ -77,6 +77,7 @@ type RestoreReplica struct {
 	Replica  string `json:"-" query:"replica"`
 	Snapshot string `json:"snapshot,omitempty"`
 	As       string `json:"as"`
+	Pool     string `json:"pool,omitempty"` // of the new share, if the replica is in a vault
 	Tolerance
 	Dry
 }

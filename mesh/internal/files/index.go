@@ -102,8 +102,12 @@ func (c *shareIndex) shares() (list []browse.Share) {
 	for _, r := range c.replicas {
 		lost := c.Inventory.InodeFlags(r).Warning()
 		byID, pool := r.Share+"@"+r.ID.Source.Short(), ":"+r.Pool.Name
+		addresses := []string{byID + pool, r.Name + pool}
+		if !r.Pool.IsVault() {
+			addresses = append(addresses, path.Join(r.Path, "latest"))
+		}
 		list = append(list, browse.Share{
-			Name: r.Name + pool, Addresses: []string{byID + pool, r.Name + pool, path.Join(r.Path, "latest")},
+			Name: r.Name + pool, Addresses: addresses,
 			Family: r.Source + pool, Path: browse.NestingPath(r.Replica), Subvolumes: browse.SubvolumesOf(r.Replica),
 			LostFlags: lost, BeforeMassChange: r.MassChange.Snapshot,
 			Locations: c.replicaLocations([]replicaRef{refOf(r)}),

@@ -139,7 +139,11 @@ const maxNames = 200
 
 // Holdings lists the local replicas that an appliance may read. See Request.Brief.
 func (svc *Service) Holdings(ctx context.Context, reader certs.ID, brief bool) (model.Listing[Replica], error) {
-	all, err := svc.Inventory.List(ctx)
+	list := svc.Inventory.ListInPools
+	if reader == svc.Me {
+		list = svc.Inventory.List
+	}
+	all, err := list(ctx)
 	if err != nil {
 		return model.Listing[Replica]{}, fmt.Errorf("list replicas: %w", err)
 	}

@@ -100,6 +100,14 @@ func (svc *Service) replicaOf(
 	return r
 }
 
+// ListInPools is like List without the vaults, which hold no replica of another appliance.
+func (svc *Service) ListInPools(ctx context.Context) (model.Listing[Replica], error) {
+	all, err := svc.List(ctx) // the addresses depend on all replicas
+	all.Items = slices.DeleteFunc(all.Items, func(r Replica) bool { return r.Pool.IsVault() })
+	all.Gaps = slices.DeleteFunc(all.Gaps, func(gap model.Gap) bool { return model.IsVault(gap.Pool) })
+	return all, err
+}
+
 // Find is like List for the replica at the end of a route. The result may have other replicas too.
 func (svc *Service) Find(ctx context.Context, route Route) (model.Listing[Replica], error) {
 	var list []Replica

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/internal/event"
@@ -55,7 +56,7 @@ func (svc *Service) check(ctx context.Context, v *vaults.Vault, req CheckRequest
 	if _, err := svc.Vaults.Open(ctx, v.View(), true); err != nil {
 		return Checked{}, err
 	}
-	found, err := v.Check(ctx, req.ReadAll, progress)
+	found, err := svc.examine(ctx, v, req.ReadAll, progress)
 	if err != nil {
 		return Checked{}, err
 	}
@@ -75,7 +76,9 @@ func (svc *Service) check(ctx context.Context, v *vaults.Vault, req CheckRequest
 	if _, err := svc.suspect(v, affected); err != nil { // a run may have built on the damage since the check
 		return result, err
 	}
-	restored, err := v.RestoreMissing(ctx)
+	restored, err := v.RestoreMissing(ctx, func(got receive.Received, damage model.Damage) error {
+		return svc.Catalog.In(v.Pool()).Mark(receive.Replica{}, got, damage)
+	})
 	result.PutBack = restored.PutBack
 	result.LostSnapshots = restored.Lost
 	if err != nil {
@@ -92,6 +95,25 @@ func (svc *Service) check(ctx context.Context, v *vaults.Vault, req CheckRequest
 	return result, svc.recordCheck(v, req, result)
 }
 
+// examine checks a vault, and records what a failure of the repair must not lose.
+func (svc *Service) examine(ctx context.Context, v *vaults.Vault, readAll bool, progress func(int64)) (vaults.Findings, error) {
+	if readAll {
+		if err := v.Update(func(s *vaults.State) { s.ReadBegunAt = svc.Now() }); err != nil {
+			return vaults.Findings{}, err
+		}
+	}
+	found, err := v.Check(ctx, readAll, progress)
+	if err != nil || (found.IsClean() && !readAll) {
+		return found, err
+	}
+	return found, v.Update(func(s *vaults.State) {
+		s.NeedsCheck = s.NeedsCheck || !found.IsClean()
+		if readAll {
+			s.ReadAt = svc.Now()
+		}
+	})
+}
+
 func (svc *Service) recordCheck(v *vaults.Vault, req CheckRequest, result Checked) error {
 	if result.FoundHarm() {
 		event.VaultHarmed(v.Name(), result.HarmedFiles+result.PutBack, result.LostSnapshots, result.DamagedSnapshots).Publish(svc.Log)
@@ -99,9 +121,6 @@ func (svc *Service) recordCheck(v *vaults.Vault, req CheckRequest, result Checke
 	return v.Update(func(s *vaults.State) {
 		s.CheckedAt = svc.Now()
 		s.NeedsCheck = false
-		if req.ReadAll {
-			s.ReadAt = s.CheckedAt
-		}
 		switch {
 		case result.FoundHarm():
 			s.Harm.At = s.CheckedAt

@@ -11,6 +11,8 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/certs"
+	"btrmesh/internal/model"
+	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/catalog"
 	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/inventory"
@@ -110,13 +112,26 @@ func (svc *Service) InheritedPolicies() []state.Policy {
 	return all
 }
 
-// NotePoliciesRecovered keeps later recoveries from restoring the inherited policies again.
-func (svc *Service) NotePoliciesRecovered() error {
+// InheritedGaps names the vaults that had unreadable snapshots when they were taken over, until NoteRecovery is called.
+func (svc *Service) InheritedGaps() []model.Gap {
+	var gaps []model.Gap
 	for _, v := range svc.Vaults.All() {
-		if len(v.State().Inherited.Policies) == 0 {
-			continue
+		if count := v.State().Inherited.Unreadable; count > 0 {
+			reason := control.Count(int64(count), "snapshot") + " in it cannot be read, perhaps because a later release wrote them"
+			gaps = append(gaps, model.Gap{Appliance: svc.Name(), Pool: v.PoolName(), Reason: reason})
 		}
-		if err := v.Update(func(s *vaults.State) { s.Inherited.Policies = nil }); err != nil {
+	}
+	return gaps
+}
+
+// NoteRecovery keeps later recoveries from restoring the inherited policies, and from reporting the gaps, again.
+func (svc *Service) NoteRecovery() error {
+	for _, v := range svc.Vaults.All() {
+		err := v.Update(func(s *vaults.State) {
+			s.Inherited.Policies = nil
+			s.Inherited.Unreadable = 0
+		})
+		if err != nil {
 			return err
 		}
 	}

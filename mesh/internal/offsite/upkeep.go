@@ -12,9 +12,10 @@ import (
 )
 
 const (
-	upkeepInterval = 30 * time.Second
-	retryInterval  = 15 * time.Minute // after upkeep has failed
-	pruneInterval  = 24 * time.Hour
+	upkeepInterval    = 30 * time.Second
+	retryInterval     = 15 * time.Minute // after upkeep has failed
+	readRetryInterval = 7 * 24 * time.Hour
+	pruneInterval     = 24 * time.Hour
 	// maxPruneDelay limits how long an unfinished run postpones a prune, which would delete the data that it has uploaded.
 	maxPruneDelay = 30 * 24 * time.Hour
 
@@ -143,7 +144,8 @@ func dueCheck(s vaults.State, tasks []state.Task, now time.Time) (req CheckReque
 	isDue = s.NeedsCheck || now.Sub(s.CheckedAt).Abs() >= vaults.CheckInterval
 	wantsRead := slices.ContainsFunc(tasks, func(t state.Task) bool {
 		every := time.Duration(t.VerifyEverySeconds) * time.Second
-		return every > 0 && now.Sub(s.ReadAt).Abs() >= every
+		// A read that failed or was cancelled is not repeated at once, because it takes long and may be billed.
+		return every > 0 && now.Sub(s.ReadAt).Abs() >= every && now.Sub(s.ReadBegunAt).Abs() >= min(every, readRetryInterval)
 	})
 	// A short check comes first if the copies do not count without one.
 	isUrgent := s.NeedsCheck || now.Sub(s.CheckedAt).Abs() > vaults.MaxCheckAge
@@ -156,7 +158,7 @@ func isPruneDue(s vaults.State, status vaults.Status, isFull bool, tasks []state
 	since := now.Sub(s.PrunedAt).Abs()
 	hasUnfinishedRun := slices.ContainsFunc(tasks, func(t state.Task) bool { return !t.Begun.IsZero() && t.Begun != t.Base })
 	switch {
-	case s.NeedsCheck:
+	case s.NeedsCheck, now.Sub(s.PruneRefusedAt).Abs() < pruneInterval:
 		return false
 	case isFull && s.HasDeleted:
 		return true

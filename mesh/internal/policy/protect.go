@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"btrmesh/internal/model"
 	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/placement"
@@ -328,6 +329,11 @@ func (w wish) create(name string) Request {
 func (w wish) freeName() string {
 	isTaken := func(name string) bool {
 		return slices.ContainsFunc(w.policies, func(p state.Policy) bool { return p.Name == name })
+	}
+	if len(w.Targets) == 1 {
+		if vault, isVault := model.VaultOf(w.Targets[0].Pool); isVault && !isTaken(vault) {
+			return vault
+		}
 	}
 	base := nameForSome
 	if w.isForAll() {

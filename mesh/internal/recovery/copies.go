@@ -77,6 +77,8 @@ func (f *finder) distance(c storedCopy) int {
 	switch {
 	case c.isAtHand():
 		return 0
+	case model.IsVault(c.shelf.Copy.PoolName): // downloads from a bucket are billed
+		return 4
 	case c.shelf.Copy.ID.Holder == f.me:
 		return 1
 	case !c.shelf.IsRelayed():

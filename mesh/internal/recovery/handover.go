@@ -60,7 +60,7 @@ type handingOver struct {
 }
 
 func (h *handingOver) run(ctx context.Context) error {
-	replicas, err := h.Inventory.List(ctx)
+	replicas, err := h.Inventory.ListInPools(ctx)
 	if err != nil {
 		return fmt.Errorf("list replicas: %w", err)
 	}

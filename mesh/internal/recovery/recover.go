@@ -75,7 +75,7 @@ func (r *recovering) run(ctx context.Context) error {
 	if err := r.start(policies, recovered); err != nil {
 		return err
 	}
-	if err := r.Offsite.NotePoliciesRecovered(); err != nil {
+	if err := r.Offsite.NoteRecovery(); err != nil {
 		return err
 	}
 	r.WakeUp()

@@ -139,7 +139,7 @@ func (svc *Service) plan(ctx context.Context, options Options) (*recoveryPlan, e
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	p.gaps = p.finder.allGaps()
+	p.gaps = append(p.finder.allGaps(), svc.Offsite.InheritedGaps()...)
 	return p, nil
 }
 

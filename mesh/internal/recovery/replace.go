@@ -25,7 +25,7 @@ func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dry
 			return nil, control.Usage("%s is online. Shut it down before you replace it.", lost.Name)
 		}
 	}
-	all, err := svc.Inventory.List(ctx)
+	all, err := svc.Inventory.ListInPools(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list replicas: %w", err)
 	}

@@ -29,14 +29,19 @@ import (
 // Restored describes the share that was made from a replica, or that a dry run would make.
 type Restored struct {
 	Snapshot model.Snapshot
+	Pool     pools.View
 	Nested   int // subvolumes that were restored inside it
 	Notices  []Notice
 }
 
 // Restore makes a writable share of a snapshot of a replica. req.Snapshot is a name or zero. If damaged
-// files were left out, the error lists them.
-func (svc *Service) Restore(ctx context.Context, r inventory.Replica, req Request, dryRun bool) (Restored, error) {
-	pool, leave, err := svc.Pools.Writable(ctx, r.Pool.UUID, r.Pool.Name)
+// files were left out, the error lists them. poolName is optional, and only for a replica in a vault.
+func (svc *Service) Restore(ctx context.Context, r inventory.Replica, req Request, poolName string, dryRun bool) (Restored, error) {
+	into, err := svc.poolToRestore(ctx, r, poolName)
+	if err != nil {
+		return Restored{}, err
+	}
+	pool, leave, err := svc.Pools.Writable(ctx, into.UUID, into.Name)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -45,7 +50,30 @@ func (svc *Service) Restore(ctx context.Context, r inventory.Replica, req Reques
 	if err != nil {
 		return Restored{}, err
 	}
-	return svc.becomeShare(ctx, b, r, dryRun, event.ReplicaRestored)
+	done, err := svc.becomeShare(ctx, b, r, dryRun, event.ReplicaRestored)
+	done.Pool = into
+	return done, err
+}
+
+// poolToRestore returns the pool of r. For a replica in a vault, it returns the given pool, that of the share, or the only one.
+func (svc *Service) poolToRestore(ctx context.Context, r inventory.Replica, given string) (pools.View, error) {
+	if !r.Pool.IsVault() {
+		if given != "" && given != r.Pool.Name {
+			return pools.View{}, control.Usage("%s can be restored only in its own pool, %s.", r.Address, r.Pool.Name)
+		}
+		return r.Pool, nil
+	}
+	all := svc.Pools.List()
+	name := cmp.Or(given, svc.Holders.Describe(r).Task.PoolName)
+	switch i := slices.IndexFunc(all, func(v pools.View) bool { return v.Name == name }); {
+	case i >= 0:
+		return all[i], nil
+	case given != "":
+		return pools.View{}, fail.PoolNotFound(svc.Name(), given, svc.Pools.Names(ctx))
+	case len(all) == 1:
+		return all[0], nil
+	}
+	return pools.View{}, control.Usage("choose a pool for the new share with --pool.")
 }
 
 // Promote makes the newest intact snapshot of a replica the live share here.
@@ -86,6 +114,7 @@ func (svc *Service) promote(ctx context.Context, b *builder, r inventory.Replica
 	if err != nil {
 		return Restored{}, err
 	}
+	done.Pool = r.Pool
 	done.Notices = append(done.Notices, handover...)
 	return done, nil
 }
@@ -161,7 +190,11 @@ func alreadyPromoted(r inventory.Replica, mark receive.Promotion) error {
 
 // findBeside returns a finder for the local replicas, and the shelf of r in it.
 func (svc *Service) findBeside(ctx context.Context, r inventory.Replica) (*finder, *shelf, error) {
-	all, err := svc.Inventory.List(ctx)
+	list := svc.Inventory.ListInPools
+	if r.ID.Source == svc.Me { // only then can a vault have a copy
+		list = svc.Inventory.List
+	}
+	all, err := list(ctx)
 	if err != nil {
 		return nil, nil, fmt.Errorf("list replicas: %w", err)
 	}
@@ -181,7 +214,7 @@ func (svc *Service) addLocal(f *finder, r, root inventory.Replica) *shelf {
 	s := f.add(svc.Holders.Describe(r))
 	s.snapshots = holder.SnapshotsOf(r)
 	s.loaded = true
-	if r.ID.Pool == root.ID.Pool {
+	if r.ID.Pool == root.ID.Pool && !r.Pool.IsVault() {
 		s.stored = &r
 	}
 	return s
@@ -196,14 +229,14 @@ func (svc *Service) builderFor(ctx context.Context, pool *pools.Pool, r inventor
 	b := &builder{Service: svc, finder: f, pool: pool, as: req.As, subject: r.Address, accept: req.Accept}
 	askedRelays := false
 	b.choose = func() (choice, error) {
-		c, err := chooseInReplica(b, own, req)
+		c, err := chooseInReplica(b, own, r, req)
 		isFlawed := err == nil && (c.passed != "" || f.check(c, r.Address, Tolerance{}) != nil)
 		if !isFlawed || askedRelays {
 			return c, err
 		}
 		askedRelays = true
 		svc.askRelayTargets(ctx, f, r)
-		return chooseInReplica(b, own, req)
+		return chooseInReplica(b, own, r, req)
 	}
 	return b, nil
 }
@@ -221,10 +254,10 @@ func (svc *Service) askRelayTargets(ctx context.Context, f *finder, r inventory.
 }
 
 // chooseInReplica selects a snapshot of one replica. Its copies in other places count towards its condition.
-func chooseInReplica(b *builder, own *shelf, req Request) (choice, error) {
+func chooseInReplica(b *builder, own *shelf, r inventory.Replica, req Request) (choice, error) {
 	f := b.finder
-	stored := own.stored.Snapshots
-	for _, share := range browse.SubvolumesOf(own.stored.Replica) {
+	stored := r.Snapshots
+	for _, share := range browse.SubvolumesOf(r.Replica) {
 		f.history(share, nil) // lists the other copies
 	}
 	history := f.records(own)
@@ -247,7 +280,7 @@ func chooseInReplica(b *builder, own *shelf, req Request) (choice, error) {
 	if !req.Snapshot.IsNewest() {
 		i = slices.IndexFunc(stored, func(s receive.Received) bool { return s.Dir == req.Snapshot.Text })
 	}
-	if i < 0 {
+	if i < 0 || r.Pool.IsVault() {
 		return choice{}, fail.SnapshotNotFound(own.Task.Name, req.Snapshot.Text, newestNames(history))
 	}
 	if damage := history[i].Damage; damage.Condition() != model.Intact {

@@ -98,7 +98,7 @@ func (t *takingOver) protect(ctx context.Context, r inventory.Replica, change *C
 
 // reread returns a replica as it is after its promotion.
 func (t *takingOver) reread(ctx context.Context, r inventory.Replica) (inventory.Replica, error) {
-	all, err := t.Inventory.List(ctx)
+	all, err := t.Inventory.ListInPools(ctx)
 	if err != nil {
 		return inventory.Replica{}, fmt.Errorf("list replicas: %w", err)
 	}

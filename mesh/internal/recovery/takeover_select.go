@@ -216,7 +216,7 @@ func (t *takingOver) awaitHandovers(ctx context.Context) error {
 
 // selectReplicas returns the best replica of each requested subvolume, outer ones first.
 func (t *takingOver) selectReplicas(ctx context.Context) ([]inventory.Replica, error) {
-	all, err := t.Inventory.List(ctx)
+	all, err := t.Inventory.ListInPools(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list replicas: %w", err)
 	}

@@ -103,7 +103,7 @@ const pagingMaxAge = 10 * time.Minute
 
 // HeldFor describes the replicas of a member, each as a Pool with one holding, so that any number of them can be paged.
 func (svc *Service) HeldFor(ctx context.Context, member certs.ID, isFirstPage bool) (model.Listing[Pool], error) {
-	replicas, err := svc.Inventory.List(ctx)
+	replicas, err := svc.Inventory.ListInPools(ctx)
 	if err != nil {
 		return model.Listing[Pool]{}, fmt.Errorf("list replicas: %w", err)
 	}

@@ -135,7 +135,7 @@ func byShare(tasks []state.Task) [][]state.Task {
 }
 
 func (svc *Service) replicaSubjects(ctx context.Context, disk *pools.Pool) ([]subject, error) {
-	replicas, err := svc.Inventory.List(ctx)
+	replicas, err := svc.Inventory.ListInPools(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list replicas: %w", err)
 	}

@@ -2,11 +2,13 @@ package vaults
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"btrmesh/certs"
@@ -84,15 +86,23 @@ func (s *Set) Add(ctx context.Context, req Request) (Added, error) {
 		return Added{}, explainAdd(req, err)
 	case exists:
 		return s.attach(ctx, req, storage)
-	case req.MustExist || s.Named(req.Name) != nil:
+	case req.MustExist || s.isTaken(req.Name):
 		return Added{}, s.errNoRepository(req)
 	}
 	return s.create(ctx, req, storage)
 }
 
+// isTaken reports whether a vault has a name, even a broken one.
+func (s *Set) isTaken(name string) bool {
+	return s.Named(name) != nil || slices.ContainsFunc(s.Broken(), func(b Broken) bool { return b.Name == name })
+}
+
 // complete adds to a request the secrets of the vault with its name.
 func (s *Set) complete(req Request) (Request, error) {
 	known := s.Named(req.Name)
+	if known == nil && req.Key.IsZero() && s.isTaken(req.Name) {
+		req.Key = keyIn(s.dirOf(req.Name))
+	}
 	if known == nil {
 		return req, nil
 	}
@@ -127,7 +137,7 @@ func (s *Set) errNoRepository(req Request) error {
 	if !req.Location.IsDirectory() && req.MustExist {
 		e = e.Fact("if its files were deleted from a versioned bucket, recover --as-of TIME brings them back")
 	}
-	if s.Named(req.Name) != nil {
+	if s.isTaken(req.Name) {
 		e = e.Fact("a vault called %s exists already; give a new vault another name, or remove that one", req.Name).Hint("btrmesh vault list")
 	}
 	return e
@@ -222,9 +232,9 @@ func writeSecrets(dir string, req Request) error {
 	return nil
 }
 
-// stagedKey returns the key of an interrupted creation, or zero.
-func (s *Set) stagedKey(name string) recoverykey.Key {
-	text, err := os.ReadFile(filepath.Join(s.stagingDir(name), keyFile))
+// keyIn returns the key of a broken vault or of an interrupted creation, or zero.
+func keyIn(dir string) recoverykey.Key {
+	text, err := os.ReadFile(filepath.Join(dir, keyFile))
 	if err != nil {
 		return recoverykey.Key{}
 	}
@@ -232,12 +242,13 @@ func (s *Set) stagedKey(name string) recoverykey.Key {
 	return key
 }
 
-// publish makes a staged vault one of the appliance. It replaces the files of a broken one.
+// publish makes a staged vault one of the appliance. The files of a broken one are moved aside, because its key may differ.
 func (s *Set) publish(name, staging string, state State) (*Vault, error) {
 	if err := writeJSON(filepath.Join(staging, stateFile), state); err != nil {
 		return nil, err
 	}
-	if err := os.RemoveAll(s.dirOf(name)); err != nil {
+	aside := s.dirOf(tempPrefix + "broken-" + name + "-" + rand.Text())
+	if err := os.Rename(s.dirOf(name), aside); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	if err := os.Rename(staging, s.dirOf(name)); err != nil {

@@ -24,7 +24,9 @@ const defaultName = "recovered"
 // contents summarises an existing repository.
 type contents struct {
 	id          format.ID
-	manifest    manifest // the newest; zero if there is none
+	manifest    manifest           // the newest; zero if there is none
+	files       map[format.ID]bool // of its snapshots
+	unreadable  int                // snapshot files, including those of a later release
 	shares      []string
 	lastWritten time.Time
 }
@@ -33,7 +35,7 @@ type contents struct {
 func (s *Set) attach(ctx context.Context, req Request, storage backend.Backend) (Added, error) {
 	state := s.newState(req)
 	if req.Key.IsZero() {
-		req.Key = s.stagedKey(req.Name)
+		req.Key = keyIn(s.stagingDir(req.Name))
 	}
 	if req.Key.IsZero() {
 		return Added{}, control.Errorf(control.CodeKeyNeeded, "%s holds a vault already, so its recovery key is needed.", req.Location).
@@ -123,9 +125,10 @@ func (s *Set) inspect(ctx context.Context, req Request, storage backend.Backend)
 		return contents{}, err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	found.id = r.ID()
+	found = contents{id: r.ID(), files: map[format.ID]bool{}}
 	err = r.Read(ctx, func(ctx context.Context, reader *repo.Reader) error {
-		all, _, err := reader.Snapshots(ctx) // the first check reports the unreadable ones
+		all, unreadable, err := reader.Snapshots(ctx)
+		found.unreadable = len(unreadable)
 		for _, stored := range all {
 			found.add(stored)
 		}
@@ -137,9 +140,12 @@ func (s *Set) inspect(ctx context.Context, req Request, storage backend.Backend)
 }
 
 func (c *contents) add(stored repo.Stored) {
+	c.files[stored.ID] = true
 	r, err := parseRecord(stored.Record)
 	switch {
+	case errors.Is(err, errForeign):
 	case err != nil:
+		c.unreadable++
 	case r.Manifest == nil:
 		c.shares = append(c.shares, r.Snapshot.Share)
 		if r.Snapshot.Taken.After(c.lastWritten) {
@@ -150,46 +156,88 @@ func (c *contents) add(stored repo.Stored) {
 	}
 }
 
+// inheritance returns what an appliance that takes over the vault under a name learns from it.
+func (c contents) inheritance(to place) Inheritance {
+	m := c.manifest
+	return Inheritance{
+		Setup: m.Setup.movedTo(place{m.Owner, model.VaultPool(m.Vault)}, to), Differing: m.Differing, IsUnread: true, Unreadable: c.unreadable,
+	}
+}
+
+func (c contents) writeRecords(dir string) error {
+	for name, content := range c.manifest.Records {
+		if err := writeFile(filepath.Join(dir, recordsDir, name), content); err != nil {
+			return fmt.Errorf("store the pins: %w", err)
+		}
+	}
+	return nil
+}
+
 // inherit stores a vault that this appliance does not know, with the setup and the pins of its manifest.
 func (s *Set) inherit(req Request, state State, found contents) (*Vault, error) {
-	m := found.manifest
 	state.ID = found.id
-	state.Epoch = m.Epoch + 1
+	state.Epoch = found.manifest.Epoch + 1
 	state.ReadAt = state.CreatedAt // a recovery must not wait behind a full read
-	state.Inherited = m.Setup.movedTo(place{m.Owner, model.VaultPool(m.Vault)}, s.placeOf(req.Name))
+	state.Inherited = found.inheritance(s.placeOf(req.Name))
 	staging, err := s.stage(req)
 	if err != nil {
 		return nil, err
 	}
-	for name, content := range m.Records {
-		if err := writeFile(filepath.Join(staging, recordsDir, name), content); err != nil {
-			return nil, fmt.Errorf("store the pins: %w", err)
-		}
+	if err := found.writeRecords(staging); err != nil {
+		return nil, err
 	}
 	return s.publish(req.Name, staging, state)
 }
 
 // update gives a known vault the location and the secrets of a request, and takes it back from another appliance.
 func (s *Set) update(ctx context.Context, v *Vault, req Request, found contents) (*Vault, error) {
+	isTakenBack := found.isOwnedByOther(s, v)
 	if err := s.deactivate(ctx, v.name); err != nil {
 		return nil, err
 	}
-	err := writeSecrets(v.dir, req)
-	if err == nil {
-		err = v.Update(func(state *State) {
-			state.Location = req.Location
-			state.TakenOverBy = ""
-			state.NeedsCheck = true
-			state.RevivedTo = cmp.Or(req.AsOf, state.RevivedTo)
-			state.LocksRenewEvery = 0 // the credentials may allow more
-			if found.isOwnedByOther(s, nil) {
-				state.Epoch = max(state.Epoch, found.manifest.Epoch+1)
-			}
-			if req.ReadData != nil {
-				state.ReadData = *req.ReadData
-			}
-		})
-	}
+	err := v.rewrite(req, found, isTakenBack)
 	updated, loadErr := s.activate(v.name) // even after a failure, with the earlier settings
 	return updated, errors.Join(err, loadErr)
+}
+
+// rewrite changes the local files of a vault that is closed.
+func (v *Vault) rewrite(req Request, found contents, isTakenBack bool) error {
+	state := v.State()
+	if state.Location != req.Location { // no interruption may leave the credentials of one server with another
+		if err := removeFile(filepath.Join(v.dir, credentialsFile)); err != nil {
+			return err
+		}
+	}
+	state.Location = req.Location
+	state.TakenOverBy = ""
+	state.NeedsCheck = true
+	state.RevivedTo = cmp.Or(req.AsOf, state.RevivedTo)
+	state.LocksRenewEvery = 0 // the credentials may allow more
+	if req.ReadData != nil {
+		state.ReadData = *req.ReadData
+	}
+	if isTakenBack {
+		state.Epoch = max(state.Epoch, found.manifest.Epoch+1)
+		state.Inherited = found.inheritance(v.set.placeOf(v.name))
+		if err := errors.Join(found.writeRecords(v.dir), v.forgetAllBut(found.files)); err != nil {
+			return err
+		}
+	}
+	if err := writeJSON(filepath.Join(v.dir, stateFile), state); err != nil {
+		return err
+	}
+	return writeSecrets(v.dir, req)
+}
+
+// forgetAllBut removes the local record of the snapshots that another owner has deleted.
+func (v *Vault) forgetAllBut(files map[format.ID]bool) error {
+	for _, s := range v.allSnapshots() {
+		if files[s.File] {
+			continue
+		}
+		if err := removeFile(v.snapshotPath(s.Facts.Local)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

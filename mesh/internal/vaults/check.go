@@ -2,10 +2,12 @@ package vaults
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"btrmesh/btrfs"
+	"btrmesh/btrfs/receive"
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/internal/vault/format"
@@ -73,11 +75,12 @@ func (v *Vault) Repair(ctx context.Context, found Findings) (affected []btrfs.UU
 // Restored counts the snapshots whose files had disappeared.
 type Restored struct {
 	PutBack int
-	Lost    int // their data is gone too
+	Lost    int // their root directory is gone too
 }
 
-// RestoreMissing writes the files of the snapshots that have disappeared again, if the vault still has their data.
-func (v *Vault) RestoreMissing(ctx context.Context) (result Restored, err error) {
+// RestoreMissing writes the files of the snapshots that have disappeared again, if the vault still has any of their
+// data. It first calls mark for each that lacks some.
+func (v *Vault) RestoreMissing(ctx context.Context, mark func(receive.Received, model.Damage) error) (result Restored, err error) {
 	isMissing := func(s snapshot) bool { return s.Presence == missing }
 	if err := v.read(ctx, v.reconcile); err != nil || !slices.ContainsFunc(v.allSnapshots(), isMissing) {
 		return Restored{}, err
@@ -87,7 +90,7 @@ func (v *Vault) RestoreMissing(ctx context.Context) (result Restored, err error)
 			if !isMissing(s) {
 				continue
 			}
-			isBack, err := v.putBack(ctx, w, s)
+			isBack, err := v.putBack(ctx, w, s, mark)
 			if err != nil {
 				return fmt.Errorf("put back snapshot %s of %s: %w", s.received().Dir, s.Facts.Share, err)
 			}
@@ -102,13 +105,20 @@ func (v *Vault) RestoreMissing(ctx context.Context) (result Restored, err error)
 	return result, err
 }
 
-func (v *Vault) putBack(ctx context.Context, w *repo.Writer, s snapshot) (isBack bool, err error) {
-	damage, err := damageOf(ctx, w.Reader, s)
+func (v *Vault) putBack(
+	ctx context.Context, w *repo.Writer, s snapshot, mark func(receive.Received, model.Damage) error,
+) (isBack bool, err error) {
+	damage, isReadable, err := damageOf(ctx, w.Reader, s)
 	if err != nil {
 		return false, err
 	}
-	if damage.Confirmed {
+	if !isReadable {
 		return false, v.dropSnapshot(s)
+	}
+	if damage.Confirmed {
+		if err := mark(s.received(), damage); err != nil {
+			return false, err
+		}
 	}
 	file, err := v.commit(ctx, w, s, nil)
 	if err != nil {
@@ -124,7 +134,7 @@ func (v *Vault) Damage(ctx context.Context, local btrfs.UUID) (damage model.Dama
 		return model.Damage{}, err
 	}
 	err = v.read(ctx, func(ctx context.Context, r *repo.Reader) (err error) {
-		damage, err = damageOf(ctx, r, s)
+		damage, _, err = damageOf(ctx, r, s)
 		return err
 	})
 	return damage, err
@@ -135,12 +145,12 @@ func (v *Vault) Differs(local btrfs.UUID) bool {
 	s, _ := v.snapshot(local)
 	history := v.history(s.Facts.Share)
 	i := slices.IndexFunc(history, func(other snapshot) bool { return other.Facts.Local == local })
-	return i >= 0 && differing(history)[i]
+	return i >= 0 && inheritDifferences(history)[i]
 }
 
-// differing reports for each snapshot of a history whether it differs from its source. A difference passes to the
+// inheritDifferences reports for each snapshot of a history whether it differs from its source. A difference passes to the
 // snapshots that are built on it.
-func differing(history []snapshot) []bool {
+func inheritDifferences(history []snapshot) []bool {
 	differs := make([]bool, len(history))
 	byOrigin := map[btrfs.UUID]bool{}
 	for i, s := range history {
@@ -150,23 +160,24 @@ func differing(history []snapshot) []bool {
 	return differs
 }
 
-func damageOf(ctx context.Context, r *repo.Reader, s snapshot) (model.Damage, error) {
+// damageOf lists the damaged files of a snapshot. isReadable is false if not even its root directory is left.
+func damageOf(ctx context.Context, r *repo.Reader, s snapshot) (damage model.Damage, isReadable bool, err error) {
 	t, err := tree.Open(ctx, r, s.Tree, s.Facts.Path)
 	if IsDamage(err) {
-		return model.Damage{Confirmed: true, More: true}, nil
+		return model.Damage{Confirmed: true, More: true}, false, nil
 	}
 	if err != nil {
-		return model.Damage{}, err
+		return model.Damage{}, false, err
 	}
 	paths, more, err := t.DamagedFiles(ctx, maxDamagedFiles)
 	if err != nil {
-		return model.Damage{}, err
+		return model.Damage{}, false, err
 	}
-	damage := model.Damage{Confirmed: len(paths) > 0, More: more}
+	damage = model.Damage{Confirmed: len(paths) > 0, More: more}
 	for _, path := range paths {
 		damage.Files = append(damage.Files, control.EscapePath(path))
 	}
-	return damage, nil
+	return damage, !slices.Contains(paths, "."), nil
 }
 
 // Prune reclaims the space of deleted snapshots. It waits for the sessions that are in progress.
@@ -183,6 +194,9 @@ func (v *Vault) Prune(ctx context.Context, dry bool) (result repo.PruneResult, e
 		result, err = r.Prune(ctx, repo.PruneOptions{DryRun: dry, MaxUnusedPercent: maxUnusedPercent})
 		return err
 	})
+	if errors.Is(err, repo.ErrDamaged) {
+		return result, errors.Join(err, v.Update(func(s *State) { s.PruneRefusedAt = v.set.Now() }))
+	}
 	if err != nil || dry {
 		return result, err
 	}

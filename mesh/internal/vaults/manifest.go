@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/internal/vault/format"
 	"btrmesh/internal/vault/repo"
@@ -32,7 +33,13 @@ type manifest struct {
 
 	Setup   Setup                      `json:"setup"`
 	Records map[string]json.RawMessage `json:"records,omitempty"` // of the catalog
+
+	Differing differing `json:"differing,omitempty"`
 }
+
+// differing holds the notes of the snapshots that verification found to be unlike their source, by local UUID. No check of
+// the vault alone can find that again.
+type differing map[btrfs.UUID]map[string][]byte
 
 // storedManifest identifies the manifest that this appliance wrote last.
 type storedManifest struct {
@@ -69,6 +76,12 @@ func (v *Vault) manifestOf(setup Setup) (manifest, format.ID, error) {
 	for name, content := range records {
 		if json.Valid(content) { // the catalog reports the others
 			m.Records[name] = content
+		}
+	}
+	m.Differing = differing{}
+	for _, s := range v.allSnapshots() {
+		if s.Differs {
+			m.Differing[s.Facts.Local] = s.Notes
 		}
 	}
 	content, err := json.Marshal(m)

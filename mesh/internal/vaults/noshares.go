@@ -8,19 +8,13 @@ import (
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
-	"btrmesh/mesh/control"
+	"btrmesh/internal/fail"
 )
 
 // noShares implements the operations of a pool that need btrfs. It lists nothing and refuses the rest.
 type noShares struct{ vault string }
 
-// ErrNeedsBtrfs returns the refusal of an operation that a vault cannot do.
-func ErrNeedsBtrfs(vault string) *control.Error {
-	return control.Usage("this needs a copy in a btrfs pool, but the copy is in vault %s.", vault).
-		Fact("file restore, task restore, rollback and recover can read from a vault")
-}
-
-func (n noShares) refuse() error { return ErrNeedsBtrfs(n.vault) }
+func (n noShares) refuse() error { return fail.NeedsBtrfs(n.vault) }
 
 func (noShares) Shares(context.Context) ([]btrfs.Share, error)       { return nil, nil }
 func (noShares) Snapshots(context.Context) ([]btrfs.Snapshot, error) { return nil, nil }

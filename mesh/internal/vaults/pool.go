@@ -42,7 +42,12 @@ func (d disk) Space() (btrfs.Space, error) {
 	return btrfs.Space{Total: uint64(space.Total), Free: uint64(space.Free)}, nil
 }
 
-func (d disk) Replicas(context.Context) ([]receive.Replica, error) { return d.vault.Replicas(), nil }
+func (d disk) Replicas(context.Context) ([]receive.Replica, error) {
+	if d.vault.State().Inherited.IsUnread {
+		return d.vault.Replicas(), errors.New("its snapshots have not been listed yet")
+	}
+	return d.vault.Replicas(), nil
+}
 
 func (d disk) Find(_ context.Context, source, share string) (receive.Replica, bool, error) {
 	if source != d.vault.set.Me.String() {
@@ -102,7 +107,7 @@ func (d disk) ReadRecord(name string) ([]byte, error) {
 func (d disk) WriteRecord(name string, content []byte, _ bool) error {
 	v := d.vault
 	defer v.takeTurn()()
-	if err := writeFile(filepath.Join(v.dir, recordsDir, name), content); err != nil {
+	if err := v.whileOpen(func() error { return writeFile(filepath.Join(v.dir, recordsDir, name), content) }); err != nil {
 		return err
 	}
 	defer v.set.RequestAttention()
@@ -155,6 +160,9 @@ func (d disk) PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reve
 
 // delete deletes snapshots. Their data remains until the next prune.
 func (v *Vault) delete(ctx context.Context, locals ...btrfs.UUID) error {
+	if err := v.read(ctx, v.reconcile); err != nil { // another appliance may have taken over
+		return err
+	}
 	for _, local := range locals { // first, so that nothing takes their absence for a loss
 		if err := v.changeSnapshot(local, func(s *snapshot) { s.Presence = deleting }); err != nil {
 			return err

@@ -46,7 +46,7 @@ func (v *Vault) probe(ctx context.Context) error {
 	}
 	v.measureSpace()
 	v.mu.Lock()
-	isSame := keyFiles == v.keyFiles && !v.status.ProbedAt.IsZero()
+	isSame := keyFiles == v.keyFiles && !v.status.ProbedAt.IsZero() && !v.state.Inherited.IsUnread
 	problem := v.status.Problem
 	v.keyFiles = keyFiles
 	v.mu.Unlock()

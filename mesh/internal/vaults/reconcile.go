@@ -48,6 +48,11 @@ func (v *Vault) reconcile(ctx context.Context, r *repo.Reader) error {
 	if err := v.examine(ctx, r, listed); err != nil {
 		return err
 	}
+	if v.State().Inherited.IsUnread {
+		if err := v.Update(func(s *State) { s.Inherited.IsUnread = false }); err != nil {
+			return err
+		}
+	}
 	if v.State().TakenOverBy != "" {
 		return errTakenOver
 	}
@@ -119,6 +124,7 @@ func (v *Vault) adopt(stored repo.Stored) error {
 	s := snapshot{Facts: *found.Snapshot, File: stored.ID, Tree: stored.Tree}
 	// The guard has reviewed the snapshots of an earlier owner, whose manifest has the resulting pins.
 	s.Facts.Guarded = s.Facts.Guarded && s.Facts.Source == v.set.Me.String()
+	s.Notes, s.Differs = v.State().Inherited.Differing[s.Facts.Local]
 	if known, isKnown := v.snapshot(s.Facts.Local); isKnown && known.Presence == missing {
 		return v.markPresent(s.Facts, stored.ID)
 	}
@@ -134,10 +140,12 @@ func (v *Vault) markPresent(of facts, file format.ID) error {
 	})
 }
 
+var errForeign = errors.New("btrmesh did not write it")
+
 // parseRecord decodes and validates the record of a snapshot file.
 func parseRecord(text json.RawMessage) (record, error) {
 	if len(text) == 0 {
-		return record{}, errors.New("btrmesh did not write it")
+		return record{}, errForeign
 	}
 	var r record
 	if err := json.Unmarshal(text, &r); err != nil {

@@ -123,7 +123,7 @@ func (v *Vault) changeSnapshot(local btrfs.UUID, change func(*snapshot)) error {
 // putSnapshot stores the record of a snapshot. The caller has the turn.
 func (v *Vault) putSnapshot(s snapshot) error {
 	s.Version = recordVersion
-	if err := writeJSON(v.snapshotPath(s.Facts.Local), s); err != nil {
+	if err := v.whileOpen(func() error { return writeJSON(v.snapshotPath(s.Facts.Local), s) }); err != nil {
 		return fmt.Errorf("record a snapshot of vault %s: %w", v.name, err)
 	}
 	v.mu.Lock()

@@ -27,6 +27,9 @@ type State struct {
 	ReadAt      time.Time `json:"read_at,omitzero"` // the last check that read everything
 	PrunedAt    time.Time `json:"pruned_at,omitzero"`
 
+	ReadBegunAt    time.Time `json:"read_begun_at,omitzero"`
+	PruneRefusedAt time.Time `json:"prune_refused_at,omitzero"` // because of damage; zero once a snapshot has been deleted since
+
 	NeedsCheck bool `json:"needs_check,omitempty"` // there is a sign of damage
 	NeedsPrune bool `json:"needs_prune,omitempty"` // it has been written since the last prune
 	HasDeleted bool `json:"has_deleted,omitempty"` // snapshots have been deleted since the last prune
@@ -42,7 +45,16 @@ type State struct {
 	TakenOverBy string `json:"taken_over_by,omitempty"` // the name of an appliance with a higher epoch
 
 	Manifest  storedManifest `json:"manifest,omitzero"`
-	Inherited Setup          `json:"inherited,omitzero"` // from the appliance that wrote the vault before
+	Inherited Inheritance    `json:"inherited,omitzero"`
+}
+
+// Inheritance is what came with a vault from the appliance that wrote it before.
+type Inheritance struct {
+	Setup
+	Differing differing `json:"differing,omitempty"`
+	IsUnread  bool      `json:"is_unread,omitempty"` // its snapshots have not all been adopted yet
+	// Unreadable counts the snapshot files that could not be read at the takeover. A recovery reports them once.
+	Unreadable int `json:"unreadable,omitempty"`
 }
 
 // Harm sums up the damage that checks have found in a vault. The zero value means none.
@@ -83,7 +95,7 @@ func (v *Vault) Update(change func(*State)) error {
 	defer v.takeTurn()()
 	changed := v.State()
 	change(&changed)
-	if err := writeJSON(filepath.Join(v.dir, stateFile), changed); err != nil {
+	if err := v.whileOpen(func() error { return writeJSON(filepath.Join(v.dir, stateFile), changed) }); err != nil {
 		return fmt.Errorf("store the state of vault %s: %w", v.name, err)
 	}
 	v.mu.Lock()
@@ -111,10 +123,11 @@ func (v *Vault) noteWritten() error {
 
 // noteDeleted records that a prune will free space.
 func (v *Vault) noteDeleted() error {
-	if v.State().HasDeleted {
+	if s := v.State(); s.HasDeleted && s.PruneRefusedAt.IsZero() {
 		return nil
 	}
 	return v.Update(func(s *State) {
+		s.PruneRefusedAt = time.Time{}
 		s.NeedsPrune = true
 		s.HasDeleted = true
 	})

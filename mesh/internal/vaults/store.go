@@ -97,7 +97,7 @@ func requestFor(u Upload, history []snapshot) (backup.Request, *snapshot) {
 	asParent := func(s snapshot) backup.Parent {
 		return backup.Parent{Root: s.Tree, Path: s.Facts.Path, Subvolume: s.Facts.Subvolume}
 	}
-	differs := differing(history)
+	differs := inheritDifferences(history)
 	var parent *snapshot
 	for i, s := range history {
 		if s.Facts.Snapshot == u.Subject.Parent && !differs[i] && !u.Reread {

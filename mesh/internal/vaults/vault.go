@@ -34,6 +34,7 @@ type Vault struct {
 	saving   chan struct{} // the manifest
 	changing chan struct{} // the local files
 	opening  chan struct{}
+	isClosed bool // guarded by changing
 
 	mu         sync.Mutex
 	repository *repo.Repository // nil until it has been opened
@@ -165,7 +166,19 @@ func (v *Vault) opened() *repo.Repository {
 	return v.repository
 }
 
+// whileOpen calls write unless the vault has been closed, because its files may then belong to its successor. The caller
+// has the turn.
+func (v *Vault) whileOpen(write func() error) error {
+	if v.isClosed {
+		return errors.New("the vault has just been changed or removed")
+	}
+	return write()
+}
+
 func (v *Vault) close() error {
+	done := v.takeTurn()
+	v.isClosed = true
+	done()
 	r := v.opened()
 	if r == nil {
 		return closeStorage(v.storage)
@@ -183,7 +196,11 @@ func (v *Vault) use(ctx context.Context, do func(*repo.Repository) error) error 
 		stored := r.StoredBytes()
 		v.changeStatus(func(s *Status) { s.StoredBytes = stored })
 	}
-	if isOutage(err) && ctx.Err() == nil {
+	switch {
+	case ctx.Err() != nil:
+	case errors.Is(err, backend.ErrDenied): // reading may still be allowed
+		v.Probe(ctx)
+	case isOutage(err):
 		v.setProblem(err)
 	}
 	return v.explain(err)

@@ -172,8 +172,9 @@ func (s *Set) Open(ctx context.Context, view pools.View, write bool) (*pools.Poo
 		return nil, err
 	}
 	status := v.Status()
-	isUnknownDisk := status.ProbedAt.IsZero() && v.State().Location.IsDirectory() // a listing must not wait for a bucket
-	if isUnknownDisk || (write && status.Problem != nil) {
+	state := v.State()
+	mayWait := state.Location.IsDirectory() || state.Inherited.IsUnread // otherwise a listing does not wait for a bucket
+	if (status.ProbedAt.IsZero() && mayWait) || (write && status.Problem != nil) {
 		v.Probe(ctx)
 	}
 	if view = v.View(); !view.Usable(write) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"btrmesh/state/task"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 )
@@ -50,6 +51,9 @@ func (svc *Service) isDue(r inventory.Replica) bool {
 	if r.ID.Source != svc.Me && !svc.Peers.Connected(r.ID.Source) {
 		return false
 	}
+	if r.Pool.IsVault() && !svc.hasTask(r) { // nothing is left to compare it with; the check of the vault still covers it
+		return false
+	}
 	// The absolute value keeps a time from a wrong clock from postponing verification for years.
 	since := func(t time.Time) time.Duration { return svc.Now().Sub(t).Abs() }
 	last := svc.Operations.Latest(r.Address)
@@ -71,4 +75,9 @@ func (svc *Service) isDue(r inventory.Replica) bool {
 func mayHaveRecovered(r inventory.Replica) bool {
 	arrived := r.Newest().Arrived
 	return r.IsSourceDamaged() && arrived.After(r.Record.VerifiedAt)
+}
+
+func (svc *Service) hasTask(r inventory.Replica) bool {
+	writer, isKnown := svc.Inventory.Current().Writer(r.Route())
+	return isKnown && writer.Phase != task.Archived
 }
