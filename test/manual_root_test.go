@@ -23,6 +23,7 @@ type reader struct {
 	*lab
 	a, b, c *appliance
 	parts   []string // the subvolumes inside photos, outermost first
+	key     string   // the recovery key that was printed last
 	invite  string   // the code that was printed last
 }
 
@@ -72,16 +73,22 @@ func (r *reader) follow(page, heading string) {
 	const prelude = `sudo() { "$@"; }; btrmesh() { timeout 180 "$0" --yes "$@"; }; `
 	for _, command := range commands {
 		a := r.nodes[command[1][0]-'a']
-		line := strings.NewReplacer("/tank", a.pool.Path(), "192.168.1.10", r.a.addr, "192.168.1.11", r.b.addr, "CODE", r.invite).
+		line := strings.NewReplacer("/tank", a.pool.Path(), "192.168.1.10", r.a.addr, "192.168.1.11", r.b.addr, "CODE", r.invite,
+			"/mnt/usb", r.usb()).
 			Replace(command[2])
 		cmd := exec.Command("bash", "-c", prelude+line, program)
 		cmd.Env = append(os.Environ(), "BTRMESH_SOCKET="+a.socket())
 		cmd.Dir = a.dir
+		cmd.Stdin = strings.NewReader(r.key + "\n")
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			r.t.Fatalf("%s, %s: %s: %v\n%s", page, heading, command[0], err, out)
 		}
 		r.invite = cmp.Or(string(regexp.MustCompile(`bm1-[\w-]+`).Find(out)), r.invite)
+		if key := recoveryKey.Find(out); key != nil { // the owner types it back
+			r.key = string(key)
+			r.confirmVault(a, strings.Fields(line)[4])
+		}
 		r.reconcile()
 	}
 }
