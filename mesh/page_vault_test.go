@@ -124,3 +124,22 @@ func TestWeb_RecoverFromVault(t *testing.T) {
 		user.wantText("/", "shares are safe")
 	})
 }
+
+func TestWeb_VaultOfAnotherMember(t *testing.T) {
+	withUncheckedCluster(t, 2, func(f *cluster) {
+		pairNodes(f.nodes[0], f.nodes[1])
+		a := f.nodes[0].browse()
+		b := f.nodes[1].browse()
+		a.newShare("photos", map[string]string{"one": "good"})
+		a.add("photos", b.member, 300)
+		a.addVault("usb")
+		a.does("/tasks/new", "add", url.Values{"share": {"tank:photos"}, "to": {a.name + ":vault/usb"}})
+		time.Sleep(time.Minute)
+		for _, path := range []string{"/", "/places"} {
+			b.wantText(path, "usb of "+a.name)
+		}
+		if form := b.get("/tasks/new").Body.String(); strings.Contains(form, "vault/usb") {
+			a.t.Errorf("%s offers the vault of %s: %s", b.name, a.name, text(a.t, form))
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 )
 
@@ -54,7 +55,9 @@ func (u poolUse) percent(bytes float64) float64 {
 // PoolUse returns the bar of a pool, without segments.
 func (l locale) PoolUse(p control.Pool) poolUse {
 	u := poolUse{Pool: p, Size: orZero(p.SizeBytes), Free: orZero(p.FreeBytes), IsStale: !p.AsOf.IsZero()}
-	u.Outlook, u.IsUrgent = l.fillOutlook(p.Trend, p.FullAt)
+	if !model.IsVault(p.Name) { // a vault has no forecast
+		u.Outlook, u.IsUrgent = l.fillOutlook(p.Trend, p.FullAt)
+	}
 	return u
 }
 

@@ -54,7 +54,7 @@ func (l locale) pruningFacts(p *control.Pruning) []control.Fact {
 	var places []string
 	times := map[string][]time.Time{}
 	for _, s := range p.Listed.Oldest {
-		place := s.Share + " on " + s.Appliance
+		place := s.Share + " on " + l.Place(s.Appliance, s.Pool)
 		if times[place] == nil {
 			places = append(places, place)
 		}

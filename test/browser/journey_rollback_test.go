@@ -55,6 +55,7 @@ func TestJourney_RollBackAfterMassChange(t *testing.T) {
 	a.write(t, "music/new.ogg", "a good change")
 	page.press("Sync all now")
 	page.waitForText("Many files in 4 shares were rewritten or deleted")
+	page.waitForText("You still have your files as they were")
 	page.checkLayout("overview-incident")
 	page.click("See what changed")
 	page.waitForText("letter-7.txt.locked")
