@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"btrmesh/internal/vault/recoverykey"
+	"btrmesh/internal/vault/s3/s3test"
 	"btrmesh/mesh/control"
 )
 
@@ -140,6 +141,50 @@ func TestWeb_VaultOfAnotherMember(t *testing.T) {
 		}
 		if form := b.get("/tasks/new").Body.String(); strings.Contains(form, "vault/usb") {
 			a.t.Errorf("%s offers the vault of %s: %s", b.name, a.name, text(a.t, form))
+		}
+	})
+}
+
+func TestWeb_BucketVault(t *testing.T) {
+	withBucket(t, s3test.Options{Versioning: true}, func(a, spare *member, server *s3test.Fake, add control.AddVault) {
+		accessKey := regexp.MustCompile(`AWS_ACCESS_KEY_ID=(\S+)`).FindStringSubmatch(server.Credentials)[1]
+		access := func() url.Values {
+			return url.Values{"location": {add.Location}, "access-key": {accessKey}, "secret-key": {s3test.SecretKey}}
+		}
+		time.Sleep(10 * time.Minute)
+		before := time.Now().UTC().Format(time.RFC3339)
+		owner := a.browse()
+		owner.wantText("/places", "Encrypted vault in an S3 bucket")
+		server.Inject(s3test.ExpireCredentials())
+		a.write("photos", map[string]string{"one": "encrypted"})
+		time.Sleep(61 * time.Minute)
+		owner.wantText("/", "/vaults/cloud?do=change-vault")
+		server.Inject(nil)
+		renewal := access()
+		renewal.Set("reads", "all")
+		owner.does("/vaults/cloud", "change-vault", renewal)
+		a.wantSynced()
+		if v := a.vault("cloud"); v.State != control.VaultOK || !v.ReadData {
+			a.t.Errorf("after the change, the vault is %+v", v)
+		}
+		a.halt()
+		server.DeleteAll(a.t)
+		time.Sleep(time.Minute)
+
+		heir := spare.browse()
+		open := access()
+		open.Set("key", add.Key)
+		heir.wantRefused("/?do=recover-vault", open, "no vault at")
+		open.Set("as-of", before)
+		heir.does("/", "recover-vault", open)
+		time.Sleep(time.Minute)
+		heir.does("/vaults/cloud", "recover", url.Values{})
+		time.Sleep(time.Minute)
+		spare.wantFile("photos", "one", "good")
+		for _, secret := range []string{add.Key, accessKey, s3test.SecretKey} {
+			if strings.Contains(a.log.String()+spare.log.String(), secret) {
+				a.t.Errorf("a log contains %s", secret)
+			}
 		}
 	})
 }

@@ -30,6 +30,7 @@ type timelineCard struct {
 type laneLabel struct {
 	Y        int
 	Text     string
+	IsVault  bool
 	Unlisted bool // the place did not list its restore points
 }
 
@@ -77,7 +78,11 @@ func timelineCardOf(points restorePoints, places []sharePlace, files fileBrowser
 	card.Chart = timeline.Lay(layoutPoints(history, places), len(places), last-selected, points.Now)
 	for i, p := range places {
 		isUnlisted := p.Copy != nil && p.Copy.Offline && !slices.ContainsFunc(history, p.has)
-		card.Labels = append(card.Labels, laneLabel{card.Lanes[i], shortened(p.Name, maxLaneLabel), isUnlisted})
+		label := laneLabel{Y: card.Lanes[i], Text: shortened(p.Name, maxLaneLabel), IsVault: p.IsVault(), Unlisted: isUnlisted}
+		if label.IsVault {
+			label.Text = shortened(p.Name, maxLaneLabel-2) // its icon takes room
+		}
+		card.Labels = append(card.Labels, label)
 	}
 	for _, zone := range card.Zones {
 		shown := timelineZone{Zone: zone, Title: periodNames[zone.Period][0], Short: periodNames[zone.Period][1]}

@@ -251,6 +251,7 @@ func (s *Server) recoverFromVault(*http.Request) (*form, error) {
 		Title: "Recover from a vault", Button: "Take over the vault",
 		Intro: []string{
 			"Enter the location and the key from the recovery sheet. You see the shares before anything is restored.",
+			"If an attacker has emptied a versioned bucket, set “As of” under the advanced settings.",
 			s.API.Name() + " takes the vault over. If the previous appliance still runs, it stops writing the vault.",
 		},
 		Fields: slices.Concat([]*field{a.locationField(), keyField("", into(&a.Key, required))}, a.credentialFields(), []*field{asOf}),
