@@ -105,7 +105,9 @@ func (s *sim) createShare() bool { return s.create(s.name) }
 func (s *sim) move(n *node, name, to string) {
 	s.observe()
 	s.note(n, "rename %q to %q", name, to)
-	s.adopt(n, name)
+	if moved, _ := s.disks.share(n, name); s.private[moved.UUID] { // a restored copy within another share stays one
+		s.adopt(n, name)
+	}
 	s.must(n.Disk(Pool).RenameShare(name, to))
 	s.observe()
 }

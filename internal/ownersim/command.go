@@ -110,7 +110,9 @@ func (c *command) flags() *flag.FlagSet {
 // readOnly reports whether c only displays something.
 func (c *command) readOnly() bool {
 	action, _ := last(strings.Fields(c.verb))
-	return slices.Contains([]string{"list", "show", "history", "conflicts", "snapshots", "status", "ping", "doctor", "diff", "space"}, action)
+	return slices.Contains([]string{
+		"list", "show", "history", "conflicts", "snapshots", "status", "ping", "doctor", "diff", "space", "versions", "sheet",
+	}, action)
 }
 
 // run executes a command on an appliance and checks its effect.
