@@ -11,7 +11,7 @@ import (
 
 func TestVault_RemovalWaitsForBriefWork(t *testing.T) {
 	withVault(t, func(a, _ *member, _ testVault) {
-		_, err := a.RemovePolicy(a.ctx(), control.RemovePolicy{Policy: "everything"})
+		_, err := a.RemovePolicy(a.ctx(), control.RemovePolicy{Policy: "usb"})
 		a.check(err)
 		checked := make(chan error)
 		go func() {

@@ -65,7 +65,7 @@ type storedSnapshot struct {
 
 // readVault returns the snapshots in the vault of an appliance. pools holds the subvolumes on all other disks.
 //
-//nolint:contextcheck // the oracle also reads after the context of a command has ended
+//nolint:contextcheck,nolintlint // the oracle also reads after the context of a command has ended
 func (s *sim) readVault(n *node, pools volumes) (list volumes) {
 	s.must(n.vault.refresh(s.t.Context()))
 	at := place{n, n.vault.pool()}
