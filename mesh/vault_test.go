@@ -172,6 +172,8 @@ func TestVault_RecoversEverythingOnANewAppliance(t *testing.T) {
 		spare.recoverFrom(v)
 		spare.wantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
 		spare.wantExactly("photos/raw", map[string]string{"two": "newer"})
+		time.Sleep(5 * time.Second)
+		spare.wantShare("photos", "safe", 1)
 		spare.write("photos", map[string]string{"one": "changed"})
 		spare.newShare("docs", map[string]string{"three": "new"})
 		time.Sleep(2 * time.Hour)
@@ -559,5 +561,70 @@ func TestVault_RestoresSharesWhoseTasksWereArchived(t *testing.T) {
 		}
 		spare.wantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
 		spare.wantExactly("photos/raw", map[string]string{"two": "good"})
+	})
+}
+
+func TestVault_UnpluggedDiskIsNamedAsTheCause(t *testing.T) {
+	withVault(t, func(a, _ *member, v testVault) {
+		v.unplug(a.t)
+		time.Sleep(time.Minute)
+		_, err := a.Snapshots(a.ctx(), control.ListSnapshots{Share: "photos@nas-a:vault/usb"})
+		if control.AsError(err).Code != control.CodePoolAbsent {
+			a.t.Errorf("listing the snapshots in the vault: %v; want %s", err, control.CodePoolAbsent)
+		}
+		checks, err := a.Doctor(a.ctx(), control.DoctorRequest{Only: "vaults"})
+		if err != nil || len(checks) != 1 || checks[0].Result == control.CheckOK {
+			a.t.Errorf("the doctor says %+v, %v; want one warning", checks, err)
+		}
+	})
+}
+
+func TestVault_StatusLeadsToAnUnfinishedRecovery(t *testing.T) {
+	withVault(t, func(a, spare *member, v testVault) {
+		a.halt()
+		_, err := spare.AddVault(spare.ctx(), control.AddVault{Location: v.dir, Key: v.key, MustExist: true, TakeOver: true})
+		spare.check(err)
+		time.Sleep(time.Minute)
+		status, err := spare.Status(spare.ctx(), control.StatusRequest{})
+		spare.check(err)
+		if len(status.Causes) == 0 || !slices.Equal(status.Causes[0].Hints, []string{"sudo btrmesh recover"}) {
+			a.t.Errorf("the causes are %+v, want the first to have only the hint to recover", status.Causes)
+		}
+	})
+}
+
+func TestProtect_AddsAPeerBesideAVault(t *testing.T) {
+	withVault(t, func(a, b *member, _ testVault) {
+		pairNodes(a, b)
+		a.grant(b)
+		a.protect(control.SetPolicy{})
+		a.wantTasks("photos-nas-b photos-raw-nas-b photos-raw-usb photos-usb")
+	})
+}
+
+func TestSpace_DividesAVaultAmongItsShares(t *testing.T) {
+	withVault(t, func(a, _ *member, _ testVault) {
+		all, err := a.Space(a.ctx(), control.SpaceRequest{})
+		a.check(err)
+		i := slices.IndexFunc(all, func(p control.PoolSpace) bool { return p.Pool == "vault/usb" })
+		if i < 0 || len(all[i].Uses) != 2 || all[i].Uses[0].Name != "photos" || all[i].Uses[1].UsedBytes == 0 {
+			a.t.Errorf("the space is %+v, want the vault with both shares, the larger first", all)
+		}
+	})
+}
+
+func TestVault_SecondDiskJoinsThePolicy(t *testing.T) {
+	withVault(t, func(a, _ *member, first testVault) {
+		a.addVault("usb2")
+		edit := control.SetPolicy{Name: "usb", To: []string{"usb", "usb2"}}
+		edit.Set.AwaySeconds = new(int64(14 * 24 * 3600))
+		_, err := a.EditPolicy(a.ctx(), edit)
+		a.check(err)
+		first.unplug(a.t)
+		a.write("photos", map[string]string{"one": "newer"})
+		time.Sleep(3 * time.Hour)
+		if status, err := a.Status(a.ctx(), control.StatusRequest{}); err != nil || len(status.Warnings) > 0 {
+			a.t.Errorf("with one disk away, the warnings are %+v, %v; want none", status.Warnings, err)
+		}
 	})
 }

@@ -125,6 +125,9 @@ func TestManual_Vaults(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)
 	writeRandom(t, filepath.Join(r.a.pool.Path(), "photos", "video"), 3<<20)
+	if err := os.Chmod(filepath.Join(r.a.pool.Path(), "photos/raw"), 0o770); err != nil { //nolint:gosec // a group's directory
+		t.Fatal(err)
+	}
 	r.follow("vaults.md", "Add a vault on a disk")
 	r.write(r.a, "second")
 	r.a.must("sync")
@@ -137,8 +140,10 @@ func TestManual_Vaults(t *testing.T) {
 
 	vault, restored := filepath.Join(r.usb(), "vault"), t.TempDir()
 	restic(t, vault, r.keyFile(), nil, "check", "--read-data")
-	for _, path := range []string{"/photos/raw", "/photos"} {
-		restic(t, vault, r.keyFile(), nil, "restore", "latest", "--path", path, "--target", restored)
+	restic(t, vault, r.keyFile(), nil, "restore", "latest", "--path", "/photos/raw", "--target", restored)
+	restic(t, vault, r.keyFile(), nil, "restore", "latest", "--path", "/photos", "--exclude", "/photos/raw", "--target", restored)
+	if info, err := os.Stat(filepath.Join(restored, "photos/raw")); err != nil || info.Mode().Perm() != 0o770 {
+		t.Errorf("restic restored the nested subvolume as %v, %v; want the mode 770", info, err)
 	}
 	for _, file := range []string{"photos/beach.jpg", "photos/raw/beach.jpg"} {
 		if got := readText(t, filepath.Join(restored, file)); got != "second" {

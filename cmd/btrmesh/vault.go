@@ -113,17 +113,23 @@ func (s *session) offerConfirmation(vault string) error {
 	if !s.interactive() {
 		return s.block(later, protectHint(vault))
 	}
-	key, err := s.hiddenInput("Print or write down the sheet, then type the key from it (Enter: later)")
-	if err != nil {
-		return err
+	prompt := "Print or write down the sheet, then type the key from it (Enter: later)"
+	for {
+		key, err := s.hiddenInput(prompt)
+		if err != nil {
+			return err
+		}
+		if strings.TrimSpace(key) == "" {
+			return s.block(later, protectHint(vault))
+		}
+		switch err := s.confirmVault(vault, key); {
+		case err == nil:
+			return s.block(protectHint(vault))
+		case control.AsError(err).Code != control.CodeWrongKey:
+			return control.AsError(err).Hint(shell.Command("sudo btrmesh vault confirm %s", vault))
+		}
+		prompt = "That is not the key. Compare your sheet with the one above, and type it again (Enter: later)"
 	}
-	if strings.TrimSpace(key) == "" {
-		return s.block(later, protectHint(vault))
-	}
-	if err := s.confirmVault(vault, key); err != nil {
-		return control.AsError(err).Hint(shell.Command("sudo btrmesh vault confirm %s", vault))
-	}
-	return s.block(protectHint(vault))
 }
 
 func runVaultConfirm(s *session) error {

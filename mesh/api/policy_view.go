@@ -35,7 +35,8 @@ func (a *API) sortedNames(ids []certs.ID) []string {
 
 func (a *API) showPolicy(p policy.Status) control.Policy {
 	shown := control.Policy{
-		Name: p.Name, Enabled: !p.Disabled, Shares: p.Shares, Exclude: p.Exclude, Copies: p.Copies, Holders: a.sortedNames(p.Holders),
+		Name: p.Name, Enabled: !p.Disabled, Shares: p.Shares, Exclude: p.Exclude, Copies: p.Copies,
+		Holders:             slices.Compact(a.sortedNames(p.Holders)), // one appliance may have several targets
 		ReplaceAfterSeconds: int64(p.ReplaceAfter / time.Second), TaskSettings: p.Settings,
 		Selected: a.showGoals(p.Goals), Unmatched: p.Unmatched,
 	}

@@ -36,6 +36,11 @@ func (a *API) Protect(ctx context.Context, req control.Protect) (control.Protect
 		return control.Protected{}, explainProtect(err)
 	}
 	shown := control.Protected{PolicyChange: a.showPolicyChange(done.Change, nil), Created: done.Created, OtherTasks: done.OtherTasks}
+	for _, to := range done.Targets {
+		if v, err := a.svc.Vaults.OfPool(to.Pool); err == nil && v.State().ConfirmedAt.IsZero() {
+			shown.UnconfirmedVaults = append(shown.UnconfirmedVaults, v.Name())
+		}
+	}
 	switch {
 	case done.Created:
 		shown.Plan = req.Would("add policy %s", done.Name)

@@ -10,10 +10,10 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"btrmesh/internal/model"
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
 	"btrmesh/internal/fail"
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
@@ -85,8 +85,18 @@ func (a *API) explainMissingReplica(replica string, notFound error) error {
 	index, err := state.Read(a.Store, (*state.Tx).Replicas)
 	for _, r := range index {
 		v := a.Engine.Pools.Of(r.Pool, r.PoolName)
-		if r.Share+"@"+a.Peers.NameOf(r.Source) == replica && !v.Usable(false) {
+		name := r.Share + "@" + a.Peers.NameOf(r.Source)
+		if (name == replica || name+":"+r.PoolName == replica) && !v.Usable(false) {
 			return &pools.Error{View: v}
+		}
+	}
+	for _, vault := range a.svc.Vaults.All() {
+		switch v := vault.View(); {
+		case v.Usable(false):
+		case strings.HasSuffix(replica, ":"+v.Name):
+			return &pools.Error{View: v}
+		default:
+			notFound = control.AsError(notFound).Fact("%s", v.Problem)
 		}
 	}
 	for _, v := range a.Engine.Pools.List() {

@@ -38,12 +38,12 @@ func (a *API) Vaults(context.Context, control.None) ([]control.Vault, error) {
 }
 
 func (a *API) showVault(v *vaults.Vault) (control.Vault, error) {
-	damaged, err := a.svc.Offsite.CountDamaged(v)
+	damaged, err := a.svc.Offsite.Damaged(v)
 	if err != nil {
 		return control.Vault{}, err
 	}
-	shown := view.Vault(v)
-	shown.DamagedSnapshots = int64(damaged)
+	shown := view.Vault(v, a.svc.Offsite.IsFull(v))
+	shown.DamagedSnapshots = int64(len(damaged))
 	shown.Warnings = a.svc.Monitor.VaultConditions(v)
 	return shown, nil
 }
@@ -145,7 +145,8 @@ func describeAddition(added offsite.Added, req vaults.Request) string {
 
 func addWarnings(added offsite.Added) (warnings []string) {
 	if added.IsOnSystemDisk {
-		warnings = append(warnings, "the vault is on the system's own disk, so it is not safe from theft or fire")
+		warnings = append(warnings, "the vault is on the system's own disk, so it is not safe from theft or fire; "+
+			"if you forgot to mount a disk, remove the vault and add it again")
 	}
 	if added.ManifestErr != nil {
 		warnings = append(warnings, "the vault can be read, but not written now: "+strings.TrimSuffix(added.ManifestErr.Error(), "."))
@@ -226,19 +227,31 @@ func (a *API) CheckVault(ctx context.Context, req control.CheckVault, send func(
 		shown := describeOperation(status)
 		if !status.EndedAt.IsZero() && status.Err == nil {
 			shown.Checked = view.VaultCheck(result)
-			shown.Error = errOfCheck(v.Name(), result)
+			shown.Error = a.errOfCheck(v, result)
 		}
 		return shown
 	}, send)
 }
 
 // errOfCheck returns the error for a vault that lacks data after its repair, or nil.
-func errOfCheck(vault string, c offsite.Checked) *control.Error {
-	if c.DamagedSnapshots+c.LostSnapshots == 0 {
+func (a *API) errOfCheck(v *vaults.Vault, c offsite.Checked) *control.Error {
+	const maxListed = 10
+	if len(c.Damaged)+c.LostSnapshots == 0 {
 		return nil
 	}
 	e := control.Errorf(control.CodeReplicaDamaged, "vault %s has lost data: %s damaged, and %d disappeared.",
-		vault, control.Count(int64(c.DamagedSnapshots), "snapshot"), c.LostSnapshots)
+		v.Name(), control.Count(int64(len(c.Damaged)), "snapshot"), c.LostSnapshots)
+	if c.FoundHarm() {
+		e = e.Fact("this check found %s", control.Count(int64(c.HarmedFiles+c.PutBack+c.LostSnapshots), "missing or altered file"))
+	} else {
+		e = e.Fact("this check found nothing new")
+	}
+	for _, s := range c.Damaged[:min(len(c.Damaged), maxListed)] {
+		e = e.Fact("damaged: snapshot %s of %s@%s:%s", s.Name, s.Share, a.Name(), v.PoolName())
+	}
+	if len(c.Damaged) > maxListed {
+		e = e.Fact("and %d more", len(c.Damaged)-maxListed)
+	}
 	return e.Fact("the next run uploads whatever the shares still have; a snapshot that stays damaged can be deleted").
 		Hint("sudo btrmesh sync").Hint("btrmesh snapshot list SHARE")
 }

@@ -34,7 +34,13 @@ func (a *API) vaultSpace(v *vaults.Vault) control.PoolSpace {
 		StoredBytes: &status.StoredBytes, Trend: string(space.TrendUnknown), Uses: []control.SpaceUse{},
 	}
 	replicas := v.Replicas()
-	weight := func(r receive.Replica) float64 { return float64(max(r.Usage(), 1)) }
+	weight := func(r receive.Replica) float64 {
+		var added int64
+		for _, s := range r.Snapshots {
+			added = max(added, s.TotalBytes)
+		}
+		return float64(max(min(r.Usage(), added), 1)) // the usage includes holes and duplicates
+	}
 	var total float64
 	for _, r := range replicas {
 		total += weight(r)

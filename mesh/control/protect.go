@@ -17,4 +17,6 @@ type Protected struct {
 	Created bool `json:"created,omitempty"` // the policy is new
 	// OtherTasks lists the tasks that supply copies but keep their own settings, because the policy does not own them.
 	OtherTasks []string `json:"other_tasks,omitempty"`
+	// UnconfirmedVaults lists the targets that do not count until their keys have been entered.
+	UnconfirmedVaults []string `json:"unconfirmed_vaults,omitempty"`
 }

@@ -5,9 +5,10 @@ import "time"
 // VaultState summarises a vault.
 type VaultState string
 
-// The states of a vault. Its copies count only in VaultOK.
+// The states of a vault. Its copies count only in VaultOK and VaultFull.
 const (
 	VaultOK          VaultState = "ok"
+	VaultFull        VaultState = "full"        // the last run found no room
 	VaultUnavailable VaultState = "unavailable" // not mounted, not reachable, or access is denied
 	VaultTakenOver   VaultState = "taken_over"  // another appliance writes it
 	VaultUnconfirmed VaultState = "unconfirmed" // the owner has not entered its key
@@ -33,7 +34,7 @@ type Vault struct {
 
 	CreatedAt time.Time `json:"created_at"`
 	CheckedAt time.Time `json:"checked_at,omitzero"`
-	ReadAt    time.Time `json:"read_at,omitzero"` // when a check last read all of its data, or it was added
+	ReadAt    time.Time `json:"read_at,omitzero"` // when a check last read all of its data
 	PrunedAt  time.Time `json:"pruned_at,omitzero"`
 
 	Warnings []Condition `json:"warnings,omitempty"`

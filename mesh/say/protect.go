@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
 )
 
@@ -26,6 +27,10 @@ func (s Style) Protected(p control.Protected) []control.Fact {
 	facts = append(facts, s.PolicyChange(change)...)
 	if len(p.OtherTasks) > 0 {
 		facts = append(facts, control.Fact{Name: "warning", Text: "these tasks keep their own settings: " + firstNames(p.OtherTasks)})
+	}
+	for _, vault := range p.UnconfirmedVaults {
+		text := shell.Command("the vault counts once you have entered its key: sudo btrmesh vault confirm %s", vault)
+		facts = append(facts, control.Fact{Name: "warning", Text: text})
 	}
 	return facts
 }

@@ -21,7 +21,7 @@ func (s Style) Recovery(p control.RecoveryPlan) []string {
 		lines = []string{"Nothing to recover was found in the places that could be searched."}
 	default:
 		lines = []string{"Nothing to recover. To take over from a lost appliance, first run on each holder of its replicas: " +
-			"sudo btrmesh appliance replace OLD NEW"}
+			"sudo btrmesh appliance replace OLD NEW", "To recover from a vault: sudo btrmesh recover --from LOCATION"}
 	}
 	for _, share := range p.Shares {
 		lines = append(lines, "  "+share.Share+": "+cmp.Or(Prefixed("cannot be recovered: ", share.Problem), s.recoveredShare(share)))

@@ -30,7 +30,8 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 		"Without btrmesh, use restic 0.18 or newer, with the key as its password:",
 		"  " + shell.Command("restic -r %s snapshots", sheet.Location),
 		"  " + shell.Command("sudo restic -r %s restore latest --path /SHARE --sparse --target /POOL", sheet.Location),
-		"A nested subvolume has a path of its own. Restore it before the share around it.",
+		"A nested subvolume has a path of its own. Restore it first, then the share around it with --exclude /SHARE/NESTED.",
+		"If restic finds a lock of the lost appliance, add --no-lock.",
 	}
 	if sheet.IsBucket {
 		lines = append(lines, "Also note the login of the S3 account. restic needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")

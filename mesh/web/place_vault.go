@@ -12,6 +12,8 @@ func vaultStanding(state control.VaultState) standing {
 	switch state {
 	case control.VaultOK:
 		return standing{good, "Reachable"}
+	case control.VaultFull:
+		return standing{warn, "Full"}
 	case control.VaultUnconfirmed:
 		return standing{warn, "Key not confirmed"}
 	case control.VaultUnchecked:

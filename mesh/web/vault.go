@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
@@ -48,9 +47,6 @@ type vaultPage struct {
 	Foreign    []string // the shares of another appliance, which a recovery restores
 	Operations []control.Operation
 }
-
-// IsAfterAdding reports whether t is the time of later work. The daemon starts its schedules from the time of the addition.
-func (p vaultPage) IsAfterAdding(t time.Time) bool { return t.Sub(p.CreatedAt) > time.Minute }
 
 func (s *Server) vault(r *http.Request) (any, error) {
 	v, err := s.vaultOf(r)

@@ -6,12 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/monitor"
+	"btrmesh/mesh/internal/offsite"
 	"btrmesh/mesh/internal/seq"
-	"btrmesh/mesh/internal/vaults"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
@@ -27,8 +28,8 @@ type Deps struct {
 	Net     *stream.Endpoint
 	Contact *contact.Service
 
-	View   *view.Service
-	Vaults *vaults.Set
+	View    *view.Service
+	Offsite *offsite.Service
 }
 
 // Service runs the checks.
@@ -128,6 +129,9 @@ func (svc *Service) Run(ctx context.Context, req control.DoctorRequest, st contr
 	found := []control.Check{}
 	for _, c := range checks {
 		belongs := func(k control.Condition) bool {
+			if strings.HasPrefix(k.Code, "pool.") && model.IsVault(k.Subject) {
+				return c.name == "vaults"
+			}
 			return slices.ContainsFunc(c.codes, func(code string) bool { return strings.HasPrefix(k.Code, code) })
 		}
 		own := byCause(seq.Filter(st.Warnings, belongs))

@@ -15,7 +15,11 @@ const codeVaultExposed = "vault.exposed"
 
 // checkVaults says for each vault whether it would survive an attacker who controls this appliance.
 func (svc *Service) checkVaults(ctx context.Context, _ []control.Appliance) (list []control.Condition) {
-	for _, v := range svc.Vaults.All() {
+	for _, v := range svc.Offsite.Vaults.All() {
+		if svc.Offsite.IsFull(v) {
+			list = append(list, view.Condition("vault.full", v.PoolName(), control.Degraded, []string{"btrmesh space"},
+				"vault %s is full.", v.Name()))
+		}
 		if v.View().IsOpen() { // another finding covers the others
 			list = append(list, vaultFindings(ctx, v)...)
 		}

@@ -186,6 +186,9 @@ func (svc *Service) shareScope(list []control.Condition, inv *inventory.Inventor
 		Cause: control.CauseID{Code: "share." + string(p.Status), Subject: name}, Shares: []string{p.Name}, Appliances: []string{name},
 		Summary: "shares of " + name + " " + cmp.Or(shareSummaries[p.Status], "are not safe"),
 	}
+	if svc.View.AwaitsRecovery(p) {
+		scope.Summary = "shares have not been recovered from their vault"
+	}
 	lacksParts := p.Status == health.Incomplete && len(p.Omits) == 0
 	if !lacksParts && !slices.Contains(symptoms, p.Status) {
 		scope.Incident = true

@@ -17,13 +17,16 @@ import (
 
 // Checked is the result of a check.
 type Checked struct {
-	ReadAll          bool
-	ReadBytes        int64
-	HarmedFiles      int // of the repository; they have been salvaged or dropped
-	PutBack          int // snapshots that had disappeared
-	LostSnapshots    int
-	DamagedSnapshots int // that lack data, including those from earlier checks
+	ReadAll       bool
+	ReadBytes     int64
+	HarmedFiles   int // of the repository; they have been salvaged or dropped
+	PutBack       int // snapshots that had disappeared
+	LostSnapshots int
+	Damaged       []DamagedSnapshot // including those from earlier checks
 }
+
+// DamagedSnapshot is a snapshot in a vault that is not intact.
+type DamagedSnapshot struct{ Share, Name string }
 
 // FoundHarm reports whether the check found anything new.
 func (c Checked) FoundHarm() bool { return c.HarmedFiles+c.PutBack+c.LostSnapshots > 0 }
@@ -89,7 +92,7 @@ func (svc *Service) check(ctx context.Context, v *vaults.Vault, req CheckRequest
 			return result, err
 		}
 	}
-	if result.DamagedSnapshots, err = svc.CountDamaged(v); err != nil {
+	if result.Damaged, err = svc.Damaged(v); err != nil {
 		return result, err
 	}
 	return result, svc.recordCheck(v, req, result)
@@ -116,7 +119,7 @@ func (svc *Service) examine(ctx context.Context, v *vaults.Vault, readAll bool, 
 
 func (svc *Service) recordCheck(v *vaults.Vault, req CheckRequest, result Checked) error {
 	if result.FoundHarm() {
-		event.VaultHarmed(v.Name(), result.HarmedFiles+result.PutBack, result.LostSnapshots, result.DamagedSnapshots).Publish(svc.Log)
+		event.VaultHarmed(v.Name(), result.HarmedFiles+result.PutBack, result.LostSnapshots, len(result.Damaged)).Publish(svc.Log)
 	}
 	return v.Update(func(s *vaults.State) {
 		s.CheckedAt = svc.Now()
@@ -135,7 +138,7 @@ func (svc *Service) recordCheck(v *vaults.Vault, req CheckRequest, result Checke
 // suspect marks snapshots, given their local UUIDs, until reassess has examined them. It reports whether the vault
 // had no marked snapshot before.
 func (svc *Service) suspect(v *vaults.Vault, affected []btrfs.UUID) (isNews bool, err error) {
-	known, err := svc.CountDamaged(v)
+	known, err := svc.Damaged(v)
 	if err != nil {
 		return false, err
 	}
@@ -152,7 +155,7 @@ func (svc *Service) suspect(v *vaults.Vault, affected []btrfs.UUID) (isNews bool
 			}
 		}
 	}
-	return known == 0 && len(affected) > 0, nil
+	return len(known) == 0 && len(affected) > 0, nil
 }
 
 // reassess replaces the marks of the damaged and suspect snapshots of a replica with their present damage.
@@ -182,19 +185,19 @@ func (svc *Service) reassess(ctx context.Context, v *vaults.Vault, key string) e
 	return nil
 }
 
-// CountDamaged counts the snapshots in a vault that are not intact.
-func (svc *Service) CountDamaged(v *vaults.Vault) (count int, err error) {
+// Damaged lists the snapshots in a vault that are not intact.
+func (svc *Service) Damaged(v *vaults.Vault) (damaged []DamagedSnapshot, err error) {
 	snapshots := svc.Catalog.In(v.Pool())
 	for _, replica := range v.Replicas() {
 		entries, err := snapshots.ReplicaEntries(replica)
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		for _, e := range entries {
 			if !e.IsIntact() {
-				count++
+				damaged = append(damaged, DamagedSnapshot{Share: replica.Share, Name: e.Name})
 			}
 		}
 	}
-	return count, nil
+	return damaged, nil
 }

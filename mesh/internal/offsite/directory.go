@@ -40,6 +40,11 @@ func (svc *Service) checkNewLocation(at vaults.Location) error {
 	if err := svc.checkNotOnSource(at); err != nil {
 		return err
 	}
+	for _, other := range svc.Vaults.All() {
+		if outer := other.State().Location; outer != at && nesting.Contains(string(outer), dir) {
+			return control.Errorf(control.CodeBadDestination, "%s is inside vault %s. Choose a directory beside it.", dir, other.Name())
+		}
+	}
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return control.Errorf(control.CodeBadDestination, "%v.", err)

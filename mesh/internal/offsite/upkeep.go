@@ -53,6 +53,9 @@ func (svc *Service) Failures(v *vaults.Vault) (check, prune error) {
 	return c.checkErr, c.pruneErr
 }
 
+// IsFull reports whether the last run found no room in a vault.
+func (svc *Service) IsFull(v *vaults.Vault) bool { return svc.careOf(v).isFull }
+
 // Run looks after the vaults until ctx is done. One that is slow does not delay the others.
 func (svc *Service) Run(ctx context.Context) error {
 	var all sync.WaitGroup

@@ -135,7 +135,7 @@ func (r *reconciler) count(p state.Policy, g *Goal) {
 			}
 		case hasHolder(g.Tasks, t.place()):
 		case model.IsVault(t.TargetPool) && !slices.Contains(p.Targets, t.place()): // it stands in for no other place
-		case namesOnlyVaults(p) && !model.IsVault(t.TargetPool):
+		case NamesOnlyVaults(p) && !model.IsVault(t.TargetPool):
 		case !t.Phase.Runs() && (t.Policy != p.Name || len(p.Targets) > 0):
 		case len(p.Targets) == 0 && (t.Target == r.Source || r.isGivenUp(t, p.ReplaceAfter)):
 		default:
@@ -173,7 +173,8 @@ func hasHolder(tasks []Task, place state.PolicyTarget) bool {
 	return slices.ContainsFunc(tasks, func(t Task) bool { return t.place().Holder() == place.Holder() })
 }
 
-func namesOnlyVaults(p state.Policy) bool {
+// NamesOnlyVaults reports whether p has targets, and all of them are vaults.
+func NamesOnlyVaults(p state.Policy) bool {
 	return len(p.Targets) > 0 && !slices.ContainsFunc(p.Targets, func(to state.PolicyTarget) bool { return !model.IsVault(to.Pool) })
 }
 

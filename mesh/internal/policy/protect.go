@@ -67,6 +67,7 @@ func (svc *Service) Protect(ctx context.Context, shares []placement.Share, req R
 	defer done()
 	o := svc.observe(ctx, r)
 	w := wish{Request: req, shares: shares, policies: r.policies, present: placement.Reconcile(r.policies, o.World, o.tasks)}
+	w.hasPeers = len(svc.Peers.Others()) > 0
 	if i := slices.IndexFunc(r.policies, svc.RotatesLocalDisks); i >= 0 && req.JoinRotation {
 		w.rotation = &r.policies[i]
 	}
@@ -117,6 +118,7 @@ type wish struct {
 	policies []state.Policy
 	present  placement.Result
 	rotation *state.Policy // that the targets join; usually nil
+	hasPeers bool
 }
 
 func (w wish) isForAll() bool { return len(w.shares) == 0 && len(w.Shares) == 0 }
@@ -134,6 +136,9 @@ func (w wish) choose() (Request, error) {
 		return w.create(w.Name), nil
 	}
 	candidates := seq.Filter(w.policies, w.keepsTargets)
+	if len(w.Targets) == 0 && w.hasPeers { // a vault stands in for no peer
+		candidates = slices.DeleteFunc(candidates, placement.NamesOnlyVaults)
+	}
 	slices.SortStableFunc(candidates, func(a, b state.Policy) int { return preference(a) - preference(b) })
 	isSatisfied := func(p state.Policy) bool { return w.isCoveredBy(p) && !w.changes(p) }
 	isExtendable := func(p state.Policy) bool {

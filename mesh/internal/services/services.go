@@ -212,7 +212,7 @@ func New(a Appliance) *Set {
 		Source: s.Source, Tasks: s.Tasks, Storage: s.Storage, Offsite: s.Offsite,
 	})
 	s.Doctor = doctor.New(doctor.Deps{
-		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View, Vaults: s.Vaults,
+		Build: a.Build, Limits: a.Limits, Peers: a.Peers, Net: a.Net, Contact: s.Contact, View: s.View, Offsite: s.Offsite,
 	})
 	s.Roster = roster.New(roster.Deps{
 		Me: a.Me, Name: a.Name, SetName: a.SetName, Store: a.Store, Runs: a.Runs, Limits: a.Limits,

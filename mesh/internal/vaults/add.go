@@ -132,7 +132,7 @@ func hasRepository(ctx context.Context, at Location, storage backend.Backend) (b
 func (s *Set) errNoRepository(req Request) error {
 	e := control.Errorf(control.CodeVaultNotFound, "there is no vault at %s.", req.Location)
 	if req.Location.IsDirectory() {
-		e = e.Fact("if it is on a disk, mount that first")
+		e = e.Fact("if it is on a disk, mount that first; the location is the directory with the file \"config\"")
 	}
 	if !req.Location.IsDirectory() && req.MustExist {
 		e = e.Fact("if its files were deleted from a versioned bucket, recover --as-of TIME brings them back")
@@ -182,7 +182,7 @@ func (s *Set) create(ctx context.Context, req Request, storage backend.Backend) 
 	}
 	state.ID = r.ID()
 	state.CheckedAt = s.Now()
-	state.ReadAt = state.CheckedAt
+	state.ReadAt = state.CreatedAt
 	if err := r.Close(); err != nil {
 		return Added{}, err
 	}
@@ -192,7 +192,8 @@ func (s *Set) create(ctx context.Context, req Request, storage backend.Backend) 
 
 // newState returns the state of a vault that this appliance does not know yet. A key that the owner gives is confirmed.
 func (s *Set) newState(req Request) State {
-	state := State{Version: stateVersion, Location: req.Location, CreatedAt: s.Now(), PrunedAt: s.Now(), RevivedTo: req.AsOf, Epoch: 1}
+	state := State{Version: stateVersion, Location: req.Location, CreatedAt: s.Now(), RevivedTo: req.AsOf, Epoch: 1}
+	state.PrunedAt = state.CreatedAt
 	state.ReadData = req.ReadData != nil && *req.ReadData
 	if !req.Key.IsZero() {
 		state.ConfirmedAt = state.CreatedAt

@@ -41,16 +41,26 @@ func (noShares) Checkpoints(context.Context, string, string) ([]receive.Checkpoi
 	return nil, nil
 }
 
-func (n noShares) Freeze(context.Context, btrfs.Share) error                     { return n.refuse() }
-func (n noShares) Thaw(context.Context, btrfs.Share) error                       { return n.refuse() }
-func (n noShares) CheckIdle(context.Context, btrfs.Share) error                  { return n.refuse() }
-func (n noShares) HoldSnapshot(context.Context, btrfs.Snapshot, string) error    { return n.refuse() }
+func (n noShares) Freeze(context.Context, btrfs.Share) error { return n.refuse() }
+
+func (n noShares) Thaw(context.Context, btrfs.Share) error { return n.refuse() }
+
+func (n noShares) CheckIdle(context.Context, btrfs.Share) error { return n.refuse() }
+
+func (n noShares) HoldSnapshot(context.Context, btrfs.Snapshot, string) error { return n.refuse() }
+
 func (n noShares) ReleaseSnapshot(context.Context, btrfs.Snapshot, string) error { return n.refuse() }
-func (n noShares) Restore(context.Context, receive.Received, string) error       { return n.refuse() }
-func (n noShares) OpenUUID(btrfs.UUID) (*os.File, error)                         { return nil, n.refuse() }
-func (n noShares) Generation(context.Context, btrfs.Share) (uint64, error)       { return 0, n.refuse() }
-func (n noShares) Warnings(context.Context, btrfs.Share) ([]string, error)       { return nil, n.refuse() }
-func (n noShares) IsAsTaken(context.Context, btrfs.Snapshot) (bool, error)       { return false, n.refuse() }
+
+func (n noShares) Restore(context.Context, receive.Received, string) error { return n.refuse() }
+
+func (n noShares) OpenUUID(btrfs.UUID) (*os.File, error) { return nil, n.refuse() }
+
+func (n noShares) Generation(context.Context, btrfs.Share) (uint64, error) { return 0, n.refuse() }
+
+func (n noShares) Warnings(context.Context, btrfs.Share) ([]string, error) { return nil, n.refuse() }
+
+func (n noShares) IsAsTaken(context.Context, btrfs.Snapshot) (bool, error) { return false, n.refuse() }
+
 func (n noShares) Plan(context.Context, btrfs.SendRequest) (btrfs.Plan, error) {
 	return nil, n.refuse()
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"btrmesh/state/task"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
+	"btrmesh/state/task"
 )
 
 const (

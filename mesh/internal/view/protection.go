@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/internal/model"
 	"btrmesh/state/task"
 
 	"btrmesh/btrfs"
@@ -196,6 +197,9 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	case health.Deleted:
 		return "was deleted or replaced by an unrelated subvolume"
 	case health.Orphaned:
+		if svc.AwaitsRecovery(p) {
+			return "has not been recovered from " + svc.Place(best.Copy)
+		}
 		if p.IntactCopies() > 1 {
 			return "was lost with its appliance; the newest copy is on " + svc.Place(best.Copy)
 		}
@@ -203,6 +207,12 @@ func (svc *Service) shareProblem(p health.Protection) string {
 	default:
 		return "has no intact copy"
 	}
+}
+
+// AwaitsRecovery reports whether a member has taken over the vault with the best copy of a lost share.
+func (svc *Service) AwaitsRecovery(p health.Protection) bool {
+	best := bestCopy(p)
+	return p.Status == health.Orphaned && model.IsVault(best.PoolName) && (best.ID.Holder == svc.Me || svc.Members.Has(best.ID.Holder))
 }
 
 // defaultEvery is the interval, in seconds, that a hint suggests if none is known.
@@ -222,6 +232,8 @@ func (svc *Service) shareHints(p health.Protection) []string {
 	}
 	source := p.Share.Appliance
 	switch {
+	case svc.AwaitsRecovery(p):
+		return on(best.ID.Holder, "sudo btrmesh recover")
 	case p.Status == health.Orphaned:
 		return svc.orphanHints(source, best.ID.Holder)
 	case p.Status == health.MassChange, p.Status == health.NewerWork:

@@ -8,13 +8,20 @@ import (
 )
 
 // Vault describes a vault, without its warnings and its damage.
-func Vault(v *vaults.Vault) control.Vault {
+func Vault(v *vaults.Vault, isFull bool) control.Vault {
 	state, status := v.State(), v.Status()
 	shown := control.Vault{
 		Name: v.Name(), Pool: v.PoolName(), Location: string(state.Location), IsBucket: !state.Location.IsDirectory(),
-		State: vaultState(v), Confirmed: !state.ConfirmedAt.IsZero(), ReadData: state.ReadData || state.Location.IsDirectory(),
+		State: vaultState(v, isFull), Confirmed: !state.ConfirmedAt.IsZero(), ReadData: state.ReadData || state.Location.IsDirectory(),
 		Shares: []string{}, StoredBytes: status.StoredBytes,
-		CreatedAt: state.CreatedAt, CheckedAt: state.CheckedAt, ReadAt: state.ReadAt, PrunedAt: state.PrunedAt,
+		CreatedAt: state.CreatedAt, CheckedAt: state.CheckedAt,
+	}
+	// Both schedules start at the addition, although nothing was read or pruned then.
+	if !state.ReadAt.Equal(state.CreatedAt) {
+		shown.ReadAt = state.ReadAt
+	}
+	if !state.PrunedAt.Equal(state.CreatedAt) {
+		shown.PrunedAt = state.PrunedAt
 	}
 	if status.Space.Total > 0 && status.Problem == nil {
 		shown.SizeBytes = &status.Space.Total
@@ -27,7 +34,7 @@ func Vault(v *vaults.Vault) control.Vault {
 	return shown
 }
 
-func vaultState(v *vaults.Vault) control.VaultState {
+func vaultState(v *vaults.Vault, isFull bool) control.VaultState {
 	switch pool := v.View(); {
 	case pool.IsReadOnly():
 		return control.VaultTakenOver
@@ -37,6 +44,8 @@ func vaultState(v *vaults.Vault) control.VaultState {
 		return control.VaultUnconfirmed
 	case pool.Evidence.Unchecked:
 		return control.VaultUnchecked
+	case isFull:
+		return control.VaultFull
 	default:
 		return control.VaultOK
 	}
@@ -46,7 +55,7 @@ func vaultState(v *vaults.Vault) control.VaultState {
 func VaultCheck(c offsite.Checked) *control.VaultCheck {
 	return &control.VaultCheck{
 		ReadAll: c.ReadAll, ReadBytes: c.ReadBytes, HarmedFiles: int64(c.HarmedFiles), PutBackSnapshots: int64(c.PutBack),
-		LostSnapshots: int64(c.LostSnapshots), DamagedSnapshots: int64(c.DamagedSnapshots),
+		LostSnapshots: int64(c.LostSnapshots), DamagedSnapshots: int64(len(c.Damaged)),
 	}
 }
 
