@@ -33,6 +33,7 @@ func TestAccess_EveryRouteWithEveryRole(t *testing.T) {
 	exceptions := map[string]control.Access{
 		"/v1/debug/goroutines":          control.Change,
 		"/v1/tasks/{task}/conflicts":    control.Change,
+		"/v1/vaults/{vault}/sheet":      control.Change,
 		"/v1/replicas/{replica}/verify": control.Read,
 	}
 	for _, path := range []string{"", "/snapshots", "/versions", "/find", "/download", "/diff"} {

@@ -50,7 +50,7 @@ func TestWeb_VaultFromSetupToRemoval(t *testing.T) {
 		a.wantText(a.does("/vaults/usb", "change-vault", url.Values{"location": {dir + "2"}}), "print the recovery sheet again")
 
 		a.wantRefused("/vaults/usb", url.Values{"do": {"remove-vault"}, "typed": {"usb"}}, "Edit or remove it first")
-		a.does("/policies/everything", "remove-policy", url.Values{})
+		a.does("/policies/usb", "remove-policy", url.Values{})
 		time.Sleep(time.Minute) // a vault cannot be removed while it is being checked
 		a.does("/vaults/usb", "remove-vault", url.Values{"typed": {"usb"}})
 		if left, err := a.Vaults(a.ctx(), control.None{}); err != nil || len(left) > 0 {
