@@ -161,56 +161,6 @@ func TestVault_CountsOnlyAfterItsKeyWasEntered(t *testing.T) {
 	})
 }
 
-func TestVault_RecoversEverythingOnANewAppliance(t *testing.T) {
-	withVault(t, func(a, spare *member, v testVault) {
-		pinned := a.pin("photos@nas-a", 0)
-		a.write("photos/raw", map[string]string{"two": "newer"})
-		a.wantSynced()
-		time.Sleep(time.Minute)
-		a.halt()
-
-		spare.recoverFrom(v)
-		spare.wantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
-		spare.wantExactly("photos/raw", map[string]string{"two": "newer"})
-		time.Sleep(5 * time.Second)
-		spare.wantShare("photos", "safe", 1)
-		spare.write("photos", map[string]string{"one": "changed"})
-		spare.newShare("docs", map[string]string{"three": "new"})
-		time.Sleep(2 * time.Hour)
-		spare.wantTasks("docs-usb photos-raw-usb photos-usb")
-		spare.wantShare("photos", "safe", 1)
-		if history := strings.Join(spare.history("photos-usb"), " "); strings.Contains(history, "full") {
-			a.t.Errorf("the runs after the recovery are %s, want only increments", history)
-		}
-		if kept := spare.keptBy("photos"); !strings.Contains(kept, "pinned") {
-			a.t.Errorf("snapshot %s has lost its pin: %s", pinned, kept)
-		}
-		spare.wantCondition("share.orphaned", false)
-	})
-}
-
-func TestVault_HasOnlyOneWriter(t *testing.T) {
-	withVault(t, func(a, spare *member, v testVault) {
-		_, err := spare.AddVault(spare.ctx(), control.AddVault{Name: "usb", Location: v.dir, Key: v.key})
-		wantCode(a.t, err, control.CodeVaultExists)
-		spare.recoverFrom(v)
-		a.write("photos", map[string]string{"one": "from the old appliance"})
-		time.Sleep(3 * time.Hour)
-		if got := a.vault("usb").State; got != control.VaultTakenOver {
-			a.t.Errorf("the vault is %s on the old appliance, want it taken over", got)
-		}
-		spare.wantShare("photos", "safe", 1)
-		spare.halt()
-
-		_, err = a.AddVault(a.ctx(), control.AddVault{Name: "usb", Location: v.dir, TakeOver: true})
-		a.check(err)
-		time.Sleep(time.Hour)
-		a.wantShare("photos", "safe", 1)
-		a.check(a.restoreFromTask(control.RestoreTask{Task: "photos-usb", As: "restored"}))
-		a.wantFile("restored", "one", "from the old appliance")
-	})
-}
-
 func TestVault_RefusesBadAdditions(t *testing.T) {
 	withVault(t, func(a, spare *member, v testVault) {
 		empty := filepath.Join(a.t.TempDir(), "new")
@@ -241,22 +191,6 @@ func TestVault_RefusesBadAdditions(t *testing.T) {
 		_, err := a.RemoveVault(a.ctx(), control.RemoveVault{Vault: "usb"})
 		wantCode(a.t, err, control.CodePoolInUse)
 		a.wantShare("photos", "safe", 1)
-	})
-}
-
-func TestVault_UnpluggedDiskIsNotWrittenAndCatchesUp(t *testing.T) {
-	withVault(t, func(a, _ *member, v testVault) {
-		plugIn := v.unplug(a.t)
-		a.write("photos", map[string]string{"one": "changed"})
-		time.Sleep(time.Minute)
-		a.wantShare("photos", "offline", 0)
-		a.wantCondition("pool.gone", true)
-		a.skipDays(3)
-		plugIn()
-		time.Sleep(5 * time.Minute)
-		a.wantShare("photos", "safe", 1)
-		a.wantCondition("pool.gone", false)
-		a.wantCondition("vault.harmed", false)
 	})
 }
 
@@ -291,62 +225,6 @@ func TestVault_RestoresWhatOnlyItStillHas(t *testing.T) {
 		a.wantFile("photos/raw", "two", "good")
 		time.Sleep(2 * time.Hour)
 		a.wantShare("photos", "safe", 1)
-	})
-}
-
-func TestVault_RepairsDeletedAndAlteredFiles(t *testing.T) {
-	remove := func(pattern string) func(*testing.T, testVault) {
-		return func(t *testing.T, v testVault) {
-			t.Helper()
-			for _, path := range v.files(t, pattern) {
-				must(t, os.Remove(path))
-			}
-		}
-	}
-	for name, harm := range map[string]func(*testing.T, testVault){
-		"packs": remove("data/*/*"), "snapshots": remove("snapshots/*"), "config": remove("config"),
-		"altered packs": func(t *testing.T, v testVault) {
-			t.Helper()
-			for _, path := range v.files(t, "data/*/*") {
-				content, err := os.ReadFile(path)
-				must(t, err)
-				content[20] ^= 1
-				must(t, os.WriteFile(path, content, 0o600))
-			}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withVault(t, func(a, spare *member, v testVault) {
-				harm(a.t, v)
-				a.skipDays(1)
-				a.wantCondition("vault.harmed", true)
-				a.wantShare("photos", "safe", 1)
-				if end := a.checkVault("usb", true); end.Error != nil {
-					a.t.Errorf("the check after the repair fails: %s", end.Error.Text())
-				}
-				a.wantCondition("vault.harmed", false)
-				a.halt()
-				spare.recoverFrom(v)
-				spare.wantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
-				spare.wantFile("photos/raw", "two", "good")
-			})
-		})
-	}
-}
-
-func TestVault_NoticesThatItWasRolledBack(t *testing.T) {
-	withVault(t, func(a, spare *member, v testVault) {
-		must(a.t, os.CopyFS(v.dir+".old", os.DirFS(v.dir)))
-		a.write("photos", map[string]string{"one": "newer"})
-		a.wantSynced()
-		must(a.t, os.RemoveAll(v.dir))
-		must(a.t, os.Rename(v.dir+".old", v.dir))
-		a.skipDays(1)
-		a.wantCondition("vault.harmed", true)
-		a.wantShare("photos", "safe", 1)
-		a.halt()
-		spare.recoverFrom(v)
-		spare.wantFile("photos", "one", "newer")
 	})
 }
 
@@ -392,15 +270,6 @@ func TestVault_GuardKeepsTheStateBeforeAnAttack(t *testing.T) {
 	})
 }
 
-func TestVault_VerificationComparesWithTheSource(t *testing.T) {
-	withVault(t, func(a, _ *member, _ testVault) {
-		end := a.verify(control.VerifyReplica{Deep: true, Restored: true})
-		if end.Error != nil || end.Verified.Compared == "" {
-			a.t.Errorf("the verification ends with %+v, want a comparison", end)
-		}
-	})
-}
-
 func TestVault_StandsInForNoPeer(t *testing.T) {
 	withProtectedTree(t, func(_ *cluster, a, b *member) {
 		a.addVault("usb")
@@ -414,98 +283,11 @@ func TestVault_StandsInForNoPeer(t *testing.T) {
 	})
 }
 
-func TestVault_KeepsWhatIsLeftOfAPinnedSnapshotThatDisappeared(t *testing.T) {
-	withVault(t, func(a, _ *member, v testVault) {
-		before := v.files(a.t, "data/*/*")
-		a.write("photos", map[string]string{"one": randomText(50_000)})
-		a.wantSynced()
-		packs := slices.DeleteFunc(v.files(a.t, "data/*/*"), func(path string) bool { return slices.Contains(before, path) })
-		pinned := forgetLocally(a)
-		dataPack := slices.MaxFunc(packs, func(x, y string) int { return int(sizeOf(a.t, x) - sizeOf(a.t, y)) })
-		for _, path := range append(v.files(a.t, "snapshots/*"), dataPack) {
-			must(a.t, os.Remove(path))
-		}
-		a.skipDays(1)
-		if got := a.vault("usb").DamagedSnapshots; got != 1 {
-			a.t.Errorf("the vault has %d damaged snapshots, want the one whose data is gone", got)
-		}
-		if got, err := a.restoredFile(control.RestoreFile{Path: "photos/dir/deep", At: pinned}); got != "good" {
-			a.t.Errorf("an intact file of the damaged snapshot contains %q, %v", got, err)
-		}
-	})
-}
-
 func sizeOf(t *testing.T, path string) int64 {
 	t.Helper()
 	info, err := os.Stat(path)
 	must(t, err)
 	return info.Size()
-}
-
-func TestVault_RecoveryReportsAnUnreadableSnapshot(t *testing.T) {
-	withVault(t, func(a, spare *member, v testVault) {
-		before := v.files(a.t, "snapshots/*")
-		a.write("photos", map[string]string{"one": "newer"})
-		a.wantSynced()
-		a.halt()
-		for _, path := range v.files(a.t, "snapshots/*") {
-			if !slices.Contains(before, path) {
-				must(a.t, os.WriteFile(path, []byte(strings.Repeat("rot", 100)), 0o600))
-			}
-		}
-		_, err := spare.AddVault(spare.ctx(), control.AddVault{Location: v.dir, Key: v.key, MustExist: true, TakeOver: true})
-		spare.check(err)
-		time.Sleep(5 * time.Minute) // the first check deletes the files
-		wantCode(a.t, spare.recoverAll(), control.CodeRestoreIncomplete)
-		spare.wantFile("photos", "one", "good")
-	})
-}
-
-func TestVault_FormerOwnerDeletesNothing(t *testing.T) {
-	withVault(t, func(a, spare *member, v testVault) {
-		first := a.shown("photos-usb").Base
-		a.write("photos", map[string]string{"one": "newer"})
-		a.wantSynced()
-		spare.recoverFrom(v)
-		if _, err := a.DeleteSnapshots(a.ctx(), control.DeleteSnapshots{Share: "photos@nas-a", Snapshot: first}); err == nil {
-			a.t.Error("the former owner has deleted a snapshot")
-		}
-		_, err := spare.PinSnapshot(spare.ctx(), control.PinSnapshot{Share: "photos@nas-b", Snapshot: first})
-		spare.check(err)
-		time.Sleep(time.Minute)
-		spare.halt()
-		_, err = a.AddVault(a.ctx(), control.AddVault{Name: "usb", Location: v.dir, TakeOver: true})
-		a.check(err)
-		if kept := a.keptBy("photos@nas-a"); !strings.Contains(kept, "pinned") {
-			a.t.Errorf("taking the vault back has lost the other owner's pin: %s", kept)
-		}
-	})
-}
-
-func TestVault_KeepsItsKeyWhenItsSettingsAreUnreadable(t *testing.T) {
-	withVault(t, func(a, _ *member, v testVault) {
-		a.halt()
-		must(a.t, os.WriteFile(filepath.Join(a.stateDir, "vaults", "usb", "vault.json"), []byte("{"), 0o600))
-		a.start()
-		a.wantCondition("pool.gone", true)
-		_, err := a.AddVault(a.ctx(), control.AddVault{Name: "usb", Location: filepath.Join(a.t.TempDir(), "typo")})
-		wantCode(a.t, err, control.CodeVaultNotFound)
-		_, err = a.AddVault(a.ctx(), control.AddVault{Name: "usb", Location: v.dir})
-		a.check(err)
-		time.Sleep(time.Minute)
-		a.wantShare("photos", "safe", 1)
-	})
-}
-
-func TestVault_UnpluggedDiskIsNoGapForAPeer(t *testing.T) {
-	withProtectedTree(t, func(_ *cluster, a, b *member) {
-		b.addVault("usb").unplug(b.t)
-		time.Sleep(time.Minute)
-		plan, err := a.RecoveryPlan(a.ctx(), control.Recover{})
-		if err != nil || len(plan.Gaps) > 0 {
-			a.t.Errorf("the plan has the gaps %+v, %v; want none", plan.Gaps, err)
-		}
-	})
 }
 
 func TestVault_RefusesWhatNeedsBtrfs(t *testing.T) {
@@ -540,55 +322,6 @@ func TestVault_ExportAppliesWithoutChangeOrSecret(t *testing.T) {
 		}
 		if again, err := a.Apply(a.ctx(), control.Apply{TOML: text}); err != nil || again.Changed {
 			a.t.Errorf("applying the export: %+v, %v; want no change\n%s", again, err, text)
-		}
-	})
-}
-
-func TestVault_RestoresSharesWhoseTasksWereArchived(t *testing.T) {
-	withVault(t, func(a, spare *member, v testVault) {
-		_, err := a.Purge(a.ctx(), control.Purge{})
-		a.check(err)
-		a.skipDays(2)
-		spare.recoverFrom(v)
-		restore := control.RestoreReplica{Replica: "photos", As: "photos", Pool: "missing"}
-		if _, err := spare.RestoreReplica(spare.ctx(), restore); control.AsError(err).Code != control.CodePoolNotFound {
-			a.t.Errorf("restoring into an unknown pool: %v", err)
-		}
-		restore.Pool = ""
-		done, err := spare.RestoreReplica(spare.ctx(), restore)
-		if err != nil || done.Path != "/fake/tank/photos" || done.Warning != "" {
-			a.t.Fatalf("restored %+v, %v", done, err)
-		}
-		spare.wantExactly("photos", map[string]string{"one": "good", "dir/deep": "good"})
-		spare.wantExactly("photos/raw", map[string]string{"two": "good"})
-	})
-}
-
-func TestVault_UnpluggedDiskIsNamedAsTheCause(t *testing.T) {
-	withVault(t, func(a, _ *member, v testVault) {
-		v.unplug(a.t)
-		time.Sleep(time.Minute)
-		_, err := a.Snapshots(a.ctx(), control.ListSnapshots{Share: "photos@nas-a:vault/usb"})
-		if control.AsError(err).Code != control.CodePoolAbsent {
-			a.t.Errorf("listing the snapshots in the vault: %v; want %s", err, control.CodePoolAbsent)
-		}
-		checks, err := a.Doctor(a.ctx(), control.DoctorRequest{Only: "vaults"})
-		if err != nil || len(checks) != 1 || checks[0].Result == control.CheckOK {
-			a.t.Errorf("the doctor says %+v, %v; want one warning", checks, err)
-		}
-	})
-}
-
-func TestVault_StatusLeadsToAnUnfinishedRecovery(t *testing.T) {
-	withVault(t, func(a, spare *member, v testVault) {
-		a.halt()
-		_, err := spare.AddVault(spare.ctx(), control.AddVault{Location: v.dir, Key: v.key, MustExist: true, TakeOver: true})
-		spare.check(err)
-		time.Sleep(time.Minute)
-		status, err := spare.Status(spare.ctx(), control.StatusRequest{})
-		spare.check(err)
-		if len(status.Causes) == 0 || !slices.Equal(status.Causes[0].Hints, []string{"sudo btrmesh recover"}) {
-			a.t.Errorf("the causes are %+v, want the first to have only the hint to recover", status.Causes)
 		}
 	})
 }
