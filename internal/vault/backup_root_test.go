@@ -83,7 +83,7 @@ func TestWrite_ReadsOnlyWhatChanged(t *testing.T) {
 	}
 }
 
-// A restored copy numbers its inodes anew. If old nodes were kept, a new pair of links could share the number of an old pair.
+// A restored copy has new inode numbers. If old nodes were kept, a new pair of links could share the number of an old pair.
 func TestWrite_AfterRecoveryLinksOnlyRelatedFiles(t *testing.T) {
 	f := newFixture(t, btrfstest.PoolOptions{})
 	addPairs := func(dir string) {

@@ -11,7 +11,7 @@ import (
 	"btrmesh/internal/vault/format"
 )
 
-// Whoever controls the storage can add key files, so Open limits its effort.
+// Anyone who controls the storage can add key files, so Open limits its effort.
 const (
 	maxKeyFiles = 64
 	maxKeyWork  = 1 << 25 // in the unit of format.KeyFile.Work; about twenty of restic's keys

@@ -9,7 +9,7 @@ import (
 	"btrmesh/internal/vault/format"
 )
 
-// Repair mends what a Check has found, and returns the damage that remains. It waits until this process has no
+// Repair fixes what a Check has found, and returns the damage that remains. It waits until this process has no
 // session, and takes the exclusive lock. It reads each file again before it deletes it, and may be interrupted.
 //
 // It restores the config, the key file and damaged index and snapshot files from the cache, or else deletes the
