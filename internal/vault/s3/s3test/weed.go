@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -78,14 +79,23 @@ func runWeed(tb testing.TB, program, dir string) <-chan struct{} {
 	cmd.Stdout = &output
 	cmd.Stderr = &output
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
-		tb.Fatal(err)
-	}
+	started := make(chan error)
 	exited := make(chan struct{})
 	go func() {
 		defer close(exited)
-		_ = cmd.Wait() // the end of the test kills it
+		// Pdeathsig fires when the thread that started the child exits. Hold that thread, so that no
+		// goroutine that enters a namespace can take it and end it.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		err := cmd.Start()
+		started <- err
+		if err == nil {
+			_ = cmd.Wait() // the end of the test kills it
+		}
 	}()
+	if err := <-started; err != nil {
+		tb.Fatal(err)
+	}
 	tb.Cleanup(func() {
 		<-exited
 		if log := output.String(); tb.Failed() {
