@@ -151,8 +151,8 @@ func TestDemo_ReplicatesAndCleansUp(t *testing.T) {
 	}
 	text := string(out)
 	for part, count := range map[string]int{
-		"  equal\n": 10, "DIFFERENT": 0, ", full, ": 2, "both sides recorded: ": 6, addedFile + " is back": 1,
-		"were encrypted": 1, "✓ Returned photos": 1,
+		"  equal\n": 11, "DIFFERENT": 0, ", full, ": 2, "both sides recorded: ": 6, addedFile + " is back": 1,
+		"were encrypted": 1, "✓ Returned photos": 1, "✓ Took over vault usb": 1,
 	} {
 		if got := strings.Count(text, part); got != count {
 			t.Errorf("%q stands there %d times, want %d\n%s", part, got, count, text)
