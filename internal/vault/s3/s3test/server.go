@@ -129,8 +129,13 @@ func (s *Server) DeleteAll(tb testing.TB) {
 // Admin returns a client that may do everything.
 func (s *Server) Admin(tb testing.TB) *minio.Client {
 	tb.Helper()
+	return s.clientOf(tb, adminKey)
+}
+
+func (s *Server) clientOf(tb testing.TB, accessKey string) *minio.Client {
+	tb.Helper()
 	client, err := minio.New(s.Location.Host, &minio.Options{
-		Creds:      credentials.NewStaticV4(adminKey, SecretKey, ""),
+		Creds:      credentials.NewStaticV4(accessKey, SecretKey, ""),
 		Region:     region,
 		Transport:  &http.Transport{DialContext: s.Dial, DisableKeepAlives: true},
 		MaxRetries: 1,

@@ -2,6 +2,7 @@ package s3test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -49,12 +50,21 @@ func startWeed(tb testing.TB, program string, options Options) *Server {
 	listener := listenOnLoopback(tb)
 	serve(tb, listener, proxyTo(filepath.Join(dir, "s3.sock")))
 	server := newServer(listener.Addr().String(), options)
-	server.asAdmin(tb, func(ctx context.Context, client *minio.Client) error {
-		if err := awaitWeed(ctx, client, exited); err != nil {
+	admin, writer := server.Admin(tb), server.clientOf(tb, writerKey)
+	ctx := tb.Context()
+	steps := []func() error{
+		func() error {
+			_, err := admin.ListBuckets(ctx)
 			return err
+		},
+		func() error { return createBucket(ctx, admin, options) },
+		func() error { return configureBucket(ctx, admin, writer, options) },
+	}
+	for _, step := range steps {
+		if err := untilItWorks(step, exited); err != nil {
+			tb.Fatal(err)
 		}
-		return createBucket(ctx, client, options)
-	})
+	}
 	return &server
 }
 
@@ -122,10 +132,10 @@ func proxyTo(socket string) http.Handler {
 	}
 }
 
-func awaitWeed(ctx context.Context, client *minio.Client, exited <-chan struct{}) error {
+func untilItWorks(step func() error, exited <-chan struct{}) error {
 	timeout := time.After(5 * time.Minute)
 	for {
-		_, err := client.ListBuckets(ctx)
+		err := step()
 		if err == nil {
 			return nil
 		}
@@ -134,24 +144,34 @@ func awaitWeed(ctx context.Context, client *minio.Client, exited <-chan struct{}
 		case <-exited:
 			return fmt.Errorf("SeaweedFS exited: %w", err)
 		case <-timeout:
-			return fmt.Errorf("SeaweedFS did not start: %w", err)
+			return fmt.Errorf("SeaweedFS did not get ready: %w", err)
 		}
 	}
 }
 
-func createBucket(ctx context.Context, client *minio.Client, options Options) error {
-	if err := client.MakeBucket(ctx, bucketName, minio.MakeBucketOptions{ObjectLocking: options.LockDays > 0}); err != nil {
-		return err
-	}
-	if err := client.SetBucketPolicy(ctx, bucketName, minimalPolicy); err != nil {
-		return err
-	}
+func createBucket(ctx context.Context, admin *minio.Client, options Options) error {
+	return admin.MakeBucket(ctx, bucketName, minio.MakeBucketOptions{ObjectLocking: options.LockDays > 0})
+}
+
+// configureBucket sets the first setting that is missing, and fails until none is. SeaweedFS writes each setting with
+// a cached copy of the others, so it can lose one that was made just before.
+func configureBucket(ctx context.Context, admin, writer *minio.Client, options Options) error {
 	if options.LockDays > 0 {
-		mode := minio.RetentionMode(strings.ToUpper(string(options.Lock)))
-		return client.SetObjectLockConfig(ctx, bucketName, &mode, new(uint(options.LockDays)), new(minio.Days))
+		_, _, days, _, err := admin.GetObjectLockConfig(ctx, bucketName)
+		if err != nil || days == nil {
+			mode := minio.RetentionMode(strings.ToUpper(string(options.Lock)))
+			err := admin.SetObjectLockConfig(ctx, bucketName, &mode, new(uint(options.LockDays)), new(minio.Days))
+			return errors.Join(errors.New("the default retention was missing"), err)
+		}
 	}
 	if options.Versioning {
-		return client.EnableVersioning(ctx, bucketName)
+		versioning, err := admin.GetBucketVersioning(ctx, bucketName)
+		if err != nil || !versioning.Enabled() {
+			return errors.Join(errors.New("versioning was off"), admin.EnableVersioning(ctx, bucketName))
+		}
+	}
+	if _, err := writer.GetBucketVersioning(ctx, bucketName); err != nil {
+		return errors.Join(fmt.Errorf("the policy was missing: %w", err), admin.SetBucketPolicy(ctx, bucketName, minimalPolicy))
 	}
 	return nil
 }
