@@ -233,8 +233,8 @@ func TestVault_RetentionAndPruneReclaimSpace(t *testing.T) {
 		a.keepInVault("last=2")
 		for range 8 {
 			a.write("photos/raw", map[string]string{"two": randomText(200_000)})
-			time.Sleep(time.Second)
 			a.wantSynced()
+			time.Sleep(time.Second) // retention follows the commit, and skipDays restarts the daemon
 		}
 		before := a.vault("usb")
 		a.skipDays(1)
