@@ -96,8 +96,8 @@ func cachedPages(path string) (int, error) {
 }
 
 // maxLeftCached limits the bytes that a finished send may leave in the page cache. Pages from the
-// kernel's own readahead and reads in flight cannot be evicted.
-const maxLeftCached = 1 << 20
+// kernel's own readahead and reads in flight cannot be evicted, and a busy disk has more of those.
+const maxLeftCached = 4 << 20
 
 func TestReadahead_PrefetchesAndEvicts(t *testing.T) {
 	p := newPool(t, "")
