@@ -7,9 +7,9 @@ import (
 	"strconv"
 )
 
-// checkAddress validates an appliance address. It must be host:port, where host is a
+// CheckAddress validates an appliance address. It must be host:port, where host is a
 // DNS name or an IP address without a zone.
-func checkAddress(address string) error {
+func CheckAddress(address string) error {
 	if len(address) > maxAddressSize {
 		return fmt.Errorf("address of %d bytes, the maximum is %d", len(address), maxAddressSize)
 	}

@@ -18,9 +18,30 @@ type Invite struct {
 	Secret  Secret
 }
 
+// Purpose says what an invite is for. Its value is the beginning of the code, in which the 1 is the version.
+type Purpose string
+
+// The purposes of an invite.
 const (
-	codePrefix  = "bm1-" // the 1 is the version
-	codeSize    = 39     // bytes: inviter 16, id 5, secret 16, checksum 2
+	ForMesh    Purpose = codePrefix
+	ForGateway Purpose = "bg1-"
+	ForVault   Purpose = "bv1-"
+)
+
+// PurposeOf returns the purpose that the beginning of code names, without checking the rest.
+func PurposeOf(code string) (Purpose, bool) {
+	code = strings.ToLower(strings.TrimSpace(code))
+	for _, p := range []Purpose{ForMesh, ForGateway, ForVault} {
+		if strings.HasPrefix(code, strings.TrimSuffix(string(p), "-")) {
+			return p, true
+		}
+	}
+	return "", false
+}
+
+const (
+	codePrefix  = "bm1-"
+	codeSize    = 39 // bytes: inviter 16, id 5, secret 16, checksum 2
 	codeBody    = codeSize - 2
 	codeTextLen = 63    // characters after the prefix; the last three bits are zero
 	codePrime   = 65521 // the largest prime below 1<<16
@@ -45,22 +66,28 @@ func NewInvite(inviter ID) (Invite, error) {
 // that start with the inviter's short ID. They encode Inviter, ID, Secret and a 2-byte
 // big-endian checksum that makes all 39 bytes, read as one number, equal 1 modulo
 // 65521. Anyone who has the code can join.
-func (i Invite) Code() string {
+func (i Invite) Code() string { return i.CodeFor(ForMesh) }
+
+// CodeFor is like [Invite.Code] for any purpose.
+func (i Invite) CodeFor(p Purpose) string {
 	b := make([]byte, 0, codeSize)
 	b = append(b, i.Inviter[:]...)
 	b = append(b, i.ID[:]...)
 	b = append(b, i.Secret[:]...)
 	c := checksum(b, 16, codePrime)
 	b = append(b, byte(c>>8), byte(c))
-	return codePrefix + crockford.EncodeToString(b)
+	return string(p) + crockford.EncodeToString(b)
 }
 
 // ParseInvite parses the output of [Invite.Code]. It ignores case, skips white space
 // and dashes after the prefix, and accepts O for 0 and I or L for 1. It detects any
 // single mistyped character and any swap of two characters. Errors never quote the
 // code.
-func ParseInvite(code string) (Invite, error) {
-	digits, err := codeDigits(strings.TrimSpace(code))
+func ParseInvite(code string) (Invite, error) { return ParseInviteFor(ForMesh, code) }
+
+// ParseInviteFor is like [ParseInvite] for any purpose.
+func ParseInviteFor(p Purpose, code string) (Invite, error) {
+	digits, err := codeDigits(string(p), strings.TrimSpace(code))
 	if err != nil {
 		return Invite{}, fmt.Errorf("parse invite: %w", err)
 	}
@@ -76,17 +103,17 @@ func ParseInvite(code string) (Invite, error) {
 }
 
 // codeDigits returns the 63 characters after the prefix, normalized.
-func codeDigits(code string) (string, error) {
-	n := len(codePrefix) - len("-") // the prefix's dash is optional too
+func codeDigits(prefix, code string) (string, error) {
+	n := len(prefix) - len("-") // the prefix's dash is optional too
 	switch {
 	case code == "":
 		return "", errors.New("no code")
 	case len(code) > maxCodeInput:
 		return "", fmt.Errorf("too long: %d bytes", len(code))
-	case len(code) < n || !strings.EqualFold(code[:n-1], codePrefix[:n-1]):
-		return "", errors.New("not an invite: a code begins with " + codePrefix)
-	case code[n-1] != codePrefix[n-1]:
-		return "", fmt.Errorf("unknown version %q: this btrmesh reads version %q", code[n-1], codePrefix[n-1])
+	case len(code) < n || !strings.EqualFold(code[:n-1], prefix[:n-1]):
+		return "", errors.New("not an invite: a code begins with " + prefix)
+	case code[n-1] != prefix[n-1]:
+		return "", fmt.Errorf("unknown version %q: this btrmesh reads version %q", code[n-1], prefix[n-1])
 	}
 	return normalize(code[n:], codeTextLen, codeSkip)
 }

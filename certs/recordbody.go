@@ -92,7 +92,7 @@ func (d Description) check() error {
 		return fmt.Errorf("%d addresses, the maximum is %d", len(d.Addresses), maxAddresses)
 	}
 	for _, a := range d.Addresses {
-		if err := checkAddress(a); err != nil {
+		if err := CheckAddress(a); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,9 @@ const (
 	ALPNMesh = "btrmesh/1"      // between members
 	ALPNPair = "btrmesh-pair/1" // from a joiner, whose key is not yet known
 	ALPNLane = "btrmesh-lane/1" // between members over TCP: a data connection or a tunnelled mesh connection
+
+	ALPNGateway = "btrmesh-gateway/1" // from any key to a gateway
+	ALPNVault   = "btrmesh-vault/1"   // over TCP, from a guest to the host of its vault
 )
 
 var (
@@ -38,25 +41,41 @@ func (e *MismatchError) Error() string {
 type Policy struct {
 	Member  func(ID) bool // reports whether the ID is currently a member
 	Pairing func() bool   // reports whether an unexpired invite exists, even a used one
+	Gateway func() bool   // reports whether this appliance is a gateway
+	Hosting func() bool   // reports whether this appliance has guests or has invited one
 }
 
-// Server returns the configuration for incoming connections. Members negotiate
-// [ALPNMesh]. While an invite is open, a client that offers only [ALPNPair] is accepted
-// with any key. The caller must use such a connection only for pairing.
+// Server returns the configuration for incoming QUIC connections. Members negotiate
+// [ALPNMesh]. A client that offers only one of the protocols for non-members is accepted
+// with any key while p allows that protocol. The caller must use such a connection only
+// for that protocol.
 //
 // In TLS 1.3 the client finishes the handshake first, so it sees a rejection only on
 // its first read.
 func (i *Identity) Server(p Policy) *tls.Config {
-	mesh := i.config(ALPNMesh, func(id ID) error { return checkMember(id, p.Member) })
-	pair := i.config(ALPNPair, func(ID) error { return nil })
-	mesh.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if wantsPairing(hello.SupportedProtos) && p.Pairing != nil && p.Pairing() {
-			return pair, nil
-		}
-		return nil, nil // use the mesh configuration
-	}
-	return mesh
+	return i.withNonMembers(i.config(ALPNMesh, func(id ID) error { return checkMember(id, p.Member) }), p)
 }
+
+// TCPServer is like [Identity.Server] for TCP, where members negotiate [ALPNLane].
+func (i *Identity) TCPServer(p Policy) *tls.Config {
+	return i.withNonMembers(i.LaneServer(p.Member), p)
+}
+
+func (i *Identity) withNonMembers(members *tls.Config, p Policy) *tls.Config {
+	allowed := map[string]func() bool{ALPNPair: p.Pairing, ALPNGateway: p.Gateway, ALPNVault: p.Hosting}
+	members.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if len(hello.SupportedProtos) == 1 {
+			protocol := hello.SupportedProtos[0]
+			if isAllowed := allowed[protocol]; isAllowed != nil && isAllowed() {
+				return i.config(protocol, anyKey), nil
+			}
+		}
+		return nil, nil // use the configuration for members
+	}
+	return members
+}
+
+func anyKey(ID) error { return nil }
 
 // Client returns the configuration for dialling the member want. The handshake fails
 // with *[MismatchError] if another appliance answers, and with [ErrNotMember] if member
@@ -99,12 +118,30 @@ func (i *Identity) dataConfig(allow func(ID) error) *tls.Config {
 // whose ID begins with prefix, as in [Invite]. The handshake fails with
 // *[MismatchError] if another appliance answers.
 func (i *Identity) PairClient(prefix [16]byte) *tls.Config {
-	return i.config(ALPNPair, func(id ID) error {
+	return i.config(ALPNPair, hasPrefix(prefix))
+}
+
+// VaultClient is like [Identity.PairClient] for a guest that dials its host.
+func (i *Identity) VaultClient(prefix [16]byte) *tls.Config {
+	return i.config(ALPNVault, hasPrefix(prefix))
+}
+
+// GatewayClient is like [Identity.PairClient] for a gateway. A zero prefix accepts any gateway, which suits a caller
+// that authenticates the appliance behind it.
+func (i *Identity) GatewayClient(prefix [16]byte) *tls.Config {
+	if prefix == [16]byte{} {
+		return i.config(ALPNGateway, anyKey)
+	}
+	return i.config(ALPNGateway, hasPrefix(prefix))
+}
+
+func hasPrefix(prefix [16]byte) func(ID) error {
+	return func(id ID) error {
 		if id.Prefix() != prefix {
 			return &MismatchError{Shown: id, Want: shortPrefix(prefix)}
 		}
 		return nil
-	})
+	}
 }
 
 // PeerID returns the ID of the Ed25519 key that the peer presented. The error wraps
@@ -157,10 +194,6 @@ func checkMember(id ID, member func(ID) bool) error {
 		return fmt.Errorf("appliance %s: %w", id.Short(), ErrNotMember)
 	}
 	return nil
-}
-
-func wantsPairing(offered []string) bool {
-	return len(offered) == 1 && offered[0] == ALPNPair
 }
 
 func shortPrefix(prefix [16]byte) string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 
 	"github.com/quic-go/quic-go"
@@ -69,6 +70,9 @@ func isRefusal(err error) bool {
 	return ok
 }
 
+// whyClosed is the reason when a daemon answers, but has no open invite, no guests or no gateway.
+const whyClosed = "refused: not open for this"
+
 // dialFailure returns a short description of a dial error.
 func dialFailure(err error) string {
 	var transport *quic.TransportError
@@ -82,12 +86,14 @@ func dialFailure(err error) string {
 		return "refused"
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
 		return "no route"
+	case strings.Contains(err.Error(), "tls: no application protocol"): // crypto/tls does not export a received alert
+		return whyClosed
 	case !errors.As(err, &transport):
 		return err.Error()
 	case transport.ErrorCode == quic.ConnectionRefused:
 		return "refused"
 	case transport.Remote && transport.ErrorCode == noProtocol:
-		return "refused: not open for this" // mesh/api matches "not open" to detect a closed invite
+		return whyClosed
 	default:
 		return err.Error()
 	}

@@ -11,12 +11,13 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"btrmesh/certs"
+	"btrmesh/internal/gateway"
 	"btrmesh/stream/transfer"
 	"btrmesh/stream/wire"
 )
 
-// Config configures an Endpoint. Removed, Refused, Hold, Quiet, TCP, DialTCP and LanePolicy are optional;
-// the other fields are required. The functions are called concurrently and must not block.
+// Config configures an Endpoint. Removed, Refused, Hold, Quiet, TCP, DialTCP, LanePolicy, Gateways, Gateway and
+// Guests are optional; the other fields are required. The functions are called concurrently and must not block.
 type Config struct {
 	Identity *certs.Identity
 	Name     func() string // this appliance's name, sent to peers
@@ -53,8 +54,22 @@ type Config struct {
 	// LanePolicy returns the transport that data connections to a peer may use. It is called when a
 	// run starts. If it is nil, the policy is transfer.Any.
 	LanePolicy func(certs.ID) transfer.Kind
-	Handler    Handler
-	Log        *slog.Logger
+	// Gateways returns the gateways through which a peer may accept calls, in the order to try.
+	Gateways func(certs.ID) []gateway.Route
+	// Gateway serves those who use this appliance as their gateway.
+	Gateway *gateway.Server
+	// Guests serves the non-members that keep a vault on this appliance.
+	Guests  Guests
+	Handler Handler
+	Log     *slog.Logger
+}
+
+// Guests serves connections of the protocol certs.ALPNVault. Its methods are called concurrently.
+type Guests interface {
+	// IsHosting reports whether a guest could be served. If so, any key may complete a handshake.
+	IsHosting() bool
+	// ServeGuest serves conn until it ends or ctx is done. The caller closes conn.
+	ServeGuest(ctx context.Context, key certs.ID, conn net.Conn)
 }
 
 // Handler serves the requests that an Endpoint receives. The Endpoint calls its methods
@@ -92,7 +107,9 @@ type Link struct {
 	// peer with different instances indicate that two machines share a key.
 	Instance [16]byte
 	Addr     string        // host:port; cannot be dialled if TCP is set and Dialled is not
-	TCP      bool          // tunnelled over TCP because UDP is blocked
+	TCP      bool          // tunnelled over TCP, because UDP is blocked or Via is set
+	Via      certs.ID      // the gateway that carries the connection, whose address is Addr; zero if it is direct
+	Punched  bool          // direct through the NATs of both sides, so Addr works only for this connection
 	RTT      time.Duration // smoothed
 	Since    time.Time
 	Dialled  bool // this side dialled

@@ -119,7 +119,7 @@ func (e *Endpoint) reportRefusal(err error) {
 
 // dialMesh tries the addresses of peer and registers the first connection to complete its greeting.
 func (e *Endpoint) dialMesh(ctx context.Context, peer certs.ID) (*link, error) {
-	l, err := e.dialEither(ctx, peer)
+	l, err := e.dialAny(ctx, peer)
 	if err != nil {
 		return nil, err
 	}

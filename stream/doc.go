@@ -7,7 +7,8 @@
 // drives a run and dials several data connections for it, so that control messages never queue
 // behind data. The API and the command line call these connections lanes. They use QUIC, or TLS
 // over TCP where that is faster. If UDP is blocked, a tunnel carries the control connection over
-// TCP.
+// TCP. If neither member can reach the other, a gateway joins their TCP connections and helps them to
+// punch through their NATs.
 //
 // # Connections
 //
@@ -19,6 +20,8 @@
 //	sync, records       exchange of membership records, before any request
 //	packet, gossip      transport for the gossip protocol
 //	tcpconn, tunnel     TCP connections and QUIC over TCP
+//	gateway, punch      connections through a gateway, and direct ones that it introduces
+//	outsider            dialling an inviter or the host of a vault
 //
 // # Runs
 //

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"btrmesh/certs"
+	"btrmesh/internal/gateway"
 	"btrmesh/stream/wire"
 )
 
@@ -33,6 +35,8 @@ type Endpoint struct {
 	syncs     *peerSlots
 	blocks    sync.Pool // chunk buffers, shared by all inbound sessions
 	joiners   joiners
+	pipes     chan gateway.Pipe // calls that arrived through a gateway
+	punching  punching
 	tasks     tasks
 	stopOnce  sync.Once
 	stopped   chan struct{}
@@ -51,11 +55,12 @@ func Listen(c Config) (*Endpoint, error) {
 		c: c, self: c.Identity.ID(), protocol: wire.Protocol(), conns: &links{self: c.Identity.ID()},
 		sinks:   newPeerSlots(maxSinks),
 		syncs:   newPeerSlots(maxSyncs),
+		pipes:   make(chan gateway.Pipe),
 		stopped: make(chan struct{}),
 	}
-	e.transport = newTransport(c, e.conns)
+	e.transport = e.newTransport()
 	var err error
-	tlsConfig := c.Identity.Server(certs.Policy{Member: e.admissible, Pairing: c.Pairing})
+	tlsConfig := c.Identity.Server(certs.Policy{Member: e.admissible, Pairing: c.Pairing, Gateway: e.isGateway})
 	e.listener, err = e.transport.Listen(tlsConfig, acceptConfig())
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", c.Conn.LocalAddr(), err)
@@ -63,22 +68,28 @@ func Listen(c Config) (*Endpoint, error) {
 	return e, nil
 }
 
-func newTransport(c Config, conns *links) *quic.Transport {
+func (e *Endpoint) newTransport() *quic.Transport {
+	c := e.c
 	reset, token := quic.StatelessResetKey(c.Identity.ResetKey()), quic.TokenGeneratorKey(c.Identity.TokenKey())
 	g := newGuard()
 	return &quic.Transport{
 		Conn: c.Conn, StatelessResetKey: &reset, TokenGeneratorKey: &token,
 		VerifySourceAddress: func(a net.Addr) bool {
-			return g.needsValidation(conns.knows(hostOf(a)), time.Now())
+			return g.needsValidation(e.knows(hostOf(a)), time.Now())
 		},
 		ConnContext: func(ctx context.Context, i *quic.ClientInfo) (context.Context, error) {
 			from := hostOf(i.RemoteAddr)
-			if g.refuses(from, conns.knows(from), time.Now()) {
+			if g.refuses(from, e.knows(from), time.Now()) {
 				return nil, errors.New("too many handshakes")
 			}
 			return ctx, nil
 		},
 	}
+}
+
+// knows reports whether a member or a client of this gateway is connected from host.
+func (e *Endpoint) knows(host netip.Addr) bool {
+	return e.conns.knows(host) || e.c.Gateway != nil && e.c.Gateway.HasClientAt(host)
 }
 
 // Run serves until ctx ends, then closes every connection with a goodbye and
@@ -89,11 +100,14 @@ func (e *Endpoint) Run(ctx context.Context) error {
 	e.outbox.serve(func(to certs.ID, queue <-chan []byte) bool {
 		return e.tasks.start(func() { e.sendPackets(ctx, to, queue) })
 	})
+	serving, stopServing := context.WithCancel(ctx)
 	if e.c.TCP != nil {
-		e.tasks.start(func() { e.acceptTCP(ctx) })
+		e.tasks.start(func() { e.acceptTCP(serving) })
+		e.tasks.start(func() { e.acceptPipes(serving) })
 	}
 	err := e.accept(ctx)
 	e.stop()
+	stopServing()
 	e.tasks.wait()
 	if ctx.Err() != nil {
 		return nil
@@ -123,13 +137,13 @@ func (e *Endpoint) accept(ctx context.Context) error {
 			return err
 		}
 		// Detach from ctx so that handlers are cancelled with the connection's close reason.
-		e.tasks.start(func() { e.handleConn(context.WithoutCancel(ctx), conn) })
+		e.tasks.start(func() { e.handleConn(context.WithoutCancel(ctx), conn, certs.ID{}) })
 	}
 }
 
 // handleConn identifies the peer of an accepted connection and serves it as a member or a joiner.
-// At this point only the handshake has been parsed.
-func (e *Endpoint) handleConn(ctx context.Context, conn *quic.Conn) {
+// At this point only the handshake has been parsed. via is the gateway that carries conn, if any.
+func (e *Endpoint) handleConn(ctx context.Context, conn *quic.Conn, via certs.ID) {
 	state := conn.ConnectionState().TLS
 	peer, err := certs.PeerID(state)
 	if err != nil {
@@ -137,8 +151,14 @@ func (e *Endpoint) handleConn(ctx context.Context, conn *quic.Conn) {
 		return
 	}
 	l := newLink(conn, peer, false)
-	if state.NegotiatedProtocol == certs.ALPNPair {
+	l.via = via
+	l.punched = !l.tunnelled() && e.punching.expects(peer)
+	switch state.NegotiatedProtocol {
+	case certs.ALPNPair:
 		e.servePairing(ctx, l)
+		return
+	case certs.ALPNGateway:
+		e.tellAddress(l)
 		return
 	}
 	if err := e.admit(l); err != nil {

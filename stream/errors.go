@@ -3,6 +3,7 @@ package stream
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"btrmesh/certs"
@@ -47,6 +48,11 @@ func (e *UnreachableError) Error() string {
 	return name + " did not answer at " + strings.Join(tried, ", ")
 }
 
+// IsClosed reports whether a daemon answered, but does not offer the protocol to non-members.
+func (e *UnreachableError) IsClosed() bool {
+	return slices.ContainsFunc(e.Tried, func(a Attempt) bool { return a.Why == whyClosed })
+}
+
 // NoTCPError means that a peer is reachable over QUIC but not over TCP. Addr is the first address tried.
 type NoTCPError struct {
 	Peer certs.ID
@@ -78,3 +84,15 @@ func (e *RemovedError) Error() string {
 	}
 	return fmt.Sprintf("%s no longer accepts this appliance as a member: %q (remote)", e.Peer.Short(), e.Why)
 }
+
+// GatewayError means that a gateway answered at Addr, but did not connect the call. Err is a refusal of package gateway.
+type GatewayError struct {
+	Addr string // host:port
+	Err  error
+}
+
+// Error names the gateway and its reason.
+func (e *GatewayError) Error() string { return "gateway " + e.Addr + ": " + e.Err.Error() }
+
+// Unwrap returns the refusal.
+func (e *GatewayError) Unwrap() error { return e.Err }

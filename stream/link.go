@@ -20,7 +20,9 @@ type link struct {
 	life    context.Context //nolint:containedctx // cancelled when the connection closes
 	host    netip.Addr      // the peer's initial address
 	peer    certs.ID
-	dialled bool // this side dialled
+	dialled bool     // this side dialled
+	via     certs.ID // the gateway that carries the connection; zero if it is direct
+	punched bool     // see punch.go
 	since   time.Time
 	busy    atomic.Int64 // streams in use, opened by either side
 	greeted atomic.Pointer[wire.Hello]
@@ -53,8 +55,10 @@ func (l *link) close(code uint64, why string) {
 }
 
 // tunnelled reports whether l runs through a TCP tunnel.
-func (l *link) tunnelled() bool {
-	_, tcp := l.conn.RemoteAddr().(*net.TCPAddr)
+func (l *link) tunnelled() bool { return isTunnelled(l.conn) }
+
+func isTunnelled(conn *quic.Conn) bool {
+	_, tcp := conn.RemoteAddr().(*net.TCPAddr)
 	return tcp
 }
 
@@ -79,7 +83,7 @@ func (l *link) describe() Link {
 	h, stats := l.greeted.Load(), l.conn.ConnectionStats()
 	return Link{
 		Peer: l.peer, Name: h.Name, Version: h.Version, Instance: h.Instance,
-		Addr: l.conn.RemoteAddr().String(), TCP: l.tunnelled(),
+		Addr: l.conn.RemoteAddr().String(), TCP: l.tunnelled(), Via: l.via, Punched: l.punched,
 		RTT: stats.SmoothedRTT, Since: l.since, Dialled: l.dialled,
 		Settled: l.settled.isOpen(), Received: stats.BytesReceived,
 	}
@@ -91,23 +95,30 @@ const simultaneousDialWindow = 2 * handshakeTimeout
 
 // linkRank holds the properties that decide between two control connections to the same peer.
 type linkRank struct {
-	dialler certs.ID
-	since   time.Time
+	dialler    certs.ID
+	since      time.Time
+	viaGateway bool
 }
 
 func (l *link) linkRank(self certs.ID) linkRank {
+	rank := linkRank{dialler: l.peer, since: l.since, viaGateway: !l.via.IsZero()}
 	if l.dialled {
-		return linkRank{dialler: self, since: l.since}
+		rank.dialler = self
 	}
-	return linkRank{dialler: l.peer, since: l.since}
+	return rank
 }
 
 // beats reports whether a is preferred to b. Normally the newer connection wins, because its
-// dialler must have lost the older one. After simultaneous dials, the dialler with the smaller ID
-// wins, so that both sides make the same choice.
+// dialler must have lost the older one. After simultaneous dials, a direct connection wins, or else
+// the dialler with the smaller ID, so that both sides make the same choice.
 func (a linkRank) beats(b linkRank) bool {
-	if a.dialler != b.dialler && a.since.Sub(b.since).Abs() <= simultaneousDialWindow {
+	isSimultaneous := a.dialler != b.dialler && a.since.Sub(b.since).Abs() <= simultaneousDialWindow
+	switch {
+	case !isSimultaneous:
+		return a.since.After(b.since)
+	case a.viaGateway != b.viaGateway:
+		return b.viaGateway
+	default:
 		return a.dialler.Compare(b.dialler) < 0
 	}
-	return a.since.After(b.since)
 }

@@ -138,7 +138,7 @@ func readJoin(w *frameStream, conn *quic.Conn, peer certs.ID) (wire.JoinRequest,
 		return wire.JoinRequest{}, err
 	}
 	return wire.JoinRequest{
-		JoinHello: j.Hello, Peer: peer, Key: key, Remote: addrPort(conn.RemoteAddr()),
+		JoinHello: j.Hello, Peer: peer, Key: key, Remote: addrPort(conn.RemoteAddr()), OverTCP: isTunnelled(conn),
 		InviteID: j.InviteID, Exporter: exporter, Proof: j.Proof,
 	}, nil
 }
@@ -156,21 +156,19 @@ func addrPort(a net.Addr) netip.AddrPort {
 // Confirm tells the inviter that the joiner's membership is durable.
 type Confirm func(ctx context.Context, consent []byte) error
 
-// Join redeems inv with the appliance at addr (host:port). Once the inviter has proven that it
+// Join redeems inv at addr (host:port), where the inviter or one of its gateways listens. Once the inviter has proven that it
 // issued the invite, Join returns its answer, including the membership records.
 //
 // The caller must store its membership durably and then call the returned Confirm with its consent
 // (64 bytes or empty), which tells the inviter to do the same. If the confirmation is lost, join
 // again. The connection closes when Confirm returns or ctx ends.
 //
-// The error wraps *wire.Refusal, ErrProof, *UnreachableError or, if a different appliance answered,
+// The error wraps *wire.Refusal, ErrProof, *UnreachableError, *GatewayError or, if a different appliance answered,
 // *certs.MismatchError.
 func (e *Endpoint) Join(
 	ctx context.Context, addr string, inv certs.Invite, me wire.JoinHello,
 ) (wire.JoinAnswer, Confirm, error) {
-	conn, err := race(ctx, certs.ID{}, []string{addr}, func(ctx context.Context, to netip.AddrPort) (*quic.Conn, error) {
-		return e.transport.Dial(ctx, net.UDPAddrFromAddrPort(to), e.c.Identity.PairClient(inv.Inviter), pairConfig())
-	}, closePairing)
+	conn, via, err := e.dialInviter(ctx, addr, inv)
 	if err != nil {
 		return wire.JoinAnswer{}, nil, fmt.Errorf("join at %s: %w", addr, err)
 	}
@@ -181,6 +179,7 @@ func (e *Endpoint) Join(
 		closePairing(conn)
 		return wire.JoinAnswer{}, nil, fmt.Errorf("join at %s: %w", addr, err)
 	}
+	a.Via = via
 	confirm := func(ctx context.Context, consent []byte) error {
 		defer stop()
 		defer closePairing(conn)

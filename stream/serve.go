@@ -204,8 +204,9 @@ func (e *Endpoint) Query(ctx context.Context, peer certs.ID, q wire.Query) (wire
 // Pong is the answer to a Ping.
 type Pong struct {
 	RTT  time.Duration
-	Addr string // address that replied
-	TCP  bool   // through a tunnel, as in Link
+	Addr string   // address that replied
+	TCP  bool     // through a tunnel, as in Link
+	Via  certs.ID // as in Link
 }
 
 // Ping measures the round-trip time to peer, excluding any dial. The peer's Endpoint replies
@@ -216,7 +217,7 @@ func (e *Endpoint) Ping(ctx context.Context, peer certs.ID) (Pong, error) {
 		defer l.hold()()
 		asked := time.Now()
 		_, err := exchange[wire.Answer](ctx, l, wire.KindQuery, wire.Query{Kind: wire.QueryPing})
-		p = Pong{RTT: time.Since(asked), Addr: l.conn.RemoteAddr().String(), TCP: l.tunnelled()}
+		p = Pong{RTT: time.Since(asked), Addr: l.conn.RemoteAddr().String(), TCP: l.tunnelled(), Via: l.via}
 		return err
 	})
 	if err != nil {
@@ -254,7 +255,8 @@ const drainIdleTime = 5 * time.Second
 func (e *Endpoint) connected(l *link) {
 	e.mismatches.record(l.peer, nil)
 	e.c.Log.Info("connected",
-		"peer", l.peer, "addr", l.conn.RemoteAddr().String(), "dialled", l.dialled, "tunnel", l.tunnelled())
+		"peer", l.peer, "addr", l.conn.RemoteAddr().String(), "dialled", l.dialled, "tunnel", l.tunnelled(),
+		"gateway", !l.via.IsZero())
 	for _, old := range e.conns.of(l.peer) {
 		switch {
 		case l.followsRestartOf(old):

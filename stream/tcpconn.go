@@ -12,23 +12,27 @@ import (
 	"sync/atomic"
 
 	"btrmesh/certs"
+	"btrmesh/stream/transfer"
 	"btrmesh/stream/wire"
 )
 
-// tcpConn is a TLS connection to a member over TCP. It carries a lane, a sink or a tunnel:
+// tcpConn is a TLS connection over TCP, direct or through a gateway. For a member it carries a lane, a sink, a tunnel
+// or the addresses for a punch:
 //
-//	dialler   handshake, then wire.LaneHeader, sinkHeader or tunnelHeader
+//	dialler   handshake, then wire.LaneHeader, sinkHeader, tunnelHeader or punchHeader
 //	acceptor  u8 status: wire.CodeNone, or the reason for refusing
 //	dialler   chunks (lane) or data to discard (sink)
 //	acceptor  one frame (sink only)
 //	both      packets (tunnel only, see tunnel.go)
 //
-// No application data is read until the handshake has shown that the peer is a member.
+// No application data is read until the handshake has shown that the peer is a member, or has selected one of the
+// protocols for non-members.
 type tcpConn struct {
 	*tls.Conn
 	buffered *bufferedConn // underlies Conn
 	raw      net.Conn      // the socket
 	peer     certs.ID
+	via      certs.ID    // the gateway that carries the connection; zero if it is direct
 	dialled  bool        // this side dialled
 	tunnel   atomic.Bool // carries a tunnel; see close
 }
@@ -72,9 +76,7 @@ func (e *Endpoint) dialTCPConn(ctx context.Context, l *link, header []byte) (*tc
 	if e.c.TCP == nil {
 		return nil, errNoTCP
 	}
-	c, err := race(ctx, l.peer, e.tcpAddrs(l), func(ctx context.Context, addr netip.AddrPort) (*tcpConn, error) {
-		return e.tryTCPConn(ctx, l.peer, addr, header)
-	}, (*tcpConn).cut)
+	c, err := e.dialTCPBeside(ctx, l, header)
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +84,19 @@ func (e *Endpoint) dialTCPConn(ctx context.Context, l *link, header []byte) (*tc
 		return nil, err
 	}
 	return c, nil
+}
+
+// dialTCPBeside takes the same path as l. TCP cannot follow a punched one, and a gateway replaces it only by choice.
+func (e *Endpoint) dialTCPBeside(ctx context.Context, l *link, header []byte) (*tcpConn, error) {
+	switch {
+	case !l.via.IsZero(), l.punched && e.lanePolicy(l.peer) == transfer.TCP:
+		return e.callMember(ctx, l.peer, l.via, header)
+	case l.punched:
+		return nil, &UnreachableError{Peer: l.peer, Tried: []Attempt{{Addr: l.conn.RemoteAddr().String(), Why: "is behind NAT"}}}
+	}
+	return race(ctx, l.peer, e.tcpAddrs(l), func(ctx context.Context, addr netip.AddrPort) (*tcpConn, error) {
+		return e.tryTCPConn(ctx, l.peer, addr, header)
+	}, (*tcpConn).cut)
 }
 
 // tcpAddrs returns the TCP addresses to try for the peer of l. The first is the remote address of
@@ -107,18 +122,40 @@ func (e *Endpoint) tryTCPConn(ctx context.Context, peer certs.ID, addr netip.Add
 	if err != nil {
 		return nil, err
 	}
-	c := newTCPConn(raw, peer, true)
-	defer context.AfterFunc(ctx, c.cut)()
-	c.Conn = tls.Client(c.buffered, e.c.Identity.LaneClient(peer, e.c.Member))
-	err = c.HandshakeContext(ctx)
-	if err == nil {
-		err = c.sendHeader(header)
+	return e.openToMember(ctx, newTCPConn(raw, certs.ID{}, true), peer, header)
+}
+
+// openToMember authenticates peer on c and waits until it accepts header. It cuts c on failure.
+func (e *Endpoint) openToMember(ctx context.Context, c *tcpConn, peer certs.ID, header []byte) (*tcpConn, error) {
+	c.buffered.allocate()
+	if err := c.clientHandshake(ctx, e.c.Identity.LaneClient(peer, e.c.Member)); err != nil {
+		return nil, err
 	}
-	if err != nil {
+	defer context.AfterFunc(ctx, c.cut)()
+	if err := c.sendHeader(header); err != nil {
 		c.cut()
 		return nil, err
 	}
 	return c, nil
+}
+
+// clientHandshake starts TLS on c. It cuts c on failure.
+func (c *tcpConn) clientHandshake(ctx context.Context, config *tls.Config) error {
+	c.Conn = tls.Client(c.buffered, config)
+	err := c.handshake(ctx)
+	if err != nil {
+		c.cut()
+	}
+	return err
+}
+
+// handshake completes the TLS handshake and identifies the peer.
+func (c *tcpConn) handshake(ctx context.Context) (err error) {
+	if err := c.HandshakeContext(ctx); err != nil {
+		return err
+	}
+	c.peer, err = certs.PeerID(c.ConnectionState())
+	return err
 }
 
 func (e *Endpoint) dialTCP(ctx context.Context, addr string) (net.Conn, error) {
@@ -128,9 +165,10 @@ func (e *Endpoint) dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
-func newTCPConn(raw net.Conn, peer certs.ID, dialled bool) *tcpConn {
+// newTCPConn wraps a socket on which TLS has not started. via is the gateway that carries it, if any.
+func newTCPConn(raw net.Conn, via certs.ID, dialled bool) *tcpConn {
 	tune(raw)
-	return &tcpConn{buffered: newBufferedConn(raw), raw: raw, peer: peer, dialled: dialled}
+	return &tcpConn{buffered: &bufferedConn{Conn: raw}, raw: raw, via: via, dialled: dialled}
 }
 
 // sendHeader sends header and reads the status. A TLS 1.3 client finishes its handshake before the

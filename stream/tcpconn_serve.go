@@ -35,39 +35,62 @@ func (e *Endpoint) acceptTCP(ctx context.Context) {
 			}
 		}
 		from := hostOf(raw.RemoteAddr())
-		leave, ok := g.enter(from, e.conns.knows(from), time.Now())
-		if !ok || !e.tasks.start(func() { e.handleTCPConn(ctx, raw, leave) }) {
+		leave, ok := g.enter(from, e.knows(from), time.Now())
+		if !ok || !e.tasks.start(func() { e.handleTCPConn(ctx, newTCPConn(raw, certs.ID{}, false), leave) }) {
 			abandon(raw)
 		}
 	}
 }
 
 // handleTCPConn authenticates and serves an accepted connection. It calls leave when the handshake ends.
-func (e *Endpoint) handleTCPConn(ctx context.Context, raw net.Conn, leave func()) {
-	c, err := e.serverHandshake(ctx, raw)
+func (e *Endpoint) handleTCPConn(ctx context.Context, c *tcpConn, leave func()) {
+	err := e.serverHandshake(ctx, c)
 	leave()
 	if err == nil {
-		err = e.serveTCPConn(ctx, c)
+		err = e.serveProtocol(ctx, c)
 	}
 	if err != nil {
-		e.c.Log.Debug("tcp connection refused", "addr", raw.RemoteAddr().String(), "err", err)
+		e.c.Log.Debug("tcp connection ended", "addr", c.raw.RemoteAddr().String(), "err", err)
 	}
-	abandon(raw)
+	c.cut()
 }
 
 // serverHandshake performs the TLS handshake within handshakeTimeout.
-func (e *Endpoint) serverHandshake(ctx context.Context, raw net.Conn) (*tcpConn, error) {
-	if err := raw.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
-		return nil, err
+func (e *Endpoint) serverHandshake(ctx context.Context, c *tcpConn) error {
+	if err := c.raw.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
+		return err
 	}
-	c := newTCPConn(raw, certs.ID{}, false)
-	c.Conn = tls.Server(c.buffered, e.c.Identity.LaneServer(e.c.Member))
-	if err := c.HandshakeContext(ctx); err != nil {
-		return nil, err
+	policy := certs.Policy{Member: e.c.Member, Pairing: e.c.Pairing}
+	if c.via.IsZero() { // gateways do not form chains
+		policy.Gateway = e.isGateway
 	}
-	var err error
-	c.peer, err = certs.PeerID(c.ConnectionState())
-	return c, err
+	if e.c.Guests != nil {
+		policy.Hosting = e.c.Guests.IsHosting
+	}
+	c.Conn = tls.Server(c.buffered, e.c.Identity.TCPServer(policy))
+	return c.handshake(ctx)
+}
+
+// serveProtocol serves c in the protocol that its handshake selected.
+func (e *Endpoint) serveProtocol(ctx context.Context, c *tcpConn) error {
+	protocol := c.ConnectionState().NegotiatedProtocol
+	if protocol == certs.ALPNLane {
+		c.buffered.allocate()
+		return e.serveTCPConn(ctx, c)
+	}
+	if err := c.raw.SetDeadline(time.Time{}); err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, c.cut)()
+	switch protocol {
+	case certs.ALPNPair:
+		return e.serveInTunnel(ctx, c, certs.Policy{Pairing: e.c.Pairing})
+	case certs.ALPNGateway:
+		return e.c.Gateway.Serve(ctx, c.toGateway())
+	default:
+		e.c.Guests.ServeGuest(ctx, c.peer, c.Conn)
+		return c.raw.Close() // unlike a cut, this delivers the last answer
+	}
 }
 
 // serveTCPConn reads the header of c and serves the connection until it ends.
@@ -87,6 +110,8 @@ func (e *Endpoint) serveTCPConn(ctx context.Context, c *tcpConn) error {
 		return e.serveTCPSink(c)
 	case err == nil && kind == wire.KindTunnel:
 		return e.serveTunnel(ctx, c)
+	case err == nil && kind == wire.KindPunch && !c.via.IsZero():
+		return e.servePunch(ctx, c)
 	case err == nil:
 		err = fmt.Errorf("tcp connection of kind %d: %w", kind, wire.ErrBadStream)
 	}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"btrmesh/certs"
 	"btrmesh/stream/wire"
 )
 
@@ -63,12 +62,6 @@ func onlyOnce() func(context.Context, *quic.ClientInfo) (context.Context, error)
 		}
 		return ctx, nil
 	}
-}
-
-// listen returns a listener that accepts only the peer of the underlying TCP connection.
-func (t *tunnel) listen(self *certs.Identity, admissible func(certs.ID) bool) (*quic.Listener, error) {
-	member := func(id certs.ID) bool { return id == t.tcpConn.peer && admissible(id) }
-	return t.transport.Listen(self.Server(certs.Policy{Member: member}), acceptConfig())
 }
 
 // end closes t and the QUIC connection inside it, allowing closeGrace for queued packets to be sent.

@@ -19,9 +19,9 @@ const (
 // errNoUDP means that the peer is reached through a tunnel.
 var errNoUDP = errors.New("no answer over udp")
 
-// dialEither dials over UDP and falls back to a tunnel if there is no answer. If both fail, it
-// returns the UDP error unless the peer replied through the tunnel.
-func (e *Endpoint) dialEither(ctx context.Context, peer certs.ID) (*link, error) {
+// dialAny takes the first path that answers: UDP, a tunnel, or a gateway. If none does, it returns
+// the UDP error with the attempts at gateways added.
+func (e *Endpoint) dialAny(ctx context.Context, peer certs.ID) (*link, error) {
 	l, err := e.dialUDP(ctx, peer)
 	if e.c.TCP == nil || !unanswered(err) {
 		return l, err
@@ -29,6 +29,14 @@ func (e *Endpoint) dialEither(ctx context.Context, peer certs.ID) (*link, error)
 	l, tunnelErr := e.dialTunnel(ctx, peer)
 	if tunnelErr == nil || isAnswer(tunnelErr) {
 		return l, tunnelErr
+	}
+	l, gatewayErr := e.dialThroughGateway(ctx, peer)
+	throughGateways, isSilent := errors.AsType[*UnreachableError](gatewayErr)
+	if !isSilent {
+		return l, gatewayErr
+	}
+	if direct, ok := errors.AsType[*UnreachableError](err); ok {
+		direct.Tried = append(direct.Tried, throughGateways.Tried...)
 	}
 	return nil, err
 }
@@ -44,18 +52,24 @@ func (e *Endpoint) dialTunnel(ctx context.Context, peer certs.ID) (*link, error)
 
 func (e *Endpoint) tryTunnel(ctx context.Context, peer certs.ID, addr netip.AddrPort) (*link, error) {
 	c, err := e.tryTCPConn(ctx, peer, addr, tunnelHeader())
-	if err == nil {
-		err = e.admitTCPConn(c)
-	}
 	if err != nil {
 		return nil, identifyProtocol1(err)
 	}
+	return e.dialInTunnel(ctx, c)
+}
+
+// dialInTunnel opens a control connection inside c, whose peer has accepted a tunnel. It takes ownership of c.
+func (e *Endpoint) dialInTunnel(ctx context.Context, c *tcpConn) (*link, error) {
+	if err := e.admitTCPConn(c); err != nil {
+		return nil, err
+	}
 	t := newTunnel(c)
-	l, err := e.dialLink(ctx, t.transport, peer, c.RemoteAddr())
+	l, err := e.dialLink(ctx, t.transport, c.peer, c.RemoteAddr())
 	if err != nil {
 		e.closeTunnel(t)
 		return nil, err
 	}
+	l.via = c.via
 	if !e.tasks.start(func() {
 		<-l.done()
 		e.closeTunnel(t)
@@ -72,14 +86,19 @@ func (e *Endpoint) closeTunnel(t *tunnel) {
 	e.tcpConns.remove(t.tcpConn)
 }
 
-// serveTunnel serves the QUIC connection tunnelled through c.
+// serveTunnel serves the control connection that a member tunnels through c.
 func (e *Endpoint) serveTunnel(ctx context.Context, c *tcpConn) error {
 	if err := c.answer(wire.CodeNone); err != nil {
 		return err
 	}
+	return e.serveInTunnel(ctx, c, certs.Policy{Member: func(id certs.ID) bool { return id == c.peer && e.admissible(id) }})
+}
+
+// serveInTunnel serves one QUIC connection inside c, if policy accepts it.
+func (e *Endpoint) serveInTunnel(ctx context.Context, c *tcpConn, policy certs.Policy) error {
 	t := newTunnel(c)
 	defer t.end()
-	listener, err := t.listen(e.c.Identity, e.admissible)
+	listener, err := t.transport.Listen(e.c.Identity.Server(policy), acceptConfig())
 	if err != nil {
 		return err
 	}
@@ -89,12 +108,12 @@ func (e *Endpoint) serveTunnel(ctx context.Context, c *tcpConn) error {
 	if err != nil {
 		return err
 	}
-	e.handleConn(context.WithoutCancel(ctx), conn)
+	e.handleConn(context.WithoutCancel(ctx), conn, c.via)
 	<-conn.Context().Done() // let a refused connection send its close reason
 	return nil
 }
 
-// leaveTunnel periodically tries to replace l, a tunnel that we dialled, with a UDP connection. It
+// leaveTunnel periodically tries to replace l, a tunnel that we dialled, with a better connection. It
 // returns once l is superseded or closed. Active runs finish on their original connection; see
 // drain.
 func (e *Endpoint) leaveTunnel(ctx context.Context, l *link) {
@@ -104,7 +123,7 @@ func (e *Endpoint) leaveTunnel(ctx context.Context, l *link) {
 		case <-ctx.Done():
 			return
 		}
-		other, err := e.dialUDP(ctx, l.peer)
+		other, err := e.dialBetter(ctx, l)
 		if err != nil || e.admit(other) != nil {
 			continue
 		}
@@ -113,4 +132,20 @@ func (e *Endpoint) leaveTunnel(ctx context.Context, l *link) {
 			e.conns.remove(other)
 		}
 	}
+}
+
+// dialBetter tries the paths that are preferred to the tunnel l.
+func (e *Endpoint) dialBetter(ctx context.Context, l *link) (*link, error) {
+	other, err := e.dialUDP(ctx, l.peer)
+	if err == nil || l.via.IsZero() {
+		return other, err
+	}
+	if other, err := e.dialTunnel(ctx, l.peer); err == nil {
+		return other, nil
+	}
+	c, err := e.callMember(ctx, l.peer, l.via, punchHeader())
+	if err != nil {
+		return nil, err
+	}
+	return e.punch(ctx, c)
 }

@@ -3,8 +3,6 @@ package api
 import (
 	"errors"
 	"net"
-	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/certs"
@@ -30,7 +28,7 @@ func (a *API) explainJoin(err error, address string) *control.Error {
 		return fail.WrongInviter(host, wrong.Shown.Short(), wrong.Want)
 	}
 	if gone, ok := errors.AsType[*stream.UnreachableError](err); ok {
-		if slices.ContainsFunc(gone.Tried, func(a stream.Attempt) bool { return strings.Contains(a.Why, "not open") }) {
+		if gone.IsClosed() {
 			return fail.NoOpenInvite(host) // reachable, but it rejects non-members unless an invite is open
 		}
 		return fail.AddressUnreachable(host, runs.TriedOf(gone))

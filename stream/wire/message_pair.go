@@ -33,6 +33,7 @@ type JoinRequest struct {
 	Peer     certs.ID          // proven by the handshake
 	Key      ed25519.PublicKey // Peer is the hash of this key
 	Remote   netip.AddrPort    // the joiner's address
+	OverTCP  bool              // Remote is a temporary port or a gateway, so it cannot be dialled
 	InviteID bytes5
 	Exporter []byte  // certs.ExportPairing of this connection
 	Proof    bytes32 // to be compared with certs.ProofKey.Joiner
@@ -42,6 +43,7 @@ type JoinRequest struct {
 // it as pages.
 type JoinAnswer struct {
 	Peer      certs.ID  `cbor:"-"` // the inviter, proven by the handshake
+	Via       certs.ID  `cbor:"-"` // the gateway that carried the pairing; zero if it was direct
 	Name      string    `cbor:"1,keyasint"`
 	Version   string    `cbor:"2,keyasint"`
 	Proof     bytes32   `cbor:"3,keyasint"`  // certs.ProofKey.Inviter

@@ -56,6 +56,7 @@ const (
 	KindTunnel  StreamKind = 10 // TCP alone: packets of one mesh connection (tunnel.go)
 	KindDigest  StreamKind = 11 // bidirectional: snapshot digests (message_digest.go)
 	KindFiles   StreamKind = 12 // bidirectional: files of a replica (message_files.go)
+	KindPunch   StreamKind = 13 // through a gateway alone: the addresses for a direct connection (punch.go)
 )
 
 // Bounds of message fields.
