@@ -90,3 +90,18 @@ func (id *ID) UnmarshalBinary(b []byte) error {
 	*id = ID(b)
 	return nil
 }
+
+// FormatPrefix returns the 26 characters that stand for the prefix of an ID. They begin with its short form.
+func FormatPrefix(prefix [16]byte) string { return crockford.EncodeToString(prefix[:]) }
+
+// ParsePrefix parses the output of [FormatPrefix], with the tolerance of [ParseID].
+func ParsePrefix(text string) (prefix [16]byte, err error) {
+	digits, err := normalize(text, crockford.EncodedLen(len(prefix)), "")
+	if err == nil {
+		_, err = crockford.Decode(prefix[:], []byte(digits))
+	}
+	if err != nil {
+		return [16]byte{}, fmt.Errorf("parse appliance ID: %w", err)
+	}
+	return prefix, nil
+}

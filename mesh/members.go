@@ -20,7 +20,7 @@ import (
 func (n *Node) description() certs.Description {
 	p := wire.Protocol()
 	return certs.Description{
-		Name: n.name(), Addresses: n.peers.ListenAddresses(), Version: n.cfg.Version,
+		Name: n.name(), Addresses: n.gateways.Announce(n.peers.ListenAddresses()), Version: n.cfg.Version,
 		ProtocolMin: uint16(p.Min), ProtocolMax: uint16(p.Max), Instance: n.instance,
 	}
 }
@@ -58,6 +58,15 @@ func (n *Node) Confirm(ctx context.Context, joiner certs.ID, consent []byte) err
 	return n.members.Confirm(ctx, joiner, consent)
 }
 
+// guests implements stream.Guests with a service that is built after the endpoint.
+type guests struct{ node *Node }
+
+func (g guests) IsHosting() bool { return g.node.services.Hosting.IsHosting() }
+
+func (g guests) ServeGuest(ctx context.Context, key certs.ID, conn net.Conn) {
+	g.node.services.Hosting.ServeGuest(ctx, key, conn)
+}
+
 // membersChanged broadcasts new membership records and updates connections to match them.
 func (n *Node) membersChanged(c membership.Change) {
 	n.peers.Gossip.Broadcast(c.New) // before closing any connection
@@ -78,6 +87,7 @@ func (n *Node) membersChanged(c membership.Change) {
 		}
 	}
 	n.peers.Gossip.Wake()
+	n.gateways.Refresh()
 	n.wakeUp()
 }
 

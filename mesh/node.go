@@ -21,6 +21,8 @@ import (
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/hook"
+	"btrmesh/mesh/internal/gateways"
+	"btrmesh/mesh/internal/hosting"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/policy"
 	"btrmesh/mesh/internal/services"
@@ -76,6 +78,7 @@ type parts struct {
 	streamVersion uint32                                        // the kernel's newest send stream version
 	limitations   []control.Condition                           // see Limitations
 	clock         func() time.Time
+	dialTCP       func(ctx context.Context, address string) (net.Conn, error)          // nil outside simulations
 	dialBucket    func(ctx context.Context, network, address string) (net.Conn, error) // nil outside simulations
 	opened        []io.Closer                                                          // resources to close, in the order they were opened
 }
@@ -90,6 +93,7 @@ type Node struct {
 	control     *control.Server
 	members     *membership.Registry
 	peers       *peers.Set
+	gateways    *gateways.Service
 	api         *api.API
 	services    *services.Set
 	web         *web.Server
@@ -134,28 +138,39 @@ func newNode(cfg Config, p parts) (*Node, error) {
 	if err := n.load(); err != nil {
 		return nil, err
 	}
+	n.gateways, err = gateways.New(gateways.Deps{Me: n.me, Store: n.store, Members: n.members, Peers: n.peers, Log: n.log, Now: n.now})
+	if err != nil {
+		return nil, err
+	}
 	endpoint, err := stream.Listen(stream.Config{
 		Identity: p.identity, Conn: p.conn, Name: n.name, Version: cfg.Version, Instance: n.instance,
 		Member: n.members.Has, Removed: n.members.Removed, Refused: n.peers.HearRejection, Records: n.members,
 		Pairing: n.members.Pairing, Addresses: n.peers.Addresses, Quiet: n.peers.IsQuiet, LanePolicy: n.peers.LanePolicy,
-		Handler: n, TCP: p.tcp, Log: cfg.Log,
+		Gateways: n.peers.GatewaysOf, Gateway: n.gateways.Server(), Guests: guests{n},
+		Handler: n, TCP: p.tcp, DialTCP: p.dialTCP, Log: cfg.Log,
 	})
 	if err != nil {
 		return nil, err
 	}
 	n.net = endpoint
 	n.peers.Connect(endpoint)
+	n.gateways.Net = endpoint
 	n.services = services.New(services.Appliance{
 		Me: n.me, Name: n.name, SetName: n.setName, Build: cfg.Version, Started: n.started, StreamVersion: n.streamVersion,
 		Machine: monitor.Config{StateDir: cfg.StateDir, Wanted: cfg.Pools, Limitations: n.limitations, Noted: n.configConditions},
 		Store:   n.store, Pools: n.pools, Runs: n.runs, Steps: &n.steps, Fresh: &n.fresh, Limits: n.limits,
-		Members: n.members, Peers: n.peers, Net: n.net, Hooks: n.hooks, Log: n.log, Now: n.now, Zone: cfg.Zone, DialBucket: p.dialBucket,
-		WakeUp: n.wakeUp, Wake: n.wake, Offer: n.offer, Ended: n.ended, Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
+		Members: n.members, Peers: n.peers, Net: n.net, Gateways: n.gateways, Hooks: n.hooks, Log: n.log, Now: n.now, Zone: cfg.Zone,
+		DialBucket: p.dialBucket,
+		WakeUp:     n.wakeUp, Wake: n.wake, Offer: n.offer, Ended: n.ended, Planned: func() { n.heartbeat(&n.heartbeats.schedule) },
 	})
 	n.services.Inventory.Load()
 	if err := n.services.Vaults.Load(); err != nil {
 		return nil, err
 	}
+	if err := n.services.Hosting.Load(); err != nil {
+		return nil, err
+	}
+	n.gateways.GuestKeys = n.services.Hosting.Keys
 	n.pools.Vaults = n.services.Vaults
 	n.pools.Me = n.me.String()
 	n.pools.StateDir = cfg.StateDir
@@ -271,11 +286,12 @@ func (n *Node) work(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, part := range []func(context.Context) error{
 		n.pools.KeepWatched, n.peers.Gossip.Run, n.peers.WatchPeers, n.announce, n.services.Source.Schedule, n.flushLoop,
-		n.services.Operations.Run, n.services.Offsite.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL,
+		n.services.Operations.Run, n.services.Offsite.Run, n.peers.ReverseNATLinks, n.peers.AnnounceWebURL, n.gateways.Run,
 		n.periodic(monitor.Interval, "conditions", n.services.Monitor.Poll), n.services.Monitor.FollowChanges, n.services.Inventory.Watch,
 		n.periodic(policy.Interval, "policies", n.services.Policies.Reconcile), n.services.Policies.FollowDrains,
 		n.periodic(time.Minute, "takebacks", n.services.Tasks.FinishTakeBacks),
 		n.atOnceAndPeriodic(time.Minute, "rollbacks", n.services.Recovery.ResumeReversions),
+		n.periodic(hosting.ExpireInterval, "guests", n.services.Hosting.Expire),
 		n.periodic(time.Minute, "state", n.store.Compact),
 		n.periodic(api.LagInterval, "lags", n.services.Monitor.NoteLags),
 		n.periodic(time.Minute, "alerts", n.alerts.Tell),

@@ -20,6 +20,8 @@ import (
 //	01 ‖ 08 ‖ pool                          SpaceHistory
 //	01 ‖ 0c ‖ day                           Traffic; day is Unix time, uint64
 //	01 ‖ 10                                 Web
+//	01 ‖ 11                                 Gateways
+//	01 ‖ 12 ‖ name                          Guest
 //	02 ‖ peer                               Peer
 //	03 ‖ peer ‖ pool                        Grant; see also AllMembers
 //	04 ‖ task                               Task

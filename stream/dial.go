@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/quic-go/quic-go"
 	"golang.org/x/sync/singleflight"
@@ -88,6 +89,7 @@ func (e *Endpoint) link(ctx context.Context, peer certs.ID) (l *link, fresh bool
 func (e *Endpoint) dialShared(ctx context.Context, peer certs.ID) (l *link, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	began := time.Now()
 	finished := make(chan struct{})
 	if !e.tasks.start(func() {
 		defer close(finished)
@@ -106,7 +108,7 @@ func (e *Endpoint) dialShared(ctx context.Context, peer certs.ID) (l *link, err 
 		<-finished
 	}
 	e.reportRefusal(err)
-	e.mismatches.record(peer, err)
+	e.failures.record(peer, began, err)
 	return l, err
 }
 

@@ -13,7 +13,7 @@
 // # Connections
 //
 //	endpoint, config    lifecycle, settings and limits
-//	dial, race          reaching a peer at one of its addresses
+//	dial, path, race    reaching a peer at one of its addresses
 //	link, registry      open connections and the choice between duplicates
 //	serve               dispatch of incoming streams
 //	guard, pair         rate limits and pairing for non-members

@@ -41,7 +41,7 @@ type Endpoint struct {
 	stopOnce  sync.Once
 	stopped   chan struct{}
 
-	mismatches mismatches
+	failures dialFailures
 }
 
 // Listen creates an Endpoint on c.Conn. The caller must call Run, which serves connections and

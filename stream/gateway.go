@@ -160,3 +160,6 @@ func attemptsAt(route gateway.Route, err error) []Attempt {
 	attempt.Addr = "gateway " + attempt.Addr
 	return []Attempt{attempt}
 }
+
+// HasTCP reports whether the endpoint accepts TCP connections, which a gateway and the host of a vault need.
+func (e *Endpoint) HasTCP() bool { return e.c.TCP != nil }

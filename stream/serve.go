@@ -253,7 +253,7 @@ const drainIdleTime = 5 * time.Second
 // including l. Only the dialler drains a connection, so simultaneous dials cannot leave both
 // closed. Connections to a process that has exited are closed at once.
 func (e *Endpoint) connected(l *link) {
-	e.mismatches.record(l.peer, nil)
+	e.failures.record(l.peer, l.since, nil)
 	e.c.Log.Info("connected",
 		"peer", l.peer, "addr", l.conn.RemoteAddr().String(), "dialled", l.dialled, "tunnel", l.tunnelled(),
 		"gateway", !l.via.IsZero())

@@ -19,9 +19,9 @@ const (
 // errNoUDP means that the peer is reached through a tunnel.
 var errNoUDP = errors.New("no answer over udp")
 
-// dialAny takes the first path that answers: UDP, a tunnel, or a gateway. If none does, it returns
-// the UDP error with the attempts at gateways added.
-func (e *Endpoint) dialAny(ctx context.Context, peer certs.ID) (*link, error) {
+// dialEither dials over UDP and falls back to a tunnel if there is no answer. If both fail, it
+// returns the UDP error unless the peer replied through the tunnel.
+func (e *Endpoint) dialEither(ctx context.Context, peer certs.ID) (*link, error) {
 	l, err := e.dialUDP(ctx, peer)
 	if e.c.TCP == nil || !unanswered(err) {
 		return l, err
@@ -29,14 +29,6 @@ func (e *Endpoint) dialAny(ctx context.Context, peer certs.ID) (*link, error) {
 	l, tunnelErr := e.dialTunnel(ctx, peer)
 	if tunnelErr == nil || isAnswer(tunnelErr) {
 		return l, tunnelErr
-	}
-	l, gatewayErr := e.dialThroughGateway(ctx, peer)
-	throughGateways, isSilent := errors.AsType[*UnreachableError](gatewayErr)
-	if !isSilent {
-		return l, gatewayErr
-	}
-	if direct, ok := errors.AsType[*UnreachableError](err); ok {
-		direct.Tried = append(direct.Tried, throughGateways.Tried...)
 	}
 	return nil, err
 }

@@ -65,6 +65,8 @@ func commands() []*cli.Command {
 		demoCommand(),
 		group("cluster", statusCommand()),
 		pingCommand(),
+		gatewayCommand(),
+		guestCommand(),
 		serviceCommand(),
 		applianceCommand(),
 		poolCommand(),

@@ -64,7 +64,7 @@ func runApplianceList(s *session) error {
 		"No appliance is known. Pair one: sudo btrmesh pair invite", titles,
 		func(a control.Appliance) row {
 			return row{a.Self, []cell{
-				textCell(a.Name), coloured(a.State, a.State), textCell(say.OverTCP(a.Address, a.Transport)), shortID(a.ID),
+				textCell(a.Name), coloured(a.State, a.State), textCell(say.Address(a)), shortID(a.ID),
 				textCell(a.Version),
 				number(a.ClockOffsetSeconds, -1, say.Offset), timeCell(a.PairedAt, s.Day(a.PairedAt)), intCell(a.Sends),
 				intCell(a.Receives),
@@ -76,6 +76,9 @@ func runApplianceList(s *session) error {
 func runApplianceShow(s *session) error {
 	return ask(s, control.RouteAppliance, control.ApplianceRequest{Appliance: s.arg(0)}, func(a control.Appliance) []string {
 		head := []string{a.Name, say.OverTCP(a.State, a.Transport)}
+		if a.Path != "" {
+			head = append(head, say.Path(a.Path, a.Via))
+		}
 		if a.Self {
 			head = append(head, "this appliance")
 		}

@@ -70,8 +70,12 @@ func runPing(s *session) error {
 			return exitError(control.ExitInterrupted)
 		}
 		err := ask(s, control.RoutePing, req, func(p control.Ping) []string {
-			return []string{fmt.Sprintf("%s (%s) at %s: %s", p.Appliance, shortID(p.ID).text,
-				say.OverTCP(p.Address, p.Transport), say.Lasting(&p.RTTSeconds))}
+			who := fmt.Sprintf("%s (%s)", p.Appliance, shortID(p.ID).text)
+			if p.Path == control.PathGateway {
+				return []string{fmt.Sprintf("%s via %s: %s", who, p.Via, say.Lasting(&p.RTTSeconds))}
+			}
+			return []string{fmt.Sprintf("%s at %s: %s%s", who, say.OverTCP(p.Address, p.Transport), say.Lasting(&p.RTTSeconds),
+				say.Prefixed(", ", p.Path))}
 		})
 		if err == nil {
 			continue

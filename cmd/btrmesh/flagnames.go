@@ -92,6 +92,7 @@ const (
 var (
 	flagCount        = newParsedFlag("count", input.Count)
 	flagEvery        = newParsedFlag("every", input.Every)
+	flagBandwidth    = newParsedFlag("bwlimit", input.Rate)
 	flagLimit        = newParsedFlag("limit", input.Count)
 	flagMinKeep      = newParsedFlag("min-keep", input.SecondsOrOff)
 	flagGrantQuota   = newParsedFlag("quota", input.SizeOrOff)

@@ -29,7 +29,7 @@ const (
 )
 
 // commandDocs documents every command, keyed by its path.
-var commandDocs = mergeDocs(daemonDocs, meshDocs, replicationDocs, restoreDocs, everydayDocs, vaultDocs)
+var commandDocs = mergeDocs(daemonDocs, meshDocs, replicationDocs, restoreDocs, everydayDocs, vaultDocs, gatewayDocs)
 
 func mergeDocs(groups ...map[string]commandDoc) map[string]commandDoc {
 	all := map[string]commandDoc{}

@@ -1,15 +1,18 @@
 package main
 
 var vaultDocs = map[string]commandDoc{
-	"vault": {group: groupSetUp, summary: "Keep encrypted copies in an S3 bucket or on any disk"},
+	"vault": {group: groupSetUp, summary: "Keep encrypted copies on any disk, in a bucket or at a friend's"},
 	"vault add": {
 		summary: "Create a vault and print its recovery sheet",
-		details: "LOCATION is a directory on another disk, or s3:https://HOST/BUCKET. The vault counts as a copy once you have " +
-			"entered its key again. Then name it as a target: btrmesh protect --to NAME.\n\n" +
+		details: "LOCATION is a directory on another disk, s3:https://HOST/BUCKET, rest:https://HOST/PATH, or the code from a friend. " +
+			"The vault counts as a copy once you have entered its key again. Then name it as a target: btrmesh protect --to NAME.\n\n" +
+			"The credentials of a bucket are the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..., " +
+			"and those of a REST server RESTIC_REST_USERNAME=... and RESTIC_REST_PASSWORD=...\n\n" +
 			"Repeat the command to give a vault new credentials, or the location to which you have moved its files.",
 		examples: []string{
 			"sudo btrmesh vault add usb /mnt/usb/vault",
 			"sudo btrmesh vault add cloud s3:https://s3.example.org/bucket --credentials s3.env",
+			"sudo btrmesh vault add friend CODE --at nas.example.org",
 		},
 	},
 	"vault confirm": {
@@ -35,6 +38,26 @@ var vaultDocs = map[string]commandDoc{
 		summary:  "Reclaim the space of deleted snapshots",
 		details:  "The daemon does this every day, and when the vault is full. It waits for the runs that are in progress.",
 		examples: []string{"sudo btrmesh vault prune usb --dry-run"},
+	},
+	"vault host": {
+		summary: "Let a friend keep a vault on this appliance",
+		details: "It prints a code for the friend, who does not become a member and reaches nothing else. You see only sizes and times. " +
+			"Deleted files are kept for --min-keep and count against the quota, so an attacker on the friend's side cannot destroy the vault.",
+		examples: []string{"sudo btrmesh vault host /tank/guests/nas-a --quota 2T --min-keep 30d"},
+	},
+	"guest": {summary: "Manage the friends who keep a vault on this appliance"},
+	"guest list": {
+		summary:  "List the guests and their usage",
+		examples: []string{"btrmesh guest list"},
+	},
+	"guest limit": {
+		summary:  "Change the quota of a guest, or how long its deleted files are kept",
+		examples: []string{"sudo btrmesh guest limit nas-a --quota 3T"},
+	},
+	"guest end": {
+		summary:  "End the access of a guest",
+		details:  "Its files stay until you delete the directory. To let it back in, host that directory again.",
+		examples: []string{"sudo btrmesh guest end nas-a --dry-run"},
 	},
 	"vault remove": {
 		summary:  "Forget a vault and its key",

@@ -26,7 +26,7 @@ func pairCommand() *cli.Command {
 		leaf{
 			name: "join",
 			args: []string{"CODE"}, slow: true, run: runPairJoin, needs: []namedFlag{flagAt},
-			flags: append([]cli.Flag{flagAt.define("`HOST[:PORT]` of the inviting appliance")},
+			flags: append([]cli.Flag{flagAt.define("`HOST[:PORT]` of the inviting appliance, or of its gateway")},
 				grantFlags("allow the inviting appliance to replicate into the local `POOL`")...),
 		},
 		leaf{
@@ -87,11 +87,11 @@ func (s *session) invite(req control.CreateInvite, joined func(control.Answer[co
 		if i.Address == "" {
 			where, at = i.Appliance+" has no network address yet. Replace HOST with its address and run on the other appliance:", "HOST"
 		}
-		return []string{
+		return append([]string{
 			fmt.Sprintf("Invite %d of %s (%s), valid %s, one use.", number, i.Appliance, shortID(i.ApplianceID).text,
 				control.InWords(i.ExpiresAt.Sub(i.CreatedAt))),
 			grants, where, "", shell.Command("    sudo btrmesh pair join %s --at %s", i.Code, at), "",
-		}
+		}, otherNetworkLines(i.Gateways)...)
 	})
 	if err != nil || s.has(flagNoWait) {
 		return err
@@ -117,6 +117,14 @@ func (s *session) invite(req control.CreateInvite, joined func(control.Answer[co
 		return fail.InviteClosed(number, i.State)
 	}
 	return joined(last)
+}
+
+// otherNetworkLines tells the holder of a code how to use it through a gateway.
+func otherNetworkLines(gateways []string) []string {
+	if len(gateways) == 0 {
+		return nil
+	}
+	return []string{shell.Command("From another network, use the gateway instead: --at %s", gateways[0]), ""}
 }
 
 func runPairJoin(s *session) error {
@@ -154,6 +162,9 @@ func (s *session) typedInvite() (string, error) {
 // joinedLines formats the result of pairing.
 func joinedLines(j control.Joined) []string {
 	first := j.Inviter + " at " + j.Address + " is the appliance that made this invite."
+	if j.ThroughGateway {
+		first = j.Inviter + ", behind the gateway " + j.Address + ", is the appliance that made this invite."
+	}
 	if j.ClockOffsetSeconds != nil {
 		first += " Clocks differ by " + strings.TrimLeft(say.Offset(*j.ClockOffsetSeconds), "+-") + "."
 	}

@@ -50,7 +50,7 @@ func recoverCommand() *cli.Command {
 			flagFrom.define("take over the vault at `LOCATION`, and recover from it"),
 			flagKeyFile.define("read the recovery key of that vault from `FILE` instead of stdin"),
 			credentialsFlag(),
-			flagAsOf.define("first return a versioned bucket to its state at `TIME`, before it was attacked"),
+			flagAsOf.define("first return a versioned bucket or a friend's vault to its state at `TIME`, before it was attacked"),
 		},
 	}.command()
 }

@@ -59,7 +59,7 @@ var tones = map[string]string{
 	"ok": "32", "online": "32", // green
 	"sending": "36", "receiving": "36", "running": "36", // cyan
 	"late": "33", "waiting": "33", "paused": "33", "cancelled": "33", // yellow
-	"failed": "31", "refused": "31", "offline": "31", "removed": "31", "incompatible": "31", // red
+	"failed": "31", "refused": "31", "offline": "31", "unreachable": "31", "removed": "31", "incompatible": "31", // red
 	"disabled": "2", "away": "2", // faint
 }
 

@@ -100,11 +100,11 @@ func (s *session) overview(st control.Status, silent []control.Silence) string {
 		section("SHARES  "+say.Tally(len(st.Protection), "share", nil), s.protectionTable(st), "")
 	}
 	section(fmt.Sprintf("APPLIANCES  %d known", len(st.Appliances))+say.Prefixed(", ", say.Counts(online)),
-		newTable([]string{"NAME", "=STATE", "ADDRESS", "=RTT", "=VERSION", "=LAST SEEN"}, st.Appliances,
+		newTable([]string{"NAME", "=STATE", "ADDRESS", "=RTT", "=VERSION", "=LAST SEEN", "PATH"}, st.Appliances,
 			func(a control.Appliance) row {
 				return row{a.Self, []cell{
-					textCell(a.Name), coloured(a.State, a.State), textCell(say.OverTCP(a.Address, a.Transport)),
-					durationCell(a.RTTSeconds), textCell(a.Version), s.ago(a.LastSeenAt),
+					textCell(a.Name), coloured(a.State, a.State), textCell(say.Address(a)),
+					durationCell(a.RTTSeconds), textCell(a.Version), s.ago(a.LastSeenAt), textCell(say.Path(a.Path, a.Via)),
 				}}
 			}), "")
 	first := "to protect your shares: sudo btrmesh protect"

@@ -18,9 +18,10 @@ func vaultCommand() *cli.Command {
 		leaf{
 			name: "add", args: []string{"NAME", "LOCATION"}, dry: true, long: true, takesSecret: true, run: runVaultAdd,
 			flags: []cli.Flag{
+				flagAt.define("with a friend's code: `HOST[:PORT]` of their appliance, or of its gateway"),
 				credentialsFlag(),
 				flagKeyFile.define("read the recovery key from `FILE`, or create FILE with a new key; this confirms the key"),
-				flagReadData.define("let scheduled checks download everything from a bucket, which is billed"),
+				flagReadData.define("let scheduled checks download everything, which a bucket's provider bills"),
 				flagTakeOver.define("open a vault that another appliance writes, which then stops"),
 			},
 		},
@@ -35,7 +36,8 @@ func vaultCommand() *cli.Command {
 			flags: []cli.Flag{flagReadData.define("read all data instead of a sample"), cancel},
 		},
 		leaf{name: "prune", args: []string{"NAME"}, dry: true, long: true, run: runVaultPrune, flags: []cli.Flag{cancel}},
-		leaf{name: "remove", args: []string{"NAME"}, dry: true, slow: true, run: runVaultRemove})
+		leaf{name: "remove", args: []string{"NAME"}, dry: true, slow: true, run: runVaultRemove},
+		vaultHostCommand())
 }
 
 // locationOf makes a relative path absolute, because the daemon has another working directory.
@@ -47,7 +49,7 @@ func locationOf(given string) (string, error) {
 }
 
 func runVaultAdd(s *session) (err error) {
-	req := control.AddVault{Name: s.arg(0), TakeOver: s.has(flagTakeOver), Dry: control.Dry{DryRun: true}}
+	req := control.AddVault{Name: s.arg(0), At: s.text(flagAt), TakeOver: s.has(flagTakeOver), Dry: control.Dry{DryRun: true}}
 	if s.given(flagReadData) {
 		req.ReadData = new(s.has(flagReadData))
 	}
@@ -86,7 +88,7 @@ func (s *session) addedVaultLines(c control.VaultChange) []string {
 	case c.Known:
 		headline = "✓ Updated vault " + v.Name + "."
 	}
-	lines := slices.Concat([]string{headline}, each(c.Warnings, func(w string) string { return "  Warning: " + w }))
+	lines := slices.Concat([]string{headline}, indentedWarnings(c.Warnings))
 	if c.Sheet != nil {
 		lines = slices.Concat(lines, []string{""}, say.VaultSheet(*c.Sheet, s.text(flagKeyFile)), []string{""})
 	}

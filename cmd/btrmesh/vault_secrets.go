@@ -26,7 +26,7 @@ const (
 const maxCredentialsBytes = 16 << 10
 
 func credentialsFlag() cli.Flag {
-	return flagCredentials.define("read AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=... for a bucket from `FILE`")
+	return flagCredentials.define("read the login of a bucket or a REST server from `FILE`")
 }
 
 // fileOf returns the content of the file that a flag names. An error omits the path, which may be a secret that was

@@ -13,6 +13,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/usage"
 	"btrmesh/mesh/internal/view"
+	"btrmesh/mesh/peers"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
@@ -87,7 +88,7 @@ func (a *API) lostTasks(of control.Appliance, replicas []state.Replica) (command
 		recreated := slices.ContainsFunc(replicas, func(s state.Replica) bool {
 			return s.Source.String() == of.ID && cmp.Or(s.Called, s.Share) == cmp.Or(r.Called, r.Share)
 		})
-		stillOnline := isOwn && of.State == control.Online
+		stillOnline := isOwn && (of.State == control.Online || of.State == control.Unreachable)
 		inherited := !recreated && removed[r.Source].Name == of.Name
 		if r.EverySeconds == 0 || stillOnline || !isOwn && !inherited {
 			continue
@@ -158,7 +159,7 @@ func (a *API) Versions(ctx context.Context, _ control.None) ([]control.Appliance
 			v.Version, v.Protocol, v.LeastProtocol = view.Info.Version, int64(view.Info.Protocol.Max), int64(view.Info.Protocol.Min)
 		}
 		if !view.Online {
-			v.State, v.AsOf = control.Offline, view.Seen.UTC()
+			v.State, v.AsOf = absenceOf(view), view.Seen.UTC()
 		}
 		if theirs, ok := a.Net.Incompatible(m.ID); ok {
 			v.State, v.Protocol, v.LeastProtocol = control.Incompatible, int64(theirs.Max), int64(theirs.Min)
@@ -225,4 +226,12 @@ func (a *API) otherPeer(given string) (state.Peer, error) {
 		return p, fail.SelfTarget(a.Name())
 	}
 	return p, err
+}
+
+// absenceOf names the state of a peer that is not online.
+func absenceOf(seen peers.View) string {
+	if seen.Unreachable {
+		return control.Unreachable
+	}
+	return control.Offline
 }

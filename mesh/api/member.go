@@ -104,10 +104,15 @@ func (a *API) Ping(ctx context.Context, req control.ApplianceRequest) (control.P
 		return control.Ping{}, err
 	}
 	pong, err := a.svc.Contact.Ping(ctx, p)
-	return control.Ping{
+	if err != nil {
+		return control.Ping{}, a.svc.View.ExplainUnreachable(p.ID, err)
+	}
+	ping := control.Ping{
 		Appliance: p.Name, ID: p.ID.String(), Address: pong.Addr, Transport: view.Transport(pong.TCP),
 		RTTSeconds: pong.RTT.Seconds(),
-	}, err
+	}
+	ping.Path, ping.Via = a.svc.View.Path(pong.Via)
+	return ping, nil
 }
 
 const (

@@ -27,13 +27,9 @@ const (
 
 // Invite creates an invite. Its code appears only in the result and is never stored.
 func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Invite, error) {
-	life := time.Duration(req.TTLSeconds) * time.Second
-	if req.TTLSeconds == 0 {
-		life = InviteLife
-	}
-	if life < minInviteLife || life > maxInviteLife {
-		return control.Invite{}, control.Usage("the invite lifetime must be between %s and %s.",
-			control.Duration(minInviteLife), control.Duration(maxInviteLife))
+	life, err := inviteLife(req.TTLSeconds, InviteLife, maxInviteLife)
+	if err != nil {
+		return control.Invite{}, err
 	}
 	grant, err := a.pairingGrant(ctx, req.ReceiveInto, req.QuotaBytes)
 	if err != nil {
@@ -43,6 +39,7 @@ func (a *API) Invite(ctx context.Context, req control.CreateInvite) (control.Inv
 	if err != nil {
 		return control.Invite{}, err
 	}
+	a.svc.Gateways.Refresh()
 	shown := a.showInvite(invite)
 	shown.Code = code
 	return shown, nil
@@ -56,7 +53,7 @@ var inviteStates = map[roster.InviteState]string{
 func (a *API) showInvite(invite state.Invite) control.Invite {
 	shown := control.Invite{
 		Number: invite.Number, Appliance: a.Name(), ApplianceID: a.Me.String(), Address: a.svc.View.Address(),
-		CreatedAt: invite.Created, ExpiresAt: invite.Expires, State: inviteStates[roster.StateOf(invite, a.Now())],
+		Gateways: a.gatewayAddresses(), CreatedAt: invite.Created, ExpiresAt: invite.Expires, State: inviteStates[roster.StateOf(invite, a.Now())],
 		ReceiveInto: invite.Grant.PoolName, QuotaBytes: view.UnlessZero(invite.Grant.QuotaBytes),
 	}
 	if !invite.UsedBy.IsZero() {
@@ -128,11 +125,39 @@ func (a *API) RevokeInvite(_ context.Context, req control.InviteRequest) (contro
 	return a.showInvite(invite), nil
 }
 
+// codeCommands names the command that takes each kind of code.
+var codeCommands = map[certs.Purpose]string{
+	certs.ForMesh: "pair join CODE", certs.ForGateway: "gateway use CODE", certs.ForVault: "vault add NAME CODE",
+}
+
+// parseCode parses the code of an invite. Its errors never quote the code.
+func parseCode(purpose certs.Purpose, code string) (certs.Invite, error) {
+	if actual, isCode := certs.PurposeOf(code); isCode && actual != purpose {
+		return certs.Invite{}, control.Usage("this code is for another command: btrmesh %s --at HOST.", codeCommands[actual])
+	}
+	invite, err := certs.ParseInviteFor(purpose, code)
+	if err != nil {
+		return certs.Invite{}, control.Usage("%v.", err)
+	}
+	return invite, nil
+}
+
+// inviteLife returns the lifetime that a request asks for, or usual if it names none.
+func inviteLife(seconds int64, usual, longest time.Duration) (time.Duration, error) {
+	if seconds == 0 {
+		return usual, nil
+	}
+	if seconds < int64(minInviteLife.Seconds()) || seconds > int64(longest.Seconds()) {
+		return 0, control.Usage("the invite lifetime must be between %s and %s.", control.Duration(minInviteLife), control.Duration(longest))
+	}
+	return time.Duration(seconds) * time.Second, nil
+}
+
 // Join joins the mesh of the appliance that made an invite.
 func (a *API) Join(ctx context.Context, req control.JoinMesh) (control.Joined, error) {
-	inv, err := certs.ParseInvite(req.Code)
+	inv, err := parseCode(certs.ForMesh, req.Code)
 	if err != nil {
-		return control.Joined{}, control.Usage("%v.", err)
+		return control.Joined{}, err
 	}
 	if inv.Matches(a.Me) {
 		return control.Joined{}, control.Usage("%s created this invite. Use it on the other appliance.", a.Name())
@@ -154,6 +179,7 @@ func (a *API) Join(ctx context.Context, req control.JoinMesh) (control.Joined, e
 		ClockOffsetSeconds: new(joined.ClockOffset.Seconds()), MayWriteInto: cmp.Or(joined.Granted...), MayReceiveInto: grant.PoolName,
 		Appliances: NamesOf(slices.Collect(maps.Values(a.Members.Snapshot().Members))),
 	}
+	done.ThroughGateway = !joined.Via.IsZero()
 	for _, v := range a.Engine.Pools.List() {
 		done.Pools = append(done.Pools, v.Name)
 	}

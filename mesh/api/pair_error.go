@@ -27,6 +27,10 @@ func (a *API) explainJoin(err error, address string) *control.Error {
 	if other {
 		return fail.WrongInviter(host, wrong.Shown.Short(), wrong.Want)
 	}
+	if refusal, ok := errors.AsType[*stream.GatewayError](err); ok {
+		return control.Errorf(control.CodeInviteRefused, "%s is a gateway, but did not connect to the inviter: %v.", host, refusal.Err).
+			Fact("the invite may have expired").Hint("on the inviting appliance: btrmesh gateway status")
+	}
 	if gone, ok := errors.AsType[*stream.UnreachableError](err); ok {
 		if gone.IsClosed() {
 			return fail.NoOpenInvite(host) // reachable, but it rejects non-members unless an invite is open

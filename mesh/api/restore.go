@@ -162,7 +162,7 @@ func (a *API) describeRestored(r inventory.Replica, as string, restored recovery
 		Snapshot: restored.Snapshot.Name, TakenAt: restored.Snapshot.Taken,
 		Share: as, Pool: restored.Pool.Name, Path: restored.Pool.Path + "/" + as,
 		EverySeconds: int64(cmp.Or(r.Record.EverySeconds, recovery.DefaultEverySeconds)),
-		SourceOnline: source.Online, SourceSeenAt: source.Seen, Warning: joinNotices(restored.Notices), Nested: int64(restored.Nested),
+		SourceOnline: source.IsAlive(), SourceSeenAt: source.Seen, Warning: joinNotices(restored.Notices), Nested: int64(restored.Nested),
 		SourceRemoved: !a.Members.Has(r.ID.Source), HandedOver: writer.Phase == task.HandedOver,
 	}
 }

@@ -113,7 +113,7 @@ func survey[T any](
 // queryMember returns one member's items. If the member is known to be offline, or the query
 // fails, it returns the cached items and the time at which they were fetched.
 func queryMember[T any](ctx context.Context, a *API, m certs.Member, req holder.Request) (items []T, at time.Time) {
-	why := control.Offline
+	why := absenceOf(a.Peers.Get(m.ID))
 	if _, incompatible := a.Net.Incompatible(m.ID); incompatible {
 		why = "no common protocol"
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"btrmesh/certs"
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/internal/parse"
@@ -107,8 +108,11 @@ func (a *API) vaultRequest(req control.AddVault) (resolved vaults.Request, err e
 	if req.Name == "" && !req.MustExist {
 		return vaults.Request{}, control.Usage("give the vault a name.")
 	}
-	if resolved.Location, err = vaults.ParseLocation(req.Location); err != nil {
+	if resolved.Location, resolved.Invite, err = parseVaultLocation(req); err != nil {
 		return vaults.Request{}, err
+	}
+	if resolved.Invite != nil && resolved.Invite.Matches(a.Me) {
+		return vaults.Request{}, control.Usage("%s created this code. Use it on your friend's appliance.", a.Name())
 	}
 	if req.Credentials != "" {
 		resolved.Credentials = []byte(req.Credentials)
@@ -126,6 +130,27 @@ func (a *API) vaultRequest(req control.AddVault) (resolved vaults.Request, err e
 	return resolved, nil
 }
 
+// parseVaultLocation returns the location that a request names, and the friend's invite if it has one.
+func parseVaultLocation(req control.AddVault) (vaults.Location, *certs.Invite, error) {
+	_, isCode := certs.PurposeOf(req.Location)
+	switch {
+	case !isCode && req.At != "":
+		return "", nil, control.Usage("--at goes only with the code from a friend.")
+	case !isCode:
+		location, err := vaults.ParseLocation(req.Location)
+		return location, nil, err
+	}
+	invite, err := parseCode(certs.ForVault, req.Location)
+	if err != nil {
+		return "", nil, err
+	}
+	if req.At == "" {
+		return "", nil, control.Usage("a code needs --at HOST: the address of your friend's appliance, or of its gateway.")
+	}
+	location, err := vaults.FriendLocation(invite, req.At)
+	return location, &invite, err
+}
+
 func describeAddition(added offsite.Added, req vaults.Request) string {
 	at := added.Name + " at " + string(req.Location)
 	text := "open vault " + at
@@ -138,7 +163,7 @@ func describeAddition(added offsite.Added, req vaults.Request) string {
 		text = "update vault " + at
 	}
 	if !req.AsOf.IsZero() {
-		text = "return the bucket to its state of " + req.AsOf.Format("2006-01-02 15:04 MST") + ", and " + text
+		text = "return its storage to the state of " + req.AsOf.Format("2006-01-02 15:04 MST") + ", and " + text
 	}
 	return text
 }
@@ -157,7 +182,8 @@ func addWarnings(added offsite.Added) (warnings []string) {
 func (a *API) sheetOf(v *vaults.Vault) control.VaultSheet {
 	location := v.State().Location
 	return control.VaultSheet{
-		Vault: v.Name(), Appliance: a.Name(), Location: string(location), IsBucket: !location.IsDirectory(), Key: v.Key().Text(),
+		Vault: v.Name(), Appliance: a.Name(), Location: string(location), Kind: location.Kind(),
+		IsBucket: location.Kind() == control.VaultInBucket, Key: v.Key().Text(),
 	}
 }
 

@@ -7,12 +7,20 @@ const (
 	Online  = "online"
 	Offline = "offline"
 	Removed = "removed"
+
+	Unreachable = "unreachable" // it answers other members, but this appliance cannot connect to it
 )
 
 // Transports of the connection to an appliance. TCP is the fallback when UDP is blocked.
 const (
 	UDP = "udp"
 	TCP = "tcp"
+)
+
+// Paths of the connection to an appliance.
+const (
+	PathDirect  = "direct"
+	PathGateway = "gateway"
 )
 
 // Appliance describes a mesh member as this appliance sees it. Only appliance.show fills the fields after
@@ -24,6 +32,8 @@ type Appliance struct {
 	State              string    `json:"state"`
 	Address            string    `json:"address,omitempty"`   // without the port when it is the default one
 	Transport          string    `json:"transport,omitempty"` // UDP or TCP, while it is online
+	Path               string    `json:"path,omitempty"`      // PathDirect or PathGateway, while it is online
+	Via                string    `json:"via,omitempty"`       // the name of that gateway
 	RTTSeconds         *float64  `json:"rtt_seconds,omitempty"`
 	Version            string    `json:"version,omitempty"`
 	Protocol           int64     `json:"protocol,omitempty"` // newest supported version
@@ -150,6 +160,8 @@ type Ping struct {
 	ID         string  `json:"id"`
 	Address    string  `json:"address"`             // with the port
 	Transport  string  `json:"transport,omitempty"` // UDP or TCP
+	Path       string  `json:"path,omitempty"`      // PathDirect or PathGateway, whose address is then Address
+	Via        string  `json:"via,omitempty"`       // the name of that gateway
 	RTTSeconds float64 `json:"rtt_seconds"`
 }
 

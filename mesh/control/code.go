@@ -32,6 +32,8 @@ const (
 	CodeSnapshotNotFound  = "snapshot_not_found"  // the snapshot does not exist
 	CodeInviteNotFound    = "invite_not_found"    // the invite does not exist
 	CodeChannelNotFound   = "channel_not_found"   // no alert channel has that name
+	CodeGatewayNotFound   = "gateway_not_found"   // no gateway, or no client of this one, has that name
+	CodeGuestNotFound     = "guest_not_found"     // no guest has that name
 	CodeVaultNotFound     = "vault_not_found"     // no vault has that name, or none is at that location
 	CodeRunNotFound       = "run_not_found"       // the run does not exist
 
@@ -99,6 +101,7 @@ const (
 	CodeRestoreIncomplete = "restore_incomplete" // a restore left out files, or could not search every place
 
 	CodeVaultExists = "vault_exists" // the name or the location belongs to another vault or appliance
+	CodeGatewayOff  = "gateway_off"  // the daemon is not a gateway
 	CodeVaultLocked = "vault_locked" // another program, such as restic, has locked the vault
 	CodeKeyNeeded   = "key_needed"   // the location holds a vault, whose recovery key must be given
 	CodeWrongKey    = "wrong_key"    // the recovery key is malformed or does not open the vault

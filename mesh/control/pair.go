@@ -16,7 +16,8 @@ type Invite struct {
 	Appliance   string    `json:"appliance"`    // the inviter
 	ApplianceID string    `json:"appliance_id"` // its ID, in full
 	Code        string    `json:"code,omitempty"`
-	Address     string    `json:"address,omitempty"` // for --at, with the port when it is not the default
+	Address     string    `json:"address,omitempty"`  // for --at, with the port when it is not the default
+	Gateways    []string  `json:"gateways,omitempty"` // for --at, from another network
 	CreatedAt   time.Time `json:"created_at"`
 	ExpiresAt   time.Time `json:"expires_at"`
 	ReceiveInto string    `json:"receive_into,omitempty"` // pool the joiner may write into
@@ -66,6 +67,8 @@ type Joined struct {
 	MayWriteInto       string   `json:"may_write_into,omitempty"`   // pool of the inviter granted to this one
 	MayReceiveInto     string   `json:"may_receive_into,omitempty"` // pool here granted to the inviter
 	Pools              []string `json:"pools,omitempty"`            // pools here
+
+	ThroughGateway bool `json:"through_gateway,omitempty"` // Address is that of a gateway
 }
 
 // Mesh membership of a discovered appliance.

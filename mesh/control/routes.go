@@ -42,6 +42,13 @@ var (
 	RoutePing             = Route[ApplianceRequest, Ping]{"GET", "/v1/appliances/{appliance}/ping", Read, "ping"}
 	RouteThroughput       = Route[ApplianceRequest, Throughput]{"POST", "/v1/appliances/{appliance}/throughput", Change, "throughput"}
 
+	RouteGateways      = Route[None, Gateways]{"GET", "/v1/gateway", Read, "gateway.status"}
+	RouteGatewaySwitch = Route[SwitchGateway, GatewayChange]{"POST", "/v1/gateway", Change, "gateway.switch"}
+	RouteGatewayInvite = Route[InviteToGateway, GatewayInvite]{"POST", "/v1/gateway/invites", Change, "gateway.invite"}
+	RouteGatewayRevoke = Route[RevokeGatewayClient, GatewayChange]{"POST", "/v1/gateway/revoke", Change, "gateway.revoke"}
+	RouteGatewayUse    = Route[UseGateway, GatewayChange]{"POST", "/v1/gateway/use", Change, "gateway.use"}
+	RouteGatewayLeave  = Route[LeaveGateway, GatewayChange]{"POST", "/v1/gateway/leave", Change, "gateway.leave"}
+
 	RoutePools     = Route[Where, []Pool]{"GET", "/v1/pools", Read, "pool.list"}
 	RoutePoolAllow = Route[AllowPool, GrantChange]{"POST", "/v1/pools/{pool}/allow", Change, "pool.allow"}
 	RoutePoolDeny  = Route[DenyPool, GrantChange]{"POST", "/v1/pools/{pool}/deny", Change, "pool.deny"}
@@ -55,6 +62,11 @@ var (
 	RouteVaultCheck   = Route[CheckVault, Operation]{"POST", "/v1/vaults/{vault}/check", Change, "vault.check"}
 	RouteVaultPrune   = Route[PruneVault, Operation]{"POST", "/v1/vaults/{vault}/prune", Change, "vault.prune"}
 	RouteVaultRemove  = Route[RemoveVault, VaultChange]{"POST", "/v1/vaults/{vault}/remove", Change, "vault.remove"}
+
+	RouteGuests     = Route[None, []Guest]{"GET", "/v1/guests", Read, "guest.list"}
+	RouteGuestHost  = Route[HostVault, GuestChange]{"POST", "/v1/guests", Change, "vault.host"}
+	RouteGuestLimit = Route[LimitGuest, GuestChange]{"POST", "/v1/guests/{guest}/limit", Change, "guest.limit"}
+	RouteGuestEnd   = Route[EndGuest, GuestChange]{"POST", "/v1/guests/{guest}/end", Change, "guest.end"}
 
 	RouteShareOverviews = Route[None, []ShareOverview]{"GET", "/v1/shares/overview", Read, "share.overview"}
 

@@ -108,6 +108,8 @@ var table = []row{
 	{CodeSnapshotNotFound, ExitNotFound, "{task} has replicated nothing yet.\nhint: sudo btrmesh task run {task} --wait"},
 	{CodeInviteNotFound, ExitNotFound, "there is no open invite {invite}.\nhint: btrmesh pair list"},
 	{CodeChannelNotFound, ExitNotFound, "no alert channel has that name.\nhint: btrmesh alert list"},
+	{CodeGatewayNotFound, ExitNotFound, "{text}"},
+	{CodeGuestNotFound, ExitNotFound, "there is no guest called {guest}.\nhint: btrmesh guest list"},
 	{CodeVaultNotFound, ExitNotFound, "there is no vault called {vault}.\nhint: btrmesh vault list"},
 	{CodeRunNotFound, ExitNotFound, "{task} has no run {run}.\nhint: btrmesh task history {task}"},
 	{CodeAddressNotFound, ExitNotFound, "{address} is not a manually added address of {appliance}.\nadded: {added}\n" +
@@ -180,6 +182,7 @@ var table = []row{
 	{CodeShareNotFound, ExitNotFound, "{outside} is not in a share or replica.\n" +
 		"give an absolute path or SHARE/PATH\nknown: {known}"},
 	{CodePoolInUse, ExitConflict, "{text}"},
+	{CodeGatewayOff, ExitConflict, "{text}"},
 	{CodeVaultExists, ExitConflict, "{text}"},
 	{CodeVaultLocked, ExitConflict, "vault {vault} has been locked by a program on {host} since {since}.\n" +
 		"work continues when that program ends; the lock of one that has crashed expires after 30 minutes"},
@@ -223,7 +226,7 @@ var table = []row{
 		"hint: then pair it again: sudo btrmesh pair invite"},
 	{CodePeerUnreachable, ExitUnreachable, "{appliance} did not answer at {tried}.\nhint: btrmesh status {appliance}"},
 	{CodePeerUnreachable, ExitUnreachable, "{address} did not answer at {tried}.\n" +
-		"is the daemon running there, and is its UDP port open?"},
+		"is the daemon running there, and is its port open?\nif it is behind NAT in another home, it needs a gateway: btrmesh gateway --help"},
 	{CodePeerUnreachable, ExitUnreachable, "{appliance} has no known address."},
 	{CodePeerRemoved, ExitNotAllowed, "{from} no longer accepts {source} as a member.\n{from} says: {why}\n" +
 		"hint: on {from}: sudo btrmesh appliance keep {source}"},

@@ -15,11 +15,23 @@ const (
 	VaultUnchecked   VaultState = "unchecked"   // its files have not been checked in the last two days
 )
 
-// Vault is an encrypted repository in restic's format, in a directory or a bucket.
+// VaultKind is a kind of storage for a vault.
+type VaultKind string
+
+// The kinds of storage.
+const (
+	VaultInDirectory  VaultKind = "directory"
+	VaultInBucket     VaultKind = "bucket"
+	VaultOnRESTServer VaultKind = "rest"
+	VaultAtFriend     VaultKind = "friend"
+)
+
+// Vault is an encrypted repository in restic's format.
 type Vault struct {
 	Name      string     `json:"name"`
 	Pool      string     `json:"pool"` // stands for the vault wherever a task, a copy or a run names a pool
 	Location  string     `json:"location"`
+	Kind      VaultKind  `json:"kind,omitempty"`
 	IsBucket  bool       `json:"is_bucket"`
 	State     VaultState `json:"state"`
 	Confirmed bool       `json:"confirmed"`
@@ -29,7 +41,7 @@ type Vault struct {
 	Snapshots        int64    `json:"snapshots"`
 	DamagedSnapshots int64    `json:"damaged_snapshots"`
 	StoredBytes      int64    `json:"stored_bytes"`
-	SizeBytes        *int64   `json:"size_bytes,omitempty"` // of its disk
+	SizeBytes        *int64   `json:"size_bytes,omitempty"` // of its disk, or its quota at a friend's
 	FreeBytes        *int64   `json:"free_bytes,omitempty"`
 
 	CreatedAt time.Time `json:"created_at"`
@@ -43,14 +55,15 @@ type Vault struct {
 // AddVault creates a vault or opens an existing one. With the name of a known vault, it changes that one's location,
 // credentials or ReadData.
 type AddVault struct {
-	Name        string `json:"name,omitempty"` // with MustExist, the default is its name on its last appliance
-	Location    string `json:"location"`
+	Name        string `json:"name,omitempty"`        // with MustExist, the default is its name on its last appliance
+	Location    string `json:"location"`              // or the code from a friend
+	At          string `json:"at,omitempty"`          // with a code: the address of the friend's appliance or of its gateway
 	Credentials string `json:"credentials,omitempty"` // the content of the file
 	Key         string `json:"key,omitempty"`         // confirms a new vault; empty: one is generated
 	ReadData    *bool  `json:"read_data,omitempty"`
 	MustExist   bool   `json:"must_exist,omitempty"`
 	TakeOver    bool   `json:"take_over,omitempty"` // from the appliance that writes it
-	AsOf        string `json:"as_of,omitempty"`     // first return a versioned bucket to its state at this time
+	AsOf        string `json:"as_of,omitempty"`     // first return a versioned bucket or a friend's vault to its state at this time
 	Dry
 }
 
@@ -71,11 +84,12 @@ type VaultChange struct {
 
 // VaultSheet has all that a recovery needs, apart from the credentials of a bucket.
 type VaultSheet struct {
-	Vault     string `json:"vault"`
-	Appliance string `json:"appliance"`
-	Location  string `json:"location"`
-	IsBucket  bool   `json:"is_bucket"`
-	Key       string `json:"key,omitempty"` // omitted if the request gave it
+	Vault     string    `json:"vault"`
+	Appliance string    `json:"appliance"`
+	Location  string    `json:"location"`
+	Kind      VaultKind `json:"kind"`
+	IsBucket  bool      `json:"is_bucket"`
+	Key       string    `json:"key,omitempty"` // omitted if the request gave it
 }
 
 // VaultRequest selects a vault.

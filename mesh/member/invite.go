@@ -68,3 +68,15 @@ func (r *Registry) Pairing() bool {
 	all, err := state.Read(r.cfg.Store, (*state.Tx).Invites)
 	return err == nil && slices.ContainsFunc(all, func(inv state.Invite) bool { return !ended(inv, r.cfg.Now()) })
 }
+
+// InviteKeys returns the keys of the invites for which Pairing accepts connections.
+func (r *Registry) InviteKeys() ([]certs.ProofKey, error) {
+	all, err := state.Read(r.cfg.Store, (*state.Tx).Invites)
+	var keys []certs.ProofKey
+	for _, inv := range all {
+		if !ended(inv, r.cfg.Now()) {
+			keys = append(keys, inv.Key)
+		}
+	}
+	return keys, err
+}

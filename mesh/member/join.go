@@ -75,12 +75,34 @@ func (r *Registry) enter(answer wire.JoinAnswer, addr string, grant state.Grant)
 		rulings[h] = certs.Vouched
 	}
 	return consent, r.change(r.me, func(tx *state.Tx, next *Snapshot) error {
-		inviter := state.Peer{ID: answer.Peer, Name: answer.Name, Version: answer.Version, LastAddress: addr}
+		inviter := state.Peer{ID: answer.Peer, Name: answer.Name, Version: answer.Version}
+		if answer.Via.IsZero() {
+			inviter.LastAddress = addr
+		}
 		if err := remember(tx, inviter, grant); err != nil {
 			return err
 		}
-		return next.replace(r.me, append(answer.Records, record.Bytes()), rulings)
+		if err := next.replace(r.me, append(answer.Records, record.Bytes()), rulings); err != nil {
+			return err
+		}
+		return rememberGateway(tx, next, answer.Via, addr)
 	})
+}
+
+// rememberGateway stores the address of a member that carried the pairing, which may announce only a private one.
+func rememberGateway(tx *state.Tx, mesh *Snapshot, id certs.ID, addr string) error {
+	gateway, isMember := mesh.Members[id]
+	if !isMember {
+		return nil
+	}
+	known, _, err := tx.Peer(id)
+	if err != nil {
+		return err
+	}
+	known.ID = id
+	known.Name = gateway.Name
+	known.LastAddress = addr
+	return tx.PutPeer(known)
 }
 
 // replace replaces the records in s with those of a newly joined mesh. An appliance may switch

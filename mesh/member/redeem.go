@@ -60,7 +60,10 @@ func (r *Registry) redeem(
 			return none, nil, err
 		}
 		inv.UsedBy, inv.UsedAt, inv.UsedFrom, inv.Admission = q.Peer, now, q.Remote.Addr().String(), admission.Bytes()
-		joiner := state.Peer{ID: q.Peer, Name: q.Name, Version: q.Version, LastAddress: q.Remote.String()}
+		joiner := state.Peer{ID: q.Peer, Name: q.Name, Version: q.Version}
+		if !q.OverTCP {
+			joiner.LastAddress = q.Remote.String()
+		}
 		if err := errors.Join(tx.PutInvite(inv), remember(tx, joiner, inv.Grant)); err != nil {
 			return none, nil, err
 		}

@@ -48,7 +48,7 @@ func (s *Set) ReverseNATLinks(ctx context.Context) error {
 // entersNAT reports whether a peer dialled l over UDP from a public address to a private one.
 func entersNAT(l stream.Link, sourceAddr func(remote netip.Addr) netip.Addr) bool {
 	remote, err := netip.ParseAddrPort(l.Addr)
-	return err == nil && !l.Dialled && !l.TCP && isPublic(remote.Addr()) && sourceAddr(remote.Addr()).IsPrivate()
+	return err == nil && !l.Dialled && !l.TCP && !l.Punched && isPublic(remote.Addr()) && sourceAddr(remote.Addr()).IsPrivate()
 }
 
 func isPublic(a netip.Addr) bool { return a.IsGlobalUnicast() && !a.IsPrivate() }

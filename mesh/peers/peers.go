@@ -45,25 +45,33 @@ const (
 // View is the last known status of a peer. It is advisory and never decides whether to delete,
 // refuse or trust anything.
 type View struct {
-	Online     bool
-	Info       wire.Info
-	Address    string
-	TCP        bool // the connection fell back to TCP because UDP failed
-	RTT        time.Duration
-	Offset     time.Duration // its clock minus ours
-	pinged     time.Time     // last ping of the idle connection
-	pingFailed bool          // the ping failed and nothing has arrived since
-	Seen       time.Time     // last sign of life
-	Back       time.Time     // when the peer last came online
-	asked      time.Time     // last status query
-	Rejected   time.Time     // when the peer began rejecting us as a non-member; zero if it has not
-	Rejection  string        // the peer's reason; empty if it does not know us
+	Online      bool     // this appliance can exchange data with it
+	Unreachable bool     // it answers other members, but this appliance cannot connect to it
+	Via         certs.ID // the gateway that carries the connection; zero if it is direct
+	Punched     bool     // the connection is direct, through the NATs of both sides
+	Info        wire.Info
+	Address     string
+	TCP         bool // the connection fell back to TCP because UDP failed
+	RTT         time.Duration
+	Offset      time.Duration // its clock minus ours
+	pinged      time.Time     // last ping of the idle connection
+	pingFailed  bool          // the ping failed and nothing has arrived since
+	Seen        time.Time     // last sign of life
+	Back        time.Time     // when the peer last came online
+	asked       time.Time     // last status query
+	Rejected    time.Time     // when the peer began rejecting us as a non-member; zero if it has not
+	Rejection   string        // the peer's reason; empty if it does not know us
 
 	Linked   time.Time // when the last connection began
 	Heard    time.Time // when a poll last found new traffic on a connection
 	received uint64    // bytes received on the connection
 	webURL   string    // as announced; see Set.WebURL
+
+	answering time.Time // since when it has answered gossip; zero if it does not
 }
+
+// IsAlive reports whether the peer's daemon is known to be running.
+func (v View) IsAlive() bool { return v.Online || v.Unreachable }
 
 // Config holds the dependencies and callbacks of a Set.
 type Config struct {
@@ -155,8 +163,9 @@ func (s *Set) pollAll(ctx context.Context, queries *errgroup.Group) {
 	answering := s.Gossip.Answering()
 	for _, m := range members {
 		l, linked := links[m.ID]
+		unanswered := s.Net.UnansweredAt(m.ID)
 		before, view := s.Change(m.ID, func(v *View) {
-			v.poll(l, linked, answering[m.ID], now)
+			v.poll(l, linked, answering[m.ID], unanswered, now)
 		})
 		s.reportPeer(m, before, view)
 		silence := now.Sub(view.Heard)
@@ -208,7 +217,13 @@ func (s *Set) pingQuiet(ctx context.Context, m certs.Member) {
 }
 
 // poll updates a peer's liveness from the traffic on its connection and from whether it answers gossip.
-func (v *View) poll(l stream.Link, linked, answers bool, now time.Time) {
+// unanswered is the start of the latest dial, if that got no answer.
+func (v *View) poll(l stream.Link, linked, answers bool, unanswered, now time.Time) {
+	if !answers {
+		v.answering = time.Time{}
+	} else if v.answering.IsZero() {
+		v.answering = now
+	}
 	if linked && l.Received != v.received {
 		v.received, v.Heard = l.Received, now
 	}
@@ -219,7 +234,9 @@ func (v *View) poll(l stream.Link, linked, answers bool, now time.Time) {
 	if fresh {
 		v.Rejected, v.Rejection, v.pingFailed = time.Time{}, "", false
 	}
-	v.Online = fresh || answers && !v.pingFailed
+	// Gossip also counts the answers that other members pass on.
+	v.Unreachable = answers && !linked && !unanswered.Before(v.answering)
+	v.Online = fresh || answers && !v.pingFailed && !v.Unreachable
 	if !v.Online {
 		v.Back = time.Time{}
 		return
@@ -233,14 +250,16 @@ func (v *View) poll(l stream.Link, linked, answers bool, now time.Time) {
 // linked copies the properties of a connection into v.
 func (v *View) linked(l stream.Link) {
 	v.RTT, v.TCP, v.Linked = l.RTT, l.TCP, l.Since
+	v.Via = l.Via
+	v.Punched = l.Punched
 	if dialable(l) {
 		v.Address = l.Addr
 	}
 }
 
 // dialable reports whether the remote address of l can be dialled. Incoming TCP connections use
-// ephemeral ports.
-func dialable(l stream.Link) bool { return l.Dialled || !l.TCP }
+// ephemeral ports, and the address of a connection that needs a gateway does not lead to the peer.
+func dialable(l stream.Link) bool { return (l.Dialled || !l.TCP) && l.Via.IsZero() && !l.Punched }
 
 // Connected reports whether a connection to the peer exists.
 func (s *Set) Connected(id certs.ID) bool { return s.Net.Connected(id) }

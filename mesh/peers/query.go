@@ -57,6 +57,7 @@ func (s *Set) refreshInfo(ctx context.Context, m certs.Member) {
 func (s *Set) answered(v *View, info wire.Info, id certs.ID, sent time.Time) {
 	now := time.Now()
 	v.Online, v.Info, v.Seen, v.RTT = true, info, now, now.Sub(sent)
+	v.Unreachable = false
 	v.Offset = info.Time.Sub(sent.Add(v.RTT / 2))
 	for _, l := range s.Net.Links() {
 		if l.Peer == id {

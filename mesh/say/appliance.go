@@ -17,6 +17,22 @@ func OverTCP(address, transport string) string {
 	return address
 }
 
+// Address returns the address of an appliance, and notes a direct connection to it over TCP.
+func Address(a control.Appliance) string {
+	if a.Path == control.PathGateway {
+		return a.Address
+	}
+	return OverTCP(a.Address, a.Transport)
+}
+
+// Path returns "direct" or "via NAME" for a connection, or "" if there is none.
+func Path(path, via string) string {
+	if path == control.PathGateway {
+		return "via " + via
+	}
+	return path
+}
+
 // Addresses formats a list such as "192.168.1.11:7945 (in use), 10.0.0.11:7945 (added)".
 func Addresses(list []control.Address) string {
 	words := make([]string, 0, len(list))

@@ -27,14 +27,25 @@ func VaultSheet(sheet control.VaultSheet, keyFile string) []string {
 		"",
 		"To restore all shares on a new appliance:",
 		"  " + recoverCommand,
-		"Without btrmesh, use restic 0.18 or newer, with the key as its password:",
-		"  " + shell.Command("restic -r %s snapshots", sheet.Location),
-		"  " + shell.Command("sudo restic -r %s restore latest --path /SHARE --sparse --target /POOL", sheet.Location),
-		"A nested subvolume has a path of its own. Restore it first, then the share around it with --exclude /SHARE/NESTED.",
-		"If restic finds a lock of the lost appliance, add --no-lock.",
 	}
+	repository := sheet.Location
+	if sheet.Kind == control.VaultAtFriend {
+		repository = "/DIRECTORY"
+		lines = append(lines, "If an attacker has deleted the vault, add --as-of with a time before that.",
+			"For restic, your friend first copies the vault's directory to a disk.")
+	}
+	lines = append(lines,
+		"Without btrmesh, use restic 0.18 or newer, with the key as its password:",
+		"  "+shell.Command("restic -r %s snapshots", repository),
+		"  "+shell.Command("sudo restic -r %s restore latest --path /SHARE --sparse --target /POOL", repository),
+		"A nested subvolume has a path of its own. Restore it first, then the share around it with --exclude /SHARE/NESTED.",
+		"If restic finds a lock of the lost appliance, add --no-lock.")
 	if sheet.IsBucket {
 		lines = append(lines, "Also note the login of the S3 account. restic needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")
+	}
+	if sheet.Kind == control.VaultOnRESTServer {
+		lines = append(lines, "If the server has a login, note that too. Give it to btrmesh with --credentials, "+
+			"and to restic as RESTIC_REST_USERNAME and RESTIC_REST_PASSWORD.")
 	}
 	return lines
 }

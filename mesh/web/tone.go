@@ -39,7 +39,7 @@ func (t tone) Icon() string {
 var stateTones = map[control.State]tone{
 	control.StateOK: good, control.Online: good,
 	control.StateSending: busy, control.StateReceiving: busy, control.State(control.ResultRunning): busy,
-	control.StateLate: warn, control.Offline: warn, control.Incompatible: warn,
+	control.StateLate: warn, control.Offline: warn, control.Unreachable: warn, control.Incompatible: warn,
 	control.StateFailed: bad, control.StateRefused: bad,
 }
 

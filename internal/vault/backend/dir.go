@@ -39,16 +39,16 @@ func NewDir(path string) *Dir { return &Dir{path: path} }
 // Prepare creates the directory, but not its parent, and the subdirectories of a repository.
 func (d *Dir) Prepare() error {
 	if err := os.Mkdir(d.path, dirMode); err != nil && !errors.Is(err, fs.ErrExist) {
-		return classify(err)
+		return Classify(err)
 	}
 	root, err := os.OpenRoot(d.path)
 	if err != nil {
-		return classify(err)
+		return Classify(err)
 	}
 	defer root.Close() //nolint:errcheck // read-only descriptor
 	for _, kind := range directories {
-		if err := makeDirectory(root, string(kind)); err != nil {
-			return classify(err)
+		if err := MakeDirectory(root, string(kind)); err != nil {
+			return Classify(err)
 		}
 	}
 	return nil
@@ -58,7 +58,7 @@ func (d *Dir) Prepare() error {
 func (d *Dir) Save(ctx context.Context, h Handle, content []byte) error {
 	return d.with(ctx, func(root *os.Root) error {
 		name := h.Path()
-		if err := makeDirectory(root, path.Dir(name)); err != nil {
+		if err := MakeDirectory(root, path.Dir(name)); err != nil {
 			return err
 		}
 		temp := name + tempMarker + rand.Text()
@@ -70,7 +70,7 @@ func (d *Dir) Save(ctx context.Context, h Handle, content []byte) error {
 			_ = root.Remove(temp) // Sweep deletes it otherwise
 			return err
 		}
-		return syncDirectory(root, path.Dir(name))
+		return SyncDirectory(root, path.Dir(name))
 	})
 }
 
@@ -192,7 +192,7 @@ func (d *Dir) with(ctx context.Context, operation func(*os.Root) error) error {
 		return err
 	}
 	defer root.Close() //nolint:errcheck // read-only descriptor
-	return classify(operation(root))
+	return Classify(operation(root))
 }
 
 func (d *Dir) open() (*os.Root, error) {
@@ -201,7 +201,7 @@ func (d *Dir) open() (*os.Root, error) {
 		return nil, fmt.Errorf("%w: the directory %s does not exist", ErrUnavailable, d.path)
 	}
 	if err != nil {
-		return nil, classify(err)
+		return nil, Classify(err)
 	}
 	_, err = root.Lstat(string(Config))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -214,11 +214,11 @@ func (d *Dir) open() (*os.Root, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: %s holds no vault; the disk may not be mounted", ErrUnavailable, d.path)
 	}
-	return nil, classify(err)
+	return nil, Classify(err)
 }
 
-// classify adds the error of this package that applies to err.
-func classify(err error) error {
+// Classify adds the error of this package that applies to err.
+func Classify(err error) error {
 	var errno unix.Errno
 	if !errors.As(err, &errno) || errors.Is(err, ErrCorrupt) {
 		return err
@@ -305,25 +305,26 @@ func removeFile(root *os.Root, name string) error {
 	if err != nil {
 		return err
 	}
-	return syncDirectory(root, path.Dir(name))
+	return SyncDirectory(root, path.Dir(name))
 }
 
-// makeDirectory durably creates a directory and its parents.
-func makeDirectory(root *os.Root, name string) error {
+// MakeDirectory durably creates a directory and its parents.
+func MakeDirectory(root *os.Root, name string) error {
 	_, err := root.Stat(name)
 	if name == "." || !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := makeDirectory(root, path.Dir(name)); err != nil {
+	if err := MakeDirectory(root, path.Dir(name)); err != nil {
 		return err
 	}
 	if err := root.Mkdir(name, dirMode); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncDirectory(root, path.Dir(name))
+	return SyncDirectory(root, path.Dir(name))
 }
 
-func syncDirectory(root *os.Root, name string) error {
+// SyncDirectory makes the names in a directory durable.
+func SyncDirectory(root *os.Root, name string) error {
 	dir, err := root.Open(name)
 	if err != nil {
 		return err

@@ -22,7 +22,7 @@ func (d *Dir) Space() (free, total int64, err error) {
 	defer root.Close() //nolint:errcheck // read-only descriptor
 	var stat unix.Statfs_t
 	if err := unix.Statfs(d.path, &stat); err != nil {
-		return 0, 0, classify(&os.PathError{Op: "statfs", Path: d.path, Err: err})
+		return 0, 0, Classify(&os.PathError{Op: "statfs", Path: d.path, Err: err})
 	}
 	return int64(stat.Bavail * uint64(stat.Bsize)), int64(stat.Blocks * uint64(stat.Bsize)), nil
 }

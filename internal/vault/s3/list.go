@@ -86,7 +86,7 @@ func (p *pager) fetch(x *exchange, connections http.RoundTripper, request *http.
 		return nil, errRepeatedPage
 	}
 	p.seen[query] = true
-	pauses := backoff{patience: min(p.patience, maxClockSkew/2)} // the signature of the request must not expire
+	pauses := backend.Backoff{Patience: min(p.patience, maxClockSkew/2)} // the signature of the request must not expire
 	for {
 		response, err := x.send(connections, request)
 		if err == nil && response.StatusCode == http.StatusOK && !request.URL.Query().Has("location") {
@@ -94,7 +94,7 @@ func (p *pager) fetch(x *exchange, connections http.RoundTripper, request *http.
 		}
 		isTemporary := errors.Is(err, errNotAListing) || isTemporaryNetworkError(x.networkErr) ||
 			(err == nil && isTemporaryStatus(response.StatusCode))
-		if isTemporary && pauses.wait(request.Context()) {
+		if isTemporary && pauses.Wait(request.Context()) {
 			continue
 		}
 		if err != nil {

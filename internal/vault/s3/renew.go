@@ -74,7 +74,7 @@ func (b *Bucket) checkRenewalKeepsTimes(ctx context.Context, wanted retention) e
 	if err != nil {
 		return err
 	}
-	if err := sleep(ctx, time.Second); err != nil { // the resolution of Last-Modified
+	if err := backend.Sleep(ctx, time.Second); err != nil { // the resolution of Last-Modified
 		return err
 	}
 	wanted.until = wanted.until.Add(maxClockSkew) // beyond the probe's default lock

@@ -62,6 +62,7 @@ var checks = []check{
 	{name: "port", codes: []string{"address."}},
 	{name: "service", codes: []string{monitor.CodeServiceOff}},
 	{name: "members", codes: []string{"appliance.removed", "appliance.rejects", "appliance.duplicate", "removal."}},
+	{name: "gateways", codes: []string{"gateway."}},
 	{name: "reach", probe: (*Service).checkReach},
 	{name: "data", probe: (*Service).probeTransfer},
 	{name: "version", probe: (*Service).checkVersions},

@@ -34,8 +34,16 @@ func (svc *Service) checkReach(ctx context.Context, others []control.Appliance) 
 		if err == nil {
 			_, err = svc.Contact.Ping(ctx, state.Peer{ID: id, Name: p.Name})
 		}
-		if err == nil || svc.View.WithProtocol(p).State == control.Incompatible {
+		seen := svc.Peers.Get(id)
+		switch {
+		case err == nil:
+			return svc.describePath(p.Name, seen)
+		case svc.View.WithProtocol(p).State == control.Incompatible:
 			return nil
+		case seen.Unreachable:
+			unreachable := svc.View.Unreachable(id)
+			unreachable.Level = control.Critical
+			return &unreachable
 		}
 		open := fmt.Sprintf("sudo firewall-cmd --permanent --add-port=%s/udp && sudo firewall-cmd --reload", portOf(p.Address))
 		return &control.Condition{Level: control.Critical, Text: control.AsError(err).Msg, Hints: []string{
@@ -43,6 +51,18 @@ func (svc *Service) checkReach(ctx context.Context, others []control.Appliance) 
 			"if a firewall blocks the port, on " + p.Name + ": " + open,
 		}}
 	})
+}
+
+// describePath returns a note about a connection that depends on a gateway, or nil.
+func (svc *Service) describePath(name string, seen peers.View) *control.Condition {
+	_, gateway := svc.View.Path(seen.Via)
+	switch {
+	case gateway != "":
+		return &control.Condition{Level: control.Note, Text: fmt.Sprintf("%s is connected via %s, which carries all of its data.", name, gateway)}
+	case seen.Punched:
+		return &control.Condition{Level: control.Note, Text: name + " has a direct connection through NAT; a gateway only sets it up."}
+	}
+	return nil
 }
 
 // probeEach probes all appliances concurrently and returns the problems in input order.

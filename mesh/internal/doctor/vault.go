@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
@@ -33,7 +34,8 @@ func vaultFindings(ctx context.Context, v *vaults.Vault) []control.Condition {
 	}
 	protection, isBucket, err := v.Protection(ctx)
 	if !isBucket {
-		return []control.Condition{finding(control.Note, "is safe from an attacker on this appliance only while its disk is unplugged")}
+		level, text := judgeUnversioned(v)
+		return []control.Condition{finding(level, "%s", text)}
 	}
 	if err != nil {
 		return []control.Condition{finding(control.Degraded, "cannot be examined: %s", strings.TrimSuffix(control.Plain(err.Error()), "."))}
@@ -51,6 +53,22 @@ func vaultFindings(ctx context.Context, v *vaults.Vault) []control.Condition {
 		list = append(list, finding(control.Degraded, "has files whose Object Lock runs out, because it cannot be renewed: %s", problem))
 	}
 	return list
+}
+
+// judgeUnversioned is like judgeProtection for a vault that is not in a bucket.
+func judgeUnversioned(v *vaults.Vault) (level, text string) {
+	terms, hasTerms := v.Terms()
+	switch kind := v.State().Location.Kind(); {
+	case kind == control.VaultInDirectory:
+		return control.Note, "is safe from an attacker on this appliance only while its disk is unplugged"
+	case kind == control.VaultOnRESTServer:
+		return control.Note, "survives an attacker on this appliance only if its server keeps earlier states, for example in snapshots"
+	case !hasTerms:
+		return control.Degraded, "cannot be examined: your friend's appliance has not answered yet"
+	case terms.MinKeep < 24*time.Hour:
+		return control.Degraded, "could be destroyed by an attacker on this appliance: ask your friend for a longer --min-keep"
+	}
+	return control.Note, "survives an attacker on this appliance: your friend keeps deleted files for " + control.InWords(terms.MinKeep)
 }
 
 // judgeProtection completes the sentence "vault NAME ...".

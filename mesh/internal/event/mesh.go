@@ -67,3 +67,13 @@ func Login(by, from string) Event {
 func LoginRefused(from string) Event {
 	return newEvent(slog.LevelWarn, "login.refused", "login refused", "from", from)
 }
+
+// GatewayChanged returns a gateway.changed event.
+func GatewayChanged(change string) Event {
+	return newEvent(slog.LevelInfo, "gateway.changed", "gateway settings changed", "change", change)
+}
+
+// GuestChanged returns a guest.changed event.
+func GuestChanged(guest, change string) Event {
+	return newEvent(slog.LevelInfo, "guest.changed", "guest changed", "guest", guest, "change", change)
+}

@@ -22,10 +22,9 @@ const (
 	codePoolGone   = "pool.gone"
 	codeTaskLate   = "task.late"
 
-	codeUnreachable = "appliance.unreachable"
-	codeRejects     = "appliance.rejects"
-	codeStateFull   = "state.full"
-	codeBacklog     = "backlog.incomplete"
+	codeRejects   = "appliance.rejects"
+	codeStateFull = "state.full"
+	codeBacklog   = "backlog.incomplete"
 )
 
 // conditions says what is not as it should be on this appliance, apart from its tasks. It

@@ -12,6 +12,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/certs"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/gateways"
 	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
@@ -63,7 +64,8 @@ type Deps struct {
 	Guard *guard.Service
 	Space *space.Service
 
-	Offsite *offsite.Service
+	Gateways *gateways.Service
+	Offsite  *offsite.Service
 }
 
 // Service watches one appliance. It is safe for concurrent use.
@@ -159,7 +161,7 @@ func (svc *Service) judge(ctx context.Context, inv *inventory.Inventory) (_ Resu
 		safe[p.Share.Subvolume] = p.Status == health.Safe
 	}
 	moves := slices.Concat(svc.handoverNotes(inv), svc.takeoverNotes(inv))
-	list = withTasks(slices.Concat(list, svc.unreachable(inv), svc.copyConditions(inv), moves), r.Tasks, safe)
+	list = withTasks(slices.Concat(list, svc.unreachable(), svc.copyConditions(inv), moves), r.Tasks, safe)
 	scopeAppliances(list)
 	svc.scopeTasks(list, r.Tasks)
 	list = append(list, svc.guardConditions(inv)...) // after withTasks, because their alerts cannot wait

@@ -23,7 +23,7 @@ const syncHint = "sudo btrmesh sync"
 
 // Codes of the conditions that keep every run to an appliance, or every run from or into a pool, from working.
 var (
-	applianceFaults = []string{codeOffline, codeUnreachable, codeRejects, view.CodeIncompatible}
+	applianceFaults = []string{codeOffline, view.CodeUnreachable, codeRejects, view.CodeIncompatible}
 	poolFaults      = []string{codePoolGone, "pool.unreadable", "pool.aborted", "pool.rescue", "pool.read_only"}
 )
 

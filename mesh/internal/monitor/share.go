@@ -14,23 +14,23 @@ import (
 	"btrmesh/mesh/internal/view"
 )
 
-// unreachableAfter is how long a member that others can reach may stay unconnected without a warning.
-const unreachableAfter = 40 * time.Second
-
-// unreachable reports the members that are online only according to third members.
-func (svc *Service) unreachable(inv *inventory.Inventory) (list []control.Condition) {
+// unreachable reports the members that answer only third members, and the gateways that cannot be used.
+func (svc *Service) unreachable() (list []control.Condition) {
 	for _, m := range svc.Peers.Others() {
-		member, _ := inv.Member(m.ID)
-		seen := svc.Peers.Get(m.ID)
-		silentFor := min(time.Since(member.KnownAt()), time.Since(seen.Back))
-		if seen.Online && silentFor > unreachableAfter && !svc.Peers.Connected(m.ID) {
-			list = append(list, view.Condition(codeUnreachable, m.Name, control.Degraded,
-				[]string{shell.Command("btrmesh ping %s", m.Name)},
-				"%s answers other members but cannot be reached from %s.", m.Name, svc.Name()))
+		if svc.Peers.Get(m.ID).Unreachable {
+			list = append(list, svc.View.Unreachable(m.ID))
+		}
+	}
+	for _, used := range svc.Gateways.Used() {
+		if used.Problem != nil && time.Since(used.Since) > gatewayGrace {
+			list = append(list, svc.View.GatewayLost(used))
 		}
 	}
 	return list
 }
+
+// gatewayGrace is how long a gateway may be away without a warning, as for a restart.
+const gatewayGrace = 2 * time.Minute
 
 // copyConditions reports the missing and unusable replicas that this appliance sends or holds.
 func (svc *Service) copyConditions(inv *inventory.Inventory) (list []control.Condition) {

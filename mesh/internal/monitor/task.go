@@ -75,7 +75,7 @@ func stops(c control.Condition, t control.Task) bool {
 	if t.State == control.StateRefused || t.Progress != nil {
 		return false // it has a different problem, or is running
 	}
-	targetUnavailable := (c.Code == codeOffline || c.Code == view.CodeIncompatible) && c.Subject == t.Target
+	targetUnavailable := slices.Contains([]string{codeOffline, view.CodeUnreachable, view.CodeIncompatible}, c.Code) && c.Subject == t.Target
 	return c.Code == CodeServiceOff || targetUnavailable || c.Code == codePoolGone && c.Subject == t.Pool
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"btrmesh/btrfs"
@@ -136,4 +137,24 @@ func existingAncestor(path string) string {
 		path = filepath.Dir(path)
 	}
 	return path
+}
+
+// CheckGuestDirectory fails if dir is on a disk that is not mounted, or overlaps a vault of this appliance.
+func (svc *Service) CheckGuestDirectory(dir string) error {
+	existing := existingAncestor(dir)
+	resolved, err := filepath.EvalSymlinks(existing)
+	if err != nil {
+		return control.Errorf(control.CodeBadDestination, "%v.", err)
+	}
+	if existing == "/" {
+		return errNotMounted(dir, "none of its directories exists")
+	}
+	resolved = filepath.Join(resolved, strings.TrimPrefix(dir, existing))
+	for _, v := range svc.Vaults.All() {
+		own := v.State().Location
+		if own.IsDirectory() && (nesting.Contains(string(own), resolved) || nesting.Contains(resolved, string(own))) {
+			return control.Errorf(control.CodeBadDestination, "%s overlaps vault %s of this appliance.", dir, v.Name())
+		}
+	}
+	return svc.checkMounted(resolved)
 }

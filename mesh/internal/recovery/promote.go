@@ -102,7 +102,7 @@ func (svc *Service) checkParts(f *finder, r inventory.Replica, c choice) ([]Noti
 		if !known || !isBehind {
 			continue
 		}
-		if svc.Peers.Get(r.ID.Source).Online {
+		if svc.Peers.Get(r.ID.Source).IsAlive() {
 			return nil, control.Errorf(control.CodeShareInUse, "the handover of the nested subvolume %s has not finished.", p.Path).
 				Fact("%s may have changes that this replica lacks", r.From).
 				Hint(shell.Command("on %s: sudo btrmesh task handover %s", r.From, outer.Name))

@@ -20,7 +20,7 @@ import (
 // replicas. Repeating it completes an interrupted call.
 func (svc *Service) Replace(ctx context.Context, lost, successor state.Peer, dryRun bool) ([]string, error) {
 	isMember := svc.Members.Has(lost.ID)
-	if isMember && svc.Peers.Get(lost.ID).Online {
+	if isMember && svc.Peers.Get(lost.ID).IsAlive() {
 		if _, err := svc.Contact.Ping(ctx, lost); err == nil {
 			return nil, control.Usage("%s is online. Shut it down before you replace it.", lost.Name)
 		}

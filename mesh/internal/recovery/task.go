@@ -141,7 +141,7 @@ func (svc *Service) findCopiesOf(ctx context.Context, pool *pools.Pool, asked ..
 	}
 	appliances := []certs.ID{svc.Me}
 	for _, m := range svc.Peers.Others() {
-		if expected[m.ID] || svc.Peers.Get(m.ID).Online {
+		if expected[m.ID] || svc.Peers.Get(m.ID).IsAlive() {
 			appliances = append(appliances, m.ID)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 type Joined struct {
 	Inviter     state.Peer
 	ClockOffset time.Duration // of the inviter
+	Via         certs.ID      // the gateway that carried the pairing; zero if it was direct
 	Granted     []string      // the inviter's pools that this appliance may write into
 }
 
@@ -25,5 +26,5 @@ func (svc *Service) Join(ctx context.Context, inv certs.Invite, address string, 
 	svc.Peers.Gossip.Wake() // gossip may be backing off after an unconfirmed attempt
 	answered := asked.Add(svc.Now().Sub(asked) / 2)
 	inviter := state.Peer{ID: answer.Peer, Name: answer.Name}
-	return Joined{Inviter: inviter, ClockOffset: answer.Time.Sub(answered), Granted: answer.Granted}, nil
+	return Joined{Inviter: inviter, ClockOffset: answer.Time.Sub(answered), Via: answer.Via, Granted: answer.Granted}, nil
 }

@@ -19,8 +19,10 @@ import (
 	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/doctor"
 	"btrmesh/mesh/internal/files"
+	"btrmesh/mesh/internal/gateways"
 	"btrmesh/mesh/internal/guard"
 	"btrmesh/mesh/internal/holder"
+	"btrmesh/mesh/internal/hosting"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/monitor"
 	"btrmesh/mesh/internal/offsite"
@@ -58,17 +60,18 @@ type Appliance struct {
 	StreamVersion uint32 // newest send stream of this kernel
 	Machine       monitor.Config
 
-	Store   *state.Store
-	Pools   *pools.Set
-	Runs    *runs.Set
-	Steps   *runs.Steps
-	Fresh   *runs.Fresh
-	Limits  *runs.Limits
-	Members *membership.Registry
-	Peers   *peers.Set
-	Net     *stream.Endpoint
-	Hooks   hook.Set
-	Log     *slog.Logger
+	Store    *state.Store
+	Pools    *pools.Set
+	Runs     *runs.Set
+	Steps    *runs.Steps
+	Fresh    *runs.Fresh
+	Limits   *runs.Limits
+	Members  *membership.Registry
+	Peers    *peers.Set
+	Net      *stream.Endpoint
+	Gateways *gateways.Service
+	Hooks    hook.Set
+	Log      *slog.Logger
 
 	DialBucket s3.Dialer // nil outside simulations
 
@@ -110,6 +113,8 @@ type Set struct {
 	Space      *space.Service
 	Apply      *apply.Service
 	Traffic    *traffic.Service
+	Gateways   *gateways.Service
+	Hosting    *hosting.Service
 }
 
 // New builds the services, each after those that it depends on. It does no I/O.
@@ -118,7 +123,7 @@ func New(a Appliance) *Set {
 	gate := new(target.Gate)
 	expected := new(target.Expected)
 
-	s := &Set{Operations: operation.NewSet(a.Now), Traffic: traffic.New(traffic.Deps{Store: a.Store, Log: a.Log})}
+	s := &Set{Operations: operation.NewSet(a.Now), Traffic: traffic.New(traffic.Deps{Store: a.Store, Log: a.Log}), Gateways: a.Gateways}
 	s.Clock = clock.New(clock.Deps{Store: a.Store, Log: a.Log, Now: a.Now})
 	s.Catalog = catalog.New(catalog.Deps{Store: a.Store, Log: a.Log, Clock: s.Clock.Read})
 	s.Contact = contact.New(contact.Deps{
@@ -137,7 +142,7 @@ func New(a Appliance) *Set {
 	})
 	s.Vaults = vaults.New(vaults.Deps{
 		Me: a.Me, Name: a.Name, Build: a.Build, Dir: filepath.Join(a.Machine.StateDir, "vaults"), Log: a.Log, Now: a.Now, Changed: a.WakeUp,
-		Dial: a.DialBucket,
+		Dial: a.DialBucket, DialHost: a.Net.DialHost,
 	})
 	s.Offsite = offsite.New(offsite.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Fresh: a.Fresh, Limits: a.Limits, Log: a.Log, Now: a.Now,
@@ -145,6 +150,10 @@ func New(a Appliance) *Set {
 		IsAppliance: func(name string) bool {
 			return name == a.Name() || slices.ContainsFunc(a.Peers.Others(), func(m certs.Member) bool { return m.Name == name })
 		},
+	})
+	s.Hosting = hosting.New(hosting.Deps{
+		Me: a.Me, Store: a.Store, Log: a.Log, Now: a.Now, Clock: s.Clock.Read, CheckDirectory: s.Offsite.CheckGuestDirectory,
+		Changed: a.Gateways.Refresh,
 	})
 	s.Source = source.New(source.Deps{
 		Me: a.Me, Name: a.Name, StreamVersion: a.StreamVersion, Store: a.Store, Pools: a.Pools, Catalog: s.Catalog, Runs: a.Runs,
@@ -190,6 +199,7 @@ func New(a Appliance) *Set {
 	s.Monitor = monitor.New(monitor.Deps{
 		Me: a.Me, Name: a.Name, Store: a.Store, Pools: a.Pools, Runs: a.Runs, Members: a.Members, Peers: a.Peers, Log: a.Log,
 		WakeUp: a.WakeUp, Now: a.Now, Zone: a.Zone, Config: a.Machine, View: s.View, Guard: s.Guard, Space: s.Space, Offsite: s.Offsite,
+		Gateways: a.Gateways,
 	})
 	s.Verify = verify.New(verify.Deps{
 		Limits: a.Limits,

@@ -99,7 +99,7 @@ func (s *sending) execute(ctx context.Context) error {
 	defer s.svc.Ended(ctx, s.run)
 	defer s.group.ready(s)
 	defer s.leaveRelatives()
-	err := s.converse(ctx)
+	err := s.converseOnAnyPath(ctx)
 	if errors.Is(err, sendstream.ErrDiverged) && ctx.Err() == nil {
 		err = s.restart(ctx)
 	}

@@ -1,6 +1,7 @@
 package vaults
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -17,6 +18,8 @@ import (
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/repo"
+	"btrmesh/internal/vault/rest"
+	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 )
 
@@ -25,9 +28,10 @@ type Request struct {
 	Name        string // empty: the name that an existing vault had on its last appliance
 	Location    Location
 	Credentials []byte
+	Invite      *certs.Invite   // the code of the friend at Location, if it has not been used
 	Key         recoverykey.Key // zero: the known one, or a new one for a new vault
 	ReadData    *bool           // see State.ReadData; nil leaves it as it is
-	AsOf        time.Time       // unless zero, first return a bucket to its state at this time
+	AsOf        time.Time       // unless zero, first return a bucket or a friend's vault to its state at this time
 	MustExist   bool
 	TakeOver    bool // even if another appliance writes it
 	DryRun      bool
@@ -35,6 +39,8 @@ type Request struct {
 	// CheckName and CheckNew may refuse the name of a vault that this appliance does not know, and the location of a new one.
 	CheckName func(string) error
 	CheckNew  func(Location) error
+
+	newKey recoverykey.Key // for a new vault, if Key is zero
 }
 
 // Added is the result of Add.
@@ -72,7 +78,12 @@ func (s *Set) Add(ctx context.Context, req Request) (Added, error) {
 	if err != nil {
 		return Added{}, err
 	}
-	storage, err := req.Location.open(req.Credentials, s.Dial)
+	// A friend may know the key of an interrupted creation already.
+	req.newKey = cmp.Or(keyIn(s.stagingDir(req.Name)), recoverykey.New())
+	if req.Location.Kind() == control.VaultAtFriend && req.Key.IsZero() && req.Invite == nil {
+		return Added{}, errKeyNeeded(req)
+	}
+	storage, err := s.open(access{location: req.Location, credentials: req.Credentials, key: cmp.Or(req.Key, req.newKey), invite: req.Invite})
 	if err != nil {
 		return Added{}, err
 	}
@@ -134,8 +145,11 @@ func (s *Set) errNoRepository(req Request) error {
 	if req.Location.IsDirectory() {
 		e = e.Fact("if it is on a disk, mount that first; the location is the directory with the file \"config\"")
 	}
-	if !req.Location.IsDirectory() && req.MustExist {
+	if req.Location.Kind() == control.VaultInBucket && req.MustExist {
 		e = e.Fact("if its files were deleted from a versioned bucket, recover --as-of TIME brings them back")
+	}
+	if req.Location.Kind() == control.VaultAtFriend && req.MustExist {
+		e = e.Fact("if its files were deleted, recover --as-of TIME brings them back")
 	}
 	if s.isTaken(req.Name) {
 		e = e.Fact("a vault called %s exists already; give a new vault another name, or remove that one", req.Name).Hint("btrmesh vault list")
@@ -150,6 +164,8 @@ func explainAdd(req Request, err error) error {
 		return err
 	case errors.Is(err, repo.ErrWrongKey):
 		return control.Errorf(control.CodeWrongKey, "the key does not open the vault at %s. Nothing was changed.", req.Location)
+	case errors.Is(err, s3.ErrNotVersioned), errors.Is(err, s3.ErrNoVaultThen), errors.Is(err, rest.ErrNoVaultThen):
+		return control.Errorf(control.CodeVaultNotFound, "%v. Nothing was changed.", err)
 	}
 	return control.Errorf(control.CodePoolAbsent, "%s cannot be used: %.300s.", req.Location, err)
 }
@@ -164,17 +180,13 @@ func (s *Set) create(ctx context.Context, req Request, storage backend.Backend) 
 		return added, nil
 	}
 	state := s.newState(req)
-	if req.Key.IsZero() {
-		req.Key = recoverykey.New()
-	}
+	req.Key = cmp.Or(req.Key, req.newKey)
 	staging, err := s.stage(req)
 	if err != nil {
 		return Added{}, err
 	}
-	if dir, isDir := storage.(*backend.Dir); isDir {
-		if err := dir.Prepare(); err != nil {
-			return Added{}, explainAdd(req, err)
-		}
+	if err := prepare(ctx, storage); err != nil {
+		return Added{}, explainAdd(req, err)
 	}
 	r, err := repo.Create(ctx, storage, req.Key.Text(), s.newVault(req.Name, staging, state, req.Key, storage).options())
 	if err != nil {

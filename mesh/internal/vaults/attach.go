@@ -38,8 +38,7 @@ func (s *Set) attach(ctx context.Context, req Request, storage backend.Backend) 
 		req.Key = keyIn(s.stagingDir(req.Name))
 	}
 	if req.Key.IsZero() {
-		return Added{}, control.Errorf(control.CodeKeyNeeded, "%s holds a vault already, so its recovery key is needed.", req.Location).
-			Fact("give the key with --key-file, or choose an empty location for a new vault")
+		return Added{}, errKeyNeeded(req)
 	}
 	found, err := s.inspect(ctx, req, storage)
 	if err != nil {
@@ -66,6 +65,11 @@ func (s *Set) attach(ctx context.Context, req Request, storage backend.Backend) 
 			return Added{}, err
 		}
 	}
+	if req.Invite != nil && !req.DryRun { // from now on the friend must know the key
+		if err := prepare(ctx, storage); err != nil {
+			return Added{}, explainAdd(req, err)
+		}
+	}
 	switch {
 	case req.DryRun:
 	case known != nil:
@@ -80,6 +84,11 @@ func (s *Set) attach(ctx context.Context, req Request, storage backend.Backend) 
 func (c contents) isOwnedByOther(s *Set, known *Vault) bool {
 	isOutdated := known != nil && c.manifest.Epoch < known.State().Epoch
 	return !c.manifest.Owner.IsZero() && c.manifest.Owner != s.Me && !isOutdated
+}
+
+func errKeyNeeded(req Request) error {
+	return control.Errorf(control.CodeKeyNeeded, "%s holds a vault already, so its recovery key is needed.", req.Location).
+		Fact("give the key with --key-file, or choose an empty location for a new vault")
 }
 
 func errOwned(req Request, owner string) error {

@@ -5,14 +5,18 @@ import (
 	"strings"
 	"unicode"
 
+	"btrmesh/certs"
 	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/recoverykey"
+	"btrmesh/internal/vault/rest"
 	"btrmesh/internal/vault/s3"
 	"btrmesh/mesh/control"
 )
 
 const maxLocationBytes = 1024
 
-// Location says where a vault is stored, in the form that restic takes: an absolute path, or "s3:" and a URL.
+// Location says where a vault is stored, in the form that restic takes: an absolute path, or "s3:" or "rest:" and a URL.
+// A vault at a friend's has the form friend:ID@HOST.
 type Location string
 
 // ParseLocation validates and normalises a location. The error is one for users.
@@ -30,31 +34,86 @@ func ParseLocation(text string) (Location, error) {
 			return "", control.Usage("%v.", err)
 		}
 		return Location(bucket.String()), nil
+	case strings.HasPrefix(text, rest.Scheme):
+		server, err := rest.ParseLocation(text)
+		if err != nil {
+			return "", control.Usage("%v.", err)
+		}
+		return Location(rest.Scheme + server.String()), nil
+	case strings.HasPrefix(text, friendScheme):
+		f, err := parseFriend(text)
+		return f.location(), err
 	}
-	return "", control.Usage("the location of a vault is an absolute path, or s3:https://HOST/BUCKET.")
+	return "", control.Usage("the location of a vault is an absolute path, s3:https://HOST/BUCKET, rest:https://HOST/PATH, " +
+		"or the code from a friend.")
 }
 
 // IsDirectory reports whether l is a directory of this appliance.
 func (l Location) IsDirectory() bool { return strings.HasPrefix(string(l), "/") }
 
-// open returns the storage at l. It does no I/O. dial may be nil.
-func (l Location) open(credentials []byte, dial s3.Dialer) (backend.Backend, error) {
-	switch hasCredentials := len(credentials) > 0; {
-	case l.IsDirectory() && hasCredentials:
-		return nil, control.Usage("a directory takes no credentials.")
+// Kind returns the kind of storage at l.
+func (l Location) Kind() control.VaultKind {
+	switch {
 	case l.IsDirectory():
-		return backend.NewDir(string(l)), nil
-	case !hasCredentials:
+		return control.VaultInDirectory
+	case strings.HasPrefix(string(l), rest.Scheme):
+		return control.VaultOnRESTServer
+	case strings.HasPrefix(string(l), friendScheme):
+		return control.VaultAtFriend
+	}
+	return control.VaultInBucket
+}
+
+// access is all that opens the storage of a vault.
+type access struct {
+	location    Location
+	credentials []byte
+	key         recoverykey.Key // identifies a guest to a friend
+	invite      *certs.Invite   // of a friend who does not know that key yet
+}
+
+// open returns the storage of a vault. It does no I/O.
+func (s *Set) open(a access) (backend.Backend, error) {
+	kind := a.location.Kind()
+	switch {
+	case kind == control.VaultInBucket:
+		return s.openBucket(a)
+	case kind == control.VaultOnRESTServer:
+		return s.openRESTServer(a)
+	case len(a.credentials) > 0:
+		return nil, control.Usage("only a bucket or a REST server takes credentials.")
+	case kind == control.VaultAtFriend:
+		return s.openFriend(a)
+	}
+	return backend.NewDir(string(a.location)), nil
+}
+
+func (s *Set) openBucket(a access) (backend.Backend, error) {
+	if len(a.credentials) == 0 {
 		return nil, control.Usage("a bucket needs credentials. Give a file with --credentials.").
 			Fact("it has the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...")
 	}
-	bucket, err := s3.ParseLocation(string(l))
+	bucket, err := s3.ParseLocation(string(a.location))
 	if err != nil {
 		return nil, control.Usage("%v.", err)
 	}
-	login, err := s3.ParseCredentials(credentials)
+	login, err := s3.ParseCredentials(a.credentials)
 	if err != nil {
 		return nil, control.Usage("%v.", err)
 	}
-	return s3.NewWithDialer(bucket, login, dial)
+	return s3.NewWithDialer(bucket, login, s.Dial)
+}
+
+func (s *Set) openRESTServer(a access) (backend.Backend, error) {
+	server, err := rest.ParseLocation(string(a.location))
+	if err != nil {
+		return nil, control.Usage("%v.", err)
+	}
+	config := rest.Config{URL: server, Dial: s.Dial}
+	if len(a.credentials) > 0 {
+		if config.Login, err = rest.ParseLogin(a.credentials); err != nil {
+			return nil, control.Usage("%v.", err)
+		}
+	}
+	return rest.New(config), nil
 }

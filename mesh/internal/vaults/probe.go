@@ -79,6 +79,10 @@ func (v *Vault) listKeyFiles(ctx context.Context) (string, error) {
 }
 
 func (v *Vault) measureSpace() {
+	if terms, isAtFriend := v.Terms(); isAtFriend {
+		v.changeStatus(func(s *Status) { s.Space = Space{Free: max(terms.Quota-terms.Used, 0), Total: terms.Quota} })
+		return
+	}
 	dir, isDir := v.storage.(*backend.Dir)
 	if !isDir {
 		return

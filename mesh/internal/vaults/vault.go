@@ -87,7 +87,7 @@ func (s *Set) load(name string) (*Vault, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	storage, err := state.Location.open(credentials, s.Dial)
+	storage, err := s.open(access{location: state.Location, credentials: credentials, key: key})
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -43,7 +44,9 @@ type Deps struct {
 	Now   func() time.Time // the wall clock
 	// Changed is called when a vault has become available or unavailable. It must not block.
 	Changed func()
-	Dial    s3.Dialer // opens the connections to buckets; nil outside simulations
+	Dial    s3.Dialer // opens the connections to buckets and REST servers; nil outside simulations
+	// DialHost is stream.Endpoint.DialHost.
+	DialHost func(ctx context.Context, address string, host [16]byte, guest, caller *certs.Identity) (net.Conn, error)
 }
 
 // Set holds the vaults of an appliance. It is safe for concurrent use.

@@ -80,11 +80,22 @@ func (svc *Service) Appliance(m certs.Member, u usage.Usage) control.Appliance {
 	}
 	if seen.Online {
 		shown.State, shown.RTTSeconds, shown.Transport = control.Online, new(seen.RTT.Seconds()), Transport(seen.TCP)
+		shown.Path, shown.Via = svc.Path(seen.Via)
 		if !seen.Info.Time.IsZero() {
 			shown.ClockOffsetSeconds = new(seen.Offset.Seconds())
 		}
+	} else if seen.Unreachable {
+		shown.State = control.Unreachable
 	}
 	return svc.WithProtocol(shown)
+}
+
+// Path describes a connection that the gateway via carries, or a direct one if via is zero.
+func (svc *Service) Path(via certs.ID) (path, gateway string) {
+	if via.IsZero() {
+		return control.PathDirect, ""
+	}
+	return control.PathGateway, WithoutPort(svc.Peers.GatewayName(via))
 }
 
 // Removal returns who removed an appliance and why, or nil if it was not removed.

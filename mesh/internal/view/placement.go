@@ -42,6 +42,9 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 	case placement.TaskDisabled:
 		return s.Task + " is disabled", shell.Command("sudo btrmesh task enable %s", s.Task)
 	case placement.Offline:
+		if svc.Peers.Get(s.Holder).Unreachable {
+			return holder + " is unreachable", svc.Unreachable(s.Holder).Hints[0]
+		}
 		return holder + " is offline", shell.Command("btrmesh ping %s", holder)
 	case placement.NotGranted:
 		return holder + " has not granted a usable pool", allow

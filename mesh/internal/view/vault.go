@@ -11,8 +11,9 @@ import (
 func Vault(v *vaults.Vault, isFull bool) control.Vault {
 	state, status := v.State(), v.Status()
 	shown := control.Vault{
-		Name: v.Name(), Pool: v.PoolName(), Location: string(state.Location), IsBucket: !state.Location.IsDirectory(),
-		State: vaultState(v, isFull), Confirmed: !state.ConfirmedAt.IsZero(), ReadData: state.ReadData || state.Location.IsDirectory(),
+		Name: v.Name(), Pool: v.PoolName(), Location: string(state.Location), Kind: state.Location.Kind(),
+		IsBucket: state.Location.Kind() == control.VaultInBucket,
+		State:    vaultState(v, isFull), Confirmed: !state.ConfirmedAt.IsZero(), ReadData: state.ReadData || state.Location.IsDirectory(),
 		Shares: []string{}, StoredBytes: status.StoredBytes,
 		CreatedAt: state.CreatedAt, CheckedAt: state.CheckedAt,
 	}

@@ -3,6 +3,7 @@ package stream
 import (
 	"errors"
 	"sync"
+	"time"
 
 	"btrmesh/certs"
 	"btrmesh/stream/wire"
@@ -23,33 +24,53 @@ func identifyProtocol1(err error) error {
 	return err
 }
 
-// mismatches remembers the peers that share no protocol with this endpoint. The zero value is
+// dialFailures remembers why the latest attempt to connect to each peer failed. The zero value is
 // ready, and it is safe for concurrent use.
-type mismatches struct {
+type dialFailures struct {
 	mu    sync.Mutex
-	peers map[certs.ID]wire.Range
+	peers map[certs.ID]failedDial
+}
+
+type failedDial struct {
+	began time.Time
+	err   error
 }
 
 // record notes the outcome of an attempt to connect to peer.
-func (m *mismatches) record(peer certs.ID, err error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	mismatch, ok := errors.AsType[*wire.ProtocolError](err)
-	if !ok {
-		delete(m.peers, peer)
+func (f *dialFailures) record(peer certs.ID, began time.Time, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err == nil {
+		delete(f.peers, peer)
 		return
 	}
-	if m.peers == nil {
-		m.peers = map[certs.ID]wire.Range{}
+	if f.peers == nil {
+		f.peers = map[certs.ID]failedDial{}
 	}
-	m.peers[peer] = mismatch.Theirs
+	f.peers[peer] = failedDial{began, err}
+}
+
+func (f *dialFailures) of(peer certs.ID) failedDial {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.peers[peer]
 }
 
 // Incompatible reports whether the latest attempt to connect to peer reached it but found no
 // common protocol. If so, it also returns the protocols that peer speaks.
 func (e *Endpoint) Incompatible(peer certs.ID) (wire.Range, bool) {
-	e.mismatches.mu.Lock()
-	defer e.mismatches.mu.Unlock()
-	theirs, ok := e.mismatches.peers[peer]
-	return theirs, ok
+	mismatch, ok := errors.AsType[*wire.ProtocolError](e.failures.of(peer).err)
+	if !ok {
+		return wire.Range{}, false
+	}
+	return mismatch.Theirs, true
+}
+
+// UnansweredAt returns when the latest attempt to connect to peer began, if the peer answered on no
+// path. Otherwise it returns the zero time.
+func (e *Endpoint) UnansweredAt(peer certs.ID) time.Time {
+	if last := e.failures.of(peer); unanswered(last.err) {
+		return last.began
+	}
+	return time.Time{}
 }

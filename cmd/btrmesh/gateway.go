@@ -1,0 +1,119 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"btrmesh/internal/shell"
+	"btrmesh/mesh/control"
+	"btrmesh/mesh/say"
+)
+
+func gatewayCommand() *cli.Command {
+	return group("gateway",
+		leaf{name: "status", run: runGatewayStatus},
+		leaf{
+			name: "on", dry: true, run: runGatewayOn,
+			flags: []cli.Flag{flagBandwidth.define("carry at most `RATE` in total (10M, 50Mbit, off)")},
+		},
+		leaf{name: "off", dry: true, run: runGatewayOff},
+		leaf{
+			name: "invite", args: []string{"[NAME]"}, dry: true, run: runGatewayInvite,
+			flags: []cli.Flag{flagTTL.define("expire the code after `DURATION` (default: 7d)")},
+		},
+		leaf{name: "revoke", args: []string{"NAME"}, dry: true, run: runGatewayRevoke},
+		leaf{
+			name: "use", args: []string{"CODE"}, dry: true, slow: true, takesSecret: true, run: runGatewayUse, needs: []namedFlag{flagAt},
+			flags: []cli.Flag{flagAt.define("`HOST[:PORT]` of the gateway")},
+		},
+		leaf{name: "leave", args: []string{"HOST"}, dry: true, run: runGatewayLeave})
+}
+
+func runGatewayStatus(s *session) error {
+	return ask(s, control.RouteGateways, control.None{}, func(g control.Gateways) []string {
+		lines := []string{"This appliance is not a gateway."}
+		if g.On {
+			lines = []string{s.gatewaySettings(g)}
+		}
+		for _, c := range g.Clients {
+			lines = append(lines, detail(c.Name, s.clientState(c)))
+		}
+		if len(g.Used) == 0 {
+			return append(lines, "It uses no gateway.")
+		}
+		lines = append(lines, "It uses:")
+		for _, used := range g.Used {
+			lines = append(lines, detail(used.Name, usedGatewayState(used)))
+		}
+		return lines
+	})
+}
+
+func (s *session) gatewaySettings(g control.Gateways) string {
+	return fmt.Sprintf("This appliance is a gateway on port %d (TCP and UDP). Bandwidth limit: %s.", g.Port, s.Limit(g.LimitBytesPerSecond))
+}
+
+func (s *session) clientState(c control.GatewayClient) string {
+	if c.State == control.GatewayInvited {
+		return "invited; the code expires in " + control.InWords(c.ExpiresAt.Sub(s.now))
+	}
+	return fmt.Sprintf("%s%s, ID %s; %s to it, %s carried", c.State, say.Prefixed(" from ", c.Address), shortID(c.ID).text,
+		control.Count(c.Connections, "connection"), s.Size("%s", &c.CarriedBytes))
+}
+
+func usedGatewayState(g control.UsedGateway) string {
+	return string(g.State) + say.Prefixed(": ", g.Problem)
+}
+
+func runGatewayOn(s *session) error {
+	req := control.SwitchGateway{On: true, LimitBytesPerSecond: s.optional(flagBandwidth), Dry: s.dry}
+	return ask(s, control.RouteGatewaySwitch, req, func(c control.GatewayChange) []string {
+		return []string{
+			"✓ " + s.gatewaySettings(c.Gateways),
+			"  Members of its mesh use it automatically. For any other appliance: sudo btrmesh gateway invite",
+		}
+	})
+}
+
+func runGatewayOff(s *session) error {
+	return ask(s, control.RouteGatewaySwitch, control.SwitchGateway{Dry: s.dry}, func(control.GatewayChange) []string {
+		return []string{"✓ The gateway is off. Its clients stay admitted for when it is on again."}
+	})
+}
+
+func runGatewayInvite(s *session) error {
+	req := control.InviteToGateway{Name: s.arg(0), TTLSeconds: s.seconds(flagTTL), Dry: s.dry}
+	return ask(s, control.RouteGatewayInvite, req, func(i control.GatewayInvite) []string {
+		return []string{
+			fmt.Sprintf("This code admits one appliance as %s, until %s. On that appliance run:", i.Name, s.Day(i.ExpiresAt)), "",
+			shell.Command("    sudo btrmesh gateway use %s --at %s", i.Code, cmp.Or(i.Address, "HOST")), "",
+			"After --at, give the name or address under which the Internet reaches this gateway.",
+		}
+	})
+}
+
+func runGatewayRevoke(s *session) error {
+	return ask(s, control.RouteGatewayRevoke, control.RevokeGatewayClient{Client: s.arg(0), Dry: s.dry}, func(c control.GatewayChange) []string {
+		return []string{"✓ The gateway no longer serves " + c.Subject + "."}
+	})
+}
+
+func runGatewayUse(s *session) error {
+	req := control.UseGateway{Code: s.arg(0), Address: s.text(flagAt), Dry: s.dry}
+	return ask(s, control.RouteGatewayUse, req, func(c control.GatewayChange) []string {
+		for _, used := range c.Gateways.Used {
+			if used.Name == c.Subject && used.State != control.GatewayConnected {
+				return []string{"The gateway " + c.Subject + " has admitted this appliance, but is " + usedGatewayState(used) + "."}
+			}
+		}
+		return []string{"✓ Members, invited appliances and guests can now reach this appliance through " + c.Subject + "."}
+	})
+}
+
+func runGatewayLeave(s *session) error {
+	return ask(s, control.RouteGatewayLeave, control.LeaveGateway{Gateway: s.arg(0), Dry: s.dry}, func(c control.GatewayChange) []string {
+		return []string{"✓ This appliance no longer uses the gateway " + c.Subject + "."}
+	})
+}

@@ -1,0 +1,143 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"btrmesh/internal/vault/backend"
+)
+
+const (
+	blockSize = 4 << 10 // the least that a file is charged, so that the quota also limits their number
+	// maxLocks limits the files that do not count against the quota. A full vault can still be read and pruned.
+	maxLocks = 256
+	// Packs may not use the last fiftieth of the quota, up to maxHeadroom, so that an index and a snapshot can follow them.
+	headroomDivisor = 50
+	maxHeadroom     = 1 << 30
+)
+
+// Usage is what a guest's files are charged, in bytes.
+type Usage struct {
+	Bytes        int64 // including DeletedBytes
+	DeletedBytes int64
+}
+
+// ledger follows the usage between two measurements.
+type ledger struct {
+	isMeasured bool
+	usage      Usage
+	locks      int
+	// Uploads in progress.
+	incomingBytes int64
+	incomingLocks int
+}
+
+func charge(size int64) int64 { return (size/blockSize + 1) * blockSize }
+
+func (l *ledger) add(kind backend.Kind, size int64) {
+	if kind == backend.Lock {
+		l.locks++
+		return
+	}
+	l.usage.Bytes += charge(size)
+}
+
+func (s *Store) account(change func(*ledger)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(&s.ledger)
+}
+
+func (s *Store) balance() ledger {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ledger
+}
+
+// reserve sets room aside for an upload.
+func (s *Store) reserve(kind backend.Kind, size, quota int64) (release func(), err error) {
+	bytes, locks := charge(size), 0
+	switch kind {
+	case backend.Lock:
+		bytes, locks = 0, 1
+	case backend.Pack:
+		quota -= min(quota/headroomDivisor, maxHeadroom)
+	default:
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := &s.ledger
+	if locks > 0 && l.locks+l.incomingLocks >= maxLocks {
+		return nil, fmt.Errorf("%w: the vault has %d locks", backend.ErrFull, maxLocks)
+	}
+	if bytes > 0 && l.usage.Bytes+l.incomingBytes+bytes > quota {
+		return nil, fmt.Errorf("%w: the quota is used up, and deleted files count until they expire", backend.ErrFull)
+	}
+	l.incomingBytes += bytes
+	l.incomingLocks += locks
+	return func() {
+		s.account(func(l *ledger) {
+			l.incomingBytes -= bytes
+			l.incomingLocks -= locks
+		})
+	}, nil
+}
+
+// Usage returns the usage. Only the first call reads the directory.
+func (s *Store) Usage(ctx context.Context) (Usage, error) {
+	if l := s.balance(); l.isMeasured {
+		return l.usage, nil
+	}
+	err := s.exclusively(ctx, func(root *os.Root) error {
+		if s.balance().isMeasured {
+			return nil
+		}
+		if err := root.RemoveAll(incomingDir); err != nil { // no upload starts before the first measurement
+			return err
+		}
+		return s.measure(ctx, root)
+	})
+	return s.balance().usage, err
+}
+
+// measure reads the usage from the directory. It needs the turn.
+func (s *Store) measure(ctx context.Context, root *os.Root) error {
+	s.history = nil
+	h, err := s.readHistory(ctx, root)
+	if err != nil {
+		return err
+	}
+	locks := 0
+	err = s.files.List(ctx, backend.Lock, func(backend.Info) error {
+		locks++
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	usage := h.usage()
+	s.account(func(l *ledger) {
+		l.isMeasured = true
+		l.usage = usage
+		l.locks = locks
+	})
+	return nil
+}
+
+// usage charges the content of a revived file once, although it has several names.
+func (h *history) usage() (u Usage) {
+	charged := map[uint64]bool{}
+	for _, v := range h.versions { // the current ones come first
+		bytes := int64(blockSize)
+		if !charged[v.inode] {
+			bytes = charge(v.size)
+		}
+		charged[v.inode] = true
+		u.Bytes += bytes
+		if !v.isCurrent() {
+			u.DeletedBytes += bytes
+		}
+	}
+	return u
+}

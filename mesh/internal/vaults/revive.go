@@ -1,0 +1,59 @@
+package vaults
+
+import (
+	"context"
+
+	"btrmesh/internal/vault/backend"
+	"btrmesh/internal/vault/rest"
+	"btrmesh/internal/vault/s3"
+	"btrmesh/mesh/control"
+)
+
+// earlierState is the storage of a vault as it was at some time.
+type earlierState struct {
+	files  backend.Backend // read-only
+	revive func(context.Context) error
+}
+
+func stateAsOf(ctx context.Context, req Request, storage backend.Backend) (earlierState, error) {
+	if bucket, isBucket := storage.(*s3.Bucket); isBucket {
+		files, err := bucket.AsOf(ctx, req.AsOf)
+		revive := func(ctx context.Context) error {
+			_, err := bucket.Revive(ctx, req.AsOf, nil)
+			return err
+		}
+		return earlierState{files, revive}, err
+	}
+	if friend, isREST := storage.(*rest.Client); isREST && req.Location.Kind() == control.VaultAtFriend {
+		files := friend.AsOf(req.AsOf)
+		_, err := impatient(files).Size(ctx, backend.Handle{Kind: backend.Config})
+		return earlierState{files, func(ctx context.Context) error { return friend.Revive(ctx, req.AsOf) }}, err
+	}
+	return earlierState{}, control.Usage("only a versioned bucket or a friend's appliance has earlier states, so --as-of does not work here.")
+}
+
+// revive returns the storage to its state at req.AsOf, and then adds the vault. A dry run reads that state instead.
+func (s *Set) revive(ctx context.Context, req Request, storage backend.Backend) (Added, error) {
+	then, err := stateAsOf(ctx, req, storage)
+	if err != nil {
+		return Added{}, explainAdd(req, err)
+	}
+	rehearsal := req
+	rehearsal.DryRun = true
+	added, err := s.attach(ctx, rehearsal, then.files) // the key must open that state before anything is changed
+	if err != nil || req.DryRun {
+		return added, err
+	}
+	if known := s.Named(added.Name); known != nil {
+		if known.State().RevivedTo.Equal(req.AsOf) { // a repeated command must not hide what has been written since
+			return s.attach(ctx, req, storage)
+		}
+		if err := known.checkIdle(); err != nil {
+			return Added{}, err
+		}
+	}
+	if err := then.revive(ctx); err != nil {
+		return Added{}, explainAdd(req, err)
+	}
+	return s.attach(ctx, req, storage)
+}
