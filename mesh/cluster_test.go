@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/btrfstest"
 	"btrmesh/certs"
+	"btrmesh/internal/simtcp"
 	"btrmesh/internal/vault/s3/s3test"
 	"btrmesh/mesh/api"
 	"btrmesh/mesh/control"
@@ -38,6 +40,8 @@ type cluster struct {
 	nodes  []*member
 	delay  atomic.Int64 // extra latency per packet, in nanoseconds
 	locals atomic.Int64 // sockets that localSocket has opened
+
+	tcp simtcp.Network // only for the members that have hasTCP
 
 	bucket atomic.Pointer[s3test.Fake] // the only S3 server that the nodes can reach; nil if there is none
 
@@ -69,6 +73,7 @@ type member struct {
 	zone      atomic.Pointer[time.Location] // time zone; nil means UTC
 	stateDir  string                        // holds the vaults
 	listen    string                        // configured address; empty means the actual one
+	hasTCP    bool                          // set it before start
 	configure func(*Config)                 // completes the configuration, if not nil; set it before start
 }
 
@@ -263,10 +268,15 @@ func (m *member) start() {
 	if m.configure != nil {
 		m.configure(&cfg)
 	}
-	node, err := newNode(cfg, parts{
+	p := parts{
 		identity: m.identity, local: m.cluster.localSocket, store: m.store, pools: found, conn: m.conn, streamVersion: 1,
 		clock: func() time.Time { return time.Now().Add(m.skew) }, dialBucket: m.cluster.dialBucket,
-	})
+	}
+	if m.hasTCP {
+		p.tcp = m.cluster.tcp.Listen(netip.MustParseAddrPort(m.address()))
+		p.dialTCP = m.cluster.tcp.Dialer(m.host())
+	}
+	node, err := newNode(cfg, p)
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -55,6 +55,7 @@ func (m *member) crash() {
 	synctest.Wait()
 	recorded := m.recorded()
 	m.cluster.silence(m, true)
+	m.cluster.tcp.Reset(m.host())
 	for _, disk := range m.disks() {
 		disk.Crash()
 		for _, op := range []btrfstest.Op{

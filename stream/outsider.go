@@ -45,13 +45,18 @@ func (e *Endpoint) dialOutsider(ctx context.Context, o outsider) (*tcpConn, erro
 		return c, err
 	}
 	c, callErr := e.callOutsider(ctx, <-listening, o)
+	silent, isSilent := errors.AsType[*UnreachableError](callErr)
 	switch {
 	case callErr == nil:
 		return c, nil
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
 	case gateway.IsRefusal(callErr):
 		return nil, &GatewayError{Addr: o.address, Err: callErr}
-	default: // it is not a gateway either
+	case isSilent && silent.IsClosed(): // it is not a gateway either
 		return nil, err
+	default: // it may be a gateway that is busy, so the first answer proves nothing
+		return nil, &UnreachableError{Tried: []Attempt{{Addr: o.address, Why: "connection lost"}}}
 	}
 }
 

@@ -33,7 +33,7 @@ var layers = map[string][]string{
 	"mesh/api": {
 		"btrfs", "btrfs/digest", "btrfs/receive", "certs", "internal/browse", "internal/nesting", "mesh/alert", "mesh/control",
 		"mesh/discover", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs", "mesh/say", "state",
-		"stream", "stream/transfer", "stream/wire", "internal/vault/recoverykey", "internal/vault/repo",
+		"stream", "stream/transfer", "stream/wire", "internal/vault/recoverykey", "internal/vault/repo", "internal/gateway",
 	},
 	"mesh/control":  {"btrfs", "certs", "state/task"},
 	"mesh/discover": {"certs"},
@@ -42,7 +42,7 @@ var layers = map[string][]string{
 	"mesh/metrics":  {"mesh/api", "mesh/control", "state", "state/task", "stream/wire"},
 	"mesh/member":   {"certs", "state", "stream", "stream/transfer", "stream/wire"},
 	"mesh/peers": {
-		"certs", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/member", "state", "stream",
+		"certs", "mesh/control", "mesh/discover", "mesh/gossip", "mesh/member", "state", "stream", "internal/gateway",
 		"stream/transfer", "stream/wire",
 	},
 	"mesh/plan":  {"btrfs", "certs", "mesh/control"},
@@ -56,7 +56,9 @@ var layers = map[string][]string{
 		"mesh/alert", "mesh/api", "mesh/control", "mesh/say", "state", "state/task",
 		"mesh/web/internal/columns", "mesh/web/internal/placemap", "mesh/web/internal/remedy", "mesh/web/internal/timeline",
 	},
-	"stream":                  {"btrfs", "certs", "stream/transfer", "stream/wire"},
+	"internal/gateway":        {"certs", "stream/transfer"},
+	"internal/simtcp":         {},
+	"stream":                  {"btrfs", "certs", "internal/gateway", "stream/transfer", "stream/wire"},
 	"stream/transfer":         {"stream/wire"},
 	"stream/wire":             {"btrfs", "certs"},
 	"state":                   {"btrfs", "certs", "state/task"},
@@ -104,6 +106,8 @@ var layers = map[string][]string{
 	"internal/vault/backup":              {"btrfs", "internal/filetree", "internal/vault/format", "internal/vault/repo", "internal/vault/tree"},
 	"internal/vault/backend":             {},
 	"internal/vault/backend/backendtest": {"internal/vault/backend"},
+	"internal/vault/rest":                {"internal/vault/backend"},
+	"internal/vault/host":                {"internal/vault/backend", "internal/vault/rest"},
 	"internal/vault/format":              {},
 	"internal/vault/repo":                {"internal/vault/backend", "internal/vault/format"},
 	"internal/vault/s3":                  {"internal/vault/backend"},
@@ -126,7 +130,7 @@ var layers = map[string][]string{
 // those before it and the foundation. None may import mesh/api.
 var serviceOrder = []string{
 	"seq", "lifecycle", "protocol", "binding", "operation", "turns", "traffic", "usage", "contact", "clock", "catalog", "inventory", "health",
-	"guard", "vaults", "offsite", "source", "target", "holder", "placement", "snapshots", "verify", "tasks", "policy", "storage", "manifest", "apply",
+	"gateways", "hosting", "guard", "vaults", "offsite", "source", "target", "holder", "placement", "snapshots", "verify", "tasks", "policy", "storage", "manifest", "apply",
 	"recovery", "roster", "files", "space",
 	"view", // the packages from here on produce text
 	"monitor", "doctor", "samba", "services",
@@ -137,7 +141,7 @@ var foundation = []string{
 	"stream", "stream/transfer", "stream/wire", "internal/browse", "internal/filetree", "internal/nesting",
 	"mesh/control", "mesh/hook", "mesh/member", "mesh/peers", "mesh/plan", "mesh/pools", "mesh/runs",
 	"internal/vault/backend", "internal/vault/backup", "internal/vault/format", "internal/vault/recoverykey", "internal/vault/repo",
-	"internal/vault/s3", "internal/vault/tree",
+	"internal/vault/s3", "internal/vault/tree", "internal/vault/rest", "internal/vault/host", "internal/gateway",
 }
 
 // allowedImports returns the packages that a package may import, or false if no table lists it.

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-var inviteStart = regexp.MustCompile(`(?i)(^|\s)bm\d`)
+var inviteStart = regexp.MustCompile(`(?i)(^|\s)b[mgv]\d`)
 
-// Invite extracts the code and the address from a pasted invite: a code or a whole "pair join" command,
+// Invite extracts the code and the address from a pasted invite: a code or a whole command with one,
 // which a terminal or mail program may have wrapped. It ignores other flags.
 func Invite(text string) (code, address string) {
 	words := strings.Fields(strings.NewReplacer(`\`, "", `"`, "", "'", "", ">", "").Replace(text))
@@ -32,4 +32,10 @@ func Invite(text string) (code, address string) {
 		code = code[at[0]:]
 	}
 	return strings.ReplaceAll(code, " ", ""), address
+}
+
+// IsCode reports whether text begins like the code of an invite.
+func IsCode(text string) bool {
+	at := inviteStart.FindStringIndex(text)
+	return at != nil && at[0] == 0
 }

@@ -5,16 +5,14 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"time"
 
 	"btrmesh/certs"
-	"btrmesh/internal/fail"
 	"btrmesh/internal/gateway"
+	"btrmesh/internal/setting"
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/view"
 	"btrmesh/mesh/peers"
-	"btrmesh/state/task"
 	"btrmesh/stream"
 )
 
@@ -103,8 +101,8 @@ func (a *API) needTCP(who string) error {
 
 // SwitchGateway turns this appliance's gateway on or off. Off closes the connections that it carries.
 func (a *API) SwitchGateway(_ context.Context, req control.SwitchGateway) (control.GatewayChange, error) {
-	if limit := req.LimitBytesPerSecond; limit != nil && *limit != 0 && *limit < task.MinRate {
-		return control.GatewayChange{}, fail.BadRate("the limit", strconv.FormatInt(*limit, 10))
+	if err := setting.CheckRate("--bwlimit", *cmp.Or(req.LimitBytesPerSecond, new(int64))); err != nil {
+		return control.GatewayChange{}, err
 	}
 	if err := a.needTCP("a gateway"); err != nil && req.On {
 		return control.GatewayChange{}, err

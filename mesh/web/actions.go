@@ -101,6 +101,18 @@ var actions = map[string]func(*Server, *http.Request) (*form, error){
 	"remove-vault":  (*Server).removeVault,
 	"recover-vault": (*Server).recoverFromVault,
 
+	"gateway-on":    (*Server).turnGatewayOn,
+	"gateway-off":   (*Server).turnGatewayOff,
+	"invite-client": (*Server).inviteToGateway,
+	"revoke-client": (*Server).revokeGatewayClient,
+	"use-gateway":   (*Server).useGateway,
+	"leave-gateway": (*Server).leaveGateway,
+
+	"host-vault":       (*Server).hostVault,
+	"limit-guest":      (*Server).limitGuest,
+	"end-guest":        (*Server).endGuest,
+	"add-friend-vault": (*Server).addFriendVault,
+
 	"replace":         (*Server).replaceAppliance,
 	"recover":         (*Server).recoverShares,
 	"rollback":        (*Server).rollBack,

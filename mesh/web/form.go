@@ -42,8 +42,10 @@ type outcome struct {
 	Notice  string // shown once; may be empty
 	Details []string
 	Hints   []string // what may follow
-	next    string   // page to show; empty for the one that offered the action
-	leadsOn bool     // next is a further step, which the set-up must not skip
+	// Invitation is a line for another appliance. It contains a secret, so a job must not return one.
+	Invitation string
+	next       string // page to show; empty for the one that offered the action
+	leadsOn    bool   // next is a further step, which the set-up must not skip
 }
 
 func done(format string, args ...any) outcome { return outcome{Notice: fmt.Sprintf(format, args...)} }

@@ -132,7 +132,7 @@ func mapOf(shape placemap.Shape, places []storagePlace, links []peerLink) *place
 			nodes[i].ID = p.Name
 		case p.Disk.State == control.DiskAway:
 			nodes[i].Site = "Away"
-		case p.Vault != nil && p.Vault.IsBucket:
+		case p.Vault != nil && isRemote(*p.Vault):
 			nodes[i].Site = "Internet"
 		case p.IsVault():
 		case !p.Host.Self:
@@ -182,7 +182,7 @@ func (l locale) placeNotes(p storagePlace, links []peerLink) []string {
 	if p.Host.Site != "" {
 		kind += " at " + p.Host.Site
 	}
-	notes := []string{kind}
+	notes := append([]string{kind}, connectionNote(p.Host)...)
 	if p.Absent && !p.Host.LastSeenAt.IsZero() {
 		notes = append(notes, "Last seen "+l.Ago(p.Host.LastSeenAt))
 	}

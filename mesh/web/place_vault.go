@@ -107,10 +107,20 @@ func remoteVaultPlace(host control.Appliance, pool string, st control.Status) st
 
 // vaultKind says what a vault is stored in.
 func vaultKind(v control.Vault) string {
-	if v.IsBucket {
+	switch {
+	case v.IsBucket:
 		return "Encrypted vault in an S3 bucket"
+	case v.Kind == control.VaultOnRESTServer:
+		return "Encrypted vault on a REST server"
+	case v.Kind == control.VaultAtFriend:
+		return "Encrypted vault at a friend's"
 	}
 	return "Encrypted vault in a directory"
+}
+
+// isRemote reports whether a vault is reached over the network.
+func isRemote(v control.Vault) bool {
+	return v.IsBucket || v.Kind == control.VaultOnRESTServer || v.Kind == control.VaultAtFriend
 }
 
 func (l locale) vaultNotes(p storagePlace) []string {

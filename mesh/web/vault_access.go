@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode"
 
+	"btrmesh/internal/input"
 	"btrmesh/mesh/control"
 )
 
@@ -23,17 +24,23 @@ func (a *vaultAccess) isBucket() bool { return strings.HasPrefix(a.Location, "s3
 func (a *vaultAccess) locationField() *field {
 	return &field{
 		Name: "location", Label: "Location", Value: a.knownLocation, read: into(&a.Location, required),
-		Help:  "A directory, such as /mnt/usb/vault, or a bucket, such as s3:https://s3.example.org/bucket.",
-		codes: []string{control.CodeVaultNotFound, control.CodePoolAbsent},
-		// A URL may have been typed with a login in it.
-		conceal: func(text string) bool { return !strings.HasPrefix(text, "/") && strings.Contains(text, "@") },
+		Help:    "A directory, such as /mnt/usb/vault, a bucket, such as s3:https://s3.example.org/bucket, or rest:https://HOST/PATH.",
+		codes:   []string{control.CodeVaultNotFound, control.CodePoolAbsent},
+		conceal: mayHoldSecret,
 	}
 }
 
+// mayHoldSecret reports whether a location may be a code, or a URL that was typed with a login in it.
+func mayHoldSecret(location string) bool {
+	code, _ := input.Invite(location)
+	isPublic := strings.HasPrefix(location, "/") || strings.HasPrefix(location, "friend:")
+	return !isPublic && (strings.Contains(location, "@") || input.IsCode(code))
+}
+
 func (a *vaultAccess) credentialFields() []*field {
-	help := "Only for a bucket."
+	help := "Only for a bucket. For a REST server, enter the user name here and the password below."
 	if a.knownLocation != "" {
-		help = "Only for a bucket. Leave both empty to keep the credentials of the present location."
+		help += " Leave both empty to keep the credentials of the present location."
 	}
 	return []*field{
 		{Name: "access-key", Label: "Access key", Kind: secretField, OneOfSeveral: true, Help: help, read: into(&a.accessKey, credential)},
@@ -88,6 +95,10 @@ func keyField(help string, read reader) *field {
 func (a *vaultAccess) request() control.AddVault {
 	req := a.AddVault
 	if a.accessKey == "" && a.secretKey == "" {
+		return req
+	}
+	if strings.HasPrefix(a.Location, "rest:") {
+		req.Credentials = "RESTIC_REST_USERNAME='" + a.accessKey + "'\nRESTIC_REST_PASSWORD='" + a.secretKey + "'\n"
 		return req
 	}
 	req.Credentials = "AWS_ACCESS_KEY_ID='" + a.accessKey + "'\nAWS_SECRET_ACCESS_KEY='" + a.secretKey + "'\n"

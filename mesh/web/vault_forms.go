@@ -55,16 +55,13 @@ func vaultAdded(change control.VaultChange) outcome {
 	if change.Sheet != nil {
 		result.next = sheetURL(name)
 	}
-	for _, warning := range change.Warnings {
-		result.Details = append(result.Details, "Warning: "+warning+".")
-	}
-	return result
+	return withWarnings(result, change.Warnings)
 }
 
 func (s *Server) changeVault(v control.Vault) *form {
 	a := &vaultAccess{AddVault: control.AddVault{Name: v.Name, MustExist: true}, knownLocation: v.Location}
 	fields := append([]*field{a.locationField()}, a.credentialFields()...)
-	if v.IsBucket {
+	if isRemote(v) {
 		fields = append(fields, readDataField(v.ReadData, &a.ReadData))
 	}
 	if v.Location == "" { // its local files cannot be read
@@ -149,8 +146,8 @@ func (s *Server) afterConfirmation(ctx context.Context, v control.Vault) (string
 func (s *Server) checkVault(v control.Vault) *form {
 	req := control.CheckVault{Vault: v.Name}
 	readAll := checkbox("read-data", "Read all data instead of a sample", &req.ReadData)
-	if v.IsBucket {
-		readAll.Help = "This downloads " + s.locale().Amount(v.StoredBytes) + ", which your provider may charge for."
+	if isRemote(v) {
+		readAll.Help = "This downloads " + s.locale().Amount(v.StoredBytes) + ", which a provider may charge for."
 	}
 	check := func(ctx context.Context, j *job) (outcome, error) {
 		if err := s.API.CheckVault(ctx, req, j.follow); err != nil {
@@ -231,8 +228,8 @@ func (s *Server) recoverFromVault(*http.Request) (*form, error) {
 	a := &vaultAccess{AddVault: control.AddVault{MustExist: true, TakeOver: true}}
 	asOf := &field{
 		Name: "as-of", Label: "As of", Advanced: true, read: into(&a.AsOf, s.moment),
-		Help: "If an attacker has deleted or changed the files of a versioned bucket: a time before that, such as 2027-01-31 18:00. " +
-			"The bucket first returns to its state at that time.",
+		Help: "If an attacker has deleted or changed the files in a versioned bucket or at a friend's: a time before that, " +
+			"such as 2027-01-31 18:00. The vault first returns to its state at that time.",
 	}
 	open := func(ctx context.Context, _ *job) (outcome, error) {
 		change, err := s.sendVaultAccess(ctx, a)
@@ -251,7 +248,7 @@ func (s *Server) recoverFromVault(*http.Request) (*form, error) {
 		Title: "Recover from a vault", Button: "Take over the vault",
 		Intro: []string{
 			"Enter the location and the key from the recovery sheet. You see the shares before anything is restored.",
-			"If an attacker has emptied a versioned bucket, set “As of” under the advanced settings.",
+			"If an attacker has emptied the vault, set “As of” under the advanced settings.",
 			s.API.Name() + " takes the vault over. If the previous appliance still runs, it stops writing the vault.",
 		},
 		Fields: slices.Concat([]*field{a.locationField(), keyField("", into(&a.Key, required))}, a.credentialFields(), []*field{asOf}),

@@ -42,6 +42,8 @@ var views = []view{
 	{path: "/files/samba", name: "samba", tab: "/shares", data: (*Server).samba},
 	{path: "/places", name: "places", tab: "/places", data: (*Server).places, live: true},
 	{path: "/places/{appliance}/replace", name: "replace", tab: "/places", data: (*Server).replaceGuide, live: true},
+	{path: gatewaysPath, name: "gateways", tab: "/places", data: (*Server).gateways, live: true},
+	{path: guestsPath, name: "guests", tab: "/places", data: (*Server).guests, live: true},
 	{path: "/vaults/{vault}", name: "vault", tab: "/places", data: (*Server).vault, live: true},
 	{path: "/vaults/{vault}/sheet", name: "sheet", tab: "/places", data: (*Server).recoverySheet},
 	{path: "/activity", name: "activity", tab: "/activity", data: (*Server).activity, live: true},

@@ -107,6 +107,9 @@ func (v *Vault) PoolName() string { return model.VaultPool(v.name) }
 // Key returns the recovery key.
 func (v *Vault) Key() recoverykey.Key { return v.key }
 
+// Storage returns the files of the vault.
+func (v *Vault) Storage() backend.Backend { return v.storage }
+
 // Status returns the condition of the storage. It does no I/O.
 func (v *Vault) Status() Status {
 	v.mu.Lock()

@@ -1,0 +1,137 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+
+	"btrmesh/internal/input"
+	"btrmesh/mesh/control"
+)
+
+const guestsPath = "/guests"
+
+// guestRow is a line of the list of guests.
+type guestRow struct {
+	control.Guest
+	Standing standing
+	Keeps    string // how long deleted files stay
+}
+
+var guestStandings = map[control.GuestState]standing{
+	control.GuestOK: {good, "Admitted"}, control.GuestInvited: {idle, "Invited"},
+	control.GuestExpired: {warn, "Invitation expired"}, control.GuestUnavailable: {warn, "Unavailable"},
+}
+
+func (s *Server) guests(r *http.Request) (any, error) {
+	all, err := s.API.Guests(r.Context(), control.None{})
+	var rows []guestRow
+	for _, g := range all {
+		rows = append(rows, guestRow{g, guestStandings[g.State], s.locale().Span(control.Seconds(float64(g.MinKeepSeconds)))})
+	}
+	return rows, err
+}
+
+func termsFields(now control.Guest, quota, minKeep *int64) []*field {
+	quotaText := ""
+	if now.QuotaBytes > 0 {
+		quotaText = input.SizeText(now.QuotaBytes)
+	}
+	return []*field{{
+		Name: "quota", Label: "Quota", Value: quotaText, Help: "For example 500G or 2 TB. Deleted files count until they expire.",
+		read: into(quota, input.Size),
+	}, {
+		Name: "min-keep", Label: "Keep deleted files for", Value: input.SecondsText(now.MinKeepSeconds), Default: "off",
+		Help: "Within this time, your friend can undo what an attacker has deleted.", read: into(minKeep, input.SecondsOrOff),
+	}}
+}
+
+func withWarnings(result outcome, warnings []string) outcome {
+	for _, warning := range warnings {
+		result.Details = append(result.Details, "Warning: "+warning+".")
+	}
+	return result
+}
+
+func (s *Server) hostVault(*http.Request) (*form, error) {
+	const usualMinKeep = 30 * 24 * 60 * 60
+	req := control.HostVault{QuotaBytes: new(int64), MinKeepSeconds: new(int64)}
+	directory := &field{
+		Name: "directory", Label: "Directory", Help: "A new or empty one, such as /tank/guests/nas-a.", read: into(&req.Directory, required),
+		codes: []string{control.CodeBadDestination, control.CodePoolAbsent, control.CodeVaultExists},
+	}
+	name := &field{
+		Name: "name", Label: "Name", Advanced: true, Help: "By default, the last part of the directory.", read: into(&req.Name, trimmed),
+		codes: []string{control.CodeBadName, control.CodeNameTaken},
+	}
+	terms := termsFields(control.Guest{MinKeepSeconds: usualMinKeep}, req.QuotaBytes, req.MinKeepSeconds)
+	return &form{
+		Title: "Host a friend's vault", Button: "Create invitation", Fields: slices.Concat([]*field{directory}, terms, []*field{name}),
+		Intro: []string{"Your friend reaches only this directory, and you see only the sizes and times of encrypted files."},
+		submit: func(ctx context.Context) (outcome, error) {
+			made, err := s.API.HostVault(ctx, req)
+			result := invitation("Invited "+made.Guest.Name, made.Code, cmp.Or(cmp.Or(made.Gateways...), made.Address),
+				"Give this line to your friend, who pastes it under “Add a vault at a friend's”. It is shown only now, and works once until "+
+					s.locale().Date(made.Guest.ExpiresAt)+".")
+			if len(made.Gateways) == 0 {
+				result.Details = append(result.Details, "Your friend must be able to reach this appliance: forward its TCP port, or use a gateway.")
+			}
+			result.next = guestsPath
+			return withWarnings(result, made.Warnings), err
+		},
+	}, nil
+}
+
+// guestOf returns the guest that a request names.
+func (s *Server) guestOf(r *http.Request) (control.GuestChange, error) {
+	return s.API.EndGuest(r.Context(), control.EndGuest{Guest: param(r, "guest"), Dry: dryRun})
+}
+
+func (s *Server) limitGuest(r *http.Request) (*form, error) {
+	found, err := s.guestOf(r)
+	if err != nil {
+		return nil, err
+	}
+	req := control.LimitGuest{Guest: found.Guest.Name, QuotaBytes: new(int64), MinKeepSeconds: new(int64)}
+	return &form{
+		Title: "Limits of guest " + req.Guest, Button: "Save", Fields: termsFields(found.Guest, req.QuotaBytes, req.MinKeepSeconds),
+		submit: func(ctx context.Context) (outcome, error) {
+			change, err := s.API.LimitGuest(ctx, req)
+			return withWarnings(done("Saved the limits of %s.", req.Guest), change.Warnings), err
+		},
+	}, nil
+}
+
+func (s *Server) endGuest(r *http.Request) (*form, error) {
+	would, err := s.guestOf(r)
+	if err != nil {
+		return nil, err
+	}
+	name := would.Guest.Name
+	return &form{
+		Title: "End the access of " + name + "?", Button: "End access", Danger: true,
+		Intro: []string{"This will " + would.Plan.Would + "."}, Fields: []*field{confirmation(name)},
+		submit: func(ctx context.Context) (outcome, error) {
+			_, err := s.API.EndGuest(ctx, control.EndGuest{Guest: name})
+			return done("Ended the access of %s.", name), err
+		},
+	}, nil
+}
+
+// addFriendVault is the guest's side of hostVault.
+func (s *Server) addFriendVault(*http.Request) (*form, error) {
+	a := &vaultAccess{}
+	name := &field{Name: "name", Label: "Name", Default: "friend", read: into(&a.Name, required), codes: []string{control.CodeBadName}}
+	key := keyField("Only if your friend's directory holds your vault already.", into(&a.Key, trimmed))
+	key.Advanced = true
+	return &form{
+		Title: "Add a vault at a friend's", Button: "Add vault",
+		Intro:  []string{"Your friend cannot read the copies, and does not become a member. Next, you get a recovery sheet with the key."},
+		Fields: slices.Concat(invitationFields(&a.Location, &a.At, "your friend's appliance"), []*field{name, key}),
+		submit: func(ctx context.Context) (outcome, error) {
+			change, err := s.sendVaultAccess(ctx, a)
+			return vaultAdded(change), err
+		},
+	}, nil
+}
