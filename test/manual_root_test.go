@@ -74,7 +74,7 @@ func (r *reader) follow(page, heading string) {
 	for _, command := range commands {
 		a := r.nodes[command[1][0]-'a']
 		line := strings.NewReplacer("/tank", a.pool.Path(), "192.168.1.10", r.a.addr, "192.168.1.11", r.b.addr, "CODE", r.invite,
-			"/mnt/usb", r.usb()).
+			"gateway.example.org", r.c.addr, "/mnt/usb", r.usb()).
 			Replace(command[2])
 		cmd := exec.Command("bash", "-c", prelude+line, program)
 		cmd.Env = append(os.Environ(), "BTRMESH_SOCKET="+a.socket())
@@ -84,7 +84,7 @@ func (r *reader) follow(page, heading string) {
 		if err != nil {
 			r.t.Fatalf("%s, %s: %s: %v\n%s", page, heading, command[0], err, out)
 		}
-		r.invite = cmp.Or(string(regexp.MustCompile(`bm1-[\w-]+`).Find(out)), r.invite)
+		r.invite = cmp.Or(string(regexp.MustCompile(`b[mgv]1-[\w-]+`).Find(out)), r.invite)
 		if key := recoveryKey.Find(out); key != nil { // the owner types it back
 			r.key = string(key)
 			r.confirmVault(a, strings.Fields(line)[4])

@@ -94,12 +94,10 @@ func writeRandom(t *testing.T, path string, size int) {
 	}
 }
 
-// forward makes a loopback address of the test reachable under the same address on the appliance.
-func (a *appliance) forward(address string) {
-	a.t.Helper()
-	var listener net.Listener
-	var listening errgroup.Group
-	listening.Go(func() error {
+// within calls open in the appliance's network namespace. The sockets that it opens stay there.
+func (a *appliance) within(open func() error) error {
+	var thread errgroup.Group
+	thread.Go(func() error {
 		runtime.LockOSThread() // the thread ends with the goroutine, so nothing else runs in the namespace
 		ns, err := os.Open(filepath.Join("/run/netns", a.ns))
 		if err != nil {
@@ -109,10 +107,20 @@ func (a *appliance) forward(address string) {
 		if err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
 			return err
 		}
+		return open()
+	})
+	return thread.Wait()
+}
+
+// forward makes a loopback address of the test reachable under the same address on the appliance.
+func (a *appliance) forward(address string) {
+	a.t.Helper()
+	var listener net.Listener
+	err := a.within(func() (err error) {
 		listener, err = new(net.ListenConfig).Listen(a.t.Context(), "tcp", address)
 		return err
 	})
-	if err := listening.Wait(); err != nil {
+	if err != nil {
 		a.t.Fatal(err)
 	}
 	server := &httptest.Server{Listener: listener, Config: &http.Server{ReadHeaderTimeout: patience}}
