@@ -24,12 +24,24 @@ func TestOwnerSimulation(t *testing.T) {
 	t.Cleanup(func() { t.Log(tally) })
 	for seed := range *ownerSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			withUncheckedCluster(t, 3, func(f *cluster) {
+			// Half of the histories with a vault, and as many others, take place in homes behind NAT.
+			isInHomes := seed%10 == 7 || seed%10 == 9
+			size := 3
+			if isInHomes {
+				size++
+			}
+			withUncheckedCluster(t, size, func(f *cluster) {
+				config := ownersim.Config{Seed: seed, Steps: 18, Patience: 5 * time.Second, Virtual: true, Tally: tally}
+				if isInHomes {
+					h := &homes{cluster: f}
+					h.isStrict.Store(seed%20 >= 10)
+					h.hide(f.nodes[:3]...)
+					config.Outsider = newSimulatedAppliance(f.nodes[3])
+				}
 				var appliances []ownersim.Appliance
-				for _, m := range f.nodes {
+				for _, m := range f.nodes[:3] {
 					appliances = append(appliances, newSimulatedAppliance(m))
 				}
-				config := ownersim.Config{Seed: seed, Steps: 18, Patience: 5 * time.Second, Virtual: true, Tally: tally}
 				ownersim.Run(f.t, config, appliances...)
 			})
 		})

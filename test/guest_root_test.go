@@ -141,8 +141,8 @@ func TestManual_FriendAndGateway(t *testing.T) {
 	dir := filepath.Join(r.b.pool.Path(), "guests", "nas-a")
 	location := items[control.Vault](r.a, "vault", "list")[0].Location
 	restic(t, dir, r.keyFile(), nil, "check", "--read-data", "--no-lock")
-	before := time.Now().Add(time.Second).Truncate(time.Second)
-	r.a.eventually(patience, "the next second begins", func() bool { return time.Now().After(before) })
+	before := time.Now().Truncate(time.Second) // it stands for the whole second
+	r.a.eventually(patience, "the next second begins", func() bool { return time.Since(before) > time.Second })
 	r.write(r.a, "encrypted")
 	r.a.must("sync")
 	r.a.kill(syscall.SIGKILL)

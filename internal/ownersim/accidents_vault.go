@@ -14,7 +14,7 @@ const probeTime = 31 * time.Second
 // plugVault attaches or detaches the disk of a vault. Nothing may be written to its empty mount point.
 func (s *sim) plugVault(n *node, attached bool) bool {
 	v := n.vault
-	if v == nil || v.unplugged != attached {
+	if v == nil || v.unplugged != attached || s.outsider != nil {
 		return false
 	}
 	s.note(n, "attach the disk of the vault: %t", attached)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"btrmesh/mesh/control"
 )
@@ -161,7 +162,10 @@ func (s *sim) pair(inviter, joiner *node) {
 	s.note(joiner, "pair with %s", inviter.Name())
 	invite, err := call(s.t.Context(), inviter, control.RouteInvite, "", control.CreateInvite{})
 	s.must(err)
-	req := control.JoinMesh{Code: invite.Code, Address: inviter.Address(), ReceiveInto: Pool}
+	if s.outsider != nil {
+		s.sleep(time.Second) // the code travels to the other home
+	}
+	req := control.JoinMesh{Code: invite.Code, Address: s.addressOf(inviter), ReceiveInto: Pool}
 	s.must(errorOf(call(s.t.Context(), joiner, control.RouteJoin, "", req)))
 	inviter.accepted[joiner.Name()] = true
 	joiner.accepted[inviter.Name()] = true

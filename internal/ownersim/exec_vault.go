@@ -36,6 +36,10 @@ func (s *sim) execVault(ctx context.Context, c command) error {
 // execAddVault creates a vault. Without a key file, the owner learns the key from the sheet.
 func (s *sim) execAddVault(ctx context.Context, c command) error {
 	req := control.AddVault{Name: c.object, Location: c.operand}
+	if s.outsider != nil {
+		req.Location = s.hostVault(c.operand)
+		req.At = s.outsider.Address()
+	}
 	if c.keyFile != "" {
 		req.Key = recoverykey.New().Text()
 	}
@@ -46,7 +50,7 @@ func (s *sim) execAddVault(ctx context.Context, c command) error {
 	if !added.Created || added.Sheet == nil {
 		s.fail("vault add gave no sheet for a new vault: %+v", added.Vault)
 	}
-	c.on.vault = &vault{name: c.object, mountPoint: added.Sheet.Location, key: req.Key, confirmed: true}
+	c.on.vault = &vault{name: c.object, location: added.Sheet.Location, mountPoint: c.operand, key: req.Key, confirmed: true}
 	if req.Key == "" {
 		c.on.vault.key = added.Sheet.Key
 		c.on.vault.confirmed = false
@@ -92,7 +96,7 @@ func (s *sim) execRemoveVault(ctx context.Context, c command) error {
 
 // takeOverVault opens the vault of a lost appliance with its sheet.
 func (s *sim) takeOverVault(ctx context.Context, c command) error {
-	lost, _ := last(filter(s.nodes, func(n *node) bool { return n.vault != nil && n.vault.mountPoint == c.from }))
+	lost, _ := last(filter(s.nodes, func(n *node) bool { return n.vault != nil && n.vault.location == c.from }))
 	v := lost.vault
 	req := control.AddVault{Location: c.from, Key: v.key, MustExist: true, TakeOver: true}
 	if _, err := call(ctx, c.on, control.RouteVaultAdd, "", req); err != nil {

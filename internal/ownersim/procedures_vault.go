@@ -3,7 +3,6 @@ package ownersim
 import (
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -37,7 +36,7 @@ func protectInVault(options ...string) func(*sim) bool {
 			return false
 		}
 		name := fmt.Sprint("disk-", s.next())
-		s.must(s.run(s.at, append([]string{"vault", "add", name, filepath.Join(s.t.TempDir(), "vault")}, options...)...))
+		s.must(s.run(s.at, append([]string{"vault", "add", name, s.newVaultDirectory()}, options...)...))
 		if len(s.listTasks(s.at)) == 0 || (s.at.policy != nil && s.oneIn(2)) {
 			s.must(s.run(s.at, "protect", "--to", name, "--every", fiveMinutes))
 		} else {
@@ -145,7 +144,7 @@ func (s *sim) recoverFromVault() bool {
 	for _, n := range s.running() {
 		s.try(n, "appliance", "remove", lost.Name(), "--lost")
 	}
-	s.must(s.run(successor, "recover", "--from", lost.vault.mountPoint))
+	s.must(s.run(successor, "recover", "--from", lost.vault.location))
 	got := map[string]content{}
 	for name := range want {
 		share, _ := s.disks.share(successor, name)

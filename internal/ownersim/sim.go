@@ -19,6 +19,8 @@ type Config struct {
 	Patience time.Duration // how long a status may be wrong while all connections are up
 	Virtual  bool          // time is virtual, so the owner may let days pass; every appliance is then a Clock
 	Tally    *Tally
+	// Outsider, if not nil, is a further daemon, and the only one that the appliances can reach without its help.
+	Outsider Appliance
 }
 
 const (
@@ -54,12 +56,13 @@ type sim struct {
 	ledger
 	reversions
 
-	t      *testing.T
-	random *rand.Rand
-	nodes  []*node
-	log    []string
-	serial int
-	steps  int
+	t        *testing.T
+	random   *rand.Rand
+	nodes    []*node
+	outsider *node // nil without Config.Outsider
+	log      []string
+	serial   int
+	steps    int
 
 	// The operations of one episode concern one share name on one appliance.
 	at   *node
@@ -85,6 +88,9 @@ func Run(t *testing.T, c Config, appliances ...Appliance) {
 		s.nodes = append(s.nodes, &node{
 			Appliance: a, configuration: newConfiguration(), restores: map[string]restoration{}, heirs: map[string]string{},
 		})
+	}
+	if c.Outsider != nil {
+		s.useOutsider()
 	}
 	s.setUp()
 	if c.Seed%4 == 3 { // every fourth history has related shares from the start
@@ -112,6 +118,13 @@ func (s *sim) playNext() {
 			episode, _ = pick(s, vaultRoutines)
 			s.play(episode, []*node{owner})
 		}
+	case s.outsider != nil && s.inOrder() && s.oneIn(3):
+		episode, _ := pick(s, outsiderRoutines)
+		on := s.running()
+		if hasVault {
+			on = []*node{owner}
+		}
+		s.play(episode, on)
 	case hasVault && !owner.down && s.oneIn(2):
 		s.play(s.chooseEpisode(vaultRoutines, vaultMishaps), []*node{owner})
 	default:

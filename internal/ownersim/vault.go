@@ -24,10 +24,11 @@ import (
 
 const vaultPrefix = "vault/"
 
-// vault is a directory vault and the owner's knowledge of it.
+// vault is a vault in a directory or at a friend's, and the owner's knowledge of it.
 type vault struct {
 	name       string
-	mountPoint string // the location on its sheet
+	location   string // on its sheet
+	mountPoint string // its directory, which may be on the host's disk
 	key        string
 
 	confirmed bool

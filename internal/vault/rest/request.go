@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 	"unicode"
 
 	"btrmesh/internal/vault/backend"
@@ -20,6 +21,12 @@ import (
 
 // ErrNoVaultThen means that a friend has no files of the requested time, or no longer has all of them.
 var ErrNoVaultThen = errors.New("the host cannot show that time")
+
+// ErrTurnedAway is the error of a Dialer that has been refused, possibly because the server is just restarting.
+// Such a request is repeated only briefly.
+var ErrTurnedAway = fmt.Errorf("%w", backend.ErrDenied)
+
+const turnedAwayPatience = 20 * time.Second
 
 // errForbidden is also the answer to overwriting a file.
 var errForbidden = fmt.Errorf("%w", backend.ErrDenied)
@@ -51,12 +58,13 @@ func (c *Client) do(ctx context.Context, operation string, r request, read func(
 		r.query = asOfQuery(c.asOf)
 	}
 	pauses := backend.Backoff{Patience: c.patience}
+	briefPauses := backend.Backoff{Patience: min(c.patience, turnedAwayPatience)}
 	for ctx.Err() == nil {
 		err := c.attempt(ctx, r, read)
 		if err == nil {
 			return nil
 		}
-		retry := errors.As(err, new(temporaryError)) && pauses.Wait(ctx)
+		retry := errors.As(err, new(temporaryError)) && pauses.Wait(ctx) || errors.Is(err, ErrTurnedAway) && briefPauses.Wait(ctx)
 		if !retry && ctx.Err() == nil {
 			return fmt.Errorf("%s: %w", operation, err)
 		}

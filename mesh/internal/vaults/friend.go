@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"btrmesh/certs"
+	"btrmesh/internal/gateway"
 	"btrmesh/internal/vault/backend"
 	"btrmesh/internal/vault/recoverykey"
 	"btrmesh/internal/vault/rest"
@@ -83,6 +84,9 @@ func explainDial(f friend, err error) error {
 		return fmt.Errorf("%w: the appliance at %s has no guests, and is not a gateway", backend.ErrDenied, f.address)
 	case isSilent && len(silent.Tried) > 0:
 		return fmt.Errorf("%s does not answer over TCP (%s)", f.address, silent.Tried[0].Why)
+	case errors.Is(err, gateway.ErrNoCallee):
+		return fmt.Errorf("%w: the gateway %s has no connection to your friend's appliance, or that has no guest with this key",
+			rest.ErrTurnedAway, f.address)
 	case errors.As(err, new(*certs.MismatchError)):
 		return fmt.Errorf("%w: at %s, %w", backend.ErrDenied, f.address, err)
 	}
