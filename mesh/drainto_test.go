@@ -150,14 +150,32 @@ func TestDrain_CopyOnDrainedApplianceDoesNotCount(t *testing.T) {
 	})
 }
 
+// withOlderCopy runs test after photos has moved from nas-b to nas-c and gained the file "newer", which
+// nas-b lacks. In a second run, the clocks say that the copy on nas-b is the newer one.
+func withOlderCopy(t *testing.T, test func(f *cluster, a *member)) {
+	t.Helper()
+	for name, skew := range map[string]time.Duration{"right clocks": 0, "clocks behind": -tenYears} {
+		t.Run(name, func(t *testing.T) {
+			withNamedTarget(t, func(f *cluster, a *member) {
+				c := f.nodes[2]
+				a.wantDrain(control.DrainAppliance{To: "nas-c"}, control.DrainCopying, "nas-c")
+				time.Sleep(time.Minute)
+				a.setClock(skew)
+				c.setClock(skew)
+				a.write("photos", map[string]string{"newer": "2"})
+				time.Sleep(2 * time.Minute)
+				stop(a, "photos-nas-c")
+				a.setClock(0)
+				c.setClock(0)
+				test(f, a)
+			})
+		})
+	}
+}
+
 func TestRelease_OlderCopyOnDrainedApplianceIsNotEnough(t *testing.T) {
-	withNamedTarget(t, func(f *cluster, a *member) {
+	withOlderCopy(t, func(f *cluster, a *member) {
 		const task = "photos-nas-c"
-		a.wantDrain(control.DrainAppliance{To: "nas-c"}, control.DrainCopying, "nas-c")
-		time.Sleep(time.Minute)
-		a.write("photos", map[string]string{"newer": "2"})
-		time.Sleep(2 * time.Minute)
-		stop(a, task)
 		f.nodes[2].eraseReplicas()
 		a.fake.HideShare("photos")
 
@@ -174,12 +192,7 @@ func TestRelease_OlderCopyOnDrainedApplianceIsNotEnough(t *testing.T) {
 }
 
 func TestDeleteReplica_OlderCopyElsewhereDoesNotSilenceTheWarning(t *testing.T) {
-	withNamedTarget(t, func(f *cluster, a *member) {
-		a.wantDrain(control.DrainAppliance{To: "nas-c"}, control.DrainCopying, "nas-c")
-		time.Sleep(time.Minute)
-		a.write("photos", map[string]string{"newer": "2"})
-		time.Sleep(2 * time.Minute)
-		stop(a, "photos-nas-c")
+	withOlderCopy(t, func(f *cluster, a *member) {
 		a.fake.HideShare("photos")
 		time.Sleep(time.Minute)
 

@@ -15,7 +15,7 @@ import (
 func ConfirmedElsewhere(inv *inventory.Inventory, share btrfs.UUID, doomed []inventory.Copy, since time.Time) bool {
 	return ConfirmedBy(inv, share, since, func(c inventory.Copy) bool {
 		return !slices.ContainsFunc(doomed, func(d inventory.Copy) bool {
-			hasNewerWork := d.Share == share && d.Snapshot != c.Snapshot && d.TakenAt.After(inv.AsOf(c))
+			hasNewerWork := d.Share == share && inv.IsBehind(c, d.Position())
 			return d.ID == c.ID || hasNewerWork
 		})
 	})

@@ -186,7 +186,7 @@ func (svc *Service) Describe(r Replica, at time.Time) Copy {
 	sender := newest.Received.Source
 	c := Copy{
 		ID: r.ID, Address: r.Address, PoolName: r.Pool.Name, Share: newest.Share, Snapshot: newest.Origin,
-		TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
+		Sequence: newest.Provenance.Sequence, TakenAt: taken, AsOf: taken, VerifiedAt: r.Record.VerifiedAt, ObservedAt: at,
 		Inherited: sender != "" && sender != r.Source, SourceDamaged: r.IsSourceDamaged(), Settings: r.Settings(),
 		Alarms: model.Alarms(r.History()), MassChange: r.MassChange, Repairable: r.Record.Repairable,
 	}

@@ -103,6 +103,7 @@ type Copy struct {
 	State    CopyState  `json:"state"`
 	Share    btrfs.UUID `json:"share,omitzero"`    // the subvolume that the newest snapshot was taken of
 	Snapshot btrfs.UUID `json:"snapshot,omitzero"` // the newest; zero in a legacy report
+	Sequence uint64     `json:"sequence,omitzero"` // of that snapshot, as in model.Provenance
 
 	TakenAt    time.Time `json:"taken_at,omitzero"`
 	AsOf       time.Time `json:"as_of,omitzero"` // when the sender last had nothing newer

@@ -266,6 +266,7 @@ func (svc *Service) NoteCommit(t state.Task, sent model.Provenance) {
 	c := &report.Copies[i]
 	c.Share = t.ShareUUID
 	c.Snapshot = t.Base
+	c.Sequence = sent.Sequence
 	c.AsOf = t.FreshAt
 	c.ObservedAt = t.CommittedAt
 	c.Offline = false

@@ -121,8 +121,9 @@ func (svc *Service) evidenceElsewhere(ctx context.Context) (survival, error) {
 	}
 	others := inventory.Of(members...)
 	return func(e catalog.Entry) bool {
-		doomed := inventory.Copy{Share: e.Share, Snapshot: e.Origin, TakenAt: e.Taken}
-		return health.ConfirmedElsewhere(others, e.Share, []inventory.Copy{doomed}, asked)
+		return health.ConfirmedBy(others, e.Share, asked, func(c inventory.Copy) bool {
+			return !others.IsBehind(c, inventory.PositionOf(e.Snapshot))
+		})
 	}, nil
 }
 

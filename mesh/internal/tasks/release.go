@@ -106,9 +106,9 @@ func (svc *Service) planRelease(ctx context.Context, pool *pools.Pool, t state.T
 		Hint(shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", t.Name, refusal.Snapshot, as))
 }
 
-// isBehind reports whether history has a snapshot of the share of c that was taken after c last matched it.
+// isBehind reports whether history has a newer snapshot of the share of c.
 func isBehind(inv *inventory.Inventory, c inventory.Copy, history []catalog.Entry) bool {
 	return slices.ContainsFunc(history, func(e catalog.Entry) bool {
-		return e.Share == c.Share && e.Origin != c.Snapshot && e.Taken.After(inv.AsOf(c))
+		return e.Share == c.Share && inv.IsBehind(c, inventory.PositionOf(e.Snapshot))
 	})
 }
