@@ -107,6 +107,38 @@ func TestRestoreTask_UsesNewestOfAllTargetsWhateverTheClock(t *testing.T) {
 	}
 }
 
+func TestRestoreReplica_NamesNewerCopyElsewhere(t *testing.T) {
+	for name, isRemoved := range map[string]bool{"source offline": false, "source removed": true} {
+		t.Run(name, func(t *testing.T) {
+			withTwoTargets(t, func(f *cluster, a, b, c *member) {
+				small(a)
+				behind := a.add("photos", b, daily)
+				ahead := a.add("photos", c, daily)
+				time.Sleep(10 * time.Second)
+				stop(a, behind)
+				a.setClock(-tenYears)
+				a.write("photos", map[string]string{"one": "newest"})
+				a.trigger(ahead, false)
+				time.Sleep(time.Minute)
+				a.halt()
+				if isRemoved {
+					_, err := b.RemoveAppliance(b.ctx(), control.RemoveAppliance{Appliance: a.name})
+					b.check(err)
+				}
+				time.Sleep(time.Minute)
+
+				for holder, isBehind := range map[*member]bool{b: true, c: false} {
+					done, err := holder.RestoreReplica(holder.ctx(), control.RestoreReplica{Replica: "photos@nas-a", As: "restored"})
+					holder.check(err)
+					if strings.Contains(done.Warning, "has a newer snapshot") != isBehind {
+						f.t.Errorf("%s warns %q; want a newer snapshot named: %t", holder.name, done.Warning, isBehind)
+					}
+				}
+			})
+		})
+	}
+}
+
 // withRelay runs test after nas-b has relayed the share photos of nas-a to nas-c.
 func withRelay(t *testing.T, test func(f *cluster, a, b, c, d *member)) {
 	t.Helper()

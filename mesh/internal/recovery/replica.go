@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"btrmesh/btrfs"
 	"btrmesh/btrfs/receive"
@@ -263,20 +264,14 @@ func (svc *Service) defects(r inventory.Replica, s model.Snapshot, part string) 
 	return notices
 }
 
-// newerElsewhere names the holders that have received more from the source than r has.
+// newerElsewhere names the places that have a newer snapshot of the share than r has.
 func (svc *Service) newerElsewhere(r inventory.Replica) []Notice {
 	inv := svc.Inventory.Current()
-	own, known := inv.Writer(r.Route())
-	if !known {
-		return nil
-	}
+	own := svc.Inventory.Describe(r, time.Now())
 	var notices []Notice
-	for _, c := range inv.CopiesOf(r.Newest().ShareUUID) {
-		other, _ := inv.Writer(c.Route())
+	for _, c := range inv.CopiesOf(own.Share) {
 		isHere := slices.ContainsFunc(r.Snapshots, func(s receive.Received) bool { return s.Snapshot == c.Snapshot })
-		// Both times come from one report of the source.
-		isAhead := c.ID.Source == r.ID.Source && other.Base == c.Snapshot && other.AsOf.After(own.AsOf)
-		if isAhead && !isHere && c.State == inventory.Intact {
+		if inv.IsBehind(own, c.Position()) && !isHere && c.State == inventory.Intact {
 			notices = append(notices, Notice{Kind: NewerElsewhere, Appliance: svc.Peers.NameOf(c.ID.Holder) + ":" + c.PoolName})
 		}
 	}
