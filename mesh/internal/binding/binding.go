@@ -147,7 +147,9 @@ func relate(ctx context.Context, pool *pools.Pool, store *state.Store, origins O
 		return 0, err
 	}
 	for _, other := range tasks {
-		if other.Phase != task.Archived && other.ShareUUID == share.UUID && other.Target == t.Target && other.TargetPool == t.TargetPool {
+		isAnother := other.Name != t.Name && other.Phase != task.Archived // a run may have bound t since it was read
+		hasSamePlace := other.Target == t.Target && other.TargetPool == t.TargetPool
+		if isAnother && hasSamePlace && other.ShareUUID == share.UUID {
 			return Unrelated, nil // it has its own replica there
 		}
 	}

@@ -99,3 +99,22 @@ func TestResolve(t *testing.T) {
 		})
 	}
 }
+
+func TestResolve_AgreesWithARunThatHasJustBoundTheTask(t *testing.T) {
+	d := &disk{Fake: btrfstest.NewFake("tank"), t: t}
+	store, err := state.OpenMemory()
+	d.check(err)
+	defer store.Close() //nolint:errcheck // in memory
+	d.check(d.CreateShare("photos"))
+	outdated := state.Task{Name: "photos-nas-b", Share: "photos", ShareUUID: d.share("photos").UUID}
+	d.check(d.RenameShare("photos", "old"))
+	d.clone("old")
+	stored := outdated
+	Result{Share: d.share("photos"), Relation: Descendant}.Apply(&stored)
+	d.check(store.Update(func(tx *state.Tx) error { return tx.PutTask(stored) }))
+
+	got, err := Resolve(t.Context(), &pools.Pool{Shares: d.Fake}, store, d, outdated)
+	if err != nil || got.Share.Name != "photos" || got.Relation != Descendant {
+		t.Errorf("got %q, relation %d, %v; want the descendant photos", got.Share.Name, got.Relation, err)
+	}
+}
