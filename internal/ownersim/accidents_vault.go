@@ -97,6 +97,10 @@ func (s *sim) rollBackVault() bool {
 	s.must(os.RemoveAll(v.dir()))
 	s.must(os.Rename(older, v.dir()))
 	s.noteHarm(v)
+	// Until the daemon reads the vault again, it takes the lost snapshots for the common ones.
+	for _, head := range s.inVault(s.at).heads() {
+		s.released[head.Origin()] = true
+	}
 	s.discoverHarm(v)
 	return true
 }
