@@ -26,12 +26,14 @@ func (c Copy) Position() Position {
 }
 
 // IsBehind reports whether c holds a state from before p. Times decide only where commits cannot: between
-// different subvolumes, and for a copy on an earlier release, which reports no sequence.
+// different subvolumes, for a copy on an earlier release, which reports no sequence, and between equal
+// sequences, which miss the writes that btrfs replays after a power failure.
 func (inv *Inventory) IsBehind(c Copy, p Position) bool {
+	isComparable := c.Share == p.Share && c.Sequence != 0 && p.Sequence != 0
 	switch {
 	case !c.Snapshot.IsZero() && c.Snapshot == p.Snapshot:
 		return false
-	case c.Share == p.Share && c.Sequence != 0 && p.Sequence != 0:
+	case isComparable && c.Sequence != p.Sequence:
 		return c.Sequence < p.Sequence
 	default:
 		return inv.AsOf(c).Before(p.At)

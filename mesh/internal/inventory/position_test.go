@@ -16,7 +16,8 @@ func TestIsBehind(t *testing.T) {
 		want bool
 	}{
 		"same snapshot":              {Copy{Share: share, Snapshot: position.Snapshot, AsOf: earlier}, false},
-		"same commit":                {Copy{Share: share, Sequence: 10, AsOf: earlier}, false},
+		"same commit, earlier time":  {Copy{Share: share, Sequence: 10, AsOf: earlier}, true},
+		"same commit, later time":    {Copy{Share: share, Sequence: 10, AsOf: later}, false},
 		"earlier commit, later time": {Copy{Share: share, Sequence: 9, AsOf: later}, true},
 		"later commit, earlier time": {Copy{Share: share, Sequence: 11, AsOf: earlier}, false},
 		"no sequence, earlier time":  {Copy{Share: share, AsOf: earlier}, true},
