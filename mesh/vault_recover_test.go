@@ -143,3 +143,35 @@ func TestSync_SuggestsThePendingRecovery(t *testing.T) {
 		wantError(a.t, err, control.CodeTaskNotFound, "sudo btrmesh recover")
 	})
 }
+
+func TestVault_RollbackFindsTheAlarmBeforeTheFirstRunAfterARecovery(t *testing.T) {
+	withVault(t, func(a, spare *member, v testVault) {
+		for _, content := range []string{"good", "encrypted"} {
+			a.write("photos", numberedFiles(0, 50, content))
+			a.wantSynced()
+			time.Sleep(time.Minute)
+		}
+		a.halt()
+		spare.switchService(false)
+		spare.recoverFrom(v)
+		spare.succeeds(spare.tryRollback(control.Rollback{BeforeAlarm: true}))
+		spare.wantFile("photos", "7", "good")
+	})
+}
+
+func TestVault_SyncLeadsToAVaultThatWasNotRecovered(t *testing.T) {
+	withVault(t, func(a, spare *member, v testVault) {
+		other := a.addVault("other")
+		a.protect(hourlyTo("other"))
+		a.write("photos", map[string]string{"one": "newer"})
+		a.wantSynced()
+		a.halt()
+
+		spare.recoverFrom(v)
+		time.Sleep(time.Minute)
+		spare.wantSyncFailure("recover --from LOCATION  # see the sheet of vault other")
+		spare.recoverFrom(other)
+		time.Sleep(time.Minute)
+		spare.wantSynced()
+	})
+}

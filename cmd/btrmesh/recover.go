@@ -121,7 +121,7 @@ func runRecover(s *session) error {
 		return unsearched(a.Value.Gaps)
 	}
 	if s.interactive() && !s.has(flagYes) {
-		if err := s.confirm("appliance", a.Appliance, "This restores the shares onto "+a.Appliance+"."); err != nil {
+		if err := s.confirm("appliance", a.Appliance, "This carries out the plan on "+a.Appliance+"."); err != nil {
 			return err
 		}
 	}

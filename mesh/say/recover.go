@@ -72,10 +72,11 @@ func (s Style) policyRule(p control.Policy) string {
 func NewerSnapshots(p control.RecoveryPlan) []string {
 	var warnings []string
 	for _, share := range p.Shares {
+		as := strings.ReplaceAll(share.Share, "/", "-") + "-newer" // not inside an enclosing share
 		for _, newer := range share.Newer {
 			warnings = append(warnings, fmt.Sprintf("%s has work that %s lacks. After the recovery, restore it beside the share: %s",
 				newer.From, share.Share,
-				shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", newer.Task, newer.Snapshot, share.Share+"-newer")))
+				shell.Command("sudo btrmesh task restore %s --snapshot %s --as %s", newer.Task, newer.Snapshot, as)))
 		}
 	}
 	return warnings

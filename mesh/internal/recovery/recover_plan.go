@@ -184,7 +184,7 @@ func (svc *Service) chooseFor(ctx context.Context, p *recoveryPlan, s *lostShare
 func (svc *Service) addNotices(p *recoveryPlan, s *lostShare) {
 	best := s.shelves[0]
 	for _, at := range s.shelves {
-		if before := at.Copy.MassChange.Snapshot; before != "" {
+		if before := at.Copy.MassChange.Snapshot; before != "" && s.present.IsZero() {
 			p.note(Notice{Kind: PlannedAfterMassChange, Share: s.name, Snapshot: before})
 		}
 	}

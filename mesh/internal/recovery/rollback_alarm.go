@@ -32,6 +32,10 @@ func massChanges(inv *inventory.Inventory, t inventory.Task) []model.Alarm {
 	for _, c := range inv.CopiesOf(t.Share.Subvolume) {
 		alarms = append(alarms, c.Alarms...)
 	}
+	// Until the first run after a recovery, the replica ends with a snapshot of the lost subvolume.
+	if c, exists := inv.Copy(t.Route()); exists && c.Share != t.Share.Subvolume {
+		alarms = append(alarms, c.Alarms...)
+	}
 	return seq.Filter(alarms, func(a model.Alarm) bool { return a.Kind == model.MassChange })
 }
 

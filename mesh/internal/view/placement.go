@@ -2,12 +2,14 @@ package view
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"btrmesh/internal/model"
 	"btrmesh/internal/shell"
 	"btrmesh/mesh/control"
+	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/placement"
 	"btrmesh/mesh/say"
 	"btrmesh/state"
@@ -27,6 +29,10 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 	holder := svc.Peers.NameOf(s.Holder)
 	allow := shell.Command("on %s: sudo btrmesh pool allow %s %s", holder, cmp.Or(s.Pool, "POOL"), svc.Name())
 	if vault, isVault := model.VaultOf(s.Pool); isVault && s.Cause == placement.NotGranted {
+		if svc.lacksPlace(s.Pool) { // a recovery restores the policies of all vaults
+			return "vault " + vault + " has not been added to this appliance",
+				shell.Command("sudo btrmesh recover --from LOCATION  # see the sheet of vault %s; if it is lost, disable policy %s", vault, g.Policy)
+		}
 		return "vault " + vault + " is not available", "btrmesh vault list"
 	}
 	switch s.Cause {
@@ -61,6 +67,12 @@ func (svc *Service) Shortage(g placement.Goal) (problem, hint string) {
 	default:
 		return "no further appliance is available", "sudo btrmesh pair invite"
 	}
+}
+
+// lacksPlace reports whether this appliance is known to have no pool or vault of that name.
+func (svc *Service) lacksPlace(name string) bool {
+	report := svc.Inventory.ReportOf(svc.Me)
+	return !report.At.IsZero() && !slices.ContainsFunc(report.Pools, func(p inventory.Pool) bool { return p.Name == name })
 }
 
 // PlacementReason says why a holder was chosen.
