@@ -96,6 +96,21 @@ func TestGuide_LostNAS(t *testing.T) {
 	r.wantHealthy(r.c, "fourth")
 }
 
+func TestGuide_LostDiskWithAVaultSendsOnlyChanges(t *testing.T) {
+	t.Parallel()
+	r, _ := newBucketReader(t) // the vault has the later snapshots of the same files
+	r.a.must("sync")
+	r.a.replaceDisk()
+	r.follow(lostNASGuide, "The source disk died")
+	r.wantTree(r.a, "photos", "first")
+	for _, task := range []string{"photos-nas-b", "photos-raw-nas-b"} {
+		if history := r.a.must("task", "history", task); strings.Count(history, "full") != 1 {
+			t.Errorf("only the first run of %s should be full:\n%s", task, history)
+		}
+	}
+	r.wantHealthy(r.a, "second")
+}
+
 // newBucketReader runs the quick start, and sends the shares to a bucket as the S3 guide does.
 func newBucketReader(t *testing.T) (*reader, *s3test.Server) {
 	t.Helper()

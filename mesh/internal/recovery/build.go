@@ -209,7 +209,7 @@ func (a *assembling) addPart(ctx context.Context, p nesting.Part) error {
 func (a *assembling) add(ctx context.Context, s model.Snapshot, at string) error {
 	var failure error
 	foundDamage := false
-	for _, c := range a.finder.intactCopiesOf(s) {
+	for _, c := range a.finder.sourcesOf(a.Inventory.Current(), s) {
 		count := len(a.placed)
 		err := a.addCopy(ctx, c, at)
 		switch {

@@ -7,6 +7,7 @@ import (
 	"btrmesh/btrfs"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/internal/catalog"
+	"btrmesh/mesh/internal/inventory"
 	"btrmesh/mesh/internal/seq"
 )
 
@@ -23,6 +24,8 @@ func (c storedCopy) isIntact() bool { return c.IsIntact() && !c.unreadable }
 
 // isAtHand reports whether c is in the destination pool.
 func (c storedCopy) isAtHand() bool { return c.shelf == nil || c.shelf.stored != nil }
+
+func (c storedCopy) isInVault() bool { return c.shelf != nil && model.IsVault(c.shelf.Copy.PoolName) }
 
 // copiesOf returns the copies of a snapshot that an earlier history has listed, cheapest first.
 func (f *finder) copiesOf(origin btrfs.UUID) []storedCopy {
@@ -73,11 +76,30 @@ func (f *finder) intactCopiesOf(s model.Snapshot) []storedCopy {
 	return intact
 }
 
+// sourcesOf returns the copies from which to create a subvolume, best first. If only vaults have the snapshot, a pool
+// whose copy is known to have matched the share since then takes precedence. That spares a download, and gives
+// the next run to that pool a parent.
+func (f *finder) sourcesOf(inv *inventory.Inventory, s model.Snapshot) []storedCopy {
+	copies := f.intactCopiesOf(s)
+	if len(copies) == 0 || !copies[0].isInVault() {
+		return copies
+	}
+	isCurrentInPool := func(c storedCopy) bool {
+		if c.shelf == nil || c.isInVault() {
+			return false
+		}
+		reported, _ := inv.Copy(c.shelf.Copy.Route())
+		return reported.Snapshot == c.Origin && !inv.IsBehind(reported, inventory.PositionOf(s))
+	}
+	slices.SortStableFunc(copies, func(a, b storedCopy) int { return trueFirst(isCurrentInPool(a), isCurrentInPool(b)) })
+	return copies
+}
+
 func (f *finder) distance(c storedCopy) int {
 	switch {
 	case c.isAtHand():
 		return 0
-	case model.IsVault(c.shelf.Copy.PoolName): // downloads from a bucket are billed
+	case c.isInVault(): // downloads from a bucket are billed
 		return 4
 	case c.shelf.Copy.ID.Holder == f.me:
 		return 1

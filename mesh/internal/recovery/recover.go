@@ -14,8 +14,6 @@ import (
 	"btrmesh/internal/fail"
 	"btrmesh/internal/model"
 	"btrmesh/mesh/control"
-	"btrmesh/mesh/internal/catalog"
-	"btrmesh/mesh/internal/holder"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/pools"
 	"btrmesh/state"
@@ -268,45 +266,15 @@ func makeParents(pool *pools.Pool, name string) error {
 	return errors.Join(root.MkdirAll(path.Dir(name), 0o755), root.Close())
 }
 
-// provideParent makes t hold a snapshot that its target has. If that target is behind, another holder sends
-// such a snapshot as an increment. Without one, the first run of t has to be full.
+// provideParent makes t hold a snapshot that its target has. Without one, the first run of t has to be full.
 func (r *recovering) provideParent(ctx context.Context, pool *pools.Pool, s *lostShare, t *recoveredTask) error {
-	local, err := r.Catalog.In(pool).SourceSnapshots(ctx)
-	if err != nil {
-		return fmt.Errorf("list the snapshots in pool %s: %w", pool.Name, err)
-	}
-	for _, wanted := range slices.Backward(r.plan.finder.records(t.shelf)) {
-		if s.salvaged || !wanted.IsUnmodified() {
-			continue
-		}
-		if i := slices.IndexFunc(local, func(e catalog.Entry) bool { return e.Origin == wanted.Origin }); i >= 0 {
-			return pool.HoldSnapshot(ctx, local[i].Source, t.Name)
-		}
-		copies := r.plan.finder.copiesOf(wanted.Origin)
-		i := slices.IndexFunc(copies, func(c storedCopy) bool { return c.isIntact() && c.shelf != t.shelf && hasParentFor(c.shelf, local) })
-		if i < 0 {
-			continue
-		}
-		c := copies[i]
-		order := holder.Order{
-			Replica: c.shelf.Replica, Name: c.Name, Origin: c.Origin, Into: pool, Increment: true, Progress: r.operation.CountWith,
-		}
-		err := r.Holders.OfCopy(c.shelf.Copy).Fetch(ctx, order, func(got receive.Received) error {
-			return r.holdBase(ctx, pool, c.Snapshot, got, t.Name)
-		})
-		if !errors.Is(err, holder.ErrUnreadable) {
+	if !s.salvaged {
+		hasParent, err := r.holdParent(ctx, pool, r.plan.finder, t.shelf, t.Name, progress{r.operation})
+		if err != nil || hasParent {
 			return err
 		}
-		r.plan.finder.noteUnreadable(c)
 	}
 	t.FullRequested = true
 	r.notices = append(r.notices, Notice{Kind: NoCommonSnapshot, Task: t.Name})
 	return nil
-}
-
-// hasParentFor reports whether a replica has one of the local snapshots, so that it can send another as an increment.
-func hasParentFor(at *shelf, local []catalog.Entry) bool {
-	return slices.ContainsFunc(at.snapshots, func(s holder.Snapshot) bool {
-		return slices.ContainsFunc(local, func(e catalog.Entry) bool { return e.Origin == s.Origin })
-	})
 }

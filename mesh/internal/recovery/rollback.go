@@ -351,6 +351,6 @@ func (r *rollingBack) recreate(ctx context.Context, b *builder) Change {
 	change.Snapshot = result.root.Name
 	change.Taken = result.root.Taken
 	change.Nested = countFound(result.parts)
-	change.Notices = append(result.notices, taskNotices(b.finder, result)...)
+	change.Notices = slices.Concat(result.notices, b.continueReplicas(ctx, result, r.progress), taskNotices(b.finder, result))
 	return change
 }

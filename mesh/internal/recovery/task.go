@@ -74,9 +74,13 @@ func (svc *Service) restoreTask(ctx context.Context, t state.Task, req Request, 
 		return Outcome{}, err
 	}
 	f.wanted = req.Snapshot.Text
-	result, err := svc.builderOfTask(pool, f, t, req, progress{o}).build(ctx)
+	b := svc.builderOfTask(pool, f, t, req, progress{o})
+	result, err := b.build(ctx)
 	if err != nil {
 		return Outcome{}, err
+	}
+	if req.As == t.Share {
+		result.notices = append(result.notices, b.continueReplicas(ctx, result, progress{o})...)
 	}
 	outcome := Outcome{Snapshot: result.root.Name, Notices: append(result.notices, taskNotices(f, result)...)}
 	if err := result.incomplete(req.As); err != nil {
