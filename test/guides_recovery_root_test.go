@@ -152,10 +152,10 @@ func TestGuide_S3And321(t *testing.T) {
 func TestGuide_RansomwareEmptiesTheBucket(t *testing.T) {
 	t.Parallel()
 	r, server := newBucketReader(t)
+	// A time stands for its whole second, so the attack must begin after the end of both.
 	good := time.Now().Truncate(time.Second).Add(time.Second)
-	r.a.eventually(patience, "the bucket's clock, which counts seconds, has passed the good time", func() bool {
-		return time.Since(good) > time.Second
-	})
+	alsoGood := good.Add(time.Second)
+	r.a.eventually(patience, "the good times have passed", func() bool { return time.Since(alsoGood) > time.Second })
 	r.write(r.a, "encrypted")
 	r.a.must("sync")
 	r.a.kill(syscall.SIGKILL)
@@ -166,7 +166,7 @@ func TestGuide_RansomwareEmptiesTheBucket(t *testing.T) {
 	r.follow(ransomwareGuide, "If the attacker deleted the vault")
 	r.wantTree(r.c, "photos", "first")
 	_, stderr, code := r.c.run("recover", "--from", server.Location.String(), "--credentials", filepath.Join(r.c.dir, "s3.env"),
-		"--key-file", r.keyFile(), "--as-of", good.Add(time.Second).Format(time.DateTime), "--yes")
+		"--key-file", r.keyFile(), "--as-of", alsoGood.Format(time.DateTime), "--yes")
 	if code == 0 || !strings.Contains(stderr, "this appliance has recovered from vault cloud as of") {
 		t.Errorf("a recovery as of another time exits with %d:\n%s", code, stderr)
 	}
