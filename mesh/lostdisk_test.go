@@ -49,3 +49,31 @@ func TestLostDisk_EveryPlaceContinuesAfterTheRestore(t *testing.T) {
 		}
 	}
 }
+
+func TestLostDisk_RestoreSurvivesACrashAndAWrongClock(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, ahead := range []string{"photos-nas-b", "photos-usb"} {
+		for _, skew := range []time.Duration{0, -30 * day, 30 * day} {
+			t.Run(ahead+"/"+skew.String(), func(t *testing.T) {
+				withProtectedTree(t, func(_ *cluster, a, b *member) {
+					a.addVault("usb")
+					a.protect(hourlyTo("usb"))
+					a.write("photos", map[string]string{"one": "newest"})
+					a.trigger(ahead, false)
+					a.replaceDisk()
+					a.setClock(skew)
+					time.Sleep(time.Minute)
+					a.rollBack("photos", "latest")
+					a.crash()
+					a.start()
+					a.wantFile("photos", "one", "newest")
+
+					a.write("photos/raw", map[string]string{"two": "afterwards"})
+					time.Sleep(2 * time.Hour)
+					b.wantFile(b.newestPath("photos@nas-a"), "one", "newest")
+					b.wantFile(b.newestPath("photos/raw@nas-a"), "two", "afterwards")
+				})
+			})
+		}
+	}
+}
