@@ -108,6 +108,23 @@ func (p *Pool) readGeneration(ctx context.Context, share Share, version Version)
 	return p.discountReads(ctx, share, version, max(info.CTransID, min(info.Generation, p.opened)))
 }
 
+// LastChange returns the transaction that last changed the contents of a source snapshot. Unlike
+// CTransID, it includes changes replayed from the log after a power failure, so two snapshots of
+// a share with the same result have the same contents. It reads only tree leaves newer than CTransID.
+func (p *Pool) LastChange(ctx context.Context, s Snapshot) (transID uint64, err error) {
+	defer wrapError("find the last change in", s.Name, &err)
+	transID = s.CTransID
+	for it, err := range searchSince(p.dir, s.ID, s.CTransID+1, key{}, lastKey()) {
+		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+			return 0, err
+		}
+		if inode, ok := inodeItemOf(it); ok && inode.changed <= s.OTransID {
+			transID = max(transID, inode.changed)
+		}
+	}
+	return transID, nil
+}
+
 // IsAsTaken is [IsAsMade] for a source snapshot.
 func (p *Pool) IsAsTaken(ctx context.Context, s Snapshot) (same bool, err error) {
 	if s.CTransID <= s.OTransID {

@@ -132,8 +132,24 @@ func TestGeneration_DetectsLogReplay(t *testing.T) {
 			if again <= snap.OTransID {
 				t.Errorf("after another snapshot generation is %d, the otransid %d", again, snap.OTransID)
 			}
+
+			before := lastChange(t, p, snap)
+			replayed := lastChange(t, p, snapshot(t, p, share, "second"))
+			unchanged := lastChange(t, p, snapshot(t, p, share, "third"))
+			must(t, os.WriteFile(filepath.Join(p.Path(), name, "later"), nil, 0o600))
+			later := lastChange(t, p, snapshot(t, p, share, "fourth"))
+			if replayed <= before || unchanged != replayed || later <= replayed {
+				t.Errorf("last change: %d before the replay, %d after it, %d without a write, %d after one", before, replayed, unchanged, later)
+			}
 		})
 	}
+}
+
+func lastChange(t *testing.T, p *btrfs.Pool, snap btrfs.Snapshot) uint64 {
+	t.Helper()
+	transID, err := p.LastChange(t.Context(), snap)
+	must(t, err)
+	return transID
 }
 
 // snapshottedShare makes a share that changes() can be applied to and takes a

@@ -23,7 +23,8 @@ const MaxProvenanceBytes = 40 << 10
 type Provenance struct {
 	Version int `json:"version"`
 
-	// Sequence orders the snapshots of one subvolume. Equal values mean equal content. Zero is unknown.
+	// Sequence orders the snapshots of one subvolume. Zero is unknown. Equal values mean equal content, unless
+	// Version is zero: the value is then the kernel's ctransid, which misses writes replayed after a power failure.
 	Sequence uint64 `json:"sequence,omitempty"`
 	// Forks records the restores that led to the subvolume.
 	Forks Forks `json:"forks,omitempty"`

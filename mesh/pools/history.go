@@ -13,6 +13,11 @@ type changeCounter interface {
 	CountChanges(ctx context.Context, r btrfs.CountRequest) (btrfs.Changes, error)
 }
 
+// logReplayer extends [Shares] on a file system that replays a log after a power failure.
+type logReplayer interface {
+	LastChange(ctx context.Context, s btrfs.Snapshot) (uint64, error)
+}
+
 // annotator extends [Replicas].
 type annotator interface {
 	ReadNote(replica receive.Replica, snap receive.Received, name string) ([]byte, error)
@@ -27,6 +32,7 @@ type repairer interface {
 var (
 	_ repairer      = (*receive.Target)(nil)
 	_ changeCounter = (*btrfs.Pool)(nil)
+	_ logReplayer   = (*btrfs.Pool)(nil)
 	_ annotator     = (*receive.Target)(nil)
 )
 
@@ -37,6 +43,15 @@ func (p *Pool) CountChanges(ctx context.Context, r btrfs.CountRequest) (btrfs.Ch
 		return btrfs.Changes{}, errors.ErrUnsupported
 	}
 	return c.CountChanges(ctx, r)
+}
+
+// LastChange calls [btrfs.Pool.LastChange]. In a pool without a log, CTransID covers every change.
+func (p *Pool) LastChange(ctx context.Context, s btrfs.Snapshot) (uint64, error) {
+	r, ok := p.Shares.(logReplayer)
+	if !ok {
+		return s.CTransID, nil
+	}
+	return r.LastChange(ctx, s)
 }
 
 // ReadNote calls [receive.Target.ReadNote]. A pool that cannot store notes has none.

@@ -109,7 +109,7 @@ func (f *fixture) take(version string, parts ...model.Part) btrfs.Snapshot {
 	f.check(err)
 	forks, err := f.Forks(f.t.Context(), f.task)
 	f.check(err)
-	f.check(f.Record(snap, model.Provenance{Forks: forks, ListsParts: true, Parts: parts}))
+	f.check(f.Record(f.t.Context(), snap, model.Provenance{Forks: forks, ListsParts: true, Parts: parts}))
 	return snap
 }
 

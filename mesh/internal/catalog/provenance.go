@@ -10,9 +10,13 @@ import (
 
 // Record stores the provenance of a source snapshot that has just been taken. A snapshot whose record
 // is lost in a power failure is treated like one of an earlier release.
-func (p *Pool) Record(snap btrfs.Snapshot, provenance model.Provenance) error {
+func (p *Pool) Record(ctx context.Context, snap btrfs.Snapshot, provenance model.Provenance) error {
+	sequence, err := p.disk.LastChange(ctx, snap)
+	if err != nil {
+		return err
+	}
 	provenance.Version = model.ProvenanceVersion
-	provenance.Sequence = snap.CTransID
+	provenance.Sequence = sequence
 	encoded, err := provenance.Encode()
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ func (c Copy) Position() Position {
 
 // IsBehind reports whether c holds a state from before p. Times decide only where commits cannot: between
 // different subvolumes, for a copy on an earlier release, which reports no sequence, and between equal
-// sequences, which miss the writes that btrfs replays after a power failure.
+// sequences, which prove equal content only for snapshots with a recorded provenance.
 func (inv *Inventory) IsBehind(c Copy, p Position) bool {
 	isComparable := c.Share == p.Share && c.Sequence != 0 && p.Sequence != 0
 	switch {

@@ -27,7 +27,7 @@ func (svc *Service) record(
 ) {
 	provenance, err := svc.provenanceOf(ctx, pool, t, share, taken)
 	if err == nil {
-		err = svc.Catalog.In(pool).Record(snap, provenance)
+		err = svc.Catalog.In(pool).Record(ctx, snap, provenance)
 	}
 	if err != nil {
 		svc.Log.Warn("snapshot not recorded", "task", t.Name, "snapshot", snap.Name, "err", err)
