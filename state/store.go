@@ -14,9 +14,9 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// maxAttempts limits the attempts of a conflicting update. One update wins every conflict, so
-// reaching the limit takes that many competing commits.
-const maxAttempts = 100
+// maxAttempts stops an update that causes its own conflicts. Badger is not fair, so a sound update can
+// lose to every commit of a burst. The limit is therefore well above the number of tasks on an appliance.
+const maxAttempts = 10_000
 
 // Store is an open store. It is safe for concurrent use; the zero Store is not
 // valid.
@@ -142,7 +142,7 @@ func (s *Store) View(fn func(*Tx) error) error {
 // Update calls fn in a transaction and commits it. If Update returns nil, the changes are on stable
 // storage, and changed settings are in the mirror too. If fn fails, Update discards the changes and returns its error.
 //
-// After a conflict with another update, fn runs again in a new transaction, up to 100 times in all,
+// After a conflict with another update, fn runs again in a new transaction, up to 10,000 times in all,
 // so it must have no side effects. On a full disk Update returns a *FullError without calling fn.
 func (s *Store) Update(fn func(*Tx) error) error {
 	if err := s.spaceGuard.check(); err != nil {

@@ -177,6 +177,23 @@ func TestUpdate_RetriesConflict(t *testing.T) {
 	}
 }
 
+func TestUpdate_OutlastsBurstOfCommits(t *testing.T) {
+	const burst = 1000
+	s := memory(t)
+	commits := 0
+	update(t, s, func(tx *Tx) error {
+		return count(tx, func() {
+			if commits < burst {
+				commits++
+				update(t, s, func(tx *Tx) error { return count(tx, func() {}) })
+			}
+		})
+	})
+	if n := nextRun(t, s); n != burst+1 {
+		t.Errorf("counted %d of %d", n, burst+1)
+	}
+}
+
 func TestUpdate_LimitsRetries(t *testing.T) {
 	s := memory(t)
 	calls := 0
