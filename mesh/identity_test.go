@@ -78,6 +78,29 @@ func TestRun_CloneOfAnotherShareDoesNotTakeOverTheTask(t *testing.T) {
 	})
 }
 
+func TestRun_RollbackOfNamesakeDoesNotTakeOverTheTask(t *testing.T) {
+	withPair(t, 3600, func(_ *cluster, a, b *member, task string) {
+		time.Sleep(5 * time.Second)
+		a.check(a.fake.RenameShare("photos", "archive"))
+		a.newShare("photos", map[string]string{"one": "another share"})
+		namesakeTask := a.add("photos", b, 3600)
+		time.Sleep(time.Minute)
+
+		namesake, err := a.fake.Share(a.ctx(), "photos")
+		a.check(err)
+		a.check(a.fake.RenameShare("photos", "aside"))
+		a.check(a.fake.Restore(a.ctx(), receive.Received{UUID: namesake.UUID}, "photos"))
+		a.fake.HideShare("aside")
+		a.write("archive", map[string]string{"one": "still in use"})
+		a.write("photos", map[string]string{"one": "rolled back"})
+		a.trigger(task, false)
+		a.trigger(namesakeTask, false)
+
+		b.wantFile(b.newestPath(a.shown(task).Replica), "one", "still in use")
+		b.wantFile(b.newestPath(a.shown(namesakeTask).Replica), "one", "rolled back")
+	})
+}
+
 func TestRun_RecreatedShareOffersRestoreFirst(t *testing.T) {
 	for name, lose := range map[string]func(*member){
 		"share deleted": func(a *member) { a.fake.HideShare("photos") },
