@@ -43,7 +43,24 @@ func (s *sim) checkStatus(st control.Status) error {
 			errs = append(errs, fmt.Errorf("%s is shown as %s", a.Name, a.State))
 		}
 	}
-	return errors.Join(append(errs, s.checkCoverage(st))...)
+	return errors.Join(append(errs, s.checkCoverage(st), checkDistinctTasks(st.Send))...)
+}
+
+// checkDistinctTasks checks that no two tasks send one subvolume to the same place. One of them would have left its own share.
+func checkDistinctTasks(tasks []control.Task) error {
+	type route struct {
+		share        btrfs.UUID
+		target, pool string
+	}
+	seen := map[route]string{}
+	for _, t := range filter(tasks, func(t control.Task) bool { return t.Enabled && !t.ShareUUID.IsZero() }) {
+		r := route{t.ShareUUID, t.Target, t.TargetPool}
+		if other, isTaken := seen[r]; isTaken {
+			return fmt.Errorf("two tasks send one share to the same place: %s and %s", other, t.Name)
+		}
+		seen[r] = t.Name
+	}
+	return nil
 }
 
 // checkCopies checks that each copy that is shown as confirmed exists and is no older than shown.
