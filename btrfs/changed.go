@@ -115,8 +115,11 @@ func (p *Pool) LastChange(ctx context.Context, s Snapshot) (transID uint64, err 
 	defer wrapError("find the last change in", s.Name, &err)
 	transID = s.CTransID
 	for it, err := range searchSince(p.dir, s.ID, s.CTransID+1, key{}, lastKey()) {
-		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+		if err != nil {
 			return 0, err
+		}
+		if ctx.Err() != nil {
+			return 0, context.Cause(ctx)
 		}
 		if inode, ok := inodeItemOf(it); ok && inode.changed <= s.OTransID {
 			transID = max(transID, inode.changed)
