@@ -77,3 +77,29 @@ func TestLostDisk_RestoreSurvivesACrashAndAWrongClock(t *testing.T) {
 		}
 	}
 }
+
+func TestLostDisk_PendingFullRunDoesNotAcceptAnUnrelatedShare(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, b *member) {
+		a.addVault("usb")
+		a.protect(hourlyTo("usb"))
+		a.write("photos", map[string]string{"one": "newest"})
+		a.trigger("photos-usb", false)
+		a.replaceDisk()
+		time.Sleep(time.Minute)
+		before := b.newestPath("photos@nas-a")
+		a.check(a.restoreFromTask(control.RestoreTask{Task: "photos-usb", As: "photos"}))
+
+		a.fake.HideShare("photos/raw")
+		a.fake.HideShare("photos")
+		a.newShare("photos", map[string]string{"one": "unrelated"})
+		a.crash()
+		a.start()
+		time.Sleep(2 * time.Hour)
+		if newest := b.newestPath("photos@nas-a"); newest != before {
+			a.t.Errorf("the replica gained %s without consent", newest)
+		}
+
+		a.trigger("photos-nas-b", true)
+		b.wantFile(b.newestPath("photos@nas-a"), "one", "unrelated")
+	})
+}

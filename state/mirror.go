@@ -179,6 +179,7 @@ func (t Task) withoutProgress() Task {
 	t.FreshAt, t.LastCommitted, t.Base, t.Took, t.ReplicaPath = time.Time{}, "", btrfs.UUID{}, 0, ""
 	t.Failures, t.Stalled, t.NextTry, t.Busy = 0, 0, time.Time{}, ""
 	t.RunRequested, t.FullRequested, t.CommittedAt = time.Time{}, false, time.Time{}
+	t.FullByRestore = false
 	t.NextRun = (t.NextRun/runNumberStep + 1) * runNumberStep
 	return t
 }

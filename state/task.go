@@ -35,7 +35,7 @@ type Task struct {
 	Failures      uint32     `cbor:"18,keyasint,omitzero"` // consecutive failures
 	NextTry       time.Time  `cbor:"19,keyasint,omitzero"` // after a failure
 	RunRequested  time.Time  `cbor:"20,keyasint,omitzero"` // zero: not requested
-	FullRequested bool       `cbor:"21,keyasint,omitzero"` // the operator requested a full send
+	FullRequested bool       `cbor:"21,keyasint,omitzero"` // the next run sends everything
 	ReplicaPath   string     `cbor:"22,keyasint,omitzero"` // as reported by the target
 	Stalled       uint32     `cbor:"32,keyasint,omitzero"` // consecutive resumes without progress
 	DeltaFailed   bool       `cbor:"91,keyasint,omitzero"` // send plain data until the next commit
@@ -110,6 +110,9 @@ type Task struct {
 
 	// ReturnsIncrement allows a restore to build on a snapshot that its source still has.
 	ReturnsIncrement bool `cbor:"57,keyasint,omitzero"`
+	// FullByRestore is set if a restore, not the operator, last set FullRequested. The request then does not
+	// accept an unrelated share.
+	FullByRestore bool `cbor:"161,keyasint,omitzero"`
 	// Recovering is set while a recovery has created the task but not yet started it.
 	Recovering bool `cbor:"58,keyasint,omitzero"`
 	// Unconfirmed is set while a recovered task exists only on the word of a target that is not trusted. The

@@ -94,6 +94,9 @@ func (b *builder) continueReplica(ctx context.Context, t state.Task, p progress)
 		return false, err
 	}
 	return true, b.Store.Update(func(tx *state.Tx) error {
-		return tx.ChangeTask(t.Name, func(t *state.Task) { t.FullRequested = t.Enabled })
+		return tx.ChangeTask(t.Name, func(t *state.Task) {
+			t.FullRequested = t.Enabled
+			t.FullByRestore = true
+		})
 	})
 }

@@ -204,6 +204,7 @@ func (svc *Service) startTask(t *state.Task, planned recoveredTask, s *lostShare
 	t.ShareUUID = s.present
 	t.Recovering = false
 	t.FullRequested = planned.FullRequested
+	t.FullByRestore = planned.FullRequested
 	t.ResumeOnTrust = planned.enable && t.Unconfirmed
 	if planned.enable && !t.Unconfirmed {
 		lifecycle.Record(t, lifecycle.Enable, svc.Now())

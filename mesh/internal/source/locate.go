@@ -38,12 +38,19 @@ func (s *sending) locate(ctx context.Context) error {
 	if err := s.svc.checkNotReverting(s.pool, s.share); err != nil {
 		return err
 	}
-	hasHistory := s.task.LastCommitted != "" && !s.task.LocalOnly
-	if found.Relation == binding.Unrelated && hasHistory && !s.task.FullRequested {
+	if found.Relation == binding.Unrelated && !acceptsUnrelatedShare(s.task) {
 		return fail.ShareReplaced(s.task.Share, s.task.Name, s.share.Path)
 	}
 	s.task, err = s.svc.bind(s.task, found)
 	return err
+}
+
+// acceptsUnrelatedShare reports whether the operator has requested a full run of t, or t has no replica to protect.
+func acceptsUnrelatedShare(t state.Task) bool {
+	if t.FullRequested {
+		return !t.FullByRestore
+	}
+	return t.LastCommitted == "" || t.LocalOnly
 }
 
 // bind stores that t refers to the share that was found, and returns the updated task.

@@ -78,7 +78,10 @@ func (svc *Service) requestRuns(tasks []state.Task, full bool) ([]RunRequest, er
 			all[i].RunRequested = now
 			requests[i] = svc.describeRequest(all[i])
 		}
-		all[0].FullRequested = all[0].FullRequested || full
+		if full {
+			all[0].FullRequested = true
+			all[0].FullByRestore = false
+		}
 		return nil
 	})
 	if err != nil {
