@@ -19,6 +19,7 @@ type bound struct {
 }
 
 func newBound(t *testing.T) *bound {
+	t.Helper()
 	d := &disk{Fake: btrfstest.NewFake("tank"), t: t}
 	store, err := state.OpenMemory()
 	d.check(err)
