@@ -21,7 +21,7 @@ func (e *InUseError) Error() string {
 
 // Freeze makes a share read-only. A process that already has a file open or mapped for writing
 // could still modify it, so Freeze then leaves the share writable and returns an [*InUseError].
-// It also fails if it cannot rule that out. It needs CAP_SYS_ADMIN, and CAP_SYS_PTRACE or CAP_LEASE.
+// It also fails if it cannot rule that out. It needs CAP_SYS_ADMIN and CAP_LEASE, and CAP_SYS_PTRACE to name the process.
 func (p *Pool) Freeze(ctx context.Context, share Share) error {
 	return p.setFrozen(ctx, share, true)
 }
@@ -38,28 +38,31 @@ func (p *Pool) setFrozen(ctx context.Context, share Share, frozen bool) error {
 	if err := SetReadOnly(dir, frozen); err != nil || !frozen {
 		return err
 	}
-	if err := checkNoWriters(ctx, dir, share.Name); err != nil {
+	if err := checkNoWriters(ctx, dir, share); err != nil {
 		return errors.Join(err, SetReadOnly(dir, false))
 	}
 	return nil
 }
 
-// checkNoWriters looks at the processes first, which is fast and gives their names. If a
-// container or a security policy hides some of them, it checks every file of the share instead.
-func checkNoWriters(ctx context.Context, subvolume *os.File, share string) error {
-	writers, incomplete := writersOf(ctx, subvolume)
-	if len(writers) > 0 {
-		return &InUseError{Share: share, By: writers}
-	}
-	if incomplete == nil {
-		return nil
-	}
-	found, err := hasWriter(ctx, subvolume)
+// checkNoWriters tests every file with a lease. The list of processes would be faster, but it lacks the files that the
+// kernel holds.
+func checkNoWriters(ctx context.Context, subvolume *os.File, share Share) error {
+	tree := fileTree{subvolume, share.ID}
+	number, err := tree.findOpenFile(ctx)
 	if err != nil {
-		return fmt.Errorf("check %s for open files: %w; %w", share, incomplete, err)
+		return fmt.Errorf("check %s for open files: %w", share.Name, err)
 	}
-	if found {
-		return &InUseError{Share: share, By: []string{"a process that btrmesh cannot inspect"}}
+	if number != 0 {
+		return tree.inUse(ctx, share.Name, number)
 	}
 	return nil
+}
+
+// inUse returns the error for a file that is open for writing.
+func (t fileTree) inUse(ctx context.Context, share string, number uint64) *InUseError {
+	writers := writersOf(ctx, t.root)
+	if len(writers) == 0 {
+		writers = []string{fmt.Sprintf("a loop device, the NFS server or a hidden process (%q)", t.describe(number, ""))}
+	}
+	return &InUseError{Share: share, By: writers}
 }

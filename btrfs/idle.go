@@ -26,7 +26,7 @@ func (p *Pool) CheckIdle(ctx context.Context, share Share) error {
 	if isRoot {
 		return &RootFileSystemError{Share: share.Name}
 	}
-	return checkNoWriters(ctx, dir, share.Name)
+	return checkNoWriters(ctx, dir, share)
 }
 
 func (p *Pool) isRootFileSystem(subvolume *os.File, id uint64) (bool, error) {

@@ -3,6 +3,7 @@ package btrfs
 import (
 	"cmp"
 	"context"
+	"os"
 	"strings"
 )
 
@@ -50,4 +51,30 @@ func (p *Pool) InodeFlags(ctx context.Context, s Snapshot, since uint64) (flags 
 		}
 	}
 	return flags, nil
+}
+
+// ClearLockFlags removes the immutable and append-only flags from all inodes of a new, writable snapshot. It reads all
+// metadata.
+func ClearLockFlags(ctx context.Context, snapshot *os.File) error {
+	info, err := Info(snapshot)
+	if err != nil {
+		return err
+	}
+	tree := fileTree{snapshot, info.ID}
+	for it, err := range search(snapshot, info.ID, key{id: rootInode}, key{id: lastFreeID}) {
+		if err != nil {
+			return err
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		inode := fullInodeOf(it)
+		if inode.flags&lockFlags == 0 {
+			continue
+		}
+		if err := tree.setAccessFlags(inode.handle(), inode.flags&^lockFlags); err != nil {
+			return tree.failAt("unlock", inode.number, "", err)
+		}
+	}
+	return nil
 }

@@ -5,64 +5,128 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// hasWriter reports whether a file in the subvolume is open or mapped for
-// writing. The kernel refuses a read lease on such a file,
-// whichever process has it open. The cost grows with the number of files.
-func hasWriter(ctx context.Context, subvolume *os.File) (bool, error) {
-	var root unix.Stat_t
-	if err := unix.Fstat(int(subvolume.Fd()), &root); err != nil {
-		return false, err
-	}
-	return hasWriterIn(ctx, subvolume, ".", root.Dev)
-}
+// The kernel refuses a read lease on a file that is open or mapped for writing, even by the kernel itself, as a loop
+// device or an NFS server does. It refuses a write lease on a file that is open at all. While a lease lasts, an open(2)
+// that conflicts with it waits, by default for up to 45 seconds.
 
-// hasWriterIn searches the directory name in parent, unless it is on another device.
-func hasWriterIn(ctx context.Context, parent *os.File, name string, device uint64) (bool, error) {
-	dir, err := openBeneath(parent, name, unix.O_RDONLY|unix.O_DIRECTORY, 0)
-	if err != nil {
-		return false, err
-	}
-	defer dir.Close() //nolint:errcheck // opened for reading
-	var st unix.Stat_t
-	if err := unix.Fstat(int(dir.Fd()), &st); err != nil || st.Dev != device {
-		return false, err
-	}
-	entries, err := dir.ReadDir(-1)
-	if err != nil {
-		return false, err
-	}
-	for _, entry := range entries {
-		found := false
-		switch {
-		case ctx.Err() != nil:
-			return false, context.Cause(ctx)
-		case entry.IsDir():
-			found, err = hasWriterIn(ctx, dir, entry.Name(), device)
-		case entry.Type().IsRegular():
-			if err = tryReadLease(dir, entry.Name()); errors.Is(err, unix.EAGAIN) {
-				found, err = true, nil
-			}
-		}
-		if found || err != nil {
-			return found, err
-		}
-	}
-	return false, nil
-}
+// A program that saves a file has closePatience to close it.
+const (
+	closePatience = 3 * time.Second
+	closePoll     = 10 * time.Millisecond
+)
 
-// tryReadLease takes and drops a read lease. It needs CAP_LEASE for the files of other users.
-func tryReadLease(dir *os.File, name string) error {
-	file, err := openBeneath(dir, name, unix.O_RDONLY, 0)
-	if err != nil {
-		return err
-	}
-	defer file.Close() //nolint:errcheck // opened for reading
-	if _, err := unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_RDLCK); err != nil {
-		return fmt.Errorf("take a lease, which requires CAP_LEASE: %w", err)
+// leasedFile is an open file with a lease.
+type leasedFile struct{ *os.File }
+
+func setLease(file *os.File, kind int) error {
+	if _, err := unix.FcntlInt(file.Fd(), unix.F_SETLEASE, kind); err != nil {
+		return fmt.Errorf("take a lease, which requires CAP_LEASE and fs.leases-enable: %w", err)
 	}
 	return nil
+}
+
+// lease takes a lease of the kind F_RDLCK or F_WRLCK, or closes the file. The error wraps EAGAIN if the file is in use.
+func lease(file *os.File, kind int) (leasedFile, error) {
+	if err := setLease(file, kind); err != nil {
+		_ = file.Close() // nothing was written
+		return leasedFile{}, err
+	}
+	return leasedFile{file}, nil
+}
+
+// leaseNew takes a write lease on a file that was just created, or closes it. An indexer may have opened it already.
+func leaseNew(ctx context.Context, file *os.File) (leasedFile, error) {
+	err := awaitClose(ctx, func() error { return setLease(file, unix.F_WRLCK) })
+	if err == nil {
+		return leasedFile{file}, nil
+	}
+	_ = file.Close() // nothing was written
+	if errors.Is(err, unix.EAGAIN) {
+		err = errConcurrentChange
+	}
+	return leasedFile{}, err
+}
+
+// awaitClose repeats try while it fails with EAGAIN, for up to closePatience.
+func awaitClose(ctx context.Context, try func() error) error {
+	for range closePatience / closePoll {
+		if err := try(); !errors.Is(err, unix.EAGAIN) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(closePoll):
+		}
+	}
+	return unix.EAGAIN
+}
+
+// isAwaited reports whether a program is waiting to write to a file with a read lease.
+func (f leasedFile) isAwaited() bool {
+	kind, err := unix.FcntlInt(f.Fd(), unix.F_GETLEASE, 0)
+	return err != nil || kind != unix.F_RDLCK
+}
+
+// Close ends the lease explicitly, because a child process that is being started shares the descriptor.
+func (f leasedFile) Close() error {
+	_ = setLease(f.File, unix.F_UNLCK) // it may have expired
+	return f.File.Close()
+}
+
+// leaseForReading opens a regular file and keeps writers out. The error wraps EAGAIN if it has one.
+func (t fileTree) leaseForReading(h handle) (leasedFile, error) {
+	file, err := t.openHandle(h, unix.O_RDONLY|unix.O_NOATIME|unix.O_NONBLOCK)
+	if err != nil {
+		return leasedFile{}, err
+	}
+	return lease(file, unix.F_RDLCK)
+}
+
+// staysOpen reports whether a regular file is open for writing, and still is after closePatience.
+func (t fileTree) staysOpen(ctx context.Context, h handle) (bool, error) {
+	err := awaitClose(ctx, func() error {
+		file, err := t.leaseForReading(h)
+		if err != nil {
+			return err
+		}
+		return file.Close()
+	})
+	switch {
+	case errors.Is(err, unix.EAGAIN):
+		return true, nil
+	case errors.Is(err, unix.ENOENT):
+		return false, nil
+	}
+	return false, err
+}
+
+// findOpenFile returns the inode number of a file that stays open for writing, or 0. The cost grows with the number
+// of files.
+func (t fileTree) findOpenFile(ctx context.Context) (uint64, error) {
+	for it, err := range search(t.root, t.id, key{id: rootInode}, key{id: lastFreeID}) {
+		if err != nil {
+			return 0, err
+		}
+		file := fullInodeOf(it)
+		if !file.isRegular() {
+			continue
+		}
+		if ctx.Err() != nil {
+			return 0, context.Cause(ctx)
+		}
+		isOpen, err := t.staysOpen(ctx, file.handle())
+		if err != nil {
+			return 0, t.failAt("open", file.number, "", err)
+		}
+		if isOpen {
+			return file.number, nil
+		}
+	}
+	return 0, nil
 }

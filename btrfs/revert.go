@@ -18,6 +18,17 @@ type RevertRequest struct {
 	// share's nested subvolumes stay whether or not they are listed.
 	Keep []string
 
+	// Saved is the local UUID of a snapshot that was just taken of the share. Revert then plans from that snapshot, so
+	// the files that programs add afterwards stay, and it destroys no file content that the snapshot lacks. Without
+	// it, Revert discards whatever it finds. PlanRevert ignores this and the next two fields.
+	Saved UUID
+	// SaveAgain takes another snapshot, when a program has changed something that Revert must overwrite. It must limit
+	// their number by returning an error. If it is nil, Revert fails instead.
+	SaveAgain func() (UUID, error)
+	// Left, if not nil, receives each path that Revert leaves as it is, because a program has saved or deleted a file
+	// there meanwhile. It may receive a path more than once.
+	Left func(path string)
+
 	// Verify makes PlanRevert read the data that would be restored. The error wraps EIO if some is damaged.
 	Verify bool
 
@@ -78,8 +89,8 @@ func (p *Pool) PlanRevert(ctx context.Context, r RevertRequest) (_ Reversion, er
 
 // Revert makes a writable share equal to a read-only subvolume, restores data with reflinks, and flushes
 // the file system. It leaves unchanged files alone, and keeps the inodes of changed and renamed ones where
-// it can. After an interruption, the same request finishes the job. Revert does not look for other
-// writers; see [Pool.CheckIdle].
+// it can. After an interruption, the same request with a new [RevertRequest.Saved] finishes the job.
+// A program that is reading or executing a changed file keeps that version. Revert needs CAP_LEASE.
 //
 // Nested subvolumes, mount points and the directories that lead to them stay in place. If the snapshot has
 // other data at such a path, Revert changes nothing and returns a [*NestedConflictError], or EBUSY for a
@@ -97,35 +108,73 @@ func (p *Pool) Revert(ctx context.Context, r RevertRequest) (_ Reversion, err er
 	if err != nil {
 		return Reversion{}, err
 	}
-	defer trees.close()
+	job := &reverter{
+		RevertRequest: r, pool: p, trees: trees,
+		busy: map[uint64]bool{}, rewritten: map[handle]uint64{}, progress: revertProgress{report: r.Progress},
+	}
+	defer job.close()
 	if trees.liveInfo.ReadOnly {
 		return Reversion{}, unix.EROFS
 	}
-	running := map[uint64]bool{}
-	plan, err := p.planRevert(ctx, trees, r.Keep, running)
+	if r.Saved.IsZero() {
+		job.saved = []savedTree{{trees.live, trees.liveInfo}}
+	} else if err := job.addSaved(r.Saved); err != nil {
+		return Reversion{}, err
+	}
+	return job.run(ctx)
+}
+
+// run applies plans until one succeeds, and returns the changes of the first.
+func (r *reverter) run(ctx context.Context) (Reversion, error) {
+	base := r.newestSaved()
+	plan, err := r.planFrom(ctx, base)
 	if err != nil {
 		return Reversion{}, err
 	}
 	changes := plan.Reversion
-	progress := &revertProgress{report: r.Progress}
 	for {
-		err := plan.apply(ctx, progress, running)
-		if err == nil {
-			return changes, SyncFS(trees.live.root)
-		}
-		if !errors.Is(err, errRunning) {
+		switch err := plan.apply(ctx, r); {
+		case err == nil:
+			return changes, SyncFS(r.trees.share.root)
+		case errors.Is(err, errBusy):
+		case isOutdatedPlan(err) && r.SaveAgain != nil:
+			if saveErr := r.saveAgain(); saveErr != nil {
+				return Reversion{}, fmt.Errorf("%w; %w", err, saveErr)
+			}
+			base = r.newestSaved()
+			clear(r.rewritten)
+		default:
 			return Reversion{}, err
 		}
-		plan, err = p.planRevert(ctx, trees, r.Keep, running)
+		plan, err = r.planFrom(ctx, base)
 		if err != nil {
 			return Reversion{}, err
 		}
 	}
 }
 
-// revertTrees holds the two subvolumes of a revert.
+// planFrom returns a plan for the share, as it was in one of its snapshots. The two have the same inodes.
+func (r *reverter) planFrom(ctx context.Context, base savedTree) (*revertPlan, error) {
+	then := r.trees
+	then.live = base.fileTree
+	then.liveInfo = base.info
+	plan, err := r.pool.planRevert(ctx, then, r.Keep, r.busy)
+	if err != nil {
+		return nil, err
+	}
+	plan.revertTrees = r.trees
+	return plan, nil
+}
+
+// isOutdatedPlan reports whether a step failed because a program has changed the names that it relies on.
+func isOutdatedPlan(err error) bool {
+	return errors.Is(err, errConcurrentChange) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EEXIST)
+}
+
+// revertTrees holds the subvolumes of a revert.
 type revertTrees struct {
-	live, to         fileTree
+	share            fileTree
+	live, to         fileTree // live is share, or a snapshot of it while a plan is made
 	liveInfo, toInfo Subvolume
 	blockSize        uint64
 }
@@ -148,7 +197,7 @@ func (p *Pool) openRevertTrees(r RevertRequest) (revertTrees, error) {
 		return revertTrees{}, errors.Join(err, live.Close())
 	}
 	return revertTrees{
-		live: fileTree{live, liveInfo.ID}, to: fileTree{to, toInfo.ID},
+		share: fileTree{live, liveInfo.ID}, live: fileTree{live, liveInfo.ID}, to: fileTree{to, toInfo.ID},
 		liveInfo: liveInfo, toInfo: toInfo, blockSize: uint64(fs.sectorSize),
 	}, nil
 }

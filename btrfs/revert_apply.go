@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"slices"
@@ -12,8 +13,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// errRunning means that a file cannot be rewritten because it is being executed. The next plan replaces it.
-var errRunning = errors.New("a program is running")
+// errBusy means that a file cannot be rewritten because it is being read or executed. The next plan replaces it.
+var errBusy = errors.New("a program is using the file")
+
+// errNewer means that a step was omitted, because a program has saved or deleted a file at its path. That counts as
+// having happened after the revert.
+var errNewer = errors.New("a program has changed the file")
 
 // errConcurrentChange means that another process changed an entry during a revert.
 var errConcurrentChange = errors.New("another process changed it during the revert")
@@ -41,40 +46,36 @@ func runSteps[T any](ctx context.Context, progress *revertProgress, steps []T, d
 	return nil
 }
 
-// apply carries out the plan. It adds the files that are being executed to running, and then returns
-// errRunning before the placements.
-func (p *revertPlan) apply(ctx context.Context, progress *revertProgress, running map[uint64]bool) (err error) {
+// apply carries out the plan. If it adds files to r.busy, it returns errBusy before the placements. The steps up to
+// there can be repeated.
+func (p *revertPlan) apply(ctx context.Context, r *reverter) (err error) {
+	progress := &r.progress
 	progress.total = progress.done + p.steps()
 	defer func() { err = errors.Join(err, p.relock()) }()
 	for live, flags := range p.locked {
-		if err := p.live.setAccessFlags(live, flags&^lockFlags); err != nil {
+		if err := p.live.setAccessFlags(live, flags&^lockFlags); err != nil && !errors.Is(err, unix.ENOENT) {
 			return p.live.failAt("unlock", live.number, "", err)
 		}
 	}
 	parked := map[liveName]string{}
 	remove := func(step removal) error {
-		return p.live.failAt("remove", step.dir.number, step.name, p.applyRemoval(step, parked))
+		return r.outcome(p.live, "remove", entryName{step.dir.number, step.name}, p.applyRemoval(ctx, r, step, parked))
 	}
 	if err := runSteps(ctx, progress, p.deletions, remove); err != nil {
 		return err
 	}
-	known := len(running)
+	known := len(r.busy)
 	err = runSteps(ctx, progress, p.rewrites, func(number uint64) error {
-		err := p.rewrite(ctx, number)
-		if errors.Is(err, unix.ETXTBSY) {
-			running[p.partners[number].number] = true
-			return nil
-		}
-		return p.to.failAt("restore", number, "", err)
+		return r.outcome(p.to, "restore", entryName{dir: number}, p.rewrite(ctx, r, number))
 	})
 	if err != nil {
 		return err
 	}
-	if len(running) > known {
-		return errRunning
+	if len(r.busy) > known {
+		return errBusy
 	}
 	err = runSteps(ctx, progress, p.placements, func(step placement) error {
-		return p.to.failAt("restore", step.dir, step.name, p.applyPlacement(ctx, step, parked))
+		return r.outcome(p.to, "restore", step.entryName, p.applyPlacement(ctx, step, parked))
 	})
 	if err != nil {
 		return err
@@ -83,8 +84,23 @@ func (p *revertPlan) apply(ctx context.Context, progress *revertProgress, runnin
 		return err
 	}
 	return runSteps(ctx, progress, slices.Sorted(maps.Keys(p.repairs)), func(number uint64) error {
-		return p.to.failAt("restore attributes of", number, "", p.applyRepair(number))
+		err := p.applyRepair(number)
+		if errors.Is(err, unix.ENOENT) {
+			err = errNewer
+		}
+		return r.outcome(p.to, "restore attributes of", entryName{dir: number}, err)
 	})
+}
+
+// outcome adds the path to the error of a step. It reports a step that was omitted, which is no failure.
+func (r *reverter) outcome(in fileTree, op string, at entryName, err error) error {
+	if !errors.Is(err, errNewer) {
+		return in.failAt(op, at.dir, at.name, err)
+	}
+	if r.Left != nil {
+		r.Left(in.describe(at.dir, at.name))
+	}
+	return nil
 }
 
 // relock gives their flags back to the unlocked inodes that were neither repaired nor deleted.
@@ -97,25 +113,34 @@ func (p *revertPlan) relock() error {
 	return nil
 }
 
-// rewrite restores the content of a file in place.
-func (p *revertPlan) rewrite(ctx context.Context, number uint64) error {
+// rewrite restores the content of a file in place, or adds the file to r.busy.
+func (p *revertPlan) rewrite(ctx context.Context, r *reverter, number uint64) (err error) {
+	partner := p.partners[number]
+	if r.rewritten[partner] == number {
+		return nil
+	}
 	to, err := p.to.needInode(number)
 	if err != nil {
 		return err
 	}
-	live, err := p.live.needInode(p.partners[number].number)
+	file, err := r.openForRewrite(ctx, partner)
+	if errors.Is(err, errBusy) {
+		r.busy[partner.number] = true
+		return nil
+	}
 	if err != nil {
 		return err
 	}
-	file, err := p.live.openHandle(p.partners[number], unix.O_WRONLY)
+	defer func() { err = errors.Join(err, file.Close()) }()
+	live, err := p.live.needInode(partner.number)
 	if err != nil {
 		return err
 	}
-	err = restrictAccess(file, to)
-	if err == nil {
-		err = p.restoreData(ctx, file, live, to)
+	if err := restrictAccess(file.File, to); err != nil {
+		return err
 	}
-	return errors.Join(err, file.Close())
+	r.rewritten[partner] = number
+	return p.restoreData(ctx, file.File, live, to)
 }
 
 // restrictAccess leaves a file to the owner that it has in the snapshot, until its attributes are restored.
@@ -144,7 +169,7 @@ func (p *revertPlan) applyPlacement(ctx context.Context, step placement, parked 
 	case step.number == subvolumeEntry:
 		return makePlainDir(dir, step.name)
 	case step.from != nil:
-		return p.moveDir(*step.from, dir, step.name, parked)
+		return p.moveDir(partner, *step.from, dir, step.name, parked)
 	case !exists:
 		return p.create(ctx, dir, step.name, step.number)
 	}
@@ -153,7 +178,11 @@ func (p *revertPlan) applyPlacement(ctx context.Context, step placement, parked 
 		return err
 	}
 	defer file.Close() //nolint:errcheck // opened for reading
-	return unix.Linkat(int(file.Fd()), "", int(dir.Fd()), step.name, unix.AT_EMPTY_PATH)
+	err = unix.Linkat(int(file.Fd()), "", int(dir.Fd()), step.name, unix.AT_EMPTY_PATH)
+	if errors.Is(err, unix.EEXIST) {
+		return errNewer
+	}
+	return err
 }
 
 // gone is the temporary name of an entry that no longer exists.
@@ -168,8 +197,22 @@ func vacate(dir *os.File, at liveName, occupant uint64, parked map[liveName]stri
 		parked[at] = gone
 		return removePlainDir(dir, at.name)
 	}
-	parked[at] = DirName + "-revert-" + rand.Text()
-	return unix.Renameat2(int(dir.Fd()), at.name, int(dir.Fd()), parked[at], unix.RENAME_NOREPLACE)
+	if err := checkEntry(dir, at.name, occupant); err != nil {
+		return err
+	}
+	parked[at] = temporaryName()
+	return renameEntry(dir, at.name, parked[at])
+}
+
+func temporaryName() string { return DirName + "-revert-" + rand.Text() }
+
+// checkEntry verifies that a name still refers to an inode.
+func checkEntry(dir *os.File, name string, number uint64) error {
+	st, err := statEntry(dir, name)
+	if err == nil && st.Ino != number {
+		return errConcurrentChange
+	}
+	return err
 }
 
 // currentName returns the name that an entry has now.
@@ -180,13 +223,16 @@ func currentName(at liveName, parked map[liveName]string) string {
 	return at.name
 }
 
-func (p *revertPlan) moveDir(from liveName, dir *os.File, name string, parked map[liveName]string) error {
+func (p *revertPlan) moveDir(moved handle, from liveName, dir *os.File, name string, parked map[liveName]string) error {
 	source, err := p.live.openHandle(from.dir, unix.O_RDONLY|unix.O_DIRECTORY)
 	if err != nil {
 		return err
 	}
 	defer source.Close() //nolint:errcheck // opened for reading
 	old := currentName(from, parked)
+	if err := checkEntry(source, old, moved.number); err != nil {
+		return err
+	}
 	parked[from] = gone
 	return unix.Renameat2(int(source.Fd()), old, int(dir.Fd()), name, unix.RENAME_NOREPLACE)
 }
@@ -198,15 +244,25 @@ func (p *revertPlan) create(ctx context.Context, dir *os.File, name string, numb
 		return err
 	}
 	file, err := p.createInode(dir, name, to)
+	if errors.Is(err, unix.EEXIST) && !to.isDir() {
+		return errNewer
+	}
 	if err != nil {
 		return err
+	}
+	var closer io.Closer = file
+	if to.isRegular() {
+		closer, err = leaseNew(ctx, file)
+		if err != nil {
+			return err
+		}
 	}
 	live, err := p.inodeOfNew(file, to)
 	if err == nil && to.isRegular() {
 		err = p.restoreData(ctx, file, live, to)
 	}
 	p.partners[number] = live.handle()
-	return errors.Join(err, file.Close())
+	return errors.Join(err, closer.Close())
 }
 
 // createInode creates and opens an inode of the same type as to. A regular file is open for writing.
@@ -232,39 +288,55 @@ func (p *revertPlan) createInode(dir *os.File, name string, to fullInode) (*os.F
 	return OpenBeneath(dir, name, unix.O_PATH|unix.O_NOFOLLOW)
 }
 
-// inodeOfNew reads an inode that was just created, and verifies that nobody swapped it for another.
+// inodeOfNew reads an inode that was just created, and verifies that nobody has written to it or swapped it.
 func (p *revertPlan) inodeOfNew(file *os.File, to fullInode) (fullInode, error) {
 	var st unix.Stat_t
 	if err := unix.Fstat(int(file.Fd()), &st); err != nil {
 		return fullInode{}, err
 	}
-	if st.Mode&unix.S_IFMT != to.format() || int(st.Uid) != os.Geteuid() || st.Ino <= rootInode {
+	wasWritten := to.isRegular() && st.Size > 0
+	if wasWritten || st.Mode&unix.S_IFMT != to.format() || int(st.Uid) != os.Geteuid() || st.Ino <= rootInode {
 		return fullInode{}, errConcurrentChange
 	}
 	return p.live.needInode(st.Ino)
 }
 
-func (p *revertPlan) applyRemoval(step removal, parked map[liveName]string) error {
+func (p *revertPlan) applyRemoval(ctx context.Context, r *reverter, step removal, parked map[liveName]string) error {
 	name := currentName(step.liveName, parked)
 	if name == gone {
 		return nil
 	}
+	parked[step.liveName] = gone
+	err := p.removeEntry(ctx, r, step, name)
+	switch isParked := name != step.name; {
+	case errors.Is(err, unix.ENOENT):
+		return nil
+	case errors.Is(err, errNewer) && isParked: // it cannot stay under its temporary name
+		return errConcurrentChange
+	}
+	return err
+}
+
+func (p *revertPlan) removeEntry(ctx context.Context, r *reverter, step removal, name string) error {
 	dir, err := p.live.openHandle(step.dir, unix.O_RDONLY|unix.O_DIRECTORY)
 	if err != nil {
 		return err
 	}
 	defer dir.Close() //nolint:errcheck // opened for reading
-	parked[step.liveName] = gone
-	if step.isDir {
-		return removePlainDir(dir, name)
+	if !step.isDir {
+		return r.unlinkSaved(ctx, dir, name, step.inode)
 	}
-	return unix.Unlinkat(int(dir.Fd()), name, 0)
+	err = removePlainDir(dir, name)
+	if errors.Is(err, unix.ENOTEMPTY) {
+		return errNewer
+	}
+	return err
 }
 
 // removePlainDir removes an empty directory or a stub. Unlike rmdir(2), it refuses an empty subvolume.
 func removePlainDir(dir *os.File, name string) error {
-	var st unix.Stat_t
-	if err := unix.Fstatat(int(dir.Fd()), name, &st, unix.AT_SYMLINK_NOFOLLOW); err != nil {
+	st, err := statEntry(dir, name)
+	if err != nil {
 		return err
 	}
 	if st.Ino == rootInode {

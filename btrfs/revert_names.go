@@ -209,7 +209,7 @@ func (p *revertPlanner) evict(ctx context.Context, name liveName, live fullInode
 	if err := p.empty(ctx, live); err != nil {
 		return err
 	}
-	p.removals = append(p.removals, removal{name, live.number, !live.isFile()})
+	p.removals = append(p.removals, removal{name, live.handle(), !live.isFile()})
 	return nil
 }
 

@@ -28,13 +28,13 @@ type pinRequest struct {
 // pinAll fills p.pins. It returns a NestedConflictError if the snapshot needs the place of a subvolume.
 func (p *revertPlanner) pinAll(r pinRequest) error {
 	p.pins = pins{opaque: map[entryName]bool{}, kept: map[entryName]bool{}, mounts: map[entryName]bool{}}
-	subvolumes, err := p.live.nestedEntries()
+	subvolumes, err := p.share.nestedEntries()
 	if err != nil {
 		return err
 	}
 	var paths []string
 	for entry := range subvolumes {
-		at, err := p.live.pathOf(entry)
+		at, err := p.share.pathOf(entry)
 		if err != nil {
 			return err
 		}

@@ -48,8 +48,8 @@ type liveName struct {
 
 type removal struct {
 	liveName
-	number uint64 // of the live inode
-	isDir  bool
+	inode handle
+	isDir bool
 }
 
 // stepBytes estimates the metadata that one step writes, including its duplicate.
@@ -58,8 +58,8 @@ const stepBytes = 2 << 10
 // revertPlanner builds a revertPlan.
 type revertPlanner struct {
 	*revertPlan
-	pins    pins
-	running map[uint64]bool // live files that cannot be written because they are being executed
+	pins pins
+	busy map[uint64]bool // see reverter
 
 	related    bool            // inodes can have twins
 	candidates map[uint64]bool // see [Pool.candidates]
@@ -69,14 +69,14 @@ type revertPlanner struct {
 	depths     map[uint64]int  // of directories in the snapshot
 }
 
-func (p *Pool) planRevert(ctx context.Context, t revertTrees, keep []string, running map[uint64]bool) (*revertPlan, error) {
+func (p *Pool) planRevert(ctx context.Context, t revertTrees, keep []string, busy map[uint64]bool) (*revertPlan, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	if err := SyncFS(t.live.root); err != nil { // the tree search sees neither dirty data nor delayed items
+	if err := SyncFS(t.share.root); err != nil { // the tree search sees neither dirty data nor delayed items
 		return nil, err
 	}
-	pinned, err := p.pinRequestFor(t.live.id, keep)
+	pinned, err := p.pinRequestFor(t.share.id, keep)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func (p *Pool) planRevert(ctx context.Context, t revertTrees, keep []string, run
 		},
 		// Only a walk by name can leave out the private directory.
 		related: liveRoot.isSame(toRoot.fileInode) && pinned.private == "",
-		running: running, candidates: map[uint64]bool{}, disowned: map[uint64]bool{}, claimed: map[uint64]bool{},
+		busy:    busy, candidates: map[uint64]bool{}, disowned: map[uint64]bool{}, claimed: map[uint64]bool{},
 		replaced: map[uint64]bool{}, depths: map[uint64]int{rootInode: 0},
 	}
 	if planner.related {
@@ -142,7 +142,7 @@ func (p *revertPlan) splitRemovals() {
 	all := p.removals
 	p.removals = nil
 	for _, step := range all {
-		if step.isDir || placed[step.number] {
+		if step.isDir || placed[step.inode.number] {
 			p.removals = append(p.removals, step)
 		} else {
 			p.deletions = append(p.deletions, step)
@@ -297,7 +297,7 @@ func (p *revertPlanner) compareFiles(ctx context.Context, live, to fullInode) (f
 	if !same {
 		// The program that put another file under this name may still have it open.
 		isTrusted := p.areTwins(live, to) || live.uid == to.uid
-		isWritable := to.isRegular() && live.flags&flagVerity == 0 && !p.running[live.number]
+		isWritable := to.isRegular() && live.flags&flagVerity == 0 && !p.busy[live.number]
 		if !isTrusted || !isWritable {
 			return fileUnusable, nil
 		}

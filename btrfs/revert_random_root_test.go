@@ -201,7 +201,11 @@ func TestRevert_RandomTrees(t *testing.T) {
 					for tries := 0; killed && tries < 8; tries++ {
 						killed = revertAndKill(t, p, r, rng.IntN(60))
 					}
-					revert(t, p, r)
+					fromSaved := r
+					if (seed/2+round)%2 == 0 {
+						fromSaved.Saved = uuidAt(t, snapshotAt(t, share.Path, fmt.Sprint(p.Path(), "/saved", round), true))
+					}
+					revert(t, p, fromSaved)
 					wantSameTree(t, mounted, to)
 				}
 				before := identities(t, mounted)

@@ -209,11 +209,16 @@ func (t fileTree) failAt(op string, number uint64, name string, err error) error
 	if err == nil {
 		return nil
 	}
-	at, pathErr := t.pathOf(entryName{number, name})
-	if pathErr != nil {
+	return fmt.Errorf("%s %q: %w", op, t.describe(number, name), err)
+}
+
+// describe returns the path of an inode, or of the entry name in it, for a message.
+func (t fileTree) describe(number uint64, name string) string {
+	at, err := t.pathOf(entryName{number, name})
+	if err != nil {
 		at = path.Join(fmt.Sprint("inode ", number), name)
 	}
-	return fmt.Errorf("%s %q: %w", op, path.Clean(at), err)
+	return path.Clean(at)
 }
 
 // linkTarget returns the content of a symbolic link. Unlike readlink(2), it leaves the access time alone.

@@ -15,6 +15,7 @@ import (
 type revertPlan struct {
 	btrfs.Reversion
 	live    *volume
+	have    files // that the plan starts from
 	want    files
 	names   []string // removals first
 	crashes int
@@ -22,12 +23,12 @@ type revertPlan struct {
 
 // PlanRevert mirrors [btrfs.Pool.PlanRevert].
 func (f *Fake) PlanRevert(ctx context.Context, r btrfs.RevertRequest) (btrfs.Reversion, error) {
-	plan, err := call(ctx, f, OpPlanRevert, func() (revertPlan, error) { return f.planRevert(r) })
+	plan, err := call(ctx, f, OpPlanRevert, func() (revertPlan, error) { return f.planRevert(r, btrfs.UUID{}) })
 	return plan.Reversion, fail("plan revert of", r.Share.Name, err)
 }
 
-// planRevert compares the two subvolumes. The caller must hold f.mu.
-func (f *Fake) planRevert(r btrfs.RevertRequest) (revertPlan, error) {
+// planRevert compares the two subvolumes, or uses the snapshot saved in place of the share. The caller must hold f.mu.
+func (f *Fake) planRevert(r btrfs.RevertRequest, saved btrfs.UUID) (revertPlan, error) {
 	live, err := f.share("open share", r.Share)
 	if err != nil {
 		return revertPlan{}, err
@@ -46,15 +47,22 @@ func (f *Fake) planRevert(r btrfs.RevertRequest) (revertPlan, error) {
 			return revertPlan{}, &btrfs.NestedConflictError{Path: nested}
 		}
 	}
-	plan := revertPlan{live: live, want: to.files, crashes: f.crashes}
-	for _, name := range slices.Sorted(maps.Keys(live.files)) {
+	plan := revertPlan{live: live, have: maps.Clone(live.files), want: to.files, crashes: f.crashes}
+	if !saved.IsZero() {
+		base, err := f.readOnly(saved)
+		if err != nil {
+			return revertPlan{}, err
+		}
+		plan.have = base.files
+	}
+	for _, name := range slices.Sorted(maps.Keys(plan.have)) {
 		if _, wanted := to.files[name]; !wanted {
 			plan.Removed++
 			plan.names = append(plan.names, name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(to.files)) {
-		switch content, found := live.files[name]; {
+		switch content, found := plan.have[name]; {
 		case !found:
 			plan.Restored++
 		case content != to.files[name]:
@@ -68,7 +76,7 @@ func (f *Fake) planRevert(r btrfs.RevertRequest) (revertPlan, error) {
 		plan.Bytes += int64(len(to.files[name]))
 		plan.names = append(plan.names, name)
 	}
-	plan.Directories = int64(len(without(live.files.dirs(), to.files.dirs())) + len(without(to.files.dirs(), live.files.dirs())))
+	plan.Directories = int64(len(without(plan.have.dirs(), to.files.dirs())) + len(without(to.files.dirs(), plan.have.dirs())))
 	return plan, nil
 }
 
@@ -107,7 +115,7 @@ func (f *Fake) revert(ctx context.Context, r btrfs.RevertRequest, fault Fault) (
 		return btrfs.Reversion{}, context.Cause(ctx)
 	}
 	f.mu.Lock()
-	plan, err := f.planRevert(r)
+	plan, err := f.planRevert(r, r.Saved)
 	if err == nil && (plan.live.frozen || plan.live.readOnly) {
 		err = unix.EROFS
 	}
@@ -124,7 +132,7 @@ func (f *Fake) revert(ctx context.Context, r btrfs.RevertRequest, fault Fault) (
 		if fault.Bytes > 0 && restored > fault.Bytes {
 			return btrfs.Reversion{}, fault.Err
 		}
-		if err := f.revertFile(plan, name); err != nil {
+		if err := f.revertUnlessNewer(r, plan, name); err != nil {
 			return btrfs.Reversion{}, err
 		}
 		if r.Progress != nil {
@@ -135,6 +143,28 @@ func (f *Fake) revert(ctx context.Context, r btrfs.RevertRequest, fault Fault) (
 		return btrfs.Reversion{}, err
 	}
 	return plan.Reversion, nil
+}
+
+// revertUnlessNewer saves a file that was rewritten since the plan, and leaves one that was added or deleted.
+func (f *Fake) revertUnlessNewer(r btrfs.RevertRequest, plan revertPlan, name string) error {
+	f.mu.Lock()
+	now, exists := plan.live.files[name]
+	f.mu.Unlock()
+	then, existed := plan.have[name]
+	_, wanted := plan.want[name]
+	switch {
+	case now == then && exists == existed, r.SaveAgain == nil:
+	case exists && existed && wanted:
+		if _, err := r.SaveAgain(); err != nil {
+			return err
+		}
+	default:
+		if r.Left != nil {
+			r.Left(name)
+		}
+		return nil
+	}
+	return f.revertFile(plan, name)
 }
 
 func (f *Fake) revertFile(plan revertPlan, name string) error {

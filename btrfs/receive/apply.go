@@ -134,21 +134,29 @@ func create(ctx context.Context, dir *os.File, name string, o Options, parent bt
 	if err != nil {
 		return nil, err
 	}
-	if err := replaceStubs(ctx, root, o.Parent); err != nil {
+	if err := matchReplica(ctx, root, o.Parent); err != nil {
 		release(root)
 		return nil, err
 	}
 	return root, nil
 }
 
-// replaceStubs turns the placeholders for nested subvolumes into real directories if source is
-// a locally taken snapshot. Placeholders cannot hold entries, but the sender of a failback has
-// real directories at those paths.
-func replaceStubs(ctx context.Context, root, source *os.File) error {
+// matchReplica makes root, a copy of source, equal to the sender's copy if source is a locally taken snapshot. The
+// sender's files are neither immutable nor append-only, so its stream may change any of them.
+func matchReplica(ctx context.Context, root, source *os.File) error {
 	info, err := btrfs.Info(source)
 	if err != nil || !info.ReceivedUUID.IsZero() {
 		return err
 	}
+	if err := btrfs.ClearLockFlags(ctx, root); err != nil {
+		return err
+	}
+	return replaceStubs(ctx, root, source)
+}
+
+// replaceStubs turns the placeholders for nested subvolumes into real directories. Placeholders
+// cannot hold entries, but the sender of a failback has real directories at those paths.
+func replaceStubs(ctx context.Context, root, source *os.File) error {
 	paths, err := btrfs.OwnStubs(ctx, source)
 	if err != nil || len(paths) == 0 {
 		return err
