@@ -109,3 +109,27 @@ func TestFreeze_FindsWriterThatIsNotInProc(t *testing.T) {
 	must(t, errors.Join(syscall.Close(sockets[0]), syscall.Close(sockets[1])))
 	must(t, p.Freeze(t.Context(), share))
 }
+
+func TestFreeze_FindsALoopDeviceWhenEveryProcessIsVisible(t *testing.T) {
+	c := newRevertCase(t, "truncate -s 1M disk.img", "")
+	device := strings.TrimSpace(c.sh("losetup --find --show disk.img"))
+	defer run(t, "losetup", "--detach", device)
+	processes := t.TempDir()
+	err := onOwnThread(func() error { // with a /proc that lists no process which could refuse an inspection
+		if err := syscall.Unshare(syscall.CLONE_NEWNS); err != nil {
+			return err
+		}
+		if err := syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""); err != nil {
+			return err
+		}
+		return errors.Join(
+			syscall.Mount("proc", processes, "proc", 0, ""),
+			syscall.Mount("none", "/proc", "tmpfs", 0, ""),
+			os.Symlink(processes+"/self", "/proc/self"),
+			c.pool.Freeze(t.Context(), c.request.Share),
+		)
+	})
+	if !errors.As(err, new(*btrfs.InUseError)) || !strings.Contains(err.Error(), "disk.img") {
+		t.Errorf("Freeze() = %v, want an InUseError that names the image", err)
+	}
+}

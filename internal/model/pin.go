@@ -76,10 +76,9 @@ func Alarms(history []Snapshot) []Alarm {
 	var alarms []Alarm
 	for i, s := range history {
 		if pin, _ := s.Pin(PinGuard); pin.Alarm {
-			newest := history[len(history)-1]
 			alarms = append(alarms, Alarm{
 				Kind: MassChange, Snapshot: s.Name, Files: pin.Files, Lost: pin.Lost, Until: pin.Until,
-				Reversed: newest.Provenance.Rollback.Reverses(newest.Share, s) || isReversedBySwap(s, history[i+1:]),
+				Reversed: isReversedInPlace(s, history[i+1:]) || isReversedBySwap(s, history[i+1:]),
 			})
 		}
 		if s.Abandoned {
@@ -87,6 +86,16 @@ func Alarms(history []Snapshot) []Alarm {
 		}
 	}
 	return alarms
+}
+
+// isReversedInPlace reports whether a rollback has reversed the change after pinned. later lists the snapshots that
+// follow pinned, oldest first.
+func isReversedInPlace(pinned Snapshot, later []Snapshot) bool {
+	if len(later) == 0 {
+		return false
+	}
+	newest := later[len(later)-1]
+	return newest.Provenance.Rollback.ReversesChange(newest.Share, pinned, later[0], later)
 }
 
 // isReversedBySwap reports whether a share that was restored from pinned, or from an earlier state, has taken the

@@ -15,6 +15,8 @@ type Rollback struct {
 	Sequence uint64     `json:"sequence,omitempty"`
 	// Left is the sequence of the state that the subvolume had before.
 	Left uint64 `json:"left"`
+	// BeforeAlarm means that To was chosen as the last state before a mass change.
+	BeforeAlarm bool `json:"before_alarm,omitempty"`
 }
 
 // Declines reports whether the rollback of the subvolume share gave up the work in s.
@@ -33,6 +35,32 @@ func (r Rollback) Declines(share btrfs.UUID, s Snapshot) bool {
 func (r Rollback) Reverses(share btrfs.UUID, s Snapshot) bool {
 	equalsTarget := s.Share == r.Share && r.Sequence != 0 && s.Provenance.Sequence == r.Sequence
 	return !r.To.IsZero() && (s.Origin == r.To || equalsTarget || r.Declines(share, s))
+}
+
+// ReversesChange reports whether the mass change between the snapshots pinned and next was reversed, by r or by an
+// earlier rollback that led to its target. next is zero if it is unknown.
+func (r Rollback) ReversesChange(share btrfs.UUID, pinned, next Snapshot, history []Snapshot) bool {
+	for ; !r.To.IsZero(); r = r.previous(share, history) {
+		returnsBetween := r.BeforeAlarm && !next.Origin.IsZero() && r.Declines(share, next)
+		if returnsBetween || r.Reverses(share, pinned) {
+			return true
+		}
+	}
+	return false
+}
+
+// previous returns the last rollback of share before the target of r, or zero if history shows none.
+func (r Rollback) previous(share btrfs.UUID, history []Snapshot) (last Rollback) {
+	if r.Share != share {
+		return Rollback{}
+	}
+	for _, s := range history {
+		other := s.Provenance.Rollback
+		if s.Share == share && last.Left < other.Left && other.Left < min(r.Sequence, r.Left) {
+			last = other
+		}
+	}
+	return last
 }
 
 // Declines reports whether the owner of the history that leads to s rolled back past an earlier snapshot.

@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"path"
+	"strings"
 
 	"btrmesh/btrfs"
 	"btrmesh/internal/shell"
@@ -19,6 +20,20 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 		return "the nested subvolume " + subject + " stays as it is, because no copy of it was found", true
 	case recovery.PartIsNewer:
 		return "the nested subvolume " + subject + " stays as it is, because the snapshot does not include it", true
+	case recovery.PartUnrelated:
+		beside := strings.ReplaceAll(subject, "/", "-") + "-from-" + n.Appliance
+		return fmt.Sprintf("%s stays as it is. To get the files that %s saved in its place, run: ", subject, n.Appliance) +
+			shell.Command("sudo btrmesh replica restore %s --as %s", n.Names[0], beside), true
+	case recovery.WritesPinned:
+		return "programs wrote to restored files meanwhile; their versions are pinned as snapshot " + strings.Join(n.Names, ", "), true
+	case recovery.WritesLeft:
+		return "these stay as programs saved or deleted them meanwhile: " + control.EscapePath(btrfs.Some(n.Names)), true
+	case recovery.ChangedSinceRollback:
+		return fmt.Sprintf("%s of %s changed after its rollback, too few for a mass change. To discard that as well, run: ",
+			control.Count(int64(n.Count), "file"), subject) + shell.Command("sudo btrmesh rollback %s --to %s", subject, n.Snapshot), true
+	case recovery.UnjudgedSnapshot:
+		return fmt.Sprintf("snapshot %s of %s is newer and may also precede the mass change; if it is intact, choose it with --to",
+			n.Snapshot, subject), true
 	case recovery.EarlierAlarm:
 		return fmt.Sprintf("%s also has an alarm from an earlier incident, on snapshot %s, which this leaves alone", subject, n.Snapshot), true
 	case recovery.EarlierRollback:

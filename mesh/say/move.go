@@ -62,6 +62,8 @@ func (s Style) unchanged(o control.ShareOperation, c control.ShareChange) string
 		return " was already handed over to " + o.Peer + "."
 	case o.Kind != control.KindRollback:
 		return " is already live here."
+	case len(c.Warnings) > 0:
+		return " stays as it is."
 	case c.Snapshot == "":
 		return " needs no change."
 	default:

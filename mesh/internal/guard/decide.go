@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -30,6 +31,7 @@ type baseline struct {
 	files    int64
 	lost     int64 // files deleted or rewritten since; an upper bound while below the threshold
 	damage   model.Damage
+	grown    btrfs.UUID // the newest later snapshot that has lost none of its files; zero if there is none
 }
 
 func (b baseline) isIntact() bool { return b.damage.Condition() == model.Intact }
@@ -51,9 +53,9 @@ func decide(t model.Threshold, baselines []baseline, alarms int, now time.Time) 
 	return nil
 }
 
-// alarmPins raises the alarm on the newest baseline that precedes nearly all of the loss. It also pins
-// the oldest, in case the small loss in between was the start of the attack, and the newest, which
-// has the latest work.
+// alarmPins raises the alarm on the newest baseline that precedes nearly all of the loss, or on the
+// last snapshot that only added files to it. It also pins the oldest, in case the small loss in
+// between was the start of the attack, and the newest, which has the latest work.
 func alarmPins(tripped []baseline, now time.Time) []newPin {
 	const nearlyAll = 95 // percent
 	var best int
@@ -64,14 +66,17 @@ func alarmPins(tripped []baseline, now time.Time) []newPin {
 			best = i
 		}
 	}
-	var pins []newPin
-	for _, i := range slices.Compact([]int{0, best, len(tripped) - 1}) {
-		b := tripped[i]
-		pins = append(pins, newPin{Snapshot: b.snapshot, Pin: model.Pin{
-			Kind: model.PinGuard, CreatedAt: now, Until: now.Add(model.GuardPinDuration), Lost: b.lost, Files: b.files, Alarm: i == best,
-		}})
+	alarmed := cmp.Or(tripped[best].grown, tripped[best].snapshot)
+	pin := func(snapshot btrfs.UUID, b baseline) newPin {
+		return newPin{Snapshot: snapshot, Pin: model.Pin{
+			Kind: model.PinGuard, CreatedAt: now, Until: now.Add(model.GuardPinDuration), Lost: b.lost, Files: b.files,
+			Alarm: snapshot == alarmed,
+		}}
 	}
-	return pins
+	oldest := tripped[0]
+	newest := tripped[len(tripped)-1]
+	pins := []newPin{pin(oldest.snapshot, oldest), pin(alarmed, tripped[best]), pin(cmp.Or(newest.grown, newest.snapshot), newest)}
+	return slices.CompactFunc(pins, func(a, b newPin) bool { return a.Snapshot == b.Snapshot })
 }
 
 // needsBaseline reports whether to start watching the previous snapshot. Growth by a tenth starts a

@@ -135,9 +135,32 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 			}
 			b.lost = lost(exact)
 		}
+		if !isPrevious && r.threshold.IsReached(b.lost, b.files) {
+			if b.grown, err = r.lastWithoutLoss(b.snapshot, entries); err != nil {
+				return nil, err
+			}
+		}
 		baselines = append(baselines, b)
 	}
 	return baselines, nil
+}
+
+// lastWithoutLoss returns the newest snapshot before the first loss since a baseline, if it can take an alarm.
+func (r review) lastWithoutLoss(watched btrfs.UUID, entries []catalog.Entry) (last btrfs.UUID, err error) {
+	start := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == watched })
+	for _, e := range entries[start+1:] {
+		t, err := readTally(r.pool, r.replica, e.Received)
+		if err != nil || t == nil {
+			return last, err
+		}
+		if count, known := t.Lost[watched]; !known || count > 0 {
+			break
+		}
+		if pin, isPinned := e.Pin(model.PinGuard); e.IsIntact() && (!isPinned || pin.Alarm) {
+			last = e.Local
+		}
+	}
+	return last, nil
 }
 
 // pin stores the decision about baselines and ends the watch of those that reached the threshold.

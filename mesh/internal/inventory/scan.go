@@ -151,7 +151,9 @@ func (svc *Service) failure(t state.Task) (reason string, targetOff bool) {
 	if err != nil {
 		return err.Error(), false
 	}
-	if protocol.Lost(last) {
+	// A run stays open if the target fails after the last byte, but it has the target's reason.
+	isRefused := last.Code != "" && !protocol.Lost(state.Run{Code: last.Code})
+	if protocol.Lost(last) && !isRefused {
 		return "", false
 	}
 	return runs.ReasonOf(last), last.Code == control.CodeServiceOff

@@ -21,7 +21,7 @@ func (svc *Service) handoverNotes(inv *inventory.Inventory) (notes []control.Con
 		involved := t.Share.Appliance == svc.Me || t.Target == svc.Me
 		return involved && t.Phase.InHandover() && t.Drift == "" && awaitsTakeover(inv, t)
 	})
-	roots := outermost(moving)
+	roots := seq.Filter(outermost(moving), func(t inventory.Task) bool { return !wasLeftOut(inv, t) })
 	isComplete := func(t inventory.Task) bool {
 		isPending := func(other inventory.Task) bool { return other.Phase == task.HandingOver && movesWith(other, t) }
 		return t.Phase == task.HandedOver && !slices.ContainsFunc(moving, isPending)
@@ -51,6 +51,15 @@ func awaitsTakeover(inv *inventory.Inventory, t inventory.Task) bool {
 	return !slices.ContainsFunc(inv.Tasks(), func(back inventory.Task) bool {
 		hasTakenOver := back.Share.Appliance == t.Target && !back.TookOver.IsZero() && back.TookOver == t.Share.Subvolume
 		return hasTakenOver && back.Phase.Runs() && back.Drift == ""
+	})
+}
+
+// wasLeftOut reports whether the share of t was a placeholder, which the takeover of the share around it has left out.
+func wasLeftOut(inv *inventory.Inventory, t inventory.Task) bool {
+	return t.Phase == task.HandedOver && slices.ContainsFunc(inv.Tasks(), func(outer inventory.Task) bool {
+		replica, _ := inv.Copy(outer.Route())
+		isListed := slices.ContainsFunc(replica.Parts, func(p inventory.Part) bool { return p.Share == t.Share.Subvolume })
+		return movesWith(t, outer) && replica.State == inventory.Promoted && isListed
 	})
 }
 

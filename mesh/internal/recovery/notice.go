@@ -48,6 +48,12 @@ const (
 	FirstRunFailed    // to Appliance, with Problem
 	HolderUnavailable // Appliance cannot get a copy, because of Problem
 	PoolUnread        // Pool, because of Problem
+
+	PartUnrelated        // the files that Appliance saved in the place of Part stay in the replica Names[0]
+	WritesPinned         // the snapshots Names have the writes that arrived meanwhile and were overwritten
+	WritesLeft           // programs changed the paths Names meanwhile, so they were not restored
+	UnjudgedSnapshot     // Snapshot of Share is newer than the restored one, and may precede the mass change too
+	ChangedSinceRollback // Count files differ from Snapshot, which is too few for a mass change
 )
 
 // Notice is a fact that the owner should know about a restore.

@@ -35,6 +35,7 @@ func (svc *Service) Promote(ctx context.Context, r inventory.Replica, as string,
 	if err != nil {
 		return Restored{}, err
 	}
+	svc.includeHandedOver(b, r)
 	return svc.promote(ctx, b, r, dryRun)
 }
 

@@ -32,9 +32,9 @@ func (svc *Service) savedPin(p *revertPlan) model.Pin {
 }
 
 // begin pins the present state of a staged plan and records its reversion.
-func (svc *Service) begin(ctx context.Context, p *revertPlan) (model.Reversion, error) {
+func (svc *Service) begin(ctx context.Context, p *revertPlan) (attempt, error) {
 	if err := p.checkIdle(ctx); err != nil {
-		return model.Reversion{}, err
+		return attempt{}, err
 	}
 	snapshots := svc.Catalog.In(p.pool)
 	root := p.root().snapshot
@@ -43,7 +43,7 @@ func (svc *Service) begin(ctx context.Context, p *revertPlan) (model.Reversion, 
 	for _, step := range seq.Filter(p.steps, (*revertStep).isLive) {
 		tasks, err := svc.bind(step.live)
 		if err != nil {
-			return model.Reversion{}, err
+			return attempt{}, err
 		}
 		tree = append(tree, source.Subvolume{Share: step.live.Share, Task: tasks[0]})
 	}
@@ -51,10 +51,12 @@ func (svc *Service) begin(ctx context.Context, p *revertPlan) (model.Reversion, 
 	if p.replaces != nil {
 		pin.Note = interruptedNote(*p.replaces)
 	}
+	var pinned []btrfs.Snapshot
 	err := svc.Source.Save(ctx, p.pool, tree, func(saved []btrfs.Snapshot) error {
 		if err := svc.pinAll(p.pool, saved, pin); err != nil {
 			return err
 		}
+		pinned = saved
 		r.Saved = saved[0].Name
 		for i, step := range p.steps {
 			var left model.Provenance
@@ -84,9 +86,10 @@ func (svc *Service) begin(ctx context.Context, p *revertPlan) (model.Reversion, 
 	})
 	if err != nil {
 		t := tree[0].Task
-		return model.Reversion{}, svc.Contact.Explainer(t.Target, t).Explain(err)
+		return attempt{}, svc.Contact.Explainer(t.Target, t).Explain(err)
 	}
-	return r, nil
+	pin.Note = interruptedNote(r)
+	return attempt{Reversion: r, pool: p.pool, tree: tree, pin: pin, saved: pinned}, nil
 }
 
 func interruptedNote(r model.Reversion) string {
@@ -106,7 +109,9 @@ func (svc *Service) pinAll(pool *pools.Pool, snapshots []btrfs.Snapshot, pin mod
 // its present state.
 func (p *revertPlan) positionAfter(step *revertStep, left model.Provenance) (model.Rollback, model.Forks) {
 	to := step.snapshot
-	rollback := model.Rollback{To: to.Origin, Share: to.Share, Sequence: to.Provenance.Sequence, Left: left.Sequence}
+	rollback := model.Rollback{
+		To: to.Origin, Share: to.Share, Sequence: to.Provenance.Sequence, Left: left.Sequence, BeforeAlarm: p.beforeAlarm,
+	}
 	switch {
 	case !step.isLive():
 		return rollback, model.ForksOfRestore(to, step.declined)
@@ -137,14 +142,16 @@ func keepingSaved(r, unfinished model.Reversion) model.Reversion {
 }
 
 // carryOut does the work of a recorded reversion. It may be repeated after any interruption.
-func (svc *Service) carryOut(ctx context.Context, pool *pools.Pool, r model.Reversion, p progress) error {
+func (svc *Service) carryOut(ctx context.Context, a *attempt, p progress) error {
+	pool := a.pool
+	r := a.Reversion
 	root, err := pool.ShareByUUID(ctx, r.Root())
 	if err != nil {
 		return fmt.Errorf("find the share: %w", err)
 	}
 	for _, part := range r.Parts {
 		name := path.Join(root.Name, part.Path)
-		if err := svc.revertPart(ctx, pool, r, part, name, p); err != nil {
+		if err := svc.revertPart(ctx, a, part, name, p); err != nil {
 			return unfinished(pool, r, root.Name, err)
 		}
 	}
@@ -159,24 +166,31 @@ func (svc *Service) carryOut(ctx context.Context, pool *pools.Pool, r model.Reve
 	return nil
 }
 
-func (svc *Service) revertPart(ctx context.Context, pool *pools.Pool, r model.Reversion, part model.RevertedPart, name string, p progress) error {
-	live, err := pool.ShareByUUID(ctx, part.Share)
+func (svc *Service) revertPart(ctx context.Context, a *attempt, part model.RevertedPart, name string, p progress) error {
+	live, err := a.pool.ShareByUUID(ctx, part.Share)
 	if part.Share.IsZero() || errors.Is(err, fs.ErrNotExist) {
-		return svc.createPart(ctx, pool, r, part, name)
+		return svc.createPart(ctx, a.pool, a.Reversion, part, name)
 	}
 	if err != nil {
 		return err
 	}
-	if r.Kind.IsTakeover() {
-		if err := svc.reclaim(ctx, pool, r, part, live); err != nil {
+	if a.Kind.IsTakeover() {
+		if err := svc.reclaim(ctx, a.pool, a.Reversion, part, live); err != nil {
 			return err
 		}
 	}
 	if part.To.IsZero() {
 		return nil
 	}
-	_, err = pool.Revert(ctx, btrfs.RevertRequest{
-		Share: live, To: part.To, Keep: placeholders(r.Parts, part.Path), Progress: p.percent(name, "restored"),
+	saved, err := snapshotOf(a.saved, live)
+	if err != nil {
+		return err
+	}
+	_, err = a.pool.Revert(ctx, btrfs.RevertRequest{
+		Share: live, To: part.To, Keep: placeholders(a.Parts, part.Path), Progress: p.percent(name, "restored"),
+		Saved:     saved,
+		SaveAgain: func() (btrfs.UUID, error) { return svc.pinAgain(ctx, a, live) },
+		Left:      func(file string) { a.left = append(a.left, path.Join(part.Path, file)) },
 	})
 	return err
 }

@@ -35,9 +35,10 @@ type revertPlan struct {
 	steps   []*revertStep // the share itself, then the others from the outside in
 	notices []Notice
 
-	source    string           // see model.Reversion
-	replaces  *model.Reversion // the unfinished reversion of the same share, if any
-	keepSaved bool             // the present state has work that exists nowhere else, so its pin does not expire
+	beforeAlarm bool             // see model.Rollback
+	source      string           // see model.Reversion
+	replaces    *model.Reversion // the unfinished reversion of the same share, if any
+	keepSaved   bool             // the present state has work that exists nowhere else, so its pin does not expire
 }
 
 // revertStep is one subvolume of a revertPlan.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 
 	"btrmesh/btrfs"
@@ -60,9 +59,9 @@ func (svc *Service) ResumeReversions(ctx context.Context) error {
 }
 
 // finish carries out a reversion that this daemon has begun or resumed.
-func (svc *Service) finish(ctx context.Context, pool *pools.Pool, r model.Reversion, p progress) error {
-	svc.attempted.Store(r.Root(), true)
-	return svc.carryOut(ctx, pool, r, p)
+func (svc *Service) finish(ctx context.Context, a *attempt, p progress) error {
+	svc.attempted.Store(a.Root(), true)
+	return svc.carryOut(ctx, a, p)
 }
 
 // resume finishes an interrupted reversion. Programs may have written to the share since, so it first pins the
@@ -76,10 +75,14 @@ func (svc *Service) resume(ctx context.Context, pool *pools.Pool, r model.Revers
 	if err != nil {
 		return Change{}, fmt.Errorf("find the share: %w", err)
 	}
+	byUUID := map[btrfs.UUID]boundShare{} // a part may have been renamed
+	for _, s := range shares {
+		byUUID[s.UUID] = s
+	}
 	var tree []source.Subvolume
 	for _, part := range r.Parts {
-		s, hasTask := shares[path.Join(root.Name, part.Path)]
-		if !hasTask || s.UUID != part.Share {
+		s, hasTask := byUUID[part.Share]
+		if !hasTask {
 			continue
 		}
 		if err := pool.CheckIdle(ctx, s.Share); err != nil && !part.To.IsZero() {
@@ -96,11 +99,14 @@ func (svc *Service) resume(ctx context.Context, pool *pools.Pool, r model.Revers
 	}
 	now := svc.Now()
 	pin := model.Pin{Kind: model.PinManual, Note: interruptedNote(r), CreatedAt: now, Until: now.Add(savedPinDuration)}
-	err = svc.Source.Save(ctx, pool, tree, func(saved []btrfs.Snapshot) error { return svc.pinAll(pool, saved, pin) })
+	a := &attempt{Reversion: r, pool: pool, tree: tree, pin: pin}
+	a.saved, err = svc.pinTree(ctx, a)
 	if err != nil {
 		return Change{}, unfinished(pool, r, root.Name, err)
 	}
-	return change, svc.finish(ctx, pool, r, p)
+	err = svc.finish(ctx, a, p)
+	change.Notices = a.notices()
+	return change, err
 }
 
 // describeRecorded returns the Change of a reversion, as far as its record tells it.

@@ -218,7 +218,7 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, share stri
 	which.partsUntil = which.Before
 	if r.req.BeforeAlarm {
 		var isOpen bool
-		if which, isOpen, err = r.beforeAlarm(in, share, t); err != nil || !isOpen {
+		if which, isOpen, err = r.beforeAlarm(ctx, in, share, t); err != nil || !isOpen {
 			return false, err
 		}
 	}
@@ -234,7 +234,7 @@ func (r *rollingBack) planShare(ctx context.Context, in rollbackPool, share stri
 	if err := in.finder.check(c, share, accept); err != nil {
 		return false, err
 	}
-	p := &revertPlan{kind: model.RolledBack, pool: in.Pool, finder: in.finder}
+	p := &revertPlan{kind: model.RolledBack, pool: in.Pool, finder: in.finder, beforeAlarm: r.req.BeforeAlarm}
 	p.notices = seq.Filter(c.notices(nil, nil), func(n Notice) bool { return n.Kind != PartLeftEmpty })
 	r.plans = append(r.plans, p)
 	return true, r.planRevert(ctx, p, in.shares, live, c, accept)
@@ -255,11 +255,12 @@ func (r *rollingBack) resumeShare(ctx context.Context, in rollbackPool, live bou
 }
 
 // addUnchanged reports a share for which an earlier command has done the work.
-func (r *rollingBack) addUnchanged(in rollbackPool, live boundShare) {
+func (r *rollingBack) addUnchanged(in rollbackPool, live boundShare, notices ...Notice) {
 	change := Change{Share: live.Name, Pool: in.Name, Path: live.Path, InPlace: true, Unchanged: true}
 	if last, found := in.reversions.Of(live.UUID); found {
 		change = describeRecorded(in.Pool, live.Share, last)
 	}
+	change.Notices = notices
 	r.result.Shares = append(r.result.Shares, change)
 }
 
@@ -314,7 +315,7 @@ func (r *rollingBack) apply(ctx context.Context) error {
 		}
 	}
 	first := len(r.result.Shares)
-	recorded := make([]model.Reversion, len(r.plans))
+	begun := make([]attempt, len(r.plans))
 	for i, p := range r.plans {
 		change := p.describe()
 		if !change.Unchanged {
@@ -322,14 +323,15 @@ func (r *rollingBack) apply(ctx context.Context) error {
 		}
 		if !change.Unchanged && !r.dry {
 			r.progress.step("%s: saving the present state", change.Share)
-			recorded[i], change.Err = r.begin(ctx, p)
-			change.Saved = recorded[i].Saved
+			begun[i], change.Err = r.begin(ctx, p)
+			change.Saved = begun[i].Saved
 		}
 		r.result.Shares = append(r.result.Shares, change)
 	}
-	for i, p := range r.plans {
-		if len(recorded[i].Parts) > 0 {
-			r.result.Shares[first+i].Err = r.finish(ctx, p.pool, recorded[i], r.progress)
+	for i, a := range begun {
+		if change := &r.result.Shares[first+i]; len(a.Parts) > 0 {
+			change.Err = r.finish(ctx, &a, r.progress)
+			change.Notices = append(change.Notices, a.notices()...)
 		}
 	}
 	for _, b := range r.deleted {

@@ -3,6 +3,7 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -27,16 +28,22 @@ func errNoAlarm(subject string) *control.Error {
 }
 
 // massChanges returns the mass-change alarms of the share of a local task, wherever they were raised.
-func massChanges(inv *inventory.Inventory, t inventory.Task) []model.Alarm {
-	alarms := slices.Clone(t.Alarms)
-	for _, c := range inv.CopiesOf(t.Share.Subvolume) {
-		alarms = append(alarms, c.Alarms...)
+func massChanges(inv *inventory.Inventory, t inventory.Task) []bound {
+	var bounds []bound
+	for _, alarm := range t.Alarms {
+		bounds = append(bounds, bound{Alarm: alarm})
 	}
+	copies := slices.Clone(inv.CopiesOf(t.Share.Subvolume))
 	// Until the first run after a recovery, the replica ends with a snapshot of the lost subvolume.
 	if c, exists := inv.Copy(t.Route()); exists && c.Share != t.Share.Subvolume {
-		alarms = append(alarms, c.Alarms...)
+		copies = append(copies, c)
 	}
-	return seq.Filter(alarms, func(a model.Alarm) bool { return a.Kind == model.MassChange })
+	for _, c := range copies {
+		for _, alarm := range c.Alarms {
+			bounds = append(bounds, bound{Alarm: alarm, place: c.ID})
+		}
+	}
+	return seq.Filter(bounds, func(b bound) bool { return b.Kind == model.MassChange })
 }
 
 // alarmedShares asks the members for their alarms, and returns the local subvolumes that have one.
@@ -55,37 +62,86 @@ func (svc *Service) alarmedShares(ctx context.Context) ([]Target, error) {
 	return targets, nil
 }
 
-// beforeAlarm selects the snapshot of a share that precedes the last incident in it or in a subvolume inside it.
-// isOpen is false if rollbacks have already reversed its mass changes.
-func (r *rollingBack) beforeAlarm(in rollbackPool, share string, t state.Task) (which Selector, isOpen bool, err error) {
-	inv := r.Inventory.Current()
-	isNamed := len(r.req.Shares) > 0
-	var open, nested []model.Alarm
-	var ownOpen, anyAlarm bool
-	for _, inner := range r.Inventory.ReportOf(r.Me).Tasks {
-		if inner.Pool != in.UUID || !inner.Kind.OfShare() || inner.Phase == task.Archived || !nesting.Contains(share, inner.ShareName) {
-			continue
-		}
-		for _, alarm := range massChanges(inv, inner) {
-			anyAlarm = true
-			if in.hasReversed(inner, alarm) {
-				continue
-			}
-			open = append(open, alarm)
-			if inner.ShareName == share {
-				ownOpen = true
-			} else {
-				nested = append(nested, alarm)
-			}
+// shareAlarms describes the mass changes in a share and the subvolumes inside it.
+type shareAlarms struct {
+	raised      bool     // there is an alarm, reversed or not
+	own, nested []bound  // those that are not reversed
+	notices     []Notice // about smaller changes since a reversal
+}
+
+// alarmsOf collects the alarms of a share. It compares a subvolume whose alarms are all reversed with its snapshots,
+// because no guard has seen its latest changes.
+func (r *rollingBack) alarmsOf(ctx context.Context, in rollbackPool, share string) (shareAlarms, error) {
+	byName := map[string][]inventory.Task{}
+	for _, t := range r.Inventory.ReportOf(r.Me).Tasks {
+		if t.Pool == in.UUID && t.Kind.OfShare() && t.Phase != task.Archived && nesting.Contains(share, t.ShareName) {
+			byName[t.ShareName] = append(byName[t.ShareName], t)
 		}
 	}
-	switch {
-	case !anyAlarm:
+	var found shareAlarms
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		tasks := byName[name]
+		live, exists := in.shares[name]
+		slices.SortStableFunc(tasks, func(a, b inventory.Task) int {
+			return trueFirst(a.Share.Subvolume == live.UUID, b.Share.Subvolume == live.UUID)
+		})
+		bounds, err := in.boundsOf(ctx, r.Inventory.Current(), tasks)
+		if err != nil {
+			return shareAlarms{}, err
+		}
+		if len(bounds) == 0 {
+			continue
+		}
+		found.raised = true
+		var open []bound
+		for _, b := range bounds {
+			if !exists || !in.hasReversed(tasks[0], b) {
+				open = append(open, b)
+			}
+		}
+		rel, isNested := inside(share, name)
+		if len(open) == 0 {
+			loss, err := in.lossSinceReversal(ctx, live.Share)
+			if err != nil {
+				return shareAlarms{}, err
+			}
+			if model.DefaultThreshold.IsReached(loss.Lost, loss.Files) {
+				loss.Until = r.Now().Add(model.GuardPinDuration)
+				open = append(open, bound{Alarm: loss})
+			} else if loss.Lost > 0 {
+				notice := Notice{Kind: ChangedSinceRollback, Snapshot: loss.Snapshot, Count: int(loss.Lost)}
+				if isNested {
+					notice.Part = rel
+				}
+				found.notices = append(found.notices, notice)
+			}
+		}
+		if isNested {
+			found.nested = append(found.nested, open...)
+		} else {
+			found.own = open
+		}
+	}
+	return found, nil
+}
+
+// beforeAlarm selects the snapshot of a share that precedes the last incident in it or in a subvolume inside it.
+// isOpen is false if rollbacks have already reversed its mass changes.
+func (r *rollingBack) beforeAlarm(
+	ctx context.Context, in rollbackPool, share string, t state.Task,
+) (which Selector, isOpen bool, err error) {
+	alarms, err := r.alarmsOf(ctx, in, share)
+	if err != nil {
+		return Selector{}, false, err
+	}
+	open := slices.Concat(alarms.own, alarms.nested)
+	switch isNamed := len(r.req.Shares) > 0; {
+	case !alarms.raised:
 		return Selector{}, false, errNoAlarm("neither " + share + " nor a subvolume in it").Hint(shell.Command("btrmesh snapshot list %s", share))
 	case len(open) == 0:
-		r.addUnchanged(in, in.shares[share])
+		r.addUnchanged(in, in.shares[share], alarms.notices...)
 		return Selector{}, false, nil
-	case !isNamed && !ownOpen: // the subvolumes inside it have their own turn
+	case !isNamed && len(alarms.own) == 0: // the subvolumes inside it have their own turn
 		return Selector{}, false, nil
 	}
 	first, earlier := lastIncident(open)
@@ -95,7 +151,8 @@ func (r *rollingBack) beforeAlarm(in rollbackPool, share string, t state.Task) (
 	which = Selector{Text: first}
 	history := in.finder.history(t.ShareUUID, in.finder.siblingsOf(t))
 	if root, found := which.find(history); found {
-		which.partsUntil = lastGoodMoment(root, history, open, nested)
+		r.noteUnjudged(share, root, history, alarms.own)
+		which.partsUntil = lastGoodMoment(root, history, open, alarms.nested)
 		return which, true, nil
 	}
 	// The alarm belongs to a nested subvolume with its own schedule.
@@ -106,17 +163,32 @@ func (r *rollingBack) beforeAlarm(in rollbackPool, share string, t state.Task) (
 	return which, true, nil
 }
 
+// noteUnjudged names a snapshot after root if no place with an alarm has seen it or an earlier one.
+func (r *rollingBack) noteUnjudged(share string, root model.Snapshot, history []model.Snapshot, bounds []bound) {
+	var later model.Snapshot
+	for _, b := range seq.Filter(bounds, func(b bound) bool { return b.Snapshot == root.Name }) {
+		s, found := b.unjudged(root, history)
+		if !found {
+			return
+		}
+		later = s
+	}
+	if later.Name != "" {
+		r.result.Notices = append(r.result.Notices, Notice{Kind: UnjudgedSnapshot, Share: share, Snapshot: later.Name})
+	}
+}
+
 // lastGoodMoment returns the time up to which the parts of a share are presumed good, if root is its last good
 // snapshot. That ends with its next snapshot, with the raising of one of the alarms, or with the snapshot that the
 // guard has pinned for a part. nested is the subset of alarms that belongs to parts.
-func lastGoodMoment(root model.Snapshot, history []model.Snapshot, alarms, nested []model.Alarm) time.Time {
+func lastGoodMoment(root model.Snapshot, history []model.Snapshot, alarms, nested []bound) time.Time {
 	i := slices.IndexFunc(history, func(s model.Snapshot) bool { return s.Origin == root.Origin })
 	if i+1 == len(history) {
 		return time.Time{}
 	}
 	limits := []time.Time{history[i+1].Taken.Add(-time.Nanosecond)}
 	for _, alarm := range alarms {
-		if raised := alarm.Until.Add(-model.GuardPinDuration); raised.After(root.Taken) {
+		if raised := alarm.raised(); raised.After(root.Taken) {
 			limits = append(limits, raised)
 		}
 	}
@@ -132,29 +204,11 @@ func lastGoodMoment(root model.Snapshot, history []model.Snapshot, alarms, neste
 	return slices.MinFunc(limits, time.Time.Compare)
 }
 
-// hasReversed reports whether the share of t has been rolled back past the mass change of an alarm.
-func (in rollbackPool) hasReversed(t inventory.Task, alarm model.Alarm) bool {
-	share := t.Share.Subvolume
-	last, found := in.reversions.Last(share)
-	if _, isPending := in.reversions.Pending(share); isPending {
-		return false
-	}
-	if !found { // only the holder of an alarm can tell whether a swap has reversed it
-		return alarm.Reversed && t.Drift == ""
-	}
-	history := in.finder.history(share, in.finder.tasksWhere(func(other state.Task) bool { return other.ShareUUID == share }))
-	if s, isListed := (Selector{Text: alarm.Snapshot}).find(history); isListed {
-		staysAfterSwap := alarm.Reversed && s.Share != share && last.Rollback.Share == share
-		return staysAfterSwap || last.Rollback.Reverses(share, s)
-	}
-	return alarm.Reversed // its holder is offline
-}
-
 // lastIncident returns the snapshot that precedes the latest series of alarms. earlier names the snapshot of an
 // alarm before that series, if there is one.
-func lastIncident(alarms []model.Alarm) (first, earlier string) {
+func lastIncident(alarms []bound) (first, earlier string) {
 	alarms = slices.Clone(alarms)
-	slices.SortFunc(alarms, func(a, b model.Alarm) int { return cmp.Compare(b.Until.Unix(), a.Until.Unix()) }) // last raised first
+	slices.SortFunc(alarms, func(a, b bound) int { return cmp.Compare(b.Until.Unix(), a.Until.Unix()) }) // last raised first
 	first = alarms[0].Snapshot
 	for i, alarm := range alarms[1:] {
 		if alarms[i].Until.Sub(alarm.Until) > incidentGap {

@@ -118,6 +118,7 @@ func (t *takingOver) takeOver(ctx context.Context, r inventory.Replica) (Change,
 	if err != nil {
 		return Change{}, err
 	}
+	t.includeHandedOver(b, r)
 	c, err := b.choose()
 	if err != nil {
 		return Change{}, err
@@ -207,9 +208,13 @@ func (t *takingOver) inPlace(
 	if err != nil {
 		return Change{}, err
 	}
-	described := t.describeRestored(b.finder, r, built{choice: c, notices: c.notices(nil, nil)})
-	notices = append(notices, seq.Filter(described.Notices, func(n Notice) bool { return n.Kind != PartLeftEmpty })...)
 	p := &revertPlan{kind: t.req.kind(), pool: b.pool, finder: b.finder, source: r.Source, notices: notices}
+	c, err = t.spareUnsentParts(ctx, p, r, c, shares, former.Name)
+	if err != nil {
+		return Change{}, err
+	}
+	described := t.describeRestored(b.finder, r, built{choice: c, notices: c.notices(nil, nil)})
+	p.notices = append(p.notices, seq.Filter(described.Notices, func(n Notice) bool { return n.Kind != PartLeftEmpty })...)
 	if err := t.planRevert(ctx, p, shares, former, c, accept); err != nil {
 		return Change{}, err
 	}
@@ -228,12 +233,14 @@ func (t *takingOver) inPlace(
 	if t.dry {
 		return change, nil
 	}
-	recorded, err := t.begin(ctx, p)
+	begun, err := t.begin(ctx, p)
 	if err != nil {
 		return Change{}, err
 	}
-	change.Saved = recorded.Saved
-	return change, t.finish(ctx, p.pool, recorded, t.progress)
+	err = t.finish(ctx, &begun, t.progress)
+	change.Saved = begun.Saved
+	change.Notices = append(change.Notices, begun.notices()...)
+	return change, err
 }
 
 // completeStep adds the two replicas of a subvolume to its step, and looks for work that the source never received.

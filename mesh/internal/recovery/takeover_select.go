@@ -22,7 +22,7 @@ import (
 	"btrmesh/state/task"
 )
 
-// maxHandoverSilence is how long a takeover waits for a handover that sends nothing.
+// maxHandoverSilence is how long a takeover waits for a handover that sends nothing or keeps failing.
 const maxHandoverSilence = 3 * time.Minute
 
 // isRequested reports whether the request names a share of the source, or one around it.
@@ -187,10 +187,13 @@ func (t *takingOver) wasSentFrom(sender inventory.Task, all []inventory.Task) bo
 func (t *takingOver) awaitHandovers(ctx context.Context) error {
 	source := t.req.Source
 	active := time.Now()
+	hasTried := map[string]bool{}          // by task
+	failingSince := map[string]time.Time{} // by task
 	return operation.Poll(ctx, t.Runs.Turned, func() (bool, error) {
 		for _, run := range t.Runs.All() {
 			if rec := run.Record(); rec.Side == state.Receive && rec.Peer == source.ID && rec.State != state.Planned {
 				active = time.Now()
+				hasTried[rec.Task] = true
 				t.progress.step("%s: receiving the last changes", rec.Share)
 				t.progress.count(func() int64 { return run.Record().AppliedBytes })
 				return false, nil
@@ -204,13 +207,21 @@ func (t *takingOver) awaitHandovers(ctx context.Context) error {
 		if i < 0 {
 			return true, t.checkHandedOver() // it may have been taken back
 		}
-		t.progress.step("%s: waiting for %s to send the last changes", senders[i].ShareName, source.Name)
-		if time.Since(active) < maxHandoverSilence {
+		sender := senders[i]
+		stalledSince := active
+		if sender.Failure != "" && hasTried[sender.Name] { // an earlier failure may only be the missing grant
+			failingSince[sender.Name] = cmp.Or(failingSince[sender.Name], time.Now())
+			stalledSince = failingSince[sender.Name]
+			t.progress.step("%s: waiting for %s to try again: %s", sender.ShareName, source.Name, sender.Failure)
+		} else {
+			t.progress.step("%s: waiting for %s to send the last changes", sender.ShareName, source.Name)
+		}
+		if time.Since(stalledSince) < maxHandoverSilence {
 			return false, nil
 		}
 		return false, control.Errorf(control.CodeNotHandedOver, "%s has not finished the handover of %s: %s.",
-			source.Name, senders[i].ShareName, cmp.Or(senders[i].Failure, "it sends nothing")).
-			Hint(shell.Command("on %s: sudo btrmesh handover %s --to %s", source.Name, senders[i].ShareName, t.Name()))
+			source.Name, sender.ShareName, cmp.Or(sender.Failure, "it sends nothing")).
+			Hint(shell.Command("on %s: sudo btrmesh handover %s --to %s", source.Name, sender.ShareName, t.Name()))
 	})
 }
 

@@ -74,14 +74,15 @@ type livePart struct {
 
 // partsOf returns the parts that a snapshot of share would have now, without their snapshots.
 func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.Share) ([]livePart, error) {
-	if len(share.Nested) == 0 {
-		return nil, nil
-	}
 	all, err := state.Read(svc.Store, (*state.Tx).Tasks)
 	if err != nil {
 		return nil, fmt.Errorf("read tasks: %w", err)
 	}
-	tasks := seq.Filter(all, func(t state.Task) bool { return t.Pool == pool.UUID && t.Phase != task.Archived })
+	tasks := slices.DeleteFunc(all, func(t state.Task) bool { return t.Pool != pool.UUID || t.Phase == task.Archived })
+	share.Nested, err = withFrozenParts(ctx, pool, share, tasks)
+	if err != nil {
+		return nil, err
+	}
 	var parts []livePart
 	for _, rel := range inventory.DirectlyNested(share) {
 		name := share.Name + "/" + rel
@@ -105,6 +106,31 @@ func (svc *Service) partsOf(ctx context.Context, pool *pools.Pool, share btrfs.S
 		parts = append(parts, part)
 	}
 	return parts, context.Cause(ctx)
+}
+
+// withFrozenParts returns share.Nested and the read-only subvolumes in share that have a task. On the disk, a restored
+// subvolume that has been made read-only looks like another tool's snapshot.
+func withFrozenParts(ctx context.Context, pool *pools.Pool, share btrfs.Share, tasks []state.Task) ([]string, error) {
+	nested := slices.Clone(share.Nested)
+	prefix := share.Name + "/"
+	for _, t := range tasks {
+		rel, isInside := strings.CutPrefix(t.Share, prefix)
+		at, isListed := slices.BinarySearch(nested, rel)
+		if !isInside || isListed || !lifecycle.KindOf(t).OfShare() {
+			continue
+		}
+		inner, err := pool.ShareByUUID(ctx, t.ShareUUID)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return nil, fmt.Errorf("find %s: %w", t.Share, err)
+		}
+		if inner.ReadOnly && inner.Name == t.Share {
+			nested = slices.Insert(nested, at, rel)
+		}
+	}
+	return nested, nil
 }
 
 // unchangedSnapshot returns the origin of a snapshot that still equals a share, or zero if none is known.

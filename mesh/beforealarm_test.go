@@ -1,0 +1,101 @@
+package mesh
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"btrmesh/mesh/control"
+)
+
+// withUnequalPlaces runs test where docs on nas-a goes to nas-b every five minutes, and to nas-c when runSlow is
+// called. Only nas-b has the newest work. good is the content of the share.
+func withUnequalPlaces(t *testing.T, test func(a, b *member, good map[string]string, runSlow func())) {
+	t.Helper()
+	skipIfRace(t)
+	withUncheckedCluster(t, 3, func(f *cluster) {
+		a, b, c := f.nodes[0], f.nodes[1], f.nodes[2]
+		pairNodes(a, b)
+		pairNodes(a, c)
+		good := numberedFiles(0, 100, "good")
+		a.newShare("docs", good)
+		a.addWith(control.AddTask{Share: "docs", To: b.name, TaskSettings: control.TaskSettings{EverySeconds: 300}})
+		slow := a.addWith(control.AddTask{Share: "docs", To: c.name, TaskSettings: control.TaskSettings{EverySeconds: 86400}})
+		time.Sleep(time.Minute)
+		maps.Copy(good, numberedFiles(100, 105, "newest work"))
+		a.write("docs", numberedFiles(100, 105, "newest work"))
+		time.Sleep(6 * time.Minute)
+		test(a, b, good, func() {
+			a.trigger(slow, false)
+			time.Sleep(time.Minute)
+		})
+	})
+}
+
+func TestRollback_BeforeAlarmTakesTheNewestStateBeforeTheAttack(t *testing.T) {
+	for name, steps := range map[string]string{
+		"at once":                           "all slow",
+		"after an honest edit":              "edit all slow",
+		"slow attack":                       "some some some all slow",
+		"slow place copies during it":       "some slow some some all slow",
+		"fast place is off":                 "off all slow",
+		"slow place sees only an aftermath": "edit all all all slow",
+	} {
+		t.Run(name, func(t *testing.T) {
+			withUnequalPlaces(t, func(a, b *member, good map[string]string, runSlow func()) {
+				encrypted := 0
+				for i, step := range strings.Fields(steps) {
+					switch step {
+					case "edit":
+						good["7"] = "edited"
+						a.write("docs", map[string]string{"7": "edited"})
+					case "some":
+						a.write("docs", numberedFiles(encrypted, encrypted+15, "encrypted"))
+						encrypted += 15
+					case "all":
+						a.write("docs", numberedFiles(encrypted, 105, fmt.Sprint("encrypted ", i)))
+					case "slow":
+						runSlow()
+					case "off":
+						b.crash()
+					}
+					time.Sleep(6 * time.Minute)
+				}
+				for _, pause := range []time.Duration{0, 6 * time.Minute, 0} {
+					a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true}))
+					a.wantExactly("docs", good)
+					time.Sleep(pause)
+				}
+				if warnings := fmt.Sprint(a.overview().Warnings); strings.Contains(warnings, "--before-alarm") {
+					a.t.Errorf("status still suggests a rollback: %s", warnings)
+				}
+			})
+		})
+	}
+}
+
+func TestRollback_BeforeAlarmComparesAShareThatWasRolledBack(t *testing.T) {
+	withUnequalPlaces(t, func(a, _ *member, good map[string]string, _ func()) {
+		rollBack := func() control.ShareChange {
+			return a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true})).Shares[0]
+		}
+		a.write("docs", numberedFiles(0, 105, "encrypted"))
+		time.Sleep(6 * time.Minute)
+		rollBack()
+		good["later"] = "work"
+		a.write("docs", map[string]string{"later": "work"})
+		time.Sleep(6 * time.Minute)
+
+		a.write("docs", numberedFiles(0, 105, "encrypted again"))
+		rollBack()
+		a.wantExactly("docs", good)
+
+		a.write("docs", numberedFiles(0, 3, "edited"))
+		if warnings := fmt.Sprint(rollBack().Warnings); !strings.Contains(warnings, "3 files") {
+			a.t.Errorf("the warnings %s do not count the changed files", warnings)
+		}
+		a.wantFile("docs", "1", "edited")
+	})
+}
