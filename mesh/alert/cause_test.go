@@ -74,6 +74,8 @@ func TestTeller_ReportsEachFurtherMassChange(t *testing.T) {
 	hook.want(t)
 	tellCauses(t, teller, alarm(shares...)) // the first share was acknowledged and is hit again
 	hook.want(t, "of 1500")
+	tellCauses(t, teller, alarm(append(shares, "zeugnisse")...))
+	hook.want(t, "now also zeugnisse: ")
 }
 
 func TestTeller_UrgentAlertHasHighPriority(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/mesh/control"
 	"btrmesh/state"
 )
@@ -148,12 +149,29 @@ func follow(c control.Cause, reports []state.AlertDelivery, now moment) []change
 	if !isNews {
 		return changes
 	}
-	next := deliveryOf(c, now.at)
+	next := leadingWithNews(deliveryOf(c, now.at), known)
 	if first := reports[0]; idOf(first) == c.ID { // programs match a resolution to its alerts by these fields
 		next.SentCode = first.SentCode
 		next.SentSubject = first.SentSubject
 	}
 	return append(changes, change{escalated, next})
+}
+
+// leadingWithNews returns a repeated alert that begins with the shares which the earlier ones lacked.
+func leadingWithNews(d state.AlertDelivery, known shareSet) state.AlertDelivery {
+	var added, reported []string
+	for _, share := range d.Shares {
+		if known.has(share) {
+			reported = append(reported, share)
+		} else {
+			added = append(added, share)
+		}
+	}
+	if len(added) > 0 && len(reported) > 0 {
+		d.Text = "now also " + btrfs.Some(added) + ": " + d.Text
+		d.Shares = append(added, reported...) // a long list is cut at the end
+	}
+	return d
 }
 
 // reportedShares returns the shares of c that need no further alert.
