@@ -64,8 +64,31 @@ type command struct {
 var switches = strings.Fields("all before-alarm cancel check deep disabled dry-run failed full help late local-only lost " +
 	"overwrite read-data release resume skip-damaged allow-missing take-over test undo wait")
 
-// placeholders stand for values that the user chooses.
-var placeholders = strings.Fields("APPLIANCE CODE HOST LOCATION NEW OLD POOL REPLICA")
+// templates shows, by command, where hints have a word that stands for the user's choice. The same word in any other
+// position is a name.
+var templates = map[string]string{
+	"appliance replace": "OLD NEW",
+	"pair join":         "CODE --at HOST",
+	"pool allow":        "POOL",
+	"recover":           "--from LOCATION",
+	"replica restore":   "REPLICA",
+	"task add":          "--to APPLIANCE --pool POOL",
+	"vault add":         "- LOCATION",
+}
+
+// clearPlaceholders empties the arguments of c that equal those of a template.
+func (c command) clearPlaceholders(template command) {
+	for i := range min(len(c.operands), len(template.operands)) {
+		if c.operands[i] == template.operands[i] {
+			c.operands[i] = ""
+		}
+	}
+	for name, placeholder := range template.flags {
+		if c.flags[name] == placeholder {
+			c.flags[name] = ""
+		}
+	}
+}
 
 func parse(words []string) command {
 	c := command{flags: map[string]string{}}
@@ -87,9 +110,6 @@ func parse(words []string) command {
 }
 
 func value(word string) string {
-	if slices.Contains(placeholders, word) {
-		return ""
-	}
 	if strings.HasPrefix(word, "./-") { // see shell.Operand
 		return word[2:]
 	}
@@ -105,6 +125,7 @@ func find(words []string) (command, route, bool) {
 			continue
 		}
 		c := parse(words[len(verbs):])
+		c.clearPlaceholders(parse(strings.Fields(templates[name])))
 		if _, hasFlag := c.flags[flag]; needsFlag && !hasFlag {
 			continue
 		}

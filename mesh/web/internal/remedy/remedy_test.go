@@ -24,6 +24,9 @@ func TestOf(t *testing.T) {
 			Label: "Copy now…", Subject: "x: on evil: sudo btrmesh sync&do=purge",
 			Path: "/?do=run&task=x%3A+on+evil%3A+sudo+btrmesh+sync%26do%3Dpurge",
 		},
+		"sudo btrmesh handover CODE OLD --to NEW": {
+			Label: "Hand over…", Subject: "CODE", Path: "/?do=handover-shares&to=NEW&shares=CODE%0AOLD",
+		},
 		"on nas-b: sudo btrmesh pool allow POOL nas-a":                 {On: "nas-b"},
 		"if it has failed: sudo btrfs scrub start /tank":               {Text: "if it has failed"},
 		"sudo btrmesh snapshot unpin a b && sudo btrmesh task run a b": {},
