@@ -350,3 +350,19 @@ func TestGuard_SwapReversesTheAlarmOfANestedSubvolume(t *testing.T) {
 		a.wantFile("docs/scans", "work", "new")
 	})
 }
+
+func TestAcknowledge_DryRunReportsTheAlarmAsRaised(t *testing.T) {
+	withProtectedTree(t, func(_ *cluster, a, b *member) {
+		for _, content := range []string{"good", "encrypted"} {
+			a.write("photos", numberedFiles(0, 50, content))
+			time.Sleep(6 * time.Minute)
+		}
+		for _, dry := range []bool{true, false} {
+			done, err := b.Acknowledge(b.ctx(), control.Acknowledge{Dry: control.Dry{DryRun: dry}})
+			b.check(err)
+			if pin := done.Changes[0].Pin; pin.Alarm != dry {
+				b.t.Errorf("with dry run %v, the pin is %+v", dry, pin)
+			}
+		}
+	})
+}

@@ -53,6 +53,7 @@ func (svc *Service) acknowledge(pool *pools.Pool, list []catalog.Item, dry bool,
 			change.Snapshots = slices.Compact(append(change.Snapshots, item.Name))
 			if pin, _ := item.Pin(model.PinGuard); pin.Alarm && change.Pin == nil {
 				change.Pin = new(snapshots.Acknowledged(pin))
+				change.Pin.Alarm = dry // a dry run does not end it
 			}
 			if dry {
 				continue
