@@ -27,7 +27,19 @@ type Grant struct {
 	// Except lists the peers that a grant for all members leaves out. They are not grants of their own, which an
 	// earlier release would take for permissions.
 	Except []certs.ID `cbor:"130,keyasint,omitzero"`
+
+	Scope GrantScope `cbor:"131,keyasint,omitzero"` // of Shares
 }
+
+// GrantScope says whether the shares that a grant lists include the subvolumes inside them.
+type GrantScope uint8
+
+// The values are stored.
+const (
+	ScopeUnrecorded GrantScope = iota // like ScopeNested; the daemon replaces it when it starts
+	ScopeNested
+	ScopeExact
+)
 
 // AllMembers returns the Peer of a grant for all members. It is a text rather than the ID of a key, so an
 // earlier release sees a grant to an appliance that does not exist.
@@ -89,9 +101,9 @@ func (tx *Tx) GrantsFor(peer certs.ID) ([]Grant, error) {
 	return grants, nil
 }
 
-// Allows reports whether the grant covers the named share. A listed share includes the subvolumes inside it.
+// Allows reports whether the grant covers the named share.
 func (g Grant) Allows(share string) bool {
-	return model.AllowedShares{Names: g.Shares}.Allows(share)
+	return model.AllowedShares{Names: g.Shares, ExactOnly: g.Scope == ScopeExact}.Allows(share)
 }
 
 // Grant returns the grant that is stored for peer and pool, and whether it exists. See also GrantFor.

@@ -27,6 +27,9 @@ type Peer struct {
 	// NamedByRecovery means that tasks and policies name the peer only on the word of a holder, so they
 	// imply no trust. It is cleared when the owner names the peer.
 	NamedByRecovery bool `cbor:"31,keyasint,omitzero"`
+	// PredatesTrust means that the peer was a member under a release without trust, and has not been asked for its
+	// grants since.
+	PredatesTrust bool `cbor:"32,keyasint,omitzero"`
 }
 
 // Trust says whether policies and drains may choose a peer to hold this appliance's data.

@@ -29,7 +29,7 @@ func ShareNotGranted(target, source, pool, share string) *control.Error {
 // PartNotGranted reports that the grant of an older release covers a share but not a subvolume inside it.
 func PartNotGranted(target, source, pool, part string) *control.Error {
 	return ShareNotGranted(target, source, pool, part).
-		Fact("%s runs an older release, whose grants do not include nested subvolumes; upgrade it, or list each one", target)
+		Fact("the grant on %s comes from an older release and does not include nested subvolumes; list each one", target)
 }
 
 // RemotePoolAbsent reports that a pool of a peer is unavailable.

@@ -123,6 +123,7 @@ func termsOf(req control.AllowPool) (storage.Terms, error) {
 	}
 	if len(req.Shares) > 0 {
 		terms.Shares = req.Shares
+		terms.Widen = true
 	}
 	return terms, nil
 }

@@ -117,7 +117,8 @@ func (svc *Service) poolFor(ctx context.Context, v pools.View, peer certs.ID, gr
 	i := slices.IndexFunc(grants, func(g state.Grant) bool { return g.Pool == v.UUID })
 	if i >= 0 {
 		info.Grant = wire.GrantInfo{
-			Granted: true, Quota: grants[i].QuotaBytes, Shares: grants[i].Shares, Nested: true, ForAll: grants[i].IsForAll(),
+			Granted: true, Quota: grants[i].QuotaBytes, Shares: grants[i].Shares, ForAll: grants[i].IsForAll(),
+			Nested: grants[i].Scope != state.ScopeExact,
 		}
 	}
 	p, leave, err := svc.Pools.Look(ctx, v)

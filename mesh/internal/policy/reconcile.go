@@ -24,6 +24,9 @@ func (svc *Service) Reconcile(ctx context.Context) error {
 	if err := svc.storeConsent(&r); err != nil {
 		return err
 	}
+	if err := svc.inheritTrust(ctx, &r); err != nil {
+		return err
+	}
 	if err := svc.confirmTasks(r); err != nil {
 		return err
 	}

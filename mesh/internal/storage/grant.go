@@ -46,6 +46,7 @@ type Terms struct {
 	GuardPercent   *int64
 	Shares         []string
 	AddShares      []string // extends the list of allowed shares, if there is one
+	Widen          bool     // Shares includes nested subvolumes even if it repeats the exact list of an earlier release
 }
 
 // Allowed is the result of Allow.
@@ -154,7 +155,8 @@ func (t Terms) apply(g state.Grant) state.Grant {
 		g.GuardPercent = *t.GuardPercent
 		g.GuardOff = *t.GuardPercent == 0
 	}
-	if t.Shares != nil {
+	if t.Shares != nil && (t.Widen || !slices.Equal(t.Shares, g.Shares)) {
+		g.Scope = state.ScopeNested
 		g.Shares = append([]string(nil), t.Shares...)
 	}
 	for _, share := range t.AddShares {
