@@ -141,14 +141,16 @@ func (a *appliance) ready(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// replica returns the path of the link to the replica's newest snapshot.
-func (a *appliance) replica(ctx context.Context) (string, error) {
+// replica returns the directory of the newest copy of a subvolume.
+func (a *appliance) replica(ctx context.Context, share string) (string, error) {
 	list, err := control.Call(ctx, a.client, control.RouteReplicas, control.Where{})
 	if err != nil {
 		return "", err
 	}
-	if len(list.Value) != 1 {
-		return "", fmt.Errorf("%s has %s instead of one", a.name, control.Count(int64(len(list.Value)), "replica"))
+	for _, r := range list.Value {
+		if r.Share == share {
+			return filepath.Join(r.Path, "latest"), nil
+		}
 	}
-	return filepath.Join(list.Value[0].Path, "latest"), nil
+	return "", fmt.Errorf("%s has no replica of %s", a.name, share)
 }

@@ -93,6 +93,7 @@ func (d *demo) failOver(ctx context.Context) {
 	d.say("%s is down.", lost.name)
 	d.command(ctx, next, "failover --all --from "+lost.name+" --yes")
 	d.write(next.share(), "written-on-nas-b.txt", "Written after the failover.\n")
+	d.write(next.share(), nestedName+"/written-on-nas-b.txt", "Also written after the failover.\n")
 	d.write(lost.share(), "written-on-nas-a.txt", "Nobody has a copy of this yet.\n")
 }
 
@@ -101,8 +102,8 @@ func (d *demo) failBack(ctx context.Context) {
 	home, from := d.appliances[0], d.appliances[1]
 	home.start(ctx, d.died)
 	d.check(home.ready(ctx))
-	d.command(ctx, from, "handover --all --to "+home.name)
-	d.command(ctx, home, "failback --all --from "+from.name+" --yes")
+	d.command(ctx, from, "handover "+shareName+" --to "+home.name)
+	d.command(ctx, home, "failback "+shareName+" --from "+from.name+" --yes")
 	want := d.digest(ctx, "share   "+shareName+" on "+from.name, from.share(), "")
 	d.digest(ctx, "share   "+shareName+" on "+home.name, home.share(), want)
 	d.command(ctx, home, "sync")

@@ -131,7 +131,23 @@ func (d *demo) prepare(ctx context.Context) error {
 	if err := from.copyTo(ctx, d.appliances[0].share()); err != nil {
 		return err
 	}
+	if err := addNested(d.appliances[0].share()); err != nil {
+		return err
+	}
 	return btrfs.SyncFS(pool) // keep the flush out of the first run's timing
+}
+
+// addNested creates a subvolume with one file inside a share.
+func addNested(share string) error {
+	dir, err := os.Open(share)
+	if err != nil {
+		return err
+	}
+	defer dir.Close() //nolint:errcheck // opened for reading
+	if err := btrfs.CreateSubvolume(dir, nestedName); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(share, nestedName, "first.txt"), []byte("This file is in a nested subvolume.\n"), 0o644)
 }
 
 // checkFree returns an error if the working directory has less than need bytes free.

@@ -152,7 +152,7 @@ func TestDemo_ReplicatesAndCleansUp(t *testing.T) {
 	text := string(out)
 	for part, count := range map[string]int{
 		"  equal\n": 11, "DIFFERENT": 0, ", full, ": 2, "both sides recorded: ": 6, addedFile + " is back": 1,
-		"were encrypted": 1, "✓ Returned photos": 1, "✓ Took over vault usb": 1,
+		"were encrypted": 1, "✓ Returned photos": 1, "✓ Took over vault usb": 1, "(with 1 nested subvolume) is live": 2,
 	} {
 		if got := strings.Count(text, part); got != count {
 			t.Errorf("%q stands there %d times, want %d\n%s", part, got, count, text)

@@ -20,6 +20,9 @@ import (
 // addedFile is the file that the demo adds to the share, deletes and restores.
 const addedFile = "added-by-the-demo.txt"
 
+// nestedName is the subvolume that the demo creates inside the share.
+const nestedName = "nested-by-the-demo"
+
 // runSteps runs all steps. Unless Once is set, it then keeps the daemons running until ctx is done.
 func (d *demo) runSteps(ctx context.Context) error {
 	source, targets := d.appliances[0], d.appliances[1:]
@@ -38,7 +41,7 @@ func (d *demo) runSteps(ctx context.Context) error {
 		{"Delete a file, list its versions and restore it", d.restoreFile},
 		{"Ransomware encrypts the share, and the damage is replicated", d.attack},
 		{"Roll back to before the attack", d.rollBack},
-		{"nas-a fails. Fail over to nas-b and write to the share", d.failOver},
+		{"nas-a fails. Fail over to nas-b, and write to the share and its nested subvolume", d.failOver},
 		{"nas-a returns with an unreplicated change. Fail back to it", d.failBack},
 		{"Show the status", d.report},
 		{"Add an encrypted vault in a plain directory, as on a USB disk", d.addVault},
@@ -130,19 +133,37 @@ func newestOK(sent, received []control.Run) (control.Run, error) {
 func (d *demo) compare(ctx context.Context, from *appliance, targets ...*appliance) {
 	want := d.digest(ctx, "share   "+shareName+" on "+from.name, from.share(), "")
 	for _, target := range targets {
-		newest, err := target.replica(ctx)
-		d.check(err)
-		d.digest(ctx, "replica "+shareName+"@"+from.name+" on "+target.name, newest, want)
+		whole := d.readReplica(ctx, target, shareName)
+		d.check(whole.graft(nestedName, d.readReplica(ctx, target, shareName+"/"+nestedName)))
+		d.digestTree(ctx, "replica "+shareName+"@"+from.name+" on "+target.name, whole, want)
 	}
+}
+
+// readReplica lists the newest copy of one subvolume.
+func (d *demo) readReplica(ctx context.Context, on *appliance, share string) tree {
+	dir, err := on.replica(ctx, share)
+	d.check(err)
+	return d.read(ctx, dir)
+}
+
+func (d *demo) read(ctx context.Context, dir string) tree {
+	if d.err != nil {
+		return tree{}
+	}
+	t, err := readTree(ctx, dir, 0)
+	d.check(err)
+	return t
 }
 
 // digest prints and returns the digest of dir. If want is not empty, a mismatch fails the demo.
 func (d *demo) digest(ctx context.Context, name, dir, want string) string {
+	return d.digestTree(ctx, name, d.read(ctx, dir), want)
+}
+
+func (d *demo) digestTree(ctx context.Context, name string, t tree, want string) string {
 	if d.err != nil {
 		return ""
 	}
-	t, err := readTree(ctx, dir, 0)
-	d.check(err)
 	got, err := t.digest(ctx)
 	d.check(err)
 	line := fmt.Sprintf("%-31s  %s  %9s  sha256 %s", name, control.Count(int64(len(t.files)), "path"),
@@ -233,7 +254,7 @@ func (d *demo) waitForUser(ctx context.Context) {
 	d.say("    sudo tail -f %s", a.log())
 	d.say("Changes to the share reach its replica within a minute:")
 	d.say("    share    %s", a.share())
-	if dir, err := b.replica(ctx); err == nil {
+	if dir, err := b.replica(ctx, shareName); err == nil {
 		d.say("    replica  %s", dir)
 	}
 	afterwards := "removes everything"

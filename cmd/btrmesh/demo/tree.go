@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 )
 
@@ -24,6 +25,7 @@ type tree struct {
 
 type file struct {
 	path string // relative to tree.dir
+	at   string // absolute; outside tree.dir after a graft
 	info fs.FileInfo
 }
 
@@ -59,16 +61,31 @@ func readTree(ctx context.Context, dir string, limit int64) (tree, error) {
 			t.bytes += info.Size()
 		}
 		below, err := filepath.Rel(real, path)
-		t.files = append(t.files, file{below, info})
+		t.files = append(t.files, file{below, path, info})
 		return err
 	})
 	return t, err
 }
 
+// graft puts inner in the place of the empty directory name.
+func (t *tree) graft(name string, inner tree) error {
+	i := slices.IndexFunc(t.files, func(f file) bool { return f.path == name })
+	if i < 0 {
+		return fmt.Errorf("%s has no directory %s", t.dir, name)
+	}
+	files := slices.Clone(inner.files)
+	for n := range files {
+		files[n].path = filepath.Join(name, files[n].path)
+	}
+	t.files = slices.Replace(t.files, i, i+1, files...)
+	t.bytes += inner.bytes
+	return nil
+}
+
 // copyTo copies the tree into an existing directory. Permissions are subject to the umask.
 func (t tree) copyTo(ctx context.Context, dir string) error {
 	for _, f := range t.files[1:] {
-		from, to, mode := filepath.Join(t.dir, f.path), filepath.Join(dir, f.path), f.info.Mode()
+		from, to, mode := f.at, filepath.Join(dir, f.path), f.info.Mode()
 		var err error
 		var text string
 		var out *os.File
@@ -109,7 +126,7 @@ func readTo(ctx context.Context, w io.Writer, path string) error {
 func (t tree) digest(ctx context.Context) (string, error) {
 	sum := sha256.New()
 	for _, f := range t.files {
-		path, mode := filepath.Join(t.dir, f.path), f.info.Mode()
+		path, mode := f.at, f.info.Mode()
 		sum.Write(fmt.Appendf(nil, "%q %v %d ", f.path, mode, f.info.ModTime().UnixNano()))
 		var text string
 		var err error
