@@ -38,7 +38,8 @@ func TestRollback_BeforeAlarmTakesTheNewestStateBeforeTheAttack(t *testing.T) {
 	for name, steps := range map[string]string{
 		"at once":                           "all slow",
 		"after an honest edit":              "edit all slow",
-		"slow attack":                       "some some some all slow",
+		"slow attack":                       "some some some some some all slow",
+		"slow start":                        "some all slow",
 		"slow place copies during it":       "some slow some some all slow",
 		"fast place is off":                 "off all slow",
 		"slow place sees only an aftermath": "edit all all all slow",
@@ -52,8 +53,8 @@ func TestRollback_BeforeAlarmTakesTheNewestStateBeforeTheAttack(t *testing.T) {
 						good["7"] = "edited"
 						a.write("docs", map[string]string{"7": "edited"})
 					case "some":
-						a.write("docs", numberedFiles(encrypted, encrypted+15, "encrypted"))
-						encrypted += 15
+						a.write("docs", numberedFiles(encrypted, encrypted+8, "encrypted"))
+						encrypted += 8
 					case "all":
 						a.write("docs", numberedFiles(encrypted, 105, fmt.Sprint("encrypted ", i)))
 					case "slow":
@@ -97,5 +98,21 @@ func TestRollback_BeforeAlarmComparesAShareThatWasRolledBack(t *testing.T) {
 			a.t.Errorf("the warnings %s do not count the changed files", warnings)
 		}
 		a.wantFile("docs", "1", "edited")
+	})
+}
+
+func TestRollback_BeforeAlarmNamesTheStateBeforeAFewEarlierChanges(t *testing.T) {
+	withUnequalPlaces(t, func(a, _ *member, good map[string]string, _ func()) {
+		before := a.shown("docs-nas-b").Base
+		for _, files := range []int{2, 105} {
+			a.write("docs", numberedFiles(0, files, "encrypted"))
+			time.Sleep(6 * time.Minute)
+		}
+		warnings := fmt.Sprint(a.succeeds(a.tryRollback(control.Rollback{BeforeAlarm: true})).Warnings)
+		if !strings.Contains(warnings, "2 files") || !strings.Contains(warnings, before) {
+			a.t.Errorf("the warnings %s do not name snapshot %s", warnings, before)
+		}
+		a.rollBack("docs", before)
+		a.wantExactly("docs", good)
 	})
 }

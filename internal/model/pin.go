@@ -67,6 +67,11 @@ type Alarm struct {
 	Lost     int64     `json:"lost,omitempty"`
 	Until    time.Time `json:"until,omitzero"` // when the pin of a mass change ends, once it is acknowledged
 
+	// Earlier names a snapshot that is pinned too, in case the loss of EarlierLost files between the two was the start
+	// of the mass change.
+	Earlier     string `json:"earlier,omitempty"`
+	EarlierLost int64  `json:"earlier_lost,omitempty"`
+
 	// Reversed means that the share has since been rolled back to the snapshot or further, in place or by a swap.
 	Reversed bool `json:"reversed,omitempty"`
 }
@@ -76,8 +81,9 @@ func Alarms(history []Snapshot) []Alarm {
 	var alarms []Alarm
 	for i, s := range history {
 		if pin, _ := s.Pin(PinGuard); pin.Alarm {
+			earlier, earlierLost := earlierStart(pin, history[:i])
 			alarms = append(alarms, Alarm{
-				Kind: MassChange, Snapshot: s.Name, Files: pin.Files, Lost: pin.Lost, Until: pin.Until,
+				Kind: MassChange, Snapshot: s.Name, Files: pin.Files, Lost: pin.Lost, Until: pin.Until, Earlier: earlier, EarlierLost: earlierLost,
 				Reversed: isReversedInPlace(s, history[i+1:]) || isReversedBySwap(s, history[i+1:]),
 			})
 		}
@@ -86,6 +92,16 @@ func Alarms(history []Snapshot) []Alarm {
 		}
 	}
 	return alarms
+}
+
+// earlierStart returns Alarm.Earlier and Alarm.EarlierLost for the pin of an alarm, given the snapshots before it.
+func earlierStart(alarm Pin, before []Snapshot) (name string, lost int64) {
+	for _, s := range before {
+		if pin, _ := s.Pin(PinGuard); pin.CreatedAt.Equal(alarm.CreatedAt) && pin.Lost > alarm.Lost {
+			return s.Name, pin.Lost - alarm.Lost
+		}
+	}
+	return "", 0
 }
 
 // isReversedInPlace reports whether a rollback has reversed the change after pinned. later lists the snapshots that

@@ -34,6 +34,9 @@ func describeMoveNotice(n recovery.Notice) (string, bool) {
 	case recovery.UnjudgedSnapshot:
 		return fmt.Sprintf("snapshot %s of %s is newer and may also precede the mass change; if it is intact, choose it with --to",
 			n.Snapshot, subject), true
+	case recovery.EarlierStart:
+		return fmt.Sprintf("at least %s of %s had changed before that state; if the attack began there, choose snapshot %s with --to",
+			control.Count(int64(n.Count), "file"), subject, n.Snapshot), true
 	case recovery.EarlierAlarm:
 		return fmt.Sprintf("%s also has an alarm from an earlier incident, on snapshot %s, which this leaves alone", subject, n.Snapshot), true
 	case recovery.EarlierRollback:

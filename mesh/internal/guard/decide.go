@@ -31,8 +31,11 @@ type baseline struct {
 	files    int64
 	lost     int64 // files deleted or rewritten since; an upper bound while below the threshold
 	damage   model.Damage
-	grown    btrfs.UUID // the newest later snapshot that has lost none of its files; zero if there is none
+	grown    *baseline // the newest later snapshot that has lost none of its files, if that is known
 }
+
+// latest returns the newest state that has all files of b.
+func (b baseline) latest() baseline { return *cmp.Or(b.grown, &b) }
 
 func (b baseline) isIntact() bool { return b.damage.Condition() == model.Intact }
 
@@ -58,24 +61,22 @@ func decide(t model.Threshold, baselines []baseline, alarms int, now time.Time) 
 // between was the start of the attack, and the newest, which has the latest work.
 func alarmPins(tripped []baseline, now time.Time) []newPin {
 	const nearlyAll = 95 // percent
-	var best int
+	var best baseline
 	var most int64
-	for i, b := range tripped {
+	for _, b := range tripped {
+		b = b.latest()
 		most = max(most, b.certainLoss())
 		if b.lost >= most*nearlyAll/100 {
-			best = i
+			best = b
 		}
 	}
-	alarmed := cmp.Or(tripped[best].grown, tripped[best].snapshot)
-	pin := func(snapshot btrfs.UUID, b baseline) newPin {
-		return newPin{Snapshot: snapshot, Pin: model.Pin{
+	var pins []newPin
+	for _, b := range []baseline{tripped[0].latest(), best, tripped[len(tripped)-1].latest()} {
+		pins = append(pins, newPin{Snapshot: b.snapshot, Pin: model.Pin{
 			Kind: model.PinGuard, CreatedAt: now, Until: now.Add(model.GuardPinDuration), Lost: b.lost, Files: b.files,
-			Alarm: snapshot == alarmed,
-		}}
+			Alarm: b.snapshot == best.snapshot,
+		}})
 	}
-	oldest := tripped[0]
-	newest := tripped[len(tripped)-1]
-	pins := []newPin{pin(oldest.snapshot, oldest), pin(alarmed, tripped[best]), pin(cmp.Or(newest.grown, newest.snapshot), newest)}
 	return slices.CompactFunc(pins, func(a, b newPin) bool { return a.Snapshot == b.Snapshot })
 }
 

@@ -136,7 +136,7 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 			b.lost = lost(exact)
 		}
 		if !isPrevious && r.threshold.IsReached(b.lost, b.files) {
-			if b.grown, err = r.lastWithoutLoss(b.snapshot, entries); err != nil {
+			if b.grown, err = r.measureGrown(ctx, b, entries, snap, t); err != nil {
 				return nil, err
 			}
 		}
@@ -145,22 +145,36 @@ func (r review) measure(ctx context.Context, earlier []receive.Received, snap re
 	return baselines, nil
 }
 
+// measureGrown returns the value of b.grown for snap, whose tally is t.
+func (r review) measureGrown(ctx context.Context, b baseline, entries []catalog.Entry, snap receive.Received, t tally) (*baseline, error) {
+	last, then, err := r.lastWithoutLoss(b.snapshot, entries)
+	if err != nil || last.IsZero() {
+		return nil, err
+	}
+	changes, err := r.pool.CountChanges(ctx, btrfs.CountRequest{Before: last, After: snap.UUID, Incremental: then.Chain == t.Chain})
+	if err != nil {
+		return nil, err
+	}
+	return &baseline{snapshot: last, files: then.Files, lost: lost(changes)}, nil
+}
+
 // lastWithoutLoss returns the newest snapshot before the first loss since a baseline, if it can take an alarm.
-func (r review) lastWithoutLoss(watched btrfs.UUID, entries []catalog.Entry) (last btrfs.UUID, err error) {
+func (r review) lastWithoutLoss(watched btrfs.UUID, entries []catalog.Entry) (last btrfs.UUID, then tally, err error) {
 	start := slices.IndexFunc(entries, func(e catalog.Entry) bool { return e.Local == watched })
 	for _, e := range entries[start+1:] {
 		t, err := readTally(r.pool, r.replica, e.Received)
 		if err != nil || t == nil {
-			return last, err
+			return last, then, err
 		}
 		if count, known := t.Lost[watched]; !known || count > 0 {
 			break
 		}
 		if pin, isPinned := e.Pin(model.PinGuard); e.IsIntact() && (!isPinned || pin.Alarm) {
 			last = e.Local
+			then = *t
 		}
 	}
-	return last, nil
+	return last, then, nil
 }
 
 // pin stores the decision about baselines and ends the watch of those that reached the threshold.

@@ -53,6 +53,7 @@ const (
 	WritesPinned         // the snapshots Names have the writes that arrived meanwhile and were overwritten
 	WritesLeft           // programs changed the paths Names meanwhile, so they were not restored
 	UnjudgedSnapshot     // Snapshot of Share is newer than the restored one, and may precede the mass change too
+	EarlierStart         // Count files of Share changed between Snapshot and the restored one
 	ChangedSinceRollback // Count files differ from Snapshot, which is too few for a mass change
 )
 

@@ -151,7 +151,9 @@ func (r *rollingBack) beforeAlarm(
 	which = Selector{Text: first}
 	history := in.finder.history(t.ShareUUID, in.finder.siblingsOf(t))
 	if root, found := which.find(history); found {
-		r.noteUnjudged(share, root, history, alarms.own)
+		deciding := seq.Filter(alarms.own, func(b bound) bool { return b.Snapshot == root.Name })
+		r.noteEarlierStart(share, deciding)
+		r.noteUnjudged(share, root, history, deciding)
 		which.partsUntil = lastGoodMoment(root, history, open, alarms.nested)
 		return which, true, nil
 	}
@@ -163,10 +165,20 @@ func (r *rollingBack) beforeAlarm(
 	return which, true, nil
 }
 
+// noteEarlierStart names an older snapshot if a few changes before the chosen one may be work or the start of the attack.
+func (r *rollingBack) noteEarlierStart(share string, bounds []bound) {
+	for _, b := range bounds {
+		if b.Earlier != "" {
+			r.result.Notices = append(r.result.Notices, Notice{Kind: EarlierStart, Share: share, Snapshot: b.Earlier, Count: int(b.EarlierLost)})
+			return
+		}
+	}
+}
+
 // noteUnjudged names a snapshot after root if no place with an alarm has seen it or an earlier one.
 func (r *rollingBack) noteUnjudged(share string, root model.Snapshot, history []model.Snapshot, bounds []bound) {
 	var later model.Snapshot
-	for _, b := range seq.Filter(bounds, func(b bound) bool { return b.Snapshot == root.Name }) {
+	for _, b := range bounds {
 		s, found := b.unjudged(root, history)
 		if !found {
 			return
