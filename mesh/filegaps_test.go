@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"io/fs"
 	"slices"
 	"testing"
 	"time"
@@ -80,5 +81,38 @@ func TestFile_PlaceWithoutReplicaIsNoGap(t *testing.T) {
 		b.eraseReplicas()
 		_, err := a.restoredFile(control.RestoreFile{Path: "photos/never"})
 		wantCode(a.t, err, control.CodeFileNotFound)
+	})
+}
+
+// wantExcusedGap checks that the versions of a path name a pool as not searched, and still count as complete.
+func (m *member) wantExcusedGap(path, pool string) {
+	m.t.Helper()
+	ctx, silent := control.WithSilences(m.ctx())
+	_, err := m.FileVersions(ctx, control.FileRequest{Path: path})
+	m.check(err)
+	if gaps := silent(); len(gaps) != 1 || gaps[0].Pool != pool || gaps[0].Incomplete {
+		m.t.Errorf("the versions of %s have the gaps %+v", path, gaps)
+	}
+}
+
+func TestFile_PlaceOfArchivedTaskIsOnlyNamed(t *testing.T) {
+	withOfflineHistory(t, func(a, _ *member, _ string) {
+		_, err := a.ArchiveTask(a.ctx(), control.TaskRequest{Task: "photos-nas-b"})
+		a.check(err)
+		a.wantExcusedGap("photos/draft", "tank")
+		a.wantNewestFile("photos/draft", "", "0")
+		_, err = a.restoredFile(control.RestoreFile{Path: "photos/later"})
+		wantError(a.t, err, control.CodePeerUnreachable, "not every place", "nas-b")
+	})
+}
+
+func TestFile_RotatedDiskIsOnlyNamed(t *testing.T) {
+	withRotation(t, func(r *rotation) {
+		r.plugIn(r.usb2)
+		time.Sleep(time.Minute)
+		r.usb1.unmount(fs.ErrNotExist)
+		time.Sleep(time.Minute)
+		r.a.wantExcusedGap("photos/one", "usb1")
+		r.holder.wantExcusedGap("photos@nas-a/one", "usb1")
 	})
 }

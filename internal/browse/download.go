@@ -58,7 +58,7 @@ const warningsSuffix = ".WARNINGS.txt"
 
 // knownWarnings returns the shortfalls of t that are known before it is read.
 func (t tree) knownWarnings() []string {
-	warnings := slices.Clone(t.warnings)
+	warnings := slices.Concat(t.warnings, t.history.library.excusedWarnings())
 	for _, p := range t.parts {
 		if p.State != nesting.Found && !p.Tentative {
 			warnings = append(warnings, leftEmpty(p.Path))

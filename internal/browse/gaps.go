@@ -10,7 +10,7 @@ import (
 )
 
 // A location that was not searched is always reported. It makes an answer incomplete only if it may have a
-// snapshot that would change that answer.
+// snapshot that would change that answer, and is not excused.
 
 // ErrNoReplica is the answer of a location that has no snapshots of a share.
 var ErrNoReplica = errors.New("it has no replica of this share")
@@ -20,11 +20,29 @@ func (l *Location) mayHideSnapshots() bool {
 	return l.Err != nil && !l.Extent.Empty && !errors.Is(l.Err, ErrNoReplica)
 }
 
+// need records that a location which was not searched may change the answer.
+func (l *library) need(at Location) {
+	if at.Excused {
+		l.excused[at.String()] = true
+	} else {
+		l.hiding[at.String()] = true
+	}
+}
+
+// excusedWarnings names the excused locations that may change the answer.
+func (l *library) excusedWarnings() []string {
+	var warnings []string
+	for _, name := range slices.Sorted(maps.Keys(l.excused)) {
+		warnings = append(warnings, name+" is away, and may have other files or newer versions")
+	}
+	return warnings
+}
+
 // needAll records that the answer depends on every snapshot of the shares that have been listed.
 func (h *history) needAll() {
 	for _, at := range h.holders {
 		if at.mayHideSnapshots() {
-			h.library.hiding[at.String()] = true
+			h.library.need(at.Location)
 		}
 	}
 	for _, s := range h.snapshots {
@@ -33,7 +51,7 @@ func (h *history) needAll() {
 	for _, s := range h.library.shelves {
 		for _, l := range s.listings {
 			if l.mayHideSnapshots() {
-				h.library.hiding[l.String()] = true
+				h.library.need(l.Location)
 			}
 		}
 	}
@@ -69,7 +87,7 @@ func (h *history) needChoice(text string, chosen *snapshot) {
 	}
 	for _, at := range h.holders {
 		if at.mayHideSnapshots() && h.mayHaveNewer(at, chosen) {
-			h.library.hiding[at.String()] = true
+			h.library.need(at.Location)
 		}
 	}
 }
@@ -129,7 +147,9 @@ func (h *history) isIncomplete() bool { return len(h.library.hiding) > 0 }
 // explain adds the gaps to an error. It does not let the error claim that something is absent if it may be in one.
 func (h *history) explain(err error) *control.Error {
 	e := control.AsError(err)
-	if claimsAbsence := e.Code == control.CodeFileNotFound || e.Code == control.CodeSnapshotNotFound; claimsAbsence && h.isIncomplete() {
+	claimsAbsence := e.Code == control.CodeFileNotFound || e.Code == control.CodeSnapshotNotFound
+	mayExist := h.isIncomplete() || len(h.library.excused) > 0
+	if claimsAbsence && mayExist {
 		missing := h.subject()
 		if e.Code == control.CodeSnapshotNotFound {
 			missing = "the requested snapshot of " + missing

@@ -20,6 +20,7 @@ type library struct {
 	shelves map[string]*shelf     // by the first address of the share
 	owners  map[btrfs.UUID]*shelf // by origin
 	hiding  map[string]bool       // the locations that were not searched and may change the answer
+	excused map[string]bool       // like hiding, for those that fail no command
 }
 
 // shelf holds the snapshots of one share.
@@ -38,7 +39,7 @@ type listing struct {
 
 func newLibrary(ctx context.Context, b *Browser) *library {
 	return &library{
-		browser: b, shelves: map[string]*shelf{}, owners: map[btrfs.UUID]*shelf{}, hiding: map[string]bool{},
+		browser: b, shelves: map[string]*shelf{}, owners: map[btrfs.UUID]*shelf{}, hiding: map[string]bool{}, excused: map[string]bool{},
 		list: func(s Share) []listing { return listAll(ctx, s.Locations(ctx)) },
 	}
 }

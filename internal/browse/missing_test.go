@@ -69,7 +69,7 @@ func TestRestore_OffersPreviousVersionOfEqualPath(t *testing.T) {
 	f := newFixture(t, "echo good >file", damage, damage)
 	f.shell(f.share, damage+"; chmod --reference "+f.dirs[f.local.snapshots[2].Origin]+" .")
 	for _, req := range []control.RestoreFile{
-		{Path: "photos/file", Overwrite: true},
+		{Path: "photos/file", Missing: true, Overwrite: true},
 		{Path: "photos/file", Missing: true},
 		{Path: "photos", Missing: true, Overwrite: true},
 	} {
@@ -84,6 +84,16 @@ func TestRestore_OffersPreviousVersionOfEqualPath(t *testing.T) {
 	f.shell(f.share, "echo new >file; touch -d @1000 file") // the same size and time
 	if err := f.restore(t.Context(), control.RestoreFile{Path: "photos/file", Overwrite: true}); err != nil || f.shell(f.share, "cat file") != "bad" {
 		t.Errorf("a file with other content was not restored: %v", err)
+	}
+}
+
+func TestRestore_PlainOverwriteCanBeRepeated(t *testing.T) {
+	f := newFixture(t, "echo old >file", "echo newest >file")
+	for range 2 {
+		err := f.restore(t.Context(), control.RestoreFile{Path: "photos/file", Overwrite: true})
+		if got := f.shell(f.share, "cat file"); err != nil || got != "newest" {
+			t.Errorf("restored %q, %v", got, err)
+		}
 	}
 }
 

@@ -83,6 +83,7 @@ func (b *Browser) restore(ctx context.Context, h *history, req control.RestoreFi
 		r.saveResult(ctx)
 	}
 	r.warn(describeLosses(r.lost))
+	r.status.Warnings = append(r.status.Warnings, h.library.excusedWarnings()...)
 	if err != nil {
 		return r.withUndo(dest.explain(err))
 	}

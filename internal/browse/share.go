@@ -43,8 +43,9 @@ type Location struct {
 	Err             error // why there is no Store
 	Remote          bool  // it is on another appliance
 
-	Extent Extent // matters only if it cannot be searched
-	Takes  bool   // the share is in this pool, which always keeps the newest snapshot that it took
+	Extent  Extent // matters only if it cannot be searched
+	Excused bool   // the owner expects it to be unavailable, so that fails no command
+	Takes   bool   // the share is in this pool, which always keeps the newest snapshot that it took
 }
 
 // Extent is what the last reports say about the snapshots in a location. The zero value means that it may have any.

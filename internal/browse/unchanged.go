@@ -58,7 +58,8 @@ func (b *Browser) sameAsLive(dest string, previous *snapshot) *control.Error {
 }
 
 // checkDiffers looks at a request for the newest version of a path in its original place. It reports whether
-// the live share already has that version, and fails if there is an earlier one, which the user probably wants.
+// the live share already has that version, and has never had another. If there is an earlier one, the user probably
+// wants it, so a request with Missing fails. Any other proceeds, so that a script can repeat it.
 func (t tree) checkDiffers(ctx context.Context, dest destination, req control.RestoreFile) (unchanged bool, err error) {
 	h := t.history
 	isOriginalPlace := h.share.Dir != "" && dest.name == control.EscapePath(path.Join(h.share.Dir, h.path))
@@ -72,10 +73,10 @@ func (t tree) checkDiffers(ctx context.Context, dest destination, req control.Re
 	case !dest.IsDir && (req.Overwrite || req.Missing) && t.equalsLive(ctx):
 		unchanged, previous = true, t.previousVersion(ctx)
 	}
-	if previous != nil {
+	if previous != nil && req.Missing {
 		return false, h.browser.sameAsLive(dest.name, previous)
 	}
-	return unchanged, err
+	return unchanged && previous == nil, err
 }
 
 // compareDir reports whether overwriting the live directory with t would change nothing. If so, it also returns

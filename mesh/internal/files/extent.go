@@ -5,10 +5,17 @@ import (
 	"btrmesh/internal/browse"
 	"btrmesh/mesh/internal/inventory"
 	"btrmesh/state"
+	"btrmesh/state/task"
 )
 
-// withExtent adds what is known about the snapshots in a location, unless it is out of reach for good.
-func withExtent(location browse.Location, extent browse.Extent) browse.Location {
+// isExcused reports whether the owner expects the target of a task to be unavailable at times.
+func isExcused(writer inventory.Task) bool {
+	return writer.Settings.MayBeAway() || writer.Phase == task.Archived
+}
+
+// asTargetOf adds what is known about a location that a task writes. One that is out of reach for good stays empty.
+func asTargetOf(writer inventory.Task, location browse.Location, extent browse.Extent) browse.Location {
+	location.Excused = isExcused(writer)
 	if !location.Extent.Empty {
 		location.Extent = extent
 	}
@@ -55,12 +62,13 @@ func extentOfSource(tasks []state.Task) browse.Extent {
 	return extent
 }
 
-// extentOfLocal returns what a replica in an unavailable pool had when it was last seen.
-func (c *shareIndex) extentOfLocal(ref replicaRef) browse.Extent {
+// asLastSeen adds the last report of a replica to its location, which is an unavailable local pool.
+func (c *shareIndex) asLastSeen(location browse.Location, ref replicaRef) browse.Location {
 	for _, reported := range c.Inventory.ReportOf(c.Me).Copies {
 		if id := reported.ID; id.Source == ref.Source && id.Pool == ref.Disk && string(id.Key) == ref.Share {
-			return extentOfCopy(reported)
+			writer, _ := c.Inventory.Current().Writer(reported.Route())
+			return asTargetOf(writer, location, extentOfCopy(reported))
 		}
 	}
-	return browse.Extent{}
+	return location
 }

@@ -145,7 +145,7 @@ func (c *shareIndex) replicaLocations(refs []replicaRef) func(context.Context) [
 		for _, ref := range refs {
 			location := c.replicaLocation(ctx, ref)
 			if location.Err != nil {
-				location.Extent = c.extentOfLocal(ref)
+				location = c.asLastSeen(location, ref)
 			}
 			list = append(list, location)
 		}
@@ -188,19 +188,20 @@ func (c *shareIndex) locationsOf(ctx context.Context, s *ownShare) []browse.Loca
 			continue
 		}
 		ref := replicaRef{Source: c.Me, Share: t.Replica(), Pool: t.TargetPool, Disk: t.TargetDisk}
-		reported, isReported := inv.Copy(c.Inventory.Task(t).Route())
+		writer := c.Inventory.Task(t)
+		reported, isReported := inv.Copy(writer.Route())
 		extent := extentOfTarget(t, reported, isReported)
 		if model.IsVault(t.TargetPool) { // last, because downloads from a bucket are billed
-			inVaults = append(inVaults, withExtent(c.replicaLocation(ctx, ref), extent))
+			inVaults = append(inVaults, asTargetOf(writer, c.replicaLocation(ctx, ref), extent))
 		} else if t.Target == c.Me {
-			local = append(local, withExtent(c.replicaLocation(ctx, ref), extent))
+			local = append(local, asTargetOf(writer, c.replicaLocation(ctx, ref), extent))
 		} else {
-			remote = append(remote, withExtent(c.remoteLocation(t.Target, ref, t.Name), extent))
+			remote = append(remote, asTargetOf(writer, c.remoteLocation(t.Target, ref, t.Name), extent))
 		}
 	}
 	for _, relayed := range inv.CopiesOf(s.UUID) {
 		if writer, _ := inv.Writer(relayed.Route()); writer.Kind == lifecycle.Relay {
-			remote = append(remote, withExtent(c.locationOf(ctx, relayed), extentOfCopy(relayed)))
+			remote = append(remote, asTargetOf(writer, c.locationOf(ctx, relayed), extentOfCopy(relayed)))
 		}
 	}
 	return slices.Concat(local, remote, inVaults)
