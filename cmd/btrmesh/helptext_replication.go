@@ -93,8 +93,9 @@ var replicationDocs = map[string]commandDoc{
 		examples: []string{"sudo btrmesh task archive photos-nas-b"},
 	},
 	"task run": {
-		summary:  "Run a task now",
-		details:  "It also runs the tasks that send nested subvolumes to the same pool. With --wait, it fails if any run fails.",
+		summary: "Run a task now",
+		details: "It also runs the tasks that send nested subvolumes to the same pool. With --wait, it fails if any run fails. " +
+			"It does not wait for a nested subvolume whose own window is closed.",
 		examples: []string{"sudo btrmesh task run photos-nas-b --wait"},
 	},
 	"task handover": {

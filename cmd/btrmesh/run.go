@@ -34,7 +34,15 @@ func runTaskRun(s *session) error {
 	if err != nil {
 		return err
 	}
-	all := append([]control.RunStarted{a.Value}, nested...)
+	all := []control.RunStarted{a.Value}
+	for _, inner := range nested {
+		waitsForOwnWindow := inner.Cure != "" && inner.Waiting != a.Value.Waiting
+		if !waitsForOwnWindow {
+			all = append(all, inner)
+		} else if err := s.note(startedLines(inner)...); err != nil {
+			return err
+		}
+	}
 	if s.json { // scripts take the last object for the result of the named task
 		slices.Reverse(all)
 	}
