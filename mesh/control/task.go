@@ -61,6 +61,7 @@ type Task struct {
 	BacklogProblem string     `json:"backlog_problem,omitempty"` // why unsent snapshots are not taken or kept
 	Policy         string     `json:"policy,omitempty"`          // that maintains it
 	LocalOnly      bool       `json:"local_only,omitempty"`      // it has no target and makes no copy
+	Relay          bool       `json:"relay,omitempty"`           // it forwards a replica
 
 	// These describe Reason, so that the web UI need not parse it.
 	QueuePosition   int  `json:"-"` // from 1, if the task waits for other runs to end

@@ -3,7 +3,6 @@ package say
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"btrmesh/mesh/control"
 )
@@ -43,8 +42,8 @@ func Places(st control.Status) []Place {
 	for _, t := range st.Send {
 		of := share{st.Node.Appliance, t.Pool, t.Share}
 		known := states[Destination(t)][of]
-		isRelay := strings.Contains(t.Share, "@") // its copy is listed under the original share
-		if t.Enabled && !t.LocalOnly && !isRelay && (known == "" || known == control.StateOK) {
+		// The copy of a relay is listed under the original share.
+		if t.Enabled && !t.LocalOnly && !t.Relay && (known == "" || known == control.StateOK) {
 			note(Destination(t), of, t.State)
 		}
 	}

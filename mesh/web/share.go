@@ -156,7 +156,7 @@ func movesOf(all []subject, of subject) []shareMove {
 // canTakeOver reports whether the subject is a replica that its source has written directly, into a btrfs pool.
 func (of subject) canTakeOver() bool {
 	return of.Replica != nil && !model.IsVault(of.Replica.Pool) &&
-		of.Replica.State != control.StatePromoted && !strings.Contains(of.Replica.Share, "@")
+		of.Replica.State != control.StatePromoted && !of.Replica.Relayed
 }
 
 // returnsThrough reports whether the share has moved to the source of a replica of the same name.

@@ -30,7 +30,8 @@ func (p *Pool) receivedFacts(replica receive.Replica, got receive.Received) (rec
 		return receivedFacts{}, err
 	}
 	// The key of a relayed replica names its first source, whose transactions the relay's do not match.
-	if provenance.Sequence == 0 && !strings.Contains(got.Share, "@") {
+	mayBeRelayed := strings.LastIndex(got.Share, "@") > 0
+	if provenance.Sequence == 0 && !mayBeRelayed {
 		provenance.Sequence = got.CTransID
 	}
 	facts := receivedFacts{provenance: provenance}

@@ -3,11 +3,11 @@
 package holder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"btrmesh/btrfs"
@@ -53,6 +53,8 @@ type Replica struct {
 	Sender certs.ID `json:"sender,omitzero"`
 	// Origin is the appliance whose share a relay forwards. It is zero for a direct copy, and if it is unknown.
 	Origin certs.ID `json:"origin,omitzero"`
+	// OriginalName is the name of the share on Origin. It is empty for a direct copy.
+	OriginalName string `json:"original_name,omitempty"`
 	// Owner is the appliance that may read a relayed copy besides its source: Origin or its successor.
 	Owner certs.ID `json:"owner,omitzero"`
 
@@ -72,13 +74,7 @@ type SnapshotName struct {
 func (r Replica) IsRelayed() bool { return r.Task.Kind == lifecycle.Relay }
 
 // ShareName returns the name of the share on the appliance that took the snapshots.
-func (r Replica) ShareName() string {
-	if !r.IsRelayed() {
-		return r.Task.ShareName
-	}
-	name, _, _ := strings.Cut(r.Task.ShareName, "@")
-	return name
-}
+func (r Replica) ShareName() string { return cmp.Or(r.OriginalName, r.Task.ShareName) }
 
 // HasShare reports whether r has snapshots of a subvolume.
 func (r Replica) HasShare(share btrfs.UUID) bool { return hasShare(r.Copy, share) }

@@ -82,8 +82,11 @@ const maxRelays = 8
 
 // OriginOf returns the appliance whose share a relayed replica copies, or zero. It believes only the
 // reports of the appliances that passed the data on, because they could have given it to anyone.
-func (svc *Service) OriginOf(r inventory.Replica) certs.ID {
-	var origin certs.ID
+func (svc *Service) OriginOf(r inventory.Replica) certs.ID { return svc.firstCopy(r).ID.Source }
+
+// firstCopy returns the copy at the start of the chain of relays that leads to r, or the zero value.
+func (svc *Service) firstCopy(r inventory.Replica) inventory.Copy {
+	var first inventory.Copy
 	sender := senderOf(r)
 	key := r.ID.Key
 	for range maxRelays {
@@ -91,11 +94,11 @@ func (svc *Service) OriginOf(r inventory.Replica) certs.ID {
 		if !found {
 			break
 		}
-		origin = forwarded.ID.Source
-		sender = origin
+		first = forwarded
+		sender = forwarded.ID.Source
 		key = forwarded.ID.Key
 	}
-	return origin
+	return first
 }
 
 // forwardedCopy returns the copy of a share that the reporting appliance relays under a key.
@@ -201,8 +204,16 @@ func (svc *Service) Describe(r inventory.Replica) Replica {
 		},
 	}
 	described.complete(svc.reportFor(r, described.Sender))
+	sendsShare := !described.Guessed && !described.IsRelayed()
 	if !described.Owner.IsZero() {
 		described.Task.Kind = lifecycle.Relay
+	}
+	switch {
+	case !described.IsRelayed():
+	case sendsShare: // a recovered share continues the replica
+		described.OriginalName = described.Task.ShareName
+	default:
+		described.OriginalName = svc.originalName(r, described.Task.ShareName)
 	}
 	return described
 }

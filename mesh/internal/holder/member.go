@@ -39,8 +39,11 @@ func (m member) Replicas(ctx context.Context) model.Listing[Replica] {
 	if err != nil {
 		return gapOf[Replica](m, "", err)
 	}
-	for i := range listing.Items {
+	for i, r := range listing.Items {
 		listing.Items[i].Copy.ID.Holder = m.peer.ID // a member cannot speak for another
+		if r.IsRelayed() && r.OriginalName == "" {  // an older release
+			listing.Items[i].OriginalName = withoutSources(r.Task.ShareName, m.Peers.NameOf(r.Origin))
+		}
 	}
 	sharePolicies(listing.Items)
 	return listing

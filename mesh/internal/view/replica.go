@@ -10,6 +10,7 @@ import (
 	"btrmesh/mesh/control"
 	"btrmesh/mesh/internal/health"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/plan"
 	"btrmesh/mesh/runs"
 	"btrmesh/state"
@@ -29,7 +30,7 @@ func (svc *Service) Replica(r inventory.Replica, inv *inventory.Inventory) contr
 		Pool: r.Pool.Name, Path: r.Path, Snapshots: new(int64(len(r.Snapshots))), PromotedAs: c.Promotion.Name,
 		EverySeconds: c.Settings.EverySeconds, KeepTarget: c.Settings.KeepTarget, EstimatedBytes: r.Usage(),
 		LastReceivedAt: newest.Received, VerifiedAt: r.Record.VerifiedAt, RestoredAt: r.Record.RestoredAt,
-		MassChange: control.MassChange(r.MassChange),
+		MassChange: control.MassChange(r.MassChange), Relayed: writer.Kind == lifecycle.Relay,
 	}
 	if r.Guard != (model.GuardSetting{}) {
 		shown.Guard = Guard(r.Guard)

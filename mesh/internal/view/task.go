@@ -60,7 +60,7 @@ func (svc *Service) task(t state.Task, inv *inventory.Inventory) control.Task {
 		Name: t.Name, Share: t.Share, Pool: t.PoolName, Target: svc.Peers.NameOf(t.Target), TargetPool: t.TargetPool,
 		TaskSettings: t.Settings, Phase: lifecycle.PhaseOf(t), Policy: t.Policy, BacklogProblem: t.BacklogProblem,
 		Enabled: t.Enabled, HandedOverAt: t.HandedOver, Replica: t.Replica() + "@" + svc.Name(),
-		ChangedAt: t.Changed, ShareUUID: t.ShareUUID,
+		ChangedAt: t.Changed, ShareUUID: t.ShareUUID, Relay: !lifecycle.KindOf(t).OfShare(),
 	}
 	if t.LocalOnly {
 		shown.LocalOnly, shown.Target, shown.Replica, shown.KeepTarget = true, "", "", ""
