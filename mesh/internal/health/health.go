@@ -170,6 +170,10 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 			continue
 		}
 		c := Copy{Copy: reported}
+		c.SourceDamaged = c.SourceDamaged && isDirect(inv, p.Share, reported)
+		if c.State == inventory.Intact && failedAsRelay(inv, reported, all) {
+			c.State = inventory.Damaged
+		}
 		holder, _ := inv.Member(c.ID.Holder)
 		c.Offline = c.Offline || !holder.Online || now.Sub(c.ObservedAt) > MaxReportAge
 		c.AsOf = currentAsOf(inv, p.Share, reported, all)
@@ -191,19 +195,33 @@ func copiesOf(inv *inventory.Inventory, p Protection, now time.Time) []Copy {
 	return copies
 }
 
+// isDirect reports whether c was sent from the share itself.
+func isDirect(inv *inventory.Inventory, share inventory.ShareID, c inventory.Copy) bool {
+	writer, _ := inv.Writer(c.Route())
+	return c.ID.Source == share.Appliance && writer.Kind != lifecycle.Relay // the source can relay from its second pool
+}
+
+// failedAsRelay reports whether c could not be read for the verification of a copy that was relayed from it, and
+// has not been verified since.
+func failedAsRelay(inv *inventory.Inventory, c inventory.Copy, all []inventory.Copy) bool {
+	return slices.ContainsFunc(all, func(next inventory.Copy) bool {
+		if !next.SourceDamaged || !next.VerifiedAt.After(c.VerifiedAt) {
+			return false
+		}
+		writer, _ := inv.Writer(next.Route())
+		return writer.Kind == lifecycle.Relay && next.ID.Source == c.ID.Holder && writer.Pool == c.ID.Pool
+	})
+}
+
 // currentAsOf returns when c last equalled the share. A relay vouches only for
 // its own replica, so a relayed copy is as current as a direct copy of the same snapshot.
 func currentAsOf(inv *inventory.Inventory, share inventory.ShareID, c inventory.Copy, all []inventory.Copy) time.Time {
-	isDirect := func(c inventory.Copy) bool {
-		writer, _ := inv.Writer(c.Route())
-		return c.ID.Source == share.Appliance && writer.Kind != lifecycle.Relay // the source can relay from its second pool
-	}
-	if isDirect(c) {
+	if isDirect(inv, share, c) {
 		return inv.AsOf(c)
 	}
 	asOf := c.TakenAt
 	for _, direct := range all {
-		same := isDirect(direct) && direct.Snapshot == c.Snapshot && !c.Snapshot.IsZero()
+		same := isDirect(inv, share, direct) && direct.Snapshot == c.Snapshot && !c.Snapshot.IsZero()
 		if same && inv.AsOf(direct).After(asOf) {
 			asOf = inv.AsOf(direct)
 		}

@@ -2,11 +2,17 @@ package verify
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"sync"
 	"time"
 
+	"btrmesh/btrfs"
 	"btrmesh/btrfs/digest"
+	"btrmesh/btrfs/receive"
 	"btrmesh/certs"
+	"btrmesh/mesh/internal/lifecycle"
+	"btrmesh/mesh/pools"
 	"btrmesh/state"
 	"btrmesh/stream/wire"
 )
@@ -51,7 +57,12 @@ func (svc *Service) TellDigests(ctx context.Context, peer certs.ID, q wire.Diges
 				return err
 			}
 			defer release()
-			root, err := pool.OpenUUID(snap.UUID)
+			current, err := currentCopy(ctx, pool, t, snap)
+			if err != nil {
+				return err
+			}
+			defer svc.Catalog.InUse.Acquire(current)()
+			root, err := pool.OpenUUID(current)
 			if err != nil {
 				return err
 			}
@@ -63,6 +74,20 @@ func (svc *Service) TellDigests(ctx context.Context, peer certs.ID, q wire.Diges
 		}
 	}
 	return &wire.Refusal{Code: wire.NoParent, Text: "the source no longer has the task or the snapshot to compare"}
+}
+
+// currentCopy returns the subvolume to read for a snapshot that t holds. A relay reads its replica while that has the
+// snapshot, because a repair corrects only the replica.
+func currentCopy(ctx context.Context, pool *pools.Pool, t state.Task, held btrfs.Snapshot) (btrfs.UUID, error) {
+	if lifecycle.KindOf(t) != lifecycle.Relay {
+		return held.UUID, nil
+	}
+	isSame := func(got receive.Received) bool { return got.Snapshot == held.Origin }
+	_, got, err := pool.Received(ctx, t.ReceivedFrom.String(), t.Received(), isSame)
+	if errors.Is(err, fs.ErrNotExist) {
+		return held.UUID, nil
+	}
+	return got.UUID, err
 }
 
 func (svc *Service) sendDigests(ctx context.Context, tree *digest.Tree, q wire.DigestQuery, send func(wire.Digests) error) error {

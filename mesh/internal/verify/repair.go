@@ -72,7 +72,7 @@ func (svc *Service) verifyAndRepair(
 			return result, nil
 		}
 		if !m.canRepair(found) || round == maxRounds {
-			return result, differences(r, found, round == 0 && repairUnreadable.canRepair(found), nil)
+			return result, svc.differences(r, found, round == 0 && repairUnreadable.canRepair(found), nil)
 		}
 		after, done, err := svc.repair(ctx, r, onTarget(found))
 		switch {
@@ -81,7 +81,7 @@ func (svc *Service) verifyAndRepair(
 		case errors.Is(err, errOldSource) && m == repairContent:
 			return nil, fail.RepairUnsupported(r.Address, r.From, fullRunHint(r))
 		case err != nil || after.Snapshots[len(after.Snapshots)-1].UUID == r.Newest().UUID:
-			return result, differences(r, found, false, cmp.Or(err, errNothingFetched))
+			return result, svc.differences(r, found, false, cmp.Or(err, errNothingFetched))
 		}
 		if r, err = svc.withSnapshots(ctx, r, after); err != nil {
 			return nil, err

@@ -59,7 +59,7 @@ func (svc *Service) verifyInVault(ctx context.Context, r inventory.Replica, o *o
 		return result, err
 	}
 	if len(all) > 0 {
-		return result, differences(r, all, false, nil)
+		return result, svc.differences(r, all, false, nil)
 	}
 	result.Compared = newest.Name
 	result.ReadBytes = read.Load()

@@ -23,6 +23,7 @@ import (
 	"btrmesh/mesh/internal/contact"
 	"btrmesh/mesh/internal/event"
 	"btrmesh/mesh/internal/inventory"
+	"btrmesh/mesh/internal/lifecycle"
 	"btrmesh/mesh/internal/operation"
 	"btrmesh/mesh/internal/target"
 	"btrmesh/mesh/internal/vaults"
@@ -212,7 +213,7 @@ func (svc *Service) compare(
 		svc.Log.Warn("damaged snapshots not marked", "replica", r.Address, "err", err)
 	}
 	if err != nil && len(c.found) > 0 {
-		err = errors.Join(differences(r, c.found, false, nil), err)
+		err = errors.Join(svc.differences(r, c.found, false, nil), err)
 	}
 	return result, c.found, err
 }
@@ -336,8 +337,10 @@ const maxFileHints = 3
 
 // differences returns an error that lists the differences and the side whose disks are at fault.
 // repairErr is the reason why a repair failed, if one was tried.
-func differences(r inventory.Replica, all []digest.Difference, suggestRepair bool, repairErr error) *control.Error {
+func (svc *Service) differences(r inventory.Replica, all []digest.Difference, suggestRepair bool, repairErr error) *control.Error {
 	newest := r.Newest()
+	writer, _ := svc.Inventory.Current().Writer(r.Route())
+	isRelayed := writer.Kind == lifecycle.Relay
 	var found, fault, hints, fileHints []string
 	at := map[digest.What]bool{}
 	for i, d := range all {
@@ -345,7 +348,7 @@ func differences(r inventory.Replica, all []digest.Difference, suggestRepair boo
 		if i < maxDifferences {
 			found = append(found, d.String())
 		}
-		if d.What == digest.DamagedThere && len(fileHints) < maxFileHints {
+		if d.What == digest.DamagedThere && !isRelayed && len(fileHints) < maxFileHints {
 			file := control.EscapePath(cmp.Or(r.Record.Called, r.Share) + "/" + d.Path)
 			fileHints = append(fileHints, shell.Command("on %s: sudo btrmesh file restore %s --overwrite", r.From, file))
 		}
@@ -360,10 +363,14 @@ func differences(r inventory.Replica, all []digest.Difference, suggestRepair boo
 		fault = append(fault, fmt.Sprintf("the replica is damaged in pool %s on this appliance", r.Pool.Name))
 		hints = append(hints, shell.Command("sudo btrfs scrub start %s", r.Pool.Path))
 	}
-	if at[digest.DamagedThere] {
+	switch {
+	case at[digest.DamagedThere] && isRelayed:
+		fault = append(fault, "the replica that "+r.From+" relays is damaged on its disks")
+		hints = append(hints, shell.Command("on %s: sudo btrmesh replica repair %s", r.From, writer.ShareName))
+	case at[digest.DamagedThere]:
 		fault = append(fault, "the source is damaged on the disks of "+newest.SourceName)
 		hints = append(hints, shell.Command("on %s: sudo btrmesh task restore %s --as %s-restored", r.From, newest.Task, r.Share))
-	} else { // a full run cannot read a damaged source
+	default: // a full run cannot read a damaged source
 		hints = append(hints, fullRunHint(r))
 	}
 	count := control.Count(int64(len(all)), "difference")
